@@ -58,7 +58,8 @@ const (
 const (
 	HolderBroker = "broker"
 	HolderBaton  = "baton"
-	// HolderUnknown: the content of /controller is invalid.
+	HolderKRaft  = "kraft"
+	// HolderUnknown: the content of /controller is invalid, or no controller has answered.
 	HolderUnknown = "unknown"
 )
 
@@ -67,12 +68,14 @@ const (
 	SourceActive = "active" // the active Baton
 	// SourceZooKeeper shows neither failed log directories, nor the connections to brokers, nor what the controller waits for.
 	SourceZooKeeper = "zookeeper"
+	SourceBrokers   = "brokers" // they show no epochs and no znodes
 	SourceUnknown   = "unknown" // the status has only the role, and perhaps the registered brokers
 )
 
 // Status is the output of `baton status`. A standby has what it says about the cluster from the active Baton, or else from ZooKeeper.
 type Status struct {
-	// Source is where the facts about the cluster are from: active, zookeeper or unknown. ZooKeeper does not show failed log directories,
+	// Source is where the facts about the cluster are from: active, zookeeper, brokers or unknown.
+	// ZooKeeper does not show failed log directories,
 	// the connections to brokers, or what the controller waits for. With unknown, an empty list does not mean that there is nothing.
 	Source string `json:"source,omitempty"`
 	// SourceWhy says why the source is not the active Baton.
@@ -153,7 +156,7 @@ type Image struct {
 // Holder is the active controller, according to /controller.
 type Holder struct {
 	ID       int32     `json:"id"`
-	Kind     string    `json:"kind"`               // broker, baton or unknown
+	Kind     string    `json:"kind"`               // broker, baton, kraft or unknown
 	Instance string    `json:"instance,omitempty"` // a Baton's name
 	Since    time.Time `json:"since,omitzero"`
 }

@@ -8,6 +8,7 @@ import (
 	"baton/admin"
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/report/brokerview"
 	"baton/internal/report/facts"
 	"baton/internal/report/status"
 	"baton/planner"
@@ -25,7 +26,9 @@ func ReadStatus(ctx context.Context, c *config.Config, r Reader) (admin.Status, 
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
 	status.AddRole(&st, role)
-	if err := addCluster(ctx, c, r, role, &st); err != nil {
+	if err := addCluster(ctx, c, r, role, &st); err != nil && facts.UnderKRaft(role) {
+		return st, err
+	} else if err != nil {
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
 	return st, nil
@@ -40,6 +43,8 @@ func addCluster(ctx context.Context, c *config.Config, r Reader, role zkstore.Ro
 	if more, ok := r.(RecordReader); ok {
 		source.ZooKeeper = more.Records()
 	}
+	source.Logged = func() ([]string, bool) { return nil, false }
+	source.Brokers = func(ctx context.Context) (*brokerview.View, error) { return askRegistered(ctx, c, r) }
 	found, err := source.Collect(ctx, facts.Selection{Unhealthy: true, Wait: readWait})
 	if err != nil {
 		return err
@@ -54,6 +59,25 @@ func addCluster(ctx context.Context, c *config.Config, r Reader, role zkstore.Ro
 	st.ListenerAccess = ListenerAccess(c, brokers, c.BrokerLogins, published)
 	st.Verdict, err = verdict(ctx, c, r, role, &found, st.ZooKeeper.Servers)
 	return err
+}
+
+// askRegistered reads the cluster from the brokers, beginning with the registered ones.
+func askRegistered(ctx context.Context, c *config.Config, r Reader) (*brokerview.View, error) {
+	registered, _, err := r.Brokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	asker := brokerview.Reader{Dial: Prober{}.secured(c).Dial, Listener: c.ControllerListener()}
+	if asker.Dial == nil {
+		asker.Dial = dialTCP
+	}
+	var seeds []string
+	for _, b := range registered {
+		if e, ok := b.Endpoint(asker.Listener); ok {
+			seeds = append(seeds, e.Address())
+		}
+	}
+	return asker.Read(ctx, seeds, "")
 }
 
 // withoutRecords is the source of facts for a Reader that is no RecordReader.

@@ -49,6 +49,9 @@ func actions(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition, e
 			out[i].Command = fmt.Sprint("controller can-stop ", *id)
 		}
 	}
+	if !doc.UnderBaton() {
+		out = slices.DeleteFunc(out, Action.NeedsBaton)
+	}
 	harmless := slices.DeleteFunc(slices.Clone(out), func(x Action) bool { return x.Loses })
 	return append(harmless, slices.DeleteFunc(out, func(x Action) bool { return !x.Loses })...), err
 }
@@ -218,7 +221,8 @@ func (a asker) wait(r Replica) (Action, error) {
 		act.Then += "; records that only the ISR has are lost"
 	case w.Led(a.e.id()) && r.InISR:
 		act.Then += "; all records in its log are kept"
-	case !w.Led(a.e.id()) && len(a.p.ISR) > 0 && !slices.ContainsFunc(a.p.ISR, func(id int32) bool { return !a.forgotten(id) }):
+	case a.doc.UnderBaton() && !w.Led(a.e.id()) && len(a.p.ISR) > 0 &&
+		!slices.ContainsFunc(a.p.ISR, func(id int32) bool { return !a.forgotten(id) }):
 		act.Then += "; " + ForgetAfterStart(a.p.ISR[0])
 	}
 	return act, nil

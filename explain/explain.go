@@ -125,6 +125,9 @@ func split(name string) (topic string, number int32, ok bool) {
 
 // Partition explains one partition, with the possible actions.
 func Partition(doc *snapshot.Document, topic string, number int32) (*Explanation, error) {
+	if err := doc.CheckPredictable(); err != nil {
+		return nil, err
+	}
 	t := doc.Topic(topic)
 	if t == nil {
 		return nil, fmt.Errorf("unknown topic %s", topic)
@@ -141,6 +144,9 @@ func Partition(doc *snapshot.Document, topic string, number int32) (*Explanation
 
 // Topic explains all partitions of a topic, without the possible actions.
 func Topic(doc *snapshot.Document, topic string) ([]*Explanation, error) {
+	if err := doc.CheckPredictable(); err != nil {
+		return nil, err
+	}
 	t := doc.Topic(topic)
 	if t == nil {
 		return nil, fmt.Errorf("unknown topic %s", topic)
@@ -291,9 +297,10 @@ func doubts(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) []
 		}
 	}
 	add(doc.Doubt != "", "%s", doc.Doubt)
-	add(doc.Controller.FromAddress && doc.Health(t, p).Offline, "--candidate needs a running Baton that is the controller")
+	add(!doc.UnderBaton() && doc.Health(t, p).Offline,
+		"Kafka's controller compares no logs: an election with --candidate needs a running Baton that is the controller")
 	add(doc.Controller.Watching && !doc.Controller.FromAddress && doc.Health(t, p).Offline,
-		"this Baton only watches: it may not know of a failed log directory, and --candidate needs `controller takeover` first")
+		"this Baton only watches: it may not know of a failed log directory")
 	add(doc.Torn, "brokers registered or went offline while the snapshot was taken: run the command again")
 	add(t.Held != "", "no leader is elected for this topic any more: %s", t.Held)
 	add(t.Marked && t.Held == "", "the topic is marked for deletion, which starts after its reassignment")

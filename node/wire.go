@@ -96,7 +96,8 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		Versions: func(broker int32, keys map[int16][2]int16) { p.server.SetBrokerVersions(broker, keys) }})
 	p.access = access.New(access.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Brokers: p.brokers,
 		Replace: p.config.CompareAndSwap})
-	p.load = load.New(load.Options{Env: env, Brokers: p.brokers, Dial: p.security.Dial, Busy: func() bool { return p.role.State().Busy() }})
+	p.load = load.New(load.Options{Env: env, Brokers: p.brokers, Dial: p.security.Dial, Busy: func() bool { return p.role.State().Busy() },
+		Listed: func(ctx context.Context) []cluster.Broker { return p.view.BrokersUnderKRaft(ctx) }})
 	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load})
 	p.repair = repair.New(repair.Options{Env: env, Role: p.role, Journal: p.journal, Load: p.load, View: p.view})
 	p.liveness = liveness.New(liveness.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Batons: p.batons,

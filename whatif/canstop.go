@@ -118,7 +118,9 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 	}
 	online := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return !isRegistered(doc, id) })
 	if len(online) == 0 {
-		v.OK, v.Gone = true, true
+		v.addDoubts(doc)
+		v.OK = len(v.Reasons) == 0
+		v.Gone = v.OK
 		return v, nil
 	}
 	unsafe := func(worst Effect, _ int) bool {
@@ -277,21 +279,37 @@ func (v *Verdict) addOtherReasons(doc *snapshot.Document) {
 	if doc.Unread != "" {
 		v.Reasons = append(v.Reasons, Reason{Text: "cannot read the topics' min.insync.replicas: " + doc.Unread})
 	}
-	inherits := func(t snapshot.Topic) bool {
-		return t.MinISR.From != snapshot.FromTopic && t.MinISR.From != snapshot.FromDefault
-	}
-	if doc.Static.Assumed != "" && slices.ContainsFunc(doc.Topics, inherits) {
-		v.Reasons = append(v.Reasons, Reason{Text: "the brokers' min.insync.replicas is unknown: " + doc.Static.Assumed,
-			First: "let the command read it, or name it with --set min.insync.replicas=N"})
-	}
-	if doc.Doubt != "" {
+	v.addMissing(doc.MissingMinISR(v.affects))
+	v.addController(doc)
+	v.addDoubts(doc)
+	v.addOfflineNote(doc, others)
+	v.addJobNotes(doc)
+}
+
+// addDoubts adds why the document may not show which brokers run, or what they have.
+func (v *Verdict) addDoubts(doc *snapshot.Document) {
+	if v.addMissing(doc.MissingState()); doc.Doubt != "" {
 		v.Reasons = append(v.Reasons, Reason{Text: doc.Doubt})
 	}
 	if doc.Torn {
 		v.Reasons = append(v.Reasons, Reason{Text: "brokers registered or went offline while the snapshot was taken: run the command again"})
 	}
-	v.addOfflineNote(doc, others)
-	v.addJobNotes(doc)
+}
+
+func (v *Verdict) addMissing(all []snapshot.Missing) {
+	for _, m := range all {
+		v.Reasons = append(v.Reasons, Reason{Text: m.Text(), First: m.First})
+	}
+}
+
+// addController adds another broker that is the controller and may not work. The simulation has counted on its elections.
+func (v *Verdict) addController(doc *snapshot.Document) {
+	for _, b := range doc.Brokers {
+		if doc.IsController(b.ID) && !v.stops(b.ID) && !b.State().May(brokerstate.BeTrusted) {
+			v.Reasons = append(v.Reasons,
+				Reason{Text: fmt.Sprintf("the controller, broker %d, %s", b.ID, whyOffline(doc, b.ID)), First: firstStep(doc, b.ID)})
+		}
+	}
 }
 
 // addObstacles adds why the brokers might not be able to return. No flag accepts that.

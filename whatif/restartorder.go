@@ -105,6 +105,12 @@ func RestartOrder(doc *snapshot.Document, atOnce int) *Order {
 // obstacles returns why no broker should be restarted now.
 func obstacles(doc *snapshot.Document, hosted map[int32][]hostedPartition) []string {
 	out := slices.Clone(doc.Obstacles)
+	for _, m := range append(doc.MissingState(), doc.MissingMinISR(func(*snapshot.Partition) bool { return true })...) {
+		out = append(out, fmt.Sprintf("It is unknown %s: %s.", m.What, m.Why))
+	}
+	if doc.Unread != "" {
+		out = append(out, "The topics' min.insync.replicas cannot be read: "+doc.Unread+".")
+	}
 	for _, b := range doc.Brokers {
 		switch {
 		case len(doc.Obstacles) > 0: // they explain the rest

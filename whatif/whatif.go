@@ -101,6 +101,9 @@ type Result struct {
 
 // Fail simulates the simultaneous failure of brokers.
 func Fail(doc *snapshot.Document, failed []int32, opts Options) (*Result, error) {
+	if err := doc.CheckPredictable(); err != nil {
+		return nil, err
+	}
 	if err := checkBrokerIDs(doc, failed); err != nil {
 		return nil, err
 	}

@@ -247,7 +247,7 @@ func TestFromAddress(t *testing.T) {
 	t.Parallel()
 	s := newAddressSite(t, false)
 	s.everyCommandAnswers()
-	s.ask("status").want(t, 0, "All is well", "and 3 of 3 brokers. One look shows no traffic")
+	s.ask("status").want(t, 0, "All is well", "and 3 of 3 brokers.\n")
 	if !s.status().LogDirsWork {
 		t.Error("the log directories count as unknown")
 	}
@@ -274,7 +274,7 @@ func TestFromAddress(t *testing.T) {
 	s.command("load --config", s.settings()).want(t, 5, "no running Baton answers", "without a Baton, set --zookeeper")
 
 	s.denies.Store(true)
-	s.command("status --bootstrap-server", s.seed()).want(t, 5, "lacks DescribeConfigs", "--command-config", "Add --zookeeper")
+	s.command("status --bootstrap-server", s.seed()).want(t, 0, "Unknown. ", "lacks DescribeConfigs", "Add --zookeeper")
 	s.ask("load").want(t, 0, "lacks Describe on the cluster", "min.insync.replicas=1 is assumed")
 	s.ask("config init").want(t, 0, "\nbroker.config=<path>\n")
 	s.denies.Store(false)
@@ -402,7 +402,8 @@ func TestAddressesWithoutAnAnswer(t *testing.T) {
 		}
 	}
 	for _, keys := range [][]kmsg.Key{{kmsg.DescribeQuorum}, {kmsg.Metadata, kmsg.DescribeConfigs}} {
-		kraft(ask("--bootstrap-server", scriptedBroker(t, keys, describing("process.roles", "broker")).String()))
+		broker := scriptedBroker(t, keys, describing("process.roles", "broker"))
+		kraft(command(t, withConnections, "snapshot", "--bootstrap-server", broker.String()))
 	}
 
 	zooKeeper := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})
@@ -519,7 +520,7 @@ func TestReferenceInTheBrokersZooKeeperAddress(t *testing.T) {
 	}
 	broker := scriptedBroker(t, zooKeeperBrokerKeys, describing("zookeeper.connect", zooKeeper+"/${env:PASSWORD}"))
 	withSecret := func(a *app) { withConnections(a); a.environ = append(a.environ, "PASSWORD=hunter2") }
-	r := command(t, withSecret, "status", "--bootstrap-server", broker.String(), "--config", file)
+	r := command(t, withSecret, "snapshot", "--bootstrap-server", broker.String(), "--config", file)
 	if r.want(t, 5, "Add --zookeeper"); strings.Contains(r.out+r.errs, "hunter2") {
 		t.Errorf("%+v", r)
 	}

@@ -45,7 +45,7 @@ type app struct {
 
 	demo      *dev.Files       // not nil: the command is for this demo
 	cluster   *address.Cluster // not nil: the command reads the cluster itself, and asks no Baton
-	lastNotes string           // what the command has last said about its look at that cluster
+	notes     []string         // what the command has last said about its look at that cluster
 	flags     flags
 	variables map[string]bool // flags that were set from the environment
 	started   bool            // the command line is valid: later errors are not usage errors
@@ -86,9 +86,8 @@ func (a *app) main(ctx context.Context, args []string) int {
 	}
 	var code exitError
 	switch {
-	case err == nil:
-		return 0
-	case errors.As(err, &code):
+	case err == nil, errors.As(err, &code):
+		a.noteSources()
 		return int(code)
 	case !a.started:
 		a.stderrf("%s: %v\nTry '%s --help'.", a.name, err, cmd.CommandPath())

@@ -132,7 +132,7 @@ func (a *app) handbackCommand() *cobra.Command {
 		example: "  controller handback --reason 'end of the trial'\n  controller handback --yes",
 		plan: func(st admin.Status, _ []string) (string, error) {
 			const hold = "\n      /baton/hold is set: no Baton claims the controller role until `controller takeover`."
-			if st.Holder != nil && st.Holder.Kind == admin.HolderBroker {
+			if st.Holder != nil && (st.Holder.Kind == admin.HolderBroker || st.Holder.Kind == admin.HolderKRaft) {
 				return fmt.Sprintf("Plan: %s stays the active controller.", activeController(st)) + hold + interrupted(st), nil
 			}
 			return fmt.Sprintf("Plan: a broker becomes the active controller. Active controller now: %s.", activeController(st)) + hold + unfinished(st) +

@@ -53,7 +53,7 @@ func (a *app) explain(ctx context.Context, w io.Writer, file, name string, numbe
 	if number >= 0 {
 		candidates = []string{name}
 	}
-	d, err := a.readSnapshot(ctx, file, candidates...)
+	d, err := a.readZnodes(ctx, file, nil, candidates...)
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,10 @@ func (a *app) explain(ctx context.Context, w io.Writer, file, name string, numbe
 
 // explainOffline explains the offline partitions.
 func (a *app) explainOffline(ctx context.Context, w io.Writer, file string) error {
-	d, err := a.readSnapshot(ctx, file)
+	d, err := a.readZnodes(ctx, file, nil)
+	if err == nil {
+		err = d.CheckPredictable()
+	}
 	if err != nil {
 		return err
 	}

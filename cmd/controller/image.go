@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/cmd/controller/internal/address"
 	"baton/internal/base/phrase"
 	"baton/snapshot"
 )
@@ -34,6 +35,28 @@ func (a *app) readSnapshotFor(ctx context.Context, file string, stopping []int32
 	return a.readSnapshotWith(file, func() (*snapshot.Document, error) { return a.takeSnapshotFor(ctx, stopping) })
 }
 
+// readZnodes is readSnapshot for a command that the brokers alone cannot answer. With stopping, it is readSnapshotFor.
+func (a *app) readZnodes(ctx context.Context, file string, stopping []int32, topics ...string) (*snapshot.Document, error) {
+	return a.readSnapshotWith(file, func() (d *snapshot.Document, err error) {
+		switch {
+		case a.cluster != nil:
+			l, err := a.look(ctx, address.Znodes, topics...)
+			if err != nil {
+				return nil, err
+			}
+			return l.Document, nil
+		case stopping != nil:
+			d, err = a.takeSnapshotFor(ctx, stopping)
+		default:
+			d, err = a.takeSnapshot(ctx, topics...)
+		}
+		if err == nil && d.BrokersOnly != "" {
+			return nil, address.ErrKRaft
+		}
+		return d, err
+	})
+}
+
 func (a *app) readSnapshotWith(file string, take func() (*snapshot.Document, error)) (*snapshot.Document, error) {
 	switch file {
 	case "":
@@ -53,6 +76,7 @@ func (a *app) readSnapshotWith(file string, take func() (*snapshot.Document, err
 	}
 	a.warning("", d.Doubt)
 	a.warning("", d.Unread)
+	a.warnOfMissing(d.MissingState())
 	if d.Torn {
 		a.warning("", "brokers registered or went offline while the snapshot was taken")
 	}
@@ -66,7 +90,7 @@ func (a *app) takeSnapshot(ctx context.Context, topics ...string) (*snapshot.Doc
 			return cl.Snapshot(ctx, topics...)
 		})
 	}
-	l, err := a.look(ctx, topics...)
+	l, err := a.look(ctx, address.State, topics...)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +126,7 @@ func (a *app) snapshotCommand() *cobra.Command {
 			"can read the output; docs/reference/snapshot.md describes its format. -o table prints a summary. Changes nothing.\n\n" + exitCodes,
 		Example: "  controller snapshot > cluster.json\n  controller snapshot orders payments -o yaml\n  controller snapshot -o table",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := a.readSnapshot(cmd.Context(), "", args...)
+			d, err := a.readZnodes(cmd.Context(), "", nil, args...)
 			if err != nil {
 				return err
 			}

@@ -147,6 +147,7 @@ func (a *app) askPartitions(ctx context.Context, states []snapshot.PartitionStat
 	}
 	a.warning("", l.Doubt)
 	a.warning("cannot read the topics' min.insync.replicas, so the default applies to all: ", l.Unread)
+	a.warnOfMissing(l.Missing)
 	return l, nil
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"baton/admin"
 	"baton/check"
+	"baton/cmd/controller/internal/address"
 	"baton/explain"
 	"baton/explain/problems"
 	"baton/internal/base/phrase"
@@ -68,7 +69,7 @@ func (a *app) statusCommand() *cobra.Command {
 
 func (a *app) status(ctx context.Context) (admin.Status, error) {
 	if a.cluster != nil {
-		l, err := a.look(ctx)
+		l, err := a.look(ctx, address.Monitoring)
 		if err != nil {
 			return admin.Status{}, err
 		}
@@ -138,7 +139,9 @@ func statusTable(w io.Writer, st admin.Status) {
 	st.Counts = statusCounts(st)
 	columns(w, func(line func(...any)) {
 		line("Active controller:", activeControllerLine(st))
-		line("Controller epoch:", st.Epoch)
+		if st.Source != admin.SourceBrokers {
+			line("Controller epoch:", st.Epoch)
+		}
 		if st.Hold != nil {
 			line("Hold:", fmt.Sprintf("set by %s at %s: %s", st.Hold.Who, explain.Stamp(st.Hold.When), cmp.Or(st.Hold.Why, "no reason given")))
 		}
@@ -169,7 +172,9 @@ func statusTable(w io.Writer, st admin.Status) {
 		for _, l := range st.LimitedListeners {
 			line("Listener "+l.Name+":", fmt.Sprintf("%s cannot reach this Baton as the controller: %s", l.Clients, l.Reason))
 		}
-		line("ZooKeeper:", zooKeeperLine(st.ZooKeeper))
+		if st.Source != admin.SourceBrokers || st.Instance.Role != "" {
+			line("ZooKeeper:", zooKeeperLine(st.ZooKeeper))
+		}
 		if st.SourceWhy != "" {
 			line("Source:", sourceLine(st))
 		}
@@ -186,7 +191,9 @@ func statusTable(w io.Writer, st admin.Status) {
 		}
 		drainedLines(line, st)
 		forgottenLines(line, st)
-		line("Invalid znodes:", orUnknown(st, len(st.BadZnodes)))
+		if st.Source != admin.SourceBrokers {
+			line("Invalid znodes:", orUnknown(st, len(st.BadZnodes)))
+		}
 		workLines(line, st)
 		jobLines(line, st.Job)
 		reassignmentLines(line, st.Operations)
@@ -242,6 +249,9 @@ func orUnknown(st admin.Status, value any) any {
 func sourceLine(st admin.Status) string {
 	if st.Source == admin.SourceZooKeeper {
 		return "ZooKeeper, because " + printable(st.SourceWhy)
+	}
+	if st.Source == admin.SourceBrokers {
+		return "the brokers, because " + printable(st.SourceWhy)
 	}
 	return "none, because " + printable(st.SourceWhy)
 }
@@ -305,11 +315,14 @@ func brokers(w io.Writer, st admin.Status) {
 		}
 		line(append(head, "ENDPOINTS")...)
 		for _, b := range st.Brokers {
-			row := []any{b.ID, b.Epoch, cmp.Or(b.Rack, "-")}
+			row, online := []any{b.ID, b.Epoch, cmp.Or(b.Rack, "-")}, "registered"
+			if st.Source == admin.SourceBrokers {
+				row[1], online = "-", "online"
+			}
 			if active {
 				row = append(row, brokerState(b), b.Told, b.Untold)
 			} else if len(st.OfflineBrokers) > 0 {
-				row = append(row, "registered")
+				row = append(row, online)
 			}
 			line(append(row, list(b.Endpoints))...)
 		}
@@ -369,6 +382,9 @@ func offlinePartitions(st admin.Status) string {
 	if more := st.Counts.Offline - len(names); more > 0 {
 		text += fmt.Sprintf(", and %d more", more)
 	}
+	if st.Source == admin.SourceBrokers {
+		return text + " -> controller partitions"
+	}
 	return text + " -> controller explain --offline"
 }
 
@@ -379,6 +395,14 @@ func activeControllerLine(st admin.Status) string {
 		return "unknown: this Baton is not connected to ZooKeeper"
 	case h == nil:
 		return "none"
+	case h.Kind == admin.HolderKRaft && h.ID < 0:
+		return "a KRaft controller"
+	case h.Kind == admin.HolderKRaft:
+		return fmt.Sprintf("KRaft controller %d%s", h.ID, since(h.Since))
+	case h.Kind == admin.HolderBaton && st.Source == admin.SourceBrokers:
+		return fmt.Sprint("Baton ", h.ID)
+	case h.Kind == admin.HolderUnknown && st.Source == admin.SourceBrokers:
+		return "unknown"
 	case h.Kind == admin.HolderUnknown:
 		return "unknown: /controller is invalid"
 	case h.Kind == admin.HolderBaton:

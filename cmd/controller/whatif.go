@@ -38,7 +38,7 @@ func (a *app) whatifCommand() *cobra.Command {
 			if len(failed) == 0 {
 				return admin.Usage("missing --fail: expected the ids of the brokers that fail")
 			}
-			d, err := a.readSnapshotFor(cmd.Context(), file, failed)
+			d, err := a.readZnodes(cmd.Context(), file, failed)
 			if err != nil {
 				return err
 			}

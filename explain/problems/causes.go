@@ -165,7 +165,7 @@ func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Heal
 
 // helpers returns the replicas whose return can help a partition.
 func (s *scan) helpers(p *snapshot.Partition, h partition.Health) []int32 {
-	if !h.Offline || p.New || s.needsOtherReplica(p) || comparing(p) && !slices.ContainsFunc(p.ISR, s.mayStart) {
+	if !h.Offline || p.New || len(p.ISR) == 0 || s.needsOtherReplica(p) || comparing(p) && !slices.ContainsFunc(p.ISR, s.mayStart) {
 		return p.Replicas
 	}
 	return p.ISR
@@ -175,7 +175,7 @@ func comparing(p *snapshot.Partition) bool { return p.Rescue != nil && p.Rescue.
 
 func (s *scan) silentFor(id int32) time.Duration {
 	if since := s.f.Brokers[id].Silent; !since.IsZero() && !s.isDown(id) {
-		if c := s.f.Control; c != nil && c.FromAddress {
+		if c := s.f.Control; c != nil && c.FromAddress || s.d.BrokersOnly != "" {
 			return changePatience // one look cannot wait and see, and the silence may have lasted for hours
 		}
 		return s.f.Now.Sub(since)
@@ -298,7 +298,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 	}
 	c.Details = append(c.Details, dm.lastCopies.details()...)
 	s.announceRepair(&c, o)
-	if c.Impact == ClientErrors && c.Title != worst && o.kind != brokerStalled {
+	if c.Impact == ClientErrors && c.Title != worst && c.summary == "" && o.kind != brokerStalled {
 		worst = c.worst()
 		if c.summary = c.Title + ", and " + worst + "."; len(c.summary) > maxSummary {
 			c.summary = worst + "."
@@ -347,8 +347,8 @@ func (s *scan) silentBroker(c *Cause, id int32) {
 	if b.Pending > 0 {
 		c.Details = append(c.Details, "It is registered, but has not confirmed the state of "+phrase.Many(b.Pending, "partition")+".")
 	}
-	if s.load[id].Leaders > 0 && c.Impact == Unnoticed {
-		c.Impact = Unknown // whether it answers its clients
+	if (s.load[id].Leaders > 0 || s.writesAwait(id) || s.d.IsController(id)) && c.Impact == Unnoticed {
+		c.Impact = Unknown // whether it works for clients and other brokers
 	}
 	if b.Why != "" {
 		c.Details = append(c.Details, lastError(b.Why))
@@ -423,9 +423,6 @@ func (s *scan) uncleanElection(c *Cause, electable int) explain.Action {
 		which = phrase.Quote(c.Examples[0])
 	}
 	then := phrase.Many(electable, "partition") + verb(electable, " has", " have") + " an online replica that may lack records. This command shows how many would be lost, and asks before it elects"
-	if s.d.Controller.Watching {
-		then += ". It works only while a Baton is active"
-	}
 	return explain.Action{Do: "If the disks are lost, elect replicas that are not in sync", Then: then, Loses: true,
 		Command: "controller elect unclean " + which + " --candidate longest"}
 }

@@ -69,21 +69,13 @@ func (f *Facts) noControl() []Cause {
 		return []Cause{{Kind: unknownState, Impact: Unknown, Title: "The state of the cluster is unknown",
 			Details: []string{sentence(f.NoCluster)}, Steps: c.lookAgain()}}
 	}
+	if stuck := f.cannotElect(); stuck != nil {
+		return stuck
+	}
 	if idle := f.idleController(); idle != nil {
 		return idle
 	}
 	return f.doubts()
-}
-
-// unaskedBrokers keeps a verdict from ZooKeeper alone from saying that all is well: brokers stay registered for a while after they have
-// ended. Any problem that ZooKeeper does show says more.
-func (f *Facts) unaskedBrokers(known []Cause) []Cause {
-	if f.NoBrokerAnswers == "" || len(known) > 0 {
-		return known
-	}
-	return []Cause{{Kind: unknownState, Impact: Unknown, Title: "ZooKeeper shows no problem, but no broker could be asked",
-		Details: []string{sentence(shorten(f.NoBrokerAnswers, maxText))},
-		Steps:   step("Run this command from a host and with a login that the brokers accept", "", "")}}
 }
 
 func (c *Control) lookAgain() []explain.Action {
@@ -133,6 +125,13 @@ func (c *Control) offlineServers() []string {
 	return c.servers(func(s ZooKeeperServer) bool { return s.Offline })
 }
 
+// resolveName begins the step for unresolvedServers, of which nothing says that they have stopped.
+const resolveName = "Correct zookeeper.connect or DNS, because this host cannot resolve "
+
+func (c *Control) unresolvedServers() []string {
+	return c.servers(func(s ZooKeeperServer) bool { return s.Offline && s.NoName })
+}
+
 func (c *Control) silentServers() []string {
 	return c.servers(func(s ZooKeeperServer) bool { return s.Offline && s.Silent })
 }
@@ -162,6 +161,8 @@ func (c *Control) noZooKeeper() Cause {
 		}
 	case missing <= 0 || len(offline) == 0:
 		out.Steps = step("Read the logs of the ZooKeeper servers", "most of them run, but they serve no requests", "")
+	case len(c.unresolvedServers()) > 0:
+		out.Steps = step(resolveName+strings.Join(c.unresolvedServers(), ", "), "", "")
 	case len(offline) == 1:
 		out.Steps = step("Start ZooKeeper on "+offline[0], "", "")
 	default:
@@ -194,7 +195,9 @@ func (c *Control) weakEnsemble() (out []Cause) {
 				Steps: step(do+strings.Join(servers, ", "), then, "")})
 		}
 	}
-	add(offline, "does not respond", "do not respond", "Start ZooKeeper on ", "")
+	add(c.servers(func(s ZooKeeperServer) bool { return s.Offline && !s.NoName }), "does not respond", "do not respond",
+		"Start ZooKeeper on ", "")
+	add(c.unresolvedServers(), "has an unknown name", "have unknown names", resolveName, "")
 	add(idle, "runs, but serves no requests", "run, but serve no requests", "Read the log of ZooKeeper on ",
 		"it is not part of the quorum, usually because it cannot reach the other servers")
 	return out

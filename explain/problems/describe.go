@@ -135,7 +135,7 @@ func (s *scan) describeSpecial(g *Problem) {
 	}
 	e, err := explain.Partition(s.d, g.firstTopic.Name, g.first.Number)
 	if err != nil {
-		g.Cause, g.Solutions = err.Error(), []explain.Action{}
+		g.Cause, g.Solutions = sentence(err.Error()), []explain.Action{}
 		return
 	}
 	g.Cause = sentence(e.Summary)

@@ -22,6 +22,8 @@ type Facts struct {
 	NoCluster string
 	// NoBrokerAnswers is why a command without a Baton could ask none of the registered brokers.
 	NoBrokerAnswers string
+	// PersistentRole is set if /controller belongs to no session.
+	PersistentRole bool
 	// Healthy counts the partitions that Cluster leaves out, because nothing is wrong with them.
 	Healthy Healthy
 	Brokers map[int32]BrokerFacts

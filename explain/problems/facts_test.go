@@ -273,7 +273,7 @@ func TestSilentBrokers(t *testing.T) {
 		"other changes, briefly": {2, leaderPatience, BrokerFacts{Pending: 1}, NoImpact},
 		"other changes":          {2, changePatience, BrokerFacts{Pending: 1}, Unknown},
 		"a leader without news":  {2, changePatience, BrokerFacts{}, Unknown},
-		"a follower":             {3, changePatience, BrokerFacts{}, Unnoticed},
+		"a follower":             {3, changePatience, BrokerFacts{}, Unknown},
 	} {
 		f := shop()
 		c.facts.Silent, c.facts.Why = f.Now.Add(-c.silent), "the TLS handshake fails"

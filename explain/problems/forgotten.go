@@ -82,9 +82,6 @@ func (s *scan) forgetStep(id int32, offlinePartitions bool) explain.Action {
 	} else {
 		a.Then += ". If there are any, it needs --accept-data-loss"
 	}
-	if s.d.Controller.Watching {
-		a.Then += ". It works only while a Baton is active"
-	}
 	return a
 }
 

@@ -18,7 +18,7 @@ const idleAfter = 35 * time.Second
 // failed or returned.
 func (f *Facts) idleController() []Cause {
 	ctl, d := f.Control, f.Cluster
-	if d == nil || d.Doubt != "" || ctl.Active == "" || ctl.active() != nil || !d.Controller.Watching {
+	if d == nil || d.Doubt != "" || d.BrokersOnly != "" || ctl.Active == "" || ctl.active() != nil || !d.Controller.Watching {
 		return nil
 	}
 	changed := map[int32]time.Time{} // when each broker went offline or registered, if that is long enough ago
@@ -37,6 +37,9 @@ func (f *Facts) idleController() []Cause {
 	}
 	c := Cause{Kind: "controller-idle", Impact: NoRepair, Title: upper(ctl.Active) + " is the controller, but makes no decisions",
 		blocks: true, Steps: step("Give the role to Baton", "it makes the missing decisions at once", "controller takeover")}
+	if ctl.FromAddress && len(ctl.Batons) == 0 {
+		c.Steps = step("Delete /controller with zookeeper-shell", "then the brokers elect a controller, which reads the cluster again", "")
+	}
 	missing, example := 0, ""
 	for t, p := range d.AllPartitions() {
 		id, what := missingDecision(d, t, p, changed)

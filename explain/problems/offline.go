@@ -122,7 +122,7 @@ func (s *scan) need(t *snapshot.Topic, p *snapshot.Partition, h partition.Health
 	case !h.Offline:
 		failed := isr.Set(p.FailedDirs).Filter(isr.Set(p.Replicas).Has) // it also has replicas that were replaced
 		d.missing = max(1, s.d.NeededISR(t, p)-(len(p.Replicas)-len(d.brokers)-len(failed)))
-	case !p.New:
+	case !p.New && s.d.UnderBaton():
 		d.awaited = slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !s.mayHaveMore(p, id) })
 	}
 	s.key = fmt.Append(s.key[:0], d.missing, d.offline, d.awaited, d.forgotten)
@@ -180,15 +180,16 @@ func (s *scan) offlineBrokers(c *Cause) {
 	c.Start = s.startOrder()
 	c.Steps, c.Since = []explain.Action{s.start(c.Start[0])}, time.Time{}
 	c.restarts = true
-	stuck, inSync := 0, s.deadInSync
+	stuck, inSync := 0, false
 	for _, id := range s.down {
 		l := s.load[id]
 		if !l.Since.IsZero() && (c.Since.IsZero() || l.Since.Before(c.Since)) {
 			c.Since = l.Since
 		}
 		if l.State == Suspected && s.d.BrokerState(id).May(brokerstate.Work) {
-			stuck, inSync = stuck+l.Leaders, inSync || l.Replicas > 0
+			stuck += l.Leaders
 		}
+		inSync = inSync || (l.State == Suspected || !s.online[id]) && s.writesAwait(id)
 	}
 	first := s.load[s.down[0]]
 	switch n := len(s.down); {
@@ -207,7 +208,7 @@ func (s *scan) offlineBrokers(c *Cause) {
 		c.Title = fmt.Sprintf("%d of %d brokers are offline", n, len(s.load))
 	}
 	if len(c.Details) == 0 && slices.ContainsFunc(s.down, s.onlySessionEnded) {
-		c.Details = append(c.Details, "A broker whose process still runs is offline because it cannot reach ZooKeeper.")
+		c.Details = append(c.Details, "If the process of an offline broker still runs, check its connection to "+s.registry()+".")
 	}
 	switch {
 	case stuck > 0:
@@ -215,7 +216,14 @@ func (s *scan) offlineBrokers(c *Cause) {
 		c.Effects.Unconfirmed = stuck
 		c.Details = append(c.Details, "A leader that accepts no connections keeps "+phrase.Many(stuck, "partition")+" until its ZooKeeper session has expired.")
 	case inSync:
-		c.Details = append(c.Details, "Where it is still in the ISR, writes with acks=all wait until its ZooKeeper session has expired.")
+		if c.Impact == Unnoticed {
+			c.Impact, c.summary = ClientErrors, c.Title+", and writes with acks=all wait."
+		}
+		until := "the controller has removed it"
+		if slices.ContainsFunc(s.down, s.registered) {
+			until = "its ZooKeeper session has expired"
+		}
+		c.Details = append(c.Details, "Where it is still in the ISR, writes with acks=all wait until "+until+".")
 	case c.Impact == Unnoticed && s.allConfirmed():
 		c.summary = c.Title + ". All partitions accept writes."
 	}
@@ -226,6 +234,14 @@ func (s *scan) offlineBrokers(c *Cause) {
 	if c.Effects.Offline == 0 && s.replaces(s.down...) && advances(s.d.Job) {
 		c.Steps, c.restarts = []explain.Action{s.awaitJob(s.down...)}, false
 	}
+}
+
+// registry names what a broker has to reach to be online.
+func (s *scan) registry() string {
+	if s.d.Controller.Kind == snapshot.KRaftController {
+		return "the KRaft controllers"
+	}
+	return "ZooKeeper"
 }
 
 // notNeeded returns the step that comes before the start of the offline brokers, if no partition will need them: the repair of all their
@@ -259,8 +275,11 @@ func (s *scan) emptyBroker(c *Cause, l *Load) {
 	if c.Until = l.Since.Add(emptyFailed); a.InOrder {
 		c.Until, why = l.Since.Add(emptyStopped), "an hour after its controlled shutdown"
 	}
-	c.Details = append(c.Details, fmt.Sprintf("It has no replicas. If it was removed on purpose, run `controller forget-broker %d`. "+
-		"Otherwise this warning ends by itself at %s, %s.", l.ID, explain.Stamp(c.Until), why))
+	lead := "This"
+	if s.d.UnderBaton() {
+		lead = fmt.Sprintf("If it was removed on purpose, run `controller forget-broker %d`. Otherwise this", l.ID)
+	}
+	c.Details = append(c.Details, fmt.Sprintf("It has no replicas. %s warning ends by itself at %s, %s.", lead, explain.Stamp(c.Until), why))
 }
 
 // allConfirmed reports whether all online brokers know the state of the partitions.
@@ -293,6 +312,8 @@ func (s *scan) start(g Gain) explain.Action {
 		if g.Waiting > 0 {
 			a.Then += ". Start the other offline brokers, too: they may have more records, so the election of " +
 				phrase.Many(g.Waiting, "partition") + " waits for them for a limited time"
+		} else if !s.d.UnderBaton() && len(s.down) > 1 {
+			a.Then += ". Kafka's controller compares no logs, so it also elects a replica that has lost records"
 		}
 	case g.Writes > 0:
 		a.Then = "when it has caught up, " + phrase.Many(g.Writes, "partition") + verb(g.Writes, " accepts", " accept") + " all writes again"
@@ -303,7 +324,7 @@ func (s *scan) start(g Gain) explain.Action {
 			forgotten = append(forgotten, d.forgotten...)
 		}
 	}
-	if len(forgotten) > 0 {
+	if len(forgotten) > 0 && s.d.UnderBaton() {
 		if again := explain.ForgetAfterStart(slices.Min(forgotten)); a.Then == "" {
 			a.Then = again
 		} else {

@@ -127,7 +127,7 @@ func (r *Report) scan(f *Facts, limit int) *scan {
 	r.Counts = Counts{Partitions: f.Healthy.Partitions + d.PartitionCount(), Offline: c.Offline, UnderMinISR: c.UnderMinISR, RejectWrites: c.RejectWrites, UnderReplicated: c.UnderReplicated, NotPreferred: c.NotPreferred}
 	s := &scan{f: f, d: d, online: map[int32]bool{}, groups: map[string]*Problem{}, load: map[int32]*Load{}, damage: map[origin]*damage{}, demands: map[string]*demand{}}
 	s.failedDir, s.replaceable, s.notInJob = map[int32]bool{}, map[int32]bool{}, map[int32]bool{}
-	s.unplaced, s.placed = map[int32]int{}, map[int32]bool{}
+	s.unplaced, s.placed, s.inSync = map[int32]int{}, map[int32]bool{}, map[int32]bool{}
 	s.findBrokers()
 	for _, b := range d.Brokers {
 		s.online[b.ID] = b.State().May(brokerstate.Serve)
@@ -166,17 +166,16 @@ func doubts(d *snapshot.Document) []string {
 
 // scan groups the partitions of a document.
 type scan struct {
-	f      *Facts
-	d      *snapshot.Document
-	online map[int32]bool // registered brokers, and whether they accept connections
-	groups map[string]*Problem
-	load   map[int32]*Load
-	down   []int32 // brokers that are offline and not forgotten, have probably ended, or are shutting down; ascending
-	// deadInSync: a broker that has probably ended is in the ISR of a partition with a leader.
-	deadInSync bool
-	damage     map[origin]*damage
-	demands    map[string]*demand
-	key        []byte
+	f       *Facts
+	d       *snapshot.Document
+	online  map[int32]bool // registered brokers, and whether they accept connections
+	groups  map[string]*Problem
+	load    map[int32]*Load
+	down    []int32        // brokers that are offline and not forgotten, have probably ended, or are shutting down; ascending
+	inSync  map[int32]bool // brokers in the ISR of a partition with a leader; see writesAwait
+	damage  map[origin]*damage
+	demands map[string]*demand
+	key     []byte
 	// By broker: it has a replica in a failed directory; a partition with a leader has lost a replica on it; no job replaces that one.
 	failedDir, replaceable, notInJob map[int32]bool
 	repairing                        bool // the job is replacing a lost replica
@@ -189,7 +188,11 @@ type scan struct {
 
 func (s *scan) partition(t *snapshot.Topic, p *snapshot.Partition) {
 	h := s.d.Health(t, p)
-	s.deadInSync = s.deadInSync || !h.Offline && slices.ContainsFunc(p.ISR, func(id int32) bool { return !s.online[id] })
+	if !h.Offline {
+		for _, id := range p.ISR {
+			s.inSync[id] = true
+		}
+	}
 	if h.Offline || h.UnderMinISR || h.UnderReplicated {
 		s.blame(t, p, h)
 	}
@@ -206,6 +209,9 @@ func (s *scan) partition(t *snapshot.Topic, p *snapshot.Partition) {
 		s.add(NotPreferred, t, p)
 	}
 }
+
+// writesAwait reports whether any write with acks=all needs a broker.
+func (s *scan) writesAwait(id int32) bool { return s.inSync[id] || s.f.Healthy.Replicas[id] > 0 }
 
 func (s *scan) registered(id int32) bool {
 	_, ok := s.online[id]

@@ -225,8 +225,8 @@ func (f *Facts) repairStep(do, command string) []explain.Action {
 	switch {
 	case f.Searching:
 		return step("See whether the lost replicas can be replaced", "Baton has not finished its own proposal yet", command+" --dry-run")
-	case f.Cluster.Controller.Watching:
-		then = "this command only prints its proposal while no Baton is active"
+	case !f.Cluster.UnderBaton():
+		then = "this command only prints its proposal while no Baton is active. With -o kafka, that is a file for kafka-reassign-partitions"
 	case f.openJob() != nil:
 		then = "this command proposes a job that replaces the current one, and asks"
 	}

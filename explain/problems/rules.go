@@ -17,9 +17,10 @@ import (
 //
 //   - A step is advised only if Baton's own check of it passes. One that `can-stop` refuses says so, and follows those that are safe.
 //     One that loses records comes last.
+//   - A step that needs an active Baton or ZooKeeper appears only with them (knowledge.go).
 //   - Silence proves no failure, so the first step for it is to look from another host.
 //
-// The third rule is in Judge: all is well only without a cause, and each command that makes the cluster safer has one.
+// The last rule is in Judge: all is well only without a cause, and each command that makes the cluster safer has one.
 
 // review applies the rules. causes are in their final order.
 func (f *Facts) review(r *Report, causes []Cause) {
@@ -29,6 +30,9 @@ func (f *Facts) review(r *Report, causes []Cause) {
 		c := &causes[i]
 		f.doubtSilence(c)
 		f.dropImpossible(c)
+		if c.Steps = f.fitSteps(c.Steps); len(c.Steps) == 0 {
+			c.Steps = f.beforeAnyStep()
+		}
 		f.awaitNoStuckJob(c)
 		if i < maxCauses { // the report leaves out the others
 			c.Details = append(c.Details, check.review(c)...)
@@ -38,7 +42,7 @@ func (f *Facts) review(r *Report, causes []Cause) {
 		}
 	}
 	for i := range r.Problems {
-		solved := Cause{Steps: r.Problems[i].Solutions}
+		solved := Cause{Steps: f.fitSteps(r.Problems[i].Solutions)}
 		check.review(&solved)
 		r.Problems[i].Solutions = solved.Steps
 	}

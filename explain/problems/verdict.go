@@ -110,7 +110,7 @@ func Judge(f *Facts, limit int) Report {
 	}
 	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.accessRisks(),
 		f.incompleteReplicas(), f.risks(causes), f.jobCauses(), f.leftThrottles(), f.unevenRacks())
-	causes = f.unaskedBrokers(causes)
+	causes = append(causes, f.missingKnowledge(causes)...)
 	r.Impact, r.Summary = NoImpact, r.wellSummary()
 	if len(causes) > 0 {
 		r.Impact = rankCauses(causes)

@@ -100,7 +100,8 @@ func TestVerdicts(t *testing.T) {
 				f.Cluster.Topics[1].Partitions[i].ISR = []int32{1, 2}
 			}
 		}, "Clients notice nothing: Broker 3 is offline. All partitions accept writes. Start broker 3 on kafka3 after 08:08:27 UTC, when its old ZooKeeper session has expired.", ""},
-		{"and it is still in ISRs", func(f *Facts) { f.Brokers[3] = BrokerFacts{Refuses: f.Now} }, "Clients notice nothing: Broker 3 is offline. Start broker 3 when", "acks=all wait"},
+		{"and it is still in ISRs", func(f *Facts) { f.Brokers[3] = BrokerFacts{Refuses: f.Now} },
+			"Clients get errors: Broker 3 is offline, and writes with acks=all wait. Start broker 3 when", "acks=all wait"},
 		{"and it still leads", func(f *Facts) { f.Brokers[2] = BrokerFacts{Refuses: f.Now} }, "Clients get errors: Broker 2 is offline, and 2 partitions have no confirmed leader.", ""},
 		{"a rack", func(f *Facts) { stop(f.Cluster, 1, 4) }, "Clients notice nothing: Rack r1 is offline. All partitions accept writes. Start broker 1 on kafka1 first.", "power"},
 		{"all brokers", func(f *Facts) { stop(f.Cluster, 1, 2, 3, 4) }, "Clients get errors: All 4 brokers are offline, and 3 partitions have no leader.", ""},

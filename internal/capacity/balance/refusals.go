@@ -51,6 +51,12 @@ func checkIdle(d *snapshot.Document, repairs bool) error {
 	if d.Migration != "" {
 		return refuse("a migration to KRaft has begun (%s): finish it or roll it back first", d.Migration)
 	}
+	if why := d.WhyNoElections(); why != "" {
+		return refuse("%s: run `controller finish-rollback` first", why)
+	}
+	if missing := d.MissingState(); len(missing) > 0 {
+		return refuse("%s; %s", missing[0].Text(), missing[0].First)
+	}
 	if j := d.OpenJob(); j != nil {
 		return AnotherJob(j.Head)
 	}

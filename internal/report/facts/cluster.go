@@ -6,6 +6,7 @@ import (
 	"baton/cluster"
 	"baton/explain/problems"
 	"baton/internal/model/job"
+	"baton/internal/report/brokerview"
 	"baton/partition"
 	"baton/planner"
 	"baton/snapshot"
@@ -19,6 +20,7 @@ type Cluster struct {
 	Records
 	Live *Live // nil unless the source is the active Baton
 
+	view     *brokerview.View // nil unless the brokers are the source
 	stored   *job.Job
 	skipped  []int              // indexes of its steps, which only the active Baton knows
 	heldUp   map[int]job.HeldUp // likewise

@@ -3,7 +3,6 @@ package facts
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -35,10 +34,12 @@ type Selection struct {
 	NoSession string        // why ZooKeeper is not asked at all
 }
 
-// Collect copies the image of the active controller, or else what ZooKeeper has, and adds what the image lacks.
+// Collect copies the image of the active controller, or else what ZooKeeper or the brokers have, and adds what the image lacks.
 func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err error) {
-	f := snapshot.Facts{Only: sel.Only, Name: s.Name, Doubt: cmp.Or(sel.NoSession, s.Doubt), Unread: sel.NoSession, Watching: s.Term == nil,
-		Claimed: s.Started, StrictMinISR: s.StrictMinISR, Lenient: s.Lenient, Migration: s.Role.Migration}
+	if s.fromBrokers() {
+		return s.collectFromBrokers(ctx, sel)
+	}
+	f, higherEpochs := s.newFacts(sel), 0
 	filter, trim := &healthFilter{}, func(*cluster.Image, *planner.TopicMemory) {}
 	if sel.Unhealthy {
 		filter = s.newHealthFilter(ctx, f.Doubt == "")
@@ -53,6 +54,7 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 		err = admin.Unreachable("this Baton is not the active controller, and %s", ErrNoSession)
 	default:
 		mem, c.Records, err = s.Read(ctx, sel.Only)
+		higherEpochs = s.higherEpochs(ctx, mem)
 		for i := range mem.Topics {
 			trim(mem.Image, &mem.Topics[i])
 		}
@@ -71,6 +73,8 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	s.addLoad(c.Document, !sel.Unhealthy)
 	switch {
 	case s.Term == nil:
+		holder := Holder(s.Role)
+		c.Controller.Kind, c.Controller.Holder, c.Controller.HigherEpochs = holder.Kind, holder.Holder, higherEpochs
 		err = s.addStoredJob(ctx, &c)
 	case !sel.Quick: // after the reads, so that their duration does not look like the silence of a broker
 		err = s.termError(s.Term.ViewMachine(ctx, func(m *planner.Machine) { s.addMachine(&c, m, sel.Live) }))
@@ -80,6 +84,20 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	c.SkipSteps(c.stored, c.skipped)
 	c.HoldUpSteps(c.stored, c.heldUp)
 	return c, err
+}
+
+func (s *Source) newFacts(sel Selection) snapshot.Facts {
+	return snapshot.Facts{Only: sel.Only, Name: s.Name, Doubt: cmp.Or(sel.NoSession, s.Doubt), Unread: sel.NoSession, Watching: s.Term == nil,
+		Claimed: s.Started, StrictMinISR: s.StrictMinISR, Lenient: s.Lenient, Migration: s.Role.Migration, Effective: s.effective}
+}
+
+// asWatched adds what a claim would have added to a cluster that was only read.
+func (s *Source) asWatched(read *planner.Claimed) *planner.Claimed {
+	read.ID, read.Fence, read.Settings = s.ID, epoch.Fence{Epoch: epoch.Controller(s.Role.Epoch)}, s.Settings
+	if !s.batonIsActive() {
+		read.Settings.Recovery = recovery.Policy{} // Kafka's controller has no such strategies
+	}
+	return read
 }
 
 // Read reads the cluster from the standby cache and from ZooKeeper.
@@ -93,11 +111,7 @@ func (s *Source) Read(ctx context.Context, only []string) (planner.Memory, Recor
 	if err != nil {
 		return planner.Memory{}, Records{}, admin.Unreachable("cannot read the cluster from ZooKeeper: %w", err)
 	}
-	read.ID, read.Fence, read.Settings = s.ID, epoch.Fence{Epoch: epoch.Controller(s.Role.Epoch)}, s.Settings
-	if !s.batonIsActive() {
-		read.Settings.Recovery = recovery.Policy{} // Kafka's controller has no such strategies
-	}
-	mem, bad := planner.Watched(read)
+	mem, bad := planner.Watched(s.asWatched(read))
 	if only == nil && s.OnInvalid != nil {
 		s.OnInvalid(bad)
 	}
@@ -166,8 +180,13 @@ func (s *Source) addSettings(ctx context.Context, sel Selection, mem planner.Mem
 	}
 	ctx, cancel := context.WithTimeout(ctx, sel.Wait)
 	defer cancel()
-	if err := addFacts(ctx, s.ZooKeeper, mem, f, sel); err != nil {
-		f.Unread = err.Error()
+	if s.ZooKeeper == nil {
+		f.Unread = ErrNoSession.Error()
+	} else if err := addFacts(ctx, s.ZooKeeper, mem, f, sel); err != nil {
+		f.Unread = "ZooKeeper: " + err.Error()
+	}
+	if s.isNamed(minISRKey) { // the operator has said what an unreadable default is
+		f.Defaults.Bad = ""
 	}
 }
 
@@ -178,10 +197,7 @@ func lacksInSync(t planner.TopicMemory) bool {
 }
 
 // addFacts reads the data that the machine does not have. The document lists what could not be read.
-func addFacts(ctx context.Context, s ZooKeeper, mem planner.Memory, f *snapshot.Facts, sel Selection) error {
-	if s == nil {
-		return ErrNoSession
-	}
+func addFacts(ctx context.Context, s settingsReader, mem planner.Memory, f *snapshot.Facts, sel Selection) error {
 	want := zkstore.FactsWanted{BrokerThrottles: !sel.Unhealthy && sel.Only == nil}
 	for i := range mem.Topics {
 		t := &mem.Topics[i]
@@ -200,7 +216,7 @@ func addFacts(ctx context.Context, s ZooKeeper, mem planner.Memory, f *snapshot.
 	}
 	read, err := s.ReadFacts(ctx, want)
 	if err != nil {
-		return fmt.Errorf("ZooKeeper: %w", err)
+		return err
 	}
 	f.Registered, f.Assigned, f.Defaults = read.Registered, read.Assigned, snapshot.Config(read.Defaults)
 	f.Config, f.Written = map[string]snapshot.Config{}, map[partition.ID]time.Time{}

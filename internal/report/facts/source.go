@@ -10,6 +10,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/model/job"
+	"baton/internal/report/brokerview"
 	"baton/partition"
 	"baton/planner"
 	"baton/snapshot"
@@ -37,6 +38,13 @@ type Source struct {
 	Started   time.Time
 	ReadWait  time.Duration // how long ZooKeeper may take for all topics
 
+	// Brokers is the source instead of ZooKeeper while a KRaft controller has the role, or if NoZooKeeper says why.
+	Brokers     func(context.Context) (*brokerview.View, error)
+	NoZooKeeper string
+	Logged      func() (topics []string, measured bool) // see brokerview.View.FindHidden; needed with Brokers
+	Named       func(setting string) bool               // whether an operator has set it for this command; may be nil
+	effective   snapshot.Config                         // see AddAnswers
+
 	// Only a running Baton has the rest.
 	Doubt         string // see snapshot.Document
 	Cached        bool   // the standby cache is complete
@@ -60,9 +68,14 @@ type SeenBroker struct {
 // ZooKeeper is a session, which may have a standby cache.
 type ZooKeeper interface {
 	ReadCluster(ctx context.Context, only []string) (*planner.Claimed, error)
+	settingsReader
+	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
+}
+
+// settingsReader is either source.
+type settingsReader interface {
 	ReadFacts(ctx context.Context, want zkstore.FactsWanted) (zkstore.Facts, error)
 	ReadClusterID(ctx context.Context) (string, error)
-	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
 }
 
 // Term is the active controller.

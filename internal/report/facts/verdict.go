@@ -3,7 +3,6 @@ package facts
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -22,7 +21,7 @@ import (
 func ForVerdict(c *config.Config, v zkstore.RoleView) problems.Facts {
 	ctl := &problems.Control{Self: c.InstanceName, SelfID: int32(c.NodeID), Held: v.Hold != nil, Batons: []problems.Baton{}}
 	if h := v.Controller; h != nil {
-		ctl.Active, ctl.Since = fmt.Sprint("broker ", h.BrokerID), h.Claimed
+		ctl.Active, ctl.Since = Holder(v).HolderName(), h.Claimed
 		if h.Baton != nil {
 			ctl.Active = h.Baton.Name
 		} else if v.Bad["/controller"] != "" {
@@ -30,6 +29,7 @@ func ForVerdict(c *config.Config, v zkstore.RoleView) problems.Facts {
 		}
 	}
 	f := problems.Facts{ClusterName: c.ClusterName, Brokers: map[int32]problems.BrokerFacts{}, Control: ctl}
+	f.PersistentRole = v.Controller != nil && v.Controller.Owner == 0
 	for _, path := range slices.Sorted(maps.Keys(v.Bad)) {
 		f.BadZnodes = append(f.BadZnodes, problems.BadZnode{Path: path, Reason: v.Bad[path]})
 	}
@@ -98,6 +98,9 @@ func (c *Cluster) AddTo(f *problems.Facts) {
 			b.Drained = time.UnixMilli(d.Since).UTC()
 			f.Brokers[d.ID] = b
 		}
+	}
+	if c.view != nil {
+		c.addView(f, c.view)
 	}
 	if c.Live == nil {
 		return

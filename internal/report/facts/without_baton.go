@@ -6,6 +6,7 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/explain/problems"
+	"baton/snapshot"
 	"baton/zkstore"
 )
 
@@ -18,9 +19,9 @@ func WithoutBaton(ctx context.Context, c *config.Config, role zkstore.RoleView, 
 			return f, err
 		}
 	}
-	ctl, h := f.Control, role.Controller
+	ctl, byBroker := f.Control, Holder(role).Kind == snapshot.BrokerController
 	ctl.Unasked, ctl.NoTakeover = unasked, !takenOver
-	ctl.ReplacedByBroker = takenOver && h != nil && h.Baton == nil && role.Hold == nil && len(role.Bad) == 0 && role.MigrationText() == ""
+	ctl.ReplacedByBroker = takenOver && byBroker && role.Hold == nil && len(role.Bad) == 0 && role.MigrationText() == ""
 	for _, m := range role.Members {
 		ctl.Batons = append(ctl.Batons, Baton(role, m, takenOver))
 	}

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"time"
 
 	"baton/admin"
@@ -14,6 +15,10 @@ import (
 func AddCluster(out *admin.Status, c *facts.Cluster) {
 	n, hosted := c.Counts(), c.Hosted()
 	out.Source, out.Brokers = admin.SourceZooKeeper, []admin.Broker{}
+	if c.BrokersOnly != "" {
+		out.Source, out.SourceWhy = admin.SourceBrokers, c.BrokersOnly
+		out.Holder, out.Migration = cmp.Or(out.Holder, holderOf(c.Controller)), cmp.Or(out.Migration, c.Migration)
+	}
 	out.Counts = &admin.Counts{Topics: len(c.Topics), Partitions: c.PartitionCount() + c.Healthy.Partitions,
 		Offline: n.Offline, UnderReplicated: n.UnderReplicated, UnderMinISR: n.UnderMinISR}
 	for _, b := range c.Registered {

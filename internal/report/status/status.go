@@ -2,12 +2,15 @@
 package status
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"baton/admin"
 	"baton/cluster"
+	"baton/internal/report/facts"
+	"baton/snapshot"
 	"baton/zkstore"
 )
 
@@ -27,12 +30,9 @@ func AddRole(out *admin.Status, v zkstore.RoleView) {
 		out.BadZnodes = append(out.BadZnodes, admin.BadZnode{Path: path, Reason: v.Bad[path]})
 	}
 	if c := v.Controller; c != nil {
-		out.Holder = &admin.Holder{ID: c.BrokerID, Kind: admin.HolderBroker, Since: c.Claimed}
-		if v.Bad["/controller"] != "" {
-			out.Holder.Kind = admin.HolderUnknown
-		}
-		if c.Baton != nil {
-			out.Holder.Kind, out.Holder.Instance = admin.HolderBaton, c.Baton.Name
+		out.Holder = holderOf(facts.Holder(v))
+		if out.Holder.Since = c.Claimed; c.Baton != nil {
+			out.Holder.Instance = c.Baton.Name
 		}
 	}
 	if v.Hold != nil {
@@ -45,6 +45,10 @@ func AddRole(out *admin.Status, v zkstore.RoleView) {
 		}
 		out.Members = append(out.Members, row)
 	}
+}
+
+func holderOf(c snapshot.Controller) *admin.Holder {
+	return &admin.Holder{ID: *cmp.Or(c.Holder, new(int32(-1))), Kind: cmp.Or(string(c.Kind), admin.HolderUnknown)}
 }
 
 // Broker returns the row of a registered broker.

@@ -22,6 +22,7 @@ const saveHostsEvery = 5 * time.Second
 type Host struct {
 	zkstore.Host
 	Offline time.Time // since when the broker is offline; zero: it is registered
+	Address string    // of its last registration, on the inter-broker listener; "" if it had none
 }
 
 // Hosts returns the host of each broker that this process has seen.
@@ -30,7 +31,7 @@ func (r *Registry) Hosts() map[int32]Host {
 	defer r.mu.Unlock()
 	out := make(map[int32]Host, len(r.table.all))
 	for id, b := range r.table.all {
-		out[id] = Host{b.host, b.offline}
+		out[id] = Host{b.host, b.offline, Address(b.last, r.Env.Config().InterBrokerListener)}
 	}
 	return out
 }

@@ -33,9 +33,10 @@ type broker struct {
 	registration *registration // nil while the broker is not registered
 	offline      time.Time     // since when it is missing in /brokers/ids; zero: it is not
 	host         zkstore.Host
-	settings     *settings    // nil if it has never replied
-	fetch        int16        // its highest version of Fetch; 0: unknown
-	served       epoch.Broker // the last registration to which this process has sent a request as the controller
+	last         cluster.Broker // its last registration
+	settings     *settings      // nil if it has never replied
+	fetch        int16          // its highest version of Fetch; 0: unknown
+	served       epoch.Broker   // the last registration to which this process has sent a request as the controller
 }
 
 // registration is what ends with a broker's znode.
@@ -98,6 +99,7 @@ func (t *table) update(registered []cluster.Broker, listener string, now time.Ti
 		r.Broker, r.asking, online[b.ID] = b, true, true
 		e, _ := b.Endpoint(listener)
 		known := t.of(b.ID)
+		known.last = b
 		known.registration, known.offline, known.host = r, time.Time{}, zkstore.Host{Name: e.Host, Rack: b.Rack}
 	}
 	for id, b := range t.all {

@@ -46,6 +46,8 @@ type Options struct {
 	Dial func(listener string) func(ctx context.Context, addr string) (net.Conn, error)
 	// Busy reports whether the controller is making a large change.
 	Busy func() bool
+	// Listed returns the brokers to ask instead of the registered ones, or nil. It may be nil itself.
+	Listed func(context.Context) []cluster.Broker
 }
 
 // Monitor is safe for concurrent use.
@@ -92,6 +94,9 @@ func (m *Monitor) Fill(d *snapshot.Document, complete bool) {
 	}
 }
 
+// Logged returns the topics of which brokers have logs, and whether that is known.
+func (m *Monitor) Logged() (topics []string, measured bool) { return m.history.Load().Logged() }
+
 // Run does the rounds until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
 	var s schedule
@@ -119,7 +124,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	}
 }
 
-// round asks all registered brokers. It returns when it ended, and the brokers that it has asked.
+// round asks all brokers. It returns when it ended, and the registrations at its start.
 func (m *Monitor) round(ctx context.Context) (time.Time, []cluster.Broker) {
 	latest := time.Now().Add(longestPause)
 	pause := func() {
@@ -129,18 +134,24 @@ func (m *Monitor) round(ctx context.Context) (time.Time, []cluster.Broker) {
 	pause()
 	defer close(*m.nextRound.Swap(new(make(chan struct{}))))
 	registered, listener := m.Brokers.Registered(), m.Env.Config().InterBrokerListener
-	answers := make([]usage.Answer, len(registered))
-	parallel.For(len(registered), asksAtOnce, func(i int) {
+	asked := registered
+	if m.Listed != nil {
+		if listed := m.Listed(ctx); listed != nil {
+			asked = listed
+		}
+	}
+	answers := make([]usage.Answer, len(asked))
+	parallel.For(len(asked), asksAtOnce, func(i int) {
 		pause()
-		answers[i] = logdirs.Ask(ctx, m.Dial(listener), registered[i].ID, brokers.Address(registered[i], listener))
+		answers[i] = logdirs.Ask(ctx, m.Dial(listener), asked[i].ID, brokers.Address(asked[i], listener))
 	})
 	taken := time.Now()
 	pause() // the arithmetic takes a tenth of a second for 100,000 partitions
 	if ctx.Err() == nil {
 		before := m.history.Load()
 		next := before.Next(taken, answers)
-		m.logChanges(before, next, registered)
-		m.publish(next, registered)
+		m.logChanges(before, next, asked)
+		m.publish(next, asked)
 	}
 	return taken, registered
 }

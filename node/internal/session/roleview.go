@@ -53,6 +53,8 @@ func Holder(v zkstore.RoleView) string {
 		return "/controller is invalid"
 	case c.Baton != nil:
 		return fmt.Sprintf("Baton %d (%s)", c.BrokerID, c.Baton.Name)
+	case c.KRaftEpoch > 0:
+		return fmt.Sprintf("KRaft controller %d", c.BrokerID)
 	default:
 		return fmt.Sprintf("broker %d", c.BrokerID)
 	}

@@ -21,7 +21,7 @@ func (vw *View) source(st role.State) *facts.Source {
 	s := &facts.Source{ZooKeeper: st.Session, Role: st.View, ID: vw.Env.ID(), Name: vw.Env.Config().InstanceName,
 		Settings: vw.Brokers.PlannerSettings(), Started: vw.started, ReadWait: facts.Wait, Seen: map[int32]facts.SeenBroker{},
 		HighestMinISR: vw.recentMinISR, SessionLength: vw.sessionLength, AddLoad: vw.Load.Fill, OnInvalid: vw.publishBad,
-		LastJob: &vw.lastJob}
+		LastJob: &vw.lastJob, Brokers: vw.askBrokers, Logged: vw.Load.Logged}
 	if st.Term != nil {
 		s.Term = st.Term
 	} else if st.Session != nil {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"net"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"baton/explain/problems"
 	"baton/internal/base/cached"
 	"baton/internal/model/job"
+	"baton/internal/report/brokerview"
 	"baton/node/internal/brokers"
 	"baton/node/internal/load"
 	"baton/node/internal/process"
@@ -56,13 +58,19 @@ type View struct {
 	badZnodes     *cached.Value[struct{}] // its read sets metrics
 	remedies      *cached.Value[remedies]
 	objections    *cached.Value[map[int32]string]
-	turn          chan struct{}           // see TakeTurn
-	lastJob       atomic.Pointer[job.Job] // as it was last read from ZooKeeper
+	turn          chan struct{} // see TakeTurn
+	asker         brokerview.Reader
+	listed        atomic.Pointer[[]string] // the addresses in the brokers' last list
+	lastJob       atomic.Pointer[job.Job]  // as it was last read from ZooKeeper
 }
 
 // New returns a view that has read nothing yet.
 func New(o Options) *View {
 	vw := &View{Options: o, started: time.Now(), turn: make(chan struct{}, 1)}
+	vw.asker.Listener = o.Env.Config().InterBrokerListener
+	vw.asker.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		return o.Load.Dial(vw.asker.Listener)(ctx, addr)
+	}
 	vw.online = fromSession(vw, listAge, vw.readBrokers)
 	vw.clusterID = fromSession(vw, math.MaxInt64, vw.readClusterID) // it never changes
 	vw.features = fromSession(vw, listAge, vw.readFeatures)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -20,7 +19,6 @@ import (
 	"baton/internal/report/facts"
 	"baton/internal/report/logdirs"
 	"baton/topicconfig"
-	"baton/wire"
 	"baton/zkstore"
 )
 
@@ -169,36 +167,24 @@ func (c *Cluster) askSizes(ctx context.Context, bs brokers) *usage.History {
 }
 
 const (
-	minISRKey  = "min.insync.replicas"
-	uncleanKey = "unclean.leader.election.enable"
-	deleteKey  = "delete.topic.enable"
+	minISRKey = "min.insync.replicas"
+	deleteKey = "delete.topic.enable"
 )
 
-// addSettings gives a source the brokers' settings, unless the operator has named others. If brokers differ, the highest
-// min.insync.replicas counts, because each of them may lead. The other settings are the controller's.
+// addSettings gives a source the brokers' settings, unless the operator has named others.
 func (bs brokers) addSettings(s *facts.Source, c *config.Config) {
 	s.Settings.MinISR, s.Settings.UncleanElection, s.Settings.DeleteTopics = int32(c.MinInsyncReplicas), c.UncleanLeaderElection, c.DeleteTopic
-	if b := bs.controller(s.Role.Controller); b != nil {
-		for key, setting := range map[string]*bool{uncleanKey: &s.Settings.UncleanElection, deleteKey: &s.Settings.DeleteTopics} {
-			if value, ok := b.Configs[key]; ok && !c.Given(key) {
-				*setting = strings.EqualFold(value, "true")
-			}
-		}
+	if b := bs.controller(s.Role.Controller); b != nil && b.Configs[deleteKey] != "" && !c.Given(deleteKey) {
+		s.Settings.DeleteTopics = strings.EqualFold(b.Configs[deleteKey], "true")
 	}
-	protocol := config.LatestIBP
+	protocol, answers := config.LatestIBP, []facts.Answer{}
 	for _, b := range bs {
-		if n, err := strconv.ParseInt(b.Configs[minISRKey], 10, 32); err == nil && !c.Given(minISRKey) {
-			s.Settings.MinISR = max(s.Settings.MinISR, int32(n))
-		}
 		if v, err := config.ParseIBP(b.Configs["inter.broker.protocol.version"]); err == nil {
 			protocol = min(protocol, v)
 		}
-		if fetch := b.APIs[kmsg.Fetch.Int16()].Max; wire.StrictMinISR(fetch) {
-			s.StrictMinISR = true
-		} else if fetch > 0 {
-			s.Lenient = append(s.Lenient, b.ID)
-		}
+		answers = append(answers, facts.Answer{ID: b.ID, Fetch: b.APIs[kmsg.Fetch.Int16()].Max, Settings: b.Configs})
 	}
+	s.AddAnswers(answers, facts.Holder(s.Role))
 	s.Settings.LeaderRecovery = protocol.LeaderRecovery()
 	s.Settings.Inherited.Release, _ = topicconfig.ReleaseOf(protocol.String()) // the text of a protocol version is valid
 }

@@ -21,6 +21,7 @@ import (
 	"baton/config"
 	"baton/internal/base/phrase"
 	"baton/internal/capacity/usage"
+	"baton/internal/report/brokerview"
 	"baton/zkstore"
 )
 
@@ -46,6 +47,7 @@ type Cluster struct {
 	id       string // of the cluster; "" if it is not known
 	listener string // over which brokers have answered
 	history  *usage.History
+	asker    *brokerview.Reader
 }
 
 // New returns a cluster that connects when it is first read.

@@ -2,6 +2,7 @@ package address
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -26,7 +27,7 @@ const readWait = time.Hour
 // Look is the cluster at one time.
 type Look struct {
 	facts.Cluster
-	// Notes say what the look could not find out, and which flag helps. The last one says what no look can know.
+	// Notes say what the look could not find out, and which flag helps. The last one says what was read.
 	Notes []string
 	// NoSettings is why no broker has shown its settings, "" if one has.
 	NoSettings string
@@ -38,18 +39,43 @@ type Look struct {
 	status  admin.Status
 }
 
-// Look reads some topics, or all if only is empty.
+// Purpose says whether the brokers may answer instead of ZooKeeper.
+type Purpose int
+
+// The purposes.
+const (
+	Znodes     Purpose = iota // they may not
+	State                     // they may
+	Monitoring                // they may, but the command can be repeated for hours, so it must not block brokers that lack ZooKeeper
+)
+
+// Look is Read from ZooKeeper.
 func (c *Cluster) Look(ctx context.Context, only []string) (*Look, error) {
+	return c.Read(ctx, only, Znodes)
+}
+
+// Read reads some topics, or all if only is empty.
+func (c *Cluster) Read(ctx context.Context, only []string, p Purpose) (*Look, error) {
 	defer c.Progress("")
 	if len(only) == 0 {
 		only = nil
 	}
-	l, err := c.begin(ctx)
+	role, err := c.readRole(ctx)
+	switch failed, brokersAnswer := errors.AsType[*NoZooKeeperError](err); {
+	case brokersAnswer:
+		return c.withoutZooKeeper(ctx, only, p, failed)
+	case err != nil:
+		return nil, err
+	case facts.UnderKRaft(role):
+		return c.underKRaft(ctx, only, p, role)
+	}
+	return c.fromZooKeeper(ctx, only, role)
+}
+
+func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, role zkstore.RoleView) (*Look, error) {
+	l, err := c.begin(ctx, role)
 	if err != nil {
 		return nil, err
-	}
-	if l.role.Phase() == zkstore.Migrated && len(l.brokers) == 0 { // ZooKeeper has at most an old copy
-		return nil, kraftError(c.zooKeeper())
 	}
 	c.Progress("reading the topics, and the sizes of their logs")
 	var servers []admin.ZooKeeperServer
@@ -59,13 +85,8 @@ func (c *Cluster) Look(ctx context.Context, only []string) (*Look, error) {
 	defer cancel()
 	asking.Go(func() { c.history = c.askSizes(ctx, l.brokers) })
 	asking.Go(func() { servers = check.AskEnsemble(ctx, c.config, c.reader) })
-	source := facts.Source{ZooKeeper: c.session, Role: l.role, ID: int32(c.config.NodeID), Started: time.Now(), ReadWait: readWait,
-		AddLoad: func(d *snapshot.Document, _ bool) {
-			asking.Wait()
-			c.history.FillBrokers(d, c.config.DiskCapacity)
-			c.history.FillPartitions(d)
-		}}
-	l.brokers.addSettings(&source, c.config)
+	source := c.newSource(l, asking.Wait)
+	source.ZooKeeper = c.session
 	if l.Cluster, err = source.Collect(ctx, facts.Selection{Only: only, Wait: readWait}); err != nil {
 		return nil, c.readError(err)
 	}
@@ -74,35 +95,57 @@ func (c *Cluster) Look(ctx context.Context, only []string) (*Look, error) {
 	}
 	server, timeout := c.reader.Session()
 	l.status = status.WithoutBaton(server, timeout, servers)
-	l.complete()
+	c.complete(l)
 	if c.session.HidesBrokerConfigs(ctx) {
 		l.Notes = []string{"ZooKeeper hides /config/brokers, so the throttles and the dynamic defaults of brokers are unknown: " + withLogin}
 	}
-	l.Notes = slices.Concat(l.gaps(), l.Notes, []string{c.limits(l)})
+	l.Notes = slices.Concat(l.gaps(), l.Notes, []string{l.sources()})
 	return l, nil
 }
 
-// begin reads the role, and asks the brokers for their settings.
-func (c *Cluster) begin(ctx context.Context) (l *Look, err error) {
-	if err := c.connect(ctx); err != nil {
-		return nil, err
+// newSource returns the source for a look. c.history is read after awaitSizes.
+func (c *Cluster) newSource(l *Look, awaitSizes func()) *facts.Source {
+	s := &facts.Source{Role: l.role, ID: int32(c.config.NodeID), Started: time.Now(), ReadWait: readWait, Named: c.config.Given,
+		AddLoad: func(d *snapshot.Document, complete bool) {
+			awaitSizes()
+			if c.history.FillBrokers(d, c.config.DiskCapacity); complete {
+				c.history.FillPartitions(d)
+			} else {
+				c.history.FillSizes(d)
+			}
+		}}
+	l.brokers.addSettings(s, c.config)
+	return s
+}
+
+func (c *Cluster) readRole(ctx context.Context) (role zkstore.RoleView, err error) {
+	if err = c.connect(ctx); err != nil {
+		return role, err
 	}
-	l = &Look{config: c.config}
-	if l.role, err = c.session.ReadRole(ctx); err != nil {
-		return nil, c.readError(err)
+	if role, err = c.session.ReadRole(ctx); err != nil {
+		return role, c.readError(err)
 	}
+	return role, nil
+}
+
+// begin asks the registered brokers for their settings.
+func (c *Cluster) begin(ctx context.Context, role zkstore.RoleView) (l *Look, err error) {
+	l = &Look{config: c.config, role: role}
 	l.brokers, err = c.askBrokers(ctx)
 	l.NoSettings = c.whyNoSettings(l.brokers)
 	return l, err
 }
 
 // complete adds what a running Baton knows from its own connections, and removes the id with which the collector has worked.
-func (l *Look) complete() {
+func (c *Cluster) complete(l *Look) {
 	d, f := l.Document, &l.facts
 	d.Batons = slices.DeleteFunc(d.Batons, func(id int32) bool { return id == d.Controller.ID })
 	d.Controller.ID, d.Controller.FromAddress = -1, true
 	if !l.config.Given(minISRKey) {
 		d.Static.Assumed = l.NoSettings
+		if i := slices.IndexFunc(l.brokers, func(b check.Broker) bool { return b.Err == "" && !hasSettings(b) }); i >= 0 {
+			d.Static.Assumed = c.whyNoSettings(l.brokers[i : i+1]) // its value may be the highest
+		}
 	}
 	f.Now = time.Now()
 	f.Control.FromAddress, f.Control.Self, f.Control.SelfID = true, "", 0
@@ -112,17 +155,10 @@ func (l *Look) complete() {
 		f.NoBrokerAnswers = l.NoSettings
 	}
 	for _, b := range l.brokers {
-		known := problems.BrokerFacts{Rack: b.Rack}
-		if len(b.Endpoints) > 0 {
-			known.Host = b.Endpoints[0].Host
+		if b.Addr == "" || !someAnswer {
+			b.Err = ""
 		}
-		if b.Err != "" && b.Addr != "" && someAnswer {
-			known.Silent, known.Why, known.New = f.Now, b.Err, problems.Failure{Since: f.Now, Why: b.Err}
-		}
-		if info := d.Broker(b.ID); info != nil {
-			known.FailedDir = slices.ContainsFunc(info.LogDirs, func(dir snapshot.LogDir) bool { return dir.Error != "" })
-		}
-		f.Brokers[b.ID] = known
+		f.Brokers[b.ID] = l.Asked(b.Broker, b.Err)
 	}
 	l.AddTo(f)
 	problems.Annotate(f)
@@ -151,10 +187,14 @@ func (l *Look) gaps() (notes []string) {
 	return notes
 }
 
-// limits says what only a running Baton knows.
-func (c *Cluster) limits(l *Look) string {
-	text := fmt.Sprintf("read from ZooKeeper %s and %d of %s. One look shows no traffic, no history, no lost records, "+
-		"and no broker that stalls or shuts down", c.zooKeeper(), l.brokers.answered(), phrase.Many(len(l.brokers), "broker"))
+// askedBrokers says how many brokers have answered.
+func (l *Look) askedBrokers() string {
+	return fmt.Sprintf("%d of %s", l.brokers.answered(), phrase.Many(len(l.brokers)+len(l.Away), "broker"))
+}
+
+// sources says what was read, and which Baton knows more.
+func (l *Look) sources() string {
+	text := "read from ZooKeeper and " + l.askedBrokers()
 	for _, b := range l.facts.Control.Batons {
 		if b.Active {
 			text += phrase.Printable(fmt.Sprintf(". %s on %s is the controller, and knows more", phrase.Baton(b.ID, b.Name), b.Host))
@@ -190,7 +230,11 @@ func (l *Look) needsRepair() bool {
 // Check checks the cluster for a takeover, or with leave for a migration to KRaft. gaps are as in Look.Notes.
 func (c *Cluster) Check(ctx context.Context, leave bool) (_ check.Report, gaps []string, _ error) {
 	defer c.Progress("")
-	l, err := c.begin(ctx)
+	role, err := c.readRole(ctx)
+	if err != nil {
+		return check.Report{}, nil, err
+	}
+	l, err := c.begin(ctx, role)
 	if err != nil {
 		return check.Report{}, nil, err
 	}

@@ -1,0 +1,56 @@
+package facts
+
+import (
+	"context"
+
+	"baton/planner"
+	"baton/snapshot"
+	"baton/zkstore"
+)
+
+// Holder returns who has the role according to ZooKeeper. Only Kind and Holder are set, and neither if /controller is invalid.
+func Holder(v zkstore.RoleView) snapshot.Controller {
+	h, kind := v.Controller, snapshot.BrokerController
+	switch {
+	case h == nil:
+		return snapshot.Controller{Kind: snapshot.NoController}
+	case h.Baton != nil:
+		kind = snapshot.BatonController
+	case v.Bad["/controller"] != "":
+		return snapshot.Controller{}
+	case h.KRaftEpoch > 0:
+		kind = snapshot.KRaftController
+	}
+	return snapshot.Controller{Kind: kind, Holder: new(h.BrokerID)}
+}
+
+// UnderKRaft reports whether ZooKeeper names a KRaft controller. Then it does not show which brokers run, nor whether that controller does.
+func UnderKRaft(v zkstore.RoleView) bool { return Holder(v).Kind == snapshot.KRaftController }
+
+// roleReader is a session that reads the role. Simplified sessions of tests do not.
+type roleReader interface {
+	ReadRole(ctx context.Context) (zkstore.RoleView, error)
+}
+
+// higherEpochs counts the partitions whose state Kafka's controller takes for that of its successor, and leaves alone. A Baton raises
+// its epoch instead.
+func (s *Source) higherEpochs(ctx context.Context, mem planner.Memory) (n int) {
+	if Holder(s.Role).Kind != snapshot.BrokerController || s.Role.Bad["/controller_epoch"] != "" {
+		return 0
+	}
+	for i := range mem.Topics {
+		for j := range mem.Topics[i].Partitions {
+			if p := &mem.Topics[i].Partitions[j]; p.Known && int32(p.State.ControllerEpoch) > s.Role.Epoch {
+				n++
+			}
+		}
+	}
+	if r, ok := s.ZooKeeper.(roleReader); ok && n > 0 {
+		ctx, cancel := context.WithTimeout(ctx, Patience)
+		defer cancel()
+		if now, err := r.ReadRole(ctx); err == nil && now.Epoch != s.Role.Epoch { // there is a successor since the role was read
+			return 0
+		}
+	}
+	return n
+}
