@@ -90,6 +90,23 @@ func TestBrokerInKRaftModeIsOnline(t *testing.T) {
 	}
 }
 
+// A KRaft controller leaves a stopped broker in the lists of the brokers in ZooKeeper mode.
+func TestStoppedBrokerDuringAMigration(t *testing.T) {
+	t.Parallel()
+	for _, kraft := range [][]int32{nil, {2}} {
+		s := healthyScript()
+		s.controller, s.kraft, s.lists = kraftID, kraft, map[int32][]int32{1: {1, 2, 3}, 2: {1, 2, 3}}
+		if s.stop(3); kraft != nil {
+			delete(s.lists, 2)
+		}
+		c := serveScript(t, s, "")
+		c.ended.Store(3)
+		ask := c.alone(t, 1)
+		ask("status").want(t, 0, "Clients notice nothing. Broker 3 is offline.", "the KRaft controllers")
+		ask("can-stop 3").want(t, 0, "offline already")
+	}
+}
+
 func TestAfterTheMigration(t *testing.T) {
 	t.Parallel()
 	s := healthyScript()
@@ -137,7 +154,7 @@ func TestNoControllerCanElect(t *testing.T) {
 		s.controller, s.minISR = 3, nil
 		delete(s.topics, "orders")
 		c := startScript(t, s)
-		_ = c.listeners[3].Close()
+		c.ended.Store(3)
 		for _, ask := range bothSources(t, c) {
 			ask("status").want(t, 0, "Unknown. ", "Broker 3 does not answer")
 			ask("can-stop 1").want(t, 1, "controller")

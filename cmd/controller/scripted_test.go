@@ -69,6 +69,7 @@ type scriptedCluster struct {
 	// topicSettings is held for reading by each request for them, so a test can block these as a ZooKeeper that is offline does.
 	topicSettings sync.RWMutex
 	askedSettings atomic.Int32
+	ended         atomic.Int32 // a broker that closes all connections; it keeps its port, which another test could get
 }
 
 // serveScript starts the brokers. zooKeeper is their zookeeper.connect.
@@ -147,7 +148,7 @@ func (c *scriptedCluster) alone(t *testing.T, seed int32) func(line string) resu
 
 func (c *scriptedCluster) serve(conn net.Conn, id int32) {
 	defer conn.Close()
-	for size := uint32(0); binary.Read(conn, binary.BigEndian, &size) == nil; {
+	for size := uint32(0); id != c.ended.Load() && binary.Read(conn, binary.BigEndian, &size) == nil; {
 		frame := make([]byte, size)
 		if _, err := io.ReadFull(conn, frame); err != nil {
 			return

@@ -67,14 +67,14 @@ func TestLeaveZooKeeper(t *testing.T) {
 	s.allWork("rolled back", admin.HolderBroker, sources)
 
 	quorum = s.migrate(1, sources)
-	s.must(s.cluster.Broker(1).BecomeKRaft(s.ctx, quorum))
-	s.allWork("broker 1 in KRaft mode", admin.HolderKRaft, sources)
-	s.stopsAsForetold(2, kerr.NotEnoughReplicas, problems.ClientErrors, sources)
-	s.must(s.cluster.Broker(2).BecomeKRaft(s.ctx, quorum))
-	s.allWork("brokers 1 and 2 in KRaft mode", admin.HolderKRaft, sources)
-	sources = sources[:2] // ZooKeeper will know no broker
 	s.stopsAsForetold(3, nil, problems.Unnoticed, sources)
 	s.must(s.cluster.Broker(3).BecomeKRaft(s.ctx, quorum))
+	s.allWork("broker 3 in KRaft mode", admin.HolderKRaft, sources)
+	s.stopsAsForetold(2, kerr.NotEnoughReplicas, problems.ClientErrors, sources)
+	s.must(s.cluster.Broker(2).BecomeKRaft(s.ctx, quorum))
+	s.allWork("brokers 2 and 3 in KRaft mode", admin.HolderKRaft, sources)
+	s.must(s.cluster.Broker(1).BecomeKRaft(s.ctx, quorum))
+	sources = sources[:2] // ZooKeeper knows no broker any more
 	s.allWork("all brokers in KRaft mode", admin.HolderKRaft, sources)
 	t.Log(s.cli(b, 0, "check", "--leave"))
 	s.must(quorum.Finalize(s.ctx))
@@ -102,7 +102,7 @@ func (s *story) allWork(phase, controller string, sources []asker) {
 	}
 }
 
-// stopsAsForetold stops a broker, and checks the result of a write and the answers. Broker 1 runs in KRaft mode.
+// stopsAsForetold stops a broker, and checks the result of a write and the answers.
 func (s *story) stopsAsForetold(broker int, write error, impact problems.Impact, sources []asker) {
 	s.Helper()
 	s.Log("phase: without broker", broker)

@@ -74,6 +74,7 @@ func (r *Reader) Read(ctx context.Context, seeds []string, clusterID string) (*V
 	}
 	v := &View{reader: r, ClusterID: text(list.ClusterID), ControllerID: -1}
 	var differ []int32
+	kraft := slices.ContainsFunc(nodes, (*Node).inKRaftMode)
 	for _, n := range nodes {
 		if n.isBaton(list) {
 			v.batons = append(v.batons, n.ID)
@@ -81,7 +82,7 @@ func (r *Reader) Read(ctx context.Context, seeds []string, clusterID string) (*V
 		}
 		v.Brokers = append(v.Brokers, *n)
 		switch {
-		case n.Err != nil:
+		case n.Err != nil, n.inKRaftMode() != kraft:
 		case members(n.list) != members(list):
 			differ = append(differ, n.ID)
 		case v.from == nil || n.moves != nil && v.from.moves == nil: // a broker that reaches the controller is not cut off
@@ -100,6 +101,7 @@ func (r *Reader) Read(ctx context.Context, seeds []string, clusterID string) (*V
 	if err := v.readTopics(ctx); err != nil {
 		return nil, fmt.Errorf("broker %d has not sent the topics: %w", v.from.ID, err)
 	}
+	v.dropFenced()
 	return v, nil
 }
 
@@ -108,7 +110,7 @@ func (v *View) miss(m snapshot.Missing) { v.Unknown = append(v.Unknown, m) }
 // findController takes the list of reassignments for the proof of a controller: only an active one answers that request, and brokers
 // pass it on only to a KRaft controller. named is the controller in the metadata, which outlives it, and is any broker under KRaft.
 func (v *View) findController(nodes []*Node, named int32) {
-	kraft := slices.ContainsFunc(v.Brokers, func(n Node) bool { return n.Err == nil && !n.supports(kmsg.LeaderAndISR) })
+	kraft := v.from.inKRaftMode()
 	v.Migrating = slices.ContainsFunc(v.Brokers, func(n Node) bool {
 		return n.supports(kmsg.LeaderAndISR) && (kraft || n.Settings["zookeeper.metadata.migration.enable"] == "true")
 	})

@@ -173,13 +173,17 @@ func (n *Node) isBaton(list *kmsg.MetadataResponse) bool {
 	return !n.supports(kmsg.LeaderAndISR) && !n.supports(kmsg.DescribeQuorum)
 }
 
+func (n *Node) inKRaftMode() bool {
+	return n.Err == nil && !n.supports(kmsg.LeaderAndISR) && !n.isBaton(n.list)
+}
+
 // commonList returns the list that most nodes have, nil if none has one. A broker that is cut off still lists itself, while the others
-// do not, so the shorter list wins a tie.
+// do not, so the shorter list wins a tie. If any broker runs in KRaft mode, only such brokers count; see dropFenced.
 func commonList(asked map[int32]*Node) *kmsg.MetadataResponse {
 	var lists []*kmsg.MetadataResponse
-	votes := map[string]int{}
+	votes, kraft := map[string]int{}, slices.ContainsFunc(slices.Collect(maps.Values(asked)), (*Node).inKRaftMode)
 	for _, id := range slices.Sorted(maps.Keys(asked)) {
-		if n := asked[id]; n.Err == nil && len(n.list.Brokers) > 0 {
+		if n := asked[id]; n.Err == nil && len(n.list.Brokers) > 0 && n.inKRaftMode() == kraft {
 			lists = append(lists, n.list)
 			votes[members(n.list)]++
 		}

@@ -56,6 +56,19 @@ func (v *View) readTopics(ctx context.Context) error {
 	return nil
 }
 
+// dropFenced corrects the list of a broker in ZooKeeper mode, to which a KRaft controller also sends the brokers that it has fenced.
+// These do not answer, and that controller has removed them from the ISR of each partition with a leader.
+func (v *View) dropFenced() {
+	if !v.Migrating || v.from.inKRaftMode() {
+		return
+	}
+	v.Brokers = slices.DeleteFunc(v.Brokers, func(n Node) bool {
+		needs := func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader >= 0 && slices.Contains(p.ISR, n.ID) }
+		return n.Err != nil &&
+			!slices.ContainsFunc(v.topics, func(t kmsg.MetadataResponseTopic) bool { return slices.ContainsFunc(t.Partitions, needs) })
+	})
+}
+
 // Cluster returns some topics, or all if only is nil, in the form in which ZooKeeper's are read.
 func (v *View) Cluster(only []string) *planner.Claimed {
 	out := &planner.Claimed{Batons: v.batons}
