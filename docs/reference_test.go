@@ -304,7 +304,7 @@ func jsonType(t *testing.T, e ast.Expr) string {
 		return "number"
 	case "job.Progress":
 		return "object, as `GET /api/v1/job` returns it"
-	case "string", "Origin", "job.StepState":
+	case "string", "Origin", "ControllerKind", "job.StepState":
 		return "string"
 	case "time.Time":
 		return "string (RFC 3339)"

@@ -43,7 +43,7 @@ func TestStatus(t *testing.T) {
 
 func TestStatusWithoutABatonReadsZooKeeper(t *testing.T) {
 	file := configFile(t)
-	role := zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 2}, Epoch: 14}
+	role := zkstore.RoleView{Controller: &zkstore.Registration{Owner: 1, BrokerID: 2}, Epoch: 14}
 	r := command(t, func(a *app) { a.connect = connectTo(fakeReader{role}, nil) }, "status", "--config", file)
 	r.want(t, 0, "no running Baton answers", "reading the status from ZooKeeper")
 	golden(t, "status-zookeeper", r.out)

@@ -136,7 +136,7 @@ func TestNoControllerCanElect(t *testing.T) {
 		for _, ask := range []func(string) result{asking(t, "--zookeeper", c.zooKeeper), c.heldBaton(t)} {
 			ask("status --exit-code").want(t, 7, "cannot elect leaders", "2 partitions", "finish-rollback")
 			ask("can-stop 3").want(t, 1, "cannot elect leaders")
-			ask("explain pair-0").want(t, 1, "elects no leader for 2 partitions")
+			ask("explain pair-0").want(t, 1, "elects no leader for 1 partition")
 			ask("whatif --fail 1").refusesInOneLine(t, 1, "finish-rollback")
 			ask("balance -o kafka").refusesInOneLine(t, 3, "finish-rollback")
 		}

@@ -52,12 +52,18 @@ func (r *Reader) survey(ctx context.Context, seeds []string, clusterID string) (
 	}
 	asked := map[int32]*Node{}
 	r.askAll(ctx, list, asked)
-	first := asked[list.Brokers[0].NodeID]
+	first, all := asked[list.Brokers[0].NodeID], &kmsg.MetadataResponse{ClusterID: list.ClusterID}
+	for _, n := range asked {
+		if n.Err == nil {
+			all.Brokers = append(all.Brokers, n.list.Brokers...)
+		}
+	}
+	r.askAll(ctx, all, asked) // the result must not depend on the seed, whose list may lack some
 	if list = commonList(asked); list == nil {
 		return nil, nil, fmt.Errorf("no broker answers at the address in its advertised.listeners: broker %d at %s: %w",
 			first.ID, phrase.Printable(first.Addr()), cmp.Or(first.Err, errNoBrokers))
 	}
-	r.askAll(ctx, list, asked) // the seed's list may have lacked some
+	r.askAll(ctx, list, asked) // if only those of the second round know a broker
 	for _, b := range list.Brokers {
 		out = append(out, asked[b.NodeID])
 	}
