@@ -160,7 +160,12 @@ func (l *brokerLink) tested(began time.Time, s Sign, why string) {
 func (c *connections) lives(l *brokerLink, now time.Time) bool {
 	expiring := min(now.Sub(l.failed), now.Sub(l.refused), now.Sub(c.steady)) // how long ZooKeeper has had to expire its session
 	return judge(&evidence{of: testedBroker, new: l.sign, failing: now.Sub(l.failed), starting: !c.startsUntil(l, now).IsZero(),
-		outlivedSession: !c.steady.IsZero() && expiring >= cmp.Or(c.session, defaultSession)+SessionSlack}).outcome == alive
+		outlivedSession: !c.steady.IsZero() && expiring >= c.sessionEnd()}).outcome == alive
+}
+
+// sessionEnd returns how long the registration of a broker can outlast its process.
+func (c *connections) sessionEnd() time.Duration {
+	return cmp.Or(c.session, defaultSession) + SessionSlack
 }
 
 // brokersGetTokens reports whether the token endpoint certainly answers the brokers, although it does not answer this Baton. Then a broker
@@ -182,9 +187,10 @@ func (c *connections) brokersGetTokens(o *oauth.Outage) bool {
 }
 
 // whyCutOff returns why this Baton could not lead the cluster, because it reaches too few of the brokers that certainly live; "" if it
-// could.
+// could. A broker that has hung for long may just have failed together with the others. So these count against it until ZooKeeper has had
+// the time to expire their sessions.
 func (c *connections) whyCutOff(now time.Time) string {
-	reached, lost, why := 0, 0, ""
+	reached, lost, unknown, why := 0, 0, 0, ""
 	for _, id := range slices.Sorted(maps.Keys(c.brokers)) {
 		switch l := c.brokers[id]; {
 		case l.began.IsZero():
@@ -192,9 +198,11 @@ func (c *connections) whyCutOff(now time.Time) string {
 			reached++
 		case c.lives(l, now):
 			lost, why = lost+1, fmt.Sprintf("broker %d: %s", id, l.why)
+		case !c.startsUntil(l, now).IsZero(), l.answered && now.Sub(l.failed) < c.sessionEnd():
+			unknown++
 		}
 	}
-	if lost <= reached+len(c.starting(now)) { // this Baton may yet reach the brokers that are starting
+	if lost <= reached+unknown {
 		return ""
 	}
 	return c.reachesOnly(reached, why)

@@ -105,6 +105,8 @@ func TestTransfer(t *testing.T) {
 		"not after a second":                 {[]int{noAnswer, noAnswer, noAnswer}, []int{noAnswer, noAnswer, noAnswer}, time.Second, nil, Transfer{}},
 		"all brokers have just been killed":  {[]int{refuses, refuses, refuses}, []int{refuses, refuses, refuses}, long, nil, Transfer{}},
 		"their sessions should have expired": {[]int{refuses, refuses, refuses}, []int{refuses, refuses, refuses}, time.Minute, nil, Transfer{Release: true}},
+		"one of them had hung before": {[]int{noAnswer, refuses, refuses}, []int{noAnswer, refuses, refuses}, long,
+			func(own, _ *connections) { own.brokers[1].failed = now0.Add(-time.Minute) }, Transfer{}},
 		"ZooKeeper has just returned": {[]int{refuses, refuses, refuses}, []int{refuses, refuses, refuses}, time.Minute,
 			func(own, _ *connections) { own.steady = now0.Add(-long) }, Transfer{}},
 		"the hosts of two brokers have failed": {[]int{works, noAnswer, noAnswer}, []int{works, noAnswer, noAnswer}, long, nil, Transfer{}},
