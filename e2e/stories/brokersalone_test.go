@@ -44,6 +44,7 @@ func (s *story) behindAFirewall() {
 	s.createPair()
 	s.must(s.cluster.CreateTopicOn(s.ctx, "single", []int32{2}))
 	s.sameAnswers(s.at(seed...), alone)
+	s.createSkewed()
 	s.brokersAnswer(alone)
 
 	s.must(s.cluster.Broker(2).Kill())
@@ -141,7 +142,6 @@ func (s *story) sameAnswers(zooKeeper, brokers asker) {
 // brokersAnswer runs each command that needs no ZooKeeper in a healthy cluster, and lets Kafka's tool carry out a proposal.
 func (s *story) brokersAnswer(a asker) {
 	s.Helper()
-	s.must(s.cluster.CreateTopicOn(s.ctx, "skewed", slices.Repeat([][]int32{{1}}, 8)...))
 	for _, c := range [][2]string{
 		{"topics", "skewed"}, {"status", "All is well"}, {"partitions --all", "skewed-7"}, {"load", "LOG DIRECTORIES"},
 		{"can-stop 3", "can be stopped"}, {"restart-order", "STEP"}, {"balance -o kafka", `"skewed"`}, {"repair -o kafka", "partitions"},
@@ -162,6 +162,11 @@ func (s *story) brokersAnswer(a asker) {
 		}
 		return ""
 	})
+}
+
+// createSkewed creates the topic for the proposals of brokersAnswer.
+func (s *story) createSkewed() {
+	s.must(s.cluster.CreateTopicOn(s.ctx, "skewed", slices.Repeat([][]int32{{1}}, 8)...))
 }
 
 // createPair creates a topic whose writes need brokers 1 and 2.

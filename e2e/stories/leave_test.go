@@ -77,6 +77,7 @@ func TestLeaveZooKeeper(t *testing.T) {
 	sources = sources[:2] // ZooKeeper knows no broker any more
 	s.allWork("all brokers in KRaft mode", admin.HolderKRaft, sources)
 	t.Log(s.cli(b, 0, "check", "--leave"))
+	s.createSkewed() // this waits for the topic in ZooKeeper
 	s.must(quorum.Finalize(s.ctx))
 	s.more(50)
 	for _, topic := range topics {
