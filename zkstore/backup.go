@@ -171,7 +171,7 @@ func (c *copier) add(ctx context.Context, paths []string) (parents []string, _ e
 	if err != nil {
 		return nil, err
 	}
-	acls, err := c.reader.ACLs(ctx, paths)
+	acls, err := readACLs(ctx, c.reader, paths, read)
 	if err != nil {
 		return nil, err
 	}

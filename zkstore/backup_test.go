@@ -248,6 +248,26 @@ func TestRefusedRestores(t *testing.T) {
 	}
 }
 
+func TestBackupOfPartitionsWithDifferentACLs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t).shop()
+		for p := range 10 {
+			s.cfg.ProtectACLs = p < 5 // zookeeper.set.acl changes before the topic grows
+			write(t, s, fmt.Sprint("/brokers/topics/orders/partitions/", p, "/state"), "x")
+		}
+		for p := range 10 {
+			write(t, s, fmt.Sprint("/brokers/topics/moving/partitions/", p, "/state"), "x")
+		}
+		succeed(t, s.conn.WriteACL(t.Context(), "/brokers/topics/moving/partitions/4/state", secretACL))
+		b := backupOf(t, s)
+		for _, z := range b.znodes {
+			if acl, err := s.conn.ReadACL(t.Context(), z.Path); err != nil || !sameACL(acl, b.ACLs[z.ACL]) {
+				t.Errorf("%s has the ACL %v, %v, and the backup has %v", z.Path, acl, err, b.ACLs[z.ACL])
+			}
+		}
+	})
+}
+
 // A topic without its settings would get the default retention.
 func TestTopicThatIsDeletedDuringABackup(t *testing.T) {
 	for at, reached := 1, true; reached; at++ {

@@ -137,11 +137,13 @@ func (r *restorer) opCreate(z savedZnode) jute.MultiOp {
 
 // missing returns the operations after which the tree has some znodes. It corrects the ACLs of those that exist, which no transaction can.
 func (r *restorer) missing(ctx context.Context, znodes ...savedZnode) (ops []jute.MultiOp, _ error) {
-	read, err := r.reader.Znodes(ctx, mapped(znodes, savedZnode.path), topicsOfBatch)
+	paths := mapped(znodes, savedZnode.path)
+	read, err := r.reader.Znodes(ctx, paths, perRequest(paths))
 	if err != nil {
 		return nil, err
 	}
 	var existing []savedZnode
+	var found []znode
 	for i, z := range znodes {
 		switch n := read[i]; {
 		case n.Refused != nil:
@@ -152,9 +154,9 @@ func (r *restorer) missing(ctx context.Context, znodes ...savedZnode) (ops []jut
 		case !bytes.Equal(n.Data, z.Data):
 			ops = append(ops, r.s.opSet(z.Path, z.Data, n.Stat.Version))
 		}
-		existing = append(existing, z)
+		existing, found = append(existing, z), append(found, read[i])
 	}
-	acls, err := r.reader.ACLs(ctx, mapped(existing, savedZnode.path))
+	acls, err := readACLs(ctx, r.reader, mapped(existing, savedZnode.path), found)
 	for i, z := range existing {
 		if err == nil && !sameACL(acls[i], r.b.ACLs[z.ACL]) {
 			err = r.s.conn.WriteACL(ctx, z.Path, r.b.ACLs[z.ACL])
