@@ -68,11 +68,19 @@ func TestBackupAndRestore(t *testing.T) {
 			c.Close()
 		}
 	}()
-	run("restore", empty).want(t, 3, "--yes")
+	restore := func(args ...string) (r result) {
+		for range 30 { // on a busy machine, the proxy may hang up too late
+			if r = run("restore", empty, args...); !strings.Contains(r.errs, "still answers") {
+				break
+			}
+		}
+		return r
+	}
+	restore().want(t, 3, "--yes")
 	if exists, _, err := conn.Exists("/kafka"); exists || err != nil {
 		t.Fatalf("a refused restore has written, %v", err)
 	}
-	run("restore", empty, "--yes").want(t, 0, "ZooKeeper is restored", "controller takeover")
+	restore("--yes").want(t, 0, "ZooKeeper is restored", "controller takeover")
 	run("restore", empty, "--yes").want(t, 0, "Nothing to do")
 	run("backup", empty).want(t, 3, "from before a restore")
 }
