@@ -14,6 +14,7 @@ type CompleteNode interface {
 	Forwarder
 	JobKeeper
 	Judge
+	LogResolver
 	LossKeeper
 	Relay
 	loadMeasurer

@@ -123,6 +123,7 @@ var access = map[string]Access{
 	"POST /api/v1/takeover": ForCommanders, "POST /api/v1/handback": ForCommanders, "POST /api/v1/handover": ForCommanders,
 	"POST /api/v1/reload": ForCommanders, "POST /api/v1/log-level": ForCommanders, "POST /api/v1/state": ForCommanders,
 	"POST /api/v1/measure": ForCommanders, "POST /api/v1/elect": ForCommanders, "POST /api/v1/drain": ForCommanders,
+	"POST /api/v1/unknown-logs":          ForCommanders,
 	"GET /api/v1/forget-broker/{broker}": ForReaders, "POST /api/v1/forget-broker": ForCommanders,
 	"POST /api/v1/measure-many": ForCommanders, "POST /api/v1/elect-many": ForCommanders, "POST /api/v1/elect-preferred": ForCommanders,
 	"GET /api/v1/compare": ForReaders, "GET /api/v1/losses": ForReaders, "POST /api/v1/confirm-loss": ForCommanders,

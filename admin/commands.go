@@ -13,6 +13,7 @@ import (
 
 	"baton/internal/base/phrase"
 	"baton/internal/capacity/balance"
+	"baton/internal/model/unknown"
 )
 
 // Line is one line of the response to a command. All lines but the last have only Progress. The last one has the Result, or Error and
@@ -39,6 +40,8 @@ type body struct {
 	Choices   []Choice   `json:"choices,omitempty"`   // elect-many
 	Forget    *Forget    `json:"forget,omitempty"`    // forget-broker
 	Confirm   *Losses    `json:"confirm,omitempty"`   // confirm-loss
+
+	Logs *unknown.Request `json:"logs,omitempty"` // unknown-logs
 
 	Plan   *balance.Plan `json:"plan,omitempty"` // job
 	Change *JobChange    `json:"job,omitempty"`  // job/pause, job/resume, job/cancel

@@ -193,6 +193,13 @@ func TestRealAnswersFitOpenAPI(t *testing.T) {
 		journals, err := active.Journals()
 		c.must(err)
 		d.send(active, "GET /api/v1/journals/{origin}", "/api/v1/journals/"+journals[0].Origin)
+		for _, below := range []string{"/partitions/0/state", "/partitions/0", "/partitions/1/state", "/partitions/1", "/partitions", ""} {
+			c.must(c.zk.Delete("/brokers/topics/ledger"+below, -1))
+		}
+		settle()
+		d.send(active, "POST /api/v1/unknown-logs", "")
+		c.put("/brokers/topics/ledger", `{"version":2,"partitions":{"0":[4,5],"1":[4,5]}}`)
+		settle()
 
 		d.sendExamples(active, func(route string) bool { return !d.succeeded[route] && !strings.HasPrefix(route, "POST /api/v1/hand") })
 		ask()

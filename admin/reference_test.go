@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"baton/internal/model/unknown"
 	"baton/docs"
 	"baton/explain"
 	"baton/explain/problems"
@@ -120,6 +121,8 @@ var examples = []example{
 			"If more is at stake, nothing is changed.",
 		send: `{"who": "anna", "forget": {"broker": 2, "acceptDataLoss": [{"topic": "ledger", "partition": 0, "leaderEpoch": 5, ` +
 			`"risk": "only-in-sync", "online": [3], "newestBrokerEpoch": 33}]}}`},
+	{route: "POST /api/v1/unknown-logs", body: unknown.Plan{}, send: `{"who": "anna", "logs": {"action": "discard", "topic": "ledger"}}`,
+		text: "Returns the plan of `baton adopt-logs` or `baton discard-logs`. With its `digest` as `approved`, it carries the plan out."},
 	{route: "GET /api/v1/job", send: "/api/v1/job", body: &job.Progress{},
 		text: "How far the last job is, and why it waits, like `baton job`. It is `null` if there has been none."},
 	{route: "GET /api/v1/job/steps", text: "The steps of the last job, with their states.", send: "/api/v1/job/steps",

@@ -83,6 +83,7 @@ var routes = []Route{
 	postRoute(PathConfirmLoss, maxList, command("confirm-loss", (*Server).confirmLoss), "confirm-loss"),
 	postRoute(PathDrain, maxCommand, command("drain", (*Server).drain), "drain", "undrain"),
 	postRoute(PathForget, maxList, command("forget-broker", (*Server).forgetBroker), "forget-broker"),
+	postRoute(PathUnknownLogs, maxCommand, command("unknown-logs", (*Server).resolveLogs), "adopt-logs", "discard-logs"),
 	postRoute(PathJob, MaxBody, command("job", (*Server).startJob), "balance", "empty-broker", "replication-factor", "reassign",
 		"job undo", "repair"),
 	postRoute(PathJob+"/"+string(PauseJob), maxCommand, changeJob(PauseJob), "job pause"),

@@ -9,6 +9,7 @@ import (
 	"baton/explain/problems"
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
+	"baton/internal/model/unknown"
 	"baton/journal/entry"
 	"baton/snapshot"
 	"baton/whatif"
@@ -140,6 +141,11 @@ func (n *Node) ForgetPlan(ctx context.Context, broker int32) (*whatif.ForgetPlan
 // ForgetBroker ends the waits for an offline broker, unless more is at stake than was accepted.
 func (n *Node) ForgetBroker(ctx context.Context, broker int32, accepted []whatif.Stake, req admin.Request) error {
 	return n.commands.ForgetBroker(ctx, broker, accepted, req)
+}
+
+// ResolveLogs plans to adopt or discard unknown logs, and does so if the plan is the approved one.
+func (n *Node) ResolveLogs(ctx context.Context, r unknown.Request, req admin.Request) (unknown.Plan, error) {
+	return n.commands.ResolveLogs(ctx, r, req)
 }
 
 // Measure compares the logs of an offline partition's online replicas, for an unclean election.

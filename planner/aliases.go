@@ -341,3 +341,12 @@ func ParseRisk(name string) (Risk, bool) { return api.ParseRisk(name) }
 func ElectsByLogs(replicas int, leader, next int32, why partition.Strategy, restarted bool) bool {
 	return logs.ElectsByLogs(replicas, leader, next, why, restarted)
 }
+
+// Unknown logs, and a restore of ZooKeeper.
+type (
+	Restore          = api.Restore
+	SaveRestore      = api.SaveRestore
+	SetTopicConfig   = api.SetTopicConfig
+	ResolveLogs      = api.ResolveLogs
+	ResolveLogsReply = api.ResolveLogsReply
+)

@@ -32,6 +32,8 @@ func (m *Machine) wire() {
 		Jobs:             &m.jobs,
 		Reassignments:    &m.reassignments,
 		TopicDeletions:   &m.topicDeletions,
+		LogCommands:      &m.logCommands,
+		Restore:          &m.restore,
 		RemovedTopics:    &m.removedTopics,
 		StateRestores:    &m.stateRestores,
 		TopicIDConflicts: &m.topicIDConflicts,
@@ -58,6 +60,7 @@ func (m *Machine) wire() {
 		prepared(&m.brokerResponses, m),
 		prepared(&ctx.TopicWrites, ctx),
 		prepared(&ctx.TopicConfigs, ctx),
+		prepared(&ctx.UnknownLogs, ctx),
 		prepared(&m.topicIDConflicts, topicsEnv),
 		prepared(&m.removedTopics, topicsEnv),
 		prepared(&m.stateRestores, topicsEnv),
@@ -81,6 +84,8 @@ func (m *Machine) wire() {
 		prepared(&ctx.LogStarts, ctx),
 		prepared(&ctx.Successors, ctx),
 		prepared(&ctx.Pace, ctx),
+		prepared(&m.logCommands, topicsEnv),
+		prepared(&m.restore, topicsEnv),
 	}
 }
 

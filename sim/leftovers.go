@@ -4,7 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"baton/admin"
+	"baton/internal/model/unknown"
 	"baton/internal/testkit/exemption"
+	"baton/node"
 	"baton/sim/history"
 )
 
@@ -29,4 +32,14 @@ func (w *world) deleteRejectedTopics(ctx context.Context) {
 			w.delete(ctx, p.ID.Topic)
 		}
 	}
+}
+
+// resolveLogs asks for a plan, and approves it.
+func resolveLogs(ctx context.Context, n *node.Node, r unknown.Request) (unknown.Plan, error) {
+	plan, err := n.ResolveLogs(ctx, r, admin.Request{Who: "sim"})
+	if err != nil {
+		return plan, err
+	}
+	r.Approved = plan.Digest
+	return n.ResolveLogs(ctx, r, admin.Request{Who: "sim"})
 }

@@ -18,6 +18,7 @@ import (
 
 	"baton/admin"
 	"baton/explain"
+	"baton/internal/model/unknown"
 	"baton/journal/entry"
 	"baton/partition"
 	"baton/simbroker"
@@ -232,8 +233,8 @@ func TestAnOldToolRewritesATopic(t *testing.T) {
 	})
 }
 
-// A topic is removed from ZooKeeper by hand while a broker is offline, and created by CreateTopics. It starts empty on all brokers, also
-// on the one that returns.
+// A topic is removed from ZooKeeper by hand while a broker is offline, and created by CreateTopics. The old logs stay until an operator
+// discards them. Then it starts empty on all brokers, also on the one that has returned.
 func TestARemovedTopicIsCreatedByRequest(t *testing.T) {
 	withTopics(t, func(s *topics) {
 		s.create("t", []int32{1, 2, 3})
@@ -248,7 +249,10 @@ func TestARemovedTopicIsCreatedByRequest(t *testing.T) {
 			s.t.Error("the new topic has the old id")
 		}
 		s.must(s.brokers[3].Start(s.t.Context()))
-		s.awaitState(`"isr":[1,2,3]`, "t")
+		s.awaitUnknown("t-0 on brokers 1, 2 and 3")
+		s.resolve(unknown.Request{Action: unknown.Discard, Topic: "t"})
+		s.awaitHealth()
+		s.awaitLeader(0)
 		s.produce("t", 0, "new")
 		s.crash(1)
 		s.crash(2)
@@ -305,6 +309,15 @@ func TestATopicThatABatonDoesNotKnowMeetsOldLogs(t *testing.T) {
 			s.put(topicPath, topicIDField.ReplaceAllString(autoCreated, oldID))
 			return []string{"a", "b"}
 		},
+		"the logs are adopted": func(s *topics, oldID string) []string {
+			s.resolve(adoptionOf(oldID))
+			return []string{"a", "b"}
+		},
+		"the logs are discarded": func(s *topics, _ string) []string {
+			s.resolve(unknown.Request{Action: unknown.Discard, Topic: "t"})
+			s.client.PurgeTopicsFromClient("t")
+			return []string{"b"}
+		},
 		"the topic is deleted and created again": func(s *topics, _ string) []string {
 			s.delete("t")
 			s.create("t", []int32{1, 2, 3}) // broker 3 has an old log, too
@@ -321,13 +334,7 @@ func TestATopicThatABatonDoesNotKnowMeetsOldLogs(t *testing.T) {
 				s.autoCreate()
 				s.startBaton(firstBaton + 1)
 
-				const keep, drop = "as topic_id into /brokers/topics/t", "delete the topic and create it again"
-				s.await("both ways out in the status", func() bool {
-					st, err := s.baton.Status(s.t.Context())
-					text := fmt.Sprint(st.BadZnodes)
-					return err == nil && strings.Contains(text, keep) && strings.Contains(text, drop)
-				})
-				s.explains("t", keep, drop)
+				s.awaitUnknown("t-0 on brokers 1 and 2")
 				s.awaitState(`"leader":-1,`, "t")
 
 				want := choose(s, oldID)

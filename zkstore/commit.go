@@ -167,6 +167,10 @@ func (c *commit) write(ctx context.Context, body planner.WriteBody) (planner.Res
 	switch w := body.(type) {
 	case planner.SaveRemovedTopic:
 		return c.saveRemoved(ctx, w)
+	case planner.SaveRestore:
+		return c.saveRestore(ctx, w)
+	case planner.SetTopicConfig:
+		return c.setTopicConfig(ctx, w)
 	case planner.SaveDemoted:
 		return c.saveDemoted(ctx, w)
 	case planner.SaveDrained:

@@ -74,6 +74,11 @@ func (c *commit) changeConfig(ctx context.Context, w configChange) (planner.Resu
 	})
 }
 
+func (c *commit) setTopicConfig(ctx context.Context, w planner.SetTopicConfig) (planner.Result, error) {
+	replace := func(object, bool) (object, error) { return decodeConfig(encodeTopicConfig(w.Configs)) }
+	return c.changeConfig(ctx, configChange{entity: "topics/" + w.Topic, edit: replace})
+}
+
 // opsOfConfig writes a configuration if it is still as it was read, and notifies the brokers.
 func (s *Session) opsOfConfig(entity string, read znode, data []byte) []jute.MultiOp {
 	return []jute.MultiOp{s.opPut(childPath(pathConfig, entity), read, data), s.opNotify(entity)}

@@ -96,6 +96,9 @@ func (st *Store) Load(ctx context.Context) (*planner.Claimed, error) {
 	if c.JobOpen, err = st.hasOpenJob(ctx, c.Topics); err != nil {
 		return fail(err)
 	}
+	if err := st.loadRestore(ctx, c); err != nil {
+		return fail(err)
+	}
 	// Topics and states came over another connection, perhaps from a server that is ahead of the connected one. Run must not deliver
 	// older data as changes.
 	if err := st.s.conn.CatchUp(ctx); err != nil {

@@ -13,6 +13,8 @@ type Restored struct {
 	Saved time.Time `json:"saved,omitzero"`
 	// Brokers may have logs, even if no assignment names them: they were registered at the copy, or when a Baton last saw the cluster.
 	Brokers []int32 `json:"brokers,omitempty"`
+	// Progress is absent until a Baton has been active.
+	Progress *RestoreProgress `json:"progress,omitempty"`
 	// Zxid is the czxid of the znode.
 	Zxid int64 `json:"-"`
 }

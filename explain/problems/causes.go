@@ -49,7 +49,7 @@ const (
 )
 
 var origins = []string{
-	brokersOffline, brokerForgotten, logDirectory, brokerStalled, loginRefused, brokerSilent, replicasLost, noLeader,
+	restoreWaits, unknownLogs, brokersOffline, brokerForgotten, logDirectory, brokerStalled, loginRefused, brokerSilent, replicasLost, noLeader,
 	fewReplicas, replicaStuck, catchingUp,
 }
 
@@ -117,6 +117,9 @@ func (s *scan) blame(t *snapshot.Topic, p *snapshot.Partition, h partition.Healt
 }
 
 func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Health) origin {
+	if kind := s.f.unknownOrigin(t, p); kind != "" {
+		return origin{kind: kind}
+	}
 	switch {
 	case h.Offline && p.Unreadable != "":
 		return origin{kind: noLeader, detail: "invalid"}
@@ -202,6 +205,7 @@ func (s *scan) silence(id int32) origin {
 
 // causes describes what blame has found, and the brokers that are a problem without any partition.
 func (s *scan) causes() (out []Cause) {
+	s.addUnknown()
 	if len(s.down) > 0 {
 		s.damageOf(origin{kind: brokersOffline})
 	}
@@ -258,6 +262,10 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 	}
 	worst := c.worst()
 	switch c.Title = worst; o.kind {
+	case restoreWaits:
+		s.restoreWaits(&c)
+	case unknownLogs:
+		s.unknownLogs(&c, ids)
 	case brokersOffline:
 		s.offlineBrokers(&c)
 	case brokerForgotten:

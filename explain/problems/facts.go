@@ -8,6 +8,7 @@ import (
 	"baton/internal/capacity/usage"
 	"baton/internal/model/loss"
 	"baton/internal/model/stall"
+	"baton/internal/model/unknown"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -27,6 +28,8 @@ type Facts struct {
 	// Healthy counts the partitions that Cluster leaves out, because nothing is wrong with them.
 	Healthy Healthy
 	Brokers map[int32]BrokerFacts
+	// Unknown has the logs that ZooKeeper does not account for. Only the active Baton knows them.
+	Unknown unknown.Status
 	// Relieved has the disks that `balance` would make emptier. It is needed only if Cluster leaves out partitions, and a disk lacks room.
 	Relieved []balance.DiskID
 	// Remedy is what `repair` could do now; nil: unknown.

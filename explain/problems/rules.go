@@ -66,7 +66,8 @@ func (f *Facts) doubtSilence(c *Cause) {
 }
 
 // needZooKeeper are the commands that are refused without a session.
-var needZooKeeper = []string{"balance", "confirm-loss", "drain", "elect", "forget-broker", "job", "repair", "undrain"}
+var needZooKeeper = []string{"adopt-logs", "balance", "confirm-loss", "discard-logs", "drain", "elect", "forget-broker",
+	"job", "repair", "undrain"}
 
 func (f *Facts) dropImpossible(c *Cause) {
 	if f.Control == nil || f.Control.NoSession == "" {

@@ -101,6 +101,7 @@ func Judge(f *Facts, limit int) Report {
 		Problems: []Problem{}, Doubts: []string{}, Brokers: []Load{}, Kinds: map[string]Impact{}}
 	causes := f.blockers()
 	if d := f.Cluster; d != nil {
+		f.excuseDirs()
 		f.inferFailedDirs()
 		s := r.scan(f, limit)
 		r.Counted, r.Outdated = true, d.Doubt != ""

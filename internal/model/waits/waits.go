@@ -30,6 +30,8 @@ const (
 	ReplicaRemovalMS   = 30_000
 	StoreDeletionMS    = 60_000
 	StoredOrderMS      = 900_000
+	ListLogsMS         = 15_000
+	AdoptLogsMS        = 120_000
 	StayingReplicasMS  = 60_000
 	SteadyMS           = 60_000
 	EarlyEndMS         = 5_000
@@ -113,6 +115,22 @@ var All = []Group{
 		Limit: "none, if one of these logs is empty and no other replica certainly has the records",
 		From:  "the proof",
 		Then:  "The alarm names the command that ends the wait.",
+	}}},
+	{"An election after a restore of ZooKeeper", []Wait{{
+		For:   "All brokers list their logs. If an in-sync replica has none, brokers start that the backup does not know.",
+		Limit: "`log.comparison.wait.ms`; at least " + duration(ListLogsMS),
+		From:  "the first connection to a broker since the claim",
+		Then:  "The logs of the online replicas are compared. Alarm. A partition with an unknown log waits for an operator.",
+	}, {
+		For:   "The registered brokers list their logs for `adopt-logs` or `discard-logs`.",
+		Limit: duration(ListLogsMS),
+		From:  "the command",
+		Then:  "The plan leaves out their logs, and says so.",
+	}, {
+		For:   "ZooKeeper acknowledges the writes of `adopt-logs`.",
+		Limit: duration(AdoptLogsMS),
+		From:  "the first write",
+		Then:  "The command fails, and can be repeated.",
 	}}},
 	{"An unclean election, only with `unclean.recovery.strategy`", []Wait{{
 		For:   "With `wait`, an in-sync replica returns.",

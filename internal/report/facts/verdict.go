@@ -105,6 +105,7 @@ func (c *Cluster) AddTo(f *problems.Facts) {
 	if c.Live == nil {
 		return
 	}
+	f.Unknown = c.Live.Unknown
 	f.Stuck = make(map[partition.ID]problems.StuckReplica, len(c.Live.Stuck))
 	for _, s := range c.Live.Stuck {
 		f.Stuck[s.Partition] = problems.StuckReplica{Follower: s.Follower, Behind: s.Behind, Fetches: s.Fetches}

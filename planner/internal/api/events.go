@@ -113,7 +113,8 @@ type Call struct {
 func (Call) event() {}
 
 // CallBody is one of AlterPartition, ControlledShutdown, AllocateProducerIDs,
-// CreateTopics, DeleteTopics, CreatePartitions, ElectLeaders, AlterReassignments, AlterScram, ChangeDrained, ForgetBroker, HoldJob.
+// CreateTopics, DeleteTopics, CreatePartitions, ElectLeaders, AlterReassignments, AlterScram, ChangeDrained, ForgetBroker, HoldJob,
+// ResolveLogs.
 type CallBody interface {
 	call()
 	notController() ReplyBody // the reply of a Baton that is not the active controller
@@ -155,6 +156,8 @@ type Claimed struct {
 	PassedOver []PassedOverReplica
 	// Registrations is what /baton/registrations had before the claim replaced it by AfterClaim. With nil, no record is kept.
 	Registrations *Registrations
+	// Restore is the content of /baton/restored, nil if there is none.
+	Restore *Restore
 }
 
 func (Claimed) event() {}

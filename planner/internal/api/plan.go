@@ -66,7 +66,7 @@ const Classes = 3
 // WriteBody is one of SetState, CreateState, RestoreState, SaveRemovedTopic, SetTopic, CreateTopic, NextProducerIDs,
 // DeleteNotifications, SetLegacyReassignments, ConfirmMarker, MarkTopic, DropMarker,
 // DeleteTopic, AlterUser, EnableFeatures, SaveDrained, SaveDemoted, SaveForgotten, SaveBrokerHistory, SaveRegistrations, SetThrottle,
-// SaveJob.
+// SaveRestore, SetTopicConfig, SaveJob.
 type WriteBody interface{ write() }
 
 // SetState replaces a state znode. State.PartitionEpoch is the version that the znode must have, not the one that it will have.

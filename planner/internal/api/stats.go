@@ -2,6 +2,7 @@ package api
 
 import (
 	"baton/epoch"
+	"baton/internal/model/unknown"
 	"baton/partition"
 	"baton/recovery"
 )
@@ -78,6 +79,8 @@ type Stats struct {
 	OfflineStats
 	// These are counted as Kafka does. A deletion that waits for something is ineligible.
 	TopicsToDelete, ReplicasToDelete, TopicsIneligible, ReplicasIneligible int
+	// Unknown has the logs that ZooKeeper does not account for.
+	Unknown unknown.Status
 }
 
 // RecoveryStats counts offline partitions by what they wait for: an in-sync replica, the measurement of logs, or the next measurement

@@ -46,7 +46,7 @@ type RemovedTopic struct {
 	ID   cluster.TopicID
 	Zxid int64 // when it was saved
 	// Partitions have their last known states. There are none if SupersededBy is set: then CreateTopics has created a topic with that id
-	// since, and brokers may delete logs with other ids.
+	// since. Only earlier releases write that, and a claim deletes it.
 	Partitions   []RemovedPartition
 	SupersededBy cluster.TopicID
 }

@@ -28,6 +28,8 @@ func (le *LeaderElections) notElectable(e *election, id partition.ID) *kernel.Re
 		return kernel.Refuse(kerr.UnknownTopicOrPartition, "The partition does not exist.") // Kafka's text
 	case t.Held != "":
 		return kernel.Refuse(unavailable, "No leader is elected for %v: %s.", id, t.Held)
+	case le.env.Outbox.Holds(p.Slot()):
+		return kernel.Refuse(unavailable, "No leader is elected for %v: another broker may have its log. See `controller status`.", id)
 	case p.StateError() != "":
 		return kernel.Refuse(unavailable, "No leader is elected for %v: its state is unreadable: %s.", id, p.StateError())
 	case !p.Known:

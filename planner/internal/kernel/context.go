@@ -44,6 +44,7 @@ type Context struct {
 	TopicConfigs   TopicConfigs
 	LogStarts      LogStarts
 	Successors     Successors
+	UnknownLogs    UnknownLogs
 	Pace           Pace
 	MutationQuotas MutationQuotas
 	DecisionRecord DecisionRecord

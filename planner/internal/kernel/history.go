@@ -68,7 +68,7 @@ type History struct {
 	deletions   deletionHistory
 	provenUpTo  map[int32]epoch.Partition // IncompleteReplicas.UpTo of the last record, by slot
 
-	jobFromBackup bool // see history_backups.go
+	jobFromBackup, rewritten bool // see history_backups.go
 
 	savedAt api.Millis   // when the last write was sent
 	due     []api.Millis // the times at which the history is written, sorted and without duplicates
@@ -293,7 +293,7 @@ func (bh *History) Tick() {
 			bh.saveAt(bh.ctx.Now + RetrySaveAfter)
 			return
 		}
-		if bh.recorded = true; bh.urgent {
+		if bh.recorded, bh.rewritten = true, true; bh.urgent {
 			bh.Tick()
 		}
 	})

@@ -51,6 +51,9 @@ func (lc *LogComparisons) gather(id partition.ID, p *cluster.Partition, in parti
 		facts.Ends.ShortWait = lc.shortWaitEnd(id, p, in, &c, &facts)
 		facts.Ends.CleanOnly = lc.cleanOnlyEnd(id, p, &c, strategy, &facts)
 	}
+	if lc.env.UnknownLogs.Waited.Has(p.Slot()) {
+		facts.Ends.ShortWait, facts.Ends.LongWait = lc.env.Now, lc.env.Now
+	}
 	return gathered{facts, c, starts}
 }
 
@@ -88,6 +91,9 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comparison, b int32) election.Replica {
 	r := election.Replica{Process: lc.hasRun(id, p, b), MayHaveMore: lc.MayHaveMore(id, p, b), ReplicaLog: election.ReplicaLog{ID: b,
 		InSync: p.State.WasInSync(b), Joining: slices.Contains(p.Assignment.Adding, b), Copy: copyOf(p, c.copies, b)}}
+	if lc.env.UnknownLogs.Outdated.Has(p.Slot()) && !lc.answersProveRun(id, p, b) {
+		r.Process = election.Restarted
+	}
 	switch found := lc.lastAnswer(p, c, b); {
 	case !lc.isOnline(p, b) || lc.brokers[b] == nil:
 		lc.describeOffline(id, p, c, &r)

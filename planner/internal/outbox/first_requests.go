@@ -74,7 +74,7 @@ func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, 
 	for slot := range q.leaderAndISR.All() {
 		t, p := o.image.At(slot)
 		switch {
-		case q.isolated.Has(slot) || t.Held != "":
+		case q.isolated.Has(slot) || t.Held != "" || o.held.Has(slot):
 			continue
 		case !p.Known || !p.IsVisibleOn(b.ID):
 			q.dropLeaderAndISR(slot)

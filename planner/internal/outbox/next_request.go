@@ -318,7 +318,8 @@ func (o *Outbox) isSendable(broker int32, q *brokerQueue, t *cluster.Topic, p *c
 	}
 	leader := p.State.Leader
 	follows := leader != isr.NoLeader && leader != broker
-	if p.StateError() != "" || t.Held != "" || o.isWithheld(broker, q, p) || leader == broker && o.image.Restarted(p, broker) || follows && o.image.Broker(leader) == nil {
+	if p.StateError() != "" || t.Held != "" || o.held.Has(p.Slot()) || o.isWithheld(broker, q, p) ||
+		leader == broker && o.image.Restarted(p, broker) || follows && o.image.Broker(leader) == nil {
 		q.parked.Add(p.Slot()) // the entry is kept, because it may have to tell the broker that the replica is new
 		return false, false
 	}

@@ -138,6 +138,9 @@ func (rs *Reassignments) nextAssignment(p *cluster.Partition, deleting bool, r a
 	switch {
 	case p == nil || deleting && r.Replicas != nil:
 		return now, kernel.Refuse(kerr.UnknownTopicOrPartition, "The partition does not exist.")
+	case rs.risksUnknownLog(p, next):
+		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
+			"A broker may have a log of the partition that ZooKeeper does not know. Adopt or discard that log first.")
 	case !rs.keepsRecords(p, next) && p.State.LostRecords:
 		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
 			"The in-sync replicas have lost records, and another replica may have them. Elect a leader before you remove replicas.")

@@ -104,7 +104,7 @@ func (rs *Reassignments) startLegacy(t *cluster.Topic, parts []api.PartitionRead
 				}
 				continue
 			}
-			if !now.Equal(p.Assignment) || !rs.canReassign(p) {
+			if !now.Equal(p.Assignment) || !rs.canReassign(p) || rs.risksUnknownLog(p, now.ReassignTo(target)) {
 				rs.delayed[t.Name] = struct{}{}
 				continue
 			}

@@ -80,8 +80,11 @@ func (tc *TopicCreations) create(call *createCall, i int, room int32, names *top
 	if tc.env.Settings.TopicIDs {
 		r.ID = t.ID
 	}
-	if old := tc.env.RemovedTopics.Of(t.Name); old != nil && call.body.Automatic {
-		parts, r.ID = old.assignments(), old.topicID()
+	if old := tc.env.RemovedTopics.Of(t.Name); old != nil && old.continuesIn(call.body) {
+		if call.body.Automatic {
+			parts, r.ID = nil, old.id
+		}
+		parts = withMissing(old.assignments(), parts)
 		r.Partitions, r.Factor = int32(len(parts)), int16(len(parts[0].Assignment.Replicas))
 	}
 	call.Pending[i] = true
@@ -289,9 +292,9 @@ func (tc *TopicCreations) topicCreated(call *createCall, i int, parts []api.Part
 		if !wanted {
 			return // the topic was deleted before this result arrived
 		}
-		if !call.body.Automatic {
-			tc.env.TopicIDConflicts.request(r.Name, r.ID)
-			tc.env.RemovedTopics.discardRemoved(r.Name, r.ID)
+		if old := tc.env.RemovedTopics.Of(r.Name); old != nil && !old.continuesIn(call.body) {
+			tc.env.RemovedTopics.drop(r.Name, len(parts))
+			tc.env.Note(kernel.TopicNote(r.Name, "topic %s is created again: brokers keep the logs of the removed one, with id %v", r.Name, old.id))
 		}
 		tc.env.TopicZnodes.ApplyTopicZnode(api.TopicRead{Name: r.Name, Version: w.Version, ID: r.ID, Partitions: parts}, nil)
 		return

@@ -17,23 +17,15 @@ import (
 type RemovedTopics struct {
 	base
 	removed map[string]*removedTopic
-	// superseded has the ids of topics that CreateTopics has created in place of removed ones, as saved for the next controller.
-	superseded map[string]cluster.TopicID
 }
 
 func (rt *RemovedTopics) Reset(env *Env) {
-	*rt = RemovedTopics{base: base{env: env}, removed: map[string]*removedTopic{}, superseded: map[string]cluster.TopicID{}}
-}
-
-func (rt *RemovedTopics) ForgetTopic(name string) {
-	if rt.env.Image.Topic(name) != nil {
-		delete(rt.superseded, name)
-	}
+	*rt = RemovedTopics{base: base{env: env}, removed: map[string]*removedTopic{}}
 }
 
 // DeleteSaved deletes what is saved of a topic for the next controller, because the topic was deleted.
 func (rt *RemovedTopics) DeleteSaved(name string) {
-	if rt.env.StateRestores.restoresTopic(name) || !rt.superseded[name].IsZero() {
+	if rt.env.StateRestores.restoresTopic(name) {
 		rt.env.saveRemoved(api.RemovedTopic{Name: name})
 	}
 }
@@ -45,14 +37,11 @@ func (rt *RemovedTopics) names() []string { return ordered.Keys(rt.removed) }
 
 func (rt *RemovedTopics) forget(name string) { delete(rt.removed, name) }
 
-// successor returns the id of the topic that CreateTopics has created in place of a removed one, zero if there is none.
-func (rt *RemovedTopics) successor(name string) cluster.TopicID { return rt.superseded[name] }
-
 // A topic's znode can disappear without a topic deletion, if an operator or a tool removes it. Brokers do not notice this. They keep the
 // logs, and leaders continue to serve them. So this controller keeps the topic's id, assignment and states. They decide what happens when
 // the topic exists again:
 //
-//   - If CreateTopics creates it, the old logs are deleted before brokers host the new topic, as after a topic deletion.
+//   - If CreateTopics creates it, it is a new topic, which the brokers with the old logs reject (id_conflicts.go).
 //   - Otherwise the old topic continues: the znode was restored, or a broker or a Baton has created the topic automatically. The topic
 //     gets its old id and assignment. Its partitions continue with a leader epoch and a znode version that brokers accept.
 
@@ -104,7 +93,9 @@ func (rt *RemovedTopics) KeepRemoved(t *cluster.Topic) {
 		Text: fmt.Sprintf("topic %s was removed from ZooKeeper without a deletion; brokers keep its logs", t.Name)})
 }
 
-func (r *removedTopic) topicID() cluster.TopicID { return r.id }
+// continuesIn reports whether a creation continues the topic. Brokers cannot tell a log without an id from a new one, and would truncate it
+// to that of an empty leader.
+func (r *removedTopic) continuesIn(c api.CreateTopics) bool { return c.Automatic || r.id.IsZero() }
 
 // assignments returns the last known assignment.
 func (r *removedTopic) assignments() []api.PartitionRead {
@@ -148,34 +139,24 @@ func withMissing(parts, others []api.PartitionRead) []api.PartitionRead {
 	return out
 }
 
-// discardRemoved has brokers delete the logs of a removed topic, because CreateTopics has created a new one of that name. Offline brokers
-// delete them when they register.
-func (rt *RemovedTopics) discardRemoved(name string, topicID cluster.TopicID) {
+// drop forgets a removed topic, and removes the partitions from the brokers' metadata that a new one does not have. The logs stay,
+// except those that a reassignment had removed.
+func (rt *RemovedTopics) drop(name string, newPartitions int) {
 	r := rt.removed[name]
 	if r == nil {
 		return
 	}
 	delete(rt.removed, name)
-	saved := api.RemovedTopic{Name: name}
-	for i := range r.partitions {
-		p := &r.partitions[i]
-		id := partition.ID{Topic: name, Number: p.Number}
-		rt.env.Outbox.QueueDeletion(id) // the new topic may have fewer partitions
-		brokers := slices.Concat(p.Assignment.Replicas, p.State.ISR, r.removing[id])
-		slices.Sort(brokers)
-		for _, b := range slices.Compact(brokers) {
-			if !rt.env.Image.IsBaton(b) {
-				rt.env.Outbox.DeleteOrphan(b, id)
-				if !rt.env.Outbox.Registered(b) {
-					saved.SupersededBy = topicID // if the broker registers under the next Baton, that one has to know it
-				}
-			}
+	rt.env.Outbox.EndDoubts() // QueueDeletion would carry out such an order
+	for i := newPartitions; i < len(r.partitions); i++ {
+		rt.env.Outbox.QueueDeletion(partition.ID{Topic: name, Number: r.partitions[i].Number})
+	}
+	for _, id := range ordered.KeysFunc(r.removing, partition.Compare) {
+		for _, b := range r.removing[id] {
+			rt.env.Outbox.DeleteOrphan(b, id)
 		}
 	}
-	rt.superseded[name] = saved.SupersededBy
-	rt.env.saveRemoved(saved)
-	rt.env.Note(kernel.TopicNote(name,
-		"topic %s was removed from ZooKeeper without a deletion, and is created again: brokers delete its old logs", name))
+	rt.env.saveRemoved(api.RemovedTopic{Name: name})
 }
 
 // saveRemoved writes what the next Baton has to know about a removed topic. With nothing but a name, it deletes what was saved.
@@ -205,7 +186,7 @@ func (rt *RemovedTopics) describeRemoved(name string, r *removedTopic) api.Remov
 func (rt *RemovedTopics) LoadRemoved(topics []api.RemovedTopic) {
 	for _, t := range topics {
 		if !t.SupersededBy.IsZero() {
-			rt.superseded[t.Name] = t.SupersededBy
+			rt.env.saveRemoved(api.RemovedTopic{Name: t.Name})
 			continue
 		}
 		r := &removedTopic{id: t.ID, removing: map[partition.ID][]int32{}}

@@ -62,9 +62,6 @@ func (tz *TopicZnodes) RepairAll() {
 	for _, name := range ordered.Keys(tz.short) {
 		tz.addMissingReplicas(tz.env.Image.Topic(name))
 	}
-	for _, name := range tz.env.TopicIDConflicts.updateRejected() {
-		tz.UpdateSuspension(tz.env.Image.Topic(name))
-	}
 	for _, b := range tz.env.Image.Batons() {
 		last := ""
 		for _, id := range tz.env.Image.PartitionsOn(b) {

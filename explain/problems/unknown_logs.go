@@ -1,0 +1,136 @@
+package problems
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"baton/explain"
+	"baton/internal/base/phrase"
+	"baton/internal/model/unknown"
+	"baton/partition"
+	"baton/snapshot"
+)
+
+// This file has the causes for logs that ZooKeeper does not know, and for the wait after its restore.
+
+const (
+	restoreWaits = "restore-waits"
+	unknownLogs  = "unknown-logs"
+)
+
+// unknownOf returns the unknown logs of a partition.
+func (f *Facts) unknownOf(id partition.ID) []unknown.Log {
+	logs := f.Unknown.Logs
+	from, _ := slices.BinarySearchFunc(logs, id, func(l unknown.Log, id partition.ID) int { return partition.Compare(l.ID(), id) })
+	to := from
+	for to < len(logs) && logs[to].ID() == id {
+		to++
+	}
+	return logs[from:to]
+}
+
+// excuseDirs keeps the verdict from blaming a disk: the image has a replica with another topic id as one in a failed directory.
+func (f *Facts) excuseDirs() {
+	if len(f.Unknown.Logs) == 0 {
+		return
+	}
+	for t, p := range f.Cluster.AllPartitions() {
+		for _, l := range f.unknownOf(partition.ID{Topic: t.Name, Number: p.Number}) {
+			p.FailedDirs = slices.DeleteFunc(slices.Clone(p.FailedDirs), func(b int32) bool { return b == l.Broker })
+		}
+	}
+}
+
+// awaitsListings reports whether the list of unknown logs is incomplete, so that no command about them works yet.
+func (f *Facts) awaitsListings() bool {
+	return f.Unknown.Wait != nil && len(f.Unknown.Wait.Brokers) > 0
+}
+
+// unknownOrigin returns one of these kinds if it explains the problem of a partition.
+func (f *Facts) unknownOrigin(t *snapshot.Topic, p *snapshot.Partition) (kind string) {
+	id := partition.ID{Topic: t.Name, Number: p.Number}
+	switch logs, held := f.unknownOf(id), f.Unknown.Held[id]; {
+	case held && f.Unknown.Wait != nil && (len(logs) == 0 || f.awaitsListings()):
+		return restoreWaits
+	case held && len(f.Unknown.Logs) > 0,
+		slices.ContainsFunc(logs, func(l unknown.Log) bool { return l.Reason == unknown.OtherID || l.Reason == unknown.Deletion }):
+		return unknownLogs
+	}
+	return ""
+}
+
+// addUnknown adds the causes even if no partition suffers from them.
+func (s *scan) addUnknown() {
+	if s.f.Unknown.Wait != nil {
+		s.damageOf(origin{kind: restoreWaits})
+	}
+	if len(s.f.Unknown.Logs) > 0 && !s.f.awaitsListings() {
+		s.damageOf(origin{kind: unknownLogs})
+	}
+}
+
+func (s *scan) restoreWaits(c *Cause) {
+	w := s.f.Unknown.Wait
+	c.Title = "ZooKeeper was restored, and elections wait for the brokers' logs"
+	c.Details = append(c.Details, "Replicas may have moved since the backup, so any broker may have the only copy of a partition.")
+	c.Details = append(c.Details, some(w.Errors)...)
+	switch offline := slices.DeleteFunc(slices.Clone(w.Brokers), s.registered); {
+	case len(offline) > 0:
+		c.Steps, c.restarts = step("Start "+brokerNames(offline), "Baton then compares the logs", ""), true
+	case len(w.Brokers) > 0:
+		c.Steps = step("Wait for the list of logs from "+brokerNames(w.Brokers), "Baton needs Describe on the cluster for that", "")
+	default:
+		c.Details = append(c.Details, "In "+phrase.Many(w.Missing, "partition")+", an in-sync replica has no log. It has moved to a broker "+
+			"that the backup does not know, or it was deleted.")
+		c.Steps = step("Start the brokers that were added after the backup", "Baton then compares the logs", "")
+	}
+	c.Steps = append(c.Steps, explain.Action{Do: "If no other broker will start, end the wait", Loses: true,
+		Then: "partitions continue with the logs that are known", Command: "controller adopt-logs --stop-waiting"})
+	if w.LeftMS > 0 {
+		c.Until = s.f.Now.Add(time.Duration(w.LeftMS) * time.Millisecond).UTC()
+		c.Details = append(c.Details, "Elections wait until "+clock(c.Until)+" at the latest.")
+	}
+}
+
+// unknownLogs has the steps for one topic, and prefers one with an offline partition.
+func (s *scan) unknownLogs(c *Cause, examples []partition.ID) {
+	topics := unknown.ByTopic(s.f.Unknown.Logs)
+	if i := slices.IndexFunc(topics, func(of []unknown.Log) bool { return len(examples) > 0 && of[0].Topic == examples[0].Topic }); i > 0 {
+		topics[0], topics[i] = topics[i], topics[0]
+	}
+	name := topics[0][0].Topic
+	c.Title = "Brokers have logs of " + shorten(name, maxNamed) + " that ZooKeeper does not know"
+	if len(topics) > 1 {
+		c.Title = "Brokers have logs of " + phrase.Many(len(topics), "topic") + " that ZooKeeper does not know"
+	}
+	c.Details = append(c.Details, some(phrase.Each(topics, describeUnknown))...)
+	c.Details = append(c.Details, "These logs may be the only copy of their records, so Baton keeps them.")
+	adopt := explain.Action{Do: "Continue with the records in these logs", Command: "controller adopt-logs " + name,
+		Then: "the brokers that have them become the replicas"}
+	if l, isOther := unknown.OfOtherTopic(topics[0]); isOther {
+		adopt.Then = "give the settings that the topic had, because the default retention could delete its records"
+		if s.f.Unknown.TopicIDs {
+			adopt.Command += " --topic-id ID"
+			adopt.Then += fmt.Sprintf("; the id is in %s on broker %d", shorten(l.IDFile(), maxText), l.Broker)
+		}
+		adopt.Command += " --topic-config KEY=VALUE"
+	} else if len(topics) > 1 {
+		adopt.Command = "controller adopt-logs --all"
+	}
+	c.Steps = []explain.Action{adopt, {Do: "If these records are not needed, discard them", Then: "the brokers delete the logs",
+		Command: "controller discard-logs " + name, Loses: true}}
+}
+
+// describeUnknown describes the logs of one topic.
+func describeUnknown(logs []unknown.Log) string {
+	brokers := make([]int32, len(logs))
+	for i, l := range logs {
+		brokers[i] = l.Broker
+	}
+	slices.Sort(brokers)
+	names := slices.Compact(phrase.Each(logs, func(l unknown.Log) string { return l.ID().String() }))
+	return fmt.Sprintf("%s on %s: %s.", strings.Join(phrase.Few(names, maxExamples), ", "), brokerNames(slices.Compact(brokers)),
+		logs[0].Reason.Text())
+}

@@ -1,0 +1,49 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"baton/admin"
+	"baton/internal/model/unknown"
+	"baton/planner"
+)
+
+// ResolveLogs plans to adopt or discard unknown logs, and does so if the plan is the approved one.
+func (c *Commands) ResolveLogs(ctx context.Context, r unknown.Request, req admin.Request) (none unknown.Plan, err error) {
+	if err := r.Check(); err != nil {
+		return none, admin.Usage("%w", err)
+	}
+	if r.Approved != "" {
+		begun, what := time.Now(), fmt.Sprintf("%s-logs %s", r.Action, cmp.Or(r.Topic, "--all"))
+		if r.Action == unknown.StopWaiting {
+			what = "adopt-logs --stop-waiting"
+		}
+		defer recordResult(&err, func() { c.Journal.Command(what, req, begun, err) })
+	}
+	t, err := c.active(ctx)
+	if err != nil {
+		return none, err
+	}
+	answer, err := t.Call(ctx, planner.ResolveLogs{Request: r})
+	if err != nil {
+		return none, admin.Unreachable("the outcome is unknown, see `controller status`: %w", err)
+	}
+	switch reply, ok := answer.(planner.ResolveLogsReply); {
+	case !ok:
+		return none, fmt.Errorf("unexpected reply type %T", answer)
+	case reply.Err == nil:
+		return reply.Plan, nil
+	case errors.Is(reply.Err, kerr.InvalidRequest):
+		return none, admin.Refused("nothing was changed: %s", reply.Message)
+	case errors.Is(reply.Err, kerr.NotController):
+		return none, admin.Unreachable("nothing was changed: %s", reply.Message)
+	default:
+		return none, admin.Unreachable("%s; repeat the command if `controller status` still names the logs", reply.Message)
+	}
+}

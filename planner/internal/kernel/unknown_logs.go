@@ -1,0 +1,47 @@
+package kernel
+
+import (
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/model/unknown"
+	"baton/partition"
+)
+
+// UnknownLogs is what all areas have to respect about logs that ZooKeeper does not account for. Package topics fills it in, in restore.go
+// and id_conflicts.go. It is empty unless ZooKeeper was restored, or a broker rejects a topic's id.
+type UnknownLogs struct {
+	base
+	// Found has the unknown logs that brokers have listed, by topic and partition.
+	Found map[string]map[int32][]unknown.Log
+	// Orders has the topics with a deletion or a reassignment from a backup, which wait for an operator.
+	Orders map[string]bool
+	// Incomplete: brokers are awaited that have not listed their logs.
+	Incomplete bool
+	// Outdated has the offline partitions whose ISR says nothing about the processes of its members. Those in Waited have had their wait
+	// for offline brokers.
+	Outdated, Waited cluster.Slots
+	// Rejects reports whether a broker has a log of a partition with another topic id.
+	Rejects func(broker int32, id partition.ID) bool
+}
+
+func (ul *UnknownLogs) Reset(ctx *Context) { *ul = UnknownLogs{base: base{ctx: ctx}} }
+
+func (ul *UnknownLogs) ForgetPartition(_ partition.ID, p *cluster.Partition) { ul.Elected(p) }
+
+// Elected is called when a partition has a leader.
+func (ul *UnknownLogs) Elected(p *cluster.Partition) {
+	ul.Outdated.Remove(p.Slot())
+	ul.Waited.Remove(p.Slot())
+}
+
+// Has reports whether a broker's log of a partition is known to be no replica of it. No removal or reassignment may touch such a log.
+func (ul *UnknownLogs) Has(broker int32, id partition.ID) bool {
+	return ul.Rejects(broker, id) ||
+		slices.ContainsFunc(ul.Found[id.Topic][id.Number], func(l unknown.Log) bool { return l.Broker == broker && !l.Reason.IsOrder() })
+}
+
+// ForbidDeletion reports whether the deletion of a topic could delete a log that it was not meant for.
+func (ul *UnknownLogs) ForbidDeletion(topic string) bool {
+	return ul.Incomplete || ul.Orders[topic] || len(ul.Found[topic]) > 0
+}

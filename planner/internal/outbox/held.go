@@ -1,0 +1,21 @@
+package outbox
+
+// Hold sets whether a partition is left out of each LeaderAndIsr, and reports whether that has changed. Even a state without a leader
+// makes a broker create an empty log, which would hide that the replica has moved.
+func (o *Outbox) Hold(slot int32, held bool) (changed bool) {
+	if o.held.Has(slot) == held {
+		return false
+	}
+	if held {
+		o.held.Add(slot)
+	} else {
+		o.held.Remove(slot)
+	}
+	return true
+}
+
+// Holds reports whether a partition is held.
+func (o *Outbox) Holds(slot int32) bool { return o.held.Has(slot) }
+
+// Held returns the held partitions.
+func (o *Outbox) Held() []int32 { return o.held.List() }

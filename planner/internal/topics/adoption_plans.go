@@ -1,0 +1,179 @@
+package topics
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/base/ordered"
+	"baton/internal/base/phrase"
+	"baton/internal/model/unknown"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
+	"baton/topicconfig"
+)
+
+// This file decides which replicas the partitions of an adoption get. Nothing in it changes the machine.
+
+// planAdoptions completes the plan of a call.
+func (lc *LogCommands) planAdoptions(c *logCall, logs []unknown.Log) (adoptions map[string]*adoption, refusal string) {
+	adoptions = map[string]*adoption{}
+	for _, of := range unknown.ByTopic(logs) {
+		a := &adoption{name: of[0].Topic, version: noTopic, holders: map[int32]isr.Set{}}
+		if t := lc.env.Image.Topic(a.name); t != nil {
+			a.id, a.version, a.parts = t.ID, t.Version, kernel.Assignments(t)
+		}
+		if why := lc.identify(c, a, of); why != "" && c.Topic != "" {
+			return nil, why
+		} else if why != "" {
+			c.note("Topic %s is left out. `controller adopt-logs %[1]s` says what it needs.", a.name)
+		} else if lc.assign(c, a, of); len(a.logs) > 0 {
+			adoptions[a.name], c.plan.Logs = a, append(c.plan.Logs, a.logs...)
+		}
+	}
+	if len(adoptions) == 0 {
+		return nil, c.withNote("no log can be adopted")
+	}
+	return adoptions, ""
+}
+
+// identify gives an adoption the settings and the id of a topic that ZooKeeper does not know. It returns what is wrong with them.
+func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (refusal string) {
+	first, isOther := unknown.OfOtherTopic(logs)
+	id := cluster.TopicID(c.ID())
+	if removed := lc.env.RemovedTopics.Of(a.name); removed != nil {
+		id = removed.id
+	}
+	lacksID, needs := lc.env.Settings.TopicIDs && id.IsZero(), ""
+	if lacksID {
+		needs = fmt.Sprintf(". Give its id with --topic-id: it is in %s on broker %d", first.IDFile(), first.Broker)
+	}
+	switch other := lc.env.Image.TopicByID(id); {
+	case logs[len(logs)-1].Partition >= maxNewPartitions:
+		return fmt.Sprintf("%v has too high a number for a partition", logs[len(logs)-1].ID())
+	case !isOther && c.Settings == nil && c.TopicID == "":
+		return ""
+	case c.Settings == nil:
+		return "the settings of topic " + a.name + " are unknown, and the default retention could delete its records. " +
+			"Give them with --topic-config KEY=VALUE, or accept the defaults with --default-config" + needs
+	case !isOther && c.TopicID == "":
+		id = a.id
+	case lacksID:
+		return "brokers reject topic " + a.name + " with any other id than that of its logs" + needs
+	case !lc.env.Settings.TopicIDs && c.TopicID != "":
+		return "topics have no ids below inter-broker protocol 2.8"
+	case other != nil && other.Name != a.name:
+		return fmt.Sprintf("topic %s has the id %v", other.Name, id)
+	case first.Reason == unknown.OtherID && id == a.id:
+		return fmt.Sprintf("broker %d rejects the id %v: its own is in %s", first.Broker, id, first.IDFile())
+	}
+	a.changesID, a.id, a.configs = id != a.id, id, []api.TopicConfig{}
+	values := map[string]*string{}
+	for _, key := range ordered.Keys(c.Settings) {
+		values[key] = new(c.Settings[key])
+		a.configs = append(a.configs, api.TopicConfig{Name: key, Value: values[key]})
+	}
+	if err := topicconfig.Validate(values, lc.env.Settings.Inherited); err != nil {
+		return "invalid settings: " + err.Error()
+	}
+	return ""
+}
+
+// assign gives each partition with unknown logs the replicas that exist.
+func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
+	if removed := lc.env.RemovedTopics.Of(a.name); removed != nil { // it continues with its last states
+		a.parts, a.logs = removed.assignments(), logs
+		return
+	}
+	byNumber := map[int32][]unknown.Log{}
+	for _, l := range logs {
+		byNumber[l.Partition] = append(byNumber[l.Partition], l)
+	}
+	var parts, gaps []api.PartitionRead
+	for _, n := range ordered.Keys(byNumber) {
+		if replicas := lc.replicasOf(c, a, byNumber[n]); replicas != nil {
+			parts = append(parts, api.PartitionRead{Number: n, Assignment: partition.Assignment{Replicas: replicas}})
+			a.logs = append(a.logs, byNumber[n]...)
+			c.plan.Assignments = append(c.plan.Assignments, unknown.Assignment{Topic: a.name, Partition: n, Replicas: replicas})
+		}
+	}
+	if len(parts) == 0 {
+		return
+	}
+	a.parts = withMissing(parts, a.parts)
+	for n := range parts[len(parts)-1].Number {
+		if kernel.IndexOf(a.parts, n) < 0 {
+			gaps = append(gaps, api.PartitionRead{Number: n, Assignment: parts[int(n)%len(parts)].Assignment})
+		}
+	}
+	if a.parts = withMissing(a.parts, gaps); len(gaps) > 0 {
+		c.note("No broker lists a log for %s of topic %s, which will be empty.", phrase.Many(len(gaps), "partition"), a.name)
+	}
+	t := lc.env.Image.Topic(a.name)
+	if t != nil && lc.env.TopicDeletions.Queued(t) {
+		c.note("The deletion of topic %s is cancelled.", a.name)
+	}
+	if t != nil && a.changesID && slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool { return lc.env.Image.HasLeader(&p) }) {
+		c.note("Logs with the present id of topic %s become unknown logs: they stay, but clients cannot read them.", a.name)
+	}
+}
+
+// replicasOf returns the replicas of one partition, and notes its holders. It returns nil if the logs cannot be adopted.
+func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) []int32 {
+	id := logs[0].ID()
+	var holders isr.Set
+	for _, l := range slices.SortedStableFunc(slices.Values(logs), func(x, y unknown.Log) int { return cmp.Compare(y.Bytes, x.Bytes) }) {
+		holders = append(holders, l.Broker)
+	}
+	p := lc.env.Image.Partition(id)
+	if p == nil || !p.Known {
+		a.holders[id.Number] = holders
+		turn := int(id.Number) % len(holders)
+		if c.bytesOf(holders[turn], id) < c.bytesOf(holders[0], id) { // Kafka's controller would elect the first one
+			turn = 0
+		}
+		return slices.Concat(holders[turn:], holders[:turn])
+	}
+	assigned := isr.Set(p.Assignment.Replicas)
+	replicas := union(assigned.Filter(func(b int32) bool { return c.bytesOf(b, id) != noLog }), holders)
+	replicas = union(replicas, assigned)[:max(len(replicas), len(p.Assignment.TargetReplicas()))]
+	switch runs := lc.env.Restore.isRunning(p); {
+	case runs && !holders.Any(func(b int32) bool { return !p.IsVisibleOn(b) }) && (!a.changesID || holders.Has(p.State.Leader)):
+		// The leader has these records.
+	case a.changesID:
+		a.holders[id.Number] = holders
+	case !runs:
+		a.holders[id.Number] = replicas.Filter(func(b int32) bool { return c.bytesOf(b, id) >= 0 })
+	case c.bytesOf(p.State.Leader, id) == 0:
+		a.holders[id.Number] = holders
+		c.note("%v has an empty leader. Stop its producers first: what they write during the command is lost.", id)
+	default:
+		c.note("%v is left out, because its leader has records, and two logs cannot be merged.", id)
+		return nil
+	}
+	return replicas
+}
+
+// The results of bytesOf that are no size.
+const noLog, mayHaveLog int64 = -1, -2
+
+func (c *logCall) bytesOf(broker int32, id partition.ID) int64 {
+	load := c.loads[broker]
+	if load == nil {
+		return mayHaveLog
+	}
+	if l, has := load.Logs[id]; has {
+		return l.Size
+	}
+	if load.HasFailedDir {
+		return mayHaveLog
+	}
+	return noLog
+}
+
+func union(first, others isr.Set) isr.Set {
+	return slices.Concat(first, others.Filter(func(b int32) bool { return !first.Has(b) }))
+}

@@ -1,0 +1,158 @@
+package topics
+
+import (
+	"cmp"
+
+	"baton/cluster"
+	"baton/internal/base/ordered"
+	"baton/internal/base/phrase"
+	"baton/internal/model/unknown"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// adoption makes the unknown logs of a topic its replicas:
+//
+//  1. A deletion of the topic is cancelled.
+//  2. The settings are written. Brokers have loaded the logs with their defaults, and change that only after a notification.
+//  3. The topic's znode gets the id and the replicas.
+//  4. Each partition gets a state without a leader, whose ISR is the brokers with logs. The comparison of logs elects one of them.
+//
+// Nothing is stored of an adoption. After a failover, a log is either still unknown, or takes part in that comparison.
+type adoption struct {
+	name      string
+	logs      []unknown.Log
+	id        cluster.TopicID
+	changesID bool
+	version   int32 // of the topic's znode in the plan
+	parts     []api.PartitionRead
+	configs   []api.TopicConfig // nil: the settings stay
+	holders   map[int32]isr.Set // the next ISR of each partition that has yet to get its state
+
+	nextAt               api.Millis // never during a write
+	configured, assigned bool
+	done                 bool
+}
+
+const (
+	noTopic int32 = -1 // the version of a znode that does not exist
+	// settingsApplyIn is the brokers' time to read the settings.
+	settingsApplyIn api.Millis = 2_000
+)
+
+func (lc *LogCommands) advanceAdoptions(c *logCall) {
+	var adopted []unknown.Log
+	open := false
+	for _, name := range ordered.Keys(c.adoptions) {
+		a := c.adoptions[name]
+		if !a.done && lc.env.Now >= a.nextAt {
+			lc.advance(c, a)
+		}
+		if open = open || !a.done; a.done && a.assigned {
+			adopted = append(adopted, a.logs...)
+		}
+	}
+	switch {
+	case open && lc.env.Now < c.until:
+		return
+	case open || c.failure != "":
+		lc.reply(kerr.RequestTimedOut, cmp.Or(c.failure, "ZooKeeper has not acknowledged all writes in time"))
+	default:
+		lc.reply(nil, "")
+	}
+	lc.env.Restore.resolved(adopted)
+}
+
+// advance takes the next step.
+func (lc *LogCommands) advance(c *logCall, a *adoption) {
+	switch t := lc.env.Image.Topic(a.name); {
+	case t != nil && t.Deleting, t == nil && (a.assigned || a.version != noTopic), t != nil && !a.assigned && t.Version != a.version:
+		a.done, c.failure = true, "topic "+a.name+" has changed meanwhile"
+	case lc.env.TopicDeletions.Has(a.name):
+		lc.env.TopicDeletions.Cancel(a.name)
+	case a.configs != nil && !a.configured:
+		a.nextAt = kernel.Never
+		lc.env.Write(api.SetTopicConfig{Topic: a.name, Configs: a.configs}, func(r api.Result) {
+			a.configured, a.nextAt = c.succeeded(a, r), lc.env.Now+settingsApplyIn
+		})
+	case lc.env.TopicWrites.Writing(a.name):
+	case !a.assigned:
+		lc.writeTopic(c, a)
+	case len(a.holders) > 0:
+		lc.writeStates(a, t)
+	case !lc.env.StateRestores.restoresTopic(a.name):
+		a.done = true
+		lc.env.Note(kernel.TopicNote(a.name, "an operator has adopted %s of topic %s", phrase.Many(len(a.logs), "unknown log"), a.name))
+	}
+}
+
+// succeeded ends an adoption whose write has failed.
+func (c *logCall) succeeded(a *adoption, r api.Result) bool {
+	if r.Outcome != api.Applied {
+		a.done, c.failure = true, "cannot write topic "+a.name+": "+cmp.Or(r.Reason, "it has changed meanwhile")
+	}
+	return !a.done
+}
+
+func (lc *LogCommands) writeTopic(c *logCall, a *adoption) {
+	a.nextAt = kernel.Never
+	written := func(r api.Result, exists bool) {
+		if a.assigned, a.nextAt = c.succeeded(a, r), 0; !a.assigned || !exists {
+			return
+		}
+		read := api.TopicRead{Name: a.name, Version: r.Version, ID: a.id, FreshID: lc.env.TopicWrites.NewID(a.name), Partitions: a.parts}
+		lc.env.TopicZnodes.ApplyTopicZnode(read, nil)
+		if t := lc.env.Image.Topic(a.name); t != nil {
+			lc.env.TopicIDConflicts.noteNew(a.name)
+			lc.writeStates(a, t)
+			lc.env.TopicZnodes.topicSettled(a.name)
+		}
+	}
+	if a.version == noTopic {
+		lc.env.TopicWrites.StartCreating(a.name)
+		lc.env.Write(api.CreateTopic{Name: a.name, ID: a.id, Partitions: a.parts, Configs: a.configs}, func(r api.Result) {
+			written(r, lc.env.TopicWrites.FinishCreating(a.name))
+			lc.env.TopicZnodes.applyEarlyRead(a.name)
+		})
+		return
+	}
+	var seq uint64
+	seq = lc.env.Write(api.SetTopic{Name: a.name, Version: a.version, ID: a.id, Partitions: a.parts}, func(r api.Result) {
+		written(r, lc.env.TopicWrites.Finish(a.name, seq))
+		lc.env.Scheduler.RecheckTopic(a.name)
+	})
+	lc.env.TopicWrites.Start(a.name, seq)
+}
+
+// writeStates continues with numbers that are very likely higher than those that brokers and clients know.
+func (lc *LogCommands) writeStates(a *adoption, t *cluster.Topic) {
+	for n, holders := range a.holders {
+		id, p := partition.ID{Topic: a.name, Number: n}, t.Partition(n)
+		if p == nil || lc.env.Scheduler.ChangeOf(p) != nil {
+			continue
+		}
+		next := &cluster.Partition{Known: true, Decided: lc.env.Image.RegistrationCount()}
+		next.State.LeaderAndISR = isr.LeaderAndISR{Leader: isr.NoLeader, LeaderEpoch: p.State.LeaderEpoch + UnknownEpochs, ISR: holders}
+		next.State.PartitionEpoch = p.State.PartitionEpoch + 1
+		if !lc.env.Restore.active { // brokers forget the version when they restart for a restore
+			next.State.PartitionEpoch += unknownVersions
+		}
+		lc.env.StateRestores.KeepLastState(id, next)
+		lc.env.UnknownLogs.Outdated.Add(p.Slot())
+		lc.env.Scheduler.Recheck(id)
+		delete(a.holders, n)
+	}
+}
+
+// changesID reports whether an adoption gives a topic the id that its znode has.
+func (lc *LogCommands) changesID(t api.TopicRead) bool {
+	if lc.call == nil {
+		return false
+	}
+	a := lc.call.adoptions[t.Name]
+	return a != nil && a.changesID && a.id == t.ID
+}

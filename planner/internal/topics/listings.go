@@ -1,0 +1,130 @@
+package topics
+
+import (
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/base/ordered"
+	"baton/internal/model/job"
+	"baton/internal/model/unknown"
+	"baton/internal/model/waits"
+	"baton/partition"
+	"baton/planner/internal/api"
+)
+
+// This file asks brokers for their logs with DescribeLogDirs, and compares these with the image.
+
+const (
+	// listWithin is how long a registered broker may take for that.
+	listWithin api.Millis = waits.ListLogsMS
+	// listEvery is how often a broker is asked while it has something unexpected, and listAgainAfter the pause after an error.
+	listEvery, listAgainAfter api.Millis = 10_000, 2_000
+)
+
+// listing is what is known of a broker's logs after a restore.
+type listing struct {
+	cleared, late bool // see api.Restore
+	listed        bool // it has answered under this claim
+	logs          []unknown.Log
+	missing       []partition.ID // it is in their ISRs, and has no logs of them
+	seq           uint64         // of the request in flight; 0: none
+	askAt         api.Millis
+	err           string
+}
+
+// askForLogs returns the number of the request.
+func (env *Env) askForLogs(b *cluster.Broker) uint64 {
+	env.Seq++
+	env.Plan.LogDirs = append(env.Plan.LogDirs, api.LogDirsRequest{Broker: *b, Seq: env.Seq})
+	return env.Seq
+}
+
+func (re *Restore) askBrokers() {
+	for _, id := range ordered.Keys(re.brokers) {
+		switch l, b := re.brokers[id], re.env.Image.Broker(id); {
+		case re.env.Image.Forgotten(id) && len(l.logs) > 0:
+			l.logs = nil
+			re.review()
+		case b != nil && !l.cleared && l.seq == 0 && re.env.Now >= l.askAt:
+			l.seq = re.env.askForLogs(b)
+		}
+	}
+}
+
+// LogDirsRead handles an answer to DescribeLogDirs, which may be another area's.
+func (re *Restore) LogDirsRead(e api.LogDirsRead) {
+	l := re.brokers[e.Broker]
+	if l == nil || l.seq != e.Seq {
+		return
+	}
+	if l.seq, l.err, l.askAt = 0, e.Err, re.env.Now+listAgainAfter; e.Load == nil {
+		return
+	}
+	was := *l
+	l.listed, l.late, l.askAt, l.logs, l.missing = true, false, re.env.Now+listEvery, re.env.unknownLogsOf(e.Broker, e.Load), nil
+	for slot := range re.env.Image.HostedBy(e.Broker).All() {
+		t, p := re.env.Image.At(slot)
+		id := re.env.Image.ID(slot)
+		if _, has := e.Load.Logs[id]; !has && !re.waitOver && !e.Load.HasFailedDir && re.env.Outbox.Holds(slot) && t.Held == "" &&
+			p.State.ISR.Has(e.Broker) {
+			l.missing = append(l.missing, id)
+		}
+	}
+	l.cleared = len(l.logs)+len(l.missing) == 0 && !e.Load.HasFailedDir
+	if !was.listed || !slices.Equal(was.logs, l.logs) || !slices.Equal(was.missing, l.missing) {
+		re.review()
+	}
+}
+
+// resolved drops logs that an operator has adopted or discarded.
+func (re *Restore) resolved(logs []unknown.Log) {
+	partitions := map[partition.ID]bool{}
+	for _, l := range logs {
+		partitions[l.ID()] = true
+	}
+	for _, l := range re.brokers {
+		l.logs = slices.DeleteFunc(l.logs, func(found unknown.Log) bool {
+			_, is := slices.BinarySearchFunc(logs, found, unknown.Compare)
+			return is
+		})
+		l.missing = slices.DeleteFunc(l.missing, func(id partition.ID) bool { return partitions[id] })
+		l.seq = 0 // the answer may be from before
+	}
+	re.review()
+}
+
+// unknownLogsOf returns the unknown logs of a broker, sorted.
+func (env *Env) unknownLogsOf(broker int32, load *job.Load) (logs []unknown.Log) {
+	for id, l := range load.Logs {
+		if why := env.whyUnknown(broker, id); why != "" {
+			logs = append(logs, unknown.Log{Topic: id.Topic, Partition: id.Number, Broker: broker, Dir: l.Dir, Bytes: l.Size, Reason: why})
+		}
+	}
+	slices.SortFunc(logs, unknown.Compare)
+	return logs
+}
+
+// whyUnknown returns nothing for the log of a replica, for one whose deletion was ordered, and if a znode is unreadable.
+func (env *Env) whyUnknown(broker int32, id partition.ID) unknown.Reason {
+	t, restored := env.Image.Topic(id.Topic), env.UnknownLogs.Orders[id.Topic]
+	switch p := t.Partition(id.Number); {
+	case env.BadTopics[id.Topic] != "" || env.Outbox.HasOrphan(broker, id) || id.Topic == "__cluster_metadata":
+	case t == nil:
+		return unknown.NoTopic
+	case t.Deleting || p != nil && p.StateError() != "":
+	case env.UnknownLogs.Rejects(broker, id):
+		return unknown.OtherID
+	case (p == nil || !p.Known) && (len(t.Partitions) == 0 || !t.Partitions[0].Known):
+		return unknown.OlderTopic
+	case p == nil || !p.Known:
+		return unknown.NoPartition
+	case !restored && (slices.Contains(p.Assignment.Replicas, broker) || slices.Contains(env.Reassignments.Removing(id), broker)):
+	case !p.IsVisibleOn(broker):
+		return unknown.NotAssigned
+	case restored && env.TopicDeletions.Queued(t):
+		return unknown.Deletion
+	case restored && !slices.Contains(p.Assignment.TargetReplicas(), broker):
+		return unknown.Removal
+	}
+	return ""
+}

@@ -1,0 +1,300 @@
+package topics
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/base/ordered"
+	"baton/internal/base/phrase"
+	"baton/internal/model/unknown"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
+)
+
+// After ZooKeeper was restored from a backup, replicas may have moved and topics may have been created that it knows nothing of. An election
+// by its assignments would start such a partition empty. So while /baton/restored exists, each broker is asked for its logs (listings.go),
+// and a partition without a running in-sync replica is held: it gets no leader, and its replicas are sent nothing. That lasts
+//
+//   - while a broker has not listed its logs, or an in-sync replica has none, which a broker that the backup does not know may have.
+//     These waits end Settings.LogComparisonWait after the first broker has accepted a connection;
+//   - while a broker has an unknown log of the partition. An operator ends that (log_commands.go).
+//
+// The usual comparison of logs follows. Deletions and reassignments from the backup wait for an operator, too, if they would delete a log.
+//
+// The znode says which brokers need not be asked again, so the next Baton finds the same logs. It is deleted when no broker is left.
+
+// Restore is the time after a restore of ZooKeeper.
+type Restore struct {
+	base
+	active  bool
+	brokers map[int32]*listing
+	// missing has the partitions of which an in-sync replica has no log.
+	missing   map[partition.ID]bool
+	waitUntil api.Millis // never before the first connection
+	waitOver  bool
+
+	saved   api.Restore
+	saving  bool
+	retryAt api.Millis
+}
+
+func (re *Restore) Reset(env *Env) {
+	*re = Restore{base: base{env: env}, brokers: map[int32]*listing{}, waitUntil: kernel.Never}
+}
+
+// DropOrders removes the orders from a claim that are from a backup and have not begun, and what earlier Batons have recorded of brokers.
+func DropOrders(c *api.Claimed) {
+	if c.Restore == nil || c.Restore.Begun {
+		return
+	}
+	c.History = &api.BrokerHistory{Age: kernel.LongAgo}
+	if n := len(c.Reassigning.Items); n > 0 {
+		c.Reassigning.Items = nil
+		c.Alarms = append(slices.Clip(c.Alarms), "/admin/reassign_partitions is from a backup, and is deleted with its "+phrase.Many(n, "request"))
+	}
+}
+
+// Load is called at a claim, when the image is complete. r is nil unless ZooKeeper was restored.
+func (re *Restore) Load(r *api.Restore) {
+	if r == nil {
+		return
+	}
+	re.active, re.saved = true, *r
+	for _, id := range slices.Concat(r.Brokers, re.env.Image.OfflineHosts()) {
+		if !re.env.Image.IsBaton(id) {
+			re.brokers[id] = &listing{cleared: slices.Contains(r.Cleared, id), late: slices.Contains(r.Late, id)}
+		}
+	}
+	re.env.UnknownLogs.Orders = map[string]bool{}
+	for _, name := range r.Orders {
+		re.env.UnknownLogs.Orders[name] = true
+	}
+	if !r.Begun {
+		re.env.BrokerHistory.KeepFresh() // without the orders from the backup
+		for _, t := range re.env.Image.Topics() {
+			re.env.UnknownLogs.Orders[t.Name] = true // review drops those without an order
+		}
+	}
+	re.BrokersChanged()
+}
+
+// BrokersChanged has new brokers awaited, too.
+func (re *Restore) BrokersChanged() {
+	if !re.active {
+		return
+	}
+	for _, b := range re.env.Image.Brokers() {
+		if re.brokers[b.ID] == nil {
+			re.brokers[b.ID] = &listing{late: re.waitOver}
+		}
+	}
+	re.review()
+}
+
+// ChannelUp is called when a broker has accepted a connection. A registration does not show that it runs: it may be from the backup.
+func (re *Restore) ChannelUp(broker int32) {
+	if l := re.brokers[broker]; l != nil {
+		re.waitUntil, l.askAt = min(re.waitUntil, re.env.Now+max(re.env.Settings.LogComparisonWait, listWithin)), 0
+		re.askBrokers()
+	}
+}
+
+func (re *Restore) Tick() {
+	if !re.active {
+		return
+	}
+	if !re.waitOver && re.env.Now >= re.waitUntil {
+		re.stopWaiting()
+	} else if re.env.UnknownLogs.Incomplete && len(re.awaited()) == 0 { // an operator has forgotten the last one
+		re.review()
+	}
+	re.dropHarmlessOrders()
+	re.askBrokers()
+	re.save()
+}
+
+// awaited returns the brokers that elections wait for.
+func (re *Restore) awaited() []int32 {
+	return slices.DeleteFunc(ordered.Keys(re.brokers), func(id int32) bool { return re.isKnown(id) || re.brokers[id].late })
+}
+
+// isKnown reports whether a broker has listed its logs, or an operator has given them up.
+func (re *Restore) isKnown(broker int32) bool {
+	l := re.brokers[broker]
+	return l == nil || l.cleared || l.listed || re.env.Image.Forgotten(broker)
+}
+
+func (re *Restore) waits() bool { return re.env.UnknownLogs.Incomplete || len(re.missing) > 0 }
+
+// risk says what the end of the wait gives up.
+func (re *Restore) risk() string {
+	who := "brokers that the backup does not know"
+	if ids := re.awaited(); len(ids) > 0 {
+		who = phrase.Brokers(ids)
+	}
+	return "elections stop waiting for " + who + ". Partitions continue without the records that are only there"
+}
+
+func (re *Restore) stopWaiting() {
+	if re.waits() {
+		re.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Text: "after the restore of ZooKeeper, " + re.risk()})
+		for _, slot := range re.env.Outbox.Held() {
+			re.env.UnknownLogs.Waited.Add(slot)
+		}
+	}
+	for id, l := range re.brokers {
+		l.late, l.missing = l.late || !re.isKnown(id), nil
+	}
+	re.waitOver = true
+	re.review()
+}
+
+// review derives from the listings what other areas have to respect.
+func (re *Restore) review() {
+	ul := &re.env.UnknownLogs
+	ul.Found, re.missing, ul.Incomplete = map[string]map[int32][]unknown.Log{}, map[partition.ID]bool{}, len(re.awaited()) > 0
+	for _, b := range ordered.Keys(re.brokers) {
+		for _, l := range re.brokers[b].logs {
+			if ul.Found[l.Topic] == nil {
+				ul.Found[l.Topic] = map[int32][]unknown.Log{}
+			}
+			ul.Found[l.Topic][l.Partition] = append(ul.Found[l.Topic][l.Partition], l)
+		}
+	}
+	for _, l := range re.brokers {
+		for _, id := range l.missing {
+			if !re.hasUnknownLog(id) {
+				re.missing[id] = true
+			}
+		}
+	}
+	re.dropHarmlessOrders()
+	re.env.Image.Each(func(t *cluster.Topic, p *cluster.Partition) { re.Holds(t, p) })
+}
+
+func (re *Restore) hasUnknownLog(id partition.ID) bool {
+	return slices.ContainsFunc(re.env.UnknownLogs.Found[id.Topic][id.Number], func(l unknown.Log) bool { return !l.Reason.IsOrder() })
+}
+
+// Holds reports whether a partition is held, and keeps the outbox up to date about that.
+func (re *Restore) Holds(t *cluster.Topic, p *cluster.Partition) bool {
+	ul, id := &re.env.UnknownLogs, partition.ID{Topic: t.Name, Number: p.Number}
+	held := re.env.LogCommands.adopts(id) || re.active && !t.Deleting && !re.isRunning(p) &&
+		(ul.Incomplete || re.missing[id] || re.hasUnknownLog(id) || !p.Known && len(ul.Found[t.Name]) > 0)
+	if re.env.Outbox.Hold(p.Slot(), held) {
+		re.env.Scheduler.Recheck(id)
+		if held {
+			ul.Outdated.Add(p.Slot())
+		} else if p.Known {
+			re.env.Reassignments.QueueLeadership(id, p)
+		}
+	}
+	return held
+}
+
+// isRunning reports whether a partition has a leader, or gets one that has not restarted.
+func (re *Restore) isRunning(p *cluster.Partition) bool {
+	return p.Known && p.State.Leader != isr.NoLeader && p.State.ISR.Any(func(b int32) bool {
+		return re.env.Image.Broker(b) != nil && !re.env.Image.Restarted(p, b)
+	})
+}
+
+// dropHarmlessOrders lets the orders from the backup continue that delete no log.
+func (re *Restore) dropHarmlessOrders() {
+	for name := range re.env.UnknownLogs.Orders {
+		if t := re.env.Image.Topic(name); t == nil || !re.mayDeleteLog(t) {
+			re.allowOrders(name)
+		}
+	}
+}
+
+func (re *Restore) mayDeleteLog(t *cluster.Topic) bool {
+	found, deleted := len(re.env.UnknownLogs.Found[t.Name]) > 0, re.env.TopicDeletions.Queued(t)
+	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		leaving := slices.Concat(p.Assignment.Removing, partition.RemovedReplicas(p.VisibleAssignment(), p.Assignment),
+			re.env.Reassignments.Removing(partition.ID{Topic: t.Name, Number: p.Number}))
+		if deleted {
+			leaving = p.Assignment.Replicas
+		}
+		if slices.ContainsFunc(leaving, func(b int32) bool { return found || !re.isKnown(b) }) {
+			return true
+		}
+	}
+	return false
+}
+
+func (re *Restore) allowOrders(topic string) {
+	delete(re.env.UnknownLogs.Orders, topic)
+	re.env.Scheduler.RecheckTopic(topic)
+}
+
+// save brings /baton/restored up to date. It stays for the whole wait, because brokers may yet start that the backup does not know.
+func (re *Restore) save() {
+	// With Begun, the next claim trusts the history.
+	if re.saving || re.env.Now < re.retryAt || !re.saved.Begun && !re.env.BrokerHistory.IsRewritten() {
+		return
+	}
+	w := api.SaveRestore{Restore: api.Restore{Begun: true, Brokers: ordered.Keys(re.brokers), Orders: ordered.Keys(re.env.UnknownLogs.Orders)}}
+	w.Ended = re.waitOver && len(w.Orders)+len(re.env.UnknownLogs.Found) == 0
+	for _, id := range w.Brokers {
+		l := re.brokers[id]
+		if l.cleared {
+			w.Cleared = append(w.Cleared, id)
+		} else if l.late {
+			w.Late = append(w.Late, id)
+		}
+		w.Ended = w.Ended && (l.cleared || re.env.Image.Forgotten(id))
+	}
+	if s := re.saved; !w.Ended && s.Begun && slices.Equal(s.Brokers, w.Brokers) && slices.Equal(s.Cleared, w.Cleared) &&
+		slices.Equal(s.Late, w.Late) && slices.Equal(s.Orders, w.Orders) {
+		return
+	}
+	re.saving = true
+	re.env.Write(w, func(r api.Result) {
+		switch re.saving = false; {
+		case r.Outcome != api.Applied:
+			re.retryAt = re.env.Now + kernel.RetrySaveAfter
+			re.env.WriteFailed("", "cannot write /baton/restored", r)
+		case w.Ended:
+			re.Reset(re.env)
+			re.review()
+			re.env.Note(api.Note{Kind: api.NoteBroker, Broker: -1, Text: "the restore of ZooKeeper is complete: no broker has an unknown log"})
+		default:
+			re.saved = w.Restore
+		}
+	})
+}
+
+// Status returns the unknown logs and the wait.
+func (re *Restore) Status() (st unknown.Status) {
+	for _, l := range re.brokers {
+		st.Logs = append(st.Logs, l.logs...)
+	}
+	st.Logs = append(st.Logs, re.env.TopicIDConflicts.logs()...)
+	slices.SortStableFunc(st.Logs, unknown.Compare)
+	st.Logs = slices.CompactFunc(st.Logs, func(a, b unknown.Log) bool { return unknown.Compare(a, b) == 0 })
+	if !re.active && len(st.Logs) == 0 {
+		return st
+	}
+	st.TopicIDs, st.Held = re.env.Settings.TopicIDs, map[partition.ID]bool{}
+	for _, slot := range re.env.Outbox.Held() {
+		st.Held[re.env.Image.ID(slot)] = true
+	}
+	if !re.waits() {
+		return st
+	}
+	st.Wait = &unknown.Wait{Brokers: re.awaited(), Missing: len(re.missing)}
+	if re.waitUntil != kernel.Never {
+		st.Wait.LeftMS = int64(re.waitUntil - re.env.Now)
+	}
+	for _, id := range st.Wait.Brokers {
+		if err := re.brokers[id].err; err != "" && re.env.Image.Broker(id) != nil {
+			st.Wait.Errors = append(st.Wait.Errors, fmt.Sprintf("Broker %d does not list its logs: %s.", id, err))
+		}
+	}
+	return st
+}
