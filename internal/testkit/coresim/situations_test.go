@@ -3,7 +3,6 @@ package coresim
 import (
 	"testing"
 
-	"baton/internal/testkit/judge"
 	"baton/internal/testkit/tier"
 )
 
@@ -48,19 +47,16 @@ func TestNewerEpochs(t *testing.T) {
 		"state-restored")
 }
 
-// TestOpenFindingsAfterRestore fails when the open fault of these seeds no longer occurs. Then delete it from the list, and this test.
-func TestOpenFindingsAfterRestore(t *testing.T) {
-	tier.Need(t, tier.CI)
+// The logs are measured before all brokers have their first metadata, which must not have the state from which the next one is decided.
+func TestQuickMeasurementAfterRestore(t *testing.T) {
 	t.Parallel()
-	for seed := uint64(1); seed <= 300; seed++ {
-		s := newSim(seed, Bugs{}, false)
+	for seed := range uint64(tier.Pick(5, 60, 300)) {
+		s := newSim(seed+1, Bugs{}, false)
 		s.restore = &restore{quick: true}
-		if failure := s.run(nil).Fail; judge.OpenFaultOf(failure) != nil {
-			t.Logf("seed %d, %s", seed, failure)
-			return
+		if failure := s.run(nil).Fail; failure != "" {
+			t.Errorf("seed %d: %s", seed+1, failure)
 		}
 	}
-	t.Error("brokers are no longer sent the state from which a restored one is decided")
 }
 
 func TestUsers(t *testing.T) {

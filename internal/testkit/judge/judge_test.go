@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -130,7 +131,7 @@ func TestAllowsLoss(t *testing.T) {
 
 func TestOpenFaultsCrowdOutNoFailure(t *testing.T) {
 	defer func(all []OpenFault) { openFaults = all }(openFaults)
-	openFaults = []OpenFault{open("jobs", "a job is slow", `is slow`)}
+	openFaults = []OpenFault{{"jobs", "a job is slow", regexp.MustCompile(`is slow`)}}
 	var kept []string
 	for range 2 * mostViolations {
 		kept = Keep(kept, "the job is slow")

@@ -13,18 +13,7 @@ type OpenFault struct {
 	failure *regexp.Regexp
 }
 
-const restore = "a restore of ZooKeeper"
-
-var openFaults = []OpenFault{
-	open(restore, "brokers are sent the state from which a restored one is decided",
-		`before ZooKeeper has the restored state`),
-	open(restore, "a topic that is created again deletes the logs of the one that the backup lacks",
-		`after a restore of ZooKeeper: \S+ was created again, and no broker has`),
-}
-
-func open(area, what, failure string) OpenFault {
-	return OpenFault{area, what, regexp.MustCompile(failure)}
-}
+var openFaults []OpenFault
 
 // OpenFaultOf returns the open fault that the message of a judge describes, nil if it describes none.
 func OpenFaultOf(message string) *OpenFault {

@@ -1,6 +1,8 @@
 package outbox
 
 import (
+	"slices"
+
 	"baton/cluster"
 	"baton/isr"
 	"baton/partition"
@@ -61,7 +63,7 @@ func (o *Outbox) completeBody(q *brokerQueue) *metadataBody {
 		}
 	}
 	b := &metadataBody{metadata: q.metadata.Clone(), complete: true, changes: o.changes}
-	slots := b.metadata.List()
+	slots := slices.DeleteFunc(b.metadata.List(), o.unwritten.Has)
 	o.image.SortByName(slots)
 	o.fillBody(b, o.fitIntoRequest(slots, q))
 	return b
@@ -74,7 +76,7 @@ func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, 
 	for slot := range q.leaderAndISR.All() {
 		t, p := o.image.At(slot)
 		switch {
-		case q.isolated.Has(slot) || t.Held != "" || o.held.Has(slot):
+		case q.isolated.Has(slot) || t.Held != "" || o.held.Has(slot) || o.unwritten.Has(slot):
 			continue
 		case !p.Known || !p.IsVisibleOn(b.ID):
 			q.dropLeaderAndISR(slot)

@@ -19,3 +19,12 @@ func (o *Outbox) Holds(slot int32) bool { return o.held.Has(slot) }
 
 // Held returns the held partitions.
 func (o *Outbox) Held() []int32 { return o.held.List() }
+
+// Unwritten notes that the image has a state that ZooKeeper does not have, from which the next one is decided. No request names it.
+func (o *Outbox) Unwritten(slot int32) {
+	o.unwritten.Add(slot)
+	o.DropBodies()
+}
+
+// Written ends that.
+func (o *Outbox) Written(slot int32) { o.unwritten.Remove(slot) }

@@ -48,9 +48,10 @@ func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
 	if o.elected.Len() > 0 && !o.bulk() && !o.anyBacklog() {
 		o.elected.Clear()
 	}
-	if pr.Sliced || pr.Checking.Len() > 0 || pr.Portion != nil {
+	if pr.Sliced || pr.Checking.Len()+o.unwritten.Len() > 0 || pr.Portion != nil {
 		o.both.Copy(pr.Writing)
 		o.both.AddAll(pr.Checking)
+		o.both.AddAll(&o.unwritten)
 		if pr.Portion != nil {
 			o.both.AddAll(pr.Portion)
 		}
@@ -185,8 +186,8 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		return o.partOfMetadata(b, q, body, more), true
 	case q.stopReplica.Len() > 0 && o.now >= q.retryStopAt:
 		o.dropStopReplicas(b.ID, q)
-		if q.stopReplica.Len() > 0 {
-			return o.stopReplica(b, q, &cluster.Slots{}), true
+		if !q.stopReplica.SubsetOf(&o.unwritten) {
+			return o.stopReplica(b, q, &o.unwritten), true
 		}
 	}
 	if q.needsProbe() {

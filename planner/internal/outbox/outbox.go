@@ -43,7 +43,7 @@ type Outbox struct {
 	changedNow cluster.Slots
 	elected    cluster.Slots // the partitions that got another leader during a large change; empty after it
 
-	held cluster.Slots // see held.go
+	held, unwritten cluster.Slots // see held.go
 
 	missedDeletions missedDeletions
 	rejected        map[int32][]partition.ID               // partitions that brokers rejected under their last registration
@@ -104,6 +104,7 @@ func (o *Outbox) Forget(id partition.ID, slot int32) {
 	o.changedNow.Remove(slot)
 	o.elected.Remove(slot)
 	o.held.Remove(slot)
+	o.unwritten.Remove(slot)
 	o.epochs.remove(slot)
 	o.noneReplaced(slot)
 	o.leaderISRs.sent(slot)

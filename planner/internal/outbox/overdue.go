@@ -114,7 +114,7 @@ func (o *Outbox) overdueRequest(t turn, b *cluster.Broker, q *brokerQueue) func(
 		}
 	case t == metadataTurn:
 		return o.overdueMetadata(b, q)
-	case t == stopReplicaTurn && o.now >= q.retryStopAt:
+	case t == stopReplicaTurn && o.now >= q.retryStopAt && !q.stopReplica.Intersects(&o.unwritten):
 		o.dropStopReplicas(b.ID, q)
 		if !q.stopReplica.SubsetOf(&q.leaderAndISR) { // a later LeaderAndIsr would start the follower again
 			return func() Request { return o.stopReplica(b, q, &q.leaderAndISR) }
