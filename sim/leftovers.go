@@ -25,6 +25,11 @@ func (w *world) rejectsForOldLog(p history.Partition) bool {
 	})
 }
 
+func (w *world) waitsAfterRestore(p history.Partition) bool {
+	_, waits := w.afterRestore.Load(p.ID)
+	return exemption.UnknownLog.If(waits)
+}
+
 // deleteRejectedTopics follows the manual's advice for these topics.
 func (w *world) deleteRejectedTopics(ctx context.Context) {
 	for _, p := range w.history.Partitions() {

@@ -17,10 +17,12 @@ import (
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"
+	"baton/zkstore"
 )
 
 // In these seeds, an operator copies ZooKeeper's tree, and puts that copy back some events later. Running brokers would refuse such a
 // ZooKeeper, so all processes restart for it. The brokers' logs are intact, and so no acknowledged record may be lost.
+// restore_judge_test.go has the operator who follows the verdict, and the check that no log is deleted without an order.
 
 const (
 	// laterTopic may be created after the backup. Its application creates it again after the restore.
@@ -28,16 +30,29 @@ const (
 
 	seenLostTopic = "topic that the backup lacks"
 	seenOldList   = "assignment that the backup has otherwise"
+	seenAdoption  = "adoption of logs"
+)
+
+// The ways in which the tree returns.
+const (
+	fromBatonsCopy     = "restore from Baton's copy"
+	fromOlderFiles     = "older files, which a Baton notices"
+	fromUnnoticedFiles = "older files, which no Baton notices"
 )
 
 func TestRestoreSeeds(t *testing.T) {
-	family{runRestore, tier.Pick(4, 40, 200), 7}.search(t).Expect(t, 40, seenLostTopic, seenOldList)
+	family{runRestore, tier.Pick(4, 40, 200), 7}.search(t).Expect(t, 40, seenLostTopic, seenOldList, seenAdoption,
+		fromBatonsCopy, fromOlderFiles, fromUnnoticedFiles)
 }
 
 // restored is a cluster whose ZooKeeper goes back in time.
 type restored struct {
 	*combined
-	later []int32 // the replicas of laterTopic, nil before its creation
+	later   []int32 // the replicas of laterTopic, nil before its creation
+	way     string
+	saved   *zkstore.Backup
+	laterID string                   // what partition.metadata has
+	kept    map[int32][]partition.ID // the logs on each broker at the restore
 }
 
 // tree is the content of persistent znodes, by their paths.
@@ -45,14 +60,21 @@ type tree map[string][]byte
 
 func runRestore(cfg Config) Result {
 	c := &restored{combined: withSteadyWriters(cfg, 51, 4)}
+	c.way = oneOf(c.rng, fromBatonsCopy, fromBatonsCopy, fromOlderFiles, fromOlderFiles, fromUnnoticedFiles)
 	c.addRing(topicName, partitions)
 	return c.play(c.schedule)
 }
 
 func (c *restored) schedule(ctx context.Context) error {
-	all := events{{3, c.bounce}, {1, c.drain}, {1, c.replaceBaton}, {1, c.command}, {1, c.moveReplica}, {1, c.createLater}}
+	all := events{{3, c.bounce}, {1, c.drain}, {1, c.replaceBaton}, {1, c.command}, {2, c.moveReplica}, {2, c.createLater}}
 	c.happen(ctx, all, c.rng.IntN(3))
 	backup, err := c.readTree(ctx)
+	if err == nil && c.way == fromBatonsCopy {
+		err = c.withStore(ctx, func(s *zkstore.Session) (err error) {
+			c.saved, err = s.Backup(ctx, nil)
+			return err
+		})
+	}
 	if err != nil {
 		return err
 	}
@@ -72,18 +94,27 @@ func (c *restored) schedule(ctx context.Context) error {
 		return err
 	}
 	if c.later != nil && c.history.Topic(laterTopic) == 0 {
-		c.recreateLater(ctx)
+		if c.count(seenLostTopic, 1); c.way == fromUnnoticedFiles || c.rng.IntN(2) == 0 { // its application misses it
+			c.create(ctx, laterTopic, [][]int32{c.later})
+			time.Sleep(reaction)
+		}
+	}
+	if err := c.obey(ctx); err != nil {
+		return err
 	}
 	return c.end(ctx)
 }
 
-// moveReplica replaces one replica with Kafka's tool.
+// moveReplica replaces one replica with Kafka's tool. If the restore will be known, it may replace all of them by that one.
 func (c *restored) moveReplica(ctx context.Context, r *rand.Rand) {
 	p, _ := c.history.Partition(partition.ID{Topic: topicName, Number: r.Int32N(partitions)})
 	others := slices.DeleteFunc(c.running(nil), func(m *machine) bool { return slices.Contains(p.Replicas, m.id) })
 	if len(others) > 0 && len(p.Adding) == 0 {
 		target := slices.Clone(p.Replicas)
 		target[r.IntN(len(target))] = oneOf(r, others...).id
+		if c.way != fromUnnoticedFiles && c.mix.minISR == 1 && r.IntN(2) == 0 {
+			target = []int32{others[0].id}
+		}
 		c.reassign(ctx, p, target)
 	}
 }
@@ -100,32 +131,6 @@ func (c *restored) createLater(ctx context.Context, r *rand.Rand) {
 	c.keepWriting(writing, partition.ID{Topic: laterTopic}, acksAll)
 }
 
-// recreateLater is an application that misses its topic. Only the topic's deletion may then delete the old records.
-func (c *restored) recreateLater(ctx context.Context) {
-	id := partition.ID{Topic: laterTopic}
-	old := c.records.forget(id)
-	c.count(seenLostTopic, 1)
-	c.create(ctx, laterTopic, [][]int32{c.later})
-	time.Sleep(reaction)
-	for _, r := range old {
-		if !slices.ContainsFunc(c.later, func(b int32) bool { return c.has(b, id, r) }) {
-			c.violate("%v was created again, and no broker has its acknowledged record %d any more", id, r.Offset)
-			break
-		}
-	}
-	c.delete(ctx, laterTopic)
-	time.Sleep(reaction)
-}
-
-// forget returns the records of a partition, which no leader has to have any more.
-func (r *records) forget(id partition.ID) []simbroker.Record {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	defer delete(r.all, id)
-	delete(r.last, id)
-	return r.all[id]
-}
-
 // restore ends all processes, puts a backup back, and starts them again.
 func (c *restored) restore(ctx context.Context, backup tree) error {
 	for _, m := range c.brokers {
@@ -138,10 +143,13 @@ func (c *restored) restore(ctx context.Context, backup tree) error {
 		time.Sleep(time.Second)
 	}
 	time.Sleep(sessionTime)
-	c.trace.add("step: the copy of ZooKeeper's tree is put back")
+	c.trace.add("step: %s", c.way)
+	c.count(c.way, 1)
+	c.noteLogs()
 	c.history.Restoring(true)
-	err := c.writeTree(ctx, backup)
+	err := c.withStore(ctx, func(s *zkstore.Session) error { return c.putBack(ctx, s, backup) })
 	c.history.Restoring(false)
+	c.allowWaits(true)
 	c.requested.deleted = map[string]int64{}
 	for _, b := range c.batons {
 		c.restartBaton(b)
@@ -150,8 +158,37 @@ func (c *restored) restore(ctx context.Context, backup tree) error {
 		c.restart(ctx, c.brokers[i])
 		time.Sleep(upTo(c.rng, 3*time.Second))
 	}
+	c.allowWaits(false)
 	time.Sleep(reaction)
 	return err
+}
+
+func (c *restored) putBack(ctx context.Context, s *zkstore.Session, backup tree) error {
+	now, err := c.readTree(ctx)
+	last, markErr := s.ReadMark(ctx)
+	if err = errors.Join(err, markErr); err != nil {
+		return err
+	}
+	if field := topicIDField.Find(now["/brokers/topics/"+laterTopic]); field != nil {
+		c.laterID = adoptionOf(string(field)).TopicID
+	}
+	switch c.way {
+	case fromBatonsCopy:
+		return errors.Join(c.writeTree(ctx, tree{"/": nil, "/controller_epoch": []byte("1")}), s.Restore(ctx, c.saved, nil))
+	case fromOlderFiles: // the Batons of this world have no directory in which they could remember the mark
+		return errors.Join(c.writeTree(ctx, backup), s.RecordRestore(ctx, last))
+	}
+	return c.writeTree(ctx, backup)
+}
+
+func (w *world) withStore(ctx context.Context, use func(*zkstore.Session) error) error {
+	s, err := zkstore.Connect(ctx, zkstore.Config{Servers: []string{zooKeeper + ":2181"}, SessionTimeout: 10 * time.Second,
+		Dialer: simbroker.ZooKeeperDialer(w.net.Host(client))})
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	return use(s)
 }
 
 func (w *world) readTree(ctx context.Context) (tree, error) {

@@ -44,6 +44,8 @@ type world struct {
 	cfg Config
 	rng *rand.Rand
 	mix mix
+	// afterRestore has the ids of the partitions that may wait for brokers or for an operator, because ZooKeeper was restored.
+	afterRestore sync.Map
 	layout
 	trace        *trace
 	net          *simbroker.Memory

@@ -151,7 +151,7 @@ func (y *yardstick) sample() {
 	look := &look{yardstick: y, brokers: brokers, registered: y.history.Brokers(), partitions: y.history.Partitions()}
 	for _, p := range look.partitions {
 		switch w, was := look.want(p), y.waiting[p.ID]; {
-		case w.what == "" || y.rejectsForOldLog(p):
+		case w.what == "" || y.rejectsForOldLog(p) || y.waitsAfterRestore(p):
 			delete(y.waiting, p.ID)
 		case w.what != was.what:
 			w.since = now

@@ -82,6 +82,7 @@ type jobs struct {
 	batons  map[int64]bool // the sessions that Batons have had
 
 	requested map[partition.ID][][]int32 // the targets of other tools; nil stands for a cancellation
+	adopted   map[partition.ID][]int32   // the replicas in an approved plan of `adopt-logs`
 	foreign   map[partition.ID]bool      // partitions that another tool has changed
 	inSync    map[replicaOf]time.Time    // when replicas last joined the ISR
 	replaced  map[partition.ID][]replacedState
@@ -100,7 +101,8 @@ type replacedState struct {
 func newJobs() jobs {
 	return jobs{parts: map[string][]JobStep{}, batons: map[int64]bool{}, requested: map[partition.ID][][]int32{},
 		foreign: map[partition.ID]bool{}, inSync: map[replicaOf]time.Time{}, throttles: newThrottles(), inherited: map[partition.ID]*JobStep{},
-		replaced: map[partition.ID][]replacedState{}, offlineAt: map[partition.ID]time.Time{}, targets: map[partition.ID][][]int32{}}
+		replaced: map[partition.ID][]replacedState{}, offlineAt: map[partition.ID]time.Time{}, targets: map[partition.ID][][]int32{},
+		adopted: map[partition.ID][]int32{}}
 }
 
 // CheckJobs enables the rules for jobs. Call it before the first transaction.
@@ -115,6 +117,13 @@ func (h *History) OtherToolReassigns(id partition.ID, target []int32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.jobs.requested[id] = append(h.jobs.requested[id], target)
+}
+
+// OperatorAdopts announces the replicas that an operator has approved for a partition with unknown logs.
+func (h *History) OperatorAdopts(id partition.ID, replicas []int32) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.jobs.adopted[id], h.jobs.foreign[id] = replicas, true
 }
 
 // ChangedByOtherTool reports whether another tool may have changed the replicas of a partition.
@@ -276,6 +285,9 @@ func (h *History) WasOffline(id partition.ID) bool {
 func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int32, moved reassignment) {
 	now, m, j := h.replicas[id], h.operations.reassignments[id], h.jobs.job
 	if was == nil || slices.Equal(was, now) && slices.Equal(m.removing, moved.removing) && slices.Equal(m.adding, moved.adding) {
+		return
+	}
+	if slices.Equal(now, h.jobs.adopted[id]) {
 		return
 	}
 	if h.Record != nil && !h.couldAnswer(h.states[id].Leader) {

@@ -81,7 +81,8 @@ func (h *History) configChange(x *zkserver.Txn, c *zkserver.Change, removed bool
 	t, entity := &h.jobs.throttles, strings.TrimPrefix(c.Path, "/config/")
 	now := settingsOf(entity, c.Data)
 	// A controller also creates and deletes configurations together with their topics. The simulation's topics have no settings.
-	byBaton := h.jobs.batons[x.Session] && !removed && (c.Op == jute.OpSetData || len(now) > 0)
+	withTopic := slices.ContainsFunc(x.Changes, func(n zkserver.Change) bool { return n.Path == "/brokers/"+entity && n.Op != jute.OpSetData })
+	byBaton := h.jobs.batons[x.Session] && !removed && (c.Op == jute.OpSetData && !withTopic || len(now) > 0)
 	if byBaton && !slices.ContainsFunc(x.Changes, func(n zkserver.Change) bool {
 		return strings.HasPrefix(n.Path, "/config/changes/config_change_") && strings.Contains(string(n.Data), `"`+entity+`"`)
 	}) {

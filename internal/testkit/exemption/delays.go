@@ -23,6 +23,10 @@ var (
 		"A partition waits without a limit if the logs [prove that disks were "+
 			"lost](../how/log-comparison.md#when-only-an-operator-can-decide).",
 		"Electing an empty log would delete the records on all other replicas.")
+	UnknownLog = leaderless.row("unknown-log", Price,
+		"After a [restore of ZooKeeper](../troubleshooting.md#zookeeper-was-restored), partitions wait for all brokers. One with an unknown "+
+			"log waits for an operator.",
+		"A log that ZooKeeper does not name may be the only copy.")
 	NoCompleteLog = leaderless.row("no-complete-in-sync-log", Price,
 		"Such a partition stays offline while no online in-sync replica has all records, until an operator accepts the loss.",
 		"An old disk may still have the records.")

@@ -1,0 +1,110 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"baton/explain/problems"
+	"baton/internal/model/unknown"
+	"baton/node"
+	"baton/partition"
+)
+
+// noteLogs is called while no broker runs. After an unnoticed restore, Baton takes the reassignments of the backup for orders.
+func (c *restored) noteLogs() {
+	c.kept = map[int32][]partition.ID{}
+	for _, m := range c.brokers {
+		c.kept[m.id] = slices.DeleteFunc(slices.Concat(m.b.Disk().Logs()...), func(id partition.ID) bool {
+			return c.way == fromUnnoticedFiles && id.Topic != laterTopic
+		})
+	}
+}
+
+// checkLogs requires all of these logs, because the operator gives no order to delete one.
+func (c *restored) checkLogs() {
+	for _, m := range c.brokers {
+		k, runs := m.b.Knowledge()
+		for _, id := range c.kept[m.id] {
+			if runs && !slices.Contains(k.Logs, id) {
+				c.violate("broker %d has deleted its log of %v without an order", m.id, id)
+			}
+		}
+	}
+}
+
+// obey adopts what the verdict names, until that has been quiet for a while. The first command may meet a failover.
+func (c *restored) obey(ctx context.Context) error {
+	defer c.afterRestore.Clear()
+	var last error
+	failover := c.rng.IntN(3) == 0
+	for began, quiet := time.Now(), 0; quiet < 5; time.Sleep(3 * time.Second) {
+		c.checkLogs()
+		if time.Since(began) > healsWithin+c.limits().Long {
+			return fmt.Errorf("the verdict's steps do not end the restore: %w", last)
+		}
+		n := c.activeNode()
+		if n == nil {
+			continue
+		}
+		verdict := n.Problems(ctx, 0, "")
+		i := slices.IndexFunc(verdict.Causes, func(x problems.Cause) bool { return x.Kind == "unknown-logs" })
+		if quiet++; i >= 0 || !verdict.Sees() || verdict.Kinds["restore-waits"] != "" {
+			quiet = 0
+		}
+		if i < 0 {
+			continue
+		}
+		r, done := c.requestOf(verdict.Causes[i].Steps[0].Command), make(chan error)
+		go func() { done <- c.adopt(ctx, n, r) }()
+		if failover {
+			time.Sleep(upTo(c.rng, 4*time.Second))
+			c.replaceBaton(ctx, c.rng)
+		}
+		last, failover = <-done, false
+		c.trace.add("step: %+v: %v", r, last)
+		c.count(seenAdoption, 1)
+	}
+	return c.broken()
+}
+
+func (c *restored) adopt(ctx context.Context, n *node.Node, r unknown.Request) error {
+	plan, err := n.ResolveLogs(ctx, r, operator)
+	if err != nil {
+		return err
+	}
+	for _, a := range plan.Assignments {
+		c.history.OperatorAdopts(partition.ID{Topic: a.Topic, Number: a.Partition}, a.Replicas)
+	}
+	r.Approved = plan.Digest
+	_, err = n.ResolveLogs(ctx, r, operator)
+	return err
+}
+
+// allowWaits lets the partitions wait whose logs are not where ZooKeeper expects them, and the others while brokers are starting.
+func (c *restored) allowWaits(starting bool) {
+	c.afterRestore.Clear()
+	for _, m := range c.brokers {
+		for _, id := range c.kept[m.id] {
+			p, _ := c.history.Partition(id)
+			lacksLog := func(b int32) bool { return !slices.Contains(c.kept[b], id) }
+			if starting || !slices.Contains(p.Replicas, m.id) || slices.ContainsFunc(p.State.ISR, lacksLog) {
+				c.afterRestore.Store(id, true)
+			}
+		}
+	}
+}
+
+// requestOf fills in a command of the verdict.
+func (c *restored) requestOf(command string) unknown.Request {
+	r := unknown.Request{Action: unknown.Adopt, Topic: strings.TrimPrefix(strings.Fields(command)[2], "--all")}
+	if strings.Contains(command, "--topic-id") {
+		r.TopicID = c.laterID
+	}
+	if strings.Contains(command, "--topic-config") {
+		r.Settings = map[string]string{}
+	}
+	return r
+}
