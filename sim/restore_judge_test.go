@@ -76,7 +76,9 @@ func (c *restored) adopt(ctx context.Context, n *node.Node, r unknown.Request) e
 		return err
 	}
 	for _, a := range plan.Assignments {
-		c.history.OperatorAdopts(partition.ID{Topic: a.Topic, Number: a.Partition}, a.Replicas)
+		id := partition.ID{Topic: a.Topic, Number: a.Partition}
+		c.history.OperatorAdopts(id, a.Replicas)
+		c.mayEnd(id, a.Replicas)
 	}
 	r.Approved = plan.Digest
 	_, err = n.ResolveLogs(ctx, r, operator)

@@ -49,8 +49,8 @@ const (
 )
 
 var origins = []string{
-	restoreWaits, unknownLogs, brokersOffline, brokerForgotten, logDirectory, brokerStalled, loginRefused, brokerSilent, replicasLost, noLeader,
-	fewReplicas, replicaStuck, catchingUp,
+	restoreWaits, unknownLogs, brokersOffline, brokerForgotten, logDirectory, brokerStalled, loginRefused, brokerSilent, replicasLost,
+	noLeader, fewReplicas, replicaStuck, catchingUp,
 }
 
 // damage is the partitions with one origin.

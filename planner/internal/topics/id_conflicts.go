@@ -19,7 +19,7 @@ import (
 // Brokers store a topic's id next to each log, and reject a partition with another id (INCONSISTENT_TOPIC_ID). That happens if a topic was
 // removed from ZooKeeper or has lost its id there, or if ZooKeeper was restored from a backup. The old log may be the only copy:
 //
-//   - It is deleted only if its deletion is stored, or the broker had it when it was forgotten. Then the broker is sent the partition again.
+//   - It is deleted only if its deletion is stored, or the broker had it when it was forgotten. The partition is then sent again.
 //   - Otherwise it stays until an operator adopts or discards it (log_commands.go), and its replica counts as offline.
 //   - But if no replica of an older topic accepts the id, the leader is sent the partition again and again. Meanwhile it serves its log.
 

@@ -44,7 +44,8 @@ func (lc *LogCommands) Resolve(token uint64, r api.ResolveLogs) {
 		lc.env.Reply(token, api.ResolveLogsReply{Err: kerr.InvalidRequest, Message: "another command is adopting or discarding logs"})
 		return
 	}
-	lc.call = &logCall{Request: r.Request, token: token, until: lc.env.Now + listWithin, asked: map[int32]uint64{}, loads: map[int32]*job.Load{}}
+	lc.call = &logCall{Request: r.Request, token: token, until: lc.env.Now + listWithin, asked: map[int32]uint64{},
+		loads: map[int32]*job.Load{}}
 	if r.Action == unknown.StopWaiting {
 		return
 	}

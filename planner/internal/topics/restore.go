@@ -14,7 +14,7 @@ import (
 	"baton/planner/internal/kernel"
 )
 
-// After ZooKeeper was restored from a backup, replicas may have moved and topics may have been created that it knows nothing of. An election
+// After ZooKeeper was restored from a backup, replicas may have moved and topics may have been created that it does not know. An election
 // by its assignments would start such a partition empty. So while /baton/restored exists, each broker is asked for its logs (listings.go),
 // and a partition without a running in-sync replica is held: it gets no leader, and its replicas are sent nothing. That lasts
 //
@@ -53,7 +53,7 @@ func DropOrders(c *api.Claimed) {
 	c.History = &api.BrokerHistory{Age: kernel.LongAgo}
 	if n := len(c.Reassigning.Items); n > 0 {
 		c.Reassigning.Items = nil
-		c.Alarms = append(slices.Clip(c.Alarms), "/admin/reassign_partitions is from a backup, and is deleted with its "+phrase.Many(n, "request"))
+		c.Alarms = append(slices.Clip(c.Alarms), "/admin/reassign_partitions is from a backup: dropped "+phrase.Many(n, "request"))
 	}
 }
 
