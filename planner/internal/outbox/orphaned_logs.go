@@ -55,7 +55,7 @@ func (o *Outbox) DeleteOrphanInFailedDir(broker int32, id partition.ID) {
 func (o *Outbox) LoadOrphan(broker int32, id partition.ID, failedIn epoch.Broker, exclusive bool) {
 	if !o.HasOrphan(broker, id) {
 		o.putOrphan(broker, id, orphanedLog{failedIn, !exclusive && o.image.Partition(id) != nil})
-		o.resumeOrphan(broker, id, false)
+		o.resumeOrphan(broker, id)
 	}
 }
 
@@ -67,23 +67,17 @@ func (o *Outbox) isRegisteredAs(broker int32, e epoch.Broker) bool {
 // DeleteOrphansOn asks a broker that has registered to delete its orphaned logs.
 func (o *Outbox) DeleteOrphansOn(broker int32) {
 	for _, id := range ordered.KeysFunc(o.orphanedLogs[broker], partition.Compare) {
-		o.resumeOrphan(broker, id, true)
+		o.resumeOrphan(broker, id)
 	}
 }
 
-// resumeOrphan carries out an order. A doubt does not count if the later partition has a leader, and no replica on the broker. Without a
-// topic id, a broker that returns cannot reject it, and would continue the old log with other records than its leader has. So it copies a
-// replica again that is outside the ISR. Only another controller leaves such a doubt.
-func (o *Outbox) resumeOrphan(broker int32, id partition.ID, returns bool) {
+// resumeOrphan carries out an order. A doubt does not count if the later partition has a leader, and no replica on the broker.
+// A replica outside the ISR keeps its log, which may become the best one of the later partition.
+func (o *Outbox) resumeOrphan(broker int32, id partition.ID) {
 	if o.orphanedLogs[broker][id].inDoubt {
 		p := o.image.Partition(id)
-		if p == nil || p.StateError() != "" || !o.image.HasLeader(p) || p.State.ISR.Has(broker) {
-			return
-		}
-		if slices.Contains(p.Assignment.Replicas, broker) {
-			if returns && o.image.Topic(id.Topic).ID.IsZero() {
-				o.DeleteReplica(broker, id, epoch.LeaderDuringDelete, orphan{})
-			}
+		if p == nil || p.StateError() != "" || !o.image.HasLeader(p) || p.State.ISR.Has(broker) ||
+			slices.Contains(p.Assignment.Replicas, broker) {
 			return
 		}
 	}
@@ -147,7 +141,7 @@ func (o *Outbox) DirsWork(broker int32) {
 	for id, l := range o.orphanedLogs[broker] {
 		if l.failedIn != 0 && !o.isRegisteredAs(broker, l.failedIn) {
 			o.putOrphan(broker, id, orphanedLog{inDoubt: l.inDoubt})
-			o.resumeOrphan(broker, id, false)
+			o.resumeOrphan(broker, id)
 		}
 	}
 }
