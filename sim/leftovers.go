@@ -3,16 +3,18 @@ package sim
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"baton/admin"
+	"baton/internal/model/job"
 	"baton/internal/model/unknown"
 	"baton/internal/testkit/exemption"
 	"baton/node"
 	"baton/sim/history"
 )
 
-// A broker that was offline when it lost a replica keeps the log if no Baton has stored that deletion. A job deletes such a log
-// before it copies the partition there. Any other new replica finds the log, and is rejected if the topic has been recreated.
+// A broker that was offline when it lost a replica keeps the log if no Baton has stored that deletion. A job waits until an
+// operator has discarded it. Any other new replica finds the log, and is rejected if the topic has been recreated.
 
 // rejectsForOldLog reports whether a running broker does not serve its replica of a partition, and may have such a log.
 func (w *world) rejectsForOldLog(p history.Partition) bool {
@@ -36,6 +38,19 @@ func (w *world) deleteRejectedTopics(ctx context.Context) {
 		if !w.history.MarkedForDeletion(p.ID.Topic) && w.rejectsForOldLog(p) {
 			w.delete(ctx, p.ID.Topic)
 		}
+	}
+}
+
+// discardForJob follows the advice of a job that waits for that.
+func (w *world) discardForJob(ctx context.Context) {
+	n := w.activeNode()
+	if j := w.history.Job(); n == nil || j == nil || j.Ended() {
+		return
+	}
+	advises := func(x job.Wait) bool { return strings.Contains(x.Text, "discard-logs") }
+	if p, err := n.Job(ctx); err == nil && p != nil && slices.ContainsFunc(p.Waits, advises) {
+		_, err = resolveLogs(ctx, n, unknown.Request{Action: unknown.Discard})
+		w.trace.add("step: the leftovers are discarded: %v", err)
 	}
 }
 

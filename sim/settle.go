@@ -59,6 +59,7 @@ func (w *world) restartAll(ctx context.Context) {
 	}
 	w.acceptAgain(ctx)
 	w.deleteRejectedTopics(ctx)
+	w.discardForJob(ctx)
 	if w.jobs != nil {
 		w.jobs.takeOver(ctx)
 	}

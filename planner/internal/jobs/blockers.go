@@ -115,7 +115,7 @@ func (js *Jobs) blockedByLogs(a *activeChange, p *cluster.Partition) (block bloc
 	for _, b := range slices.Concat(a.Before, copiesOf(a.Step, p)) {
 		receives := !slices.Contains(a.Before, b)
 		if receives && js.deleteLeftover(a.index, b) {
-			return js.blockedByFoundLog(b)
+			return js.blockedByFoundLog(b, a.Topic)
 		}
 		switch l := js.pollLoad(b, idleSizesEvery); {
 		// A new leader epoch harms a move (see job.DiskMove). Before a repair, the failure has caused one already.

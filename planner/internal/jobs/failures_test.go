@@ -240,6 +240,14 @@ func TestJobNeverContinuesALeftoverLog(t *testing.T) {
 	leftover := &job.Log{Dir: "/0", Size: 100 * plannertest.MB}
 	w.Brokers[3].Logs[plannertest.Orders0] = leftover
 	w.Start(w.Moves("orders", 1, 3))
+	for range 2 { // no order deletes it, and the next Baton does not take it for a dropped copy
+		w.UntilWait(job.WaitPartition, "discard-logs orders")
+		if w.Wait(plannertest.Minute); w.Brokers[3].Logs[plannertest.Orders0] != leftover {
+			t.Fatal("the job has deleted the log")
+		}
+		w.Claim()
+	}
+	discardLogs(w)
 	if w.ExpectDone(w.Finish(nil), 1, 0); w.Brokers[3].Logs[plannertest.Orders0] == leftover {
 		t.Error("the new replica has the old log")
 	}

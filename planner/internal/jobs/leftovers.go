@@ -20,6 +20,8 @@ type jobLeftovers struct {
 	// steps, which have to be asked all the same.
 	unchecked map[int32][]int
 	deleting  map[int]api.Millis // by step, also from releaseChange: since when its logs are being deleted; a hand-back waits for them
+	searched  map[int32]int      // by broker: the registration whose logs findUnordered has seen
+	unordered bool               // it has found one
 }
 
 // protectLeftovers lets the next claim tell the job from one in a backup of ZooKeeper (kernel/history_backups.go). Such a job may have got
@@ -30,23 +32,47 @@ func (js *Jobs) protectLeftovers() {
 	if open {
 		js.env.BrokerHistory.KeepFresh()
 	}
-	if js.watched && !(open && js.inherited) {
+	if js.watched && !(open && js.keepsLeftovers()) {
 		js.env.BrokerHistory.EndJobDoubt()
 	}
 }
 
-// keepsLeftovers reports whether the job may have come from a backup. It then deletes no log that it finds, and a step whose receiver has
-// one waits for an operator.
-func (js *Jobs) keepsLeftovers() bool { return js.inherited && js.env.BrokerHistory.JobFromBackup() }
+// keepsLeftovers reports whether a log that the job finds may not be its own, because the job may have come from a backup, or a receiver
+// had a log before its step. It then deletes none of them, and a step whose receiver has one waits for an operator.
+func (js *Jobs) keepsLeftovers() bool {
+	return (js.inherited || js.run != nil && js.run.leftovers.unordered) && js.env.BrokerHistory.JobFromBackup()
+}
+
+// findUnordered looks for logs with records that a receiver has before its steps, and that no order deletes. It looks at all steps at once,
+// because the next Baton could not tell such a log from a dropped copy.
+func (js *Jobs) findUnordered(broker int32, load *job.Load) {
+	l, registration := &js.run.leftovers, js.env.Outbox.Registration(broker)
+	if js.continued || l.searched[broker] == registration {
+		return
+	}
+	l.searched[broker] = registration
+	for i := range js.run.steps {
+		id := js.run.steps[i].ID()
+		if load.Logs[id].Size == 0 || !slices.Contains(js.run.steps[i].After, broker) || slices.Contains(l.unchecked[broker], i) {
+			continue
+		}
+		if p := js.env.Image.Partition(id); p != nil && !slices.Contains(p.Assignment.Replicas, broker) && !p.IsVisibleOn(broker) &&
+			!slices.Contains(js.env.Reassignments.Removing(id), broker) && !js.env.Outbox.HasOrphan(broker, id) {
+			l.unordered = true
+			js.env.BrokerHistory.DoubtJobsLogs()
+			return
+		}
+	}
+}
 
 // blockedByFoundLog returns the blocker of a step whose receiver has a log already. deleteLeftover has just been called for that log.
-func (js *Jobs) blockedByFoundLog(broker int32) blocker {
+func (js *Jobs) blockedByFoundLog(broker int32, topic string) blocker {
 	if !js.keepsLeftovers() {
 		return blockedByLeftover(broker)
 	}
 	return blocker{kind: job.WaitPartition, broker: broker, lasts: true,
-		why: "has a log of this partition, which may be the only copy if ZooKeeper was restored from a backup. " +
-			"If it was not, cancel the job and run its command again"}
+		why: "has a log of this partition, which may be the only copy of its records. If they are not needed, run `controller discard-logs " +
+			topic + "`"}
 }
 
 // suspect notes the brokers of an inherited step that have no replica of its partition. It is called only at load, and deleteLeftovers asks
@@ -103,7 +129,10 @@ func (js *Jobs) deleteLeftovers() (pending bool) {
 // start the copy otherwise.
 func (js *Jobs) deleteLeftover(i int, broker int32) (found bool) {
 	id := js.run.steps[i].ID()
-	_, found = js.pollLog(broker, id, sizesEvery)
+	if load := js.pollLoad(broker, sizesEvery); load != nil {
+		js.findUnordered(broker, load)
+		_, found = load.Logs[id]
+	}
 	if !found || js.keepsLeftovers() {
 		return found
 	}

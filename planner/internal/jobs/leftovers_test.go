@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"baton/internal/model/job"
+	"baton/internal/model/unknown"
 	"baton/internal/testkit/plannertest"
 	"baton/partition"
 	"baton/planner"
@@ -113,6 +114,7 @@ func TestJobInABackupDeletesNoLog(t *testing.T) {
 	if w.Finish(nil); w.Brokers[2].Logs[plannertest.Orders0] != only {
 		t.Fatal("broker 2 has deleted its log")
 	}
+	discardLogs(w)
 	w.Start(w.Moves("orders", 2))
 	if w.ExpectDone(w.Finish(nil), 1, 0); w.History.JobFromBackup {
 		t.Error("the doubt outlasts its job")
@@ -150,4 +152,18 @@ func TestRemovalFromAnOfflineBrokerOutlastsAFailover(t *testing.T) {
 	}
 	w.StartBroker(3)
 	w.Until("the deletions", func() bool { return len(w.Brokers[3].Logs) == 0 && len(w.History.Removed) == 0 })
+}
+
+// discardLogs asks for the plan, and approves it.
+func discardLogs(w *plannertest.JobWorld) {
+	r := unknown.Request{Action: unknown.Discard}
+	for range 2 {
+		w.Call(planner.ResolveLogs{Request: r})
+		w.Wait(5 * plannertest.Second)
+		for _, body := range w.Replies {
+			if reply, ok := body.(planner.ResolveLogsReply); ok {
+				r.Approved = reply.Plan.Digest
+			}
+		}
+	}
 }

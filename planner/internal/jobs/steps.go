@@ -76,8 +76,9 @@ func (js *Jobs) loadSteps() {
 		toCopy: map[int32]int64{}, gives: map[int32]bool{},
 		unseen: map[int32][]deletedLogs{}, active: map[int]*activeStep{}, byID: map[partition.ID]*activeChange{},
 		blocked: map[int]blockedStep{}, idle: map[stepCopy]idleCopy{}, waits: map[job.WaitKind]*jobWait{},
-		settings: map[string]api.TopicConfigRead{}, leftovers: jobLeftovers{map[int32][]int{}, map[int]api.Millis{}},
-		pace: jobPace{repairsUntil: map[int32]api.Millis{}}, moves: jobMoves{of: map[int32][]int{}, doubted: map[int]bool{}}}
+		settings:  map[string]api.TopicConfigRead{},
+		leftovers: jobLeftovers{unchecked: map[int32][]int{}, deleting: map[int]api.Millis{}, searched: map[int32]int{}},
+		pace:      jobPace{repairsUntil: map[int32]api.Millis{}}, moves: jobMoves{of: map[int32][]int{}, doubted: map[int]bool{}}}
 	js.run, r.longFrom = r, job.BriefBelow(js.job.Rate)
 	for i := range steps {
 		s := &steps[i]

@@ -28,11 +28,11 @@ func TestJobEndsNoStepBeforeADueElection(t *testing.T) {
 	}
 }
 
-// The broker has not restarted since it hosted an earlier topic of this name, which had higher leader epochs.
+// The broker has not restarted since it hosted an earlier topic of this name, which had higher leader epochs. The log is empty.
 func TestJobDeletesALeftoverLogWithAHigherEpoch(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.Topic("orders", 1, 20*plannertest.MB, 1, 2)
-	w.Brokers[3].Logs[plannertest.Orders0], w.Brokers[3].Fences = &job.Log{Dir: "/0", Size: plannertest.MB}, true
+	w.Brokers[3].Logs[plannertest.Orders0], w.Brokers[3].Fences = &job.Log{Dir: "/0"}, true
 	w.Start(w.Moves("orders", 1, 3))
 	w.ExpectDone(w.Finish(nil), 1, 0)
 }

@@ -68,7 +68,7 @@ type History struct {
 	deletions   deletionHistory
 	provenUpTo  map[int32]epoch.Partition // IncompleteReplicas.UpTo of the last record, by slot
 
-	jobFromBackup, rewritten bool // see history_backups.go
+	doubtedAtClaim, jobFromBackup, rewritten bool // see history_backups.go
 
 	savedAt api.Millis   // when the last write was sent
 	due     []api.Millis // the times at which the history is written, sorted and without duplicates
@@ -101,7 +101,7 @@ func (bh *History) Load(h *api.BrokerHistory) {
 		bh.recorded, bh.seenAt, bh.replaced = true, at-h.Seen, h.ControllerEpoch+1 != bh.ctx.Fence.Epoch
 		bh.loadComparisons(h, at)
 		bh.loadIncomplete(h)
-		bh.savedAt = at
+		bh.savedAt, bh.doubtedAtClaim = at, MayBeFromBackup(h) || h.JobFromBackup
 		if !MayBeFromBackup(h) {
 			bh.removed = h.Removed
 		}

@@ -30,12 +30,21 @@ func (bh *History) KeepFresh() {
 // IsRewritten reports whether ZooKeeper has a history of this term.
 func (bh *History) IsRewritten() bool { return bh.rewritten }
 
-// DoubtJob is called at a claim that finds an open job. The doubt is stored, because the next claim finds the history fresh.
-func (bh *History) DoubtJob(h *api.BrokerHistory) {
-	bh.jobFromBackup = MayBeFromBackup(h) || h != nil && h.JobFromBackup
+// DoubtJob is called when a job turns out to have been open at the claim. The doubt is stored, because the next claim finds the history
+// fresh.
+func (bh *History) DoubtJob() {
+	if bh.doubtedAtClaim {
+		bh.DoubtJobsLogs()
+	}
 }
 
-// JobFromBackup reports whether the job that was open at the claim may have come from a backup.
+// DoubtJobsLogs keeps the open job from deleting the logs that it finds, also under the next Baton.
+func (bh *History) DoubtJobsLogs() {
+	bh.jobFromBackup = true
+	bh.saveAt(bh.ctx.Now)
+}
+
+// JobFromBackup reports whether there is such a doubt.
 func (bh *History) JobFromBackup() bool { return bh.jobFromBackup }
 
 // EndJobDoubt is called when that job has ended, or has been replaced.
