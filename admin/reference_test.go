@@ -15,13 +15,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"baton/internal/model/unknown"
 	"baton/docs"
 	"baton/explain"
 	"baton/explain/problems"
 	"baton/internal/base/version"
 	"baton/internal/capacity/usage"
 	"baton/internal/model/job"
+	"baton/internal/model/unknown"
 	"baton/journal/entry"
 	"baton/snapshot"
 	"baton/whatif"
