@@ -232,6 +232,19 @@ func TestMinimumOfOneBrokerOverridesTheDynamicDefault(t *testing.T) {
 	}
 }
 
+// A broker's server.properties is an address, and lacks the dynamic settings.
+func TestStaticSettingsDoNotHideTheBrokersAnswer(t *testing.T) {
+	t.Parallel()
+	s := healthyScript()
+	s.minISR, s.unclean = map[string]string{"2": "2"}, true
+	s.topics["late"] = []scriptedPartition{{3, []int32{3, 2}, []int32{3}}}
+	for _, ask := range bothSources(t, startScript(t, s)) {
+		ask("can-stop 1 --set min.insync.replicas=1").want(t, 1, "under min.insync.replicas", "pair-0")
+		ask("can-stop 1 --set min.insync.replicas=3").want(t, 1, "orders-0")
+		ask("can-stop 3 --accept-offline late --set unclean.leader.election.enable=false").want(t, 1, "lose records")
+	}
+}
+
 func TestNoPromiseOfBatonUnderKafkasController(t *testing.T) {
 	t.Parallel()
 	s := healthyScript()

@@ -31,6 +31,7 @@ type script struct {
 	topics     map[string][]scriptedPartition
 	minISR     map[string]string // by topic, or by the id of a broker
 	stateEpoch int
+	unclean    bool
 	moves      []kmsg.ListPartitionReassignmentsResponseTopic
 	leftover   string // a topic of which each broker has a log
 	// denied has "cluster" for Describe, "settings" for DescribeConfigs, and topics. hidden topics lack Describe, too.
@@ -237,7 +238,7 @@ func (c *scriptedCluster) metadata(self int32, withTopics bool) kmsg.Response {
 
 func (c *scriptedCluster) settings(r kmsg.DescribeConfigsRequestResource, self int32) kmsg.DescribeConfigsResponseResource {
 	out := kmsg.DescribeConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
-	values := map[string]string{"min.insync.replicas": "1", "unclean.leader.election.enable": "false"}
+	values := map[string]string{"min.insync.replicas": "1", "unclean.leader.election.enable": fmt.Sprint(c.unclean)}
 	own := kmsg.ConfigSourceDynamicTopicConfig
 	isTopic := r.ResourceType == kmsg.ConfigResourceTypeTopic
 	switch {

@@ -36,8 +36,9 @@ type Answer struct {
 	Settings map[string]string // the effective ones; nil: it has not shown them
 }
 
-// AddAnswers lets the brokers' own values replace all defaults, unless Source.Named has the setting. The highest min.insync.replicas
-// counts, because each broker may lead. Unclean elections are the controller's choice; if that is no broker, one that allows them counts.
+// AddAnswers lets the brokers' own values replace all defaults. The highest min.insync.replicas counts, because each broker may lead.
+// Unclean elections are the controller's choice; if that is no broker, one that allows them counts. A setting in Source.Named counts only
+// if it is the more cautious one, because a broker's file lacks the dynamic values.
 func (s *Source) AddAnswers(answers []Answer, controller snapshot.Controller) {
 	s.StrictMinISR, s.Lenient, s.effective = false, nil, snapshot.Config{}
 	decides := func(a Answer) bool {
@@ -46,11 +47,12 @@ func (s *Source) AddAnswers(answers []Answer, controller snapshot.Controller) {
 	anyDecides, e := slices.ContainsFunc(answers, decides), &s.effective
 	for _, a := range answers {
 		n, err := strconv.ParseInt(a.Settings[minISRKey], 10, 32)
-		if err == nil && !s.isNamed(minISRKey) && (e.MinISR == nil || int32(n) > *e.MinISR) {
+		if err == nil && (!s.isNamed(minISRKey) || int32(n) >= s.Settings.MinISR) && (e.MinISR == nil || int32(n) > *e.MinISR) {
 			e.MinISR, s.Settings.MinISR = new(int32(n)), int32(n)
 		}
-		if value, ok := a.Settings[uncleanKey]; ok && !s.isNamed(uncleanKey) && (decides(a) || !anyDecides) {
-			e.Unclean = new(strings.EqualFold(value, "true") || e.Unclean != nil && *e.Unclean)
+		value, shown := a.Settings[uncleanKey]
+		if allows := strings.EqualFold(value, "true"); shown && (allows || !s.isNamed(uncleanKey)) && (decides(a) || !anyDecides) {
+			e.Unclean = new(allows || e.Unclean != nil && *e.Unclean)
 			s.Settings.UncleanElection = *e.Unclean
 		}
 		if wire.StrictMinISR(a.Fetch) {
