@@ -97,7 +97,8 @@ func TestConnectToASecuredCluster(t *testing.T) {
 			a.connect = realConnect
 			a.elector = func(addrs []string, c address.Client) (elector, error) {
 				asked = strings.Join(addrs, ",")
-				return &fakeElector{}, c.Reach(t.Context(), addrs)
+				_, err := c.Reach(t.Context(), addrs)
+				return &fakeElector{}, err
 			}
 		}, "elect", "preferred", "--topic=t", "--partition=1", where, "--command-config", bare, jaas("sesame")).want(t, 0)
 		if !strings.Contains(asked, s.seed()) {

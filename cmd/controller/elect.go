@@ -98,14 +98,18 @@ func (a *app) electCommand() *cobra.Command {
 			"  controller elect leader orders-3 --replica 2 --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a.ignoreOtherKinds(cmd, args)
-			switch named, err := a.isNamed(cmd, n, args); {
+			byBaton, err := a.isNamed(cmd, n, args)
+			if err == nil && byBaton && a.isGiven(cmd, bootstrapFlag) {
+				err = a.refuseOtherCluster(cmd.Context())
+			}
+			switch {
 			case err != nil:
 				return err
 			case n.offline:
 				return a.withClient(func(cl *admin.Client, req admin.Request) error {
 					return a.electOffline(cmd.Context(), cl, req, n, f.topic)
 				})
-			case named:
+			case byBaton:
 				return a.electNamed(cmd.Context(), n, strings.EqualFold(args[0], "unclean"), args[1])
 			}
 			unclean, err := f.unclean(args)

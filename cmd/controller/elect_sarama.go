@@ -24,7 +24,7 @@ type saramaElector struct {
 
 // newSaramaElector connects to the first broker that is reachable.
 func newSaramaElector(addrs []string, c address.Client) (elector, error) {
-	if err := c.Reach(context.Background(), addrs); err != nil { // sarama's errors do not say how far a connection got
+	if _, err := c.Reach(context.Background(), addrs); err != nil { // sarama's errors do not say how far a connection got
 		return nil, err
 	}
 	cfg := sarama.NewConfig()

@@ -114,6 +114,31 @@ func (a *app) isNamed(c *cobra.Command, f *namedFlags, args []string) (bool, err
 	return true, admin.Usage("expected elect unclean TOPIC-PARTITION --candidate longest|first|ID, or elect leader TOPIC-PARTITION --replica ID")
 }
 
+// refuseOtherCluster compares the cluster of --bootstrap-server with that of the Baton which would elect. Scripts pass the flag to all
+// kinds of elections, so only a proven difference is an error.
+func (a *app) refuseOtherCluster(ctx context.Context) error {
+	cl, err := a.client()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := a.withTimeout(ctx)
+	defer cancel()
+	meant := ""
+	if client, err := a.brokerClient(); err == nil {
+		if addrs, _ := bootstrapServers(a.flags.bootstrap); len(addrs) > 0 {
+			meant, _ = client.Reach(ctx, addrs)
+		}
+	}
+	switch d, err := cl.Snapshot(ctx, "__consumer_offsets"); { // any one topic keeps it small
+	case err != nil || meant == "" || d.ClusterID == "":
+		a.warning("", "--bootstrap-server is ignored: the election is in the cluster of the Baton at "+cl.String())
+	case meant != d.ClusterID:
+		return admin.Refused("nothing was changed: --bootstrap-server names cluster %s, but the Baton at %s belongs to cluster %s; "+
+			"set --socket or --address", printable(meant), cl, printable(d.ClusterID))
+	}
+	return nil
+}
+
 // errMissingReplica returns the error for a partition without a named leader. It suggests the complete command.
 func (a *app) errMissingReplica(ctx context.Context, kind, name string) error {
 	topic, number, err := splitPartition(name)

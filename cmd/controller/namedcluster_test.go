@@ -10,6 +10,7 @@ import (
 	"baton/cmd/controller/internal/address"
 	"baton/docs"
 	"baton/internal/testkit/tier"
+	"baton/snapshot"
 )
 
 // withClusters returns the variable that leads to a file with these clusters.
@@ -58,6 +59,23 @@ func TestNamedClusters(t *testing.T) {
 	run("status", "BATON_CLUSTER=prd").want(t, 2, "BATON_CLUSTER: ", `no cluster "prd"`)
 	run("status --cluster prod", "XDG_CONFIG_HOME=", "HOME=/none").want(t, 2, "/none/.config/baton/clusters.yaml does not exist")
 	run("__complete status --cluster=").want(t, 0, "led\nodd\nprod\n")
+}
+
+func TestNamedElectionStaysInTheClusterOfItsBrokers(t *testing.T) {
+	t.Parallel()
+	seed := serveScript(t, healthyScript(), "").listeners[1].Addr().String()
+	for _, id := range []string{"abc", "other", ""} {
+		n := &fakeNode{st: sample(), snapshot: func([]string) *snapshot.Document {
+			return &snapshot.Document{Format: snapshot.Format, Version: snapshot.Version, ClusterID: id}
+		}}
+		ask := asking(t, "--socket", serve(t, n), "--bootstrap-server", seed, "--yes")
+		for _, line := range []string{"unclean pair-0 --candidate longest", "unclean --offline --candidate first"} {
+			r := ask("elect " + line)
+			if strings.Contains(r.errs, "names cluster abc") != (id == "other") || strings.Contains(r.errs, "is ignored") != (id == "") {
+				t.Errorf("%s with a Baton of cluster %q: %+v", line, id, r)
+			}
+		}
+	}
 }
 
 // A command without the flag would ignore BATON_CLUSTER, and change the cluster of this host.

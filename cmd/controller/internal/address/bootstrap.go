@@ -68,10 +68,13 @@ func (c Client) bootstrap(ctx context.Context, addrs []string) (*seed, error) {
 	return nil, c.bootstrapError(addrs, errs)
 }
 
-// Reach returns nil as soon as one of some brokers answers, and otherwise says why none does.
-func (c Client) Reach(ctx context.Context, addrs []string) error {
-	_, err := c.bootstrap(ctx, addrs)
-	return err
+// Reach returns as soon as one of some brokers answers, and otherwise says why none does. clusterID may be empty.
+func (c Client) Reach(ctx context.Context, addrs []string) (clusterID string, _ error) {
+	s, err := c.bootstrap(ctx, addrs)
+	if err != nil {
+		return "", err
+	}
+	return s.clusterID, nil
 }
 
 // errKRaft is the answer of a KRaft controller, which has no metadata for clients.
