@@ -159,8 +159,11 @@ func (a *app) hasAddress(cmd *cobra.Command) (bool, error) {
 	case len(given) > 0:
 		// The variables and the configuration of this host may be those of another cluster.
 		a.ignoreVariables(cmd, slices.Concat(variables, []string{zooKeeperFlag, bootstrapFlag, "config"})...)
-		if a.variables["set"] {
+		own := a.givenSettings()
+		if ofVariable := a.flags.set[:len(a.flags.set)-len(own)]; a.variables["set"] {
 			a.flags.set = nil
+		} else {
+			a.flags.set = append(slices.DeleteFunc(slices.Clone(ofVariable), namesZooKeeper), own...)
 		}
 		return true, nil
 	case len(flags)+len(variables) > 0, a.demo != nil && a.entry == nil:

@@ -93,12 +93,15 @@ func (a *app) givenLocation(cmd *cobra.Command) string {
 			return name
 		}
 	}
-	for _, s := range a.givenSettings() {
-		if key, _, _ := strings.Cut(s, "="); strings.TrimSpace(key) == "zookeeper.connect" {
-			return "set zookeeper.connect"
-		}
+	if slices.ContainsFunc(a.givenSettings(), namesZooKeeper) {
+		return "set zookeeper.connect"
 	}
 	return ""
+}
+
+func namesZooKeeper(setting string) bool {
+	key, _, _ := strings.Cut(setting, "=")
+	return strings.TrimSpace(key) == "zookeeper.connect"
 }
 
 // givenSettings returns the values of --set without those of its variable, which come first.

@@ -78,6 +78,19 @@ func TestNamedElectionStaysInTheClusterOfItsBrokers(t *testing.T) {
 	}
 }
 
+func TestSilentBrokersDoNotLeadToTheZooKeeperOfAVariable(t *testing.T) {
+	t.Parallel()
+	meant, other := serveScript(t, healthyScript(), ""), startScript(t, healthyScript())
+	meant.ended.Store(1)
+	for _, line := range []string{"can-stop 3", "finish-rollback --yes"} {
+		command(t, func(a *app) {
+			withConnections(a)
+			a.environ = append(a.environ, "BATON_SET=zookeeper.connect="+other.zooKeeper)
+		}, append(strings.Fields(line), "--set", "min.insync.replicas=1", "--bootstrap-server", meant.listeners[1].Addr().String())...).
+			want(t, 5, "cannot connect to a broker")
+	}
+}
+
 // A command without the flag would ignore BATON_CLUSTER, and change the cluster of this host.
 func TestEachCommandForAClusterTakesItsName(t *testing.T) {
 	for path, c := range runnable() {
