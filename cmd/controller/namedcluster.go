@@ -89,7 +89,7 @@ func (a *app) useNamedCluster(cmd *cobra.Command) error {
 // givenLocation returns a flag on the command line that says where the cluster is, or "".
 func (a *app) givenLocation(cmd *cobra.Command) string {
 	for _, name := range slices.Concat(clusters.Locations, []string{"snapshot"}) {
-		if a.isGiven(cmd, name) {
+		if a.isGiven(cmd, name) && cmd.Flag(name).Value.String() != "" { // an empty one would lead to the Baton of this host
 			return name
 		}
 	}

@@ -46,7 +46,8 @@ func TestNamedClusters(t *testing.T) {
 	if fmt.Sprint(brokers.addrs) != "[b1:1]" {
 		t.Errorf("elect has used %v", brokers.addrs)
 	}
-	for _, line := range []string{"handback --yes", "job cancel --yes", "elect leader t-1 --replica 2 --yes", "history"} {
+	for _, line := range []string{"handback --yes", "job cancel --yes", "elect leader t-1 --replica 2 --yes", "history",
+		"handback --yes --socket=", "handback --yes --config="} {
 		run(line, "BATON_CLUSTER=prod", "BATON_SOCKET="+own).want(t, 2, "add its address or socket to cluster prod")
 	}
 	if local.req.Who != "" {
