@@ -245,6 +245,17 @@ func TestStaticSettingsDoNotHideTheBrokersAnswer(t *testing.T) {
 	}
 }
 
+func TestBrokerInKRaftModeIsOnlineWithoutTheZnode(t *testing.T) {
+	t.Parallel()
+	s := healthyScript()
+	s.controller, s.kraft = kraftID, s.online
+	c := startScript(t, s)
+	if err := c.znodes.Delete("/controller", -1); err != nil {
+		t.Fatal(err)
+	}
+	asking(t, "--zookeeper", c.zooKeeper, "--bootstrap-server", c.listeners[1].Addr().String())("can-stop 1").want(t, 1, "pair-0")
+}
+
 func TestNoPromiseOfBatonUnderKafkasController(t *testing.T) {
 	t.Parallel()
 	s := healthyScript()

@@ -68,6 +68,9 @@ func (c *Cluster) Read(ctx context.Context, only []string, p Purpose) (*Look, er
 		return nil, err
 	case facts.UnderKRaft(role):
 		return c.underKRaft(ctx, only, p, role)
+	case c.seed != nil && c.seed.kraft: // /controller was deleted too early, or after the migration
+		c.Close() // the next look asks the bootstrap server again
+		return c.withoutZooKeeper(ctx, only, p, &NoZooKeeperError{KRaft: true, Err: ErrKRaft})
 	}
 	return c.fromZooKeeper(ctx, only, role)
 }
