@@ -256,6 +256,13 @@ func TestBrokerInKRaftModeIsOnlineWithoutTheZnode(t *testing.T) {
 	asking(t, "--zookeeper", c.zooKeeper, "--bootstrap-server", c.listeners[1].Addr().String())("can-stop 1").want(t, 1, "pair-0")
 }
 
+func TestRunningBatonAssumesNoMinimumUnderKRaft(t *testing.T) {
+	t.Parallel()
+	s := healthyScript()
+	s.controller, s.denied, s.minISR = kraftID, []string{"settings"}, map[string]string{"1": "2"}
+	startScript(t, s).heldBaton(t)("can-stop 2").want(t, 1, "min.insync.replicas is unknown")
+}
+
 func TestNoPromiseOfBatonUnderKafkasController(t *testing.T) {
 	t.Parallel()
 	s := healthyScript()

@@ -3,6 +3,7 @@ package facts
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -108,6 +109,11 @@ func (s Source) collectFromBrokers(ctx context.Context, sel Selection) (c Cluste
 	f.Taken, f.Took, f.ClusterID = time.Now(), time.Since(start), v.ClusterID
 	c.Document, c.Registered, c.view = snapshot.Make(mem, f), mem.Image.Brokers(), v
 	c.Controller.Kind, c.Controller.Holder, c.BrokersOnly, c.Missing = holder.Kind, holder.Holder, why, v.Unknown
+	for _, n := range v.Brokers {
+		if n.SettingsErr != nil && !s.isNamed(minISRKey) { // this source does not even have the dynamic default
+			c.Static.Assumed = fmt.Sprintf("broker %d: %v", n.ID, n.SettingsErr)
+		}
+	}
 	s.addLoad(c.Document, !sel.Unhealthy && !hidden) // the log of a hidden topic is no leftover
 	return c, nil
 }
