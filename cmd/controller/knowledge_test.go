@@ -263,6 +263,14 @@ func TestRunningBatonAssumesNoMinimumUnderKRaft(t *testing.T) {
 	startScript(t, s).heldBaton(t)("can-stop 2").want(t, 1, "min.insync.replicas is unknown")
 }
 
+func TestLeaderWithoutTheListenerIsNotOffline(t *testing.T) {
+	t.Parallel()
+	s := healthyScript()
+	s.controller, s.kraft, s.lists = kraftID, s.online, map[int32][]int32{1: {1, 2}, 2: {1, 2}}
+	s.topics["orders"] = []scriptedPartition{{3, []int32{3}, []int32{3}}}
+	serveScript(t, s, "").alone(t, 1)("can-stop 3").want(t, 1, "a listener that all brokers have")
+}
+
 func TestNoPromiseOfBatonUnderKafkasController(t *testing.T) {
 	t.Parallel()
 	s := healthyScript()

@@ -230,6 +230,9 @@ func (c *scriptedCluster) metadata(self int32, withTopics bool) kmsg.Response {
 			topic.Partitions = append(topic.Partitions,
 				kmsg.MetadataResponseTopicPartition{Partition: int32(n), Leader: p.leader, Replicas: p.replicas, ISR: p.isr,
 					OfflineReplicas: offline})
+			if shown := &topic.Partitions[n]; slices.Contains(c.kraft, self) && p.leader >= 0 && !slices.Contains(list, p.leader) {
+				shown.Leader, shown.ErrorCode, shown.OfflineReplicas = -1, kerr.ListenerNotFound.Code, append(offline, p.leader)
+			}
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}

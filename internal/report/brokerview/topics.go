@@ -39,8 +39,10 @@ func (v *View) readTopics(ctx context.Context) error {
 	for _, t := range v.topics {
 		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 		for _, p := range t.Partitions {
+			// A broker in KRaft mode shows a running leader without this listener as offline. Only the error differs.
+			led := p.Leader >= 0 || p.ErrorCode == kerr.ListenerNotFound.Code
 			for _, id := range p.ISR {
-				if p.Leader >= 0 || !slices.Contains(p.OfflineReplicas, id) {
+				if led || !slices.Contains(p.OfflineReplicas, id) {
 					inUse[id] = true
 				}
 			}
