@@ -271,6 +271,14 @@ func TestLeaderWithoutTheListenerIsNotOffline(t *testing.T) {
 	serveScript(t, s, "").alone(t, 1)("can-stop 3").want(t, 1, "a listener that all brokers have")
 }
 
+func TestAdvisedUncleanElectionIsOnlyForItsPartition(t *testing.T) {
+	t.Parallel()
+	s := healthyScript()
+	s.stop(3)
+	s.topics["too-late"] = []scriptedPartition{{-1, []int32{3, 1}, []int32{3}}}
+	serveScript(t, s, "").alone(t, 1)("status").want(t, 0, "elect unclean --topic too-late --partition 0")
+}
+
 func TestNoPromiseOfBatonUnderKafkasController(t *testing.T) {
 	t.Parallel()
 	s := healthyScript()

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"baton/explain"
+	"baton/internal/base/phrase"
 	"baton/snapshot"
 )
 
@@ -88,7 +89,7 @@ func (f *Facts) fitSteps(steps []explain.Action) []explain.Action {
 		runs := func(command string) bool { return strings.HasPrefix(a.Command, "controller "+command) }
 		switch {
 		case a.NeedsBaton() && !d.UnderBaton() && runs("elect"):
-			a.Command = "controller elect unclean --all-topic-partitions"
+			a.Command = "controller elect unclean " + samePartitions(a.Command)
 			a.Then = "Kafka's controller compares no logs, and elects the first online replica. This command lists the partitions, and asks"
 		case a.NeedsBaton() && !d.UnderBaton(), d.Migration != "" && (runs("repair") || runs("balance")):
 			continue
@@ -100,6 +101,18 @@ func (f *Facts) fitSteps(steps []explain.Action) []explain.Action {
 		out = append(out, a)
 	}
 	return out
+}
+
+// samePartitions returns the flags of Kafka's election for the partitions of an unclean election with --candidate.
+func samePartitions(command string) string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(command, "controller elect unclean "), " --candidate")
+	if name == "--offline" {
+		return "--all-topic-partitions"
+	}
+	if i := strings.LastIndexByte(name, '-'); i > 0 && name == phrase.Quote(name) {
+		return "--topic " + name[:i] + " --partition " + name[i+1:]
+	}
+	return "--topic TOPIC --partition NUMBER" // the name is quoted
 }
 
 // beforeAnyStep returns what has to happen first if fitSteps has left no step.
