@@ -22,12 +22,14 @@ import (
 	"baton/partition"
 	"baton/planner"
 	"baton/simbroker"
+	"baton/zkserver"
 )
 
 // cluster has ZooKeeper, three brokers and Batons. It injects no faults by itself.
 type cluster struct {
 	t         *testing.T
 	net       *simbroker.Memory
+	server    *zkserver.Server
 	zk        *zk.Conn
 	brokers   map[int32]*simbroker.Broker
 	nodes     int // number of Batons ever started
@@ -42,7 +44,8 @@ func inCluster(t *testing.T, before func(*cluster), elections bool, f func(*clus
 	t.Helper()
 	inFakeTime(t, func(t *testing.T) {
 		c := &cluster{t: t, net: simbroker.NewMemory(), brokers: map[int32]*simbroker.Broker{}}
-		c.zk = testcluster.ZooKeeperInFakeTime(t, c.net, zooKeeper, client)
+		c.server = testcluster.ServeInFakeTime(t, c.net, zooKeeper)
+		c.zk = testcluster.ConnectInFakeTime(t, c.net, zooKeeper, client)
 		before(c)
 		for id := int32(1); id <= 3; id++ {
 			c.startBroker(id, elections, nil)

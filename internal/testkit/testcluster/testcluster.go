@@ -30,10 +30,16 @@ func ZooKeeper(t testing.TB, address string, o zkserver.Options) string {
 // ZooKeeperInFakeTime starts a server on port 2181 of a host in memory, and returns a session from another host.
 func ZooKeeperInFakeTime(t testing.TB, network *simbroker.Memory, host, clientHost string) *zk.Conn {
 	t.Helper()
+	ServeInFakeTime(t, network, host)
+	return ConnectInFakeTime(t, network, host, clientHost)
+}
+
+// ServeInFakeTime starts and returns only that server.
+func ServeInFakeTime(t testing.TB, network *simbroker.Memory, host string) *zkserver.Server {
+	t.Helper()
 	l, err := network.Host(host).Listen(":2181")
 	must(t, err)
-	serve(t, l, zkserver.Options{TickTime: time.Second})
-	return ConnectInFakeTime(t, network, host, clientHost)
+	return serve(t, l, zkserver.Options{TickTime: time.Second})
 }
 
 // ConnectInFakeTime returns a session with the server on port 2181 of a host in memory.
@@ -51,7 +57,7 @@ type silent struct{}
 
 func (silent) Printf(string, ...any) {}
 
-func serve(t testing.TB, l net.Listener, o zkserver.Options) {
+func serve(t testing.TB, l net.Listener, o zkserver.Options) *zkserver.Server {
 	t.Helper()
 	server, err := zkserver.New(o)
 	must(t, err)
@@ -61,6 +67,7 @@ func serve(t testing.TB, l net.Listener, o zkserver.Options) {
 		_ = server.Close()
 		serving.Wait()
 	})
+	return server
 }
 
 // Put writes a znode and creates its parents.

@@ -22,7 +22,7 @@ import (
 func (lc *LogCommands) planAdoptions(c *logCall, logs []unknown.Log) (adoptions map[string]*adoption, refusal string) {
 	adoptions = map[string]*adoption{}
 	for _, of := range unknown.ByTopic(logs) {
-		a := &adoption{name: of[0].Topic, version: noTopic, holders: map[int32]isr.Set{}}
+		a := &adoption{name: of[0].Topic, version: noTopic, holders: map[int32]isr.Set{}, empty: map[int32]bool{}}
 		if t := lc.env.Image.Topic(a.name); t != nil {
 			a.id, a.version, a.parts = t.ID, t.Version, kernel.Assignments(t)
 		}
@@ -148,7 +148,7 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 	case !runs:
 		a.holders[id.Number] = replicas.Filter(func(b int32) bool { return c.bytesOf(b, id) >= 0 })
 	case c.bytesOf(p.State.Leader, id) == 0:
-		a.holders[id.Number] = holders
+		a.holders[id.Number], a.empty[id.Number] = holders, true
 		c.note("%v has an empty leader. Stop its producers first: what they write during the command is lost.", id)
 	default:
 		c.note("%v is left out, because its leader has records, and two logs cannot be merged.", id)

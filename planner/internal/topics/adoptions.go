@@ -19,8 +19,9 @@ import (
 //
 //  1. A deletion of the topic is cancelled.
 //  2. The settings are written. Brokers have loaded the logs with their defaults, and change that only after a notification.
-//  3. The topic's znode gets the id and the replicas.
-//  4. Each partition gets a state without a leader, whose ISR is the brokers with logs. The comparison of logs elects one of them.
+//  3. Empty leaders are taken away. After a failover, an adopted replica would follow such a leader, and truncate its log.
+//  4. The topic's znode gets the id and the replicas.
+//  5. Each partition gets a state without a leader, whose ISR is the brokers with logs. The comparison of logs elects one of them.
 //
 // Nothing is stored of an adoption. After a failover, a log is either still unknown, or takes part in that comparison.
 type adoption struct {
@@ -32,6 +33,7 @@ type adoption struct {
 	parts     []api.PartitionRead
 	configs   []api.TopicConfig // nil: the settings stay
 	holders   map[int32]isr.Set // the next ISR of each partition that has yet to get its state
+	empty     map[int32]bool    // the partitions that have a running leader without records
 
 	nextAt               api.Millis // never during a write
 	configured, assigned bool
@@ -80,6 +82,7 @@ func (lc *LogCommands) advance(c *logCall, a *adoption) {
 			a.configured, a.nextAt = c.succeeded(a, r), lc.env.Now+settingsApplyIn
 		})
 	case lc.env.TopicWrites.Writing(a.name):
+	case !a.assigned && lc.awaitLeaderless(a, t):
 	case !a.assigned:
 		lc.writeTopic(c, a)
 	case len(a.holders) > 0:
@@ -88,6 +91,21 @@ func (lc *LogCommands) advance(c *logCall, a *adoption) {
 		a.done = true
 		lc.env.Note(kernel.TopicNote(a.name, "an operator has adopted %s of topic %s", phrase.Many(len(a.logs), "unknown log"), a.name))
 	}
+}
+
+// awaitLeaderless holds the partitions with an empty leader, and reports whether one of them may still have it.
+func (lc *LogCommands) awaitLeaderless(a *adoption, t *cluster.Topic) (waits bool) {
+	for _, n := range ordered.Keys(a.empty) {
+		if p := t.Partition(n); p != nil && lc.env.Restore.Holds(t, p) {
+			waits = waits || p.State.Leader != isr.NoLeader || lc.env.Scheduler.ChangeOf(p) != nil
+		}
+	}
+	return waits
+}
+
+// ReplacesEmptyLeader reports whether an adoption is about to give a partition records that its in-sync replicas lack.
+func (lc *LogCommands) ReplacesEmptyLeader(id partition.ID) bool {
+	return lc.adopts(id) && lc.call.adoptions[id.Topic].empty[id.Number]
 }
 
 // succeeded ends an adoption whose write has failed.

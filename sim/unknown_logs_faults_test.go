@@ -1,0 +1,65 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/internal/model/unknown"
+	"baton/jute"
+	"baton/partition"
+	"baton/zkserver"
+)
+
+// These tests add a second failure to those of unknown_logs_test.go.
+
+// moved leaves the only record of t-0 on broker 3, and assigns other brokers. Unless the restore is noticed, these start it empty.
+func (s *topics) moved(noticed bool) {
+	s.create("t", []int32{3})
+	s.produce("t", 0, "a")
+	s.restore(func() {
+		if s.assign("[1,2]", ""); !noticed {
+			s.must(s.zk.Delete("/baton/restored", -1))
+		}
+	}, 1, 2, 3)
+	if noticed {
+		s.awaitUnknown("t-0 on broker 3")
+	} else {
+		s.awaitLeader(0)
+	}
+	time.Sleep(15 * time.Second)
+}
+
+func TestUnknownLogsOutlastAnInterruptedAdoption(t *testing.T) {
+	for i := range 6 {
+		noticed, writes := i%2 == 0, i/2
+		t.Run(fmt.Sprintf("noticed %t, after %d writes", noticed, writes), func(t *testing.T) {
+			withTopics(t, func(s *topics) {
+				s.moved(noticed)
+				_, role, err := s.zk.Get("/controller")
+				s.must(err)
+				s.server.Inject(zkserver.Fault{Session: role.EphemeralOwner, Op: jute.OpMulti, Skip: writes, Times: 1, Do: zkserver.Expire})
+				for range 2 { // the first one is interrupted, and the second one may find nothing to do
+					_, _ = resolveLogs(s.t.Context(), s.baton.Node, unknown.Request{Action: unknown.Adopt})
+					time.Sleep(20 * time.Second)
+				}
+				if end := s.brokers[3].LogEnd(partition.ID{Topic: "t"}); end != 1 {
+					s.t.Fatalf("the adopted log ends at %d, and the state is %s", end, s.state("t", 0))
+				}
+				switch kinds := s.baton.Problems(s.t.Context(), 0, "").Kinds; {
+				case kinds["restore-waits"] != "":
+					s.resolve(unknown.Request{Action: unknown.StopWaiting})
+				case kinds["replicas-lost-records"] != "":
+					unclean := kmsg.NewPtrElectLeadersRequest()
+					unclean.ElectionType = 1
+					_, err = unclean.RequestWith(s.t.Context(), s.client)
+					s.must(err)
+				}
+				s.awaitHealth()
+				s.expect("t", 0, "a")
+			})
+		})
+	}
+}
