@@ -63,3 +63,13 @@ func TestUnknownLogsOutlastAnInterruptedAdoption(t *testing.T) {
 		})
 	}
 }
+
+func TestUnknownLogsDoNotReplaceAnOfflineISR(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.moved(false)
+		s.client.PurgeTopicsFromClient("t")
+		s.produce("t", 0, "b")
+		advised{cluster: s.cluster}.crash(1, 2)
+		s.refuses(unknown.Request{Action: unknown.Adopt}, "t-0 is left out")
+	})
+}

@@ -145,6 +145,9 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 		// The leader has these records.
 	case a.changesID:
 		a.holders[id.Number] = holders
+	case !runs && p.State.ISR.Any(func(b int32) bool { return c.loads[b] == nil && !lc.env.Restore.isGivenUp(b) }):
+		c.note("%v is left out, because an in-sync replica may have other records. Start its broker, or run `controller forget-broker`.", id)
+		return nil
 	case !runs:
 		a.holders[id.Number] = replicas.Filter(func(b int32) bool { return c.bytesOf(b, id) >= 0 })
 	case c.bytesOf(p.State.Leader, id) == 0:

@@ -127,6 +127,12 @@ func (re *Restore) isKnown(broker int32) bool {
 	return l == nil || l.cleared || l.listed || re.env.Image.Forgotten(broker)
 }
 
+// isGivenUp reports whether a broker has missed the wait after a restore, or is forgotten.
+func (re *Restore) isGivenUp(broker int32) bool {
+	l := re.brokers[broker]
+	return l != nil && l.late || re.env.Image.Forgotten(broker)
+}
+
 func (re *Restore) waits() bool { return re.env.UnknownLogs.Incomplete || len(re.missing) > 0 }
 
 // risk says what the end of the wait gives up.
