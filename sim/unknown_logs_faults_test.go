@@ -10,6 +10,7 @@ import (
 	"baton/internal/model/unknown"
 	"baton/jute"
 	"baton/partition"
+	"baton/simbroker"
 	"baton/zkserver"
 )
 
@@ -71,5 +72,21 @@ func TestUnknownLogsDoNotReplaceAnOfflineISR(t *testing.T) {
 		s.produce("t", 0, "b")
 		advised{cluster: s.cluster}.crash(1, 2)
 		s.refuses(unknown.Request{Action: unknown.Adopt}, "t-0 is left out")
+	})
+}
+
+func TestUnknownLogsInAFailedDirectoryOutlastARestoredDeletion(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		c := advised{cluster: s.cluster}
+		c.rebuild(2, func(o *simbroker.Options) { o.Disk = simbroker.NewDisk(2) })
+		time.Sleep(5 * time.Second)
+		s.create("t", []int32{2})
+		s.produce("t", 0, "a")
+		s.must(s.brokers[2].FailDir(s.brokers[2].DirOf("t", 0)))
+		s.restore(func() { s.put("/admin/delete_topics/t", "") }, 1, 2, 3)
+		time.Sleep(15 * time.Second)
+		(&storing{advised: c}).restartBroker(true)
+		s.logsAreOn(2)
+		s.awaitUnknown("from the backup would delete")
 	})
 }

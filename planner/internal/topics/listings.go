@@ -25,6 +25,7 @@ const (
 type listing struct {
 	cleared, late bool // see api.Restore
 	listed        bool // it has answered under this claim
+	hasFailedDir  bool // so it may have any log
 	logs          []unknown.Log
 	missing       []partition.ID // it is in their ISRs, and has no logs of them
 	seq           uint64         // of the request in flight; 0: none
@@ -70,7 +71,8 @@ func (re *Restore) LogDirsRead(e api.LogDirsRead) {
 			l.missing = append(l.missing, id)
 		}
 	}
-	l.cleared = len(l.logs)+len(l.missing) == 0 && !e.Load.HasFailedDir
+	l.hasFailedDir = e.Load.HasFailedDir
+	l.cleared = len(l.logs)+len(l.missing) == 0 && !l.hasFailedDir
 	if !was.listed || !slices.Equal(was.logs, l.logs) || !slices.Equal(was.missing, l.missing) {
 		re.review()
 	}

@@ -226,11 +226,16 @@ func (re *Restore) mayDeleteLog(t *cluster.Topic) bool {
 		if deleted {
 			leaving = p.Assignment.Replicas
 		}
-		if slices.ContainsFunc(leaving, func(b int32) bool { return found || !re.isKnown(b) }) {
+		if slices.ContainsFunc(leaving, func(b int32) bool { return found || re.mayHaveUnlistedLog(b) }) {
 			return true
 		}
 	}
 	return false
+}
+
+func (re *Restore) mayHaveUnlistedLog(broker int32) bool {
+	l := re.brokers[broker]
+	return !re.isKnown(broker) || l != nil && l.hasFailedDir && !re.env.Image.Forgotten(broker)
 }
 
 func (re *Restore) allowOrders(topic string) {
