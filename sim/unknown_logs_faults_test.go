@@ -90,3 +90,24 @@ func TestUnknownLogsInAFailedDirectoryOutlastARestoredDeletion(t *testing.T) {
 		s.awaitUnknown("from the backup would delete")
 	})
 }
+
+func TestUnknownLogsOfBrokersThatKeptRunning(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.create("t", []int32{3})
+		s.create("u", []int32{1, 2})
+		s.produce("t", 0, "a")
+		s.must(s.baton.stop())
+		s.put("/baton/restored", restoredMarker)
+		s.assign("[1,2]", "")
+		unmoved := s.state("u", 0)
+		s.startBaton(firstBaton + 1)
+		s.logsAreOn(3)
+		s.awaitUnknown("t-0 on broker 3")
+		s.resolve(unknown.Request{Action: unknown.Adopt})
+		s.awaitHealth()
+		s.expect("t", 0, "a")
+		if now := s.state("u", 0); now != unmoved {
+			s.t.Errorf("the state of a partition that has not moved has changed from %s to %s", unmoved, now)
+		}
+	})
+}

@@ -24,7 +24,8 @@ const (
 // listing is what is known of a broker's logs after a restore.
 type listing struct {
 	cleared, late bool // see api.Restore
-	listed        bool // it has answered under this claim
+	listed        bool // it has listed its logs under this claim
+	failed        bool // a request for them has failed
 	hasFailedDir  bool // so it may have any log
 	logs          []unknown.Log
 	missing       []partition.ID // it is in their ISRs, and has no logs of them
@@ -59,6 +60,10 @@ func (re *Restore) LogDirsRead(e api.LogDirsRead) {
 		return
 	}
 	if l.seq, l.err, l.askAt = 0, e.Err, re.env.Now+listAgainAfter; e.Load == nil {
+		if !l.failed {
+			l.failed = true
+			re.review()
+		}
 		return
 	}
 	was := *l

@@ -22,6 +22,9 @@ import (
 //     These waits end Settings.LogComparisonWait after the first broker has accepted a connection;
 //   - while a broker has an unknown log of the partition. An operator ends that (log_commands.go).
 //
+// A leader that has kept its session may have given its replica away since the backup. So its partitions are not sent before it has
+// answered once, and it counts as running only if it has the log.
+//
 // The usual comparison of logs follows. Deletions and reassignments from the backup wait for an operator, too, if they would delete a log.
 //
 // The znode says which brokers need not be asked again, so the next Baton finds the same logs. It is deleted when no broker is left.
@@ -33,7 +36,8 @@ type Restore struct {
 	brokers map[int32]*listing
 	// missing has the partitions of which an in-sync replica has no log.
 	missing   map[partition.ID]bool
-	waitUntil api.Millis // never before the first connection
+	moved     cluster.Slots // the partitions whose leader has no log
+	waitUntil api.Millis    // never before the first connection
 	waitOver  bool
 
 	saved   api.Restore
@@ -148,7 +152,9 @@ func (re *Restore) stopWaiting() {
 	if re.waits() {
 		re.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Text: "after the restore of ZooKeeper, " + re.risk()})
 		for _, slot := range re.env.Outbox.Held() {
-			re.env.UnknownLogs.Waited.Add(slot)
+			if re.env.UnknownLogs.Outdated.Has(slot) {
+				re.env.UnknownLogs.Waited.Add(slot)
+			}
 		}
 	}
 	for id, l := range re.brokers {
@@ -170,8 +176,12 @@ func (re *Restore) review() {
 			ul.Found[l.Topic][l.Partition] = append(ul.Found[l.Topic][l.Partition], l)
 		}
 	}
-	for _, l := range re.brokers {
+	re.moved.Clear()
+	for b, l := range re.brokers {
 		for _, id := range l.missing {
+			if p := re.env.Image.Partition(id); p != nil && p.State.Leader == b {
+				re.moved.Add(p.Slot())
+			}
 			if !re.hasUnknownLog(id) {
 				re.missing[id] = true
 			}
@@ -190,20 +200,26 @@ func (re *Restore) Holds(t *cluster.Topic, p *cluster.Partition) bool {
 	ul, id := &re.env.UnknownLogs, partition.ID{Topic: t.Name, Number: p.Number}
 	held := re.env.LogCommands.adopts(id) || re.active && !t.Deleting && !re.isRunning(p) &&
 		(ul.Incomplete || re.missing[id] || re.hasUnknownLog(id) || !p.Known && len(ul.Found[t.Name]) > 0)
-	if re.env.Outbox.Hold(p.Slot(), held) {
+	unsent := held || re.active && !t.Deleting && p.Known && re.isBeingAsked(p.State.Leader)
+	if re.env.Outbox.Hold(p.Slot(), unsent) || held && !ul.Outdated.Has(p.Slot()) {
 		re.env.Scheduler.Recheck(id)
 		if held {
 			ul.Outdated.Add(p.Slot())
-		} else if p.Known {
+		} else if p.Known && !unsent {
 			re.env.Reassignments.QueueLeadership(id, p)
 		}
 	}
 	return held
 }
 
+// isBeingAsked reports whether the first request for the logs of a registered broker has not ended.
+func (re *Restore) isBeingAsked(broker int32) bool {
+	return !re.isKnown(broker) && !re.brokers[broker].failed && !re.isGivenUp(broker) && re.env.Image.Broker(broker) != nil
+}
+
 // isRunning reports whether a partition has a leader, or gets one that has not restarted.
 func (re *Restore) isRunning(p *cluster.Partition) bool {
-	return p.Known && p.State.Leader != isr.NoLeader && p.State.ISR.Any(func(b int32) bool {
+	return p.Known && p.State.Leader != isr.NoLeader && !re.moved.Has(p.Slot()) && p.State.ISR.Any(func(b int32) bool {
 		return re.env.Image.Broker(b) != nil && !re.env.Image.Restarted(p, b)
 	})
 }
