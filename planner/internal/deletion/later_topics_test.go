@@ -61,14 +61,24 @@ func TestRepairedDiskDoesNotContinueADeletedLog(t *testing.T) {
 			w.Brokers[2].Epoch = epoch.Broker(w.Next())
 			w.Claim()
 		}},
-		"after another controller": {[]int32{1, 2}, func(w *plannertest.JobWorld) { w.Fence.Epoch++; w.Claim(); w.StartBroker(2) }},
-		"without DescribeLogDirs":  {[]int32{1, 2}, func(w *plannertest.JobWorld) { w.Brokers[2].Silent = true; w.StartBroker(2) }},
+		"without DescribeLogDirs": {[]int32{1, 2}, func(w *plannertest.JobWorld) { w.Brokers[2].Silent = true; w.StartBroker(2) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, old := createdAgain(t, story.replicas...)
 			story.returns(w)
 			untilReplaced(w, old)
 		})
+	}
+}
+
+// The other controller may have sent the broker the later topic.
+func TestLogOfEitherTopicStaysAfterAnotherController(t *testing.T) {
+	w, log := createdAgain(t, 1, 2)
+	w.Fence.Epoch++
+	w.Claim()
+	w.StartBroker(2)
+	if w.Wait(20 * plannertest.Minute); logOn2(w) != log {
+		t.Error("the log was deleted")
 	}
 }
 
