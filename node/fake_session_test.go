@@ -336,6 +336,10 @@ func (s *fakeSession) PutHold(ctx context.Context, h zkstore.Hold) error {
 	return s.do(ctx, "hold", func(v *zkstore.RoleView) error { v.Hold = &h; return nil })
 }
 
+func (s *fakeSession) ReadRestored(ctx context.Context) (*zkstore.Restored, error) {
+	return nil, s.w.reach(ctx, s)
+}
+
 func (s *fakeSession) TakenOver(ctx context.Context) (bool, error) {
 	if err := s.w.reach(ctx, s); err != nil {
 		return false, err

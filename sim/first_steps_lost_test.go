@@ -169,3 +169,24 @@ func TestBatonNoticesOlderFiles(t *testing.T) {
 		})
 	}
 }
+
+func TestTakeoverOutlastsTheRestoreOfAnOlderBackup(t *testing.T) {
+	inCluster(t, func(*cluster) {}, false, func(c *cluster) {
+		v := advised{c, "zookeeper-lost"}.onVolume()
+		p := v.baton("controller.mode=observe", "backup.count=20")
+		time.Sleep(45 * time.Second)
+		older := slices.Max(v.backups())
+		v.takeover(p)
+		v.crash(1, 2, 3)
+		v.restartWith(nil)
+		v.says(p, "controller restore")
+		v.restore("controller restore " + older)
+		if !c.within(2*time.Minute, c.batonOwnsController) {
+			t.Error("Baton has not claimed the restored tree")
+		}
+		c.must(p.stop())
+		if v.baton("controller.mode=observe"); !c.within(2*time.Minute, c.batonOwnsController) {
+			t.Error("after its restart, Baton only watches")
+		}
+	})
+}

@@ -26,7 +26,7 @@ type restoreResult struct {
 	Done string `json:"done"`
 }
 
-const afterRestore = "  1. Start a Baton if none runs, and run `controller takeover`.\n" +
+const afterRestore = "  1. Start a Baton if none runs. Unless one has the role then, run `controller takeover`.\n" +
 	"  2. Start all brokers.\n" +
 	"  3. Follow `controller status`, which names the logs that the backup does not know."
 

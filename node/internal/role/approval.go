@@ -21,6 +21,9 @@ const approvalEvery = 5 * time.Second
 // it only matters while a broker is the controller, or another Baton has that mode.
 func (c *Campaign) learnApproval(ctx context.Context, s session.Session) bool {
 	st, observes := c.Published.State(), c.Env.Mode() == process.Observe
+	if st.TakenOver && c.renewed != s.ID() && !time.Now().Before(c.renewAt) {
+		c.renewApproval(ctx, s)
+	}
 	v := st.View
 	due := observes && (v.Controller == nil || v.Handover != nil) || time.Since(c.approval) >= approvalEvery
 	matters := observes || v.Controller != nil && v.Controller.Baton == nil ||
@@ -39,6 +42,23 @@ func (c *Campaign) learnApproval(ctx context.Context, s session.Session) bool {
 		c.approve()
 	}
 	return true
+}
+
+// renewApproval writes /baton/takeover again if ZooKeeper was restored from a backup that is older than the takeover. This Baton remembers
+// that, and claims. But one that restarts would only watch, and a failover would leave the elections after the restore to a broker.
+func (c *Campaign) renewApproval(ctx context.Context, s session.Session) {
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
+	defer cancel()
+	restored, err := s.ReadRestored(ctx)
+	if restored != nil {
+		err = s.RecordTakeover(ctx, zkstore.Takeover{When: time.Now(), Why: "ZooKeeper was restored from before the takeover"})
+	}
+	if err != nil {
+		c.renewAt = time.Now().Add(time.Minute)
+		c.Env.Log.Warn("cannot make sure that ZooKeeper has /baton/takeover", zap.Error(err))
+		return
+	}
+	c.renewed = s.ID()
 }
 
 func (c *Campaign) approve() { c.Published.update(func(st *State) { st.TakenOver = true }) }

@@ -60,6 +60,8 @@ type Campaign struct {
 	moves    roleMoves
 	outage   bool      // the last survey has found a partition whose in-sync replicas have all failed
 	approval time.Time // when /baton/takeover was last read
+	renewed  int64     // the last session in which renewApproval has succeeded
+	renewAt  time.Time // when it is tried again
 
 	sessions    []int64 // the newest sessions of this process
 	predecessor int64   // the session of the previous process with this id, which did not respond

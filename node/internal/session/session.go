@@ -65,6 +65,7 @@ type roleSession interface {
 	Release(ctx context.Context, fence epoch.Fence) error
 	PutHold(ctx context.Context, h zkstore.Hold) error
 	TakenOver(ctx context.Context) (bool, error)
+	ReadRestored(ctx context.Context) (*zkstore.Restored, error)
 	RecordTakeover(ctx context.Context, t zkstore.Takeover) error
 	ReadReturns(ctx context.Context) (zkstore.Returns, error)
 	PutReturns(ctx context.Context, r zkstore.Returns) error
