@@ -42,7 +42,7 @@ type addressSite struct {
 }
 
 // newAddressSite starts brokers 0, 1 and 2. If secured, they have only SCRAM, and protect their znodes.
-func newAddressSite(t *testing.T, secured bool) *addressSite {
+func newAddressSite(t *testing.T, secured bool, underBaton ...func(*addressSite)) *addressSite {
 	s := &addressSite{pageSite: pageSite{T: t, dir: t.TempDir()}}
 	server := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{TickTime: time.Second, MaxSession: 2 * time.Minute,
 		Users: map[string]string{"kafka": "of ZooKeeper"}, OnTxn: func(x *zkserver.Txn) {
@@ -82,7 +82,7 @@ func newAddressSite(t *testing.T, secured bool) *addressSite {
 		simbroker.Znode{Path: "/brokers/topics/orders", Data: `{"version":1,"partitions":{"0":[0,1,2],"1":[1,2,0],"2":[2,0,1]}}`},
 		simbroker.Znode{Path: "/brokers/topics/skewed",
 			Data: `{"version":1,"partitions":{"0":[0],"1":[0],"2":[0],"3":[0],"4":[0],"5":[0],"6":[0],"7":[0],"8":[0]}}`}))
-	s.startPartitions()
+	s.startPartitions(underBaton...)
 	return s
 }
 
@@ -136,8 +136,8 @@ func (s *addressSite) settings() string {
 	return s.file("baton.properties", strings.NewReplacer("<host>:9290", "127.0.0.1:0", "<path>", s.jaas).Replace(r.out))
 }
 
-// startPartitions lets a Baton with the file of `config init` lead until the brokers have their replicas.
-func (s *addressSite) startPartitions() {
+// startPartitions lets a Baton with the file of `config init` lead until the brokers have their replicas, and underBaton have run.
+func (s *addressSite) startPartitions(underBaton ...func(*addressSite)) {
 	s.Helper()
 	file := s.settings()
 	ctx, stop := context.WithCancel(s.Context())
@@ -162,6 +162,9 @@ func (s *addressSite) startPartitions() {
 		return nil
 	})
 	s.ask("status").want(s.T, 0, "Baton 2000001", "is the controller, and knows more")
+	for _, run := range underBaton {
+		run(s)
+	}
 	stop()
 	<-ended
 	s.eventually("broker as the controller", func() error {

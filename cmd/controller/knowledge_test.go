@@ -342,6 +342,20 @@ func TestBrokersWithoutZooKeeperAreNotBlocked(t *testing.T) {
 	(&pageSite{T: t}).eventually("settings", func() error { return read(time.Minute) })
 }
 
+func TestActiveBatonIsNoBroker(t *testing.T) {
+	t.Parallel()
+	newAddressSite(t, false, func(s *addressSite) {
+		ask := askingAlone(t, s.seed())
+		s.eventually("Baton as the controller", func() error {
+			if r := ask("status"); !strings.Contains(r.out, "Baton 2000001") {
+				return fmt.Errorf("%+v", r)
+			}
+			return nil
+		})
+		ask("restart-order").without(t, "2000001").want(t, 0, "STEP", "of 3 brokers alone")
+	})
+}
+
 // BenchmarkBrokersAlone100000 is BenchmarkAddress100000 for `status` in a cluster without ZooKeeper.
 func BenchmarkBrokersAlone100000(b *testing.B) {
 	all := []int32{1, 2, 3}

@@ -143,8 +143,12 @@ func asking(t *testing.T, flags ...string) func(line string) result {
 
 // alone asks a broker, with the address of a ZooKeeper that does not admit the command.
 func (c *scriptedCluster) alone(t *testing.T, seed int32) func(line string) result {
+	return askingAlone(t, c.listeners[seed].Addr().String())
+}
+
+func askingAlone(t *testing.T, broker string) func(line string) result {
 	closed := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{Users: map[string]string{"kafka": "x"}, RequireLogin: true})
-	return asking(t, "--bootstrap-server", c.listeners[seed].Addr().String(), "--zookeeper", closed)
+	return asking(t, "--bootstrap-server", broker, "--zookeeper", closed)
 }
 
 func (c *scriptedCluster) serve(conn net.Conn, id int32) {

@@ -151,10 +151,8 @@ func (r *Reader) askNode(ctx context.Context, n *Node, clusterID string) error {
 		return err
 	}
 	defer c.Close()
-	if !n.isBaton(n.list) {
-		if n.Settings, n.SettingsErr = ownSettings(ctx, c, n); errors.Is(n.SettingsErr, kerr.InvalidRequest) {
-			return errOtherBroker
-		}
+	if n.Settings, n.SettingsErr = ownSettings(ctx, c, n); errors.Is(n.SettingsErr, kerr.InvalidRequest) {
+		return errOtherBroker
 	}
 	// This comes last, because a broker keeps the request while it finds no KRaft controller.
 	moves, err := ask[*kmsg.ListPartitionReassignmentsResponse](ctx, c, n,
@@ -168,20 +166,16 @@ func (r *Reader) askNode(ctx context.Context, n *Node, clusterID string) error {
 	return nil
 }
 
-// isBaton recognizes the active Baton, which is in the list so that clients find it. It supports the requests of neither kind of broker.
+// isBaton recognizes the active Baton, which is in the list so that clients find it. It offers the same requests as a broker, so a setting
+// of its own tells them apart: a broker shows no value for a key that it does not know. Without settings, only the id is left.
 func (n *Node) isBaton(list *kmsg.MetadataResponse) bool {
-	if n.ID != list.ControllerID || len(list.Brokers) == 1 {
-		return false
+	if n.Settings != nil {
+		return n.Settings["controller.mode"] != ""
 	}
-	if n.Err != nil {
-		return n.ID >= config.MinRecommendedID
-	}
-	return !n.supports(kmsg.LeaderAndISR) && !n.supports(kmsg.DescribeQuorum)
+	return n.ID >= config.MinRecommendedID && n.ID == list.ControllerID && len(list.Brokers) > 1 && !n.inKRaftMode()
 }
 
-func (n *Node) inKRaftMode() bool {
-	return n.Err == nil && !n.supports(kmsg.LeaderAndISR) && !n.isBaton(n.list)
-}
+func (n *Node) inKRaftMode() bool { return n.Err == nil && !n.supports(kmsg.LeaderAndISR) }
 
 // commonList returns the list that most nodes have, nil if none has one. A broker that is cut off still lists itself, while the others
 // do not, so the shorter list wins a tie. If any broker runs in KRaft mode, only such brokers count; see dropFenced.
