@@ -1,6 +1,11 @@
 package snapshot
 
-import "baton/partition"
+import (
+	"slices"
+
+	"baton/internal/model/brokerstate"
+	"baton/partition"
+)
 
 // Health returns what needs attention about a partition.
 func (d *Document) Health(t *Topic, p *Partition) partition.Health {
@@ -9,6 +14,13 @@ func (d *Document) Health(t *Topic, p *Partition) partition.Health {
 		New: p.New, Marked: t.Marked, Deleting: t.Deleting, PreferredIsNew: p.assignment().PreferredIsNew(p.ISR),
 		MinISR: int(t.MinISR.Value), StrictMinISR: d.strictMinISR(p),
 	}.Health()
+}
+
+// InDoubt reports whether writes with acks=all may fail although Health finds nothing: the state may be outdated, or the ISR has a broker
+// that is not known to work. Without ZooKeeper, such a broker never leaves the ISR.
+func (d *Document) InDoubt(p *Partition) bool {
+	fails := func(id int32) bool { return !d.BrokerState(id).May(brokerstate.Serve | brokerstate.BeTrusted) }
+	return d.Doubt != "" || slices.ContainsFunc(p.ISR, fails)
 }
 
 // strictMinISR reports whether the leader of a partition is older than Kafka 3.7; see partition.NeededISR.

@@ -71,6 +71,8 @@ type ListPartition struct {
 	ISR       []int32          `json:"isr"`
 	Replicas  []int32          `json:"replicas"`
 	NeededISR int              `json:"inSyncNeeded"` // how many in-sync replicas writes with acks=all need
+	// It has none of the states, but ZooKeeper or an in-sync replica is not known to work.
+	Unknown bool `json:"unknown,omitempty"`
 }
 
 // Encode writes the list as JSON with one partition a line, so that a list of a large cluster is fast to write and to read.
@@ -163,6 +165,7 @@ func (d *Document) FilterPartitions(f PartitionFilter) *PartitionList {
 			continue
 		}
 		row := ListPartition{Topic: t.Name, Number: p.Number, States: combinations[set], Leader: p.Leader, Preferred: isr.NoLeader, ISR: p.ISR, Replicas: p.Replicas, NeededISR: d.NeededISR(t, p)}
+		row.Unknown = set == 0 && d.InDoubt(p)
 		if len(p.Replicas) > 0 {
 			row.Preferred = p.Replicas[0]
 		}

@@ -356,6 +356,17 @@ func TestActiveBatonIsNoBroker(t *testing.T) {
 	})
 }
 
+func TestSilentInSyncReplicaIsNotOK(t *testing.T) {
+	t.Parallel()
+	c := startScript(t, healthyScript())
+	c.ended.Store(3)
+	for _, ask := range bothSources(t, c) {
+		ask("topics orders").without(t, " ok").want(t, 0, "unknown (1)", "writes may fail")
+		ask("partitions --all --topic orders").without(t, " ok").want(t, 0, "orders-0   unknown")
+		ask("topics pair").want(t, 0, " ok\n")
+	}
+}
+
 // BenchmarkBrokersAlone100000 is BenchmarkAddress100000 for `status` in a cluster without ZooKeeper.
 func BenchmarkBrokersAlone100000(b *testing.B) {
 	all := []int32{1, 2, 3}

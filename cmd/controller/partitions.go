@@ -176,6 +176,9 @@ func partitionsTable(w io.Writer, l *snapshot.PartitionList, f snapshot.Partitio
 		for i := range l.Partitions {
 			p := &l.Partitions[i]
 			states := cmp.Or(strings.Join(phrase.Each(p.States, func(s snapshot.PartitionState) string { return string(s) }), ","), "ok")
+			if p.Unknown {
+				states = "unknown"
+			}
 			line(fmt.Sprintf("%s-%d", p.Topic, p.Number), states, leader(p.Leader), leader(p.Preferred), fmt.Sprint(p.ISR), p.NeededISR, fmt.Sprint(p.Replicas))
 		}
 	})

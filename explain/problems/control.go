@@ -148,7 +148,8 @@ func (c *Control) hasQuorum() bool {
 func (c *Control) noZooKeeper() Cause {
 	out := Cause{Kind: zooKeeperOffline, Impact: NoRepair, Title: "ZooKeeper is offline", blocks: true, noStartBefore: "ZooKeeper works again",
 		summary: "ZooKeeper is offline. If a broker fails now, its partitions stop.",
-		Details: []string{sentence(c.NoSession), "No leader can be elected, and no ISR can change. Existing leaders still accept writes. " +
+		Details: []string{sentence(c.NoSession), "No leader can be elected, and no ISR can change. " +
+			"Writes with acks=all work only where all in-sync replicas run. " +
 			"Do not restart brokers: they cannot start without ZooKeeper. Baton continues by itself when ZooKeeper is online."}}
 	switch offline, missing := c.offlineServers(), c.missingServers(); {
 	case c.hasQuorum():

@@ -180,7 +180,7 @@ func (s *scan) offlineBrokers(c *Cause) {
 	c.Start = s.startOrder()
 	c.Steps, c.Since = []explain.Action{s.start(c.Start[0])}, time.Time{}
 	c.restarts = true
-	stuck, inSync := 0, false
+	stuck, inSync := 0, 0
 	for _, id := range s.down {
 		l := s.load[id]
 		if !l.Since.IsZero() && (c.Since.IsZero() || l.Since.Before(c.Since)) {
@@ -189,7 +189,9 @@ func (s *scan) offlineBrokers(c *Cause) {
 		if l.State == Suspected && s.d.BrokerState(id).May(brokerstate.Work) {
 			stuck += l.Leaders
 		}
-		inSync = inSync || (l.State == Suspected || !s.online[id]) && s.writesAwait(id)
+		if l.State == Suspected || !s.online[id] {
+			inSync = max(inSync, s.awaiting(id)) // brokers can have the same partitions
+		}
 	}
 	first := s.load[s.down[0]]
 	switch n := len(s.down); {
@@ -214,8 +216,9 @@ func (s *scan) offlineBrokers(c *Cause) {
 	case stuck > 0:
 		c.Impact = ClientErrors
 		c.Effects.Unconfirmed = stuck
-		c.Details = append(c.Details, "A leader that accepts no connections keeps "+phrase.Many(stuck, "partition")+" until its ZooKeeper session has expired.")
-	case inSync:
+		c.Details = append(c.Details, "A leader that accepts no connections keeps "+phrase.Many(stuck, "partition")+" until its ZooKeeper session has expired.",
+			"Until then, writes with acks=all fail or wait on at least "+phrase.Many(max(stuck, inSync), "partition")+".")
+	case inSync > 0:
 		if c.Impact == Unnoticed {
 			c.Impact, c.summary = ClientErrors, c.Title+", and writes with acks=all wait."
 		}

@@ -127,7 +127,7 @@ func (r *Report) scan(f *Facts, limit int) *scan {
 	r.Counts = Counts{Partitions: f.Healthy.Partitions + d.PartitionCount(), Offline: c.Offline, UnderMinISR: c.UnderMinISR, RejectWrites: c.RejectWrites, UnderReplicated: c.UnderReplicated, NotPreferred: c.NotPreferred}
 	s := &scan{f: f, d: d, online: map[int32]bool{}, groups: map[string]*Problem{}, load: map[int32]*Load{}, damage: map[origin]*damage{}, demands: map[string]*demand{}}
 	s.failedDir, s.replaceable, s.notInJob = map[int32]bool{}, map[int32]bool{}, map[int32]bool{}
-	s.unplaced, s.placed, s.inSync = map[int32]int{}, map[int32]bool{}, map[int32]bool{}
+	s.unplaced, s.placed, s.inSync = map[int32]int{}, map[int32]bool{}, map[int32]int{}
 	s.findBrokers()
 	for _, b := range d.Brokers {
 		s.online[b.ID] = b.State().May(brokerstate.Serve)
@@ -171,8 +171,8 @@ type scan struct {
 	online  map[int32]bool // registered brokers, and whether they accept connections
 	groups  map[string]*Problem
 	load    map[int32]*Load
-	down    []int32        // brokers that are offline and not forgotten, have probably ended, or are shutting down; ascending
-	inSync  map[int32]bool // brokers in the ISR of a partition with a leader; see writesAwait
+	down    []int32       // brokers that are offline and not forgotten, have probably ended, or are shutting down; ascending
+	inSync  map[int32]int // by broker, the partitions with a leader that have it in the ISR; see writesAwait
 	damage  map[origin]*damage
 	demands map[string]*demand
 	key     []byte
@@ -190,7 +190,7 @@ func (s *scan) partition(t *snapshot.Topic, p *snapshot.Partition) {
 	h := s.d.Health(t, p)
 	if !h.Offline {
 		for _, id := range p.ISR {
-			s.inSync[id] = true
+			s.inSync[id]++
 		}
 	}
 	if h.Offline || h.UnderMinISR || h.UnderReplicated {
@@ -211,7 +211,10 @@ func (s *scan) partition(t *snapshot.Topic, p *snapshot.Partition) {
 }
 
 // writesAwait reports whether any write with acks=all needs a broker.
-func (s *scan) writesAwait(id int32) bool { return s.inSync[id] || s.f.Healthy.Replicas[id] > 0 }
+func (s *scan) writesAwait(id int32) bool { return s.awaiting(id) > 0 }
+
+// awaiting counts the partitions with such writes.
+func (s *scan) awaiting(id int32) int { return s.inSync[id] + s.f.Healthy.Replicas[id] }
 
 func (s *scan) registered(id int32) bool {
 	_, ok := s.online[id]

@@ -103,6 +103,8 @@ func TestVerdicts(t *testing.T) {
 		{"and it is still in ISRs", func(f *Facts) { f.Brokers[3] = BrokerFacts{Refuses: f.Now} },
 			"Clients get errors: Broker 3 is offline, and writes with acks=all wait. Start broker 3 when", "acks=all wait"},
 		{"and it still leads", func(f *Facts) { f.Brokers[2] = BrokerFacts{Refuses: f.Now} }, "Clients get errors: Broker 2 is offline, and 2 partitions have no confirmed leader.", ""},
+		{"and it cannot leave the ISRs", func(f *Facts) { noZooKeeper(f); f.Brokers[2] = BrokerFacts{Refuses: f.Now} },
+			"Clients get errors: ZooKeeper is offline.", "only where all in-sync replicas run|fail or wait on at least 3 partitions"},
 		{"a rack", func(f *Facts) { stop(f.Cluster, 1, 4) }, "Clients notice nothing: Rack r1 is offline. All partitions accept writes. Start broker 1 on kafka1 first.", "power"},
 		{"all brokers", func(f *Facts) { stop(f.Cluster, 1, 2, 3, 4) }, "Clients get errors: All 4 brokers are offline, and 3 partitions have no leader.", ""},
 		{"elections wait", func(f *Facts) {

@@ -33,7 +33,7 @@ type TopicLoad struct {
 	// The lowest one of its partitions, without the replicas that a reassignment is adding.
 	ReplicationFactor    int `json:"replicationFactor"`
 	MaxReplicationFactor int `json:"maxReplicationFactor"` // the highest one
-	// The first that applies of offline, under-min-isr, under-replicated, invalid, deleting, reassigning, not-preferred and ok.
+	// The first that applies of offline, under-min-isr, under-replicated, invalid, deleting, unknown, reassigning, not-preferred and ok.
 	State    string `json:"state"`
 	Affected int    `json:"affected,omitempty"` // the number of partitions in that state; absent if it is a state of the whole topic
 }
@@ -46,9 +46,12 @@ const (
 	topicOK          = "ok"
 )
 
+// TopicUnknown is the state of a topic with partitions that are in doubt; see snapshot.Document.InDoubt.
+const TopicUnknown = "unknown"
+
 // topicStates are all states of a topic, the most urgent first.
 var topicStates = []string{string(snapshot.Offline), string(snapshot.UnderMinISR), string(snapshot.UnderReplicated),
-	topicInvalid, topicDeleting, topicReassigning, string(snapshot.NotPreferred), topicOK}
+	topicInvalid, topicDeleting, TopicUnknown, topicReassigning, string(snapshot.NotPreferred), topicOK}
 
 func compareStates(a, b string) int {
 	return cmp.Compare(slices.Index(topicStates, a), slices.Index(topicStates, b))
@@ -128,6 +131,9 @@ func (r *TopicLoad) addState(d *snapshot.Document, t *snapshot.Topic) {
 		p := &t.Partitions[i]
 		if states := d.StatesOf(t, p); len(states) > 0 {
 			count(string(states[0]), 1)
+		}
+		if d.InDoubt(p) {
+			count(TopicUnknown, 1)
 		}
 		if p.Reassigning() {
 			count(topicReassigning, 1)

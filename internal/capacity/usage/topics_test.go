@@ -52,6 +52,10 @@ func TestListTopics(t *testing.T) {
 	if got := ListTopics(d).Topics; !slices.Equal(got, want) {
 		t.Errorf("got  %v\nwant %v", got, want)
 	}
+	d.Doubt = "no session"
+	if got := ListTopics(d).Topics[len(want)-1]; got.State != "unknown" {
+		t.Errorf("without ZooKeeper: %+v", got)
+	}
 	d.Load.Since = d.Load.Taken
 	if got := ListTopics(d).Topics[0]; got.Bytes != 150 || got.BytesIn != -1 {
 		t.Errorf("after one measurement: %+v", got)
