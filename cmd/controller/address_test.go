@@ -417,7 +417,7 @@ func TestAddressesWithoutAnAnswer(t *testing.T) {
 	defer conn.Close()
 	testcluster.Put(t, conn, "/cluster/id", `{"version":"1","id":"other"}`)
 	broker := scriptedBroker(t, zooKeeperBrokerKeys, describing("zookeeper.connect", zooKeeper))
-	ask("--bootstrap-server", broker.String()).want(t, 1, "has cluster other", "belong to cluster abc", "add --zookeeper")
+	ask("--bootstrap-server", broker.String()).want(t, 1, "has cluster other", "belong to cluster abc", "add --zookeeper", "lost its data")
 	if r := ask("--zookeeper", zooKeeper); r.code != 0 || strings.Contains(r.out, "Start a Baton") {
 		t.Errorf("a cluster without brokers: %+v", r)
 	}

@@ -17,6 +17,7 @@ import (
 	"baton/internal/report/brokerview"
 	"baton/internal/testkit/benchsize"
 	"baton/internal/testkit/testcluster"
+	"baton/zkserver"
 	"baton/zkstore"
 )
 
@@ -364,6 +365,16 @@ func TestSilentInSyncReplicaIsNotOK(t *testing.T) {
 		ask("topics orders").without(t, " ok").want(t, 0, "unknown (1)", "writes may fail")
 		ask("partitions --all --topic orders").without(t, " ok").want(t, 0, "orders-0   unknown")
 		ask("topics pair").want(t, 0, " ok\n")
+	}
+}
+
+func TestZooKeeperOfRunningBrokersIsEmpty(t *testing.T) {
+	t.Parallel()
+	for _, chroot := range []string{"", "/kafka"} {
+		c := serveScript(t, healthyScript(), testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})+chroot)
+		asking(t, "--bootstrap-server", c.listeners[1].Addr().String())("status").
+			want(t, 1, "the brokers run", "probably lost its data", "Do not restart brokers", "restore FILE")
+		asking(t, "--zookeeper", c.zooKeeper)("status").want(t, 1, "chroot", "If the address is right", "restore FILE")
 	}
 }
 

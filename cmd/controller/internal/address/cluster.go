@@ -160,7 +160,7 @@ func (c *Cluster) open(ctx context.Context, n need) error {
 	}
 	c.Progress("connecting to ZooKeeper " + c.zooKeeper())
 	if err = c.openSession(ctx, n); err == nil {
-		err = c.verify(ctx, n)
+		err = c.verify(ctx, n, named)
 	}
 	if err == nil {
 		return nil
@@ -272,15 +272,23 @@ func (c *Cluster) readError(err error) error {
 	return admin.Unreachable("cannot read ZooKeeper %s: %w", c.zooKeeper(), err)
 }
 
-// verify checks that ZooKeeper has a cluster, and that it is the one of the brokers.
-func (c *Cluster) verify(ctx context.Context, n need) error {
+// dataLost is the advice for a ZooKeeper that lacks the cluster of running brokers.
+const dataLost = "ZooKeeper has probably lost its data. Do not restart brokers: they still serve their partitions, " +
+	"but cannot start again.\nCheck ZooKeeper's dataDir and volume. If its files are lost, begin with `controller restore FILE --dry-run`"
+
+// verify checks that ZooKeeper has a cluster, and that it is the one of the brokers. named is as in locate.
+func (c *Cluster) verify(ctx context.Context, n need, named bool) error {
 	id, err := c.session.ReadClusterID(ctx)
 	if err != nil && zkstore.NeedsLogin(err) {
 		return c.readError(err)
 	}
 	if c.seed != nil && c.seed.clusterID != "" && id != "" && id != c.seed.clusterID {
-		return fmt.Errorf("ZooKeeper %s has cluster %s, but the brokers at %s belong to cluster %s",
+		err = fmt.Errorf("ZooKeeper %s has cluster %s, but the brokers at %s belong to cluster %s",
 			c.zooKeeper(), phrase.Printable(id), strings.Join(c.Bootstrap, ","), phrase.Printable(c.seed.clusterID))
+		if n != anyTree && !c.session.HasTopics(ctx) { // a broker that starts gives an empty ZooKeeper a new id
+			return fmt.Errorf("%w.\nIf the address is right, %s", err, dataLost)
+		}
+		return err
 	}
 	if c.id = cmp.Or(id, c.id); n == anyTree {
 		return nil
@@ -296,7 +304,13 @@ func (c *Cluster) verify(ctx context.Context, n need) error {
 		return c.readError(err)
 	}
 	found := c.session.FindChroots(ctx)
-	if id == "" {
+	switch {
+	case id != "":
+	case !named:
+		return fmt.Errorf("the brokers run, but there is no Kafka cluster at %s.\n%s", c.zooKeeper(), dataLost)
+	case len(found) == 0:
+		return fmt.Errorf("ZooKeeper has no Kafka cluster at %s: %s.\nIf the address is right, %s", c.zooKeeper(), c.tryChroots(nil), dataLost)
+	default:
 		return fmt.Errorf("ZooKeeper has no Kafka cluster at %s: %s", c.zooKeeper(), c.tryChroots(found))
 	}
 	// A broker that was once started without the chroot leaves a cluster without topics. One with topics is real, and has an outage.
