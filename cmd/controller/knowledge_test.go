@@ -378,6 +378,28 @@ func TestZooKeeperOfRunningBrokersIsEmpty(t *testing.T) {
 	}
 }
 
+func TestRestoreUnderKafkasController(t *testing.T) {
+	t.Parallel()
+	c := startScript(t, healthyScript())
+	for _, ask := range []func(string) result{asking(t, "--zookeeper", c.zooKeeper), c.heldBaton(t)} {
+		await := func(text string) {
+			(&pageSite{T: t}).eventually(text, func() error {
+				if r := ask("status"); !strings.Contains(r.out, text) {
+					return fmt.Errorf("%+v", r)
+				}
+				return nil
+			})
+		}
+		testcluster.Put(t, c.znodes, "/baton/restored", `{"version":1,"when":"2026-01-01T00:00:00Z"}`)
+		await("Unknown. ZooKeeper was restored")
+		await("delete /baton/restored")
+		if err := c.znodes.Delete("/baton/restored", -1); err != nil {
+			t.Fatal(err)
+		}
+		await("All is well")
+	}
+}
+
 // BenchmarkBrokersAlone100000 is BenchmarkAddress100000 for `status` in a cluster without ZooKeeper.
 func BenchmarkBrokersAlone100000(b *testing.B) {
 	all := []int32{1, 2, 3}

@@ -175,7 +175,7 @@ type Control struct {
 	ZooKeeper []ZooKeeperServer `json:"zookeeper"`
 	// Lost is why this Baton does not use a ZooKeeper that it reaches.
 	Lost *LostCluster `json:"-"`
-	// Restored: ZooKeeper was restored. It is only read while there is no active controller.
+	// Restored: ZooKeeper was restored. The active Baton does not set it, because it has Facts.Unknown.
 	Restored bool `json:"-"`
 }
 

@@ -88,6 +88,8 @@ func (f *Facts) fitSteps(steps []explain.Action) []explain.Action {
 	for _, a := range steps {
 		runs := func(command string) bool { return strings.HasPrefix(a.Command, "controller "+command) }
 		switch {
+		case a.Loses && f.logsUnseen(): // the records may be on a broker that the assignment does not name
+			continue
 		case a.NeedsBaton() && !d.UnderBaton() && runs("elect"):
 			a.Command = "controller elect unclean " + samePartitions(a.Command)
 			a.Then = "Kafka's controller compares no logs, and elects the first online replica. This command lists the partitions, and asks"
@@ -117,6 +119,9 @@ func samePartitions(command string) string {
 
 // beforeAnyStep returns what has to happen first if fitSteps has left no step.
 func (f *Facts) beforeAnyStep() []explain.Action {
+	if f.logsUnseen() {
+		return f.Control.seeLogs()
+	}
 	if f.Cluster.Migration != "" {
 		return step("Move replicas with kafka-reassign-partitions, or finish the migration first", "Baton proposes no moves until then", "")
 	}

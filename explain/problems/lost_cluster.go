@@ -100,3 +100,32 @@ func (c *Control) roleAfterRestore() []explain.Action {
 	}
 	return step("Give the role to Baton before any broker starts", why, "controller takeover")
 }
+
+// logsUnseen reports whether ZooKeeper was restored, and this process does not know which logs the brokers have.
+func (f *Facts) logsUnseen() bool {
+	return f.Control != nil && f.Control.Restored && f.Cluster != nil && f.Cluster.Controller.Watching && f.Cluster.BrokersOnly == ""
+}
+
+// unseenRestore comes before the causes of partitions, because these rest on the assignments and ISRs of the backup.
+func (f *Facts) unseenRestore() []Cause {
+	if !f.logsUnseen() || f.Control.Active == "" && len(f.Cluster.Brokers) == 0 { // see roleAfterRestore
+		return nil
+	}
+	return []Cause{{Kind: unknownState, Impact: Unknown, Title: "ZooKeeper was restored, and the brokers' logs are unknown", blocks: true,
+		Details: []string{"Only an active Baton compares them with ZooKeeper. Partitions that were moved or created after the backup may be " +
+			"offline, missing or empty, while other brokers have their records. Do not delete any log."}, Steps: f.Control.seeLogs()}}
+}
+
+// seeLogs returns the steps that lead to a verdict which knows the logs.
+func (c *Control) seeLogs() []explain.Action {
+	if b := c.active(); b != nil {
+		return step("Ask the active controller, "+b.label()+" on "+b.Host, "run this there, without the cluster's address", "controller status")
+	}
+	do := "Give the role to Baton"
+	if len(c.Batons) == 0 {
+		do = "Start a Baton, and give it the role"
+	}
+	return append(step(do, "it finds the logs that ZooKeeper does not know", "controller takeover"), explain.Action{
+		Do:      "To stay with Kafka's controller, save the leftover logs that you need, and delete /baton/restored with zookeeper-shell",
+		Command: "controller load"})
+}

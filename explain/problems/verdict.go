@@ -99,7 +99,7 @@ func Judge(f *Facts, limit int) Report {
 	r := Report{Taken: f.Now.UTC(), ClusterName: f.ClusterName, ClusterID: f.ClusterID, Control: f.Control,
 		Work:     some(slices.Concat(f.Work, f.drained())),
 		Problems: []Problem{}, Doubts: []string{}, Brokers: []Load{}, Kinds: map[string]Impact{}}
-	causes := f.blockers()
+	causes := append(f.blockers(), f.unseenRestore()...)
 	if d := f.Cluster; d != nil {
 		f.excuseDirs()
 		f.inferFailedDirs()

@@ -205,3 +205,18 @@ func TestReportIsSmall(t *testing.T) {
 		t.Errorf("%d bytes, %d causes: %s %s", len(text), len(r.Causes), r.Summary, r.Advice)
 	}
 }
+
+func TestNoLossIsAdvisedWithoutTheLogsOfARestore(t *testing.T) {
+	for _, restored := range []bool{false, true} {
+		f := shop()
+		f.Cluster.Topics[0].Partitions[0].ISR = []int32{2}
+		stop(f.Cluster, 2)
+		f.Cluster.Controller.Watching, f.Cluster.Controller.Kind = true, snapshot.BatonController
+		f.Control.FromAddress, f.Control.Restored = true, restored
+		r := Judge(f, 10)
+		text := fmt.Sprint(r.Causes, r.Problems)
+		if strings.Contains(text, "elect unclean") == restored || strings.HasPrefix(r.Advice, "Ask the active controller") != restored {
+			t.Errorf("restored: %t: %s", restored, text)
+		}
+	}
+}

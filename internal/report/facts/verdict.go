@@ -59,7 +59,8 @@ func AddRecords(ctx context.Context, f *problems.Facts, zk ZooKeeper, losses fun
 	if err = UnlessInvalid(f, err); err != nil || zk == nil {
 		return err
 	}
-	if r, ok := zk.(restorable); ok && f.Control != nil && f.Control.Active == "" {
+	leads := func(b problems.Baton) bool { return b.Active && b.ID == f.Control.SelfID }
+	if r, ok := zk.(restorable); ok && f.Control != nil && !slices.ContainsFunc(f.Control.Batons, leads) {
 		marker, err := r.ReadRestored(ctx)
 		_, unreadable := zkstore.BadZnode(err)
 		if f.Control.Restored = marker != nil || unreadable; err != nil && !unreadable {
