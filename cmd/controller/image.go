@@ -75,7 +75,7 @@ func (a *app) readSnapshotWith(file string, take func() (*snapshot.Document, err
 		return nil, err
 	}
 	a.warning("", d.Doubt)
-	a.warning("", d.Unread)
+	a.warning("cannot read the topics' settings: ", d.Unread)
 	a.warnOfMissing(d.MissingState())
 	if d.Torn {
 		a.warning("", "brokers registered or went offline while the snapshot was taken")

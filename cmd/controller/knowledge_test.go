@@ -364,6 +364,8 @@ func TestSilentInSyncReplicaIsNotOK(t *testing.T) {
 	for _, ask := range bothSources(t, c) {
 		ask("topics orders").without(t, " ok").want(t, 0, "unknown (1)", "writes may fail")
 		ask("partitions --all --topic orders").without(t, " ok").want(t, 0, "orders-0   unknown")
+		ask("status").without(t, "answer Baton", "Baton's connection").want(t, 0, "Broker 3 does not answer.")
+		ask("can-stop 1").without(t, "answer Baton").want(t, 1, "does not answer")
 		ask("topics pair").want(t, 0, " ok\n")
 	}
 }

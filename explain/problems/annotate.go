@@ -29,7 +29,7 @@ func (f *Facts) annotate(d *snapshot.Document) {
 		case facts.New.Refused:
 			b.Unresponsive = "refuses Baton's login"
 		default:
-			b.Unresponsive = "does not answer Baton"
+			b.Unresponsive = f.noAnswer()
 		}
 	}
 	if f.Control == nil {

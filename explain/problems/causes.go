@@ -345,13 +345,25 @@ func subject(n int, examples []string) string {
 	return phrase.Many(n, "partition")
 }
 
-func checkConnection(broker string) string {
+// noAnswer continues a sentence about a silent broker. A command that has only an address asks the brokers itself.
+func (f *Facts) noAnswer() string {
+	if f.Control != nil && f.Control.FromAddress {
+		return "does not answer"
+	}
+	return "does not answer Baton"
+}
+
+func (f *Facts) checkConnection(id int32) string {
+	broker := f.place(id)
+	if f.Control != nil && f.Control.FromAddress {
+		return "Check " + broker + ", and this host's connection to it"
+	}
 	return "Check " + broker + ", and Baton's connection to it"
 }
 
 func (s *scan) silentBroker(c *Cause, id int32) {
 	b := s.f.Brokers[id]
-	c.Title, c.Since = fmt.Sprintf("Broker %d does not answer Baton", id), b.Silent
+	c.Title, c.Since = fmt.Sprintf("Broker %d %s", id, s.f.noAnswer()), b.Silent
 	if b.Pending > 0 {
 		c.Details = append(c.Details, "It is registered, but has not confirmed the state of "+phrase.Many(b.Pending, "partition")+".")
 	}
@@ -361,7 +373,7 @@ func (s *scan) silentBroker(c *Cause, id int32) {
 	if b.Why != "" {
 		c.Details = append(c.Details, lastError(b.Why))
 	}
-	c.Steps = step(checkConnection(s.place(id)), restartIfHung(fmt.Sprint(id)), checkCommand)
+	c.Steps = step(s.f.checkConnection(id), restartIfHung(fmt.Sprint(id)), checkCommand)
 	c.restarts = true
 	if !b.StartsUntil.IsZero() {
 		c.Details = append(c.Details, "It has not answered since it registered, so it may still be starting. Baton keeps the role until "+

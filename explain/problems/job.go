@@ -149,7 +149,7 @@ func (f *Facts) endWait(w job.Wait) explain.Action {
 	case job.WaitLoad:
 		a.Do, a.Command = "Let Baton measure the logs of "+who, "controller load"
 		if i := slices.IndexFunc(w.Brokers, func(id int32) bool { return !f.Brokers[id].Silent.IsZero() }); i >= 0 {
-			a.Do, a.Command = checkConnection(f.place(w.Brokers[i])), checkCommand
+			a.Do, a.Command = f.checkConnection(w.Brokers[i]), checkCommand
 		}
 	case job.WaitSpace:
 		a.Do, a.Command = "Make room on "+who+", for example with a lower retention", "controller load"

@@ -217,7 +217,8 @@ func (m *model) whyWritesStop(p *part) (why, remedy string) {
 		p.topic.MinISR.Value)
 	remedy = fmt.Sprintf("Lower min.insync.replicas of the topic to %d first", len(p.before))
 	if p.topic.MinISR.From == snapshot.Unknown {
-		why, remedy = "min.insync.replicas cannot be read, so a copy may stop writes", "Correct the znode that `controller status` names"
+		why = "min.insync.replicas cannot be read, so a copy may stop writes"
+		remedy = "Run this command again when the settings of the topic can be read (see `controller status`)"
 	}
 	if o := m.options; !o.evensOut() && !o.AcceptWriteStop {
 		remedy += ", or accept that with --accept-write-stop"

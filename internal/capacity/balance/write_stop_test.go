@@ -53,6 +53,7 @@ func TestCopiesStopWritesOnlyWithConsent(t *testing.T) {
 			if copiesClicks(made(unreadable)) || !copiesClicks(made(lowered)) || !copiesClicks(made(old)) {
 				t.Error("want no copy with an unreadable setting, and one with a lower setting or a leader that rejects the writes anyway")
 			}
+			wantText(t, made(unreadable), "when the settings of the topic can be read")
 			plan := made(lowered).Plan(lowered, o, name)
 			_, err := plan.Check(d)
 			wantError(t, err, false, "fewer replicas than min.insync.replicas")

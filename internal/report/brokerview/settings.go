@@ -36,7 +36,7 @@ var (
 	rateKeys = []string{"leader.replication.throttled.rate", "follower.replication.throttled.rate", job.MoveRateKey}
 
 	errNoResult = errors.New("the response to DescribeConfigs lacks it")
-	errOverdue  = errors.New("a broker has not sent them in time. If it uses ZooKeeper, then ZooKeeper is probably offline")
+	errOverdue  = errors.New("a broker has not answered in time. If it uses ZooKeeper, then ZooKeeper is probably offline")
 )
 
 func ownSettings(ctx context.Context, c *wire.Conn, n *Node) (map[string]string, error) {
