@@ -61,7 +61,7 @@ type Document struct {
 	Migration string `json:"migration,omitempty"`
 	// Why the brokers are the source, and not ZooKeeper. Then broker, controller and partition epochs are unknown, and 0.
 	BrokersOnly string `json:"brokersOnly,omitempty"`
-	// What the brokers have not shown. `can-stop` and proposals refuse then.
+	// What the source has not shown. `can-stop` and proposals refuse then.
 	Missing []Missing `json:"missing,omitempty"`
 	// When sizes and traffic were measured; absent if they were not.
 	Load *Load `json:"load,omitempty"`

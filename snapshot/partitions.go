@@ -57,7 +57,7 @@ type PartitionList struct {
 	Unread     string          `json:"configurationsUnread,omitempty"`
 	Doubt      string          `json:"doubt,omitempty"` // why another controller may be active by now
 	Partitions []ListPartition `json:"partitions"`      // by state, the most urgent first, then by topic and number
-	// Missing is what the brokers have not shown, if they are the source.
+	// Missing is what the source has not shown.
 	Missing []Missing `json:"missing,omitempty"`
 }
 

@@ -257,6 +257,25 @@ func TestBrokerInKRaftModeIsOnlineWithoutTheZnode(t *testing.T) {
 	asking(t, "--zookeeper", c.zooKeeper, "--bootstrap-server", c.listeners[1].Addr().String())("can-stop 1").want(t, 1, "pair-0")
 }
 
+func TestUnregisteredBrokerMayRunInKRaftMode(t *testing.T) {
+	t.Parallel()
+	s := healthyScript()
+	s.controller, s.kraft = kraftID, []int32{1}
+	c := startScript(t, s)
+	sources := []func(string) result{asking(t, "--zookeeper", c.zooKeeper), c.heldBaton(t)}
+	if err := c.znodes.Delete("/controller", -1); err != nil {
+		t.Fatal(err)
+	}
+	for _, ask := range sources {
+		(&pageSite{T: t}).eventually("a refusal", func() error {
+			if r := ask("can-stop 1").without(t, "offline already"); r.code != 1 || !strings.Contains(r.out, "broker 1 may run in KRaft mode") {
+				return fmt.Errorf("%+v", r)
+			}
+			return nil
+		})
+	}
+}
+
 func TestRunningBatonAssumesNoMinimumUnderKRaft(t *testing.T) {
 	t.Parallel()
 	s := healthyScript()

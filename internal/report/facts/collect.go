@@ -66,7 +66,7 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	f.Taken, f.Took = time.Now(), time.Since(start)
 	s.addSettings(ctx, sel, mem, &f)
 	c.Document, c.Healthy, c.Registered = snapshot.Make(mem, f), filter.left, mem.Image.Brokers()
-	c.Omitted = filter.omitted()
+	c.Omitted, c.Missing = filter.omitted(), s.maybeInKRaftMode(c.Document)
 	if sel.Only == nil && !sel.Unhealthy {
 		s.addLastRacks(ctx, c.Document)
 	}

@@ -3,6 +3,8 @@ package facts
 import (
 	"context"
 
+	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
 	"baton/planner"
 	"baton/snapshot"
 	"baton/zkstore"
@@ -26,6 +28,26 @@ func Holder(v zkstore.RoleView) snapshot.Controller {
 
 // UnderKRaft reports whether ZooKeeper names a KRaft controller. Then it does not show which brokers run, nor whether that controller does.
 func UnderKRaft(v zkstore.RoleView) bool { return Holder(v).Kind == snapshot.KRaftController }
+
+// maybeInKRaftMode doubts the offline brokers while /migration is left. ZooKeeper looks the same after a rollback, and after /controller
+// was deleted while brokers run in KRaft mode. A broker that was registered under this active Baton uses ZooKeeper.
+func (s *Source) maybeInKRaftMode(d *snapshot.Document) []snapshot.Missing {
+	if s.Role.Phase() != zkstore.RolledBack {
+		return nil
+	}
+	var ids []int32
+	for _, a := range d.OfflineBrokers() {
+		if (a.Since.IsZero() || a.Watched) && d.BrokerState(a.ID).May(brokerstate.Return) {
+			ids = append(ids, a.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	return []snapshot.Missing{{What: "which brokers are online",
+		Why:   "/migration exists, so " + phrase.Brokers(ids) + " may run in KRaft mode, which ZooKeeper does not show",
+		First: "ask such a broker with --bootstrap-server, or end a rollback with `controller finish-rollback`"}}
+}
 
 // roleReader is a session that reads the role. Simplified sessions of tests do not.
 type roleReader interface {
