@@ -268,7 +268,8 @@ func TestUnregisteredBrokerMayRunInKRaftMode(t *testing.T) {
 	}
 	for _, ask := range sources {
 		(&pageSite{T: t}).eventually("a refusal", func() error {
-			if r := ask("can-stop 1").without(t, "offline already"); r.code != 1 || !strings.Contains(r.out, "broker 1 may run in KRaft mode") {
+			r := ask("can-stop 1").without(t, "offline already")
+			if r.code != 1 || !strings.Contains(r.out, "broker 1 may run in KRaft mode") {
 				return fmt.Errorf("%+v", r)
 			}
 			return nil

@@ -112,14 +112,16 @@ func (f *Facts) unseenRestore() []Cause {
 		return nil
 	}
 	return []Cause{{Kind: unknownState, Impact: Unknown, Title: "ZooKeeper was restored, and the brokers' logs are unknown", blocks: true,
-		Details: []string{"Only an active Baton compares them with ZooKeeper. Partitions that were moved or created after the backup may be " +
-			"offline, missing or empty, while other brokers have their records. Do not delete any log."}, Steps: f.Control.seeLogs()}}
+		Details: []string{"Only an active Baton compares them with ZooKeeper. Partitions that were moved or created after the backup " +
+			"may be offline, missing or empty, while other brokers have their records. Do not delete any log."},
+		Steps: f.Control.seeLogs()}}
 }
 
 // seeLogs returns the steps that lead to a verdict which knows the logs.
 func (c *Control) seeLogs() []explain.Action {
 	if b := c.active(); b != nil {
-		return step("Ask the active controller, "+b.label()+" on "+b.Host, "run this there, without the cluster's address", "controller status")
+		return step("Ask the active controller, "+b.label()+" on "+b.Host,
+			"run this there, without the cluster's address", "controller status")
 	}
 	do := "Give the role to Baton"
 	if len(c.Batons) == 0 {

@@ -216,7 +216,8 @@ func (s *scan) offlineBrokers(c *Cause) {
 	case stuck > 0:
 		c.Impact = ClientErrors
 		c.Effects.Unconfirmed = stuck
-		c.Details = append(c.Details, "A leader that accepts no connections keeps "+phrase.Many(stuck, "partition")+" until its ZooKeeper session has expired.",
+		c.Details = append(c.Details, "A leader that accepts no connections keeps "+phrase.Many(stuck, "partition")+
+			" until its ZooKeeper session has expired.",
 			"Until then, writes with acks=all fail or wait on at least "+phrase.Many(max(stuck, inSync), "partition")+".")
 	case inSync > 0:
 		if c.Impact == Unnoticed {

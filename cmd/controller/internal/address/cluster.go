@@ -309,7 +309,8 @@ func (c *Cluster) verify(ctx context.Context, n need, named bool) error {
 	case !named:
 		return fmt.Errorf("the brokers run, but there is no Kafka cluster at %s.\n%s", c.zooKeeper(), dataLost)
 	case len(found) == 0:
-		return fmt.Errorf("ZooKeeper has no Kafka cluster at %s: %s.\nIf the address is right, %s", c.zooKeeper(), c.tryChroots(nil), dataLost)
+		return fmt.Errorf("ZooKeeper has no Kafka cluster at %s: %s.\nIf the address is right, %s",
+			c.zooKeeper(), c.tryChroots(nil), dataLost)
 	default:
 		return fmt.Errorf("ZooKeeper has no Kafka cluster at %s: %s", c.zooKeeper(), c.tryChroots(found))
 	}
