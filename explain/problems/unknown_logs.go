@@ -51,8 +51,9 @@ func (f *Facts) awaitsListings() bool {
 // unknownOrigin returns one of these kinds if it explains the problem of a partition.
 func (f *Facts) unknownOrigin(t *snapshot.Topic, p *snapshot.Partition) (kind string) {
 	id := partition.ID{Topic: t.Name, Number: p.Number}
+	_, absent := slices.BinarySearchFunc(f.Unknown.Absent, id, partition.Compare)
 	switch logs, held := f.unknownOf(id), f.Unknown.Held[id]; {
-	case held && f.Unknown.Wait != nil && (len(logs) == 0 || f.awaitsListings()):
+	case absent, held && f.Unknown.Wait != nil && (len(logs) == 0 || f.awaitsListings()):
 		return restoreWaits
 	case held && len(f.Unknown.Logs) > 0,
 		slices.ContainsFunc(logs, func(l unknown.Log) bool { return l.Reason == unknown.OtherID || l.Reason == unknown.Deletion }):
@@ -63,7 +64,7 @@ func (f *Facts) unknownOrigin(t *snapshot.Topic, p *snapshot.Partition) (kind st
 
 // addUnknown adds the causes even if no partition suffers from them.
 func (s *scan) addUnknown() {
-	if s.f.Unknown.Wait != nil {
+	if s.f.Unknown.Wait != nil || len(s.f.Unknown.Absent) > 0 {
 		s.damageOf(origin{kind: restoreWaits})
 	}
 	if len(s.f.Unknown.Logs) > 0 && !s.f.awaitsListings() {
@@ -75,6 +76,15 @@ func (s *scan) restoreWaits(c *Cause) {
 	w := s.f.Unknown.Wait
 	c.Title = "ZooKeeper was restored, and elections wait for the brokers' logs"
 	c.Details = append(c.Details, "Replicas may have moved since the backup, so any broker may have the only copy of a partition.")
+	if u := s.f.Unknown; len(u.Absent) > 0 {
+		names := strings.Join(phrase.Few(phrase.Each(u.Absent, partition.ID.String), maxExamples), ", ")
+		c.Details = append(c.Details, "No online replica has a log of "+names+". Such a partition stays offline until you start or forget "+
+			brokerNames(u.MayHaveAbsent)+".")
+	}
+	if w == nil {
+		s.startOrForget(c, s.f.Unknown.MayHaveAbsent, "these partitions then start empty")
+		return
+	}
 	c.Details = append(c.Details, some(w.Errors)...)
 	switch offline := slices.DeleteFunc(slices.Clone(w.Brokers), s.registered); {
 	case len(offline) > 0:
@@ -92,6 +102,19 @@ func (s *scan) restoreWaits(c *Cause) {
 		c.Until = s.f.Now.Add(time.Duration(w.LeftMS) * time.Millisecond).UTC()
 		c.Details = append(c.Details, "Elections wait until "+clock(c.Until)+" at the latest.")
 	}
+}
+
+// startOrForget has the steps for brokers whose logs are still unknown after the wait.
+func (s *scan) startOrForget(c *Cause, brokers []int32, loss string) {
+	offline := slices.DeleteFunc(slices.Clone(brokers), s.registered)
+	if len(offline) == 0 {
+		c.Steps = step("Check that Baton can list all logs of "+brokerNames(brokers),
+			"that needs Describe on the cluster, and working log directories", "controller load")
+		return
+	}
+	forget := explain.Action{Do: fmt.Sprintf("If broker %d will not return, forget it", offline[0]), Then: loss, Loses: true,
+		Command: fmt.Sprint("controller forget-broker ", offline[0])}
+	c.Steps, c.restarts = append(step("Start "+brokerNames(offline), "Baton then compares the logs", ""), forget), true
 }
 
 // unknownLogs has the steps for one topic, and prefers one with an offline partition.

@@ -92,6 +92,9 @@ type Status struct {
 	Held     map[partition.ID]bool // the partitions that get no leader, because of a log or of the wait
 	TopicIDs bool                  // logs have topic ids
 	Wait     *Wait                 // nil: no election waits for a broker
+	// Absent are the sorted partitions of which no online replica has a log. They wait for the brokers MayHaveAbsent, without a limit.
+	Absent        []partition.ID
+	MayHaveAbsent []int32
 }
 
 // Wait is the wait for brokers after a restore of ZooKeeper.

@@ -120,7 +120,13 @@ var All = []Group{
 		For:   "All brokers list their logs. If an in-sync replica has none, brokers start that the backup does not know.",
 		Limit: "`log.comparison.wait.ms`; at least " + duration(ListLogsMS),
 		From:  "the first connection to a broker since the claim",
-		Then:  "The logs of the online replicas are compared. Alarm. A partition with an unknown log waits for an operator.",
+		Then: "The logs of the online replicas are compared. Alarm. A partition waits for an operator if it has an unknown log, " +
+			"or if only a missing broker may have its log.",
+	}, {
+		For:   "A broker that starts later lists its logs, if no other replica of the partition has.",
+		Limit: duration(ListLogsMS),
+		From:  "its registration",
+		Then:  "The logs of the online replicas are compared.",
 	}, {
 		For:   "The registered brokers list their logs for `adopt-logs` or `discard-logs`.",
 		Limit: duration(ListLogsMS),

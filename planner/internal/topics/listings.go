@@ -1,9 +1,11 @@
 package topics
 
 import (
+	"maps"
 	"slices"
 
 	"baton/cluster"
+	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
 	"baton/internal/model/unknown"
@@ -28,11 +30,16 @@ type listing struct {
 	failed        bool // a request for them has failed
 	hasFailedDir  bool // so it may have any log
 	logs          []unknown.Log
-	missing       []partition.ID // it is in their ISRs, and has no logs of them
-	seq           uint64         // of the request in flight; 0: none
+	missing       []partition.ID        // it is in their ISRs, and has no logs of them
+	lacks         map[partition.ID]bool // the held partitions with a state of which it is a replica without a log
+	registration  epoch.Broker
+	listBy        api.Millis // listWithin after that registration
+	seq           uint64     // of the request in flight; 0: none
 	askAt         api.Millis
 	err           string
 }
+
+func (l *listing) hasAnswered() bool { return l.cleared || l.listed }
 
 // askForLogs returns the number of the request.
 func (env *Env) askForLogs(b *cluster.Broker) uint64 {
@@ -68,17 +75,21 @@ func (re *Restore) LogDirsRead(e api.LogDirsRead) {
 	}
 	was := *l
 	l.listed, l.late, l.askAt, l.logs, l.missing = true, false, re.env.Now+listEvery, re.env.unknownLogsOf(e.Broker, e.Load), nil
+	l.lacks = map[partition.ID]bool{}
 	for slot := range re.env.Image.HostedBy(e.Broker).All() {
 		t, p := re.env.Image.At(slot)
 		id := re.env.Image.ID(slot)
-		if _, has := e.Load.Logs[id]; !has && !re.waitOver && !e.Load.HasFailedDir && re.env.Outbox.Holds(slot) && t.Held == "" &&
-			p.State.ISR.Has(e.Broker) {
+		if _, has := e.Load.Logs[id]; has || !p.Known || !re.env.Outbox.Holds(slot) || t.Held != "" {
+			continue
+		}
+		l.lacks[id] = true
+		if !re.waitOver && !re.waitedBefore && !e.Load.HasFailedDir && p.State.ISR.Has(e.Broker) {
 			l.missing = append(l.missing, id)
 		}
 	}
 	l.hasFailedDir = e.Load.HasFailedDir
-	l.cleared = len(l.logs)+len(l.missing) == 0 && !l.hasFailedDir
-	if !was.listed || !slices.Equal(was.logs, l.logs) || !slices.Equal(was.missing, l.missing) {
+	l.cleared = len(l.logs)+len(l.lacks) == 0 && !l.hasFailedDir
+	if !was.listed || !slices.Equal(was.logs, l.logs) || !slices.Equal(was.missing, l.missing) || !maps.Equal(was.lacks, l.lacks) {
 		re.review()
 	}
 }

@@ -114,6 +114,7 @@ func (lc *LogCommands) makePlan(c *logCall) (adoptions map[string]*adoption, ref
 		return nil, "no election waits for brokers after a restore of ZooKeeper"
 	case c.Action == unknown.StopWaiting:
 		c.note("The %s.", re.risk())
+		re.noteAbsentLogs(c)
 		return nil, ""
 	case lc.env.UnknownLogs.Incomplete:
 		return nil, "the logs of " + phrase.Brokers(re.awaited()) + " are not known yet. `controller adopt-logs --stop-waiting` ends that wait"

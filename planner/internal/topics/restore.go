@@ -2,6 +2,7 @@ package topics
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"baton/cluster"
@@ -20,6 +21,7 @@ import (
 //
 //   - while a broker has not listed its logs, or an in-sync replica has none, which a broker that the backup does not know may have.
 //     These waits end Settings.LogComparisonWait after the first broker has accepted a connection;
+//   - while no online replica has a log, and a missing broker may have it (absent_logs.go);
 //   - while a broker has an unknown log of the partition. An operator ends that (log_commands.go).
 //
 // A leader that has kept its session may have given its replica away since the backup. So its partitions are not sent before it has
@@ -35,10 +37,12 @@ type Restore struct {
 	active  bool
 	brokers map[int32]*listing
 	// missing has the partitions of which an in-sync replica has no log.
-	missing   map[partition.ID]bool
-	moved     cluster.Slots // the partitions whose leader has no log
-	waitUntil api.Millis    // never before the first connection
-	waitOver  bool
+	missing      map[partition.ID]bool
+	moved        cluster.Slots // the partitions whose leader has no log
+	waitUntil    api.Millis    // never before the first connection
+	waitOver     bool
+	waitedBefore bool           // the wait has ended under an earlier Baton
+	expected     map[int32]bool // expectedLists at the last review
 
 	saved   api.Restore
 	saving  bool
@@ -66,7 +70,7 @@ func (re *Restore) Load(r *api.Restore) {
 	if r == nil {
 		return
 	}
-	re.active, re.saved = true, *r
+	re.active, re.saved, re.waitedBefore = true, *r, len(r.Late) > 0
 	for _, id := range slices.Concat(r.Brokers, re.env.Image.OfflineHosts()) {
 		if !re.env.Image.IsBaton(id) {
 			re.brokers[id] = &listing{cleared: slices.Contains(r.Cleared, id), late: slices.Contains(r.Late, id)}
@@ -94,6 +98,9 @@ func (re *Restore) BrokersChanged() {
 		if re.brokers[b.ID] == nil {
 			re.brokers[b.ID] = &listing{late: re.waitOver}
 		}
+		if l := re.brokers[b.ID]; l.registration != b.Epoch {
+			l.registration, l.listBy = b.Epoch, re.env.Now+listWithin
+		}
 	}
 	re.review()
 }
@@ -112,7 +119,7 @@ func (re *Restore) Tick() {
 	}
 	if !re.waitOver && re.env.Now >= re.waitUntil {
 		re.stopWaiting()
-	} else if re.env.UnknownLogs.Incomplete && len(re.awaited()) == 0 { // an operator has forgotten the last one
+	} else if !maps.Equal(re.expected, re.expectedLists()) { // a broker is forgotten or overdue
 		re.review()
 	}
 	re.dropHarmlessOrders()
@@ -128,7 +135,7 @@ func (re *Restore) awaited() []int32 {
 // isKnown reports whether a broker has listed its logs, or an operator has given them up.
 func (re *Restore) isKnown(broker int32) bool {
 	l := re.brokers[broker]
-	return l == nil || l.cleared || l.listed || re.env.Image.Forgotten(broker)
+	return l == nil || l.hasAnswered() || re.env.Image.Forgotten(broker)
 }
 
 // isGivenUp reports whether a broker has missed the wait after a restore, or is forgotten.
@@ -145,7 +152,7 @@ func (re *Restore) risk() string {
 	if ids := re.awaited(); len(ids) > 0 {
 		who = phrase.Brokers(ids)
 	}
-	return "elections stop waiting for " + who + ". Partitions continue without the records that are only there"
+	return "elections stop waiting for " + who + ". Partitions that get a leader continue without the records that are only there"
 }
 
 func (re *Restore) stopWaiting() {
@@ -176,6 +183,7 @@ func (re *Restore) review() {
 			ul.Found[l.Topic][l.Partition] = append(ul.Found[l.Topic][l.Partition], l)
 		}
 	}
+	re.expected = re.expectedLists()
 	re.moved.Clear()
 	for b, l := range re.brokers {
 		for _, id := range l.missing {
@@ -198,8 +206,13 @@ func (re *Restore) hasUnknownLog(id partition.ID) bool {
 // Holds reports whether a partition is held, and keeps the outbox up to date about that.
 func (re *Restore) Holds(t *cluster.Topic, p *cluster.Partition) bool {
 	ul, id := &re.env.UnknownLogs, partition.ID{Topic: t.Name, Number: p.Number}
+	absent := re.active && len(re.MayHaveOnlyLog(id, p)) > 0
+	if absent {
+		ul.Waited.Remove(p.Slot()) // the broker with the log may fail again during the comparison
+	}
 	held := re.env.LogCommands.adopts(id) || re.active && !t.Deleting && !re.isRunning(p) &&
-		(ul.Incomplete || re.missing[id] || re.hasUnknownLog(id) || !p.Known && len(ul.Found[t.Name]) > 0)
+		(ul.Incomplete || re.missing[id] || re.hasUnknownLog(id) || !p.Known && len(ul.Found[t.Name]) > 0 ||
+			absent || p.Known && re.awaitsFirstList(p))
 	unsent := held || re.active && !t.Deleting && p.Known && re.isBeingAsked(p.State.Leader)
 	if re.env.Outbox.Hold(p.Slot(), unsent) || held && !ul.Outdated.Has(p.Slot()) {
 		re.env.Scheduler.Recheck(id)
@@ -309,8 +322,11 @@ func (re *Restore) Status() (st unknown.Status) {
 	}
 	st.TopicIDs, st.Held = re.env.Settings.TopicIDs, map[partition.ID]bool{}
 	for _, slot := range re.env.Outbox.Held() {
-		st.Held[re.env.Image.ID(slot)] = true
+		if _, p := re.env.Image.At(slot); re.AwaitsLogs(re.env.Image.ID(slot), p) {
+			st.Held[re.env.Image.ID(slot)] = true
+		}
 	}
+	st.Absent, st.MayHaveAbsent, _ = re.absentLogs()
 	if !re.waits() {
 		return st
 	}

@@ -1,0 +1,82 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"baton/internal/model/unknown"
+	"baton/whatif"
+)
+
+// These tests follow the plans and the verdict if a broker stays offline after a restore, or a partition has two histories.
+
+func (s *topics) causesText() string {
+	return fmt.Sprint(s.baton.Problems(s.t.Context(), 0, "").Causes)
+}
+
+func (s *topics) causesHave(text string) {
+	s.t.Helper()
+	if !s.within(time.Minute, func() bool { return strings.Contains(s.causesText(), text) }) {
+		s.t.Fatalf("the verdict should have %q: %s", text, s.causesText())
+	}
+}
+
+func (s *topics) planNotes(action unknown.Action, text string) {
+	s.t.Helper()
+	plan, err := s.baton.ResolveLogs(s.t.Context(), unknown.Request{Action: action}, operator)
+	if err != nil || !strings.Contains(fmt.Sprint(plan.Notes), text) {
+		s.t.Fatalf("the plan should note %q: %v, %v", text, plan.Notes, err)
+	}
+}
+
+func (s *topics) forgetThird() []whatif.Stake {
+	s.t.Helper()
+	plan, err := s.baton.ForgetPlan(s.t.Context(), 3)
+	s.must(err)
+	s.must(s.baton.ForgetBroker(s.t.Context(), 3, plan.AtStake, operator))
+	return plan.AtStake
+}
+
+// Only broker 3 has the log. Broker 2 misses the wait, too.
+func TestUnknownLogsOnlyOnAMissingBroker(t *testing.T) {
+	for i := range 6 {
+		replicas, returns := []string{"[1,2,3]", "[2,3]", "[1]"}[i/2], i%2 == 0
+		t.Run(fmt.Sprintf("on %s, returns %t", replicas, returns), func(t *testing.T) {
+			withTopics(t, func(s *topics) {
+				s.create("t", []int32{3})
+				s.create("u", []int32{1, 3})
+				s.produce("t", 0, "a")
+				s.produce("u", 0, "b")
+				s.restore(func() { s.assign(replicas, "") }, 1)
+				if s.logsAreOn(); replicas != "[2,3]" {
+					s.planNotes(unknown.StopWaiting, "a log of t-0. Such a partition stays offline")
+				}
+				s.resolve(unknown.Request{Action: unknown.StopWaiting})
+				s.await("a leader of the partition that has a log", s.hasLeader("u"))
+				s.must(s.brokers[2].Start(s.t.Context()))
+				s.logsAreOn()
+				if s.nextBaton(); i == 0 {
+					time.Sleep(11 * time.Minute)
+				}
+				s.logsAreOn()
+				s.causesHave("No online replica has a log of t-0.")
+				s.causesHave("forget-broker 3")
+				if !returns {
+					if stakes := s.forgetThird(); len(stakes) != 1 || stakes[0].Topic != "t" || stakes[0].Then != whatif.BestReplica {
+						s.t.Fatalf("t-0 should be at stake: %+v", stakes)
+					}
+					s.await("an empty leader", s.hasLeader("t"))
+					return
+				}
+				if s.must(s.brokers[3].Start(s.t.Context())); replicas == "[1]" {
+					s.awaitUnknown("t-0 on broker 3")
+					s.resolve(unknown.Request{Action: unknown.Adopt})
+				}
+				s.awaitHealth()
+				s.expect("t", 0, "a")
+			})
+		})
+	}
+}
