@@ -80,3 +80,30 @@ func TestUnknownLogsOnlyOnAMissingBroker(t *testing.T) {
 		})
 	}
 }
+
+// replaced adopts the old id of a topic that was created again on other brokers, and has records there.
+func (s *topics) replaced() {
+	s.create("t", []int32{3})
+	s.produce("t", 0, "old")
+	adopt := adoptionOf(s.topicID())
+	s.restore(func() {
+		s.remove()
+		s.must(s.zk.Delete("/baton/restored", -1))
+	}, 1, 2, 3)
+	time.Sleep(5 * time.Second)
+	s.create("t", []int32{2, 1})
+	s.client.PurgeTopicsFromClient("t")
+	s.produce("t", 0, "new")
+	s.resolve(adopt)
+	s.awaitUnknown("t-0 on brokers 1 and 2")
+	s.logsAreOn(1, 2, 3)
+}
+
+func TestUnknownLogsOfAFormerLeaderAreDiscarded(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.replaced()
+		s.resolve(unknown.Request{Action: unknown.Discard})
+		s.awaitHealth()
+		s.expect("t", 0, "old")
+	})
+}

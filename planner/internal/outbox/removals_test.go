@@ -146,3 +146,34 @@ func TestTheSizeOfARemovalDoesNotFollowTheBrokersSpeed(t *testing.T) {
 		t.Errorf("the requests have %v replicas, want %v", sizes, want)
 	}
 }
+
+// The planner orders the deletion again after each rejection. This broker cannot carry it out.
+func TestFormerLeaderWithAnotherTopicIDIsNotAskedInALoop(t *testing.T) {
+	w := newWorld(t)
+	w.o.settings.TopicIDs = true
+	w.decide(2)
+	order := func() {
+		w.o.QueueNewReplica(1, w.o.image.Partition(t0).Slot())
+		w.o.DeleteOrphan(1, t0)
+	}
+	order()
+	w.step(nil)
+	deletions := 0
+	for n := 0; w.inFlight(1) != "nothing"; n++ {
+		switch kind := w.last[1].Kind; {
+		case n > 10:
+			t.Fatalf("broker 1 is still sent %s, after %d deletions", w.inFlight(1), deletions)
+		case kind == LeaderAndISR:
+			order()
+			w.answer(1, kerr.InconsistentTopicID.Code)
+		case kind == StopReplica:
+			deletions++
+			w.answer(1, kerr.KafkaStorageError.Code)
+		default:
+			w.answer(1)
+		}
+	}
+	if deletions == 0 {
+		t.Fatal("broker 1 was not sent StopReplica")
+	}
+}

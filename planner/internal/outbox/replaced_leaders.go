@@ -225,13 +225,15 @@ func containsAll(all, some []int32) bool {
 }
 
 // stoppedLeading notes what a broker has stopped leading. It does not lead either what it has a newer leader epoch for, or what is in a failed log
-// directory.
+// directory. If its log has another topic id and has to be deleted, only that deletion can end the leadership.
 func (o *Outbox) stoppedLeading(broker int32, q *brokerQueue, out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
 	for slot := range out.stops.All() {
 		o.earlierEpochAnswered(slot)
 		_, p := o.image.At(slot)
 		code, answered := codes[slot]
-		if !accepted.Has(slot) && !(answered && (code == 0 || code == kerr.StaleControllerEpoch.Code || code == kerr.KafkaStorageError.Code)) && p.IsVisibleOn(broker) {
+		stopped := answered && (code == 0 || code == kerr.StaleControllerEpoch.Code || code == kerr.KafkaStorageError.Code ||
+			code == kerr.InconsistentTopicID.Code && o.MayHaveOrphan(broker, o.image.ID(slot)))
+		if !accepted.Has(slot) && !stopped && p.IsVisibleOn(broker) {
 			continue
 		}
 		q.leads.Remove(slot)

@@ -252,6 +252,11 @@ func (o *Outbox) partitionErrors(broker int32, q *brokerQueue, out *outstanding,
 			continue
 		case code == kerr.KafkaStorageError.Code:
 			o.stopFailedReplica(broker, q, slot)
+		case code == kerr.InconsistentTopicID.Code && o.MayHaveOrphan(broker, id):
+			// The log is deleted, and the partition is sent again. If that has not helped before, there is a pause.
+			if q.delayed[id] = (wait{until: o.now, failures: 1}); e.failures > 0 {
+				o.Retry(broker, e)
+			}
 		case !answered || code != 0 && code != kerr.InconsistentTopicID.Code:
 			o.Retry(broker, e)
 		}
