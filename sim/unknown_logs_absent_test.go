@@ -107,3 +107,15 @@ func TestUnknownLogsOfAFormerLeaderAreDiscarded(t *testing.T) {
 		s.expect("t", 0, "old")
 	})
 }
+
+func TestUnknownLogsAreNotAdoptedInACircle(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.replaced()
+		s.causesHave("[{Copy these logs")
+		s.resolve(unknown.Request{Action: unknown.Discard})
+		s.await("the end of the alarms", func() bool {
+			st, err := s.baton.Status(s.t.Context())
+			return err == nil && !strings.Contains(fmt.Sprint(s.causesText(), st.Alarms), "rejects t-0")
+		})
+	})
+}

@@ -144,6 +144,11 @@ func (s *scan) unknownLogs(c *Cause, examples []partition.ID) {
 	}
 	c.Steps = []explain.Action{adopt, {Do: "If these records are not needed, discard them", Then: "the brokers delete the logs",
 		Command: "controller discard-logs " + name, Loses: true}}
+	if s.f.Unknown.Chosen[name] && !slices.ContainsFunc(topics[0], func(l unknown.Log) bool { return l.Reason != unknown.OtherID }) {
+		adopt.Do = "Only to undo the adoption, continue with these logs instead"
+		c.Steps = append(step("Copy these logs from the brokers' disks if you need their records",
+			"the topic continues with the adopted logs, and two logs cannot be merged", ""), c.Steps[1], adopt)
+	}
 }
 
 // describeUnknown describes the logs of one topic.

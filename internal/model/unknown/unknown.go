@@ -90,6 +90,7 @@ func OfOtherTopic(logs []Log) (Log, bool) {
 type Status struct {
 	Logs     []Log                 // sorted
 	Held     map[partition.ID]bool // the partitions that get no leader, because of a log or of the wait
+	Chosen   map[string]bool       // the topics that are served with an id that an operator has adopted under this claim
 	TopicIDs bool                  // logs have topic ids
 	Wait     *Wait                 // nil: no election waits for a broker
 	// Absent are the sorted partitions of which no online replica has a log. They wait for the brokers MayHaveAbsent, without a limit.

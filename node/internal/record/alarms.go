@@ -47,6 +47,7 @@ const (
 	Refused                  // Baton could not claim the role; the alarm is kept
 	Kerberos                 // there is a problem with tickets or keytabs
 	Reported                 // the verdict has this loss, invalid znode or stuck replica while it lasts; the alarm is kept
+	OtherID                  // a broker rejects a topic id, which the verdict finds by itself
 )
 
 // OfNote returns the alarm for a note of the planner.
@@ -57,6 +58,9 @@ func OfNote(n planner.Note) Alarm {
 	}
 	if n.Kind == planner.NoteBad || n.Stuck || n.GaveUp == planner.GaveUpWaiting {
 		a.Cause = Reported
+	}
+	if n.OtherID {
+		a.Cause = OtherID
 	}
 	return a
 }

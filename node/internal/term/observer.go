@@ -137,6 +137,9 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 	case planner.NoteWriteFailed, planner.NoteTold, planner.NoteDirectory, planner.NoteRescue:
 		log.Warn(string(n.Kind), zap.String("text", n.Text))
 	default:
+		if n.OtherID {
+			o.Alarms.End(record.OtherID)
+		}
 		if n.Deleted {
 			o.Alarms.EndOffline(func(id partition.ID) bool { return id.Topic == n.Partition.Topic })
 		}

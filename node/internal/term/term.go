@@ -122,6 +122,7 @@ func (t *Term) Start(ctx context.Context) {
 		t.observer.close()
 		t.with.Losses.EndTerm()
 		t.with.Alarms.EndOffline(func(partition.ID) bool { return true }) // the next controller looks after them
+		t.with.Alarms.End(record.OtherID)
 	}()
 }
 

@@ -27,11 +27,14 @@ import (
 type TopicIDConflicts struct {
 	base
 	rejections map[string]map[deletion.Replica]epoch.Broker
-	appeared   map[string]api.Millis // new topics, and when they appeared
+	appeared   map[string]api.Millis    // new topics, and when they appeared
+	adopted    map[string][]unknown.Log // the logs whose id an operator has given to a topic
+	alarmed    bool
 }
 
 func (ti *TopicIDConflicts) Reset(env *Env) {
 	*ti = TopicIDConflicts{base: base{env: env}, rejections: map[string]map[deletion.Replica]epoch.Broker{}, appeared: map[string]api.Millis{}}
+	ti.adopted = map[string][]unknown.Log{}
 	env.UnknownLogs.Rejects = ti.rejects
 }
 
@@ -39,6 +42,7 @@ func (ti *TopicIDConflicts) ForgetTopic(name string) {
 	if ti.env.Image.Topic(name) != nil {
 		delete(ti.rejections, name)
 		delete(ti.appeared, name)
+		delete(ti.adopted, name)
 	}
 }
 
@@ -91,7 +95,8 @@ func (ti *TopicIDConflicts) ProcessIDError(broker int32, id partition.ID, code i
 		ti.rejections[id.Topic] = map[deletion.Replica]epoch.Broker{}
 	}
 	if !ti.rejects(broker, id) {
-		ti.env.Note(api.Note{Kind: api.NoteAlarm, Broker: broker, Partition: id,
+		ti.alarmed = true
+		ti.env.Note(api.Note{Kind: api.NoteAlarm, Broker: broker, Partition: id, OtherID: true,
 			Text: fmt.Sprintf("broker %d rejects %v, because it has a log of it with another topic id", broker, id)})
 	}
 	ti.rejections[id.Topic][deletion.Replica{ID: id, Broker: broker}] = ti.env.Image.Broker(broker).Epoch
@@ -131,6 +136,22 @@ func (ti *TopicIDConflicts) Tick() {
 			delete(ti.rejections, name)
 		}
 	}
+	if ti.alarmed && len(ti.rejections) == 0 {
+		ti.alarmed = false
+		ti.env.Note(api.Note{Kind: api.NoteBroker, Broker: -1, OtherID: true, Text: "no broker rejects a topic's id any more"})
+	}
+}
+
+// chosen returns the topics that are served from logs whose id an operator has adopted.
+func (ti *TopicIDConflicts) chosen() map[string]bool {
+	topics := map[string]bool{}
+	for name, logs := range ti.adopted {
+		topics[name] = slices.ContainsFunc(logs, func(l unknown.Log) bool {
+			p := ti.env.Image.Partition(l.ID())
+			return p != nil && p.State.Leader == l.Broker && ti.env.Outbox.UpToDate(l.Broker, p.Slot()) && !ti.rejects(l.Broker, l.ID())
+		})
+	}
+	return topics
 }
 
 // acceptID continues a rejected topic with the id that an operator has written into its znode. If the topic is new, the old leader epochs

@@ -326,6 +326,7 @@ func (re *Restore) Status() (st unknown.Status) {
 			st.Held[re.env.Image.ID(slot)] = true
 		}
 	}
+	st.Chosen = re.env.TopicIDConflicts.chosen()
 	st.Absent, st.MayHaveAbsent, _ = re.absentLogs()
 	if !re.waits() {
 		return st
