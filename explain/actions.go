@@ -37,6 +37,9 @@ func actions(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition, e
 	topic.Partitions = []snapshot.Partition{*p}
 	alone.Topics = []snapshot.Topic{topic}
 	a := asker{&alone, p, e}
+	if p.AwaitsLogs {
+		return []Action{{Do: "follow the verdict", Command: "controller status", Then: "it names the logs or the missing brokers"}}, nil
+	}
 	if p.New || p.Unreadable != "" || t.Held != "" {
 		return []Action{}, nil // no action helps
 	}

@@ -330,6 +330,8 @@ func (e *Explanation) summary(t *snapshot.Topic, p *snapshot.Partition) string {
 		return fmt.Sprintf("leader %d; no other leader will be elected: the partition's state znode is invalid", p.Leader)
 	case p.Unreadable != "":
 		return "no leader is elected: the partition's state znode is invalid"
+	case p.AwaitsLogs:
+		return "offline: ZooKeeper was restored, and a broker may have a log of it that ZooKeeper does not know"
 	case p.New && t.Held != "":
 		return "new partition, but no leader is elected: " + t.Held
 	case p.New && len(e.ids(func(r *Replica) bool { return r.Live() && r.State != Leaving })) == 0:

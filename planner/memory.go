@@ -48,6 +48,8 @@ type TopicMemory struct {
 	Bad              string       // why its znode cannot be parsed; the topic is as it was before
 	// Rescues are the offline partitions that log comparison or unclean.recovery.strategy handles, sorted by Number.
 	Rescues []RescueMemory
+	// AwaitsLogs are the sorted numbers of the partitions that get no leader after a restore of ZooKeeper.
+	AwaitsLogs []int32
 }
 
 // Snapshot copies everything except topics. Its cost does not depend on the number of partitions.
@@ -93,10 +95,16 @@ func (m *Machine) SnapshotTopics(names []string, limit int) (topics []TopicMemor
 		topic.DeletedBy, topic.DeletionWaitsFor = m.topicDeletions.Needs(&t)
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			if !p.Known || p.State.Leader != isr.NoLeader {
+			if p.Known && p.State.Leader != isr.NoLeader {
 				continue
 			}
 			id := partition.ID{Topic: t.Name, Number: p.Number}
+			if m.restore.AwaitsLogs(id, p) {
+				topic.AwaitsLogs = append(topic.AwaitsLogs, p.Number)
+			}
+			if !p.Known {
+				continue
+			}
 			if l, ok := m.leaderless.LastLeader(id); ok {
 				topic.Lost = append(topic.Lost, l)
 			}

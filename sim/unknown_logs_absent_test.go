@@ -119,3 +119,27 @@ func TestUnknownLogsAreNotAdoptedInACircle(t *testing.T) {
 		})
 	})
 }
+
+// withoutThird restores an order for a partition on the brokers 1 and 3, and ends the wait for broker 3.
+func (s *topics) withoutThird(order func()) {
+	s.create("t", []int32{1, 3})
+	s.produce("t", 0, "a")
+	s.restore(order, 1, 2)
+	s.logsAreOn(1)
+	s.resolve(unknown.Request{Action: unknown.StopWaiting})
+}
+
+func TestUnknownLogsOfAMissingBrokerDelayAReassignment(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.withoutThird(func() { s.assign("[1,2,3]", `,"adding_replicas":{"0":[2]},"removing_replicas":{"0":[3]}`) })
+		time.Sleep(time.Minute)
+		s.causesHave("reassignment of t is from the backup")
+		s.causesHave("forget-broker 3")
+		if text := s.causesText(); strings.Contains(text, "replicas are online") {
+			s.t.Fatalf("broker 3 is offline: %s", text)
+		}
+		s.forgetThird()
+		s.await("the end of the reassignment", func() bool { return strings.Contains(s.get(topicPath), `"0":[1,2]`) })
+		s.expect("t", 0, "a")
+	})
+}

@@ -131,6 +131,9 @@ func TestUnknownLogsOfATopicThatTheBackupLacks(t *testing.T) {
 				}
 				s.nextBaton()
 				s.awaitUnknown("t-0")
+				if c.noticed && c.recreated {
+					s.explains("t", "ZooKeeper was restored")
+				}
 				s.logsAreOn(1, 2)
 				s.refuses(unknown.Request{Action: unknown.Adopt, Topic: "t"}, "default retention")
 				s.refuses(unknown.Request{Action: unknown.Adopt, Topic: "t", Settings: adopt.Settings}, "t-0/partition.metadata")

@@ -237,6 +237,8 @@ type Partition struct {
 	Recovering      bool    `json:"recovering,omitempty"` // its leader was elected uncleanly and is still recovering (KIP-704)
 	// All replicas of the last ISR have lost records, so none of them can be elected.
 	LostRecords bool `json:"lostRecords,omitempty"`
+	// It gets no leader, because ZooKeeper was restored and another broker may have its log. Only the active Baton knows that.
+	AwaitsLogs bool `json:"awaitsLogs,omitempty"`
 	// Committed is the high watermark in the state of an offline partition. A stored snapshot does not have it.
 	Committed  *election.HighWatermark `json:"-"`
 	New        bool                    `json:"new,omitempty"`        // it has no state yet

@@ -144,6 +144,7 @@ func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts
 	lost, recoveries := t.Lost, t.Rescues
 	for i := range t.Partitions {
 		p := makePartition(mem.Image, &t.Partitions[i])
+		_, p.AwaitsLogs = slices.BinarySearch(t.AwaitsLogs, p.Number)
 		if len(lost) > 0 && lost[0].Number == p.Number {
 			p.LastLeader = &LastLeader{Broker: lost[0].Leader, Lost: at(lost[0].At)}
 			lost = lost[1:]

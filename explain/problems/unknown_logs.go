@@ -9,6 +9,7 @@ import (
 	"baton/explain"
 	"baton/internal/base/phrase"
 	"baton/internal/model/unknown"
+	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -58,13 +59,15 @@ func (f *Facts) unknownOrigin(t *snapshot.Topic, p *snapshot.Partition) (kind st
 	case held && len(f.Unknown.Logs) > 0,
 		slices.ContainsFunc(logs, func(l unknown.Log) bool { return l.Reason == unknown.OtherID || l.Reason == unknown.Deletion }):
 		return unknownLogs
+	case p.Reassigning() && p.Leader != isr.NoLeader && slices.Contains(f.Unknown.Orders, t.Name):
+		return restoreWaits
 	}
 	return ""
 }
 
 // addUnknown adds the causes even if no partition suffers from them.
 func (s *scan) addUnknown() {
-	if s.f.Unknown.Wait != nil || len(s.f.Unknown.Absent) > 0 {
+	if s.f.Unknown.Wait != nil || len(s.f.Unknown.Absent)+len(s.f.Unknown.Orders) > 0 {
 		s.damageOf(origin{kind: restoreWaits})
 	}
 	if len(s.f.Unknown.Logs) > 0 && !s.f.awaitsListings() {
@@ -80,6 +83,15 @@ func (s *scan) restoreWaits(c *Cause) {
 		names := strings.Join(phrase.Few(phrase.Each(u.Absent, partition.ID.String), maxExamples), ", ")
 		c.Details = append(c.Details, "No online replica has a log of "+names+". Such a partition stays offline until you start or forget "+
 			brokerNames(u.MayHaveAbsent)+".")
+	}
+	if u := s.f.Unknown; len(u.Orders) > 0 {
+		c.Details = append(c.Details, "The deletion or reassignment of "+strings.Join(phrase.Few(u.Orders, maxExamples), ", ")+
+			" is from the backup, and would delete logs on "+brokerNames(u.OrdersAwait)+" that Baton has not seen.")
+		if w == nil && len(u.Absent) == 0 {
+			c.Title = "A restored deletion or reassignment waits for a broker's logs"
+			s.startOrForget(c, u.OrdersAwait, "the deletion or reassignment then stops waiting for it")
+			return
+		}
 	}
 	if w == nil {
 		s.startOrForget(c, s.f.Unknown.MayHaveAbsent, "these partitions then start empty")

@@ -45,7 +45,7 @@ var All = []Row{
 
 	{"brokers-offline", Brokers, "Brokers are offline, are shutting down, or have probably ended."},
 	{"broker-forgotten", Brokers, "A forgotten broker still has replicas."},
-	{"restore-waits", Brokers, "ZooKeeper was restored, and elections wait for brokers that may have logs."},
+	{"restore-waits", Brokers, "ZooKeeper was restored, and elections, deletions or reassignments wait for brokers that may have logs."},
 	{"unknown-logs", Brokers, "Brokers have logs with another topic id, or logs that a restored ZooKeeper does not know."},
 	{"log-directory", Brokers, "A log directory has failed."},
 	{"login-refused", Brokers, "A broker refuses Baton's login or certificate."},

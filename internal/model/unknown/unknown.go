@@ -96,6 +96,9 @@ type Status struct {
 	// Absent are the sorted partitions of which no online replica has a log. They wait for the brokers MayHaveAbsent, without a limit.
 	Absent        []partition.ID
 	MayHaveAbsent []int32
+	// Orders are the sorted topics whose deletion or reassignment from the backup waits for the logs of the brokers OrdersAwait.
+	Orders      []string
+	OrdersAwait []int32
 }
 
 // Wait is the wait for brokers after a restore of ZooKeeper.

@@ -247,7 +247,13 @@ func (re *Restore) dropHarmlessOrders() {
 }
 
 func (re *Restore) mayDeleteLog(t *cluster.Topic) bool {
-	found, deleted := len(re.env.UnknownLogs.Found[t.Name]) > 0, re.env.TopicDeletions.Queued(t)
+	found := len(re.env.UnknownLogs.Found[t.Name]) > 0
+	return re.losesLogs(t).Any(func(b int32) bool { return found || re.mayHaveUnlistedLog(b) })
+}
+
+// losesLogs returns the brokers on which the deletion or the reassignments of a topic delete logs, sorted.
+func (re *Restore) losesLogs(t *cluster.Topic) (brokers isr.Set) {
+	deleted := re.env.TopicDeletions.Queued(t)
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		leaving := slices.Concat(p.Assignment.Removing, partition.RemovedReplicas(p.VisibleAssignment(), p.Assignment),
@@ -255,11 +261,18 @@ func (re *Restore) mayDeleteLog(t *cluster.Topic) bool {
 		if deleted {
 			leaving = p.Assignment.Replicas
 		}
-		if slices.ContainsFunc(leaving, func(b int32) bool { return found || re.mayHaveUnlistedLog(b) }) {
-			return true
-		}
+		brokers = append(brokers, leaving...)
 	}
-	return false
+	slices.Sort(brokers)
+	return slices.Compact(brokers)
+}
+
+// orderAwaits returns the brokers with unseen logs that a topic's order from the backup would delete.
+func (re *Restore) orderAwaits(topic string, unseen func(broker int32) bool) []int32 {
+	if t := re.env.Image.Topic(topic); t != nil && re.env.UnknownLogs.Orders[topic] {
+		return re.losesLogs(t).Filter(unseen)
+	}
+	return nil
 }
 
 func (re *Restore) mayHaveUnlistedLog(broker int32) bool {
@@ -328,6 +341,12 @@ func (re *Restore) Status() (st unknown.Status) {
 	}
 	st.Chosen = re.env.TopicIDConflicts.chosen()
 	st.Absent, st.MayHaveAbsent, _ = re.absentLogs()
+	for _, name := range ordered.Keys(re.env.UnknownLogs.Orders) {
+		if ids := re.orderAwaits(name, re.mayHaveUnlistedLog); len(ids) > 0 {
+			st.Orders, st.OrdersAwait = append(st.Orders, name), union(st.OrdersAwait, ids)
+		}
+	}
+	slices.Sort(st.OrdersAwait)
 	if !re.waits() {
 		return st
 	}
