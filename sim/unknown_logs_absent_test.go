@@ -143,3 +143,13 @@ func TestUnknownLogsOfAMissingBrokerDelayAReassignment(t *testing.T) {
 		s.expect("t", 0, "a")
 	})
 }
+
+func TestUnknownLogsOfAMissingBrokerAreNotDiscarded(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.withoutThird(func() { s.put("/admin/delete_topics/t", "") })
+		s.refuses(unknown.Request{Action: unknown.Discard}, "Start broker 3")
+		s.forgetThird()
+		s.resolve(unknown.Request{Action: unknown.Discard})
+		s.logsAreOn()
+	})
+}

@@ -132,10 +132,29 @@ func (lc *LogCommands) makePlan(c *logCall) (adoptions map[string]*adoption, ref
 	case len(logs) == 0:
 		return nil, c.withNote("no broker lists an unknown log of " + cmp.Or(c.Topic, "any topic"))
 	case c.Action == unknown.Discard:
-		c.plan.Logs = logs
+		if c.plan.Logs = lc.discardable(c, logs); len(c.plan.Logs) == 0 {
+			return nil, c.withNote("no log can be discarded")
+		}
 		return nil, ""
 	}
 	return lc.planAdoptions(c, logs)
+}
+
+// discardable leaves out the topics whose order from a backup would also delete logs that the plan cannot show.
+func (lc *LogCommands) discardable(c *logCall, logs []unknown.Log) (out []unknown.Log) {
+	re := lc.env.Restore
+	unseen := func(b int32) bool {
+		return re.mayHaveUnlistedLog(b) || c.loads[b] == nil && re.Knows(b) && len(re.brokers[b].logs) > 0
+	}
+	for _, of := range unknown.ByTopic(logs) {
+		if ids := re.orderAwaits(of[0].Topic, unseen); len(ids) > 0 {
+			c.note("Topic %s is left out, because its deletion or reassignment would also delete logs that cannot be listed. "+
+				"Start %s with all log directories, or run `controller forget-broker`.", of[0].Topic, phrase.Brokers(ids))
+		} else {
+			out = append(out, of...)
+		}
+	}
+	return out
 }
 
 // silentBrokers returns the brokers that may have logs, and have not answered.
