@@ -153,3 +153,14 @@ func TestUnknownLogsOfAMissingBrokerAreNotDiscarded(t *testing.T) {
 		s.logsAreOn()
 	})
 }
+
+func TestUnknownLogsWithTwoHistories(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.moved(false)
+		s.client.PurgeTopicsFromClient("t")
+		s.produce("t", 0, "b")
+		s.restore(func() {}, 1, 2, 3)
+		s.awaitUnknown("t-0 on broker 3")
+		s.planNotes(unknown.Adopt, "t-0 has records on brokers 1 and 2, and also on broker 3")
+	})
+}

@@ -150,6 +150,12 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 		return nil
 	case !runs:
 		a.holders[id.Number] = replicas.Filter(func(b int32) bool { return c.bytesOf(b, id) >= 0 })
+		hasRecords := func(b int32) bool { return c.bytesOf(b, id) > 0 }
+		others := holders.Filter(func(b int32) bool { return hasRecords(b) && !assigned.Has(b) })
+		if slices.Sort(others); len(others) > 0 && assigned.Any(hasRecords) {
+			c.note("%v has records on %s, and also on %s. If they were written separately, only one history stays: copy the logs first.",
+				id, phrase.Brokers(assigned.Filter(hasRecords)), phrase.Brokers(others))
+		}
 	case c.bytesOf(p.State.Leader, id) == 0:
 		a.holders[id.Number], a.empty[id.Number] = holders, true
 		c.note("%v has an empty leader. Stop its producers first: what they write during the command is lost.", id)
