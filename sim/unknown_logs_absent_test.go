@@ -164,3 +164,18 @@ func TestUnknownLogsWithTwoHistories(t *testing.T) {
 		s.planNotes(unknown.Adopt, "t-0 has records on brokers 1 and 2, and also on broker 3")
 	})
 }
+
+func TestUnknownLogsOfAForgottenBrokerAreNotAwaited(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.create("t", []int32{1, 3})
+		s.restore(func() {}, 1)
+		s.logsAreOn(1)
+		s.forgetThird()
+		s.resolve(unknown.Request{Action: unknown.StopWaiting})
+		s.put("/brokers/ids/3", `{"version":4,"endpoints":["PLAINTEXT://nowhere:9092"],"host":"nowhere","port":9092,`+
+			`"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}`)
+		time.Sleep(time.Minute)
+		s.refuses(unknown.Request{Action: unknown.StopWaiting}, "no election waits")
+		s.create("u", []int32{1})
+	})
+}

@@ -164,8 +164,8 @@ func (re *Restore) stopWaiting() {
 			}
 		}
 	}
-	for id, l := range re.brokers {
-		l.late, l.missing = l.late || !re.isKnown(id), nil
+	for _, l := range re.brokers {
+		l.late, l.missing = !l.hasAnswered(), nil // also a forgotten broker, which may return
 	}
 	re.waitOver = true
 	re.review()
