@@ -150,7 +150,7 @@ func (v *View) tryOne(ctx context.Context, name string) error {
 		return err
 	case <-waiting.Done():
 		r.overdue.Add(1)
-		go func() { <-answered; r.overdue.Add(-1) }()
+		go func() { <-answered; r.overdue.Add(-1) }() //nolint:errcheck // the caller has got errOverdue
 		return errOverdue
 	}
 }

@@ -39,7 +39,7 @@ func (c *SideConn) pipeline(op jute.Op, paths []string, take func(i int, h jute.
 		}
 		if err != nil {
 			_ = c.conn.Close()
-			<-sent
+			<-sent //nolint:errcheck // the error of the answer is the cause
 			return fmt.Errorf("%v %s: %w", op, path, err)
 		}
 	}
