@@ -69,6 +69,7 @@ func (c *restored) schedule(ctx context.Context) error {
 	all := events{{3, c.bounce}, {1, c.drain}, {1, c.replaceBaton}, {1, c.command}, {2, c.moveReplica}, {2, c.createLater}}
 	c.happen(ctx, all, c.rng.IntN(3))
 	backup, err := c.readTree(ctx)
+	earlier := c.history.Partitions()
 	if err == nil && c.way == fromBatonsCopy {
 		err = c.withStore(ctx, func(s *zkstore.Session) (err error) {
 			c.saved, err = s.Backup(ctx, nil)
@@ -87,6 +88,11 @@ func (c *restored) schedule(ctx context.Context) error {
 	for _, was := range before {
 		if is, _ := c.history.Partition(was.ID); !slices.Equal(was.Replicas, is.Replicas) {
 			c.count(seenOldList, 1)
+		}
+	}
+	for _, was := range slices.Concat(earlier, before) {
+		if c.way == fromBatonsCopy && len(was.Removing) > 0 { // it is restored with its old and its new replicas
+			c.mayEnd(was.ID, was.Replicas)
 		}
 	}
 	c.nameFailures("after a restore of ZooKeeper")
