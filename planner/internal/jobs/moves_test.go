@@ -148,3 +148,14 @@ func TestJobMoveThatWaitsForALargerOneIsNotStuck(t *testing.T) {
 	})
 	w.UntilWait(job.WaitStuck, "between the disks of broker 1")
 }
+
+func TestMoveDelaysNoReassignmentToAReturnedBroker(t *testing.T) {
+	w, steps := newMoveWorld(t)
+	w.Brokers[1].Denies = true
+	w.Start(steps)
+	w.Wait(plannertest.Second)
+	crash(w, 2, func() {})
+	w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0, Replicas: []int32{2}}}})
+	w.Wait(10 * plannertest.Second)
+	w.ExpectReplicas(plannertest.Orders0, 2)
+}

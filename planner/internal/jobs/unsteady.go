@@ -39,11 +39,11 @@ func (js *Jobs) KeepsOldReplicas(id partition.ID, p *cluster.Partition) bool {
 	return true
 }
 
-// hasOpenStep also covers the spares of a partition whose step has not started.
+// hasOpenStep also covers the spares of a partition whose step has not started. A move between disks has none.
 func (js *Jobs) hasOpenStep(id partition.ID) bool {
 	r := js.run
 	return r != nil && (r.byID[id] != nil || slices.ContainsFunc(r.byTopic[id.Topic], func(i int32) bool {
-		return r.steps[i].Partition == id.Number && !r.final(int(i))
+		return r.steps[i].Partition == id.Number && r.steps[i].Kind() != job.MovesLog && !r.final(int(i))
 	}))
 }
 
