@@ -133,8 +133,9 @@ func (o *Outbox) sharedPart(q *brokerQueue, pending *cluster.Slots) *metadataBod
 	return nil
 }
 
-// fillBody adds the partition states to a body, and keeps it for other brokers.
+// fillBody adds the partition states to a body, and keeps it for other brokers. It leaves out those that ZooKeeper does not have.
 func (o *Outbox) fillBody(b *metadataBody, slots []int32) {
+	slots = slices.DeleteFunc(slots, o.unwritten.Has)
 	offline := o.offlineLists()
 	b.topics = o.topicStates(slots, func(slot int32, p *cluster.Partition) *PartitionState {
 		b.sent.Add(slot)

@@ -1,8 +1,6 @@
 package outbox
 
 import (
-	"slices"
-
 	"baton/cluster"
 	"baton/isr"
 	"baton/partition"
@@ -63,7 +61,7 @@ func (o *Outbox) completeBody(q *brokerQueue) *metadataBody {
 		}
 	}
 	b := &metadataBody{metadata: q.metadata.Clone(), complete: true, changes: o.changes}
-	slots := slices.DeleteFunc(b.metadata.List(), o.unwritten.Has)
+	slots := b.metadata.List()
 	o.image.SortByName(slots)
 	o.fillBody(b, o.fitIntoRequest(slots, q))
 	return b
