@@ -2,6 +2,7 @@ package role
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -50,7 +51,7 @@ func (c *Campaign) renewApproval(ctx context.Context, s session.Session) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()
 	restored, err := s.ReadRestored(ctx)
-	if restored != nil {
+	if restored != nil || errors.Is(err, zkstore.ErrInvalid) { // a claim takes an unreadable record for a restore, too
 		err = s.RecordTakeover(ctx, zkstore.Takeover{When: time.Now(), Why: "ZooKeeper was restored from before the takeover"})
 	}
 	if err != nil {
