@@ -134,7 +134,7 @@ func (k reassignments) load(i int, p *cluster.Partition) {
 		}
 	}
 	if k.inherited && p != nil {
-		r.leftovers.suspect(i, s, p)
+		k.suspectStep(i, p)
 	}
 	k.setPlaced(i, p)
 	switch r.states[i] {

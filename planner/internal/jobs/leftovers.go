@@ -8,6 +8,7 @@ import (
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
 	"baton/internal/model/waits"
+	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/reassign"
@@ -44,10 +45,10 @@ func (js *Jobs) keepsLeftovers() bool {
 }
 
 // findUnordered looks for logs with records that a receiver has before its steps, and that no order deletes. It looks at all steps at once,
-// because the next Baton could not tell such a log from a dropped copy.
+// and records the result, because the next Baton could not tell such a log from a dropped copy.
 func (js *Jobs) findUnordered(broker int32, load *job.Load) {
 	l, registration := &js.run.leftovers, js.env.Outbox.Registration(broker)
-	if js.continued || l.searched[broker] == registration {
+	if l.searched[broker] == registration {
 		return
 	}
 	l.searched[broker] = registration
@@ -63,6 +64,7 @@ func (js *Jobs) findUnordered(broker int32, load *job.Load) {
 			return
 		}
 	}
+	js.env.BrokerHistory.NoteSearched(js.job.ID, broker)
 }
 
 // blockedByFoundLog returns the blocker of a step whose receiver has a log already. deleteLeftover has just been called for that log.
@@ -75,16 +77,21 @@ func (js *Jobs) blockedByFoundLog(broker int32, topic string) blocker {
 			topic + "`"}
 }
 
-// suspect notes the brokers of an inherited step that have no replica of its partition. It is called only at load, and deleteLeftovers asks
-// these brokers.
-func (l *jobLeftovers) suspect(i int, s *job.Step, p *cluster.Partition) {
-	for _, brokers := range [][]int32{s.Before, s.After} {
-		for _, b := range brokers {
-			if !slices.Contains(p.Assignment.Replicas, b) {
-				l.unchecked[b] = append(l.unchecked[b], i)
-			}
+// suspect notes those of some brokers that have no replica of an inherited step's partition. It is called only at load, and deleteLeftovers
+// asks these brokers.
+func (l *jobLeftovers) suspect(i int, brokers []int32, p *cluster.Partition) {
+	for _, b := range brokers {
+		if !slices.Contains(p.Assignment.Replicas, b) {
+			l.unchecked[b] = append(l.unchecked[b], i)
 		}
 	}
+}
+
+// suspectStep leaves out the receivers that the job has not searched yet. It has copied nothing to them, so their logs are not its own.
+func (js *Jobs) suspectStep(i int, p *cluster.Partition) {
+	s := &js.run.steps[i]
+	searched := isr.Set(s.After).Filter(func(b int32) bool { return js.env.BrokerHistory.WasSearched(js.job.ID, b) })
+	js.run.leftovers.suspect(i, slices.Concat(s.Before, searched), p)
 }
 
 // suspectInherited is suspect for the changes of a job that this one has replaced.
@@ -93,7 +100,7 @@ func (js *Jobs) suspectInherited() {
 	for _, change := range js.job.Inherited.AllChanges() {
 		p, steps := js.env.Image.Partition(change.ID()), r.byTopic[change.Topic]
 		if n := slices.IndexFunc(steps, func(i int32) bool { return r.steps[i].Partition == change.Partition }); n >= 0 && p != nil {
-			r.leftovers.suspect(int(steps[n]), &change, p)
+			r.leftovers.suspect(int(steps[n]), slices.Concat(change.Before, change.After), p)
 		}
 	}
 }

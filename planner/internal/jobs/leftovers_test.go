@@ -121,6 +121,36 @@ func TestJobInABackupDeletesNoLog(t *testing.T) {
 	}
 }
 
+// The job is paused from its start, so no Baton has seen the receiver's logs when another Baton or job takes over.
+func TestInheritedJobDeletesNoUnknownLog(t *testing.T) {
+	for name, inherit := range map[string]func(*plannertest.JobWorld){
+		"after a failover": func(w *plannertest.JobWorld) {
+			w.Job.State = job.Running
+			w.Claim()
+		},
+		"in the job that replaces it": func(w *plannertest.JobWorld) {
+			w.Replace(w.Job.Steps)
+			w.ReadSteps()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := plannertest.NewJobWorld(t, 2)
+			w.Topic("orders", 1, 0, 1)
+			only := &job.Log{Dir: "/0", Size: 100 * plannertest.MB}
+			w.Brokers[2].Logs[plannertest.Orders0] = only
+			w.Start(w.Moves("orders", 2), func(h *job.Head) { h.State = job.Paused })
+			w.Wait(plannertest.Second)
+			inherit(w)
+			w.UntilWait(job.WaitPartition, "may be the only copy")
+			if w.Wait(plannertest.Minute); w.Brokers[2].Logs[plannertest.Orders0] != only {
+				t.Fatal("broker 2 has deleted its log")
+			}
+			discardLogs(w)
+			w.ExpectDone(w.Finish(nil), 1, 0)
+		})
+	}
+}
+
 func TestHistoryStaysFreshOnlyWhileALogDependsOnIt(t *testing.T) {
 	writes := func(w *plannertest.JobWorld) int {
 		w.Wait(5 * plannertest.Minute)
