@@ -1,6 +1,8 @@
 package outbox
 
 import (
+	"slices"
+
 	"baton/cluster"
 	"baton/isr"
 	"baton/partition"
@@ -61,7 +63,7 @@ func (o *Outbox) completeBody(q *brokerQueue) *metadataBody {
 		}
 	}
 	b := &metadataBody{metadata: q.metadata.Clone(), complete: true, changes: o.changes}
-	slots := b.metadata.List()
+	slots := slices.DeleteFunc(b.metadata.List(), o.unwritten.Has) // they must take no room in the request
 	o.image.SortByName(slots)
 	o.fillBody(b, o.fitIntoRequest(slots, q))
 	return b

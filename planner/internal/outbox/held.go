@@ -28,3 +28,9 @@ func (o *Outbox) Unwritten(slot int32) {
 
 // Written ends that.
 func (o *Outbox) Written(slot int32) { o.unwritten.Remove(slot) }
+
+// hasMetadata reports whether a broker has to be sent a state that ZooKeeper has. The write of another one may fail for ever, so no request
+// waits for it.
+func (o *Outbox) hasMetadata(q *brokerQueue) bool {
+	return q.metadata.Len() > o.unwritten.Len() || q.metadata.Len() > 0 && !q.metadata.SubsetOf(&o.unwritten)
+}

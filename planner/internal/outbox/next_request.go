@@ -117,7 +117,7 @@ func (o *Outbox) anyBacklog() bool {
 // success, so it would count as informed.
 func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	switch {
-	case q.justRegistered && (q.liveGeneration == 0 || !q.knowsAll && q.metadata.Len() > 0):
+	case q.justRegistered && (q.liveGeneration == 0 || !q.knowsAll && o.hasMetadata(q)):
 		return o.firstUpdateMetadata(b, q), true
 	case q.liveGeneration == 0:
 		return o.updateMetadata(b, q, nil), true
@@ -175,12 +175,12 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		return o.openLogs(b, q, opens), true
 	case len(removals) > 0:
 		return o.deleteReplicas(b, q, removals), true
-	case !o.stopsFirst(q) && (q.metadata.Len() > 0 || q.liveGeneration != o.liveGen):
+	case !o.stopsFirst(q) && (o.hasMetadata(q) || q.liveGeneration != o.liveGen):
 		if o.delaysMetadata(q) && (o.bulk() || q.metadata.Len() > manyPartitions && q.metadata.Intersects(o.progress.Writing)) {
 			return Request{}, false
 		}
 		body, more := o.metadataOf(q, &q.metadata)
-		if body.sent.Len() == 0 && q.metadata.Len() > 0 {
+		if body.sent.Len() == 0 && o.hasMetadata(q) {
 			return Request{}, false // all of it is being decided, and is sent after that
 		}
 		return o.partOfMetadata(b, q, body, more), true

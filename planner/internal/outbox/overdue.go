@@ -37,7 +37,7 @@ func (o *Outbox) timeTurns(q *brokerQueue) {
 		leaderAndISRTurn: q.leaderAndISR.Len() > 0 && !q.leaderAndISR.SubsetOf(&q.parked),
 		openLogsTurn:     q.unopened.Len() > 0 && !q.unopened.SubsetOf(&q.parkedLogs),
 		removalsTurn:     len(q.removals) > 0,
-		metadataTurn:     q.metadata.Len() > 0 || q.liveGeneration != o.liveGen,
+		metadataTurn:     o.hasMetadata(q) || q.liveGeneration != o.liveGen,
 		stopReplicaTurn:  q.stopReplica.Len() > 0,
 	} {
 		switch {
