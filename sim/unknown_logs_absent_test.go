@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"baton/internal/model/unknown"
+	"baton/simbroker"
 	"baton/whatif"
 )
 
@@ -29,6 +30,11 @@ func (s *topics) planNotes(action unknown.Action, text string) {
 	if err != nil || !strings.Contains(fmt.Sprint(plan.Notes), text) {
 		s.t.Fatalf("the plan should note %q: %v, %v", text, plan.Notes, err)
 	}
+}
+
+func (s *topics) giveTwoDirs(broker int32) {
+	advised{cluster: s.cluster}.rebuild(broker, func(o *simbroker.Options) { o.Disk = simbroker.NewDisk(2) })
+	s.awaitHealth()
 }
 
 func (s *topics) forgetThird() []whatif.Stake {
@@ -154,14 +160,29 @@ func TestUnknownLogsOfAMissingBrokerAreNotDiscarded(t *testing.T) {
 	})
 }
 
+func TestUnknownLogsInAFailedDirectoryAreNotDiscarded(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.giveTwoDirs(3)
+		s.create("t", []int32{1, 3})
+		s.produce("t", 0, "a")
+		s.restore(func() { s.put("/admin/delete_topics/t", "") }, 1, 2, 3)
+		s.awaitUnknown("t-0 on brokers 1 and 3")
+		s.must(s.brokers[3].FailDir(s.brokers[3].DirOf("t", 0)))
+		s.refuses(unknown.Request{Action: unknown.Discard}, "Start broker 3")
+	})
+}
+
 func TestUnknownLogsWithTwoHistories(t *testing.T) {
 	withTopics(t, func(s *topics) {
+		s.giveTwoDirs(1)
 		s.moved(false)
 		s.client.PurgeTopicsFromClient("t")
 		s.produce("t", 0, "b")
 		s.restore(func() {}, 1, 2, 3)
 		s.awaitUnknown("t-0 on broker 3")
 		s.planNotes(unknown.Adopt, "t-0 has records on brokers 1 and 2, and also on broker 3")
+		s.must(s.brokers[1].FailDir(s.brokers[1].DirOf("t", 0)))
+		s.planNotes(unknown.Adopt, "t-0 may have other records on broker 1")
 	})
 }
 

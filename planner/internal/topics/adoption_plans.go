@@ -156,6 +156,10 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 			c.note("%v has records on %s, and also on %s. If they were written separately, only one history stays: copy the logs first.",
 				id, phrase.Brokers(assigned.Filter(hasRecords)), phrase.Brokers(others))
 		}
+		if unlisted := p.State.ISR.Filter(func(b int32) bool { return c.bytesOf(b, id) == mayHaveLog }); len(unlisted) > 0 {
+			c.note("%v may have other records on %s, whose logs cannot all be listed. They are lost when that replica returns "+
+				"and follows the adopted log: copy its log first.", id, phrase.Brokers(unlisted))
+		}
 	case c.bytesOf(p.State.Leader, id) == 0:
 		a.holders[id.Number], a.empty[id.Number] = holders, true
 		c.note("%v has an empty leader. Stop its producers first: what they write during the command is lost.", id)

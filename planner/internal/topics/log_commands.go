@@ -144,6 +144,9 @@ func (lc *LogCommands) makePlan(c *logCall) (adoptions map[string]*adoption, ref
 func (lc *LogCommands) discardable(c *logCall, logs []unknown.Log) (out []unknown.Log) {
 	re := lc.env.Restore
 	unseen := func(b int32) bool {
+		if load := c.loads[b]; load != nil && load.HasFailedDir { // it may have failed since the last listing
+			return true
+		}
 		return re.mayHaveUnlistedLog(b) || c.loads[b] == nil && re.Knows(b) && len(re.brokers[b].logs) > 0
 	}
 	for _, of := range unknown.ByTopic(logs) {
