@@ -54,7 +54,8 @@ func checkIdle(d *snapshot.Document, repairs bool) error {
 	if why := d.WhyNoElections(); why != "" {
 		return refuse("%s: run `controller finish-rollback` first", why)
 	}
-	if missing := d.MissingState(); len(missing) > 0 {
+	// Under an active Baton, a broker that is not registered is never in sync, even if it runs in KRaft mode.
+	if missing := d.MissingState(); len(missing) > 0 && (!d.UnderBaton() || d.BrokersOnly != "") {
 		return refuse("%s; %s", missing[0].Text(), missing[0].First)
 	}
 	if j := d.OpenJob(); j != nil {

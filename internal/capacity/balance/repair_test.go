@@ -29,6 +29,16 @@ func TestRepairReplacesOnlyLostReplicas(t *testing.T) {
 	wantSteps(t, propose(t, d, o), ids{1, 3, 2})
 }
 
+func TestLeftoverMigrationStopsNoRepairUnderBaton(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "", "").Add("orders", gb, 0, ids{1, 2, 9}).Snapshot()
+	d.Away, d.Missing = []snapshot.Away{{ID: 9}}, []snapshot.Missing{{What: "which brokers are online", Why: "/migration exists"}}
+	d.Controller.Watching, d.Controller.Kind = true, snapshot.BrokerController
+	_, err := Propose(d, Options{Repair: true})
+	wantError(t, err, false, "/migration exists")
+	d.Controller.Kind = snapshot.BatonController
+	wantSteps(t, propose(t, d, Options{Repair: true}), ids{1, 2, 3})
+}
+
 func TestRepairSaysWhatIsMissing(t *testing.T) {
 	d := balancetest.WithRacks(tb, "a", "a", "c").Add("all", gb, 0, ids{1, 2, 3, 9}).Add("busy", gb, 20*mb, ids{1, 9}).
 		Add("fits", gb, 0, ids{1, 9}).Add("huge", 860*gb, 0, ids{1, 9}).Add("spread", gb, 0, ids{1, 3, 9}).Snapshot()
