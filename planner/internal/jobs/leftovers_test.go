@@ -151,6 +151,18 @@ func TestInheritedJobDeletesNoUnknownLog(t *testing.T) {
 	}
 }
 
+// Kafka's controller has given the partition other replicas, and was replaced before it could delete the job's copy.
+func TestCopyThatAnotherControllerDroppedIsDeleted(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 3)
+	w.Topic("orders", 1, 5000*plannertest.MB, 1)
+	w.Start(w.Moves("orders", 2))
+	w.Until("the copy", func() bool { return len(w.Brokers[2].Logs) == 1 })
+	w.Wait(5 * plannertest.Second)
+	*w.Assignment(plannertest.Orders0) = partition.Assignment{Replicas: []int32{1, 3}}
+	w.Claim()
+	w.Until("its deletion", func() bool { return len(w.Brokers[2].Logs) == 0 })
+}
+
 func TestHistoryStaysFreshOnlyWhileALogDependsOnIt(t *testing.T) {
 	writes := func(w *plannertest.JobWorld) int {
 		w.Wait(5 * plannertest.Minute)

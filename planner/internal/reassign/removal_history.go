@@ -100,4 +100,21 @@ func (rs *Reassignments) LoadRemovals(h *api.BrokerHistory) {
 			rs.awaitDir(r.ID, r.Broker, d.brokers[r.Broker], 0)
 		}
 	}
+	rs.deleteDroppedCopies(h)
+}
+
+// deleteDroppedCopies covers a controller that has taken a job's copy out of its assignment, and has ended before it could delete or record
+// the log. The next job would take that log for an unknown one. The record of the copy proves that it is none.
+func (rs *Reassignments) deleteDroppedCopies(h *api.BrokerHistory) {
+	for _, r := range h.Incomplete {
+		t, p := rs.env.Image.Topic(r.ID.Topic), rs.env.Image.Partition(r.ID)
+		if p == nil || !p.Known || t.Created != r.Created || t.Deleting {
+			continue
+		}
+		for _, b := range r.Copies {
+			if slices.Contains(h.Searched.Brokers, b) && !slices.Contains(p.Assignment.Replicas, b) {
+				rs.DeleteLeftover(r.ID, p, b)
+			}
+		}
+	}
 }
