@@ -57,7 +57,8 @@ type broker struct {
 	role     role
 	excluded string // why it may not receive replicas: "is drained"
 	receives bool
-	doubt    int // above 0, it gets only the replicas that no broker with less doubt can take
+	doubt    int                   // above 0, it gets only the replicas that no broker with less doubt can take
+	unknown  []*snapshot.Partition // see addLeftovers
 	rack     int32
 	rackName string // of an offline broker: its last one
 	disks    []volume

@@ -163,7 +163,7 @@ func (mv *mover) bestMove(at place, tries int) (best move, bestScore int64) {
 // mayMove reports whether the replica with index i may move to a broker, if that has room. The partition must not get less even, and
 // a last choice gets nothing that could stay where it is.
 func (m *model) mayMove(p *part, i int, to *broker) bool {
-	return m.rackGain(p, m.brokers[p.now[i].broker].rack, to.rack) >= 0 && to.receives && to.doubt == 0 && p.mayGet(to)
+	return m.rackGain(p, m.brokers[p.now[i].broker].rack, to.rack) >= 0 && to.receives && to.doubt == 0 && p.mayGet(to) && !to.hasLeftover(p)
 }
 
 // extraBytes returns what it adds to the bytes that are copied if a replica takes the place of another one.

@@ -9,7 +9,7 @@ import (
 )
 
 // This file chooses the receiver of a replica that has to be placed. The racks count most. Then come a spare, a copy that is running
-// already, the doubts about the brokers, the receiver of the job that a repair replaces, and last the load.
+// already, the doubts about the brokers, the receiver of the job that a repair replaces, their leftover logs, and last the load.
 
 // heldUpAfter is how many seconds a step may wait for its receiver before that counts. It is enough to delete an old log.
 const heldUpAfter = 10
@@ -53,7 +53,22 @@ func (m *model) addDoubts() {
 	}
 	slices.Sort(m.doubts)
 	m.doubts = slices.Compact(m.doubts)
+	m.addLeftovers()
 }
+
+// addLeftovers notes the logs with records that belong to no replica. A step to such a log would wait for `discard-logs`.
+func (m *model) addLeftovers() {
+	if m.doc.Load == nil {
+		return
+	}
+	for _, l := range m.doc.Load.Leftovers {
+		if b, t := m.broker(l.Broker), m.doc.Topic(l.Topic); b != nil && t != nil && !l.Future && l.Bytes > 0 {
+			b.unknown = append(b.unknown, t.Partition(l.Partition))
+		}
+	}
+}
+
+func (b *broker) hasLeftover(p *part) bool { return slices.Contains(b.unknown, p.info) }
 
 func (b *broker) mayLead() bool { return b.role == member && b.info.State().May(brokerstate.Lead) }
 

@@ -84,12 +84,12 @@ func (m *model) changeFactor(p *part) error {
 	return nil
 }
 
-// bestPlaceUpTo is bestPlace among the brokers with at most some doubt. The rack counts more than any load.
+// bestPlaceUpTo is bestPlace among the brokers with at most some doubt. The rack counts most, then a leftover log, and then the load.
 func (m *model) bestPlaceUpTo(doubt int, p *part, skip int) (best replica, bestGain int64, found bool) {
 	fewest := 0
 	m.work += int64(len(m.receivers))
 	for _, b := range m.receivers {
-		n := m.neighbours(p, skip, b.rack)
+		n := 2*m.neighbours(p, skip, b.rack) + int(oneIf(b.hasLeftover(p)))
 		if found && n > fewest || b.doubt > doubt || !p.mayGet(b) {
 			continue
 		}
