@@ -138,7 +138,11 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 			}
 		}
 	}
-	if first := l.firstOutageAtClaim(p.ID, failed); !first.IsZero() && first.Before(failed) {
+	first := l.firstOutageAtClaim(p.ID, failed)
+	if _, online := l.registered[broker]; online && !first.IsZero() {
+		return true // ZooKeeper does not tell the next Baton when a registered broker has left the ISR
+	}
+	if !first.IsZero() && first.Before(failed) {
 		failed = first
 	}
 	// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
