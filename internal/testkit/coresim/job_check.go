@@ -268,11 +268,11 @@ func (j *jobs) watch() {
 }
 
 // awaitsReturnedBroker reports whether a step may keep its old replica, because a broker of its target has just registered again. During
-// the faults, Baton may have learnt that late.
+// the faults, Baton may have learnt that late, and an unreadable registration may have hidden a restart.
 func (j *jobs) awaitsReturnedBroker(watchedSince planner.Millis) bool {
 	hasReturned := func(b int32) bool {
 		n := j.zk.brokers[b]
-		return n != nil && n.at > stageSet && j.now-max(n.at, watchedSince) < waits.SteadyMS+5_000
+		return n != nil && max(n.at, n.mendedAt) > stageSet && j.now-max(n.at, watchedSince) < waits.SteadyMS+5_000
 	}
 	for id := range j.steps {
 		if a := j.assignmentOf(id); len(a.Removing) > 0 && slices.ContainsFunc(a.Target(), hasReturned) {
@@ -313,6 +313,10 @@ func (j *jobs) work() string {
 func (j *jobs) checkStalled(p *job.Progress) {
 	hasReason := slices.ContainsFunc(j.brokers, (*broker).isBroken) || len(j.otherRates()) > 0
 	for id, step := range j.steps {
+		if j.awaitsDiscard(id, step, p) {
+			hasReason = true
+			continue
+		}
 		hasReason = hasReason || j.isForeign(id)
 		a := j.assignmentOf(id)
 		lost := func(b int32) bool { return j.broker(b).hasLost(id) }

@@ -26,8 +26,9 @@ type jobs struct {
 	requested map[partition.ID][][]int32 // the targets of these tools; nil stands for a cancellation
 	// dropped has the steps that have ended early, with the processes that have to delete a log.
 	dropped   map[partition.ID][]*process
-	moves     bool  // jobs also move replicas between the disks of a broker
-	stoppedAt int64 // the zxid of the job's start, or of the last command while it was running
+	orphans   map[replicaLog]bool // see job_orphans.go
+	moves     bool                // jobs also move replicas between the disks of a broker
+	stoppedAt int64               // the zxid of the job's start, or of the last command while it was running
 }
 
 // jobTopic is the topic that the operator deletes and creates again.
@@ -36,7 +37,7 @@ const jobTopic = "t1"
 // withJobs makes a run one with jobs.
 func (s *sim) withJobs() *sim {
 	s.jobs = &jobs{sim: s, foreign: map[partition.ID]bool{}, dropped: map[partition.ID][]*process{},
-		requested: map[partition.ID][][]int32{}}
+		requested: map[partition.ID][][]int32{}, orphans: map[replicaLog]bool{}}
 	return s
 }
 

@@ -69,6 +69,13 @@ func (s *sim) asked(id partition.ID, target []int32) {
 	s.ends[id] = append(s.ends[id], target)
 }
 
+// askedToCancel allows what Kafka's cancellation leaves: all replicas that are not being added, and so also the spares of a job.
+func (s *sim) askedToCancel(id partition.ID, a partition.Assignment) {
+	if s.jobs != nil && a.Reassigning() {
+		s.asked(id, a.Cancel().Replicas)
+	}
+}
+
 // reassignCall asks a Baton for reassignments, new ones, others or none.
 func (s *sim) reassignCall() {
 	b := pick(&s.r, s.batons)
@@ -78,7 +85,7 @@ func (s *sim) reassignCall() {
 	body := planner.AlterReassignments{Timeout: s.r.between(0, 5000)}
 	seen := map[partition.ID]bool{}
 	for range 1 + s.r.n(3) {
-		id, _ := s.somePartition()
+		id, a := s.somePartition()
 		if seen[id] {
 			continue
 		}
@@ -87,6 +94,8 @@ func (s *sim) reassignCall() {
 		if s.r.chance(75) {
 			it.Replicas = s.someTarget()
 			s.asked(id, it.Replicas)
+		} else {
+			s.askedToCancel(id, a)
 		}
 		s.jobs.noteRequest(it)
 		body.Items = append(body.Items, it)
@@ -172,6 +181,8 @@ func (s *sim) rivalReassigns(f epoch.Fence) {
 		if len(alive) > 0 && s.r.chance(70) {
 			next = a.ReassignTo(alive)
 			s.asked(id, alive)
+		} else {
+			s.askedToCancel(id, a)
 		}
 		if n.state.ISR.Any(func(b int32) bool { return slices.Contains(next.Replicas, b) }) {
 			set(next)

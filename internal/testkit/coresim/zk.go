@@ -66,6 +66,7 @@ type brokerNode struct {
 	bad   bool
 	// listedAt is the zxid at which the first list of brokers with this registration has reached a Baton, 0 before.
 	listedAt int64
+	mendedAt planner.Millis // when it last became readable again
 }
 
 type topicNode struct {
@@ -152,6 +153,9 @@ func (z *zookeeper) register(id int32, session int64, port int32) (int64, bool) 
 
 // setReadable makes a registration garbage, or mends it. A Baton cannot connect to a broker whose registration it cannot read.
 func (z *zookeeper) setReadable(id int32, readable bool) {
+	if z.brokers[id].bad && readable {
+		z.brokers[id].mendedAt = z.s.now
+	}
 	if z.brokers[id].bad = !readable; readable {
 		z.s.conditions.Set(id, judge.Unregistered, 0)
 	} else {
@@ -173,6 +177,7 @@ func (z *zookeeper) claim(id int32, session int64, baton bool, sawVersion int32,
 	z.epochVer++
 	z.holder = &holderNode{id: id, owner: session, baton: baton, czxid: z.tick()}
 	z.claimedAt = z.s.now
+	z.s.jobs.noteOrphans()
 	z.s.trace("zk: %d claims epoch %d", id, z.epoch)
 	z.s.watchController()
 	return epoch.Fence{Epoch: epoch.Controller(z.epoch), Version: z.epochVer}, true

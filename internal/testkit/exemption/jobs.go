@@ -5,7 +5,8 @@ var (
 	OrphanedLog = leftovers.row("orphaned-log", Price,
 		"A broker that has missed a deletion keeps the log, or lists the topic until it restarts, if the active Baton has no "+
 			"[stored order](../how/differences.md#stored-deletions) for it. That happens if Kafka's controller has made the deletion, "+
-			"if no Baton was active for eight minutes, or beyond the limits of that record. `baton load` lists these leftovers.",
+			"if a Baton has failed just after it, if none was active for eight minutes, or beyond the limits of that record. "+
+			"`baton load` lists these leftovers.",
 		"Baton deletes no log merely because ZooKeeper does not name it. After [a restore of "+
 			"ZooKeeper](../troubleshooting.md#zookeeper-was-restored), it may be the only copy.")
 	LogInFailedDir = leftovers.row("log-in-failed-directory", Price,

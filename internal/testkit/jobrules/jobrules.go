@@ -146,7 +146,7 @@ func (w *Watch) Check(s Sample) (still time.Duration, err error) {
 	if w.last == nil || !w.last.Cancelling {
 		w.cancelled = s.At
 	}
-	if w.last != nil && w.last.NamesWait && !s.NamesWait {
+	if w.last != nil && w.last.NamesWait && (!s.NamesWait || s.ShowsTimeLeft && !w.last.ShowsTimeLeft) { // one of several may end
 		w.resumesBy = s.At + resumeTime
 	}
 	w.last = &s

@@ -1,0 +1,45 @@
+package coresim
+
+import (
+	"slices"
+
+	"baton/internal/model/job"
+	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/jobrules"
+	"baton/partition"
+	"baton/planner"
+)
+
+// A controller can end after it has removed a replica, and before it has deleted the log or stored that order. Baton deletes no log
+// without an order, so a later step to that broker waits for an operator.
+
+type replicaLog struct {
+	id     partition.ID
+	broker int32
+}
+
+// noteOrphans is called at each claim. j may be nil.
+func (j *jobs) noteOrphans() {
+	if j == nil {
+		return
+	}
+	clear(j.orphans)
+	for _, b := range j.brokers {
+		for id := range b.logs {
+			t := j.zk.topics[id.Topic]
+			isAssigned := t != nil && int(id.Number) < len(t.parts) && slices.Contains(t.parts[id.Number].Replicas, b.id)
+			isStored := j.zk.history != nil &&
+				slices.ContainsFunc(j.zk.history.Removed, func(r planner.RemovedReplica) bool { return r.ID == id && r.Broker == b.id })
+			j.orphans[replicaLog{id, b.id}] = !isAssigned && !isStored
+		}
+	}
+}
+
+// awaitsDiscard reports whether a receiver of a step has such a log, and the job asks for an operator.
+func (j *jobs) awaitsDiscard(id partition.ID, step jobrules.Step, p *job.Progress) bool {
+	hasOrphan := func(b int32) bool {
+		return j.orphans[replicaLog{id, b}] && j.broker(b).logs[id] != nil && !slices.Contains(j.assignmentOf(id).Replicas, b)
+	}
+	return exemption.OrphanedLog.If(slices.ContainsFunc(step.Receivers(), hasOrphan) &&
+		slices.ContainsFunc(p.Waits, func(w job.Wait) bool { return w.NeedsOperator }))
+}
