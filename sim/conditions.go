@@ -32,6 +32,9 @@ func (w *world) noteZnode(e history.Event) {
 		w.linksMu.Lock()
 		w.activeHost = ""
 		if host, isBaton := w.batonHosts.Load(e.Broker); isBaton && e.Kind == history.Claimed {
+			if time.Since(w.claimedAt) > lateFailure+allowance {
+				w.briefSince = time.Now()
+			}
 			w.activeHost, w.claimedAt = host.(string), time.Now()
 		}
 		w.linksMu.Unlock()

@@ -145,12 +145,24 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 	if !first.IsZero() && first.Before(failed) {
 		failed = first
 	}
+	failed = l.earliestFailure(failed)
 	// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
 	isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+l.times().session+time.Second+allowance }
 	if _, online := l.registered[broker]; online && (isLate(l.lastInSync(p.ID, broker)) || isLate(l.registered[broker].Since)) {
 		return true // it has left the ISR without a restart, or may have been about to join it
 	}
 	return slices.Contains(p.State.ISR, broker) || slices.ContainsFunc(l.conditions.Began(broker, judge.Unregistered), isLate)
+}
+
+// earliestFailure returns when a broker may have failed, as far as the active Baton knows, whose registration has ended at a time. In the
+// first minute of its term, a Baton does not record that it has seen the cluster alive.
+func (l *look) earliestFailure(unregistered time.Time) time.Time {
+	l.linksMu.Lock()
+	defer l.linksMu.Unlock()
+	if unregistered.Sub(l.claimedAt) <= l.times().session+time.Second && l.briefSince.Before(unregistered) {
+		return l.briefSince
+	}
+	return unregistered
 }
 
 // offlineSince returns since when the state of a partition has no leader, and the present if it has one.

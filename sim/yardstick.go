@@ -326,11 +326,12 @@ func (l *look) wantBesideLeader(p history.Partition) want {
 }
 
 // asksFormerController reports whether a leader waits for the time-out of an ISR change, because that controller does not answer any more.
+// Without ZooKeeper, Kafka's controller does not answer either.
 func (w *world) asksFormerController(leader int32) bool {
 	asked := w.machine(leader).b.AskedController()
 	w.linksMu.Lock()
 	defer w.linksMu.Unlock()
-	return asked != "" && asked != w.activeHost && w.net.Apart(brokerHost(int(leader)), asked)
+	return asked != "" && asked != w.activeHost && (w.net.Apart(brokerHost(int(leader)), asked) || w.net.Apart(asked, zooKeeper))
 }
 
 // isTold reports whether Kafka's controller would send a broker the state of a partition. One that takes over does not know former

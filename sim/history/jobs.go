@@ -331,7 +331,7 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 		h.violate(x, "%v: the replicas have changed from %v to %v, and no job that runs has a step for it", id, was, now)
 	case !h.fitsRecentState(id, c.Check):
 		h.violate(x, "%v%s: %v", id, who, c.Check(ruleState(h.states[id])))
-	case starts && (!c.Covers(c.From.Target()) || slices.Equal(was, s.After)):
+	case starts && (!c.Covers(c.From.Target()) || slices.Equal(c.From.Target(), s.After)):
 		h.violate(x, "%v: the job has changed the replicas %v, which are not those before its step, %v", id, was, s.Before)
 	case starts:
 		if !j.running.IsZero() && time.Since(j.running) > decisionAge {
