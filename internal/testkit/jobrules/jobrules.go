@@ -153,7 +153,9 @@ func (w *Watch) Check(s Sample) (still time.Duration, err error) {
 	switch still = s.At - w.advanced; {
 	case s.Cancelling && s.At-w.cancelled > CancelTime:
 		err = fmt.Errorf("the job has not ended %v after `job cancel`", CancelTime)
-	case s.Cancelling || still < NoticeTime || s.At < w.resumesBy:
+	case s.At < w.resumesBy:
+		still = 0
+	case s.Cancelling || still < NoticeTime:
 	case !s.NamesWait:
 		err = fmt.Errorf("the job has not advanced for %v, and names no wait", still)
 	case s.ShowsTimeLeft:
