@@ -199,7 +199,9 @@ func TestBothSourcesAgree(t *testing.T) {
 	for _, stopped := range []int32{0, 2, 3} {
 		s := healthyScript()
 		s.lists = map[int32][]int32{stopped: {1, 2, 3}} // it is cut off, and still answers
-		s.stop(stopped)
+		if s.stop(stopped); stopped == 3 {
+			s.topics["single"] = []scriptedPartition{{-1, []int32{3}, []int32{3}}}
+		}
 		c := startScript(t, s)
 		zooKeeper, brokers := asking(t, "--zookeeper", c.zooKeeper), c.alone(t, 2)
 		for _, line := range []string{"topics", "partitions --all", "can-stop 1", "can-stop 2", "can-stop 3", "restart-order"} {

@@ -236,6 +236,8 @@ func (c *scriptedCluster) metadata(self int32, withTopics bool) kmsg.Response {
 					OfflineReplicas: offline})
 			if shown := &topic.Partitions[n]; slices.Contains(c.kraft, self) && p.leader >= 0 && !slices.Contains(list, p.leader) {
 				shown.Leader, shown.ErrorCode, shown.OfflineReplicas = -1, kerr.ListenerNotFound.Code, append(offline, p.leader)
+			} else if p.leader < 0 && !slices.Contains(c.kraft, self) { // as Kafka 2.4 does
+				shown.ErrorCode = kerr.ListenerNotFound.Code
 			}
 		}
 		resp.Topics = append(resp.Topics, topic)

@@ -40,7 +40,8 @@ func (v *View) readTopics(ctx context.Context) error {
 		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 		for _, p := range t.Partitions {
 			// A broker in KRaft mode shows a running leader without this listener as offline. Only the error differs.
-			led := p.Leader >= 0 || p.ErrorCode == kerr.ListenerNotFound.Code
+			// Kafka 2.4 gives that error for any partition without a leader.
+			led := p.Leader >= 0 || p.ErrorCode == kerr.ListenerNotFound.Code && v.from.inKRaftMode()
 			for _, id := range p.ISR {
 				if led || !slices.Contains(p.OfflineReplicas, id) {
 					inUse[id] = true
