@@ -39,8 +39,11 @@ func whyOutdated(d *snapshot.Document, s *job.Step) string {
 	case now == nil:
 		return "does not exist any more, or its topic was recreated"
 	case s.Kind() == job.Reassigns:
-		if state != job.StepWaiting || !slices.Equal(now.Replicas, s.Before) {
+		if !slices.Equal(now.Replicas, s.Before) {
 			return fmt.Sprintf("has the replicas %s, and not %s any more", phrase.IDs(now.Replicas), phrase.IDs(s.Before))
+		}
+		if state != job.StepWaiting {
+			return "is being reassigned, or has changed in another way"
 		}
 	case state != job.StepWaiting:
 		return fmt.Sprintf("has left %q on broker %d, or is leaving it", phrase.Shorten(s.Move.From, maxTopicName), s.Move.Broker)
