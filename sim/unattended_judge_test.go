@@ -97,7 +97,7 @@ func (u *unattended) unrepaired() error {
 			m := u.machine(id)
 			lost := u.isLost(m, p.ID)
 			if u.isStalled(m) { // it tells no new controller that its disk has failed
-				lost = !slices.Contains(p.State.ISR, id)
+				lost = !slices.Contains(p.State.ISR, id) && u.isTheCause(id)
 			}
 			if to := u.placeFor(p, id); to != nil && lost && !slices.Contains(p.Adding, id) {
 				return fmt.Errorf("%v on %v keeps its lost replica on broker %d, and %s could take it", p.ID, p.Replicas, id, to.host)
@@ -105,6 +105,20 @@ func (u *unattended) unrepaired() error {
 		}
 	}
 	return nil
+}
+
+// isTheCause reports whether the ISRs show that a broker hangs, and not its leader: it has left those of two leaders, or one that another
+// follower is in.
+func (u *unattended) isTheCause(broker int32) bool {
+	witnesses := map[int32]bool{}
+	for _, p := range u.history.Partitions() {
+		if p.Led() && slices.Contains(p.Replicas, broker) && !slices.Contains(p.Adding, broker) && !slices.Contains(p.State.ISR, broker) {
+			for _, id := range p.State.ISR {
+				witnesses[id] = true
+			}
+		}
+	}
+	return len(witnesses) > 1
 }
 
 // hasTooManyFailures reports whether more than a third of the brokers are dead with replicas, or hang.

@@ -225,7 +225,7 @@ func (h *History) inherit(x *zkserver.Txn, next *Job) {
 		}
 		if next.inherits(id) {
 			h.jobs.inherited[id] = s
-		} else if h.operations.reassignments[id].copies() {
+		} else if _, deleted := h.operations.markers[id.Topic]; !deleted && h.operations.reassignments[id].copies() {
 			h.violate(x, "job %s has replaced job %s without its reassignment of %v", next.ID, h.jobs.job.ID, id)
 		}
 	}
