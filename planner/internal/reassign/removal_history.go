@@ -41,13 +41,23 @@ func (rs *Reassignments) rememberRemoval(id partition.ID, broker int32, x *Repli
 	}
 }
 
-// entryOf returns the entry of a removal, if that belongs into the record.
+// rememberCopy has a copy that Baton has started recorded until its reassignment ends. A controller may drop the copy, and end before it can
+// delete or record the log. The next Baton would take that for an unknown log, and a repair to that broker would wait for an operator.
+func (rs *Reassignments) rememberCopy(id partition.ID, broker int32) {
+	rs.history.open = append(rs.history.open, deletion.Replica{ID: id, Broker: broker})
+}
+
+// entryOf returns the entry of a removal or a copy, if that belongs into the record.
 func (rs *Reassignments) entryOf(r deletion.Replica) (entry api.RemovedReplica, ok bool) {
 	if d := rs.work.Of(r.ID).removals; d != nil && !rs.env.Image.Forgotten(r.Broker) {
 		if x := d.brokers[r.Broker]; x != nil && x.remembered && !x.isGone() {
 			created := rs.env.Image.Topic(r.ID.Topic).Created
 			return api.RemovedReplica{ID: r.ID, Created: created, Broker: r.Broker, InFailedDir: x.inFailedDir}, true
 		}
+	}
+	if p := rs.env.Image.Partition(r.ID); p != nil && slices.Contains(p.Assignment.Adding, r.Broker) {
+		return api.RemovedReplica{ID: r.ID, Created: rs.env.Image.Topic(r.ID.Topic).Created, Broker: r.Broker,
+			InFailedDir: slices.Contains(p.FailedDirBrokers(), r.Broker)}, true
 	}
 	return entry, false
 }
@@ -92,29 +102,18 @@ func (rs *Reassignments) LoadRemovals(h *api.BrokerHistory) {
 	rs.history.recorded = h.Removed
 	for _, r := range h.Removed {
 		t, p := rs.env.Image.Topic(r.ID.Topic), rs.env.Image.Partition(r.ID)
-		if p == nil || t.Created != r.Created || t.Deleting || slices.Contains(p.Assignment.Replicas, r.Broker) {
+		switch {
+		case p == nil || t.Created != r.Created || t.Deleting:
 			continue
+		case slices.Contains(p.Assignment.Replicas, r.Broker):
+			rs.rememberCopy(r.ID, r.Broker) // entryOf drops it unless it is being added
+			continue
+		case rs.env.Settings.LeadersWriteISR && p.Known && t.Zxid > p.Seen: // the leader may still have the last assignment
+			rs.env.Scheduler.NeedEpoch(r.ID, partition.Reassign)
 		}
 		rs.DeleteUnassignedReplica(r.ID, p, r.Broker)
 		if d := rs.work.Of(r.ID).removals; d != nil && d.brokers[r.Broker] != nil && r.InFailedDir {
 			rs.awaitDir(r.ID, r.Broker, d.brokers[r.Broker], 0)
-		}
-	}
-	rs.deleteDroppedCopies(h)
-}
-
-// deleteDroppedCopies covers a controller that has taken a job's copy out of its assignment, and has ended before it could delete or record
-// the log. The next job would take that log for an unknown one. The record of the copy proves that it is none.
-func (rs *Reassignments) deleteDroppedCopies(h *api.BrokerHistory) {
-	for _, r := range h.Incomplete {
-		t, p := rs.env.Image.Topic(r.ID.Topic), rs.env.Image.Partition(r.ID)
-		if p == nil || !p.Known || t.Created != r.Created || t.Deleting {
-			continue
-		}
-		for _, b := range r.Copies {
-			if slices.Contains(h.Searched.Brokers, b) && !slices.Contains(p.Assignment.Replicas, b) {
-				rs.DeleteLeftover(r.ID, p, b)
-			}
 		}
 	}
 }
