@@ -101,6 +101,8 @@ type lostRequests struct {
 	resendAt clock.Millis
 	// lateLeaderAndISR holds partitions whose LeaderAndIsr may still arrive until the given time, and recreate a log that was deleted meanwhile.
 	lateLeaderAndISR map[partition.ID]clock.Millis
+	// hangs: a LeaderAndIsr has timed out, so it may wait inside the broker for any time. The next answer that needs its lock ends that.
+	hangs bool
 }
 
 // resendAfter is how long such a request may take at most, in milliseconds. That is longer than a broker keeps a request that it has read.

@@ -140,6 +140,7 @@ func (o *Outbox) delayAfterLostRequest(q *brokerQueue) {
 		for id := range partitionsOf(q.inFlight.named) {
 			q.lateLeaderAndISR[id] = o.now + resendAfter
 		}
+		q.hangs = q.hangs || o.now-q.inFlight.sentAt >= silentAfter
 	}
 	if q.inFlight != nil && len(q.inFlight.removals) > 0 {
 		q.requeueRemovals(o.now + resendAfter)
@@ -147,7 +148,8 @@ func (o *Outbox) delayAfterLostRequest(q *brokerQueue) {
 	}
 }
 
-// removalsReplied reports the error codes. Removals that the response does not name are sent again.
+// removalsReplied reports the error codes. Removals that the response does not name are sent again. So are all that a broker has
+// carried out when it woke up, because a LeaderAndIsr that had timed out may have created their logs again afterwards.
 func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 	q.failures = 0
 	codes := make(map[partition.ID]int16, len(e.Partitions))
@@ -158,10 +160,12 @@ func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 	for _, id := range ordered.KeysFunc(out.removals, partition.Compare) {
 		code, answered := codes[id]
 		if !answered {
+			missing++
+		}
+		if !answered || q.hangs {
 			r := out.removals[id]
 			r.again = o.now + 4*o.settings.RetryAfter
 			q.removals[id] = r
-			missing++
 			continue
 		}
 		if p := o.image.Partition(id); p != nil && code == 0 {

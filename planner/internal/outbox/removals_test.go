@@ -130,6 +130,25 @@ func TestDeleteReplicaWaitsForALostLeaderAndISR(t *testing.T) {
 	w.wantCodes(0)
 }
 
+// A broker whose disk hangs keeps a LeaderAndIsr for any time, and may process it after the deletion.
+func TestDeleteReplicaIsRepeatedAfterAHang(t *testing.T) {
+	w := newWorld(t)
+	w.o.QueueReplicasOf(2)
+	w.step(nil)
+	w.after(30_000)
+	w.want(2, "LeaderAndIsr t-0@3")
+	w.o.Forget(t0, w.o.image.Partition(t0).Slot())
+	w.connect(2, 3)
+	w.remove(epoch.LeaderDuringDelete)
+	for range 2 {
+		w.wantCodes()
+		w.after(resendAfter)
+		w.want(2, "StopReplica delete t-0@-2")
+		w.answer(2, 0)
+	}
+	w.wantCodes(0)
+}
+
 func TestTheSizeOfARemovalDoesNotFollowTheBrokersSpeed(t *testing.T) {
 	w := newWorld(t)
 	for n := range int32(2000) {

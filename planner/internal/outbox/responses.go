@@ -111,7 +111,9 @@ func (o *Outbox) requestAccepted(e Response, q *brokerQueue) {
 		q.stopReplicaAccepted()
 		o.removalsReplied(e, q, out)
 		o.stopReplicaReplied(e, q, out)
+		q.hangs = false
 	case LeaderAndISR:
+		q.hangs = false
 		if out.opensLogs {
 			o.logsOpened(e, q, out)
 			return
