@@ -30,6 +30,8 @@ type source interface {
 	Cache
 	// broker returns nil if the broker is offline.
 	broker(id int32) *cluster.Broker
+	// assigns reports whether a broker may be a replica of a topic's i-th partition.
+	assigns(topic string, i int, broker int32) bool
 }
 
 // view calls use with the image of the term or the cache of the standby, and reports whether it did.
@@ -52,6 +54,16 @@ func (x standbySource) broker(id int32) *cluster.Broker {
 	return nil
 }
 
+// assignments is a Cache that also knows the replicas, as that of package zkstore does.
+type assignments interface {
+	Replicas(topic string, i int) []int32
+}
+
+func (x standbySource) assigns(topic string, i int, broker int32) bool {
+	c, knows := x.Cache.(assignments)
+	return !knows || slices.Contains(c.Replicas(topic, i), broker)
+}
+
 type termSource struct{ image *cluster.Image }
 
 // TopicNames implements Cache.
@@ -72,3 +84,7 @@ func (x termSource) State(topic string, i int) planner.StateRead {
 }
 
 func (x termSource) broker(id int32) *cluster.Broker { return x.image.Broker(id) }
+
+func (x termSource) assigns(topic string, i int, broker int32) bool {
+	return slices.Contains(x.image.Topic(topic).Partitions[i].Assignment.Replicas, broker)
+}

@@ -153,6 +153,11 @@ func (x states) ISR(k stall.Key) isr.Set {
 	return nil
 }
 
+// Assigns implements stall.Cluster.
+func (x states) Assigns(k stall.Key, broker int32) bool {
+	return x.assigns(k.ID.Topic, int(k.ID.Number), broker)
+}
+
 // reader is a connection for reading replicas. It has one request in flight, so a broker that hangs delays no other one.
 type reader struct {
 	peer    peer

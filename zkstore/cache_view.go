@@ -42,3 +42,8 @@ func (c Cache) State(topic string, i int) planner.StateRead {
 	at, id := &t.states[i], partition.ID{Topic: t.read.Name, Number: t.read.Partitions[i].Number}
 	return planner.StateRead{ID: id, Exists: at.mzxid != 0 || at.bad != "", State: at.state, Zxid: at.mzxid, Bad: at.bad}
 }
+
+// Replicas returns the assignment of a topic's i-th partition. The caller must not change it.
+func (c Cache) Replicas(topic string, i int) []int32 {
+	return c.img.topics[topic].read.Partitions[i].Assignment.Replicas
+}

@@ -304,6 +304,8 @@ type Cluster interface {
 	Registration(broker int32) epoch.Broker
 	// ISR returns nil if the partition does not exist, or has another leader.
 	ISR(Key) isr.Set
+	// Assigns reports whether a broker is among the replicas of a partition that has an ISR.
+	Assigns(k Key, broker int32) bool
 }
 
 // Prune drops the readings of registrations and leaderships that have ended.
@@ -339,6 +341,8 @@ func (w *Watch) Choose(c Cluster, now time.Time) map[int32][]Key {
 				l.replicas[id], w.broker(id).epoch = &replica{}, c.Registration(id)
 			}
 		}
+		// No leader waits for the log of a removed replica. It never grows again, so its broker would stay stalled.
+		maps.DeleteFunc(l.replicas, func(id int32, _ *replica) bool { return !members.Has(id) && !c.Assigns(k, id) })
 		for id, r := range l.replicas {
 			r.inSync, out[id] = members.Has(id), append(out[id], k)
 		}
