@@ -157,7 +157,11 @@ func (h *History) deletePartitions(topic string) {
 func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int32, m reassignment) {
 	ofJob := h.stepOf(id) != nil || h.jobs.inherited[id] != nil
 	unwanted := ofJob && (h.jobs.job.State != "running" || h.jobs.inherited[id] != nil) // a member of the target may be in sync, and silent
-	endsEarly := unwanted || ofJob && len(without(without(was, m.removing), h.states[id].ISR)) > 0
+	lacksTarget := func(inSync []int32) bool { return len(without(without(was, m.removing), inSync)) > 0 }
+	hasJustLacked := func(s replacedState) bool {
+		return h.states[id].ByLeader && time.Since(s.at) < decisionAge && lacksTarget(s.ISR)
+	}
+	endsEarly := unwanted || ofJob && (lacksTarget(h.states[id].ISR) || slices.ContainsFunc(h.jobs.replaced[id], hasJustLacked))
 	for _, b := range was {
 		if slices.Contains(h.replicas[id], b) {
 			continue
