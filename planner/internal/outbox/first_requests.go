@@ -51,7 +51,7 @@ func (o *Outbox) firstUpdateMetadata(b *cluster.Broker, q *brokerQueue) Request 
 		}
 	}
 	r := o.updateMetadata(b, q, o.completeBody(q))
-	q.inFlight.allMetadata = q.metadata.Len() == 0
+	q.inFlight.allMetadata = !o.hasMetadata(q)
 	return r
 }
 

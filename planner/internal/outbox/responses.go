@@ -103,7 +103,7 @@ func (o *Outbox) requestAccepted(e Response, q *brokerQueue) {
 	case UpdateMetadata:
 		q.liveGeneration, q.liveBrokers, q.failures = out.liveGeneration, out.liveBrokers, 0
 		q.inMetadata.AddAll(&out.items)
-		q.knowsAll = q.knowsAll || out.allMetadata || q.metadata.Len() == 0
+		q.knowsAll = q.knowsAll || out.allMetadata || !o.hasMetadata(q)
 		if len(out.deletions) > 0 {
 			o.report(DeletionsConfirmed{topicsOf(out.named)})
 		}
