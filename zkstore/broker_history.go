@@ -21,16 +21,10 @@ type brokerHistoryJSON struct {
 	Removed         []removedReplicaJSON  `json:"removed,omitempty"`
 	Deletions       []pendingDeletionJSON `json:"deletions,omitempty"`
 	JobFromBackup   bool                  `json:"job_from_backup,omitempty"`
-	Searched        searchedJSON          `json:"searched,omitzero"`
 	// The other keys exist only while partitions wait for a comparison of their logs. Earlier releases ignore them.
 	LossMS   int64                `json:"loss_ms,omitempty"`
 	InDoubt  bool                 `json:"in_doubt,omitempty"`
 	Compared []comparedBrokerJSON `json:"compared,omitempty"`
-}
-
-type searchedJSON struct {
-	Job     string  `json:"job"`
-	Brokers []int32 `json:"brokers"`
 }
 
 type incompleteJSON struct {
@@ -94,8 +88,7 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 		return out
 	}
 	out := brokerHistoryJSON{Version: 1, ControllerEpoch: int32(h.ControllerEpoch), SeenMS: int64(h.Seen), Offline: list(h.Offline),
-		Registered: list(h.Registered), Unknown: h.Unknown, LossMS: int64(h.LossFor), InDoubt: h.InDoubt, JobFromBackup: h.JobFromBackup,
-		Searched: searchedJSON(h.Searched)}
+		Registered: list(h.Registered), Unknown: h.Unknown, LossMS: int64(h.LossFor), InDoubt: h.InDoubt, JobFromBackup: h.JobFromBackup}
 	for _, b := range h.Compared {
 		out.Compared = append(out.Compared, comparedBrokerJSON(b))
 	}
@@ -124,7 +117,6 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 	}
 	out := &planner.BrokerHistory{ControllerEpoch: epoch.Controller(in.ControllerEpoch), Seen: planner.Millis(in.SeenMS), Unknown: in.Unknown}
 	out.LossFor, out.InDoubt, out.JobFromBackup = planner.Millis(in.LossMS), in.InDoubt, in.JobFromBackup
-	out.Searched.Job, out.Searched.Brokers = in.Searched.Job, in.Searched.Brokers
 	bad := in.SeenMS < 0 || in.LossMS < 0
 	for _, b := range in.Compared {
 		bad = bad || b.ID < 0 || min(b.Awaited, b.Acknowledged, b.Known) < -1

@@ -134,7 +134,7 @@ func (k reassignments) load(i int, p *cluster.Partition) {
 		}
 	}
 	if k.inherited && p != nil {
-		k.suspectStep(i, p)
+		r.leftovers.suspect(i, s, p)
 	}
 	k.setPlaced(i, p)
 	switch r.states[i] {

@@ -8,7 +8,6 @@ import (
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
 	"baton/internal/model/waits"
-	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/reassign"
@@ -44,8 +43,8 @@ func (js *Jobs) keepsLeftovers() bool {
 	return (js.inherited || js.run != nil && js.run.leftovers.unordered) && js.env.BrokerHistory.JobFromBackup()
 }
 
-// findUnordered looks for logs with records that a receiver has before its steps, and that no order deletes. It looks at all steps at once,
-// and records the result, because the next Baton could not tell such a log from a dropped copy.
+// findUnordered looks for logs with records that a receiver has before its steps, and that no order deletes. A dropped copy has its
+// order in /baton/brokers, also after a failover.
 func (js *Jobs) findUnordered(broker int32, load *job.Load) {
 	l, registration := &js.run.leftovers, js.env.Outbox.Registration(broker)
 	if l.searched[broker] == registration {
@@ -54,7 +53,7 @@ func (js *Jobs) findUnordered(broker int32, load *job.Load) {
 	l.searched[broker] = registration
 	for i := range js.run.steps {
 		id := js.run.steps[i].ID()
-		if load.Logs[id].Size == 0 || !slices.Contains(js.run.steps[i].After, broker) || slices.Contains(l.unchecked[broker], i) {
+		if load.Logs[id].Size == 0 || !slices.Contains(js.run.steps[i].After, broker) {
 			continue
 		}
 		if p := js.env.Image.Partition(id); p != nil && !slices.Contains(p.Assignment.Replicas, broker) && !p.IsVisibleOn(broker) &&
@@ -64,7 +63,6 @@ func (js *Jobs) findUnordered(broker int32, load *job.Load) {
 			return
 		}
 	}
-	js.env.BrokerHistory.NoteSearched(js.job.ID, broker)
 }
 
 // blockedByFoundLog returns the blocker of a step whose receiver has a log already. deleteLeftover has just been called for that log.
@@ -77,21 +75,16 @@ func (js *Jobs) blockedByFoundLog(broker int32, topic string) blocker {
 			topic + "`"}
 }
 
-// suspect notes those of some brokers that have no replica of an inherited step's partition. It is called only at load, and deleteLeftovers
-// asks these brokers.
-func (l *jobLeftovers) suspect(i int, brokers []int32, p *cluster.Partition) {
-	for _, b := range brokers {
-		if !slices.Contains(p.Assignment.Replicas, b) {
-			l.unchecked[b] = append(l.unchecked[b], i)
+// suspect notes the brokers of an inherited step that have no replica of its partition. It is called only at load, and deleteLeftovers asks
+// these brokers.
+func (l *jobLeftovers) suspect(i int, s *job.Step, p *cluster.Partition) {
+	for _, brokers := range [][]int32{s.Before, s.After} {
+		for _, b := range brokers {
+			if !slices.Contains(p.Assignment.Replicas, b) {
+				l.unchecked[b] = append(l.unchecked[b], i)
+			}
 		}
 	}
-}
-
-// suspectStep leaves out the receivers that the job has not searched yet. It has copied nothing to them, so their logs are not its own.
-func (js *Jobs) suspectStep(i int, p *cluster.Partition) {
-	s := &js.run.steps[i]
-	searched := isr.Set(s.After).Filter(func(b int32) bool { return js.env.BrokerHistory.WasSearched(js.job.ID, b) })
-	js.run.leftovers.suspect(i, slices.Concat(s.Before, searched), p)
 }
 
 // suspectInherited is suspect for the changes of a job that this one has replaced.
@@ -100,7 +93,7 @@ func (js *Jobs) suspectInherited() {
 	for _, change := range js.job.Inherited.AllChanges() {
 		p, steps := js.env.Image.Partition(change.ID()), r.byTopic[change.Topic]
 		if n := slices.IndexFunc(steps, func(i int32) bool { return r.steps[i].Partition == change.Partition }); n >= 0 && p != nil {
-			r.leftovers.suspect(int(steps[n]), slices.Concat(change.Before, change.After), p)
+			r.leftovers.suspect(int(steps[n]), &change, p)
 		}
 	}
 }

@@ -21,7 +21,7 @@ import (
 //   - while partitions wait for a comparison of their logs (history_comparisons.go);
 //   - when it finds replicas that elections should avoid (history_replicas.go);
 //   - when a broker does not delete a removed replica (reassign/removal_history.go), or a deleted topic (history_deletions.go);
-//   - when a job has searched another receiver for unknown logs (history_backups.go);
+//   - when it starts or ends a copy, which may have to be deleted;
 //   - every two minutes while a record in ZooKeeper could make the next Baton delete a log (history_backups.go).
 //
 // Nothing else is recorded while all replicas are in sync and complete.
@@ -70,7 +70,6 @@ type History struct {
 	provenUpTo  map[int32]epoch.Partition // IncompleteReplicas.UpTo of the last record, by slot
 
 	doubtedAtClaim, jobFromBackup, rewritten bool // see history_backups.go
-	searched                                 api.SearchedReceivers
 
 	savedAt api.Millis   // when the last write was sent
 	due     []api.Millis // the times at which the history is written, sorted and without duplicates
@@ -105,7 +104,7 @@ func (bh *History) Load(h *api.BrokerHistory) {
 		bh.loadIncomplete(h)
 		bh.savedAt, bh.doubtedAtClaim = at, MayBeFromBackup(h) || h.JobFromBackup
 		if !MayBeFromBackup(h) {
-			bh.removed, bh.searched = h.Removed, h.Searched
+			bh.removed = h.Removed
 		}
 		for _, b := range h.Offline {
 			bh.absences[b.ID] = []absence{{at - b.For, Never}}
@@ -303,7 +302,7 @@ func (bh *History) Tick() {
 
 // current returns what the next active Baton has to know.
 func (bh *History) current() api.BrokerHistory {
-	h := api.BrokerHistory{ControllerEpoch: bh.ctx.Fence.Epoch, Removed: bh.removed, JobFromBackup: bh.jobFromBackup, Searched: bh.searched}
+	h := api.BrokerHistory{ControllerEpoch: bh.ctx.Fence.Epoch, Removed: bh.removed, JobFromBackup: bh.jobFromBackup}
 	if bh.ctx.Now < bh.ctx.ClaimedAt+recordAfter { // brokers may still be registered that have failed before the claim
 		h.Seen = bh.ctx.Now - bh.seenAt
 	}

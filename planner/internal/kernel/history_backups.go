@@ -1,10 +1,6 @@
 package kernel
 
-import (
-	"slices"
-
-	"baton/planner/internal/api"
-)
+import "baton/planner/internal/api"
 
 // Three records in ZooKeeper make Baton delete a log that no assignment names: an unconfirmed deletion, the logs of a forgotten broker, and
 // the steps of an open job. Each is true when it is written. But after ZooKeeper was restored from a backup, the partition may have moved
@@ -57,21 +53,4 @@ func (bh *History) EndJobDoubt() {
 		bh.jobFromBackup = false
 		bh.saveAt(bh.ctx.Now)
 	}
-}
-
-// NoteSearched records that a job has found no unknown log on a receiver. The job does not wait for the write: without the record, the next
-// Baton searches again, and keeps what it finds.
-func (bh *History) NoteSearched(job string, broker int32) {
-	if bh.searched.Job != job {
-		bh.searched = api.SearchedReceivers{Job: job}
-	}
-	if !bh.WasSearched(job, broker) {
-		bh.searched.Brokers = append(slices.Clip(bh.searched.Brokers), broker)
-		bh.saveAt(bh.ctx.Now)
-	}
-}
-
-// WasSearched reports whether there is such a record.
-func (bh *History) WasSearched(job string, broker int32) bool {
-	return bh.searched.Job == job && slices.Contains(bh.searched.Brokers, broker)
 }

@@ -13,8 +13,8 @@ import (
 // A reassignment ends without a broker that is offline or hangs, and its topic's znode then no longer names that broker's log. So
 // /baton/brokers has the deletions that brokers have not confirmed, and the next active Baton requests them again.
 //
-// That includes logs in failed directories (failed_dirs.go). An entry stays until its log is deleted or its broker is forgotten, but does
-// not count if it may have come from a backup (kernel/history_backups.go).
+// That includes logs in failed directories (failed_dirs.go). An entry stays until its log is deleted, its broker is forgotten, or its
+// copy has become a replica. It does not count if it may have come from a backup (kernel/history_backups.go).
 
 const (
 	// recordedBytes keeps /baton/brokers below the size limit of a znode, together with the limits in package kernel. An entry takes at most
