@@ -96,8 +96,8 @@ var readOperations = map[string]operation{
 		run: func(ctx context.Context, st *Store) (string, error) {
 			return describeClaimed(st.s.ReadCluster(ctx, []string{"u"}))
 		}},
-	"the first step of Run": {result: "BrokersChanged DefaultsChanged PreferredRequested WorkChanged BatonsChanged LogDirFailed ISRChanged " +
-		"BatonsChanged TopicsChanged TopicConfigRead QuotasChanged",
+	"the first step of Run": {result: "BrokersChanged DefaultsChanged TopicConfigRead PreferredRequested WorkChanged BatonsChanged " +
+		"LogDirFailed ISRChanged BatonsChanged TopicsChanged QuotasChanged",
 		run: func(ctx context.Context, st *Store) (string, error) {
 			var kinds []string
 			r := newRunner(st, func(ev planner.Event) { kinds = append(kinds, reflect.TypeOf(ev).Name()) })

@@ -100,6 +100,11 @@ func (r *runner) step(ctx context.Context, d pendingReads) error {
 		if !d.lists[i] && !d.resync {
 			continue
 		}
+		if i >= electionLists {
+			if err := r.readAwaitedConfigs(ctx); err != nil {
+				return err
+			}
+		}
 		changed, err := l.read(r, ctx)
 		if err != nil {
 			return err

@@ -60,7 +60,7 @@ func TestChangesWithoutAnEvent(t *testing.T) {
 			f := follow(t, st.s, st.fence)
 			f.WatchTopicConfig("t")
 			time.Sleep(5 * time.Second)
-			const first = "PreferredRequested LogDirFailed ISRChanged BatonsChanged"
+			const first = "TopicConfigRead PreferredRequested LogDirFailed ISRChanged BatonsChanged"
 			isJob := func(ev planner.Event) bool { return ev == planner.Event(planner.JobChanged{}) } // it comes from another goroutine
 			if got := kindsOf(slices.DeleteFunc(f.drainEvents(), isJob)); !strings.HasPrefix(got, first) || strings.Count(got, " ") != 5 {
 				t.Fatalf("after the load: %s", got)
