@@ -52,8 +52,12 @@ func (f *Facts) noControl() []Cause {
 	case c.NoSession != "" && !(c.Starting && c.hasQuorum() && f.Now.Sub(f.Started) < startTime):
 		return []Cause{c.noZooKeeper()}
 	case c.Starting:
-		return []Cause{{Kind: unknownState, Impact: Unknown, Title: c.self() + " has not read the cluster yet",
-			Details: some([]string{"Its state is: " + cmp.Or(c.Waits, "starting") + "."}), Steps: c.lookAgain()}}
+		out := Cause{Kind: unknownState, Impact: Unknown, Title: c.self() + " has not read the cluster yet",
+			Details: some([]string{"Its state is: " + cmp.Or(c.Waits, "starting") + "."}), Steps: c.lookAgain()}
+		if c.Restored && f.Cluster != nil && len(f.Cluster.Brokers) == 0 {
+			out.blocks, out.noStartBefore = true, "a Baton has the controller role"
+		}
+		return []Cause{out}
 	case c.Active == "":
 		return []Cause{f.noController()}
 	case active != nil && active.CannotLead != "":

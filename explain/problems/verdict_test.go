@@ -220,3 +220,14 @@ func TestNoLossIsAdvisedWithoutTheLogsOfARestore(t *testing.T) {
 		}
 	}
 }
+
+func TestNoBrokerIsStartedWhileBatonReadsARestoredCluster(t *testing.T) {
+	f := shop()
+	for len(f.Cluster.Brokers) > 0 {
+		stop(f.Cluster, f.Cluster.Brokers[0].ID)
+	}
+	f.Control.Active, f.Control.Starting, f.Control.Restored = "", true, true
+	if r := Judge(f, 10); !strings.HasPrefix(r.Advice, "Look again") {
+		t.Errorf("the advice is %q", r.Advice)
+	}
+}
