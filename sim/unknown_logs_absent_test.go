@@ -172,6 +172,27 @@ func TestUnknownLogsInAFailedDirectoryAreNotDiscarded(t *testing.T) {
 	})
 }
 
+func TestUnknownLogsOfANewerTopicBesideAMissingBroker(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.create("t", []int32{3, 2})
+		s.create("u", []int32{1, 3})
+		s.produce("t", 0, "a")
+		adopt := adoptionOf(s.topicID())
+		s.restore(s.remove, 1, 2)
+		s.logsAreOn(2)
+		s.resolve(unknown.Request{Action: unknown.StopWaiting})
+		s.causesHave("An offline broker may have longer logs")
+		plan, err := s.baton.ResolveLogs(s.t.Context(), adopt, operator)
+		if err != nil || !strings.Contains(fmt.Sprint(plan.Notes), "Topic t may have longer logs on broker 3") {
+			s.t.Fatalf("the plan should warn: %v, %v", plan.Notes, err)
+		}
+		s.resolve(adopt)
+		s.awaitLeader(0)
+		s.must(s.brokers[3].Start(s.t.Context()))
+		s.causesHave("[{Copy these logs")
+	})
+}
+
 func TestUnknownLogsWithTwoHistories(t *testing.T) {
 	withTopics(t, func(s *topics) {
 		s.giveTwoDirs(1)

@@ -151,13 +151,23 @@ func (s *scan) unknownLogs(c *Cause, examples []partition.ID) {
 			adopt.Then += fmt.Sprintf("; the id is in %s on broker %d", shorten(l.IDFile(), maxText), l.Broker)
 		}
 		adopt.Command += " --topic-config KEY=VALUE"
+		if len(s.d.OfflineBrokers()) > 0 {
+			adopt.Loses = true
+			c.Details = append(c.Details, "An offline broker may have longer logs, which cannot be adopted afterwards. Start it first.")
+		}
 	} else if len(topics) > 1 {
 		adopt.Command = "controller adopt-logs --all"
 	}
 	c.Steps = []explain.Action{adopt, {Do: "If these records are not needed, discard them", Then: "the brokers delete the logs",
 		Command: "controller discard-logs " + name, Loses: true}}
-	if s.f.Unknown.Chosen[name] && !slices.ContainsFunc(topics[0], func(l unknown.Log) bool { return l.Reason != unknown.OtherID }) {
-		adopt.Do = "Only to undo the adoption, continue with these logs instead"
+	allHave := func(r unknown.Reason) bool {
+		return !slices.ContainsFunc(topics[0], func(l unknown.Log) bool { return l.Reason != r })
+	}
+	cameLate := allHave(unknown.NotAssigned) && len(examples) == 0 // their partitions have leaders
+	if s.f.Unknown.Chosen[name] && (cameLate || allHave(unknown.OtherID)) {
+		if adopt.Do = "Only to undo the adoption, continue with these logs instead"; cameLate {
+			adopt.Do = "If the leader of such a partition has no records, continue with these logs instead"
+		}
 		c.Steps = append(step("Copy these logs from the brokers' disks if you need their records",
 			"the topic continues with the adopted logs, and two logs cannot be merged", ""), c.Steps[1], adopt)
 	}

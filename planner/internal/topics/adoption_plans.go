@@ -113,6 +113,10 @@ func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
 		c.note("No broker lists a log for %s of topic %s, which will be empty.", phrase.Many(len(gaps), "partition"), a.name)
 	}
 	t := lc.env.Image.Topic(a.name)
+	if silent := lc.silentBrokers(c); len(silent) > 0 {
+		c.note("Topic %s may have longer logs on %s. They cannot be adopted afterwards, so clients would lose their newest records: "+
+			"start all brokers first if you can.", a.name, phrase.Brokers(silent))
+	}
 	if t != nil && lc.env.TopicDeletions.Queued(t) {
 		c.note("The deletion of topic %s is cancelled.", a.name)
 	}
