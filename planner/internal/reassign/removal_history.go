@@ -41,8 +41,8 @@ func (rs *Reassignments) rememberRemoval(id partition.ID, broker int32, x *Repli
 	}
 }
 
-// rememberCopy has a copy that Baton has started recorded until its reassignment ends. A controller may drop the copy, and end before it can
-// delete or record the log. The next Baton would take that for an unknown log, and a repair to that broker would wait for an operator.
+// rememberCopy has a copy that Baton has started recorded until its reassignment ends. A controller may drop the copy, and end before it
+// can delete or record the log. The next Baton would take that for an unknown log, and a repair to that broker would wait for an operator.
 func (rs *Reassignments) rememberCopy(id partition.ID, broker int32) {
 	rs.history.open = append(rs.history.open, deletion.Replica{ID: id, Broker: broker})
 }
