@@ -1,5 +1,7 @@
 package job
 
+//tier:norace The package has no goroutines, and its exhaustive test takes minutes with the race detector.
+
 import (
 	"fmt"
 	"slices"
