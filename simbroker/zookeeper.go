@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-zookeeper/zk"
@@ -35,8 +36,8 @@ type session struct {
 	conn *zk.Conn
 	wake chan struct{} // has one slot; signals that there may be a new session
 
-	once      sync.Once
-	closeOnce sync.Once
+	once    sync.Once
+	closing atomic.Bool
 }
 
 // hosts keeps the library from resolving host names. The dialer does that.
@@ -246,10 +247,11 @@ func (s *session) registration() []byte {
 	return data
 }
 
-// closeZooKeeper ends the session, which also removes the registration.
+// closeZooKeeper ends the session, which also removes the registration. A second caller does not wait for the first, because
+// the wait for a mutex stops fake time, which the first one may need.
 func (p *process) closeZooKeeper() {
-	if p.zk != nil && p.zk.conn != nil {
-		p.zk.closeOnce.Do(p.zk.conn.Close)
+	if p.zk != nil && p.zk.conn != nil && !p.zk.closing.Swap(true) {
+		p.zk.conn.Close()
 	}
 }
 
