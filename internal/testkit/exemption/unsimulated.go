@@ -34,9 +34,6 @@ var (
 		"Baton misses a cancellation with Kafka's tool in the last second before a failover, or while a broker is the controller. An "+
 			"automatic repair then starts that step again. `baton job cancel` always lasts.",
 		"Baton does not store the progress of each step, so a cancelled one looks like one that has not begun.")
-	_ = jobs.note(Price,
-		"A reassignment outlasts `job cancel` if none of its in-sync replicas answers for a minute.",
-		"Baton removes no replica before those that stay have answered.")
 	_ = jobs.note(Physics,
 		"If other data fills the target of a move between disks, Baton can only slow the move down. It can still fill that disk, and "+
 			"`job cancel` and `handback` remove its throttle.",
