@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"baton/cluster"
+	"baton/internal/base/sleep"
 	"baton/jute"
 	"baton/zkstore/internal/client"
 )
@@ -42,8 +44,11 @@ var ErrNothingToSave = errors.New("nothing was saved")
 // backupPortion is how many znodes are read at once. The writes of an election wait for that many reads at most.
 const backupPortion = 500
 
+// backupRest keeps a large backup that nobody waits for from occupying ZooKeeper and the processor, which would delay elections.
+const backupRest = 50 * time.Millisecond
+
 // Backup reads the cluster's persistent znodes with their ACLs, over a connection of its own. It writes nothing. It calls pause before
-// each portion of reads, unless that is nil.
+// each portion of reads, and rests before a full one, unless pause is nil.
 func (s *Session) Backup(ctx context.Context, pause func()) (*Backup, error) {
 	head, held, err := s.readBackupHead(ctx)
 	if err != nil {
@@ -165,6 +170,9 @@ func (c *copier) addTrees(ctx context.Context, roots []string) error {
 // add saves the persistent ones of some znodes, and returns those that have children.
 func (c *copier) add(ctx context.Context, paths []string) (parents []string, _ error) {
 	if c.pause != nil {
+		if len(paths) == backupPortion {
+			sleep.For(ctx, backupRest)
+		}
 		c.pause()
 	}
 	read, err := c.reader.Znodes(ctx, paths, perRequest(paths))
