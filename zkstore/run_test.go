@@ -58,9 +58,10 @@ func TestChangesWithoutAnEvent(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			tr, st := smallCluster(t)
 			f := follow(t, st.s, st.fence)
+			synctest.Wait() // otherwise the configuration may come between the first reads
 			f.WatchTopicConfig("t")
 			time.Sleep(5 * time.Second)
-			const first = "TopicConfigRead PreferredRequested LogDirFailed ISRChanged BatonsChanged"
+			const first = "PreferredRequested LogDirFailed ISRChanged BatonsChanged"
 			isJob := func(ev planner.Event) bool { return ev == planner.Event(planner.JobChanged{}) } // it comes from another goroutine
 			if got := kindsOf(slices.DeleteFunc(f.drainEvents(), isJob)); !strings.HasPrefix(got, first) || strings.Count(got, " ") != 5 {
 				t.Fatalf("after the load: %s", got)
