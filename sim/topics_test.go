@@ -244,7 +244,11 @@ func TestARemovedTopicIsCreatedByRequest(t *testing.T) {
 		s.remove()
 		s.await("metadata without the topic", func() bool { return !s.askBaton(false) })
 
-		s.create("t", []int32{1, 2, 3})
+		// Brokers 1 and 2 reject the new id. If Baton knows by then that broker 3 has crashed, the topic has no leader, and the call times out.
+		if err := s.tryCreate("t", []int32{1, 2, 3}); !errors.Is(err, kerr.RequestTimedOut) {
+			s.must(err)
+		}
+		s.client.PurgeTopicsFromClient("t")
 		if s.topicID() == id {
 			s.t.Error("the new topic has the old id")
 		}
