@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"iter"
 	"slices"
 
 	"baton/cluster"
@@ -29,19 +30,25 @@ const (
 // Pace divides planned changes into portions: those of a controlled shutdown, of a drain, and of a large election of preferred leaders.
 type Pace struct {
 	base
-	portion   cluster.Slots  // the partitions whose changes may be written now
-	states    map[int32]int  // how many of them each broker is sent
-	followers map[int32]bool // the brokers that followed one of them before its change
-	number    int            // how many portions of the same change were before it
-	divides   bool           // it belongs to a change that needs several portions
-	beganAt   api.Millis     // when it got its first partition
+	portion cluster.Slots    // the partitions whose changes may be written now
+	shares  map[int32]*share // by broker
+	number  int              // how many portions of the same change were before it
+	divides bool             // it belongs to a change that needs several portions
+	beganAt api.Millis       // when it got its first partition
 
 	waiting      cluster.Slots // the partitions for which it had no room
 	waitingSince api.Millis    // since when there have been any
 }
 
+// share is a broker's part of the portion.
+type share struct {
+	room    int  // how many more states it may be sent
+	isSent  bool // it is sent at least one
+	follows bool // it followed one of these partitions before its change
+}
+
 func (pc *Pace) Reset(ctx *Context) {
-	*pc = Pace{base: base{ctx: ctx}, states: map[int32]int{}, followers: map[int32]bool{}}
+	*pc = Pace{base: base{ctx: ctx}, shares: map[int32]*share{}}
 }
 
 func (pc *Pace) ForgetPartition(_ partition.ID, p *cluster.Partition) {
@@ -61,6 +68,27 @@ func (pc *Pace) Delays(p *cluster.Partition, why partition.Strategy) bool {
 	pc.waiting.Add(p.Slot())
 	pc.divides = true
 	return true
+}
+
+// BeginShutdown has the partitions of a broker decided, first those that it leads. Those that have to wait for a later portion are only
+// decided then: ZooKeeper would be idle while tens of thousands are decided in vain.
+func (pc *Pace) BeginShutdown(broker int32, led *cluster.Slots) {
+	sc := &pc.ctx.Scheduler
+	var later cluster.Slots
+	for _, slots := range []iter.Seq[int32]{led.All(), pc.ctx.Image.HostedBy(broker).AllExcept(led)} {
+		for slot := range slots {
+			_, p := pc.ctx.Image.At(slot)
+			leavesISR := p.Known && len(p.State.ISR) > 1 && p.State.ISR.Has(broker) && !p.Assignment.Reassigning()
+			if leavesISR && !sc.pending.Has(slot) && pc.Delays(p, partition.ControlledShutdown) {
+				later.Add(slot)
+				continue
+			}
+			if sc.pending.Add(slot); led.Has(slot) {
+				sc.pendingUrgent.Add(slot)
+			}
+		}
+	}
+	sc.keepTriggers(&later)
 }
 
 // isPlanned reports whether many changes of that kind can happen without a failure. A controlled shutdown also shrinks ISRs.
@@ -83,7 +111,7 @@ func (pc *Pace) canWait(p *cluster.Partition) bool {
 // admit adds a partition that can wait to the portion, if its brokers have room for it.
 func (pc *Pace) admit(p *cluster.Partition) bool {
 	getsState := func(b int32) bool { return b == p.State.Leader || !pc.ctx.Image.ShuttingDown(b) } // other followers are only stopped
-	if p.State.ISR.Any(func(b int32) bool { return getsState(b) && pc.states[b] >= pc.roomOn(b) }) {
+	if p.State.ISR.Any(func(b int32) bool { return getsState(b) && pc.shareOf(b).room == 0 }) {
 		return false
 	}
 	if pc.portion.Len() == 0 {
@@ -92,16 +120,20 @@ func (pc *Pace) admit(p *cluster.Partition) bool {
 	pc.portion.Add(p.Slot())
 	for _, b := range p.State.ISR {
 		if getsState(b) {
-			pc.states[b]++
-			pc.followers[b] = pc.followers[b] || b != p.State.Leader
+			s := pc.shareOf(b)
+			s.room, s.isSent, s.follows = s.room-1, true, s.follows || b != p.State.Leader
 		}
 	}
 	return true
 }
 
-// roomOn returns how many states the portion may have for a broker.
-func (pc *Pace) roomOn(broker int32) int {
-	return max(FirstPortion, pc.ctx.Image.HostedBy(broker).Len()/(fullPortions<<doublings)) << min(pc.number, doublings)
+func (pc *Pace) shareOf(broker int32) *share {
+	s := pc.shares[broker]
+	if s == nil {
+		s = &share{room: max(FirstPortion, pc.ctx.Image.HostedBy(broker).Len()/(fullPortions<<doublings)) << min(pc.number, doublings)}
+		pc.shares[broker] = s
+	}
+	return s
 }
 
 // hasEnded reports whether the portion is written, and its brokers know it or have had enough time for that. A silent follower may still
@@ -113,9 +145,9 @@ func (pc *Pace) hasEnded() bool {
 	if pc.ctx.Now-pc.beganAt >= waits.PlannedChangesMS {
 		return true
 	}
-	for b := range pc.states {
-		awaited := pc.ctx.Outbox.WorksOn(b, &pc.portion) || pc.ctx.Successors.awaitsAny(b, &pc.portion)
-		if awaited && (pc.ctx.Outbox.Answers(b) || pc.followers[b] && !pc.delaysShutdown()) {
+	for b, s := range pc.shares {
+		awaited := s.isSent && (pc.ctx.Outbox.WorksOn(b, &pc.portion) || pc.ctx.Successors.awaitsAny(b, &pc.portion))
+		if awaited && (pc.ctx.Outbox.Answers(b) || s.follows && !pc.delaysShutdown()) {
 			return false
 		}
 	}
@@ -140,8 +172,7 @@ func (pc *Pace) NextPortion() {
 		pc.divides = false
 	case pc.portion.Len()+pc.waiting.Len() > 0 && pc.hasEnded():
 		pc.portion.Clear()
-		clear(pc.states)
-		clear(pc.followers)
+		clear(pc.shares)
 		pc.number, pc.divides = pc.number+1, pc.waiting.Len() > 0
 		if !pc.divides {
 			pc.number = 0
@@ -184,7 +215,7 @@ func (pc *Pace) fillPortion() {
 // passFullBrokers adds all partitions of those brokers of a partition that have no room left, because tens of thousands may wait.
 func (pc *Pace) passFullBrokers(p *cluster.Partition, passed *cluster.Slots) {
 	for _, b := range p.State.ISR {
-		if !pc.ctx.Image.ShuttingDown(b) && pc.states[b] >= pc.roomOn(b) {
+		if !pc.ctx.Image.ShuttingDown(b) && pc.shareOf(b).room == 0 {
 			passed.AddAll(pc.ctx.Image.HostedBy(b))
 		}
 	}
