@@ -80,11 +80,30 @@ type yardstick struct {
 	isr       map[partition.ID][]int32             // the last one with a leader
 	synced    map[partition.ID]map[int32]time.Time // when replicas were last in the ISR, as far as states were written
 	named     map[partition.ID]map[int32]time.Time // when they were last in an ISR that was written
+	epochs    map[partition.ID]leaderEpoch
+}
+
+// leaderEpoch is a partition's newest leader epoch. A leader may work for less than the time between two looks. If it has changed the ISR,
+// it has worked, and the wait for its successor is another one.
+type leaderEpoch struct {
+	state       history.State
+	changedISR  bool
+	afterWorked time.Time // when the last epoch began that followed one whose leader had changed the ISR
+}
+
+func (e leaderEpoch) next(s history.State) leaderEpoch {
+	same := s.LeaderEpoch == e.state.LeaderEpoch && s.Leader == e.state.Leader
+	if !same && e.changedISR {
+		e.afterWorked = time.Now()
+	}
+	e.state, e.changedISR = s, same
+	return e
 }
 
 func newYardstick(w *world) *yardstick {
 	return &yardstick{world: w, waiting: map[partition.ID]want{}, reported: map[string]bool{}, isr: map[partition.ID][]int32{},
-		synced: map[partition.ID]map[int32]time.Time{}, named: map[partition.ID]map[int32]time.Time{}}
+		synced: map[partition.ID]map[int32]time.Time{}, named: map[partition.ID]map[int32]time.Time{},
+		epochs: map[partition.ID]leaderEpoch{}}
 }
 
 // run checks all partitions until the context ends.
@@ -109,6 +128,7 @@ func (y *yardstick) disturb(d time.Duration) {
 func (y *yardstick) onState(id partition.ID, s history.State) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
+	y.epochs[id] = y.epochs[id].next(s)
 	if s.Leader == history.NoLeader {
 		return // the ISR may name replicas that have restarted
 	}
@@ -153,7 +173,7 @@ func (y *yardstick) sample() {
 		switch w, was := look.want(p), y.waiting[p.ID]; {
 		case w.what == "" || y.rejectsForOldLog(p) || y.waitsAfterRestore(p):
 			delete(y.waiting, p.ID)
-		case w.what != was.what:
+		case w.what != was.what || w.what == workingLeader && y.hasWorkedSince(p.ID, was.since):
 			w.since = now
 			y.waiting[p.ID] = w
 		default:
@@ -161,6 +181,12 @@ func (y *yardstick) sample() {
 			look.judge(p, w)
 		}
 	}
+}
+
+func (y *yardstick) hasWorkedSince(id partition.ID, since time.Time) bool {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	return y.epochs[id].afterWorked.After(since)
 }
 
 // look is the cluster at one moment.
