@@ -175,12 +175,12 @@ func TestAShutdownBesideASlowBrokerLeavesNothingHalfMoved(t *testing.T) {
 	}
 }
 
-func TestALaggingBrokerGetsAPortionInOneRequest(t *testing.T) {
+func TestALaggingBrokerGetsTheRestOfAShutdownInTwoRequests(t *testing.T) {
 	c := newSlowCluster(t, 0)
 	c.slowDown(2, 1000, 1000)
 	c.shutDown(3)
 	c.run(10_000)
-	if got, want := c.sizes(2)[:5], []int{26, 26, 104, 208, 416}; !slices.Equal(got, want) {
+	if got, want := c.sizes(2), []int{26, 26, 1348, 2800}; !slices.Equal(got, want) {
 		t.Errorf("the requests have %v states, want %v", got, want)
 	}
 }

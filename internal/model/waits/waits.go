@@ -207,10 +207,12 @@ var All = []Group{
 	}, {
 		For: "Brokers confirm one portion of a controlled shutdown, a drain or a large election before the next one is written. " +
 			"The old leaders serve meanwhile. A partition waits only while its leader answers, and in a shutdown its whole ISR.",
-		Limit: duration(SilentBrokerMS) + " for a silent leader, and for any silent broker in a shutdown; " +
+		Limit: duration(SilentBrokerMS) + " for a silent leader, and for any silent broker in a shutdown, or up to " +
+			duration(SlowBrokerMS) + " if it has just been slow; " +
 			duration(PlannedChangesMS) + " for all, and at most half of the time-out of ElectLeaders",
 		From: "the start of its request, and of the first portion",
-		Then: "The next portion is written, and at the second limit all that wait.",
+		Then: "The next portion is written, and at the last limit all that wait. After a portion of " + duration(SilentBrokerMS) +
+			", a shutdown moves all its leaders, and then shrinks all its ISRs.",
 	}, {
 		For:   "The new leaders answer before a broker that shuts down gets its answer.",
 		Limit: duration(ShutdownMS) + " and a tick",

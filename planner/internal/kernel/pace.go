@@ -110,21 +110,29 @@ func (pc *Pace) canWait(p *cluster.Partition) bool {
 
 // admit adds a partition that can wait to the portion, if its brokers have room for it.
 func (pc *Pace) admit(p *cluster.Partition) bool {
-	getsState := func(b int32) bool { return b == p.State.Leader || !pc.ctx.Image.ShuttingDown(b) } // other followers are only stopped
-	if p.State.ISR.Any(func(b int32) bool { return getsState(b) && pc.shareOf(b).room == 0 }) {
+	if p.State.ISR.Any(func(b int32) bool { return pc.getsState(p, b) && pc.shareOf(b).room <= 0 }) {
 		return false
 	}
+	pc.add(p)
+	return true
+}
+
+// getsState is false for a follower that shuts down, which is only stopped.
+func (pc *Pace) getsState(p *cluster.Partition, broker int32) bool {
+	return broker == p.State.Leader || !pc.ctx.Image.ShuttingDown(broker)
+}
+
+func (pc *Pace) add(p *cluster.Partition) {
 	if pc.portion.Len() == 0 {
 		pc.beganAt = pc.ctx.Now
 	}
 	pc.portion.Add(p.Slot())
 	for _, b := range p.State.ISR {
-		if getsState(b) {
+		if pc.getsState(p, b) {
 			s := pc.shareOf(b)
 			s.room, s.isSent, s.follows = s.room-1, true, s.follows || b != p.State.Leader
 		}
 	}
-	return true
 }
 
 func (pc *Pace) shareOf(broker int32) *share {
@@ -147,7 +155,7 @@ func (pc *Pace) hasEnded() bool {
 	}
 	for b, s := range pc.shares {
 		awaited := s.isSent && (pc.ctx.Outbox.WorksOn(b, &pc.portion) || pc.ctx.Successors.awaitsAny(b, &pc.portion))
-		if awaited && (pc.ctx.Outbox.Answers(b) || s.follows && !pc.delaysShutdown()) {
+		if awaited && (pc.ctx.Outbox.IsInTime(b) || s.follows && !pc.delaysShutdown()) {
 			return false
 		}
 	}
@@ -171,14 +179,42 @@ func (pc *Pace) NextPortion() {
 		pc.waiting.Clear()
 		pc.divides = false
 	case pc.portion.Len()+pc.waiting.Len() > 0 && pc.hasEnded():
+		wasSlow := pc.portion.Len() > 0 && pc.isLate()
 		pc.portion.Clear()
 		clear(pc.shares)
 		pc.number, pc.divides = pc.number+1, pc.waiting.Len() > 0
 		if !pc.divides {
 			pc.number = 0
 		}
+		if wasSlow {
+			pc.takeRestOfShutdown()
+		}
 		pc.fillPortion()
 	}
+}
+
+// takeRestOfShutdown follows a slow portion. A broker that needs seconds for any request would need them again for each small portion. So
+// a shutdown goes on as under Kafka's controller: with all remaining leaders, and then with all remaining followers.
+func (pc *Pace) takeRestOfShutdown() {
+	im := pc.ctx.Image
+	var led, followed cluster.Slots
+	for slot := range pc.waiting.All() {
+		if _, p := im.At(slot); im.ShuttingDown(p.State.Leader) {
+			led.Add(slot)
+		} else if p.State.ISR.Any(im.ShuttingDown) {
+			followed.Add(slot)
+		}
+	}
+	due := &led
+	if led.Len() == 0 {
+		due = &followed
+	}
+	for slot := range due.All() {
+		_, p := im.At(slot)
+		pc.add(p)
+	}
+	pc.waiting.RemoveAll(due)
+	pc.ctx.Scheduler.RecheckSlots(due)
 }
 
 // fillPortion takes the leaders of brokers that are shutting down first, because these may be killed if they take too long.
@@ -186,7 +222,7 @@ func (pc *Pace) fillPortion() {
 	im := pc.ctx.Image
 	// Any other reason for which a partition cannot wait has it decided at once.
 	inTrouble := slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool {
-		return !pc.ctx.Outbox.Answers(b.ID) || im.BrokerState(b.ID).Is(brokerstate.Stalled)
+		return !pc.ctx.Outbox.IsInTime(b.ID) || im.BrokerState(b.ID).Is(brokerstate.Stalled)
 	})
 	var due, passed cluster.Slots
 	for _, goesNow := range []func(*cluster.Partition) bool{
@@ -215,7 +251,7 @@ func (pc *Pace) fillPortion() {
 // passFullBrokers adds all partitions of those brokers of a partition that have no room left, because tens of thousands may wait.
 func (pc *Pace) passFullBrokers(p *cluster.Partition, passed *cluster.Slots) {
 	for _, b := range p.State.ISR {
-		if !pc.ctx.Image.ShuttingDown(b) && pc.shareOf(b).room == 0 {
+		if !pc.ctx.Image.ShuttingDown(b) && pc.shareOf(b).room <= 0 {
 			passed.AddAll(pc.ctx.Image.HostedBy(b))
 		}
 	}

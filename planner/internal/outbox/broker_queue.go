@@ -79,7 +79,6 @@ type pacing struct {
 	createdLogAt         clock.Millis  // when it last confirmed a new log
 	manyNewLogsSince     clock.Millis  // see timeNewLogs
 	repeats              bool          // its last request was lost or rejected
-	wasSilent            bool          // its last answer came after silentAfter
 	lags                 bool          // see noteLateness
 	slowUntil            clock.Millis  // see IsSlow
 	leaderAndISRSentAt   clock.Millis  // when it was last sent a LeaderAndIsr, 0: never

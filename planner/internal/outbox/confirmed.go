@@ -127,7 +127,7 @@ func (o *Outbox) LacksAny(broker int32, slots *cluster.Slots) bool {
 // Serves reports whether a broker answers, has its log of a partition open, and has not been told to stop it for its shutdown.
 func (o *Outbox) Serves(broker, slot int32) bool {
 	q := o.byBroker[broker]
-	return o.Answers(broker) && q.opened.Has(slot) && !(o.image.ShuttingDown(broker) && (q.stopReplica.Has(slot) || q.stopped.Has(slot)))
+	return o.IsInTime(broker) && q.opened.Has(slot) && !(o.image.ShuttingDown(broker) && (q.stopReplica.Has(slot) || q.stopped.Has(slot)))
 }
 
 // AllUpToDate reports whether no connected broker has pending updates for a partition.

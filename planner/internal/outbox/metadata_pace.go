@@ -98,14 +98,14 @@ func (o *Outbox) partOfMetadata(b *cluster.Broker, q *brokerQueue, body *metadat
 }
 
 // sendableElections returns the LeaderAndIsr entries with new leaders that can be sent now. It adds all other new leader epochs if they are
-// few, or the broker was silent; see roomForStates.
+// few, or the broker lags; see roomForStates.
 func (o *Outbox) sendableElections(broker int32, q *brokerQueue) []int32 {
 	if q.justRegistered {
 		return nil
 	}
 	var all sendable
 	urgent := &q.elected
-	if q.wasSilent || q.changed.Len() <= fewStates {
+	if q.lags || q.changed.Len() <= fewStates {
 		urgent = &q.changed
 	}
 	for slot := range urgent.AllExcept(o.undecided) {

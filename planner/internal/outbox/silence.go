@@ -19,11 +19,19 @@ func (o *Outbox) Answers(broker int32) bool {
 	return q != nil && q.up && o.now >= q.retryAt && (q.inFlight == nil || o.now < q.inFlight.sentAt+silentAfter)
 }
 
-// noteLateness follows a response. A broker lags if it is late even for a small UpdateMetadata, which is next to no work. Either kind of
-// lateness only spares the broker a request, and holds until its next response.
+// IsInTime is Answers, but gives a broker more time that has just answered slowly (IsSlow). That has a constant limit, because a broker
+// that has hung once may hang again.
+func (o *Outbox) IsInTime(broker int32) bool {
+	q := o.byBroker[broker]
+	return q != nil && q.up && o.now >= q.retryAt &&
+		(q.inFlight == nil || o.now < min(max(q.inFlight.sentAt, q.slowUntil)+silentAfter, q.inFlight.sentAt+waits.SlowBrokerMS))
+}
+
+// noteLateness follows a response. A broker lags if it was silent, or is late even for a small UpdateMetadata, which is next to no work.
+// That only spares it requests, and holds until it answers quickly.
 func (q *brokerQueue) noteLateness(took clock.Millis) {
-	q.wasSilent = took >= silentAfter
-	q.lags = took >= 2*leaderDelay && q.inFlight.kind == UpdateMetadata && q.inFlight.items.Len() <= fewStates
+	isSmall := q.inFlight.kind == UpdateMetadata && q.inFlight.items.Len() <= fewStates
+	q.lags = took >= 2*leaderDelay && (q.lags || isSmall || took >= silentAfter)
 }
 
 // getsOn reports whether nothing but time keeps a broker from confirming its requests.
@@ -42,12 +50,10 @@ func (o *Outbox) isOnItsWay(q *brokerQueue, slot int32) bool {
 	return !rejected && (q.removals[id] == nil || q.leads.Has(slot))
 }
 
-// isBusyBefore reports whether a broker lacks a partition's state only because it has not got that far. One that has just answered
-// slowly (IsSlow) gets more time. That has a constant limit, because a broker that has hung once may hang again.
+// isBusyBefore reports whether a broker lacks a partition's state only because it has not got that far.
 func (o *Outbox) isBusyBefore(broker, slot int32) bool {
 	q := o.byBroker[broker]
-	return q != nil && o.isOnItsWay(q, slot) && o.getsOn(broker) &&
-		(q.inFlight == nil || o.now < min(max(q.inFlight.sentAt, q.slowUntil)+silentAfter, q.inFlight.sentAt+waits.SlowBrokerMS))
+	return q != nil && o.isOnItsWay(q, slot) && o.getsOn(broker) && o.IsInTime(broker)
 }
 
 // WorksOn reports whether the metadata or the LeaderAndIsr of one of some partitions is on its way to a broker, which may be silent.

@@ -79,10 +79,10 @@ func (o *Outbox) fillRequest(q *brokerQueue, s *sendable) []int32 {
 }
 
 // roomForStates returns how many states a request may have. It keeps many states from delaying an answer that other brokers wait for. But
-// a broker that was silent for its last request would lose more by another one, so it gets all at once.
+// a broker that lags would lose more by another request, so it gets all at once.
 func (q *brokerQueue) roomForStates(s *sendable) int {
 	switch leaders := len(s.slots[changesLeader]) + len(s.slots[followsNewLeader]); {
-	case q.wasSilent:
+	case q.lags:
 	case leaders > 0 || s.leadersWait:
 		return max(leaders, fewStates)
 	case s.othersWait && len(s.slots[keepsLeading]) > 0:
