@@ -20,6 +20,7 @@ type CompleteNode interface {
 	loadMeasurer
 	partCopier
 	partitionLister
+	restartKeeper
 	roleKnower
 	turnGiver
 }

@@ -13,6 +13,7 @@ import (
 
 	"baton/internal/base/phrase"
 	"baton/internal/capacity/balance"
+	"baton/internal/model/restart"
 	"baton/internal/model/unknown"
 )
 
@@ -41,7 +42,8 @@ type body struct {
 	Forget    *Forget    `json:"forget,omitempty"`    // forget-broker
 	Confirm   *Losses    `json:"confirm,omitempty"`   // confirm-loss
 
-	Logs *unknown.Request `json:"logs,omitempty"` // unknown-logs
+	Logs    *unknown.Request `json:"logs,omitempty"`    // unknown-logs
+	Restart *restart.Record  `json:"restart,omitempty"` // restart
 
 	Plan   *balance.Plan `json:"plan,omitempty"` // job
 	Change *JobChange    `json:"job,omitempty"`  // job/pause, job/resume, job/cancel
@@ -146,8 +148,7 @@ func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request, name strin
 	}
 	log := s.log.With(zap.String("command", name), zap.String("who", sender(r.Context(), b.Who)), zap.String("why", b.Why))
 	log.Info("command")
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	out := &stream{enc: json.NewEncoder(w), flush: http.NewResponseController(w).Flush}
+	out := newStream(w)
 	result, err := run(b, func(text string) { out.write(Line{Progress: text}) })
 	last := Line{Done: true}
 	if err == nil && result != nil {

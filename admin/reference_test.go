@@ -21,6 +21,7 @@ import (
 	"baton/internal/base/version"
 	"baton/internal/capacity/usage"
 	"baton/internal/model/job"
+	"baton/internal/model/restart"
 	"baton/internal/model/unknown"
 	"baton/journal/entry"
 	"baton/snapshot"
@@ -139,6 +140,10 @@ var examples = []example{
 		send: `{"who": "anna", "job": {"rate": 50000000}}`, body: JobChanged{}},
 	{route: "POST /api/v1/job/cancel", text: "Cancels the job, like `baton job cancel`. With `id`, it cancels no other job.",
 		send: `{"who": "anna", "job": {"id": "20261123-020517-k3f7"}}`, body: JobChanged{}},
+	{route: "GET /api/v1/restart", text: "How far the last `baton restart` has come.", send: "/api/v1/restart", body: restart.Record{}},
+	{route: "POST /api/v1/restart", text: "Stores that record for `baton restart`, with at most 256 KiB. It restarts nothing.",
+		send: `{"restart": {"owner": "K3F7", "sequence": 1, "replaces": 0, "who": "anna", ` +
+			`"brokers": [{"id": 1, "step": 1, "phase": "done"}]}}`},
 	{route: "GET /version", text: "The version.", send: "/version", body: version.Info{}},
 	{route: "GET /livez", text: "Status 200 while the event loop makes progress, otherwise 503.",
 		send: "/livez", media: "text/plain", isProbe: true},

@@ -46,9 +46,10 @@ var routes = []Route{
 	getRoute(PathStatus, ForReaders, passable((*Server).status), "status", "takeover", "handback", "handover", "elect", "drain"),
 	getRoute(PathSnapshot, ForReaders, byActive((*Server).snapshot),
 		"snapshot", "explain", "whatif", "can-stop", "restart-order", "elect", "drain", "balance", "empty-broker", "replication-factor",
-		"repair", "reassign", "job undo", "partitions", "topics"),
+		"repair", "reassign", "job undo", "partitions", "topics", "restart"),
 	getRoute(PathProblems, ForReaders, passable(query((*Server).problems)), "status", "partitions", "explain"),
 	getRoute(PathLosses, ForReaders, query((*Server).losses), "confirm-loss"),
+	getRoute(PathRestart, ForReaders, query((*Server).restart), "restart"),
 	getRoute(PathBrokers, ForReaders, byActive(query((*Server).brokers))),
 	getRoute(PathLoad, ForReaders, byActive(query((*Server).load)), "load"),
 	getRoute(PathTopics, ForReaders, byActive(query((*Server).topics))),
@@ -79,9 +80,10 @@ var routes = []Route{
 	postRoute(PathElect, maxCommand, command("elect", (*Server).elect), "elect"),
 	postRoute(PathMeasureMany, maxList, bulk("measure", measureMany), "elect"),
 	postRoute(PathElectMany, maxList, bulk("elect", electMany), "elect"),
-	postRoute(PathElectPreferred, maxList, bulk("elect", electPreferred), "elect"),
+	postRoute(PathElectPreferred, maxList, bulk("elect", electPreferred), "elect", "restart"),
 	postRoute(PathConfirmLoss, maxList, command("confirm-loss", (*Server).confirmLoss), "confirm-loss"),
-	postRoute(PathDrain, maxCommand, command("drain", (*Server).drain), "drain", "undrain"),
+	postRoute(PathDrain, maxCommand, command("drain", (*Server).drain), "drain", "undrain", "restart"),
+	postRoute(PathRestart, maxRestart, (*Server).saveRestart, "restart"),
 	postRoute(PathForget, maxList, command("forget-broker", (*Server).forgetBroker), "forget-broker"),
 	postRoute(PathUnknownLogs, maxCommand, command("unknown-logs", (*Server).resolveLogs), "adopt-logs", "discard-logs"),
 	postRoute(PathJob, MaxBody, command("job", (*Server).startJob), "balance", "empty-broker", "replication-factor", "reassign",
@@ -99,6 +101,7 @@ var routes = []Route{
 // Limits for the body of a request, in bytes.
 const (
 	maxCommand = 64 << 10
+	maxRestart = 256 << 10
 	maxList    = 8 << 20 // for a command that names many partitions, and for its result
 	// MaxBody is the largest limit. It has room for the most steps of a job, with the longest names of topics.
 	MaxBody = 48 << 20

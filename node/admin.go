@@ -9,6 +9,7 @@ import (
 	"baton/explain/problems"
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
+	"baton/internal/model/restart"
 	"baton/internal/model/unknown"
 	"baton/journal/entry"
 	"baton/snapshot"
@@ -131,6 +132,14 @@ func (n *Node) Reload(_ context.Context, req admin.Request) (applied, needsResta
 // Drain moves the leaders away from brokers and keeps them away, or ends that.
 func (n *Node) Drain(ctx context.Context, d admin.Drain, req admin.Request) error {
 	return n.commands.Drain(ctx, d, req)
+}
+
+// Restart returns the record of the last rolling restart.
+func (n *Node) Restart(ctx context.Context) (restart.Record, error) { return n.commands.Restart(ctx) }
+
+// SaveRestart replaces that record, unless another process has written it meanwhile.
+func (n *Node) SaveRestart(ctx context.Context, r restart.Record) error {
+	return n.commands.SaveRestart(ctx, r)
 }
 
 // ForgetPlan returns what ForgetBroker would do now.

@@ -52,6 +52,25 @@ type Reason struct {
 	words words
 }
 
+// WithFlag returns the reason with the flag that accepts it.
+func (r Reason) WithFlag() string {
+	if r.Accept == "" {
+		return r.String()
+	}
+	return fmt.Sprintf("%s; to accept this: %s", r, r.Accept)
+}
+
+// WhyNot returns the first reason and the number of the others, "" if there is none.
+func (v *Verdict) WhyNot() string {
+	switch len(v.Reasons) {
+	case 0:
+		return ""
+	case 1:
+		return v.Reasons[0].WithFlag()
+	}
+	return v.Reasons[0].WithFlag() + ", and " + phrase.Count(len(v.Reasons)-1, "other reason")
+}
+
 const maxExamples = 5
 
 func (r *Reason) add(id partition.ID) {

@@ -34,6 +34,7 @@ const (
 	pathRestored     = "/baton/restored"
 	pathLastRestore  = "/baton/last-restore"
 	pathHosts        = "/baton/hosts"
+	pathRestart      = "/baton/restart"
 	pathLogStarts    = "/baton/log-starts"
 	pathQuestions    = "/baton/questions"
 	pathWitnesses    = "/baton/witnesses"
@@ -118,6 +119,9 @@ var ownZnodes = []OwnZnode{
 	{Path: pathHosts, check: checkBy(decodeRecord[map[int32]Host]),
 		Content: "the last host and rack of each broker",
 		Effect:  "the hosts of offline brokers are forgotten when Baton restarts"},
+	{Path: pathRestart, check: checkBy(decodeRestart),
+		Content: "how far the last rolling restart has come, without its command",
+		Effect:  "`restart` fails"},
 	{Path: pathLogStarts, check: checkBy(decodeRecord[[]LogStart]),
 		Content: "up to 2,000 followers whose logs begin later than their leaders' because of retention",
 		Effect:  "after a failover, such a follower has a possible gap if the retention was raised"},

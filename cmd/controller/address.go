@@ -48,6 +48,10 @@ func worksOnZooKeeper(cmd *cobra.Command) bool {
 	return f != nil && f.Annotations[alwaysNeeded] != nil
 }
 
+func changesFromAddress(cmd *cobra.Command) bool {
+	return worksOnZooKeeper(cmd) || cmd.Name() == "restart"
+}
+
 // asksBaton reports whether the answer comes from a running Baton, and not from a snapshot in this process. file is that of --snapshot.
 func (a *app) asksBaton(file string) bool { return file == "" && a.cluster == nil }
 
@@ -69,7 +73,7 @@ func (a *app) chooseSource(cmd *cobra.Command) error {
 		return admin.Usage("--command-config needs %s", anAddress)
 	case !use:
 		return nil
-	case cmd.Flags().Lookup("yes") != nil && a.flags.yes && !a.variables["yes"] && !worksOnZooKeeper(cmd):
+	case cmd.Flags().Lookup("yes") != nil && a.flags.yes && !a.variables["yes"] && !changesFromAddress(cmd):
 		return admin.Usage("--yes needs a running Baton; from an address, use --dry-run, or -o kafka for kafka-reassign-partitions")
 	}
 	if !cmd.Flags().Changed("timeout") { // a Baton has the topics in memory, and this command has to read them
@@ -170,8 +174,11 @@ func (a *app) hasAddress(cmd *cobra.Command) (bool, error) {
 		return false, nil
 	case a.flags.zooKeeper+a.flags.bootstrap != "" && (a.entry != nil || !a.hasOwnCluster(cmd)):
 		return true, nil
-	case a.flags.zooKeeper != "" && worksOnZooKeeper(cmd): // a variable for looking at a cluster must not redirect a change
+	case a.flags.zooKeeper != "" && changesFromAddress(cmd): // a variable for looking at a cluster must not redirect a change
 		a.warning("", "$"+variable(zooKeeperFlag)+" is ignored, because the settings name a ZooKeeper; --zookeeper overrides them")
+		if !worksOnZooKeeper(cmd) && len(a.sockets()) > 0 {
+			return false, nil
+		}
 	case a.flags.zooKeeper != "" && (a.flags.config == "" || a.variables["config"]):
 		return true, nil
 	case (a.flags.config == "" || a.flags.config == a.packaged.config) && len(a.sockets()) > 0 && !ignoresNode(cmd):

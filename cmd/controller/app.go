@@ -138,8 +138,9 @@ func (a *app) root() *cobra.Command {
 	}{
 		{"look", "Look, and change nothing:", []*cobra.Command{a.statusCommand(), a.topicsCommand(), a.partitionsCommand(), a.explainCommand(),
 			a.whyCommand(), a.historyCommand(), a.whatifCommand(), a.snapshotCommand()}},
-		{"maintain", "Maintain brokers and partitions:", []*cobra.Command{a.canStopCommand(), a.restartOrderCommand(), a.drainCommand(), a.undrainCommand(),
-			a.forgetBrokerCommand(), a.electCommand(), a.confirmLossCommand(), a.adoptLogsCommand(), a.discardLogsCommand()}},
+		{"maintain", "Maintain brokers and partitions:", []*cobra.Command{a.canStopCommand(), a.restartCommand(), a.restartOrderCommand(),
+			a.drainCommand(), a.undrainCommand(), a.forgetBrokerCommand(), a.electCommand(), a.confirmLossCommand(),
+			a.adoptLogsCommand(), a.discardLogsCommand()}},
 		{"place", "Show the load, and move replicas:", []*cobra.Command{a.loadCommand(), a.balanceCommand(), a.emptyBrokerCommand(),
 			a.repairCommand(), a.replicationFactorCommand(), a.reassignCommand(), a.jobCommand()}},
 		{"role", "Move the controller role:", []*cobra.Command{a.checkCommand(), a.compareCommand(), a.takeoverCommand(), a.handbackCommand(), a.handoverCommand(), a.finishRollbackCommand()}},

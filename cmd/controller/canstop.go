@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
 	"baton/internal/base/sleep"
 	"baton/snapshot"
 	"baton/whatif"
@@ -77,15 +76,24 @@ func (a *app) canStopCommand() *cobra.Command {
 		},
 	}
 	c.Flags().DurationVar(&wait, "wait", 0, "wait up to this `duration` until the brokers can be stopped, for example 20m")
-	c.Flags().BoolVar(&accept.SingleReplica, "accept-single-replica", false, "accept that partitions whose only replica is on this broker go offline")
-	c.Flags().StringArrayVar(&accept.Offline, "accept-offline", nil, "accept that partitions of this `topic` go offline or reject acks=all; repeatable")
-	c.Flags().StringArrayVar(&accept.Delay, "accept-delay", nil, "accept that the reassignment or deletion of this `topic` waits for the broker; repeatable")
-	c.Flags().StringArrayVar(&accept.PossibleLoss, "accept-possible-loss", nil,
-		"accept that this `topic` loses old records that may have been deleted on purpose; repeatable")
-	c.Flags().Int32SliceVar(&accept.OfflineBrokers, "accept-offline-broker", nil, "accept that this other `broker` is offline meanwhile; repeatable")
+	acceptFlags(c, &accept)
 	a.snapshotFlag(c, &file)
 	a.clientFlags(c, snapshotTimeout)
 	return c
+}
+
+func acceptFlags(c *cobra.Command, accept *whatif.Accept) {
+	f := c.Flags()
+	f.BoolVar(&accept.SingleReplica, "accept-single-replica", false,
+		"accept that partitions whose only replica is on this broker go offline")
+	f.StringArrayVar(&accept.Offline, "accept-offline", nil,
+		"accept that partitions of this `topic` go offline or reject acks=all; repeatable")
+	f.StringArrayVar(&accept.Delay, "accept-delay", nil,
+		"accept that the reassignment or deletion of this `topic` waits for the broker; repeatable")
+	f.StringArrayVar(&accept.PossibleLoss, "accept-possible-loss", nil,
+		"accept that this `topic` loses old records that may have been deleted on purpose; repeatable")
+	f.Int32SliceVar(&accept.OfflineBrokers, "accept-offline-broker", nil,
+		"accept that this other `broker` is offline meanwhile; repeatable")
 }
 
 // brokerIDs reads an argument with broker ids, separated by commas.
@@ -116,6 +124,14 @@ func (a *app) canStopNow(ctx context.Context, file string, ids []int32, accept w
 
 func canStop(d *snapshot.Document, ids []int32, accept whatif.Accept) (*whatif.Verdict, error) {
 	v, err := whatif.CanStopTogether(d, ids, accept)
+	if err != nil {
+		return nil, unknownAccepted(err, accept)
+	}
+	return v, nil
+}
+
+// unknownAccepted makes a usage error of an unknown topic or broker.
+func unknownAccepted(err error, accept whatif.Accept) error {
 	if noTopic := (*whatif.UnknownTopicError)(nil); errors.As(err, &noTopic) {
 		flag := whatif.AcceptPossibleLoss
 		if slices.Contains(accept.Offline, noTopic.Topic) {
@@ -123,12 +139,9 @@ func canStop(d *snapshot.Document, ids []int32, accept whatif.Accept) (*whatif.V
 		} else if slices.Contains(accept.Delay, noTopic.Topic) {
 			flag = whatif.AcceptDelay
 		}
-		return nil, admin.Usage("%s %s: %w", flag, noTopic.Topic, err)
+		return admin.Usage("%s %s: %w", flag, noTopic.Topic, err)
 	}
-	if err != nil {
-		return nil, unknownBroker(err)
-	}
-	return v, nil
+	return unknownBroker(err)
 }
 
 // waitUntilStoppable repeats the check until the answer is yes, or until the time is over. Then it returns the last result.
@@ -140,21 +153,9 @@ func (a *app) waitUntilStoppable(ctx context.Context, wait time.Duration, ids []
 		if v, err = canStop(d, ids, accept); err != nil || v.OK {
 			return "", err
 		}
-		notYet = acceptable(v.Reasons[0])
-		if more := len(v.Reasons) - 1; more > 0 {
-			notYet += fmt.Sprintf(", and %s", phrase.Count(more, "other reason"))
-		}
-		return notYet, nil
+		return v.WhyNot(), nil
 	})
 	return v, err
-}
-
-// acceptable returns a reason with the flag that accepts it.
-func acceptable(r whatif.Reason) string {
-	if r.Accept == "" {
-		return r.String()
-	}
-	return fmt.Sprintf("%s; to accept this: %s", r, r.Accept)
 }
 
 // waitFor repeats a check of the cluster state until it returns nothing to wait for, or until the time is over, and reports what it waits for. It returns

@@ -200,7 +200,7 @@ func (a *app) undrainCommand() *cobra.Command {
 				if wait > 0 {
 					notYet, err := a.waitFor(cmd.Context(), wait, nil, func(d *snapshot.Document) (string, error) {
 						if r := whatif.WhyNotInSync(d, ids, accept); r != nil {
-							return acceptable(*r), nil
+							return r.WithFlag(), nil
 						}
 						return "", nil
 					})

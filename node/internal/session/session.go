@@ -12,6 +12,7 @@ import (
 	"baton/internal/auth/acl"
 	"baton/internal/connect/secure/sasl"
 	"baton/internal/model/job"
+	"baton/internal/model/restart"
 	"baton/internal/report/facts"
 	"baton/partition"
 	"baton/planner"
@@ -82,6 +83,8 @@ type roleSession interface {
 
 // Records is the part of a session for what operators must still know after a restart.
 type Records interface {
+	ReadRestart(ctx context.Context) (restart.Record, error)
+	SaveRestart(ctx context.Context, r restart.Record) error
 	ReadLosses(ctx context.Context) (zkstore.Losses, error)
 	ChangeLosses(ctx context.Context, change func(*zkstore.Losses)) error
 	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)

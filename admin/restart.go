@@ -1,0 +1,69 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"baton/internal/model/restart"
+)
+
+// PathRestart has the record of the last rolling restart. A Baton only stores it, and restarts nothing.
+const PathRestart = "/api/v1/restart"
+
+// restartKeeper is a Node that keeps this record in ZooKeeper, in any role.
+type restartKeeper interface {
+	Restart(context.Context) (restart.Record, error)
+	SaveRestart(context.Context, restart.Record) error
+}
+
+func (s *Server) restart(ctx context.Context, _ *http.Request) (restart.Record, error) {
+	n, err := nodeAs[restartKeeper](s)
+	if err != nil {
+		return restart.Record{}, err
+	}
+	r, err := n.Restart(ctx)
+	r.Brokers = orEmpty(r.Brokers)
+	return r, err
+}
+
+// saveRestart is called every few seconds as a sign of life, so it neither waits for other commands nor logs.
+func (s *Server) saveRestart(w http.ResponseWriter, r *http.Request) {
+	b, err := readBody(r.Body)
+	if err != nil {
+		refuseBody(w, r, err)
+		return
+	}
+	last := Line{Done: true}
+	if err := s.storeRestart(r.Context(), b.Restart); err != nil {
+		last.Error, last.Kind = bodyOf(err).Error, KindOf(err)
+	}
+	newStream(w).write(last)
+}
+
+func (s *Server) storeRestart(ctx context.Context, r *restart.Record) error {
+	n, err := nodeAs[restartKeeper](s)
+	switch {
+	case err != nil:
+		return err
+	case r == nil:
+		return Usage("restart: expected a record as %s returns it", PathRestart)
+	case r.Check() != nil:
+		return Usage("restart: %w", r.Check())
+	}
+	return n.SaveRestart(ctx, *r)
+}
+
+// Restart returns the record of the last rolling restart.
+func (c *Client) Restart(ctx context.Context) (restart.Record, error) {
+	r, err := fetch[restart.Record](ctx, c, PathRestart)
+	if missing, ok := errors.AsType[*statusError](err); ok && missing.code == http.StatusNotFound {
+		err = Refused("the Baton at %s has an older release, which cannot record a rolling restart: upgrade it, or set --zookeeper", c)
+	}
+	return r, err
+}
+
+// SaveRestart replaces that record. It is refused if another process has written it meanwhile.
+func (c *Client) SaveRestart(ctx context.Context, r restart.Record) error {
+	return c.command(ctx, PathRestart, body{Restart: &r}, nil, nil)
+}

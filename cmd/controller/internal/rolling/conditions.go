@@ -1,0 +1,122 @@
+package rolling
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/admin"
+	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
+	"baton/internal/model/restart"
+	"baton/isr"
+	"baton/partition"
+	"baton/snapshot"
+	"baton/whatif"
+)
+
+// Each function whose name begins with why returns what the run still waits for, or "".
+
+// CheckController refuses a cluster whose brokers may have no registration in ZooKeeper.
+func CheckController(d *snapshot.Document) error {
+	if d.Controller.Kind == snapshot.KRaftController || d.BrokersOnly != "" {
+		return admin.Refused("a KRaft controller has the role, so ZooKeeper does not show whether a broker has restarted")
+	}
+	return nil
+}
+
+// drains reports whether the snapshot is from the active Baton, which can then be asked for a drain.
+func drains(d *snapshot.Document) bool { return !d.Controller.Watching }
+
+func whyNotCurrent(d *snapshot.Document) string {
+	switch {
+	case d.Torn:
+		return "brokers are registering or going offline"
+	case d.Controller.Kind == snapshot.NoController:
+		return "no controller is active"
+	}
+	return d.Doubt
+}
+
+func whyNotWorking(d *snapshot.Document, id int32) string {
+	switch b := d.Broker(id); {
+	case b == nil:
+		return fmt.Sprintf("broker %d is offline", id)
+	case !b.State().May(brokerstate.Work):
+		return fmt.Sprintf("broker %d %s", id, b.State().WhyNot(brokerstate.Work))
+	}
+	return ""
+}
+
+// whyNotStop also waits for a broker that is going offline by itself, because its return would look like the work of the command.
+func whyNotStop(d *snapshot.Document, ids []int32, accept whatif.Accept) (string, error) {
+	for _, id := range ids {
+		if b := d.Broker(id); b == nil || b.Leaving || b.Suspected {
+			return whyNotWorking(d, id), nil
+		}
+	}
+	v, err := whatif.CanStopTogether(d, ids, accept)
+	if err != nil || v.OK {
+		return "", err
+	}
+	return v.WhyNot(), nil
+}
+
+// whyOthersFail covers the brokers that share no partition with the step. Their failure may have the same cause as the restart, such as a
+// new release.
+func whyOthersFail(d *snapshot.Document, seen, step []int32, accept whatif.Accept) string {
+	for _, id := range seen {
+		if why := whyNotWorking(d, id); why != "" && !slices.Contains(slices.Concat(step, accept.OfflineBrokers, d.Forgotten), id) {
+			return fmt.Sprintf("%s; to accept this: %s %d", why, whatif.AcceptOfflineBroker, id)
+		}
+	}
+	return ""
+}
+
+// hasStopped reports whether the process that a broker had before its command has ended, or is shutting down.
+func hasStopped(d *snapshot.Document, t restart.Target) bool {
+	b := d.Broker(t.ID)
+	return b == nil || b.Epoch != t.Epoch || b.Leaving || b.Suspected
+}
+
+func whyNotRegistered(d *snapshot.Document, t restart.Target) string {
+	switch b := d.Broker(t.ID); {
+	case !hasStopped(d, t):
+		return fmt.Sprintf("broker %d has not stopped yet", t.ID)
+	case b == nil || b.Epoch == t.Epoch:
+		return fmt.Sprintf("broker %d has not registered again yet", t.ID)
+	}
+	return ""
+}
+
+// whyNotInSync does not trust an ISR from before the restart: the controller may not have removed the broker from it yet.
+func whyNotInSync(d *snapshot.Document, ids []int32, accept whatif.Accept) string {
+	if r := whatif.WhyNotInSync(d, ids, accept); r != nil {
+		return r.WithFlag()
+	}
+	outdated := 0
+	for t, p := range d.AllPartitions() {
+		counts := p.Leader != isr.NoLeader && !t.Marked && t.Held == "" && !slices.Contains(accept.Offline, t.Name)
+		if counts && slices.ContainsFunc(p.Lapsed, func(id int32) bool { return slices.Contains(ids, id) }) {
+			outdated++
+		}
+	}
+	if outdated > 0 {
+		return "the controller has not processed the restart for " + phrase.Many(outdated, "partition")
+	}
+	return ""
+}
+
+// returningLeaders returns the partitions that one of the brokers should lead again.
+func returningLeaders(d *snapshot.Document, ids []int32) (due []partition.ID) {
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return !d.BrokerState(id).May(brokerstate.Lead) })
+	for t, p := range d.AllPartitions() {
+		if len(p.Replicas) == 0 || t.Marked || t.Held != "" || len(p.Adding)+len(p.Removing) > 0 || p.Leader == isr.NoLeader {
+			continue
+		}
+		if first := p.Replicas[0]; first != p.Leader && slices.Contains(ids, first) && slices.Contains(p.ISR, first) &&
+			!partition.Gaps(p.Gaps).Has(first) {
+			due = append(due, partition.ID{Topic: t.Name, Number: p.Number})
+		}
+	}
+	return due
+}

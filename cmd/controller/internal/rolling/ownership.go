@@ -1,0 +1,73 @@
+package rolling
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"time"
+
+	"baton/admin"
+	"baton/internal/base/sleep"
+	"baton/internal/model/restart"
+)
+
+// A process that was killed cannot say so, and the clocks of two operators may differ. So a process writes the record every few seconds,
+// and another one replaces it only after it has watched the record stay the same. A mistake does no harm: see restart.Record.Accepts.
+const (
+	renewEvery = 3 * time.Second
+	endedAfter = 15 * time.Second
+)
+
+// Describe names a run for an operator.
+func Describe(r restart.Record) string {
+	return fmt.Sprintf("the rolling restart that %s began at %s", r.Who, r.Since.UTC().Format("2006-01-02 15:04 UTC"))
+}
+
+// AwaitEnd returns an error if the process of an unfinished run still works.
+func (o *Options) AwaitEnd(ctx context.Context, r restart.Record) error {
+	if r.Stopped {
+		return nil
+	}
+	o.Report(fmt.Sprintf("making sure for %v that the last process has ended", endedAfter))
+	for begun := time.Now(); time.Since(begun) < endedAfter && sleep.For(ctx, lookEvery); {
+		switch now, err := o.Cluster.Record(ctx); {
+		case err != nil:
+			return err
+		case now.Sequence != r.Sequence:
+			return admin.Refused("nothing was changed: %s is still running", Describe(r))
+		}
+	}
+	return ctx.Err()
+}
+
+// claim makes this process the owner of a record, which has the sequence that was last read.
+func (o *Options) claim(ctx context.Context, record restart.Record) (*runner, error) {
+	r := &runner{Options: o, record: record.Clone()}
+	r.record.Owner, r.record.Replaces, r.record.Stopped = rand.Text(), record.Sequence, false
+	if err := r.save(ctx); err != nil {
+		return nil, fmt.Errorf("no broker was restarted: %w", err)
+	}
+	return r, nil
+}
+
+func (r *runner) save(ctx context.Context) error {
+	r.record.Sequence++
+	err := r.Cluster.Save(ctx, r.record.Clone())
+	if err == nil {
+		r.saved = time.Now()
+	}
+	return err
+}
+
+// pause waits, and shows meanwhile that this process works.
+func (r *runner) pause(ctx context.Context, d time.Duration) error {
+	for end := time.Now().Add(d); time.Now().Before(end) && ctx.Err() == nil; sleep.For(ctx, min(lookEvery, time.Until(end))) {
+		if time.Since(r.saved) < renewEvery {
+			continue
+		}
+		if err := r.save(ctx); isFinal(err) {
+			return err
+		}
+	}
+	return context.Cause(ctx)
+}

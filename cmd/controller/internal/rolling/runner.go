@@ -1,0 +1,309 @@
+package rolling
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"baton/admin"
+	"baton/internal/base/phrase"
+	"baton/internal/model/restart"
+	"baton/partition"
+	"baton/snapshot"
+	"baton/whatif"
+)
+
+// Cluster is a running Baton, or the address of a cluster. Each call has a time limit of its own.
+type Cluster interface {
+	// Look may leave out the partitions that cannot change when some brokers stop.
+	Look(ctx context.Context, stopping []int32) (*snapshot.Document, error)
+	Record(context.Context) (restart.Record, error)
+	// Save returns an error of admin.KindRefused if another process has replaced this one.
+	Save(context.Context, restart.Record) error
+	Drain(ctx context.Context, ids []int32, drained bool) error
+	ElectPreferred(context.Context, []partition.ID) error
+}
+
+// Options are what a run needs.
+type Options struct {
+	Cluster  Cluster
+	Command  Command
+	Accept   whatif.Accept
+	Wait     time.Duration // the limit of each wait
+	StopWait time.Duration // how long a broker may go on running after its command has ended
+	// Execute runs a command to its end. It is never cancelled, because it may be between the stop and the start of a broker.
+	Execute func(line string) error
+	Report  func(text string)
+}
+
+const (
+	// lookEvery is the least pause between two looks. In a large cluster, it is four times as long as the look.
+	lookEvery = time.Second
+	// A wait is reported when its reason changes, but not more often than reportEvery, and in any case after remindEvery.
+	reportEvery, remindEvery = 5 * time.Second, time.Minute
+	// leadersWait limits the wait for leaders of which none returns. That is no danger, so the run then continues.
+	leadersWait = time.Minute
+	// cleanUpWait limits what is undone after a failure.
+	cleanUpWait = 40 * time.Second
+)
+
+type runner struct {
+	*Options
+	plan   *Plan
+	record restart.Record
+	saved  time.Time
+	last   *snapshot.Document // the last look that was current
+	seen   []int32            // the brokers that have been registered during this run
+	prefix string             // of the reports about this step
+}
+
+// Run restarts the remaining brokers of a record by a plan that was made from d. It returns the record as it is at the end, which has no
+// owner if nothing has begun.
+func (o *Options) Run(ctx context.Context, record restart.Record, p *Plan, d *snapshot.Document) (restart.Record, error) {
+	r, err := o.claim(ctx, record)
+	if err != nil {
+		return restart.Record{}, err
+	}
+	r.plan, r.seen = p, record.In(restart.Done)
+	r.see(d)
+	err = errors.Join(r.restartAll(ctx), r.stop(ctx))
+	return r.record, err
+}
+
+// Abandon ends a run without its remaining brokers.
+func (o *Options) Abandon(ctx context.Context, record restart.Record) (restart.Record, error) {
+	r, err := o.claim(ctx, record)
+	if err != nil {
+		return record, err
+	}
+	r.undoDrains(ctx)
+	r.record.Move(r.record.Remaining(), restart.Abandoned)
+	r.record.Stopped = true
+	return r.record, r.save(ctx)
+}
+
+func (r *runner) restartAll(ctx context.Context) error {
+	begun, steps := time.Now(), 0
+	for len(r.record.Remaining()) > 0 {
+		noticeLateStops(r.record, r.last)
+		ids, start := nextStep(r.record, r.last), time.Now()
+		r.prefix = fmt.Sprintf("%d of %d  %s  ", len(r.record.In(restart.Done))+len(ids), len(r.record.Brokers), phrase.Brokers(ids))
+		switch err := r.restartStep(ctx, ids); {
+		case errors.Is(err, errOtherStep):
+			continue
+		case err != nil:
+			return err
+		}
+		steps++
+		text := "done after " + phrase.Duration(int64(time.Since(start).Seconds()))
+		if left := len(stepsOf(r.record, r.last)); left > 0 {
+			text += "; about " + phrase.Duration(int64(time.Since(begun).Seconds())*int64(left)/int64(steps)) + " left"
+		}
+		r.Report(r.prefix + text)
+	}
+	return nil
+}
+
+var errOtherStep = admin.Refused("another step comes first")
+
+func (r *runner) restartStep(ctx context.Context, ids []int32) error {
+	running := map[int32]chan error{}
+	if r.record.Target(ids[0]).Phase != restart.Started {
+		var lines []string
+		err := r.await(ctx, ids, func(d *snapshot.Document) (why string, err error) {
+			if why, err = r.prepare(ctx, d, ids); why == "" && err == nil {
+				lines, err = r.markStarted(ctx, d, ids)
+			}
+			return why, err
+		})
+		if err != nil {
+			return err
+		}
+		for i, id := range ids {
+			r.Report(r.prefix + "running: " + lines[i])
+			ended := make(chan error, 1)
+			running[id] = ended
+			go func() { ended <- r.Execute(lines[i]) }()
+		}
+	}
+	if err := r.awaitCommands(ctx, running); err != nil {
+		return err
+	}
+	if err := r.awaitRegistrations(ctx, ids); err != nil {
+		return err
+	}
+	r.Report(r.prefix + "registered again")
+	if err := r.awaitService(ctx, ids); err != nil {
+		return err
+	}
+	r.record.Move(ids, restart.Done) // the next write has it; until then, a resumed run only repeats the waits
+	return nil
+}
+
+// prepare drains brokers once they can be stopped. It returns "" when one and the same look shows both.
+func (r *runner) prepare(ctx context.Context, d *snapshot.Document, ids []int32) (why string, err error) {
+	if noticeLateStops(r.record, d) || !slices.Equal(ids, nextStep(r.record, d)) {
+		return "", errOtherStep
+	}
+	why, err = whyNotStop(d, ids, r.Accept.Known(d))
+	if why = cmp.Or(why, whyOthersFail(d, r.seen, ids, r.Accept)); why != "" || err != nil || !drains(d) {
+		return why, err
+	}
+	if undrained := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(d.Drained, id) }); len(undrained) > 0 {
+		for _, id := range undrained {
+			r.record.Target(id).Drained = true
+		}
+		if err := r.save(ctx); err != nil {
+			return "", err
+		}
+		return "the drain has begun", passing(r.Cluster.Drain(ctx, undrained, true))
+	}
+	drain, err := whatif.Drain(d, ids)
+	if err != nil || drain.Moves == 0 {
+		return "", err
+	}
+	return "the drain still moves " + phrase.Many(drain.Moves, "leader"), nil
+}
+
+// maxMarkTime is how long ZooKeeper may take to record a command. After that, the look that has allowed it is too old.
+const maxMarkTime = 5 * time.Second
+
+// markStarted records the commands before they run, and returns them.
+func (r *runner) markStarted(ctx context.Context, d *snapshot.Document, ids []int32) (lines []string, _ error) {
+	for _, id := range ids {
+		line, err := r.Command.For(d.Broker(id))
+		if err != nil {
+			return nil, err
+		}
+		if planned := r.plan.commandOf(id); planned != "" && planned != line {
+			return nil, admin.Refused("broker %d has another host or rack than in the plan, so its command would be: %s", id, line)
+		}
+		lines = append(lines, line)
+	}
+	before, begun := r.record.Clone(), time.Now()
+	for _, id := range ids {
+		t := r.record.Target(id)
+		t.Phase, t.Epoch = restart.Started, d.Broker(id).Epoch
+	}
+	err := cmp.Or(r.save(ctx), ctx.Err())
+	if err == nil && time.Since(begun) > maxMarkTime {
+		err = errors.New("ZooKeeper is slow")
+	}
+	if err != nil {
+		r.record.Brokers = before.Brokers
+	}
+	return lines, err
+}
+
+// awaitCommands waits for all commands of a step, also if one fails.
+func (r *runner) awaitCommands(ctx context.Context, running map[int32]chan error) error {
+	var failures []error
+	err := r.repeat(ctx, func() (string, error) {
+		for id, ended := range running {
+			if len(ended) == 0 {
+				continue
+			}
+			delete(running, id)
+			if err := <-ended; err != nil {
+				r.record.Target(id).Phase = restart.Failed
+				failures = append(failures, fmt.Errorf("the command for broker %d has failed: %w", id, err))
+			}
+		}
+		if len(running) > 0 {
+			return "the command is still running", nil
+		}
+		return "", nil
+	})
+	return errors.Join(append(failures, err)...)
+}
+
+// awaitRegistrations does not believe the exit code: a command may return before the broker stops, or restart nothing.
+func (r *runner) awaitRegistrations(ctx context.Context, ids []int32) error {
+	begun := time.Now()
+	return r.await(ctx, ids, func(d *snapshot.Document) (why string, _ error) {
+		unmoved := r.record.Where(func(t restart.Target) bool { return t.Phase == restart.Started && !hasStopped(d, t) })
+		if len(unmoved) > 0 && time.Since(begun) >= min(r.StopWait, r.Wait) {
+			r.record.Move(unmoved, restart.Failed)
+			return "", admin.Refused("the command has not stopped %s within %v. If it needs longer, raise --stop-wait",
+				phrase.Brokers(unmoved), min(r.StopWait, r.Wait))
+		}
+		for _, id := range ids {
+			why = cmp.Or(why, whyNotRegistered(d, *r.record.Target(id)))
+		}
+		return why, nil
+	})
+}
+
+// awaitService waits until one look shows brokers in sync and with their leaders, so a broker that crashes meanwhile is not done.
+func (r *runner) awaitService(ctx context.Context, ids []int32) error {
+	var lastCount int
+	var changed time.Time
+	return r.await(ctx, ids, func(d *snapshot.Document) (string, error) {
+		if why := whyNotInSync(d, ids, r.Accept); why != "" {
+			return why, nil
+		}
+		drained := r.record.Where(func(t restart.Target) bool {
+			return t.Drained && (t.Phase == restart.Done || slices.Contains(ids, t.ID))
+		})
+		if len(drained) > 0 && drains(d) {
+			return "in sync, so the drain ends", r.undrain(ctx, drained)
+		}
+		due := returningLeaders(d, ids)
+		if len(due) != lastCount {
+			lastCount, changed = len(due), time.Now()
+		}
+		switch leaders := phrase.Many(len(due), "leader"); {
+		case len(due) == 0:
+		case time.Since(changed) >= leadersWait:
+			r.Report(fmt.Sprintf("%scontinuing without the return of %s: `%s` says why", r.prefix, leaders, phrase.Explain(due[0].String())))
+		default:
+			return "in sync, and getting back " + leaders, passing(r.Cluster.ElectPreferred(ctx, due[:min(len(due), admin.MaxElections)]))
+		}
+		return "", nil
+	})
+}
+
+func (r *runner) undrain(ctx context.Context, ids []int32) error {
+	if err := r.Cluster.Drain(ctx, ids, false); err != nil {
+		return passing(err)
+	}
+	for _, id := range ids {
+		r.record.Target(id).Drained = false
+	}
+	return nil
+}
+
+// stop also runs after an interrupt. It writes first, because a process that was replaced must not undo the drain of its successor.
+func (r *runner) stop(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpWait)
+	defer cancel()
+	err := r.save(ctx)
+	if err == nil {
+		r.undoDrains(ctx)
+		r.record.Stopped = true
+		err = r.save(ctx)
+	}
+	if err != nil && !isFinal(err) {
+		return fmt.Errorf("cannot record the end of this process: %w", err)
+	}
+	return nil
+}
+
+// undoDrains leaves a broker drained that may be about to stop, or has not proved itself since its restart.
+func (r *runner) undoDrains(ctx context.Context) {
+	drained := r.record.Where(func(t restart.Target) bool { return t.Drained })
+	if len(drained) == 0 {
+		return
+	}
+	d, err := r.Cluster.Look(ctx, drained)
+	if err != nil || !drains(d) {
+		return
+	}
+	noticeLateStops(r.record, d)
+	if safe := r.record.Where(func(t restart.Target) bool { return t.Drained && t.Phase != restart.Started }); len(safe) > 0 {
+		_ = r.undrain(ctx, safe) // the record says which brokers stay drained
+	}
+}

@@ -1,0 +1,84 @@
+package rolling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"baton/admin"
+	"baton/snapshot"
+)
+
+// isFinal reports whether an error ends the run. After any other, such as during a failover, the run looks at the cluster again.
+func isFinal(err error) bool {
+	return err != nil && (admin.KindOf(err) == admin.KindRefused || admin.KindOf(err) == admin.KindUsage)
+}
+
+// passing makes sure that an error is not final. A request is also refused if the role has moved since the last look.
+func passing(err error) error {
+	if err == nil {
+		return nil
+	}
+	return errors.New(err.Error())
+}
+
+// repeat calls try until that has nothing to wait for, and reports what it waits for.
+func (r *runner) repeat(ctx context.Context, try func() (why string, _ error)) error {
+	begun := time.Now()
+	var said string
+	var saidAt time.Time
+	for {
+		start := time.Now()
+		why, err := try()
+		switch {
+		case isFinal(err) || why == "" && err == nil:
+			return err
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case err != nil:
+			why = err.Error()
+		}
+		if time.Since(begun) >= r.Wait {
+			return fmt.Errorf("after %v (--wait): %s", r.Wait, why)
+		}
+		if quiet := time.Since(saidAt); quiet >= remindEvery || quiet >= reportEvery && why != said {
+			r.Report(r.prefix + "waiting: " + why)
+			said, saidAt = why, time.Now()
+		}
+		if err := r.pause(ctx, min(max(lookEvery, 4*time.Since(start)), longestPause)); err != nil {
+			return err
+		}
+	}
+}
+
+// longestPause follows a look that has waited for a failover.
+const longestPause = 10 * time.Second
+
+// await is repeat with a new look at the cluster for each try.
+func (r *runner) await(ctx context.Context, ids []int32, try func(*snapshot.Document) (why string, _ error)) error {
+	return r.repeat(ctx, func() (string, error) {
+		d, err := r.Cluster.Look(ctx, ids)
+		if err != nil {
+			return "", passing(err)
+		}
+		if err := CheckController(d); err != nil {
+			return "", err
+		}
+		if why := whyNotCurrent(d); why != "" {
+			return why, nil
+		}
+		r.see(d)
+		return try(d)
+	})
+}
+
+func (r *runner) see(d *snapshot.Document) {
+	r.last = d
+	for _, b := range d.Brokers {
+		if !slices.Contains(r.seen, b.ID) {
+			r.seen = append(r.seen, b.ID)
+		}
+	}
+}

@@ -1,0 +1,260 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"baton/admin"
+	"baton/cmd/controller/internal/rolling"
+	"baton/internal/base/phrase"
+	"baton/internal/model/restart"
+)
+
+// rollingRestart is one call of `restart`.
+type rollingRestart struct {
+	rolling.Options
+	a                            *app
+	cmd                          *cobra.Command
+	named                        []int32
+	byRack, dry, resume, abandon bool
+}
+
+func (a *app) restartCommand() *cobra.Command {
+	r := &rollingRestart{a: a}
+	r.cmd = &cobra.Command{
+		Use: "restart [BROKER[,BROKER...]]", Short: "Restart brokers in turn, with a command of yours", Args: cobra.MaximumNArgs(1),
+		Long: "Restarts all brokers, or the named ones, one at a time. For each, it waits until `controller can-stop` agrees, drains the\n" +
+			"broker, runs --command, and waits until the broker has registered again, is in sync and has its leaders. It waits while\n" +
+			"another broker is offline. Under Kafka's controller or from an address, there is no drain. A broker that is the controller\n" +
+			"comes last.\n" +
+			"The command runs on this host, in /bin/sh, with {id}, {host} and {rack} replaced. It may return before the broker stops.\n" +
+			"ZooKeeper has the progress (/baton/restart), but not the command. After a failure or an interrupt, --resume continues and\n" +
+			"--abandon gives up; another run is refused until then. --timeout applies to each request.\n\n" + exitCodes,
+		Example: "  controller restart --command 'ssh {host} sudo systemctl restart kafka' --dry-run\n" +
+			"  controller restart 3,4 --command 'kubectl delete pod kafka-{id}' --yes\n" +
+			"  controller restart --by-rack --command './upgrade {host}' --zookeeper zk1:2181/kafka\n" +
+			"  controller restart --command './upgrade {host}' --resume",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if err := r.readArguments(args); err != nil {
+				return err
+			}
+			if r.Cluster, err = a.restartCluster(); err != nil {
+				return err
+			}
+			r.Execute, r.Report = a.runInShell, a.progress
+			return r.run(cmd.Context())
+		},
+	}
+	f := r.cmd.Flags()
+	f.StringVar(&r.Command.Template, "command", "", "shell `command` that restarts one broker, with {id}, {host} or {rack}")
+	f.StringVar(&r.Command.Listener, "listener", "", "`name` of the listener whose host is {host}; default: each broker's first")
+	f.BoolVar(&r.byRack, "by-rack", false, "restart the brokers of a rack together, as far as their partitions allow")
+	f.DurationVar(&r.Wait, "wait", 30*time.Minute, "stop if one of the waits takes longer than this `duration`")
+	f.DurationVar(&r.StopWait, "stop-wait", 2*time.Minute, "stop if a broker still runs this `duration` after its command has ended")
+	f.BoolVar(&r.dry, "dry-run", false, "only print the plan")
+	f.BoolVar(&r.resume, "resume", false, "continue the unfinished rolling restart")
+	f.BoolVar(&r.abandon, "abandon", false, "give up the unfinished rolling restart")
+	acceptFlags(r.cmd, &r.Accept)
+	a.addressFlags(r.cmd)
+	a.clientFlags(r.cmd, snapshotTimeout)
+	a.changeFlags(r.cmd)
+	return r.cmd
+}
+
+func (r *rollingRestart) readArguments(args []string) (err error) {
+	switch {
+	case r.resume && r.abandon:
+		return admin.Usage("set either --resume or --abandon")
+	case strings.TrimSpace(r.Command.Template) == "" && !r.abandon:
+		return admin.Usage("missing --command, such as 'ssh {host} sudo systemctl restart kafka'")
+	case r.Wait <= 0 || r.StopWait <= 0:
+		return admin.Usage("--wait %v, --stop-wait %v: expected positive durations", r.Wait, r.StopWait)
+	case len(args) > 0:
+		r.named, err = brokerIDs(args[0])
+	}
+	return err
+}
+
+func (r *rollingRestart) run(ctx context.Context) error {
+	record, err := r.lastRecord(ctx)
+	if err != nil {
+		return err
+	}
+	if r.abandon {
+		return r.giveUp(ctx, record)
+	}
+	d, err := r.a.readZnodes(ctx, "", nil)
+	if err != nil {
+		return err
+	}
+	if err := rolling.CheckController(d); err != nil {
+		return err
+	}
+	if !r.resume {
+		atOnce := 1
+		if r.byRack {
+			atOnce = 0
+		}
+		record = restart.Record{Sequence: record.Sequence, Who: r.a.who(), Since: time.Now().UTC()}
+		if record.Brokers, err = rolling.Targets(d, r.named, atOnce); err != nil {
+			return err
+		}
+	}
+	plan, err := r.Plan(record, d)
+	switch {
+	case err != nil:
+		return unknownAccepted(err, r.Accept)
+	case r.dry:
+		return r.a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, restartPlanText(plan)) })
+	}
+	if err := r.a.confirm(restartPlanText(plan)); err != nil {
+		return err
+	}
+	ctx, stop := r.a.untilInterrupted(ctx)
+	defer stop()
+	begun := time.Now()
+	record, err = r.Run(ctx, record, plan, d)
+	return r.finish(record, begun, err)
+}
+
+// lastRecord returns an error unless the last run is in the state that the flags assume.
+func (r *rollingRestart) lastRecord(ctx context.Context) (restart.Record, error) {
+	last, err := r.Cluster.Record(ctx)
+	continues, remaining := r.resume || r.abandon, last.Remaining()
+	isOther := func(id int32) bool { return last.Target(id) == nil }
+	switch {
+	case err != nil || !continues && len(remaining) == 0:
+		return last, err
+	case len(remaining) == 0:
+		return last, admin.Refused("nothing was changed: no rolling restart is unfinished")
+	case !continues:
+		return last, admin.Refused("nothing was changed: %s has not finished %s.\nIf its process has ended, add --resume to continue it, "+
+			"or --abandon to give it up", rolling.Describe(last), brokerList(remaining))
+	case r.named != nil && (len(r.named) != len(last.Brokers) || slices.ContainsFunc(r.named, isOther)):
+		return last, admin.Usage("%s has other brokers: leave out the ids", rolling.Describe(last))
+	case r.dry:
+		return last, nil
+	}
+	return last, r.AwaitEnd(ctx, last)
+}
+
+func (r *rollingRestart) giveUp(ctx context.Context, record restart.Record) (err error) {
+	plan := fmt.Sprintf("Plan: give up %s, which has not finished %s.", printable(rolling.Describe(record)), brokerList(record.Remaining()))
+	if ids := record.In(restart.Started, restart.Failed); len(ids) > 0 {
+		plan += fmt.Sprintf("\n      The command for %s has run. Make sure that no restart is still pending there.", brokerList(ids))
+	}
+	if r.dry {
+		return r.a.print(record, func(w io.Writer) { _, _ = fmt.Fprintln(w, plan) })
+	}
+	if err := r.a.confirm(plan); err != nil {
+		return err
+	}
+	begun := time.Now()
+	if record, err = r.Abandon(ctx, record); err != nil {
+		return err
+	}
+	r.warnOfDrains(record)
+	return r.done("Done: the rolling restart is given up.", begun)
+}
+
+func (r *rollingRestart) finish(record restart.Record, begun time.Time, err error) error {
+	r.warnOfDrains(record)
+	done := len(record.In(restart.Done))
+	switch {
+	case err == nil:
+		return r.done(fmt.Sprintf("Done: restarted %s.", phrase.Count(done, "broker")), begun)
+	case record.Owner == "":
+		return err
+	}
+	r.a.stderrf("%s: %v", r.a.name, err)
+	r.a.showWhole(fmt.Sprintf("The rolling restart has stopped after %d of %s. This continues it:\n  %s", done,
+		phrase.Count(len(record.Brokers), "broker"), r.resumeLine()))
+	if done > 0 {
+		return exitError(admin.KindPartly.ExitCode())
+	}
+	return exitError(admin.KindFailed.ExitCode())
+}
+
+func (r *rollingRestart) done(text string, begun time.Time) error {
+	return r.a.print(outcome{Done: text, TookMS: time.Since(begun).Milliseconds()}, func(w io.Writer) { _, _ = fmt.Fprintln(w, text) })
+}
+
+func (r *rollingRestart) warnOfDrains(record restart.Record) {
+	if ids := record.Where(func(t restart.Target) bool { return t.Drained }); len(ids) > 0 {
+		r.a.warning("", fmt.Sprintf("the drain of %s has not been undone: `controller undrain %s` ends it", brokerList(ids), commaSeparated(ids)))
+	}
+}
+
+// resumeLine repeats the flags of this call. No flag takes a password.
+func (r *rollingRestart) resumeLine() string {
+	words := []string{r.a.name, "restart"}
+	r.cmd.Flags().Visit(func(f *pflag.Flag) {
+		values := []string{f.Value.String()}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		for _, value := range values {
+			switch {
+			case !r.a.isGiven(r.cmd, f.Name) || f.Name == "resume" || f.Value.Type() == "bool" && value == "false":
+			case f.Value.Type() == "bool":
+				words = append(words, "--"+f.Name)
+			default:
+				words = append(words, "--"+f.Name, phrase.Quote(value))
+			}
+		}
+	})
+	return strings.Join(append(words, "--resume"), " ")
+}
+
+func restartPlanText(p *rolling.Plan) string {
+	var b strings.Builder
+	moves := "There is no drain, so leaders move in each broker's controlled shutdown."
+	if p.Drains {
+		moves = "Each is drained first."
+	}
+	fmt.Fprintf(&b, "Plan: restart %s. %s\n", phrase.Count(len(p.Brokers), "broker"), moves)
+	columns(&b, func(line func(...any)) {
+		line("STEP", "BROKER", "COMMAND")
+		for _, row := range p.Brokers {
+			line(row.Step, row.ID, cmp.Or(row.Command, "-"))
+		}
+	})
+	if len(p.Done) > 0 {
+		fmt.Fprintf(&b, "Restarted already: %s.\n", brokerList(p.Done))
+	}
+	for _, note := range p.Notes {
+		fmt.Fprintf(&b, "Note: %s.\n", printable(note))
+	}
+	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// untilInterrupted returns a context that the first signal ends. A second one ends the process.
+func (a *app) untilInterrupted(ctx context.Context) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	outlivesTerminal := signal.Ignored(syscall.SIGHUP) // as with nohup
+	signals, stopSignals := a.signals()
+	go func() {
+		defer stopSignals()
+		for ctx.Err() == nil {
+			select {
+			case s := <-signals:
+				if s != syscall.SIGUSR1 && (s != syscall.SIGHUP || !outlivesTerminal) {
+					cancel(errors.New("interrupted; a command that is running is not ended"))
+				}
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}

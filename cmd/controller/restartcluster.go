@@ -1,0 +1,139 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+
+	"baton/admin"
+	"baton/cmd/controller/internal/address"
+	"baton/cmd/controller/internal/rolling"
+	"baton/internal/model/restart"
+	"baton/partition"
+	"baton/snapshot"
+	"baton/zkstore"
+)
+
+// restartCluster returns how `restart` reaches the cluster.
+func (a *app) restartCluster() (rolling.Cluster, error) {
+	if a.cluster != nil {
+		return &restartFromAddress{a: a}, nil
+	}
+	cl, err := a.client() // only once: another Baton on this host may belong to another cluster
+	req := a.request()
+	req.Why = cmp.Or(req.Why, "rolling restart")
+	return restartByBaton{a, cl, req}, err
+}
+
+// runInShell gives a command this process's own standard error and no pipe, so that it can outlive the process.
+func (a *app) runInShell(line string) error {
+	cmd := exec.Command("/bin/sh", "-c", line)
+	cmd.Env = a.environ
+	if f, ok := a.errs.(*os.File); ok {
+		cmd.Stdout, cmd.Stderr = f, f
+	}
+	return cmd.Run()
+}
+
+// restartByBaton implements rolling.Cluster with a running Baton in any role.
+type restartByBaton struct {
+	a   *app
+	cl  *admin.Client
+	req admin.Request
+}
+
+func (b restartByBaton) Look(ctx context.Context, stopping []int32) (*snapshot.Document, error) {
+	return callWithTimeout(ctx, b.a, func(ctx context.Context) (*snapshot.Document, error) { return b.cl.SnapshotFor(ctx, stopping) })
+}
+
+func (b restartByBaton) Record(ctx context.Context) (restart.Record, error) {
+	return callWithTimeout(ctx, b.a, b.cl.Restart)
+}
+
+func (b restartByBaton) Save(ctx context.Context, r restart.Record) error {
+	ctx, cancel := b.a.withTimeout(ctx)
+	defer cancel()
+	return b.cl.SaveRestart(ctx, r)
+}
+
+func (b restartByBaton) Drain(ctx context.Context, ids []int32, drained bool) error {
+	ctx, cancel := b.a.withTimeout(ctx)
+	defer cancel()
+	d := admin.Drain{Brokers: ids}
+	if drained {
+		d.PerSecond = defaultDrainPace
+	}
+	return b.cl.Drain(ctx, d, b.req)
+}
+
+func (b restartByBaton) ElectPreferred(ctx context.Context, ids []partition.ID) error {
+	ctx, cancel := b.a.withTimeout(ctx)
+	defer cancel()
+	_, err := b.cl.ElectPreferred(ctx, questions(ids, ""), b.req) // the next look shows the outcomes
+	return err
+}
+
+// restartFromAddress implements rolling.Cluster with a session of its own.
+type restartFromAddress struct {
+	a        *app
+	prepared *zkstore.Session
+}
+
+func (c *restartFromAddress) Look(ctx context.Context, _ []int32) (*snapshot.Document, error) {
+	l, err := callWithTimeout(ctx, c.a, func(ctx context.Context) (*address.Look, error) { return c.a.cluster.Look(ctx, nil) })
+	if errors.Is(err, address.ErrKRaft) {
+		return &snapshot.Document{Controller: snapshot.Controller{Watching: true, Kind: snapshot.KRaftController}}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return l.Document, nil
+}
+
+func (c *restartFromAddress) inSession(ctx context.Context, do func(context.Context, *zkstore.Session) error) error {
+	ctx, cancel := c.a.withTimeout(ctx)
+	defer cancel()
+	s, err := c.a.cluster.ZooKeeper(ctx)
+	if err != nil {
+		return err
+	}
+	return do(ctx, s.Store)
+}
+
+func (c *restartFromAddress) Record(ctx context.Context) (r restart.Record, _ error) {
+	err := c.inSession(ctx, func(ctx context.Context, s *zkstore.Session) (err error) {
+		r, err = s.ReadRestart(ctx)
+		return err
+	})
+	return r, err
+}
+
+func (c *restartFromAddress) Save(ctx context.Context, r restart.Record) error {
+	return c.inSession(ctx, func(ctx context.Context, s *zkstore.Session) error {
+		if c.prepared != s {
+			if err := s.PrepareRestart(ctx); err != nil {
+				return err
+			}
+			c.prepared = s
+		}
+		err := s.SaveRestart(ctx, r)
+		if errors.Is(err, restart.ErrReplaced) {
+			return admin.Refused("%w", err)
+		}
+		return err
+	})
+}
+
+func (*restartFromAddress) Drain(context.Context, []int32, bool) error {
+	return admin.Refused("a drain needs a running Baton")
+}
+
+// ElectPreferred goes through ZooKeeper, so that it needs no permission at the brokers.
+func (c *restartFromAddress) ElectPreferred(ctx context.Context, ids []partition.ID) error {
+	return c.inSession(ctx, func(ctx context.Context, s *zkstore.Session) error {
+		_, err := s.ElectPreferred(ctx, ids)
+		return err
+	})
+}

@@ -1,0 +1,30 @@
+package operate
+
+import (
+	"context"
+	"errors"
+
+	"baton/admin"
+	"baton/internal/model/restart"
+)
+
+// Restart returns the record of the last rolling restart.
+func (c *Commands) Restart(ctx context.Context) (restart.Record, error) {
+	s, _, err := c.ready(ctx)
+	if err != nil {
+		return restart.Record{}, err
+	}
+	return s.ReadRestart(ctx)
+}
+
+// SaveRestart replaces that record.
+func (c *Commands) SaveRestart(ctx context.Context, r restart.Record) error {
+	s, _, err := c.ready(ctx)
+	if err == nil {
+		err = s.SaveRestart(ctx, r)
+	}
+	if errors.Is(err, restart.ErrReplaced) {
+		return admin.Refused("%w", err)
+	}
+	return err
+}

@@ -1,0 +1,52 @@
+package zkstore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"baton/internal/model/restart"
+)
+
+func decodeRestart(data []byte) (restart.Record, error) {
+	r, err := decodeRecord[restart.Record](data)
+	return r, cmp.Or(err, r.Check())
+}
+
+// ReadRestart reads /baton/restart.
+func (s *Session) ReadRestart(ctx context.Context) (restart.Record, error) {
+	r, _, err := readOwn(ctx, s, pathRestart, decodeRestart)
+	return r, err
+}
+
+// SaveRestart writes /baton/restart, or returns restart.ErrReplaced. It works under any controller, so it has no fence.
+func (s *Session) SaveRestart(ctx context.Context, next restart.Record) error {
+	for {
+		old, n, err := readOwn(ctx, s, pathRestart, decodeRestart)
+		if err != nil {
+			return err
+		}
+		if !old.Accepts(next) {
+			return restart.ErrReplaced
+		}
+		if again, err := s.replace(ctx, pathRestart, n, mustJSON(record[restart.Record]{1, next})); !again {
+			return err
+		}
+	}
+}
+
+// PrepareRestart lets a command without a Baton use SaveRestart. It needs the brokers' login, so that it leaves no open znode among
+// protected ones.
+func (s *Session) PrepareRestart(ctx context.Context) error {
+	switch why, fix, err := s.readProtection(ctx); {
+	case err != nil:
+		return err
+	case why != "":
+		return fmt.Errorf("cannot write %s: %s; %s", pathRestart, why, fix)
+	}
+	s.sameLogin.Store(true)
+	if exists, err := s.conn.Has(ctx, pathBaton); exists || err != nil {
+		return err
+	}
+	return s.ensure(ctx, s.abs(pathBaton))
+}
