@@ -15,7 +15,8 @@ import (
 )
 
 // Access says which clients may send a request over TLS. Over the Unix socket, every request is allowed. Over PLAINTEXT, requests for
-// commanders are allowed from this host only, for root and the user that runs Baton, and all others from everywhere.
+// commanders are allowed from this host only, for root and the user that runs Baton, and all others from everywhere. With
+// Options.Login, readers without a certificate need a password, and PLAINTEXT takes no commands.
 type Access string
 
 // The kinds of access.
@@ -46,14 +47,20 @@ const (
 func (s *Server) authorized(over transport, rt Route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var denied error
-		switch {
-		case lacksTLS(r) && rt.Access != ForEveryone:
+		switch byPassword := s.needsPassword(r, over, rt); {
+		case lacksTLS(r) && (rt.Access != ForEveryone || byPassword):
 			writeError(w, http.StatusBadRequest, Usage("this port of Baton uses TLS (admin.security.protocol=SSL): connect with https"))
 			return
+		case byPassword:
+			if !s.logsIn(w, r) {
+				return
+			}
 		case over == overTLS:
 			denied = s.deniedOverTLS(r, rt.Access)
 		case over == overZooKeeper:
 			denied = s.deniedOverZooKeeper(r, rt)
+		case over == overPlaintext && rt.Access == ForCommanders && s.opts.Login != nil: // a proxy for readers may run as root
+			denied = Refused("with admin.users.file, %s needs the Unix socket (admin.socket), or a certificate of admin.commanders", r.URL.Path)
 		case over == overPlaintext && rt.Access == ForCommanders:
 			if why := cmp.Or(whyNotLocal(r), s.foreign(r)); why != "" {
 				s.log.Warn("rejected admin command", zap.String("from", r.RemoteAddr), zap.String("path", r.URL.Path), zap.String("why", why))
@@ -89,7 +96,7 @@ func (s *Server) mayCommand(r *http.Request) bool {
 	case overSocket:
 		return true
 	case overPlaintext:
-		return whyNotLocal(r) == "" && s.foreign(r) == ""
+		return s.opts.Login == nil && whyNotLocal(r) == "" && s.foreign(r) == ""
 	case overTLS:
 		return s.opts.TLS.Principals().commands(principalOf(r.Context())) && cmp.Or(throughProxy(r), fromWebPage(r)) == ""
 	}
@@ -99,6 +106,10 @@ func (s *Server) mayCommand(r *http.Request) bool {
 // commands reports whether a principal is a commander. A client without a certificate never is.
 func (p Principals) commands(who string) bool {
 	return who != config.Anonymous && slices.Contains(p.Commanders, who)
+}
+
+func (p Principals) reads(who string) bool {
+	return p.commands(who) || slices.Contains(p.Readers, who) || who != config.Anonymous && (len(p.Readers) == 0 || who == p.Own)
 }
 
 // deniedOverZooKeeper returns why a request that a standby has passed on is not accepted, nil if it is. A client that has a certificate
@@ -128,7 +139,7 @@ func (s *Server) deniedOverTLS(r *http.Request, needed Access) error {
 		known     = s.opts.TLS.Principals()
 		anonymous = who == config.Anonymous // no certificate, so never a commander or another Baton
 		commander = known.commands(who)
-		reader    = commander || slices.Contains(known.Readers, who) || !anonymous && (len(known.Readers) == 0 || who == known.Own)
+		reader    = known.reads(who)
 		denied    error
 	)
 	switch {

@@ -145,7 +145,7 @@ func (p *Peer) query(ctx context.Context, uri string) (*http.Response, error) {
 	if err != nil {
 		return nil, Unreachable("this Baton is not the active controller, and cannot connect to the active one: %w", err)
 	}
-	if resp.StatusCode == http.StatusForbidden {
+	if isDenied(resp) {
 		defer closeBody(resp)
 		return nil, fmt.Errorf("the active Baton responded: %w", responseError(resp, p.addr))
 	}

@@ -17,6 +17,8 @@ type PeerAddress struct {
 	Addr     string // host:port; empty if it has none
 	Protocol string // https; empty or http without TLS
 	Host     string // the name of the host on which it runs
+	// LoginFile is admin.login.file of the Baton that connects. With TLS, its certificate counts instead.
+	LoginFile string
 }
 
 // Loopback reports whether only the Baton's own host can connect to the address.
@@ -35,7 +37,11 @@ func (a PeerAddress) Peer(dial func(context.Context, string) (net.Conn, error), 
 	}
 	switch {
 	case a.Protocol == "" || a.Protocol == "http":
-		return NewPeer(a.Addr, dial, timeout), nil
+		p := NewPeer(a.Addr, dial, timeout)
+		if a.LoginFile != "" && handshake == nil { // a forged registration must not draw the password out of a Baton with TLS
+			p.http.Transport = withLogin{p.http.Transport, a.LoginFile}
+		}
+		return p, nil
 	case a.Protocol != "https":
 		return nil, fmt.Errorf("its admin.listener uses the unknown protocol %q", a.Protocol)
 	case handshake == nil:
@@ -57,7 +63,7 @@ func (p *Peer) Ping(ctx context.Context) error {
 	}
 	err = responseError(resp, p.addr)
 	_, foreign := errors.AsType[*statusError](err)
-	if foreign || resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden {
+	if foreign || isDenied(resp) {
 		return err
 	}
 	return nil

@@ -24,6 +24,7 @@ const (
 	PathState    = "/api/v1/state"
 
 	pathMetrics = "/metrics"
+	pathVersion = "/version"
 )
 
 func (s *Server) handler(over transport) http.Handler {

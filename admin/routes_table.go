@@ -39,7 +39,7 @@ var routes = []Route{
 	getRoute("/readyz", ForEveryone, (*Server).readyz),
 	getRoute("/leader", ForEveryone, func(s *Server, w http.ResponseWriter, r *http.Request) { s.roleIs(w, r, RoleActive) }),
 	getRoute("/standby", ForEveryone, func(s *Server, w http.ResponseWriter, r *http.Request) { s.roleIs(w, r, RoleStandby) }),
-	getRoute("/version", ForEveryone, serveVersion),
+	getRoute(pathVersion, ForEveryone, serveVersion),
 
 	getRoute("/{$}", ForReaders, (*Server).page),
 	getRoute(pathMetrics, ForReaders, (*Server).serveMetrics),

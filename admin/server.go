@@ -27,6 +27,7 @@ type Options struct {
 	Gatherer prometheus.Gatherer
 	Log      *zap.Logger
 	Level    zap.AtomicLevel
+	Login    Login // of the Listener; nil: readers need no password
 }
 
 // Server serves the endpoints of one Node.

@@ -42,6 +42,7 @@ func Evaluate(f *Facts) Report {
 		e.listeners()
 		e.addresses()
 		e.peers()
+		e.readerLogin()
 		e.connectionLimits()
 		e.connectionRates()
 		e.authentication()

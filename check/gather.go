@@ -79,7 +79,7 @@ func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *
 		return f
 	}
 	f.Address = p.address(ctx, f.Role.Members, int32(c.NodeID))
-	f.Peers = p.peers(ctx, c, f.Role.Members)
+	f.Peers, f.ReaderLoginErr = p.peers(ctx, c, f.Role.Members), whyNoReaderLogin(c)
 	parallel.For(len(f.Brokers), maxParallel, func(i int) {
 		b := &f.Brokers[i]
 		if p.broker(ctx, b, listener, c); b.hasAuthorizer() && !isKRaft(*b) {

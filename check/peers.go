@@ -32,21 +32,22 @@ func (p Prober) peers(ctx context.Context, c *config.Config, members []zkstore.M
 	parallel.For(len(members), maxParallel, func(i int) {
 		m := members[i]
 		out[i] = Peer{ID: m.ID, Name: m.Name}
-		if err := p.pingPeer(ctx, m, handshake); err != nil {
+		at := admin.PeerAddress{Addr: m.Admin, Protocol: m.AdminProtocol, Host: m.Host, LoginFile: c.AdminLoginFile}
+		if err := p.pingPeer(ctx, at, handshake); err != nil {
 			out[i].Err = err.Error()
 			return
 		}
 		// This host reaches a loopback address, but the Batons on other hosts do not.
 		far := slices.IndexFunc(members, func(o zkstore.Member) bool { return o.Host != m.Host })
-		if far >= 0 && (admin.PeerAddress{Addr: m.Admin}).Loopback() {
+		if far >= 0 && at.Loopback() {
 			out[i].Err = fmt.Sprintf("its admin.listener is %s, which Baton %d on host %s cannot reach", m.Admin, members[far].ID, members[far].Host)
 		}
 	})
 	return out
 }
 
-func (p Prober) pingPeer(ctx context.Context, m zkstore.Member, handshake admin.Secure) error {
-	peer, err := admin.PeerAddress{Addr: m.Admin, Protocol: m.AdminProtocol, Host: m.Host}.Peer(dialTCP, handshake, p.timeout())
+func (p Prober) pingPeer(ctx context.Context, at admin.PeerAddress, handshake admin.Secure) error {
+	peer, err := at.Peer(dialTCP, handshake, p.timeout())
 	if err != nil {
 		return err
 	}

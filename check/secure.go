@@ -250,7 +250,7 @@ func (e *evaluation) certificates() {
 func (e *evaluation) adminListener() {
 	c := e.Config
 	host, _, err := net.SplitHostPort(c.AdminListener)
-	if err != nil || c.AdminProtocol == config.SSL || host == "localhost" {
+	if err != nil || c.AdminProtocol == config.SSL || c.AdminUsersFile != "" || host == "localhost" {
 		return
 	}
 	if ip := net.ParseIP(host); ip == nil || !ip.IsLoopback() {

@@ -99,6 +99,8 @@ type Config struct {
 	AdminProtocol               string        // admin.security.protocol: PLAINTEXT or SSL
 	AdminReaders                []string      // admin.readers: principals, empty: every client with a trusted certificate
 	AdminCommanders             []string      // admin.commanders: principals
+	AdminUsersFile              string        // admin.users.file: path, "" = readers need no password
+	AdminLoginFile              string        // admin.login.file: path
 	AdminSocket                 string        // path, "" = off
 	LogLevel, LogFormat         string        // debug|info|warn|error, console|json
 	StateChangeLog              string        // path, "" = off

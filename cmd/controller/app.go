@@ -55,11 +55,11 @@ type app struct {
 }
 
 type flags struct {
-	config, output, socket, reason string
-	set                            []string
-	timeout, interval              time.Duration
-	yes, watch                     bool
-	address, cert, key, ca         string // see remoteFlags
+	config, output, socket, reason    string
+	set                               []string
+	timeout, interval                 time.Duration
+	yes, watch                        bool
+	address, cert, key, ca, loginFile string // see remoteFlags
 
 	zooKeeper, bootstrap, commandConfig string // see addressFlags
 	cluster                             string

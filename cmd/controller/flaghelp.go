@@ -17,7 +17,7 @@ const helpWidth = 120
 
 // connectionFlags say where the cluster is, and how to log in. The help has them in this order.
 var connectionFlags = []string{clusterFlag, bootstrapFlag, zooKeeperFlag, commandConfigFlag, "admin.config", "socket", "address", "cert",
-	"key", "ca", "config", "set"}
+	"key", "ca", "login-file", "config", "set"}
 
 func init() { cobra.AddTemplateFunc("flagSections", flagSections) }
 

@@ -25,6 +25,7 @@ func (a *app) remoteFlags(c *cobra.Command) {
 	f.StringVar(&a.flags.cert, "cert", "", "PEM `file` with the client certificate for --address")
 	f.StringVar(&a.flags.key, "key", "", "PEM `file` with the private key of --cert; default: the same file")
 	f.StringVar(&a.flags.ca, "ca", "", "PEM `file` with the CA of the Baton at --address; default: the CAs that this host trusts")
+	f.StringVar(&a.flags.loginFile, "login-file", "", "`file` with one line USER:PASSWORD, to read from --address without a certificate")
 }
 
 // isRemote reports whether to connect to --address. A flag takes precedence over the variable of the other one.
@@ -32,7 +33,7 @@ func (a *app) isRemote() (bool, error) {
 	f := a.flags
 	switch {
 	case f.address == "":
-		for name, value := range map[string]string{"cert": f.cert, "key": f.key, "ca": f.ca} {
+		for name, value := range map[string]string{"cert": f.cert, "key": f.key, "ca": f.ca, "login-file": f.loginFile} {
 			if value != "" && !a.variables[name] {
 				return false, admin.Usage("--%s needs --address", name)
 			}
@@ -47,6 +48,16 @@ func (a *app) isRemote() (bool, error) {
 }
 
 func (a *app) remoteClient() (*admin.Client, error) {
+	cl, err := a.clientOfAddress()
+	if err == nil && a.flags.loginFile != "" {
+		if err := cl.LogIn(a.flags.loginFile); err != nil {
+			return nil, admin.Usage("--login-file: %w", err)
+		}
+	}
+	return cl, err
+}
+
+func (a *app) clientOfAddress() (*admin.Client, error) {
 	if strings.HasPrefix(a.flags.address, "http://") {
 		return admin.NewRemoteClient(a.flags.address, nil)
 	}
@@ -74,7 +85,7 @@ func connectAdmin(l *secure.Listeners) admin.Secure {
 // clientTLS returns the certificates for --address.
 func (a *app) clientTLS() (config.TLS, error) {
 	f := a.flags
-	if f.cert == "" && f.key == "" && f.ca == "" {
+	if f.cert+f.key+f.ca == "" && (f.loginFile == "" || f.config != "" && !a.variables["config"]) {
 		if f.config == "" {
 			return config.TLS{}, admin.Usage("--address %s needs a client certificate: set --config FILE with ssl.* settings, or --cert, --key and --ca", f.address)
 		}

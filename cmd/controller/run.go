@@ -19,6 +19,7 @@ import (
 
 	"baton/admin"
 	"baton/config"
+	"baton/internal/auth/readers"
 	"baton/internal/base/boot"
 	"baton/internal/base/gcpace"
 	"baton/internal/base/phrase"
@@ -110,12 +111,19 @@ func (a *app) run(ctx context.Context, forget string) error {
 	if err != nil {
 		return err
 	}
+	served := admin.Options{Listener: cfg.AdminListener, Socket: cfg.AdminSocket, TLS: tls.server(), Gatherer: reg, Log: log.Named("admin"),
+		Level: level}
+	if cfg.AdminUsersFile != "" {
+		if served.Login, err = readers.Open(cfg.AdminUsersFile, served.Log); err != nil {
+			return fmt.Errorf("admin.users.file: %w", err)
+		}
+	}
 	n, err := a.newNode(parts{config: cfg, load: tls.following(a.load), log: log, level: level, metrics: set, states: states, journal: newJournal(cfg, log, set),
 		forget: forget, serving: func() { notifySystemd(log, systemd.SdNotifyReady) }})
 	if err != nil {
 		return err
 	}
-	srv := admin.NewServer(n, admin.Options{Listener: cfg.AdminListener, Socket: cfg.AdminSocket, TLS: tls.server(), Gatherer: reg, Log: log.Named("admin"), Level: level})
+	srv := admin.NewServer(n, served)
 	if err := boot.Await(ctx, boot.NoAddress, func(err error) { log.Error("waiting for an address of this host", zap.Error(err)) }, srv.Listen); err != nil {
 		return err
 	}

@@ -39,7 +39,8 @@ func published(addr string, hosts []string) string {
 
 // Peer returns a client for the admin endpoints of another Baton, or why it cannot be reached.
 func (bs *Batons) Peer(m zkstore.Member) (*admin.Peer, error) {
-	return admin.PeerAddress{Addr: m.Admin, Protocol: m.AdminProtocol, Host: m.Host}.Peer(bs.env.Network.Dial, bs.peerTLS, peerTimeout)
+	at := admin.PeerAddress{Addr: m.Admin, Protocol: m.AdminProtocol, Host: m.Host, LoginFile: bs.env.Config().AdminLoginFile}
+	return at.Peer(bs.env.Network.Dial, bs.peerTLS, peerTimeout)
 }
 
 // Location is the host of a Baton, with the option of the commands that connects to it from other hosts.

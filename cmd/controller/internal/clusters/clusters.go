@@ -29,10 +29,10 @@ var (
 	// Locations are the keys that say where a cluster is. Each cluster has at least one.
 	Locations = []string{"bootstrap-server", "zookeeper", "address", "socket", "config"}
 	// Keys are all keys.
-	Keys = slices.Concat(Locations, []string{"command-config", "cert", "key", "ca"})
+	Keys = slices.Concat(Locations, []string{"command-config", "cert", "key", "ca", "login-file"})
 
 	lists   = []string{"bootstrap-server", "zookeeper"}
-	paths   = []string{"socket", "config", "command-config", "cert", "key", "ca"}
+	paths   = []string{"socket", "config", "command-config", "cert", "key", "ca", "login-file"}
 	aliases = map[string]string{"bootstrap-servers": "bootstrap-server", "brokers": "bootstrap-server", "zookeeper-connect": "zookeeper"}
 )
 

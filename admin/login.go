@@ -1,0 +1,79 @@
+package admin
+
+import (
+	"errors"
+	"net"
+	"net/http"
+
+	"baton/config"
+	"baton/internal/auth/readers"
+)
+
+// Login checks the passwords of readers. It grants no command.
+type Login interface {
+	// Check returns nil if a client on a host may read.
+	Check(host, user, password string) error
+}
+
+// needsPassword reports whether only a login can allow a request. With a login, admin.listener tells strangers nothing but its health.
+func (s *Server) needsPassword(r *http.Request, over transport, rt Route) bool {
+	isRead := rt.Access == ForReaders || rt.Path == pathVersion
+	switch {
+	case s.opts.Login == nil || !isRead:
+		return false
+	case over == overTLS:
+		who := principalOf(r.Context())
+		return lacksTLS(r) || who == config.Anonymous || !s.opts.TLS.Principals().reads(who)
+	}
+	return over == overPlaintext
+}
+
+// logsIn responds unless a request has the password of a reader.
+func (s *Server) logsIn(w http.ResponseWriter, r *http.Request) bool {
+	err := errors.New("this Baton needs a login (admin.users.file): commands take it from --login-file, and Batons from admin.login.file")
+	if user, password, given := r.BasicAuth(); given {
+		host, _, _ := net.SplitHostPort(r.RemoteAddr)
+		err = s.opts.Login.Check(host, user, password)
+	}
+	switch {
+	case err == nil:
+		return true
+	case errors.Is(err, readers.ErrTooMany):
+		w.Header().Set("Retry-After", "5")
+		writeError(w, http.StatusTooManyRequests, kindf(KindBusy, "%w", err))
+	default:
+		w.Header().Set("WWW-Authenticate", `Basic realm="Baton", charset="UTF-8"`)
+		writeError(w, http.StatusUnauthorized, Refused("%w", err))
+	}
+	return false
+}
+
+// isDenied reports whether another Baton has not let this one read.
+func isDenied(resp *http.Response) bool {
+	return resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden ||
+		resp.StatusCode == http.StatusTooManyRequests
+}
+
+// withLogin reads its file for each request, so that a new password needs no restart.
+type withLogin struct {
+	http.RoundTripper
+	file string
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t withLogin) RoundTrip(r *http.Request) (*http.Response, error) {
+	user, password, err := readers.ReadLogin(t.file)
+	if err != nil {
+		return nil, err
+	}
+	r = r.Clone(r.Context())
+	r.SetBasicAuth(user, password)
+	return t.RoundTripper.RoundTrip(r)
+}
+
+// LogIn sends the login in a file, USER:PASSWORD, with all later requests.
+func (c *Client) LogIn(file string) error {
+	c.http.Transport = withLogin{c.http.Transport, file}
+	_, _, err := readers.ReadLogin(file)
+	return err
+}
