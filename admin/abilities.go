@@ -17,6 +17,8 @@ type CompleteNode interface {
 	LogResolver
 	LossKeeper
 	Relay
+	changeMaker
+	dayKeeper
 	loadMeasurer
 	partCopier
 	partitionLister

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/model/restart"
+	"baton/internal/model/timeline"
 	"baton/journal/entry"
 	"baton/snapshot"
 	"baton/whatif/compare"
@@ -128,4 +130,12 @@ func (f *fakeNode) ConfirmLosses(context.Context, Losses, Request) error { retur
 
 func (f *fakeNode) Compare(_ context.Context, q compare.Query) (compare.Report, error) {
 	return compare.Summarize(nil, q), nil
+}
+
+func (*fakeNode) Restart(context.Context) (restart.Record, error) { return restart.Record{}, nil }
+
+func (*fakeNode) SaveRestart(context.Context, restart.Record) error { return nil }
+
+func (*fakeNode) Timeline(now time.Time, minutes, step int) timeline.Series {
+	return new(timeline.Day).Last(now, minutes, step)
 }

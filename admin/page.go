@@ -20,7 +20,17 @@ var (
 	//go:embed page/page.css
 	pageStyle string
 	//go:embed page/page.js
-	pageCode string
+	pageBase string
+	//go:embed page/topic.js
+	pageTopic string
+	//go:embed page/timeline.js
+	pageTimeline string
+	//go:embed page/preview.js
+	pagePreview string
+	//go:embed page/main.js
+	pageMain string
+
+	pageCode = pageBase + pageTopic + pageTimeline + pagePreview + pageMain
 )
 
 var pageScript = strings.Replace(compact(pageCode), "/* causes */", strings.Join(phrase.Each(pageCauses, func(c causes.Row) string {

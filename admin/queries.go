@@ -204,14 +204,16 @@ func partitionOf(r *http.Request) (partition.ID, error) {
 	return partition.ID{Topic: r.PathValue("topic"), Number: int32(n)}, nil
 }
 
-func limitOf(q url.Values) (int, error) {
-	text := q.Get("limit")
+func limitOf(q url.Values) (int, error) { return numberOf(q, "limit", defaultLimit, 0, maxLimit) }
+
+func numberOf(q url.Values, name string, usual, least, most int) (int, error) {
+	text := q.Get(name)
 	if text == "" {
-		return defaultLimit, nil
+		return usual, nil
 	}
 	n, err := strconv.Atoi(text)
-	if err != nil || n < 0 || n > maxLimit {
-		return 0, Usage("limit=%q: expected a number from 0 to %d", text, maxLimit)
+	if err != nil || n < least || n > most {
+		return 0, Usage("%s=%q: expected a number from %d to %d", name, text, least, most)
 	}
 	return n, nil
 }

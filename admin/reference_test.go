@@ -22,6 +22,7 @@ import (
 	"baton/internal/capacity/usage"
 	"baton/internal/model/job"
 	"baton/internal/model/restart"
+	"baton/internal/model/timeline"
 	"baton/internal/model/unknown"
 	"baton/journal/entry"
 	"baton/snapshot"
@@ -144,6 +145,14 @@ var examples = []example{
 	{route: "POST /api/v1/restart", text: "Stores that record for `baton restart`, with at most 256 KiB. It restarts nothing.",
 		send: `{"restart": {"owner": "K3F7", "sequence": 1, "replaces": 0, "who": "anna", ` +
 			`"brokers": [{"id": 1, "step": 1, "phase": "done"}]}}`},
+	{route: "GET /api/v1/topics/{topic}", text: "A topic's own settings and its partitions, like `baton topics NAME`.",
+		query: "offset: how many partitions to leave out first\nlimit: maximum number of partitions: 100 by default, 1000 at most\n" +
+			shareParameter, send: "/api/v1/topics/orders", body: usage.TopicView{}},
+	{route: "GET /api/v1/timeline", text: "Traffic, the fullest disks, and under-replicated and offline partitions of the last day.",
+		query: "minutes: how far back: 1440 by default and at most\nstep: the minutes of a point: 1 by default\n",
+		send:  "/api/v1/timeline?minutes=60", body: timeline.Series{}},
+	{route: "GET /api/v1/preview/{command}", send: "/api/v1/preview/repair", body: Preview{},
+		text: "What `repair` or `balance` would propose without flags. All clients get the same answer for 5 s to 5 min."},
 	{route: "GET /version", text: "The version.", send: "/version", body: version.Info{}},
 	{route: "GET /livez", text: "Status 200 while the event loop makes progress, otherwise 503.",
 		send: "/livez", media: "text/plain", isProbe: true},

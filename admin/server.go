@@ -16,6 +16,7 @@ import (
 	"baton/explain/problems"
 	"baton/internal/base/cached"
 	"baton/internal/base/version"
+	"baton/internal/capacity/balance"
 	"baton/internal/capacity/usage"
 )
 
@@ -48,6 +49,7 @@ type Server struct {
 	loads                  *cached.Value[usage.Report]
 	topicLists             *cached.Value[usage.TopicList]
 	brokerLists            *cached.Value[Brokers]
+	previews               map[string]*cached.Value[Preview] // by command
 	answers                sharedAnswers
 	stopping               context.Context // cancelled when the server stops
 	stop                   context.CancelFunc
@@ -71,6 +73,8 @@ func NewServer(node Node, opts Options) *Server {
 	}
 	s.reports, s.brokerLists, s.loads = shared(s, s.makeReport), shared(s, s.listBrokers), shared(s, inTurn(s, s.summarizeLoad))
 	s.topicLists = shared(s, inTurn(s, s.listTopics))
+	s.previews = map[string]*cached.Value[Preview]{
+		"repair": s.newPreview(balance.Options{Repair: true}), "balance": s.newPreview(balance.Options{})}
 	if opts.Gatherer != nil {
 		s.metrics = promhttp.HandlerFor(opts.Gatherer, promhttp.HandlerOpts{ErrorLog: zap.NewStdLog(s.log)})
 	}

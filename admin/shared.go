@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"baton/internal/base/cached"
+	"baton/internal/base/sleep"
 	"baton/snapshot"
 )
 
@@ -41,7 +42,26 @@ func inTurn[T any](s *Server, compute func(context.Context) (T, error)) func(con
 			}
 			defer end()
 		}
+		s.awaitCalm(ctx)
 		return compute(ctx)
+	}
+}
+
+// changeMaker is a Node that knows whether it is making a large change, such as the elections after a failure.
+type changeMaker interface {
+	Busy() bool
+}
+
+const (
+	calmEvery = 100 * time.Millisecond
+	// calmWait limits the pauses of one computation, because operators also need the page during a change that does not end.
+	calmWait = 10 * time.Second
+)
+
+// awaitCalm leaves the processor and the event loop to the controller. ctx has to be limited to queryTime.
+func (s *Server) awaitCalm(ctx context.Context) {
+	n, ok := s.node.(changeMaker)
+	for end, _ := ctx.Deadline(); ok && time.Until(end) > queryTime-calmWait && n.Busy() && sleep.For(ctx, calmEvery); {
 	}
 }
 

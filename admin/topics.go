@@ -1,11 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"net/http"
 
 	"baton/internal/capacity/usage"
 	"baton/snapshot"
+	"baton/whatif"
 )
 
 // PathTopics lists topics, with ?search=WORDS, &sort=COLUMN, &reverse=true and &limit=N.
@@ -24,6 +27,24 @@ func (s *Server) topics(ctx context.Context, r *http.Request) (usage.TopicList, 
 	}
 	all, err := awaitShared(ctx, s.topicLists)
 	return all.Select(q), err
+}
+
+// topic lists the partitions of one topic, with ?offset=N and &limit=N.
+func (s *Server) topic(ctx context.Context, r *http.Request) (usage.TopicView, error) {
+	name := r.PathValue("topic")
+	limit, badLimit := limitOf(r.URL.Query())
+	offset, badOffset := numberOf(r.URL.Query(), "offset", 0, 0, math.MaxInt32)
+	if err := cmp.Or(badLimit, badOffset); err != nil {
+		return usage.TopicView{}, err
+	}
+	return sharedAnswer(ctx, s, r, inTurn(s, func(ctx context.Context) (usage.TopicView, error) {
+		return withSnapshot(ctx, s, []string{name}, func(d *snapshot.Document) (usage.TopicView, error) {
+			if d.Topic(name) == nil {
+				return usage.TopicView{}, &whatif.UnknownTopicError{Topic: name}
+			}
+			return *usage.ViewTopic(d, d.Topic(name), offset, limit), nil
+		})
+	}))
 }
 
 // listTopics computes the list that requests share.

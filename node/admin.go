@@ -10,6 +10,7 @@ import (
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
 	"baton/internal/model/restart"
+	"baton/internal/model/timeline"
 	"baton/internal/model/unknown"
 	"baton/journal/entry"
 	"baton/snapshot"
@@ -61,6 +62,14 @@ func (n *Node) SnapshotFor(ctx context.Context, brokers []int32) (*snapshot.Docu
 
 // TakeTurn waits until no other repeated computation has a large copy of the cluster. Call end when this one has finished.
 func (n *Node) TakeTurn(ctx context.Context) (end func(), err error) { return n.view.TakeTurn(ctx) }
+
+// Busy reports whether a large change is under way, such as the elections after a failure.
+func (n *Node) Busy() bool { return n.view.Role.State().Busy() }
+
+// Timeline returns the figures of the last minutes, with a point for each step of some minutes.
+func (n *Node) Timeline(now time.Time, minutes, step int) timeline.Series {
+	return n.day.Last(now, minutes, step)
+}
 
 // MeasureLoad asks the brokers for their sizes now, and waits a limited time for their answers.
 func (n *Node) MeasureLoad(ctx context.Context) { n.view.Load.Measure(ctx) }

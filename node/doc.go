@@ -18,6 +18,7 @@
 //	role        the campaign, which alone changes the role
 //	load        sizes and traffic of the brokers' logs
 //	view        the cluster, in any role
+//	lastday     the timeline of the web page
 //	repair      automatic repair, and the replacement of a job
 //	relay       requests that a standby passes to the active Baton through ZooKeeper
 //	endpoint    the server for brokers and clients

@@ -10,6 +10,7 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/internal/base/boot"
+	"baton/internal/model/timeline"
 	"baton/journal"
 	"baton/metrics"
 	"baton/node/internal/batons"
@@ -37,6 +38,7 @@ type Node struct {
 	comparison *comparison.Comparison
 	campaign   *role.Campaign
 	view       *view.View
+	day        *timeline.Day
 	relay      *relay.Relay
 	server     *server.Server
 	report     *report.Reporter

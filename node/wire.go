@@ -10,6 +10,7 @@ import (
 	"baton/check"
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/model/timeline"
 	"baton/node/internal/access"
 	"baton/node/internal/backups"
 	"baton/node/internal/batons"
@@ -18,6 +19,7 @@ import (
 	"baton/node/internal/endpoint"
 	"baton/node/internal/ensemble"
 	"baton/node/internal/history"
+	"baton/node/internal/lastday"
 	"baton/node/internal/liveness"
 	"baton/node/internal/load"
 	"baton/node/internal/operate"
@@ -110,7 +112,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.terms = &term.Options{Env: env, Alarms: p.alarms, Journal: p.journal, Losses: p.losses, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Liveness: p.liveness, Samples: sample.NewBook(), Disks: p.load, States: o.States, Notes: o.Notes,
 		Stalls:        sample.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial),
-		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged}
+		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged, Day: new(timeline.Day)}
 	p.campaign = role.NewCampaign(role.Options{Env: env, Published: p.role, Alarms: p.alarms, Journal: p.journal, Batons: p.batons,
 		Brokers: p.brokers, Access: p.access, Liveness: p.liveness, Connect: with.connect, Duties: p.sessionDuties(), Memory: p.memory,
 		AwaitResignation: func(ctx context.Context, b cluster.Broker) error {
@@ -124,7 +126,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 func (p *parts) node(o Options) *Node {
 	return &Node{
 		env: p.env, journal: o.Journal, security: p.security, batons: p.batons, history: p.history, comparison: p.comparison,
-		campaign: p.campaign, view: p.view, relay: p.relay, server: p.server, duties: p.processDuties(), serving: o.Serving,
+		campaign: p.campaign, view: p.view, relay: p.relay, server: p.server, day: p.terms.Day, duties: p.processDuties(), serving: o.Serving,
 		report: report.New(report.Options{Env: p.env, Role: p.role, Alarms: p.alarms, Losses: p.losses, Ensemble: p.ensemble, Memory: p.memory,
 			Batons: p.batons, Brokers: p.brokers, Access: p.access, Liveness: p.liveness, View: p.view, Comparison: p.comparison,
 			Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim, Stalls: p.terms.Stalls.Findings}),
@@ -149,6 +151,7 @@ func (p *parts) processDuties() []func(context.Context) {
 		p.history.CopyJournals,
 		p.comparison.Run,
 		p.load.Run,
+		(&lastday.Recorder{Env: p.env, Role: p.role, Batons: p.batons, Load: p.load, View: p.view, Day: p.terms.Day}).Run,
 		p.memory.Store,
 		backups.Copies{Env: p.env, Role: p.role, Busy: func() bool { return p.role.State().Busy() }}.Run,
 	}

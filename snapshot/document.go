@@ -208,6 +208,8 @@ type Topic struct {
 	Recovery *Setting[string] `json:"unclean.recovery.strategy,omitempty"`
 	// Its leader.replication.throttled.replicas and follower.replication.throttled.replicas, by the name of the setting.
 	Throttles map[string]string `json:"throttles,omitempty"`
+	// All its own settings, with long values shortened; only if topics were requested by name, and the settings are readable.
+	Settings map[string]string `json:"settings,omitzero"`
 	// It has remote.storage.enable, so a part of its records is not on the brokers' disks.
 	RemoteStorage bool   `json:"remoteStorage,omitempty"`
 	Held          string `json:"held,omitempty"`     // why no leaders are elected any more

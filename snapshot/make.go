@@ -45,7 +45,8 @@ type Facts struct {
 	BrokerThrottles  map[int32]map[string]string
 	TopicThrottles   map[string]map[string]string
 	RemoteStorage    map[string]bool
-	Assigned         map[string]time.Time // see Topic
+	Assigned         map[string]time.Time         // see Topic
+	Settings         map[string]map[string]string // see Topic
 }
 
 // Config has the relevant settings of a configuration znode. nil: not set.
@@ -130,6 +131,7 @@ func makeOfflineBrokers(mem planner.Memory, withReplicas map[int32]bool, at func
 func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts, at func(planner.Millis) time.Time) Topic {
 	out := Topic{Name: t.Name, Created: t.Created, ZnodeVersion: t.Version, Held: t.Held, Marked: t.Marked, Deleting: t.Deleting,
 		DeletedBy: t.DeletedBy, DeletionWaitsFor: t.DeletionWaitsFor, Unreadable: t.Bad, Throttles: f.TopicThrottles[t.Name],
+		Settings:      f.Settings[t.Name],
 		RemoteStorage: f.RemoteStorage[t.Name], Assigned: f.Assigned[t.Name].UTC(), Partitions: make([]Partition, 0, len(t.Partitions))}
 	if !t.ID.IsZero() {
 		out.ID = t.ID.String()

@@ -18,6 +18,7 @@ type FactsWanted struct {
 	States          []partition.ID // partitions whose state times are read
 	BrokerThrottles bool           // the configurations of the registered brokers are read
 	Assigned        []string       // topics for which the time of the assignment is read
+	AllSettings     bool           // the result has TopicSettings
 }
 
 // Facts are for operators. The controller does not need them.
@@ -31,6 +32,7 @@ type Facts struct {
 	DefaultThrottles map[string]string           // of all brokers, by the name of the setting
 	BrokerThrottles  map[int32]map[string]string // only if they were wanted
 	Assigned         map[string]time.Time        // when the znodes of the wanted topics were last written
+	TopicSettings    []map[string]string         // in the order of FactsWanted; nil for a topic whose settings are unreadable
 }
 
 // DecidingConfig is the part of a configuration that decides about partitions without online in-sync replicas.
@@ -44,7 +46,7 @@ type DecidingConfig struct {
 func (s *Session) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error) {
 	out := Facts{Topics: make([]DecidingConfig, len(want.Topics)), States: make([]time.Time, len(want.States)), Registered: map[int32]time.Time{}}
 	out.TopicCopies = make([]CopySettings, len(want.Topics))
-	defaults, err := s.readConfigFacts(ctx, pathBrokerDefaults)
+	defaults, err := s.readConfigFacts(ctx, pathBrokerDefaults, false)
 	if out.Defaults, out.DefaultThrottles = defaults.deciding, defaults.copies.Throttles; err != nil {
 		return out, fmt.Errorf("reading %s: %w", pathBrokerDefaults, err)
 	}
@@ -63,9 +65,15 @@ func (s *Session) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error
 	}
 	// A quarter of the reads that a load may have in progress, to leave capacity for the controller's own reads.
 	width := max(1, s.cfg.reads()/4)
-	topics, err := parallel.Collect(ctx, width, mapped(want.Topics, topicConfigPath), s.readConfigFacts)
+	topics, err := parallel.Collect(ctx, width, mapped(want.Topics, topicConfigPath),
+		func(ctx context.Context, path string) (configFacts, error) {
+			return s.readConfigFacts(ctx, path, want.AllSettings)
+		})
 	for i, t := range topics {
 		out.Topics[i], out.TopicCopies[i] = t.deciding, t.copies
+		if want.AllSettings {
+			out.TopicSettings = append(out.TopicSettings, t.all)
+		}
 	}
 	if err != nil {
 		return out, fmt.Errorf("reading topics' configurations: %w", err)
@@ -102,12 +110,30 @@ func (s *Session) readMtime(ctx context.Context, path string) (time.Time, error)
 type configFacts struct {
 	deciding DecidingConfig
 	copies   CopySettings
+	all      map[string]string
 }
 
-func (s *Session) readConfigFacts(ctx context.Context, path string) (configFacts, error) {
+func (s *Session) readConfigFacts(ctx context.Context, path string, withAll bool) (configFacts, error) {
 	n, err := client.OrRefused(s.conn.Read(ctx, path))
 	unclean, badUnclean := content(n, decodeUnclean)
 	minISR, badMinISR := decodeMinISR(n.Data)
 	bad := strings.ReplaceAll(errorText(errors.Join(badUnclean, badMinISR)), "\n", "; ")
-	return configFacts{DecidingConfig{unclean, minISR, bad}, decodeCopySettings(n.Data)}, err
+	f := configFacts{deciding: DecidingConfig{unclean, minISR, bad}, copies: decodeCopySettings(n.Data)}
+	if withAll && n.Refused == nil {
+		f.all = decodeAllSettings(n.Data)
+	}
+	return f, err
+}
+
+// decodeAllSettings returns nil for an invalid configuration.
+func decodeAllSettings(data []byte) map[string]string {
+	config, err := decodeConfig(data)
+	d, all := &decoder{config, err}, map[string]string{}
+	for key := range config {
+		all[key], _ = field[string](d, key, kindString) // d has the error
+	}
+	if d.err != nil {
+		return nil
+	}
+	return all
 }

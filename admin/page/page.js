@@ -2,7 +2,7 @@
 
 // Times in milliseconds.
 const POLL = 3000, POLL_SLOW = 60000, POLL_HIDDEN = 30000, LATE = 5000, LOST = 10000, TIMEOUT = 30000, MEASURING = 20000;
-const MAX_EVENTS = 50, MAX_PARTITIONS = 20, MAX_DIFFERENCES = 10, FEW_BROKERS = 24, WIDE_BARS = 5, BUSIEST = 5;
+const MAX_EVENTS = 50, MAX_DIFFERENCES = 10, FEW_BROKERS = 24, WIDE_BARS = 5, BUSIEST = 5;
 const FORECAST_DAYS = 2, COPIES = 3, FEW_TOPICS = 10, MAX_TOPICS = 1000;
 // The causes of the groups control and events. Baton fills them in.
 const GROUP = { /* causes */ };
@@ -17,9 +17,12 @@ function el(selector, ...content) {
   const [tag, ...classes] = selector.split('.'), e = document.createElement(tag);
   if (classes.length) e.className = classes.join(' ');
   if (content[0]?.constructor === Object) for (const [name, value] of Object.entries(content.shift())) e.setAttribute(name, value);
-  e.append(...nodes(content));
+  e.append(...nodes(content).flatMap(withCommands));
   return e;
 }
+
+// Baton's sentences have commands between backticks.
+const withCommands = c => c.split?.(/`(baton [^`]+)`/).map((part, i) => i % 2 ? el('code', part) : part).filter(Boolean) ?? [c];
 
 // patch changes only what differs, so that selected text, the focus and opened details stay.
 function patch(parent, wanted) {
@@ -77,7 +80,8 @@ const named = json =>
   json.replace(/(`|"command": ?"|(?:: |\(|with |see |by )(?=\w+ (?:drain|elect|empty|explain|forget)\b))controller /g, '$1baton ');
 
 async function get(path) {
-  const response = await fetch('api/v1/' + path, { cache: 'no-store', signal: AbortSignal.timeout(path.startsWith('problems') ? LOST : TIMEOUT) });
+  const url = new URL('api/v1/' + path, location.origin + location.pathname); // fetch refuses an address with a password
+  const response = await fetch(url, { cache: 'no-store', signal: AbortSignal.timeout(path.startsWith('problems') ? LOST : TIMEOUT) });
   const body = await response.text().then(text => JSON.parse(named(text))).catch(() => ({ error: 'invalid response, HTTP status ' + response.status }));
   if (!response.ok || body.error) throw Object.assign(new Error(body.error), { status: response.status });
   return body;
@@ -102,7 +106,8 @@ class Source {
   }
 }
 
-const view = { broker: null, measure: 'disks', events: 10, copied: null, sort: 'size', reverse: false, rows: FEW_TOPICS };
+const view = { broker: null, measure: 'disks', events: 10, copied: null, sort: 'size', reverse: false, rows: FEW_TOPICS,
+  topic: null, offset: 0, drawn: null, minutes: 1440, mark: null, preview: '' };
 
 // Questions that cost more in a large cluster are repeated less often, but at once when the cluster changes.
 const thrifty = took => Math.min(Math.max(POLL, 100 * took), 120000);
@@ -118,7 +123,7 @@ function explained() {
 
 async function explain(name) {
   const [, topic, partition] = name.match(/^(.+)-(\d+)$/) ?? [];
-  const whole = () => get(`explain/${encodeURIComponent(name)}?limit=${MAX_PARTITIONS + 1}`);
+  const whole = () => get(`${topicPath(name)}?offset=0&limit=${GRID_ROWS}&${share()}`);
   if (!topic) return whole();
   return get(`explain/${encodeURIComponent(topic)}/${partition}`).catch(error => whole().catch(() => Promise.reject(error))); // a topic's name can end in a number
 }
@@ -163,8 +168,10 @@ const link = name => el('a', { href: '#' + encodeURIComponent(name), 'data-key':
 const batonLabel = b => `Baton ${b.id} (${b.name})`;
 const batonName = b => /^https?:\/\//.test(b.page) && !b.offlineSince ? el('a', { href: b.page }, batonLabel(b)) : el('b', batonLabel(b));
 
-function command(text) {
-  return text && el('div.command', el('code', text), el('button', { 'data-copy': text, 'aria-label': 'copy ' + text }, view.copied === text ? 'copied' : 'copy'));
+function command(text, previews = true) {
+  const [, name] = previews && text?.match(/^baton (repair|balance)$/) || [];
+  return text && el('div.command', el('code', text), el('button', { 'data-copy': text, 'aria-label': 'copy ' + text }, view.copied === text ? 'copied' : 'copy'),
+    name && previewButton(name));
 }
 
 // A command that loses records is folded below the words that say when it is needed. So are the other commands for lost hardware beside it.
@@ -307,16 +314,21 @@ function describeLoad(l) {
   return [el('p', `${rate(l.bytesIn)} in, ${rate(l.leaderBytesIn)} of that as the leader.`), el('ul', l.disks.map(disk))];
 }
 
+const reasonToStay = r => el('p.step', sentence(r.partitions ? `${number(r.partitions)} of its partitions ${r.text}` : r.text),
+  r.first && sentence('first ' + r.first), r.examples && el('span.names', r.examples.map(name => [link(name), ' '])));
+
 function aboutBroker(b, r) {
   if (!b) return el('p.dim', 'Select a broker: where is it, and can it be stopped?');
   const head = [el('p', el('b', `Broker ${b.id}: `), describeBroker(b))];
   if (isDown(b)) return head;
   head.push(describeLoad(loadOf(b)));
-  if (isStale() || Object.values(r.kinds).includes('no-repair')) return [head, el('p.bad', 'Do not stop it now.')];
+  if (isStale() || Object.values(r.kinds).includes('no-repair')) {
+    return [head, el('p.bad', 'Do not stop it now: ', isStale() ? 'this page has no current data.' : 'its partitions would get no other leaders.')];
+  }
   if (failure.error || !failure.value) return [head, el('p.dim', sentence(failure.error?.message) || 'Asking whether it can be stopped…')];
   const [stop, { totals }] = failure.value;
   const results = [[totals.uncleanElections, 'lose records'], [totals.offline, 'go offline'], [totals.underMinIsr, 'reject writes with acks=all'], [totals.leaderMoves, 'get another leader']];
-  return [head, stop.ok ? el('p', el('b', 'It can be stopped.')) : [el('p.bad', el('b', 'Do not stop it now. '), 'This command says why:'), command('baton can-stop ' + b.id)],
+  return [head, stop.ok ? el('p', el('b', 'It can be stopped.')) : [el('p.bad', el('b', 'Do not stop it now.')), stop.reasons.map(reasonToStay)],
     r.job && stop.notes.map(n => !n.partitions && el('p', sentence(n.text))),
     el('p', `If broker ${b.id} failed now: `, results.filter(([n]) => n).map(([n, text]) => `${count(n, 'partition')} would ${text}`).join(', ') || 'no leader would change', '.')];
 }
@@ -391,7 +403,8 @@ function drawBrokers(r) {
     loadAdvice(r), (scale || goals.length > 0) && el('p.dim', scale, goals.length > 0 && ' Lines: each broker after the job.',
       all.some(b => parts(b).some(p => p.more >= 1)) && ' Hatched on top: what 48 hours add.'),
     el('div.racks' + (few ? '.few' : '') + (goals.length ? '.goals' : ''), racks.map(rack)),
-    el('div', { id: 'about' }, aboutBroker(selected(), r)), busiest())]);
+    el('div', { id: 'about' }, aboutBroker(selected(), r)), busiest(),
+    el('div.command', previewButton('repair', 'Preview a repair'), previewButton('balance', 'Preview a balance')))]);
 }
 
 const TOPIC_COLUMNS = { name: 'Topic', size: 'Size', traffic: 'Traffic', partitions: 'Partitions', 'replication-factor': 'Replicas', state: 'State' };
@@ -407,7 +420,7 @@ function drawTopics() {
     const figure = (n, text) => el('td', n < 0 ? '?' : text(n) + (t.unmeasured ? '+' : ''));
     return el('tr', el('td', link(t.name)), figure(t.bytes, bytes), figure(t.bytesIn, rate), el('td', number(t.partitions)),
       el('td', t.replicationFactor, t.maxReplicationFactor > t.replicationFactor && '–' + t.maxReplicationFactor),
-      el('td', el(/^(offline|under|invalid)/.test(t.state) ? 'span.bad' : 'span.dim', t.state, t.affected && ` (${number(t.affected)})`)));
+      el('td', stateText(t.state, t.affected && ` (${number(t.affected)})`)));
   };
   const isOld = batonTime() - Date.parse(l.taken) > LOST, hasMore = l.matching > l.topics.length && view.rows < MAX_TOPICS;
   draw('topic-table', !l.matching ? el('p', l.total ? 'No topic has that in its name.' : 'There are no topics.') : [
@@ -440,9 +453,7 @@ function drawExplanation() {
   if (explanation.error) return draw('explanation', el('p.bad', sentence(explanation.error.message)));
   byId('explanation').classList.toggle('dim', !e);
   if (!e) return; // the last answer stays, in grey, so that what the reader has opened or selected does, too
-  if (Array.isArray(e)) {
-    return draw('explanation', el('ul', e.slice(0, MAX_PARTITIONS).map(p => el('li', link(name(p)), ': ' + p.summary)), e.length > MAX_PARTITIONS && el('li.dim', 'and more: ask for one by its number')));
-  }
+  if (e.partitions) return draw('explanation', el('p', 'Select a partition in the grid of ', el('b', e.summary.name), '.'));
   const state = r => r.state === 'away' ? 'offline' : r.state === 'catching up' && !e.served ? 'not in sync' : r.state;
   draw('explanation', el('article', { 'data-key': name(e) }, el('p', el('b', name(e) + ': '), e.summary + '. ', sentence(e.job)),
     el('ul', e.replicas.map(r => el('li', el('b', `Broker ${r.broker}, ${state(r)}: `), r.text)),
@@ -450,79 +461,12 @@ function drawExplanation() {
     e.actions.map(step)));
 }
 
+const isNews = e => e.kind !== 'rejected' && !e.byClient;
+
 function drawEvents() {
-  const all = events.value?.events.filter(e => e.kind !== 'rejected' && !e.byClient) ?? [], today = new Date(batonTime()).toISOString().slice(0, 10);
+  const all = events.value?.events.filter(isNews) ?? [], today = new Date(batonTime()).toISOString().slice(0, 10);
   const time = t => new Date(t).toISOString().startsWith(today) ? clock(t) : `${day(t)} ${clock(t).slice(0, 5)}`;
   draw('events', all.length > 0 && [title('What happened', el(events.error ? 'span.bad' : 'span.dim', events.error ? 'newer events are missing' : 'UTC')),
     el('ul', all.slice(0, view.events).map(e => el('li', { 'data-key': e.first + e.kind }, el('time', time(e.time)), el('span', e.text)))),
     all.length > view.events && el('div', el('button', { 'data-more': '' }, 'more'))]);
 }
-
-let lastSummary;
-
-function update() {
-  const r = report.value;
-  clusterState = r ? JSON.stringify([r.counts, r.brokers]) : '';
-  const ids = String(r?.brokers.filter(b => !isDown(b)).map(b => b.id));
-  if (ids !== serving.ids || r?.job?.running) Object.assign(serving, { ids, since: Date.now() });
-  [report, explanation, failure, comparison, load, topics].forEach(source => source.poll());
-  drawVerdict(r);
-  if (document.hidden) return;
-  const summary = r && JSON.stringify([r.kinds, r.counts.brokers, r.control?.active]);
-  if (!events.busy) {
-    events.poll(summary !== lastSummary);
-    lastSummary = summary;
-  }
-  if (r) [drawCauses, drawJob, drawWork, drawBrokers, drawBatons].forEach(part => part(r));
-  drawTopics();
-  drawComparison();
-  drawExplanation();
-  drawEvents();
-}
-
-// What the reader does.
-
-document.addEventListener('click', event => {
-  const button = event.target.closest('button'), data = button?.dataset ?? {};
-  if (data.broker) view.broker = Number(data.broker);
-  if (data.measure) view.measure = data.measure;
-  if ('more' in data) view.events = MAX_EVENTS;
-  if (data.sort) Object.assign(view, { sort: data.sort, reverse: data.sort === view.sort && !view.reverse });
-  if (data.rows) view.rows = Number(data.rows);
-  if (data.copy) {
-    getSelection().selectAllChildren(button.previousSibling);
-    if (document.execCommand('copy')) view.copied = data.copy; // navigator.clipboard needs HTTPS
-  }
-  update();
-});
-
-byId('brokers').addEventListener('keydown', event => {
-  const bars = [...document.querySelectorAll('.broker')], at = bars.indexOf(event.target), next = at >= 0 && bars[at + { ArrowLeft: -1, ArrowRight: 1 }[event.key]];
-  if (!next) return;
-  event.preventDefault();
-  next.focus();
-  next.click();
-});
-
-byId('search').addEventListener('input', update);
-
-byId('ask').addEventListener('submit', event => {
-  event.preventDefault();
-  location.hash = encodeURIComponent(byId('name').value.trim());
-});
-
-addEventListener('hashchange', () => {
-  byId('name').value = explained();
-  draw('explanation');
-  byId('ask').scrollIntoView({ block: 'center' });
-  update();
-});
-
-document.addEventListener('visibilitychange', () => {
-  report.poll(!document.hidden);
-  update();
-});
-
-byId('name').value = explained();
-setInterval(update, 1000);
-update();

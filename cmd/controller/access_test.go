@@ -170,6 +170,7 @@ func TestAddressForOtherBatons(t *testing.T) {
 
 // arguments make a command send all of its requests.
 var arguments = map[string]string{
+	"restart":    "restart 2 --yes --command false",
 	"adopt-logs": "adopt-logs --all --yes", "discard-logs": "discard-logs --all --yes",
 	"confirm-loss": "confirm-loss --all --yes", "forget-broker": "forget-broker 1 --yes",
 	"balance": "balance --yes", "empty-broker": "empty-broker 3 --yes", "replication-factor": "replication-factor orders 2 --yes",

@@ -122,6 +122,7 @@ func command(t *testing.T, change func(*app), args ...string) result {
 	t.Helper()
 	var out, errs bytes.Buffer
 	a := &app{in: strings.NewReader(""), out: &out, errs: &errs, environ: []string{"TMPDIR=" + t.TempDir(), "SUDO_USER=ann"}}
+	a.signals = func() (<-chan os.Signal, func()) { return nil, func() {} }
 	if change != nil {
 		change(a)
 	}

@@ -162,7 +162,7 @@ func (a *app) whyNoJob(d *snapshot.Document, f *proposalFlags, needsAnswer bool)
 // printProposal prints the proposal in the format of --output. With a format for programs, the text for readers goes to standard error.
 func (a *app) printProposal(p *balance.Proposal, f *proposalFlags, why string) error {
 	if a.flags.output == kafkaOutput {
-		a.showWhole(strings.Join(slices.Concat(proposalSummary(p), kafkaAdvice(p, f.keepThrottles)), "\n"))
+		a.showWhole(strings.Join(slices.Concat(p.Summary(), kafkaAdvice(p, f.keepThrottles)), "\n"))
 		return p.WriteKafkaFile(a.out)
 	}
 	var end []string
@@ -190,7 +190,7 @@ func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapsho
 	if a.flags.output == "table" {
 		proposalTable(a.textWriter(a.out), p, false)
 	} else {
-		a.stderrf("%s", strings.Join(proposalSummary(p), "\n"))
+		a.stderrf("%s", strings.Join(p.Summary(), "\n"))
 	}
 	var started *job.Head
 	err := a.confirmJob(d, plan)

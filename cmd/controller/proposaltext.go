@@ -20,7 +20,7 @@ const listedSteps = 10
 func proposalTable(w io.Writer, p *balance.Proposal, allSteps bool, end ...string) {
 	loadTable(w, p.Brokers)
 	proposalSteps(w, p.Steps, allSteps)
-	_, _ = fmt.Fprintf(w, "\n%s\n", strings.Join(slices.Concat(proposalSummary(p), end), "\n"))
+	_, _ = fmt.Fprintf(w, "\n%s\n", strings.Join(slices.Concat(p.Summary(), end), "\n"))
 }
 
 // loadTable prints each broker's loads before and after a proposal.
@@ -73,55 +73,6 @@ func proposalSteps(w io.Writer, steps []balance.Step, all bool) {
 		}
 	})
 	andMore(w, len(steps)-len(shown), "--dry-run lists all steps")
-}
-
-// proposalSummary says what a proposal costs, what it improves, and what it does not.
-func proposalSummary(p *balance.Proposal) []string {
-	lines := []string{proposalCost(p)}
-	if p.RackRepairs > 0 {
-		lines = append(lines, phrase.Many(p.RackRepairs, "partition")+" will be spread more evenly over the racks.")
-	}
-	lines = append(lines, "Traffic was observed for "+phrase.Duration(p.ObservedSeconds)+".")
-	for _, u := range p.Unsolved {
-		if !u.Minor {
-			lines = append(lines, "Not solved: "+u.Text)
-		}
-	}
-	lines = append(lines, balance.DescribeSkipped(p.Skipped, "Left out: %s, because %s.")...)
-	for _, note := range p.Notes {
-		lines = append(lines, "Note: "+note)
-	}
-	return phrase.Each(lines, printable)
-}
-
-func proposalCost(p *balance.Proposal) string {
-	switch {
-	case len(p.Steps) == 0 && len(p.Skipped) > 0:
-		return "Nothing can be changed now."
-	case len(p.Steps) == 0:
-		return "There is nothing to change."
-	}
-	text := "The proposal has " + phrase.Many(len(p.Steps), "step") + "."
-	var does []string
-	if p.Copies > 0 {
-		does = append(does, "copies "+phrase.Many(p.Copies, "replica"))
-	}
-	if p.DiskMoves > 0 {
-		does = append(does, "moves "+phrase.Many(p.DiskMoves, "replica")+" between the disks of a broker")
-	}
-	if len(does) > 0 {
-		text += fmt.Sprintf(" It %s: %s, about %s at %s.", strings.Join(does, ", and "), units.Size(p.Bytes),
-			phrase.Duration(max(p.Seconds, 1)), units.Rate(p.Rate))
-	} else {
-		text += " It copies nothing."
-	}
-	if p.Removals > p.Copies {
-		text += fmt.Sprintf(" It deletes %s.", phrase.Many(p.Removals, "replica"))
-	}
-	if p.LeaderChanges > 0 {
-		text += fmt.Sprintf(" It changes %s.", phrase.Many(p.LeaderChanges, "preferred leader"))
-	}
-	return text
 }
 
 // kafkaAdvice says how to carry out a proposal with Kafka's tools.

@@ -65,7 +65,7 @@ func (a *app) repairAgain(ctx context.Context, p *balance.Proposal, seen *snapsh
 		return nil, admin.Refused("nothing was changed: %w", err)
 	}
 	if len(again.Steps) != len(p.Steps) {
-		a.progress("the cluster has changed meanwhile. " + proposalCost(again))
+		a.progress("the cluster has changed meanwhile. " + again.Cost())
 	}
 	again.Notes = p.Notes
 	if *p = *again; len(p.Steps) == 0 {

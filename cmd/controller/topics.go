@@ -25,7 +25,9 @@ func (a *app) topicsCommand() *cobra.Command {
 		Long: "Lists the topics, or those whose names contain each PART, in upper or lower case. SIZE counts one replica of each\n" +
 			"partition, and TRAFFIC is what is written, as the mean of five minutes. FACTOR is the replication factor. STATE is the most\n" +
 			"urgent one, with the number of partitions in it. --sort puts the largest or the most urgent topic first. A table has 50\n" +
-			"topics unless --limit is set; JSON and YAML have all. Changes nothing.\n\n" + exitCodes,
+			"topics unless --limit is set; JSON and YAML have all.\n" +
+			"With the whole name of a topic, it also shows that topic's own settings and its partitions, the unhealthy ones first.\n" +
+			"--limit applies to them, too. Changes nothing.\n\n" + exitCodes,
 		Example: "  controller topics\n  controller topics orders\n  controller topics --sort size --limit 10\n" +
 			"  controller topics --sort replication-factor --reverse\n  controller topics --snapshot cluster.json -o json",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -46,8 +48,12 @@ func (a *app) topicsCommand() *cobra.Command {
 					return err
 				}
 				l := usage.ListTopics(d).Select(q)
-				return a.printTo(w, l, func(w io.Writer) {
+				one := a.viewTopic(ctx, d, file == "", q)
+				return a.printTo(w, topicsOutput{l, one}, func(w io.Writer) {
 					topicsTable(w, &l, q.Search)
+					if one != nil {
+						topicViewTable(w, one)
+					}
 					topicNotes(w, &l, d)
 				})
 			})
@@ -72,7 +78,7 @@ func topicsTable(w io.Writer, l *usage.TopicList, search string) {
 		parts := phrase.Each(strings.Fields(search), func(part string) string { return fmt.Sprintf("%q", part) })
 		_, _ = fmt.Fprintf(w, "No topic has %s in its name.\n", strings.Join(parts, " and "))
 		if first, _, _ := strings.Cut(search, " "); slices.Contains([]string{"list", "ls", "describe"}, first) { // as in other tools
-			_, _ = fmt.Fprintln(w, "`controller topics` lists all topics, and `controller explain TOPIC` describes one.")
+			_, _ = fmt.Fprintln(w, "`controller topics` lists all topics, and `controller topics NAME` describes one.")
 		}
 		return
 	}

@@ -38,3 +38,18 @@ func TestTopics(t *testing.T) {
 	command(t, nil, append([]string{"topics"}, sources(t, rackedCluster(3, 1, 4))[0]...)...).
 		want(t, 0, "orders  ?     ?        2           3       ok", "Sizes and traffic are unknown")
 }
+
+func TestOneTopic(t *testing.T) {
+	t.Parallel()
+	d := rackedCluster(3, 1, 4)
+	orders := &d.Topics[0]
+	orders.Settings = map[string]string{"retention.ms": "60000", "cleanup.policy": "compact"}
+	orders.Partitions[1].ISR, orders.Partitions[1].Sizes = []int32{2, 4}, []int64{2e9, 1e9, 2e9}
+	for _, source := range sources(t, d) {
+		run := func(line string) result { return command(t, nil, append(strings.Fields("topics "+line), source...)...) }
+		run("orders").want(t, 0, "Settings of orders:\n  cleanup.policy=compact\n  retention.ms=60000\n",
+			"1          2       2,3,4     2,4    2.0 GB  under-replicated\n0          3       3,1,4     3,1,4  ?       ok\n")
+		run("orders --limit 1").want(t, 0, "under-replicated\nand 1 more")
+		run("orders -o json").want(t, 0, `"matching": 1`, `"retention.ms": "60000"`, `"outOfSync": 1`)
+	}
+}

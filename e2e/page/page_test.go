@@ -46,7 +46,7 @@ func TestStates(t *testing.T) {
 		s.set(scene.facts, "")
 		b.open(s.url)
 		b.wait(scene.verdict, "16 Nov 02:14") // an event of last week has its date
-		b.wait("Busiest partitions")
+		b.wait("Busiest partitions", "The last day")
 		if scene.facts().Cluster.Controller.Watching {
 			b.wait("1,214 decisions")
 		}
@@ -69,7 +69,7 @@ func TestStates(t *testing.T) {
 	resp, err := http.Get(s.url)
 	must(t, err)
 	defer resp.Body.Close()
-	if size, _ := io.Copy(io.Discard, resp.Body); size > 40_000 {
+	if size, _ := io.Copy(io.Discard, resp.Body); size > 60_000 {
 		t.Errorf("the page has %d bytes", size)
 	}
 }
@@ -105,7 +105,7 @@ func TestChanges(t *testing.T) {
 
 	b.run(`document.querySelector('[data-broker="3"]').dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))`, nil)
 	b.wait("Broker 2: kafka-2.example, rack b, offline for 10 min")
-	for name, want := range map[string]string{"orders": "orders-19: leader", "nothing-1": "Unknown topic nothing"} {
+	for name, want := range map[string]string{"orders": "1 to 50 of 60", "nothing-1": "Unknown topic nothing"} {
 		b.run(fmt.Sprintf("byId('name').value = %q; byId('ask').requestSubmit()", name), nil)
 		b.wait(want)
 	}

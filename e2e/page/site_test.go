@@ -18,6 +18,7 @@ import (
 	"baton/config"
 	"baton/e2e/kafka"
 	"baton/explain"
+	"baton/internal/auth/readers"
 	"baton/journal"
 	"baton/metrics"
 	"baton/node"
@@ -33,6 +34,9 @@ type site struct {
 	batons  []string // URLs of their pages, the active one first
 	stop    []func() // of the Batons
 	server  *zkserver.Server
+
+	settings string // more lines for each Baton
+	login    string // USER:PASSWORD@, if these need it
 }
 
 // newSite starts the processes. A cluster with much to do needs a longer session time-out.
@@ -62,14 +66,19 @@ func (s *site) baton(id int, name, role, mode string) {
 	s.Helper()
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s\ncontroller.mode=%s\nzookeeper.session.timeout.ms=%d\ninstance.name=%s\nlisteners=PLAINTEXT://127.0.0.1:0\n"+
 		"inter.broker.protocol.version=3.9\nauto.leader.rebalance.enable=false\n", id, s.zk.Servers[0], mode, s.zk.SessionTimeout.Milliseconds(), name)
-	cfg, _, err := config.Parse(strings.NewReader(text), "test", nil)
+	cfg, _, err := config.Parse(strings.NewReader(text+s.settings), "test", nil)
 	must(s.TB, err)
 	reg := prometheus.NewRegistry()
 	set, err := metrics.New(reg, nil, metrics.Build{})
 	must(s.TB, err)
 	n := node.New(cfg, node.Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(),
 		Journal: journal.New(journal.Options{Dir: s.TempDir(), MaxBytes: 10 << 20, Baton: int32(id), Log: zap.NewNop(), Metrics: set.Journal()})})
-	srv := admin.NewServer(n, admin.Options{Listener: "127.0.0.1:0", Gatherer: reg})
+	o := admin.Options{Listener: "127.0.0.1:0", Gatherer: reg}
+	if cfg.AdminUsersFile != "" {
+		o.Login, err = readers.Open(cfg.AdminUsersFile, zap.NewNop())
+		must(s.TB, err)
+	}
+	srv := admin.NewServer(n, o)
 	must(s.TB, srv.Listen())
 	n.ServedAt(srv.Addr())
 	ctx, cancel := context.WithCancel(context.WithoutCancel(s.Context()))
@@ -82,7 +91,7 @@ func (s *site) baton(id int, name, role, mode string) {
 	}
 	s.Cleanup(stop)
 	s.stop = append(s.stop, stop)
-	url := "http://" + srv.Addr() + "/"
+	url := "http://" + s.login + srv.Addr() + "/"
 	s.batons = append(s.batons, url)
 	eventually(s.TB, name, func() error {
 		var st admin.Status

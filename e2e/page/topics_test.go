@@ -85,7 +85,7 @@ func TestTopics(t *testing.T) {
 		b.keys("#search", "ledg")
 		begins("ledger")
 		b.click("#topics tbody a")
-		b.wait("ledger-0: ")
+		b.wait("Topic ledger")
 		b.open("about:blank")
 	}
 }

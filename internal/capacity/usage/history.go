@@ -299,3 +299,16 @@ func (h *History) Broker(id int32) (dirs []snapshot.LogDir, loadError string, by
 	}
 	return dirs, "", int64(b.bytesIn)
 }
+
+// BytesIn returns what is written to all partitions in a second, as the mean of five minutes. It needs two rounds.
+func (h *History) BytesIn() (bytes int64, known bool) {
+	if h == nil || h.since.IsZero() || !h.taken.After(h.since) {
+		return 0, false
+	}
+	for p := range h.parts {
+		if slices.ContainsFunc(h.replicasOf(p), func(r replica) bool { return h.brokers[r.broker].current }) {
+			bytes += int64(h.parts[p].recent)
+		}
+	}
+	return bytes, true
+}

@@ -64,14 +64,18 @@ func ListTopics(d *snapshot.Document) TopicList {
 		l.Measured = d.Load.Taken
 	}
 	for i := range d.Topics {
-		t, row := &d.Topics[i], &l.Topics[i]
-		*row = TopicLoad{Name: t.Name, Partitions: len(t.Partitions), State: topicOK}
-		row.addLoad(d.Load, t)
-		row.addFactors(t)
-		row.addState(d, t)
+		l.Topics[i] = loadOfTopic(d, &d.Topics[i])
 	}
 	slices.SortStableFunc(l.Topics, func(a, b TopicLoad) int { return phrase.UsersFirst(a.Name, b.Name) })
 	return l
+}
+
+func loadOfTopic(d *snapshot.Document, t *snapshot.Topic) TopicLoad {
+	row := TopicLoad{Name: t.Name, Partitions: len(t.Partitions), State: topicOK}
+	row.addLoad(d.Load, t)
+	row.addFactors(t)
+	row.addState(d, t)
+	return row
 }
 
 func (r *TopicLoad) addLoad(load *snapshot.Load, t *snapshot.Topic) {
@@ -128,15 +132,8 @@ func (r *TopicLoad) addState(d *snapshot.Document, t *snapshot.Topic) {
 		count(topicDeleting, 0)
 	}
 	for i := range t.Partitions {
-		p := &t.Partitions[i]
-		if states := d.StatesOf(t, p); len(states) > 0 {
-			count(string(states[0]), 1)
-		}
-		if d.InDoubt(p) {
-			count(TopicUnknown, 1)
-		}
-		if p.Reassigning() {
-			count(topicReassigning, 1)
+		if state := stateOf(d, t, &t.Partitions[i]); state != topicOK && state != topicDeleting {
+			count(state, 1)
 		}
 	}
 }

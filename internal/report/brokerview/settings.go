@@ -63,7 +63,11 @@ func ownSettings(ctx context.Context, c *wire.Conn, n *Node) (map[string]string,
 // ReadFacts returns the topics' own settings, and the throttles that the brokers show.
 func (v *View) ReadFacts(ctx context.Context, want zkstore.FactsWanted) (zkstore.Facts, error) {
 	out := zkstore.Facts{States: make([]time.Time, len(want.States)), BrokerThrottles: map[int32]map[string]string{}}
-	answers, err := v.describeTopics(ctx, want.Topics)
+	keys := topicKeys
+	if want.AllSettings {
+		keys = nil
+	}
+	answers, err := v.describeTopics(ctx, want.Topics, keys)
 	for _, a := range answers {
 		if Denied(a.err) {
 			a.deciding.Bad = "this user lacks DescribeConfigs on the topic"
@@ -71,6 +75,9 @@ func (v *View) ReadFacts(ctx context.Context, want zkstore.FactsWanted) (zkstore
 			a.deciding.Bad = a.err.Error()
 		}
 		out.Topics, out.TopicCopies = append(out.Topics, a.deciding), append(out.TopicCopies, a.copies)
+		if want.AllSettings {
+			out.TopicSettings = append(out.TopicSettings, a.all)
+		}
 	}
 	for _, n := range v.Brokers {
 		for _, key := range rateKeys {
@@ -95,11 +102,12 @@ func with(m map[string]string, key, value string) map[string]string {
 type topicSettings struct {
 	deciding zkstore.DecidingConfig
 	copies   zkstore.CopySettings
+	all      map[string]string // only if no keys were named
 	err      error
 }
 
-// describeTopics divides topics among the brokers, and returns their settings in the same order.
-func (v *View) describeTopics(ctx context.Context, names []string) ([]topicSettings, error) {
+// describeTopics divides topics among the brokers, and returns their settings in the same order. Without keys, it asks for all.
+func (v *View) describeTopics(ctx context.Context, names, keys []string) ([]topicSettings, error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -115,7 +123,7 @@ func (v *View) describeTopics(ctx context.Context, names []string) ([]topicSetti
 	}
 	parts, errs := make([][]topicSettings, len(nodes)), make([]error, len(nodes))
 	parallel.For(len(nodes), brokersAtOnce, func(i int) {
-		parts[i], errs[i] = v.reader.describe(ctx, nodes[i], names[i*len(names)/len(nodes):(i+1)*len(names)/len(nodes)])
+		parts[i], errs[i] = v.reader.describe(ctx, nodes[i], names[i*len(names)/len(nodes):(i+1)*len(names)/len(nodes)], keys)
 	})
 	if err := cmp.Or(errs...); err != nil {
 		return nil, err
@@ -140,7 +148,7 @@ func (v *View) tryOne(ctx context.Context, name string) error {
 	go func() {
 		lasting, cancel := context.WithTimeout(context.WithoutCancel(ctx), overdueWait)
 		defer cancel()
-		_, err := r.describe(lasting, from, []string{name})
+		_, err := r.describe(lasting, from, []string{name}, topicKeys)
 		answered <- err
 	}()
 	waiting, cancel := briefly(ctx)
@@ -155,7 +163,7 @@ func (v *View) tryOne(ctx context.Context, name string) error {
 	}
 }
 
-func (r *Reader) describe(ctx context.Context, n *Node, names []string) (out []topicSettings, _ error) {
+func (r *Reader) describe(ctx context.Context, n *Node, names, keys []string) (out []topicSettings, _ error) {
 	c, err := r.connect(ctx, n.Addr())
 	if err != nil {
 		return nil, fmt.Errorf("broker %d: %w", n.ID, err)
@@ -166,14 +174,14 @@ func (r *Reader) describe(ctx context.Context, n *Node, names []string) (out []t
 		for _, name := range some {
 			found[name] = topicSettings{err: errNoResult}
 			req.Resources = append(req.Resources,
-				kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: topicKeys})
+				kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: keys})
 		}
 		resp, err := ask[*kmsg.DescribeConfigsResponse](ctx, c, n, req)
 		if err != nil {
 			return nil, fmt.Errorf("broker %d: %w", n.ID, err)
 		}
 		for _, res := range resp.Resources { // in any order
-			found[res.ResourceName] = settingsOf(res)
+			found[res.ResourceName] = settingsOf(res, keys == nil)
 		}
 		for _, name := range some {
 			out = append(out, found[name])
@@ -183,9 +191,15 @@ func (r *Reader) describe(ctx context.Context, n *Node, names []string) (out []t
 }
 
 // settingsOf leaves out what a topic inherits, because that is the value of only the broker that has answered.
-func settingsOf(res kmsg.DescribeConfigsResponseResource) topicSettings {
+func settingsOf(res kmsg.DescribeConfigsResponseResource, withAll bool) topicSettings {
 	s := topicSettings{err: kerr.ErrorForCode(res.ErrorCode)}
+	if withAll && s.err == nil {
+		s.all = map[string]string{}
+	}
 	for _, x := range res.Configs {
+		if s.all != nil && x.Source == kmsg.ConfigSourceDynamicTopicConfig {
+			s.all[x.Name] = text(x.Value)
+		}
 		if x.Source != kmsg.ConfigSourceDynamicTopicConfig || !slices.Contains(topicKeys, x.Name) {
 			continue
 		}

@@ -117,7 +117,7 @@ func (v *View) FindHidden(ctx context.Context, logged []string, measured bool) b
 		})
 		return ok
 	})
-	answers, err := v.describeTopics(ctx, unlisted)
+	answers, err := v.describeTopics(ctx, unlisted, topicKeys)
 	var hidden []string
 	for i, name := range unlisted {
 		if err != nil || !errors.Is(answers[i].err, kerr.UnknownTopicOrPartition) { // the log of an unknown topic is a leftover

@@ -8,7 +8,10 @@ import (
 
 	"baton/admin"
 	"baton/cluster"
+	"baton/config"
 	"baton/epoch"
+	"baton/internal/base/phrase"
+	"baton/internal/base/sensitive"
 	"baton/partition"
 	"baton/planner"
 	"baton/recovery"
@@ -198,7 +201,7 @@ func lacksInSync(t planner.TopicMemory) bool {
 
 // addFacts reads the data that the machine does not have. The document lists what could not be read.
 func addFacts(ctx context.Context, s settingsReader, mem planner.Memory, f *snapshot.Facts, sel Selection) error {
-	want := zkstore.FactsWanted{BrokerThrottles: !sel.Unhealthy && sel.Only == nil}
+	want := zkstore.FactsWanted{BrokerThrottles: !sel.Unhealthy && sel.Only == nil, AllSettings: sel.Only != nil}
 	for i := range mem.Topics {
 		t := &mem.Topics[i]
 		if len(t.Partitions) > 0 || !sel.Unhealthy {
@@ -230,6 +233,10 @@ func addFacts(ctx context.Context, s settingsReader, mem planner.Memory, f *snap
 			f.TopicThrottles[want.Topics[i]], f.RemoteStorage[want.Topics[i]] = c.Throttles, c.RemoteStorage
 		}
 	}
+	f.Settings = map[string]map[string]string{}
+	for i, settings := range read.TopicSettings {
+		f.Settings[want.Topics[i]] = forReaders(settings)
+	}
 	for i, id := range want.States {
 		if !read.States[i].IsZero() {
 			f.Written[id] = read.States[i]
@@ -239,4 +246,17 @@ func addFacts(ctx context.Context, s settingsReader, mem planner.Memory, f *snap
 		f.ClusterID = id
 	}
 	return nil
+}
+
+// maxSettingBytes is for lists of throttled replicas, which can have thousands of entries.
+const maxSettingBytes = 500
+
+// forReaders shortens the values of a topic's settings. Kafka has no secret ones, but a plugin may.
+func forReaders(settings map[string]string) map[string]string {
+	for key, value := range settings {
+		if settings[key] = phrase.ShortenBytes(value, maxSettingBytes); sensitive.Name(key) {
+			settings[key] = config.Hidden
+		}
+	}
+	return settings
 }

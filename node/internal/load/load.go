@@ -14,6 +14,7 @@ import (
 	"baton/internal/base/parallel"
 	"baton/internal/base/sleep"
 	"baton/internal/capacity/usage"
+	"baton/internal/model/timeline"
 	"baton/internal/report/logdirs"
 	"baton/metrics"
 	"baton/node/internal/brokers"
@@ -58,6 +59,7 @@ type Monitor struct {
 	// nextRound is closed at the end of the first round that has not begun yet.
 	nextRound atomic.Pointer[chan struct{}]
 	full      atomic.Pointer[fullDisks]
+	point     atomic.Pointer[timeline.Point] // of the last round; nil before the first
 }
 
 // New returns a monitor without a history. Run fills it.
@@ -173,6 +175,7 @@ func (m *Monitor) logChanges(before, now *usage.History, registered []cluster.Br
 func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 	m.history.Store(h)
 	var all []metrics.BrokerLoad
+	var levels []timeline.DiskLevel
 	full := map[int32]bool{}
 	for _, b := range asked {
 		dirs, _, bytesIn := h.Broker(b.ID)
@@ -185,6 +188,7 @@ func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 				full[b.ID] = full[b.ID] || d.NearlyFull
 			}
 			if d.Error == "" {
+				levels = append(levels, timeline.DiskLevel{Broker: b.ID, UsedBytes: d.UsedBytes, TotalBytes: d.TotalBytes})
 				row.Disks = append(row.Disks,
 					metrics.Disk{Path: d.Paths[0], Used: d.UsedBytes, Total: d.TotalBytes, FullIn: d.FullInSeconds})
 			}
@@ -193,4 +197,18 @@ func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 	}
 	m.Env.Metrics.SetLoad(all)
 	m.publishFullDisks(full)
+	bytesIn, known := h.BytesIn()
+	if !known {
+		bytesIn = timeline.Unknown
+	}
+	m.point.Store(new(timeline.Load(time.Now(), bytesIn, levels)))
+}
+
+// Point returns the figures of the last round for the timeline, unless no broker has answered or the next round is overdue.
+func (m *Monitor) Point(now time.Time) (_ timeline.Point, ok bool) {
+	p := m.point.Load()
+	if p == nil || len(p.Disks) == 0 || now.Sub(p.At) > m.Env.Config().LoadInterval+measureWait {
+		return timeline.Point{}, false
+	}
+	return timeline.Load(now, p.BytesIn, p.Disks), true
 }

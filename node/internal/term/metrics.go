@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"baton/internal/model/timeline"
 	"baton/metrics"
 	"baton/planner"
 )
@@ -27,6 +28,9 @@ func (o *observer) Stats(st planner.Stats) {
 		Reassigning: st.Reassigning, TopicsToDelete: st.TopicsToDelete, ReplicasToDelete: st.ReplicasToDelete,
 		TopicsIneligibleToDelete: st.TopicsIneligible, ReplicasIneligibleToDelete: st.ReplicasIneligible,
 		OfflineWithLive: st.OfflineWithLive, Registered: st.Registered, Forgotten: len(st.Forgotten)})
+	if now := time.Now(); o.isCurrent != nil && o.isCurrent() {
+		o.Day.Add(now, timeline.Counts(now, st.Offline, st.UnderReplicated))
+	}
 	m.Recovering(st.Rescues.Waiting, st.Rescues.Measuring, st.Rescues.Doubtful)
 	paths := make([]string, len(st.Bad))
 	for i, b := range st.Bad {

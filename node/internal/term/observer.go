@@ -22,8 +22,9 @@ import (
 // observer writes what a term does to the log, the metrics, the state-change log and the journal. Only the event loop uses its maps.
 type observer struct {
 	*Options
-	term    *Term
-	brokers map[int32]bool // the brokers that have metric series
+	isCurrent func() bool // whether ZooKeeper has confirmed the session recently; may be nil
+	term      *Term
+	brokers   map[int32]bool // the brokers that have metric series
 	// denying has the brokers that deny Baton's requests. The alarm is raised with the first one, and ends with the last.
 	denying  map[int32]bool
 	lastBulk atomic.Pointer[time.Time] // when the last request with many partitions was sent or expected; nil: never

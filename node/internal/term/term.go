@@ -14,6 +14,7 @@ import (
 	"baton/channel"
 	"baton/controller"
 	"baton/epoch"
+	"baton/internal/model/timeline"
 	"baton/internal/model/waits"
 	"baton/metrics"
 	"baton/node/internal/batons"
@@ -44,6 +45,7 @@ type Options struct {
 	Samples  *sample.Book
 	Stalls   *sample.Stalls
 	Disks    Disks
+	Day      *timeline.Day
 	States   *statelog.Writer                  // nil: there is no state-change log
 	Notes    func(epoch int32, n planner.Note) // may be nil
 	// HasConnection reports whether a leader has a connection to this Baton's endpoint.
@@ -89,6 +91,7 @@ type writeLog interface{ LogWrites(onlyController bool) }
 // New returns the term of a claim. It does nothing before Start.
 func New(o *Options, c Claim) *Term {
 	watcher, store := newObserver(o), c.Session.Store(c.Fence)
+	watcher.isCurrent = c.Session.LeaseValid
 	t := &Term{Term: controller.NewTerm(c.Fence, store, watcher), with: o, claim: c, claimed: time.Now(), observer: watcher,
 		over: make(chan struct{}), logNotes: map[partition.ID][]logNote{}}
 	watcher.term = t

@@ -47,7 +47,7 @@ const (
 	// leadersWait limits the wait for leaders of which none returns. That is no danger, so the run then continues.
 	leadersWait = time.Minute
 	// cleanUpWait limits what is undone after a failure.
-	cleanUpWait = 40 * time.Second
+	cleanUpWait = 30 * time.Second
 )
 
 type runner struct {
@@ -280,11 +280,12 @@ func (r *runner) undrain(ctx context.Context, ids []int32) error {
 func (r *runner) stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpWait)
 	defer cancel()
-	err := r.save(ctx)
+	save := func() (string, error) { return "", r.save(ctx) }
+	err := r.repeat(ctx, save)
 	if err == nil {
 		r.undoDrains(ctx)
 		r.record.Stopped = true
-		err = r.save(ctx)
+		err = r.repeat(ctx, save)
 	}
 	if err != nil && !isFinal(err) {
 		return fmt.Errorf("cannot record the end of this process: %w", err)

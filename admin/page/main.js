@@ -1,0 +1,72 @@
+// When the page asks and draws.
+
+let lastSummary;
+
+function update() {
+  const r = report.value;
+  clusterState = r ? JSON.stringify([r.counts, r.brokers]) : '';
+  const ids = String(r?.brokers.filter(b => !isDown(b)).map(b => b.id));
+  if (ids !== serving.ids || r?.job?.running) Object.assign(serving, { ids, since: Date.now() });
+  [report, explanation, failure, comparison, load, topics, series, earlier, preview].forEach(source => source.poll());
+  chooseTopic();
+  grid.poll();
+  drawVerdict(r);
+  if (document.hidden) return;
+  const summary = r && JSON.stringify([r.kinds, r.counts.brokers, r.control?.active]);
+  if (!events.busy) {
+    events.poll(summary !== lastSummary);
+    lastSummary = summary;
+  }
+  if (r) [drawCauses, drawJob, drawWork, drawBrokers, drawBatons].forEach(part => part(r));
+  [drawTopics, drawComparison, drawExplanation, drawEvents, drawTimeline, drawPreview, drawTopic].forEach(part => part());
+}
+
+// What the reader does.
+
+document.addEventListener('click', event => {
+  const button = event.target.closest('button'), data = button?.dataset ?? {};
+  if (data.broker) view.broker = Number(data.broker);
+  if (data.measure) view.measure = data.measure;
+  if ('more' in data) view.events = MAX_EVENTS;
+  if (data.sort) Object.assign(view, { sort: data.sort, reverse: data.sort === view.sort && !view.reverse });
+  for (const key of ['rows', 'offset', 'minutes']) if (data[key]) view[key] = Number(data[key]);
+  if (data.mark) view.mark = button.ariaPressed === 'true' ? null : Number(data.mark);
+  if ('preview' in data) view.preview = data.preview;
+  if (data.copy) {
+    getSelection().selectAllChildren(button.previousSibling);
+    if (document.execCommand('copy')) view.copied = data.copy; // navigator.clipboard needs HTTPS
+  }
+  update();
+  if (data.preview) byId('preview').scrollIntoView({ block: 'center' });
+});
+
+byId('brokers').addEventListener('keydown', event => {
+  const bars = [...document.querySelectorAll('.broker')], at = bars.indexOf(event.target), next = at >= 0 && bars[at + { ArrowLeft: -1, ArrowRight: 1 }[event.key]];
+  if (!next) return;
+  event.preventDefault();
+  next.focus();
+  next.click();
+});
+
+byId('search').addEventListener('input', update);
+
+byId('ask').addEventListener('submit', event => {
+  event.preventDefault();
+  location.hash = encodeURIComponent(byId('name').value.trim());
+});
+
+addEventListener('hashchange', () => {
+  byId('name').value = explained();
+  draw('explanation');
+  if (explained()) byId('ask').scrollIntoView({ block: 'center' });
+  update();
+});
+
+document.addEventListener('visibilitychange', () => {
+  report.poll(!document.hidden);
+  update();
+});
+
+byId('name').value = explained();
+setInterval(update, 1000);
+update();

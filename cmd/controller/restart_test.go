@@ -1,0 +1,62 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"baton/admin"
+	"baton/internal/model/restart"
+	"baton/internal/testkit/tier"
+)
+
+// Package rolling has the cases. This test covers the way from the command line to ZooKeeper, through a Baton and from an address.
+func TestRestart(t *testing.T) {
+	tier.Need(t, tier.CI) // it needs a shell
+	t.Parallel()
+	s := newAddressSite(t, false, func(s *addressSite) {
+		sockets, _ := filepath.Glob(filepath.Join(s.dir, "*.sock"))
+		run := func(flags, command string) result {
+			return s.command("restart --socket "+sockets[0]+" "+flags, "--command", command)
+		}
+		run("--dry-run", "ssh {host} x").want(t, 0, "Plan: restart 3 brokers. Each is drained first.", "ssh 127.0.0.1 x",
+			"get the same command", "would wait", "--accept-single-replica")
+		run("2", "true").want(t, 3, "set --yes")
+		run("9 --yes", "true").want(t, 2, "broker 9 is offline or unknown")
+		run("2 --yes", "x {rack}").want(t, 3, `the rack of broker 2 is ""`)
+		run("--resume", "true").want(t, 3, "no rolling restart is unfinished")
+		run("2 --yes", "exit {id}").want(t, 1, "exit status 2", "controller restart --command 'exit {id}' --socket "+sockets[0]+" --yes --resume")
+		run("--yes", "true").want(t, 3, "has not finished broker 2", "--resume")
+		run("1 --yes --resume", "true").want(t, 2, "has other brokers")
+
+		asked, ended := filepath.Join(s.dir, "asked"), make(chan result, 1)
+		go func() { ended <- run("--yes --resume", fmt.Sprintf("echo {id} > %q", asked)) }()
+		s.eventually("command", func() error { _, err := os.Stat(asked); return err })
+		_, err := s.brokers[2].Stop(t.Context())
+		s.must(err)
+		s.must(s.brokers[2].Start(t.Context()))
+		(<-ended).want(t, 0, "gets the command again", "1 of 1  broker 2  registered again", "Done: restarted 1 broker.")
+		s.ask("explain orders-2").want(t, 0, "leader 2 is the preferred leader")
+		s.ask("topics skewed").want(t, 0, "Settings of skewed:\n  min.insync.replicas=1\n")
+	})
+	s.ask("restart 1 --yes --command true --stop-wait 1s").want(t, 1, "There is no drain", "the command has not stopped broker 1 within 1s")
+	s.ask("restart --yes --abandon").want(t, 0, "The command for broker 1 has run", "given up")
+	s.ask("restart --dry-run --command true").want(t, 0, "is the controller, so it is restarted last")
+}
+
+func TestRestartNeedsTheLoginForProtectedZnodes(t *testing.T) {
+	tier.Need(t, tier.CI)
+	t.Parallel()
+	s := newAddressSite(t, true)
+	s.ask("restart 1 --yes --command false").want(t, 1, "no broker was restarted", "java.security.auth.login.config")
+	s.ask("restart 1 --yes --command false --set zookeeper.set.acl=true --set java.security.auth.login.config="+s.jaas).
+		want(t, 1, "the command for broker 1 has failed")
+}
+
+func (*fakeNode) Restart(context.Context) (restart.Record, error) { return restart.Record{}, nil }
+
+func (*fakeNode) SaveRestart(context.Context, restart.Record) error {
+	return admin.Refused("%w", restart.ErrReplaced)
+}
