@@ -215,6 +215,21 @@ func TestAFollowerThatIsStoppedLeavesTheISRAtOnce(t *testing.T) {
 	}
 }
 
+// The result of the election stops the follower, so its ISR must not wait for a portion.
+func TestAShutdownBeginsWhileAnElectionIsWritten(t *testing.T) {
+	const n = slowPartitions - 3
+	c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.States[n].State.Leader = 2 })
+	began := c.now
+	c.commit = 100
+	c.elect(n)
+	c.run(50)
+	c.shutDown(3)
+	c.run(waits.PlannedChangesMS)
+	if took := c.deliveries()[n].last - began; took > 1000 {
+		t.Errorf("writes wait for the stopped follower for %d ms", took)
+	}
+}
+
 func TestASmallElectionDoesNotWaitForOtherWork(t *testing.T) {
 	const n = slowPartitions - 1
 	for name, work := range map[string]func(*slowCluster){

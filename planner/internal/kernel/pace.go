@@ -79,7 +79,7 @@ func (pc *Pace) BeginShutdown(broker int32, led *cluster.Slots) {
 		for slot := range slots {
 			_, p := pc.ctx.Image.At(slot)
 			leavesISR := p.Known && len(p.State.ISR) > 1 && p.State.ISR.Has(broker) && !p.Assignment.Reassigning()
-			if leavesISR && !sc.pending.Has(slot) && pc.Delays(p, partition.ControlledShutdown) {
+			if leavesISR && !sc.pending.Has(slot) && sc.ChangeOf(p) == nil && pc.Delays(p, partition.ControlledShutdown) {
 				later.Add(slot)
 				continue
 			}
