@@ -8,6 +8,7 @@ import (
 
 	"baton/explain"
 	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
 	"baton/internal/model/unknown"
 	"baton/isr"
 	"baton/partition"
@@ -151,7 +152,7 @@ func (s *scan) unknownLogs(c *Cause, examples []partition.ID) {
 			adopt.Then += fmt.Sprintf("; the id is in %s on broker %d", shorten(l.IDFile(), maxText), l.Broker)
 		}
 		adopt.Command += " --topic-config KEY=VALUE"
-		if len(s.d.OfflineBrokers()) > 0 {
+		if slices.ContainsFunc(s.d.Away, func(a snapshot.Away) bool { return s.d.BrokerState(a.ID).May(brokerstate.Return) }) {
 			adopt.Loses = true
 			c.Details = append(c.Details, "An offline broker may have longer logs, which cannot be adopted afterwards. Start it first.")
 		}
