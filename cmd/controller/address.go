@@ -170,6 +170,8 @@ func (a *app) hasAddress(cmd *cobra.Command) (bool, error) {
 			a.flags.set = append(slices.DeleteFunc(slices.Clone(ofVariable), namesZooKeeper), own...)
 		}
 		return true, nil
+	case len(flags) == 0 && cmd.Name() == "restart" && a.givenLocation(cmd) != "" && a.onlyNamesZooKeeper(cmd):
+		return true, nil // the Baton of this host or of a variable may have other brokers
 	case len(flags)+len(variables) > 0, a.demo != nil && a.entry == nil:
 		return false, nil
 	case a.flags.zooKeeper+a.flags.bootstrap != "" && (a.entry != nil || !a.hasOwnCluster(cmd)):

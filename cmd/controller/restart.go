@@ -24,10 +24,10 @@ import (
 // rollingRestart is one call of `restart`.
 type rollingRestart struct {
 	rolling.Options
-	a                            *app
-	cmd                          *cobra.Command
-	named                        []int32
-	byRack, dry, resume, abandon bool
+	a                                   *app
+	cmd                                 *cobra.Command
+	named                               []int32
+	byRack, dry, resume, retry, abandon bool
 }
 
 func (a *app) restartCommand() *cobra.Command {
@@ -38,7 +38,8 @@ func (a *app) restartCommand() *cobra.Command {
 			"broker, runs --command, and waits until the broker has registered again, is in sync and has its leaders. It waits while\n" +
 			"another broker is offline. Under Kafka's controller or from an address, there is no drain. A broker that is the controller\n" +
 			"comes last.\n" +
-			"The command runs on this host, in /bin/sh, with {id}, {host} and {rack} replaced. It may return before the broker stops.\n" +
+			"The command runs on this host, in /bin/sh, with {id}, {host} and {rack} replaced. It may return before the broker stops,\n" +
+			"and has no terminal to ask for a password.\n" +
 			"ZooKeeper has the progress (/baton/restart), but not the command. After a failure or an interrupt, --resume continues and\n" +
 			"--abandon gives up; another run is refused until then. --timeout applies to each request.\n\n" + exitCodes,
 		Example: "  controller restart --command 'ssh {host} sudo systemctl restart kafka' --dry-run\n" +
@@ -64,6 +65,7 @@ func (a *app) restartCommand() *cobra.Command {
 	f.DurationVar(&r.StopWait, "stop-wait", 2*time.Minute, "stop if a broker still runs this `duration` after its command has ended")
 	f.BoolVar(&r.dry, "dry-run", false, "only print the plan")
 	f.BoolVar(&r.resume, "resume", false, "continue the unfinished rolling restart")
+	f.BoolVar(&r.retry, "retry", false, "with --resume, run the command again for a broker that it has not stopped")
 	f.BoolVar(&r.abandon, "abandon", false, "give up the unfinished rolling restart")
 	acceptFlags(r.cmd, &r.Accept)
 	a.addressFlags(r.cmd)
@@ -76,6 +78,8 @@ func (r *rollingRestart) readArguments(args []string) (err error) {
 	switch {
 	case r.resume && r.abandon:
 		return admin.Usage("set either --resume or --abandon")
+	case r.retry && !r.resume:
+		return admin.Usage("--retry needs --resume")
 	case strings.TrimSpace(r.Command.Template) == "" && !r.abandon:
 		return admin.Usage("missing --command, such as 'ssh {host} sudo systemctl restart kafka'")
 	case r.Wait <= 0 || r.StopWait <= 0:
@@ -101,6 +105,9 @@ func (r *rollingRestart) run(ctx context.Context) error {
 	if err := rolling.CheckController(d); err != nil {
 		return err
 	}
+	if !r.retry {
+		record.Move(record.In(restart.Failed), restart.Started)
+	}
 	if !r.resume {
 		atOnce := 1
 		if r.byRack {
@@ -117,6 +124,8 @@ func (r *rollingRestart) run(ctx context.Context) error {
 		return unknownAccepted(err, r.Accept)
 	case r.dry:
 		return r.a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, restartPlanText(plan)) })
+	case r.Check(plan) != nil:
+		return r.Check(plan)
 	}
 	if err := r.a.confirm(restartPlanText(plan)); err != nil {
 		return err
@@ -180,6 +189,9 @@ func (r *rollingRestart) finish(record restart.Record, begun time.Time, err erro
 	r.a.stderrf("%s: %v", r.a.name, err)
 	r.a.showWhole(fmt.Sprintf("The rolling restart has stopped after %d of %s. This continues it:\n  %s", done,
 		phrase.Count(len(record.Brokers), "broker"), r.resumeLine()))
+	if ids := record.In(restart.Failed); len(ids) > 0 {
+		r.a.stderrf("That only waits for %s. If no restart is pending there, add --retry to run the command for it again.", brokerList(ids))
+	}
 	if done > 0 {
 		return exitError(admin.KindPartly.ExitCode())
 	}
@@ -206,7 +218,7 @@ func (r *rollingRestart) resumeLine() string {
 		}
 		for _, value := range values {
 			switch {
-			case !r.a.isGiven(r.cmd, f.Name) || f.Name == "resume" || f.Value.Type() == "bool" && value == "false":
+			case !r.a.isGiven(r.cmd, f.Name) || f.Name == "resume" || f.Name == "retry" || f.Value.Type() == "bool" && value == "false":
 			case f.Value.Type() == "bool":
 				words = append(words, "--"+f.Name)
 			default:

@@ -23,6 +23,7 @@ func TestRestart(t *testing.T) {
 		}
 		run("--dry-run", "ssh {host} x").want(t, 0, "Plan: restart 3 brokers. Each is drained first.", "ssh 127.0.0.1 x",
 			"get the same command", "would wait", "--accept-single-replica")
+		run("--yes", "echo {host}").want(t, 3, "get the same command")
 		run("2", "true").want(t, 3, "set --yes")
 		run("9 --yes", "true").want(t, 2, "broker 9 is offline or unknown")
 		run("2 --yes", "x {rack}").want(t, 3, `the rack of broker 2 is ""`)
@@ -30,9 +31,10 @@ func TestRestart(t *testing.T) {
 		run("2 --yes", "exit {id}").want(t, 1, "exit status 2", "controller restart --command 'exit {id}' --socket "+sockets[0]+" --yes --resume")
 		run("--yes", "true").want(t, 3, "has not finished broker 2", "--resume")
 		run("1 --yes --resume", "true").want(t, 2, "has other brokers")
+		run("--yes --resume --stop-wait 1s", "exit 9").want(t, 1, "has had its command", "has not stopped broker 2", "add --retry")
 
 		asked, ended := filepath.Join(s.dir, "asked"), make(chan result, 1)
-		go func() { ended <- run("--yes --resume", fmt.Sprintf("echo {id} > %q", asked)) }()
+		go func() { ended <- run("--yes --resume --retry", fmt.Sprintf("echo {id} > %q", asked)) }()
 		s.eventually("command", func() error { _, err := os.Stat(asked); return err })
 		_, err := s.brokers[2].Stop(t.Context())
 		s.must(err)

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"slices"
+	"syscall"
 
 	"baton/admin"
+	"baton/cluster"
 	"baton/cmd/controller/internal/address"
 	"baton/cmd/controller/internal/rolling"
 	"baton/internal/model/restart"
@@ -27,10 +30,10 @@ func (a *app) restartCluster() (rolling.Cluster, error) {
 	return restartByBaton{a, cl, req}, err
 }
 
-// runInShell gives a command this process's own standard error and no pipe, so that it can outlive the process.
+// runInShell lets a command outlive this process and its interrupt: it has no terminal, and writes to no pipe of this process.
 func (a *app) runInShell(line string) error {
 	cmd := exec.Command("/bin/sh", "-c", line)
-	cmd.Env = a.environ
+	cmd.Env, cmd.SysProcAttr = a.environ, &syscall.SysProcAttr{Setsid: true}
 	if f, ok := a.errs.(*os.File); ok {
 		cmd.Stdout, cmd.Stderr = f, f
 	}
@@ -89,7 +92,13 @@ func (c *restartFromAddress) Look(ctx context.Context, _ []int32) (*snapshot.Doc
 	if err != nil {
 		return nil, err
 	}
-	return l.Document, nil
+	return l.Document, c.inSession(ctx, func(ctx context.Context, s *zkstore.Session) error { // the look may have taken many seconds
+		now, _, err := s.ReadBrokers(ctx)
+		l.Torn = slices.ContainsFunc(l.Brokers, func(b snapshot.Broker) bool {
+			return !slices.ContainsFunc(now, func(n cluster.Broker) bool { return n.ID == b.ID && int64(n.Epoch) == b.Epoch })
+		})
+		return err
+	})
 }
 
 func (c *restartFromAddress) inSession(ctx context.Context, do func(context.Context, *zkstore.Session) error) error {

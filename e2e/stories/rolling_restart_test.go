@@ -54,8 +54,8 @@ curl -fsS "%s/kafka$1$later" && touch asked`, hosts.URL))
 				contains(t, sh.run(fmt.Sprintf("code=0; %s %s || code=$?; test $code = %d", line, flags, code)), text)
 			}
 			exits(1, "--command false", "has failed: exit status 1")
-			exits(1, "--command true --resume --stop-wait 3s", "the command has not stopped broker")
-			contains(t, sh.run(fmt.Sprintf(`%[1]s --resume --command 'restart {id}' &
+			exits(1, "--command true --resume --retry --stop-wait 3s", "the command has not stopped broker")
+			contains(t, sh.run(fmt.Sprintf(`%[1]s --resume --retry --command 'restart {id}' &
 until [ -e asked ]; do kill -0 $!; sleep 0.1; done
 %[1]s --command true || true
 kill -9 $!`, line)), "has not finished")

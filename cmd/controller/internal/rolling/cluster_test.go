@@ -86,6 +86,10 @@ func (c *fakeCluster) document() *snapshot.Document {
 			d.Brokers = append(d.Brokers, snapshot.Broker{ID: id, Epoch: 100*n + int64(id), Rack: new(string('a' + i%3))})
 		}
 		p := snapshot.Partition{Number: i, Replicas: []int32{id, first + (i+1)%3, first + (i+2)%3}}
+		for _, r := range p.Replicas {
+			n, _ := c.lastStop(r)
+			p.PartitionEpoch += int32(n)
+		}
 		p.ISR = slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !c.inSync(id) })
 		p.Leader = p.ISR[max(0, slices.IndexFunc(p.ISR, c.leads))]
 		d.Topics[0].Partitions = append(d.Topics[0].Partitions, p)

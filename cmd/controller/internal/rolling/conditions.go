@@ -88,15 +88,15 @@ func whyNotRegistered(d *snapshot.Document, t restart.Target) string {
 	return ""
 }
 
-// whyNotInSync does not trust an ISR from before the restart: the controller may not have removed the broker from it yet.
-func whyNotInSync(d *snapshot.Document, ids []int32, accept whatif.Accept) string {
-	if r := whatif.WhyNotInSync(d, ids, accept); r != nil {
-		return r.WithFlag()
-	}
+// whyNotProcessed does not trust an ISR from before the restart: the controller may not have removed the broker from it yet.
+func whyNotProcessed(before, d *snapshot.Document, ids []int32) string {
 	outdated := 0
 	for t, p := range d.AllPartitions() {
-		counts := p.Leader != isr.NoLeader && !t.Marked && t.Held == "" && !slices.Contains(accept.Offline, t.Name)
-		if counts && slices.ContainsFunc(p.Lapsed, func(id int32) bool { return slices.Contains(ids, id) }) {
+		old := before.Topic(t.Name)
+		if old == nil || old.Partition(p.Number) == nil || p.Leader == isr.NoLeader || t.Marked || t.Held != "" {
+			continue
+		}
+		if old.Partition(p.Number).PartitionEpoch == p.PartitionEpoch && slices.ContainsFunc(p.ISR, isr.Set(ids).Has) {
 			outdated++
 		}
 	}
@@ -104,6 +104,11 @@ func whyNotInSync(d *snapshot.Document, ids []int32, accept whatif.Accept) strin
 		return "the controller has not processed the restart for " + phrase.Many(outdated, "partition")
 	}
 	return ""
+}
+
+// isGivenUp reports whether the operator has accepted that a broker stays offline.
+func isGivenUp(d *snapshot.Document, id int32, accept whatif.Accept) bool {
+	return d.Broker(id) == nil && slices.Contains(slices.Concat(accept.OfflineBrokers, d.Forgotten), id)
 }
 
 // returningLeaders returns the partitions that one of the brokers should lead again.

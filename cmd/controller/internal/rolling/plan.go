@@ -69,6 +69,8 @@ type Plan struct {
 	Done    []int32         `json:"done,omitempty"` // by the run that is resumed
 	Drains  bool            `json:"drains"`
 	Notes   []string        `json:"notes,omitempty"`
+
+	ambiguous string // the note about brokers with the same command
 }
 
 // PlannedBroker is a row of a plan.
@@ -93,7 +95,7 @@ func (o *Options) Plan(r restart.Record, d *snapshot.Document) (*Plan, error) {
 				}
 			}
 			p.Brokers = append(p.Brokers, row)
-			if note := noteOn(d, *r.Target(id)); note != "" {
+			if note := o.noteOn(d, *r.Target(id)); note != "" {
 				p.Notes = append(p.Notes, fmt.Sprintf("broker %d %s", id, note))
 			}
 		}
@@ -109,8 +111,10 @@ func (o *Options) Plan(r restart.Record, d *snapshot.Document) (*Plan, error) {
 	return p, p.noteFirstWait(d, steps, o.Accept)
 }
 
-func noteOn(d *snapshot.Document, t restart.Target) string {
+func (o *Options) noteOn(d *snapshot.Document, t restart.Target) string {
 	switch {
+	case isGivenUp(d, t.ID, o.Accept):
+		return "stays offline, and is left out"
 	case t.Phase == restart.Started:
 		return "has had its command, so the run only waits for it"
 	case t.Phase == restart.Failed:
@@ -129,11 +133,20 @@ func (p *Plan) noteEqualCommands() {
 	first := map[string]int32{}
 	for _, b := range p.Brokers {
 		if other, seen := first[b.Command]; seen && b.Command != "" {
-			p.Notes = append(p.Notes, fmt.Sprintf("brokers %d and %d get the same command: use {id}, or {host} with --listener", other, b.ID))
+			p.ambiguous = fmt.Sprintf("brokers %d and %d get the same command: use {id}, or {host} with --listener", other, b.ID)
+			p.Notes = append(p.Notes, p.ambiguous)
 			return
 		}
 		first[b.Command] = b.ID
 	}
+}
+
+// Check refuses a plan whose placeholders do not tell the brokers apart, because one broker would be restarted in the place of another.
+func (o *Options) Check(p *Plan) error {
+	if p.ambiguous != "" && placeholder.MatchString(o.Command.Template) {
+		return admin.Refused("nothing was changed: %s", p.ambiguous)
+	}
+	return nil
 }
 
 // maxSimulated limits the partitions that a plan simulates, summed up over its steps.

@@ -46,6 +46,8 @@ const (
 	reportEvery, remindEvery = 5 * time.Second, time.Minute
 	// leadersWait limits the wait for leaders of which none returns. That is no danger, so the run then continues.
 	leadersWait = time.Minute
+	// processedWait is for Kafka's controller, which can miss a restart. By then, leaders have removed a follower that does not fetch.
+	processedWait = time.Minute
 	// cleanUpWait limits what is undone after a failure.
 	cleanUpWait = 30 * time.Second
 )
@@ -67,7 +69,7 @@ func (o *Options) Run(ctx context.Context, record restart.Record, p *Plan, d *sn
 	if err != nil {
 		return restart.Record{}, err
 	}
-	r.plan, r.seen = p, record.In(restart.Done)
+	r.plan, r.seen = p, append(record.In(restart.Done), record.Remaining()...)
 	r.see(d)
 	err = errors.Join(r.restartAll(ctx), r.stop(ctx))
 	return r.record, err
@@ -87,7 +89,7 @@ func (o *Options) Abandon(ctx context.Context, record restart.Record) (restart.R
 
 func (r *runner) restartAll(ctx context.Context) error {
 	begun, steps := time.Now(), 0
-	for len(r.record.Remaining()) > 0 {
+	for r.leaveOutLost(); len(r.record.Remaining()) > 0; r.leaveOutLost() {
 		noticeLateStops(r.record, r.last)
 		ids, start := nextStep(r.record, r.last), time.Now()
 		r.prefix = fmt.Sprintf("%d of %d  %s  ", len(r.record.In(restart.Done))+len(ids), len(r.record.Brokers), phrase.Brokers(ids))
@@ -105,6 +107,15 @@ func (r *runner) restartAll(ctx context.Context) error {
 		r.Report(r.prefix + text)
 	}
 	return nil
+}
+
+func (r *runner) leaveOutLost() {
+	for _, id := range r.record.Remaining() {
+		if isGivenUp(r.last, id, r.Accept) {
+			r.record.Target(id).Phase = restart.Abandoned
+			r.Report(fmt.Sprintf("broker %d stays offline, and is left out", id))
+		}
+	}
 }
 
 var errOtherStep = admin.Refused("another step comes first")
@@ -129,6 +140,7 @@ func (r *runner) restartStep(ctx context.Context, ids []int32) error {
 			go func() { ended <- r.Execute(lines[i]) }()
 		}
 	}
+	before := r.last
 	if err := r.awaitCommands(ctx, running); err != nil {
 		return err
 	}
@@ -136,7 +148,7 @@ func (r *runner) restartStep(ctx context.Context, ids []int32) error {
 		return err
 	}
 	r.Report(r.prefix + "registered again")
-	if err := r.awaitService(ctx, ids); err != nil {
+	if err := r.awaitService(ctx, ids, before); err != nil {
 		return err
 	}
 	r.record.Move(ids, restart.Done) // the next write has it; until then, a resumed run only repeats the waits
@@ -238,11 +250,16 @@ func (r *runner) awaitRegistrations(ctx context.Context, ids []int32) error {
 }
 
 // awaitService waits until one look shows brokers in sync and with their leaders, so a broker that crashes meanwhile is not done.
-func (r *runner) awaitService(ctx context.Context, ids []int32) error {
+func (r *runner) awaitService(ctx context.Context, ids []int32, before *snapshot.Document) error {
+	begun := time.Now()
+	since := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return whyNotRegistered(before, *r.record.Target(id)) == "" })
 	var lastCount int
 	var changed time.Time
 	return r.await(ctx, ids, func(d *snapshot.Document) (string, error) {
-		if why := whyNotInSync(d, ids, r.Accept); why != "" {
+		if reason := whatif.WhyNotInSync(d, ids, r.Accept); reason != nil {
+			return reason.WithFlag(), nil
+		}
+		if why := whyNotProcessed(before, d, since); why != "" && time.Since(begun) < processedWait {
 			return why, nil
 		}
 		drained := r.record.Where(func(t restart.Target) bool {

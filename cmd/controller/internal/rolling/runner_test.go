@@ -136,10 +136,25 @@ func TestOnlyOneProcessRunsCommands(t *testing.T) {
 
 func TestAnISRFromBeforeTheRestartDoesNotCount(t *testing.T) {
 	inCluster(t, func(c *fakeCluster) {
-		d := c.document()
-		d.Topics[0].Partitions[0].Lapsed = []int32{2}
-		if whyNotInSync(d, []int32{2}, whatif.Accept{}) == "" || whyNotInSync(d, []int32{3}, whatif.Accept{}) != "" {
+		before, d := c.document(), c.document()
+		for i := range 5 {
+			d.Topics[0].Partitions[i+1].PartitionEpoch++
+		}
+		if whyNotProcessed(before, d, []int32{2}) == "" || whyNotProcessed(before, d, []int32{4}) != "" {
 			t.Error("only broker 2 has to wait")
+		}
+	})
+}
+
+func TestAResumedRunWaitsForALostBrokerUnlessThatIsAccepted(t *testing.T) {
+	inCluster(t, func(c *fakeCluster) {
+		c.expectStop(c.run("fails"), "has failed")
+		c.dead = []int32{6}
+		c.expectStop(c.run("blocks"), "broker 6 is offline; to accept this: --accept-offline-broker 6")
+		o := c.options("blocks", never)
+		o.Accept, c.together = whatif.Accept{OfflineBrokers: []int32{6}, Offline: []string{"t"}}, 3
+		if err := c.runWith(c.t.Context(), o); err != nil || len(c.stops) != 5 || len(c.record.Remaining()) > 0 {
+			t.Errorf("%v; %+v", err, c.record)
 		}
 	})
 }
