@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"baton/internal/model/restart"
-	"baton/internal/model/timeline"
+	"baton/internal/report/timeline"
 	"baton/journal/entry"
 	"baton/snapshot"
 	"baton/whatif/compare"

@@ -79,7 +79,7 @@ const defaultEvents = 50
 func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	readJournals(w, r, func(f entry.Filter, local bool) (any, error) {
 		f.Limit = cmp.Or(f.Limit, defaultEvents)
-		return sharedAnswer(r.Context(), s, r, func(ctx context.Context) (entry.EventList, error) {
+		read := func(ctx context.Context) (entry.EventList, error) {
 			select {
 			case s.readSlots <- struct{}{}:
 				defer func() { <-s.readSlots }()
@@ -87,7 +87,11 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 			default:
 				return entry.EventList{}, errTooManyReaders
 			}
-		})
+		}
+		if isShared(r) && !f.Since.IsZero() { // the timeline asks for a whole day
+			read = inTurn(s, read)
+		}
+		return sharedAnswer(r.Context(), s, r, read)
 	})
 }
 

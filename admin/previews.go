@@ -27,16 +27,28 @@ type Preview struct {
 
 const (
 	previewSteps = 10
-	// A search can take seconds, and no parameter starts another one. It serves for sharedFactor times as long, within these limits.
-	previewMin, previewMax = 5 * time.Second, 5 * time.Minute
+	// A search can take seconds, and no parameter starts another one. It serves for previewFactor times as long, within these limits.
+	previewFactor          = 10
+	previewMin, previewMax = 2 * time.Second, 2 * time.Minute
+	// previewPauses limits how long a search gives way to elections.
+	previewPauses = 10 * time.Second
+	// previewWait is how long a request waits for the search, which then goes on.
+	previewWait = 8 * time.Second
 )
 
 func (s *Server) newPreview(o balance.Options) *cached.Value[Preview] {
+	var worked time.Duration // without the waits; one search runs at a time
 	v := shared(s, inTurn(s, func(ctx context.Context) (Preview, error) {
-		o.Preview, o.Progress = true, func(string, int) { s.awaitCalm(ctx) }
+		begun, giveWay := time.Now(), s.givingWay(previewPauses)
+		defer func() { worked = time.Since(begun) }()
+		o.Preview, o.Progress = true, func(string, int) {
+			paused := time.Now()
+			giveWay()
+			begun = begun.Add(time.Since(paused))
+		}
 		return withSnapshot(ctx, s, nil, func(d *snapshot.Document) (Preview, error) { return previewOf(d, o), nil })
 	}))
-	v.ValidFor = func(took time.Duration) time.Duration { return min(max(previewMin, sharedFactor*took), previewMax) }
+	v.ValidFor = func(time.Duration) time.Duration { return min(max(previewMin, previewFactor*worked), previewMax) }
 	return v
 }
 
@@ -54,5 +66,11 @@ func (s *Server) preview(ctx context.Context, r *http.Request) (Preview, error) 
 	if v == nil {
 		return Preview{}, Usage("%q: expected repair or balance", r.PathValue("command"))
 	}
-	return awaitShared(ctx, v)
+	ctx, cancel := context.WithTimeout(ctx, previewWait)
+	defer cancel()
+	p, err := v.Get(ctx)
+	if err != nil && ctx.Err() != nil {
+		err = kindf(KindBusy, "the proposal is still being computed")
+	}
+	return p, err
 }

@@ -18,7 +18,7 @@ type busyNode struct {
 func (n busyNode) Busy() bool { return time.Now().Before(n.until) }
 
 func TestViewersWaitForElectionsAndShareAPreview(t *testing.T) {
-	for busy, want := range map[time.Duration]time.Duration{0: 0, 3 * time.Second: 3 * time.Second, time.Hour: calmWait} {
+	for busy, want := range map[time.Duration]time.Duration{0: 0, time.Second: time.Second, time.Hour: calmWait} {
 		synctest.Test(t, func(t *testing.T) {
 			n, begun := exampleNode(), time.Now()
 			var copies []time.Duration

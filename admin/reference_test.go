@@ -22,8 +22,8 @@ import (
 	"baton/internal/capacity/usage"
 	"baton/internal/model/job"
 	"baton/internal/model/restart"
-	"baton/internal/model/timeline"
 	"baton/internal/model/unknown"
+	"baton/internal/report/timeline"
 	"baton/journal/entry"
 	"baton/snapshot"
 	"baton/whatif"
@@ -152,7 +152,7 @@ var examples = []example{
 		query: "minutes: how far back: 1440 by default and at most\nstep: the minutes of a point: 1 by default\n",
 		send:  "/api/v1/timeline?minutes=60", body: timeline.Series{}},
 	{route: "GET /api/v1/preview/{command}", send: "/api/v1/preview/repair", body: Preview{},
-		text: "What `repair` or `balance` would propose without flags. All clients get the same answer for 5 s to 5 min."},
+		text: "What `repair` or `balance` would propose without flags. All clients get the same answer for 2 s to 2 min."},
 	{route: "GET /version", text: "The version.", send: "/version", body: version.Info{}},
 	{route: "GET /livez", text: "Status 200 while the event loop makes progress, otherwise 503.",
 		send: "/livez", media: "text/plain", isProbe: true},

@@ -42,7 +42,7 @@ func inTurn[T any](s *Server, compute func(context.Context) (T, error)) func(con
 			}
 			defer end()
 		}
-		s.awaitCalm(ctx)
+		s.givingWay(calmWait)()
 		return compute(ctx)
 	}
 }
@@ -54,14 +54,17 @@ type changeMaker interface {
 
 const (
 	calmEvery = 100 * time.Millisecond
-	// calmWait limits the pauses of one computation, because operators also need the page during a change that does not end.
-	calmWait = 10 * time.Second
+	// calmWait limits the pause before a computation: operators need the page most during a change, and a standby waits for 10 s.
+	calmWait = 3 * time.Second
 )
 
-// awaitCalm leaves the processor and the event loop to the controller. ctx has to be limited to queryTime.
-func (s *Server) awaitCalm(ctx context.Context) {
+// givingWay returns a function that leaves the processor and the event loop to a large change, for a limited time in all its calls.
+func (s *Server) givingWay(left time.Duration) func() {
 	n, ok := s.node.(changeMaker)
-	for end, _ := ctx.Deadline(); ok && time.Until(end) > queryTime-calmWait && n.Busy() && sleep.For(ctx, calmEvery); {
+	return func() {
+		for ok && left > 0 && n.Busy() && sleep.For(s.stopping, calmEvery) {
+			left -= calmEvery
+		}
 	}
 }
 

@@ -37,14 +37,14 @@ func (s *Server) topic(ctx context.Context, r *http.Request) (usage.TopicView, e
 	if err := cmp.Or(badLimit, badOffset); err != nil {
 		return usage.TopicView{}, err
 	}
-	return sharedAnswer(ctx, s, r, inTurn(s, func(ctx context.Context) (usage.TopicView, error) {
+	return sharedAnswer(ctx, s, r, func(ctx context.Context) (usage.TopicView, error) {
 		return withSnapshot(ctx, s, []string{name}, func(d *snapshot.Document) (usage.TopicView, error) {
 			if d.Topic(name) == nil {
 				return usage.TopicView{}, &whatif.UnknownTopicError{Topic: name}
 			}
 			return *usage.ViewTopic(d, d.Topic(name), offset, limit), nil
 		})
-	}))
+	})
 }
 
 // listTopics computes the list that requests share.

@@ -10,7 +10,7 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/internal/base/boot"
-	"baton/internal/model/timeline"
+	"baton/internal/report/timeline"
 	"baton/journal"
 	"baton/metrics"
 	"baton/node/internal/batons"

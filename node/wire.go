@@ -10,7 +10,7 @@ import (
 	"baton/check"
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/model/timeline"
+	"baton/internal/report/timeline"
 	"baton/node/internal/access"
 	"baton/node/internal/backups"
 	"baton/node/internal/batons"

@@ -82,8 +82,9 @@ const named = json =>
 async function get(path) {
   const url = new URL('api/v1/' + path, location.origin + location.pathname); // fetch refuses an address with a password
   const response = await fetch(url, { cache: 'no-store', signal: AbortSignal.timeout(path.startsWith('problems') ? LOST : TIMEOUT) });
-  const body = await response.text().then(text => JSON.parse(named(text))).catch(() => ({ error: 'invalid response, HTTP status ' + response.status }));
-  if (!response.ok || body.error) throw Object.assign(new Error(body.error), { status: response.status });
+  const invalid = response.status === 404 ? 'the active Baton has an older release, so use its own page' : 'invalid response, HTTP status ' + response.status;
+  const body = await response.text().then(text => JSON.parse(named(text))).catch(() => ({ error: invalid }));
+  if (!response.ok || body.error) throw Object.assign(new Error(body.error), { status: response.status, kind: body.kind });
   return body;
 }
 
@@ -123,7 +124,7 @@ function explained() {
 
 async function explain(name) {
   const [, topic, partition] = name.match(/^(.+)-(\d+)$/) ?? [];
-  const whole = () => get(`${topicPath(name)}?offset=0&limit=${GRID_ROWS}&${share()}`);
+  const whole = () => get(`${topicPath(name.replace(/\/$/, ''))}?offset=0&limit=${GRID_ROWS}&${share()}`);
   if (!topic) return whole();
   return get(`explain/${encodeURIComponent(topic)}/${partition}`).catch(error => whole().catch(() => Promise.reject(error))); // a topic's name can end in a number
 }
@@ -164,7 +165,10 @@ function isStale() {
 // The parts of the page.
 
 const title = (text, ...more) => el('h2', el('span', text), more);
-const link = name => el('a', { href: '#' + encodeURIComponent(name), 'data-key': name }, name);
+// A slash marks a topic whose name looks like that of a partition.
+const topicLink = name => linkTo(name, /-\d+$/.test(name) ? '/' : '');
+const link = name => linkTo(name, '');
+const linkTo = (name, mark) => el('a', { href: '#' + encodeURIComponent(name) + mark, 'data-key': name }, name);
 const batonLabel = b => `Baton ${b.id} (${b.name})`;
 const batonName = b => /^https?:\/\//.test(b.page) && !b.offlineSince ? el('a', { href: b.page }, batonLabel(b)) : el('b', batonLabel(b));
 
@@ -251,7 +255,7 @@ const copyRow = (key, name, c) => el('li.copy', { 'data-key': key },
   c.bytes > 0 && meter(key, 100 * (c.copiedBytes ?? 0) / c.bytes, c.stuck));
 
 function drawWork(r) {
-  const other = o => copyRow(o.topic, [link(o.topic), `, ${o.inSync} of ${count(o.adding, 'new replica')} in sync`], o);
+  const other = o => copyRow(o.topic, [topicLink(o.topic), `, ${o.inSync} of ${count(o.adding, 'new replica')} in sync`], o);
   const rows = [r.workInProgress.map(text => el('li', text)), r.reassignments?.map(other) ?? []].flat();
   draw('work', rows.length > 0 && [title('In progress'), el('ul', rows)]);
 }
@@ -418,7 +422,7 @@ function drawTopics() {
   const head = ([key, text]) => el('th', key === view.sort ? { 'aria-sort': order } : {}, el('button', { 'data-sort': key }, text));
   const row = t => {
     const figure = (n, text) => el('td', n < 0 ? '?' : text(n) + (t.unmeasured ? '+' : ''));
-    return el('tr', el('td', link(t.name)), figure(t.bytes, bytes), figure(t.bytesIn, rate), el('td', number(t.partitions)),
+    return el('tr', el('td', topicLink(t.name)), figure(t.bytes, bytes), figure(t.bytesIn, rate), el('td', number(t.partitions)),
       el('td', t.replicationFactor, t.maxReplicationFactor > t.replicationFactor && '–' + t.maxReplicationFactor),
       el('td', stateText(t.state, t.affected && ` (${number(t.affected)})`)));
   };

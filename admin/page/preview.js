@@ -1,6 +1,6 @@
 // What repair or balance would propose. A search can take seconds, so the page asks only while a reader has it open.
 
-const preview = new Source(() => about(view.preview), () => get('preview/' + view.preview), took => Math.max(LOST, thrifty(took)));
+const preview = new Source(() => !document.hidden && view.preview, () => get('preview/' + view.preview), () => POLL);
 
 const previewButton = (name, text = 'What would it do?') => el('button', { 'data-key': name, 'data-preview': name }, text);
 
@@ -12,7 +12,7 @@ function previewStep(s) {
 function drawPreview() {
   if (!view.preview) return draw('preview');
   const p = preview.value, head = title(`What ${view.preview} would do`, previewButton('', 'close'));
-  if (preview.error) return draw('preview', head, el('p.bad', sentence(preview.error.message)));
+  if (preview.error && preview.error.kind !== 'busy') return draw('preview', head, el('p.bad', sentence(preview.error.message)));
   if (!p) return draw('preview', head, el('p.dim', 'Baton is computing the proposal…'));
   const both = (b, key, text) => `${text(b.now[key])} → ${text(b.then[key])}`;
   const broker = b => el('li', el('b', `Broker ${b.id}: `),

@@ -9,8 +9,8 @@ const series = new Source(() => !document.hidden && report.value && view.minutes
 
 // The journals of the whole day are read only if the newest events do not cover it.
 const startOfDay = () => new Date(Math.floor(batonTime() / MINUTE / 60 - 24) * 60 * MINUTE).toISOString();
-const earlier = new Source(() => !document.hidden && events.value?.events[MAX_EVENTS - 1]?.time > startOfDay() && 'all',
-  () => get(`events?limit=${DAY_EVENTS}&since=${startOfDay()}&share=day`), took => Math.max(5 * MINUTE, 200 * took));
+const earlier = new Source(() => events.value?.events[MAX_EVENTS - 1]?.time > startOfDay() && 'all',
+  () => get(`events?limit=${DAY_EVENTS}&since=${startOfDay()}&share=day`), took => document.hidden ? Infinity : Math.max(5 * MINUTE, 200 * took));
 
 function svg(tag, attributes, ...content) {
   const e = document.createElementNS('http://www.w3.org/2000/svg', tag);
@@ -35,9 +35,10 @@ function chart({ name, look, lines, text, top, about }, { points, x, step, until
   const end = run => x(run.at(-1)[0] + step);
   const outline = run => `M${x(run[0][0])} ${y(run[0][1])}` + run.map(([t, v]) => `H${x(t)}V${y(v)}`).join('') + 'H' + end(run);
   const path = (kind, parts) => svg('path', { class: kind, d: parts.join('') }), known = runs(main, step);
-  const words = !last ? 'no data' : [isCurrent ? `latest ${text(last[1])}${about?.(last[2]) ?? ''}` : 'no current data',
+  const latest = () => text === number && last[1] ? `recently up to ${text(last[1])}` : `now ${text(last[1])}${about?.(last[2]) ?? ''}`;
+  const words = !last ? 'no data' : [isCurrent ? latest() : 'no current data',
     text(peak[1]) !== text(last[1]) || !isCurrent ? `highest ${text(peak[1])} at ${minute(peak[0])}` : ''].filter(Boolean).join(', ');
-  return el('div.chart.' + look, { 'data-key': name }, el('p', el('b', name + ' '), el('span.dim', words)),
+  return el('div.chart.' + (peak?.[1] ? look : 'plain'), { 'data-key': name }, el('p', el('b', name + ' '), el('span.dim', words)),
     svg('svg', { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img', 'aria-label': `${name}: ${words}` },
       path('known', known.map(run => `M${x(run[0][0])} 0H${end(run)}V${HEIGHT}H${x(run[0][0])}Z`)),
       path('ticks', ticks.map(t => `M${x(t)} 0V${HEIGHT}`)),

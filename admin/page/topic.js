@@ -1,6 +1,6 @@
 // One topic, as a grid of partitions by brokers. Baton sorts it and sends one part, so a topic of any size costs the page the same.
 
-const GRID_ROWS = 50;
+const GRID_ROWS = 50, GRID_COLUMNS = 12;
 const topicPath = name => 'topics/' + encodeURIComponent(name);
 const grid = new Source(() => about(view.topic && `${view.topic} ${view.offset}`),
   () => get(`${topicPath(view.topic)}?offset=${view.offset}&limit=${GRID_ROWS}&${share()}`), thrifty);
@@ -28,14 +28,17 @@ function gridTable(v, known) {
   const info = new Map(known.map(b => [b.id, b])), rackOf = b => info.get(b.id)?.rack ?? '';
   const racks = [...new Set(v.brokers.map(rackOf))].sort().map(name => [name, v.brokers.filter(b => rackOf(b) === name)]);
   const cells = (tag, content) => racks.map(([, brokers]) => brokers.map((b, i) => el(i ? tag : tag + '.first', content(b))));
-  const heading = b => info.has(b.id) && isDown(info.get(b.id)) ? el('span.bad', { title: 'offline' }, b.id, '✕') : b.id;
-  const sum = (text, figure) => el('tr.sum', el('th', { scope: 'row' }, text), cells('td', figure), el('td.size'));
+  const heading = b => info.has(b.id) && isDown(info.get(b.id)) ? el('span.bad', b.id, ' offline') : b.id;
+  const listed = (...content) => v.brokers.length > GRID_COLUMNS && el('td.listed', content); // most columns are out of sight then
+  const sum = (text, figure) => el('tr.sum', el('th', { scope: 'row' }, text), listed(), cells('td', figure), el('td.size'));
   const sign = (p, b, role = roleOf(p, b.id)) => roleSign(role, `broker ${b.id}: ${ROLES[role][1]}`);
   const row = p => el('tr', el('th', { scope: 'row' }, link(`${v.summary.name}-${p.partition}`), ' ', stateText(p.state)),
+    listed(p.replicas.map(id => [sign(p, { id }), ` ${id} `])),
     cells('td', b => p.replicas.includes(b.id) && sign(p, b)), el('td.size', p.bytes < 0 ? '?' : bytes(p.bytes)));
   return el('table', el('thead',
-    racks.some(([name]) => name) && el('tr.sum', el('th', 'Rack'), racks.map(([name, all]) => el('td.first.name', { colspan: all.length }, name || '?'))),
-    el('tr', el('th', 'Broker'), cells('th', heading), el('th.size', 'Size')),
+    racks.some(([name]) => name) && el('tr.sum', el('th', 'Rack'), listed(),
+      racks.map(([name, all]) => el('td.first.name', { colspan: all.length }, name || '?')), el('td.size')),
+    el('tr', el('th', 'Broker'), listed(), cells('th', heading), el('th.size', 'Size')),
     sum('Leaders', b => b.leaders), sum('Replicas', b => b.replicas),
     v.brokers.some(b => b.outOfSync) && sum('Not in sync', b => b.outOfSync > 0 && el('b.bad', b.outOfSync))),
   el('tbody', v.partitions.map(row)));

@@ -15,7 +15,7 @@ import (
 	"baton/admin"
 	"baton/explain/problems"
 	"baton/internal/base/units"
-	"baton/internal/model/timeline"
+	"baton/internal/report/timeline"
 	"baton/snapshot"
 )
 
@@ -81,7 +81,7 @@ func TestIncidentInDetail(t *testing.T) {
 			return f
 		}, "")
 		b.open(s.url)
-		b.wait("The last day", "Offline partitions latest 1", "50 % on broker 1", "Select ▲")
+		b.wait("The last day", "Offline partitions recently up to 1", "50 % on broker 1", "Select ▲")
 		b.holds("a time without data is a gap",
 			"[...document.querySelectorAll('.chart .line')].map(e => e.getAttribute('d').split('M').length - 1).join() === '2,2,2,2'")
 		b.click("[data-mark]:last-child")
@@ -107,7 +107,7 @@ func TestIncidentInDetail(t *testing.T) {
 		b.open("about:blank")
 		b.open(s.url + "#" + markup)
 		b.wait("Topic "+markup, "x="+markup, "1 to 50 of 10,000")
-		b.holds("the unhealthy partition is first", firstRow+".textContent.includes('-9999 under-replicated!')")
+		b.holds("the unhealthy partition is first", firstRow+".textContent.includes('-9999 under-replicatedL 100 ! 1 ● 2')")
 		b.holds("the page has only a part of the grid", "byId('topic').querySelectorAll('*').length < 7000")
 		b.picture("wide", "topic", width)
 		b.click("#topic [data-offset]")

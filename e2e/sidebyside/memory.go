@@ -116,7 +116,7 @@ func (r *rig) selectBrokers(ctx context.Context, brokers []*stub) error {
 	for _, s := range brokers {
 		share := fmt.Sprint("share=", len(brokers))
 		paths := []string{"problems?limit=0", "events?limit=50&" + share, "load?limit=5", "topics?limit=10",
-			"timeline?step=5", "preview/repair", "preview/balance",
+			"timeline?step=5", "preview/repair", "preview/balance", "events?limit=1000&since=2000-01-01T00:00:00Z&share=day",
 			fmt.Sprintf("can-stop/%d?%s", s.id, share), fmt.Sprintf("whatif?limit=0&fail=%d&%s", s.id, share)}
 		errs := make([]error, viewers*len(paths))
 		var requests sync.WaitGroup

@@ -20,8 +20,8 @@ import (
 
 const (
 	maxFileBytes = 1 << 20
-	// maxCost takes about a second. Anybody who reaches the port can make Baton compute a hash.
-	maxCost  = 14
+	// maxCost takes about a quarter of a second. Anybody who reaches the port can make Baton compute a hash.
+	maxCost  = 12
 	usersKey = "basic_auth_users"
 )
 

@@ -41,7 +41,7 @@ func TestFilesOfUsers(t *testing.T) {
 		"tls_server_config: {}\nbasic_auth_users:\n  ann: HASH\n":             "admin.security.protocol=SSL",
 		"ann:$apr1$sesame":                                                    "line 1: expected a user name and a bcrypt hash",
 		"ann:HASH\nann:HASH":                                                  "line 2: expected each user once",
-		"ann:" + strings.Replace(hash, "$04$", "$31$", 1):                     "expected at most 14",
+		"ann:" + strings.Replace(hash, "$04$", "$31$", 1):                     "expected at most 12",
 	} {
 		switch users, err := ReadUsers(write(t, path, strings.ReplaceAll(text, "HASH", hash))); {
 		case want == "" && users["ann"] != hash, want != "" && !strings.Contains(fmt.Sprint(err), want):

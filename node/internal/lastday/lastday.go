@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"baton/internal/base/sleep"
-	"baton/internal/model/timeline"
 	"baton/internal/report/facts"
+	"baton/internal/report/timeline"
 	"baton/node/internal/batons"
 	"baton/node/internal/load"
 	"baton/node/internal/process"

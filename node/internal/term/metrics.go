@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"baton/internal/model/timeline"
+	"baton/internal/report/timeline"
 	"baton/metrics"
 	"baton/planner"
 )

@@ -91,7 +91,8 @@ func (c *fakeCluster) document() *snapshot.Document {
 			p.PartitionEpoch += int32(n)
 		}
 		p.ISR = slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !c.inSync(id) })
-		p.Leader = p.ISR[max(0, slices.IndexFunc(p.ISR, c.leads))]
+		undrained := slices.IndexFunc(p.ISR, func(id int32) bool { return !slices.Contains(c.drained, id) })
+		p.Leader = p.ISR[max(0, undrained, slices.IndexFunc(p.ISR, c.leads))]
 		d.Topics[0].Partitions = append(d.Topics[0].Partitions, p)
 	}
 	return d
