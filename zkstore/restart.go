@@ -35,9 +35,14 @@ func (s *Session) SaveRestart(ctx context.Context, next restart.Record) error {
 	}
 }
 
-// PrepareRestart lets a command without a Baton use SaveRestart. It needs the brokers' login, so that it leaves no open znode among
-// protected ones.
+// PrepareRestart lets a command without a Baton use SaveRestart. If the brokers protect their znodes, it needs their login, and the
+// session then protects its znodes, too. No other call of the session may run meanwhile.
 func (s *Session) PrepareRestart(ctx context.Context) error {
+	topics, err := s.findACL(ctx, pathTopics)
+	if err != nil {
+		return err
+	}
+	s.cfg.ProtectACLs = topics.protected() && s.identifies()
 	switch why, fix, err := s.readProtection(ctx); {
 	case err != nil:
 		return err

@@ -53,7 +53,7 @@ func TestRestartNeedsTheLoginForProtectedZnodes(t *testing.T) {
 	t.Parallel()
 	s := newAddressSite(t, true)
 	s.ask("restart 1 --yes --command false").want(t, 1, "no broker was restarted", "java.security.auth.login.config")
-	s.ask("restart 1 --yes --command false --set zookeeper.set.acl=true --set java.security.auth.login.config="+s.jaas).
+	s.ask("restart 1 --yes --command false --set java.security.auth.login.config="+s.jaas).
 		want(t, 1, "the command for broker 1 has failed")
 }
 

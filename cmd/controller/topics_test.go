@@ -48,7 +48,7 @@ func TestOneTopic(t *testing.T) {
 	for _, source := range sources(t, d) {
 		run := func(line string) result { return command(t, nil, append(strings.Fields("topics "+line), source...)...) }
 		run("orders").want(t, 0, "Settings of orders:\n  cleanup.policy=compact\n  retention.ms=60000\n",
-			"1          2       2,3,4     2,4    2.0 GB  under-replicated\n0          3       3,1,4     3,1,4  ?       ok\n")
+			"1          2       2,3,4     2,4    2 GB  under-replicated\n0          3       3,1,4     3,1,4  ?     ok\n")
 		run("orders --limit 1").want(t, 0, "under-replicated\nand 1 more")
 		run("orders -o json").want(t, 0, `"matching": 1`, `"retention.ms": "60000"`, `"outOfSync": 1`)
 	}
