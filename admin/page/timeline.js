@@ -71,6 +71,7 @@ function markedEvents(all) {
 function drawTimeline() {
   const s = series.value;
   if (!s) return; // the last picture stays
+  if (byId('timeline').hidden && s.points.every(p => Date.parse(s.until) - Date.parse(p.at) < 60 * MINUTE)) view.minutes = 60; // a new Baton
   const from = Date.parse(s.from), until = Date.parse(s.until), length = Math.ceil((until + 1 - from) / MINUTE) * MINUTE;
   const place = t => 100 * Math.min(1, (t - from) / length), x = t => (place(t) * WIDTH / 100).toFixed(1);
   // Events that are closer than a finger share a mark, which stands at the first one.
@@ -84,7 +85,7 @@ function drawTimeline() {
     title: m.all[0].text, 'aria-label': `${count(m.all.length, 'event')} from ${minute(m.at)}` }, '▲', m.all.length > 1 && m.all.length);
   const times = [0, 1, 2, 3].map(i => (Math.ceil(from / every) + i) * every).filter(t => place(t) > 4 && place(t) < 96);
   const range = ([minutes, text]) => el('button', { 'data-key': text, 'data-minutes': minutes, 'aria-pressed': minutes === view.minutes }, text);
-  draw('timeline', title(view.minutes === DAY ? 'The last day' : 'The last hour', RANGES.map(range)), el('div',
+  draw('timeline', title(s.stepSeconds > 60 ? 'The last day' : 'The last hour', RANGES.map(range)), el('div',
     series.error && el('p.bad', `It ends at ${minute(until)}, because Baton has not answered since.`),
     charts(s.points).map(c => chart(c, { points: s.points, x, step: 1000 * s.stepSeconds, until, ticks: marks.map(m => m.at) })),
     el('div.axis', times.map(t => el('span', { 'data-n': place(t) }, minute(t)))),

@@ -148,9 +148,9 @@ func TestLogin(t *testing.T) {
 		b.resize(width)
 		b.open("about:blank")
 		b.open(s.batons[2] + "#ledger")
-		b.wait("Topic ledger", "min.insync.replicas=1", "claimed /controller", "Select ▲")
-		b.holds("the day has the incident", "series.value.points.some(p => p.underReplicated === 1)")
-		b.click("[data-mark]")
+		b.wait("Topic ledger", "min.insync.replicas=1", "claimed /controller", "The last hour", "Select ▲")
+		b.holds("the day has the incident", "series.value?.points.some(p => p.underReplicated === 1)")
+		b.run("document.querySelector('[data-mark]').click()", nil) // a new event can replace the mark at any time
 		b.picture("login", "timeline", width)
 		s.stop[1]()
 		s.stop[0]()
