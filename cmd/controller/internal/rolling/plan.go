@@ -120,7 +120,7 @@ func (o *Options) noteOn(d *snapshot.Document, t restart.Target) string {
 	case t.Phase == restart.Failed:
 		return "gets the command again, because the last one has not stopped it. Make sure that no restart is still pending there"
 	case d.Broker(t.ID) == nil:
-		return "is offline, so the run waits for it"
+		return "is offline, so the run waits for it, and then runs the command for it"
 	case d.IsController(t.ID):
 		return "is the controller, so it is restarted last"
 	case slices.Contains(d.Drained, t.ID) && !t.Drained:

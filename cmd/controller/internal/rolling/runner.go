@@ -161,7 +161,7 @@ func (r *runner) prepare(ctx context.Context, d *snapshot.Document, ids []int32)
 		return "", errOtherStep
 	}
 	why, err = whyNotStop(d, ids, r.Accept.Known(d))
-	if why = cmp.Or(why, whyOthersFail(d, r.seen, ids, r.Accept)); why != "" || err != nil || !drains(d) {
+	if why = cmp.Or(whyOthersFail(d, r.seen, ids, r.Accept), why); why != "" || err != nil || !drains(d) {
 		return why, err
 	}
 	if undrained := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(d.Drained, id) }); len(undrained) > 0 {
@@ -256,7 +256,9 @@ func (r *runner) awaitService(ctx context.Context, ids []int32, before *snapshot
 	var lastCount int
 	var changed time.Time
 	return r.await(ctx, ids, func(d *snapshot.Document) (string, error) {
-		if reason := whatif.WhyNotInSync(d, ids, r.Accept); reason != nil {
+		if reason := whatif.WhyNotInSync(d, ids, r.Accept); reason != nil && time.Since(begun) < r.Wait/2 {
+			return reason.String(), nil // catching up is normal, and nothing to accept
+		} else if reason != nil {
 			return reason.WithFlag(), nil
 		}
 		if why := whyNotProcessed(before, d, since); why != "" && time.Since(begun) < processedWait {
