@@ -147,7 +147,7 @@ func (p *Peer) query(ctx context.Context, uri string) (*http.Response, error) {
 	}
 	if isDenied(resp) {
 		defer closeBody(resp)
-		return nil, fmt.Errorf("the active Baton responded: %w", responseError(resp, p.addr))
+		return nil, fmt.Errorf("the active Baton responded: %w", p.errorOf(resp))
 	}
 	return resp, nil
 }

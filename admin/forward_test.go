@@ -101,7 +101,7 @@ func TestPage(t *testing.T) {
 		strings.Count(policy, "'sha256-") != 2 {
 		t.Errorf("status %d, policy %q", w.Code, policy)
 	}
-	page := strings.ReplaceAll(w.Body.String(), `xmlns="http://www.w3.org/2000/svg"`, "") // a name, which no browser loads
+	page := strings.ReplaceAll(w.Body.String(), "http://www.w3.org/2000/svg", "") // a name, which no browser loads
 	for _, banned := range []string{"http://", "https://", "innerHTML", "insertAdjacentHTML", "document.write", " style=", " onclick="} {
 		if strings.Contains(page, banned) {
 			t.Errorf("the page has %q", banned)

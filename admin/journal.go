@@ -282,7 +282,7 @@ func (p *Peer) get(ctx context.Context, path string) (*http.Response, error) {
 		return resp, err
 	}
 	defer closeBody(resp)
-	return nil, errors.New(responseError(resp, p.addr).Error()) // without its kind, which is about the request of this Baton
+	return nil, errors.New(p.errorOf(resp).Error()) // without its kind, which is about the request of this Baton
 }
 
 // decode returns what a response has, or the error of the request.

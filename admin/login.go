@@ -54,6 +54,14 @@ func isDenied(resp *http.Response) bool {
 		resp.StatusCode == http.StatusTooManyRequests
 }
 
+// errorOf returns the error in a peer's response. A reader must not take a refusal of this Baton's password for one of their own.
+func (p *Peer) errorOf(resp *http.Response) error {
+	if resp.StatusCode == http.StatusUnauthorized {
+		return Refused("%s needs a login: admin.login.file of the Baton that asks must have a user of its admin.users.file", p.addr)
+	}
+	return responseError(resp, p.addr)
+}
+
 // withLogin reads its file for each request, so that a new password needs no restart.
 type withLogin struct {
 	http.RoundTripper

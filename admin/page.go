@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"bytes"
+	"compress/gzip"
 	"crypto/sha256"
 	_ "embed" // the web page
 	"encoding/base64"
@@ -9,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"baton/internal/base/phrase"
 	"baton/internal/model/causes"
@@ -63,11 +66,26 @@ func pageHash(content string) string {
 }
 
 // page is the web page for incidents. It has no data: its script requests them like any other client.
-func (s *Server) page(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) page(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Content-Security-Policy", pagePolicy)
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-cache") // after an upgrade, it has to match the new API
-	_, _ = w.Write(pageHTML)
+	h.Set("Vary", "Accept-Encoding")
+	content := pageHTML
+	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
+		h.Set("Content-Encoding", "gzip")
+		content = zippedPage()
+	}
+	_, _ = w.Write(content)
 }
+
+// zippedPage is what browsers get.
+var zippedPage = sync.OnceValue(func() []byte {
+	var b bytes.Buffer
+	z := gzip.NewWriter(&b)
+	_, _ = z.Write(pageHTML) // a buffer does not fail
+	_ = z.Close()
+	return b.Bytes()
+})

@@ -12,8 +12,8 @@ func TestThePageHasTheGroupsOfCauses(t *testing.T) {
 }
 
 func TestThePageIsSmall(t *testing.T) {
-	if len(pageHTML) > 40_000 {
-		t.Errorf("the page has %d bytes", len(pageHTML))
+	if len(zippedPage()) > 25_000 {
+		t.Errorf("the page has %d bytes", len(zippedPage()))
 	}
-	t.Log(len(pageHTML))
+	t.Log(len(zippedPage()))
 }

@@ -61,7 +61,7 @@ func (p *Peer) Ping(ctx context.Context) error {
 	if resp.StatusCode == http.StatusOK {
 		return nil
 	}
-	err = responseError(resp, p.addr)
+	err = p.errorOf(resp)
 	_, foreign := errors.AsType[*statusError](err)
 	if foreign || isDenied(resp) {
 		return err

@@ -12,6 +12,7 @@ import (
 	"baton/controller"
 	"baton/epoch"
 	"baton/internal/auth/acl"
+	"baton/internal/model/restart"
 	"baton/node/internal/session"
 	"baton/partition"
 	"baton/planner"
@@ -520,3 +521,9 @@ func (f *fakeStore) Raise(ctx context.Context, to epoch.Controller) (epoch.Fence
 	next := epoch.Fence{Epoch: to, Version: f.fence.Version + 1}
 	return next, f.s.fenced(ctx, "raise", f.fence, func(v *zkstore.RoleView) { v.Epoch, v.EpochVersion = int32(to), next.Version })
 }
+
+func (*fakeSession) ReadRestart(context.Context) (restart.Record, error) {
+	return restart.Record{}, nil
+}
+
+func (*fakeSession) SaveRestart(context.Context, restart.Record) error { return nil }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/internal/model/restart"
 	"baton/jute"
 	"baton/planner"
 
@@ -98,6 +99,9 @@ var ownUses = map[string]ownUse{
 		return []error{s.PutLogStarts(t.Context(), []LogStart{{Topic: "t", Offset: 5}})}
 	}},
 	pathLastRestore: {"", func(t *testing.T, s *Session, _ *Store) []error { return []error{s.RecordRestore(t.Context(), Mark{})} }},
+	pathRestart: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		return []error{s.SaveRestart(t.Context(), restart.Record{Owner: "a", Sequence: 1})}
+	}},
 	pathHosts: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.AddHosts(t.Context(), map[int32]Host{1: {Name: "h"}})}
 	}},

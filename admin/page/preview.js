@@ -16,7 +16,7 @@ function drawPreview() {
   if (!p) return draw('preview', head, el('p.dim', 'Baton is computing the proposal…'));
   const both = (b, key, text) => `${text(b.now[key])} → ${text(b.then[key])}`;
   const broker = b => el('li', el('b', `Broker ${b.id}: `),
-    `${both(b, 'bytes', bytes)}, replicas ${both(b, 'replicas', number)}, leaders ${both(b, 'leaders', number)}`);
+    `${both(b, 'bytes', bytes)}, replicas ${both(b, 'replicas', number)}, preferred leaders ${both(b, 'leaders', number)}`);
   draw('preview', head, el('article', p.summary.map((text, i) => el('p', i ? text : el('b', p.refused ? sentence(text) : text))),
     p.steps && [el('ul', p.steps.map(previewStep), p.omittedSteps && el('li.dim', `and ${number(p.omittedSteps)} more`)),
       el('details', el('summary', 'Each broker before and after'), el('ul', p.brokers.map(broker)))],
