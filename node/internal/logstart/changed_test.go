@@ -108,7 +108,10 @@ func (c *changing) failOver() {
 func TestChangedRetentionProvesNoGap(t *testing.T) {
 	const week, compared = "604800000", 3 * time.Minute
 	proven, possible := partition.Gap{Broker: 1, Epoch: 2, To: 20}, partition.Gap{Broker: 1, Epoch: 2, To: 20, Possible: true}
-	wait := func() { time.Sleep(compared) }
+	wait := func() {
+		time.Sleep(compared)
+		synctest.Wait() // a round is due at the same moment, and must not see half of the next event
+	}
 	const leader, follower = 6, 7 // the next registrations of brokers 0 and 1
 	restarted := func(g partition.Gap) partition.Gap { g.Epoch = follower + 1; return g }
 	afterAWeek := func(c *changing) { c.configure(ageKey, week); wait() }
