@@ -57,7 +57,7 @@ func (r *Recorder) Run(ctx context.Context) {
 func (r *Recorder) copyOthers(ctx context.Context) (hasCounts bool) {
 	st, copied := r.Role.State(), map[int32]time.Time{}
 	for _, m := range st.Others(r.Env.ID()) {
-		if begun := time.Now(); r.copyFrom(ctx, m) == nil { // the verdict reports a Baton that cannot be reached
+		if begun := time.Now(); r.copyFrom(ctx, m) == nil { // check reports a Baton that cannot be reached
 			copied[m.ID] = begun
 			hasCounts = hasCounts || st.View.Controller != nil && st.View.Controller.BrokerID == m.ID
 		}
