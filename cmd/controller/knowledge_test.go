@@ -103,7 +103,7 @@ func TestStoppedBrokerDuringAMigration(t *testing.T) {
 		c := serveScript(t, s, "")
 		c.ended.Store(3)
 		ask := c.alone(t, 1)
-		ask("status").want(t, 0, "Clients notice nothing. Broker 3 is offline.", "the KRaft controllers")
+		ask("status").want(t, 0, "Needs attention. Broker 3 is offline.", "the KRaft controllers")
 		ask("can-stop 3").want(t, 0, "offline already")
 	}
 }
@@ -146,7 +146,7 @@ func TestNoControllerCanElect(t *testing.T) {
 		s := healthyScript()
 		s.controller = 9
 		for _, ask := range bothSources(t, startScript(t, s)) {
-			ask("status").without(t, "All is well", "notice nothing").want(t, 0, "controller")
+			ask("status").without(t, "All is well", "Needs attention").want(t, 0, "controller")
 			ask("can-stop 3").want(t, 1, "controller")
 		}
 	})
@@ -188,7 +188,7 @@ func TestBrokersAloneAgreeOnNoGuess(t *testing.T) {
 		s := healthyScript()
 		change(&s)
 		ask := serveScript(t, s, "").alone(t, 1)
-		ask("status").without(t, "All is well", "notice nothing").want(t, 0, want)
+		ask("status").without(t, "All is well", "Needs attention").want(t, 0, want)
 		ask("can-stop 3").want(t, 1, want)
 		ask("load").without(t, s.hidden...) // their logs are no leftovers
 	}

@@ -55,7 +55,7 @@ func TestIncident(t *testing.T) {
 	s.cli(2, 3, "confirm-loss orders --yes", "orders has no loss")
 	s.cli(2, 0, "confirm-loss --all --dry-run", "ledger-0 has lost 2 records")
 	s.cli(2, 0, "confirm-loss ledger-0 --yes", "Confirmed")
-	s.says(2, "Clients notice nothing. Broker 2 is offline.")
+	s.says(2, "Needs attention. Broker 2 is offline.")
 
 	s.znode("/brokers/topics/"+markup, `{"version":1,"partitions":{"0":[2]}}`)
 	b.open(s.batons[2])
@@ -95,7 +95,7 @@ func TestWatching(t *testing.T) {
 	s.baton(2000003, "warm", admin.RoleStandby, "observe")
 	s.baton(2000004, "cold", admin.RoleStandby, "observe\nstandby.image=cold")
 	for _, i := range []int{2, 3} {
-		s.says(i, "Clients notice nothing. Broker 3 is offline. All partitions accept writes.")
+		s.says(i, "Needs attention. Broker 3 is offline. All partitions accept writes.")
 		s.cli(i, 0, "partitions", "offline: 0, under min.insync.replicas: 0")
 		s.cli(i, 0, "explain orders-1", "leader 2 is the preferred leader")
 		s.cli(i, 0, "whatif --fail 1", "orders-0")

@@ -28,7 +28,7 @@ func (s *scan) describe(g *Problem) {
 		s.describeLagging(g, "writes with acks=all succeed again")
 	case UnderReplicated:
 		g.Title = g.subject() + verb(g.Partitions, " lacks in-sync replicas", " lack in-sync replicas")
-		g.Effect = "Clients notice nothing, but another failure could stop them."
+		g.Effect = "Fewer replicas have the newest records, so another failure could stop clients."
 		s.describeLagging(g, "all replicas are in sync again")
 	case NotPreferred:
 		g.Title = g.subject() + verb(g.Partitions, " is not led by the preferred leader", " are not led by their preferred leader")

@@ -68,7 +68,7 @@ func TestCausesOutsideOfKafka(t *testing.T) {
 		"no KDC": {noKDC(time.Hour), "New connections may fail: The KDC does not answer. Tickets expire at 09:08:09 UTC. Start the KDC",
 			"do not restart brokers or Batons", "kdc-offline", "The KDC does not answer"},
 		"the tickets have expired": {both(noKDC(-time.Second), failing(Failure{}, false, 1, 2, 3, 4)),
-			"No failure can be repaired: The KDC does not answer. Tickets have expired.", "expired at 08:08:08", "kdc-offline", "The KDC"},
+			"Leader elections may fail: The KDC does not answer. Tickets have expired.", "expired at 08:08:08", "kdc-offline", "The KDC"},
 		"brokers cannot start without it": {both(noKDC(time.Hour), offline), "Clients get errors: The KDC does not answer.",
 			"do not start or restart a broker before the KDC answers again", "kdc-offline brokers-offline", "The KDC"},
 		"nor can one that hangs": {both(noKDC(time.Hour), failing(Failure{}, true, 4)), "New connections may fail: The KDC",
@@ -93,15 +93,15 @@ func TestCausesOutsideOfKafka(t *testing.T) {
 			"open connection to it works", "login-refused", "could not reach broker 1 after its restart"},
 		"a broker with the same partitions hangs": {failing(Failure{}, true, 3), "Unknown: Broker 3 does not answer Baton.",
 			"restart it", "broker-silent", "also have a replica on broker 3, which does not answer Baton"},
-		"another one hangs": {failing(Failure{}, true, 4), "Clients notice nothing: Broker 4 does not answer", "", "broker-silent", ""},
+		"another one hangs": {failing(Failure{}, true, 4), "Needs attention: Broker 4 does not answer", "", "broker-silent", ""},
 		"a ZooKeeper server does not serve": {func(f *Facts) { f.Control.ZooKeeper[2] = ZooKeeperServer{Address: "zk3", NotServing: true} },
-			"Clients notice nothing: 1 of 3 ZooKeeper servers runs, but serves no requests. Read the log of ZooKeeper on zk3.",
+			"Needs attention: 1 of 3 ZooKeeper servers runs, but serves no requests. Read the log of ZooKeeper on zk3.",
 			"The next failure of one stops it", "zookeeper-server", ""},
 		"the name of a ZooKeeper server is unknown": {
 			func(f *Facts) { f.Control.ZooKeeper[2] = ZooKeeperServer{Address: "zk3", Offline: true, NoName: true} },
-			"Clients notice nothing: 1 of 3 ZooKeeper servers has an unknown name. Correct zookeeper.connect or DNS", "", "zookeeper-server", ""},
+			"Needs attention: 1 of 3 ZooKeeper servers has an unknown name. Correct zookeeper.connect or DNS", "", "zookeeper-server", ""},
 		"an invalid registration": {func(f *Facts) { f.BadZnodes = []BadZnode{{"/brokers/ids/7", "no JSON"}} },
-			"Clients notice nothing: 1 znode", "",
+			"Needs attention: 1 znode", "",
 			"invalid-znodes", "a broker that starts ends"},
 		"the controller does nothing": {both(watching, unnoticed(time.Minute)),
 			"Clients get errors: Broker 4 is the controller, but makes no decisions. Give the role to Baton.",
@@ -117,7 +117,7 @@ func TestCausesOutsideOfKafka(t *testing.T) {
 		"a doubt": {func(f *Facts) { f.Cluster.Unread = "no answer" }, "Unknown: The state of the cluster may be incomplete", "no answer",
 			"unknown-state", "cannot read"},
 		"a Baton was killed": {func(f *Facts) { f.Control.Batons[1].CannotLead, f.Control.Batons[1].Unreachable = "refused", true },
-			"Clients notice nothing: Baton 2 (b) accepts no connections. Start Baton on host-b.", "", "baton-unreachable", ""},
+			"Needs attention: Baton 2 (b) accepts no connections. Start Baton on host-b.", "", "baton-unreachable", ""},
 		"a failed directory while Baton watches": {both(watching, func(f *Facts) {
 			f.Brokers[3] = BrokerFacts{FailedDir: true}
 			f.Cluster.Topics[1].Name, f.Cluster.Topics[1].Partitions[0].ISR = "__transaction_state", []int32{1, 2}

@@ -39,7 +39,7 @@ type Severity string
 
 // The severities.
 const (
-	Critical Severity = "critical" // clients get errors, records were lost, or no failure can be repaired
+	Critical Severity = "critical" // clients get errors, records were lost, or leader elections are at risk
 	Warning  Severity = "warning"  // another failure could cause errors
 	OK       Severity = "ok"
 )
@@ -50,7 +50,7 @@ type Report struct {
 	Controller  snapshot.Controller `json:"controller"` // the active Baton
 	ClusterID   string              `json:"clusterId,omitempty"`
 	ClusterName string              `json:"clusterName,omitempty"` // cluster.name
-	// Severity is critical if clients get errors, records were lost or no failure can be repaired; otherwise warning or ok.
+	// Severity is critical if clients get errors, records were lost or leader elections are at risk; otherwise warning or ok.
 	Severity Severity `json:"severity"`
 	// Impact is client-errors, records-lost, no-repair, unknown, no-new-connections, limited, unnoticed or none.
 	Impact        Impact            `json:"impact"`

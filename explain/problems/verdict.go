@@ -31,8 +31,8 @@ const (
 var impacts = []Impact{ClientErrors, RecordsLost, NoRepair, Unknown, NoNewConnections, Limited, Unnoticed, NoImpact}
 
 var headlines = map[Impact]string{
-	ClientErrors: "Clients get errors", RecordsLost: "Records were lost", NoRepair: "No failure can be repaired",
-	Unknown: "Unknown", Limited: "Some clients cannot create topics", Unnoticed: "Clients notice nothing", NoImpact: "All is well",
+	ClientErrors: "Clients get errors", RecordsLost: "Records were lost", NoRepair: "Leaders cannot be elected",
+	Unknown: "Unknown", Limited: "Some clients cannot create topics", Unnoticed: "Needs attention", NoImpact: "All is well",
 	NoNewConnections: "New connections may fail",
 }
 
@@ -120,10 +120,7 @@ func Judge(f *Facts, limit int) Report {
 		r.Summary, r.Step = causes[0].verdict(), &causes[0].Steps[0]
 		r.Advice = strings.TrimSpace(sentence(r.Step.Do) + " " + sentence(r.Step.Then))
 	}
-	r.Severity, r.Headline = r.Impact.Severity(), headlines[r.Impact]
-	if r.Impact == RecordsLost && !slices.ContainsFunc(f.Losses, func(l Loss) bool { return l.Records > 0 }) {
-		r.Headline = "Records may have been lost"
-	}
+	r.Severity, r.Headline = r.Impact.Severity(), f.headline(r.Impact, causes)
 	for _, c := range slices.Backward(causes) {
 		r.Kinds[c.Kind] = c.Impact
 	}
@@ -134,6 +131,21 @@ func Judge(f *Facts, limit int) Report {
 	r.OmittedCauses = len(causes) - len(r.Causes)
 	return r
 }
+
+// headline puts an impact into words that claim no more than the facts prove.
+func (f *Facts) headline(impact Impact, causes []Cause) string {
+	switch {
+	case impact == RecordsLost && !slices.ContainsFunc(f.Losses, func(l Loss) bool { return l.Records > 0 }):
+		return "Records may have been lost"
+	case impact == NoRepair && !slices.ContainsFunc(causes, stopsElections):
+		return "Leader elections may fail"
+	}
+	return headlines[impact]
+}
+
+// stopsElections reports whether a cause proves that elections fail. Open connections can outlast a ticket or a token, and another
+// controller may reach what does not answer this Baton.
+func stopsElections(c Cause) bool { return c.Impact == NoRepair && !isOutside(c) && c.unreached == "" }
 
 func compareImpacts(a, b Impact) int {
 	return cmp.Compare(slices.Index(impacts, a), slices.Index(impacts, b))

@@ -50,62 +50,62 @@ func TestVerdicts(t *testing.T) {
 	}{
 		{"healthy", func(*Facts) {}, well, ""},
 		{"another leader than the preferred one", func(f *Facts) { ledger(f).Leader = 3 }, well, ""},
-		{"ZooKeeper is offline", noZooKeeper, "No failure can be repaired: ZooKeeper is offline. If a broker fails now, its partitions stop. Start ZooKeeper on 1 of these servers: zk2, zk3.", ""},
+		{"ZooKeeper is offline", noZooKeeper, "Leaders cannot be elected: ZooKeeper is offline. If a broker fails now, its partitions stop. Start ZooKeeper on 1 of these servers: zk2, zk3.", ""},
 		{"brokers cannot start before ZooKeeper", func(f *Facts) { noZooKeeper(f); stop(f.Cluster, 2, 3) }, "Clients get errors: ZooKeeper is offline.", "Brokers 2 and 3 are offline"},
-		{"only this Baton has no session", func(f *Facts) { f.Control.NoSession, f.Cluster = "wrong password", nil }, "No failure can be repaired: Baton 1 (a) has no ZooKeeper session", "Wrong password"},
-		{"one server is offline", func(f *Facts) { f.Control.ZooKeeper[2] = ZooKeeperServer{Address: "zk3", Offline: true} }, "Clients notice nothing: 1 of 3 ZooKeeper servers does not respond. Start ZooKeeper on zk3.", ""},
-		{"no controller", func(f *Facts) { f.Control.Active, f.Control.Batons[0].Active = "", false }, "No failure can be repaired: There is no active controller.", ""},
+		{"only this Baton has no session", func(f *Facts) { f.Control.NoSession, f.Cluster = "wrong password", nil }, "Leaders cannot be elected: Baton 1 (a) has no ZooKeeper session", "Wrong password"},
+		{"one server is offline", func(f *Facts) { f.Control.ZooKeeper[2] = ZooKeeperServer{Address: "zk3", Offline: true} }, "Needs attention: 1 of 3 ZooKeeper servers does not respond. Start ZooKeeper on zk3.", ""},
+		{"no controller", func(f *Facts) { f.Control.Active, f.Control.Batons[0].Active = "", false }, "Leaders cannot be elected: There is no active controller.", ""},
 		{"the cluster is not loaded", func(f *Facts) { f.Cluster, f.NoCluster = nil, "loading" }, "Unknown: The state of the cluster is unknown.", "Loading"},
 		{"the active Baton does not answer", func(f *Facts) { f.Control.Unasked = "refused" }, "Unknown: The active controller, Baton 1 (a), cannot be asked. Run this command on host-a", ""},
-		{"it cannot log in", func(f *Facts) { f.Control.Batons[0].CannotLead = "wrong password" }, "No failure can be repaired: Baton 1 (a) cannot work with the brokers.", "host-a"},
-		{"the standby cannot", func(f *Facts) { f.Control.Batons[1].CannotLead = "wrong password" }, "Clients notice nothing: Baton 2 (b) cannot work with the brokers.", "host-b"},
+		{"it cannot log in", func(f *Facts) { f.Control.Batons[0].CannotLead = "wrong password" }, "Leaders cannot be elected: Baton 1 (a) cannot work with the brokers.", "host-a"},
+		{"the standby cannot", func(f *Facts) { f.Control.Batons[1].CannotLead = "wrong password" }, "Needs attention: Baton 2 (b) cannot work with the brokers.", "host-b"},
 		{"a test fails", func(f *Facts) { f.ConnectionDoubts = []string{"no DNS"} },
-			"Clients notice nothing: A connection test of Baton 1 (a) fails.", "No DNS"},
+			"Needs attention: A connection test of Baton 1 (a) fails.", "No DNS"},
 		{"a follower is stuck", stuck(StuckReplica{Follower: 3}),
-			"Clients notice nothing: Broker 3 does not get in sync with its leader, broker 2. " +
+			"Needs attention: Broker 3 does not get in sync with its leader, broker 2. " +
 				"Check the connection from broker 3 on kafka3 to broker 2 on kafka2.", "no client writes"},
 		{"it fetches", stuck(StuckReplica{Follower: 3, Fetches: true}),
-			"Clients notice nothing: Broker 3 does not get in sync with its leader, broker 2. " +
+			"Needs attention: Broker 3 does not get in sync with its leader, broker 2. " +
 				"Check the connection from broker 2 on kafka2 to the controller.", "does not report"},
-		{"no standby", func(f *Facts) { f.Control.Batons[1].Offline = at }, "Clients notice nothing: No other Baton can take over from Baton 1 (a). Start Baton on host-b.", ""},
+		{"no standby", func(f *Facts) { f.Control.Batons[1].Offline = at }, "Needs attention: No other Baton can take over from Baton 1 (a). Start Baton on host-b.", ""},
 		{"one Baton watches", func(f *Facts) { f.Control.Active, f.Control.Batons = "broker 1", []Baton{{Name: "a", Watches: true}} }, well, ""},
-		{"a certificate", func(f *Facts) { f.Control.Batons[1].Expires = f.Now.Add(130 * time.Hour) }, "Clients notice nothing: The certificate of Baton 2 (b) expires within 6 days. Replace the key store on host-b.", ""},
+		{"a certificate", func(f *Facts) { f.Control.Batons[1].Expires = f.Now.Add(130 * time.Hour) }, "Needs attention: The certificate of Baton 2 (b) expires within 6 days. Replace the key store on host-b.", ""},
 		{"a listener", func(f *Facts) {
 			f.Control.Batons[1].Offline = at
 			f.Listeners = []LimitedListener{{"APPS", "clients", "Baton has no such listener", false}, {"WEB", "clients", "accepted", true}}
 		}, "Some clients cannot create topics: Clients of listener APPS cannot reach the controller.", "Baton has no such listener"},
 		{"an ignored listener", func(f *Facts) { f.Listeners = []LimitedListener{{Name: "WEB", Ignored: true}} }, well, ""},
 		{"a new certificate", func(f *Facts) { f.Control.Batons[1].Expires = f.Now.AddDate(0, 0, 15) }, well, ""},
-		{"an invalid znode", func(f *Facts) { f.Invalid = []string{"/brokers/topics/broken: no JSON"} }, "Clients notice nothing: 1 znode is invalid.", "/brokers/topics/broken"},
+		{"an invalid znode", func(f *Facts) { f.Invalid = []string{"/brokers/topics/broken: no JSON"} }, "Needs attention: 1 znode is invalid.", "/brokers/topics/broken"},
 		{"an alarm", func(f *Facts) {
 			f.Alarms = []Alarm{{When: f.Now.Add(-2 * time.Hour), Text: "old"}, {When: f.Now, Text: "new"}}
-		}, "Clients notice nothing: Alarm: new.", "new"},
+		}, "Needs attention: Alarm: new.", "new"},
 		{"a loss", func(f *Facts) { f.Losses = []Loss{{Topic: "ledger", Records: 50, Exact: true}} }, "Records were lost: ledger-0 has lost 50 records.", "controller confirm-loss ledger-0"},
 		{"two losses", func(f *Facts) { f.Losses = []Loss{{Topic: "ledger", Records: 50, Exact: true}, {Topic: "orders"}} },
 			"Records were lost: ledger-0 has lost at least 50 records, and 1 other may have lost some.", "--all"},
 		{"a request is on its way", silent(time.Second, partition.ID{Topic: "ledger"}), well, ""},
 		{"a leader does not confirm", silent(4*time.Second, partition.ID{Topic: "ledger"}), "Clients get errors: Broker 2 does not answer Baton, and 1 partition has no confirmed leader. Check broker 2 on kafka2", ""},
 		{"a follower does not", silent(11 * time.Second), "Unknown: Broker 2 does not answer Baton. Check", "3 partitions"},
-		{"a broker is offline", func(f *Facts) { stop(f.Cluster, 2) }, "Clients notice nothing: Broker 2 is offline. All partitions accept writes. Start broker 2 on kafka2.", ""},
-		{"and another does not know it", func(f *Facts) { stop(f.Cluster, 1); silent(time.Second)(f) }, "Clients notice nothing: Broker 1 is offline. Start", ""},
+		{"a broker is offline", func(f *Facts) { stop(f.Cluster, 2) }, "Needs attention: Broker 2 is offline. All partitions accept writes. Start broker 2 on kafka2.", ""},
+		{"and another does not know it", func(f *Facts) { stop(f.Cluster, 1); silent(time.Second)(f) }, "Needs attention: Broker 1 is offline. Start", ""},
 		{"it has only a topic that is being deleted", func(f *Facts) {
 			f.Cluster.Topics = append(f.Cluster.Topics, topic("z", 1, led(4, []int32{4}, 4)))
 			f.Cluster.Topics[2].Deleting, ledger(f).Leader = true, 3
 			stop(f.Cluster, 4)
-		}, "Clients notice nothing: Broker 4 is offline. All partitions accept writes. Start broker 4 on kafka4.", ""},
+		}, "Needs attention: Broker 4 is offline. All partitions accept writes. Start broker 4 on kafka4.", ""},
 		{"its session is still open", func(f *Facts) {
 			f.Cluster.Brokers[2].Suspected, f.Brokers[3] = true, BrokerFacts{Host: "kafka3", Refuses: f.Now, SessionEnds: f.Now.Add(18 * time.Second)}
 			ledger(f).ISR = []int32{2}
 			for i := range f.Cluster.Topics[1].Partitions {
 				f.Cluster.Topics[1].Partitions[i].ISR = []int32{1, 2}
 			}
-		}, "Clients notice nothing: Broker 3 is offline. All partitions accept writes. Start broker 3 on kafka3 after 08:08:27 UTC, when its old ZooKeeper session has expired.", ""},
+		}, "Needs attention: Broker 3 is offline. All partitions accept writes. Start broker 3 on kafka3 after 08:08:27 UTC, when its old ZooKeeper session has expired.", ""},
 		{"and it is still in ISRs", func(f *Facts) { f.Brokers[3] = BrokerFacts{Refuses: f.Now} },
 			"Clients get errors: Broker 3 is offline, and writes with acks=all wait. Start broker 3 when", "acks=all wait"},
 		{"and it still leads", func(f *Facts) { f.Brokers[2] = BrokerFacts{Refuses: f.Now} }, "Clients get errors: Broker 2 is offline, and 2 partitions have no confirmed leader.", ""},
 		{"and it cannot leave the ISRs", func(f *Facts) { noZooKeeper(f); f.Brokers[2] = BrokerFacts{Refuses: f.Now} },
 			"Clients get errors: ZooKeeper is offline.", "only where all in-sync replicas run|fail or wait on at least 3 partitions"},
-		{"a rack", func(f *Facts) { stop(f.Cluster, 1, 4) }, "Clients notice nothing: Rack r1 is offline. All partitions accept writes. Start broker 1 on kafka1 first.", "power"},
+		{"a rack", func(f *Facts) { stop(f.Cluster, 1, 4) }, "Needs attention: Rack r1 is offline. All partitions accept writes. Start broker 1 on kafka1 first.", "power"},
 		{"all brokers", func(f *Facts) { stop(f.Cluster, 1, 2, 3, 4) }, "Clients get errors: All 4 brokers are offline, and 3 partitions have no leader.", ""},
 		{"elections wait", func(f *Facts) {
 			for i := range f.Cluster.Topics[1].Partitions {
@@ -114,9 +114,9 @@ func TestVerdicts(t *testing.T) {
 			}
 			stop(f.Cluster, 1)
 		}, "Clients get errors: Broker 1 is offline, and 2 partitions have no leader. Start broker 1 on kafka1. Then 2 partitions", "until 08:09:09 UTC|controller elect unclean --offline --candidate longest"},
-		{"a log directory", func(f *Facts) { p := ledger(f); p.ISR, p.FailedDirs, p.Offline = []int32{2}, []int32{3}, []int32{3} }, "Clients notice nothing: A log directory of broker 3 has failed. Repair the disk of broker 3 on kafka3", ""},
+		{"a log directory", func(f *Facts) { p := ledger(f); p.ISR, p.FailedDirs, p.Offline = []int32{2}, []int32{3}, []int32{3} }, "Needs attention: A log directory of broker 3 has failed. Repair the disk of broker 3 on kafka3", ""},
 		{"a lost disk", func(f *Facts) { p := ledger(f); p.Leader, p.LostRecords = -1, true }, "Clients get errors: ledger-0 has no leader. Bring back the old disks", "controller elect unclean ledger-0"},
-		{"a long name", func(f *Facts) { f.Cluster.Topics[0].Name, ledger(f).ISR = strings.Repeat("l", 249), []int32{2} }, "Clients notice nothing: 1 partition is under-replicated. Wait", ""},
+		{"a long name", func(f *Facts) { f.Cluster.Topics[0].Name, ledger(f).ISR = strings.Repeat("l", 249), []int32{2} }, "Needs attention: 1 partition is under-replicated. Wait", ""},
 		{"few replicas on an old broker", func(f *Facts) { f.Cluster.Static.StrictMinISR, f.Cluster.Topics[0].MinISR.Value = true, 3 }, "Clients get errors: ledger-0 rejects writes with acks=all. Add replicas", ""},
 		{"and on a new one", func(f *Facts) {
 			f.Cluster.Static.StrictMinISR, f.Cluster.Topics[0].MinISR.Value, f.Cluster.Brokers[1].LenientMinISR = true, 3, true
