@@ -174,8 +174,8 @@ docs: ## the reference pages, and the recorded session of make run
 	$(GO) test -count=1 ./docs ./admin ./cmd/controller -run '^TestReference$$' -rewrite
 	NO_COLOR=1 $(MAKE) -s run < /dev/null | dev/testdata/session.sh
 
-screenshots: tools ## docs/page: each state of the web page, on a phone and a laptop, light and dark
-	$(GO) test -count=1 ./e2e/page -run '^TestStates$$' -pictures '$(CURDIR)/docs/page'
+screenshots: tools ## docs/page: the pictures of the web page that the README and the manual show
+	$(GO) test -count=1 ./e2e/page -run '^TestStates$$' -only-shown -pictures '$(CURDIR)/docs/page'
 
 record-brokers: tools ## the answers of real brokers, which make test compares simulated brokers with
 	$(LONG) -v ./simbroker/internal/conformance -run '^TestRecord$$' -record

@@ -150,6 +150,9 @@ func (b *browser) wait(texts ...string) {
 // screenshot writes a picture of the window, with 256 colours, which makes the file small.
 func (b *browser) screenshot(file string) {
 	b.Helper()
+	if *onlyShown && !isShown(b.TB, file) {
+		return
+	}
 	var encoded string
 	b.call(http.MethodGet, "/screenshot", nil, &encoded)
 	picture, err := png.Decode(base64.NewDecoder(base64.StdEncoding, strings.NewReader(encoded)))

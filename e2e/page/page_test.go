@@ -8,9 +8,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"baton/docs"
 	"baton/explain/problems"
 	"baton/internal/base/units"
 	"baton/internal/capacity/usage"
@@ -18,7 +20,23 @@ import (
 	"baton/snapshot"
 )
 
-var pictures = flag.String("pictures", "", "write screenshots of each state into this directory")
+var (
+	pictures  = flag.String("pictures", "", "write screenshots of each state into this directory")
+	onlyShown = flag.Bool("only-shown", false, "with -pictures, write only the screenshots that the README or the manual shows")
+)
+
+// isShown reports whether the README or the manual shows a screenshot.
+func isShown(t testing.TB, file string) bool {
+	t.Helper()
+	pages, err := docs.Pages("../..")
+	must(t, err)
+	for _, text := range pages {
+		if strings.Contains(text, "page/"+filepath.Base(file)+")") {
+			return true
+		}
+	}
+	return false
+}
 
 // TestStates shows each state on a phone, a laptop and a wall monitor.
 func TestStates(t *testing.T) {
