@@ -143,6 +143,7 @@ func (p *parts) node(o Options) *Node {
 func (p *parts) processDuties() []func(context.Context) {
 	return []func(context.Context){
 		p.security.WatchStores,
+		p.security.WatchReaderFiles,
 		func(ctx context.Context) { p.security.WatchKerberos(ctx, p.brokers.Registered) },
 		func(ctx context.Context) { p.security.WatchKDC(ctx, p.journal) },
 		func(ctx context.Context) { p.security.WatchTokens(ctx, p.journal, p.access.Refresh) },

@@ -48,6 +48,7 @@ const (
 	Kerberos                 // there is a problem with tickets or keytabs
 	Reported                 // the verdict has this loss, invalid znode or stuck replica while it lasts; the alarm is kept
 	OtherID                  // a broker rejects a topic id, which the verdict finds by itself
+	ReaderFiles              // admin.users.file or admin.login.file cannot be used
 )
 
 // OfNote returns the alarm for a note of the planner.
@@ -138,7 +139,7 @@ func (as *Alarms) ForVerdict(active bool) (out []problems.Alarm) {
 	defer as.mu.Unlock()
 	for _, r := range as.all {
 		switch {
-		case r.Cause == Denied, r.Cause == Kerberos:
+		case r.Cause == Denied, r.Cause == Kerberos, r.Cause == ReaderFiles:
 			out = append(out, problems.Alarm{Text: r.Text, Failure: r.Failure})
 		case r.Cause == Lasting && r.Offline == nil, r.Cause == Received, !active && (r.Cause == Refused || r.Cause == Abstained):
 			out = append(out, problems.Alarm{When: r.last, Text: r.Text, Count: r.count})

@@ -1,0 +1,46 @@
+package security
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"baton/config"
+	"baton/internal/auth/readers"
+	"baton/internal/base/sleep"
+	"baton/node/internal/record"
+)
+
+// readerFilesPause is the time between two tests of admin.users.file and admin.login.file.
+const readerFilesPause = 10 * time.Second
+
+// WatchReaderFiles keeps an alarm while a file for the login of readers cannot be used, until ctx ends. The running Baton hides such a
+// fault until it restarts, or until the journal of another Baton is needed.
+func (s *Security) WatchReaderFiles(ctx context.Context) {
+	var before []string
+	for ctx.Err() == nil {
+		now := readerFileProblems(s.env.Config())
+		s.alarms.End(record.ReaderFiles, now...)
+		for _, text := range now {
+			if !slices.Contains(before, text) {
+				s.alarms.Raise(record.Alarm{Text: text, Cause: record.ReaderFiles})
+			}
+		}
+		before = now
+		sleep.For(ctx, readerFilesPause)
+	}
+}
+
+func readerFileProblems(c *config.Config) (out []string) {
+	if c.AdminUsersFile != "" {
+		if _, err := readers.ReadUsers(c.AdminUsersFile); err != nil {
+			out = append(out, "admin.users.file cannot be used, so this Baton keeps its earlier users and cannot restart: "+err.Error())
+		}
+	}
+	if c.AdminLoginFile != "" {
+		if _, _, err := readers.ReadLogin(c.AdminLoginFile); err != nil {
+			out = append(out, "admin.login.file cannot be used, so this Baton has no password for other Batons: "+err.Error())
+		}
+	}
+	return out
+}
