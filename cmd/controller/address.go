@@ -29,7 +29,8 @@ func (a *app) addressFlags(c *cobra.Command) {
 	a.clusterFlag(c)
 	f := c.Flags()
 	f.StringVar(&a.flags.zooKeeper, zooKeeperFlag, "", "`address` of the cluster's ZooKeeper, host:port[/chroot]; needs no Baton")
-	f.StringVar(&a.flags.bootstrap, bootstrapFlag, "", "brokers of the cluster, `host:port`, comma-separated; needs no Baton")
+	f.StringVar(&a.flags.bootstrap, bootstrapFlag, "", "brokers of the cluster, `host:port`, comma-separated; needs no Baton. "+
+		"Except in elect, the variable is ignored if the command finds a Baton, or settings with zookeeper.connect")
 	f.StringVar(&a.flags.commandConfig, commandConfigFlag, "", "client properties `file` of Kafka's tools, for TLS and SASL")
 	_ = c.MarkFlagFilename(commandConfigFlag, "properties")
 }

@@ -113,7 +113,8 @@ func (a *app) root() *cobra.Command {
 		Use:   a.name,
 		Short: "Run Baton, a controller for Kafka clusters that use ZooKeeper",
 		Long: "Baton is a controller for Kafka clusters that use ZooKeeper. It replaces the controller inside the brokers.\n" +
-			"Commands that only read need no Baton: try `controller status --zookeeper HOST:PORT`, or --bootstrap-server.\n" +
+			"Most commands that only read need no Baton: try `controller status --zookeeper HOST:PORT`, or --bootstrap-server.\n" +
+			"history, why, compare and job ask a running Baton.\n" +
 			"`controller config init` prints the settings of a Baton that only watches, and `controller run` starts it.\n\n" + exitCodes,
 		SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {

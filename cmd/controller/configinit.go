@@ -15,7 +15,8 @@ func (a *app) configInitCommand() *cobra.Command {
 		Use: "init", Short: "Print the settings of a Baton that only watches a cluster", Args: cobra.NoArgs,
 		Long: "Reads a cluster from its address, and prints a properties file with controller.mode=observe, a free node.id, the brokers'\n" +
 			"listeners, and the settings that Baton has to share with them. It prints no secret. Each value that you have to supply\n" +
-			"has a comment FILL IN, and a text in angle brackets. Changes nothing.\n\n" + exitCodes,
+			"has a comment FILL IN, and a text in angle brackets. One ZooKeeper server is enough for --zookeeper, because the file\n" +
+			"gets the brokers' whole zookeeper.connect if they show it. Changes nothing.\n\n" + exitCodes,
 		Example: "  controller config init --zookeeper zk1:2181/kafka > baton.properties\n" +
 			"  controller config init --bootstrap-server kafka1:9093 --command-config client.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {

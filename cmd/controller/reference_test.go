@@ -43,13 +43,16 @@ func runnable() map[string]*cobra.Command {
 // commandsPage has what several commands share once: exit codes, environment variables and flags.
 func commandsPage() string {
 	commands := runnable()
-	shared := sharedFlags(commands)
 	var b strings.Builder
 	b.WriteString("# Commands\n\n<!-- Generated from the code: make docs -->\n\n" +
 		"The help of each command (`--help`) also has the flags that are described here only once.\n\n" + exitCodes + "\n\n" +
 		"Each flag has an environment variable, such as `BATON_PER_SECOND` for `--per-second`. Flags take precedence. Repeatable flags have one value a line there. `NO_COLOR` switches colours off.\n\n" +
-		"Flags that several commands share. Each command lists those that it accepts:\n\n")
-	flagTable(&b, slices.Collect(maps.Values(shared)))
+		"## Shared flags\n\nEach command names the groups that it accepts. If its own table has one of these flags, that text applies.\n" +
+		"The default of `--timeout` is in the help of each command.\n")
+	for _, g := range flagGroups {
+		fmt.Fprintf(&b, "\n### Flags for %s\n\n", g.purpose)
+		flagTable(&b, g.flagsOf(commands[g.model]))
+	}
 	for _, g := range (&app{name: "baton"}).root().Groups() {
 		fmt.Fprintf(&b, "\n## %s\n", strings.TrimSuffix(g.Title, ":"))
 		for _, path := range slices.Sorted(maps.Keys(commands)) {
@@ -74,17 +77,9 @@ func commandsPage() string {
 				fmt.Fprintf(&b, "\n%s\n", strings.TrimRight(c.Example, "\n"))
 			}
 			b.WriteString("```\n")
-			var own []*pflag.Flag
-			var common []string
-			c.Flags().VisitAll(func(f *pflag.Flag) {
-				if s := shared[f.Name]; f.Name != "help" && (s == nil || s.Usage != f.Usage) {
-					own = append(own, f)
-				} else if s != nil {
-					common = append(common, "`--"+f.Name+"`")
-				}
-			})
-			if len(common) > 0 {
-				fmt.Fprintf(&b, "\nShared flags: %s.\n", strings.Join(common, ", "))
+			groups, own := splitFlags(c, commands)
+			if len(groups) > 0 {
+				fmt.Fprintf(&b, "\nShared flags for %s.\n", strings.Join(groups, ",\n"))
 			}
 			if len(own) > 0 {
 				b.WriteString("\n")
@@ -95,18 +90,52 @@ func commandsPage() string {
 	return b.String()
 }
 
-// sharedFlags returns the flags that five or more commands have, by name, each with its most common text.
-func sharedFlags(commands map[string]*cobra.Command) map[string]*pflag.Flag {
-	count, out := map[string]int{}, map[string]*pflag.Flag{}
-	for _, path := range slices.Sorted(maps.Keys(commands)) {
-		commands[path].Flags().VisitAll(func(f *pflag.Flag) {
-			if count[f.Usage]++; count[f.Usage] >= 5 && f.Name != "help" &&
-				(out[f.Name] == nil || count[f.Usage] > count[out[f.Name].Usage]) {
-				out[f.Name] = f
-			}
-		})
+// flagGroup is flags that several commands have together. The page describes them once, with the texts of the command model.
+type flagGroup struct{ purpose, model, names string }
+
+var flagGroups = []flagGroup{
+	{"most commands", "explain", "cluster config set output timeout"},
+	{"a running Baton", "explain", "socket address cert key ca login-file"},
+	{"an address", "explain", "zookeeper bootstrap-server command-config"},
+	{"a snapshot", "explain", "snapshot"},
+	{"watching", "explain", "watch interval"},
+	{"changes", "takeover", "reason yes"},
+	{"proposals", "balance", "accept-racks dry-run exclude-topics keep-throttles output rate"},
+	{"stopping brokers", "can-stop", "accept-delay accept-offline accept-offline-broker accept-possible-loss accept-single-replica"},
+}
+
+// flagsOf returns the group's flags as a command has them, or nil if it lacks one.
+func (g flagGroup) flagsOf(c *cobra.Command) (flags []*pflag.Flag) {
+	for name := range strings.FieldsSeq(g.names) {
+		f := c.Flags().Lookup(name)
+		if f == nil {
+			return nil
+		}
+		flags = append(flags, f)
 	}
-	return out
+	return flags
+}
+
+// splitFlags returns links to the groups of a command, and the flags that these do not describe.
+func splitFlags(c *cobra.Command, commands map[string]*cobra.Command) (groups []string, own []*pflag.Flag) {
+	described := map[string]bool{"help": true}
+	for _, g := range flagGroups {
+		before := len(described)
+		for _, f := range g.flagsOf(c) {
+			if model := commands[g.model].Flag(f.Name); f.Usage == model.Usage && (f.DefValue == model.DefValue || f.Name == "timeout") {
+				described[f.Name] = true
+			}
+		}
+		if len(described) > before {
+			groups = append(groups, fmt.Sprintf("[%s](#flags-for-%s)", g.purpose, strings.ReplaceAll(strings.ToLower(g.purpose), " ", "-")))
+		}
+	}
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		if !described[f.Name] {
+			own = append(own, f)
+		}
+	})
+	return groups, own
 }
 
 func flagTable(b *strings.Builder, flags []*pflag.Flag) {

@@ -63,6 +63,7 @@ func (a *app) statusCommand() *cobra.Command {
 	c.Flags().BoolVar(&tellSeverity, "exit-code", false, "exit with 6 if the verdict is a warning, and with 7 if it is critical")
 	a.addressFlags(c)
 	a.clientFlags(c, 15*time.Second)
+	c.Flag("timeout").Usage += "; with --zookeeper or --bootstrap-server, the default is a minute" // see chooseSource
 	a.watchFlags(c)
 	return c
 }

@@ -68,7 +68,8 @@ func (l *Look) Settings(packaged bool) (text string, open int, err error) {
 		f.section("TLS for ZooKeeper, as this command has used it.")
 		f.zooKeeperTLS(l.config)
 	}
-	f.section("The web page and the metrics. Other Batons have to reach this address.")
+	f.section("The web page and the metrics, which need no login. Only this host reaches this address, which is enough for one Baton.")
+	f.comment("For Batons or Prometheus on other hosts, use an address that they reach.")
 	f.set("admin.listener", f.defaults.AdminListener)
 	prefix := ""
 	if f.section("The paths of Baton's packages. Without them, the socket and the journal are in $TMPDIR."); !packaged {
