@@ -62,19 +62,24 @@ quarter of a second. The waits of an election continue when another Baton takes 
 
 func causesPage() string {
 	var b strings.Builder
-	b.WriteString("# Causes\n\n" + generated + "Each cause in the [verdict](../monitoring.md) has a `kind`, in JSON output and in the " +
-		"metric `baton_problem`.\n\n| kind | group | when |\n|---|---|---|\n")
+	b.WriteString("# Causes\n\n" + generated + "Each cause in the [verdict](../monitoring.md#the-verdict) has a `kind`, in JSON output " +
+		"and in the metric `baton_problem`.\n\n| kind | group | when |\n|---|---|---|\n")
 	for _, c := range causes.All {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", c.Kind, c.Group, c.When)
 	}
 	b.WriteString(strings.ReplaceAll(`
 ## Rules of the verdict
 
-Three rules make the first step safe to follow:
+In an outage, a step at the wrong time can do more harm than the failure. These rules make the first step safe to follow:
 
 - **A cause that blocks repairs comes first:** the KDC, DNS, the network, ZooKeeper and the controller. While one of them does not work,
   ~baton can-stop~ says no, and ~baton restart-order~ says why no broker should be restarted. The same holds while a broker with
   replicas of the same partitions does not answer, which Baton notices within about 5 s.
+- **Safe steps come before those with a price.** The steps first bring hardware back, then give partitions a leader, and then replace lost
+  replicas. A stop that ~baton can-stop~ refuses follows the safe steps, with the reason. A step that can lose records says so, and is last.
+- **A step that needs an active Baton or ZooKeeper,** such as ~forget-broker~, appears only with them.
+- **Silence proves no failure.** If Baton only gets no answer, it says so, and asks you to look from another host.
+- **"All is well" means that no command would make the cluster safer,** so even uneven racks are a warning.
 - **A critical verdict stays critical while Baton can't see the cluster.** It then quotes what Baton saw last.
 - **A wait has a reason and an end.** The cause says why it is that long, and has the time in the JSON key ~until~.
 `, "~", "`"))
