@@ -30,6 +30,7 @@ type observer struct {
 	lastBulk atomic.Pointer[time.Time] // when the last request with many partitions was sent or expected; nil: never
 	// pendingSince has since when brokers have pending partitions and have accepted no request.
 	pendingSince map[int32]time.Time
+	offline      offlineLog
 }
 
 func newObserver(o *Options) *observer {
@@ -94,8 +95,11 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 	case planner.NoteElection:
 		m.Election(string(n.Strategy))
 		level := zap.DebugLevel
-		if n.Strategy == partition.Unclean || n.Strategy == partition.Leaderless {
+		if n.Strategy == partition.Unclean {
 			level = zap.WarnLevel
+		}
+		if n.Strategy == partition.Leaderless {
+			level = o.offline.level(log)
 		}
 		if line := log.Check(level, "partition leader changed"); line != nil {
 			line.Write(zap.String("change", n.Line()))

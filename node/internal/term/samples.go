@@ -125,8 +125,8 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 	}
 	text := fmt.Sprintf("the log of the former leader %d ended at %d (%v)", note.From.Leader, s.End, s)
 	o.term.logNote(note.Partition, logNote{text, note.From.Leader, o.Brokers.LastServed(note.From.Leader)})
-	text = fmt.Sprintf("%v: %s", note.Partition, text)
-	o.Env.Log.Warn("partition is offline", zap.String("text", text))
+	text = note.Partition.String() + ": " + text
+	o.Env.Log.Log(o.offline.level(o.Env.Log), "partition is offline", zap.String("text", text))
 	o.Journal.Note(int32(f.Epoch), planner.Note{Kind: entry.LeaderLog, Partition: note.Partition, Broker: note.From.Leader, Text: text,
 		About: &news.About{}})
 }
