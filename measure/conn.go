@@ -55,7 +55,7 @@ func (c *conn) close() {
 	}
 }
 
-// ask sends a request, as soon as the broker's quota allows that.
+// ask sends a request, as soon as the broker's quota allows that. The next request overwrites the records in the response.
 func (c *conn) ask(req kmsg.Request) (resp kmsg.Response, err error) {
 	if c.err == nil {
 		c.err = c.awaitQuota()
@@ -65,8 +65,10 @@ func (c *conn) ask(req kmsg.Request) (resp kmsg.Response, err error) {
 	}
 	if c.err == nil {
 		c.err = c.limited(kmsg.NameForKey(req.Key()), func() error {
-			resp, err = c.wire.Ask(c.life, req)
-			return err
+			return c.wire.AskAndRead(c.life, req, func(body []byte) error {
+				resp, err = wire.DecodeResponse(req.Key(), req.GetVersion(), body)
+				return err
+			})
 		})
 	}
 	if c.err != nil {

@@ -37,6 +37,7 @@ type logSet struct {
 	rows   []row
 	sorted []*row // the rows, sorted by topic
 	at     map[partition.ID]*row
+	batch  []*row // see needing
 }
 
 // row is the measurement of one log.
@@ -208,10 +209,11 @@ func (s *logSet) cachedEpochs(c *conn) error {
 // whether the broker has served it. Each response that is not throttled advances at least its first log.
 func (s *logSet) fetchAll(c *conn, n need, version int16, w *window, readOf func(*row) read,
 	take func(r *row, p *kmsg.FetchResponseTopicPartition, first bool) bool) error {
+	var reads []read
 	for rows := s.needing(n, int(*w)); len(rows) > 0; rows = s.needing(n, int(*w)) {
-		reads := make([]read, len(rows))
-		for i, r := range rows {
-			reads[i] = readOf(r)
+		reads = slices.Grow(reads[:0], len(rows))
+		for _, r := range rows {
+			reads = append(reads, readOf(r))
 		}
 		begun := time.Now()
 		if begun.Before(c.mutedUntil) {
@@ -249,13 +251,15 @@ func (s *logSet) takeFetched(rows []*row, topics []kmsg.FetchResponseTopic,
 	return served
 }
 
-// needing returns the first logs with a need, sorted by topic.
-func (s *logSet) needing(n need, most int) (rows []*row) {
+// needing returns the first logs with a need, sorted by topic. The next call overwrites the result.
+func (s *logSet) needing(n need, most int) []*row {
+	rows := s.batch[:0]
 	for _, r := range s.sorted {
 		if r.needs == n && len(rows) < most {
 			rows = append(rows, r)
 		}
 	}
+	s.batch = rows
 	return rows
 }
 

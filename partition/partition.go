@@ -5,7 +5,7 @@ package partition
 
 import (
 	"cmp"
-	"fmt"
+	"strconv"
 
 	"baton/epoch"
 	"baton/internal/model/election"
@@ -19,7 +19,7 @@ type ID struct {
 }
 
 // String returns Kafka's form, topic-number.
-func (id ID) String() string { return fmt.Sprintf("%s-%d", id.Topic, id.Number) }
+func (id ID) String() string { return id.Topic + "-" + strconv.Itoa(int(id.Number)) }
 
 // Compare orders by topic, then by number. It gives results that come from a map a fixed order.
 func Compare(a, b ID) int {

@@ -2,6 +2,7 @@ package term
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"baton/epoch"
@@ -36,7 +37,7 @@ func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.Meas
 	reader := LogReader(x.with.Env, x.with.Security)
 	listener := x.with.Env.Config().InterBrokerListener
 	for _, a := range q.Asks {
-		w := measure.Wanted{Broker: a.Broker.ID, Addr: brokers.Address(a.Broker, listener)}
+		w := measure.Wanted{Broker: a.Broker.ID, Addr: brokers.Address(a.Broker, listener), Logs: make([]measure.Partition, 0, len(a.Logs))}
 		compared := measure.Wanted{Broker: w.Broker, Addr: w.Addr}
 		var with []measure.Against
 		for _, l := range a.Logs {
@@ -61,6 +62,7 @@ func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.Meas
 	var histories []measure.Asked
 	var places []int // of these logs in out
 	for i, logs := range reader.Measure(ctx, wanted) {
+		out = slices.Grow(out, len(logs))
 		for j, got := range logs {
 			if id := wanted[i].Logs[j].ID; withEpochs[id] && got.Log != nil {
 				histories, places = append(histories, measure.Asked{Addr: wanted[i].Addr, ID: id, Log: *got.Log}), append(places, len(out))
