@@ -27,9 +27,19 @@ contents:
   - src: ${TREE}/share/doc/baton/baton.properties
     dst: /etc/baton/baton.properties
     type: config|noreplace
+    packager: rpm
     expand: true
     file_info:
       mode: 0640
+  # Every operator edits the settings. If they were a conffile, dpkg would ask what to do whenever a release changes the template, and an
+  # upgrade without a terminal would fail. So postinstall.sh copies the template. Some hosts leave out /usr/share/doc.
+  - src: ${TREE}/share/doc/baton/baton.properties
+    dst: /usr/lib/baton/baton.properties
+    packager: deb
+    expand: true
+  - dst: /etc/baton
+    type: dir
+    packager: deb
 scripts:
   postinstall: cmd/controller/packaging/postinstall.sh
   preremove: cmd/controller/packaging/preremove.sh

@@ -98,6 +98,7 @@ func TestDebian(t *testing.T) {
 	contains(t, run("controller", "--help"), "controller [command]")
 	contains(t, run("id", "baton"), "(baton)")
 
+	contains(t, run("stat", "--format=%a %U:%G", "/etc/baton/baton.properties"), "640 root:baton")
 	own := d.configure(cluster(t))
 	contains(t, run("baton", "config", "check"), "/run/baton/admin.sock")
 	contains(t, run("baton", "check"), "broker")
@@ -113,6 +114,7 @@ func TestDebian(t *testing.T) {
 	run("dpkg", "--remove", "baton")
 	contains(t, read(t, own), "\nlisteners=")
 	contains(t, run("dpkg", "--purge", "baton"), "remains in /var/lib/baton")
+	run("test", "!", "-e", "/etc/baton/baton.properties")
 	contains(t, run("cat", "/var/lib/baton/journal/1"), "decisions")
 	if _, err := os.Stat(filepath.Join(root, "usr", "bin", "baton")); !os.IsNotExist(err) {
 		t.Errorf("the command is still there: %v", err)

@@ -8,6 +8,10 @@ for group in baton kafka; do
 done
 getent passwd baton > /dev/null ||
 	useradd --system --gid baton --home-dir /var/lib/baton --no-create-home --shell /usr/sbin/nologin baton
+# The first installation of a deb package creates the settings; nfpm.yaml says why.
+if [ "$1" = configure ] && [ -z "$2" ] && [ ! -e /etc/baton/baton.properties ]; then
+	install -m 640 /usr/lib/baton/baton.properties /etc/baton/baton.properties
+fi
 # The settings can contain passwords. An operator may have moved them to another file.
 if [ -e /etc/baton/baton.properties ]; then chgrp baton /etc/baton/baton.properties; fi
 
