@@ -9,6 +9,8 @@ endif
 LINT     := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 VERSION  ?= $(shell cmd/controller/packaging/version.sh)
 LDFLAGS   = -X baton/internal/base/version.number=$(VERSION)
+# 1 lets make dist build with a Go that is older than the toolchain of go.mod, and lacks its security fixes.
+ALLOW_OLD_GO ?=
 # Where make install puts the command, its man pages, completion and systemd unit. DESTDIR is for those who make packages.
 PREFIX   ?= /usr/local
 DESTDIR  ?=
@@ -50,7 +52,7 @@ PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 
 .PHONY: help build install dist release run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
 .PHONY: test-packages fuzz soak disks jobs week bench bench-brokers failover bugs mutants fingerprint docs screenshots record-brokers
-.PHONY: power-failures after-test tools release-tools vet compile bench-go bench-e2e
+.PHONY: power-failures after-test tools release-tools vet compile bench-go bench-e2e lint-workflow released-api
 
 help:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' Makefile
@@ -67,8 +69,8 @@ install: build ## install Baton below PREFIX, /usr/local by default
 	@cmd/controller/packaging/install.sh bin/baton bin/share '$(DESTDIR)' '$(abspath $(PREFIX))'
 	@echo 'installed $(DESTDIR)$(abspath $(PREFIX))/bin/baton'
 
-dist: ## dist/: archives, deb and rpm packages, an SBOM and checksums, for Linux on amd64 and arm64
-	@GO='$(GO)' cmd/controller/packaging/dist.sh '$(VERSION)'
+dist: ## dist/: archives, deb and rpm packages, an SBOM and checksums, for Linux on amd64 and arm64; needs the toolchain of go.mod
+	@GO='$(GO)' ALLOW_OLD_GO='$(ALLOW_OLD_GO)' cmd/controller/packaging/dist.sh '$(VERSION)'
 
 release: ## test-release and dist/ with the toolchain of go.mod, which has the security fixes; Go may fetch it
 	@$(MAKE) test-release GOTOOLCHAIN=$$(sed -n 's/^toolchain //p' go.mod)
@@ -105,6 +107,9 @@ lint: ## golangci-lint, and the length of new lines
 	sh .ci/long-lines
 	$(LINT) run --allow-parallel-runners --timeout 30m ./...
 
+lint-workflow: ## actionlint, after a change in .github/workflows
+	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 .github/workflows/*.yml
+
 tools: ## install Java, Maven, kcat, a KDC, Chromium and gcc with apt-get, if they are missing; as root
 	@e2e/install.sh
 
@@ -116,6 +121,7 @@ test-matrix: ## the stories on each Kafka in KAFKAS, a Java client 4.x, and upgr
 test-kafka: tools ## Kafka's own integration tests with Baton as the controller; CLASSES=A,B chooses others
 	$(GO) run ./e2e/kafkatests -classes '$(CLASSES)'
 
+test-packages: ALLOW_OLD_GO = 1
 test-packages: dist ## the packages on a fresh Debian and over the last release, a boot with systemd, and make install; as root
 	@GO='$(GO)' cmd/controller/packaging/test.sh
 
@@ -179,6 +185,11 @@ screenshots: tools ## docs/page: the pictures of the web page that the README an
 
 record-brokers: tools ## the answers of real brokers, which make test compares simulated brokers with
 	$(LONG) -v ./simbroker/internal/conformance -run '^TestRecord$$' -record
+
+released-api: ## the exported Go API of the commit in internal/base/version/LAST_RELEASE, which make test compares the code with
+	@mkdir -p .cache
+	$(GO) run ./internal/testkit/goapi $$(cat internal/base/version/LAST_RELEASE) > .cache/released.txt
+	@mv .cache/released.txt internal/testkit/goapi/testdata
 
 # Parts of the targets above.
 

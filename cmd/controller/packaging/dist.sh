@@ -12,10 +12,7 @@ case ${1#v} in
 esac
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2> /dev/null || date +%s)}
 export VERSION SOURCE_DATE_EPOCH ARCH TREE
-current=$(sed -n 's/^toolchain //p' go.mod) used=$($GO env GOVERSION)
-if [ "$(printf '%s\n' "$current" "$used" | sort -V | head -1)" != "$current" ]; then
-	echo "warning: $used lacks the security fixes of $current; for a release, run make release" >&2
-fi
+$packaging/toolchain.sh
 umask 022
 rm -rf dist
 work=dist/work

@@ -2,8 +2,8 @@
 # Tests the packages in dist/ on a fresh Debian and over the last release, the systemd unit, and `make install` from a clone. It needs root,
 # apt-get and a Debian mirror.
 set -euo pipefail
-last_release=9d7d9d70b444ded840d80a46f97e4cbe71bbed33 # 0.4.0
 cd "$(dirname "$0")/../../.."
+last_release=$(cat internal/base/version/LAST_RELEASE)
 missing=
 for program in debootstrap systemd-analyze git; do command -v $program > /dev/null || missing="$missing ${program/systemd-analyze/systemd}"; done
 if [ -n "$missing" ]; then apt-get update -qq && apt-get install -y -qq -o DPkg::Lock::Timeout=300 $missing; fi
@@ -32,8 +32,8 @@ ${GO:-go} test -vet=off -count=1 -v -run '^TestDebian$' ./cmd/controller/packagi
 
 echo '=== the package over that of the last release'
 git clone -q --no-checkout . "$dir/old"
-git -C "$dir/old" checkout -q --detach $last_release
-MAKEFLAGS= env -u VERSION make -C "$dir/old" dist GO="${GO:-go}" > "$dir/old.log" 2>&1 || { tail "$dir/old.log"; exit 1; }
+git -C "$dir/old" checkout -q --detach "$last_release"
+MAKEFLAGS= env -u VERSION make -C "$dir/old" dist ALLOW_OLD_GO=1 GO="${GO:-go}" > "$dir/old.log" 2>&1 || { tail "$dir/old.log"; exit 1; }
 BATON_OLD_DEB=$(ls "$dir"/old/dist/baton_*_"$(dpkg --print-architecture)".deb)
 ${GO:-go} test -vet=off -count=1 -v -run '^TestUpgrade$' ./cmd/controller/packaging
 
