@@ -10,6 +10,7 @@ ln -sf baton "$to/bin/controller"
 cp -R "$share/." "$to/share"
 sed "s|/usr/bin/baton|$prefix/bin/baton|" "$here/baton.service" > "$to/lib/systemd/system/baton.service"
 install -m 644 "$here/baton.properties" "$here/kubernetes.yaml" "$here/../../../LICENSE" "$here/../../../metrics/rules/alerts.yml" "$here/../../../metrics/rules/dashboard.json" "$to/share/doc/baton"
+install -m 644 "$here/../../../CHANGELOG.md" "$here/../../../SECURITY.md" "$to/share/doc/baton"
 # The manual, without the pages for developers. Its links to files beside it stay right.
 mkdir -p "$to/share/doc/baton/docs/how" "$to/share/doc/baton/docs/reference" "$to/share/doc/baton/docs/page"
 for page in "$here"/../../../docs/*.md "$here"/../../../docs/how/*.md "$here"/../../../docs/reference/*.md; do
