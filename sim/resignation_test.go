@@ -76,6 +76,19 @@ func TestResignationIsAwaited(t *testing.T) {
 	})
 }
 
+func TestABatonThatStopsDuringAResignationFencesNoBroker(t *testing.T) {
+	withBusyController(t, 4*time.Second, func(c *cluster) {
+		p := c.start()
+		c.awaitRole("the new /controller", c.batonOwnsController)
+		time.Sleep(time.Second)
+		p.stop()
+		time.Sleep(time.Second)
+		if got := c.get("/controller_epoch"); got != "1" {
+			t.Errorf("the controller epoch is %s while the broker still works", got)
+		}
+	})
+}
+
 func TestResignationHasALimit(t *testing.T) {
 	withBusyController(t, 2*resignTime, func(c *cluster) {
 		p := c.start()

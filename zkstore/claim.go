@@ -78,7 +78,9 @@ func (s *Session) Claim(ctx context.Context, c Claim) (epoch.Fence, error) {
 		if _, err := s.sendClaim(ctx, c.ID, epoch.Controller(c.EpochValue), ops); err != nil {
 			return epoch.Fence{}, err
 		}
-		c.AwaitResignation(ctx)
+		if c.AwaitResignation(ctx); ctx.Err() != nil { // a Baton that stops has no reason to fence the broker during its work
+			return epoch.Fence{}, fmt.Errorf("claim: %w", ctx.Err())
+		}
 		ops = append(s.opsWithoutHold(), s.opCheck(pathController, 0))
 	}
 	return s.sendClaim(ctx, c.ID, next, append(ops, s.opSet(pathControllerEpoch, strconv.AppendInt(nil, int64(next), 10), c.EpochVersion)))
