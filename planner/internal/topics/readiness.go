@@ -30,10 +30,11 @@ func (env *Env) isReady(name string, r *readiness, hurryAt api.Millis) bool {
 	if r == nil || t == nil || !env.hasLeaders(t) {
 		return false
 	}
+	hurries := env.Now >= hurryAt
 	if env.allUpToDate(t) {
-		return env.isUsable(name)
+		return suffices(env.Outbox.ReachOf(t), hurries)
 	}
-	if r.last == nil || env.Now >= r.counted+countEvery || r.counted < hurryAt && env.Now >= hurryAt {
+	if r.last == nil || env.Now >= r.counted+countEvery || r.counted < hurryAt && hurries {
 		reach := env.Outbox.ReachOf(t)
 		switch {
 		case r.last == nil:
@@ -43,17 +44,20 @@ func (env *Env) isReady(name string, r *readiness, hurryAt api.Millis) bool {
 		}
 		r.last, r.counted, r.advanced = &reach, env.Now, max(r.advanced, reach.LastNewLog)
 	}
-	return suffices(*r.last) && env.Now >= min(hurryAt, r.advanced+max(env.Settings.ToldWait, (r.advanced-r.written)/2))
+	return suffices(*r.last, hurries) && env.Now >= min(hurryAt, r.advanced+max(env.Settings.ToldWait, (r.advanced-r.written)/2))
 }
 
 // isUsable reports whether a topic counts as created at the client's time-out, although some brokers may not know it.
 func (env *Env) isUsable(name string) bool {
 	t := env.Image.Topic(name)
-	return t != nil && env.hasLeaders(t) && suffices(env.Outbox.ReachOf(t))
+	return t != nil && env.hasLeaders(t) && suffices(env.Outbox.ReachOf(t), true)
 }
 
-// suffices is the least for a success. One silent leader is no error under Kafka's controller either: it is about to be replaced.
-func suffices(r outbox.Reach) bool { return r.Complete > 0 && r.UnawareLeaders <= 1 }
+// suffices is the least for a success. Silent leaders are no error under Kafka's controller. One is probably about to be replaced, whereas
+// several may be creating their logs, so they are awaited while the client has time.
+func suffices(r outbox.Reach, hurries bool) bool {
+	return r.Complete > 0 && (hurries || r.UnawareLeaders <= 1)
+}
 
 // hasLeaders reports whether all partitions of a topic have leaders. It is called after each step, and the last partition gets its leader
 // last, so it looks at that one first.
