@@ -116,8 +116,12 @@ func (le *LeaderElections) mayGoOn(e *election) bool {
 }
 
 // roomFor returns how many more partitions may be active. Large elections have a limit of their own, because their partitions stay active
-// while they wait for a portion (kernel.Pace), and other elections must not wait behind them.
+// while they wait for a portion (kernel.Pace), and other elections must not wait behind them. One that hurries has none, or the
+// partitions that wait for a silent broker would keep those of all other brokers out until its time-out.
 func (le *LeaderElections) roomFor(e *election) int {
+	if e.large && e.hurries {
+		return maxActive
+	}
 	if e.large {
 		return maxActive - le.active.large
 	}
