@@ -117,7 +117,7 @@ func TestPortionsEnd(t *testing.T) {
 	}{
 		"the stopping broker is killed": {func(c *slowCluster) { c.after(0, planner.ChannelDown{Broker: 3, Conn: 3}) }, 700},
 		"the stopping broker hangs":     {func(c *slowCluster) { c.silent = 3 }, 2*waits.SilentBrokerMS + 500},
-		"another broker hangs":          {func(c *slowCluster) { c.silent = 1 }, 2*waits.SilentBrokerMS + 500},
+		"another broker hangs":          {func(c *slowCluster) { c.silent = 1 }, waits.SlowBrokerMS + 1000},
 		"another broker is offline":     {func(c *slowCluster) { c.after(0, planner.BrokersChanged{Brokers: slowBrokers(2, 3)}) }, 300},
 		"ZooKeeper is very slow":        {func(c *slowCluster) { c.commit = 2100 }, waits.PlannedChangesMS + 4*2100},
 		"all brokers are very slow":     {func(c *slowCluster) { c.factor = 25 }, waits.PlannedChangesMS + waits.SilentBrokerMS},
@@ -182,6 +182,57 @@ func TestALaggingBrokerGetsTheRestOfAShutdownInTwoRequests(t *testing.T) {
 	c.run(10_000)
 	if got, want := c.sizes(2), []int{26, 26, 1348, 2800}; !slices.Equal(got, want) {
 		t.Errorf("the requests have %v states, want %v", got, want)
+	}
+}
+
+// Between the answers of its old and its new leader, a partition has no leader or two. Under Kafka's controller, that is one request.
+func TestADrainBesideASlowBrokerMovesALeaderWithinOneRequest(t *testing.T) {
+	for _, slow := range []int32{2, 3} {
+		c := newSlowCluster(t, 0)
+		c.slowDown(slow, 5000, 5000)
+		c.drain(3)
+		if c.run(60_000); c.led(3) > 0 {
+			t.Fatalf("broker %d is slow, and broker 3 still leads %d partitions", slow, c.led(3))
+		}
+		stopped := map[int32]planner.Millis{}
+		c.eachState(planner.LeaderAndISR, func(r *sentRequest, p *planner.PartitionState) {
+			if r.Broker == 3 && stopped[p.Number] == 0 {
+				stopped[p.Number] = r.answeredAt
+			}
+		})
+		for n, d := range c.deliveries() {
+			if gap := d.to[d.leader].answeredAt - stopped[n]; max(gap, -gap) > 6500 {
+				t.Fatalf("broker %d is slow, and the new leader of partition %d begins %d ms after the old one has stopped", slow, n, gap)
+			}
+		}
+	}
+}
+
+func TestAHungBrokerDoesNotHoldUpALargeElectionOfOthers(t *testing.T) {
+	c := newSlowCluster(t, 3, withOldTopic)
+	c.silent = 3
+	c.after(0, planner.Call{Token: 1, Body: planner.ElectLeaders{All: true, Timeout: 10_000}})
+	c.run(11_000)
+	elected := 0
+	for _, r := range c.lastReply.(planner.ElectLeadersReply).Results {
+		if r.Err == nil {
+			elected++
+		}
+	}
+	if elected != 4000 {
+		t.Errorf("%d of the 4,000 preferred leaders on brokers 1 and 2 are elected", elected)
+	}
+}
+
+func TestACreationBesideTwoHungBrokersSucceedsInTime(t *testing.T) {
+	c := newSlowCluster(t, 0)
+	c.slowDown(2, 1e6, 1e6)
+	c.silent = 3
+	topic := planner.NewTopic{Name: "new", Partitions: 12, Factor: 3}
+	c.after(0, planner.Call{Token: creationToken, Body: planner.CreateTopics{Timeout: 30_000, Topics: []planner.NewTopic{topic}}})
+	c.run(16_000)
+	if reply, answered := c.lastReply.(planner.CreateTopicsReply); !answered || reply.Topics[0].Err != nil {
+		t.Errorf("after half of its time-out, the call has the answer %+v", c.lastReply)
 	}
 }
 

@@ -29,6 +29,8 @@ type slowCluster struct {
 	replied planner.Millis    // when the last call was answered, 0: none was
 	reply   planner.ReplyBody // that answer
 	created planner.Millis    // when CreateTopics was answered
+
+	lastReply planner.ReplyBody
 }
 
 type timedEvent struct {
@@ -142,6 +144,7 @@ func (c *slowCluster) take(p planner.Plan) {
 		c.replied, c.reply = c.now, p.Replies[0].Body
 	}
 	for _, r := range p.Replies {
+		c.lastReply = r.Body
 		if r.Token == creationToken {
 			c.created = c.now
 		}

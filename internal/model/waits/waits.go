@@ -189,7 +189,8 @@ var All = []Group{
 		Then:  "The leader's next request is accepted.",
 	}}},
 	{"A request to a broker, or an answer", []Wait{{
-		For: "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor.",
+		For: "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor. " +
+			"A slow successor is sent no metadata meanwhile.",
 		Limit: duration(SilentBrokerMS) + " and a tick, and after a slow response up to " + duration(SlowBrokerMS) + "; " +
 			duration(2*LeaderFirstMS) + " and a tick if the awaited broker is stalled, or has rejected or lost a request",
 		From: "the start of the awaited broker's current request; the shorter limit from the write of the state",
@@ -207,8 +208,8 @@ var All = []Group{
 	}, {
 		For: "Brokers confirm one portion of a controlled shutdown, a drain or a large election before the next one is written. " +
 			"The old leaders serve meanwhile. A partition waits only while its leader answers, and in a shutdown its whole ISR.",
-		Limit: duration(SilentBrokerMS) + " for a silent leader, and for any silent broker in a shutdown, or up to " +
-			duration(SlowBrokerMS) + " if it has just been slow; " +
+		Limit: duration(SlowBrokerMS) + " for a silent leader, and for any silent broker in a shutdown, but " +
+			duration(SilentBrokerMS) + " for the one that shuts down; " +
 			duration(PlannedChangesMS) + " for all, and at most half of the time-out of ElectLeaders",
 		From: "the start of its request, and of the first portion",
 		Then: "The next portion is written, and at the last limit all that wait. After a portion of " + duration(SilentBrokerMS) +
@@ -221,9 +222,9 @@ var All = []Group{
 	}, {
 		For: "All connected brokers know new partitions before the client that asked for them gets its answer.",
 		Limit: duration(AnswerMS) + ", or half as long as brokers have needed until then, and at most half of the client's time-out; " +
-			"all of that while no broker knows them, or two of their leaders do not",
+			"that half while two of their leaders do not know them, and the whole time-out while no broker does",
 		From: "the last confirmation by a broker of one of them, or of any new log while it lacks one of them",
-		Then: "The client gets its answer. At its time-out, that is REQUEST_TIMED_OUT in these two cases.",
+		Then: "The client gets its answer. That is REQUEST_TIMED_OUT if no broker knows them.",
 	}, {
 		For:   "A replica that has caught up joins the ISR, while its broker joins others, or while it or the leader is slow to answer Baton.",
 		Limit: duration(SlowJoinMS),

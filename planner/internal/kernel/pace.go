@@ -177,7 +177,7 @@ func (pc *Pace) NextPortion() {
 		pc.portion.AddAll(&pc.waiting)
 		pc.ctx.Scheduler.RecheckSlots(&pc.waiting)
 		pc.waiting.Clear()
-		pc.divides = false
+		pc.beganAt = pc.ctx.Now // this last portion, too, reaches a slow broker in one request
 	case pc.portion.Len()+pc.waiting.Len() > 0 && pc.hasEnded():
 		wasSlow := pc.portion.Len() > 0 && pc.isLate()
 		pc.portion.Clear()

@@ -14,17 +14,17 @@ import (
 const silentAfter clock.Millis = waits.SilentBrokerMS
 
 // Answers reports whether a broker is connected, accepts requests, and is not silent.
-func (o *Outbox) Answers(broker int32) bool {
-	q := o.byBroker[broker]
-	return q != nil && q.up && o.now >= q.retryAt && (q.inFlight == nil || o.now < q.inFlight.sentAt+silentAfter)
+func (o *Outbox) Answers(broker int32) bool { return o.answersWithin(broker, silentAfter) }
+
+// IsInTime reports whether a planned change still waits for a broker. What is written while a slow broker is busy reaches it two delays
+// later, so it gets more time than Answers gives. A broker that shuts down does not, because it may have stopped serving.
+func (o *Outbox) IsInTime(broker int32) bool {
+	return o.Answers(broker) || !o.image.ShuttingDown(broker) && o.answersWithin(broker, waits.SlowBrokerMS)
 }
 
-// IsInTime is Answers, but gives a broker more time that has just answered slowly (IsSlow). That has a constant limit, because a broker
-// that has hung once may hang again.
-func (o *Outbox) IsInTime(broker int32) bool {
+func (o *Outbox) answersWithin(broker int32, limit clock.Millis) bool {
 	q := o.byBroker[broker]
-	return q != nil && q.up && o.now >= q.retryAt &&
-		(q.inFlight == nil || o.now < min(max(q.inFlight.sentAt, q.slowUntil)+silentAfter, q.inFlight.sentAt+waits.SlowBrokerMS))
+	return q != nil && q.up && o.now >= q.retryAt && (q.inFlight == nil || o.now < q.inFlight.sentAt+limit)
 }
 
 // noteLateness follows a response. A broker lags if it was silent, or is late even for a small UpdateMetadata, which is next to no work.
@@ -32,6 +32,20 @@ func (o *Outbox) IsInTime(broker int32) bool {
 func (q *brokerQueue) noteLateness(took clock.Millis) {
 	isSmall := q.inFlight.kind == UpdateMetadata && q.inFlight.items.Len() <= fewStates
 	q.lags = took >= 2*leaderDelay && (q.lags || isSmall || took >= silentAfter)
+}
+
+// staysFree reports whether a broker that lags is sent nothing while its predecessors stop leading. Their partitions would otherwise have
+// no leader until it has answered that other request, too. The time limit is that of followsReplaced.
+func (o *Outbox) staysFree(broker int32, q *brokerQueue) bool {
+	if !q.lags || q.justRegistered {
+		return false
+	}
+	for slot := range q.elected.All() {
+		if _, p := o.image.At(slot); p.State.Leader == broker && q.leaderAndISR.Has(slot) && o.followsReplaced(p) {
+			return len(o.sendableElections(broker, q)) == 0
+		}
+	}
+	return false
 }
 
 // getsOn reports whether nothing but time keeps a broker from confirming its requests.
@@ -50,10 +64,12 @@ func (o *Outbox) isOnItsWay(q *brokerQueue, slot int32) bool {
 	return !rejected && (q.removals[id] == nil || q.leads.Has(slot))
 }
 
-// isBusyBefore reports whether a broker lacks a partition's state only because it has not got that far.
+// isBusyBefore reports whether a broker lacks a partition's state only because it has not got that far. One that has just answered
+// slowly (IsSlow) gets more time. That has a constant limit, because a broker that has hung once may hang again.
 func (o *Outbox) isBusyBefore(broker, slot int32) bool {
 	q := o.byBroker[broker]
-	return q != nil && o.isOnItsWay(q, slot) && o.getsOn(broker) && o.IsInTime(broker)
+	return q != nil && o.isOnItsWay(q, slot) && o.getsOn(broker) &&
+		(o.Answers(broker) || o.now < q.slowUntil+silentAfter && o.answersWithin(broker, waits.SlowBrokerMS))
 }
 
 // WorksOn reports whether the metadata or the LeaderAndIsr of one of some partitions is on its way to a broker, which may be silent.
