@@ -185,7 +185,7 @@ func statusTable(w io.Writer, st admin.Status) {
 			line("Under-replicated:", c.UnderReplicated)
 			if failed := failedDirs(st); failed != "" {
 				line("Failed log dirs:", failed)
-			} else if !fromActive(st) && !st.LogDirsWork {
+			} else if !fromActive(st) && !st.LogDirsWork && (st.Verdict == nil || st.Verdict.Kinds["log-directory"] == "") {
 				line("Failed log dirs:", "unknown")
 			}
 			line("Under min ISR:", c.UnderMinISR)
