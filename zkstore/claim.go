@@ -30,8 +30,8 @@ type Claim struct {
 	// in between.
 	ClearHold bool
 	// AwaitResignation lets the controller in Replace finish its work. If it is set, the claim first replaces only /controller, then calls
-	// it, and raises the controller epoch when it has returned.
-	AwaitResignation func(context.Context)
+	// it, and raises the controller epoch when it has returned. It is a pointer so that claims can be compared with ==, as released.
+	AwaitResignation *func(context.Context)
 }
 
 // Claim takes the role in one transaction, or two with AwaitResignation. ErrTaken: another controller claimed first, or there is a hold
@@ -78,7 +78,7 @@ func (s *Session) Claim(ctx context.Context, c Claim) (epoch.Fence, error) {
 		if _, err := s.sendClaim(ctx, c.ID, epoch.Controller(c.EpochValue), ops); err != nil {
 			return epoch.Fence{}, err
 		}
-		if c.AwaitResignation(ctx); ctx.Err() != nil { // a Baton that stops has no reason to fence the broker during its work
+		if (*c.AwaitResignation)(ctx); ctx.Err() != nil { // a Baton that stops has no reason to fence the broker during its work
 			return epoch.Fence{}, fmt.Errorf("claim: %w", ctx.Err())
 		}
 		ops = append(s.opsWithoutHold(), s.opCheck(pathController, 0))

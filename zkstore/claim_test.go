@@ -20,7 +20,7 @@ func TestAClaimFencesAfterTheResignation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.AwaitResignation = func(ctx context.Context) {
+	c.AwaitResignation = new(func(ctx context.Context) {
 		awaited = true
 		if v, err := s.ReadRole(ctx); err != nil || v.Controller.Owner != s.ID() || v.EpochVersion != old.Version {
 			t.Errorf("during the wait: %+v, %v", v, err)
@@ -31,7 +31,7 @@ func TestAClaimFencesAfterTheResignation(t *testing.T) {
 		if _, err := broker.conn.Transact(ctx, "claim", inFlight); err == nil {
 			t.Error("a claim that was in flight has deleted /controller")
 		}
-	}
+	})
 	fence, err := s.Claim(t.Context(), c)
 	if want := (epoch.Fence{Epoch: old.Epoch + 1, Version: old.Version + 1}); err != nil || !awaited || fence != want {
 		t.Errorf("%v, %v; has waited: %v", fence, err, awaited)
@@ -43,11 +43,11 @@ func TestAClaimLetsABrokerWriteAConfiguration(t *testing.T) {
 	broker, s := pair(t)
 	claim(t, broker, 1)
 	c := claimFrom(t, s, 2000001)
-	c.AwaitResignation = func(ctx context.Context) {
+	c.AwaitResignation = new(func(ctx context.Context) {
 		if _, err := broker.conn.Transact(ctx, "check", []jute.MultiOp{broker.opCheck(pathController, c.Replace.Version)}); err != nil {
 			t.Errorf("the broker's write: %v", err)
 		}
-	}
+	})
 	if _, err := s.Claim(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestAClaimYieldsToWhatHappensDuringTheResignation(t *testing.T) {
 		other, s := pair(t)
 		claim(t, other, 1)
 		c := claimFrom(t, s, 2000001)
-		c.AwaitResignation = func(context.Context) { meanwhile(other) }
+		c.AwaitResignation = new(func(context.Context) { meanwhile(other) })
 		if _, err := s.Claim(t.Context(), c); !errors.Is(err, ErrTaken) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -76,7 +76,7 @@ func TestAClaimAwaitsTheResignationAfterALostReply(t *testing.T) {
 		s := open(t, Config{Servers: []string{p.addr()}, Chroot: chroot, SessionTimeout: 10 * time.Second})
 		claim(t, s, 1)
 		c, awaited := claimFrom(t, s, 2000001), false
-		c.AwaitResignation = func(context.Context) { awaited = true }
+		c.AwaitResignation = new(func(context.Context) { awaited = true })
 		p.loseReply(14)
 		if fence, err := s.Claim(t.Context(), c); err != nil || fence.Epoch != 2 || !awaited {
 			t.Fatalf("%v, %v; has waited: %v", fence, err, awaited)

@@ -163,8 +163,8 @@ func (b *broker) measured(l planner.AskedLog) planner.MeasuredLog {
 	}
 	out.Log, out.Silent = &log, ""
 	for offset, r := range b.logs[l.ID].recs {
-		if l.Epochs && (offset == 0 || int32(r.epoch) != out.History[len(out.History)-1].Epoch) {
-			out.History = append(out.History, recovery.EpochEntry{Epoch: int32(r.epoch), Offset: int64(offset)})
+		if l.Epochs && (offset == 0 || int32(r.epoch) != (*out.History)[len(*out.History)-1].Epoch) {
+			out.History = new(append(out.LeaderEpochs(), recovery.EpochEntry{Epoch: int32(r.epoch), Offset: int64(offset)}))
 		}
 	}
 	if h := b.proc.parts[l.ID]; h.epoch >= 0 {

@@ -23,9 +23,6 @@ func TestReleasedAPIStays(t *testing.T) {
 	released := parse(text)
 	// Its released comment says that later releases add methods.
 	delete(released["<baton/admin.CompleteNode>"], "(required)")
-	// These two have got a slice and a function since 0.5.0, as the changelog says.
-	delete(released["<baton/planner/internal/api.MeasuredLog>"], "(comparison)")
-	delete(released["<baton/zkstore.Claim>"], "(comparison)")
 	for _, loss := range losses(released, describe(packages)) {
 		t.Error(loss)
 	}

@@ -114,7 +114,7 @@ func measure(v replication.View, broker int32, withEpochs bool) planner.Measured
 	}
 	for offset := r.Start; offset < r.End && withEpochs; offset++ {
 		if offset == r.Start || r.Epochs[offset] != r.Epochs[offset-1] {
-			out.History = append(out.History, recovery.EpochEntry{Epoch: int32(r.Epochs[offset]), Offset: int64(offset)})
+			out.History = new(append(out.LeaderEpochs(), recovery.EpochEntry{Epoch: int32(r.Epochs[offset]), Offset: int64(offset)}))
 		}
 	}
 	return out

@@ -366,7 +366,7 @@ func measured(w *World) {
 			if v, ok := strings.CutPrefix(x, "epochs="); ok { // EPOCH@OFFSET,EPOCH@OFFSET
 				for entry := range strings.SplitSeq(v, ",") {
 					e, offset, _ := strings.Cut(entry, "@")
-					l.History = append(l.History, recovery.EpochEntry{Epoch: int32(w.parseNum(e)), Offset: w.parseNum(offset)})
+					l.History = new(append(l.LeaderEpochs(), recovery.EpochEntry{Epoch: int32(w.parseNum(e)), Offset: w.parseNum(offset)}))
 				}
 				return true
 			}

@@ -46,7 +46,7 @@ func (c *Campaign) replaceBroker(ctx context.Context, s session.Session, claim z
 	c.recordInterruption(ctx, func(ctx context.Context) error { return s.AddInterruption(ctx, b, its, registered) })
 	unproven := errAfterFailure
 	if c.isPlanned() {
-		claim.AwaitResignation = func(ctx context.Context) { unproven = c.AwaitResignation(ctx, b) }
+		claim.AwaitResignation = new(func(ctx context.Context) { unproven = c.AwaitResignation(ctx, b) })
 	}
 	fence, err := writeClaim(ctx, s, claim)
 	switch {

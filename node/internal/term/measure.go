@@ -75,7 +75,7 @@ func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.Meas
 	}
 	for i, got := range reader.Histories(ctx, histories) {
 		l := &out[places[i]]
-		if l.History = got.History; got.Silent != "" {
+		if l.History = &got.History; got.Silent != "" {
 			l.Silent = "its leader epochs cannot be read: " + got.Silent
 		}
 	}

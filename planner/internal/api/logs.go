@@ -60,7 +60,8 @@ type MeasuredLog struct {
 	// High is the replica's own high watermark. Records below it were committed.
 	High int64
 	// History has the newest leader epochs of the log, if AskedLog.Epochs has asked for them. If they cannot be read, Log is nil.
-	History recovery.History
+	// It is a pointer so that results can be compared with ==, as released.
+	History *recovery.History
 	// GrownTo is the last end of a log that has grown during the measurement, as on a busy partition. Then Log is nil.
 	GrownTo int64
 	// Leads: the log has grown, and the broker leads the partition in the epoch Sent. For other logs this is not known.
@@ -73,6 +74,14 @@ type MeasuredLog struct {
 	// leader was asked for it, 0 if that is not known.
 	Committed    *recovery.HighWatermark
 	CommittedAge Millis
+}
+
+// LeaderEpochs returns History, or nil if it was not read.
+func (l *MeasuredLog) LeaderEpochs() recovery.History {
+	if l.History == nil {
+		return nil
+	}
+	return *l.History
 }
 
 // Measure asks online brokers what the logs of their replicas contain. Exactly one Measured with the same Token answers it. Logs that are
