@@ -60,6 +60,9 @@ func newNaming(name string, root *cobra.Command) *naming {
 }
 
 func (n *naming) replace(text string, where *regexp.Regexp) string {
+	if !strings.Contains(text, "baton") && !strings.Contains(text, ownName) { // each start passes all help texts, and the pattern is slow
+		return text
+	}
 	return where.ReplaceAllString(text, "${1}"+n.name+"$2$3")
 }
 
