@@ -93,6 +93,9 @@ clean: ## delete bin/ and dist/
 test-fast: ## after an edit: make test for the packages that have changed, without the simulations and e2e
 	@GOGC=400 $(GO) test -short -vet=off -p 6 -parallel 8 $(filter-out %sim,$(PACKAGES))
 
+# No debugger reads these test binaries, and the information for one costs a sixth of the compiler's time.
+test-fast test after-test: export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) -gcflags=baton/...=-dwarf=false
+
 test: ## every package, with simulated brokers and few seeds; needs only Go
 	@$(RUN) first
 

@@ -6,6 +6,7 @@ import (
 
 	"baton/internal/model/waits"
 	"baton/internal/testkit/plannertest"
+	"baton/internal/testkit/tier"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -282,6 +283,7 @@ func TestAShutdownBeginsWhileAnElectionIsWritten(t *testing.T) {
 }
 
 func TestASmallElectionDoesNotWaitForOtherWork(t *testing.T) {
+	tier.Need(t, tier.CI)
 	const n = slowPartitions - 1
 	for name, work := range map[string]func(*slowCluster){
 		"a deletion": func(c *slowCluster) { c.after(0, planner.WorkChanged{Deleting: []string{"old"}}) },

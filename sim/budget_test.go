@@ -33,6 +33,7 @@ var budget = []struct {
 }
 
 func TestBudget(t *testing.T) {
+	tier.Need(t, tier.CI)
 	if slower > 1 {
 		tier.Unable(t, "the race detector changes allocations")
 	}

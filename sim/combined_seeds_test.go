@@ -30,7 +30,7 @@ const (
 )
 
 func TestCombinedSeeds(t *testing.T) {
-	family{runCombined, tier.Pick(12, 100, 300), 24}.search(t).Expect(t, 100, meetings()...)
+	family{runCombined, tier.Pick(3, 100, 300), 24}.search(t).Expect(t, 100, meetings()...)
 }
 
 // In this seed, the only registered broker stalls while partitions are offline. It has answered before, so it may get the role.

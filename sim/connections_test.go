@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/testkit/tier"
 	"baton/simbroker"
 )
 
@@ -29,6 +30,7 @@ func (c *cluster) moves(d time.Duration) int { return len(c.epochs(d)) - 1 }
 
 // The active Baton loses brokers that the standby reaches. The role moves once, within ten seconds, and does not return when the network does.
 func TestABetterConnectedBatonTakesOver(t *testing.T) {
+	tier.Need(t, tier.CI)
 	for name, lose := range map[string]func(c *cluster, host string){
 		"all brokers are silent":  func(c *cluster, host string) { c.each(func(b string) { c.net.Freeze(host, b) }) },
 		"all brokers refuse it":   func(c *cluster, host string) { c.each(func(b string) { c.net.Cut(host, b) }) },

@@ -31,6 +31,7 @@ func (f *imageFigures) add(o imageFigures) {
 // TestImages: a standby takes over while its cache lags or is cut off, and while states are written, in some seeds 10,000 of them. It
 // must not send states that were replaced before its claim, and the cluster must become healthy.
 func TestImages(t *testing.T) {
+	tier.Need(t, tier.CI)
 	run := func(cfg Config) (r Result, f imageFigures) {
 		r, f.Used, f.Refused, f.States = RunImages(cfg)
 		return r, f
@@ -54,7 +55,7 @@ type imageTest struct {
 
 // runAll runs the seeds. summed is false if this process has run only some of them.
 func (x imageTest) runAll(t *testing.T) (all imageFigures, summed bool) {
-	n := min(x.seeds/slower, tier.Pick(x.short/2, x.short, x.seeds))
+	n := min(x.seeds/slower, tier.Pick(x.short, x.short, x.seeds))
 	if env, err := strconv.Atoi(os.Getenv("BATON_IMAGE_SEEDS")); err == nil {
 		n = env
 	}

@@ -3,6 +3,8 @@ package sim
 import (
 	"runtime"
 	"testing"
+
+	"baton/internal/testkit/tier"
 )
 
 // largeSeeds is the number of seeds in a full run. 3,000 have each fault at each step of each change.
@@ -11,6 +13,7 @@ const largeSeeds = 120
 // TestLargeChanges: the active Baton is killed, cut off or replaced at a step of a large change, while the standby does not watch states. The standby
 // must not send states that were replaced before its claim, and the cluster must become healthy.
 func TestLargeChanges(t *testing.T) {
+	tier.Need(t, tier.CI)
 	run := func(cfg Config) (Result, imageFigures) {
 		r, l := runLarge(cfg, false)
 		return r, imageFigures{Injected: boolCount(l.injected), DuringPause: boolCount(l.duringPause)}

@@ -12,6 +12,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/testkit/testcluster"
+	"baton/internal/testkit/tier"
 	"baton/simbroker"
 )
 
@@ -77,6 +78,7 @@ func withMinISR(minISR int) func(*cluster) {
 
 // A follower cannot connect to its leader. No controller can change that, but it is worth one try if clients fail.
 func TestAFollowerCannotReachItsLeader(t *testing.T) {
+	tier.Need(t, tier.CI)
 	for name, test := range map[string]struct {
 		minISR, moves int
 		writes        bool

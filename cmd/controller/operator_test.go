@@ -33,7 +33,8 @@ var usualSeeds = []uint64{23, 1108, 598708243, 5656, 598708161, 560945676, 56094
 	7455651, 206783524}
 
 func TestObeyingOperator(t *testing.T) {
-	f := seeds.Family{First: *firstSeed, Asked: *seedCount, Chosen: usualSeeds, Time: 4 * time.Minute, OneThread: true,
+	chosen := usualSeeds[:tier.Pick(3, len(usualSeeds), len(usualSeeds))]
+	f := seeds.Family{First: *firstSeed, Asked: *seedCount, Chosen: chosen, Time: 4 * time.Minute, OneThread: true,
 		Run: func(seed uint64, alone bool) seeds.Outcome { return obey(t, seed, alone) },
 		Again: func(seed uint64) string {
 			return fmt.Sprintf("go test ./cmd/controller -run TestObeyingOperator -seed %d -seeds 1", seed)

@@ -10,6 +10,7 @@ import (
 
 	"baton/admin"
 	"baton/e2e/kafka"
+	"baton/internal/testkit/tier"
 	"baton/simbroker"
 )
 
@@ -65,6 +66,7 @@ func TestIncident(t *testing.T) {
 
 // TestOwnProblems: partitions look healthy in ZooKeeper, and the verdict is not green.
 func TestOwnProblems(t *testing.T) {
+	tier.Need(t, tier.CI)
 	t.Parallel()
 	s := newSite(t, 3, session)
 	s.znode("/brokers/topics/broken", "{oops")
@@ -109,6 +111,7 @@ func TestWatching(t *testing.T) {
 
 // TestManyElections: broker 1 has the only in-sync replica of many partitions, and is lost.
 func TestManyElections(t *testing.T) {
+	tier.Need(t, tier.CI)
 	t.Parallel()
 	n := admin.MaxElections + 100
 	if kafka.Soaking() {

@@ -86,7 +86,7 @@ func TestSeeds(t *testing.T) {
 // TestSameSeedSameTrace: two runs of one seed do not differ in one byte.
 func TestSameSeedSameTrace(t *testing.T) {
 	t.Parallel()
-	for n := uint64(1); n <= 20; n++ {
+	for n := uint64(1); n <= tier.Pick[uint64](4, 20, 20); n++ {
 		a, b := Run(n, Bugs{}, true), Run(n, Bugs{}, true)
 		if a.Hash != b.Hash || a.Trace != b.Trace || a.Hash == 0 {
 			t.Errorf("seed %d: hashes %x and %x", n, a.Hash, b.Hash)

@@ -25,7 +25,7 @@ var bounds = []struct {
 }{
 	{tier.First, replication.Bound{Replicas: 2, Records: 3, Epochs: 3, MinISR: 1, Faults: 2}},
 	{tier.First, replication.Bound{Replicas: 2, Records: 2, Epochs: 3, MinISR: 1, Faults: 2, Retention: true}},
-	{tier.First, replication.Bound{Replicas: 3, Records: 2, Epochs: 3, MinISR: 1, Faults: 3}},
+	{tier.CI, replication.Bound{Replicas: 3, Records: 2, Epochs: 3, MinISR: 1, Faults: 3}},
 	{tier.CI, replication.Bound{Replicas: 3, Records: 2, Epochs: 2, MinISR: 2, Faults: 3, Retention: true}},
 	{tier.Release, replication.Bound{Replicas: 2, Records: 4, Epochs: 4, MinISR: 1, Faults: 2}},
 	{tier.Release, replication.Bound{Replicas: 3, Records: 2, Epochs: 3, MinISR: 1, Faults: 3, Retention: true}},

@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// situations has the actions. The first tier searches the variant deep with two faults, and the tier of a release with three.
+// situations has the actions. CI searches the variant deep with two faults, and the tier of a release with three.
 var situations = []struct {
 	name, deep string
 	rare       bool // the first tier has only its plain variant, and CI searches the others with one fault
@@ -36,7 +36,7 @@ var situations = []struct {
 	{"lower-factor", "", true, Case{Action: Step, Replicas: isr.Set{1, 2, 3}, Target: isr.Set{2, 3}, Leader: 1}},
 	{"beside-lost", "", true, Case{Action: Step, Replicas: isr.Set{1, 3}, Target: isr.Set{2, 3}, Leader: 1, Offline: isr.Set{3}}},
 	{"repair", "unclean", false, Case{Action: Repair, Replicas: isr.Set{1, 3}, Target: isr.Set{1, 2}, Leader: 1, Offline: isr.Set{3}}},
-	{"repair-of-two", "", false, Case{Action: Repair, Replicas: isr.Set{1, 4, 5}, Target: isr.Set{1, 2, 3}, Leader: 1,
+	{"repair-of-two", "", true, Case{Action: Repair, Replicas: isr.Set{1, 4, 5}, Target: isr.Set{1, 2, 3}, Leader: 1,
 		Offline: isr.Set{4, 5}}},
 	{"drain", "plain", false, Case{Action: Drain, Replicas: isr.Set{1, 2}, Leader: 1}},
 	{"preferred", "incomplete", false, Case{Action: PreferredElection, Replicas: isr.Set{2, 1}, Leader: 1}},
@@ -62,7 +62,7 @@ var variants = []struct {
 func faultsInTier(deep, rare bool) int {
 	switch {
 	case deep:
-		return tier.Pick(2, 2, 3)
+		return tier.Pick(1, 2, 3)
 	case rare:
 		return tier.Pick(0, 1, 2)
 	case tier.Limited(): // CI has searched the case with two faults
