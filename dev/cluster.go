@@ -25,6 +25,7 @@ type Cluster struct {
 	security  *security // nil: PLAINTEXT and no ACLs
 	listener  config.ListenerSecurity
 	newBroker func(id int32) Broker // returns one that is not running yet; nil: none can be added
+	zooKeeper *embeddedZooKeeper    // nil with real brokers
 }
 
 // Broker is a broker that can be made to fail. See *simbroker.Broker for its methods.

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/base/phrase"
 	"baton/sim/history"
 )
 
@@ -141,6 +142,9 @@ var (
 	word   = regexp.MustCompile(`(?:'[^']*'|"[^"]*"|\S)+`)
 	quoted = regexp.MustCompile(`'([^']*)'|"([^"]*)"`)
 )
+
+// quote makes a text one word for runController, which knows no backslashes.
+func quote(text string) string { return strings.ReplaceAll(phrase.Quote(text), `'\''`, `'"'"'`) }
 
 // runController runs a line of the prompt as a command of `controller`, with or without that name before it.
 func (w *World) runController(ctx context.Context, line string) error {

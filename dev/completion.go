@@ -10,8 +10,9 @@ import (
 
 // promptWords has the words of the prompt's own commands, by the word before them.
 var promptWords = map[string][]string{
-	"": {"add", "cut", "elect", "handback", "handover", "heal", "help", "kill", "load", "pause", "quit", "restart", "show", "shrink", "start",
-		"stop", "takeover"},
+	"": {"add", "cut", "elect", "handback", "handover", "heal", "help", "kill", "load", "pause", "power", "quit", "restart", "show", "shrink",
+		"start", "stop", "takeover", "wipe"},
+	"power": {"failure"}, "restart": {"all"}, "wipe": {"zookeeper"},
 	"add": {"broker"}, "kill": {"baton"}, "start": {"baton"}, "elect": {"preferred", "unclean"},
 }
 

@@ -35,10 +35,16 @@ type elections struct {
 const sumUpAfter = 200 * time.Millisecond
 
 // sumUp makes elections with the same reason share a line, so that they do not push the prompt off the screen.
-func (e *elections) sumUp() {
+func (e *elections) sumUp() (undo func()) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	before := e.sumsUp
 	e.sumsUp = true
+	return func() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.sumsUp = before
+	}
 }
 
 // end keeps the timer of the pending elections from printing after the demo's last line.
@@ -153,6 +159,10 @@ func (e *elections) chapter() {
 
 // reason describes an election.
 func reason(n planner.Note) string {
+	compared := n.Decision != nil && len(n.Decision.Measured) > 1
+	if compared && len(n.From.ISR) > 1 && n.To.Leader != isr.NoLeader && n.Strategy != partition.Unclean {
+		return fmt.Sprintf("the logs were compared, and broker %d leads, because no replica has a better one", n.To.Leader)
+	}
 	switch n.Strategy {
 	case partition.Initial:
 		return "new partition, the first online replica becomes leader"
@@ -174,6 +184,10 @@ func reason(n planner.Note) string {
 			return "a reassignment has changed the replicas"
 		}
 		return "the reassignment is complete, and the old replicas leave the ISR"
+	case partition.Drained:
+		return fmt.Sprintf("leader %d is drained", n.From.Leader)
+	case partition.LogsCompared:
+		return "the logs were compared, and a replica outside the ISR has the best one"
 	case partition.Unclean:
 		return "unclean election, because no in-sync replica is online: records may be lost"
 	}

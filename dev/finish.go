@@ -31,6 +31,9 @@ func (w *World) Finish(ctx context.Context) error {
 		len(w.history.Partitions())-len(unled), len(unled), len(wrong))
 	total, text := w.elections.summary()
 	w.out.Say("%d elections and ISR changes by the controller: %s", total, text)
+	if w.savedRecords > 0 {
+		w.out.Say("%d acknowledged records have survived a power failure in which Kafka's controller would have lost them", w.savedRecords)
+	}
 	errs = append(errs, w.readBack(ctx, len(unled) == 0))
 	if v := w.history.Violations(); len(v) > 0 {
 		errs = append(errs, fmt.Errorf("invalid states in ZooKeeper:\n  %s", strings.Join(v, "\n  ")))
@@ -40,7 +43,7 @@ func (w *World) Finish(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// readBack reads all acknowledged records, except those of offline partitions.
+// readBack stops the producer, and reads all acknowledged records, except those of offline partitions.
 func (w *World) readBack(ctx context.Context, all bool) error {
 	if w.load == nil {
 		return nil
@@ -52,7 +55,7 @@ func (w *World) readBack(ctx context.Context, all bool) error {
 	stop, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	written, err := w.load.Stop(stop)
-	w.load = nil
+	w.load, w.written = nil, append(w.written, written)
 	if err != nil && all {
 		return fmt.Errorf("cannot stop the producer: %w", err)
 	}
@@ -60,7 +63,9 @@ func (w *World) readBack(ctx context.Context, all bool) error {
 		w.unclean[id] = true
 	}
 	if !all || len(w.unclean) > 0 {
-		written = w.comparable(written)
+		for i := range w.written {
+			w.written[i] = w.comparable(w.written[i])
+		}
 		w.out.Say("records of offline partitions, and of partitions with an unclean election, are not compared")
 	}
 	if len(written.Acked) == 0 {
@@ -69,7 +74,7 @@ func (w *World) readBack(ctx context.Context, all bool) error {
 	read, cancelRead := context.WithTimeout(ctx, w.o.Patience)
 	defer cancelRead()
 	client := append(w.clientOptions(adminUser), kgo.SeedBrokers(w.leaderSeeds()...), kgo.MetadataMinAge(100*time.Millisecond))
-	report, err := load.VerifyWith(read, client, written)
+	report, err := load.VerifyWith(read, client, w.written...)
 	if err != nil {
 		return fmt.Errorf("cannot read the records: %w", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -131,7 +132,8 @@ func (w *World) Produce() error {
 	p, err := load.Start(load.Options{Seeds: w.Seeds(), Targets: targets, Rate: w.o.Rate,
 		// A partition may be offline for any time, so the producer retries without a limit.
 		Client: append(w.clientOptions(adminUser), kgo.MetadataMaxAge(2*time.Second), kgo.RetryTimeout(24*time.Hour),
-			kgo.MaxBufferedRecords(1_000_000), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))})
+			kgo.WithHooks(&w.acknowledged), kgo.MaxBufferedRecords(1_000_000),
+			kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))})
 	if err != nil {
 		return err
 	}
@@ -144,7 +146,10 @@ func (w *World) Acked() (acked, failed int) {
 	if w.load == nil {
 		return 0, 0
 	}
-	return w.load.Acked(), w.load.Errors()
+	for _, earlier := range w.written {
+		acked, failed = acked+earlier.Count(), failed+earlier.Errors
+	}
+	return acked + w.load.Acked(), failed + w.load.Errors()
 }
 
 // Progress waits until more records were acknowledged, by the given partitions or by any, and prints their number.
@@ -169,4 +174,20 @@ func (w *World) Progress(ctx context.Context, only ...partition.ID) error {
 		w.out.Say("%d records acknowledged (%d more), %d errors", acked, acked-start, failed)
 	}
 	return err
+}
+
+// acknowledgedOffsets has the offset after the producer's last acknowledged record, for each partition.
+type acknowledgedOffsets struct{ ends sync.Map }
+
+// OnProduceRecordUnbuffered implements kgo.HookProduceRecordUnbuffered.
+func (a *acknowledgedOffsets) OnProduceRecordUnbuffered(r *kgo.Record, err error) {
+	if err == nil && r.Offset >= 0 {
+		a.ends.Store(partition.ID{Topic: r.Topic, Number: r.Partition}, r.Offset+1)
+	}
+}
+
+func (a *acknowledgedOffsets) end(id partition.ID) int64 {
+	stored, _ := a.ends.Load(id)
+	end, _ := stored.(int64)
+	return end
 }

@@ -37,7 +37,9 @@ func TestMakeRunWithoutJava(t *testing.T) {
 	}
 	for _, want := range []string{"claims /controller", "new partition", "the next in-sync replica becomes leader", "OFFLINE", "an in-sync replica is online again",
 		"every acknowledged message is there exactly once", "0 offline", "The proposal has",
-		"steps done", "the job has ended: broker 4 has", "Broker 4 has been offline for", "broker 4 has 0 replicas"} {
+		"steps done", "the job has ended: broker 4 has", "Broker 4 has been offline for", "broker 4 has 0 replicas",
+		"Kafka's controller would elect broker 3", "13 of 13 partitions have no leader", "the logs were compared",
+		"have survived a power failure", "Done: restarted 2 brokers", "ZooKeeper is restored"} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("expected %q", want)
 		}

@@ -12,6 +12,8 @@ import (
 
 const helpText = `  show [TOPIC[-N]]     show brokers, Batons and partitions, and why a partition is offline
   load                 show how many records the built-in producer has written, and the load of the brokers
+  power failure        all brokers lose power, and the first one to return has lost records
+  restart all          a rolling restart            wipe zookeeper   lose its data, and restore a backup
   add broker           start a new, empty broker    balance --rate 10GB/s   fill it with a job
   kill N               kill -9 broker N             stop N      controlled shutdown (SIGTERM) of broker N
   pause N              SIGSTOP broker N             restart N   restart or resume broker N
@@ -30,6 +32,7 @@ var errQuit = errors.New("quit")
 // Prompt starts a cluster with topics and a producer, and runs the commands from in until quit or the end of in. It returns the
 // result of Finish.
 func Prompt(ctx context.Context, o Options, out *Screen, in io.Reader) error {
+	o.flushEvery = writeBackTime
 	w, err := Start(ctx, o, out)
 	if err != nil {
 		return err
@@ -47,6 +50,9 @@ func Prompt(ctx context.Context, o Options, out *Screen, in io.Reader) error {
 		out.Text("\n" + w.Guide() + "\nCommands of this prompt:")
 	}
 	out.Text(helpText)
+	if w.isSimulated() {
+		out.Text("\nTo see how Baton keeps records that Kafka's controller would lose, type: power failure")
+	}
 	w.elections.sumUp()
 	if err := w.obeyAll(ctx, in); err != nil {
 		return err
@@ -87,6 +93,9 @@ func (w *World) Obey(ctx context.Context, line string) error {
 	}
 	if isController(verb) {
 		return w.runController(ctx, line)
+	}
+	if scene := w.scene(strings.ToLower(strings.Join(words, " "))); scene != nil {
+		return scene(ctx)
 	}
 	if arg == "baton" {
 		return w.runBatonCommand(ctx, verb)

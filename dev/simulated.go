@@ -39,19 +39,13 @@ func simulated(ctx context.Context, s Site) (c *Cluster, err error) {
 			}
 		}
 	}
-	zk, err := zkserver.New(o)
-	if err != nil {
+	zk := &embeddedZooKeeper{options: o, network: s.Net.transport, addr: anyPort}
+	if err := zk.start(); err != nil {
 		return nil, err
 	}
-	l, err := s.Net.transport.Listen(anyPort)
-	if err != nil {
-		return nil, err
-	}
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = zk.Serve(l) })
-	c = &Cluster{Text: fmt.Sprintf("an embedded ZooKeeper and %d simulated brokers", s.Brokers), ZooKeeper: l.Addr().String(), Session: s.Session,
+	c = &Cluster{Text: fmt.Sprintf("an embedded ZooKeeper and %d simulated brokers", s.Brokers), ZooKeeper: zk.addr, Session: s.Session,
 		Baton:  "listeners=" + plainListener + "://127.0.0.1:0\ninter.broker.protocol.version=3.9\n",
-		CutOff: "from ZooKeeper, the other brokers and the Batons", security: sec}
+		CutOff: "from ZooKeeper, the other brokers and the Batons", security: sec, zooKeeper: zk}
 	s.Net.Own(zooKeeperHost, c.ZooKeeper)
 	c.Close = func() {
 		var wg sync.WaitGroup
@@ -59,9 +53,8 @@ func simulated(ctx context.Context, s Site) (c *Cluster, err error) {
 			_ = b.Resume() // a paused broker would not stop
 			wg.Go(b.(simulatedBroker).Close)
 		}
-		wg.Go(func() { _ = zk.Close() })
+		wg.Go(zk.stop)
 		wg.Wait()
-		serving.Wait()
 		if sec != nil {
 			sec.remove()
 		}
@@ -124,7 +117,7 @@ type simulatedBroker struct {
 // newSimulated returns a broker with an empty disk.
 func newSimulated(id int32, s Site, c *Cluster) simulatedBroker {
 	o := simbroker.Options{ID: id, Network: s.Net.Host(brokerHost(id)), LagTime: replicaLag, LogSize: largeLogs(s.Options),
-		CopyRate:  copyRate,
+		CopyRate: copyRate, FlushEvery: s.flushEvery,
 		FetchWait: 200 * time.Millisecond, FetchBackoff: 200 * time.Millisecond, RequestTimeout: 10 * time.Second, ZooKeeper: zooKeeperOf(c)}
 	if c.security == nil {
 		return simulatedBroker{simbroker.New(o), plainListener}

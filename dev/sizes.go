@@ -36,7 +36,7 @@ func largeLogs(o Options) func(id partition.ID, bytes int64) int64 {
 
 // addBroker starts a broker with the next id and an empty disk. It returns when the active Baton has measured its load.
 func (w *World) addBroker(ctx context.Context) error {
-	if w.cluster.newBroker == nil {
+	if !w.isSimulated() {
 		return errors.New("only simulated brokers can be added")
 	}
 	b := w.cluster.newBroker(int32(len(w.brokers)) + 1)
@@ -104,9 +104,7 @@ func (w *World) deadBrokerChapter(ctx context.Context) error {
 
 // runJob starts a job with a command, waits for its end, and says how many replicas a broker has then.
 func (w *World) runJob(ctx context.Context, verb string, broker int32) error {
-	command := "baton " + verb + " --yes --rate " + jobRate
-	w.out.Say("%s", command)
-	if err := w.runController(ctx, command); err != nil {
+	if err := w.showCommand(ctx, verb+" --yes --rate "+jobRate); err != nil {
 		return err
 	}
 	if err := w.followJob(ctx, verb); err != nil {

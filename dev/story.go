@@ -15,22 +15,13 @@ import (
 func Story(ctx context.Context, o Options, out *Screen) error {
 	began := time.Now()
 	out.Title("A cluster and two Batons")
+	o.flushEvery = writeBackTime
 	w, err := Start(ctx, o, out)
 	if err != nil {
 		return err
 	}
 	defer w.Close()
-	chapters := []func(context.Context) error{w.brokerFailure, w.batonFailure, w.handover, w.controlledShutdown, w.networkPartition, w.offlinePartition}
-	if w.cluster.OwnController {
-		chapters = append(chapters, w.handback)
-	}
-	if w.cluster.newBroker != nil && w.runsCommands() {
-		chapters = append(chapters, w.newBrokerChapter, w.deadBrokerChapter)
-	}
-	if w.cluster.security != nil {
-		chapters = append([]func(context.Context) error{w.permissions}, chapters...)
-	}
-	for _, chapter := range append([]func(context.Context) error{w.begin}, chapters...) {
+	for _, chapter := range w.chapters() {
 		if err := chapter(ctx); err != nil {
 			return errors.Join(err, w.Finish(ctx))
 		}
@@ -41,6 +32,27 @@ func Story(ctx context.Context, o Options, out *Screen) error {
 		out.Say("finished in %.1f s", time.Since(began).Seconds())
 	}
 	return err
+}
+
+// chapters returns the chapters that this cluster can show.
+func (w *World) chapters() []func(context.Context) error {
+	all := []func(context.Context) error{w.begin}
+	if w.cluster.security != nil {
+		all = append(all, w.permissions)
+	}
+	all = append(all, w.brokerFailure, w.batonFailure, w.handover, w.controlledShutdown)
+	if w.isSimulated() { // the shutdown has flushed the logs of firstToReturn, so it loses the records since then
+		all = append(all, w.powerFailure)
+	}
+	all = append(all, w.offlinePartition)
+	if w.isSimulated() && w.runsCommands() {
+		return append(all, w.restartTwo, w.newBrokerChapter, w.lostZooKeeper, w.deadBrokerChapter)
+	}
+	all = append(all, w.networkPartition)
+	if w.cluster.OwnController {
+		all = append(all, w.handback)
+	}
+	return all
 }
 
 // begin creates the topics, starts the producer and, on real brokers, takes the cluster over.
@@ -183,7 +195,7 @@ func (w *World) handover(ctx context.Context) error {
 }
 
 func (w *World) controlledShutdown(ctx context.Context) error {
-	const id = 3
+	const id = firstToReturn
 	w.out.Title("Controlled shutdown of a broker: its leaders move first")
 	clean, err := w.Stop(ctx, id)
 	if err != nil {

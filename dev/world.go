@@ -55,6 +55,8 @@ type Options struct {
 
 	// Cluster starts ZooKeeper and the brokers. nil: simulated ones.
 	Cluster func(context.Context, Site) (*Cluster, error)
+
+	flushEvery time.Duration // of simulated brokers; 0: their default
 }
 
 func (o Options) withDefaults() Options {
@@ -84,6 +86,10 @@ type World struct {
 	batons  []*baton
 	load    *load.Producer        // nil unless it runs
 	unclean map[partition.ID]bool // partitions with an unclean election
+
+	written      []load.Written // by the producers that have stopped
+	acknowledged acknowledgedOffsets
+	savedRecords int64 // lost by a broker in a power failure, and read back afterwards
 
 	dir       string // for journals and sockets; empty: none
 	commands  commandSocket
@@ -171,7 +177,9 @@ func (w *World) printEvents() {
 			case history.Claimed:
 				w.out.Detail(cyan, "%s claims /controller, controller epoch %d", name(e.Broker), e.Epoch)
 			case history.Released:
-				w.out.Detail(yellow, "ZooKeeper: /controller of %s was removed", name(e.Broker))
+				if e.Broker != history.NoLeader { // a restore raises the epoch while there is no controller
+					w.out.Detail(yellow, "ZooKeeper: /controller of %s was removed", name(e.Broker))
+				}
 			}
 		}
 	}
@@ -180,6 +188,7 @@ func (w *World) printEvents() {
 // Close stops the cluster.
 func (w *World) Close() {
 	w.elections.end()
+	close(w.stopped) // the end of the brokers is no part of the demo
 	if w.load != nil {
 		ended, cancel := context.WithCancel(context.Background())
 		cancel()
@@ -191,7 +200,6 @@ func (w *World) Close() {
 	if w.cluster != nil {
 		w.cluster.Close()
 	}
-	close(w.stopped)
 	w.wg.Wait()
 	w.commands.close()
 	_ = os.RemoveAll(w.dir) // it is a temporary directory
@@ -207,7 +215,11 @@ func (w *World) Seeds() (out []string) {
 
 // await waits until f is true. It polls, because a check after each ZooKeeper transaction would be slow with 10,000 partitions.
 func (w *World) await(ctx context.Context, what string, f func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, w.o.Patience)
+	return w.awaitWithin(ctx, w.o.Patience, what, f)
+}
+
+func (w *World) awaitWithin(ctx context.Context, limit time.Duration, what string, f func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	now := time.NewTicker(50 * time.Millisecond)
 	defer now.Stop()

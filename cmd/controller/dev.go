@@ -90,8 +90,9 @@ func (a *app) dev(ctx context.Context, f devFlags) error {
 // atPrompt runs a command for the prompt of the demo. No variable or installed file can direct it to another cluster.
 func (a *app) atPrompt(ctx context.Context, demo dev.Files, args []string, in io.Reader, out io.Writer) bool {
 	environ := slices.DeleteFunc(slices.Clone(a.environ), func(kv string) bool { return strings.HasPrefix(kv, variable("")) })
-	inner := &app{in: in, out: out, errs: out, environ: environ, name: a.name, tty: true, color: a.color, demo: &demo,
-		connect: a.connect, elector: a.elector}
+	inner := &app{in: in, out: out, errs: out, environ: environ, name: a.name, tty: a.tty, color: a.color, demo: &demo,
+		connect: a.connect, elector: a.elector,
+		signals: func() (<-chan os.Signal, func()) { return nil, func() {} }} // an interrupt reaches the command through ctx
 	c, _, err := inner.root().Find(args)
 	completes := len(args) > 0 && args[0] == cobra.ShellCompNoDescRequestCmd // the library adds this command only when it runs
 	if !completes && (err != nil || c.Name() == "run" || c.Name() == "dev") {

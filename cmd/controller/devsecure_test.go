@@ -73,7 +73,7 @@ func devSecure(t *testing.T, flag string, change func(*app)) {
 
 // TestDemoPage runs the commands of docs/demo.md.
 func TestDemoPage(t *testing.T) {
-	tier.Need(t, tier.CI) // it takes half a minute
+	tier.Need(t, tier.CI) // it takes a minute
 	t.Parallel()          // it mostly waits for sessions to expire
 	for line := range strings.Lines(docs.Commands(docs.Text("demo.md"))) {
 		line, _, _ = strings.Cut(line, "#")
