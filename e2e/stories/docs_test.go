@@ -1,18 +1,26 @@
 package stories
 
 import (
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"baton/docs"
 	"baton/e2e/kafka"
 )
 
-// An operator follows install.md, takeover.md and migration.md on a real cluster, command by command. Only addresses and paths are replaced. A migration to KRaft that was
-// rolled back has left /migration.
+// An operator follows first-hour.md, install.md, takeover.md and migration.md on a real cluster, command by command. Only addresses and
+// paths are replaced. A migration to KRaft that was rolled back has left /migration.
 func TestTakeoverPages(t *testing.T) {
-	s := begin(t, kafka.Options{}, "orders")
+	s := begin(t, kafka.Options{DataBytes: 1, BrokerSession: 18 * time.Second})
+	s.must(s.cluster.CreateTopicOn(s.ctx, "orders", slices.Repeat([][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}}, 2)...))
+	s.produce(s.cluster.Seeds(), 6, "orders")
+	if s.cluster.Version() == kafka.DefaultVersion && os.Getenv("BATON_IBP") == "" { // the guide shows the outputs of this release
+		s.followFirstHour()
+	}
 	sh := s.shell()
 	sh.java("zookeeper-shell", "org.apache.zookeeper.ZooKeeperMainWithTlsSupportForKafka -server")
 	dir := sh.dir
