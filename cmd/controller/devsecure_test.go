@@ -77,7 +77,8 @@ func TestDemoPage(t *testing.T) {
 	t.Parallel()          // it mostly waits for sessions to expire
 	for line := range strings.Lines(docs.Commands(docs.Text("demo.md"))) {
 		line, _, _ = strings.Cut(line, "#")
-		command(t, nil, strings.Fields(line)[1:]...).want(t, 0, "user admin: created topic-of-admin", "user alice: refused: TOPIC_AUTHORIZATION_FAILED", "0 offline",
+		command(t, func(a *app) { a.connect = realConnect }, strings.Fields(line)[1:]...).want(t, 0, "user admin: created topic-of-admin",
+			"user alice: refused: TOPIC_AUTHORIZATION_FAILED", "ZooKeeper is restored", "0 offline",
 			"every acknowledged message is there exactly once")
 	}
 }
