@@ -35,7 +35,8 @@ func (c *Commands) Takeover(ctx context.Context, req admin.Request, progress fun
 	st, err := c.Campaign.Takeover(ctx, s)
 	switch {
 	case err != nil:
-		return fmt.Errorf("/controller was not claimed: %w (%s)", err, st.Reason)
+		return fmt.Errorf("this Baton has not become active: %w (%s). If its claim has removed the hold, a Baton may still take the role: "+
+			"ask `controller status`", err, st.Reason)
 	case !st.Active:
 		return admin.Refused("%s claimed /controller first; use `controller handover`", session.Holder(st.View))
 	}
