@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/testkit/testcluster"
 	"baton/planner"
 	"baton/simbroker"
 )
@@ -103,5 +104,20 @@ func TestAHostVanishesWithABatonAndABroker(t *testing.T) {
 			t.Errorf("no other replica leads; controller epoch %s, before %s", c.get("/controller_epoch"), epoch)
 		}
 		c.must(c.brokers[4].Crash(simbroker.CrashOptions{}))
+	})
+}
+
+// The first test of its connection runs into its time-out after the verdict has named the broker, and must not take that back.
+func TestAFrozenBrokerStaysInTheVerdict(t *testing.T) {
+	inCluster(t, noSetup, false, func(c *cluster) {
+		c.brokers[4] = testcluster.StartBroker(c.t, c.brokerOptions(4, 20*time.Second))
+		p := c.start()
+		time.Sleep(10 * time.Second)
+		c.must(c.brokers[4].Pause())
+		defer func() { c.must(c.brokers[4].Resume()) }()
+		named := func() bool { return p.Problems(c.t.Context(), 0, "").Kinds["broker-silent"] != "" }
+		if !c.within(9*time.Second, named) || c.within(5*time.Second, func() bool { return !named() }) {
+			t.Errorf("the verdict is: %s", p.verdict())
+		}
 	})
 }

@@ -73,6 +73,7 @@ type brokerLink struct {
 	// connected is when the broker last had a connection to this Baton although it reported no ISR change; see cannotConnect.
 	connected time.Time
 	logins    loginWait // it may be without a ticket or a token
+	timedOut  bool      // the last test has waited for an answer until its limit
 }
 
 // connections is what a Baton knows about the connections between it, the brokers and other Batons.

@@ -170,6 +170,7 @@ type Failure struct {
 	NoPort bool // the connection was refused
 	// StartsUntil is until when the broker counts as starting; zero: it does not.
 	StartsUntil time.Time
+	TimedOut    bool // the last test has got no answer, as from a process that hangs while its host accepts connections
 }
 
 // Findings returns the current results of the connection tests.
@@ -190,9 +191,9 @@ func (m *Monitor) Findings() Findings {
 			f.Waiting[broker] = l.testing
 		}
 		if l.failures > 0 {
-			f.Failing[broker] = Failure{l.failed, l.sign, l.why, l.noName, l.noPort, c.startsUntil(l, now)}
+			f.Failing[broker] = Failure{l.failed, l.sign, l.why, l.noName, l.noPort, c.startsUntil(l, now), l.timedOut}
 		} else if l.blocked != "" {
-			f.Blocked[broker] = Failure{l.blockedSince, l.blockedSign, l.blocked, l.noName, l.noPort, time.Time{}}
+			f.Blocked[broker] = Failure{l.blockedSince, l.blockedSign, l.blocked, l.noName, l.noPort, time.Time{}, l.timedOut}
 		}
 	}
 	return f

@@ -187,6 +187,7 @@ func (m *Monitor) testBroker(ctx context.Context, id int32) {
 		asking.Wait()
 		cancel()
 	}
+	t.timedOut = time.Since(t.began) >= answerLimit
 	active, outage := m.Role.Standing().Active, m.Security.TokenOutage()
 	m.mu.Lock()
 	switch {
@@ -212,6 +213,7 @@ type test struct {
 	failedConnection
 	began     time.Time
 	login     bool // it has tried a new connection
+	timedOut  bool
 	openWorks bool // nothing shows that the controller's open connection to the broker does not work
 }
 
@@ -248,6 +250,7 @@ func (c *connections) finish(b cluster.Broker, t test, interrupted bool) (change
 		why = t.err.Error()
 	}
 	changed = (l.failures == 0) != (why == "") || l.began.IsZero()
+	l.timedOut = t.timedOut
 	l.tested(t.began, t.sign, why)
 	return changed
 }

@@ -225,7 +225,7 @@ func addFailures(f *problems.Facts, found liveness.Findings) {
 		b := f.Brokers[id]
 		b.New = problems.Failure{Since: x.Since, Why: x.Why, Refused: x.Sign == liveness.Rejected, NoName: x.NoName, NoPort: x.NoPort}
 		if silent {
-			b.Silent, b.Why, b.StartsUntil, b.FailsTests = x.Since, x.Why, x.StartsUntil, x.Sign == liveness.Silent
+			b.Silent, b.Why, b.StartsUntil, b.FailsTests = x.Since, x.Why, x.StartsUntil, x.Sign == liveness.Silent || x.TimedOut
 		}
 		f.Brokers[id] = b
 	}
