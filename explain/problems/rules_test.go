@@ -204,6 +204,19 @@ func TestNoRepairIsAdvisedBeforeItsProposal(t *testing.T) {
 	checkSteps(t, &Facts{Now: d.Taken, Cluster: d, Searching: true}, "Start broker 2", "controller repair --dry-run")
 }
 
+func TestStoppedWritesAreBlamedOnABrokerThatHasJustLeft(t *testing.T) {
+	for ago, want := range map[time.Duration]string{2 * time.Second: "Start broker 2", time.Minute: "Check the disks of broker 1"} {
+		d := document(3)
+		d.Topics = []snapshot.Topic{topic("t", 1, led(1, []int32{1, 2}, 1, 2))}
+		stop(d, 2)
+		d.Away[0].Since = d.Taken.Add(-ago)
+		f := &Facts{Now: d.Taken, Cluster: d, Stalls: stall.Findings{Stopped: 2, Involved: []int32{1}}}
+		if r := Judge(f, 0); !strings.HasPrefix(r.Advice, want) {
+			t.Errorf("broker 2 has left %v ago: want %q, got %q", ago, want, r.Advice)
+		}
+	}
+}
+
 func TestMissingBrokerIsNamed(t *testing.T) {
 	d := document(3)
 	all := led(1, []int32{1, 2, 3}, 1, 2, 3)

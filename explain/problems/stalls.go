@@ -8,6 +8,7 @@ import (
 	"baton/internal/base/phrase"
 	"baton/internal/model/brokerstate"
 	"baton/partition"
+	"baton/snapshot"
 )
 
 // This file has the causes of writes that stop although ZooKeeper shows nothing.
@@ -95,9 +96,11 @@ func (s *scan) unexplainedStop(others []Cause) []Cause {
 	}
 	c.Steps = step("Check the disks of "+brokerNames(brokers)+", and the connections between brokers",
 		restartIfHung("ID"), "")
-	// A broker that has ended holds the high watermarks until its session expires, and has a better step.
+	// A broker that has ended holds the high watermarks until its session expires, and has a better step. The samples show the stop
+	// for some seconds after that, when only the healthy leaders are left in it.
+	justLeft := func(a snapshot.Away) bool { return found.Stopped > 0 && s.f.Now.Sub(a.Since) < changePatience }
 	ended := slices.IndexFunc(others, func(c Cause) bool { return c.Kind == brokersOffline })
-	if ended >= 0 && slices.ContainsFunc(brokers, s.isDown) {
+	if ended >= 0 && (slices.ContainsFunc(brokers, s.isDown) || slices.ContainsFunc(s.d.Away, justLeft)) {
 		c.Steps, c.restarts, c.otherHardware = slices.Clone(others[ended].Steps), others[ended].restarts, others[ended].otherHardware
 	}
 	return []Cause{c}
