@@ -507,7 +507,7 @@ func (g *grouper) noted(e *Entry, n *Note) {
 			break
 		}
 		if ev := g.open["cause "+a.Cause]; a.Cause == "" || ev == nil || e.At.Sub(ev.Until) > eventGap {
-			g.repeated(e, n.Kind+shape(n.Text), EventElection, n.Text)
+			g.repeated(e, n.Kind+n.Text, EventElection, n.Text) // the numbers are the result, so they have to be equal
 		}
 	case planner.NoteTopic:
 		if ev := g.open["created"]; a.What != news.Partitions || ev == nil || e.At.Sub(ev.Until) > burstGap || ev.topics[topicOf(n)] == nil {

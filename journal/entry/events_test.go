@@ -159,6 +159,14 @@ func TestRejectionsAreOneEvent(t *testing.T) {
 		"broker 2 left the ISR of 1 partition, at the request of their leaders", "orders-0: election failed (test): no replica is online (and 29 more like this)")
 }
 
+func TestElectionsWithOtherResultsAreOtherEvents(t *testing.T) {
+	r := record(t)
+	for _, failed := range []int{0, 79, 79} {
+		r.note(planner.NoteElections, "orders-0", "preferred election (test): 0 partitions elected, 5 not needed, %d failed", failed)
+	}
+	r.want("5 not needed, 0 failed", "5 not needed, 79 failed (and 1 more like this")
+}
+
 func TestOtherEvents(t *testing.T) {
 	r := record(t)
 	fresh := planner.Decision{New: true, Strategy: partition.Initial}
