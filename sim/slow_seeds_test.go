@@ -80,7 +80,9 @@ func (w *world) keepCrashing(ctx context.Context, r *rand.Rand, m *machine) (end
 			sleep.For(looping, time.Second)
 			w.switchOff(m)
 		}
-		m.await(ctx, false)
+		for w.switchOff(m); !m.has(false) && sleep.For(ctx, 20*time.Millisecond); { // another event may have started it during the pause
+			w.switchOff(m)
+		}
 		m.loadsUntil.Store(0)
 	})
 	return func() { stop(); <-done }
