@@ -161,10 +161,11 @@ func TestRejectionsAreOneEvent(t *testing.T) {
 
 func TestElectionsWithOtherResultsAreOtherEvents(t *testing.T) {
 	r := record(t)
+	const text = "preferred election (test): 0 partitions elected, 5 not needed, "
 	for _, failed := range []int{0, 79, 79} {
-		r.note(planner.NoteElections, "orders-0", "preferred election (test): 0 partitions elected, 5 not needed, %d failed", failed)
+		r.note(planner.NoteElections, "orders-0", text+"%d failed", failed)
 	}
-	r.want("5 not needed, 0 failed", "5 not needed, 79 failed (and 1 more like this")
+	r.want(text+"0 failed", text+"79 failed (and 1 more like this)")
 }
 
 func TestOtherEvents(t *testing.T) {
