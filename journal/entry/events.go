@@ -6,6 +6,7 @@ import (
 	"hash/maphash"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"baton/internal/model/news"
@@ -507,7 +508,8 @@ func (g *grouper) noted(e *Entry, n *Note) {
 			break
 		}
 		if ev := g.open["cause "+a.Cause]; a.Cause == "" || ev == nil || e.At.Sub(ev.Until) > eventGap {
-			g.repeated(e, n.Kind+n.Text, EventElection, n.Text) // the numbers are the result, so they have to be equal
+			succeeded := strings.Contains(n.Text, " 0 failed") // such a line must not stand for later elections that have failed
+			g.repeated(e, fmt.Sprint(n.Kind, shape(n.Text), succeeded), EventElection, n.Text)
 		}
 	case planner.NoteTopic:
 		if ev := g.open["created"]; a.What != news.Partitions || ev == nil || e.At.Sub(ev.Until) > burstGap || ev.topics[topicOf(n)] == nil {
