@@ -3,6 +3,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewPartitions;
@@ -27,8 +28,9 @@ final class Churn {
         void run() throws Exception;
     }
 
-    Churn(String bootstrap, String topic) {
-        threads.add(new Thread(() -> attempt("admin client", () -> changeTopics(bootstrap))));
+    /** atOnce limits the topics in progress. With one, the admin client falls behind while the role moves. */
+    Churn(String bootstrap, String topic, int atOnce) {
+        threads.add(new Thread(() -> attempt("admin client", () -> changeTopics(bootstrap, atOnce))));
         threads.add(new Thread(() -> attempt("transactions", () -> transact(bootstrap, topic))));
         for (Thread t : threads) {
             t.setDaemon(true);
@@ -60,17 +62,22 @@ final class Churn {
         }
     }
 
-    private void changeTopics(String bootstrap) throws Exception {
+    private void changeTopics(String bootstrap, int atOnce) throws Exception {
         try (Admin admin = Admin.create(Client.config(bootstrap, Map.of()))) {
-            while (!stopped) {
-                long begun = System.nanoTime();
-                String name = "churn-" + topics.get();
-                attempt("creating " + name, () -> admin.createTopics(List.of(new NewTopic(name, 2, (short) 3))).all().get());
-                attempt("growing " + name, () -> admin.createPartitions(Map.of(name, NewPartitions.increaseTo(3))).all().get());
-                attempt("deleting " + name, () -> admin.deleteTopics(List.of(name)).all().get());
-                topics.incrementAndGet();
-                Thread.sleep(Math.max(0, 1000 - (System.nanoTime() - begun) / 1_000_000));
+            Semaphore room = new Semaphore(atOnce);
+            for (int n = 0; !stopped; n++) {
+                room.acquire();
+                String name = "churn-" + n;
+                new Thread(() -> {
+                    attempt("creating " + name, () -> admin.createTopics(List.of(new NewTopic(name, 2, (short) 3))).all().get());
+                    attempt("growing " + name, () -> admin.createPartitions(Map.of(name, NewPartitions.increaseTo(3))).all().get());
+                    attempt("deleting " + name, () -> admin.deleteTopics(List.of(name)).all().get());
+                    topics.incrementAndGet();
+                    room.release();
+                }).start();
+                Thread.sleep(1000);
             }
+            room.acquire(atOnce);
         }
     }
 

@@ -55,7 +55,7 @@ public final class Client {
                 case "transactions":
                     return "ok " + Transactions.run(bootstrap, rest[0], rest[1], rest[2]);
                 case "startChurn":
-                    churn = new Churn(bootstrap, rest[0]);
+                    churn = new Churn(bootstrap, rest[0], Integer.parseInt(rest[1]));
                     return "ok";
                 case "churned":
                     return "ok " + churn.progress();

@@ -2,6 +2,7 @@ package stories
 
 import (
 	"context"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -17,18 +18,18 @@ import (
 // error, no broker's controller is broken afterwards, and no log is left over.
 func TestRoleChangesUnderClients(t *testing.T) {
 	tier.Need(t, tier.CI, tier.EachKafka)
-	changeRoles(t, "", 3)
+	changeRoles(t, "", 3, 1)
 }
 
 func TestHundredRoleChanges(t *testing.T) {
 	tier.Need(t, tier.Release)
 	for _, version := range []string{kafka.DefaultVersion, "2.8.2"} {
-		t.Run(version, func(t *testing.T) { changeRoles(t, version, 100) })
+		t.Run(version, func(t *testing.T) { changeRoles(t, version, 100, 20) })
 	}
 }
 
 // changeRoles runs takeovers and hand-backs, with a handover between every fifth pair.
-func changeRoles(t *testing.T, version string, takeovers int) {
+func changeRoles(t *testing.T, version string, takeovers, topicsAtOnce int) {
 	s := begin(t, kafka.Options{Version: version, Overrides: map[string]string{"log.segment.delete.delay.ms": "200"}}, "orders")
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute+time.Duration(takeovers)*10*time.Second)
 	defer cancel()
@@ -47,7 +48,7 @@ func changeRoles(t *testing.T, version string, takeovers int) {
 		s.must(err)
 		return out
 	}
-	clients("startChurn", "payments")
+	clients("startChurn", "payments", strconv.Itoa(topicsAtOnce))
 	s.eventually("the first transaction", func(context.Context) (bool, error) { return !strings.HasSuffix(clients("churned"), " 0"), nil })
 	changes := 0
 	change := func(verb string) {
