@@ -3,7 +3,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewPartitions;
@@ -62,22 +62,26 @@ final class Churn {
         }
     }
 
+    /** An admin client sends the controller one request at a time, so each topic in progress needs its own. */
     private void changeTopics(String bootstrap, int atOnce) throws Exception {
-        try (Admin admin = Admin.create(Client.config(bootstrap, Map.of()))) {
-            Semaphore room = new Semaphore(atOnce);
-            for (int n = 0; !stopped; n++) {
-                room.acquire();
-                String name = "churn-" + n;
-                new Thread(() -> {
-                    attempt("creating " + name, () -> admin.createTopics(List.of(new NewTopic(name, 2, (short) 3))).all().get());
-                    attempt("growing " + name, () -> admin.createPartitions(Map.of(name, NewPartitions.increaseTo(3))).all().get());
-                    attempt("deleting " + name, () -> admin.deleteTopics(List.of(name)).all().get());
-                    topics.incrementAndGet();
-                    room.release();
-                }).start();
-                Thread.sleep(1000);
-            }
-            room.acquire(atOnce);
+        LinkedBlockingQueue<Admin> free = new LinkedBlockingQueue<>();
+        for (int i = 0; i < atOnce; i++) {
+            free.add(Admin.create(Client.config(bootstrap, Map.of())));
+        }
+        for (int n = 0; !stopped; n++) {
+            Admin admin = free.take();
+            String name = "churn-" + n;
+            new Thread(() -> {
+                attempt("creating " + name, () -> admin.createTopics(List.of(new NewTopic(name, 2, (short) 3))).all().get());
+                attempt("growing " + name, () -> admin.createPartitions(Map.of(name, NewPartitions.increaseTo(3))).all().get());
+                attempt("deleting " + name, () -> admin.deleteTopics(List.of(name)).all().get());
+                topics.incrementAndGet();
+                free.add(admin);
+            }).start();
+            Thread.sleep(1000);
+        }
+        for (int i = 0; i < atOnce; i++) {
+            free.take().close();
         }
     }
 

@@ -24,7 +24,7 @@ func TestRoleChangesUnderClients(t *testing.T) {
 func TestHundredRoleChanges(t *testing.T) {
 	tier.Need(t, tier.Release)
 	for _, version := range []string{kafka.DefaultVersion, "2.8.2"} {
-		t.Run(version, func(t *testing.T) { changeRoles(t, version, 100, 20) })
+		t.Run(version, func(t *testing.T) { changeRoles(t, version, 100, 8) })
 	}
 }
 
