@@ -6,7 +6,6 @@ import (
 	"hash/maphash"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"baton/internal/model/news"
@@ -508,7 +507,7 @@ func (g *grouper) noted(e *Entry, n *Note) {
 			break
 		}
 		if ev := g.open["cause "+a.Cause]; a.Cause == "" || ev == nil || e.At.Sub(ev.Until) > eventGap {
-			succeeded := strings.Contains(n.Text, " 0 failed") // such a line must not stand for later elections that have failed
+			succeeded := a.Cause != "" // such a line must not stand for later elections that have failed
 			g.repeated(e, fmt.Sprint(n.Kind, shape(n.Text), succeeded), EventElection, n.Text)
 		}
 	case planner.NoteTopic:

@@ -56,7 +56,7 @@ func (n *Note) about() news.About {
 	case kind == planner.NoteElections && strings.HasSuffix(text, ", 0 failed"):
 		_, rest, _ := strings.Cut(text, "(")
 		a.Cause = rest[:max(strings.LastIndex(rest, "): "), 0)]
-	case kind == planner.NoteElections:
+	case kind == planner.NoteElections && !strings.HasSuffix(text, " failed"):
 		a.Cause, _, _ = strings.Cut(text, ":")
 	case kind == planner.NoteTopic && strings.Contains(text, " has "):
 		a.What = news.Partitions
