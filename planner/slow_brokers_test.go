@@ -209,6 +209,58 @@ func TestADrainBesideASlowBrokerMovesALeaderWithinOneRequest(t *testing.T) {
 	}
 }
 
+// lag makes brokers slow, and lets Baton notice that.
+func (c *slowCluster) lag(delay float64, brokers ...int32) {
+	c.delays = map[int32]func() float64{}
+	for _, b := range brokers {
+		c.delays[b] = func() float64 { return delay }
+	}
+	c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{slowTopic("first", 1)}})
+}
+
+func TestTwoSlowBrokersThatSwapLeadersDoNotWaitForEachOther(t *testing.T) {
+	c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.Settings.AskSuccessors = false })
+	c.lag(2500, 1, 2)
+	c.run(20_000)
+	began := c.now
+	c.after(0, planner.Call{Token: 1, Body: planner.AlterReassignments{Timeout: 60_000, Items: []planner.Reassignment{
+		{ID: partition.ID{Topic: "busy", Number: 0}, Replicas: []int32{2, 3}},
+		{ID: partition.ID{Topic: "busy", Number: 4}, Replicas: []int32{1, 3}},
+	}}})
+	c.run(60_000)
+	for n, leader := range map[int32]int32{0: 2, 4: 1} {
+		if d := c.deliveries()[n]; d == nil || d.leader != leader || d.to[leader] == nil || d.to[leader].answeredAt-began > 4*2600 {
+			t.Errorf("broker %d does not lead partition %d after four requests: %+v", leader, n, d)
+		}
+	}
+}
+
+// Until it knows, the successor sends its clients to the broker that is offline.
+func TestASlowSuccessorLearnsOfACrashWhileItsPredecessorIsBusy(t *testing.T) {
+	for after := planner.Millis(5500); after < 20_000; after += 4000 {
+		c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.Brokers = slowBrokers(1, 2, 3, 4) })
+		c.lag(5000, 2, 3)
+		c.run(30_000)
+		c.drain(3)
+		c.run(after)
+		free := c.now
+		c.after(0, planner.BrokersChanged{Brokers: slowBrokers(1, 2, 3)})
+		crashed := c.now
+		c.run(20_000)
+		for _, r := range c.sent {
+			if r.Broker != 2 {
+				continue
+			}
+			if r.at > free+waits.SilentBrokerMS+250 {
+				t.Fatalf("after a crash %d ms into the drain, broker 2 is sent nothing for %d ms", after, r.at-free)
+			}
+			if free = max(free, r.answeredAt); r.at >= crashed && r.Kind == planner.UpdateMetadata {
+				break
+			}
+		}
+	}
+}
+
 func TestAHungBrokerDoesNotHoldUpALargeElectionOfOthers(t *testing.T) {
 	c := newSlowCluster(t, 3, withOldTopic)
 	c.silent = 3

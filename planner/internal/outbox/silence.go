@@ -35,14 +35,24 @@ func (q *brokerQueue) noteLateness(took clock.Millis) {
 }
 
 // staysFree reports whether a broker that lags is sent nothing while its predecessors stop leading. Their partitions would otherwise have
-// no leader until it has answered that other request, too. The time limit is that of followsReplaced.
+// no leader until it has answered that other request, too. It is idle for silentAfter at most, because it may need that request after
+// a failure, and not at all if it has to stop leading itself, because its predecessor may wait for that.
 func (o *Outbox) staysFree(broker int32, q *brokerQueue) bool {
-	if !q.lags || q.justRegistered {
+	if !q.lags || q.justRegistered || o.now >= q.answeredAt+silentAfter {
 		return false
 	}
 	for slot := range q.elected.All() {
 		if _, p := o.image.At(slot); p.State.Leader == broker && q.leaderAndISR.Has(slot) && o.followsReplaced(p) {
-			return len(o.sendableElections(broker, q)) == 0
+			return !o.hasToStopLeading(broker, q) && len(o.sendableElections(broker, q)) == 0
+		}
+	}
+	return false
+}
+
+func (o *Outbox) hasToStopLeading(broker int32, q *brokerQueue) bool {
+	for slot := range q.leaderAndISR.All() {
+		if _, p := o.image.At(slot); q.stopsLeading(broker, p) {
+			return true
 		}
 	}
 	return false
