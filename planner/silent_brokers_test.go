@@ -72,7 +72,7 @@ func TestASilentFollowerDoesNotHurryADrain(t *testing.T) {
 	c := newSlowCluster(t, 0)
 	c.silent = 3
 	c.drain(1)
-	if c.run(waits.PlannedChangesMS - 1000); c.led(2) != slowPartitions/3+52 {
+	if c.run(waits.PlannedChangesMS - 1000); c.led(2) != slowPartitions/3+50 {
 		t.Errorf("broker 2 leads %d partitions, want one portion more than before", c.led(2))
 	}
 	if c.run(3000); c.led(2) != slowPartitions/2 {

@@ -181,7 +181,7 @@ func TestALaggingBrokerGetsTheRestOfAShutdownInTwoRequests(t *testing.T) {
 	c.slowDown(2, 1000, 1000)
 	c.shutDown(3)
 	c.run(10_000)
-	if got, want := c.sizes(2), []int{26, 26, 1348, 2800}; !slices.Equal(got, want) {
+	if got, want := c.sizes(2), []int{25, 25, 1350, 2800}; !slices.Equal(got, want) {
 		t.Errorf("the requests have %v states, want %v", got, want)
 	}
 }

@@ -21,10 +21,13 @@ import (
 const FirstPortion = 50
 
 const (
-	// doublings is how often the portions grow. A usual broker needs 0.2 s for the 400 states that they then have.
+	// fullPortion is the size at which the portions stop growing. A busy broker needs about 0.2 s for it.
+	fullPortion = 100
+	// usualReplicas is the most that Kafka recommends for a broker. With more, a change would not end in time, so a full portion also
+	// has a tenth of the further ones.
+	usualReplicas = 4000
+	// doublings is how often the portions grow at most. A large broker begins with a larger one instead.
 	doublings = 3
-	// fullPortions of that size are enough for all replicas of a broker. If it has more, all portions are larger by the same factor.
-	fullPortions = 10
 )
 
 // Pace divides planned changes into portions: those of a controlled shutdown, of a drain, and of a large election of preferred leaders.
@@ -138,7 +141,8 @@ func (pc *Pace) add(p *cluster.Partition) {
 func (pc *Pace) shareOf(broker int32) *share {
 	s := pc.shares[broker]
 	if s == nil {
-		s = &share{room: max(FirstPortion, pc.ctx.Image.HostedBy(broker).Len()/(fullPortions<<doublings)) << min(pc.number, doublings)}
+		full := fullPortion + max(0, pc.ctx.Image.HostedBy(broker).Len()-usualReplicas)/10
+		s = &share{room: min(full, max(FirstPortion, full>>doublings)<<min(pc.number, doublings))}
 		pc.shares[broker] = s
 	}
 	return s
