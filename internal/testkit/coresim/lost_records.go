@@ -76,12 +76,12 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 	usable := prev.ISR.Filter(func(b int32) bool { return b < firstBaton && !s.broker(b).hadFailed(id) })
 	e := judge.Election{At: timeOf(s.decidedAt[id]), Notice: durationOf(outageSlack), ISR: usable, LikeKafka: s.mayBeUnclean(id),
 		AnyMayLead: s.accepted[id] > s.now, PassOver: s.passOver(id)}
-	// An in-sync log that is unknown may have more committed records than any log outside the ISR.
+	// An in-sync log that is unknown may have more committed records than any log outside the ISR, and than one that has lost some.
 	leadsUnmeasured := prev.ISR.Has(next.Leader) && next.Leader < firstBaton && s.broker(next.Leader).unmeasured
 	for _, record := range missing {
 		copies := s.copiesOf(id, record)
 		for i, c := range copies {
-			copies[i].CannotLead = c.CannotLead || leadsUnmeasured && !prev.WasInSync(c.Broker)
+			copies[i].CannotLead = c.CannotLead || leadsUnmeasured && (!prev.WasInSync(c.Broker) || len(s.lacks(c.Broker, id)) > 0)
 			copies[i].Diverged = !prev.WasInSync(c.Broker) && endsLater(s.recordsOf(next.Leader, id), s.recordsOf(c.Broker, id))
 		}
 		if row := s.conditions.AllowsLoss(e, copies); row != nil && !s.staysInSyncWith(id, record, next.Leader) {
