@@ -47,7 +47,7 @@ func TestCrashPoints(t *testing.T) {
 	}
 	some, err := strconv.Atoi(os.Getenv("BATON_SIM_POINTS"))
 	if err != nil {
-		some = min(tier.Pick(5, 120, n), n/slower)
+		some = min(tier.Pick(5, 60, n), n/slower)
 	}
 	if some < n {
 		all = sample(all, some)

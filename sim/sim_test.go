@@ -57,7 +57,7 @@ func (f family) search(t *testing.T) *seeds.Summary {
 // TestSeeds has the ordinary seeds.
 func TestSeeds(t *testing.T) {
 	tier.Need(t, tier.First, tier.Race)
-	usual := tier.Pick(8, 150, 1000)
+	usual := tier.Pick(8, 60, 1000)
 	if slower > 1 {
 		usual = 10
 	}

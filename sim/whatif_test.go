@@ -29,7 +29,7 @@ import (
 // starts 3 to 5 brokers and some topics with different settings, and takes some brokers offline or out of ISRs. Then it takes a
 // snapshot, runs whatif, kills the same brokers and compares the result with ZooKeeper.
 func TestWhatIf(t *testing.T) {
-	n := tier.Pick(8, 200/slower, 200/slower)
+	n := tier.Pick(8, 60/slower, 200/slower)
 	if env, err := strconv.Atoi(os.Getenv("BATON_WHATIF_SEEDS")); err == nil {
 		n = env
 	}

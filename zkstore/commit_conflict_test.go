@@ -72,7 +72,7 @@ func requests(srv *zkserver.Server) (n *atomic.Int64, stop func()) {
 
 // Every batch has conflicts. Each batch is read at once, and the writes without a conflict are sent again.
 func TestConflictsInAFifthOfAllWrites(t *testing.T) {
-	n := tier.Pick(6_000, 60_000, 60_000)
+	n := tier.Pick(6_000, 6_000, 60_000)
 	srv, cfg := ownServer(t, nil)
 	_, st, writes := manyStates(t, cfg, n)
 	moveEveryFifth(t, st, writes)

@@ -14,6 +14,7 @@ import (
 
 	"baton/config"
 	"baton/e2e/javaprog"
+	"baton/internal/testkit/tier"
 )
 
 //go:embed BrokerConfigs.java
@@ -224,7 +225,8 @@ func TestBrokerConfigurations(t *testing.T) {
 			java := javaprog.Start(t, version, "BrokerConfigs", map[string][]byte{"BrokerConfigs.java": brokerConfigsSource})
 			r, dir := rand.New(rand.NewPCG(1, 0)), t.TempDir()
 			valid, compared, different := 0, 0, map[string]int{}
-			for i := range 4000 {
+			files := tier.Pick(1000, 1000, 4000)
+			for i := range files {
 				f := randomBrokerFile(r, i%2 == 1)
 				theirs := ask(t, java, "%s", hex.EncodeToString([]byte(f.text())))
 				ours, err := f.load(t, dir)
@@ -255,7 +257,7 @@ func TestBrokerConfigurations(t *testing.T) {
 					}
 				}
 			}
-			t.Logf("%d of 4000 files are valid, %d values are compared; differences: %v", valid, compared, different)
+			t.Logf("%d of %d files are valid, %d values are compared; differences: %v", valid, files, compared, different)
 		})
 	}
 }

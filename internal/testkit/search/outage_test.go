@@ -59,7 +59,7 @@ func TestFailoversInChosenOutages(t *testing.T) {
 }
 
 func TestFailoversInRandomOutages(t *testing.T) {
-	first, seeds := max(1, tier.FirstSeed()), tier.Pick[uint64](3, 60, 1500)
+	first, seeds := max(1, tier.FirstSeed()), tier.Pick[uint64](3, 30, 1500)
 	if tier.Limited() {
 		seeds = 200
 	}

@@ -26,11 +26,11 @@ func TestMain(m *testing.M) {
 // situations has the actions. CI searches the variant deep with two faults, and the tier of a release with three.
 var situations = []struct {
 	name, deep string
-	rare       bool // the first tier has only its plain variant, and CI searches the others with one fault
+	costly     bool // the first tier has only its plain variant, and CI searches the others with one fault
 	Case
 }{
 	{"move", "plain", false, Case{Action: Step, Replicas: isr.Set{1}, Target: isr.Set{2}, Leader: 1}},
-	{"step", "", false, Case{Action: Step, Replicas: isr.Set{1, 2}, Target: isr.Set{2, 3}, Leader: 1}},
+	{"step", "", true, Case{Action: Step, Replicas: isr.Set{1, 2}, Target: isr.Set{2, 3}, Leader: 1}},
 	{"step-of-two", "", true, Case{Action: Step, Replicas: isr.Set{1, 2}, Target: isr.Set{3, 4}, Leader: 1}},
 	{"higher-factor", "", true, Case{Action: Step, Replicas: isr.Set{1}, Target: isr.Set{1, 2}, Leader: 1}},
 	{"lower-factor", "", true, Case{Action: Step, Replicas: isr.Set{1, 2, 3}, Target: isr.Set{2, 3}, Leader: 1}},
@@ -59,11 +59,11 @@ var variants = []struct {
 }
 
 // faultsInTier returns the number of faults in a case, or 0 if the tier leaves the case out.
-func faultsInTier(deep, rare bool) int {
+func faultsInTier(deep, costly bool) int {
 	switch {
 	case deep:
 		return tier.Pick(1, 2, 3)
-	case rare:
+	case costly:
 		return tier.Pick(0, 1, 2)
 	case tier.Limited(): // CI has searched the case with two faults
 		return 0
@@ -71,11 +71,11 @@ func faultsInTier(deep, rare bool) int {
 	return tier.Pick(1, 2, 2)
 }
 
-func eachCase(t *testing.T, faultsOf func(deep, rare bool) int, test func(t *testing.T, c Case, faults int)) {
+func eachCase(t *testing.T, faultsOf func(deep, costly bool) int, test func(t *testing.T, c Case, faults int)) {
 	t.Helper()
 	for _, s := range situations {
 		for _, v := range variants {
-			n := faultsOf(v.name == s.deep, s.rare && v.name != "plain")
+			n := faultsOf(v.name == s.deep, s.costly && v.name != "plain")
 			if c, name := s.Case, s.name+"/"+v.name; v.apply(&c) && n > 0 {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()

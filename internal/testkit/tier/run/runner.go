@@ -111,7 +111,8 @@ func (r *runner) runStep(ctx context.Context, s step) {
 
 func (r *runner) command(ctx context.Context, s step, argv ...string) *exec.Cmd {
 	if s.background {
-		argv = append([]string{"nice", "-n", "10"}, argv...)
+		// With a higher priority it would end early, and leave the cores idle while the last steps wait for their clocks.
+		argv = append([]string{"nice", "-n", "19"}, argv...)
 	}
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Dir = r.root
