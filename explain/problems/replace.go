@@ -275,9 +275,11 @@ func goesOn(j *job.Progress, p *snapshot.Partition) bool {
 	if !s.Runs() && waitsForHardware(j) && isr.Set(s.After).SubsetOf(p.Replicas) {
 		return false
 	}
+	// A step whose copies are complete may be the one that waits, for a second lost replica that no broker can take.
+	copies := slices.ContainsFunc(s.After, func(id int32) bool { return s.Adds(id) && !slices.Contains(p.ISR, id) })
 	return j.State == job.Running && !slices.ContainsFunc(j.Waits, func(w job.Wait) bool {
 		ofOthers := w.Kind == job.WaitBroker || w.Kind == job.WaitReceiver ||
-			s.Runs() && (w.Kind == job.WaitSpace || w.Kind == job.WaitPartition)
+			s.Runs() && (w.Kind == job.WaitSpace || w.Kind == job.WaitPartition && copies)
 		return w.NeedsOperator && !ofOthers
 	})
 }
