@@ -108,8 +108,8 @@ func (l *look) inheritsDoubt(p history.Partition) bool {
 	})
 }
 
-// sawLongerLog reports whether a broker that is offline now has newer or older records than the online ones, and was online after an
-// in-sync replica had returned.
+// sawLongerLog reports whether a replica that is offline now has newer or older records than the online ones, and was online after an
+// in-sync replica had returned. A replica in a failed log directory is offline, too.
 func (l *look) sawLongerLog(p history.Partition) bool {
 	type span struct{ start, end int64 }
 	returned, online, seen := l.firstReturn(p), span{start: math.MaxInt64}, span{start: math.MaxInt64}
@@ -119,9 +119,10 @@ func (l *look) sawLongerLog(p history.Partition) bool {
 	for _, id := range p.Replicas {
 		switch _, ok := l.registered[id]; {
 		case l.machine(id) == nil || l.isPaused(id):
-		case ok:
+		case ok && !l.brokers[id].hosted[p.ID].Failed:
 			add(&online, id)
-		case judge.Last(l.conditions.Began(id, judge.Unregistered)).After(returned):
+			l.readable[replicaOn{id: p.ID, broker: id}] = time.Now()
+		case judge.Last(l.conditions.Began(id, judge.Unregistered)).After(returned), l.readable[replicaOn{id: p.ID, broker: id}].After(returned):
 			add(&seen, id)
 		}
 	}
