@@ -261,6 +261,23 @@ func TestASlowSuccessorLearnsOfACrashWhileItsPredecessorIsBusy(t *testing.T) {
 	}
 }
 
+// Broker 1 hangs, and never learns that it was replaced. Broker 2 has learned it, and waits for the next leader as a follower.
+func TestAHungFormerLeaderDoesNotHoldUpTheLeaderAfterTheNext(t *testing.T) {
+	c := newSlowCluster(t, 0)
+	c.silent = 1
+	c.after(0, planner.Call{Token: 3, Body: planner.AlterReassignments{Timeout: 60_000, Items: []planner.Reassignment{
+		{ID: partition.ID{Topic: "busy", Number: 0}, Replicas: []int32{2, 3, 1}}}}})
+	c.run(5000)
+	c.elect(0)
+	c.run(5000)
+	c.sent = nil
+	c.drain(2)
+	c.run(60_000)
+	if d := c.deliveries()[0]; d == nil || d.leader != 3 || d.to[3] == nil || d.to[3].at-d.first > waits.SilentBrokerMS {
+		t.Errorf("broker 3 is not told in time that it leads: %+v", d)
+	}
+}
+
 func TestAHungBrokerDoesNotHoldUpALargeElectionOfOthers(t *testing.T) {
 	c := newSlowCluster(t, 3, withOldTopic)
 	c.silent = 3

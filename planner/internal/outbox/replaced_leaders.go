@@ -131,11 +131,14 @@ func (o *Outbox) awaitsBusyPredecessor(slot int32) bool {
 	if o.isHeldBack(slot) {
 		return true
 	}
-	busy := slices.ContainsFunc(o.predecessors[slot], func(b int32) bool { return o.isBusyBefore(b, slot) })
-	if busy {
-		o.stayInSync.Remove(slot)
+	_, p := o.image.At(slot)
+	for b := range o.replacedLeaders(p) { // one that has stopped leading is a follower, and waits for the new leader itself
+		if o.isBusyBefore(b, slot) {
+			o.stayInSync.Remove(slot)
+			return true
+		}
 	}
-	return busy
+	return false
 }
 
 // staysUntilReplaced reports whether a replaced leader goes on leading until its successor can be sent a request in the same step.
