@@ -314,12 +314,12 @@ func (p *process) stopReplica(r planner.Request) []planner.PartitionCode {
 					c.Code = 74
 				case r.Delete:
 					delete(p.parts, c.ID)
-					delete(p.b.logs, c.ID)
+					p.b.deleteLog(c.ID)
 				default:
 					h.leading, h.following = false, false
 				}
 			} else if r.Delete {
-				delete(p.b.logs, c.ID) // what an earlier life left
+				p.b.deleteLog(c.ID) // what an earlier life left
 			}
 			out = append(out, c)
 		}
