@@ -139,7 +139,7 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 			}
 		}
 	}
-	first := l.firstOutageAtClaim(p.ID, failed)
+	first := l.firstOutageAtClaim(p.ID, failed.Add(-l.times().session)) // a registration outlives its broker
 	if _, online := l.registered[broker]; online && !first.IsZero() {
 		return true // ZooKeeper does not tell the next Baton when a registered broker has left the ISR
 	}

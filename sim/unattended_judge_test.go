@@ -99,12 +99,18 @@ func (u *unattended) unrepaired() error {
 			if u.isStalled(m) { // it tells no new controller that its disk has failed
 				lost = !slices.Contains(p.State.ISR, id) && u.isTheCause(id)
 			}
-			if to := u.placeFor(p, id); to != nil && lost && !slices.Contains(p.Adding, id) {
+			if to := u.placeFor(p, id); to != nil && lost && !slices.Contains(p.Adding, id) && !isReplaced(p, id) {
 				return fmt.Errorf("%v on %v keeps its lost replica on broker %d, and %s could take it", p.ID, p.Replicas, id, to.host)
 			}
 		}
 	}
 	return nil
+}
+
+// isReplaced reports whether the successor of a replica is in sync, and its reassignment only waits for another replica that is lost.
+// That one is judged by itself.
+func isReplaced(p history.Partition, broker int32) bool {
+	return slices.Contains(p.Removing, broker) && keepsOldReplica(p, jobrules.Assignment{Replicas: p.Replicas, Removing: p.Removing}.Target())
 }
 
 // isTheCause reports whether the ISRs show that a broker hangs, and not its leader: it has left those of two leaders, or one that another
