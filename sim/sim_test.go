@@ -79,7 +79,7 @@ func TestSeedsThatHaveMisledAJudge(t *testing.T) {
 	}{
 		{Run, []uint64{7454802, 7453976, 7454937, 7455562, 7454581, 7455006, 7454281, 7454232, 7454090, 108813271}},
 		{runCombined, []uint64{34, 6935933, 7453816, 7455521, 7455716, 13100575, 13101593, 206783429, 108813623}},
-		{runUnattended, []uint64{7455202, 108813552}},
+		{runUnattended, []uint64{7455202, 108813509, 108813552}},
 		{runSlow, []uint64{108814773}},
 	} {
 		for _, seed := range c.seeds {

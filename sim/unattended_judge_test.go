@@ -99,18 +99,13 @@ func (u *unattended) unrepaired() error {
 			if u.isStalled(m) { // it tells no new controller that its disk has failed
 				lost = !slices.Contains(p.State.ISR, id) && u.isTheCause(id)
 			}
-			if to := u.placeFor(p, id); to != nil && lost && !slices.Contains(p.Adding, id) && !isReplaced(p, id) {
+			replaced := slices.Contains(p.Removing, id) && keepsOldReplica(p) // the lost replica that it waits for is judged by itself
+			if to := u.placeFor(p, id); to != nil && lost && !replaced && !slices.Contains(p.Adding, id) {
 				return fmt.Errorf("%v on %v keeps its lost replica on broker %d, and %s could take it", p.ID, p.Replicas, id, to.host)
 			}
 		}
 	}
 	return nil
-}
-
-// isReplaced reports whether the successor of a replica is in sync, and its reassignment only waits for another replica that is lost.
-// That one is judged by itself.
-func isReplaced(p history.Partition, broker int32) bool {
-	return slices.Contains(p.Removing, broker) && keepsOldReplica(p, jobrules.Assignment{Replicas: p.Replicas, Removing: p.Removing}.Target())
 }
 
 // isTheCause reports whether the ISRs show that a broker hangs, and not its leader: it has left those of two leaders, or one that another
@@ -170,7 +165,7 @@ func (u *unattended) untidy() error {
 		switch f := u.factors[p.ID]; {
 		case !p.Led(), slices.ContainsFunc(p.Replicas, lags):
 			return fmt.Errorf("%v on %v has the leader %d and the ISR %v", p.ID, p.Replicas, p.State.Leader, p.State.ISR)
-		case len(p.Adding)+len(p.Removing) > 0 && !keepsOldReplica(p, target):
+		case len(p.Adding)+len(p.Removing) > 0 && !keepsOldReplica(p):
 			return fmt.Errorf("%v is being reassigned: %v, adding %v, removing %v", p.ID, p.Replicas, p.Adding, p.Removing)
 		case len(target) < f[0] || len(target) > f[1]:
 			return fmt.Errorf("%v has the replicas %v, and should have %d to %d", p.ID, p.Replicas, f[0], f[1])
@@ -183,9 +178,11 @@ func (u *unattended) untidy() error {
 }
 
 // keepsOldReplica reports whether a reassignment has all its copies, and its end would cost an in-sync replica beside a lost one.
-func keepsOldReplica(p history.Partition, target isr.Set) bool {
-	inSync := isr.Set(p.State.ISR)
-	return isr.Set(p.Adding).SubsetOf(inSync) && !target.SubsetOf(inSync) && !inSync.SubsetOf(target)
+// If a job has left such a replica behind, it also stays when it fails later.
+func keepsOldReplica(p history.Partition) bool {
+	a := jobrules.Assignment{Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing}
+	inSync, target := isr.Set(p.State.ISR), isr.Set(a.Target())
+	return a.KeepsSpares(inSync) || isr.Set(p.Adding).SubsetOf(inSync) && !target.SubsetOf(inSync) && !inSync.SubsetOf(target)
 }
 
 // unrelieved checks rule 3.
