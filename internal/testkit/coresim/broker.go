@@ -313,13 +313,12 @@ func (p *process) stopReplica(r planner.Request) []planner.PartitionCode {
 					p.b.s.mark("stop-with-equal-epoch")
 					c.Code = 74
 				case r.Delete:
-					delete(p.parts, c.ID)
-					p.b.deleteLog(c.ID)
+					p.deleteLog(c.ID)
 				default:
 					h.leading, h.following = false, false
 				}
 			} else if r.Delete {
-				p.b.deleteLog(c.ID) // what an earlier life left
+				p.deleteLog(c.ID) // what an earlier life left
 			}
 			out = append(out, c)
 		}

@@ -94,10 +94,12 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 
 // deleteLog carries out a StopReplica. A client may have assigned the replica again since that was sent, and an unclean election may have
 // chosen it. That leader begins with an empty log, as under Kafka's controller.
-func (b *broker) deleteLog(id partition.ID) {
-	s := b.s
-	delete(b.logs, id)
-	if now := s.was(id); now.Leader == b.id && now.LeaderEpoch > 0 && now.LeaderEpoch == s.excuses.unclean[id] {
+func (p *process) deleteLog(id partition.ID) {
+	s, now, h := p.b.s, p.b.s.was(id), p.parts[id]
+	delete(p.parts, id)
+	delete(p.b.logs, id)
+	hasBegun := h != nil && h.epoch >= now.LeaderEpoch
+	if now.Leader == p.b.id && !hasBegun && now.LeaderEpoch > 0 && now.LeaderEpoch == s.excuses.unclean[id] {
 		for _, record := range s.acked[id] {
 			s.excuses.records[record] = exemption.UncleanAllowed
 		}
