@@ -190,7 +190,7 @@ var All = []Group{
 	}}},
 	{"A request to a broker, or an answer", []Wait{{
 		For: "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor. " +
-			"A slow successor is sent no other request meanwhile, for up to " + duration(SilentBrokerMS) + " after its last response.",
+			"A slow successor's less urgent requests wait, too, for up to " + duration(SilentBrokerMS) + " after its last response.",
 		Limit: duration(SilentBrokerMS) + " and a tick, and after a slow response up to " + duration(SlowBrokerMS) + "; " +
 			duration(2*LeaderFirstMS) + " and a tick if the awaited broker is stalled, or has rejected or lost a request",
 		From: "the start of the awaited broker's current request; the shorter limit from the write of the state",

@@ -16,8 +16,8 @@ import (
 // thousands of partitions in one change, that takes as long as the brokers need for all of them. If nothing has failed, the old leaders can
 // serve meanwhile. So such changes are written in portions, each when the brokers have confirmed the one before.
 
-// FirstPortion limits the states for one broker in the first portion, and twice as many are allowed in each further one. A broker that has
-// just started needs several times longer for its first leaders than for later ones.
+// FirstPortion limits the states for one broker in the first portion. Each further one has twice as many, up to a full portion. A broker
+// that has just started needs several times longer for its first leaders than for later ones.
 const FirstPortion = 50
 
 const (
