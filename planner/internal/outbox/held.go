@@ -1,5 +1,7 @@
 package outbox
 
+import "baton/cluster"
+
 // Hold sets whether a partition is left out of each LeaderAndIsr, and reports whether that has changed. Even a state without a leader
 // makes a broker create an empty log, which would hide that the replica has moved.
 func (o *Outbox) Hold(slot int32, held bool) (changed bool) {
@@ -21,8 +23,10 @@ func (o *Outbox) Holds(slot int32) bool { return o.held.Has(slot) }
 func (o *Outbox) Held() []int32 { return o.held.List() }
 
 // Unwritten notes that the image has a state that ZooKeeper does not have, from which the next one is decided. No request names it.
-func (o *Outbox) Unwritten(slot int32) {
-	o.unwritten.Add(slot)
+// from is the leader in ZooKeeper. That decision does not see it any more, but it has to stop leading no later than its successor begins.
+func (o *Outbox) Unwritten(p *cluster.Partition, from int32) {
+	o.unwritten.Add(p.Slot())
+	o.leaderReplaced(p, from)
 	o.DropBodies()
 }
 
