@@ -38,6 +38,7 @@ type NeedsEpoch struct{ ID partition.ID }
 type EpochKnown struct {
 	Broker int32
 	ID     partition.ID
+	Late   bool // a later leader epoch has been decided since that request was sent
 }
 
 // PartitionErrors are the partitions of a LeaderAndIsr with Sent partitions that a broker has not simply accepted, sorted by name.

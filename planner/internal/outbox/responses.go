@@ -249,7 +249,7 @@ func (o *Outbox) partitionErrors(broker int32, q *brokerQueue, out *outstanding,
 				q.ignored.Add(slot)
 			}
 			if out.first.Has(slot) {
-				o.report(EpochKnown{broker, id})
+				o.report(EpochKnown{Broker: broker, ID: id, Late: q.unsent.Has(slot) || o.unwritten.Has(slot)})
 			}
 			continue
 		case code == kerr.KafkaStorageError.Code:
