@@ -24,7 +24,6 @@ type broker struct {
 	loss         loss                            // until it registers again
 	failed       map[partition.ID]bool           // the replicas in a failed directory, until it registers again
 	repairedAt   map[partition.ID]planner.Millis // when it has last registered after such a failure
-	unmeasured   bool                            // its last measurement was lost
 	staysOffline bool                            // during an outage, or until the jobs have ended
 	disks        disks
 	refusesUntil planner.Millis // a firewall rejects the Batons until then

@@ -20,11 +20,14 @@ type excuses struct {
 	records  map[int]*exemption.Row
 	used     map[partition.ID]bool   // a leader has lacked such a record
 	revived  map[bounce]epoch.Leader // the epoch in which a held request has created a deleted replica again
+
+	unmeasured map[bounce]bool // the last measurement of this log was lost
 }
 
 func newExcuses() excuses {
 	return excuses{unclean: map[partition.ID]epoch.Leader{}, replaced: map[partition.ID]epoch.Leader{},
-		records: map[int]*exemption.Row{}, used: map[partition.ID]bool{}, revived: map[bounce]epoch.Leader{}}
+		records: map[int]*exemption.Row{}, used: map[partition.ID]bool{}, revived: map[bounce]epoch.Leader{},
+		unmeasured: map[bounce]bool{}}
 }
 
 func (l *plog) has(record int) bool {
@@ -77,7 +80,7 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 	e := judge.Election{At: timeOf(s.decidedAt[id]), Notice: durationOf(outageSlack), ISR: usable, LikeKafka: s.mayBeUnclean(id),
 		AnyMayLead: s.accepted[id] > s.now, PassOver: s.passOver(id)}
 	// An in-sync log that is unknown may have more committed records than any log outside the ISR, and than one that has lost some.
-	leadsUnmeasured := prev.ISR.Has(next.Leader) && next.Leader < firstBaton && s.broker(next.Leader).unmeasured
+	leadsUnmeasured := prev.ISR.Has(next.Leader) && s.excuses.unmeasured[bounce{id, next.Leader}]
 	for _, record := range missing {
 		copies := s.copiesOf(id, record)
 		for i, c := range copies {

@@ -81,7 +81,7 @@ func (b *baton) measure(q planner.Measure) {
 	if !s.healed && s.r.n(1000) < s.p.replyLost {
 		s.mark("measurement-lost")
 		for _, a := range q.Asks {
-			s.broker(a.Broker.ID).unmeasured = true
+			s.noteMeasurement(a, true)
 			s.conditions.Drop(a.Broker.ID)
 			s.after(q.Within, func() { s.conditions.Drop(a.Broker.ID) }) // Baton waits for the answer until then
 		}
@@ -116,11 +116,18 @@ func (b *baton) measure(q planner.Measure) {
 				}
 			}
 			for _, a := range q.Asks {
-				s.broker(a.Broker.ID).unmeasured = false
+				s.noteMeasurement(a, false)
 			}
 			b.step(ev)
 		})
 	})
+}
+
+// noteMeasurement records whether the last measurement of some logs was lost.
+func (s *sim) noteMeasurement(a planner.Ask, lost bool) {
+	for _, l := range a.Logs {
+		s.excuses.unmeasured[bounce{l.ID, a.Broker.ID}] = lost
+	}
 }
 
 // compared adds where a log parts from that of its leader, of a process that must not have been told to follow yet.
