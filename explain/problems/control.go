@@ -225,7 +225,7 @@ func (f *Facts) noController() Cause {
 	case len(c.Batons) == 0 && c.Unasked != "": // otherwise a running Baton makes this report
 		out.Steps = step("Start a Baton", "", "systemctl start baton")
 	case c.Held || slices.ContainsFunc(c.Batons, func(b Baton) bool { return b.Watches }):
-		out.Steps = step("Give the role to Baton, if no broker takes it", "", "controller takeover")
+		out.Steps = step("Give the role to Baton, if no broker takes it", "", takeoverCommand)
 	}
 	return out
 }
@@ -233,7 +233,13 @@ func (f *Facts) noController() Cause {
 func cannotLead(b *Baton, impact Impact) Cause {
 	return Cause{Kind: "cannot-lead", Impact: impact, Title: b.label() + " cannot work with the brokers", blocks: b.Active,
 		Details: []string{sentence(shorten(b.CannotLead, maxText))},
-		Steps:   step("Check the network, the login and the certificate of Baton on "+b.Host, "", checkCommand)}
+		Steps:   checkBaton(b, "")}
+}
+
+const takeoverCommand = "controller takeover"
+
+func checkBaton(b *Baton, then string) []explain.Action {
+	return step("Check the network, the login and the certificate of Baton on "+b.Host, then, checkCommand)
 }
 
 // risks returns what clients do not notice yet. found are the causes so far, which may explain some of it.
@@ -309,13 +315,13 @@ func (c *Control) risks(now time.Time, outside bool) (out []Cause) {
 			out = append(out, cannotLead(b, Unnoticed))
 			standbys++ // this cause says what to do
 		case b.Watches:
-			start = step("Allow "+b.label()+" to take over", "", "controller takeover")
+			start = step("Allow "+b.label()+" to take over", "", takeoverCommand)
 		default:
 			standbys++
 		}
 	}
 	if c.ReplacedByBroker {
-		give := step("Give the role to Baton now", "", "controller takeover")
+		give := step("Give the role to Baton now", "", takeoverCommand)
 		if len(c.Batons) == 0 && c.Unasked != "" {
 			give = step("Start a Baton", "it takes the role back", "systemctl start baton")
 		}

@@ -335,6 +335,17 @@ func TestStandbys(t *testing.T) {
 	}
 }
 
+func TestTakeoverIsAdvisedOnlyIfABatonCanWorkWithTheBrokers(t *testing.T) {
+	for cannotLead, want := range map[string]string{"": takeoverCommand, "it reaches no broker": checkCommand} {
+		f := shop()
+		f.Control.Active, f.Control.Held = "", true
+		f.Control.Batons = []Baton{{Name: "a", CannotLead: "no login"}, {Name: "b", Offline: at}, {Name: "c", CannotLead: cannotLead}}
+		if steps := Judge(f, 0).Causes[0].Steps; len(steps) != 1 || steps[0].Command != want {
+			t.Errorf("%q: got %+v, expected %s", cannotLead, steps, want)
+		}
+	}
+}
+
 func same(t *testing.T, seed uint64, a, b any, errA, errB error) {
 	t.Helper()
 	x, _ := json.Marshal(a)

@@ -36,7 +36,7 @@ func (f *Facts) idleController() []Cause {
 		}
 	}
 	c := Cause{Kind: "controller-idle", Impact: NoRepair, Title: upper(ctl.Active) + " is the controller, but makes no decisions",
-		blocks: true, Steps: step("Give the role to Baton", "it makes the missing decisions at once", "controller takeover")}
+		blocks: true, Steps: step("Give the role to Baton", "it makes the missing decisions at once", takeoverCommand)}
 	if ctl.FromAddress && len(ctl.Batons) == 0 {
 		c.Steps = step("Delete /controller with zookeeper-shell", "then the brokers elect a controller, which reads the cluster again", "")
 	}

@@ -78,7 +78,7 @@ func noBatonLeads(j *job.Progress) bool {
 
 // withoutBaton returns the steps for a job that no Baton carries on.
 func withoutBaton(then string) []explain.Action {
-	return []explain.Action{{Do: "Make a Baton the active controller", Then: then, Command: "controller takeover"},
+	return []explain.Action{{Do: "Make a Baton the active controller", Then: then, Command: takeoverCommand},
 		{Do: "To end the job instead, cancel it", Then: "this removes its throttles, and needs no Baton",
 			Command: "controller job cancel --config FILE"}}
 }

@@ -125,5 +125,5 @@ func (f *Facts) beforeAnyStep() []explain.Action {
 	if f.Cluster.Migration != "" {
 		return step("Move replicas with kafka-reassign-partitions, or finish the migration first", "Baton proposes no moves until then", "")
 	}
-	return step("Give the role to a running Baton", "Kafka's controller has no command for this", "controller takeover")
+	return step("Give the role to a running Baton", "Kafka's controller has no command for this", takeoverCommand)
 }

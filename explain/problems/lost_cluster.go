@@ -98,7 +98,7 @@ func (c *Control) roleAfterRestore() []explain.Action {
 	if len(c.Batons) == 0 {
 		return step("Start a Baton before any broker", why, "systemctl start baton")
 	}
-	return step("Give the role to Baton before any broker starts", why, "controller takeover")
+	return step("Give the role to Baton before any broker starts", why, takeoverCommand)
 }
 
 // logsUnseen reports whether ZooKeeper was restored, and this process does not know which logs the brokers have.
@@ -127,7 +127,7 @@ func (c *Control) seeLogs() []explain.Action {
 	if len(c.Batons) == 0 {
 		do = "Start a Baton, and give it the role"
 	}
-	return append(step(do, "it finds the logs that ZooKeeper does not know", "controller takeover"), explain.Action{
+	return append(step(do, "it finds the logs that ZooKeeper does not know", takeoverCommand), explain.Action{
 		Do:      "To stay with Kafka's controller, save the leftover logs that you need, and delete /baton/restored with zookeeper-shell",
 		Command: "controller load"})
 }

@@ -34,6 +34,7 @@ func (f *Facts) review(r *Report, causes []Cause) {
 			c.Steps = f.beforeAnyStep()
 		}
 		f.awaitNoStuckJob(c)
+		f.postponeTakeover(c)
 		if i < maxCauses { // the report leaves out the others
 			c.Details = append(c.Details, check.review(c)...)
 		}
@@ -189,4 +190,20 @@ func (k *stopCheck) doubtHealthy(id int32) string {
 func stopping(id int32, a explain.Action) explain.Action {
 	a.Stops = &id
 	return a
+}
+
+// postponeTakeover replaces the advice of a takeover while no Baton can work with the brokers, because it would return the role at once.
+func (f *Facts) postponeTakeover(c *Cause) {
+	if f.Control == nil || f.Cluster == nil || len(f.Cluster.Brokers) == 0 {
+		return
+	}
+	running := slices.DeleteFunc(slices.Clone(f.Control.Batons), func(b Baton) bool { return !b.Offline.IsZero() || b.Unreachable })
+	if len(running) == 0 || slices.ContainsFunc(running, func(b Baton) bool { return b.CannotLead == "" }) {
+		return
+	}
+	for i, a := range c.Steps {
+		if a.Command == takeoverCommand {
+			c.Steps[i] = checkBaton(&running[0], "it cannot work with the brokers. Run `"+takeoverCommand+"` afterwards")[0]
+		}
+	}
 }
