@@ -326,7 +326,7 @@ func (o *Outbox) isSendable(broker int32, q *brokerQueue, t *cluster.Topic, p *c
 		q.parked.Add(p.Slot()) // the entry is kept, because it may have to tell the broker that the replica is new
 		return false, false
 	}
-	if o.mustWait(broker, q, t, p) || o.awaitsOrder(broker, p.Slot()) {
+	if o.mustWait(broker, q, t, p) || o.awaitsOrder(broker, p.Slot()) || o.unwritten.Has(p.Slot()) {
 		return false, false
 	}
 	return true, follows && !knowsAll && !q.liveBrokers[leader]
