@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 	"time"
 
@@ -94,19 +95,20 @@ func (s *logSet) fill(c *conn) error {
 	return s.offsets(c, sameEnd, latest, (*row).takeEndAgain)
 }
 
-// findLeaders asks which of the growing logs the broker leads. Only a leader answers OffsetForLeaderEpoch.
+// findLeaders asks whether the broker leads the logs that grow, and those whose leader epoch is unknown. Only a leader answers
+// OffsetForLeaderEpoch.
 func (s *logSet) findLeaders(c *conn) {
-	var growing []comparison
+	var asked []comparison
 	for _, r := range s.sorted {
-		if r.GrownTo > 0 && r.WasSent {
-			growing = append(growing, comparison{id: r.ID, current: r.Sent})
+		if r.WasSent && (r.GrownTo > 0 || r.Epoch == math.MaxInt32) {
+			asked = append(asked, comparison{id: r.ID, current: r.Sent})
 		}
 	}
-	if len(growing) == 0 {
+	if len(asked) == 0 {
 		return
 	}
-	for i, e := range leaderEnds(c, growing, func(x comparison) int32 { return x.current }) {
-		s.at[growing[i].id].Leads = e.err == nil
+	for i, e := range leaderEnds(c, asked, func(x comparison) int32 { return x.current }) {
+		s.at[asked[i].id].Leads = e.err == nil
 	}
 }
 

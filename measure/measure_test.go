@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"slices"
 	"strings"
@@ -229,6 +230,18 @@ func text(m Measured) string {
 		return m.Silent
 	}
 	return fmt.Sprintf("%d…%d epoch %v", m.Log.Start, m.Log.End, m.Log.Last)
+}
+
+func TestIdleLeaderIsFoundIfTheEpochIsUnknown(t *testing.T) {
+	follower := held{end: 10, first: 2, cache: cacheOf(2, 0, 7, 4), last: batch(7, 2)}
+	leader := follower
+	leader.leads = true
+	for epoch, want := range map[int32]bool{9: false, math.MaxInt32: true} {
+		got := measureOne(&broker{held: []held{follower, leader}}, epoch)
+		if got[0].Leads || got[1].Leads != want || got[1].Log == nil {
+			t.Errorf("up to epoch %d: %+v", epoch, got)
+		}
+	}
 }
 
 func TestMeasure(t *testing.T) {

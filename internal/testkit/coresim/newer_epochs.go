@@ -2,6 +2,7 @@ package coresim
 
 import (
 	"maps"
+	"math"
 
 	"baton/internal/base/ordered"
 	"baton/partition"
@@ -138,7 +139,7 @@ func (b *broker) measuredAfterRestore(out planner.MeasuredLog, l planner.AskedLo
 		return out
 	}
 	if h.leading {
-		out.High = int64(h.high)
+		out.High, out.Leads = int64(h.high), l.Epoch == math.MaxInt32
 	}
 	switch last := recs[len(recs)-1].epoch; {
 	case last > l.Epoch:

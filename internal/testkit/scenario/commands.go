@@ -351,7 +351,7 @@ func measured(w *World) {
 				l.Newer = epoch.Leader(w.parseNum(v))
 				return true
 			}
-			if x == "leads" { // the log has grown, and the broker is its leader
+			if x == "leads" { // the broker says that it leads
 				l.Leads = true
 				return true
 			}

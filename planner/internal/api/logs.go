@@ -64,7 +64,8 @@ type MeasuredLog struct {
 	History *recovery.History
 	// GrownTo is the last end of a log that has grown during the measurement, as on a busy partition. Then Log is nil.
 	GrownTo int64
-	// Leads: the log has grown, and the broker leads the partition in the epoch Sent. For other logs this is not known.
+	// Leads: the broker leads the partition in the epoch Sent. This is only asked if the log has grown, or if AskedLog.Epoch is
+	// math.MaxInt32.
 	Leads bool
 	// LeastLost is how many committed records were lost, at least, when AskedLog.Leader was elected.
 	LeastLost int64
