@@ -21,6 +21,7 @@ import (
 type offlineTime struct {
 	from, until time.Time // until is zero while it lasts
 	isr         []int32   // at its beginning
+	endedIn     int32     // the leader epoch of the election that has ended it
 }
 
 // election is a write that has given a partition another leader.
@@ -41,7 +42,7 @@ func (r *records) onState(id partition.ID, s history.State) {
 	case s.Leader == history.NoLeader && (!was || !o.until.IsZero()):
 		r.offline[id] = offlineTime{from: time.Now(), isr: s.ISR}
 	case s.Leader != history.NoLeader && was && o.until.IsZero():
-		o.until = time.Now()
+		o.until, o.endedIn = time.Now(), s.LeaderEpoch
 		r.offline[id] = o
 	}
 }
@@ -142,6 +143,9 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 	truth := judge.Outage{Unclean: w.history.Unclean(id) && !w.forgetting.hasAllowedUnclean(id), MayHaveMore: true,
 		ClusterHasLoss: w.records.damaged.Load(), LossIsVisible: w.lossIsVisible(id, offline, missing[0])}
 	waited, due, facts := offline.until.Sub(w.waitBegan(p, offline)), w.limits().Shortest(truth), w.factsOf(id, e)
+	if !offline.until.IsZero() && slices.ContainsFunc(missing, func(r simbroker.Record) bool { return r.Epoch >= offline.endedIn }) {
+		waited = 0 // that outage had ended before these records were written
+	}
 	facts.PassOver = w.limits().PassOver(truth, waited+decideTime)
 	for _, r := range missing {
 		copies := w.copiesOf(p, r, leader)

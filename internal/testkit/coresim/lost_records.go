@@ -1,6 +1,7 @@
 package coresim
 
 import (
+	"maps"
 	"slices"
 
 	"baton/epoch"
@@ -21,7 +22,7 @@ type excuses struct {
 	used     map[partition.ID]bool   // a leader has lacked such a record
 	revived  map[bounce]epoch.Leader // the epoch in which a held request has created a deleted replica again
 
-	unmeasured map[bounce]bool // the last measurement of this log was lost
+	unmeasured map[bounce]bool // the last measurement of this log was lost, and no leader has begun since
 }
 
 func newExcuses() excuses {
@@ -185,6 +186,7 @@ func (s *sim) hasAllNeeded(broker int32, id partition.ID) bool {
 func (s *sim) checkNewLeader(b *broker, id partition.ID, e epoch.Leader) {
 	if n := s.zk.states[id]; n != nil && n.bad == "" && n.state.LeaderEpoch == e && n.state.Leader == b.id {
 		s.checkLog(b, id)
+		maps.DeleteFunc(s.excuses.unmeasured, func(log bounce, _ bool) bool { return log.id == id })
 	}
 }
 
