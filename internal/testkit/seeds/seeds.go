@@ -5,8 +5,10 @@ package seeds
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"sync"
 	"testing"
@@ -102,7 +104,14 @@ func Search(t *testing.T, f Family) *Summary {
 	return sum
 }
 
+// longestSeed is far more than a seed needs on a busy machine. The time-out of go test can be a day, and names no seed.
+const longestSeed = 30 * time.Minute
+
 func (f Family) run(seed uint64, alone bool) Outcome {
+	defer time.AfterFunc(longestSeed, func() {
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("seed %d: it has not ended within %v; again: %s", seed, longestSeed, f.Again(seed)))
+	}).Stop()
 	if f.OneThread {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	}
