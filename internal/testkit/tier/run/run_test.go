@@ -152,6 +152,16 @@ func TestReleaseGoesOnAndResumes(t *testing.T) {
 	}
 }
 
+func TestFailedSeedStaysFailed(t *testing.T) {
+	tier.Need(t, tier.CI)
+	m := newModule(t, map[string]string{"a TestSeeded": "_ = tier.FirstSeed()"})
+	m.breaks("TestSeeded")
+	m.run(errFailed, "-resume", "release")
+	m.mends("TestSeeded")
+	out, _ := m.run(errFailed, "-resume", "release")
+	m.matches(out, "release-tests has failed in an earlier run of the same source, and stays failed")
+}
+
 func TestReleaseFailsForATestThatNeverRan(t *testing.T) {
 	tier.Need(t, tier.CI)
 	tool := filepath.Join(t.TempDir(), "tool")

@@ -86,7 +86,7 @@ func (r *runner) runStep(ctx context.Context, s step) {
 		fmt.Fprintf(r, "=== %v has passed in an earlier run\n", s)
 		return
 	}
-	if s.timed && found.count(failed) > 0 {
+	if r.hasFailedSeed(found) {
 		fmt.Fprintf(r, "=== %v has failed in an earlier run of the same source, and stays failed\n", s)
 		return
 	}
@@ -106,6 +106,14 @@ func (r *runner) runStep(ctx context.Context, s step) {
 	r.update(func() bool {
 		found.Passed, found.Took = err == nil, found.Took+time.Since(start)
 		return true
+	})
+}
+
+// hasFailedSeed reports whether a test with new seeds has failed. A second run could pass by luck: it may end before that seed, or have
+// another timing.
+func (r *runner) hasFailedSeed(found *result) bool {
+	return slices.ContainsFunc(r.packages, func(p *testPackage) bool {
+		return slices.ContainsFunc(p.tests, func(t test) bool { return t.hasAny(timed|newSeeds) && found.outcomeOf(p.dir, t.name) == failed })
 	})
 }
 

@@ -25,7 +25,6 @@ type step struct {
 	size        tier.Tier // BATON_TIER of its tests
 	selects     func(*testPackage, test) bool
 	benchmarks  bool // it runs each benchmark once, instead of the tests
-	timed       bool // its tests search for a time, so a second run may end before it reaches a failure of the first
 	background  bool // it runs at a low priority, beside the other steps of its tier
 	compilesAll bool // it also compiles the packages without tests
 	env, flags  []string
@@ -129,7 +128,7 @@ func allSteps(o options) []step {
 
 		// The first two steps have times of their own, so they come before the one that runs in the background. The seeds are
 		// not limited, because they only get their time while tier.Soaking is true.
-		{name: "seeds", in: release, size: release, timed: true, selects: withTimedSeeds, env: seeds, flags: []string{"-p=1"}},
+		{name: "seeds", in: release, size: release, selects: withTimedSeeds, env: seeds, flags: []string{"-p=1"}},
 		{name: "planted-bugs", in: release, make: "bugs", flags: []string{"BUGS=-seeds -check"}},
 		{name: "release-simulations", in: release, size: release, selects: addedByRelease(inBackground), env: limited, background: true,
 			flags: []string{"-p=1"}},
