@@ -165,7 +165,11 @@ func (r *seedResult) measure(s *simulation, with runner) error {
 
 // check searches again for a bug that the simulation has found before.
 func (r *seedResult) check(s *simulation, stored []figure, with, without runner) error {
-	if len(stored) == 0 || !stored[0].isFound() {
+	if len(stored) == 0 {
+		r.problems = append(r.problems, "it has no figure for "+s.name+"; measure it with -seeds -store-hints")
+		return nil
+	}
+	if !stored[0].isFound() {
 		return nil
 	}
 	got, err := with.withinTwice(s, stored[0])

@@ -30,7 +30,7 @@ type family struct {
 }
 
 // allSimulations returns the simulations. The limits keep the cost of a bug that is not found below 15 s of processor time in coresim, and
-// below 30 s in sim.
+// below 45 s in sim.
 func allSimulations() []*simulation {
 	return []*simulation{
 		{name: "coresim", dir: "internal/testkit/coresim",
@@ -41,7 +41,7 @@ func allSimulations() []*simulation {
 			}},
 		{name: "sim", dir: "sim",
 			families: []family{{test: "TestSeeds", limit: 24}, {test: "TestCombinedSeeds", limit: 12}, {test: "TestUnattendedSeeds", limit: 8},
-				{test: "TestStallSeeds", limit: 16, subtests: true}},
+				{test: "TestStallSeeds", limit: 16, subtests: true}, {test: "TestSlowSeeds", limit: 4}, {test: "TestRestoreSeeds", limit: 8}},
 			selects: func(first, count uint64) (flags, env []string) {
 				return []string{fmt.Sprint("-seed=", first), fmt.Sprint("-seeds=", count)}, nil
 			}},
