@@ -149,7 +149,7 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 	failed = l.earliestFailure(failed)
 	// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
 	isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+l.times().session+time.Second+allowance }
-	if _, online := l.registered[broker]; online && (isLate(l.lastInSync(p.ID, broker)) || isLate(l.registered[broker].Since)) {
+	if _, online := l.registered[broker]; online && (isLate(l.lastISRChange(p.ID)) || isLate(l.registered[broker].Since)) {
 		return true // it has left the ISR without a restart, or may have been about to join it
 	}
 	return slices.Contains(p.State.ISR, broker) || slices.ContainsFunc(l.conditions.Began(broker, judge.Unregistered), isLate)
@@ -176,10 +176,10 @@ func (l *look) offlineSince(p history.Partition) time.Time {
 	return time.Now()
 }
 
-func (l *look) lastInSync(id partition.ID, broker int32) time.Time {
+func (l *look) lastISRChange(id partition.ID) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.synced[id][broker]
+	return l.changed[id]
 }
 
 // firstOutageAtClaim returns when the first of the partitions lost its leader that were offline at the last claim, if a partition is one

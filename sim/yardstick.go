@@ -81,6 +81,7 @@ type yardstick struct {
 	isr       map[partition.ID][]int32             // the last one with a leader
 	synced    map[partition.ID]map[int32]time.Time // when replicas were last in the ISR, as far as states were written
 	named     map[partition.ID]map[int32]time.Time // when they were last in an ISR that was written
+	changed   map[partition.ID]time.Time           // when the members of that ISR last changed
 	epochs    map[partition.ID]leaderEpoch
 }
 
@@ -104,7 +105,7 @@ func (e leaderEpoch) next(s history.State) leaderEpoch {
 func newYardstick(w *world) *yardstick {
 	return &yardstick{world: w, waiting: map[partition.ID]want{}, reported: map[string]bool{}, isr: map[partition.ID][]int32{},
 		synced: map[partition.ID]map[int32]time.Time{}, named: map[partition.ID]map[int32]time.Time{},
-		epochs: map[partition.ID]leaderEpoch{}, readable: map[replicaOn]time.Time{}}
+		epochs: map[partition.ID]leaderEpoch{}, readable: map[replicaOn]time.Time{}, changed: map[partition.ID]time.Time{}}
 }
 
 // run checks all partitions until the context ends.
@@ -141,6 +142,9 @@ func (y *yardstick) onState(id partition.ID, s history.State) {
 	}
 	for _, r := range slices.Concat(y.isr[id], s.ISR) {
 		y.synced[id][r] = time.Now()
+		if slices.Contains(y.isr[id], r) != slices.Contains(s.ISR, r) {
+			y.changed[id] = time.Now()
+		}
 	}
 	y.isr[id] = s.ISR
 }
