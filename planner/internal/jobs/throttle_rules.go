@@ -161,7 +161,8 @@ func (js *Jobs) awaitsThrottle(a *activeChange, c *activeCopy) bool {
 	if list == nil || broker == nil {
 		return true
 	}
-	if at, listed := list.listed[a.entry(c)]; !listed || at > since || list.missing || !list.known {
+	beingRemoved := list.writing && !slices.Contains(list.listing, a.entry(c))
+	if at, listed := list.listed[a.entry(c)]; !listed || at > since || list.missing || !list.known || beingRemoved {
 		return true
 	}
 	if js.hasForeignRate(c.broker) {
@@ -173,7 +174,8 @@ func (js *Jobs) awaitsThrottle(a *activeChange, c *activeCopy) bool {
 // isInForce reports whether a broker has had the time to apply a rate of the job. Any rate up to the job's counts, not only the latest one.
 // Copies and moves between disks wait for it. It must not ask for the rate of rateOf, because steadyRate may never write that.
 func (js *Jobs) isInForce(t *throttle) bool {
-	return t.rate > 0 && t.rate <= js.job.Rate && t.rateSince <= js.env.Now-throttleFirst && !t.missing && t.known
+	beingRemoved := t.writing && t.setting == 0
+	return t.rate > 0 && t.rate <= js.job.Rate && t.rateSince <= js.env.Now-throttleFirst && !t.missing && t.known && !beingRemoved
 }
 
 // withdrawsRate reports whether a receiver must lose the job's rate although copies run, because it slows another topic. nextRate then

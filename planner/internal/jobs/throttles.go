@@ -56,6 +56,7 @@ type throttle struct {
 	outdated, queued, notify bool
 	writing                  bool
 	listing                  []job.Replica // the entries of the write in flight
+	setting                  int64         // its rate
 	writeAt                  api.Millis    // when the next write may follow
 	failure                  string
 
@@ -333,7 +334,7 @@ func (js *Jobs) writeThrottle(t *throttle) {
 	if t.missing { // no copy starts before the result
 		t.known = false
 	}
-	t.writing, t.listing, t.outdated, t.missing, t.notify = true, w.Listed, false, false, false
+	t.writing, t.listing, t.setting, t.outdated, t.missing, t.notify = true, w.Listed, w.Rate, false, false, false
 	js.env.Write(w, func(r api.Result) {
 		now := js.env.Now
 		t.writing = false

@@ -191,3 +191,19 @@ func TestJobFinishesItsCopiesAtTheFullRate(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyDoesNotStartWhileItsThrottleIsBeingRemoved(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 4)
+	w.Topic("orders", 1, 100*plannertest.MB, 1, 2)
+	w.Start(w.Moves("orders", 1, 3))
+	w.Until("throttled", func() bool { return w.Rate(3) > 0 })
+	w.SetState(job.Paused)
+	w.Now += 2 * plannertest.Second
+	removal := w.M.Step(w.Now, planner.Tick{})
+	w.SetState(job.Running)
+	if w.Wait(2 * plannertest.Second); len(removal.Writes) == 0 || len(w.Copying()) > 0 {
+		t.Fatalf("%v are copied during the writes %+v", w.Copying(), removal.Writes)
+	}
+	w.Take(removal)
+	w.ExpectDone(w.Finish(nil), 1, 0)
+}
