@@ -48,6 +48,11 @@ CLASSES  ?=
 RUN       = $(GO) run ./internal/testkit/tier/run -go '$(GO)' -kafkas '$(KAFKAS)' -java-client '$(JAVA_CLIENT)' $(if $(SEED),-seed $(SEED))
 # go test for a target that prints what its tests find. With BATON_SEED, stories have their long form.
 LONG      = CI=true BATON_TIER=release $(GO) test -vet=off -count=1 -timeout $(or $(TIMEOUT),6h)
+# No debugger reads the demo or the tests, and the information for one costs a sixth of the compiler's time.
+NO_DWARF  = -gcflags=all=-dwarf=false
+# A first run mostly waits for the compiler, so Baton's own code is not optimised here. The libraries are the same as for make test.
+DEMO      = GOGC=600 $(GO) build -buildvcs=false $(NO_DWARF) -gcflags='baton/...=-dwarf=false -N -l' -ldflags=-w -o bin/demo/baton \
+	./cmd/controller && bin/demo/baton dev
 PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 
 .PHONY: help build install dist release run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
@@ -76,13 +81,13 @@ release: ## test-release and dist/ with the toolchain of go.mod, which has the s
 	@$(MAKE) test-release GOTOOLCHAIN=$$(sed -n 's/^toolchain //p' go.mod)
 
 run: ## a cluster in one process, in which brokers and Batons fail; needs only Go
-	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev
+	$(DEMO)
 
 run-kerberos: ## the same with Kerberos, TLS and ACLs; needs MIT's KDC, which make tools installs
-	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev --kerberos
+	$(DEMO) --kerberos
 
 run-kafka: ## the same on real Kafka 3.9.1; needs Java 17 and Maven 3
-	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev --kafka 3.9.1
+	$(DEMO) --kafka 3.9.1
 
 clean: ## delete bin/ and dist/
 	rm -rf bin dist
@@ -93,8 +98,7 @@ clean: ## delete bin/ and dist/
 test-fast: ## after an edit: make test for the packages that have changed, without the simulations and e2e
 	@GOGC=400 $(GO) test -short -vet=off -p 6 -parallel 8 $(filter-out %sim,$(PACKAGES))
 
-# No debugger reads these test binaries, and the information for one costs a sixth of the compiler's time.
-test-fast test after-test: export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) -gcflags=baton/...=-dwarf=false
+test-fast test after-test: export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) $(NO_DWARF)
 
 test: ## every package, with simulated brokers and few seeds; needs only Go
 	@$(RUN) first
