@@ -28,10 +28,10 @@ var (
 // a deletion that a failed disk holds up, a step without a leader, a step that ends between racks, disks that fill in turn,
 // a last broker that is drained, a step that only has a dead replica left to remove, a repair over a cut link, a
 // reassignment to a dead broker that has outlived its job, an empty receiver that dies with the active Baton, a forgotten broker
-// beside an in-sync one that Baton cannot reach, a repair that can replace only one of two lost replicas, and a job whose only Baton
-// reaches no broker.
+// beside an in-sync one that Baton cannot reach, a repair that can replace only one of two lost replicas, a job whose only Baton
+// reaches no broker, and a step that waits for a replica in a failed log directory.
 var usualSeeds = []uint64{23, 1108, 598708243, 5656, 598708161, 560945676, 560946820, 158778406, 625159669, 15416686, 6150282, 8405073,
-	7455651, 206783524, 108813047, 108814109}
+	7455651, 206783524, 108813047, 108814109, 15234721}
 
 func TestObeyingOperator(t *testing.T) {
 	chosen := usualSeeds[:tier.Pick(3, len(usualSeeds), len(usualSeeds))]

@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"math"
+	"slices"
 
 	"baton/cluster"
 	"baton/internal/base/phrase"
@@ -106,7 +107,9 @@ func (js *Jobs) reportCopies(x runningChange) {
 	if b, waits := x.awaitedReplica(); waits {
 		lasts := js.env.Now-a.keptAt >= giveUpAfter || cond.Offline.Has(b) && js.excused(b)
 		state, end := "is not in sync", "that replica has caught up"
-		if cond.Unsteady.Has(b) {
+		if slices.Contains(x.p.FailedDirBrokers(), b) { // it stays offline until an operator restarts the broker
+			state, lasts = "has its replica in a failed log directory", true
+		} else if cond.Unsteady.Has(b) {
 			state, end = "has only just returned", "that broker has run for a minute"
 		}
 		js.reportWait(job.WaitPartition, lasts, []int32{b}, "the step of %v keeps its old replica while broker %d %s%s", a.ID(), b, state,
