@@ -103,7 +103,8 @@ func (o *Outbox) sendOverOrphan(broker int32, q *brokerQueue, slot int32) {
 }
 
 // EndDoubts drops the orders whose brokers have accepted a later partition, or whose later partition has vanished without a deletion.
-// Kafka 2.8 rejects an id only when it has opened the log, so only the ISR proves that it has not.
+// Kafka 2.8 rejects an id only when it has opened the log, so only the ISR proves that it has not. It carries out the
+// orders whose doubt no longer counts.
 func (o *Outbox) EndDoubts() {
 	for broker, logs := range o.orphanedLogs {
 		for id, l := range logs {
@@ -115,6 +116,8 @@ func (o *Outbox) EndDoubts() {
 			if p == nil || p.IsVisibleOn(broker) && o.UpToDate(broker, p.Slot()) && !slices.Contains(p.FailedDirBrokers(), broker) &&
 				(p.State.ISR.Has(broker) || o.image.Topic(id.Topic).ID.IsZero()) {
 				o.forgetOrphan(broker, id)
+			} else if l.failedIn == 0 && o.Registered(broker) && o.byBroker[broker].removals[id] == nil && o.AllUpToDate(p) {
+				o.resumeOrphan(broker, id) // the later partition may have had no leader when the broker registered
 			}
 		}
 	}
