@@ -51,6 +51,12 @@ func (s *sim) runRestore() {
 	s.mark("zookeeper-restored")
 	z.states, z.history, z.historyAt, z.drained, z.isrs = r.backup, history, historyAt, drained, nil
 	r.restored, r.writing = true, s.r.chance(50)
+	if s.seed%3 == 0 { // then all brokers may have restarted, as far as the next Baton knows
+		s.mark("sessions-ended-by-restore")
+		for _, b := range s.brokers {
+			b.sessionEnds()
+		}
+	}
 	s.runUntil(s.now + s.p.session + 10_000)
 	r.writing, r.behind = false, nil
 	s.after(15_000, s.freeStuck)

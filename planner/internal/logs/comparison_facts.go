@@ -94,6 +94,9 @@ func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 	if lc.env.UnknownLogs.Outdated.Has(p.Slot()) && !lc.answersProveRun(id, p, b) {
 		r.Process = election.Restarted
 	}
+	if lc.leadsInLostEpoch(id, p, c, b) {
+		r.Process = election.Running
+	}
 	switch found := lc.lastAnswer(p, c, b); {
 	case !lc.isOnline(p, b) || lc.brokers[b] == nil:
 		lc.describeOffline(id, p, c, &r)
@@ -103,7 +106,7 @@ func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 		r.Damaged = p.State.DamagedReplicas().Has(b) || p.State.LostRecords && r.InSync && !lc.env.Image.Restarted(p, b)
 		r.Blank = !lc.env.BrokerHistory.ProgressOf(b).HasRecords
 	default:
-		if r.Status, r.Until = election.Unmeasurable, lc.measuredBy(id, p, c, b); found != nil && found.Log == nil {
+		if r.Status, r.Until = election.Unmeasurable, lc.measuredBy(id, p, c, b); found != nil && found.Log == nil && !found.askAgain {
 			r.GrownTo = found.grownTo
 		} else if lc.env.Now < r.Until {
 			r.Status = election.BeingMeasured
