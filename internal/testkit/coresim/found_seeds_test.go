@@ -5,11 +5,16 @@ import "testing"
 // Each of these seeds has once found a fault that no usual seed meets.
 func TestSeedsThatHaveFoundAFault(t *testing.T) {
 	t.Parallel()
-	for fault, s := range map[string]*sim{
-		"an order in doubt is never carried out": newSim(15248900, Bugs{}, false),
+	seed := func(n uint64) *sim { return newSim(n, Bugs{}, false) }
+	for fault, r := range map[string]Result{
+		"an order in doubt is never carried out":                        seed(15248900).run(nil),
+		"a leader that writes is not found below the raised epoch":      seed(15235312).with((*sim).withRestore).run(nil),
+		"a suspect that shuts down leads without a comparison":          seed(15237905).with((*sim).withSuspicions).run(nil),
+		"a restarted leader counts as running, because it has followed": runDraining(15235468, false),
+		"the deletion of a recreated topic is forgotten":                runForgetting(15238775, false),
 	} {
-		if failure := s.run(nil).Fail; failure != "" {
-			t.Errorf("%s: seed %d: %s", fault, s.seed, failure)
+		if r.Fail != "" {
+			t.Errorf("%s: seed %d: %s", fault, r.Seed, r.Fail)
 		}
 	}
 }

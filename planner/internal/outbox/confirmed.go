@@ -42,6 +42,11 @@ func (o *Outbox) WasSentLeader(broker, slot int32) bool {
 	return o.Registered(broker) && o.byBroker[broker].sent.Has(slot)
 }
 
+// WasToldToFollow reports whether it was, and that leader is another broker.
+func (o *Outbox) WasToldToFollow(broker, slot int32) bool {
+	return o.WasSentLeader(broker, slot) && !o.byBroker[broker].leads.Has(slot)
+}
+
 // Ignores reports whether a broker has answered that it already knows the leader epoch that this controller has written for a partition.
 func (o *Outbox) Ignores(broker, slot int32) bool {
 	return o.Registered(broker) && o.byBroker[broker].ignored.Has(slot)
