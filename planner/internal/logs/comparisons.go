@@ -155,8 +155,8 @@ func (lc *LogComparisons) PauseComparison(id partition.ID, p *cluster.Partition)
 	} else if c := lc.work.Of(id).comparison; c != nil {
 		lc.noteLapsedAcceptance(id, p, c)
 		c.paused, c.waitUntil, c.decideAt, c.risked = true, 0, kernel.Never, election.Risk{}
-		lc.checking.Remove(p.Slot())
 	}
+	lc.checking.Remove(p.Slot())
 }
 
 // compareAgain schedules the next decision on a comparison.

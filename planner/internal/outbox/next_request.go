@@ -183,7 +183,7 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		}
 		body, more := o.metadataOf(q, &q.metadata)
 		if body.sent.Len() == 0 && o.hasMetadata(q) {
-			return Request{}, false // all of it is being decided, and is sent after that
+			break // all of it is being decided, and is sent after that; a probe does not wait for it
 		}
 		return o.partOfMetadata(b, q, body, more), true
 	case q.stopReplica.Len() > 0 && o.now >= q.retryStopAt:
