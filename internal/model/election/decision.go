@@ -59,7 +59,7 @@ const (
 type Basis uint8
 
 const (
-	// KeptRunning: it is in the ISR, and has not restarted.
+	// KeptRunning: it is in sync, and has not restarted. After a restore of ZooKeeper, it may be missing in the stored ISR.
 	KeptRunning Basis = iota
 	// InISR: it is in the ISR, as Kafka's controller requires.
 	InISR

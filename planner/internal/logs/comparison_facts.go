@@ -91,7 +91,7 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comparison, b int32) election.Replica {
 	r := election.Replica{Process: lc.hasRun(id, p, b), MayHaveMore: lc.MayHaveMore(id, p, b), ReplicaLog: election.ReplicaLog{ID: b,
 		InSync: p.State.WasInSync(b), Joining: slices.Contains(p.Assignment.Adding, b), Copy: copyOf(p, c.copies, b)}}
-	if lc.env.UnknownLogs.Outdated.Has(p.Slot()) && !lc.answersProveRun(id, p, b) {
+	if c.lostEpoch || lc.env.UnknownLogs.Outdated.Has(p.Slot()) && !lc.answersProveRun(id, p, b) {
 		r.Process = election.Restarted
 	}
 	if lc.leadsInLostEpoch(id, p, c, b) {

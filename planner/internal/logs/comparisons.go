@@ -99,8 +99,10 @@ type comparison struct {
 	highWatermarks
 	reason string // the reason of the last decision
 	// newest is the leader epoch of a replica's last record, if it is above the one in ZooKeeper. The next leader's has to be higher.
-	newest   epoch.Leader
-	restored bool // a log has shown that the ISR is from a backup of ZooKeeper
+	newest epoch.Leader
+	// lostEpoch: a replica was sent a leader epoch that ZooKeeper has lost, so a member of the ISR that has kept running may be behind.
+	lostEpoch bool
+	restored  bool // a log has shown that the ISR is from a backup of ZooKeeper
 	// historiesSince is since when the ranking needs the histories of the logs; never if it does not.
 	historiesSince api.Millis
 }
