@@ -124,7 +124,7 @@ func (q *question) electBest() bool {
 
 // readSettings waits for the topic's settings if they could end a wait, or could show that no acknowledged record is lost.
 func (q *question) readSettings() bool {
-	if !q.SettingsUnread || len(q.awaited) == 0 && !q.lossIsProven() {
+	if !q.SettingsUnread || len(q.awaited) == 0 && !q.lossIsProven() && !q.needsOperator() {
 		return false
 	}
 	q.Action = ReadSettings

@@ -41,6 +41,9 @@ func TestFailoversInChosenOutages(t *testing.T) {
 			{keeps: 24, expires: 18}, {keeps: all, expires: 18, returns: never}}, batonFails: true, darkFor: 60}, 24, 0},
 		"the only in-sync replica has lost old records, and no sample shows it": {outage{fates: []fate{
 			{keeps: 12, expires: 25}, {stopsBefore: 120, keeps: all, returns: 47}}, batonFails: true, darkFor: 30}, 12, 6},
+		"the only in-sync replica has lost records and fails again, and min.insync.replicas ends the wait": {outage{fates: []fate{
+			{keeps: 12, expires: 18, failsAgain: 13}, {keeps: 12, expires: 17, returns: 551}, {stopsBefore: 12, keeps: all, returns: 551},
+			{stopsBefore: 120, keeps: 18}}, minISR: 2, lastWrite: 10, darkFor: 180}, 24, 6},
 		"a broker returns too late, and nothing is lost": {outage{fates: []fate{
 			{keeps: all, expires: 18}, {keeps: all, expires: 18, returns: 317}}, lastWrite: 40, darkFor: 60}, 30, -1},
 	} {
