@@ -48,10 +48,8 @@ CLASSES  ?=
 RUN       = $(GO) run ./internal/testkit/tier/run -go '$(GO)' -kafkas '$(KAFKAS)' -java-client '$(JAVA_CLIENT)' $(if $(SEED),-seed $(SEED))
 # go test for a target that prints what its tests find. With BATON_SEED, stories have their long form.
 LONG      = CI=true BATON_TIER=release $(GO) test -vet=off -count=1 -timeout $(or $(TIMEOUT),6h)
-# No debugger reads the demo or the tests, and the information for one costs a sixth of the compiler's time.
-NO_DWARF  = -gcflags=all=-dwarf=false
 # A first run mostly waits for the compiler, so Baton's own code is not optimised here. The libraries are the same as for make test.
-DEMO      = GOGC=600 $(GO) build -buildvcs=false $(NO_DWARF) -gcflags='baton/...=-dwarf=false -N -l' -ldflags=-w -o bin/demo/baton \
+DEMO      = GOGC=600 $(GO) build -buildvcs=false -gcflags='baton/...=-dwarf=false -N -l' -ldflags=-w -o bin/demo/baton \
 	./cmd/controller && bin/demo/baton dev
 PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 
@@ -98,7 +96,8 @@ clean: ## delete bin/ and dist/
 test-fast: ## after an edit: make test for the packages that have changed, without the simulations and e2e
 	@GOGC=400 $(GO) test -short -vet=off -p 6 -parallel 8 $(filter-out %sim,$(PACKAGES))
 
-test-fast test after-test: export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) $(NO_DWARF)
+# No debugger reads these test binaries, and the information for one costs a sixth of the compiler's time.
+test-fast test after-test: export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) -gcflags=baton/...=-dwarf=false
 
 test: ## every package, with simulated brokers and few seeds; needs only Go
 	@$(RUN) first
