@@ -42,7 +42,7 @@ func (o *Outbox) WasSentLeader(broker, slot int32) bool {
 	return o.Registered(broker) && o.byBroker[broker].sent.Has(slot)
 }
 
-// WasToldToFollow reports whether it was, and that leader is another broker.
+// WasToldToFollow reports whether a broker was sent a partition's leader under its current registration, and does not lead it.
 func (o *Outbox) WasToldToFollow(broker, slot int32) bool {
 	return o.WasSentLeader(broker, slot) && !o.byBroker[broker].leads.Has(slot)
 }
