@@ -18,7 +18,7 @@ import (
 func TestFactsBesideTheLog(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		got := measureOne(&broker{old: old, held: []held{
-			{start: 4, end: 10, first: 2, cache: cacheOf(2, 0, 7, 6), last: batch(7, 2)},
+			{start: 4, end: 10, first: 2, sent: 99, cache: cacheOf(2, 0, 7, 6), last: batch(7, 2)},
 			{end: 10, first: 2, cache: cacheOf(2, 0, 11, 4), last: batch(11, 2)},
 			{end: -1},
 		}}, 9)

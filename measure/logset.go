@@ -95,12 +95,12 @@ func (s *logSet) fill(c *conn) error {
 	return s.offsets(c, sameEnd, latest, (*row).takeEndAgain)
 }
 
-// findLeaders asks whether the broker leads the logs that grow, and those whose leader epoch is unknown. Only a leader answers
-// OffsetForLeaderEpoch.
+// findLeaders asks whether the broker leads the logs that grow, and those of which it may know the newest leader epoch. Only a leader
+// answers OffsetForLeaderEpoch.
 func (s *logSet) findLeaders(c *conn) {
 	var asked []comparison
 	for _, r := range s.sorted {
-		if r.WasSent && (r.GrownTo > 0 || r.Epoch == math.MaxInt32) {
+		if r.WasSent && (r.GrownTo > 0 || r.Sent >= r.Epoch || r.Epoch == math.MaxInt32) {
 			asked = append(asked, comparison{id: r.ID, current: r.Sent})
 		}
 	}

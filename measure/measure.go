@@ -49,8 +49,8 @@ type Measured struct {
 	Newer int32
 	// GrownTo is the last end of a log that has grown during the measurement, as on a busy partition. Then Log is nil.
 	GrownTo int64
-	// Leads: the broker leads the partition in the epoch Sent. This is only asked if the log has grown, or if Partition.Epoch is
-	// math.MaxInt32.
+	// Leads: the broker leads the partition in the epoch Sent. This is only asked if the log has grown, or if Partition.Epoch is at
+	// most Sent, or is math.MaxInt32.
 	Leads bool
 }
 

@@ -31,6 +31,7 @@ type held struct {
 	code       int16
 	fetchCode  int16
 	grows      int64 // after the first request
+	sent       int32 // the last leader epoch that the broker was sent
 	leads      bool
 	left       bool // missing in every response
 }
@@ -89,7 +90,7 @@ func (b *broker) offsets(r *kmsg.ListOffsetsRequest) kmsg.Response {
 			a := kmsg.NewListOffsetsResponseTopicPartition()
 			a.Partition, a.ErrorCode, a.Offset, a.LeaderEpoch = p.Partition, h.code, h.start, h.first
 			if p.Timestamp == latest {
-				if a.Offset, a.LeaderEpoch = h.end, 99; b.requests > 1 {
+				if a.Offset, a.LeaderEpoch = h.end, h.sent; b.requests > 1 {
 					a.Offset += h.grows
 				}
 			}
@@ -232,11 +233,11 @@ func text(m Measured) string {
 	return fmt.Sprintf("%d…%d epoch %v", m.Log.Start, m.Log.End, m.Log.Last)
 }
 
-func TestIdleLeaderIsFoundIfTheEpochIsUnknown(t *testing.T) {
-	follower := held{end: 10, first: 2, cache: cacheOf(2, 0, 7, 4), last: batch(7, 2)}
+func TestIdleLeaderIsFoundIfItsEpochMayBeTheNewest(t *testing.T) {
+	follower := held{sent: 8, end: 10, first: 2, cache: cacheOf(2, 0, 7, 4), last: batch(7, 2)}
 	leader := follower
 	leader.leads = true
-	for epoch, want := range map[int32]bool{9: false, math.MaxInt32: true} {
+	for epoch, want := range map[int32]bool{7: true, 8: true, 9: false, math.MaxInt32: true} {
 		got := measureOne(&broker{held: []held{follower, leader}}, epoch)
 		if got[0].Leads || got[1].Leads != want || got[1].Log == nil {
 			t.Errorf("up to epoch %d: %+v", epoch, got)

@@ -59,11 +59,11 @@ const (
 type Basis uint8
 
 const (
-	// KeptRunning: it is in sync, and has not restarted. After a restore of ZooKeeper, it may be missing in the stored ISR.
+	// KeptRunning: it is in sync, and has not restarted.
 	KeptRunning Basis = iota
 	// InISR: it is in the ISR, as Kafka's controller requires.
 	InISR
-	// BestLog: it is not in the ISR, but has the best log.
+	// BestLog: it is not in the ISR, but has the best log, or still leads after a restore of ZooKeeper.
 	BestLog
 	// UncleanAllowed: a request or a setting allows an unclean election.
 	UncleanAllowed

@@ -16,7 +16,9 @@ type Partition struct {
 	// that all members of the ISR have lost records.
 	Damaged     isr.Set
 	LostRecords bool
-	Restored    bool // the ISR is from a backup of ZooKeeper
+	// Restored: the ISR is from a backup of ZooKeeper, and leaders were elected since. MayBeRestored: that is so, or a replica that has not
+	// answered may show it.
+	Restored, MayBeRestored bool
 
 	// Committed is the highest known high watermark, nil if there is none. Sampled: one that a leader has had is known. That of a restarted
 	// replica proves less, because it falls with the end of the log.

@@ -77,11 +77,28 @@ func (q *question) electRunning() bool {
 	if running == nil || running.Process == Restarted {
 		running = q.longestRunning()
 	}
-	if running == nil || running.Process != Running {
+	switch {
+	case running == nil || running.Process != Running:
 		return false
+	case q.MayBeRestored && q.Leader == nil:
+		return q.electAfterRestore(running)
 	}
 	q.Action, q.Elected, q.Basis, q.Why = Elect, running.ID, KeptRunning, "its process has not ended"
 	q.NextISR = q.equalLogs(running.ID)
+	return true
+}
+
+// electAfterRestore is the end of electRunning if ZooKeeper may have lost elections. A replica that has not answered may have replaced the
+// running one as the leader, so it is awaited as after an outage. Nothing shows who is in sync, so the others have to join the ISR again.
+func (q *question) electAfterRestore(running *Replica) bool {
+	mayHaveLed := func(r *Replica) bool { return r.ID != running.ID && r.MayHaveMore && !hasAnswered(r) }
+	if q.awaited = q.ids(func(r *Replica) bool { return mayHaveLed(r) && q.hasTimeToAnswer(r) }); len(q.awaited) > 0 {
+		return q.readSettings() || q.wait(phrase.IDs(q.awaited)+" may have led since the backup of ZooKeeper")
+	}
+	q.Action, q.Elected, q.Why, q.Risk.Uncompared = Elect, running.ID, "its process has not ended", q.ids(mayHaveLed)
+	if q.Basis, q.NextISR = KeptRunning, (isr.Set{running.ID}); !q.ISR.Has(running.ID) {
+		q.Basis = BestLog
+	}
 	return true
 }
 
@@ -196,6 +213,15 @@ func isMissing(r *Replica) bool { return r.Status != Measured && r.Status != Wri
 func (q *question) isRetried(r *Replica) bool { return r.Status == Unmeasurable && q.Now < r.Until }
 func (q *question) uncleanIsAllowed() bool    { return q.Now >= q.Ends.CleanOnly }
 func (q *question) lossIsProven() bool        { return q.doubt && len(q.Lacking) > 0 }
+
+// hasAnswered reports whether the leader epochs of a replica are known. They are even if its log grows, and cannot be compared.
+func hasAnswered(r *Replica) bool { return r.Status == Measured || r.GrownTo > 0 }
+
+// hasTimeToAnswer reports whether a replica is still awaited, although no log has been compared.
+func (q *question) hasTimeToAnswer(r *Replica) bool {
+	return r.Status == BeingMeasured ||
+		!q.uncleanIsAllowed() && (q.isRetried(r) || q.takesShortWait(r) && q.Now < min(q.Ends.ShortWait, q.Ends.LongWait))
+}
 
 // hasLostRecords reports whether a measured in-sync replica has certainly lost committed records. A longer log on another replica is no
 // proof, because its last records may never have been committed.

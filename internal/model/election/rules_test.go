@@ -63,6 +63,8 @@ func outcome(d Decision) string {
 func TestRules(t *testing.T) {
 	asked := unknown(1, BeingMeasured).process(BeingAsked)
 	unclean := func(p *Partition) { p.Ends.CleanOnly = 0 }
+	restored := func(p *Partition) { p.Restored, p.MayBeRestored = true, true }
+	working := measured(2, 100).outside().process(Running)
 	used := map[string]bool{}
 	for _, c := range []struct {
 		p          Partition
@@ -70,6 +72,15 @@ func TestRules(t *testing.T) {
 	}{
 		{outage(measured(1, 90).process(Running), measured(2, 100).outside()),
 			"elect the running replica", "1 leads [1], lacks 0, doubt false, without []"},
+		{outage(measured(1, 100), working).with(restored), "elect the running replica", "2 leads [2], lacks 0, doubt false, without []"},
+		{outage(measured(1, 90), working, unknown(3, Unmeasurable)).with(restored),
+			"elect the running replica", "awaits [3] until 5000, ISR [], damaged [], lost false"},
+		{outage(measured(1, 90), working, unknown(3, Offline)).with(restored),
+			"elect the running replica", "awaits [3] until 60000, ISR [], damaged [], lost false"},
+		{outage(measured(1, 90), working, unknown(3, Offline)).with(restored).at(shortWait),
+			"elect the running replica", "2 leads [2], lacks 0, doubt false, without [3]"},
+		{outage(measured(1, 90), working, unknown(3, Offline)).with(restored).with(unclean),
+			"elect the running replica", "2 leads [2], lacks 0, doubt false, without [3]"},
 		{outage(asked, measured(2, 100).process(Running)).with(func(p *Partition) { p.Leader = &asked }), "ask the processes", "until 5000"},
 		{outage(unknown(1, BeingMeasured)).with(func(p *Partition) { p.Leader = &p.Replicas[0] }), "take the leader away", ""},
 		{outage(measured(1, 100), unknown(2, BeingMeasured)), "await the measurement", "awaits [2] until 5000, ISR [], damaged [], lost false"},

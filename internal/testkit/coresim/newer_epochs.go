@@ -57,10 +57,30 @@ func (s *sim) runRestore() {
 			b.sessionEnds()
 		}
 	}
+	if s.seed%5 == 1 {
+		s.stopLateLeader()
+	}
 	s.runUntil(s.now + s.p.session + 10_000)
 	r.writing, r.behind = false, nil
 	s.after(15_000, s.freeStuck)
 	s.runUntil(s.now + healTime/2)
+}
+
+// stopLateLeader stops a broker for less than the wait. Where it has become the leader since, it was not in sync at the time of the backup.
+func (s *sim) stopLateLeader() {
+	b := pick(&s.r, s.brokers)
+	if b.proc == nil {
+		return
+	}
+	for id, n := range s.zk.states {
+		if h := b.proc.parts[id]; h != nil && h.leading && n.state.Leader != b.id {
+			s.mark("late-leader-stopped")
+			n.state.ISR = n.state.ISR.Filter(func(member int32) bool { return member != b.id })
+			n.history[n.version] = n.state
+		}
+	}
+	b.stop(true)
+	s.after(s.p.session+8_000, b.boot)
 }
 
 func (s *sim) keepWriting() {
@@ -145,7 +165,7 @@ func (b *broker) measuredAfterRestore(out planner.MeasuredLog, l planner.AskedLo
 		return out
 	}
 	if h.leading {
-		out.High, out.Leads = int64(h.high), l.Epoch == math.MaxInt32
+		out.High, out.Leads = int64(h.high), h.epoch >= l.Epoch || l.Epoch == math.MaxInt32
 	}
 	switch last := recs[len(recs)-1].epoch; {
 	case last > l.Epoch:

@@ -44,7 +44,7 @@ func TestMovesBetweenDisks(t *testing.T) {
 func TestNewerEpochs(t *testing.T) {
 	t.Parallel()
 	runSituation(t, 20, 4, func(s *sim) *sim { return s.with((*sim).withRestore) }, "zookeeper-restored", "backup-leader-behind",
-		"state-restored", "sessions-ended-by-restore")
+		"state-restored", "sessions-ended-by-restore", "late-leader-stopped")
 }
 
 // The logs are measured before all brokers have their first metadata, which must not have the state from which the next one is decided.

@@ -257,6 +257,9 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 			return r, false
 		}
 		z.s.checkState(fence, b.ID, b.State)
+		if n != nil && n.state.Leader == isr.NoLeader { // the election of an offline partition has the same rules after a restore
+			z.s.checkWrite(fence, b.ID, n.state, b.State)
+		}
 		z.s.mark("state-restored")
 		for r.Version = z.put(b.ID, b.State); r.Version < b.Least; {
 			r.Version = z.put(b.ID, b.State)

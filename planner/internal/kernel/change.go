@@ -21,6 +21,8 @@ type Change struct {
 	// Missed: a newer version was read during the write.
 	Missed bool
 	Above  epoch.Leader // a leader epoch that records already have, although the state's is lower
+	// MinVersion is the lowest version that the znode may have afterwards, 0 if the next one will do.
+	MinVersion epoch.Partition
 }
 
 // ChangeRequest is a leader's request for another ISR, or a requested election. Only the area that has received it knows more of it.
@@ -95,4 +97,5 @@ type NextState struct {
 	UncleanRule string        // whether a replica outside the ISR may lead, and which setting says so
 	Request     ChangeRequest // the requested election that it belongs to, or nil
 	Above       epoch.Leader  // records have this leader epoch, although the state's is lower
+	LostVersion bool          // a running broker knows a version of the znode that ZooKeeper has lost
 }

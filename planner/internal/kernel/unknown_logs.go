@@ -12,6 +12,8 @@ import (
 // and id_conflicts.go. It is empty unless ZooKeeper was restored, or a broker rejects a topic's id.
 type UnknownLogs struct {
 	base
+	// Restored: /baton/restored exists.
+	Restored bool
 	// Found has the unknown logs that brokers have listed, by topic and partition.
 	Found map[string]map[int32][]unknown.Log
 	// Orders has the topics with a deletion or a reassignment from a backup, which wait for an operator.

@@ -33,7 +33,7 @@ func (lc *LogComparisons) gather(id partition.ID, p *cluster.Partition, in parti
 	c, starts := lc.continued(id, p, in, stored, copies)
 	facts := election.Partition{ISR: in.Current.ISR, Damaged: p.State.DamagedReplicas(), LostRecords: p.State.LostRecords,
 		Restored: c.restored, Committed: c.committed, Sampled: c.ofLeader, ReplacesForgotten: lc.ReplacesForgotten(id, p),
-		Requested: in.AllowUnclean, Now: lc.env.Now, Replicas: lc.facts.Replicas[:0],
+		MayBeRestored: lc.isrIsOutdated(id, p), Requested: in.AllowUnclean, Now: lc.env.Now, Replicas: lc.facts.Replicas[:0],
 		Ends: election.Deadlines{ShortWait: kernel.Never, LongWait: lc.longWaitEnd(&c), CleanOnly: kernel.Never}}
 	if p.State.Leader != isr.NoLeader {
 		facts.Leader = new(lc.replica(id, p, &c, p.State.Leader))
@@ -80,7 +80,6 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 			logs.All = append(logs.All, election.ReplicaLog{ID: b, Log: *l.Log, InSync: p.State.WasInSync(b)})
 		}
 	}
-	c.restored = c.restored || logs.ShowRestore(int32(p.State.LeaderEpoch))
 	if logs.Restored = c.restored; logs.NeedsHistories() {
 		c.historiesSince = min(c.historiesSince, lc.env.Now)
 	}
@@ -89,14 +88,8 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 
 // replica returns what is known of one replica.
 func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comparison, b int32) election.Replica {
-	r := election.Replica{Process: lc.hasRun(id, p, b), MayHaveMore: lc.MayHaveMore(id, p, b), ReplicaLog: election.ReplicaLog{ID: b,
+	r := election.Replica{Process: lc.processOf(id, p, c, b), MayHaveMore: lc.MayHaveMore(id, p, b), ReplicaLog: election.ReplicaLog{ID: b,
 		InSync: p.State.WasInSync(b), Joining: slices.Contains(p.Assignment.Adding, b), Copy: copyOf(p, c.copies, b)}}
-	if c.lostEpoch || lc.env.UnknownLogs.Outdated.Has(p.Slot()) && !lc.answersProveRun(id, p, b) {
-		r.Process = election.Restarted
-	}
-	if lc.leadsInLostEpoch(id, p, c, b) {
-		r.Process = election.Running
-	}
 	switch found := lc.lastAnswer(p, c, b); {
 	case !lc.isOnline(p, b) || lc.brokers[b] == nil:
 		lc.describeOffline(id, p, c, &r)
@@ -129,7 +122,7 @@ func (lc *LogComparisons) describeOffline(id partition.ID, p *cluster.Partition,
 		r.Status = election.Failed
 	}
 	r.Joining = r.Joining && (!r.MayHaveMore || slices.Contains(p.UnfinishedCopies(), r.ID))
-	if !r.InSync && lc.leftBefore(p, r.ID, c.sampledAt) {
+	if !r.InSync && lc.leftBefore(p, r.ID, c.sampledAt) && !lc.isrIsOutdated(id, p) {
 		r.Limit = c.sampled
 	}
 	if i := slices.IndexFunc(c.logs, func(l comparedLog) bool { return l.ID == r.ID }); i >= 0 {
@@ -208,12 +201,12 @@ func copyOf(p *cluster.Partition, copies isr.Set, b int32) recovery.Copy {
 //
 // A replica that a reassignment is adding may have been in sync while another one was still being copied, unless it is known that it never
 // was. A failed log directory stays offline until an operator restarts the broker.
-// If all in-sync replicas are forgotten, any other one may have the most records.
+// If all in-sync replicas are forgotten, or the ISR is from a backup, any other one may have the most records.
 func (lc *LogComparisons) MayHaveMore(id partition.ID, p *cluster.Partition, b int32) bool {
 	switch {
 	case slices.Contains(p.FailedDirBrokers(), b):
 		return false
-	case p.State.WasInSync(b), lc.ReplacesForgotten(id, p):
+	case p.State.WasInSync(b), lc.ReplacesForgotten(id, p), lc.isrIsOutdated(id, p):
 		return true
 	case slices.Contains(p.NeverInSync(), b):
 		return false

@@ -98,11 +98,12 @@ type comparison struct {
 	logs         comparedLogs
 	highWatermarks
 	reason string // the reason of the last decision
-	// newest is the leader epoch of a replica's last record, if it is above the one in ZooKeeper. The next leader's has to be higher.
+	// newest is the highest leader epoch that a replica knows, if ZooKeeper has lost it. The next leader's has to be higher.
 	newest epoch.Leader
-	// lostEpoch: a replica was sent a leader epoch that ZooKeeper has lost, so a member of the ISR that has kept running may be behind.
-	lostEpoch bool
-	restored  bool // a log has shown that the ISR is from a backup of ZooKeeper
+	// restored: a replica has shown that the ISR is from a backup of ZooKeeper.
+	restored bool
+	// lostVersion: a running broker has a state that ZooKeeper has lost. From Kafka 3.3 on, it ignores states with a lower znode version.
+	lostVersion bool
 	// historiesSince is since when the ranking needs the histories of the logs; never if it does not.
 	historiesSince api.Millis
 }

@@ -174,6 +174,7 @@ func (re *Restore) stopWaiting() {
 // review derives from the listings what other areas have to respect.
 func (re *Restore) review() {
 	ul := &re.env.UnknownLogs
+	ul.Restored = re.active
 	ul.Found, re.missing, ul.Incomplete = map[string]map[int32][]unknown.Log{}, map[partition.ID]bool{}, len(re.awaited()) > 0
 	for _, b := range ordered.Keys(re.brokers) {
 		for _, l := range re.brokers[b].logs {

@@ -1,0 +1,60 @@
+package logs
+
+import (
+	"baton/cluster"
+	"baton/internal/model/election"
+	"baton/partition"
+	"baton/planner/internal/api"
+)
+
+// After ZooKeeper was restored from a backup, the ISR of an offline partition says nothing about who has its records. Any replica may have
+// led since the backup, and a member of the ISR may be behind although it has kept running.
+
+// isrIsOutdated reports whether that may be so for a partition.
+func (lc *LogComparisons) isrIsOutdated(id partition.ID, p *cluster.Partition) bool {
+	c, ul := lc.work.Of(id).comparison, &lc.env.UnknownLogs
+	if c != nil && c.restored || ul.Outdated.Has(p.Slot()) {
+		return true
+	}
+	_, inherited := lc.env.Leaderless.offlineAtClaim(id)
+	return ul.Restored && inherited
+}
+
+// wasSentLostEpoch reports whether a replica of an offline partition was sent a leader epoch that ZooKeeper has lost. No broker takes the
+// epoch of a state without a leader.
+func wasSentLostEpoch(p *cluster.Partition, got *api.MeasuredLog) bool {
+	return got.WasSent && got.Sent >= p.State.LeaderEpoch
+}
+
+// origin is where the leader epochs of an offline partition's replica come from.
+type origin uint8
+
+const (
+	storedStates origin = iota // ZooKeeper knows them
+	lostStates                 // ZooKeeper has lost them in a restore
+	// earlierTopic: without topic ids, a replica outside the ISR may have them from a deleted topic of the same name. So its high watermark
+	// proves nothing, and its log leads only if it continues the in-sync ones.
+	earlierTopic
+)
+
+func (lc *LogComparisons) originOf(p *cluster.Partition, got *api.MeasuredLog) origin {
+	switch isNewer := got.Newer > 0 || got.Log != nil && got.Log.ShowsRestore(int32(p.State.LeaderEpoch)); {
+	case !isNewer && !wasSentLostEpoch(p, got):
+		return storedStates
+	case lc.env.Image.Topic(got.ID.Topic).ID.IsZero() && !p.State.WasInSync(got.Broker) && !lc.isrIsOutdated(got.ID, p):
+		return earlierTopic
+	}
+	return lostStates
+}
+
+// processOf is hasRun, but does not trust an outdated ISR. The replica that leads in the newest known epoch takes the place of a running
+// in-sync one: it may acknowledge records at any moment, so no comparison of logs would stay true.
+func (lc *LogComparisons) processOf(id partition.ID, p *cluster.Partition, c *comparison, broker int32) election.Process {
+	switch found := lc.lastAnswer(p, c, broker); {
+	case c.restored && found != nil && found.leadsIn > 0 && found.leadsIn == c.newest:
+		return election.Running
+	case c.restored, lc.isrIsOutdated(id, p) && !lc.answersProveRun(id, p, broker):
+		return election.Restarted
+	}
+	return lc.hasRun(id, p, broker)
+}

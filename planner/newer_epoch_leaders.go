@@ -1,0 +1,134 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/internal/model/waits"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/kernel"
+	"baton/recovery"
+)
+
+// This file chooses the leader of a partition for which brokers know a newer leader epoch than ZooKeeper (newer_epochs.go).
+
+// unanswered returns the replicas whose logs are unknown, and that may have led since the backup. Beside a leader, it is enough to
+// know the leader epoch of a log that grows.
+func (ne *newerEpochs) unanswered(p *cluster.Partition, logs []MeasuredLog) isr.Set {
+	return isr.Set(p.VisibleAssignment().Replicas).Filter(func(b int32) bool {
+		return !slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Broker == b && (l.Log != nil || l.GrownTo > 0 && anyLeads(logs)) }) &&
+			!slices.Contains(p.FailedDirBrokers(), b) && !ne.ctx.Image.Forgotten(b)
+	})
+}
+
+func anyLeads(logs []MeasuredLog) bool {
+	return slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Leads })
+}
+
+// awaits reports whether an election waits for such replicas. If no other one leads, one of them may be the last leader, and may have been
+// alone in its ISR. Beside a leader nothing waits: if that is the wrong one, the wait would lose the records that it accepts meanwhile.
+func (ne *newerEpochs) awaits(unanswered isr.Set, earlier []MeasuredLog) (waiting bool) {
+	if anyLeads(earlier) {
+		return false
+	}
+	wait := min(waits.UnmeasuredLogMS, ne.ctx.Settings.LogComparisonWait)
+	for _, b := range unanswered {
+		if _, begun := ne.awaitedUntil[b]; !begun {
+			ne.awaitedUntil[b] = ne.ctx.Now + wait
+			ne.ctx.Note(Note{Kind: NoteAlarm, Broker: b, Text: fmt.Sprintf("brokers know newer leader epochs than ZooKeeper: "+
+				"elections wait for at most %d s for broker %d, which may have led since the backup", wait/1000, b)})
+		}
+		waiting = waiting || ne.ctx.Now < ne.awaitedUntil[b]
+	}
+	return waiting
+}
+
+// lossOf returns what the first state above the brokers' epochs risks, nil if all replicas were compared or this is another state.
+func (ne *newerEpochs) lossOf(c *kernel.Change) *ElectionLoss {
+	uncompared := ne.passedOver[c.ID]
+	if len(uncompared) == 0 {
+		return nil
+	}
+	out := &ElectionLoss{ID: c.ID}
+	out.Created, out.LeaderEpoch, out.Uncompared = ne.ctx.Image.Topic(c.ID.Topic).Created, int32(c.From.LeaderEpoch), uncompared
+	return out
+}
+
+// longestLog returns the replica with the most records. There is none if an in-sync replica was not measured, because it may have more.
+// That does not hold for a log that grows in the outdated epoch of ZooKeeper's state: it would never stand still, and has diverged.
+// earlier is the first measurement. compared: the leader of the state was chosen by its log.
+func longestLog(s partition.State, compared bool, earlier, logs []MeasuredLog) int32 {
+	var newest epoch.Leader // it is below that of ZooKeeper if all replicas have ignored that state for its version
+	for _, l := range earlier {
+		newest = max(newest, l.Sent)
+	}
+	inSync := s.ISR.Filter(func(b int32) bool {
+		return !slices.ContainsFunc(logs, func(l MeasuredLog) bool {
+			return l.Broker == b && l.GrownTo > 0 && l.WasSent && l.Sent == s.LeaderEpoch && l.Sent < newest
+		})
+	})
+	lacksOne := func() bool {
+		return inSync.Any(func(b int32) bool {
+			return !slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Broker == b })
+		})
+	}
+	// The leader of the newest epoch has all committed records, unless a replica knows of a later leader.
+	later := slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Sent > newest || l.Newer > 0 })
+	logs = slices.DeleteFunc(slices.Clone(logs), func(l MeasuredLog) bool { return l.Log == nil && l.GrownTo == 0 })
+	// An idle one can acknowledge a record at any moment, so it stays, too. But it may have been elected from the outdated ISR.
+	stays := func(l MeasuredLog) bool {
+		isTrusted := compared || newest > s.LeaderEpoch || newest == s.LeaderEpoch && l.Broker != s.Leader
+		hasRival := slices.ContainsFunc(earlier, func(o MeasuredLog) bool { return o.Leads && o.Broker != l.Broker })
+		return l.Leads && l.Sent == newest && (l.GrownTo > 0 || isTrusted && !hasRival)
+	}
+	isOvertaken := slices.ContainsFunc(logs, func(l MeasuredLog) bool { return lastEpochOf(&l) > newest })
+	if at := slices.IndexFunc(logs, stays); at >= 0 && !isOvertaken {
+		if later || lacksOne() {
+			return isr.NoLeader
+		}
+		return logs[at].Broker
+	}
+	logs = slices.DeleteFunc(logs, func(l MeasuredLog) bool { return l.Log == nil })
+	if lacksOne() {
+		return isr.NoLeader
+	}
+	// The leader comes first among equal logs, because it may acknowledge more records until the new state reaches it. If it has not
+	// answered, the high watermark hints at it: a leader knows that before its followers.
+	rank := func(l MeasuredLog) int64 {
+		if l.Broker == leaderIn(newest, earlier) {
+			return math.MaxInt64
+		}
+		return l.High
+	}
+	slices.SortStableFunc(logs, func(a, b MeasuredLog) int { return cmp.Compare(rank(b), rank(a)) })
+	return recovery.Choose(candidates(logs), recovery.Selection{By: recovery.Longest}).Leader
+}
+
+// lastEpochOf returns the lowest leader epoch that the last record of a log can have. A replica that has restarted knows no other one.
+func lastEpochOf(l *MeasuredLog) epoch.Leader {
+	if l.Log == nil {
+		return 0
+	}
+	return epoch.Leader(l.Log.Last.Min)
+}
+
+// leaderIn returns the replica that has said that it leads in an epoch, or isr.NoLeader.
+func leaderIn(e epoch.Leader, logs []MeasuredLog) int32 {
+	if at := slices.IndexFunc(logs, func(l MeasuredLog) bool { return l.Leads && l.Sent == e }); at >= 0 {
+		return logs[at].Broker
+	}
+	return isr.NoLeader
+}
+
+// candidates returns logs for the ranking. None counts as in sync, because the ISR is from a backup.
+func candidates(logs []MeasuredLog) (live []recovery.Candidate) {
+	for _, l := range logs {
+		live = append(live, kernel.CandidateOf(&l, 0))
+	}
+	return live
+}
