@@ -40,6 +40,13 @@ func TestRoleMovesToAStalledBroker(t *testing.T) {
 	}
 }
 
+// In this seed, Baton removes a stalled follower from an ISR, and the leader fails before it is sent that. The follower has all records.
+func TestStalledFollowerLeadsIfItsRemovalWasNeverSent(t *testing.T) {
+	if r := runSeed(t, Config{Seed: 3475532}, runCombined); len(r.Failures) > 0 {
+		t.Error(r.Failures)
+	}
+}
+
 // combined is a cluster in which all of Baton's mechanisms are at work.
 type combined struct {
 	*world
