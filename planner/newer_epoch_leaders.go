@@ -8,6 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/base/phrase"
 	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/partition"
@@ -19,9 +20,10 @@ import (
 
 // unanswered returns the replicas whose logs are unknown, and that may have led since the backup. Beside a leader, it is enough to
 // know the leader epoch of a log that grows.
-func (ne *newerEpochs) unanswered(p *cluster.Partition, logs []MeasuredLog) isr.Set {
+func (ne *newerEpochs) unanswered(p *cluster.Partition, earlier, logs []MeasuredLog) isr.Set {
+	isLed := anyLeads(earlier) || anyLeads(logs)
 	return isr.Set(p.VisibleAssignment().Replicas).Filter(func(b int32) bool {
-		return !slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Broker == b && (l.Log != nil || l.GrownTo > 0 && anyLeads(logs)) }) &&
+		return !slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Broker == b && (l.Log != nil || l.GrownTo > 0 && isLed) }) &&
 			!slices.Contains(p.FailedDirBrokers(), b) && !ne.ctx.Image.Forgotten(b)
 	})
 }
@@ -30,22 +32,29 @@ func anyLeads(logs []MeasuredLog) bool {
 	return slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Leads })
 }
 
-// awaits reports whether an election waits for such replicas. If no other one leads, one of them may be the last leader, and may have been
-// alone in its ISR. Beside a leader nothing waits: if that is the wrong one, the wait would lose the records that it accepts meanwhile.
-func (ne *newerEpochs) awaits(unanswered isr.Set, earlier []MeasuredLog) (waiting bool) {
+// awaits reports whether an election still waits for such replicas, because one of them may be the last leader. Beside a leader, only
+// in-sync ones are awaited: if that leader is the wrong one, the records that it accepts meanwhile are lost.
+func (ne *newerEpochs) awaits(id partition.ID, inSync, unanswered isr.Set, earlier []MeasuredLog) bool {
 	if anyLeads(earlier) {
+		unanswered = unanswered.Filter(inSync.Has)
+	}
+	if len(unanswered) == 0 {
 		return false
 	}
-	wait := min(waits.UnmeasuredLogMS, ne.ctx.Settings.LogComparisonWait)
-	for _, b := range unanswered {
-		if _, begun := ne.awaitedUntil[b]; !begun {
-			ne.awaitedUntil[b] = ne.ctx.Now + wait
-			ne.ctx.Note(Note{Kind: NoteAlarm, Broker: b, Text: fmt.Sprintf("brokers know newer leader epochs than ZooKeeper: "+
-				"elections wait for at most %d s for broker %d, which may have led since the backup", wait/1000, b)})
-		}
-		waiting = waiting || ne.ctx.Now < ne.awaitedUntil[b]
+	now, wait := ne.ctx.Now, min(waits.UnmeasuredLogMS, ne.ctx.Settings.LogComparisonWait)
+	if ne.firstWait == kernel.Never {
+		ne.firstWait = now
+		ne.ctx.Note(Note{Kind: NoteAlarm, Broker: -1, Text: fmt.Sprintf("brokers know newer leader epochs than ZooKeeper: "+
+			"elections wait at most %d s for replicas that may have led since the backup, first: %v on %s", wait/1000, id,
+			phrase.Brokers(unanswered))})
 	}
-	return waiting
+	if _, begun := ne.waitsSince[id]; !begun {
+		ne.waitsSince[id] = now
+	}
+	// Partitions are measured in batches, and an offline broker must not delay each batch anew.
+	return now < ne.waitsSince[id]+wait && unanswered.Any(func(b int32) bool {
+		return ne.ctx.Image.Broker(b) != nil || now < max(ne.firstWait, ne.ctx.OfflineBrokers[b].At)+wait
+	})
 }
 
 // lossOf returns what the first state above the brokers' epochs risks, nil if all replicas were compared or this is another state.

@@ -16,8 +16,8 @@ type Partition struct {
 	// that all members of the ISR have lost records.
 	Damaged     isr.Set
 	LostRecords bool
-	// Restored: the ISR is from a backup of ZooKeeper, and leaders were elected since. MayBeRestored: that is so, or a replica that has not
-	// answered may show it.
+	// Restored: a replica has later leader epochs than the state, so the ISR vouches for no record. MayBeRestored: the state may be from a
+	// backup of ZooKeeper, so any replica may have led since.
 	Restored, MayBeRestored bool
 
 	// Committed is the highest known high watermark, nil if there is none. Sampled: one that a leader has had is known. That of a restarted

@@ -128,9 +128,10 @@ var All = []Group{
 		From:  "its registration",
 		Then:  "The logs of the online replicas are compared.",
 	}, {
-		For:   "A replica answers that may have led since the backup, if the stored leader has kept its session, and no replica leads.",
+		For: "A replica answers that may have led since the backup, if the stored leader has kept its session. " +
+			"While any replica leads, only in-sync ones are awaited.",
 		Limit: duration(UnmeasuredLogMS) + ", or `log.comparison.wait.ms` if that is shorter",
-		From:  "the first measurement without its broker since the claim",
+		From:  "the first measurement without it",
 		Then:  "The best log leads, and Baton reports a possible loss.",
 	}, {
 		For:   "The registered brokers list their logs for `adopt-logs` or `discard-logs`.",

@@ -32,7 +32,7 @@ type scratch struct {
 func (lc *LogComparisons) gather(id partition.ID, p *cluster.Partition, in partition.Input, stored *comparison, copies isr.Set) gathered {
 	c, starts := lc.continued(id, p, in, stored, copies)
 	facts := election.Partition{ISR: in.Current.ISR, Damaged: p.State.DamagedReplicas(), LostRecords: p.State.LostRecords,
-		Restored: c.restored, Committed: c.committed, Sampled: c.ofLeader, ReplacesForgotten: lc.ReplacesForgotten(id, p),
+		Restored: c.origin != storedStates, Committed: c.committed, Sampled: c.ofLeader, ReplacesForgotten: lc.ReplacesForgotten(id, p),
 		MayBeRestored: lc.isrIsOutdated(id, p), Requested: in.AllowUnclean, Now: lc.env.Now, Replicas: lc.facts.Replicas[:0],
 		Ends: election.Deadlines{ShortWait: kernel.Never, LongWait: lc.longWaitEnd(&c), CleanOnly: kernel.Never}}
 	if p.State.Leader != isr.NoLeader {
@@ -80,7 +80,7 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 			logs.All = append(logs.All, election.ReplicaLog{ID: b, Log: *l.Log, InSync: p.State.WasInSync(b)})
 		}
 	}
-	if logs.Restored = c.restored; logs.NeedsHistories() {
+	if logs.Restored = c.origin != storedStates; logs.NeedsHistories() {
 		c.historiesSince = min(c.historiesSince, lc.env.Now)
 	}
 	return c, starts

@@ -100,8 +100,10 @@ type comparison struct {
 	reason string // the reason of the last decision
 	// newest is the highest leader epoch that a replica knows, if ZooKeeper has lost it. The next leader's has to be higher.
 	newest epoch.Leader
-	// restored: a replica has shown that the ISR is from a backup of ZooKeeper.
-	restored bool
+	// origin is the strongest sign of a restore of ZooKeeper that a replica has shown.
+	origin origin
+	// besideRunning: the election waits although a replica is running, so logs may have grown since they were measured.
+	besideRunning bool
 	// lostVersion: a running broker has a state that ZooKeeper has lost. From Kafka 3.3 on, it ignores states with a lower znode version.
 	lostVersion bool
 	// historiesSince is since when the ranking needs the histories of the logs; never if it does not.

@@ -1,6 +1,8 @@
 package logs
 
 import (
+	"slices"
+
 	"baton/cluster"
 	"baton/internal/model/election"
 	"baton/partition"
@@ -13,7 +15,7 @@ import (
 // isrIsOutdated reports whether that may be so for a partition.
 func (lc *LogComparisons) isrIsOutdated(id partition.ID, p *cluster.Partition) bool {
 	c, ul := lc.work.Of(id).comparison, &lc.env.UnknownLogs
-	if c != nil && c.restored || ul.Outdated.Has(p.Slot()) {
+	if c != nil && c.origin == lostStates || ul.Outdated.Has(p.Slot()) {
 		return true
 	}
 	_, inherited := lc.env.Leaderless.offlineAtClaim(id)
@@ -31,10 +33,10 @@ type origin uint8
 
 const (
 	storedStates origin = iota // ZooKeeper knows them
-	lostStates                 // ZooKeeper has lost them in a restore
-	// earlierTopic: without topic ids, a replica outside the ISR may have them from a deleted topic of the same name. So its high watermark
-	// proves nothing, and its log leads only if it continues the in-sync ones.
-	earlierTopic
+	// unknownTopic: without topic ids, a replica outside the ISR may have them from a deleted topic of the same name. So its high watermark
+	// proves nothing, and its log leads only if it has what the other replicas know to be committed.
+	unknownTopic
+	lostStates // ZooKeeper has lost them in a restore
 )
 
 func (lc *LogComparisons) originOf(p *cluster.Partition, got *api.MeasuredLog) origin {
@@ -42,7 +44,7 @@ func (lc *LogComparisons) originOf(p *cluster.Partition, got *api.MeasuredLog) o
 	case !isNewer && !wasSentLostEpoch(p, got):
 		return storedStates
 	case lc.env.Image.Topic(got.ID.Topic).ID.IsZero() && !p.State.WasInSync(got.Broker) && !lc.isrIsOutdated(got.ID, p):
-		return earlierTopic
+		return unknownTopic
 	}
 	return lostStates
 }
@@ -51,10 +53,23 @@ func (lc *LogComparisons) originOf(p *cluster.Partition, got *api.MeasuredLog) o
 // in-sync one: it may acknowledge records at any moment, so no comparison of logs would stay true.
 func (lc *LogComparisons) processOf(id partition.ID, p *cluster.Partition, c *comparison, broker int32) election.Process {
 	switch found := lc.lastAnswer(p, c, broker); {
-	case c.restored && found != nil && found.leadsIn > 0 && found.leadsIn == c.newest:
+	case c.origin == lostStates && found != nil && found.leadsIn > 0 && found.leadsIn == c.newest:
 		return election.Running
-	case c.restored, lc.isrIsOutdated(id, p) && !lc.answersProveRun(id, p, broker):
+	case c.origin == lostStates, lc.isrIsOutdated(id, p) && !lc.answersProveRun(id, p, broker):
 		return election.Restarted
 	}
 	return lc.hasRun(id, p, broker)
 }
+
+// dropGrownLogs has the logs of running brokers measured again, if the replica has failed beside which an election has waited. It reports
+// whether that is so. The brokers get new time to answer, but the wait for offline replicas does not begin again.
+func (lc *LogComparisons) dropGrownLogs(c *comparison, replicas []election.Replica) bool {
+	if c == nil || !c.besideRunning || slices.ContainsFunc(replicas, isRunning) {
+		return false
+	}
+	c.logs = slices.DeleteFunc(c.logs, func(l comparedLog) bool { return l.mayGrow })
+	c.besideRunning, c.since = false, lc.env.Now
+	return true
+}
+
+func isRunning(r election.Replica) bool { return r.Process == election.Running }
