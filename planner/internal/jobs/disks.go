@@ -97,11 +97,11 @@ func (js *Jobs) pollLoad(id int32, every api.Millis) *job.Load {
 	return x.load
 }
 
-// awaitsLoad reports whether steps wait for the answer of a broker. One that the job empties may be unable to give it. It is false until
-// pollLoad has asked. If a broker that is awaited keeps failing, waitsForLoad stops the steps that are no repairs.
+// awaitsLoad reports whether steps wait for the answer of a broker. One that the job does without may be unable to give it. It is false
+// until pollLoad has asked. If an awaited broker keeps failing, waitsForLoad stops the steps that are no repairs.
 func (js *Jobs) awaitsLoad(id int32) bool {
 	x := js.disks[id]
-	return js.env.Image.Broker(id) != nil && x != nil && (x.failure == "" || !slices.Contains(js.job.Leaving, id))
+	return js.env.Image.Broker(id) != nil && x != nil && (x.failure == "" || !js.excused(id))
 }
 
 // isAsked reports whether the answer of a broker can be expected soon. makeLanes and deleteLeftovers wait for no other broker, and a repair
