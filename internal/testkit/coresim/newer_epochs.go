@@ -3,6 +3,7 @@ package coresim
 import (
 	"maps"
 	"math"
+	"slices"
 
 	"baton/internal/base/ordered"
 	"baton/partition"
@@ -170,8 +171,13 @@ func (b *broker) measuredAfterRestore(out planner.MeasuredLog, l planner.AskedLo
 	switch last := recs[len(recs)-1].epoch; {
 	case last > l.Epoch:
 		out.Log, out.Newer, out.Silent = nil, last, "it has records of a newer epoch"
-	case r.writing && (h.leading || h.following && !r.holdsBack(b.id, l.ID)):
+	case r.writing && (h.leading || h.following && !r.holdsBack(b.id, l.ID) && b.s.isLed(l.ID)):
 		out.Log, out.GrownTo, out.Leads, out.Silent = nil, int64(len(recs)), h.leading, "it grows"
 	}
 	return out
+}
+
+// isLed reports whether a running broker takes itself for the leader of a partition.
+func (s *sim) isLed(id partition.ID) bool {
+	return slices.ContainsFunc(s.brokers, func(b *broker) bool { return b.proc != nil && b.proc.parts[id] != nil && b.proc.parts[id].leading })
 }
