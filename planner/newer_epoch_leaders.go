@@ -45,11 +45,13 @@ func (ne *newerEpochs) awaits(id partition.ID, inSync, unanswered isr.Set, earli
 	if ne.firstWait == kernel.Never {
 		ne.firstWait = now
 		ne.ctx.Note(Note{Kind: NoteAlarm, Broker: -1, Text: fmt.Sprintf("brokers know newer leader epochs than ZooKeeper: "+
-			"elections wait at most %d s for replicas that may have led since the backup, first: %v on %s", wait/1000, id,
-			phrase.Brokers(unanswered))})
+			"elections wait for replicas that may have led since the backup, first: %v on %s", id, phrase.Brokers(unanswered))})
 	}
 	if _, begun := ne.waitsSince[id]; !begun {
 		ne.waitsSince[id] = now
+	}
+	if !anyLeads(earlier) && unanswered.Any(ne.m.restore.Awaits) { // like a partition without a leader
+		return true
 	}
 	// Partitions are measured in batches, and an offline broker must not delay each batch anew.
 	return now < ne.waitsSince[id]+wait && unanswered.Any(func(b int32) bool {
@@ -70,8 +72,8 @@ func (ne *newerEpochs) lossOf(c *kernel.Change) *ElectionLoss {
 
 // longestLog returns the replica with the most records. There is none if an in-sync replica was not measured, because it may have more.
 // That does not hold for a log that grows in the outdated epoch of ZooKeeper's state: it would never stand still, and has diverged.
-// earlier is the first measurement. compared: the leader of the state was chosen by its log.
-func longestLog(s partition.State, compared bool, earlier, logs []MeasuredLog) int32 {
+// earlier is the first measurement. trusted: the leader of the state was not elected from an outdated ISR.
+func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) int32 {
 	var newest epoch.Leader // it is below that of ZooKeeper if all replicas have ignored that state for its version
 	for _, l := range earlier {
 		newest = max(newest, l.Sent)
@@ -91,7 +93,7 @@ func longestLog(s partition.State, compared bool, earlier, logs []MeasuredLog) i
 	logs = slices.DeleteFunc(slices.Clone(logs), func(l MeasuredLog) bool { return l.Log == nil && l.GrownTo == 0 })
 	// An idle one can acknowledge a record at any moment, so it stays, too. But it may have been elected from the outdated ISR.
 	stays := func(l MeasuredLog) bool {
-		isTrusted := compared || newest > s.LeaderEpoch || newest == s.LeaderEpoch && l.Broker != s.Leader
+		isTrusted := trusted || newest > s.LeaderEpoch || newest == s.LeaderEpoch && l.Broker != s.Leader
 		hasRival := slices.ContainsFunc(earlier, func(o MeasuredLog) bool { return o.Leads && o.Broker != l.Broker })
 		return l.Leads && l.Sent == newest && (l.GrownTo > 0 || isTrusted && !hasRival)
 	}
