@@ -47,15 +47,17 @@ func (ne *newerEpochs) awaits(id partition.ID, inSync, unanswered isr.Set, earli
 		ne.ctx.Note(Note{Kind: NoteAlarm, Broker: -1, Text: fmt.Sprintf("brokers know newer leader epochs than ZooKeeper: "+
 			"elections wait for replicas that may have led since the backup, first: %v on %s", id, phrase.Brokers(unanswered))})
 	}
-	if _, begun := ne.waitsSince[id]; !begun {
-		ne.waitsSince[id] = now
+	since, begun := ne.waitsSince[id]
+	// While the restore waits for the broker, so does this partition. Its own time begins afterwards.
+	isHeld := !anyLeads(earlier) && unanswered.Any(ne.m.restore.Awaits)
+	if !begun || isHeld {
+		since, ne.waitsSince[id] = now, now
 	}
-	if !anyLeads(earlier) && unanswered.Any(ne.m.restore.Awaits) { // like a partition without a leader
-		return true
-	}
-	// Partitions are measured in batches, and an offline broker must not delay each batch anew.
-	return now < ne.waitsSince[id]+wait && unanswered.Any(func(b int32) bool {
-		return ne.ctx.Image.Broker(b) != nil || now < max(ne.firstWait, ne.ctx.OfflineBrokers[b].At)+wait
+	return isHeld || unanswered.Any(func(b int32) bool {
+		if ne.ctx.Image.Broker(b) == nil { // partitions are measured in batches, and it must not delay each batch anew
+			return now < min(since, max(ne.firstWait, ne.ctx.OfflineBrokers[b].At))+wait
+		}
+		return now < min(max(since, ne.ctx.RegisteredAt[b]), since+wait)+wait // a broker that has just returned needs time to start
 	})
 }
 
