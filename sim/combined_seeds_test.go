@@ -47,6 +47,13 @@ func TestStalledFollowerLeadsIfItsRemovalWasNeverSent(t *testing.T) {
 	}
 }
 
+// In this seed, both replicas of a partition stall, and the follower recovers first.
+func TestRecoveredFollowerReplacesAStalledLeader(t *testing.T) {
+	if r := runSeed(t, Config{Seed: 3476407}, runCombined); len(r.Failures) > 0 {
+		t.Error(r.Failures)
+	}
+}
+
 // combined is a cluster in which all of Baton's mechanisms are at work.
 type combined struct {
 	*world
