@@ -19,3 +19,11 @@ func TestSeedsThatHaveFoundAFault(t *testing.T) {
 		}
 	}
 }
+
+// No log can be measured, and the topic allows unclean elections. So the replica leads that Kafka's controller would elect.
+func TestUnknownLogIsNoBetterThanAnother(t *testing.T) {
+	t.Parallel()
+	if r := newSim(3482876, Bugs{}, false).run(nil); r.Fail != "" {
+		t.Error(r.Fail)
+	}
+}

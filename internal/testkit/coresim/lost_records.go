@@ -80,12 +80,13 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 	usable := prev.ISR.Filter(func(b int32) bool { return b < firstBaton && !s.broker(b).hadFailed(id) })
 	e := judge.Election{At: timeOf(s.decidedAt[id]), Notice: durationOf(outageSlack), ISR: usable, LikeKafka: s.mayBeUnclean(id),
 		AnyMayLead: s.accepted[id] > s.now, PassOver: s.passOver(id)}
-	// An in-sync log that is unknown may have more committed records than any log outside the ISR, and than one that has lost some.
+	// An in-sync log that is unknown may have more committed records than a log that is outside the ISR, has lost some, or is unknown.
 	leadsUnmeasured := prev.ISR.Has(next.Leader) && s.excuses.unmeasured[bounce{id, next.Leader}]
 	for _, record := range missing {
 		copies := s.copiesOf(id, record)
 		for i, c := range copies {
-			copies[i].CannotLead = c.CannotLead || leadsUnmeasured && (!prev.WasInSync(c.Broker) || len(s.lacks(c.Broker, id)) > 0)
+			looksNoBetter := !prev.WasInSync(c.Broker) || len(s.lacks(c.Broker, id)) > 0 || s.excuses.unmeasured[bounce{id, c.Broker}]
+			copies[i].CannotLead = c.CannotLead || leadsUnmeasured && looksNoBetter
 			copies[i].Diverged = !prev.WasInSync(c.Broker) && endsLater(s.recordsOf(next.Leader, id), s.recordsOf(c.Broker, id))
 		}
 		if row := s.conditions.AllowsLoss(e, copies); row != nil && !s.staysInSyncWith(id, record, next.Leader) {
