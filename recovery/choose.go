@@ -26,6 +26,7 @@ type Candidate struct {
 	// Outdated: an unclean election may have given up what this replica takes for committed.
 	Outdated   bool
 	StaleBelow int32 // records of earlier leader epochs that contradict this log were never committed; see WithSample
+	SampledEnd int64 // the leader of its last record had committed the log up to this offset
 }
 
 // WithSample adds what follows from a high watermark that was read from a leader, which may be nil. A log that ends in that leader's epoch
@@ -41,7 +42,8 @@ func (c Candidate) WithSample(s *HighWatermark) Candidate {
 		}
 	}
 	if c.Log.Last == KnownEpoch(s.Epoch) {
-		c.High = max(c.High, min(s.End, c.Log.End))
+		c.SampledEnd = min(s.End, c.Log.End)
+		c.High = max(c.High, c.SampledEnd)
 	}
 	if at, found := c.firstRecordAfter(s.Epoch); found && at < s.End {
 		c.High = max(c.High, at+1)
@@ -65,7 +67,7 @@ func logsOf(live []Candidate) (logs election.Logs) {
 	for _, c := range live {
 		if c.Log != nil {
 			logs.All = append(logs.All, election.ReplicaLog{ID: c.ID, Log: *c.Log, History: c.History, High: c.High, StaleBelow: c.StaleBelow,
-				InSync: c.InSync, Outdated: c.Outdated})
+				SampledEnd: c.SampledEnd, InSync: c.InSync, Outdated: c.Outdated})
 		}
 	}
 	return logs

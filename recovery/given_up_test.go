@@ -11,6 +11,7 @@ func TestSampleFromBeforeAnUncleanElection(t *testing.T) {
 		leader  int32
 	}{
 		"epoch 5 has replaced sampled records":     {9, History{{Epoch: 0}, {Epoch: 5, Offset: 3}}, 2},
+		"epoch 5 has continued an older log":       {9, History{{Epoch: 0}, {Epoch: 5, Offset: 7}}, 2},
 		"its last record shows that":               {5, nil, 2},
 		"epoch 5 has begun at the high watermark":  {7, History{{Epoch: 0}, {Epoch: 1, Offset: 5}, {Epoch: 5, Offset: 6}}, 1},
 		"nothing shows where that epoch has begun": {7, nil, 1},

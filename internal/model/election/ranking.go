@@ -20,6 +20,8 @@ type ReplicaLog struct {
 	High    int64   // the replica's own high watermark
 	// StaleBelow is a leader epoch: records of earlier ones that contradict this log were never committed. It is 0 if none is known.
 	StaleBelow int32
+	// SampledEnd is an offset below which the leader of its last record had committed the log. It is 0 if none is known.
+	SampledEnd int64
 	InSync     bool
 	// Outdated: an unclean election may have given up what this replica takes for committed.
 	Outdated bool
@@ -141,7 +143,7 @@ func (ls Logs) mayLead() []*ReplicaLog {
 		switch candidates = append(candidates, l); {
 		case ls.vouchesAsInSync(l):
 			all, deleted = append(all, vouched{l, l.End, true}), max(deleted, l.Start)
-		case !l.Outdated:
+		case !l.Outdated && !ls.isGivenUp(l):
 			all, deleted = append(all, vouched{l, min(max(l.High, l.Start), l.End), false}), max(deleted, l.Start)
 		}
 	}
@@ -162,6 +164,16 @@ func (ls Logs) mayLead() []*ReplicaLog {
 	}
 	// The epoch of a log says nothing if all its records are among those that another replica has deleted.
 	return narrow(candidates, func(l *ReplicaLog) bool { return l.End > max(deleted, l.Start) })
+}
+
+// isGivenUp reports whether a later leader has lacked committed records of a log. It was elected uncleanly then, and that loss is final.
+func (ls Logs) isGivenUp(l *ReplicaLog) bool {
+	for i := range ls.All {
+		if later := &ls.All[i]; !later.Outdated && later.Last.Min > l.Last.Max && later.divergesBefore(l, l.SampledEnd) {
+			return true
+		}
+	}
+	return false
 }
 
 // prefer is the result of a comparison that puts the first of two values first, or else the second.

@@ -95,7 +95,7 @@ func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 		lc.describeOffline(id, p, c, &r)
 	case found != nil && found.Log != nil && !lc.awaitsHistory(id, p, c, found):
 		r.Status, r.Log, r.History = election.Measured, *found.Log, found.History
-		r.High, r.StaleBelow, r.Outdated = found.High, found.StaleBelow, found.Outdated
+		r.High, r.StaleBelow, r.SampledEnd, r.Outdated = found.High, found.StaleBelow, found.SampledEnd, found.Outdated
 		r.Damaged = p.State.DamagedReplicas().Has(b) || p.State.LostRecords && r.InSync && !lc.env.Image.Restarted(p, b)
 		r.Blank = !lc.env.BrokerHistory.ProgressOf(b).HasRecords
 	default:
