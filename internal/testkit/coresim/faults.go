@@ -103,13 +103,7 @@ var allFaults = []func(*sim){
 		}
 	},
 	func(s *sim) { pick(&s.r, s.brokers).die(s.r.between(200, 5000)) },
-	func(s *sim) { // a quick bounce, within any other step
-		b := pick(&s.r, s.brokers)
-		if b.proc != nil {
-			b.stop(true)
-			b.boot()
-		}
-	},
+	(*sim).bounceBroker,
 	func(s *sim) { pick(&s.r, s.brokers).sessionEnds() },
 	func(s *sim) { pick(&s.r, s.brokers).shutdown(3) },
 	func(s *sim) { // connections break
@@ -160,6 +154,14 @@ func (s *sim) chaosLoop() {
 		}
 		s.chaosLoop()
 	})
+}
+
+// bounceBroker restarts a broker within any other step.
+func (s *sim) bounceBroker() {
+	if b := pick(&s.r, s.brokers); b.proc != nil {
+		b.stop(true)
+		b.boot()
+	}
 }
 
 // die is kill -9 and a return.

@@ -72,7 +72,7 @@ func (f family) search(t *testing.T) *seeds.Summary {
 // TestSeeds has the ordinary faults. Every third seed runs again with slow brokers, which makes a quarter of the runs. That is a run of its
 // own, because other times lead to other faults.
 func TestSeeds(t *testing.T) {
-	family{usual: sized(2000), percent: 36, run: func(seed uint64, trace bool) Result {
+	family{usual: sized(2000), percent: 30, run: func(seed uint64, trace bool) Result {
 		r := runSeed(seed, false, trace)
 		if r.Fail == "" && seed%3 == 0 {
 			if r = runSeed(seed, true, trace); r.Fail != "" {

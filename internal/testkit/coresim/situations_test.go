@@ -63,3 +63,13 @@ func TestUsers(t *testing.T) {
 	t.Parallel()
 	runSituation(t, 8, 1, func(s *sim) *sim { return s.with((*sim).withUsers) }, "credential-written", "credential-missing")
 }
+
+func TestUnreadableStates(t *testing.T) {
+	t.Parallel()
+	runSituation(t, 10, 3, func(s *sim) *sim { return s.with((*sim).withUnreadableStates) })
+}
+
+func TestUncleanRecoveries(t *testing.T) {
+	t.Parallel()
+	runSituation(t, 10, 3, func(s *sim) *sim { return s.with((*sim).withUncleanRecoveries) }, "unclean")
+}
