@@ -61,6 +61,14 @@ func (ne *newerEpochs) awaits(id partition.ID, inSync, unanswered isr.Set, earli
 	})
 }
 
+// isInUse reports whether the first measurement has shown that one of these replicas still receives records in the newest epoch. It is not
+// silent then, and has more than the others, so it is measured again even after the wait.
+func isInUse(unanswered isr.Set, newest epoch.Leader, earlier []MeasuredLog) bool {
+	return slices.ContainsFunc(earlier, func(l MeasuredLog) bool {
+		return unanswered.Has(l.Broker) && l.Sent == newest && (l.GrownTo > 0 || l.Leads && l.Log != nil)
+	})
+}
+
 // lossOf returns what the first state above the brokers' epochs risks, nil if all replicas were compared or this is another state.
 func (ne *newerEpochs) lossOf(c *kernel.Change) *ElectionLoss {
 	uncompared := ne.passedOver[c.ID]

@@ -130,9 +130,10 @@ var All = []Group{
 	}, {
 		For: "A replica answers that may have led since the backup, if the stored leader has kept its session. " +
 			"While any replica leads, only in-sync ones are awaited.",
-		Limit: duration(UnmeasuredLogMS) + ", or `log.comparison.wait.ms` if that is shorter, or if the broker has yet to list its logs",
-		From:  "the first measurement without it, or the registration of a broker that returns meanwhile",
-		Then:  "The best log leads, and Baton reports a possible loss.",
+		Limit: duration(UnmeasuredLogMS) + ", or `log.comparison.wait.ms` if that is shorter; none while the replica receives records",
+		From: "the first measurement without it, the end of the wait for its list, or its registration meanwhile; " +
+			"for an offline broker, the first such wait of any partition, or its failure",
+		Then: "The best log leads, and Baton reports a possible loss.",
 	}, {
 		For:   "The registered brokers list their logs for `adopt-logs` or `discard-logs`.",
 		Limit: duration(ListLogsMS),

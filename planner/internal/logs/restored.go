@@ -62,13 +62,13 @@ func (lc *LogComparisons) processOf(id partition.ID, p *cluster.Partition, c *co
 }
 
 // dropGrownLogs has the logs of running brokers measured again, if the replica has failed beside which an election has waited. It reports
-// whether that is so. The brokers get new time to answer, but the wait for offline replicas does not begin again.
+// whether that is so. The brokers get new time to answer until the long wait is over. Offline replicas get none.
 func (lc *LogComparisons) dropGrownLogs(c *comparison, replicas []election.Replica) bool {
 	if c == nil || !c.besideRunning || slices.ContainsFunc(replicas, isRunning) {
 		return false
 	}
 	c.logs = slices.DeleteFunc(c.logs, func(l comparedLog) bool { return l.mayGrow })
-	c.besideRunning, c.since = false, lc.env.Now
+	c.besideRunning, c.since = false, max(c.since, min(lc.env.Now, lc.longWaitEnd(c)))
 	return true
 }
 
