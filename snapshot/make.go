@@ -87,7 +87,11 @@ func Make(mem planner.Memory, f Facts) *Document {
 	for i := range mem.Topics {
 		d.Topics = append(d.Topics, makeTopic(d, &mem, &mem.Topics[i], f, at))
 		for _, p := range mem.Topics[i].Partitions {
-			for _, id := range p.VisibleAssignment().Replicas {
+			a := p.VisibleAssignment()
+			if mem.Topics[i].Deleting { // a deletion also waits for the replicas that a reassignment was removing
+				a = p.Assignment
+			}
+			for _, id := range a.Replicas {
 				withReplicas[id] = true
 			}
 		}
