@@ -182,7 +182,9 @@ func (d *disks) check(r replicaOn) (full bool) {
 		reported = space.Used - space.Deleted
 	}
 	limit := space.Total / 100 * limitPercent
-	if excess := space.Used - limit - growth; excess > 0 && !d.isUnplanned(m, dir, excess, space.Deleted) {
+	why, _ := d.unplanned.Load(r)
+	isClients := why == exemption.OtherReplicas && d.history.ChangedByOtherTool(r.id) // the limit is only for the copies of jobs
+	if excess := space.Used - limit - growth; excess > 0 && !isClients && !d.isUnplanned(m, dir, excess, space.Deleted) {
 		d.violate("the copy of %v has taken directory %d of %s to %d bytes, and its limit is %d", r.id, dir, m.host, space.Used, limit)
 	}
 	return reported > space.Total/100*fullPercent+growth
