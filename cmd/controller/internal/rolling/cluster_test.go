@@ -126,6 +126,7 @@ func (c *fakeCluster) execute(line string) error {
 	if verb == "blocks" {
 		time.Sleep(startTime)
 	} else if strings.HasPrefix(verb, "fails") {
+		time.Sleep(lookEvery / 2) // otherwise the scheduler decides which look sees the failure
 		return errors.New("exit status 255")
 	}
 	return nil
