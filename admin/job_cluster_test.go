@@ -8,9 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-zookeeper/zk"
+
 	"baton/admin"
+	"baton/internal/base/sleep"
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
+	"baton/zkserver"
 )
 
 // shrink is the plan that takes the replica of orders-0 away from broker 3.
@@ -74,6 +78,39 @@ func TestJobFromAStandby(t *testing.T) {
 		c.wantError(err, admin.KindRefused, "orders-0 has the replicas 1, 2, and not 1, 2, 3 any more")
 		if done := active.commands("shrink"); len(done) != 2 || done[0].Why != ann.Why {
 			c.Errorf("the journal of the active Baton has %d commands", len(done))
+		}
+	})
+}
+
+// keepChanging triggers the watch on the children of a znode until ctx ends, and leaves them as they are.
+func (c *cluster) keepChanging(ctx context.Context, path string) {
+	for sleep.For(ctx, time.Millisecond) {
+		_, _ = c.zk.Multi(&zk.CreateRequest{Path: path + "/9", Acl: zk.WorldACL(zk.PermAll)}, &zk.DeleteRequest{Path: path + "/9"})
+	}
+}
+
+// The active Baton reads its own write of a job back from ZooKeeper. A script must not see the end of the previous job meanwhile.
+func TestJobIsShownAsSoonAsItsCommandHasReturned(t *testing.T) {
+	inCluster(t, false, func(c *cluster, active, standby, _ *baton) {
+		c.putPausedJob()
+		active.awaitJob(job.Paused)
+		c.server.Inject(zkserver.Fault{Do: zkserver.DelayReply, Delay: 10 * time.Millisecond})
+		ctx, stop := context.WithCancel(c.Context())
+		defer stop()
+		for _, path := range []string{"/brokers/ids", "/config/changes", "/admin/delete_topics", "/baton/ids", "/isr_change_notification"} {
+			go c.keepChanging(ctx, path) // Baton reads these before the job
+		}
+		active.changeJob(admin.CancelJob)
+		if p := active.status().Job; p != nil && p.State == job.Paused {
+			c.Errorf("after the cancellation: %+v", p)
+		}
+		active.awaitJob(job.Ended)
+		started, err := active.client.StartJob(c.Context(), shrink(), ann, nil)
+		c.must(err)
+		for _, b := range []*baton{active, standby} {
+			if p, err := b.client.Job(c.Context()); err != nil || p.ID != started.ID {
+				c.Errorf("after the start of %s: %+v, %v", started.ID, p, err)
+			}
 		}
 	})
 }

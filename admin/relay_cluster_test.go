@@ -25,6 +25,7 @@ import (
 	"baton/metrics"
 	"baton/node"
 	"baton/simbroker"
+	"baton/zkserver"
 )
 
 // These tests run real Batons in fake time, on hosts that cannot reach each other's admin.listener.
@@ -36,6 +37,7 @@ var ann = admin.Request{Who: "ann@desk", Why: "new disk"}
 type cluster struct {
 	*testing.T
 	net    *simbroker.Memory
+	server *zkserver.Server
 	zk     *zk.Conn
 	batons []*baton
 	drains atomic.Int32 // that a Baton has begun
@@ -69,7 +71,8 @@ func inCluster(t *testing.T, brokersElect bool, f func(c *cluster, first, second
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		c := &cluster{T: t, net: simbroker.NewMemory()}
-		c.zk = testcluster.ZooKeeperInFakeTime(t, c.net, zooKeeperHost, "10.0.0.2")
+		c.server = testcluster.ServeInFakeTime(t, c.net, zooKeeperHost)
+		c.zk = testcluster.ConnectInFakeTime(t, c.net, zooKeeperHost, "10.0.0.2")
 		c.put("/brokers/topics/orders", `{"version":2,"partitions":{"0":[1,2,3]}}`)
 		c.put("/brokers/topics/orders/partitions/0/state", `{"controller_epoch":0,"leader":1,"version":1,"leader_epoch":1,"isr":[1,2,3]}`)
 		for id := int32(1); id <= 3; id++ {

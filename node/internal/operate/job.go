@@ -9,12 +9,14 @@ import (
 
 	"baton/admin"
 	"baton/internal/base/phrase"
+	"baton/internal/base/sleep"
 	"baton/internal/base/units"
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
 	"baton/internal/model/news"
 	"baton/node/internal/repair"
 	"baton/node/internal/session"
+	"baton/node/internal/term"
 	"baton/snapshot"
 	"baton/zkstore"
 )
@@ -23,6 +25,10 @@ const (
 	// storeJobWait is how long ZooKeeper may take to store the steps of a job, and changeJobWait to change it.
 	storeJobWait  = time.Minute
 	changeJobWait = 30 * time.Second
+	// showJobWait is how long a command waits after that until the planner has read the job.
+	showJobWait = 5 * time.Second
+	// jobPoll is how often a command that waits for the job looks at it.
+	jobPoll = 100 * time.Millisecond
 	// maxJobText limits the command and the reason of a job, in characters, because each report repeats them.
 	maxJobText = 1000
 )
@@ -66,11 +72,38 @@ func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Re
 	}
 	if d.OpenJob() != nil { // the plan may replace it, so it is worth holding that job
 		h, err := repair.Replace(ctx, t, store, c.View, check)
-		return h, jobError(err)
+		return h, c.awaitShown(ctx, h, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeJobWait)
 	defer cancel()
-	return j.Head, jobError(store.StartJob(ctx, j))
+	return j.Head, c.awaitShown(ctx, j.Head, store.StartJob(ctx, j))
+}
+
+// awaitShown returns the result of a write of the job. The planner reads that write back from ZooKeeper, and shows the previous job until
+// then, whose end a script would take for that of its own. So the active Baton waits for it. The job is stored however the wait ends.
+func (c *Commands) awaitShown(ctx context.Context, h job.Head, written error) error {
+	if t := c.Role.State().Current(); written == nil && t != nil && t.Loaded() {
+		ctx, cancel := context.WithTimeout(ctx, showJobWait)
+		defer cancel()
+		awaitJob(ctx, t, h.ID, func(p *job.Progress) bool { return h.Changed == nil || p.Changed != nil && *p.Changed == *h.Changed })
+	}
+	return jobError(written)
+}
+
+// awaitJob waits until the progress of a job is as wanted, or until ctx or the term ends. It returns the last progress of that job, or nil.
+func awaitJob(ctx context.Context, t *term.Term, id string, isWanted func(*job.Progress) bool) (last *job.Progress) {
+	for {
+		p, err := t.Job(ctx)
+		if err != nil {
+			return last
+		}
+		if p != nil && p.ID == id {
+			last = p
+		}
+		if last != nil && isWanted(last) || !sleep.For(ctx, jobPoll) {
+			return last
+		}
+	}
 }
 
 // approvedJob makes a job of an operator's plan, if the cluster still allows it.
@@ -144,8 +177,8 @@ func (c *Commands) ChangeJob(ctx context.Context, action admin.JobAction, change
 	ctx, cancel := context.WithTimeout(ctx, changeJobWait)
 	defer cancel()
 	h, err := store.ChangeJob(ctx, func(h *job.Head) error { return action.Apply(h, change, changeBy(req, begun)) })
-	if err != nil {
-		return admin.JobChanged{}, jobError(err)
+	if err := c.awaitShown(ctx, h, err); err != nil {
+		return admin.JobChanged{}, err
 	}
 	// Without any controller, a Baton is about to claim the role, and ends the running steps.
 	if action == admin.CancelJob && h.NeedsController() && brokerIsActive(v) {

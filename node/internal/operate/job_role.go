@@ -16,12 +16,8 @@ import (
 
 // This file has what becomes of the job when the role moves between Baton and the brokers.
 
-const (
-	// takeBackWait is how long a hand-back waits for the job. It is the emergency exit, so it never waits for a copy.
-	takeBackWait = 10 * time.Second
-	// takeBackPoll is how often it looks whether the job is idle.
-	takeBackPoll = 100 * time.Millisecond
-)
+// takeBackWait is how long a hand-back waits for the job. It is the emergency exit, so it never waits for a copy.
+const takeBackWait = 10 * time.Second
 
 // handBackJob pauses the job, and waits until its running steps have ended and its throttles are removed. It returns what remains of
 // the job. No failure prevents the hand-back.
@@ -49,20 +45,10 @@ func (c *Commands) handBackJob(ctx context.Context, s session.Session, req admin
 		return describeRest(p)
 	}
 	progress(h.Name() + " starts no more steps; its running steps end with what they have, and its throttles are removed")
-	var last *job.Progress
-	for {
-		p, err := t.Job(ctx)
-		if err == nil && p != nil && p.ID == h.ID {
-			last = p
-			if hasSeenChange := p.TakeBack || !p.NeedsController(); hasSeenChange && p.Idle() {
-				break
-			}
-		}
-		if err != nil || !sleep.For(ctx, takeBackPoll) {
-			break
-		}
-	}
-	return describeRest(last)
+	return describeRest(awaitJob(ctx, t, h.ID, func(p *job.Progress) bool {
+		hasSeenChange := p.TakeBack || !p.NeedsController()
+		return hasSeenChange && p.Idle()
+	}))
 }
 
 // describeRest says what remains of a job after a hand-back. p is nil if that is unknown.
@@ -110,7 +96,7 @@ func (c *Commands) fateOfPaused(ctx context.Context, h *job.Head) string {
 		if err == nil && p != nil && (len(p.Waits) == 0 || p.Waits[0].Kind != job.WaitLoading) {
 			return describePaused(p, h, c.Env.Config().AutoRepair)
 		}
-		if !sleep.For(ctx, takeBackPoll) {
+		if !sleep.For(ctx, jobPoll) {
 			return " was paused: see `controller job`"
 		}
 	}
