@@ -67,6 +67,11 @@ type damage struct {
 	lastCopies     lastCopies
 }
 
+func (dm *damage) setUnconfirmed(ids []partition.ID) {
+	ids = slices.SortedStableFunc(slices.Values(ids), func(a, b partition.ID) int { return phrase.UsersFirst(a.Topic, b.Topic) })
+	dm.Unconfirmed, dm.examples[1] = len(ids), ids[:min(len(ids), maxExamples)]
+}
+
 func (s *scan) damageOf(o origin) *damage {
 	if s.damage[o] == nil {
 		s.damage[o] = &damage{awaited: map[int32]int{}}
@@ -212,9 +217,7 @@ func (s *scan) causes() (out []Cause) {
 	for _, b := range s.d.Brokers {
 		ids := s.f.Brokers[b.ID].Unconfirmed
 		if waited := s.silentFor(b.ID); s.isSilent(b.ID) || waited >= leaderPatience && len(ids) > 0 || s.isStalled(b.ID) {
-			dm := s.damageOf(s.silence(b.ID))
-			ids = slices.SortedStableFunc(slices.Values(ids), func(a, b partition.ID) int { return phrase.UsersFirst(a.Topic, b.Topic) })
-			dm.Unconfirmed, dm.examples[1] = len(ids), ids[:min(len(ids), maxExamples)]
+			s.damageOf(s.silence(b.ID)).setUnconfirmed(ids)
 		}
 		if facts := s.f.Brokers[b.ID]; facts.New.Refused && s.f.Now.Sub(facts.New.Since) >= leaderPatience && !s.isDown(b.ID) {
 			s.damageOf(s.silence(b.ID))
@@ -263,7 +266,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 	worst := c.worst()
 	switch c.Title = worst; o.kind {
 	case restoreWaits:
-		s.restoreWaits(&c)
+		s.restoreWaits(&c, o)
 	case unknownLogs:
 		s.unknownLogs(&c, ids)
 	case brokersOffline:
