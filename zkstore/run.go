@@ -173,7 +173,8 @@ func (r *runner) work(ctx context.Context) (changed bool, err error) {
 	last := r.st.delivered.work
 	changed = !slices.Equal(w.Deleting, last.Deleting) ||
 		w.Reassigning.Exists != last.Reassigning.Exists || w.Reassigning.Zxid != last.Reassigning.Zxid || !slices.Equal(w.Bad, last.Bad)
-	if changed {
+	// A write may have shown the planner that a marker is gone. If it has been created again, the list looks unchanged.
+	if changed || len(w.Deleting) > 0 && (r.reading.markers || r.reading.resync) {
 		r.st.delivered.work = w
 		r.sink(w)
 	}

@@ -85,6 +85,21 @@ func TestChangesWithoutAnEvent(t *testing.T) {
 	}
 }
 
+// A marker that is deleted and created again between two reads is a new order.
+func TestRecreatedMarkerIsDelivered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, st := smallCluster(t)
+		f := follow(t, st.s, st.fence)
+		time.Sleep(5 * time.Second)
+		f.drainEvents()
+		f.event(client.Event{Type: jute.EventChildrenChanged, Path: pathDeleteTopics})
+		synctest.Wait()
+		if got := kindsOf(f.drainEvents()); got != "WorkChanged" {
+			t.Errorf("delivered %q, want the markers", got)
+		}
+	})
+}
+
 // An event is followed by a read of what it names, and of nothing else. After a reconnect, everything is read.
 func TestEventsCauseTheirReads(t *testing.T) {
 	changed := func(path string) client.Event { return client.Event{Type: jute.EventDataChanged, Path: path} }

@@ -45,6 +45,7 @@ type pendingReads struct {
 	// polled: these reads have no event as their cause. If they find a change, a watch did not report it.
 	polled        bool
 	rereadBrokers bool // deliver the brokers even without a change
+	markers       bool // a topic's marker for deletion was created or deleted
 	topics        map[string]bool
 	created       map[string]bool // topics that Commit has created
 	configs       map[string]need // by topic
@@ -143,6 +144,8 @@ func (st *Store) event(ev client.Event) {
 	switch dir, name := parentOf(ev.Path), lastElement(ev.Path); {
 	case ev.Path == pathController, ev.Path == pathControllerEpoch:
 		d.role = true
+	case ev.Path == pathDeleteTopics && ev.Type == jute.EventChildrenChanged:
+		d.markers = true
 	case dir == pathTopics:
 		if ev.Type == jute.EventDeleted {
 			st.markLists(pathTopics)

@@ -12,6 +12,7 @@ func TestSeedsThatHaveFoundAFault(t *testing.T) {
 		"a suspect that shuts down leads without a comparison":          seed(15237905).with((*sim).withSuspicions).run(nil),
 		"a restarted leader counts as running, because it has followed": runDraining(15235468, false),
 		"the deletion of a recreated topic is forgotten":                runForgetting(15238775, false),
+		"a marker that returns during its confirmation is forgotten":    seed(276712295).with((*sim).withRestore).run(nil),
 		"a broker that is offline is asked about its process for ever":  seed(15235303).withJobs().with((*sim).withMoves).run(nil),
 	} {
 		if r.Fail != "" {
