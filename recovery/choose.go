@@ -26,7 +26,7 @@ type Candidate struct {
 	// Outdated: an unclean election may have given up what this replica takes for committed.
 	Outdated   bool
 	StaleBelow int32 // records of earlier leader epochs that contradict this log were never committed; see WithSample
-	SampledEnd int64 // the leader of its last record had committed the log up to this offset
+	SampledEnd int64 // a sample vouches for the log up to this offset
 }
 
 // WithSample adds what follows from a high watermark that was read from a leader, which may be nil. A log that ends in that leader's epoch
@@ -43,11 +43,11 @@ func (c Candidate) WithSample(s *HighWatermark) Candidate {
 	}
 	if c.Log.Last == KnownEpoch(s.Epoch) {
 		c.SampledEnd = min(s.End, c.Log.End)
-		c.High = max(c.High, c.SampledEnd)
 	}
 	if at, found := c.firstRecordAfter(s.Epoch); found && at < s.End {
-		c.High = max(c.High, at+1)
+		c.SampledEnd = at + 1
 	}
+	c.High = max(c.High, c.SampledEnd)
 	return c
 }
 

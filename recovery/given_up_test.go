@@ -28,3 +28,15 @@ func TestSampleFromBeforeAnUncleanElection(t *testing.T) {
 		}
 	}
 }
+
+// An unclean election gave up the sampled log for the empty one of broker 3. The next one went back to the sampled log.
+func TestSampleFromBeforeTwoUncleanElections(t *testing.T) {
+	sample := &HighWatermark{End: 9, Epoch: 8}
+	live := []Candidate{
+		Candidate{ID: 3, Log: log(10, 1), History: History{{Epoch: 10}}}.WithSample(sample),
+		Candidate{ID: 1, Log: log(12, 10), History: History{{Epoch: 7}, {Epoch: 12, Offset: 9}}}.WithSample(sample),
+	}
+	if got := Choose(live, Selection{By: Longest}); got.Leader != 1 {
+		t.Errorf("%+v, expected leader 1", got)
+	}
+}

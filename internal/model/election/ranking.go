@@ -20,7 +20,7 @@ type ReplicaLog struct {
 	High    int64   // the replica's own high watermark
 	// StaleBelow is a leader epoch: records of earlier ones that contradict this log were never committed. It is 0 if none is known.
 	StaleBelow int32
-	// SampledEnd is an offset below which the leader of its last record had committed the log. It is 0 if none is known.
+	// SampledEnd is an offset below which a sample of a leader's high watermark vouches for the log. It is 0 if none is known.
 	SampledEnd int64
 	InSync     bool
 	// Outdated: an unclean election may have given up what this replica takes for committed.
