@@ -149,6 +149,23 @@ func TestJobIsShownAndResumedDuringAFailover(t *testing.T) {
 	})
 }
 
+// A new controller reads the job only after the cluster. It must not say meanwhile that there is none.
+func TestJobIsShownJustAfterAClaim(t *testing.T) {
+	inCluster(t, true, func(c *cluster, first, _, _ *baton) {
+		c.putPausedJob()
+		c.server.Inject(zkserver.Fault{Do: zkserver.DelayReply, Delay: 10 * time.Millisecond})
+		taken := make(chan error, 1)
+		go func() { taken <- first.client.Takeover(c.Context(), ann, nil) }()
+		for len(taken) == 0 {
+			if p, err := first.client.Job(c.Context()); p == nil && err == nil {
+				c.Error("there is no job")
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+		c.must(<-taken)
+	})
+}
+
 func TestJobWhileABrokerIsTheController(t *testing.T) {
 	inCluster(t, true, func(c *cluster, first, second, _ *baton) {
 		_, err := second.client.StartJob(c.Context(), shrink(), ann, nil)

@@ -12,6 +12,9 @@ func (m *Machine) StoredJob() *job.Job { return m.jobs.Stored() }
 // Job returns the progress of the job, also of one that has ended, or nil. Its cost does not grow with the number of steps.
 func (m *Machine) Job() *job.Progress { return m.jobs.Progress() }
 
+// HasReadJob is false for a moment after the claim. Then a nil from Job does not mean that there is no job.
+func (m *Machine) HasReadJob() bool { return m.jobs.IsRead() }
+
 // JobSteps returns the steps of the job with their states, and nil while they are being read.
 func (m *Machine) JobSteps() []job.StepStatus { return m.jobs.Steps() }
 

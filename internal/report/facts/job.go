@@ -47,12 +47,17 @@ func (s *Source) JobSteps(ctx context.Context) ([]job.StepStatus, error) {
 
 // Job returns how far the job is, or nil if there is none. The active controller knows most. Others read ZooKeeper.
 func (s *Source) Job(ctx context.Context) (p *job.Progress, err error) {
-	if s.Term == nil || !s.Term.Loaded() {
-		_, p, err = s.storedJob(ctx)
-		return p, err
+	if s.Term != nil && s.Term.Loaded() {
+		var isRead bool
+		if err = s.Term.ViewMachine(ctx, func(m *planner.Machine) { p, isRead = m.Job(), m.HasReadJob() }); err != nil {
+			return nil, s.termError(err)
+		}
+		if isRead {
+			return p, nil
+		}
 	}
-	err = s.Term.ViewMachine(ctx, func(m *planner.Machine) { p = m.Job() })
-	return p, s.termError(err)
+	_, p, err = s.storedJob(ctx)
+	return p, err
 }
 
 func (s *Source) addStoredJob(ctx context.Context, c *Cluster) (err error) {

@@ -48,6 +48,9 @@ func (js *Jobs) Steps() []job.StepStatus {
 	return out
 }
 
+// IsRead reports whether /baton/job has been read under this claim, even if it is absent or unreadable.
+func (js *Jobs) IsRead() bool { return js.watched || js.unreadable.Reason != "" }
+
 // Progress returns a copy for other goroutines, or nil without a job. It changes nothing, and reports the waits of the last round. Once the
 // steps are read, setPace reports an unreadable znode as one of these. A hand-back waits for job.Progress.Idle.
 // Automatic repair and the verdict decide by the waits.
