@@ -85,7 +85,9 @@ func (c *Commands) awaitShown(ctx context.Context, h job.Head, written error) er
 	if t := c.Role.State().Current(); written == nil && t != nil && t.Loaded() {
 		ctx, cancel := context.WithTimeout(ctx, showJobWait)
 		defer cancel()
-		awaitJob(ctx, t, h.ID, func(p *job.Progress) bool { return h.Changed == nil || p.Changed != nil && *p.Changed == *h.Changed })
+		awaitJob(ctx, t, h.ID, func(p *job.Progress) bool {
+			return (h.Changed == nil || p.Changed != nil && *p.Changed == *h.Changed) && len(p.Leaving) <= len(h.Leaving)
+		})
 	}
 	return jobError(written)
 }
