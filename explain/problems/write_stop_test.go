@@ -27,5 +27,8 @@ func TestVerdictWhileTheLastLeaderIsAwaited(t *testing.T) {
 			!strings.HasPrefix(r.Advice, want) {
 			t.Errorf("%s: %s %s", r.Impact, r.Summary, r.Advice)
 		}
+		if Annotate(f); len(f.Cluster.Obstacles) != 1 {
+			t.Errorf("can-stop gets the obstacles %q, want one", f.Cluster.Obstacles)
+		}
 	}
 }
