@@ -32,12 +32,23 @@ func anyLeads(logs []MeasuredLog) bool {
 	return slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Leads })
 }
 
-// awaits reports whether an election still waits for such replicas, because one of them may be the last leader. Beside a leader, only
-// in-sync ones are awaited: if that leader is the wrong one, the records that it accepts meanwhile are lost.
-func (ne *newerEpochs) awaits(id partition.ID, inSync, unanswered isr.Set, earlier []MeasuredLog) bool {
-	if anyLeads(earlier) {
-		unanswered = unanswered.Filter(inSync.Has)
+// toAwait returns those of them that an election waits for. inUse: one of them still leads or receives records in the newest epoch, so it
+// has more than the others. Beside a leader, a silent replica is only awaited if it is in sync: if that leader is the wrong one, the
+// records that it accepts meanwhile are lost.
+func toAwait(unanswered, inSync isr.Set, newest epoch.Leader, earlier, logs []MeasuredLog) (awaited isr.Set, inUse bool) {
+	leader := leaderIn(newest, logs)
+	isLeaderKnown := leader != isr.NoLeader && !unanswered.Has(leader)
+	var active isr.Set
+	for _, l := range slices.Concat(earlier, logs) {
+		if unanswered.Has(l.Broker) && l.Sent == newest && (l.Leads || l.GrownTo > 0 && !isLeaderKnown) {
+			active, inUse = append(active, l.Broker), inUse || l.GrownTo > 0 || l.Log != nil
+		}
 	}
+	return unanswered.Filter(func(b int32) bool { return !anyLeads(earlier) || inSync.Has(b) || active.Has(b) }), inUse
+}
+
+// awaits reports whether the election still waits for these replicas.
+func (ne *newerEpochs) awaits(id partition.ID, unanswered isr.Set, inUse bool, earlier []MeasuredLog) bool {
 	if len(unanswered) == 0 {
 		return false
 	}
@@ -48,8 +59,8 @@ func (ne *newerEpochs) awaits(id partition.ID, inSync, unanswered isr.Set, earli
 			"elections wait for replicas that may have led since the backup, first: %v on %s", id, phrase.Brokers(unanswered))})
 	}
 	since, begun := ne.waitsSince[id]
-	// While the restore waits for the broker, so does this partition. Its own time begins afterwards.
-	isHeld := !anyLeads(earlier) && unanswered.Any(ne.m.restore.Awaits)
+	// The partition's own time begins when the replica is no longer in use, and the restore no longer waits for its broker.
+	isHeld := inUse || !anyLeads(earlier) && unanswered.Any(ne.m.restore.Awaits)
 	if !begun || isHeld {
 		since, ne.waitsSince[id] = now, now
 	}
@@ -58,14 +69,6 @@ func (ne *newerEpochs) awaits(id partition.ID, inSync, unanswered isr.Set, earli
 			return now < min(since, max(ne.firstWait, ne.ctx.OfflineBrokers[b].At))+wait
 		}
 		return now < min(max(since, ne.ctx.RegisteredAt[b]), since+wait)+wait // a broker that has just returned needs time to start
-	})
-}
-
-// isInUse reports whether the first measurement has shown that one of these replicas still receives records in the newest epoch. It is not
-// silent then, and has more than the others, so it is measured again even after the wait.
-func isInUse(unanswered isr.Set, newest epoch.Leader, earlier []MeasuredLog) bool {
-	return slices.ContainsFunc(earlier, func(l MeasuredLog) bool {
-		return unanswered.Has(l.Broker) && l.Sent == newest && (l.GrownTo > 0 || l.Leads && l.Log != nil)
 	})
 }
 

@@ -129,7 +129,7 @@ var All = []Group{
 		Then:  "The logs of the online replicas are compared.",
 	}, {
 		For: "A replica answers that may have led since the backup, if the stored leader has kept its session. " +
-			"While any replica leads, only in-sync ones are awaited.",
+			"While any replica leads, only that one and in-sync ones are awaited.",
 		Limit: duration(UnmeasuredLogMS) + ", or `log.comparison.wait.ms` if that is shorter",
 		From: "the first measurement without it, the end of the wait for its list, or its registration meanwhile; " +
 			"for an offline broker, the first such wait of any partition, or its failure",
@@ -139,7 +139,7 @@ var All = []Group{
 			"state, all its in-sync replicas are measured again.",
 		Limit: "none: Kafka's controller leaves the partition as it is, too",
 		From:  "the first measurement without it",
-		Then:  "If its broker goes offline, the other waits apply.",
+		Then:  "If it falls silent or goes offline, the other waits apply.",
 	}, {
 		For:   "The registered brokers list their logs for `adopt-logs` or `discard-logs`.",
 		Limit: duration(ListLogsMS),
