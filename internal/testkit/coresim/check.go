@@ -36,7 +36,8 @@ func (s *sim) checkWrite(f epoch.Fence, id partition.ID, prev, next partition.St
 	case next.Leader != prev.Leader && next.LeaderEpoch == prev.LeaderEpoch:
 		s.failf("%v: two leaders in one epoch: %v over %v", id, next, prev)
 	case next.Leader != isr.NoLeader && !prev.ISR.Has(next.Leader) && prev.Leader == isr.NoLeader && !s.mayBeUnclean(id) &&
-		(!announced || next.Recovery != isr.Recovering && s.p.settings.LeaderRecovery) && s.hasAllNeeded(next.Leader, id):
+		(!announced || next.Recovery != isr.Recovering && s.p.settings.LeaderRecovery) &&
+		(s.choseComplete[bounce{id, next.Leader}] || s.hasAllNeeded(next.Leader, id)):
 		s.mark("elected-by-its-log") // by a comparison, or by chance
 	case next.Leader != isr.NoLeader && !prev.ISR.Has(next.Leader):
 		s.mark("unclean")

@@ -6,6 +6,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/testkit/judge"
+	"baton/isr"
 	"baton/partition"
 	"baton/planner"
 )
@@ -27,6 +28,9 @@ func (b *baton) write(w planner.Write) {
 		if st, ok := w.Body.(planner.SetState); ok {
 			b.checkBounced(st)
 			s.checkRescue(b, st)
+			if leader := st.State.Leader; leader != isr.NoLeader {
+				s.choseComplete[bounce{id, leader}] = s.hasAllNeeded(leader, id)
+			}
 			if c, ok := b.committed[id]; ok && b.sampledIn[id] == s.zk.topics[id.Topic] {
 				st.State = st.State.WithCommitted(&c)
 				w.Body = st

@@ -5,15 +5,14 @@ import "testing"
 // Each of these seeds has once found a fault that no usual seed meets.
 func TestSeedsThatHaveFoundAFault(t *testing.T) {
 	t.Parallel()
-	seed := func(n uint64) *sim { return newSim(n, Bugs{}, false) }
 	for fault, r := range map[string]Result{
-		"an order in doubt is never carried out":                        seed(15248900).run(nil),
-		"a leader that writes is not found below the raised epoch":      seed(15235312).with((*sim).withRestore).run(nil),
-		"a suspect that shuts down leads without a comparison":          seed(15237905).with((*sim).withSuspicions).run(nil),
+		"an order in doubt is never carried out":                        seeded(15248900).run(nil),
+		"a leader that writes is not found below the raised epoch":      seeded(15235312).with((*sim).withRestore).run(nil),
+		"a suspect that shuts down leads without a comparison":          seeded(15237905).with((*sim).withSuspicions).run(nil),
 		"a restarted leader counts as running, because it has followed": runDraining(15235468, false),
 		"the deletion of a recreated topic is forgotten":                runForgetting(15238775, false),
-		"a marker that returns during its confirmation is forgotten":    seed(276712295).with((*sim).withRestore).run(nil),
-		"a broker that is offline is asked about its process for ever":  seed(15235303).withJobs().with((*sim).withMoves).run(nil),
+		"a marker that returns during its confirmation is forgotten":    seeded(276712295).with((*sim).withRestore).run(nil),
+		"a broker that is offline is asked about its process for ever":  seeded(15235303).withJobs().with((*sim).withMoves).run(nil),
 	} {
 		if r.Fail != "" {
 			t.Errorf("%s: seed %d: %s", fault, r.Seed, r.Fail)
@@ -21,10 +20,18 @@ func TestSeedsThatHaveFoundAFault(t *testing.T) {
 	}
 }
 
-// No log can be measured, and the topic allows unclean elections. So the replica leads that Kafka's controller would elect.
-func TestUnknownLogIsNoBetterThanAnother(t *testing.T) {
+// Baton does all that it can in these seeds, and a judge has once demanded more.
+func TestSeedsThatHaveMisledAJudge(t *testing.T) {
 	t.Parallel()
-	if r := newSim(3482876, Bugs{}, false).run(nil); r.Fail != "" {
-		t.Error(r.Fail)
+	for situation, s := range map[string]*sim{
+		"no log can be measured, so Kafka's choice leads":                  seeded(3482876),
+		"the best log loses records while its election is on its way":      seeded(276712468).with((*sim).withUsers),
+		"an old leader commits records with a follower that has lost them": seeded(276720599),
+	} {
+		if r := s.run(nil); r.Fail != "" {
+			t.Errorf("%s: seed %d: %s", situation, r.Seed, r.Fail)
+		}
 	}
 }
+
+func seeded(n uint64) *sim { return newSim(n, Bugs{}, false) }

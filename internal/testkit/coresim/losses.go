@@ -64,7 +64,7 @@ func (b *broker) damage() {
 				s.excuses.records[r.id] = exemption.AllCopiesLost
 			}
 		}
-		s.lost[bounce{id, b.id}] = true
+		s.lost[bounce{id, b.id}] = slices.Concat(s.lost[bounce{id, b.id}], lost)
 		s.trace("broker %d has lost %d records of %v", b.id, n, id)
 		s.mark([]string{logEnds: "lost-log-end", wholeDisk: "lost-disk"}[l])
 	}
@@ -95,7 +95,7 @@ func (s *sim) isJoining(broker int32, id partition.ID) bool {
 func (s *sim) mayRefuse(id partition.ID) bool {
 	n := s.zk.states[id]
 	doubtful := isr.Set(s.zk.replicas(id)).Filter(func(b int32) bool {
-		return b < firstBaton && (s.lost[bounce{id, b}] || s.broker(b).logs[id] == nil || len(s.broker(b).logs[id].recs) == 0)
+		return b < firstBaton && (s.lost[bounce{id, b}] != nil || s.broker(b).logs[id] == nil || len(s.broker(b).logs[id].recs) == 0)
 	})
 	return max(len(doubtful), 1) >= int(s.p.settings.MinISR) && n != nil && n.state.Leader == isr.NoLeader && n.state.LostRecords &&
 		(s.excuses.used[id] || s.excuses.replaced[id] > 0 || !n.state.ISR.Any(func(member int32) bool { return s.hasAll(member, id) }))

@@ -51,6 +51,11 @@ func (s *sim) hidesRestart(id partition.ID, replicas ...int32) {
 		for _, record := range s.lacks(b, id) {
 			s.excuses.records[record] = exemption.ForeignWrite
 		}
+		for _, r := range s.lost[bounce{id, b}] { // the leader may yet acknowledge these, because the previous process has fetched them
+			if !s.broker(b).logs[id].has(r.id) {
+				s.excuses.records[r.id] = exemption.ForeignWrite
+			}
+		}
 	}
 }
 

@@ -79,11 +79,13 @@ type sim struct {
 	acked     map[partition.ID][]int
 	excuses   excuses
 	decidedAt map[partition.ID]planner.Millis // when a Baton has last sent a state to ZooKeeper
-	received  map[bounce]epoch.Leader         // the newest leader epoch that each replica has got in a LeaderAndIsr
-	led       map[partition.ID]epoch.Leader   // the newest leader epoch in which a broker has begun to lead
+	// choseComplete: the leader of that state had all needed records then. It can lose some before ZooKeeper gets the write.
+	choseComplete map[bounce]bool
+	received      map[bounce]epoch.Leader       // the newest leader epoch that each replica has got in a LeaderAndIsr
+	led           map[partition.ID]epoch.Leader // the newest leader epoch in which a broker has begun to lead
 	// accepted: partitions for which somebody has asked for an unclean election, until when.
 	accepted map[partition.ID]planner.Millis
-	lost     map[bounce]bool // replicas that have lost records
+	lost     map[bounce][]rec // the records that replicas have lost
 	record   int
 	marks    map[string]int
 	// ends: what partitions may be assigned to at the end.
@@ -122,11 +124,11 @@ func (s *sim) addFaults(kinds ...func(*sim)) {
 
 func newSim(seed uint64, bugs Bugs, trace bool) *sim {
 	s := &sim{
-		decidedAt: map[partition.ID]planner.Millis{},
-		seed:      seed, r: rng{seed * 0x2545f4914f6cdd1d}, bugs: bugs, tracing: trace, hash: fnv.New64a(),
+		decidedAt: map[partition.ID]planner.Millis{}, choseComplete: map[bounce]bool{},
+		seed: seed, r: rng{seed * 0x2545f4914f6cdd1d}, bugs: bugs, tracing: trace, hash: fnv.New64a(),
 		calls: map[uint64]*openCall{}, acked: map[partition.ID][]int{}, excuses: newExcuses(), received: map[bounce]epoch.Leader{},
 		led:      map[partition.ID]epoch.Leader{},
-		accepted: map[partition.ID]planner.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce]bool{},
+		accepted: map[partition.ID]planner.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce][]rec{},
 		forgetting: forgetting{map[int32]int{}, map[partition.ID]planner.PartitionAtRisk{}, map[int32]int32{},
 			map[int32]map[partition.ID]int32{}, map[partition.ID]isr.Set{}},
 	}
