@@ -24,6 +24,7 @@ type broker struct {
 	loss         loss                            // until it registers again
 	failed       map[partition.ID]bool           // the replicas in a failed directory, until it registers again
 	repairedAt   map[partition.ID]planner.Millis // when it has last registered after such a failure
+	unseenRepair map[partition.ID]bool           // Baton had not read that registration at its last decision
 	staysOffline bool                            // during an outage, or until the jobs have ended
 	disks        disks
 	refusesUntil planner.Millis // a firewall rejects the Batons until then

@@ -22,6 +22,7 @@ func (b *baton) write(w planner.Write) {
 			s.failf("baton %d has writes %d and %d in flight for %v", b.id, other, w.Seq, id)
 		}
 		b.writing[id], s.decidedAt[id] = w.Seq, s.now
+		b.noteUnseenRepairs(id)
 		if _, ok := w.Body.(planner.RestoreState); ok {
 			b.restoring[w.Seq] = true
 		}

@@ -27,6 +27,7 @@ func TestSeedsThatHaveMisledAJudge(t *testing.T) {
 		"no log can be measured, so Kafka's choice leads":                  seeded(3482876),
 		"the best log loses records while its election is on its way":      seeded(276712468).with((*sim).withUsers),
 		"an old leader commits records with a follower that has lost them": seeded(276720599),
+		"Baton has not read yet that a failed disk is repaired":            seeded(285700276),
 	} {
 		if r := s.run(nil); r.Fail != "" {
 			t.Errorf("%s: seed %d: %s", situation, r.Seed, r.Fail)

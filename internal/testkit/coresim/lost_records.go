@@ -179,7 +179,18 @@ func (s *sim) copiesOf(id partition.ID, record int) (copies []judge.Copy) {
 
 // hadFailed reports whether a replica was in a failed directory when Baton last decided about its partition, or is now.
 func (b *broker) hadFailed(id partition.ID) bool {
-	return b.failed[id] || b.repairedAt[id] > b.s.decidedAt[id]
+	return b.failed[id] || b.repairedAt[id] > b.s.decidedAt[id] || b.unseenRepair[id]
+}
+
+// noteUnseenRepairs is called for each decision. A Baton cannot know of a repair before it has read that the broker has restarted.
+func (b *baton) noteUnseenRepairs(id partition.ID) {
+	im := b.mach.View().Image
+	p := im.Partition(id)
+	for _, broker := range b.s.brokers {
+		seen, now := im.Broker(broker.id), b.s.zk.brokers[broker.id]
+		isOutdated := seen != nil && (now == nil || int64(seen.Epoch) != now.czxid)
+		broker.unseenRepair[id] = isOutdated && broker.repairedAt[id] > 0 && p != nil && slices.Contains(p.FailedDirBrokers(), broker.id)
+	}
 }
 
 // hasAllNeeded reports whether a replica has each acknowledged record whose loss is not allowed.

@@ -20,7 +20,7 @@ const (
 func (s *sim) start() {
 	for i := range s.p.brokers {
 		b := &broker{s: s, id: int32(i + 1), port: int32(9001 + i), logs: map[partition.ID]*plog{}, version: int16(s.r.n(4)),
-			repairedAt: map[partition.ID]planner.Millis{}}
+			repairedAt: map[partition.ID]planner.Millis{}, unseenRepair: map[partition.ID]bool{}}
 		if !s.p.settings.TopicIDs {
 			b.version %= 2
 		}
