@@ -39,7 +39,7 @@ func (lc *LogComparisons) gather(id partition.ID, p *cluster.Partition, in parti
 		facts.Leader = new(lc.replica(id, p, &c, p.State.Leader))
 	}
 	for _, b := range in.Gaps.CompleteFirst(in.Replicas) {
-		if lc.env.Image.Broker(b) != nil || !lc.env.BrokerHistory.NeverHosted(p, b) {
+		if lc.env.Image.Broker(b) != nil || facts.MayBeRestored || !lc.env.BrokerHistory.NeverHosted(p, b) {
 			facts.Replicas = append(facts.Replicas, lc.replica(id, p, &c, b))
 		}
 	}
