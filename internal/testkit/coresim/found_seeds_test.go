@@ -13,6 +13,7 @@ func TestSeedsThatHaveFoundAFault(t *testing.T) {
 		"the deletion of a recreated topic is forgotten":                runForgetting(15238775, false),
 		"a marker that returns during its confirmation is forgotten":    seeded(276712295).with((*sim).withRestore).run(nil),
 		"a broker is not awaited, because no restored ISR has it":       seeded(702707001).with((*sim).withRestore).run(nil),
+		"a new epoch beside a suspect keeps an offline replica in sync": seeded(702711447).with((*sim).withSuspicions).run(nil),
 		"a broker that is offline is asked about its process for ever":  seeded(15235303).withJobs().with((*sim).withMoves).run(nil),
 	} {
 		if r.Fail != "" {
