@@ -62,6 +62,7 @@ func (o *oldestRecords) look() {
 	for _, p := range o.history.Partitions() {
 		o.noteBehind(p)
 		gaps := o.withGaps(p)
+		o.history.SetGaps(p.ID, gaps)
 		for _, m := range o.machines {
 			switch r := (replicaOn{p.ID, m.id}); {
 			case !slices.Contains(gaps, m.id) || o.conditions.Is(m.id, judge.Down):

@@ -83,6 +83,7 @@ type jobs struct {
 
 	requested map[partition.ID][][]int32 // the targets of other tools; nil stands for a cancellation
 	adopted   map[partition.ID][]int32   // the replicas in an approved plan of `adopt-logs`
+	gaps      map[partition.ID][]int32   // the replicas that lack oldest records which another one has
 	foreign   map[partition.ID]bool      // partitions that another tool has changed
 	inSync    map[replicaOf]time.Time    // when replicas last joined the ISR
 	replaced  map[partition.ID][]replacedState
@@ -102,7 +103,7 @@ func newJobs() jobs {
 	return jobs{parts: map[string][]JobStep{}, batons: map[int64]bool{}, requested: map[partition.ID][][]int32{},
 		foreign: map[partition.ID]bool{}, inSync: map[replicaOf]time.Time{}, throttles: newThrottles(), inherited: map[partition.ID]*JobStep{},
 		replaced: map[partition.ID][]replacedState{}, offlineAt: map[partition.ID]time.Time{}, targets: map[partition.ID][][]int32{},
-		adopted: map[partition.ID][]int32{}}
+		adopted: map[partition.ID][]int32{}, gaps: map[partition.ID][]int32{}}
 }
 
 // CheckJobs enables the rules for jobs. Call it before the first transaction.
@@ -124,6 +125,13 @@ func (h *History) OperatorAdopts(id partition.ID, replicas []int32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.jobs.adopted[id], h.jobs.foreign[id] = replicas, true
+}
+
+// SetGaps records which replicas of a partition lack oldest records that another one has.
+func (h *History) SetGaps(id partition.ID, replicas []int32) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.jobs.gaps[id] = replicas
 }
 
 // ChangedByOtherTool reports whether another tool may have changed the replicas of a partition.
@@ -325,8 +333,10 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	}
 	completes := moved.runs() && !m.runs() && slices.Equal(target, c.From.Target())
 	starts := !moved.runs() || !moved.copies() && m.copies()
+	// Without a job that could take it back, a reassignment ends with all its replicas if only the old ones have the oldest records.
+	keepsOldest := moved.runs() && slices.Equal(target, was) && len(without(c.From.Target(), h.jobs.gaps[id])) == 0
 	switch {
-	case j == nil, completes && (s == nil || j.Ended()), exemption.OtherToolReassigns.If(h.jobs.foreign[id]):
+	case j == nil, (completes || keepsOldest) && (s == nil || j.Ended()), exemption.OtherToolReassigns.If(h.jobs.foreign[id]):
 	case s == nil || j.Ended() && starts:
 		h.violate(x, "%v: the replicas have changed from %v to %v, and no job that runs has a step for it", id, was, now)
 	case !h.fitsRecentState(id, c.Check):
