@@ -36,12 +36,16 @@ func anyLeads(logs []MeasuredLog) bool {
 // has more than the others. Beside a leader, a silent replica is only awaited if it is in sync: if that leader is the wrong one, the
 // records that it accepts meanwhile are lost.
 func toAwait(unanswered, inSync isr.Set, newest epoch.Leader, earlier, logs []MeasuredLog) (awaited isr.Set, inUse bool) {
-	leader := leaderIn(newest, logs)
-	isLeaderKnown := leader != isr.NoLeader && !unanswered.Has(leader)
+	all := slices.DeleteFunc(slices.Concat(earlier, logs), func(l MeasuredLog) bool { return l.Sent != newest })
+	hasUnmeasuredWriter := slices.ContainsFunc(all, func(grown MeasuredLog) bool {
+		return grown.GrownTo > 0 && !slices.ContainsFunc(logs, func(l MeasuredLog) bool {
+			return l.Leads && l.Sent == newest && (l.GrownTo > 0 || l.Log != nil && l.Log.End >= grown.GrownTo)
+		})
+	})
 	var active isr.Set
-	for _, l := range slices.Concat(earlier, logs) {
-		if unanswered.Has(l.Broker) && l.Sent == newest && (l.Leads || l.GrownTo > 0 && !isLeaderKnown) {
-			active, inUse = append(active, l.Broker), inUse || l.GrownTo > 0 || l.Log != nil
+	for _, l := range all {
+		if unanswered.Has(l.Broker) && (l.Leads || l.GrownTo > 0 && hasUnmeasuredWriter) {
+			active, inUse = append(active, l.Broker), inUse || hasUnmeasuredWriter || l.GrownTo > 0 || l.Log != nil
 		}
 	}
 	return unanswered.Filter(func(b int32) bool { return !anyLeads(earlier) || inSync.Has(b) || active.Has(b) }), inUse

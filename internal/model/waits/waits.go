@@ -135,8 +135,8 @@ var All = []Group{
 			"for an offline broker, the first such wait of any partition, or its failure",
 		Then: "The best log leads, and Baton reports a possible loss.",
 	}, {
-		For: "Such a replica is measured that still leads or receives records in the newest epoch. If brokers have ignored the new " +
-			"state, all its in-sync replicas are measured again.",
+		For: "Such a replica is measured that still gets records in the newest epoch, or has just shown its log as the leader. " +
+			"If brokers have ignored the new state, all its in-sync replicas are measured again.",
 		Limit: "none: Kafka's controller leaves the partition as it is, too",
 		From:  "the first measurement without it",
 		Then:  "If it falls silent or goes offline, the other waits apply.",
