@@ -80,6 +80,7 @@ func (p *process) advance(id partition.ID, h *hosted) {
 	}
 	for h.high < high {
 		r := l.recs[h.high]
+		p.b.s.confirmCopies(id, r.id, h.isr)
 		// The producer of a record from before an unclean election has had its answer, and gets no second one.
 		if unclean := p.b.s.excuses.replaced[id]; r.epoch >= unclean || h.epoch < unclean {
 			p.b.s.acknowledge(id, r.id, h.epoch)

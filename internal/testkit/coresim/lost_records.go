@@ -59,6 +59,14 @@ func (s *sim) hidesRestart(id partition.ID, replicas ...int32) {
 	}
 }
 
+// confirmCopies ends that for a record which is about to be acknowledged, if the in-sync replicas have fetched it again.
+func (s *sim) confirmCopies(id partition.ID, record int, inSync isr.Set) {
+	lacksIt := func(b int32) bool { return b >= firstBaton || !s.broker(b).logs[id].has(record) }
+	if s.excuses.records[record] == exemption.ForeignWrite && !slices.Contains(s.acked[id], record) && !inSync.Any(lacksIt) {
+		delete(s.excuses.records, record)
+	}
+}
+
 // giveUpRecordsWithoutCopy is called by a fault that may have destroyed the last copy of a record.
 func (s *sim) giveUpRecordsWithoutCopy(id partition.ID) {
 	for _, record := range s.acked[id] {
