@@ -90,6 +90,14 @@ func TestSeedsThatHaveMisledAJudge(t *testing.T) {
 	}
 }
 
+// In this seed, a disk fails just after the restart of a job's receiver, which creates its copies again on the other disk. A later job
+// removes these replicas, and then the disk is repaired.
+func TestFirstLogOfARemovedCopyIsDeletedWhenItsDiskWorks(t *testing.T) {
+	if r := runSeed(t, Config{Seed: 540650941}, Run); len(r.Failures) > 0 {
+		t.Error(r.Failures)
+	}
+}
+
 // Tests that are no families start their own processes, in which childEnv is set. These print a line with seedLine before each seed, and
 // one with reportLine at the end.
 const (

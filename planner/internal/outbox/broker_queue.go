@@ -19,6 +19,7 @@ type brokerQueue struct {
 
 	leaderAndISR cluster.Slots // LeaderAndIsr to send
 	isNew        cluster.Slots // the part of leaderAndISR to send as new; kept until the broker confirms it
+	resumed      cluster.Slots // replicas that were being added already when the queue was made; see MayHideLog
 	metadata     cluster.Slots // UpdateMetadata to send
 	stopReplica  cluster.Slots // StopReplica without delete
 	// deletions are partitions of topics that are deleted or being deleted. The broker is sent that before anything else.
@@ -46,6 +47,7 @@ type knowledge struct {
 	// justRegistered: as far as is known, no controller has sent it a LeaderAndIsr since it registered; see first_requests.go.
 	justRegistered bool
 	started        bool // it has answered a LeaderAndIsr of this controller
+	hasFailedDir   bool // it has answered one with a storage error
 	// knowsAll: no metadata was pending at some time since the registration, so the broker knows every partition.
 	knowsAll       bool
 	liveGeneration uint64         // the last Outbox.liveGen that the broker has confirmed, 0: none
@@ -145,8 +147,9 @@ func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
 // follows is corrected when the slot is queued again, and inFlight.withoutLeader and inFlight.first count only for partitions that are still
 // in flight.
 func (q *brokerQueue) sets() []*cluster.Slots {
-	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata, &q.sent, &q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored,
-		&q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.stopped, &q.changed, &q.elected, &q.overdueRest}
+	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.resumed, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata,
+		&q.sent, &q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored, &q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.stopped,
+		&q.changed, &q.elected, &q.overdueRest}
 	if q.inFlight != nil {
 		all = append(all, &q.inFlight.items, &q.inFlight.isNew, &q.inFlight.stops)
 	}

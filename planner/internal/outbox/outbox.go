@@ -158,6 +158,7 @@ func (o *Outbox) Register(b cluster.Broker, all *Everything, deleted []int32) {
 	for slot := range all.adding.All() {
 		if _, p := o.image.At(slot); isBeingAdded(b.ID, p) {
 			q.isNew.Add(slot)
+			q.resumed.Add(slot)
 		}
 	}
 	q.isNew.RetainAll(&q.leaderAndISR)

@@ -192,3 +192,10 @@ func (o *Outbox) cancelRemovals(broker int32, q *brokerQueue) {
 		}
 	}
 }
+
+// MayHideLog reports whether a broker may still have a log in a failed directory after it has deleted a replica. A replica that is being
+// added is sent as new again after a restart. If its directory has failed by then, the broker creates a second log, and deletes only that.
+func (o *Outbox) MayHideLog(broker int32, id partition.ID) bool {
+	q, p := o.byBroker[broker], o.image.Partition(id)
+	return q != nil && p != nil && q.hasFailedDir && q.resumed.Has(p.Slot())
+}

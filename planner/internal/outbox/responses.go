@@ -253,6 +253,7 @@ func (o *Outbox) partitionErrors(broker int32, q *brokerQueue, out *outstanding,
 			}
 			continue
 		case code == kerr.KafkaStorageError.Code:
+			q.hasFailedDir = true
 			o.stopFailedReplica(broker, q, slot)
 		case code == kerr.InconsistentTopicID.Code && o.MayHaveOrphan(broker, id):
 			// The log is deleted, and the partition is sent again. If that has not helped before, there is a pause.
