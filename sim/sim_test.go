@@ -98,6 +98,14 @@ func TestFirstLogOfARemovedCopyIsDeletedWhenItsDiskWorks(t *testing.T) {
 	}
 }
 
+// In this seed, Baton fails over before any in-sync replica has returned. The election must not wait for a broker that failed long before.
+func TestFailoverBeforeAnyMeasurementAddsNoWait(t *testing.T) {
+	tier.Need(t, tier.CI)
+	if r := runSeed(t, Config{Seed: 540650983}, Run); len(r.Failures) > 0 {
+		t.Error(r.Failures)
+	}
+}
+
 // Tests that are no families start their own processes, in which childEnv is set. These print a line with seedLine before each seed, and
 // one with reportLine at the end.
 const (

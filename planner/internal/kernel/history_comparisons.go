@@ -78,6 +78,13 @@ func (bh *History) DoubtsInherited() bool {
 	return bh.comparisons.inherited && (bh.comparisons.inDoubt || bh.LossSeen())
 }
 
+// MayHaveBeenMeasured reports whether the previous active Baton may have known the logs of a broker. It has not if it has recorded the
+// broker as offline, and no broker has failed after a measurement.
+func (bh *History) MayHaveBeenMeasured(broker int32) bool {
+	spansClaim := func(a absence) bool { return a.from < bh.ctx.ClaimedAt && bh.ctx.ClaimedAt < a.until }
+	return bh.replaced || bh.comparisons.inDoubt || !slices.ContainsFunc(bh.absences[broker], spansClaim)
+}
+
 // InDoubt reports whether a broker has failed again whose logs may have been measured.
 func (bh *History) InDoubt() bool { return bh.comparisons.inDoubt }
 

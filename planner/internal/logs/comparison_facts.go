@@ -211,7 +211,8 @@ func (lc *LogComparisons) MayHaveMore(id partition.ID, p *cluster.Partition, b i
 	case slices.Contains(p.NeverInSync(), b):
 		return false
 	}
-	if lc.env.Leaderless.inDoubt(id) && p.State.Committed == nil {
+	if lc.env.Leaderless.inDoubt(id) && p.State.Committed == nil &&
+		(p.State.Damaged != nil || p.State.LostRecords || p.State.ISR.Any(lc.env.BrokerHistory.MayHaveBeenMeasured)) {
 		return true // the previous active Baton may have seen that the in-sync replicas lack even older records
 	}
 	failedAt, latest := lc.env.Leaderless.leaderFailedAt(id), lc.env.Now
