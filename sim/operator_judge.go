@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"
@@ -51,7 +52,7 @@ func (s *site) judgeBroker(h *hardware) error {
 	switch {
 	case h.destroyed():
 		return nil
-	case exemption.EmptyBrokerUnknown.If(!runs && !hosts && h.killedIn < s.history.Role().Epoch):
+	case exemption.EmptyBrokerUnknown.If(!runs && !hosts && s.wasOfflineAtClaim(h)):
 		return nil
 	case !runs:
 		return fmt.Errorf("broker %d could be started", h.b.ID())
@@ -71,6 +72,15 @@ func (s *site) judgeBroker(h *hardware) error {
 		}
 	}
 	return nil
+}
+
+// wasOfflineAtClaim reports whether a broker's process or its registration has ended before the last claim.
+func (s *site) wasOfflineAtClaim(h *hardware) bool {
+	s.linksMu.Lock()
+	claimed := s.claimedAt
+	s.linksMu.Unlock()
+	return h.killedIn < s.history.Role().Epoch ||
+		s.conditions.Is(h.id, judge.Unregistered) && judge.Last(s.conditions.Began(h.id, judge.Unregistered)).Before(claimed)
 }
 
 // couldCopyLost reports whether a broker has lost replicas, and its other disk could take all of them from their leaders.
