@@ -88,7 +88,7 @@ func (s *scan) awaitedLastLeader(c *Cause) {
 	c.Details = append(c.Details, "That happens after a restore of ZooKeeper. Elections wait for "+brokerNames(brokers)+
 		", which may have led since the backup.")
 	if offline := slices.DeleteFunc(slices.Clone(brokers), s.registered); len(offline) > 0 {
-		c.Steps, c.restarts = step("Start "+brokerNames(offline), "Baton then compares the logs", ""), true
+		c.Steps, c.restarts = startForComparison(offline), true
 		return
 	}
 	c.Steps = step("Wait until Baton has measured the logs of "+brokerNames(brokers),
@@ -124,7 +124,7 @@ func (s *scan) restoreWaits(c *Cause, o origin) {
 	c.Details = append(c.Details, some(w.Errors)...)
 	switch offline := slices.DeleteFunc(slices.Clone(w.Brokers), s.registered); {
 	case len(offline) > 0:
-		c.Steps, c.restarts = step("Start "+brokerNames(offline), "Baton then compares the logs", ""), true
+		c.Steps, c.restarts = startForComparison(offline), true
 	case len(w.Brokers) > 0:
 		c.Steps = step("Wait for the list of logs from "+brokerNames(w.Brokers), "Baton needs Describe on the cluster for that", "")
 	default:
@@ -140,6 +140,10 @@ func (s *scan) restoreWaits(c *Cause, o origin) {
 	}
 }
 
+func startForComparison(offline []int32) []explain.Action {
+	return step("Start "+brokerNames(offline), "Baton then compares the logs", "")
+}
+
 // startOrForget has the steps for brokers whose logs are still unknown after the wait.
 func (s *scan) startOrForget(c *Cause, brokers []int32, loss string) {
 	offline := slices.DeleteFunc(slices.Clone(brokers), s.registered)
@@ -150,7 +154,7 @@ func (s *scan) startOrForget(c *Cause, brokers []int32, loss string) {
 	}
 	forget := explain.Action{Do: fmt.Sprintf("If broker %d will not return, forget it", offline[0]), Then: loss, Loses: true,
 		Command: fmt.Sprint("controller forget-broker ", offline[0])}
-	c.Steps, c.restarts = append(step("Start "+brokerNames(offline), "Baton then compares the logs", ""), forget), true
+	c.Steps, c.restarts = append(startForComparison(offline), forget), true
 }
 
 // unknownLogs has the steps for one topic, and prefers one with an offline partition.
