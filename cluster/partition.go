@@ -83,6 +83,9 @@ func (p *Partition) StateError() string {
 	return p.exceptions.stateError
 }
 
+// HasState reports whether a state znode has been seen, even an unreadable one. Otherwise the partition is new.
+func (p *Partition) HasState() bool { return p.Known || p.StateError() != "" }
+
 // FailedDirBrokers returns the brokers whose replica is on a failed log directory (KAFKA_STORAGE_ERROR). The list
 // must not be changed.
 func (p *Partition) FailedDirBrokers() []int32 {

@@ -15,6 +15,7 @@ func TestSeedsThatHaveFoundAFault(t *testing.T) {
 		"a broker is not awaited, because no restored ISR has it":       seeded(702707001).with((*sim).withRestore).run(nil),
 		"a new epoch beside a suspect keeps an offline replica in sync": seeded(702711447).with((*sim).withSuspicions).run(nil),
 		"a broker that is offline is asked about its process for ever":  seeded(15235303).withJobs().with((*sim).withMoves).run(nil),
+		"a log stays that is dropped while its state is unreadable":     seeded(540650469).withJobs().with((*sim).withMoves).run(nil),
 	} {
 		if r.Fail != "" {
 			t.Errorf("%s: seed %d: %s", fault, r.Seed, r.Fail)
