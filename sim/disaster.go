@@ -55,11 +55,7 @@ func (w *world) drawFates(r *rand.Rand) (fates []fate) {
 }
 
 // disaster begins with a healthy cluster. It ends when each partition with a replica on a broker that has returned has a leader.
-func (w *world) disaster(ctx context.Context) error {
-	r := rand.New(rand.NewPCG(w.cfg.Seed, 17))
-	if r.IntN(disasterEvery) > 0 && w.cfg.Situation != disasterName {
-		return nil
-	}
+func (w *world) disaster(ctx context.Context, r *rand.Rand) error {
 	fates := w.drawFates(r)
 	if err := w.stopAll(ctx, r, fates); err != nil {
 		return err

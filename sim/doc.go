@@ -50,7 +50,8 @@
 //
 // Brokers lose unflushed records or whole disks (losses.go), but never the last copy of an acknowledged record, whether that is in the ISR
 // or not. Some runs end with a disaster (disaster.go), which spares no copy: brokers lose any disks, register long before they answer, or
-// never return. lost_records.go judges each record that a leader lacks. Package exemption has the table of what the checks allow.
+// never return. In the other runs, a broker that is out of sync is the only one online at the end. lost_records.go judges each record that
+// a leader lacks. Package exemption has the table of what the checks allow.
 //
 // # Repeating a run
 //

@@ -97,5 +97,27 @@ func (w *world) runSchedule(ctx context.Context) error {
 	if err := w.settle(ctx); err != nil {
 		return err
 	}
-	return w.disaster(ctx)
+	r := rand.New(rand.NewPCG(w.cfg.Seed, 17))
+	if r.IntN(disasterEvery) == 0 || w.cfg.Situation == disasterName {
+		return w.disaster(ctx, r)
+	}
+	return w.outdatedBrokerReturns(ctx, r)
+}
+
+// outdatedBrokerReturns stops one broker of a healthy cluster, and starts it again when the others have crashed. It has left the ISRs, so
+// it may only lead where unclean elections are allowed. Random faults reach this state in only one of four runs.
+func (w *world) outdatedBrokerReturns(ctx context.Context, r *rand.Rand) error {
+	w.trace.add("step: all brokers stop, and the first one returns alone")
+	brokers := w.running(nil)
+	r.Shuffle(len(brokers), func(i, j int) { brokers[i], brokers[j] = brokers[j], brokers[i] })
+	first := brokers[0]
+	w.stop(ctx, first)
+	first.await(ctx, false)
+	for _, m := range brokers[1:] {
+		w.crash(m, noLoss)
+	}
+	w.restart(ctx, first)
+	first.await(ctx, true)
+	time.Sleep(w.times().session + 2*decideTime)
+	return w.broken()
 }
