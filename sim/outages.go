@@ -18,6 +18,7 @@ func (l *look) outageOf(p history.Partition, online []int32) judge.Outage {
 	last, acknowledged := l.records.newest(p.ID)
 	o := judge.Outage{
 		Stayed:     !p.Known || slices.ContainsFunc(online, func(id int32) bool { return l.stayed(p.ID, id) }),
+		Restored:   p.State.IsRestored(),
 		ManyOnline: len(online) >= max(2, l.mix.minISR), Marked: p.State.LostRecords, ClusterHasLoss: l.records.damaged.Load(),
 		Incomplete: acknowledged && !slices.ContainsFunc(online, func(id int32) bool { return l.has(id, p.ID, last) }),
 	}

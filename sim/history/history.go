@@ -58,6 +58,9 @@ type Partition struct {
 	Known            bool // it has a state
 }
 
+// IsRestored reports whether brokers may know a newer leader epoch, because an operator has restored an older state.
+func (s State) IsRestored() bool { return s.restored }
+
 // Led reports whether the partition has a leader.
 func (p Partition) Led() bool { return p.Known && p.State.Leader != NoLeader }
 

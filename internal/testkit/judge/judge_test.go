@@ -78,6 +78,8 @@ func TestWaits(t *testing.T) {
 	}{
 		"all replicas are online":      {usual, Outage{ClusterHasLoss: true}, 0, 0},
 		"one has fallen behind before": {usual, Outage{Offline: true, Silent: true}, 0, 0},
+		"one may have led since":       {usual, Outage{Restored: true, Stayed: true, Silent: true}, 0, usual.Long},
+		"all answer after a restore":   {usual, Outage{Restored: true, Stayed: true}, 0, 0},
 		"one may have more":            {usual, Outage{MayHaveMore: true}, time.Minute, time.Minute},
 		"another log has lost records": {usual, Outage{MayHaveMore: true, ClusterHasLoss: true}, time.Minute, usual.Long},
 		"this log has lost records": {usual, Outage{MayHaveMore: true, Silent: true, Incomplete: true, LossIsVisible: true},

@@ -27,6 +27,7 @@ type Outage struct {
 	Incomplete bool // no online in-sync replica has all acknowledged records
 	Marked     bool // the state says that all in-sync replicas have lost records
 	Blank      bool // the online in-sync replicas are on brokers without any record
+	Restored   bool // the state comes from a backup, so any replica may have led since
 
 	Offline       bool // a replica is offline
 	Silent        bool // a replica is offline, or does not answer
@@ -46,6 +47,8 @@ func (l Limits) Longest(o Outage) (time.Duration, *exemption.Row) {
 		return Endless, exemption.NoCompleteLog
 	case o.Incomplete && o.Silent:
 		return l.Long, exemption.LongWait
+	case o.Restored && o.Silent:
+		return l.Long, exemption.UnknownLog
 	case o.Stayed:
 		return 0, nil
 	case o.Blank && o.Offline: // any offline replica may have more than a new disk
