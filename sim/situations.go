@@ -357,9 +357,10 @@ func (w *world) oldStates(ctx context.Context, r *rand.Rand) {
 		return
 	}
 	defer conn.Close()
-	old := map[string][]byte{}
-	for n := range partitions {
+	old, before := map[string][]byte{}, map[string]history.Partition{}
+	for n := range int32(partitions) {
 		path := fmt.Sprintf("/brokers/topics/%s/partitions/%d/state", topicName, n)
+		before[path], _ = w.history.Partition(partition.ID{Topic: topicName, Number: n})
 		if old[path], _, err = conn.Get(path); err != nil {
 			return // another fault lasts
 		}
@@ -377,9 +378,13 @@ func (w *world) oldStates(ctx context.Context, r *rand.Rand) {
 	for end := time.Now().Add(within); w.history.Role().Holder != history.NoLeader && time.Now().Before(end); {
 		time.Sleep(sampleEvery)
 	}
-	if exemption.NoRestore.If(w.records.damaged.Load()) {
-		clear(old) // an old ISR can name a replica that has lost records since, and nobody can know that
-	}
+	// An old ISR can name a replica that has lost records since, or whose log a reassignment has deleted. Nothing shows that if only the
+	// states go back. The family of restores has deleted logs, and takes back all of ZooKeeper's data.
+	maps.DeleteFunc(old, func(path string, _ []byte) bool {
+		p, _ := w.history.Partition(before[path].ID)
+		isRemoved := func(b int32) bool { return !slices.Contains(p.Replicas, b) || slices.Contains(p.Removing, b) }
+		return exemption.NoRestore.If(w.records.damaged.Load() || slices.ContainsFunc(before[path].State.ISR, isRemoved))
+	})
 	w.trace.add("step: older partition states are restored: %d", len(old))
 	w.history.Restoring(true)
 	for _, path := range slices.Sorted(maps.Keys(old)) {

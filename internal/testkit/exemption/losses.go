@@ -29,7 +29,7 @@ var (
 		"Baton recognizes a restart by a registration that is newer than the state.")
 )
 
-// These keep a fault from destroying records. Each use is one log, or one restore.
+// These keep a fault from destroying records. Each use is one log, or one restored state.
 var (
 	LastCopySpared = AllCopiesLost.alias("last-copies-spared")
 	NoRestore      = ForeignWrite.alias("no-restore-after-a-loss")
