@@ -144,6 +144,9 @@ func (rs *Reassignments) nextAssignment(p *cluster.Partition, deleting bool, r a
 	case !rs.keepsRecords(p, next) && p.State.LostRecords:
 		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
 			"The in-sync replicas have lost records, and another replica may have them. Elect a leader before you remove replicas.")
+	case rs.dropsUncompared(p, next) && p.StateError() != "":
+		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
+			"The state of the partition is unreadable, so any replica may have its last records. Correct the znode before you remove replicas.")
 	case rs.dropsUncompared(p, next):
 		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
 			"The partition has no leader, and its in-sync replicas may have lost records. Remove the other replicas when it has a leader.")

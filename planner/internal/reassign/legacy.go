@@ -117,6 +117,9 @@ func (rs *Reassignments) startLegacy(t *cluster.Topic, parts []api.PartitionRead
 			if rs.dropsUncompared(p, next) {
 				why = "it has no leader, and its in-sync replicas may have lost records"
 			}
+			if p.StateError() != "" {
+				why = "its state is unreadable, so any replica may have its last records"
+			}
 			if p.State.LostRecords {
 				why = "its in-sync replicas have lost records, and another replica may have them"
 			}
