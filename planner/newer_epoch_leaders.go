@@ -42,10 +42,13 @@ func toAwait(unanswered, inSync isr.Set, newest epoch.Leader, earlier, logs []Me
 			return l.Leads && l.Sent == newest && (l.GrownTo > 0 || l.Log != nil && l.Log.End >= grown.GrownTo)
 		})
 	})
+	if hasUnmeasuredWriter { // any of them may be that leader
+		return unanswered, true
+	}
 	var active isr.Set
 	for _, l := range all {
-		if unanswered.Has(l.Broker) && (l.Leads || l.GrownTo > 0 && hasUnmeasuredWriter) {
-			active, inUse = append(active, l.Broker), inUse || hasUnmeasuredWriter || l.GrownTo > 0 || l.Log != nil
+		if unanswered.Has(l.Broker) && l.Leads {
+			active, inUse = append(active, l.Broker), inUse || l.GrownTo > 0 || l.Log != nil
 		}
 	}
 	return unanswered.Filter(func(b int32) bool { return !anyLeads(earlier) || inSync.Has(b) || active.Has(b) }), inUse
