@@ -9,7 +9,6 @@ import (
 
 	"baton/cluster"
 	"baton/internal/base/backoff"
-	"baton/internal/base/sleep"
 	"baton/node/internal/brokers"
 	"baton/whatif/observed"
 )
@@ -30,6 +29,9 @@ type brokerHeartbeat struct {
 	last         *heartbeat // the newest connection; nil: the broker has accepted none yet
 	workedBefore bool       // an earlier connection to this registration has worked
 	silence      silence    // what has happened since the newest connection has ended; zero while that is open
+	// accepted ends the pause between two attempts when the broker has accepted a test's connection. The pause grows while a broker starts,
+	// and without a heartbeat connection, neither its crash nor a silent network is noticed quickly.
+	accepted chan struct{}
 }
 
 // keepHeartbeat keeps a connection to a broker until ctx ends.
@@ -70,7 +72,11 @@ func (m *Monitor) keepHeartbeat(ctx context.Context, b cluster.Broker, h *broker
 				stopMeasuring = m.startMeasuringSilence(ctx, addr, h)
 			}
 		}
-		sleep.For(ctx, wait)
+		select {
+		case <-ctx.Done():
+		case <-h.accepted:
+		case <-time.After(wait):
+		}
 	}
 }
 

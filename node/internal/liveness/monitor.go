@@ -85,7 +85,7 @@ func (m *Monitor) Registered(ctx context.Context, registered []cluster.Broker) {
 	}
 	for _, l := range m.links.brokers {
 		if l.beat == nil || l.beat.ctx.Err() != nil {
-			l.beat = &brokerHeartbeat{}
+			l.beat = &brokerHeartbeat{accepted: make(chan struct{})}
 			l.beat.ctx, l.beat.end = context.WithCancel(ctx)
 			go m.keepHeartbeat(l.beat.ctx, l.broker, l.beat)
 		}
