@@ -89,6 +89,9 @@ func (j *jobs) watch(ctx context.Context) error {
 	}
 }
 
+// newestRecords is how many records a copy can lack that has caught up.
+const newestRecords = 10
+
 // work describes how far the steps are. A command and a failover count as progress, because a job needs time to follow them.
 func (j *jobs) work(stored *history.Job) string {
 	text := fmt.Append(nil, stored.State, j.history.Role().Epoch)
@@ -102,6 +105,10 @@ func (j *jobs) work(stored *history.Job) string {
 		for _, broker := range copying {
 			for _, space := range j.brokers[broker-1].b.Space() {
 				text = fmt.Append(text, space.Used/growth, " ")
+			}
+			// Records hardly count for the simulated size of a log, but large ones take long to copy under a throttle.
+			if end := j.machine(broker).b.LogEnd(p.ID); p.Led() && end+newestRecords < j.machine(p.State.Leader).b.LogEnd(p.ID) {
+				text = fmt.Append(text, end, " ")
 			}
 		}
 	}

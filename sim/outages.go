@@ -140,7 +140,8 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 			}
 		}
 	}
-	first := l.firstOutageAtClaim(p.ID, failed.Add(-l.times().session)) // a registration outlives its broker
+	// A registration outlives its broker, and a Baton sees no broker alive until it has loaded the cluster.
+	first := l.firstOutageAtClaim(p.ID, failed.Add(-l.times().session-time.Second-2*decideTime))
 	if _, online := l.registered[broker]; online && !first.IsZero() {
 		return true // ZooKeeper does not tell the next Baton when a registered broker has left the ISR
 	}

@@ -106,6 +106,22 @@ func TestFailoverBeforeAnyMeasurementAddsNoWait(t *testing.T) {
 	}
 }
 
+// Each of these seeds has failed with a situation that it does not draw by itself.
+func TestSeedsWithAGivenSituation(t *testing.T) {
+	tier.Need(t, tier.CI)
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	for name, cfg := range map[string]Config{
+		"the network fails just after a broker accepts connections again": {Seed: 3129249, Situation: "active-baton-apart"},
+		"a leader fails while the next Baton loads the cluster":           {Seed: 434642, Situation: "slow-start"},
+		"large records take long to copy":                                 {Seed: 434615, Situation: "slow-start"},
+		"a reassignment removes the leader of an old state":               {Seed: 134, Situation: "old-states"},
+	} {
+		if r := runSeed(t, cfg, Run); r.Err != nil {
+			t.Errorf("%s: seed %d: %v\n  trace: %s", name, cfg.Seed, r.Err, traceFile(cfg.Seed))
+		}
+	}
+}
+
 // Tests that are no families start their own processes, in which childEnv is set. These print a line with seedLine before each seed, and
 // one with reportLine at the end.
 const (
