@@ -111,6 +111,33 @@ func TestLaterTopicWithoutAnIDWaitsForTheRepairedDisk(t *testing.T) {
 	})
 }
 
+// Kafka 2.8 compares a topic's id only with that of an open log, so it would follow the later topic with the old log.
+func TestKafka28DeletesItsOldLogAfterAFailover(t *testing.T) {
+	create := func(c *cluster, id, replicas string) {
+		c.put("/brokers/topics/t", `{"version":3,"topic_id":"`+id+`AbCdEfGhIjKlMnOpQrStQ","partitions":{"0":[`+replicas+`]}}`)
+	}
+	inCluster(t, func(c *cluster) { create(c, "t", "1,2") }, false, func(in *cluster) {
+		c := &storing{advised: advised{cluster: in}}
+		c.rebuild(2, func(o *simbroker.Options) { o.Release = "2.8.2" })
+		c.baton = c.start("inter.broker.protocol.version=2.8")
+		id := partition.ID{Topic: "t"}
+		c.until("the log", func() bool { return c.brokers[2].HasWorkingLog(id) })
+		c.crash(2)
+		c.put("/admin/reassign_partitions", `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1]}]}`)
+		c.until("the reassignment", func() bool { return c.get("/admin/reassign_partitions") == "" })
+		c.deleteTopic()
+		create(in, "u", "1,2,3")
+		c.until("the later topic", c.isrHas(2))
+		c.failOver(25 * time.Second)
+		c.crash(3) // with a leader epoch that it has missed, broker 2 can join the ISR without another one
+		c.until("the ISR to shrink", c.isrHas(1))
+		c.run(2)
+		c.until("broker 2 to be in sync", func() bool { return c.isrHas(2)() && c.hasNoOrders() })
+		c.crash(1)
+		c.until("broker 2 to lead", func() bool { all, _ := c.brokers[2].Replicas(); return all[id].Leads })
+	})
+}
+
 func TestMissedDeletionOutlastsAFailover(t *testing.T) {
 	inCluster(t, func(c *cluster) { c.topic("t", 1, 1) }, false, func(in *cluster) {
 		c := &storing{advised{cluster: in}, in.start()}
