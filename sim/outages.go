@@ -61,9 +61,7 @@ func (l *look) hasJustRegistered(p history.Partition) bool {
 // isAskedAgain reports whether a Baton has taken over the wait less than a minute ago, and an online replica that may have more records
 // does not answer. That Baton does not know the log that its predecessor may have measured.
 func (l *look) isAskedAgain(p history.Partition) bool {
-	l.linksMu.Lock()
-	claimed := l.claimedAt
-	l.linksMu.Unlock()
+	claimed := l.lastClaim()
 	return time.Since(claimed) < waits.UnmeasuredLogMS*time.Millisecond+allowance && slices.ContainsFunc(p.Replicas, func(id int32) bool {
 		r, online := l.brokers[id]
 		return online && !r.works && l.wasInSyncLately(p, id)
@@ -141,7 +139,7 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 		}
 	}
 	// A registration outlives its broker, and a Baton sees no broker alive until it has loaded the cluster.
-	first := l.firstOutageAtClaim(p.ID, failed.Add(-l.times().session-time.Second-2*decideTime))
+	first := l.firstOutageAtClaim(p.ID, failed.Add(-l.times().session-time.Second-loadTime))
 	if _, online := l.registered[broker]; online && !first.IsZero() {
 		return true // ZooKeeper does not tell the next Baton when a registered broker has left the ISR
 	}
@@ -188,9 +186,7 @@ func (l *look) lastISRChange(id partition.ID) time.Time {
 // of them, or its leader has failed before that claim. The next Baton knows only that time, and may wait for more replicas than its
 // predecessor.
 func (l *look) firstOutageAtClaim(id partition.ID, leaderFailed time.Time) (first time.Time) {
-	l.linksMu.Lock()
-	claimed := l.claimedAt
-	l.linksMu.Unlock()
+	claimed := l.lastClaim()
 	l.records.mu.Lock()
 	defer l.records.mu.Unlock()
 	wasOffline := func(o offlineTime) bool {
@@ -205,4 +201,10 @@ func (l *look) firstOutageAtClaim(id partition.ID, leaderFailed time.Time) (firs
 		}
 	}
 	return first
+}
+
+func (w *world) lastClaim() time.Time {
+	w.linksMu.Lock()
+	defer w.linksMu.Unlock()
+	return w.claimedAt
 }

@@ -36,6 +36,7 @@ import (
 const (
 	sessionTime = 5 * time.Second // the session time-out of Batons and quickBrokers, and a tick of ZooKeeper
 	decideTime  = time.Second
+	loadTime    = 2 * time.Second // from a claim to the first elections, at the highest latency
 	allowance   = 5 * time.Second // that Baton may be slower
 	lateFailure = time.Minute     // brokers that failed this long before the leader cannot have more records
 	// minWait is how long Baton waits for offline replicas if no log shows a loss, and longWait if one may.
@@ -211,6 +212,9 @@ func (l *look) judge(p history.Partition, w want) {
 	}
 	slowness, busy := l.conditions.Slowness(p.Replicas, w.since)
 	if more += allowance + slowness; waited <= w.within+more || time.Since(l.controlled) <= decideTime+more {
+		return
+	}
+	if time.Since(l.lastClaim()) <= loadTime { // any controller has to load the cluster; moves.go judges whether the role had to move
 		return
 	}
 	beside := besideSlow(waited, slowness, busy)
