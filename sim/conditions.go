@@ -36,6 +36,8 @@ func (w *world) noteZnode(e history.Event) {
 				w.briefSince = time.Now()
 			}
 			w.activeHost, w.claimedAt = host.(string), time.Now()
+		} else if e.Kind == history.Claimed {
+			w.kafkaAt = time.Now()
 		}
 		w.linksMu.Unlock()
 	}

@@ -57,6 +57,13 @@ type roleMoves struct {
 	guessed bool        // the role has moved since a partition began to reject writes
 	paused  time.Time   // until when the last move for a handicap delays the next one
 	pause   time.Duration
+
+	unjudged []roleMove
+}
+
+type roleMove struct {
+	before, after history.Role
+	at            time.Time
 }
 
 // excuse allows moves for some time, and for handicapCounts after that.
@@ -87,7 +94,12 @@ func (m *roleMoves) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		now := m.look()
 		m.mu.Lock()
-		m.recent = append(slices.DeleteFunc(m.recent, func(h handicaps) bool { return time.Since(h.when) > handicapCounts }), now)
+		m.recent = append(m.recent, now)
+		for _, move := range m.unjudged {
+			m.judge(move)
+		}
+		m.unjudged = nil
+		m.recent = slices.DeleteFunc(m.recent, func(h handicaps) bool { return time.Since(h.when) > handicapCounts })
 		m.guessed = m.guessed && slices.ContainsFunc(m.recent, func(h handicaps) bool { return h.blocked })
 		m.mu.Unlock()
 		time.Sleep(m.lookEvery())
@@ -154,10 +166,14 @@ func (m *roleMoves) check(x *zkserver.Txn, before, after history.Role) {
 		m.pause = max(2*m.pause, waits.FirstMoveMS*time.Millisecond)
 		m.paused = time.Now().Add(m.pause)
 	}
-	if len(m.recent) == 0 {
-		return
+	if len(m.recent) > 0 {
+		m.unjudged = append(m.unjudged, roleMove{before, after, time.Now()})
 	}
-	blocked := false
+}
+
+// judge is called after the next look at the cluster, because the cause of a move may have begun since the last one. m.mu is held.
+func (m *roleMoves) judge(move roleMove) {
+	before, after, blocked := move.before, move.after, false
 	for _, h := range m.recent {
 		blocked = blocked || h.blocked
 		for _, lack := range h.of[before.Holder] {
@@ -166,7 +182,7 @@ func (m *roleMoves) check(x *zkserver.Txn, before, after history.Role) {
 			}
 		}
 	}
-	if exemption.OrderedMove.If(time.Now().Before(m.excused)) {
+	if exemption.OrderedMove.If(move.at.Before(m.excused)) {
 		return
 	}
 	if exemption.SilentBrokers.If(slices.ContainsFunc(m.recent, func(h handicaps) bool { return h.silent })) {
@@ -181,5 +197,5 @@ func (m *roleMoves) check(x *zkserver.Txn, before, after history.Role) {
 		successor = fmt.Sprint("Baton ", after.Holder)
 	}
 	m.violate("the role has moved from Baton %d to %s at %v, although it could do all that its successor could", before.Holder, successor,
-		time.Since(m.trace.start).Round(time.Millisecond))
+		move.at.Sub(m.trace.start).Round(time.Millisecond))
 }

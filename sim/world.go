@@ -89,6 +89,7 @@ type world struct {
 	batonHosts sync.Map // by id, the host of each Baton's last process
 	linksMu    sync.Mutex
 	claimedAt  time.Time // when a Baton has last got /controller
+	kafkaAt    time.Time // when a broker has last got it
 	briefSince time.Time // the first of the last claims that have followed each other within a minute
 	activeHost string    // of the Baton that has /controller, "" if none has
 
