@@ -140,10 +140,22 @@ func (w *world) removesReplicas(id partition.ID, target []int32) {
 // has deleted, and the next term does not know the copies that a hand-back has dropped.
 func (d *disks) forgetDeletedFiles() { d.forgotAt.Store(time.Now().UnixNano()) }
 
+// exemptUnmeasured exempts the files of the logs that a job removes without knowing their size, as of a topic that has just been created.
+func (d *disks) exemptUnmeasured() {
+	for _, s := range cmp.Or(d.history.Job(), &history.Job{}).Steps {
+		for _, broker := range s.Before {
+			if s.Size == 0 && !slices.Contains(s.After, broker) && !d.reportsSpace(broker) {
+				d.fillsDisks(exemption.UnreportedFiles, s.ID(), broker)
+			}
+		}
+	}
+}
+
 // run checks the disks of the running copies until the context ends.
 func (d *disks) run(ctx context.Context) {
 	fullSince := map[replicaOn]time.Time{}
 	for ; ctx.Err() == nil && d.room != nil; time.Sleep(2 * sampleEvery) {
+		d.exemptUnmeasured()
 		full := map[replicaOn]time.Time{}
 		for _, p := range d.history.Partitions() {
 			for _, broker := range p.Adding {
