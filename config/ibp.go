@@ -135,6 +135,10 @@ func (v IBP) AlterPartition() bool { return v >= mustIBP("2.7-IV2") }
 // TopicIDs reports whether topics get ids (KIP-516, 2.8-IV0).
 func (v IBP) TopicIDs() bool { return v >= mustIBP("2.8-IV0") }
 
+// ReusesOldLogs reports whether a broker may run Kafka 2.8 with topic ids. It compares an id only with that of an open log, so after a
+// restart it can serve a topic from the log of a deleted one with the same name.
+func (v IBP) ReusesOldLogs() bool { return v.TopicIDs() && v < mustIBP("3.0-IV0") }
+
 // AllocateProducerIDs reports whether brokers request producer id blocks from the controller (KIP-730, 3.0-IV0).
 func (v IBP) AllocateProducerIDs() bool { return v >= mustIBP("3.0-IV0") }
 

@@ -200,8 +200,8 @@ func init() {
 func (w *World) settings() planner.Settings {
 	set := planner.Settings{
 		UncleanElection: w.args.has("unclean"), TopicIDs: !w.args.has("no-ids"), LeaderRecovery: !w.args.has("no-recovery"),
-		LeadersWriteISR: w.args.has("leaders-write-isr"),
-		Partitions:      1, Factor: 2, RetryAfter: 1000, ToldWait: 5000, MaxSuspectsPercent: 50, DistrustFor: 60_000,
+		LeadersWriteISR: w.args.has("leaders-write-isr"), ReusesOldLogs: w.args.has("reuses-old-logs"),
+		Partitions: 1, Factor: 2, RetryAfter: 1000, ToldWait: 5000, MaxSuspectsPercent: 50, DistrustFor: 60_000,
 		SuspectNone: w.args.has("suspect-none"), DeleteTopics: !w.args.has("no-delete"), QuotaWindow: 11_000,
 		AutoRebalance: w.args.has("rebalance"), RebalancePercent: int(w.num("rebalance", 0)),
 		RebalanceEvery:  planner.Millis(w.num("every", 60000)),

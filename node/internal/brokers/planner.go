@@ -35,6 +35,7 @@ func (p Protocols) PlannerSettings(c *config.Config) planner.Settings {
 		DeleteTopics:    c.DeleteTopic,
 		Inherited:       inherited,
 		TopicIDs:        protocol.TopicIDs(),
+		ReusesOldLogs:   protocol.ReusesOldLogs(),
 		LeaderRecovery:  protocol.LeaderRecovery(),
 		LeadersWriteISR: !protocol.AlterPartition(),
 		FeatureVersion:  protocol.FeatureNode(),

@@ -80,7 +80,10 @@ func (ti *TopicIDConflicts) ProcessIDError(broker int32, id partition.ID, code i
 		return false
 	}
 	p := ti.env.Image.Partition(id)
-	if isOrphan := ti.env.Outbox.MayHaveOrphan(broker, id); isOrphan || ti.env.ForgottenBrokers.HasOlderLog(broker, id) {
+	isOrphan := ti.env.Outbox.MayHaveOrphan(broker, id)
+	// Under another controller, a broker of Kafka 2.8 may have written this topic's records into the old log.
+	mayBeInUse := ti.env.Settings.ReusesOldLogs && p.State.ISR.Has(broker) && !ti.env.Outbox.HasOrphan(broker, id)
+	if !mayBeInUse && (isOrphan || ti.env.ForgottenBrokers.HasOlderLog(broker, id)) {
 		why := "that one was deleted"
 		if !isOrphan {
 			why += " while the broker was forgotten"
