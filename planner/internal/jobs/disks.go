@@ -307,7 +307,8 @@ func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker 
 		return blocker{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true, ""}
 	}
 	refuses := js.env.Now < x.refusedUntil
-	c.choosing = l.HasChoice() && !refuses
+	// A broker remembers an earlier choice, and tries no other directory if that one has failed. So even its last one has to be chosen.
+	c.choosing = (l.HasChoice() || l.HasFailedDir) && !refuses
 	if wanted != "" && refuses {
 		return blocker{job.WaitReceiver, c.broker, "refuses to use the log directory " + wanted + ": " + x.refusal, true, ""}
 	}
