@@ -7,6 +7,7 @@ import (
 
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
+	"baton/isr"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"
@@ -98,6 +99,10 @@ func (s *site) couldCopyLost(h *hardware) bool {
 
 func (s *site) judgePartition(p history.Partition) error {
 	left := s.survivors(p)
+	// An old replica stays as a spare until the others are in sync. If it is lost itself, only a new replica can end that.
+	if len(p.Adding) == 0 && !slices.ContainsFunc(p.Removing, isr.Set(left).Has) && len(left) < len(p.Replicas)-len(p.Removing) {
+		p.Replicas, p.Removing = slices.DeleteFunc(slices.Clone(p.Replicas), isr.Set(p.Removing).Has), nil
+	}
 	switch {
 	case len(left) == 0:
 		return fmt.Errorf("%v has no replica left, so its topic could be deleted and created again", p.ID)
