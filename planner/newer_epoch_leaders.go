@@ -114,7 +114,7 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 	// An idle one can acknowledge a record at any moment, so it stays, too. But it may have been elected from the outdated ISR.
 	stays := func(l MeasuredLog) bool {
 		isTrusted := trusted || newest > s.LeaderEpoch || newest == s.LeaderEpoch && l.Broker != s.Leader
-		hasRival := slices.ContainsFunc(earlier, func(o MeasuredLog) bool { return o.Leads && o.Broker != l.Broker })
+		hasRival := slices.ContainsFunc(earlier, func(o MeasuredLog) bool { return o.Broker != l.Broker && (o.Leads || followsAnother(&o, &l)) })
 		return l.Leads && l.Sent == newest && (l.GrownTo > 0 || isTrusted && !hasRival)
 	}
 	isOvertaken := slices.ContainsFunc(logs, func(l MeasuredLog) bool { return lastEpochOf(&l) > newest })
@@ -138,6 +138,12 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 	}
 	slices.SortStableFunc(logs, func(a, b MeasuredLog) int { return cmp.Compare(rank(b), rank(a)) })
 	return recovery.Choose(candidates(logs), recovery.Selection{By: recovery.Longest}).Leader
+}
+
+// followsAnother reports whether a log has records of a leader's epoch that this leader, which was measured later, has never written.
+func followsAnother(l, leader *MeasuredLog) bool {
+	return l.Log != nil && leader.Log != nil && lastEpochOf(l) == leader.Sent && lastEpochOf(leader) < leader.Sent &&
+		l.Log.End > leader.Log.End
 }
 
 // lastEpochOf returns the lowest leader epoch that the last record of a log can have. A replica that has restarted knows no other one.
