@@ -18,7 +18,7 @@ func (l *look) outageOf(p history.Partition, online []int32) judge.Outage {
 	last, acknowledged := l.records.newest(p.ID)
 	o := judge.Outage{
 		Stayed:     !p.Known || slices.ContainsFunc(online, func(id int32) bool { return l.stayed(p.ID, id) }),
-		Restored:   p.State.IsRestored(),
+		Restored:   p.State.IsRestored() && slices.ContainsFunc(p.Replicas, func(id int32) bool { return !l.brokers[id].works }),
 		ManyOnline: len(online) >= max(2, l.mix.minISR), Marked: p.State.LostRecords, ClusterHasLoss: l.records.damaged.Load(),
 		Incomplete: acknowledged && !slices.ContainsFunc(online, func(id int32) bool { return l.has(id, p.ID, last) }),
 	}
@@ -163,7 +163,7 @@ func (l *look) mayHaveReturnedUnseen(broker int32) bool {
 	offlineAt := judge.Last(l.conditions.Began(broker, judge.Unregistered))
 	l.linksMu.Lock()
 	defer l.linksMu.Unlock()
-	return l.kafkaAt.After(offlineAt)
+	return !offlineAt.IsZero() && l.kafkaAt.After(offlineAt)
 }
 
 // earliestFailure returns when a broker may have failed, as far as the active Baton knows, whose registration has ended at a time. In the

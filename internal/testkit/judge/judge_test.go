@@ -78,7 +78,7 @@ func TestWaits(t *testing.T) {
 	}{
 		"all replicas are online":      {usual, Outage{ClusterHasLoss: true}, 0, 0},
 		"one has fallen behind before": {usual, Outage{Offline: true, Silent: true}, 0, 0},
-		"one may have led since":       {usual, Outage{Restored: true, Stayed: true, Silent: true}, 0, usual.Long},
+		"one may have led since":       {usual, Outage{Restored: true, Stayed: true, Silent: true}, 0, 2 * time.Minute},
 		"all answer after a restore":   {usual, Outage{Restored: true, Stayed: true}, 0, 0},
 		"one may have more":            {usual, Outage{MayHaveMore: true}, time.Minute, time.Minute},
 		"another log has lost records": {usual, Outage{MayHaveMore: true, ClusterHasLoss: true}, time.Minute, usual.Long},

@@ -47,6 +47,8 @@ func (l Limits) Longest(o Outage) (time.Duration, *exemption.Row) {
 		return Endless, exemption.NoCompleteLog
 	case o.Incomplete && o.Silent:
 		return l.Long, exemption.LongWait
+	case o.Restored && o.Silent && o.Stayed: // a broker that registers meanwhile gets the time again
+		return 2 * fewLogsWait, exemption.UnknownLog
 	case o.Restored && o.Silent:
 		return l.Long, exemption.UnknownLog
 	case o.Stayed:
