@@ -38,9 +38,9 @@ var (
 // This lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.
 var (
 	OldLogUsed = leftovers.row("old-log-without-topic-ids", Physics,
-		"Below inter-broker protocol 2.8, a broker that has missed a deletion can use its old log for a new topic of the same name, "+
+		"Up to inter-broker protocol 2.8, a broker that has missed a deletion can use its old log for a new topic of the same name, "+
 			"if Kafka's controller may have sent it that topic. Start it with empty disks.",
-		"There are no topic ids that tell the two apart.")
+		"There are no topic ids that tell the two apart, and Kafka 2.8 does not compare them when it opens a log.")
 )
 
 // This lets a forgotten broker keep an obsolete log if the znode of a later topic with that name was removed by hand.

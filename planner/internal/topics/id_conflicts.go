@@ -20,6 +20,7 @@ import (
 // removed from ZooKeeper or has lost its id there, or if ZooKeeper was restored from a backup. The old log may be the only copy:
 //
 //   - It is deleted only if its deletion is stored, or the broker had it when it was forgotten. The partition is then sent again.
+//     With Kafka 2.8, a leader also has to have all records without it.
 //   - Otherwise it stays until an operator adopts or discards it (log_commands.go), and its replica counts as offline.
 //   - But if no replica of an older topic accepts the id, the leader is sent the partition again and again. Meanwhile it serves its log.
 
@@ -82,7 +83,8 @@ func (ti *TopicIDConflicts) ProcessIDError(broker int32, id partition.ID, code i
 	p := ti.env.Image.Partition(id)
 	isOrphan := ti.env.Outbox.MayHaveOrphan(broker, id)
 	// Under another controller, a broker of Kafka 2.8 may have written this topic's records into the old log.
-	mayBeInUse := ti.env.Settings.ReusesOldLogs && p.State.ISR.Has(broker) && !ti.env.Outbox.HasOrphan(broker, id)
+	mayBeInUse := ti.env.Settings.ReusesOldLogs && !ti.env.Outbox.HasOrphan(broker, id) &&
+		(p.State.ISR.Has(broker) || !ti.env.Image.HasLeader(p))
 	if !mayBeInUse && (isOrphan || ti.env.ForgottenBrokers.HasOlderLog(broker, id)) {
 		why := "that one was deleted"
 		if !isOrphan {
