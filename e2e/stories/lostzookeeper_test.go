@@ -225,12 +225,27 @@ func (s *disaster) fillIn(args []string) []string {
 		case "KEY=VALUE":
 			args[i] = "retention.ms=-1"
 		case "ID":
-			text, err := os.ReadFile(filepath.Join(s.cluster.Broker(1).DataDirs()[0], args[0]+"-0", "partition.metadata"))
-			s.must(err)
-			_, args[i], _ = strings.Cut(strings.TrimSpace(string(text)), "topic_id: ")
+			args[i] = s.topicID(args[0])
 		}
 	}
 	return args
+}
+
+// topicID returns the id in a topic's logs. Kafka 2.8 only writes it with a replica's second LeaderAndIsr, and accepts any id until then.
+func (s *disaster) topicID(topic string) string {
+	for _, b := range s.cluster.Brokers {
+		text, err := os.ReadFile(filepath.Join(b.DataDirs()[0], topic+"-0", "partition.metadata"))
+		if os.IsNotExist(err) && !kafka.AtLeast(s.cluster.Version(), 3, 0) {
+			continue
+		}
+		s.must(err)
+		_, id, _ := strings.Cut(strings.TrimSpace(string(text)), "topic_id: ")
+		return id
+	}
+	if out := s.cli(s.watcher, 3, "adopt-logs", topic, "--default-config", "--yes"); !strings.Contains(out, "take a new id") {
+		s.Errorf("no log has an id, and the command says only: %s", out)
+	}
+	return "nEwIdOfTheTopicAbCdEfQ"
 }
 
 func (s *disaster) restoreInTwoAttempts(args []string) {

@@ -50,6 +50,9 @@ func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (re
 	lacksID, needs := lc.env.Settings.TopicIDs && id.IsZero(), ""
 	if lacksID {
 		needs = fmt.Sprintf(". Give its id with --topic-id: it is in %s on broker %d", first.IDFile(), first.Broker)
+		if lc.env.Settings.ReusesOldLogs {
+			needs += ". Kafka 2.8 writes that file late: if no log of the topic has it, take a new id from `kafka-storage.sh random-uuid`"
+		}
 	}
 	switch other := lc.env.Image.TopicByID(id); {
 	case logs[len(logs)-1].Partition >= maxNewPartitions:
