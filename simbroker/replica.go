@@ -70,6 +70,9 @@ func (p *process) openLog(r *replica, ps *kmsg.LeaderAndISRRequestTopicPartition
 		r.log.topicID = cmp.Or(r.log.topicID, topicID)
 		return nil
 	}
+	if p.kafka < v3_0 {
+		topicID = [16]byte{} // only a log that is open already gets the id [observed 2.8.2]
+	}
 	disk := p.opts.Disk
 	r.log, r.dir = disk.find(r.id)
 	if r.log != nil && !r.dir.failed {
