@@ -286,7 +286,8 @@ var All = []Group{
 		From:  "the first failed write",
 		Then:  "The znodes are deleted, and only the active Baton knows these orders.",
 	}, {
-		For: "Without topic ids, a [stored deletion](../how/differences.md#stored-deletions) that a broker has carried out is removed " +
+		For: "Up to inter-broker protocol 2.8, a [stored deletion](../how/differences.md#stored-deletions) " +
+			"that a broker has carried out is removed " +
 			"from `/baton/brokers`, before that broker is sent a later partition of the same name.",
 		Limit: duration(StoredOrderMS) + ", after which no Baton trusts that znode",
 		From:  "the last successful write",

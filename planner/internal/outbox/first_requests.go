@@ -90,8 +90,6 @@ func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, 
 				continue // a new replica has no high watermark yet
 			}
 			withoutLeader.Add(slot)
-		} else if len(o.orphanedLogs) > 0 && o.orphanedLogs[b.ID][o.image.ID(slot)].inDoubt && !t.ID.IsZero() && !p.State.ISR.Has(b.ID) {
-			withoutLeader.Add(slot) // Kafka 2.8 compares the id only with that of an open log, and would join the ISR with the old one
 		}
 		slots = append(slots, slot)
 	}

@@ -6,7 +6,8 @@ import (
 
 // Without topic ids, no answer of a broker says whether its log is an orphaned one, or that of a later partition with the same name. So
 // the broker gets no later log while an order to delete the old one exists, here or in ZooKeeper. Such an order is exclusive: the next
-// Baton can carry it out without a doubt, unless another controller was active in between.
+// Baton can carry it out without a doubt, unless another controller was active in between. The same holds for Kafka 2.8, which
+// neither writes nor compares an id when it opens a log.
 //
 // A broker that is known to have a failed directory is sent the later partition, but not as new. It then creates no log, and reports the
 // replica as offline.
