@@ -31,6 +31,7 @@ func TestSeedsThatHaveMisledAJudge(t *testing.T) {
 		"the best log loses records while its election is on its way":      seeded(276712468).with((*sim).withUsers),
 		"an old leader commits records with a follower that has lost them": seeded(276720599),
 		"Baton has not read yet that a failed disk is repaired":            seeded(285700276),
+		"a new topic meets a log that Kafka's controller has left":         seeded(879845572).withJobs().with((*sim).withGaps),
 	} {
 		if r := s.run(nil); r.Fail != "" {
 			t.Errorf("%s: seed %d: %s", situation, r.Seed, r.Fail)

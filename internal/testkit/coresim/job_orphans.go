@@ -43,3 +43,18 @@ func (j *jobs) awaitsDiscard(id partition.ID, step jobrules.Step, p *job.Progres
 	return exemption.OrphanedLog.If(slices.ContainsFunc(step.Receivers(), hasOrphan) &&
 		slices.ContainsFunc(p.Waits, func(w job.Wait) bool { return w.NeedsOperator }))
 }
+
+// hasReusedOrphan reports whether the leader of a new partition still has the leader epoch of such a log, from a deleted topic of the same
+// name. j may be nil.
+func (j *jobs) hasReusedOrphan() bool {
+	if j == nil {
+		return false
+	}
+	for r := range j.orphans {
+		n, p := j.zk.states[r.id], j.broker(r.broker).proc
+		if n != nil && p != nil && n.state.Leader == r.broker && p.parts[r.id] != nil && p.parts[r.id].epoch > n.state.LeaderEpoch {
+			return true
+		}
+	}
+	return false
+}

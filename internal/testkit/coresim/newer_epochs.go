@@ -138,7 +138,7 @@ func (r *restore) measuresFor() planner.Millis {
 // reportFenced asks each leader for the ends of its logs, and reports the partitions for which it rejects the leader epoch.
 func (b *baton) reportFenced() {
 	s := b.s
-	if s.restore == nil {
+	if s.restore == nil && !s.jobs.hasReusedOrphan() {
 		return
 	}
 	im, ids := b.mach.View().Image, ordered.KeysFunc(s.zk.states, partition.Compare)
