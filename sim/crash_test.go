@@ -160,7 +160,7 @@ func again(point string, seed uint64) string {
 }
 
 func pointTrace(p Point) string {
-	return filepath.Join(os.TempDir(), "baton-sim-"+strings.ReplaceAll(p.String(), "/", "-")+".trace")
+	return filepath.Join(os.TempDir(), fmt.Sprintf("baton-%d-sim-%s.trace", os.Getuid(), strings.ReplaceAll(p.String(), "/", "-")))
 }
 
 // reportPoints runs points in this process.

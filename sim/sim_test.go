@@ -164,8 +164,9 @@ func inChild(t *testing.T, test string, args ...string) ([]byte, error) {
 	return cmd.CombinedOutput()
 }
 
+// traceFile has the user's id in its name, because another user's trace could not be replaced.
 func traceFile(seed uint64) string {
-	return filepath.Join(os.TempDir(), fmt.Sprintf("baton-sim-%d.trace", seed))
+	return filepath.Join(os.TempDir(), fmt.Sprintf("baton-%d-sim-%d.trace", os.Getuid(), seed))
 }
 
 func inBubble(t *testing.T, f func()) {

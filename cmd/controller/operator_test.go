@@ -49,7 +49,7 @@ func obey(t *testing.T, seed uint64, alone bool) seeds.Outcome {
 	var r sim.Result
 	var commands []string
 	bubble.Test(t, func(*testing.T) { commands, r = sim.Obey(sim.Config{Seed: seed, Full: alone}, agreeingTerminal) })
-	trace := filepath.Join(os.TempDir(), fmt.Sprintf("baton-operator-%d.trace", seed))
+	trace := filepath.Join(os.TempDir(), fmt.Sprintf("baton-%d-operator-%d.trace", os.Getuid(), seed))
 	if len(r.Failures) > 0 || alone {
 		if err := os.WriteFile(trace, []byte(r.Trace), 0o600); err != nil {
 			t.Error(err)
