@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"baton/explain"
 	"baton/explain/problems"
 	"baton/internal/model/unknown"
 	"baton/node"
@@ -23,7 +24,7 @@ func (c *restored) noteLogs() {
 	}
 }
 
-// checkLogs requires all of these logs, because the operator gives no order to delete one.
+// checkLogs requires all of these logs, unless the operator has discarded them.
 func (c *restored) checkLogs() {
 	for _, m := range c.brokers {
 		k, runs := m.b.Knowledge()
@@ -57,7 +58,7 @@ func (c *restored) obey(ctx context.Context) error {
 		if i < 0 {
 			continue
 		}
-		r, done := c.requestOf(verdict.Causes[i].Steps[0].Command), make(chan error)
+		r, done := c.requestOf(nextCommand(verdict.Causes[i].Steps)), make(chan error)
 		go func() { done <- c.adopt(ctx, n, r) }()
 		if failover {
 			time.Sleep(upTo(c.rng, 4*time.Second))
@@ -74,6 +75,11 @@ func (c *restored) adopt(ctx context.Context, n *node.Node, r unknown.Request) e
 	plan, err := n.ResolveLogs(ctx, r, operator)
 	if err != nil {
 		return err
+	}
+	for _, l := range plan.Logs {
+		if r.Action == unknown.Discard && c.varies().release(int(l.Broker)) == "2.8.2" {
+			c.kept[l.Broker] = slices.DeleteFunc(c.kept[l.Broker], func(id partition.ID) bool { return id == l.ID() })
+		}
 	}
 	for _, a := range plan.Assignments {
 		id := partition.ID{Topic: a.Topic, Number: a.Partition}
@@ -99,9 +105,19 @@ func (c *restored) allowWaits(starting bool) {
 	}
 }
 
+// nextCommand returns the first command of some steps that does not undo an adoption.
+func nextCommand(steps []explain.Action) string {
+	at := slices.IndexFunc(steps, func(a explain.Action) bool { return a.Command != "" && !strings.HasPrefix(a.Do, "Only to undo") })
+	return steps[at].Command
+}
+
 // requestOf fills in a command of the verdict.
 func (c *restored) requestOf(command string) unknown.Request {
 	r := unknown.Request{Action: unknown.Adopt, Topic: strings.TrimPrefix(strings.Fields(command)[2], "--all")}
+	// Kafka 2.8 may have given an old log the id of the recreated topic. It then rejects the adopted one.
+	if strings.HasSuffix(command, "discard-logs "+laterTopic) {
+		r.Action = unknown.Discard
+	}
 	if strings.Contains(command, "--topic-id") {
 		r.TopicID = c.laterID
 	}
