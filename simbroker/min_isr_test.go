@@ -2,6 +2,7 @@ package simbroker
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,6 +26,7 @@ func TestAddedReplicasCountForMinISR(t *testing.T) {
 					t.Errorf("%s, %s: a write with acks=all has the result %v", kafka.protocolName(), when, err)
 				}
 			}
+			synctest.Wait() // the connections of the killed brokers may still read the release
 			do(func() { p.kafka = kafka })
 			w.state.Replicas = []int32{1}
 			w.elect(1, 1)
