@@ -1,10 +1,13 @@
 package sim
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/partition"
 	"baton/simbroker"
@@ -122,12 +125,17 @@ func TestKafka28DeletesItsOldLogAfterAFailover(t *testing.T) {
 		c.baton = c.start("inter.broker.protocol.version=2.8")
 		id := partition.ID{Topic: "t"}
 		c.until("the log", func() bool { return c.brokers[2].HasWorkingLog(id) })
+		c.write()
 		c.crash(2)
 		c.put("/admin/reassign_partitions", `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1]}]}`)
 		c.until("the reassignment", func() bool { return c.get("/admin/reassign_partitions") == "" })
 		c.deleteTopic()
 		create(in, "u", "1,2,3")
 		c.until("the later topic", c.isrHas(2))
+		cl := powerFailure{cluster: in}.client()
+		defer cl.Close()
+		c.must(cl.UpdateSeedBrokers(brokerHost(1)+":9092", brokerHost(2)+":9092"))
+		c.must(cl.ProduceSync(c.t.Context(), kgo.StringRecord("later")).FirstErr())
 		c.failOver(25 * time.Second)
 		c.crash(3) // with a leader epoch that it has missed, broker 2 can join the ISR without another one
 		c.until("the ISR to shrink", c.isrHas(1))
@@ -135,6 +143,14 @@ func TestKafka28DeletesItsOldLogAfterAFailover(t *testing.T) {
 		c.until("broker 2 to be in sync", func() bool { return c.isrHas(2)() && c.hasNoOrders() })
 		c.crash(1)
 		c.until("broker 2 to lead", func() bool { all, _ := c.brokers[2].Replicas(); return all[id].Leads })
+		cl.AddConsumeTopics("t")
+		ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+		defer cancel()
+		var got []string
+		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
+		if !slices.Equal(got, []string{"later"}) {
+			t.Errorf("broker 2 has the records %q, want only that of the later topic", got)
+		}
 	})
 }
 
