@@ -77,11 +77,8 @@ func (s *site) judgeBroker(h *hardware) error {
 
 // wasOfflineAtClaim reports whether a broker's process or its registration has ended before the last claim.
 func (s *site) wasOfflineAtClaim(h *hardware) bool {
-	s.linksMu.Lock()
-	claimed := s.claimedAt
-	s.linksMu.Unlock()
 	return h.killedIn < s.history.Role().Epoch ||
-		s.conditions.Is(h.id, judge.Unregistered) && judge.Last(s.conditions.Began(h.id, judge.Unregistered)).Before(claimed)
+		s.conditions.Is(h.id, judge.Unregistered) && judge.Last(s.conditions.Began(h.id, judge.Unregistered)).Before(s.lastClaim())
 }
 
 // couldCopyLost reports whether a broker has lost replicas, and its other disk could take all of them from their leaders.
