@@ -20,7 +20,7 @@ type logOn struct {
 
 // IsExclusive reports whether there is such an order.
 func (o *Outbox) IsExclusive(broker int32, id partition.ID) bool {
-	return !o.settings.TopicIDs && o.HasOrphan(broker, id)
+	return !o.settings.RejectsOldLogs && o.HasOrphan(broker, id)
 }
 
 // NoteStoredOrder notes that ZooKeeper may have an exclusive order.

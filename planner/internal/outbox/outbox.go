@@ -70,7 +70,7 @@ type Settings struct {
 	RetryAfter      clock.Millis // the first pause after a failure
 	WithholdFor     clock.Millis // the time limit of a withheld replica; see withheld_replicas.go
 	LeadersWriteISR bool         // the inter-broker protocol is below 2.7-IV2
-	TopicIDs        bool         // it is at least 3.0-IV0, so brokers reject a partition whose log has another topic's id
+	RejectsOldLogs  bool         // it is at least 3.0-IV0, so brokers reject a partition whose log has another topic's id
 }
 
 // New returns the outbox of a controller that has claimed the role at the time now. self is its entry in the list of live brokers.

@@ -169,7 +169,7 @@ func TestTheSizeOfARemovalDoesNotFollowTheBrokersSpeed(t *testing.T) {
 // The planner orders the deletion again after each rejection. This broker cannot carry it out.
 func TestFormerLeaderWithAnotherTopicIDIsNotAskedInALoop(t *testing.T) {
 	w := newWorld(t)
-	w.o.settings.TopicIDs = true
+	w.o.settings.RejectsOldLogs = true
 	w.decide(2)
 	order := func() {
 		w.o.QueueNewReplica(1, w.o.image.Partition(t0).Slot())
