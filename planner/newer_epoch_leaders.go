@@ -114,12 +114,15 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 	// An idle one can acknowledge a record at any moment, so it stays, too. But it may have been elected from the outdated ISR.
 	stays := func(l MeasuredLog) bool {
 		isTrusted := trusted || newest > s.LeaderEpoch || newest == s.LeaderEpoch && l.Broker != s.Leader
-		hasRival := slices.ContainsFunc(earlier, func(o MeasuredLog) bool { return o.Broker != l.Broker && (o.Leads || followsAnother(&o, &l)) })
+		hasRival := slices.ContainsFunc(slices.Concat(earlier, logs), func(o MeasuredLog) bool { return o.Broker != l.Broker && o.Leads }) ||
+			slices.ContainsFunc(earlier, func(o MeasuredLog) bool { return o.Broker != l.Broker && followsAnother(&o, &l) })
 		return l.Leads && l.Sent == newest && (l.GrownTo > 0 || isTrusted && !hasRival)
 	}
 	isOvertaken := slices.ContainsFunc(logs, func(l MeasuredLog) bool { return lastEpochOf(&l) > newest })
 	if at := slices.IndexFunc(logs, stays); at >= 0 && !isOvertaken {
-		if later || lacksOne() {
+		// Within one measurement, such a record may be the leader's first one. The next measurement shows whether it is.
+		isDoubtful := slices.ContainsFunc(logs, func(o MeasuredLog) bool { return followsAnother(&o, &logs[at]) && hasNotWritten(&logs[at]) })
+		if later || lacksOne() || isDoubtful {
 			return isr.NoLeader
 		}
 		return logs[at].Broker
@@ -142,9 +145,11 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 
 // followsAnother reports whether a log has records of a leader's epoch that this leader, which was measured later, has never written.
 func followsAnother(l, leader *MeasuredLog) bool {
-	return l.Log != nil && leader.Log != nil && lastEpochOf(l) == leader.Sent && lastEpochOf(leader) < leader.Sent &&
-		l.Log.End > leader.Log.End
+	return l.Log != nil && leader.Log != nil && lastEpochOf(l) == leader.Sent && (hasNotWritten(leader) || l.Log.End > leader.Log.End)
 }
+
+// hasNotWritten reports whether a leader's measured log has no record of its own epoch.
+func hasNotWritten(leader *MeasuredLog) bool { return epoch.Leader(leader.Log.Last.Max) < leader.Sent }
 
 // lastEpochOf returns the lowest leader epoch that the last record of a log can have. A replica that has restarted knows no other one.
 func lastEpochOf(l *MeasuredLog) epoch.Leader {
