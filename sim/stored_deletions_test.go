@@ -116,6 +116,11 @@ func TestLaterTopicWithoutAnIDWaitsForTheRepairedDisk(t *testing.T) {
 
 // Kafka 2.8 compares a topic's id only with that of an open log, so it would follow the later topic with the old log.
 func TestKafka28DeletesItsOldLogAfterAFailover(t *testing.T) {
+	t.Run("the log has no id", func(t *testing.T) { recreateBesideKafka28(t, false) })
+	t.Run("the log has an id, and another controller was active", func(t *testing.T) { recreateBesideKafka28(t, true) })
+}
+
+func recreateBesideKafka28(t *testing.T, otherController bool) {
 	create := func(c *cluster, id, replicas string) {
 		c.put("/brokers/topics/t", `{"version":3,"topic_id":"`+id+`AbCdEfGhIjKlMnOpQrStQ","partitions":{"0":[`+replicas+`]}}`)
 	}
@@ -126,6 +131,9 @@ func TestKafka28DeletesItsOldLogAfterAFailover(t *testing.T) {
 		id := partition.ID{Topic: "t"}
 		c.until("the log", func() bool { return c.brokers[2].HasWorkingLog(id) })
 		c.write()
+		if otherController {
+			c.failOver(25 * time.Second) // the broker writes the id at its second request
+		}
 		c.crash(2)
 		c.put("/admin/reassign_partitions", `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1]}]}`)
 		c.until("the reassignment", func() bool { return c.get("/admin/reassign_partitions") == "" })
@@ -136,6 +144,10 @@ func TestKafka28DeletesItsOldLogAfterAFailover(t *testing.T) {
 		defer cl.Close()
 		c.must(cl.UpdateSeedBrokers(brokerHost(1)+":9092", brokerHost(2)+":9092"))
 		c.must(cl.ProduceSync(c.t.Context(), kgo.StringRecord("later")).FirstErr())
+		if otherController {
+			c.kill(c.baton)
+			c.put("/controller_epoch", "50")
+		}
 		c.failOver(25 * time.Second)
 		c.crash(3) // with a leader epoch that it has missed, broker 2 can join the ISR without another one
 		c.until("the ISR to shrink", c.isrHas(1))

@@ -90,6 +90,8 @@ func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, 
 				continue // a new replica has no high watermark yet
 			}
 			withoutLeader.Add(slot)
+		} else if o.mayOpenOldLog(b.ID, t, p) {
+			withoutLeader.Add(slot)
 		}
 		slots = append(slots, slot)
 	}
