@@ -58,7 +58,7 @@ func (c *restored) obey(ctx context.Context) error {
 		if i < 0 {
 			continue
 		}
-		r, done := c.requestOf(nextCommand(verdict.Causes[i].Steps)), make(chan error)
+		r, done := c.requestOf(nextCommand(verdict.Causes[i], last)), make(chan error)
 		go func() { done <- c.adopt(ctx, n, r) }()
 		if failover {
 			time.Sleep(upTo(c.rng, 4*time.Second))
@@ -77,7 +77,7 @@ func (c *restored) adopt(ctx context.Context, n *node.Node, r unknown.Request) e
 		return err
 	}
 	for _, l := range plan.Logs {
-		if r.Action == unknown.Discard && c.varies().release(int(l.Broker)) == "2.8.2" {
+		if r.Action == unknown.Discard && l.Reason == unknown.OtherID && c.varies().release(int(l.Broker)) == "2.8.2" {
 			c.kept[l.Broker] = slices.DeleteFunc(c.kept[l.Broker], func(id partition.ID) bool { return id == l.ID() })
 		}
 	}
@@ -105,10 +105,14 @@ func (c *restored) allowWaits(starting bool) {
 	}
 }
 
-// nextCommand returns the first command of some steps that does not undo an adoption.
-func nextCommand(steps []explain.Action) string {
-	at := slices.IndexFunc(steps, func(a explain.Action) bool { return a.Command != "" && !strings.HasPrefix(a.Do, "Only to undo") })
-	return steps[at].Command
+// nextCommand returns the first command of a cause, unless the cause warns that it would undo an adoption, and the last command has shown
+// that the remaining logs do not have the topic's true id.
+func nextCommand(cause problems.Cause, last error) string {
+	wouldUndo := strings.Contains(fmt.Sprint(last), "rejects the id") && strings.Contains(fmt.Sprint(cause.Details), "would undo it")
+	at := slices.IndexFunc(cause.Steps, func(a explain.Action) bool {
+		return a.Command != "" && (!wouldUndo || strings.Contains(a.Command, "discard-logs"))
+	})
+	return cause.Steps[at].Command
 }
 
 // requestOf fills in a command of the verdict.

@@ -196,8 +196,12 @@ func (s *scan) unknownLogs(c *Cause, examples []partition.ID) {
 		if adopt.Do = "Only to undo the adoption, continue with these logs instead"; cameLate {
 			adopt.Do = "If the leader of such a partition has no records, continue with these logs instead"
 		}
+		adopt.Loses = adopt.Loses || !cameLate // clients would no longer get the adopted records
 		c.Steps = append(step("Copy these logs from the brokers' disks if you need their records",
 			"the topic continues with the adopted logs, and two logs cannot be merged", ""), c.Steps[1], adopt)
+	} else if allHave(unknown.OtherID) { // Baton does not know the adoptions before a failover
+		c.Details = append(c.Details, "If an earlier adoption has brought back the topic's records, another one would undo it. "+
+			"Then copy these logs if you need them, and discard them.")
 	}
 }
 
