@@ -210,6 +210,10 @@ func (l *look) judge(p history.Partition, w want) {
 	if waited <= w.within || w.what == awaitsOffline && (l.isAskedAgain(p) || exemption.LateBroker.If(l.hasJustRegistered(p))) {
 		return
 	}
+	// ZooKeeper has one start of the wait for all partitions of a broker, and another of them may first have waited for a starting broker.
+	if w.what == awaitsOffline && l.lastClaim().After(w.since) {
+		more += waits.ProcessCheckMS * time.Millisecond
+	}
 	slowness, busy := l.conditions.Slowness(p.Replicas, w.since)
 	if more += allowance + slowness; waited <= w.within+more || time.Since(l.controlled) <= decideTime+more {
 		return
