@@ -23,10 +23,11 @@ type machine struct {
 	interrupt func() // ends the process that is starting or stopping
 	loss      loss   // data that is lost before the next start
 
-	staysAway  atomic.Bool  // it is not started again
-	missedLogs atomic.Bool  // a directory has failed before its start or just after it, so it does not know the logs in it
-	blank      atomic.Bool  // a disaster has emptied all its disks
-	drainedAt  atomic.Int64 // when an operator has drained it, in Unix nanoseconds; 0 if it is not drained
+	staysAway   atomic.Bool  // it is not started again
+	missedLogs  atomic.Bool  // a directory has failed before its start or just after it, so it does not know the logs in it
+	blank       atomic.Bool  // a disaster has emptied all its disks
+	drainedAt   atomic.Int64 // when an operator has drained it, in Unix nanoseconds; 0 if it is not drained
+	dirFailedAt atomic.Int64 // when a log directory last failed, likewise
 
 	// The broker asks for these, to know how slow it is.
 	loadsUntil  atomic.Int64 // when it can have processed its first LeaderAndIsr, in Unix nanoseconds
@@ -150,6 +151,9 @@ func (m *machine) failDir(dir int) error {
 		return !told && m.b.DirOf(id.Topic, id.Number) == dir
 	})
 	err := m.b.FailDir(dir)
+	if err == nil {
+		m.dirFailedAt.Store(time.Now().UnixNano())
+	}
 	if misses && err == nil {
 		m.missedLogs.Store(true)
 	}

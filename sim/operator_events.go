@@ -81,7 +81,7 @@ func (o *obeyer) failDisk(ctx context.Context, h *hardware) {
 			h.failedLogs = append(h.failedLogs, id)
 		}
 	}
-	if err := h.b.FailDir(h.failedDir); err != nil {
+	if err := h.failDir(h.failedDir); err != nil {
 		o.violate("%s: %v", h.host, err)
 	}
 }

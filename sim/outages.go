@@ -120,8 +120,7 @@ func (l *look) sawLongerLog(p history.Partition) bool {
 		case l.machine(id) == nil || l.isPaused(id):
 		case ok && !l.brokers[id].hosted[p.ID].Failed:
 			add(&online, id)
-			l.readable[replicaOn{id: p.ID, broker: id}] = time.Now()
-		case judge.Last(l.conditions.Began(id, judge.Unregistered)).After(returned), l.readable[replicaOn{id: p.ID, broker: id}].After(returned):
+		case judge.Last(l.conditions.Began(id, judge.Unregistered)).After(returned), l.machine(id).dirFailedAt.Load() > returned.UnixNano():
 			add(&seen, id)
 		}
 	}

@@ -159,7 +159,7 @@ func (u *unattended) loseDisk(_ context.Context, r *rand.Rand) {
 		return
 	}
 	u.history.ElectionsAreDue()
-	if m.b.FailDir(dir) == nil {
+	if m.failDir(dir) == nil {
 		u.trace.add("step: disk %d of %s fails", dir, m.host)
 		u.failedDir[m] = dir
 	}

@@ -69,8 +69,7 @@ type yardstick struct {
 	*world
 	waiting  map[partition.ID]want
 	reported map[string]bool
-	readable map[replicaOn]time.Time // when the replicas of partitions without a leader were last online
-	unable   time.Time               // since when the active Baton cannot lead; zero if it can
+	unable   time.Time // since when the active Baton cannot lead; zero if it can
 	sampled  time.Time
 	// controlled is since when a Baton has to be as good as Kafka's controller; zero if none has to.
 	controlled time.Time
@@ -106,7 +105,7 @@ func (e leaderEpoch) next(s history.State) leaderEpoch {
 func newYardstick(w *world) *yardstick {
 	return &yardstick{world: w, waiting: map[partition.ID]want{}, reported: map[string]bool{}, isr: map[partition.ID][]int32{},
 		synced: map[partition.ID]map[int32]time.Time{}, named: map[partition.ID]map[int32]time.Time{},
-		epochs: map[partition.ID]leaderEpoch{}, readable: map[replicaOn]time.Time{}, changed: map[partition.ID]time.Time{}}
+		epochs: map[partition.ID]leaderEpoch{}, changed: map[partition.ID]time.Time{}}
 }
 
 // run checks all partitions until the context ends.
