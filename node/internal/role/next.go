@@ -181,7 +181,7 @@ func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
 		return claim, "/controller was created by an earlier session of this Baton"
 	case c.BrokerID == s.id && c.Baton != nil:
 		return wait, fmt.Sprintf("another process with the id of this Baton holds /controller: %s", session.Holder(v))
-	case c.Baton != nil && c.Owner != 0 && c.Owner == s.ended && v.Handover == nil:
+	case c.Baton != nil && c.Owner != 0 && c.Owner == s.ended && !hasOpenHandover(v):
 		return claim, session.Holder(v) + " has ended: it accepts no connections"
 	case c.Baton != nil:
 		return wait, session.Holder(v)
@@ -206,4 +206,10 @@ func heldBy(h *zkstore.Hold) string {
 
 func sameHold(a, b *zkstore.Hold) bool {
 	return a != nil && b != nil && a.Who == b.Who && a.Why == b.Why && a.When.Equal(b.When)
+}
+
+// hasOpenHandover reports whether a handover can still take place. The consent of an earlier term stays in ZooKeeper if a third Baton has
+// claimed the role.
+func hasOpenHandover(v zkstore.RoleView) bool {
+	return v.Handover != nil && (v.Handover.Consent == 0 || v.Handover.Consent == v.Epoch)
 }

@@ -68,8 +68,11 @@ func TestNext(t *testing.T) {
 		want   step
 	}{
 		"a Baton that is cut off leaves a free role to others": {cutYields, none, wait},
-		"but not for ever":                                   {cut, none, claim},
-		"nor against an operator":                            {cutForced, none, claim},
+		"but not for ever":        {cut, none, claim},
+		"nor against an operator": {cutForced, none, claim},
+		"the consent of an earlier term does not protect a Baton that has ended": {cutSawEnd, func(v *zkstore.RoleView) {
+			v.Controller, v.Epoch, v.Handover = baton(2_000_002, 12, "b"), 9, &zkstore.Handover{To: 2_000_003, Consent: 8}
+		}, claim},
 		"it replaces a Baton that has ended":                 {cutSawEnd, func(v *zkstore.RoleView) { v.Controller = baton(2_000_002, 12, "b") }, claim},
 		"it accepts no handover":                             {cut, handedOver, wait},
 		"the first tests of the connections come first":      {untested, none, later},
