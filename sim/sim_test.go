@@ -101,6 +101,13 @@ func TestFirstLogOfARemovedCopyIsDeletedWhenItsDiskWorks(t *testing.T) {
 	}
 }
 
+// In this seed, a Baton requests the role, and loses its session before it can withdraw the request.
+func TestFailedHandoverDoesNotMoveTheRoleLater(t *testing.T) {
+	if r := runSeed(t, Config{Seed: 662874528}, Run); len(r.Failures) > 0 {
+		t.Error(r.Failures)
+	}
+}
+
 // In this seed, Baton fails over before any in-sync replica has returned. The election must not wait for a broker that failed long before.
 func TestFailoverBeforeAnyMeasurementAddsNoWait(t *testing.T) {
 	tier.Need(t, tier.CI)

@@ -29,7 +29,13 @@ func (s *Session) PutHold(ctx context.Context, h Hold) error {
 
 // PutHandover requests the role. A new request withdraws an earlier consent.
 func (s *Session) PutHandover(ctx context.Context, h Handover) error {
-	return s.put(ctx, pathHandover, mustJSON(h))
+	data := mustJSON(h)
+	if h.Ephemeral {
+		if err := s.createEphemeral(ctx, pathHandover, data); err != nil {
+			return err
+		}
+	}
+	return s.put(ctx, pathHandover, data)
 }
 
 // ClearHandover removes the request, unless it is unreadable.

@@ -63,6 +63,8 @@ type Handover struct {
 	Moves   int    `json:"moves,omitempty"`
 	Why     string `json:"why,omitempty"` // the problem with the connections, if Moves is not 0
 	Version int32  `json:"-"`
+	// Ephemeral makes a new request end with its session. Otherwise one that its Baton could not withdraw may move the role days later.
+	Ephemeral bool `json:"-"`
 }
 
 // RoleView is everything that decides which controller is active and which may claim, as it was last read. An unreadable znode is in

@@ -17,7 +17,7 @@ import (
 // owns reports whether a znode is an ephemeral one of this session.
 func (s *Session) owns(n znode) bool { return n.Exists && n.Stat.EphemeralOwner == s.ID() }
 
-// createEphemeral creates a znode whose name only this session uses.
+// createEphemeral creates a znode, unless it exists.
 func (s *Session) createEphemeral(ctx context.Context, path string, data []byte) error {
 	return client.Unless(client.NodeExists, s.conn.Write(ctx, "create", path, s.opCreate(path, data, jute.FlagEphemeral)))
 }

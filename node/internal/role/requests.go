@@ -127,7 +127,7 @@ func (c *Campaign) Handback(ctx context.Context, s session.Session, h zkstore.Ho
 func (c *Campaign) HandOver(ctx context.Context, s session.Session, from, to int32) error {
 	before := c.Published.State().View
 	if from != c.Env.ID() {
-		if err := s.PutHandover(ctx, zkstore.Handover{From: from, To: to, When: time.Now()}); err != nil {
+		if err := s.PutHandover(ctx, zkstore.Handover{From: from, To: to, When: time.Now(), Ephemeral: true}); err != nil {
 			return fmt.Errorf("requesting the handover: %w", err)
 		}
 		if err := c.awaitSuccessor(ctx, s, to, before); err != nil {
