@@ -32,10 +32,10 @@ func (w *world) noteZnode(e history.Event) {
 		w.linksMu.Lock()
 		w.activeHost = ""
 		if host, isBaton := w.batonHosts.Load(e.Broker); isBaton && e.Kind == history.Claimed {
-			if time.Since(w.claimedAt) > lateFailure+allowance {
+			if time.Since(judge.Last(w.claims)) > lateFailure+allowance {
 				w.briefSince = time.Now()
 			}
-			w.activeHost, w.claimedAt = host.(string), time.Now()
+			w.activeHost, w.claims = host.(string), append(w.claims, time.Now())
 		} else if e.Kind == history.Claimed {
 			w.kafkaAt = time.Now()
 		}

@@ -170,7 +170,7 @@ func (l *look) mayHaveReturnedUnseen(broker int32) bool {
 func (l *look) earliestFailure(unregistered time.Time) time.Time {
 	l.linksMu.Lock()
 	defer l.linksMu.Unlock()
-	if unregistered.Sub(l.claimedAt) <= l.times().session+time.Second && l.briefSince.Before(unregistered) {
+	if unregistered.Sub(judge.Last(l.claims)) <= l.times().session+time.Second && l.briefSince.Before(unregistered) {
 		return l.briefSince
 	}
 	return unregistered
@@ -192,29 +192,33 @@ func (l *look) lastISRChange(id partition.ID) time.Time {
 	return l.changed[id]
 }
 
-// firstOutageAtClaim returns when the first of the partitions lost its leader that were offline at the last claim, if a partition is one
-// of them, or its leader has failed before that claim. The next Baton knows only that time, and may wait for more replicas than its
-// predecessor.
+// firstOutageAtClaim returns when the first of the partitions lost its leader that were offline at a claim, if a partition is one of them,
+// or its leader has failed before that claim. The next Baton knows only that time, and may wait for more replicas than its predecessor.
+// Its successors wait for them, too.
 func (l *look) firstOutageAtClaim(id partition.ID, leaderFailed time.Time) (first time.Time) {
-	claimed := l.lastClaim()
+	claims := l.allClaims()
 	l.records.mu.Lock()
 	defer l.records.mu.Unlock()
-	wasOffline := func(o offlineTime) bool {
-		return !o.from.IsZero() && o.from.Before(claimed) && (o.until.IsZero() || o.until.After(claimed))
-	}
-	if !wasOffline(l.records.offline[id]) && !leaderFailed.Before(claimed) {
-		return first
-	}
-	for _, o := range l.records.offline {
-		if wasOffline(o) && (first.IsZero() || o.from.Before(first)) {
-			first = o.from
+	for _, claimed := range claims {
+		wasOffline := func(o offlineTime) bool {
+			return !o.from.IsZero() && o.from.Before(claimed) && (o.until.IsZero() || o.until.After(claimed))
+		}
+		if !wasOffline(l.records.offline[id]) && !leaderFailed.Before(claimed) {
+			continue
+		}
+		for _, o := range l.records.offline {
+			if wasOffline(o) && (first.IsZero() || o.from.Before(first)) {
+				first = o.from
+			}
 		}
 	}
 	return first
 }
 
-func (w *world) lastClaim() time.Time {
+func (w *world) allClaims() []time.Time {
 	w.linksMu.Lock()
 	defer w.linksMu.Unlock()
-	return w.claimedAt
+	return w.claims
 }
+
+func (w *world) lastClaim() time.Time { return judge.Last(w.allClaims()) }

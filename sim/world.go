@@ -88,10 +88,10 @@ type world struct {
 
 	batonHosts sync.Map // by id, the host of each Baton's last process
 	linksMu    sync.Mutex
-	claimedAt  time.Time // when a Baton has last got /controller
-	kafkaAt    time.Time // when a broker has last got it
-	briefSince time.Time // the first of the last claims that have followed each other within a minute
-	activeHost string    // of the Baton that has /controller, "" if none has
+	claims     []time.Time // when Batons have got /controller
+	kafkaAt    time.Time   // when a broker has last got it
+	briefSince time.Time   // the first of the last claims that have followed each other within a minute
+	activeHost string      // of the Baton that has /controller, "" if none has
 
 	mu         sync.Mutex
 	refused    sync.Map // ids of Batons that were killed, or cut off from another Baton
