@@ -7,6 +7,7 @@ import (
 	"baton/internal/testkit/judge"
 	"baton/sim/history"
 	"baton/simbroker"
+	"baton/zkserver"
 )
 
 // Brokers, the network and ZooKeeper write world.conditions through the functions in this file. No event does.
@@ -36,12 +37,23 @@ func (w *world) noteZnode(e history.Event) {
 				w.briefSince = time.Now()
 			}
 			w.activeHost, w.claims = host.(string), append(w.claims, time.Now())
-		} else if e.Kind == history.Claimed {
-			w.kafkaAt = time.Now()
+			if !w.isRecorded {
+				w.unrecordedUntil = time.Now()
+			}
 		}
+		w.isRecorded = w.isRecorded && e.Kind != history.Claimed
 		w.linksMu.Unlock()
 	}
 	w.noteLinks()
+}
+
+// noteAbsences notes whether a transaction has told the next Baton since when brokers are offline.
+func (w *world) noteAbsences(x *zkserver.Txn) {
+	w.linksMu.Lock()
+	defer w.linksMu.Unlock()
+	for _, c := range x.Changes {
+		w.isRecorded = w.isRecorded || c.Path == "/baton/brokers"
+	}
 }
 
 func (w *world) noteLinks() {

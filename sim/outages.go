@@ -151,18 +151,22 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 	if _, online := l.registered[broker]; online && (isLate(l.lastISRChange(p.ID)) || isLate(l.registered[broker].Since)) {
 		return true // it has left the ISR without a restart, or may have been about to join it
 	}
-	if l.mayHaveReturnedUnseen(broker) && isLate(p.State.Led) {
+	if until := l.unseenUntil(broker); !until.IsZero() && (isLate(p.State.Led) || until.After(l.offlineSince(p))) {
 		return true // for all that Baton knows, the last state has removed it from the ISR
 	}
 	return slices.Contains(p.State.ISR, broker) || slices.ContainsFunc(l.conditions.Began(broker, judge.Unregistered), isLate)
 }
 
-// mayHaveReturnedUnseen reports whether Kafka's controller has been active since a broker went offline. It records no absences.
-func (l *look) mayHaveReturnedUnseen(broker int32) bool {
+// unseenUntil returns until when a broker may have returned without a record, zero if it cannot have. Kafka's controller records no
+// absences, and neither does a Baton that fails just after its claim.
+func (l *look) unseenUntil(broker int32) time.Time {
 	offlineAt := judge.Last(l.conditions.Began(broker, judge.Unregistered))
 	l.linksMu.Lock()
 	defer l.linksMu.Unlock()
-	return !offlineAt.IsZero() && l.kafkaAt.After(offlineAt)
+	if offlineAt.IsZero() || !l.unrecordedUntil.After(offlineAt) {
+		return time.Time{}
+	}
+	return l.unrecordedUntil
 }
 
 // earliestFailure returns when a broker may have failed, as far as the active Baton knows, whose registration has ended at a time. In the

@@ -86,12 +86,13 @@ type world struct {
 
 	logs waitingLock // held to read or change the logs of brokers that may not run
 
-	batonHosts sync.Map // by id, the host of each Baton's last process
-	linksMu    sync.Mutex
-	claims     []time.Time // when Batons have got /controller
-	kafkaAt    time.Time   // when a broker has last got it
-	briefSince time.Time   // the first of the last claims that have followed each other within a minute
-	activeHost string      // of the Baton that has /controller, "" if none has
+	batonHosts      sync.Map // by id, the host of each Baton's last process
+	linksMu         sync.Mutex
+	claims          []time.Time // when Batons have got /controller
+	unrecordedUntil time.Time   // the last of them that followed a controller which has not written /baton/brokers
+	isRecorded      bool        // the last controller has written it
+	briefSince      time.Time   // the first of the last claims that have followed each other within a minute
+	activeHost      string      // of the Baton that has /controller, "" if none has
 
 	mu         sync.Mutex
 	refused    sync.Map // ids of Batons that were killed, or cut off from another Baton
@@ -196,6 +197,7 @@ func (w *world) open() error {
 		w.trace.txn(x)
 		before := w.history.Role()
 		w.history.Apply(x)
+		w.noteAbsences(x)
 		w.moves.check(x, before, w.history.Role())
 		if w.onTxn != nil {
 			w.onTxn(x)
