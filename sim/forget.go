@@ -246,9 +246,7 @@ func (w *world) acceptAgain(ctx context.Context) {
 func (w *world) acceptLoss(ctx context.Context, p history.Partition) {
 	if exemption.OperatorDecides.If(p.State.LostRecords) {
 		w.forgetting.locked(func() { delete(w.forgetting.unclean, p.ID) })
-		w.records.mu.Lock()
-		w.records.requested[p.ID] = true
-		w.records.mu.Unlock()
+		w.records.noteRequest(p.ID)
 		w.history.AllowUnclean(p.ID, true)
 		w.elect(ctx, p.ID, 1)
 	}

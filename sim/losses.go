@@ -49,9 +49,9 @@ type records struct {
 	sampled   map[partition.ID]simbroker.Record   // the newest one that the active Baton has certainly seen committed
 	offline   map[partition.ID]offlineTime
 	states    map[partition.ID]history.State
-	elections map[partition.ID]election // the last one
-	misled    map[partition.ID]bool     // a former leader has rejected a batch for its sequence number
-	requested map[partition.ID]bool     // an operator has asked for an unclean election
+	elections map[partition.ID]election    // the last one
+	misled    map[partition.ID]bool        // a former leader has rejected a batch for its sequence number
+	requested map[partition.ID][]time.Time // when an operator has asked for an unclean election
 
 	damaged   atomic.Bool // a broker may have lost its newest records
 	truncated atomic.Bool // likewise for its oldest ones
@@ -61,7 +61,7 @@ func newRecords() *records {
 	return &records{last: map[partition.ID]simbroker.Record{}, at: map[partition.ID]time.Time{},
 		all:     map[partition.ID][]simbroker.Record{},
 		givenUp: map[partition.ID]bool{}, offline: map[partition.ID]offlineTime{},
-		states: map[partition.ID]history.State{}, elections: map[partition.ID]election{}, requested: map[partition.ID]bool{},
+		states: map[partition.ID]history.State{}, elections: map[partition.ID]election{}, requested: map[partition.ID][]time.Time{},
 		misled: map[partition.ID]bool{}}
 }
 

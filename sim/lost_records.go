@@ -47,6 +47,13 @@ func (r *records) onState(id partition.ID, s history.State) {
 	}
 }
 
+// noteRequest is called when an operator asks for an unclean election.
+func (r *records) noteRequest(id partition.ID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.requested[id] = append(r.requested[id], time.Now())
+}
+
 // needed returns the acknowledged records of a partition that are not lost.
 func (r *records) needed(id partition.ID) []simbroker.Record {
 	r.mu.Lock()
@@ -136,7 +143,7 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 	w.records.mu.Lock()
 	offline, e, requested := w.records.offline[id], w.records.elections[id], w.records.requested[id]
 	w.records.mu.Unlock()
-	if e.is.ElectsCopy && !requested && !w.forgetting.hasAllowedUnclean(id) && !w.beatsOrdinaryReplica(p, e, missing) {
+	if e.is.ElectsCopy && len(requested) == 0 && !w.forgetting.hasAllowedUnclean(id) && !w.beatsOrdinaryReplica(p, e, missing) {
 		w.violate("%v: the unfinished copy on broker %d leads in epoch %d without %d acknowledged records", id, leader, epoch, len(missing))
 		return
 	}
@@ -145,6 +152,10 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 	waited, due, facts := offline.until.Sub(w.waitBegan(p, offline)), w.limits().Shortest(truth), w.factsOf(id, e)
 	if !offline.until.IsZero() && slices.ContainsFunc(missing, func(r simbroker.Record) bool { return r.Epoch >= offline.endedIn }) {
 		waited = 0 // that outage had ended before these records were written
+	}
+	// An election is decided at its request, and its write may wait for a new connection to ZooKeeper.
+	if i := slices.IndexFunc(requested, func(at time.Time) bool { return at.Before(e.at) && e.at.Sub(at) < sessionTime }); i >= 0 {
+		facts.Notice += e.at.Sub(requested[i])
 	}
 	facts.PassOver = w.limits().PassOver(truth, waited+decideTime)
 	for _, r := range missing {

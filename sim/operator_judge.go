@@ -212,9 +212,7 @@ func (s *site) judgeRecords() error {
 func (s *site) allowLoss(id partition.ID) {
 	p, _ := s.history.Partition(id)
 	s.history.AllowUnclean(id, true)
-	s.records.mu.Lock()
-	s.records.requested[id] = true
-	s.records.mu.Unlock()
+	s.records.noteRequest(id)
 	s.announced[id] = slices.DeleteFunc(s.records.needed(id), func(r simbroker.Record) bool {
 		return slices.ContainsFunc(s.survivors(p), func(b int32) bool {
 			return s.hardware[b].b.Has(id, r) || slices.Contains(p.State.ISR, b) && !slices.Contains(s.announced[id], r)
