@@ -7,7 +7,6 @@ import (
 	"baton/internal/testkit/judge"
 	"baton/sim/history"
 	"baton/simbroker"
-	"baton/zkserver"
 )
 
 // Brokers, the network and ZooKeeper write world.conditions through the functions in this file. No event does.
@@ -31,29 +30,14 @@ func (w *world) noteZnode(e history.Event) {
 		w.conditions.Set(e.Broker, judge.Unregistered, when(e.Kind == history.Unregistered, judge.Unregistered))
 	case history.Claimed, history.Released:
 		w.linksMu.Lock()
-		w.activeHost = ""
-		if host, isBaton := w.batonHosts.Load(e.Broker); isBaton && e.Kind == history.Claimed {
-			if time.Since(judge.Last(w.claims)) > lateFailure+allowance {
-				w.briefSince = time.Now()
-			}
-			w.activeHost, w.claims = host.(string), append(w.claims, time.Now())
-			if !w.isRecorded {
-				w.unrecordedUntil = time.Now()
-			}
+		host, isBaton := w.batonHosts.Load(e.Broker)
+		if w.activeHost = ""; isBaton && e.Kind == history.Claimed {
+			w.activeHost = host.(string)
 		}
-		w.isRecorded = w.isRecorded && e.Kind != history.Claimed
+		w.noteRole(e.Kind == history.Claimed, isBaton)
 		w.linksMu.Unlock()
 	}
 	w.noteLinks()
-}
-
-// noteAbsences notes whether a transaction has told the next Baton since when brokers are offline.
-func (w *world) noteAbsences(x *zkserver.Txn) {
-	w.linksMu.Lock()
-	defer w.linksMu.Unlock()
-	for _, c := range x.Changes {
-		w.isRecorded = w.isRecorded || c.Path == "/baton/brokers"
-	}
 }
 
 func (w *world) noteLinks() {

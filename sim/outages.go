@@ -137,47 +137,34 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 			}
 		}
 	}
-	// A registration outlives its broker, and a Baton sees no broker alive until it has loaded the cluster.
-	first := l.firstOutageAtClaim(p.ID, failed.Add(-l.times().session-time.Second-loadTime))
-	if _, online := l.registered[broker]; online && !first.IsZero() {
-		return true // ZooKeeper does not tell the next Baton when a registered broker has left the ISR
-	}
-	if !first.IsZero() && first.Before(failed) {
-		failed = first
-	}
-	failed = l.earliestFailure(failed)
 	// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
 	isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+l.times().session+time.Second+allowance }
-	if _, online := l.registered[broker]; online && (isLate(l.lastISRChange(p.ID)) || isLate(l.registered[broker].Since)) {
+	_, online := l.registered[broker]
+	// A registration outlives its broker, and a Baton sees no broker alive until it has loaded the cluster.
+	if alive := failed.Add(-l.times().session - time.Second - loadTime); l.lastClaim().After(alive) {
+		// The active Baton only knows what a predecessor has recorded, which needs a minute of one term. That record does not say when a
+		// registered broker has left the ISR.
+		failed = earlier(failed, l.firstOutageAtClaim(p.ID, alive))
+		witness := l.termBefore(failed)
+		if failed = earlier(failed, witness.until); online || isLate(witness.from) {
+			return true
+		}
+	}
+	if online && (isLate(l.lastISRChange(p.ID)) || isLate(l.registered[broker].Since)) {
 		return true // it has left the ISR without a restart, or may have been about to join it
 	}
-	if until := l.unseenUntil(broker); !until.IsZero() && (isLate(p.State.Led) || until.After(l.offlineSince(p))) {
-		return true // for all that Baton knows, the last state has removed it from the ISR
+	if slices.ContainsFunc(l.allTerms(), func(t term) bool { return t.afterUnrecorded && isLate(t.from) }) {
+		return true // it may have been online under that controller
 	}
 	return slices.Contains(p.State.ISR, broker) || slices.ContainsFunc(l.conditions.Began(broker, judge.Unregistered), isLate)
 }
 
-// unseenUntil returns until when a broker may have returned without a record, zero if it cannot have. Kafka's controller records no
-// absences, and neither does a Baton that fails just after its claim.
-func (l *look) unseenUntil(broker int32) time.Time {
-	offlineAt := judge.Last(l.conditions.Began(broker, judge.Unregistered))
-	l.linksMu.Lock()
-	defer l.linksMu.Unlock()
-	if offlineAt.IsZero() || !l.unrecordedUntil.After(offlineAt) {
-		return time.Time{}
+// earlier ignores a second time that is zero.
+func earlier(a, b time.Time) time.Time {
+	if !b.IsZero() && b.Before(a) {
+		return b
 	}
-	return l.unrecordedUntil
-}
-
-// earliestFailure returns when a broker may have failed, as far as the active Baton knows, whose registration has ended at a time. In the
-// first minute of its term, a Baton does not record that it has seen the cluster alive.
-func (l *look) earliestFailure(unregistered time.Time) time.Time {
-	l.linksMu.Lock()
-	defer l.linksMu.Unlock()
-	if unregistered.Sub(judge.Last(l.claims)) <= l.times().session+time.Second && l.briefSince.Before(unregistered) {
-		return l.briefSince
-	}
-	return unregistered
+	return a
 }
 
 // offlineSince returns since when the state of a partition has no leader, and the present if it has one.
@@ -200,10 +187,11 @@ func (l *look) lastISRChange(id partition.ID) time.Time {
 // or its leader has failed before that claim. The next Baton knows only that time, and may wait for more replicas than its predecessor.
 // Its successors wait for them, too.
 func (l *look) firstOutageAtClaim(id partition.ID, leaderFailed time.Time) (first time.Time) {
-	claims := l.allClaims()
+	terms := l.allTerms()
 	l.records.mu.Lock()
 	defer l.records.mu.Unlock()
-	for _, claimed := range claims {
+	for _, t := range terms {
+		claimed := t.from
 		wasOffline := func(o offlineTime) bool {
 			return !o.from.IsZero() && o.from.Before(claimed) && (o.until.IsZero() || o.until.After(claimed))
 		}
@@ -218,11 +206,3 @@ func (l *look) firstOutageAtClaim(id partition.ID, leaderFailed time.Time) (firs
 	}
 	return first
 }
-
-func (w *world) allClaims() []time.Time {
-	w.linksMu.Lock()
-	defer w.linksMu.Unlock()
-	return w.claims
-}
-
-func (w *world) lastClaim() time.Time { return judge.Last(w.allClaims()) }

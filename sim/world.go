@@ -86,13 +86,11 @@ type world struct {
 
 	logs waitingLock // held to read or change the logs of brokers that may not run
 
-	batonHosts      sync.Map // by id, the host of each Baton's last process
-	linksMu         sync.Mutex
-	claims          []time.Time // when Batons have got /controller
-	unrecordedUntil time.Time   // the last of them that followed a controller which has not written /baton/brokers
-	isRecorded      bool        // the last controller has written it
-	briefSince      time.Time   // the first of the last claims that have followed each other within a minute
-	activeHost      string      // of the Baton that has /controller, "" if none has
+	batonHosts sync.Map // by id, the host of each Baton's last process
+	linksMu    sync.Mutex
+	terms      []term
+	isRecorded bool   // the last controller has written /baton/brokers
+	activeHost string // of the Baton that has /controller, "" if none has
 
 	mu         sync.Mutex
 	refused    sync.Map // ids of Batons that were killed, or cut off from another Baton
