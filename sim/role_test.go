@@ -398,6 +398,23 @@ func TestBatonsThatRefuseEachOther(t *testing.T) {
 	})
 }
 
+func TestASlowAnswerBehindAFirewallKeepsTheRole(t *testing.T) {
+	inCluster(t, noSetup, false, func(c *cluster) {
+		c.net.Cut("10.0.1.1", "10.0.1.2")
+		first, _ := c.startWithStandby()
+		epoch := c.get("/controller_epoch")
+		for range 20 {
+			c.net.Freeze(first.host, zooKeeper)
+			time.Sleep(1500 * time.Millisecond)
+			c.net.Heal(first.host, zooKeeper)
+			time.Sleep(800 * time.Millisecond)
+		}
+		if now := c.get("/controller_epoch"); now != epoch {
+			t.Errorf("the controller epoch has changed from %s to %s", epoch, now)
+		}
+	})
+}
+
 // The process of the active Baton ends. Its host says so at once, long before its session expires.
 func TestAStandbyReplacesABatonThatHasEnded(t *testing.T) {
 	inCluster(t, noSetup, false, func(c *cluster) {

@@ -31,6 +31,9 @@ const (
 	loginLimit    = 10 * time.Second
 	// aliveTimeout is how long a standby waits for the active Baton to answer through ZooKeeper.
 	aliveTimeout = time.Second
+	// firstAliveTimeout replaces it if the standby has had no connection since the claim. A firewall is the likely cause then, and the
+	// answer may have to wait while the active Baton loads the cluster.
+	firstAliveTimeout = 3 * time.Second
 	// aliveTime is how long such an answer counts.
 	aliveTime = 5 * time.Second
 	// lookAgain is the pause while there is no Baton to watch, or its host does not answer.
@@ -164,7 +167,7 @@ func (m *Monitor) judgeActive(ctx context.Context, s session.Questions, e *evide
 			rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 			e.brokers = m.askBrokers(ctx, all)
 		case askWitnesses:
-			e.witnesses = m.askActive(ctx, s)
+			e.witnesses = m.askActive(ctx, s, e.open)
 		default:
 			return found
 		}
@@ -173,12 +176,16 @@ func (m *Monitor) judgeActive(ctx context.Context, s session.Questions, e *evide
 
 // askActive asks the other Batons about the active one. If it answers itself, it is alive and has its ZooKeeper session, although a
 // firewall may reject connections between the two.
-func (m *Monitor) askActive(ctx context.Context, s session.Questions) witnessesSign {
+func (m *Monitor) askActive(ctx context.Context, s session.Questions, open Sign) witnessesSign {
 	c := m.Role.Standing().View.Controller
 	if c == nil {
 		return witnessesSign{asked: true}
 	}
-	ctx, cancel := context.WithTimeout(ctx, aliveTimeout)
+	timeout := aliveTimeout
+	if open == Unchecked {
+		timeout = firstAliveTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	answered := func(got session.Answers) bool { return got[c.BrokerID] != "" }
 	// The time makes each question a new one: answers of a Baton that has ended exist until its session expires.
