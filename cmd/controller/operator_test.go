@@ -32,7 +32,7 @@ var (
 // reaches no broker, a step that waits for a replica in a failed log directory, a deletion that waits for a removed replica, a
 // broker that is cut off before a failover and killed after it, a disk that fails just after a job has chosen it, and a lost spare.
 var usualSeeds = []uint64{23, 1108, 598708243, 5656, 598708161, 560945676, 560946820, 158778406, 625159669, 15416686, 6150282, 8405073,
-	7455651, 206783524, 108813047, 108814109, 15234721, 3476774, 540651155, 406830208, 406831256}
+	7455651, 206783524, 108813047, 108814109, 15234721, 3476774, 540651155, 406830208, 406831256, 557870946, 557871218}
 
 func TestObeyingOperator(t *testing.T) {
 	chosen := usualSeeds[:tier.Pick(3, len(usualSeeds), len(usualSeeds))]

@@ -98,10 +98,15 @@ func (s *scan) restartWithoutDisk(id int32) []explain.Action {
 		if leader < 0 || !s.d.LeaderOnline(p) {
 			return nil
 		}
-		needed += max(p.Size(leader), 0)
+		needed += max(p.Size(leader), 1) // a log of unknown size does not fit on a full disk either
 	}
 	b := s.d.Broker(id)
 	if b == nil || !fitsInto(slices.DeleteFunc(usage.Disks(b), func(d usage.Disk) bool { return d.Error != "" }), needed) {
+		return nil
+	}
+	// The copies could fill the last disk, so the step waits for a measurement. One from before the failure counts the lost disk, too.
+	mayLearnRoom := s.f.Searching || slices.ContainsFunc(usage.Disks(b), func(d usage.Disk) bool { return d.TotalBytes > 0 })
+	if needed > 0 && mayLearnRoom && len(s.f.failedPaths(id)) == 0 {
 		return nil
 	}
 	a := explain.Action{Do: diskIsLost + "remove it from log.dirs of " + s.place(id) + ", and restart Kafka there"}

@@ -115,6 +115,8 @@ func TestRestartWithoutALostDiskComesBeforeLessEvenRacks(t *testing.T) {
 	checkSteps(t, f, "Repair the disk", "remove it from log.dirs of broker 2", "Add a broker", lessEvenCommand)
 	b.LogDirs[1].UsableBytes = 20 * units.GB
 	checkSteps(t, f, "Repair the disk", "Add a broker", lessEvenCommand)
+	b.LogDirs[0] = snapshot.LogDir{Path: "/lost", TotalBytes: 100 * units.GB, UsableBytes: 90 * units.GB} // from before the failure
+	checkSteps(t, f, "Repair the disk", "Add a broker", lessEvenCommand)
 }
 
 func TestDiskThatWasFullIsNamed(t *testing.T) {
