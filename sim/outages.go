@@ -140,11 +140,15 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 	// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
 	isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+l.times().session+time.Second+allowance }
 	_, online := l.registered[broker]
-	// A registration outlives its broker, and a Baton sees no broker alive until it has loaded the cluster.
-	if alive := failed.Add(-l.times().session - time.Second - loadTime); l.lastClaim().After(alive) {
+	// A registration outlives a broker that ends or hangs, and a Baton sees no broker alive until it has loaded the cluster.
+	silent := failed
+	for _, id := range p.State.ISR {
+		silent = earlier(silent, l.conditions.SilentSince(id, failed))
+	}
+	if alive := earlier(failed.Add(-l.times().session-time.Second), silent).Add(-loadTime); l.lastClaim().After(alive) {
 		// The active Baton only knows what a predecessor has recorded, which needs a minute of one term. That record does not say when a
 		// registered broker has left the ISR.
-		failed = earlier(failed, l.firstOutageAtClaim(p.ID, alive))
+		failed = earlier(silent, l.firstOutageAtClaim(p.ID, alive))
 		witness := l.termBefore(failed)
 		if failed = earlier(failed, witness.until); online || isLate(witness.from) {
 			return true
