@@ -39,7 +39,7 @@ func toAwait(unanswered, inSync isr.Set, newest epoch.Leader, earlier, logs []Me
 	all := slices.DeleteFunc(slices.Concat(earlier, logs), func(l MeasuredLog) bool { return l.Sent != newest })
 	hasUnmeasuredWriter := slices.ContainsFunc(all, func(grown MeasuredLog) bool {
 		return grown.GrownTo > 0 && !slices.ContainsFunc(logs, func(l MeasuredLog) bool {
-			return l.Leads && l.Sent == newest && (l.GrownTo > 0 || l.Log != nil && l.Log.End >= grown.GrownTo)
+			return l.Leads && l.Sent == newest && (l.GrownTo > 0 || l.Log != nil && l.Log.End >= grown.GrownTo && !hasNotWritten(&l))
 		})
 	})
 	if hasUnmeasuredWriter { // any of them may be that leader
@@ -114,14 +114,17 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 	// An idle one can acknowledge a record at any moment, so it stays, too. But it may have been elected from the outdated ISR.
 	stays := func(l MeasuredLog) bool {
 		isTrusted := trusted || newest > s.LeaderEpoch || newest == s.LeaderEpoch && l.Broker != s.Leader
-		hasRival := slices.ContainsFunc(slices.Concat(earlier, logs), func(o MeasuredLog) bool { return o.Broker != l.Broker && o.Leads }) ||
-			slices.ContainsFunc(earlier, func(o MeasuredLog) bool { return o.Broker != l.Broker && followsAnother(&o, &l) })
+		hasRival := !later && slices.ContainsFunc(logs, func(o MeasuredLog) bool { return o.Broker != l.Broker && o.Leads }) ||
+			slices.ContainsFunc(earlier, func(o MeasuredLog) bool { return o.Broker != l.Broker && (o.Leads || followsAnother(&o, &l)) })
 		return l.Leads && l.Sent == newest && (l.GrownTo > 0 || isTrusted && !hasRival)
 	}
 	isOvertaken := slices.ContainsFunc(logs, func(l MeasuredLog) bool { return lastEpochOf(&l) > newest })
 	if at := slices.IndexFunc(logs, stays); at >= 0 && !isOvertaken {
-		// Within one measurement, such a record may be the leader's first one. The next measurement shows whether it is.
-		isDoubtful := slices.ContainsFunc(logs, func(o MeasuredLog) bool { return followsAnother(&o, &logs[at]) && hasNotWritten(&logs[at]) })
+		// Within one measurement, a follower may only be ahead because it has answered later. The next one shows whether that is so.
+		isDoubtful := slices.ContainsFunc(logs, func(o MeasuredLog) bool {
+			wasMeasured := slices.ContainsFunc(earlier, func(e MeasuredLog) bool { return e.Broker == o.Broker && e.Log != nil })
+			return followsAnother(&o, &logs[at]) && (!wasMeasured || hasNotWritten(&logs[at]))
+		})
 		if later || lacksOne() || isDoubtful {
 			return isr.NoLeader
 		}
