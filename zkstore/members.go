@@ -30,12 +30,24 @@ func (s *Session) PutHold(ctx context.Context, h Hold) error {
 // PutHandover requests the role. A new request withdraws an earlier consent.
 func (s *Session) PutHandover(ctx context.Context, h Handover) error {
 	data := mustJSON(h)
-	if h.Ephemeral {
-		if err := s.createEphemeral(ctx, pathHandover, data); err != nil {
+	if !h.Ephemeral {
+		return s.put(ctx, pathHandover, data)
+	}
+	for {
+		n, err := client.OrRefused(s.conn.Read(ctx, pathHandover))
+		if err = cmp.Or(err, checkOwn(pathHandover, n)); err != nil || bytes.Equal(n.Data, data) {
+			return err
+		}
+		op, isPersistent := s.opCreate(pathHandover, data, jute.FlagEphemeral), n.Exists && n.Stat.EphemeralOwner == 0
+		if isPersistent {
+			op = s.opDelete(pathHandover, n.Stat.Version)
+		} else if n.Exists {
+			op = s.opSet(pathHandover, data, n.Stat.Version)
+		}
+		if again, err := s.writeAsRead(ctx, pathHandover, n, op); err != nil || !again && !isPersistent {
 			return err
 		}
 	}
-	return s.put(ctx, pathHandover, data)
 }
 
 // ClearHandover removes the request, unless it is unreadable.

@@ -63,7 +63,7 @@ type Handover struct {
 	Moves   int    `json:"moves,omitempty"`
 	Why     string `json:"why,omitempty"` // the problem with the connections, if Moves is not 0
 	Version int32  `json:"-"`
-	// Ephemeral makes a new request end with its session. Otherwise one that its Baton could not withdraw may move the role days later.
+	// Ephemeral makes a request end with its session. Otherwise one that its Baton could not withdraw may move the role days later.
 	Ephemeral bool `json:"-"`
 }
 

@@ -119,9 +119,9 @@ func TestOfferHandover(t *testing.T) {
 }
 
 func TestEphemeralRequestEndsWithItsSession(t *testing.T) {
-	for _, ephemeral := range []bool{false, true} {
-		a, b := pair(t)
-		if err := b.PutHandover(t.Context(), Handover{From: 1, To: 2, Ephemeral: ephemeral}); err != nil {
+	a, b := pair(t)
+	for i, ephemeral := range []bool{false, true, true} { // each request replaces the one before
+		if err := b.PutHandover(t.Context(), Handover{From: 1, To: int32(2 + i), Ephemeral: ephemeral}); err != nil {
 			t.Fatal(err)
 		}
 		if n, err := a.conn.Read(t.Context(), pathHandover); err != nil || !n.Exists || (n.Stat.EphemeralOwner != 0) != ephemeral {

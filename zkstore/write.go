@@ -17,7 +17,7 @@ import (
 // owns reports whether a znode is an ephemeral one of this session.
 func (s *Session) owns(n znode) bool { return n.Exists && n.Stat.EphemeralOwner == s.ID() }
 
-// createEphemeral creates a znode, unless it exists.
+// createEphemeral creates a znode whose name only this session uses.
 func (s *Session) createEphemeral(ctx context.Context, path string, data []byte) error {
 	return client.Unless(client.NodeExists, s.conn.Write(ctx, "create", path, s.opCreate(path, data, jute.FlagEphemeral)))
 }
@@ -28,7 +28,12 @@ func (s *Session) remove(ctx context.Context, path string) error {
 
 // replace writes a znode if it is still as it was read. again: it has changed, or the answer was lost, so it has to be read again.
 func (s *Session) replace(ctx context.Context, path string, read znode, data []byte) (again bool, err error) {
-	err = s.conn.Write(ctx, "set", path, s.opPut(path, read, data))
+	return s.writeAsRead(ctx, path, read, s.opPut(path, read, data))
+}
+
+// writeAsRead is replace for any operation on that znode.
+func (s *Session) writeAsRead(ctx context.Context, path string, read znode, op jute.MultiOp) (again bool, err error) {
+	err = s.conn.Write(ctx, "set", path, op)
 	if c := client.Classify(err); c.Changed() && (read.Exists || c != client.NoNode) { // a missing parent is an error
 		return true, nil
 	}
