@@ -3,7 +3,9 @@ package kernel
 import (
 	"slices"
 
+	"baton/cluster"
 	"baton/internal/base/ordered"
+	"baton/isr"
 	"baton/planner/internal/api"
 )
 
@@ -69,6 +71,16 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 			bh.doubt()
 		}
 	}
+	// The previous Baton may have ended before it could record the end of its waits. Their doubt must not prolong those of a later outage.
+	ch.inDoubt = ch.inDoubt && bh.mayLackLeaders()
+}
+
+// mayLackLeaders reports whether any partition's state has no leader, or is unknown.
+func (bh *History) mayLackLeaders() (lacks bool) {
+	bh.ctx.Image.Each(func(_ *cluster.Topic, p *cluster.Partition) {
+		lacks = lacks || !p.Known || p.StateError() != "" || p.State.Leader == isr.NoLeader
+	})
+	return lacks
 }
 
 func (bh *History) doubt() { bh.comparisons.inDoubt, bh.comparisons.changed = true, true }
