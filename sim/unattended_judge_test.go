@@ -138,7 +138,11 @@ func (u *unattended) hasTooManyFailures() bool {
 
 // placeFor returns a broker that can replace a replica without making the racks less even, or nil. It may be getting a copy already.
 func (u *unattended) placeFor(p history.Partition, lost int32) *machine {
-	others := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return id == lost || slices.Contains(p.Adding, id) })
+	uncounted := p.Adding
+	if keepsOldReplica(p) { // the complete copy counts for its rack, and the old replica is a spare
+		uncounted = p.Removing
+	}
+	others := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return id == lost || slices.Contains(uncounted, id) })
 	neighbours := func(id int32) int {
 		return len(slices.DeleteFunc(slices.Clone(others), func(other int32) bool { return u.rackOf(other) != u.rackOf(id) }))
 	}
