@@ -83,7 +83,7 @@ func TestProofEndsWithTheSessionAndTheClaim(t *testing.T) {
 		a.process.Publish(otherIsActive())
 		ctx, endSession := context.WithCancel(t.Context())
 		go a.WatchActive(ctx, witnessed{})
-		if time.Sleep(2 * time.Second); !a.activeHasEnded() {
+		if time.Sleep(firstAliveTimeout + time.Second); !a.activeHasEnded() {
 			t.Fatal("it does not count as ended")
 		}
 		later := otherIsActive().View
