@@ -54,8 +54,8 @@ func (o *Outbox) awaitsOrder(broker, slot int32) bool {
 }
 
 // mayOpenOldLog reports whether a broker of Kafka 2.8 could join the ISR with a log whose deletion is in doubt. It compares ids only with
-// an open log, so it first gets the partition without a leader.
+// an open log, so it first gets the partition without a leader. Baton may not know its version yet.
 func (o *Outbox) mayOpenOldLog(broker int32, t *cluster.Topic, p *cluster.Partition) bool {
-	return !o.settings.RejectsOldLogs && !t.ID.IsZero() && !p.State.ISR.Has(broker) &&
+	return !t.ID.IsZero() && !p.State.ISR.Has(broker) &&
 		o.orphanedLogs[broker][partition.ID{Topic: t.Name, Number: p.Number}].inDoubt
 }
