@@ -166,6 +166,7 @@ func (m *model) skipped(p *part) Skipped {
 	case free:
 		if m.options.Repair {
 			s.Why, s.Remedy = m.whatIsMissing(p)
+			s.lacksReceiver = true
 		}
 	case notSelected:
 		s.Why, s.Remedy = "the topic is excluded", "This command covers it without --exclude-topics."

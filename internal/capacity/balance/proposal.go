@@ -85,7 +85,8 @@ type Skipped struct {
 	Why       string `json:"why"`
 	Remedy    string `json:"remedy,omitempty"` // the command that covers it, in sentences
 
-	rateInMB int64 // the rate to advise, if its traffic is the reason
+	rateInMB      int64 // the rate to advise, if its traffic is the reason
+	lacksReceiver bool  // `repair` finds no broker or disk for its lost replica
 }
 
 // loads returns the current loads of all brokers.

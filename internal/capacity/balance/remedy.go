@@ -83,6 +83,9 @@ func RemedyOf(d *snapshot.Document) *Remedy {
 		r.Refusal = Brief(err)
 	} else {
 		r.add(d, p, Directly)
+		if i := slices.IndexFunc(p.Skipped, func(s Skipped) bool { return s.lacksReceiver }); i >= 0 {
+			r.Missing = p.Skipped[i].Why // the verdict advises a new broker, which would not help the other partitions
+		}
 		for _, s := range p.Skipped {
 			if d.Topic(s.Topic).Partition(s.Partition).Leader >= 0 {
 				r.Missing = cmp.Or(r.Missing, s.Why)

@@ -29,6 +29,15 @@ func TestRepairReplacesOnlyLostReplicas(t *testing.T) {
 	wantSteps(t, propose(t, d, o), ids{1, 3, 2})
 }
 
+func TestRemedyHasTheReasonThatANewBrokerRemoves(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "", "").Add("old", gb, 0, ids{1, 9}).Add("orders", gb, 0, ids{1, 2, 3, 9}).Snapshot()
+	d.Away, d.Topics[0].Deleting = []snapshot.Away{{ID: 9}}, true
+	wantSkipped(t, propose(t, d, Options{Repair: true}), "old-0: the topic is marked for deletion", "orders-0: each broker")
+	if got, want := RemedyOf(d).Missing, "each broker that may receive it has a replica already (broker 9 is offline)"; got != want {
+		t.Errorf("the reason is %q, want %q", got, want)
+	}
+}
+
 func TestLeftoverMigrationStopsNoRepairUnderBaton(t *testing.T) {
 	d := balancetest.WithRacks(tb, "", "", "").Add("orders", gb, 0, ids{1, 2, 9}).Snapshot()
 	d.Away, d.Missing = []snapshot.Away{{ID: 9}}, []snapshot.Missing{{What: "which brokers are online", Why: "/migration exists"}}
