@@ -77,7 +77,10 @@ func (c *restored) adopt(ctx context.Context, n *node.Node, r unknown.Request) e
 		return err
 	}
 	for _, l := range plan.Logs {
-		if r.Action == unknown.Discard && l.Reason == unknown.OtherID && c.varies().release(int(l.Broker)) == "2.8.2" {
+		p, _ := c.history.Partition(l.ID())
+		// Kafka 2.8 may have given an old log the id of the recreated topic. It then rejects the adopted one.
+		hasWrongID := l.Topic == laterTopic && l.Reason == unknown.OtherID && c.varies().release(int(l.Broker)) == "2.8.2"
+		if r.Action == unknown.Discard && (hasWrongID || l.Reason == unknown.NotAssigned && slices.Contains(p.Removing, l.Broker)) {
 			c.kept[l.Broker] = slices.DeleteFunc(c.kept[l.Broker], func(id partition.ID) bool { return id == l.ID() })
 		}
 	}
@@ -106,11 +109,12 @@ func (c *restored) allowWaits(starting bool) {
 }
 
 // nextCommand returns the first command of a cause, unless the cause warns that it would undo an adoption, and the last command has shown
-// that the remaining logs do not have the topic's true id.
+// that the remaining logs do not have the topic's true id. The operator also discards them if the refusal of an adoption says so.
 func nextCommand(cause problems.Cause, last error) string {
 	wouldUndo := strings.Contains(fmt.Sprint(last), "rejects the id") && strings.Contains(fmt.Sprint(cause.Details), "would undo it")
+	discards := wouldUndo || strings.Contains(fmt.Sprint(last), "discard-logs")
 	at := slices.IndexFunc(cause.Steps, func(a explain.Action) bool {
-		return a.Command != "" && (!wouldUndo || strings.Contains(a.Command, "discard-logs"))
+		return a.Command != "" && (!discards || strings.Contains(a.Command, "discard-logs"))
 	})
 	return cause.Steps[at].Command
 }
@@ -118,8 +122,7 @@ func nextCommand(cause problems.Cause, last error) string {
 // requestOf fills in a command of the verdict.
 func (c *restored) requestOf(command string) unknown.Request {
 	r := unknown.Request{Action: unknown.Adopt, Topic: strings.TrimPrefix(strings.Fields(command)[2], "--all")}
-	// Kafka 2.8 may have given an old log the id of the recreated topic. It then rejects the adopted one.
-	if strings.HasSuffix(command, "discard-logs "+laterTopic) {
+	if strings.Contains(command, "discard-logs") {
 		r.Action = unknown.Discard
 	}
 	if strings.Contains(command, "--topic-id") {

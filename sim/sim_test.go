@@ -82,7 +82,7 @@ func TestSeedsThatHaveMisledAJudge(t *testing.T) {
 		{runCombined, []uint64{34, 6935933, 7453816, 7455521, 7455716, 13100575, 13101593, 206783429, 108813623, 15234923, 702706251,
 			540651695, 557871428}},
 		{runUnattended, []uint64{7455202, 108813509, 108813552, 832034046}},
-		{runRestore, []uint64{108126903, 879845443, 879845538}},
+		{runRestore, []uint64{108126903, 832033475, 879845443, 879845538}},
 		{runSlow, []uint64{108814773}},
 	} {
 		for _, seed := range c.seeds {

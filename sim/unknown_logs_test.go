@@ -228,6 +228,28 @@ func TestUnknownLogsOutlastRestoredOrders(t *testing.T) {
 	}
 }
 
+// The reassignment has reached its target when broker 2 starts, whose log may have more than the leader's. An adoption would truncate it.
+func TestUnknownLogOfARestoredReassignmentComesLate(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.create("t", []int32{1, 2})
+		s.produce("t", 0, "a")
+		s.restore(func() { s.assign("[1,2]", `,"adding_replicas":{"0":[1]},"removing_replicas":{"0":[2]}`) }, 1, 3)
+		s.awaitState(`"leader":-1`, "t")
+		s.resolve(unknown.Request{Action: unknown.StopWaiting})
+		s.awaitState(`"leader":1`, "t")
+		s.must(s.brokers[2].Start(s.t.Context()))
+		s.await("the advice to copy the log", func() bool {
+			return strings.Contains(fmt.Sprint(s.baton.Problems(s.t.Context(), 0, "").Causes), "Otherwise, copy these logs")
+		})
+		s.refuses(unknown.Request{Action: unknown.Adopt, Topic: "t"}, "then run `controller discard-logs`")
+		s.logsAreOn(1, 2)
+		s.resolve(unknown.Request{Action: unknown.Discard, Topic: "t"})
+		s.awaitHealth()
+		s.logsAreOn(1)
+		s.expect("t", 0, "a")
+	})
+}
+
 // The replica that an operator removes has never had a log on that broker.
 func TestUnknownLogsOutlastTheRemovalOfAReplica(t *testing.T) {
 	withTopics(t, func(s *topics) {

@@ -186,20 +186,28 @@ func (s *scan) unknownLogs(c *Cause, examples []partition.ID) {
 	} else if len(topics) > 1 {
 		adopt.Command = "controller adopt-logs --all"
 	}
-	c.Steps = []explain.Action{adopt, {Do: "If these records are not needed, discard them", Then: "the brokers delete the logs",
-		Command: "controller discard-logs " + name, Loses: true}}
+	discard := explain.Action{Do: "If these records are not needed, discard them", Then: "the brokers delete the logs",
+		Command: "controller discard-logs " + name, Loses: true}
+	c.Steps = []explain.Action{adopt, discard}
 	allHave := func(r unknown.Reason) bool {
 		return !slices.ContainsFunc(topics[0], func(l unknown.Log) bool { return l.Reason != r })
 	}
+	save := explain.Action{Do: "Copy these logs from the brokers' disks if you need their records",
+		Then: "the topic continues with the adopted logs, and two logs cannot be merged"}
 	cameLate := allHave(unknown.NotAssigned) && len(examples) == 0 // their partitions have leaders
-	if s.f.Unknown.Chosen[name] && (cameLate || allHave(unknown.OtherID)) {
-		if adopt.Do = "Only to undo the adoption, continue with these logs instead"; cameLate {
-			adopt.Do = "If the leader of such a partition has no records, continue with these logs instead"
-		}
-		adopt.Loses = adopt.Loses || !cameLate // clients would no longer get the adopted records
-		c.Steps = append(step("Copy these logs from the brokers' disks if you need their records",
-			"the topic continues with the adopted logs, and two logs cannot be merged", ""), c.Steps[1], adopt)
-	} else if allHave(unknown.OtherID) { // Baton does not know the adoptions before a failover
+	if cameLate {
+		adopt.Do = "If the leader of such a partition has no records, continue with these logs instead"
+	}
+	switch chosen := s.f.Unknown.Chosen[name]; {
+	case cameLate && chosen:
+		c.Steps = []explain.Action{save, discard, adopt}
+	case cameLate:
+		save.Do, save.Then = "Otherwise, copy these logs from the brokers' disks if you need their records", "two logs cannot be merged"
+		c.Steps = []explain.Action{adopt, save, discard}
+	case allHave(unknown.OtherID) && chosen: // clients would no longer get the adopted records
+		adopt.Do, adopt.Loses = "Only to undo the adoption, continue with these logs instead", true
+		c.Steps = []explain.Action{save, discard, adopt}
+	case allHave(unknown.OtherID): // Baton does not know the adoptions before a failover
 		c.Details = append(c.Details, "If an earlier adoption has brought back the topic's records, another one would undo it. "+
 			"Then copy these logs if you need them, and discard them.")
 	}

@@ -13,11 +13,7 @@ type OpenFault struct {
 	failure *regexp.Regexp
 }
 
-var openFaults = []OpenFault{
-	// Seed 832033475 of TestRestoreSeeds shows it.
-	{"restore", "the verdict advises `adopt-logs` for a log that a restored reassignment removes, although the command refuses that",
-		regexp.MustCompile(`do not end the restore: .*no log can be adopted.*because its leader has records`)},
-}
+var openFaults []OpenFault
 
 // OpenFaultOf returns the open fault that the message of a judge describes, nil if it describes none.
 func OpenFaultOf(message string) *OpenFault {
