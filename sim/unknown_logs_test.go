@@ -197,6 +197,44 @@ func TestUnknownLogsAreNotAwaitedAgain(t *testing.T) {
 	})
 }
 
+// Broker 2 has led in a leader epoch that no other log shows, and misses the election after the restore.
+func TestLateReplicaFollowsAfterARestore(t *testing.T) {
+	for _, restarts := range []int{0, 3} {
+		withTopics(t, func(s *topics) {
+			c := advised{cluster: s.cluster}
+			s.create("t", []int32{1, 2})
+			s.produce("t", 0, "a")
+			c.crash(1)
+			s.awaitState(`"leader":2`, "t")
+			for range restarts {
+				c.crash(2)
+				s.awaitState(`"leader":-1`, "t")
+				c.run(2)
+				s.awaitState(`"leader":2`, "t")
+			}
+			s.produce("t", 0, "only on broker 2")
+			s.must(s.baton.stop())
+			c.crash(2, 3)
+			s.put("/baton/restored", restoredMarker)
+			s.assign("[1,2]", "")
+			s.startBaton(firstBaton + int32(s.nodes))
+			c.run(1, 3)
+			s.awaitState(`"leader":-1`, "t")
+			s.resolve(unknown.Request{Action: unknown.StopWaiting})
+			s.awaitState(`"leader":1`, "t")
+			s.produce("t", 0, "b")
+			c.run(2)
+			s.awaitHealth()
+			if causes := fmt.Sprint(s.baton.Problems(s.t.Context(), 0, "").Causes); !strings.Contains(causes, "records-lost") {
+				s.t.Errorf("the verdict should report the loss: %s", causes)
+			}
+			c.crash(1)
+			s.awaitState(`"leader":2`, "t")
+			s.expect("t", 0, "a", "b")
+		})
+	}
+}
+
 func TestUnknownLogsOutlastRestoredOrders(t *testing.T) {
 	deletion := func(s *topics) { s.put("/admin/delete_topics/t", "") }
 	reassignment := func(s *topics) {

@@ -4,9 +4,13 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/epoch"
 	"baton/internal/model/unknown"
 	"baton/partition"
 )
+
+// UnknownEpochs is how many leader epochs a state skips if those that brokers and clients have seen are unknown.
+const UnknownEpochs epoch.Leader = 10_000
 
 // UnknownLogs is what all areas have to respect about logs that ZooKeeper does not account for. Package topics fills it in, in restore.go
 // and id_conflicts.go. It is empty unless ZooKeeper was restored, or a broker rejects a topic's id.

@@ -179,18 +179,15 @@ func (ti *TopicIDConflicts) acceptID(t *cluster.Topic) {
 			continue
 		}
 		last := *p
-		last.State.LeaderEpoch += UnknownEpochs
+		last.State.LeaderEpoch += kernel.UnknownEpochs
 		last.State.PartitionEpoch = max(last.State.PartitionEpoch, unknownVersions)
 		ti.env.StateRestores.KeepLastState(id, &last)
 	}
 	ti.env.Note(kernel.TopicNote(t.Name, "topic %s continues with the id in its znode", t.Name))
 }
 
-// What a state skips if the numbers are unknown that brokers and clients have seen.
-const (
-	UnknownEpochs   epoch.Leader    = 10_000
-	unknownVersions epoch.Partition = 1_000
-)
+// unknownVersions is how many versions a state skips if those that brokers have seen are unknown.
+const unknownVersions epoch.Partition = 1_000
 
 // AddToStats adds topics that were removed from ZooKeeper to the status.
 func (ti *TopicIDConflicts) AddToStats(st *api.Stats) {
