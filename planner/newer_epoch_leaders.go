@@ -98,9 +98,6 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 	for _, l := range earlier {
 		newest = max(newest, l.Sent)
 	}
-	if slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Sent > newest || l.Newer > 0 }) {
-		return isr.NoLeader // the first measurement has missed a later leader, so both are repeated
-	}
 	inSync := s.ISR.Filter(func(b int32) bool {
 		return !slices.ContainsFunc(logs, func(l MeasuredLog) bool {
 			return l.Broker == b && l.GrownTo > 0 && l.WasSent && l.Sent == s.LeaderEpoch && l.Sent < newest
@@ -111,12 +108,13 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 			return !slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Broker == b })
 		})
 	}
+	// The leader of the newest epoch has all committed records, unless a replica knows of a later leader.
+	later := slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Sent > newest || l.Newer > 0 })
 	logs = slices.DeleteFunc(slices.Clone(logs), func(l MeasuredLog) bool { return l.Log == nil && l.GrownTo == 0 })
-	// The leader of the newest epoch has all committed records. An idle one can acknowledge a record at any moment, so it stays, too.
-	// But it may have been elected from the outdated ISR.
+	// An idle one can acknowledge a record at any moment, so it stays, too. But it may have been elected from the outdated ISR.
 	stays := func(l MeasuredLog) bool {
 		isTrusted := trusted || newest > s.LeaderEpoch || newest == s.LeaderEpoch && l.Broker != s.Leader
-		hasRival := slices.ContainsFunc(logs, func(o MeasuredLog) bool { return o.Broker != l.Broker && o.Leads }) ||
+		hasRival := !later && slices.ContainsFunc(logs, func(o MeasuredLog) bool { return o.Broker != l.Broker && o.Leads }) ||
 			slices.ContainsFunc(earlier, func(o MeasuredLog) bool { return o.Broker != l.Broker && (o.Leads || followsAnother(&o, &l)) })
 		return l.Leads && l.Sent == newest && (l.GrownTo > 0 || isTrusted && !hasRival)
 	}
@@ -127,13 +125,15 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 			wasMeasured := slices.ContainsFunc(earlier, func(e MeasuredLog) bool { return e.Broker == o.Broker && e.Log != nil })
 			return followsAnother(&o, &logs[at]) && (!wasMeasured || hasNotWritten(&logs[at]))
 		})
-		if lacksOne() || isDoubtful {
+		if later || lacksOne() || isDoubtful {
 			return isr.NoLeader
 		}
 		return logs[at].Broker
 	}
+	// The first measurement may have missed a later leader that accepts writes. Its log cannot be ranked, so both are repeated.
+	missedWriter := slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Sent > newest && l.GrownTo > 0 })
 	logs = slices.DeleteFunc(logs, func(l MeasuredLog) bool { return l.Log == nil })
-	if lacksOne() {
+	if missedWriter || lacksOne() {
 		return isr.NoLeader
 	}
 	// The leader comes first among equal logs, because it may acknowledge more records until the new state reaches it. If it has not
