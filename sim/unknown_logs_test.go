@@ -199,14 +199,17 @@ func TestUnknownLogsAreNotAwaitedAgain(t *testing.T) {
 
 // Broker 2 has led in a leader epoch that no other log shows, and misses the election after the restore.
 func TestLateReplicaFollowsAfterARestore(t *testing.T) {
-	for _, restarts := range []int{0, 3} {
+	for _, late := range []struct {
+		restarts int
+		frozen   bool // it keeps running, so it also knows a higher version of the state
+	}{{0, false}, {3, false}, {20, true}} {
 		withTopics(t, func(s *topics) {
 			c := advised{cluster: s.cluster}
 			s.create("t", []int32{1, 2})
 			s.produce("t", 0, "a")
 			c.crash(1)
 			s.awaitState(`"leader":2`, "t")
-			for range restarts {
+			for range late.restarts {
 				c.crash(2)
 				s.awaitState(`"leader":-1`, "t")
 				c.run(2)
@@ -214,16 +217,25 @@ func TestLateReplicaFollowsAfterARestore(t *testing.T) {
 			}
 			s.produce("t", 0, "only on broker 2")
 			s.must(s.baton.stop())
-			c.crash(2, 3)
+			if c.crash(3); late.frozen {
+				s.must(s.brokers[2].Pause())
+				s.await("the end of broker 2's session", func() bool { return s.get("/brokers/ids/2") == "" })
+			} else {
+				c.crash(2)
+			}
 			s.put("/baton/restored", restoredMarker)
 			s.assign("[1,2]", "")
-			s.startBaton(firstBaton + int32(s.nodes))
+			s.baton = s.start(fmt.Sprint("node.id=", firstBaton+int32(s.nodes)), "inter.broker.protocol.version=3.9")
 			c.run(1, 3)
 			s.awaitState(`"leader":-1`, "t")
 			s.resolve(unknown.Request{Action: unknown.StopWaiting})
 			s.awaitState(`"leader":1`, "t")
 			s.produce("t", 0, "b")
-			c.run(2)
+			if late.frozen {
+				s.must(s.brokers[2].Resume())
+			} else {
+				c.run(2)
+			}
 			s.awaitHealth()
 			if causes := fmt.Sprint(s.baton.Problems(s.t.Context(), 0, "").Causes); !strings.Contains(causes, "records-lost") {
 				s.t.Errorf("the verdict should report the loss: %s", causes)

@@ -30,7 +30,7 @@ func wasSentLostEpoch(p *cluster.Partition, got *api.MeasuredLog) bool {
 
 // mayMissEpochs reports whether an offline replica may have records of leader epochs that no measured log has shown. A leader with a lower
 // epoch cannot tell it where to truncate, so it would never return to the ISR. With an equal one, their logs would differ unnoticed.
-// Beside brokers that have kept running, it may still be the leader. It has to ignore the new state then, so that its log is compared.
+// If a measured broker has kept running, the offline one may still be the leader. It should reject the epoch, so that its log is compared.
 func (lc *LogComparisons) mayMissEpochs(p *cluster.Partition, facts *gathered) bool {
 	return lc.env.UnknownLogs.Restored && facts.MayBeRestored && !facts.comparison.lostVersion &&
 		slices.ContainsFunc(facts.Replicas, func(r election.Replica) bool { return !lc.isOnline(p, r.ID) })
