@@ -28,7 +28,9 @@ func (h *History) NeverJoined(id partition.ID, broker int32) bool {
 
 func (h *History) noteInSync(id partition.ID, isr []int32) {
 	for _, broker := range h.operations.reassignments[id].adding {
-		h.operations.neverJoined[replicaOf{id, broker}] = h.isUnfinishedCopy(id, broker)
+		if h.stepOf(id) != nil { // the reassignment can outlast its step, when a repair replaces the job
+			h.operations.neverJoined[replicaOf{id, broker}] = h.isUnfinishedCopy(id, broker)
+		}
 	}
 	for _, broker := range isr {
 		delete(h.operations.neverJoined, replicaOf{id, broker})

@@ -124,6 +124,7 @@ func (h *History) assign(x *zkserver.Txn, c *zkserver.Change, topic string, remo
 			h.replicas[id], h.operations.reassignments[id] = replicas, reassignment{v.Adding[number], v.Removing[number]}
 			for _, added := range without(replicas, was[id]) {
 				delete(h.operations.wasInSync, replicaOf{id, added})
+				delete(h.operations.neverJoined, replicaOf{id, added})
 			}
 			h.checkReassignment(x, id, was[id], moved[id])
 			if h.jobs.checked {
