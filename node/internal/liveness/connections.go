@@ -84,6 +84,8 @@ type connections struct {
 	// steady is since when ZooKeeper has confirmed this Baton's session without a break. Before that, it expired no other sessions either.
 	steady  time.Time
 	session time.Duration // the longest session time-out of the brokers
+	// outnumbered is when the end of a registration has last made the brokers that this Baton does not reach the majority.
+	outnumbered time.Time
 	// startTime is how long a broker may need from its registration to its first answer.
 	startTime time.Duration
 	// awaitsLogs is the last value of AwaitLogs while this Baton is active. It also applies to the registrations that follow.
@@ -127,7 +129,10 @@ func (c *connections) register(now time.Time, registered []cluster.Broker) (over
 			over = append(over, l)
 		}
 	}
-	c.brokers = next
+	worked := len(over) > 0 && c.whyCutOff(now) == ""
+	if c.brokers = next; worked && c.whyCutOff(now) != "" {
+		c.outnumbered = now
+	}
 	return over
 }
 
@@ -207,6 +212,16 @@ func (c *connections) whyCutOff(now time.Time) string {
 		return ""
 	}
 	return c.reachesOnly(reached, why)
+}
+
+// awaitsRetest reports whether a failing broker has not been tested since outnumbered. It may have ended together with the others.
+func (c *connections) awaitsRetest() bool {
+	for _, l := range c.brokers {
+		if l.failures > 0 && l.began.Before(c.outnumbered) {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *connections) reachesOnly(reached int, why string) string {

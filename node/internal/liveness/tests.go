@@ -64,7 +64,7 @@ func (c *connections) due(now time.Time, active bool) (out []int32) {
 	}
 	working = max(working, time.Duration(len(c.brokers))*testPace)
 	for id, l := range c.brokers {
-		asked := c.pending != c.answer && l.began.Before(c.received)
+		asked := c.pending != c.answer && l.began.Before(c.received) || l.failures > 0 && l.began.Before(c.outnumbered)
 		for _, answered := range c.answers { // an answer counts only after another failed test
 			asked = asked || l.failures > 0 && !l.began.After(answered) && now.After(answered)
 		}

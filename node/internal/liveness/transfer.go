@@ -166,7 +166,7 @@ func (c *connections) transfer(now time.Time, id int32, members []zkstore.Member
 			}
 		}
 	}
-	out.Release = out.To == 0 && !confirming && (cut != "" || in == closed) &&
+	out.Release = out.To == 0 && !confirming && (cut != "" && !c.awaitsRetest() || in == closed) &&
 		(!waiting || c.question != 0 && now.Sub(c.asked) >= answerWait)
 	return out
 }

@@ -64,6 +64,26 @@ func TestNoKDCKeepsTheRole(t *testing.T) {
 	}
 }
 
+// Broker 1 hangs, and broker 2 stops. Broker 1 may have been stopped with it since its last test.
+func TestTheRoleReturnsToAHungBrokerOnlyAfterAnotherTest(t *testing.T) {
+	for _, ended := range []bool{false, true} {
+		c, now := found([]int{noAnswer, works}, time.Hour), now0.Add(time.Millisecond)
+		hung := c.brokers[1]
+		c.register(now, []cluster.Broker{hung.broker})
+		if got := c.transfer(now, 1, nil); got.Release || len(c.due(now, true)) != 1 {
+			t.Errorf("the broker should be tested first: %+v", got)
+		}
+		sign := Silent
+		if ended {
+			sign, hung.noPort = Unclear, true
+		}
+		hung.tested(now, sign, "failed")
+		if got := c.transfer(now, 1, nil); got.Release == ended {
+			t.Errorf("its process has ended: %t, and the decision is %+v", ended, got)
+		}
+	}
+}
+
 // The token endpoint answers again, and the other Baton happens to ask it first.
 func TestTheRoleStaysAtTheEndOfATokenOutage(t *testing.T) {
 	c, other := found([]int{noKDC, noKDC, noKDC}, time.Hour), found([]int{works, works, works}, 0)
