@@ -98,8 +98,11 @@ func (w *Watch) Judge(now time.Time) (f Findings) {
 	for _, id := range slices.Sorted(maps.Keys(w.brokers)) {
 		b, e := w.brokers[id], w.evidence(id, waits, now)
 		grows := now.Sub(b.grew) < w.limit
+		if b.hangsSince = cmp.Or(b.hangsSince, now); !b.hangs || e.replicates {
+			b.hangsSince = time.Time{}
+		}
 		if e.stalled() {
-			b.stalled = cmp.Or(b.stalled, now.Add(-w.limit))
+			b.stalled = cmp.Or(b.stalled, b.stallBegan(now.Add(-w.limit)))
 			// Clients may reach a broker that Baton does not reach.
 			f.Stalled = append(f.Stalled, Broker{ID: id, Epoch: b.epoch, Since: b.stalled, MayAccept: grows || e.silent && !b.hangs})
 			continue
@@ -109,6 +112,15 @@ func (w *Watch) Judge(now time.Time) (f Findings) {
 		}
 	}
 	return f
+}
+
+// stallBegan returns when a stall has begun at the latest. Failures of the other brokers can delay its proof for long, and an operator
+// who has drained a hung broker meanwhile must not have to do so again.
+func (b *broker) stallBegan(provenFrom time.Time) time.Time {
+	if !b.hangsSince.IsZero() && b.hangsSince.Before(provenFrom) {
+		return b.hangsSince
+	}
+	return provenFrom
 }
 
 // findStopped counts only while a reading of the last seconds confirms a stop, because a round of samples can take long.

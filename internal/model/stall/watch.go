@@ -82,11 +82,12 @@ type log struct {
 
 // broker is one registration.
 type broker struct {
-	epoch     epoch.Broker // 0: not known yet
-	answering time.Time    // since when it has answered each request; zero: the last one has failed
-	answered  time.Time
-	late      bool // it has kept a request waiting, and has not answered since
-	hangs     bool // its last request has timed out, although its host accepts connections
+	epoch      epoch.Broker // 0: not known yet
+	answering  time.Time    // since when it has answered each request; zero: the last one has failed
+	answered   time.Time
+	late       bool      // it has kept a request waiting, and has not answered since
+	hangs      bool      // its last request has timed out, although its host accepts connections
+	hangsSince time.Time // since when Judge has found that without a break; zero: it has not
 
 	// It has not done these things after these times: added to a log that it leads, served a follower, copied from a leader.
 	grew, replicated, copied time.Time
@@ -138,6 +139,7 @@ func (w *Watch) broker(id int32) *broker {
 func (w *Watch) Answered(id int32, now time.Time) {
 	b := w.broker(id)
 	b.answering, b.answered, b.late, b.hangs = cmp.Or(b.answering, now), now, false, false
+	b.hangsSince = time.Time{}
 }
 
 // Late notes that a broker keeps a request waiting.
