@@ -135,8 +135,8 @@ var All = []Group{
 			"for an offline broker, the first such wait of any partition, or its failure",
 		Then: "The best log leads, and Baton reports a possible loss.",
 	}, {
-		For: "Such a replica is measured if it has just shown its log as the leader, or while a log grows whose leader has not answered. " +
-			"If brokers have ignored the new state, all its in-sync replicas are measured again.",
+		For: "Such a replica is measured if it has just shown its log as the leader, or while a log grows whose leader has not answered " +
+			"or has written nothing yet. If brokers have ignored the new state, all its in-sync replicas are measured again.",
 		Limit: "none: Kafka's controller leaves the partition as it is, too",
 		From:  "the first measurement without it",
 		Then:  "When it falls silent and that log stops growing, the other waits apply.",
