@@ -147,7 +147,7 @@ var roleSteps = []firstStep{
 			settings = append(settings, key+"="+value)
 		}
 		p := c.start(settings...)
-		c.awaitRole("the claim", c.batonOwnsController)
+		c.awaitRole("a verdict that knows of the claim", func() bool { return strings.Contains(p.verdict(), "no-standby") })
 		c.says(p, "Baton uses the new one within a minute")
 		write(365)
 		c.ends(p)
