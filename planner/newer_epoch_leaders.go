@@ -98,6 +98,9 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 	for _, l := range earlier {
 		newest = max(newest, l.Sent)
 	}
+	if slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Sent > newest && (l.Leads || l.GrownTo > 0) }) {
+		return isr.NoLeader // the first measurement has missed a later leader, which would ignore the new state and keep accepting writes
+	}
 	inSync := s.ISR.Filter(func(b int32) bool {
 		return !slices.ContainsFunc(logs, func(l MeasuredLog) bool {
 			return l.Broker == b && l.GrownTo > 0 && l.WasSent && l.Sent == s.LeaderEpoch && l.Sent < newest
@@ -130,10 +133,8 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 		}
 		return logs[at].Broker
 	}
-	// The first measurement may have missed a later leader that accepts writes. Its log cannot be ranked, so both are repeated.
-	missedWriter := slices.ContainsFunc(logs, func(l MeasuredLog) bool { return l.Sent > newest && l.GrownTo > 0 })
 	logs = slices.DeleteFunc(logs, func(l MeasuredLog) bool { return l.Log == nil })
-	if missedWriter || lacksOne() {
+	if lacksOne() {
 		return isr.NoLeader
 	}
 	// The leader comes first among equal logs, because it may acknowledge more records until the new state reaches it. If it has not
