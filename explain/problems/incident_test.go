@@ -22,10 +22,10 @@ func TestIncidentIsOneLine(t *testing.T) {
 		line = "t-0 and 2,999 other partitions may have lost records at 2026-12-25 02:31:02Z: " +
 			"their leaders were elected without the logs of broker 3."
 		ends = "No log shows a loss. This ends by itself if broker 3 returns while Baton is the controller, and the leaders have all records. " +
-			"A replica that returns deletes the records that its leader lacks, so copy its logs first."
+			"A replica that returns deletes the records that its leader lacks."
 		more = "There were more losses than this list has room for: `controller history` has them."
 
-		start   = "Start broker 3 if you can. Otherwise tell the owners of the data, then confirm the possible loss"
+		start   = "Start broker 3 if you can, but copy its logs first. Otherwise tell the owners of the data, then confirm the possible loss"
 		confirm = "Tell the owners of the data, then confirm the loss"
 	)
 	awaited := incident("t", 3000, loss.Election{Uncompared: []int32{3}})

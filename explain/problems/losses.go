@@ -122,8 +122,9 @@ func (f *Facts) lostRecords() []Cause {
 	if brokers := awaitedLogs(losses); len(brokers) > 0 {
 		c.Details = append(c.Details, "No log shows a loss. This ends by itself if "+brokerNames(brokers)+
 			verb(len(brokers), " returns", " return")+" while Baton is the controller, and the leaders have all records. "+
-			"A replica that returns deletes the records that its leader lacks, so copy its logs first.")
-		c.Steps[0].Do = "Start " + brokerNames(brokers) + " if you can. Otherwise tell the owners of the data, then confirm the possible loss"
+			"A replica that returns deletes the records that its leader lacks.")
+		c.Steps[0].Do = "Start " + brokerNames(brokers) + " if you can, but copy " + verb(len(brokers), "its", "their") + " logs first. " +
+			"Otherwise tell the owners of the data, then confirm the possible loss"
 	}
 	c.Examples = phrase.Few(c.Examples, maxExamples)
 	if f.MoreLosses {
