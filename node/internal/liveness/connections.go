@@ -217,7 +217,7 @@ func (c *connections) whyCutOff(now time.Time) string {
 // awaitsRetest reports whether a failing broker has not been tested since outnumbered. It may have ended together with the others.
 func (c *connections) awaitsRetest() bool {
 	for _, l := range c.brokers {
-		if l.failures > 0 && l.began.Before(c.outnumbered) {
+		if l.failedBefore(c.outnumbered) {
 			return true
 		}
 	}

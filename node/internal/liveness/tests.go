@@ -56,6 +56,9 @@ func (l *brokerLink) pause(working time.Duration) time.Duration {
 	return 15 * time.Second
 }
 
+// failedBefore reports whether the last test has failed, and began before a time.
+func (l *brokerLink) failedBefore(t time.Time) bool { return l.failures > 0 && l.began.Before(t) }
+
 // due returns the brokers whose connection has to be tested now, and marks them as being tested.
 func (c *connections) due(now time.Time, active bool) (out []int32) {
 	working := standbyTest
@@ -64,7 +67,7 @@ func (c *connections) due(now time.Time, active bool) (out []int32) {
 	}
 	working = max(working, time.Duration(len(c.brokers))*testPace)
 	for id, l := range c.brokers {
-		asked := c.pending != c.answer && l.began.Before(c.received) || l.failures > 0 && l.began.Before(c.outnumbered)
+		asked := c.pending != c.answer && l.began.Before(c.received) || l.failedBefore(c.outnumbered)
 		for _, answered := range c.answers { // an answer counts only after another failed test
 			asked = asked || l.failures > 0 && !l.began.After(answered) && now.After(answered)
 		}
