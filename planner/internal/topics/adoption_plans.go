@@ -172,7 +172,8 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 		c.note("%v has an empty leader. Stop its producers first: what they write during the command is lost.", id)
 	default:
 		c.note("%v is left out, because its leader has records, and two logs cannot be merged. "+
-			"Copy the unknown logs if you need their records, and then run `controller discard-logs`.", id)
+			"Copy the unknown logs if you need their records, and then run `controller discard-logs`. "+
+			"It covers the whole topic, so adopt the logs of its other partitions first.", id)
 		return nil
 	}
 	return replicas
