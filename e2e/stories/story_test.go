@@ -39,6 +39,10 @@ func begin(t *testing.T, o kafka.Options, topics ...string) *story {
 	tier.Need(t, tier.CI)
 	needsRelease(t)
 	t.Parallel()
+	// The first build takes minutes beside running brokers, and would use up the story's time limit.
+	if _, err := batonproc.Build(context.Background()); err != nil {
+		t.Fatal(err)
+	}
 	cluster := kafka.Start(t, o)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(rounds(1))*8*time.Minute)
 	t.Cleanup(cancel)
