@@ -34,6 +34,7 @@ func TestZooKeeperLosesItsFiles(t *testing.T) {
 	tier.Need(t, tier.CI, tier.EachKafka)
 	s := &disaster{acknowledged: map[string]bool{}, producers: map[int64]bool{}}
 	s.story = begin(t, kafka.Options{Brokers: 2, Protocol: kafka.SASLPlaintext, Authorizer: true, Users: []string{alice},
+		DataBytes: 1, // a nearly full disk would be one more cause in the verdict
 		Overrides: map[string]string{"log.retention.ms": "60000", "log.retention.check.interval.ms": "500", "log.initial.task.delay.ms": "0",
 			"auto.leader.rebalance.enable": "false"}})
 	s.prepare()

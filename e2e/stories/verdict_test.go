@@ -24,7 +24,7 @@ import (
 // again. Before each step, the page, status, the metrics and kafka-topics have the same numbers. After it, what it promised has happened.
 func TestVerdictAgrees(t *testing.T) {
 	tier.Need(t, tier.Release, tier.Soak) // it takes about ten minutes
-	s := begin(t, kafka.Options{ZooKeepers: 3, Overrides: map[string]string{"auto.leader.rebalance.enable": "false"}})
+	s := begin(t, kafka.Options{ZooKeepers: 3, DataBytes: 1, Overrides: map[string]string{"auto.leader.rebalance.enable": "false"}})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	s.ctx = ctx
