@@ -54,6 +54,13 @@ func TestRecoveredFollowerReplacesAStalledLeader(t *testing.T) {
 	}
 }
 
+// In this seed, a job is cancelled while the new replica is the leader, is stalled, and has the only copy of the oldest records.
+func TestCancelledJobKeepsAStalledLeaderWithTheOnlyOldRecords(t *testing.T) {
+	if r := runSeed(t, Config{Seed: 591646173}, runCombined); len(r.Failures) > 0 {
+		t.Error(r.Failures)
+	}
+}
+
 // combined is a cluster in which all of Baton's mechanisms are at work.
 type combined struct {
 	*world

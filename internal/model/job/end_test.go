@@ -209,3 +209,11 @@ func TestUrgency(t *testing.T) {
 		t.Errorf("the urgencies do not rise: %v", order)
 	}
 }
+
+func TestEndingKeepsASilentReplicaWithTheOnlyOldRecords(t *testing.T) {
+	s := &Step{Before: []int32{1, 2}, After: []int32{1, 4}}
+	c := Condition{Leader: 4, InSync: []int32{1, 2}, Silent: []int32{4}, Gaps: partition.Gaps{{Broker: 1, To: 6}, {Broker: 2, To: 6}}}
+	if end := s.Ending(s, []int32{1, 4, 2}, c); !slices.Contains(end.Replicas, 4) {
+		t.Errorf("the change ends with %+v", end)
+	}
+}

@@ -15,7 +15,7 @@ import (
 
 // withSpares returns the assignment with which a change ends at some replicas.
 func (s *Step) withSpares(end isr.Set, replicas isr.Set, c Condition) *partition.Assignment {
-	complete := func(b int32) bool { return c.InSync.Has(b) && !c.Gaps.Has(b) }
+	complete := func(b int32) bool { return !c.Gaps.Has(b) } // a silent spare may have the only copy of the oldest records, too
 	spares := replicas.Filter(func(b int32) bool { return !end.Has(b) && (c.InSync.Has(b) || c.Silent.Has(b)) })
 	suffices := c.countInSync(end) >= max(len(end), len(s.After)) && !end.Any(c.Unsteady.Has)
 	if len(spares) == 0 || suffices && (end.Any(complete) || !spares.Any(complete)) {
