@@ -38,6 +38,25 @@ func TestReassignmentToAGapEndsWithTheOldReplicas(t *testing.T) {
 	w.ExpectReplicas(plannertest.Orders0, 2, 1, 3)
 }
 
+func TestCancellationKeepsALeaderWithTheOnlyOldRecords(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	reassign := func(replicas ...int32) {
+		w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0, Replicas: replicas}},
+			Timeout: plannertest.Minute})
+	}
+	reassign(4, 3)
+	w.StopBroker(3) // so that the reassignment cannot end
+	w.UntilInSync(plannertest.Orders0, 4)
+	w.StopBroker(1)
+	w.StartBroker(1)
+	w.UntilInSync(plannertest.Orders0, 1)
+	w.ReadGap(1, 30)
+	reassign()
+	w.Wait(waits.StayingReplicasMS + 5*plannertest.Second)
+	w.ExpectLedBy(4)
+	w.ExpectReplicas(plannertest.Orders0, 1, 2, 4)
+}
+
 func TestReplicaWithAGapLeadsLast(t *testing.T) {
 	w := plannertest.GapWorld(t, 1, 2, 3)
 	w.StopBroker(1)

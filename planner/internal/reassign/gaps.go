@@ -12,13 +12,15 @@ import (
 
 // A reassignment whose whole target lacks the oldest records cannot move the leader without deleting them. Kafka's controller would end it
 // nevertheless. So it ends after a wait, and keeps the old replicas in addition. A job takes such a step back instead.
+// The same holds for a cancellation that leaves the leader outside of the assignment.
 
 // targetHasGaps reports whether a reassignment's target is in sync, and none of it may lead because it lacks the oldest records.
 func targetHasGaps(p *cluster.Partition) bool {
-	if len(p.Gaps()) == 0 || !slices.Contains(p.Assignment.Removing, p.State.Leader) {
+	if len(p.Gaps()) == 0 {
 		return false
 	}
-	return !isr.Set(p.Assignment.TargetReplicas()).Any(func(b int32) bool { return !p.State.ISR.Has(b) || !p.Gaps().Has(b) })
+	target := isr.Set(p.Assignment.TargetReplicas())
+	return !target.Has(p.State.Leader) && !target.Any(func(b int32) bool { return !p.State.ISR.Has(b) || !p.Gaps().Has(b) })
 }
 
 // awaitRefill starts or ends that wait.
@@ -39,8 +41,9 @@ func (rs *Reassignments) endWithGaps(id partition.ID, p *cluster.Partition) []in
 		return nil
 	}
 	target := p.Assignment.TargetReplicas()
+	kept := partition.RemovedReplicas(p.VisibleAssignment(), &partition.Assignment{Replicas: target})
 	rs.env.Note(api.Note{Kind: api.NoteAlarm, Partition: id, Broker: -1, Text: fmt.Sprintf("the reassignment of %v to %v ends with the "+
 		"replicas %v in addition, because its whole target lacks the oldest records. Refill a replica, and reassign the partition again",
-		id, target, p.Assignment.Removing)})
-	return slices.Concat(target, p.Assignment.Removing)
+		id, target, kept)})
+	return slices.Concat(target, kept)
 }

@@ -64,7 +64,7 @@ func (rs *Reassignments) isDue(topic string, decided []kernel.PendingPartition) 
 			continue
 		}
 		_, p := rs.env.Image.At(d.Slot)
-		due = due || p.Assignment.Reassigning()
+		due = due || p.Assignment.Reassigning() || targetHasGaps(p)
 		if pace != nil && (pace.moving.Has(d.Slot) && rs.canEnd(d.ID, p) || pace.requested.Has(d.Slot) && rs.canReassign(p)) {
 			pace.ready.Add(d.Slot)
 		}
