@@ -123,6 +123,13 @@ func TestFailoverBeforeAnyMeasurementAddsNoWait(t *testing.T) {
 	}
 }
 
+// In this seed, the leader of a restored state has restarted, and only its follower knows the newer leader epoch.
+func TestOnlyAFollowerKnowsTheNewerEpoch(t *testing.T) {
+	if r := runSeed(t, Config{Seed: 591646112}, Run); len(r.Failures) > 0 {
+		t.Error(r.Failures)
+	}
+}
+
 // Each of these seeds has failed with a situation that it does not draw by itself.
 func TestSeedsWithAGivenSituation(t *testing.T) {
 	tier.Need(t, tier.CI)
