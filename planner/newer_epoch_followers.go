@@ -4,15 +4,15 @@ import (
 	"math"
 
 	"baton/cluster"
+	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
 )
 
 // A leader that has restarted accepts an outdated state, and its followers ignore that state with the same error code as one that they
 // already have. One of them may still lead in a newer epoch, and nothing shows that. So when one partition has shown that ZooKeeper is
-// outdated (newer_epochs.go), the followers of all states that this controller has not written are asked once for their leader epochs.
-//
-// Only in-sync followers count, because another one may have its epoch from a deleted topic of the same name.
+// outdated (newer_epochs.go), the followers of all states that this controller has not written are asked once whether they lead.
+// A newer epoch alone proves nothing against the leader, because that follower may have fallen behind.
 
 // followerCheck is the progress of that check, which asks for maxEpochsAsked partitions at a time.
 type followerCheck struct {
@@ -33,7 +33,7 @@ func (ne *newerEpochs) isInherited(id partition.ID, p *cluster.Partition) bool {
 		ne.raised[id] == 0 && !asked
 }
 
-// checkFollowers asks the followers of the next partitions.
+// checkFollowers asks the in-sync followers of the next partitions.
 func (ne *newerEpochs) checkFollowers() {
 	c := &ne.followers
 	if c.asking || c.next == c.end {
@@ -42,8 +42,10 @@ func (ne *newerEpochs) checkFollowers() {
 	logs := map[int32][]AskedLog{}
 	for last := min(c.next+maxEpochsAsked, c.end); c.next < last; c.next++ {
 		if _, p := ne.ctx.Image.At(c.next); p != nil && ne.isInherited(ne.ctx.Image.ID(c.next), p) {
-			for _, b := range p.State.ISR.Filter(func(b int32) bool { return b != p.State.Leader }) {
-				logs[b] = append(logs[b], AskedLog{ID: ne.ctx.Image.ID(c.next), Epoch: math.MaxInt32})
+			for _, b := range p.State.ISR {
+				if b != p.State.Leader && !ne.ctx.Image.BrokerState(b).Is(brokerstate.Stalled) { // a stalled broker would delay each batch
+					logs[b] = append(logs[b], AskedLog{ID: ne.ctx.Image.ID(c.next), Epoch: math.MaxInt32})
+				}
 			}
 		}
 	}
@@ -56,10 +58,15 @@ func (ne *newerEpochs) checkFollowers() {
 func (ne *newerEpochs) followersMeasured(logs []MeasuredLog) {
 	ne.followers.asking = false
 	for _, l := range logs {
-		// A broker that has rejected the state for its topic id has answered for the log of another topic.
-		if p := ne.ctx.Image.Partition(l.ID); ne.isInherited(l.ID, p) && l.WasSent && l.Sent > p.State.LeaderEpoch &&
-			ne.ctx.Outbox.HasAccepted(l.Broker, p.Slot()) {
+		p := ne.ctx.Image.Partition(l.ID)
+		if ne.isInherited(l.ID, p) && l.Leads && l.Sent > p.State.LeaderEpoch && !ne.mayLeadDeletedTopic(l.ID, p, l.Broker) {
 			ne.noteKnown(l.ID, l.Broker)
 		}
 	}
+}
+
+// mayLeadDeletedTopic reports whether an in-sync follower may have answered for an earlier topic of the same name. With topic ids, it
+// rejects the state then. Without them, it can still be in the first ISR, which has all live replicas before they have fetched.
+func (ne *newerEpochs) mayLeadDeletedTopic(id partition.ID, p *cluster.Partition, broker int32) bool {
+	return !ne.ctx.Outbox.HasAccepted(broker, p.Slot()) || ne.ctx.Image.Topic(id.Topic).ID.IsZero() && p.State.LeaderEpoch == 0
 }
