@@ -16,6 +16,7 @@ func TestSeedsThatHaveFoundAFault(t *testing.T) {
 		"a new epoch beside a suspect keeps an offline replica in sync": seeded(702711447).with((*sim).withSuspicions).run(nil),
 		"a broker that is offline is asked about its process for ever":  seeded(15235303).withJobs().with((*sim).withMoves).run(nil),
 		"a log stays that is dropped while its state is unreadable":     seeded(540650469).withJobs().with((*sim).withMoves).run(nil),
+		"a first ISR hides the old log of a forgotten broker":           runForgetting(591646871, false),
 	} {
 		if r.Fail != "" {
 			t.Errorf("%s: seed %d: %s", fault, r.Seed, r.Fail)

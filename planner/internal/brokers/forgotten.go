@@ -122,7 +122,7 @@ func (fb *ForgottenBrokers) Load(brokers []api.ForgottenBroker, mayBeFromBackup 
 			continue
 		}
 		if r.doubted {
-			fb.addHostedLogs(r, true)
+			fb.addHostedLogs(r, r, true)
 		}
 		fb.env.Image.SetForgotten(b.ID, true)
 	}
@@ -168,19 +168,27 @@ func (fb *ForgottenBrokers) wasInSyncSince(r *forgottenRecord) (partition.ID, bo
 }
 
 // addHostedLogs adds the broker's replicas to its logs. An older log of the same name stays, because the broker may still have that one.
-// But a broker that was online in between may have the present log, which must not be deleted in its place. If it is in sync, it has.
-func (fb *ForgottenBrokers) addHostedLogs(r *forgottenRecord, mayHaveBeenOnline bool) {
+// But a broker that was online in between may have the present log, which must not be deleted in its place.
+// earlier is the record so far, and is nil only if r has no logs yet.
+func (fb *ForgottenBrokers) addHostedLogs(r, earlier *forgottenRecord, mayHaveBeenOnline bool) {
 	for slot := range fb.env.Image.HostedBy(r.ID).All() {
 		t, p := fb.env.Image.At(slot)
 		id := fb.env.Image.ID(slot)
 		switch l, known := r.logs[id]; {
-		case !known || p.Known && p.State.ISR.Has(r.ID):
+		case !known || fb.hasPresentLog(earlier, id, p):
 			r.logs[id] = api.HostedLog{Partition: id, Of: IdentityOf(t)}
 		case mayHaveBeenOnline && IsReplacedBy(l.Of, t) && !fb.env.Outbox.HasOrphan(r.ID, id):
 			l.MayBeReplaced = true
 			r.logs[id] = l
 		}
 	}
+}
+
+// hasPresentLog reports whether the ISR shows that a broker has replaced the log in its record. A first ISR can name a broker that has
+// failed before it deleted the old log. And a state without a leader that the record already knows shows nothing new.
+func (fb *ForgottenBrokers) hasPresentLog(r *forgottenRecord, id partition.ID, p *cluster.Partition) bool {
+	_, isUnchanged := r.announced(id, p)
+	return p.Known && p.State.ISR.Has(r.ID) && !fb.env.Outbox.HasOrphan(r.ID, id) && !(isUnchanged && p.State.Leader == isr.NoLeader)
 }
 
 // Busy reports whether a record is being written. One at a time is, so that the writes cannot overtake each other.
@@ -199,7 +207,7 @@ func (fb *ForgottenBrokers) Forget(b api.ForgottenBroker, then func(r api.Result
 			}
 		}
 	}
-	fb.addHostedLogs(next, old != nil && old.Returned)
+	fb.addHostedLogs(next, old, old != nil && old.Returned)
 	fb.write(next, func(r api.Result) {
 		registered := fb.env.Image.RegisteredAfter(registrations, b.ID)
 		switch {
