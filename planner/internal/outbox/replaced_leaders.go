@@ -73,21 +73,26 @@ func (o *Outbox) leaderReplaced(p *cluster.Partition, from int32) {
 	if q := o.byBroker[from]; q != nil && !slices.Contains(before, from) { // a broker that is offline needs no list
 		before = append(before, from)
 	}
-	o.noneReplaced(p.Slot())
-	before = slices.DeleteFunc(before, func(b int32) bool {
-		q := o.byBroker[b]
-		return q == nil || b == p.State.Leader || !q.leads.Has(p.Slot())
-	})
-	if len(before) == 0 {
-		return
-	}
-	o.replaced.add(p.Slot())
-	o.predecessors[p.Slot()] = before
-	for _, b := range before {
+	o.keepPredecessors(p, before)
+	for _, b := range o.predecessors[p.Slot()] {
+		o.replaced.add(p.Slot())
 		o.byBroker[b].addLeaderAndISR(p.Slot(), false)
 		if p.State.ISR.Has(b) {
 			o.stayInSync.Add(p.Slot())
 		}
+	}
+}
+
+// keepPredecessors ends the waits of a partition, and remembers those of some brokers that may still lead it. One that has no connection
+// now may have one again at the next election.
+func (o *Outbox) keepPredecessors(p *cluster.Partition, brokers []int32) {
+	o.noneReplaced(p.Slot())
+	brokers = slices.DeleteFunc(brokers, func(b int32) bool {
+		q := o.byBroker[b]
+		return q == nil || b == p.State.Leader || !q.leads.Has(p.Slot())
+	})
+	if len(brokers) > 0 {
+		o.predecessors[p.Slot()] = brokers
 	}
 }
 
@@ -241,7 +246,7 @@ func (o *Outbox) stoppedLeading(broker int32, q *brokerQueue, out *outstanding, 
 		}
 		q.leads.Remove(slot)
 		if !o.mayHaveReplaced(p) {
-			o.noneReplaced(slot)
+			o.keepPredecessors(p, o.predecessors[slot])
 		}
 		if o.image.ShuttingDown(broker) && p.IsVisibleOn(broker) && p.State.Leader != broker {
 			q.stopReplica.Add(slot) // it follows now, and would go on asking to join the ISR
