@@ -17,6 +17,7 @@ func TestSeedsThatHaveFoundAFault(t *testing.T) {
 		"a broker that is offline is asked about its process for ever":  seeded(15235303).withJobs().with((*sim).withMoves).run(nil),
 		"a log stays that is dropped while its state is unreadable":     seeded(540650469).withJobs().with((*sim).withMoves).run(nil),
 		"a first ISR hides the old log of a forgotten broker":           runForgetting(591646871, false),
+		"a broker with an orphaned log is forgotten for the first time": runForgetting(591647882, false),
 		"a replaced leader without a connection is forgotten":           seeded(591648563).with((*sim).withSuspicions).run(nil),
 	} {
 		if r.Fail != "" {

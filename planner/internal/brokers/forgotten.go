@@ -169,13 +169,13 @@ func (fb *ForgottenBrokers) wasInSyncSince(r *forgottenRecord) (partition.ID, bo
 
 // addHostedLogs adds the broker's replicas to its logs. An older log of the same name stays, because the broker may still have that one.
 // But a broker that was online in between may have the present log, which must not be deleted in its place.
-// earlier is the record so far, and is nil only if r has no logs yet.
+// earlier is the record so far, or nil.
 func (fb *ForgottenBrokers) addHostedLogs(r, earlier *forgottenRecord, mayHaveBeenOnline bool) {
 	for slot := range fb.env.Image.HostedBy(r.ID).All() {
 		t, p := fb.env.Image.At(slot)
 		id := fb.env.Image.ID(slot)
 		switch l, known := r.logs[id]; {
-		case !known || fb.hasPresentLog(earlier, id, p):
+		case !known || fb.hasPresentLog(r.ID, earlier, id, p):
 			r.logs[id] = api.HostedLog{Partition: id, Of: IdentityOf(t)}
 		case mayHaveBeenOnline && IsReplacedBy(l.Of, t) && !fb.env.Outbox.HasOrphan(r.ID, id):
 			l.MayBeReplaced = true
@@ -186,9 +186,13 @@ func (fb *ForgottenBrokers) addHostedLogs(r, earlier *forgottenRecord, mayHaveBe
 
 // hasPresentLog reports whether the ISR shows that a broker has replaced the log in its record. A first ISR can name a broker that has
 // failed before it deleted the old log. And a state without a leader that the record already knows shows nothing new.
-func (fb *ForgottenBrokers) hasPresentLog(r *forgottenRecord, id partition.ID, p *cluster.Partition) bool {
-	_, isUnchanged := r.announced(id, p)
-	return p.Known && p.State.ISR.Has(r.ID) && !fb.env.Outbox.HasOrphan(r.ID, id) && !(isUnchanged && p.State.Leader == isr.NoLeader)
+func (fb *ForgottenBrokers) hasPresentLog(broker int32, earlier *forgottenRecord, id partition.ID, p *cluster.Partition) bool {
+	if earlier != nil && !earlier.Returned && p.State.Leader == isr.NoLeader {
+		if _, isUnchanged := earlier.announced(id, p); isUnchanged {
+			return false
+		}
+	}
+	return p.Known && p.State.ISR.Has(broker) && !fb.env.Outbox.HasOrphan(broker, id)
 }
 
 // Busy reports whether a record is being written. One at a time is, so that the writes cannot overtake each other.
