@@ -18,6 +18,7 @@ func TestSeedsThatHaveFoundAFault(t *testing.T) {
 		"a log stays that is dropped while its state is unreadable":     seeded(540650469).withJobs().with((*sim).withMoves).run(nil),
 		"a first ISR hides the old log of a forgotten broker":           runForgetting(591646871, false),
 		"a broker with an orphaned log is forgotten for the first time": runForgetting(591647882, false),
+		"a log from after an unrecorded return is not on the record":    runForgetting(274418110, false),
 		"a replaced leader without a connection is forgotten":           seeded(591648563).with((*sim).withSuspicions).run(nil),
 	} {
 		if r.Fail != "" {
