@@ -335,11 +335,14 @@ func (s *sim) releaseHeld() {
 			continue
 		}
 		if p := s.broker(h.broker).proc; p != nil && p.epoch != 0 {
-			had := maps.Clone(p.parts)
+			had, hadLogs := maps.Clone(p.parts), maps.Clone(p.b.logs)
 			reply := p.handle(h.r)
 			for id, now := range p.parts {
 				if had[id] == nil && !slices.Contains(s.zk.replicas(id), h.broker) {
 					s.excuses.revived[bounce{id, h.broker}] = now.epoch
+				}
+				if l := p.b.logs[id]; l != nil && hadLogs[id] == nil && s.zk.doomed[id.Topic] {
+					l.revived = true
 				}
 			}
 			s.trace("net: held %v of epoch %d reaches %d: code %d", h.r.Kind, h.r.ControllerEpoch, h.broker, reply.Code)

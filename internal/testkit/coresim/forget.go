@@ -172,7 +172,8 @@ func (s *sim) mayCopyAgain(broker int32, id partition.ID) bool {
 		st.Leader != isr.NoLeader && s.hasAllNeeded(st.Leader, id))
 }
 
-// leavesLog reports whether the deletion of a topic may leave a log on a broker: ZooKeeper says that it has to be deleted later.
+// leavesLog reports whether the deletion of a topic may leave a log on a broker: ZooKeeper says that it has to be deleted later,
+// or no controller can know of it.
 func (s *sim) leavesLog(broker int32, id partition.ID) bool {
 	isOrder := func(d planner.PendingDeletion) bool {
 		return d.Broker == broker && d.Topic == id.Topic && !d.Metadata && slices.Contains(d.Partitions, id.Number)
@@ -183,6 +184,7 @@ func (s *sim) leavesLog(broker int32, id partition.ID) bool {
 		exemption.ForgottenLog.Use()
 	case s.zk.history != nil && slices.ContainsFunc(s.zk.history.Deletions, isOrder):
 		s.mark("deletion-stored")
+	case exemption.LateRequest.If(s.broker(broker).logs[id].revived):
 	default:
 		return false
 	}
@@ -232,7 +234,7 @@ func (s *sim) checkForgotten() {
 	}
 	for _, b := range s.brokers {
 		for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
-			if b.logs[id].obsolete && !exemption.RemovedByHand.If(s.zk.removed[id.Topic]) {
+			if b.logs[id].obsolete && !exemption.RemovedByHand.If(s.zk.removed[id.Topic]) && !exemption.LateRequest.If(b.logs[id].revived) {
 				s.failf("broker %d still has a log of the deleted partition %v", b.id, id)
 			}
 		}

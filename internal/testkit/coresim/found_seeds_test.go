@@ -43,4 +43,11 @@ func TestSeedsThatHaveMisledAJudge(t *testing.T) {
 	}
 }
 
+func TestLateRequestRecreatesADeletedLog(t *testing.T) {
+	t.Parallel()
+	if r := runDraining(274418514, false); r.Fail != "" {
+		t.Error(r.Fail)
+	}
+}
+
 func seeded(n uint64) *sim { return newSim(n, Bugs{}, false) }

@@ -17,6 +17,7 @@ type plog struct {
 	czxid int64 // of the topic that it was made for
 	// obsolete: its topic was deleted without waiting for its broker.
 	obsolete bool
+	revived  bool  // a late request has created it again after its deletion
 	start    int64 // how many of the oldest records it lacks; they lie before recs
 	segments
 }

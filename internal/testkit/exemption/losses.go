@@ -21,7 +21,7 @@ var (
 		"Two histories leave the same logs, with the committed records in the one and in the other.")
 	LateRequest = losses.row("request-overtaken", Physics,
 		"A request that a proxy delivers after later ones can make a broker lead a replica that it has deleted, as under Kafka's "+
-			"controller. What a producer writes there is lost.",
+			"controller. What a producer writes there is lost, and the log can stay as a leftover.",
 		"A broker forgets the leader epoch of a deleted replica, and the requests of one controller have no numbers.")
 	ForeignWrite = losses.row("state-written-by-another", Physics,
 		"A replica that has restarted with a shorter log can be elected without a comparison, if its partition's state was written "+
@@ -33,6 +33,10 @@ var (
 var (
 	LastCopySpared = AllCopiesLost.alias("last-copies-spared")
 	NoRestore      = ForeignWrite.alias("no-restore-after-a-loss")
+	LostShrink     = losses.row("restore-loses-only-a-shrink", Price,
+		"If ZooKeeper is restored under running brokers, and has only lost that a follower left the ISR, this follower can succeed a "+
+			"leader that fails before its next ISR change, as under Kafka's controller. Stop the brokers before a restore.",
+		"Only that leader knows of the change. Otherwise each first election after a restore would have to wait for the failed leader.")
 )
 
 // This lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.
