@@ -133,6 +133,9 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 		}
 		return logs[at].Broker
 	}
+	if !later && !lacksOne() && hasOutrunAll(s, earlier, logs) {
+		return s.Leader
+	}
 	logs = slices.DeleteFunc(logs, func(l MeasuredLog) bool { return l.Log == nil })
 	if lacksOne() {
 		return isr.NoLeader
@@ -147,6 +150,26 @@ func longestLog(s partition.State, trusted bool, earlier, logs []MeasuredLog) in
 	}
 	slices.SortStableFunc(logs, func(a, b MeasuredLog) int { return cmp.Compare(rank(b), rank(a)) })
 	return recovery.Choose(candidates(logs), recovery.Selection{By: recovery.Longest}).Leader
+}
+
+// hasOutrunAll reports whether the leader of a state is the only leader, and has committed more records than the logs of newer epochs have.
+// A leader that has restarted writes in the outdated epoch, so a follower that has fallen behind would otherwise win by its newer one.
+func hasOutrunAll(s partition.State, earlier, logs []MeasuredLog) bool {
+	at := slices.IndexFunc(logs, func(l MeasuredLog) bool { return l.Broker == s.Leader })
+	if at < 0 || leaderIn(s.LeaderEpoch, earlier) != s.Leader {
+		return false
+	}
+	// A leader that is alone in the ISR also commits old records that were never acknowledged, so it has to have written.
+	leader := &logs[at]
+	if leader.High <= 0 || leader.Log != nil && hasNotWritten(leader) {
+		return false
+	}
+	return !slices.ContainsFunc(slices.Concat(earlier, logs), func(l MeasuredLog) bool {
+		isNewer := l.Sent > s.LeaderEpoch || lastEpochOf(&l) > s.LeaderEpoch
+		// While the leader's log grows, its own followers are ahead of its high watermark.
+		isLonger := l.Log != nil && l.Log.End >= leader.High && (isNewer || leader.Log != nil)
+		return l.Broker != s.Leader && (l.Leads || isLonger || isNewer && l.GrownTo > 0)
+	})
 }
 
 // followsAnother reports whether a log has records of a leader's epoch that this leader, which was measured later, has never written.
