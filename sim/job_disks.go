@@ -154,13 +154,15 @@ func (d *disks) exemptUnmeasured() {
 // run checks the disks of the running copies until the context ends.
 func (d *disks) run(ctx context.Context) {
 	fullSince := map[replicaOn]time.Time{}
+	var complete map[replicaOn]bool
 	for ; ctx.Err() == nil && d.room != nil; time.Sleep(2 * sampleEvery) {
 		d.exemptUnmeasured()
+		complete = d.completeReplicas(complete)
 		full := map[replicaOn]time.Time{}
 		for _, p := range d.history.Partitions() {
 			for _, broker := range p.Adding {
 				r := replicaOn{p.ID, broker}
-				if int(broker) > len(d.brokers) || !d.check(r) || !d.mayEndStep(p, broker) {
+				if int(broker) > len(d.brokers) || complete[r] || !d.check(r) || !d.mayEndStep(p, broker) {
 					continue
 				}
 				if full[r] = cmp.Or(fullSince[r], time.Now()); time.Since(full[r]) > jobrules.NoticeTime {
@@ -170,6 +172,19 @@ func (d *disks) run(ctx context.Context) {
 		}
 		fullSince = full
 	}
+}
+
+// completeReplicas returns the in-sync replicas that are no copies, given the previous result. A step can add a replica again that was
+// still being removed, which takes no room.
+func (d *disks) completeReplicas(previous map[replicaOn]bool) map[replicaOn]bool {
+	complete := map[replicaOn]bool{}
+	for _, p := range d.history.Partitions() {
+		for _, broker := range p.State.ISR {
+			r := replicaOn{p.ID, broker}
+			complete[r] = previous[r] || !slices.Contains(p.Adding, broker)
+		}
+	}
+	return complete
 }
 
 // mayEndStep reports whether nothing keeps the active Baton from ending a copy of its job.

@@ -130,6 +130,15 @@ func TestOnlyAFollowerKnowsTheNewerEpoch(t *testing.T) {
 	}
 }
 
+// In this seed, a job adds a replica again that is still in sync, on a disk that is above the limit.
+func TestKeptReplicaIsNoCopy(t *testing.T) {
+	tier.Need(t, tier.CI)
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	if r := runSeed(t, Config{Seed: 11563534}, Run); r.Err != nil {
+		t.Error(r.Err)
+	}
+}
+
 // Each of these seeds has failed with a situation that it does not draw by itself.
 func TestSeedsWithAGivenSituation(t *testing.T) {
 	tier.Need(t, tier.CI)
