@@ -61,6 +61,13 @@ func TestCancelledJobKeepsAStalledLeaderWithTheOnlyOldRecords(t *testing.T) {
 	}
 }
 
+// In this seed, the only in-sync replica has lost its oldest records, and has a last record that a complete log of the same length lacks.
+func TestNewerRecordsBeatOlderOnes(t *testing.T) {
+	if r := runSeed(t, Config{Seed: 2838192}, runCombined); len(r.Failures) > 0 {
+		t.Error(r.Failures)
+	}
+}
+
 // combined is a cluster in which all of Baton's mechanisms are at work.
 type combined struct {
 	*world

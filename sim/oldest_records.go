@@ -34,13 +34,12 @@ type oldestRecords struct {
 	epoch   int32                   // the controller epoch
 	visible map[replicaOn]time.Time // since when the active Baton can read a gap beside a leader that has the records
 	found   map[replicaOn]time.Time // when it has had the time for that
-	// behind has the replicas that lacked the newest acknowledged record while their partition had no leader, with that leader epoch.
-	// Such a log may have diverged from the leader's, although it ends at the same offset.
-	behind map[replicaOn]int32
+	// ends is noted before an election, because a log may have diverged from the leader's although it ends at the same offset.
+	ends map[replicaOn]logEnd
 }
 
 func newOldestRecords(w *world) *oldestRecords {
-	return &oldestRecords{world: w, visible: map[replicaOn]time.Time{}, found: map[replicaOn]time.Time{}, behind: map[replicaOn]int32{}}
+	return &oldestRecords{world: w, visible: map[replicaOn]time.Time{}, found: map[replicaOn]time.Time{}, ends: map[replicaOn]logEnd{}}
 }
 
 func (o *oldestRecords) run(ctx context.Context) {
@@ -60,7 +59,7 @@ func (o *oldestRecords) look() {
 		clear(o.found)
 	}
 	for _, p := range o.history.Partitions() {
-		o.noteBehind(p)
+		o.noteEnds(p)
 		gaps := o.withGaps(p)
 		o.history.SetGaps(p.ID, gaps)
 		for _, m := range o.machines {
@@ -79,21 +78,37 @@ func (o *oldestRecords) look() {
 	}
 }
 
-func (o *oldestRecords) noteBehind(p history.Partition) {
-	last, written := o.records.newest(p.ID)
+// logEnd is the end of a log while its partition has no leader.
+type logEnd struct {
+	in         int32 // the leader epoch of that state
+	lastEpoch  int32 // of the last record, -1 without one
+	lacksAcked bool  // it lacks the newest acknowledged record
+}
+
+func (o *oldestRecords) noteEnds(p history.Partition) {
+	acked, written := o.records.newest(p.ID)
 	if !written || p.Led() {
 		return
 	}
 	for _, b := range p.Replicas {
-		if !o.isPaused(b) && !o.has(b, p.ID, last) {
-			o.behind[replicaOn{p.ID, b}] = p.State.LeaderEpoch
+		if o.machine(b) == nil || o.isPaused(b) {
+			continue
 		}
+		last := simbroker.Record{Epoch: p.State.LeaderEpoch, Offset: o.machine(b).b.LogEnd(p.ID) - 1}
+		for last.Epoch >= 0 && !o.has(b, p.ID, last) {
+			last.Epoch--
+		}
+		o.ends[replicaOn{p.ID, b}] = logEnd{p.State.LeaderEpoch, last.Epoch, !o.has(b, p.ID, acked)}
 	}
 }
 
-func (o *oldestRecords) wasBehind(b int32, id partition.ID, e election) bool {
-	in, noted := o.behind[replicaOn{id, b}]
-	return noted && in == e.was.LeaderEpoch
+// wasBehind reports whether a replica lacked newer records of the elected one. No controller knows whether these were acknowledged.
+func (o *oldestRecords) wasBehind(b, leader int32, id partition.ID, e election) bool {
+	own, elected := o.ends[replicaOn{id, b}], o.ends[replicaOn{id, leader}]
+	if elected.in != e.was.LeaderEpoch {
+		elected = logEnd{lastEpoch: -1}
+	}
+	return own.in == e.was.LeaderEpoch && (own.lacksAcked && !elected.lacksAcked || own.lastEpoch < elected.lastEpoch)
 }
 
 // withGaps returns the replicas whose logs begin after a record that is still needed; world.logs is held.
@@ -130,7 +145,7 @@ func (o *oldestRecords) whyBetter(complete, leader int32, p history.Partition, e
 	switch afterRestart := e.was.Leader == history.NoLeader || startedSince; {
 	case e.was.Leader == complete && o.conditions.Works(complete, e.was.Led) && !o.conditions.Was(complete, judge.Stalled, before):
 		return fmt.Sprintf("was a leader that worked, in controller epoch %d", e.is.ControllerEpoch)
-	case o.wasBehind(complete, p.ID, e) && !o.wasBehind(leader, p.ID, e):
+	case o.wasBehind(complete, leader, p.ID, e):
 	case afterRestart:
 		if o.conditions.Compared(o.factsOf(p.ID, e), complete) && o.machine(complete).b.LogEnd(p.ID) == o.machine(leader).b.LogEnd(p.ID) &&
 			!o.seemsToHaveMissedDeletion(complete, p, e) {
