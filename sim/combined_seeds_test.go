@@ -68,6 +68,13 @@ func TestNewerRecordsBeatOlderOnes(t *testing.T) {
 	}
 }
 
+// In this seed, the only in-sync replica restarts within half a second while its partition waits for another replica.
+func TestSecondOutageHasItsOwnWait(t *testing.T) {
+	if r := runSeed(t, Config{Seed: 8205135}, runCombined); len(r.Failures) > 0 {
+		t.Error(r.Failures)
+	}
+}
+
 // combined is a cluster in which all of Baton's mechanisms are at work.
 type combined struct {
 	*world

@@ -163,6 +163,7 @@ func (y *yardstick) sample() {
 		y.sampled, y.controlled = time.Now(), time.Time{}
 		return
 	}
+	previous := y.sampled
 	if y.sampled = now; !y.controllerWorks(role, brokers) {
 		y.controlled = time.Time{}
 		maps.DeleteFunc(y.waiting, func(_ partition.ID, w want) bool {
@@ -178,7 +179,8 @@ func (y *yardstick) sample() {
 		switch w, was := look.want(p), y.waiting[p.ID]; {
 		case w.what == "" || y.rejectsForOldLog(p) || y.waitsAfterRestore(p):
 			delete(y.waiting, p.ID)
-		case w.what != was.what || w.what == workingLeader && y.hasWorkedSince(p.ID, was.since):
+		case w.what != was.what || w.what == workingLeader && y.hasWorkedSince(p.ID, was.since),
+			w.what == awaitsOffline && look.hasFailedAgain(p, previous):
 			w.since = now
 			y.waiting[p.ID] = w
 		default:
@@ -201,6 +203,14 @@ type look struct {
 	registered map[int32]history.Broker
 	partitions []history.Partition
 	blank      map[int32]bool // the results of isBlank
+}
+
+// hasFailedAgain reports whether no in-sync replica has stayed online since the previous look. A restart can fit between two looks.
+func (l *look) hasFailedAgain(p history.Partition, previous time.Time) bool {
+	return !slices.ContainsFunc(p.State.ISR, func(id int32) bool {
+		b, online := l.registered[id]
+		return online && !b.Since.After(previous)
+	})
 }
 
 func (l *look) judge(p history.Partition, w want) {
