@@ -243,6 +243,11 @@ func (w *world) compareWhatIf(ctx context.Context, f *whatIfFigures) error {
 		}
 	}
 	doc, err := w.image(ctx)
+	if err != nil { // the role may just be moving
+		if err = w.quiet(); err == nil {
+			doc, err = w.image(ctx)
+		}
+	}
 	if err != nil {
 		return err
 	}
