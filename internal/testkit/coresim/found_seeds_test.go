@@ -20,6 +20,7 @@ func TestSeedsThatHaveFoundAFault(t *testing.T) {
 		"a broker with an orphaned log is forgotten for the first time": runForgetting(591647882, false),
 		"a log from after an unrecorded return is not on the record":    runForgetting(274418110, false),
 		"a replaced leader without a connection is forgotten":           seeded(591648563).with((*sim).withSuspicions).run(nil),
+		"a state overtakes the question whether a broker has restarted": seeded(12156702).with((*sim).withSuspicions).run(nil),
 	} {
 		if r.Fail != "" {
 			t.Errorf("%s: seed %d: %s", fault, r.Seed, r.Fail)

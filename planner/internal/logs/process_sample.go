@@ -23,6 +23,7 @@ type askedStates map[partition.ID]askedState
 type askedState struct {
 	zxid  int64        // 0 if this controller has not read it
 	epoch epoch.Leader // at most
+	led   bool         // it was the partition's present state, so this controller may send it
 }
 
 func (lc *LogComparisons) askedStates(sample []api.AskedLog) askedStates {
@@ -32,7 +33,7 @@ func (lc *LogComparisons) askedStates(sample []api.AskedLog) askedStates {
 		if p.State.Leader == isr.NoLeader {
 			l.Epoch--
 		}
-		all[l.ID] = askedState{lc.env.Leaderless.ledZxid(p), l.Epoch}
+		all[l.ID] = askedState{lc.env.Leaderless.ledZxid(p), l.Epoch, p.State.Leader != isr.NoLeader}
 	}
 	return all
 }
@@ -43,6 +44,8 @@ func (lc *LogComparisons) usableAnswers(asked askedStates, logs []api.MeasuredLo
 	for _, got := range logs {
 		switch p := lc.env.Image.Partition(got.ID); {
 		case p == nil || !got.WasSent:
+		case asked[got.ID].led && got.Sent == asked[got.ID].epoch && lc.env.Outbox.WasSentLeader(got.Broker, p.Slot()):
+			// That state may have overtaken the question, too.
 		case got.Sent <= asked[got.ID].epoch:
 			usable = append(usable, got)
 		case !lc.env.Outbox.WasSentLeader(got.Broker, p.Slot()):
