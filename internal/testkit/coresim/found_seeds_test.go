@@ -37,6 +37,7 @@ func TestSeedsThatHaveMisledAJudge(t *testing.T) {
 		"an old leader commits records with a follower that has lost them": seeded(276720599),
 		"Baton has not read yet that a failed disk is repaired":            seeded(285700276),
 		"a new topic meets a log that Kafka's controller has left":         seeded(879845572).withJobs().with((*sim).withGaps),
+		"a copy that was never in sync fails before it is measured":        seeded(12151630).withJobs(),
 	} {
 		if r := s.run(nil); r.Fail != "" {
 			t.Errorf("%s: seed %d: %s", situation, r.Seed, r.Fail)
@@ -47,6 +48,13 @@ func TestSeedsThatHaveMisledAJudge(t *testing.T) {
 func TestLateRequestRecreatesADeletedLog(t *testing.T) {
 	t.Parallel()
 	if r := runDraining(274418514, false); r.Fail != "" {
+		t.Error(r.Fail)
+	}
+}
+
+func TestOldLeaderKnowsTheNextController(t *testing.T) {
+	t.Parallel()
+	if r := runDraining(12153646, false); r.Fail != "" {
 		t.Error(r.Fail)
 	}
 }

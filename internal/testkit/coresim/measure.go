@@ -206,6 +206,9 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 		if !known && len(onlineInSync) > 0 && !onlineInSync.Has(r) {
 			continue // the new leader has more than an online in-sync replica, and that comparison does not wait for all others
 		}
+		if !known && slices.Contains(p.NeverInSync(), r) {
+			continue // a copy that a job has started must not keep the partition offline
+		}
 		if !known {
 			s.failf("baton %d has %d lead %v, and does not know what %d has", b.id, st.State.Leader, id, r)
 			return
