@@ -35,42 +35,37 @@ func TestCombinedSeeds(t *testing.T) {
 
 // In this seed, the only registered broker stalls while partitions are offline. It has answered before, so it may get the role.
 func TestRoleMovesToAStalledBroker(t *testing.T) {
-	if r := runSeed(t, Config{Seed: 206783403}, runCombined); len(r.Failures) > 0 {
-		t.Error(r.Failures)
-	}
+	checkCombinedSeed(t, 206783403)
 }
 
 // In this seed, Baton removes a stalled follower from an ISR, and the leader fails before it is sent that. The follower has all records.
 func TestStalledFollowerLeadsIfItsRemovalWasNeverSent(t *testing.T) {
-	if r := runSeed(t, Config{Seed: 3475532}, runCombined); len(r.Failures) > 0 {
-		t.Error(r.Failures)
-	}
+	checkCombinedSeed(t, 3475532)
 }
 
 // In this seed, both replicas of a partition stall, and the follower recovers first.
 func TestRecoveredFollowerReplacesAStalledLeader(t *testing.T) {
-	if r := runSeed(t, Config{Seed: 3476407}, runCombined); len(r.Failures) > 0 {
-		t.Error(r.Failures)
-	}
+	checkCombinedSeed(t, 3476407)
 }
 
 // In this seed, a job is cancelled while the new replica is the leader, is stalled, and has the only copy of the oldest records.
 func TestCancelledJobKeepsAStalledLeaderWithTheOnlyOldRecords(t *testing.T) {
-	if r := runSeed(t, Config{Seed: 591646173}, runCombined); len(r.Failures) > 0 {
-		t.Error(r.Failures)
-	}
+	checkCombinedSeed(t, 591646173)
 }
 
 // In this seed, the only in-sync replica has lost its oldest records, and has a last record that a complete log of the same length lacks.
 func TestNewerRecordsBeatOlderOnes(t *testing.T) {
-	if r := runSeed(t, Config{Seed: 2838192}, runCombined); len(r.Failures) > 0 {
-		t.Error(r.Failures)
-	}
+	checkCombinedSeed(t, 2838192)
 }
 
 // In this seed, the only in-sync replica restarts within half a second while its partition waits for another replica.
 func TestSecondOutageHasItsOwnWait(t *testing.T) {
-	if r := runSeed(t, Config{Seed: 8205135}, runCombined); len(r.Failures) > 0 {
+	checkCombinedSeed(t, 8205135)
+}
+
+func checkCombinedSeed(t *testing.T, seed uint64) {
+	t.Helper()
+	if r := runSeed(t, Config{Seed: seed}, runCombined); len(r.Failures) > 0 {
 		t.Error(r.Failures)
 	}
 }

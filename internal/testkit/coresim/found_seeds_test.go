@@ -31,31 +31,19 @@ func TestSeedsThatHaveFoundAFault(t *testing.T) {
 // Baton does all that it can in these seeds, and a judge has once demanded more.
 func TestSeedsThatHaveMisledAJudge(t *testing.T) {
 	t.Parallel()
-	for situation, s := range map[string]*sim{
-		"no log can be measured, so Kafka's choice leads":                  seeded(3482876),
-		"the best log loses records while its election is on its way":      seeded(276712468).with((*sim).withUsers),
-		"an old leader commits records with a follower that has lost them": seeded(276720599),
-		"Baton has not read yet that a failed disk is repaired":            seeded(285700276),
-		"a new topic meets a log that Kafka's controller has left":         seeded(879845572).withJobs().with((*sim).withGaps),
-		"a copy that was never in sync fails before it is measured":        seeded(12151630).withJobs(),
+	for situation, r := range map[string]Result{
+		"no log can be measured, so Kafka's choice leads":                  seeded(3482876).run(nil),
+		"the best log loses records while its election is on its way":      seeded(276712468).with((*sim).withUsers).run(nil),
+		"an old leader commits records with a follower that has lost them": seeded(276720599).run(nil),
+		"Baton has not read yet that a failed disk is repaired":            seeded(285700276).run(nil),
+		"a new topic meets a log that Kafka's controller has left":         seeded(879845572).withJobs().with((*sim).withGaps).run(nil),
+		"a copy that was never in sync fails before it is measured":        seeded(12151630).withJobs().run(nil),
+		"a late request recreates a deleted log":                           runDraining(274418514, false),
+		"the old leader knows the next controller":                         runDraining(12153646, false),
 	} {
-		if r := s.run(nil); r.Fail != "" {
+		if r.Fail != "" {
 			t.Errorf("%s: seed %d: %s", situation, r.Seed, r.Fail)
 		}
-	}
-}
-
-func TestLateRequestRecreatesADeletedLog(t *testing.T) {
-	t.Parallel()
-	if r := runDraining(274418514, false); r.Fail != "" {
-		t.Error(r.Fail)
-	}
-}
-
-func TestOldLeaderKnowsTheNextController(t *testing.T) {
-	t.Parallel()
-	if r := runDraining(12153646, false); r.Fail != "" {
-		t.Error(r.Fail)
 	}
 }
 
