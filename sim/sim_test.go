@@ -148,7 +148,6 @@ func TestSeedsWithAGivenSituation(t *testing.T) {
 		"a leader fails while the next Baton loads the cluster":           {Seed: 434642, Situation: "slow-start"},
 		"large records take long to copy":                                 {Seed: 434615, Situation: "slow-start"},
 		"a reassignment removes the leader of an old state":               {Seed: 134, Situation: "old-states"},
-		"an old state differs only by a follower that has left the ISR":   {Seed: 71230050, Situation: "old-states"},
 	} {
 		if r := runSeed(t, cfg, Run); r.Err != nil {
 			t.Errorf("%s: seed %d: %v\n  trace: %s", name, cfg.Seed, r.Err, traceFile(cfg.Seed))

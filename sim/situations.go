@@ -383,10 +383,7 @@ func (w *world) oldStates(ctx context.Context, r *rand.Rand) {
 	maps.DeleteFunc(old, func(path string, _ []byte) bool {
 		p, _ := w.history.Partition(before[path].ID)
 		isRemoved := func(b int32) bool { return !slices.Contains(p.Replicas, b) || slices.Contains(p.Removing, b) }
-		was := before[path].State
-		hasLeftUnseen := func(b int32) bool { return p.State.LeaderEpoch == was.LeaderEpoch && !slices.Contains(p.State.ISR, b) }
-		return exemption.NoRestore.If(w.records.damaged.Load() || slices.ContainsFunc(was.ISR, isRemoved)) ||
-			exemption.LostShrink.If(slices.ContainsFunc(was.ISR, hasLeftUnseen))
+		return exemption.NoRestore.If(w.records.damaged.Load() || slices.ContainsFunc(before[path].State.ISR, isRemoved))
 	})
 	w.trace.add("step: older partition states are restored: %d", len(old))
 	w.history.Restoring(true)

@@ -33,10 +33,6 @@ var (
 var (
 	LastCopySpared = AllCopiesLost.alias("last-copies-spared")
 	NoRestore      = ForeignWrite.alias("no-restore-after-a-loss")
-	LostShrink     = losses.row("restore-loses-only-a-shrink", Price,
-		"If ZooKeeper is restored under running brokers, and has only lost that a follower left the ISR, this follower can succeed a "+
-			"leader that fails before its next ISR change, as under Kafka's controller. Stop the brokers before a restore.",
-		"Only that leader knows of the change. Otherwise each first election after a restore would have to wait for the failed leader.")
 )
 
 // This lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.

@@ -17,6 +17,10 @@ var (
 		"If only one replica has carried out a DeleteRecords request before a failure, the deleted records can be read again, and "+
 			"Baton reports that this replica lacks its oldest records.",
 		"Its log looks like one that has lost segments.")
+	_ = losses.note(Price,
+		"If ZooKeeper is restored under running brokers, and has only lost that a follower left the ISR, this follower can succeed a "+
+			"leader that fails before its next ISR change, as under Kafka's controller. Stop the brokers before a restore.",
+		"Only that leader knows of the change. Otherwise each first election after a restore would have to wait for the failed leader.")
 	_ = losses.note(Physics,
 		"After a restore below inter-broker protocol 2.8, the log of a deleted topic with the same name can be elected, if no replica "+
 			"knows a high watermark.",
