@@ -101,7 +101,7 @@ func (r *runner) step(ctx context.Context, d pendingReads) error {
 			continue
 		}
 		if i >= electionLists {
-			if err := r.readAwaitedConfigs(ctx); err != nil {
+			if err := r.readUrgent(ctx); err != nil {
 				return err
 			}
 		}

@@ -131,6 +131,32 @@ func TestEventsCauseTheirReads(t *testing.T) {
 	}
 }
 
+// A change of the brokers, and then the configuration that an election awaits, come before the remaining lists of a step.
+func TestElectionsDoNotWaitForOtherLists(t *testing.T) {
+	tr, st := smallCluster(t)
+	if _, err := st.Load(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	change := func(path, data string) {
+		tr.put(path, data)
+		st.event(client.Event{Type: jute.EventDataChanged, Path: path})
+	}
+	var events []planner.Event
+	r := newRunner(st, func(ev planner.Event) {
+		if events = append(events, ev); len(events) == 1 {
+			st.WatchTopicConfig("t")
+			change(pathBrokerIDs+"/2", brokerJSON)
+		}
+	})
+	st.takePending()
+	change(pathPreferred, "{")
+	change(pathReassign, "{")
+	err := r.step(t.Context(), st.takePending())
+	if got, want := kindsOf(events), "PreferredRequested BrokersChanged TopicConfigRead WorkChanged"; err != nil || got != want {
+		t.Errorf("delivered %q, want %q: %v", got, want, err)
+	}
+}
+
 // The loss of the role is noticed without an event, too: at once after a reconnect, and otherwise within a minute.
 func TestRoleIsCheckedWithoutAnEvent(t *testing.T) {
 	for _, reconnect := range []bool{true, false} {

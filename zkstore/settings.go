@@ -2,8 +2,6 @@ package zkstore
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"baton/internal/base/ordered"
 	"baton/planner"
@@ -87,31 +85,6 @@ func (r *runner) queueConfigs(needs map[string]need, all bool) {
 			r.configs[topic] = n
 		}
 	}
-}
-
-// electionLists is how many of watchedLists an election depends on: the brokers, and the defaults of the settings.
-const electionLists = 2
-
-// readAwaitedConfigs reads the configurations that the planner has asked for. An election may wait for them, and the other lists take
-// dozens of round trips after a claim. They overtake no change of the brokers or the defaults.
-func (r *runner) readAwaitedConfigs(ctx context.Context) error {
-	awaited := false
-	take := func(topic string, n need) bool {
-		if n == needRequested {
-			r.configs[topic], awaited = n, true
-		}
-		return n == needRequested
-	}
-	maps.DeleteFunc(r.reading.configs, take)
-	r.st.mu.Lock()
-	if d := &r.st.pending; !d.role && !d.resync && !slices.Contains(d.lists[:electionLists], true) {
-		maps.DeleteFunc(d.configs, take)
-	}
-	r.st.mu.Unlock()
-	if !awaited {
-		return nil
-	}
-	return r.readConfigs(ctx)
 }
 
 // readConfigs reads some of the waiting configurations.
