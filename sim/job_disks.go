@@ -43,6 +43,12 @@ type replicaOn struct {
 	broker int32
 }
 
+// removedLog is a log whose files a job cannot know of. If a topic is deleted twice within a minute, a broker has the files of both.
+type removedLog struct {
+	replicaOn
+	created int64 // of its topic
+}
+
 // disks has the sizes of logs and disks.
 type disks struct {
 	*world
@@ -51,6 +57,7 @@ type disks struct {
 
 	begun     atomic.Bool  // the topics of the job exist
 	unplanned sync.Map     // the exemption of a log, by its replicaOn
+	removed   sync.Map     // its keys are the removedLogs
 	forgotAt  atomic.Int64 // when Baton has last forgotten which logs it has deleted, in Unix nanoseconds
 }
 
@@ -131,9 +138,13 @@ func (w *world) removesReplicas(id partition.ID, target []int32) {
 	p, _ := w.history.Partition(id)
 	for _, broker := range p.Replicas {
 		if w.jobs != nil && target != nil && !w.jobs.reportsSpace(broker) && !slices.Contains(target, broker) {
-			w.fillsDisks(exemption.UnreportedFiles, id, broker)
+			w.jobs.exemptFiles(replicaOn{id, broker})
 		}
 	}
+}
+
+func (d *disks) exemptFiles(r replicaOn) {
+	d.removed.Store(removedLog{r, d.history.Topic(r.id.Topic)}, true)
 }
 
 // forgetDeletedFiles exempts the files of all deleted logs for as long as they stay, because the next job does not know what the last one
@@ -145,7 +156,7 @@ func (d *disks) exemptUnmeasured() {
 	for _, s := range cmp.Or(d.history.Job(), &history.Job{}).Steps {
 		for _, broker := range s.Before {
 			if s.Size == 0 && !slices.Contains(s.After, broker) && !d.reportsSpace(broker) {
-				d.fillsDisks(exemption.UnreportedFiles, s.ID(), broker)
+				d.exemptFiles(replicaOn{s.ID(), broker})
 			}
 		}
 	}
@@ -223,13 +234,19 @@ func (d *disks) isUnplanned(m *machine, dir int, bytes, deleted int64) bool {
 	if exemption.UnreportedFiles.If(oneDisk && deleted > 0 && time.Since(time.Unix(0, d.forgotAt.Load())) < filesStay) {
 		bytes, deleted = bytes-deleted, 0
 	}
+	for key := range d.removed.Range {
+		if r := key.(removedLog); exemption.UnreportedFiles.If(r.broker == m.b.ID() && deleted > 0) {
+			size := min(d.sizes[r.id.Number%partitions], deleted)
+			bytes, deleted = bytes-size, deleted-size
+		}
+	}
 	d.unplanned.Range(func(key, value any) bool {
 		r, why := key.(replicaOn), value.(*exemption.Row)
 		if r.broker != m.b.ID() {
 			return true
 		}
 		size := d.sizes[r.id.Number%partitions]
-		if at := m.b.DirOf(r.id.Topic, r.id.Number); at < 0 || why == exemption.UnreportedFiles {
+		if at := m.b.DirOf(r.id.Topic, r.id.Number); at < 0 {
 			size = min(size, deleted)
 			deleted -= size
 		} else if at != dir && !oneDisk {
