@@ -342,7 +342,11 @@ func (l *look) want(p history.Partition) want {
 	if len(online) == 0 {
 		return want{}
 	}
-	longest, row := l.limits().Longest(l.outageOf(p, online))
+	outage := l.outageOf(p, online)
+	longest, row := l.limits().Longest(outage)
+	if row == nil && outage.MayHaveMore && l.hasJustRegistered(p) {
+		row = exemption.LateBroker // its time to start does not depend on the wait for offline replicas
+	}
 	if row == nil {
 		return want{what: workingLeader, within: decideTime}
 	}
