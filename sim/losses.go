@@ -52,6 +52,8 @@ type records struct {
 	elections map[partition.ID]election    // the last one
 	misled    map[partition.ID]bool        // a former leader has rejected a batch for its sequence number
 	requested map[partition.ID][]time.Time // when an operator has asked for an unclean election
+	// readmitted has the followers that a restore has put back into the ISR without changing the leader epoch, and that epoch.
+	readmitted map[replicaOn]int32
 
 	damaged   atomic.Bool // a broker may have lost its newest records
 	truncated atomic.Bool // likewise for its oldest ones
@@ -59,7 +61,7 @@ type records struct {
 
 func newRecords() *records {
 	return &records{last: map[partition.ID]simbroker.Record{}, at: map[partition.ID]time.Time{},
-		all:     map[partition.ID][]simbroker.Record{},
+		all: map[partition.ID][]simbroker.Record{}, readmitted: map[replicaOn]int32{},
 		givenUp: map[partition.ID]bool{}, offline: map[partition.ID]offlineTime{},
 		states: map[partition.ID]history.State{}, elections: map[partition.ID]election{}, requested: map[partition.ID][]time.Time{},
 		misled: map[partition.ID]bool{}}

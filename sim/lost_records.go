@@ -47,6 +47,17 @@ func (r *records) onState(id partition.ID, s history.State) {
 	}
 }
 
+// noteRestore is called before an operator gives a partition an old state.
+func (r *records) noteRestore(p history.Partition, old history.State) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, b := range old.ISR {
+		if old.LeaderEpoch == p.State.LeaderEpoch && !slices.Contains(p.State.ISR, b) {
+			r.readmitted[replicaOn{p.ID, b}] = old.LeaderEpoch
+		}
+	}
+}
+
 // noteRequest is called when an operator asks for an unclean election.
 func (r *records) noteRequest(id partition.ID) {
 	r.mu.Lock()
@@ -142,6 +153,7 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 	p, _ := w.history.Partition(id)
 	w.records.mu.Lock()
 	offline, e, requested := w.records.offline[id], w.records.elections[id], w.records.requested[id]
+	restoredIn, readmitted := w.records.readmitted[replicaOn{id, leader}]
 	w.records.mu.Unlock()
 	if e.is.ElectsCopy && len(requested) == 0 && !w.forgetting.hasAllowedUnclean(id) && !w.beatsOrdinaryReplica(p, e, missing) {
 		w.violate("%v: the unfinished copy on broker %d leads in epoch %d without %d acknowledged records", id, leader, epoch, len(missing))
@@ -161,6 +173,9 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 	for _, r := range missing {
 		copies := w.copiesOf(p, r, leader)
 		row := w.conditions.AllowsLoss(facts, copies)
+		if row == nil && readmitted && epoch == restoredIn+1 {
+			row = exemption.ExpandedByHand
+		}
 		if row == nil {
 			w.violate("%v: broker %d leads in epoch %d without the acknowledged record %d of epoch %d, after a wait of %v of %v; copies: %+v",
 				id, leader, epoch, r.Offset, r.Epoch, waited, due, copies)

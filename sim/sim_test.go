@@ -130,17 +130,8 @@ func TestOnlyAFollowerKnowsTheNewerEpoch(t *testing.T) {
 	}
 }
 
-// In this seed, a job adds a replica again that is still in sync, on a disk that is above the limit.
-func TestKeptReplicaIsNoCopy(t *testing.T) {
-	tier.Need(t, tier.CI)
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	if r := runSeed(t, Config{Seed: 11563534}, Run); r.Err != nil {
-		t.Error(r.Err)
-	}
-}
-
-// Each of these seeds has failed with a situation that it does not draw by itself.
-func TestSeedsWithAGivenSituation(t *testing.T) {
+// Each of these seeds has failed, some of them with a situation that they do not draw by themselves.
+func TestFoundSeeds(t *testing.T) {
 	tier.Need(t, tier.CI)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for name, cfg := range map[string]Config{
@@ -148,6 +139,12 @@ func TestSeedsWithAGivenSituation(t *testing.T) {
 		"a leader fails while the next Baton loads the cluster":           {Seed: 434642, Situation: "slow-start"},
 		"large records take long to copy":                                 {Seed: 434615, Situation: "slow-start"},
 		"a reassignment removes the leader of an old state":               {Seed: 134, Situation: "old-states"},
+		"a job adds a replica again that is still in sync on a full disk": {Seed: 11563534},
+		"a broker is starting, and offline replicas are not awaited":      {Seed: 12151897},
+		"a follower is measured before its running leader":                {Seed: 12152136},
+		"a broker fails while Baton reads the lists after its claim":      {Seed: 12153367},
+		"a topic is deleted twice within a minute":                        {Seed: 12153857},
+		"an old state differs only by a follower that has left the ISR":   {Seed: 71230050, Situation: "old-states"},
 	} {
 		if r := runSeed(t, cfg, Run); r.Err != nil {
 			t.Errorf("%s: seed %d: %v\n  trace: %s", name, cfg.Seed, r.Err, traceFile(cfg.Seed))

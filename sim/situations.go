@@ -388,6 +388,8 @@ func (w *world) oldStates(ctx context.Context, r *rand.Rand) {
 	w.trace.add("step: older partition states are restored: %d", len(old))
 	w.history.Restoring(true)
 	for _, path := range slices.Sorted(maps.Keys(old)) {
+		p, _ := w.history.Partition(before[path].ID)
+		w.records.noteRestore(p, before[path].State)
 		_, err = conn.Set(path, old[path], -1)
 		w.trace.add("restored %s: %s", path, errText(err))
 	}

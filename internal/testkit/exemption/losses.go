@@ -27,6 +27,10 @@ var (
 		"A replica that has restarted with a shorter log can be elected without a comparison, if its partition's state was written "+
 			"after the restart by an operator, by another controller, or by a leader with an inter-broker protocol below 2.7-IV2.",
 		"Baton recognizes a restart by a registration that is newer than the state.")
+	ExpandedByHand = losses.row("isr-expanded-by-hand", Physics,
+		"If an operator writes a lagging follower into the ISR of a state znode, and keeps its leader epoch, this follower can succeed "+
+			"the leader without its last records, as under Kafka's controller.",
+		"In ZooKeeper, this write looks like an ISR expansion by the leader.")
 )
 
 // These keep a fault from destroying records. Each use is one log, or one restored state.
