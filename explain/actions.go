@@ -113,9 +113,14 @@ func (a asker) whenNot() ([]Action, error) {
 	}
 	if act.Loses = w.Why(a.e.id()) == partition.Unclean; act.Loses {
 		leader := w.Partition(a.e.id()).State.Leader
+		if isCompared(a.p) { // the simulation has no logs
+			act.Then = "the online replica with the best log becomes leader"
+		}
 		switch others := slices.DeleteFunc(slices.Clone(a.e.ISR), func(id int32) bool { return id == leader }); {
 		case len(disks) > 0:
 			act.Then += "; records that are only on the old disk of " + phrase.IDs(disks) + " are lost"
+		case isCompared(a.p):
+			act.Then += "; records that it lacks are lost"
 		case len(others) > 0:
 			act.Then += "; records that are only on " + phrase.IDs(others) + " are lost"
 		default:
@@ -136,7 +141,7 @@ func (a asker) forget() (out []Action) {
 	if !slices.ContainsFunc(a.p.Replicas, func(id int32) bool { return a.doc.Broker(id) != nil }) {
 		return nil
 	}
-	compared := a.p.LostRecords || a.p.Rescue != nil && a.p.Rescue.Comparing
+	compared := isCompared(a.p)
 	// A comparison that waits for other brokers does not end if a broker is forgotten again.
 	awaitsOthers := compared && slices.ContainsFunc(a.e.Replicas, func(r Replica) bool { return r.State == Gone && !a.forgotten(r.Broker) })
 	for _, r := range a.e.Replicas {
@@ -203,7 +208,7 @@ func (a asker) wait(r Replica) (Action, error) {
 	if !r.InISR {
 		act.Do += " (not in the ISR)"
 	}
-	if a.p.LostRecords || a.p.Rescue != nil && a.p.Rescue.Comparing { // the snapshot does not have the log
+	if isCompared(a.p) { // the snapshot does not have the log
 		act.Then = "its log is compared with the others; a replica that has all acknowledged records becomes leader"
 		return act, nil
 	}
@@ -222,6 +227,9 @@ func (a asker) wait(r Replica) (Action, error) {
 	switch {
 	case act.Loses:
 		act.Then += "; records that only the ISR has are lost"
+	case w.Led(a.e.id()) && r.InISR && a.doc.UnderBaton() &&
+		slices.ContainsFunc(a.e.Replicas, func(o Replica) bool { return o.Broker != r.Broker && o.State == Gone && !a.forgotten(o.Broker) }):
+		act.Then += "; if it has restarted, the election first waits for offline replicas that may have more records"
 	case w.Led(a.e.id()) && r.InISR:
 		act.Then += "; all records in its log are kept"
 	case a.doc.UnderBaton() && !w.Led(a.e.id()) && len(a.p.ISR) > 0 &&

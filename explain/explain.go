@@ -255,6 +255,8 @@ func present(doc *snapshot.Document, p *snapshot.Partition, b *snapshot.Broker, 
 		return Restarted, since + "; it was in sync, but has lost records"
 	case slices.Contains(p.Lapsed, b.ID):
 		return Restarted, since + ", after the ISR was written: its log may have lost its last records"
+	case inISR && isCompared(p):
+		return Restarted, since + "; its log may have lost its last records"
 	case b.ID == p.Leader:
 		return Leads, since
 	case inISR:
@@ -340,7 +342,7 @@ func (e *Explanation) summary(t *snapshot.Topic, p *snapshot.Partition) string {
 		return "new partition, the first election is in progress"
 	case p.Leader == isr.NoLeader && t.Held != "":
 		return "offline, and no leader is elected: " + t.Held
-	case p.LostRecords || p.Leader == isr.NoLeader && e.Rescue != nil && e.Rescue.Comparing:
+	case isCompared(p):
 		return e.comparing(p.LostRecords)
 	case p.Leader == isr.NoLeader:
 		return e.leaderless()
@@ -358,6 +360,11 @@ func (e *Explanation) summary(t *snapshot.Topic, p *snapshot.Partition) string {
 		return fmt.Sprintf("leader %d is offline: an election is in progress", p.Leader)
 	}
 	return e.led(p)
+}
+
+// isCompared reports whether the logs of a partition's replicas decide its next election.
+func isCompared(p *snapshot.Partition) bool {
+	return p.LostRecords || p.Leader == isr.NoLeader && p.Rescue != nil && p.Rescue.Comparing
 }
 
 // waitsForSuspect reports whether all registered in-sync replicas refuse connections.
@@ -385,7 +392,7 @@ func (e *Explanation) suspected() string {
 
 // comparing describes why no leader is elected although in-sync replicas are online.
 func (e *Explanation) comparing(lost bool) string {
-	text := fmt.Sprintf("offline: all in-sync replicas %v have restarted, so the replicas' logs are compared first", e.ISR)
+	text := fmt.Sprintf("offline: all in-sync replicas %v have restarted or are offline, so the replicas' logs are compared first", e.ISR)
 	if len(e.ids(func(r *Replica) bool { return r.InISR && r.Live() })) == 0 {
 		text = fmt.Sprintf("offline: the in-sync replicas %v are forgotten, so the other replicas' logs are compared first", e.ISR)
 	}
