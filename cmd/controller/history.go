@@ -327,7 +327,7 @@ var triggerTexts = map[string]string{
 	"Committed":            "an earlier change of the partition was complete, and made this one necessary",
 	"Measured":             "Baton had compared the logs of the replicas",
 	"Refreshed":            "Baton had found another state in ZooKeeper than it knew",
-	"Tick":                 "Baton had checked its pending work, as it does four times a second",
+	"Tick":                 "a wait had ended, or other pending work had become due",
 	"Continue":             "this partition was the next one in a change of many partitions",
 	"ISRChanged":           "the leader had changed the ISR",
 	"WorkChanged":          "a topic deletion or a reassignment was requested",
