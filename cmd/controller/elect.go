@@ -15,6 +15,7 @@ import (
 	"baton/cmd/controller/internal/address"
 	"baton/internal/base/phrase"
 	"baton/partition"
+	"baton/recovery"
 )
 
 // elector is a connection to the Kafka cluster for `baton elect`.
@@ -257,7 +258,7 @@ func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *named
 		}
 		if unclean && !dryRun && len(ids) > 0 {
 			plan, offline := uncleanPlan(ids, current)
-			if err := a.confirmUnclean(n, a.lossByKafkasRule(ctx, offline), plan); err != nil {
+			if err := a.confirmUnclean(n, a.lossOfUnclean(ctx, offline), plan); err != nil {
 				return err
 			}
 		}
@@ -336,8 +337,10 @@ func topicsOf(f *electFlags, named []partition.ID) []string {
 // maxShown is the number of partitions that a plan lists.
 const maxShown = 20
 
-// uncleanPlan describes unclean elections: the partitions, and which records may be lost.
-func uncleanPlan(ids []partition.ID, current []partitionInfo) (_ string, offline []partition.ID) {
+// uncleanPlan describes unclean elections: the partitions, and which records may be lost. offline has the offline partitions by the
+// rule that chooses their leader. One that is offline beside an online in-sync replica waits for a comparison of logs.
+func uncleanPlan(ids []partition.ID, current []partitionInfo) (_ string, offline map[recovery.Strategy][]partition.ID) {
+	offline = map[recovery.Strategy][]partition.ID{}
 	requested := map[partition.ID]bool{}
 	for _, id := range ids {
 		requested[id] = true
@@ -345,13 +348,20 @@ func uncleanPlan(ids []partition.ID, current []partitionInfo) (_ string, offline
 	var lines []string
 	for _, p := range current {
 		if requested[p.ID] && p.Leader < 0 {
-			offline = append(offline, p.ID)
+			rule := recovery.TakeFirst
+			if slices.ContainsFunc(p.ISR, func(b int32) bool { return !slices.Contains(p.Offline, b) }) {
+				rule = recovery.TakeLongest
+			}
+			offline[rule] = append(offline[rule], p.ID)
 			lines = append(lines, fmt.Sprintf("      %v is offline: ISR %v, replicas %v, offline replicas %v", p.ID, p.ISR, p.Replicas, p.Offline))
 		}
 	}
 	plan := fmt.Sprintf("Plan: unclean elections for %s, of which %d are offline; the others keep their leaders.\n"+
 		"      Where no in-sync replica is online, the first online replica becomes leader. Records that it does not have are\n"+
 		"      lost permanently, including acknowledged ones: the other replicas delete them when they come online.", phrase.Count(len(ids), "partition"), len(lines))
+	if len(offline[recovery.TakeLongest]) > 0 {
+		plan += "\n      Where one is online, Baton stops waiting for other replicas, and elects the best online log."
+	}
 	if n := len(lines); n > maxShown {
 		lines = append(lines[:maxShown], fmt.Sprintf("      and %d more", n-maxShown))
 	}

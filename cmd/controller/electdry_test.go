@@ -1,6 +1,8 @@
 package main
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"baton/partition"
@@ -36,4 +38,15 @@ func TestElectLeaderPromisesNothingForAReplicaWithAGap(t *testing.T) {
 			Topics:  []snapshot.Topic{{Name: "t", Partitions: []snapshot.Partition{p}}}}
 	}}
 	command(t, nil, "elect", "leader", "t-0", "--replica", "1", "--dry-run", "--socket", serve(t, n)).want(t, 3, "lacks its oldest records")
+}
+
+func TestUncleanPlanKnowsWhereLogsAreCompared(t *testing.T) {
+	ids, all := []partition.ID{{Topic: "t"}, {Topic: "u"}}, []int32{1, 2, 3}
+	plan, offline := uncleanPlan(ids, []partitionInfo{
+		{ID: ids[0], Leader: -1, Replicas: all, ISR: []int32{3}, Offline: []int32{3}},
+		{ID: ids[1], Leader: -1, Replicas: all, ISR: []int32{2, 3}, Offline: []int32{3}},
+	})
+	if !slices.Equal(offline["first"], ids[:1]) || !slices.Equal(offline["longest"], ids[1:]) || !strings.Contains(plan, "best online log") {
+		t.Errorf("%v\n%s", offline, plan)
+	}
 }

@@ -134,19 +134,29 @@ func lossTable(w io.Writer, all []admin.Measurement) {
 		sum.orUnknown())
 }
 
-// lossByKafkasRule returns what unclean elections of the first online replicas lose. Only the active Baton can measure that, and --bootstrap-server may name
+// lossOfUnclean returns what the elections of uncleanPlan lose. Only the active Baton can measure that, and --bootstrap-server may name
 // another cluster than that of the Baton on this host.
-func (a *app) lossByKafkasRule(ctx context.Context, offline []partition.ID) lossSum {
-	sum := lossSum{len(offline), unknownLoss, unknownLoss}
+func (a *app) lossOfUnclean(ctx context.Context, offline map[recovery.Strategy][]partition.ID) lossSum {
+	sum := lossSum{0, unknownLoss, unknownLoss}
+	for _, ids := range offline {
+		sum.partitions += len(ids)
+	}
 	if len(offline) == 0 || a.cluster != nil {
 		return sum
 	}
 	err := a.withClient(func(cl *admin.Client, req admin.Request) error {
-		all, err := a.measureMany(ctx, cl, req, offline, "first")
-		if measured := sumLosses(all); err == nil && measured.partitions > 0 {
+		var all []admin.Measurement
+		for rule, ids := range offline {
+			some, err := a.measureMany(ctx, cl, req, ids, string(rule))
+			if err != nil {
+				return err
+			}
+			all = append(all, some...)
+		}
+		if measured := sumLosses(all); measured.partitions > 0 {
 			sum = measured
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		a.stderrf("Cannot measure the logs: %v", err)
