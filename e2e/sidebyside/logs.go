@@ -44,7 +44,7 @@ type replicaLogs struct {
 }
 
 type replica struct {
-	epoch int32 // newest leader epoch that the broker was sent
+	epoch int32 // newest leader epoch that the broker was sent with a leader; -1: none
 	open  bool
 	leads bool
 }
@@ -80,8 +80,14 @@ func (l *replicaLogs) opening() visitor {
 			}
 		},
 		partition: func(number int32, h sentState) {
-			if int(number) < count {
-				l.replicas[from+int(number)] = replica{epoch: h.epoch, open: true, leads: h.leader == l.id}
+			if int(number) >= count {
+				return
+			}
+			// A state without a leader only opens the log. A broker that reported its epoch would look as if ZooKeeper had been restored.
+			if r := &l.replicas[from+int(number)]; h.leader >= 0 {
+				*r = replica{epoch: h.epoch, open: true, leads: h.leader == l.id}
+			} else if !r.open {
+				*r = replica{epoch: -1, open: true}
 			}
 		},
 	}

@@ -155,3 +155,17 @@ func TestStubChargesNewStatesAndNewLogs(t *testing.T) {
 		t.Errorf("the request costs %d, want 131", got)
 	}
 }
+
+func TestStateWithoutALeaderOnlyOpensALog(t *testing.T) {
+	logs := replicaLogs{layout: newLayout(perTopic, 3), id: firstStub}
+	topic, _ := logs.layout.partition(0)
+	v := logs.opening()
+	v.topic([]byte(topic), nil, 3)
+	v.partition(0, sentState{leader: firstStub, epoch: 4})
+	for number, want := range []replica{{epoch: 4, open: true, leads: true}, {epoch: -1, open: true}} {
+		v.partition(int32(number), sentState{leader: -1, epoch: 5})
+		if got := logs.replicas[number]; got != want {
+			t.Errorf("partition %d: %+v, expected %+v", number, got, want)
+		}
+	}
+}
