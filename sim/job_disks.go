@@ -144,7 +144,9 @@ func (w *world) removesReplicas(id partition.ID, target []int32) {
 }
 
 func (d *disks) exemptFiles(r replicaOn) {
-	d.removed.Store(removedLog{r, d.history.Topic(r.id.Topic)}, true)
+	if d.begun.Load() {
+		d.removed.Store(removedLog{r, d.history.Topic(r.id.Topic)}, true)
+	}
 }
 
 // forgetDeletedFiles exempts the files of all deleted logs for as long as they stay, because the next job does not know what the last one
