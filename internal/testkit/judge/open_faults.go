@@ -27,14 +27,20 @@ func OpenFaultOf(message string) *OpenFault {
 
 func (f *OpenFault) String() string { return f.Area + ": " + f.What }
 
-// mostViolations limits what a run keeps.
+// mostViolations limits what a run keeps of each class.
 const mostViolations = 20
 
-// Keep adds the message of a judge to those of a run. It keeps each open fault once, so that these cannot crowd out another message.
+// Keep adds the message of a judge to those of a run. It keeps each open fault once, and limits each class by itself, so that no message
+// can crowd out a graver one.
 func Keep(all []string, message string) []string {
-	fault := OpenFaultOf(message)
+	fault, class, ofClass := OpenFaultOf(message), ClassOf(message), 0
+	for _, other := range all {
+		if ClassOf(other) == class {
+			ofClass++
+		}
+	}
 	isSame := func(other string) bool { return OpenFaultOf(other) == fault }
-	if len(all) >= mostViolations || fault != nil && slices.ContainsFunc(all, isSame) {
+	if ofClass >= mostViolations || fault != nil && slices.ContainsFunc(all, isSame) {
 		return all
 	}
 	return append(all, message)

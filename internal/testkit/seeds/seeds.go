@@ -1,4 +1,5 @@
-// Package seeds runs the seeds of a simulation on all cores, and reports their failures in groups.
+// Package seeds runs the seeds of a simulation on all cores, and reports their failures by class and message. A failure ends a
+// range only with -failfast.
 //
 // In a search for new failures, a family of seeds gets a time. Otherwise it gets a number of seeds, which BATON_SIM_SEEDS can set.
 package seeds
@@ -39,7 +40,7 @@ type Family struct {
 // Outcome is the result of a seed.
 type Outcome struct {
 	Seed     uint64
-	Failures []string // what the judges have said
+	Failures []string // what the judges have said, each message by itself
 	Details  string   // printed below a failure, such as where the trace is
 	Length   int      // how much a person has to read to understand the failure, in any unit
 	Counts   Counts

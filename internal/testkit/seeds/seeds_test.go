@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"baton/internal/testkit/judge"
 )
 
 func TestFailuresAreGrouped(t *testing.T) {
@@ -26,6 +28,21 @@ func TestFailuresAreGrouped(t *testing.T) {
 	}
 	if slices.Sort(got); !slices.Equal(got, []string{"2 of [1 2]", "3 of [3]"}) || s.Counts["claims"] != 3 || s.With["claims"] != 1 {
 		t.Errorf("the groups are %q, and the counts %v in %v", got, s.Counts, s.With)
+	}
+}
+
+func TestFailuresByClass(t *testing.T) {
+	s := newSummary(Family{})
+	late := func(ms int) string { return "at 5 ms: " + judge.C.Sprintf("t0-1 is %d ms late", ms) }
+	s.add(Outcome{Seed: 2, Failures: []string{late(3), late(4), judge.B.Sprintf("the job has no end"), "a record is lost"}})
+	s.add(Outcome{Seed: 1, Failures: []string{late(7)}})
+	s.add(Outcome{Seed: 3})
+	want := `A      1  a record is lost  [2]
+B      1  the job has no end  [2]
+C      2  at … ms: … is … ms late  [1 2]
+failures by class in 3 seeds: A 1, B 1, C 2`
+	if got := s.byClass(); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 

@@ -28,6 +28,8 @@ type Summary struct {
 
 // group is the seeds that fail in the same way.
 type group struct {
+	class    judge.Class
+	kind     string // the message without its particulars
 	open     *judge.OpenFault
 	seeds    []uint64
 	shortest Outcome
@@ -51,16 +53,21 @@ func (s *Summary) add(o Outcome) bool {
 		s.Counts[name] += n
 		s.With[name] += min(n, 1)
 	}
+	failed := map[judge.Class]bool{}
 	for _, message := range o.Failures {
-		open, key := judge.OpenFaultOf(message), kindOf(message)
-		if open != nil {
+		class, open, kind := judge.ClassOf(message), judge.OpenFaultOf(message), kindOf(message)
+		key := fmt.Sprint(class, " ", kind)
+		switch {
+		case open != nil:
 			key = open.String()
-		} else if failFast() { // few seeds have failed, and a person or a program wants the first one
-			key = fmt.Sprint(o.Seed)
+		case failed[class]: // what follows a failure may only be its consequence, but a graver one has to show
+			continue
+		case failFast(): // few seeds have failed, and a person or a program wants the first one
+			key = fmt.Sprint(class, " ", o.Seed)
 		}
 		g := s.groups[key]
 		if g == nil {
-			g = &group{open: open}
+			g = &group{class: class, kind: kind, open: open}
 			s.groups[key] = g
 		}
 		if g.seeds == nil || o.Length < g.shortest.Length {
@@ -70,17 +77,36 @@ func (s *Summary) add(o Outcome) bool {
 			g.seeds = append(g.seeds, o.Seed)
 		}
 		if open == nil {
-			return true // what follows a failure may only be its consequence
+			failed[class] = true
 		}
 	}
-	return false
+	return len(failed) > 0
 }
 
 // particulars are the parts of a message that differ between the seeds of one cause: lists, values, numbers, and names with a number.
 var particulars = regexp.MustCompile(`(?s)[{\n].*|\[[^\]]*\]|[\w.-]*\d[\w.]*`)
 
 func kindOf(message string) string {
-	return strings.TrimRight(particulars.ReplaceAllString(message, "…"), "…[ ")
+	return strings.TrimRight(particulars.ReplaceAllString(judge.WithoutClass(message), "…"), "…[ ")
+}
+
+// byClass returns a line for each group of failures, the gravest first, and a line with the number of seeds in each class.
+func (s *Summary) byClass() string {
+	var lines, totals []string
+	for _, class := range judge.Classes() {
+		seeds := map[uint64]bool{}
+		for _, key := range ordered.Keys(s.groups) {
+			if g := s.groups[key]; g.class == class {
+				slices.Sort(g.seeds)
+				lines = append(lines, fmt.Sprintf("%s %6d  %s  %v", class, len(g.seeds), g.kind, g.seeds[:min(len(g.seeds), listedSeeds)]))
+				for _, seed := range g.seeds {
+					seeds[seed] = true
+				}
+			}
+		}
+		totals = append(totals, fmt.Sprint(class, " ", len(seeds)))
+	}
+	return strings.Join(append(lines, fmt.Sprintf("failures by class in %d seeds: %s", s.Seeds, strings.Join(totals, ", "))), "\n")
 }
 
 func (s *Summary) report(t *testing.T, took time.Duration) {
@@ -95,7 +121,7 @@ func (s *Summary) report(t *testing.T, took time.Duration) {
 			t.Errorf("seed %d: %s\n  it is the shortest of %s\n  again: %s\n%s", o.Seed, g.message, all, s.family.Again(o.Seed), o.Details)
 		}
 	}
-	if t.Logf("%d seeds from %d in %v", s.Seeds, s.family.First, took.Round(time.Millisecond)); !testing.Verbose() {
+	if t.Logf("%d seeds from %d in %v\n%s", s.Seeds, s.family.First, took.Round(time.Millisecond), s.byClass()); !testing.Verbose() {
 		return
 	}
 	var counts strings.Builder
