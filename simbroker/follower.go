@@ -17,6 +17,9 @@ const partitionFetchBytes = 1 << 20
 type fetcher struct {
 	link
 	leader int32
+	// source is the leader's address at the last LeaderAndIsr that named it, and belongs to the loop. Kafka's fetcher does not look at the
+	// live brokers again, so it goes on fetching from a leader that has lost its ZooKeeper session.
+	source string
 }
 
 // fetchPlan is one request to the leader, created on the loop. Without a request, wait is the time until the next try. ended means that no
@@ -37,14 +40,15 @@ type position struct {
 	offset int64
 }
 
-// fetchFrom starts a fetcher for a leader, if there is none.
+// fetchFrom gives the fetcher for a live leader its address. It starts that fetcher, if there is none.
 func (p *process) fetchFrom(leader int32) {
-	if p.fetchers[leader] != nil {
-		return
+	f := p.fetchers[leader]
+	if f == nil {
+		f = &fetcher{link: link{p: p}, leader: leader}
+		p.fetchers[leader] = f
+		p.spawn(f.run)
 	}
-	f := &fetcher{link: link{p: p}, leader: leader}
-	p.fetchers[leader] = f
-	p.spawn(f.run)
+	f.source = p.cache.address(leader, p.opts.InterBroker)
 }
 
 func (f *fetcher) run() {
@@ -111,7 +115,7 @@ func (p *process) planFetch(leader int32) fetchPlan {
 		delete(p.fetchers, leader)
 		return plan
 	}
-	if plan.addr = p.cache.address(leader, p.opts.InterBroker); plan.addr == "" || len(ready) == 0 {
+	if plan.addr = p.fetchers[leader].source; plan.addr == "" || len(ready) == 0 {
 		return plan
 	}
 	slices.SortFunc(ready, func(a, b *replica) int { return partition.Compare(a.id, b.id) })

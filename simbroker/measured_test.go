@@ -69,6 +69,29 @@ func TestMeasuredLogs(t *testing.T) {
 	})
 }
 
+// The controller takes a leader epoch in an answer for proof that the process has kept running.
+func TestOnlyAProcessThatWasSentALeaderAnswersWithAnEpoch(t *testing.T) {
+	inWorld(t, func(w *world) {
+		expect := func(when string, want ...int32) {
+			t.Helper()
+			synctest.Wait()
+			for i, got := range w.measureAll() {
+				if got.Log == nil || got.WasSent != (want[i] != noEpoch) || got.WasSent && got.Sent != want[i] {
+					t.Errorf("%s: broker %d answers %+v, want the leader epoch %v", when, i+1, got, want[i])
+				}
+			}
+		}
+		w.elect(1, 1, 2, 3)
+		w.kill(3)
+		w.start(3)
+		w.elect(-1, 1, 2, 3)
+		expect("without a leader", 1, 1, noEpoch)
+		w.elect(2, 2)
+		w.elect(-1, 2)
+		expect("after another leader", 3, 3, 3)
+	})
+}
+
 func (w *world) check(when string, want ...*recovery.Log) {
 	w.Helper()
 	synctest.Wait()

@@ -38,6 +38,27 @@ func TestReplicates(t *testing.T) {
 	})
 }
 
+// Brokers ignore that a partition has no leader, and a fetcher does not look at the live brokers. So the old leader goes on committing.
+func TestFollowersFetchFromALeaderWithoutASession(t *testing.T) {
+	inWorld(t, func(w *world) {
+		cl := w.client()
+		defer cl.Close()
+		if err := w.produce(cl, 2); err != nil {
+			t.Fatal(err)
+		}
+		leader := w.procs[1]
+		delete(w.procs, 1)
+		w.elect(-1, 1, 2, 3)
+		w.procs[1] = leader
+		w.net.Cut("b1", "b2") // it also has to connect again
+		w.net.Heal("b1", "b2")
+		if err := w.produce(cl, 3); err != nil {
+			t.Fatal(err)
+		}
+		w.want(1, "end 5 high 5 isr [1 2 3]")
+	})
+}
+
 // A follower that does not fetch leaves the ISR after replica.lag.time.max.ms, and acks=all succeeds again. When it can fetch again, it
 // catches up and rejoins the ISR.
 func TestFollowerLagsAndReturns(t *testing.T) {
