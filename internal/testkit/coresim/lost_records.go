@@ -99,7 +99,7 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 		copies := s.copiesOf(id, record)
 		for i, c := range copies {
 			looksNoBetter := !prev.WasInSync(c.Broker) || len(s.lacks(c.Broker, id)) > 0 || s.excuses.unmeasured[bounce{id, c.Broker}]
-			copies[i].CannotLead = c.CannotLead || leadsUnmeasured && looksNoBetter
+			copies[i].Outranked = leadsUnmeasured && looksNoBetter
 			copies[i].Diverged = !prev.WasInSync(c.Broker) && endsLater(s.recordsOf(next.Leader, id), s.recordsOf(c.Broker, id))
 		}
 		if row := s.conditions.AllowsLoss(e, copies); row != nil && !s.staysInSyncWith(id, record, next.Leader) {

@@ -17,7 +17,8 @@ var (
 		"It is also ten minutes if the online in-sync replicas are on brokers without any record.",
 		"These brokers may have new disks.")
 	LateBroker = leaderless.row("broker-returns-late", Price,
-		"If the awaited broker registers during the wait, it has a minute to start, and another one to report its log.",
+		"If the awaited broker registers during the wait, it has a minute to start, and another one to report its log. "+
+			"That also holds if `log.comparison.min.wait.ms` is 0.",
 		"It is starting, and may have records that the others have lost.")
 	OperatorDecides = leaderless.row("operator-decides", Price,
 		"A partition waits without a limit if the logs [prove that disks were "+

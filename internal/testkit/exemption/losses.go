@@ -27,16 +27,30 @@ var (
 		"A replica that has restarted with a shorter log can be elected without a comparison, if its partition's state was written "+
 			"after the restart by an operator, by another controller, or by a leader with an inter-broker protocol below 2.7-IV2.",
 		"Baton recognizes a restart by a registration that is newer than the state.")
-	ExpandedByHand = losses.row("isr-expanded-by-hand", Physics,
-		"If an operator writes a lagging follower into the ISR of a state znode, and keeps its leader epoch, this follower can succeed "+
-			"the leader without its last records, as under Kafka's controller.",
-		"In ZooKeeper, this write looks like an ISR expansion by the leader.")
+	ExpandedByHand = losses.row("isr-expanded-by-hand", Price,
+		"If an operator writes a lagging follower into the ISR of a state znode under running brokers, or a restore of ZooKeeper does, "+
+			"this follower can succeed the leader without its last records, as under Kafka's controller. Stop the brokers first.",
+		"Only the leader knows better. Otherwise each election after a write by another process would have to wait for the failed leader.")
+	NotAwaited = losses.row("replica-not-awaited", Price,
+		"An election does not wait for a replica whose log directory has failed, or for a copy that Baton has started and that has "+
+			"never been in sync. Records that only these have are lost.",
+		"A failed disk seldom returns within the wait, and such a copy is incomplete.")
+	UnmeasuredLeads = losses.row("unmeasured-log-leads", Price,
+		"If no in-sync log is known to be intact when the wait ends, or a topic allows unclean elections, an in-sync replica whose log "+
+			"cannot be measured leads, as under Kafka's controller. A replica outside the ISR may have had more records.",
+		"The unknown log is the likeliest to be complete, and its broker may never answer.")
+	OneCopy = losses.row("acknowledged-with-one-copy", Price,
+		"A record that was acknowledged with one copy is lost with that copy. Baton does not wait for a follower outside the ISR that "+
+			"has fetched it without a ZooKeeper session. Set `min.insync.replicas` to 2.",
+		"Otherwise each outage would wait for all brokers that had been offline before it.")
 )
 
 // These keep a fault from destroying records. Each use is one log, or one restored state.
 var (
 	LastCopySpared = AllCopiesLost.alias("last-copies-spared")
-	NoRestore      = ForeignWrite.alias("no-restore-after-a-loss")
+	NoRestore      = losses.row("no-restore-after-a-loss", Price,
+		"If old states are written back under running brokers after a log has lost records, that log can be elected without a comparison.",
+		"Such a state is newer than the broker's registration, and so hides its restart.")
 )
 
 // This lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.

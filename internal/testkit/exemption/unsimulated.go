@@ -3,10 +3,6 @@ package exemption
 // These rare cases need no exemption, because no invariant forbids them, or no simulation causes them.
 var (
 	_ = losses.note(Price,
-		"An election does not wait for a replica whose log directory has failed, or for a copy that Baton has started and that has "+
-			"never been in sync. Records that only these have are lost.",
-		"A failed disk seldom returns within the wait, and such a copy is incomplete.")
-	_ = losses.note(Price,
 		"An election after a failure, or for a controlled shutdown, can choose a replica that has returned [without its oldest "+
 			"records](../how/log-comparison.md#the-start-of-logs) seconds before.",
 		"Such an election must not wait until Baton has read where the logs start.")
@@ -18,9 +14,21 @@ var (
 			"Baton reports that this replica lacks its oldest records.",
 		"Its log looks like one that has lost segments.")
 	_ = losses.note(Price,
-		"If ZooKeeper is restored under running brokers, and has only lost that a follower left the ISR, this follower can succeed a "+
-			"leader that fails before its next ISR change, as under Kafka's controller. Stop the brokers before a restore.",
-		"Only that leader knows of the change. Otherwise each first election after a restore would have to wait for the failed leader.")
+		"A follower that has restarted with a shorter log leads without a comparison, if Kafka's controller or a Baton up to 0.6.0 has just "+
+			"sent it its leader, and that leader fails before the state changes.",
+		"Its broker knows a leader epoch then, like one that has kept running.")
+	_ = losses.note(Price,
+		"If logs have diverged after a [restore](../how/restores.md) under running brokers, the one with the newer leader epoch leads. The "+
+			"other one loses its own records, and Baton reports a possible loss.",
+		"Two logs cannot be merged, and the election has no further rules for a restore that the brokers were not stopped for.")
+	_ = losses.note(Price,
+		"After such a restore, a restarted leader can stay although a follower has a newer leader epoch, if that follower does not say "+
+			"that it leads. The follower loses the records that only it has.",
+		"Below inter-broker protocol 2.8, its epoch may be from a deleted topic of the same name.")
+	_ = losses.note(Price,
+		"After the restore of a stale backup, in-sync replicas that are all leftovers with records lead. The newer log on another broker "+
+			"stays, and the verdict names it.",
+		"A log that ZooKeeper does not name is usually the older one.")
 	_ = losses.note(Physics,
 		"After a restore below inter-broker protocol 2.8, the log of a deleted topic with the same name can be elected, if no replica "+
 			"knows a high watermark.",
@@ -34,6 +42,14 @@ var (
 		"While all brokers restart, clients get LEADER_NOT_AVAILABLE and COORDINATOR_NOT_AVAILABLE, and retry. Brokers 2.4.1 answer "+
 			"LISTENER_NOT_FOUND instead.",
 		"Baton waits for the brokers that are still starting, and compares the logs before it elects.")
+	_ = leaderless.note(Price,
+		"After all brokers have lost their ZooKeeper sessions, each partition has no leader for one measurement of its logs. In a large "+
+			"cluster that takes seconds, but far less than Kafka's controller needs.",
+		"Only a replica's own answer shows that it has kept running.")
+	_ = leaderless.note(Price,
+		"After a restore of ZooKeeper under running brokers, a partition whose state they contradict waits for an offline replica, as "+
+			"after an outage.",
+		"That replica may have led since the backup.")
 	_ = leaderless.note(Physics,
 		"A broker that asks for a controlled shutdown and then keeps running leads no partition and joins no ISR until it registers "+
 			"again, as under Kafka's controller.",
@@ -50,6 +66,10 @@ var (
 		"If a topic is deleted during a move between disks, a later topic of that name has no retention and compaction on that broker "+
 			"until it restarts.",
 		"The broker has paused them by the partition's name.")
+	_ = leftovers.note(Price,
+		"A new replica continues a leftover log that its broker accepts, as under Kafka's controller, even one from before the topics "+
+			"had ids.",
+		"Baton cannot read the topic id of a log, and deletes no log without an order.")
 	_ = verdict.note(Price,
 		"Until its search for a repair has ended, the verdict advises `repair` without knowing whether anything fits. After the loss "+
 			"of a rack in a large cluster, that takes [many seconds](../performance.md#proposals).",

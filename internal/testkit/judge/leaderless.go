@@ -8,7 +8,8 @@ const leaderlessSlack = 2 * time.Minute
 // Look is the truth about a partition at a moment.
 type Look struct {
 	HasLeader bool
-	// InSyncOnline: the broker of an in-sync replica is registered, runs, and is not shutting down, and that log's directory works.
+	// InSyncOnline: the broker of an in-sync replica is registered, has opened its logs, and is not shutting down, and that log's directory
+	// works. No controller can get a leader that works before.
 	InSyncOnline bool
 	// OperatorDecides: a row of the rare cases lets the partition wait for an operator.
 	OperatorDecides bool

@@ -30,6 +30,8 @@ type Copy struct {
 	NotAwaited bool // its log directory has failed, or it is a job's copy that has never been in sync
 	CannotLead bool // Baton cannot read its log, or it is a job's copy that lacks older records of the leader
 	Diverged   bool // it is outside the ISR, and the leader's log ends with a later leader epoch
+	Outranked  bool // the leader is in sync and could not be measured, and this log is outside the ISR, has lost records, or is unknown
+	Unseen     bool // the record was acknowledged with one copy, and this follower has fetched it outside the ISR and without a session
 }
 
 // Compared reports whether an election had to take the log of a broker into account. A broker in a controlled shutdown still answers, but
@@ -48,11 +50,15 @@ func (r *Record) AllowsLoss(e Election, copies []Copy) (allowed *exemption.Row) 
 		switch {
 		case c.Diverged && r.Compared(e, c.Broker):
 			row = exemption.Diverged
+		case c.Outranked && e.PassOver != nil && r.Compared(e, c.Broker):
+			row = exemption.UnmeasuredLeads
 		case !c.CannotLead && r.Compared(e, c.Broker):
 		case c.Forgotten:
 			row = exemption.OnlyForgotten
 		case c.NotAwaited:
-			row = exemption.AllCopiesLost
+			row = exemption.NotAwaited
+		case c.Unseen && e.PassOver == nil:
+			row = exemption.OneCopy
 		default:
 			row = e.PassOver
 		}

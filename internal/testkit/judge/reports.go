@@ -1,6 +1,6 @@
 package judge
 
-// Baton's reports of losses are judged in both directions: it hides no loss of which it had evidence, and claims none that has not happened.
+// Baton's reports are judged in both directions: it hides no loss of which it had evidence, and claims none that has not happened.
 
 // Report is what Baton says about the records of a partition, in /baton/losses, /baton/brokers and the partition's state.
 type Report struct {
