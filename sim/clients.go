@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 	"hash/crc32"
 	"net"
 	"time"
@@ -13,6 +12,7 @@ import (
 
 	"baton/e2e/load"
 	"baton/internal/base/sleep"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/wire"
 )
@@ -53,7 +53,7 @@ func (w *world) startClients(ctx context.Context) error {
 	time.Sleep(22 * time.Second) // the logs are flushed once, and Baton knows their sizes
 	for id := range w.created {
 		if _, ok := w.records.newest(id); !ok && w.hasWriter(id) {
-			return fmt.Errorf("%v has acknowledged no record before the faults", id)
+			return judge.C.Errorf("%v has acknowledged no record before the faults", id)
 		}
 	}
 	return nil

@@ -162,7 +162,7 @@ func (w *world) createTopics(ctx context.Context) error {
 	slices.Sort(topics)
 	for _, topic := range topics {
 		if err := w.createTopic(ctx, topic); err != nil {
-			return fmt.Errorf("creating topic %s: %w", topic, err)
+			return judge.C.Errorf("creating topic %s: %w", topic, err)
 		}
 	}
 	if w.mix.uncleanTopic == "" {

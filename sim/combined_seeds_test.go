@@ -3,7 +3,6 @@ package sim
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -171,33 +170,35 @@ func (c *combined) happen(ctx context.Context, all events, n int) {
 func (c *combined) end(ctx context.Context) error {
 	c.trace.add("step: the faults end")
 	c.healed.Store(true)
-	var why error
-	for began := time.Now(); time.Since(began) < healsWithin; time.Sleep(2 * time.Second) {
+	for began := time.Now(); ; time.Sleep(2 * time.Second) {
 		if err := c.broken(); err != nil {
 			return err
 		}
-		if why = c.tidyUp(ctx); why == nil {
+		why := c.tidyUp(ctx)
+		if why == nil {
 			c.checkLeadersLogs()
 			return c.broken()
 		}
+		if err := c.stillUnhealthy(began, healsWithin, why); err != nil {
+			return err
+		}
 	}
-	return fmt.Errorf("not healthy %v after the faults ended: %w", healsWithin, why)
 }
 
 // tidyUp does what an operator does after the faults, and returns why the cluster is not healthy yet.
 func (c *combined) tidyUp(ctx context.Context) error {
 	if slices.ContainsFunc(c.brokers, func(m *machine) bool { return !c.works(m) }) {
-		return errors.New("a broker does not work")
+		return judge.C.Errorf("a broker does not work")
 	}
 	if j := c.history.Job(); j != nil && !j.Ended() {
 		if j.State != "cancelling" {
 			c.operator.change(ctx, admin.CancelJob, 0)
 		}
-		return fmt.Errorf("the job is %s", j.State)
+		return judge.B.Errorf("the job is %s", j.State)
 	}
 	for _, p := range c.history.Partitions() {
 		if c.acceptLoss(ctx, p); c.hasWriter(p.ID) && c.records.idle(p.ID) {
-			return fmt.Errorf("%v accepts no writes: %+v", p.ID, p)
+			return judge.C.Errorf("%v accepts no writes: %+v", p.ID, p)
 		}
 	}
 	return c.unhealthy()

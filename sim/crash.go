@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/testkit/judge"
 	"baton/partition"
 )
 
@@ -232,7 +233,7 @@ func (w *world) runOperation(ctx context.Context, o *operation, s *stepper) erro
 		return err
 	}
 	if !o.started(w) {
-		return fmt.Errorf("the operation has not started")
+		return judge.C.Errorf("the operation has not started")
 	}
 	return nil
 }

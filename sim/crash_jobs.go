@@ -9,6 +9,7 @@ import (
 	"baton/internal/base/units"
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -70,6 +71,6 @@ var jobOperations = map[string]*operation{
 // checkHandBack checks that a hand-back without a fault has left nothing to Kafka's controller.
 func (w *world) checkHandBack() {
 	if left := slices.Concat(w.history.JobThrottles(), w.history.Unfinished()); len(left) > 0 && !w.crashPoint.hasInjected() {
-		w.violate("the hand-back has left %v", left)
+		w.violate(judge.C, "the hand-back has left %v", left)
 	}
 }

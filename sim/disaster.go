@@ -2,13 +2,13 @@ package sim
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"baton/e2e/load"
+	"baton/internal/testkit/judge"
 	"baton/sim/history"
 )
 
@@ -79,7 +79,7 @@ func (w *world) disaster(ctx context.Context, r *rand.Rand) error {
 			w.checkLeadersLogs()
 			return w.broken()
 		case time.Since(began) > disasterTime:
-			return fmt.Errorf("%v has no leader %v after the disaster: %+v", offline[0].ID, disasterTime, offline[0])
+			return judge.B.Errorf("%v has no leader %v after the disaster: %+v", offline[0].ID, disasterTime, offline[0])
 		case time.Since(allAnswer) > minWait+reaction:
 			w.giveUpWaiting(ctx, r, fates, offline)
 		case impatient && (f.returns < 0 || r.IntN(4) == 0):

@@ -9,6 +9,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/whatif"
@@ -216,18 +217,18 @@ func (w *world) checkForgotten(ctx context.Context, plan *whatif.ForgetPlan) {
 		return
 	}
 	if !now.Forgotten {
-		w.violate("broker %d is not forgotten any more, although it has stayed offline", plan.Broker)
+		w.violate(judge.C, "broker %d is not forgotten any more, although it has stayed offline", plan.Broker)
 	}
 	for _, s := range now.AtStake {
 		same := func(was whatif.Stake) bool {
 			return was.ID() == s.ID() && (s.Then == whatif.CleanElection || was.Then == s.Then && was.NewestBroker == s.NewestBroker)
 		}
 		if s.Elects() && slices.ContainsFunc(plan.AtStake, same) && w.allStarted(plan.Broker) {
-			w.violate("%v still waits for the forgotten broker %d: %+v", s.ID(), plan.Broker, s)
+			w.violate(judge.C, "%v still waits for the forgotten broker %d: %+v", s.ID(), plan.Broker, s)
 		}
 	}
 	if len(now.Deletions) > 0 && w.allStarted(plan.Broker) {
-		w.violate("the deletion of %v still waits for the forgotten broker %d", now.Deletions, plan.Broker)
+		w.violate(judge.B, "the deletion of %v still waits for the forgotten broker %d", now.Deletions, plan.Broker)
 	}
 }
 

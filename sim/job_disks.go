@@ -13,6 +13,7 @@ import (
 	"baton/internal/base/units"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/jobrules"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"
@@ -179,7 +180,7 @@ func (d *disks) run(ctx context.Context) {
 					continue
 				}
 				if full[r] = cmp.Or(fullSince[r], time.Now()); time.Since(full[r]) > jobrules.NoticeTime {
-					d.violate("the copy of %v to broker %d goes on, although its disk is above %d %%", p.ID, broker, fullPercent)
+					d.violate(judge.C, "the copy of %v to broker %d goes on, although its disk is above %d %%", p.ID, broker, fullPercent)
 				}
 			}
 		}
@@ -225,7 +226,7 @@ func (d *disks) check(r replicaOn) (full bool) {
 	why, _ := d.unplanned.Load(r)
 	isClients := why == exemption.OtherReplicas && d.history.ChangedByOtherTool(r.id) // the limit is only for the copies of jobs
 	if excess := space.Used - limit - growth; excess > 0 && !isClients && !d.isUnplanned(m, dir, excess, space.Deleted) {
-		d.violate("the copy of %v has taken directory %d of %s to %d bytes, and its limit is %d", r.id, dir, m.host, space.Used, limit)
+		d.violate(judge.C, "the copy of %v has taken directory %d of %s to %d bytes, and its limit is %d", r.id, dir, m.host, space.Used, limit)
 	}
 	return reported > space.Total/100*fullPercent+growth
 }

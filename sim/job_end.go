@@ -12,6 +12,7 @@ import (
 	"baton/internal/model/waits"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/jobrules"
+	"baton/internal/testkit/judge"
 	"baton/sim/history"
 )
 
@@ -74,15 +75,19 @@ func (j *jobs) watch(ctx context.Context) error {
 		p := j.progress(ctx)
 		s := jobrules.Sample{At: time.Since(begun), Work: j.work(stored), Cancelling: stored.State == string(job.Cancelling),
 			NamesWait: p == nil || len(p.Waits) > 0, ShowsTimeLeft: p != nil && p.SecondsLeft != nil}
-		switch still, err := w.Check(s); {
-		case err != nil:
-			return fmt.Errorf("%w: %+v", err, p)
+		still, err := w.Check(s)
+		if err != nil && s.Cancelling {
+			return judge.B.Errorf("%s: %+v", judge.WithoutClass(err.Error()), p)
+		} else if err != nil {
+			j.noteLate(fmt.Errorf("%w: %+v", err, p))
+		}
+		switch {
 		case s.Cancelling:
 		case (still >= namedTime || s.At > limit) && s.NamesWait && !s.ShowsTimeLeft && j.hasCause(stored, p):
 			j.count(seenNamedWait, 1)
 			j.change(ctx, admin.CancelJob, 0)
 		case s.At > limit:
-			return fmt.Errorf("the job has not ended %v after the faults: %+v", limit, p)
+			return judge.B.Errorf("the job has not ended %v after the faults: %+v", limit, p)
 		case stored.State == string(job.Paused), !j.patient && waitsFor(p, job.WaitCalm, job.WaitSlowed):
 			j.change(ctx, admin.ResumeJob, 0)
 		}
@@ -168,7 +173,7 @@ func (j *jobs) checkResult(stored *history.Job) (err error) {
 		p, _ := j.history.Partition(s.ID())
 		if !slices.Equal(p.Replicas, s.After) && !j.maySkip(s) &&
 			!exemption.ReceiverForgotten.If(slices.ContainsFunc(s.After, j.forgetting.wasForgotten)) {
-			err = errors.Join(err, fmt.Errorf("the job has ended, but %v has the replicas %v, and not %v", p.ID, p.Replicas, s.After))
+			err = errors.Join(err, judge.C.Errorf("the job has ended, but %v has the replicas %v, and not %v", p.ID, p.Replicas, s.After))
 		}
 	}
 	return err

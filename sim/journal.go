@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/testkit/judge"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/partition"
@@ -62,7 +63,7 @@ func (w *world) checkJournals() error {
 			}
 		})
 		if err != nil || damaged > 0 {
-			return fmt.Errorf("a journal with %d damaged entries: %w", damaged, err)
+			return judge.C.Errorf("a journal with %d damaged entries: %w", damaged, err)
 		}
 	}
 	for _, x := range w.states {
@@ -73,7 +74,7 @@ func (w *world) checkJournals() error {
 		}
 	}
 	if len(wrong) > 0 {
-		return fmt.Errorf("the journals have %d errors, first: %s", len(wrong), slices.Min(wrong))
+		return judge.C.Errorf("the journals have %d errors, first: %s", len(wrong), slices.Min(wrong))
 	}
 	return nil
 }

@@ -156,7 +156,8 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 	restoredIn, readmitted := w.records.readmitted[replicaOn{id, leader}]
 	w.records.mu.Unlock()
 	if e.is.ElectsCopy && len(requested) == 0 && !w.forgetting.hasAllowedUnclean(id) && !w.beatsOrdinaryReplica(p, e, missing) {
-		w.violate("%v: the unfinished copy on broker %d leads in epoch %d without %d acknowledged records", id, leader, epoch, len(missing))
+		w.violate(judge.A, "%v: the unfinished copy on broker %d leads in epoch %d without %d acknowledged records", id, leader, epoch,
+			len(missing))
 		return
 	}
 	truth := judge.Outage{Unclean: w.history.Unclean(id) && !w.forgetting.hasAllowedUnclean(id), MayHaveMore: true,
@@ -177,8 +178,8 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 			row = exemption.ExpandedByHand
 		}
 		if row == nil {
-			w.violate("%v: broker %d leads in epoch %d without the acknowledged record %d of epoch %d, after a wait of %v of %v; copies: %+v",
-				id, leader, epoch, r.Offset, r.Epoch, waited, due, copies)
+			w.violate(judge.A, "%v: broker %d leads in epoch %d without the acknowledged record %d of epoch %d, "+
+				"after a wait of %v of %v; copies: %+v", id, leader, epoch, r.Offset, r.Epoch, waited, due, copies)
 			return
 		}
 		w.records.giveUp(id, r, row)
@@ -280,7 +281,7 @@ func (w *world) checkLeadersLogs() {
 	for _, p := range w.history.Partitions() {
 		for _, r := range w.records.needed(p.ID) {
 			if p.Led() && !w.has(p.State.Leader, p.ID, r) {
-				w.violate("%v: leader %d lacks the acknowledged record %d of epoch %d", p.ID, p.State.Leader, r.Offset, r.Epoch)
+				w.violate(judge.A, "%v: leader %d lacks the acknowledged record %d of epoch %d", p.ID, p.State.Leader, r.Offset, r.Epoch)
 				break
 			}
 		}

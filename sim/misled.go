@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"baton/internal/testkit/judge"
 )
 
 // Faults that look as if a broker had ended, although it is alive: a firewall refuses the connections of one or all Batons, or they are closed
@@ -141,7 +143,7 @@ func (w *world) counters() (all map[string]int, labelled map[[2]string]int) {
 	for _, r := range w.registries {
 		families, err := r.Gather()
 		if err != nil {
-			w.violate("metrics: %v", err)
+			w.violate(judge.C, "metrics: %v", err)
 		}
 		for _, f := range families {
 			for _, m := range f.GetMetric() {

@@ -196,6 +196,6 @@ func (m *roleMoves) judge(move roleMove) {
 	if after.Baton {
 		successor = fmt.Sprint("Baton ", after.Holder)
 	}
-	m.violate("the role has moved from Baton %d to %s at %v, although it could do all that its successor could", before.Holder, successor,
-		move.at.Sub(m.trace.start).Round(time.Millisecond))
+	m.violate(judge.C, "the role has moved from Baton %d to %s at %v, although it could do all that its successor could", before.Holder,
+		successor, move.at.Sub(m.trace.start).Round(time.Millisecond))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/node"
 	"baton/simbroker"
 	"baton/wire"
@@ -139,8 +140,8 @@ func (c *processConn) starts(b []byte) (h wire.RequestHeader, ok bool) {
 	c.n.traffic.controlRequests.Add(1)
 	c.n.traffic.toBrokers.Add(int64(len(b)))
 	if session, over := w.history.Claimer(epoch); over != "" && !exemption.SessionEndedEarly.If(w.expiredEarly(session)) {
-		w.violate("%s sends %s v%d to %s with controller epoch %d at %v, but %s", c.n.host, kmsg.NameForKey(h.Key), h.Version, c.to, epoch,
-			time.Since(w.trace.start), over)
+		w.violate(judge.A, "%s sends %s v%d to %s with controller epoch %d at %v, but %s", c.n.host, kmsg.NameForKey(h.Key), h.Version,
+			c.to, epoch, time.Since(w.trace.start), over)
 	}
 	w.checkSentStates(c.n.host+" to "+c.to, h, epoch, body)
 	return h, true

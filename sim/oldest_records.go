@@ -129,7 +129,7 @@ func (o *oldestRecords) judgeElection(leader int32, id partition.ID, missing []s
 	o.records.mu.Unlock()
 	for _, b := range o.holders(p, missing[len(missing)-1]) {
 		if why := o.whyBetter(b, leader, p, e); why != "" {
-			o.violate("%v: broker %d leads without its %d oldest acknowledged records since %v, although broker %d has them, and %s", id,
+			o.violate(judge.A, "%v: broker %d leads without its %d oldest acknowledged records since %v, although broker %d has them, and %s", id,
 				leader, len(missing), e.at.Sub(o.trace.start).Round(time.Millisecond), b, why)
 			return
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/sim/history"
 )
@@ -60,17 +61,17 @@ func (w *world) checkRequested(ps []history.Partition) error {
 		n[p.ID.Topic]++
 		ends := slices.Concat(w.requested.replicas[p.ID], w.history.JobTargets(p.ID))
 		if !slices.ContainsFunc(ends, func(e []int32) bool { return sameSet(e, p.Replicas) }) {
-			return fmt.Errorf("%v has replicas %v, requested were %v", p.ID, p.Replicas, ends)
+			return judge.C.Errorf("%v has replicas %v, requested were %v", p.ID, p.Replicas, ends)
 		}
 	}
 	for topic, zxid := range w.requested.deleted {
 		if w.history.Topic(topic) == zxid {
-			return fmt.Errorf("topic %s exists, although its deletion was acknowledged", topic)
+			return judge.B.Errorf("topic %s exists, although its deletion was acknowledged", topic)
 		}
 	}
 	for topic, c := range w.requested.counts {
 		if w.history.Topic(topic) == c.created && n[topic] < c.n {
-			return fmt.Errorf("topic %s has %d partitions, but %d were acknowledged", topic, n[topic], c.n)
+			return judge.A.Errorf("topic %s has %d partitions, but %d were acknowledged", topic, n[topic], c.n)
 		}
 	}
 	return nil

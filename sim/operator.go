@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"baton/explain"
 	"baton/explain/problems"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 )
 
 // The obeying operator reads the verdict, does the first step that is possible, and repeats that. The operator knows which hardware is
@@ -97,19 +99,20 @@ func (o *obeyer) finish(ctx context.Context) error {
 		}
 		objection := o.judge()
 		if o.hasNoQuorum() {
-			objection = errors.Join(errors.New("ZooKeeper could be started"), objection)
+			objection = gravestFirst(judge.C.Errorf("ZooKeeper could be started"), objection)
 		}
 		if step != "" {
-			objection = errors.Join(fmt.Errorf("the step is still %q", step), objection)
+			objection = gravestFirst(judge.C.Errorf("the step is still %q", step), objection)
 		}
 		switch {
 		case objection == nil && time.Since(busy) >= quietTime:
 			return nil
 		case objection == nil:
-		case time.Since(changed) > o.patience() || ctx.Err() != nil:
-			return fmt.Errorf("the advice leads no further: %w", objection)
 		default:
-			busy = time.Now()
+			busy, objection = time.Now(), fmt.Errorf("the advice leads no further: %w", objection)
+			if ctx.Err() != nil || o.overdue(time.Since(changed), o.patience(), objection) != nil {
+				return objection
+			}
 		}
 	}
 }
@@ -125,7 +128,7 @@ func (o *obeyer) patience() time.Duration {
 // turn reads the verdict once, and returns the step that it has done, "" if none is possible.
 func (o *obeyer) turn(ctx context.Context) (step string, _ error) {
 	time.Sleep(readEvery)
-	if err := errors.Join(o.broken(), o.judgeRecords()); err != nil {
+	if err := cmp.Or(o.broken(), o.judgeRecords()); err != nil {
 		return "", err
 	}
 	cl, state := o.client(), o.state()
@@ -134,7 +137,7 @@ func (o *obeyer) turn(ctx context.Context) (step string, _ error) {
 	}
 	verdict, err := cl.Problems(ctx, true)
 	if err != nil {
-		return "", fmt.Errorf("cannot read the verdict: %w", err)
+		return "", judge.C.Errorf("cannot read the verdict: %w", err)
 	}
 	o.trace.add("verdict: %s", describeVerdict(&verdict))
 	if o.hasNoQuorum() {
@@ -169,7 +172,7 @@ func (o *obeyer) try(ctx context.Context, a explain.Action, state string, verdic
 	case result != acted:
 		return result == waited, nil
 	case o.tried[key] || len(o.commands) > maxCommands:
-		return false, fmt.Errorf("%q leads in a circle: %q", a.Do, o.commands)
+		return false, judge.C.Errorf("%q leads in a circle: %q", a.Do, o.commands)
 	}
 	o.tried[key] = true
 	return true, nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"baton/internal/base/sleep"
+	"baton/internal/testkit/judge"
 	"baton/sim/history"
 )
 
@@ -82,7 +83,7 @@ func (o *obeyer) failDisk(ctx context.Context, h *hardware) {
 		}
 	}
 	if err := h.failDir(h.failedDir); err != nil {
-		o.violate("%s: %v", h.host, err)
+		o.violate(judge.C, "%s: %v", h.host, err)
 	}
 }
 

@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 
 	"baton/internal/testkit/exemption"
@@ -25,7 +23,7 @@ const highestFactor = 3
 // judge returns what could be better.
 func (s *site) judge() error {
 	if j := s.openJob(); j != nil {
-		return fmt.Errorf("the job is %s", j.State)
+		return judge.B.Errorf("the job is %s", j.State)
 	}
 	var all []error
 	for _, m := range s.brokers {
@@ -35,15 +33,15 @@ func (s *site) judge() error {
 		switch p, exists := s.history.Partition(id); {
 		case s.deleted[id.Topic]:
 			if exists {
-				all = append(all, fmt.Errorf("the deletion of %v has not ended", id))
+				all = append(all, judge.B.Errorf("the deletion of %v has not ended", id))
 			}
 		case !exists:
-			all = append(all, fmt.Errorf("%v does not exist", id))
+			all = append(all, judge.A.Errorf("%v does not exist", id))
 		default:
 			all = append(all, s.judgePartition(p))
 		}
 	}
-	return errors.Join(all...)
+	return gravestFirst(all...)
 }
 
 func (s *site) judgeBroker(h *hardware) error {
@@ -56,20 +54,20 @@ func (s *site) judgeBroker(h *hardware) error {
 	case exemption.EmptyBrokerUnknown.If(!runs && !hosts && s.wasOfflineAtClaim(h)):
 		return nil
 	case !runs:
-		return fmt.Errorf("broker %d could be started", h.b.ID())
+		return judge.C.Errorf("broker %d could be started", h.b.ID())
 	case exemption.EmptyBrokerUnknown.If(!hosts && !registered): // it is cut off from ZooKeeper, so no controller can have its logs deleted
 		return nil
 	case h.failedDir >= 0 && !h.dirIsDead:
-		return fmt.Errorf("the disk of broker %d could be repaired", h.b.ID())
+		return judge.C.Errorf("the disk of broker %d could be repaired", h.b.ID())
 	case h.dirIsDead && s.couldCopyLost(h):
-		return fmt.Errorf("broker %d could be restarted without its lost disk", h.b.ID())
+		return judge.C.Errorf("broker %d could be restarted without its lost disk", h.b.ID())
 	case len(known.Futures) > 0 && !exemption.MoveAwaitsRestart.If(h.failedDir >= 0):
-		return fmt.Errorf("broker %d still moves %v between its disks", h.b.ID(), known.Futures)
+		return judge.B.Errorf("broker %d still moves %v between its disks", h.b.ID(), known.Futures)
 	}
 	for _, id := range known.Logs {
 		p, _ := s.history.Partition(id)
 		if !slices.Contains(p.Replicas, h.b.ID()) && !s.mayKeepLog(h.machine, id) {
-			return fmt.Errorf("broker %d has a log of %v, and is no replica", h.b.ID(), id)
+			return judge.C.Errorf("broker %d has a log of %v, and is no replica", h.b.ID(), id)
 		}
 	}
 	return nil
@@ -102,20 +100,20 @@ func (s *site) judgePartition(p history.Partition) error {
 	}
 	switch {
 	case len(left) == 0:
-		return fmt.Errorf("%v has no replica left, so its topic could be deleted and created again", p.ID)
+		return judge.C.Errorf("%v has no replica left, so its topic could be deleted and created again", p.ID)
 	case !p.Led() || !sameSet(p.State.ISR, left):
-		return fmt.Errorf("%v has leader %d and the ISR %v, and %v could be in sync", p.ID, p.State.Leader, p.State.ISR, left)
+		return judge.C.Errorf("%v has leader %d and the ISR %v, and %v could be in sync", p.ID, p.State.Leader, p.State.ISR, left)
 	case len(p.Adding)+len(p.Removing) > 0:
-		return fmt.Errorf("%v is being reassigned", p.ID)
+		return judge.B.Errorf("%v is being reassigned", p.ID)
 	case len(p.Replicas) < len(s.created[p.ID]):
-		return fmt.Errorf("%v has only the replicas %v", p.ID, p.Replicas)
+		return judge.C.Errorf("%v has only the replicas %v", p.ID, p.Replicas)
 	case len(p.Replicas) > highestFactor:
-		return fmt.Errorf("%v has a surplus among the replicas %v", p.ID, p.Replicas)
+		return judge.C.Errorf("%v has a surplus among the replicas %v", p.ID, p.Replicas)
 	}
 	for i, from := range p.Replicas {
 		for _, m := range s.brokers {
 			if why := s.whyMove(p, i, m.b.ID()); why != "" && !exemption.NoSecondLog.If(s.hardware[m.b.ID()].hasLost(p.ID)) {
-				return fmt.Errorf("%v on %v could move from broker %d to broker %d: %s", p.ID, p.Replicas, from, m.b.ID(), why)
+				return judge.C.Errorf("%v on %v could move from broker %d to broker %d: %s", p.ID, p.Replicas, from, m.b.ID(), why)
 			}
 		}
 	}
@@ -201,7 +199,7 @@ func (s *site) judgeRecords() error {
 		}
 		for _, r := range s.records.needed(p.ID) {
 			if !leader.Has(p.ID, r) && !slices.Contains(s.announced[p.ID], r) {
-				return fmt.Errorf("%v: leader %d lacks the acknowledged record %+v", p.ID, leader.ID(), r)
+				return judge.A.Errorf("%v: leader %d lacks the acknowledged record %+v", p.ID, leader.ID(), r)
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"baton/admin"
 	"baton/explain"
 	"baton/explain/problems"
+	"baton/internal/testkit/judge"
 )
 
 // This file has what the obeying operator demands of each verdict, besides that its steps lead somewhere.
@@ -20,7 +21,7 @@ const refusedStop = "When `can-stop` agrees or you accept its reasons, "
 func checkOrder(r *problems.Report) error {
 	for _, c := range r.Causes {
 		if !slices.IsSortedFunc(c.Steps, func(a, b explain.Action) int { return lossRank(a) - lossRank(b) }) {
-			return fmt.Errorf("%q advises a loss before a step without one: %+v", c.Title, c.Steps)
+			return judge.C.Errorf("%q advises a loss before a step without one: %+v", c.Title, c.Steps)
 		}
 	}
 	return nil
@@ -57,7 +58,7 @@ func (o *obeyer) compareViews(ctx context.Context, cl *admin.Client, r *problems
 	for name, text := range views {
 		if !strings.HasPrefix(strings.TrimSpace(text), r.Step.Do) {
 			if o.differences++; o.differences > 1 { // a step can change and change back once, but not each time
-				return fmt.Errorf("the first step is %q, but %s has %.200q", r.Step.Do, name, text)
+				return judge.C.Errorf("the first step is %q, but %s has %.200q", r.Step.Do, name, text)
 			}
 			return nil
 		}
@@ -79,7 +80,7 @@ func (o *obeyer) checkStop(ctx context.Context, a explain.Action, h *hardware) (
 	now, err := cl.Problems(ctx, true)
 	if err == nil && slices.ContainsFunc(now.Causes, func(c problems.Cause) bool { return slices.Contains(c.Steps, a) }) {
 		if o.disagreements++; o.disagreements > 1 {
-			return false, fmt.Errorf("can-stop refuses it: %s%s", stdout, stderr)
+			return false, judge.C.Errorf("can-stop refuses it: %s%s", stdout, stderr)
 		}
 	}
 	return false, nil

@@ -126,7 +126,7 @@ func (s *site) fill(ctx context.Context) error {
 	s.write(ctx)
 	for id := range s.created {
 		if _, ok := s.records.newest(id); !ok {
-			return fmt.Errorf("%v has acknowledged no record before the failures", id)
+			return judge.C.Errorf("%v has acknowledged no record before the failures", id)
 		}
 	}
 	return nil
@@ -146,7 +146,7 @@ func (s *site) write(ctx context.Context) {
 	cl, err := kgo.NewClient(append(s.clientOptions(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))...)
 	if err != nil {
-		s.violate("cannot create a producer: %v", err)
+		s.violate(judge.C, "cannot create a producer: %v", err)
 		return
 	}
 	defer cl.Close()

@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -15,6 +14,7 @@ import (
 
 	"baton/admin"
 	"baton/explain"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 )
 
@@ -29,7 +29,7 @@ const (
 	acted
 )
 
-var errRefused = errors.New("the advised command has failed")
+var errRefused = judge.C.Errorf("the advised command has failed")
 
 var (
 	namedBrokers = regexp.MustCompile(`brokers? \d+(?:(?:, | and )\d+)*`)
@@ -72,7 +72,7 @@ func (o *obeyer) follow(ctx context.Context, a explain.Action) (stepResult, erro
 	case strings.Contains(do, "cancel the reassignment of"):
 		return acted, o.cancelReassignmentOf(ctx, a)
 	case a.Command == "", begins("run this command on"):
-		return passed, errors.New("the operator does not understand this step, or cannot get to its host")
+		return passed, judge.C.Errorf("the operator does not understand this step, or cannot get to its host")
 	case begins("end the drain"), strings.Contains(do, ", end the drain"):
 		named[len(named)-1].drained = false
 	}
@@ -95,7 +95,7 @@ func (o *obeyer) mayStartZooKeeper(conditional bool) (stepResult, error) {
 	case conditional || time.Since(o.outage.ended) < serversCached:
 		return waited, nil
 	}
-	return passed, errors.New("ZooKeeper runs")
+	return passed, judge.C.Errorf("ZooKeeper runs")
 }
 
 func (o *obeyer) startBatons() stepResult {
@@ -116,7 +116,7 @@ func (o *obeyer) startBrokers(ctx context.Context, named []*hardware, makesRoom 
 		}
 		if h.overflow != 0 {
 			if !makesRoom && h.measuredBy == o.used() {
-				return passed, fmt.Errorf("the disk of broker %d is full, and this Baton has measured that", h.b.ID())
+				return passed, judge.C.Errorf("the disk of broker %d is full, and this Baton has measured that", h.b.ID())
 			}
 			h.overflow = 0 // otherwise the broker's log says so
 			h.b.Disk().Occupy(0, h.other[0])
@@ -195,7 +195,7 @@ func (o *obeyer) deleteTopicOf(ctx context.Context, a explain.Action) error {
 			continue
 		}
 		if left := o.survivors(p); !a.Loses || len(left) > 0 {
-			return fmt.Errorf("%v has replicas on %v; the step announces a loss: %t", p.ID, left, a.Loses)
+			return judge.A.Errorf("%v has replicas on %v; the step announces a loss: %t", p.ID, left, a.Loses)
 		}
 		o.commands = append(o.commands, "kafka-topics --delete --topic "+p.ID.Topic)
 		o.deleted[p.ID.Topic] = true
@@ -203,7 +203,7 @@ func (o *obeyer) deleteTopicOf(ctx context.Context, a explain.Action) error {
 		o.delete(ctx, p.ID.Topic)
 		return err
 	}
-	return errors.New("the step names no partition")
+	return judge.C.Errorf("the step names no partition")
 }
 
 // cancelReassignmentOf cancels the reassignment of the partition that a step names.
@@ -216,7 +216,7 @@ func (o *obeyer) cancelReassignmentOf(ctx context.Context, a explain.Action) err
 			return err
 		}
 	}
-	return errors.New("the step names no partition")
+	return judge.C.Errorf("the step names no partition")
 }
 
 // startTool replaces the admin client, which may wait for hosts that have vanished. Kafka's tools start anew, from a broker that runs.
@@ -267,7 +267,7 @@ func (o *obeyer) readPlan(ctx context.Context, line string) error {
 	}
 	var plans []entry
 	if err := json.Unmarshal([]byte(stdout), &plans); err != nil {
-		return fmt.Errorf("the plan of %s: %w", line, err)
+		return judge.C.Errorf("the plan of %s: %w", line, err)
 	}
 	for _, plan := range plans {
 		for _, e := range append(plan.AtStake, plan) {

@@ -10,6 +10,7 @@ import (
 	"baton/explain"
 	"baton/explain/problems"
 	"baton/internal/model/unknown"
+	"baton/internal/testkit/judge"
 	"baton/node"
 	"baton/partition"
 )
@@ -30,7 +31,7 @@ func (c *restored) checkLogs() {
 		k, runs := m.b.Knowledge()
 		for _, id := range c.kept[m.id] {
 			if runs && !slices.Contains(k.Logs, id) {
-				c.violate("broker %d has deleted its log of %v without an order", m.id, id)
+				c.violate(judge.A, "broker %d has deleted its log of %v without an order", m.id, id)
 			}
 		}
 	}
@@ -44,7 +45,7 @@ func (c *restored) obey(ctx context.Context) error {
 	for began, quiet := time.Now(), 0; quiet < 5; time.Sleep(3 * time.Second) {
 		c.checkLogs()
 		if time.Since(began) > healsWithin+c.limits().Long {
-			return fmt.Errorf("the verdict's steps do not end the restore: %w", last)
+			return judge.B.Errorf("the verdict's steps do not end the restore: %w", last)
 		}
 		n := c.activeNode()
 		if n == nil {

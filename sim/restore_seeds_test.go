@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"path"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"baton/internal/testkit/judge"
 	"baton/internal/testkit/tier"
 	"baton/partition"
 	"baton/sim/history"
@@ -210,7 +210,7 @@ func (w *world) readTree(ctx context.Context) (tree, error) {
 		switch err = errors.Join(err, listErr); {
 		case errors.Is(err, zk.ErrNoNode):
 		case err != nil:
-			return nil, fmt.Errorf("copying %s: %w", queue[0], err)
+			return nil, judge.C.Errorf("copying %s: %w", queue[0], err)
 		case stat.EphemeralOwner == 0 && queue[0] != "/zookeeper":
 			all[queue[0]] = data
 			for _, name := range children {

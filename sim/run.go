@@ -6,9 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"baton/internal/base/phrase"
-	"baton/internal/testkit/judge"
 )
 
 // Result is the result of a run.
@@ -25,7 +22,7 @@ type Result struct {
 
 // Findings are what a search among seeds needs of a run.
 type Findings struct {
-	// Failures are the broken rules that are open faults, after which the run has gone on, and then the text of Err.
+	// Failures are the messages of the judges, each with its class. Err has those that are no open faults.
 	Failures []string
 	Counts   map[string]int // how often something has happened that the seeds are for
 }
@@ -63,40 +60,20 @@ func (w *world) run(scenario func(context.Context) error) (r Result) {
 		cancelStop()
 		_, _ = w.load.Stop(stop)
 	}
+	r.Findings = &Findings{Counts: w.counts, Failures: w.failures(err)}
 	if err != nil {
 		w.trace.add("FAILED: %v", err)
 	}
 	cancel() // also ends the start of brokers
 	w.close()
-	if err == nil {
-		err = w.broken() // while the processes stopped
+	if err == nil { // a rule may also break while the processes stop
+		r.Failures = w.failures(w.checkJournals())
 	}
-	if err == nil {
-		err = w.checkJournals()
-	}
-	r.Findings = &Findings{Counts: w.counts}
-	if r.Failures = slices.DeleteFunc(w.allViolations(), func(v string) bool { return !isOpenFault(v) }); err != nil {
-		r.Failures = append(r.Failures, w.phase+strings.TrimPrefix(err.Error(), w.phase))
+	if failed := slices.DeleteFunc(slices.Clone(r.Failures), isOpenFault); len(failed) > 0 {
+		err = errors.New(strings.Join(failed, "\n  "))
 	}
 	w.countSuspicions()
 	r.Err, r.Trace, r.Acked, r.Well = err, w.trace.text(), w.acked, w.recoveryTime
 	r.Writes, r.Epochs = w.history.Writes(), w.history.Role().Epoch
 	return r
-}
-
-func (w *world) allViolations() []string {
-	all := w.history.Violations()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return append(phrase.Each(all, func(v string) string { return w.phase + v }), w.violations...)
-}
-
-func isOpenFault(violation string) bool { return judge.OpenFaultOf(violation) != nil }
-
-// broken returns the rules that have been broken so far. An open fault does not end the run, because it could hide another one.
-func (w *world) broken() error {
-	if v := slices.DeleteFunc(w.allViolations(), isOpenFault); len(v) > 0 {
-		return errors.New(strings.Join(v, "\n  "))
-	}
-	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"baton/config"
 	"baton/internal/connect/secure/sasl"
+	"baton/internal/testkit/judge"
 	"baton/internal/testkit/securetest"
 	"baton/simbroker"
 )
@@ -67,7 +68,7 @@ func newSecured(protocol string) (*secured, error) {
 // connection of franz-go can expire, and it opens another one.
 func (w *world) checkLogins(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); strings.Contains(text, sasl.ErrExpired.Error()) && strings.Contains(text, "User:broker") {
-		w.violate("%s", text)
+		w.violate(judge.C, "%s", text)
 	}
 }
 

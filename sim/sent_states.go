@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/wire"
@@ -18,7 +19,7 @@ func (w *world) checkSentStates(who string, h wire.RequestHeader, epoch int32, b
 		}
 		p := partition.ID{Topic: topic, Number: number}
 		if wrong := w.history.CheckSent(epoch, p, id, version); wrong != "" {
-			w.violate("%s sends version %d of %v in controller epoch %d: %s", who, version, p, epoch, wrong)
+			w.violate(judge.A, "%s sends version %d of %v in controller epoch %d: %s", who, version, p, epoch, wrong)
 		}
 	}
 	switch h.Key {
@@ -51,7 +52,7 @@ func (w *world) read(r kmsg.Request, who string, h wire.RequestHeader, body []by
 		err = fmt.Errorf("version %d", h.Version)
 	}
 	if err != nil {
-		w.violate("%s sends %s that cannot be checked: %v", who, kmsg.NameForKey(h.Key), err)
+		w.violate(judge.A, "%s sends %s that cannot be checked: %v", who, kmsg.NameForKey(h.Key), err)
 	}
 	return err == nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"baton/e2e/load"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"
@@ -45,11 +46,24 @@ func (w *world) settle(ctx context.Context) error {
 		if err := w.broken(); err != nil {
 			return err
 		}
-		if time.Since(start) > within {
-			return fmt.Errorf("not healthy %v after the faults ended: %w", within, why)
+		if err := w.stillUnhealthy(start, within, why); err != nil {
+			return err
 		}
 		time.Sleep(500 * time.Millisecond)
 	}
+}
+
+// stillUnhealthy returns an error if a cluster will not become healthy any more. A lost record would be graver, so it looks for that, too.
+func (w *world) stillUnhealthy(faultsEnded time.Time, limit time.Duration, why error) error {
+	if why == nil {
+		return nil
+	}
+	lasted := time.Since(faultsEnded).Round(time.Second)
+	err := w.overdue(lasted, limit, fmt.Errorf("not healthy %v after the faults ended: %w", lasted, why))
+	if err != nil {
+		w.checkLeadersLogs()
+	}
+	return err
 }
 
 // restartAll does what an operator does after the faults. It also starts the brokers that were stopping when they ended.
@@ -69,29 +83,29 @@ func (w *world) restartAll(ctx context.Context) {
 func (w *world) unhealthy() error {
 	role := w.history.Role()
 	if !slices.ContainsFunc(w.batons, func(b *baton) bool { return b.id == role.Holder }) {
-		return fmt.Errorf("no Baton is the active controller, but %d", role.Holder)
+		return judge.A.Errorf("no Baton is the active controller, but %d", role.Holder)
 	}
 	if left := w.history.Unfinished(); len(left) > 0 {
-		return fmt.Errorf("unfinished: %s", strings.Join(left, ", "))
+		return judge.B.Errorf("unfinished: %s", strings.Join(left, ", "))
 	}
 	ps := w.history.Partitions()
 	if len(ps) < len(w.created) {
-		return fmt.Errorf("%d partitions", len(ps))
+		return judge.A.Errorf("%d partitions", len(ps))
 	}
 	if err := w.checkRequested(ps); err != nil {
 		return err
 	}
 	for _, p := range ps {
 		if !p.Led() {
-			return fmt.Errorf("%v has no leader, ISR %v of %v", p.ID, p.State.ISR, p.Replicas)
+			return judge.B.Errorf("%v has no leader, ISR %v of %v", p.ID, p.State.ISR, p.Replicas)
 		}
 		if len(p.State.ISR) != len(p.Replicas) {
-			return fmt.Errorf("%v: ISR %v of %v", p.ID, p.State.ISR, p.Replicas)
+			return judge.C.Errorf("%v: ISR %v of %v", p.ID, p.State.ISR, p.Replicas)
 		}
 	}
 	for _, m := range w.brokers {
 		if !m.runs() {
-			return fmt.Errorf("%s is starting or stopping", m.host)
+			return judge.C.Errorf("%s is starting or stopping", m.host)
 		}
 		if err := w.checkMetadata(m, role.Holder); err != nil {
 			return fmt.Errorf("%s: %w", m.host, err)
@@ -104,13 +118,13 @@ func (w *world) unhealthy() error {
 func (w *world) checkMetadata(m *machine, controller int32) error {
 	mem, ok := m.b.Knowledge()
 	if !ok {
-		return fmt.Errorf("not running")
+		return judge.C.Errorf("not running")
 	}
 	if mem.Controller != controller {
-		return fmt.Errorf("has controller %d, want %d", mem.Controller, controller)
+		return judge.C.Errorf("has controller %d, want %d", mem.Controller, controller)
 	}
 	if len(mem.Live) != len(w.brokers)+1 { // the brokers and the Baton
-		return fmt.Errorf("live brokers %v", mem.Live)
+		return judge.C.Errorf("live brokers %v", mem.Live)
 	}
 	ps := w.history.Partitions()
 	exists := make(map[partition.ID]bool, len(ps))
@@ -119,7 +133,7 @@ func (w *world) checkMetadata(m *machine, controller int32) error {
 	}
 	for id := range mem.Cache {
 		if !exists[id] && !exemption.StaleMetadata.If(w.history.MayHaveMetadata(id, m.b.ID())) {
-			return fmt.Errorf("has metadata of the deleted partition %v", id)
+			return judge.C.Errorf("has metadata of the deleted partition %v", id)
 		}
 	}
 	if err := w.checkLogs(m, mem, ps); err != nil {
@@ -128,7 +142,7 @@ func (w *world) checkMetadata(m *machine, controller int32) error {
 	for _, p := range ps {
 		s := p.State
 		if k := mem.Cache[p.ID]; k.Leader != s.Leader || k.LeaderEpoch != s.LeaderEpoch || !sameSet(k.ISR, s.ISR) {
-			return fmt.Errorf("has metadata of %v: %+v, want %+v", p.ID, k, s)
+			return judge.C.Errorf("has metadata of %v: %+v, want %+v", p.ID, k, s)
 		}
 		if !slices.Contains(p.Replicas, m.b.ID()) {
 			continue
@@ -138,7 +152,7 @@ func (w *world) checkMetadata(m *machine, controller int32) error {
 			role = "leads"
 		}
 		if k.Leader != s.Leader || k.LeaderEpoch != s.LeaderEpoch || k.Role != role || role == "leads" && !sameSet(k.ISR, s.ISR) {
-			return fmt.Errorf("replica of %v is %+v, want that it %s in %+v", p.ID, k, role, s)
+			return judge.C.Errorf("replica of %v is %+v, want that it %s in %+v", p.ID, k, role, s)
 		}
 	}
 	return nil
@@ -147,7 +161,7 @@ func (w *world) checkMetadata(m *machine, controller int32) error {
 // checkLogs checks that a broker has the logs of its replicas and no others.
 func (w *world) checkLogs(m *machine, mem simbroker.Knowledge, ps []history.Partition) error {
 	if len(mem.Futures) > 0 {
-		return fmt.Errorf("moves the logs of %v between its directories", mem.Futures)
+		return judge.B.Errorf("moves the logs of %v between its directories", mem.Futures)
 	}
 	hosts := map[partition.ID]bool{}
 	for _, p := range ps {
@@ -159,17 +173,17 @@ func (w *world) checkLogs(m *machine, mem simbroker.Knowledge, ps []history.Part
 	for _, id := range mem.Logs {
 		logs[id] = true
 		if !hosts[id] && !w.mayKeepLog(m, id) {
-			return fmt.Errorf("has a log of %v", id)
+			return judge.C.Errorf("has a log of %v", id)
 		}
 	}
 	for id, k := range mem.Replicas {
 		if k.Role != "" && !hosts[id] && !exemption.OrphanedLog.If(w.history.MayHaveOrphanedLog(id, m.b.ID())) {
-			return fmt.Errorf("%s %v", k.Role, id)
+			return judge.C.Errorf("%s %v", k.Role, id)
 		}
 	}
 	for id := range hosts {
 		if !logs[id] {
-			return fmt.Errorf("has no log of %v", id)
+			return judge.C.Errorf("has no log of %v", id)
 		}
 	}
 	return nil
@@ -201,15 +215,21 @@ func (w *world) readBack(ctx context.Context) error {
 		return err
 	}
 	if err != nil {
-		return fmt.Errorf("stopping the producer, %d records acknowledged: %w", before, err)
+		return judge.C.Errorf("stopping the producer, %d records acknowledged: %w", before, err)
 	}
 	report, err := load.VerifyWith(ctx, w.clientOptions(), written)
 	if err != nil {
-		return fmt.Errorf("reading back: %w", err)
+		return judge.C.Errorf("reading back: %w", err)
 	}
 	w.acked = report.Acked
 	w.trace.add("%v", report)
-	return report.Err()
+	if report.Errors = 0; !report.OK() {
+		return judge.A.Errorf("%v", report)
+	}
+	if written.Errors > 0 {
+		return judge.C.Errorf("the producer has got %d errors: %v", written.Errors, written.FirstErrors)
+	}
+	return nil
 }
 
 // mayKeepLog reports whether a broker may have a log that belongs to no replica. One that has started with a failed directory confirms the

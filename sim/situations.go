@@ -10,6 +10,7 @@ import (
 
 	"baton/internal/model/waits"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/sim/history"
 )
@@ -353,7 +354,7 @@ func (w *world) noNewConnections(_ context.Context, r *rand.Rand) {
 func (w *world) oldStates(ctx context.Context, r *rand.Rand) {
 	conn, err := w.connectZooKeeper(ctx)
 	if err != nil {
-		w.violate("connecting to ZooKeeper: %v", err)
+		w.violate(judge.C, "connecting to ZooKeeper: %v", err)
 		return
 	}
 	defer conn.Close()

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"baton/explain"
+	"baton/internal/testkit/judge"
 )
 
 // stallOperator reads the verdict, and does its first possible step. It knows neither the fault nor the states of partitions.
@@ -54,12 +55,12 @@ func (o *stallOperator) follow(ctx context.Context, a explain.Action) bool {
 	case strings.HasPrefix(a.Do, "Start a second Baton"):
 		return false
 	default:
-		o.violate("the operator does not understand the step %+v", a)
+		o.violate(judge.C, "the operator does not understand the step %+v", a)
 		return false
 	}
 	if possible {
 		if o.trace.add("step: %s", a.Do); id != o.x.id {
-			o.violate("a step is about the healthy broker %d: %s", id, a.Do)
+			o.violate(judge.C, "a step is about the healthy broker %d: %s", id, a.Do)
 		}
 		o.done[a.Do] = true
 		do(o.machine(id))

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -173,11 +172,11 @@ func (s *stalling) checkNote(_ int32, n planner.Note) {
 	sick := s.sick
 	s.mu.Unlock()
 	if n.Kind == planner.NoteBroker && strings.Contains(n.Text, "is stalled") && !slices.Contains(sick, n.Broker) {
-		s.violate("a healthy %s", n.Text)
+		s.violate(judge.C, "a healthy %s", n.Text)
 	}
 	removesHealthy := func(id int32) bool { return !n.To.ISR.Has(id) && !slices.Contains(sick, id) }
 	if n.Strategy == partition.Stalled && (len(n.To.ISR) < min(s.mix.minISR, len(n.From.ISR)) || n.From.ISR.Any(removesHealthy)) {
-		s.violate("%v changes from %v to %v because of a stall", n.Partition, n.From, n.To)
+		s.violate(judge.C, "%v changes from %v to %v because of a stall", n.Partition, n.From, n.To)
 	}
 }
 
@@ -190,12 +189,13 @@ func (s *stalling) namesStall(ctx context.Context) bool {
 }
 
 func (s *stalling) await(what string, limit time.Duration, holds func() bool) error {
-	for end := time.Now().Add(limit); !holds(); time.Sleep(500 * time.Millisecond) {
+	for began := time.Now(); !holds(); time.Sleep(500 * time.Millisecond) {
 		if err := s.broken(); err != nil {
 			return err
 		}
-		if time.Now().After(end) {
-			return fmt.Errorf("not within %v: %s: %+v", limit, what, s.history.Partitions())
+		failure := judge.C.Errorf("not within %v: %s: %+v", limit, what, s.history.Partitions())
+		if err := s.overdue(time.Since(began), limit, failure); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -215,7 +215,7 @@ func (s *stalling) obey(ctx context.Context) (err error) {
 		return err
 	}
 	if time.Sleep(time.Duration(1+s.rng.IntN(20)) * time.Second); !s.namesStall(ctx) {
-		return errors.New("the verdict does not name the stall any more")
+		return judge.C.Errorf("the verdict does not name the stall any more")
 	}
 	o := stallOperator{stalling: s, done: map[string]bool{}, reachesHost: s.rng.IntN(2) == 0}
 	if o.turn(ctx) {

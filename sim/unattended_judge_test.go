@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -46,7 +45,7 @@ func (u *unattended) morning(ctx context.Context) error {
 	}
 	err := u.await(ctx, tidiesWithin, func() error {
 		u.reviveOnlyCopies(ctx)
-		return errors.Join(u.unrepaired(), u.untidy(), u.unrelieved())
+		return gravestFirst(u.unrepaired(), u.untidy(), u.unrelieved())
 	})
 	if err != nil {
 		return err
@@ -84,7 +83,7 @@ func (u *unattended) reviveOnlyCopies(ctx context.Context) {
 // unrepaired checks rule 1.
 func (u *unattended) unrepaired() error {
 	if slices.ContainsFunc(u.brokers, func(m *machine) bool { return u.conditions.Is(m.id, judge.Down) && !u.dead[m] }) {
-		return errors.New("a broker is restarting")
+		return judge.C.Errorf("a broker is restarting")
 	}
 	if u.hanging != nil && u.isStalled(u.hanging) && u.hasTooManyFailures() {
 		return nil
@@ -101,7 +100,7 @@ func (u *unattended) unrepaired() error {
 			}
 			replaced := slices.Contains(p.Removing, id) && keepsOldReplica(p) // the lost replica that it waits for is judged by itself
 			if to := u.placeFor(p, id); to != nil && lost && !replaced && !slices.Contains(p.Adding, id) {
-				return fmt.Errorf("%v on %v keeps its lost replica on broker %d, and %s could take it", p.ID, p.Replicas, id, to.host)
+				return judge.B.Errorf("%v on %v keeps its lost replica on broker %d, and %s could take it", p.ID, p.Replicas, id, to.host)
 			}
 		}
 	}
@@ -168,15 +167,15 @@ func (u *unattended) untidy() error {
 		target := jobrules.Assignment{Replicas: p.Replicas, Removing: p.Removing}.Target()
 		switch f := u.factors[p.ID]; {
 		case !p.Led(), slices.ContainsFunc(p.Replicas, lags):
-			return fmt.Errorf("%v on %v has the leader %d and the ISR %v", p.ID, p.Replicas, p.State.Leader, p.State.ISR)
+			return judge.C.Errorf("%v on %v has the leader %d and the ISR %v", p.ID, p.Replicas, p.State.Leader, p.State.ISR)
 		case len(p.Adding)+len(p.Removing) > 0 && !keepsOldReplica(p):
-			return fmt.Errorf("%v is being reassigned: %v, adding %v, removing %v", p.ID, p.Replicas, p.Adding, p.Removing)
+			return judge.B.Errorf("%v is being reassigned: %v, adding %v, removing %v", p.ID, p.Replicas, p.Adding, p.Removing)
 		case len(target) < f[0] || len(target) > f[1]:
-			return fmt.Errorf("%v has the replicas %v, and should have %d to %d", p.ID, p.Replicas, f[0], f[1])
+			return judge.C.Errorf("%v has the replicas %v, and should have %d to %d", p.ID, p.Replicas, f[0], f[1])
 		}
 	}
 	if left := u.history.JobThrottles(); len(left) > 0 {
-		return fmt.Errorf("these throttles are left: %v", left)
+		return judge.C.Errorf("these throttles are left: %v", left)
 	}
 	return nil
 }
@@ -203,7 +202,7 @@ func (u *unattended) unrelieved() error {
 		return !slices.Contains(p.Replicas, m.id) || m.b.DirOf(p.ID.Topic, p.ID.Number) != 0
 	})
 	if int64(len(logs))*u.logBytes >= nightDirBytes/100 {
-		return fmt.Errorf("%v stays on the full disk of %s: %+v", logs[0].ID, m.host, space)
+		return judge.C.Errorf("%v stays on the full disk of %s: %+v", logs[0].ID, m.host, space)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"baton/internal/base/units"
+	"baton/internal/testkit/judge"
 	"baton/internal/testkit/tier"
 	"baton/partition"
 	"baton/simbroker"
@@ -132,7 +133,7 @@ func (u *unattended) isNewJob(id string) bool {
 		u.jobIDs = append(u.jobIDs, id)
 	}
 	if isNew && len(u.jobIDs) == mostJobs+1 {
-		u.violate("automatic repair goes in a circle: it has started the jobs %v", u.jobIDs)
+		u.violate(judge.B, "automatic repair goes in a circle: it has started the jobs %v", u.jobIDs)
 	}
 	return isNew
 }

@@ -98,6 +98,7 @@ type world struct {
 	violations []string // violations found by the simulation, in addition to those of history
 	requested  requested
 	counts     map[string]int
+	isLate     bool   // something has taken longer than it should
 	phase      string // begins the text of each failure
 }
 
@@ -111,19 +112,6 @@ func (w *world) expiredEarly(session int64) bool {
 func (w *world) expireSession(session int64) {
 	w.expired.Store(session, true)
 	w.zk.Expire(session)
-}
-
-func (w *world) violate(format string, args ...any) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.violations = judge.Keep(w.violations, w.phase+fmt.Sprintf(format, args...))
-}
-
-// nameFailures has the text of each failure begin with some words, which tell it from a similar one in another family.
-func (w *world) nameFailures(words string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.phase = words + ": "
 }
 
 // count notes that something has happened which the seeds are for.

@@ -106,9 +106,9 @@ func (w *writes) judge(p history.Partition, replaced []int32) {
 		w.writable[p.ID] = time.Now()
 	case time.Since(since) > writesResume+slowness:
 		delete(w.writable, p.ID)
-		w.violate("%v has accepted no write for %v%s and %d replicas work: leader %d, ISR %v of %v, stalled and replaced: %v, since %v", p.ID,
-			time.Since(since), besideSlow(time.Since(since), slowness, busy), working, p.State.Leader, p.State.ISR, p.Replicas, replaced,
-			since.Sub(w.trace.start).Round(time.Second))
+		w.violate(judge.C, "%v has accepted no write for %v%s and %d replicas work: leader %d, ISR %v of %v, stalled and replaced: %v, "+
+			"since %v", p.ID, time.Since(since), besideSlow(time.Since(since), slowness, busy), working, p.State.Leader, p.State.ISR,
+			p.Replicas, replaced, since.Sub(w.trace.start).Round(time.Second))
 	}
 }
 

@@ -233,7 +233,7 @@ func (l *look) judge(p history.Partition, w want) {
 	beside := besideSlow(waited, slowness, busy)
 	if kind := fmt.Sprint(w.what, beside == ","); !l.reported[kind] { // hundreds of partitions may wait for the same reason
 		l.reported[kind] = true
-		l.violate("%v has had no %s for %v%s unlike under Kafka's controller: leader %d, ISR %v of %v, since %v", p.ID, w.what,
+		l.violate(judge.C, "%v has had no %s for %v%s unlike under Kafka's controller: leader %d, ISR %v of %v, since %v", p.ID, w.what,
 			waited.Round(time.Millisecond), beside, p.State.Leader, p.State.ISR, p.Replicas, w.since.Sub(l.trace.start).Round(time.Millisecond))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/jute"
 	"baton/partition"
 	"baton/zkserver"
@@ -35,19 +36,19 @@ func (h *History) checkRole(x *zkserver.Txn, before Role) {
 	if before.Baton && now.Baton && now.Holder != before.Holder && now.Session != before.Session && !slices.ContainsFunc(x.Changes, func(c zkserver.Change) bool {
 		return c.Op == jute.OpDelete && c.Path == "/baton/handover"
 	}) && (h.Refused == nil || !h.Refused(before.Holder)) {
-		h.violate(x, "%d took /controller from Baton %d without its consent", now.Holder, before.Holder)
+		h.violate(x, judge.C, "%d took /controller from Baton %d without its consent", now.Holder, before.Holder)
 	}
 	if now.Epoch < before.Epoch {
-		h.violate(x, "the controller epoch decreased from %d to %d", before.Epoch, now.Epoch)
+		h.violate(x, judge.A, "the controller epoch decreased from %d to %d", before.Epoch, now.Epoch)
 	}
 	awaitsBroker := now.Baton && !before.Baton && before.Session != 0 && now.Version == before.Version
 	fencesBroker := before.Baton && before.Claimer != before.Session && x.Session == before.Session && now.Version != before.Version
 	if now.Session != 0 && now.Session != before.Session && !awaitsBroker || fencesBroker {
 		if now.Epoch != before.Epoch+1 {
-			h.violate(x, "%d claimed with epoch %d after %d", now.Holder, now.Epoch, before.Epoch)
+			h.violate(x, judge.A, "%d claimed with epoch %d after %d", now.Holder, now.Epoch, before.Epoch)
 		}
 		if now.Claimer != now.Session {
-			h.violate(x, "session %x incremented the epoch, but session %x has /controller", now.Claimer, now.Session)
+			h.violate(x, judge.A, "session %x incremented the epoch, but session %x has /controller", now.Claimer, now.Session)
 		}
 	}
 }
@@ -71,7 +72,7 @@ func (h *History) checkFence(x *zkserver.Txn) {
 	for _, c := range x.Changes {
 		for _, o := range owned {
 			if strings.HasPrefix(c.Path, o.prefix) && (o.creates || c.Op != jute.OpCreate) && c.Op != jute.OpSetACL {
-				h.violate(x, "%s changed without a check of /controller_epoch: %v of %v", c.Path, x.Op, x.Checks)
+				h.violate(x, judge.A, "%s changed without a check of /controller_epoch: %v of %v", c.Path, x.Op, x.Checks)
 				return
 			}
 		}
@@ -85,37 +86,38 @@ func (h *History) byLeader(x *zkserver.Txn) bool {
 
 func (h *History) checkState(x *zkserver.Txn, id partition.ID, s State) {
 	if !h.leadersWriteISR && (x.Session != h.role.Session || x.Session != h.role.Claimer) {
-		h.violate(x, "%v was written by session %x; session %x has /controller, session %x claimed last", id, x.Session, h.role.Session, h.role.Claimer)
+		h.violate(x, judge.A, "%v was written by session %x; session %x has /controller, session %x claimed last", id, x.Session,
+			h.role.Session, h.role.Claimer)
 	}
 	if !h.leadersWriteISR && s.ControllerEpoch != h.role.Epoch {
-		h.violate(x, "%v was written with controller epoch %d, not %d", id, s.ControllerEpoch, h.role.Epoch)
+		h.violate(x, judge.A, "%v was written with controller epoch %d, not %d", id, s.ControllerEpoch, h.role.Epoch)
 	}
 	if len(s.ISR) == 0 {
-		h.violate(x, "%v has an empty ISR", id)
+		h.violate(x, judge.A, "%v has an empty ISR", id)
 	}
 	was, ok := h.states[id]
 	for i, member := range s.ISR {
 		// A leader that writes the ISR itself may not know yet that a reassignment was cancelled.
 		allowed := slices.Contains(h.replicas[id], member) || slices.Contains(was.ISR, member) || exemption.LeaderWritesISR.If(s.ByLeader)
 		if !allowed || slices.Contains(s.ISR[:i], member) {
-			h.violate(x, "%v: invalid ISR %v, replicas %v", id, s.ISR, h.replicas[id])
+			h.violate(x, judge.A, "%v: invalid ISR %v, replicas %v", id, s.ISR, h.replicas[id])
 		}
 	}
 	if s.Leader != NoLeader && !slices.Contains(s.ISR, s.Leader) {
-		h.violate(x, "%v: leader %d is not in the ISR %v", id, s.Leader, s.ISR)
+		h.violate(x, judge.A, "%v: leader %d is not in the ISR %v", id, s.Leader, s.ISR)
 	}
 	switch {
 	case !ok:
 		return
 	case s.LeaderEpoch < was.LeaderEpoch:
-		h.violate(x, "%v: leader epoch decreased from %d to %d", id, was.LeaderEpoch, s.LeaderEpoch)
+		h.violate(x, judge.A, "%v: leader epoch decreased from %d to %d", id, was.LeaderEpoch, s.LeaderEpoch)
 	case s.Leader != was.Leader && s.LeaderEpoch == was.LeaderEpoch:
-		h.violate(x, "%v: leader changed to %d from %d in leader epoch %d", id, s.Leader, was.Leader, s.LeaderEpoch)
+		h.violate(x, judge.A, "%v: leader changed to %d from %d in leader epoch %d", id, s.Leader, was.Leader, s.LeaderEpoch)
 	}
 	h.followTails(id, was, s)
 	if s.Leader != NoLeader && s.Leader != was.Leader && !slices.Contains(was.ISR, s.Leader) && !h.unclean[id] && !h.restarted(was) &&
 		!exemption.RestoredState.If(was.restored) {
-		h.violate(x, "%v: leader %d was not in the ISR %v", id, s.Leader, was.ISR)
+		h.violate(x, judge.A, "%v: leader %d was not in the ISR %v", id, s.Leader, was.ISR)
 	}
 }
 

@@ -231,7 +231,7 @@ func (h *History) controller(x *zkserver.Txn, c *zkserver.Change, removed bool) 
 		Baton json.RawMessage `json:"baton"`
 	}
 	if json.Unmarshal(c.Data, &v) != nil || v.ID == nil {
-		h.violate(x, "/controller: %q", c.Data)
+		h.violate(x, judge.A, "/controller: %q", c.Data)
 		return
 	}
 	h.role.Holder, h.role.Baton = *v.ID, v.Baton != nil
@@ -281,7 +281,7 @@ func (h *History) topic(x *zkserver.Txn, c *zkserver.Change, parts []string, rem
 		}
 		var s State
 		if err := errors.Join(json.Unmarshal(c.Data, &s), json.Unmarshal(c.Data, &own)); err != nil {
-			h.violate(x, "state of %v: %v", id, err)
+			h.violate(x, judge.A, "state of %v: %v", id, err)
 			return
 		}
 		if s.Leader == NoLeader && len(s.ISR) == 0 {
@@ -431,8 +431,8 @@ func (h *History) Violations() []string {
 	return slices.Clone(h.violations)
 }
 
-func (h *History) violate(x *zkserver.Txn, format string, args ...any) {
+func (h *History) violate(x *zkserver.Txn, class judge.Class, format string, args ...any) {
 	if !h.restoring {
-		h.violations = judge.Keep(h.violations, fmt.Sprintf("zxid %d: ", x.Zxid)+fmt.Sprintf(format, args...))
+		h.violations = judge.Keep(h.violations, fmt.Sprintf("zxid %d: ", x.Zxid)+class.Sprintf(format, args...))
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/jobrules"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/zkserver"
 )
@@ -173,13 +174,13 @@ func (h *History) jobChange(x *zkserver.Txn, c *zkserver.Change, removed bool) {
 		h.jobHead(x, c)
 	case strings.HasPrefix(path, "/baton/jobs/") && removed:
 		if j := h.jobs.job; j != nil && strings.HasPrefix(path, "/baton/jobs/"+j.ID+"/") {
-			h.violate(x, "%s was deleted, although the job's head names it", path)
+			h.violate(x, judge.B, "%s was deleted, although the job's head names it", path)
 		}
 		delete(h.jobs.parts, path)
 	case strings.HasPrefix(path, "/baton/jobs/"):
 		var part struct{ Steps []JobStep }
 		if err := json.Unmarshal(c.Data, &part); err != nil {
-			h.violate(x, "%s: %v", path, err)
+			h.violate(x, judge.C, "%s: %v", path, err)
 		}
 		h.jobs.parts[path] = part.Steps
 	case strings.HasPrefix(path, "/config/topics/"), strings.HasPrefix(path, "/config/brokers/"):
@@ -190,7 +191,7 @@ func (h *History) jobChange(x *zkserver.Txn, c *zkserver.Change, removed bool) {
 func (h *History) jobHead(x *zkserver.Txn, c *zkserver.Change) {
 	var head struct{ Data Job }
 	if err := json.Unmarshal(c.Data, &head); err != nil {
-		h.violate(x, "/baton/job: %v", err)
+		h.violate(x, judge.C, "/baton/job: %v", err)
 		return
 	}
 	was, j := h.jobs.job, &head.Data
@@ -204,16 +205,16 @@ func (h *History) jobHead(x *zkserver.Txn, c *zkserver.Change) {
 	}
 	switch {
 	case len(j.Steps) != j.Count:
-		h.violate(x, "job %s has %d of its %d steps", j.ID, len(j.Steps), j.Count)
+		h.violate(x, judge.C, "job %s has %d of its %d steps", j.ID, len(j.Steps), j.Count)
 	case was == nil:
 	case was.ID != j.ID && !was.Ended() && j.Inherited == nil:
-		h.violate(x, "job %s has replaced job %s, which was %s", j.ID, was.ID, was.State)
+		h.violate(x, judge.C, "job %s has replaced job %s, which was %s", j.ID, was.ID, was.State)
 	case was.ID != j.ID && (!was.Ended() || was.Inherited != nil):
 		h.inherit(x, j)
 	case was.ID != j.ID:
 		clear(h.jobs.inherited) // what a cancellation without a Baton has left belongs to no job
 	case was.ID == j.ID && was.Ended() && !j.Ended():
-		h.violate(x, "job %s is %s after its end", j.ID, j.State)
+		h.violate(x, judge.C, "job %s is %s after its end", j.ID, j.State)
 	case j.State != "running" && was.State == "running":
 		j.running = time.Now()
 	case j.State != "running":
@@ -234,7 +235,7 @@ func (h *History) inherit(x *zkserver.Txn, next *Job) {
 		if next.inherits(id) {
 			h.jobs.inherited[id] = s
 		} else if _, deleted := h.operations.markers[id.Topic]; !deleted && h.operations.reassignments[id].copies() {
-			h.violate(x, "job %s has replaced job %s without its reassignment of %v", next.ID, h.jobs.job.ID, id)
+			h.violate(x, judge.C, "job %s has replaced job %s without its reassignment of %v", next.ID, h.jobs.job.ID, id)
 		}
 	}
 }
@@ -255,11 +256,11 @@ func (h *History) checkJobEnd(x *zkserver.Txn) {
 		if cmp.Or(h.jobs.inherited[id], h.stepOf(id)) != nil && h.operations.reassignments[id].copies() && !deleted &&
 			!exemption.EndedWithoutBaton.If(underBroker) &&
 			!exemption.OtherToolReassigns.If(h.jobs.foreign[id]) && !h.jobs.job.inherits(id) {
-			h.violate(x, "the job has ended while its step of %v runs", id)
+			h.violate(x, judge.C, "the job has ended while its step of %v runs", id)
 		}
 	}
 	if left := h.needlessThrottles(); len(left) > 0 {
-		h.violate(x, "the job has ended, and left these throttles: %v", left)
+		h.violate(x, judge.C, "the job has ended, and left these throttles: %v", left)
 	}
 }
 
@@ -310,7 +311,7 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	c := jobrules.Change{From: jobrules.Assignment{Replicas: was, Adding: moved.adding, Removing: moved.removing},
 		To: jobrules.Assignment{Replicas: now, Adding: m.adding, Removing: m.removing}}
 	if h.jobs.batons[x.Session] && !slices.ContainsFunc(h.jobs.requested[id], c.Obeys) && !h.fitsRecentState(id, c.CheckFactor) {
-		h.violate(x, "%v: %v", id, c.CheckFactor(ruleState(h.states[id])))
+		h.violate(x, judge.A, "%v: %v", id, c.CheckFactor(ruleState(h.states[id])))
 		return
 	}
 	who := ""
@@ -338,14 +339,14 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	switch {
 	case j == nil, (completes || keepsOldest) && (s == nil || j.Ended()), exemption.OtherToolReassigns.If(h.jobs.foreign[id]):
 	case s == nil || j.Ended() && starts:
-		h.violate(x, "%v: the replicas have changed from %v to %v, and no job that runs has a step for it", id, was, now)
+		h.violate(x, judge.A, "%v: the replicas have changed from %v to %v, and no job that runs has a step for it", id, was, now)
 	case !h.fitsRecentState(id, c.Check):
-		h.violate(x, "%v%s: %v", id, who, c.Check(ruleState(h.states[id])))
+		h.violate(x, judge.A, "%v%s: %v", id, who, c.Check(ruleState(h.states[id])))
 	case starts && (!c.Covers(c.From.Target()) || slices.Equal(c.From.Target(), s.After)):
-		h.violate(x, "%v: the job has changed the replicas %v, which are not those before its step, %v", id, was, s.Before)
+		h.violate(x, judge.C, "%v: the job has changed the replicas %v, which are not those before its step, %v", id, was, s.Before)
 	case starts:
 		if !j.running.IsZero() && time.Since(j.running) > decisionAge {
-			h.violate(x, "%v: a step has started while the job is %s", id, j.State)
+			h.violate(x, judge.C, "%v: a step has started while the job is %s", id, j.State)
 		}
 		h.checkThrottledStart(x, s, without(m.adding, was))
 	case completes:

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/testkit/judge"
 	"baton/jute"
 	"baton/partition"
 	"baton/zkserver"
@@ -102,7 +103,7 @@ func (h *History) assign(x *zkserver.Txn, c *zkserver.Change, topic string, remo
 	switch {
 	case removed:
 		if _, marked := h.operations.markers[topic]; h.fenced && !marked {
-			h.violate(x, "topic %s was deleted without a marker", topic)
+			h.violate(x, judge.A, "topic %s was deleted without a marker", topic)
 		}
 		delete(h.operations.created, topic)
 		h.deletePartitions(topic)
@@ -168,7 +169,7 @@ func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int3
 			continue
 		}
 		if slices.Contains(m.removing, b) && slices.Contains(h.states[id].ISR, b) && !endsEarly {
-			h.violate(x, "%v: replica %d was removed from %v while it was in the ISR %v", id, b, was, h.states[id].ISR)
+			h.violate(x, judge.A, "%v: replica %d was removed from %v while it was in the ISR %v", id, b, was, h.states[id].ISR)
 		}
 		// A broker that has just registered may have been offline when the controller decided on this write.
 		registration, exists := h.brokers[b]
@@ -182,7 +183,7 @@ func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int3
 func (h *History) checkDeletions(x *zkserver.Txn) {
 	for _, topic := range h.operations.deletedMarkers {
 		if h.fenced && h.operations.created[topic] != 0 {
-			h.violate(x, "the marker of topic %s was deleted before the topic", topic)
+			h.violate(x, judge.B, "the marker of topic %s was deleted before the topic", topic)
 		}
 	}
 	h.operations.deletedMarkers = nil

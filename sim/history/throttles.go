@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/jute"
 	"baton/zkserver"
 )
@@ -86,7 +87,7 @@ func (h *History) configChange(x *zkserver.Txn, c *zkserver.Change, removed bool
 	if byBaton && !slices.ContainsFunc(x.Changes, func(n zkserver.Change) bool {
 		return strings.HasPrefix(n.Path, "/config/changes/config_change_") && strings.Contains(string(n.Data), `"`+entity+`"`)
 	}) {
-		h.violate(x, "%s has changed without a notification", c.Path)
+		h.violate(x, judge.C, "%s has changed without a notification", c.Path)
 	}
 	for s, was := range t.values {
 		text, stays := now[s]
@@ -94,7 +95,7 @@ func (h *History) configChange(x *zkserver.Txn, c *zkserver.Change, removed bool
 			continue
 		}
 		if byBaton && !was.byBaton {
-			h.violate(x, "a Baton has changed a setting of another tool: %v", s)
+			h.violate(x, judge.C, "a Baton has changed a setting of another tool: %v", s)
 		}
 		if !byBaton && !removed && was.byBaton {
 			t.wiped = time.Now()
@@ -110,7 +111,7 @@ func (h *History) configChange(x *zkserver.Txn, c *zkserver.Change, removed bool
 			continue
 		}
 		if byBaton && !h.mayThrottle(s, text) {
-			h.violate(x, "a Baton has set what no job needs: %v %s", s, text)
+			h.violate(x, judge.C, "a Baton has set what no job needs: %v %s", s, text)
 		}
 		if !existed {
 			was.since = time.Now()
@@ -161,7 +162,7 @@ func (h *History) checkThrottledStart(x *zkserver.Txn, step *JobStep, receivers 
 		for _, s := range []setting{step.entryOf(broker), rateOf(broker)} {
 			v, ok := t.values[s]
 			if (!ok || time.Since(v.since) < brokersNeed) && !exemption.ThrottleRemoved.If(time.Since(t.wiped) < decisionAge) {
-				h.violate(x, "%v: the copy has started before broker %d can have its throttle: %v", step.ID(), broker, s)
+				h.violate(x, judge.C, "%v: the copy has started before broker %d can have its throttle: %v", step.ID(), broker, s)
 			}
 		}
 	}
@@ -183,7 +184,7 @@ func (h *History) checkUnthrottledEnd(x *zkserver.Txn, step *JobStep, receivers 
 		case exemption.ThrottledElection.If(time.Since(t.elections) < decisionAge):
 		case exemption.ThrottledTooLong.If(time.Since(h.jobs.inSync[replicaOf{step.ID(), broker}]) >= endLimit):
 		default:
-			h.violate(x, "%v: the reassignment has ended while broker %d can still be throttled", step.ID(), broker)
+			h.violate(x, judge.C, "%v: the reassignment has ended while broker %d can still be throttled", step.ID(), broker)
 		}
 	}
 }
