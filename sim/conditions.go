@@ -32,9 +32,8 @@ func (w *world) noteZnode(e history.Event) {
 		w.linksMu.Lock()
 		host, isBaton := w.batonHosts.Load(e.Broker)
 		if w.activeHost = ""; isBaton && e.Kind == history.Claimed {
-			w.activeHost = host.(string)
+			w.activeHost, w.claimed = host.(string), time.Now()
 		}
-		w.noteRole(e.Kind == history.Claimed, isBaton)
 		w.linksMu.Unlock()
 	}
 	w.noteLinks()
@@ -50,6 +49,12 @@ func (w *world) noteLinks() {
 		cutOff := w.activeHost != "" && !w.net.Reaches(w.activeHost, m.host)
 		w.conditions.Set(m.id, judge.CutOff|judge.Isolated, when(cutOff, judge.CutOff)|when(isolated, judge.Isolated))
 	}
+}
+
+func (w *world) lastClaim() time.Time {
+	w.linksMu.Lock()
+	defer w.linksMu.Unlock()
+	return w.claimed
 }
 
 // isPaused reports whether a question to a broker would block.

@@ -28,13 +28,13 @@ func (l *look) outageOf(p history.Partition, online []int32) judge.Outage {
 			o.Offline = o.Offline || absent || l.brokers[id].hosted[p.ID].Failed
 			o.Silent = o.Silent || o.Offline || !l.brokers[id].works
 		}
-		if !o.Stayed && (absent || !l.brokers[id].works) && l.wasInSyncLately(p, id) {
+		if !o.Stayed && (absent || !l.brokers[id].works) && l.mayHaveMore(p, id) {
 			o.MayHaveMore, o.Starting = true, o.Starting || l.conditions.Is(id, judge.OpensLogs)
 		}
 	}
 	if !o.Stayed {
 		o.Blank = !acknowledged && !slices.ContainsFunc(online, func(id int32) bool { return !l.isBlank(id) })
-		o.LongerLogSeen = l.sawLongerLog(p) || o.MayHaveMore && l.inheritsDoubt(p)
+		o.LongerLogSeen = l.sawLongerLog(p)
 	}
 	return o
 }
@@ -54,17 +54,7 @@ func (l *look) hasJustRegistered(p history.Partition) bool {
 	return slices.ContainsFunc(p.Replicas, func(id int32) bool {
 		b, online := l.registered[id]
 		return online && time.Since(b.Since) < waits.UnmeasuredLogMS*time.Millisecond &&
-			l.conditions.Was(id, judge.Loading, time.Now().Add(-decideTime)) && l.wasInSyncLately(p, id)
-	})
-}
-
-// isAskedAgain reports whether a Baton has taken over the wait less than a minute ago, and an online replica that may have more records
-// does not answer. That Baton does not know the log that its predecessor may have measured.
-func (l *look) isAskedAgain(p history.Partition) bool {
-	claimed := l.lastClaim()
-	return time.Since(claimed) < waits.UnmeasuredLogMS*time.Millisecond+allowance && slices.ContainsFunc(p.Replicas, func(id int32) bool {
-		r, online := l.brokers[id]
-		return online && !r.works && l.wasInSyncLately(p, id)
+			l.conditions.Was(id, judge.Loading, time.Now().Add(-decideTime)) && l.mayHaveMore(p, id)
 	})
 }
 
@@ -99,14 +89,6 @@ func (l *look) firstReturn(p history.Partition) time.Time {
 	return returned
 }
 
-// inheritsDoubt reports whether a Baton has taken over a partition's wait, and a broker has failed again during that wait.
-func (l *look) inheritsDoubt(p history.Partition) bool {
-	returned := l.firstReturn(p)
-	return !l.firstOutageAtClaim(p.ID, time.Now()).IsZero() && slices.ContainsFunc(l.machines, func(m *machine) bool {
-		return judge.Last(l.conditions.Began(m.id, judge.Unregistered)).After(returned)
-	})
-}
-
 // sawLongerLog reports whether a replica that is offline now has newer or older records than the online ones, and was online after an
 // in-sync replica had returned. A replica in a failed log directory is offline, too.
 func (l *look) sawLongerLog(p history.Partition) bool {
@@ -127,8 +109,9 @@ func (l *look) sawLongerLog(p history.Partition) bool {
 	return seen.end > online.end || seen.end == online.end && seen.start < online.start
 }
 
-// wasInSyncLately reports whether a replica is in the ISR, or may have been until just before the leader failed.
-func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
+// mayHaveMore reports whether a replica is in the ISR, or may have been until just before the leader failed. A Baton that has not been
+// active since then may take any replica for such a one.
+func (l *look) mayHaveMore(p history.Partition, broker int32) bool {
 	failed := l.offlineSince(p) // the leader or its disk, or the first other in-sync replica
 	for _, id := range p.State.ISR {
 		for _, at := range l.conditions.Began(id, judge.Unregistered) {
@@ -139,36 +122,11 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 	}
 	// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
 	isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+l.times().session+time.Second+allowance }
-	_, online := l.registered[broker]
-	// A registration outlives a broker that ends or hangs, and a Baton sees no broker alive until it has loaded the cluster.
-	silent := failed
-	for _, id := range p.State.ISR {
-		silent = earlier(silent, l.conditions.SilentSince(id, failed))
-	}
-	if alive := earlier(failed.Add(-l.times().session-time.Second), silent).Add(-loadTime); l.lastClaim().After(alive) {
-		// The active Baton only knows what a predecessor has recorded, which needs a minute of one term. That record does not say when a
-		// registered broker has left the ISR.
-		failed = earlier(silent, l.firstOutageAtClaim(p.ID, alive))
-		witness := l.termBefore(failed)
-		if failed = earlier(failed, witness.until); online || isLate(witness.from) {
-			return true
-		}
-	}
-	if online && (isLate(l.lastISRChange(p.ID)) || isLate(l.registered[broker].Since)) {
+	if b, online := l.registered[broker]; online && (isLate(l.lastISRChange(p.ID)) || isLate(b.Since)) {
 		return true // it has left the ISR without a restart, or may have been about to join it
 	}
-	if slices.ContainsFunc(l.allTerms(), func(t term) bool { return t.afterUnrecorded && isLate(t.from) }) {
-		return true // it may have been online under that controller
-	}
-	return slices.Contains(p.State.ISR, broker) || slices.ContainsFunc(l.conditions.Began(broker, judge.Unregistered), isLate)
-}
-
-// earlier ignores a second time that is zero.
-func earlier(a, b time.Time) time.Time {
-	if !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
+	return slices.Contains(p.State.ISR, broker) || isLate(l.lastClaim()) ||
+		slices.ContainsFunc(l.conditions.Began(broker, judge.Unregistered), isLate)
 }
 
 // offlineSince returns since when the state of a partition has no leader, and the present if it has one.
@@ -185,28 +143,4 @@ func (l *look) lastISRChange(id partition.ID) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.changed[id]
-}
-
-// firstOutageAtClaim returns when the first of the partitions lost its leader that were offline at a claim, if a partition is one of them,
-// or its leader has failed before that claim. The next Baton knows only that time, and may wait for more replicas than its predecessor.
-// Its successors wait for them, too.
-func (l *look) firstOutageAtClaim(id partition.ID, leaderFailed time.Time) (first time.Time) {
-	terms := l.allTerms()
-	l.records.mu.Lock()
-	defer l.records.mu.Unlock()
-	for _, t := range terms {
-		claimed := t.from
-		wasOffline := func(o offlineTime) bool {
-			return !o.from.IsZero() && o.from.Before(claimed) && (o.until.IsZero() || o.until.After(claimed))
-		}
-		if !wasOffline(l.records.offline[id]) && !leaderFailed.Before(claimed) {
-			continue
-		}
-		for _, o := range l.records.offline {
-			if wasOffline(o) && (first.IsZero() || o.from.Before(first)) {
-				first = o.from
-			}
-		}
-	}
-	return first
 }

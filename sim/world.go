@@ -88,9 +88,8 @@ type world struct {
 
 	batonHosts sync.Map // by id, the host of each Baton's last process
 	linksMu    sync.Mutex
-	terms      []term
-	isRecorded bool   // the last controller has written /baton/brokers
-	activeHost string // of the Baton that has /controller, "" if none has
+	claimed    time.Time // when a Baton last became active
+	activeHost string    // of the Baton that has /controller, "" if none has
 
 	mu         sync.Mutex
 	refused    sync.Map // ids of Batons that were killed, or cut off from another Baton
@@ -183,7 +182,6 @@ func (w *world) open() error {
 		w.trace.txn(x)
 		before := w.history.Role()
 		w.history.Apply(x)
-		w.noteAbsences(x)
 		w.moves.check(x, before, w.history.Role())
 		if w.onTxn != nil {
 			w.onTxn(x)

@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,7 +26,9 @@ import (
 //
 // A Baton that fails is like a controller that fails: it has sessionTime more. That includes a Baton that reaches ZooKeeper but not the brokers,
 // or not the other way round, if another Baton can lead. Nothing else excuses Baton, except that its choice must not lose an acknowledged
-// record. Package judge says how long it may wait for that (outages.go), and a failover does not begin such a wait again.
+// record. Package judge says how long it may wait for that (outages.go). A Baton that takes such a wait over may wait longer.
+//
+// A wait that is too long is of class C. Whatever the yardstick does not judge, leaderless.go bounds.
 //
 // A partition has a leader if the broker knows it, its in-sync replicas follow it, and no other broker leads. For writes it may need more
 // in-sync replicas. Under Kafka's controller, a replica that is online joins the ISR within two fetches. A slow broker costs the time of
@@ -163,12 +164,9 @@ func (y *yardstick) sample() {
 		y.sampled, y.controlled = time.Now(), time.Time{}
 		return
 	}
-	previous := y.sampled
 	if y.sampled = now; !y.controllerWorks(role, brokers) {
+		clear(y.waiting)
 		y.controlled = time.Time{}
-		maps.DeleteFunc(y.waiting, func(_ partition.ID, w want) bool {
-			return w.what != awaitsOffline || !role.Baton && role.Holder != history.NoLeader
-		})
 		return
 	}
 	if y.controlled.IsZero() {
@@ -179,8 +177,7 @@ func (y *yardstick) sample() {
 		switch w, was := look.want(p), y.waiting[p.ID]; {
 		case w.what == "" || y.rejectsForOldLog(p) || y.waitsAfterRestore(p):
 			delete(y.waiting, p.ID)
-		case w.what != was.what || w.what == workingLeader && y.hasWorkedSince(p.ID, was.since),
-			w.what == awaitsOffline && look.hasFailedAgain(p, previous):
+		case w.what != was.what || w.what == workingLeader && y.hasWorkedSince(p.ID, was.since):
 			w.since = now
 			y.waiting[p.ID] = w
 		default:
@@ -205,23 +202,11 @@ type look struct {
 	blank      map[int32]bool // the results of isBlank
 }
 
-// hasFailedAgain reports whether no in-sync replica has stayed online since the previous look. A restart can fit between two looks.
-func (l *look) hasFailedAgain(p history.Partition, previous time.Time) bool {
-	return !slices.ContainsFunc(p.State.ISR, func(id int32) bool {
-		b, online := l.registered[id]
-		return online && !b.Since.After(previous)
-	})
-}
-
 func (l *look) judge(p history.Partition, w want) {
 	more, _ := l.chosen.slack()
 	waited := time.Since(w.since)
-	if waited <= w.within || w.what == awaitsOffline && (l.isAskedAgain(p) || exemption.LateBroker.If(l.hasJustRegistered(p))) {
+	if waited <= w.within || w.what == awaitsOffline && exemption.LateBroker.If(l.hasJustRegistered(p)) {
 		return
-	}
-	// ZooKeeper has one start of the wait for all partitions of a broker, and another of them may first have waited for a starting broker.
-	if w.what == awaitsOffline && l.lastClaim().After(w.since) {
-		more += waits.ProcessCheckMS * time.Millisecond
 	}
 	slowness, busy := l.conditions.Slowness(p.Replicas, w.since)
 	if more += allowance + slowness; waited <= w.within+more || time.Since(l.controlled) <= decideTime+more {
@@ -350,7 +335,7 @@ func (l *look) want(p history.Partition) want {
 	if row == nil {
 		return want{what: workingLeader, within: decideTime}
 	}
-	if row.Use(); longest == judge.Endless {
+	if row.Use(); longest == judge.Endless || l.lastClaim().After(l.firstReturn(p)) {
 		return want{}
 	}
 	return want{what: awaitsOffline, within: longest}

@@ -32,6 +32,12 @@ type State struct {
 	// LostRecords: all members of ISR have lost records, so the znode has an empty ISR. The members are in Baton's own key.
 	LostRecords bool `json:"-"`
 
+	// Damaged are the in-sync replicas that Baton has taken out of ISR, because they have lost records.
+	Damaged []int32 `json:"-"`
+	// Committed is the high watermark that Baton has stored in a state without a leader, and CommittedIn its leader epoch.
+	Committed   int64 `json:"-"`
+	CommittedIn int32 `json:"-"`
+
 	// ByLeader: the partition's leader has written the state.
 	ByLeader bool `json:"-"`
 
@@ -277,7 +283,11 @@ func (h *History) topic(x *zkserver.Txn, c *zkserver.Change, parts []string, rem
 			return
 		}
 		var own struct {
-			Baton struct{ ISR []int32 }
+			Baton struct {
+				ISR, Damaged []int32
+				Committed    int64 `json:"high_watermark"`
+				CommittedIn  int32 `json:"high_watermark_epoch"`
+			}
 		}
 		var s State
 		if err := errors.Join(json.Unmarshal(c.Data, &s), json.Unmarshal(c.Data, &own)); err != nil {
@@ -287,6 +297,7 @@ func (h *History) topic(x *zkserver.Txn, c *zkserver.Change, parts []string, rem
 		if s.Leader == NoLeader && len(s.ISR) == 0 {
 			s.ISR, s.LostRecords = own.Baton.ISR, true
 		}
+		s.Damaged, s.Committed, s.CommittedIn = own.Baton.Damaged, own.Baton.Committed, own.Baton.CommittedIn
 		s.Version, s.written, s.ByLeader = c.Version, time.Now(), h.byLeader(x)
 		s.newestEpoch = max(h.states[id].newestEpoch, s.LeaderEpoch)
 		s.restored = h.restoring || h.states[id].restored && s.LeaderEpoch <= h.states[id].newestEpoch
