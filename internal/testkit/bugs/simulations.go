@@ -36,7 +36,8 @@ func allSimulations() []*simulation {
 		{name: "coresim", dir: "internal/testkit/coresim",
 			families: []family{{test: "TestSeeds", limit: 128}, {test: "TestSuspicions", limit: 128}, {test: "TestStalls", limit: 96},
 				{test: "TestForget", limit: 96}, {test: "TestGaps", limit: 64}, {test: "TestNewerEpochs", limit: 64}, {test: "TestJobs", limit: 40},
-				{test: "TestUnreadableStates", limit: 64}, {test: "TestUncleanRecoveries", limit: 64}},
+				{test: "TestUnreadableStates", limit: 64}, {test: "TestUncleanRecoveries", limit: 64}, {test: "TestCutoff", limit: 128},
+				{test: "TestMixed", limit: 256}},
 			selects: func(first, count uint64) (flags, env []string) {
 				return []string{fmt.Sprint("-first=", first)}, []string{fmt.Sprint("BATON_SIM_SEEDS=", count), "GOGC=1000"}
 			}},

@@ -8,6 +8,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -36,6 +37,8 @@ type baton struct {
 	configs   map[string]bool // topics whose configuration is watched
 	idle      bool            // the last step had no effects
 	evidence  map[bounce]evidence
+	// sawShortLogAt is when it has last measured an in-sync log that provably lacks records, in this role; 0 if it has not.
+	sawShortLogAt planner.Millis
 	// committed is the last high watermark that was seen of each partition.
 	committed map[partition.ID]recovery.HighWatermark
 	sampledAt map[partition.ID]planner.Millis // when it was read
@@ -118,9 +121,10 @@ func (b *baton) step(ev planner.Event) {
 	before := b.incarnations()
 	plan := b.mach.Step(s.now, ev)
 	if err := b.mach.Verify(); err != nil {
-		s.failf("baton %d, after %s: %v", b.id, planner.EventName(ev), err)
+		s.failf(judge.A, "baton %d, after %s: %v", b.id, planner.EventName(ev), err)
 	}
 	b.noteBounces(ev, before)
+	b.recordNotes(plan.Notes)
 	s.markAlarms(plan.Notes)
 	s.markSuspicions(plan.Notes)
 	s.markGaps(plan.Notes)
@@ -145,7 +149,7 @@ func (b *baton) step(ev planner.Event) {
 		s.deliver(b, r)
 	}
 	if plan.Resign != "" {
-		s.failf("baton %d resigns: %s", b.id, plan.Resign)
+		s.failf(judge.A, "baton %d resigns: %s", b.id, plan.Resign)
 		b.lose(plan.Resign)
 		return
 	}
@@ -224,7 +228,7 @@ func (b *baton) checkBounced(st planner.SetState) {
 	for _, m := range b.s.zk.hosts(st.ID) {
 		key := bounce{st.ID, m}
 		if b.bounced[key] && st.State.Leader != isr.NoLeader && st.State.ISR.Has(m) && len(st.State.ISR) > 1 && !b.hasLeadersLog(st, m) {
-			b.s.failf("baton %d decides %v although %d has restarted", b.id, st.State, m)
+			b.s.failf(judge.A, "baton %d decides %v although %d has restarted", b.id, st.State, m)
 		}
 		delete(b.bounced, key)
 	}
@@ -273,7 +277,7 @@ func (b *baton) drop() {
 	b.chans, b.writing = map[int32]*channel{}, map[partition.ID]uint64{}
 	b.restoring = map[uint64]bool{}
 	b.brokers, b.topics, b.bounced = watcher{}, watcher{}, map[bounce]bool{}
-	b.configs, b.evidence = map[string]bool{}, map[bounce]evidence{}
+	b.configs, b.evidence, b.sawShortLogAt = map[string]bool{}, map[bounce]evidence{}, 0
 }
 
 // reclaim verifies the fence; if it holds although a broker knows a higher epoch, it
@@ -347,6 +351,7 @@ func (b *baton) load() {
 				}
 				c.JobThrottles, b.followsJob = z.jobNeedsController(), ""
 				b.renewRegistrations(&c)
+				b.loadLosses(&c)
 				b.step(c)
 				b.reportJob()
 				b.reportPreferred()

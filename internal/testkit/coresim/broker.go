@@ -21,7 +21,7 @@ type broker struct {
 	logs         map[partition.ID]*plog
 	version      int16                           // of AlterPartition
 	old          bool                            // writes the ISR itself
-	loss         loss                            // until it registers again
+	loss         damageKind                      // until it registers again
 	failed       map[partition.ID]bool           // the replicas in a failed directory, until it registers again
 	repairedAt   map[partition.ID]planner.Millis // when it has last registered after such a failure
 	unseenRepair map[partition.ID]bool           // Baton had not read that registration at its last decision
@@ -45,8 +45,11 @@ type process struct {
 	asking     bool // one AlterPartition at a time
 	changed    []partition.ID
 	leaving    bool
+	cutOff     bool // from ZooKeeper
 	unable     unable
 	stall      stalled
+
+	checkpointAt planner.Millis // when it writes the high watermarks next
 }
 
 // hosted is what a process remembers of one replica.
@@ -137,15 +140,19 @@ func (b *broker) stop(graceful bool) {
 		}
 	}
 	if graceful {
+		b.writeCheckpoints()
 		s.zk.expire(session)
 	} else {
+		for _, l := range b.logs {
+			l.high = l.checkpoint
+		}
 		s.after(s.r.between(0, int(s.p.session)), func() { s.zk.expire(session) })
 	}
 }
 
 // sessionEnds: the broker lives on and registers anew with its memory intact.
 func (b *broker) sessionEnds() {
-	if p := b.proc; p != nil && p.epoch != 0 {
+	if p := b.proc; p != nil && p.epoch != 0 && !p.cutOff {
 		b.s.trace("broker %d loses its session", b.id)
 		b.s.zk.expire(b.session)
 		b.session = b.s.zk.open()
@@ -340,6 +347,10 @@ func (p *process) loop() {
 			case h.leading:
 				p.advance(id, h)
 			}
+		}
+		if s.now >= p.checkpointAt {
+			p.b.writeCheckpoints()
+			p.checkpointAt = s.now + checkpointEvery
 		}
 		p.moveLogs()
 		if p.b.old {

@@ -38,7 +38,7 @@ func (s *sim) callBaton(b *baton, body planner.CallBody, answer func(planner.Rep
 func (s *sim) deliver(b *baton, r planner.Reply) {
 	c := s.calls[r.Token]
 	if c == nil || c.baton != b {
-		s.failf("baton %d answers call %d, which is not open", b.id, r.Token)
+		s.failf(judge.C, "baton %d answers call %d, which is not open", b.id, r.Token)
 		return
 	}
 	if s.bugs.DropCalls && s.r.chance(10) {

@@ -8,6 +8,7 @@ import (
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -16,7 +17,7 @@ import (
 // checkClaim: epochs only grow, which the model ensures; a claim must leave one holder.
 func (s *sim) checkClaim(b *baton, f epoch.Fence) {
 	if h := s.zk.holder; h == nil || h.owner != b.session || int32(f.Epoch) != s.zk.epoch {
-		s.failf("baton %d claimed %v and does not hold", b.id, f)
+		s.failf(judge.A, "baton %d claimed %v and does not hold", b.id, f)
 	}
 }
 
@@ -27,14 +28,15 @@ func (s *sim) checkWrite(f epoch.Fence, id partition.ID, prev, next partition.St
 		s.mark("leader-drained")
 	}
 	s.judgeElection(id, prev, next)
+	s.noteElection(f, id, prev, next)
 	n, announced := s.zk.states[id], s.acceptAnnounced(id, prev, next)
 	switch {
 	case n.bad != "":
-		s.failf("%v: garbage overwritten", id)
+		s.failf(judge.A, "%v: garbage overwritten", id)
 	case next.LeaderEpoch < prev.LeaderEpoch:
-		s.failf("%v: leader epoch goes back: %v over %v", id, next, prev)
+		s.failf(judge.A, "%v: leader epoch goes back: %v over %v", id, next, prev)
 	case next.Leader != prev.Leader && next.LeaderEpoch == prev.LeaderEpoch:
-		s.failf("%v: two leaders in one epoch: %v over %v", id, next, prev)
+		s.failf(judge.A, "%v: two leaders in one epoch: %v over %v", id, next, prev)
 	case next.Leader != isr.NoLeader && !prev.ISR.Has(next.Leader) && prev.Leader == isr.NoLeader && !s.mayBeUnclean(id) &&
 		(!announced || next.Recovery != isr.Recovering && s.p.settings.LeaderRecovery) &&
 		(s.choseComplete[bounce{id, next.Leader}] || s.hasAllNeeded(next.Leader, id)):
@@ -42,13 +44,13 @@ func (s *sim) checkWrite(f epoch.Fence, id partition.ID, prev, next partition.St
 	case next.Leader != isr.NoLeader && !prev.ISR.Has(next.Leader):
 		s.mark("unclean")
 		if !s.mayBeUnclean(id) && !announced {
-			s.failf("%v: leader from outside the ISR: %v over %v", id, next, prev)
+			s.failf(judge.A, "%v: leader from outside the ISR: %v over %v", id, next, prev)
 		}
 		if len(next.ISR) != 1 || s.p.settings.LeaderRecovery && next.Recovery != isr.Recovering {
-			s.failf("%v: unclean leader must be alone and recovering: %v", id, next)
+			s.failf(judge.A, "%v: unclean leader must be alone and recovering: %v", id, next)
 		}
 	case next.Leader != isr.NoLeader && next.LeaderEpoch > prev.LeaderEpoch && !next.ISR.SubsetOf(prev.ISR):
-		s.failf("%v: a clean election adds to the ISR: %v over %v", id, next, prev)
+		s.failf(judge.A, "%v: a clean election adds to the ISR: %v over %v", id, next, prev)
 	}
 }
 
@@ -56,7 +58,7 @@ func (s *sim) checkCreate(f epoch.Fence, id partition.ID, next partition.State) 
 	s.checkState(f, id, next)
 	for _, r := range s.zk.replicas(id) {
 		if r >= firstBaton {
-			s.failf("%v: initialised with a replica on Baton %d", id, r)
+			s.failf(judge.C, "%v: initialised with a replica on Baton %d", id, r)
 		}
 	}
 }
@@ -65,13 +67,13 @@ func (s *sim) checkState(f epoch.Fence, id partition.ID, next partition.State) {
 	replicas := s.zk.replicas(id)
 	switch {
 	case int32(f.Epoch) != s.zk.epoch || int32(next.ControllerEpoch) != s.zk.epoch:
-		s.failf("%v: written under %v, the epoch is %d", id, f, s.zk.epoch)
+		s.failf(judge.A, "%v: written under %v, the epoch is %d", id, f, s.zk.epoch)
 	case len(next.ISR) == 0 || !next.ISR.Distinct():
-		s.failf("%v: ISR %v", id, next.ISR)
+		s.failf(judge.A, "%v: ISR %v", id, next.ISR)
 	case next.Leader != isr.NoLeader && !next.ISR.Has(next.Leader):
-		s.failf("%v: the leader is not in the ISR: %v", id, next)
+		s.failf(judge.A, "%v: the leader is not in the ISR: %v", id, next)
 	case next.Leader != isr.NoLeader && !slices.Contains(replicas, next.Leader) && !s.was(id).ISR.Has(next.Leader):
-		s.failf("%v: the leader is no replica: %v of %v", id, next, replicas)
+		s.failf(judge.A, "%v: the leader is no replica: %v of %v", id, next, replicas)
 	}
 }
 
@@ -98,22 +100,22 @@ func (s *sim) checkRequest(b *baton, r planner.Request) {
 			}
 			unfenced := r.Kind == planner.StopReplica && p.State.LeaderEpoch == epoch.UnknownLeader
 			if unfenced && !b.mach.View().Image.ShuttingDown(r.Broker) {
-				s.failf("baton %d stops %v on %d without a leader epoch, although it is not shutting down", b.id, id, r.Broker)
+				s.failf(judge.A, "baton %d stops %v on %d without a leader epoch, although it is not shutting down", b.id, id, r.Broker)
 			}
 			switch {
 			case unfenced || s.zk.had(id, p.State) || s.opens(r, id, p.State) || s.repeatsRemovedState(r, id, p.State):
 			case b.restoring[b.writing[id]] || s.restore != nil && s.zk.hadWithLowerEpoch(id, p.State):
-				s.failf("baton %d tells %d of %v: %v, before ZooKeeper has the restored state", b.id, r.Broker, id, p.State)
+				s.failf(judge.A, "baton %d tells %d of %v: %v, before ZooKeeper has the restored state", b.id, r.Broker, id, p.State)
 			default:
-				s.failf("baton %d tells %d of %v: %v, which ZooKeeper never had", b.id, r.Broker, id, p.State)
+				s.failf(judge.A, "baton %d tells %d of %v: %v, which ZooKeeper never had", b.id, r.Broker, id, p.State)
 			}
 			if r.Kind != planner.UpdateMetadata && !slices.Contains(p.Assignment.Replicas, r.Broker) {
-				s.failf("baton %d names %v to %d, which is no replica", b.id, id, r.Broker)
+				s.failf(judge.C, "baton %d names %v to %d, which is no replica", b.id, id, r.Broker)
 			}
 		}
 	}
 	if r.Kind == planner.UpdateMetadata && !slices.ContainsFunc(r.Live, func(l cluster.Broker) bool { return l.ID == b.id }) {
-		s.failf("baton %d is missing in the live list for %d", b.id, r.Broker)
+		s.failf(judge.C, "baton %d is missing in the live list for %d", b.id, r.Broker)
 	}
 }
 
@@ -162,7 +164,7 @@ func (s *sim) checkRemoval(b *baton, r planner.Request) {
 				continue
 			}
 			if a := s.zk.topics[t.Name].parts[p.Number]; slices.Contains(a.TargetReplicas(), r.Broker) || s.was(id).ISR.Has(r.Broker) {
-				s.failf("baton %d has %d delete %v, which it is to keep: %v, %v", b.id, r.Broker, id, a, s.was(id))
+				s.failf(judge.A, "baton %d has %d delete %v, which it is to keep: %v, %v", b.id, r.Broker, id, a, s.was(id))
 			}
 			s.checkAnswered(r.Broker, id, p.State.LeaderEpoch)
 		}
@@ -202,34 +204,37 @@ func (s *sim) checkLeft(p *process) {
 
 func (s *sim) checkBlock(r planner.ReplyBody) {
 	if a, ok := r.(planner.AllocateProducerIDsReply); ok && a.Err == nil && (a.Length != 1000 || a.Start%1000 != 0) {
-		s.failf("producer id block %d+%d", a.Start, a.Length)
+		s.failf(judge.A, "producer id block %d+%d", a.Start, a.Length)
 	}
 }
 
 func (s *sim) checkCreated(name string) {
 	if t := s.zk.topics[name]; t == nil && !s.zk.buried(name) && s.marks["deleted"] == 0 {
-		s.failf("topic %s was said to be created and is not there", name)
+		s.failf(judge.C, "topic %s was said to be created and is not there", name)
 	}
 }
 
 // checkWell is the end of the liveness phase.
 func (s *sim) checkWell() {
+	if s.awaitLeaders(); s.ended {
+		return
+	}
 	h := s.zk.holder
 	if h == nil || !h.baton {
-		s.failf("no Baton holds /controller")
+		s.failf(judge.B, "no Baton holds /controller")
 		return
 	}
 	for _, b := range s.batons {
 		holds := h.owner == b.session
 		if b.leading != holds || b.mach.Active() != holds {
-			s.failf("baton %d: leading %v, machine active %v, holds %v", b.id, b.leading, b.mach.Active(), holds)
+			s.failf(judge.A, "baton %d: leading %v, machine active %v, holds %v", b.id, b.leading, b.mach.Active(), holds)
 		}
 		if holds && (!b.idle || len(b.writing) > 0) {
-			s.failf("baton %d is not idle", b.id)
+			s.failf(judge.C, "baton %d is not idle", b.id)
 		}
 	}
 	for _, token := range ordered.Keys(s.calls) {
-		s.failf("call %d of %d ms was never answered", token, s.calls[token].since)
+		s.failf(judge.A, "call %d of %d ms was never answered", token, s.calls[token].since)
 	}
 	s.checkElections()
 	s.checkDrained()
@@ -237,10 +242,10 @@ func (s *sim) checkWell() {
 	s.checkTrusted()
 	s.checkRegistrations()
 	if len(s.zk.isrs) > 0 {
-		s.failf("ISR notifications are left: %v", s.zk.isrs)
+		s.failf(judge.C, "ISR notifications are left: %v", s.zk.isrs)
 	}
 	for _, name := range ordered.Keys(s.zk.deleting) {
-		s.failf("topic %s was never deleted", name)
+		s.failf(judge.B, "topic %s was never deleted", name)
 	}
 	if len(s.zk.dirs) > 0 {
 		s.mark("notifications-left")
@@ -249,60 +254,71 @@ func (s *sim) checkWell() {
 	for _, name := range ordered.Keys(s.zk.topics) {
 		t := s.zk.topics[name]
 		if t.id.IsZero() && s.p.settings.TopicIDs {
-			s.failf("topic %s has no id", name)
+			s.failf(judge.C, "topic %s has no id", name)
 		}
 		for i, l := range t.parts {
-			if why := s.checkPartition(partition.ID{Topic: name, Number: int32(i)}, l.Replicas); why != "" {
-				s.failf("%s-%d %v: %s", name, i, l, why)
+			id := partition.ID{Topic: name, Number: int32(i)}
+			if class, why := s.checkPartition(id, l.Replicas); why != "" {
+				s.failf(class, "%v %v: %s", id, l, why)
 			}
+			s.checkReport(id)
 		}
 	}
 }
 
-func (s *sim) checkPartition(id partition.ID, replicas []int32) string {
-	if s.zk.holder == nil {
-		return "nobody holds /controller"
-	}
+func (s *sim) checkPartition(id partition.ID, replicas []int32) (_ judge.Class, why string) {
 	n := s.zk.states[id]
 	if n == nil {
-		return "has no state"
+		return judge.B, "has no state"
 	}
 	st := n.state
 	if st.Leader == isr.NoLeader {
 		if exemption.OperatorDecides.If(s.mayRefuse(id)) {
 			s.mark("refused")
-			return ""
+			return "", ""
 		}
-		return fmt.Sprintf("nobody leads: %v", st)
+		return judge.B, fmt.Sprintf("nobody leads: %v", st)
 	}
+	if !s.leads(st.Leader, id, st.LeaderEpoch) {
+		return judge.B, fmt.Sprintf("its leader does not lead: %v", st)
+	}
+	s.checkLog(s.broker(st.Leader), id)
 	if len(st.ISR) != len(replicas) {
-		return fmt.Sprintf("the ISR is not full: %v", st)
+		return judge.C, fmt.Sprintf("the ISR is not full: %v", st)
 	}
 	for _, r := range replicas {
 		if r >= firstBaton {
-			return "a replica is on a Baton"
+			return judge.C, "a replica is on a Baton"
 		}
 		h := s.broker(r).proc.parts[id]
 		switch {
 		case h == nil || h.epoch != st.LeaderEpoch:
-			return fmt.Sprintf("replica %d was not told %v", r, st)
+			return judge.C, fmt.Sprintf("replica %d was not told %v", r, st)
 		case h.leader != st.Leader || h.leading != (r == st.Leader) || h.following == (r == st.Leader):
-			return fmt.Sprintf("replica %d: leader %d leading %v following %v, should be %v", r, h.leader, h.leading, h.following, st)
+			return judge.C, fmt.Sprintf("replica %d: leader %d leading %v following %v, should be %v", r, h.leader, h.leading, h.following, st)
 		}
 	}
 	for _, b := range s.brokers {
 		c, ok := b.proc.cache[id]
 		switch {
 		case !ok:
-			return fmt.Sprintf("broker %d does not know it", b.id)
+			return judge.C, fmt.Sprintf("broker %d does not know it", b.id)
 		case !c.State.SameContent(st.LeaderAndISR) || !slices.Equal(c.Assignment.Replicas, replicas):
-			return fmt.Sprintf("broker %d knows %v of %v, should be %v", b.id, c.State, c.Assignment.Replicas, st)
+			return judge.C, fmt.Sprintf("broker %d knows %v of %v, should be %v", b.id, c.State, c.Assignment.Replicas, st)
 		case len(c.Offline) > 0:
-			return fmt.Sprintf("broker %d thinks %v are offline", b.id, c.Offline)
+			return judge.C, fmt.Sprintf("broker %d thinks %v are offline", b.id, c.Offline)
 		case b.proc.controller != s.zk.holder.id || len(b.proc.live) != len(s.brokers)+1:
-			return fmt.Sprintf("broker %d knows controller %d and live %v", b.id, b.proc.controller, b.proc.live)
+			return judge.C, fmt.Sprintf("broker %d knows controller %d and live %v", b.id, b.proc.controller, b.proc.live)
 		}
 	}
-	s.checkLog(s.broker(st.Leader), id)
-	return ""
+	return "", ""
+}
+
+// leads reports whether a broker takes itself for the leader of a partition in an epoch.
+func (s *sim) leads(broker int32, id partition.ID, e epoch.Leader) bool {
+	if broker >= firstBaton || s.broker(broker).proc == nil {
+		return false
+	}
+	h := s.broker(broker).proc.parts[id]
+	return h != nil && h.leading && h.epoch == e
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/planner"
 )
@@ -125,7 +126,7 @@ func (s *sim) checkRemoved(name string, t *topicNode) {
 		id := partition.ID{Topic: name, Number: int32(i)}
 		for _, r := range l.Replicas {
 			if r < firstBaton && s.broker(r).logs[id] != nil && !s.leavesLog(r, id) {
-				s.failf("the znodes of %v go and broker %d still has its log", id, r)
+				s.failf(judge.C, "the znodes of %v go and broker %d still has its log", id, r)
 			}
 		}
 	}

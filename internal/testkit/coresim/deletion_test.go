@@ -9,16 +9,7 @@ func TestDeletionsAcrossRoles(t *testing.T) {
 	kinds := []func(*sim){
 		(*sim).marker, (*sim).marker, (*sim).marker, (*sim).clientCall, (*sim).autoCreate, (*sim).addPartition, (*sim).rivalClaims,
 		(*sim).reassignCall, (*sim).reassignCall, (*sim).reassignLegacy, (*sim).grow,
-		func(s *sim) {
-			if b := pick(&s.r, s.batons); b.up {
-				b.crash()
-			}
-		},
-		func(s *sim) {
-			if b := pick(&s.r, s.batons); b.up {
-				b.sessionEnds(s.r.between(0, 3000))
-			}
-		},
+		(*sim).crashBaton, (*sim).expireBaton,
 		func(s *sim) { pick(&s.r, s.brokers).die(s.r.between(200, 5000)) },
 	}
 	deleting := func(seed uint64, trace bool) Result { return run(seed, Bugs{}, trace, kinds) }

@@ -56,3 +56,48 @@ func (s *sim) loseLeaderAndBaton() {
 		}
 	}
 }
+
+// withLostSessions cuts the brokers off from ZooKeeper for seconds, and has Batons fail. No process of a broker ends, so no log loses a
+// record. All elections are clean, and only Batons write states, so nothing else could explain a report of a loss.
+func (s *sim) withLostSessions() {
+	s.p.dirtyLogs, s.p.lags, s.p.onlyClean, s.p.old = false, false, true, 0
+	s.p.settings.UncleanElection, s.p.settings.Recovery, s.p.settings.LeadersWriteISR = false, recovery.Policy{}, false
+	s.p.pace, s.p.chaos = s.r.between(2000, 6000), 20_000
+	s.p.kinds = []func(*sim){(*sim).cutOffZooKeeper, (*sim).expireBaton, (*sim).crashBaton}
+}
+
+// withLostSessionsAndRestarts adds restarts that lose records, so each election depends on whether a process has kept running.
+func (s *sim) withLostSessionsAndRestarts() {
+	s.withLostSessions()
+	s.p.dirtyLogs, s.p.pace = true, s.r.between(500, 2500)
+	s.p.lostAcks, s.p.slowZK, s.p.slowNet = s.r.n(40), s.r.n(50), s.r.n(30)
+	oneSession := func(s *sim) { pick(&s.r, s.brokers).sessionEnds() }
+	s.p.kinds = append(s.p.kinds, (*sim).cutOffZooKeeper, oneSession, oneSession,
+		func(s *sim) { pick(&s.r, s.brokers).die(s.r.between(50, 1500)) },
+		func(s *sim) { pick(&s.r, s.brokers).die(s.r.between(50, 300)) },
+		func(s *sim) {
+			for _, b := range s.brokers {
+				b.sessionEnds()
+			}
+		})
+}
+
+// cutOffZooKeeper ends the sessions of all registered brokers. They go on replicating, and register again one after the other.
+func (s *sim) cutOffZooKeeper() {
+	s.mark("cut-off")
+	for _, b := range s.brokers {
+		p, n := b.proc, s.zk.brokers[b.id]
+		if p == nil || n == nil || n.owner != b.session {
+			continue
+		}
+		s.trace("broker %d is cut off from ZooKeeper", b.id)
+		s.zk.expire(b.session)
+		p.cutOff = true
+		s.after(s.r.between(500, 4000), func() {
+			if p.cutOff = false; p.alive {
+				b.session = s.zk.open()
+				p.register()
+			}
+		})
+	}
+}

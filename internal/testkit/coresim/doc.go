@@ -6,7 +6,8 @@
 // After every write and every request the invariants are checked, and
 // when the faults have stopped, that everything has become well again (check.go).
 // Runs with jobs also have brokers and disks that stay dead (jobs.go). Other runs add a
-// situation, such as stalls.go or gaps.go; fingerprint.go lists the kinds of runs. Package judge has the rules for losses and waits.
+// situation, such as stalls.go or gaps.go; fingerprint.go lists the kinds of runs. Package judge has the rules for losses, for
+// their reports and for waits, and the classes of failures.
 //
 // What is modelled only as far as decisions depend on it: znodes are typed values and
 // not bytes; brokers follow 10.1-10.3 of the controller notes for 3.x; a log is a list

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -43,7 +44,7 @@ func (s *sim) sendDrain(body planner.ChangeDrained) {
 func (s *sim) checkDrained() {
 	for _, b := range s.batons {
 		if b.leading && b.mach.View().Image.DrainedCount() != len(s.zk.drained) {
-			s.failf("baton %d has drained brokers %v, ZooKeeper %v", b.id, b.mach.View().Image.DrainedBrokers(), s.zk.drained)
+			s.failf(judge.C, "baton %d has drained brokers %v, ZooKeeper %v", b.id, b.mach.View().Image.DrainedBrokers(), s.zk.drained)
 		}
 	}
 	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
@@ -52,7 +53,7 @@ func (s *sim) checkDrained() {
 			continue
 		}
 		if slices.ContainsFunc(s.zk.replicas(id), func(r int32) bool { return r != st.Leader && st.ISR.Has(r) && !s.isDrained(r) }) {
-			s.failf("%v: the drained broker %d leads it, and others are in sync: %v", id, st.Leader, st)
+			s.failf(judge.C, "%v: the drained broker %d leads it, and others are in sync: %v", id, st.Leader, st)
 		}
 		s.mark("drained-leads")
 	}

@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -45,12 +46,12 @@ func (s *sim) electLeaders(b *baton) {
 				s.mark("elected-on-request")
 			}
 			if !body.All && !asked[e.ID] {
-				s.failf("%v is answered, which was not asked for", e.ID)
+				s.failf(judge.C, "%v is answered, which was not asked for", e.ID)
 			}
 			delete(asked, e.ID)
 		}
 		for id := range asked {
-			s.failf("%v was asked for and is not answered", id)
+			s.failf(judge.C, "%v was asked for and is not answered", id)
 		}
 	})
 }
@@ -98,7 +99,7 @@ func (s *sim) elect(b *baton, id partition.ID, c *planner.Candidate) {
 				return
 			}
 			if was, ok := n.history[int32(c.PartitionEpoch)+1]; ok && was.Leader != c.ID {
-				s.failf("%v: %d was named in version %d and is said to be elected, %v was written", id, c.ID, c.PartitionEpoch, was)
+				s.failf(judge.C, "%v: %d was named in version %d and is said to be elected, %v was written", id, c.ID, c.PartitionEpoch, was)
 			}
 		case kerr.InvalidUpdateVersion:
 			s.mark("named-outdated")
@@ -251,7 +252,7 @@ func (s *sim) mayBeUnclean(id partition.ID) bool {
 // too few of the partitions that are its own.
 func (s *sim) checkElections() {
 	if s.zk.preferred != nil {
-		s.failf("%s is still there", preferredPath)
+		s.failf(judge.C, "%s is still there", preferredPath)
 	}
 	if !s.p.settings.AutoRebalance {
 		return
@@ -269,7 +270,7 @@ func (s *sim) checkElections() {
 	}
 	for _, b := range ordered.Keys(off) {
 		if off[b]*100 > all[b]*s.p.settings.RebalancePercent {
-			s.failf("broker %d does not lead %d of its %d partitions", b, off[b], all[b])
+			s.failf(judge.C, "broker %d does not lead %d of its %d partitions", b, off[b], all[b])
 		}
 	}
 	s.mark("balanced")

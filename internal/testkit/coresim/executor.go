@@ -19,7 +19,7 @@ func (b *baton) write(w planner.Write) {
 	id, isState := stateOf(w)
 	if isState {
 		if other, busy := b.writing[id]; busy {
-			s.failf("baton %d has writes %d and %d in flight for %v", b.id, other, w.Seq, id)
+			s.failf(judge.A, "baton %d has writes %d and %d in flight for %v", b.id, other, w.Seq, id)
 		}
 		b.writing[id], s.decidedAt[id] = w.Seq, s.now
 		b.noteUnseenRepairs(id)

@@ -24,6 +24,7 @@ type params struct {
 	replyLost  int
 	callLost   int
 	fetchFails int
+	onlyClean  bool // no topic allows unclean elections from the start
 	dirtyLogs  bool // brokers lose records
 	pace       planner.Millis
 	kinds      []func(*sim)
@@ -92,16 +93,8 @@ func (p *params) net(s *sim) planner.Millis {
 
 // allFaults in a fixed order.
 var allFaults = []func(*sim){
-	func(s *sim) { // a Baton's session expires; it acts as a zombie for a while
-		if b := pick(&s.r, s.batons); b.up {
-			b.sessionEnds(s.r.between(0, 3000))
-		}
-	},
-	func(s *sim) {
-		if b := pick(&s.r, s.batons); b.up {
-			b.crash()
-		}
-	},
+	(*sim).expireBaton,
+	(*sim).crashBaton,
 	func(s *sim) { pick(&s.r, s.brokers).die(s.r.between(200, 5000)) },
 	(*sim).bounceBroker,
 	func(s *sim) { pick(&s.r, s.brokers).sessionEnds() },
@@ -156,6 +149,19 @@ func (s *sim) chaosLoop() {
 	})
 }
 
+// expireBaton ends the session of a Baton, which acts as a zombie for a while.
+func (s *sim) expireBaton() {
+	if b := pick(&s.r, s.batons); b.up {
+		b.sessionEnds(s.r.between(0, 3000))
+	}
+}
+
+func (s *sim) crashBaton() {
+	if b := pick(&s.r, s.batons); b.up {
+		b.crash()
+	}
+}
+
 // bounceBroker restarts a broker within any other step.
 func (s *sim) bounceBroker() {
 	if b := pick(&s.r, s.brokers); b.proc != nil {
@@ -171,7 +177,7 @@ func (b *broker) die(back planner.Millis) {
 	}
 	b.stop(b.s.r.chance(30))
 	if b.s.p.dirtyLogs {
-		b.loss = pick(&b.s.r, []loss{noLoss, logEnds, logEnds, wholeDisk})
+		b.loss = pick(&b.s.r, []damageKind{noLoss, logEnds, logEnds, wholeDisk})
 	}
 	b.s.after(back, b.boot)
 }

@@ -6,6 +6,7 @@ import (
 
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -202,7 +203,7 @@ func (p *process) rejectsTopic(id partition.ID) bool {
 		s.mark("obsolete-log-rejected")
 		return true
 	case s.forgetting.recordedUnder(p.b.id, id) == s.zk.epoch && !s.beganInSync(p.b.id, id):
-		s.failf("broker %d uses its log of an earlier topic for %v", p.b.id, id)
+		s.failf(judge.A, "broker %d uses its log of an earlier topic for %v", p.b.id, id)
 	default:
 		exemption.OldLogUsed.Use()
 		l.obsolete, l.czxid = false, t.czxid
@@ -229,13 +230,13 @@ func (s *sim) checkForgotten() {
 			slices.ContainsFunc(record.Stakes, func(r planner.PartitionAtRisk) bool { return isOffline(r.Partition) })
 		if !record.Returned || !awaitsLeader ||
 			slices.ContainsFunc(record.Logs, func(l planner.HostedLog) bool { return !isOffline(l.Partition) }) {
-			s.failf("broker %d has returned, and ZooKeeper still has %+v", id, record)
+			s.failf(judge.C, "broker %d has returned, and ZooKeeper still has %+v", id, record)
 		}
 	}
 	for _, b := range s.brokers {
 		for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
 			if b.logs[id].obsolete && !exemption.RemovedByHand.If(s.zk.removed[id.Topic]) && !exemption.LateRequest.If(b.logs[id].revived) {
-				s.failf("broker %d still has a log of the deleted partition %v", b.id, id)
+				s.failf(judge.C, "broker %d still has a log of the deleted partition %v", b.id, id)
 			}
 		}
 	}

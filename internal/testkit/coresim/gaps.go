@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/planner"
 )
@@ -137,7 +138,7 @@ func (b *baton) checkGapsAvoided(decisions []*planner.Decision) {
 		}
 		b.s.mark("moved-to-read-replica")
 		if p := view.Image.Partition(d.ID); p.Gaps().Has(d.To.Leader) || view.IsStartUnread(p, d.To.Leader) {
-			b.s.failf("%v: baton %d moves the leader to %d (%s), which may lack its oldest records", d.ID, b.id, d.To.Leader, d.Strategy)
+			b.s.failf(judge.A, "%v: baton %d moves the leader to %d (%s), which may lack its oldest records", d.ID, b.id, d.To.Leader, d.Strategy)
 		}
 	}
 }

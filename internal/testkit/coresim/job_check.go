@@ -10,6 +10,7 @@ import (
 	"baton/internal/model/waits"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/jobrules"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -79,7 +80,7 @@ func (j *jobs) checkAssignments(b *baton, w planner.SetTopic) {
 		state := j.decidedOn(b, id)
 		j.noteDropped(id, c, state)
 		if err := c.Check(state); err != nil && !j.isForeign(id) {
-			j.objectf("%v: %v", id, err)
+			j.failf(judge.A, "%v: %v", id, err)
 		}
 		switch {
 		case c.To.KeepsSpares(state.ISR):
@@ -106,7 +107,7 @@ func (j *jobs) checkFactors(b *baton, w planner.SetTopic) {
 			continue
 		}
 		if err := c.CheckFactor(j.decidedOn(b, id)); err != nil {
-			j.objectf("%v: %v", id, err)
+			j.failf(judge.A, "%v: %v", id, err)
 		}
 	}
 }
@@ -158,7 +159,7 @@ func (j *jobs) noteDropped(id partition.ID, c jobrules.Change, s jobrules.State)
 func (j *jobs) checkContinued(b *broker, opened partition.ID) {
 	for id := range j.steps {
 		if id == opened && j.isJoining(b.id, id) && b.logs[id].czxid != j.zk.topics[id.Topic].czxid && !j.isForeign(id) {
-			j.failf("%v: the copy to broker %d continues the log of a deleted topic", id, b.id)
+			j.failf(judge.A, "%v: the copy to broker %d continues the log of a deleted topic", id, b.id)
 		}
 	}
 }
@@ -182,18 +183,18 @@ func (j *jobs) checkIdle(when string, h *job.Head) {
 			return !h.TakeBack && (entity == job.TopicEntity(s.Topic) || slices.ContainsFunc(s.After, receives))
 		}
 		if value := j.zk.throttles[entity]; value != "" && value != otherRate && !slices.ContainsFunc(h.Inherited.AllChanges(), needs) {
-			j.failf("the job %s, and %s has the throttle %s", when, entity, value)
+			j.failf(judge.C, "the job %s, and %s has the throttle %s", when, entity, value)
 		}
 	}
 	for id := range j.steps {
 		isKept := h.State == job.Paused || slices.ContainsFunc(h.Inherited.AllChanges(), func(s job.Step) bool { return s.ID() == id })
 		if a := j.assignmentOf(id); len(a.Adding) > 0 && !j.isForeign(id) && (!isKept || j.wasAnswered(id)) {
-			j.objectf("the job %s, and its step of %v runs: %+v", when, id, a)
+			j.failf(judge.C, "the job %s, and its step of %v runs: %+v", when, id, a)
 		}
 		for _, p := range j.dropped[id] {
 			if j.healed && p.alive && p.b.logs[id] != nil && !slices.Contains(j.zk.replicas(id), p.b.id) && !j.isForeign(id) &&
 				!p.b.failed[id] && j.wasAnswered(id) {
-				j.failf("the job %s, and broker %d still has a log of %v", when, p.b.id, id)
+				j.failf(judge.C, "the job %s, and broker %d still has a log of %v", when, p.b.id, id)
 			}
 		}
 	}
@@ -234,9 +235,9 @@ func (b *broker) hasLost(id partition.ID) bool { return b.staysOffline || b.fail
 // watch follows the job to its end. The operator ends a pause and the calm minutes after trouble, and cancels a job that stands still.
 func (j *jobs) watch() {
 	var w jobrules.Watch
-	for begun := j.now; j.fail == "" && j.zk.hasOpenJob(); j.runUntil(j.now + 1_000) {
+	for begun := j.now; !j.ended && j.zk.hasOpenJob(); j.runUntil(j.now + 1_000) {
 		if j.now-begun > longestJob {
-			j.failf("the job has no end")
+			j.failf(judge.B, "the job has no end")
 		}
 		b, head := j.leadingBaton(), j.zk.job.Head
 		if b == nil || b.mach.Job() == nil {
@@ -249,7 +250,7 @@ func (j *jobs) watch() {
 		calms := slices.ContainsFunc(p.Waits, func(w job.Wait) bool { return w.Kind == job.WaitCalm || w.Kind == job.WaitSlowed })
 		switch stalled := still >= jobrules.NoticeTime; {
 		case err != nil:
-			j.failf("%v: %s", err, show(p))
+			j.failf(judge.C, "%v: %s", err, show(p))
 		case head.TakeBack && stalled:
 			j.checkIdle("was handed back", &head)
 			j.mark("job-handed-back")
@@ -289,7 +290,7 @@ func (j *jobs) checkFullDisks(watchedSince planner.Millis) {
 			d := j.broker(receiver).disks
 			known := time.Duration(j.now-max(d.filledAt, watchedSince, j.zk.states[id].at)) * time.Millisecond
 			if d.full && known > jobrules.NoticeTime && j.isJoining(receiver, id) && j.isLed(id) && !j.isForeign(id) {
-				j.failf("%v is still being copied to the full disks of broker %d", id, receiver)
+				j.failf(judge.C, "%v is still being copied to the full disks of broker %d", id, receiver)
 			}
 		}
 	}
@@ -325,10 +326,10 @@ func (j *jobs) checkStalled(p *job.Progress) {
 		rest := jobrules.Step{Before: a.Base(), After: step.After}
 		if j.isLed(id) && j.isApproved(id) && step.Covers(a.Target()) && rest.Repairs(lost, unable) && !j.isForeign(id) &&
 			!exemption.ReceiverForgotten.If(slices.ContainsFunc(step.Receivers(), wasForgotten)) {
-			j.failf("%v: the repair from %v to %v does not advance: %s", id, step.Before, step.After, show(p))
+			j.failf(judge.B, "%v: the repair from %v to %v does not advance: %s", id, step.Before, step.After, show(p))
 		}
 	}
 	if !hasReason {
-		j.failf("the job does not advance in a healthy cluster: %s", show(p))
+		j.failf(judge.B, "the job does not advance in a healthy cluster: %s", show(p))
 	}
 }

@@ -103,6 +103,7 @@ func (p *process) lacksDisk(id partition.ID, h *hosted, isNew bool) bool {
 	case b.disks.dead == "" || b.logs[id] != nil && !b.isOnDeadDisk(id):
 	case isNew && !b.s.was(id).ISR.Has(b.id), isNew && b.logs[id] == nil:
 		delete(b.logs, id)
+		b.s.logsDiffer = true
 	default:
 		p.parts[id], h.offline, b.failed[id] = h, true, true
 	}

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"baton/internal/model/job"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 )
 
@@ -37,7 +38,7 @@ func (b *broker) startMove(id partition.ID, dir string) bool {
 	case l == nil || b.proc.parts[id] == nil || b.failed[id]:
 		return false
 	case l.future != "" && l.future != dir:
-		b.s.failf("a Baton cancels the move of %v to %s on broker %d", id, l.future, b.id)
+		b.s.failf(judge.C, "a Baton cancels the move of %v to %s on broker %d", id, l.future, b.id)
 	case l.future == "" && l.dir != dir:
 		b.s.trace("broker %d begins to move %v to %s", b.id, id, dir)
 		b.s.mark("move-started")

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"baton/internal/model/job"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/planner"
 )
@@ -106,7 +107,7 @@ func (z *zookeeper) setThrottle(r planner.Result, w planner.SetThrottle) planner
 	case w.Topic != "" && z.topics[w.Topic] == nil:
 		r.Outcome, r.Reason, r.Gone = planner.Failed, "no such topic", true
 	case z.throttles[entity] == otherRate:
-		z.s.failf("a Baton changes the rate that another tool has set for %s", entity)
+		z.s.failf(judge.C, "a Baton changes the rate that another tool has set for %s", entity)
 	default:
 		z.putThrottle(entity, next)
 		r.Written = true

@@ -86,7 +86,7 @@ func (j *jobs) interfere() {
 func (j *jobs) finish() {
 	j.runUntil(j.now + 20_000) // heal restarts brokers for that long
 	j.watch()
-	for n := 2 + j.r.n(2); n > 0 && j.fail == ""; n-- {
+	for n := 2 + j.r.n(2); n > 0 && !j.ended; n-- {
 		switch j.r.n(6) {
 		case 0, 1:
 			j.failForGood()

@@ -19,7 +19,23 @@ type plog struct {
 	obsolete bool
 	revived  bool  // a late request has created it again after its deletion
 	start    int64 // how many of the oldest records it lacks; they lie before recs
+	// high is the replica's own high watermark. A crash sets it back to checkpoint, which the broker writes every few seconds.
+	high, checkpoint int
 	segments
+}
+
+// checkpointEvery is replica.high.watermark.checkpoint.interval.ms.
+const checkpointEvery planner.Millis = 5_000
+
+// truncate cuts a log off at an offset.
+func (l *plog) truncate(end int) {
+	l.recs, l.high, l.checkpoint = l.recs[:end], min(l.high, end), min(l.checkpoint, end)
+}
+
+func (b *broker) writeCheckpoints() {
+	for _, l := range b.logs {
+		l.checkpoint = l.high
+	}
 }
 
 type rec struct {
@@ -27,8 +43,19 @@ type rec struct {
 	id    int
 }
 
+// written is what has become of a record.
+type written struct {
+	epoch  epoch.Leader
+	offset int64
+	// copies is the size of the ISR that has committed it first, 0 if none has.
+	copies int
+	// fetchedUnseen are the followers that have fetched it outside the ISR, and without a ZooKeeper session.
+	fetchedUnseen isr.Set
+}
+
 // fetch copies from the leader, if that one leads in the same epoch. What diverges is
 // cut off first (KIP-101). The leader learns the log end as it was before the copy.
+// As in Kafka, neither of the two needs a ZooKeeper session for that.
 func (p *process) fetch(id partition.ID, h *hosted) {
 	s := p.b.s
 	leader := s.broker(h.leader)
@@ -54,11 +81,20 @@ func (p *process) fetch(id partition.ID, h *hosted) {
 	}
 	if !h.truncated || n < len(mine.recs) {
 		h.truncated = true
-		mine.recs = mine.recs[:n]
+		mine.truncate(n)
 	}
 	lh.ends[p.b.id], lh.fetched[p.b.id] = n, s.now
 	upto := min(len(theirs.recs), n+5)
 	mine.recs = append(mine.recs[:n:n], theirs.recs[n:upto]...)
+	mine.high = min(theirs.high, upto)
+	if upto > n && s.zk.brokers[leader.id] == nil {
+		s.mark("fetched-from-unregistered-leader")
+	}
+	for _, r := range mine.recs[n:] {
+		if w := s.written[r.id]; s.zk.brokers[p.b.id] == nil && !lh.isr.Has(p.b.id) {
+			w.fetchedUnseen = append(w.fetchedUnseen, p.b.id)
+		}
+	}
 }
 
 // advance moves the high watermark to what the whole ISR has, members just asked for
@@ -90,6 +126,8 @@ func (p *process) advance(id partition.ID, h *hosted) {
 			p.b.s.excuses.records[r.id] = exemption.LateRequest
 		}
 		h.high++
+		l.high = max(l.high, h.high)
+		p.b.s.noteCommitted(id, r.id, len(h.isr))
 	}
 }
 
@@ -124,6 +162,7 @@ func (b *broker) acceptRecords() {
 		if h := b.proc.parts[id]; h.leading && s.r.chance(70) {
 			s.record++
 			l := b.logs[id]
+			s.written[s.record] = &written{epoch: h.epoch, offset: int64(len(l.recs))}
 			l.recs = append(l.recs, rec{h.epoch, s.record})
 		}
 	}

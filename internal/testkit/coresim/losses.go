@@ -13,11 +13,11 @@ import (
 // Brokers return with less than they had: a power loss takes the ends of their logs, or a disk is replaced. Only the last copy of an
 // acknowledged record is spared, whether it is in the ISR or not.
 
-// loss is what a broker loses while it does not run.
-type loss int
+// damageKind is what a broker loses while it does not run.
+type damageKind int
 
 const (
-	noLoss loss = iota
+	noLoss damageKind = iota
 	logEnds
 	wholeDisk
 )
@@ -55,7 +55,8 @@ func (b *broker) damage() {
 			continue
 		}
 		lost := log.recs[len(log.recs)-n:]
-		log.recs = log.recs[:len(log.recs)-n]
+		log.truncate(len(log.recs) - n)
+		s.logsDiffer = true
 		if l == wholeDisk {
 			delete(b.logs, id)
 		}

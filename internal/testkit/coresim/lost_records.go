@@ -100,6 +100,7 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 		for i, c := range copies {
 			looksNoBetter := !prev.WasInSync(c.Broker) || len(s.lacks(c.Broker, id)) > 0 || s.excuses.unmeasured[bounce{id, c.Broker}]
 			copies[i].Outranked = leadsUnmeasured && looksNoBetter
+			copies[i].Unseen = s.written[record].copies == 1 && s.written[record].fetchedUnseen.Has(c.Broker) && !prev.WasInSync(c.Broker)
 			copies[i].Diverged = !prev.WasInSync(c.Broker) && endsLater(s.recordsOf(next.Leader, id), s.recordsOf(c.Broker, id))
 		}
 		if row := s.conditions.AllowsLoss(e, copies); row != nil && !s.staysInSyncWith(id, record, next.Leader) {
@@ -116,6 +117,7 @@ func (p *process) deleteLog(id partition.ID) {
 	s, now, h := p.b.s, p.b.s.was(id), p.parts[id]
 	delete(p.parts, id)
 	delete(p.b.logs, id)
+	s.logsDiffer = s.logsDiffer || now.ISR.Has(p.b.id) && !s.zk.doomed[id.Topic]
 	hasBegun := h != nil && h.epoch >= now.LeaderEpoch
 	if now.Leader == p.b.id && !hasBegun && now.LeaderEpoch > 0 && now.LeaderEpoch == s.excuses.unclean[id] {
 		for _, record := range s.acked[id] {
@@ -211,6 +213,7 @@ func (s *sim) hasAllNeeded(broker int32, id partition.ID) bool {
 func (s *sim) checkNewLeader(b *broker, id partition.ID, e epoch.Leader) {
 	if n := s.zk.states[id]; n != nil && n.bad == "" && n.state.LeaderEpoch == e && n.state.Leader == b.id {
 		s.checkLog(b, id)
+		s.checkReport(id)
 		maps.DeleteFunc(s.excuses.unmeasured, func(log bounce, _ bool) bool { return log.id == id })
 	}
 }
@@ -223,11 +226,12 @@ func (s *sim) checkLog(b *broker, id partition.ID) {
 	for _, record := range s.lacks(b.id, id) {
 		row := s.excuses.records[record]
 		if row == nil {
-			s.failf("%v: acknowledged record %d is not in the log of leader %d; its copies: %+v", id, record, b.id, s.copiesOf(id, record))
+			s.failf(judge.A, "%v: acknowledged record %d is not in the log of leader %d; its copies: %+v", id, record, b.id, s.copiesOf(id, record))
 			return
 		}
 		row.Use()
 		s.excuses.used[id] = true
+		s.fateOf(id).lost[record] = true
 		s.acked[id] = slices.DeleteFunc(s.acked[id], func(r int) bool { return r == record })
 	}
 }
@@ -248,6 +252,6 @@ func (s *sim) checkAnswered(broker int32, id partition.ID, e epoch.Leader) {
 		}
 	}
 	if len(silent) > 0 {
-		s.failf("broker %d has to delete %v before the replicas %v have answered for leader epoch %d", broker, id, silent, e)
+		s.failf(judge.A, "broker %d has to delete %v before the replicas %v have answered for leader epoch %d", broker, id, silent, e)
 	}
 }

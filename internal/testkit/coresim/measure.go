@@ -6,6 +6,7 @@ import (
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -17,6 +18,9 @@ type evidence struct {
 	version epoch.Partition
 	epoch   epoch.Broker
 	recs    []rec
+	high    int64
+	sample  *recovery.HighWatermark // the one that came with the answer
+	hasRun  bool                    // the answer has a leader epoch
 }
 
 // chooseRecovery gives some worlds strategies for lost ISRs, of all topics or of one. In some of these followers fall behind for a
@@ -102,7 +106,8 @@ func (b *baton) measure(q planner.Measure) {
 				case got.Log == nil:
 					s.mark("measured-silent")
 				case l.Leader == nil && p != nil: // else it chooses nobody
-					found[bounce{l.ID, a.Broker.ID}] = evidence{p.State.PartitionEpoch, a.Broker.Epoch, slices.Clone(s.broker(a.Broker.ID).logs[l.ID].recs)}
+					found[bounce{l.ID, a.Broker.ID}] = evidence{version: p.State.PartitionEpoch, epoch: a.Broker.Epoch, high: got.High,
+						recs: slices.Clone(s.broker(a.Broker.ID).logs[l.ID].recs), sample: got.Committed, hasRun: got.WasSent}
 				}
 			}
 		}
@@ -118,6 +123,7 @@ func (b *baton) measure(q planner.Measure) {
 			for _, a := range q.Asks {
 				s.noteMeasurement(a, false)
 			}
+			b.noteShortLogs(found)
 			b.step(ev)
 		})
 	})
@@ -168,7 +174,7 @@ func (b *broker) measured(l planner.AskedLog) planner.MeasuredLog {
 	if log.End > 0 {
 		log.Last = recovery.KnownEpoch(int32(b.logs[l.ID].recs[log.End-1].epoch))
 	}
-	out.Log, out.Silent = &log, ""
+	out.Log, out.High, out.Silent = &log, int64(b.logs[l.ID].high), ""
 	for offset, r := range b.logs[l.ID].recs {
 		if l.Epochs && (offset == 0 || int32(r.epoch) != (*out.History)[len(*out.History)-1].Epoch) {
 			out.History = new(append(out.LeaderEpochs(), recovery.EpochEntry{Epoch: int32(r.epoch), Offset: int64(offset)}))
@@ -210,7 +216,7 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 			continue // a copy that a job has started must not keep the partition offline
 		}
 		if !known {
-			s.failf("baton %d has %d lead %v, and does not know what %d has", b.id, st.State.Leader, id, r)
+			s.failf(judge.A, "baton %d has %d lead %v, and does not know what %d has", b.id, st.State.Leader, id, r)
 			return
 		}
 		logs[r] = e.recs
@@ -230,7 +236,8 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 		diverged := !p.State.WasInSync(other) && endsLater(logs[st.State.Leader], logs[other])
 		for _, r := range logs[other] {
 			if slices.Contains(s.acked[id], r.id) && !have[r.id] && s.excuses.records[r.id] == nil && !exemption.Diverged.If(diverged) {
-				s.failf("%v: acknowledged record %d is in the log of %d, and not in that of %d, which is to lead", id, r.id, other, st.State.Leader)
+				s.failf(judge.A, "%v: acknowledged record %d is in the log of %d, and not in that of %d, which is to lead",
+					id, r.id, other, st.State.Leader)
 				return
 			}
 		}

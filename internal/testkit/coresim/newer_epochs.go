@@ -51,7 +51,7 @@ func (s *sim) runRestore() {
 	s.trace("zk: restored from a backup")
 	s.mark("zookeeper-restored")
 	z.states, z.history, z.historyAt, z.drained, z.isrs = r.backup, history, historyAt, drained, nil
-	r.restored, r.writing = true, s.r.chance(50)
+	r.restored, r.writing, s.logsDiffer = true, s.r.chance(50), true
 	if s.seed%3 == 0 { // then all brokers may have restarted, as far as the next Baton knows
 		s.mark("sessions-ended-by-restore")
 		for _, b := range s.brokers {
@@ -166,7 +166,7 @@ func (b *broker) measuredAfterRestore(out planner.MeasuredLog, l planner.AskedLo
 		return out
 	}
 	if h.leading {
-		out.High, out.Leads = int64(h.high), h.epoch >= l.Epoch || l.Epoch == math.MaxInt32
+		out.Leads = h.epoch >= l.Epoch || l.Epoch == math.MaxInt32
 	}
 	switch last := recs[len(recs)-1].epoch; {
 	case last > l.Epoch:

@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -74,7 +75,7 @@ func (z *zookeeper) leaderWrites(session int64, id partition.ID, st partition.St
 		return 0, false
 	}
 	if n.state.Leader != st.Leader || n.state.LeaderEpoch != st.LeaderEpoch {
-		z.s.failf("%v: deposed leader %d writes %v over %v", id, st.Leader, st, n.state)
+		z.s.failf(judge.A, "%v: deposed leader %d writes %v over %v", id, st.Leader, st, n.state)
 	}
 	z.s.mark("old-leader-wrote")
 	z.s.trace("zk: leader %d writes %v: %v", st.Leader, id, st)

@@ -29,7 +29,9 @@ type outage struct {
 	unmeasurable []int32          // these brokers refuse to have their logs read
 	failovers    []planner.Millis // after the brokers have started
 	newBatons    bool             // all Batons crash after the brokers, so only the states have samples
-	short, long  planner.Millis   // log.comparison.min.wait.ms and log.comparison.wait.ms
+	crashing     int32            // this broker keeps crashing until the late one starts, so only the bound of class B limits the waits
+	crashEvery   planner.Millis
+	short, long  planner.Millis // log.comparison.min.wait.ms and log.comparison.wait.ms
 
 	startedAt    planner.Millis
 	acknowledged map[bounce]planner.Millis
@@ -75,6 +77,9 @@ func (s *sim) chooseOutage() *outage {
 	if o.shortened && r.chance(40) {
 		o.emptied, o.newBatons = true, true
 	}
+	if b := pick(&r, s.brokers).id; o.late != 0 && b != o.late && !o.shortened && o.slow == nil && r.chance(25) {
+		o.crashing, o.crashEvery, o.lateBy = b, r.between(8_000, 50_000), 400_000
+	}
 	return o
 }
 
@@ -115,13 +120,26 @@ func (s *sim) runOutage(o *outage) {
 	for _, at := range o.failovers {
 		s.after(at, s.crashBatons)
 	}
-	for end := s.now + o.lateBy + o.slowBy + o.long + waits.UnmeasuredLogMS + outageSlack; s.fail == "" && !s.watchWaits(); {
+	s.keepCrashing()
+	for end := s.now + o.lateBy + o.slowBy + 2*s.leaderlessBound(); !s.ended && !s.watchWaits(); {
 		if s.runUntil(s.now + watchEvery); s.now > end {
-			s.failf("the outage has no end")
+			s.failf(judge.B, "the outage has no end")
 		}
 	}
 	o.unmeasurable = nil
 	s.runUntil(max(s.now, o.startedAt+max(o.lateBy, o.slowBy, slices.Max(append(o.failovers, 0)))) + 30_000)
+}
+
+// keepCrashing restarts a broker again and again, with all its records.
+func (s *sim) keepCrashing() {
+	if o := s.outage; o.crashing != 0 && s.now+o.crashEvery < o.startedAt+o.lateBy {
+		s.after(o.crashEvery, func() {
+			s.mark("outage-with-crash-loop")
+			s.broker(o.crashing).stop(false)
+			s.after(1_000, s.broker(o.crashing).boot)
+			s.keepCrashing()
+		})
+	}
 }
 
 // markAlarms counts the alarms at the end of a wait. That about logs which cannot be measured needs the brokers' reason.
@@ -148,7 +166,7 @@ func (s *sim) crashBatons() {
 // empty replaces the disks of a broker, and gives up the records of which it had the last copy.
 func (s *sim) empty(b *broker) {
 	s.mark("outage-with-empty-disks")
-	s.outage.cut = true
+	s.outage.cut, s.logsDiffer = true, true
 	for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
 		delete(b.logs, id)
 		s.giveUpRecordsWithoutCopy(id)
@@ -164,7 +182,8 @@ func (s *sim) shorten(b *broker) {
 			n.state.Recovery != isr.Recovered {
 			continue
 		}
-		l.recs, o.cut = l.recs[:len(l.recs)-1], true
+		l.truncate(len(l.recs) - 1)
+		o.cut, s.logsDiffer = true, true
 		s.mark("outage-with-loss")
 	}
 }
@@ -216,16 +235,18 @@ func (s *sim) watchWaits() (over bool) {
 			}
 		}
 		earliest, latest, begun := s.waitOf(id, offline)
+		begun = begun && o.crashing == 0
 		switch {
 		case o.done[id]:
 		case st.Leader != isr.NoLeader:
 			if o.done[id] = true; begun && s.now < earliest-2*watchEvery {
-				s.failf("%v has a leader %d ms before the end of its wait: %v", id, earliest-s.now, st)
+				s.failf(judge.C, "%v has a leader %d ms before the end of its wait: %v", id, earliest-s.now, st)
 			}
-		case exemption.OperatorDecides.If(st.LostRecords && s.mayRefuse(id) || s.hasOnlyEmptyDisks(id, st)):
+		case exemption.OperatorDecides.If(s.operatorDecides(id)):
 			o.done[id] = true
 		case begun && s.zk.holder != nil && s.now > max(latest, s.claimedAt)+outageSlack && !slices.ContainsFunc(s.batons, s.hasFailed):
-			s.failf("%v has no leader %d ms after the end of its wait: %v", id, s.now-latest, st)
+			s.failf(judge.C, "%v has no leader after the end of its wait: %v", id, st)
+			over = false
 		default:
 			over = false
 		}
@@ -237,8 +258,8 @@ func (s *sim) watchWaits() (over bool) {
 // delete its whole log.
 func (s *sim) hasOnlyEmptyDisks(id partition.ID, st partition.State) bool {
 	o := s.outage
-	return o.emptied && st.Committed != nil && st.Committed.End > 0 && slices.Contains(s.zk.replicas(id), o.late) &&
-		s.broker(o.late).proc == nil && s.now >= o.startedAt+o.long
+	return o != nil && o.startedAt > 0 && o.emptied && st.Committed != nil && st.Committed.End > 0 &&
+		slices.Contains(s.zk.replicas(id), o.late) && s.broker(o.late).proc == nil && s.now >= o.startedAt+o.long
 }
 
 // hasFailed reports whether a Baton has /controller, but is not the active controller.

@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -112,7 +113,7 @@ func (s *sim) reassignCall() {
 			case body.Items[i].Replicas == nil:
 				s.mark("reassign-cancelled")
 			case slices.ContainsFunc(body.Items[i].Replicas, func(b int32) bool { return b >= firstBaton }):
-				s.failf("%v: accepted onto a Baton: %v", it.ID, body.Items[i].Replicas)
+				s.failf(judge.C, "%v: accepted onto a Baton: %v", it.ID, body.Items[i].Replicas)
 			default:
 				s.mark("reassign-accepted")
 			}
@@ -241,7 +242,7 @@ func (s *sim) checkEnd(b *baton, w planner.SetTopic) {
 		}
 		s.mark("reassigned")
 		if n := s.zk.states[id]; n != nil && n.bad == "" && !n.state.ISR.SubsetOf(p.Assignment.Replicas) {
-			s.failf("%v: ends as %v, the ISR is %v", id, p.Assignment.Replicas, n.state.ISR)
+			s.failf(judge.A, "%v: ends as %v, the ISR is %v", id, p.Assignment.Replicas, n.state.ISR)
 		}
 		for _, r := range before.Removing {
 			if r >= firstBaton {
@@ -252,7 +253,7 @@ func (s *sim) checkEnd(b *baton, w planner.SetTopic) {
 				continue
 			}
 			if h := proc.parts[id]; s.broker(r).logs[id] != nil && h != nil && !h.offline {
-				s.failf("%v: ends as %v while %d has its log", id, p.Assignment.Replicas, r)
+				s.failf(judge.C, "%v: ends as %v while %d has its log", id, p.Assignment.Replicas, r)
 			}
 		}
 	}
@@ -262,19 +263,19 @@ func (s *sim) checkEnd(b *baton, w planner.SetTopic) {
 // has replicas that somebody asked for.
 func (s *sim) checkEnds() {
 	if s.zk.legacy != nil && !slices.ContainsFunc(s.zk.legacy.items, func(r planner.Reassignment) bool { return s.mayRefuse(r.ID) }) {
-		s.failf("/admin/reassign_partitions is still there: %v", s.zk.legacy.items)
+		s.failf(judge.B, "/admin/reassign_partitions is still there: %v", s.zk.legacy.items)
 	}
 	for _, name := range ordered.Keys(s.zk.topics) {
 		for i, a := range s.zk.topics[name].parts {
 			id := partition.ID{Topic: name, Number: int32(i)}
 			if a.Reassigning() && !s.mayRefuse(id) {
-				s.failf("%v is still being reassigned: %v", id, a)
+				s.failf(judge.B, "%v is still being reassigned: %v", id, a)
 			}
 			ends := s.ends[id]
 			if len(ends) > 0 && name[0] == 't' && !s.mayRefuse(id) && !slices.ContainsFunc(ends, func(e []int32) bool {
 				return isr.Set(e).SubsetOf(a.Replicas) && isr.Set(a.Replicas).SubsetOf(e)
 			}) {
-				s.failf("%v ends as %v, asked for were %v", id, a.Replicas, ends)
+				s.failf(judge.C, "%v ends as %v, asked for were %v", id, a.Replicas, ends)
 			}
 		}
 	}

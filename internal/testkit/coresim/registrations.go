@@ -2,6 +2,7 @@ package coresim
 
 import (
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/judge"
 	"baton/planner"
 )
 
@@ -16,7 +17,7 @@ func (b *baton) renewRegistrations(c *planner.Claimed) {
 func (s *sim) checkRegistrations() {
 	for _, id := range ordered.Keys(s.zk.brokers) {
 		if n := s.zk.brokers[id]; !n.bad && int64(s.zk.registrations.Brokers[id]) != n.czxid {
-			s.failf("/baton/registrations lacks the registration of broker %d", id)
+			s.failf(judge.C, "/baton/registrations lacks the registration of broker %d", id)
 		}
 	}
 }

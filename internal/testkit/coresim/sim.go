@@ -33,14 +33,15 @@ type Bugs struct {
 
 // Result is what a run was like.
 type Result struct {
-	Seed  uint64
-	Fail  string   // empty: every invariant held
-	Open  []string // broken invariants that are open faults, and after which the run has gone on
-	Steps int
-	Hash  uint64
-	Trace string
-	Acked int
-	Marks map[string]int // how often something interesting happened
+	Seed uint64
+	Fail string // the gravest of Failures that is no open fault; empty: every invariant held
+	// Failures are the messages of the judges, in their order.
+	Failures []string
+	Steps    int
+	Hash     uint64
+	Trace    string
+	Acked    int
+	Marks    map[string]int // how often something interesting happened
 	// Fingerprints are those of the run, zero if they were not asked for.
 	Fingerprints Fingerprints
 }
@@ -56,8 +57,9 @@ type sim struct {
 	batons     []*baton
 	brokers    []*broker
 	bugs       Bugs
-	fail       string
-	open       []string
+	failures   []string
+	said       map[string]bool // the failures without their times
+	ended      bool            // by a failure
 	conditions *judge.Record
 	steps      int
 	healed     bool
@@ -87,7 +89,10 @@ type sim struct {
 	accepted map[partition.ID]planner.Millis
 	lost     map[bounce][]rec // the records that replicas have lost
 	record   int
-	marks    map[string]int
+	written  map[int]*written // by record
+	// logsDiffer: a log has lost records, or a state has in-sync replicas that never had them.
+	logsDiffer bool
+	marks      map[string]int
 	// ends: what partitions may be assigned to at the end.
 	ends map[partition.ID][][]int32
 
@@ -127,7 +132,7 @@ func newSim(seed uint64, bugs Bugs, trace bool) *sim {
 		decidedAt: map[partition.ID]planner.Millis{}, choseComplete: map[bounce]bool{},
 		seed: seed, r: rng{seed * 0x2545f4914f6cdd1d}, bugs: bugs, tracing: trace, hash: fnv.New64a(),
 		calls: map[uint64]*openCall{}, acked: map[partition.ID][]int{}, excuses: newExcuses(), received: map[bounce]epoch.Leader{},
-		led:      map[partition.ID]epoch.Leader{},
+		led: map[partition.ID]epoch.Leader{}, said: map[string]bool{}, written: map[int]*written{},
 		accepted: map[partition.ID]planner.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce][]rec{},
 		forgetting: forgetting{map[int32]int{}, map[partition.ID]planner.PartitionAtRisk{}, map[int32]int32{},
 			map[int32]map[partition.ID]int32{}, map[partition.ID]isr.Set{}},
@@ -158,26 +163,27 @@ func (s *sim) run(kinds []func(*sim)) Result {
 		add(s)
 	}
 	s.start()
+	s.watchLeaderless()
 	s.runUntil(s.p.chaos)
-	if s.fail == "" {
+	if !s.ended {
 		if s.heal(); s.jobs != nil {
 			s.jobs.finish()
 		}
 		s.runUntil(s.now + healTime)
 	}
-	if s.fail == "" {
+	if !s.ended {
 		s.checkWell()
 	}
 	if s.outage == nil && kinds == nil && s.jobs == nil && s.situations == nil && s.restore == nil {
 		s.outage = s.chooseOutage()
 	}
-	if s.fail == "" && s.outage != nil && s.marks["refused"] == 0 {
-		if s.runOutage(s.outage); s.fail == "" {
+	if !s.ended && s.outage != nil && s.marks["refused"] == 0 {
+		if s.runOutage(s.outage); !s.ended {
 			s.checkWell()
 		}
 	}
-	if s.fail == "" && s.restore != nil && s.marks["refused"] == 0 {
-		if s.runRestore(); s.fail == "" {
+	if !s.ended && s.restore != nil && s.marks["refused"] == 0 {
+		if s.runRestore(); !s.ended {
 			s.checkWell()
 		}
 	}
@@ -185,13 +191,13 @@ func (s *sim) run(kinds []func(*sim)) Result {
 	for _, a := range s.acked {
 		acked += len(a)
 	}
-	return Result{Seed: s.seed, Fail: s.fail, Open: s.open, Steps: s.steps, Hash: s.hash.Sum64(), Trace: s.log.String(), Acked: acked,
-		Marks: s.marks}
+	return Result{Seed: s.seed, Fail: gravest(s.failures), Failures: s.failures, Steps: s.steps, Hash: s.hash.Sum64(),
+		Trace: s.log.String(), Acked: acked, Marks: s.marks}
 }
 
 // runUntil executes what is due, in order of time and then of planning.
 func (s *sim) runUntil(end planner.Millis) {
-	for s.fail == "" && len(s.q) > 0 && s.q[0].at <= end {
+	for !s.ended && len(s.q) > 0 && s.q[0].at <= end {
 		it := heap.Pop(&s.q).(item)
 		s.now = it.at
 		s.steps++
@@ -206,21 +212,31 @@ func (s *sim) after(d planner.Millis, do func()) {
 	heap.Push(&s.q, item{s.now + d, s.seq, do})
 }
 
-// failf ends the run with a broken invariant; the first one counts.
-func (s *sim) failf(format string, args ...any) {
-	if s.fail == "" {
-		s.fail = fmt.Sprintf("at %d ms: ", s.now) + fmt.Sprintf(format, args...)
-		s.trace("FAIL: %s", s.fail)
-	}
+// failf notes a broken invariant. The run goes on after class C and after an open fault, so that these hide nothing graver.
+func (s *sim) failf(class judge.Class, format string, args ...any) {
+	s.object(class.Sprintf(format, args...))
 }
 
-// objectf is failf for an invariant that later ones do not depend on. The run goes on if it is an open fault.
-func (s *sim) objectf(format string, args ...any) {
-	if message := fmt.Sprintf(format, args...); judge.OpenFaultOf(message) != nil {
-		s.open = append(s.open, fmt.Sprintf("at %d ms: %s", s.now, message))
-	} else {
-		s.failf("%s", message)
+// object is failf for a message of package judge, which is empty if all is well.
+func (s *sim) object(message string) {
+	if message == "" || s.said[message] {
+		return
 	}
+	s.said[message], s.ended = true, s.ended || judge.EndsRun(message)
+	s.failures = judge.Keep(s.failures, fmt.Sprintf("at %d ms: %s", s.now, message))
+	s.trace("FAIL: %s", message)
+}
+
+// gravest returns the first message of the gravest class, "" if there are only open faults.
+func gravest(failures []string) string {
+	for _, class := range judge.Classes() {
+		for _, message := range failures {
+			if judge.ClassOf(message) == class && judge.OpenFaultOf(message) == nil {
+				return message
+			}
+		}
+	}
+	return ""
 }
 
 func (s *sim) mark(what string) { s.marks[what]++ }

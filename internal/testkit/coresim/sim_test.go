@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/testkit/judge"
 	"baton/internal/testkit/seeds"
 	"baton/internal/testkit/tier"
 )
@@ -62,21 +63,22 @@ func (f family) search(t *testing.T) *seeds.Summary {
 				}
 			}()
 			r := f.run(seed, alone)
-			if r.Fail != "" {
-				r.Open = append(r.Open, r.Fail)
-			}
-			return seeds.Outcome{Failures: r.Open, Details: r.Trace, Length: r.Steps, Counts: r.Marks}
+			return seeds.Outcome{Failures: r.Failures, Details: r.Trace, Length: r.Steps, Counts: r.Marks}
 		}})
 }
 
 // TestSeeds has the ordinary faults. Every third seed runs again with slow brokers, which makes a quarter of the runs. That is a run of its
 // own, because other times lead to other faults.
 func TestSeeds(t *testing.T) {
-	family{usual: sized(2000), percent: 30, run: func(seed uint64, trace bool) Result {
+	family{usual: sized(2000), percent: 22, run: func(seed uint64, trace bool) Result {
 		r := runSeed(seed, false, trace)
-		if r.Fail == "" && seed%3 == 0 {
-			if r = runSeed(seed, true, trace); r.Fail != "" {
-				r.Fail += "\n  that is with slow brokers"
+		if seed%3 == 0 && !slices.ContainsFunc(r.Failures, judge.EndsRun) {
+			slow := runSeed(seed, true, trace)
+			for _, message := range slow.Failures {
+				r.Failures, r.Trace = append(r.Failures, message+"\n  that is with slow brokers"), slow.Trace
+			}
+			for mark, n := range slow.Marks {
+				r.Marks[mark] += n
 			}
 		}
 		return r

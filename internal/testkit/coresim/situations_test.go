@@ -69,6 +69,17 @@ func TestUnreadableStates(t *testing.T) {
 	runSituation(t, 10, 3, func(s *sim) *sim { return s.with((*sim).withUnreadableStates) })
 }
 
+// TestCutoff has no restart of a broker, so Baton must not say that a log has lost records.
+func TestCutoff(t *testing.T) {
+	t.Parallel()
+	runSituation(t, 40, 4, func(s *sim) *sim { return s.with((*sim).withLostSessions) }, "cut-off", "fetched-from-unregistered-leader")
+}
+
+func TestMixed(t *testing.T) {
+	t.Parallel()
+	runSituation(t, 40, 4, func(s *sim) *sim { return s.with((*sim).withLostSessionsAndRestarts) }, "cut-off", "lost-log-end", "lost-disk")
+}
+
 func TestUncleanRecoveries(t *testing.T) {
 	t.Parallel()
 	runSituation(t, 10, 3, func(s *sim) *sim { return s.with((*sim).withUncleanRecoveries) }, "unclean")

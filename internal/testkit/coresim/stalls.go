@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"baton/internal/model/stall"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/planner"
 )
@@ -81,7 +82,7 @@ func (b *baton) checkStalledLeft(decisions []*planner.Decision) {
 			s.mark("stalled-leader-replaced")
 		}
 		if !d.To.ISR.Has(d.To.Leader) || len(d.To.ISR) < min(len(d.From.ISR), int(s.p.settings.MinISR)) {
-			s.failf("%v: baton %d removes a stalled broker with %v over %v", d.ID, b.id, d.To, d.From)
+			s.failf(judge.A, "%v: baton %d removes a stalled broker with %v over %v", d.ID, b.id, d.To, d.From)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -69,7 +70,8 @@ func (b *baton) checkSuccessors(requests []planner.Request) {
 	}
 	for _, n := range begin {
 		if old := b.predecessor(n.id, n.ps); old >= 0 {
-			b.s.failf("baton %d tells %d to lead %v in epoch %d, but has not told %d, which still leads", b.id, n.ps.State.Leader, n.id, n.ps.State.LeaderEpoch, old)
+			b.s.failf(judge.A, "baton %d tells %d to lead %v in epoch %d, but has not told %d, which still leads",
+				b.id, n.ps.State.Leader, n.id, n.ps.State.LeaderEpoch, old)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package coresim
 import (
 	"baton/internal/base/ordered"
 	"baton/internal/model/brokerstate"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/planner"
 )
@@ -73,12 +74,12 @@ func (s *sim) checkTrusted() {
 	im := b.mach.View().Image
 	for _, br := range s.brokers {
 		if state := im.BrokerState(br.id); im.Suspected(br.id) || state.Is(brokerstate.Stalled) || state.Is(brokerstate.Demoted) {
-			s.failf("broker %d works, and baton %d has it as %v", br.id, b.id, state)
+			s.failf(judge.C, "broker %d works, and baton %d has it as %v", br.id, b.id, state)
 		}
 	}
 	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 		if p := im.Partition(id); p != nil && len(p.Gaps()) > 0 && im.HasLeader(p) {
-			s.failf("%v: all logs are complete, and baton %d has the gaps %+v", id, b.id, p.Gaps())
+			s.failf(judge.C, "%v: all logs are complete, and baton %d has the gaps %+v", id, b.id, p.Gaps())
 		}
 	}
 }

@@ -73,7 +73,7 @@ func (s *sim) tracePlan(b *baton, p planner.Plan) {
 		s.trace("baton %d   reply %d: %s", b.id, r.Token, show(r.Body))
 	}
 	for _, n := range p.Notes {
-		if n.Kind == planner.NoteJob {
+		if n.Kind == planner.NoteJob || n.Kind == planner.NoteReturned {
 			s.trace("baton %d   note: %s", b.id, n.Text)
 		}
 	}

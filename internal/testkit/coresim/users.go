@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"baton/internal/testkit/judge"
 	"baton/planner"
 )
 
@@ -37,13 +38,13 @@ func (s *sim) alterScram() {
 func (s *sim) checkScram(body planner.AlterScram, r planner.ReplyBody) {
 	reply, ok := r.(planner.AlterScramReply)
 	if ok && !slices.EqualFunc(reply.Users, body.Users(), func(u planner.ScramUser, name string) bool { return u.User == name }) {
-		s.failf("the users %q are answered with %+v", body.Users(), reply.Users)
+		s.failf(judge.C, "the users %q are answered with %+v", body.Users(), reply.Users)
 	}
 }
 
 func (z *zookeeper) alterUser(r planner.Result, w planner.AlterUser) planner.Result {
 	if _, invalid := w.Set[""]; invalid || w.User == "" || slices.Contains(w.Remove, "") {
-		z.s.failf("a Baton writes an invalid credential: %+v", w)
+		z.s.failf(judge.A, "a Baton writes an invalid credential: %+v", w)
 	}
 	config := map[string]string{}
 	maps.Copy(config, z.users[w.User])

@@ -53,7 +53,7 @@ func (s *sim) start() {
 		} else {
 			s.after(stageSet-1, states)
 		}
-		if s.r.chance(20) {
+		if s.r.chance(20) && !s.p.onlyClean {
 			s.zk.unclean[name] = s.r.chance(50)
 		}
 	}

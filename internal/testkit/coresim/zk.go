@@ -6,6 +6,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/model/loss"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
@@ -42,6 +43,7 @@ type zookeeper struct {
 	forgotten      map[int32]planner.ForgottenBroker
 	history        *planner.BrokerHistory
 	historyAt      planner.Millis // when it was written
+	losses         loss.Record
 	dirs           []notification
 	notified       int
 	block          int64
@@ -78,6 +80,7 @@ type topicNode struct {
 	wanted  int
 	// substitutes are the replicas that Baton has put in the place of a Baton.
 	substitutes []bounce
+	fates       map[int32]*fate // by partition
 }
 
 type stateNode struct {
@@ -88,6 +91,9 @@ type stateNode struct {
 	history map[int32]partition.State
 	zxids   map[int32]int64 // of the versions in history
 	at      planner.Millis  // when it was written
+
+	ledAt      planner.Millis // when it last had a leader
+	leaderless judge.Leaderless
 }
 
 type notification struct {
@@ -212,6 +218,9 @@ func (z *zookeeper) put(id partition.ID, st partition.State) int32 {
 		n = &stateNode{version: -1, history: map[int32]partition.State{}, zxids: map[int32]int64{}}
 		z.states[id] = n
 	}
+	if n.state.Leader != isr.NoLeader {
+		n.ledAt, n.leaderless = z.s.now, judge.Leaderless{}
+	}
 	n.version++
 	n.state, n.bad, n.mzxid, n.at = st, "", z.tick(), z.s.now
 	n.state.PartitionEpoch = epoch.Partition(n.version)
@@ -226,6 +235,9 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 	if !z.s.bugs.Unfenced && (!z.sessions[session] || z.epochVer != fence.Version) {
 		return r, true
 	}
+	if w.Loss != nil {
+		z.recordElection(w.Loss)
+	}
 	switch b := w.Body.(type) {
 	case planner.SetState:
 		n := z.states[b.ID]
@@ -235,6 +247,7 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 		}
 		z.s.checkWrite(fence, b.ID, n.state, b.State)
 		r.Version = z.put(b.ID, b.State)
+		z.s.checkDamageClaim(b.ID.String(), b.State.Damaged != nil || b.State.LostRecords)
 	case planner.CreateState:
 		if z.topics[b.ID.Topic] == nil {
 			r.Outcome, r.Reason, r.Gone = planner.Failed, "no such topic", true
@@ -306,6 +319,7 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 	case planner.SaveBrokerHistory:
 		z.history, z.historyAt = &b.BrokerHistory, z.s.now
 		z.tick()
+		z.s.checkDamageClaim("the cluster", b.LossFor > 0)
 	case planner.SaveRegistrations:
 		z.registrations = b.Registrations
 		z.tick()

@@ -2,8 +2,8 @@ package judge
 
 import "time"
 
-// leaderlessSlack is what starting brokers, measurements and failovers may add to the long wait.
-const leaderlessSlack = 2 * time.Minute
+// Bound returns the long wait, and what starting brokers, measurements and failovers may add to it.
+func Bound(long time.Duration) time.Duration { return long + 2*time.Minute }
 
 // Look is the truth about a partition at a moment.
 type Look struct {
@@ -37,7 +37,7 @@ func (l *Leaderless) Observe(partition string, now time.Time, long time.Duration
 	if l.counting = (time.Time{}); !look.InSyncOnline || look.OperatorDecides {
 		return ""
 	}
-	if l.counting = now; l.said || l.online <= long+leaderlessSlack {
+	if l.counting = now; l.said || l.online <= Bound(long) {
 		return ""
 	}
 	l.said = true

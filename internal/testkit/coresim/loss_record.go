@@ -1,0 +1,59 @@
+package coresim
+
+import (
+	"baton/internal/model/loss"
+	"baton/partition"
+	"baton/planner"
+)
+
+// This file keeps /baton/losses as zkstore and node do. No operator confirms a loss, and no sampler finds one after its election.
+
+func (z *zookeeper) changeLosses(u loss.Update) {
+	if z.losses = z.losses.With(u); z.s.tracing {
+		z.s.trace("zk: /baton/losses gets %s", show(u))
+	}
+}
+
+// recordElection is called before the state of an election is written.
+func (z *zookeeper) recordElection(l *planner.ElectionLoss) {
+	e := l.Entry()
+	e.When = timeOf(z.s.now)
+	z.changeLosses(loss.Elected(e))
+	z.s.mark("loss-recorded")
+}
+
+// recordNotes records what a step has found out about earlier elections.
+func (b *baton) recordNotes(notes []planner.Note) {
+	s, z := b.s, b.s.zk
+	if !z.sessions[b.session] {
+		return
+	}
+	for _, n := range notes {
+		switch {
+		case n.Decision != nil && n.Decision.Loss != nil:
+			z.recordElection(n.Decision.Loss)
+		case n.Kind == planner.NoteUnmade:
+			z.changeLosses(loss.Unmade{ID: n.Partition, LeaderEpoch: int32(n.Returned.SinceEpoch)})
+		case n.Kind == planner.NoteAllCompared:
+			z.changeLosses(loss.AllCompared{Broker: n.Broker})
+		case n.Kind == planner.NoteReturned:
+			u := n.Returned.Compared(n.Partition, n.Broker)
+			u.When = timeOf(s.now)
+			z.changeLosses(u)
+			s.checkReport(n.Partition)
+		}
+	}
+}
+
+// loadLosses removes the elections that were never written, and tells a claim which logs have yet to be compared.
+func (b *baton) loadLosses(c *planner.Claimed) {
+	z := b.s.zk
+	made := z.losses.WithoutUnmade(func(id partition.ID, e loss.Election) bool {
+		t, n := z.topics[id.Topic], z.states[id]
+		return t != nil && t.czxid == e.Created && n != nil && n.bad == "" && int32(n.state.LeaderEpoch) == e.LeaderEpoch
+	})
+	if z.sessions[b.session] {
+		z.losses = made
+	}
+	c.PassedOver = made.PassedOver(timeOf(b.s.now))
+}
