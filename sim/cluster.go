@@ -107,7 +107,7 @@ func (w *world) install(m *machine) {
 		LagTime: t.lag, FetchWait: t.fetchWait, FlushEvery: t.flushEvery, RequestTimeout: t.request, ShutdownTries: t.shutdownTries,
 		ShutdownPause:     time.Second,
 		FirstLeaderAndISR: m.firstLeaderAndISR, FirstConnection: m.firstConnection, LeaderAndISRDelay: m.leaderAndISRDelay,
-		Acknowledged: w.records.acknowledged, OutOfSequence: w.records.outOfSequence,
+		Acknowledged: w.records.acknowledged, Committed: w.reports.onCommit, OutOfSequence: w.records.outOfSequence,
 		Leading: func(p partition.ID, epoch int32, has func(simbroker.Record) bool) { w.leads(m.id, p, epoch, has) },
 		Changed: func(c simbroker.Condition) { w.noteProcess(m.id, c) },
 		Delayed: func(takes time.Duration) { w.conditions.Delay(m.id, takes) }}

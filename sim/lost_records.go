@@ -73,8 +73,10 @@ func (r *records) needed(id partition.ID) []simbroker.Record {
 }
 
 // giveUp notes that a record is lost within a limit of the manual.
-func (r *records) giveUp(id partition.ID, lost simbroker.Record, row *exemption.Row) {
+func (w *world) giveUp(id partition.ID, lost simbroker.Record, row *exemption.Row) {
 	row.Use()
+	w.reports.onLoss(id, lost, row)
+	r := w.records
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.all[id] = slices.DeleteFunc(r.all[id], func(other simbroker.Record) bool { return other == lost })
@@ -122,6 +124,7 @@ func (r *records) lacking(id partition.ID, epoch int32, has func(simbroker.Recor
 // leads is called when a broker starts to lead a partition. All other replicas then truncate to its log, so it must have all
 // acknowledged records.
 func (w *world) leads(broker int32, id partition.ID, epoch int32, has func(simbroker.Record) bool) {
+	w.reports.onLeader(id, has)
 	missing := w.records.lacking(id, epoch, has)
 	if len(missing) == 0 {
 		return
@@ -182,7 +185,7 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 				"after a wait of %v of %v; copies: %+v", id, leader, epoch, r.Offset, r.Epoch, waited, due, copies)
 			return
 		}
-		w.records.giveUp(id, r, row)
+		w.giveUp(id, r, row)
 	}
 	w.trace.add("%v has lost %d acknowledged records, after a wait of %v of %v", id, len(missing), waited, due)
 }
@@ -216,7 +219,7 @@ func (w *world) copiesOf(p history.Partition, r simbroker.Record, leader int32) 
 func (w *world) giveUpDestroyed(p history.Partition, had []simbroker.Record) {
 	for _, r := range had {
 		if len(w.holders(p, r)) == 0 {
-			w.records.giveUp(p.ID, r, exemption.AllCopiesLost)
+			w.giveUp(p.ID, r, exemption.AllCopiesLost)
 		}
 	}
 }

@@ -34,7 +34,8 @@ const runLimit = time.Hour
 // journals also hold in each other run.
 func (w *world) play(schedule func(context.Context) error) Result {
 	return w.run(func(ctx context.Context) error {
-		for _, judge := range []func(context.Context){w.boundOutages, w.yardstick.run, w.moves.run, w.oldest.run, newWrites(w).run} {
+		judges := []func(context.Context){w.boundOutages, w.yardstick.run, w.moves.run, w.oldest.run, w.reports.run, newWrites(w).run}
+		for _, judge := range judges {
 			w.wg.Go(func() { judge(ctx) })
 		}
 		return schedule(ctx)

@@ -76,6 +76,7 @@ type world struct {
 	yardstick  *yardstick
 	moves      *roleMoves
 	oldest     *oldestRecords
+	reports    *reports
 	chosen     chosen
 	jobs       *jobs    // nil: the run has no job
 	crashPoint *stepper // nil unless the run is one
@@ -141,7 +142,7 @@ func (w *world) open() error {
 	}
 	w.yardstick, w.moves, w.oldest = newYardstick(w), &roleMoves{world: w}, newOldestRecords(w)
 	w.cuts, w.requested, w.records = map[[2]string]bool{}, newRequested(), newRecords()
-	w.forgetting = newForgetting()
+	w.forgetting, w.reports = newForgetting(), newReports(w)
 	w.history.DemandFence()
 	if w.jobs != nil || w.clients != realProducer {
 		w.history.CheckJobs()
@@ -168,6 +169,7 @@ func (w *world) open() error {
 			w.count("election that a plan to forget has announced", 1)
 		}
 		w.records.onState(id, s)
+		w.reports.onState(s)
 	}
 	w.history.OnEvent = func(e history.Event) {
 		w.noteZnode(e)
@@ -182,6 +184,7 @@ func (w *world) open() error {
 		w.trace.txn(x)
 		before := w.history.Role()
 		w.history.Apply(x)
+		w.reports.onTxn(x)
 		w.moves.check(x, before, w.history.Role())
 		if w.onTxn != nil {
 			w.onTxn(x)

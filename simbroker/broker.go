@@ -78,6 +78,8 @@ type Options struct {
 	// within the hook. Neither hook may block.
 	Acknowledged func(id partition.ID, r Record)
 	Leading      func(id partition.ID, epoch int32, has func(Record) bool)
+	// Committed is called with each record that a leader's high watermark passes. It must not block.
+	Committed func(id partition.ID, r Record)
 	// OutOfSequence is called when the leader of a leader epoch rejects a batch for its sequence number. It must not block.
 	OutOfSequence func(id partition.ID, epoch int32)
 	// Changed is called with each new condition of the broker. Delayed is called when it begins a LeaderAndIsr that takes time because of

@@ -82,9 +82,21 @@ func (p *process) advance(r *replica) {
 	if high <= r.high {
 		return
 	}
+	p.noteCommitted(r, high)
 	r.high = high
 	p.settleProduces(r)
 	p.wake(r.id)
+}
+
+func (p *process) noteCommitted(r *replica, high int64) {
+	if p.opts.Committed == nil {
+		return
+	}
+	for _, b := range r.log.batches[r.log.find(r.high):] {
+		for offset := max(b.base, r.high); offset <= b.last && offset < high; offset++ {
+			p.opts.Committed(r.id, Record{Epoch: b.epoch, Offset: offset})
+		}
+	}
 }
 
 // maybeExpand requests an ISR expansion for a follower that has all committed records, and all records from before the leader epoch

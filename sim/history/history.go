@@ -139,6 +139,7 @@ type History struct {
 	leadersWriteISR bool
 	fenced          bool
 	restoring       bool
+	wasRestored     bool
 	claims          map[int32]int64    // session of the claim, by controller epoch
 	ended           map[int64]bool     // expired sessions
 	tails           map[tail]time.Time // time of the loss
@@ -432,7 +433,14 @@ func (h *History) LeadersWriteISR() {
 func (h *History) Restoring(yes bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.restoring = yes
+	h.restoring, h.wasRestored = yes, h.wasRestored || yes
+}
+
+// WasRestored reports whether an operator has ever restored old states.
+func (h *History) WasRestored() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.wasRestored
 }
 
 // Violations returns the broken rules.
