@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"baton/internal/base/sleep"
+	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/sim/history"
@@ -145,14 +146,17 @@ func (o *oldestRecords) whyBetter(complete, leader int32, p history.Partition, e
 	switch afterRestart := e.was.Leader == history.NoLeader || startedSince; {
 	case e.was.Leader == complete && o.conditions.Works(complete, e.was.Led) && !o.conditions.Was(complete, judge.Stalled, before):
 		return fmt.Sprintf("was a leader that worked, in controller epoch %d", e.is.ControllerEpoch)
-	case o.wasBehind(complete, leader, p.ID, e):
+	case exemption.NewestFirst.If(o.wasBehind(complete, leader, p.ID, e)):
 	case afterRestart:
-		if o.conditions.Compared(o.factsOf(p.ID, e), complete) && o.machine(complete).b.LogEnd(p.ID) == o.machine(leader).b.LogEnd(p.ID) &&
-			!o.seemsToHaveMissedDeletion(complete, p, e) {
+		endsDiffer := o.machine(complete).b.LogEnd(p.ID) != o.machine(leader).b.LogEnd(p.ID)
+		if !exemption.GapUnknown.If(!o.conditions.Compared(o.factsOf(p.ID, e), complete)) && !exemption.NewestFirst.If(endsDiffer) &&
+			!exemption.LikeDeletion.If(o.seemsToHaveMissedDeletion(complete, p, e)) {
 			return "its log ends at the same offset"
 		}
 	case !found.IsZero() && found.Before(e.at) && slices.Contains(e.was.ISR, complete) && o.conditions.Works(complete, before):
 		return "was in sync when the gap was known"
+	default:
+		exemption.GapUnknown.Use()
 	}
 	return ""
 }

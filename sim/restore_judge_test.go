@@ -10,6 +10,7 @@ import (
 	"baton/explain"
 	"baton/explain/problems"
 	"baton/internal/model/unknown"
+	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/node"
 	"baton/partition"
@@ -20,7 +21,7 @@ func (c *restored) noteLogs() {
 	c.kept = map[int32][]partition.ID{}
 	for _, m := range c.brokers {
 		c.kept[m.id] = slices.DeleteFunc(slices.Concat(m.b.Disk().Logs()...), func(id partition.ID) bool {
-			return c.way == fromUnnoticedFiles && id.Topic != laterTopic
+			return exemption.OrdersInABackup.If(c.way == fromUnnoticedFiles && id.Topic != laterTopic)
 		})
 	}
 }

@@ -3,17 +3,6 @@ package exemption
 // These rare cases need no exemption, because no invariant forbids them, or no simulation causes them.
 var (
 	_ = losses.note(Price,
-		"An election after a failure, or for a controlled shutdown, can choose a replica that has returned [without its oldest "+
-			"records](../how/log-comparison.md#the-start-of-logs) seconds before.",
-		"Such an election must not wait until Baton has read where the logs start.")
-	_ = losses.note(Price,
-		"After an outage of all in-sync replicas, a longer log leads even if it lacks the oldest records.",
-		"One of the two ends has to be given up. Baton can prove a gap only beside a leader that has the records.")
-	_ = losses.note(Physics,
-		"If only one replica has carried out a DeleteRecords request before a failure, the deleted records can be read again, and "+
-			"Baton reports that this replica lacks its oldest records.",
-		"Its log looks like one that has lost segments.")
-	_ = losses.note(Price,
 		"A follower that has restarted with a shorter log leads without a comparison, if Kafka's controller or a Baton up to 0.6.0 has just "+
 			"sent it its leader, and that leader fails before the state changes.",
 		"Its broker knows a leader epoch then, like one that has kept running.")
