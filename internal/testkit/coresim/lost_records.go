@@ -101,7 +101,8 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 			looksNoBetter := !prev.WasInSync(c.Broker) || len(s.lacks(c.Broker, id)) > 0 || s.excuses.unmeasured[bounce{id, c.Broker}]
 			copies[i].Outranked = leadsUnmeasured && looksNoBetter
 			copies[i].Unseen = s.written[record].copies == 1 && s.written[record].fetchedUnseen.Has(c.Broker) && !prev.WasInSync(c.Broker)
-			copies[i].Diverged = !prev.WasInSync(c.Broker) && endsLater(s.recordsOf(next.Leader, id), s.recordsOf(c.Broker, id))
+			copies[i].Diverged = !prev.WasInSync(c.Broker) && endsLater(s.recordsOf(next.Leader, id), s.recordsOf(c.Broker, id)) &&
+				s.written[record].offset >= int64(s.broker(c.Broker).logs[id].high)
 		}
 		if row := s.conditions.AllowsLoss(e, copies); row != nil && !s.staysInSyncWith(id, record, next.Leader) {
 			if s.excuses.records[record] = row; row == exemption.OnlyForgotten {

@@ -234,7 +234,8 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 	}
 	for _, other := range ordered.Keys(logs) {
 		diverged := !p.State.WasInSync(other) && endsLater(logs[st.State.Leader], logs[other])
-		for _, r := range logs[other] {
+		for offset, r := range logs[other] {
+			diverged := diverged && int64(offset) >= b.evidence[bounce{id, other}].high
 			if slices.Contains(s.acked[id], r.id) && !have[r.id] && s.excuses.records[r.id] == nil && !exemption.Diverged.If(diverged) {
 				s.failf(judge.A, "%v: acknowledged record %d is in the log of %d, and not in that of %d, which is to lead",
 					id, r.id, other, st.State.Leader)

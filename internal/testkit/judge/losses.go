@@ -29,7 +29,7 @@ type Copy struct {
 	Forgotten  bool // an operator has forgotten its broker, after a plan that named the partition
 	NotAwaited bool // its log directory has failed, or it is a job's copy that has never been in sync
 	CannotLead bool // Baton cannot read its log, or it is a job's copy that lacks older records of the leader
-	Diverged   bool // it is outside the ISR, and the leader's log ends with a later leader epoch
+	Diverged   bool // it is outside the ISR, the leader's log ends with a later leader epoch, and its own high watermark is lower
 	Outranked  bool // the leader is in sync and could not be measured, and this log is outside the ISR, has lost records, or is unknown
 	Unseen     bool // the record was acknowledged with one copy, and this follower has fetched it outside the ISR and without a session
 }
