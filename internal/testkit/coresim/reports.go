@@ -175,11 +175,11 @@ func (s *sim) checkReport(id partition.ID) {
 	s.object(judge.Invented(id.String(), judge.Fate{Committed: int64(len(f.gone)), LogsIntact: !s.logsDiffer}, reportOf(entries, isMade)))
 }
 
-// reportOf returns what some of the entries say together.
+// reportOf returns what some of the entries say together. Two elections in a row can lack the same records, so their numbers do not add up.
 func reportOf(entries []loss.Entry, counts func(loss.Entry) bool) (r judge.Report) {
 	for _, e := range entries {
 		if counts(e) {
-			r.Certain += e.Records
+			r.Certain = max(r.Certain, e.Records)
 			r.Possible = r.Possible || e.Election.Doubt && !e.Unclean
 			r.Uncompared = r.Uncompared || e.Unclean || len(e.Election.Uncompared)+len(e.Election.Unmeasured) > 0
 		}
