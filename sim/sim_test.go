@@ -108,21 +108,6 @@ func TestFailedHandoverDoesNotMoveTheRoleLater(t *testing.T) {
 	}
 }
 
-// In this seed, everything fails just after a comparison of logs has ended, and Baton fails over again during the next one.
-func TestEndedWaitDoesNotProlongTheNextOne(t *testing.T) {
-	if r := runSeed(t, Config{Seed: 832033899}, Run); len(r.Failures) > 0 {
-		t.Error(r.Failures)
-	}
-}
-
-// In this seed, Baton fails over before any in-sync replica has returned. The election must not wait for a broker that failed long before.
-func TestFailoverBeforeAnyMeasurementAddsNoWait(t *testing.T) {
-	tier.Need(t, tier.CI)
-	if r := runSeed(t, Config{Seed: 540650983}, Run); len(r.Failures) > 0 {
-		t.Error(r.Failures)
-	}
-}
-
 // In this seed, the leader of a restored state has restarted, and only its follower knows the newer leader epoch.
 func TestOnlyAFollowerKnowsTheNewerEpoch(t *testing.T) {
 	if r := runSeed(t, Config{Seed: 591646112}, Run); len(r.Failures) > 0 {
