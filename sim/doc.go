@@ -40,7 +40,9 @@
 // In some seeds there is a situation (situations.go), a combination of faults that lasts: everything restarts while a broker had been dead for
 // long, the active Baton reaches ZooKeeper but no broker, and others. The yardstick (yardstick.go) checks all the time that no partition waits
 // longer for a leader, or for an in-sync replica, than under Kafka's own controller. moves.go checks that the role
-// does not move while the active Baton can do all that its successor could. writes.go and oldest_records.go have the other judges.
+// does not move while the active Baton can do all that its successor could. leaderless.go bounds each outage, also beside flapping brokers
+// and over failovers. reports.go compares Baton's reports of losses with the logs. writes.go and oldest_records.go have the other judges,
+// and failures.go says which of their messages end a run.
 //
 // Package history checks each ZooKeeper transaction. network.go checks each control request when it is sent: the session that claimed
 // its controller epoch must still exist, and no state in it may have been replaced before that claim (sent_states.go). After the faults
