@@ -157,7 +157,7 @@ func (r *reports) areLogsIntact() bool {
 	return len(r.lacked) == 0
 }
 
-// reportOf returns what a record says about the elections of a partition that have been made.
+// reportOf returns what a record says about the elections of a partition that have been made. Two in a row can lack the same records.
 func reportOf(p history.Partition, stored losses.Record) judge.Report {
 	report := judge.Report{Uncompared: stored.HasMore()}
 	for _, e := range stored.List {
@@ -165,7 +165,7 @@ func reportOf(p history.Partition, stored losses.Record) judge.Report {
 		if e.ID() != p.ID || open != nil && open.LeaderEpoch >= p.State.LeaderEpoch {
 			continue
 		}
-		report.Certain += e.Records
+		report.Certain = max(report.Certain, e.Records)
 		if e.Unclean || open != nil && len(open.Uncompared)+len(open.Unmeasured) > 0 {
 			report.Uncompared = true
 		} else {
