@@ -93,9 +93,9 @@ func (b *baton) currentEvidence(id partition.ID, broker int32) (_ evidence, ok b
 	return e, measured && registered != nil && e.epoch == registered.Epoch && !b.s.ledSince(id, e.version)
 }
 
-// provesLoss reports whether a measured log lacks a record that the sample or the state shows to be committed.
+// provesLoss reports whether a measured log ends before a record that the sample or the state shows to be committed.
 func (s *sim) provesLoss(e evidence, st partition.State, record int) bool {
-	return !s.isIn(e.recs, record) && (s.covers(e.sample, record) || s.covers(st.Committed, record))
+	return int64(len(e.recs)) <= s.written[record].offset && (s.covers(e.sample, record) || s.covers(st.Committed, record))
 }
 
 // noteShortLogs looks for the proof of a loss in the answers that a Baton is about to get.
