@@ -37,8 +37,6 @@ type baton struct {
 	configs   map[string]bool // topics whose configuration is watched
 	idle      bool            // the last step had no effects
 	evidence  map[bounce]evidence
-	// sawShortLogAt is when it has last measured an in-sync log that provably lacks records, in this role; 0 if it has not.
-	sawShortLogAt planner.Millis
 	// committed is the last high watermark that was seen of each partition.
 	committed map[partition.ID]recovery.HighWatermark
 	sampledAt map[partition.ID]planner.Millis // when it was read
@@ -277,7 +275,7 @@ func (b *baton) drop() {
 	b.chans, b.writing = map[int32]*channel{}, map[partition.ID]uint64{}
 	b.restoring = map[uint64]bool{}
 	b.brokers, b.topics, b.bounced = watcher{}, watcher{}, map[bounce]bool{}
-	b.configs, b.evidence, b.sawShortLogAt = map[string]bool{}, map[bounce]evidence{}, 0
+	b.configs, b.evidence = map[string]bool{}, map[bounce]evidence{}
 }
 
 // reclaim verifies the fence; if it holds although a broker knows a higher epoch, it

@@ -123,8 +123,8 @@ func (b *baton) measure(q planner.Measure) {
 			for _, a := range q.Asks {
 				s.noteMeasurement(a, false)
 			}
-			b.noteShortLogs(found)
 			b.step(ev)
+			b.noteShortLogs(found)
 		})
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
+	"baton/planner"
 	"baton/recovery"
 )
 
@@ -26,20 +27,32 @@ type fate struct {
 
 // lossEvidence is what an election knew of a lost record.
 type lossEvidence struct {
-	kind       judge.Evidence
+	isProven   bool    // the leader's log ended before a high watermark that covers it
+	outage     period  // the time without a leader, if no in-sync replica had kept running
 	passedOver isr.Set // the in-sync replicas that had it, and were not compared
 }
 
-// evidenceNow returns that, unless the replicas that were passed over have lost the record themselves. No comparison can show it then.
+// period is the time from the loss of a leader until an election or a measurement.
+type period struct{ from, until planner.Millis }
+
+func (p period) overlaps(other period) bool { return p.from < other.until && other.from < p.until }
+
+// evidenceNow returns why a lost record needs a report. A short log counts even if it was measured after the election. The replicas that
+// were passed over do not count once they have lost the record themselves, because no comparison can show it then.
 func (s *sim) evidenceNow(id partition.ID, record int) judge.Evidence {
 	e := s.fateOf(id).evidence[record]
 	keeps := func(b int32) bool {
 		return !slices.ContainsFunc(s.lost[bounce{id, b}], func(r rec) bool { return r.id == record })
 	}
-	if e.kind == judge.PassedOver && !e.passedOver.Any(keeps) {
-		return judge.NoEvidence
+	switch {
+	case e.isProven:
+		return judge.BelowHighWatermark
+	case slices.ContainsFunc(s.shortLogs, e.outage.overlaps):
+		return judge.ShortLogSeen
+	case e.passedOver.Any(keeps):
+		return judge.PassedOver
 	}
-	return e.kind
+	return judge.NoEvidence
 }
 
 // fateOf returns an empty fate if the topic does not exist.
@@ -98,14 +111,17 @@ func (s *sim) provesLoss(e evidence, st partition.State, record int) bool {
 	return int64(len(e.recs)) <= s.written[record].offset && (s.covers(e.sample, record) || s.covers(st.Committed, record))
 }
 
-// noteShortLogs looks for the proof of a loss in the answers that a Baton is about to get.
+// noteShortLogs looks for the proof of a loss in the answers that a Baton has got. Without a session, it cannot report that.
 func (b *baton) noteShortLogs(answers map[bounce]evidence) {
+	if !b.s.zk.sessions[b.session] {
+		return
+	}
 	for of := range answers {
 		e, current := b.currentEvidence(of.id, of.broker)
 		st := b.s.was(of.id)
 		isProven := func(record int) bool { return b.s.provesLoss(e, st, record) }
 		if current && !e.hasRun && st.Leader == isr.NoLeader && st.ISR.Has(of.broker) && slices.ContainsFunc(b.s.acked[of.id], isProven) {
-			b.sawShortLogAt = b.s.now
+			b.s.shortLogs = append(b.s.shortLogs, period{b.s.zk.states[of.id].ledAt, b.s.now})
 		}
 	}
 }
@@ -141,14 +157,7 @@ func (b *baton) evidenceOfLoss(id partition.ID, prev partition.State, leader int
 		_, compared := b.currentEvidence(id, member)
 		return !compared && s.isIn(s.recordsOf(member, id), record)
 	})
-	switch {
-	case s.provesLoss(led, prev, record):
-		out.kind = judge.BelowHighWatermark
-	case b.sawShortLogAt > s.zk.states[id].ledAt && b.sawShortLogAt <= s.decidedAt[id]:
-		out.kind = judge.ShortLogSeen
-	case len(out.passedOver) > 0:
-		out.kind = judge.PassedOver
-	}
+	out.isProven, out.outage = s.provesLoss(led, prev, record), period{s.zk.states[id].ledAt, s.now}
 	return out
 }
 

@@ -90,6 +90,8 @@ type sim struct {
 	lost     map[bounce][]rec // the records that replicas have lost
 	record   int
 	written  map[int]*written // by record
+	// shortLogs are the outages in which a Baton has measured an in-sync log that provably lacks records, in any order.
+	shortLogs []period
 	// logsDiffer: a log has lost records, or a state has in-sync replicas that never had them.
 	logsDiffer bool
 	marks      map[string]int
