@@ -1,13 +1,10 @@
 package planner_test
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"baton/cluster"
-	"baton/epoch"
 	"baton/internal/testkit/plannertest"
 	"baton/internal/testkit/scenario"
 	"baton/isr"
@@ -83,26 +80,6 @@ func TestInvalidZnodesAreInTheStatus(t *testing.T) {
 			if got := w.M.Stats().Bad; !slices.Equal(got, bad) || failed != (bad != nil && (name == "features" || name == "producer ids")) {
 				t.Errorf("%s: the status has %v, want %v; notes %+v", name, got, bad, notes)
 			}
-		}
-	}
-}
-
-// This process was the controller before its claim, and has sent nothing to a broker that has registered since. So a leader epoch that the
-// broker knows shows that its process has not ended, even if it is a follower.
-func TestAnUnbrokenClaimKnowsWhatItHasSent(t *testing.T) {
-	for name, c := range map[string]struct {
-		unbroken bool
-		served   int64
-		leader   int32
-	}{"registered since": {true, 12, 2}, "it may have been sent the epoch": {true, 62, -1}, "another controller": {false, 12, -1}} {
-		claim := scenario.Claimed(t, "broker 2@62", "topic t id=1 : 1,2", "state t-0 leader=1 epoch=4 isr=1,2 version=7")
-		claim.Unbroken, claim.Served = c.unbroken, map[int32]epoch.Broker{2: epoch.Broker(c.served)}
-		w := scenario.NewWorld(false)
-		w.T = t
-		w.Step(claim)
-		if out := w.Play(t, "connect", "measured\n2 t-0 0..100 4 sent=4"); !strings.Contains(out,
-			fmt.Sprintf("write t-0: leader %d ", c.leader)) {
-			t.Errorf("%s: %s", name, out)
 		}
 	}
 }

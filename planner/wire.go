@@ -15,7 +15,13 @@ import (
 func (m *Machine) wire() {
 	ctx := &m.ctx
 	brokersEnv := &brokers.Env{Context: ctx}
-	logsEnv := &logs.Env{Context: ctx, ForgottenBrokers: &m.forgottenBrokers, Leaderless: &m.leaderless, LogComparisons: &m.logComparisons}
+	logsEnv := &logs.Env{
+		Context:          ctx,
+		ForgottenBrokers: &m.forgottenBrokers,
+		Suspicions:       &m.suspicions,
+		Leaderless:       &m.leaderless,
+		LogComparisons:   &m.logComparisons,
+	}
 	deletionEnv := &deletion.Env{Context: ctx}
 	reassignEnv := &reassign.Env{Context: ctx, TopicDeletions: &m.topicDeletions}
 	electionsEnv := &elections.Env{

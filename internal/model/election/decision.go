@@ -2,7 +2,6 @@ package election
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
 	"baton/isr"
@@ -27,7 +26,7 @@ type Decision struct {
 	// replica, or an offline one has to come online.
 	Awaited []int32
 	End     Millis
-	// Again is the next deadline of the partition as a whole, or of the answers about processes.
+	// Again is the next deadline of the partition as a whole.
 	Again Millis
 
 	// Lacking are the in-sync replicas that have lost records, as far as the logs show.
@@ -45,8 +44,6 @@ type Action uint8
 const (
 	// Wait leaves the partition without a leader, and measures the logs that are unknown.
 	Wait Action = iota
-	// AskProcesses asks the brokers whether they have restarted, and sends them nothing about the partition meanwhile.
-	AskProcesses
 	// TakeLeaderAway writes a state without a leader.
 	TakeLeaderAway
 	// ReadSettings reads the topic's settings.
@@ -114,27 +111,8 @@ func (q *question) lacks(l *ReplicaLog) int64 {
 	return l.Lacks(q.Committed)
 }
 
-// longestRunning returns the running replica with the longest log, nil if none is running.
-func (q *question) longestRunning() (longest *Replica) {
-	var most Log
-	for i := range q.Replicas {
-		r := &q.Replicas[i]
-		has := r.Log
-		if r.Status != Measured {
-			has = Log{Start: math.MaxInt64, End: -1}
-			if r.GrownTo > 0 {
-				has.End = r.GrownTo
-			}
-		}
-		if r.Process == Running && (longest == nil || has.End > most.End || has.End == most.End && has.Start < most.Start) {
-			longest, most = r, has
-		}
-	}
-	return longest
-}
-
 // equalLogs returns the members of the ISR that have the same records as an in-sync leader. They stay in it, so that writes with acks=all
-// need not wait until they have joined it again. One that has restarted and begins later may have lost its oldest records.
+// need not wait until they have joined it again. One that begins later may have lost its oldest records.
 func (q *question) equalLogs(leader int32) isr.Set {
 	led := q.Replica(leader)
 	if led == nil || led.Status != Measured {
@@ -142,7 +120,7 @@ func (q *question) equalLogs(leader int32) isr.Set {
 	}
 	return q.ISR.Filter(func(id int32) bool {
 		r := q.Replica(id)
-		return id == leader || r != nil && r.Status == Measured && SameRecords(led.Log, r.Log) && (r.Start <= led.Start || r.Process == Running)
+		return id == leader || r != nil && r.Status == Measured && SameRecords(led.Log, r.Log) && r.Start <= led.Start
 	})
 }
 
@@ -174,7 +152,7 @@ func (q *question) mayHaveMoreThan(r *Replica, led *ReplicaLog) bool {
 	switch {
 	case led == nil:
 		return r.MayHaveMore || r.Status == Measured && !r.IsEmpty()
-	case r.Status == Measured, r.Had != nil && Compare(led.Log, *r.Had) >= Equal:
+	case r.Status == Measured, r.Had != nil && !r.MayHaveGrown && Compare(led.Log, *r.Had) >= Equal:
 		return false
 	}
 	return slices.Contains(q.MayHaveMissing, r.ID) || r.MayHaveMore && (r.Limit == nil || !led.Reaches(r.Limit))

@@ -9,9 +9,9 @@ import (
 
 // Partition is all that is known of a partition whose ISR proves nothing, because its members may have restarted since it was written.
 type Partition struct {
-	Replicas []Replica // in preference order
-	Leader   *Replica  // the leader that the state still names, nil if it names none
-	ISR      isr.Set
+	Replicas  []Replica // in preference order
+	HasLeader bool      // the state still names a leader
+	ISR       isr.Set
 	// Damaged are the replicas that the state marks, because they were in sync and have lost a part of their records. LostRecords: it says
 	// that all members of the ISR have lost records.
 	Damaged     isr.Set
@@ -56,10 +56,12 @@ type Deadlines struct {
 // Replica is one replica. Of ReplicaLog, the log itself is set only if the status is Measured.
 type Replica struct {
 	ReplicaLog
-	Status  Status
-	Process Process
-	// Until is the end of the time that the broker has for an answer: about its process if that is BeingAsked, and otherwise about its log.
+	Status Status
+	// Until is the end of the time that the broker has for an answer about its log.
 	Until Millis
+	// KeptRunning: its process has run since the replica was in sync, so the log has all committed records. Leads: it says that it still
+	// leads, and no replica has shown a later leader epoch.
+	KeptRunning, Leads bool
 
 	// Damaged: an earlier comparison has proved that the measured log has lost records.
 	Damaged bool
@@ -72,8 +74,9 @@ type Replica struct {
 	LikeOffline bool
 	// GrownTo is where an Unmeasurable log has ended while clients wrote to it, 0 if that is not why its measurement has failed.
 	GrownTo int64
-	// Had is the last measured log of a replica that is offline again.
-	Had *Log
+	// Had is the last measured log of a replica that is offline again. MayHaveGrown: its process knew a leader then.
+	Had          *Log
+	MayHaveGrown bool
 	// Limit is an offset above which an offline replica has no committed record, because it had left the ISR when the leader's high
 	// watermark was there. It is nil if no such offset is known.
 	Limit *HighWatermark
@@ -101,18 +104,6 @@ const (
 
 // IsOnline reports whether the replica can be elected.
 func (s Status) IsOnline() bool { return s >= BeingMeasured }
-
-// Process says whether the process of a replica's broker has run since the replica was in sync.
-type Process uint8
-
-const (
-	// Restarted: it has ended since, so the log may have lost records. This is also the answer if nothing proves otherwise.
-	Restarted Process = iota
-	// BeingAsked: the broker has registered again, and may only have lost its ZooKeeper session. Its answer is not due yet.
-	BeingAsked
-	// Running: the log has all committed records.
-	Running
-)
 
 // Logs returns the measured logs.
 func (p *Partition) Logs() Logs { return p.logsIn(make([]ReplicaLog, 0, len(p.Replicas))) }

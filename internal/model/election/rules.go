@@ -2,6 +2,7 @@ package election
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"baton/internal/base/phrase"
@@ -20,10 +21,9 @@ var inOrder = [...]struct {
 	name    string
 	applies func(*question) bool
 }{
+	{"take the leader away", (*question).takeLeaderAway},
 	// Has an in-sync replica kept running? Then it has all committed records.
 	{"elect the running replica", (*question).electRunning},
-	{"ask the processes", (*question).askProcesses},
-	{"take the leader away", (*question).takeLeaderAway},
 	// All have restarted, so the logs decide.
 	{"await the measurement", (*question).awaitMeasurement},
 	{"elect the best log", (*question).electBest},
@@ -69,23 +69,50 @@ type question struct {
 	awaited      []int32 // these, and the others that the election waits for now
 }
 
-// electRunning elects an in-sync replica whose process has not ended: the leader if possible, and otherwise the one with the longest log.
-// Brokers ignore that a partition has no leader. So a leader that runs goes on to acknowledge records with the ISR that it knows, and what
-// was measured is outdated at once: a replica outside of the ISR must not lead, however long its log is.
-func (q *question) electRunning() bool {
-	running := q.Leader
-	if running == nil || running.Process == Restarted {
-		running = q.longestRunning()
+// takeLeaderAway comes before any measurement: the brokers are sent a state without a leader, and open their logs without truncating them.
+func (q *question) takeLeaderAway() bool {
+	if q.HasLeader {
+		q.Action = TakeLeaderAway
 	}
+	return q.HasLeader
+}
+
+// electRunning elects an in-sync replica whose process has not ended, and the others of that kind stay in the ISR. Brokers ignore that a
+// partition has no leader. So a leader that runs goes on to acknowledge records with the ISR that it knows, and what was measured is
+// outdated at once: a replica outside of the ISR must not lead, however long its log is.
+func (q *question) electRunning() bool {
+	running := q.bestRunning()
 	switch {
-	case running == nil || running.Process != Running:
+	case running == nil:
 		return false
-	case q.MayBeRestored && q.Leader == nil:
+	case q.MayBeRestored:
 		return q.electAfterRestore(running)
+	case !running.Leads && q.any(func(r *Replica) bool { return r.InSync && r.Status == BeingMeasured }):
+		return false // the leader may be about to answer, and a follower lacks the last records that it has acknowledged with acks=1
 	}
 	q.Action, q.Elected, q.Basis, q.Why = Elect, running.ID, KeptRunning, "its process has not ended"
-	q.NextISR = q.equalLogs(running.ID)
+	q.NextISR = q.ISR.Filter(func(id int32) bool { r := q.Replica(id); return r != nil && r.KeptRunning })
 	return true
+}
+
+// bestRunning returns the running replica that still leads, or else the one with the longest log. It is nil if none has kept running.
+func (q *question) bestRunning() (best *Replica) {
+	rank := func(r *Replica) []int64 {
+		switch end := max(r.End, r.GrownTo); {
+		case r.Leads:
+			return []int64{1, end, 0}
+		case r.Status == Measured:
+			return []int64{0, end, -r.Start}
+		default:
+			return []int64{0, end, math.MinInt64}
+		}
+	}
+	for i := range q.Replicas {
+		if r := &q.Replicas[i]; r.KeptRunning && (best == nil || slices.Compare(rank(r), rank(best)) > 0) {
+			best = r
+		}
+	}
+	return best
 }
 
 // electAfterRestore is the end of electRunning if ZooKeeper may have lost elections. A replica that has not answered may have replaced the
@@ -99,29 +126,6 @@ func (q *question) electAfterRestore(running *Replica) bool {
 	if q.Basis, q.NextISR = KeptRunning, (isr.Set{running.ID}); !q.ISR.Has(running.ID) {
 		q.Basis = BestLog
 	}
-	return true
-}
-
-// askProcesses waits for brokers to say whether they have restarted, or have only lost their ZooKeeper sessions.
-func (q *question) askProcesses() bool {
-	if q.Leader != nil && q.Leader.Process == BeingAsked {
-		q.Action, q.Again = AskProcesses, q.Leader.Until
-		return true
-	}
-	for i := range q.Replicas {
-		if r := &q.Replicas[i]; r.Process == BeingAsked {
-			q.Action, q.Again = AskProcesses, min(q.Again, r.Until)
-		}
-	}
-	return q.Again != Never
-}
-
-// takeLeaderAway comes before any measurement: the brokers are sent a state without a leader, and open their logs without truncating them.
-func (q *question) takeLeaderAway() bool {
-	if q.Leader == nil {
-		return false
-	}
-	q.Action = TakeLeaderAway
 	return true
 }
 

@@ -43,7 +43,8 @@ func unknown(id int32, s Status) Replica {
 
 func (r Replica) outside() Replica             { r.InSync = false; return r }
 func (r Replica) longOutside() Replica         { r.InSync, r.MayHaveMore = false, false; return r }
-func (r Replica) process(is Process) Replica   { r.Process = is; return r }
+func (r Replica) running() Replica             { r.KeptRunning = true; return r }
+func (r Replica) leading() Replica             { r.KeptRunning, r.Leads = true, true; return r }
 func (r Replica) measuredAt(end int64) Replica { r.Had = new(logOf(r.ID, end, 0, 0).Log); return r }
 
 // outcome describes a decision.
@@ -53,24 +54,21 @@ func outcome(d Decision) string {
 		return fmt.Sprintf("%d leads %v, lacks %d, doubt %t, without %v", d.Elected, d.NextISR, d.Risk.Lacks, d.Risk.Doubt, d.Risk.Uncompared)
 	case Wait:
 		return fmt.Sprintf("awaits %v until %d, ISR %v, damaged %v, lost %t", d.Awaited, d.End, d.NextISR, d.NextDamaged, d.NextLostRecords)
-	case AskProcesses:
-		return fmt.Sprintf("until %d", d.Again)
 	default:
 		return ""
 	}
 }
 
 func TestRules(t *testing.T) {
-	asked := unknown(1, BeingMeasured).process(BeingAsked)
 	unclean := func(p *Partition) { p.Ends.CleanOnly = 0 }
 	restored := func(p *Partition) { p.Restored, p.MayBeRestored = true, true }
-	working := measured(2, 100).outside().process(Running)
+	working := measured(2, 100).outside().leading()
 	used := map[string]bool{}
 	for _, c := range []struct {
 		p          Partition
 		rule, want string
 	}{
-		{outage(measured(1, 90).process(Running), measured(2, 100).outside()),
+		{outage(measured(1, 90).running(), measured(2, 100).outside()),
 			"elect the running replica", "1 leads [1], lacks 0, doubt false, without []"},
 		{outage(measured(1, 100), working).with(restored), "elect the running replica", "2 leads [2], lacks 0, doubt false, without []"},
 		{outage(measured(1, 90), working, unknown(3, Unmeasurable)).with(restored),
@@ -81,8 +79,17 @@ func TestRules(t *testing.T) {
 			"elect the running replica", "2 leads [2], lacks 0, doubt false, without [3]"},
 		{outage(measured(1, 90), working, unknown(3, Offline)).with(restored).with(unclean),
 			"elect the running replica", "2 leads [2], lacks 0, doubt false, without [3]"},
-		{outage(asked, measured(2, 100).process(Running)).with(func(p *Partition) { p.Leader = &asked }), "ask the processes", "until 5000"},
-		{outage(unknown(1, BeingMeasured)).with(func(p *Partition) { p.Leader = &p.Replicas[0] }), "take the leader away", ""},
+		{outage(measured(1, 101).running(), measured(2, 100).leading(), measured(3, 100)),
+			"elect the running replica", "2 leads [1 2], lacks 0, doubt false, without []"},
+		{outage(measured(1, 100).running(), measured(2, 101).running(), unknown(3, Offline)),
+			"elect the running replica", "2 leads [1 2], lacks 0, doubt false, without []"},
+		{outage(measured(1, 100).leading(), unknown(2, BeingMeasured)),
+			"elect the running replica", "1 leads [1], lacks 0, doubt false, without []"},
+		{outage(measured(1, 100).running(), unknown(2, BeingMeasured).outside()),
+			"elect the running replica", "1 leads [1], lacks 0, doubt false, without []"},
+		{outage(measured(1, 100).running(), unknown(2, BeingMeasured)),
+			"await the measurement", "awaits [2] until 5000, ISR [], damaged [], lost false"},
+		{outage(unknown(1, BeingMeasured)).with(func(p *Partition) { p.HasLeader = true }), "take the leader away", ""},
 		{outage(measured(1, 100), unknown(2, BeingMeasured)), "await the measurement", "awaits [2] until 5000, ISR [], damaged [], lost false"},
 		{outage(measured(1, 80), measured(2, 100), measured(3, 100)), "elect the best log", "2 leads [2 3], lacks 0, doubt false, without []"},
 		{outage(measured(1, 100), unknown(2, Offline)), "await the other logs", "awaits [2] until 60000, ISR [], damaged [], lost false"},

@@ -7,7 +7,6 @@ import "fmt"
 
 // The limits that are not settings, in milliseconds.
 const (
-	ProcessCheckMS     = 10_000
 	UnmeasuredLogMS    = 60_000
 	LaggingLogMS       = 2_000
 	FewLogsMS          = 60_000
@@ -78,11 +77,6 @@ type Group struct {
 // All is the table.
 var All = []Group{
 	{"An election after a restart of all in-sync replicas", []Wait{{
-		For:   "A broker that has registered again says whether its process has ended.",
-		Limit: duration(ProcessCheckMS),
-		From:  "its registration, or the claim",
-		Then:  "Baton treats the broker as restarted, and compares the logs.",
-	}, {
 		For:   "The log of an online replica is measured, despite errors, quotas or slow disks.",
 		Limit: duration(UnmeasuredLogMS),
 		From:  "when its broker has acknowledged the replica",
@@ -93,10 +87,10 @@ var All = []Group{
 		From:  "the first known log, or its registration if that is later",
 		Then:  "Baton waits for the replica as for an offline one.",
 	}, {
-		For:   "The log of an online replica that left the ISR long ago is measured.",
+		For:   "An online replica answers, if it left the ISR long ago, or if an in-sync follower has kept running.",
 		Limit: duration(LaggingLogMS),
 		From:  "the first known log",
-		Then:  "The other logs are compared without it.",
+		Then:  "The election continues without it.",
 	}, {
 		For: "An offline or suspected replica returns that may have more records. No log shows a loss.",
 		Limit: "`log.comparison.min.wait.ms`; at least " + duration(FewLogsMS) + " if fewer than two in-sync logs, or fewer " +

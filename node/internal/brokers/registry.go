@@ -126,19 +126,6 @@ func (r *Registry) LastServed(id int32) epoch.Broker {
 	return 0
 }
 
-// Served returns LastServed for all brokers that were sent a request.
-func (r *Registry) Served() map[int32]epoch.Broker {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	out := map[int32]epoch.Broker{}
-	for id, b := range r.table.all {
-		if b.served != 0 {
-			out[id] = b.served
-		}
-	}
-	return out
-}
-
 // Address returns a broker's address on a listener, "" if the broker does not have it. A connection to that reports an error.
 func Address(b cluster.Broker, listener string) string {
 	e, ok := b.Endpoint(listener)

@@ -10,7 +10,6 @@ import (
 
 	"baton/check"
 	"baton/cluster"
-	"baton/epoch"
 	"baton/internal/base/sleep"
 	"baton/node/internal/access"
 	"baton/node/internal/backups"
@@ -67,9 +66,8 @@ type Campaign struct {
 	predecessor int64   // the session of the previous process with this id, which did not respond
 	enrolled    bool    // this process has registered its id in some session
 
-	ledIn      epoch.Controller // the controller epoch of the last term that has loaded the cluster; 0: there was none
-	handedOver handover         // the last handover that this Baton has agreed to
-	activeAt   time.Time        // when this Baton was last the active controller
+	handedOver handover  // the last handover that this Baton has agreed to
+	activeAt   time.Time // when this Baton was last the active controller
 	logged     logged
 }
 

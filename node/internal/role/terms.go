@@ -1,7 +1,6 @@
 package role
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,9 +53,7 @@ func (c *Campaign) claim(ctx, inner context.Context, s session.Session, v zkstor
 		c.received(*v.Handover)
 	}
 	c.predecessor, c.forced = 0, nil // if the predecessor claims again, it still runs
-	// If no other controller was active since the last term of this process, brokers have received no other requests.
-	unbroken := c.ledIn != 0 && epoch.Controller(v.Epoch) == c.ledIn
-	c.term = c.NewTerm(term.Claim{Session: s, Fence: fence, Cleared: v.Hold, Unbroken: unbroken})
+	c.term = c.NewTerm(term.Claim{Session: s, Fence: fence, Cleared: v.Hold})
 	c.Published.update(func(st *State) { st.Term, st.Reason = c.term, "" })
 	c.term.Start(inner)
 }
@@ -110,7 +107,7 @@ func (c *Campaign) endTerm(ctx context.Context, s session.Session, reason error,
 // failure, it deletes /controller, so that another process can claim it. If the role was lost, there is nothing to do.
 func (c *Campaign) termEnded(ctx context.Context, s session.Session) {
 	t, err, log := c.term, c.term.Err(), c.Env.Log
-	c.term, c.ledIn = nil, cmp.Or(t.LedIn(), c.ledIn)
+	c.term = nil
 	if errors.Is(err, epoch.ErrFenced) || errors.Is(err, zkstore.ErrRoleLost) {
 		c.replaced(t)
 	}

@@ -138,7 +138,7 @@ func TestBulkChangesPauseTheSampler(t *testing.T) {
 			}
 			time.Sleep(bulkPause)
 		}
-		if served := o.Brokers.Served(); o.busy() || len(served) != 1 || served[1] != 9 {
+		if served := o.Brokers.LastServed(1); o.busy() || served != 9 {
 			t.Errorf("busy: %v, served: %v", o.busy(), served)
 		}
 	})

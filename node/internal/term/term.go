@@ -56,10 +56,9 @@ type Options struct {
 
 // Claim is a successful write of /controller.
 type Claim struct {
-	Session  session.Session
-	Fence    epoch.Fence
-	Cleared  *zkstore.Hold // the hold that the claim has deleted, if any
-	Unbroken bool          // no other controller was active since the last term of this process
+	Session session.Session
+	Fence   epoch.Fence
+	Cleared *zkstore.Hold // the hold that the claim has deleted, if any
 }
 
 // Term is one claim of the controller role.
@@ -75,9 +74,9 @@ type Term struct {
 	logStarts    *logstart.Memory
 	writeLog     writeLog // nil: the store has none
 
-	ledIn atomic.Int32  // the controller epoch, once the cluster is loaded
-	over  chan struct{} // closed when the term and its duties have ended
-	err   error         // why the term has ended; it is set before over is closed
+	loaded atomic.Bool   // the cluster is loaded
+	over   chan struct{} // closed when the term and its duties have ended
+	err    error         // why the term has ended; it is set before over is closed
 
 	mu       sync.Mutex
 	logNotes map[partition.ID][]logNote // what is known about the logs of each partition's replicas
@@ -145,7 +144,7 @@ const recordTime = waits.LastRecordMS * time.Millisecond
 // recordAbandonedWaits reports a possible loss for each partition that still waits for a replica. Kafka's controller would leave no trace
 // of it.
 func (t *Term) recordAbandonedWaits() {
-	if t.LedIn() == 0 {
+	if !t.loaded.Load() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), recordTime)
@@ -183,9 +182,6 @@ func (t *Term) Claimed() time.Time { return t.claimed }
 
 // Cleared returns the hold that the claim has deleted, or nil.
 func (t *Term) Cleared() *zkstore.Hold { return t.claim.Cleared }
-
-// LedIn returns the controller epoch with which the term has sent requests, or 0 if it has not loaded the cluster.
-func (t *Term) LedIn() epoch.Controller { return epoch.Controller(t.ledIn.Load()) }
 
 // Loaded reports whether the term has loaded the cluster.
 func (t *Term) Loaded() bool {
@@ -235,8 +231,7 @@ func (t *Term) prepare(loaded *planner.Claimed) {
 	t.keepTopicIDs(loaded)
 	o.Samples.Claimed(loaded)
 	t.warnListeners(loaded)
-	loaded.Unbroken, loaded.Served = t.claim.Unbroken, o.Brokers.Served()
-	t.ledIn.Store(int32(loaded.Fence.Epoch))
+	t.loaded.Store(true)
 	o.Env.Metrics.ClaimPhase(metrics.PhaseLoad, time.Since(t.claimed))
 }
 

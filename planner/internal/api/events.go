@@ -135,15 +135,16 @@ type Claimed struct {
 	Deleting    []string // children of /admin/delete_topics
 	Reassigning LegacyReassignments
 	Defaults    DefaultsChanged
-	// Unbroken: this Baton was also the previous active controller. Served are the broker epochs that it knew then, by broker id: it may have
-	// sent requests to these registrations.
+	// Deprecated: the machine ignores it.
 	Unbroken bool
-	Served   map[int32]epoch.Broker
-	Removed  []RemovedTopic  // children of /baton/removed
-	Drained  []DrainedBroker // the content of /baton/drained
-	Demoted  []DemotedBroker // the content of /baton/demoted
-	History  *BrokerHistory  // the content of /baton/brokers, nil if there is none
-	Alarms   []string        // which of Baton's own znodes are unreadable, and what to do
+	// Deprecated: the machine ignores it.
+	Served map[int32]epoch.Broker
+
+	Removed []RemovedTopic  // children of /baton/removed
+	Drained []DrainedBroker // the content of /baton/drained
+	Demoted []DemotedBroker // the content of /baton/demoted
+	History *BrokerHistory  // the content of /baton/brokers, nil if there is none
+	Alarms  []string        // which of Baton's own znodes are unreadable, and what to do
 	// BadOwn are the unreadable znodes below /baton, for Watched. An active Baton gets them with BatonsChanged.
 	BadOwn []Bad
 	// Forgotten are the children of /baton/forgotten.

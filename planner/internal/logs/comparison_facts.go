@@ -35,9 +35,7 @@ func (lc *LogComparisons) gather(id partition.ID, p *cluster.Partition, in parti
 		Restored: c.origin != storedStates, Committed: c.committed, Sampled: c.ofLeader, ReplacesForgotten: lc.ReplacesForgotten(id, p),
 		MayBeRestored: lc.isrIsOutdated(id, p), Requested: in.AllowUnclean, Now: lc.env.Now, Replicas: lc.facts.Replicas[:0],
 		Ends: election.Deadlines{ShortWait: kernel.Never, LongWait: lc.longWaitEnd(&c), CleanOnly: kernel.Never}}
-	if p.State.Leader != isr.NoLeader {
-		facts.Leader = new(lc.replica(id, p, &c, p.State.Leader))
-	}
+	facts.HasLeader = p.State.Leader != isr.NoLeader
 	for _, b := range in.Gaps.CompleteFirst(in.Replicas) {
 		if lc.env.Image.Broker(b) != nil || facts.MayBeRestored || !lc.env.BrokerHistory.NeverHosted(p, b) {
 			facts.Replicas = append(facts.Replicas, lc.replica(id, p, &c, b))
@@ -88,8 +86,9 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 
 // replica returns what is known of one replica.
 func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comparison, b int32) election.Replica {
-	r := election.Replica{Process: lc.processOf(id, p, c, b), MayHaveMore: lc.MayHaveMore(id, p, b), ReplicaLog: election.ReplicaLog{ID: b,
-		InSync: p.State.WasInSync(b), Joining: slices.Contains(p.Assignment.Adding, b), Copy: copyOf(p, c.copies, b)}}
+	r := election.Replica{KeptRunning: lc.keptRunning(p, c, b), Leads: lc.leads(p, c, b), MayHaveMore: lc.MayHaveMore(id, p, b),
+		ReplicaLog: election.ReplicaLog{ID: b, InSync: p.State.WasInSync(b), Joining: slices.Contains(p.Assignment.Adding, b),
+			Copy: copyOf(p, c.copies, b)}}
 	switch found := lc.lastAnswer(p, c, b); {
 	case !lc.isOnline(p, b) || lc.brokers[b] == nil:
 		lc.describeOffline(id, p, c, &r)
@@ -108,9 +107,6 @@ func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 		r.LikeOffline = lc.isStarting(p, c, b) || c.start.known != kernel.Never && lc.env.Now < lc.longWaitUntil(id) ||
 			lc.ReplacesForgotten(id, p)
 	}
-	if r.Process == election.BeingAsked {
-		r.Until = lc.processAnswerDue(b)
-	}
 	return r
 }
 
@@ -126,7 +122,7 @@ func (lc *LogComparisons) describeOffline(id partition.ID, p *cluster.Partition,
 		r.Limit = c.sampled
 	}
 	if i := slices.IndexFunc(c.logs, func(l comparedLog) bool { return l.ID == r.ID }); i >= 0 {
-		r.Had = c.logs[i].Log
+		r.Had, r.MayHaveGrown = c.logs[i].Log, c.logs[i].knowsLeader
 	}
 }
 

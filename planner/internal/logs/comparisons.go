@@ -1,8 +1,6 @@
 package logs
 
 import (
-	"slices"
-
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/model/election"
@@ -15,12 +13,10 @@ import (
 // An in-sync replica whose broker has restarted may have lost records. If that is so for all in-sync replicas of a partition, the logs of
 // its replicas are compared before one of them becomes the leader (election.Decide has the rules):
 //
-//  1. The brokers are asked whether their process has really ended (process.go). A broker that only lost its ZooKeeper session still has
-//     its logs open. It stays the leader, or becomes the leader at once.
-//  2. The partition's state loses its leader. The brokers are sent this state, and open the log without truncating it.
-//  3. The logs are measured, with one request for many logs of a broker. The results are kept until there is a leader, because the logs
-//     cannot change before.
-//  4. The replica with the best log becomes the leader, unless an offline replica may have more records. Each wait has an end
+//  1. The partition's state loses its leader. The brokers are sent this state, and open the log without truncating it.
+//  2. The logs are measured, with one request for many logs of a broker. The results are kept until there is a leader.
+//  3. If an in-sync replica has only lost its ZooKeeper session, its answer shows that, and it leads (running.go).
+//  4. Otherwise the replica with the best log leads, unless an offline replica may have more records. Each wait has an end
 //     (comparison_waits.go). If no log can be measured, the partition gets the leader that Kafka's controller would elect.
 //
 // Each decision has three steps: comparison_facts.go gathers what is known, election.Decide decides, and comparison_decision.go acts.
@@ -32,23 +28,12 @@ import (
 type LogComparisons struct {
 	base
 	scratch
-	work             *kernel.WorkTable[comparisonWork]
-	count            int                     // the number of partitions with a comparison
-	brokers          map[int32]*brokerLogs   // the logs of each broker that is registered in the outbox
-	restartedOffline map[int32]cluster.Slots // brokerLogs.restarted for the next registration of offline brokers
-	// checking are the partitions for which brokers are asked whether their process has ended. Brokers are sent nothing about these partitions
-	// meanwhile.
-	checking  cluster.Slots
-	nextCheck api.Millis                    // when the first of these brokers has had its time to answer
-	due       map[api.Millis]*cluster.Slots // the partitions by the second of their decideAt; some are not due then any more
-	// sameController: this process was the active controller before this claim, and no other controller has been since. knownRegistrations has
-	// the brokers' registrations of that time.
-	sameController     bool
-	knownRegistrations map[int32]epoch.Broker
-	// unreadAtClaim has the brokers whose registrations have been unreadable since the claim.
-	unreadAtClaim []int32
-	awaiting      awaiting
-	gaveUp        gaveUp
+	work     *kernel.WorkTable[comparisonWork]
+	count    int                           // the number of partitions with a comparison
+	brokers  map[int32]*brokerLogs         // the logs of each broker that is registered in the outbox
+	due      map[api.Millis]*cluster.Slots // the partitions by the second of their decideAt; some are not due then any more
+	awaiting awaiting
+	gaveUp   gaveUp
 	// accepted has the leader epoch of a partition's last election that was unclean, or has proved a loss. Records that were committed before
 	// it may be lost, so a replica may lead without them.
 	accepted map[partition.ID]epoch.Leader
@@ -67,13 +52,11 @@ func (w comparisonWork) Empty() bool { return w.comparison == nil && w.live == n
 
 func (lc *LogComparisons) Reset(env *Env) {
 	*lc = LogComparisons{
-		base:             base{env: env},
-		work:             kernel.NewWorkTable[comparisonWork](&env.Work),
-		nextCheck:        kernel.Never,
-		due:              map[api.Millis]*cluster.Slots{},
-		accepted:         map[partition.ID]epoch.Leader{},
-		brokers:          map[int32]*brokerLogs{},
-		restartedOffline: map[int32]cluster.Slots{},
+		base:     base{env: env},
+		work:     kernel.NewWorkTable[comparisonWork](&env.Work),
+		due:      map[api.Millis]*cluster.Slots{},
+		accepted: map[partition.ID]epoch.Leader{},
+		brokers:  map[int32]*brokerLogs{},
 	}
 }
 
@@ -98,12 +81,10 @@ type comparison struct {
 	logs         comparedLogs
 	highWatermarks
 	reason string // the reason of the last decision
-	// newest is the highest leader epoch that a replica knows, if ZooKeeper has lost it. The next leader's has to be higher.
+	// newest is the highest leader epoch that a replica has shown. The next leader's has to be higher, even if ZooKeeper has lost it.
 	newest epoch.Leader
 	// origin is the strongest sign of a restore of ZooKeeper that a replica has shown.
 	origin origin
-	// besideRunning: the election waits although a replica is running, so logs may have grown since they were measured.
-	besideRunning bool
 	// lostVersion: a running broker has a state that ZooKeeper has lost. From Kafka 3.3 on, it ignores states with a lower znode version.
 	lostVersion bool
 	// historiesSince is since when the ranking needs the histories of the logs; never if it does not.
@@ -161,7 +142,6 @@ func (lc *LogComparisons) PauseComparison(id partition.ID, p *cluster.Partition)
 		lc.noteLapsedAcceptance(id, p, c)
 		c.paused, c.waitUntil, c.decideAt, c.risked = true, 0, kernel.Never, election.Risk{}
 	}
-	lc.checking.Remove(p.Slot())
 }
 
 // compareAgain schedules the next decision on a comparison.
@@ -178,10 +158,6 @@ func (lc *LogComparisons) compareAgain(c *comparison, at api.Millis) {
 
 // Tick decides partitions again whose wait is over or whose replicas did not answer.
 func (lc *LogComparisons) Tick() {
-	if lc.env.Now >= lc.nextCheck {
-		lc.nextCheck = kernel.Never
-		lc.env.Scheduler.RecheckSlots(&lc.checking)
-	}
 	lc.reportGaveUp()
 	lc.env.BrokerHistory.SaveProgress(lc.count > 0)
 	for second, slots := range lc.due {
@@ -214,7 +190,7 @@ func (lc *LogComparisons) comparisonAt(slot int32) *comparison {
 
 // forgetComparison is called when the partition has a leader or does not exist any more.
 func (lc *LogComparisons) forgetComparison(id partition.ID) {
-	if lc.count == 0 && lc.checking.Len() == 0 {
+	if lc.count == 0 {
 		return
 	}
 	if w := lc.work.Of(id); w.comparison != nil {
@@ -222,10 +198,7 @@ func (lc *LogComparisons) forgetComparison(id partition.ID) {
 		lc.count--
 	}
 	if p := lc.env.Image.Partition(id); p != nil {
-		lc.checking.Remove(p.Slot())
-		for _, l := range lc.brokers {
-			l.toCompare.Remove(p.Slot())
-		}
+		lc.ForgetReplicas(p.Slot())
 	}
 }
 
@@ -235,10 +208,8 @@ func (lc *LogComparisons) ForgetPartition(id partition.ID, p *cluster.Partition)
 	lc.forgetComparison(id)
 }
 
-// Involves reports whether a partition's logs are compared, or brokers are asked whether they have restarted.
-func (lc *LogComparisons) Involves(id partition.ID, p *cluster.Partition) bool {
-	return lc.work.Of(id).comparison != nil || lc.checking.Has(p.Slot())
-}
+// Involves reports whether a partition's logs are compared.
+func (lc *LogComparisons) Involves(id partition.ID) bool { return lc.work.Of(id).comparison != nil }
 
 // all iterates over the comparisons.
 func (lc *LogComparisons) all(yield func(partition.ID, *comparison) bool) {
@@ -249,12 +220,14 @@ func (lc *LogComparisons) all(yield func(partition.ID, *comparison) bool) {
 	}
 }
 
-// compares reports whether a partition's logs are compared.
-func (lc *LogComparisons) compares(id partition.ID) bool { return lc.work.Of(id).comparison != nil }
-
-// Claimed notes which registrations this process knew when it was the active controller before, and which ones it cannot read.
-func (lc *LogComparisons) Claimed(unbroken bool, served map[int32]epoch.Broker, unreadable []int32) {
-	lc.sameController, lc.knownRegistrations, lc.unreadAtClaim = unbroken, served, slices.Clone(unreadable)
+// NewEpoch is called when ZooKeeper has acknowledged a new leader epoch.
+func (lc *LogComparisons) NewEpoch(c *kernel.Change, p *cluster.Partition) {
+	if c.Strategy == partition.Unclean || c.Loss != nil && c.Loss.Records > 0 {
+		lc.accepted[c.ID] = c.To.LeaderEpoch
+	}
+	if p.State.Leader != isr.NoLeader {
+		lc.noteGaveUp(c, p)
+	}
 }
 
 // LossAccepted notes that an operator has accepted the loss of records from before a leader epoch, perhaps under another Baton.
@@ -265,11 +238,6 @@ func (lc *LogComparisons) LossAccepted(id partition.ID, before epoch.Leader) {
 // Disable turns log comparisons off; see the field disabled.
 func (lc *LogComparisons) Disable() { lc.disabled = true }
 
-// BeingChecked returns the partitions for which brokers are asked whether they have restarted. The caller must not change the result.
-func (lc *LogComparisons) BeingChecked() *cluster.Slots { return &lc.checking }
-
-func (lc *LogComparisons) DropBroker(id int32) { delete(lc.restartedOffline, id) }
-
 func (lc *LogComparisons) Verify(v *kernel.Violations) {
 	count := 0
 	for _, c := range lc.all {
@@ -278,8 +246,7 @@ func (lc *LogComparisons) Verify(v *kernel.Violations) {
 		v.Require(c.decideAt == kernel.Never || due != nil && due.Has(c.slot), "a comparison would not be decided again when it is due")
 	}
 	v.Require(count == lc.count, "the comparisons are miscounted")
-	v.Require(lc.env.Image.HasSlots(&lc.checking) && kernel.InImage(lc.env.Image, lc.accepted),
-		"log comparison has a partition that is not in the image")
+	v.Require(kernel.InImage(lc.env.Image, lc.accepted), "log comparison has a partition that is not in the image")
 	for _, b := range lc.env.Image.Brokers() {
 		l := lc.brokers[b.ID]
 		v.Require((l != nil) == lc.env.Outbox.Registered(b.ID), "log comparison and the outbox have different brokers")

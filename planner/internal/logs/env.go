@@ -15,6 +15,7 @@ type Env struct {
 	*kernel.Context
 
 	ForgottenBrokers *brokers.ForgottenBrokers
+	Suspicions       *brokers.Suspicions
 
 	Leaderless     *Leaderless
 	LogComparisons *LogComparisons

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/partition"
 	"baton/planner/internal/api"
@@ -26,6 +27,14 @@ func (lc *LogComparisons) isrIsOutdated(id partition.ID, p *cluster.Partition) b
 // epoch of a state without a leader.
 func wasSentLostEpoch(p *cluster.Partition, got *api.MeasuredLog) bool {
 	return got.WasSent && got.Sent >= p.State.LeaderEpoch
+}
+
+// newestEpoch returns the highest leader epoch that an answer shows. A replica that has restarted only knows those of its records.
+func newestEpoch(got *api.MeasuredLog) epoch.Leader {
+	if got.Log == nil {
+		return max(got.Sent, got.Newer)
+	}
+	return max(got.Sent, epoch.Leader(got.Log.Last.Min))
 }
 
 // mayMissEpochs reports whether an offline replica may have records of leader epochs that no measured log has shown. A leader with a lower
@@ -56,28 +65,3 @@ func (lc *LogComparisons) originOf(p *cluster.Partition, got *api.MeasuredLog) o
 	}
 	return lostStates
 }
-
-// processOf is hasRun, but does not trust an outdated ISR. The replica that leads in the newest known epoch takes the place of a running
-// in-sync one: it may acknowledge records at any moment, so no comparison of logs would stay true.
-func (lc *LogComparisons) processOf(id partition.ID, p *cluster.Partition, c *comparison, broker int32) election.Process {
-	switch found := lc.lastAnswer(p, c, broker); {
-	case c.origin == lostStates && found != nil && found.leadsIn > 0 && found.leadsIn == c.newest:
-		return election.Running
-	case c.origin == lostStates, lc.isrIsOutdated(id, p) && !lc.answersProveRun(id, p, broker):
-		return election.Restarted
-	}
-	return lc.hasRun(id, p, broker)
-}
-
-// dropGrownLogs has the logs of running brokers measured again, if the replica has failed beside which an election has waited. It reports
-// whether that is so. The brokers get new time to answer until the long wait is over. Offline replicas get none.
-func (lc *LogComparisons) dropGrownLogs(c *comparison, replicas []election.Replica) bool {
-	if c == nil || !c.besideRunning || slices.ContainsFunc(replicas, isRunning) {
-		return false
-	}
-	c.logs = slices.DeleteFunc(c.logs, func(l comparedLog) bool { return l.mayGrow })
-	c.besideRunning, c.since = false, max(c.since, min(lc.env.Now, lc.longWaitEnd(c)))
-	return true
-}
-
-func isRunning(r election.Replica) bool { return r.Process == election.Running }

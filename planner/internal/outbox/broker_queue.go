@@ -55,7 +55,6 @@ type knowledge struct {
 	leads          cluster.Slots  // partitions that it was told to lead, until it confirms another leader; see replaced_leaders.go
 	// opened are the partitions for which it has answered a LeaderAndIsr, inMetadata those for which it has answered an UpdateMetadata.
 	opened, inMetadata cluster.Slots
-	sent               cluster.Slots // the partitions of which it was sent a leader
 	ignored            cluster.Slots // the partitions for which it has answered that it already knows a leader epoch that this controller has written
 	unsent             cluster.Slots // the partitions whose leader epoch this controller has written, and has never sent to it
 	stopped            cluster.Slots // the partitions for which it was sent a StopReplica without delete
@@ -148,7 +147,7 @@ func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
 // in flight.
 func (q *brokerQueue) sets() []*cluster.Slots {
 	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.resumed, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata,
-		&q.sent, &q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored, &q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.stopped,
+		&q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored, &q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.stopped,
 		&q.changed, &q.elected, &q.overdueRest}
 	if q.inFlight != nil {
 		all = append(all, &q.inFlight.items, &q.inFlight.isNew, &q.inFlight.stops)

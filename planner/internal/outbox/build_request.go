@@ -6,7 +6,6 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/isr"
 	"baton/partition"
 )
 
@@ -52,9 +51,6 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 			}
 		} else if q.stopsLeading(b.ID, p) {
 			q.inFlight.stops.Add(slot)
-		}
-		if p.State.Leader != isr.NoLeader {
-			q.sent.Add(slot)
 		}
 		if !slices.Contains(leaders, p.State.Leader) {
 			leaders = append(leaders, p.State.Leader)

@@ -37,16 +37,6 @@ func (o *Outbox) HasAccepted(broker, slot int32) bool {
 	return q != nil && q.opened.Has(slot) && !q.unsent.Has(slot) && !q.lacksLeaderAndISR(slot)
 }
 
-// WasSentLeader reports whether a broker was sent a partition's leader under its current registration.
-func (o *Outbox) WasSentLeader(broker, slot int32) bool {
-	return o.Registered(broker) && o.byBroker[broker].sent.Has(slot)
-}
-
-// WasToldToFollow reports whether a broker was sent a partition's leader under its current registration, and does not lead it.
-func (o *Outbox) WasToldToFollow(broker, slot int32) bool {
-	return o.WasSentLeader(broker, slot) && !o.byBroker[broker].leads.Has(slot)
-}
-
 // Ignores reports whether a broker has answered that it already knows the leader epoch that this controller has written for a partition.
 func (o *Outbox) Ignores(broker, slot int32) bool {
 	return o.Registered(broker) && o.byBroker[broker].ignored.Has(slot)

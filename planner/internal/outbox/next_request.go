@@ -16,7 +16,6 @@ type Progress struct {
 	Writing       *cluster.Slots    // partitions whose states are being written
 	Pending       *cluster.Slots    // partitions that have to be decided
 	Sliced        bool              // too many partitions were pending to decide them in one step
-	Checking      *cluster.Slots    // partitions for which brokers are asked whether they have restarted
 	Portion       *cluster.Slots    // planned changes that are sent together, when the last one is written; nil: none
 	WritingTopics map[string]uint64 // not 0 for topics whose znodes are being written
 	ElectsLeaders bool              // partitions that have lost their leader are pending, or new leaders are being written
@@ -48,9 +47,8 @@ func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
 	if o.elected.Len() > 0 && !o.bulk() && !o.anyBacklog() {
 		o.elected.Clear()
 	}
-	if pr.Sliced || pr.Checking.Len()+o.unwritten.Len() > 0 || pr.Portion != nil {
+	if pr.Sliced || o.unwritten.Len() > 0 || pr.Portion != nil {
 		o.both.Copy(pr.Writing)
-		o.both.AddAll(pr.Checking)
 		o.both.AddAll(&o.unwritten)
 		if pr.Portion != nil {
 			o.both.AddAll(pr.Portion)
@@ -322,11 +320,11 @@ func (o *Outbox) isSendable(broker int32, q *brokerQueue, t *cluster.Topic, p *c
 	leader := p.State.Leader
 	follows := leader != isr.NoLeader && leader != broker
 	if p.StateError() != "" || t.Held != "" || o.held.Has(p.Slot()) || o.isWithheld(broker, q, p) ||
-		leader == broker && o.image.Restarted(p, broker) || follows && o.image.Broker(leader) == nil {
+		o.hasRestartedInISR(broker, p) || follows && o.image.Broker(leader) == nil {
 		q.parked.Add(p.Slot()) // the entry is kept, because it may have to tell the broker that the replica is new
 		return false, false
 	}
-	if o.mustWait(broker, q, t, p) || o.awaitsOrder(broker, p.Slot()) || o.unwritten.Has(p.Slot()) {
+	if o.mayReturnToISR(broker, q, p) || o.mustWait(broker, q, t, p) || o.awaitsOrder(broker, p.Slot()) || o.unwritten.Has(p.Slot()) {
 		return false, false
 	}
 	return true, follows && !knowsAll && !q.liveBrokers[leader]

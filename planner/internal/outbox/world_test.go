@@ -69,7 +69,7 @@ func (w *world) step(facts []Fact) {
 			w.codes = append(w.codes, d.Code)
 		}
 	}
-	requests, _ := w.o.Next(Progress{Writing: &cluster.Slots{}, Pending: &cluster.Slots{}, Checking: &cluster.Slots{}, LastSeq: w.seq})
+	requests, _ := w.o.Next(Progress{Writing: &cluster.Slots{}, Pending: &cluster.Slots{}, LastSeq: w.seq})
 	for _, r := range requests {
 		if o, open := w.last[r.Broker]; open {
 			w.Fatalf("%v to %d while %v is in flight", r.Kind, r.Broker, o.Kind)

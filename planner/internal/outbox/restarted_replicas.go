@@ -1,0 +1,25 @@
+package outbox
+
+import (
+	"baton/cluster"
+	"baton/isr"
+)
+
+// A broker that registers again has restarted, or has only lost its ZooKeeper session. The registration does not say which, but its
+// replicas do: a process knows no leader epoch of a partition until it is sent a leader. If a restarted replica were sent one while it
+// counts as in sync, an election would take it for one that has kept running, and could elect it although it has lost records.
+//
+// So a replica that may have restarted is sent no leader as long as an election could take it for in sync. Then the answer of an in-sync
+// replica is the proof for every Baton, which needs no record of what was sent.
+
+// hasRestartedInISR reports whether a broker has registered since a state with a leader named it as in sync. The next state ends that.
+func (o *Outbox) hasRestartedInISR(broker int32, p *cluster.Partition) bool {
+	leader := p.State.Leader
+	return leader != isr.NoLeader && o.image.Restarted(p, broker) && (leader == broker || p.State.ISR.Has(broker))
+}
+
+// mayReturnToISR reports whether a replica has left the ISR, but is put back if the partition goes offline before its leader is sent that
+// (leader_isrs.go). A replaced leader has not restarted, and has to be sent its successor first.
+func (o *Outbox) mayReturnToISR(broker int32, q *brokerQueue, p *cluster.Partition) bool {
+	return !p.State.ISR.Has(broker) && o.LastKnownISR(p).Has(broker) && !q.stopsLeading(broker, p)
+}
