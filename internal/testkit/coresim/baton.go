@@ -225,19 +225,20 @@ func (b *baton) noteBounces(ev planner.Event, before map[int32]epoch.Broker) {
 func (b *baton) checkBounced(st planner.SetState) {
 	for _, m := range b.s.zk.hosts(st.ID) {
 		key := bounce{st.ID, m}
-		if b.bounced[key] && st.State.Leader != isr.NoLeader && st.State.ISR.Has(m) && len(st.State.ISR) > 1 && !b.hasLeadersLog(st, m) {
+		if b.bounced[key] && st.State.Leader != isr.NoLeader && st.State.ISR.Has(m) && len(st.State.ISR) > 1 && !b.mayStayInSync(st, m) {
 			b.s.failf(judge.A, "baton %d decides %v although %d has restarted", b.id, st.State, m)
 		}
 		delete(b.bounced, key)
 	}
 }
 
-// hasLeadersLog reports whether a replica was measured under its current registration, and had the same records as the new leader.
-func (b *baton) hasLeadersLog(st planner.SetState, member int32) bool {
+// mayStayInSync reports whether a replica was measured under its current registration, and had the same records as the new leader. If
+// it has only lost its session, it may have been measured before the last records arrived, but it has all acknowledged ones.
+func (b *baton) mayStayInSync(st planner.SetState, member int32) bool {
 	e, measured := b.evidence[bounce{st.ID, member}]
 	registered := b.mach.View().Image.Broker(member)
 	return measured && registered != nil && e.epoch == registered.Epoch &&
-		slices.Equal(e.recs, b.evidence[bounce{st.ID, st.State.Leader}].recs)
+		(slices.Equal(e.recs, b.evidence[bounce{st.ID, st.State.Leader}].recs) || e.hasRun && b.s.hasAllNeeded(member, st.ID))
 }
 
 type bounce struct {
