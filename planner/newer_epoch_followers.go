@@ -60,7 +60,7 @@ func (ne *newerEpochs) followersMeasured(logs []MeasuredLog) {
 	for _, l := range logs {
 		p := ne.ctx.Image.Partition(l.ID)
 		if ne.isInherited(l.ID, p) && l.Leads && l.Sent > p.State.LeaderEpoch && !ne.mayLeadDeletedTopic(l.ID, p, l.Broker) {
-			ne.noteKnown(l.ID, l.Broker)
+			ne.noteKnown(l.ID)
 		}
 	}
 }

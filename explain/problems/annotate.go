@@ -32,10 +32,6 @@ func (f *Facts) annotate(d *snapshot.Document) {
 			b.Unresponsive = f.noAnswer()
 		}
 	}
-	if len(f.Unknown.Unled) > 0 {
-		d.Obstacles = append(d.Obstacles, "Brokers know newer leaders than ZooKeeper, so it is unknown which replicas are in sync. "+
-			"Follow `controller status` until these partitions have leaders.")
-	}
 	if f.Control == nil {
 		return
 	}

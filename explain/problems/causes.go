@@ -266,7 +266,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 	worst := c.worst()
 	switch c.Title = worst; o.kind {
 	case restoreWaits:
-		s.restoreWaits(&c, o)
+		s.restoreWaits(&c)
 	case unknownLogs:
 		s.unknownLogs(&c, ids)
 	case brokersOffline:

@@ -22,9 +22,6 @@ const (
 	unknownLogs  = "unknown-logs"
 )
 
-// lastLeaderAwaited is the origin of partitions whose leader in ZooKeeper does not lead.
-var lastLeaderAwaited = origin{kind: restoreWaits, detail: "last leader"}
-
 // unknownOf returns the unknown logs of a partition.
 func (f *Facts) unknownOf(id partition.ID) []unknown.Log {
 	logs := f.Unknown.Logs
@@ -77,29 +74,9 @@ func (s *scan) addUnknown() {
 	if len(s.f.Unknown.Logs) > 0 && !s.f.awaitsListings() {
 		s.damageOf(origin{kind: unknownLogs})
 	}
-	if ids := s.f.Unknown.Unled; len(ids) > 0 {
-		s.damageOf(lastLeaderAwaited).setUnconfirmed(ids)
-	}
 }
 
-func (s *scan) awaitedLastLeader(c *Cause) {
-	brokers := s.f.Unknown.MayHaveLed
-	c.Title = "Brokers know newer leaders than ZooKeeper"
-	c.Details = append(c.Details, "That happens after a restore of ZooKeeper. Elections wait for "+brokerNames(brokers)+
-		", which may have led since the backup.")
-	if offline := slices.DeleteFunc(slices.Clone(brokers), s.registered); len(offline) > 0 {
-		c.Steps, c.restarts = startForComparison(offline), true
-		return
-	}
-	c.Steps = step("Wait until Baton has measured the logs of "+brokerNames(brokers),
-		"if that takes minutes, check that Baton can reach all brokers", checkCommand)
-}
-
-func (s *scan) restoreWaits(c *Cause, o origin) {
-	if o == lastLeaderAwaited {
-		s.awaitedLastLeader(c)
-		return
-	}
+func (s *scan) restoreWaits(c *Cause) {
 	w := s.f.Unknown.Wait
 	c.Title = "ZooKeeper was restored, and elections wait for the brokers' logs"
 	c.Details = append(c.Details, "Replicas may have moved since the backup, so any broker may have the only copy of a partition.")

@@ -99,8 +99,10 @@ func (q *question) electRunning() bool {
 func (q *question) bestRunning() (best *Replica) {
 	rank := func(r *Replica) []int64 {
 		switch end := max(r.End, r.GrownTo); {
+		case r.Leads && r.GrownTo > 0: // after a restore, two replicas can lead in the same epoch
+			return []int64{2, end}
 		case r.Leads:
-			return []int64{1, end, 0}
+			return []int64{1, int64(r.Last.Min), end}
 		case r.Status == Measured:
 			return []int64{0, end, -r.Start}
 		default:

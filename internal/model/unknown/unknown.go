@@ -99,8 +99,9 @@ type Status struct {
 	// Orders are the sorted topics whose deletion or reassignment from the backup waits for the logs of the brokers OrdersAwait.
 	Orders      []string
 	OrdersAwait []int32
-	// Unled are the sorted partitions whose leader in ZooKeeper does not lead. Their elections wait for the brokers MayHaveLed.
-	Unled      []partition.ID
+	// Deprecated: it is always empty, because a partition whose state brokers contradict loses its leader.
+	Unled []partition.ID
+	// Deprecated: it is always empty.
 	MayHaveLed []int32
 }
 

@@ -122,19 +122,6 @@ var All = []Group{
 		From:  "its registration",
 		Then:  "The logs of the online replicas are compared.",
 	}, {
-		For: "A replica answers that may have led since the backup, if the stored leader has kept its session. " +
-			"While any replica leads, this only applies to that one and to in-sync ones.",
-		Limit: duration(UnmeasuredLogMS) + ", or `log.comparison.wait.ms` if that is shorter",
-		From: "the first measurement without it, the end of the wait for its list, or its registration meanwhile; " +
-			"for an offline broker, the first such wait of any partition, or its failure",
-		Then: "The best log leads, and Baton reports a possible loss.",
-	}, {
-		For: "Such a replica is measured if it has just shown its log as the leader, or while a log grows whose leader has not answered " +
-			"or has written nothing yet. If brokers have ignored the new state, all its in-sync replicas are measured again.",
-		Limit: "none: Kafka's controller leaves the partition as it is, too",
-		From:  "the first measurement without it",
-		Then:  "When it falls silent and that log stops growing, the other waits apply.",
-	}, {
 		For:   "The registered brokers list their logs for `adopt-logs` or `discard-logs`.",
 		Limit: duration(ListLogsMS),
 		From:  "the command",

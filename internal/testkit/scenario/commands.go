@@ -160,9 +160,6 @@ func init() {
 			for _, l := range st.Unknown.Logs {
 				w.printf("unknown log of %v on broker %d: %s", l.ID(), l.Broker, l.Reason)
 			}
-			if u := st.Unknown; len(u.Unled) > 0 {
-				w.printf("the leaders of %v do not lead; elections wait for %v", u.Unled, u.MayHaveLed)
-			}
 			for _, b := range st.Bad {
 				w.printf("bad %s: %s", b.Path, b.Reason)
 			}

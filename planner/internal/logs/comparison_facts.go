@@ -58,7 +58,7 @@ func (lc *LogComparisons) gather(id partition.ID, p *cluster.Partition, in parti
 // continued returns a partition's comparison as of now.
 func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in partition.Input, stored *comparison,
 	copies isr.Set) (comparison, []brokerStart) {
-	c := comparison{slot: p.Slot(), paused: true, historiesSince: kernel.Never}
+	c := newComparison(p)
 	if stored != nil {
 		c = *stored
 	}

@@ -87,6 +87,8 @@ type comparison struct {
 	origin origin
 	// lostVersion: a running broker has a state that ZooKeeper has lost. From Kafka 3.3 on, it ignores states with a lower znode version.
 	lostVersion bool
+	// contradicted: brokers have contradicted the state that the partition still has.
+	contradicted bool
 	// historiesSince is since when the ranking needs the histories of the logs; never if it does not.
 	historiesSince api.Millis
 }
@@ -103,6 +105,9 @@ const (
 func (lc *LogComparisons) ComparesLogs(p *cluster.Partition, in partition.Input, next isr.LeaderAndISR, why partition.Strategy) bool {
 	if p.State.LostRecords || lc.HasDamagedOnline(p) {
 		return true
+	}
+	if c := lc.comparisonAt(p.Slot()); c != nil && c.origin == lostStates && p.State.Leader == isr.NoLeader {
+		return why == partition.OfflineElection // only a measurement finds the newest leader epoch, even that of a single replica
 	}
 	replicas := max(len(in.Replicas), len(p.Assignment.Replicas)) // those that a reassignment removes may still have their logs
 	if lc.disabled || replicas < 2 || lc.env.Settings.LogComparisonWait == 0 {
@@ -180,6 +185,21 @@ func (lc *LogComparisons) Tick() {
 	}
 }
 
+// newComparison returns a comparison that has not begun.
+func newComparison(p *cluster.Partition) comparison {
+	return comparison{slot: p.Slot(), paused: true, decideAt: kernel.Never, historiesSince: kernel.Never}
+}
+
+// comparisonOf returns the comparison of a partition. If it has none, it gets an empty one, which the caller fills in.
+func (lc *LogComparisons) comparisonOf(id partition.ID) *comparison {
+	w := lc.work.Add(id)
+	if w.comparison == nil {
+		w.comparison = &comparison{}
+		lc.count++
+	}
+	return w.comparison
+}
+
 // comparisonAt returns the comparison of the partition in a slot, nil if there is none.
 func (lc *LogComparisons) comparisonAt(slot int32) *comparison {
 	if _, p := lc.env.Image.At(slot); p == nil {
@@ -227,6 +247,9 @@ func (lc *LogComparisons) NewEpoch(c *kernel.Change, p *cluster.Partition) {
 	}
 	if p.State.Leader != isr.NoLeader {
 		lc.noteGaveUp(c, p)
+	}
+	if stored := lc.work.Of(c.ID).comparison; stored != nil {
+		stored.contradicted = false
 	}
 }
 

@@ -13,7 +13,20 @@ import (
 // After ZooKeeper was restored from a backup, the ISR of an offline partition says nothing about who has its records. Any replica may have
 // led since the backup, and a member of the ISR may be behind although it has kept running.
 
-// isrIsOutdated reports whether that may be so for a partition.
+// Contradicted notes that brokers know a later state of a partition than ZooKeeper. newest is their highest leader epoch.
+func (lc *LogComparisons) Contradicted(id partition.ID, p *cluster.Partition, newest epoch.Leader) {
+	c := lc.comparisonOf(id)
+	*c = newComparison(p)
+	c.contradicted, c.origin, c.lostVersion, c.newest = true, lostStates, true, newest
+}
+
+// IsContradicted reports whether a partition has to lose its leader because of that.
+func (lc *LogComparisons) IsContradicted(id partition.ID) bool {
+	c := lc.work.Of(id).comparison
+	return c != nil && c.contradicted
+}
+
+// isrIsOutdated reports whether the ISR of a partition may be from a backup.
 func (lc *LogComparisons) isrIsOutdated(id partition.ID, p *cluster.Partition) bool {
 	c, ul := lc.work.Of(id).comparison, &lc.env.UnknownLogs
 	if c != nil && c.origin == lostStates || ul.Outdated.Has(p.Slot()) {

@@ -129,11 +129,8 @@ func (re *Restore) Tick() {
 
 // awaited returns the brokers that elections wait for.
 func (re *Restore) awaited() []int32 {
-	return slices.DeleteFunc(ordered.Keys(re.brokers), func(id int32) bool { return !re.Awaits(id) })
+	return slices.DeleteFunc(ordered.Keys(re.brokers), func(id int32) bool { return re.isKnown(id) || re.brokers[id].late })
 }
-
-// Awaits reports whether a broker is one of them.
-func (re *Restore) Awaits(broker int32) bool { return !re.isKnown(broker) && !re.brokers[broker].late }
 
 // isKnown reports whether a broker has listed its logs, or an operator has given them up.
 func (re *Restore) isKnown(broker int32) bool {
