@@ -53,6 +53,7 @@ func TestEndedWaitDoesNotProlongTheNextOne(t *testing.T) {
 		c.crash(1, 2, 3)
 		c.awaitOutage()
 		c.powerOn(2, 3)
+		c.longest()
 		c.awaitWait(c.first)
 		c.crash(3)
 		c.await("the record of the doubt", func() bool { return strings.Contains(c.get("/baton/brokers"), "in_doubt") })
