@@ -17,7 +17,7 @@ import (
 func (l *look) outageOf(p history.Partition, online []int32) judge.Outage {
 	last, acknowledged := l.records.newest(p.ID)
 	o := judge.Outage{
-		Stayed:     !p.Known || slices.ContainsFunc(online, func(id int32) bool { return l.stayed(p.ID, id) }),
+		Stayed:     !p.Known || slices.ContainsFunc(online, func(id int32) bool { return l.stayed(p.ID, id) || l.keptRunning(p.ID, id) }),
 		Restored:   p.State.IsRestored() && slices.ContainsFunc(p.Replicas, func(id int32) bool { return !l.brokers[id].works }),
 		ManyOnline: len(online) >= max(2, l.mix.minISR), Marked: p.State.LostRecords, ClusterHasLoss: l.records.damaged.Load(),
 		Incomplete: acknowledged && !slices.ContainsFunc(online, func(id int32) bool { return l.has(id, p.ID, last) }),
@@ -46,6 +46,14 @@ func (l *look) stayed(id partition.ID, broker int32) bool {
 	defer l.mu.Unlock()
 	since := l.registered[broker].Since
 	return since.Before(l.synced[id][broker].Add(-startsAfter)) && since.Before(l.named[id][broker])
+}
+
+// keptRunning reports whether a broker has at most lost its session since it was in sync, and can prove that with a leader epoch.
+func (l *look) keptRunning(id partition.ID, broker int32) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h, named := l.brokers[broker].hosted[id], l.named[id][broker]
+	return (h.Leads || h.Follows) && !named.IsZero() && !l.conditions.Was(broker, judge.Down, named.Add(-startsAfter))
 }
 
 // hasJustRegistered reports whether a replica may have more records whose broker has registered less than a minute ago, and accepts no
