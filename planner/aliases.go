@@ -183,6 +183,7 @@ type (
 	BrokerSince        = api.BrokerSince
 	SaveBrokerHistory  = api.SaveBrokerHistory
 	ComparedBroker     = api.ComparedBroker
+	InterruptedWait    = api.InterruptedWait
 	PendingDeletion    = api.PendingDeletion
 	RemovedReplica     = api.RemovedReplica
 	IncompleteReplicas = api.IncompleteReplicas

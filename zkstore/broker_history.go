@@ -22,9 +22,10 @@ type brokerHistoryJSON struct {
 	Deletions       []pendingDeletionJSON `json:"deletions,omitempty"`
 	JobFromBackup   bool                  `json:"job_from_backup,omitempty"`
 	// The other keys exist only while partitions wait for a comparison of their logs. Earlier releases ignore them.
-	LossMS   int64                `json:"loss_ms,omitempty"`
-	InDoubt  bool                 `json:"in_doubt,omitempty"`
-	Compared []comparedBrokerJSON `json:"compared,omitempty"`
+	LossMS      int64                 `json:"loss_ms,omitempty"`
+	InDoubt     bool                  `json:"in_doubt,omitempty"`
+	Compared    []comparedBrokerJSON  `json:"compared,omitempty"`
+	Interrupted []interruptedWaitJSON `json:"interrupted,omitempty"`
 }
 
 type incompleteJSON struct {
@@ -74,6 +75,12 @@ type comparedBrokerJSON struct {
 	HasRecords   bool           `json:"has_records,omitempty"`
 }
 
+type interruptedWaitJSON struct {
+	ID    int32          `json:"id"`
+	Began planner.Millis `json:"began_ms"`
+	For   planner.Millis `json:"ms"`
+}
+
 type brokerSinceJSON struct {
 	ID int32 `json:"id"`
 	MS int64 `json:"ms"`
@@ -91,6 +98,9 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 		Registered: list(h.Registered), Unknown: h.Unknown, LossMS: int64(h.LossFor), InDoubt: h.InDoubt, JobFromBackup: h.JobFromBackup}
 	for _, b := range h.Compared {
 		out.Compared = append(out.Compared, comparedBrokerJSON(b))
+	}
+	for _, w := range h.Interrupted {
+		out.Interrupted = append(out.Interrupted, interruptedWaitJSON(w))
 	}
 	for _, r := range h.Incomplete {
 		one := incompleteJSON{Topic: r.ID.Topic, Partition: r.ID.Number, Created: r.Created, Copies: r.Copies}
@@ -121,6 +131,10 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 	for _, b := range in.Compared {
 		bad = bad || b.ID < 0 || min(b.Awaited, b.Acknowledged, b.Known) < -1
 		out.Compared = append(out.Compared, planner.ComparedBroker(b))
+	}
+	for _, w := range in.Interrupted {
+		bad = bad || w.ID < 0 || w.For < 0 || w.Began < w.For
+		out.Interrupted = append(out.Interrupted, planner.InterruptedWait(w))
 	}
 	for _, r := range in.Incomplete {
 		one := planner.IncompleteReplicas{ID: partition.ID{Topic: r.Topic, Number: r.Partition}, Created: r.Created, Copies: r.Copies}

@@ -19,6 +19,7 @@ func TestBrokerHistoryIsSaved(t *testing.T) {
 		{Broker: 4, Topic: "u", Partitions: []int32{1}, Metadata: true}}
 	first.Removed = []planner.RemovedReplica{{ID: partition.ID{Topic: "t", Number: 1}, Created: 1 << 40, Broker: 3}}
 	first.Compared = []planner.ComparedBroker{{ID: 2, Epoch: 1 << 40, Awaited: 9, Acknowledged: 7, Known: -1, Failed: true, HasRecords: true}}
+	first.Interrupted = []planner.InterruptedWait{{ID: 2, Began: 90_000, For: 40_000}}
 	for _, fate := range []string{"", "before", "after"} {
 		tr, st := newTree(t, Config{}, pathBatonIDs)
 		if have, err := st.readBrokerHistory(t.Context()); err != nil || have != nil {

@@ -36,6 +36,7 @@ func TestLimitsOfValues(t *testing.T) {
 		{broker, `{"version":1,"host":%s,"port":1}`, `"h"`, `""`},
 		{broker, `{"version":2,"endpoints":["%s"]}`, "SSL://h:65535 ssl://[::1]:1", "SSL ://h:1 SSL://h"},
 		{history, `{"version":1,"offline":[%s,{"id":1}]}`, `{"id":0,"ms":0}`, `{"id":-1} {"ms":-1}`},
+		{history, `{"version":1,"interrupted":[%s,{"id":1}]}`, `{"id":0,"began_ms":0,"ms":0}`, `{"id":-1} {"ms":-1} {"began_ms":4,"ms":5}`},
 		{history, `{"version":1,"compared":[%s,{"id":1}]}`, `{"id":0,"known_ms":-1}`, `{"id":-1} {"awaited_ms":-2} {"acknowledged_ms":-2}`},
 		{drained, `{"version":1,"brokers":[{"id":%s,"leaders_per_second":1}]}`, "0", "-1"},
 		{block, `{"block_start":"%s","block_end":"9"}`, "0 9", "-1 10 x"},

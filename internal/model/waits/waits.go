@@ -95,14 +95,14 @@ var All = []Group{
 		For: "An offline or suspected replica returns that may have more records. No log shows a loss.",
 		Limit: "`log.comparison.min.wait.ms`; at least " + duration(FewLogsMS) + " if fewer than two in-sync logs, or fewer " +
 			"than `min.insync.replicas`, are known",
-		From: "the first known log of an in-sync replica",
+		From: "the first known log of an in-sync replica, without the time in which none was online",
 		Then: "The best log leads. Alarm.",
 	}, {
 		For: "An offline replica returns, or a log that could not be measured is known. This applies if a log in the cluster has lost " +
 			"records, the offline replica was measured with more records, the only known logs are on brokers without any record, " +
 			"or all in-sync replicas are forgotten.",
 		Limit: "`log.comparison.wait.ms`",
-		From:  "the first known log of an in-sync replica, or of any replica if these are forgotten",
+		From:  "the same, or the first known log of any replica if the in-sync ones are forgotten",
 		Then:  "The best log leads. Alarm.",
 	}, {
 		For:   "An operator accepts a loss, or an old disk returns. The logs prove that all online in-sync replicas have lost records.",

@@ -367,6 +367,9 @@ func showHistory(h planner.BrokerHistory) string {
 	if h.InDoubt {
 		out = append(out, "in doubt")
 	}
+	for _, w := range h.Interrupted {
+		out = append(out, fmt.Sprintf("waited beside %d for %d ms from %d ms ago", w.ID, w.For, w.Began))
+	}
 	for _, b := range h.Compared {
 		out = append(out, fmt.Sprintf("%d@%d awaited/acknowledged/known %d/%d/%d ms ago", b.ID, b.Epoch, b.Awaited, b.Acknowledged, b.Known))
 	}

@@ -18,7 +18,7 @@ import (
 //   - when a broker registers, because its replicas catch up from then on;
 //   - a minute after a replica has left an ISR, or a registration has ended. This shows that the others have gone on without it
 //     for that long;
-//   - while partitions wait for a comparison of their logs (history_comparisons.go);
+//   - while partitions wait for a comparison of their logs (history_comparisons.go, history_waits.go);
 //   - when it finds replicas that elections should avoid (history_replicas.go);
 //   - when a broker does not delete a removed replica (reassign/removal_history.go), or a deleted topic (history_deletions.go);
 //   - when it starts or ends a copy, which may have to be deleted;
@@ -91,7 +91,7 @@ func (bh *History) Reset(ctx *Context) {
 		FirstFailure:   func() api.Millis { return Never },
 		seenAt:         ctx.Now - LongAgo,
 		savedAt:        ctx.Now - LongAgo,
-		comparisons:    comparisonHistory{brokers: map[int32]BrokerProgress{}},
+		comparisons:    comparisonHistory{brokers: map[int32]BrokerProgress{}, periods: map[int32][]period{}},
 	}
 }
 
@@ -402,6 +402,7 @@ func (bh *History) DropBroker(id int32) {
 	delete(bh.unknown, id)
 	delete(bh.everRegistered, id)
 	bh.forgetProgress(id)
+	delete(bh.comparisons.periods, id)
 }
 
 func (bh *History) Verify(v *Violations) {

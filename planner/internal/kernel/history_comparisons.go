@@ -37,6 +37,7 @@ var NoProgress = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Neve
 type comparisonHistory struct {
 	brokers     map[int32]BrokerProgress // the progress of the log comparison for each registered broker
 	beforeClaim map[int32]BrokerProgress // each broker's progress, as the previous active Baton saved it
+	periods     map[int32][]period       // when partitions have waited beside each broker before it failed, oldest first
 	changed     bool                     // something has changed since the history was last written
 	lossUntil   api.Millis               // until when elections take the long wait
 	lossUnsaved bool                     // ZooKeeper does not have any loss yet
@@ -59,6 +60,9 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 		return at - ago
 	}
 	ch.recorded, ch.beforeClaim = len(h.Compared) > 0 || h.InDoubt, map[int32]BrokerProgress{}
+	for _, w := range h.Interrupted {
+		bh.addPeriod(w.ID, period{at - w.Began, at - w.Began + w.For})
+	}
 	for _, c := range h.Compared {
 		p := BrokerProgress{since(c.Awaited), since(c.Acknowledged), since(c.Known), c.Failed, c.HasRecords}
 		ch.inherited = ch.inherited || p.Acknowledged != Never
@@ -69,6 +73,7 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 			ch.beforeClaim[c.ID], ch.brokers[c.ID] = p, p
 		} else if p.Acknowledged != Never {
 			bh.doubt()
+			bh.addPeriod(c.ID, period{p.waitBegan(), at})
 		}
 	}
 	// The previous Baton may have ended before it could record the end of its waits. Their doubt must not prolong those of a later outage.
@@ -104,6 +109,7 @@ func (bh *History) InDoubt() bool { return bh.comparisons.inDoubt }
 func (bh *History) addComparisons(h *api.BrokerHistory) {
 	ch := &bh.comparisons
 	ch.changed, h.LossFor, h.InDoubt = false, max(0, ch.lossUntil-bh.ctx.Now), ch.inDoubt
+	h.Interrupted = bh.recordedPeriods()
 	ago := func(at api.Millis) api.Millis {
 		if at == Never {
 			return -1
@@ -129,10 +135,13 @@ func (bh *History) SaveProgress(waiting bool) {
 		for id, p := range ch.brokers {
 			ch.brokers[id] = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Never, HasRecords: p.HasRecords}
 		}
-		ch.inDoubt = ch.inDoubt && bh.FirstFailure() != Never // inherited partitions may wait again when a replica returns
-		ch.changed = ch.recorded && !ch.inDoubt               // or the next Baton would take another outage for an inherited wait
+		if (ch.inDoubt || len(ch.periods) > 0) && bh.FirstFailure() == Never { // otherwise partitions may wait again when a replica returns
+			ch.inDoubt = false
+			clear(ch.periods)
+		}
+		ch.changed = ch.recorded && !ch.inDoubt // or the next Baton would take another outage for an inherited wait
 	}
-	if ch.changed {
+	if ch.changed || bh.waitsAreUnsaved() {
 		bh.saveAt(bh.ctx.Now)
 	}
 }
@@ -141,6 +150,9 @@ func (bh *History) SaveProgress(waiting bool) {
 func (bh *History) forgetProgress(broker int32) {
 	if bh.ProgressOf(broker).Acknowledged != Never {
 		bh.doubt()
+	}
+	if !bh.ctx.Image.Suspected(broker) {
+		bh.WaitInterrupted(broker)
 	}
 	delete(bh.comparisons.brokers, broker)
 	delete(bh.comparisons.beforeClaim, broker)

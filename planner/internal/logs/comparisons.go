@@ -66,6 +66,7 @@ type comparison struct {
 	since     api.Millis // when the first in-sync replica was online again
 	paused    bool       // no in-sync replica is online any more
 	start     waitStart
+	waited    api.Millis // how long the partition has waited before start, beside in-sync replicas that have failed again
 	waitUntil api.Millis // when the wait for replicas that may have more records ends; 0: there is no wait, or it has not begun
 	waitsFor  []int32
 	copies    isr.Set // the unfinished copies, which neither begin nor end a wait
