@@ -46,7 +46,7 @@ func (s *Set) Recovering(waiting, measuring, doubtful int) {
 	s.own.recovering.WithLabelValues("doubtful").Set(float64(doubtful))
 }
 
-// ReturnedLog counts a former in-sync replica that came online after an unclean election, and the records that only it had.
+// ReturnedLog counts a former in-sync replica that came online after an unclean election, and the committed records that only it had.
 func (s *Set) ReturnedLog(measured bool, lost int64) {
 	result := "not_measured"
 	if measured {

@@ -89,6 +89,26 @@ func EstimateLoss(c Candidate, live []Candidate, leader *Sample) Loss {
 	return out
 }
 
+// CertainLoss returns how many committed records c lacks, at least: those below a sample of the high watermark, which may be nil, or below
+// the high watermark of a better log. The other offsets that EstimateLoss counts may never have been acknowledged.
+func CertainLoss(c Candidate, live []Candidate, sampled *HighWatermark) int64 {
+	if c.Log == nil {
+		return 0
+	}
+	lost, logs := c.Log.Lacks(sampled), logsWith(c, live)
+	for _, other := range live {
+		if other.Log == nil || other.ID == c.ID || other.Outdated || logs.Order(c.ID, other.ID) != Behind {
+			continue
+		}
+		shared := c.Log.End
+		if divergence, known := DivergesAt(c, other); known {
+			shared = divergence
+		}
+		lost = max(lost, min(other.High, other.Log.End)-shared)
+	}
+	return lost
+}
+
 // divergesWithin returns the lowest and the highest possible offset up to which c has the leader's records.
 //
 // If the last epoch of c is in the leader's history, c has only records of the leader's log up to the end of that

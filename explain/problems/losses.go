@@ -16,6 +16,18 @@ func (l Loss) ID() partition.ID { return partition.ID{Topic: l.Topic, Number: l.
 
 // String describes the loss in a sentence without a full stop.
 func (l Loss) String() string {
+	text := l.describe()
+	if l.Election != nil {
+		for _, a := range l.Election.Ahead {
+			n := int(a.Records)
+			text += fmt.Sprintf("; broker %d had %s, which %s acknowledged", a.Broker, phrase.Many(n, "more record"),
+				verb(n, "is lost only if it was", "are lost only if they were"))
+		}
+	}
+	return text
+}
+
+func (l Loss) describe() string {
 	text := fmt.Sprintf("%v %s at %s", l.ID(), lost(1, l.Records, l.Exact), explain.Stamp(l.When))
 	switch {
 	case l.Unclean:
@@ -64,8 +76,12 @@ func describeLosses(losses []Loss) (texts []string) {
 			texts = append(texts, first.String()+".")
 			continue
 		}
-		texts = append(texts, fmt.Sprintf("%v and %s may have lost records at %s: their leaders were elected without the logs of %s.",
-			first.ID(), phrase.Many(len(same)-1, "other partition"), explain.Stamp(first.When), brokers))
+		text := fmt.Sprintf("%v and %s may have lost records at %s: their leaders were elected without the logs of %s.",
+			first.ID(), phrase.Many(len(same)-1, "other partition"), explain.Stamp(first.When), brokers)
+		if slices.ContainsFunc(same, func(l Loss) bool { return len(l.Election.Ahead) > 0 }) {
+			text += " Some of these logs had more records, which are lost only if they were acknowledged."
+		}
+		texts = append(texts, text)
 	}
 	return texts
 }

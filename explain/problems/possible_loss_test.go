@@ -1,6 +1,11 @@
 package problems
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"baton/internal/model/loss"
+)
 
 func TestPossibleLossIsCalledPossible(t *testing.T) {
 	const possible, proven = "Records may have been lost", "Records were lost"
@@ -17,6 +22,31 @@ func TestPossibleLossIsCalledPossible(t *testing.T) {
 		f.Losses, f.MoreLosses = c.losses, c.more
 		if r := Judge(f, 10); r.Headline != c.want || r.Impact != RecordsLost {
 			t.Errorf("%s: %s (%s), want %s", name, r.Headline, r.Impact, c.want)
+		}
+	}
+}
+
+func TestRecordsAboveTheHighWatermarkAreOnlyPossiblyLost(t *testing.T) {
+	ahead := func(topic string, certain, more int64) Loss {
+		return Loss{Topic: topic, Records: certain,
+			Election: &loss.Election{Unmeasured: []int32{1}, Ahead: []loss.Ahead{{Broker: 1, Records: more}}}}
+	}
+	for name, c := range map[string]struct {
+		losses           []Loss
+		headline, detail string
+	}{
+		"one record": {[]Loss{ahead("orders", 0, 1)}, "Records may have been lost",
+			"broker 1 had 1 more record, which is lost only if it was acknowledged"},
+		"beside a certain loss": {[]Loss{ahead("orders", 5, 2)}, "Records were lost",
+			"broker 1 had 2 more records, which are lost only if they were acknowledged"},
+		"two partitions": {[]Loss{ahead("orders", 0, 1), ahead("ledger", 0, 2)}, "Records may have been lost",
+			"had more records, which are lost only if they were acknowledged"},
+	} {
+		f := shop()
+		f.Losses = c.losses
+		r := Judge(f, 10)
+		if details := r.Causes[0].Details; r.Headline != c.headline || len(details) != 1 || !strings.Contains(details[0], c.detail) {
+			t.Errorf("%s: %s: %q", name, r.Headline, details)
 		}
 	}
 }

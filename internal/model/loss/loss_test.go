@@ -43,6 +43,12 @@ func damaged(broker int32, lost int64) Compared {
 	return u
 }
 
+func ahead(broker int32, lost, beyond int64) Compared {
+	u := intact(broker, lost)
+	u.Beyond = beyond
+	return u
+}
+
 func unmeasured(broker int32) Compared {
 	return Compared{ID: t0, Broker: broker, SinceEpoch: 4, When: at(60)}
 }
@@ -67,6 +73,7 @@ func describe(r Record) string {
 		if open := e.Election; open != nil {
 			add(len(open.Uncompared) > 0, "uncompared", open.Uncompared)
 			add(len(open.Unmeasured) > 0, "unmeasured", open.Unmeasured)
+			add(len(open.Ahead) > 0, "ahead", open.Ahead)
 			add(open.Doubt, "doubt")
 		}
 		parts = append(parts, text)
@@ -119,6 +126,14 @@ func TestUpdates(t *testing.T) {
 		"less is found than is known exactly":  {[]Update{elected(4, 1), intact(1, 5), found(30, 3, at(0))}, "t-0@4 5 exact"},
 		"more is found than was known exactly": {[]Update{elected(4, 1), intact(1, 5), found(30, 6, at(0))}, "t-0@4 6 doubt"},
 		"updates were dropped":                 {[]Update{Overflow{}, elected(4, 1), intact(1, 0)}, "incomplete"},
+
+		"records above the high watermark": {[]Update{elected(4, 1), ahead(1, 0, 1)}, "t-0@4 0 unmeasured[1] ahead[{1 1}]"},
+		"records on both sides of it":      {[]Update{elected(4, 1), ahead(1, 5, 2)}, "t-0@4 5 unmeasured[1] ahead[{1 2}]"},
+		"a sample has covered some":        {[]Update{proven, ahead(1, 5, 7)}, "t-0@4 9 unmeasured[1] ahead[{1 3}]"},
+		"a sample has covered all":         {[]Update{inDoubt, ahead(1, 5, 4)}, "t-0@4 9 exact"},
+		"another log refutes none":         {[]Update{unclean(4, 1, 2), ahead(1, 0, 1), intact(2, 0)}, "t-0@4 0 unclean unmeasured[1] ahead[{1 1}]"},
+		"they count for the last election": {[]Update{elected(4, 1), elected(6, 2), ahead(1, 0, 3)}, "t-0@6 0 uncompared[2] unmeasured[1] ahead[{1 3}]"},
+		"they undo no confirmation":        {[]Update{ahead(1, 0, 3)}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := describe(Record{}.With(c.updates...)); got != c.want {
@@ -259,5 +274,12 @@ func TestUnmadeElectionIsRemoved(t *testing.T) {
 	}
 	if got := r.With(Unmade{r.List[0].ID(), 4}); len(got.List) != 0 {
 		t.Errorf("it stays: %s", describe(got))
+	}
+}
+
+func TestUnlistedReplicaWithMoreRecordsStaysAPossibleLoss(t *testing.T) {
+	r := Record{Unlisted: []Unlisted{{Broker: 1, When: noon}}}.With(ahead(1, 0, 1), AllCompared{1})
+	if len(r.List) > 0 || !r.HasMore() {
+		t.Errorf("got %q, want only the broker", describe(r))
 	}
 }

@@ -48,13 +48,22 @@ type Election struct {
 	// The czxid of the topic's znode, and the leader epoch of the state that the election replaces, identify it.
 	Created     int64 `json:"czxid"`
 	LeaderEpoch int32 `json:"leaderEpoch"`
-	// Uncompared are the replicas that may have records which the leader lacks. One whose comparison has failed moves to Unmeasured.
+	// Uncompared are the replicas that may have records which the leader lacks. One moves to Unmeasured if its comparison has
+	// failed, or has left open whether records are lost.
 	Uncompared []int32 `json:"uncompared,omitempty"`
 	Unmeasured []int32 `json:"unmeasured,omitempty"`
+	// Ahead says more about some of Unmeasured. Release 0.6.0 drops this key, and still keeps the possible loss.
+	Ahead []Ahead `json:"ahead,omitempty"`
 	// Vouched is the end of the leader's log if that was in sync. Records that contradict it there were never committed.
 	Vouched int64 `json:"vouched,omitempty"`
 	// Doubt: no log that was compared is known to be intact, so all of them may lack the same records.
 	Doubt bool `json:"doubt,omitempty"`
+}
+
+// Ahead is a replica that had records which the leader lacks, above all known high watermarks. They are lost only if they were acknowledged.
+type Ahead struct {
+	Broker  int32 `json:"broker"`
+	Records int64 `json:"records"`
 }
 
 func (e *Election) is(other *Election) bool {
@@ -70,7 +79,7 @@ func (e Entry) onlyAwaitsComparison() bool {
 type Unlisted struct {
 	Broker int32     `json:"broker"`
 	When   time.Time `json:"when"`
-	// Unmeasured: the comparison of such a log has failed, so only an operator can end the possible loss.
+	// Unmeasured: the comparison of such a log has failed or has found more records, so only an operator can end the possible loss.
 	Unmeasured bool `json:"unmeasured,omitempty"`
 }
 

@@ -100,9 +100,10 @@ type Compared struct {
 	Broker     int32
 	SinceEpoch int32
 	When       time.Time
-	// Measured: its log was compared with the leader's, which lacks Lost records of it. Intact: nothing shows that it has lost records itself.
+	// Measured: its log was compared with the leader's, which lacks Lost committed records of it, and Beyond others above all known high
+	// watermarks. Intact: nothing shows that it has lost records itself.
 	Measured, Intact bool
-	Lost             int64
+	Lost, Beyond     int64
 	// Known is how many lost records were known before. If an operator has confirmed these, only a larger loss is reported again.
 	Known int64
 }
@@ -114,35 +115,39 @@ func (u Compared) apply(ed *editor) {
 		if e.Election == nil || e.Election.LeaderEpoch < u.SinceEpoch {
 			continue
 		}
-		lost := u.Lost
+		own := u
 		if listed { // the records count once, for the last election
-			lost = 0
+			own.Lost, own.Beyond = 0, 0
 		}
-		if listed = true; slices.Contains(e.Election.Uncompared, u.Broker) || lost > e.Records {
-			u.update(e, lost)
+		if listed = true; slices.Contains(e.Election.Uncompared, u.Broker) || own.Lost+own.Beyond > e.Records {
+			own.update(e)
 		}
 	}
 	e := Entry{Topic: u.ID.Topic, Partition: u.ID.Number, When: u.When, Election: &Election{LeaderEpoch: u.SinceEpoch, Doubt: true}}
 	if !listed && u.Lost > u.Known {
-		u.update(&e, u.Lost)
+		u.update(&e)
 		ed.add(e)
 	}
 	for i := range ed.Unlisted {
-		if o := &ed.Unlisted[i]; o.Broker == u.Broker && !listed && !u.Measured {
+		if o := &ed.Unlisted[i]; o.Broker == u.Broker && !listed && (!u.Measured || u.Beyond > 0) {
 			o.Unmeasured = true
 		}
 	}
 }
 
-func (u Compared) update(e *Entry, lost int64) {
-	open := *e.Election
+func (u Compared) update(e *Entry) {
+	open, records := *e.Election, max(e.Records, u.Lost)
+	beyond := u.Lost + u.Beyond - records
 	open.Uncompared = slices.DeleteFunc(slices.Clone(open.Uncompared), func(b int32) bool { return b == u.Broker })
-	if !u.Measured {
-		open.Unmeasured = append(slices.Clone(open.Unmeasured), u.Broker)
-	} else if lost >= e.Records {
-		open.Doubt = (open.Doubt || lost > e.Records) && !u.Intact
+	if (!u.Measured || beyond > 0) && !slices.Contains(open.Unmeasured, u.Broker) {
+		if open.Unmeasured = append(slices.Clone(open.Unmeasured), u.Broker); beyond > 0 {
+			open.Ahead = append(slices.Clone(open.Ahead), Ahead{u.Broker, beyond})
+		}
 	}
-	e.Election, e.Records = &open, max(e.Records, lost)
+	if u.Measured && beyond >= 0 {
+		open.Doubt = (open.Doubt || u.Lost > e.Records) && !u.Intact
+	}
+	e.Election, e.Records = &open, records
 	e.Exact = len(open.Uncompared)+len(open.Unmeasured) == 0 && !open.Doubt
 }
 

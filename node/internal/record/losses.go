@@ -52,12 +52,12 @@ func NewLosses(log *zap.Logger) *Losses {
 
 func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
 
-// Elected records an election that has lost records, or may have. leader is the last sample of the former leader's log, or nil.
-func (ls *Losses) Elected(d *planner.Decision, leader *recovery.Sample) {
+// Elected records an election that has lost records, or may have. sampled is the last sample of the high watermark, or nil.
+func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark) {
 	l := d.Loss.Entry()
 	l.When = now()
 	if i := slices.IndexFunc(d.Measured, func(c recovery.Candidate) bool { return c.ID == d.To.Leader }); i >= 0 && l.Unclean {
-		l.Records = max(l.Records, recovery.EstimateLoss(d.Measured[i], d.Measured, leader).Min)
+		l.Records = max(l.Records, recovery.CertainLoss(d.Measured[i], d.Measured, sampled))
 	}
 	if a := d.Asked; a != nil {
 		cut := func(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxReason)], "") }

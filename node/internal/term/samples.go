@@ -99,7 +99,7 @@ func (t *Term) noteLoss(l sample.Loss, text string) {
 // and the journal, so that it is available after this process has ended.
 func (o *observer) moved(f epoch.Fence, note planner.Note) {
 	if d := note.Decision; d != nil && d.Loss != nil {
-		o.Losses.Elected(d, o.term.LostLeader(note.Partition))
+		o.Losses.Elected(d, o.term.Committed(note.Partition))
 		if l := d.Loss; l.Records > 0 && !l.Unclean {
 			o.term.announceShortLog(d.ID, d.To.Leader, l.End, l.Records, l.Records)
 		} else if len(l.Uncompared) > 0 && !l.Unclean {

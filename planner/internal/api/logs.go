@@ -128,8 +128,9 @@ type PassedOverReplica = loss.PassedOver
 // Returned is the result of comparing the log of a replica that an election has passed over.
 type Returned struct {
 	Measured bool
-	Lost     int64 // if Measured: the number of offsets that the leader does not have
-	// Intact: nothing shows that its own log has lost records, so Lost is the whole loss.
+	// If Measured: the leader does not have Lost offsets below a high watermark, and Beyond others, which may never have been acknowledged.
+	Lost, Beyond int64
+	// Intact: nothing shows that its own log has lost records, so no more than these are lost.
 	Intact bool
 	Text   string
 	// SinceEpoch is the leader epoch before the first election that has passed it over.
@@ -138,5 +139,6 @@ type Returned struct {
 
 // Compared returns the result as it is recorded, except for its time.
 func (r *Returned) Compared(id partition.ID, broker int32) loss.Compared {
-	return loss.Compared{ID: id, Broker: broker, SinceEpoch: int32(r.SinceEpoch), Measured: r.Measured, Intact: r.Intact, Lost: r.Lost}
+	return loss.Compared{ID: id, Broker: broker, SinceEpoch: int32(r.SinceEpoch), Measured: r.Measured, Intact: r.Intact,
+		Lost: r.Lost, Beyond: r.Beyond}
 }
