@@ -31,6 +31,8 @@ func (l Loss) describe() string {
 	text := fmt.Sprintf("%v %s at %s", l.ID(), lost(1, l.Records, l.Exact), explain.Stamp(l.When))
 	switch {
 	case l.Unclean:
+	case l.Election != nil && len(l.Election.Diverged) > 0:
+		return text + ": the logs had diverged after a restore of ZooKeeper, and the leader lacks records of " + brokerNames(l.Election.Diverged)
 	case len(l.passedOver()) > 0:
 		return text + ": the leader was elected without the log of " + brokerNames(l.passedOver())
 	case l.Records == 0 && l.Election != nil:
@@ -49,7 +51,7 @@ func (l Loss) describe() string {
 
 // passedOver returns the brokers that alone may have lost records, if no log has shown a loss.
 func (l Loss) passedOver() []int32 {
-	if l.Records > 0 || l.Unclean || l.Election == nil {
+	if l.Records > 0 || l.Unclean || l.Election == nil || len(l.Election.Diverged) > 0 {
 		return nil
 	}
 	return slices.Sorted(slices.Values(slices.Concat(l.Election.Uncompared, l.Election.Unmeasured)))

@@ -50,3 +50,13 @@ func TestRecordsAboveTheHighWatermarkAreOnlyPossiblyLost(t *testing.T) {
 		}
 	}
 }
+
+func TestDivergedLogsAreAPossibleLoss(t *testing.T) {
+	f := shop()
+	f.Losses = []Loss{{Topic: "orders", Election: &loss.Election{Unmeasured: []int32{2}, Diverged: []int32{2}}}}
+	r := Judge(f, 10)
+	if details := r.Causes[0].Details; r.Headline != "Records may have been lost" || len(details) != 1 ||
+		!strings.Contains(details[0], "diverged after a restore of ZooKeeper, and the leader lacks records of broker 2") {
+		t.Errorf("%s: %q", r.Headline, details)
+	}
+}

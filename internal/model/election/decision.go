@@ -76,6 +76,9 @@ type Risk struct {
 	Doubt bool
 	// Uncompared are the replicas that may have records which the leader lacks. NotAwaited are those of them that no wait was for.
 	Uncompared, NotAwaited []int32
+	// Diverged are the measured replicas that have records which the leader lacks, after a restore of ZooKeeper. Nothing shows which of the
+	// logs has the acknowledged ones.
+	Diverged []int32
 	// Vouched is the end of the leader's log if that is in sync. Records that contradict it there were never committed.
 	Vouched int64
 	// Unclean: the election has not waited, because unclean elections are allowed. Unmeasured: the leader's own log is unknown.
@@ -89,6 +92,7 @@ func (q *question) elect(id int32, unclean bool, why string) bool {
 	}
 	q.Action, q.Elected, q.Why, q.NextISR, q.Lacks = Elect, id, why, isr.Set{id}, q.lacks(q.best)
 	q.Risk = q.risk(unclean)
+	q.noteDiverged(false)
 	mayLackRecords := q.LostRecords || slices.Contains(q.Lacking, id) || len(q.MayHaveMissing) > 0
 	switch {
 	case q.ISR.Has(id) && !(unclean && q.Requested && mayLackRecords):
@@ -145,6 +149,34 @@ func (q *question) risk(unclean bool) Risk {
 	}
 	out.Uncompared = append(out.Uncompared, out.NotAwaited...)
 	return out
+}
+
+// noteDiverged completes the risk of an election after a restore of ZooKeeper, when two replicas may have led without knowing of each other.
+// running: the elected replica may still accept records.
+func (q *question) noteDiverged(running bool) {
+	if !q.MayBeRestored && !q.Restored {
+		return
+	}
+	led := q.Replica(q.Elected)
+	for i := range q.Replicas {
+		switch r := &q.Replicas[i]; {
+		case r == led || r.Outdated:
+		case led.Status == Measured && r.hasRecordsMissingIn(led, running):
+			q.Risk.Diverged = append(q.Risk.Diverged, r.ID)
+		case running && led.Status != Measured && q.Restored && r.Status == Measured && !r.IsEmpty():
+			// The leader's log is unknown, so only a comparison after the election shows whether they have diverged.
+			q.Risk.Uncompared, q.Risk.NotAwaited = append(q.Risk.Uncompared, r.ID), append(q.Risk.NotAwaited, r.ID)
+		}
+	}
+}
+
+// hasRecordsMissingIn reports whether a replica has records that the measured log of another one lacks. The end of a running replica's log
+// shows nothing, because its followers may have been measured later.
+func (r *Replica) hasRecordsMissingIn(other *Replica, running bool) bool {
+	if r.Status != Measured {
+		return r.GrownTo > other.End && !running
+	}
+	return r.divergesBefore(&other.ReplicaLog, r.End) || r.End > other.End && !running
 }
 
 // mayHaveMoreThan reports whether a replica may have committed records that a log lacks, which is nil if it is unknown.

@@ -125,6 +125,7 @@ func (q *question) electAfterRestore(running *Replica) bool {
 		return q.readSettings() || q.wait(phrase.IDs(q.awaited)+" may have led since the backup of ZooKeeper")
 	}
 	q.Action, q.Elected, q.Why, q.Risk.Uncompared = Elect, running.ID, "its process has not ended", q.ids(mayHaveLed)
+	q.noteDiverged(true)
 	if q.Basis, q.NextISR = KeptRunning, (isr.Set{running.ID}); !q.ISR.Has(running.ID) {
 		q.Basis = BestLog
 	}

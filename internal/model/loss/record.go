@@ -52,8 +52,10 @@ type Election struct {
 	// failed, or has left open whether records are lost.
 	Uncompared []int32 `json:"uncompared,omitempty"`
 	Unmeasured []int32 `json:"unmeasured,omitempty"`
-	// Ahead says more about some of Unmeasured. Release 0.6.0 drops this key, and still keeps the possible loss.
-	Ahead []Ahead `json:"ahead,omitempty"`
+	// Ahead and Diverged say more about some of Unmeasured. Release 0.6.0 drops these keys, and still keeps the possible loss. The logs of
+	// Diverged had records that the leader lacked, when it was elected after a restore of ZooKeeper.
+	Ahead    []Ahead `json:"ahead,omitempty"`
+	Diverged []int32 `json:"diverged,omitempty"`
 	// Vouched is the end of the leader's log if that was in sync. Records that contradict it there were never committed.
 	Vouched int64 `json:"vouched,omitempty"`
 	// Doubt: no log that was compared is known to be intact, so all of them may lack the same records.

@@ -425,6 +425,9 @@ func showLoss(l *planner.ElectionLoss) string {
 	if len(l.Uncompared) > 0 {
 		text += fmt.Sprintf(", without %v", l.Uncompared)
 	}
+	if len(l.Diverged) > 0 {
+		text += fmt.Sprintf(", diverged from %v", l.Diverged)
+	}
 	return text
 }
 
