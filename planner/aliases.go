@@ -108,6 +108,7 @@ const (
 	NoteReturned    = api.NoteReturned
 	NoteUnmade      = api.NoteUnmade
 	NoteAllCompared = api.NoteAllCompared
+	NoteShortLog    = api.NoteShortLog
 	NoteJob         = api.NoteJob
 	GaveUpMeasuring = api.GaveUpMeasuring
 	GaveUpWaiting   = api.GaveUpWaiting

@@ -20,10 +20,14 @@ const recordWait = 5 * time.Second
 // recordLosses records the elections among some writes. After a failure, the active Baton tries again when it has their results.
 func (st *Store) recordLosses(ctx context.Context, writes []planner.Write) {
 	var elections []loss.Update
+	now := time.Now().UTC().Truncate(time.Millisecond)
 	for _, w := range writes {
+		if w.Outage != nil {
+			elections = append(elections, w.Outage.At(now))
+		}
 		if w.Loss != nil {
 			e := w.Loss.Entry()
-			e.When = time.Now().UTC().Truncate(time.Millisecond)
+			e.When = now
 			elections = append(elections, loss.Elected(e))
 		}
 	}

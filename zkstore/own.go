@@ -111,7 +111,7 @@ var ownZnodes = []OwnZnode{
 		Content: "that ZooKeeper was restored, until the logs that it no longer knows are dealt with",
 		Effect:  "Baton assumes that ZooKeeper was restored"},
 	{Path: PathLosses, check: checkBy(decodeRecord[Losses]),
-		Content: "the losses of records that no operator has confirmed",
+		Content: "the losses of records that no operator has confirmed, and the last elections among restarted replicas",
 		Effect:  "`confirm-loss` fails, and new losses are forgotten when Baton restarts"},
 	{Path: pathLastRestore, check: checkBy(decodeRecord[lastRestore]),
 		Content: "when ZooKeeper was last restored, and from which backup",

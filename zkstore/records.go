@@ -28,7 +28,10 @@ func (s *Session) ReadLosses(ctx context.Context) (Losses, error) {
 func (s *Session) ChangeLosses(ctx context.Context, change func(*Losses)) error {
 	return changeRecord(ctx, s, PathLosses, func(l *Losses) {
 		change(l)
-		size := 100 + len(mustJSON(l.Unlisted)) // around the list
+		for len(l.Restarts) > 1 && len(mustJSON(l.Restarts)) > maxZnode/4 { // very long topic names must not displace the losses
+			l.Restarts = l.Restarts[1:]
+		}
+		size := 200 + len(mustJSON(l.Unlisted)) + len(mustJSON(l.Restarts)) // around the list
 		for i := range l.List {
 			if size += len(mustJSON(l.List[i])) + 1; size > maxZnode {
 				l.List, l.Incomplete = l.List[:i], true

@@ -8,6 +8,7 @@ import (
 
 	"baton/explain"
 	"baton/internal/base/phrase"
+	"baton/internal/model/loss"
 	"baton/partition"
 )
 
@@ -16,6 +17,9 @@ func (l Loss) ID() partition.ID { return partition.ID{Topic: l.Topic, Number: l.
 
 // String describes the loss in a sentence without a full stop.
 func (l Loss) String() string {
+	if resend, is := loss.Entry(l).Outage(); is {
+		return fmt.Sprintf("%v may have lost records in an outage that ended at %s: %s", l.ID(), explain.Stamp(l.When), sendAgain(resend))
+	}
 	text := l.describe()
 	if l.Election != nil {
 		for _, a := range l.Election.Ahead {
@@ -57,11 +61,58 @@ func (l Loss) passedOver() []int32 {
 	return slices.Sorted(slices.Values(slices.Concat(l.Election.Uncompared, l.Election.Unmeasured)))
 }
 
-// describeLosses returns a sentence for each loss. The partitions that were elected without the same brokers share one.
+func (l Loss) isOutage() bool {
+	_, is := loss.Entry(l).Outage()
+	return is
+}
+
+// sendAgain says what applications should do after an outage. resend is zero if no Baton knows when it began.
+func sendAgain(resend time.Time) string {
+	if resend.IsZero() {
+		return fmt.Sprintf("send again from %.0f minutes before the brokers failed", loss.Unflushed.Minutes())
+	}
+	return "send again from " + explain.Stamp(resend)
+}
+
+// addOutage adds the possible losses of an outage to the cause for all losses, as one line with the earliest time that is safe for each.
+func (c *Cause) addOutage(losses []Loss, more bool) {
+	var resend time.Time
+	ids := map[partition.ID]bool{}
+	for _, l := range losses {
+		if from, is := loss.Entry(l).Outage(); is {
+			if len(ids) == 0 || from.Before(resend) {
+				resend = from
+			}
+			ids[l.ID()] = true
+		}
+	}
+	if len(ids) == 0 {
+		return
+	}
+	which := phrase.Many(len(ids), "partition")
+	if more {
+		which = "at least " + which
+	}
+	title := c.Title
+	if c.Title += ": " + sendAgain(resend); len(c.Title) >= maxSummary {
+		c.summary = title + "." // the step has the time, too
+	}
+	c.Details = slices.Insert(c.Details, 0, fmt.Sprintf("A log has lost records in an outage, as after a power failure. No in-sync replica of "+
+		"%s has kept running, so all their logs may lack the same records, and no comparison can show that.", which),
+		fmt.Sprintf("Kafka does not flush, so records may be lost that were written up to %.0f minutes before the brokers failed. If no Baton "+
+			"has seen that moment, it may be much later than this report assumes.", loss.Unflushed.Minutes()))
+	c.Steps[0].Do = "Tell the owners of the data to " + sendAgain(resend) + ", then confirm the loss"
+}
+
+// describeLosses returns a sentence for each loss. The partitions that were elected without the same brokers share one. Those of an
+// outage have none.
 func describeLosses(losses []Loss) (texts []string) {
 	var order []string
 	byBrokers := map[string][]Loss{}
 	for _, l := range losses {
+		if l.isOutage() {
+			continue
+		}
 		if len(l.passedOver()) == 0 {
 			texts = append(texts, l.String()+".")
 			continue
@@ -144,6 +195,7 @@ func (f *Facts) lostRecords() []Cause {
 		c.Steps[0].Do = "Start " + brokerNames(brokers) + " if you can, but copy " + verb(len(brokers), "its", "their") + " logs first. " +
 			"Otherwise tell the owners of the data, then confirm the possible loss"
 	}
+	c.addOutage(losses, f.MoreLosses)
 	c.Examples = phrase.Few(c.Examples, maxExamples)
 	if f.MoreLosses {
 		c.Details = append(c.Details, "There were more losses than this list has room for: `controller history` has them.")

@@ -3,8 +3,10 @@ package problems
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"baton/internal/model/loss"
+	"baton/partition"
 )
 
 func TestPossibleLossIsCalledPossible(t *testing.T) {
@@ -58,5 +60,45 @@ func TestDivergedLogsAreAPossibleLoss(t *testing.T) {
 	if details := r.Causes[0].Details; r.Headline != "Records may have been lost" || len(details) != 1 ||
 		!strings.Contains(details[0], "diverged after a restore of ZooKeeper, and the leader lacks records of broker 2") {
 		t.Errorf("%s: %q", r.Headline, details)
+	}
+}
+
+func TestOutageIsOneLine(t *testing.T) {
+	now := time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
+	outage := func(aliveMS ...int64) (out []Loss) {
+		var r loss.Record
+		for n, ms := range aliveMS {
+			r = r.With(loss.Outage{Elected: partition.ID{Topic: "orders", Number: int32(n)}, AliveMS: ms, Short: true}.At(now))
+		}
+		for _, e := range r.List {
+			out = append(out, Loss(e))
+		}
+		return out
+	}
+	const known, unknown = "send again from 2027-01-01 11:45:00Z", "send again from 5 minutes before the brokers failed"
+	for name, c := range map[string]struct {
+		losses               []Loss
+		more                 bool
+		title, resend, which string
+		details              int
+	}{
+		"the earliest time counts": {outage(0, 600_000, 60_000), false, "3 partitions may have lost records", known, "of 3 partitions", 2},
+		"one time is unknown":      {outage(600_000, -1), false, "2 partitions may have lost records", unknown, "of 2 partitions", 2},
+		"the list is full":         {outage(0, 600_000), true, "2 partitions may have lost records", known, "of at least 2 partitions", 3},
+		"beside a certain loss": {append(outage(0, 600_000), Loss{Topic: "orders", Records: 5}), false,
+			"orders-0 has lost at least 5 records, and 1 other may have lost some", known, "of 2 partitions", 3},
+		"beside a replica that is awaited": {append(outage(600_000), Loss{Topic: "orders", Election: &loss.Election{Uncompared: []int32{2}}}),
+			false, "orders-0 may have lost records", known, "of 1 partition", 3},
+	} {
+		f := shop()
+		f.Losses, f.MoreLosses = c.losses, c.more
+		r := Judge(f, 10)
+		if got := r.Causes[0]; len(r.Causes) != 1 || got.Title != c.title+": "+c.resend || !strings.Contains(r.Advice, c.resend) ||
+			!strings.HasPrefix(r.Summary, c.title) || len(got.Details) != c.details || !strings.Contains(got.Details[0], c.which) {
+			t.Errorf("%s: %s %s %+v", name, r.Summary, r.Advice, r.Causes)
+		}
+		if line := c.losses[1].String(); c.losses[1].isOutage() && !strings.HasSuffix(line, c.resend) {
+			t.Errorf("%s: confirm-loss shows %q", name, line)
+		}
 	}
 }

@@ -83,6 +83,8 @@ type Risk struct {
 	Vouched int64
 	// Unclean: the election has not waited, because unclean elections are allowed. Unmeasured: the leader's own log is unknown.
 	Unclean, Unmeasured bool
+	// Restarted: no in-sync replica is known to have kept running, so all logs may have lost the same records.
+	Restarted bool
 }
 
 // elect ends a decision with a leader. unclean: it would not have one yet if unclean elections were not allowed.
@@ -130,7 +132,7 @@ func (q *question) equalLogs(leader int32) isr.Set {
 
 func (q *question) risk(unclean bool) Risk {
 	led := q.logs.Of(q.Elected)
-	out := Risk{Lacks: q.lacks(led), Unclean: unclean, Unmeasured: led == nil}
+	out := Risk{Lacks: q.lacks(led), Unclean: unclean, Unmeasured: led == nil, Restarted: true}
 	if out.Doubt = out.Lacks > 0 || q.lossIsProven() && !q.enoughCopiesRemain(); out.Lacks > 0 {
 		out.End = led.End
 	}

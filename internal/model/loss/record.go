@@ -22,6 +22,10 @@ type Record struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 	// Unlisted has the brokers that elections have passed over in more partitions than the list has.
 	Unlisted []Unlisted `json:"unlisted,omitempty"`
+	// Restarts are the last outages that are no loss so far, oldest first. A partition that has lost its leader until ShortUntil belongs to an
+	// outage in which a log has lost records. Neither is shown, and a confirmation changes neither; see outages.go.
+	Restarts   []Restart `json:"restarts,omitempty"`
+	ShortUntil time.Time `json:"shortUntil,omitzero"`
 }
 
 // HasMore reports whether partitions that are not in the list may have lost records.
@@ -37,7 +41,7 @@ type Entry struct {
 	Unclean   bool      `json:"unclean,omitempty"` // by an unclean election; otherwise no replica had the records any more
 	Who       string    `json:"who,omitempty"`
 	Why       string    `json:"why,omitempty"`
-	Election  *Election `json:"election,omitempty"` // nil if the loss was found later; it is replaced, and never changed
+	Election  *Election `json:"election,omitempty"` // nil if the loss was found later, or is that of an outage; it is replaced, and never changed
 }
 
 // ID returns the partition.

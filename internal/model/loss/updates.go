@@ -2,6 +2,7 @@ package loss
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -14,7 +15,11 @@ type Update interface{ apply(*editor) }
 
 // With returns the record after some updates.
 func (r Record) With(updates ...Update) Record {
-	ed := editor{Record: Record{Incomplete: r.Incomplete, Unlisted: slices.Clone(r.Unlisted)}, places: map[partition.ID][]int{}}
+	ed := editor{Record: r, places: map[partition.ID][]int{}}
+	ed.List, ed.Unlisted, ed.Restarts = nil, slices.Clone(r.Unlisted), slices.Clone(r.Restarts)
+	for i := range ed.Restarts {
+		ed.Restarts[i].Partitions = maps.Clone(ed.Restarts[i].Partitions)
+	}
 	for _, e := range r.List {
 		ed.add(e)
 	}
@@ -30,11 +35,14 @@ type editor struct {
 	Record
 	places     map[partition.ID][]int // of each partition's entries, oldest first
 	uncompared int                    // how many entries only await a comparison
+	inOutage   []int                  // the places of the possible losses of outages
 }
 
 func (ed *editor) add(e Entry) {
 	if e.onlyAwaitsComparison() {
 		ed.uncompared++
+	} else if e.isOutage() {
+		ed.inOutage = append(ed.inOutage, len(ed.List))
 	}
 	ed.places[e.ID()], ed.List = append(ed.places[e.ID()], len(ed.List)), append(ed.List, e)
 }
@@ -51,7 +59,7 @@ func (ed *editor) newest(id partition.ID, has func(*Entry) bool) *Entry {
 
 // same returns the entry of the same loss, nil if there is none.
 func (ed *editor) same(e Entry) *Entry {
-	return ed.newest(e.ID(), func(o *Entry) bool { return o.Election.is(e.Election) || o.When.Equal(e.When) })
+	return ed.newest(e.ID(), func(o *Entry) bool { return o.Election.is(e.Election) || o.When.Equal(e.When) && !o.isOutage() })
 }
 
 func (ed *editor) isUnlisted(broker int32) bool {
@@ -168,7 +176,7 @@ type Found struct {
 func (u Found) apply(ed *editor) {
 	old := ed.same(u.Entry)
 	if old == nil && !u.After.IsZero() {
-		old = ed.newest(u.ID(), func(e *Entry) bool { return e.When.After(u.After) })
+		old = ed.newest(u.ID(), func(e *Entry) bool { return e.When.After(u.After) && !e.isOutage() })
 	}
 	if old == nil {
 		ed.add(u.Entry)

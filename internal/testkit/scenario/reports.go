@@ -5,8 +5,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"baton/epoch"
+	"baton/internal/model/loss"
 	"baton/planner"
 	"baton/recovery"
 )
@@ -15,6 +17,8 @@ func init() {
 	maps.Copy(commands, map[string]func(*World){
 		// journal: from now on, the output also has what the log and the journal say about brokers and decisions
 		"journal": func(w *World) { w.journal = true },
+		// losses: the partitions that /baton/losses reports because of an outage, and from when on applications should send again
+		"losses": printOutages,
 		// backlog: what the status says that each broker still has to be sent
 		"backlog": backlog,
 		// snapshot: what a snapshot says about partitions without a leader
@@ -87,5 +91,29 @@ func snapshot(w *World) {
 			w.printf("%s-%d: comparing %v, waits until %d ms, measured at %d ms (%s): %q",
 				t.Name, r.Number, r.Comparing, r.Until, r.At, recovery.DescribeLogs(r.Live), r.Why)
 		}
+	}
+}
+
+// noon is when each scenario begins.
+var noon = time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
+
+// recordOutages does what a Baton does with the outages in a plan.
+func (w *World) recordOutages(p planner.Plan) {
+	record := func(o *loss.Outage) {
+		if o != nil {
+			w.outages = w.outages.With(o.At(noon.Add(time.Duration(w.Now) * time.Millisecond)))
+		}
+	}
+	for _, x := range p.Writes {
+		record(x.Outage)
+	}
+	for _, n := range p.Notes {
+		record(n.Outage)
+	}
+}
+
+func printOutages(w *World) {
+	for _, e := range w.outages.List {
+		w.printf("%v: %s", e.ID(), e.Why)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"baton/epoch"
+	"baton/internal/model/loss"
 	"baton/internal/testkit/tier"
 	"baton/isr"
 	"baton/partition"
@@ -56,6 +57,7 @@ type World struct {
 	chans    map[int32]epoch.Broker // open channels
 	inFlight map[int32]planner.Request
 	out      strings.Builder
+	outages  loss.Record
 	args     *arguments
 	input    []string
 	saved    saved
@@ -149,12 +151,14 @@ func (w *World) Step(ev planner.Event) {
 	if err := w.M.Verify(); err != nil {
 		w.printf("broken invariant: %v", err)
 	}
+	w.recordOutages(p)
 	if w.checkPlan(ev, p); w.journal {
 		w.printJournal(p)
 	}
 	for _, n := range p.Notes {
 		switch n.Kind {
 		case planner.NoteElection, planner.NoteISRChange, planner.NoteBroker: // the writes show this
+		case planner.NoteShortLog: // the command losses shows this
 		default:
 			w.printf("note %s: %s", n.Kind, n.Text)
 		}

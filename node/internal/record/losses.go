@@ -71,6 +71,13 @@ func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark) 
 	ls.add(loss.Elected(l))
 }
 
+// Outage records an election among restarted replicas, or that a log has lost records.
+func (ls *Losses) Outage(o *loss.Outage) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	ls.add(o.At(now()))
+}
+
 // Abandoned records the elections that Kafka's controller is about to make without waiting. They are written at once, so that a Baton
 // which gets the role instead finds them, and removes them.
 func (ls *Losses) Abandoned(ctx context.Context, s session.Records, elections []planner.ElectionLoss) error {

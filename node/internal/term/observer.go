@@ -126,6 +126,9 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 		o.Losses.Compared(n.Partition, n.Broker, n.Returned)
 		log.Warn("replica is online again", zap.String("text", n.Text))
 		o.term.logNote(n.Partition, logNoteNow(n.Returned.Text))
+	case planner.NoteShortLog:
+		o.Losses.Outage(n.Outage)
+		log.Warn("records may be lost", zap.String("text", n.Text))
 	case planner.NoteUnmade:
 		o.Losses.Unmade(n.Partition, int32(n.Returned.SinceEpoch))
 	case planner.NoteAllCompared:

@@ -98,6 +98,9 @@ func (t *Term) noteLoss(l sample.Loss, text string) {
 // moved passes a state change to the sampler. If the partition is offline now, the last sample of its leader's log is written to the log
 // and the journal, so that it is available after this process has ended.
 func (o *observer) moved(f epoch.Fence, note planner.Note) {
+	if d := note.Decision; d != nil && d.Outage != nil {
+		o.Losses.Outage(d.Outage)
+	}
 	if d := note.Decision; d != nil && d.Loss != nil {
 		o.Losses.Elected(d, o.term.Committed(note.Partition))
 		if l := d.Loss; l.Records > 0 && !l.Unclean {

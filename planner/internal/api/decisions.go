@@ -1,6 +1,7 @@
 package api
 
 import (
+	"baton/internal/model/loss"
 	"baton/internal/model/news"
 	"baton/partition"
 	"baton/recovery"
@@ -23,6 +24,7 @@ type Decision struct {
 	// Measured are the live replicas whose logs were compared to choose the leader, in preference order. It is nil if none were compared.
 	Measured []recovery.Candidate
 	Loss     *ElectionLoss // what the election has lost or risks, nil if it is neither
+	Outage   *loss.Outage  // the outage that the election ends, if no in-sync replica has kept running
 }
 
 // ISRChange is the strategy of a Decision that a leader asked for by AlterPartition.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"baton/epoch"
+	"baton/internal/model/loss"
 	"baton/partition"
 )
 
@@ -45,6 +46,8 @@ type Write struct {
 	Body  WriteBody
 	// Loss is what an election has lost or risks, nil for other writes. It is recorded before the state is written.
 	Loss *ElectionLoss
+	// Outage is Decision.Outage. It is recorded at the same time.
+	Outage *loss.Outage
 }
 
 // Class is the priority of a write.

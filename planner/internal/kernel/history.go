@@ -54,6 +54,8 @@ type History struct {
 	connected map[int32]epoch.Broker
 	recorded  bool       // ZooKeeper has a history
 	seenAt    api.Millis // when the previous active Baton saw the cluster last; long ago if that is not known
+	// oldestState is when the oldest partition state was written, if no Baton has recorded a history. Otherwise it is long ago.
+	oldestState api.Millis
 	// replaced: another controller was active since the history was written, and brokers may have caught up under it.
 	replaced bool
 	// unknown says which ids in assignments were never a broker's, of those that have not been registered since the claim.
@@ -90,6 +92,7 @@ func (bh *History) Reset(ctx *Context) {
 		everRegistered: map[int32]bool{},
 		FirstFailure:   func() api.Millis { return Never },
 		seenAt:         ctx.Now - LongAgo,
+		oldestState:    ctx.Now - LongAgo,
 		savedAt:        ctx.Now - LongAgo,
 		comparisons:    comparisonHistory{brokers: map[int32]BrokerProgress{}, periods: map[int32][]period{}},
 	}
@@ -134,7 +137,13 @@ func (bh *History) Load(h *api.BrokerHistory) {
 	}
 	bh.addOfflineHosts()
 	bh.findUnknown(bh.ctx.Image.OfflineHosts())
+	if h == nil {
+		bh.oldestState = bh.ctx.Now
+	}
 	bh.ctx.Image.Each(func(_ *cluster.Topic, p *cluster.Partition) {
+		if p.Known {
+			bh.oldestState = min(bh.oldestState, api.Millis(p.ISRSince)*1000)
+		}
 		if !p.Known || len(p.State.ISR) >= len(p.Assignment.Replicas) {
 			return
 		}
@@ -353,6 +362,9 @@ func (bh *History) ReturnedAt(broker int32) api.Millis {
 
 // SeenAt returns when the previous active Baton saw the cluster last. No partition that was offline at the claim lost its leader earlier.
 func (bh *History) SeenAt() api.Millis { return bh.seenAt }
+
+// OldestState returns a time at which the cluster has worked, in case no Baton has recorded one. It is long ago otherwise.
+func (bh *History) OldestState() api.Millis { return bh.oldestState }
 
 // FailedAt returns the earliest time at which the leader may have failed that a partition loses now. Unless the leader was seen alive under
 // this claim, that can be long ago: the power may have been off, and registrations from before may still exist.

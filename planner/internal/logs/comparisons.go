@@ -34,6 +34,7 @@ type LogComparisons struct {
 	due      map[api.Millis]*cluster.Slots // the partitions by the second of their decideAt; some are not due then any more
 	awaiting awaiting
 	gaveUp   gaveUp
+	short    shortLogs
 	// accepted has the leader epoch of a partition's last election that was unclean, or has proved a loss. Records that were committed before
 	// it may be lost, so a replica may lead without them.
 	accepted map[partition.ID]epoch.Leader
