@@ -22,6 +22,13 @@ func (z *zookeeper) recordElection(l *planner.ElectionLoss) {
 	z.s.mark("loss-recorded")
 }
 
+// recordOutage records an election among restarted replicas, or a short log. o may be nil.
+func (z *zookeeper) recordOutage(o *loss.Outage) {
+	if o != nil {
+		z.changeLosses(o.At(timeOf(z.s.now)))
+	}
+}
+
 // recordNotes records what a step has found out about earlier elections.
 func (b *baton) recordNotes(notes []planner.Note) {
 	s, z := b.s, b.s.zk
@@ -29,6 +36,9 @@ func (b *baton) recordNotes(notes []planner.Note) {
 		return
 	}
 	for _, n := range notes {
+		if z.recordOutage(n.Outage); n.Decision != nil {
+			z.recordOutage(n.Decision.Outage)
+		}
 		switch {
 		case n.Decision != nil && n.Decision.Loss != nil:
 			z.recordElection(n.Decision.Loss)

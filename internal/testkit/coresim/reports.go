@@ -170,7 +170,7 @@ func (s *sim) checkReport(id partition.ID) {
 	s.noteGone(id, st.Leader)
 	f := s.fateOf(id)
 	entries := slices.DeleteFunc(slices.Clone(s.zk.losses.List), func(e loss.Entry) bool {
-		return e.ID() != id || e.Election.Created != 0 && e.Election.Created != t.czxid
+		return e.ID() != id || e.Election != nil && e.Election.Created != 0 && e.Election.Created != t.czxid
 	})
 	for _, record := range ordered.Keys(f.lost) {
 		isLater := func(e loss.Entry) bool { return e.Election.LeaderEpoch >= int32(s.written[record].epoch) }
@@ -187,7 +187,9 @@ func (s *sim) checkReport(id partition.ID) {
 // reportOf returns what some of the entries say together. Two elections in a row can lack the same records, so their numbers do not add up.
 func reportOf(entries []loss.Entry, counts func(loss.Entry) bool) (r judge.Report) {
 	for _, e := range entries {
-		if counts(e) {
+		if _, isOutage := e.Outage(); isOutage {
+			r.Possible = true
+		} else if counts(e) {
 			r.Certain = max(r.Certain, e.Records)
 			r.Possible = r.Possible || e.Election.Doubt && !e.Unclean
 			r.Uncompared = r.Uncompared || e.Unclean || len(e.Election.Uncompared)+len(e.Election.Unmeasured) > 0

@@ -235,6 +235,7 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 	if !z.s.bugs.Unfenced && (!z.sessions[session] || z.epochVer != fence.Version) {
 		return r, true
 	}
+	z.recordOutage(w.Outage)
 	if w.Loss != nil {
 		z.recordElection(w.Loss)
 	}
