@@ -101,6 +101,8 @@ func TestUpdates(t *testing.T) {
 		})}, "t-0@4 3 unclean by ann: disk uncompared[1] doubt"},
 		"its second record lowers no number": {[]Update{proven, elected(4, 1)}, "t-0@4 9 uncompared[1]"},
 		"two elections":                      {[]Update{elected(4, 1), elected(6, 2)}, "t-0@4 0 uncompared[1]; t-0@6 0 uncompared[2]"},
+		"another replica is elected in its place": {[]Update{proven, elected(4, 2).with(func(e *Elected) { e.Election.Leader = 1 })},
+			"t-0@4 0 uncompared[2]"},
 		"the same epoch of a recreated topic": {[]Update{elected(4, 1), elected(4, 2).with(func(e *Elected) {
 			e.When, e.Election.Created = at(9), 8
 		})}, "t-0@4 0 uncompared[1]; t-0@9 0 uncompared[2]"},

@@ -52,6 +52,8 @@ type Election struct {
 	// The czxid of the topic's znode, and the leader epoch of the state that the election replaces, identify it.
 	Created     int64 `json:"czxid"`
 	LeaderEpoch int32 `json:"leaderEpoch"`
+	// Leader is the elected replica. If the write of the state fails, another one may be elected in its place.
+	Leader int32 `json:"leader,omitempty"`
 	// Uncompared are the replicas that may have records which the leader lacks. One moves to Unmeasured if its comparison has
 	// failed, or has left open whether records are lost.
 	Uncompared []int32 `json:"uncompared,omitempty"`

@@ -72,6 +72,8 @@ type Elected Entry
 
 func (u Elected) apply(ed *editor) {
 	switch e, old := Entry(u), ed.same(Entry(u)); {
+	case old != nil && old.Election.is(e.Election) && old.Election.Leader != e.Election.Leader:
+		*old = e // what the first replica lacks is not lost, because it never became the leader
 	case old != nil:
 		if old.Records > e.Records && old.Election != nil && old.Election.Doubt { // later updates have made Records a lower bound
 			open := *e.Election
