@@ -58,9 +58,9 @@ type Election struct {
 	// failed, or has left open whether records are lost.
 	Uncompared []int32 `json:"uncompared,omitempty"`
 	Unmeasured []int32 `json:"unmeasured,omitempty"`
-	// Ahead and Diverged say more about some of Unmeasured. Release 0.6.0 drops these keys, and still keeps the possible loss. The logs of
-	// Diverged had records that the leader lacked, when it was elected after a restore of ZooKeeper.
-	Ahead    []Ahead `json:"ahead,omitempty"`
+	// Ahead are those of Unmeasured that had more records than the leader, above all known high watermarks.
+	Ahead []Ahead `json:"ahead,omitempty"`
+	// Diverged are those of Unmeasured that had records which the leader lacked at its election, after a restore of ZooKeeper.
 	Diverged []int32 `json:"diverged,omitempty"`
 	// Vouched is the end of the leader's log if that was in sync. Records that contradict it there were never committed.
 	Vouched int64 `json:"vouched,omitempty"`
