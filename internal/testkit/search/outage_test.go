@@ -20,7 +20,7 @@ const (
 func TestFailoversInChosenOutages(t *testing.T) {
 	for name, c := range map[string]struct {
 		outage
-		kept, reported int // without a failover; reported is -1 if there is no report, and 0 for a possible loss
+		kept, reported int // without a failover; reported is -1 if there is no report, and 0 if the report has no number
 	}{
 		"the only in-sync replica has lost records, and one that was stopped just before has them": {
 			outage{fates: []fate{{keeps: 12, expires: 18}, {stopsBefore: 12, keeps: all, returns: 317}}, lastWrite: 40, darkFor: 180}, 30, 0},
@@ -52,6 +52,9 @@ func TestFailoversInChosenOutages(t *testing.T) {
 			r, reported := c.play(true), -1
 			for _, l := range r.losses.List {
 				reported = int(l.Records)
+				for _, uncertain := range l.Election.Ahead {
+					reported += int(uncertain.Records)
+				}
 			}
 			if r.kept().count() != c.kept || reported != c.reported || r.ledAt == 0 {
 				t.Fatalf("want %d records, a leader, and the report %d\n%s", c.kept, c.reported, traceOf(r))
@@ -123,10 +126,13 @@ func repeatedly(without *outageRun, samples bool) (changes []change) {
 	return changes
 }
 
-// judgeReports requires a report if an election has given up a record that a disk had.
+// judgeReports requires a report if an election has given up a record that a disk had, or if Baton has seen a short log.
 func judgeReports(r *outageRun) string {
 	if r.givenUp != 0 && len(r.losses.List) == 0 {
 		return "a loss is not reported"
+	}
+	if r.sawShortLog && r.ledAt > 0 && len(r.outages.List) == 0 {
+		return "the outage is not reported although a log has lost records"
 	}
 	return ""
 }

@@ -51,6 +51,9 @@ type outageRun struct {
 	ledAt   planner.Millis // when the partition first had a leader again; 0: it has not
 	first   int32          // that leader
 	points  []change       // at which the run could have had a failover
+	// outages is the part of the record that is about outages. It is apart, so that it hides no missing report of an election.
+	outages     loss.Record
+	sawShortLog bool // /baton/brokers has said so
 }
 
 const (
@@ -122,7 +125,16 @@ func (r *outageRun) record(plan *planner.Plan) {
 	write := func(u loss.Update) {
 		r.later(func() { r.losses = r.losses.With(u); r.note("losses: %s", describe(r.losses)) })
 	}
+	writeOutage := func(o *loss.Outage) {
+		if now := clock(r.now); o != nil {
+			r.later(func() { r.outages = r.outages.With(o.At(now)) })
+		}
+	}
 	for _, w := range plan.Writes {
+		if h, ok := w.Body.(planner.SaveBrokerHistory); ok && h.LossFor > 0 {
+			r.later(func() { r.sawShortLog = true })
+		}
+		writeOutage(w.Outage)
 		if w.Loss != nil {
 			e := w.Loss.Entry()
 			e.When = clock(r.now)
@@ -130,7 +142,7 @@ func (r *outageRun) record(plan *planner.Plan) {
 		}
 	}
 	for _, n := range plan.Notes {
-		if n.Kind == planner.NoteReturned {
+		if writeOutage(n.Outage); n.Kind == planner.NoteReturned {
 			write(n.Returned.Compared(n.Partition, n.Broker))
 		}
 	}
