@@ -304,7 +304,7 @@ func TestHandoverDoesNotShortenAWait(t *testing.T) {
 // Only broker 1 has the last five records, no sample shows that, and the election stops waiting for it.
 // Whatever happens before its return, the report stays until an operator confirms it.
 func TestNothingHidesAPossibleLoss(t *testing.T) {
-	const possible, proven = "t-0 may have lost records", "t-0 has lost 5 records"
+	const possible = "t-0 may have lost records"
 	for name, test := range map[string]struct {
 		settings  []string
 		meanwhile func(powerFailure) (active *process) // it starts broker 1
@@ -313,9 +313,10 @@ func TestNothingHidesAPossibleLoss(t *testing.T) {
 		"a failover": {nil, func(c powerFailure) *process {
 			c.killActive()
 			c.awaitReport(c.second, possible)
-			c.powerOn(1)
+			c.powerOn(1) // its high watermark on disk is below these records
+			c.await("the comparison", func() bool { return strings.Contains(c.get("/baton/losses"), `"ahead":[{"broker":1,"records":5}]`) })
 			return c.second
-		}, proven},
+		}, possible},
 		"an automatic repair": {[]string{"repair.auto.enable=true", "repair.auto.delay.ms=30000"}, func(c powerFailure) *process {
 			c.await("the repair", func() bool { return strings.Contains(c.get("/brokers/topics/t"), `"0":[4,2,3]`) })
 			c.awaitReport(c.first, possible)
