@@ -15,7 +15,7 @@ func TestElectionAfterARestoreReportsDivergedLogs(t *testing.T) {
 	growing := func(id int32, end int64) Replica {
 		return Replica{ReplicaLog: ReplicaLog{ID: id}, Status: Unmeasurable, GrownTo: end}
 	}
-	running := func(r Replica) Replica { r.Process = Running; return r }
+	running := func(r Replica) Replica { r.KeptRunning = true; return r }
 	outdated := func(r Replica) Replica { r.Outdated = true; return r }
 	for name, c := range map[string]struct {
 		other, winner Replica
