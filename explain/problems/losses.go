@@ -36,7 +36,8 @@ func (l Loss) describe() string {
 	switch {
 	case l.Unclean:
 	case l.Election != nil && len(l.Election.Diverged) > 0:
-		return text + ": the logs had diverged after a restore of ZooKeeper, and the leader lacks records of " + brokerNames(l.Election.Diverged)
+		return text + ": the logs had diverged after a restore of ZooKeeper, and the leader lacks records of " +
+			brokerNames(l.Election.Diverged)
 	case len(l.passedOver()) > 0:
 		return text + ": the leader was elected without the log of " + brokerNames(l.passedOver())
 	case l.Records == 0 && l.Election != nil:
@@ -97,10 +98,11 @@ func (c *Cause) addOutage(losses []Loss, more bool) {
 	if c.Title += ": " + sendAgain(resend); len(c.Title) >= maxSummary {
 		c.summary = title + "." // the step has the time, too
 	}
-	c.Details = slices.Insert(c.Details, 0, fmt.Sprintf("A log has lost records in an outage, as after a power failure. No in-sync replica of "+
-		"%s has kept running, so all their logs may lack the same records, and no comparison can show that.", which),
-		fmt.Sprintf("Kafka does not flush, so records may be lost that were written up to %.0f minutes before the brokers failed. If no Baton "+
-			"has seen that moment, it may be much later than this report assumes.", loss.Unflushed.Minutes()))
+	c.Details = slices.Insert(c.Details, 0,
+		"A log has lost records in an outage, as after a power failure. No in-sync replica of "+which+" has kept running, so all "+
+			"their logs may lack the same records, and no comparison can show that.",
+		fmt.Sprintf("Kafka does not flush, so records may be lost that were written up to %.0f minutes before the brokers failed. "+
+			"If no Baton has seen that moment, it may be much later than this report assumes.", loss.Unflushed.Minutes()))
 	c.Steps[0].Do = "Tell the owners of the data to " + sendAgain(resend) + ", then confirm the loss"
 }
 

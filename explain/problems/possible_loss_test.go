@@ -87,7 +87,7 @@ func TestOutageIsOneLine(t *testing.T) {
 		"the list is full":         {outage(0, 600_000), true, "2 partitions may have lost records", known, "of at least 2 partitions", 3},
 		"beside a certain loss": {append(outage(0, 600_000), Loss{Topic: "orders", Records: 5}), false,
 			"orders-0 has lost at least 5 records, and 1 other may have lost some", known, "of 2 partitions", 3},
-		"beside a replica that is awaited": {append(outage(600_000), Loss{Topic: "orders", Election: &loss.Election{Uncompared: []int32{2}}}),
+		"beside an awaited replica": {append(outage(600_000), Loss{Topic: "orders", Election: &loss.Election{Uncompared: []int32{2}}}),
 			false, "orders-0 may have lost records", known, "of 1 partition", 3},
 	} {
 		f := shop()

@@ -153,7 +153,7 @@ func (q *question) risk(unclean bool) Risk {
 	return out
 }
 
-// noteDiverged completes the risk of an election after a restore of ZooKeeper, when two replicas may have led without knowing of each other.
+// noteDiverged completes the risk of an election after a restore of ZooKeeper, when two replicas may have led at the same time.
 // running: the elected replica may still accept records.
 func (q *question) noteDiverged(running bool) {
 	if !q.MayBeRestored && !q.Restored {

@@ -133,9 +133,11 @@ func TestUpdates(t *testing.T) {
 		"records on both sides of it":      {[]Update{elected(4, 1), ahead(1, 5, 2)}, "t-0@4 5 unmeasured[1] ahead[{1 2}]"},
 		"a sample has covered some":        {[]Update{proven, ahead(1, 5, 7)}, "t-0@4 9 unmeasured[1] ahead[{1 3}]"},
 		"a sample has covered all":         {[]Update{inDoubt, ahead(1, 5, 4)}, "t-0@4 9 exact"},
-		"another log refutes none":         {[]Update{unclean(4, 1, 2), ahead(1, 0, 1), intact(2, 0)}, "t-0@4 0 unclean unmeasured[1] ahead[{1 1}]"},
-		"they count for the last election": {[]Update{elected(4, 1), elected(6, 2), ahead(1, 0, 3)}, "t-0@6 0 uncompared[2] unmeasured[1] ahead[{1 3}]"},
-		"they undo no confirmation":        {[]Update{ahead(1, 0, 3)}, ""},
+		"another log refutes none": {
+			[]Update{unclean(4, 1, 2), ahead(1, 0, 1), intact(2, 0)}, "t-0@4 0 unclean unmeasured[1] ahead[{1 1}]"},
+		"they count for the last election": {
+			[]Update{elected(4, 1), elected(6, 2), ahead(1, 0, 3)}, "t-0@6 0 uncompared[2] unmeasured[1] ahead[{1 3}]"},
+		"they undo no confirmation": {[]Update{ahead(1, 0, 3)}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := describe(Record{}.With(c.updates...)); got != c.want {

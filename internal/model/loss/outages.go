@@ -10,12 +10,12 @@ import (
 )
 
 // Kafka does not flush, so a power failure costs each replica of a busy partition the end of its log, and no comparison shows the records
-// that all have lost. Once one log has provably lost records, the outage is therefore a possible loss for each partition of which no in-sync
-// replica has kept running. Such a partition may get its leader before that log is measured, even under another Baton. So the record
-// remembers these elections, and reports them when a short log is found.
+// that all have lost. Once one log has provably lost records, the outage is therefore a possible loss for each partition of which no
+// in-sync replica has kept running. Such a partition may get its leader before that log is measured, even under another Baton. So the
+// record remembers these elections, and reports them when a short log is found.
 //
-// The report is an entry of its own, without an Election, so that no comparison ends it. It uses only keys that release 0.6.0 knows, because
-// that drops all others when it writes the znode.
+// The report is an entry of its own, without an Election, so that no comparison ends it. It uses only keys that release 0.6.0 knows,
+// because that drops all others when it writes the znode.
 
 const (
 	// MaxInOutage is how many partitions of an outage are named. The others must leave room for the proven losses.
@@ -47,7 +47,7 @@ type outageAt struct {
 	now time.Time
 }
 
-// Restart is an outage in which partitions were elected although no in-sync replica had kept running, and no log was short. It is no report.
+// Restart is an outage in which partitions were elected although no in-sync replica had kept running, and no log was short so far.
 type Restart struct {
 	Until      time.Time          `json:"until"`           // its last election
 	Resend     time.Time          `json:"resend,omitzero"` // see Entry.Outage

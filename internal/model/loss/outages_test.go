@@ -51,22 +51,26 @@ func TestOutages(t *testing.T) {
 		updates []Update
 		want    string
 	}{
-		"no log is short":                      {[]Update{restarted(0, 0, 100), restarted(1, 0, 110)}, ""},
-		"all replicas have kept running":       {[]Update{short(0, 100)}, ""},
-		"an election after the short log":      {[]Update{short(0, 100), restarted(0, 0, 110)}, "t-0 11:55"},
-		"an election before it":                {[]Update{restarted(0, 0, 100), short(0, 7200)}, "t-0 11:55"},
-		"an election long after the wait":      {[]Update{short(0, 100), restarted(0, 0, 7200)}, "t-0 11:55"},
-		"the short log's session ends later":   {[]Update{restarted(0, 0, 10), short(30, 100)}, "t-0 11:55"},
-		"an earlier outage":                    {[]Update{restarted(0, 0, 10), restarted(1, 300, 400), short(300, 410)}, "t-1 12:00"},
-		"another outage during the long wait":  {[]Update{short(0, 100), restarted(1, 600, 620)}, "t-1 12:05"},
-		"another outage after it":              {[]Update{short(0, 100), restarted(0, 0, 700), restarted(1, 710, 720)}, "t-0 11:55"},
-		"a second outage with a short log":     {[]Update{short(0, 9), restarted(0, 0, 10), short(900, 909), restarted(0, 900, 910)}, "t-0 11:55; t-0 12:10"},
-		"an election is recorded twice":        {[]Update{restarted(0, 10, 10), short(0, 10), restarted(0, 11, 11)}, "t-0 11:55"},
-		"the earliest time of an outage":       {[]Update{restarted(0, 60, 100), restarted(1, 0, 110), short(0, 120)}, "t-0 11:55; t-1 11:55"},
-		"only the election shows the loss":     {[]Update{restarted(0, 0, 10), Outage{Elected: t1, Short: true, ShortMS: 300_000}.At(at(300))}, "t-0 11:55; t-1 12:00"},
+		"no log is short":                     {[]Update{restarted(0, 0, 100), restarted(1, 0, 110)}, ""},
+		"all replicas have kept running":      {[]Update{short(0, 100)}, ""},
+		"an election after the short log":     {[]Update{short(0, 100), restarted(0, 0, 110)}, "t-0 11:55"},
+		"an election before it":               {[]Update{restarted(0, 0, 100), short(0, 7200)}, "t-0 11:55"},
+		"an election long after the wait":     {[]Update{short(0, 100), restarted(0, 0, 7200)}, "t-0 11:55"},
+		"the short log's session ends later":  {[]Update{restarted(0, 0, 10), short(30, 100)}, "t-0 11:55"},
+		"an earlier outage":                   {[]Update{restarted(0, 0, 10), restarted(1, 300, 400), short(300, 410)}, "t-1 12:00"},
+		"another outage during the long wait": {[]Update{short(0, 100), restarted(1, 600, 620)}, "t-1 12:05"},
+		"another outage after it":             {[]Update{short(0, 100), restarted(0, 0, 700), restarted(1, 710, 720)}, "t-0 11:55"},
+		"a second outage with a short log": {
+			[]Update{short(0, 9), restarted(0, 0, 10), short(900, 909), restarted(0, 900, 910)}, "t-0 11:55; t-0 12:10"},
+		"an election is recorded twice": {[]Update{restarted(0, 10, 10), short(0, 10), restarted(0, 11, 11)}, "t-0 11:55"},
+		"the earliest time of an outage": {
+			[]Update{restarted(0, 60, 100), restarted(1, 0, 110), short(0, 120)}, "t-0 11:55; t-1 11:55"},
+		"only the election shows the loss": {
+			[]Update{restarted(0, 0, 10), Outage{Elected: t1, Short: true, ShortMS: 300_000}.At(at(300))}, "t-0 11:55; t-1 12:00"},
 		"the leader was last seen long before": {[]Update{Outage{Elected: t1, AliveMS: 3_600_000, Short: true}.At(noon)}, "t-1 10:55"},
 		"it was never seen":                    {[]Update{Outage{Elected: t1, AliveMS: -1, Short: true}.At(noon)}, "t-1 00:00"},
-		"an intact log returns":                {[]Update{short(0, 3), restarted(0, 0, 4), elected(4, 1), intact(1, 0), AllCompared{1}}, "t-0 11:55"},
+		"an intact log returns": {
+			[]Update{short(0, 3), restarted(0, 0, 4), elected(4, 1), intact(1, 0), AllCompared{1}}, "t-0 11:55"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := outages(Record{}.With(c.updates...)); got != c.want {
@@ -108,7 +112,8 @@ func TestOutageOfALargeClusterIsBounded(t *testing.T) {
 	if len(harmless.List) > 0 || harmless.HasMore() || len(harmless.Restarts[0].Partitions["t"]) != MaxInOutage {
 		t.Errorf("without a short log: %d entries, more: %t", len(harmless.List), harmless.HasMore())
 	}
-	for name, r := range map[string]Record{"before": harmless.With(short(0, 200)), "after": Record{}.With(short(0, 90)).With(elections...)} {
+	after := Record{}.With(short(0, 90)).With(elections...)
+	for name, r := range map[string]Record{"before": harmless.With(short(0, 200)), "after": after} {
 		if len(r.List) != MaxInOutage || !r.HasMore() || !strings.Contains(outages(r), "11:55") || len(r.Restarts) > 0 {
 			t.Errorf("elections %s the short log: %d entries, more: %t", name, len(r.List), r.HasMore())
 		}

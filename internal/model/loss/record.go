@@ -22,8 +22,8 @@ type Record struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 	// Unlisted has the brokers that elections have passed over in more partitions than the list has.
 	Unlisted []Unlisted `json:"unlisted,omitempty"`
-	// Restarts are the last outages that are no loss so far, oldest first. A partition that has lost its leader until ShortUntil belongs to an
-	// outage in which a log has lost records. Neither is shown, and a confirmation changes neither; see outages.go.
+	// Restarts are the last outages that are no loss so far, oldest first. A partition that has lost its leader until ShortUntil belongs
+	// to an outage in which a log has lost records. Neither is shown, and a confirmation changes neither; see outages.go.
 	Restarts   []Restart `json:"restarts,omitempty"`
 	ShortUntil time.Time `json:"shortUntil,omitzero"`
 }
@@ -41,7 +41,7 @@ type Entry struct {
 	Unclean   bool      `json:"unclean,omitempty"` // by an unclean election; otherwise no replica had the records any more
 	Who       string    `json:"who,omitempty"`
 	Why       string    `json:"why,omitempty"`
-	Election  *Election `json:"election,omitempty"` // nil if the loss was found later, or is that of an outage; it is replaced, and never changed
+	Election  *Election `json:"election,omitempty"` // nil for an outage or a loss found later; it is replaced, and never changed
 }
 
 // ID returns the partition.
@@ -68,7 +68,7 @@ type Election struct {
 	Doubt bool `json:"doubt,omitempty"`
 }
 
-// Ahead is a replica that had records which the leader lacks, above all known high watermarks. They are lost only if they were acknowledged.
+// Ahead is a replica that had records which the leader lacks, above all known high watermarks. They are lost only if acknowledged.
 type Ahead struct {
 	Broker  int32 `json:"broker"`
 	Records int64 `json:"records"`
