@@ -23,11 +23,11 @@ func (t *Term) Began() time.Time { return t.started }
 // Remember copies the machine's state of the given topics, or of all topics if only is nil. The event loop processes other events between the
 // slices of the copy. inconsistent means that the set of online brokers changed during each attempt.
 func (t *Term) Remember(ctx context.Context, only []string) (mem planner.Memory, inconsistent bool, err error) {
-	return t.RememberSome(ctx, only, func(*cluster.Image, *planner.TopicMemory) {})
+	return t.RememberSome(ctx, only, nil)
 }
 
 // RememberSome is Remember with a function that may remove partitions from the copy of each topic, so that the whole cluster is never in memory twice. Each
-// attempt has another image.
+// attempt has another image. Only a copy without such a function has forecasts: they are too expensive for frequent copies in an outage.
 func (t *Term) RememberSome(ctx context.Context, only []string, trim func(*cluster.Image, *planner.TopicMemory)) (mem planner.Memory, inconsistent bool, err error) {
 	for range memoryTries {
 		if mem, inconsistent, err = t.remember(ctx, only, trim); err != nil || !inconsistent {
@@ -55,12 +55,15 @@ func (t *Term) remember(ctx context.Context, only []string, trim func(*cluster.I
 		var some []planner.TopicMemory
 		err := t.ViewMachine(ctx, func(m *planner.Machine) {
 			some, names = m.SnapshotTopics(names, memorySlice)
+			for i := 0; trim == nil && i < len(some); i++ {
+				m.AddForecasts(&some[i])
+			}
 			inconsistent = inconsistent || m.Live() != mem.Live
 		})
 		if err != nil {
 			return mem, false, err
 		}
-		for i := range some {
+		for i := 0; trim != nil && i < len(some); i++ {
 			trim(mem.Image, &some[i])
 		}
 		mem.Topics = append(mem.Topics, some...)

@@ -6,6 +6,7 @@ import (
 
 	"baton/internal/base/phrase"
 	"baton/internal/model/brokerstate"
+	"baton/isr"
 	"baton/partition"
 	"baton/planner"
 	"baton/snapshot"
@@ -111,11 +112,13 @@ func (a asker) whenNot() ([]Action, error) {
 	if err != nil {
 		return nil, err
 	}
-	if act.Loses = w.Why(a.e.id()) == partition.Unclean; act.Loses {
+	// Without a forecast, or while logs are measured, the simulation cannot say which replica leads.
+	undecided := isCompared(a.p) && !w.Led(a.e.id()) && len(a.e.ids((*Replica).Live)) > 0
+	if undecided {
+		act.Then = "an online replica becomes leader, and it is not known yet which one"
+	}
+	if act.Loses = undecided || w.Why(a.e.id()) == partition.Unclean; act.Loses {
 		leader := w.Partition(a.e.id()).State.Leader
-		if isCompared(a.p) { // the simulation has no logs
-			act.Then = "the online replica with the best log becomes leader"
-		}
 		switch others := slices.DeleteFunc(slices.Clone(a.e.ISR), func(id int32) bool { return id == leader }); {
 		case len(disks) > 0:
 			act.Then += "; records that are only on the old disk of " + phrase.IDs(disks) + " are lost"
@@ -136,23 +139,53 @@ func (a asker) whenNot() ([]Action, error) {
 
 func (a asker) forgotten(id int32) bool { return a.doc.BrokerState(id).Is(brokerstate.Forgotten) }
 
+func (a asker) offline() isr.Set { return a.e.ids(func(r *Replica) bool { return r.State == Gone }) }
+
 // forget lists the offline brokers that an election waits for, if there is a replica to elect.
 func (a asker) forget() (out []Action) {
 	if !slices.ContainsFunc(a.p.Replicas, func(id int32) bool { return a.doc.Broker(id) != nil }) {
 		return nil
 	}
-	compared := isCompared(a.p)
+	awaited := a.offline()
+	if a.p.Forecast != nil {
+		awaited = a.p.Forecast.Awaited
+	}
 	// A comparison that waits for other brokers does not end if a broker is forgotten again.
-	awaitsOthers := compared && slices.ContainsFunc(a.e.Replicas, func(r Replica) bool { return r.State == Gone && !a.forgotten(r.Broker) })
+	awaitsOthers := isCompared(a.p) && awaited.Any(func(id int32) bool { return !a.forgotten(id) })
 	for _, r := range a.e.Replicas {
-		if (awaitsOthers || a.doc.AwaitsInSyncLog(a.p)) && a.forgotten(r.Broker) {
-			continue
-		}
-		if r.State == Gone && a.doc.Broker(r.Broker) == nil && (r.InISR || compared) {
+		waits := isCompared(a.p) && awaited.Has(r.Broker) || !isCompared(a.p) && r.InISR
+		if waits && r.State == Gone && !(awaitsOthers && a.forgotten(r.Broker)) {
 			out = append(out, Forget(a.doc, r.Broker))
 		}
 	}
 	return out
+}
+
+// ifComplete describes the election after a broker has started with the most records. It is empty if the snapshot has no forecast for that.
+func (a asker) ifComplete(id int32) (then string, leads bool) {
+	if a.p.Forecast == nil {
+		return "", false
+	}
+	for _, r := range a.p.Forecast.Returns {
+		switch {
+		case r.Broker != id:
+		case r.Then.Leader != isr.NoLeader:
+			return fmt.Sprint("leader ", r.Then.Leader), true
+		case len(r.Then.Awaited) > 0:
+			return "the election may first wait for " + phrase.IDs(r.Then.Awaited), false
+		default:
+			return "an operator still has to elect a replica", false
+		}
+	}
+	return "", false
+}
+
+// compared describes the start of a broker while the logs are compared.
+func (a asker) compared(id int32) string {
+	if then, _ := a.ifComplete(id); then != "" {
+		return "its log is compared with the others; if it has all records: " + then
+	}
+	return "its log is compared with the others"
 }
 
 // Forget is the action that ends the waits of offline partitions for an offline broker.
@@ -185,7 +218,7 @@ func (a asker) lostDisks() (out []int32) {
 	return out
 }
 
-// bringBack lists the actions that lose nothing after in-sync replicas have lost their disks. The simulation cannot know what is on a disk.
+// bringBack lists the actions that lose nothing after in-sync replicas have lost their disks.
 func (a asker) bringBack(disks []int32) []Action {
 	out := []Action{}
 	for _, id := range disks {
@@ -194,7 +227,7 @@ func (a asker) bringBack(disks []int32) []Action {
 			start, stops = "start", nil
 		}
 		out = append(out, Action{Do: fmt.Sprintf("bring back the old disk of broker %d and %s the broker", id, start), Stops: stops,
-			Then: fmt.Sprintf("leader %d, ISR [%d]; all records on that disk are kept", id, id)})
+			Then: a.compared(id)})
 	}
 	return out
 }
@@ -209,7 +242,7 @@ func (a asker) wait(r Replica) (Action, error) {
 		act.Do += " (not in the ISR)"
 	}
 	if isCompared(a.p) { // the snapshot does not have the log
-		act.Then = "its log is compared with the others; a replica that has all acknowledged records becomes leader"
+		act.Then = a.compared(r.Broker)
 		return act, nil
 	}
 	w, then, err := a.try(func(w *whatif.World) error {
@@ -224,12 +257,13 @@ func (a asker) wait(r Replica) (Action, error) {
 		return act, err
 	}
 	act.Then, act.Loses = then, w.Why(a.e.id()) == partition.Unclean
-	switch {
+	switch restarted, leads := a.ifComplete(r.Broker); {
 	case act.Loses:
 		act.Then += "; records that only the ISR has are lost"
-	case w.Led(a.e.id()) && r.InISR && a.doc.UnderBaton() &&
-		slices.ContainsFunc(a.e.Replicas, func(o Replica) bool { return o.Broker != r.Broker && o.State == Gone && !a.forgotten(o.Broker) }):
-		act.Then += "; if it has restarted, the election first waits for offline replicas that may have more records"
+	case w.Led(a.e.id()) && restarted != "" && !leads:
+		act.Then += "; if it has restarted, " + restarted
+	case w.Led(a.e.id()) && r.InISR && a.p.Forecast == nil && a.doc.UnderBaton() && len(a.offline()) > 1:
+		act.Then += "; only the active Baton knows whether the election first waits for other replicas"
 	case w.Led(a.e.id()) && r.InISR:
 		act.Then += "; all records in its log are kept"
 	case a.doc.UnderBaton() && !w.Led(a.e.id()) && len(a.p.ISR) > 0 &&

@@ -362,9 +362,9 @@ func (e *Explanation) summary(t *snapshot.Topic, p *snapshot.Partition) string {
 	return e.led(p)
 }
 
-// isCompared reports whether the logs of a partition's replicas decide its next election.
+// isCompared reports whether the active Baton says that it compares the logs of a partition, or the state says that it has.
 func isCompared(p *snapshot.Partition) bool {
-	return p.LostRecords || p.Leader == isr.NoLeader && p.Rescue != nil && p.Rescue.Comparing
+	return p.LostRecords || p.Rescue != nil && p.Rescue.Comparing
 }
 
 // waitsForSuspect reports whether all registered in-sync replicas refuse connections.

@@ -48,7 +48,7 @@ func lostDisk(d *snapshot.Document, id int32) *snapshot.Partition {
 }
 
 func TestPartition(t *testing.T) {
-	const bestLog = "!elect unclean: the online replica with the best log becomes leader"
+	const anyLog = "!elect unclean: an online replica becomes leader, and it is not known yet which one"
 	for _, c := range []struct {
 		name    string
 		change  func(d *snapshot.Document, p *snapshot.Partition)
@@ -99,7 +99,7 @@ func TestPartition(t *testing.T) {
 			leaderless(d).Rescue, d.Forgotten = &snapshot.Rescue{Comparing: true}, []int32{1}
 			away(d, 3, at)
 		}, summary: "the in-sync replicas [1] are forgotten",
-			actions: []string{"wait for broker 3", "!if broker 3 will not return", "!elect unclean, by their logs", bestLog}},
+			actions: []string{"wait for broker 3", "!if broker 3 will not return", "!elect unclean, by their logs", anyLog}},
 		{name: "it is forgotten, and the other is offline", change: func(d *snapshot.Document, _ *snapshot.Partition) {
 			leaderless(d).Replicas, d.Forgotten = []int32{1, 2}, []int32{1}
 			away(d, 2, at)
@@ -107,21 +107,22 @@ func TestPartition(t *testing.T) {
 			actions: []string{"wait for broker 2 (not in the ISR): no leader; where only the forgotten broker 1", "elect unclean: no leader"}},
 		{name: "the in-sync replica has lost its disk", change: func(d *snapshot.Document, _ *snapshot.Partition) { lostDisk(d, 1) },
 			summary: "offline: the in-sync replicas [1] have lost records", has: []string{"1 in sync before its restart yes"},
-			actions: []string{"bring back the old disk of broker 1 and restart the broker: leader 1, ISR [1]; all records on that disk are kept",
-				"!elect unclean, by their logs: ", bestLog + "; records that are only on the old disk of 1 are lost"}},
+			actions: []string{"bring back the old disk of broker 1 and restart the broker: its log is compared with the others",
+				"!elect unclean, by their logs: ", anyLog + "; records that are only on the old disk of 1 are lost"}},
 		{name: "its broker is stopped", change: func(d *snapshot.Document, _ *snapshot.Partition) {
 			lostDisk(d, 1).Rescue = nil
 			away(d, 1, at)
 			away(d, 3, at)
 		}, summary: "offline: the in-sync replicas [1] have lost records",
-			actions: []string{"bring back the old disk of broker 1 and start the broker: leader 1, ISR [1]", "wait for broker 3 (not in the ISR): ",
-				"!if broker 1 will not return, forget it: ", "!if broker 3 will not return, forget it: ", "!elect unclean, by their logs: ", bestLog}},
+			actions: []string{"bring back the old disk of broker 1 and start the broker: its log is compared",
+				"wait for broker 3 (not in the ISR): ",
+				"!if broker 1 will not return, forget it: ", "!if broker 3 will not return, forget it: ", "!elect unclean, by their logs: ", anyLog}},
 		{name: "one of two has only lost its last records", change: func(d *snapshot.Document, _ *snapshot.Partition) {
 			p := lostDisk(d, 1)
 			p.ISR = []int32{1, 2}
 			p.Rescue.Measured = append(p.Rescue.Measured, snapshot.MeasuredReplica{Broker: 2, End: 90})
 		}, summary: "offline: the in-sync replicas [1 2] have lost records",
-			actions: []string{"bring back the old disk of broker 1", "!elect unclean, by their logs: ", bestLog + "; records that are only on the old disk of 1 are lost"}},
+			actions: []string{"bring back the old disk of broker 1", "!elect unclean, by their logs: ", anyLog + "; records that are only on the old disk of 1 are lost"}},
 		{name: "away since before this Baton led", change: func(d *snapshot.Document, p *snapshot.Partition) {
 			leaderless(d)
 			d.Away[0].Since = time.Time{}
@@ -132,7 +133,7 @@ func TestPartition(t *testing.T) {
 			p.ISR, p.LastLeader = []int32{1, 4}, &snapshot.LastLeader{Broker: 4, Lost: at}
 			away(d, 4, at)
 		}, summary: "no replica of the ISR [1 4] is online", has: []string{"last 4: seen by this Baton"},
-			actions: []string{"wait for broker 1: leader 1, ISR [1]; if it has restarted, the election first waits",
+			actions: []string{"wait for broker 1: leader 1, ISR [1]; only the active Baton knows whether the election first waits",
 				"wait for broker 4: ", "!if broker 1 will not return, forget it: ",
 				"!if broker 4 will not return, forget it: ", "!elect unclean, by their logs: ", "!elect unclean: leader 2"}},
 		{name: "nobody can know who led", change: func(d *snapshot.Document, _ *snapshot.Partition) {
@@ -193,8 +194,8 @@ func TestPartition(t *testing.T) {
 			p.Leader, p.ISR, p.Lapsed = -1, []int32{1, 2}, []int32{1}
 			p.Rescue = &snapshot.Rescue{Comparing: true, Why: "2 may come back with more records", Until: at.Add(2 * time.Hour)}
 			away(d, 2, at)
-		}, summary: "offline: all in-sync replicas [1 2] have restarted", actions: []string{"wait for broker 2: its log is compared with the others; ",
-			"!if broker 2 will not return, forget it: ", "!elect unclean, by their logs: ", bestLog + "; records that it lacks are lost"},
+		}, summary: "offline: all in-sync replicas [1 2] have restarted", actions: []string{"wait for broker 2: its log is compared with the others",
+			"!if broker 2 will not return, forget it: ", "!elect unclean, by their logs: ", anyLog + "; records that it lacks are lost"},
 			has: []string{"1 in sync before its restart yes"}},
 		{name: "was elected uncleanly", change: func(_ *snapshot.Document, p *snapshot.Partition) { p.Recovering = true }, summary: "leader 1", has: []string{"still recovering"}},
 		{name: "was elected uncleanly, and is offline", change: func(d *snapshot.Document, _ *snapshot.Partition) { leaderless(d).Recovering = true },

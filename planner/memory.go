@@ -48,6 +48,8 @@ type TopicMemory struct {
 	Bad              string       // why its znode cannot be parsed; the topic is as it was before
 	// Rescues are the offline partitions that log comparison or unclean.recovery.strategy handles, sorted by Number.
 	Rescues []RescueMemory
+	// Forecasts are sorted by Number. Only AddForecasts sets them.
+	Forecasts []Forecast
 	// AwaitsLogs are the sorted numbers of the partitions that get no leader after a restore of ZooKeeper.
 	AwaitsLogs []int32
 }
@@ -139,6 +141,7 @@ func Resume(mem Memory) (*Machine, Plan) {
 			m.ctx.BadTopics[t.Name] = t.Bad
 		}
 		m.ctx.Image.PutTopic(t.Topic)
+		m.logComparisons.Resume(t.Name, t.Rescues, t.Forecasts)
 	}
 	m.ctx.Scheduler.RecheckAll()
 	m.settle()

@@ -261,6 +261,8 @@ type Partition struct {
 	LastLeader *LastLeader `json:"lastLeader,omitempty"`
 	// What unclean.recovery.strategy does about the partition, while it is offline.
 	Rescue *Rescue `json:"uncleanRecovery,omitempty"`
+	// What the election would decide, while the partition is offline. Only the active Baton knows that.
+	Forecast *Forecast `json:"forecast,omitempty"`
 	// When the state was last written; only if topics were requested by name, for the first 1,000 partitions.
 	Written time.Time `json:"stateWritten,omitzero"`
 	// What this Baton has measured of the replicas' logs since the partition lost a leader, and the last leader's log end offset; only if topics

@@ -147,7 +147,7 @@ func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts
 		out.MinISR.inherit(f.Effective.MinISR)
 	}
 	out.Recovery = d.Static.strategy(t.Name, d.Unread == "" && c.Bad == "" && c.Unclean == nil)
-	lost, recoveries := t.Lost, t.Rescues
+	lost, recoveries, forecasts := t.Lost, t.Rescues, t.Forecasts
 	for i := range t.Partitions {
 		p := makePartition(mem.Image, &t.Partitions[i])
 		_, p.AwaitsLogs = slices.BinarySearch(t.AwaitsLogs, p.Number)
@@ -158,6 +158,9 @@ func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts
 		if len(recoveries) > 0 && recoveries[0].Number == p.Number {
 			p.Rescue = makeRecovery(recoveries[0], at)
 			recoveries = recoveries[1:]
+		}
+		if len(forecasts) > 0 && forecasts[0].Number == p.Number {
+			p.Forecast, forecasts = makeForecast(forecasts[0]), forecasts[1:]
 		}
 		if w, ok := f.Written[partition.ID{Topic: t.Name, Number: p.Number}]; ok {
 			p.Written = w.UTC()

@@ -66,6 +66,12 @@ func (t *Topic) memory(registrationCount int64) planner.TopicMemory {
 		one.SetNeverInSync(p.NeverInSync)
 		one.SetFailedDirBrokers(p.FailedDirs)
 		out.Partitions = append(out.Partitions, one)
+		if p.Rescue != nil {
+			out.Rescues = append(out.Rescues, planner.RescueMemory{Number: p.Number, Comparing: p.Rescue.Comparing})
+		}
+		if p.Forecast != nil {
+			out.Forecasts = append(out.Forecasts, planner.Forecast{Number: p.Number, Unclean: (*planner.Prospect)(p.Forecast.Unclean)})
+		}
 	}
 	return out
 }
@@ -79,7 +85,7 @@ func (p *Partition) state() partition.State {
 	if p.Recovering {
 		s.Recovery = isr.Recovering
 	}
-	s.LostRecords = p.LostRecords || p.Leader == isr.NoLeader && p.Rescue != nil && p.Rescue.Comparing
+	s.LostRecords = p.LostRecords
 	return s
 }
 

@@ -15,7 +15,6 @@ import (
 	"baton/cmd/controller/internal/address"
 	"baton/internal/base/phrase"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // elector is a connection to the Kafka cluster for `baton elect`.
@@ -256,18 +255,23 @@ func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *named
 			}
 			return fmt.Errorf("no partitions found")
 		}
-		if unclean && !dryRun && len(ids) > 0 {
-			plan, offline := uncleanPlan(ids, current)
-			if err := a.confirmUnclean(n, a.lossOfUnclean(ctx, offline), plan); err != nil {
-				return err
-			}
-		}
 	}
 	out := electOutput{Type: "PREFERRED", Elected: []string{}, NotNeeded: []string{}, Failed: []failedElection{}, DryRun: dryRun}
 	var results []electionResult
+	var moves []predictedElection
+	if unclean {
+		results, moves = predict(true, ids, current, a.uncleanAnswers(ctx, offlineAmong(ids, current)))
+	} else if dryRun {
+		results, moves = predict(false, ids, current, refusalsIn(a.activeSnapshot(ctx, topicsOf(f, named))))
+	}
+	if unclean && !dryRun && len(ids) > 0 {
+		if err := a.confirmUnclean(n, a.lossOfUnclean(ctx, moves), uncleanPlan(len(ids), offlineAmong(ids, current), moves)); err != nil {
+			return err
+		}
+	}
 	var stopped error
 	if dryRun {
-		results, out.Moves = predict(unclean, ids, current, a.refusals(ctx, f, unclean, named))
+		out.Moves = moves
 	} else if results, stopped = a.runElections(cluster, unclean, ids); stopped != nil && len(results) == 0 {
 		return stopped
 	}
@@ -337,35 +341,32 @@ func topicsOf(f *electFlags, named []partition.ID) []string {
 // maxShown is the number of partitions that a plan lists.
 const maxShown = 20
 
-// uncleanPlan describes unclean elections: the partitions, and which records may be lost. offline has the offline partitions by the
-// rule that chooses their leader. One that is offline beside an online in-sync replica waits for a comparison of logs.
-func uncleanPlan(ids []partition.ID, current []partitionInfo) (_ string, offline map[recovery.Strategy][]partition.ID) {
-	offline = map[recovery.Strategy][]partition.ID{}
+// offlineAmong returns the requested partitions that have no leader.
+func offlineAmong(ids []partition.ID, current []partitionInfo) []partitionInfo {
 	requested := map[partition.ID]bool{}
 	for _, id := range ids {
 		requested[id] = true
 	}
-	var lines []string
-	for _, p := range current {
-		if requested[p.ID] && p.Leader < 0 {
-			rule := recovery.TakeFirst
-			if slices.ContainsFunc(p.ISR, func(b int32) bool { return !slices.Contains(p.Offline, b) }) {
-				rule = recovery.TakeLongest
-			}
-			offline[rule] = append(offline[rule], p.ID)
-			lines = append(lines, fmt.Sprintf("      %v is offline: ISR %v, replicas %v, offline replicas %v", p.ID, p.ISR, p.Replicas, p.Offline))
-		}
-	}
+	return slices.DeleteFunc(slices.Clone(current), func(p partitionInfo) bool { return !requested[p.ID] || p.Leader >= 0 })
+}
+
+// uncleanPlan describes unclean elections: the offline partitions, their new leaders, and which records may be lost.
+func uncleanPlan(requested int, offline []partitionInfo, moves []predictedElection) string {
 	plan := fmt.Sprintf("Plan: unclean elections for %s, of which %d are offline; the others keep their leaders.\n"+
-		"      Where no in-sync replica is online, the first online replica becomes leader. Records that it does not have are\n"+
-		"      lost permanently, including acknowledged ones: the other replicas delete them when they come online.", phrase.Count(len(ids), "partition"), len(lines))
-	if len(offline[recovery.TakeLongest]) > 0 {
-		plan += "\n      Where one is online, Baton stops waiting for other replicas, and elects the best online log."
+		"      Records that a new leader does not have are lost permanently, including acknowledged ones: the other\n"+
+		"      replicas delete them when they come online.", phrase.Count(requested, "partition"), len(offline))
+	for _, p := range offline[:min(len(offline), maxShown)] {
+		next := "none"
+		if i := slices.IndexFunc(moves, func(m predictedElection) bool { return m.id == p.ID }); i >= 0 {
+			next = moves[i].to()
+		}
+		plan += fmt.Sprintf("\n      %v is offline: ISR %v, replicas %v, offline replicas %v; new leader: %s",
+			p.ID, p.ISR, p.Replicas, p.Offline, next)
 	}
-	if n := len(lines); n > maxShown {
-		lines = append(lines[:maxShown], fmt.Sprintf("      and %d more", n-maxShown))
+	if more := len(offline) - maxShown; more > 0 {
+		plan += fmt.Sprintf("\n      and %d more", more)
 	}
-	return strings.Join(append([]string{plan}, lines...), "\n"), offline
+	return plan
 }
 
 // table prints the results in the words of kafka-leader-election. Scripts for that tool read each name, so the lists are cut only on a

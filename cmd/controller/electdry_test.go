@@ -1,10 +1,13 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"baton/cmd/controller/internal/address"
+	"baton/internal/testkit/plannertest"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -40,13 +43,43 @@ func TestElectLeaderPromisesNothingForAReplicaWithAGap(t *testing.T) {
 	command(t, nil, "elect", "leader", "t-0", "--replica", "1", "--dry-run", "--socket", serve(t, n)).want(t, 3, "lacks its oldest records")
 }
 
-func TestUncleanPlanKnowsWhereLogsAreCompared(t *testing.T) {
-	ids, all := []partition.ID{{Topic: "t"}, {Topic: "u"}}, []int32{1, 2, 3}
-	plan, offline := uncleanPlan(ids, []partitionInfo{
-		{ID: ids[0], Leader: -1, Replicas: all, ISR: []int32{3}, Offline: []int32{3}},
-		{ID: ids[1], Leader: -1, Replicas: all, ISR: []int32{2, 3}, Offline: []int32{3}},
-	})
-	if !slices.Equal(offline["first"], ids[:1]) || !slices.Equal(offline["longest"], ids[1:]) || !strings.Contains(plan, "best online log") {
-		t.Errorf("%v\n%s", offline, plan)
+func TestUncleanElectionIsAsPlanned(t *testing.T) {
+	ids := []partition.ID{plannertest.Offline}
+	for _, o := range plannertest.Outages {
+		w := o.Begin(t)
+		d := w.Snapshot()
+		p := d.Topics[0].Partitions[0]
+		current := []partitionInfo{{ids[0], p.Leader, p.Replicas, p.ISR, p.Offline}}
+		_, moves := predict(true, ids, current, uncleanAnswersIn(d, ids))
+		_, byMetadata := predict(true, ids, current, nil)
+		w.Do("elect unclean t-0")
+		want, elected := "new leader: none", w.State().Leader
+		if elected >= 0 {
+			want = fmt.Sprint("new leader: ", elected)
+		}
+		if plan := uncleanPlan(1, current, moves); !strings.HasSuffix(plan, want) || elected >= 0 && !moves[0].Loses {
+			t.Errorf("%s: want %s, got %+v in\n%s", o.Name, want, moves, plan)
+		}
+		if p.Rescue != nil && (len(byMetadata) != 1 || byMetadata[0].To != -1 || !byMetadata[0].Loses) {
+			t.Errorf("%s: the metadata does not show the logs, but the plan is %+v", o.Name, byMetadata)
+		}
 	}
+}
+
+func TestUncleanDryRunAsksTheActiveBaton(t *testing.T) {
+	t.Parallel()
+	i := slices.IndexFunc(plannertest.Outages, func(o plannertest.Outage) bool { return o.Name == "an in-sync replica is awaited" })
+	d := plannertest.Outages[i].Begin(t).Snapshot()
+	d.Topics[0].Partitions[0].Number = 2 // the offline partition of fakeElector
+	socket := serve(t, &fakeNode{st: sample(), snapshot: func([]string) *snapshot.Document { return d }})
+	with := func(a *app) {
+		a.elector = func([]string, address.Client) (elector, error) { return &fakeElector{}, nil }
+	}
+	run := func() result {
+		return command(t, with, "elect", "unclean", "--topic", "t", "--dry-run", "--socket", socket)
+	}
+	d.Topics[0].Partitions[0].Forecast.Unclean = &snapshot.Prospect{Leader: 1, ISR: []int32{1}}
+	run().want(t, 0, "t-2: none -> 1: records that the new leader does not have are lost")
+	d.Topics[0].Partitions[0].Forecast = nil // as from an earlier release
+	run().want(t, 0, "t-2: none -> not known yet: records")
 }

@@ -134,29 +134,23 @@ func lossTable(w io.Writer, all []admin.Measurement) {
 		sum.orUnknown())
 }
 
-// lossOfUnclean returns what the elections of uncleanPlan lose. Only the active Baton can measure that, and --bootstrap-server may name
-// another cluster than that of the Baton on this host.
-func (a *app) lossOfUnclean(ctx context.Context, offline map[recovery.Strategy][]partition.ID) lossSum {
-	sum := lossSum{0, unknownLoss, unknownLoss}
-	for _, ids := range offline {
-		sum.partitions += len(ids)
-	}
-	if len(offline) == 0 || a.cluster != nil {
+// lossOfUnclean returns what unclean elections lose. Only the active Baton can measure that, and --bootstrap-server may name another
+// cluster than that of the Baton on this host.
+func (a *app) lossOfUnclean(ctx context.Context, moves []predictedElection) lossSum {
+	sum := lossSum{len(moves), unknownLoss, unknownLoss}
+	if len(moves) == 0 || a.cluster != nil || slices.ContainsFunc(moves, func(m predictedElection) bool { return m.To < 0 }) {
 		return sum
 	}
+	var asked []admin.Question
+	for _, m := range moves {
+		asked = append(asked, admin.Question{Topic: m.id.Topic, Partition: m.id.Number, Candidate: fmt.Sprint(m.To)})
+	}
 	err := a.withClient(func(cl *admin.Client, req admin.Request) error {
-		var all []admin.Measurement
-		for rule, ids := range offline {
-			some, err := a.measureMany(ctx, cl, req, ids, string(rule))
-			if err != nil {
-				return err
-			}
-			all = append(all, some...)
-		}
-		if measured := sumLosses(all); measured.partitions > 0 {
+		all, err := a.measureMany(ctx, cl, req, asked)
+		if measured := sumLosses(all); err == nil && measured.partitions > 0 {
 			sum = measured
 		}
-		return nil
+		return err
 	})
 	if err != nil {
 		a.stderrf("Cannot measure the logs: %v", err)

@@ -28,7 +28,7 @@ func (a *app) electOffline(ctx context.Context, cl *admin.Client, req admin.Requ
 			ids = append(ids, partition.ID{Topic: p.Topic, Number: p.Number})
 		}
 	}
-	all, err := a.measureMany(ctx, cl, req, ids, f.candidate)
+	all, err := a.measureMany(ctx, cl, req, questions(ids, f.candidate))
 	if err != nil {
 		return err
 	}
@@ -107,8 +107,8 @@ func questions(ids []partition.ID, candidate string) []admin.Question {
 	return out
 }
 
-func (a *app) measureMany(ctx context.Context, cl *admin.Client, req admin.Request, ids []partition.ID, candidate string) ([]admin.Measurement, error) {
-	return inBatches(ctx, a, questions(ids, candidate), func(ctx context.Context, some []admin.Question) ([]admin.Measurement, error) {
+func (a *app) measureMany(ctx context.Context, cl *admin.Client, req admin.Request, asked []admin.Question) ([]admin.Measurement, error) {
+	return inBatches(ctx, a, asked, func(ctx context.Context, some []admin.Question) ([]admin.Measurement, error) {
 		return cl.MeasureMany(ctx, some, req)
 	})
 }

@@ -26,7 +26,8 @@ import (
 	"baton/zkstore"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the golden files anew; read each line of the difference")
+// rewrite reports whether the golden files are written anew. The library of the planner's scenarios defines the flag.
+func rewrite() bool { return flag.Lookup("rewrite").Value.String() == "true" }
 
 // fakeNode is a node that does nothing and remembers what it was asked.
 type fakeNode struct {
@@ -174,7 +175,7 @@ func golden(t *testing.T, name, got string) {
 	t.Helper()
 	got = regexp.MustCompile(`(?m)^Cluster: that of the Baton at .*\n`).ReplaceAllString(got, "") // it has a temporary path
 	path := filepath.Join("testdata", name+".golden")
-	if *rewrite {
+	if rewrite() {
 		if err := os.MkdirAll("testdata", 0o755); err != nil {
 			t.Fatal(err)
 		}

@@ -18,7 +18,7 @@ import (
 
 // TestReference: docs/reference/commands.md has every command with its flags.
 func TestReference(t *testing.T) {
-	if err := docs.Generated(filepath.Join("..", "..", "docs", "reference", "commands.md"), commandsPage(), *rewrite); err != nil {
+	if err := docs.Generated(filepath.Join("..", "..", "docs", "reference", "commands.md"), commandsPage(), rewrite()); err != nil {
 		t.Error(err)
 	}
 }

@@ -42,6 +42,9 @@ func (s *Source) copyTerm(ctx context.Context, sel Selection, c *Cluster, f *sna
 	}
 	f.Claimed = s.Term.Began()
 	if !sel.Quick {
+		if !sel.Unhealthy {
+			trim = nil // a complete copy, with forecasts
+		}
 		if mem, f.Torn, err = s.Term.RememberSome(ctx, sel.Only, trim); err == nil && sel.Only != nil {
 			f.Logs = s.Term.LogNotes(&mem)
 		}

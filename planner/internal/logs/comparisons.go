@@ -38,9 +38,10 @@ type LogComparisons struct {
 	// accepted has the leader epoch of a partition's last election that was unclean, or has proved a loss. Records that were committed before
 	// it may be lost, so a replica may lead without them.
 	accepted map[partition.ID]epoch.Leader
-	// disabled: the machine answers a question (Resume) and talks to no broker, so it compares no logs. It decides offline partitions that
-	// wait for a comparison without one.
+	// disabled: the machine answers a question (Resume) and talks to no broker, so it compares no logs. resumed has the slots of the
+	// partitions that wait for a comparison then, with the result of an unclean election.
 	disabled bool
+	resumed  map[int32]api.Prospect
 }
 
 // comparisonWork is what is known of the logs of an offline partition.
@@ -105,7 +106,7 @@ const (
 
 // ComparesLogs reports whether the pending election would choose a replica that may have lost records in a restart.
 func (lc *LogComparisons) ComparesLogs(p *cluster.Partition, in partition.Input, next isr.LeaderAndISR, why partition.Strategy) bool {
-	if p.State.LostRecords || lc.HasDamagedOnline(p) {
+	if _, waits := lc.resumed[p.Slot()]; waits && p.State.Leader == isr.NoLeader || p.State.LostRecords || lc.HasDamagedOnline(p) {
 		return true
 	}
 	if c := lc.comparisonAt(p.Slot()); c != nil && c.origin == lostStates && p.State.Leader == isr.NoLeader {
@@ -261,7 +262,7 @@ func (lc *LogComparisons) LossAccepted(id partition.ID, before epoch.Leader) {
 }
 
 // Disable turns log comparisons off; see the field disabled.
-func (lc *LogComparisons) Disable() { lc.disabled = true }
+func (lc *LogComparisons) Disable() { lc.disabled, lc.resumed = true, map[int32]api.Prospect{} }
 
 func (lc *LogComparisons) Verify(v *kernel.Violations) {
 	count := 0
