@@ -163,8 +163,9 @@ func (q *question) noteDiverged(running bool) {
 	for i := range q.Replicas {
 		switch r := &q.Replicas[i]; {
 		case r == led || r.Outdated:
-		case led.Status == Measured && r.hasRecordsMissingIn(led, running):
+		case r.ActsAsLeader && r.GrownTo > 0, led.Status == Measured && r.hasRecordsMissingIn(led, running):
 			q.Risk.Diverged = append(q.Risk.Diverged, r.ID)
+		case r.InNewestEpoch && !r.ActsAsLeader: // it follows the running leader
 		case running && led.Status != Measured && q.Restored && r.Status == Measured && !r.IsEmpty():
 			// The leader's log is unknown, so only a comparison after the election shows whether they have diverged.
 			q.Risk.Uncompared, q.Risk.NotAwaited = append(q.Risk.Uncompared, r.ID), append(q.Risk.NotAwaited, r.ID)

@@ -16,6 +16,8 @@ func TestElectionAfterARestoreReportsDivergedLogs(t *testing.T) {
 		return Replica{ReplicaLog: ReplicaLog{ID: id}, Status: Unmeasurable, GrownTo: end}
 	}
 	running := func(r Replica) Replica { r.KeptRunning = true; return r }
+	leading := func(r Replica) Replica { r.ActsAsLeader = true; return r }
+	newest := func(r Replica) Replica { r.InNewestEpoch = true; return r }
 	outdated := func(r Replica) Replica { r.Outdated = true; return r }
 	for name, c := range map[string]struct {
 		other, winner Replica
@@ -33,6 +35,9 @@ func TestElectionAfterARestoreReportsDivergedLogs(t *testing.T) {
 		"its follower was measured later":     {other: replica(1, 115, newer(0).History...), winner: running(newer(110)), want: "[] []"},
 		"its follower has grown since":        {other: growing(1, 115), winner: running(newer(110)), want: "[] []"},
 		"its log grows beside a standing one": {other: old(105), winner: running(growing(2, 110)), want: "[] [1]"},
+		"its log grows beside a follower's":   {other: newest(old(105)), winner: running(growing(2, 110)), want: "[] []"},
+		"an idle leader has the same epoch":   {other: leading(newest(old(105))), winner: running(growing(2, 110)), want: "[] [1]"},
+		"two leaders accept writes":           {other: leading(growing(1, 90)), winner: running(growing(2, 110)), want: "[1] []"},
 		"its log grows beside an empty one":   {other: old(0), winner: running(growing(2, 110)), want: "[] []"},
 	} {
 		c.winner.InSync = true

@@ -62,6 +62,8 @@ type Replica struct {
 	// KeptRunning: its process has run since the replica was in sync, so the log has all committed records. Leads: it says that it still
 	// leads, and no replica has shown a later leader epoch.
 	KeptRunning, Leads bool
+	// ActsAsLeader: it says that it leads, in whichever epoch. InNewestEpoch: its last record has the newest epoch that is known.
+	ActsAsLeader, InNewestEpoch bool
 
 	// Damaged: an earlier comparison has proved that the measured log has lost records.
 	Damaged bool

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
@@ -98,10 +99,11 @@ func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 		r.Status, r.Log, r.History = election.Measured, *found.Log, found.History
 		r.High, r.StaleBelow, r.SampledEnd, r.Outdated = found.High, found.StaleBelow, found.SampledEnd, found.Outdated
 		r.Damaged = p.State.DamagedReplicas().Has(b) || p.State.LostRecords && r.InSync && !lc.env.Image.Restarted(p, b)
+		r.ActsAsLeader, r.InNewestEpoch = found.leadsIn != epoch.UnknownLeader, found.Log.Last.Min == int32(c.newest)
 		r.Blank = !lc.env.BrokerHistory.ProgressOf(b).HasRecords
 	default:
 		if r.Status, r.Until = election.Unmeasurable, lc.measuredBy(id, p, c, b); found != nil && found.Log == nil && !found.askAgain {
-			r.GrownTo = found.grownTo
+			r.GrownTo, r.ActsAsLeader = found.grownTo, found.leadsIn != epoch.UnknownLeader
 		} else if lc.env.Now < r.Until {
 			r.Status = election.BeingMeasured
 		}
