@@ -58,7 +58,7 @@ func TestNewerRecordsBeatOlderOnes(t *testing.T) {
 }
 
 // In this seed, the only in-sync replica restarts within half a second while its partition waits for another replica.
-func TestSecondOutageHasItsOwnWait(t *testing.T) {
+func TestRestartDoesNotBeginTheWaitAgain(t *testing.T) {
 	checkCombinedSeed(t, 8205135)
 }
 
