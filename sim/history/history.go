@@ -48,8 +48,8 @@ type State struct {
 	Led time.Time `json:"-"`
 
 	written time.Time
-	// restored: an operator has restored an older state, and no later one has a leader epoch above all that brokers may know. The brokers'
-	// logs decide who leads next, not this ISR.
+	// restored: an operator has restored an older state, and no later one has a leader in an epoch above all that brokers may know. The
+	// brokers' logs decide who leads next, not this ISR.
 	restored    bool
 	newestEpoch int32 // the highest leader epoch that the partition has had
 }
@@ -301,7 +301,7 @@ func (h *History) topic(x *zkserver.Txn, c *zkserver.Change, parts []string, rem
 		s.Damaged, s.Committed, s.CommittedIn = own.Baton.Damaged, own.Baton.Committed, own.Baton.CommittedIn
 		s.Version, s.written, s.ByLeader = c.Version, time.Now(), h.byLeader(x)
 		s.newestEpoch = max(h.states[id].newestEpoch, s.LeaderEpoch)
-		s.restored = h.restoring || h.states[id].restored && s.LeaderEpoch <= h.states[id].newestEpoch
+		s.restored = h.restoring || h.states[id].restored && (s.Leader == NoLeader || s.LeaderEpoch <= h.states[id].newestEpoch)
 		if was, known := h.states[id]; s.Leader == NoLeader && known {
 			s.Led = was.Led
 		} else {
