@@ -212,7 +212,7 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 		if !known && len(onlineInSync) > 0 && !onlineInSync.Has(r) {
 			continue // the new leader has more than an online in-sync replica, and that comparison does not wait for all others
 		}
-		if !known && slices.Contains(p.NeverInSync(), r) {
+		if exemption.NotAwaited.If(!known && slices.Contains(p.NeverInSync(), r)) {
 			continue // a copy that a job has started must not keep the partition offline
 		}
 		if !known {

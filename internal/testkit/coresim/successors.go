@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
@@ -93,11 +94,9 @@ func (b *baton) predecessor(id partition.ID, ps *planner.PartitionState) int32 {
 		if m == ps.State.Leader || !ch.up || !ch.proc.alive || b.handovers.leaders[at] != ch.epoch && (b.handovers.atClaim[m] != ch.epoch || !b.ledBefore(n, m, ch.epoch)) {
 			continue
 		}
-		if ch.proc.maxEpoch > b.fence.Epoch {
-			continue // only the next controller can tell it
-		}
 		h := ch.proc.parts[id]
-		if h != nil && h.leading && h.epoch < ps.State.LeaderEpoch && !b.handovers.told[at].ends(ch.conn, h.epoch) {
+		if h != nil && h.leading && h.epoch < ps.State.LeaderEpoch && !b.handovers.told[at].ends(ch.conn, h.epoch) &&
+			!exemption.ReplacedController.If(ch.proc.maxEpoch > b.fence.Epoch) {
 			return m
 		}
 	}
