@@ -98,6 +98,12 @@ var brokerSteps = []firstStep{
 		c.says(p, "Start broker 2, and bring back the old disks")
 		c.rebuild(1, func(o *simbroker.Options) { o.Disk = old })
 		c.run(2)
+		c.ends(p)
+		// A log was short, and no in-sync replica has kept running. No comparison can end that report.
+		advised{c.cluster, "records-lost"}.awaitCause(p, true, time.Minute)
+		shown, err := p.Losses(c.t.Context())
+		c.must(err)
+		c.must(p.ConfirmLosses(c.t.Context(), shown, operator))
 		c.well(p)
 	}},
 	{kind: "no-leader", run: func(c advised) {
