@@ -29,7 +29,7 @@ type fate struct {
 type lossEvidence struct {
 	isProven   bool    // the leader's log ended before a high watermark that covers it
 	outage     period  // the time without a leader, if no in-sync replica had kept running
-	passedOver isr.Set // the in-sync replicas that had it, and were not compared
+	passedOver isr.Set // the in-sync replicas that had it and were not compared, except in failed directories, for which nothing waits
 }
 
 // period is the time from the loss of a leader until an election or a measurement.
@@ -155,7 +155,7 @@ func (b *baton) evidenceOfLoss(id partition.ID, prev partition.State, leader int
 	}
 	out.passedOver = prev.ISR.Filter(func(member int32) bool {
 		_, compared := b.currentEvidence(id, member)
-		return !compared && s.isIn(s.recordsOf(member, id), record)
+		return !compared && s.isIn(s.recordsOf(member, id), record) && !s.broker(member).hadFailed(id)
 	})
 	out.isProven, out.outage = s.provesLoss(led, prev, record), period{s.zk.states[id].ledAt, s.now}
 	return out
