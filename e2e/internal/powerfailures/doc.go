@@ -1,6 +1,7 @@
 // Command powerfailures plays the same power failures on real brokers under Kafka's controller and under Baton, one cluster at a time, and
-// prints a table of what was lost. The exit code is 1 if Baton has lost something that a timely broker had, and 2 if a seed could not be
-// played to its end. The logs of such a seed stay in e2e/logs.
+// prints a table of what was lost. The exit code is 1 if Baton has lost something that a timely broker had, or has not reported a loss
+// although a broker had the records or some log was short. It is 2 if a seed could not be played to its end. The logs of such a seed stay
+// in e2e/logs.
 //
 // # A failure
 //

@@ -90,7 +90,7 @@ func run(ctx context.Context, args []string) (code int) {
 	fmt.Print(table(o.seedText, columns))
 	for _, c := range columns {
 		for _, fault := range c.faults() {
-			fmt.Fprintln(os.Stderr, "Baton has lost what a timely broker had:", fault)
+			fmt.Fprintln(os.Stderr, fault)
 			code = 1
 		}
 	}
@@ -125,9 +125,6 @@ func playSeed(ctx context.Context, o options, seed uint64, controller string) (r
 		}
 		r.name = fmt.Sprintf("seed %d, failure %d", seed, i+1)
 		say("  %v", r)
-		for _, name := range r.unreported(controller) {
-			say("  no report of the loss in %s", name)
-		}
 		results = append(results, r)
 	}
 	return results, nil

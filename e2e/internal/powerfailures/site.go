@@ -111,6 +111,10 @@ func (s *site) play(ctx context.Context, f failure) (r result, err error) {
 	if err := errors.Join(c.waitWritten(ctx), s.cluster.WaitISRFull(ctx, topics...)); err != nil {
 		return r, err
 	}
+	shortBefore, err := s.shortLogs()
+	if err != nil {
+		return r, err
+	}
 	p := startProbe(ctx, s.cluster.Seeds())
 	defer p.stop()
 	if err := s.cutPower(ctx, f); err != nil {
@@ -139,10 +143,27 @@ func (s *site) play(ctx context.Context, f failure) (r result, err error) {
 		return r, err
 	}
 	r.verdict = s.judge.judge(o)
-	if len(s.batons) > 0 {
-		r.reported, err = s.takeReports(ctx, r.partitions)
+	if len(s.batons) == 0 {
+		return r, nil
 	}
+	if r.reported, err = s.takeReports(ctx, r.partitions); err != nil {
+		return r, err
+	}
+	short, err := s.shortLogs()
+	r.shortLog = short > shortBefore
 	return r, err
+}
+
+// shortLogs returns how often the Batons have said that a log has lost records.
+func (s *site) shortLogs() (sum int, err error) {
+	for _, b := range s.batons {
+		n, err := b.LogCount("a log has lost records, so each partition")
+		if err != nil {
+			return 0, err
+		}
+		sum += n
+	}
+	return sum, nil
 }
 
 // cutPower stops all processes before it kills the first one, so that none reacts to the end of another.

@@ -16,6 +16,7 @@ type result struct {
 	name      string
 	failure   failure
 	reported  map[load.Target]bool // partitions for which Baton has reported a loss, or a possible one
+	shortLog  bool                 // Baton has found a log that has lost records
 	elections int                  // by an operator
 	offline   []time.Duration      // of each partition that was
 }
@@ -25,10 +26,10 @@ func (r result) String() string {
 		r.records[timelyBroker], r.records[lateBroker], r.records[noDisk], r.broken.all, r.wentBack.all)
 }
 
-// unreported names the partitions that have lost records which a broker had, without a report by Baton.
-func (r result) unreported(controller string) (out []string) {
+// unreported names the partitions that have lost records without a report, although a broker had them or Baton has found a short log.
+func (r result) unreported() (out []string) {
 	for _, t := range targets(topics...) {
-		if controller == underBaton && r.partitions[t].onADisk() && !r.reported[t] {
+		if lost := r.partitions[t]; (lost.onADisk() || r.shortLog && lost != losses{}) && !r.reported[t] {
 			out = append(out, fmt.Sprintf("%s-%d", t.Topic, t.Partition))
 		}
 	}
@@ -41,14 +42,18 @@ type column struct {
 	results    []result
 }
 
-// faults describes what Baton has lost although a timely broker had it. Such losses are expected of Kafka's controller.
+// faults describes what Baton has lost although a timely broker had it, and the losses that it should have reported. Both are expected of
+// Kafka's controller.
 func (c column) faults() (out []string) {
 	if c.controller != underBaton {
 		return nil
 	}
 	for _, r := range c.results {
 		for _, text := range slices.Sorted(slices.Values(r.evidence)) {
-			out = append(out, r.name+": "+text)
+			out = append(out, r.name+": Baton has lost what a timely broker had: "+text)
+		}
+		for _, name := range r.unreported() {
+			out = append(out, r.name+": Baton has not reported the loss in "+name)
 		}
 	}
 	return out

@@ -27,10 +27,12 @@ func TestTable(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
 	}
-	if kafka.faults() != nil || !slices.Equal(baton.faults(), []string{"seed 7: lost"}) {
+	want := []string{"seed 7: Baton has lost what a timely broker had: lost", "seed 7: Baton has not reported the loss in __consumer_offsets-0"}
+	if kafka.faults() != nil || !slices.Equal(baton.faults(), want) {
 		t.Errorf("faults: %q of Kafka's controller, %q of Baton", kafka.faults(), baton.faults())
 	}
-	if got := r.unreported(underBaton); !slices.Equal(got, []string{"__consumer_offsets-0"}) {
+	r.shortLog = true
+	if got := r.unreported(); !slices.Equal(got, []string{"clicks-0", "__consumer_offsets-0"}) {
 		t.Errorf("unreported: %q", got)
 	}
 }
