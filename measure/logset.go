@@ -65,14 +65,14 @@ func newLogSet(logs []Partition) *logSet {
 func (s *logSet) measure(c *conn) []Measured {
 	err := s.fill(c)
 	s.findLeaders(c)
-	out := make([]Measured, len(s.rows))
+	out, logs := make([]Measured, len(s.rows)), make([]recovery.Log, len(s.rows)) // a pointer to a row would keep all rows in memory
 	for i := range s.rows {
 		r := &s.rows[i]
 		switch out[i] = r.Measured; {
 		case r.needs != nothing:
 			out[i].Silent = err.Error()
 		case r.Silent == "":
-			out[i].Log = &r.log
+			logs[i], out[i].Log = r.log, &logs[i]
 		}
 	}
 	return out
