@@ -41,8 +41,8 @@ func (o *Outbox) LastKnownISR(p *cluster.Partition) isr.Set {
 	return p.State.ISR
 }
 
-// logDeleted notes that a replica loses its records. A later reassignment may add it again.
-func (li *leaderISRs) logDeleted(p *cluster.Partition, broker int32) {
+// exclude keeps a replica from being put back, because it may lose records or have lost some.
+func (li *leaderISRs) exclude(p *cluster.Partition, broker int32) {
 	if li.unsent.Has(p.Slot()) {
 		li.known[p.Slot()] = li.known[p.Slot()].Filter(func(b int32) bool { return b != broker })
 	}

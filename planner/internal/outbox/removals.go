@@ -38,7 +38,7 @@ func (r *removal) cancellable() bool { return r.epoch != epoch.LeaderDuringDelet
 func (o *Outbox) DeleteReplica(broker int32, id partition.ID, e epoch.Leader, tag any) {
 	p := o.image.Partition(id)
 	if p != nil {
-		o.leaderISRs.logDeleted(p, broker)
+		o.leaderISRs.exclude(p, broker)
 	}
 	q := o.byBroker[broker]
 	if q == nil {

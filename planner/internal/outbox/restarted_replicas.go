@@ -19,7 +19,15 @@ func (o *Outbox) hasRestartedInISR(broker int32, p *cluster.Partition) bool {
 }
 
 // mayReturnToISR reports whether a replica has left the ISR, but is put back if the partition goes offline before its leader is sent that
-// (leader_isrs.go). A replaced leader has not restarted, and has to be sent its successor first.
+// (leader_isrs.go). A replaced leader has to be sent its successor first, so it cannot wait for that.
 func (o *Outbox) mayReturnToISR(broker int32, q *brokerQueue, p *cluster.Partition) bool {
 	return !p.State.ISR.Has(broker) && o.LastKnownISR(p).Has(broker) && !q.stopsLeading(broker, p)
+}
+
+// RestartedLeaderReplaced is called after QueueDecision if the previous leader may have restarted. If it is sent its successor at once,
+// because it may still lead, it does not return to the ISR.
+func (o *Outbox) RestartedLeaderReplaced(p *cluster.Partition, broker int32) {
+	if q := o.byBroker[broker]; q != nil && q.stopsLeading(broker, p) {
+		o.leaderISRs.exclude(p, broker)
+	}
 }
