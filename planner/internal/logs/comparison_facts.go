@@ -73,8 +73,8 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 	for _, own := range starts {
 		c.start = waitStart{min(c.start.acknowledged, own.acknowledged), min(c.start.known, own.known)}
 	}
-	inSync := slices.Concat(p.State.ISR, p.State.DamagedReplicas())
-	c.waited = lc.env.BrokerHistory.Waited(inSync, lc.env.Leaderless.since(id), c.start.at())
+	c.firstStart = min(c.firstStart, c.start.at())
+	c.waited = lc.waitedBefore(id, p, &c)
 	logs := election.Logs{All: make([]election.ReplicaLog, 0, 4)} // a constant size stays on the stack
 	for _, b := range in.Replicas {
 		if l := lc.knownLog(p, &c, b); l != nil {

@@ -64,14 +64,15 @@ func (lc *LogComparisons) Reset(env *Env) {
 
 // comparison is the comparison of one partition's logs.
 type comparison struct {
-	slot      int32
-	since     api.Millis // when the first in-sync replica was online again
-	paused    bool       // no in-sync replica is online any more
-	start     waitStart
-	waited    api.Millis // how long the partition has waited before start, beside in-sync replicas that have failed again
-	waitUntil api.Millis // when the wait for replicas that may have more records ends; 0: there is no wait, or it has not begun
-	waitsFor  []int32
-	copies    isr.Set // the unfinished copies, which neither begin nor end a wait
+	slot       int32
+	since      api.Millis // when the first in-sync replica was online again
+	paused     bool       // no in-sync replica is online any more
+	start      waitStart
+	firstStart api.Millis // when the first wait of this outage began, as far as this Baton has seen
+	waited     api.Millis // how long the partition has waited before start, beside in-sync replicas that have failed again
+	waitUntil  api.Millis // when the wait for replicas that may have more records ends; 0: there is no wait, or it has not begun
+	waitsFor   []int32
+	copies     isr.Set // the unfinished copies, which neither begin nor end a wait
 	// mayHaveMissing are the replicas without a known log that may have records which the known logs lack. lacks is how many committed
 	// records the best known log lacks.
 	mayHaveMissing []int32
@@ -190,7 +191,7 @@ func (lc *LogComparisons) Tick() {
 
 // newComparison returns a comparison that has not begun.
 func newComparison(p *cluster.Partition) comparison {
-	return comparison{slot: p.Slot(), paused: true, decideAt: kernel.Never, historiesSince: kernel.Never}
+	return comparison{slot: p.Slot(), firstStart: kernel.Never, paused: true, decideAt: kernel.Never, historiesSince: kernel.Never}
 }
 
 // comparisonOf returns the comparison of a partition. If it has none, it gets an empty one, which the caller fills in.
