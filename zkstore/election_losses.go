@@ -28,7 +28,7 @@ func (st *Store) recordLosses(ctx context.Context, writes []planner.Write) {
 		if w.Loss != nil {
 			e := w.Loss.Entry()
 			e.When = now
-			elections = append(elections, loss.Elected(e))
+			elections = append(elections, loss.Proposed(e))
 		}
 	}
 	if len(elections) == 0 {

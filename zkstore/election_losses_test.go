@@ -45,7 +45,8 @@ func TestLossIsRecordedBeforeTheState(t *testing.T) {
 				tr.lose = func(n int) string { return map[int]string{1: fate}[n] }
 				now := time.Now().UTC()
 				election := electWithLoss(t, tr, st)
-				want := Losses{List: []Loss{{Topic: "t", When: now, Records: 4, Election: &election}}}
+				election.Unmeasured, election.Doubt = election.Uncompared, true // the loss is not certain before the state is written
+				want := Losses{List: []Loss{{Topic: "t", When: now, Election: &election}}}
 				if got, err := st.s.ReadLosses(t.Context()); err != nil || !reflect.DeepEqual(got, want) {
 					t.Fatalf("got %s, %v; want %s", mustJSON(got), err, mustJSON(want))
 				}
@@ -139,6 +140,7 @@ func TestClaimContinuesRecordedElections(t *testing.T) {
 			inFakeTime(t, func(t *testing.T) {
 				tr, st := withoutLosses(t)
 				election := electWithLoss(t, tr, st)
+				election.Unmeasured, election.Doubt = election.Uncompared, true
 				c.then(tr)
 				claimed, err := st.Load(t.Context())
 				if err != nil {

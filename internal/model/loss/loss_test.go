@@ -99,10 +99,9 @@ func TestUpdates(t *testing.T) {
 		"its second record adds what is known then": {[]Update{unclean(4, 1), unclean(4, 1).with(func(e *Elected) {
 			e.When, e.Records, e.Who, e.Why = at(5), 3, "ann", "disk"
 		})}, "t-0@4 3 unclean by ann: disk uncompared[1] doubt"},
-		"its second record lowers no number": {[]Update{proven, elected(4, 1)}, "t-0@4 9 uncompared[1]"},
-		"two elections":                      {[]Update{elected(4, 1), elected(6, 2)}, "t-0@4 0 uncompared[1]; t-0@6 0 uncompared[2]"},
-		"another replica is elected in its place": {[]Update{proven, elected(4, 2).with(func(e *Elected) { e.Election.Leader = 1 })},
-			"t-0@4 0 uncompared[2]"},
+		"its second record lowers no number":      {[]Update{proven, elected(4, 1)}, "t-0@4 9 uncompared[1]"},
+		"two elections":                           {[]Update{elected(4, 1), elected(6, 2)}, "t-0@4 0 uncompared[1]; t-0@6 0 uncompared[2]"},
+		"another replica is elected in its place": {[]Update{Proposed(proven), elected(4, 2)}, "t-0@4 0 uncompared[2]"},
 		"the same epoch of a recreated topic": {[]Update{elected(4, 1), elected(4, 2).with(func(e *Elected) {
 			e.When, e.Election.Created = at(9), 8
 		})}, "t-0@4 0 uncompared[1]; t-0@9 0 uncompared[2]"},
@@ -285,5 +284,24 @@ func TestUnlistedReplicaWithMoreRecordsStaysAPossibleLoss(t *testing.T) {
 	r := Record{Unlisted: []Unlisted{{Broker: 1, When: noon}}}.With(ahead(1, 0, 1), AllCompared{1})
 	if len(r.List) > 0 || !r.HasMore() {
 		t.Errorf("got %q, want only the broker", describe(r))
+	}
+}
+
+func TestLossIsCertainOnlyWhenItsElectionIsWritten(t *testing.T) {
+	proven := elected(4, 1).with(func(e *Elected) { e.Records = 3 })
+	for name, c := range map[string]struct {
+		then []Update
+		want string
+	}{
+		"the write has no known outcome":       {nil, "t-0@4 0 uncompared[1] unmeasured[1] doubt"},
+		"it is written":                        {[]Update{proven}, "t-0@4 3 uncompared[1]"},
+		"it is written, and a replica returns": {[]Update{proven, intact(1, 5)}, "t-0@4 5 exact"},
+		"a better replica is elected instead":  {[]Update{Proposed(elected(4, 1)), elected(4, 1), intact(1, 0)}, ""},
+		"a replica may lack the same records":  {[]Update{intact(1, 0)}, "t-0@4 0 unmeasured[1]"},
+		"a replica proves the loss":            {[]Update{intact(1, 3)}, "t-0@4 3 unmeasured[1]"},
+	} {
+		if got := describe(Record{}.With(Proposed(proven)).With(c.then...)); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
 	}
 }

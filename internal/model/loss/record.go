@@ -1,7 +1,8 @@
 // Package loss has the record of lost records that stays until an operator confirms them, and the rules by which it changes.
 //
-// An election is recorded before its state is written, so no failover can come between the two. It says what it has proved, and which
-// replicas it has not waited for. Such a possible loss ends when the logs of all these replicas have been compared with the leader's.
+// An election is recorded before its state is written, so no failover can come between the two. It says which replicas it has not waited
+// for. Such a possible loss ends when the logs of all these replicas have been compared with the leader's. The number of records that it
+// has provably lost follows when its state is written.
 package loss
 
 import (
@@ -52,8 +53,6 @@ type Election struct {
 	// The czxid of the topic's znode, and the leader epoch of the state that the election replaces, identify it.
 	Created     int64 `json:"czxid"`
 	LeaderEpoch int32 `json:"leaderEpoch"`
-	// Leader is the elected replica. If the write of the state fails, another one may be elected in its place.
-	Leader int32 `json:"leader,omitempty"`
 	// Uncompared are the replicas that may have records which the leader lacks. One moves to Unmeasured if its comparison has
 	// failed, or has left open whether records are lost.
 	Uncompared []int32 `json:"uncompared,omitempty"`

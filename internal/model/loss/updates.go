@@ -66,14 +66,25 @@ func (ed *editor) isUnlisted(broker int32) bool {
 	return slices.ContainsFunc(ed.Unlisted, func(u Unlisted) bool { return u.Broker == broker })
 }
 
-// Elected is an election that has lost records, or may have. It is recorded before its state is written, and once more afterwards, when
-// more is known of it and in case the first time has failed.
+// Proposed is an election whose state is about to be written. That write may fail, and once another controller has changed the state,
+// nothing shows whether it has. So the records that the leader lacks are only a possible loss until Elected follows. No comparison can
+// end that one, because the uncompared replicas may lack the same records.
+type Proposed Entry
+
+func (u Proposed) apply(ed *editor) {
+	if u.Records > 0 {
+		open := *u.Election
+		open.Doubt, open.Unmeasured = true, slices.Concat(open.Unmeasured, open.Uncompared)
+		u.Records, u.Election = 0, &open
+	}
+	Elected(u).apply(ed)
+}
+
+// Elected is an election that has lost records, or may have. It replaces what Proposed has recorded, and does not depend on that.
 type Elected Entry
 
 func (u Elected) apply(ed *editor) {
 	switch e, old := Entry(u), ed.same(Entry(u)); {
-	case old != nil && old.Election.is(e.Election) && old.Election.Leader != e.Election.Leader:
-		*old = e // what the first replica lacks is not lost, because it never became the leader
 	case old != nil:
 		if old.Records > e.Records && old.Election != nil && old.Election.Doubt { // later updates have made Records a lower bound
 			open := *e.Election

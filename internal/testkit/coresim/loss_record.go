@@ -14,12 +14,12 @@ func (z *zookeeper) changeLosses(u loss.Update) {
 	}
 }
 
-// recordElection is called before the state of an election is written.
-func (z *zookeeper) recordElection(l *planner.ElectionLoss) {
+// entryOf returns what is recorded of an election now.
+func (z *zookeeper) entryOf(l *planner.ElectionLoss) loss.Entry {
 	e := l.Entry()
 	e.When = timeOf(z.s.now)
-	z.changeLosses(loss.Elected(e))
 	z.s.mark("loss-recorded")
+	return e
 }
 
 // recordOutage records an election among restarted replicas, or a short log. o may be nil.
@@ -41,7 +41,7 @@ func (b *baton) recordNotes(notes []planner.Note) {
 		}
 		switch {
 		case n.Decision != nil && n.Decision.Loss != nil:
-			z.recordElection(n.Decision.Loss)
+			z.changeLosses(loss.Elected(z.entryOf(n.Decision.Loss)))
 		case n.Kind == planner.NoteUnmade:
 			z.changeLosses(loss.Unmade{ID: n.Partition, LeaderEpoch: int32(n.Returned.SinceEpoch)})
 		case n.Kind == planner.NoteAllCompared:

@@ -22,7 +22,6 @@ type fate struct {
 	lost      map[int]bool // acknowledged records without which a leader has begun to lead
 	// evidence says why the election that has given up a record had to report that.
 	evidence map[int]lossEvidence
-	elected  map[epoch.Leader]bool // the epochs whose states an election has replaced
 }
 
 // lossEvidence is what an election knew of a lost record.
@@ -65,8 +64,7 @@ func (s *sim) fateOf(id partition.ID) *fate {
 		t.fates = map[int32]*fate{}
 	}
 	if t.fates[id.Number] == nil {
-		t.fates[id.Number] = &fate{gone: map[int]bool{}, lost: map[int]bool{}, evidence: map[int]lossEvidence{},
-			elected: map[epoch.Leader]bool{}}
+		t.fates[id.Number] = &fate{gone: map[int]bool{}, lost: map[int]bool{}, evidence: map[int]lossEvidence{}}
 	}
 	return t.fates[id.Number]
 }
@@ -132,7 +130,6 @@ func (s *sim) noteElection(fence epoch.Fence, id partition.ID, prev, next partit
 		return
 	}
 	f := s.fateOf(id)
-	f.elected[prev.LeaderEpoch] = true
 	s.noteGone(id, next.Leader)
 	i := slices.IndexFunc(s.batons, func(b *baton) bool { return b.leading && b.fence == fence })
 	for _, record := range s.lacks(next.Leader, id) {
@@ -180,11 +177,11 @@ func (s *sim) checkReport(id partition.ID) {
 		}
 		s.object(judge.Hidden(id.String(), truth, reportOf(entries, isLater)))
 	}
-	isMade := func(e loss.Entry) bool { return f.elected[epoch.Leader(e.Election.LeaderEpoch)] || s.healed }
-	s.object(judge.Invented(id.String(), judge.Fate{Committed: int64(len(f.gone)), LogsIntact: !s.logsDiffer}, reportOf(entries, isMade)))
+	all := reportOf(entries, func(loss.Entry) bool { return true })
+	s.object(judge.Invented(id.String(), judge.Fate{Committed: int64(len(f.gone)), LogsIntact: !s.logsDiffer}, all))
 }
 
-// reportOf returns what some of the entries say together. Two elections in a row can lack the same records, so their numbers do not add up.
+// reportOf returns what some of the entries say together.
 func reportOf(entries []loss.Entry, counts func(loss.Entry) bool) (r judge.Report) {
 	for _, e := range entries {
 		if _, isOutage := e.Outage(); isOutage {

@@ -237,7 +237,7 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 	}
 	z.recordOutage(w.Outage)
 	if w.Loss != nil {
-		z.recordElection(w.Loss)
+		z.changeLosses(loss.Proposed(z.entryOf(w.Loss)))
 	}
 	switch b := w.Body.(type) {
 	case planner.SetState:

@@ -46,8 +46,7 @@ func Hidden(partition string, f Fate, r Report) string {
 	return A.Sprintf("%s has lost %d acknowledged records without a report, although %s", partition, f.Acknowledged, f.Evidence)
 }
 
-// Invented returns a message if Baton claims more than has happened, and otherwise "". An election is recorded before its state is written,
-// so ask when that leader has begun to lead, or later.
+// Invented returns a message if Baton claims more than has happened, and otherwise "".
 func Invented(partition string, f Fate, r Report) string {
 	switch {
 	case r.Certain > f.Committed:

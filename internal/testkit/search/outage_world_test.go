@@ -138,12 +138,16 @@ func (r *outageRun) record(plan *planner.Plan) {
 		if w.Loss != nil {
 			e := w.Loss.Entry()
 			e.When = clock(r.now)
-			write(loss.Elected(e))
+			write(loss.Proposed(e))
 		}
 	}
 	for _, n := range plan.Notes {
 		if writeOutage(n.Outage); n.Kind == planner.NoteReturned {
 			write(n.Returned.Compared(n.Partition, n.Broker))
+		} else if d := n.Decision; d != nil && d.Loss != nil {
+			e := d.Loss.Entry()
+			e.When = clock(r.now)
+			write(loss.Elected(e))
 		}
 	}
 }
