@@ -301,7 +301,7 @@ func TestManyLosses(t *testing.T) {
 	}
 	r := Judge(f, 0)
 	c := r.Causes[0]
-	if r.Counts.LostRecords != 80 || !slices.Equal(c.Examples, []string{"t-6", "t-5", "t-4", "t-3", "t-2"}) || !strings.HasPrefix(c.Title, "7 ") {
+	if r.Counts.LostRecords != 70 || !slices.Equal(c.Examples, []string{"t-6", "t-5", "t-4", "t-3", "t-2"}) || !strings.HasPrefix(c.Title, "7 ") {
 		t.Errorf("%d records: %+v", r.Counts.LostRecords, c)
 	}
 	if len(c.Details) != maxDetails+1 || !strings.Contains(c.Details[maxDetails], " 3 ") {

@@ -59,7 +59,7 @@ func (l Loss) passedOver() []int32 {
 	if l.Records > 0 || l.Unclean || l.Election == nil || len(l.Election.Diverged) > 0 {
 		return nil
 	}
-	return slices.Sorted(slices.Values(slices.Concat(l.Election.Uncompared, l.Election.Unmeasured)))
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.Election.Uncompared, l.Election.Unmeasured))))
 }
 
 func (l Loss) isOutage() bool {
@@ -164,6 +164,16 @@ func lost(partitions int, records int64, exact bool) string {
 	return text + phrase.Many(int(records), "record")
 }
 
+// certainLoss returns how many records are lost at least.
+func (f *Facts) certainLoss() (records int64, exact bool) {
+	entries := make([]loss.Entry, len(f.Losses))
+	for i, l := range f.Losses {
+		entries[i] = loss.Entry(l)
+	}
+	records, exact = loss.Certain(entries)
+	return records, exact && !f.MoreLosses
+}
+
 // lostRecords returns the cause for all losses that no operator has confirmed.
 func (f *Facts) lostRecords() []Cause {
 	if len(f.Losses) == 0 && !f.MoreLosses {
@@ -174,14 +184,15 @@ func (f *Facts) lostRecords() []Cause {
 	losses := slices.Clone(f.Losses) // the largest first, then the newest
 	slices.Reverse(losses)
 	slices.SortStableFunc(losses, func(a, b Loss) int { return cmp.Compare(b.Records, a.Records) })
-	records, certain, exact, ids := int64(0), 0, !f.MoreLosses, map[partition.ID]bool{}
+	records, exact := f.certainLoss()
+	certain, ids := 0, map[partition.ID]bool{}
 	for _, l := range losses {
 		if !ids[l.ID()] {
 			if c.Examples = append(c.Examples, l.ID().String()); l.Records > 0 {
 				certain++
 			}
 		}
-		records, exact, ids[l.ID()] = records+l.Records, exact && l.Exact, true
+		ids[l.ID()] = true
 	}
 	if c.Details = some(describeLosses(losses)); len(ids) > 0 {
 		n := cmp.Or(certain, len(ids))

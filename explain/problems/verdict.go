@@ -124,9 +124,7 @@ func Judge(f *Facts, limit int) Report {
 	for _, c := range slices.Backward(causes) {
 		r.Kinds[c.Kind] = c.Impact
 	}
-	for _, l := range f.Losses {
-		r.Counts.LostRecords += l.Records
-	}
+	r.Counts.LostRecords, _ = f.certainLoss()
 	r.Causes = append([]Cause{}, causes[:min(len(causes), maxCauses)]...)
 	r.OmittedCauses = len(causes) - len(r.Causes)
 	return r

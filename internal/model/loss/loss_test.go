@@ -305,3 +305,14 @@ func TestLossIsCertainOnlyWhenItsElectionIsWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestCertainCountsNoRecordTwice(t *testing.T) {
+	first, again := Entry{Topic: "t", Records: 5, Exact: true}, Entry{Topic: "t", Records: 3, Exact: true}
+	other := Entry{Topic: "u", Records: 2, Exact: true}
+	if records, exact := Certain([]Entry{first, other}); records != 7 || !exact {
+		t.Errorf("two partitions: %d records, exact: %t", records, exact)
+	}
+	if records, exact := Certain([]Entry{first, other, again}); records != 7 || exact {
+		t.Errorf("two elections in one partition: %d records, exact: %t", records, exact)
+	}
+}

@@ -183,15 +183,17 @@ func (s *sim) checkReport(id partition.ID) {
 
 // reportOf returns what some of the entries say together.
 func reportOf(entries []loss.Entry, counts func(loss.Entry) bool) (r judge.Report) {
+	var elections []loss.Entry
 	for _, e := range entries {
 		if _, isOutage := e.Outage(); isOutage {
 			r.Possible = true
 		} else if counts(e) {
-			r.Certain = max(r.Certain, e.Records)
+			elections = append(elections, e)
 			r.Possible = r.Possible || e.Election.Doubt && !e.Unclean
 			r.Uncompared = r.Uncompared || e.Unclean || len(e.Election.Uncompared)+len(e.Election.Unmeasured) > 0
 		}
 	}
+	r.Certain, _ = loss.Certain(elections)
 	return r
 }
 
