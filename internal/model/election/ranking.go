@@ -135,7 +135,8 @@ type vouched struct {
 // mayLead returns the logs that have the newest record that is vouched for, in preference order.
 //
 // Two vouched records can contradict each other. In-sync logs differ in their uncommitted records if a follower has not truncated its log
-// after an election, and a high watermark may be from before an unclean election. Then an in-sync log prevails, and then the newer record.
+// after an election, and a high watermark may be from before an unclean election. Then an in-sync log prevails, and then the log that
+// ends in the later epoch: a high watermark on disk lags, so it does not show which log has the newest acknowledged record.
 func (ls Logs) mayLead() []*ReplicaLog {
 	candidates, all, deleted := make([]*ReplicaLog, 0, len(ls.All)), make([]vouched, 0, len(ls.All)), int64(0)
 	for i := range ls.All {
@@ -151,7 +152,7 @@ func (ls Logs) mayLead() []*ReplicaLog {
 		if a.inSync != b.inSync {
 			return prefer(a.inSync)
 		}
-		return cmp.Or(cmp.Compare(b.log.epochBefore(b.end), a.log.epochBefore(a.end)), cmp.Compare(b.end, a.end))
+		return cmp.Or(cmp.Compare(b.log.lastEpoch(), a.log.lastEpoch()), cmp.Compare(b.end, a.end))
 	})
 	for i, v := range all {
 		if !slices.ContainsFunc(all[:i], func(o vouched) bool { return o.log.divergesBefore(v.log, min(o.end, v.end)) }) {
@@ -255,10 +256,10 @@ func (l *ReplicaLog) epochs(yield func(EpochEntry, int64) bool) {
 	}
 }
 
-// epochBefore returns the leader epoch of the record before an offset, or the next known epoch after it.
-func (l *ReplicaLog) epochBefore(offset int64) int32 {
+// lastEpoch returns the leader epoch of the last record, or the lowest one that it may have.
+func (l *ReplicaLog) lastEpoch() int32 {
 	for e, end := range l.epochs {
-		if end >= offset {
+		if end >= l.End {
 			return e.Epoch
 		}
 	}

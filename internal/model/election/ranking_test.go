@@ -37,6 +37,8 @@ func TestBest(t *testing.T) {
 			logs: []ReplicaLog{logOf(1, 100, 0, 0, 1, 50), logOf(2, 80, 0, 0).high(80)}, best: 2},
 		"unless an unclean election has given it up": {
 			logs: []ReplicaLog{logOf(1, 100, 0, 0, 1, 50), logOf(2, 80, 0, 0).high(80).outdated()}, best: 1},
+		"the later last epoch if two high watermarks contradict each other": {
+			logs: []ReplicaLog{logOf(1, 11, 2, 0, 7, 9, 11, 10).high(10), logOf(2, 9, 2, 0, 5, 4, 13, 8).high(6)}, best: 2},
 		"not older records beside a log that has followed a later leader": {
 			logs: []ReplicaLog{logOf(1, 100, 0, 0, 1, 50), logOf(2, 80, 0, 0).high(40).staleBelow(2)}, best: 2},
 		"not an emptied log of a later epoch": {
