@@ -7,7 +7,8 @@ var (
 			"intact.",
 		"If all online replicas have lost the same records, their logs cannot show it.")
 	LongWait = leaderless.row("long-wait", Price,
-		"That wait is ten minutes if any log in the cluster has lost records.",
+		"That wait is ten minutes if any log in the cluster has lost records, or a replica returns with a shorter log. It pauses while no "+
+			"in-sync replica is online, and all waits of one outage together never exceed ten minutes.",
 		"The power has failed then, and brokers need minutes to recover their logs before they register.")
 	LongerLog = leaderless.row("longer-log-seen", Price,
 		"It is also ten minutes if Baton has measured the offline replica with more records than the online ones, or if a "+

@@ -14,10 +14,6 @@ var (
 		"After such a restore, a restarted leader can stay although a follower has a newer leader epoch, if that follower does not say "+
 			"that it leads. The follower loses the records that only it has.",
 		"Below inter-broker protocol 2.8, its epoch may be from a deleted topic of the same name.")
-	_ = losses.note(Price,
-		"After the restore of a stale backup, in-sync replicas that are all leftovers with records lead. The newer log on another broker "+
-			"stays, and the verdict names it.",
-		"A log that ZooKeeper does not name is usually the older one.")
 	_ = losses.note(Physics,
 		"After a restore below inter-broker protocol 2.8, the log of a deleted topic with the same name can be elected, if no replica "+
 			"knows a high watermark.",
@@ -56,8 +52,8 @@ var (
 			"until it restarts.",
 		"The broker has paused them by the partition's name.")
 	_ = leftovers.note(Price,
-		"A new replica continues a leftover log that its broker accepts, as under Kafka's controller, even one from before the topics "+
-			"had ids.",
+		"A replica that another tool's reassignment adds continues a leftover log that its broker accepts, as under Kafka's controller, "+
+			"even one from before the topics had ids. A step of Baton's own jobs waits for an operator instead.",
 		"Baton cannot read the topic id of a log, and deletes no log without an order.")
 	_ = verdict.note(Price,
 		"Until its search for a repair has ended, the verdict advises `repair` without knowing whether anything fits. After the loss "+
