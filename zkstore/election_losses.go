@@ -41,14 +41,14 @@ func (st *Store) recordLosses(ctx context.Context, writes []planner.Write) {
 	}
 }
 
-// loadLosses returns the replicas whose logs have yet to be compared. An unreadable record is reported with Baton's other znodes.
-func (st *Store) loadLosses(ctx context.Context, c *planner.Claimed) ([]planner.PassedOverReplica, error) {
+// loadLosses adds what earlier elections have left open or given up. An unreadable record is reported with Baton's other znodes.
+func (st *Store) loadLosses(ctx context.Context, c *planner.Claimed) error {
 	stored, err := st.s.ReadLosses(ctx)
 	if _, unreadable := BadZnode(err); unreadable || err == nil && len(stored.List)+len(stored.Unlisted) == 0 {
-		return nil, nil
+		return nil
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	isCurrent := currentStates(c, stored)
 	made := stored.WithoutUnmade(isCurrent)
@@ -57,7 +57,8 @@ func (st *Store) loadLosses(ctx context.Context, c *planner.Claimed) ([]planner.
 			st.s.log.Warn("cannot remove the possible losses of elections that were not written", zap.Error(err))
 		}
 	}
-	return made.PassedOver(time.Now()), nil
+	c.PassedOver, c.GivenUp = made.PassedOver(time.Now()), made.GivenUp()
+	return nil
 }
 
 // currentStates returns a function that reports whether a recorded partition still has the state that an election was to replace.

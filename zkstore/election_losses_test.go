@@ -45,7 +45,7 @@ func TestLossIsRecordedBeforeTheState(t *testing.T) {
 				tr.lose = func(n int) string { return map[int]string{1: fate}[n] }
 				now := time.Now().UTC()
 				election := electWithLoss(t, tr, st)
-				election.Unmeasured, election.Doubt = election.Uncompared, true // the loss is not certain before the state is written
+				election.Proposed, election.Doubt, election.Unmeasured = true, true, election.Uncompared
 				want := Losses{List: []Loss{{Topic: "t", When: now, Election: &election}}}
 				if got, err := st.s.ReadLosses(t.Context()); err != nil || !reflect.DeepEqual(got, want) {
 					t.Fatalf("got %s, %v; want %s", mustJSON(got), err, mustJSON(want))
@@ -140,7 +140,7 @@ func TestClaimContinuesRecordedElections(t *testing.T) {
 			inFakeTime(t, func(t *testing.T) {
 				tr, st := withoutLosses(t)
 				election := electWithLoss(t, tr, st)
-				election.Unmeasured, election.Doubt = election.Uncompared, true
+				election.Proposed, election.Doubt, election.Unmeasured = true, true, election.Uncompared
 				c.then(tr)
 				claimed, err := st.Load(t.Context())
 				if err != nil {
@@ -155,5 +155,21 @@ func TestClaimContinuesRecordedElections(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestClaimKnowsWhichElectionsHaveGivenUpRecords(t *testing.T) {
+	tr, st := withoutLosses(t)
+	election := electWithLoss(t, tr, st)
+	if claimed, err := st.Load(t.Context()); err != nil || len(claimed.GivenUp) > 0 {
+		t.Fatalf("before the election is known to be written: %+v, %v", claimed, err)
+	}
+	written := loss.Elected{Topic: "t", Records: 4, Election: &election}
+	if err := st.s.ChangeLosses(t.Context(), func(l *Losses) { *l = l.With(written) }); err != nil {
+		t.Fatal(err)
+	}
+	want := []loss.GivenUp{{ID: pid(0), Created: election.Created, LeaderEpoch: 2}}
+	if claimed, err := st.Load(t.Context()); err != nil || !reflect.DeepEqual(claimed.GivenUp, want) {
+		t.Errorf("got %+v, %v; want %+v", claimed, err, want)
 	}
 }

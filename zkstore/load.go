@@ -90,7 +90,7 @@ func (st *Store) Load(ctx context.Context) (*planner.Claimed, error) {
 		return fail(err)
 	}
 	c.Alarms, st.alarms = st.alarms, nil
-	if c.PassedOver, err = st.loadLosses(ctx, c); err != nil {
+	if err = st.loadLosses(ctx, c); err != nil {
 		return fail(err)
 	}
 	if c.JobOpen, err = st.hasOpenJob(ctx, c.Topics); err != nil {

@@ -66,6 +66,8 @@ type Election struct {
 	// The czxid of the topic's znode, and the leader epoch of the state that the election replaces, identify it.
 	Created     int64 `json:"czxid"`
 	LeaderEpoch int32 `json:"leaderEpoch"`
+	// Proposed: the state of the election is not known to have been written.
+	Proposed bool `json:"proposed,omitempty"`
 	// Uncompared are the replicas that may have records which the leader lacks. One moves to Unmeasured if its comparison has
 	// failed, or has left open whether records are lost.
 	Uncompared []int32 `json:"uncompared,omitempty"`
@@ -128,6 +130,23 @@ func (r Record) PassedOver(now time.Time) (out []PassedOver) {
 	}
 	for _, u := range r.Unlisted {
 		out = append(out, PassedOver{Broker: u.Broker, AgeMS: age(u.When)})
+	}
+	return out
+}
+
+// GivenUp is an election that has given up the committed records which its leader lacked.
+type GivenUp struct {
+	ID          partition.ID
+	Created     int64 // see Election
+	LeaderEpoch int32 // of its leader
+}
+
+// GivenUp returns the elections that were unclean, or have proved a loss. Older high watermarks no longer say which log has to lead.
+func (r Record) GivenUp() (out []GivenUp) {
+	for _, e := range r.List {
+		if e.Election != nil && !e.Election.Proposed && (e.Unclean || e.Records > 0) {
+			out = append(out, GivenUp{e.ID(), e.Election.Created, e.Election.LeaderEpoch + 1})
+		}
 	}
 	return out
 }

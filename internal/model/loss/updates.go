@@ -72,11 +72,11 @@ func (ed *editor) isUnlisted(broker int32) bool {
 type Proposed Entry
 
 func (u Proposed) apply(ed *editor) {
-	if u.Records > 0 {
-		open := *u.Election
+	open := *u.Election
+	if open.Proposed = true; u.Records > 0 {
 		open.Doubt, open.Unmeasured = true, slices.Concat(open.Unmeasured, open.Uncompared)
-		u.Records, u.Election = 0, &open
 	}
+	u.Records, u.Election = 0, &open
 	Elected(u).apply(ed)
 }
 

@@ -21,6 +21,10 @@ func TestSeedsThatHaveFoundAFault(t *testing.T) {
 		"a log from after an unrecorded return is not on the record":    runForgetting(274418110, false),
 		"a replaced leader without a connection is forgotten":           seeded(591648563).with((*sim).withSuspicions).run(nil),
 		"a state overtakes the question whether a broker has restarted": seeded(12156702).with((*sim).withSuspicions).run(nil),
+		"an election that was never written is a certain loss":          seeded(501810).run(nil),
+		"the same, with a state that is unreadable at the claim":        seeded(501858).run(nil),
+		"a high watermark from before an unclean election prevails":     seeded(600749).with((*sim).withUncleanRecoveries).run(nil),
+		"a failover forgets which records an election has given up":     seeded(601347).with((*sim).withUncleanRecoveries).run(nil),
 	} {
 		if r.Fail != "" {
 			t.Errorf("%s: seed %d: %s", fault, r.Seed, r.Fail)

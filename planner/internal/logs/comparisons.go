@@ -4,6 +4,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/model/election"
+	"baton/internal/model/loss"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"
@@ -260,6 +261,15 @@ func (lc *LogComparisons) NewEpoch(c *kernel.Change, p *cluster.Partition) {
 // LossAccepted notes that an operator has accepted the loss of records from before a leader epoch, perhaps under another Baton.
 func (lc *LogComparisons) LossAccepted(id partition.ID, before epoch.Leader) {
 	lc.accepted[id] = max(lc.accepted[id], before)
+}
+
+// LoadGivenUp continues with what earlier Batons have accepted.
+func (lc *LogComparisons) LoadGivenUp(elections []loss.GivenUp) {
+	for _, e := range elections {
+		if lc.env.Image.Partition(e.ID) != nil && lc.env.Image.Topic(e.ID.Topic).Created == e.Created {
+			lc.LossAccepted(e.ID, epoch.Leader(e.LeaderEpoch))
+		}
+	}
 }
 
 // Disable turns log comparisons off; see the field disabled.
