@@ -34,7 +34,7 @@ func (l *look) outageOf(p history.Partition, online []int32) judge.Outage {
 	}
 	if !o.Stayed {
 		o.Blank = !acknowledged && !slices.ContainsFunc(online, func(id int32) bool { return !l.isBlank(id) })
-		o.LongerLogSeen = l.sawLongerLog(p)
+		o.LongerLogSeen = l.sawLongerLog(p) || o.MayHaveMore && l.isTakenOver(p)
 	}
 	return o
 }
@@ -96,6 +96,9 @@ func (l *look) firstReturn(p history.Partition) time.Time {
 	}
 	return returned
 }
+
+// isTakenOver reports whether a Baton has taken over the wait of a partition. It does not know the logs that its predecessor has measured.
+func (l *look) isTakenOver(p history.Partition) bool { return l.lastClaim().After(l.firstReturn(p)) }
 
 // sawLongerLog reports whether a replica that is offline now has newer or older records than the online ones, and was online after an
 // in-sync replica had returned. A replica in a failed log directory is offline, too.

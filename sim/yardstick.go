@@ -335,7 +335,7 @@ func (l *look) want(p history.Partition) want {
 	if row == nil {
 		return want{what: workingLeader, within: decideTime}
 	}
-	if row.Use(); longest == judge.Endless || l.lastClaim().After(l.firstReturn(p)) {
+	if row.Use(); longest == judge.Endless || l.isTakenOver(p) {
 		return want{}
 	}
 	return want{what: awaitsOffline, within: longest}
