@@ -157,7 +157,7 @@ connections, and one for each client whose requests it passes on. ` + "`max.conn
 **Large requests** (over 256 KB) share ` + "`socket.request.max.bytes`" + ` for all brokers, and the same for all clients. Others wait for up to 30 s. They have to arrive at 256 KB/s or
 faster, and may name 4,000,000 topics, partitions and replicas.
 
-**Memory.** Garbage takes up to four times the memory in use while the total is below 250 MB, and less above, down to 60 % of it.
+**Memory.** Garbage takes up to four times the memory in use while the total is below 250 MB, and less above, down to 40 % of it.
 In a container or a service with a memory limit, Baton also collects garbage at three quarters of that limit. In the environment,
 ` + "`GOGC` replaces the first rule, and `GOMEMLIMIT` both." + `
 `)

@@ -19,7 +19,7 @@ const (
 	// maxPercent is the GC percentage while the heap is within the budget. Go's default is 100.
 	maxPercent = 400
 	// minPercent limits the work for a live heap close to the budget or above it.
-	minPercent = 60
+	minPercent = 40
 	// heapBudget is the heap size, including garbage, from which on garbage is collected more often, in bytes.
 	heapBudget = 240 << 20
 	// heldPercent is the GC percentage if the whole live heap is held.

@@ -10,7 +10,7 @@ import (
 
 func TestPercent(t *testing.T) {
 	const mb = 1 << 20
-	for live, want := range map[uint64]int{0: 400, 10 * mb: 400, 48 * mb: 400, 60 * mb: 300, 120 * mb: 100, 150 * mb: 60, 1 << 40: 60} {
+	for live, want := range map[uint64]int{0: 400, 10 * mb: 400, 48 * mb: 400, 60 * mb: 300, 120 * mb: 100, 150 * mb: 60, 200 * mb: 40, 1 << 40: 40} {
 		if got := percent(live); got != want {
 			t.Errorf("%d MB live: %d, want %d", live/mb, got, want)
 		}
