@@ -76,7 +76,8 @@ func sendAgain(resend time.Time) string {
 }
 
 // addOutage adds the possible losses of an outage to the cause for all losses, as one line with the earliest time that is safe for each.
-func (c *Cause) addOutage(losses []Loss, more bool) {
+// It returns what the owners of the data have to do, empty if there is no outage.
+func (c *Cause) addOutage(losses []Loss, more bool) string {
 	var resend time.Time
 	ids := map[partition.ID]bool{}
 	for _, l := range losses {
@@ -88,7 +89,7 @@ func (c *Cause) addOutage(losses []Loss, more bool) {
 		}
 	}
 	if len(ids) == 0 {
-		return
+		return ""
 	}
 	which := phrase.Many(len(ids), "partition")
 	if more {
@@ -103,7 +104,7 @@ func (c *Cause) addOutage(losses []Loss, more bool) {
 			"their logs may lack the same records, and no comparison can show that.",
 		fmt.Sprintf("Kafka does not flush, so records may be lost that were written up to %.0f minutes before the brokers failed. "+
 			"If no Baton has seen that moment, it may be much later than this report assumes.", loss.Unflushed.Minutes()))
-	c.Steps[0].Do = "Tell the owners of the data to " + sendAgain(resend) + ", then confirm the loss"
+	return " to " + sendAgain(resend)
 }
 
 // describeLosses returns a sentence for each loss. The partitions that were elected without the same brokers share one. Those of an
@@ -141,9 +142,13 @@ func describeLosses(losses []Loss) (texts []string) {
 	return texts
 }
 
-// awaitedLogs returns the brokers whose logs could show that nothing is lost. There are none if a loss is proven, or if no log can tell.
+// awaitedLogs returns the brokers whose logs could show that no election has lost records. There are none if a loss is proven, or if no
+// log can tell.
 func awaitedLogs(losses []Loss) (brokers []int32) {
 	for _, l := range losses {
+		if l.isOutage() {
+			continue
+		}
 		if len(l.passedOver()) == 0 || l.Election.Doubt || len(l.Election.Unmeasured) > 0 {
 			return nil
 		}
@@ -179,8 +184,7 @@ func (f *Facts) lostRecords() []Cause {
 	if len(f.Losses) == 0 && !f.MoreLosses {
 		return nil
 	}
-	c := Cause{Kind: "records-lost", Impact: RecordsLost, Title: "Partitions may have lost records",
-		Steps: step("Tell the owners of the data, then confirm the loss", "", "controller confirm-loss --all")}
+	c := Cause{Kind: "records-lost", Impact: RecordsLost, Title: "Partitions may have lost records"}
 	losses := slices.Clone(f.Losses) // the largest first, then the newest
 	slices.Reverse(losses)
 	slices.SortStableFunc(losses, func(a, b Loss) int { return cmp.Compare(b.Records, a.Records) })
@@ -201,14 +205,18 @@ func (f *Facts) lostRecords() []Cause {
 			c.Title += ", and " + phrase.Many(len(ids)-n, "other") + " may have lost some"
 		}
 	}
+	task := c.addOutage(losses, f.MoreLosses)
+	c.Steps = step("Tell the owners of the data"+task+", then confirm the loss", "", "controller confirm-loss --all")
 	if brokers := awaitedLogs(losses); len(brokers) > 0 {
-		c.Details = append(c.Details, "No log shows a loss. This ends by itself if "+brokerNames(brokers)+
-			verb(len(brokers), " returns", " return")+" while Baton is the controller, and the leaders have all records. "+
-			"A replica that returns deletes the records that its leader lacks.")
+		detail, next := "A replica that returns deletes the records that its leader lacks.", "In any case,"
+		if task == "" {
+			detail, next = "No log shows a loss. This ends by itself if "+brokerNames(brokers)+verb(len(brokers), " returns", " return")+
+				" while Baton is the controller, and the leaders have all records. "+detail, "Otherwise"
+		}
+		c.Details = append(c.Details, detail)
 		c.Steps[0].Do = "Start " + brokerNames(brokers) + " if you can, but copy " + verb(len(brokers), "its", "their") + " logs first. " +
-			"Otherwise tell the owners of the data, then confirm the possible loss"
+			next + " tell the owners of the data" + task + ", then confirm the possible loss"
 	}
-	c.addOutage(losses, f.MoreLosses)
 	c.Examples = phrase.Few(c.Examples, maxExamples)
 	if f.MoreLosses {
 		c.Details = append(c.Details, "There were more losses than this list has room for: `controller history` has them.")

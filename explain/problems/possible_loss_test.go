@@ -88,7 +88,7 @@ func TestOutageIsOneLine(t *testing.T) {
 		"beside a certain loss": {append(outage(0, 600_000), Loss{Topic: "orders", Records: 5}), false,
 			"orders-0 has lost at least 5 records, and 1 other may have lost some", known, "of 2 partitions", 3},
 		"beside an awaited replica": {append(outage(600_000), Loss{Topic: "orders", Election: &loss.Election{Uncompared: []int32{2}}}),
-			false, "orders-0 may have lost records", known, "of 1 partition", 3},
+			false, "orders-0 may have lost records", known, "of 1 partition", 4},
 	} {
 		f := shop()
 		f.Losses, f.MoreLosses = c.losses, c.more
@@ -96,6 +96,10 @@ func TestOutageIsOneLine(t *testing.T) {
 		if got := r.Causes[0]; len(r.Causes) != 1 || got.Title != c.title+": "+c.resend || !strings.Contains(r.Advice, c.resend) ||
 			!strings.HasPrefix(r.Summary, c.title) || len(got.Details) != c.details || !strings.Contains(got.Details[0], c.which) {
 			t.Errorf("%s: %s %s %+v", name, r.Summary, r.Advice, r.Causes)
+		}
+		if awaits := len(awaitedLogs(c.losses)) > 0; awaits != (name == "beside an awaited replica") ||
+			awaits != strings.HasPrefix(r.Advice, "Start broker 2 if you can, but copy its logs first") {
+			t.Errorf("%s: the first step is %s", name, r.Advice)
 		}
 		if line := c.losses[1].String(); c.losses[1].isOutage() && !strings.HasSuffix(line, c.resend) {
 			t.Errorf("%s: confirm-loss shows %q", name, line)

@@ -3,7 +3,6 @@ package problems
 import (
 	"strings"
 	"testing"
-
 )
 
 func TestVerdictOfACopyThatStopsWrites(t *testing.T) {
