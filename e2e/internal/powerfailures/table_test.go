@@ -27,7 +27,8 @@ func TestTable(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
 	}
-	want := []string{"seed 7: Baton has lost what a timely broker had: lost", "seed 7: Baton has not reported the loss in __consumer_offsets-0"}
+	want := []string{"seed 7: Baton has lost what a timely broker had: lost",
+		"seed 7: Baton has not reported the loss in __consumer_offsets-0"}
 	if kafka.faults() != nil || !slices.Equal(baton.faults(), want) {
 		t.Errorf("faults: %q of Kafka's controller, %q of Baton", kafka.faults(), baton.faults())
 	}

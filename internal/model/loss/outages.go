@@ -49,6 +49,7 @@ type outageAt struct {
 
 // Restart is an outage in which partitions were elected although no in-sync replica had kept running, and no log was short so far.
 type Restart struct {
+	From       time.Time          `json:"from"`            // when its first partition has lost its leader
 	Until      time.Time          `json:"until"`           // its last election
 	Resend     time.Time          `json:"resend,omitzero"` // see Entry.Outage
 	Partitions map[string][]int32 `json:"partitions"`      // sorted, by topic
@@ -58,7 +59,7 @@ type Restart struct {
 func (u outageAt) apply(ed *editor) {
 	before := func(ms int64) time.Time { return u.now.Add(-time.Duration(ms) * time.Millisecond) }
 	if u.Short {
-		ed.shortLog(before(u.ShortMS).Add(-sameCause), nextSecond(before(-u.WaitMS)))
+		ed.shortLog(before(u.ShortMS), u.now, time.Duration(u.WaitMS)*time.Millisecond)
 	}
 	if u.Elected.Topic == "" {
 		return
@@ -77,30 +78,60 @@ func (u outageAt) apply(ed *editor) {
 // nextSecond rounds a time up, so that the elections of a large cluster change the znode only once a second.
 func nextSecond(t time.Time) time.Time { return t.Truncate(time.Second).Add(time.Second) }
 
-// shortLog reports the remembered elections since a time, and has those reported whose partitions go offline until another one.
-func (ed *editor) shortLog(since, until time.Time) {
-	if until.After(ed.ShortUntil) {
-		ed.ShortUntil = until
-	}
-	for len(ed.Restarts) > 0 && !ed.Restarts[len(ed.Restarts)-1].Until.Before(since) {
-		r := ed.Restarts[len(ed.Restarts)-1]
+// shortLog handles a short log whose partition has been offline since a time. It reports the remembered outages around that time and around
+// now, and those that begin during the long wait. The partition may have waited for an operator for days, which says nothing about the
+// restarts in between.
+func (ed *editor) shortLog(offline, now time.Time, wait time.Duration) {
+	ed.reportRestarts(nextSecond(now.Add(wait)), func(r *Restart) bool {
+		return !r.Until.Before(offline.Add(-sameCause)) && (r.overlaps(offline, offline.Add(wait)) || r.overlaps(now.Add(-wait), now))
+	})
+}
+
+// provedLater handles a loss that is proved only after its partition was elected among restarted replicas at about a time.
+func (ed *editor) provedLater(id partition.ID, elected time.Time) {
+	ed.reportRestarts(time.Time{}, func(r *Restart) bool {
+		return r.overlaps(elected, elected) && (r.Count > MaxInOutage || slices.Contains(r.Partitions[id.Topic], id.Number))
+	})
+}
+
+// overlaps reports whether the outage was between two times, or close to them.
+func (r *Restart) overlaps(from, until time.Time) bool {
+	return !r.Until.Before(from.Add(-sameCause)) && !r.From.After(until.Add(sameCause))
+}
+
+// reportRestarts reports some remembered outages. The partitions that have lost their leaders until their ends, or until a later time, are
+// reported when they get one.
+func (ed *editor) reportRestarts(until time.Time, hasShortLog func(*Restart) bool) {
+	for i, r := range slices.Backward(ed.Restarts) {
+		if !hasShortLog(&r) {
+			continue
+		}
 		for _, topic := range slices.Sorted(maps.Keys(r.Partitions)) {
 			for _, n := range r.Partitions[topic] {
-				ed.report(partition.ID{Topic: topic, Number: n}, since, r.Until, r.Resend)
+				ed.report(partition.ID{Topic: topic, Number: n}, r.From.Add(-sameCause), r.Until, r.Resend)
 			}
 		}
-		ed.Restarts, ed.Incomplete = ed.Restarts[:len(ed.Restarts)-1], ed.Incomplete || r.Count > MaxInOutage
+		ed.Restarts, ed.Incomplete = slices.Delete(ed.Restarts, i, i+1), ed.Incomplete || r.Count > MaxInOutage
+		until = later(until, r.Until)
 	}
+	ed.ShortUntil = later(ed.ShortUntil, until)
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
 }
 
 // remember adds an election to the last outage, or begins another one if its partition went offline well after that.
 func (ed *editor) remember(id partition.ID, offline, elected, resend time.Time) {
 	if n := len(ed.Restarts); n == 0 || offline.Add(-sameCause).After(ed.Restarts[n-1].Until) {
-		ed.Restarts = append(ed.Restarts[max(0, n+1-maxRestarts):], Restart{Resend: resend})
+		ed.Restarts = append(ed.Restarts[max(0, n+1-maxRestarts):], Restart{From: offline, Resend: resend})
 	}
 	r := &ed.Restarts[len(ed.Restarts)-1]
-	if elected.After(r.Until) {
-		r.Until = elected
+	if r.Until = later(r.Until, elected); offline.Before(r.From.Add(-time.Second)) { // rounding must not change the znode
+		r.From = offline
 	}
 	if resend.Before(r.Resend) {
 		r.Resend = resend

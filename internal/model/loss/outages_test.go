@@ -46,7 +46,7 @@ func reread[T any](t *testing.T, from any) (out T) {
 }
 
 func TestOutages(t *testing.T) {
-	t1 := partition.ID{Topic: "t", Number: 1}
+	t0, t1 := partition.ID{Topic: "t"}, partition.ID{Topic: "t", Number: 1}
 	for name, c := range map[string]struct {
 		updates []Update
 		want    string
@@ -69,6 +69,18 @@ func TestOutages(t *testing.T) {
 			[]Update{restarted(0, 0, 10), Outage{Elected: t1, Short: true, ShortMS: 300_000}.At(at(300))}, "t-0 11:55; t-1 12:00"},
 		"the leader was last seen long before": {[]Update{Outage{Elected: t1, AliveMS: 3_600_000, Short: true}.At(noon)}, "t-1 10:55"},
 		"it was never seen":                    {[]Update{Outage{Elected: t1, AliveMS: -1, Short: true}.At(noon)}, "t-1 00:00"},
+		"a returning replica proves the loss": {
+			[]Update{restarted(0, 0, 4), elected(4, 1), restarted(1, 0, 4), Compared{ID: t0, Broker: 1, Measured: true, Lost: 10}},
+			"t-0 11:55; t-1 11:55"},
+		"a sample proves it": {
+			[]Update{restarted(0, 0, 4), Found{Entry: Entry{Topic: "t", When: at(9), Records: 3}}, restarted(1, 0, 900)}, "t-0 11:55; t-1 11:55"},
+		"a loss in a partition that has kept running": {
+			[]Update{restarted(1, 0, 4), Found{Entry: Entry{Topic: "t", When: at(9), Records: 3}}}, ""},
+		"a loss long after the restart": {[]Update{restarted(0, 0, 4), Found{Entry: Entry{Topic: "t", When: at(900), Records: 3}}}, ""},
+		"an unclean election": {
+			[]Update{restarted(0, 0, 4), Found{Entry: Entry{Topic: "t", When: at(4), Records: 3, Unclean: true}}}, ""},
+		"a restart while a partition waits for an operator": {
+			[]Update{restarted(0, 3600, 3610), restarted(1, 7100, 7110), short(0, 7200)}, "t-1 13:53"},
 		"an intact log returns": {
 			[]Update{short(0, 3), restarted(0, 0, 4), elected(4, 1), intact(1, 0), AllCompared{1}}, "t-0 11:55"},
 	} {

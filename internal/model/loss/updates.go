@@ -143,6 +143,9 @@ func (u Compared) apply(ed *editor) {
 		if listed = true; slices.Contains(e.Election.Uncompared, u.Broker) || own.Lost+own.Beyond > e.Records {
 			own.update(e)
 		}
+		if own.Lost > 0 && !e.Unclean {
+			ed.provedLater(u.ID, e.When)
+		}
 	}
 	e := Entry{Topic: u.ID.Topic, Partition: u.ID.Number, When: u.When, Election: &Election{LeaderEpoch: u.SinceEpoch, Doubt: true}}
 	if !listed && u.Lost > u.Known {
@@ -200,6 +203,9 @@ func (u Found) apply(ed *editor) {
 	if old.Records, old.Exact = max(old.Records, u.Records), false; old.Election != nil {
 		open := *old.Election
 		open.Doubt, old.Election = true, &open
+	}
+	if old.Records > 0 && !old.Unclean {
+		ed.provedLater(u.ID(), old.When)
 	}
 }
 
