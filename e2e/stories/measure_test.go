@@ -41,6 +41,7 @@ func TestReplicasAreMeasuredAboveTheHighWatermark(t *testing.T) {
 		m.lai(p, -1, 21, 21)
 	}
 	m.look("no leader")
+	m.knowsEpoch("no leader", true)
 	s.must(m.b.Kill())
 	m.killed = true
 	s.must(m.b.Restart(s.ctx))
@@ -50,6 +51,7 @@ func TestReplicasAreMeasuredAboveTheHighWatermark(t *testing.T) {
 		m.lai(p, []int32{-1, 77}[p%2], []int32{21, 3}[p%2], 21)
 	}
 	m.look("restarted, no leader (even), an unknown one of an old epoch (odd)")
+	m.knowsEpoch("restarted, no leader", false)
 	m.lai(0, 1, 21, 21)
 	m.lai(1, 1, 21, 21)
 	m.look("0 and 1 lead in that epoch")
@@ -281,6 +283,14 @@ func (m *measured) look(when string) {
 		if got.Log == nil || *got.Log != want {
 			m.Errorf("%s: %d (%s): measured %+v %s, want %+v", when, p, w.what, got.Log, got.Silent, want)
 		}
+	}
+}
+
+// knowsEpoch checks whether the first log is measured with a leader epoch. Elections take that as proof that a broker has kept running.
+func (m *measured) knowsEpoch(when string, want bool) {
+	m.Helper()
+	if got := m.measure()[0]; got.WasSent != want {
+		m.Errorf("%s: the answer has a leader epoch: %t, want %t", when, got.WasSent, want)
 	}
 }
 
