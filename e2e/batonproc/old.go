@@ -28,6 +28,15 @@ func BuildOld(ctx context.Context) (path, version string, err error) {
 	return BuildCommit(ctx, ref)
 }
 
+// BuildLastRelease is BuildOld for the commit in the file LAST_RELEASE.
+func BuildLastRelease(ctx context.Context) (path, version string, err error) {
+	commit, err := git(ctx, "show", "HEAD:internal/base/version/LAST_RELEASE")
+	if err != nil {
+		return "", "", err
+	}
+	return BuildCommit(ctx, commit)
+}
+
 // BuildCommit is BuildOld for a given tag or commit.
 func BuildCommit(ctx context.Context, ref string) (path, version string, err error) {
 	commit, err := git(ctx, "rev-parse", "--verify", ref+"^{commit}")
