@@ -170,6 +170,9 @@ func (s *sim) checkReport(id partition.ID) {
 		return e.ID() != id || e.Election != nil && e.Election.Created != 0 && e.Election.Created != t.czxid
 	})
 	for _, record := range ordered.Keys(f.lost) {
+		if s.isIn(s.recordsOf(st.Leader, id), record) { // a later unclean election has brought it back
+			continue
+		}
 		isLater := func(e loss.Entry) bool { return e.Election.LeaderEpoch >= int32(s.written[record].epoch) }
 		truth := judge.Fate{Acknowledged: int64(len(f.lost)), Evidence: s.evidenceNow(id, record)}
 		if truth.Evidence != judge.NoEvidence {
