@@ -56,7 +56,7 @@ func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.Meas
 			id := compared.Logs[i].ID
 			x.samples.Elected(id, got.Elected)
 			out = append(out, planner.MeasuredLog{Broker: w.Broker, ID: id, Log: got.Log, Silent: got.Silent, Parted: got.At,
-				High: got.High, LeastLost: x.samples.LeastLost(id), LeaderWasEmpty: got.Elected == 0})
+				WasSent: got.WasSent, High: got.High, LeastLost: x.samples.LeastLost(id), LeaderWasEmpty: got.Elected == 0})
 		}
 	}
 	var histories []measure.Asked
