@@ -121,7 +121,7 @@ func (fb *ForgottenBrokers) Load(brokers []api.ForgottenBroker, mayBeFromBackup 
 			fb.env.NoteBroker(b.ID, fmt.Sprintf("is no longer forgotten: the ISR of %v shows that it was online again", id))
 			continue
 		}
-		fb.addHostedLogs(r, r, r.doubted) // the previous Baton may have failed to write that the broker had returned, too
+		fb.addHostedLogs(r, r, true) // the previous Baton may have failed to write that the broker had returned
 		fb.env.Image.SetForgotten(b.ID, true)
 	}
 }
