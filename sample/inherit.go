@@ -116,6 +116,7 @@ func (b *Book) Claimed(c *planner.Claimed) {
 	defer b.mu.Unlock()
 	b.brokers.add(c.Brokers)
 	clear(b.passed) // another controller may have made later unclean elections
+	clear(b.stored)
 	same := make(map[string]bool, len(b.topics))
 	for i := range c.Topics {
 		if t := b.topics[c.Topics[i].Name]; t != nil && t.created == c.Topics[i].Created {

@@ -225,3 +225,24 @@ func BenchmarkClaimed(b *testing.B) {
 	}
 	b.ReportMetric(float64(unsafe.Sizeof(mark{})), "B/partition")
 }
+
+// The predecessor has stored a high watermark in the offline state. The sample of this Baton is older, or it has none.
+func TestStoredHighWatermarkShowsALoss(t *testing.T) {
+	for name, c := range map[string]struct{ sampled, start, lost int64 }{
+		"an older sample": {90, 95, 5}, "below both": {90, 80, 20}, "no sample": {0, 95, 5}, "nothing is lost": {90, 100, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b, offline := NewBook(), state(-1, 8)
+			if offline.Committed = (&recovery.HighWatermark{End: 100, Epoch: 7}); c.sampled > 0 {
+				b = sampledTerm(t, c.sampled).book
+			}
+			claim(b, created, offline).Moved(one, offline, state(1, 9))
+			m := b.see("t", created, 1, 1).find(0)
+			for i, want := range []int64{c.lost, 0} { // it is reported once
+				if got := b.began(leader{id: one, broker: 1, epoch: 9 + int32(i)}, m, c.start); got != want {
+					t.Errorf("%s: %d records are lost, want %d", name, got, want)
+				}
+			}
+		})
+	}
+}

@@ -68,6 +68,9 @@ type Book struct {
 	topics  map[string]*marks
 	passed  map[partition.ID]passed
 	brokers registrations
+	// stored has the high watermarks from the states that elections have replaced, if they are above the samples, until the new leader's log
+	// is checked. Another Baton has sampled them, and no election has measured a single replica's log against them.
+	stored map[partition.ID]recovery.HighWatermark
 }
 
 // passed is the high watermark of a partition before an unclean election.
@@ -81,7 +84,8 @@ const maxPassed = 10_000
 
 // NewBook returns a Book without samples.
 func NewBook() *Book {
-	return &Book{begun: time.Now().Add(-1), topics: map[string]*marks{}, passed: map[partition.ID]passed{}, brokers: registrations{}}
+	return &Book{begun: time.Now().Add(-1), topics: map[string]*marks{}, passed: map[partition.ID]passed{}, brokers: registrations{},
+		stored: map[partition.ID]recovery.HighWatermark{}}
 }
 
 func (b *Book) since(t time.Time) time.Duration { return t.Sub(b.begun) }
@@ -126,6 +130,7 @@ func (b *Book) forget(round uint64) {
 	defer b.mu.Unlock()
 	maps.DeleteFunc(b.topics, func(_ string, t *marks) bool { return t.round != round })
 	maps.DeleteFunc(b.passed, func(id partition.ID, _ passed) bool { return b.topics[id.Topic] == nil })
+	maps.DeleteFunc(b.stored, func(id partition.ID, _ recovery.HighWatermark) bool { return b.topics[id.Topic] == nil })
 }
 
 // next returns the leader epoch whose end has to be read next. ok is false if all are known. The start of an epoch is the end of the previous one.
@@ -245,10 +250,14 @@ func (b *Book) setEpochEnd(l leader, e epochEnd) (lost int64) {
 // began stores where a leader's log ended at most when its epoch began, and returns how many committed records are missing.
 func (b *Book) began(l leader, m *mark, start int64) (lost int64) {
 	b.keep(l.id, start)
-	if m.committed == 0 || m.committedIn >= l.epoch || start >= m.committed-1 {
-		return 0
+	if w, ok := b.stored[l.id]; ok && w.Epoch < l.epoch {
+		lost = max(w.End-start, 0)
+		delete(b.stored, l.id)
 	}
-	lost = m.committed - 1 - start
+	if m.committed == 0 || m.committedIn >= l.epoch || start >= m.committed-1 {
+		return lost
+	}
+	lost = max(lost, m.committed-1-start)
 	m.committed, m.committedIn = start+1, l.epoch
 	return lost
 }
@@ -300,6 +309,12 @@ func (b *Book) moved(id partition.ID, from, to partition.State) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m := b.find(id)
+	unclean := to.Leader != isr.NoLeader && len(from.ISR) > 0 && !from.ISR.Has(to.Leader)
+	if w := from.Committed; unclean || to.LeaderEpoch == 0 {
+		delete(b.stored, id)
+	} else if w != nil && to.Leader != isr.NoLeader && w.End > b.stored[id].End && (m == nil || w.End >= m.committed) {
+		b.stored[id] = *w
+	}
 	if m == nil {
 		return
 	}
@@ -310,7 +325,7 @@ func (b *Book) moved(id partition.ID, from, to partition.State) {
 	case to.LeaderEpoch == 0: // a new topic
 		*m = mark{leader: isr.NoLeader}
 		return
-	case to.Leader != isr.NoLeader && len(from.ISR) > 0 && !from.ISR.Has(to.Leader):
+	case unclean:
 		// An unclean election accepts the loss of records. Their number is known when the in-sync replicas are online again.
 		if m.committed > 0 && !m.doubted && len(b.passed) < maxPassed {
 			b.passed[id] = passed{recovery.HighWatermark{End: m.committed - 1, Epoch: m.committedIn}, recovery.Unbounded}
