@@ -246,3 +246,18 @@ func TestStoredHighWatermarkShowsALoss(t *testing.T) {
 		})
 	}
 }
+
+// The second unclean election chooses a replica with the records that the first leader has lacked.
+func TestLaterLeaderBringsRecordsBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := sampledTerm(t, 100)
+		for i, c := range []struct{ end, lost int64 }{{0, 100}, {100, 0}} {
+			from, to := state(-1, 8+2*epoch.Leader(i)), state(2+int32(i), 9+2*epoch.Leader(i))
+			from.ISR = isr.Set{1 + int32(i)}
+			s.Moved(one, from, to)
+			if s.Elected(one, c.end); s.LeastLost(one) != c.lost {
+				t.Errorf("election %d: %d records are lost, want %d", i, s.LeastLost(one), c.lost)
+			}
+		}
+	})
+}

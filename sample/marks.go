@@ -329,6 +329,8 @@ func (b *Book) moved(id partition.ID, from, to partition.State) {
 		// An unclean election accepts the loss of records. Their number is known when the in-sync replicas are online again.
 		if m.committed > 0 && !m.doubted && len(b.passed) < maxPassed {
 			b.passed[id] = passed{recovery.HighWatermark{End: m.committed - 1, Epoch: m.committedIn}, recovery.Unbounded}
+		} else if p, ok := b.passed[id]; ok { // this leader may bring back what an earlier one has lacked
+			b.passed[id] = passed{p.HighWatermark, recovery.Unbounded}
 		}
 		m.dropCommitted()
 	}

@@ -316,3 +316,18 @@ func TestCertainCountsNoRecordTwice(t *testing.T) {
 		t.Errorf("two elections in one partition: %d records, exact: %t", records, exact)
 	}
 }
+
+func mayLead(broker int32) Compared {
+	u := unmeasured(broker)
+	u.MayLead = true
+	return u
+}
+
+// Broker 1 was passed over, and leads before it has truncated its log. What its own election has proved stays certain.
+func TestReplicaMayBringRecordsBack(t *testing.T) {
+	lacking := func(u Elected, records int64) Elected { return u.with(func(e *Elected) { e.Records = records }) }
+	got := Record{}.With(lacking(unclean(4, 1), 3), lacking(elected(6, 2), 1), mayLead(1))
+	if len(got.List) != 2 || got.List[0].Records != 0 || got.List[0].Exact || got.List[1].Records != 1 {
+		t.Errorf("got %q, want a possible loss and a certain one of 1 record", describe(got))
+	}
+}

@@ -35,3 +35,13 @@ func TestRepeatedWriteChangesNothing(t *testing.T) {
 		}
 	}
 }
+
+// A repeated write does not make a loss certain again after a replica may have brought the records back.
+func TestRepeatedWriteKeepsALossPossible(t *testing.T) {
+	history := []Update{unclean(4, 1, 2), found(4, 4, time.Time{}), intact(1, 5), mayLead(2)}
+	for from := range history {
+		if got := (Record{}).With(history...).With(history[from:]...); len(got.List) != 1 || got.List[0].Records != 0 || got.List[0].Exact {
+			t.Errorf("with a write from update %d on: %q", from, describe(got))
+		}
+	}
+}

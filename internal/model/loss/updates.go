@@ -125,6 +125,8 @@ type Compared struct {
 	// watermarks. Intact: nothing shows that it has lost records itself.
 	Measured, Intact bool
 	Lost, Beyond     int64
+	// MayLead: it leads, or the partition needs another leader. It has not truncated its log, so it may bring back the lost records.
+	MayLead bool
 	// Known is how many lost records were known before. If an operator has confirmed these, only a larger loss is reported again.
 	Known int64
 }
@@ -142,6 +144,9 @@ func (u Compared) apply(ed *editor) {
 		}
 		if listed = true; slices.Contains(e.Election.Uncompared, u.Broker) || own.Lost+own.Beyond > e.Records {
 			own.update(e)
+		}
+		if u.MayLead && slices.Contains(e.Election.Unmeasured, u.Broker) {
+			e.Records = 0
 		}
 		if own.Lost > 0 && !e.Unclean {
 			ed.provedLater(u.ID, e.When)

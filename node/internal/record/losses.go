@@ -106,6 +106,9 @@ func (ls *Losses) Compared(id partition.ID, broker int32, r *planner.Returned) {
 	u := r.Compared(id, broker)
 	u.When, u.Known = now(), l.Records
 	ls.add(u)
+	if r.MayLead && l.Election != nil && slices.Contains(l.Election.Uncompared, broker) {
+		l.Records = 0 // a later proof has to be reported again
+	}
 	if l.Records = max(l.Records, r.Lost); known {
 		ls.latest[id] = l
 	}

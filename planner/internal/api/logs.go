@@ -132,7 +132,9 @@ type Returned struct {
 	Lost, Beyond int64
 	// Intact: nothing shows that its own log has lost records, so no more than these are lost.
 	Intact bool
-	Text   string
+	// MayLead: it leads, or the partition needs another leader, so it may bring back the records that an election has lost.
+	MayLead bool
+	Text    string
 	// SinceEpoch is the leader epoch before the first election that has passed it over.
 	SinceEpoch epoch.Leader
 }
@@ -140,5 +142,5 @@ type Returned struct {
 // Compared returns the result as it is recorded, except for its time.
 func (r *Returned) Compared(id partition.ID, broker int32) loss.Compared {
 	return loss.Compared{ID: id, Broker: broker, SinceEpoch: int32(r.SinceEpoch), Measured: r.Measured, Intact: r.Intact,
-		Lost: r.Lost, Beyond: r.Beyond}
+		Lost: r.Lost, Beyond: r.Beyond, MayLead: r.MayLead}
 }
