@@ -311,8 +311,10 @@ func (s *scan) start(g Gain) explain.Action {
 	}
 	switch {
 	case g.Leaders > 0:
-		a.Then = "then " + phrase.Many(g.Leaders, "partition") + verb(g.Leaders, " has", " have") + " a leader again. " +
-			"If its disk is intact, no records are lost"
+		a.Then = "then " + phrase.Many(g.Leaders, "partition") + verb(g.Leaders, " has", " have") + " a leader again"
+		if len(s.f.Losses) == 0 { // after a power failure, an intact disk lacks the end of its logs
+			a.Then += ". If its disk is intact, no records are lost"
+		}
 		if g.Waiting > 0 {
 			a.Then += ". Start the other offline brokers, too: they may have more records, so the election of " +
 				phrase.Many(g.Waiting, "partition") + " waits for them for a limited time"
