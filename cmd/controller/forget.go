@@ -195,7 +195,7 @@ var riskTexts = []struct{ risk, text string }{
 	{"only-replica", "It has the only replica, and so all records."},
 	{"only-in-sync", "It has the only in-sync replica, and so the records that were written since the others left the ISR."},
 	{"missing-records", "The logs of the online replicas lack records that it may have."},
-	{"last-records", "No log shows a loss. It has more only if the others have all lost their last records, as in a power failure."},
+	{"last-records", "It has more records only if the others have all lost their last ones, as in a power failure."},
 }
 
 var outcomeOrder = []whatif.Outcome{whatif.StaysOffline, whatif.BestReplica, whatif.Waits, whatif.CleanElection, whatif.KeepsLeader}

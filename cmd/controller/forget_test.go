@@ -40,13 +40,13 @@ Only this broker may have some acknowledged records of 13 partitions:
     The logs of the online replicas lack records that it may have. Committed records that are missing: at least 1,234.
     The online replica with the most records leads, and what it lacks is lost.
   1 partition (pair-0)
-    No log shows a loss. It has more only if the others have all lost their last records, as in a power failure.
+    It has more records only if the others have all lost their last ones, as in a power failure.
     The election still waits for broker 4.
   7 partitions (t-0, t-1, t-2, t-3, t-4, …)
-    No log shows a loss. It has more only if the others have all lost their last records, as in a power failure.
+    It has more records only if the others have all lost their last ones, as in a power failure.
     An online replica leads, by a clean election.
   1 partition (led-0)
-    No log shows a loss. It has more only if the others have all lost their last records, as in a power failure.
+    It has more records only if the others have all lost their last ones, as in a power failure.
     The leader stays. It has not answered since the broker went offline, so it may have failed too.
 To see how many records these elections lose: controller elect unclean --offline --candidate longest --dry-run
 The deletion of 1 topic completes without it (old).
