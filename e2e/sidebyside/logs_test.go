@@ -79,6 +79,11 @@ func TestLogsAreMeasured(t *testing.T) {
 	if tell(3, 5) {
 		t.Error("a LeaderAndIsr for an earlier registration is taken")
 	}
+	s.newest.Store(2)
+	if tell(3, 6) {
+		t.Error("a LeaderAndIsr of a replaced controller is taken")
+	}
+	s.newest.Store(1)
 	silent(ask(), 2)
 	s.logs.restart(2)
 	silent(ask(), 0)

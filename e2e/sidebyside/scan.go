@@ -52,13 +52,13 @@ func (s *scan) tags() {
 	}
 }
 
-// brokerEpoch is the registration that a LeaderAndIsr or an UpdateMetadata is for.
-func brokerEpoch(body []byte) int64 {
-	const at = 4 + 1 + 4 // behind the controller's id, whether it is KRaft's, and its epoch
-	if len(body) < at+8 {
-		return -1
+// epochsOf returns which controller has sent a LeaderAndIsr or an UpdateMetadata, and which registration it is for.
+func epochsOf(body []byte) (controller int32, broker int64) {
+	const at = 4 + 1 // behind the controller's id, and whether it is KRaft's
+	if len(body) < at+4+8 {
+		return 0, -1
 	}
-	return int64(binary.BigEndian.Uint64(body[at:]))
+	return int32(binary.BigEndian.Uint32(body[at:])), int64(binary.BigEndian.Uint64(body[at+4:]))
 }
 
 // visitor is told of each topic, and then of each partition of it.

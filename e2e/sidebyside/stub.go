@@ -31,6 +31,7 @@ type stub struct {
 	protocol string
 	session  *zk.Conn
 	epoch    atomic.Int64 // broker epoch: the czxid of the registration
+	newest   atomic.Int32 // the highest controller epoch that it was sent
 	logs     replicaLogs
 	costs    simbroker.Costs
 
@@ -253,15 +254,15 @@ func (s *stub) fail(err error) {
 }
 
 // answerTo answers with success. Current says that the request is a LeaderAndIsr or an UpdateMetadata that the broker has taken in:
-// it refuses those for an earlier registration, as every broker does.
+// it refuses those for an earlier registration, and those of a controller that has been replaced, as every broker does.
 func (s *stub) answerTo(h wire.RequestHeader, body []byte) (answer []byte, current bool, err error) {
 	if want, ok := versions[h.Key]; ok && h.Version != want && (h.Key == wire.LeaderAndIsr || h.Key == wire.UpdateMetadata) {
 		return nil, false, fmt.Errorf("expected version %d", want)
 	}
-	switch h.Key {
-	case wire.LeaderAndIsr, wire.UpdateMetadata:
-		epoch := brokerEpoch(body)
-		current = epoch < 0 || epoch >= s.epoch.Load()
+	var refusal byte
+	if h.Key == wire.LeaderAndIsr || h.Key == wire.UpdateMetadata {
+		refusal = s.refusal(body)
+		current = refusal == 0
 	}
 	switch {
 	case h.Key == wire.LeaderAndIsr && current:
@@ -270,18 +271,35 @@ func (s *stub) answerTo(h wire.RequestHeader, body []byte) (answer []byte, curre
 		answer, err = acceptLeaderAndISR(body, s.logs.opening())
 		answer = framed(h.CorrelationID, answer)
 	case h.Key == wire.LeaderAndIsr:
-		answer = framed(h.CorrelationID, []byte{0, staleBrokerEpoch, 1, 0}) // no topics, no tagged fields
+		answer = framed(h.CorrelationID, []byte{0, refusal, 1, 0}) // no topics, no tagged fields
 	case h.Key == wire.UpdateMetadata && current:
 		answer = framed(h.CorrelationID, []byte{0, 0, 0}) // no error, no tagged fields
 	case h.Key == wire.UpdateMetadata:
-		answer = framed(h.CorrelationID, []byte{0, staleBrokerEpoch, 0})
+		answer = framed(h.CorrelationID, []byte{0, refusal, 0})
 	default:
 		answer, err = s.answerOther(h, body)
 	}
 	return answer, current && err == nil, err
 }
 
-const staleBrokerEpoch = 77
+const staleControllerEpoch, staleBrokerEpoch = 11, 77
+
+// refusal returns the error code for a LeaderAndIsr or an UpdateMetadata. After an outage of ZooKeeper, the idle broker may win the role for
+// a moment. It needs seconds to read the states, and sends them although Baton has replaced it by then.
+func (s *stub) refusal(body []byte) byte {
+	controller, broker := epochsOf(body)
+	if broker >= 0 && broker < s.epoch.Load() {
+		return staleBrokerEpoch
+	}
+	for {
+		switch newest := s.newest.Load(); {
+		case controller < newest:
+			return staleControllerEpoch
+		case s.newest.CompareAndSwap(newest, controller):
+			return 0
+		}
+	}
+}
 
 // versions are the newest ones that stubs know.
 var versions = map[int16]int16{wire.LeaderAndIsr: leaderAndISRVersion, wire.UpdateMetadata: updateMetadataVersion, wire.StopReplica: stopReplicaVersion,
