@@ -29,6 +29,7 @@ func TestIncident(t *testing.T) {
 	s.stopBroker(3)
 	s.isr("ledger", "2 [2]")
 	s.write("ledger")
+	s.sampled() // a loss is certain only below a high watermark that Baton has seen
 	must(t, s.brokers[1].Crash(simbroker.CrashOptions{}))
 	s.isr("ledger", "-1 [2]")
 	must(t, s.brokers[2].Start(t.Context()))

@@ -5,6 +5,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/go-zookeeper/zk"
@@ -42,6 +44,32 @@ func (s *site) metric(baton int, texts ...string) {
 			return err
 		}
 		return contains(body, texts)
+	})
+}
+
+var answeredSamples = regexp.MustCompile(`(?m)^baton_leader_log_samples_total\{result="answered"\} (\d+)$`)
+
+// sampled waits until the first Baton has read the high watermark of the only partition again. The next answer may have been on its way
+// already, so it waits for two.
+func (s *site) sampled() {
+	s.Helper()
+	wanted := 0
+	eventually(s.TB, "two samples", func() error {
+		body, err := read(s.batons[0] + "metrics")
+		if err != nil {
+			return err
+		}
+		count := 0
+		if found := answeredSamples.FindStringSubmatch(body); found != nil {
+			count, _ = strconv.Atoi(found[1])
+		}
+		if wanted == 0 {
+			wanted = count + 2
+		}
+		if count < wanted {
+			return fmt.Errorf("%d of %d samples are answered", count, wanted)
+		}
+		return nil
 	})
 }
 

@@ -284,8 +284,8 @@ func (s *stub) answerTo(h wire.RequestHeader, body []byte) (answer []byte, curre
 
 const staleControllerEpoch, staleBrokerEpoch = 11, 77
 
-// refusal returns the error code for a LeaderAndIsr or an UpdateMetadata. After an outage of ZooKeeper, the idle broker may win the role for
-// a moment. It needs seconds to read the states, and sends them although Baton has replaced it by then.
+// refusal returns the error code for a LeaderAndIsr or an UpdateMetadata. After an outage of ZooKeeper, the idle broker may win the role
+// for a moment. It needs seconds to read the states, and sends them although Baton has replaced it by then.
 func (s *stub) refusal(body []byte) byte {
 	controller, broker := epochsOf(body)
 	if broker >= 0 && broker < s.epoch.Load() {
