@@ -79,6 +79,24 @@ func TestGapFromBeforeARestartIsNoLossYet(t *testing.T) {
 	w.ExpectNote("records are lost")
 }
 
+// The broker may have crashed. Then it never leads, and a complete replica can bring the records back.
+func TestGapOfALeaderWithoutAConnectionIsNoLossYet(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	connect := func() uint64 {
+		conn := uint64(w.Next())
+		w.Step(planner.ChannelUp{Broker: 2, Epoch: w.M.View().Image.Broker(2).Epoch, Conn: conn})
+		return conn
+	}
+	w.Step(planner.ChannelDown{Broker: 2, Conn: connect()})
+	w.StopBroker(1)
+	if w.ExpectLedBy(2); !w.Gaps().Has(2) {
+		t.Fatal("the gap has become a loss, although the replica may never lead")
+	}
+	connect()
+	w.ReadGap(2, 30)
+	w.ExpectNote("records are lost")
+}
+
 func TestDrainMovesNoLeaderToAGap(t *testing.T) {
 	w := plannertest.GapWorld(t, 1, 2, 3)
 	w.ReadGap(3, 30)
