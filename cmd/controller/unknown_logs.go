@@ -17,8 +17,8 @@ import (
 	"baton/internal/model/unknown"
 )
 
-// maxLogLines limits each list in a plan. -o json has all entries.
-const maxLogLines = 30
+// These limit the lists in a plan. -o json has all entries.
+const maxLogLines, maxStakes = 30, 5
 
 func (a *app) adoptLogsCommand() *cobra.Command {
 	var settings []string
@@ -120,9 +120,11 @@ func logsTexts(r unknown.Request, p unknown.Plan) (plan, result string) {
 	case unknown.Discard:
 		plan, result = "Plan: delete "+logs+". Records that are only there are lost.", "Brokers are deleting "+logs+"."
 	case unknown.StopWaiting:
-		plan, result = "Plan: continue with the brokers that have started.", "The wait has ended."
+		plan = "Plan: continue with the brokers that have started. Records that only other brokers have become unreadable; their size is unknown."
+		result = "The wait has ended."
 	}
-	lines := append([]string{plan}, firstLines(p.Logs, func(l unknown.Log) string {
+	lines := append(stakeLines(p.AtStake), plan)
+	lines = append(lines, firstLines(p.Logs, func(l unknown.Log) string {
 		return fmt.Sprintf("%v on broker %d, %s: %s", l.ID(), l.Broker, units.Size(l.Bytes), l.Reason.Text())
 	})...)
 	if len(p.Assignments) > 0 {
@@ -137,6 +139,26 @@ func logsTexts(r unknown.Request, p unknown.Plan) (plan, result string) {
 			". For all others, the brokers' defaults apply at once, also to the retention of old records.")
 	}
 	return strings.Join(append(lines, firstLines(p.Notes, func(note string) string { return "Note: " + note })...), "\n"), result
+}
+
+// stakeLines returns the lines with which a plan begins if it makes records unreadable.
+func stakeLines(stakes []unknown.Stake) (lines []string) {
+	for _, kind := range []struct {
+		certain bool
+		text    string
+	}{{true, "This plan makes %s of records unreadable, in %s."}, {false, "This plan can make up to %s of records unreadable, in %s."}} {
+		var bytes int64
+		var names []string
+		for _, s := range stakes {
+			if s.Certain == kind.certain {
+				bytes, names = bytes+s.Bytes, append(names, s.ID().String())
+			}
+		}
+		if len(names) > 0 {
+			lines = append(lines, fmt.Sprintf(kind.text, units.Size(bytes), printable(strings.Join(phrase.Few(names, maxStakes), ", "))))
+		}
+	}
+	return lines
 }
 
 func firstLines[T any](all []T, text func(T) string) []string {

@@ -8,14 +8,14 @@ import (
 
 	"baton/explain"
 	"baton/internal/base/phrase"
-	"baton/internal/model/brokerstate"
 	"baton/internal/model/unknown"
 	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"
 )
 
-// This file has the causes for logs that ZooKeeper does not know, and for the wait after its restore.
+// This file finds the partitions that suffer from logs which ZooKeeper does not know, and has the cause for the wait after its restore.
+// unknown_logs_steps.go has the cause for the logs.
 
 const (
 	restoreWaits = "restore-waits"
@@ -107,7 +107,7 @@ func (s *scan) restoreWaits(c *Cause) {
 	default:
 		c.Details = append(c.Details, "In "+phrase.Many(w.Missing, "partition")+", an in-sync replica has no log. It has moved to a broker "+
 			"that the backup does not know, or it was deleted.")
-		c.Steps = step("Start the brokers that were added after the backup", "Baton then compares the logs", "")
+		c.Steps = append(deleteAgain(w.WithoutLogs), step("If brokers were added after the backup, start them", "Baton then compares the logs", "")...)
 	}
 	c.Steps = append(c.Steps, explain.Action{Do: "If no other broker will start, end the wait", Loses: true,
 		Then: "partitions continue with the logs that are known", Command: "controller adopt-logs --stop-waiting"})
@@ -115,6 +115,17 @@ func (s *scan) restoreWaits(c *Cause) {
 		c.Until = s.f.Now.Add(time.Duration(w.LeftMS) * time.Millisecond).UTC()
 		c.Details = append(c.Details, "Elections wait until "+clock(c.Until)+" at the latest.")
 	}
+}
+
+// deleteAgain returns the step for topics of which no broker has a log.
+func deleteAgain(topics []string) []explain.Action {
+	if len(topics) == 0 {
+		return nil
+	}
+	names := strings.Join(phrase.Few(topics, maxExamples), ", ")
+	return step("If "+names+verb(len(topics), " was", " were")+" deleted after the backup, repeat that deletion",
+		"no broker that Baton knows has a log of "+verb(len(topics), "this topic", "these topics"),
+		"kafka-topics.sh --bootstrap-server BROKER --delete --topic "+phrase.Quote(strings.ReplaceAll(topics[0], ".", `\.`)))
 }
 
 func startForComparison(offline []int32) []explain.Action {
@@ -134,70 +145,3 @@ func (s *scan) startOrForget(c *Cause, brokers []int32, loss string) {
 	c.Steps, c.restarts = append(startForComparison(offline), forget), true
 }
 
-// unknownLogs has the steps for one topic, and prefers one with an offline partition.
-func (s *scan) unknownLogs(c *Cause, examples []partition.ID) {
-	topics := unknown.ByTopic(s.f.Unknown.Logs)
-	if i := slices.IndexFunc(topics, func(of []unknown.Log) bool { return len(examples) > 0 && of[0].Topic == examples[0].Topic }); i > 0 {
-		topics[0], topics[i] = topics[i], topics[0]
-	}
-	name := topics[0][0].Topic
-	c.Title = "Brokers have logs of " + shorten(name, maxNamed) + " that ZooKeeper does not know"
-	if len(topics) > 1 {
-		c.Title = "Brokers have logs of " + phrase.Many(len(topics), "topic") + " that ZooKeeper does not know"
-	}
-	c.Details = append(c.Details, some(phrase.Each(topics, describeUnknown))...)
-	c.Details = append(c.Details, "These logs may be the only copy of their records, so Baton keeps them.")
-	adopt := explain.Action{Do: "Continue with the records in these logs", Command: "controller adopt-logs " + name,
-		Then: "the brokers that have them become the replicas"}
-	if l, isOther := unknown.OfOtherTopic(topics[0]); isOther {
-		adopt.Then = "give the settings that the topic had, because the default retention could delete its records"
-		if s.f.Unknown.TopicIDs {
-			adopt.Command += " --topic-id ID"
-			adopt.Then += fmt.Sprintf("; the id is in %s on broker %d", shorten(l.IDFile(), maxText), l.Broker)
-		}
-		adopt.Command += " --topic-config KEY=VALUE"
-		if slices.ContainsFunc(s.d.Away, func(a snapshot.Away) bool { return s.d.BrokerState(a.ID).May(brokerstate.Return) }) {
-			adopt.Loses = true
-			c.Details = append(c.Details, "An offline broker may have longer logs, which cannot be adopted afterwards. Start it first.")
-		}
-	} else if len(topics) > 1 {
-		adopt.Command = "controller adopt-logs --all"
-	}
-	discard := explain.Action{Do: "If these records are not needed, discard them", Then: "the brokers delete the logs",
-		Command: "controller discard-logs " + name, Loses: true}
-	c.Steps = []explain.Action{adopt, discard}
-	allHave := func(r unknown.Reason) bool {
-		return !slices.ContainsFunc(topics[0], func(l unknown.Log) bool { return l.Reason != r })
-	}
-	save := explain.Action{Do: "Copy these logs from the brokers' disks if you need their records",
-		Then: "the topic continues with the adopted logs, and two logs cannot be merged"}
-	cameLate := allHave(unknown.NotAssigned) && len(examples) == 0 // their partitions have leaders
-	if cameLate {
-		adopt.Do = "If the leader of such a partition has no records, continue with these logs instead"
-	}
-	switch chosen := s.f.Unknown.Chosen[name]; {
-	case cameLate && chosen:
-		c.Steps = []explain.Action{save, discard, adopt}
-	case cameLate:
-		save.Do, save.Then = "Otherwise, copy these logs from the brokers' disks if you need their records", "two logs cannot be merged"
-		c.Steps = []explain.Action{adopt, save, discard}
-	case allHave(unknown.OtherID) && chosen: // clients would no longer get the adopted records
-		adopt.Do, adopt.Loses = "Only to undo the adoption, continue with these logs instead", true
-		c.Steps = []explain.Action{save, discard, adopt}
-	case allHave(unknown.OtherID): // Baton does not know the adoptions before a failover
-		c.Details = append(c.Details, "If an earlier adoption has brought back the topic's records, another one would undo it. "+
-			"Then copy these logs if you need them, and discard them.")
-	}
-}
-
-// describeUnknown describes the logs of one topic.
-func describeUnknown(logs []unknown.Log) string {
-	brokers := make([]int32, len(logs))
-	for i, l := range logs {
-		brokers[i] = l.Broker
-	}
-	slices.Sort(brokers)
-	names := slices.Compact(phrase.Each(logs, func(l unknown.Log) string { return l.ID().String() }))
-	return fmt.Sprintf("%s on %s: %s.", strings.Join(phrase.Few(names, maxExamples), ", "), brokerNames(slices.Compact(brokers)),
-		logs[0].Reason.Text())
-}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"baton/partition"
 	"baton/topicconfig"
 )
 
@@ -31,11 +32,23 @@ type Request struct {
 
 // Plan says what a request does.
 type Plan struct {
+	AtStake     []Stake      `json:"atStake,omitempty"`     // the partitions whose records an adoption makes unreadable, or may
 	Logs        []Log        `json:"logs,omitempty"`        // those that are adopted or deleted
 	Assignments []Assignment `json:"assignments,omitempty"` // of the adopted partitions
 	Notes       []string     `json:"notes,omitempty"`       // what is left out, and what else follows
 	Digest      string       `json:"digest"`                // identifies the plan, apart from sizes
 }
+
+// Stake is the records of a partition that an adoption makes unreadable.
+type Stake struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Bytes     int64  `json:"bytes"`   // of its largest log
+	Certain   bool   `json:"certain"` // false: that depends on which log leads
+}
+
+// ID returns the partition.
+func (s Stake) ID() partition.ID { return partition.ID{Topic: s.Topic, Number: s.Partition} }
 
 // Assignment is the replicas of a partition after an adoption.
 type Assignment struct {

@@ -67,15 +67,20 @@ func Compare(a, b Log) int {
 }
 
 // ByTopic divides sorted logs.
-func ByTopic(logs []Log) (topics [][]Log) {
+func ByTopic(logs []Log) [][]Log { return divide(logs, func(l Log) string { return l.Topic }) }
+
+// ByPartition divides sorted logs.
+func ByPartition(logs []Log) [][]Log { return divide(logs, Log.ID) }
+
+func divide[K comparable](logs []Log, key func(Log) K) (groups [][]Log) {
 	for len(logs) > 0 {
 		n := 1
-		for n < len(logs) && logs[n].Topic == logs[0].Topic {
+		for n < len(logs) && key(logs[n]) == key(logs[0]) {
 			n++
 		}
-		topics, logs = append(topics, logs[:n:n]), logs[n:]
+		groups, logs = append(groups, logs[:n:n]), logs[n:]
 	}
-	return topics
+	return groups
 }
 
 // OfOtherTopic returns the first log whose reason is IsOtherTopic.
@@ -90,7 +95,7 @@ func OfOtherTopic(logs []Log) (Log, bool) {
 type Status struct {
 	Logs     []Log                 // sorted
 	Held     map[partition.ID]bool // the partitions that get no leader, because of a log or of the wait
-	Chosen   map[string]bool       // the topics that are served with an id that an operator has adopted under this claim
+	Risks    map[string]Risk       // by topic
 	TopicIDs bool                  // logs have topic ids
 	Wait     *Wait                 // nil: no election waits for a broker
 	// Absent are the sorted partitions of which no online replica has a log. They wait for the brokers MayHaveAbsent, without a limit.
@@ -99,10 +104,24 @@ type Status struct {
 	// Orders are the sorted topics whose deletion or reassignment from the backup waits for the logs of the brokers OrdersAwait.
 	Orders      []string
 	OrdersAwait []int32
+	// Deprecated: it is always empty, because the advice depends on whether a topic works.
+	Chosen map[string]bool
 	// Deprecated: it is always empty, because a partition whose state brokers contradict loses its leader.
 	Unled []partition.ID
 	// Deprecated: it is always empty.
 	MayHaveLed []int32
+}
+
+// Risk is what the adoption of a topic's unknown logs could cost.
+type Risk struct {
+	// Works: a partition of the topic has a leader whose log is no unknown one.
+	Works bool
+	// EmptyLeader: a partition has or gets a leader that has not listed any record. The adoption would replace that leader.
+	EmptyLeader bool
+	// Rivals: several logs of a partition have records, and brokers cannot tell whether one of them is from a deleted topic.
+	Rivals bool
+	// Unlisted are in-sync replicas whose logs are unknown. They would truncate them when they follow an adopted log.
+	Unlisted []int32
 }
 
 // Wait is the wait for brokers after a restore of ZooKeeper.
@@ -111,4 +130,6 @@ type Wait struct {
 	Errors  []string // why those that are registered have not
 	Missing int      // partitions whose logs may have moved to a broker that the backup does not know
 	LeftMS  int64    // 0: no broker has started, so the time does not run yet
+	// WithoutLogs are the sorted topics of which no broker has a log, although all known brokers have answered.
+	WithoutLogs []string
 }

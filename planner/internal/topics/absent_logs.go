@@ -76,7 +76,7 @@ func (re *Restore) expectedLists() map[int32]bool {
 // AwaitsLogs reports whether a partition is held for another reason than that all its replicas are offline.
 func (re *Restore) AwaitsLogs(id partition.ID, p *cluster.Partition) bool {
 	return re.env.Outbox.Holds(p.Slot()) &&
-		(re.env.UnknownLogs.Incomplete || !p.Known || re.hasUnknownLog(id) || !re.awaitsFirstList(p))
+		(re.env.UnknownLogs.Incomplete || !p.Known || re.unknownMayBeNewer(id, p) || !re.awaitsFirstList(p))
 }
 
 // Knows reports whether the backup names a broker, or it has registered since.
@@ -104,6 +104,19 @@ func (re *Restore) absentLogs() (waiting []partition.ID, brokers []int32, empty 
 	}
 	slices.Sort(brokers)
 	return waiting, brokers, empty
+}
+
+// topicsWithoutLogs returns the sorted topics of which no broker has a log, although all have answered. Usually they were deleted after the
+// backup.
+func (re *Restore) topicsWithoutLogs() (names []string) {
+	_, _, empty := re.absentLogs()
+	count := map[string]int{}
+	for _, id := range empty {
+		if count[id.Topic]++; count[id.Topic] == len(re.env.Image.Topic(id.Topic).Partitions) && len(re.env.UnknownLogs.Found[id.Topic]) == 0 {
+			names = append(names, id.Topic)
+		}
+	}
+	return names
 }
 
 // maxNamed limits the partitions in a note.

@@ -92,14 +92,18 @@ func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
 		return
 	}
 	byNumber := map[int32][]unknown.Log{}
-	for _, l := range logs {
-		byNumber[l.Partition] = append(byNumber[l.Partition], l)
+	for _, of := range unknown.ByPartition(logs) {
+		if of = lc.withoutOlder(c, a, of); len(of) > 0 {
+			byNumber[of[0].Partition] = of
+		}
 	}
 	var parts, gaps []api.PartitionRead
+	hasRivals := false
 	for _, n := range ordered.Keys(byNumber) {
 		if replicas := lc.replicasOf(c, a, byNumber[n]); replicas != nil {
 			parts = append(parts, api.PartitionRead{Number: n, Assignment: partition.Assignment{Replicas: replicas}})
 			a.logs = append(a.logs, byNumber[n]...)
+			hasRivals = lc.noteRivals(c, byNumber[n], a.holders[n]) || hasRivals
 			c.plan.Assignments = append(c.plan.Assignments, unknown.Assignment{Topic: a.name, Partition: n, Replicas: replicas})
 		}
 	}
@@ -115,6 +119,10 @@ func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
 	if a.parts = withMissing(a.parts, gaps); len(gaps) > 0 {
 		c.note("No broker lists a log for %s of topic %s, which will be empty.", phrase.Many(len(gaps), "partition"), a.name)
 	}
+	if hasRivals {
+		c.note("These brokers cannot tell the logs of topic %s from those of a deleted topic of that name. If such a log leads, "+
+			"the other replicas truncate theirs: look at the dates of the logs, or copy them first.", a.name)
+	}
 	t := lc.env.Image.Topic(a.name)
 	if silent := lc.silentBrokers(c); len(silent) > 0 {
 		c.note("Topic %s may have longer logs on %s. They cannot be adopted afterwards, so clients would lose their newest records: "+
@@ -123,8 +131,61 @@ func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
 	if t != nil && lc.env.TopicDeletions.Queued(t) {
 		c.note("The deletion of topic %s is cancelled.", a.name)
 	}
-	if t != nil && a.changesID && slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool { return lc.env.Image.HasLeader(&p) }) {
-		c.note("Logs with the present id of topic %s become unknown logs: they stay, but clients cannot read them.", a.name)
+	if t != nil && a.changesID {
+		lc.noteReplacedLogs(c, t, logs)
+	}
+}
+
+// withoutOlder takes the logs of a partition that is about to get a leader from its in-sync replicas, and leaves out those of other
+// brokers. One of them could win the election, and the in-sync replicas would truncate their records.
+func (lc *LogCommands) withoutOlder(c *logCall, a *adoption, logs []unknown.Log) []unknown.Log {
+	id, re := logs[0].ID(), lc.env.Restore
+	if p := lc.env.Image.Partition(id); a.changesID || !re.leadsWithoutUnknown(id, p) || re.isRunning(p) {
+		return logs
+	}
+	c.note("The logs of %v outside of its assignment are left out, because its in-sync replicas have their own. "+
+		"Copy them if you need their records, and then run `controller discard-logs`.", id)
+	return slices.DeleteFunc(slices.Clone(logs), func(l unknown.Log) bool { return !l.Reason.IsOrder() })
+}
+
+// noteRivals reports whether the election after an adoption could prefer a log of a deleted topic, and adds what it would lose to the plan.
+func (lc *LogCommands) noteRivals(c *logCall, logs []unknown.Log, candidates isr.Set) bool {
+	id := logs[0].ID()
+	rivals := candidates.Filter(func(b int32) bool { return c.bytesOf(b, id) > 0 })
+	if !slices.ContainsFunc(logs, joinsWithRecords) || len(rivals) < 2 || lc.env.rejectsOtherTopics() {
+		return false
+	}
+	c.putAtStake(id, rivals, false)
+	return true
+}
+
+// noteReplacedLogs adds to the plan that the logs with the present id of a topic become unknown logs.
+func (lc *LogCommands) noteReplacedLogs(c *logCall, t *cluster.Topic, adopted []unknown.Log) {
+	led := false
+	for i := range t.Partitions {
+		p, id := &t.Partitions[i], partition.ID{Topic: t.Name, Number: t.Partitions[i].Number}
+		present := isr.Set(p.Assignment.Replicas).Filter(func(b int32) bool {
+			_, is := slices.BinarySearchFunc(adopted, unknown.Log{Topic: t.Name, Partition: p.Number, Broker: b}, unknown.Compare)
+			return !is
+		})
+		serves := lc.env.Image.HasLeader(p) && present.Has(p.State.Leader)
+		c.putAtStake(id, present, serves)
+		led = led || serves
+	}
+	if led {
+		c.note("Logs with the present id of topic %s become unknown logs: they stay, but clients cannot read them. "+
+			"Its partitions lose their leaders.", t.Name)
+	}
+}
+
+// putAtStake adds the largest log of some brokers to the records that the plan makes unreadable.
+func (c *logCall) putAtStake(id partition.ID, brokers isr.Set, certain bool) {
+	var bytes int64
+	for _, b := range brokers {
+		bytes = max(bytes, c.bytesOf(b, id))
+	}
+	if bytes > 0 {
+		c.plan.AtStake = append(c.plan.AtStake, unknown.Stake{Topic: id.Topic, Partition: id.Number, Bytes: bytes, Certain: certain})
 	}
 }
 

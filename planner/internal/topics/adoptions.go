@@ -88,9 +88,7 @@ func (lc *LogCommands) advance(c *logCall, a *adoption) {
 	case len(a.holders) > 0:
 		lc.writeStates(a, t)
 	case !lc.env.StateRestores.restoresTopic(a.name):
-		if a.done = true; a.changesID {
-			lc.env.TopicIDConflicts.adopted[a.name] = a.logs
-		}
+		a.done = true
 		lc.env.Note(kernel.TopicNote(a.name, "an operator has adopted %s of topic %s", phrase.Many(len(a.logs), "unknown log"), a.name))
 	}
 }

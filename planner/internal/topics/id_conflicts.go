@@ -28,14 +28,12 @@ import (
 type TopicIDConflicts struct {
 	base
 	rejections map[string]map[deletion.Replica]epoch.Broker
-	appeared   map[string]api.Millis    // new topics, and when they appeared
-	adopted    map[string][]unknown.Log // the logs whose id an operator has given to a topic
+	appeared   map[string]api.Millis // new topics, and when they appeared
 	alarmed    bool
 }
 
 func (ti *TopicIDConflicts) Reset(env *Env) {
 	*ti = TopicIDConflicts{base: base{env: env}, rejections: map[string]map[deletion.Replica]epoch.Broker{}, appeared: map[string]api.Millis{}}
-	ti.adopted = map[string][]unknown.Log{}
 	env.UnknownLogs.Rejects = ti.rejects
 }
 
@@ -43,7 +41,6 @@ func (ti *TopicIDConflicts) ForgetTopic(name string) {
 	if ti.env.Image.Topic(name) != nil {
 		delete(ti.rejections, name)
 		delete(ti.appeared, name)
-		delete(ti.adopted, name)
 	}
 }
 
@@ -145,18 +142,6 @@ func (ti *TopicIDConflicts) Tick() {
 		ti.alarmed = false
 		ti.env.Note(api.Note{Kind: api.NoteBroker, Broker: -1, OtherID: true, Text: "no broker rejects a topic's id any more"})
 	}
-}
-
-// chosen returns the topics that are served from logs whose id an operator has adopted.
-func (ti *TopicIDConflicts) chosen() map[string]bool {
-	topics := map[string]bool{}
-	for name, logs := range ti.adopted {
-		topics[name] = slices.ContainsFunc(logs, func(l unknown.Log) bool {
-			p := ti.env.Image.Partition(l.ID())
-			return p != nil && p.State.Leader == l.Broker && ti.env.Outbox.UpToDate(l.Broker, p.Slot()) && !ti.rejects(l.Broker, l.ID())
-		})
-	}
-	return topics
 }
 
 // acceptID continues a rejected topic with the id that an operator has written into its znode. If the topic is new, the old leader epochs

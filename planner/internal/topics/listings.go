@@ -32,6 +32,9 @@ type listing struct {
 	logs          []unknown.Log
 	missing       []partition.ID        // it is in their ISRs, and has no logs of them
 	lacks         map[partition.ID]bool // the held partitions with a state of which it is a replica without a log
+	withLog       cluster.Slots         // the partitions of which it is a replica with a log
+	withRecords   cluster.Slots         // those whose logs are not empty
+	askAgain      bool                  // it is asked even if it is cleared
 	registration  epoch.Broker
 	listBy        api.Millis // listWithin after that registration
 	seq           uint64     // of the request in flight; 0: none
@@ -54,7 +57,7 @@ func (re *Restore) askBrokers() {
 		case re.env.Image.Forgotten(id) && len(l.logs) > 0:
 			l.logs = nil
 			re.review()
-		case b != nil && !l.cleared && l.seq == 0 && re.env.Now >= l.askAt:
+		case b != nil && (!l.cleared || l.askAgain) && l.seq == 0 && re.env.Now >= l.askAt:
 			l.seq = re.env.askForLogs(b)
 		}
 	}
@@ -75,11 +78,18 @@ func (re *Restore) LogDirsRead(e api.LogDirsRead) {
 	}
 	was := *l
 	l.listed, l.late, l.askAt, l.logs, l.missing = true, false, re.env.Now+listEvery, re.env.unknownLogsOf(e.Broker, e.Load), nil
-	l.lacks = map[partition.ID]bool{}
+	l.lacks, l.withLog, l.withRecords, l.askAgain = map[partition.ID]bool{}, cluster.Slots{}, cluster.Slots{}, false
 	for slot := range re.env.Image.HostedBy(e.Broker).All() {
 		t, p := re.env.Image.At(slot)
 		id := re.env.Image.ID(slot)
-		if _, has := e.Load.Logs[id]; has || !p.Known || !re.env.Outbox.Holds(slot) || t.Held != "" {
+		log, has := e.Load.Logs[id]
+		if has {
+			l.withLog.Add(slot)
+		}
+		if log.Size > 0 {
+			l.withRecords.Add(slot)
+		}
+		if has || !p.Known || !re.env.Outbox.Holds(slot) || t.Held != "" {
 			continue
 		}
 		l.lacks[id] = true
@@ -89,7 +99,8 @@ func (re *Restore) LogDirsRead(e api.LogDirsRead) {
 	}
 	l.hasFailedDir = e.Load.HasFailedDir
 	l.cleared = len(l.logs)+len(l.lacks) == 0 && !l.hasFailedDir
-	if !was.listed || !slices.Equal(was.logs, l.logs) || !slices.Equal(was.missing, l.missing) || !maps.Equal(was.lacks, l.lacks) {
+	if !was.listed || !slices.Equal(was.logs, l.logs) || !slices.Equal(was.missing, l.missing) || !maps.Equal(was.lacks, l.lacks) ||
+		!was.withLog.Equal(&l.withLog) || !was.withRecords.Equal(&l.withRecords) {
 		re.review()
 	}
 }

@@ -187,6 +187,9 @@ func (c *logCall) digest() string {
 	for _, l := range c.plan.Logs {
 		_, _ = fmt.Fprintln(h, l.ID(), l.Broker, l.Reason)
 	}
+	for _, s := range c.plan.AtStake {
+		_, _ = fmt.Fprintln(h, s.ID(), s.Certain)
+	}
 	_, _ = fmt.Fprintln(h, c.Action, c.plan.Assignments, c.plan.Notes)
 	return fmt.Sprintf("%016x", h.Sum64())
 }

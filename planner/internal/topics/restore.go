@@ -22,7 +22,7 @@ import (
 //   - while a broker has not listed its logs, or an in-sync replica has none, which a broker that the backup does not know may have.
 //     These waits end Settings.LogComparisonWait after the first broker has accepted a connection;
 //   - while no online replica has a log, and a missing broker may have it (absent_logs.go);
-//   - while a broker has an unknown log of the partition. An operator ends that (log_commands.go).
+//   - while a broker has an unknown log that may be newer than the replicas' (older_logs.go). An operator ends that (log_commands.go).
 //
 // A leader that has kept its session may have given its replica away since the backup. So its partitions are not sent before it has
 // answered once, and it counts as running only if it has the log.
@@ -211,9 +211,13 @@ func (re *Restore) Holds(t *cluster.Topic, p *cluster.Partition) bool {
 	if absent {
 		ul.Waited.Remove(p.Slot()) // the broker with the log may fail again during the comparison
 	}
-	held := re.env.LogCommands.adopts(id) || re.active && !t.Deleting && !re.isRunning(p) &&
-		(ul.Incomplete || re.missing[id] || re.hasUnknownLog(id) || !p.Known && len(ul.Found[t.Name]) > 0 ||
-			absent || p.Known && re.awaitsFirstList(p))
+	stopped := re.active && !t.Deleting && !re.isRunning(p)
+	mayHaveMoved := stopped && re.unknownMayBeNewer(id, p)
+	if mayHaveMoved {
+		re.askInSyncAgain(p)
+	}
+	held := re.env.LogCommands.adopts(id) || mayHaveMoved || stopped &&
+		(ul.Incomplete || re.missing[id] || !p.Known && len(ul.Found[t.Name]) > 0 || absent || p.Known && re.awaitsFirstList(p))
 	unsent := held || re.active && !t.Deleting && p.Known && re.isBeingAsked(p.State.Leader)
 	if re.env.Outbox.Hold(p.Slot(), unsent) || held && !ul.Outdated.Has(p.Slot()) {
 		re.env.Scheduler.Recheck(id)
@@ -340,7 +344,10 @@ func (re *Restore) Status() (st unknown.Status) {
 			st.Held[re.env.Image.ID(slot)] = true
 		}
 	}
-	st.Chosen = re.env.TopicIDConflicts.chosen()
+	st.Risks = map[string]unknown.Risk{}
+	for _, logs := range unknown.ByTopic(st.Logs) {
+		st.Risks[logs[0].Topic] = re.adoptionRisk(logs)
+	}
 	st.Absent, st.MayHaveAbsent, _ = re.absentLogs()
 	for _, name := range ordered.Keys(re.env.UnknownLogs.Orders) {
 		if ids := re.orderAwaits(name, re.mayHaveUnlistedLog); len(ids) > 0 {
@@ -351,7 +358,7 @@ func (re *Restore) Status() (st unknown.Status) {
 	if !re.waits() {
 		return st
 	}
-	st.Wait = &unknown.Wait{Brokers: re.awaited(), Missing: len(re.missing)}
+	st.Wait = &unknown.Wait{Brokers: re.awaited(), Missing: len(re.missing), WithoutLogs: re.topicsWithoutLogs()}
 	if re.waitUntil != kernel.Never {
 		st.Wait.LeftMS = int64(re.waitUntil - re.env.Now)
 	}

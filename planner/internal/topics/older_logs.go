@@ -1,0 +1,111 @@
+package topics
+
+import (
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/model/unknown"
+	"baton/isr"
+	"baton/partition"
+)
+
+// An unknown log is usually older than those of the replicas: Kafka's controller leaves one behind whenever a replica moves away from a
+// broker that is offline. It is the newer copy if its partition has moved since the backup, and then an in-sync replica of the backup has
+// deleted its log. This file tells the two apart.
+
+// inSyncLogs is what the in-sync replicas of a partition have listed.
+type inSyncLogs struct {
+	unlisted   isr.Set // they are not forgotten, and have not listed their logs under this claim
+	anyLog     bool
+	anyRecords bool
+	anyLacks   bool // one has no log, or only one with another topic id
+}
+
+func (re *Restore) inSyncLogsOf(id partition.ID, p *cluster.Partition) (in inSyncLogs) {
+	for _, b := range p.State.ISR {
+		switch l := re.brokers[b]; {
+		case re.env.Image.Forgotten(b):
+		case re.env.UnknownLogs.Rejects(b, id):
+			in.anyLacks = true
+		case l != nil && l.withLog.Has(p.Slot()):
+			in.anyLog, in.anyRecords = true, in.anyRecords || l.withRecords.Has(p.Slot())
+		case l == nil || !l.listed || l.hasFailedDir:
+			in.unlisted = append(in.unlisted, b)
+		default:
+			in.anyLacks = true
+		}
+	}
+	return in
+}
+
+// unknownMayBeNewer reports whether a partition has an unknown log that may have its records, while its in-sync replicas do not.
+func (re *Restore) unknownMayBeNewer(id partition.ID, p *cluster.Partition) bool {
+	if !re.hasUnknownLog(id) {
+		return false
+	}
+	in := re.inSyncLogsOf(id, p)
+	return !in.anyLog || in.anyLacks ||
+		!in.anyRecords && slices.ContainsFunc(re.env.UnknownLogs.Found[id.Topic][id.Number], joinsWithRecords)
+}
+
+// leadsWithoutUnknown reports whether a partition gets a leader after a restore, although it has an unknown log.
+func (re *Restore) leadsWithoutUnknown(id partition.ID, p *cluster.Partition) bool {
+	return p != nil && re.hasUnknownLog(id) && !re.unknownMayBeNewer(id, p) && !p.State.LostRecords
+}
+
+// joinsWithRecords reports whether a log is not empty, and belongs to no replica yet.
+func joinsWithRecords(l unknown.Log) bool { return l.Bytes > 0 && !l.Reason.IsOrder() }
+
+// askInSyncAgain has the in-sync replicas of a partition list their logs, even those that had nothing unexpected. Their last list may be
+// from before the partition's records, or from before this claim.
+func (re *Restore) askInSyncAgain(p *cluster.Partition) {
+	for _, b := range p.State.ISR {
+		if l := re.brokers[b]; l != nil {
+			l.askAgain = true
+		}
+	}
+}
+
+// ForgetPartition is needed because another partition gets the slot.
+func (re *Restore) ForgetPartition(_ partition.ID, p *cluster.Partition) {
+	for _, l := range re.brokers {
+		l.withLog.Remove(p.Slot())
+		l.withRecords.Remove(p.Slot())
+	}
+}
+
+// rejectsOtherTopics reports whether brokers reject a log of an earlier topic of the same name. Otherwise such a log takes part in the
+// election after an adoption, and may win it.
+func (env *Env) rejectsOtherTopics() bool {
+	return env.Settings.TopicIDs && !env.Settings.ReusesOldLogs
+}
+
+// adoptionRisk returns what the adoption of the sorted logs of one topic would risk.
+func (re *Restore) adoptionRisk(logs []unknown.Log) (risk unknown.Risk) {
+	t := re.env.Image.Topic(logs[0].Topic)
+	risk.Works = t != nil && slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool {
+		return re.env.Image.HasLeader(&p) && !re.env.UnknownLogs.Has(p.State.Leader, partition.ID{Topic: t.Name, Number: p.Number})
+	})
+	for _, of := range unknown.ByPartition(logs) {
+		id, withRecords := of[0].ID(), 0
+		for _, l := range of {
+			if joinsWithRecords(l) {
+				withRecords++
+			}
+		}
+		switch p := t.Partition(id.Number); {
+		case withRecords == 0 || p == nil || !p.Known:
+		case !re.env.Outbox.Holds(p.Slot()):
+			risk.EmptyLeader = risk.EmptyLeader || !re.inSyncLogsOf(id, p).anyRecords
+			continue // an adoption leaves out a leader with records
+		default:
+			risk.Unlisted = union(risk.Unlisted, re.inSyncLogsOf(id, p).unlisted)
+			listsRecords := func(b int32) bool { return re.brokers[b] != nil && re.brokers[b].withRecords.Has(p.Slot()) }
+			if slices.ContainsFunc(p.Assignment.Replicas, listsRecords) {
+				withRecords++
+			}
+		}
+		risk.Rivals = risk.Rivals || withRecords > 1 && !re.env.rejectsOtherTopics()
+	}
+	return risk
+}
