@@ -47,6 +47,7 @@ type parts struct {
 	journal    record.Journal
 	losses     *record.Losses
 	memory     *backups.Memory
+	backups    *backups.Copies
 	security   *security.Security
 	ensemble   *ensemble.Ensemble
 	batons     *batons.Batons
@@ -90,6 +91,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	}
 	p.env, p.alarms, p.losses = env, record.NewAlarms(env), record.NewLosses(env.Log)
 	p.memory = backups.NewMemory(env, p.journal, o.ForgetCluster)
+	p.backups = &backups.Copies{Env: env, Role: p.role, Busy: func() bool { return p.role.State().Busy() }}
 	p.security = security.Open(env, p.alarms)
 	p.security.ReadFilesWith(o.Load)
 	p.ensemble, p.batons = ensemble.New(env, p.journal, p.security), batons.New(env, p.security)
@@ -129,7 +131,7 @@ func (p *parts) node(o Options) *Node {
 		campaign: p.campaign, view: p.view, relay: p.relay, server: p.server, day: p.terms.Day, duties: p.processDuties(), serving: o.Serving,
 		report: report.New(report.Options{Env: p.env, Role: p.role, Alarms: p.alarms, Losses: p.losses, Ensemble: p.ensemble, Memory: p.memory,
 			Batons: p.batons, Brokers: p.brokers, Access: p.access, Liveness: p.liveness, View: p.view, Comparison: p.comparison,
-			Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim, Stalls: p.terms.Stalls.Findings}),
+			Backups: p.backups, Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim, Stalls: p.terms.Stalls.Findings}),
 		commands: operate.New(operate.Options{Env: p.env, Role: p.role, Campaign: p.campaign, Journal: p.journal, Losses: p.losses,
 			Security: p.security, Batons: p.batons, Brokers: p.brokers, Liveness: p.liveness, View: p.view, Load: o.Load, Level: o.Level,
 			Apply: func(c *config.Config) {
@@ -154,7 +156,7 @@ func (p *parts) processDuties() []func(context.Context) {
 		p.load.Run,
 		(&lastday.Recorder{Env: p.env, Role: p.role, Batons: p.batons, Load: p.load, View: p.view, Day: p.terms.Day}).Run,
 		p.memory.Store,
-		backups.Copies{Env: p.env, Role: p.role, Busy: func() bool { return p.role.State().Busy() }}.Run,
+		p.backups.Run,
 	}
 }
 

@@ -175,6 +175,8 @@ type Control struct {
 	ZooKeeper []ZooKeeperServer `json:"zookeeper"`
 	// Lost is why this Baton does not use a ZooKeeper that it reaches.
 	Lost *LostCluster `json:"-"`
+	// Backups is why this Baton saves none, although it has a backup.dir.
+	Backups *FailingBackups `json:"-"`
 	// Restored: ZooKeeper was restored. The active Baton does not set it, because it has Facts.Unknown.
 	Restored bool `json:"-"`
 }

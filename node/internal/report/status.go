@@ -39,6 +39,7 @@ type Options struct {
 	Losses     *record.Losses
 	Ensemble   *ensemble.Ensemble
 	Memory     *backups.Memory
+	Backups    *backups.Copies
 	Batons     *batons.Batons
 	Brokers    *brokers.Registry
 	Access     *access.Access

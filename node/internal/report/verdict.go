@@ -23,7 +23,7 @@ import (
 func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) problems.Report {
 	f := r.newFacts()
 	c, s := f.Control, r.Role.State().Session
-	c.Unasked, c.Lost = unasked, r.Memory.Lost()
+	c.Unasked, c.Lost, c.Backups = unasked, r.Memory.Lost(), r.Backups.Failing()
 	var servers sync.WaitGroup
 	servers.Go(func() { c.ZooKeeper = admin.Ensemble(r.Ensemble.Servers(ctx, s)) })
 	c.NoSession = r.readRecords(ctx, s, &f)

@@ -1,0 +1,106 @@
+package sim
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"baton/internal/report/backupdir"
+)
+
+// saved returns the backups in backup.dir, oldest first.
+func (v *volume) saved() []backupdir.Candidate {
+	all, err := backupdir.Candidates(v.dir)
+	v.must(err)
+	return all
+}
+
+func (v *volume) newestBackup() string { return slices.Max(append(v.backups(), "")) }
+
+// removeByHand deletes a znode with all below it.
+func (v *volume) removeByHand(path string) {
+	names, _, err := v.zk.Children(path)
+	v.must(err)
+	for _, name := range names {
+		v.removeByHand(path + "/" + name)
+	}
+	v.must(v.zk.Delete(path, -1))
+}
+
+func TestBackupsFollowChanges(t *testing.T) {
+	for _, mode := range []string{"active", "observe"} {
+		inCluster(t, func(*cluster) {}, false, func(c *cluster) {
+			v := advised{cluster: c}.onVolume()
+			settings := []string{"controller.mode=" + mode, "backup.interval.ms=900000", "backup.count=24"}
+			p := v.baton(settings...)
+			time.Sleep(time.Minute)
+			follows := func(what string, want bool, change func()) {
+				before := v.newestBackup()
+				change()
+				if time.Sleep(time.Minute); (v.newestBackup() != before) != want {
+					t.Errorf("%s, a minute after %s: the newest backup was %s, and they are %v", mode, what, before, v.backups())
+				}
+			}
+			put := func(path, data string) func() { return func() { c.put(path, data) } }
+			follows("a new topic", true, func() { c.topic("u", 1, 1) })
+			follows("an assignment", true, put("/brokers/topics/u", `{"version":2,"partitions":{"0":[1],"1":[2]}}`))
+			follows("a new user", true, put("/config/users/ana", `{"version":1,"config":{"SCRAM-SHA-256":"a"}}`))
+			follows("a password", true, put("/config/users/ana", `{"version":1,"config":{"SCRAM-SHA-256":"b"}}`))
+			follows("a new ACL", true, put("/kafka-acl-extended/prefixed/Topic/u", `{"version":1,"acls":[]}`))
+			follows("a deleted ACL", true, func() { v.removeByHand("/kafka-acl-extended/prefixed/Topic/u") })
+			follows("an election", false, func() { v.crash(1) })
+			follows("a restart", false, func() {
+				c.must(p.stop())
+				p = v.baton(settings...)
+			})
+			follows("a setting without a Baton", true, func() {
+				c.must(p.stop())
+				c.put("/config/topics/u", `{"version":1,"config":{"retention.ms":"-1"}}`)
+				v.baton(settings...)
+			})
+			if all := v.backups(); len(all) > 2 {
+				t.Errorf("one interval has the backups %v", all)
+			}
+		})
+	}
+}
+
+func TestBackupFromBeforeALossStays(t *testing.T) {
+	inCluster(t, func(*cluster) {}, false, func(c *cluster) {
+		v := advised{c, "zookeeper-lost"}.onVolume()
+		for i := range 9 {
+			c.topic(fmt.Sprint("t", i), 1, 1)
+		}
+		p := v.baton("controller.mode=observe")
+		time.Sleep(30 * time.Second)
+		for i := range 9 {
+			v.removeByHand(fmt.Sprint("/brokers/topics/t", i))
+			if time.Sleep(30 * time.Second); i%3 == 0 {
+				c.must(p.stop())
+				p = v.baton("controller.mode=observe")
+			}
+		}
+		all := v.saved()
+		if all[0].Head.Mark.Topics != 10 || len(all) > 2+4 {
+			t.Fatalf("the oldest backup has %d topics: %v", all[0].Head.Mark.Topics, v.backups())
+		}
+	})
+}
+
+var backupSteps = []firstStep{
+	{kind: "backups-fail", run: func(c advised) {
+		blocker := filepath.Join(c.t.TempDir(), "file")
+		c.must(os.WriteFile(blocker, nil, 0o600))
+		c.put("/cluster/id", `{"version":"1","id":"one"}`)
+		p := c.start("backup.dir=" + filepath.Join(blocker, "backup"))
+		if details := strings.Join(c.says(p, "backup.dir").Details, " "); !strings.Contains(details, "not a directory") {
+			c.t.Errorf("the details lack the reason: %s", details)
+		}
+		c.must(os.Remove(blocker))
+		c.ends(p)
+	}},
+}
