@@ -48,7 +48,7 @@ const backupPortion = 500
 const backupRest = 50 * time.Millisecond
 
 // Backup reads the cluster's persistent znodes with their ACLs, over a connection of its own. It writes nothing. It calls pause before
-// each portion of reads, and rests before a full one, unless pause is nil.
+// each portion of reads, and rests before a full one, unless pause is nil. A znode that it cannot save is no error, but one of the Gaps.
 func (s *Session) Backup(ctx context.Context, pause func()) (*Backup, error) {
 	head, held, err := s.readBackupHead(ctx)
 	if err != nil {
@@ -59,14 +59,16 @@ func (s *Session) Backup(ctx context.Context, pause func()) (*Backup, error) {
 	defer c.reader.Close()
 	// After a hand-back, only the operator gives the role to Baton again.
 	alone := slices.DeleteFunc(slices.Clone(savedAlone), func(path string) bool { return held && path == pathTakeover })
-	_, err = c.add(ctx, alone)
+	if err = s.readRoots(ctx, &c.BackupHead); err == nil {
+		_, err = c.add(ctx, alone)
+	}
 	for _, root := range savedTrees {
 		if err == nil {
 			err = c.addTrees(ctx, []string{root})
 		}
 	}
-	if client.NeedsLogin(err) {
-		return nil, fmt.Errorf("%w: a backup has to read all znodes; %s", err, fixLogin)
+	if err == nil {
+		c.Foreign, err = s.listForeign(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -76,19 +78,33 @@ func (s *Session) Backup(ctx context.Context, pause func()) (*Backup, error) {
 		return nil, err
 	}
 	c.keepTopics(topics)
-	if c.Mark.Topics == 0 || !c.has[pathClusterID] {
-		return nil, fmt.Errorf("%w: the cluster was deleted meanwhile", ErrNothingToSave)
+	c.Gaps.Masked = c.listMasked()
+	switch {
+	case c.Mark.Topics > 0 && c.has[pathClusterID]:
+		return c.Backup, nil
+	case c.Gaps.Unreadable.Count > 0 && len(topics) > 0:
+		return nil, errNoTopicReadable(c.Gaps.Unreadable.String())
 	}
-	return c.Backup, nil
+	return nil, fmt.Errorf("%w: the cluster was deleted meanwhile", ErrNothingToSave)
+}
+
+func errNoTopicReadable(znodes string) error {
+	return fmt.Errorf("%w: a backup needs the cluster's id and a topic, and cannot read %s; %s", client.ErrNoAuth, znodes, fixLogin)
 }
 
 func (s *Session) readBackupHead(ctx context.Context) (h BackupHead, held bool, err error) {
 	if h.Mark, err = s.ReadMark(ctx); err != nil {
 		return h, false, err
 	}
+	if h.Mark.Topics == 0 {
+		if _, err := s.conn.List(ctx, pathTopics); client.NeedsLogin(err) {
+			return h, false, errNoTopicReadable(pathTopics)
+		}
+	}
 	role, err := s.ReadRole(ctx)
+	held = role.Hold != nil || err != nil
 	switch {
-	case err != nil:
+	case client.Unless(client.Refused, err) != nil:
 		return h, false, err
 	case h.Mark.ClusterID == "":
 		return h, false, fmt.Errorf("%w: %s is missing or unreadable", ErrNothingToSave, pathClusterID)
@@ -98,12 +114,12 @@ func (s *Session) readBackupHead(ctx context.Context) (h BackupHead, held bool, 
 		return h, false, fmt.Errorf("%w: the KRaft controllers have the metadata of this cluster", ErrNothingToSave)
 	}
 	deleting, err := s.ReadDeletions(ctx)
-	if err != nil {
+	if client.Unless(client.Refused, err) != nil { // the backup names such a znode when it comes to it
 		return h, false, err
 	}
 	h.Deleting = len(deleting)
 	batons, err := s.ReadBatons(ctx)
-	if err != nil {
+	if client.Unless(client.Refused, err) != nil {
 		return h, false, err
 	}
 	h.Mark.Brokers = slices.DeleteFunc(h.Mark.Brokers, func(id int32) bool { return slices.Contains(batons, id) })
@@ -113,7 +129,7 @@ func (s *Session) readBackupHead(ctx context.Context) (h BackupHead, held bool, 
 			h.Brokers = append(h.Brokers, BackupBroker{b.ID, mapped(b.Endpoints, cluster.Endpoint.Address)})
 		}
 	}
-	return h, role.Hold != nil, err
+	return h, held, client.Unless(client.Refused, err)
 }
 
 // listTopicsAfter lists the topics at the end of a backup. It returns an error if the tree has been replaced since a mark.
@@ -185,12 +201,22 @@ func (c *copier) add(ctx context.Context, paths []string) (parents []string, _ e
 	}
 	for i, n := range read {
 		switch {
-		case n.Refused != nil:
+		case n.Refused != nil && !client.NeedsLogin(n.Refused):
 			return nil, n.Refused
 		case len(c.znodes) >= maxBackupZnodes:
 			return nil, errBackupTooLarge
-		case !n.Exists || acls[i] == nil || n.Stat.EphemeralOwner != 0 || !c.has[parentOf(paths[i])]:
+		case !n.Exists || n.Stat.EphemeralOwner != 0 || !c.has[parentOf(paths[i])]:
 			continue
+		case n.Refused != nil:
+			c.Gaps.Unreadable.add(paths[i])
+			continue
+		case acls[i] == nil: // it was deleted meanwhile
+			continue
+		case !fitsLine(paths[i], n.Data):
+			c.Gaps.TooLarge.add(paths[i])
+			if n.Data = nil; !mayBeEmpty(paths[i]) {
+				continue
+			}
 		}
 		acl := slices.IndexFunc(c.ACLs, func(known []jute.ACL) bool { return slices.Equal(known, acls[i]) })
 		if acl < 0 {

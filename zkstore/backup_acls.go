@@ -12,7 +12,7 @@ import (
 
 // readACLs returns the ACLs of znodes that were just read. ZooKeeper needs a request for each ACL, which would be most of the time of a
 // backup. But only controllers create the znodes of partitions. So among those of a topic whose ACL was never changed, the oldest and the
-// newest stand for all, if they agree.
+// newest stand for all, if they agree. The ACL of a missing or refused znode is nil.
 func readACLs(ctx context.Context, r *client.BulkReader, paths []string, read []znode) ([][]jute.ACL, error) {
 	acls := make([][]jute.ACL, len(paths))
 	ask := func(indexes []int) error {
@@ -27,9 +27,11 @@ func readACLs(ctx context.Context, r *client.BulkReader, paths []string, read []
 	unchanged := map[string][]int{} // by topic
 	for i, n := range read {
 		topic, _, ofPartition := strings.Cut(paths[i], "/partitions/")
-		if ofPartition && isBelow(topic, pathTopics) && n.Exists && n.Stat.Aversion == 0 {
+		switch {
+		case !n.Exists || n.Refused != nil:
+		case ofPartition && isBelow(topic, pathTopics) && n.Stat.Aversion == 0:
 			unchanged[topic] = append(unchanged[topic], i)
-		} else {
+		default:
 			first = append(first, i)
 		}
 	}
@@ -51,4 +53,54 @@ func readACLs(ctx context.Context, r *client.BulkReader, paths []string, read []
 		}
 	}
 	return acls, ask(second)
+}
+
+// readRoots reads the ACLs of the tree's root and of the znodes above a chroot. ZooKeeper checks each creation and deletion against the ACL
+// of the parent, so these protect the tree, too. Above a chroot, an ACL that is hidden from this login is normal, and no gap.
+func (s *Session) readRoots(ctx context.Context, h *BackupHead) error {
+	root, err := s.findACL(ctx, "/")
+	if err != nil {
+		return err
+	}
+	if h.RootACL = root.acl; root.refused != nil {
+		h.Gaps.Unreadable.add("/")
+	}
+	for _, path := range s.aboveChroot() {
+		acl, err := s.conn.ReadACLAbs(ctx, path)
+		if client.Unless(client.Refused, err) != nil {
+			return err
+		}
+		if err == nil && !isMasked(acl) && !sameACL(acl, openACL) {
+			h.AboveChroot = append(h.AboveChroot, ZnodeACL{path, acl})
+		}
+	}
+	return nil
+}
+
+// aboveChroot returns the absolute paths of the chroot's ancestors.
+func (s *Session) aboveChroot() (paths []string) {
+	for path := s.cfg.Chroot; path != ""; {
+		path = parentOf(path)
+		paths = append(paths, cmp.Or(path, "/"))
+	}
+	return paths
+}
+
+// lacksHash reports whether an entry is as ZooKeeper shows a digest to a client without the permission ADMIN. No password matches it.
+func lacksHash(a jute.ACL) bool { return a.Scheme == "digest" && strings.HasSuffix(a.ID, ":x") }
+
+func isMasked(acl []jute.ACL) bool { return slices.ContainsFunc(acl, lacksHash) }
+
+// listMasked lists the znodes whose ACL is masked.
+func (b *Backup) listMasked() (l ZnodeList) {
+	if isMasked(b.RootACL) {
+		l.add("/")
+	}
+	masked := mapped(b.ACLs, isMasked)
+	for _, z := range b.znodes {
+		if masked[z.ACL] {
+			l.add(z.Path)
+		}
+	}
+	return l
 }

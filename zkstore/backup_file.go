@@ -47,6 +47,18 @@ type BackupHead struct {
 	Deleting int          `json:"deleting"`
 	Moving   int          `json:"moving"`
 	ACLs     [][]jute.ACL `json:"acls"` // all that the znodes have, each once
+
+	// The files of release 0.6.0 lack the following keys, and that release ignores them.
+	RootACL     []jute.ACL `json:"root_acl,omitempty"`     // of the chroot, if there is one
+	AboveChroot []ZnodeACL `json:"above_chroot,omitempty"` // those that are not open
+	Gaps        BackupGaps `json:"gaps,omitzero"`
+	Foreign     ZnodeList  `json:"foreign,omitzero"` // they are not saved, because Apache Kafka does not define them
+}
+
+// ZnodeACL is the ACL of a znode with an absolute path.
+type ZnodeACL struct {
+	Path string     `json:"path"`
+	ACL  []jute.ACL `json:"acl"`
 }
 
 // BackupBroker is a broker that was registered at a backup.
@@ -203,6 +215,7 @@ func decodeBackup(lines *bufio.Scanner) (*Backup, error) {
 	case id != head.Mark.ClusterID || !seen[pathTopics]:
 		return nil, fmt.Errorf("expected %s, and %s with the id of line 1", pathTopics, pathClusterID)
 	}
+	b.Gaps.Masked = b.listMasked() // release 0.6.0 has saved them without a note
 	return b, nil
 }
 

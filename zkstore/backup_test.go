@@ -25,6 +25,8 @@ type site struct {
 	t      *testing.T
 	file   string
 	server atomic.Pointer[zkserver.Server]
+
+	maxBuffer int // jute.maxbuffer from the next restart on
 }
 
 func newSite(t *testing.T) *site {
@@ -60,7 +62,7 @@ func (z *site) restart(files []byte, transactions int) {
 	if os.Remove(z.file); files != nil {
 		succeed(z.t, os.WriteFile(z.file, files, 0o600))
 	}
-	srv, err := zkserver.New(zkserver.Options{SnapshotFile: z.file, Users: map[string]string{"kafka": "secret"}})
+	srv, err := zkserver.New(zkserver.Options{SnapshotFile: z.file, MaxBuffer: z.maxBuffer, Users: map[string]string{"kafka": "secret"}})
 	succeed(z.t, err)
 	early := &site{t: z.t}
 	early.server.Store(srv)
@@ -166,9 +168,6 @@ func TestBackupAndRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		z, file := newSite(t), filepath.Join(t.TempDir(), "copy")
 		succeed(t, backupOf(t, z.shop()).WriteFile(file))
-		if _, err := z.connect(false).Backup(t.Context(), nil); !NeedsLogin(err) {
-			t.Errorf("a backup that cannot read the users: %v", err)
-		}
 		b, err := ReadBackup(file)
 		succeed(t, err)
 		if got := []int{b.Mark.Topics, b.Partitions, b.Moving, b.Deleting, b.Users(), b.Resources()}; fmt.Sprint(got) != "[2 2 1 1 1 2]" {

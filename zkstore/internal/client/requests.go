@@ -180,8 +180,17 @@ func (s *Session) CreateAbs(ctx context.Context, abs string, data []byte, flags 
 
 // ReadACL reads the ACL of a znode.
 func (s *Session) ReadACL(ctx context.Context, path string) ([]jute.ACL, error) {
+	return s.readACL(ctx, path, s.cfg.Chroot.Abs(path))
+}
+
+// ReadACLAbs is ReadACL for a znode outside of the chroot.
+func (s *Session) ReadACLAbs(ctx context.Context, abs string) ([]jute.ACL, error) {
+	return s.readACL(ctx, abs, abs)
+}
+
+func (s *Session) readACL(ctx context.Context, path, abs string) ([]jute.ACL, error) {
 	return retryCall(ctx, s, "getAcl", path, func(c Library) (acl []jute.ACL, err error) {
-		found, _, err := c.GetACL(s.cfg.Chroot.Abs(path))
+		found, _, err := c.GetACL(abs)
 		for _, a := range found {
 			acl = append(acl, jute.ACL(a))
 		}
@@ -191,9 +200,16 @@ func (s *Session) ReadACL(ctx context.Context, path string) ([]jute.ACL, error) 
 
 // WriteACL replaces the ACL of a znode.
 func (s *Session) WriteACL(ctx context.Context, path string, acl []jute.ACL) error {
-	_, err := retryCall(ctx, s, "setAcl", path, func(c Library) (*zk.Stat, error) {
-		return c.SetACL(s.cfg.Chroot.Abs(path), libraryACL(acl), -1)
-	})
+	return s.writeACL(ctx, path, s.cfg.Chroot.Abs(path), acl)
+}
+
+// WriteACLAbs is WriteACL for a znode outside of the chroot.
+func (s *Session) WriteACLAbs(ctx context.Context, abs string, acl []jute.ACL) error {
+	return s.writeACL(ctx, abs, abs, acl)
+}
+
+func (s *Session) writeACL(ctx context.Context, path, abs string, acl []jute.ACL) error {
+	_, err := retryCall(ctx, s, "setAcl", path, func(c Library) (*zk.Stat, error) { return c.SetACL(abs, libraryACL(acl), -1) })
 	return err
 }
 
