@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"math"
 	"slices"
 
 	"baton/cluster"
@@ -11,6 +12,15 @@ import (
 
 // UnknownEpochs is how many leader epochs a state skips if those that brokers and clients have seen are unknown.
 const UnknownEpochs epoch.Leader = 10_000
+
+// Clients ignore a leader epoch below one that they have seen, and no disk shows the epochs without records. Skipping UnknownEpochs is not
+// enough after a restore, because the same backup may be restored again. But each restore raises the controller epoch by the seconds since
+// its backup, so a leader epoch that is a multiple of that is higher each time.
+const (
+	epochsPerControllerEpoch = 100
+	// maxSkippedTo leaves half of the leader epochs for the future. A controller epoch gets there with backups that are four months old.
+	maxSkippedTo = math.MaxInt32 / 2
+)
 
 // UnknownLogs is what all areas have to respect about logs that ZooKeeper does not account for. Package topics fills it in, in restore.go
 // and id_conflicts.go. It is empty unless ZooKeeper was restored, or a broker rejects a topic's id.
@@ -24,8 +34,8 @@ type UnknownLogs struct {
 	Orders map[string]bool
 	// Incomplete: brokers are awaited that have not listed their logs.
 	Incomplete bool
-	// Outdated has the offline partitions whose ISR says nothing about the processes of its members. Those in Waited have had their wait
-	// for offline brokers.
+	// Outdated has the offline partitions whose ISR says nothing about the processes of its members, and whose leader epoch may have been
+	// higher. Those in Waited have had their wait for offline brokers.
 	Outdated, Waited cluster.Slots
 	// Rejects reports whether a broker has a log of a partition with another topic id.
 	Rejects func(broker int32, id partition.ID) bool
@@ -39,6 +49,12 @@ func (ul *UnknownLogs) ForgetPartition(_ partition.ID, p *cluster.Partition) { u
 func (ul *UnknownLogs) Elected(p *cluster.Partition) {
 	ul.Outdated.Remove(p.Slot())
 	ul.Waited.Remove(p.Slot())
+}
+
+// Above returns a leader epoch that neither a broker nor a client has seen, if newest is the highest one that is known.
+func (ul *UnknownLogs) Above(newest epoch.Leader) epoch.Leader {
+	skipped := min(int64(newest)+int64(UnknownEpochs), math.MaxInt32-1)
+	return epoch.Leader(max(skipped, min(int64(ul.ctx.Fence.Epoch)*epochsPerControllerEpoch, maxSkippedTo)))
 }
 
 // Has reports whether a broker's log of a partition is known to be no replica of it. No removal or reassignment may touch such a log.

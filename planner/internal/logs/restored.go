@@ -1,11 +1,8 @@
 package logs
 
 import (
-	"slices"
-
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/model/election"
 	"baton/partition"
 	"baton/planner/internal/api"
 )
@@ -28,12 +25,8 @@ func (lc *LogComparisons) IsContradicted(id partition.ID) bool {
 
 // isrIsOutdated reports whether the ISR of a partition may be from a backup.
 func (lc *LogComparisons) isrIsOutdated(id partition.ID, p *cluster.Partition) bool {
-	c, ul := lc.work.Of(id).comparison, &lc.env.UnknownLogs
-	if c != nil && c.origin == lostStates || ul.Outdated.Has(p.Slot()) {
-		return true
-	}
-	_, inherited := lc.env.Leaderless.offlineAtClaim(id)
-	return ul.Restored && inherited
+	c := lc.work.Of(id).comparison
+	return c != nil && c.origin == lostStates || lc.env.UnknownLogs.Outdated.Has(p.Slot())
 }
 
 // wasSentLostEpoch reports whether a replica of an offline partition was sent a leader epoch that ZooKeeper has lost. No broker takes the
@@ -48,14 +41,6 @@ func newestEpoch(got *api.MeasuredLog) epoch.Leader {
 		return max(got.Sent, got.Newer)
 	}
 	return max(got.Sent, epoch.Leader(got.Log.Last.Min))
-}
-
-// mayMissEpochs reports whether an offline replica may have records of leader epochs that no measured log has shown. A leader with a lower
-// epoch cannot tell it where to truncate, so it would never return to the ISR. With an equal one, their logs would differ unnoticed.
-// If a measured broker has kept running, the offline one may still be the leader. It should reject the epoch, so that its log is compared.
-func (lc *LogComparisons) mayMissEpochs(p *cluster.Partition, facts *gathered) bool {
-	return lc.env.UnknownLogs.Restored && facts.MayBeRestored && !facts.comparison.lostVersion &&
-		slices.ContainsFunc(facts.Replicas, func(r election.Replica) bool { return !lc.isOnline(p, r.ID) })
 }
 
 // origin is where the leader epochs of an offline partition's replica come from.

@@ -76,6 +76,11 @@ func (re *Restore) Load(r *api.Restore) {
 			re.brokers[id] = &listing{cleared: slices.Contains(r.Cleared, id), late: slices.Contains(r.Late, id)}
 		}
 	}
+	re.env.Image.Each(func(_ *cluster.Topic, p *cluster.Partition) {
+		if p.Known && p.State.Leader == isr.NoLeader { // it may have had no leader since the restore
+			re.env.UnknownLogs.Outdated.Add(p.Slot())
+		}
+	})
 	re.env.UnknownLogs.Orders = map[string]bool{}
 	for _, name := range r.Orders {
 		re.env.UnknownLogs.Orders[name] = true
