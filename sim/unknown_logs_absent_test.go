@@ -196,12 +196,10 @@ func TestUnknownLogsOfANewerTopicBesideAMissingBroker(t *testing.T) {
 func TestUnknownLogsWithTwoHistories(t *testing.T) {
 	withTopics(t, func(s *topics) {
 		s.giveTwoDirs(1)
-		s.moved(false)
-		s.client.PurgeTopicsFromClient("t")
-		s.produce("t", 0, "b")
-		s.restore(func() {}, 1, 2, 3)
+		s.besideLeftover("b")
+		s.restore(func() { s.brokers[2].Disk().Replace(0) }, 1, 2, 3)
 		s.awaitUnknown("t-0 on broker 3")
-		s.planNotes(unknown.Adopt, "t-0 has records on brokers 1 and 2, and also on broker 3")
+		s.planNotes(unknown.Adopt, "t-0 has records on broker 1, and also on broker 3")
 		s.must(s.brokers[1].FailDir(s.brokers[1].DirOf("t", 0)))
 		s.planNotes(unknown.Adopt, "t-0 may have other records on broker 1")
 	})

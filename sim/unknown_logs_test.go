@@ -289,7 +289,7 @@ func TestUnknownLogOfARestoredReassignmentComesLate(t *testing.T) {
 		s.awaitState(`"leader":1`, "t")
 		s.must(s.brokers[2].Start(s.t.Context()))
 		s.await("the advice to copy the log", func() bool {
-			return strings.Contains(fmt.Sprint(s.baton.Problems(s.t.Context(), 0, "").Causes), "Otherwise, copy these logs")
+			return strings.Contains(fmt.Sprint(s.baton.Problems(s.t.Context(), 0, "").Causes), "[{Copy these logs")
 		})
 		s.refuses(unknown.Request{Action: unknown.Adopt, Topic: "t"}, "then run `controller discard-logs`")
 		s.logsAreOn(1, 2)

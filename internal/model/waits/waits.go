@@ -114,8 +114,8 @@ var All = []Group{
 		For:   "All brokers list their logs. If an in-sync replica has none, brokers start that the backup does not know.",
 		Limit: "`log.comparison.wait.ms`; at least " + duration(ListLogsMS),
 		From:  "the first connection to a broker since the claim",
-		Then: "The logs of the online replicas are compared. Alarm. A partition waits for an operator if it has an unknown log, " +
-			"or if only a missing broker may have its log.",
+		Then: "The logs of the online replicas are compared. Alarm. A partition waits for an operator if its records may be only in an " +
+			"unknown log, or on a missing broker.",
 	}, {
 		For:   "A broker that starts later lists its logs, if no other replica of the partition has.",
 		Limit: duration(ListLogsMS),
