@@ -88,10 +88,30 @@ func TestBackupFromBeforeALossStays(t *testing.T) {
 		if all[0].Head.Mark.Topics != 10 || len(all) > 2+4 {
 			t.Fatalf("the oldest backup has %d topics: %v", all[0].Head.Mark.Topics, v.backups())
 		}
+		v.crash(1, 2, 3)
+		v.restartWith(nil)
+		details := strings.Join(v.says(p, "take an earlier one").Details, "\n")
+		for _, want := range []string{"has 1 topic with 1 partition", all[0].Path, "has 10 topics with 10 partitions"} {
+			if !strings.Contains(details, want) {
+				t.Errorf("the details lack %q:\n%s", want, details)
+			}
+		}
 	})
 }
 
 var backupSteps = []firstStep{
+	{kind: "zookeeper-lost", run: func(c advised) {
+		v := c.onVolume()
+		p := v.baton("backup.dir=")
+		time.Sleep(15 * time.Second)
+		own := v.files()
+		v.restartWith(nil)
+		if steps := fmt.Sprint(c.says(p, "Keep the brokers running").Steps); strings.Contains(steps, "stop") {
+			c.t.Errorf("without a backup, a step stops the brokers: %s", steps)
+		}
+		v.restartWith(own)
+		c.ends(p)
+	}},
 	{kind: "backups-fail", run: func(c advised) {
 		blocker := filepath.Join(c.t.TempDir(), "file")
 		c.must(os.WriteFile(blocker, nil, 0o600))

@@ -32,8 +32,8 @@ func (f *Facts) blockers() []Cause {
 	if f.Control == nil {
 		return f.doubts()
 	}
-	if l := f.Control.Lost; l != nil {
-		return []Cause{l.cause()}
+	if f.Control.Lost != nil {
+		return []Cause{f.Control.lostCluster()}
 	}
 	out := slices.Concat(f.outside(), f.noControl())
 	if len(out) == 2 && out[1].Kind == zooKeeperOffline && (f.Control.hasQuorum() || out[0].Kind == noDNS) {

@@ -2,6 +2,7 @@ package problems
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"baton/explain"
@@ -20,9 +21,26 @@ type LostCluster struct {
 	FoundTopics int
 	Unfinished  bool // a restore runs, or was interrupted
 
-	Backup    string // the newest file in backup.dir; empty: there is none
-	Saved     time.Time
+	// Backups has the cluster's newest backup in backup.dir, and then earlier ones from before a large loss of topics.
+	Backups   []Backup
 	ZooKeeper string // zookeeper.connect; empty if a command also needs the Baton's login
+}
+
+// Backup is a file that a restore can use.
+type Backup struct {
+	Path               string
+	Saved              time.Time
+	Topics, Partitions int
+	Incomplete         bool // it lacks znodes that it could not save
+}
+
+func (b Backup) describe() string {
+	text := fmt.Sprintf("is from %s, and has %s with %s", explain.Stamp(b.Saved), phrase.Many(b.Topics, "topic"),
+		phrase.Many(b.Partitions, "partition"))
+	if b.Incomplete {
+		text += " (--dry-run names the znodes that it lacks)"
+	}
+	return text
 }
 
 // Title says what is wrong.
@@ -38,8 +56,9 @@ func (l *LostCluster) Title() string {
 	return "ZooKeeper has lost the cluster"
 }
 
-func (l *LostCluster) cause() Cause {
-	return Cause{Kind: "zookeeper-lost", Impact: NoRepair, Title: l.Title(), Since: l.Since, Details: l.details(), Steps: l.steps(),
+func (c *Control) lostCluster() Cause {
+	l, outside := c.Lost, c.servers(func(s ZooKeeperServer) bool { return s.Offline || s.NotServing })
+	return Cause{Kind: "zookeeper-lost", Impact: NoRepair, Title: l.Title(), Since: l.Since, Details: l.details(), Steps: l.steps(outside),
 		blocks: true, noStartBefore: "ZooKeeper has the cluster again"}
 }
 
@@ -55,41 +74,78 @@ func (l *LostCluster) details() (out []string) {
 	if l.FoundID != "" {
 		found = "the cluster id " + clusterID(l.FoundID)
 	}
-	backup := "This Baton has no backup in backup.dir. Another one may have one."
-	if l.Backup != "" {
-		backup = "This Baton's newest backup is from " + explain.Stamp(l.Saved) + "."
-	}
-	return append(out, fmt.Sprintf("Now it has %s and %s. Baton writes nothing there.", found, phrase.Many(l.FoundTopics, "topic")),
+	out = append(out, fmt.Sprintf("Now it has %s and %s. Baton writes nothing there.", found, phrase.Many(l.FoundTopics, "topic")),
 		"Running brokers still serve their partitions, and their disks have the records. A broker that stops cannot start again.",
-		"Do not delete meta.properties or any log, and do not create the topics again.", backup)
+		"Do not delete meta.properties or any log, and do not create the topics again.")
+	if len(l.Backups) == 0 {
+		return append(out, "This Baton has no backup in backup.dir. Another one may have one.")
+	}
+	out = append(out, "This Baton's newest backup "+l.Backups[0].describe()+".")
+	for _, b := range l.Backups[1:] {
+		out = append(out, "Many topics were deleted after "+phrase.Printable(b.Path)+". It "+b.describe()+".")
+	}
+	return out
 }
 
 func clusterID(id string) string { return phrase.Printable(shorten(id, maxSummary)) }
 
-func (l *LostCluster) steps() []explain.Action {
+// steps stop the brokers last, because that cannot be undone without a backup that works. outside are the servers that are not part of
+// ZooKeeper's quorum. Servers with empty disks can form one without them.
+func (l *LostCluster) steps(outside []string) (out []explain.Action) {
+	if l.Unfinished {
+		return step("Repeat the restore with the same file, unless it is still running", startAfterRestore, l.restoreCommand())
+	}
+	if len(outside) > 0 {
+		out = step("Keep the brokers running. Copy the dataDir and dataLogDir of ZooKeeper on "+
+			shorten(strings.Join(outside, ", "), maxText)+", and look for the cluster there",
+			"a server outside of the quorum may still have everything: docs/backup.md shows how to continue from its files", "")
+	}
+	switch {
+	case l.FoundTopics > 0 && l.FoundID == "":
+		out = append(out, explain.Action{Do: "If these are the cluster's topics, create /cluster/id again with zookeeper-shell",
+			Then: fmt.Sprintf(`its content was {"version":"1","id":%q}`, l.ID)}, findFiles)
+	case len(l.Backups) == 0:
+		out = append(out, findFiles,
+			explain.Action{Do: "If its files are lost, look for a backup on the other Batons' hosts, and check it",
+				Command: l.restoreCommand() + " --dry-run", Then: "the brokers have to run until a backup has passed this check"},
+			explain.Action{Do: "Without any backup, copy the records to another cluster while the brokers run",
+				Then: "docs/backup.md shows how adopt-logs can bring the topics back afterwards"})
+	default:
+		out = append(out, l.restoreSteps()...)
+	}
+	return append(out, explain.Action{
+		Do: "Only if the old cluster is no longer needed, restart Baton with --forget-cluster=" + phrase.Quote(l.ID)})
+}
+
+const startAfterRestore = "start the brokers only when a Baton has the controller role"
+
+var findFiles = explain.Action{Do: "Keep the brokers running. Check zookeeper.connect, and ZooKeeper's dataDir and volume",
+	Then: "Baton continues by itself when ZooKeeper has the cluster again"}
+
+func (l *LostCluster) restoreSteps() []explain.Action {
+	check := explain.Action{Do: findFiles.Do + ". If its files are lost, check the backup", Command: l.restoreCommand() + " --dry-run",
+		Then: findFiles.Then}
+	if len(l.Backups) > 1 {
+		check.Then = "the newest backup is from after a large loss of topics: unless that was intended, take an earlier one"
+	}
+	restore := explain.Action{Command: l.restoreCommand(), Then: startAfterRestore,
+		Do: "Only after these checks, stop all brokers, keep systemd or Kubernetes from restarting them, and restore the backup"}
+	if l.FoundTopics > 0 {
+		restore.Do = "If the brokers have begun a new cluster by mistake, stop them, keep systemd or Kubernetes from restarting them, " +
+			"empty ZooKeeper and restore the backup"
+	}
+	return []explain.Action{check, restore}
+}
+
+func (l *LostCluster) restoreCommand() string {
 	command := "controller restore FILE"
-	if l.Backup != "" {
-		command = "controller restore " + phrase.Quote(l.Backup)
+	if len(l.Backups) > 0 {
+		command = "controller restore " + phrase.Quote(l.Backups[0].Path)
 	}
 	if l.ZooKeeper != "" {
 		command += " --zookeeper " + phrase.Quote(l.ZooKeeper)
 	}
-	restore := explain.Action{Do: "Unless ZooKeeper can get its own files back, stop all brokers and restore a backup", Command: command,
-		Then: "start the brokers only when a Baton has the controller role"}
-	files := explain.Action{Do: "Check zookeeper.connect, and whether ZooKeeper has started with the wrong dataDir or volume",
-		Then: "Baton continues by itself when ZooKeeper has the cluster again"}
-	forget := explain.Action{Do: "Only if the old cluster is no longer needed, restart Baton with --forget-cluster=" + phrase.Quote(l.ID)}
-	switch {
-	case l.Unfinished:
-		return step("Repeat the restore with the same file, unless it is still running", restore.Then, command)
-	case l.FoundTopics > 0 && l.FoundID == "":
-		return []explain.Action{{Do: "If these are the cluster's topics, create /cluster/id again with zookeeper-shell",
-			Then: fmt.Sprintf(`its content was {"version":"1","id":%q}`, l.ID)}, files, forget}
-	case l.FoundTopics > 0:
-		restore.Do = "If the brokers have begun a new cluster by mistake, stop them, empty ZooKeeper and restore a backup"
-		return []explain.Action{files, restore, forget}
-	}
-	return []explain.Action{restore, files, forget}
+	return command
 }
 
 // roleAfterRestore returns the step for a restored tree without a controller and without brokers.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"baton/explain/problems"
 	"baton/internal/report/backupdir"
 )
 
@@ -64,13 +65,34 @@ func (d *directory) prune(r retention, pause func()) error {
 	return err
 }
 
-// newestOf returns the newest intact backup of a cluster. Its path is empty if there is none.
-func newestOf(dir, cluster string) backupdir.File {
-	l, _ := backupdir.List(dir)
-	for _, f := range slices.Backward(l.Saved) {
-		if c := f.Read(); c.Damage == nil && c.Head.Mark.ClusterID == cluster {
-			return f
+// restorable returns the backups of a cluster that the verdict names.
+func restorable(dir, cluster string) (out []problems.Backup) {
+	all, _ := backupdir.Candidates(dir) // the verdict then says that there is none
+	all = slices.DeleteFunc(all, func(c backupdir.Candidate) bool { return c.Damage != nil || c.Head.Mark.ClusterID != cluster })
+	for _, c := range choices(all) {
+		out = append(out, problems.Backup{Path: c.Path, Saved: c.Saved, Topics: c.Head.Mark.Topics, Partitions: c.Head.Partitions,
+			Incomplete: len(c.Head.Gaps.Describe()) > 0})
+	}
+	return out
+}
+
+// maxEarlierChoices keeps the verdict short.
+const maxEarlierChoices = 3
+
+// choices returns the newest of some intact backups, and then those from before a large loss, the ones with the most topics first.
+func choices(all []backupdir.Candidate) (earlier []backupdir.Candidate) {
+	if len(all) == 0 {
+		return nil
+	}
+	newest, lost := all[len(all)-1], map[string]bool{}
+	for _, l := range beforeLosses(all) {
+		lost[l.Path] = l.HasManyMoreThan(newest) || l.Series == newest.Series && l.isLargeUntil(l.next)
+	}
+	for i, c := range slices.Backward(all[:len(all)-1]) {
+		if lost[c.Path] || c.Series != all[i+1].Series && c.HasManyMoreThan(newest) {
+			earlier = append(earlier, c)
 		}
 	}
-	return backupdir.File{}
+	slices.SortStableFunc(earlier, func(a, b backupdir.Candidate) int { return b.Head.Mark.Topics - a.Head.Mark.Topics })
+	return slices.Insert(earlier[:min(len(earlier), maxEarlierChoices)], 0, newest)
 }

@@ -13,7 +13,6 @@ import (
 
 	"baton/explain/problems"
 	"baton/internal/base/sleep"
-	"baton/internal/report/backupdir"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
@@ -133,7 +132,7 @@ func (m *Memory) Admit(ctx context.Context, s session.Session, waits func(why st
 
 func (m *Memory) awaitCluster(ctx context.Context, t tree, timeout time.Duration, waits func(string)) (zkstore.Mark, error) {
 	defer m.setLost(nil)
-	newest := sync.OnceValue(func() backupdir.File { return newestOf(m.env.Config().BackupDir, m.remembered().ClusterID) })
+	saved := sync.OnceValue(func() []problems.Backup { return restorable(m.env.Config().BackupDir, m.remembered().ClusterID) })
 	for since := time.Now(); ; {
 		read, cancel := context.WithTimeout(ctx, timeout) // ZooKeeper may be stopped, to get its files back
 		now, err := t.ReadMark(read)
@@ -148,7 +147,7 @@ func (m *Memory) awaitCluster(ctx context.Context, t tree, timeout time.Duration
 			return now, nil
 		}
 		lost := &problems.LostCluster{ID: last.ClusterID, Topics: last.Topics, Brokers: last.Brokers, Seen: last.Seen, Since: since,
-			FoundID: now.ClusterID, FoundTopics: now.Topics, Unfinished: now.Unfinished, Backup: newest().Path, Saved: newest().Saved}
+			FoundID: now.ClusterID, FoundTopics: now.Topics, Unfinished: now.Unfinished, Backups: saved()}
 		if c := m.env.Config(); c.ZooKeeperLogin == nil && c.ZooKeeperTLS() == nil {
 			lost.ZooKeeper = c.Value("zookeeper.connect")
 		}
