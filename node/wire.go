@@ -105,7 +105,8 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load})
 	p.repair = repair.New(repair.Options{Env: env, Role: p.role, Journal: p.journal, Load: p.load, View: p.view})
 	p.liveness = liveness.New(liveness.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Batons: p.batons,
-		Brokers: p.brokers, Online: p.view.OnlineBrokers, TryBroker: with.tryBroker})
+		Brokers: p.brokers, Online: p.view.OnlineBrokers, TryBroker: with.tryBroker,
+		BackupsFail: func() bool { return p.backups.Failing() != nil }})
 	p.history = history.New(history.Options{Env: env, Role: p.role, Journal: o.Journal, Batons: p.batons})
 	p.comparison = comparison.New(comparison.Options{Env: env, Role: p.role, Journal: o.Journal, TakeRefusals: p.liveness.TakeRefusals})
 	p.relay = relay.New(relay.Options{Env: env, Role: p.role})

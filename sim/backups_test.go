@@ -123,4 +123,14 @@ var backupSteps = []firstStep{
 		c.must(os.Remove(blocker))
 		c.ends(p)
 	}},
+	{kind: "backups-fail", run: func(c advised) {
+		blocker := filepath.Join(c.t.TempDir(), "file")
+		c.must(os.WriteFile(blocker, nil, 0o600))
+		c.put("/cluster/id", `{"version":"1","id":"one"}`)
+		active, _ := c.settled()
+		c.start("backup.dir=" + filepath.Join(blocker, "backup"))
+		c.says(active, "Read the log of Baton on")
+		c.must(os.Remove(blocker))
+		c.ends(active)
+	}},
 }

@@ -45,7 +45,7 @@ var ErrNothingToSave = errors.New("nothing was saved")
 const backupPortion = 500
 
 // backupRest keeps a large backup that nobody waits for from occupying ZooKeeper and the processor, which would delay elections.
-const backupRest = 50 * time.Millisecond
+const backupRest = 20 * time.Millisecond
 
 // Backup reads the cluster's persistent znodes with their ACLs, over a connection of its own. It writes nothing. It calls pause before
 // each portion of reads, and rests before a full one, unless pause is nil. A znode that it cannot save is no error, but one of the Gaps.

@@ -68,6 +68,13 @@ func (s *Session) childrenOfAll(ctx context.Context, reader *client.BulkReader, 
 	return paths, nil
 }
 
+// Matter reports whether a backup lacks a topic, a setting, a user or an ACL, and not only znodes that no broker needs.
+func (g BackupGaps) Matter() bool {
+	return slices.ContainsFunc(slices.Concat(g.Unreadable.Paths, g.TooLarge.Paths), func(path string) bool {
+		return slices.ContainsFunc(describing, func(dir string) bool { return path == dir || isBelow(path, dir) || isBelow(dir, path) })
+	})
+}
+
 // TopicsDeletedSince returns how many topics were deleted after an earlier mark of the same tree, also if as many were created. Some of
 // them may be younger than that mark.
 func (m Mark) TopicsDeletedSince(earlier Mark) int {

@@ -22,6 +22,8 @@ type Reach struct {
 	Batons []int32 `json:"batons,omitempty"`
 	// Expires is when the first of its certificates expires, in Unix seconds; 0: it has none.
 	Expires int64 `json:"expires,omitempty"`
+	// BackupsFail: it has a backup.dir, and cannot save complete backups there.
+	BackupsFail bool `json:"backupsFail,omitempty"`
 	// Question is set by an active Baton that has a problem. The others test their connections again, and copy it to Answer.
 	Question int64 `json:"question,omitempty"`
 	Answer   int64 `json:"answer,omitempty"`

@@ -175,7 +175,7 @@ type Control struct {
 	ZooKeeper []ZooKeeperServer `json:"zookeeper"`
 	// Lost is why this Baton does not use a ZooKeeper that it reaches.
 	Lost *LostCluster `json:"-"`
-	// Backups is why this Baton saves none, although it has a backup.dir.
+	// Backups is why this Baton saves no complete ones, although it has a backup.dir.
 	Backups *FailingBackups `json:"-"`
 	// Restored: ZooKeeper was restored. The active Baton does not set it, because it has Facts.Unknown.
 	Restored bool `json:"-"`
@@ -196,6 +196,7 @@ type Baton struct {
 	Unreachable bool      `json:"unreachable,omitempty"`
 	Silent      bool      `json:"silent,omitempty"`            // and its host does not answer either, so the network may be the cause
 	Expires     time.Time `json:"certificateExpires,omitzero"` // the first of its certificates
+	BackupsFail bool      `json:"-"`
 }
 
 // ZooKeeperServer is a member of the ensemble.

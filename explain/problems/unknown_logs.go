@@ -144,4 +144,3 @@ func (s *scan) startOrForget(c *Cause, brokers []int32, loss string) {
 		Command: fmt.Sprint("controller forget-broker ", offline[0])}
 	c.Steps, c.restarts = append(startForComparison(offline), forget), true
 }
-

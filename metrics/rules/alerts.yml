@@ -247,7 +247,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has saved no backup of ZooKeeper for three intervals."
           description: >-
-            A restore would miss all later changes. `baton status` or Baton's log says why. Check the disk of backup.dir.
+            A restore from its backups would miss all later changes. Its log says why, unless it has no ZooKeeper session or the
+            cluster has no topics. Check the disk of backup.dir.
 
       # These two end for five minutes with each topic or partition that is finished.
       - alert: BatonTopicDeletionStuck

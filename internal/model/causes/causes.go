@@ -41,7 +41,7 @@ var All = []Row{
 	{"baton-unreachable", Control, "A standby is registered, but accepts no connections."},
 	{"no-standby", Control, "No other Baton can take over."},
 	{"connection-test", Control, "A test of the active Baton's connections fails, without proof that it cannot work."},
-	{"backups-fail", Control, "A Baton has failed twice in a row to save a backup in `backup.dir`, or has needed ten minutes for one."},
+	{"backups-fail", Control, "A Baton cannot save backups in `backup.dir`, or they lack topics, settings, users or ACLs."},
 	{"certificate", Control, "The certificate of a Baton has less than 14 days left."},
 
 	{"brokers-offline", Brokers, "Brokers are offline, are shutting down, or have probably ended."},

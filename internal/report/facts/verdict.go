@@ -44,7 +44,7 @@ func Baton(v zkstore.RoleView, m zkstore.Member, takenOver bool) problems.Baton 
 		b.Page = cmp.Or(m.AdminProtocol, "http") + "://" + m.Admin + "/"
 	}
 	if reach := m.Reach; reach != nil {
-		b.Brokers, b.CannotLead = new(len(reach.Brokers)), reach.Unfit
+		b.Brokers, b.CannotLead, b.BackupsFail = new(len(reach.Brokers)), reach.Unfit, reach.BackupsFail
 		if reach.Expires != 0 {
 			b.Expires = time.Unix(reach.Expires, 0).UTC()
 		}

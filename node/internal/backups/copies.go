@@ -1,10 +1,12 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,7 +29,7 @@ const (
 	busyPause  = 50 * time.Millisecond
 	// hangsAfter is when a backup that has not ended counts as failing. No timeout ends a write to a disk that hangs.
 	hangsAfter = 10 * time.Minute
-	warnEvery  = time.Minute
+	warnEvery  = 3 // failures
 )
 
 // source is a session from which backups are saved.
@@ -51,20 +53,22 @@ type Copies struct {
 
 // attempts says how saving has gone.
 type attempts struct {
-	saved    time.Time // the newest backup; zero: there is none
-	running  time.Time // since when an attempt runs; zero: none does
-	failures int       // in a row
-	since    time.Time // the first of them
-	err      error     // the last of them
+	newest   backupdir.Candidate // its path is empty if there is none
+	running  time.Time           // since when an attempt runs; zero: none does
+	failures int                 // in a row
+	since    time.Time           // the first of them
+	err      error               // the last of them
 }
 
 // failing ignores a single failure, which a restart of one ZooKeeper server can cause.
 func (a attempts) failing(now time.Time) *problems.FailingBackups {
-	switch {
+	switch saved := a.newest.Saved; {
 	case a.failures > 1:
-		return &problems.FailingBackups{Since: a.since, Why: a.err.Error(), Saved: a.saved}
+		return &problems.FailingBackups{Since: a.since, Why: a.err.Error(), Saved: saved}
 	case !a.running.IsZero() && now.Sub(a.running) >= hangsAfter:
-		return &problems.FailingBackups{Since: a.running, Why: "the backup has not ended, so its disk may hang", Saved: a.saved}
+		return &problems.FailingBackups{Since: a.running, Why: "the backup has not ended, so its disk may hang", Saved: saved}
+	case a.newest.Head.Gaps.Matter():
+		return &problems.FailingBackups{Saved: saved, Gaps: a.newest.Head.Gaps.Describe()}
 	}
 	return nil
 }
@@ -88,77 +92,89 @@ func (c *Copies) Run(ctx context.Context) {
 	if dir.path == "" {
 		return
 	}
-	started, a := time.Now(), attempts{saved: dir.newest().Saved}
-	var due, warned time.Time
-	for ; ctx.Err() == nil; sleep.For(ctx, time.Second) {
+	started, a := time.Now(), attempts{newest: dir.newest()}
+	for due := started; ctx.Err() == nil; sleep.For(ctx, time.Second) {
 		interval := c.Env.Config().BackupInterval
-		if t, ok := c.Role.Standing().Session.(source); ok && t.Connected() && !time.Now().Before(due) && t.Mark().Topics > 0 {
-			begun := time.Now()
-			a.running = begun
-			c.publish(a)
-			saved, err := c.saveIfDue(ctx, t, dir, interval)
-			a.running, due = time.Time{}, begun.Add(min(checkEvery, interval))
-			switch {
-			case err == nil:
-				a, due = attempts{saved: saved}, begun.Add(min(checkEvery, saved.Add(interval).Sub(begun)))
-			case errors.Is(err, zkstore.ErrNothingToSave):
-				a = attempts{saved: a.saved}
-			case ctx.Err() == nil && t.Connected(): // a lost connection is a cause of its own
-				if a.failures, a.err = a.failures+1, err; a.failures == 1 {
-					a.since = begun
-				}
-				if time.Since(warned) >= warnEvery {
-					warned = time.Now()
-					c.Env.Log.Warn("cannot save a backup of ZooKeeper", zap.String("backup.dir", dir.path), zap.Error(err))
-				}
-			}
-			c.publish(a)
+		c.Env.Metrics.BackupSaved(cmp.Or(a.newest.Saved, started), interval)
+		t, ok := c.Role.Standing().Session.(source)
+		if !ok || !t.Connected() || time.Now().Before(due) || t.Mark().Topics == 0 {
+			continue
 		}
-		if a.saved.IsZero() {
-			c.Env.Metrics.BackupSaved(started, interval)
-		} else {
-			c.Env.Metrics.BackupSaved(a.saved, interval)
+		due = time.Now().Add(min(checkEvery, interval))
+		a = c.attempt(ctx, t, dir, a)
+		c.publish(a)
+		c.Env.Metrics.BackupSaved(cmp.Or(a.newest.Saved, started), interval)
+		if regular := a.newest.Saved.Add(interval); regular.After(time.Now()) && regular.Before(due) {
+			due = regular
 		}
 	}
 }
 
-// saveIfDue returns the time of the newest backup. One from an earlier process counts.
-func (c *Copies) saveIfDue(ctx context.Context, t source, dir *directory, interval time.Duration) (saved time.Time, _ error) {
+// attempt saves a backup if one is due, and returns a with the result.
+func (c *Copies) attempt(ctx context.Context, t source, dir *directory, a attempts) attempts {
+	running := a
+	running.running = time.Now()
+	c.publish(running)
+	switch newest, err := c.saveIfDue(ctx, t, dir); {
+	case err == nil:
+		return attempts{newest: newest}
+	case errors.Is(err, zkstore.ErrNothingToSave):
+		return attempts{newest: a.newest}
+	case ctx.Err() == nil && t.Connected(): // a lost connection is a cause of its own
+		if a.failures%warnEvery == 0 {
+			c.Env.Log.Warn("cannot save a backup of ZooKeeper", zap.String("backup.dir", dir.path), zap.Error(err))
+		}
+		a.failures, a.since, a.err = a.failures+1, cmp.Or(a.since, running.running), err
+	}
+	return a
+}
+
+// saveIfDue returns the newest backup. One from an earlier process counts.
+func (c *Copies) saveIfDue(ctx context.Context, t source, dir *directory) (backupdir.Candidate, error) {
 	ctx, cancel := context.WithTimeout(ctx, saveTime)
 	defer cancel()
-	if err := os.MkdirAll(dir.path, 0o700); err != nil {
-		return saved, err
-	}
 	newest, pause := dir.newest(), c.pauses(ctx)
+	series := newest.Series
 	switch same, err := continues(ctx, t, newest); {
 	case err != nil:
-		return saved, err
+		return newest, err
 	case !same:
-		return c.save(ctx, t, dir, newest.Series+1, pause)
-	case time.Since(newest.Saved) < interval:
+		series++
+	case time.Since(newest.Saved) < c.Env.Config().BackupInterval:
 		if changed, err := t.ChangedSince(ctx, newest.Head.Mark, pause); err != nil || !changed {
-			return newest.Saved, err
+			return newest, err
 		}
 	}
-	return c.save(ctx, t, dir, newest.Series, pause)
+	saved, err := c.save(ctx, t, dir.path, series, pause)
+	if err != nil {
+		return newest, err
+	}
+	if gaps := saved.Head.Gaps.Describe(); len(gaps) > 0 && !slices.Equal(gaps, newest.Head.Gaps.Describe()) {
+		c.Env.Log.Warn("the backup of ZooKeeper leaves out some znodes, and has all others", zap.Strings("because", gaps))
+	}
+	if err := dir.prune(retention{c.Env.Config().BackupInterval, c.Env.Config().BackupCount}, pause); err != nil {
+		c.Env.Log.Warn("cannot delete old backups", zap.Error(err))
+	}
+	return saved, nil
 }
 
-func (c *Copies) save(ctx context.Context, t source, dir *directory, series int, pause func()) (saved time.Time, _ error) {
+func (c *Copies) save(ctx context.Context, t source, dir string, series int, pause func()) (saved backupdir.Candidate, _ error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return saved, err
+	}
 	b, err := t.Backup(ctx, pause)
 	if err != nil {
 		return saved, err
 	}
 	pause()
 	f := backupdir.File{Series: series, Saved: b.Mark.Seen}
-	if err := b.WriteFile(filepath.Join(dir.path, f.Name())); err != nil {
+	f.Path = filepath.Join(dir, f.Name())
+	if err := b.WriteFile(f.Path); err != nil {
 		return saved, err
 	}
 	c.Env.Log.Info("saved a backup of ZooKeeper", zap.String("file", f.Name()), zap.Int("znodes", b.Znodes),
 		zap.Duration("took", time.Since(f.Saved)))
-	if err := dir.prune(retention{c.Env.Config().BackupInterval, c.Env.Config().BackupCount}, pause); err != nil {
-		c.Env.Log.Warn("cannot delete old backups", zap.Error(err))
-	}
-	return f.Saved, nil
+	return backupdir.Candidate{File: f, Head: b.BackupHead}, nil
 }
 
 // continues reports whether the tree has come from that of a backup. It needs no Memory, which a restart may have lost.

@@ -38,6 +38,8 @@ type Options struct {
 	Brokers  *brokers.Registry
 	// Online returns the online brokers, with the addresses that running brokers have changed. Its result is not changed.
 	Online func() []cluster.Broker
+	// BackupsFail is published with the results of the connection tests. It may be nil.
+	BackupsFail func() bool
 	// TryBroker replaces the connection test of a broker. It may be nil.
 	TryBroker func(context.Context, cluster.Broker) (Sign, error)
 }

@@ -131,7 +131,7 @@ func (m *Monitor) TestConnections(ctx context.Context, s session.Session) {
 			m.changed.Notify() // a test that hangs stops counting after some time, without a result that would wake AwaitTests
 		}
 		if wasComplete = complete; complete && steady {
-			r.Expires = m.Security.CertificatesExpire()
+			r.Expires, r.BackupsFail = m.Security.CertificatesExpire(), m.BackupsFail != nil && m.BackupsFail()
 			mode := m.Env.Config().Mode
 			if (published == nil || !reflect.DeepEqual(*published, r) || mode != publishedMode) && m.publishReach(ctx, s, r) {
 				published, publishedMode = &r, mode
