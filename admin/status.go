@@ -142,6 +142,8 @@ type Instance struct {
 	StartedAt time.Time `json:"startedAt,omitzero"`
 	// OnlyWatches: it claims the role only after an operator has run `baton takeover`.
 	OnlyWatches bool `json:"onlyWatches,omitempty"`
+	// NoBackups: backup.dir is not set.
+	NoBackups bool `json:"noBackups,omitempty"`
 }
 
 // Image describes the standby cache: the topics and partition states that a standby keeps for a takeover.

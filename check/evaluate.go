@@ -31,6 +31,7 @@ func Evaluate(f *Facts) Report {
 		e.activeController()
 		e.role()
 		e.mode()
+		e.backups()
 		e.detection()
 		e.epochs()
 		e.identity()
@@ -227,6 +228,13 @@ func (e *evaluation) mode() {
 	for _, w := range e.Config.ModeWarnings() {
 		risk, fix, _ := strings.Cut(w.Text, ". Set ")
 		e.add(Warn, w.Keys[0], "set "+fix, "%s", risk)
+	}
+}
+
+// backups is no warning, because an operator may save ZooKeeper's own files instead.
+func (e *evaluation) backups() {
+	if e.Config.BackupDir == "" {
+		e.add(OK, "backup.dir", "", "not set, so this Baton saves no backups: set it, unless ZooKeeper is backed up in another way")
 	}
 }
 

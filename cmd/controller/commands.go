@@ -111,6 +111,9 @@ func (a *app) takeoverCommand() *cobra.Command {
 			if len(st.LimitedListeners) > 0 {
 				plan += "\n      " + problems.WithoutController
 			}
+			if st.Instance.NoBackups {
+				plan += "\n      backup.dir is not set, so this Baton saves no backups of ZooKeeper."
+			}
 			if st.Hold != nil {
 				plan += fmt.Sprintf("\n      The znode /baton/hold, set by %s (%s), is removed.", st.Hold.Who, cmp.Or(st.Hold.Why, "no reason given"))
 			}

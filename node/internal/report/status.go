@@ -126,7 +126,7 @@ func (r *Reporter) Status(ctx context.Context) admin.Status {
 	why, s := r.whyNotReady(st), st.Session
 	out := admin.Status{
 		Instance: admin.Instance{ID: r.Env.ID(), Name: c.InstanceName, Version: version.Get().Version, Mode: string(c.Mode),
-			Role: admin.RoleStandby, Ready: why == "", Why: cmp.Or(why, st.Reason), StartedAt: r.started},
+			Role: admin.RoleStandby, Ready: why == "", Why: cmp.Or(why, st.Reason), StartedAt: r.started, NoBackups: c.BackupDir == ""},
 		Source: admin.SourceUnknown, SourceWhy: "this Baton is not the active controller",
 		Brokers: []admin.Broker{}, Members: []admin.Member{}, BadZnodes: []admin.BadZnode{}, InProgress: []string{},
 		Alarms: r.Alarms.List(), Secured: r.Access.NeedsACLs() || security.SecuresListeners(c),
