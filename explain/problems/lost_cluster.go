@@ -126,7 +126,7 @@ func (l *LostCluster) restoreSteps() []explain.Action {
 	check := explain.Action{Do: findFiles.Do + ". If its files are lost, check the backup", Command: l.restoreCommand() + " --dry-run",
 		Then: findFiles.Then}
 	if len(l.Backups) > 1 {
-		check.Then = "the newest backup is from after a large loss of topics: unless that was intended, take an earlier one"
+		check.Then = "many topics were deleted before the newest backup: if that was an accident, take an earlier one"
 	}
 	restore := explain.Action{Command: l.restoreCommand(), Then: startAfterRestore,
 		Do: "Only after these checks, stop all brokers, keep systemd or Kubernetes from restarting them, and restore the backup"}

@@ -86,7 +86,7 @@ func choices(all []backupdir.Candidate) (earlier []backupdir.Candidate) {
 	}
 	newest, lost := all[len(all)-1], map[string]bool{}
 	for _, l := range beforeLosses(all) {
-		lost[l.Path] = l.HasManyMoreThan(newest) || l.Series == newest.Series && l.isLargeUntil(l.next)
+		lost[l.Path] = l.HasManyMoreThan(newest) || l.Series == newest.Series && l.isLargeUntil(newest)
 	}
 	for i, c := range slices.Backward(all[:len(all)-1]) {
 		if lost[c.Path] || c.Series != all[i+1].Series && c.HasManyMoreThan(newest) {
