@@ -3,10 +3,12 @@ package stories
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -15,13 +17,15 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/base/sleep"
 	"baton/internal/testkit/testcluster"
 	"baton/internal/testkit/tier"
 	"baton/simbroker"
+	"baton/zkstore"
 )
 
 // BenchmarkBackup has 100,000 partitions in a real ZooKeeper. It measures both commands, and the elections after the crash of a simulated
-// broker, without a backup and while the active Baton saves one. That broker has 60 other partitions.
+// broker, with and without backups, while a topic is created every second. That broker has 60 other partitions.
 func BenchmarkBackup(b *testing.B) {
 	tier.Need(b, tier.Release, tier.Soak)
 	kafka.RequireJava(b)
@@ -52,8 +56,40 @@ func BenchmarkBackup(b *testing.B) {
 		l.brokers = append(l.brokers, testcluster.StartBroker(b, testcluster.Options(id+1, l.server.Addr(), 4*time.Second)))
 	}
 	l.addTopic(b, "live", 60, 1, "[1,2,3]")
-	b.Run("election", func(b *testing.B) { l.elections(b, "") })
-	b.Run("election-during-backup", func(b *testing.B) { l.elections(b, b.TempDir()) })
+	b.Run("elections", l.compareElections)
+}
+
+// compareElections lets the variants take turns, so that other work on the machine and the growth of the tree affect both.
+func (l largeTree) compareElections(b *testing.B) {
+	ctx, cancel := context.WithCancel(b.Context())
+	var creating sync.WaitGroup
+	defer creating.Wait()
+	defer cancel()
+	creating.Go(func() {
+		for i := 0; sleep.For(ctx, time.Second); i++ {
+			name := fmt.Sprint("new-", i) // its replicas are offline, so the crashes always move the same leaders
+			if _, err := l.Conn.Multi(topicOps(name, 1, -1, "[7,8,9]")...); err != nil {
+				b.Errorf("creating %s: %v", name, err)
+			}
+		}
+	})
+	took, memory := map[string][]float64{}, map[string]float64{}
+	for _, variant := range []string{"without", "with", "with", "without"} {
+		dir := ""
+		if variant == "with" {
+			dir = b.TempDir()
+		}
+		ms, mb := l.elections(b, dir)
+		took[variant], memory[variant] = append(took[variant], ms...), max(memory[variant], mb)
+	}
+	b.ReportMetric(0, "ns/op")
+	for variant, ms := range took {
+		slices.Sort(ms)
+		b.ReportMetric(ms[0], variant+"-min-ms")
+		b.ReportMetric(ms[len(ms)/2], variant+"-median-ms")
+		b.ReportMetric(ms[len(ms)-1], variant+"-max-ms")
+		b.ReportMetric(memory[variant], variant+"-MB")
+	}
 }
 
 type largeTree struct {
@@ -64,7 +100,11 @@ type largeTree struct {
 }
 
 func (l largeTree) addTopic(b *testing.B, name string, partitions, leader int, replicas string) {
-	var ops []any
+	_, err := l.Conn.Multi(topicOps(name, partitions, leader, replicas)...)
+	must(b, err)
+}
+
+func topicOps(name string, partitions, leader int, replicas string) (ops []any) {
 	create := func(path, data string) {
 		ops = append(ops, &zk.CreateRequest{Path: path, Data: []byte(data), Acl: zk.WorldACL(zk.PermAll)})
 	}
@@ -80,8 +120,7 @@ func (l largeTree) addTopic(b *testing.B, name string, partitions, leader int, r
 		create(fmt.Sprint(path, "/partitions/", p, "/state"),
 			fmt.Sprintf(`{"controller_epoch":1,"leader":%d,"version":1,"leader_epoch":0,"isr":%s}`, leader, replicas))
 	}
-	_, err := l.Conn.Multi(ops...)
-	must(b, err)
+	return ops
 }
 
 func (l largeTree) measure(b *testing.B, args ...string) {
@@ -95,19 +134,18 @@ func (l largeTree) measure(b *testing.B, args ...string) {
 	b.ReportMetric(float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss)*1024/1e6, "MB")
 }
 
-func (l largeTree) elections(b *testing.B, backups string) {
+// elections returns the times of some elections in ms, and Baton's peak memory in MB. With backups, each one is made while a backup reads.
+func (l largeTree) elections(b *testing.B, backups string) (took []float64, memory float64) {
 	ctx, cancel := context.WithTimeout(b.Context(), 10*time.Minute)
 	defer cancel()
 	args := []string{l.binary, "run", "--config", "/dev/null"}
 	for _, setting := range []string{"zookeeper.connect=" + l.server.Addr(), "node.id=2000001", "listeners=PLAINTEXT://127.0.0.1:0",
-		"admin.listener=", "admin.socket=", "journal.dir=", "auto.leader.rebalance.enable=false",
-		"backup.interval.ms=1", "backup.dir=" + backups} {
+		"admin.listener=", "admin.socket=", "journal.dir=", "auto.leader.rebalance.enable=false", "backup.dir=" + backups} {
 		args = append(args, "--set", setting)
 	}
 	baton, err := kafka.StartProcess(b, "baton", filepath.Join(b.TempDir(), "baton.log"), args...)
 	must(b, err)
-	var took []float64
-	for round := range 8 {
+	for round := range 6 {
 		must(b, l.WaitISRFull(ctx, "live"))
 		time.Sleep(3 * time.Second) // the broker that has started gets its metadata
 		state, err := l.State("live", "59")
@@ -130,13 +168,21 @@ func (l largeTree) elections(b *testing.B, backups string) {
 		must(b, l.WaitBrokers(ctx, slices.DeleteFunc([]int{1, 2, 3}, func(id int) bool { return id == state.Leader })...))
 		must(b, leader.Start(ctx))
 	}
-	slices.Sort(took)
-	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(took[0], "min-ms")
-	b.ReportMetric(took[len(took)/2], "median-ms")
-	b.ReportMetric(took[len(took)-1], "max-ms")
-	b.ReportMetric(memoryOf(b, baton.PID(), "VmHWM"), "MB")
+	if backups != "" {
+		files, _ := filepath.Glob(filepath.Join(backups, "*.backup"))
+		if len(files) == 0 {
+			b.Fatal("Baton has saved no backup")
+		}
+		newest := slices.Max(files)
+		info, err := os.Stat(newest)
+		must(b, err)
+		head, err := zkstore.ReadBackupHead(newest)
+		must(b, err)
+		b.ReportMetric(info.ModTime().Sub(head.Mark.Seen).Seconds(), "backup-s")
+	}
+	memory = memoryOf(b, baton.PID(), "VmHWM")
 	must(b, baton.Terminate(ctx))
+	return took, memory
 }
 
 // awaitManyReads returns while a backup has its connection.
