@@ -72,13 +72,14 @@ func TestBackupsFollowChanges(t *testing.T) {
 func TestBackupFromBeforeALossStays(t *testing.T) {
 	inCluster(t, func(*cluster) {}, false, func(c *cluster) {
 		v := advised{c, "zookeeper-lost"}.onVolume()
-		for i := range 9 {
-			c.topic(fmt.Sprint("t", i), 1, 1)
+		const removed = "abcdefghi"
+		for _, name := range removed {
+			c.topic(string(name), 1, 1)
 		}
 		p := v.baton("controller.mode=observe")
 		time.Sleep(30 * time.Second)
-		for i := range 9 {
-			v.removeByHand(fmt.Sprint("/brokers/topics/t", i))
+		for i, name := range removed {
+			v.removeByHand("/brokers/topics/" + string(name))
 			if time.Sleep(30 * time.Second); i%3 == 0 {
 				c.must(p.stop())
 				p = v.baton("controller.mode=observe")
@@ -128,7 +129,7 @@ var backupSteps = []firstStep{
 		c.must(os.WriteFile(blocker, nil, 0o600))
 		c.put("/cluster/id", `{"version":"1","id":"one"}`)
 		active, _ := c.settled()
-		c.start("backup.dir=" + filepath.Join(blocker, "backup"))
+		c.start("node.id=2000009", "backup.dir="+filepath.Join(blocker, "backup"))
 		c.says(active, "Read the log of Baton on")
 		c.must(os.Remove(blocker))
 		c.ends(active)
