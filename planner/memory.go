@@ -28,6 +28,8 @@ type Memory struct {
 	Registered map[int32]Millis
 	Away       []Away
 	Live       LiveMark
+	// MayBeRestored: ZooKeeper was restored, or the open job may be from a backup.
+	MayBeRestored bool
 }
 
 // LiveMark changes whenever the list of live brokers changes, or which of them are shutting down.
@@ -52,6 +54,8 @@ type TopicMemory struct {
 	Forecasts []Forecast
 	// AwaitsLogs are the sorted numbers of the partitions that get no leader after a restore of ZooKeeper.
 	AwaitsLogs []int32
+	// OtherTopicID has, by the number of a partition, the brokers that reject it because their log has another topic id.
+	OtherTopicID map[int32][]int32
 }
 
 // Snapshot copies everything except topics. Its cost does not depend on the number of partitions.
@@ -60,6 +64,7 @@ func (m *Machine) Snapshot() Memory {
 		ID: m.ctx.ID, Fence: m.ctx.Fence, Settings: m.ctx.Settings, Image: m.ctx.Image.WithoutTopics(),
 		UncleanDynamic: m.ctx.TopicConfigs.Dynamic(), Now: m.ctx.Now,
 		Registered: maps.Clone(m.ctx.RegisteredAt), Live: m.Live(),
+		MayBeRestored: m.ctx.UnknownLogs.Restored || m.ctx.BrokerHistory.JobFromBackup(),
 	}
 	if bad := m.ctx.Unreadable[kernel.ScopeDefaults]; len(bad) > 0 {
 		out.DefaultsBad = bad[0].Reason
@@ -95,6 +100,7 @@ func (m *Machine) SnapshotTopics(names []string, limit int) (topics []TopicMemor
 		n += len(t.Partitions)
 		topic := TopicMemory{Topic: t, Marked: m.topicDeletions.Queued(&t), Bad: m.ctx.BadTopics[t.Name]}
 		topic.DeletedBy, topic.DeletionWaitsFor = m.topicDeletions.Needs(&t)
+		topic.OtherTopicID = m.topicIDConflicts.RejectingBrokers(t.Name)
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			if p.Known && p.State.Leader != isr.NoLeader {

@@ -249,7 +249,7 @@ func (p *process) take(id partition.ID, ps *planner.PartitionState) int16 {
 	switch {
 	case h.offline:
 		return 56
-	case p.rejectsTopic(id):
+	case p.rejectsTopic(id), s.p.settings.TopicIDs && s.jobs.copiesOntoOlderLog(p.b, id):
 		return 103
 	case ps.State.LeaderEpoch > h.epoch && !slices.Contains(ps.Assignment.Replicas, me):
 		return 3

@@ -156,12 +156,23 @@ func (j *jobs) noteDropped(id partition.ID, c jobrules.Change, s jobrules.State)
 }
 
 // checkContinued is called when a broker opens a log that it has already. A job's copy never continues that of a deleted topic.
-func (j *jobs) checkContinued(b *broker, opened partition.ID) {
-	for id := range j.steps {
-		if id == opened && j.isJoining(b.id, id) && b.logs[id].czxid != j.zk.topics[id.Topic].czxid && !j.isForeign(id) {
-			j.failf(judge.A, "%v: the copy to broker %d continues the log of a deleted topic", id, b.id)
+func (j *jobs) checkContinued(b *broker, id partition.ID) {
+	if j.copiesOntoOlderLog(b, id) {
+		j.failf(judge.A, "%v: the copy to broker %d continues the log of a deleted topic", id, b.id)
+	}
+}
+
+// copiesOntoOlderLog reports whether the receiver of a job's copy has the log of a deleted topic. j may be nil.
+func (j *jobs) copiesOntoOlderLog(b *broker, id partition.ID) bool {
+	if j == nil || b.logs[id] == nil {
+		return false
+	}
+	for stepID := range j.steps {
+		if stepID == id {
+			return j.isJoining(b.id, id) && b.logs[id].czxid != j.zk.topics[id.Topic].czxid && !j.isForeign(id)
 		}
 	}
+	return false
 }
 
 // checkResult is called when the job ends.

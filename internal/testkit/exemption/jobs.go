@@ -15,8 +15,8 @@ var (
 			"start or just after it.",
 		"Baton has no record of that log afterwards, and it may be the only copy after a restore of ZooKeeper.")
 	OldLogRejects = leftovers.row("old-log-rejects-topic", Price,
-		"A broker with a leftover log can reject a later topic of the same name. Run `discard-logs`. A step of a job waits for "+
-			"that before it copies the partition there.",
+		"A broker with a leftover log can reject a later topic of the same name. Run `discard-logs`. A job takes back its copy "+
+			"to that broker, and its step waits for that command.",
 		"Baton keeps a leftover because it may be the only copy.")
 	StaleMetadata = OrphanedLog.alias("stale-metadata")
 	ForgottenLog  = leftovers.row("log-on-forgotten-broker", Price,

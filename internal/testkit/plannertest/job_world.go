@@ -86,6 +86,8 @@ type JobBroker struct {
 	Damaged bool  // another of its directories has failed
 	Blind   bool  // it has started while that directory was broken, so it does not see its logs
 	Unused  int64 // the percentage of its throttle's rate that it does not use
+
+	OtherID *job.Log // one of its logs that has another topic id
 }
 
 type deletedLog struct {
@@ -423,6 +425,8 @@ func (w *JobWorld) serve(r planner.Request) planner.Event {
 			case b.Failed && r.Kind != planner.UpdateMetadata:
 				reply.Whole = false
 				reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id, Code: kerr.KafkaStorageError.Code})
+			case r.Kind == planner.LeaderAndISR && l != nil && l == b.OtherID:
+				reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id, Code: kerr.InconsistentTopicID.Code})
 			case r.Kind == planner.LeaderAndISR && l == nil:
 				b.Logs[id] = &job.Log{Dir: cmp.Or(b.chosen[id], "/0")}
 				delete(b.chosen, id)
@@ -517,7 +521,7 @@ func (w *JobWorld) Tick() {
 			if w.Listed(id, broker) && w.Rate(broker) > 0 {
 				rate = w.Rate(broker) / throttled * (100 - w.Brokers[broker].Unused) / 100
 			}
-			if l == nil || w.Brokers[broker].Frozen {
+			if l == nil || w.Brokers[broker].Frozen || l == w.Brokers[broker].OtherID {
 				continue
 			}
 			if l.Size = min(l.Size+rate/4, w.Sizes[id]); l.Size == w.Sizes[id] {

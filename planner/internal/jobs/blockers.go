@@ -86,6 +86,8 @@ func (js *Jobs) blockedByReceiver(a *activeChange, p *cluster.Partition) blocker
 		switch ok, why := im.MayReceive(b, cluster.Proposed); {
 		case !ok:
 			return blocker{job.WaitReceiver, b, why, im.Drained(b) || im.IsBaton(b), ""}
+		case js.env.UnknownLogs.Rejects(b, a.ID()): // the image has that as a failed directory
+			return blockedByUnknownLog(b, a.Topic, js.leftoverOn(b, a.ID()))
 		case slices.Contains(p.FailedDirBrokers(), b): // until its restart, it creates no other log for this partition
 			return blocker{job.WaitReceiver, b, "has a log of it in a failed log directory", true, advise("repair the disk, and restart the broker")}
 		case js.isPostponed(a.index, b):
@@ -108,14 +110,16 @@ func blockedByLeftover(broker int32) blocker {
 	return blocker{job.WaitPartition, broker, "has an old log of this partition, which Baton deletes first", false, ""}
 }
 
-// blockedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers. It also has a
-// receiver's old log of the partition deleted. A repair does not wait for a broker that fails to answer, unless that is its receiver.
-// chooseDir and hasLostDir need the receiver's answer, too, so no exception here starts a copy without it.
+// blockedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers. It may also
+// have a receiver's old log of the partition deleted. A repair does not wait for a broker that fails to answer, unless that is its
+// receiver. chooseDir and hasLostDir need the receiver's answer, too, so no exception here starts a copy without it.
 func (js *Jobs) blockedByLogs(a *activeChange, p *cluster.Partition) (block blocker) {
 	for _, b := range slices.Concat(a.Before, copiesOf(a.Step, p)) {
 		receives := !slices.Contains(a.Before, b)
-		if receives && js.deleteLeftover(a.index, b) {
-			return js.blockedByFoundLog(b, a.Topic)
+		if receives {
+			if found := js.blockedByFoundLog(a, b); found.blocks() {
+				return found
+			}
 		}
 		switch l := js.pollLoad(b, idleSizesEvery); {
 		// A new leader epoch harms a move (see job.DiskMove). Before a repair, the failure has caused one already.

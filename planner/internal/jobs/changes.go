@@ -91,6 +91,7 @@ func (js *Jobs) adoptChange(i int, p *cluster.Partition) {
 	s := &js.run.steps[i]
 	a := js.newChange(i, js.job.ChangeOf(s, p.Assignment), p.Assignment.Adding)
 	js.AdoptCopies(p, a.Receivers())
+	js.suspectUnknownLogs(a)
 	a.large = len(a.copies) > 0 && a.size >= job.SmallReplica
 	a.inherited = s.State(s.Created, p.Assignment) != job.StepRunning
 	js.activateChange(a, running)
@@ -235,6 +236,7 @@ func (js *Jobs) prepare(a *activeChange, p *cluster.Partition) {
 	}
 	js.MarkNewCopies(p, copies)
 	if js.mayRequest(a) {
+		js.continueUnknownLogs(a)
 		js.enter(&a.activeStep, starting)
 		js.env.Reassignments.Reassign(a.ID(), p.Assignment, a.Start(p.Assignment), js.afterRequest(a, running, preparing))
 	}

@@ -306,21 +306,24 @@ func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker 
 	if wanted != "" && !l.HasDir(wanted) {
 		return blocker{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true, ""}
 	}
-	refuses := js.env.Now < x.refusedUntil
+	leftover, continues := l.Logs[a.ID()] // blockedByLogs lets no other log pass; the replica stays in its directory
+	refuses := js.env.Now < x.refusedUntil && !continues
 	// A broker remembers an earlier choice, and tries no other directory if that one has failed. So even its last one has to be chosen.
-	c.choosing = (l.HasChoice() || l.HasFailedDir) && !refuses
+	c.choosing = (l.HasChoice() || l.HasFailedDir) && !refuses && !continues
 	if wanted != "" && refuses {
 		return blocker{job.WaitReceiver, c.broker, "refuses to use the log directory " + wanted + ": " + x.refusal, true, ""}
 	}
 	fits := func(reserved []job.Reserved) (ok bool) {
-		if c.choosing && wanted == "" {
+		switch {
+		case continues:
+			c.dir = leftover.Dir
+		case c.choosing && wanted == "":
 			c.dir, ok = l.Emptiest(a.size, reserved)
 			return ok
-		}
-		if c.choosing {
+		case c.choosing:
 			c.dir = wanted
 		}
-		return l.Fits(c.dir, a.size, reserved)
+		return l.Fits(c.dir, max(a.size-leftover.Size, 0), reserved)
 	}
 	reserved := js.reservedOn(c.broker)
 	switch {

@@ -177,9 +177,12 @@ func (js *Jobs) endIfOthersAreSlowed(x runningChange) string {
 	return ""
 }
 
-// endIfReceiverIsLost leaves a receiver that is only offline to endIfIdle. blockedByReceiver blocks both cases, and a step that needs a
+// endIfReceiverIsLost leaves a receiver that is only offline to endIfIdle. blockedByReceiver blocks each case, and a step that needs a
 // forgotten broker is then skipped.
 func (js *Jobs) endIfReceiverIsLost(x runningChange) string {
+	if c := x.unfinished(func(c *activeCopy) bool { return js.env.UnknownLogs.Rejects(c.broker, x.ID()) }); c != nil {
+		return fmt.Sprintf("broker %d has a log of it with another topic id", c.broker)
+	}
 	if c := x.unfinished(func(c *activeCopy) bool { return slices.Contains(x.p.FailedDirBrokers(), c.broker) }); c != nil {
 		return fmt.Sprintf("the log directory of its copy on broker %d has failed", c.broker)
 	}

@@ -233,7 +233,7 @@ func TestJobNoticesARaisedMinISR(t *testing.T) {
 	w.ExpectDone(w.Finish(nil), 6, 0)
 }
 
-func TestJobNeverContinuesALeftoverLog(t *testing.T) {
+func TestJobWithoutTopicIDsContinuesNoLeftoverLog(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.SetDisks(3, 1000*plannertest.MB, 1000*plannertest.MB)
 	w.Topic("orders", 1, 200*plannertest.MB, 1, 2)

@@ -13,15 +13,26 @@ import (
 	"baton/planner/internal/reassign"
 )
 
-// jobLeftovers is the logs of a job's partitions that belong to no replica. A step that ends early drops replicas from the topic's znode
-// before their logs are deleted. After that only the steps record where these may be, so the job does not end before they are deleted.
+// A broker may have a log of a step's partition that belongs to no replica. There are two kinds:
+//
+//   - An unknown log was there before the step, and has records. The job never deletes it. The new replica continues it, or the step waits
+//     for an operator; job.Leftover decides that.
+//   - Any other log is empty, or was dropped from the assignment. The job has it deleted, and does not end before that.
+
+// jobLeftovers is what a run knows about these logs. A step that ends early drops replicas from the topic's znode before their logs are
+// deleted. After that only the steps may record where these are.
 type jobLeftovers struct {
 	// unchecked has, by broker, the steps of which the last controller may have left a log there. diskMoves.load adds brokers without
 	// steps, which have to be asked all the same.
 	unchecked map[int32][]int
 	deleting  map[int]api.Millis // by step, also from releaseChange: since when its logs are being deleted; a hand-back waits for them
-	searched  map[int32]int      // by broker: the registration whose logs findUnordered has seen
-	unordered bool               // it has found one
+	unknown   map[int32]unknownLogs
+}
+
+// unknownLogs is the unknown logs that one registration of a broker has reported, without those that a copy has begun with.
+type unknownLogs struct {
+	registration int
+	ids          map[partition.ID]bool
 }
 
 // protectLeftovers lets the next claim tell the job from one in a backup of ZooKeeper (kernel/history_backups.go). Such a job may have got
@@ -32,47 +43,95 @@ func (js *Jobs) protectLeftovers() {
 	if open {
 		js.env.BrokerHistory.KeepFresh()
 	}
-	if js.watched && !(open && js.keepsLeftovers()) {
+	if js.watched && !(open && js.mayBeFromBackup()) {
 		js.env.BrokerHistory.EndJobDoubt()
 	}
 }
 
-// keepsLeftovers reports whether a log that the job finds may not be its own, because the job may have come from a backup, or a receiver
-// had a log before its step. It then deletes none of them, and a step whose receiver has one waits for an operator.
-func (js *Jobs) keepsLeftovers() bool {
-	return (js.inherited || js.run != nil && js.run.leftovers.unordered) && js.env.BrokerHistory.JobFromBackup()
-}
+// mayBeFromBackup reports whether the job, or one that it has replaced, may have come from a backup. All logs are unknown to it then.
+func (js *Jobs) mayBeFromBackup() bool { return js.inherited && js.env.BrokerHistory.JobFromBackup() }
 
-// findUnordered looks for logs with records that a receiver has before its steps, and that no order deletes. A dropped copy has its
-// order in /baton/brokers, also after a failover.
-func (js *Jobs) findUnordered(broker int32, load *job.Load) {
-	l, registration := &js.run.leftovers, js.env.Outbox.Registration(broker)
-	if l.searched[broker] == registration {
-		return
+// findUnknownLogs looks for logs with records that a receiver has before its steps, and that no order deletes. A dropped copy has its
+// order in /baton/brokers, also after a failover. Only the first answer counts, because a later one may show a copy of the job whose
+// deletion has just ended.
+func (js *Jobs) findUnknownLogs(broker int32, load *job.Load) map[partition.ID]bool {
+	known, registration := js.run.leftovers.unknown, js.env.Outbox.Registration(broker)
+	if known[broker].registration == registration {
+		return known[broker].ids
 	}
-	l.searched[broker] = registration
-	for i := range js.run.steps {
-		id := js.run.steps[i].ID()
-		if load.Logs[id].Size == 0 || !slices.Contains(js.run.steps[i].After, broker) {
-			continue
-		}
-		if p := js.env.Image.Partition(id); p != nil && !slices.Contains(p.Assignment.Replicas, broker) && !p.IsVisibleOn(broker) &&
-			!slices.Contains(js.env.Reassignments.Removing(id), broker) && !js.env.Outbox.HasOrphan(broker, id) {
-			l.unordered = true
-			js.env.BrokerHistory.DoubtJobsLogs()
-			return
+	ids := map[partition.ID]bool{}
+	for _, steps := range [][]job.Step{js.run.steps, js.job.Inherited.AllChanges()} {
+		for i := range steps {
+			id := steps[i].ID()
+			if load.Logs[id].Size == 0 || !slices.Contains(steps[i].After, broker) {
+				continue
+			}
+			if p := js.env.Image.Partition(id); p != nil && !slices.Contains(p.Assignment.Replicas, broker) && !p.IsVisibleOn(broker) &&
+				!slices.Contains(js.env.Reassignments.Removing(id), broker) && !js.env.Outbox.HasOrphan(broker, id) {
+				ids[id] = true
+			}
 		}
 	}
+	known[broker] = unknownLogs{registration, ids}
+	return ids
 }
 
-// blockedByFoundLog returns the blocker of a step whose receiver has a log already. deleteLeftover has just been called for that log.
-func (js *Jobs) blockedByFoundLog(broker int32, topic string) blocker {
-	if !js.keepsLeftovers() {
+// isUnknownLog reports whether a log in the last answer of a broker is an unknown one. That ends when its deletion is ordered, as by
+// `discard-logs`.
+func (js *Jobs) isUnknownLog(broker int32, id partition.ID, load *job.Load) bool {
+	found := js.findUnknownLogs(broker, load)[id] || js.env.Reassignments.KeepsLog(id, broker) || js.env.UnknownLogs.Has(broker, id)
+	return js.mayBeFromBackup() || found && !js.env.Outbox.HasOrphan(broker, id)
+}
+
+// leftoverOn describes an unknown log for the rule that proposals share, apart from its directory.
+func (js *Jobs) leftoverOn(broker int32, id partition.ID) job.Leftover {
+	return job.Leftover{HasTopicID: !js.env.Image.Topic(id.Topic).ID.IsZero(), BrokersCheck: js.env.Settings.ChecksTopicIDs(),
+		Rejected: js.env.UnknownLogs.Rejects(broker, id), MayBeRestored: js.env.UnknownLogs.Restored || js.mayBeFromBackup()}
+}
+
+// blockedByFoundLog returns what a log in the last answer of a receiver means for a change, and has it deleted unless it is unknown.
+// Without a recent answer, nothing is found.
+func (js *Jobs) blockedByFoundLog(a *activeChange, broker int32) blocker {
+	if js.deleteLeftover(a.index, broker) {
 		return blockedByLeftover(broker)
 	}
-	return blocker{kind: job.WaitPartition, broker: broker, lasts: true,
-		why: "has a log of this partition, which may be the only copy of its records. If they are not needed, run `controller discard-logs " +
-			topic + "`"}
+	log, found := js.pollLog(broker, a.ID(), sizesEvery)
+	if !found {
+		return blocker{}
+	}
+	l := js.leftoverOn(broker, a.ID())
+	l.InOtherDir = a.LogDir(broker) != "" && a.LogDir(broker) != log.Dir
+	return blockedByUnknownLog(broker, a.Topic, l)
+}
+
+// blockedByUnknownLog blocks nothing if the new replica continues the log.
+func blockedByUnknownLog(broker int32, topic string, l job.Leftover) blocker {
+	if l.WhyItWaits() == "" {
+		return blocker{}
+	}
+	return blocker{job.WaitPartition, broker, "has a log of this partition, which may be the only copy of its records. The step does not " +
+		"continue it, because " + l.WhyItWaits(), true, advise("if these records are not needed, run `controller discard-logs %s`", topic)}
+}
+
+// continueUnknownLogs is called before a change is requested. Each log that a receiver still has by then is one that it continues.
+func (js *Jobs) continueUnknownLogs(a *activeChange) {
+	for _, c := range a.copies {
+		if js.hasShown(c.broker, a.ID()) && !js.env.Reassignments.KeepsLog(a.ID(), c.broker) {
+			js.env.Reassignments.KeepUntilAccepted(a.ID(), c.broker)
+			js.note("job %s: the new replica of %v on broker %d continues a leftover log", js.job.Command, a.ID(), c.broker)
+		}
+		delete(js.run.leftovers.unknown[c.broker].ids, a.ID())
+	}
+}
+
+// suspectUnknownLogs is called for a change that another controller has started. A copy without a record may have begun with an
+// unknown log.
+func (js *Jobs) suspectUnknownLogs(a *activeChange) {
+	for _, c := range a.copies {
+		if js.env.Settings.ChecksTopicIDs() && !js.env.Reassignments.IsOwnCopy(a.ID(), c.broker) {
+			js.env.Reassignments.KeepUntilAccepted(a.ID(), c.broker)
+		}
+	}
 }
 
 // suspect notes the brokers of an inherited step that have no replica of its partition. It is called only at load, and deleteLeftovers asks
@@ -122,19 +181,13 @@ func (js *Jobs) deleteLeftovers() (pending bool) {
 	return pending || len(l.deleting) > 0
 }
 
-// deleteLeftover reports whether the last answer of a broker has a log of a step's partition, and has it deleted unless it is a replica's.
-// A new replica must not continue it: it may belong to an earlier topic of this name, and brokers without topic ids would not notice.
+// deleteLeftover reports whether the last answer of a broker has a log of a step's partition that is not unknown, and has it deleted.
 // Reassignments.DeleteLeftover spares a replica's log, and any log while the partition has no leader. The deletion is requested once for
-// each answer. Without a recent answer, nothing is found. It has to report a log that it does not delete, too, because blockedByLogs would
-// start the copy otherwise.
-func (js *Jobs) deleteLeftover(i int, broker int32) (found bool) {
-	id := js.run.steps[i].ID()
-	if load := js.pollLoad(broker, sizesEvery); load != nil {
-		js.findUnordered(broker, load)
-		_, found = load.Logs[id]
-	}
-	if !found || js.keepsLeftovers() {
-		return found
+// each answer. It has to report such a log even if it does not delete it, because the copy would start otherwise.
+func (js *Jobs) deleteLeftover(i int, broker int32) bool {
+	id, load := js.run.steps[i].ID(), js.pollLoad(broker, sizesEvery)
+	if load == nil || js.isUnknownLog(broker, id, load) || !js.hasShown(broker, id) {
+		return false
 	}
 	x := js.disks[broker]
 	if state, p := js.stateOf(&js.run.steps[i]); state != job.StepSkipped && p != nil && p.Known && !x.cleared[id] {

@@ -77,7 +77,7 @@ func (js *Jobs) loadSteps() {
 		unseen: map[int32][]deletedLogs{}, active: map[int]*activeStep{}, byID: map[partition.ID]*activeChange{},
 		blocked: map[int]blockedStep{}, idle: map[stepCopy]idleCopy{}, waits: map[job.WaitKind]*jobWait{},
 		settings:  map[string]api.TopicConfigRead{},
-		leftovers: jobLeftovers{unchecked: map[int32][]int{}, deleting: map[int]api.Millis{}, searched: map[int32]int{}},
+		leftovers: jobLeftovers{unchecked: map[int32][]int{}, deleting: map[int]api.Millis{}, unknown: map[int32]unknownLogs{}},
 		pace:      jobPace{repairsUntil: map[int32]api.Millis{}}, moves: jobMoves{of: map[int32][]int{}, doubted: map[int]bool{}}}
 	js.run, r.longFrom = r, job.BriefBelow(js.job.Rate)
 	for i := range steps {

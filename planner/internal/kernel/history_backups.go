@@ -34,14 +34,9 @@ func (bh *History) IsRewritten() bool { return bh.rewritten }
 // fresh.
 func (bh *History) DoubtJob() {
 	if bh.doubtedAtClaim {
-		bh.DoubtJobsLogs()
+		bh.jobFromBackup = true
+		bh.saveAt(bh.ctx.Now)
 	}
-}
-
-// DoubtJobsLogs keeps the open job from deleting the logs that it finds, also under the next Baton.
-func (bh *History) DoubtJobsLogs() {
-	bh.jobFromBackup = true
-	bh.saveAt(bh.ctx.Now)
 }
 
 // JobFromBackup reports whether there is such a doubt.

@@ -49,6 +49,9 @@ func (rs *Reassignments) rememberCopy(id partition.ID, broker int32) {
 
 // entryOf returns the entry of a removal or a copy, if that belongs into the record.
 func (rs *Reassignments) entryOf(r deletion.Replica) (entry api.RemovedReplica, ok bool) {
+	if rs.KeepsLog(r.ID, r.Broker) {
+		return entry, false
+	}
 	if d := rs.work.Of(r.ID).removals; d != nil && !rs.env.Image.Forgotten(r.Broker) {
 		if x := d.brokers[r.Broker]; x != nil && x.remembered && !x.isGone() {
 			created := rs.env.Image.Topic(r.ID.Topic).Created

@@ -49,6 +49,19 @@ func (ti *TopicIDConflicts) rejects(broker int32, id partition.ID) bool {
 	return rejects
 }
 
+// RejectingBrokers returns the sorted brokers that reject each partition of a topic, by its number.
+func (ti *TopicIDConflicts) RejectingBrokers(topic string) map[int32][]int32 {
+	if !ti.rejected(topic) {
+		return nil
+	}
+	brokers := map[int32][]int32{}
+	for r := range ti.rejections[topic] {
+		brokers[r.ID.Number] = append(brokers[r.ID.Number], r.Broker)
+		slices.Sort(brokers[r.ID.Number])
+	}
+	return brokers
+}
+
 func (ti *TopicIDConflicts) dropRejection(broker int32, id partition.ID) {
 	delete(ti.rejections[id.Topic], deletion.Replica{ID: id, Broker: broker})
 }

@@ -204,6 +204,8 @@ func (lc *LogCommands) discard(logs []unknown.Log) {
 		case l.Reason == unknown.OtherID && p.IsVisibleOn(l.Broker):
 			lc.env.TopicIDConflicts.replicaOffline(id, p, l.Broker) // it must not lead with an empty log while another replica has records
 			lc.env.Outbox.QueueNewReplica(l.Broker, p.Slot())
+		case l.Reason == unknown.OtherID: // the broker is no replica any more, so no answer of it would end this mark
+			lc.env.Image.SetFailedDir(p, l.Broker, false)
 		}
 		lc.env.TopicIDConflicts.dropRejection(l.Broker, id)
 		lc.env.Outbox.DeleteOrphan(l.Broker, id)
