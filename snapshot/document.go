@@ -59,6 +59,8 @@ type Document struct {
 	Cautions []string `json:"cautions,omitempty"`
 	// The state of a migration to KRaft that has begun.
 	Migration string `json:"migration,omitempty"`
+	// ZooKeeper was restored, or the open job may be from a backup, so no step continues a leftover. Only the active Baton knows that.
+	MayBeRestored bool `json:"mayBeRestored,omitempty"`
 	// Why the brokers are the source, and not ZooKeeper. Then broker, controller and partition epochs are unknown, and 0.
 	BrokersOnly string `json:"brokersOnly,omitempty"`
 	// What the source has not shown. `can-stop` and proposals refuse then.
@@ -119,6 +121,8 @@ type Static struct {
 	DeleteTopics bool `json:"delete.topic.enable"`
 	// The inter-broker protocol marks unclean leaders as recovering (3.2-IV0).
 	LeaderRecovery bool `json:"leaderRecovery"`
+	// The inter-broker protocol is 3.0 or later, so brokers reject a partition whose log has another topic id.
+	ChecksTopicIDs bool `json:"checksTopicIds,omitempty"`
 	// Absent if it is not set.
 	Recovery       string          `json:"unclean.recovery.strategy,omitempty"`
 	RecoveryTopics []TopicStrategy `json:"unclean.recovery.strategy.topics,omitempty"` // in the order in which they apply
@@ -249,6 +253,8 @@ type Partition struct {
 	Offline []int32 `json:"offline,omitempty"`
 	// Replicas with a failed log directory.
 	FailedDirs []int32 `json:"failedLogDirs,omitempty"`
+	// Brokers that reject it, because their log has another topic id. They may be in `failedLogDirs`, too. Only the active Baton knows them.
+	OtherTopicID []int32 `json:"otherTopicId,omitempty"`
 	// Replicas that lack their oldest records. Only the active Baton knows them.
 	Gaps []partition.Gap `json:"gaps,omitempty"`
 	// Replicas that Baton has added and that have not been in sync yet. Only the active Baton knows them.
@@ -272,6 +278,8 @@ type Partition struct {
 	Sizes []int64 `json:"sizes,omitempty"`
 	// The index of each replica's directory in its broker's `logDirs`; absent if all are 0.
 	Dirs []int32 `json:"dirs,omitempty"`
+	// Its logs with records on brokers that have no replica of it.
+	Leftovers []Leftover `json:"leftovers,omitempty"`
 	// The bytes that are written to it in a second, as the mean of a day.
 	BytesIn int64 `json:"bytesIn,omitempty"`
 	// The same as the mean of five minutes.

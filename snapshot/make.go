@@ -62,11 +62,12 @@ func Make(mem planner.Memory, f Facts) *Document {
 		Format: Format, Version: Version, Taken: f.Taken.UTC(), TookMS: f.Took.Milliseconds(), Torn: f.Torn, Doubt: f.Doubt, ClusterID: f.ClusterID, Only: f.Only,
 		Controller: Controller{ID: mem.ID, Name: f.Name, Epoch: int32(mem.Fence.Epoch), Since: f.Claimed.UTC(), Watching: f.Watching},
 		Static: Static{Unclean: mem.Settings.UncleanElection, MinISR: mem.Settings.MinISR, DeleteTopics: mem.Settings.DeleteTopics,
-			LeaderRecovery: mem.Settings.LeaderRecovery, StrictMinISR: f.StrictMinISR},
+			LeaderRecovery: mem.Settings.LeaderRecovery, StrictMinISR: f.StrictMinISR, ChecksTopicIDs: mem.Settings.ChecksTopicIDs()},
 		Defaults: Defaults{Unclean: mem.UncleanDynamic, MinISR: f.Defaults.MinISR, Unreadable: mem.DefaultsBad},
 		Unread:   f.Unread, Batons: mem.Image.Batons(), Unreadable: mem.Image.UnreadableBrokers(), Drained: mem.Image.DrainedBrokers(), Brokers: []Broker{}, Away: []Away{}, Topics: []Topic{},
 	}
 	d.Forgotten, d.Migration, d.Throttles = mem.Image.ForgottenBrokers(), f.Migration, f.DefaultThrottles
+	d.MayBeRestored = mem.MayBeRestored
 	d.ThrottlesApply = len(d.Throttles) > 0 && job.DefaultsApplyIn(mem.Settings.Inherited.Release)
 	d.Static.setPolicy(mem.Settings.Recovery)
 	at := func(m planner.Millis) time.Time { return f.Claimed.Add(time.Duration(m) * time.Millisecond).UTC() }
@@ -151,6 +152,7 @@ func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts
 	for i := range t.Partitions {
 		p := makePartition(mem.Image, &t.Partitions[i])
 		_, p.AwaitsLogs = slices.BinarySearch(t.AwaitsLogs, p.Number)
+		p.OtherTopicID = t.OtherTopicID[p.Number]
 		if len(lost) > 0 && lost[0].Number == p.Number {
 			p.LastLeader = &LastLeader{Broker: lost[0].Leader, Lost: at(lost[0].At)}
 			lost = lost[1:]

@@ -202,6 +202,7 @@ func (m *model) addPartitions() error {
 			m.addReplicas(p)
 		}
 	}
+	m.addLeftovers()
 	return nil
 }
 

@@ -75,7 +75,7 @@ func (mv *mover) halves(places []place, from, to *broker) (out []half) {
 	mv.work += int64(len(places))
 	for _, at := range places {
 		p := &mv.parts[at.part]
-		if old := p.now[at.index]; old.broker == from.index && mv.mayMove(p, int(at.index), to) {
+		if old := p.now[at.index]; old.broker == from.index && mv.mayTry(p, int(at.index), to) {
 			r := p.replicaOn(to)
 			out = append(out, half{move{at, r}, old.size, p.in, p.extraBytes(old, r)})
 		}

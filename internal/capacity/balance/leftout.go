@@ -124,7 +124,7 @@ func (m *model) whyStepWaits(p *part, after []int32) reason {
 
 // mayGet reports whether a broker can get a replica of the partition. It creates no second log beside one in a failed directory.
 func (p *part) mayGet(b *broker) bool {
-	return on(p.now, b.index) < 0 && !slices.Contains(p.info.FailedDirs, b.id)
+	return on(p.now, b.index) < 0 && (!slices.Contains(p.info.FailedDirs, b.id) || slices.Contains(p.info.OtherTopicID, b.id))
 }
 
 // anyReceiver and the ids below it stand for receivers that are not chosen yet.

@@ -18,7 +18,7 @@ type model struct {
 	brokers   []broker  // sorted by id
 	members   []*broker // the brokers that share the load
 	receivers []*broker // the members that may get replicas
-	doubts    []int     // the distinct values of broker.doubt among them, in order
+	doubts    []int     // the distinct values of broker.doubtFor among them, in order
 	racks     []int     // how many registered brokers stay in each rack that has any; empty if racks do not count
 	allRacks  int       // with those that have only offline or leaving brokers
 	silent    isr.Set   // the ids of the brokers that stay, and have failed to report their sizes
@@ -57,8 +57,7 @@ type broker struct {
 	role     role
 	excluded string // why it may not receive replicas: "is drained"
 	receives bool
-	doubt    int                   // above 0, it gets only the replicas that no broker with less doubt can take
-	unknown  []*snapshot.Partition // see addLeftovers
+	doubt    int // above 0, it gets only the replicas that no broker with less doubt can take
 	rack     int32
 	rackName string // of an offline broker: its last one
 	disks    []volume
@@ -85,6 +84,7 @@ type part struct {
 	topic       *topic
 	info        *snapshot.Partition
 	named       *[]string // the log directories that a given step names; a pointer, because few have any
+	leftovers   *leftover // the first of those on receivers
 	stays       reason
 	awaited     int32 // the id of the broker for which a job would wait
 	leader      int32 // the index of the preferred leader in now
@@ -143,7 +143,7 @@ func (p *part) replicaOn(b *broker) replica {
 	if p.hasSpareOn(b.id) {
 		return replica{broker: b.index, disk: b.diskFor(0), copied: true, spare: true, inSync: true}
 	}
-	return replica{size: p.size, broker: b.index, disk: b.diskFor(p.size), copied: true, inSync: true}
+	return replica{size: p.size, broker: b.index, disk: b.diskForCopy(p, p.size), copied: true, inSync: true}
 }
 
 // account adds a replica to the loads of its broker if sign is 1, and removes it if sign is -1.

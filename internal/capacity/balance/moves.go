@@ -29,6 +29,8 @@ type mover struct {
 	undo     []move
 	byRack   [][]*broker // the receivers in each rack, in their order
 	unsorted int         // moves since the receivers were sorted
+	// toLeftovers: a replica may move to a broker on which it continues a leftover log.
+	toLeftovers bool
 }
 
 // improveReplicas makes the moves and exchanges that pay. Unless the proposal evens out the load, it only finds better places for the
@@ -46,11 +48,23 @@ func (m *model) improveReplicas() {
 		}
 	}
 	moveAll := func() bool { return mv.moveReplicas(mv.places, len(m.receivers)) }
-	if gain := m.improve(replicaLoads, mv.moveQuickly, moveAll, mv.exchangeReplicas); m.options.evensOut() && gain < leastGain {
+	stages := []func() bool{mv.moveQuickly, moveAll, mv.exchangeReplicas}
+	if m.options.evensOut() && slices.ContainsFunc(mv.places, func(at place) bool { return m.parts[at.part].leftovers != nil }) {
+		stages = append(stages, mv.moveToLeftovers)
+	}
+	if gain := m.improve(replicaLoads, stages...); m.options.evensOut() && gain < leastGain {
 		for _, u := range slices.Backward(mv.undo) {
 			m.replace(&m.parts[u.part], int(u.index), u.to)
 		}
 	}
+}
+
+// moveToLeftovers is the last stage, for the load that no other receiver can take. A broker that was emptied while it was offline has a
+// leftover of each of its former replicas.
+func (mv *mover) moveToLeftovers() bool {
+	mv.toLeftovers = true
+	defer func() { mv.toLeftovers = false }()
+	return mv.moveReplicas(mv.places, len(mv.receivers))
 }
 
 // movable reports whether the replica with index i may move for the sake of the load.
@@ -132,7 +146,7 @@ func (mv *mover) bestMove(at place, tries int) (best move, bestScore int64) {
 	from := &mv.brokers[old.broker]
 	relief := from.cost - from.replicaCost(-old.size, -p.in, -piece)
 	try := func(to *broker) bool {
-		if mv.work++; !mv.mayMove(p, int(at.index), to) {
+		if mv.work++; !mv.mayTry(p, int(at.index), to) {
 			return false
 		}
 		r := p.replicaOn(to)
@@ -163,7 +177,12 @@ func (mv *mover) bestMove(at place, tries int) (best move, bestScore int64) {
 // mayMove reports whether the replica with index i may move to a broker, if that has room. The partition must not get less even, and
 // a last choice gets nothing that could stay where it is.
 func (m *model) mayMove(p *part, i int, to *broker) bool {
-	return m.rackGain(p, m.brokers[p.now[i].broker].rack, to.rack) >= 0 && to.receives && to.doubt == 0 && p.mayGet(to) && !to.hasLeftover(p)
+	return m.rackGain(p, m.brokers[p.now[i].broker].rack, to.rack) >= 0 && to.receives && to.doubtFor(p) == 0 && p.mayGet(to)
+}
+
+// mayTry is mayMove for the current stage of the search.
+func (mv *mover) mayTry(p *part, i int, to *broker) bool {
+	return mv.mayMove(p, i, to) && (mv.toLeftovers || to.leftoverOf(p) == nil)
 }
 
 // extraBytes returns what it adds to the bytes that are copied if a replica takes the place of another one.

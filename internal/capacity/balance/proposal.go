@@ -138,7 +138,7 @@ func (m *model) proposal(now []Loads, order []*part) *Proposal {
 		out.RackRepairs += int(oneIf(p.repaired && p.reassigned()))
 	}
 	out.Seconds, out.Rate = m.copyTime(order)
-	out.Notes = append(out.Notes, m.throttleNotes(order)...)
+	out.Notes = append(append(out.Notes, m.leftoverNotes(order)...), m.throttleNotes(order)...)
 	m.addDiskMoves(out, room)
 	return out
 }
@@ -165,7 +165,7 @@ func (m *model) step(p *part, needsDir []bool) Step {
 	for i, r := range replicas {
 		b := &m.brokers[r.broker]
 		s.After = append(s.After, b.id)
-		if r.copied && !r.spare && needsDir[r.broker] && !p.hasNamedDir(i) {
+		if r.copied && !r.spare && needsDir[r.broker] && !p.hasNamedDir(i) && b.continuedDir(p) < 0 {
 			if s.LogDirs == nil {
 				s.LogDirs = slices.Repeat([]string{anyDir}, len(replicas))
 			}

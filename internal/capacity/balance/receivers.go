@@ -14,6 +14,9 @@ import (
 // heldUpAfter is how many seconds a step may wait for its receiver before that counts. It is enough to delete an old log.
 const heldUpAfter = 10
 
+// waitsForOperator is the highest doubt. It is about a receiver whose step would wait because of a leftover log.
+const waitsForOperator = 1 << 30
+
 // holdsUp reports whether a receiver does not take the copy of an open step. s may be nil.
 func holdsUp(s *snapshot.PartitionStep, receiver int32) bool {
 	return s.Open() && s.HeldUp != nil && s.HeldUp.Receiver == receiver && s.HeldUp.Seconds >= heldUpAfter
@@ -53,22 +56,15 @@ func (m *model) addDoubts() {
 	}
 	slices.Sort(m.doubts)
 	m.doubts = slices.Compact(m.doubts)
-	m.addLeftovers()
 }
 
-// addLeftovers notes the logs with records that belong to no replica. A step to such a log would wait for `discard-logs`.
-func (m *model) addLeftovers() {
-	if m.doc.Load == nil {
-		return
+// doubtFor is the doubt about the broker as the receiver of one partition.
+func (b *broker) doubtFor(p *part) int {
+	if b.leftoverOf(p).waits() {
+		return waitsForOperator
 	}
-	for _, l := range m.doc.Load.Leftovers {
-		if b, t := m.broker(l.Broker), m.doc.Topic(l.Topic); b != nil && t != nil && !l.Future && l.Bytes > 0 {
-			b.unknown = append(b.unknown, t.Partition(l.Partition))
-		}
-	}
+	return b.doubt
 }
-
-func (b *broker) hasLeftover(p *part) bool { return slices.Contains(b.unknown, p.info) }
 
 func (b *broker) mayLead() bool { return b.role == member && b.info.State().May(brokerstate.Lead) }
 
@@ -86,7 +82,7 @@ func (m *model) bestPlace(p *part, skip int) (best replica, gain int64, found bo
 	}
 	crowd := func(r replica) int { return m.neighbours(p, skip, m.brokers[r.broker].rack) }
 	for i, doubt := range m.doubts {
-		if r, ok := m.plannedPlace(p, skip, func(b *broker) bool { return b.doubt <= doubt }); ok {
+		if r, ok := m.plannedPlace(p, skip, func(b *broker) bool { return b.doubtFor(p) <= doubt }); ok {
 			return r, 0, true
 		}
 		if r, g, ok := m.bestPlaceUpTo(doubt, p, skip); ok && (!found || crowd(r) < crowd(best)) {
@@ -122,7 +118,8 @@ func (m *model) isPlanned(p *part, r replica) bool {
 // runningCopy is plannedPlace for a copy that has begun, and that its receiver does not hold up.
 func (m *model) runningCopy(p *part, skip int) (replica, bool) {
 	return m.plannedPlace(p, skip, func(b *broker) bool {
-		return slices.Contains(m.given.Topic(p.topic.Name).Partition(p.info.Number).Adding, b.id) && !holdsUp(p.info.Step, b.id)
+		return slices.Contains(m.given.Topic(p.topic.Name).Partition(p.info.Number).Adding, b.id) && !holdsUp(p.info.Step, b.id) &&
+			!b.leftoverOf(p).waits()
 	})
 }
 

@@ -48,16 +48,6 @@ func TestLeftoverMigrationStopsNoRepairUnderBaton(t *testing.T) {
 	wantSteps(t, propose(t, d, Options{Repair: true}), ids{1, 2, 3})
 }
 
-func TestReceiverWithALeftoverLogIsTheLastChoice(t *testing.T) {
-	for old, other := range map[int32]int32{2: 3, 3: 2} {
-		d := balancetest.WithRacks(tb, "", "", "").Add("orders", gb, 0, ids{1, 9}).Snapshot()
-		d.Away, d.Load.Leftovers = []snapshot.Away{{ID: 9}}, []snapshot.Leftover{{Broker: old, Topic: "orders", Bytes: gb}}
-		wantSteps(t, propose(t, d, Options{Repair: true}), ids{1, other})
-		d.Drained = ids{other}
-		wantSteps(t, propose(t, d, Options{Repair: true}), ids{1, old})
-	}
-}
-
 func TestRepairSaysWhatIsMissing(t *testing.T) {
 	d := balancetest.WithRacks(tb, "a", "a", "c").Add("all", gb, 0, ids{1, 2, 3, 9}).Add("busy", gb, 20*mb, ids{1, 9}).
 		Add("fits", gb, 0, ids{1, 9}).Add("huge", 860*gb, 0, ids{1, 9}).Add("spread", gb, 0, ids{1, 3, 9}).Snapshot()

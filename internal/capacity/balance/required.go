@@ -89,8 +89,8 @@ func (m *model) bestPlaceUpTo(doubt int, p *part, skip int) (best replica, bestG
 	fewest := 0
 	m.work += int64(len(m.receivers))
 	for _, b := range m.receivers {
-		n := 2*m.neighbours(p, skip, b.rack) + int(oneIf(b.hasLeftover(p)))
-		if found && n > fewest || b.doubt > doubt || !p.mayGet(b) {
+		n := 2*m.neighbours(p, skip, b.rack) + int(oneIf(b.leftoverOf(p) != nil))
+		if found && n > fewest || b.doubtFor(p) > doubt || !p.mayGet(b) {
 			continue
 		}
 		r := p.replicaOn(b)

@@ -226,7 +226,7 @@ func (p *part) hasNamedDir(i int) bool { return p.named != nil && (*p.named)[i] 
 func (m *model) chooseDisks(s *step) {
 	for i, r := range s.after {
 		if r.copied && !s.hasNamedDir(i) {
-			s.after[i].disk = m.brokers[r.broker].diskFor(r.size)
+			s.after[i].disk = m.brokers[r.broker].diskForCopy(s.part, r.size)
 		}
 	}
 }

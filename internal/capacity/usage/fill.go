@@ -67,7 +67,7 @@ func reportedBrokers(d *snapshot.Document) map[int32]bool {
 	return reported
 }
 
-// FillSizes is FillPartitions without the leftovers, for a snapshot that leaves out some partitions of its topics.
+// FillSizes is FillPartitions without the list of the largest leftovers, for a snapshot that leaves out some partitions of its topics.
 func (h *History) FillSizes(d *snapshot.Document) {
 	if h == nil {
 		return
@@ -82,6 +82,7 @@ func (h *History) FillSizes(d *snapshot.Document) {
 		for j := range t.Partitions {
 			if at := h.find(parts, t.Partitions[j].Number); at >= 0 {
 				h.fillPartition(&t.Partitions[j], at, reported)
+				t.Partitions[j].Leftovers = h.leftoversOf(t, t.Partitions[j].Number, at, reported)
 			}
 		}
 	}
@@ -104,6 +105,17 @@ func (h *History) fillPartition(p *snapshot.Partition, at int, reported map[int3
 			p.Dirs[i] = int32(r.dir)
 		}
 	}
+}
+
+// leftoversOf returns the leftovers of one partition that have records. Proposals need them all, and not only the cluster's largest.
+func (h *History) leftoversOf(t *snapshot.Topic, number int32, at int, reported map[int32]bool) (out []snapshot.Leftover) {
+	for _, r := range h.replicasOf(at) {
+		if r.size() > 0 && !mayHaveReplica(t, number, r.broker) && reported[r.broker] {
+			out = append(out, snapshot.Leftover{Broker: r.broker, Topic: t.Name, Partition: number, Path: h.brokers[r.broker].dirs[r.dir].Path,
+				Bytes: r.size()})
+		}
+	}
+	return out
 }
 
 func (h *History) fillLeftovers(d *snapshot.Document, reported map[int32]bool) {

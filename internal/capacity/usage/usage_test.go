@@ -264,6 +264,9 @@ func TestLeftovers(t *testing.T) {
 	if want := "old-0@1/a:false t-1@1/a:false t-0@1/b:true t-0@2/a:false"; strings.Join(got, " ") != want || d.Load.LeftoverBytes != 30 {
 		t.Errorf("leftovers %v of %d bytes, want %s", got, d.Load.LeftoverBytes, want)
 	}
+	if got := d.Topics[0].Partitions[0].Leftovers; len(got) != 1 || got[0].Broker != 2 || got[0].Path != "/a" {
+		t.Errorf("t-0 has the leftovers %+v", got)
+	}
 	if size := d.Topics[0].Partitions[0].Size(0); size != 90 {
 		t.Errorf("the replica has %d bytes; its future log does not count", size)
 	}
