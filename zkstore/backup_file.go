@@ -109,6 +109,15 @@ func (b *Backup) WriteFile(name string) error {
 	return backupFormat.Write(name, packed)
 }
 
+// WriteStream writes what WriteFile would to a stream.
+func (b *Backup) WriteStream(w io.Writer) error {
+	packed, err := b.encode()
+	if err != nil {
+		return err
+	}
+	return backupFormat.Encode(w, packed)
+}
+
 var errBackupTooLarge = fmt.Errorf("the backup is too large: expected at most %d znodes, %s in all, and %s for one",
 	maxBackupZnodes, units.Size(maxBackupBytes), units.Size(maxBackupLine))
 
@@ -133,24 +142,51 @@ func (b *Backup) encode() ([]byte, error) {
 }
 
 // ReadBackup reads a file, and checks all of it.
-func ReadBackup(name string) (*Backup, error) { return readBackupFile(name, decodeBackup) }
-
-// ReadBackupHead verifies the checksum of a file, and reads only its description.
-func ReadBackupHead(name string) (BackupHead, error) { return readBackupFile(name, decodeBackupHead) }
-
-func readBackupFile[T any](name string, decode func(*bufio.Scanner) (T, error)) (v T, _ error) {
+func ReadBackup(name string) (*Backup, error) {
 	packed, err := backupFormat.Read(name)
 	if err != nil {
-		return v, err
+		return nil, err
 	}
-	text, err := unpack(packed)
-	if err == nil {
-		v, err = decode(backupLines(text))
-	}
+	return unpackBackup(name, packed)
+}
+
+// ReadBackupFrom is ReadBackup for a stream. Errors begin with name.
+func ReadBackupFrom(name string, r io.Reader) (*Backup, error) {
+	packed, err := backupFormat.Decode(r)
 	if err != nil {
-		return v, fmt.Errorf("%s: invalid backup: %w", name, err)
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return v, nil
+	return unpackBackup(name, packed)
+}
+
+func unpackBackup(name string, packed []byte) (*Backup, error) {
+	text, err := unpack(packed)
+	if err != nil {
+		return nil, invalidBackup(name, err)
+	}
+	b, err := decodeBackup(backupLines(text))
+	return b, invalidBackup(name, err)
+}
+
+// ReadBackupHead verifies the checksum of a file, and reads only its description.
+func ReadBackupHead(name string) (BackupHead, error) {
+	packed, err := backupFormat.Read(name)
+	if err != nil {
+		return BackupHead{}, err
+	}
+	text, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		return BackupHead{}, invalidBackup(name, err)
+	}
+	head, err := decodeBackupHead(backupLines(text))
+	return head, invalidBackup(name, err)
+}
+
+func invalidBackup(name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: invalid backup: %w", name, err)
 }
 
 // unpack first measures the text, so that an oversized one takes no memory.
@@ -219,9 +255,14 @@ func decodeBackup(lines *bufio.Scanner) (*Backup, error) {
 	return b, nil
 }
 
+// isRestorable reports whether a restore may write a path that a file names.
+func isRestorable(name string) bool {
+	return name == path.Clean(name) && !strings.ContainsFunc(name, unicode.IsControl) && isSaved(name)
+}
+
 func (b *Backup) whyInvalid(z savedZnode, before map[string]bool) (expected string) {
 	switch {
-	case z.Path != path.Clean(z.Path) || strings.ContainsFunc(z.Path, unicode.IsControl) || !isSaved(z.Path):
+	case !isRestorable(z.Path):
 		return "one of Kafka's persistent znodes"
 	case before[z.Path] || !before[parentOf(z.Path)]:
 		return "each znode once, and after its parent"

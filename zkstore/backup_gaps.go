@@ -17,7 +17,7 @@ type BackupGaps struct {
 	// Unreadable are missing with all below them, because the login may not read them.
 	Unreadable ZnodeList `json:"unreadable,omitzero"`
 	// TooLarge lack their content. Those that cannot be empty are missing with all below them.
-	TooLarge ZnodeList `json:"too_large,omitzero"`
+	TooLarge ZnodeList `json:"oversized,omitzero"`
 	// Masked lack the hashes of their digest ACLs, which ZooKeeper shows only with the permission ADMIN.
 	Masked ZnodeList `json:"masked,omitzero"`
 }
