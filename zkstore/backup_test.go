@@ -2,6 +2,7 @@ package zkstore
 
 import (
 	"bytes"
+	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
@@ -224,9 +225,11 @@ func TestRefusedRestores(t *testing.T) {
 	for want, znodes := range map[string][]string{
 		"of another cluster":     {pathClusterID, `{"id":"bank"}`, "/brokers/topics/a", onBroker1},
 		"still has this cluster": {pathClusterID, `{"id":"shop"}`, "/brokers/topics/a", onBroker1},
+		"no readable cluster id": {"/brokers/topics/a", onBroker1},
+		"created these topics":   {pathClusterID, `{"id":"invented"}`, "/brokers/topics/a", onBroker1},
 		"another backup":         {pathClusterID, unfinishedID},
 		"stop all brokers":       {"/brokers/ids/1", "{}"},
-		"do not remember":        {"/baton/members/2000001", "{}"},
+		"Batons use":             {"/baton/members/2000001", "{}"},
 		"/controller exists":     {pathController, "{}"},
 		"only sasl:kafka":        {},
 	} {
@@ -309,7 +312,7 @@ func TestInvalidBackupFiles(t *testing.T) {
 		"password=secret\n":              "wrong kind of file",
 		good[:20]:                        "truncated",
 		good[:len(good)-1]:               "truncated",
-		good + "x":                       "too large",
+		good + "x":                       "longer than it was written",
 		good[:len(good)-1] + "x":         "checksum",
 		"baton-backup 2 5 0\n":           "format version 2",
 		"baton-backup 1 99999999999 0\n": "too large",
@@ -331,6 +334,27 @@ func TestInvalidBackupFiles(t *testing.T) {
 		altered[i] ^= 1
 		if _, err := backupFormat.Decode(bytes.NewReader(altered)); err == nil {
 			t.Errorf("a change of byte %d was accepted", i)
+		}
+	}
+}
+
+func TestBackupThatWasChangedOnItsWay(t *testing.T) {
+	good := sealedBackup(t, smallBackup())
+	zipped := func(text string) string {
+		var out bytes.Buffer
+		w := gzip.NewWriter(&out)
+		io.WriteString(w, text)
+		succeed(t, w.Close())
+		return out.String()
+	}
+	windows := strings.ReplaceAll(good, "\n", "\r\n")
+	for i, c := range []struct{ file, want string }{
+		{zipped(good), ""}, {windows, ""}, {zipped(windows), ""}, {windows + "\r\n", "Windows line ends"},
+		{zipped(good)[:100], "with gzip: unexpected EOF"}, {zipped("password=secret\n"), "with gzip: wrong kind of file"},
+	} {
+		b, err := ReadBackupFrom("copy", strings.NewReader(c.file))
+		if c.want == "" && !reflect.DeepEqual(b, smallBackup()) || c.want != "" && !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("file %d: got %v, want %q", i, err, c.want)
 		}
 	}
 }

@@ -37,6 +37,13 @@ func notRestorable(format string, a ...any) (RestoreState, error) {
 	return RestoreNotBegun, fmt.Errorf("%w: %s", ErrNotRestorable, fmt.Sprintf(format, a...))
 }
 
+// ErrInUse is the ErrNotRestorable of a tree that is suitable, except that the cluster has not stopped.
+var ErrInUse = fmt.Errorf("%w", ErrNotRestorable)
+
+func inUse(format string, a ...any) (RestoreState, error) {
+	return RestoreNotBegun, fmt.Errorf("%w: %s", ErrInUse, fmt.Sprintf(format, a...))
+}
+
 // CheckRestore returns ErrNotRestorable if the tree has topics that are not from this backup, or is in use. It writes nothing.
 func (s *Session) CheckRestore(ctx context.Context, b *Backup) (RestoreState, error) {
 	now, err := s.ReadMark(ctx)
@@ -53,33 +60,41 @@ func (s *Session) CheckRestore(ctx context.Context, b *Backup) (RestoreState, er
 	}
 	controlled, err := s.conn.Has(ctx, pathController)
 	same, topics := last.ClusterID == b.Mark.ClusterID && last.Saved.Equal(b.Mark.Seen), phrase.Many(now.Topics, "topic")
+	filled := now.Topics > 0 && !now.Unfinished
+	registered := slices.ContainsFunc(now.Brokers, func(id int32) bool { return !slices.Contains(batons, fmt.Sprint(id)) })
 	switch acl := b.usualACL(); {
 	case err != nil:
 		return 0, err
-	case now.Topics > 0 && !now.Unfinished && now.ClusterID != b.Mark.ClusterID:
-		return notRestorable("ZooKeeper has %s of another cluster (id %q, the backup has %q); check its address and its chroot",
-			topics, now.ClusterID, b.Mark.ClusterID)
-	case now.Topics > 0 && !now.Unfinished && !same:
-		return notRestorable("ZooKeeper still has this cluster with %s, and a restore needs a tree without topics", topics)
+	case filled && now.ClusterID == "":
+		return notRestorable("ZooKeeper has %s, but no readable cluster id; %s", topics, ifRecreated)
+	case filled && now.ClusterID != b.Mark.ClusterID:
+		return notRestorable("ZooKeeper has %s of another cluster (id %q, the backup has %q); %s",
+			topics, now.ClusterID, b.Mark.ClusterID, ifRecreated)
 	case now.Unfinished && !same:
 		return notRestorable("the restore of another backup, saved at %s, has not finished; repeat that one, or empty ZooKeeper again",
 			last.Saved.Format(time.RFC3339))
-	case slices.ContainsFunc(now.Brokers, func(id int32) bool { return !slices.Contains(batons, fmt.Sprint(id)) }):
-		return notRestorable("brokers are registered in ZooKeeper: %v; stop all brokers first", now.Brokers)
-	case now.Topics > 0 && !now.Unfinished:
+	case filled && same && !registered:
 		return RestoreFinished, nil
-	case len(batons) > 0:
-		return notRestorable("Batons that do not remember the cluster use this tree: %v; stop them until the restore has finished", batons)
-	case controlled:
-		return notRestorable("%s exists; stop its owner, and wait until its session has ended", pathController)
-	case foundACL{acl: acl, exists: true}.excludes(s.ownIdentities()):
+	case s.isExcludedBy(acl):
 		return notRestorable("only %s can change the znodes of the backup, and this command has %s; %s",
 			describe(writers(acl)), describe(s.ownIdentities()), fixLogin)
+	case filled:
+		return inUse("ZooKeeper still has this cluster with %s, and a restore needs a tree without topics; "+
+			"to replace a damaged tree, save a backup of it, stop all brokers, and empty ZooKeeper", topics)
+	case registered:
+		return inUse("brokers are registered in ZooKeeper: %v; stop all brokers first", now.Brokers)
+	case len(batons) > 0:
+		return inUse("Batons use this tree: %v; stop them until the restore has finished", batons)
+	case controlled:
+		return inUse("%s exists; stop its owner, and wait until its session has ended", pathController)
 	case now.Unfinished:
 		return RestoreInterrupted, nil
 	}
 	return RestoreNotBegun, nil
 }
+
+const ifRecreated = "check its address and its chroot. If they are right, and applications have created these topics again " +
+	"after the loss, stop all brokers, empty ZooKeeper, and repeat the restore"
 
 // usualACL is for the znodes that a restore adds to those of the backup.
 func (b *Backup) usualACL() []jute.ACL { return b.ACLs[b.find(pathTopics).ACL] }
@@ -87,34 +102,80 @@ func (b *Backup) usualACL() []jute.ACL { return b.ACLs[b.find(pathTopics).ACL] }
 // Restore writes a backup into a tree that CheckRestore accepts. It can be repeated after any error. The caller makes sure that no broker
 // runs. progress gets the number of znodes that are done, unless it is nil.
 func (s *Session) Restore(ctx context.Context, b *Backup, progress func(done int)) error {
-	if state, err := s.CheckRestore(ctx, b); err != nil || state == RestoreFinished {
+	state, err := s.CheckRestore(ctx, b)
+	if err != nil {
 		return err
 	}
-	r := restorer{s: s, b: b, reader: s.conn.NewBulkReader(client.ManyReads), usual: b.find(pathTopics).ACL}
+	r := restorer{s: s, b: b, reader: s.conn.NewBulkReader(client.ManyReads)}
 	defer r.reader.Close()
+	if r.planACLs(); state != RestoreFinished {
+		err = r.writeTree(ctx, progress)
+	}
+	if err == nil {
+		err = r.writeForeignACLs(ctx)
+	}
+	if errors.Is(err, client.ErrInvalidACL) {
+		return fmt.Errorf("%w: ZooKeeper needs the authProvider settings for the backup's ACLs, and for this command's login", err)
+	}
+	return err
+}
+
+func (r *restorer) writeTree(ctx context.Context, progress func(done int)) error {
 	if err := r.begin(ctx); err != nil {
 		return err
 	}
-	for done := 0; done < len(b.znodes); {
-		portion := r.portion(b.znodes[done:])
+	for done := 0; done < len(r.b.znodes); {
+		portion := r.portion(r.b.znodes[done:])
 		if err := r.write(ctx, portion); err != nil {
-			return err
+			return explainDropped(ctx, portion[0], err)
 		}
 		if done += len(portion); progress != nil {
 			progress(done)
 		}
 	}
-	if err := s.advanceBrokerIDs(ctx, b.Mark); err != nil {
+	if err := r.closeUnreadable(ctx); err != nil {
+		return err
+	}
+	if err := r.s.advanceBrokerIDs(ctx, r.b.Mark); err != nil {
 		return err
 	}
 	return r.finish(ctx)
+}
+
+// explainDropped adds the usual cause if a server has closed the connection at each attempt to write a portion.
+func explainDropped(ctx context.Context, first savedZnode, err error) error {
+	switch class := client.Classify(err); {
+	case ctx.Err() != nil || class != client.Unknown && class != client.NotSent:
+		return err
+	case len(first.Data) > maxRequest: // such a znode is a portion by itself
+		return fmt.Errorf("%w: %s", err, first.bufferAdvice())
+	}
+	return fmt.Errorf("%w: check ZooKeeper, and that its jute.maxbuffer is not below the default", err)
+}
+
+func (z savedZnode) bufferAdvice() string {
+	const rest = 64 << 10 // of the request
+	return fmt.Sprintf("%s has %d bytes, so each ZooKeeper server needs a jute.maxbuffer of at least %d",
+		phrase.Printable(z.Path), len(z.Data), len(z.Data)+rest)
+}
+
+// BufferAdvice names the largest znode if a ZooKeeper with default settings may not accept it. Otherwise it is empty.
+func (b *Backup) BufferAdvice() string {
+	if z := slices.MaxFunc(b.znodes, func(x, y savedZnode) int { return len(x.Data) - len(y.Data) }); len(z.Data) > maxZnode {
+		return z.bufferAdvice()
+	}
+	return ""
 }
 
 type restorer struct {
 	s      *Session
 	b      *Backup
 	reader *client.BulkReader
-	usual  int // the index of Backup.usualACL
+
+	acls          []restoredACL   // one for each of Backup.ACLs, and one for the restoring login
+	usual, own    int             // the indexes of Backup.usualACL, and of that last one
+	foreignLeaves map[string]bool // these znodes are written once, so they need no working ACL
+
 	// fence is the version of /cluster/id during the restore. Each write checks it, because a second restore may finish first.
 	fence int32
 }
@@ -124,6 +185,9 @@ func (r *restorer) znode(path string, data []byte) savedZnode {
 	if z := r.b.find(path); z.Path != "" {
 		return savedZnode{path, data, z.ACL}
 	}
+	if r.s.closes(r.b, path) {
+		return savedZnode{path, data, r.own}
+	}
 	return savedZnode{path, data, r.usual}
 }
 
@@ -132,7 +196,7 @@ func (r *restorer) record() savedZnode {
 }
 
 func (r *restorer) opCreate(z savedZnode) jute.MultiOp {
-	return jute.MultiOp{Op: jute.OpCreate, Request: &jute.CreateRequest{Path: r.s.abs(z.Path), Data: z.Data, ACL: r.b.ACLs[z.ACL]}}
+	return jute.MultiOp{Op: jute.OpCreate, Request: &jute.CreateRequest{Path: r.s.abs(z.Path), Data: z.Data, ACL: r.firstACL(z)}}
 }
 
 // missing returns the operations after which the tree has some znodes. It corrects the ACLs of those that exist, which no transaction can.
@@ -146,8 +210,10 @@ func (r *restorer) missing(ctx context.Context, znodes ...savedZnode) (ops []jut
 	var found []znode
 	for i, z := range znodes {
 		switch n := read[i]; {
+		case n.Refused != nil && r.foreignLeaves[z.Path]:
+			continue
 		case n.Refused != nil:
-			return nil, n.Refused
+			return nil, fmt.Errorf("%w: if that znode belongs to another login, delete it", n.Refused)
 		case !n.Exists:
 			ops = append(ops, r.opCreate(z))
 			continue
@@ -158,8 +224,8 @@ func (r *restorer) missing(ctx context.Context, znodes ...savedZnode) (ops []jut
 	}
 	acls, err := readACLs(ctx, r.reader, mapped(existing, savedZnode.path), found)
 	for i, z := range existing {
-		if err == nil && !sameACL(acls[i], r.b.ACLs[z.ACL]) {
-			err = r.s.conn.WriteACL(ctx, z.Path, r.b.ACLs[z.ACL])
+		if want := r.firstACL(z); err == nil && !r.foreignLeaves[z.Path] && !sameACL(acls[i], want) {
+			err = r.s.conn.WriteACL(ctx, z.Path, want)
 		}
 	}
 	return ops, err
@@ -175,6 +241,9 @@ func (r *restorer) begin(ctx context.Context) error {
 		if err := r.s.ensure(ctx, r.s.abs("/")); err != nil {
 			return err
 		}
+	}
+	if err := r.protectRoot(ctx); err != nil {
+		return err
 	}
 	return r.s.transactUntilDone(ctx, "beginning the restore", func() ([]jute.MultiOp, error) {
 		id, err := r.s.conn.Read(ctx, pathClusterID)
@@ -196,7 +265,7 @@ func (r *restorer) begin(ctx context.Context) error {
 func (r *restorer) portion(znodes []savedZnode) []savedZnode {
 	size, acl := 0, []byte(nil)
 	for i, z := range znodes {
-		acl = jute.AppendACLs(acl[:0], r.b.ACLs[z.ACL])
+		acl = jute.AppendACLs(acl[:0], r.firstACL(z))
 		if size += len(r.s.cfg.Chroot) + len(z.Path) + len(z.Data) + len(acl) + 32; i > 0 && size > maxRequest || i == restorePortion {
 			return znodes[:i]
 		}
