@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/config"
 	"baton/internal/base/phrase"
 	"baton/zkstore"
 )
@@ -24,10 +26,14 @@ type backupSummary struct {
 	Users      int       `json:"users"`
 	Resources  int       `json:"aclResources"`
 	Znodes     int       `json:"znodes"`
+
+	Gaps    zkstore.BackupGaps `json:"gaps,omitzero"`
+	Foreign zkstore.ZnodeList  `json:"foreign,omitzero"`
 }
 
 func summarizeBackup(file string, b *zkstore.Backup) backupSummary {
-	return backupSummary{file, b.Mark.ClusterID, b.Mark.Seen, b.Mark.Topics, b.Partitions, b.Users(), b.Resources(), b.Znodes}
+	return backupSummary{file, b.Mark.ClusterID, b.Mark.Seen, b.Mark.Topics, b.Partitions, b.Users(), b.Resources(), b.Znodes,
+		b.Gaps, b.Foreign}
 }
 
 func (s backupSummary) content() string {
@@ -35,38 +41,31 @@ func (s backupSummary) content() string {
 		phrase.Many(s.Partitions, "partition"), phrase.Many(s.Users, "user"), phrase.Many(s.Resources, "resource"))
 }
 
+// describeForeign says which znodes a backup does not have on purpose.
+func describeForeign(l zkstore.ZnodeList) string {
+	const text = "A backup has no znodes that Apache Kafka does not define"
+	if l.Count == 0 {
+		return text + "."
+	}
+	return text + ", here " + l.String() + "."
+}
+
 func (a *app) backupCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "backup FILE", Short: "Save the cluster's data in ZooKeeper to a file", Args: cobra.ExactArgs(1),
 		Long: "Saves Kafka's persistent znodes with their ACLs for `controller restore`: topics, settings, users and ACLs, but no\n" +
-			"records. It needs no running Baton, and writes nothing to the cluster. FILE is replaced atomically, and never by a\n" +
-			"tree without topics. Only its owner can read it, because it has the users' keys. With backup.dir, each Baton saves\n" +
-			"such files by itself.\n\n" + exitCodes,
-		Example: "  controller backup shop.backup --zookeeper zk1:2181/kafka\n  controller backup shop.backup --config baton.properties",
+			"records. It needs no running Baton, and writes nothing to the cluster. It never saves a tree without topics. With\n" +
+			"backup.dir, each Baton saves such files by itself.\n\n" +
+			"FILE is replaced atomically, and only if it is empty, a damaged backup, or an earlier backup of this tree. Only its\n" +
+			"owner can read it, because it has the users' keys. FILE can be a pipe, or - for standard output; the summary then goes\n" +
+			"to standard error. A znode that is unreadable, has more than 3 MiB or has a masked ACL is named, the rest is saved,\n" +
+			"and the exit code is 4.\n\n" + exitCodes,
+		Example: "  controller backup shop.backup --zookeeper zk1:2181/kafka\n  controller backup shop.backup --config baton.properties\n" +
+			"  controller backup - --config baton.properties | gpg --encrypt --recipient ops > shop.backup.gpg",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := a.withTimeout(cmd.Context())
 			defer cancel()
-			z, err := a.cluster.ZooKeeper(ctx)
-			if err != nil {
-				return a.withTimeoutHint(ctx, err)
-			}
-			b, err := z.Store.Backup(ctx, nil)
-			if err == nil {
-				err = mayReplace(ctx, z.Store, args[0], b)
-			}
-			if errors.Is(err, zkstore.ErrNothingToSave) {
-				return admin.Refused("%w", err)
-			}
-			if err != nil {
-				return a.withTimeoutHint(ctx, admin.Unreachable("nothing was saved: %w", err))
-			}
-			if err := b.WriteFile(args[0]); err != nil {
-				return err
-			}
-			out := summarizeBackup(args[0], b)
-			return a.print(out, func(w io.Writer) {
-				_, _ = fmt.Fprintf(w, "Saved cluster %s to %s: %s.\n", phrase.Printable(out.ClusterID), phrase.Printable(out.File), out.content())
-			})
+			return a.withTimeoutHint(ctx, a.backup(ctx, args[0]))
 		},
 	}
 	a.zooKeeperFlags(c)
@@ -75,15 +74,44 @@ func (a *app) backupCommand() *cobra.Command {
 	return c
 }
 
-// mayReplace keeps a scheduled command from overwriting the last backup from before a loss.
-func mayReplace(ctx context.Context, s *zkstore.Session, file string, b *zkstore.Backup) error {
-	old, noBackup := zkstore.ReadBackupHead(file)
-	if noBackup != nil {
-		return nil
-	}
-	if same, err := s.Continues(ctx, old.Mark, b.Mark); same || err != nil {
+func (a *app) backup(ctx context.Context, file string) error {
+	target, err := a.backupTarget(file)
+	if err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: %s is a backup of another cluster, or from before a restore; move it away, or choose another name",
-		zkstore.ErrNothingToSave, file)
+	z, err := a.cluster.ZooKeeper(ctx)
+	if err != nil {
+		return err
+	}
+	b, err := z.Store.Backup(ctx, nil)
+	if err == nil {
+		err = target.mayReplace(ctx, z.Store, b)
+	}
+	if errors.Is(err, zkstore.ErrNothingToSave) {
+		return admin.Refused("%w", err)
+	}
+	if err != nil {
+		return admin.Unreachable("nothing was saved: %w", err)
+	}
+	if err := beforeEnd(ctx, "writing to "+target.name, func() error { return target.write(b) }); err != nil {
+		return err
+	}
+	out := summarizeBackup(file, b)
+	err = a.printTo(target.summary, out, func(w io.Writer) {
+		_, _ = fmt.Fprintf(w, "Saved cluster %s to %s: %s.\n", phrase.Printable(out.ClusterID), phrase.Printable(target.name), out.content())
+		if b.Foreign.Count > 0 {
+			_, _ = fmt.Fprintln(w, describeForeign(b.Foreign))
+		}
+	})
+	if gaps := b.Gaps.Describe(); err == nil && len(gaps) > 0 {
+		return admin.Partly("the backup is saved, but incomplete: %s%s", strings.Join(gaps, "; "), loginHint(z.Config, b.Gaps))
+	}
+	return err
+}
+
+func loginHint(c *config.Config, gaps zkstore.BackupGaps) string {
+	if c.ZooKeeperLogin != nil || gaps.Unreadable.Count+gaps.Masked.Count == 0 {
+		return ""
+	}
+	return ". If the brokers log in to ZooKeeper, add --set java.security.auth.login.config=FILE with their JAAS file"
 }
