@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -52,6 +55,10 @@ func TestBackupAndRestore(t *testing.T) {
 	}
 	os.WriteFile(file, []byte("something else"), 0o644)
 	run("restore", empty, "--yes").want(t, 1, file, "wrong kind of file")
+	run("backup", shop).want(t, 3, file, "only a backup is replaced")
+	os.WriteFile(file, nil, 0o644) // as from mktemp
+	run("backup", shop).want(t, 0, "1 topic with 1 partition")
+	os.Truncate(file, 100)
 	run("backup", shop).want(t, 0, "1 topic with 1 partition")
 	if info, err := os.Stat(file); err != nil || info.Mode() != 0o600 {
 		t.Errorf("the file is %v, %v", info, err)
@@ -61,7 +68,7 @@ func TestBackupAndRestore(t *testing.T) {
 	run("backup", shop, "-o", "json").want(t, 0, `"shop"`)
 	run("restore", bank, "--yes").want(t, 3, "of another cluster")
 	empty += "/kafka"
-	run("restore", empty, "--yes").want(t, 3, "broker 1 still answers")
+	run("restore", empty, "--yes").want(t, 3, "cannot tell whether broker 1 has stopped", "--accept-running-brokers")
 	run("restore", empty, "--dry-run").want(t, 0, "old, from", "revoked ACLs", "outdated ISRs", "would be refused now")
 	go func() { // only a proxy is left
 		for c, err := broker.Accept(); err == nil; c, err = broker.Accept() {
@@ -70,7 +77,7 @@ func TestBackupAndRestore(t *testing.T) {
 	}()
 	restore := func(args ...string) (r result) {
 		for range 30 { // on a busy machine, the proxy may hang up too late
-			if r = run("restore", empty, args...); !strings.Contains(r.errs, "still answers") {
+			if r = run("restore", empty, args...); !strings.Contains(r.errs, "cannot tell") {
 				break
 			}
 		}
@@ -82,7 +89,85 @@ func TestBackupAndRestore(t *testing.T) {
 	}
 	restore("--yes").want(t, 0, "ZooKeeper is restored", "controller takeover")
 	run("restore", empty, "--yes").want(t, 0, "Nothing to do")
+	run("restore", empty, "--dry-run").want(t, 0, "1 topic with 1 partition", "Nothing to do")
 	run("backup", empty).want(t, 3, "from before a restore")
+}
+
+// onZooKeeper runs a command whose standard input has a text.
+func onZooKeeper(t *testing.T, zooKeeper, input string, args ...string) result {
+	t.Helper()
+	return command(t, func(a *app) { a.connect, a.in = realConnect, strings.NewReader(input) }, append(args, "--zookeeper", zooKeeper)...)
+}
+
+func TestBackupWithGaps(t *testing.T) {
+	t.Parallel()
+	shop, conn := zooKeeperWith(t, append(clusterWithATopic("shop"), "/consumers/billing", "", "/config/topics/orders", "{}",
+		"/config/topics/hidden", "{}", "/CruiseControlBrokerList", "")...)
+	admin := zk.DigestACL(zk.PermAll, "admin", "example")
+	for path, acl := range map[string][]zk.ACL{"/consumers/billing": admin, "/config/topics/hidden": admin,
+		"/config/topics/orders": append(zk.WorldACL(zk.PermRead), admin...)} {
+		if _, err := conn.SetACL(path, acl, -1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	file := filepath.Join(t.TempDir(), "shop.backup")
+	gaps := []string{"may not read /config/topics/hidden, /consumers/billing", "masked the digest ACL of /config/topics/orders",
+		"does not define, here /CruiseControlBrokerList"}
+	onZooKeeper(t, shop, "", "backup", file).want(t, 4, append(gaps, "Saved cluster shop", "JAAS file")...)
+	onZooKeeper(t, shop, "", "backup", file, "-o", "json").want(t, 4, `"unreadable"`, `"masked"`)
+	empty, _ := zooKeeperWith(t)
+	onZooKeeper(t, empty, "", "restore", file, "--yes").want(t, 0, append(gaps, "default retention", "keeps the masked digests")...)
+}
+
+func TestBackupThroughStandardStreams(t *testing.T) {
+	t.Parallel()
+	shop, _ := zooKeeperWith(t, clusterWithATopic("shop")...)
+	empty, _ := zooKeeperWith(t)
+	saved := onZooKeeper(t, shop, "", "backup", "-", "-o", "json")
+	if saved.want(t, 0); !strings.Contains(saved.errs, `"topics": 1`) {
+		t.Errorf("standard error has %q", saved.errs)
+	}
+	onZooKeeper(t, empty, saved.out, "restore", "-").want(t, 3, "--yes or --dry-run")
+	onZooKeeper(t, empty, "", "restore", "-", "--dry-run").want(t, 1, "standard input: the file is empty")
+	onZooKeeper(t, empty, saved.out, "restore", "-", "--dry-run").want(t, 0, "in standard input", "1 topic with 1 partition")
+	onZooKeeper(t, empty, saved.out, "restore", "-", "--yes").want(t, 0, "ZooKeeper is restored")
+
+	terminal := func(a *app) { a.connect, a.color, a.tty = realConnect, true, true }
+	command(t, terminal, "backup", "-", "--zookeeper", shop).want(t, 3, "is a terminal")
+	command(t, terminal, "restore", "-", "--yes", "--zookeeper", empty).want(t, 2, "is a terminal")
+
+	// As `backup /dev/stdout > FILE`.
+	out, err := os.Create(filepath.Join(t.TempDir(), "out"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+	command(t, func(a *app) { a.connect, a.out = realConnect, out }, "backup", fmt.Sprint("/dev/fd/", out.Fd()), "--zookeeper", shop).
+		want(t, 0, "to standard output")
+	onZooKeeper(t, shop, "", "restore", out.Name(), "--dry-run").want(t, 0, "1 topic with 1 partition")
+	if info, err := out.Stat(); err != nil || info.Mode() != 0o600 {
+		t.Errorf("the file is %v, %v", info, err)
+	}
+}
+
+func TestBackupThroughANamedPipe(t *testing.T) {
+	t.Parallel()
+	shop, _ := zooKeeperWith(t, clusterWithATopic("shop")...)
+	empty, _ := zooKeeperWith(t)
+	dir := t.TempDir()
+	pipe, unused := filepath.Join(dir, "pipe"), filepath.Join(dir, "unused")
+	if err := errors.Join(syscall.Mkfifo(pipe, 0o600), syscall.Mkfifo(unused, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	restored := make(chan result)
+	go func() { restored <- onZooKeeper(t, empty, "", "restore", pipe, "--yes") }()
+	onZooKeeper(t, shop, "", "backup", pipe).want(t, 0, "Saved cluster shop")
+	(<-restored).want(t, 0, "ZooKeeper is restored")
+	onZooKeeper(t, shop, "", "backup", dir).want(t, 1, "is a directory")
+	onZooKeeper(t, empty, "", "restore", unused, "--yes", "--timeout", "10ms").want(t, 1, "has not finished", "--timeout 10ms")
+	if writer, err := os.OpenFile(unused, os.O_RDWR, 0); err == nil { // it ends the command's read
+		writer.Close()
+	}
 }
 
 func TestRememberedCluster(t *testing.T) {

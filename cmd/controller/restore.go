@@ -5,13 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"baton/admin"
 	"baton/explain"
@@ -22,41 +19,64 @@ import (
 // restoreResult is the output of `restore`.
 type restoreResult struct {
 	backupSummary
-	Plan string `json:"plan,omitempty"`
-	Done string `json:"done"`
+	Candidates []backupCandidate `json:"candidates,omitempty"` // the backups in the file's directory, newest first
+	Plan       string            `json:"plan,omitempty"`
+	Refusal    string            `json:"refusal,omitempty"` // of a dry run: why a restore would not begin now
+	Done       string            `json:"done"`
 }
 
-const afterRestore = "  1. Start a Baton if none runs. Unless one has the role then, run `controller takeover`.\n" +
-	"  2. Start all brokers.\n" +
-	"  3. Follow `controller status`, which names the logs that the backup does not know."
+const (
+	afterRestore = "  1. Start a Baton if none runs. Unless one has the role then, run `controller takeover`.\n" +
+		"  2. Start all brokers.\n" +
+		"  3. Follow `controller status`, which names the logs that the backup does not know."
+	afterRehearsal = "If this was a rehearsal, start no broker or Baton on this tree, and delete it: it has the cluster's secrets.\n" +
+		"Otherwise make sure that all brokers have stopped."
+)
+
+// restoration is one run of `restore`.
+type restoration struct {
+	*app
+	acceptRunning bool
+	source        backupSource
+	out           restoreResult
+
+	store     *zkstore.Session // nil until ZooKeeper has answered
+	zooKeeper string
+	state     zkstore.RestoreState
+	brokers   *runningBroker // nil if the addresses of all brokers are closed
+}
 
 func (a *app) restoreCommand() *cobra.Command {
-	var dryRun bool
+	var dryRun, acceptRunning bool
 	c := &cobra.Command{
 		Use: "restore FILE", Short: "Write a backup into a ZooKeeper that has lost its data", Args: cobra.ExactArgs(1),
 		Long: "Writes a file of `controller backup` or from backup.dir into a ZooKeeper without topics. It prints a plan and asks\n" +
-			"first. It needs no running Baton, and refuses while a broker runs. After an interruption, repeat it: no broker can\n" +
-			"start until it has finished. Afterwards:\n\n" + afterRestore + "\n\n" + exitCodes,
-		Example: "  controller restore shop.backup --zookeeper zk1:2181/kafka --dry-run\n" +
-			"  controller restore shop.backup --config baton.properties",
+			"first. It needs no running Baton, and refuses while a broker may run. After an interruption, repeat it: no broker can\n" +
+			"start until it has finished. Afterwards:\n\n" + afterRestore + "\n\n" +
+			"A directory means its newest intact backup. FILE can be a pipe, or - for standard input, which needs --yes or --dry-run.\n" +
+			"A dry run also works beside a healthy cluster: its exit code is 0 if only the running cluster prevents the restore.\n\n" + exitCodes,
+		Example: "  controller restore /var/lib/baton/backup --zookeeper zk1:2181/kafka --dry-run\n" +
+			"  controller restore shop.backup --config baton.properties\n" +
+			"  gpg --decrypt shop.backup.gpg | controller restore - --zookeeper spare:2181/kafka --" + acceptRunningFlag + " --yes",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			b, err := zkstore.ReadBackup(args[0])
+			if args[0] == standardStream && !dryRun && !a.flags.yes {
+				return admin.Refused("nothing was changed: standard input has the backup, so it cannot confirm the plan; set --yes or --dry-run")
+			}
+			source, err := a.readBackupSource(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			out := restoreResult{backupSummary: summarizeBackup(args[0], b)}
-			if err := a.restore(cmd.Context(), b, dryRun, &out); err != nil {
-				return err
+			r := restoration{app: a, acceptRunning: acceptRunning, source: source,
+				out: restoreResult{backupSummary: summarizeBackup(source.file, source.Backup), Candidates: source.summarizeCandidates()}}
+			if dryRun {
+				return r.dryRun(cmd.Context())
 			}
-			return a.print(out, func(w io.Writer) {
-				if dryRun && out.Plan != "" {
-					_, _ = fmt.Fprintln(w, out.Plan)
-				}
-				_, _ = fmt.Fprintln(w, out.Done)
-			})
+			return r.run(cmd.Context())
 		},
 	}
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "check the file and ZooKeeper, and only print the plan; brokers may still run")
+	c.Flags().BoolVar(&acceptRunning, acceptRunningFlag, false,
+		"restore although a broker's address accepts connections: for a rehearsal into a spare ZooKeeper, or if only a proxy listens there")
 	a.zooKeeperFlags(c)
 	a.outputFlag(c)
 	a.timeoutFlag(c, 10*time.Minute)
@@ -64,49 +84,85 @@ func (a *app) restoreCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) restore(ctx context.Context, b *zkstore.Backup, dryRun bool, out *restoreResult) error {
-	planning, cancel := a.withTimeout(ctx)
-	defer cancel()
-	z, err := a.cluster.AnyZooKeeper(planning)
-	if err != nil {
-		return a.withTimeoutHint(planning, err)
-	}
-	state, err := z.Store.CheckRestore(planning, b)
-	if err != nil {
-		return restoreError(err, admin.Unreachable("cannot read ZooKeeper: %w", err))
-	}
-	if state == zkstore.RestoreFinished {
-		out.Done = "Nothing to do: this backup was restored already. Next:\n" + afterRestore
-		return nil
-	}
-	out.Plan = restorePlan(b, out.backupSummary, z.Config.Value("zookeeper.connect"), state)
-	err = checkBrokersStopped(planning, b.Brokers)
-	if dryRun {
-		if out.Done = "Nothing was changed."; err != nil {
-			out.Done += " A restore would be refused now: " + err.Error() + "."
-		}
-		return nil
-	}
-	if err == nil {
-		err = a.confirm(out.Plan)
-	}
+// checkZooKeeper returns why the tree cannot take the backup now.
+func (r *restoration) checkZooKeeper(ctx context.Context) error {
+	z, err := r.cluster.AnyZooKeeper(ctx)
 	if err != nil {
 		return err
 	}
-	writing, cancel := a.withTimeout(ctx) // the operator's time does not count
+	r.store, r.zooKeeper = z.Store, z.Config.Value("zookeeper.connect")
+	if r.state, err = z.Store.CheckRestore(ctx, r.source.Backup); err != nil {
+		return restoreError(err, admin.Unreachable("cannot read ZooKeeper: %w", err))
+	}
+	return nil
+}
+
+// check returns why the restore cannot begin. running reports that the only reason is a cluster that has not stopped.
+func (r *restoration) check(ctx context.Context) (running bool, err error) {
+	ctx, cancel := r.withTimeout(ctx)
 	defer cancel()
-	shown := time.Now()
-	err = z.Store.Restore(writing, b, func(done int) {
-		if time.Since(shown) >= 2*time.Second {
-			shown = time.Now()
-			a.progress(fmt.Sprintf("%d of %d znodes", done, b.Znodes))
+	if err = r.checkZooKeeper(ctx); err == nil && r.state != zkstore.RestoreFinished {
+		r.brokers, err = findRunningBroker(ctx, r.source.Brokers)
+	}
+	if err == nil && r.brokers != nil && !r.acceptRunning {
+		return true, r.brokers.refusal()
+	}
+	return errors.Is(err, zkstore.ErrInUse), r.withTimeoutHint(ctx, err)
+}
+
+// dryRun describes the file whatever ZooKeeper has.
+func (r *restoration) dryRun(ctx context.Context) error {
+	running, refusal := r.check(ctx)
+	r.out.Plan, r.out.Done = r.plan(), "Nothing was changed."
+	if refusal != nil {
+		r.out.Refusal = refusal.Error()
+	}
+	switch {
+	case running:
+		r.out.Done += " The file is intact. A restore would be refused now: " + strings.TrimPrefix(r.out.Refusal, "cannot restore: ") + "."
+		refusal = nil
+	case r.state == zkstore.RestoreFinished:
+		r.out.Done = restoredAlready
+	}
+	return errors.Join(r.print(r.out, func(w io.Writer) { _, _ = fmt.Fprintln(w, r.out.Plan+"\n"+r.out.Done) }), refusal)
+}
+
+const restoredAlready = "Nothing to do: this backup was restored already. Next:\n" + afterRestore
+
+func (r *restoration) run(ctx context.Context) error {
+	if _, err := r.check(ctx); err != nil {
+		return err
+	}
+	if r.state != zkstore.RestoreFinished {
+		r.out.Plan = r.plan()
+		if err := r.confirm(r.out.Plan); err != nil {
+			return err
 		}
-	})
-	if err != nil {
+	}
+	if err := r.write(ctx); err != nil { // a finished restore may lack its last ACLs
 		return restoreError(err, admin.Partly("the restore has not finished: %v; repeat the command", err))
 	}
-	out.Done = "ZooKeeper is restored. Next:\n" + afterRestore
-	return nil
+	switch {
+	case r.state == zkstore.RestoreFinished:
+		r.out.Done = restoredAlready
+	case r.brokers != nil:
+		r.out.Done = "ZooKeeper is restored. " + afterRehearsal + " Next:\n" + afterRestore
+	default:
+		r.out.Done = "ZooKeeper is restored. Next:\n" + afterRestore
+	}
+	return r.print(r.out, func(w io.Writer) { _, _ = fmt.Fprintln(w, r.out.Done) })
+}
+
+func (r *restoration) write(ctx context.Context) error {
+	ctx, cancel := r.withTimeout(ctx) // the operator's time does not count
+	defer cancel()
+	shown := time.Now()
+	return r.store.Restore(ctx, r.source.Backup, func(done int) {
+		if time.Since(shown) >= 2*time.Second {
+			shown = time.Now()
+			r.progress(fmt.Sprintf("%d of %d znodes", done, r.source.Znodes))
+		}
+	})
 }
 
 func restoreError(err, otherwise error) error {
@@ -116,60 +172,52 @@ func restoreError(err, otherwise error) error {
 	return otherwise
 }
 
-// brokerAnswerTime is how long a broker's address may take to accept a connection.
-const brokerAnswerTime = 3 * time.Second
-
-// checkBrokersStopped returns an error if a broker accepts connections. It cannot register in a ZooKeeper that has lost its data, but still
-// leads its partitions.
-func checkBrokersStopped(ctx context.Context, brokers []zkstore.BackupBroker) error {
-	tests, during := errgroup.WithContext(ctx)
-	tests.SetLimit(256)
-	for _, b := range brokers {
-		for _, address := range b.Addresses {
-			tests.Go(func() error {
-				conn, err := (&net.Dialer{Timeout: brokerAnswerTime}).DialContext(during, "tcp", address)
-				if err != nil {
-					return ctx.Err()
-				}
-				defer conn.Close()
-				if hangsUp(conn) {
-					return nil
-				}
-				return admin.Refused("broker %d still answers at %s; stop all brokers first", b.ID, phrase.Printable(address))
-			})
-		}
+func (r *restoration) plan() string {
+	b, s := r.source.Backup, r.out.backupSummary
+	lines := r.source.warnings()
+	if r.brokers != nil && r.acceptRunning {
+		lines = append(lines, "Warning: "+r.brokers.String()+". A running broker that uses this ZooKeeper can lose acknowledged records.")
 	}
-	return tests.Wait()
-}
-
-// hangsUp reports whether the other side closes an idle connection at once, as a proxy does whose broker has stopped.
-func hangsUp(conn net.Conn) bool {
-	_ = conn.SetReadDeadline(time.Now().Add(time.Second))
-	_, err := conn.Read(make([]byte, 1))
-	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
-}
-
-func restorePlan(b *zkstore.Backup, s backupSummary, zooKeeper string, state zkstore.RestoreState) string {
 	verb := "Restore"
-	if state == zkstore.RestoreInterrupted {
+	if r.state == zkstore.RestoreInterrupted {
 		verb = "Continue to restore"
 	}
-	lines := []string{
-		fmt.Sprintf("%s cluster %s into ZooKeeper %s.", verb, phrase.Printable(s.ClusterID), zooKeeper),
-		fmt.Sprintf("The backup is %v old, from %s.", max(time.Since(s.Saved), 0).Round(time.Second), explain.Stamp(s.Saved)),
-		"What returns: " + s.content() + ".",
+	lines = append(lines,
+		fmt.Sprintf("%s cluster %s into %s.", verb, phrase.Printable(s.ClusterID), strings.TrimSpace("ZooKeeper "+r.zooKeeper)),
+		fmt.Sprintf("The backup in %s is %v old, from %s.", phrase.Printable(r.source.name()), max(time.Since(s.Saved), 0).Round(time.Second),
+			explain.Stamp(s.Saved)),
+		"What returns: "+s.content()+".",
 		"What may be missing: later topics, partitions, moves, settings, users and ACLs. The logs stay on the brokers.",
 		"What may return by mistake: deleted topics, revoked ACLs, old passwords, and old settings.",
-		"If you have raised a topic's retention since, the old one deletes records when the brokers start.",
+		"If you have raised a retention or changed a cleanup.policy since, the old value deletes records when the brokers start.",
 		"Producer ids, generated broker ids and the controller epoch jump ahead.",
-	}
+		describeForeign(b.Foreign))
 	if b.Deleting > 0 {
 		lines = append(lines, "The deletion of "+phrase.Many(b.Deleting, "topic")+" is not resumed.")
 	}
 	if b.Moving > 0 {
 		lines = append(lines, "The reassignment of "+phrase.Many(b.Moving, "partition")+" is not resumed: both old and new replicas stay.")
 	}
-	return strings.Join(append(lines,
+	lines = append(append(lines, r.znodeNotes()...),
 		"Keep all brokers from starting until a Baton has the controller role. Kafka's controller would elect from outdated ISRs,",
-		"and start moved partitions empty, so acknowledged records could be lost."), "\n")
+		"and start moved partitions empty, so acknowledged records could be lost.")
+	return strings.Join(append(lines, r.source.listCandidates()...), "\n")
+}
+
+// znodeNotes returns the lines of the plan about znodes that cannot simply be copied.
+func (r *restoration) znodeNotes() (lines []string) {
+	b := r.source.Backup
+	for _, gap := range b.Gaps.Describe() {
+		lines = append(lines, "The backup is incomplete: "+gap+".")
+	}
+	if b.Gaps.LacksTopicSettings() {
+		lines = append(lines, "Set the missing topic settings before the brokers start, or the default retention deletes records.")
+	}
+	if r.store != nil {
+		lines = append(lines, r.store.ACLNotes(b)...)
+	}
+	if advice := b.BufferAdvice(); advice != "" {
+		lines = append(lines, advice+".")
+	}
+	return lines
 }
