@@ -102,7 +102,7 @@ func TestRestoreOfABackupOfRelease060(t *testing.T) {
 		succeed(t, err)
 		s := newSite(t).asCommand(true)
 		succeed(t, s.Restore(t.Context(), b, nil))
-		wantACLs(t, s, "/kafka", "world:anyone:r,sasl:kafka:cdrwa", "/kafka/config/topics/orders", "world:anyone:r,sasl:kafka:cdrwa")
+		wantACLs(t, s, "/kafka", kafkaOwns, "/kafka/config/topics/orders", "world:anyone:r,sasl:kafka:cdrwa")
 		wantNotes(t, s, b, "lacks the ACL of the tree's root", "/config/topics/orders")
 		after := backupOf(t, s)
 		for _, path := range []string{pathClusterID, "/brokers/topics/orders", ordersState, "/config/topics/orders", "/config/users/ann"} {
