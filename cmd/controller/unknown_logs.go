@@ -123,7 +123,7 @@ func logsTexts(r unknown.Request, p unknown.Plan) (plan, result string) {
 		plan = "Plan: continue with the brokers that have started. Records that only other brokers have become unreadable; their size is unknown."
 		result = "The wait has ended."
 	}
-	lines := append(stakeLines(p.AtStake), plan)
+	lines := append(logStakeLines(p.AtStake), plan)
 	lines = append(lines, firstLines(p.Logs, func(l unknown.Log) string {
 		return fmt.Sprintf("%v on broker %d, %s: %s", l.ID(), l.Broker, units.Size(l.Bytes), l.Reason.Text())
 	})...)
@@ -141,8 +141,8 @@ func logsTexts(r unknown.Request, p unknown.Plan) (plan, result string) {
 	return strings.Join(append(lines, firstLines(p.Notes, func(note string) string { return "Note: " + note })...), "\n"), result
 }
 
-// stakeLines returns the lines with which a plan begins if it makes records unreadable.
-func stakeLines(stakes []unknown.Stake) (lines []string) {
+// logStakeLines returns the lines with which a plan begins if it makes records unreadable.
+func logStakeLines(stakes []unknown.Stake) (lines []string) {
 	for _, kind := range []struct {
 		certain bool
 		text    string
