@@ -61,7 +61,7 @@ func (a *app) backupCommand() *cobra.Command {
 			"to standard error. A znode that is unreadable, has more than 3 MiB or has a masked ACL is named, the rest is saved,\n" +
 			"and the exit code is 4.\n\n" + exitCodes,
 		Example: "  controller backup shop.backup --zookeeper zk1:2181/kafka\n  controller backup shop.backup --config baton.properties\n" +
-			"  controller backup - --config baton.properties | gpg --encrypt --recipient ops > shop.backup.gpg",
+			"  controller backup - --config baton.properties | ssh vault 'umask 077; cat > shop.backup'",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := a.withTimeout(cmd.Context())
 			defer cancel()
