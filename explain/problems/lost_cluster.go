@@ -108,8 +108,8 @@ func (l *LostCluster) steps(outside []string) (out []explain.Action) {
 		out = append(out, findFiles,
 			explain.Action{Do: "If its files are lost, look for a backup on the other Batons' hosts, and check it",
 				Command: l.restoreCommand() + " --dry-run", Then: "the brokers have to run until a backup has passed this check"},
-			explain.Action{Do: "Without any backup, copy the records to another cluster while the brokers run",
-				Then: "docs/backup.md shows how adopt-logs can bring the topics back afterwards"})
+			explain.Action{Do: "Without any backup, copy the records to another cluster while the brokers run, and then bring the " +
+				"topics back with adopt-logs, as docs/backup.md shows"})
 	default:
 		out = append(out, l.restoreSteps()...)
 	}
