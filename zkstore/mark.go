@@ -16,7 +16,8 @@ import (
 
 // This file notices that ZooKeeper has returned with older data. The server's zxid is not enough for that, because an ensemble raises it
 // with each election. It then accepts all its clients again, even with their sessions. So Baton also compares some znodes: those that
-// count events, and the topic or partition state with the newest change that it knows.
+// count events, and the topic or partition state with the newest change that it knows. A tool that copies znodes gives all of them new
+// zxids. Then only the contents show it: no controller ever lowers the controller epoch or the block of producer ids.
 
 // Mark says which cluster a tree had, and how far it had come.
 type Mark struct {
@@ -146,9 +147,43 @@ func (m Mark) compare(zxid int64, at func(path string) znode) string {
 	return ""
 }
 
+// compareContents is compare for what /controller_epoch and /latest_producer_id_block contain. A missing or invalid one proves nothing.
+func (m Mark) compareContents(fence, block znode) string {
+	if e, err := content(fence, decodeEpoch); fence.Exists && err == nil && e < m.Epoch {
+		return fmt.Sprintf("the controller epoch is %d, and was %d before", e, m.Epoch)
+	}
+	next, err := content(block, func(data []byte) (int64, error) { return nextBlock(data, block.Stat.Version) })
+	if block.Exists && err == nil && next < m.NextProducerID {
+		return fmt.Sprintf("the next producer id is %d, and was %d before", next, m.NextProducerID)
+	}
+	return ""
+}
+
+// WhyLower returns the proof that the controller epoch or the producer ids are lower than at a mark of the same cluster, "" if there is
+// none. A server that only lags has caught up after a sync.
+func (s *Session) WhyLower(ctx context.Context, m Mark) (string, error) {
+	server := sessionStats{ctx, s}
+	for syncs := 0; ; syncs++ {
+		read, err := s.getAll(ctx, []string{pathControllerEpoch, pathProducerIDs}, s.conn.Read)
+		if err != nil {
+			return "", err
+		}
+		why := m.compareContents(read[0], read[1])
+		if why == "" || syncs == client.SyncTries {
+			return why, nil
+		}
+		if err := server.CatchUp(); err != nil {
+			return "", err
+		}
+	}
+}
+
 // WhyBehind returns the proof that the tree is older than at a mark of the same cluster, "" if there is none.
 func (s *Session) WhyBehind(ctx context.Context, m Mark) (string, error) {
-	return m.whyBehind(sessionStats{ctx, s})
+	if why, err := m.whyBehind(sessionStats{ctx, s}); why != "" || err != nil {
+		return why, err
+	}
+	return s.WhyLower(ctx, m)
 }
 
 // Continues reports whether the tree, which has the mark now, has come from an earlier mark without a restore.
@@ -189,6 +224,8 @@ func (s *Session) Track(m Mark) {
 	if m.Znodes = t.mark.Znodes; m.Znodes == nil {
 		m.Znodes = map[string]progress{}
 	}
+	// An invalid znode reads as 0, and a lagging server shows older values. Neither may erase what proves a restore.
+	m.Epoch, m.NextProducerID = max(m.Epoch, t.mark.Epoch), max(m.NextProducerID, t.mark.NextProducerID)
 	t.mark = m
 	for path, p := range read {
 		t.advance(path, p)

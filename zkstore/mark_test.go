@@ -89,3 +89,60 @@ func TestRecordedRestoreLeavesKafkasControllerWorking(t *testing.T) {
 		}
 	})
 }
+
+// A tool that copies znodes creates them again, so their zxids are the newest ones.
+func TestLowerContentsProveARestore(t *testing.T) {
+	for _, c := range []struct {
+		path, data string // no data: the znode is missing
+		proves     bool
+	}{
+		{pathControllerEpoch, "6", true},
+		{pathControllerEpoch, "7", false},
+		{pathControllerEpoch, "-1", false},
+		{pathControllerEpoch, "six", false},
+		{pathControllerEpoch, "", false},
+		{pathProducerIDs, string(encodeBlock(1, 5000)), true},
+		{pathProducerIDs, string(encodeBlock(2, 6000)), false},
+		{pathProducerIDs, "{", false},
+		{pathProducerIDs, "", false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			z := newSite(t)
+			s := z.shop()
+			write(t, s, pathProducerIDs, string(encodeBlock(1, 6000)))
+			before := markOf(t, s)
+			s.Track(before)
+			if erase(t, s, c.path); c.data != "" {
+				write(t, s, c.path, c.data)
+			}
+			s.Track(markOf(t, s))
+			last, next := s.Mark(), z.connect(true)
+			if last.Epoch != before.Epoch || last.NextProducerID != before.NextProducerID {
+				t.Errorf("%+v: the session has forgotten what it had seen: %+v", c, last)
+			}
+			if why, err := next.WhyBehind(t.Context(), last); why != "" != c.proves || err != nil {
+				t.Errorf("%+v: the proof is %q, %v", c, why, err)
+			}
+			if same, err := next.Continues(t.Context(), before, markOf(t, next)); same == c.proves || err != nil {
+				t.Errorf("%+v: the tree continues the earlier one: %t, %v", c, same, err)
+			}
+			succeed(t, next.RecordRestore(t.Context(), last))
+			if why, err := next.WhyLower(t.Context(), last); why != "" || err != nil {
+				t.Errorf("%+v: after the jumps, the proof is %q, %v", c, why, err)
+			}
+		})
+	}
+}
+
+func TestLaggingServerHasNoLowerContents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		z := newSite(t)
+		s, lagging := z.shop(), z.connect(true)
+		time.Sleep(time.Millisecond) // the first sync of the lease would end the lag
+		z.server.Load().Lag(lagging.ID())
+		write(t, s, pathControllerEpoch, "8")
+		if why, err := lagging.WhyLower(t.Context(), markOf(t, s)); why != "" || err != nil {
+			t.Errorf("%s, %v", why, err)
+		}
+	})
+}

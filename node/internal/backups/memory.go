@@ -24,6 +24,7 @@ import (
 type tree interface {
 	ReadMark(ctx context.Context) (zkstore.Mark, error)
 	WhyBehind(ctx context.Context, m zkstore.Mark) (string, error)
+	WhyLower(ctx context.Context, m zkstore.Mark) (string, error)
 	Continues(ctx context.Context, earlier, now zkstore.Mark) (bool, error)
 	RecordRestore(ctx context.Context, last zkstore.Mark) error
 	Track(m zkstore.Mark)
@@ -198,6 +199,11 @@ func (m *Memory) nextLook() time.Duration {
 	return lookEvery
 }
 
+// HasSeenAbove reports whether ZooKeeper has had a higher controller epoch. A claim would raise the epoch, and could hide that.
+func (m *Memory) HasSeenAbove(controllerEpoch int32) bool {
+	return m.remembered().Epoch > controllerEpoch
+}
+
 // Verify ends the session and returns an error if the cluster's znodes were deleted or replaced during it.
 func (m *Memory) Verify(ctx context.Context, s session.Session) (err error) {
 	if t, ok := s.(tree); ok {
@@ -212,11 +218,25 @@ func (m *Memory) verify(ctx context.Context, s session.Session, t tree) (zkstore
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()
 	m.remember(t)
+	last := m.remembered()
 	now, err := t.ReadMark(ctx)
-	if err == nil && (lacks(now, m.remembered()) || now.Restored.After(t.Mark().Restored)) {
-		m.env.Log.Warn("ending the ZooKeeper session", zap.Error(errReplaced))
-		s.Close()
-		return now, errReplaced
+	switch {
+	case err != nil:
+		return now, err
+	case lacks(now, last) || now.Restored.After(t.Mark().Restored):
+	case now.Epoch >= last.Epoch && now.NextProducerID >= last.NextProducerID:
+		return now, nil
+	default:
+		why, err := t.WhyLower(ctx, last)
+		if why == "" {
+			return now, err
+		}
+		// The next session would be too late: when this one ends, another controller claims the role, and raises the epoch.
+		if _, err := m.recordRestore(ctx, t, last, why); err != nil {
+			m.env.Log.Warn("cannot record the restore of ZooKeeper; the next session tries again", zap.Error(err))
+		}
 	}
-	return now, err
+	m.env.Log.Warn("ending the ZooKeeper session", zap.Error(errReplaced))
+	s.Close()
+	return now, errReplaced
 }

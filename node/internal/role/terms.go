@@ -20,8 +20,8 @@ import (
 // claim writes /controller if the role is still as in v, and starts a term. If it fails, the campaign decides again.
 func (c *Campaign) claim(ctx, inner context.Context, s session.Session, v zkstore.RoleView, why string) {
 	start, id, log := time.Now(), c.Env.ID(), c.Env.Log
-	// The role also becomes free when the whole tree is deleted. A usual failover does not wait for this read.
-	if (v.EpochVersion < 0 || !session.IsMember(v, id)) && c.Memory.Verify(ctx, s) != nil {
+	// The role also becomes free when the whole tree is deleted or overwritten. A usual failover does not wait for this read.
+	if (v.EpochVersion < 0 || !session.IsMember(v, id) || c.Memory.HasSeenAbove(v.Epoch)) && c.Memory.Verify(ctx, s) != nil {
 		return
 	}
 	toUs := v.Handover != nil && v.Handover.To == id
