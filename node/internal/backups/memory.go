@@ -4,7 +4,6 @@ package backups
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -34,10 +33,8 @@ type tree interface {
 
 var _ tree = session.ZooKeeper{}
 
-const (
-	lookEvery = 10 * time.Second // how often a session reads how far the tree has come
-	lookAgain = time.Second      // the same while ZooKeeper lacks the cluster, or none is remembered
-)
+// lookEvery is how often a session reads how far the tree has come, while that changes or lacks the cluster.
+const lookEvery = time.Second
 
 // Memory remembers the last cluster that had topics.
 type Memory struct {
@@ -75,14 +72,17 @@ func (m *Memory) set(last zkstore.Mark) {
 
 // remember takes what a session has seen of the remembered cluster, or of the first one that has topics.
 func (m *Memory) remember(t tree) {
-	now, last := t.Mark(), m.remembered()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now, last := t.Mark(), m.last
 	if now.ClusterID == "" || now.Topics == 0 && last.ClusterID == "" {
 		return
 	}
 	if len(now.Brokers) == 0 {
 		now.Brokers = last.Brokers
 	}
-	m.set(now)
+	m.last = now
+	sleep.Wake(m.changed)
 }
 
 // Lost returns why this Baton does not use ZooKeeper, nil if that has the cluster or cannot be reached.
@@ -154,7 +154,7 @@ func (m *Memory) awaitCluster(ctx context.Context, t tree, timeout time.Duration
 		}
 		m.setLost(lost)
 		waits(lost.Title())
-		if !sleep.For(ctx, lookAgain) {
+		if !sleep.For(ctx, lookEvery) {
 			return now, ctx.Err()
 		}
 	}
@@ -168,75 +168,4 @@ func (m *Memory) recordRestore(ctx context.Context, t tree, last zkstore.Mark, w
 	m.env.Log.Warn(text, zap.String("proof", why))
 	m.journal.Remark(string(planner.NoteAlarm), text+": "+why)
 	return t.ReadMark(ctx)
-}
-
-// Follow keeps the memory up to date until the session or ctx ends.
-func (m *Memory) Follow(ctx context.Context, s session.Session) {
-	t, ok := s.(tree)
-	if !ok {
-		return
-	}
-	for readAt := int64(0); sleep.For(ctx, m.nextLook()); {
-		// The renewals of the lease show ZooKeeper's zxid, so an idle cluster needs no reads.
-		if known := t.Mark(); known.Zxid != readAt {
-			if now, err := m.verify(ctx, s, t); err == nil {
-				readAt = known.Zxid
-				t.Track(now)
-			}
-		} else if s.Connected() {
-			known.Seen = time.Now().UTC()
-			t.Track(known)
-		}
-		m.remember(t)
-	}
-	m.remember(t)
-}
-
-func (m *Memory) nextLook() time.Duration {
-	if m.remembered().ClusterID == "" {
-		return lookAgain
-	}
-	return lookEvery
-}
-
-// HasSeenAbove reports whether ZooKeeper has had a higher controller epoch. A claim would raise the epoch, and could hide that.
-func (m *Memory) HasSeenAbove(controllerEpoch int32) bool {
-	return m.remembered().Epoch > controllerEpoch
-}
-
-// Verify ends the session and returns an error if the cluster's znodes were deleted or replaced during it.
-func (m *Memory) Verify(ctx context.Context, s session.Session) (err error) {
-	if t, ok := s.(tree); ok {
-		_, err = m.verify(ctx, s, t)
-	}
-	return err
-}
-
-var errReplaced = errors.New("ZooKeeper's data was deleted or replaced")
-
-func (m *Memory) verify(ctx context.Context, s session.Session, t tree) (zkstore.Mark, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
-	defer cancel()
-	m.remember(t)
-	last := m.remembered()
-	now, err := t.ReadMark(ctx)
-	switch {
-	case err != nil:
-		return now, err
-	case lacks(now, last) || now.Restored.After(t.Mark().Restored):
-	case now.Epoch >= last.Epoch && now.NextProducerID >= last.NextProducerID:
-		return now, nil
-	default:
-		why, err := t.WhyLower(ctx, last)
-		if why == "" {
-			return now, err
-		}
-		// The next session would be too late: when this one ends, another controller claims the role, and raises the epoch.
-		if _, err := m.recordRestore(ctx, t, last, why); err != nil {
-			m.env.Log.Warn("cannot record the restore of ZooKeeper; the next session tries again", zap.Error(err))
-		}
-	}
-	m.env.Log.Warn("ending the ZooKeeper session", zap.Error(errReplaced))
-	s.Close()
-	return now, errReplaced
 }

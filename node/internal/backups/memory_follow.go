@@ -1,0 +1,93 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"baton/internal/base/sleep"
+	"baton/node/internal/session"
+	"baton/zkstore"
+)
+
+// rememberEvery is how often the memory takes what the session's other reads and writes have shown. That needs no request.
+const rememberEvery = 500 * time.Millisecond
+
+// Follow keeps the memory up to date until the session or ctx ends.
+func (m *Memory) Follow(ctx context.Context, s session.Session) {
+	t, ok := s.(tree)
+	if !ok {
+		return
+	}
+	var looks sync.WaitGroup
+	looks.Go(func() { m.keepLooking(ctx, s, t) }) // its reads can wait for long behind a large change
+	for sleep.For(ctx, rememberEvery) {
+		m.remember(t)
+	}
+	looks.Wait()
+	m.remember(t)
+}
+
+func (m *Memory) keepLooking(ctx context.Context, s session.Session, t tree) {
+	for readAt := int64(0); sleep.For(ctx, lookEvery); {
+		// The renewals of the lease show ZooKeeper's zxid, so an idle cluster needs no reads.
+		now := t.Mark()
+		if zxid := now.Zxid; zxid != readAt {
+			var err error
+			if now, err = m.verify(ctx, s, t); err != nil {
+				continue
+			}
+			readAt = zxid
+		} else if !s.Connected() {
+			continue
+		}
+		now.Seen = time.Now().UTC()
+		t.Track(now)
+		m.remember(t)
+	}
+}
+
+// HasSeenAbove reports whether ZooKeeper has had a higher controller epoch. A claim would raise the epoch, and could hide that.
+func (m *Memory) HasSeenAbove(controllerEpoch int32) bool {
+	return m.remembered().Epoch > controllerEpoch
+}
+
+// Verify ends the session and returns an error if the cluster's znodes were deleted or replaced during it.
+func (m *Memory) Verify(ctx context.Context, s session.Session) (err error) {
+	if t, ok := s.(tree); ok {
+		_, err = m.verify(ctx, s, t)
+	}
+	return err
+}
+
+var errReplaced = errors.New("ZooKeeper's data was deleted or replaced")
+
+func (m *Memory) verify(ctx context.Context, s session.Session, t tree) (zkstore.Mark, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
+	defer cancel()
+	m.remember(t)
+	last := m.remembered()
+	now, err := t.ReadMark(ctx)
+	switch {
+	case err != nil:
+		return now, err
+	case lacks(now, last) || now.Restored.After(t.Mark().Restored):
+	case now.Epoch >= last.Epoch && now.NextProducerID >= last.NextProducerID:
+		return now, nil
+	default:
+		why, err := t.WhyLower(ctx, last)
+		if why == "" {
+			return now, err
+		}
+		// The next session would be too late: when this one ends, another controller claims the role, and raises the epoch.
+		if _, err := m.recordRestore(ctx, t, last, why); err != nil {
+			m.env.Log.Warn("cannot record the restore of ZooKeeper; the next session tries again", zap.Error(err))
+		}
+	}
+	m.env.Log.Warn("ending the ZooKeeper session", zap.Error(errReplaced))
+	s.Close()
+	return now, errReplaced
+}
