@@ -98,6 +98,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.brokers = brokers.New(brokers.Options{Env: env, Alarms: p.alarms, Describe: with.describe,
 		// The endpoint offers the API versions that all brokers support, because it forwards requests to them.
 		Versions: func(broker int32, keys map[int16][2]int16) { p.server.SetBrokerVersions(broker, keys) }})
+	p.memory.Address = p.brokers.LastAddress
 	p.access = access.New(access.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Brokers: p.brokers,
 		Replace: p.config.CompareAndSwap})
 	p.load = load.New(load.Options{Env: env, Brokers: p.brokers, Dial: p.security.Dial, Busy: func() bool { return p.role.State().Busy() },
@@ -153,6 +154,7 @@ func (p *parts) processDuties() []func(context.Context) {
 		p.access.FollowFiles,
 		p.access.FollowPrincipal,
 		p.history.CopyJournals,
+		p.memory.NoteStops,
 		p.comparison.Run,
 		p.load.Run,
 		(&lastday.Recorder{Env: p.env, Role: p.role, Batons: p.batons, Load: p.load, View: p.view, Day: p.terms.Day}).Run,
@@ -173,6 +175,7 @@ func (p *parts) sessionDuties() []role.Duty {
 		p.liveness.WatchActive,
 		p.liveness.TestConnections,
 		p.liveness.AnswerBatons,
+		p.liveness.AwaitRestarts,
 		func(ctx context.Context, s session.Session) { term.SampleAsStandby(ctx, s, p.terms, p.role) },
 		func(ctx context.Context, s session.Session) { term.SampleAsWatcher(ctx, s, p.terms, p.role) },
 		p.view.ReadFirstBrokers,

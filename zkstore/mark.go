@@ -32,6 +32,8 @@ type Mark struct {
 	// Restored is the time of the last restore that a Baton has made or noticed.
 	Restored time.Time           `json:"restored,omitzero"`
 	Znodes   map[string]progress `json:"znodes"`
+	// Running has the addresses of the brokers whose processes ran when a Baton last knew. ReadMark leaves it empty.
+	Running map[int32]string `json:"running,omitempty"`
 
 	Unfinished bool `json:"-"` // a restore has begun, and has not ended
 	BadID      bool `json:"-"` // /cluster/id is unreadable, so it proves nothing

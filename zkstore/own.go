@@ -33,6 +33,7 @@ const (
 	pathRemoved      = "/baton/removed"
 	pathRestored     = "/baton/restored"
 	pathLastRestore  = "/baton/last-restore"
+	pathKeptRunning  = "/baton/kept-running"
 	pathHosts        = "/baton/hosts"
 	pathRestart      = "/baton/restart"
 	pathLogStarts    = "/baton/log-starts"
@@ -116,6 +117,9 @@ var ownZnodes = []OwnZnode{
 	{Path: pathLastRestore, check: checkBy(decodeRecord[lastRestore]),
 		Content: "when ZooKeeper was last restored, and from which backup",
 		Effect:  "`restore` fails, and a Baton that notices a restore does not register"},
+	{Path: pathKeptRunning, check: checkBy(decodeRecord[KeptRunning]),
+		Content: "the brokers that ran before a restore of ZooKeeper, until a Baton has seen them stop",
+		Effect:  "the verdict does not ask for the restart of these brokers"},
 	{Path: pathHosts, check: checkBy(decodeRecord[map[int32]Host]),
 		Content: "the last host and rack of each broker",
 		Effect:  "the hosts of offline brokers are forgotten when Baton restarts"},

@@ -99,6 +99,7 @@ var ownUses = map[string]ownUse{
 		return []error{s.PutLogStarts(t.Context(), []LogStart{{Topic: "t", Offset: 5}})}
 	}},
 	pathLastRestore: {"", func(t *testing.T, s *Session, _ *Store) []error { return []error{s.RecordRestore(t.Context(), Mark{})} }},
+	pathKeptRunning: {"", func(t *testing.T, s *Session, _ *Store) []error { return []error{s.DropKeptRunning(t.Context(), 1)} }},
 	pathRestart: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.SaveRestart(t.Context(), restart.Record{Owner: "a", Sequence: 1})}
 	}},

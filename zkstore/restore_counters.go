@@ -84,8 +84,8 @@ func (s *Session) transactUntilDone(ctx context.Context, what string, next func(
 	}
 }
 
-// RecordRestore is for a tree that is behind a mark. In one transaction, it advances the producer ids, writes /baton/restored, and fences a
-// Baton that leads without knowing of it. It does nothing if that has happened since the mark.
+// RecordRestore is for a tree that is behind a mark. In one transaction, it advances the producer ids, writes /baton/restored and
+// /baton/kept-running, and fences a Baton that leads without knowing of it. It does nothing if that has happened since the mark.
 func (s *Session) RecordRestore(ctx context.Context, last Mark) error {
 	if err := s.ensure(ctx, s.abs(pathBaton)); err != nil {
 		return s.explainRefusal(ctx, err)
@@ -94,11 +94,11 @@ func (s *Session) RecordRestore(ctx context.Context, last Mark) error {
 		return s.explainRefusal(ctx, err)
 	}
 	return s.transactUntilDone(ctx, "recording the restore", func() ([]jute.MultiOp, error) {
-		read, err := s.getAll(ctx, []string{pathLastRestore, pathRestored, pathProducerIDs, pathControllerEpoch}, s.conn.Read)
+		read, err := s.getAll(ctx, []string{pathLastRestore, pathRestored, pathProducerIDs, pathControllerEpoch, pathKeptRunning}, s.conn.Read)
 		if err != nil {
 			return nil, err
 		}
-		previous, marker, block, fence := read[0], read[1], read[2], read[3]
+		previous, marker, block, fence, running := read[0], read[1], read[2], read[3], read[4]
 		now, err := s.ReadMark(ctx)
 		if err = errors.Join(err, checkOwn(pathLastRestore, previous)); err != nil || now.Restored.After(last.Restored) {
 			return nil, err
@@ -111,6 +111,9 @@ func (s *Session) RecordRestore(ctx context.Context, last Mark) error {
 				ops = append(ops, s.opDelete(pathRestored, marker.Stat.Version))
 			}
 			ops = append(ops, s.opCreate(pathRestored, mustJSON(record[Restored]{1, Restored{When: when, Brokers: last.Brokers}}), 0))
+		}
+		if checkOwn(pathKeptRunning, running) == nil {
+			ops = append(ops, s.opsOfKeptRunning(running, KeptRunning{When: when, Brokers: last.Running})...)
 		}
 		switch role, err := s.ReadRole(ctx); {
 		case err != nil:

@@ -67,6 +67,13 @@ func AddRecords(ctx context.Context, f *problems.Facts, zk ZooKeeper, losses fun
 			return err
 		}
 	}
+	if r, ok := zk.(restorable); ok {
+		k, err := r.ReadKeptRunning(ctx)
+		f.KeptRunning = problems.KeptRunning{Since: k.When, Brokers: slices.Sorted(maps.Keys(k.Brokers))}
+		if err = UnlessInvalid(f, err); err != nil {
+			return err
+		}
+	}
 	hosts, err := zk.ReadHosts(ctx)
 	for id, h := range hosts {
 		f.Brokers[id] = problems.BrokerFacts{Host: h.Name, Rack: h.Rack}
@@ -77,6 +84,7 @@ func AddRecords(ctx context.Context, f *problems.Facts, zk ZooKeeper, losses fun
 // restorable is a session that knows of restores. Simplified sessions of tests do not.
 type restorable interface {
 	ReadRestored(ctx context.Context) (*zkstore.Restored, error)
+	ReadKeptRunning(ctx context.Context) (zkstore.KeptRunning, error)
 }
 
 // UnlessInvalid returns the error of a read, unless it is about an invalid znode. That is a fact, and is added.

@@ -38,6 +38,9 @@ const lookEvery = time.Second
 
 // Memory remembers the last cluster that had topics.
 type Memory struct {
+	// Address returns where a broker that has registered listens, "" if that is unknown. It is set before the first session.
+	Address func(broker int32) string
+
 	env     process.Env
 	journal record.Journal
 	forget  string        // the id of a cluster whose loss the operator has accepted
@@ -81,6 +84,7 @@ func (m *Memory) remember(t tree) {
 	if len(now.Brokers) == 0 {
 		now.Brokers = last.Brokers
 	}
+	now.Running = last.Running
 	m.last = now
 	sleep.Wake(m.changed)
 }

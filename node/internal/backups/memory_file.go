@@ -54,7 +54,8 @@ func (m *Memory) Store(ctx context.Context) {
 			ended = true
 		}
 		last := m.remembered()
-		if last.ClusterID == stored.ClusterID && maps.Equal(last.Znodes, stored.Znodes) && last.Seen.Sub(stored.Seen) < storeEvery {
+		if last.ClusterID == stored.ClusterID && maps.Equal(last.Znodes, stored.Znodes) && maps.Equal(last.Running, stored.Running) &&
+			last.Seen.Sub(stored.Seen) < storeEvery {
 			continue
 		}
 		err := m.store(last)

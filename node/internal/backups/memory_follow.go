@@ -47,6 +47,7 @@ func (m *Memory) keepLooking(ctx context.Context, s session.Session, t tree) {
 		now.Seen = time.Now().UTC()
 		t.Track(now)
 		m.remember(t)
+		m.noteRunning(now.Brokers)
 	}
 }
 

@@ -36,6 +36,16 @@ func (r *Registry) Hosts() map[int32]Host {
 	return out
 }
 
+// LastAddress returns Host.Address of one broker.
+func (r *Registry) LastAddress(id int32) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if b := r.table.all[id]; b != nil {
+		return Address(b.last, r.Env.Config().InterBrokerListener)
+	}
+	return ""
+}
+
 // KeepHosts adds the hosts of the brokers that it has seen to /baton/hosts, until ctx ends.
 func (r *Registry) KeepHosts(ctx context.Context, s session.Session, role session.Source) {
 	var saved map[int32]zkstore.Host
