@@ -53,6 +53,8 @@ type Document struct {
 	Drained []int32 `json:"drainedBrokers,omitempty"`
 	// Offline brokers of which an operator has said that they will not return.
 	Forgotten []int32 `json:"forgottenBrokers,omitempty"`
+	// Topics whose znodes were removed without a topic deletion, and whose logs brokers still have, sorted by name.
+	RemovedTopics []string `json:"removedTopics,omitempty"`
 	// Why a broker that stops now may not be able to start again or to get in sync, for example because the KDC does not answer.
 	Obstacles []string `json:"obstacles,omitempty"`
 	// What makes a restart of brokers more risky than usual, for example a ZooKeeper server that is offline.

@@ -83,7 +83,7 @@ func (r *Reason) add(id partition.ID) {
 type Accept struct {
 	// SingleReplica: partitions whose only replica is on the broker go offline.
 	SingleReplica bool
-	// Offline are topics whose partitions may go offline or reject acks=all.
+	// Offline are topics whose partitions may go offline or reject acks=all, also topics that were removed from ZooKeeper by hand.
 	Offline []string
 	// PossibleLoss are topics whose partitions may get a leader with a gap that is only possible.
 	PossibleLoss []string
@@ -104,7 +104,7 @@ const (
 
 // Known returns a without the topics that do not exist.
 func (a Accept) Known(doc *snapshot.Document) Accept {
-	unknown := func(name string) bool { return doc.Topic(name) == nil }
+	unknown := func(name string) bool { return !knowsTopic(doc, name) }
 	a.Offline, a.Delay = slices.DeleteFunc(slices.Clone(a.Offline), unknown), slices.DeleteFunc(slices.Clone(a.Delay), unknown)
 	a.PossibleLoss = slices.DeleteFunc(slices.Clone(a.PossibleLoss), unknown)
 	return a
@@ -127,7 +127,7 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 		return nil, err
 	}
 	for _, name := range slices.Concat(accept.Offline, accept.Delay, accept.PossibleLoss) {
-		if doc.Topic(name) == nil {
+		if !knowsTopic(doc, name) {
 			return nil, &UnknownTopicError{name}
 		}
 	}
@@ -293,6 +293,7 @@ func (r *topicReason) add(id partition.ID) {
 // addOtherReasons adds operations in progress that need the broker, other brokers that are offline, and incomplete information.
 func (v *Verdict) addOtherReasons(doc *snapshot.Document) {
 	v.addObstacles(doc)
+	v.addRemovedTopics(doc)
 	v.addOperations(doc)
 	others := v.addOfflineBrokers(doc)
 	if doc.Unread != "" {

@@ -426,6 +426,9 @@ func (sc *standbyCache) handle(h jute.ReplyHeader, d *jute.Decoder) error {
 		}
 		path := sc.s.relative(ev.Path)
 		if strings.HasPrefix(path, pathTopics) {
+			if ev.Type == jute.EventDeleted && parentOf(path) == pathTopics {
+				sc.s.ended.add(sc.img.endOf(lastElement(path)))
+			}
 			sc.img.event(path)
 			return nil
 		}

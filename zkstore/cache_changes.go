@@ -72,6 +72,8 @@ type reporter struct {
 	deleting map[string]bool // topics that are marked for deletion
 	claim    *observed.Claim // the claim of the last controller; nil if that is no broker
 
+	markers markerHistory
+
 	reporting bool  // a change with Began was reported, and none with Ended since; nothing is reported otherwise
 	since     int64 // writes up to this zxid are not reported
 	writtenAt time.Time
@@ -91,6 +93,7 @@ func newReporter(queue *changeQueue) *reporter {
 func (r *reporter) listAgain() {
 	if r != nil {
 		r.toList, r.brokers, r.deleting = []string{pathBrokerIDs, pathDeleteTopics}, map[int32]int64{}, map[string]bool{}
+		r.markers.listed = false
 	}
 }
 
@@ -167,6 +170,7 @@ func (r *reporter) event(kind jute.EventType, path string) {
 		delete(r.deleting, name)
 	case dir == pathDeleteTopics:
 		r.deleting[name] = true
+		r.markers.saw(name)
 	case kind == jute.EventCreated && (dir == pathBrokerIDs || dir == pathLogDirEvents && r.reporting):
 		r.toRead = append(r.toRead, path)
 	}
@@ -203,12 +207,14 @@ func (r *reporter) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error 
 	for _, name := range list.Strings {
 		r.event(jute.EventCreated, childPath(q.paths[0], name))
 	}
+	r.markers.listed = r.markers.listed || q.paths[0] == pathDeleteTopics
 	return d.Err()
 }
 
 // controller handles the content of /controller. It returns nil unless a broker is the controller.
 func (r *reporter) controller(n znode) *Registration {
 	found, err := decodeController(n.Data, n.Stat)
+	r.markers.used = err == nil && found.KRaftEpoch <= 0
 	switch r.claim = nil; {
 	case err != nil || found.KRaftEpoch > 0:
 		r.end("the controller is no broker")

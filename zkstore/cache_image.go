@@ -43,6 +43,8 @@ const topicItself = -1
 type topicImage struct {
 	read   planner.TopicRead
 	states []stateImage // the state of each entry of read.Partitions
+	// started: a partition has had a state, so brokers may have logs. A removal by hand begins with the states.
+	started bool
 }
 
 type stateImage struct {
@@ -187,7 +189,7 @@ func (m *image) merge(id partition.ID, n znode) {
 		r := stateRead(id, n, &m.cache)
 		next := stateImage{state: r.State, mzxid: n.Stat.Mzxid, time: n.Stat.Mtime, bad: r.Bad}
 		m.reporter.written(id, &t.read.Partitions[i].Assignment, &t.states[i], &next, n.Stat.Czxid)
-		t.states[i] = next
+		t.states[i], t.started = next, t.started || n.Exists
 	}
 	if forGoal && of != &m.states {
 		m.states.goal = m.states.marked // the states that it has marked have to be verified, too
@@ -214,7 +216,7 @@ func (m *image) mergeTopic(name string, n znode) {
 	m.partitions += len(t.states)
 	var had []planner.PartitionRead
 	if old != nil && old.read.Created == t.read.Created {
-		had = old.read.Partitions
+		had, t.started = old.read.Partitions, old.started
 	}
 	at := 0
 	for i, p := range t.read.Partitions {

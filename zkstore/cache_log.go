@@ -213,7 +213,7 @@ func (m *image) mergeEntry(n znode) {
 			if !slices.Equal(m.lastISR, state.ISR) {
 				m.lastISR = slices.Clip(slices.Clone(state.ISR))
 			}
-			t.states[i] = stateImage{state: *state, mzxid: n.Stat.Czxid, time: n.Stat.Ctime}
+			t.states[i], t.started = stateImage{state: *state, mzxid: n.Stat.Czxid, time: n.Stat.Ctime}, true
 			t.states[i].state.ISR = m.lastISR
 		}
 	})

@@ -2,6 +2,7 @@ package zkstore
 
 import (
 	"context"
+	"errors"
 	"reflect"
 
 	"baton/cluster"
@@ -31,6 +32,9 @@ func sameTopic(data []byte, id cluster.TopicID, parts []planner.PartitionRead) b
 	return err == nil && foundID == wantID && reflect.DeepEqual(found, want)
 }
 
+var errNoSettings = errors.New("the settings were removed, too, and the default retention could delete the records. " +
+	"Give them with --topic-config KEY=VALUE, or accept the defaults with --default-config")
+
 // createTopic creates a topic and its configuration in one multi. It replaces a configuration that exists already, as a broker does.
 func (c *commit) createTopic(ctx context.Context, w planner.CreateTopic) (planner.Result, error) {
 	path, data := topicPath(w.Name), encodeTopic(w.ID, w.Partitions, 0)
@@ -39,8 +43,12 @@ func (c *commit) createTopic(ctx context.Context, w planner.CreateTopic) (planne
 		return tooLarge(path, len(data)+len(config)), nil
 	}
 	putConfig, lost := c.s.opCreate(configPath, config, 0), false
+	var notify []jute.MultiOp
+	if w.KeepsConfig { // a broker that has restarted without the topic has loaded its logs with the default settings
+		putConfig, notify = c.s.opCheck(configPath, -1), []jute.MultiOp{c.s.opNotify("topics/" + w.Name)}
+	}
 	return repeat(path, func() (planner.Result, error) {
-		switch a, err := c.attempt(ctx, "creating "+path, putConfig, c.s.opCreate(path, data, 0)); {
+		switch a, err := c.attempt(ctx, "creating "+path, append([]jute.MultiOp{putConfig, c.s.opCreate(path, data, 0)}, notify...)...); {
 		case err != nil:
 			return planner.Result{}, err
 		case a.ok:
@@ -51,10 +59,17 @@ func (c *commit) createTopic(ctx context.Context, w planner.CreateTopic) (planne
 		case a.failed == 0 && a.class == client.NoNode && putConfig.Op == jute.OpSetData:
 			putConfig = c.s.opCreate(configPath, config, 0)
 			return planner.Result{}, errAgain
+		case a.failed == 0 && a.class == client.NoNode && w.KeepsConfig:
+			return failed(configPath, errNoSettings), nil
+		case a.failed == 1 && a.class == client.NoNode: // an operator has removed all topics with their parent
+			if err := c.s.ensure(ctx, c.s.abs(pathTopics)); err != nil {
+				return failed(pathTopics, err), nil
+			}
+			return planner.Result{}, errAgain
 		case a.unknown:
 			lost = true
 		case a.class != client.NodeExists:
-			return failed([]string{configPath, path}[max(a.failed, 0)], a.err), nil
+			return failed([]string{configPath, path, pathConfigChanges}[max(a.failed, 0)], a.err), nil
 		}
 		switch n, err := c.s.conn.Read(ctx, path); {
 		case err != nil:

@@ -45,7 +45,9 @@ func (s *Session) ReadCluster(ctx context.Context, only []string) (*planner.Clai
 		}
 	}
 	read, err := s.readAllTopics(ctx, only, maxCacheLag)
-	c.Topics, c.States = read.Topics, read.States
+	if c.Topics, c.States = read.Topics, read.States; err == nil && only == nil {
+		c.Removed, err = s.listRemoved(ctx, c.Topics)
+	}
 	return c, err
 }
 

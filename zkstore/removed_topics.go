@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"baton/partition"
 	"baton/planner"
+	"baton/zkstore/internal/client"
 )
 
 // removedJSON is /baton/removed/<topic>.
@@ -109,6 +111,43 @@ func (st *Store) readRemoved(ctx context.Context) ([]planner.RemovedTopic, error
 		}
 	}
 	return out, nil
+}
+
+// listRemoved returns the names, and nothing else, of the removed topics that do not exist again.
+func (s *Session) listRemoved(ctx context.Context, existing []planner.TopicRead) ([]planner.RemovedTopic, error) {
+	names, err := s.children(ctx, pathRemoved)
+	if len(names) == 0 {
+		return nil, client.Unless(client.Refused, err) // ReadBadOwnZnodes reports that
+	}
+	exists := make(map[string]bool, len(existing))
+	for _, t := range existing {
+		exists[t.Name] = true
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return exists[name] })
+	return mapped(names, func(name string) planner.RemovedTopic { return planner.RemovedTopic{Name: name} }), nil
+}
+
+// Removal is what decides how removed topics can return.
+type Removal struct {
+	Since           time.Time // when the first one was recorded; zero: unknown
+	WithoutSettings []string  // the topics whose configurations were removed, too
+}
+
+// ReadRemoval reads that for some removed topics.
+func (s *Session) ReadRemoval(ctx context.Context, topics []string) (r Removal, _ error) {
+	read, err := s.getAll(ctx, append(mapped(topics, topicConfigPath), childPaths(pathRemoved, topics)...), s.conn.Read)
+	if err != nil {
+		return r, err
+	}
+	for i, name := range topics {
+		if !read[i].Exists {
+			r.WithoutSettings = append(r.WithoutSettings, name)
+		}
+		if ms := read[len(topics)+i].Stat.Mtime; ms != 0 && (r.Since.IsZero() || ms < r.Since.UnixMilli()) {
+			r.Since = time.UnixMilli(ms).UTC()
+		}
+	}
+	return r, nil
 }
 
 // saveRemoved saves what the next controller needs of a removed topic, or deletes it.

@@ -45,6 +45,7 @@ type Session struct {
 	cacheMu sync.Mutex
 	cache   *standbyCache // nil if this session has none
 	changes changeQueue
+	ended   endedTopics
 
 	questions openQuestions
 

@@ -30,6 +30,8 @@ type Facts struct {
 	Brokers map[int32]BrokerFacts
 	// Unknown has the logs that ZooKeeper does not account for. Only the active Baton knows them.
 	Unknown unknown.Status
+	// Removal has the details of Cluster.RemovedTopics.
+	Removal Removal
 	// KeptRunning has the brokers that have to restart after a restore of ZooKeeper.
 	KeptRunning KeptRunning
 	// Relieved has the disks that `balance` would make emptier. It is needed only if Cluster leaves out partitions, and a disk lacks room.

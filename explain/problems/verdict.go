@@ -107,8 +107,7 @@ func Judge(f *Facts, limit int) Report {
 		r.Counted, r.Outdated = true, d.Doubt != ""
 		r.Brokers = s.loads()
 		r.addMoves(f)
-		causes = append(causes, s.causes()...)
-		causes = append(causes, f.keptRunning()...)
+		causes = slices.Concat(causes, s.causes(), f.removedTopics(), f.keptRunning())
 	}
 	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.accessRisks(),
 		f.incompleteReplicas(), f.risks(causes), f.jobCauses(), f.leftThrottles(), f.unevenRacks())

@@ -49,6 +49,7 @@ var All = []Row{
 	{"restore-waits", Brokers, "ZooKeeper was restored, and elections, deletions or reassignments wait for brokers that may have logs."},
 	{"unknown-logs", Brokers, "Brokers have logs with another topic id, or logs that a restored ZooKeeper does not know."},
 	{"restart-after-restore", Brokers, "A broker has outlasted a restore of ZooKeeper, and would ignore changes of ACLs and settings."},
+	{"topics-removed", Brokers, "The znodes of topics were removed without a topic deletion, and brokers still have their logs."},
 	{"log-directory", Brokers, "A log directory has failed."},
 	{"login-refused", Brokers, "A broker refuses Baton's login or certificate."},
 	{"broker-silent", Brokers, "A registered broker does not answer Baton."},

@@ -10,6 +10,7 @@ import (
 	"baton/partition"
 	"baton/planner"
 	"baton/snapshot"
+	"baton/zkstore"
 )
 
 // Cluster is a copy of the state of the cluster.
@@ -25,6 +26,7 @@ type Cluster struct {
 	skipped  []int              // indexes of its steps, which only the active Baton knows
 	heldUp   map[int]job.HeldUp // likewise
 	progress *job.Progress
+	removal  zkstore.Removal
 }
 
 // Records are what ZooKeeper has besides the cluster. They are complete only in a copy of all topics. Cluster.Hosted has their counts.
@@ -32,6 +34,7 @@ type Records struct {
 	Bad     []planner.Bad // the invalid znodes
 	Drains  []planner.DrainStatus
 	Forgets []planner.ForgottenStatus
+	removed []string // for Document.RemovedTopics
 }
 
 // Hosted counts the partitions of a broker. Leaders and Failed leave out topics that are being deleted.

@@ -82,6 +82,9 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	case !sel.Quick: // after the reads, so that their duration does not look like the silence of a broker
 		err = s.termError(s.Term.ViewMachine(ctx, func(m *planner.Machine) { s.addMachine(&c, m, sel.Live) }))
 	}
+	if c.RemovedTopics = c.removed; sel.Unhealthy && f.Doubt == "" {
+		c.removal = s.readRemoval(ctx, c.removed)
+	}
 	c.Job = c.progress
 	c.AddSteps(c.stored)
 	c.SkipSteps(c.stored, c.skipped)
@@ -119,6 +122,9 @@ func (s *Source) Read(ctx context.Context, only []string) (planner.Memory, Recor
 		s.OnInvalid(bad)
 	}
 	out := Records{Bad: bad}
+	for _, t := range read.Removed {
+		out.removed = append(out.removed, t.Name)
+	}
 	for _, b := range read.Drained {
 		mem.Image.SetDrained(b.ID, s.batonIsActive() || s.Role.Controller == nil) // Kafka's controller ignores a drain
 		out.Drains = append(out.Drains, planner.DrainStatus{DrainedBroker: b})
@@ -134,6 +140,21 @@ func (s *Source) Read(ctx context.Context, only []string) (planner.Memory, Recor
 		}
 	}
 	return mem, out, nil
+}
+
+// removalReader is a session that knows of removed topics. Simplified sessions of tests do not.
+type removalReader interface {
+	ReadRemoval(ctx context.Context, topics []string) (zkstore.Removal, error)
+}
+
+// readRemoval looks at the first removed topics. The verdict also has a step without that.
+func (s *Source) readRemoval(ctx context.Context, topics []string) (r zkstore.Removal) {
+	if reader, ok := s.ZooKeeper.(removalReader); ok && len(topics) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, Patience)
+		defer cancel()
+		r, _ = reader.ReadRemoval(ctx, topics[:min(len(topics), admin.MaxNamed)])
+	}
+	return r
 }
 
 // Of returns what needs attention in topics and states that were read already. It has no settings and no records.

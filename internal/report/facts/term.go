@@ -86,7 +86,7 @@ func (s *Source) addMachine(c *Cluster, m *planner.Machine, live bool) {
 		return
 	}
 	st := m.Stats()
-	c.Records = Records{Bad: st.Bad, Drains: m.Drained(), Forgets: st.Forgotten}
+	c.Records = Records{Bad: st.Bad, Drains: m.Drained(), Forgets: st.Forgotten, removed: st.Removed}
 	c.Live = &Live{Stats: st, At: time.Now(), Links: map[int32]Link{}}
 	for id, b := range st.Brokers {
 		c.Live.Links[id] = s.link(m, id, b)

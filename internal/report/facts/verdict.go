@@ -99,6 +99,7 @@ func UnlessInvalid(f *problems.Facts, err error) error {
 // AddTo adds the cluster to the facts for a verdict.
 func (c *Cluster) AddTo(f *problems.Facts) {
 	f.Cluster, f.Healthy, f.Work, f.ClusterID = c.Document, c.Healthy, c.Work(), cmp.Or(f.ClusterID, c.ClusterID)
+	f.Removal = problems.Removal{Since: c.removal.Since, WithoutSettings: c.removal.WithoutSettings}
 	for _, b := range c.Bad {
 		f.BadZnodes = append(f.BadZnodes, problems.BadZnode{Path: b.Path, Reason: b.Reason})
 	}

@@ -157,6 +157,9 @@ func init() {
 			for _, d := range st.Deleting {
 				w.printf("%s", d)
 			}
+			for _, name := range st.Removed {
+				w.printf("%s: removed from ZooKeeper without a deletion", name)
+			}
 			for _, l := range st.Unknown.Logs {
 				w.printf("unknown log of %v on broker %d: %s", l.ID(), l.Broker, l.Reason)
 			}

@@ -11,7 +11,9 @@ import (
 	"go.uber.org/zap"
 
 	"baton/explain/problems"
+	"baton/internal/base/cached"
 	"baton/internal/base/sleep"
+	"baton/internal/report/backupdir"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
@@ -26,6 +28,8 @@ type tree interface {
 	WhyLower(ctx context.Context, m zkstore.Mark) (string, error)
 	Continues(ctx context.Context, earlier, now zkstore.Mark) (bool, error)
 	RecordRestore(ctx context.Context, last zkstore.Mark) error
+	HasEndedTopics() bool
+	RecordRemovedTopics(ctx context.Context) error
 	Track(m zkstore.Mark)
 	Mark() zkstore.Mark
 	Backup(ctx context.Context, pause func()) (*zkstore.Backup, error)
@@ -46,6 +50,7 @@ type Memory struct {
 	forget  string        // the id of a cluster whose loss the operator has accepted
 	loaded  zkstore.Mark  // what the file had at the start
 	changed chan struct{} // one slot: last has to be stored
+	listing *cached.Value[backupdir.Listing]
 
 	mu   sync.Mutex
 	last zkstore.Mark          // without a ClusterID, no cluster is remembered
@@ -54,7 +59,7 @@ type Memory struct {
 
 // NewMemory returns what an earlier process has stored. forget is the value of --forget-cluster.
 func NewMemory(env process.Env, journal record.Journal, forget string) *Memory {
-	m := &Memory{env: env, journal: journal, forget: forget, changed: make(chan struct{}, 1)}
+	m := &Memory{env: env, journal: journal, forget: forget, changed: make(chan struct{}, 1), listing: newListing(env)}
 	m.loaded = m.load()
 	m.last = m.loaded
 	return m

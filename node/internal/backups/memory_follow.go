@@ -24,6 +24,7 @@ func (m *Memory) Follow(ctx context.Context, s session.Session) {
 	}
 	var looks sync.WaitGroup
 	looks.Go(func() { m.keepLooking(ctx, s, t) }) // its reads can wait for long behind a large change
+	looks.Go(func() { m.keepRemovedTopics(ctx, t) })
 	for sleep.For(ctx, rememberEvery) {
 		m.remember(t)
 	}
@@ -48,6 +49,20 @@ func (m *Memory) keepLooking(ctx context.Context, s session.Session, t tree) {
 		t.Track(now)
 		m.remember(t)
 		m.noteRunning(now.Brokers)
+	}
+}
+
+// keepRemovedTopics records the topics that were removed by hand while this Baton did not have the role.
+func (m *Memory) keepRemovedTopics(ctx context.Context, t tree) {
+	for failed := false; sleep.For(ctx, rememberEvery); {
+		if !t.HasEndedTopics() {
+			continue
+		}
+		err := t.RecordRemovedTopics(ctx)
+		if err != nil && !failed && ctx.Err() == nil {
+			m.env.Log.Warn("cannot record the topics that were removed by hand, retrying", zap.Error(err))
+		}
+		failed = err != nil
 	}
 }
 

@@ -46,7 +46,7 @@ const (
 	Abstained                // Baton does not take over from a broker
 	Refused                  // Baton could not claim the role; the alarm is kept
 	Kerberos                 // there is a problem with tickets or keytabs
-	Reported                 // the verdict has this loss, invalid znode or stuck replica while it lasts; the alarm is kept
+	Reported                 // the verdict has this loss, invalid znode, removed topic or stuck replica while it lasts; the alarm is kept
 	OtherID                  // a broker rejects a topic id, which the verdict finds by itself
 	ReaderFiles              // admin.users.file or admin.login.file cannot be used
 )
@@ -57,7 +57,7 @@ func OfNote(n planner.Note) Alarm {
 	if n.Offline {
 		a.Offline = &n.Partition
 	}
-	if n.Kind == planner.NoteBad || n.Stuck || n.GaveUp == planner.GaveUpWaiting {
+	if n.Kind == planner.NoteBad || n.Stuck || n.Removed || n.GaveUp == planner.GaveUpWaiting {
 		a.Cause = Reported
 	}
 	if n.OtherID {

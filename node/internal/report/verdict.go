@@ -34,6 +34,7 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 		f.NoCluster = err.Error()
 	} else {
 		copied.AddTo(&f)
+		f.Removal.Backup = r.Memory.BackupBefore(ctx, f.Removal.Since)
 		if c.NoSession == "" {
 			f.Throttles = r.View.LeftThrottles(ctx, f.Cluster)
 			f.Remedy, f.Relieved = r.View.Remedies(ctx, f.Cluster, f.Healthy)

@@ -81,6 +81,8 @@ type Stats struct {
 	TopicsToDelete, ReplicasToDelete, TopicsIneligible, ReplicasIneligible int
 	// Unknown has the logs that ZooKeeper does not account for.
 	Unknown unknown.Status
+	// Removed are the sorted topics whose znodes were removed without a topic deletion, and whose logs brokers still have.
+	Removed []string
 }
 
 // RecoveryStats counts offline partitions by what they wait for: an in-sync replica, the measurement of logs, or the next measurement

@@ -154,6 +154,8 @@ type CreateTopic struct {
 	ID         cluster.TopicID // zero: the znode gets no id (inter-broker protocol < 2.8-IV0)
 	Partitions []PartitionRead
 	Configs    []TopicConfig
+	// KeepsConfig: the topic continues with the configuration that ZooKeeper still has, and the write fails if there is none.
+	KeepsConfig bool
 }
 
 func (CreateTopic) write() {}

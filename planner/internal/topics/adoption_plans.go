@@ -43,10 +43,8 @@ func (lc *LogCommands) planAdoptions(c *logCall, logs []unknown.Log) (adoptions 
 // identify gives an adoption the settings and the id of a topic that ZooKeeper does not know. It returns what is wrong with them.
 func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (refusal string) {
 	first, isOther := unknown.OfOtherTopic(logs)
-	id := cluster.TopicID(c.ID())
-	if removed := lc.env.RemovedTopics.Of(a.name); removed != nil {
-		id = removed.id
-	}
+	lastID, removed := lc.env.RemovedTopics.idOf(a.name)
+	id := cmp.Or(lastID, cluster.TopicID(c.ID()))
 	lacksID, needs := lc.env.Settings.TopicIDs && id.IsZero(), ""
 	if lacksID {
 		needs = fmt.Sprintf(". Give its id with --topic-id: it is in %s on broker %d", first.IDFile(), first.Broker)
@@ -57,9 +55,11 @@ func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (re
 	switch other := lc.env.Image.TopicByID(id); {
 	case logs[len(logs)-1].Partition >= maxNewPartitions:
 		return fmt.Sprintf("%v has too high a number for a partition", logs[len(logs)-1].ID())
+	case !removed && c.Topic == "" && !lc.env.Restore.active && len(lc.env.RemovedTopics.Names()) > 0:
+		return "it was not removed" // the verdict advises --all for the removed topics, which is no consent to adopt older leftovers
 	case !isOther && c.Settings == nil && c.TopicID == "":
 		return ""
-	case c.Settings == nil:
+	case c.Settings == nil && !removed:
 		return "the settings of topic " + a.name + " are unknown, and the default retention could delete its records. " +
 			"Give them with --topic-config KEY=VALUE, or accept the defaults with --default-config" + needs
 	case !isOther && c.TopicID == "":
@@ -73,7 +73,11 @@ func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (re
 	case first.Reason == unknown.OtherID && id == a.id:
 		return fmt.Sprintf("broker %d rejects the id %v: its own is in %s", first.Broker, id, first.IDFile())
 	}
-	a.changesID, a.id, a.configs = id != a.id, id, []api.TopicConfig{}
+	if a.changesID, a.id = id != a.id, id; c.Settings == nil {
+		c.note("Topic %s keeps its settings in /config/topics.", a.name)
+		return ""
+	}
+	a.configs = []api.TopicConfig{}
 	values := map[string]*string{}
 	for _, key := range ordered.Keys(c.Settings) {
 		values[key] = new(c.Settings[key])

@@ -132,7 +132,8 @@ func (lc *LogCommands) writeTopic(c *logCall, a *adoption) {
 	}
 	if a.version == noTopic {
 		lc.env.TopicWrites.StartCreating(a.name)
-		lc.env.Write(api.CreateTopic{Name: a.name, ID: a.id, Partitions: a.parts, Configs: a.configs}, func(r api.Result) {
+		w := api.CreateTopic{Name: a.name, ID: a.id, Partitions: a.parts, Configs: a.configs, KeepsConfig: a.configs == nil}
+		lc.env.Write(w, func(r api.Result) {
 			written(r, lc.env.TopicWrites.FinishCreating(a.name))
 			lc.env.TopicZnodes.applyEarlyRead(a.name)
 		})

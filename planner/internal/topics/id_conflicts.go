@@ -186,18 +186,3 @@ func (ti *TopicIDConflicts) acceptID(t *cluster.Topic) {
 
 // unknownVersions is how many versions a state skips if those that brokers have seen are unknown.
 const unknownVersions epoch.Partition = 1_000
-
-// AddToStats adds topics that were removed from ZooKeeper to the status.
-func (ti *TopicIDConflicts) AddToStats(st *api.Stats) {
-	names := ti.env.RemovedTopics.names()
-	for _, name := range names[:min(len(names), maxRemovedShown)] {
-		st.Deleting = append(st.Deleting,
-			name+": removed from ZooKeeper without a deletion; brokers keep its logs until `controller adopt-logs` or `controller discard-logs`")
-	}
-	if more := len(names) - maxRemovedShown; more > 0 {
-		st.Deleting = append(st.Deleting, fmt.Sprintf("%d more topics were removed from ZooKeeper without a deletion", more))
-	}
-}
-
-// maxRemovedShown limits the removed topics that the status names.
-const maxRemovedShown = 20

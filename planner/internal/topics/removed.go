@@ -8,6 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/base/ordered"
+	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
@@ -17,10 +18,20 @@ import (
 type RemovedTopics struct {
 	base
 	removed map[string]*removedTopic
+	// stateless are those whose states are unknown, because a Baton without the role has seen the removal, or there are too many. They do
+	// not continue by themselves, and their adoption compares the logs.
+	stateless map[string]statelessTopic
+	lists     map[int32]*removedLogs // see removed_logs.go
+}
+
+type statelessTopic struct {
+	id      cluster.TopicID
+	brokers isr.Set
 }
 
 func (rt *RemovedTopics) Reset(env *Env) {
-	*rt = RemovedTopics{base: base{env: env}, removed: map[string]*removedTopic{}}
+	*rt = RemovedTopics{base: base{env: env}, removed: map[string]*removedTopic{}, stateless: map[string]statelessTopic{},
+		lists: map[int32]*removedLogs{}}
 }
 
 // DeleteSaved deletes what is saved of a topic for the next controller, because the topic was deleted.
@@ -33,7 +44,35 @@ func (rt *RemovedTopics) DeleteSaved(name string) {
 // Of returns a removed topic, nil if there is none of that name.
 func (rt *RemovedTopics) Of(name string) *removedTopic { return rt.removed[name] }
 
-func (rt *RemovedTopics) names() []string { return ordered.Keys(rt.removed) }
+// Names returns the sorted names of all removed topics, also of the stateless ones.
+func (rt *RemovedTopics) Names() []string {
+	names := append(ordered.Keys(rt.removed), slices.DeleteFunc(ordered.Keys(rt.stateless), rt.exists)...)
+	slices.Sort(names)
+	return names
+}
+
+func (rt *RemovedTopics) exists(name string) bool {
+	return rt.env.Image.Topic(name) != nil || rt.env.BadTopics[name] != ""
+}
+
+// idOf returns the last id of a topic, and whether that is a removed one.
+func (rt *RemovedTopics) idOf(name string) (_ cluster.TopicID, removed bool) {
+	if r := rt.removed[name]; r != nil {
+		return r.id, true
+	}
+	if t, known := rt.stateless[name]; known && !rt.exists(name) {
+		return t.id, true
+	}
+	return cluster.TopicID{}, false
+}
+
+func (rt *RemovedTopics) keepStateless(t api.RemovedTopic) {
+	kept := statelessTopic{id: t.ID}
+	for _, p := range t.Partitions {
+		kept.brokers = union(kept.brokers, p.Assignment.Replicas)
+	}
+	rt.stateless[t.Name] = kept
+}
 
 func (rt *RemovedTopics) forget(name string) { delete(rt.removed, name) }
 
@@ -45,7 +84,7 @@ func (rt *RemovedTopics) forget(name string) { delete(rt.removed, name) }
 //   - Otherwise the old topic continues: the znode was restored, or a broker or a Baton has created the topic automatically. The topic
 //     gets its old id and assignment. Its partitions continue with a leader epoch and a znode version that brokers accept.
 
-// maxRemoved limits the number of partitions that are kept of removed topics.
+// maxRemoved limits the number of partitions whose states are kept of removed topics.
 const maxRemoved = 100_000
 
 // removedTopic is a topic whose znode was removed without a topic deletion.
@@ -67,10 +106,17 @@ func (rt *RemovedTopics) KeepRemoved(t *cluster.Topic) {
 	for _, r := range rt.removed {
 		kept += len(r.partitions)
 	}
+	clear(rt.lists)
+	delete(rt.stateless, t.Name)
+	rt.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Partition: partition.ID{Topic: t.Name, Number: -1}, Removed: true,
+		Text: fmt.Sprintf("topic %s was removed from ZooKeeper without a deletion; brokers keep its logs", t.Name)})
 	if kept > maxRemoved {
-		rt.env.Note(kernel.TopicNote(t.Name,
-			"topic %s was removed from ZooKeeper without a deletion; its id is not kept, because removed topics have more than %d partitions",
-			t.Name, maxRemoved))
+		saved := api.RemovedTopic{Name: t.Name, ID: t.ID}
+		for _, p := range kernel.Assignments(t) {
+			saved.Partitions = append(saved.Partitions, api.RemovedPartition{PartitionRead: p})
+		}
+		rt.keepStateless(saved)
+		rt.env.saveRemoved(saved)
 		return
 	}
 	r := &removedTopic{id: t.ID, partitions: slices.Clone(t.Partitions), removing: map[partition.ID][]int32{}}
@@ -89,8 +135,6 @@ func (rt *RemovedTopics) KeepRemoved(t *cluster.Topic) {
 	}
 	rt.removed[t.Name] = r
 	rt.env.saveRemoved(rt.describeRemoved(t.Name, r))
-	rt.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Partition: partition.ID{Topic: t.Name, Number: -1},
-		Text: fmt.Sprintf("topic %s was removed from ZooKeeper without a deletion; brokers keep its logs", t.Name)})
 }
 
 // continuesIn reports whether a creation continues the topic. Brokers cannot tell a log without an id from a new one, and would truncate it
@@ -142,6 +186,10 @@ func withMissing(parts, others []api.PartitionRead) []api.PartitionRead {
 // drop forgets a removed topic, and removes the partitions from the brokers' metadata that a new one does not have. The logs stay,
 // except those that a reassignment had removed.
 func (rt *RemovedTopics) drop(name string, newPartitions int) {
+	if _, known := rt.stateless[name]; known {
+		delete(rt.stateless, name)
+		rt.env.saveRemoved(api.RemovedTopic{Name: name})
+	}
 	r := rt.removed[name]
 	if r == nil {
 		return
@@ -187,6 +235,10 @@ func (rt *RemovedTopics) LoadRemoved(topics []api.RemovedTopic) {
 	for _, t := range topics {
 		if !t.SupersededBy.IsZero() {
 			rt.env.saveRemoved(api.RemovedTopic{Name: t.Name})
+			continue
+		}
+		if !slices.ContainsFunc(t.Partitions, func(p api.RemovedPartition) bool { return p.State != nil }) {
+			rt.keepStateless(t)
 			continue
 		}
 		r := &removedTopic{id: t.ID, removing: map[partition.ID][]int32{}}

@@ -1,0 +1,36 @@
+package whatif
+
+import (
+	"slices"
+
+	"baton/internal/base/phrase"
+	"baton/snapshot"
+)
+
+func knowsTopic(doc *snapshot.Document, name string) bool {
+	return doc.Topic(name) != nil || slices.Contains(doc.RemovedTopics, name)
+}
+
+// addRemovedTopics adds the topics that were removed from ZooKeeper by hand. No simulation can show their partitions.
+func (v *Verdict) addRemovedTopics(doc *snapshot.Document) {
+	var open, accepted []string
+	topics := map[string]bool{}
+	for _, name := range doc.RemovedTopics {
+		if slices.Contains(v.accept.Offline, name) {
+			accepted = append(accepted, name)
+		} else {
+			open, topics[name] = append(open, name), true
+		}
+	}
+	describe := func(names []string) string {
+		return "topics that were removed from ZooKeeper by hand get no new leaders: " +
+			phrase.Some(phrase.Few(names, maxExamples), maxExamples, len(names))
+	}
+	if len(open) > 0 {
+		v.Reasons = append(v.Reasons, Reason{Text: describe(open), Accept: acceptTopics(AcceptOffline, topics),
+			First: "bring them back, or discard their logs: `controller status` says how"})
+	}
+	if len(accepted) > 0 {
+		v.Notes = append(v.Notes, Reason{Text: describe(accepted) + " (accepted)"})
+	}
+}

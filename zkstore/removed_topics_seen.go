@@ -1,0 +1,139 @@
+package zkstore
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"baton/internal/base/ordered"
+	"baton/jute"
+	"baton/planner"
+	"baton/zkstore/internal/client"
+)
+
+// This file lets a Baton without the role record the topics that are removed by hand. Each controller deletes a topic only after a marker
+// in /admin/delete_topics, and the standby cache gets the events of both in ZooKeeper's order. So it needs no guess to tell the two apart.
+
+// markerHistory is what a standby cache knows of the markers.
+type markerHistory struct {
+	listed bool // they were listed after the watch was set
+	used   bool // the last controller was no KRaft controller, which deletes topics without markers
+	// marked has the topics that have had a marker. Kafka's controller finishes a deletion whose marker an operator has removed.
+	marked map[string]bool
+}
+
+func (h *markerHistory) saw(topic string) {
+	if h.marked == nil {
+		h.marked = map[string]bool{}
+	}
+	h.marked[topic] = true
+}
+
+// endedTopic is a topic whose znode has disappeared.
+type endedTopic struct {
+	planner.TopicRead
+	byHand bool // and brokers may have its logs
+}
+
+// endOf is called for the event that a topic's znode was deleted. It returns nil if the image cannot tell why.
+func (m *image) endOf(name string) *endedTopic {
+	if m.reporter == nil {
+		return nil
+	}
+	h, t := &m.reporter.markers, m.topics[name]
+	marked := h.marked[name]
+	delete(h.marked, name)
+	if t == nil || t.read.Bad != "" || m.watch != watching || !h.listed {
+		return nil
+	}
+	return &endedTopic{t.read, h.used && !marked && t.started}
+}
+
+// endedTopics are those that RecordRemovedTopics has yet to handle, with the last end of each name.
+type endedTopics struct {
+	mu  sync.Mutex
+	all map[string]*endedTopic
+}
+
+func (e *endedTopics) add(t *endedTopic) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.all == nil {
+		e.all = map[string]*endedTopic{}
+	}
+	if t != nil {
+		e.all[t.Name] = t
+	}
+}
+
+func (e *endedTopics) pending() map[string]*endedTopic {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return maps.Clone(e.all)
+}
+
+func (e *endedTopics) done(t *endedTopic) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.all[t.Name] == t {
+		delete(e.all, t.Name)
+	}
+}
+
+// HasEndedTopics reports whether RecordRemovedTopics has work.
+func (s *Session) HasEndedTopics() bool {
+	s.ended.mu.Lock()
+	defer s.ended.mu.Unlock()
+	return len(s.ended.all) > 0
+}
+
+// RecordRemovedTopics brings /baton/removed up to date with the topics whose end the standby cache has seen. After an error, the next call
+// continues.
+func (s *Session) RecordRemovedTopics(ctx context.Context) error {
+	pending := s.ended.pending()
+	recorded, err := s.listOwn(ctx, pathRemoved)
+	if err != nil {
+		return err
+	}
+	for _, name := range ordered.Keys(pending) {
+		if t := pending[name]; t.byHand || slices.Contains(recorded, name) {
+			if err := s.recordEnd(ctx, t); err != nil {
+				return err
+			}
+		}
+		s.ended.done(pending[name])
+	}
+	return nil
+}
+
+// maxSeenPartitions keeps a record within the size of a znode. Only the brokers of its partitions matter.
+const maxSeenPartitions = 5000
+
+// recordEnd replaces or deletes the record of an earlier topic of that name. A newer one is from the active Baton, which knows the states.
+func (s *Session) recordEnd(ctx context.Context, t *endedTopic) error {
+	path, record := childPath(pathRemoved, t.Name), planner.RemovedTopic{ID: t.ID}
+	for _, p := range t.Partitions[:min(len(t.Partitions), maxSeenPartitions)] {
+		record.Partitions = append(record.Partitions, planner.RemovedPartition{PartitionRead: p})
+	}
+	return s.transactUntilDone(ctx, "recording the end of topic "+t.Name, func() ([]jute.MultiOp, error) {
+		if err := s.conn.CatchUp(ctx); err != nil { // the cache's server may be ahead
+			return nil, client.Unless(client.NoNode, err)
+		}
+		read, err := s.getAll(ctx, []string{path, pathRemoved, topicPath(t.Name), pathClusterID}, s.conn.Read)
+		if err != nil {
+			return nil, err
+		}
+		old, dir, topic, id := read[0], read[1], read[2], read[3]
+		ops := []jute.MultiOp{s.opCheck(pathClusterID, -1)} // nothing is written into a tree that has lost its cluster
+		switch {
+		case !id.Exists || checkOwn(path, old) != nil || old.Stat.Mzxid > t.Created || !old.Exists && (!t.byHand || topic.Exists):
+			return nil, nil
+		case !t.byHand || topic.Exists:
+			return append(ops, s.opDelete(path, old.Stat.Version)), nil
+		case !dir.Exists:
+			ops = append(ops, s.opCreate(pathRemoved, nil, 0))
+		}
+		return append(ops, s.opPut(path, old, encodeRemoved(record))), nil
+	})
+}
