@@ -118,6 +118,8 @@ type Status struct {
 	WithGaps []string `json:"partitionsWithGaps,omitempty"`
 	// Interrupted are the brokers that a Baton has fenced while their controllers may have worked, and that have not registered again.
 	Interrupted []int32 `json:"interruptedControllers,omitempty"`
+	// RestoreOpen: ZooKeeper was restored, and brokers have not listed their logs yet, or have logs that it does not know.
+	RestoreOpen bool `json:"restoreOpen,omitempty"`
 	// Compared sums up `baton compare`, while a broker is the controller.
 	Compared string `json:"compared,omitempty"`
 	// Drained are the drained brokers.

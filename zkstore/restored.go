@@ -2,6 +2,8 @@ package zkstore
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 )
 
@@ -27,4 +29,49 @@ func (s *Session) ReadRestored(ctx context.Context) (*Restored, error) {
 	}
 	r.Zxid = n.Stat.Czxid
 	return &r, nil
+}
+
+// isSettled reports whether each broker has listed its logs without an unknown one, or is forgotten. The znode then only stays for brokers
+// that the backup does not know, and for which only an active Baton can wait.
+func (s *Session) isSettled(ctx context.Context, r Restored) (bool, error) {
+	if r.Progress == nil || len(r.Progress.Orders) > 0 || len(r.Progress.Cleared) == 0 {
+		return false, nil
+	}
+	for _, id := range r.Brokers {
+		if slices.Contains(r.Progress.Cleared, id) {
+			continue
+		}
+		if forgotten, err := s.conn.Has(ctx, idPath(pathForgotten, id)); !forgotten {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// HasOpenRestore reports whether ZooKeeper was restored, and brokers may have logs that it does not know. An unreadable /baton/restored
+// counts as that.
+func (s *Session) HasOpenRestore(ctx context.Context) (bool, error) {
+	switch r, err := s.ReadRestored(ctx); {
+	case errors.Is(err, ErrInvalid):
+		return true, nil
+	case r == nil:
+		return false, err
+	default:
+		settled, err := s.isSettled(ctx, *r)
+		return !settled, err
+	}
+}
+
+// EndSettledRestore deletes /baton/restored unless HasOpenRestore. It is for a hand-back, after which no Baton would.
+func (s *Session) EndSettledRestore(ctx context.Context) error {
+	r, n, err := readOwn(ctx, s, pathRestored, decodeRecord[Restored])
+	if err != nil || !n.Exists {
+		return err
+	}
+	if settled, err := s.isSettled(ctx, r); !settled {
+		return err
+	}
+	// The marker of another restore has the version 0, and a settled one has been written since.
+	_, err = s.writeAsRead(ctx, pathRestored, n, s.opDelete(pathRestored, n.Stat.Version))
+	return err
 }

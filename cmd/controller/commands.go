@@ -168,6 +168,10 @@ func unfinished(st admin.Status) (text string) {
 	if st.Holder != nil && st.SourceWhy != "" {
 		text += "\n      It is unknown whether partitions wait for recovery, which Kafka's own controller would end: " + st.SourceWhy + "."
 	}
+	if st.RestoreOpen {
+		text += "\n      ZooKeeper was restored, and brokers may have logs that it does not know. Kafka's own controller elects by the" +
+			"\n      assignments and ISRs of the backup, which can lose records. Follow `controller status` first."
+	}
 	if n := len(st.LostRecords); n > 0 {
 		names := phrase.Some(phrase.Few(slices.Clone(st.LostRecords), maxNames), maxNames, n)
 		text += "\n      Offline, because the in-sync replicas have lost records: " + names + ".\n" +

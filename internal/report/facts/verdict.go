@@ -61,9 +61,7 @@ func AddRecords(ctx context.Context, f *problems.Facts, zk ZooKeeper, losses fun
 	}
 	leads := func(b problems.Baton) bool { return b.Active && b.ID == f.Control.SelfID }
 	if r, ok := zk.(restorable); ok && f.Control != nil && !slices.ContainsFunc(f.Control.Batons, leads) {
-		marker, err := r.ReadRestored(ctx)
-		_, unreadable := zkstore.BadZnode(err)
-		if f.Control.Restored = marker != nil || unreadable; err != nil && !unreadable {
+		if f.Control.Restored, err = r.HasOpenRestore(ctx); err != nil {
 			return err
 		}
 	}
@@ -83,7 +81,7 @@ func AddRecords(ctx context.Context, f *problems.Facts, zk ZooKeeper, losses fun
 
 // restorable is a session that knows of restores. Simplified sessions of tests do not.
 type restorable interface {
-	ReadRestored(ctx context.Context) (*zkstore.Restored, error)
+	HasOpenRestore(ctx context.Context) (bool, error)
 	ReadKeptRunning(ctx context.Context) (zkstore.KeptRunning, error)
 }
 

@@ -102,6 +102,14 @@ type Jobs interface {
 
 var _ Jobs = ZooKeeper{}
 
+// Restores is a session that knows how far a restore of ZooKeeper has come. Simplified sessions of tests do not.
+type Restores interface {
+	HasOpenRestore(ctx context.Context) (bool, error)
+	EndSettledRestore(ctx context.Context) error
+}
+
+var _ Restores = ZooKeeper{}
+
 // Questions is the part of a session through which Batons ask each other whether they reach a process.
 type Questions interface {
 	AskWitnesses(ctx context.Context, r zkstore.Refusal, enough func(Answers) bool) (Answers, error)
