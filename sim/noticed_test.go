@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -39,7 +40,7 @@ var noticedSteps = []firstStep{
 		c.must(errors.Join(standby.stop(), active.stop()))
 		active, _ = c.startWithStandby()
 		c.says(active, "controller adopt-logs --all")
-		c.refusesStop(active, 1, "--accept-offline t --accept-offline u")
+		c.refusesStop(active, 1, "get no new leaders: t, u")
 		d, err := active.Snapshot(c.t.Context(), nil)
 		c.must(err)
 		if v, err := whatif.CanStopAccepting(d, 1, whatif.Accept{Offline: []string{"t", "u"}}); err != nil || !v.OK {
@@ -118,6 +119,16 @@ func (c advised) bringsBack(p *process) {
 	}
 }
 
+// handsBack does not wait for the metadata of the next controller, which simulated brokers never send.
+func (c advised) handsBack(p *process) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), 20*time.Second)
+	defer cancel()
+	if _, err := p.Handback(ctx, operator, func(string) {}); c.batonOwnsController() {
+		c.t.Fatal(err)
+	}
+}
+
 // dump returns the persistent znodes below a path, as a tool does that copies znodes.
 func (c *cluster) dump(root string) tree {
 	all := tree{}
@@ -168,17 +179,13 @@ func TestWatchingBatonTellsARemovalFromADeletion(t *testing.T) {
 		c.takeover(p) // the brokers of this test lead only under Baton
 		time.Sleep(10 * time.Second)
 		c.write()
-		_, err := p.Handback(t.Context(), operator, func(string) {})
-		if err != nil && c.batonOwnsController() {
-			t.Fatal(err)
-		}
-		time.Sleep(20 * time.Second)
+		c.handsBack(p)
 		c.removeTree(topicPath)
 		c.says(p, "controller takeover")
 		c.must(p.stop())
 		p = c.start("controller.mode=observe")
 		c.says(p, "controller takeover")
-		c.refusesStop(p, 1, "--accept-offline t")
+		c.refusesStop(p, 1, "get no new leaders: t")
 		c.takeover(p)
 		c.says(p, "controller adopt-logs t")
 		c.bringsBack(p)
@@ -351,9 +358,7 @@ func TestHandbackAfterARestore(t *testing.T) {
 		if !c.within(time.Minute, func() bool { return !c.statusOf(p).RestoreOpen }) || c.get("/baton/restored") == "" {
 			t.Fatalf("the restore should be settled, and its znode stay: %s", c.get("/baton/restored"))
 		}
-		if _, err := p.Handback(t.Context(), operator, func(string) {}); err != nil && c.batonOwnsController() {
-			t.Fatal(err)
-		}
+		c.handsBack(p)
 		if c.ends(p); c.get("/baton/restored") != "" {
 			t.Error("the znode outlasts the hand-back")
 		}
