@@ -1,0 +1,58 @@
+package zkstore
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+)
+
+func TestChangedSince(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t).shop()
+		for i := range backupPortion + 10 {
+			write(t, s, fmt.Sprintf("/config/users/u%d/clients/c", i), "quota")
+		}
+		for path, want := range map[string]bool{
+			"/brokers/topics/orders": true, "/brokers/topics/new": true, "/config/topics/orders": true, "/config/users/ann": true,
+			"/config/users/u99/clients/c": true, "/config/brokers/<default>": true, "/kafka-acl/Topic/orders": true,
+			"/kafka-acl-extended/prefixed/Topic/o": true, "/delegation_token/tokens/t": true,
+			ordersState: false, "/consumers/g/offsets": false, "/config/changes/config_change_1": false, "/hbase": false,
+		} {
+			before := backupOf(t, s).Mark
+			write(t, s, path, onBroker1)
+			if changed, err := s.ChangedSince(t.Context(), before, func() {}); changed != want || err != nil {
+				t.Errorf("after a write to %s: %t, %v", path, changed, err)
+			}
+		}
+	})
+}
+
+func TestTopicsDeletedSince(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t).connect(true)
+		write(t, s, "/brokers/topics/a", onBroker1)
+		write(t, s, "/brokers/topics/b", onBroker1)
+		before := markOf(t, s)
+		erase(t, s, "/brokers/topics/a")
+		write(t, s, "/brokers/topics/a", onBroker1)
+		if n := markOf(t, s).TopicsDeletedSince(before); n != 1 {
+			t.Errorf("a topic was created again, and %d count as deleted", n)
+		}
+		for _, path := range []string{"/brokers/topics/a", "/brokers/topics/b", pathTopics} {
+			erase(t, s, path)
+		}
+		write(t, s, "/brokers/topics/c", onBroker1)
+		if n := markOf(t, s).TopicsDeletedSince(before); n != 2 {
+			t.Errorf("%s was created again, and %d topics count as deleted", pathTopics, n)
+		}
+	})
+}
+
+func TestOnlySomeGapsMatter(t *testing.T) {
+	for path, want := range map[string]bool{"/config": true, "/config/users/ann": true, "/kafka-acl": true, "/consumers/g": false} {
+		var g BackupGaps
+		if g.Unreadable.add(path); g.Matter() != want {
+			t.Errorf("a backup without %s: expected %t", path, want)
+		}
+	}
+}
