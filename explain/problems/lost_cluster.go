@@ -24,6 +24,10 @@ type LostCluster struct {
 	// Backups has the cluster's newest backup in backup.dir, and then earlier ones from before a large loss of topics.
 	Backups   []Backup
 	ZooKeeper string // zookeeper.connect; empty if a command also needs the Baton's login
+
+	// Backup and Saved are the path and the time of the first of Backups, for programs that do not know that field.
+	Backup string
+	Saved  time.Time
 }
 
 // Backup is a file that a restore can use.

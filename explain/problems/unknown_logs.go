@@ -107,7 +107,8 @@ func (s *scan) restoreWaits(c *Cause) {
 	default:
 		c.Details = append(c.Details, "In "+phrase.Many(w.Missing, "partition")+", an in-sync replica has no log. It has moved to a broker "+
 			"that the backup does not know, or it was deleted.")
-		c.Steps = append(deleteAgain(w.WithoutLogs), step("If brokers were added after the backup, start them", "Baton then compares the logs", "")...)
+		start := explain.Action{Do: "If brokers were added after the backup, start them", Then: "Baton then compares the logs"}
+		c.Steps = append(deleteAgain(w.WithoutLogs), start)
 	}
 	c.Steps = append(c.Steps, explain.Action{Do: "If no other broker will start, end the wait", Loses: true,
 		Then: "partitions continue with the logs that are known", Command: "controller adopt-logs --stop-waiting"})

@@ -158,6 +158,9 @@ func (m *Memory) awaitCluster(ctx context.Context, t tree, timeout time.Duration
 		}
 		lost := &problems.LostCluster{ID: last.ClusterID, Topics: last.Topics, Brokers: last.Brokers, Seen: last.Seen, Since: since,
 			FoundID: now.ClusterID, FoundTopics: now.Topics, Unfinished: now.Unfinished, Backups: saved()}
+		if len(lost.Backups) > 0 {
+			lost.Backup, lost.Saved = lost.Backups[0].Path, lost.Backups[0].Saved
+		}
 		if c := m.env.Config(); c.ZooKeeperLogin == nil && c.ZooKeeperTLS() == nil {
 			lost.ZooKeeper = c.Value("zookeeper.connect")
 		}
