@@ -74,12 +74,6 @@ func (re *Restore) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 	}
 }
 
-// rejectsOtherTopics reports whether brokers reject a log of an earlier topic of the same name. Otherwise such a log takes part in the
-// election after an adoption, and may win it.
-func (env *Env) rejectsOtherTopics() bool {
-	return env.Settings.TopicIDs && !env.Settings.ReusesOldLogs
-}
-
 // adoptionRisk returns what the adoption of the sorted logs of one topic would risk.
 func (re *Restore) adoptionRisk(logs []unknown.Log) (risk unknown.Risk) {
 	t := re.env.Image.Topic(logs[0].Topic)
@@ -105,7 +99,7 @@ func (re *Restore) adoptionRisk(logs []unknown.Log) (risk unknown.Risk) {
 				withRecords++
 			}
 		}
-		risk.Rivals = risk.Rivals || withRecords > 1 && !re.env.rejectsOtherTopics()
+		risk.Rivals = risk.Rivals || withRecords > 1 && !re.env.Settings.ChecksTopicIDs()
 	}
 	return risk
 }
