@@ -159,7 +159,8 @@ func (l *plog) find(offset int64) int {
 // has reports whether a record is in the log. No client can read one below the start, although its batch is still there.
 func (l *plog) has(r Record) bool {
 	i := l.find(r.Offset)
-	return r.Offset >= l.start && i < len(l.batches) && l.batches[i].base <= r.Offset && l.batches[i].epoch == r.Epoch
+	return r.Offset >= l.start && i < len(l.batches) && l.batches[i].base <= r.Offset && l.batches[i].epoch == r.Epoch &&
+		l.batches[i].maxTimestamp != ofDeletedTopic
 }
 
 // read returns at most maxBytes of the batches from an offset up to a bound. As in Kafka, the last batch may be incomplete, but not the
@@ -188,6 +189,8 @@ const (
 	atLength       = 8
 	atEpoch        = 12
 	atMagic        = 16
+	atChecksum     = 17
+	atAttributes   = 21
 	atLastDelta    = 23
 	atMaxTimestamp = 35
 	atProducerID   = 43
