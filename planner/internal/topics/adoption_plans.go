@@ -212,6 +212,7 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 	assigned := isr.Set(p.Assignment.Replicas)
 	replicas := union(assigned.Filter(func(b int32) bool { return c.bytesOf(b, id) != noLog }), holders)
 	replicas = union(replicas, assigned)[:max(len(replicas), len(p.Assignment.TargetReplicas()))]
+	hasRecords := func(b int32) bool { return c.bytesOf(b, id) > 0 }
 	switch runs := lc.env.Restore.isRunning(p); {
 	case runs && !holders.Any(func(b int32) bool { return !p.IsVisibleOn(b) }) && (!a.changesID || holders.Has(p.State.Leader)):
 		// The leader has these records.
@@ -222,7 +223,6 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 		return nil
 	case !runs:
 		a.holders[id.Number] = replicas.Filter(func(b int32) bool { return c.bytesOf(b, id) >= 0 })
-		hasRecords := func(b int32) bool { return c.bytesOf(b, id) > 0 }
 		others := holders.Filter(func(b int32) bool { return hasRecords(b) && !assigned.Has(b) })
 		if slices.Sort(others); len(others) > 0 && assigned.Any(hasRecords) {
 			c.note("%v has records on %s, and also on %s. If they were written separately, only one history stays: copy the logs first.",
@@ -232,6 +232,9 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 			c.note("%v may have other records on %s, whose logs cannot all be listed. They are lost when that replica returns "+
 				"and follows the adopted log: copy its log first.", id, phrase.Brokers(unlisted))
 		}
+	case !holders.Any(hasRecords):
+		c.note("%v is left out, because it has a leader, and its unknown logs are empty. Run `controller discard-logs` for them.", id)
+		return nil
 	case c.bytesOf(p.State.Leader, id) == 0:
 		a.holders[id.Number], a.empty[id.Number] = holders, true
 		c.note("%v has an empty leader. Stop its producers first: what they write during the command is lost.", id)
