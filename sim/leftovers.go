@@ -10,6 +10,7 @@ import (
 	"baton/internal/model/unknown"
 	"baton/internal/testkit/exemption"
 	"baton/node"
+	"baton/partition"
 	"baton/sim/history"
 )
 
@@ -19,12 +20,21 @@ import (
 // rejectsForOldLog reports whether a running broker does not serve its replica of a partition, and may have such a log.
 func (w *world) rejectsForOldLog(p history.Partition) bool {
 	return slices.ContainsFunc(p.Replicas, func(broker int32) bool {
-		if w.machine(broker) == nil || !w.history.MayHaveOlderLog(p.ID, broker) || w.isPaused(broker) {
+		if w.machine(broker) == nil || w.isPaused(broker) {
+			return false
+		}
+		if !w.history.MayHaveOlderLog(p.ID, broker) && !(w.isLeftover(p.ID, broker) && w.machine(broker).b.HasLogOfDeletedTopic(p.ID)) {
 			return false
 		}
 		k, runs := w.machine(broker).b.Knowledge()
 		return exemption.OldLogRejects.If(runs && slices.Contains(k.Logs, p.ID) && k.Replicas[p.ID].Role == "")
 	})
+}
+
+// isLeftover reports whether a run has given a broker a log as Kafka's controller leaves it behind.
+func (w *world) isLeftover(id partition.ID, broker int32) bool {
+	_, is := w.leftovers.Load(replicaOn{id, broker})
+	return is
 }
 
 func (w *world) waitsAfterRestore(p history.Partition) bool {

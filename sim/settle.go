@@ -235,6 +235,6 @@ func (w *world) readBack(ctx context.Context) error {
 // mayKeepLog reports whether a broker may have a log that belongs to no replica. One that has started with a failed directory confirms the
 // deletion of the logs in it. Baton knows better only if that broker has reported the failure when the replica was removed.
 func (w *world) mayKeepLog(m *machine, id partition.ID) bool {
-	return exemption.OrphanedLog.If(w.history.MayHaveOrphanedLog(id, m.b.ID())) ||
+	return w.isLeftover(id, m.id) || exemption.OrphanedLog.If(w.history.MayHaveOrphanedLog(id, m.b.ID())) ||
 		exemption.LogInFailedDir.If(m.missedLogs.Load() && (w.history.WasOfflineAtRemoval(id, m.b.ID()) || w.history.WasDeleted(id)))
 }

@@ -46,6 +46,8 @@ type world struct {
 	mix mix
 	// afterRestore has the ids of the partitions that may wait for brokers or for an operator, because ZooKeeper was restored.
 	afterRestore sync.Map
+	// leftovers has the logs that Kafka's controller has left behind, each as a replicaOn.
+	leftovers sync.Map
 	layout
 	trace        *trace
 	net          *simbroker.Memory

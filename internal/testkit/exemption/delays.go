@@ -27,7 +27,7 @@ var (
 		"Electing an empty log would delete the records on all other replicas.")
 	UnknownLog = leaderless.row("unknown-log", Price,
 		"After a [restore of ZooKeeper](../troubleshooting.md#zookeeper-was-restored), partitions wait for all brokers. One with an unknown "+
-			"log waits for an operator.",
+			"log waits for an operator if an in-sync replica has no log, or if only the unknown one has records.",
 		"A log that ZooKeeper does not name may be the only copy.")
 	NoCompleteLog = leaderless.row("no-complete-in-sync-log", Price,
 		"Such a partition stays offline while no online in-sync replica has all records, until an operator accepts the loss.",

@@ -14,11 +14,3 @@ var (
 			"Baton reports that this replica lacks its oldest records.",
 		"Its log looks like one that has lost segments.")
 )
-
-// This lets a broker delete a log after a restore. Each use is one log that is not guarded.
-var (
-	OrdersInABackup = losses.row("orders-in-an-unnoticed-backup", Price,
-		"After a restore of ZooKeeper that [no Baton has noticed](../how/restores.md#a-restore-that-no-baton-has-noticed), Baton carries "+
-			"out the reassignments in the backup. That can delete a log which has become a replica again since.",
-		"Nothing tells them from those that the previous controller has left unfinished.")
-)

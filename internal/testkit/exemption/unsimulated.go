@@ -51,10 +51,6 @@ var (
 		"If a topic is deleted during a move between disks, a later topic of that name has no retention and compaction on that broker "+
 			"until it restarts.",
 		"The broker has paused them by the partition's name.")
-	_ = leftovers.note(Price,
-		"A new replica continues a leftover log that its broker accepts, as under Kafka's controller, even one from before the topics "+
-			"had ids. A step of Baton's own jobs does so only [with topic ids](../how/jobs.md#leftover-logs-on-a-receiver).",
-		"Baton cannot read the topic id of a log, and deletes no log without an order.")
 	_ = verdict.note(Price,
 		"Until its search for a repair has ended, the verdict advises `repair` without knowing whether anything fits. After the loss "+
 			"of a rack in a large cluster, that takes [many seconds](../performance.md#proposals).",
