@@ -40,6 +40,7 @@ import org.apache.kafka.common.utils.Utils;
  */
 public final class Client {
     private static Churn churn;
+    private static Application application;
 
     private Client() {}
 
@@ -61,6 +62,16 @@ public final class Client {
                     return "ok " + churn.progress();
                 case "stopChurn":
                     return "ok " + churn.stop();
+                case "startApplication":
+                    application = new Application(bootstrap);
+                    return "ok";
+                case "write":
+                    return "ok " + application.write(rest[0], Integer.parseInt(rest[1]));
+                case "learnEpochs":
+                    application.learnEpochs();
+                    return "ok";
+                case "unread":
+                    return "ok " + application.unread();
                 default:
             }
             try (Admin admin = Admin.create(config(bootstrap, Map.of("default.api.timeout.ms", "20000", "request.timeout.ms", "10000")))) {
@@ -125,6 +136,9 @@ public final class Client {
                 return "";
             case "partitions":
                 admin.createPartitions(Map.of(a[0], NewPartitions.increaseTo(99))).all().get();
+                return "";
+            case "grow":
+                admin.createPartitions(Map.of(a[0], NewPartitions.increaseTo(Integer.parseInt(a[1])))).all().get();
                 return "";
             case "elect":
                 admin.electLeaders(ElectionType.PREFERRED, Set.of(first)).all().get();

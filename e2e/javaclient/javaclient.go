@@ -21,6 +21,9 @@ var transactionsSource []byte
 //go:embed Churn.java
 var churnSource []byte
 
+//go:embed Application.java
+var applicationSource []byte
+
 // Client is a running JVM; every question makes a Java client of its own.
 type Client struct{ *javaprog.Program }
 
@@ -28,7 +31,7 @@ type Client struct{ *javaprog.Program }
 func New(t testing.TB) *Client {
 	t.Helper()
 	return &Client{javaprog.Start(t, cmp.Or(os.Getenv("BATON_JAVA_CLIENT"), kafka.DefaultVersion), "Client", map[string][]byte{
-		"Client.java": clientSource, "Transactions.java": transactionsSource, "Churn.java": churnSource,
+		"Client.java": clientSource, "Transactions.java": transactionsSource, "Churn.java": churnSource, "Application.java": applicationSource,
 	})}
 }
 

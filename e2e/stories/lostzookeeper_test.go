@@ -173,7 +173,7 @@ func (s *disaster) settingsAndACLs() (out []string) {
 	return out
 }
 
-func (s *disaster) deleteZooKeepersFiles() {
+func (s *story) deleteZooKeepersFiles() {
 	server := s.cluster.ZooKeeper.Servers[0]
 	s.cluster.Conn.Close() // the new server would refuse it
 	s.must(server.Kill())
