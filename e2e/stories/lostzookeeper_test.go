@@ -28,8 +28,8 @@ import (
 	"baton/internal/testkit/tier"
 )
 
-// ZooKeeper's files are deleted after the cluster has changed since the last backup. The backup is from a Baton that has only watched, and
-// the operator does only what the verdict says.
+// ZooKeeper's files are deleted after the cluster has changed since a backup, which is the only one that the operator has left. It is from
+// a Baton that has only watched, and the operator does only what the verdict says.
 func TestZooKeeperLosesItsFiles(t *testing.T) {
 	tier.Need(t, tier.CI, tier.EachKafka)
 	s := &disaster{acknowledged: map[string]bool{}, producers: map[int64]bool{}}
@@ -41,9 +41,13 @@ func TestZooKeeperLosesItsFiles(t *testing.T) {
 	backups := t.TempDir()
 	s.watcher = s.baton(batonproc.Options{Mode: "observe",
 		Sets: map[string]string{"backup.dir": backups, "zookeeper.session.timeout.ms": "4000"}})
+	s.stale = filepath.Join(t.TempDir(), "stale.backup")
 	s.eventually("a backup", func(context.Context) (bool, error) {
 		files, err := filepath.Glob(backups + "/*.backup")
-		return len(files) > 0, err
+		if len(files) > 0 {
+			err = os.Link(files[0], s.stale)
+		}
+		return len(files) > 0 && err == nil, err
 	})
 
 	s.znode("/admin/reassign_partitions", `{"version":1,"partitions":[{"topic":"shop-moved","partition":0,"replicas":[2]},`+
@@ -78,6 +82,7 @@ func TestZooKeeperLosesItsFiles(t *testing.T) {
 type disaster struct {
 	*story
 	watcher      *batonproc.Baton
+	stale        string          // the backup
 	acknowledged map[string]bool // by key
 	producers    map[int64]bool
 }
@@ -195,8 +200,9 @@ func (s *disaster) obeyVerdict() {
 				return false, err
 			}
 			step, well = *r.Step, len(done) > 0 && r.Sees() && len(r.Kinds) == 1 && r.Kinds["no-standby"] != ""
-			understood := slices.ContainsFunc([]string{"controller restore", "controller takeover", "controller adopt-logs"},
-				func(command string) bool { return strings.HasPrefix(step.Command, command) })
+			understood := slices.ContainsFunc([]string{"controller takeover", "controller adopt-logs"},
+				func(command string) bool { return strings.HasPrefix(step.Command, command) }) ||
+				len(done) == 0 && strings.HasPrefix(step.Command, "controller restore")
 			return well || understood && !done[step.Command] || s.startsBrokers(step), nil
 		})
 		s.Logf("the verdict says: %s; %s; %s", step.Do, step.Then, step.Command)
@@ -208,7 +214,8 @@ func (s *disaster) obeyVerdict() {
 				s.must(b.Start())
 			}
 		case args[1] == "restore":
-			s.restoreInTwoAttempts(args[1:])
+			args[2] = s.stale
+			s.restoreInTwoAttempts(slices.DeleteFunc(args[1:], func(arg string) bool { return arg == "--dry-run" }))
 		default:
 			s.Log(s.cli(s.watcher, 0, args[1], append(s.fillIn(args[2:]), "--yes")...))
 		}
@@ -253,13 +260,14 @@ func (s *disaster) restoreInTwoAttempts(args []string) {
 	if names, _, err := s.cluster.Conn.Children("/"); err != nil || slices.Contains(names, "baton") {
 		s.Errorf("the empty ZooKeeper has %v, %v", names, err)
 	}
-	restore := func(want int, text string) {
-		r, err := batonproc.Run(s.ctx, s.binary(), append(args, "--yes")...)
+	restore := func(flag string, want int, text string) {
+		r, err := batonproc.Run(s.ctx, s.binary(), append(args, flag)...)
 		if s.Log(r.Stderr + r.Stdout); err != nil || r.ExitCode != want || !strings.Contains(r.Stderr+r.Stdout, text) {
 			s.Fatalf("%v: exit code %d, %v; want %d and %q", args, r.ExitCode, err, want, text)
 		}
 	}
-	restore(3, "stop all brokers")
+	restore("--dry-run", 0, "The file is intact")
+	restore("--yes", 3, "stop all brokers")
 	for _, b := range s.cluster.Brokers {
 		s.must(b.Kill())
 	}
@@ -278,7 +286,7 @@ func (s *disaster) restoreInTwoAttempts(args []string) {
 	s.must(early.Start())
 	s.logs(early.Process, "Failed to parse the cluster id")
 	s.must(early.Wait(s.ctx))
-	restore(0, "Continue to restore")
+	restore("--yes", 0, "Continue to restore")
 }
 
 // zooKeeperUntil returns the address of a proxy that calls reached instead of passing on lateZnode.
