@@ -12,7 +12,6 @@ import (
 	"baton/explain"
 	"baton/explain/problems"
 	"baton/internal/model/unknown"
-	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/node"
 	"baton/partition"
@@ -77,7 +76,7 @@ func (c *restored) do(ctx context.Context, n *node.Node, step explain.Action, fa
 	if err != nil || step.Loses && !c.isHarmless(r.Action, plan) {
 		return false
 	}
-	if r.Action == unknown.Adopt && (step.Loses || c.hasLogWithoutID(plan)) && c.removeDeletedTopics(plan) {
+	if r.Action == unknown.Adopt && step.Loses && c.removeDeletedTopics(plan) {
 		return true
 	}
 	c.announce(r.Action, plan)
@@ -112,14 +111,6 @@ func (c *restored) isHarmless(action unknown.Action, plan unknown.Plan) bool {
 		return slices.ContainsFunc(plan.Logs, hasOnlyCopy)
 	}
 	return false
-}
-
-// hasLogWithoutID reports whether an adoption has a log of a deleted topic that a broker accepts although it compares topic ids.
-func (c *restored) hasLogWithoutID(plan unknown.Plan) bool {
-	return exemption.AdoptedWithoutID.If(c.varies().protocol() >= "3.0" && slices.ContainsFunc(plan.Logs, func(l unknown.Log) bool {
-		b := c.machine(l.Broker).b
-		return b.HasLogOfDeletedTopic(l.ID()) && b.TopicID(l.ID()) == [16]byte{} && len(c.records.needed(l.ID())) > 0
-	}))
 }
 
 // removeDeletedTopics is for the warning that an adoption may prefer the log of a deleted topic. The operator finds such logs by their

@@ -55,11 +55,9 @@ func (s *scan) unknownTopicOf(logs []unknown.Log) unknownTopic {
 	return u
 }
 
-func (u *unknownTopic) isRisky() bool { return u.risk.Rivals || len(u.risk.Unlisted) > 0 }
-
-// suitsAll reports whether `adopt-logs --all` does only good to a topic, or leaves it out.
+// suitsAll reports whether `adopt-logs --all` gives a topic its logs or leaves it out, and needs no decision about it.
 func (u *unknownTopic) suitsAll() bool {
-	return u.meaning != addsPartitions && u.meaning != replacesEmpty && (u.meaning != continues || !u.isRisky())
+	return u.meaning != addsPartitions && u.meaning != replacesEmpty && (u.meaning != continues || len(u.risk.Unlisted) == 0)
 }
 
 // unknownLogs has the steps for one topic, and prefers one with an offline partition.
@@ -87,17 +85,19 @@ func (s *scan) unknownLogs(c *Cause, examples []partition.ID) {
 	if all {
 		adopt.Command = "controller adopt-logs --all"
 	}
+	hasRivals := func(u unknownTopic) bool { return u.risk.Rivals && u.meaning == continues }
+	if first.risk.Rivals || all && slices.ContainsFunc(topics, hasRivals) {
+		adopt.Loses = true
+		c.Details = append(c.Details, "A log may be from a deleted topic of the same name, and the other replicas truncate theirs if it "+
+			"leads. Brokers from 3.0 on rule that out for each log with a file partition.metadata.")
+	}
 	s.orderSteps(c, first, adopt)
 }
 
 // adoption returns the step that adopts the logs of a topic, and adds its risks to the details.
 func (s *scan) adoption(c *Cause, u *unknownTopic) explain.Action {
 	adopt := explain.Action{Do: "Continue with the records in these logs", Command: "controller adopt-logs " + u.name,
-		Then: "the brokers that have them become the replicas", Loses: u.isRisky()}
-	if u.risk.Rivals {
-		c.Details = append(c.Details, "These brokers cannot tell a log of "+u.name+" from that of a deleted topic of this name. "+
-			"If such a log is adopted and leads, the other replicas truncate theirs. Look at the dates of the logs first.")
-	}
+		Then: "the brokers that have them become the replicas", Loses: len(u.risk.Unlisted) > 0}
 	if ids := u.risk.Unlisted; len(ids) > 0 {
 		c.Details = append(c.Details, "The logs of "+brokerNames(ids)+" are in sync, but unknown. They would follow the adopted ones.")
 	}

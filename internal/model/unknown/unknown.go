@@ -118,7 +118,7 @@ type Risk struct {
 	Works bool
 	// EmptyLeader: a partition has or gets a leader that has not listed any record. The adoption would replace that leader.
 	EmptyLeader bool
-	// Rivals: several logs of a partition have records, and brokers cannot tell whether one of them is from a deleted topic.
+	// Rivals: several logs of a partition have records, and one without a topic id may be from a deleted topic.
 	Rivals bool
 	// Unlisted are in-sync replicas whose logs are unknown. They would truncate them when they follow an adopted log.
 	Unlisted []int32

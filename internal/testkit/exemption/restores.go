@@ -10,10 +10,6 @@ var (
 		"After a restore of ZooKeeper that no Baton has noticed, a partition can continue below a leader epoch that clients have seen. A "+
 			"Java client then ignores its leader until you restart that client.",
 		"A leader epoch without records is on no disk, and nothing shows that there was a restore.")
-	AdoptedWithoutID = losses.row("adopted-log-without-an-id", Price,
-		"A broker accepts a leftover from before the topics had ids for any topic of that name. If `adopt-logs` makes it a new replica, it "+
-			"can lead, and the other replicas truncate their logs. Remove a log without a file `partition.metadata` before you adopt.",
-		"Baton cannot read the topic id of a log.")
 	LeftoversLead = losses.row("leftovers-lead-after-a-stale-backup", Price,
 		"If a partition has moved since the restored backup, and all its former in-sync replicas have left logs behind, one of these "+
 			"leads without the newer records. The newer log stays, and the verdict names it.",

@@ -124,8 +124,8 @@ func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
 		c.note("No broker lists a log for %s of topic %s, which will be empty.", phrase.Many(len(gaps), "partition"), a.name)
 	}
 	if hasRivals {
-		c.note("These brokers cannot tell the logs of topic %s from those of a deleted topic of that name. If such a log leads, "+
-			"the other replicas truncate theirs: look at the dates of the logs, or copy them first.", a.name)
+		c.note("A log of topic %s without a topic id may be from a deleted topic of that name. If it leads, the other replicas "+
+			"truncate theirs. So copy the logs first, or remove those that are older than the topic.", a.name)
 	}
 	t := lc.env.Image.Topic(a.name)
 	if silent := lc.silentBrokers(c); len(silent) > 0 {
@@ -153,10 +153,11 @@ func (lc *LogCommands) withoutOlder(c *logCall, a *adoption, logs []unknown.Log)
 }
 
 // noteRivals reports whether the election after an adoption could prefer a log of a deleted topic, and adds what it would lose to the plan.
+// Topic ids do not rule that out, because brokers accept a log from before the topics had ids.
 func (lc *LogCommands) noteRivals(c *logCall, logs []unknown.Log, candidates isr.Set) bool {
 	id := logs[0].ID()
 	rivals := candidates.Filter(func(b int32) bool { return c.bytesOf(b, id) > 0 })
-	if !slices.ContainsFunc(logs, joinsWithRecords) || len(rivals) < 2 || lc.env.Settings.ChecksTopicIDs() {
+	if !slices.ContainsFunc(logs, joinsWithRecords) || len(rivals) < 2 {
 		return false
 	}
 	c.putAtStake(id, rivals, false)

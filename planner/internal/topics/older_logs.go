@@ -99,7 +99,7 @@ func (re *Restore) adoptionRisk(logs []unknown.Log) (risk unknown.Risk) {
 				withRecords++
 			}
 		}
-		risk.Rivals = risk.Rivals || withRecords > 1 && !re.env.Settings.ChecksTopicIDs()
+		risk.Rivals = risk.Rivals || withRecords > 1
 	}
 	return risk
 }
