@@ -96,8 +96,8 @@ func clusterID(id string) string { return phrase.Printable(shorten(id, maxSummar
 // steps stop the brokers last, because that cannot be undone without a backup that works. outside are the servers that are not part of
 // ZooKeeper's quorum. Servers with empty disks can form one without them.
 func (l *LostCluster) steps(outside []string) (out []explain.Action) {
-	if l.Unfinished {
-		return step("Repeat the restore with the same file, unless it is still running", startAfterRestore, l.restoreCommand())
+	if l.Unfinished { // it need not have used the newest backup
+		return step("Repeat the restore with the same file, unless it is still running", startAfterRestore, l.restoreOf("FILE"))
 	}
 	if len(outside) > 0 {
 		out = step("Keep the brokers running. Copy the dataDir and dataLogDir of ZooKeeper on "+
@@ -141,11 +141,16 @@ func (l *LostCluster) restoreSteps() []explain.Action {
 	return []explain.Action{check, restore}
 }
 
+// restoreCommand returns the command for the newest backup.
 func (l *LostCluster) restoreCommand() string {
-	command := "controller restore FILE"
-	if len(l.Backups) > 0 {
-		command = "controller restore " + phrase.Quote(l.Backups[0].Path)
+	if len(l.Backups) == 0 {
+		return l.restoreOf("FILE")
 	}
+	return l.restoreOf(phrase.Quote(l.Backups[0].Path))
+}
+
+func (l *LostCluster) restoreOf(file string) string {
+	command := "controller restore " + file
 	if l.ZooKeeper != "" {
 		command += " --zookeeper " + phrase.Quote(l.ZooKeeper)
 	}
