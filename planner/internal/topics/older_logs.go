@@ -15,7 +15,7 @@ import (
 
 // inSyncLogs is what the in-sync replicas of a partition have listed.
 type inSyncLogs struct {
-	unlisted   isr.Set // they are not forgotten, and have not listed their logs under this claim
+	unlisted   isr.Set // they are not forgotten, and no list under this claim says whether they have a log
 	anyLog     bool
 	anyRecords bool
 	anyLacks   bool // one has no log, or only one with another topic id
@@ -29,10 +29,10 @@ func (re *Restore) inSyncLogsOf(id partition.ID, p *cluster.Partition) (in inSyn
 			in.anyLacks = true
 		case l != nil && l.withLog.Has(p.Slot()):
 			in.anyLog, in.anyRecords = true, in.anyRecords || l.withRecords.Has(p.Slot())
-		case l == nil || !l.listed || l.hasFailedDir:
-			in.unlisted = append(in.unlisted, b)
-		default:
+		case l != nil && l.listed && !l.hasFailedDir && (l.lacks[id] || !p.IsVisibleOn(b)):
 			in.anyLacks = true
+		default: // a list from before the partition was held proves no absence, because the broker may have got a replica since
+			in.unlisted = append(in.unlisted, b)
 		}
 	}
 	return in

@@ -1,0 +1,39 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// In these tests, a second event follows a restore or a change.
+
+// Broker 2 has listed its logs before it became a replica, and then fails with the last in-sync log.
+func TestOldListOfLogsDoesNotMakeALeftoverTheFirstStep(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		c := advised{cluster: s.cluster}
+		s.create("t", []int32{3})
+		s.produce("t", 0, "a")
+		s.restore(func() {
+			s.assign("[1]", "")
+			s.must(s.zk.Delete("/baton/restored", -1))
+		}, 1, 2, 3)
+		s.awaitLeader(0)
+		s.client.PurgeTopicsFromClient("t")
+		s.produce("t", 0, "b")
+		s.restore(func() {}, 1, 2, 3)
+		s.awaitLeader(0, 3)
+		time.Sleep(15 * time.Minute)
+		s.put("/admin/reassign_partitions", `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,2]}]}`)
+		s.awaitState(`"isr":[1,2]`, "t")
+		c.crash(1)
+		c.crash(2)
+		s.awaitState(`"leader":-1`, "t")
+		if steps := s.stepsOf("unknown-logs"); !strings.HasPrefix(steps[0].Do, "Start broker 2") || !steps[1].Loses {
+			s.t.Errorf("the in-sync replica comes first, and an adoption is risky: %v", steps)
+		}
+		c.run(1, 2)
+		s.awaitLeader(0, 3)
+		s.expect("t", 0, "b")
+	})
+}
