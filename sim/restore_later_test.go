@@ -1,12 +1,22 @@
 package sim
 
 import (
+	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 )
 
 // In these tests, a second event follows a restore or a change.
+
+func (c *cluster) leaderEpoch(topic string) int {
+	var state struct {
+		Epoch int `json:"leader_epoch"`
+	}
+	c.must(json.Unmarshal([]byte(c.get("/brokers/topics/"+topic+"/partitions/0/state")), &state))
+	return state.Epoch
+}
 
 // Broker 2 has listed its logs before it became a replica, and then fails with the last in-sync log.
 func TestOldListOfLogsDoesNotMakeALeftoverTheFirstStep(t *testing.T) {
@@ -35,5 +45,34 @@ func TestOldListOfLogsDoesNotMakeALeftoverTheFirstStep(t *testing.T) {
 		c.run(1, 2)
 		s.awaitLeader(0, 3)
 		s.expect("t", 0, "b")
+	})
+}
+
+func TestLeaderEpochJumpsWhenAForgottenBrokerReturns(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		c := advised{cluster: s.cluster}
+		s.create("t", []int32{3})
+		s.produce("t", 0, "a")
+		backup := s.state("t", 0)
+		for range 3 {
+			c.crash(3)
+			c.run(3)
+			s.awaitLeader(0)
+		}
+		seen := s.leaderEpoch("t")
+		s.restore(func() { s.put(topicPath+"/partitions/0/state", backup) }, 1, 2)
+		time.Sleep(11 * time.Minute)
+		s.forgetThird()
+		time.Sleep(time.Minute)
+		s.must(s.baton.stop())
+		s.baton = s.start(fmt.Sprint("node.id=", firstBaton+int32(s.nodes)), "inter.broker.protocol.version=3.9")
+		time.Sleep(time.Minute)
+		c.run(3)
+		if s.awaitLeader(0); s.leaderEpoch("t") <= seen {
+			s.t.Errorf("the leader epoch has gone from %d to %d", seen, s.leaderEpoch("t"))
+		}
+		if !s.within(11*time.Minute, func() bool { return s.get("/baton/restored") == "" }) {
+			s.t.Error("the restore does not end")
+		}
 	})
 }

@@ -302,7 +302,7 @@ func (re *Restore) save() {
 		return
 	}
 	w := api.SaveRestore{Restore: api.Restore{Begun: true, Brokers: ordered.Keys(re.brokers), Orders: ordered.Keys(re.env.UnknownLogs.Orders)}}
-	w.Ended = re.waitOver && len(w.Orders)+len(re.env.UnknownLogs.Found) == 0 && !re.electsSoon()
+	w.Ended = re.waitOver && len(w.Orders)+len(re.env.UnknownLogs.Found) == 0 && !re.awaitsFirstLeader()
 	for _, id := range w.Brokers {
 		l := re.brokers[id]
 		if l.cleared {
@@ -332,13 +332,11 @@ func (re *Restore) save() {
 	})
 }
 
-// electsSoon reports whether a partition has an online replica, and has had no leader since the restore. After a failover, only the znode
-// would say that its leader epoch has to jump.
-func (re *Restore) electsSoon() bool {
+// awaitsFirstLeader reports whether a partition has had no leader since the restore. After a failover, only the znode would say that its
+// leader epoch has to jump. Even a forgotten broker may return to lead it.
+func (re *Restore) awaitsFirstLeader() bool {
 	for slot := range re.env.UnknownLogs.Outdated.All() {
-		t, p := re.env.Image.At(slot)
-		online := func(b int32) bool { return re.env.Image.EligibleForISR(p, b) }
-		if !t.Deleting && p.Known && p.State.Leader == isr.NoLeader && slices.ContainsFunc(p.Assignment.Replicas, online) {
+		if t, p := re.env.Image.At(slot); !t.Deleting && p.Known && p.State.Leader == isr.NoLeader {
 			return true
 		}
 	}
