@@ -3,6 +3,7 @@ package sim
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -73,6 +74,28 @@ func TestLeaderEpochJumpsWhenAForgottenBrokerReturns(t *testing.T) {
 		}
 		if !s.within(11*time.Minute, func() bool { return s.get("/baton/restored") == "" }) {
 			s.t.Error("the restore does not end")
+		}
+	})
+}
+
+// The older backup makes the larger jump.
+func TestLeaderEpochsDoNotGoBackIfANewerBackupIsRestoredNext(t *testing.T) {
+	inCluster(t, noSetup, false, func(c *cluster) {
+		v := advised{cluster: c}.onVolume()
+		v.baton("backup.count=1000", "backup.interval.ms=60000")
+		time.Sleep(10 * time.Minute)
+		all := v.backups()
+		for _, file := range []string{slices.Min(all), slices.Max(all)} {
+			seen := c.leaderEpoch("t")
+			v.crash(1, 2, 3)
+			v.restartWith(nil)
+			time.Sleep(time.Minute)
+			v.restore("controller restore " + file)
+			time.Sleep(10 * time.Second)
+			v.startBrokers()
+			if !c.within(time.Minute, c.hasLeader("t")) || c.leaderEpoch("t") <= seen {
+				t.Fatalf("the leader epoch has gone from %d to %d", seen, c.leaderEpoch("t"))
+			}
 		}
 	})
 }

@@ -84,6 +84,22 @@ func (s *Session) transactUntilDone(ctx context.Context, what string, next func(
 	}
 }
 
+// AdvanceEpochAbove is for a tree that was restored after a mark. The jump of `restore` depends on the age of its backup, so the restore of
+// an older one may have jumped further. It is too late for that once a controller has claimed the role.
+func (s *Session) AdvanceEpochAbove(ctx context.Context, last Mark) error {
+	return s.transactUntilDone(ctx, "advancing "+pathControllerEpoch, func() ([]jute.MultiOp, error) {
+		read, err := s.getAll(ctx, []string{pathControllerEpoch, pathController}, s.conn.Read)
+		if err != nil {
+			return nil, err
+		}
+		fence, controller := read[0], read[1]
+		if e, invalid := content(fence, decodeEpoch); !fence.Exists || invalid != nil || e >= last.Epoch || controller.Exists {
+			return nil, nil
+		}
+		return []jute.MultiOp{s.opPut(pathControllerEpoch, fence, epochAbove(last, Mark{}))}, nil
+	})
+}
+
 // RecordRestore is for a tree that is behind a mark. In one transaction, it advances the producer ids, writes /baton/restored and
 // /baton/kept-running, and fences a Baton that leads without knowing of it. It does nothing if that has happened since the mark.
 func (s *Session) RecordRestore(ctx context.Context, last Mark) error {

@@ -28,6 +28,7 @@ type tree interface {
 	WhyLower(ctx context.Context, m zkstore.Mark) (string, error)
 	Continues(ctx context.Context, earlier, now zkstore.Mark) (bool, error)
 	RecordRestore(ctx context.Context, last zkstore.Mark) error
+	AdvanceEpochAbove(ctx context.Context, last zkstore.Mark) error
 	HasEndedTopics() bool
 	RecordRemovedTopics(ctx context.Context) error
 	Track(m zkstore.Mark)
@@ -124,7 +125,13 @@ func (m *Memory) Admit(ctx context.Context, s session.Session, waits func(why st
 		return err
 	}
 	// The creation of a session passes through the ensemble's leader, so its server has all that was committed before.
-	if last := m.remembered(); last.ClusterID != "" && !now.Restored.After(last.Restored) {
+	switch last := m.remembered(); {
+	case last.ClusterID == "":
+	case now.Restored.After(last.Restored):
+		if err := t.AdvanceEpochAbove(ctx, last); err != nil {
+			return fmt.Errorf("ZooKeeper was restored, and Baton cannot advance the controller epoch: %w", err)
+		}
+	default:
 		why, err := t.WhyBehind(ctx, last)
 		if err != nil {
 			return err
