@@ -3,6 +3,8 @@ package sim
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -96,6 +98,21 @@ func TestLeaderEpochsDoNotGoBackIfANewerBackupIsRestoredNext(t *testing.T) {
 			if !c.within(time.Minute, c.hasLeader("t")) || c.leaderEpoch("t") <= seen {
 				t.Fatalf("the leader epoch has gone from %d to %d", seen, c.leaderEpoch("t"))
 			}
+		}
+	})
+}
+
+func TestBatonStoresItsControllerEpochAtOnce(t *testing.T) {
+	inCluster(t, noSetup, false, func(c *cluster) {
+		v := advised{cluster: c}.onVolume()
+		for range 3 {
+			p := v.baton()
+			time.Sleep(10 * time.Second)
+			stored, err := os.ReadFile(filepath.Join(v.dir, "cluster"))
+			if c.must(err); !strings.Contains(string(stored), `"controller_epoch":`+c.get("/controller_epoch")+",") {
+				t.Fatalf("the controller epoch is %s, and the file has %s", c.get("/controller_epoch"), stored)
+			}
+			c.must(p.stop())
 		}
 	})
 }

@@ -54,8 +54,7 @@ func (m *Memory) Store(ctx context.Context) {
 			ended = true
 		}
 		last := m.remembered()
-		if last.ClusterID == stored.ClusterID && maps.Equal(last.Znodes, stored.Znodes) && maps.Equal(last.Running, stored.Running) &&
-			last.Seen.Sub(stored.Seen) < storeEvery {
+		if provesTheSame(last, stored) && last.Seen.Sub(stored.Seen) < storeEvery {
 			continue
 		}
 		err := m.store(last)
@@ -66,6 +65,12 @@ func (m *Memory) Store(ctx context.Context) {
 		}
 		failing = err != nil
 	}
+}
+
+// provesTheSame compares all that decides about a restore. The contents of a znode can be known later than its version.
+func provesTheSame(a, b zkstore.Mark) bool {
+	return a.ClusterID == b.ClusterID && a.Epoch == b.Epoch && a.NextProducerID == b.NextProducerID && a.Restored.Equal(b.Restored) &&
+		maps.Equal(a.Znodes, b.Znodes) && maps.Equal(a.Running, b.Running)
 }
 
 func (m *Memory) store(last zkstore.Mark) error {
