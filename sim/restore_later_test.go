@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"baton/zkstore"
 )
 
 // In these tests, a second event follows a restore or a change.
@@ -113,6 +115,27 @@ func TestBatonStoresItsControllerEpochAtOnce(t *testing.T) {
 				t.Fatalf("the controller epoch is %s, and the file has %s", c.get("/controller_epoch"), stored)
 			}
 			c.must(p.stop())
+		}
+	})
+}
+
+func TestBackupsFollowTheFirstStateOfAPartition(t *testing.T) {
+	inCluster(t, noSetup, false, func(c *cluster) {
+		v := advised{cluster: c}.onVolume()
+		v.baton("backup.interval.ms=900000")
+		time.Sleep(10 * time.Second)
+		v.crash(3)
+		c.put(topicPath, strings.Replace(c.get(topicPath), `"0":[1,2]`, `"0":[1,2],"1":[3]`, 1))
+		time.Sleep(time.Minute)
+		znodes := func() int {
+			head, err := zkstore.ReadBackupHead(v.newestBackup())
+			c.must(err)
+			return head.Znodes
+		}
+		before := znodes()
+		v.run(3)
+		if time.Sleep(time.Minute); c.get(topicPath+"/partitions/1/state") == "" || znodes() < before+2 {
+			t.Errorf("the backup lacks the state %s", c.get(topicPath+"/partitions/1/state"))
 		}
 	})
 }

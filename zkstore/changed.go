@@ -17,12 +17,13 @@ var describing = []string{pathTopics, pathTopicConfigs, pathUserConfigs, pathCli
 	"/kafka-acl-extended", pathTokens}
 
 // ChangedSince reports whether a topic, an assignment, a setting, a user or an ACL has changed after a mark, which the tree has to
-// continue. Leaders and ISRs do not count. It calls pause before each portion of reads.
+// continue. Of leaders and ISRs, only a partition's first ones count, because a restore would not know its logs without them. It calls
+// pause before each portion of reads.
 func (s *Session) ChangedSince(ctx context.Context, m Mark, pause func()) (bool, error) {
 	reader := s.conn.NewBulkReader(client.ManyReads)
 	defer reader.Close()
 	for level := describing; len(level) > 0; {
-		var parents []string
+		var parents, known []string
 		for portion := range slices.Chunk(level, backupPortion) {
 			if len(portion) == backupPortion {
 				sleep.For(ctx, backupRest)
@@ -36,15 +37,20 @@ func (s *Session) ChangedSince(ctx context.Context, m Mark, pause func()) (bool,
 				if max(stat.Mzxid, stat.Pzxid) > m.Zxid { // Pzxid is that of the last creation or deletion of a child
 					return true, nil
 				}
-				if stat.NumChildren > 0 && parentOf(portion[i]) != pathTopics {
-					parents = append(parents, portion[i])
+				switch path := portion[i]; {
+				case stat.NumChildren == 0:
+				case parentOf(path) == pathTopics:
+					known = append(known, partitionsPath(lastElement(path)))
+				case !isBelow(path, pathTopics):
+					parents = append(parents, path)
 				}
 			}
 		}
-		var err error
-		if level, err = s.childrenOfAll(ctx, reader, parents); err != nil {
+		listed, err := s.childrenOfAll(ctx, reader, parents)
+		if err != nil {
 			return false, err
 		}
+		level = append(listed, known...)
 	}
 	return false, nil
 }

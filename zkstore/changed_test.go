@@ -16,6 +16,8 @@ func TestChangedSince(t *testing.T) {
 			"/brokers/topics/orders": true, "/brokers/topics/new": true, "/config/topics/orders": true, "/config/users/ann": true,
 			"/config/users/u99/clients/c": true, "/config/brokers/<default>": true, "/kafka-acl/Topic/orders": true,
 			"/kafka-acl-extended/prefixed/Topic/o": true, "/delegation_token/tokens/t": true,
+			"/brokers/topics/orders/partitions/7/state": true,
+
 			ordersState: false, "/consumers/g/offsets": false, "/config/changes/config_change_1": false, "/hbase": false,
 		} {
 			before := backupOf(t, s).Mark
