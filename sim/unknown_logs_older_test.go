@@ -176,3 +176,43 @@ func TestLeaderEpochsDoNotGoBackAfterARestore(t *testing.T) {
 		})
 	}
 }
+
+// fallenBehind restores a state whose ISR has broker 2, which has missed the last record.
+func (s *topics) fallenBehind(brokers ...int32) {
+	s.create("t", []int32{1, 2})
+	s.produce("t", 0, "a")
+	backup := s.state("t", 0)
+	advised{cluster: s.cluster}.crash(2)
+	s.awaitState(`"isr":[1]`, "t")
+	s.produce("t", 0, "b")
+	time.Sleep(10 * time.Second) // broker 1 stores its high watermark
+	s.restore(func() { s.put(topicPath+"/partitions/0/state", backup) }, brokers...)
+}
+
+func TestReplicaThatHasLeftARestoredISRShowsNoLoss(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.fallenBehind(1, 2, 3)
+		s.awaitLeader(0, 2)
+		s.awaitHealth()
+		if s.expect("t", 0, "a", "b"); strings.Contains(s.causesText(), "records-lost") {
+			s.t.Errorf("no record is lost: %s", s.causesText())
+		}
+	})
+}
+
+func TestVerdictSavesTheLogsOfALateBrokerBeforeItStarts(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.fallenBehind(2, 3)
+		s.logsAreOn(2)
+		plan, err := s.baton.ForgetPlan(s.t.Context(), 1)
+		if s.must(err); len(plan.AtStake) != 1 || plan.AtStake[0].Risk != "missing-records" {
+			s.t.Errorf("broker 1 may have more than the restored ISR says: %+v", plan.AtStake)
+		}
+		s.resolve(unknown.Request{Action: unknown.StopWaiting})
+		s.awaitLeader(0, 1)
+		s.stepsOf("records-lost")
+		if first := s.stepsOf("brokers-offline")[0]; !strings.Contains(first.Then, "first copy the logs of broker 1") {
+			s.t.Errorf("broker 1 would truncate the only copy of a record: %v", first)
+		}
+	})
+}

@@ -20,6 +20,7 @@ const (
 	epochsPerControllerEpoch = 100
 	// maxSkippedTo leaves half of the leader epochs for the future. A controller epoch gets there with backups that are four months old.
 	maxSkippedTo = math.MaxInt32 / 2
+	maxClaims    = 500 // while /baton/restored exists
 )
 
 // UnknownLogs is what all areas have to respect about logs that ZooKeeper does not account for. Package topics fills it in, in restore.go
@@ -37,6 +38,8 @@ type UnknownLogs struct {
 	// Outdated has the offline partitions whose ISR says nothing about the processes of its members, and whose leader epoch may have been
 	// higher. Those in Waited have had their wait for offline brokers.
 	Outdated, Waited cluster.Slots
+	// OldISRs has the partitions whose ISR is from the backup or from an adoption. Outdated may have others, which have only been held.
+	OldISRs cluster.Slots
 	// Rejects reports whether a broker has a log of a partition with another topic id.
 	Rejects func(broker int32, id partition.ID) bool
 }
@@ -49,12 +52,24 @@ func (ul *UnknownLogs) ForgetPartition(_ partition.ID, p *cluster.Partition) { u
 func (ul *UnknownLogs) Elected(p *cluster.Partition) {
 	ul.Outdated.Remove(p.Slot())
 	ul.Waited.Remove(p.Slot())
+	ul.OldISRs.Remove(p.Slot())
+}
+
+// MayHaveLeftISR reports whether the members of an offline partition's ISR may have been out of sync when it last had a leader.
+func (ul *UnknownLogs) MayHaveLeftISR(p *cluster.Partition) bool {
+	return ul.Outdated.Has(p.Slot()) && ul.OldISRs.Has(p.Slot())
 }
 
 // Above returns a leader epoch that neither a broker nor a client has seen, if newest is the highest one that is known.
 func (ul *UnknownLogs) Above(newest epoch.Leader) epoch.Leader {
 	skipped := min(int64(newest)+int64(UnknownEpochs), math.MaxInt32-1)
 	return epoch.Leader(max(skipped, min(int64(ul.ctx.Fence.Epoch)*epochsPerControllerEpoch, maxSkippedTo)))
+}
+
+// HasSkipped reports whether a partition has had a leader since the restore, by its leader epoch. Each claim since then has raised the
+// controller epoch by one, and each restore raises it by a thousand.
+func (ul *UnknownLogs) HasSkipped(p *cluster.Partition) bool {
+	return p.State.LeaderEpoch >= max(UnknownEpochs, ul.Above(0)-maxClaims*epochsPerControllerEpoch)
 }
 
 // Has reports whether a broker's log of a partition is known to be no replica of it. No removal or reassignment may touch such a log.

@@ -162,6 +162,7 @@ func (lc *LogCommands) writeStates(a *adoption, t *cluster.Topic) {
 		}
 		lc.env.StateRestores.KeepLastState(id, next)
 		lc.env.UnknownLogs.Outdated.Add(p.Slot())
+		lc.env.UnknownLogs.OldISRs.Add(p.Slot())
 		lc.env.Scheduler.Recheck(id)
 		delete(a.holders, n)
 	}

@@ -77,8 +77,12 @@ func (re *Restore) Load(r *api.Restore) {
 		}
 	}
 	re.env.Image.Each(func(_ *cluster.Topic, p *cluster.Partition) {
-		if p.Known && p.State.Leader == isr.NoLeader { // it may have had no leader since the restore
+		offline := p.Known && p.State.Leader == isr.NoLeader
+		if offline { // it may have had no leader since the restore
 			re.env.UnknownLogs.Outdated.Add(p.Slot())
+		}
+		if !r.Begun || offline && !re.env.UnknownLogs.HasSkipped(p) {
+			re.env.UnknownLogs.OldISRs.Add(p.Slot())
 		}
 	})
 	re.env.UnknownLogs.Orders = map[string]bool{}
