@@ -20,7 +20,8 @@ func (r Risk) String() string { return riskNames[r] }
 const (
 	// LastRecords: no log shows a loss. The other in-sync replicas may still have lost their last records together, as in a power failure.
 	LastRecords Risk = iota + 1
-	// MissingRecords: the logs of the online replicas show that they lack records, or they may be on new disks.
+	// MissingRecords: the logs of the online replicas show that they lack records, they may be on new disks, or the ISR is
+	// from a backup.
 	MissingRecords
 	// OnlyInSync: all other replicas have left the ISR, or are forgotten.
 	OnlyInSync
