@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"baton/explain"
@@ -156,6 +157,24 @@ func awaitedLogs(losses []Loss) (brokers []int32) {
 	}
 	slices.Sort(brokers)
 	return slices.Compact(brokers)
+}
+
+// saveLogsBeforeStart warns in each step that starts brokers, if an election has continued without the log of an offline one. That log may
+// be the last copy of some records.
+func (f *Facts) saveLogsBeforeStart(c *Cause) {
+	if !c.restarts || !strings.HasPrefix(c.Steps[0].Do, "Start ") {
+		return
+	}
+	var brokers []int32
+	for _, l := range f.Losses {
+		if l.Election != nil {
+			brokers = append(brokers, l.Election.Uncompared...)
+		}
+	}
+	if slices.Sort(brokers); len(brokers) > 0 {
+		c.Steps[0].Then = "but first copy the logs of " + brokerNames(slices.Compact(brokers)) +
+			", because a replica that returns deletes the records that its leader lacks"
+	}
 }
 
 func lost(partitions int, records int64, exact bool) string {

@@ -35,6 +35,7 @@ func (f *Facts) review(r *Report, causes []Cause) {
 		}
 		f.awaitNoStuckJob(c)
 		f.postponeTakeover(c)
+		f.saveLogsBeforeStart(c)
 		if i < maxCauses { // the report leaves out the others
 			c.Details = append(c.Details, check.review(c)...)
 		}
