@@ -86,7 +86,8 @@ func choices(all []backupdir.Candidate) (earlier []backupdir.Candidate) {
 	}
 	newest, lost := all[len(all)-1], map[string]bool{}
 	for _, l := range beforeLosses(all) {
-		lost[l.Path] = l.HasManyMoreThan(newest) || l.Series == newest.Series && l.isLargeUntil(newest)
+		// The deleted topics may be younger than a backup, so one from when the cluster was much smaller is no choice.
+		lost[l.Path] = l.HasManyMoreThan(newest) || l.Series == newest.Series && l.isLargeUntil(newest) && !newest.HasManyMoreThan(l.Candidate)
 	}
 	for i, c := range slices.Backward(all[:len(all)-1]) {
 		if lost[c.Path] || c.Series != all[i+1].Series && c.HasManyMoreThan(newest) {
