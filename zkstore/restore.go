@@ -82,7 +82,8 @@ func (s *Session) CheckRestore(ctx context.Context, b *Backup) (RestoreState, er
 		return inUse("ZooKeeper still has this cluster with %s, and a restore needs a tree without topics; "+
 			"to replace a damaged tree, save a backup of it, stop all brokers, and empty ZooKeeper", topics)
 	case registered:
-		return inUse("brokers are registered in ZooKeeper: %v; stop all brokers first", now.Brokers)
+		return inUse("brokers are registered in ZooKeeper: %v; stop all brokers first, and wait until their sessions have expired",
+			now.Brokers)
 	case len(batons) > 0:
 		return inUse("Batons use this tree: %v; stop them until the restore has finished", batons)
 	case controlled:

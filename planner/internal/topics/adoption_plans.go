@@ -74,7 +74,7 @@ func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (re
 		return fmt.Sprintf("broker %d rejects the id %v: its own is in %s", first.Broker, id, first.IDFile())
 	}
 	if a.changesID, a.id = id != a.id, id; c.Settings == nil {
-		c.note("Topic %s keeps its settings in /config/topics.", a.name)
+		c.note("Topic %s keeps its settings in /config/topics. If they were removed, too, it needs --topic-config.", a.name)
 		return ""
 	}
 	a.configs = []api.TopicConfig{}
