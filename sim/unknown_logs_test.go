@@ -42,7 +42,11 @@ const restoredMarker = `{"version":1,"data":{"brokers":[1,2,3]}}`
 // restore ends all processes, changes ZooKeeper, and starts a Baton and some brokers.
 func (s *topics) restore(change func(), brokers ...int32) {
 	s.must(s.baton.stop())
-	advised{cluster: s.cluster}.crash(1, 2, 3)
+	for id := int32(1); id <= 3; id++ {
+		if _, runs := s.brokers[id].Knowledge(); runs {
+			advised{cluster: s.cluster}.crash(id)
+		}
+	}
 	s.put("/baton/restored", restoredMarker)
 	change()
 	s.startBaton(firstBaton + int32(s.nodes))
