@@ -59,7 +59,7 @@ var runners = map[string]string{
 	"docs/operations.md":    "cmd/controller.TestPages", "docs/monitoring.md": "cmd/controller.TestPages", "docs/troubleshooting.md": "cmd/controller.TestPages",
 	"docs/recovery.md": "cmd/controller.TestPages", "docs/upgrade.md": "cmd/controller.TestPages",
 	"docs/demo.md": "cmd/controller.TestDemoPage", "docs/balance.md": "cmd/controller.TestBalancePage",
-	"docs/connect.md": "cmd/controller.TestConnectPage",
+	"docs/connect.md": "cmd/controller.TestConnectPage", "docs/backup.md": "cmd/controller.TestBackupPage",
 	"docs/address.md": "cmd/controller.TestAddressPage", "README.md": "cmd/controller.TestReadme",
 }
 

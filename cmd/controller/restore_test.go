@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/docs"
 	"baton/internal/report/backupdir"
 	"baton/internal/testkit/testcluster"
 	"baton/wire"
@@ -78,6 +79,28 @@ func TestRestoreBesideAnOpenAddress(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestBackupPage rehearses a restore as the guide does, while a broker of the cluster answers.
+func TestBackupPage(t *testing.T) {
+	t.Parallel()
+	shop, _ := zooKeeperWith(t, append(clusterWithATopic("shop"), "/brokers/ids/1",
+		`{"version":4,"endpoints":["A://`+listening(t, nil, serveAsBroker)+`"],"listener_security_protocol_map":{"A":"PLAINTEXT"}}`)...)
+	spare, _ := zooKeeperWith(t)
+	dir := t.TempDir()
+	onZooKeeper(t, shop, "", "backup", filepath.Join(dir, backupdir.File{Series: 1, Saved: time.Now()}.Name())).want(t, 0)
+	var last result
+	for line := range strings.Lines(docs.Commands(docs.Text("backup.md"))) {
+		if rest, ok := strings.CutPrefix(line, "baton "); ok {
+			args := strings.Fields(strings.NewReplacer("/var/lib/baton/backup", dir, "spare:2181", spare).Replace(rest))
+			if args[0] == "restore" {
+				args = append(args, "--yes")
+			}
+			last = command(t, func(a *app) { a.connect = realConnect }, args...)
+			last.want(t, 0)
+		}
+	}
+	last.want(t, 0, "orders")
 }
 
 func TestDryRunDescribesTheFileWhateverZooKeeperHas(t *testing.T) {
