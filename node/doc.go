@@ -9,6 +9,7 @@
 //	ensemble    the servers of ZooKeeper
 //	batons      how this Baton presents itself, and how it reaches the others
 //	brokers     one record for each broker: registration, host, settings, versions
+//	crashes     how the registrations of brokers have ended
 //	access      what clients may do
 //	liveness    which brokers and Batons are alive, and how well this one is connected
 //	history     the journals of all Batons

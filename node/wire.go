@@ -16,6 +16,7 @@ import (
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/comparison"
+	"baton/node/internal/crashes"
 	"baton/node/internal/endpoint"
 	"baton/node/internal/ensemble"
 	"baton/node/internal/history"
@@ -52,6 +53,7 @@ type parts struct {
 	ensemble   *ensemble.Ensemble
 	batons     *batons.Batons
 	brokers    *brokers.Registry
+	crashes    *crashes.Tracker
 	access     *access.Access
 	liveness   *liveness.Monitor
 	history    *history.History
@@ -99,6 +101,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		// The endpoint offers the API versions that all brokers support, because it forwards requests to them.
 		Versions: func(broker int32, keys map[int16][2]int16) { p.server.SetBrokerVersions(broker, keys) }})
 	p.memory.Address = p.brokers.LastAddress
+	p.crashes = &crashes.Tracker{Env: env, Role: p.role}
 	p.access = access.New(access.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Brokers: p.brokers,
 		Replace: p.config.CompareAndSwap})
 	p.load = load.New(load.Options{Env: env, Brokers: p.brokers, Dial: p.security.Dial, Busy: func() bool { return p.role.State().Busy() },
@@ -109,14 +112,16 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		Brokers: p.brokers, Online: p.view.OnlineBrokers, TryBroker: with.tryBroker,
 		BackupsFail: func() bool { return p.backups.Failing() != nil }})
 	p.history = history.New(history.Options{Env: env, Role: p.role, Journal: o.Journal, Batons: p.batons})
-	p.comparison = comparison.New(comparison.Options{Env: env, Role: p.role, Journal: o.Journal, TakeRefusals: p.liveness.TakeRefusals})
+	p.comparison = comparison.New(comparison.Options{Env: env, Role: p.role, Journal: o.Journal, TakeRefusals: p.liveness.TakeRefusals,
+		Observe: p.crashes.Observe})
 	p.relay = relay.New(relay.Options{Env: env, Role: p.role})
 	p.server = endpoint.New(endpoint.Options{Env: env, Role: p.role, Journal: p.journal, Security: p.security, Access: p.access,
 		View: p.view, FromBroker: p.liveness.BrokerConnected})
 	p.terms = &term.Options{Env: env, Alarms: p.alarms, Journal: p.journal, Losses: p.losses, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Liveness: p.liveness, Samples: sample.NewBook(), Disks: p.load, States: o.States, Notes: o.Notes,
 		Stalls:        sample.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial),
-		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged, Day: new(timeline.Day)}
+		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged, ShuttingDown: p.crashes.ShuttingDown,
+		Day: new(timeline.Day)}
 	p.campaign = role.NewCampaign(role.Options{Env: env, Published: p.role, Alarms: p.alarms, Journal: p.journal, Batons: p.batons,
 		Brokers: p.brokers, Access: p.access, Liveness: p.liveness, Connect: with.connect, Duties: p.sessionDuties(), Memory: p.memory,
 		AwaitResignation: func(ctx context.Context, b cluster.Broker) error {
@@ -133,7 +138,8 @@ func (p *parts) node(o Options) *Node {
 		campaign: p.campaign, view: p.view, relay: p.relay, server: p.server, day: p.terms.Day, duties: p.processDuties(), serving: o.Serving,
 		report: report.New(report.Options{Env: p.env, Role: p.role, Alarms: p.alarms, Losses: p.losses, Ensemble: p.ensemble, Memory: p.memory,
 			Batons: p.batons, Brokers: p.brokers, Access: p.access, Liveness: p.liveness, View: p.view, Comparison: p.comparison,
-			Backups: p.backups, Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim, Stalls: p.terms.Stalls.Findings}),
+			Backups: p.backups, Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim, Stalls: p.terms.Stalls.Findings,
+			Crashes: p.crashes}),
 		commands: operate.New(operate.Options{Env: p.env, Role: p.role, Campaign: p.campaign, Journal: p.journal, Losses: p.losses,
 			Security: p.security, Batons: p.batons, Brokers: p.brokers, Liveness: p.liveness, View: p.view, Load: o.Load, Level: o.Level,
 			Apply: func(c *config.Config) {
@@ -170,6 +176,7 @@ func (p *parts) sessionDuties() []role.Duty {
 		p.losses.Keep,
 		p.watchBrokers,
 		func(ctx context.Context, s session.Session) { p.brokers.KeepHosts(ctx, s, p.role) },
+		p.crashes.Share,
 		p.access.FollowBrokers,
 		p.access.WatchACLs,
 		p.liveness.WatchActive,
@@ -188,9 +195,13 @@ func (p *parts) sessionDuties() []role.Duty {
 func (p *parts) watchBrokers(ctx context.Context, s session.Session) {
 	p.brokers.Watch(ctx, s, func(registered []cluster.Broker) {
 		p.terms.Samples.Registered(registered)
+		p.crashes.Listed(registered)
 		p.security.PrepareTickets(registered)
 		p.liveness.Registered(ctx, registered)
-	}, p.terms.Samples.ForgetRegistrations)
+	}, func() {
+		p.terms.Samples.ForgetRegistrations()
+		p.crashes.Unwatched()
+	})
 }
 
 // connect opens a ZooKeeper session.

@@ -149,6 +149,8 @@ type Broker struct {
 	Suspected bool      `json:"suspected,omitempty"` // accepts no connections: its process has probably ended
 	Stalled   bool      `json:"stalled,omitempty"`   // replication with it makes no progress
 	Demoted   bool      `json:"demoted,omitempty"`   // gets no leaders, because Baton has replaced it when it was stalled
+	// Its registration has ended twice within ten minutes without a controlled shutdown, and it has not run for a minute since.
+	Crashing bool `json:"crashing,omitempty"`
 	// Why it does not count as working although it is registered, for example "does not answer Baton".
 	Unresponsive string `json:"unresponsive,omitempty"`
 	// Why Baton cannot open a new connection to it, although the open one works.

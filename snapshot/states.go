@@ -24,7 +24,8 @@ func (b *Broker) State() brokerstate.State {
 		return brokerstate.Offline
 	}
 	return brokerstate.ShuttingDown.If(b.Leaving) | brokerstate.Suspected.If(b.Suspected) |
-		brokerstate.Unresponsive.If(b.Unresponsive != "") | brokerstate.Stalled.If(b.Stalled) | brokerstate.Demoted.If(b.Demoted)
+		brokerstate.Unresponsive.If(b.Unresponsive != "") | brokerstate.Stalled.If(b.Stalled) | brokerstate.Demoted.If(b.Demoted) |
+		brokerstate.Crashing.If(b.Crashing)
 }
 
 // LeaderOnline reports whether a partition is online.

@@ -142,17 +142,7 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 		v.Gone = v.OK
 		return v, nil
 	}
-	unsafe := func(worst Effect, _ int) bool {
-		return worst == Loss || worst == Offline || worst == UnderMinISR || worst == Thinner
-	}
-	r, err := simulate(doc, Options{}, unsafe, func(w *World) error {
-		for _, id := range online {
-			if err := w.ControlledShutdown(id); err != nil {
-				return err
-			}
-		}
-		return w.Fail(online...)
-	})
+	r, err := v.simulateStop(doc, online)
 	if err != nil {
 		return nil, err
 	}
@@ -474,11 +464,12 @@ func (v *Verdict) addOfflineBrokers(doc *snapshot.Document) (ids []int32) {
 	return ids
 }
 
-// offlineReplicas returns the offline replicas of a partition, including those on brokers that are suspected or do not answer.
+// offlineReplicas returns the offline replicas of a partition, including those on brokers that are suspected, do not answer or keep
+// crashing.
 func offlineReplicas(doc *snapshot.Document, p *snapshot.Partition) []int32 {
 	out := slices.Clone(p.Offline)
 	for _, id := range p.Replicas {
-		if !doc.BrokerState(id).May(brokerstate.BeTrusted) && !slices.Contains(out, id) {
+		if !doc.BrokerState(id).May(brokerstate.BeCountedOn) && !slices.Contains(out, id) {
 			out = append(out, id)
 		}
 	}
@@ -499,6 +490,8 @@ func whyOffline(doc *snapshot.Document, id int32) string {
 		return brokerstate.Stalled.WhyNot(brokerstate.BeTrusted)
 	case b.State().Is(brokerstate.Unresponsive):
 		return b.Unresponsive
+	case b.State().Is(brokerstate.Crashing):
+		return brokerstate.Crashing.WhyNot(brokerstate.Last)
 	}
 	return "has a failed log directory for it"
 }
@@ -516,6 +509,8 @@ func firstStep(doc *snapshot.Document, id int32) string {
 		return fmt.Sprintf("start broker %d", id)
 	case !b.State().May(brokerstate.BeTrusted):
 		return fmt.Sprintf("repair broker %d: `controller status` says how", id)
+	case !b.State().May(brokerstate.Last):
+		return fmt.Sprintf("wait until broker %d has run for a minute", id)
 	}
 	return fmt.Sprintf("repair the disk of broker %d, and restart that broker", id)
 }

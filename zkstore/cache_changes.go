@@ -163,7 +163,7 @@ func (r *reporter) event(kind jute.EventType, path string) {
 			delete(r.brokers, id)
 			r.report(observed.Change{Unregistered: &observed.Registration{Broker: id, Zxid: r.zxid + 1}})
 			if r.reporting {
-				r.reviews[id] = time.Now()
+				r.reviews[id], r.toRead = time.Now(), append(r.toRead, pathBrokerIDs)
 			}
 		}
 	case dir == pathDeleteTopics && deleted:
@@ -189,6 +189,10 @@ func (r *reporter) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error 
 			case pathController:
 				if controller = nil; n.Exists && n.Refused == nil {
 					controller = r.controller(n)
+				}
+			case pathBrokerIDs:
+				if n.Exists && n.Refused == nil {
+					r.report(observed.Change{Listed: n.Stat.Pzxid})
 				}
 			case pathControllerEpoch:
 				if e, err := decodeEpoch(n.Data); err == nil && controller != nil {

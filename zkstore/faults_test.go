@@ -16,6 +16,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/model/crashloop"
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"
@@ -205,6 +206,9 @@ var writeOperations = map[string]operation{
 		}),
 	"UnregisterBroker": doing("-/brokers/ids/2000001",
 		func(ctx context.Context, st *Store) error { return st.s.UnregisterBroker(ctx, 2000001) }),
+	"AddCrashes": doing("+/baton/crashes", func(ctx context.Context, st *Store) error {
+		return st.s.AddCrashes(ctx, crashloop.Log{{Broker: 1, At: time.Now().Truncate(time.Hour).Add(time.Hour / 2)}})
+	}),
 	"AddHosts": doing("~/baton/hosts", func(ctx context.Context, st *Store) error {
 		return st.s.AddHosts(ctx,
 			map[int32]Host{1: {}})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"baton/internal/model/crashloop"
 	"baton/planner"
 	"baton/zkstore/internal/client"
 )
@@ -35,6 +36,7 @@ const (
 	pathLastRestore  = "/baton/last-restore"
 	pathKeptRunning  = "/baton/kept-running"
 	pathHosts        = "/baton/hosts"
+	pathCrashes      = "/baton/crashes"
 	pathRestart      = "/baton/restart"
 	pathLogStarts    = "/baton/log-starts"
 	pathQuestions    = "/baton/questions"
@@ -123,6 +125,9 @@ var ownZnodes = []OwnZnode{
 	{Path: pathHosts, check: checkBy(decodeRecord[map[int32]Host]),
 		Content: "the last host and rack of each broker",
 		Effect:  "the hosts of offline brokers are forgotten when Baton restarts"},
+	{Path: pathCrashes, check: checkBy(decodeRecord[crashloop.Log]),
+		Content: "how the registrations of brokers have ended in the last hour, at most 1,000",
+		Effect:  "the crashes of brokers are forgotten after a failover"},
 	{Path: pathRestart, check: checkBy(decodeRestart),
 		Content: "how far the last rolling restart has come, without its command",
 		Effect:  "`restart` fails"},

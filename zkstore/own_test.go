@@ -8,8 +8,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"baton/cluster"
+	"baton/internal/model/crashloop"
 	"baton/internal/model/restart"
 	"baton/jute"
 	"baton/planner"
@@ -102,6 +104,9 @@ var ownUses = map[string]ownUse{
 	pathKeptRunning: {"", func(t *testing.T, s *Session, _ *Store) []error { return []error{s.DropKeptRunning(t.Context(), 1)} }},
 	pathRestart: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.SaveRestart(t.Context(), restart.Record{Owner: "a", Sequence: 1})}
+	}},
+	pathCrashes: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		return []error{s.AddCrashes(t.Context(), crashloop.Log{{Broker: 1, At: time.Now()}})}
 	}},
 	pathHosts: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.AddHosts(t.Context(), map[int32]Host{1: {Name: "h"}})}

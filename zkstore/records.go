@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"baton/internal/model/crashloop"
 	"baton/internal/model/loss"
 )
 
@@ -66,6 +67,17 @@ func (s *Session) AddHosts(ctx context.Context, registered map[int32]Host) error
 			(*hosts)[id] = h
 		}
 	})
+}
+
+// ReadCrashes reads /baton/crashes.
+func (s *Session) ReadCrashes(ctx context.Context) (crashloop.Log, error) {
+	l, _, err := readOwn(ctx, s, pathCrashes, decodeRecord[crashloop.Log])
+	return l, err
+}
+
+// AddCrashes adds the ends of registrations to /baton/crashes, and drops old ones.
+func (s *Session) AddCrashes(ctx context.Context, ends crashloop.Log) error {
+	return changeRecord(ctx, s, pathCrashes, func(l *crashloop.Log) { *l = l.With(time.Now(), ends...) })
 }
 
 // Returns is the content of /baton/returns: how often in a row Batons have taken the role back from a broker, and when they did last.

@@ -56,6 +56,9 @@ func causes(w io.Writer, r *problems.Report) {
 	if r.OmittedCauses > 0 {
 		_, _ = fmt.Fprintf(w, "Also: %s.\n", phrase.Count(r.OmittedCauses, "more problem"))
 	}
+	for _, text := range r.Notes {
+		_, _ = fmt.Fprintf(w, "Note: %s\n", printable(text))
+	}
 }
 
 // briefStep leaves out the result of a step, but not that it can lose records.

@@ -21,6 +21,9 @@ func (f *Facts) annotate(d *snapshot.Document) {
 		if f.Stalls.Of(b.ID) != nil {
 			b.Stalled = true
 		}
+		if _, is := f.crashing(b.ID); is {
+			b.Crashing = true
+		}
 		switch {
 		case !f.refusesSince(b.ID).IsZero():
 			b.Unresponsive = "accepts no connections, so its process has probably ended"
@@ -35,6 +38,7 @@ func (f *Facts) annotate(d *snapshot.Document) {
 	if f.Control == nil {
 		return
 	}
+	d.Cautions = append(d.Cautions, f.newRegistrations()...)
 	blockers := f.blockers()
 	for _, c := range slices.Concat(blockers, f.risks(blockers)) {
 		f.doubtSilence(&c)

@@ -130,7 +130,7 @@ func Objections(d *snapshot.Document) map[int32]string {
 func riskyPartitions(d *snapshot.Document, selected func(*snapshot.Partition) bool) map[int32][]place {
 	doubted := map[int32]bool{}
 	for _, b := range d.Brokers {
-		doubted[b.ID] = !b.State().May(brokerstate.BeTrusted)
+		doubted[b.ID] = !b.State().May(brokerstate.BeCountedOn)
 	}
 	suspected := func(id int32) bool { return doubted[id] }
 	risky := map[int32][]place{}

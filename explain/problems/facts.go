@@ -62,6 +62,8 @@ type Facts struct {
 	AccessRisks []AccessRisk
 	// Stuck has the partitions with a replica that is online and does not return to the ISR. Only the active Baton knows them.
 	Stuck map[partition.ID]StuckReplica
+	// CrashLoops has them by broker. Only a running Baton knows them.
+	CrashLoops map[int32]CrashLoop
 	// Stalls says whether writes go on. Only a running Baton knows that.
 	Stalls stall.Findings
 	// ConnectionDoubts are the failed tests of the active Baton's connections that do not prove that it cannot work with the brokers.

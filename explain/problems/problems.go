@@ -73,6 +73,8 @@ type Report struct {
 	Problems      []Problem               `json:"problems"`          // the partitions by state and by their offline replicas, worst first
 	Omitted       int                     `json:"omitted,omitempty"` // problems beyond the limit
 	Doubts        []string                `json:"doubts"`            // why the report may be incomplete or outdated
+	// Notes are sentences that change neither the severity nor the headline.
+	Notes []string `json:"notes,omitempty"`
 
 	advisesStop bool
 }

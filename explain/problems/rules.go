@@ -174,13 +174,13 @@ func (k *stopCheck) objection(id int32) string {
 }
 
 // doubtHealthy returns why Facts.Objections do not prove that the healthy partitions of a broker bear its stop, or "". They know nothing of
-// brokers that are silent or stalled.
+// brokers that are silent, stalled or crashing.
 func (k *stopCheck) doubtHealthy(id int32) string {
 	if k.f.Objections == nil {
 		return "this verdict has not checked its healthy partitions"
 	}
 	for _, b := range k.cluster.Brokers {
-		if b.ID != id && k.f.Healthy.Replicas[b.ID] > 0 && !b.State().May(brokerstate.BeTrusted) {
+		if b.ID != id && k.f.Healthy.Replicas[b.ID] > 0 && !b.State().May(brokerstate.BeCountedOn) {
 			return fmt.Sprintf("its partitions may need broker %d, which is not known to work", b.ID)
 		}
 	}

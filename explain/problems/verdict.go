@@ -99,6 +99,7 @@ func Judge(f *Facts, limit int) Report {
 	r := Report{Taken: f.Now.UTC(), ClusterName: f.ClusterName, ClusterID: f.ClusterID, Control: f.Control,
 		Work:     some(slices.Concat(f.Work, f.drained())),
 		Problems: []Problem{}, Doubts: []string{}, Brokers: []Load{}, Kinds: map[string]Impact{}}
+	r.Notes = f.newRegistrations()
 	causes := append(f.blockers(), f.unseenRestore()...)
 	if d := f.Cluster; d != nil {
 		f.excuseDirs()
@@ -107,7 +108,7 @@ func Judge(f *Facts, limit int) Report {
 		r.Counted, r.Outdated = true, d.Doubt != ""
 		r.Brokers = s.loads()
 		r.addMoves(f)
-		causes = slices.Concat(causes, s.causes(), f.removedTopics(), f.keptRunning())
+		causes = slices.Concat(causes, f.withCrashLoops(s.causes()), f.removedTopics(), f.keptRunning())
 	}
 	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.accessRisks(),
 		f.incompleteReplicas(), f.risks(causes), f.jobCauses(), f.leftThrottles(), f.unevenRacks())

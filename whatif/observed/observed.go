@@ -18,8 +18,10 @@ type Change struct {
 	Registered *Registration `json:"registered,omitempty"`
 	// Unregistered has the lowest zxid that the end can have, because ZooKeeper's events have none before 3.9.
 	Unregistered *Registration `json:"unregistered,omitempty"`
-	Refused      *Refusal      `json:"refused,omitempty"`
-	Claimed      *Claim        `json:"claimed,omitempty"`
+	// Listed follows an Unregistered. It is the zxid of the last change of /brokers/ids, and so the highest one that the end can have.
+	Listed  int64    `json:"listed,omitempty"`
+	Refused *Refusal `json:"refused,omitempty"`
+	Claimed *Claim   `json:"claimed,omitempty"`
 	// FailedDir is the broker that has reported a failed log directory, AnyBroker if the controller has deleted the report first.
 	FailedDir *int32    `json:"failedDir,omitempty"`
 	Config    *Config   `json:"config,omitempty"`

@@ -22,6 +22,7 @@ const (
 	Stalled                        // registered, but replication with it makes no progress
 	Demoted                        // replaced by Baton when it was stalled, until it registers again or an operator ends that
 	DiskFull                       // one of its disks is nearly full; only the planner knows that
+	Crashing                       // in a crash loop, although it may work at the moment; the planner does not know that
 )
 
 // Marks are the states that the image keeps without knowing them. It does not end them with a registration.
@@ -42,7 +43,9 @@ const (
 	Grow                          // it gets new partitions although another broker could
 	Start                         // it is in the first ISR of a partition although another replica is online
 	Fill                          // a job may copy replicas to it, at least if no other broker can take them
+	Last                          // its past gives no reason to expect a failure
 
+	BeCountedOn = BeTrusted | Last        // while another broker is stopped
 	GetLeaders  = Work | Lead             // leaders are moved to it
 	GetRepairs  = Work | Receive          // it gets replicas that Baton adds by itself, and that can wait for a better broker
 	GetCopies   = GetRepairs | Fill       // it gets replicas from a proposal or a job
@@ -67,6 +70,7 @@ var table = [...]struct {
 	{Demoted, "was stalled", Lead | Grow | Start},
 	{BeingEmptied, "is being emptied", Keep},
 	{DiskFull, "has a nearly full disk", Grow},
+	{Crashing, "keeps crashing", Last},
 }
 
 // May reports whether a broker is good for a purpose.

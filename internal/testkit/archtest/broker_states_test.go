@@ -88,6 +88,6 @@ func readsFlag(info *types.Info, n ast.Node) bool {
 		}
 		return types.ExprString(n.Fun) == "slices.Contains" && selects(n.Args[0], "snapshot.Document", "Drained", "Forgotten", "Unreadable")
 	}
-	return selects(n, "snapshot.Broker", "Leaving", "Suspected", "Stalled", "Demoted") ||
+	return selects(n, "snapshot.Broker", "Leaving", "Suspected", "Stalled", "Demoted", "Crashing") ||
 		selects(n, "cluster.Image", "Drained", "Suspected", "ShuttingDown", "Forgotten", "BeingEmptied")
 }

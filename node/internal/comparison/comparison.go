@@ -45,6 +45,8 @@ type Options struct {
 	Journal *journal.Journal // nil: none is kept
 	// TakeRefusals returns when brokers' hosts have begun or ceased to refuse connections since the last call.
 	TakeRefusals func() []observed.Change
+	// Observe is called with each change. It may be nil.
+	Observe func(observed.Change)
 }
 
 // Comparison is what this process has compared. It is safe for concurrent use.
@@ -108,7 +110,9 @@ func (c *Comparison) takeChanges(w *compare.Watcher, last session.Session) (sess
 		changes = append(changes, s.TakeChanges()...)
 	}
 	for _, change := range changes {
-		w.Add(change)
+		if w.Add(change); c.Observe != nil {
+			c.Observe(change)
+		}
 	}
 	return s, len(changes)
 }

@@ -18,6 +18,7 @@ import (
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/comparison"
+	"baton/node/internal/crashes"
 	"baton/node/internal/ensemble"
 	"baton/node/internal/liveness"
 	"baton/node/internal/process"
@@ -42,6 +43,7 @@ type Options struct {
 	Backups    *backups.Copies
 	Batons     *batons.Batons
 	Brokers    *brokers.Registry
+	Crashes    *crashes.Tracker
 	Access     *access.Access
 	Liveness   *liveness.Monitor
 	View       *view.View

@@ -207,7 +207,10 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	r.Security.AddTokenFacts(f)
 	f.AutoRepair = r.Repair.Outlooks()
 	f.AccessRisks = r.Access.Risks(ctx)
-	f.Stalls = r.Stalls()
+	f.Stalls, f.CrashLoops = r.Stalls(), map[int32]problems.CrashLoop{}
+	for id, l := range r.Crashes.Loops() {
+		f.CrashLoops[id] = problems.CrashLoop(l)
+	}
 	addFailures(f, found)
 	if !session.BatonIsActive(now.View) {
 		r.addWatchedFacts(f)

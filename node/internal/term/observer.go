@@ -13,6 +13,7 @@ import (
 	"baton/controller"
 	"baton/epoch"
 	"baton/internal/base/phrase"
+	"baton/internal/model/news"
 	"baton/node/internal/record"
 	"baton/partition"
 	"baton/planner"
@@ -147,6 +148,9 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 	default:
 		if n.OtherID {
 			o.Alarms.End(record.OtherID)
+		}
+		if n.About != nil && n.About.What == news.ShuttingDown {
+			o.ShuttingDown(n.Broker)
 		}
 		if n.Deleted {
 			o.Alarms.EndOffline(func(id partition.ID) bool { return id.Topic == n.Partition.Topic })

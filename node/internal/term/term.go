@@ -52,6 +52,8 @@ type Options struct {
 	HasConnection func(leader int32) bool
 	// BrokersChanged is called on the event loop when the image has other brokers.
 	BrokersChanged func()
+	// ShuttingDown is called when a broker has requested a controlled shutdown.
+	ShuttingDown func(broker int32)
 }
 
 // Claim is a successful write of /controller.

@@ -1,0 +1,169 @@
+// Package crashes remembers how the registrations of brokers have ended, for the verdict and `can-stop`. No election depends on it.
+//
+// Each Baton sees the ends. Only the controller gets the request for a controlled shutdown, so the active Baton shares what it knows in
+// /baton/crashes, which also outlasts it. While a broker is the controller, the ISRs are the evidence (witness.go).
+package crashes
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/internal/model/crashloop"
+	"baton/node/internal/process"
+	"baton/node/internal/session"
+	"baton/whatif/observed"
+)
+
+// Tracker is safe for concurrent use.
+type Tracker struct {
+	Env  process.Env
+	Role session.Source
+
+	changed process.Signal
+
+	mu         sync.Mutex
+	log        crashloop.Log
+	registered map[int32]registration
+	watched    bool // no change of /brokers/ids was missed since the last list
+	shared     bool // the last read of /baton/crashes has worked
+	witness    witness
+}
+
+type registration struct {
+	epoch epoch.Broker
+	seen  time.Time // when it was first listed
+	older bool      // it has begun before that, while this Baton did not watch
+}
+
+func (r registration) end(id int32, now time.Time) crashloop.End {
+	return crashloop.End{Broker: id, Epoch: int64(r.epoch), At: now, Lasted: r.older || now.Sub(r.seen) >= crashloop.Steady}
+}
+
+// Listed takes a list of the registered brokers.
+func (t *Tracker) Listed(brokers []cluster.Broker) {
+	now, st := time.Now(), t.Role.Standing()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	ended := t.registered
+	t.registered = map[int32]registration{}
+	for _, b := range brokers {
+		if r, ok := ended[b.ID]; ok && r.epoch == b.Epoch {
+			t.registered[b.ID] = r
+			delete(ended, b.ID)
+		} else {
+			t.registered[b.ID] = registration{epoch: b.Epoch, seen: now, older: !t.watched}
+		}
+	}
+	// Without a session, Baton gets no request for a shutdown, and an outage of ZooKeeper ends the registrations of healthy brokers.
+	knowsShutdowns := t.watched && (st.Active || t.shared && session.BatonIsActive(st.View))
+	var ends []crashloop.End
+	for _, id := range slices.Sorted(maps.Keys(ended)) {
+		e := ended[id].end(id, now)
+		e.Abrupt = knowsShutdowns
+		ends = append(ends, e)
+	}
+	t.watched = true
+	t.add(ends...)
+}
+
+// Unwatched reports that changes of the registrations may be missed until the next list.
+func (t *Tracker) Unwatched() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.watched = false
+}
+
+// ShuttingDown reports that a broker has asked this Baton for a controlled shutdown.
+func (t *Tracker) ShuttingDown(id int32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if r, ok := t.registered[id]; ok {
+		e := r.end(id, time.Now())
+		e.Controlled = true
+		t.add(e)
+	}
+}
+
+// Observe takes what the standby cache has seen while a broker was the controller.
+func (t *Tracker) Observe(c observed.Change) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.add(t.witness.observe(c)...)
+}
+
+func (t *Tracker) add(ends ...crashloop.End) {
+	if len(ends) > 0 {
+		t.log = t.log.With(time.Now(), ends...)
+		t.changed.Notify()
+	}
+}
+
+// Loop is a crash loop that the current registration of the broker may have ended.
+type Loop struct {
+	crashloop.Loop
+	Seen  time.Time // when this Baton has first seen that registration; zero: there is none
+	Older bool      // it has begun before that
+}
+
+// Loops returns the loops by broker.
+func (t *Tracker) Loops() map[int32]Loop {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	out := map[int32]Loop{}
+	for id, l := range t.log.With(time.Now()).Loops() {
+		out[id] = Loop{l, t.registered[id].seen, t.registered[id].older}
+	}
+	return out
+}
+
+// store is a session that keeps /baton/crashes. Simplified sessions of tests do not.
+type store interface {
+	ReadCrashes(ctx context.Context) (crashloop.Log, error)
+	AddCrashes(ctx context.Context, ends crashloop.Log) error
+}
+
+var _ store = session.ZooKeeper{}
+
+// retryAfter is the pause after a failed read or write.
+const retryAfter = 5 * time.Second
+
+// Share reads /baton/crashes after each end and each change of the role, until ctx ends. The active Baton also writes it.
+func (t *Tracker) Share(ctx context.Context, s session.Session) {
+	zk, ok := s.(store)
+	for failed := false; ok && ctx.Err() == nil; {
+		ended, role := t.changed.Changed(), t.Role.Changed()
+		err := t.exchange(ctx, zk, t.Role.Standing().Active && s.LeaseValid())
+		if err != nil && !failed && ctx.Err() == nil {
+			t.Env.Log.Warn("cannot share the crashes of brokers with other Batons, retrying", zap.Error(err))
+		}
+		var retry <-chan time.Time
+		if failed = err != nil; failed {
+			retry = time.After(retryAfter)
+		}
+		select {
+		case <-ctx.Done():
+		case <-ended:
+		case <-role:
+		case <-retry:
+		}
+	}
+}
+
+func (t *Tracker) exchange(ctx context.Context, zk store, writes bool) error {
+	stored, err := zk.ReadCrashes(ctx)
+	t.mu.Lock()
+	t.log, t.shared = t.log.With(time.Now(), stored...), err == nil
+	known := t.log
+	t.mu.Unlock()
+	if err != nil || !writes || len(known) == 0 {
+		return err
+	}
+	return zk.AddCrashes(ctx, known)
+}
