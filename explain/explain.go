@@ -328,6 +328,8 @@ func (e *Explanation) ids(is func(*Replica) bool) (out []int32) {
 
 func (e *Explanation) summary(t *snapshot.Topic, p *snapshot.Partition) string {
 	switch {
+	case p.Refusal != "" && e.Served:
+		return fmt.Sprintf("offline: broker %d should lead, but answers %s", p.Leader, p.Refusal)
 	case p.Unreadable != "" && e.Served:
 		return fmt.Sprintf("leader %d; no other leader will be elected: the partition's state znode is invalid", p.Leader)
 	case p.Unreadable != "":

@@ -106,7 +106,8 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		Replace: p.config.CompareAndSwap})
 	p.load = load.New(load.Options{Env: env, Brokers: p.brokers, Dial: p.security.Dial, Busy: func() bool { return p.role.State().Busy() },
 		Listed: func(ctx context.Context) []cluster.Broker { return p.view.BrokersUnderKRaft(ctx) }})
-	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load})
+	leaders := new(sample.Leaders)
+	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load, Leaders: leaders.Findings})
 	p.repair = repair.New(repair.Options{Env: env, Role: p.role, Journal: p.journal, Load: p.load, View: p.view})
 	p.liveness = liveness.New(liveness.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Online: p.view.OnlineBrokers, TryBroker: with.tryBroker,
@@ -119,7 +120,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		View: p.view, FromBroker: p.liveness.BrokerConnected})
 	p.terms = &term.Options{Env: env, Alarms: p.alarms, Journal: p.journal, Losses: p.losses, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Liveness: p.liveness, Samples: sample.NewBook(), Disks: p.load, States: o.States, Notes: o.Notes,
-		Stalls:        sample.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial),
+		Stalls: sample.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial), Leaders: leaders,
 		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged, ShuttingDown: p.crashes.ShuttingDown,
 		Day: new(timeline.Day)}
 	p.campaign = role.NewCampaign(role.Options{Env: env, Published: p.role, Alarms: p.alarms, Journal: p.journal, Batons: p.batons,

@@ -21,7 +21,8 @@
 // another controller may have made untrue is dropped (inherit.go): the samples of a recreated topic, and a high watermark from before an
 // election that may have accepted a loss.
 //
-// The samples also show whether writes go on. Only if they may have stopped, followers are read, too (stalls.go).
+// The samples also show whether writes go on. Only if they may have stopped, followers are read, too (stalls.go). And they show
+// whether a leader leads at all. Only if it may not, it is asked again (leaders.go).
 //
 // A partition takes at most 256 bytes (mark), and its number is the index. The mark of an offline leader is kept until the partition has a
 // leader again.

@@ -109,8 +109,10 @@ func (s *Sampler) dropPeers(round uint64) {
 func (s *Sampler) askBroker(ctx context.Context, p *peer, b *batch) {
 	answered := 0
 	for logs := range slices.Chunk(b.logs, perRequest) {
+		begun := time.Now()
 		n, err := s.sampleLogs(ctx, p, b, logs)
 		if answered += n; err != nil {
+			s.o.Leaders.noteFailure(ctx, b, begun, err)
 			break
 		}
 	}
@@ -141,6 +143,7 @@ func (s *Sampler) sampleLogs(ctx context.Context, p *peer, b *batch, logs []lead
 	}
 	s.book.take(logs, p.highs, when, (*mark).high)
 	s.reportFenced(logs, p.highs)
+	s.o.Leaders.noteAnswers(b.broker, logs, p.highs)
 	s.noteSamples(logs, p.before, p.ends, p.highs)
 	return answered, nil
 }
@@ -177,6 +180,15 @@ func (p *peer) ask(ctx context.Context, dial func(context.Context, string) (net.
 	}
 	p.addr, p.conn = addr, wire.NewConn(conn)
 	return p.conn.AskAndRead(ctx, req, read)
+}
+
+// listOffsets sends one request. The answers replace those in out.
+func (p *peer) listOffsets(ctx context.Context, dial func(context.Context, string) (net.Conn, error), addr string, logs []leader,
+	replica int32, out *[]offset) error {
+	return p.ask(ctx, dial, addr, p.request.fill(logs, replica), func(body []byte) (err error) {
+		*out, err = readOffsets((*out)[:0], body, logs)
+		return err
+	})
 }
 
 func (p *peer) close() {

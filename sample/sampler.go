@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/epoch"
 	"baton/internal/base/sleep"
+	"baton/internal/model/leaders"
 	"baton/internal/model/stall"
 	"baton/isr"
 	"baton/partition"
@@ -54,6 +56,8 @@ type Options struct {
 	Stalls *Stalls
 	// Stalled receives the stalled brokers twice a second while there are any, and once more afterwards. nil: not needed.
 	Stalled func([]stall.Broker)
+	// Leaders gets what the leaders say of themselves. nil: not needed.
+	Leaders *Leaders
 	// Standby is used instead of View by a Baton that is not the active controller. nil: it is the active controller.
 	Standby Standby
 }
@@ -143,6 +147,9 @@ func (s *Sampler) Run(ctx context.Context) {
 	if s.o.Stalls != nil {
 		s.wg.Go(func() { s.watchStalls(ctx) })
 	}
+	if s.o.Leaders != nil {
+		s.wg.Go(func() { s.watchLeaders(ctx) })
+	}
 	for {
 		begun, set := time.Now(), s.o.Settings()
 		wait := offPause
@@ -216,6 +223,9 @@ func (s *Sampler) goRound(ctx context.Context) bool {
 func (s *Sampler) begin(from source, r *round) {
 	r.topics = from.TopicNames()
 	s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Prune(states{from}) })
+	s.o.Leaders.with(func(w *leaders.Watch, _ time.Time) {
+		w.DropDeleted(func(topic string) bool { _, partitions := from.Topic(topic); return partitions > 0 })
+	})
 }
 
 // round is the progress of a round.
@@ -231,9 +241,10 @@ type round struct {
 type batches map[int32]*batch
 
 type batch struct {
-	broker int32
-	addr   string
-	logs   []leader
+	broker       int32
+	registration epoch.Broker
+	addr         string
+	logs         []leader
 }
 
 // spareBatches has those that were answered, for the memory of their lists.
@@ -243,7 +254,7 @@ func (all batches) to(b *cluster.Broker, listener string) *batch {
 	to := all[b.ID]
 	if to == nil {
 		to = spareBatches.Get().(*batch)
-		*to = batch{broker: b.ID, logs: to.logs[:0]}
+		*to = batch{broker: b.ID, registration: b.Epoch, logs: to.logs[:0]}
 		if e, ok := b.Endpoint(listener); ok {
 			to.addr = e.Address()
 		}
@@ -264,7 +275,11 @@ func (s *Sampler) choose(from source, r *round, out batches, limit int, listener
 			for ; limit > 0 && r.next < partitions; limit, r.next = limit-1, r.next+1 {
 				p := from.State(r.topics[0], r.next)
 				m := t.find(p.ID.Number)
-				if m == nil || !s.look(m, &p, now) {
+				if m == nil {
+					continue
+				}
+				if !s.look(m, &p, now) {
+					s.o.Leaders.noteLeaderless(p.ID, created)
 					continue
 				}
 				if m.at != 0 {
@@ -275,6 +290,8 @@ func (s *Sampler) choose(from source, r *round, out batches, limit int, listener
 					l.before, l.asks = m.next(l.broker, l.epoch)
 					to := out.to(b, listener)
 					to.logs = append(to.logs, l)
+				} else {
+					s.o.Leaders.noteLeaderless(p.ID, created)
 				}
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -69,10 +68,7 @@ func (l leader) key() stall.Key { return stall.Key{ID: l.id, Created: l.created,
 func (s *Sampler) listOffsets(ctx context.Context, p *peer, b *batch, logs []leader, replica int32, out *[]offset) error {
 	broker := b.broker // the timer may fire after the batch has been used again
 	late := time.AfterFunc(lateAfter, func() { s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Late(broker) }) })
-	err := p.ask(ctx, s.o.Dial, b.addr, p.request.fill(logs, replica), func(body []byte) (err error) {
-		*out, err = readOffsets((*out)[:0], body, logs)
-		return err
-	})
+	err := p.listOffsets(ctx, s.o.Dial, b.addr, logs, replica, out)
 	late.Stop()
 	if err != nil {
 		s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Failed(broker) })
@@ -158,45 +154,18 @@ func (x states) Assigns(k stall.Key, broker int32) bool {
 	return x.assigns(k.ID.Topic, int(k.ID.Number), broker)
 }
 
-// reader is a connection for reading replicas. It has one request in flight, so a broker that hangs delays no other one.
-type reader struct {
-	peer    peer
-	reading atomic.Bool
-}
-
 // watchStalls reads replicas while writes may have stopped, and has them judged, until ctx ends.
 func (s *Sampler) watchStalls(ctx context.Context) {
-	readers, reported := map[int32]*reader{}, false
-	var reading sync.WaitGroup
+	var all readers
+	defer all.close()
+	reported := false
 	for sleep.For(ctx, readEvery) {
 		next := s.judgeStalls(ctx)
 		if stalled := s.o.Stalls.Findings().Stalled; s.o.Stalled != nil && (reported || len(stalled) > 0) {
 			s.o.Stalled(stalled)
 			reported = len(stalled) > 0
 		}
-		for id, b := range next {
-			if readers[id] == nil {
-				readers[id] = &reader{}
-			}
-			if r := readers[id]; r.reading.CompareAndSwap(false, true) {
-				reading.Go(func() {
-					defer r.reading.Store(false)
-					s.readReplicas(ctx, &r.peer, b)
-				})
-			}
-		}
-		closeReaders(readers, next)
-	}
-	reading.Wait()
-	closeReaders(readers, nil)
-}
-
-func closeReaders(readers map[int32]*reader, needed batches) {
-	for id, r := range readers {
-		if needed[id] == nil && !r.reading.Load() {
-			r.peer.close()
-			delete(readers, id)
-		}
+		all.read(next, func(p *peer, b *batch) { s.readReplicas(ctx, p, b) })
 	}
 }
 

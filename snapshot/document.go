@@ -67,6 +67,8 @@ type Document struct {
 	BrokersOnly string `json:"brokersOnly,omitempty"`
 	// What the source has not shown. `can-stop` and proposals refuse then.
 	Missing []Missing `json:"missing,omitempty"`
+	// Why leaders were not asked whether they lead, as a clause for the headline of the verdict.
+	LeadersUnasked string `json:"leadersUnasked,omitempty"`
 	// When sizes and traffic were measured; absent if they were not.
 	Load *Load `json:"load,omitempty"`
 	// The last job, also if it has ended; absent if there is none, or if it cannot be read.
@@ -155,6 +157,8 @@ type Broker struct {
 	Unresponsive string `json:"unresponsive,omitempty"`
 	// Why Baton cannot open a new connection to it, although the open one works.
 	NoNewConnection string `json:"noNewConnection,omitempty"`
+	// Why it has not said whether it leads its partitions, although it was asked.
+	SilentLeader string `json:"silentLeader,omitempty"`
 	// It has release 3.7 or later, so `strictMinIsr` does not apply to the partitions that it leads.
 	LenientMinISR bool `json:"lenientMinIsr,omitempty"`
 	// Its log directories; absent if it has not reported them.
@@ -247,6 +251,10 @@ type Partition struct {
 	Recovering      bool    `json:"recovering,omitempty"` // its leader was elected uncleanly and is still recovering (KIP-704)
 	// All replicas of the last ISR have lost records, so none of them can be elected.
 	LostRecords bool `json:"lostRecords,omitempty"`
+	// It has had no working leader for 30 s, and the present one has not confirmed yet that it leads.
+	Unconfirmed bool `json:"leaderUnconfirmed,omitempty"`
+	// The error with which its leader has refused a consumer twice. The partition then counts as offline.
+	Refusal string `json:"leaderRefusal,omitempty"`
 	// It gets no leader, because ZooKeeper was restored and another broker may have its log. Only the active Baton knows that.
 	AwaitsLogs bool `json:"awaitsLogs,omitempty"`
 	// Committed is the high watermark in the state of an offline partition. A stored snapshot does not have it.

@@ -10,17 +10,18 @@ import (
 // Health returns what needs attention about a partition.
 func (d *Document) Health(t *Topic, p *Partition) partition.Health {
 	return partition.Condition{
-		Replicas: p.Replicas, Adding: len(p.Adding), Leader: p.Leader, InSync: len(p.ISR), LeaderOnline: d.LeaderOnline(p),
+		Replicas: p.Replicas, Adding: len(p.Adding), Leader: p.Leader, InSync: len(p.ISR), LeaderOnline: d.LeaderOnline(p) && p.Refusal == "",
 		New: p.New, Marked: t.Marked, Deleting: t.Deleting, PreferredIsNew: p.assignment().PreferredIsNew(p.ISR),
 		MinISR: int(t.MinISR.Value), StrictMinISR: d.strictMinISR(p),
 	}.Health()
 }
 
-// InDoubt reports whether writes with acks=all may fail although Health finds nothing: the state may be outdated, or the ISR has a broker
-// that is not known to work. Without ZooKeeper, such a broker never leaves the ISR.
+// InDoubt reports whether writes with acks=all may fail although Health finds nothing: the state may be outdated, the leader has not
+// answered, or the ISR has a broker that is not known to work. Without ZooKeeper, such a broker never leaves the ISR.
 func (d *Document) InDoubt(p *Partition) bool {
 	fails := func(id int32) bool { return !d.BrokerState(id).May(brokerstate.Serve | brokerstate.BeTrusted) }
-	return d.Doubt != "" || slices.ContainsFunc(p.ISR, fails)
+	leader := d.Broker(p.Leader)
+	return d.Doubt != "" || p.Unconfirmed || leader != nil && leader.SilentLeader != "" || slices.ContainsFunc(p.ISR, fails)
 }
 
 // strictMinISR reports whether the leader of a partition is older than Kafka 3.7; see partition.NeededISR.

@@ -20,7 +20,8 @@ import (
 type PartitionState string
 
 const (
-	// Offline: no registered broker that accepts connections leads the partition, or the leader's log directory has failed.
+	// Offline: no registered broker that accepts connections leads the partition, the leader's log directory has failed, or the
+	// leader refuses to lead.
 	Offline PartitionState = "offline"
 	// UnderMinISR: the ISR is too small for writes with acks=all.
 	UnderMinISR PartitionState = "under-min-isr"
@@ -71,7 +72,7 @@ type ListPartition struct {
 	ISR       []int32          `json:"isr"`
 	Replicas  []int32          `json:"replicas"`
 	NeededISR int              `json:"inSyncNeeded"` // how many in-sync replicas writes with acks=all need
-	// It has none of the states, but ZooKeeper or an in-sync replica is not known to work.
+	// It has none of the states, but ZooKeeper, the leader or an in-sync replica is not known to work.
 	Unknown bool `json:"unknown,omitempty"`
 }
 

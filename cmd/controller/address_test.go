@@ -362,7 +362,9 @@ func scriptedBroker(t testing.TB, keys []kmsg.Key, answer func(req kmsg.Request,
 			req := kmsg.RequestForKey(int16(binary.BigEndian.Uint16(frame)))
 			req.SetVersion(int16(binary.BigEndian.Uint16(frame[2:])))
 			var resp kmsg.Response = new(versions)
-			if req.Key() != kmsg.ApiVersions.Int16() {
+			if list, ok := req.(*kmsg.ListOffsetsRequest); ok && list.ReadFrom(frame[10+binary.BigEndian.Uint16(frame[8:]):]) == nil {
+				resp = offsets(list, nil)
+			} else if req.Key() != kmsg.ApiVersions.Int16() {
 				resp = answer(req, self)
 			}
 			resp.SetVersion(req.GetVersion())

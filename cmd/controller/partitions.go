@@ -64,7 +64,7 @@ func (a *app) partitionsCommand() *cobra.Command {
 		},
 	}
 	for s, text := range map[snapshot.PartitionState]string{
-		snapshot.Offline:         "partitions without an online leader",
+		snapshot.Offline:         "partitions without an online leader, or whose leader refuses to lead",
 		snapshot.UnderMinISR:     "partitions that reject writes with acks=all",
 		snapshot.UnderReplicated: "partitions with a replica that is not in sync",
 		snapshot.NotPreferred:    "partitions that their preferred leader does not lead",

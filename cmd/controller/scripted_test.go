@@ -36,6 +36,8 @@ type script struct {
 	leftover   string // a topic of which each broker has a log
 	// denied has "cluster" for Describe, "settings" for DescribeConfigs, and topics. hidden topics lack Describe, too.
 	denied, hidden []string
+	leaderCode     func(topic string) int16 // for ListOffsets; nil: each leader leads
+	noOffsets      bool                     // brokers close the connection instead
 }
 
 type scriptedPartition struct {
@@ -164,7 +166,7 @@ func (c *scriptedCluster) serve(conn net.Conn, id int32) {
 		if req.IsFlexible() { // both headers end with an empty list of tags
 			body, out = body[1:], append(out, 0)
 		}
-		if req.ReadFrom(body) != nil {
+		if req.ReadFrom(body) != nil || c.noOffsets && req.Key() == kmsg.ListOffsets.Int16() {
 			return
 		}
 		resp := c.answer(req, id)
@@ -195,6 +197,8 @@ func (c *scriptedCluster) answer(req kmsg.Request, id int32) kmsg.Response {
 			resp.Resources = append(resp.Resources, c.settings(r, id))
 		}
 		return resp
+	case *kmsg.ListOffsetsRequest:
+		return offsets(req, c.leaderCode)
 	case *kmsg.DescribeLogDirsRequest:
 		return c.logs(id)
 	case *kmsg.ListPartitionReassignmentsRequest:

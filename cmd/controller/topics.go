@@ -114,8 +114,8 @@ func topicFigure(t *usage.TopicLoad, n int64, text func(int64) string) string {
 func topicNotes(w io.Writer, l *usage.TopicList, d *snapshot.Document) {
 	var notes []string
 	if slices.ContainsFunc(l.Topics, func(t usage.TopicLoad) bool { return t.State == usage.TopicUnknown }) {
-		notes = append(notes, "In the state unknown, writes may fail, because ZooKeeper or an in-sync replica is not known to work: "+
-			"see `controller status`.")
+		notes = append(notes, "In the state unknown, writes may fail, because ZooKeeper, the leader or an in-sync replica is not known "+
+			"to work: see `controller status`.")
 	}
 	if d.Only != nil {
 		notes = append(notes, "The snapshot has only some topics of the cluster.")

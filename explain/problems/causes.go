@@ -50,7 +50,7 @@ const (
 
 var origins = []string{
 	restoreWaits, unknownLogs, brokersOffline, brokerForgotten, logDirectory, brokerStalled, loginRefused, brokerSilent, replicasLost,
-	noLeader, fewReplicas, replicaStuck, catchingUp,
+	leaderRefuses, noLeader, fewReplicas, replicaStuck, catchingUp,
 }
 
 // damage is the partitions with one origin.
@@ -126,6 +126,10 @@ func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Heal
 		return origin{kind: kind}
 	}
 	switch {
+	case s.refuses(p):
+		return origin{kind: leaderRefuses, broker: p.Leader}
+	case p.Refusal != "" && s.d.LeaderOnline(p):
+		return s.silence(p.Leader)
 	case h.Offline && p.Unreadable != "":
 		return origin{kind: noLeader, detail: "invalid"}
 	case h.Offline && t.Held != "":
@@ -240,7 +244,7 @@ func (s *scan) causes() (out []Cause) {
 	for _, o := range order {
 		out = append(out, s.cause(o, s.damage[o]))
 	}
-	return slices.Concat(out, s.unexplainedStop(out), s.demotedBrokers())
+	return slices.Concat(out, s.unexplainedStop(out), s.unknownLeaders(), s.demotedBrokers())
 }
 
 func (c *Cause) fewReplicas(o origin) {
@@ -288,6 +292,8 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 			c.Steps[0].Do = "Start " + brokerNames(awaited) + ", and bring back the old disks of the others if you can"
 		}
 		c.restarts = true
+	case leaderRefuses:
+		s.refusingLeader(&c, o.broker, ids[0])
 	case noLeader:
 		if e, err := explain.Partition(s.d, ids[0].Topic, ids[0].Number); err == nil {
 			c.Details = append(c.Details, shorten(c.Examples[0]+": "+e.Summary+".", maxText))

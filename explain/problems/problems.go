@@ -238,8 +238,8 @@ func (s *scan) offline(t *snapshot.Topic, p *snapshot.Partition) {
 		if t.Recovery != nil {
 			s.key = append(s.key, t.Recovery.Value...)
 		}
-		if s.registered(p.Leader) { // it is suspected, and leads until its session expires
-			s.key = fmt.Appendf(s.key, " leader %d %d", p.Leader, t.MinISR.Value)
+		if s.registered(p.Leader) { // it refuses, or it is suspected and leads until its session expires
+			s.key = fmt.Appendf(s.key, " leader %d %d %s", p.Leader, t.MinISR.Value, p.Refusal)
 		}
 	}
 	s.brokers(p.ISR, p.FailedDirs)

@@ -121,7 +121,7 @@ func Judge(f *Facts, limit int) Report {
 		r.Summary, r.Step = causes[0].verdict(), &causes[0].Steps[0]
 		r.Advice = strings.TrimSpace(sentence(r.Step.Do) + " " + sentence(r.Step.Then))
 	}
-	r.Severity, r.Headline = r.Impact.Severity(), f.headline(r.Impact, causes)
+	r.Severity, r.Headline = r.Impact.Severity(), f.headline(r.Impact, causes)+f.leadersClause(r.Impact)
 	for _, c := range slices.Backward(causes) {
 		r.Kinds[c.Kind] = c.Impact
 	}

@@ -94,8 +94,9 @@ func (s Source) collectFromBrokers(ctx context.Context, sel Selection) (c Cluste
 	if f.Doubt, f.Unread = "", ""; f.Migration == "" && v.Migrating {
 		f.Migration = "brokers that use ZooKeeper take part in it"
 	}
+	found := directOf(v).ask(reading, &mem, v.Reread)
 	if sel.Unhealthy && sel.Stopping == nil && !s.StrictMinISR { // monitoring must not make the brokers read all settings
-		filter := &healthFilter{replicas: 1}
+		filter := &healthFilter{replicas: 1, leaders: found}
 		for i := range mem.Topics {
 			filter.trim(mem.Image, &mem.Topics[i])
 		}
@@ -108,6 +109,7 @@ func (s Source) collectFromBrokers(ctx context.Context, sel Selection) (c Cluste
 	hidden := v.FindHidden(reading, logged, measured)
 	f.Taken, f.Took, f.ClusterID = time.Now(), time.Since(start), v.ClusterID
 	c.Document, c.Registered, c.view = snapshot.Make(mem, f), mem.Image.Brokers(), v
+	addLeaders(c.Document, &found, "")
 	c.Controller.Kind, c.Controller.Holder, c.BrokersOnly, c.Missing = holder.Kind, holder.Holder, why, v.Unknown
 	for _, n := range v.Brokers {
 		if n.SettingsErr != nil && !s.isNamed(minISRKey) { // this source does not even have the dynamic default

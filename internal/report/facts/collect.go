@@ -12,6 +12,7 @@ import (
 	"baton/epoch"
 	"baton/internal/base/phrase"
 	"baton/internal/base/sensitive"
+	"baton/internal/model/leaders"
 	"baton/partition"
 	"baton/planner"
 	"baton/recovery"
@@ -44,9 +45,13 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	}
 	f, higherEpochs := s.newFacts(sel), 0
 	filter, trim := &healthFilter{}, func(*cluster.Image, *planner.TopicMemory) {}
+	found, unsampled := leaders.Findings{}, ""
+	if s.Sampled != nil {
+		found, unsampled = s.Sampled()
+	}
 	if sel.Unhealthy {
 		filter = s.newHealthFilter(ctx, f.Doubt == "")
-		trim, filter.stopping = filter.trim, sel.Stopping
+		trim, filter.stopping, filter.leaders = filter.trim, sel.Stopping, found
 	}
 	var mem planner.Memory
 	start := time.Now()
@@ -68,7 +73,11 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	s.addOffline(&mem, f.Claimed)
 	f.Taken, f.Took = time.Now(), time.Since(start)
 	s.addSettings(ctx, sel, mem, &f)
+	if s.Direct != nil {
+		found = s.Direct.ask(ctx, &mem, s.ZooKeeper.ReadCluster)
+	}
 	c.Document, c.Healthy, c.Registered = snapshot.Make(mem, f), filter.left, mem.Image.Brokers()
+	addLeaders(c.Document, &found, unsampled)
 	c.Omitted, c.Missing = filter.omitted(), s.maybeInKRaftMode(c.Document)
 	if sel.Only == nil && !sel.Unhealthy {
 		s.addLastRacks(ctx, c.Document)

@@ -10,6 +10,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/model/job"
+	"baton/internal/model/leaders"
 	"baton/internal/report/brokerview"
 	"baton/partition"
 	"baton/planner"
@@ -45,9 +46,13 @@ type Source struct {
 	Named       func(setting string) bool               // whether an operator has set it for this command; may be nil
 	effective   snapshot.Config                         // see AddAnswers
 
+	// Direct is set by a command that reads ZooKeeper itself, and has to ask the leaders.
+	Direct *Direct
+
 	// Only a running Baton has the rest.
-	Doubt         string // see snapshot.Document
-	Cached        bool   // the standby cache is complete
+	Sampled       func() (_ leaders.Findings, off string) // what its samples say of the leaders, or why it takes none
+	Doubt         string                                  // see snapshot.Document
+	Cached        bool                                    // the standby cache is complete
 	Seen          map[int32]SeenBroker
 	StrictMinISR  bool // see snapshot.Facts
 	Lenient       []int32

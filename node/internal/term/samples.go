@@ -32,7 +32,8 @@ func (t *Term) newSampler() *sample.Sampler {
 // leader.log.sample.partitions.per.second, divided by share.
 func samplerOptions(o *Options, share int) sample.Options {
 	return sample.Options{
-		Book: o.Samples, Stalls: o.Stalls, Dial: o.Security.Dial(o.Env.Config().InterBrokerListener), Metrics: o.Env.Metrics.Samples(),
+		Book: o.Samples, Stalls: o.Stalls, Leaders: o.Leaders,
+		Dial: o.Security.Dial(o.Env.Config().InterBrokerListener), Metrics: o.Env.Metrics.Samples(),
 		Settings: func() sample.Settings {
 			c := o.Env.Config()
 			return sample.Settings{Interval: c.LeaderLogSampleInterval, PerSecond: c.LeaderLogSamplePartitions / share,

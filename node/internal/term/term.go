@@ -44,6 +44,7 @@ type Options struct {
 	Liveness *liveness.Monitor
 	Samples  *sample.Book
 	Stalls   *sample.Stalls
+	Leaders  *sample.Leaders
 	Disks    Disks
 	Day      *timeline.Day
 	States   *statelog.Writer                  // nil: there is no state-change log

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"baton/internal/model/job"
+	"baton/internal/model/leaders"
 	"baton/internal/report/facts"
 	"baton/node/internal/liveness"
 	"baton/node/internal/role"
@@ -22,6 +23,7 @@ func (vw *View) source(st role.State) *facts.Source {
 		Settings: vw.Brokers.PlannerSettings(), Started: vw.started, ReadWait: facts.Wait, Seen: map[int32]facts.SeenBroker{},
 		HighestMinISR: vw.recentMinISR, SessionLength: vw.sessionLength, AddLoad: vw.Load.Fill, OnInvalid: vw.publishBad,
 		LastJob: &vw.lastJob, Brokers: vw.askBrokers, Logged: vw.Load.Logged}
+	s.Sampled = func() (leaders.Findings, string) { return vw.Leaders(), vw.whyUnsampled(st) }
 	if st.Term != nil {
 		s.Term = st.Term
 	} else if st.Session != nil {
@@ -35,6 +37,17 @@ func (vw *View) source(st role.State) *facts.Source {
 		s.Seen[id] = facts.SeenBroker{Rack: h.Rack, Offline: h.Offline}
 	}
 	return s
+}
+
+// whyUnsampled returns the setting that keeps this Baton from asking the leaders as a clause, "" if there is none.
+func (vw *View) whyUnsampled(st role.State) string {
+	switch c := vw.Env.Config(); {
+	case c.LeaderLogSampleInterval == 0:
+		return "leaders not asked: leader.log.sample.interval.ms=0"
+	case st.Term == nil && c.StandbyImage != "warm":
+		return "leaders not asked: standby.image=" + c.StandbyImage
+	}
+	return ""
 }
 
 // recentMinISR does not wait long for ZooKeeper, because a status has to answer without it.

@@ -17,6 +17,7 @@ import (
 	"baton/explain/problems"
 	"baton/internal/base/cached"
 	"baton/internal/model/job"
+	"baton/internal/model/leaders"
 	"baton/internal/report/brokerview"
 	"baton/node/internal/brokers"
 	"baton/node/internal/load"
@@ -33,6 +34,7 @@ type Options struct {
 	Role    *role.Published
 	Brokers *brokers.Registry
 	Load    *load.Monitor
+	Leaders func() leaders.Findings
 }
 
 const (

@@ -89,7 +89,12 @@ func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, role zkstore
 	asking.Go(func() { c.history = c.askSizes(ctx, l.brokers) })
 	asking.Go(func() { servers = check.AskEnsemble(ctx, c.config, c.reader) })
 	source := c.newSource(l, asking.Wait)
-	source.ZooKeeper = c.session
+	source.ZooKeeper, source.Direct = c.session, &facts.Direct{Dial: c.Client.dial, Addresses: map[int32]string{}}
+	for _, b := range l.brokers {
+		if b.Err == "" {
+			source.Direct.Addresses[b.ID] = b.Addr
+		}
+	}
 	if l.Cluster, err = source.Collect(ctx, facts.Selection{Only: only, Wait: readWait}); err != nil {
 		return nil, c.readError(err)
 	}

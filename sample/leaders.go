@@ -1,0 +1,156 @@
+package sample
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"baton/internal/base/sleep"
+	"baton/internal/model/leaders"
+	"baton/isr"
+	"baton/partition"
+)
+
+// This file does the asking for package leaders. The rounds find the partitions in doubt, and only those cost further requests.
+
+const (
+	// askAgainEvery is how often the leaders of partitions in doubt are asked, perRequest of them at most.
+	askAgainEvery = time.Second
+	// wordLasts is how long the answers count while no sampler runs.
+	wordLasts = 10 * time.Second
+)
+
+// Leaders knows which leaders do not lead. It belongs to a process, so a change of the role loses nothing. Its methods may be called from
+// any goroutine.
+type Leaders struct {
+	mu      sync.Mutex
+	watch   *leaders.Watch
+	updated time.Time
+}
+
+// Findings returns what speaks against leaders.
+func (x *Leaders) Findings() (found leaders.Findings) {
+	x.with(func(w *leaders.Watch, now time.Time) { found = w.Findings(now) })
+	return found
+}
+
+// with does nothing if x is nil.
+func (x *Leaders) with(use func(w *leaders.Watch, now time.Time)) {
+	if x == nil {
+		return
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	now := time.Now()
+	if x.watch == nil || x.watch.Open() && now.Sub(x.updated) > wordLasts {
+		x.watch = leaders.NewWatch()
+	}
+	if !x.watch.Open() {
+		x.updated = now
+	}
+	use(x.watch, now)
+}
+
+func (l *leader) named() leaders.Named {
+	return leaders.Named{ID: l.id, Created: l.created, Leader: l.broker, Epoch: l.epoch}
+}
+
+// noteAnswers passes on a broker's answers to a consumer's request.
+func (x *Leaders) noteAnswers(broker int32, logs []leader, answers []offset) {
+	x.with(func(w *leaders.Watch, now time.Time) {
+		w.EndSilence(broker)
+		for _, o := range answers {
+			switch l := &logs[o.log]; {
+			case o.code == 0 && w.Empty():
+			case o.code == kerr.FencedLeaderEpoch.Code || o.code == kerr.UnknownLeaderEpoch.Code:
+				w.Doubt(l.named(), now) // producers send no leader epoch, so it may serve them
+			default:
+				w.Answered(l.named(), o.code, now)
+			}
+		}
+	})
+}
+
+// noteLeaderless passes on that a partition has no leader to ask.
+func (x *Leaders) noteLeaderless(id partition.ID, created int64) {
+	x.with(func(w *leaders.Watch, now time.Time) {
+		w.Doubt(leaders.Named{ID: id, Created: created, Leader: isr.NoLeader}, now)
+	})
+}
+
+// noteFailure passes on that a broker has not answered. One of its partitions serves to ask it again.
+func (x *Leaders) noteFailure(ctx context.Context, b *batch, asked time.Time, err error) {
+	if ctx.Err() != nil {
+		return // the sampler ends
+	}
+	x.with(func(w *leaders.Watch, now time.Time) {
+		if w.Failed(b.broker, b.registration, err.Error(), asked, now); len(b.logs) > 0 {
+			w.Doubt(b.logs[0].named(), now)
+		}
+	})
+}
+
+// watchLeaders asks again for the partitions in doubt, until ctx ends.
+func (s *Sampler) watchLeaders(ctx context.Context) {
+	var all readers
+	defer all.close()
+	for sleep.For(ctx, askAgainEvery) {
+		all.read(s.chooseDoubted(ctx), func(p *peer, b *batch) { s.askAgain(ctx, p, b) })
+	}
+}
+
+// chooseDoubted returns the current leaders of some partitions in doubt, and the brokers that have not answered.
+func (s *Sampler) chooseDoubted(ctx context.Context) batches {
+	x, set, open := s.o.Leaders, s.o.Settings(), false
+	x.with(func(w *leaders.Watch, _ time.Time) { open = w.Open() })
+	if !open || set.Interval == 0 {
+		return nil
+	}
+	next := batches{}
+	s.view(ctx, func(from source) {
+		x.with(func(w *leaders.Watch, now time.Time) {
+			x.updated = now
+			for _, id := range w.Failing() {
+				if b := from.broker(id); b != nil {
+					next.to(b, set.Listener)
+				} else {
+					w.EndSilence(id)
+				}
+			}
+			for _, n := range w.Doubted(perRequest) {
+				created, partitions := from.Topic(n.ID.Topic)
+				if created != n.Created || int(n.ID.Number) >= partitions {
+					w.Forget(n.ID)
+					continue
+				}
+				p := from.State(n.ID.Topic, int(n.ID.Number))
+				if b := from.broker(p.State.Leader); b != nil && p.ID == n.ID && p.Exists && p.Bad == "" {
+					to := next.to(b, set.Listener)
+					to.logs = append(to.logs, leader{id: n.ID, created: created, broker: b.ID, epoch: int32(p.State.LeaderEpoch)})
+				}
+			}
+		})
+	})
+	return next
+}
+
+// askAgain asks a broker without leader epochs.
+func (s *Sampler) askAgain(ctx context.Context, p *peer, b *batch) {
+	begun := time.Now()
+	limited, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	slices.SortFunc(b.logs, func(x, y leader) int { return partition.Compare(x.id, y.id) })
+	asked := slices.Clone(b.logs)
+	for i := range asked {
+		asked[i].epoch = anyEpoch
+	}
+	if err := p.listOffsets(limited, s.o.Dial, b.addr, asked, consumer, &p.highs); err != nil {
+		s.o.Leaders.noteFailure(ctx, b, begun, err)
+		sleep.For(ctx, time.Until(begun.Add(brokerTimeout))) // a broker that refuses a login must not get an attempt each second
+		return
+	}
+	s.o.Leaders.noteAnswers(b.broker, b.logs, p.highs)
+}

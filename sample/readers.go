@@ -1,0 +1,47 @@
+package sample
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// readers are connections for requests beside the rounds. Each has one request in flight, so a broker that hangs delays no other one.
+type readers struct {
+	of      map[int32]*reader
+	reading sync.WaitGroup
+}
+
+type reader struct {
+	peer    peer
+	reading atomic.Bool
+}
+
+// read calls do for each batch whose broker has finished the last one, and closes the connections that are not needed.
+func (all *readers) read(next batches, do func(*peer, *batch)) {
+	if all.of == nil {
+		all.of = map[int32]*reader{}
+	}
+	for id, b := range next {
+		if all.of[id] == nil {
+			all.of[id] = &reader{}
+		}
+		if r := all.of[id]; r.reading.CompareAndSwap(false, true) {
+			all.reading.Go(func() {
+				defer r.reading.Store(false)
+				do(&r.peer, b)
+			})
+		}
+	}
+	for id, r := range all.of {
+		if next[id] == nil && !r.reading.Load() {
+			r.peer.close()
+			delete(all.of, id)
+		}
+	}
+}
+
+// close waits for the requests in flight, and closes all connections.
+func (all *readers) close() {
+	all.reading.Wait()
+	all.read(nil, nil)
+}
