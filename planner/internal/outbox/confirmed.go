@@ -76,11 +76,14 @@ func (o *Outbox) Backlog(broker int32) (partitions, requests int) {
 	return partitions, requests
 }
 
-// Withholds reports whether a registered broker has answered everything, and lacks only states that it cannot be sent yet.
+// Withholds reports whether a registered broker has answered everything, and lacks only states that it cannot be sent yet, or that
+// it has rejected and gets again after a pause.
 func (o *Outbox) Withholds(broker int32) bool {
 	q := o.byBroker[broker]
-	for range q.leaderAndISR.AllExcept(&q.parked) {
-		return false
+	for slot := range q.leaderAndISR.AllExcept(&q.parked) {
+		if _, rejected := q.delayed[o.image.ID(slot)]; !rejected {
+			return false
+		}
 	}
 	_, requests := o.Backlog(broker)
 	return q.up && q.leaderAndISR.Len() > 0 && requests == 1
