@@ -33,7 +33,7 @@ func TestALeaderThatRejectsItsTopicIDIsNotSilent(t *testing.T) {
 	inCluster(t, func(c *cluster) { c.topic("t", 1, 1) }, false, func(base *cluster) {
 		c := advised{base, "unknown-logs"}
 		p := c.start()
-		c.await("a leader", time.Minute, c.active)
+		c.awaitRole("Baton is active", c.active)
 		time.Sleep(5 * time.Second)
 		c.write()
 		c.must(p.stop())

@@ -104,7 +104,7 @@ func TestASilentLeaderIsUnknown(t *testing.T) {
 	s.noOffsets = true
 	for _, ask := range bothSources(t, startScript(t, s)) {
 		ask("status --exit-code").want(t, 6, "Unknown. It is unknown whether broker 1 leads its 2 partitions")
-		ask("partitions --all").want(t, 0, "unknown").without(t, " ok ")
+		ask("partitions --all").without(t, " ok ").want(t, 0, "unknown")
 	}
 }
 
