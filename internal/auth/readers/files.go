@@ -16,6 +16,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"baton/internal/base/plaintext"
+	"baton/internal/base/yamltext"
 )
 
 const (
@@ -60,15 +61,19 @@ func ReadUsers(path string) (Users, error) {
 }
 
 func (u Users) addYAML(text string) error {
-	var file map[string]yaml.Node
-	if yaml.Unmarshal([]byte(text), &file) != nil {
-		return fmt.Errorf(`expected YAML with "%s:", and below it a line "NAME: HASH" for each user, indented with spaces`, usersKey)
+	var file map[string]*yaml.Node
+	root, _, err := yamltext.Parse(text)
+	if err == nil {
+		file, err = yamltext.Mapping(root)
+	}
+	if err != nil { // its text can repeat a key
+		return fmt.Errorf(`expected YAML with "%s:" once, and below it a line "NAME: HASH" for each user, indented with spaces`, usersKey)
 	}
 	list, ok := file[usersKey]
 	if !ok || len(file) > 1 { // an operator must not believe that tls_server_config protects the passwords
 		return fmt.Errorf("expected only %s, with indented users; admin.security.protocol=SSL switches on TLS", usersKey)
 	}
-	if list.Kind != yaml.MappingNode && list.ShortTag() != "!!null" {
+	if list.Kind != yaml.MappingNode && !yamltext.IsNull(list) {
 		return fmt.Errorf(`line %d: expected "NAME: HASH", with a space after the colon`, list.Line)
 	}
 	for i := 0; i+1 < len(list.Content); i += 2 {

@@ -12,7 +12,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,10 +22,14 @@ import (
 	"baton/internal/base/phrase"
 	"baton/internal/base/plaintext"
 	"baton/internal/base/spelling"
+	"baton/internal/base/yamltext"
 )
 
+// maxValueBytes limits a list, in which aliases can repeat a long text.
+const maxValueBytes = 64 << 10
+
 var (
-	// Locations are the keys that say where a cluster is. Each cluster has at least one.
+	// Locations are the keys that say where a cluster is. A cluster without any has a command-config with bootstrap.servers.
 	Locations = []string{"bootstrap-server", "zookeeper", "address", "socket", "config"}
 	// Keys are all keys.
 	Keys = slices.Concat(Locations, []string{"command-config", "cert", "key", "ca", "login-file"})
@@ -46,24 +49,20 @@ type Cluster struct {
 // File is a parsed file. A mistake in one cluster does not affect the others.
 type File struct {
 	path    string
-	entries map[string]yaml.Node
+	entries map[string]*yaml.Node
 }
 
 // Parse reads the content of the file at a path.
 func Parse(path string, data []byte) (*File, error) {
 	f := &File{path: path}
 	text := strings.ReplaceAll(string(plaintext.Bytes(data)), "\u00a0", " ") // a web page indents with these
-	d := yaml.NewDecoder(strings.NewReader(text))
-	var root yaml.Node
-	if err := d.Decode(&root); err != nil && !errors.Is(err, io.EOF) {
-		hint := ""
-		if strings.Contains(text, "\t") {
-			hint = "; indent with spaces, and not with tabs"
-		}
-		return nil, fmt.Errorf("%s: expected YAML: %s%s", path, strings.TrimPrefix(err.Error(), "yaml: "), hint)
-	}
-	var more any
-	if err := d.Decode(&more); more != nil || err != nil && !errors.Is(err, io.EOF) {
+	root, more, err := yamltext.Parse(text)
+	switch {
+	case err != nil && strings.Contains(text, "\t"):
+		return nil, fmt.Errorf("%s: expected YAML: %w; indent with spaces, and not with tabs", path, err)
+	case err != nil:
+		return nil, fmt.Errorf("%s: expected YAML: %w", path, err)
+	case more:
 		return nil, fmt.Errorf("%s: expected one YAML document with all clusters, found more text after it", path)
 	}
 	const expected = `"clusters:", and below it an indented "NAME:" for each cluster`
@@ -71,22 +70,22 @@ func Parse(path string, data []byte) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.entries, err = f.mapping(top["clusters"], expected)
+	f.entries, err = f.mapping(cmp.Or(top["clusters"], &yaml.Node{}), expected)
 	return f, err
 }
 
-func (f *File) where(n yaml.Node) string { return fmt.Sprintf("%s:%d", f.path, max(n.Line, 1)) }
+func (f *File) where(n *yaml.Node) string { return fmt.Sprintf("%s:%d", f.path, max(n.Line, 1)) }
 
 // mapping returns the keys of a node, which has to have some.
-func (f *File) mapping(n yaml.Node, expected string) (out map[string]yaml.Node, _ error) {
-	err := n.Decode(&out)
-	if e, ok := errors.AsType[*yaml.TypeError](err); ok && strings.Contains(e.Errors[0], "already defined") {
-		return nil, fmt.Errorf("%s: %s", f.path, e.Errors[0])
-	}
-	if err != nil || len(out) == 0 {
+func (f *File) mapping(n *yaml.Node, expected string) (map[string]*yaml.Node, error) {
+	switch values, err := yamltext.Mapping(n); {
+	case errors.Is(err, yamltext.ErrNoMapping), err == nil && len(values) == 0:
 		return nil, fmt.Errorf("%s: expected %s", f.where(n), expected)
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w", f.path, err)
+	default:
+		return values, nil
 	}
-	return out, nil
 }
 
 // Names returns the names of the clusters, sorted.
@@ -117,7 +116,7 @@ func (f *File) Find(name, home string) (*Cluster, error) {
 		c.Flags[key] = value
 	}
 	switch {
-	case !c.Has(Locations...):
+	case !c.Has(Locations...) && !c.Has("command-config"):
 		return nil, fmt.Errorf("%s: cluster %s: expected one of %s", c.Where, name, strings.Join(Locations, ", "))
 	case c.Has("address") && c.Has("socket"):
 		return nil, fmt.Errorf("%s: cluster %s: expected either address or socket", c.Where, name)
@@ -131,23 +130,40 @@ func (c *Cluster) Has(keys ...string) bool {
 }
 
 // setting returns the flag that a key means, and its value.
-func setting(written string, n yaml.Node) (key, value string, _ error) {
+func setting(written string, n *yaml.Node) (key, value string, err error) {
 	key = strings.TrimLeft(strings.NewReplacer("_", "-", ".", "-").Replace(strings.ToLower(written)), "-")
 	if key = cmp.Or(aliases[key], key); !slices.Contains(Keys, key) {
 		written, _, _ = strings.Cut(written, "=")
 		return "", "", fmt.Errorf("unknown key %.40q: expected %s", written,
 			cmp.Or(spelling.Nearest(key, Keys), "one of "+strings.Join(Keys, ", ")+"; TLS and SASL are in the file of command-config"))
 	}
-	var items []string
-	if slices.Contains(lists, key) && n.Decode(&items) == nil {
-		value = strings.Join(items, ",")
-	} else {
-		_ = n.Decode(&value) // it stays empty
+	if !slices.Contains(lists, key) {
+		value = yamltext.Text(n)
+	} else if value, err = joined(n); err != nil {
+		return "", "", fmt.Errorf("%s: %w", written, err)
 	}
 	if value = strings.TrimSpace(value); value == "" || strings.Contains(value, "\n") && !slices.Contains(lists, key) {
 		return "", "", fmt.Errorf("%s: expected a value on one line, as for --%s", written, key)
 	}
 	return key, value, nil
+}
+
+// joined returns a value, or the items of a list with commas between them.
+func joined(n *yaml.Node) (string, error) {
+	var items []string
+	size := 0
+	for _, item := range yamltext.Items(n) {
+		text := yamltext.Text(item)
+		switch size += len(text); {
+		case size > maxValueBytes:
+			return "", fmt.Errorf("expected at most %d bytes", maxValueBytes)
+		case text != "":
+			items = append(items, text)
+		case !yamltext.IsNull(item):
+			return "", errors.New("expected a value on one line, or a list of such values")
+		}
+	}
+	return strings.Join(items, ","), nil
 }
 
 func (f *File) resolve(path, home string) string {
