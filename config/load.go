@@ -132,6 +132,8 @@ type loader struct {
 	order  []string // keys in order of appearance: file, then sets
 	failed map[string]bool
 	files  map[string][]Property // that config providers have read, by path
+	// provided is the size of these files and of all values that config providers have returned.
+	provided int
 	// unresolved: why config providers have no value for a key that is not necessarily needed.
 	unresolved map[string]error
 	jaas       *jaasFile // nil before it is read

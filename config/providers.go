@@ -21,6 +21,12 @@ import (
 // reference is the pattern that Kafka's ConfigTransformer uses. A reference cannot contain another one.
 var reference = regexp.MustCompile(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`)
 
+// maxProvidedBytes limits what config providers read and return for one file. Each of its references can stand for a megabyte.
+const maxProvidedBytes = 16 << 20
+
+// propertyBytes is the memory of a Property without its texts.
+const propertyBytes = 40
+
 const providerPackage = "org.apache.kafka.common.config.provider."
 
 // lookup returns the value of a key. Its errors name what was expected, and never contain the content of a file or variable.
@@ -100,10 +106,14 @@ func (l *loader) resolve(value string) (string, error) {
 		if err != nil {
 			return "", err
 		}
+		if l.provided > maxProvidedBytes {
+			return "", fmt.Errorf("at most %d bytes from all config providers together", maxProvidedBytes)
+		}
 		found, err := p.lookup(l, p, path, key)
 		if err != nil {
 			return "", fmt.Errorf("%w (config provider %s)", err, name)
 		}
+		l.provided += len(found)
 		out.WriteString(found)
 	}
 	out.WriteString(value[end:])
@@ -141,6 +151,9 @@ func lookupInFile(l *loader, p provider, path, key string) (string, error) {
 			return "", fmt.Errorf("a readable properties file: %w", err)
 		}
 		l.files[path] = props
+		for _, x := range props {
+			l.provided += len(x.Key) + len(x.Value) + propertyBytes
+		}
 	}
 	i := slices.IndexFunc(props, func(x Property) bool { return x.Key == key })
 	if i < 0 {

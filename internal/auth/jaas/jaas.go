@@ -83,14 +83,10 @@ func Path(value string) string {
 
 // Find returns the context with exactly this name. As in Java, a context without login modules does not count.
 func Find(contexts []Context, name string) (Context, bool) {
-	if i := index(contexts, name); i >= 0 && len(contexts[i].Modules) > 0 {
+	if i := slices.IndexFunc(contexts, func(c Context) bool { return c.Name == name }); i >= 0 && len(contexts[i].Modules) > 0 {
 		return contexts[i], true
 	}
 	return Context{}, false
-}
-
-func index(contexts []Context, name string) int {
-	return slices.IndexFunc(contexts, func(c Context) bool { return c.Name == name })
 }
 
 // Parse reads a file. name is used only in errors; the error is a *SyntaxError or the reader's.
@@ -105,15 +101,16 @@ func Parse(r io.Reader, name string) ([]Context, error) {
 	p := &parser{scanner: scanner{rest: []rune(string(plaintext.Bytes(data))), line: 1}, file: name}
 	p.advance()
 	var out []Context
+	lines := map[string]int{} // by name
 	for p.tok.kind != end {
 		c, err := p.context()
 		if err != nil {
 			return nil, err
 		}
-		if i := index(out, c.Name); i >= 0 {
-			return nil, &SyntaxError{name, c.Line, "each context once", fmt.Sprintf("a second one with the name of the context in line %d", out[i].Line)}
+		if line, repeated := lines[c.Name]; repeated {
+			return nil, &SyntaxError{name, c.Line, "each context once", fmt.Sprintf("a second one with the name of the context in line %d", line)}
 		}
-		out = append(out, c)
+		out, lines[c.Name] = append(out, c), c.Line
 	}
 	return out, nil
 }

@@ -40,14 +40,13 @@ func (s *section) section(name string) *section {
 	return s.sections[name]
 }
 
-// add adds a value after those that the key has, or before them.
-func (s *section) add(key, value string, before bool) {
+// add adds a value after those that the key has, or in their place.
+func (s *section) add(key, value string, replace bool) {
 	if s.values == nil {
 		s.values = map[string][]string{}
 	}
-	if before {
-		s.values[key] = slices.Insert(s.values[key], 0, value)
-		return
+	if replace {
+		delete(s.values, key)
 	}
 	s.values[key] = append(s.values[key], value)
 }

@@ -36,12 +36,12 @@ var (
 
 // ParseKerberosRules reads a comma-separated list of rules. realm is default_realm of krb5.conf.
 func ParseKerberosRules(text, realm string) (*KerberosRules, error) {
-	r := &KerberosRules{realm: realm}
+	r, patterns := &KerberosRules{realm: realm}, &budget{}
 	for one := range strings.SplitSeq(text, ",") {
 		if one = javastring.Trim(one); one == "" {
 			continue
 		}
-		rule, err := parseKerberosRule(one)
+		rule, err := parseKerberosRule(one, patterns)
 		if err != nil {
 			return nil, err
 		}
@@ -50,7 +50,7 @@ func ParseKerberosRules(text, realm string) (*KerberosRules, error) {
 	return r, nil
 }
 
-func parseKerberosRule(text string) (k kerberosRule, err error) {
+func parseKerberosRule(text string, patterns *budget) (k kerberosRule, err error) {
 	m := kerberosRuleParser.FindStringSubmatch(text)
 	if m != nil && m[1] == "" {
 		k.parts, err = strconv.Atoi(m[2])
@@ -60,10 +60,10 @@ func parseKerberosRule(text string) (k kerberosRule, err error) {
 	}
 	k.isDefault, k.format, k.to, k.all, k.letterCase = m[1] != "", m[3], m[8], m[9] != "", m[10]
 	if m[4] != "" {
-		k.match, err = compile(m[5])
+		k.match, err = patterns.compile(m[5])
 	}
 	if m[6] != "" && err == nil {
-		k.from, err = compile(m[7])
+		k.from, err = patterns.compile(m[7])
 	}
 	if err != nil {
 		return k, fmt.Errorf("rule %q: %w", text, err)

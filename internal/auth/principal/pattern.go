@@ -24,7 +24,7 @@ type pattern struct {
 
 const lineTerminators = "\n\r\u0085\u2028\u2029"
 
-func compile(text string) (*pattern, error) {
+func (b *budget) compile(text string) (*pattern, error) {
 	t := translator{last: -1}
 	for _, token := range tokens.FindAllString(text, -1) {
 		if err := t.translate(token); err != nil {
@@ -33,6 +33,9 @@ func compile(text string) (*pattern, error) {
 	}
 	if len(t.open) > 0 {
 		return nil, errors.New("invalid pattern: a ( without a )")
+	}
+	if err := b.add(t.out.String()); err != nil {
+		return nil, err
 	}
 	for _, e := range []struct {
 		to            **regexp.Regexp
@@ -200,11 +203,20 @@ func (t *translator) repeat(token string, from int) error {
 		return unsupported("possessive quantifiers, as *+ and ++", "leave out the second +")
 	}
 	// Java repeats a group that can be empty once more, so that $1 is empty.
-	if p, err := regexp.Compile(`\A` + t.out.String()[from:] + `\z`); token[0] != '?' && err == nil && p.NumSubexp() > 0 && p.MatchString("") {
+	if token[0] != '?' && isEmptyGroup(t.out.String()[from:]) {
 		return unsupported("the repetition of a group that can be empty", "write (a*) instead of (a*)*")
 	}
 	t.out.WriteString(token)
 	return nil
+}
+
+// isEmptyGroup reports whether a part of a pattern has a group, and matches the empty text. compile reports an invalid or too large one.
+func isEmptyGroup(part string) bool {
+	if new(budget).add(part) != nil {
+		return false
+	}
+	p, err := regexp.Compile(`\A` + part + `\z`)
+	return err == nil && p.NumSubexp() > 0 && p.MatchString("")
 }
 
 // class translates the text within brackets, or a single character.

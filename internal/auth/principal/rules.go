@@ -35,7 +35,7 @@ func ParseRules(text string) (*Rules, error) {
 	if text == "" || text == "DEFAULT" {
 		return nil, nil
 	}
-	r := &Rules{}
+	r, patterns := &Rules{}, &budget{}
 	for _, match := range ruleSeparator.FindAllStringSubmatch(javastring.Trim(text), -1) {
 		one := match[1]
 		parts := ruleParser.FindStringSubmatch(one)
@@ -46,7 +46,7 @@ func ParseRules(text string) (*Rules, error) {
 		case parts[1] != "":
 			r.rules = append(r.rules, rule{})
 		case one != "":
-			p, err := compile(parts[2])
+			p, err := patterns.compile(parts[2])
 			if err != nil {
 				return nil, fmt.Errorf("rule %q: %w", one, err)
 			}
