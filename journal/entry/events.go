@@ -64,7 +64,8 @@ func Events(entries []Entry) []Event { return newestEvents(entries, 0) }
 func newestEvents(entries []Entry, limit int) []Event {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, byTime)
-	g := grouper{open: map[string]*event{}, suspected: map[int32]*event{}, writes: map[string][]writeRef{}}
+	g := grouper{open: map[string]*event{}, suspected: map[int32]*event{}, writes: map[string][]writeRef{},
+		latest: map[subject]int{}}
 	for i := range entries {
 		g.add(&entries[i])
 	}
@@ -85,6 +86,7 @@ type grouper struct {
 	suspected map[int32]*event
 	writes    map[string][]writeRef // decisions by journal and controller epoch, in the order of their writes
 	job       jobEvents
+	latest    map[subject]int // the position of the last event about each subject
 }
 
 // change is what a decision does to a partition.
@@ -104,6 +106,7 @@ const (
 // event is an Event that can still grow.
 type event struct {
 	Event
+	position int       // in grouper.all
 	head     string    // the cause
 	verb     news.Kind // a key of verbs: what has happened to all brokers
 	brokers  []int32   // which verb applies to
@@ -150,7 +153,7 @@ func (g *grouper) event(e *Entry, key, kind string, gap time.Duration) *event {
 		ev.Until, ev.Last = e.At, e.id()
 		return ev
 	}
-	ev := &event{Event: Event{Time: e.At, Until: e.At, Kind: kind, First: e.id(), Last: e.id()}}
+	ev := &event{Event: Event{Time: e.At, Until: e.At, Kind: kind, First: e.id(), Last: e.id()}, position: len(g.all)}
 	g.open[key], g.all = ev, append(g.all, ev)
 	return ev
 }
@@ -179,7 +182,12 @@ func (g *grouper) add(e *Entry) {
 		if e.Why != "" {
 			text = fmt.Sprintf("%s by %s (%s): %s", e.Text, e.Who, e.Why, e.Result())
 		}
-		g.repeated(e, "command "+text, EventCommand, text).ByClient = e.about().ByClient
+		var changed []subject
+		if e.Error == "" { // the text does not show which commands undo each other
+			changed = []subject{{kind: EventCommand}}
+		}
+		g.closeOutdated("command "+text, liveBrokers)
+		g.repeated(e, "command "+text, EventCommand, text, changed...).ByClient = e.about().ByClient
 		g.job.command(e)
 	case Dropped:
 		ev := g.event(e, "dropped", string(Dropped), eventGap)
@@ -193,8 +201,8 @@ func (g *grouper) add(e *Entry) {
 func claimKey(e *Entry) string { return fmt.Sprintf("claim %d", e.Epoch) }
 
 // repeated adds a text to the event with a key. The event shows the first text, and how many followed.
-func (g *grouper) repeated(e *Entry, key, kind, text string) *event {
-	ev := g.event(e, key, kind, eventGap)
+func (g *grouper) repeated(e *Entry, key, kind, text string, about ...subject) *event {
+	ev := g.eventAbout(e, key, kind, eventGap, about...)
 	if ev.rows == 0 {
 		ev.head = text
 	} else {
@@ -210,13 +218,13 @@ func (g *grouper) decided(e *Entry) {
 	if len(e.Decisions) == 0 {
 		return
 	}
+	g.closeCreation(e)
 	refs := make([][]writeRef, len(e.Decisions))
 	var causes [changeCount][2][]writeRef
 	for i := range e.Decisions {
 		d := &e.Decisions[i]
 		if d.Strategy == isrChange {
-			refs[i] = g.isrChanged(e, d)
-			continue
+			continue // its event depends on the partition
 		}
 		c := changeOf(d)
 		if d.Strategy == reassign && c == otherChange && e.About != nil && e.About.What == news.Job {
@@ -247,7 +255,10 @@ func (g *grouper) decided(e *Entry) {
 			return nil // damaged
 		}
 		id := maphash.String(nameSeed, name)
-		g.job.decided(e, &e.Decisions[index], id)
+		d := &e.Decisions[index]
+		if g.job.decided(e, d, id); d.Strategy == isrChange {
+			refs[index] = g.isrChanged(e, d, id)
+		}
 		for _, r := range refs[index] {
 			if r.event.verb == joined && g.job.joins(id) {
 				continue
@@ -257,6 +268,7 @@ func (g *grouper) decided(e *Entry) {
 				unclean: r.unclean, ms: int32(e.At.Sub(r.event.Time).Milliseconds())})
 			r.event.rows++
 			if r.change == created {
+				g.markLatest(r.event, topicSubject(name))
 				r.event.created(name)
 			}
 			g.writes[journal] = append(g.writes[journal], r)
@@ -302,11 +314,11 @@ func changeOf(d *Decision) change {
 }
 
 // isrChanged returns the events for a change that a leader has requested: one for each replica.
-func (g *grouper) isrChanged(e *Entry, d *Decision) (out []writeRef) {
+func (g *grouper) isrChanged(e *Entry, d *Decision, partition uint64) (out []writeRef) {
 	add := func(ids, without []int32, verb news.Kind, c change) {
 		for _, id := range ids {
 			if !slices.Contains(without, id) {
-				ev := g.event(e, isrKey(e, verb, id), EventISR, eventGap)
+				ev := g.eventAbout(e, isrKey(e, verb, id), EventISR, eventGap, subject{kind: EventISR, name: partition, broker: id})
 				ev.verb, ev.brokers = verb, []int32{id}
 				out = append(out, writeRef{event: ev, change: c})
 			}
@@ -327,6 +339,7 @@ func (g *grouper) cause(e *Entry, c change) *event {
 		if e.Why != "" {
 			text += " (" + e.Why + ")"
 		}
+		g.closeOutdated("cause "+text, liveBrokers)
 		ev := g.event(e, "cause "+text, EventElection, eventGap)
 		ev.head, ev.hidden = text, g.job.covers(e)
 		return ev
@@ -344,18 +357,20 @@ func (g *grouper) cause(e *Entry, c change) *event {
 	return g.news(e, e.Detail, e.about())
 }
 
-// news returns the event for news of brokers, such as "broker 2 is offline, broker 3 is offline", or for another cause.
-func (g *grouper) news(e *Entry, text string, a news.About) *event {
+// news returns the event for news of brokers, such as "broker 2 is offline, broker 3 is offline", or for another cause. about has the subjects
+// of a note. A decision has none, because its cause may be over by now.
+func (g *grouper) news(e *Entry, text string, a news.About, about ...subject) *event {
 	verb, ids := a.What, a.Brokers
 	if _, known := verbs[verb]; !known || len(ids) == 0 {
 		for _, ev := range slices.Backward(g.all) { // a detail can have several notes, which follow it
 			if e.At.Sub(ev.Until) > burstGap {
 				break
 			}
-			if text != "" && slices.Contains(ev.causes, text) {
+			if text != "" && slices.Contains(ev.causes, text) && !g.isOutdated(ev, about...) {
 				return ev
 			}
 		}
+		g.closeOutdated("cause "+text, about...)
 		ev := g.event(e, "cause "+text, EventBroker, eventGap)
 		if ev.evidence != "" {
 			return ev
@@ -378,7 +393,7 @@ func (g *grouper) news(e *Entry, text string, a news.About) *event {
 			return g.event(e, newsKey(verb, id), verbs[verb].kind, eventGap).with(verb, ids)
 		}
 	}
-	ev := g.event(e, string(verb), verbs[verb].kind, burstGap).with(verb, ids)
+	ev := g.eventAbout(e, string(verb), verbs[verb].kind, burstGap, brokerSubjects(ids)...).with(verb, ids)
 	for _, id := range ids {
 		g.begin(e, ev, verb, id)
 	}
@@ -399,6 +414,16 @@ func (g *grouper) begin(e *Entry, ev *event, verb news.Kind, id int32) {
 	delete(g.open, isrKey(e, removed, id))
 	delete(g.suspected, id)
 	g.open[newsKey(verb, id)] = ev
+	g.markLatest(ev, liveBrokers)
+}
+
+// noteOfBrokers returns the event for a note that says in which state brokers are now.
+func (g *grouper) noteOfBrokers(e *Entry, text string, a news.About) *event {
+	about := brokerSubjects(a.Brokers)
+	ev := g.news(e, text, a, about...)
+	ev.always = true
+	g.markLatest(ev, about...)
+	return ev
 }
 
 // confirmed returns the event of a suspicion that the end of the broker's registration confirms, nil if there is none. So a crash is one
@@ -472,18 +497,18 @@ func (g *grouper) noted(e *Entry, n *Note) {
 	case "timed":
 	case planner.NoteBroker:
 		if a.What != news.Claim {
-			g.news(e, n.Text, a).always = true
+			g.noteOfBrokers(e, n.Text, a)
 		} else if ev := g.open[claimKey(e)]; ev == nil || ev.rows == 0 {
 			g.event(e, claimKey(e), EventController, eventGap).head = n.Text
 		}
 	case planner.NoteSuspected:
-		ev := g.news(e, a.Cause, a)
-		ev.Kind, ev.always = EventBrokerSuspected, true
+		ev := g.noteOfBrokers(e, a.Cause, a)
+		ev.Kind = EventBrokerSuspected
 		ev.head, ev.evidence = fmt.Sprintf("broker %d is suspected to have ended", broker), a.Evidence
 		g.suspected[broker] = ev
 	case planner.NoteSuspicionWithdrawn:
 		delete(g.suspected, broker)
-		g.news(e, n.Text, a).always = true
+		g.noteOfBrokers(e, n.Text, a)
 	case planner.NoteSuspectReplaced:
 		if ev := g.suspected[broker]; ev != nil {
 			ev.took = fmt.Sprintf("%d ms", a.MS)
@@ -511,13 +536,16 @@ func (g *grouper) noted(e *Entry, n *Note) {
 			g.repeated(e, fmt.Sprint(n.Kind, shape(n.Text), succeeded), EventElection, n.Text)
 		}
 	case planner.NoteTopic:
-		if ev := g.open["created"]; a.What != news.Partitions || ev == nil || e.At.Sub(ev.Until) > burstGap || ev.topics[topicOf(n)] == nil {
+		if a.What != news.Partitions {
+			g.repeated(e, n.Kind+noteShape(n), EventTopic, n.Text, subjectsOf(n)...).concerns(a)
+		} else if ev := g.open["created"]; ev == nil || e.At.Sub(ev.Until) > burstGap || ev.topics[topicOf(n)] == nil {
+			g.closeOutdated(n.Kind+noteShape(n), subjectsOf(n)...) // this note agrees with the creation, so it does not outdate that event
 			g.repeated(e, n.Kind+noteShape(n), EventTopic, n.Text).concerns(a)
 		}
 	case planner.NoteISRChange, planner.NoteReturned, planner.NoteDirectory, planner.NoteWriteFailed: // the broker is not their subject
-		g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text)
+		g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text, subjectsOf(n)...)
 	default:
-		g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text).concerns(a)
+		g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text, subjectsOf(n)...).concerns(a)
 	}
 }
 

@@ -70,11 +70,11 @@ func (j *jobEvents) joins(partition uint64) bool {
 // noteOfJob adds a note about the job. Each start is an event of its own.
 func (g *grouper) noteOfJob(e *Entry, n *Note, a news.About) {
 	if a.What == news.JobStarted || a.What == news.Job {
-		g.job.begun(g.repeated(e, n.Kind+e.id(), n.Kind, n.Text), a)
+		g.job.begun(g.repeated(e, n.Kind+e.id(), n.Kind, n.Text, subjectsOf(n)...), a)
 		return
 	}
 	if a.What == news.JobEnded {
 		g.job.steps = nil
 	}
-	g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text).concerns(a)
+	g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text, subjectsOf(n)...).concerns(a)
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Release 0d940217 wrote these entries for simulated clusters, and found these events in them.
+// Release 0d940217 wrote these entries for simulated clusters. They have no About, so their meaning has to come from their texts.
 func TestOldJournalsKeepTheirEvents(t *testing.T) {
 	read := func(name string) []byte {
 		data, err := os.ReadFile("testdata/" + name)
