@@ -192,10 +192,12 @@ screenshots: tools ## docs/page: the pictures of the web page that the README an
 record-brokers: tools ## the answers of real brokers, which make test compares simulated brokers with
 	$(LONG) -v ./simbroker/internal/conformance -run '^TestRecord$$' -record
 
-released-api: ## the exported Go API of the commit in internal/base/version/LAST_RELEASE, which make test compares the code with
+released-api: ## the Go API and the OpenAPI schemas of the commit in internal/base/version/LAST_RELEASE, for make test
 	@mkdir -p .cache
 	$(GO) run ./internal/testkit/goapi $$(cat internal/base/version/LAST_RELEASE) > .cache/released.txt
 	@mv .cache/released.txt internal/testkit/goapi/testdata
+	git show $$(cat internal/base/version/LAST_RELEASE):admin/openapi.json > .cache/openapi.json
+	$(GO) test ./admin -run '^TestReleasedSchemas' -pin-schemas $(CURDIR)/.cache/openapi.json
 
 # Parts of the targets above.
 
