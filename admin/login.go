@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"strings"
 
 	"baton/config"
 	"baton/internal/auth/readers"
@@ -35,15 +36,20 @@ func (s *Server) logsIn(w http.ResponseWriter, r *http.Request) bool {
 		host, _, _ := net.SplitHostPort(r.RemoteAddr)
 		err = s.opts.Login.Check(host, user, password)
 	}
-	switch {
-	case err == nil:
+	if err == nil {
 		return true
-	case errors.Is(err, readers.ErrTooMany):
+	}
+	code, kind, advice := http.StatusUnauthorized, KindRefused, "Baton needs a user name and a password. Reload this page to log in."
+	if errors.Is(err, readers.ErrTooMany) {
+		code, kind, advice = http.StatusTooManyRequests, KindBusy, "Baton is checking too many logins. Reload this page in a few seconds."
 		w.Header().Set("Retry-After", "5")
-		writeError(w, http.StatusTooManyRequests, kindf(KindBusy, "%w", err))
-	default:
+	} else {
 		w.Header().Set("WWW-Authenticate", `Basic realm="Baton", charset="UTF-8"`)
-		writeError(w, http.StatusUnauthorized, Refused("%w", err))
+	}
+	if strings.Contains(r.Header.Get("Accept"), "text/html") { // a browser shows it if the reader cancels the dialog
+		http.Error(w, advice, code)
+	} else {
+		writeError(w, code, kindf(kind, "%w", err))
 	}
 	return false
 }

@@ -96,3 +96,15 @@ func TestClientsLogIn(t *testing.T) {
 		}
 	}
 }
+
+func TestABrowserWithoutALoginGetsASentence(t *testing.T) {
+	h := NewServer(exampleNode(), Options{Login: onePassword{}}).handler(overPlaintext)
+	for accept, want := range map[string]string{"text/html,*/*;q=0.8": "Reload this page to log in", "*/*": `"kind": "refused"`} {
+		r, w := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/", nil), httptest.NewRecorder()
+		r.Header.Set("Accept", accept)
+		h.ServeHTTP(w, r)
+		if w.Code != http.StatusUnauthorized || w.Header().Get("WWW-Authenticate") == "" || !strings.Contains(w.Body.String(), want) {
+			t.Errorf("Accept %s: status %d, %s", accept, w.Code, w.Body)
+		}
+	}
+}
