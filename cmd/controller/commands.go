@@ -115,7 +115,8 @@ func (a *app) takeoverCommand() *cobra.Command {
 				plan += "\n      backup.dir is not set, so this Baton saves no backups of ZooKeeper."
 			}
 			if st.Hold != nil {
-				plan += fmt.Sprintf("\n      The znode /baton/hold, set by %s (%s), is removed.", st.Hold.Who, cmp.Or(st.Hold.Why, "no reason given"))
+				plan += fmt.Sprintf("\n      The znode /baton/hold, set by %s (%s), is removed.", printable(st.Hold.Who),
+					printable(cmp.Or(st.Hold.Why, "no reason given")))
 			}
 			return plan, nil
 		},

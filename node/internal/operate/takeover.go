@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/internal/base/phrase"
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/planner"
@@ -42,7 +43,7 @@ func (c *Commands) Takeover(ctx context.Context, req admin.Request, progress fun
 	}
 	progress("claimed /controller")
 	if v.Hold != nil {
-		progress("hold of " + v.Hold.Who + " cleared")
+		progress("hold of " + phrase.Printable(v.Hold.Who) + " cleared")
 	}
 	return c.finishTakeover(ctx, s, st.Term, req, progress)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/base/phrase"
 	"baton/node/internal/liveness"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
@@ -201,7 +202,7 @@ const provisioned = "a migration to KRaft is prepared (/migration exists): run `
 	"the controller until it begins, or delete /migration if the KRaft controllers were removed permanently"
 
 func heldBy(h *zkstore.Hold) string {
-	return fmt.Sprintf("held since %s by %s: %s", h.When.Format("2006-01-02 15:04:05"), h.Who, h.Why)
+	return fmt.Sprintf("held since %s by %s: %s", h.When.Format("2006-01-02 15:04:05"), phrase.Printable(h.Who), phrase.Printable(h.Why))
 }
 
 func sameHold(a, b *zkstore.Hold) bool {

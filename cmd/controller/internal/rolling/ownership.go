@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/base/phrase"
 	"baton/internal/base/sleep"
 	"baton/internal/model/restart"
 )
@@ -20,7 +21,7 @@ const (
 
 // Describe names a run for an operator.
 func Describe(r restart.Record) string {
-	return fmt.Sprintf("the rolling restart that %s began at %s", r.Who, r.Since.UTC().Format("2006-01-02 15:04 UTC"))
+	return fmt.Sprintf("the rolling restart that %s began at %s", phrase.Printable(r.Who), r.Since.UTC().Format("2006-01-02 15:04 UTC"))
 }
 
 // AwaitEnd returns an error if the process of an unfinished run still works.
