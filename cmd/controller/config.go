@@ -3,15 +3,20 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"go.uber.org/zap"
 
 	"baton/admin"
 	"baton/config"
+	"baton/internal/auth/readers"
+	batonnode "baton/node"
 )
 
 func (a *app) configCommand() *cobra.Command {
@@ -43,6 +48,7 @@ func (a *app) configCheckCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "check", Short: "Validate the configuration and show the value of every setting", Args: cobra.NoArgs,
 		Long: "Reads the configuration like `controller run`, and shows each setting with its value and origin: default, file or set.\n" +
+			"It fails if `controller run` would refuse the file of users, a key store or a trust store.\n" +
 			"Secret values are hidden. For a value from a config provider, shows the reference, such as ${env:RACK}. Starts nothing.\n\n" + exitCodes,
 		Example: "  controller config check --config /etc/kafka/server.properties \\\n" +
 			"      --set node.id=2000001 --set listeners=PLAINTEXT://10.0.0.5:9290\n" +
@@ -51,6 +57,9 @@ func (a *app) configCheckCommand() *cobra.Command {
 			cfg, warnings, err := a.load()
 			if a.flags.config == "" {
 				return err
+			}
+			if err == nil {
+				warnings, err = checkNamedFiles(cfg, warnings)
 			}
 			if err != nil {
 				a.warn(warnings)
@@ -82,6 +91,34 @@ func (a *app) configCheckCommand() *cobra.Command {
 	a.configFlags(c)
 	a.outputFlag(c)
 	return c
+}
+
+// checkNamedFiles reads the files that `run` reads after the configuration, and fails if `run` would not start with them. A file that this
+// user may not read is only a warning, because Baton may run as another user.
+func checkNamedFiles(c *config.Config, warnings []config.Warning) ([]config.Warning, error) {
+	var failures []error
+	add := func(err error, fatal bool, keys ...string) {
+		if err != nil && len(keys) > 0 {
+			err = fmt.Errorf("%s: %w", keys[0], err)
+		}
+		if err != nil && fatal && !errors.Is(err, fs.ErrPermission) {
+			failures = append(failures, err)
+		} else if err != nil {
+			warnings = append(warnings, config.Warning{Severity: config.SeverityWarn, Keys: append([]string{}, keys...), Text: err.Error()})
+		}
+	}
+	if c.AdminUsersFile != "" {
+		_, err := readers.ReadUsers(c.AdminUsersFile)
+		add(err, true, "admin.users.file")
+	}
+	if c.AdminLoginFile != "" {
+		_, _, err := readers.ReadLogin(c.AdminLoginFile)
+		add(err, false, "admin.login.file")
+	}
+	_, err := newAdminTLS(c, zap.NewNop(), nil)
+	add(err, true)
+	add(batonnode.CheckStores(c), true)
+	return warnings, errors.Join(failures...)
 }
 
 func (a *app) warn(warnings []config.Warning) {

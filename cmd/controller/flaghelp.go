@@ -70,8 +70,8 @@ var otherSpellings = map[string]string{
 // otherWays says what replaces a flag of Kafka's tools if the command has no flag for it.
 var otherWays = map[string]string{
 	"list":                        "`controller topics` lists the topics, and `controller job` shows a running job.",
-	"describe":                    "`controller explain TOPIC` describes a topic, and `controller load` the log directories.",
-	"topic":                       "`controller explain TOPIC` describes a topic.",
+	"describe":                    "`controller topics NAME` describes a topic, and `controller load` the log directories.",
+	"topic":                       "`controller topics NAME` describes a topic.",
 	"verify":                      "`controller job` shows how far a job is.",
 	"cancel":                      "`controller job cancel` ends a job.",
 	"reassignment-json-file":      "The file is an argument: `controller reassign FILE`.",

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"baton/admin"
 	"baton/snapshot"
 )
 
@@ -63,4 +64,28 @@ func TestConfigCheckWarnsOfAWideRule(t *testing.T) {
 		"controller.principal.map=PLAINTEXT/*=User:root")
 	command(t, nil, "config", "check", "--config", file).want(t, 0, "gives every client of listener PLAINTEXT", "replace * by")
 	command(t, nil, "config", "check", "--config", file, "-o", "json").want(t, 0, "gives every client of listener PLAINTEXT")
+}
+
+func TestConfigCheckReadsTheFilesThatRunReads(t *testing.T) {
+	invalid := configFile(t)
+	check := func(settings ...string) result {
+		return command(t, nil, "config", "check", "--config", configFile(t, settings...))
+	}
+	check("admin.users.file="+invalid).want(t, 1, "admin.users.file: ", "bcrypt")
+	check("admin.login.file="+invalid).want(t, 0, "admin.login.file: ", "USER:PASSWORD")
+	check("admin.listener=localhost:9190", "admin.security.protocol=SSL", "ssl.keystore.location="+invalid).want(t, 1, "ssl.keystore.location")
+}
+
+func TestFlagsOfKafkaTopicsLeadToTopics(t *testing.T) {
+	for _, flag := range []string{"--describe", "--topic"} {
+		command(t, nil, "topics", flag).want(t, 2, "`controller topics NAME` describes a topic")
+	}
+}
+
+func TestAReasonStaysOnItsLineOfAPlan(t *testing.T) {
+	st := sample()
+	st.Instance.Role, st.Hold = admin.RoleHeld, &admin.Hold{Who: "ann\nfake", Why: "test\nfake"}
+	if r := asking(t, "--socket", serve(t, &fakeNode{st: st}))("takeover"); strings.Count(r.errs, "\ufffdfake") != 2 {
+		t.Errorf("%+v", r)
+	}
 }
