@@ -35,6 +35,15 @@ func NewClient(socket string) *Client {
 // String returns the path of the socket, or host:port.
 func (c *Client) String() string { return c.socket }
 
+// Alive returns nil if the Baton responds, and its event loop makes progress.
+func (c *Client) Alive(ctx context.Context) error {
+	resp, err := c.do(ctx, http.MethodGet, pathLive, nil)
+	if err == nil {
+		closeBody(resp)
+	}
+	return err
+}
+
 // Status returns the status.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	return fetch[Status](ctx, c, PathStatus)

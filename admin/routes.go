@@ -23,6 +23,7 @@ const (
 	PathLogLevel = "/api/v1/log-level"
 	PathState    = "/api/v1/state"
 
+	pathLive    = "/livez"
 	pathMetrics = "/metrics"
 	pathVersion = "/version"
 )

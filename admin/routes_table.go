@@ -35,7 +35,7 @@ type anyHandler interface {
 func Routes() []Route { return slices.Clone(routes) }
 
 var routes = []Route{
-	getRoute("/livez", ForEveryone, (*Server).livez),
+	getRoute(pathLive, ForEveryone, (*Server).livez),
 	getRoute("/readyz", ForEveryone, (*Server).readyz),
 	getRoute("/leader", ForEveryone, func(s *Server, w http.ResponseWriter, r *http.Request) { s.roleIs(w, r, RoleActive) }),
 	getRoute("/standby", ForEveryone, func(s *Server, w http.ResponseWriter, r *http.Request) { s.roleIs(w, r, RoleStandby) }),

@@ -16,6 +16,7 @@ import (
 	"baton/cmd/controller/internal/address"
 	"baton/config"
 	"baton/dev"
+	"baton/internal/connect/clientprops"
 )
 
 const (
@@ -65,18 +66,50 @@ func (a *app) chooseSource(cmd *cobra.Command) error {
 		return a.chooseForElect(cmd)
 	}
 	use, err := a.hasAddress(cmd)
+	if err == nil && !use {
+		if err = a.takeServersOfClient(cmd); err == nil && a.isGiven(cmd, bootstrapFlag) {
+			use, err = a.hasAddress(cmd)
+		}
+	}
 	switch {
 	case err != nil:
 		return err
 	case !use && worksOnZooKeeper(cmd):
 		return admin.Usage("missing %s, or --config FILE with zookeeper.connect", anAddress)
 	case !use && a.flags.commandConfig != "" && !a.variables[commandConfigFlag]:
-		return admin.Usage("--command-config needs %s", anAddress)
+		return admin.Usage("--command-config needs %s, or bootstrap.servers in its file", anAddress)
+	case !use && a.mayFallBack(cmd):
+		a.fallsBack = cmd
+		return a.fallBack(cmd.Context())
 	case !use:
 		return nil
 	case cmd.Flags().Lookup("yes") != nil && a.flags.yes && !a.variables["yes"] && !changesFromAddress(cmd):
 		return admin.Usage("--yes needs a running Baton; from an address, use --dry-run, or -o kafka for kafka-reassign-partitions")
 	}
+	return a.useAddress(cmd)
+}
+
+// takeServersOfClient sets --bootstrap-server to the bootstrap.servers of --command-config, if that is the only flag for a cluster.
+func (a *app) takeServersOfClient(cmd *cobra.Command) error {
+	if a.entry != nil || !a.isGiven(cmd, commandConfigFlag) || a.flags.commandConfig == "" || a.givenLocation(cmd) != "" {
+		return nil
+	}
+	servers, err := clientprops.BootstrapServers(a.flags.commandConfig, a.environ)
+	if err != nil {
+		return admin.Usage("--command-config needs %s, or bootstrap.servers in its file: %w", anAddress, err)
+	}
+	if _, err := bootstrapServers(servers); err != nil {
+		return admin.Usage("%s: bootstrap.servers: expected HOST:PORT, comma-separated", a.flags.commandConfig)
+	}
+	if servers != "" {
+		_ = cmd.Flags().Set(bootstrapFlag, servers) // it takes any text
+		delete(a.variables, bootstrapFlag)
+	}
+	return nil
+}
+
+// useAddress makes a command read the cluster itself.
+func (a *app) useAddress(cmd *cobra.Command) error {
 	if !cmd.Flags().Changed("timeout") { // a Baton has the topics in memory, and this command has to read them
 		a.flags.timeout = max(a.flags.timeout, snapshotTimeout)
 	}
@@ -122,6 +155,8 @@ func (a *app) chooseForElect(cmd *cobra.Command) error {
 	}
 	if a.flags.socket+a.flags.address != "" || a.entry == nil && a.hasOwnCluster(cmd) {
 		a.ignoreVariables(cmd, zooKeeperFlag)
+	} else if a.flags.zooKeeper+a.flags.bootstrap == "" {
+		return a.takeServersOfClient(cmd)
 	}
 	return nil
 }
@@ -277,10 +312,13 @@ func (a *app) withTimeoutHint(ctx context.Context, err error) error {
 }
 
 // addressHint returns a line for the error of a command that has found no Baton, and can do without one.
-func addressHint(cmd *cobra.Command, err error) string {
+func (a *app) addressHint(cmd *cobra.Command, err error) string {
 	if cmd.Flags().Lookup(zooKeeperFlag) == nil || cmd.Name() == "undo" || cmd.Name() == "elect" ||
 		!strings.HasPrefix(err.Error(), "no running Baton") {
 		return ""
 	}
-	return "\nTo read the cluster without a Baton, set " + anAddress + "."
+	if a.entry != nil {
+		return "\nCommands that only read work without that Baton if the cluster has the key bootstrap-server or zookeeper."
+	}
+	return "\nTo read the cluster without a Baton, set " + anAddress + "." + a.clustersHint()
 }

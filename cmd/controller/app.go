@@ -52,6 +52,7 @@ type app struct {
 
 	entry        *clusters.Cluster // not nil: the command is for this named cluster
 	clusterNamed bool              // see nameCluster
+	fallsBack    *cobra.Command    // not nil: this command can do without the Baton of the named cluster; see fallBack
 }
 
 type flags struct {
@@ -90,10 +91,13 @@ func (a *app) main(ctx context.Context, args []string) int {
 		a.noteSources()
 		return int(code)
 	case !a.started:
+		if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok && missing.GetFlag().Name == clusterFlag {
+			err = fmt.Errorf("%w%s", err, a.clustersHint())
+		}
 		a.stderrf("%s: %v\nTry '%s --help'.", a.name, err, cmd.CommandPath())
 		return admin.KindUsage.ExitCode()
 	}
-	a.stderrf("%s: %v%s", a.name, err, addressHint(cmd, err))
+	a.stderrf("%s: %v%s", a.name, err, a.addressHint(cmd, err))
 	return admin.KindOf(err).ExitCode()
 }
 
@@ -125,7 +129,11 @@ func (a *app) root() *cobra.Command {
 				return fmt.Errorf("-o %s: expected one of %s", a.flags.output, strings.Join(formats, ", "))
 			}
 			a.started = true
-			return a.chooseSource(cmd)
+			if err := a.chooseSource(cmd); err != nil {
+				return err
+			}
+			a.nameClusterOfDryRun(cmd)
+			return nil
 		},
 	}
 	root.Flags().Bool("version", false, "show the version of this program") // see main

@@ -166,6 +166,9 @@ func (a *app) waitFor(ctx context.Context, wait time.Duration, stopping []int32,
 	var last string
 	var reported time.Time
 	for {
+		if err := a.fallBack(ctx); err != nil {
+			return "", err
+		}
 		start := time.Now()
 		var notYet string
 		d, err := a.takeSnapshotFor(ctx, stopping) // the Baton may be starting, and have no socket yet

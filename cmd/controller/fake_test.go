@@ -173,7 +173,7 @@ func runAdmin(t *testing.T, s *admin.Server) {
 
 func golden(t *testing.T, name, got string) {
 	t.Helper()
-	got = regexp.MustCompile(`(?m)^Cluster: that of the Baton at .*\n`).ReplaceAllString(got, "") // it has a temporary path
+	got = regexp.MustCompile(`(?m)^Cluster: .*Baton at .*\n`).ReplaceAllString(got, "") // it has a temporary path
 	path := filepath.Join("testdata", name+".golden")
 	if rewrite() {
 		if err := os.MkdirAll("testdata", 0o755); err != nil {

@@ -2,24 +2,35 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"baton/admin"
 	"baton/cmd/controller/internal/clusters"
+	"baton/config"
+	"baton/internal/base/phrase"
 	"baton/internal/base/units"
+	"baton/internal/connect/clientprops"
 )
 
 const (
 	clusterFlag     = "cluster"
 	maxClustersFile = units.MB
+	// briefWait limits a question to a Baton that a command can do without.
+	briefWait = 3 * time.Second
 )
+
+// noClustersError says that the user has no file of clusters.
+type noClustersError struct{ error }
 
 // clusterFlag adds --cluster, unless the command has it.
 func (a *app) clusterFlag(c *cobra.Command) {
@@ -39,17 +50,27 @@ func (a *app) readClusters() (*clusters.File, error) {
 	home, _ := a.lookup("HOME")
 	dir, _ := a.lookup("XDG_CONFIG_HOME")
 	if dir == "" && home == "" {
-		return nil, errors.New("cannot find baton/clusters.yaml: set HOME or XDG_CONFIG_HOME")
+		return nil, noClustersError{errors.New("cannot find baton/clusters.yaml: set HOME or XDG_CONFIG_HOME")}
 	}
 	path := filepath.Join(cmp.Or(dir, filepath.Join(home, ".config")), "baton", "clusters.yaml")
 	data, err := readFileAtMost(path, maxClustersFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s does not exist. An example:\nclusters:\n  prod:\n    bootstrap-server: kafka1:9093\n"+
-			"    command-config: prod.properties", path)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) { // some services have HOME=/dev/null
+		return nil, noClustersError{fmt.Errorf("%s does not exist. An example:\nclusters:\n  prod:\n    bootstrap-server: kafka1:9093\n"+
+			"    command-config: prod.properties", path)}
 	} else if err != nil {
 		return nil, err
 	}
 	return clusters.Parse(path, data)
+}
+
+// clustersHint returns a line with the names of the clusters, or "" if there are none.
+func (a *app) clustersHint() string {
+	const shown = 100
+	f, err := a.readClusters()
+	if err != nil {
+		return ""
+	}
+	return "\n--cluster takes one of these names: " + printable(phrase.Some(f.Names(), shown, len(f.Names()))) + "."
 }
 
 // useNamedCluster sets a.entry and the flags of a named cluster. Flags take precedence over it, and it over all variables and over the
@@ -61,7 +82,7 @@ func (a *app) useNamedCluster(cmd *cobra.Command) error {
 	given, other := a.isGiven(cmd, clusterFlag), a.givenLocation(cmd)
 	switch {
 	case a.flags.cluster == "": // probably a variable of a script that is not set
-		return admin.Usage("--cluster is empty: expected a name")
+		return admin.Usage("--cluster is empty: expected a name%s", a.clustersHint())
 	case other != "" && given:
 		return admin.Usage("set either --cluster or --%s; a named cluster has its addresses in clusters.yaml", other)
 	case other != "":
@@ -69,8 +90,14 @@ func (a *app) useNamedCluster(cmd *cobra.Command) error {
 	}
 	home, _ := a.lookup("HOME")
 	f, err := a.readClusters()
+	if !given && errors.As(err, new(noClustersError)) && a.hasOtherCluster(cmd) {
+		return nil // the variable has another meaning in the script that has set it
+	}
 	if err == nil {
 		a.entry, err = f.Find(a.flags.cluster, home)
+	}
+	if err == nil && !a.entry.Has(clusters.Locations...) {
+		err = a.addServersOfClient()
 	}
 	switch {
 	case err != nil && given:
@@ -84,6 +111,29 @@ func (a *app) useNamedCluster(cmd *cobra.Command) error {
 	a.ignoreVariables(cmd, slices.Concat(clusters.Keys, []string{"snapshot", "admin.config"})...)
 	a.flags.set = a.givenSettings()
 	return a.applyEntry(cmd)
+}
+
+// hasOtherCluster reports whether a command finds a cluster without BATON_CLUSTER. It warns if that is merely the one of this host.
+func (a *app) hasOtherCluster(cmd *cobra.Command) bool {
+	named := func(name string) bool { return cmd.Flags().Changed(name) && cmd.Flag(name).Value.String() != "" }
+	if slices.ContainsFunc(clusters.Locations, named) || named("snapshot") || slices.ContainsFunc(a.flags.set, namesZooKeeper) {
+		return true
+	}
+	if !a.hasOwnCluster(cmd) {
+		return false
+	}
+	a.warning("", "$"+variable(clusterFlag)+" is ignored, because there is no baton/clusters.yaml; this is the cluster of this host")
+	return true
+}
+
+// addServersOfClient gives a named cluster without an address the bootstrap.servers of its client properties.
+func (a *app) addServersOfClient() (err error) {
+	e := a.entry
+	if e.Flags[bootstrapFlag], err = clientprops.BootstrapServers(e.Flags[commandConfigFlag], a.environ); err == nil && !e.Has(bootstrapFlag) {
+		err = fmt.Errorf("%s: cluster %s: expected one of %s, or bootstrap.servers in its command-config", e.Where, e.Name,
+			strings.Join(clusters.Locations, ", "))
+	}
+	return err
 }
 
 // givenLocation returns a flag on the command line that says where the cluster is, or "".
@@ -143,7 +193,59 @@ func (a *app) nameCluster() {
 		a.stderrf("Cluster: %s", printable(a.cluster.String()))
 	default:
 		if cl, err := a.client(); err == nil { // the plan is from this Baton
-			a.stderrf("Cluster: that of the Baton at %s", printable(cl.String()))
+			a.stderrf("Cluster: %s", printable(clusterOf(cl)))
 		}
 	}
+}
+
+// clusterOf describes the cluster of a Baton. The path of its socket is the same in all clusters that use the packages.
+func clusterOf(cl *admin.Client) string {
+	ctx, cancel := context.WithTimeout(context.Background(), briefWait)
+	defer cancel()
+	switch r, _ := cl.Problems(ctx, false); { // an error leaves both names empty
+	case r.ClusterName != "" && r.ClusterID != "":
+		return fmt.Sprintf("%s (id %s, Baton at %s)", r.ClusterName, r.ClusterID, cl)
+	case r.ClusterName+r.ClusterID != "":
+		return fmt.Sprintf("%s (Baton at %s)", r.ClusterName+r.ClusterID, cl)
+	}
+	return "that of the Baton at " + cl.String()
+}
+
+// nameClusterOfDryRun is nameCluster for a plan from a Baton that no confirmation follows.
+func (a *app) nameClusterOfDryRun(cmd *cobra.Command) {
+	dry, _ := cmd.Flags().GetBool("dry-run") // false without that flag
+	if dry && a.cluster == nil && a.flags.zooKeeper+a.flags.bootstrap == "" && !cmd.Flags().Changed("snapshot") {
+		a.nameCluster()
+	}
+}
+
+// mayFallBack reports whether a command would only read from the Baton of a named cluster, and that cluster has another address.
+func (a *app) mayFallBack(cmd *cobra.Command) bool {
+	dry, _ := cmd.Flags().GetBool("dry-run") // false without that flag
+	changes := cmd.Flags().Lookup("yes") != nil && (a.flags.yes || changesFromAddress(cmd)) && !dry
+	if a.entry == nil || cmd.Flags().Lookup("socket") == nil || changes || cmd.Name() == "undo" {
+		return false
+	}
+	c, _, err := config.LoadWithoutNode(a.flags.config, a.flags.set, a.environ)
+	return a.entry.Has(bootstrapFlag, zooKeeperFlag) || err == nil && c.Given("zookeeper.connect")
+}
+
+// fallBack sets a.cluster if the command may fall back, and the Baton of its named cluster does not answer. A command that repeats its
+// question calls it before each one.
+func (a *app) fallBack(ctx context.Context) error {
+	if a.fallsBack == nil || a.cluster != nil {
+		return nil
+	}
+	cl, err := a.client()
+	if err != nil {
+		return err
+	}
+	brief, cancel := context.WithTimeout(ctx, briefWait)
+	defer cancel()
+	if err = cl.Alive(brief); err == nil || ctx.Err() != nil {
+		return nil
+	}
+	a.warning("", fmt.Sprintf("%v; reading cluster %s without a Baton", err, printable(a.entry.Name)))
+	a.flags.zooKeeper, a.flags.bootstrap = a.entry.Flags[zooKeeperFlag], a.entry.Flags[bootstrapFlag]
+	return a.useAddress(a.fallsBack)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 
 	"baton/cmd/controller/internal/address"
 	"baton/docs"
+	"baton/explain/problems"
 	"baton/internal/testkit/tier"
 	"baton/snapshot"
 )
@@ -41,7 +43,7 @@ func TestNamedClusters(t *testing.T) {
 	run("status --cluster both -o json").want(t, 0, `"controllerEpoch": 15`)
 	run("config init --cluster both").want(t, 0, "zookeeper.connect="+s.address)
 	run("handback --yes --cluster led").want(t, 0, "Cluster: led ("+other+")\nPlan:")
-	run("handback --yes --socket "+other, "BATON_CLUSTER=prod").want(t, 0, "Cluster: that of the Baton at "+other+"\nPlan:")
+	run("handback --yes --socket "+other, "BATON_CLUSTER=prod").want(t, 0, "Baton at "+other)
 	run("elect preferred --topic t --partition 1 --cluster far").want(t, 0, "Cluster: far")
 	if fmt.Sprint(brokers.addrs) != "[b1:1]" {
 		t.Errorf("elect has used %v", brokers.addrs)
@@ -55,7 +57,8 @@ func TestNamedClusters(t *testing.T) {
 	}
 	run("finish-rollback --cluster led").want(t, 2, "add bootstrap-server or zookeeper")
 	run("status --cluster prod --socket "+own).want(t, 2, "set either --cluster or --socket")
-	run("status --cluster=").want(t, 2, "--cluster is empty")
+	run("status --cluster=").want(t, 2, "--cluster is empty", "both, far, led, odd")
+	run("status --cluster").want(t, 2, "needs an argument", "both, far, led, odd")
 	run("status --cluster odd").want(t, 2, "clusters.yaml:6", "expected HOST:PORT")
 	run("status", "BATON_CLUSTER=prd").want(t, 2, "BATON_CLUSTER: ", `no cluster "prd"`)
 	run("status --cluster prod", "XDG_CONFIG_HOME=", "HOME=/none").want(t, 2, "/none/.config/baton/clusters.yaml does not exist")
@@ -111,4 +114,81 @@ func TestConnectPage(t *testing.T) {
 	if out := s.run("connect.md", docs.Text("connect.md")); !strings.Contains(out, "skewed") {
 		t.Errorf("the topics are missing:\n%s", out)
 	}
+}
+
+func TestNamedClusterFallsBackWhileItsBatonIsDown(t *testing.T) {
+	t.Parallel()
+	s, down := newLeaving(t, nil, 1), filepath.Join(t.TempDir(), "s")
+	folder := withClusters(t, "prod: {zookeeper: '"+s.address+"', socket: "+down+"}", "led: {socket: "+down+"}",
+		"set: {config: "+configFile(t, "zookeeper.connect="+s.address)+", socket: "+down+"}")
+	run := func(line string) result {
+		return command(t, func(a *app) { a.connect, a.environ = realConnect, append(a.environ, folder) }, strings.Fields(line)...)
+	}
+	for _, name := range []string{"prod", "set"} {
+		run("topics --cluster "+name).want(t, 0, "orders", "no running Baton answers", "reading cluster "+name+" without a Baton")
+	}
+	run("topics --cluster led").want(t, 5, "has the key bootstrap-server or zookeeper")
+	for _, line := range []string{"balance --yes", "restart --command true", "job undo", "handback --yes", "history"} {
+		if r := run(line + " --cluster prod"); r.code != 5 || strings.Contains(r.errs, "without a Baton") {
+			t.Errorf("%s needs the Baton: %+v", line, r)
+		}
+	}
+}
+
+func TestAVariableOfAScriptIsNoNamedCluster(t *testing.T) {
+	t.Parallel()
+	s, socket := newLeaving(t, nil, 1), serve(t, &fakeNode{st: sample()})
+	run := func(sockets, name string, environ ...string) result {
+		return command(t, func(a *app) {
+			a.connect, a.packaged = realConnect, packages{sockets: sockets}
+			a.environ = append(append(a.environ, "HOME="+t.TempDir(), "BATON_CLUSTER=prod"), environ...)
+		}, name)
+	}
+	run("", "topics", "BATON_ZOOKEEPER="+s.address).want(t, 0, "orders")
+	run("", "topics", "BATON_SET=zookeeper.connect="+s.address, "HOME=").want(t, 0, "orders")
+	run("", "status", "BATON_SOCKET="+socket).want(t, 0, "2000001")
+	run(socket, "status").want(t, 0, "$BATON_CLUSTER is ignored")
+	run("", "status").want(t, 2, "clusters.yaml does not exist")
+	run("", "status", "BATON_SOCKET="+socket, withClusters(t, "prd: {socket: s}")).want(t, 2, `no cluster "prod"`)
+}
+
+// namedNode is a Baton with a cluster.name.
+type namedNode struct{ *fakeNode }
+
+func (namedNode) Publish(*problems.Report) {}
+
+func (namedNode) Problems(context.Context, int, string) problems.Report {
+	return problems.Report{ClusterName: "shop", ClusterID: "abc"}
+}
+
+func TestAPlanNamesTheClusterOfItsBaton(t *testing.T) {
+	t.Parallel()
+	socket := serve(t, namedNode{&fakeNode{st: sample()}})
+	for _, line := range []string{"handback", "drain 1 --dry-run"} {
+		if r := asking(t, "--socket", socket)(line); !strings.HasPrefix(r.errs, "Cluster: shop (id abc, Baton at "+socket+")\n") {
+			t.Errorf("%s: %+v", line, r)
+		}
+	}
+}
+
+func TestAClientFileCanHaveTheAddress(t *testing.T) {
+	t.Parallel()
+	file := func(text string) string {
+		path := filepath.Join(t.TempDir(), "client.properties")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	with, without := file("bootstrap.servers="+serveScript(t, healthyScript(), "").listeners[1].Addr().String()), file("")
+	folder := withClusters(t, "prod: {command-config: "+with+"}", "none: {command-config: "+without+"}")
+	run := func(line string) result {
+		return command(t, func(a *app) { withConnections(a); a.environ = append(a.environ, folder) }, strings.Fields(line)...)
+	}
+	run("topics --command-config "+with).want(t, 0, "pair")
+	run("topics --cluster prod").want(t, 0, "pair")
+	run("topics --cluster none").want(t, 2, "or bootstrap.servers in its command-config")
+	run("topics --command-config "+without).want(t, 2, "or bootstrap.servers in its file")
+	run("topics --command-config "+file("bootstrap.servers=b1")).want(t, 2, "bootstrap.servers: expected HOST:PORT")
+	run("topics --socket "+without+" --command-config "+with).want(t, 2, "--command-config needs")
 }

@@ -29,6 +29,11 @@ func (a *app) watchFlags(c *cobra.Command) {
 // changed. Errors are printed, too, because the next call may succeed. --timeout applies to each call.
 func (a *app) watch(ctx context.Context, look func(ctx context.Context, w io.Writer) error) error {
 	once := func(ctx context.Context, w io.Writer) error {
+		if a.flags.watch {
+			if err := a.fallBack(ctx); err != nil {
+				return err
+			}
+		}
 		ctx, cancel := a.withTimeout(ctx)
 		defer cancel()
 		return look(ctx, w)

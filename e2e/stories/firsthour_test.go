@@ -143,7 +143,8 @@ func shortenedLike(shown, output string) string {
 // varying matches what differs between two runs, or two releases of Baton.
 var varying = regexp.MustCompile(`(?m)` + strings.Join([]string{
 	`\d{4}-\d\d-\d\d[ T][\d:]+Z`, `(\d+ min )?[\d.]+ ?(ms|s|min)\b`, `ended at \d+`, // times and offsets
-	`0x[0-9a-f]+`, `cluster id \S+`, `([Cc]ontroller epoch:?|at epoch|ours was) \d+`, `^\d \d+ -`, // ids and epochs
+	`0x[0-9a-f]+`, `cluster id \S+`, `^Cluster: \S+`,
+	`([Cc]ontroller epoch:?|at epoch|ours was) \d+`, `^\d \d+ -`, // ids and epochs
 	`(controller:|controller is|now:|takeover:) broker \d`, `[Bb]roker \d (is the|has|claimed)`, // any broker may become the controller
 	`observe(, version)? \d[^ ,]+`,
 }, "|"))

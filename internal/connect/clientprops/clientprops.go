@@ -5,7 +5,7 @@
 //	sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="…";
 //	ssl.truststore.location=/etc/kafka/truststore.jks
 //
-// It uses only the settings for TLS and SASL, and ignores all others, as Kafka's tools ignore unknown ones.
+// It uses only bootstrap.servers and the settings for TLS and SASL, and ignores all others, as Kafka's tools ignore unknown ones.
 package clientprops
 
 import (
@@ -54,17 +54,11 @@ type File struct {
 // of the command's own settings or "", and is called only if the file has no login. All errors are returned together. Each names the
 // setting, the cause and the fix, and none contains a secret.
 func Read(path string, env []string, jaasFile func() (string, error)) (File, error) {
-	f, err := os.Open(path)
+	r, err := open(path, env)
 	if err != nil {
 		return File{}, err
 	}
-	defer f.Close() //nolint:errcheck // opened for reading
-	props, err := config.ParseProperties(f, path)
-	if err != nil {
-		return File{}, err
-	}
-	r := &reader{file: path, props: props, resolve: config.Resolver(props, env), env: env, jaasFile: jaasFile}
-	r.cutJoinedSecrets()
+	r.jaasFile = jaasFile
 	s := config.ListenerSecurity{Listener: Listener, Protocol: cmp.Or(strings.ToUpper(r.value(protocolKey)), "PLAINTEXT")}
 	if !slices.Contains(protocols, s.Protocol) {
 		r.bad(protocolKey, "one of "+strings.Join(protocols, ", "))
@@ -76,6 +70,31 @@ func Read(path string, env []string, jaasFile func() (string, error)) (File, err
 		s.SASL = r.sasl()
 	}
 	return File{s, r.origin(), cmp.Or(r.section, path+": "+loginKey)}, errors.Join(r.errs...)
+}
+
+// BootstrapServers returns the bootstrap.servers of a file, or "" if it has none.
+func BootstrapServers(path string, env []string) (string, error) {
+	r, err := open(path, env)
+	if err != nil {
+		return "", err
+	}
+	servers := r.value("bootstrap.servers")
+	return servers, errors.Join(r.errs...)
+}
+
+func open(path string, env []string) (*reader, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() //nolint:errcheck // opened for reading
+	props, err := config.ParseProperties(f, path)
+	if err != nil {
+		return nil, err
+	}
+	r := &reader{file: path, props: props, resolve: config.Resolver(props, env), env: env}
+	r.cutJoinedSecrets()
+	return r, nil
 }
 
 const protocolKey = "security.protocol"
