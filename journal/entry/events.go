@@ -357,8 +357,8 @@ func (g *grouper) cause(e *Entry, c change) *event {
 	return g.news(e, e.Detail, e.about())
 }
 
-// news returns the event for news of brokers, such as "broker 2 is offline, broker 3 is offline", or for another cause. about has the subjects
-// of a note. A decision has none, because its cause may be over by now.
+// news returns the event for news of brokers, such as "broker 2 is offline, broker 3 is offline", or for another cause.
+// about has the subjects of a note. A decision has none, because its cause may be over by now.
 func (g *grouper) news(e *Entry, text string, a news.About, about ...subject) *event {
 	verb, ids := a.What, a.Brokers
 	if _, known := verbs[verb]; !known || len(ids) == 0 {
