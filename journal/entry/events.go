@@ -218,7 +218,7 @@ func (g *grouper) decided(e *Entry) {
 	if len(e.Decisions) == 0 {
 		return
 	}
-	g.closeCreation(e)
+	g.closeForDecisions(e)
 	refs := make([][]writeRef, len(e.Decisions))
 	var causes [changeCount][2][]writeRef
 	for i := range e.Decisions {
@@ -270,6 +270,8 @@ func (g *grouper) decided(e *Entry) {
 			if r.change == created {
 				g.markLatest(r.event, topicSubject(name))
 				r.event.created(name)
+			} else if e.Cause != "" && r.change == newLeader {
+				g.markLatest(r.event, leaderSubject(id))
 			}
 			g.writes[journal] = append(g.writes[journal], r)
 		}
@@ -332,14 +334,7 @@ func (g *grouper) isrChanged(e *Entry, d *Decision, partition uint64) (out []wri
 // cause returns the event for decisions that the controller has made by itself, or that an operator has requested.
 func (g *grouper) cause(e *Entry, c change) *event {
 	if e.Cause != "" {
-		text := e.Cause
-		if e.Who != "" {
-			text += " by " + e.Who
-		}
-		if e.Why != "" {
-			text += " (" + e.Why + ")"
-		}
-		g.closeOutdated("cause "+text, liveBrokers)
+		text := requestText(e)
 		ev := g.event(e, "cause "+text, EventElection, eventGap)
 		ev.head, ev.hidden = text, g.job.covers(e)
 		return ev
@@ -355,6 +350,18 @@ func (g *grouper) cause(e *Entry, c change) *event {
 		return g.news(e, "", news.About{})
 	}
 	return g.news(e, e.Detail, e.about())
+}
+
+// requestText says who has requested the decisions of an entry, and why.
+func requestText(e *Entry) string {
+	text := e.Cause
+	if e.Who != "" {
+		text += " by " + e.Who
+	}
+	if e.Why != "" {
+		text += " (" + e.Why + ")"
+	}
+	return text
 }
 
 // news returns the event for news of brokers, such as "broker 2 is offline, broker 3 is offline", or for another cause.

@@ -71,20 +71,26 @@ func (g *grouper) closeOutdated(key string, about ...subject) {
 	}
 }
 
-// closeCreation is closeOutdated for the topics whose partitions an entry creates.
-func (g *grouper) closeCreation(e *Entry) {
-	if g.open["created"] == nil || !slices.ContainsFunc(e.Decisions, func(d Decision) bool { return d.New }) {
+// leaderSubject is the leader of a partition, as elections on request change it. partition is the hash of its name.
+func leaderSubject(partition uint64) subject { return subject{kind: EventElection, name: partition} }
+
+// closeForDecisions is closeOutdated for the creation of topics and for elections on request, whose subjects are in an entry's rows.
+func (g *grouper) closeForDecisions(e *Entry) {
+	var check func(partition string)
+	switch key := "cause " + requestText(e); {
+	case e.Cause != "" && g.open[key] != nil:
+		g.closeOutdated(key, liveBrokers)
+		check = func(partition string) { g.closeOutdated(key, leaderSubject(maphash.String(nameSeed, partition))) }
+	case g.open["created"] != nil && slices.ContainsFunc(e.Decisions, func(d Decision) bool { return d.New }):
+		check = func(partition string) { g.closeOutdated("created", topicSubject(partition)) }
+	default:
 		return
 	}
-	check := func(partition string, _ uint64, _ int) error {
-		g.closeOutdated("created", topicSubject(partition))
-		return nil
-	}
 	for i := range e.Decisions {
-		_ = check(e.Decisions[i].Partition, 0, i)
+		check(e.Decisions[i].Partition)
 	}
-	for i := range e.Alike {
-		_ = e.Alike[i].each(check) // rows after a damaged one are not counted
+	for i := range e.Alike { // rows after a damaged one are not counted
+		_ = e.Alike[i].each(func(partition string, _ uint64, _ int) error { check(partition); return nil })
 	}
 }
 

@@ -25,6 +25,8 @@ func TestHistoryEndsWithThePresentState(t *testing.T) {
 	}
 	preferred := moved(1, 2, isr.Set{1, 2}, isr.Set{1, 2})
 	preferred.Asked = &planner.Asked{Cause: "preferred election"}
+	drain := moved(2, 1, isr.Set{1, 2}, isr.Set{1, 2})
+	drain.Asked = &planner.Asked{Cause: "drain"}
 	for _, c := range []struct {
 		state, opposite func(*recording)
 		texts           [2]string
@@ -38,6 +40,8 @@ func TestHistoryEndsWithThePresentState(t *testing.T) {
 		{decision(moved(1, 1, isr.Set{1}, isr.Set{1, 2}), planner.ISRChange),
 			decision(moved(1, 1, isr.Set{1, 2}, isr.Set{1}), planner.ISRChange),
 			[2]string{"broker 2 joined the ISR of 3 partitions", "broker 2 left the ISR of 3 partitions, at the request of their leaders"}},
+		{decision(drain, partition.OfflineElection), decision(preferred, partition.OfflineElection),
+			[2]string{"drain: 3 partitions have a new leader", "preferred election: 3 partitions have a new leader"}},
 		{decision(preferred, partition.OfflineElection), func(r *recording) { r.note(planner.NoteBroker, "", "broker 2 registered") },
 			[2]string{"preferred election: 3 partitions have a new leader", "broker 2 registered"}},
 	} {
