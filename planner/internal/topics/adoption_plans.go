@@ -29,7 +29,7 @@ func (lc *LogCommands) planAdoptions(c *logCall, logs []unknown.Log) (adoptions 
 		if why := lc.identify(c, a, of); why != "" && c.Topic != "" {
 			return nil, why
 		} else if why != "" {
-			c.note("Topic %s is left out. `controller adopt-logs %[1]s` says what it needs.", a.name)
+			c.leaveOut(wholeTopic, "Topic %s is left out. `controller adopt-logs %[1]s` says what it needs.", a.name)
 		} else if lc.assign(c, a, of); len(a.logs) > 0 {
 			adoptions[a.name], c.plan.Logs = a, append(c.plan.Logs, a.logs...)
 		}
@@ -147,7 +147,7 @@ func (lc *LogCommands) withoutOlder(c *logCall, a *adoption, logs []unknown.Log)
 	if p := lc.env.Image.Partition(id); a.changesID || !re.leadsWithoutUnknown(id, p) || re.isRunning(p) {
 		return logs
 	}
-	c.note("The logs of %v outside of its assignment are left out, because its in-sync replicas have their own. "+
+	c.leaveOut(besideLeader, "The logs of %v outside of its assignment are left out, because its in-sync replicas have their own. "+
 		"Copy them if you need their records, and then run `controller discard-logs`.", id)
 	return slices.DeleteFunc(slices.Clone(logs), func(l unknown.Log) bool { return !l.Reason.IsOrder() })
 }
@@ -220,7 +220,12 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 	case a.changesID:
 		a.holders[id.Number] = holders
 	case !runs && p.State.ISR.Any(func(b int32) bool { return c.loads[b] == nil && !lc.env.Restore.isGivenUp(b) }):
-		c.note("%v is left out, because an in-sync replica may have other records. Start its broker, or run `controller forget-broker`.", id)
+		weight := besideLeader
+		if holders.Any(hasRecords) {
+			weight = offlineWithout
+		}
+		c.leaveOut(weight, "%v is left out, because an in-sync replica may have other records. "+
+			"Start its broker, or run `controller forget-broker`. Keep its log on %s.", id, phrase.Brokers(holders))
 		return nil
 	case !runs:
 		a.holders[id.Number] = replicas.Filter(func(b int32) bool { return c.bytesOf(b, id) >= 0 })
@@ -234,13 +239,14 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 				"and follows the adopted log: copy its log first.", id, phrase.Brokers(unlisted))
 		}
 	case !holders.Any(hasRecords):
-		c.note("%v is left out, because it has a leader, and its unknown logs are empty. Run `controller discard-logs` for them.", id)
+		c.leaveOut(besideLeader, "%v is left out, because it has a leader, and its unknown logs are empty. "+
+			"Run `controller discard-logs` for them.", id)
 		return nil
 	case c.bytesOf(p.State.Leader, id) == 0:
 		a.holders[id.Number], a.empty[id.Number] = holders, true
 		c.note("%v has an empty leader. Stop its producers first: what they write during the command is lost.", id)
 	default:
-		c.note("%v is left out, because its leader has records, and two logs cannot be merged. "+
+		c.leaveOut(besideLeader, "%v is left out, because its leader has records, and two logs cannot be merged. "+
 			"Copy the unknown logs if you need their records, and then run `controller discard-logs`. "+
 			"It covers the whole topic, so adopt the logs of its other partitions first.", id)
 		return nil

@@ -36,7 +36,23 @@ type logCall struct {
 	// adoptions are the topics that are being adopted. It is nil until the first change.
 	adoptions map[string]*adoption
 	failure   string
+	omitted   []omission
 }
+
+// omission is a note about logs that a plan leaves out.
+type omission struct {
+	weight omissionWeight
+	note   string
+}
+
+// omissionWeight says how much clients miss such logs.
+type omissionWeight int
+
+const (
+	besideLeader   omissionWeight = iota // the partition works without them
+	wholeTopic                           // the topic needs another command
+	offlineWithout                       // the partition has no leader, and they may be its only copy
+)
 
 // Resolve begins a call.
 func (lc *LogCommands) Resolve(token uint64, r api.ResolveLogs) {
@@ -151,7 +167,7 @@ func (lc *LogCommands) discardable(c *logCall, logs []unknown.Log) (out []unknow
 	}
 	for _, of := range unknown.ByTopic(logs) {
 		if ids := re.orderAwaits(of[0].Topic, unseen); len(ids) > 0 {
-			c.note("Topic %s is left out, because its deletion or reassignment would also delete logs that cannot be listed. "+
+			c.leaveOut(wholeTopic, "Topic %s is left out, because its deletion or reassignment would also delete logs that cannot be listed. "+
 				"Start %s with all log directories, or run `controller forget-broker`.", of[0].Topic, phrase.Brokers(ids))
 		} else {
 			out = append(out, of...)
@@ -174,8 +190,21 @@ func (c *logCall) note(format string, args ...any) {
 	c.plan.Notes = append(c.plan.Notes, fmt.Sprintf(format, args...))
 }
 
-// withNote explains a refusal by the last note.
+// leaveOut adds a note about logs that the plan leaves out.
+func (c *logCall) leaveOut(weight omissionWeight, format string, args ...any) {
+	c.note(format, args...)
+	c.omitted = append(c.omitted, omission{weight, c.plan.Notes[len(c.plan.Notes)-1]})
+}
+
+// withNote explains a refusal by the most important logs that were left out, or else by the last note.
 func (c *logCall) withNote(refusal string) string {
+	if n := len(c.omitted); n > 0 {
+		refusal += ". " + slices.MaxFunc(c.omitted, func(a, b omission) int { return cmp.Compare(a.weight, b.weight) }).note
+		if n > 1 {
+			refusal += " Other partitions or topics that are left out: " + phrase.Thousands(n-1) + "."
+		}
+		return refusal
+	}
 	if n := len(c.plan.Notes); n > 0 {
 		return refusal + ". " + c.plan.Notes[n-1]
 	}
