@@ -108,6 +108,7 @@ func (s *scan) adoption(c *Cause, u *unknownTopic) explain.Action {
 	adopt.Then = "give the settings that the topic had, because the default retention could delete its records"
 	if s.f.Unknown.TopicIDs {
 		adopt.Command += " --topic-id ID"
+		l.Dir = cmp.Or(l.Dir, s.dirOf(l))
 		adopt.Then += fmt.Sprintf("; the id is in %s on broker %d", shorten(l.IDFile(), maxText), l.Broker)
 	}
 	adopt.Command += " --topic-config KEY=VALUE"
@@ -116,6 +117,24 @@ func (s *scan) adoption(c *Cause, u *unknownTopic) explain.Action {
 		c.Details = append(c.Details, "An offline broker may have longer logs, which cannot be adopted afterwards. Start it first.")
 	}
 	return adopt
+}
+
+// dirOf returns the directory of a log by the last measurement of the sizes, or else all that its broker has, as a pattern of the shell.
+func (s *scan) dirOf(l unknown.Log) string {
+	b := s.d.Broker(l.Broker)
+	if b == nil || len(b.LogDirs) == 0 {
+		return ""
+	}
+	if t := s.d.Topic(l.Topic); t != nil && t.Partition(l.Partition) != nil {
+		p := t.Partition(l.Partition)
+		if i := slices.Index(p.Replicas, l.Broker); i >= 0 && p.Size(i) != snapshot.UnknownSize && p.Dir(i) < len(b.LogDirs) {
+			return b.LogDirs[p.Dir(i)].Path
+		}
+	}
+	if len(b.LogDirs) == 1 {
+		return b.LogDirs[0].Path
+	}
+	return "{" + strings.Join(phrase.Each(b.LogDirs, func(d snapshot.LogDir) string { return d.Path }), ",") + "}"
 }
 
 // orderSteps puts the step first that destroys least.
