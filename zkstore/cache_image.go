@@ -218,6 +218,7 @@ func (m *image) mergeTopic(name string, n znode) {
 	if old != nil && old.read.Created == t.read.Created {
 		had, t.started = old.read.Partitions, old.started
 	}
+	t.started = t.started || t.read.Bad != "" && n.Stat.NumChildren > 0 // the states of an invalid topic are not read
 	at := 0
 	for i, p := range t.read.Partitions {
 		for at < len(had) && had[at].Number < p.Number {

@@ -131,6 +131,7 @@ func (s *Session) listRemoved(ctx context.Context, existing []planner.TopicRead)
 type Removal struct {
 	Since           time.Time // when the first one was recorded; zero: unknown
 	WithoutSettings []string  // the topics whose configurations were removed, too
+	WithoutID       []string  // those whose records have neither an id nor a state, as after an invalid znode
 }
 
 // ReadRemoval reads that for some removed topics.
@@ -142,6 +143,10 @@ func (s *Session) ReadRemoval(ctx context.Context, topics []string) (r Removal, 
 	for i, name := range topics {
 		if !read[i].Exists {
 			r.WithoutSettings = append(r.WithoutSettings, name)
+		}
+		hasState := func(p planner.RemovedPartition) bool { return p.State != nil }
+		if t, err := decodeRemoved(read[len(topics)+i].Data); err == nil && t.ID.IsZero() && !slices.ContainsFunc(t.Partitions, hasState) {
+			r.WithoutID = append(r.WithoutID, name)
 		}
 		if ms := read[len(topics)+i].Stat.Mtime; ms != 0 && (r.Since.IsZero() || ms < r.Since.UnixMilli()) {
 			r.Since = time.UnixMilli(ms).UTC()

@@ -44,7 +44,7 @@ func (m *image) endOf(name string) *endedTopic {
 	h, t := &m.reporter.markers, m.topics[name]
 	marked := h.marked[name]
 	delete(h.marked, name)
-	if t == nil || t.read.Bad != "" || m.watch != watching || !h.listed {
+	if t == nil || m.watch != watching || !h.listed {
 		return nil
 	}
 	return &endedTopic{t.read, h.used && !marked && t.started}
@@ -115,6 +115,16 @@ func (s *Session) recordEnd(ctx context.Context, t *endedTopic) error {
 	path, record := childPath(pathRemoved, t.Name), planner.RemovedTopic{ID: t.ID}
 	for _, p := range t.Partitions[:min(len(t.Partitions), maxSeenPartitions)] {
 		record.Partitions = append(record.Partitions, planner.RemovedPartition{PartitionRead: p})
+	}
+	if t.Bad != "" && t.byHand { // the assignment is unknown, so any broker may have logs
+		hosts, err := s.ReadHosts(ctx)
+		if _, invalid := BadZnode(err); invalid || err == nil && len(hosts) == 0 {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		record.Partitions = make([]planner.RemovedPartition, 1)
+		record.Partitions[0].Assignment.Replicas = ordered.Keys(hosts)
 	}
 	return s.transactUntilDone(ctx, "recording the end of topic "+t.Name, func() ([]jute.MultiOp, error) {
 		if err := s.conn.CatchUp(ctx); err != nil { // the cache's server may be ahead

@@ -98,11 +98,21 @@ func (re *Restore) LogDirsRead(e api.LogDirsRead) {
 		}
 	}
 	l.hasFailedDir = e.Load.HasFailedDir
-	l.cleared = len(l.logs)+len(l.lacks) == 0 && !l.hasFailedDir
+	l.cleared = len(l.logs)+len(l.lacks) == 0 && !l.hasFailedDir && !re.env.hasLogOfUnreadTopic(e.Load)
 	if !was.listed || !slices.Equal(was.logs, l.logs) || !slices.Equal(was.missing, l.missing) || !maps.Equal(was.lacks, l.lacks) ||
 		!was.withLog.Equal(&l.withLog) || !was.withRecords.Equal(&l.withRecords) {
 		re.review()
 	}
+}
+
+// hasLogOfUnreadTopic reports whether a broker has a log that cannot be compared with ZooKeeper yet, because its topic's znode is invalid.
+func (env *Env) hasLogOfUnreadTopic(load *job.Load) bool {
+	for id := range load.Logs {
+		if env.BadTopics[id.Topic] != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // resolved drops logs that an operator has adopted or discarded.

@@ -137,6 +137,22 @@ func (rt *RemovedTopics) KeepRemoved(t *cluster.Topic) {
 	rt.env.saveRemoved(rt.describeRemoved(t.Name, r))
 }
 
+// KeepUnread keeps a topic whose znode was removed before it could be read. Its assignment is unknown, so any broker may have its logs.
+func (rt *RemovedTopics) KeepUnread(name string) {
+	brokers := union(rt.env.Image.OfflineHosts(), ordered.Keys(rt.env.Restore.brokers))
+	for _, b := range rt.env.Image.Brokers() {
+		brokers = union(brokers, isr.Set{b.ID})
+	}
+	if _, known := rt.stateless[name]; known || rt.removed[name] != nil || len(brokers) == 0 {
+		return
+	}
+	saved := api.RemovedTopic{Name: name, Partitions: make([]api.RemovedPartition, 1)}
+	saved.Partitions[0].Assignment.Replicas = brokers
+	clear(rt.lists)
+	rt.keepStateless(saved)
+	rt.env.saveRemoved(saved)
+}
+
 // continuesIn reports whether a creation continues the topic. Brokers cannot tell a log without an id from a new one, and would truncate it
 // to that of an empty leader.
 func (r *removedTopic) continuesIn(c api.CreateTopics) bool { return c.Automatic || r.id.IsZero() }
