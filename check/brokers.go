@@ -21,11 +21,15 @@ const (
 )
 
 func (e *evaluation) registrations() {
-	ids := e.brokerIDs(func(b Broker) bool { return !b.Baton })
+	ids := e.brokerIDs(func(b Broker) bool { return !b.Baton && !b.Persistent })
 	if len(ids) == 0 {
 		e.add(Warn, "brokers", "start the brokers, then check again", "no broker is registered")
 	} else {
 		e.add(OK, "brokers", "", "%d registered: %s", len(ids), joinFirst(ids))
+	}
+	for _, id := range e.brokerIDs(func(b Broker) bool { return b.Persistent }) {
+		e.add(Fail, "/brokers/ids/"+id, "delete it with zookeeper-shell, and then start or restart the broker",
+			"is persistent, as after a copy of ZooKeeper: no session holds it, so it never expires, and broker %s cannot register", id)
 	}
 	for _, b := range e.BadBrokers {
 		e.add(Fail, b.Path, "restart this broker: otherwise, Baton treats it as offline after a takeover", "invalid registration: %s", b.Reason)
@@ -39,6 +43,7 @@ func (e *evaluation) brokers() {
 		item := fmt.Sprintf("broker %d", b.ID)
 		switch {
 		case b.Baton, b.TokenErr != "": // see token
+		case b.Persistent && b.Err != "": // see registrations
 		case e.OnlyCluster && b.Explained:
 			e.add(Warn, item, "", "not checked: %s", b.Err)
 		case e.OnlyCluster && (b.Addr == "" || b.Err != ""):

@@ -10,7 +10,6 @@ import (
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/base/phrase"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -182,8 +181,8 @@ func (e *evaluation) activeController() {
 		e.add(Fail, item, "Baton does not take the role from KRaft controllers",
 			"the active controller is KRaft controller %d (kraftControllerEpoch %d): the cluster is migrating", h.BrokerID, h.KRaftEpoch)
 	case h.Owner == 0:
-		e.add(Fail, item, "find out who created it, then delete it by hand",
-			"names controller %d, but is not ephemeral, so it remains after this controller stops", h.BrokerID)
+		e.add(Fail, item, "delete it with zookeeper-shell, after any persistent znodes in /brokers/ids",
+			"names controller %d, but is not ephemeral: no session holds it, so no controller can take the role", h.BrokerID)
 	case h.Baton != nil:
 		level := OK
 		if h.BrokerID == int32(e.Config.NodeID) && h.Baton.Name != e.Config.InstanceName {
@@ -285,7 +284,18 @@ func (e *evaluation) unreadable() {
 	for _, path := range ordered.Keys(e.Role.Bad) {
 		e.add(Fail, path, "correct or delete this znode: Baton does not claim the role before, and does not overwrite it", "invalid content: %s", e.Role.Bad[path])
 	}
-	bad := phrase.Each(e.Topics.Bad, func(b planner.Bad) string { return b.Path + ": " + b.Reason })
+	var bad, topics []string
+	for _, b := range e.Topics.Bad {
+		if text := b.Path + ": " + b.Reason; strings.Count(b.Path, "/") == strings.Count("/brokers/topics/NAME", "/") {
+			topics = append(topics, text)
+		} else {
+			bad = append(bad, text)
+		}
+	}
+	if len(topics) > 0 {
+		e.add(Fail, "unreadable topics", "keep these znodes, and set their content again: `controller status` shows how to get it from a backup",
+			"the next controller elects no leaders for them, and brokers that start then do not serve them; %d: %s", len(topics), joinFirst(topics))
+	}
 	if len(bad) > 0 {
 		e.add(Warn, "unreadable znodes", "correct them: neither Baton nor Kafka's own controller elects leaders for these partitions",
 			"%d: %s", len(bad), joinFirst(bad))

@@ -60,6 +60,8 @@ type Broker struct {
 	Endpoints []Endpoint
 	Rack      string
 	HasRack   bool
+	// Persistent: no session holds its registration. Only reports look at that, so elections stay those of Kafka's controller.
+	Persistent bool
 }
 
 // Endpoint returns the broker's endpoint for a listener name.

@@ -159,9 +159,9 @@ var brokerSteps = []firstStep{
 	}},
 	{kind: "invalid-znodes", run: func(c advised) {
 		p, _ := c.settled()
-		c.put("/brokers/topics/broken", "no JSON")
+		c.put("/admin/reassign_partitions", "no JSON")
 		c.says(p, "Correct or delete it")
-		c.must(c.zk.Delete("/brokers/topics/broken", -1))
+		c.must(c.zk.Delete("/admin/reassign_partitions", -1))
 		c.ends(p)
 	}},
 	// Both replicas restart, and Kafka's controller elects the first one that returns.

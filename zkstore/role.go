@@ -89,3 +89,9 @@ type RoleView struct {
 
 // ProtectionRemedy returns what an operator can do about Protection.
 func (v *RoleView) ProtectionRemedy() string { return cmp.Or(v.Remedy, ProtectionFix) }
+
+// HasPersistentController reports whether /controller belongs to no session, and so to no controller. That of KRaft is always persistent.
+func (v *RoleView) HasPersistentController() bool {
+	c := v.Controller
+	return c != nil && c.Owner == 0 && c.KRaftEpoch <= 0 && c.Czxid != 0 // a znode that may not be read shows no owner
+}

@@ -286,7 +286,7 @@ func (st *Store) readBrokers(ctx context.Context) (planner.BrokersChanged, map[s
 			}
 			continue
 		}
-		b.ID, b.Epoch = id, epoch.Broker(n.Stat.Czxid)
+		b.ID, b.Epoch, b.Persistent = id, epoch.Broker(n.Stat.Czxid), n.Stat.EphemeralOwner == 0
 		st.s.lastValid.Store(names[i], b)
 		out.Brokers = append(out.Brokers, b)
 	}

@@ -107,17 +107,26 @@ func startScript(t *testing.T, s script) *scriptedCluster {
 	put := func(path, format string, args ...any) {
 		testcluster.Put(t, c.znodes, path, fmt.Sprintf(format, args...))
 	}
+	hold := func(path, format string, args ...any) {
+		put(path, "") // for its parents
+		if err := c.znodes.Delete(path, -1); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.znodes.Create(path, fmt.Appendf(nil, format, args...), zk.FlagEphemeral, zk.WorldACL(zk.PermAll)); err != nil {
+			t.Fatal(err)
+		}
+	}
 	list := func(ids []int32) []byte { text, _ := json.Marshal(ids); return text }
 	put("/cluster/id", `{"version":"1","id":"abc"}`)
 	put("/controller_epoch", "1")
-	put("/controller", `{"version":1,"brokerid":%d,"timestamp":"1"}`, s.controller)
+	hold("/controller", `{"version":1,"brokerid":%d,"timestamp":"1"}`, s.controller)
 	if s.migrates() {
 		put("/controller", `{"version":2,"brokerid":3000,"timestamp":"1","kraftControllerEpoch":2}`)
 		put("/migration", `{"version":0,"kraft_controller_id":3000,"kraft_controller_epoch":2,"kraft_metadata_offset":9}`)
 	}
 	for _, id := range s.online {
 		if !slices.Contains(s.kraft, id) {
-			put(fmt.Sprint("/brokers/ids/", id), `{"version":4,"endpoints":["PLAINTEXT://%s"],`+
+			hold(fmt.Sprint("/brokers/ids/", id), `{"version":4,"endpoints":["PLAINTEXT://%s"],`+
 				`"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}`, c.listeners[id].Addr())
 		}
 	}

@@ -25,6 +25,8 @@ func (f *Facts) annotate(d *snapshot.Document) {
 			b.Crashing = true
 		}
 		switch {
+		case f.lacksSession(b.ID):
+			b.Unresponsive = "has a registration that no session holds"
 		case !f.refusesSince(b.ID).IsZero():
 			b.Unresponsive = "accepts no connections, so its process has probably ended"
 		case facts.Silent.IsZero() || facts.New.Since.IsZero() && f.Now.Sub(facts.Silent) < leaderPatience:

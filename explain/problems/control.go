@@ -58,9 +58,11 @@ func (f *Facts) noControl() []Cause {
 			out.blocks, out.noStartBefore = true, "a Baton has the controller role"
 		}
 		return []Cause{out}
+	case f.PersistentRole:
+		return []Cause{f.persistentRole()}
 	case c.Active == "":
 		return []Cause{f.noController()}
-	case active != nil && active.CannotLead != "":
+	case active != nil && active.CannotLead != "" && len(f.PersistentBrokers) == 0: // no Baton could work with those
 		return []Cause{cannotLead(active, NoRepair)}
 	case active != nil && f.activeIsSilent():
 		return []Cause{f.silentActive(active)}
@@ -216,6 +218,8 @@ func (f *Facts) noController() Cause {
 		out.Details = append(out.Details, fmt.Sprintf("%s does not claim the role: %s.", c.self(), shorten(c.Waits, maxText)))
 	}
 	switch {
+	case len(f.PersistentBrokers) > 0:
+		out.Steps = f.deleteRegistrations("no session holds them, and a controller would elect their brokers")
 	case f.Cluster != nil && len(f.Cluster.Brokers) == 0 && c.Restored:
 		out.Steps, out.noStartBefore = c.roleAfterRestore(), "a Baton has the controller role"
 	case f.Cluster != nil && len(f.Cluster.Brokers) == 0:
@@ -253,12 +257,7 @@ func (f *Facts) risks(found []Cause) (out []Cause) {
 				Steps:   step("Check DNS, the firewall and the login of "+c.self(), "", checkCommand)})
 		}
 	}
-	invalid := f.invalid(func(z BadZnode) bool { return !z.isOfJob() })
-	if n := len(invalid); n > 0 {
-		out = append(out, Cause{Kind: "invalid-znodes", Impact: Unnoticed, Title: phrase.Many(n, "znode") + verb(n, " is", " are") + " invalid", Details: some(invalid),
-			Steps: step("Correct or delete "+verb(n, "it", "them")+" with zookeeper-shell", "Baton does not change what it cannot read", "")})
-	}
-	return append(out, f.alarms()...)
+	return slices.Concat(out, f.invalidTopics(), f.otherInvalidZnodes(), f.alarms())
 }
 
 // alarms returns the cause for the alarms that no other cause shows. Its summary is the newest one, because an alert carries nothing else.

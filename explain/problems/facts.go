@@ -25,6 +25,11 @@ type Facts struct {
 	NoBrokerAnswers string
 	// PersistentRole is set if /controller belongs to no session.
 	PersistentRole bool
+	// PersistentBrokers are the sorted brokers whose registrations belong to no session.
+	PersistentBrokers []int32
+	// InvalidTopics has the details of the first topics in BadZnodes, and TopicsBackup is this Baton's last backup from before all of them.
+	InvalidTopics map[string]InvalidTopic
+	TopicsBackup  string
 	// Healthy counts the partitions that Cluster leaves out, because nothing is wrong with them.
 	Healthy Healthy
 	Brokers map[int32]BrokerFacts

@@ -70,11 +70,6 @@ func (f *Facts) cannotElect() []Cause {
 			Details: []string{sentence(why), "A migration to KRaft that was rolled back leaves such partitions."},
 			Steps:   step("Raise the controller epoch", "then the brokers elect a controller that can", "controller finish-rollback")}}
 	}
-	if h := d.Controller.Holder; f.PersistentRole && (h == nil || d.IsController(*h) && d.Broker(*h) == nil) {
-		return []Cause{{Kind: "no-controller", Impact: NoRepair, Title: "There is no active controller", blocks: true,
-			Details: []string{"/controller belongs to no session and names no registered broker. No leader can be elected while it exists."},
-			Steps:   step("Delete /controller with zookeeper-shell", "then another controller takes the role", "")}}
-	}
 	return nil
 }
 

@@ -64,7 +64,7 @@ func (s *scan) findBrokers() {
 			continue
 		case b.State == Away:
 			l.Since, l.Forgotten = b.Since, s.isForgotten(id)
-		case !s.f.refusesSince(id).IsZero():
+		case s.f.lacksSession(id), !s.f.refusesSince(id).IsZero():
 			l.State, l.Since = Suspected, s.f.refusesSince(id)
 		}
 		if s.load[id] = l; s.mayStart(id) {
@@ -177,6 +177,10 @@ func (s *scan) startOrder() (out []Gain) {
 }
 
 func (s *scan) offlineBrokers(c *Cause) {
+	if len(s.f.PersistentBrokers) > 0 {
+		s.persistentBrokers(c)
+		return
+	}
 	c.Start = s.startOrder()
 	c.Steps, c.Since = []explain.Action{s.start(c.Start[0])}, time.Time{}
 	c.restarts = true

@@ -12,6 +12,7 @@ import (
 type Removal struct {
 	Since           time.Time // zero: unknown
 	WithoutSettings []string  // those whose configurations were removed, too
+	WithoutID       []string  // those whose znodes were invalid, so that their ids are unknown
 	Backup          string    // this Baton's last backup from before; empty: there is none
 }
 
@@ -60,6 +61,17 @@ func (f *Facts) returnSteps() (steps []explain.Action) {
 	adopt := explain.Action{Do: "Bring the " + verb(len(names), "topic", "topics") + " back", Command: "controller adopt-logs " + first,
 		Then: "the id, the settings and the records stay"}
 	switch {
+	case len(r.WithoutID) > 0:
+		name := r.WithoutID[0]
+		adopt.Do, adopt.Command = "Bring the topic back", "controller adopt-logs "+phrase.Quote(name)
+		adopt.Then = "Baton does not know its id. If brokers need one, the command without --topic-id names the file that has it"
+		if f.Cluster.Static.ChecksTopicIDs {
+			adopt.Command += " --topic-id ID"
+		}
+		if slices.Contains(r.WithoutSettings, name) {
+			adopt.Command += " --topic-config KEY=VALUE"
+			adopt.Then += ". Give the settings that it had, because the default retention could delete its records"
+		}
 	case len(r.WithoutSettings) > 0:
 		adopt.Command = "controller adopt-logs " + phrase.Quote(r.WithoutSettings[0]) + " --topic-config KEY=VALUE"
 		adopt.Do, adopt.Then = "Bring the topic back", "give the settings that it had, because the default retention could delete its records"

@@ -76,7 +76,7 @@ func TestVerdicts(t *testing.T) {
 		}, "Some clients cannot create topics: Clients of listener APPS cannot reach the controller.", "Baton has no such listener"},
 		{"an ignored listener", func(f *Facts) { f.Listeners = []LimitedListener{{Name: "WEB", Ignored: true}} }, well, ""},
 		{"a new certificate", func(f *Facts) { f.Control.Batons[1].Expires = f.Now.AddDate(0, 0, 15) }, well, ""},
-		{"an invalid znode", func(f *Facts) { f.Invalid = []string{"/brokers/topics/broken: no JSON"} }, "Needs attention: 1 znode is invalid.", "/brokers/topics/broken"},
+		{"an invalid znode", func(f *Facts) { f.Invalid = []string{"/admin/broken: no JSON"} }, "Needs attention: 1 znode is invalid.", "/admin/broken"},
 		{"an alarm", func(f *Facts) {
 			f.Alarms = []Alarm{{When: f.Now.Add(-2 * time.Hour), Text: "old"}, {When: f.Now, Text: "new"}}
 		}, "Needs attention: Alarm: new.", "new"},

@@ -3,7 +3,11 @@ package problems
 import (
 	"slices"
 	"strings"
+
+	"baton/internal/base/phrase"
 )
+
+const invalidZnodes = "invalid-znodes"
 
 // BadZnode is a znode whose content is invalid.
 type BadZnode struct{ Path, Reason string }
@@ -28,4 +32,27 @@ func (f *Facts) invalid(selected func(BadZnode) bool) (out []string) {
 	}
 	slices.Sort(out)
 	return slices.Compact(out)
+}
+
+// isIrreplaceable reports whether the deletion of a znode would lose what no process writes again, such as an ISR or a retention.
+func (z BadZnode) isIrreplaceable() bool {
+	return slices.ContainsFunc([]string{"/brokers/topics/", "/config/topics/", "/config/brokers/", "/config/users/", "/config/clients/",
+		"/cluster/", "/controller_epoch", "/latest_producer_id_block"}, func(prefix string) bool { return strings.HasPrefix(z.Path, prefix) })
+}
+
+// otherInvalidZnodes returns the cause for those that belong neither to the job nor to a topic itself.
+func (f *Facts) otherInvalidZnodes() []Cause {
+	other := func(z BadZnode) bool { return !z.isOfJob() && !z.isTopic() }
+	invalid := f.invalid(other)
+	n := len(invalid)
+	if n == 0 {
+		return nil
+	}
+	do := "Correct or delete "
+	if len(f.invalid(func(z BadZnode) bool { return other(z) && z.isIrreplaceable() })) > 0 {
+		do = "Correct "
+	}
+	return []Cause{{Kind: invalidZnodes, Impact: Unnoticed, Title: phrase.Many(n, "znode") + verb(n, " is", " are") + " invalid",
+		Details: some(invalid),
+		Steps:   step(do+verb(n, "it", "them")+" with zookeeper-shell", "Baton does not change what it cannot read", "")}}
 }

@@ -32,7 +32,7 @@ var All = []Row{
 	{"zookeeper-offline", Control, "This Baton has no ZooKeeper session."},
 	{"zookeeper-lost", Control, "ZooKeeper lacks the cluster that this Baton remembers, or its restore has not finished."},
 	{"zookeeper-server", Control, "A ZooKeeper server does not respond, closes each connection, is read-only or is outside of the quorum."},
-	{"no-controller", Control, "There is no active controller."},
+	{"no-controller", Control, "There is no active controller, or no session holds `/controller`."},
 	{"cannot-lead", Control, "A Baton cannot work with the brokers."},
 	{"active-silent", Control, "The active Baton does not answer a standby or has lost ZooKeeper, so the role will probably move."},
 	{"controller-idle", Control, "A broker has the role, and has not reacted for 35 s, or partitions have a higher epoch than it."},
@@ -44,7 +44,7 @@ var All = []Row{
 	{"backups-fail", Control, "A Baton cannot save backups in `backup.dir`, or they lack topics, settings, users or ACLs."},
 	{"certificate", Control, "The certificate of a Baton has less than 14 days left."},
 
-	{"brokers-offline", Brokers, "Brokers are offline, are shutting down, or have probably ended."},
+	{"brokers-offline", Brokers, "Brokers are offline, are shutting down or have probably ended, or no session holds their registrations."},
 	{"broker-forgotten", Brokers, "A forgotten broker still has replicas."},
 	{"restore-waits", Brokers, "ZooKeeper was restored, and elections, deletions or reassignments wait for brokers that may have logs."},
 	{"unknown-logs", Brokers, "Brokers have logs with another topic id, or logs that a restored ZooKeeper does not know."},

@@ -27,6 +27,8 @@ type Cluster struct {
 	heldUp   map[int]job.HeldUp // likewise
 	progress *job.Progress
 	removal  zkstore.Removal
+
+	invalidTopics map[string]problems.InvalidTopic
 }
 
 // Records are what ZooKeeper has besides the cluster. They are complete only in a copy of all topics. Cluster.Hosted has their counts.

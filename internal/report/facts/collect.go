@@ -91,8 +91,8 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	case !sel.Quick: // after the reads, so that their duration does not look like the silence of a broker
 		err = s.termError(s.Term.ViewMachine(ctx, func(m *planner.Machine) { s.addMachine(&c, m, sel.Live) }))
 	}
-	if c.RemovedTopics = c.removed; sel.Unhealthy && f.Doubt == "" {
-		c.removal = s.readRemoval(ctx, c.removed)
+	if c.RemovedTopics = c.removed; sel.Only == nil && f.Doubt == "" {
+		c.removal, c.invalidTopics = s.readRemoval(ctx, c.removed), s.readInvalidTopics(ctx, c.Bad)
 	}
 	c.Job = c.progress
 	c.AddSteps(c.stored)

@@ -20,7 +20,7 @@ import (
 // ForVerdict begins the facts for a verdict with the controller role. The caller adds the Batons, see Baton.
 func ForVerdict(c *config.Config, v zkstore.RoleView) problems.Facts {
 	ctl := &problems.Control{Self: c.InstanceName, SelfID: int32(c.NodeID), Held: v.Hold != nil, Batons: []problems.Baton{}}
-	if h := v.Controller; h != nil {
+	if h := v.Controller; h != nil && !v.HasPersistentController() {
 		ctl.Active, ctl.Since = Holder(v).HolderName(), h.Claimed
 		if h.Baton != nil {
 			ctl.Active = h.Baton.Name
@@ -29,7 +29,7 @@ func ForVerdict(c *config.Config, v zkstore.RoleView) problems.Facts {
 		}
 	}
 	f := problems.Facts{ClusterName: c.ClusterName, Brokers: map[int32]problems.BrokerFacts{}, Control: ctl}
-	f.PersistentRole = v.Controller != nil && v.Controller.Owner == 0
+	f.PersistentRole = v.HasPersistentController()
 	for _, path := range slices.Sorted(maps.Keys(v.Bad)) {
 		f.BadZnodes = append(f.BadZnodes, problems.BadZnode{Path: path, Reason: v.Bad[path]})
 	}
@@ -38,8 +38,8 @@ func ForVerdict(c *config.Config, v zkstore.RoleView) problems.Facts {
 
 // Baton describes a Baton by what it has published. takenOver is whether an operator has run `takeover` in this cluster.
 func Baton(v zkstore.RoleView, m zkstore.Member, takenOver bool) problems.Baton {
-	b := problems.Baton{ID: m.ID, Name: m.Name, Host: m.Host, Active: v.Controller != nil && v.Controller.BrokerID == m.ID,
-		Watches: config.Mode(m.Mode) == config.Observe && !takenOver}
+	b := problems.Baton{ID: m.ID, Name: m.Name, Host: m.Host, Watches: config.Mode(m.Mode) == config.Observe && !takenOver,
+		Active: v.Controller != nil && v.Controller.BrokerID == m.ID && !v.HasPersistentController()}
 	if m.Admin != "" {
 		b.Page = cmp.Or(m.AdminProtocol, "http") + "://" + m.Admin + "/"
 	}
@@ -97,7 +97,13 @@ func UnlessInvalid(f *problems.Facts, err error) error {
 // AddTo adds the cluster to the facts for a verdict.
 func (c *Cluster) AddTo(f *problems.Facts) {
 	f.Cluster, f.Healthy, f.Work, f.ClusterID = c.Document, c.Healthy, c.Work(), cmp.Or(f.ClusterID, c.ClusterID)
-	f.Removal = problems.Removal{Since: c.removal.Since, WithoutSettings: c.removal.WithoutSettings}
+	f.Removal = problems.Removal{Since: c.removal.Since, WithoutSettings: c.removal.WithoutSettings, WithoutID: c.removal.WithoutID}
+	f.InvalidTopics, f.PersistentBrokers = c.invalidTopics, nil
+	for _, b := range c.Registered {
+		if b.Persistent {
+			f.PersistentBrokers = append(f.PersistentBrokers, b.ID)
+		}
+	}
 	for _, b := range c.Bad {
 		f.BadZnodes = append(f.BadZnodes, problems.BadZnode{Path: b.Path, Reason: b.Reason})
 	}

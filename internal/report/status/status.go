@@ -29,7 +29,7 @@ func AddRole(out *admin.Status, v zkstore.RoleView) {
 	for _, path := range slices.Sorted(maps.Keys(v.Bad)) {
 		out.BadZnodes = append(out.BadZnodes, admin.BadZnode{Path: path, Reason: v.Bad[path]})
 	}
-	if c := v.Controller; c != nil {
+	if c := v.Controller; c != nil && !v.HasPersistentController() {
 		out.Holder = holderOf(facts.Holder(v))
 		if out.Holder.Since = c.Claimed; c.Baton != nil {
 			out.Holder.Instance = c.Baton.Name

@@ -35,6 +35,7 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 	} else {
 		copied.AddTo(&f)
 		f.Removal.Backup = r.Memory.BackupBefore(ctx, f.Removal.Since)
+		f.TopicsBackup = r.Memory.BackupBefore(ctx, f.TopicsInvalidSince())
 		if c.NoSession == "" {
 			f.Throttles = r.View.LeftThrottles(ctx, f.Cluster)
 			f.Remedy, f.Relieved = r.View.Remedies(ctx, f.Cluster, f.Healthy)

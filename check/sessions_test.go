@@ -1,0 +1,28 @@
+package check
+
+import (
+	"slices"
+	"testing"
+
+	"baton/cluster"
+	"baton/config"
+	"baton/planner"
+)
+
+func TestCopiedTreeFails(t *testing.T) {
+	e := &evaluation{Facts: &Facts{Config: &config.Config{},
+		Brokers: []Broker{{Broker: cluster.Broker{ID: 1, Persistent: true}, Err: "refused"}},
+		Topics:  Topics{Bad: []planner.Bad{{Path: "/brokers/topics/t"}, {Path: "/brokers/topics/u/partitions/0/state"}}}}}
+	e.registrations()
+	e.brokers()
+	e.unreadable()
+	var failed []string
+	for _, f := range e.found {
+		if f.Level == Fail {
+			failed = append(failed, f.Item)
+		}
+	}
+	if !slices.Equal(failed, []string{"/brokers/ids/1", "unreadable topics"}) {
+		t.Errorf("%+v", e.found)
+	}
+}

@@ -1,0 +1,38 @@
+package facts
+
+import (
+	"context"
+	"strings"
+
+	"baton/admin"
+	"baton/explain/problems"
+	"baton/planner"
+	"baton/zkstore"
+)
+
+// invalidTopicReader is a session that describes invalid topics. Simplified sessions of tests do not.
+type invalidTopicReader interface {
+	ReadInvalidTopic(ctx context.Context, name string) (zkstore.InvalidTopic, error)
+}
+
+// readInvalidTopics looks at the first topics whose znodes are invalid. The verdict also has a step without that.
+func (s *Source) readInvalidTopics(ctx context.Context, bad []planner.Bad) map[string]problems.InvalidTopic {
+	reader, ok := s.ZooKeeper.(invalidTopicReader)
+	if !ok || len(bad) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, Patience)
+	defer cancel()
+	out := map[string]problems.InvalidTopic{}
+	for _, b := range bad {
+		name, is := strings.CutPrefix(b.Path, "/brokers/topics/")
+		if !is || strings.Contains(name, "/") {
+			continue
+		}
+		t, err := reader.ReadInvalidTopic(ctx, name)
+		if out[name] = problems.InvalidTopic(t); err != nil || len(out) == admin.MaxNamed {
+			break
+		}
+	}
+	return out
+}
