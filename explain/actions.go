@@ -51,6 +51,9 @@ func actions(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition, e
 		return a.whenLed()
 	}
 	out, err := a.whenNot()
+	outage := NewOutage(doc)
+	outage.Add(t, p)
+	out = slices.Concat(oldIDs(doc, p), outage.UseOtherLogs(), out, outage.StartEmpty())
 	for i := range out { // only all topics show what a stop costs
 		if id := out[i].Stops; id != nil {
 			out[i].Command = fmt.Sprint("controller can-stop ", *id)
@@ -61,6 +64,19 @@ func actions(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition, e
 	}
 	harmless := slices.DeleteFunc(slices.Clone(out), func(x Action) bool { return x.Loses })
 	return append(harmless, slices.DeleteFunc(out, func(x Action) bool { return !x.Loses })...), err
+}
+
+// oldIDs lists the actions for the replicas of a partition that have probably returned under new ids.
+func oldIDs(doc *snapshot.Document, p *snapshot.Partition) (out []Action) {
+	if len(p.Leftovers) == 0 {
+		return nil
+	}
+	for _, n := range FindNewIDs(doc) {
+		if slices.Contains(p.Replicas, n.Old) {
+			out = append(out, n.Action())
+		}
+	}
+	return out
 }
 
 // try simulates an action and describes the partition afterwards.

@@ -189,6 +189,9 @@ func describe(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) 
 	}
 	e.Job, e.Doubts = jobStep(doc, t, p), doubts(doc, t, p)
 	e.Summary = e.summary(t, p)
+	if len(p.Leftovers) > 0 && doc.Health(t, p).Offline {
+		e.Summary += "; outside of its replicas, there is the log " + nameLogs(p.Leftovers)
+	}
 	return e
 }
 

@@ -9,5 +9,6 @@ import (
 func (a Action) NeedsBaton() bool {
 	words := strings.Fields(a.Command)
 	return len(words) > 1 &&
-		(words[1] == "forget-broker" || words[1] == "drain" || words[1] == "elect" && slices.Contains(words, "--candidate"))
+		(slices.Contains([]string{"adopt-logs", "drain", "forget-broker"}, words[1]) ||
+			words[1] == "elect" && slices.Contains(words, "--candidate"))
 }

@@ -30,15 +30,10 @@ func (s *site) judge() error {
 		all = append(all, s.judgeBroker(s.hardware[m.b.ID()]))
 	}
 	for id := range s.created {
-		switch p, exists := s.history.Partition(id); {
-		case s.deleted[id.Topic]:
-			if exists {
-				all = append(all, judge.B.Errorf("the deletion of %v has not ended", id))
-			}
-		case !exists:
-			all = append(all, judge.A.Errorf("%v does not exist", id))
-		default:
+		if p, exists := s.history.Partition(id); exists {
 			all = append(all, s.judgePartition(p))
+		} else {
+			all = append(all, judge.A.Errorf("%v does not exist", id))
 		}
 	}
 	return gravestFirst(all...)
@@ -83,7 +78,7 @@ func (s *site) wasOfflineAtClaim(h *hardware) bool {
 func (s *site) couldCopyLost(h *hardware) bool {
 	needed, space := int64(0), h.b.Space()
 	for _, p := range s.history.Partitions() {
-		if slices.Contains(p.Replicas, h.b.ID()) && h.hasLost(p.ID) && !s.deleted[p.ID.Topic] {
+		if slices.Contains(p.Replicas, h.b.ID()) && h.hasLost(p.ID) {
 			if needed += s.sizes[p.ID] + growth; !p.Led() {
 				return false
 			}
@@ -100,7 +95,7 @@ func (s *site) judgePartition(p history.Partition) error {
 	}
 	switch {
 	case len(left) == 0:
-		return judge.C.Errorf("%v has no replica left, so its topic could be deleted and created again", p.ID)
+		return judge.C.Errorf("%v has no replica left, so it could start empty", p.ID)
 	case !p.Led() || !sameSet(p.State.ISR, left):
 		return judge.C.Errorf("%v has leader %d and the ISR %v, and %v could be in sync", p.ID, p.State.Leader, p.State.ISR, left)
 	case len(p.Adding)+len(p.Removing) > 0:
@@ -189,7 +184,7 @@ func (h *hardware) isFull(id partition.ID) bool {
 // judgeRecords checks that a leader lacks only records whose loss a command has announced, and that no surviving replica has.
 func (s *site) judgeRecords() error {
 	for _, p := range s.history.Partitions() {
-		if !p.Led() || s.deleted[p.ID.Topic] || s.hardware[p.State.Leader].hasLost(p.ID) {
+		if !p.Led() || s.hardware[p.State.Leader].hasLost(p.ID) {
 			continue
 		}
 		leader := s.hardware[p.State.Leader].b

@@ -37,7 +37,6 @@ type site struct {
 	automatic bool // repair.auto.enable
 	terminals map[*node.Node]*admin.Client
 	announced map[partition.ID][]simbroker.Record // the records that may be lost
-	deleted   map[string]bool                     // the topics that the operator has deleted
 }
 
 // hardware is the host of a broker.
@@ -76,8 +75,7 @@ func newSite(cfg Config) *site {
 		w.variety.releases = []string{"3.9.1"}
 	}
 	s := &site{world: w, hardware: map[int32]*hardware{}, sizes: map[partition.ID]int64{},
-		automatic: cfg.Seed%2 == 1, terminals: map[*node.Node]*admin.Client{}, announced: map[partition.ID][]simbroker.Record{},
-		deleted: map[string]bool{}}
+		automatic: cfg.Seed%2 == 1, terminals: map[*node.Node]*admin.Client{}, announced: map[partition.ID][]simbroker.Record{}}
 	w.layout = layout{timing: calmBrokers, waits: judge.Limits{Short: 20 * time.Second, Long: time.Minute}, clients: noProducer,
 		created: map[partition.ID][]int32{}, equip: s.equipBroker,
 		settings: fmt.Sprintf("load.interval.ms=10000\nrepair.auto.enable=%t\nrepair.auto.delay.ms=%d\n",

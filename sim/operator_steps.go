@@ -67,8 +67,10 @@ func (o *obeyer) follow(ctx context.Context, a explain.Action) (stepResult, erro
 		return passed, nil
 	case isForLost && slices.ContainsFunc(o.namedIn(condition), func(h *hardware) bool { return !h.destroyed() }):
 		return passed, nil
-	case strings.Contains(do, "delete the topics"):
-		return acted, o.deleteTopicOf(ctx, a)
+	case strings.Contains(do, "start empty on other brokers"):
+		return acted, o.startEmpty(ctx, a)
+	case strings.Contains(do, "start empty on a new broker"), begins("continue with the logs of"), strings.Contains(do, "has the disks of"):
+		return passed, nil // there is no spare hardware, and no disk has moved
 	case strings.Contains(do, "cancel the reassignment of"):
 		return acted, o.cancelReassignmentOf(ctx, a)
 	case a.Command == "", begins("run this command on"):
@@ -188,22 +190,28 @@ func (o *obeyer) kill(ctx context.Context, a explain.Action, h *hardware) (stepR
 	return waited, nil
 }
 
-// deleteTopicOf deletes the topic of the partition that a step names.
-func (o *obeyer) deleteTopicOf(ctx context.Context, a explain.Action) error {
-	for _, p := range o.history.Partitions() {
-		if !strings.HasSuffix(a.Command, " "+p.ID.String()) {
-			continue
+// startEmpty requests the reassignments in the command of a step.
+func (o *obeyer) startEmpty(ctx context.Context, a explain.Action) error {
+	var file struct {
+		Partitions []struct {
+			Topic     string
+			Partition int32
+			Replicas  []int32
 		}
+	}
+	if err := json.Unmarshal([]byte(strings.Split(a.Command, "'")[1]), &file); err != nil {
+		return judge.C.Errorf("the command has no reassignment: %w", err)
+	}
+	o.commands = append(o.commands, "kafka-reassign-partitions --execute")
+	err := o.startTool()
+	for _, move := range file.Partitions {
+		p, _ := o.history.Partition(partition.ID{Topic: move.Topic, Number: move.Partition})
 		if left := o.survivors(p); !a.Loses || len(left) > 0 {
 			return judge.A.Errorf("%v has replicas on %v; the step announces a loss: %t", p.ID, left, a.Loses)
 		}
-		o.commands = append(o.commands, "kafka-topics --delete --topic "+p.ID.Topic)
-		o.deleted[p.ID.Topic] = true
-		err := o.startTool()
-		o.delete(ctx, p.ID.Topic)
-		return err
+		o.reassign(ctx, p, move.Replicas)
 	}
-	return judge.C.Errorf("the step names no partition")
+	return err
 }
 
 // cancelReassignmentOf cancels the reassignment of the partition that a step names.

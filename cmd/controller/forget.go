@@ -16,7 +16,9 @@ import (
 	"baton/internal/base/phrase"
 	"baton/internal/base/sleep"
 	"baton/internal/model/job"
+	"baton/isr"
 	"baton/partition"
+	"baton/snapshot"
 	"baton/whatif"
 )
 
@@ -29,8 +31,32 @@ type forgetResult struct {
 	Elected int                `json:"elected"` // partitions of the plan that have a leader now
 	// Pending are those that should have one by the plan, and have none.
 	Pending []string `json:"pending"`
+	// Actions are for the partitions that stay offline, and that have a log on another broker or none at all.
+	Actions []explain.Action `json:"actions,omitempty"`
 
-	duringJob bool // a job has not ended, so `empty-broker` would be refused
+	duringJob bool               // a job has not ended, so `empty-broker` would be refused
+	after     *snapshot.Document // nil: it was not read
+}
+
+// forgetPlan is the output of a dry run.
+type forgetPlan struct {
+	*whatif.ForgetPlan
+	// Before are the actions for logs that other brokers have of the partitions at stake.
+	Before []explain.Action `json:"before,omitempty"`
+}
+
+func (p forgetPlan) text() string {
+	if len(p.Before) == 0 {
+		return forgetText(p.ForgetPlan)
+	}
+	return strings.Join(slices.Concat([]string{forgetText(p.ForgetPlan),
+		"Warning: brokers without a replica have logs of these partitions. Before you give up records:"}, actionLines(p.Before)), "\n")
+}
+
+func actionLines(actions []explain.Action) []string {
+	return phrase.Each(actions, func(x explain.Action) string {
+		return printable("  " + strings.ToUpper(x.Do[:1]) + x.Do[1:] + ": " + x.Then + "." + prefixed(" -> ", x.Command))
+	})
 }
 
 func (a *app) forgetBrokerCommand() *cobra.Command {
@@ -65,25 +91,29 @@ func (a *app) forgetBrokerCommand() *cobra.Command {
 }
 
 func (a *app) forgetBroker(ctx context.Context, cl *admin.Client, req admin.Request, broker int32, dry, acceptLoss bool) error {
-	plan, err := callWithTimeout(ctx, a, func(ctx context.Context) (*whatif.ForgetPlan, error) { return planToForget(ctx, cl, broker) })
+	plan, err := callWithTimeout(ctx, a, func(ctx context.Context) (forgetPlan, error) { return planToForget(ctx, cl, broker) })
 	switch {
 	case err != nil:
 		return err
 	case dry:
-		return a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, forgetText(plan)) })
+		return a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, plan.text()) })
 	case len(plan.AtStake) > 0 && !acceptLoss:
-		a.stderrf("%s", forgetText(plan))
+		a.stderrf("%s", plan.text())
 		return admin.Refused("nothing was changed: acknowledged records may be lost, so --accept-data-loss is required")
 	}
-	if err := a.confirm(forgetText(plan)); err != nil {
+	if err := a.confirm(plan.text()); err != nil {
 		return err
 	}
 	out, err := callWithTimeout(ctx, a, func(ctx context.Context) (forgetResult, error) {
-		if err := cl.ForgetBroker(ctx, plan, req); err != nil {
+		if err := cl.ForgetBroker(ctx, plan.ForgetPlan, req); err != nil {
 			return forgetResult{}, err
 		}
-		out := awaitLeaders(ctx, cl, plan)
+		out := awaitLeaders(ctx, cl, plan.ForgetPlan)
 		out.duringJob = hasOpenJob(ctx, cl)
+		if d := snapshotIf(ctx, cl, len(plan.AtStake) > out.Elected); d != nil {
+			outage := outageOf(d, plan.AtStake)
+			out.after, out.Actions = d, slices.Concat(oldID(d, broker), outage.UseOtherLogs(), outage.StartEmpty())
+		}
 		return out, nil
 	})
 	if err != nil {
@@ -96,18 +126,52 @@ func (a *app) forgetBroker(ctx context.Context, cl *admin.Client, req admin.Requ
 		firstNames(out.Pending), phrase.Explain(out.Pending[0]))
 }
 
-// planToForget returns the plan with the job's part. That is only a hint, so a failure to read it does not prevent a recovery.
-func planToForget(ctx context.Context, cl *admin.Client, broker int32) (*whatif.ForgetPlan, error) {
-	plan, err := cl.ForgetPlan(ctx, broker)
-	if err != nil {
-		return nil, err
+// planToForget returns the plan with the job's part, and with the logs on other brokers.
+func planToForget(ctx context.Context, cl *admin.Client, broker int32) (out forgetPlan, err error) {
+	if out.ForgetPlan, err = cl.ForgetPlan(ctx, broker); err != nil {
+		return out, err
 	}
-	if hasOpenJob(ctx, cl) {
-		if d, err := cl.Snapshot(ctx); err == nil {
-			plan.AddJob(d)
+	hasJob := hasOpenJob(ctx, cl)
+	if d := snapshotIf(ctx, cl, hasJob || len(out.AtStake) > 0); d != nil {
+		if hasJob {
+			out.AddJob(d)
+		}
+		out.Before = append(oldID(d, broker), outageOf(d, out.AtStake).UseOtherLogs()...)
+	}
+	return out, nil
+}
+
+// snapshotIf returns nil if the snapshot is not needed or cannot be read. It only adds advice, so that does not prevent a recovery.
+func snapshotIf(ctx context.Context, cl *admin.Client, needed bool) *snapshot.Document {
+	if !needed {
+		return nil
+	}
+	d, err := cl.Snapshot(ctx)
+	if err != nil {
+		return nil
+	}
+	return d
+}
+
+// outageOf returns the partitions at stake that are offline.
+func outageOf(d *snapshot.Document, stakes []whatif.Stake) *explain.Outage {
+	o := explain.NewOutage(d)
+	for _, s := range stakes {
+		if t, p := d.Topic(s.Topic), partitionOf(d, s); p != nil && d.Health(t, p).Offline {
+			o.Add(t, p)
 		}
 	}
-	return plan, nil
+	return o
+}
+
+// oldID returns the action for a broker that has probably returned under a new id.
+func oldID(d *snapshot.Document, broker int32) []explain.Action {
+	for _, n := range explain.FindNewIDs(d) {
+		if n.Old == broker {
+			return []explain.Action{n.Action()}
+		}
+	}
+	return nil
 }
 
 func hasOpenJob(ctx context.Context, cl *admin.Client) bool {
@@ -150,7 +214,7 @@ func (r forgetResult) text() string {
 	if r.Elected > 0 {
 		text += " Partitions that have a leader again: " + phrase.Thousands(r.Elected) + "."
 	}
-	steps, when := stepsForOffline(r.Plan), "next"
+	steps, when := append(r.stepsForOffline(), actionLines(r.Actions)...), "next"
 	if len(steps)+len(r.Pending) > 0 {
 		when = "when its partitions have leaders"
 	}
@@ -163,14 +227,15 @@ func (r forgetResult) text() string {
 }
 
 // stepsForOffline says what to do for the partitions that a plan leaves without a leader.
-func stepsForOffline(p *whatif.ForgetPlan) (lines []string) {
+func (r forgetResult) stepsForOffline() (lines []string) {
+	p := r.Plan
 	var awaited []int32
 	var waiting, offline, single []string
 	for _, s := range p.AtStake {
 		switch name := s.ID().String(); {
 		case s.Then == whatif.Waits:
 			waiting, awaited = append(waiting, name), append(awaited, s.WaitsFor...)
-		case s.Risk == "only-replica":
+		case s.Risk == "only-replica", r.allForgotten(s):
 			single = append(single, name)
 		case s.Then == whatif.StaysOffline:
 			offline = append(offline, name)
@@ -186,8 +251,24 @@ func stepsForOffline(p *whatif.ForgetPlan) (lines []string) {
 	}
 	add(offline, fmt.Sprint("Start the brokers with the other replicas (see `controller status`), then repeat: controller forget-broker ",
 		p.Broker))
-	add(single, "There is no other replica. Delete these topics, and create them again.")
+	add(single, "No replica is left. `controller status` has the next step.")
 	return lines
+}
+
+func (r forgetResult) allForgotten(s whatif.Stake) bool {
+	if r.after == nil {
+		return false
+	}
+	p := partitionOf(r.after, s)
+	return p != nil && isr.Set(p.Replicas).SubsetOf(r.after.Forgotten)
+}
+
+// partitionOf returns nil if the topic was deleted meanwhile.
+func partitionOf(d *snapshot.Document, s whatif.Stake) *snapshot.Partition {
+	if t := d.Topic(s.Topic); t != nil {
+		return t.Partition(s.Partition)
+	}
+	return nil
 }
 
 // riskTexts say which records only the broker may have, worst first.

@@ -10,6 +10,7 @@ import (
 	"baton/admin"
 	"baton/partition"
 	"baton/planner"
+	"baton/snapshot"
 	"baton/whatif"
 )
 
@@ -112,5 +113,17 @@ func TestForgetNamesTheNextStepsInOrder(t *testing.T) {
 	}
 	if r.duringJob = true; !strings.Contains(r.text(), "`controller repair`, which replaces the job") {
 		t.Errorf("during a job:\n%s", r.text())
+	}
+}
+
+func TestForgetNamesTheLogsOfOtherBrokers(t *testing.T) {
+	d := &snapshot.Document{Brokers: []snapshot.Broker{{ID: 1004}}, Away: []snapshot.Away{{ID: 2}}, Topics: []snapshot.Topic{{Name: "single",
+		Partitions: []snapshot.Partition{{Replicas: []int32{2}, ISR: []int32{2}, Leader: -1,
+			Leftovers: []snapshot.Leftover{{Broker: 1004, Topic: "single", Path: "/data", Bytes: 100}}}}}}}
+	plan := whatif.Forget(planner.ForgetPlan{Broker: 2,
+		Stakes: []planner.PartitionAtRisk{{Partition: partition.ID{Topic: "single"}, Risk: planner.OnlyReplica}}})
+	text := forgetPlan{plan, append(oldID(d, 2), outageOf(d, plan.AtStake).UseOtherLogs()...)}.text()
+	if !strings.Contains(text, "set broker.id=2") || !strings.Contains(text, "/data/single-0 on broker 1004") {
+		t.Errorf("the plan is:\n%s", text)
 	}
 }

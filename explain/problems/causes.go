@@ -56,15 +56,13 @@ var origins = []string{
 // damage is the partitions with one origin.
 type damage struct {
 	Effects
-	examples  [4][]partition.ID // in the order of the fields of Effects
-	electable int               // offline partitions with an online replica
-	awaited   map[int32]int     // how many offline partitions wait for each offline broker
-	since     time.Time         // when the first one lost its leader
-	wait      *snapshot.Rescue  // of the election that waits longest
-	internal  bool              // a coordinator of transactions or groups may use one of the partitions
-	// withoutReplica names the first offline partition whose replicas are all forgotten or in failed directories.
-	withoutReplica string
-	lastCopies     lastCopies
+	examples   [4][]partition.ID // in the order of the fields of Effects
+	electable  int               // offline partitions with an online replica
+	awaited    map[int32]int     // how many offline partitions wait for each offline broker
+	since      time.Time         // when the first one lost its leader
+	wait       *snapshot.Rescue  // of the election that waits longest
+	internal   bool              // a coordinator of transactions or groups may use one of the partitions
+	lastCopies lastCopies
 }
 
 func (dm *damage) setUnconfirmed(ids []partition.ID) {
@@ -92,9 +90,7 @@ func (s *scan) blame(t *snapshot.Topic, p *snapshot.Partition, h partition.Healt
 	case h.Offline:
 		dm.Offline++
 		s.awaits(dm, p, h)
-		if dm.withoutReplica == "" && s.allLost(p) {
-			dm.withoutReplica = partition.ID{Topic: t.Name, Number: p.Number}.String()
-		}
+		s.outageOf(o).Add(t, p)
 		// `elect unclean` measures the logs first, so it fails if no candidate answers. Beside a silent in-sync replica, the step is
 		// to reach that one, which loses nothing.
 		answers := func(id int32) bool { return s.accepts(p, id) && s.f.Brokers[id].Silent.IsZero() }

@@ -51,7 +51,10 @@ func (s *scan) describeOffline(g *Problem) {
 	default:
 		g.Cause = fmt.Sprintf("The in-sync replicas are on %s, %s.", where, s.whyOffline(p, g.Brokers))
 	}
-	g.Solutions = s.withoutElection(g)
+	otherLogs, startEmpty := s.stepsBeyond(g.firstTopic, p)
+	if g.Solutions = append(s.withoutElection(g), otherLogs...); s.allForgotten(p.Replicas) {
+		g.Solutions = append(g.Solutions, startEmpty...)
+	}
 	if !s.candidates(p) {
 		if len(p.Replicas) > 1 {
 			g.Cause += " No other replica is online."
@@ -79,14 +82,14 @@ func (s *scan) describeOffline(g *Problem) {
 // withoutElection returns the solutions for offline partitions that need no online replica. None is to start a forgotten broker.
 func (s *scan) withoutElection(g *Problem) []explain.Action {
 	p, brokers, then := g.first, g.Brokers, "loses nothing"
-	if s.allForgotten(p.Replicas) {
-		return []explain.Action{deleteTopics("", brokerNames(g.Brokers), g.Examples[0])}
-	}
 	if s.needsOtherReplica(p) {
 		brokers, then = p.Replicas, explain.ForgetAfterStart(g.Brokers[0])
 	}
 	out := []explain.Action{}
 	for _, id := range brokers {
+		if i := slices.IndexFunc(s.newIDs, func(n explain.NewID) bool { return n.Old == id }); i >= 0 {
+			out = append(out, asSteps("", []explain.Action{s.newIDs[i].Action()})...)
+		}
 		if !s.isForgotten(id) {
 			out = append(out, s.repair(p, id, then))
 		}

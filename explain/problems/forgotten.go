@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"baton/explain"
-	"baton/internal/base/phrase"
 	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
@@ -88,22 +87,8 @@ func (s *scan) forgetStep(id int32, offlinePartitions bool) explain.Action {
 // forgottenBroker describes the partitions that still have a replica on a forgotten broker.
 func (s *scan) forgottenBroker(c *Cause, id int32, dm *damage) {
 	c.Title, c.Since = fmt.Sprintf("Broker %d is forgotten, and still has replicas", id), s.load[id].Since
-	switch {
-	case dm.electable > 0:
+	if dm.electable > 0 {
 		c.Steps = []explain.Action{s.forgetStep(id, true)}
-	case dm.withoutReplica != "":
-		c.Steps = []explain.Action{deleteTopics("", s.place(id), dm.withoutReplica)}
 	}
-}
-
-// allLost reports whether each replica of a partition is forgotten, or in a failed directory.
-func (s *scan) allLost(p *snapshot.Partition) bool {
-	return !slices.ContainsFunc(p.Replicas, func(id int32) bool { return !s.isForgotten(id) && !slices.Contains(p.FailedDirs, id) })
-}
-
-// deleteTopics is the step for partitions whose replicas are all lost. condition begins its sentence, and may be empty.
-func deleteTopics(condition, where, example string) explain.Action {
-	return explain.Action{Do: upper(condition + "delete the topics that have no other replica, and create them again"), Loses: true,
-		Then:    "the records of their offline partitions are only on " + where + ". Save those of their other partitions first",
-		Command: phrase.Explain(example)}
+	c.Steps = append(c.Steps, asSteps("", s.outageOf(origin{kind: brokerForgotten, broker: id}).StartEmpty())...)
 }

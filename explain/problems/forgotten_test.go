@@ -26,7 +26,7 @@ func TestStepsForABrokerThatDoesNotReturn(t *testing.T) {
 		"nothing waits for it": {topic("t", 1, led(1, []int32{1, 3}, 1, 3)), []string{"", repairCommand}, []string{repairCommand}},
 		"logs are compared":    {topic("t", 1, compared), []string{"", forget, unclean}, []string{forget, unclean}},
 		"only in-sync replica": {topic("t", 1, led(3, []int32{3}, 3, 1)), []string{"", forget, unclean}, []string{forget, unclean}},
-		"only replica":         {topic("t", 1, led(3, []int32{3}, 3)), []string{"", forget}, []string{"controller explain t-0"}},
+		"only replica":         {topic("t", 1, led(3, []int32{3}, 3)), []string{"", forget}, []string{"echo", ""}},
 	} {
 		d := document(3)
 		d.Topics = []snapshot.Topic{c.topic}
@@ -34,7 +34,10 @@ func TestStepsForABrokerThatDoesNotReturn(t *testing.T) {
 		for _, want := range [][]string{c.before, c.after} {
 			var got []string
 			if r := List(d, 10); len(r.Causes) > 0 {
-				got = phrase.Each(r.Causes[0].Steps, func(a explain.Action) string { return a.Command })
+				got = phrase.Each(r.Causes[0].Steps, func(a explain.Action) string {
+					before, _, _ := strings.Cut(a.Command, " '") // the file of a reassignment
+					return before
+				})
 			}
 			if !slices.Equal(got, want) {
 				t.Errorf("%s, forgotten %v: the steps have the commands %q, want %q", name, d.Forgotten, got, want)
@@ -44,8 +47,8 @@ func TestStepsForABrokerThatDoesNotReturn(t *testing.T) {
 	}
 }
 
-func TestDeletionIsAdvisedOnlyIfAllReplicasAreForgotten(t *testing.T) {
-	for want, forgotten := range map[string][]int32{"Start broker 1": {3}, "Start broker 2": {1, 3}, "Delete the topics": {1, 2, 3}} {
+func TestPartitionStartsEmptyOnlyIfAllReplicasAreForgotten(t *testing.T) {
+	for want, forgotten := range map[string][]int32{"Start broker 1": {3}, "Start broker 2": {1, 3}, "Let t-0 start empty": {1, 2, 3}} {
 		d := document(4)
 		d.Topics, d.Forgotten = []snapshot.Topic{topic("t", 1, led(3, []int32{3}, 3, 1, 2))}, forgotten
 		stop(d, 1, 2, 3)

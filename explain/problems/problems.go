@@ -131,6 +131,7 @@ func (r *Report) scan(f *Facts, limit int) *scan {
 	s.failedDir, s.replaceable, s.notInJob = map[int32]bool{}, map[int32]bool{}, map[int32]bool{}
 	s.unplaced, s.placed, s.inSync = map[int32]int{}, map[int32]bool{}, map[int32]int{}
 	s.findBrokers()
+	s.outages, s.newIDs = map[origin]*explain.Outage{}, s.findNewIDs()
 	for _, b := range d.Brokers {
 		s.online[b.ID] = b.State().May(brokerstate.Serve)
 		if d.BrokerState(b.ID).May(brokerstate.GetCopies) {
@@ -177,6 +178,8 @@ type scan struct {
 	inSync  map[int32]int // by broker, the partitions with a leader that have it in the ISR; see writesAwait
 	damage  map[origin]*damage
 	demands map[string]*demand
+	outages map[origin]*explain.Outage
+	newIDs  []explain.NewID
 	key     []byte
 	// By broker: it has a replica in a failed directory; a partition with a leader has lost a replica on it; no job replaces that one.
 	failedDir, replaceable, notInJob map[int32]bool
@@ -250,6 +253,9 @@ func (s *scan) offline(t *snapshot.Topic, p *snapshot.Partition) {
 		s.brokers(p.Replicas, p.FailedDirs)
 	} else if len(p.Replicas) == 1 {
 		s.key = append(s.key, " 1"...)
+	}
+	if len(p.Leftovers) > 0 {
+		s.key = append(s.key, " other logs"...)
 	}
 	s.add(Offline, t, p)
 }

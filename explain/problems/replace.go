@@ -46,14 +46,14 @@ func (s *scan) addLaterSteps(c *Cause, o origin, dm *damage) {
 			c.addSteps(replace)
 		}
 		c.addSteps(s.restartWithoutDisk(o.broker))
-		if c.addSteps(replace); dm.withoutReplica != "" {
-			a := deleteTopics(diskIsLost, "that disk", dm.withoutReplica)
-			a.Then += ". The deletion ends when the broker has restarted without that directory in log.dirs"
+		if c.addSteps(replace); s.outageOf(o).HasLost() {
 			c.Steps = append(c.Steps, explain.Action{Loses: true, Stops: &o.broker,
 				Do:   fmt.Sprintf("Add an empty disk to broker %d in place of the lost one, and restart Kafka there", o.broker),
-				Then: "then the offline partitions can start again without their records, and their topics keep the other partitions"}, a)
+				Then: "then the offline partitions can start again without their records, and their topics keep the other partitions"})
+			c.Steps = append(c.Steps, asSteps(diskIsLost, s.outageOf(o).StartEmpty())...)
 		}
 	}
+	s.addOtherLogs(c, o)
 	if slices.ContainsFunc(c.Steps, func(a explain.Action) bool { return a.Loses }) && c.Effects.Offline > 0 {
 		c.keepToLeaders()
 	}
@@ -69,6 +69,7 @@ func (s *scan) addLaterSteps(c *Cause, o origin, dm *damage) {
 		later := slices.DeleteFunc(c.Steps, func(a explain.Action) bool { return a.Command == first.Command })
 		c.Steps, c.restarts = slices.Insert(later, 0, first), false
 	}
+	s.addOldIDs(c, o)
 }
 
 // addSteps adds the steps that the cause does not have yet.

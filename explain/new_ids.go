@@ -1,0 +1,77 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"baton/internal/base/ordered"
+	"baton/snapshot"
+)
+
+// A broker that has lost meta.properties generates another id, and keeps its logs. No request shows which id it had, so this is inferred.
+
+// longestSession is the highest zookeeper.session.timeout.ms that ZooKeeper grants by default.
+const longestSession = 40 * time.Second
+
+// NewID is a registered broker that is probably an offline one under another id.
+type NewID struct {
+	Old, New int32
+	Logs     int // how many logs with records it has of the old id's partitions
+}
+
+// FindNewIDs returns the brokers that have registered after another one went offline, and that have the logs of most of its partitions with
+// records, without being a replica of any. They are sorted by their old ids.
+func FindNewIDs(doc *snapshot.Document) (out []NewID) {
+	offline, withRecords, logs := map[int32]bool{}, map[int32]int{}, map[int32]map[int32]int{}
+	for _, a := range doc.Away {
+		offline[a.ID], logs[a.ID] = true, map[int32]int{}
+	}
+	for _, p := range doc.AllPartitions() {
+		if len(p.Leftovers) == 0 && !slices.ContainsFunc(p.Sizes, func(size int64) bool { return size > 0 }) {
+			continue
+		}
+		for _, old := range p.Replicas {
+			if offline[old] {
+				withRecords[old]++
+				for _, l := range p.Leftovers {
+					logs[old][l.Broker]++
+				}
+			}
+		}
+	}
+	for _, a := range doc.Away {
+		best := NewID{Old: a.ID, Logs: withRecords[a.ID] / 2}
+		for _, id := range ordered.Keys(logs[a.ID]) {
+			if n := logs[a.ID][id]; n > best.Logs && mayBeSame(doc, a, doc.Broker(id)) {
+				best.New, best.Logs = id, n
+			}
+		}
+		if best.Logs > withRecords[a.ID]/2 {
+			out = append(out, best)
+		}
+	}
+	return out
+}
+
+// mayBeSame reports whether nothing shows that two brokers have run at the same time.
+func mayBeSame(doc *snapshot.Document, old snapshot.Away, b *snapshot.Broker) bool {
+	// The old session of a broker that has crashed can outlast its restart.
+	if b == nil || !b.Since.IsZero() && b.Since.Before(old.Since.Add(-longestSession)) {
+		return false
+	}
+	for _, p := range doc.AllPartitions() {
+		if slices.Contains(p.Replicas, old.ID) && slices.Contains(p.Replicas, b.ID) {
+			return false
+		}
+	}
+	return true
+}
+
+// Action gives the broker its old id. Kafka refuses to start if meta.properties has another one than its settings.
+func (n NewID) Action() Action {
+	return Action{Stops: &n.New,
+		Do: fmt.Sprintf("if broker %d has the disks of broker %d, stop it, set broker.id=%[2]d in its settings and in meta.properties of "+
+			"each log directory, and start it", n.New, n.Old),
+		Then: "its logs are then replicas again, and no records are lost"}
+}
