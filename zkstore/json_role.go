@@ -73,10 +73,12 @@ type memberJSON struct {
 	Answers       bool   `json:"answers,omitempty"`
 	Requests      bool   `json:"requests,omitempty"`
 	Reach         *Reach `json:"reach,omitempty"`
+	Socket        string `json:"socket,omitempty"`
 }
 
 func encodeMember(m Member) []byte {
-	return mustJSON(memberJSON{m.BatonInfo, m.Mode, m.Host, m.PID, m.Admin, m.AdminProtocol, m.Endpoint, true, m.TakesRequests, m.Reach})
+	return mustJSON(memberJSON{m.BatonInfo, m.Mode, m.Host, m.PID, m.Admin, m.AdminProtocol, m.Endpoint, true, m.TakesRequests, m.Reach,
+		m.Socket})
 }
 
 func decodeMember(data []byte) (Member, error) {
@@ -89,6 +91,7 @@ func decodeMember(data []byte) (Member, error) {
 		PID:           optional(d, "pid", "an integer", 0),
 		Admin:         optional(d, "admin", kindString, ""),
 		AdminProtocol: optional(d, "adminProtocol", kindString, ""),
+		Socket:        optional(d.lenient(), "socket", kindString, ""),
 		Endpoint:      optional(d, "endpoint", kindString, ""),
 		Answers:       string(d.object["answers"]) == "true",
 		TakesRequests: string(d.object["requests"]) == "true",

@@ -33,6 +33,8 @@ type Member struct {
 	Admin string
 	// AdminProtocol is https if Admin uses TLS, otherwise empty.
 	AdminProtocol string
+	// Socket is the absolute path of its admin.socket; empty if there is none, and for older releases.
+	Socket string
 	// Endpoint is its address for brokers, host:port.
 	Endpoint string
 	// Answers: it answers questions about its id. Releases that do not write the key "answers" do not.

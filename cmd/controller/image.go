@@ -100,7 +100,11 @@ func (a *app) takeSnapshot(ctx context.Context, topics ...string) (*snapshot.Doc
 // takeSnapshotFor is takeSnapshot of all topics, of which a Baton leaves out what cannot change when some brokers stop.
 func (a *app) takeSnapshotFor(ctx context.Context, stopping []int32) (*snapshot.Document, error) {
 	if a.cluster != nil {
-		return a.takeSnapshot(ctx)
+		l, err := a.look(ctx, address.Stopping)
+		if err != nil {
+			return nil, err
+		}
+		return l.Document, nil
 	}
 	return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
 		return cl.SnapshotFor(ctx, stopping)

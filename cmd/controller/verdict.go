@@ -30,7 +30,7 @@ func severityCode(r *problems.Report) error {
 
 // verdict prints the verdict and its first step, as the web page begins.
 func (a *app) verdict(w io.Writer, r *problems.Report) {
-	_, _ = fmt.Fprintf(w, "%s %s\n", a.paint(severityColors[r.Severity], r.Headline+"."), printable(r.Summary))
+	_, _ = fmt.Fprintf(w, "%s %s\n", a.paint(severityColors[r.Severity], printable(r.Headline)+"."), printable(r.Summary))
 	if r.Step != nil {
 		_, _ = fmt.Fprintf(w, "First step: %s\n", firstStep(r))
 	}

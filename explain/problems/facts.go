@@ -82,6 +82,8 @@ type Facts struct {
 	Risky []RiskyElection
 	// AutoRepair is empty unless this Baton is active, and has repair.auto.enable.
 	AutoRepair []autorepair.Outlook
+	// ActiveVerdict is that of the active Baton, if a command with only an address could ask it.
+	ActiveVerdict *Report
 	// Before is the last verdict for which this Baton could see the cluster. It may be nil.
 	Before *Report
 }

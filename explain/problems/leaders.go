@@ -73,11 +73,3 @@ func (s *scan) unknownLeaders() (out []Cause) {
 	}
 	return out
 }
-
-// leadersClause ends a headline that says that clients see no effect, if leaders could not be asked.
-func (f *Facts) leadersClause(impact Impact) string {
-	if f.Cluster == nil || f.Cluster.LeadersUnasked == "" || impact != NoImpact && impact != Unnoticed {
-		return ""
-	}
-	return " (" + shorten(f.Cluster.LeadersUnasked, maxSummary) + ")"
-}

@@ -41,6 +41,8 @@ type Load struct {
 	// Drained: an operator has moved its leaders away, and it gets no new ones.
 	Drained      bool      `json:"drained,omitempty"`
 	DrainedSince time.Time `json:"drainedSince,omitzero"` // absent: unknown
+	// Crashing: it keeps crashing, so `can-stop` does not count on it.
+	Crashing bool `json:"crashing,omitempty"`
 }
 
 // Gain is what the start of a broker repairs, if those before it in the list run.
@@ -92,6 +94,7 @@ func (s *scan) isDown(id int32) bool {
 func (s *scan) loads() []Load {
 	out := []Load{}
 	for _, id := range slices.Sorted(maps.Keys(s.load)) {
+		_, s.load[id].Crashing = s.f.crashing(id)
 		out = append(out, *s.load[id])
 	}
 	return out

@@ -121,13 +121,14 @@ func Judge(f *Facts, limit int) Report {
 		r.Summary, r.Step = causes[0].verdict(), &causes[0].Steps[0]
 		r.Advice = strings.TrimSpace(sentence(r.Step.Do) + " " + sentence(r.Step.Then))
 	}
-	r.Severity, r.Headline = r.Impact.Severity(), f.headline(r.Impact, causes)+f.leadersClause(r.Impact)
+	r.Severity, r.Headline = r.Impact.Severity(), f.headline(r.Impact, causes)+f.clauses(r.Impact)
 	for _, c := range slices.Backward(causes) {
 		r.Kinds[c.Kind] = c.Impact
 	}
 	r.Counts.LostRecords, _ = f.certainLoss()
 	r.Causes = append([]Cause{}, causes[:min(len(causes), maxCauses)]...)
 	r.OmittedCauses = len(causes) - len(r.Causes)
+	r.addActive(f.ActiveVerdict)
 	return r
 }
 
@@ -140,6 +141,19 @@ func (f *Facts) headline(impact Impact, causes []Cause) string {
 		return "Leader elections may fail"
 	}
 	return headlines[impact]
+}
+
+// clauses ends a headline that says that clients see no effect with what could not be asked. That is no fault of the cluster.
+func (f *Facts) clauses(impact Impact) string {
+	if f.Cluster == nil || impact != NoImpact && impact != Unnoticed {
+		return ""
+	}
+	all := []string{shorten(f.Cluster.LeadersUnasked, maxSummary), f.unaskedBaton()}
+	all = slices.DeleteFunc(all, func(text string) bool { return text == "" })
+	if len(all) == 0 {
+		return ""
+	}
+	return " (" + strings.Join(all, "; ") + ")"
 }
 
 // stopsElections reports whether a cause proves that elections fail. Open connections can outlast a ticket or a token, and another

@@ -3,6 +3,7 @@ package batons
 import (
 	"net"
 	"os"
+	"path/filepath"
 	"strconv"
 
 	"baton/cluster"
@@ -65,6 +66,9 @@ func (bs *Batons) Member() zkstore.Member {
 		TakesRequests: true}
 	if bs.peerTLS != nil {
 		m.AdminProtocol = https
+	}
+	if c.AdminSocket != "" {
+		m.Socket, _ = filepath.Abs(c.AdminSocket) // without it, commands with only an address use the admin.listener
 	}
 	self := bs.AsBroker()
 	if e, ok := self.Endpoint(c.ControllerListener()); ok {

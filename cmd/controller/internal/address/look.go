@@ -47,6 +47,7 @@ const (
 	Znodes     Purpose = iota // they may not
 	State                     // they may
 	Monitoring                // they may, but the command can be repeated for hours, so it must not block brokers that lack ZooKeeper
+	Stopping                  // they may. As for Monitoring, the active Baton is asked, too
 )
 
 // Look is Read from ZooKeeper.
@@ -71,6 +72,8 @@ func (c *Cluster) Read(ctx context.Context, only []string, p Purpose) (*Look, er
 	case c.seed != nil && c.seed.kraft: // /controller was deleted too early, or after the migration
 		c.Close() // the next look asks the bootstrap server again
 		return c.withoutZooKeeper(ctx, only, p, &NoZooKeeperError{KRaft: true, Err: ErrKRaft})
+	case p == Monitoring || p == Stopping:
+		return c.withBaton(ctx, role, func() (*Look, error) { return c.fromZooKeeper(ctx, only, role) })
 	}
 	return c.fromZooKeeper(ctx, only, role)
 }
