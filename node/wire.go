@@ -111,7 +111,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.repair = repair.New(repair.Options{Env: env, Role: p.role, Journal: p.journal, Load: p.load, View: p.view})
 	p.liveness = liveness.New(liveness.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Online: p.view.OnlineBrokers, TryBroker: with.tryBroker,
-		BackupsFail: func() bool { return p.backups.Failing() != nil }})
+		BackupsFail: func() bool { return p.backups.Failing() != nil }, Limited: p.access.WarnedListeners})
 	p.history = history.New(history.Options{Env: env, Role: p.role, Journal: o.Journal, Batons: p.batons})
 	p.comparison = comparison.New(comparison.Options{Env: env, Role: p.role, Journal: o.Journal, TakeRefusals: p.liveness.TakeRefusals,
 		Observe: p.crashes.Observe})

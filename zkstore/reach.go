@@ -24,6 +24,8 @@ type Reach struct {
 	Expires int64 `json:"expires,omitempty"`
 	// BackupsFail: it has a backup.dir, and cannot save complete backups there.
 	BackupsFail bool `json:"backupsFail,omitempty"`
+	// Limited has the first listeners with clients that cannot reach it, while it is active, without those that its verdict ignores.
+	Limited []LimitedListener `json:"limited,omitempty"`
 	// Question is set by an active Baton that has a problem. The others test their connections again, and copy it to Answer.
 	Question int64 `json:"question,omitempty"`
 	Answer   int64 `json:"answer,omitempty"`
@@ -31,6 +33,13 @@ type Reach struct {
 	MovedFor *Replica `json:"movedFor,omitempty"`
 	// Starting are the brokers that have not answered since they registered, while elections need a comparison of logs.
 	Starting []int32 `json:"starting,omitempty"`
+}
+
+// LimitedListener is a listener of the brokers with clients that cannot reach the active Baton.
+type LimitedListener struct {
+	Name    string `json:"name"`
+	Clients string `json:"clients"`
+	Reason  string `json:"reason"`
 }
 
 // Replica is the replica of a partition on a broker.

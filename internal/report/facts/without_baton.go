@@ -23,7 +23,12 @@ func WithoutBaton(ctx context.Context, c *config.Config, role zkstore.RoleView, 
 	ctl.Unasked, ctl.NoTakeover = unasked, !takenOver
 	ctl.ReplacedByBroker = takenOver && byBroker && role.Hold == nil && len(role.Bad) == 0 && role.MigrationText() == ""
 	for _, m := range role.Members {
-		ctl.Batons = append(ctl.Batons, Baton(role, m, takenOver))
+		b := Baton(role, m, takenOver)
+		if ctl.Batons = append(ctl.Batons, b); b.Active && m.Reach != nil {
+			for _, l := range m.Reach.Limited {
+				f.Listeners = append(f.Listeners, problems.LimitedListener{Name: l.Name, Clients: l.Clients, Reason: l.Reason})
+			}
+		}
 	}
 	return f, nil
 }

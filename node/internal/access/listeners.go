@@ -6,12 +6,26 @@ import (
 	"baton/config"
 	"baton/explain/problems"
 	"baton/server"
+	"baton/zkstore"
 )
 
 // LimitedListeners returns the listeners with clients that cannot reach the controller while this Baton is active.
 func (a *Access) LimitedListeners() []problems.LimitedListener {
 	c, logins := a.brokerLogins()
 	return check.LimitedListeners(c, a.Brokers.Registered(), logins, a.Security.WhyUnpublished)
+}
+
+// maxWarned keeps the member znode small.
+const maxWarned = 20
+
+// WarnedListeners returns those of which the verdict warns, for commands that can read only ZooKeeper.
+func (a *Access) WarnedListeners() (out []zkstore.LimitedListener) {
+	for _, l := range a.LimitedListeners() {
+		if !l.Ignored && len(out) < maxWarned {
+			out = append(out, zkstore.LimitedListener{Name: l.Name, Clients: l.Clients, Reason: l.Reason})
+		}
+	}
+	return out
 }
 
 // ListenerAccess returns what the other clients may do through this Baton.

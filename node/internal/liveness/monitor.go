@@ -40,6 +40,8 @@ type Options struct {
 	Online func() []cluster.Broker
 	// BackupsFail is published with the results of the connection tests. It may be nil.
 	BackupsFail func() bool
+	// Limited is published with them while this Baton is active. It may be nil.
+	Limited func() []zkstore.LimitedListener
 	// TryBroker replaces the connection test of a broker. It may be nil.
 	TryBroker func(context.Context, cluster.Broker) (Sign, error)
 }

@@ -132,6 +132,9 @@ func (m *Monitor) TestConnections(ctx context.Context, s session.Session) {
 		}
 		if wasComplete = complete; complete && steady {
 			r.Expires, r.BackupsFail = m.Security.CertificatesExpire(), m.BackupsFail != nil && m.BackupsFail()
+			if active && m.Limited != nil {
+				r.Limited = m.Limited()
+			}
 			mode := m.Env.Config().Mode
 			if (published == nil || !reflect.DeepEqual(*published, r) || mode != publishedMode) && m.publishReach(ctx, s, r) {
 				published, publishedMode = &r, mode
