@@ -44,6 +44,9 @@ func firstSteps() []firstStep {
 // inRealTime has the kinds that need a real KDC. TestFirstStepsWithAKDC has them.
 var inRealTime = []string{"kdc-offline", "kerberos-login"}
 
+// underKRaft has the kinds that simulated brokers cannot cause. TestKRaftQuorum in cmd/controller has them.
+var underKRaft = []string{"kraft-controller"}
+
 func TestFirstSteps(t *testing.T) {
 	for _, s := range firstSteps() {
 		t.Run(s.kind, func(t *testing.T) {
@@ -57,7 +60,7 @@ func TestFirstSteps(t *testing.T) {
 
 // The kinds are taken from the code of the verdict, so that a new one fails this test until it has a case.
 func TestEachKindOfCauseHasAFirstStep(t *testing.T) {
-	tested := slices.Clone(inRealTime)
+	tested := slices.Concat(inRealTime, underKRaft)
 	for _, s := range firstSteps() {
 		tested = append(tested, s.kind)
 	}

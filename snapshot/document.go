@@ -65,6 +65,8 @@ type Document struct {
 	MayBeRestored bool `json:"mayBeRestored,omitempty"`
 	// Why the brokers are the source, and not ZooKeeper. Then broker, controller and partition epochs are unknown, and 0.
 	BrokersOnly string `json:"brokersOnly,omitempty"`
+	// The KRaft controllers, if one of them has the role.
+	Quorum *Quorum `json:"quorum,omitempty"`
 	// What the source has not shown. `can-stop` and proposals refuse then.
 	Missing []Missing `json:"missing,omitempty"`
 	// Why leaders were not asked whether they lead, as a clause for the headline of the verdict.

@@ -137,6 +137,7 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 	}
 	online := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return !isRegistered(doc, id) })
 	if len(online) == 0 {
+		v.addQuorum(doc)
 		v.addDoubts(doc)
 		v.OK = len(v.Reasons) == 0
 		v.Gone = v.OK
@@ -291,6 +292,7 @@ func (v *Verdict) addOtherReasons(doc *snapshot.Document) {
 	}
 	v.addMissing(doc.MissingMinISR(v.affects))
 	v.addController(doc)
+	v.addQuorum(doc)
 	v.addDoubts(doc)
 	v.addOfflineNote(doc, others)
 	v.addJobNotes(doc)

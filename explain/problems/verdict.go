@@ -108,7 +108,7 @@ func Judge(f *Facts, limit int) Report {
 		r.Counted, r.Outdated = true, d.Doubt != ""
 		r.Brokers = s.loads()
 		r.addMoves(f)
-		causes = slices.Concat(causes, f.withCrashLoops(s.causes()), f.removedTopics(), f.keptRunning())
+		causes = slices.Concat(causes, f.withCrashLoops(s.causes()), f.removedTopics(), f.keptRunning(), f.offlineVoters())
 	}
 	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.accessRisks(),
 		f.incompleteReplicas(), f.risks(causes), f.jobCauses(), f.leftThrottles(), f.unevenRacks())
@@ -148,7 +148,7 @@ func (f *Facts) clauses(impact Impact) string {
 	if f.Cluster == nil || impact != NoImpact && impact != Unnoticed {
 		return ""
 	}
-	all := []string{shorten(f.Cluster.LeadersUnasked, maxSummary), f.unaskedBaton()}
+	all := []string{shorten(f.Cluster.LeadersUnasked, maxSummary), f.unaskedBaton(), f.unaskedQuorum()}
 	all = slices.DeleteFunc(all, func(text string) bool { return text == "" })
 	if len(all) == 0 {
 		return ""

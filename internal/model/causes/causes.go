@@ -36,6 +36,7 @@ var All = []Row{
 	{"cannot-lead", Control, "A Baton cannot work with the brokers."},
 	{"active-silent", Control, "The active Baton does not answer a standby or has lost ZooKeeper, so the role will probably move."},
 	{"controller-idle", Control, "A broker has the role, and has not reacted for 35 s, or partitions have a higher epoch than it."},
+	{"kraft-controller", Control, "A KRaft controller has not fetched from the active one for 5 s."},
 	{"unknown-state", Control, "The controller, brokers or leaders cannot be asked, or topics, settings, disks or logs are unknown."},
 	{"replaced-by-broker", Control, "A broker is the controller, although an operator has given the role to Baton."},
 	{"baton-unreachable", Control, "A standby is registered, but accepts no connections."},

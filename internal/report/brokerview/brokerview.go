@@ -39,6 +39,7 @@ type View struct {
 	ControllerID int32
 	// Migrating is set while a broker that uses ZooKeeper takes part in a migration to KRaft.
 	Migrating bool
+	Quorum    *snapshot.Quorum // nil unless a KRaft controller has the role
 	Unknown   []snapshot.Missing
 	// NoSettings can be set to why the brokers must not be asked for the settings of topics.
 	NoSettings error
@@ -97,7 +98,9 @@ func (r *Reader) Read(ctx context.Context, seeds []string, clusterID string) (*V
 			Why:   fmt.Sprintf("the list of %s differs from that of broker %d", phrase.Brokers(differ), v.from.ID),
 			First: "run the command again, and if the lists still differ, check the connections between these brokers and the controller"})
 	}
-	v.findController(nodes, list.ControllerID)
+	if v.findController(nodes, list.ControllerID); v.Controller == snapshot.KRaftController {
+		v.Quorum = v.readQuorum(ctx)
+	}
 	if err := v.readTopics(ctx); err != nil {
 		return nil, fmt.Errorf("broker %d has not sent the topics: %w", v.from.ID, err)
 	}
@@ -165,7 +168,7 @@ func (n *Node) supports(key kmsg.Key) bool {
 }
 
 // highest has the versions that are sent at most. Metadata has topic ids from version 10 on.
-var highest = map[kmsg.Key]int16{kmsg.Metadata: 12, kmsg.DescribeConfigs: 4, kmsg.ListPartitionReassignments: 0}
+var highest = map[kmsg.Key]int16{kmsg.Metadata: 12, kmsg.DescribeConfigs: 4, kmsg.ListPartitionReassignments: 0, kmsg.DescribeQuorum: 1}
 
 // ask sends a request in the highest version that both sides have.
 func ask[R kmsg.Response](ctx context.Context, c *wire.Conn, n *Node, req kmsg.Request) (none R, _ error) {

@@ -116,6 +116,7 @@ func (s Source) collectFromBrokers(ctx context.Context, sel Selection) (c Cluste
 			c.Static.Assumed = fmt.Sprintf("broker %d: %v", n.ID, n.SettingsErr)
 		}
 	}
+	c.Quorum = v.Quorum
 	s.addLoad(c.Document, !sel.Unhealthy && !hidden) // the log of a hidden topic is no leftover
 	return c, nil
 }
