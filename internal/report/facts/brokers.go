@@ -64,6 +64,14 @@ func (s *Source) AddAnswers(answers []Answer, controller snapshot.Controller) {
 	}
 }
 
+// LacksMinISR says so if a broker has shown its settings, but no min.insync.replicas, and is "" otherwise. A proxy may leave out keys.
+func LacksMinISR(broker int32, settings map[string]string) string {
+	if _, err := strconv.ParseInt(settings[minISRKey], 10, 32); err == nil || settings == nil {
+		return ""
+	}
+	return fmt.Sprintf("the settings of broker %d have no number for it", broker)
+}
+
 // fromBrokers reports whether the brokers are the source.
 func (s *Source) fromBrokers() bool {
 	return s.Term == nil && (s.NoZooKeeper != "" || UnderKRaft(s.Role))
@@ -114,6 +122,8 @@ func (s Source) collectFromBrokers(ctx context.Context, sel Selection) (c Cluste
 	for _, n := range v.Brokers {
 		if n.SettingsErr != nil && !s.isNamed(minISRKey) { // this source does not even have the dynamic default
 			c.Static.Assumed = fmt.Sprintf("broker %d: %v", n.ID, n.SettingsErr)
+		} else if !s.isNamed(minISRKey) {
+			c.Static.Assumed = cmp.Or(c.Static.Assumed, LacksMinISR(n.ID, n.Settings))
 		}
 	}
 	c.Quorum = v.Quorum

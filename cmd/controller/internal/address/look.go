@@ -1,6 +1,7 @@
 package address
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -156,6 +157,9 @@ func (c *Cluster) complete(l *Look) {
 		d.Static.Assumed = l.NoSettings
 		if i := slices.IndexFunc(l.brokers, func(b check.Broker) bool { return b.Err == "" && !hasSettings(b) }); i >= 0 {
 			d.Static.Assumed = c.whyNoSettings(l.brokers[i : i+1]) // its value may be the highest
+		}
+		for _, b := range l.brokers {
+			d.Static.Assumed = cmp.Or(d.Static.Assumed, facts.LacksMinISR(b.ID, b.Configs))
 		}
 	}
 	f.Now = time.Now()
