@@ -60,6 +60,8 @@ type PartitionList struct {
 	Partitions []ListPartition `json:"partitions"`      // by state, the most urgent first, then by topic and number
 	// Missing is what the source has not shown.
 	Missing []Missing `json:"missing,omitempty"`
+	// BrokersOnly is why the brokers are the source, and not ZooKeeper.
+	BrokersOnly string `json:"brokersOnly,omitempty"`
 }
 
 // ListPartition is a partition in a PartitionList.
@@ -143,7 +145,7 @@ func (d *Document) ListPartitions(states []PartitionState, limit int) *Partition
 // FilterPartitions lists the partitions that a filter selects.
 func (d *Document) FilterPartitions(f PartitionFilter) *PartitionList {
 	out := &PartitionList{Taken: d.Taken, Counts: map[PartitionState]int{}, Unread: d.Unread, Doubt: d.Doubt, Partitions: []ListPartition{}}
-	out.Missing = d.MissingState()
+	out.Missing, out.BrokersOnly = d.MissingState(), d.BrokersOnly
 	wanted := 0
 	for i, s := range AllPartitionStates {
 		if slices.Contains(f.States, s) {

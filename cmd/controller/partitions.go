@@ -184,7 +184,10 @@ func partitionsTable(w io.Writer, l *snapshot.PartitionList, f snapshot.Partitio
 	})
 	andMore(w, l.Total-len(l.Partitions), "use --limit 0 to show all")
 	if slices.Contains(l.Partitions[0].States, snapshot.Offline) {
-		_, _ = fmt.Fprintf(w, "\nShow the cause and possible actions: %s\n",
-			phrase.Explain(fmt.Sprintf("%s-%d", l.Partitions[0].Topic, l.Partitions[0].Number)))
+		command := phrase.Explain(fmt.Sprintf("%s-%d", l.Partitions[0].Topic, l.Partitions[0].Number))
+		if l.BrokersOnly != "" { // `explain` needs ZooKeeper
+			command = "controller status"
+		}
+		_, _ = fmt.Fprintf(w, "\nShow the cause and possible actions: %s\n", command)
 	}
 }
