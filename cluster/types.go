@@ -64,6 +64,14 @@ type Broker struct {
 	Persistent bool
 }
 
+// Prefix returns what precedes the address in a list of listeners: "NAME://", or "" if the name is unknown.
+func (e Endpoint) Prefix() string {
+	if e.Listener == "" {
+		return ""
+	}
+	return e.Listener + "://"
+}
+
 // Endpoint returns the broker's endpoint for a listener name.
 func (b *Broker) Endpoint(listener string) (Endpoint, bool) {
 	for _, e := range b.Endpoints {

@@ -148,7 +148,7 @@ type Broker struct {
 	Epoch     int64     `json:"epoch"`               // broker epoch: the czxid of its registration
 	Since     time.Time `json:"registered,omitzero"` // when it registered
 	Rack      *string   `json:"rack,omitempty"`      // broker.rack
-	Endpoints []string  `json:"endpoints"`           // NAME://host:port
+	Endpoints []string  `json:"endpoints"`           // NAME://host:port; host:port if only a bootstrap server has shown it
 	Leaving   bool      `json:"leaving,omitempty"`   // in a controlled shutdown
 	Suspected bool      `json:"suspected,omitempty"` // accepts no connections: its process has probably ended
 	Stalled   bool      `json:"stalled,omitempty"`   // replication with it makes no progress

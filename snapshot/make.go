@@ -114,7 +114,7 @@ func endpointText(e cluster.Endpoint) string {
 	if a, err := netip.ParseAddr(host); err == nil && a.Is6() {
 		host = "[" + a.String() + "]"
 	}
-	return e.Listener + "://" + host + ":" + strconv.Itoa(int(e.Port))
+	return e.Prefix() + host + ":" + strconv.Itoa(int(e.Port))
 }
 
 func makeOfflineBrokers(mem planner.Memory, withReplicas map[int32]bool, at func(planner.Millis) time.Time) []Away {

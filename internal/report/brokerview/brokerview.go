@@ -24,7 +24,7 @@ import (
 type Reader struct {
 	// Dial connects to a broker, and logs in.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Listener is the name that the brokers' endpoints get. Metadata has none.
+	// Listener is the name that the brokers' endpoints get, "" if it is unknown. Metadata has none.
 	Listener string
 
 	overdue atomic.Int32 // requests for the settings of topics that brokers have not answered in time, nor since

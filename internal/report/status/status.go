@@ -55,7 +55,7 @@ func holderOf(c snapshot.Controller) *admin.Holder {
 func Broker(b cluster.Broker) admin.Broker {
 	out := admin.Broker{ID: b.ID, Epoch: int64(b.Epoch), Rack: b.Rack, Endpoints: []string{}}
 	for _, e := range b.Endpoints {
-		out.Endpoints = append(out.Endpoints, e.Listener+"://"+e.Address())
+		out.Endpoints = append(out.Endpoints, e.Prefix()+e.Address())
 	}
 	return out
 }

@@ -11,7 +11,6 @@ import (
 
 	"baton/admin"
 	"baton/check"
-	"baton/internal/connect/clientprops"
 	"baton/internal/report/brokerview"
 	"baton/internal/report/facts"
 	"baton/internal/report/status"
@@ -29,7 +28,7 @@ func (c *Cluster) withoutZooKeeper(ctx context.Context, only []string, p Purpose
 	case p == Znodes:
 		return nil, admin.Unreachable("this command needs ZooKeeper: %s", oneLine(failed))
 	}
-	v, err := c.askAlone(ctx, clientprops.Listener, nil)
+	v, err := c.askAlone(ctx, "", nil)
 	switch {
 	case err != nil && failed.KRaft:
 		return nil, facts.NoBrokersError(facts.KRaftHasRole, err)
@@ -84,7 +83,7 @@ func (c *Cluster) underKRaft(ctx context.Context, only []string, p Purpose, role
 	if err != nil {
 		return nil, c.readError(err)
 	}
-	listener, seeds := clientprops.Listener, []string(nil)
+	listener, seeds := "", []string(nil)
 	if c.seed == nil {
 		if len(registered) == 0 {
 			return nil, errors.New("the cluster runs in KRaft mode, so ZooKeeper knows no broker: name one with --bootstrap-server")
