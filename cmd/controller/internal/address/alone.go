@@ -11,6 +11,7 @@ import (
 
 	"baton/admin"
 	"baton/check"
+	"baton/internal/base/phrase"
 	"baton/internal/report/brokerview"
 	"baton/internal/report/facts"
 	"baton/internal/report/status"
@@ -36,6 +37,8 @@ func (c *Cluster) withoutZooKeeper(ctx context.Context, only []string, p Purpose
 		return nil, fmt.Errorf("%w\nThe brokers cannot answer instead: %v", failed, err)
 	case v.Controller == snapshot.KRaftController:
 		return c.lookAlone(ctx, only, zkstore.RoleView{}, v, facts.KRaftHasRole)
+	case errors.Is(failed, errOutOfReach):
+		return c.lookAlone(ctx, only, zkstore.RoleView{}, v, phrase.Printable(fmt.Sprint("ZooKeeper ", c.zooKeeper(), " ", errOutOfReach)))
 	case p == Monitoring && c.zooKeeperRefuses(ctx, v):
 		v.NoSettings = errors.New("ZooKeeper may be offline, and then the request would block a broker")
 		v.Unknown = append(v.Unknown, snapshot.Missing{What: "whether ZooKeeper works",

@@ -214,6 +214,9 @@ const offlineWait = 2 * time.Second
 // optionalWait is how long a session may take if no server is known to serve, and the brokers can answer instead.
 const optionalWait = 3 * time.Second
 
+// errOutOfReach means that no server has accepted or refused a TCP connection. A firewall before ZooKeeper is usual for hosts of clients.
+var errOutOfReach = errors.New("does not answer this host")
+
 func (c *Cluster) openSession(ctx context.Context, n need) error {
 	settings := *c.config
 	servers := check.AskEnsemble(ctx, c.config, nil)
@@ -222,8 +225,11 @@ func (c *Cluster) openSession(ctx context.Context, n need) error {
 		return strings.HasSuffix(s.Error, os.ErrDeadlineExceeded.Error()) || strings.HasSuffix(s.Error, context.DeadlineExceeded.Error())
 	})
 	serves := slices.ContainsFunc(servers, func(s admin.ZooKeeperServer) bool { return !s.Offline && !s.NotServing })
+	dropped := !slices.ContainsFunc(servers, func(s admin.ZooKeeperServer) bool { return !s.Silent || !strings.HasPrefix(s.Error, "dial ") })
 	switch {
 	case settings.Given("zookeeper.connection.timeout.ms"):
+	case dropped && n == ifReachable && c.seed != nil:
+		return admin.Unreachable("ZooKeeper %s %w", c.zooKeeper(), errOutOfReach)
 	case offline && !slow:
 		settings.ZooKeeperConnectionTimeout = offlineWait
 	case !serves && n == ifReachable && c.seed != nil:
@@ -231,6 +237,8 @@ func (c *Cluster) openSession(ctx context.Context, n need) error {
 	}
 	r, err := c.Connect(ctx, &settings)
 	switch {
+	case err != nil && dropped: // neither TLS nor the kind of server can be the reason
+		return admin.Unreachable("cannot connect to ZooKeeper %s: %s", c.zooKeeper(), servers[0].Error)
 	case err != nil && offline:
 		return admin.Unreachable("cannot connect to ZooKeeper %s: %s%s", c.zooKeeper(), servers[0].Error, c.otherPort())
 	case err != nil:
