@@ -87,8 +87,10 @@ func (l *PartitionList) Encode(w io.Writer) error {
 		return err
 	}
 	out := bufio.NewWriterSize(w, 64<<10)
-	_, _ = out.Write(bytes.TrimSuffix(text, []byte("null\n}"))) // Flush returns the first error
-	_ = out.WriteByte('[')
+	const key = "\n  \"partitions\": "
+	before, after, _ := bytes.Cut(text, []byte(key+"null"))
+	_, _ = out.Write(before) // Flush returns the first error
+	_, _ = out.WriteString(key + "[")
 	for i := range l.Partitions {
 		row, err := json.Marshal(&l.Partitions[i])
 		if err != nil {
@@ -103,7 +105,7 @@ func (l *PartitionList) Encode(w io.Writer) error {
 	if len(l.Partitions) > 0 {
 		_, _ = out.WriteString("\n  ")
 	}
-	_, _ = out.WriteString("]\n}\n")
+	_, _ = out.WriteString("]" + string(after) + "\n")
 	return out.Flush()
 }
 
