@@ -161,7 +161,7 @@ func (s *addressSite) startPartitions(underBaton ...func(*addressSite)) {
 		}
 		return nil
 	})
-	s.ask("status").want(s.T, 0, "Baton 2000001", "is the controller, and knows more")
+	s.ask("status").want(s.T, 0, "Baton 2000001", "3 of 3 brokers and the active Baton") // over its socket
 	for _, run := range underBaton {
 		run(s)
 	}

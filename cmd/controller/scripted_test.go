@@ -33,7 +33,10 @@ type script struct {
 	stateEpoch int
 	unclean    bool
 	moves      []kmsg.ListPartitionReassignmentsResponseTopic
-	leftover   string // a topic of which each broker has a log
+	// lastFetch has the KRaft controllers, each with the time of its last fetch in ms. Those that are brokers have both roles.
+	lastFetch map[int32]int64
+	unshown   string // a setting that the brokers leave out
+	leftover  string // a topic of which each broker has a log
 	// denied has "cluster" for Describe, "settings" for DescribeConfigs, and topics. hidden topics lack Describe, too.
 	denied, hidden []string
 	leaderCode     func(topic string) int16 // for ListOffsets; nil: each leader leads
@@ -210,6 +213,13 @@ func (c *scriptedCluster) answer(req kmsg.Request, id int32) kmsg.Response {
 		return offsets(req, c.leaderCode)
 	case *kmsg.DescribeLogDirsRequest:
 		return c.logs(id)
+	case *kmsg.DescribeQuorumRequest:
+		var p kmsg.DescribeQuorumResponseTopicPartition
+		for id, at := range c.lastFetch {
+			p.CurrentVoters = append(p.CurrentVoters, kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LastFetchTimestamp: at})
+		}
+		return &kmsg.DescribeQuorumResponse{
+			Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{p}}}}
 	case *kmsg.ListPartitionReassignmentsRequest:
 		resp := &kmsg.ListPartitionReassignmentsResponse{Topics: c.moves}
 		switch {
@@ -278,11 +288,15 @@ func (c *scriptedCluster) settings(r kmsg.DescribeConfigsRequestResource, self i
 		out.ErrorCode, values = kerr.ClusterAuthorizationFailed.Code, nil
 	case slices.Contains(c.kraft, self):
 		own, values["process.roles"] = kmsg.ConfigSourceDynamicBrokerConfig, "broker"
+		if c.lastFetch[self] != 0 {
+			values["process.roles"] = "broker,controller"
+		}
 	default:
 		own = kmsg.ConfigSourceDynamicBrokerConfig
 		maps.Copy(values, map[string]string{"zookeeper.connect": c.zooKeeper, "inter.broker.protocol.version": "3.9-IV0",
 			"zookeeper.metadata.migration.enable": fmt.Sprint(c.migrates())})
 	}
+	delete(values, c.unshown)
 	for key, value := range values {
 		source := kmsg.ConfigSourceStaticBrokerConfig
 		if n := c.minISR[r.ResourceName]; n != "" && key == "min.insync.replicas" {
