@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -124,6 +125,7 @@ var roleSteps = []firstStep{
 		}
 		p := c.start()
 		c.says(p, "Correct what Baton lacks")
+		c.stores(fmt.Sprint("/baton/members/", firstBaton), `"limited":[{"name":"APPS"`, true) // for commands with only an address
 		c.must(p.stop())
 		p = c.start("listeners=PLAINTEXT://10.0.1.2:9092,APPS://10.0.1.2:9093",
 			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,APPS:PLAINTEXT")

@@ -65,7 +65,7 @@ type Document struct {
 	MayBeRestored bool `json:"mayBeRestored,omitempty"`
 	// Why the brokers are the source, and not ZooKeeper. Then broker, controller and partition epochs are unknown, and 0.
 	BrokersOnly string `json:"brokersOnly,omitempty"`
-	// The KRaft controllers, if one of them has the role.
+	// The KRaft controllers, if a broker runs in KRaft mode.
 	Quorum *Quorum `json:"quorum,omitempty"`
 	// What the source has not shown. `can-stop` and proposals refuse then.
 	Missing []Missing `json:"missing,omitempty"`

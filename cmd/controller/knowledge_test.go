@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -196,6 +197,8 @@ func TestBrokersAloneAgreeOnNoGuess(t *testing.T) {
 
 func TestBothSourcesAgree(t *testing.T) {
 	t.Parallel()
+	needsZooKeeper := regexp.MustCompile(`(?m)^(  note: .* registered less than|Show the cause).*\n`)
+	common := func(r result) string { return needsZooKeeper.ReplaceAllString(r.out, "") }
 	for _, stopped := range []int32{0, 2, 3} {
 		s := healthyScript()
 		s.lists = map[int32][]int32{stopped: {1, 2, 3}} // it is cut off, and still answers
@@ -205,7 +208,8 @@ func TestBothSourcesAgree(t *testing.T) {
 		c := startScript(t, s)
 		zooKeeper, brokers := asking(t, "--zookeeper", c.zooKeeper), c.alone(t, 2)
 		for _, line := range []string{"topics", "partitions --all", "can-stop 1", "can-stop 2", "can-stop 3", "restart-order"} {
-			if z, b := zooKeeper(line), brokers(line); z.code != b.code || z.out != b.out || !strings.Contains(b.errs, "brokers alone") {
+			if z, b := zooKeeper(line), brokers(line); z.code != b.code || common(z) != common(b) ||
+				!strings.Contains(b.errs, "brokers alone") {
 				t.Errorf("%s without broker %d:\n%+v\n%+v", line, stopped, z, b)
 			}
 		}

@@ -215,8 +215,13 @@ func (c *scriptedCluster) answer(req kmsg.Request, id int32) kmsg.Response {
 		return c.logs(id)
 	case *kmsg.DescribeQuorumRequest:
 		var p kmsg.DescribeQuorumResponseTopicPartition
-		for id, at := range c.lastFetch {
-			p.CurrentVoters = append(p.CurrentVoters, kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LastFetchTimestamp: at})
+		voters := c.lastFetch
+		if voters == nil {
+			voters = map[int32]int64{kraftID: 1}
+		}
+		for id, at := range voters {
+			p.CurrentVoters = append(p.CurrentVoters,
+				kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LastFetchTimestamp: at})
 		}
 		return &kmsg.DescribeQuorumResponse{
 			Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{p}}}}

@@ -39,7 +39,7 @@ type View struct {
 	ControllerID int32
 	// Migrating is set while a broker that uses ZooKeeper takes part in a migration to KRaft.
 	Migrating bool
-	Quorum    *snapshot.Quorum // nil unless a KRaft controller has the role
+	Quorum    *snapshot.Quorum // nil unless a broker runs in KRaft mode; no other one passes DescribeQuorum on
 	Unknown   []snapshot.Missing
 	// NoSettings can be set to why the brokers must not be asked for the settings of topics.
 	NoSettings error
@@ -98,7 +98,7 @@ func (r *Reader) Read(ctx context.Context, seeds []string, clusterID string) (*V
 			Why:   fmt.Sprintf("the list of %s differs from that of broker %d", phrase.Brokers(differ), v.from.ID),
 			First: "run the command again, and if the lists still differ, check the connections between these brokers and the controller"})
 	}
-	if v.findController(nodes, list.ControllerID); v.Controller == snapshot.KRaftController {
+	if v.findController(nodes, list.ControllerID); kraft {
 		v.Quorum = v.readQuorum(ctx)
 	}
 	if err := v.readTopics(ctx); err != nil {

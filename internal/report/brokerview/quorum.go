@@ -28,7 +28,7 @@ func (v *View) readQuorum(ctx context.Context) *snapshot.Quorum {
 	}
 	q := &snapshot.Quorum{Unknown: phrase.Printable(err.Error())}
 	for _, n := range v.Brokers {
-		if roles := n.Settings["process.roles"]; !n.supports(kmsg.LeaderAndISR) && (roles == "" || strings.Contains(roles, "controller")) {
+		if roles := n.Settings["process.roles"]; n.inKRaftMode() && (roles == "" || strings.Contains(roles, "controller")) {
 			q.Voters = append(q.Voters, n.ID)
 		}
 	}
@@ -36,10 +36,7 @@ func (v *View) readQuorum(ctx context.Context) *snapshot.Quorum {
 }
 
 func (v *View) askVoters(ctx context.Context) ([]voter, error) {
-	switch {
-	case !v.from.supports(kmsg.DescribeQuorum):
-		return nil, errors.New("the brokers do not support DescribeQuorum")
-	case v.from.moves == nil: // this request would wait as long, or be denied as well
+	if v.from.moves == nil { // this request would wait as long, or be denied as well
 		return nil, v.from.movesErr
 	}
 	ctx, cancel := briefly(ctx)
