@@ -38,6 +38,8 @@ func newBareSite(t *testing.T) *bareSite {
 
 func (s *bareSite) put(path, data string) { testcluster.Put(s.T, s.conn, path, data) }
 
+func (s *bareSite) hold(path, data string) { holdZnode(s.T, s.conn, path, data) }
+
 // registration has the listeners A and B.
 func registration(protocol string, a, b any) string {
 	return fmt.Sprintf(`{"version":4,"host":null,"port":-1,"timestamp":"1","listener_security_protocol_map":{"A":%q,"B":%[1]q},`+
@@ -64,7 +66,7 @@ func TestWrongPasswordIsSentOnceForEachListener(t *testing.T) {
 	var seeds []string
 	for id := range 12 {
 		seeds = append(seeds, listener(new(atomic.Bool)))
-		s.put(fmt.Sprint("/brokers/ids/", id), registration("SASL_PLAINTEXT", seeds[id], listener(&secondAccepts)))
+		s.hold(fmt.Sprint("/brokers/ids/", id), registration("SASL_PLAINTEXT", seeds[id], listener(&secondAccepts)))
 	}
 	s.login = []string{"--command-config",
 		s.file("client", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="+scramLogin("wrong"))}
@@ -113,7 +115,7 @@ func TestAnswerOfAnotherBrokerDoesNotCount(t *testing.T) {
 	first := testcluster.StartBroker(t, testcluster.Options(1, s.zooKeeper, 0)).Addr("PLAINTEXT")
 	foreign := testcluster.StartBroker(t, testcluster.Options(3, testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{}), 0))
 	for id, addr := range map[string]string{"2": first, "3": foreign.Addr("PLAINTEXT")} {
-		s.put("/brokers/ids/"+id, `{"version":3,"host":null,"port":-1,"timestamp":"1","endpoints":["PLAINTEXT://`+addr+`"]}`)
+		s.hold("/brokers/ids/"+id, `{"version":3,"host":null,"port":-1,"timestamp":"1","endpoints":["PLAINTEXT://`+addr+`"]}`)
 	}
 	s.ask("load").want(t, 0, "unknown on 2 brokers", "another broker answers at "+first)
 	s.ask("check").want(t, 0, "not checked: another broker answers", "not checked: a broker of the cluster ")
@@ -147,7 +149,7 @@ func TestFilesHaveTheBrokersStaticSettingsAndServers(t *testing.T) {
 		}
 		return &kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{settings}}
 	})
-	s.put("/brokers/ids/1", fmt.Sprintf(`{"version":3,"host":null,"port":-1,"timestamp":"1","endpoints":["PLAINTEXT://%v"]}`, broker))
+	s.hold("/brokers/ids/1", fmt.Sprintf(`{"version":3,"host":null,"port":-1,"timestamp":"1","endpoints":["PLAINTEXT://%v"]}`, broker))
 	r := s.ask("config init")
 	r.want(t, 0, "\nmin.insync.replicas=2\n", "\nlog.retention.hours=24\n", "\nzookeeper.connect="+ensemble+"\n")
 	if strings.Contains(r.out, unclean) || strings.Contains(r.out, "log.retention.ms") {

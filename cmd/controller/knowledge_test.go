@@ -145,7 +145,7 @@ func TestNoControllerCanElect(t *testing.T) {
 	})
 	t.Run("the znode names no broker", func(t *testing.T) {
 		s := healthyScript()
-		s.controller = 9
+		s.controller = noBroker
 		for _, ask := range bothSources(t, startScript(t, s)) {
 			ask("status").without(t, "All is well", "Needs attention").want(t, 0, "controller")
 			ask("can-stop 3").want(t, 1, "controller")

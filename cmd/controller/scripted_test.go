@@ -111,18 +111,16 @@ func startScript(t *testing.T, s script) *scriptedCluster {
 		testcluster.Put(t, c.znodes, path, fmt.Sprintf(format, args...))
 	}
 	hold := func(path, format string, args ...any) {
-		put(path, "") // for its parents
-		if err := c.znodes.Delete(path, -1); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.znodes.Create(path, fmt.Appendf(nil, format, args...), zk.FlagEphemeral, zk.WorldACL(zk.PermAll)); err != nil {
-			t.Fatal(err)
-		}
+		holdZnode(t, c.znodes, path, fmt.Sprintf(format, args...))
 	}
 	list := func(ids []int32) []byte { text, _ := json.Marshal(ids); return text }
 	put("/cluster/id", `{"version":"1","id":"abc"}`)
 	put("/controller_epoch", "1")
-	hold("/controller", `{"version":1,"brokerid":%d,"timestamp":"1"}`, s.controller)
+	claim := hold
+	if s.migrates() || s.controller == noBroker {
+		claim = put
+	}
+	claim("/controller", `{"version":1,"brokerid":%d,"timestamp":"1"}`, s.controller)
 	if s.migrates() {
 		put("/controller", `{"version":2,"brokerid":3000,"timestamp":"1","kraftControllerEpoch":2}`)
 		put("/migration", `{"version":0,"kraft_controller_id":3000,"kraft_controller_epoch":2,"kraft_metadata_offset":9}`)
@@ -331,4 +329,19 @@ func (c *scriptedCluster) logs(self int32) kmsg.Response {
 		dir.Topics = append(dir.Topics, kmsg.DescribeLogDirsResponseDirTopic{Topic: c.leftover, Partitions: []log{{Size: 1000}}})
 	}
 	return &kmsg.DescribeLogDirsResponse{Dirs: []kmsg.DescribeLogDirsResponseDir{dir}}
+}
+
+// noBroker is the controller of a script whose /controller belongs to no session.
+const noBroker = 9
+
+// holdZnode creates an ephemeral znode with its parents, as a broker does.
+func holdZnode(t *testing.T, conn *zk.Conn, path, data string) {
+	t.Helper()
+	testcluster.Put(t, conn, path, "")
+	if err := conn.Delete(path, -1); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := conn.Create(path, []byte(data), zk.FlagEphemeral, zk.WorldACL(zk.PermAll)); err != nil {
+		t.Fatal(err)
+	}
 }
