@@ -115,9 +115,14 @@ type reassignment struct {
 func (o *Outage) reassignLost() (_ Action, ok bool) {
 	var moves []reassignment
 	var names []string
+	fewer := ""
 	for _, p := range o.lost {
 		if to := o.receivers(p.Partition, len(moves)); len(to) > 0 {
 			moves, names = append(moves, reassignment{p.topic, p.Number, to}), append(names, p.String())
+			if len(to) < factorOf(p.Partition) {
+				fewer = fmt.Sprintf(". It gets fewer replicas: when more brokers can take one, run `controller replication-factor %s %d`",
+					phrase.Quote(p.topic), factorOf(p.Partition))
+			}
 		}
 		if len(moves) == maxEmptied {
 			break
@@ -132,7 +137,7 @@ func (o *Outage) reassignLost() (_ Action, ok bool) {
 	if len(moves) > 1 {
 		then = "then an unclean election such as `" + elect + "` gives each a leader without records, and topics keep their other partitions"
 	}
-	return Action{Do: "let " + phrase.Some(names, maxNamedLogs, len(names)) + " start empty on other brokers", Then: then, Loses: true,
+	return Action{Do: "let " + phrase.Some(names, maxNamedLogs, len(names)) + " start empty on other brokers", Then: then + fewer, Loses: true,
 		Command: "echo " + phrase.Quote(`{"version":1,"partitions":`+string(list)+"}") + " > lost-partitions.json && " +
 			"kafka-reassign-partitions.sh --bootstrap-server " + phrase.Quote(bootstrapAddress(o.doc.Broker(moves[0].Replicas[0]))) +
 			" --reassignment-json-file lost-partitions.json --additional --execute"}, true
@@ -151,8 +156,10 @@ func (o *Outage) receivers(p *snapshot.Partition, turn int) []int32 {
 		}
 	}
 	slices.SortStableFunc(ids, func(a, b int32) int { return cmp.Compare(rank[a], rank[b]) })
-	return ids[:min(len(ids), max(1, len(p.Replicas)-len(p.Removing)))]
+	return ids[:min(len(ids), factorOf(p))]
 }
+
+func factorOf(p *snapshot.Partition) int { return max(1, len(p.Replicas)-len(p.Removing)) }
 
 // bootstrapAddress prefers the listener that needs no client properties.
 func bootstrapAddress(b *snapshot.Broker) string {

@@ -100,7 +100,7 @@ func (s *site) judgePartition(p history.Partition) error {
 		return judge.C.Errorf("%v has leader %d and the ISR %v, and %v could be in sync", p.ID, p.State.Leader, p.State.ISR, left)
 	case len(p.Adding)+len(p.Removing) > 0:
 		return judge.B.Errorf("%v is being reassigned", p.ID)
-	case len(p.Replicas) < len(s.created[p.ID]):
+	case len(p.Replicas) < len(s.created[p.ID]) && !s.shrunk[p.ID]:
 		return judge.C.Errorf("%v has only the replicas %v", p.ID, p.Replicas)
 	case len(p.Replicas) > highestFactor:
 		return judge.C.Errorf("%v has a surplus among the replicas %v", p.ID, p.Replicas)

@@ -37,6 +37,7 @@ type site struct {
 	automatic bool // repair.auto.enable
 	terminals map[*node.Node]*admin.Client
 	announced map[partition.ID][]simbroker.Record // the records that may be lost
+	shrunk    map[partition.ID]bool               // it has started empty by a step that announces fewer replicas
 }
 
 // hardware is the host of a broker.
@@ -75,7 +76,8 @@ func newSite(cfg Config) *site {
 		w.variety.releases = []string{"3.9.1"}
 	}
 	s := &site{world: w, hardware: map[int32]*hardware{}, sizes: map[partition.ID]int64{},
-		automatic: cfg.Seed%2 == 1, terminals: map[*node.Node]*admin.Client{}, announced: map[partition.ID][]simbroker.Record{}}
+		automatic: cfg.Seed%2 == 1, terminals: map[*node.Node]*admin.Client{}, announced: map[partition.ID][]simbroker.Record{},
+		shrunk: map[partition.ID]bool{}}
 	w.layout = layout{timing: calmBrokers, waits: judge.Limits{Short: 20 * time.Second, Long: time.Minute}, clients: noProducer,
 		created: map[partition.ID][]int32{}, equip: s.equipBroker,
 		settings: fmt.Sprintf("load.interval.ms=10000\nrepair.auto.enable=%t\nrepair.auto.delay.ms=%d\n",

@@ -209,6 +209,7 @@ func (o *obeyer) startEmpty(ctx context.Context, a explain.Action) error {
 		if left := o.survivors(p); !a.Loses || len(left) > 0 {
 			return judge.A.Errorf("%v has replicas on %v; the step announces a loss: %t", p.ID, left, a.Loses)
 		}
+		o.shrunk[p.ID] = len(move.Replicas) < len(p.Replicas) && strings.Contains(a.Then, "fewer replicas")
 		o.reassign(ctx, p, move.Replicas)
 	}
 	return err

@@ -86,3 +86,12 @@ func TestStepNamesTheDirectoryOfALogWithAnotherID(t *testing.T) {
 		}
 	}
 }
+
+func TestStepSaysThatALostPartitionGetsFewerReplicas(t *testing.T) {
+	d := document(3)
+	d.Topics, d.Forgotten = []snapshot.Topic{topic("t", 1, led(2, []int32{2, 3}, 2, 3))}, []int32{2, 3}
+	stop(d, 2, 3)
+	if r := List(d, 10); !strings.Contains(r.Advice, "replication-factor t 2") {
+		t.Error(r.Advice)
+	}
+}
