@@ -168,7 +168,7 @@ func (c advised) settled(settings ...string) (active, standby *process) {
 
 func (c advised) well(p *process) {
 	c.t.Helper()
-	if !c.within(time.Minute, func() bool { return p.verdict() == "" }) {
+	if !c.within(2*time.Minute, func() bool { return p.verdict() == "" }) { // a broker that has crashed twice is a cause for a minute
 		c.t.Fatal(p.verdict())
 	}
 	time.Sleep(5 * time.Second) // each connection is tested

@@ -151,6 +151,8 @@ func describeChanges(changes []observed.Change) string {
 			return text("registered", c.Registered.Broker)
 		case c.Unregistered != nil:
 			return text("unregistered", c.Unregistered.Broker)
+		case c.Listed != 0:
+			return "listed"
 		case c.Claimed != nil:
 			return text("claimed by", c.Claimed.Broker, "epoch", c.Claimed.Epoch)
 		case c.FailedDir != nil:
@@ -208,7 +210,7 @@ func TestStandbyObservesABroker(t *testing.T) {
 			{leader(3, 3), "written t-0 3 3"},
 			{func() { time.Sleep(reviewQuiet - 3*time.Second) }, ""},
 			{func() { time.Sleep(time.Second) }, "untouched t-1"},
-			{remove(pathBrokerIDs + "/2"), "unregistered 2"},
+			{remove(pathBrokerIDs + "/2"), "unregistered 2; listed"},
 			{func() { time.Sleep(reviewAfter) }, "untouched t-1"},
 			{put(pathControllerEpoch, "8"), ""},
 			{put(pathController, `{"version":1,"brokerid":2}`), "claimed by 2 epoch 8"},

@@ -326,7 +326,8 @@ func TestFaultAtEachRequest(t *testing.T) {
 
 // After another controller has claimed, no write that belongs to a claim changes anything.
 func TestWritesAreFenced(t *testing.T) {
-	unfenced := regexp.MustCompile(`^(PutHold|PutHandover|ClearHandover|RecordTakeover|PutMember|UnregisterBroker|AddHosts|a new id)$`)
+	unfenced := regexp.MustCompile(
+		`^(PutHold|PutHandover|ClearHandover|RecordTakeover|PutMember|UnregisterBroker|AddHosts|AddCrashes|a new id)$`)
 	for name, op := range writeOperations {
 		tr, st := smallCluster(t)
 		tr.put(pathControllerEpoch, "6")
