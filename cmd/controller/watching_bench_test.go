@@ -1,0 +1,105 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/go-zookeeper/zk"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/internal/testkit/benchsize"
+	"baton/internal/testkit/testcluster"
+)
+
+// BenchmarkWatching100000 measures the processor time of Batons that watch 100,000 partitions, with and without backup.dir. BATON_OTHER names
+// the binary of another Baton. All run at the same time, so that a busy machine affects them equally.
+func BenchmarkWatching100000(b *testing.B) {
+	if _, err := os.Stat("/proc/self/stat"); err != nil {
+		b.Skip("only Linux shows the processor time of a running process")
+	}
+	topics, phase := benchsize.Of(20_000), time.Duration(benchsize.Of(60_000))*time.Millisecond
+	broker := scriptedBroker(b, zooKeeperBrokerKeys, func(req kmsg.Request, self *net.TCPAddr) kmsg.Response {
+		if req.Key() == kmsg.DescribeLogDirs.Int16() {
+			return &kmsg.DescribeLogDirsResponse{Dirs: []kmsg.DescribeLogDirsResponseDir{{Dir: "/data"}}}
+		}
+		return describing("inter.broker.protocol.version", "3.9-IV0")(req, self)
+	})
+	zooKeeper := largeZooKeeper(b, topics, 5, broker.Port)
+	conn, _, err := zk.Connect([]string{zooKeeper}, time.Minute, zk.WithLogInfo(false))
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer conn.Close()
+	testcluster.Put(b, conn, "/controller_epoch", "1")
+	role := []byte(`{"version":1,"brokerid":1,"timestamp":"1"}`)
+	if _, err := conn.Create("/controller", role, zk.FlagEphemeral, zk.WorldACL(zk.PermAll)); err != nil {
+		b.Fatal(err)
+	}
+	pids := map[string]int{}
+	for name, binary := range map[string]string{"this": os.Args[0], "other": os.Getenv("BATON_OTHER")} {
+		if binary != "" {
+			pids[name] = startWatcher(b, binary, zooKeeper, len(pids), "")
+			pids[name+"+backups"] = startWatcher(b, binary, zooKeeper, len(pids), b.TempDir())
+		}
+	}
+	used := map[string]float64{}
+	measure := func(what string, during func()) {
+		during()
+		for name, pid := range pids {
+			now := processorSeconds(b, pid)
+			b.ReportMetric(now-used[name], what+"/"+name+"/cpu-s")
+			used[name] = now
+		}
+	}
+	for b.Loop() {
+		measure("1-start", func() { time.Sleep(phase) })
+		measure("2-idle", func() { time.Sleep(phase) })
+		measure("3-changes", func() {
+			for t := range 6 {
+				testcluster.Put(b, conn, fmt.Sprintf("/config/topics/topic-%04d", t), `{"version":1,"config":{"retention.ms":"1000"}}`)
+				testcluster.Put(b, conn, fmt.Sprintf("/brokers/topics/topic-%04d/partitions/1/state", t),
+					`{"controller_epoch":1,"leader":2,"version":1,"leader_epoch":0,"isr":[2,1,3]}`)
+				time.Sleep(phase / 6)
+			}
+		})
+	}
+}
+
+// startWatcher starts the n-th Baton that only watches, and returns its process id.
+func startWatcher(b *testing.B, binary, zooKeeper string, n int, backups string) int {
+	dir := b.TempDir()
+	file := filepath.Join(dir, "baton.properties")
+	if err := os.WriteFile(file, fmt.Appendf(nil, "node.id=%d\nlisteners=PLAINTEXT://127.0.0.1:0\nadmin.listener=\nadmin.socket=\n"+
+		"controller.mode=observe\ninter.broker.protocol.version=3.9\nlog.level=error\nzookeeper.connect=%s\njournal.dir=%s\nbackup.dir=%s\n",
+		2000001+n, zooKeeper, filepath.Join(dir, "journal"), backups), 0o600); err != nil {
+		b.Fatal(err)
+	}
+	cmd := exec.Command(binary, "run", "--config", file)
+	cmd.Env, cmd.Stderr = []string{asController + "=1", "TMPDIR=" + dir}, os.Stderr
+	if err := cmd.Start(); err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() }) // it was killed, which is an error
+	return cmd.Process.Pid
+}
+
+// processorSeconds returns the user and system time of a process, which has to run.
+func processorSeconds(b *testing.B, pid int) (seconds float64) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
+	if err != nil || fields[0] == "Z" {
+		b.Fatalf("process %d has ended (%v)", pid, err)
+	}
+	for _, field := range fields[11:13] {
+		ticks, _ := strconv.ParseFloat(field, 64)
+		seconds += ticks / 100
+	}
+	return seconds
+}
