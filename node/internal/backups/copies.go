@@ -47,8 +47,16 @@ type Copies struct {
 	Role session.Source
 	Busy func() bool // whether the controller makes a large change
 
+	unchanged comparison // the last one that has found no change; only Run uses it
+
 	mu       sync.Mutex
 	attempts attempts
+}
+
+// comparison is that of a backup with the tree at a zxid.
+type comparison struct {
+	path string
+	zxid int64
 }
 
 // attempts says how saving has gone.
@@ -141,7 +149,7 @@ func (c *Copies) saveIfDue(ctx context.Context, t source, dir *directory) (backu
 	case !same:
 		series++
 	case time.Since(newest.Saved) < c.Env.Config().BackupInterval:
-		if changed, err := t.ChangedSince(ctx, newest.Head.Mark, pause); err != nil || !changed {
+		if changed, err := c.isOutdated(ctx, t, newest, pause); err != nil || !changed {
 			return newest, err
 		}
 	}
@@ -156,6 +164,19 @@ func (c *Copies) saveIfDue(ctx context.Context, t source, dir *directory) (backu
 		c.Env.Log.Warn("cannot delete old backups", zap.Error(err))
 	}
 	return saved, nil
+}
+
+// isOutdated reads the znodes only if ZooKeeper has written anything since it last did. The reads of continues have just shown its zxid.
+func (c *Copies) isOutdated(ctx context.Context, t source, b backupdir.Candidate, pause func()) (bool, error) {
+	now := comparison{b.Path, t.Mark().Zxid}
+	if now == c.unchanged {
+		return false, nil
+	}
+	changed, err := t.ChangedSince(ctx, b.Head.Mark, pause)
+	if err == nil && !changed {
+		c.unchanged = now
+	}
+	return changed, err
 }
 
 func (c *Copies) save(ctx context.Context, t source, dir string, series int, pause func()) (saved backupdir.Candidate, _ error) {
