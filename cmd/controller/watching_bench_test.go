@@ -59,7 +59,7 @@ func BenchmarkWatching100000(b *testing.B) {
 		}
 	}
 	for b.Loop() {
-		measure("1-start", func() { time.Sleep(phase) })
+		measure("1-start", func() { time.Sleep(2 * phase) }) // with the first backup
 		measure("2-idle", func() { time.Sleep(phase) })
 		measure("3-changes", func() {
 			for t := range 6 {
