@@ -18,8 +18,8 @@ import (
 	"baton/internal/testkit/testcluster"
 )
 
-// BenchmarkWatching100000 measures the processor time of Batons that watch 100,000 partitions, with and without backup.dir. BATON_OTHER names
-// the binary of another Baton. All run at the same time, so that a busy machine affects them equally.
+// BenchmarkWatching100000 measures the processor time of Batons that watch 100,000 partitions, with and without backup.dir.
+// BATON_OTHER names the binary of another Baton. All run at the same time, so that a busy machine affects them equally.
 func BenchmarkWatching100000(b *testing.B) {
 	if _, err := os.Stat("/proc/self/stat"); err != nil {
 		b.Skip("only Linux shows the processor time of a running process")
