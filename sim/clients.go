@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -125,6 +126,11 @@ func (w *world) keepWriting(ctx context.Context, id partition.ID, acks int16) {
 
 // writeOne reports whether a record was acknowledged.
 func writeOne(ctx context.Context, conn *wire.Conn, id partition.ID, acks int16) bool {
+	return tryWrite(ctx, conn, id, acks) == nil
+}
+
+// tryWrite returns a *kerr.Error if the broker has answered with one.
+func tryWrite(ctx context.Context, conn *wire.Conn, id partition.ID, acks int16) error {
 	const beforeLength, beforeAttributes = 12, 21
 	now := time.Now().UnixMilli()
 	batch := kmsg.RecordBatch{Magic: 2, FirstTimestamp: now, MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
@@ -137,5 +143,8 @@ func writeOne(ctx context.Context, conn *wire.Conn, id partition.ID, acks int16)
 	resp, err := conn.Ask(ctx, &kmsg.ProduceRequest{Version: 7, Acks: acks, TimeoutMillis: int32(writeTimeout.Milliseconds()),
 		Topics: []kmsg.ProduceRequestTopic{{Topic: id.Topic,
 			Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: id.Number, Records: raw}}}}})
-	return err == nil && resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
 }

@@ -24,7 +24,7 @@
 // cmd/controller runs these seeds, with the real command line.
 //
 // The files *_seeds_test.go have the other families: Baton's own mechanisms meet, automatic repair works without an operator, a broker
-// stalls, brokers with hundreds of partitions are slow, and ZooKeeper is restored from a backup.
+// stalls, brokers with hundreds of partitions are slow, ZooKeeper is restored from a backup, and verdicts are compared with a producer.
 //
 // conflicts.go tests batches of writes in which some states were changed by others.
 //
