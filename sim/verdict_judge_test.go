@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -98,6 +99,7 @@ func (e experience) works(at time.Time) bool {
 
 // contradiction returns how the writes contradict a headline, "" if they do not.
 func (e experience) contradiction(headline string, at time.Time) string {
+	headline, _, _ = strings.Cut(headline, " (") // a clause says what could not be asked
 	if ids := e.failing(at); len(ids) > 0 && (headline == "All is well" || headline == "Needs attention") {
 		return fmt.Sprintf("%q, although writes to %v have failed for %v, now because %s", headline, ids[0],
 			at.Sub(e[ids[0]].since).Round(time.Second), e[ids[0]].last)
@@ -200,6 +202,9 @@ func (v *verdicts) ask(ctx context.Context) []answer {
 }
 
 func (v *verdicts) compare(a answer, at time.Time) {
+	if slices.ContainsFunc(a.Control.Batons, func(b problems.Baton) bool { return b.Active && b.ID != a.Control.SelfID }) {
+		v.violate(judge.A, "%s sees another Baton in /controller, so it watches no broker", a.source)
+	}
 	for _, id := range v.seen.failing(at) {
 		v.count(comparisonOf(a.source, v.seen[id].last), 1)
 	}
@@ -228,7 +233,7 @@ func (v *verdicts) allWork() bool {
 }
 
 func TestRulesForHeadlines(t *testing.T) {
-	const well, attention, clientErrors = "All is well", "Needs attention", "Clients get errors"
+	const well, attention, clientErrors = "All is well", "Needs attention (with a clause)", "Clients get errors"
 	for name, c := range map[string]struct {
 		writes []writeResult // to one partition, 30 s apart; writes to another one work
 		wrong  []string
