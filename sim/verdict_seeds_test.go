@@ -44,6 +44,18 @@ func TestVerdictSeeds(t *testing.T) {
 	family{runVerdicts, tier.Pick(6, 100, 300), 3}.search(t).Expect(t, 100, expected...)
 }
 
+// In these seeds, a leader keeps crashing, and is still registered after its process has ended.
+func TestDeadLeaderInACrashLoopIsNotHarmless(t *testing.T) { checkVerdictSeeds(t, 6, 92) }
+
+func checkVerdictSeeds(t *testing.T, seeds ...uint64) {
+	t.Helper()
+	for _, seed := range seeds {
+		if r := runSeed(t, Config{Seed: seed}, runVerdicts); r.Err != nil {
+			t.Errorf("seed %d: %v\n  trace: %s", seed, r.Err, traceFile(seed))
+		}
+	}
+}
+
 // judged is a cluster with an active and a watching Baton, whose verdicts are compared with a producer.
 type judged struct {
 	*world

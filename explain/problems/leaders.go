@@ -52,7 +52,10 @@ func (s *scan) unknownLeaders() (out []Cause) {
 		}
 	}
 	for _, b := range s.d.Brokers {
-		if s.isDown(b.ID) || s.isSilent(b.ID) || s.isStalled(b.ID) || !s.f.Brokers[b.ID].New.Since.IsZero() {
+		// A broker that refuses Baton's login or only new connections may serve its clients. One whose process has ended does not.
+		facts := s.f.Brokers[b.ID]
+		mayServe := facts.New.Refused || !facts.New.Since.IsZero() && facts.Silent.IsZero()
+		if s.isDown(b.ID) || s.isSilent(b.ID) || s.isStalled(b.ID) || mayServe {
 			continue
 		}
 		c, names := Cause{Kind: unknownState, Impact: Unknown}, unconfirmed[b.ID]
@@ -64,7 +67,7 @@ func (s *scan) unknownLeaders() (out []Cause) {
 		case len(names) > 0:
 			c.Examples = slices.Clone(names[:min(len(names), maxExamples)])
 			c.Title = fmt.Sprintf("It is unknown whether broker %d leads %s", b.ID, subject(len(names), names))
-			c.Details = []string{"It is the leader after an outage, and has not confirmed that yet."}
+			c.Details = []string{"It has not confirmed that since an outage, or since Baton has started."}
 			c.Steps = step("Look again in a few seconds", "", "")
 		default:
 			continue
