@@ -107,7 +107,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.load = load.New(load.Options{Env: env, Brokers: p.brokers, Dial: p.security.Dial, Busy: func() bool { return p.role.State().Busy() },
 		Listed: func(ctx context.Context) []cluster.Broker { return p.view.BrokersUnderKRaft(ctx) }})
 	leaders := new(sample.Leaders)
-	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load, Leaders: leaders.Findings})
+	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load, Leaders: leaders})
 	p.repair = repair.New(repair.Options{Env: env, Role: p.role, Journal: p.journal, Load: p.load, View: p.view})
 	p.liveness = liveness.New(liveness.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Online: p.view.OnlineBrokers, TryBroker: with.tryBroker,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,6 +22,8 @@ const (
 	askAgainEvery = time.Second
 	// wordLasts is how long the answers count while no sampler runs.
 	wordLasts = 10 * time.Second
+	// answerPoll is how often a wait for the first round looks whether it has ended.
+	answerPoll = 20 * time.Millisecond
 )
 
 // Leaders knows which leaders do not lead. It belongs to a process, so a change of the role loses nothing. Its methods may be called from
@@ -29,6 +32,26 @@ type Leaders struct {
 	mu      sync.Mutex
 	watch   *leaders.Watch
 	updated time.Time
+
+	askedAll atomic.Bool // the first round of this process has ended
+}
+
+// AwaitFirstRound returns when each leader has been asked once, or ctx has ended.
+func (x *Leaders) AwaitFirstRound(ctx context.Context) {
+	for !x.askedAll.Load() && sleep.For(ctx, answerPoll) {
+	}
+}
+
+// noteRound is called when a round has sent its last request. After the first one, it waits briefly for the answers.
+func (s *Sampler) noteRound(ctx context.Context) {
+	x := s.o.Leaders
+	if x == nil || x.askedAll.Load() {
+		return
+	}
+	for end := time.Now().Add(step); s.awaitsAnswers() && time.Now().Before(end) && sleep.For(ctx, answerPoll); {
+	}
+	x.with(func(w *leaders.Watch, _ time.Time) { w.Backdate() })
+	x.askedAll.Store(true)
 }
 
 // Findings returns what speaks against leaders.

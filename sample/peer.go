@@ -93,6 +93,19 @@ func (s *Sampler) work(ctx context.Context, p *peer) {
 	}
 }
 
+// awaitsAnswers reports whether a broker has requests of a round to answer.
+func (s *Sampler) awaitsAnswers() bool {
+	for _, p := range s.peers {
+		p.mu.Lock()
+		busy := p.busy
+		p.mu.Unlock()
+		if busy {
+			return true
+		}
+	}
+	return false
+}
+
 // dropPeers closes the connections to brokers that are not leaders any more.
 func (s *Sampler) dropPeers(round uint64) {
 	for id, p := range s.peers {

@@ -155,6 +155,7 @@ func (s *Sampler) Run(ctx context.Context) {
 		wait := offPause
 		if set.Interval > 0 {
 			if s.goRound(ctx) {
+				s.noteRound(ctx)
 				wait = max(time.Until(begun.Add(set.Interval)), 0)
 			} else if s.o.Standby == nil {
 				return

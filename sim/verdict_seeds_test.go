@@ -47,6 +47,9 @@ func TestVerdictSeeds(t *testing.T) {
 // In these seeds, a leader keeps crashing, and is still registered after its process has ended.
 func TestDeadLeaderInACrashLoopIsNotHarmless(t *testing.T) { checkVerdictSeeds(t, 6, 92) }
 
+// In these seeds, the watching Baton restarts while a leader refuses, or has crashed.
+func TestNewBatonAsksTheLeadersBeforeItsVerdict(t *testing.T) { checkVerdictSeeds(t, 75, 83) }
+
 func checkVerdictSeeds(t *testing.T, seeds ...uint64) {
 	t.Helper()
 	for _, seed := range seeds {

@@ -107,6 +107,14 @@ func (w *Watch) current(n Named, now time.Time) doubt {
 	return d
 }
 
+// Backdate lets all doubts count as long outages. A Baton that has just started cannot know how long they have lasted.
+func (w *Watch) Backdate() {
+	for id, d := range w.doubts {
+		d.since = d.since.Add(-LongOutage)
+		w.doubts[id] = d
+	}
+}
+
 // Doubts reports whether a partition has to be asked for again.
 func (w *Watch) Doubts(id partition.ID) bool {
 	_, ok := w.doubts[id]

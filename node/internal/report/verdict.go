@@ -21,6 +21,7 @@ import (
 
 // Problems collects the facts, and returns the verdict on them.
 func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) problems.Report {
+	r.View.AwaitLeaders(ctx)
 	f := r.newFacts()
 	c, s := f.Control, r.Role.State().Session
 	c.Unasked, c.Lost, c.Backups = unasked, r.Memory.Lost(), r.Backups.Failing()

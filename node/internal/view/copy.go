@@ -23,7 +23,7 @@ func (vw *View) source(st role.State) *facts.Source {
 		Settings: vw.Brokers.PlannerSettings(), Started: vw.started, ReadWait: facts.Wait, Seen: map[int32]facts.SeenBroker{},
 		HighestMinISR: vw.recentMinISR, SessionLength: vw.sessionLength, AddLoad: vw.Load.Fill, OnInvalid: vw.publishBad,
 		LastJob: &vw.lastJob, Brokers: vw.askBrokers, Logged: vw.Load.Logged}
-	s.Sampled = func() (leaders.Findings, string) { return vw.Leaders(), vw.whyUnsampled(st) }
+	s.Sampled = func() (leaders.Findings, string) { return vw.Leaders.Findings(), vw.whyUnsampled(st) }
 	if st.Term != nil {
 		s.Term = st.Term
 	} else if st.Session != nil {
@@ -37,6 +37,20 @@ func (vw *View) source(st role.State) *facts.Source {
 		s.Seen[id] = facts.SeenBroker{Rack: h.Rack, Offline: h.Offline}
 	}
 	return s
+}
+
+// firstRoundWait is for how long after the start of the process a verdict waits for the first answers of the leaders.
+const firstRoundWait = 2 * time.Second
+
+// AwaitLeaders keeps a Baton that has just started from saying that all is well before it has asked a leader.
+func (vw *View) AwaitLeaders(ctx context.Context) {
+	st := vw.Role.State()
+	if st.Session == nil || session.OtherBatonIsActive(st.View, vw.Env.ID()) || vw.whyUnsampled(st) != "" {
+		return
+	}
+	ctx, cancel := context.WithDeadline(ctx, vw.started.Add(firstRoundWait))
+	defer cancel()
+	vw.Leaders.AwaitFirstRound(ctx)
 }
 
 // whyUnsampled returns the setting that keeps this Baton from asking the leaders as a clause, "" if there is none.

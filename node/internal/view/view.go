@@ -34,7 +34,13 @@ type Options struct {
 	Role    *role.Published
 	Brokers *brokers.Registry
 	Load    *load.Monitor
-	Leaders func() leaders.Findings
+	Leaders Leaders
+}
+
+// Leaders is what the samples say of the leaders.
+type Leaders interface {
+	Findings() leaders.Findings
+	AwaitFirstRound(context.Context)
 }
 
 const (
