@@ -174,10 +174,13 @@ func (c advised) well(p *process) {
 	time.Sleep(5 * time.Second) // each connection is tested
 }
 
-// watcher starts a Baton that leaves the role to a broker, and waits until it compares.
+// watcher starts a Baton that leaves the role to a broker, and waits until it compares. That broker informs no leader, so not all is well.
 func (c advised) watcher() *process {
 	p := c.start("controller.mode=observe")
-	c.well(p)
+	if !c.within(time.Minute, func() bool { _, all := c.find(p); return all.Sees() }) {
+		c.t.Fatal(p.verdict())
+	}
+	time.Sleep(5 * time.Second) // each connection is tested
 	return p
 }
 
