@@ -42,6 +42,13 @@ func (x *Leaders) AwaitFirstRound(ctx context.Context) {
 	}
 }
 
+// noteQuestion doubts one partition of each request in the first round, so that a leader counts as unknown until it has answered.
+func (x *Leaders) noteQuestion(b *batch) {
+	if x != nil && !x.askedAll.Load() && len(b.logs) > 0 {
+		x.with(func(w *leaders.Watch, now time.Time) { w.Doubt(b.logs[0].named(), now) })
+	}
+}
+
 // noteRound is called when a round has sent its last request. After the first one, it waits briefly for the answers.
 func (s *Sampler) noteRound(ctx context.Context) {
 	x := s.o.Leaders

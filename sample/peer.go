@@ -62,6 +62,7 @@ func (s *Sampler) ask(ctx context.Context, some batches) {
 			s.peers[id] = p
 		}
 		p.used = s.round
+		s.o.Leaders.noteQuestion(b)
 		p.mu.Lock()
 		switch {
 		case len(p.queue) == maxQueued:

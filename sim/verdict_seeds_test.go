@@ -50,6 +50,11 @@ func TestDeadLeaderInACrashLoopIsNotHarmless(t *testing.T) { checkVerdictSeeds(t
 // In these seeds, the watching Baton restarts while a leader refuses, or has crashed.
 func TestNewBatonAsksTheLeadersBeforeItsVerdict(t *testing.T) { checkVerdictSeeds(t, 75, 83) }
 
+// In these seeds, a Baton starts while a leader is restarting, and does not answer.
+func TestNewBatonDoesNotCountOnASilentLeader(t *testing.T) {
+	checkVerdictSeeds(t, 403829031, 403829150)
+}
+
 func checkVerdictSeeds(t *testing.T, seeds ...uint64) {
 	t.Helper()
 	for _, seed := range seeds {
