@@ -286,6 +286,7 @@ func (v *Verdict) addOtherReasons(doc *snapshot.Document) {
 	v.addObstacles(doc)
 	v.addRemovedTopics(doc)
 	v.addOperations(doc)
+	v.addDoubtedLeaders(doc)
 	others := v.addOfflineBrokers(doc)
 	if doc.Unread != "" {
 		v.Reasons = append(v.Reasons, Reason{Text: "cannot read the topics' min.insync.replicas: " + doc.Unread})

@@ -115,3 +115,16 @@ func TestLeadersThatTheUserMayNotAskCauseNoWarning(t *testing.T) {
 		ask("can-stop 3").want(t, 0)
 	}
 }
+
+// If the follower left the ISR, the log of a leader that refuses would be the only one in sync.
+func TestCanStopDoesNotCountOnALeaderThatHasNotConfirmed(t *testing.T) {
+	t.Parallel()
+	silent := healthyScript()
+	silent.noOffsets = true
+	for _, s := range []script{silent, forOrders(func() *kerr.Error { return kerr.NotLeaderForPartition })} {
+		ask := asking(t, "--zookeeper", startScript(t, s).zooKeeper)
+		ask("can-stop 3").want(t, 1, "has a leader that refuses to lead or does not answer (orders-0)", "--accept-offline orders")
+		ask("can-stop 3 --accept-offline orders").want(t, 0)
+		ask("can-stop 1 --accept-offline pair").want(t, 0)
+	}
+}

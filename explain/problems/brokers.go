@@ -130,7 +130,7 @@ func Objections(d *snapshot.Document) map[int32]string {
 func riskyPartitions(d *snapshot.Document, selected func(*snapshot.Partition) bool) map[int32][]place {
 	doubted := map[int32]bool{}
 	for _, b := range d.Brokers {
-		doubted[b.ID] = !b.State().May(brokerstate.BeCountedOn)
+		doubted[b.ID] = !b.State().May(brokerstate.BeCountedOn) || b.SilentLeader != ""
 	}
 	suspected := func(id int32) bool { return doubted[id] }
 	risky := map[int32][]place{}
@@ -152,7 +152,7 @@ func rank(s State) int {
 // reports true if `can-stop` would have a reason, so that only the other partitions have to be simulated.
 func canLoseAny(d *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) bool {
 	return t.Held == "" && !t.Marked && !t.Deleting && t.Unreadable == "" && !p.New && p.Unreadable == "" && !p.LostRecords &&
-		len(p.Adding)+len(p.Removing)+len(p.Offline)+len(p.FailedDirs)+len(p.Lapsed)+len(p.Gaps) == 0 &&
+		p.Refusal == "" && len(p.Adding)+len(p.Removing)+len(p.Offline)+len(p.FailedDirs)+len(p.Lapsed)+len(p.Gaps) == 0 &&
 		len(p.ISR) == len(p.Replicas) && len(p.ISR) > 1 && len(p.ISR)-1 >= d.NeededISR(t, p) && slices.Contains(p.ISR, p.Leader)
 }
 
