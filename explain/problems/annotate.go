@@ -55,6 +55,7 @@ func (f *Facts) annotate(d *snapshot.Document) {
 		d.Obstacles = append(d.Obstacles, "The registration of a broker is invalid, and a broker that starts ends when it reads that. "+
 			"Correct the znode that `controller status` names.")
 	}
+	d.Obstacles = append(d.Obstacles, f.unreadTopics()...)
 }
 
 // inferFailedDirs marks the replicas that are probably in a failed log directory, while Baton only watches. Brokers tell only the

@@ -81,6 +81,20 @@ func (f *Facts) invalidTopics() []Cause {
 	return []Cause{c}
 }
 
+// unreadTopics returns the obstacle to a stop if brokers may serve a topic that this source has never read, so that no simulation shows it.
+func (f *Facts) unreadTopics() []string {
+	d := f.Cluster
+	for _, z := range f.BadZnodes {
+		name, is := z.topic()
+		t := f.InvalidTopics[name]
+		if is && d.Only == nil && d.Topic(name) == nil && !t.NoStates && (!t.Forbidden || !d.Controller.FromAddress) {
+			return []string{"The znode of topic " + phrase.Printable(shorten(name, maxNamed)) + " is invalid, so that broker may not serve " +
+				"the topic again. Correct the znode that `controller status` names."}
+		}
+	}
+	return nil
+}
+
 // correctTopic returns the steps that find the content of a topic's znode, the most recent source first.
 func (f *Facts) correctTopic(name string) []explain.Action {
 	path := "/brokers/topics/" + name
