@@ -53,13 +53,15 @@ func (vw *View) AwaitLeaders(ctx context.Context) {
 	vw.Leaders.AwaitFirstRound(ctx)
 }
 
-// whyUnsampled returns the setting that keeps this Baton from asking the leaders as a clause, "" if there is none.
+// whyUnsampled returns what keeps this Baton from asking the leaders as a clause, "" if there is none.
 func (vw *View) whyUnsampled(st role.State) string {
 	switch c := vw.Env.Config(); {
 	case c.LeaderLogSampleInterval == 0:
 		return "leaders not asked: leader.log.sample.interval.ms=0"
 	case st.Term == nil && c.StandbyImage != "warm":
 		return "leaders not asked: standby.image=" + c.StandbyImage
+	case st.Term == nil && st.Session != nil && st.Session.Image().Unsupported: // its samples need the standby cache
+		return "leaders not asked: ZooKeeper has no persistent watches"
 	}
 	return ""
 }
