@@ -293,7 +293,7 @@ func (e *evaluation) unreadable() {
 		}
 	}
 	if len(topics) > 0 {
-		e.add(Fail, "unreadable topics", "keep these znodes, and set their content again: `controller status` shows how to get it from a backup",
+		e.add(Warn, "unreadable topics", "keep these znodes, and set their content again: `controller status` shows how to get it from a backup",
 			"the next controller elects no leaders for them, and brokers that start then do not serve them; %d: %s", len(topics), joinFirst(topics))
 	}
 	if len(bad) > 0 {

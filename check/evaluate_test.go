@@ -206,7 +206,7 @@ func TestRulesOfTheBrokers(t *testing.T) {
 		"reassignment":  {func(f *Facts) { f.Topics.Reassigning = []string{"x"} }, nil},
 		"bad role":      {func(f *Facts) { f.Role.Bad = map[string]string{"/controller": "no JSON"} }, []string{"fail /controller: invalid content: no JSON"}},
 		"bad topics": {func(f *Facts) { f.Topics.Bad = []planner.Bad{{Path: "/brokers/topics/x", Reason: "version 9"}} },
-			[]string{"fail unreadable topics: the next controller elects no leaders for them"}},
+			[]string{"warn unreadable topics: the next controller elects no leaders for them"}},
 	})
 }
 

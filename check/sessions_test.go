@@ -22,7 +22,7 @@ func TestCopiedTreeFails(t *testing.T) {
 			failed = append(failed, f.Item)
 		}
 	}
-	if !slices.Equal(failed, []string{"/brokers/ids/1", "unreadable topics"}) {
+	if !slices.Equal(failed, []string{"/brokers/ids/1"}) {
 		t.Errorf("%+v", e.found)
 	}
 }
