@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"baton/internal/base/ordered"
+	"baton/internal/model/brokerstate"
+	"baton/isr"
 	"baton/snapshot"
 )
 
@@ -18,12 +20,15 @@ const longestSession = 40 * time.Second
 type NewID struct {
 	Old, New int32
 	Logs     int // how many logs with records it has of the old id's partitions
+	// Truncates: the old id is forgotten, so leaders may have been elected that lack records of these logs.
+	Truncates bool
 }
 
 // FindNewIDs returns the brokers that have registered after another one went offline, and that have the logs of most of its partitions with
 // records, without being a replica of any. They are sorted by their old ids.
 func FindNewIDs(doc *snapshot.Document) (out []NewID) {
 	offline, withRecords, logs := map[int32]bool{}, map[int32]int{}, map[int32]map[int32]int{}
+	led := map[int32]bool{}
 	for _, a := range doc.Away {
 		offline[a.ID], logs[a.ID] = true, map[int32]int{}
 	}
@@ -34,6 +39,7 @@ func FindNewIDs(doc *snapshot.Document) (out []NewID) {
 		for _, old := range p.Replicas {
 			if offline[old] {
 				withRecords[old]++
+				led[old] = led[old] || len(p.Leftovers) > 0 && p.Leader != isr.NoLeader
 				for _, l := range p.Leftovers {
 					logs[old][l.Broker]++
 				}
@@ -48,6 +54,7 @@ func FindNewIDs(doc *snapshot.Document) (out []NewID) {
 			}
 		}
 		if best.Logs > withRecords[a.ID]/2 {
+			best.Truncates = led[a.ID] && doc.BrokerState(a.ID).Is(brokerstate.Forgotten)
 			out = append(out, best)
 		}
 	}
@@ -70,8 +77,11 @@ func mayBeSame(doc *snapshot.Document, old snapshot.Away, b *snapshot.Broker) bo
 
 // Action gives the broker its old id. Kafka refuses to start if meta.properties has another one than its settings.
 func (n NewID) Action() Action {
-	return Action{Stops: &n.New,
+	then := "its logs are then replicas again, and no records are lost"
+	if n.Truncates {
+		then = fmt.Sprintf("but copy its logs first: they delete the records that leaders lack which were elected without broker %d", n.Old)
+	}
+	return Action{Stops: &n.New, Then: then, Loses: n.Truncates,
 		Do: fmt.Sprintf("if broker %d has the disks of broker %d, stop it, set broker.id=%[2]d in its settings and in meta.properties of "+
-			"each log directory, and start it", n.New, n.Old),
-		Then: "its logs are then replicas again, and no records are lost"}
+			"each log directory, and start it", n.New, n.Old)}
 }

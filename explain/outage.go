@@ -29,6 +29,7 @@ type Outage struct {
 	doc       *snapshot.Document
 	logs      []snapshot.Leftover // their logs on brokers without a replica
 	adoptable []snapshot.Leftover // those that `adopt-logs` accepts now
+	later     []snapshot.Leftover // those that it accepts when the in-sync replicas are forgotten
 	lost      []offlinePartition  // those of which no broker has a usable log
 }
 
@@ -51,6 +52,8 @@ func (o *Outage) Add(t *snapshot.Topic, p *snapshot.Partition) {
 	o.logs = append(o.logs, p.Leftovers...)
 	if p.Leader == isr.NoLeader && !slices.ContainsFunc(p.ISR, func(id int32) bool { return o.doc.Broker(id) == nil && !forgotten(id) }) {
 		o.adoptable = append(o.adoptable, p.Leftovers...)
+	} else if !slices.ContainsFunc(p.Replicas, func(id int32) bool { return o.doc.Broker(id) != nil }) { // an online one would lead at once
+		o.later = append(o.later, p.Leftovers...)
 	}
 	mayHaveLog := func(id int32) bool { return !forgotten(id) && !slices.Contains(p.FailedDirs, id) }
 	if len(p.Leftovers) == 0 && !slices.ContainsFunc(p.Replicas, mayHaveLog) {
@@ -65,9 +68,14 @@ func (o *Outage) UseOtherLogs() []Action {
 	}
 	see := Action{Do: "see whether you need the records of " + nameLogs(o.logs) + ", and save a copy",
 		Then: "the assignment does not name such a log, so it is either from an earlier move or on a disk that has moved"}
+	if len(o.adoptable)+len(o.later) < len(o.logs) {
+		see.Then += ". A partition with an online replica gets that leader when its in-sync replicas are forgotten, and can adopt no log then"
+	}
 	if len(o.adoptable) == 0 {
-		see.Then += ". While its partition has no leader, `controller adopt-logs " + phrase.Quote(o.logs[0].Topic) +
-			"` continues with it after the in-sync replicas are forgotten"
+		if len(o.later) > 0 {
+			see.Then += ". While a partition has no leader, `controller adopt-logs " + phrase.Quote(o.later[0].Topic) +
+				"` continues with its log after the in-sync replicas are forgotten"
+		}
 		return []Action{see}
 	}
 	topic := o.adoptable[0].Topic
@@ -167,6 +175,9 @@ func bootstrapAddress(b *snapshot.Broker) string {
 		return "BROKER"
 	}
 	plain := slices.IndexFunc(b.Endpoints, func(e string) bool { return strings.HasPrefix(e, "PLAINTEXT://") })
-	_, address, _ := strings.Cut(b.Endpoints[max(plain, 0)], "://")
-	return address
+	endpoint := b.Endpoints[max(plain, 0)]
+	if _, address, named := strings.Cut(endpoint, "://"); named { // the brokers alone do not name their listeners
+		return address
+	}
+	return endpoint
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/explain"
 	"baton/internal/model/unknown"
 	"baton/snapshot"
 )
@@ -36,6 +37,23 @@ func TestOnlyABrokerThatMayBeTheSameGetsTheOldID(t *testing.T) {
 		if strings.Contains(steps[0].Do, "broker.id=3") != c.isSame || !strings.Contains(before, "/data/t-0 on broker 2") {
 			t.Errorf("%s: %+v", name, steps)
 		}
+	}
+}
+
+// Broker 2 has the disks of broker 3, whose partition also has an outdated replica on broker 1.
+func TestAdviceBesideAnOutdatedReplicaPromisesNoRescue(t *testing.T) {
+	d := document(3)
+	d.Topics = []snapshot.Topic{topic("t", 1, led(3, []int32{3, 1}, 3))}
+	p := &d.Topics[0].Partitions[0]
+	p.Leftovers = []snapshot.Leftover{{Broker: 2, Topic: "t", Path: "/data", Bytes: 100}}
+	stop(d, 3)
+	d.Brokers[1].Since = d.Taken
+	if steps := fmt.Sprint(List(d, 10).Causes[0].Steps); strings.Contains(steps, "adopt-logs") || !strings.Contains(steps, "can adopt no log") {
+		t.Errorf("broker 1 leads as soon as broker 3 is forgotten: %s", steps)
+	}
+	d.Forgotten, p.Leader, p.ISR = []int32{3}, 1, []int32{1}
+	if ids := explain.FindNewIDs(d); len(ids) != 1 || !ids[0].Action().Loses || !strings.Contains(ids[0].Action().Then, "copy its logs first") {
+		t.Errorf("broker 3 would truncate its log: %+v", ids)
 	}
 }
 
