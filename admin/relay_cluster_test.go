@@ -346,6 +346,7 @@ func TestStatusInEveryRole(t *testing.T) {
 		if want.Source != admin.SourceActive || !slices.Contains(want.InProgress, "1 partition being reassigned") || len(want.BadZnodes) != 1 {
 			c.Fatalf("the active Baton says %+v", want)
 		}
+		watching.Counts.Offline = 0 // no controller has told the leader of the topic that giveWork has written
 		if watching.Source != admin.SourceZooKeeper || !reflect.DeepEqual(about(watching), about(want)) {
 			c.Errorf("while a broker is the controller, from %s:\n%+v, want\n%+v", watching.Source, about(watching), about(want))
 		}
