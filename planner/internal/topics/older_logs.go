@@ -80,6 +80,7 @@ func (re *Restore) adoptionRisk(logs []unknown.Log) (risk unknown.Risk) {
 	risk.Works = t != nil && slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool {
 		return re.env.Image.HasLeader(&p) && !re.env.UnknownLogs.Has(p.State.Leader, partition.ID{Topic: t.Name, Number: p.Number})
 	})
+	risk.Rivals = !re.active // only rejections are known then, and the command also adopts the logs that it finds on other brokers
 	for _, of := range unknown.ByPartition(logs) {
 		id, withRecords := of[0].ID(), 0
 		for _, l := range of {
