@@ -12,7 +12,9 @@ import (
 func TestEmptyLeftoverDoesNotReplaceAnEmptyLeader(t *testing.T) {
 	withTopics(t, func(s *topics) {
 		s.create("t", []int32{1, 2})
-		s.restore(func() { s.brokers[3].Keep(partition.ID{Topic: "t"}, simbroker.LeftoverOfDeletedTopic([16]byte{}, 0, 0)) }, 1, 2, 3)
+		s.restore(func() {
+			s.brokers[3].Keep(partition.ID{Topic: "t"}, simbroker.LeftoverOfDeletedTopic([16]byte{}, 0, 0))
+		}, 1, 2, 3)
 		s.stepsOf("unknown-logs")
 		s.awaitLeader(0, 3)
 		s.logsAreOn(1, 2, 3)

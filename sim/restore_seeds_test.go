@@ -219,6 +219,9 @@ func (c *restored) putBack(ctx context.Context, s *zkstore.Session) error {
 	if field := topicIDField.Find(now["/brokers/topics/"+laterTopic]); field != nil {
 		c.laterID = adoptionOf(string(field)).TopicID
 	}
+	for _, m := range c.brokers { // the Batons have ended while all brokers were registered
+		last.Brokers = append(last.Brokers, m.id)
+	}
 	switch c.way {
 	case fromBatonsCopy:
 		return errors.Join(c.writeTree(ctx, tree{"/": nil, "/controller_epoch": []byte("1")}), s.Restore(ctx, c.backup.batons, nil))

@@ -164,11 +164,12 @@ func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int3
 		return h.states[id].ByLeader && time.Since(s.at) < decisionAge && lacksTarget(s.ISR)
 	}
 	endsEarly := unwanted || ofJob && (lacksTarget(h.states[id].ISR) || slices.ContainsFunc(h.jobs.replaced[id], hasJustLacked))
+	adopted := slices.Equal(h.replicas[id], h.jobs.adopted[id]) // it drops the members of a restored ISR that have no log
 	for _, b := range was {
 		if slices.Contains(h.replicas[id], b) {
 			continue
 		}
-		if slices.Contains(m.removing, b) && slices.Contains(h.states[id].ISR, b) && !endsEarly {
+		if slices.Contains(m.removing, b) && slices.Contains(h.states[id].ISR, b) && !endsEarly && !adopted {
 			h.violate(x, judge.A, "%v: replica %d was removed from %v while it was in the ISR %v", id, b, was, h.states[id].ISR)
 		}
 		// A broker that has just registered may have been offline when the controller decided on this write.
