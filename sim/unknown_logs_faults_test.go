@@ -49,10 +49,11 @@ func TestUnknownLogsOutlastAnInterruptedAdoption(t *testing.T) {
 				if end := s.brokers[3].LogEnd(partition.ID{Topic: "t"}); end != 1 {
 					s.t.Fatalf("the adopted log ends at %d, and the state is %s", end, s.state("t", 0))
 				}
-				switch kinds := s.baton.Problems(s.t.Context(), 0, "").Kinds; {
-				case kinds["restore-waits"] != "":
+				if s.baton.Problems(s.t.Context(), 0, "").Kinds["restore-waits"] != "" {
 					s.resolve(unknown.Request{Action: unknown.StopWaiting})
-				case kinds["replicas-lost-records"] != "":
+					time.Sleep(20 * time.Second)
+				}
+				if s.baton.Problems(s.t.Context(), 0, "").Kinds["replicas-lost-records"] != "" { // the ISR is still that of the backup
 					unclean := kmsg.NewPtrElectLeadersRequest()
 					unclean.ElectionType = 1
 					_, err = unclean.RequestWith(s.t.Context(), s.client)

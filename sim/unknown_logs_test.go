@@ -81,10 +81,12 @@ func (s *topics) awaitUnknown(logs string) {
 
 func (s *topics) awaitHealth() {
 	s.t.Helper()
-	s.await("all replicas in sync", func() bool {
+	if !s.within(time.Minute, func() bool {
 		r := s.baton.Problems(s.t.Context(), 0, "")
 		return r.Counted && r.Counts.Offline+r.Counts.UnderReplicated == 0 && r.Kinds["unknown-logs"] == ""
-	})
+	}) {
+		s.t.Fatalf("not all replicas are in sync: t-0 is %s, and the verdict %s", s.state("t", 0), s.causesText())
+	}
 }
 
 func (s *topics) resolve(r unknown.Request) {
