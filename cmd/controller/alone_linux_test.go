@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/internal/testkit/testcluster"
+	"baton/internal/testkit/tier"
 )
 
 // droppingAddress returns a port whose queue is full, so that Linux drops new connections as a firewall does.
@@ -28,7 +29,7 @@ func droppingAddress(t *testing.T) string {
 		}
 		t.Cleanup(func() { _ = c.Close() })
 	}
-	t.Skip("this kernel does not drop connections")
+	tier.Unable(t, "this kernel does not drop connections")
 	return ""
 }
 

@@ -16,13 +16,14 @@ import (
 
 	"baton/internal/testkit/benchsize"
 	"baton/internal/testkit/testcluster"
+	"baton/internal/testkit/tier"
 )
 
 // BenchmarkWatching100000 measures the processor time of Batons that watch 100,000 partitions, with and without backup.dir.
 // BATON_OTHER names the binary of another Baton. All run at the same time, so that a busy machine affects them equally.
 func BenchmarkWatching100000(b *testing.B) {
 	if _, err := os.Stat("/proc/self/stat"); err != nil {
-		b.Skip("only Linux shows the processor time of a running process")
+		tier.Unable(b, "only Linux shows the processor time of a running process")
 	}
 	topics, phase := benchsize.Of(20_000), time.Duration(benchsize.Of(60_000))*time.Millisecond
 	broker := scriptedBroker(b, zooKeeperBrokerKeys, func(req kmsg.Request, self *net.TCPAddr) kmsg.Response {

@@ -43,16 +43,19 @@ func TestOnlyABrokerThatMayBeTheSameGetsTheOldID(t *testing.T) {
 // Broker 2 has the disks of broker 3, whose partition also has an outdated replica on broker 1.
 func TestAdviceBesideAnOutdatedReplicaPromisesNoRescue(t *testing.T) {
 	d := document(3)
-	d.Topics = []snapshot.Topic{topic("t", 1, led(3, []int32{3, 1}, 3))}
+	d.Topics = []snapshot.Topic{topic("t", 1, led(3, []int32{3}, 3, 1))}
 	p := &d.Topics[0].Partitions[0]
 	p.Leftovers = []snapshot.Leftover{{Broker: 2, Topic: "t", Path: "/data", Bytes: 100}}
 	stop(d, 3)
 	d.Brokers[1].Since = d.Taken
-	if steps := fmt.Sprint(List(d, 10).Causes[0].Steps); strings.Contains(steps, "adopt-logs") || !strings.Contains(steps, "can adopt no log") {
+	outage := explain.NewOutage(d)
+	outage.Add(&d.Topics[0], p)
+	if steps := fmt.Sprint(outage.UseOtherLogs()); strings.Contains(steps, "adopt-logs") || !strings.Contains(steps, "can adopt no log") {
 		t.Errorf("broker 1 leads as soon as broker 3 is forgotten: %s", steps)
 	}
 	d.Forgotten, p.Leader, p.ISR = []int32{3}, 1, []int32{1}
-	if ids := explain.FindNewIDs(d); len(ids) != 1 || !ids[0].Action().Loses || !strings.Contains(ids[0].Action().Then, "copy its logs first") {
+	ids := explain.FindNewIDs(d)
+	if len(ids) != 1 || !ids[0].Action().Loses || !strings.Contains(ids[0].Action().Then, "copy its logs first") {
 		t.Errorf("broker 3 would truncate its log: %+v", ids)
 	}
 }

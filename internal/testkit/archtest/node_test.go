@@ -13,8 +13,8 @@ import (
 )
 
 // nodeParts are the packages below node/internal. Each may import only those before it.
-var nodeParts = []string{"process", "session", "record", "backups", "security", "ensemble", "batons", "brokers", "access", "liveness",
-	"history", "comparison", "logstart", "term", "role", "load", "view", "lastday", "repair", "relay", "endpoint", "report",
+var nodeParts = []string{"process", "session", "record", "backups", "security", "ensemble", "batons", "brokers", "crashes", "access",
+	"liveness", "history", "comparison", "logstart", "term", "role", "load", "view", "lastday", "repair", "relay", "endpoint", "report",
 	"operate"}
 
 const (
