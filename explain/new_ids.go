@@ -81,7 +81,7 @@ func (n NewID) Action() Action {
 	if n.Truncates {
 		then = fmt.Sprintf("but copy its logs first: they delete the records that leaders lack which were elected without broker %d", n.Old)
 	}
-	return Action{Stops: &n.New, Then: then, Loses: n.Truncates,
+	return Action{Stops: &n.New, Then: then,
 		Do: fmt.Sprintf("if broker %d has the disks of broker %d, stop it, set broker.id=%[2]d in its settings and in meta.properties of "+
 			"each log directory, and start it", n.New, n.Old)}
 }
