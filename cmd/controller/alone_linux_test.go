@@ -22,15 +22,16 @@ func droppingAddress(t *testing.T) string {
 	if err != nil || raw.Control(func(fd uintptr) { err = syscall.Listen(int(fd), 0) }) != nil || err != nil {
 		t.Fatal("cannot shorten the queue:", err)
 	}
-	for range 10 {
+	for attempts := 0; ; attempts++ {
+		if attempts == 10 {
+			tier.Unable(t, "this kernel does not drop connections")
+		}
 		c, err := net.DialTimeout("tcp", l.Addr().String(), 500*time.Millisecond)
 		if err != nil {
 			return l.Addr().String()
 		}
 		t.Cleanup(func() { _ = c.Close() })
 	}
-	tier.Unable(t, "this kernel does not drop connections")
-	return ""
 }
 
 func TestZooKeeperBehindAFirewallIsNoWarning(t *testing.T) {
