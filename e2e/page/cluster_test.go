@@ -70,13 +70,13 @@ func TestOwnProblems(t *testing.T) {
 	tier.Need(t, tier.CI)
 	t.Parallel()
 	s := newSite(t, 3, session)
-	s.znode("/brokers/topics/broken", "{oops")
-	s.says(1, "1 znode is invalid", "/brokers/topics/broken")
-
 	s.muteBroker(4)
 	s.says(0, "Broker 4 does not answer Baton")
 	s.znode("/brokers/topics/mute", `{"version":1,"partitions":{"0":[4,1]}}`)
 	s.says(0, "Clients get errors. Broker 4 does not answer Baton, and 1 partition has no confirmed leader.")
+
+	s.znode("/brokers/topics/broken", "{oops")
+	s.says(1, "The znode of topic broken is invalid", "/brokers/topics/broken")
 
 	s.server.Freeze()
 	defer s.server.Thaw()
