@@ -27,7 +27,7 @@ var budget = []struct {
 	{"standby: watch events", 140},
 	{"standby: kB from ZooKeeper", 20},
 	{"standby, afterwards: znodes read", 5400},
-	{"standby, afterwards: requests to ZooKeeper", 72},
+	{"standby, afterwards: requests to ZooKeeper", 120}, // it reads how far the tree has come in each second with a change
 	{"both: allocations", 23000},
 	{"both: kB allocated", 7000},
 }
