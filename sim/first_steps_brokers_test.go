@@ -174,7 +174,7 @@ var brokerSteps = []firstStep{
 				epoch, leader, leaderEpoch, isr))
 		}
 		decide(1, 13, "1,2")
-		p := c.watcher()
+		p := c.watcher("leader.log.sample.interval.ms=0") // no leader is sent the states that this test writes
 		c.crash(2)
 		decide(1, 14, "1")
 		c.crash(1)

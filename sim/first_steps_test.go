@@ -175,8 +175,8 @@ func (c advised) well(p *process) {
 }
 
 // watcher starts a Baton that leaves the role to a broker, and waits until it compares. That broker informs no leader, so not all is well.
-func (c advised) watcher() *process {
-	p := c.start("controller.mode=observe")
+func (c advised) watcher(settings ...string) *process {
+	p := c.start(append(settings, "controller.mode=observe")...)
 	if !c.within(time.Minute, func() bool { _, all := c.find(p); return all.Sees() }) {
 		c.t.Fatal(p.verdict())
 	}
