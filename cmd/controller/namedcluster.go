@@ -214,7 +214,8 @@ func clusterOf(cl *admin.Client) string {
 // nameClusterOfDryRun is nameCluster for a plan from a Baton that no confirmation follows.
 func (a *app) nameClusterOfDryRun(cmd *cobra.Command) {
 	dry, _ := cmd.Flags().GetBool("dry-run") // false without that flag
-	if dry && a.cluster == nil && a.flags.zooKeeper+a.flags.bootstrap == "" && !cmd.Flags().Changed("snapshot") {
+	forPeople := a.flags.output == "table" // a script may read JSON together with standard error
+	if dry && forPeople && a.cluster == nil && a.flags.zooKeeper+a.flags.bootstrap == "" && !cmd.Flags().Changed("snapshot") {
 		a.nameCluster()
 	}
 }
