@@ -206,7 +206,9 @@ func (r *reports) judgeSilence(p history.Partition) {
 		}
 	}
 	inOutage := func(at time.Time) bool { return !at.Before(offline.from) && !at.After(offline.until.Add(decideTime)) }
-	if fate.Evidence == judge.NoEvidence && e.at.Equal(offline.until) && slices.ContainsFunc(r.shortLogs, inOutage) {
+	// A short log of a restored ISR proves no power failure, and says nothing about records in an unknown log, which the verdict names.
+	inUnknownLog := !slices.ContainsFunc(lost, func(g givenUp) bool { return g.row != exemption.LeftoversLead })
+	if fate.Evidence == judge.NoEvidence && !inUnknownLog && e.at.Equal(offline.until) && slices.ContainsFunc(r.shortLogs, inOutage) {
 		fate.Evidence = judge.ShortLogSeen
 	}
 	// An operator may have confirmed the loss already.
