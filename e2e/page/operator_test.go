@@ -109,11 +109,17 @@ func (s *site) znode(path, data string) {
 // brokerClaims stands in for Kafka's own controller, which simulated brokers do not have.
 func (s *site) brokerClaims(id int) {
 	s.Helper()
+	s.ephemeral("/controller", fmt.Sprintf(`{"version":1,"brokerid":%d,"timestamp":"1"}`, id))
+}
+
+// ephemeral creates a znode that a session holds until the end of the test.
+func (s *site) ephemeral(path, data string) {
+	s.Helper()
 	c, _, err := zk.Connect(s.zk.Servers, s.zk.SessionTimeout, zk.WithLogInfo(false))
 	must(s.TB, err)
 	s.Cleanup(c.Close)
-	eventually(s.TB, "claim", func() error {
-		_, err := c.Create("/controller", fmt.Appendf(nil, `{"version":1,"brokerid":%d,"timestamp":"1"}`, id), zk.FlagEphemeral, zk.WorldACL(zk.PermAll))
+	eventually(s.TB, path, func() error {
+		_, err := c.Create(path, []byte(data), zk.FlagEphemeral, zk.WorldACL(zk.PermAll))
 		return err
 	})
 }
@@ -124,5 +130,6 @@ func (s *site) muteBroker(id int) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(s.TB, err)
 	s.Cleanup(func() { l.Close() })
-	s.znode(fmt.Sprint("/brokers/ids/", id), fmt.Sprintf(`{"version":4,"endpoints":["PLAINTEXT://%s"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}`, l.Addr()))
+	s.ephemeral(fmt.Sprint("/brokers/ids/", id),
+		fmt.Sprintf(`{"version":4,"endpoints":["PLAINTEXT://%s"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}`, l.Addr()))
 }
