@@ -58,6 +58,7 @@ type damage struct {
 	Effects
 	examples   [4][]partition.ID // in the order of the fields of Effects
 	electable  int               // offline partitions with an online replica
+	withSilent int               // those of them with a replica that does not answer
 	awaited    map[int32]int     // how many offline partitions wait for each offline broker
 	since      time.Time         // when the first one lost its leader
 	wait       *snapshot.Rescue  // of the election that waits longest
@@ -96,7 +97,9 @@ func (s *scan) blame(t *snapshot.Topic, p *snapshot.Partition, h partition.Healt
 		answers := func(id int32) bool { return s.accepts(p, id) && s.f.Brokers[id].Silent.IsZero() }
 		awaitsSilent := s.d.AwaitsInSyncLog(p) && !slices.ContainsFunc(p.ISR, answers)
 		if p.Leader == isr.NoLeader && !p.New && t.Held == "" && !awaitsSilent && slices.ContainsFunc(p.Replicas, answers) {
-			dm.electable++
+			if dm.electable++; slices.ContainsFunc(p.Replicas, s.isSilent) {
+				dm.withSilent++
+			}
 		}
 		if l := p.LastLeader; l != nil && (dm.since.IsZero() || l.Lost.Before(dm.since)) {
 			dm.since = l.Lost

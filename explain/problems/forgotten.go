@@ -87,7 +87,7 @@ func (s *scan) forgetStep(id int32, offlinePartitions bool) explain.Action {
 // forgottenBroker describes the partitions that still have a replica on a forgotten broker.
 func (s *scan) forgottenBroker(c *Cause, id int32, dm *damage) {
 	c.Title, c.Since = fmt.Sprintf("Broker %d is forgotten, and still has replicas", id), s.load[id].Since
-	if dm.electable > 0 {
+	if dm.electable > dm.withSilent { // otherwise the election waits for a silent replica, and not for this broker
 		c.Steps = []explain.Action{s.forgetStep(id, true)}
 	}
 	c.Steps = append(c.Steps, asSteps("", s.outageOf(origin{kind: brokerForgotten, broker: id}).StartEmpty())...)
