@@ -65,6 +65,7 @@ func (rs *Reassignments) AlterReassignments(token uint64, c api.AlterReassignmen
 	call := &reassignmentCall{token: token, open: map[int]*reassignmentItem{}, deadline: rs.env.Now + max(c.Timeout, rs.env.Settings.ToldWait)}
 	call.reply.Items = make([]api.AlterReassignmentsItem, len(c.Items))
 	rs.calls = append(rs.calls, call)
+	refused := rs.refuseBatons(c.Items)
 	for i, r := range c.Items {
 		call.reply.Items[i].ID = r.ID
 		it := &reassignmentItem{Reassignment: r, done: func(err *kernel.Rejection) {
@@ -74,7 +75,7 @@ func (rs *Reassignments) AlterReassignments(token uint64, c api.AlterReassignmen
 			}
 		}}
 		call.open[i] = it
-		if err := wellFormed(r); err != nil {
+		if err := cmp.Or(refused, wellFormed(r)); err != nil {
 			it.answer(err)
 			continue
 		}
@@ -128,7 +129,7 @@ func (rs *Reassignments) nextAssignment(p *cluster.Partition, deleting bool, r a
 		// Checked first, because the list may have a million ids.
 		origin := now.OriginReplicas()
 		adding := isr.Set(r.Replicas).Filter(func(b int32) bool { return !slices.Contains(origin, b) })
-		if !adding.SubsetOf(live) { // a Baton is in the brokers' list of live brokers, but it is no broker
+		if !adding.SubsetOf(live) {
 			return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
 				"Replica assignment has brokers that are not alive. Replica list: %s, live broker list: %s",
 				ScalaList("ArrayBuffer", adding), ScalaList("Set", live))

@@ -41,6 +41,10 @@ func (rs *Reassignments) LegacyRead(r api.LegacyReassignments) {
 		rs.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Text: fmt.Sprintf("%s: ignored %d more invalid entries", pathReassign, more)})
 	}
 	l.topics = map[string]map[int32][]int32{}
+	if refused := rs.refuseBatons(r.Items); refused != nil {
+		rs.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Text: pathReassign + ": " + refused.Text})
+		r.Items, l.needsWrite = rs.onlyBegun(r.Items), true
+	}
 	missing := 0
 	for _, it := range r.Items {
 		if rs.env.Image.Topic(it.ID.Topic) == nil {
@@ -63,6 +67,14 @@ func (rs *Reassignments) LegacyRead(r api.LegacyReassignments) {
 		rs.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1,
 			Text: fmt.Sprintf("%s: %d more partitions are not reassigned: their topics do not exist", pathReassign, more)})
 	}
+}
+
+// onlyBegun returns the entries that a controller has begun. Their reassignments continue, and the tools watch the znode for their end.
+func (rs *Reassignments) onlyBegun(entries []api.Reassignment) []api.Reassignment {
+	return slices.DeleteFunc(slices.Clone(entries), func(r api.Reassignment) bool {
+		p := rs.env.Image.Partition(r.ID)
+		return p == nil || !p.Assignment.Reassigning() || !slices.Equal(p.Assignment.TargetReplicas(), r.Replicas)
+	})
 }
 
 // supersede drops an entry because the API has requested something else since.
@@ -93,7 +105,7 @@ func (rs *Reassignments) startLegacy(t *cluster.Topic, parts []api.PartitionRead
 			why = "the partition does not exist"
 		case len(target) == 0:
 			why = "the target has no replicas"
-		case rs.env.ContainsBaton(target):
+		case rs.env.ContainsBaton(target): // it may have registered its id after the znode was read
 			why = fmt.Sprintf("the target %v names a Baton, which cannot host replicas", target)
 		}
 		if why == "" {
