@@ -28,6 +28,11 @@ var jobs = map[string]struct {
 }{
 	"deleting topics":                       {deleteMany, 300, 5},
 	"creating topics":                       {createMany, 300, 5},
+	"deleting thousands of topics":          {deleteMany, 3000, 4.4},
+	"creating thousands of topics":          {createMany, 3000, 4.4},
+	"removing thousands of replicas":        {reassignMany(1, 2), 5000, 4.4},
+	"moving thousands of replicas":          {reassignMany(1, 2, 4), 5000, 4.4},
+	"stopping thousands of replicas":        {shutDownLeader, 5000, 4.4},
 	"steps with many brokers":               {stepWithBrokers, 40, 4.2},
 	"ticks while logs are compared":         {ticksAfter(restartTwoOfThree), 500, 1.5},
 	"ticks while a job copies":              {plannertest.TicksOfAJob(100_000 * plannertest.MB), 500, 1.5},
@@ -94,7 +99,7 @@ func TestOneJob(t *testing.T) {
 	var operate bool
 	if _, err := fmt.Sscanf(os.Getenv("BATON_TEST_JOB"), "%q %d %t", &name, &size, &operate); err != nil {
 		for name, j := range jobs {
-			t.Run(name, func(t *testing.T) { j.prepare(t, j.size)() })
+			t.Run(name, func(t *testing.T) { j.prepare(t, min(j.size, 1000))() })
 		}
 		return
 	}
@@ -179,6 +184,34 @@ func createMany(t *testing.T, topics int) func() {
 		if c.settle(); len(c.m.TopicNames()) != 1+topics {
 			t.Errorf("%d topics exist", len(c.m.TopicNames()))
 		}
+	}
+}
+
+// reassignMany gives all partitions the same new replicas. Brokers create and delete the logs in many small requests.
+func reassignMany(target ...int32) plannertest.Workload {
+	return func(t *testing.T, partitions int) func() {
+		c := withTopics(t, 4, partitions/10, 10)
+		call := planner.AlterReassignments{Timeout: 30_000, Items: c.allTo(target...)}
+		return func() {
+			c.call(call)
+			if c.settle(); c.m.View().Image.HostedBy(3).Len() > 0 {
+				t.Error("broker 3 still has replicas")
+			}
+		}
+	}
+}
+
+// shutDownLeader shuts down the broker that leads all partitions, which move in portions.
+func shutDownLeader(t *testing.T, partitions int) func() {
+	c := withTopics(t, 3, partitions/10, 10)
+	return func() {
+		c.call(planner.ControlledShutdown{Broker: 1, BrokerEpoch: c.epochs[1]})
+		c.settle()
+		c.m.View().Image.Each(func(topic *cluster.Topic, p *cluster.Partition) {
+			if p.State.ISR.Has(1) {
+				t.Fatalf("broker 1 is still in the ISR of %s-%d", topic.Name, p.Number)
+			}
+		})
 	}
 }
 

@@ -23,9 +23,10 @@ type brokerQueue struct {
 	metadata     cluster.Slots // UpdateMetadata to send
 	stopReplica  cluster.Slots // StopReplica without delete
 	// deletions are partitions of topics that are deleted or being deleted. The broker is sent that before anything else.
-	deletions         map[partition.ID]struct{}
-	removals          map[partition.ID]*removal // the replicas to stop and delete, except those in flight; see removals.go
-	removalsCheckedAt clock.Millis              // when dueRemovals last looked at them
+	deletions         nameQueue[struct{}]
+	removals          nameQueue[*removal] // the replicas to stop and delete, except those in flight; see removals.go
+	removalsCheckedAt clock.Millis        // when dueRemovals last looked at them
+	cancellable       cluster.Slots       // the partitions that may have a removal that can be cancelled
 	// withheldReplicas has the time limits of the withheld replicas by slot, 0 only while the broker is not connected. unopened are those of
 	// them whose logs it has not opened yet. See withheld_replicas.go.
 	withheldReplicas map[int32]clock.Millis
@@ -137,7 +138,7 @@ type outstanding struct {
 
 func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
 	return &brokerQueue{
-		epoch: e, registration: registration, removals: map[partition.ID]*removal{}, deletions: map[partition.ID]struct{}{}, withheldReplicas: map[int32]clock.Millis{},
+		epoch: e, registration: registration, withheldReplicas: map[int32]clock.Millis{},
 		pacing: pacing{delayed: map[partition.ID]wait{}}, lostRequests: lostRequests{lateLeaderAndISR: map[partition.ID]clock.Millis{}},
 	}
 }
@@ -148,7 +149,7 @@ func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
 func (q *brokerQueue) sets() []*cluster.Slots {
 	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.resumed, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata,
 		&q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored, &q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.stopped,
-		&q.changed, &q.elected, &q.overdueRest}
+		&q.changed, &q.elected, &q.overdueRest, &q.cancellable}
 	if q.inFlight != nil {
 		all = append(all, &q.inFlight.items, &q.inFlight.isNew, &q.inFlight.stops)
 	}
@@ -212,7 +213,7 @@ func (q *brokerQueue) requeue() {
 	}
 	q.requeueRemovals(0)
 	for id := range q.inFlight.deletions {
-		q.deletions[id] = struct{}{}
+		q.deletions.put(id, struct{}{})
 	}
 	q.inFlight, q.repeats = nil, true
 }

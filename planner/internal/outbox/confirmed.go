@@ -63,12 +63,12 @@ func (o *Outbox) Measurable(broker int32, slots *cluster.Slots) (out cluster.Slo
 // and one of each kind that will follow.
 func (o *Outbox) Backlog(broker int32) (partitions, requests int) {
 	q := o.byBroker[broker]
-	partitions = max(q.leaderAndISR.Len(), q.metadata.Len(), len(q.removals), len(q.deletions))
+	partitions = max(q.leaderAndISR.Len(), q.metadata.Len(), q.removals.len(), q.deletions.len())
 	if q.inFlight != nil {
 		partitions = max(partitions, q.inFlight.items.Len(), len(q.inFlight.removals), len(q.inFlight.deletions))
 	}
-	metadata := q.metadata.Len() > 0 || len(q.deletions) > 0 || q.liveGeneration != o.liveGen
-	for _, due := range []bool{q.inFlight != nil, q.leaderAndISR.Len() > 0, metadata, q.stopReplica.Len() > 0, len(q.removals) > 0} {
+	metadata := q.metadata.Len() > 0 || q.deletions.len() > 0 || q.liveGeneration != o.liveGen
+	for _, due := range []bool{q.inFlight != nil, q.leaderAndISR.Len() > 0, metadata, q.stopReplica.Len() > 0, q.removals.len() > 0} {
 		if due {
 			requests++
 		}

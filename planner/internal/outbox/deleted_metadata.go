@@ -2,7 +2,6 @@ package outbox
 
 import (
 	"baton/cluster"
-	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
 )
@@ -14,8 +13,8 @@ func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
 	r.Body = 0
 	q.takeTurn(deletionsTurn)
 	q.inFlight.deletions = map[partition.ID]bool{}
-	for _, id := range limited(o, ordered.KeysFunc(q.deletions, partition.Compare)) {
-		delete(q.deletions, id)
+	for _, id := range q.deletions.first(o.maxPartitions()) {
+		q.deletions.remove(id)
 		q.inFlight.deletions[id] = true
 		topic, state := o.image.Topic(id.Topic), PartitionState{Number: id.Number, Assignment: &partition.Assignment{}}
 		if p := o.image.Partition(id); p != nil {
@@ -33,7 +32,7 @@ func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
 
 // deletesReusedName reports whether a broker has to be sent the deletion of a topic whose name a new topic has.
 func (o *Outbox) deletesReusedName(q *brokerQueue) bool {
-	for id := range q.deletions {
+	for id := range q.deletions.values {
 		if t := o.image.Topic(id.Topic); t != nil && !t.Deleting {
 			return true
 		}
@@ -57,12 +56,12 @@ func (o *Outbox) DeletionDelivered(t *cluster.Topic) bool {
 		if q.inFlight != nil {
 			sent = q.inFlight.deletions
 		}
-		if !q.up || len(q.deletions)+len(sent) == 0 {
+		if !q.up || q.deletions.len()+len(sent) == 0 {
 			continue
 		}
 		for i := len(t.Partitions) - 1; i >= 0; i-- { // the last one is sent last
 			id := partition.ID{Topic: t.Name, Number: t.Partitions[i].Number}
-			if _, pending := q.deletions[id]; pending || sent[id] {
+			if q.deletions.has(id) || sent[id] {
 				return false
 			}
 		}

@@ -45,9 +45,9 @@ func (o *Outbox) fitIntoRequest(slots []int32, q *brokerQueue) []int32 {
 
 // firstUpdateMetadata returns the first UpdateMetadata to a broker.
 func (o *Outbox) firstUpdateMetadata(b *cluster.Broker, q *brokerQueue) Request {
-	for id := range q.deletions {
+	for id := range q.deletions.values {
 		if t := o.image.Topic(id.Topic); t != nil && !t.Deleting && t.Partition(id.Number) != nil && q.metadata.Has(t.Partition(id.Number).Slot()) {
-			delete(q.deletions, id) // another topic of that name exists now
+			q.deletions.remove(id) // another topic of that name exists now
 		}
 	}
 	r := o.updateMetadata(b, q, o.completeBody(q))
@@ -81,7 +81,7 @@ func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, 
 		case !p.Known || !p.IsVisibleOn(b.ID):
 			q.dropLeaderAndISR(slot)
 			continue
-		case len(q.removals) > 0 && q.removals[partition.ID{Topic: t.Name, Number: p.Number}] != nil, o.awaitsOrder(b.ID, slot):
+		case q.removals.len() > 0 && q.removals.get(partition.ID{Topic: t.Name, Number: p.Number}) != nil, o.awaitsOrder(b.ID, slot):
 			continue
 		}
 		ready, unknownLeader := o.isSendable(b.ID, q, t, p, false)

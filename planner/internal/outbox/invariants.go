@@ -32,7 +32,7 @@ func (o *Outbox) Verify() (err error) {
 		require(q.isNew.SubsetOf(&q.leaderAndISR), "a new replica is not queued")
 		require(q.overdueRest.SubsetOf(&q.metadata), "overdue metadata is not queued")
 		require(q.liveGeneration <= o.liveGen, "a broker knows a list of live brokers that does not exist")
-		for id := range q.removals {
+		for id := range q.removals.values {
 			require(q.inFlight == nil || q.inFlight.removals[id] == nil, "a removal is both queued and in flight")
 		}
 		var withheld cluster.Slots

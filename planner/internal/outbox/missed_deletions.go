@@ -38,7 +38,7 @@ func (o *Outbox) keepMissedDeletions(broker int32, q *brokerQueue) {
 	q.requeue()
 	o.keepRejected(broker, q)
 	o.missedDeletions.confirmed[broker] = o.missedDeletions.last
-	for _, id := range append(ordered.KeysFunc(q.deletions, partition.Compare), q.toResend...) {
+	for _, id := range append(ordered.KeysFunc(q.deletions.values, partition.Compare), q.toResend...) {
 		if t := o.image.Topic(id.Topic); t == nil || t.Deleting || t.Partition(id.Number) == nil {
 			o.missedDeletions.add(id)
 		}
@@ -48,7 +48,7 @@ func (o *Outbox) keepMissedDeletions(broker int32, q *brokerQueue) {
 // QueueDeletion has all brokers remove a partition from their metadata, offline ones when they register again.
 func (o *Outbox) QueueDeletion(id partition.ID) {
 	for _, q := range o.byBroker {
-		q.deletions[id] = struct{}{}
+		q.deletions.put(id, struct{}{})
 	}
 	o.missedDeletions.add(id)
 	for broker, logs := range o.orphanedLogs {
@@ -60,7 +60,7 @@ func (o *Outbox) QueueDeletion(id partition.ID) {
 
 // QueueDeletionOn has one registered broker remove a partition from its metadata.
 func (o *Outbox) QueueDeletionOn(broker int32, id partition.ID) {
-	o.byBroker[broker].deletions[id] = struct{}{}
+	o.byBroker[broker].deletions.put(id, struct{}{})
 }
 
 // queueMissedDeletions queues the missed deletions of a broker that has registered again. If a partition exists again, the broker is sent it
@@ -69,7 +69,7 @@ func (o *Outbox) queueMissedDeletions(broker int32, q *brokerQueue) {
 	confirmed := o.missedDeletions.confirmed[broker]
 	for id, n := range o.missedDeletions.numbers {
 		if n > confirmed && o.image.Partition(id) == nil {
-			q.deletions[id] = struct{}{}
+			q.deletions.put(id, struct{}{})
 		}
 	}
 	delete(o.missedDeletions.confirmed, broker)
@@ -112,6 +112,5 @@ func (o *Outbox) MissesDeletion(broker int32, id partition.ID) bool {
 	if q == nil {
 		return o.missedDeletions.numbers[id] > o.missedDeletions.confirmed[broker]
 	}
-	_, pending := q.deletions[id]
-	return pending || q.inFlight != nil && q.inFlight.deletions[id]
+	return q.deletions.has(id) || q.inFlight != nil && q.inFlight.deletions[id]
 }

@@ -126,7 +126,7 @@ func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) 
 		return r, true
 	}
 	switch {
-	case len(q.deletions) > 0:
+	case q.deletions.len() > 0:
 		return o.metadataOfDeleted(b, q), true
 	case q.justRegistered:
 		if r, ok := o.firstLeaderAndISR(b, q); ok {
@@ -333,11 +333,11 @@ func (o *Outbox) isSendable(broker int32, q *brokerQueue, t *cluster.Topic, p *c
 // mustWait reports whether a partition is sent to a broker later: the broker has just rejected it, or has to delete an old replica first. A leader stops
 // leading before it deletes its replica.
 func (o *Outbox) mustWait(broker int32, q *brokerQueue, t *cluster.Topic, p *cluster.Partition) bool {
-	if len(q.delayed)+len(q.removals) == 0 {
+	if len(q.delayed)+q.removals.len() == 0 {
 		return false
 	}
 	id := partition.ID{Topic: t.Name, Number: p.Number}
-	return q.delayed[id].until > o.now || q.removals[id] != nil && !q.stopsLeading(broker, p)
+	return q.delayed[id].until > o.now || q.removals.get(id) != nil && !q.stopsLeading(broker, p)
 }
 
 // dropStopReplicas drops the StopReplica entries of replicas that are not assigned to the broker any more, that it leads again,

@@ -116,7 +116,7 @@ func (o *Outbox) EndDoubts() {
 			if p == nil || p.IsVisibleOn(broker) && o.UpToDate(broker, p.Slot()) && !slices.Contains(p.FailedDirBrokers(), broker) &&
 				(p.State.ISR.Has(broker) || o.image.Topic(id.Topic).ID.IsZero()) {
 				o.forgetOrphan(broker, id)
-			} else if l.failedIn == 0 && o.Registered(broker) && o.byBroker[broker].removals[id] == nil && o.AllUpToDate(p) {
+			} else if l.failedIn == 0 && o.Registered(broker) && o.byBroker[broker].removals.get(id) == nil && o.AllUpToDate(p) {
 				o.resumeOrphan(broker, id) // the later partition may have had no leader when the broker registered
 			}
 		}

@@ -147,7 +147,7 @@ func (o *Outbox) Register(b cluster.Broker, all *Everything, deleted []int32) {
 	o.byBroker[b.ID] = q
 	o.queueMissedDeletions(b.ID, q)
 	for _, id := range all.deleting {
-		q.deletions[id] = struct{}{} // the same process may have registered again, and still has the partition in its metadata
+		q.deletions.put(id, struct{}{}) // the same process may have registered again, and still has the partition in its metadata
 	}
 	q.metadata, q.leaderAndISR = all.known.Clone(), o.image.HostedBy(b.ID).Clone()
 	q.leaderAndISR.RetainAll(&all.known)

@@ -33,10 +33,10 @@ func (q *brokerQueue) takeTurn(t turn) { q.inFlight.turn, q.waitingSince[t] = t,
 // timeTurns begins and ends the waits of a connected broker at the end of a step.
 func (o *Outbox) timeTurns(q *brokerQueue) {
 	for t, pending := range [turns]bool{
-		deletionsTurn:    len(q.deletions) > 0,
+		deletionsTurn:    q.deletions.len() > 0,
 		leaderAndISRTurn: q.leaderAndISR.Len() > 0 && !q.leaderAndISR.SubsetOf(&q.parked),
 		openLogsTurn:     q.unopened.Len() > 0 && !q.unopened.SubsetOf(&q.parkedLogs),
-		removalsTurn:     len(q.removals) > 0,
+		removalsTurn:     q.removals.len() > 0,
 		metadataTurn:     o.hasMetadata(q) || q.liveGeneration != o.liveGen,
 		stopReplicaTurn:  q.stopReplica.Len() > 0,
 	} {
@@ -95,14 +95,14 @@ func (o *Outbox) isLeaderAndISRNext(b *cluster.Broker, q *brokerQueue) bool {
 			return t == leaderAndISRTurn
 		}
 	}
-	return len(q.deletions) == 0
+	return q.deletions.len() == 0
 }
 
 // overdueRequest returns the function that builds a request of any kind but LeaderAndIsr, or nil if none can be sent. It leaves out the
 // partitions about which the broker has to be sent something else first.
 func (o *Outbox) overdueRequest(t turn, b *cluster.Broker, q *brokerQueue) func() Request {
 	switch {
-	case t == deletionsTurn && len(q.deletions) > 0:
+	case t == deletionsTurn && q.deletions.len() > 0:
 		return func() Request { return o.metadataOfDeleted(b, q) }
 	case t == openLogsTurn:
 		if ids := o.logsToOpen(b.ID, q); len(ids) > 0 {

@@ -276,7 +276,7 @@ func (o *Outbox) stopReplicaRejected(e Response, q *brokerQueue) {
 		return
 	}
 	for id := range out.removals {
-		q.removals[id].again = o.now + RemovalRetry
+		q.removals.get(id).again = o.now + RemovalRetry
 		o.report(Problem{Broker: e.Broker, Partition: id, Text: fmt.Sprintf("broker %d rejects StopReplica with delete for %v: %s", e.Broker, id, kerr.TypedErrorForCode(e.Code).Message)})
 	}
 	for slot := range out.items.All() {

@@ -2,7 +2,6 @@ package outbox
 
 import (
 	"fmt"
-	"slices"
 
 	"baton/cluster"
 	"baton/epoch"
@@ -45,16 +44,19 @@ func (o *Outbox) DeleteReplica(broker int32, id partition.ID, e epoch.Leader, ta
 		return
 	}
 	r := &removal{epoch: e, tag: tag}
+	if p != nil && r.cancellable() {
+		q.cancellable.Add(p.Slot())
+	}
 	if q.inFlight != nil && q.inFlight.removals[id] != nil {
 		r.replaceUnanswered(q.inFlight.removals[id])
 		q.inFlight.removals[id] = r // the response to the request in flight answers this call too
 		return
 	}
-	if old := q.removals[id]; old != nil {
+	if old := q.removals.get(id); old != nil {
 		r.replaceUnanswered(old)
 		r.again = old.again
 	}
-	q.removals[id] = r
+	q.removals.put(id, r)
 	if p != nil {
 		q.stopReplica.Remove(p.Slot())
 	}
@@ -73,33 +75,45 @@ func (r *removal) replaceUnanswered(old *removal) {
 // removalsInterval is how often many removals are looked at while more is being written.
 const removalsInterval clock.Millis = 100
 
-// dueRemovals returns the removals that may be sent now. As in Kafka's order, a broker is first sent that the partition does not exist any more. A
-// replaced leader is first sent its successor.
+// dueRemovals returns the removals for the next request, sorted by name, and drops the obsolete ones that it meets. It must not look at the
+// rest of the queue, because a large deletion takes hundreds of requests.
 func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
-	if len(q.removals) == 0 {
+	if q.removals.len() == 0 {
 		return nil
 	}
 	// A large reassignment has thousands of steps. The last one has nothing left to write.
-	if len(q.removals) > manyPartitions && (o.bulk() || len(o.progress.WritingTopics) > 0) && o.now-q.removalsCheckedAt < removalsInterval {
+	if q.removals.len() > manyPartitions && (o.bulk() || len(o.progress.WritingTopics) > 0) && o.now-q.removalsCheckedAt < removalsInterval {
 		return nil
 	}
 	q.removalsCheckedAt = o.now
-	o.cancelRemovals(broker, q)
-	var ids []partition.ID
-	for id, r := range q.removals {
-		// A write of the topic's znode may assign the replica to the partition again.
-		if r.again > o.now || q.lateLeaderAndISR[id] > o.now || r.cancellable() && o.progress.WritingTopics[id.Topic] != 0 {
-			continue
+	o.cancelBlockingRemovals(broker, q)
+	var obsolete []partition.ID
+	due := q.removals.firstWhere(min(o.stopReplicaLimit(q), q.deletionsPerRequest()), func(id partition.ID, r *removal) bool {
+		if o.isObsolete(broker, id, r) {
+			obsolete = append(obsolete, id)
+			return false
 		}
-		if _, listed := q.deletions[id]; listed {
-			continue
-		}
-		if p := o.image.Partition(id); p == nil || !q.metadata.Has(p.Slot()) && (!o.replaced.has(p.Slot()) || !q.stopsLeading(broker, p)) {
-			ids = append(ids, id)
-		}
+		return !o.removalWaits(broker, q, id, r)
+	})
+	for _, id := range obsolete {
+		q.removals.remove(id)
 	}
-	slices.SortFunc(ids, partition.Compare) // after the selection, because many may wait
-	return ids[:min(len(ids), o.stopReplicaLimit(q), q.deletionsPerRequest())]
+	return due
+}
+
+// removalWaits reports whether a queued removal cannot be sent yet.
+func (o *Outbox) removalWaits(broker int32, q *brokerQueue, id partition.ID, r *removal) bool {
+	switch {
+	case r.again > o.now || q.lateLeaderAndISR[id] > o.now: // see delayAfterLostRequest
+		return true
+	case r.cancellable() && o.progress.WritingTopics[id.Topic] != 0: // the write may assign the replica to the partition again
+		return true
+	case q.deletions.has(id): // as in Kafka's order, the broker first removes the partition from its metadata
+		return true
+	}
+	// The broker is first sent the metadata without its replica, and a replaced leader its successor.
+	p := o.image.Partition(id)
+	return p != nil && (q.metadata.Has(p.Slot()) || o.replaced.has(p.Slot()) && q.stopsLeading(broker, p))
 }
 
 // deleteReplicas returns a StopReplica for removals only: up to v2 the delete flag holds for the whole request.
@@ -109,8 +123,8 @@ func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partiti
 	q.takeTurn(removalsTurn)
 	q.inFlight.removals = make(map[partition.ID]*removal, len(ids))
 	for _, id := range ids {
-		x := q.removals[id]
-		delete(q.removals, id)
+		x := q.removals.get(id)
+		q.removals.remove(id)
 		q.inFlight.removals[id] = x
 		if p := o.image.Partition(id); p != nil {
 			q.opened.Remove(p.Slot()) // if the partition needs this replica again, a measurement must not overtake the deletion
@@ -128,7 +142,7 @@ func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partiti
 func (q *brokerQueue) requeueRemovals(again clock.Millis) {
 	for id, r := range q.inFlight.removals {
 		r.again = again
-		q.removals[id] = r
+		q.removals.put(id, r)
 	}
 }
 
@@ -165,7 +179,7 @@ func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 		if !answered || q.hangs {
 			r := out.removals[id]
 			r.again = o.now + 4*o.settings.RetryAfter
-			q.removals[id] = r
+			q.removals.put(id, r)
 			continue
 		}
 		if p := o.image.Partition(id); p != nil && code == 0 {
@@ -183,12 +197,29 @@ func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 	}
 }
 
-// cancelRemovals drops the removals of replicas that belong to their partitions again. If a removal may have been sent on an earlier connection, the
-// broker must first have processed it, before it is sent anything else about the partition.
-func (o *Outbox) cancelRemovals(broker int32, q *brokerQueue) {
-	for id, r := range q.removals {
-		if p := o.image.Partition(id); r.cancellable() && r.again <= o.now && p != nil && p.IsVisibleOn(broker) {
-			delete(q.removals, id)
+// isObsolete reports whether a removal has to be dropped, because its replica belongs to the partition again. One that may have been sent
+// on an earlier connection stays until the broker must have processed it, so that nothing else about the partition overtakes it.
+func (o *Outbox) isObsolete(broker int32, id partition.ID, r *removal) bool {
+	if !r.cancellable() || r.again > o.now {
+		return false
+	}
+	p := o.image.Partition(id)
+	return p != nil && p.IsVisibleOn(broker)
+}
+
+// cancelBlockingRemovals drops the obsolete removals that keep a broker from being sent LeaderAndIsr, wherever they are in the queue. The
+// broker must have no request in flight, whose removals could return to the queue.
+func (o *Outbox) cancelBlockingRemovals(broker int32, q *brokerQueue) {
+	if !q.cancellable.Intersects(&q.leaderAndISR) {
+		return
+	}
+	blocking := q.cancellable.Clone()
+	blocking.RetainAll(&q.leaderAndISR)
+	for slot := range blocking.All() {
+		id := o.image.ID(slot)
+		if r := q.removals.get(id); r == nil || o.isObsolete(broker, id, r) {
+			q.removals.remove(id)
+			q.cancellable.Remove(slot)
 		}
 	}
 }

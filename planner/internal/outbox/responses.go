@@ -67,7 +67,7 @@ func (o *Outbox) resendOverwritten() {
 		}
 		for _, id := range q.toResend {
 			if t := o.image.Topic(id.Topic); t == nil || t.Deleting || t.Partition(id.Number) == nil {
-				q.deletions[id] = struct{}{}
+				q.deletions.put(id, struct{}{})
 			} else if p := t.Partition(id.Number); p.Known { // a new topic of that name may have no state yet
 				q.metadata.Add(p.Slot())
 			}

@@ -71,7 +71,7 @@ func (o *Outbox) isOnItsWay(q *brokerQueue, slot int32) bool {
 	}
 	id := o.image.ID(slot)
 	_, rejected := q.delayed[id]
-	return !rejected && (q.removals[id] == nil || q.leads.Has(slot))
+	return !rejected && (q.removals.get(id) == nil || q.leads.Has(slot))
 }
 
 // isBusyBefore reports whether a broker lacks a partition's state only because it has not got that far. One that has just answered

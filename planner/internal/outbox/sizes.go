@@ -41,4 +41,6 @@ func (o *Outbox) timeNewLogs(q *brokerQueue) {
 }
 
 // deletionsPerRequest returns how many logs a broker's next request may delete.
-func (q *brokerQueue) deletionsPerRequest() int { return max(fewDeletions, len(q.removals)/leastShare) }
+func (q *brokerQueue) deletionsPerRequest() int {
+	return max(fewDeletions, q.removals.len()/leastShare)
+}

@@ -104,7 +104,7 @@ func (o *Outbox) logsToOpen(broker int32, q *brokerQueue) (ids []partition.ID) {
 		case o.image.Broker(p.State.Leader) == nil || t.Held != "" || p.StateError() != "": // it may lead by an unreadable state, and would stop leading
 			q.parkedLogs.Add(slot)
 		case o.awaitsOrder(broker, slot), o.unwritten.Has(slot):
-		case !q.metadata.Has(slot) && !o.progress.Writing.Has(slot) && q.removals[id] == nil && o.isWithheld(broker, q, p):
+		case !q.metadata.Has(slot) && !o.progress.Writing.Has(slot) && q.removals.get(id) == nil && o.isWithheld(broker, q, p):
 			ids = append(ids, id)
 		}
 	}
