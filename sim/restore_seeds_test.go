@@ -36,10 +36,6 @@ const (
 	seenDiscard       = "discarded logs"
 )
 
-// secondOutage is how long the cluster is down for a second restore. The leader epochs of a restore grow with the backup's age, and need
-// some minutes to pass those that an adoption has skipped after the first one.
-const secondOutage = 7 * time.Minute
-
 // The ways in which the tree returns.
 const (
 	fromBatonsCopy     = "restore from Baton's copy"
@@ -105,12 +101,12 @@ func (c *restored) schedule(ctx context.Context) error {
 		return err
 	}
 	c.happen(ctx, c.events(), 1+c.rng.IntN(5))
-	if err := c.loseAndRestore(ctx, sessionTime); err != nil || c.way == fromUnnoticedFiles || c.rng.IntN(4) > 0 {
+	if err := c.loseAndRestore(ctx); err != nil || c.way == fromUnnoticedFiles || c.rng.IntN(4) > 0 {
 		return err
 	}
 	c.count(seenSecondRestore, 1)
 	c.happen(ctx, c.events(), c.rng.IntN(3))
-	return c.loseAndRestore(ctx, secondOutage)
+	return c.loseAndRestore(ctx)
 }
 
 func (c *restored) save(ctx context.Context) (err error) {
@@ -129,7 +125,7 @@ func (c *restored) save(ctx context.Context) (err error) {
 }
 
 // loseAndRestore lets the cluster become healthy, restores the backup, and lets the operator make it healthy again.
-func (c *restored) loseAndRestore(ctx context.Context, outage time.Duration) error {
+func (c *restored) loseAndRestore(ctx context.Context) error {
 	if c.healed.Store(true); c.rejected {
 		if err := c.obey(ctx); err != nil {
 			return err
@@ -147,7 +143,7 @@ func (c *restored) loseAndRestore(ctx context.Context, outage time.Duration) err
 		}
 	}
 	c.nameFailures("after a restore of ZooKeeper")
-	if err := c.restore(ctx, outage); err != nil {
+	if err := c.restore(ctx); err != nil {
 		return err
 	}
 	if c.later.Replicas != nil && c.history.Topic(laterTopic) == 0 {
@@ -168,7 +164,7 @@ func (c *restored) loseAndRestore(ctx context.Context, outage time.Duration) err
 }
 
 // restore ends all processes, puts the backup back, and starts them again.
-func (c *restored) restore(ctx context.Context, outage time.Duration) error {
+func (c *restored) restore(ctx context.Context) error {
 	for _, m := range c.brokers {
 		c.crash(m, noLoss)
 	}
@@ -178,7 +174,7 @@ func (c *restored) restore(ctx context.Context, outage time.Duration) error {
 	for (len(c.history.Brokers()) > 0 || c.history.Role().Holder != history.NoLeader) && ctx.Err() == nil {
 		time.Sleep(time.Second)
 	}
-	time.Sleep(outage)
+	time.Sleep(sessionTime)
 	c.trace.add("step: %s", c.way)
 	c.count(c.way, 1)
 	for _, l := range c.leftBehind {

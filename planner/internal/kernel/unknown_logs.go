@@ -20,7 +20,9 @@ const (
 	epochsPerControllerEpoch = 100
 	// maxSkippedTo leaves half of the leader epochs for the future. A controller epoch gets there with backups that are four months old.
 	maxSkippedTo = math.MaxInt32 / 2
-	maxClaims    = 500 // while /baton/restored exists
+	// lowestFloor is the floor after the smallest jump of the controller epoch. That does not jump while a broker has the role.
+	lowestFloor = 1000 * epochsPerControllerEpoch
+	maxClaims   = 500 // while /baton/restored exists
 )
 
 // UnknownLogs is what all areas have to respect about logs that ZooKeeper does not account for. Package topics fills it in, in restore.go
@@ -62,8 +64,22 @@ func (ul *UnknownLogs) MayHaveLeftISR(p *cluster.Partition) bool {
 
 // Above returns a leader epoch that neither a broker nor a client has seen, if newest is the highest one that is known.
 func (ul *UnknownLogs) Above(newest epoch.Leader) epoch.Leader {
-	skipped := min(int64(newest)+int64(UnknownEpochs), math.MaxInt32-1)
-	return epoch.Leader(max(skipped, min(int64(ul.ctx.Fence.Epoch)*epochsPerControllerEpoch, maxSkippedTo)))
+	return max(ul.Skip(newest), epoch.Leader(min(ul.epochFloor(), maxSkippedTo)))
+}
+
+// Skip returns a leader epoch above those that can have followed a known one unseen. A partition makes only one long skip for a restore.
+// Further ones, as in an adoption, would take it above the floor of a restore that follows within minutes.
+func (ul *UnknownLogs) Skip(known epoch.Leader) epoch.Leader {
+	step := int64(UnknownEpochs)
+	if toFloor := ul.epochFloor() - int64(known); ul.Restored && ul.epochFloor() >= lowestFloor && max(toFloor, -toFloor) < step {
+		step = epochsPerControllerEpoch // the floor of the next restore gains that in a second
+	}
+	return epoch.Leader(min(int64(known)+step, math.MaxInt32-1))
+}
+
+// epochFloor returns the leader epoch above which partitions continue after a restore.
+func (ul *UnknownLogs) epochFloor() int64 {
+	return int64(ul.ctx.Fence.Epoch) * epochsPerControllerEpoch
 }
 
 // HasSkipped reports whether a partition has had a leader since the restore, by its leader epoch. Each claim since then has raised the

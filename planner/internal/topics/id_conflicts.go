@@ -177,7 +177,7 @@ func (ti *TopicIDConflicts) acceptID(t *cluster.Topic) {
 			continue
 		}
 		last := *p
-		last.State.LeaderEpoch += kernel.UnknownEpochs
+		last.State.LeaderEpoch = ti.env.UnknownLogs.Skip(last.State.LeaderEpoch)
 		last.State.PartitionEpoch = max(last.State.PartitionEpoch, unknownVersions)
 		ti.env.StateRestores.KeepLastState(id, &last)
 	}

@@ -1,0 +1,48 @@
+package kernel
+
+import (
+	"math"
+	"testing"
+
+	"baton/epoch"
+)
+
+func restoredIn(controllerEpoch epoch.Controller) *UnknownLogs {
+	return &UnknownLogs{base: base{ctx: &Context{Fence: epoch.Fence{Epoch: controllerEpoch}}}, Restored: true}
+}
+
+// The same backup is restored every ten seconds. Each time, the partition gets a leader, and then another id and an adoption.
+func TestLeaderEpochsGrowOverRestoresInARow(t *testing.T) {
+	for _, withRecords := range []int{0, 1, 5} { // how many of the restores are followed by records
+		var onDisk, seen epoch.Leader = 7, 20
+		for i := range 5 {
+			ul := restoredIn(epoch.Controller(1005 + 10*i))
+			first := ul.Above(onDisk) + 1
+			if first <= seen {
+				t.Fatalf("restore %d continues in epoch %d, and clients have seen %d", i+1, first, seen)
+			}
+			if seen = ul.Above(ul.Skip(ul.Skip(first+1))+1) + 1; i < withRecords {
+				onDisk = first
+			}
+		}
+	}
+}
+
+func TestSkipIsLongAwayFromTheFloor(t *testing.T) {
+	for name, c := range map[string]struct {
+		controllerEpoch epoch.Controller
+		restored        bool
+		newest, want    epoch.Leader
+	}{
+		"no restore":                          {1005, false, 100_501, 110_501},
+		"the controller epoch has not jumped": {5, true, 3, 10_003},
+		"an epoch far above the floor":        {1005, true, 300_000, 310_000},
+		"a floor above its limit":             {20_000_000, true, maxSkippedTo + 1, maxSkippedTo + 10_001},
+		"the last epochs":                     {1005, true, math.MaxInt32 - 5, math.MaxInt32 - 1},
+	} {
+		ul := restoredIn(c.controllerEpoch)
+		if ul.Restored = c.restored; ul.Above(c.newest) != c.want {
+			t.Errorf("%s: got %d, want %d", name, ul.Above(c.newest), c.want)
+		}
+	}
+}
