@@ -32,6 +32,7 @@ type reports struct {
 	replaced  []replacedRecord
 	shortLogs []time.Time // when Baton has stored that a log has lost records
 	lossMS    int64       // the last such time in /baton/brokers
+	longWait  time.Time   // when lossMS has last grown
 
 	committed map[partition.ID]map[simbroker.Record]bool // true if the last leader has the record
 	lacked    map[partition.ID]int64                     // how many of them a later leader has lacked
@@ -86,6 +87,7 @@ func (r *reports) onState(s history.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if isMarked(s) {
+		r.trace.add("a state says that a log has lost records: leader epoch %d, ISR %v", s.LeaderEpoch, s.ISR)
 		r.shortLogs = append(r.shortLogs, time.Now())
 	}
 }
@@ -111,7 +113,8 @@ func (r *reports) onTxn(x *zkserver.Txn) {
 		if c.Path == "/baton/losses" {
 			r.replaced, r.stored = append(r.replaced, replacedRecord{r.stored, time.Now()}), znode.Data.Record
 		} else if znode.Data.LossMS > r.lossMS {
-			r.lossMS, r.shortLogs = znode.Data.LossMS, append(r.shortLogs, time.Now())
+			r.trace.add("/baton/brokers says that a log has lost records")
+			r.lossMS, r.longWait, r.shortLogs = znode.Data.LossMS, time.Now(), append(r.shortLogs, time.Now())
 		}
 	}
 }
@@ -206,9 +209,11 @@ func (r *reports) judgeSilence(p history.Partition) {
 		}
 	}
 	inOutage := func(at time.Time) bool { return !at.Before(offline.from) && !at.After(offline.until.Add(decideTime)) }
-	// A short log of a restored ISR proves no power failure, and says nothing about records in an unknown log, which the verdict names.
-	inUnknownLog := !slices.ContainsFunc(lost, func(g givenUp) bool { return g.row != exemption.LeftoversLead })
-	if fate.Evidence == judge.NoEvidence && !inUnknownLog && e.at.Equal(offline.until) && slices.ContainsFunc(r.shortLogs, inOutage) {
+	// If leftovers lead, the verdict names the newer log instead. A state also marks a restored ISR that is merely behind, so a mark demands
+	// a report then only if a log has really lost records, or Baton has begun the long wait.
+	onlyNamed := !slices.ContainsFunc(lost, func(g givenUp) bool { return g.row != exemption.LeftoversLead }) &&
+		!r.records.damaged.Load() && r.longWait.Before(offline.from)
+	if fate.Evidence == judge.NoEvidence && !onlyNamed && e.at.Equal(offline.until) && slices.ContainsFunc(r.shortLogs, inOutage) {
 		fate.Evidence = judge.ShortLogSeen
 	}
 	// An operator may have confirmed the loss already.
