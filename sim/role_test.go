@@ -375,7 +375,9 @@ func TestABrokerInMigrationMode(t *testing.T) {
 func (c *cluster) startWithStandby(settings ...string) (active, standby *process) {
 	c.t.Helper()
 	active = c.start(settings...)
-	if !c.within(10*time.Second, c.active) {
+	// After a restart, the brokers still name this Baton before it has claimed the role, and the standby could claim first.
+	hasClaimed := func() bool { st, err := active.Status(c.t.Context()); return err == nil && st.Instance.Role == "active" }
+	if !c.within(10*time.Second, func() bool { return hasClaimed() && c.active() }) {
 		c.t.Fatal("the first Baton is not active")
 	}
 	standby = c.start(append([]string{"node.id=2000002", "controller.mode=standby"}, settings...)...)
