@@ -112,7 +112,7 @@ func (c *Client) command(ctx context.Context, path string, b body, progress func
 	case errors.Is(err, errInvalidLine):
 		return fmt.Errorf("invalid response from %s: %w", c.socket, err)
 	}
-	return Unreachable("lost the connection to the Baton at %s during the command, so its result is unknown; see `controller status`",
+	return Unreachable("lost the connection to the Baton at %s during the command, so its result is unknown; see `baton status`",
 		c.socket)
 }
 
@@ -185,7 +185,7 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 
 // timeoutError is the error of a command that timed out. The Baton may still execute it.
 func timeoutError(ctx context.Context) error {
-	return Unreachable("timed out waiting for the result, which is unknown; see `controller status`: %w", ctx.Err())
+	return Unreachable("timed out waiting for the result, which is unknown; see `baton status`: %w", ctx.Err())
 }
 
 func closeBody(r *http.Response) { _ = r.Body.Close() }

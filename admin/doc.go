@@ -1,5 +1,5 @@
 // Package admin has the HTTP endpoints of a Baton, on admin.listener and on the Unix socket admin.socket, and the Client for the
-// `controller` commands.
+// `baton` commands.
 //
 // Routes lists all endpoints, and says who may use each of them. The socket can only be opened by its owner (mode 0600), so everything is
 // allowed there. Over TLS, the principal of the client's certificate decides. Over PLAINTEXT, there is no authentication: everyone can read,

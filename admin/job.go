@@ -30,6 +30,8 @@ const (
 )
 
 // OnlyWatches says why no job starts while a broker is the controller, and what to do.
+//
+// Deprecated: Baton prints this text with the name baton.
 const OnlyWatches = "a Baton that only watches runs no jobs. Run `controller takeover` first, or print the file for " +
 	"kafka-reassign-partitions with -o kafka"
 

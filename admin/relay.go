@@ -140,7 +140,7 @@ func passCommand(ctx context.Context, relay Relay, uri string, b body, progress 
 // Unanswered returns the error for a request that the active Baton may have carried out.
 func Unanswered(cause error) error {
 	// The cause is not wrapped, so that no mark of it says that the request was not begun.
-	return Unreachable("the active Baton has not answered, so the outcome is unknown; see `controller status` and `controller history`: %s",
+	return Unreachable("the active Baton has not answered, so the outcome is unknown; see `baton status` and `baton history`: %s",
 		cause.Error())
 }
 

@@ -180,7 +180,7 @@ func (c *cluster) settled(drains int32) {
 func TestCommandsOnAStandby(t *testing.T) {
 	inCluster(t, true, func(c *cluster, active, standby, _ *baton) {
 		ctx := c.Context()
-		c.wantError(standby.client.Drain(ctx, admin.Drain{Brokers: []int32{1}}, ann), admin.KindUnreachable, "needs `controller takeover` first")
+		c.wantError(standby.client.Drain(ctx, admin.Drain{Brokers: []int32{1}}, ann), admin.KindUnreachable, "needs `baton takeover` first")
 		c.must(active.client.Takeover(ctx, ann, nil))
 		c.drains.Store(0)
 		time.Sleep(5 * time.Second) // of fake time, which passes only after the states of the takeover are written

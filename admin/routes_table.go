@@ -12,7 +12,7 @@ type Route struct {
 	Method string // empty: all methods
 	Path   string // a pattern of http.ServeMux
 	Access Access
-	// Commands are the commands of `controller` that send the request.
+	// Commands are the commands of `baton` that send the request.
 	Commands []string
 	serve    handler
 	maxBody  int64 // the limit for the body of a POST, in bytes

@@ -39,7 +39,7 @@ func (e *evaluation) addresses() {
 		}
 		reached = reached || !slices.Contains(m.Reach.Batons, int32(e.Config.NodeID))
 		if m.Reach.Unfit != "" {
-			e.add(Warn, "other Batons", "run `controller check` on its host", "Baton %d (%s) could not be the controller: %s", m.ID, m.Name, m.Reach.Unfit)
+			e.add(Warn, "other Batons", "run `baton check` on its host", "Baton %d (%s) could not be the controller: %s", m.ID, m.Name, m.Reach.Unfit)
 		}
 	}
 	const item = "own address"

@@ -55,7 +55,7 @@ func (e *evaluation) disks() {
 		e.add(Warn, "log directories", "repair or replace the disk, and restart the broker", "failed: %s", joinFirst(failed))
 	}
 	if len(full) > 0 {
-		e.add(Warn, "disk space", "add space, reduce the retention, or move replicas with `controller repair`",
+		e.add(Warn, "disk space", "add space, reduce the retention, or move replicas with `baton repair`",
 			"nearly full: %s", joinFirst(full))
 	}
 }

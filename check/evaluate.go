@@ -207,7 +207,7 @@ func (e *evaluation) registered(id int32) bool {
 func (e *evaluation) role() {
 	e.migration()
 	if h := e.Role.Hold; h != nil {
-		e.add(Warn, "/baton/hold", "`controller takeover` removes it", "set by %s at %s: %s",
+		e.add(Warn, "/baton/hold", "`baton takeover` removes it", "set by %s at %s: %s",
 			h.Who, h.When.UTC().Format("2006-01-02 15:04:05Z"), cmp.Or(h.Why, "no reason given"))
 	} else if e.Role.Bad["/baton/hold"] == "" {
 		e.add(OK, "/baton/hold", "", "not set")
@@ -247,8 +247,8 @@ func (e *evaluation) migration() {
 	case what != "":
 		e.add(Warn, item, remedy, "%s", what)
 	case e.Role.Phase() == zkstore.Provisioned:
-		e.add(Warn, item, "run `controller handback` before the first broker gets zookeeper.metadata.migration.enable=true; "+
-			"if the KRaft controllers were stopped for good, delete /migration", "a migration to KRaft is prepared: Baton takes the role from a broker only by `controller takeover`")
+		e.add(Warn, item, "run `baton handback` before the first broker gets zookeeper.metadata.migration.enable=true; "+
+			"if the KRaft controllers were stopped for good, delete /migration", "a migration to KRaft is prepared: Baton takes the role from a broker only by `baton takeover`")
 	default:
 		e.add(OK, item, "", "no migration to KRaft")
 	}
@@ -293,7 +293,7 @@ func (e *evaluation) unreadable() {
 		}
 	}
 	if len(topics) > 0 {
-		e.add(Warn, "unreadable topics", "keep these znodes, and set their content again: `controller status` shows how to get it from a backup",
+		e.add(Warn, "unreadable topics", "keep these znodes, and set their content again: `baton status` shows how to get it from a backup",
 			"the next controller elects no leaders for them, and brokers that start then do not serve them; %d: %s", len(topics), joinFirst(topics))
 	}
 	if len(bad) > 0 {

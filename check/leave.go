@@ -63,7 +63,7 @@ func EvaluateLeave(f *Facts) Report {
 // leavePhase reports the phase of the migration, and whether KRaft controllers lead the cluster.
 func (e *evaluation) leavePhase() (running bool) {
 	const item = "migration"
-	const finish = "clean up first with `controller finish-rollback`: "
+	const finish = "clean up first with `baton finish-rollback`: "
 	m := e.Role.KRaft
 	if e.Role.Bad["/migration"] != "" {
 		return false // reported by leaveTopics
@@ -87,7 +87,7 @@ func (e *evaluation) leavePhase() (running bool) {
 		case !e.Leave.Still:
 			e.add(OK, item, "", "KRaft controller %d leads the cluster, and all brokers are in KRaft mode: the migration can be finalized", m.ControllerID)
 		case len(ids) > 0:
-			e.add(Fail, item, "start the KRaft controllers to continue; to end a rollback, run `controller finish-rollback`",
+			e.add(Fail, item, "start the KRaft controllers to continue; to end a rollback, run `baton finish-rollback`",
 				"no KRaft controller has written to ZooKeeper for %v, and brokers %s are in ZooKeeper mode", StillFor, joinFirst(ids))
 			return false
 		default:
@@ -116,7 +116,7 @@ func (e *evaluation) leaveController() {
 		holder = fmt.Sprintf("the active controller is %s %d", kind, h.BrokerID)
 	}
 	if top > e.Role.Epoch {
-		e.add(Fail, item, "run `controller finish-rollback`, which raises /controller_epoch",
+		e.add(Fail, item, "run `baton finish-rollback`, which raises /controller_epoch",
 			"%s; controller epoch %d, but %s has controller epoch %d: Kafka's controller elects no leader for such partitions", holder, e.Role.Epoch, e.Topics.HighestPath, top)
 		return
 	}
@@ -131,7 +131,7 @@ func (e *evaluation) leaveController() {
 // controllers wait for every id in an assignment.
 func (e *evaluation) leaveBatons() {
 	const item = "Batons"
-	const handback = "run `controller handback`, and keep /baton/hold until the migration is finalized or rolled back"
+	const handback = "run `baton handback`, and keep /baton/hold until the migration is finalized or rolled back"
 	h, hold := e.Role.Controller, e.Role.Hold
 	switch {
 	case h != nil && h.Baton != nil:
@@ -145,7 +145,7 @@ func (e *evaluation) leaveBatons() {
 	}
 	for _, id := range ordered.Keys(e.Topics.OnBatons) {
 		if slices.Contains(e.Batons, id) && e.whyBrokerID(id) == "" {
-			e.add(Fail, "replicas on Batons", "run `controller takeover`, which corrects these assignments, then `controller handback`",
+			e.add(Fail, "replicas on Batons", "run `baton takeover`, which corrects these assignments, then `baton handback`",
 				"%d topics have replicas on Baton %d: %s. KRaft controllers wait for every broker in an assignment", len(e.Topics.OnBatons[id]), id, joinFirst(e.Topics.OnBatons[id]))
 		}
 	}
@@ -248,7 +248,7 @@ func (e *evaluation) leaveTopics() {
 			"%d partitions have no state: KRaft controllers would consider all their replicas in sync, which can lose records: %s", len(l), joinFirst(l))
 	}
 	if l := e.Leave.Leaderless; len(l) > 0 {
-		e.add(Warn, item, "bring them online first: `controller explain TOPIC-PARTITION` says how", "%d partitions have no leader, and would have none after the migration: %s", len(l), joinFirst(l))
+		e.add(Warn, item, "bring them online first: `baton explain TOPIC-PARTITION` says how", "%d partitions have no leader, and would have none after the migration: %s", len(l), joinFirst(l))
 	}
 	if len(e.found) == before {
 		e.add(OK, item, "", "%d topics, %d partitions: all have ids, states and leaders", e.Topics.Count, e.Topics.Partitions)

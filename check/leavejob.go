@@ -9,7 +9,7 @@ import (
 // leaveJob reports a job that has not ended, and replication throttles. KRaft controllers copy these from ZooKeeper, and know no job that
 // would remove them.
 func (e *evaluation) leaveJob() {
-	const item, cancel = "job", "`controller job cancel --config FILE`"
+	const item, cancel = "job", "`baton job cancel --config FILE`"
 	l := e.Leave
 	switch {
 	case l.BadJob != "":

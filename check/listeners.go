@@ -49,7 +49,7 @@ func (e *evaluation) listener(name string, protocols []int16) {
 		e.add(level, item, "add "+name+"://host:port to listeners and advertised.listeners",
 			"Baton has no such listener, so clients that use it cannot connect to the controller")
 	case unservable(e.Config, name):
-		e.add(level, item, "correct the settings that `controller config check` names",
+		e.add(level, item, "correct the settings that `baton config check` names",
 			"Baton does not open it, so its clients cannot reach the controller. %s", problems.WithoutController)
 	case e.Config.AdvertisedListeners[i].Protocol != theirs:
 		e.add(level, item, "correct listener.security.protocol.map", "%s on the brokers, %s on Baton", theirs, e.Config.AdvertisedListeners[i].Protocol)

@@ -155,7 +155,7 @@ func unreachable(c *config.Config, listener, protocol string) string {
 	case i < 0:
 		return "Baton has no such listener"
 	case unservable(c, listener):
-		return "Baton does not support its settings, see `controller config check`"
+		return "Baton does not support its settings, see `baton config check`"
 	case c.AdvertisedListeners[i].Protocol != protocol:
 		return fmt.Sprintf("it uses %s on the brokers, and %s on Baton", protocol, c.AdvertisedListeners[i].Protocol)
 	}
@@ -232,7 +232,7 @@ func (e *evaluation) logins(listener, addr string) {
 			if left == config.PermitSuperUsers {
 				who = "only super users among them can"
 			}
-			e.add(Warn, item, "before that broker stops, run `controller handover` to a Baton on the host of another broker",
+			e.add(Warn, item, "before that broker stops, run `baton handover` to a Baton on the host of another broker",
 				"%s can be relayed only to broker %d on Baton's host, because no other can read their Kerberos tickets. "+
 					"While it is offline, %s reach the controller", clientsWith(r.Login), ids[0], who)
 		}

@@ -20,6 +20,6 @@ func (e *evaluation) onlyCluster() {
 	}
 	e.workInProgress()
 	e.unreadable()
-	e.add(Warn, "Baton's settings", "`controller config init` with the same flags prints a file for `controller check --config FILE`",
+	e.add(Warn, "Baton's settings", "`baton config init` with the same flags prints a file for `baton check --config FILE`",
 		"not checked, because there is only an address: a takeover also needs an id, listeners, logins and permissions")
 }

@@ -8,5 +8,5 @@ func (c *Config) ModeWarnings() []Warning {
 		return nil
 	}
 	return []Warning{{Severity: SeverityWarn, Keys: []string{key}, Text: key + " is not set, so it is standby: this Baton becomes the " +
-		"controller when the active one stops, even without `controller takeover`. Set observe to only watch, or standby to accept that"}}
+		"controller when the active one stops, even without `baton takeover`. Set observe to only watch, or standby to accept that"}}
 }

@@ -1,6 +1,6 @@
 package dev
 
-// This file lets the commands of `controller` work with the demo, at its prompt and in another terminal.
+// This file lets the commands of `baton` work with the demo, at its prompt and in another terminal.
 
 import (
 	"context"
@@ -146,7 +146,7 @@ var (
 // quote makes a text one word for runController, which knows no backslashes.
 func quote(text string) string { return strings.ReplaceAll(phrase.Quote(text), `'\''`, `'"'"'`) }
 
-// runController runs a line of the prompt as a command of `controller`, with or without that name before it.
+// runController runs a line of the prompt as a command of `baton`, with or without that name before it.
 func (w *World) runController(ctx context.Context, line string) error {
 	args := word.FindAllString(line, -1)
 	for i := range args {
@@ -167,7 +167,7 @@ func (w *World) runController(ctx context.Context, line string) error {
 	return fmt.Errorf("unknown command %s; try help", strings.Join(args[:min(len(args), 1)], ""))
 }
 
-// runsCommands reports whether the commands of `controller` work in this process.
+// runsCommands reports whether the commands of `baton` work in this process.
 func (w *World) runsCommands() bool { return w.o.Controller != nil && w.commands.listener != nil }
 
 // isController reports whether a word is a name of the program. Packages install it as baton.

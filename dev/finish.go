@@ -59,7 +59,7 @@ func (w *World) readBack(ctx context.Context, all bool) error {
 	if err != nil && all {
 		return fmt.Errorf("cannot stop the producer: %w", err)
 	}
-	for _, id := range w.elections.uncleanOnes() { // a command of `controller` may have asked for them
+	for _, id := range w.elections.uncleanOnes() { // a command of `baton` may have asked for them
 		w.unclean[id] = true
 	}
 	if !all || len(w.unclean) > 0 {

@@ -72,7 +72,7 @@ func (s *security) remove() {
 }
 
 func (s *security) write() error {
-	ca, err := securetest.NewCA("CA of controller dev")
+	ca, err := securetest.NewCA("CA of baton dev")
 	if err != nil {
 		return err
 	}
@@ -192,10 +192,10 @@ func (w *World) Guide() string {
 %s
 As an administrator:
   kafka-topics.sh %[3]s --create --topic invoices --partitions 3
-  controller elect preferred --all-topic-partitions %[3]s
+  baton elect preferred --all-topic-partitions %[3]s
 As %[4]s, who can read and write only the topic %[5]s. Baton refuses both:
   kafka-topics.sh %[6]s --create --topic mine
-  controller elect preferred --topic %[5]s %[6]s
+  baton elect preferred --topic %[5]s %[6]s
 `, s.clientFile(adminUser), indent(s.clientProperties(adminUser))+options, to(adminUser), restrictedUser, firstTopic, to(restrictedUser))
 }
 

@@ -46,7 +46,7 @@ type Options struct {
 	// Page: each Baton serves its web page on a loopback port, keeps a journal in a temporary directory, and accepts commands there.
 	Page bool
 
-	// Controller runs a command of `controller` for the prompt. It returns false if there is no such command. It needs Page.
+	// Controller runs a command of `baton` for the prompt. It returns false if there is no such command. It needs Page.
 	Controller func(ctx context.Context, demo Files, args []string, in io.Reader, out io.Writer) bool
 
 	// Network carries the connections of the simulated cluster and of its clients. nil: TCP. Tests in fake time set one in memory.

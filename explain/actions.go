@@ -39,10 +39,10 @@ func actions(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition, e
 	alone.Topics = []snapshot.Topic{topic}
 	a := asker{&alone, p, e}
 	if p.AwaitsLogs {
-		return []Action{{Do: "follow the verdict", Command: "controller status", Then: "it names the logs or the missing brokers"}}, nil
+		return []Action{{Do: "follow the verdict", Command: phrase.Command("status"), Then: "it names the logs or the missing brokers"}}, nil
 	}
 	if p.Refusal != "" && e.Served {
-		return []Action{{Do: "follow the verdict", Command: "controller status", Then: "it has the steps for a leader that refuses"}}, nil
+		return []Action{{Do: "follow the verdict", Command: phrase.Command("status"), Then: "it has the steps for a leader that refuses"}}, nil
 	}
 	if p.New || p.Unreadable != "" || t.Held != "" {
 		return []Action{}, nil // no action helps
@@ -56,7 +56,7 @@ func actions(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition, e
 	out = slices.Concat(oldIDs(doc, p), outage.UseOtherLogs(), out, outage.StartEmpty())
 	for i := range out { // only all topics show what a stop costs
 		if id := out[i].Stops; id != nil {
-			out[i].Command = fmt.Sprint("controller can-stop ", *id)
+			out[i].Command = phrase.Command("can-stop %d", *id)
 		}
 	}
 	if !doc.UnderBaton() {
@@ -100,7 +100,7 @@ func (a asker) try(do func(*whatif.World) error) (*whatif.World, string, error) 
 
 // election simulates an election on demand, and returns the command for it.
 func (a asker) election(kind planner.ElectionType, name string) (*whatif.World, Action, error) {
-	act := Action{Command: fmt.Sprintf("controller elect %s --topic %s --partition %d", name, Quote(a.e.Topic), a.e.Number)}
+	act := Action{Command: phrase.Command("elect %s --topic %s --partition %d", name, Quote(a.e.Topic), a.e.Number)}
 	act.Do = "elect " + name
 	w, then, err := a.try(func(w *whatif.World) error { return w.Elect(kind, a.e.id()) })
 	act.Then = then
@@ -148,7 +148,7 @@ func (a asker) whenNot() ([]Action, error) {
 		default:
 			act.Then += "; records that this replica has lost stay lost"
 		}
-		out = append(out, Action{Do: "elect unclean, by their logs", Command: fmt.Sprintf("controller elect unclean %s --candidate longest", Quote(a.e.id().String())),
+		out = append(out, Action{Do: "elect unclean, by their logs", Command: phrase.Command("elect unclean %s --candidate longest", Quote(a.e.id().String())),
 			Then: "shows the logs of the online replicas and, after confirmation, elects the one that loses the fewest records", Loses: true})
 	} else {
 		act.Command = ""
@@ -213,13 +213,13 @@ func Forget(doc *snapshot.Document, broker int32) Action {
 	if doc.BrokerState(broker).Is(brokerstate.Forgotten) {
 		do = fmt.Sprintf("forget broker %d again, because more is at stake than when it was forgotten", broker)
 	}
-	return Action{Do: do, Command: fmt.Sprint("controller forget-broker ", broker), Loses: true,
+	return Action{Do: do, Command: phrase.Command("forget-broker %d", broker), Loses: true,
 		Then: "then no election waits for it. This command first shows which records only this broker may have, and asks"}
 }
 
 // ForgetAfterStart says what follows the start of a replica that is not in sync, if the in-sync one is forgotten.
 func ForgetAfterStart(forgotten int32) string {
-	return fmt.Sprintf("where only the forgotten broker %d was in sync, `controller forget-broker %[1]d` then elects a leader", forgotten)
+	return fmt.Sprintf("where only the forgotten broker %d was in sync, `baton forget-broker %[1]d` then elects a leader", forgotten)
 }
 
 // lostDisks returns the in-sync replicas that have lost all their records, as with a new disk: the old disk may still have them. If a log has not

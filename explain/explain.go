@@ -451,7 +451,7 @@ func (e *Explanation) leaderless() string {
 	case len(outside) == 0:
 		return why + ", nor any other replica"
 	case isr.Set(outside).SubsetOf(e.unfinished):
-		return fmt.Sprintf("%s; Baton's copy on %s is unfinished, so only `controller elect unclean` elects it", why, phrase.IDs(outside))
+		return fmt.Sprintf("%s; Baton's copy on %s is unfinished, so only `baton elect unclean` elects it", why, phrase.IDs(outside))
 	case e.Recovery != nil:
 		return fmt.Sprintf("%s; %s could lead, with loss of records: %s", why, phrase.IDs(outside), e.recoveryText())
 	case e.Unclean.Value:

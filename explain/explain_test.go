@@ -94,7 +94,7 @@ func TestPartition(t *testing.T) {
 		}, summary: "the registration of 1 of the ISR [1] is invalid, so no replica is elected until it is corrected or its broker stops"},
 		{name: "only unfinished copies are online", change: func(d *snapshot.Document, _ *snapshot.Partition) {
 			leaderless(d).UnfinishedCopies, d.Topics[0].Unclean.Value = []int32{2, 3}, true
-		}, summary: "Baton's copy on 2, 3 is unfinished, so only `controller elect unclean` elects it"},
+		}, summary: "Baton's copy on 2, 3 is unfinished, so only `baton elect unclean` elects it"},
 		{name: "it is forgotten, and the election waits for another", change: func(d *snapshot.Document, _ *snapshot.Partition) {
 			leaderless(d).Rescue, d.Forgotten = &snapshot.Rescue{Comparing: true}, []int32{1}
 			away(d, 3, at)

@@ -29,7 +29,7 @@ func jobStep(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) s
 	case j.State == job.Cancelling:
 		text += " is being cancelled, and will not move it " + move
 	case j.State == job.Paused:
-		text += " is paused, and will move it " + move + " after `controller job resume`"
+		text += " is paused, and will move it " + move + " after `baton job resume`"
 	case len(j.Waits) > 0:
 		text += " will move it " + move + "; now " + j.Waits[0].Text
 	default:

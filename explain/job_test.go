@@ -20,7 +20,7 @@ func TestStepOfTheJob(t *testing.T) {
 		want   string
 	}{
 		{job.Running, waiting, `the job "balance" will move it from [1 2 3] to [1 2 4]`},
-		{job.Paused, waiting, "after `controller job resume`"},
+		{job.Paused, waiting, "after `baton job resume`"},
 		{job.Cancelling, waiting, "will not move it"},
 		{job.Running, running, "is moving it"},
 		{job.Cancelling, running, "takes back"},

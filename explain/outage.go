@@ -73,14 +73,14 @@ func (o *Outage) UseOtherLogs() []Action {
 	}
 	if len(o.adoptable) == 0 {
 		if len(o.later) > 0 {
-			see.Then += ". While a partition has no leader, `controller adopt-logs " + phrase.Quote(o.later[0].Topic) +
+			see.Then += ". While a partition has no leader, `baton adopt-logs " + phrase.Quote(o.later[0].Topic) +
 				"` continues with its log after the in-sync replicas are forgotten"
 		}
 		return []Action{see}
 	}
 	topic := o.adoptable[0].Topic
 	return []Action{see, {Do: "continue with the logs of " + topic + " that other brokers have", Loses: true,
-		Command: "controller adopt-logs " + phrase.Quote(topic),
+		Command: phrase.Command("adopt-logs %s", phrase.Quote(topic)),
 		Then:    "these brokers become replicas, and the best log leads. Records that only the old replicas have are lost"}}
 }
 
@@ -107,7 +107,7 @@ func (o *Outage) StartEmpty() (out []Action) {
 	if i := slices.IndexFunc(first.ISR, func(id int32) bool { return o.doc.Broker(id) == nil }); i >= 0 {
 		out = append(out, Action{Loses: true,
 			Do:   fmt.Sprintf("let %v start empty on a new broker with broker.id=%d and an empty disk", first, first.ISR[i]),
-			Then: "`controller status` then names the election. Topics keep their other partitions"})
+			Then: "`baton status` then names the election. Topics keep their other partitions"})
 	}
 	return out
 }
@@ -128,7 +128,7 @@ func (o *Outage) reassignLost() (_ Action, ok bool) {
 		if to := o.receivers(p.Partition, len(moves)); len(to) > 0 {
 			moves, names = append(moves, reassignment{p.topic, p.Number, to}), append(names, p.String())
 			if len(to) < factorOf(p.Partition) {
-				fewer = fmt.Sprintf(". It gets fewer replicas: when more brokers can take one, run `controller replication-factor %s %d`",
+				fewer = fmt.Sprintf(". It gets fewer replicas: when more brokers can take one, run `baton replication-factor %s %d`",
 					phrase.Quote(p.topic), factorOf(p.Partition))
 			}
 		}
@@ -140,7 +140,7 @@ func (o *Outage) reassignLost() (_ Action, ok bool) {
 		return Action{}, false
 	}
 	list, _ := json.Marshal(moves) // it has only texts and numbers
-	elect := fmt.Sprintf("controller elect unclean --topic %s --partition %d", phrase.Quote(moves[0].Topic), moves[0].Partition)
+	elect := fmt.Sprintf("baton elect unclean --topic %s --partition %d", phrase.Quote(moves[0].Topic), moves[0].Partition)
 	then := "then `" + elect + "` gives it a leader without records, and its topic keeps the other partitions"
 	if len(moves) > 1 {
 		then = "then an unclean election such as `" + elect + "` gives each a leader without records, and topics keep their other partitions"

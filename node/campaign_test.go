@@ -534,7 +534,7 @@ func TestStatusOfAStuckLoop(t *testing.T) {
 	})
 }
 
-// `controller handover` uses the status right after another Baton has started.
+// `baton handover` uses the status right after another Baton has started.
 func TestStatusKnowsABatonThatHasJustStarted(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Active)

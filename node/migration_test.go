@@ -65,7 +65,7 @@ func TestABrokerInMigrationMode(t *testing.T) {
 			t.Errorf("a Baton leads during a migration: %+v, %d claims", w.now().Controller, claims)
 		}
 		for _, x := range []*actor{a, b} {
-			if why := x.why(); !strings.Contains(why, "controller handback") || !strings.Contains(why, "brokers 2") {
+			if why := x.why(); !strings.Contains(why, "baton handback") || !strings.Contains(why, "brokers 2") {
 				t.Errorf("reason %q", why)
 			}
 		}

@@ -141,7 +141,7 @@ func TestAKilledSuccessorIsReplacedAtOnce(t *testing.T) {
 		}
 		refuses(a.Handover(t.Context(), a1, kim, quiet), "holds the role already")
 		refuses(a.Handover(t.Context(), 9, kim, quiet), "no other live Baton")
-		refuses(b.Takeover(t.Context(), kim, quiet), "controller handover")
+		refuses(b.Takeover(t.Context(), kim, quiet), "baton handover")
 		var said []string
 		s.must(a.Handover(t.Context(), b2, kim, func(text string) { said = append(said, text) }))
 		if s.shows(said, "handing over from 2000001 to 2000002", "2000002 holds the role"); a.isActive() {

@@ -263,7 +263,7 @@ func TestADrainedBrokerIsShown(t *testing.T) {
 		c.must(p.Drain(c.t.Context(), admin.Drain{Brokers: []int32{1}, PerSecond: 10}, operator))
 		time.Sleep(time.Minute)
 		r := p.Problems(c.t.Context(), 0, "")
-		if r.Summary != "No problems. Broker 1 is drained." || !strings.Contains(strings.Join(r.Work, ""), "controller undrain 1") {
+		if r.Summary != "No problems. Broker 1 is drained." || !strings.Contains(strings.Join(r.Work, ""), "baton undrain 1") {
 			t.Errorf("%+v", r)
 		}
 		p.Publish(&r)

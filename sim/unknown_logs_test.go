@@ -297,7 +297,7 @@ func TestUnknownLogOfARestoredReassignmentComesLate(t *testing.T) {
 		s.await("the advice to copy the log", func() bool {
 			return strings.Contains(fmt.Sprint(s.baton.Problems(s.t.Context(), 0, "").Causes), "[{Copy these logs")
 		})
-		s.refuses(unknown.Request{Action: unknown.Adopt, Topic: "t"}, "then run `controller discard-logs`")
+		s.refuses(unknown.Request{Action: unknown.Adopt, Topic: "t"}, "then run `baton discard-logs`")
 		s.logsAreOn(1, 2)
 		s.resolve(unknown.Request{Action: unknown.Discard, Topic: "t"})
 		s.awaitHealth()

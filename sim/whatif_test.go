@@ -25,7 +25,7 @@ import (
 	"baton/whatif"
 )
 
-// TestWhatIf compares the predictions of `controller whatif` with real failures: the leader and the ISR of each partition. Each seed
+// TestWhatIf compares the predictions of `baton whatif` with real failures: the leader and the ISR of each partition. Each seed
 // starts 3 to 5 brokers and some topics with different settings, and takes some brokers offline or out of ISRs. Then it takes a
 // snapshot, runs whatif, kills the same brokers and compares the result with ZooKeeper.
 func TestWhatIf(t *testing.T) {

@@ -102,7 +102,7 @@ func (d *Document) ProgressOf(j *job.Job, batonLeads bool) *job.Progress {
 	out.Copies = copies[:min(len(copies), job.MaxListed)]
 	if !batonLeads {
 		out.Waits = []job.Wait{{Kind: job.WaitNoBaton, NeedsOperator: true,
-			Text: "no Baton is the active controller, so no step starts before `controller takeover`"}}
+			Text: "no Baton is the active controller, so no step starts before `baton takeover`"}}
 	}
 	return &out
 }

@@ -45,7 +45,7 @@ func TestProgressWithoutABaton(t *testing.T) {
 	if got := fmt.Sprint(p.Done, p.Running, p.Waiting, p.Skipped, p.CopiedBytes, p.Bytes, p.Copies, " ", p.Waits[0].Kind); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if text := d.ProgressOf(j, false).Waits[0].Text; !strings.Contains(text, "`controller takeover`") {
+	if text := d.ProgressOf(j, false).Waits[0].Text; !strings.Contains(text, "`baton takeover`") {
 		t.Errorf("JSON values keep the released name of the program, found %q", text)
 	}
 	if waits := d.ProgressOf(j, true).Waits; waits != nil {

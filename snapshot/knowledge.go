@@ -61,7 +61,7 @@ func (d *Document) CheckPredictable() error {
 	case d.BrokersOnly != "":
 		return errors.New("elections cannot be predicted without ZooKeeper")
 	case d.WhyNoElections() != "":
-		return errors.New(d.WhyNoElections() + ": run `controller finish-rollback`")
+		return errors.New(d.WhyNoElections() + ": run `baton finish-rollback`")
 	}
 	return nil
 }

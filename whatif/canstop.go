@@ -162,7 +162,7 @@ func (v *Verdict) stops(id int32) bool { return slices.Contains(v.ids, id) }
 // brokers to stop, because they never stop at exactly the same time.
 func (v *Verdict) addLastComplete(doc *snapshot.Document) {
 	reason := would("lose records").explained(": only a replica without its oldest records could take over")
-	reason.First = "refill that replica: `controller status` says how"
+	reason.First = "refill that replica: `baton status` says how"
 	const doubt = "the replica that would take over lacks them, but they may have been deleted on purpose"
 	possible := topicReason{Reason: would("possibly lose the oldest records").explained(": " + doubt)}
 	possible.First = reason.First
@@ -212,7 +212,7 @@ func (v *Verdict) addEffects(r *Result) {
 	}
 	only := " only replica is on " + v.oneOrMany("this broker", "one of these brokers")
 	single := would("go offline").explainedFor(": its"+only, ": their"+only)
-	single.Accept, single.First = AcceptSingleReplica, "add a replica with `controller replication-factor TOPIC 2`"
+	single.Accept, single.First = AcceptSingleReplica, "add a replica with `baton replication-factor TOPIC 2`"
 	accepted := would("be offline or reject acks=all until " + v.oneOrMany("the broker is", "the brokers are") + " online again (accepted)")
 	handled := map[partition.ID]bool{} // counted in accepted or single
 	for i := range r.Changes {
@@ -333,7 +333,7 @@ func (v *Verdict) addObstacles(doc *snapshot.Document) {
 	}
 	for _, id := range v.ids {
 		if b := doc.Broker(id); b != nil && b.NoNewConnection != "" && len(doc.Obstacles) == 0 {
-			first = append(first, Reason{First: "repair that: `controller check` says how",
+			first = append(first, Reason{First: "repair that: `baton check` says how",
 				Text: fmt.Sprintf("Baton could not reach broker %d after its restart, because new connections fail: %s", id, b.NoNewConnection)})
 		}
 	}
@@ -356,7 +356,7 @@ func (v *Verdict) addOperations(doc *snapshot.Document) {
 	deleted := topicReason{Reason: are("marked for deletion, which would wait for " + v.thisBroker()), flag: AcceptDelay}
 	unreadable := topicReason{Reason: are("unknown").explainedFor(": its znodes are invalid", ": their znodes are invalid"),
 		flag: AcceptOffline}
-	stuck := are("being reassigned or deleted, which waits for something else (see `controller status`)")
+	stuck := are("being reassigned or deleted, which waits for something else (see `baton status`)")
 	delayed := are("being reassigned or deleted, which would wait for " + v.thisBroker() + " (accepted)")
 	for t, p := range doc.AllPartitions() {
 		if !v.affects(p) {
@@ -505,13 +505,13 @@ func firstStep(doc *snapshot.Document, id int32) string {
 	case b == nil && doc.Empties(id):
 		return fmt.Sprintf("wait until %s has moved the replicas of broker %d", doc.Job.Name(), id)
 	case !doc.BrokerState(id).May(brokerstate.Return):
-		return fmt.Sprintf("move the replicas of broker %d with `controller repair`", id)
+		return fmt.Sprintf("move the replicas of broker %d with `baton repair`", id)
 	case doc.BrokerState(id).Is(brokerstate.Unreadable):
 		return fmt.Sprintf("correct the registration of broker %d", id)
 	case !b.State().May(brokerstate.Work):
 		return fmt.Sprintf("start broker %d", id)
 	case !b.State().May(brokerstate.BeTrusted):
-		return fmt.Sprintf("repair broker %d: `controller status` says how", id)
+		return fmt.Sprintf("repair broker %d: `baton status` says how", id)
 	case !b.State().May(brokerstate.Last):
 		return fmt.Sprintf("wait until broker %d has run for a minute", id)
 	}

@@ -12,7 +12,7 @@ import (
 // counted on that leader, and the follower could not return to the ISR, although it may have the only usable log.
 func (v *Verdict) addDoubtedLeaders(doc *snapshot.Document) {
 	reason := topicReason{Reason: counted("has", "have", "a leader that refuses to lead or does not answer")}
-	reason.First = "repair that leader: `controller status` says how"
+	reason.First = "repair that leader: `baton status` says how"
 	for t, p := range doc.AllPartitions() {
 		leader := doc.Broker(p.Leader)
 		if leader == nil || v.stops(leader.ID) || t.Marked || t.Deleting || !slices.ContainsFunc(p.ISR, v.stops) {

@@ -28,7 +28,7 @@ func (v *Verdict) addRemovedTopics(doc *snapshot.Document) {
 	}
 	if len(open) > 0 {
 		v.Reasons = append(v.Reasons, Reason{Text: describe(open), Accept: acceptTopics(AcceptOffline, topics),
-			First: "bring them back, or discard their logs: `controller status` says how"})
+			First: "bring them back, or discard their logs: `baton status` says how"})
 	}
 	if len(accepted) > 0 {
 		v.Notes = append(v.Notes, Reason{Text: describe(accepted) + " (accepted)"})

@@ -15,11 +15,11 @@ import (
 func letCopiesEnd(j *job.Progress) string {
 	switch {
 	case j.State == job.Running:
-		return "run `controller job pause --finish-copies`, so that no further copy starts, and wait for those that run"
+		return "run `baton job pause --finish-copies`, so that no further copy starts, and wait for those that run"
 	case j.State == job.Paused && !j.FinishCopies && !j.TakeBack && !j.KeepThrottles:
-		return "run `controller job pause --finish-copies`, so that the copies get the job's rate again, and wait until there is no running step"
+		return "run `baton job pause --finish-copies`, so that the copies get the job's rate again, and wait until there is no running step"
 	}
-	return "wait until `controller job` shows no running step"
+	return "wait until `baton job` shows no running step"
 }
 
 // copiesOfJob is the reason for the partitions that the job is reassigning.
@@ -72,7 +72,7 @@ func leavingBroker(doc *snapshot.Document, id int32) string {
 	if replicas > 0 {
 		return fmt.Sprintf("%s has not emptied broker %d: it still has %s", doc.Job.Name(), id, phrase.Many(replicas, "replica"))
 	}
-	return fmt.Sprintf("%s has emptied broker %d. To remove it, stop it and run `controller forget-broker %[2]d`", doc.Job.Name(), id)
+	return fmt.Sprintf("%s has emptied broker %d. To remove it, stop it and run `baton forget-broker %[2]d`", doc.Job.Name(), id)
 }
 
 // addJob adds why a job is in the way of restarts, and the brokers that it empties.
@@ -102,7 +102,7 @@ func jobWhileDrained(doc *snapshot.Document, ids []int32) string {
 	if n == 0 {
 		return ""
 	}
-	return fmt.Sprintf("a drained broker receives no replicas, so %s cannot start %s before `controller undrain`", j.Name(),
+	return fmt.Sprintf("a drained broker receives no replicas, so %s cannot start %s before `baton undrain`", j.Name(),
 		phrase.Many(n, "step"))
 }
 

@@ -44,9 +44,9 @@ func TestCanStopDuringAJob(t *testing.T) {
 	}
 	v := ask(job.Running, 4, Accept{}, false)
 	wantText(t, v.Reasons, `1 partition is being reassigned by the job "empty-broker 3,6", which needs this broker (t-0)`)
-	wantText(t, v.Reasons[0].First+v.Reasons[0].Accept, "`controller job pause --finish-copies`", "--accept-delay t")
-	wantText(t, ask(job.Paused, 4, Accept{}, false).Reasons[0].First, "`controller job pause --finish-copies`", "no running step")
-	wantText(t, letCopiesEnd(&job.Progress{Head: job.Head{State: job.Paused, FinishCopies: true}}), "wait until `controller job` shows")
+	wantText(t, v.Reasons[0].First+v.Reasons[0].Accept, "`baton job pause --finish-copies`", "--accept-delay t")
+	wantText(t, ask(job.Paused, 4, Accept{}, false).Reasons[0].First, "`baton job pause --finish-copies`", "no running step")
+	wantText(t, letCopiesEnd(&job.Progress{Head: job.Head{State: job.Paused, FinishCopies: true}}), "wait until `baton job` shows")
 	wantText(t, ask(job.Running, 3, Accept{Delay: []string{"t"}}, true).Notes, "has not emptied broker 3: it still has 2 replicas")
 	wantText(t, ask(job.Running, 5, Accept{}, true).Notes, "starts only repairs while a broker is offline")
 	wantText(t, ask(job.Ended, 6, Accept{}, true).Notes, "has emptied broker 6", "forget-broker 6")
@@ -58,7 +58,7 @@ func TestCanStopDuringAJob(t *testing.T) {
 func TestRestartOrderDuringAJob(t *testing.T) {
 	d := emptying(job.Running)
 	o := RestartOrder(d, 1)
-	wantText(t, o.Obstacles, "empty-broker 3,6", "controller job pause")
+	wantText(t, o.Obstacles, "empty-broker 3,6", "baton job pause")
 	wantText(t, o.Notes, "has emptied broker 6")
 	d.Job.State, d.Job.Running = job.Paused, 0
 	away(d, 3)
@@ -97,5 +97,5 @@ func TestCanStopAdvisesASecondReplica(t *testing.T) {
 	if err != nil || len(v.Reasons) == 0 {
 		t.Fatalf("%+v, %v", v, err)
 	}
-	wantText(t, v.Reasons[0].First, "controller replication-factor")
+	wantText(t, v.Reasons[0].First, "baton replication-factor")
 }

@@ -13,7 +13,7 @@ import (
 	"baton/internal/testkit/tier"
 )
 
-// Real servers give a principal one of the identities that `controller check` expects, and those without Kerberos cause clear errors.
+// Real servers give a principal one of the identities that `baton check` expects, and those without Kerberos cause clear errors.
 func TestKerberosAtZooKeeper(t *testing.T) {
 	tier.Need(t, tier.Release)
 	kafka.RequireSmallJava(t)

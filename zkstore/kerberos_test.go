@@ -98,7 +98,7 @@ func TestKerberosAtEmbeddedServer(t *testing.T) {
 		}
 		return s, err
 	}
-	// `controller check` writes nothing, so it has to accept each form.
+	// `baton check` writes nothing, so it has to accept each form.
 	for _, id := range []string{"kafka/h@EXAMPLE.TEST", "kafka@EXAMPLE.TEST", "kafka/h", "kafka"} {
 		s, err := connect(kerberosServer(server, id))
 		if err != nil {

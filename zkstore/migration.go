@@ -65,7 +65,7 @@ func (v *RoleView) Leftover() (what, remedy string) {
 	switch m := v.KRaft; v.Phase() {
 	case RolledBack: // /controller_epoch may be too low, too
 		return fmt.Sprintf("/migration is left from a migration to KRaft that was rolled back (KRaft controller %d, epoch %d, offset %d)",
-			m.ControllerID, m.ControllerEpoch, m.Offset), "before the next migration, stop the KRaft controllers and run `controller finish-rollback`"
+			m.ControllerID, m.ControllerEpoch, m.Offset), "before the next migration, stop the KRaft controllers and run `baton finish-rollback`"
 	case EmptyZnode:
 		return "/migration is empty and counts as absent; zookeeper-security-migration without --enable.path.check creates it", remedy
 	}

@@ -64,7 +64,7 @@ func TestMigrationText(t *testing.T) {
 		"loads":                                 {Migration: "loads", KRaft: &Migration{ControllerID: 3000}},
 		"prepared, not begun":                   {KRaft: &Migration{ControllerID: -1}},
 		"creates it; before the next migration": {KRaft: &Migration{Empty: true}},
-		"offset 1); before the next migration, stop the KRaft controllers and run `controller finish-rollback`": {
+		"offset 1); before the next migration, stop the KRaft controllers and run `baton finish-rollback`": {
 			KRaft: &Migration{Offset: 1}, Controller: &Registration{}},
 	} {
 		if got := v.MigrationText(); !strings.Contains(got, want) || (got == "") != (want == "") {

@@ -200,7 +200,7 @@ const (
 	fixSetting = "set zookeeper.set.acl to the same value for Baton and for the brokers"
 )
 
-// ownIdentities returns the identities of this connection. Until readIdentities has read them, it returns the usual one: `controller check`
+// ownIdentities returns the identities of this connection. Until readIdentities has read them, it returns the usual one: `baton check`
 // writes nothing.
 func (s *Session) ownIdentities() []clientIdentity {
 	if ids := s.identities.Load(); ids != nil {

@@ -31,7 +31,6 @@ type app struct {
 	environ   []string
 	name      string   // by which the command was called; "" is controller
 	packaged  packages // where packages keep their files; tests have none
-	naming    *naming  // nil until the commands exist
 	tty       bool     // standard input is a terminal, so the command can ask for confirmation
 	color     bool
 	signals   func() (signals <-chan os.Signal, stop func())
@@ -94,7 +93,7 @@ func (a *app) main(ctx context.Context, args []string) int {
 		if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok && missing.GetFlag().Name == clusterFlag {
 			err = fmt.Errorf("%w%s", err, a.clustersHint())
 		}
-		a.stderrf("%s: %v\nTry '%s --help'.", a.name, err, cmd.CommandPath())
+		a.stderrf("%s: %v\nTry '%s --help'.", a.name, err, advisedPath(cmd))
 		return admin.KindUsage.ExitCode()
 	}
 	a.stderrf("%s: %v%s", a.name, err, a.addressHint(cmd, err))
@@ -112,14 +111,14 @@ func (a *app) showWhole(text string) { _, _ = fmt.Fprintln(a.errs, a.text(text))
 const exitCodes = `Exit codes: 0 success, 1 failure, 2 usage error, 3 refused as unsafe, 4 partly done, 5 ZooKeeper or Baton unreachable.`
 
 func (a *app) root() *cobra.Command {
-	a.name = cmp.Or(a.name, ownName)
+	a.name = cmp.Or(a.name, phrase.OlderProgram)
 	root := &cobra.Command{
 		Use:   a.name,
 		Short: "Run Baton, a controller for Kafka clusters that use ZooKeeper",
 		Long: "Baton is a controller for Kafka clusters that use ZooKeeper. It replaces the controller inside the brokers.\n" +
-			"Most commands that only read need no Baton: try `controller status --zookeeper HOST:PORT`, or --bootstrap-server.\n" +
+			"Most commands that only read need no Baton: try `baton status --zookeeper HOST:PORT`, or --bootstrap-server.\n" +
 			"history, why, compare and job ask a running Baton.\n" +
-			"`controller config init` prints the settings of a Baton that only watches, and `controller run` starts it.\n\n" + exitCodes,
+			"`baton config init` prints the settings of a Baton that only watches, and `baton run` starts it.\n\n" + exitCodes,
 		SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.fromEnvironment(cmd); err != nil {
@@ -168,8 +167,6 @@ func (a *app) root() *cobra.Command {
 	for _, c := range root.Commands() {
 		nameVariables(c)
 	}
-	a.naming = newNaming(a.name, root)
-	a.naming.rename(root)
 	return root
 }
 
@@ -182,7 +179,7 @@ func completion(root *cobra.Command) {
 	}
 	for _, shell := range c.Commands() {
 		shell.Long += "\n\n" + exitCodes
-		shell.Example = "  controller completion " + shell.Name()
+		shell.Example = "  baton completion " + shell.Name()
 	}
 }
 
@@ -206,7 +203,7 @@ func unknownCommand(root *cobra.Command, args []string) error {
 	if err != nil || c == root || c.Runnable() || len(rest) == 0 || rest[0] == "help" || noName(rest[0]) {
 		return nil // the library handles it
 	}
-	return fmt.Errorf("unknown command %q for %q", rest[0], c.CommandPath())
+	return fmt.Errorf("unknown command %q for %q", rest[0], advisedPath(c))
 }
 
 // one accepts exactly one argument. Its errors say how to write the command.
@@ -214,11 +211,11 @@ func one(what, example string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) == 0:
-			return fmt.Errorf("missing %s: %s %s", what, cmd.CommandPath(), example)
+			return fmt.Errorf("missing %s: %s %s", what, advisedPath(cmd), example)
 		case len(args) > 1 && what == brokerID:
-			return fmt.Errorf("separate the ids of several brokers with commas: %s %s", cmd.CommandPath(), strings.Join(args, ","))
+			return fmt.Errorf("separate the ids of several brokers with commas: %s %s", advisedPath(cmd), strings.Join(args, ","))
 		case len(args) > 1:
-			return fmt.Errorf("expected one %s, found %d: %s %s", what, len(args), cmd.CommandPath(), example)
+			return fmt.Errorf("expected one %s, found %d: %s %s", what, len(args), advisedPath(cmd), example)
 		}
 		return nil
 	}

@@ -53,15 +53,15 @@ func describeForeign(l zkstore.ZnodeList) string {
 func (a *app) backupCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "backup FILE", Short: "Save the cluster's data in ZooKeeper to a file", Args: cobra.ExactArgs(1),
-		Long: "Saves Kafka's persistent znodes with their ACLs for `controller restore`: topics, settings, users and ACLs, but no\n" +
+		Long: "Saves Kafka's persistent znodes with their ACLs for `baton restore`: topics, settings, users and ACLs, but no\n" +
 			"records. It needs no running Baton, and writes nothing to the cluster. It never saves a tree without topics. With\n" +
 			"backup.dir, each Baton saves such files by itself.\n\n" +
 			"FILE is replaced atomically, and only if it is empty, a damaged backup, or an earlier backup of this tree. Only its\n" +
 			"owner can read it, because it has the users' keys. FILE can be a pipe, or - for standard output; the summary then goes\n" +
 			"to standard error. A znode that is unreadable, has more than 3 MiB or has a masked ACL is named, the rest is saved,\n" +
 			"and the exit code is 4.\n\n" + exitCodes,
-		Example: "  controller backup shop.backup --zookeeper zk1:2181/kafka\n  controller backup shop.backup --config baton.properties\n" +
-			"  controller backup - --config baton.properties | ssh vault 'umask 077; cat > shop.backup'",
+		Example: "  baton backup shop.backup --zookeeper zk1:2181/kafka\n  baton backup shop.backup --config baton.properties\n" +
+			"  baton backup - --config baton.properties | ssh vault 'umask 077; cat > shop.backup'",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := a.withTimeout(cmd.Context())
 			defer cancel()

@@ -87,7 +87,7 @@ func TestBackupAndRestore(t *testing.T) {
 	if exists, _, err := conn.Exists("/kafka"); exists || err != nil {
 		t.Fatalf("a refused restore has written, %v", err)
 	}
-	restore("--yes").want(t, 0, "ZooKeeper is restored", "controller takeover")
+	restore("--yes").want(t, 0, "ZooKeeper is restored", "baton takeover")
 	run("restore", empty, "--yes").want(t, 0, "Nothing to do")
 	run("restore", empty, "--dry-run").want(t, 0, "1 topic with 1 partition", "Nothing to do")
 	run("backup", empty).want(t, 3, "from before a restore")

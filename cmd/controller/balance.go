@@ -19,9 +19,9 @@ func (a *app) balanceCommand() *cobra.Command {
 			"and no disk grows beyond 85 %. Drained brokers keep what they have. The output names what moving cannot solve.\n" +
 			"It also relieves one full disk of a broker. On Kafka 3.9, it evens out the disks of each broker.\n" +
 			startsJob + exitCodes,
-		Example: "  controller balance\n  controller balance --yes --max-bytes 500GB --rate 50MB/s\n" +
-			"  controller balance --exclude-topics 'audit-*' -o kafka > moves.json\n" +
-			"  controller balance --snapshot cluster.json -o json",
+		Example: "  baton balance\n  baton balance --yes --max-bytes 500GB --rate 50MB/s\n" +
+			"  baton balance --exclude-topics 'audit-*' -o kafka > moves.json\n" +
+			"  baton balance --snapshot cluster.json -o json",
 	}
 	return a.proposesForCluster(c, balance.Options{})
 }
@@ -60,10 +60,10 @@ func (a *app) emptyBrokerCommand() *cobra.Command {
 		Use: "empty-broker BROKER[,BROKER...]", Short: "Move all replicas away from a broker", Args: one(brokerID, "3"),
 		Long: "Proposes new places for all replicas of a broker, which may be offline, and moves nothing else. With one broker on\n" +
 			"each side, --to gets exactly the replicas and the preferred leaders of the other one. Partitions that cannot move,\n" +
-			"such as offline ones, are listed, and the exit code is 4. To move only leaders before a restart, use `controller\n" +
+			"such as offline ones, are listed, and the exit code is 4. To move only leaders before a restart, use `baton\n" +
 			"drain`.\n" +
 			startsJob + exitCodes,
-		Example: "  controller empty-broker 3,4\n  controller empty-broker 3 --to 7 --yes --reason 'broker 3 has failed'",
+		Example: "  baton empty-broker 3,4\n  baton empty-broker 3 --to 7 --yes --reason 'broker 3 has failed'",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var o balance.Options
 			if o.Empty, err = brokerIDs(args[0]); err != nil {
@@ -86,7 +86,7 @@ func (a *app) replicationFactorCommand() *cobra.Command {
 		Use: "replication-factor TOPIC[,TOPIC...] FACTOR", Short: "Add replicas to a topic, or remove some",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return admin.Usage("expected a topic and its new replication factor: %s orders 3", cmd.CommandPath())
+				return admin.Usage("expected a topic and its new replication factor: %s orders 3", advisedPath(cmd))
 			}
 			return nil
 		},
@@ -94,7 +94,7 @@ func (a *app) replicationFactorCommand() *cobra.Command {
 			"replicas go to other racks and to the brokers with the least load. Replicas that are out of sync are removed first. In\n" +
 			"a topic's name, * stands for any text. Partitions that cannot change are listed, and the exit code is 4.\n" +
 			startsJob + exitCodes,
-		Example: "  controller replication-factor orders 3\n  controller replication-factor 'logs-*' 2 -o kafka > moves.json",
+		Example: "  baton replication-factor orders 3\n  baton replication-factor 'logs-*' 2 -o kafka > moves.json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			factor, err := strconv.ParseInt(args[1], 10, 16)
 			if err != nil || factor < 1 {

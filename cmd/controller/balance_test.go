@@ -45,7 +45,7 @@ func TestProposalTexts(t *testing.T) {
 		"empty-broker 3 --exclude-topics audit-*", "replication-factor audit-1 1", "replication-factor orders 3 -o kafka",
 		"replication-factor audit-1 3 -o json"} {
 		r := proposing(t, grownCluster().Snapshot(), strings.Fields(line)...)
-		fmt.Fprintf(&all, "$ controller %s\n%s-- standard error, and exit code %d:\n%s\n", line, r.out, r.code, r.errs)
+		fmt.Fprintf(&all, "$ baton %s\n%s-- standard error, and exit code %d:\n%s\n", line, r.out, r.code, r.errs)
 	}
 	golden(t, "proposals", all.String())
 }
@@ -93,7 +93,7 @@ func TestProposalDuringAJob(t *testing.T) {
 	d.Job = &job.Progress{Head: job.Head{Command: "balance", State: job.Running}}
 	socket := serve(t, &fakeNode{snapshot: func([]string) *snapshot.Document { return d }})
 	for _, flag := range []string{"--dry-run", "--output=kafka"} {
-		command(t, nil, "empty-broker", "3", flag, "--socket", socket).want(t, 0, "13 steps", "as `controller job cancel` would leave it")
+		command(t, nil, "empty-broker", "3", flag, "--socket", socket).want(t, 0, "13 steps", "as `baton job cancel` would leave it")
 	}
 	command(t, nil, "empty-broker", "3", "--yes", "--socket", socket).want(t, 3, `the job "balance" is running`)
 }

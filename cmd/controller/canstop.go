@@ -46,7 +46,7 @@ func (a *app) canStopCommand() *cobra.Command {
 			"accepts a leader without old records that may have been deleted on purpose. Changes nothing.\n\n" +
 			"Exit codes: 0 the brokers can be stopped, 1 they should not be stopped, or the check failed (see the message), 2 usage\n" +
 			"error or unknown broker, 5 the active Baton is unreachable.",
-		Example: "  controller can-stop 3\n  controller can-stop 3,4 --wait 20m\n  controller can-stop 3 --accept-single-replica --accept-offline metrics\n  controller can-stop 3 --socket /run/baton/admin.sock && systemctl stop kafka\n  controller can-stop 3 --snapshot cluster.json -o json",
+		Example: "  baton can-stop 3\n  baton can-stop 3,4 --wait 20m\n  baton can-stop 3 --accept-single-replica --accept-offline metrics\n  baton can-stop 3 --socket /run/baton/admin.sock && systemctl stop kafka\n  baton can-stop 3 --snapshot cluster.json -o json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ids, err := brokerIDs(args[0])
 			switch {

@@ -23,10 +23,10 @@ func (a *app) checkCommand() *cobra.Command {
 			"With --leave, it reports what prevents a migration from ZooKeeper to KRaft, or would cause damage in it. Run it before the KRaft\n" +
 			"controllers are started, and again before each restart of a broker. During a migration, it shows the phase.\n\n" +
 			"Exit codes: 0 success or warnings only, 1 invalid configuration, 2 usage error, 3 a check failed, 5 ZooKeeper unreachable.",
-		Example: "  controller check --zookeeper zk1:2181/kafka\n  controller check --config baton.properties\n" +
-			"  controller check --config /etc/kafka/server.properties --set node.id=2000001 \\\n" +
+		Example: "  baton check --zookeeper zk1:2181/kafka\n  baton check --config baton.properties\n" +
+			"  baton check --config /etc/kafka/server.properties --set node.id=2000001 \\\n" +
 			"      --set listeners=PLAINTEXT://10.0.0.5:9290 --set controller.mode=observe -o json\n" +
-			"  controller check --leave --config baton.properties",
+			"  baton check --leave --config baton.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			report, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (check.Report, error) { return a.check(ctx, leave) })
 			if err != nil {

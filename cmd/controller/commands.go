@@ -91,9 +91,9 @@ func (a *app) takeoverCommand() *cobra.Command {
 	return a.changeCommand(change{
 		use: "takeover", short: "Make this Baton the active controller", args: cobra.NoArgs,
 		long: "Removes /baton/hold and takes the controller role from the broker that has it. Refused while the cluster migrates to\n" +
-			"KRaft, and if this Baton cannot control the cluster. Run `controller check` before the first takeover. After it, and\n" +
-			"until `controller handback`, Batons of any mode take the role back from a broker.",
-		example: "  controller takeover --reason 'controller upgrade'\n  controller takeover --socket /run/baton/admin.sock --yes -o json",
+			"KRaft, and if this Baton cannot control the cluster. Run `baton check` before the first takeover. After it, and\n" +
+			"until `baton handback`, Batons of any mode take the role back from a broker.",
+		example: "  baton takeover --reason 'controller upgrade'\n  baton takeover --socket /run/baton/admin.sock --yes -o json",
 		plan: func(st admin.Status, _ []string) (string, error) {
 			if h := st.Holder; st.Hold == nil && h != nil && h.Kind == admin.HolderBaton && h.ID == st.Instance.ID && st.Instance.Role == admin.RoleActive {
 				return "", nil
@@ -129,13 +129,13 @@ func (a *app) takeoverCommand() *cobra.Command {
 func (a *app) handbackCommand() *cobra.Command {
 	return a.changeCommand(change{
 		use: "handback", short: "Return the controller role to the brokers", args: cobra.NoArgs,
-		long: "Sets /baton/hold, which forbids all Batons to claim the controller role until `controller takeover`. Then resigns the\n" +
+		long: "Sets /baton/hold, which forbids all Batons to claim the controller role until `baton takeover`. Then resigns the\n" +
 			"role and waits until a broker has claimed it. Run it before a migration to KRaft, and keep /baton/hold until the\n" +
 			"migration is finalized or rolled back. A job is paused first: Baton ends its running steps and removes its\n" +
 			"throttles, for ten seconds at most.",
-		example: "  controller handback --reason 'end of the trial'\n  controller handback --yes",
+		example: "  baton handback --reason 'end of the trial'\n  baton handback --yes",
 		plan: func(st admin.Status, _ []string) (string, error) {
-			const hold = "\n      /baton/hold is set: no Baton claims the controller role until `controller takeover`."
+			const hold = "\n      /baton/hold is set: no Baton claims the controller role until `baton takeover`."
 			if st.Holder != nil && (st.Holder.Kind == admin.HolderBroker || st.Holder.Kind == admin.HolderKRaft) {
 				return fmt.Sprintf("Plan: %s stays the active controller.", activeController(st)) + hold + interrupted(st), nil
 			}
@@ -171,7 +171,7 @@ func unfinished(st admin.Status) (text string) {
 	}
 	if st.RestoreOpen {
 		text += "\n      ZooKeeper was restored, and brokers may have logs that it does not know. Kafka's own controller elects by the" +
-			"\n      assignments and ISRs of the backup, which can lose records. Follow `controller status` first."
+			"\n      assignments and ISRs of the backup, which can lose records. Follow `baton status` first."
 	}
 	if n := len(st.LostRecords); n > 0 {
 		names := phrase.Some(phrase.Few(slices.Clone(st.LostRecords), maxNames), maxNames, n)
@@ -180,7 +180,7 @@ func unfinished(st admin.Status) (text string) {
 	}
 	if n := len(st.WithGaps); n > 0 {
 		text += "\n      A replica lacks its oldest records in " + phrase.Some(phrase.Few(slices.Clone(st.WithGaps), maxNames), maxNames, n) +
-			".\n      Kafka's own controller may elect it within seconds, and then these records are lost. Refill it first: `controller status`" +
+			".\n      Kafka's own controller may elect it within seconds, and then these records are lost. Refill it first: `baton status`" +
 			" says how."
 	}
 	if st.Awaiting > 0 {
@@ -198,7 +198,7 @@ func (a *app) handoverCommand() *cobra.Command {
 	return a.changeCommand(change{
 		use: "handover [ID]", short: "Move the controller role to another Baton", args: cobra.MaximumNArgs(1),
 		long:    "Moves the controller role to the Baton with the given id, or to any other Baton. No broker can claim it in between.",
-		example: "  controller handover\n  controller handover 2000002 --reason 'host maintenance' --yes",
+		example: "  baton handover\n  baton handover 2000002 --reason 'host maintenance' --yes",
 		plan: func(st admin.Status, args []string) (string, error) {
 			if len(args) > 0 {
 				n, err := strconv.ParseInt(args[0], 10, 32)

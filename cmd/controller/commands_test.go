@@ -116,7 +116,7 @@ func TestHandbackNamesUnfinishedPartitions(t *testing.T) {
 	t.Parallel()
 	n := &fakeNode{st: sample()}
 	n.st.LostRecords, n.st.Awaiting = []string{"orders-0", "orders-3"}, 7
-	command(t, nil, "handback", "--socket", serve(t, n)).want(t, 3, "orders-0, orders-3", "controller explain orders-0", "7 partitions wait for offline replicas")
+	command(t, nil, "handback", "--socket", serve(t, n)).want(t, 3, "orders-0, orders-3", "baton explain orders-0", "7 partitions wait for offline replicas")
 }
 
 func TestHandbackNamesInterruptedControllers(t *testing.T) {
@@ -261,12 +261,12 @@ func TestUsage(t *testing.T) {
 // TestHabits walks the commands: each has an example, says its exit codes, names a variable for each flag, and prints in
 // three forms unless there is a reason not to.
 func TestHabits(t *testing.T) {
-	noOutput := map[string]string{"controller run": "it logs", "controller dev": "it tells a story",
-		"controller config init":     "a properties file",
-		"controller completion bash": "a script", "controller completion zsh": "a script", "controller completion fish": "a script", "controller completion powershell": "a script"}
-	watched := []string{"controller status", "controller explain", "controller history", "controller partitions",
-		"controller topics", "controller load",
-		"controller job"}
+	noOutput := map[string]string{"baton run": "it logs", "baton dev": "it tells a story",
+		"baton config init":     "a properties file",
+		"baton completion bash": "a script", "baton completion zsh": "a script", "baton completion fish": "a script", "baton completion powershell": "a script"}
+	watched := []string{"baton status", "baton explain", "baton history", "baton partitions",
+		"baton topics", "baton load",
+		"baton job"}
 	root := (&app{}).root()
 	visited := 0
 	var walk func(*cobra.Command)
@@ -278,7 +278,7 @@ func TestHabits(t *testing.T) {
 			return
 		}
 		visited++
-		path := c.CommandPath()
+		path := advisedPath(c)
 		if !strings.Contains(c.Example, "  "+path) {
 			t.Errorf("%s: no example of it in %q", path, c.Example)
 		}

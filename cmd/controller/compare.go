@@ -32,7 +32,7 @@ func (a *app) compareCommand() *cobra.Command {
 			"long partitions had no leader. A decision appears after 10 s, or when its broker has finished a controlled shutdown.\n\n" +
 			"Exit codes: 0 the same, or known differences; 1 nothing can be compared; 2 usage error; 3 a difference that Baton cannot\n" +
 			"explain; 5 Baton unreachable.",
-		Example: "  controller compare\n  controller compare --since 24h --all\n  controller compare --all -o json > comparison.json",
+		Example: "  baton compare\n  baton compare --since 24h --all\n  baton compare --all -o json > comparison.json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
 			if q.Since, err = parseTime("--since", since, time.Now()); err != nil {
@@ -48,7 +48,7 @@ func (a *app) compareCommand() *cobra.Command {
 			if err := a.print(r, func(w io.Writer) { comparison(w, &r, q.All) }); err != nil || r.Unexplained == 0 {
 				return err
 			}
-			return admin.Refused("Baton cannot explain %s. Please report this with the output of `controller compare -o json`", phrase.Count(r.Unexplained, "difference"))
+			return admin.Refused("Baton cannot explain %s. Please report this with the output of `baton compare -o json`", phrase.Count(r.Unexplained, "difference"))
 		},
 	}
 	c.Flags().StringVar(&since, "since", "", "only from this time on, or this long ago, such as 24h")
@@ -118,7 +118,7 @@ func tallyLines(r *compare.Report) (out []string) {
 			out = append(out, fmt.Sprintf(format, phrase.Many(n, noun)))
 		}
 	}
-	add(r.Missing, "Kafka's controller has failed to make %s within 30 s. `controller takeover` lets Baton make them.", "decision")
+	add(r.Missing, "Kafka's controller has failed to make %s within 30 s. `baton takeover` lets Baton make them.", "decision")
 	add(r.Risky, "Kafka's controller may have lost records in %s. Baton would have compared the logs first, or waited.", "election")
 	if made := r.Decisions - r.Missing; made > 0 {
 		out = append(out, fmt.Sprintf("Kafka's controller made %s:", phrase.Many(made, "decision")))

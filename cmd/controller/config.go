@@ -47,12 +47,12 @@ type warning struct {
 func (a *app) configCheckCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "check", Short: "Validate the configuration and show the value of every setting", Args: cobra.NoArgs,
-		Long: "Reads the configuration like `controller run`, and shows each setting with its value and origin: default, file or set.\n" +
-			"It fails if `controller run` would refuse the file of users, a key store or a trust store.\n" +
+		Long: "Reads the configuration like `baton run`, and shows each setting with its value and origin: default, file or set.\n" +
+			"It fails if `baton run` would refuse the file of users, a key store or a trust store.\n" +
 			"Secret values are hidden. For a value from a config provider, shows the reference, such as ${env:RACK}. Starts nothing.\n\n" + exitCodes,
-		Example: "  controller config check --config /etc/kafka/server.properties \\\n" +
+		Example: "  baton config check --config /etc/kafka/server.properties \\\n" +
 			"      --set node.id=2000001 --set listeners=PLAINTEXT://10.0.0.5:9290\n" +
-			"  controller config check --config baton.properties -o yaml",
+			"  baton config check --config baton.properties -o yaml",
 		RunE: func(*cobra.Command, []string) error {
 			cfg, warnings, err := a.load()
 			if a.flags.config == "" {
@@ -135,7 +135,7 @@ func (a *app) reloadCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "reload", Short: "Reload the configuration of a running Baton", Args: cobra.NoArgs,
 		Long:    "Works like SIGHUP: applies the changed settings that do not need a restart, and lists those that do.\n\n" + exitCodes,
-		Example: "  controller config reload --socket /run/baton/admin.sock",
+		Example: "  baton config reload --socket /run/baton/admin.sock",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, err := ask(cmd.Context(), a, func(ctx context.Context, cl *admin.Client) (admin.ReloadResult, error) {
 				return cl.Reload(ctx, a.request())
@@ -158,7 +158,7 @@ func (a *app) logLevelCommand() *cobra.Command {
 		Use: "log-level LEVEL", Short: "Change the log level of a running Baton until its next restart",
 		Args: one("log level", "debug"), ValidArgs: levels,
 		Long:    "LEVEL is debug, info, warn or error.\n\n" + exitCodes,
-		Example: "  controller config log-level debug\n  controller config log-level info --socket /run/baton/admin.sock",
+		Example: "  baton config log-level debug\n  baton config log-level info --socket /run/baton/admin.sock",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := ask(cmd.Context(), a, func(ctx context.Context, cl *admin.Client) (admin.LevelResult, error) {
 				return cl.SetLogLevel(ctx, args[0], a.request())

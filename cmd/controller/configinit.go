@@ -17,8 +17,8 @@ func (a *app) configInitCommand() *cobra.Command {
 			"listeners, and the settings that Baton has to share with them. It prints no secret. Each value that you have to supply\n" +
 			"has a comment FILL IN, and a text in angle brackets. One ZooKeeper server is enough for --zookeeper, because the file\n" +
 			"gets the brokers' whole zookeeper.connect if they show it. Changes nothing.\n\n" + exitCodes,
-		Example: "  controller config init --zookeeper zk1:2181/kafka > baton.properties\n" +
-			"  controller config init --bootstrap-server kafka1:9093 --command-config client.properties",
+		Example: "  baton config init --zookeeper zk1:2181/kafka > baton.properties\n" +
+			"  baton config init --bootstrap-server kafka1:9093 --command-config client.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.cluster == nil {
 				return admin.Usage("missing %s", anAddress)
@@ -37,7 +37,7 @@ func (a *app) configInitCommand() *cobra.Command {
 				return fmt.Errorf("output: %w", err)
 			}
 			a.warning("the file needs broker.config, because the brokers' settings are unknown: ", l.NoSettings)
-			a.stderrf("Supply %s marked FILL IN, and then run `controller check --config FILE`.", phrase.Many(open, "value"))
+			a.stderrf("Supply %s marked FILL IN, and then run `baton check --config FILE`.", phrase.Many(open, "value"))
 			return nil
 		},
 	}

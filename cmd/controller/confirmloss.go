@@ -21,10 +21,10 @@ func (a *app) confirmLossCommand() *cobra.Command {
 		Use: "confirm-loss TOPIC[-PARTITION]... | --all", Short: "Confirm that you know of lost records",
 		Long: "Lost records stay in the status, on the web page and in the alerts until an operator confirms them. This command lists them,\n" +
 			"asks, and removes them there. It changes no partition, and works on any Baton.\n\n" + exitCodes,
-		Example: "  controller confirm-loss --all --dry-run\n  controller confirm-loss ledger-0 --reason 'the owners know'",
+		Example: "  baton confirm-loss --all --dry-run\n  baton confirm-loss ledger-0 --reason 'the owners know'",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if all == (len(args) > 0) {
-				return admin.Usage("expected topics or partitions, or --all: `controller confirm-loss --all --dry-run` lists the losses")
+				return admin.Usage("expected topics or partitions, or --all: `baton confirm-loss --all --dry-run` lists the losses")
 			}
 			return a.withClient(func(cl *admin.Client, req admin.Request) error {
 				return a.confirmLoss(cmd.Context(), cl, req, args, dryRun)
@@ -76,7 +76,7 @@ func lossLines(all admin.Losses) string {
 		lines = append(lines, fmt.Sprintf("and %d more; -o json has all", more))
 	}
 	if all.Incomplete {
-		lines = append(lines, "More partitions may have lost records than ZooKeeper has room for: `controller history` has them.")
+		lines = append(lines, "More partitions may have lost records than ZooKeeper has room for: `baton history` has them.")
 	}
 	return strings.Join(lines, "\n")
 }

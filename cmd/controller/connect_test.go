@@ -211,7 +211,7 @@ func TestUnknownFlagsGetAHint(t *testing.T) {
 		{"status -zookeeper x", "Did you mean --zookeeper?"},
 		{"status --consumer.config x", "Did you mean --command-config?"},
 		{"partitions --under-replicated-partitions", "Did you mean --under-replicated?"},
-		{"topics --unavailable-partitions", "`controller partitions --offline`"},
+		{"topics --unavailable-partitions", "`baton partitions --offline`"},
 		{"history --zookeeper x", "needs a running Baton"},
 		{"status --nothing-like-it", "unknown flag: --nothing-like-it\nTry"},
 	} {

@@ -63,7 +63,7 @@ func (l loopback) elector(addrs []string, c address.Client) (elector, error) {
 	return newSaramaElector(addrs, c)
 }
 
-// demo is the cluster of `controller dev` in fake time.
+// demo is the cluster of `baton dev` in fake time.
 type demo struct {
 	*dev.World
 	network loopback

@@ -39,7 +39,7 @@ func (a *app) devCommand() *cobra.Command {
 			"With --kafka, it uses real brokers; this needs a clone of the repository, Java 17 and Maven.\n\n" +
 			"Exit codes: 0 every partition that can have a leader has one, and no acknowledged record was lost; 1 otherwise; 2 usage\n" +
 			"error.",
-		Example: "  controller dev\n  controller dev --script --brokers 5 --partitions 20\n  controller dev --secure\n  controller dev --kafka 3.9.1",
+		Example: "  baton dev\n  baton dev --script --brokers 5 --partitions 20\n  baton dev --secure\n  baton dev --kafka 3.9.1",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt)
 			defer stop()
@@ -73,7 +73,7 @@ func (a *app) dev(ctx context.Context, f devFlags) error {
 	if a.adjustDemo != nil {
 		a.adjustDemo(&f.Options)
 	}
-	screen := dev.NewScreen(a.namedWriter(a.out), a.paint(red, "") != "")
+	screen := dev.NewScreen(a.out, a.paint(red, "") != "")
 	var err error
 	if a.showsPrompt(f) {
 		err = dev.Prompt(ctx, f.Options, screen, a.in)
@@ -110,7 +110,7 @@ func (a *app) runningDemo() (*dev.Files, error) {
 	switch demos := dev.Running(a.tempDir()); len(demos) {
 	case 0:
 	case 1:
-		a.stderrf("This is the demo cluster of `controller dev`.")
+		a.stderrf("This is the demo cluster of `baton dev`.")
 		a.demo = &demos[0]
 	default:
 		sockets := phrase.Each(demos, func(f dev.Files) string { return f.Socket })

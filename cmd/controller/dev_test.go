@@ -44,7 +44,7 @@ func TestCommandsWithTheDemo(t *testing.T) {
 		ended <- command(t, at, "dev", "--topics", "1", "--partitions", "1")
 	}()
 	// The prompt reads one line ahead, so it has run all commands when it reads the second empty line.
-	for _, line := range []string{"controller explain 'ledger-0'", "controller drain 3 --reason 'new disk'", "y", "history", "run",
+	for _, line := range []string{"baton explain 'ledger-0'", "baton drain 3 --reason 'new disk'", "y", "history", "run",
 		"explain nothing-0", "kill baton", "", ""} {
 		fmt.Fprintln(typed, line)
 	}

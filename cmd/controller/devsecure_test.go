@@ -48,7 +48,7 @@ func devSecure(t *testing.T, flag string, change func(*app)) {
 	}()
 	guide := screen.await(ctx, t, "baton> ")
 
-	elections := regexp.MustCompile(`(?m)^  controller (elect .*)$`).FindAllStringSubmatch(guide, -1)
+	elections := regexp.MustCompile(`(?m)^  baton (elect .*)$`).FindAllStringSubmatch(guide, -1)
 	if len(elections) != 2 {
 		t.Fatalf("expected a command for each user:\n%s", guide)
 	}

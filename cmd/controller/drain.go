@@ -31,13 +31,13 @@ func (a *app) drainCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "drain BROKER[,BROKER...]", Short: "Move leaders away from a broker, and keep them away", Args: one(brokerID, "3"),
 		Long: "Moves the leaders of a broker's partitions to other in-sync replicas, --per-second at a time. Afterwards the broker leads a\n" +
-			"partition only if no other in-sync replica is online, until `controller undrain`. Preferred-leader elections do not elect\n" +
+			"partition only if no other in-sync replica is online, until `baton undrain`. Preferred-leader elections do not elect\n" +
 			"it. It keeps its replicas, and stays in the ISRs. The drain is recorded in ZooKeeper (/baton/drained), so it continues after\n" +
 			"a restart of the broker and under the next active Baton. Kafka's own controller does not know of it.\n" +
 			"A stalled broker also leaves the ISRs, all at once. That can lose records with acks=1, and the plan says so.\n" +
 			"The command waits until the leaders have moved. If --timeout ends before, the drain continues.\n" +
-			"To move the broker's replicas, too, use `controller empty-broker`.\n\n" + exitCodes,
-		Example: "  controller drain 3 --reason 'replace a disk'\n  controller drain 3,4 --per-second 20 --yes\n  controller drain 3 --dry-run",
+			"To move the broker's replicas, too, use `baton empty-broker`.\n\n" + exitCodes,
+		Example: "  baton drain 3 --reason 'replace a disk'\n  baton drain 3,4 --per-second 20 --yes\n  baton drain 3 --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ids, err := brokerIDs(args[0])
 			if err != nil {
@@ -129,7 +129,7 @@ func (a *app) awaitDrained(ctx context.Context, cl *admin.Client, ids []int32, n
 			report(moving, fmt.Sprintf("leaders that still move: %d", moving))
 		}
 		if !sleep.For(ctx, drainPoll) {
-			return nil, admin.Partly("the time-out has ended, and the drain continues: see `controller status`")
+			return nil, admin.Partly("the time-out has ended, and the drain continues: see `baton status`")
 		}
 	}
 }
@@ -178,13 +178,13 @@ func (a *app) undrainCommand() *cobra.Command {
 	var accept whatif.Accept
 	c := &cobra.Command{
 		Use: "undrain BROKER[,BROKER...]", Short: "Let a drained broker lead partitions again", Args: one(brokerID, "3"),
-		Long: "Ends `controller drain`. The broker can be elected again. With auto.leader.rebalance.enable, preferred leaders return to it\n" +
-			"soon; otherwise run `controller elect preferred`. Does nothing if the broker is not drained.\n" +
+		Long: "Ends `baton drain`. The broker can be elected again. With auto.leader.rebalance.enable, preferred leaders return to it\n" +
+			"soon; otherwise run `baton elect preferred`. Does nothing if the broker is not drained.\n" +
 			"It also lets a broker lead again that Baton has replaced because it was stalled.\n" +
 			"With --wait, first waits until the broker is online and its replicas are in sync, for example after a restart. If they are\n" +
 			"not in time, the broker stays drained and the exit code is 1. It does not wait for partitions that are offline because other\n" +
 			"brokers are, for replicas that a reassignment adds or removes, or for topics with --accept-offline.\n\n" + exitCodes,
-		Example: "  controller undrain 3\n  controller undrain 3,4 --wait 20m --yes\n  controller undrain 3 --wait 20m --accept-offline metrics",
+		Example: "  baton undrain 3\n  baton undrain 3,4 --wait 20m --yes\n  baton undrain 3 --wait 20m --accept-offline metrics",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ids, err := brokerIDs(args[0])
 			if err != nil {

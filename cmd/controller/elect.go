@@ -89,13 +89,13 @@ func (a *app) electCommand() *cobra.Command {
 			"your confirmation, the logs are measured again.\n\n" +
 			"leader moves leadership to the in-sync replica given with --replica.\n\n" +
 			"With --dry-run, the command only shows the plan.\n\n" + exitCodes,
-		Example: "  controller elect preferred --all-topic-partitions --dry-run\n" +
-			"  controller elect preferred --bootstrap-server b1:9092 --path-to-json-file partitions.json -o json\n" +
-			"  controller elect preferred --bootstrap-server b1:9093 --command-config admin.properties --topic orders\n" +
-			"  controller elect unclean --topic orders --partition 3 --yes --accept-data-loss\n" +
-			"  controller elect unclean --offline --candidate longest\n" +
-			"  controller elect unclean orders-3 --candidate longest --reason 'disk of broker 1 failed'\n" +
-			"  controller elect leader orders-3 --replica 2 --dry-run",
+		Example: "  baton elect preferred --all-topic-partitions --dry-run\n" +
+			"  baton elect preferred --bootstrap-server b1:9092 --path-to-json-file partitions.json -o json\n" +
+			"  baton elect preferred --bootstrap-server b1:9093 --command-config admin.properties --topic orders\n" +
+			"  baton elect unclean --topic orders --partition 3 --yes --accept-data-loss\n" +
+			"  baton elect unclean --offline --candidate longest\n" +
+			"  baton elect unclean orders-3 --candidate longest --reason 'disk of broker 1 failed'\n" +
+			"  baton elect leader orders-3 --replica 2 --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a.ignoreOtherKinds(cmd, args)
 			byBaton, err := a.isNamed(cmd, n, args)

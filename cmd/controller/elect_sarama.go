@@ -87,7 +87,7 @@ func (s *saramaElector) Elect(unclean bool, ids []partition.ID) ([]electionResul
 			return nil, fmt.Errorf("ElectLeaders: %w", err)
 		}
 		if err != nil { // sarama tries again after a lost connection, so even a refused one may follow a request that was begun
-			return nil, admin.Unreachable("the outcome is unknown, see `controller partitions`: ElectLeaders: %w", err)
+			return nil, admin.Unreachable("the outcome is unknown, see `baton partitions`: ElectLeaders: %w", err)
 		}
 		out, moved := outcomes(ids, found)
 		if !moved || try == 5 {

@@ -72,7 +72,7 @@ func (s lossSum) acksAllText() string {
 func (s lossSum) String() string {
 	if s.all.Max == 0 {
 		return "Lost records: none that Baton has seen, but the former leader may have accepted more. " +
-			"`controller status` reports a possible loss until its log is compared, or you confirm it."
+			"`baton status` reports a possible loss until its log is compared, or you confirm it."
 	}
 	return fmt.Sprintf("Lost records: %v. Of these, acknowledged with acks=all: %s.", s.all, s.acksAllText())
 }

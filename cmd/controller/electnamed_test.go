@@ -32,7 +32,7 @@ func produceOrders(t *testing.T, w *demo, n int) {
 	}
 }
 
-// TestElectLongest is the incident, in the cluster of `controller dev`: the only in-sync replica dies, and the first of the
+// TestElectLongest is the incident, in the cluster of `baton dev`: the only in-sync replica dies, and the first of the
 // others lacks more than the last.
 func TestElectLongest(t *testing.T) { onDemo(t, dev.Options{}, testElectLongest) }
 

@@ -24,8 +24,8 @@ func (a *app) explainCommand() *cobra.Command {
 			"election is enabled, and the last leader. For each possible action, it shows the result that the controller's own code\n" +
 			"predicts. With a topic, it prints one line per partition; with --offline, one per offline partition of the cluster.\n" +
 			"Changes nothing.\n\n" + exitCodes,
-		Example: "  controller explain orders-3\n  controller explain orders\n  controller explain --offline\n  controller explain orders-3 --watch\n" +
-			"  controller explain a-topic-7 --partition 0   # if the topic name ends in a number",
+		Example: "  baton explain orders-3\n  baton explain orders\n  baton explain --offline\n  baton explain orders-3 --watch\n" +
+			"  baton explain a-topic-7 --partition 0   # if the topic name ends in a number",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case offline && (len(args) > 0 || number >= 0):
@@ -176,7 +176,7 @@ func actionList(w io.Writer, actions []explain.Action, width int) {
 	for _, x := range actions {
 		_, _ = fmt.Fprintf(w, "  %s\n", printable(x.Do))
 		lines := wrap(x.Then, room(width, len(indent)))
-		for _, text := range append(lines, printable(x.Command)) {
+		for _, text := range append(lines, printable(phrase.ShownCommand(x.Command))) {
 			if text != "" {
 				_, _ = fmt.Fprintln(w, indent+text)
 			}

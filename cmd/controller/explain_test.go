@@ -9,7 +9,7 @@ import (
 	"baton/snapshot"
 )
 
-// TestExplainSnapshot explains states that the cluster of `controller dev` does not get into by itself: a replaced disk, and a deletion that waits
+// TestExplainSnapshot explains states that the cluster of `baton dev` does not get into by itself: a replaced disk, and a deletion that waits
 // for an offline broker.
 func TestExplainSnapshot(t *testing.T) {
 	t.Parallel()

@@ -69,16 +69,16 @@ var otherSpellings = map[string]string{
 
 // otherWays says what replaces a flag of Kafka's tools if the command has no flag for it.
 var otherWays = map[string]string{
-	"list":                        "`controller topics` lists the topics, and `controller job` shows a running job.",
-	"describe":                    "`controller topics NAME` describes a topic, and `controller load` the log directories.",
-	"topic":                       "`controller topics NAME` describes a topic.",
-	"verify":                      "`controller job` shows how far a job is.",
-	"cancel":                      "`controller job cancel` ends a job.",
-	"reassignment-json-file":      "The file is an argument: `controller reassign FILE`.",
-	"under-replicated-partitions": "Use `controller partitions --under-replicated`.",
-	"under-min-isr-partitions":    "Use `controller partitions --under-min-isr`.",
-	"at-min-isr-partitions":       "`controller can-stop ID` shows which partitions need a broker for min.insync.replicas.",
-	"unavailable-partitions":      "Use `controller partitions --offline`.",
+	"list":                        "`baton topics` lists the topics, and `baton job` shows a running job.",
+	"describe":                    "`baton topics NAME` describes a topic, and `baton load` the log directories.",
+	"topic":                       "`baton topics NAME` describes a topic.",
+	"verify":                      "`baton job` shows how far a job is.",
+	"cancel":                      "`baton job cancel` ends a job.",
+	"reassignment-json-file":      "The file is an argument: `baton reassign FILE`.",
+	"under-replicated-partitions": "Use `baton partitions --under-replicated`.",
+	"under-min-isr-partitions":    "Use `baton partitions --under-min-isr`.",
+	"at-min-isr-partitions":       "`baton can-stop ID` shows which partitions need a broker for min.insync.replicas.",
+	"unavailable-partitions":      "Use `baton partitions --offline`.",
 }
 
 // flagHint says what an unknown flag may be meant as, or returns "".

@@ -55,7 +55,7 @@ func (p forgetPlan) text() string {
 
 func actionLines(actions []explain.Action) []string {
 	return phrase.Each(actions, func(x explain.Action) string {
-		return printable("  " + strings.ToUpper(x.Do[:1]) + x.Do[1:] + ": " + x.Then + "." + prefixed(" -> ", x.Command))
+		return printable("  " + strings.ToUpper(x.Do[:1]) + x.Do[1:] + ": " + x.Then + "." + prefixed(" -> ", phrase.ShownCommand(x.Command)))
 	})
 }
 
@@ -69,7 +69,7 @@ func (a *app) forgetBrokerCommand() *cobra.Command {
 			"The broker keeps its place in the assignments until `baton repair` replaces its replicas. The next active Baton\n" +
 			"knows that it is forgotten; Kafka's own controller does not. If it returns after all, it is an ordinary broker again: it\n" +
 			"deletes its obsolete logs, and Baton reports the records that it has to truncate.\n\n" + exitCodes,
-		Example: "  controller forget-broker 3 --dry-run\n  controller forget-broker 3 --accept-data-loss --reason 'the host has burnt'",
+		Example: "  baton forget-broker 3 --dry-run\n  baton forget-broker 3 --accept-data-loss --reason 'the host has burnt'",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ids, err := brokerIDs(args[0])
 			if err != nil {
@@ -219,9 +219,9 @@ func (r forgetResult) text() string {
 		when = "when its partitions have leaders"
 	}
 	if remains := r.Plan.Replicas > 0 && !r.Plan.Emptied; remains && r.duringJob {
-		steps = append(steps, "Move its replicas to other brokers "+when+" with `controller repair`, which replaces the job.")
+		steps = append(steps, "Move its replicas to other brokers "+when+" with `baton repair`, which replaces the job.")
 	} else if remains {
-		steps = append(steps, fmt.Sprintf("Move its replicas to other brokers %s: controller empty-broker %d", when, r.Plan.Broker))
+		steps = append(steps, fmt.Sprintf("Move its replicas to other brokers %s: baton empty-broker %d", when, r.Plan.Broker))
 	}
 	return strings.Join(append([]string{text}, steps...), "\n")
 }
@@ -249,9 +249,9 @@ func (r forgetResult) stepsForOffline() (lines []string) {
 	if slices.Sort(awaited); len(awaited) > 0 {
 		add(waiting, "Start "+brokerList(slices.Compact(awaited))+", for which the election waits.")
 	}
-	add(offline, fmt.Sprint("Start the brokers with the other replicas (see `controller status`), then repeat: controller forget-broker ",
+	add(offline, fmt.Sprint("Start the brokers with the other replicas (see `baton status`), then repeat: baton forget-broker ",
 		p.Broker))
-	add(single, "No replica is left. `controller status` has the next step.")
+	add(single, "No replica is left. `baton status` has the next step.")
 	return lines
 }
 
@@ -306,7 +306,7 @@ func forgetText(p *whatif.ForgetPlan) string {
 	}
 	if slices.ContainsFunc(p.AtStake, func(s whatif.Stake) bool { return s.Risk == "only-in-sync" && s.Elects() }) {
 		lines = append(lines,
-			"To see how many records these elections lose: controller elect unclean --offline --candidate longest --dry-run")
+			"To see how many records these elections lose: baton elect unclean --offline --candidate longest --dry-run")
 	}
 	if n := len(p.Deletions); n > 0 {
 		lines = append(lines, fmt.Sprintf("The deletion of %s completes without it (%s).", phrase.Many(n, "topic"), firstNames(p.Deletions)))

@@ -49,7 +49,7 @@ Only this broker may have some acknowledged records of 13 partitions:
   1 partition (led-0)
     It has more records only if the others have all lost their last ones, as in a power failure.
     The leader stays. It has not answered since the broker went offline, so it may have failed too.
-To see how many records these elections lose: controller elect unclean --offline --candidate longest --dry-run
+To see how many records these elections lose: baton elect unclean --offline --candidate longest --dry-run
 The deletion of 1 topic completes without it (old).
 The reassignment of 1 partition has it as a target, and cannot complete (moved-0). Give it another target.
 It stays a replica of 14 partitions.`
@@ -96,7 +96,7 @@ func TestForgetIsPartlyDone(t *testing.T) {
 	command(t, nil, "forget-broker", "3,4", "--socket", socket).want(t, 2, "expected one broker")
 	command(t, nil, "forget-broker", "3", "--socket", socket, "--accept-data-loss").want(t, 3, "set --yes")
 	command(t, nil, "forget-broker", "3", "--socket", socket, "--accept-data-loss", "--yes", "-o", "json").
-		want(t, 4, `"elected": 1`, "no leader was confirmed for 1 partition (cut-0): `controller explain cut-0` says why")
+		want(t, 4, `"elected": 1`, "no leader was confirmed for 1 partition (cut-0): `baton explain cut-0` says why")
 }
 
 func TestForgetNamesTheNextStepsInOrder(t *testing.T) {
@@ -106,12 +106,12 @@ func TestForgetNamesTheNextStepsInOrder(t *testing.T) {
 	}})}
 	want := "Broker 5 is forgotten.\nStill offline: 1 partition (a-0).\n  Start broker 6, for which the election waits.\n" +
 		"Still offline: 1 partition (b-0).\n" +
-		"  Start the brokers with the other replicas (see `controller status`), then repeat: controller forget-broker 5\n" +
-		"Move its replicas to other brokers when its partitions have leaders: controller empty-broker 5"
+		"  Start the brokers with the other replicas (see `baton status`), then repeat: baton forget-broker 5\n" +
+		"Move its replicas to other brokers when its partitions have leaders: baton empty-broker 5"
 	if got := r.text(); got != want {
 		t.Errorf("got:\n%s", got)
 	}
-	if r.duringJob = true; !strings.Contains(r.text(), "`controller repair`, which replaces the job") {
+	if r.duringJob = true; !strings.Contains(r.text(), "`baton repair`, which replaces the job") {
 		t.Errorf("during a job:\n%s", r.text())
 	}
 }

@@ -35,9 +35,9 @@ func (a *app) historyCommand() *cobra.Command {
 			"partition with its cause, and the result of writing it to ZooKeeper. JSON and YAML have both.\n\n" +
 			"For a Baton that is not running, it reads the copy of its journal. If entries are missing or a Baton is unreachable, the\n" +
 			"output says so and the exit code is 4.\n\n" + exitCodes,
-		Example: "  controller history\n  controller history --topic orders --since 2h --limit 500\n  controller history --limit 20 --watch\n" +
-			"  controller history --details --since 2026-11-23T03:00:00Z --until 2026-11-23T03:01:00Z\n" +
-			"  controller history --since 2026-11-23T03:00:00Z --tellings -o json",
+		Example: "  baton history\n  baton history --topic orders --since 2h --limit 500\n  baton history --limit 20 --watch\n" +
+			"  baton history --details --since 2026-11-23T03:00:00Z --until 2026-11-23T03:01:00Z\n" +
+			"  baton history --since 2026-11-23T03:00:00Z --tellings -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
 			now := time.Now()

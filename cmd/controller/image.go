@@ -20,7 +20,7 @@ const snapshotTimeout = time.Minute
 
 // snapshotFlag adds the flags to use a saved snapshot, or the address of the cluster, instead of the running Baton.
 func (a *app) snapshotFlag(c *cobra.Command, file *string) {
-	c.Flags().StringVar(file, "snapshot", "", "use this `file`, saved from 'controller snapshot', instead of the running Baton; - for standard input")
+	c.Flags().StringVar(file, "snapshot", "", "use this `file`, saved from 'baton snapshot', instead of the running Baton; - for standard input")
 	_ = c.MarkFlagFilename("snapshot", "json")
 	a.addressFlags(c)
 }
@@ -117,7 +117,7 @@ func decode(name string, r io.Reader) (*snapshot.Document, error) {
 		return nil, admin.Usage("%s: %w", name, err)
 	}
 	if d.Omitted != nil {
-		return nil, admin.Usage("%s lacks partitions, because it was requested with ?stop: save one with `controller snapshot`", name)
+		return nil, admin.Usage("%s lacks partitions, because it was requested with ?stop: save one with `baton snapshot`", name)
 	}
 	return d, nil
 }
@@ -128,7 +128,7 @@ func (a *app) snapshotCommand() *cobra.Command {
 		Long: "Prints the cluster state that the active Baton uses for its decisions: brokers, topics with their relevant settings,\n" +
 			"and partitions with assignment, leader and ISR. Without arguments, it includes all topics. whatif, can-stop and explain\n" +
 			"can read the output; docs/reference/snapshot.md describes its format. -o table prints a summary. Changes nothing.\n\n" + exitCodes,
-		Example: "  controller snapshot > cluster.json\n  controller snapshot orders payments -o yaml\n  controller snapshot -o table",
+		Example: "  baton snapshot > cluster.json\n  baton snapshot orders payments -o yaml\n  baton snapshot -o table",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d, err := a.readZnodes(cmd.Context(), "", nil, args...)
 			if err != nil {

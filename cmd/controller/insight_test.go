@@ -103,7 +103,7 @@ func leadersAre(leaders []int32, inSync ...int32) func(*snapshot.Document) bool 
 	}
 }
 
-// TestInsight asks the verbs that only look, of the cluster of `controller dev`: all well, a broker away, nobody left in sync.
+// TestInsight asks the verbs that only look, of the cluster of `baton dev`: all well, a broker away, nobody left in sync.
 func TestInsight(t *testing.T) { onDemo(t, dev.Options{NoSamples: true}, testInsight) }
 
 func testInsight(t *testing.T, w *demo) {
@@ -202,7 +202,7 @@ func testInsight(t *testing.T, w *demo) {
 	until(t, node, "the unclean election in the topic orders-1", leadersAre([]int32{-1, -1, -1, 3}, 2, 3))
 	ask("explain-offline", 0, "explain", "--offline")
 	command(t, w.attach, "status", "--socket", active).
-		want(t, 0, "Offline partitions:  3: orders-0, orders-1, orders-2 -> controller explain --offline", "offline since ")
+		want(t, 0, "Offline partitions:  3: orders-0, orders-1, orders-2 -> baton explain --offline", "offline since ")
 	ask("explain-leaderless", 0, "explain", "orders-0")
 	ask("explain-leaderless-json", 0, "explain", "orders-0", "-o", "json")
 }

@@ -36,7 +36,7 @@ func (a *app) jobCommand() *cobra.Command {
 			"the time left, and why it waits. It also shows the reassignments of other tools. --watch returns when the job has ended,\n" +
 			"or without one, when these have. Its exit code is 4 if the job has ended with steps that are not done, or with brokers\n" +
 			"that are not empty. It continues through a failover of Baton. An interrupt ends only the command, and not the job.\n\n" + exitCodes,
-		Example: "  controller job\n  controller job --watch\n  controller job -o json",
+		Example: "  baton job\n  baton job --watch\n  baton job -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.flags.watch {
 				return a.watchJob(cmd.Context())
@@ -87,7 +87,7 @@ func (a *app) watchJob(ctx context.Context) error {
 		case first.open() && r.Progress != nil && r.ID != first.ID && r.Replaces == balance.CommandToFinish(&first.Head):
 			return admin.Partly("a repair has replaced %s; %s", first.Name(), restOf(r.Replaces))
 		case first.open() && (r.Progress == nil || r.ID != first.ID):
-			return admin.Partly("%s is not the last job any more: `controller history` shows how it has ended", first.Name())
+			return admin.Partly("%s is not the last job any more: `baton history` shows how it has ended", first.Name())
 		case first.open() && !r.open(), !first.open() && len(first.Reassignments) == 0:
 			return jobResult(r.Progress)
 		case !first.open() && len(r.Reassignments) == 0:

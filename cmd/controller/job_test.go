@@ -180,7 +180,7 @@ func TestJobFromStartToUndo(t *testing.T) {
 	}
 	n.run(t, "", "job pause --finish-copies -o json").want(t, 0, `"finishCopies": true`)
 	n.run(t, "", "job pause").want(t, 0, "paused")
-	n.run(t, "", "job undo -y").want(t, 3, "`controller job resume`")
+	n.run(t, "", "job undo -y").want(t, 3, "`baton job resume`")
 	n.run(t, "", "job resume --rate 0").want(t, 2, "more than 0")
 	n.run(t, "", "job resume --rate 8MB/s -o json").want(t, 0, `"rate": 8000000`)
 	n.run(t, "", "job cancel").want(t, 3, "Unfinished copies are deleted", "set --yes")
@@ -210,7 +210,7 @@ func TestCancelShowsWhatRemains(t *testing.T) {
 		}
 		return n.cluster
 	}
-	n.run(t, "", "job cancel -y").want(t, 0, row, "`controller empty-broker 9`")
+	n.run(t, "", "job cancel -y").want(t, 0, row, "`baton empty-broker 9`")
 
 	n.job.State, n.reports = job.Running, []*job.Progress{runningJob()}
 	n.run(t, "", "job cancel -y --timeout 5s").want(t, 4, "has not ended")

@@ -35,7 +35,7 @@ type cancelledJob struct {
 func (a *app) jobCancelCommand() *cobra.Command {
 	return a.jobActionFlags(&cobra.Command{
 		Use: "cancel", Short: "End the running steps, remove the throttles, and end the job", Args: cobra.NoArgs,
-		Long: "Finished steps stay; `controller job undo` proposes the way back. A running step ends with what it has: an unfinished\n" +
+		Long: "Finished steps stay; `baton job undo` proposes the way back. A running step ends with what it has: an unfinished\n" +
 			"copy is deleted, and a complete one stays if its broker answers. The command shows what remains of each partition,\n" +
 			"and returns when the next job can start, or with exit code 4 after --timeout. It waits for no offline broker.\n" +
 			"No in-sync replica leaves a partition that needs it. Without a leader, the cancellation is stored until one returns.\n" +
@@ -43,7 +43,7 @@ func (a *app) jobCancelCommand() *cobra.Command {
 			"If no Baton is running, the command uses the ZooKeeper of --config. Without an active Baton, it only removes the\n" +
 			"throttles and ends the job, and Kafka's controller finishes the running steps at full speed.\n" +
 			onEveryBaton + exitCodes,
-		Example: "  controller job cancel --reason 'wrong broker'\n  controller job cancel --config baton.properties --yes",
+		Example: "  baton job cancel --reason 'wrong broker'\n  baton job cancel --config baton.properties --yes",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.cancelJob(cmd.Context()) },
 	})
 }
@@ -142,8 +142,8 @@ func (a *app) awaitCancelled(ctx context.Context, h job.Head) (admin.JobChanged,
 		}
 		if lost != nil {
 			return admin.JobChanged{}, admin.Partly("the job is cancelled, but Baton has stopped answering, so it is unknown whether the "+
-				"job has ended. The next active Baton ends it: see `controller job` on the host of a Baton that runs. If none does, "+
-				"run `controller job cancel --config FILE`. The last error was: %s", printable(lost.Error()))
+				"job has ended. The next active Baton ends it: see `baton job` on the host of a Baton that runs. If none does, "+
+				"run `baton job cancel --config FILE`. The last error was: %s", printable(lost.Error()))
 		}
 		return admin.JobChanged{}, admin.JobNotEnded(errors.New(printable(why)))
 	})

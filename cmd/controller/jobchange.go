@@ -46,11 +46,11 @@ func (a *app) jobPauseCommand() *cobra.Command {
 	var change admin.JobChange
 	c := a.jobActionFlags(&cobra.Command{
 		Use: "pause", Short: "Start no more steps, and slow the running copies down", Args: cobra.NoArgs,
-		Long: "No step starts until `controller job resume`. Kafka cannot stop a copy and keep it, so running copies continue at the\n" +
+		Long: "No step starts until `baton job resume`. Kafka cannot stop a copy and keep it, so running copies continue at the\n" +
 			"lowest rate: 1 MB/s more than one and a half times their traffic. With --finish-copies they keep the job's rate, which is\n" +
 			"the quickest way to a restart of brokers. A job with --keep-throttles changes no rate. The command asks for no confirmation.\n" +
 			onEveryBaton + exitCodes,
-		Example: "  controller job pause --reason 'peak hours'\n  controller job pause --finish-copies",
+		Example: "  baton job pause --reason 'peak hours'\n  baton job pause --finish-copies",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.changeJob(cmd.Context(), admin.PauseJob, change)
 		},
@@ -66,7 +66,7 @@ func (a *app) jobResumeCommand() *cobra.Command {
 		Long: "Continues a job that is paused. A job that has slowed down or waits after trouble continues at once, if the cause has\n" +
 			"ended. With --rate, it also changes the rate of a running job. The command asks for no confirmation.\n" +
 			onEveryBaton + exitCodes,
-		Example: "  controller job resume\n  controller job resume --rate 100MB/s",
+		Example: "  baton job resume\n  baton job resume --rate 100MB/s",
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			var change admin.JobChange
 			if cmd.Flags().Changed("rate") {
@@ -86,9 +86,9 @@ func (a *app) jobUndoCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "undo", Short: "Move the replicas of the last job back", Args: cobra.NoArgs,
 		Long: "Proposes the way back for the finished steps of the last job, which has to have ended. That copies the replicas again,\n" +
-			"with the checks and throttles of `controller balance`. Partitions that have changed since then stay as they are.\n" +
+			"with the checks and throttles of `baton balance`. Partitions that have changed since then stay as they are.\n" +
 			startsJob + exitCodes,
-		Example: "  controller job undo\n  controller job undo -o kafka > back.json",
+		Example: "  baton job undo\n  baton job undo -o kafka > back.json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.cluster != nil {
 				return admin.Usage("the steps of the last job come from a running Baton, and not from an address")

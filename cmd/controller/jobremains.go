@@ -72,7 +72,7 @@ func (r remains) with(replicas isr.Set, d *snapshot.Document, t *snapshot.Topic,
 	case len(replicas) > r.factor && p.Reassigning():
 		r.Note = "an old replica stays until the others are in sync, or repaired"
 	case len(replicas) > r.factor:
-		r.Note = fmt.Sprintf("more than %s; see `controller replication-factor`", phrase.Many(r.factor, "replica"))
+		r.Note = fmt.Sprintf("more than %s; see `baton replication-factor`", phrase.Many(r.factor, "replica"))
 	}
 	return r
 }
@@ -98,8 +98,8 @@ func adviseRepair(w io.Writer, all []remains) {
 		offline = append(offline, r.Offline...)
 	}
 	if slices.Sort(offline); len(offline) > 0 {
-		_, _ = fmt.Fprintf(w, "\nReplicas are left on offline brokers. If these will not return, run `controller empty-broker %s`,\n"+
-			"or `controller repair` for all lost replicas.\n",
+		_, _ = fmt.Fprintf(w, "\nReplicas are left on offline brokers. If these will not return, run `baton empty-broker %s`,\n"+
+			"or `baton repair` for all lost replicas.\n",
 			strings.ReplaceAll(phrase.IDs(slices.Compact(offline)), " ", ""))
 	}
 }

@@ -24,7 +24,7 @@ const (
 // jobTable prints a job, and the reassignments of other tools. bar: it is for a terminal.
 func jobTable(w io.Writer, r jobReport, bar bool) {
 	if r.Progress == nil {
-		_, _ = fmt.Fprintln(w, "There is no job. `controller balance`, `empty-broker`, `replication-factor` and `reassign` start one.")
+		_, _ = fmt.Fprintln(w, "There is no job. `baton balance`, `empty-broker`, `replication-factor` and `reassign` start one.")
 	} else {
 		columns(w, func(line func(...any)) {
 			if jobFacts(line, r.Progress, bar); r.verdict != nil {
@@ -64,13 +64,13 @@ func jobFacts(line func(...any), p *job.Progress, bar bool) {
 		line("Note:", remarkText(r))
 	}
 	if len(p.Remarks) > listedCopies {
-		line("Note:", "-o json and `controller history` have more")
+		line("Note:", "-o json and `baton history` have more")
 	}
 	if p.Replaces != "" {
 		line("Replaces:", printable(p.Replaces)+"; "+restOf(p.Replaces))
 	}
 	if len(p.Leaving) > 0 && p.State == job.Ended {
-		line("Emptied:", phrase.IDs(p.Leaving)+": no new partitions are placed there until the broker stops, or until `controller job cancel`")
+		line("Emptied:", phrase.IDs(p.Leaving)+": no new partitions are placed there until the broker stops, or until `baton job cancel`")
 	}
 }
 
@@ -193,7 +193,7 @@ func (s *jobScreen) news(w io.Writer, r jobReport) {
 		for _, wait := range p.Waits {
 			tell(fmt.Sprint(wait.Kind, wait.Brokers, wait.NeedsOperator), "waits: "+printable(wait.Text))
 		}
-		if v := r.verdict; v != nil && v.Step.Command != "controller job --watch" { // which is this command
+		if v := r.verdict; v != nil && v.Step.Command != phrase.Command("job --watch") { // which is this command
 			tell(v.Step.Do, "first step: "+firstStep(v))
 		}
 		for _, remark := range p.Remarks {
@@ -224,7 +224,7 @@ func movesGoOn(h job.Head) string {
 		return ""
 	}
 	return "\n      Brokers finish running moves between disks without the job's throttle, because cancelling one would stop retention." +
-		"\n      To keep the throttle, first let them end with `controller job pause --finish-copies`."
+		"\n      To keep the throttle, first let them end with `baton job pause --finish-copies`."
 }
 
 func jobAtHandover(st admin.Status) string {

@@ -34,10 +34,10 @@ func (a *app) finishRollbackCommand() *cobra.Command {
 			"controller is active. It needs no running Baton.\n\n" +
 			"First restart all brokers in ZooKeeper mode and stop all KRaft controllers. Afterwards, restart the brokers without\n" +
 			"zookeeper.metadata.migration.enable, one by one. With this setting, a broker that shuts down waits for the KRaft controllers for\n" +
-			"five minutes: either wait, too, or end it with kill -9 when `controller can-stop` says that others can take over. Delete the\n" +
+			"five minutes: either wait, too, or end it with kill -9 when `baton can-stop` says that others can take over. Delete the\n" +
 			"metadata log of the KRaft controllers before another migration.\n\n" + exitCodes,
-		Example: "  controller finish-rollback --zookeeper zk1:2181/kafka\n" +
-			"  controller finish-rollback --config baton.properties --offline 4 --yes",
+		Example: "  baton finish-rollback --zookeeper zk1:2181/kafka\n" +
+			"  baton finish-rollback --config baton.properties --offline 4 --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.flags.timeout <= check.StillFor {
 				return admin.Usage("--timeout %v: expected more than %v, because /migration is watched for this time", a.flags.timeout, check.StillFor)

@@ -30,13 +30,13 @@ func (a *app) loadCommand() *cobra.Command {
 		Use: "load", Short: "Show the sizes and the traffic of brokers, disks and partitions", Args: cobra.NoArgs,
 		Long: "Shows how much each broker stores and is sent, how full its disks are and when they will be full, and the five busiest\n" +
 			"partitions. It also names logs that belong to no replica, and replication throttles. Traffic is the mean of five\n" +
-			"minutes. It works with a Baton that only watches. `controller snapshot` has all partitions. Changes nothing.\n\n" + exitCodes,
-		Example: "  controller load\n  controller load --partitions --limit 200\n  controller load --broker 3\n" +
-			"  controller load --snapshot cluster.json -o json",
+			"minutes. It works with a Baton that only watches. `baton snapshot` has all partitions. Changes nothing.\n\n" + exitCodes,
+		Example: "  baton load\n  baton load --partitions --limit 200\n  baton load --broker 3\n" +
+			"  baton load --snapshot cluster.json -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch given := cmd.Flags().Changed("limit"); {
 			case limit < 0 || limit > mostPartitions:
-				return admin.Usage("--limit %d: expected 0 to %d; `controller snapshot` has all partitions", limit, mostPartitions)
+				return admin.Usage("--limit %d: expected 0 to %d; `baton snapshot` has all partitions", limit, mostPartitions)
 			case !given && partitions:
 				limit = tableRows
 			}
@@ -70,7 +70,7 @@ func (a *app) readLoad(ctx context.Context, file string, limit int) (usage.Repor
 		return usage.Report{}, err
 	}
 	if d.Only != nil {
-		return usage.Report{}, admin.Usage("%s has only some topics: take it with `controller snapshot`, without arguments", file)
+		return usage.Report{}, admin.Usage("%s has only some topics: take it with `baton snapshot`, without arguments", file)
 	}
 	r, err := usage.Summarize(d, limit)
 	if err != nil {
@@ -202,7 +202,7 @@ func throttleTable(w io.Writer, r *usage.Report) {
 			line(name, strings.Join(t.Settings, " "))
 		}
 	})
-	andMore(w, r.ThrottleCount-len(shown), "`controller snapshot` has all")
+	andMore(w, r.ThrottleCount-len(shown), "`baton snapshot` has all")
 }
 
 // loadNotes says how far the figures can be trusted, and what an operator can do.
@@ -234,12 +234,12 @@ func loadNotes(r *usage.Report) (notes []string) {
 	add(noCapacity, "Brokers before Kafka 3.3 do not report the size of their disks: set broker.disk.capacity.")
 	add(r.LeftoverCount > 0, "Leftover logs take %s. A replica that was removed after the measurement is listed until the next one.",
 		units.Size(r.LeftoverBytes))
-	add(r.Job != "", "The job %q has not ended: see `controller job`. It removes its own throttles.", r.Job)
+	add(r.Job != "", "The job %q has not ended: see `baton job`. It removes its own throttles.", r.Job)
 	add(r.Job != "" && r.ThrottleCount > r.JobThrottles, "It has not set the other throttles, and leaves them as they are.")
 	add(r.Job == "" && r.ThrottleCount > 0 && r.Reassigning == 0,
 		"No reassignment is running, so the throttles only slow replicas that catch up. "+
 			"`kafka-reassign-partitions --verify` or `kafka-configs --delete-config` removes them.")
 	add(r.Reassigning > 0, "Reassignments are running: %s.", phrase.Many(r.Reassigning, "partition"))
-	add(r.Uneven != "", "%s `controller balance` proposes moves.", r.Uneven)
+	add(r.Uneven != "", "%s `baton balance` proposes moves.", r.Uneven)
 	return notes
 }

@@ -44,15 +44,15 @@ func TestLoadFromRunningBaton(t *testing.T) {
 		return serve(t, &fakeNode{snapshot: func([]string) *snapshot.Document { return d }})
 	}
 	command(t, nil, "load", "--socket", of(uneven)).want(t, 0, "On broker 3, the traffic is 100 % above the fair share.",
-		"Brokers 1, 2 and 4 are far from a fair share, too. `controller balance`")
+		"Brokers 1, 2 and 4 are far from a fair share, too. `baton balance`")
 	command(t, nil, "load", "--socket", of(unmeasured)).want(t, 3, "the load is unknown", "load.interval.ms")
 }
 
 func TestLoadAdvisesBalanceOnlyIfItHelps(t *testing.T) {
-	proposing(t, grownCluster().Snapshot(), "load").want(t, 0, "Broker 4 is empty. `controller balance`")
+	proposing(t, grownCluster().Snapshot(), "load").want(t, 0, "Broker 4 is empty. `baton balance`")
 	d := balancetest.WithRacks(units.TB, "", "", "").Add("only", 100*units.GB, units.MB, []int32{1, 2}).Snapshot()
 	proposing(t, d, "balance").want(t, 0, "There is nothing to change.")
-	if r := proposing(t, d, "load"); r.code != 0 || strings.Contains(r.out, "controller balance") {
+	if r := proposing(t, d, "load"); r.code != 0 || strings.Contains(r.out, "baton balance") {
 		t.Errorf("got %+v", r)
 	}
 }

@@ -19,7 +19,7 @@ func (a *app) printDirectories(ctx context.Context, w io.Writer, file string, br
 		return err
 	}
 	if d.Broker(broker) == nil {
-		return admin.Usage("broker %d is not online: name one that `controller load` shows with its disks", broker)
+		return admin.Usage("broker %d is not online: name one that `baton load` shows with its disks", broker)
 	}
 	dirs, err := usage.Directories(d, d.Broker(broker), limit)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 
 func asBaton(a *app) { a.name = "baton" }
 
-// TestNameOfTheCommand: help, errors and completion name the command as it was called, and what users wrote stays as it is.
+// TestNameOfTheCommand: errors and completion name the program as it was called, advice says baton, and what users wrote stays as it is.
 func TestNameOfTheCommand(t *testing.T) {
 	for path, want := range map[string]string{"/usr/bin/baton": "baton", "controller": "controller", "./controller.test": "controller",
 		"kafka-controller": "kafka-controller", "/opt/my baton": "controller", "": "controller"} {
@@ -44,13 +44,14 @@ func TestNameOfTheCommand(t *testing.T) {
 	}
 	n := &fakeNode{st: sample()}
 	n.st.Hold = &admin.Hold{Who: "ann", Why: "controller takeover", When: time.Unix(0, 0)}
-	n.err = admin.Refused("run `controller check` first, then repeat: controller forget-broker 2")
+	const byUser = "ann says: run `controller check` first, then repeat: controller forget-broker 2"
+	n.err = admin.Refused(byUser)
 	socket := serve(t, n)
 	command(t, asBaton, "status", "--socket", socket).want(t, 0, "ann", ": controller takeover", "-> baton explain --offline")
 	command(t, asBaton, "status", "--socket", socket, "-o", "json").want(t, 0, `"controller takeover"`)
-	command(t, asBaton, "handback", "--yes", "--socket", socket).want(t, 3, "baton: run `baton check` first", "repeat: baton forget-broker 2")
-	n.err = admin.Refused("allowed by controller forget-broker, written by controller epoch 3")
-	command(t, asBaton, "handback", "--yes", "--socket", socket).want(t, 3, "by baton forget-broker", "by controller epoch 3")
+	command(t, asBaton, "handback", "--yes", "--socket", socket).want(t, 3, "baton: "+byUser)
+	command(t, nil, "status", "--socket", socket).want(t, 0, "-> baton explain --offline")
+	command(t, nil, "drain").want(t, 2, "controller: missing broker id: baton drain", "Try 'baton drain --help'.")
 }
 
 // TestPackagesFiles: without flags and variables, the command line finds the files of the packages.

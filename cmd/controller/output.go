@@ -182,7 +182,7 @@ var layout = regexp.MustCompile("[\n\t]|\x1b\\[(0|" + red + "|" + green + "|" + 
 // text prepares results, messages and questions for a terminal. All of them pass through it, so no command can forget to clean a name.
 func (a *app) text(raw string) string {
 	if !strings.ContainsAny(raw, "\n\t\x1b") { // as in each cell of a table
-		return a.named(printable(raw))
+		return printable(raw)
 	}
 	var out strings.Builder
 	done := 0
@@ -192,8 +192,20 @@ func (a *app) text(raw string) string {
 			done = at[1]
 		}
 	}
-	return a.named(out.String() + printable(raw[done:]))
+	return out.String() + printable(raw[done:])
 }
 
-// textWriter does the same for what is written to w. Each write has whole words.
+// textWriter prepares all that is written to w for a terminal. Each write has whole words.
 func (a *app) textWriter(w io.Writer) io.Writer { return &filterWriter{a.text, w} }
+
+type filterWriter struct {
+	filter func(string) string
+	w      io.Writer
+}
+
+func (r *filterWriter) Write(p []byte) (int, error) {
+	if _, err := io.WriteString(r.w, r.filter(string(p))); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}

@@ -31,10 +31,10 @@ func (a *app) partitionsCommand() *cobra.Command {
 		Long: "Lists the partitions that are offline, have fewer in-sync replicas than min.insync.replicas, are under-replicated, or are\n" +
 			"not led by their preferred leader. With the flags of some states, lists only partitions in one of these. --topic and\n" +
 			"--broker narrow the list. A table has 50 partitions unless --all or --limit is set; JSON and YAML have all.\n" +
-			"`controller explain PARTITION` shows the cause. Changes nothing.\n\n" + exitCodes,
-		Example: "  controller partitions\n  controller partitions --under-replicated --broker 2\n" +
-			"  controller partitions --topic orders --all\n  controller partitions --under-min-isr --not-preferred --limit 1000\n" +
-			"  controller partitions --offline -o json",
+			"`baton explain PARTITION` shows the cause. Changes nothing.\n\n" + exitCodes,
+		Example: "  baton partitions\n  baton partitions --under-replicated --broker 2\n" +
+			"  baton partitions --topic orders --all\n  baton partitions --under-min-isr --not-preferred --limit 1000\n" +
+			"  baton partitions --offline -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.Limit < 0 {
 				return admin.Usage("--limit %d: expected a number, 0 for all partitions", f.Limit)
@@ -124,7 +124,7 @@ func (a *app) filterPartitions(ctx context.Context, file string, f snapshot.Part
 	}
 	for _, name := range f.Topics {
 		if d.Topic(name) == nil {
-			return nil, admin.Usage("--topic: unknown topic %q; `controller topics` lists them", name)
+			return nil, admin.Usage("--topic: unknown topic %q; `baton topics` lists them", name)
 		}
 	}
 	for _, id := range f.Brokers {
@@ -186,7 +186,7 @@ func partitionsTable(w io.Writer, l *snapshot.PartitionList, f snapshot.Partitio
 	if slices.Contains(l.Partitions[0].States, snapshot.Offline) {
 		command := phrase.Explain(fmt.Sprintf("%s-%d", l.Partitions[0].Topic, l.Partitions[0].Number))
 		if l.BrokersOnly != "" { // `explain` needs ZooKeeper
-			command = "controller status"
+			command = "baton status"
 		}
 		_, _ = fmt.Fprintf(w, "\nShow the cause and possible actions: %s\n", command)
 	}

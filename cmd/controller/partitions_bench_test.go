@@ -18,7 +18,7 @@ import (
 	"baton/zkserver"
 )
 
-// BenchmarkPartitions100000 measures `controller partitions` on a cluster with 100,000 partitions in 2,000 topics. Half of them are not led by their
+// BenchmarkPartitions100000 measures `baton partitions` on a cluster with 100,000 partitions in 2,000 topics. Half of them are not led by their
 // preferred leader and have fewer in-sync replicas than min.insync.replicas.
 func BenchmarkPartitions100000(b *testing.B) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // the brokers accept connections, and do not respond
@@ -96,7 +96,7 @@ func largeZooKeeper(b *testing.B, topics, each, port int) string {
 	return zooKeeper
 }
 
-// commandIn runs one command line, with what `controller run` needs.
+// commandIn runs one command line, with what `baton run` needs.
 func commandIn(ctx context.Context, b *testing.B, args ...string) result {
 	b.Helper()
 	var out, errs bytes.Buffer

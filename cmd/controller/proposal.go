@@ -22,9 +22,9 @@ import (
 	"baton/snapshot"
 )
 
-const startsJob = "\nThe command shows its proposal, and asks whether to start it as a job, which `controller job` shows. Without a\n" +
+const startsJob = "\nThe command shows its proposal, and asks whether to start it as a job, which `baton job` shows. Without a\n" +
 	"terminal, that needs --yes. --dry-run, --snapshot and -o kafka change nothing, and work during a job and beside a\n" +
-	"Baton that only watches. -o kafka prints the file for kafka-reassign-partitions and for `controller reassign`.\n\n"
+	"Baton that only watches. -o kafka prints the file for kafka-reassign-partitions and for `baton reassign`.\n\n"
 
 const (
 	// kafkaOutput is the format that only commands with a proposal have.
@@ -95,7 +95,7 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 	why, onlyPrints := a.whyNoJob(d, f, needsAnswer)
 	if o.Repair && !onlyPrints && p.IsUnderWay(d) {
 		why, onlyPrints = "Nothing was changed: "+d.Job.Name()+" repairs all of this already, so it is not replaced. "+
-			"`controller job resume --rate` changes its rate.", true
+			"`baton job resume --rate` changes its rate.", true
 	}
 	if onlyPrints || len(p.Steps) == 0 {
 		err = a.printProposal(p, f, why)
@@ -152,7 +152,7 @@ func (a *app) whyNoJob(d *snapshot.Document, f *proposalFlags, needsAnswer bool)
 	case a.flags.yes || needsAnswer:
 		return "", false
 	case d.Controller.Watching:
-		return "Nothing was changed: " + admin.OnlyWatches + ".", true
+		return "Nothing was changed: " + job.OnlyWatches + ".", true
 	case !a.tty:
 		return "Nothing was changed: there is no terminal to ask for confirmation. With --yes, this command starts the job.", true
 	}
@@ -208,7 +208,7 @@ func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapsho
 			_, _ = fmt.Fprintf(w, "%s.\n", printable(started.Dropped.String()))
 		}
 		if started != nil {
-			_, _ = fmt.Fprintf(w, "Job %s has started. `controller job --watch` shows how far it is.\n", started.ID)
+			_, _ = fmt.Fprintf(w, "Job %s has started. `baton job --watch` shows how far it is.\n", started.ID)
 		}
 	}))
 }
@@ -217,7 +217,7 @@ func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapsho
 func (a *app) confirmJob(d *snapshot.Document, plan balance.Plan) error {
 	switch {
 	case d.Controller.Watching:
-		return admin.Refused("nothing was changed: %s", admin.OnlyWatches)
+		return admin.Refused("nothing was changed: %s", job.OnlyWatches)
 	case len(plan.Steps) > job.MaxSteps:
 		return proposalError(balance.TooManySteps(len(plan.Steps)))
 	case a.flags.yes:

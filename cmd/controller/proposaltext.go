@@ -99,10 +99,10 @@ func kafkaAdvice(p *balance.Proposal, keepThrottles bool) (lines []string) {
 			execute += fmt.Sprintf(" --replica-alter-log-dirs-throttle %d", p.Rate)
 		}
 	}
-	lines = append(lines, "Nothing was changed. Give the file to `controller reassign`, or to kafka-reassign-partitions "+
+	lines = append(lines, "Nothing was changed. Give the file to `baton reassign`, or to kafka-reassign-partitions "+
 		execute+", and then to --verify until it has ended.")
 	if p.LeaderChanges > 0 {
-		lines = append(lines, "After Kafka's tool, move the leaders with `controller elect preferred` or kafka-leader-election.")
+		lines = append(lines, "After Kafka's tool, move the leaders with `baton elect preferred` or kafka-leader-election.")
 	}
 	return lines
 }

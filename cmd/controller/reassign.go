@@ -19,11 +19,11 @@ func (a *app) reassignCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "reassign FILE", Short: "Move replicas as a file of kafka-reassign-partitions says", Args: one("file", "moves.json"),
 		Long: "Reads a file in the format of kafka-reassign-partitions, or - for standard input, and proposes its reassignments with\n" +
-			"the checks and throttles of `controller balance`. The file can be the whole output of --generate. Partitions that it\n" +
+			"the checks and throttles of `baton balance`. The file can be the whole output of --generate. Partitions that it\n" +
 			"does not change are no steps. Those that cannot move, such as offline ones, are listed, and the exit code is 4.\n" +
 			startsJob + exitCodes,
-		Example: "  controller reassign moves.json\n  controller reassign moves.json --dry-run\n" +
-			"  controller reassign - --yes --rate 50MB/s < moves.json",
+		Example: "  baton reassign moves.json\n  baton reassign moves.json --dry-run\n" +
+			"  baton reassign - --yes --rate 50MB/s < moves.json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" && f.file == "-" {
 				return admin.Usage("standard input can have the reassignments or the snapshot, but not both")

@@ -115,7 +115,7 @@ func restOf(command string) string {
 				words[i] = phrase.Quote(word)
 			}
 		}
-		text := "after the repair, `controller " + strings.Join(words, " ") + "` does the rest"
+		text := "after the repair, `baton " + strings.Join(words, " ") + "` does the rest"
 		if slices.Contains(words, "--to") {
 			text += ", unless the repair has put the same partitions on these brokers"
 		}
@@ -127,12 +127,12 @@ func restOf(command string) string {
 		}
 		switch {
 		case file == "-":
-			return "after the repair, `controller reassign -" + flags + "` does the rest, with the same input but no lost replica"
+			return "after the repair, `baton reassign -" + flags + "` does the rest, with the same input but no lost replica"
 		case !strings.Contains(command, "…"):
-			return "after the repair, `controller reassign " + phrase.Quote(file) + flags + "` does the rest, if the file names no lost replica"
+			return "after the repair, `baton reassign " + phrase.Quote(file) + flags + "` does the rest, if the file names no lost replica"
 		}
 	case "repair":
-		return "after this repair, `controller repair` shows whether anything is left"
+		return "after this repair, `baton repair` shows whether anything is left"
 	}
 	return "after the repair, the same command does the rest, if it names no lost replica"
 }

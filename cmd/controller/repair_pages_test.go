@@ -33,7 +33,7 @@ func TestTroubleshootingShowsARealVerdict(t *testing.T) {
 	var out strings.Builder
 	new(app).verdict(&out, &r)
 	causes(&out, &r)
-	if got := strings.ReplaceAll(out.String(), "-> "+ownName, "-> baton"); got != firstPrintout(t, "troubleshooting.md") {
+	if got := out.String(); got != firstPrintout(t, "troubleshooting.md") {
 		t.Errorf("troubleshooting.md should show:\n%s", got)
 	}
 }

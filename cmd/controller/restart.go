@@ -34,7 +34,7 @@ func (a *app) restartCommand() *cobra.Command {
 	r := &rollingRestart{a: a}
 	r.cmd = &cobra.Command{
 		Use: "restart [BROKER[,BROKER...]]", Short: "Restart brokers in turn, with a command of yours", Args: cobra.MaximumNArgs(1),
-		Long: "Restarts all brokers, or the named ones, one at a time. For each, it waits until `controller can-stop` agrees, drains the\n" +
+		Long: "Restarts all brokers, or the named ones, one at a time. For each, it waits until `baton can-stop` agrees, drains the\n" +
 			"broker, runs --command, and waits until the broker has registered again, is in sync and has its leaders. It waits while\n" +
 			"another broker is offline. Under Kafka's controller or from an address, there is no drain. A broker that is the controller\n" +
 			"comes last.\n" +
@@ -42,10 +42,10 @@ func (a *app) restartCommand() *cobra.Command {
 			"and has no terminal to ask for a password.\n" +
 			"ZooKeeper has the progress (/baton/restart), but not the command. After a failure or an interrupt, --resume continues and\n" +
 			"--abandon gives up; another run is refused until then. --timeout applies to each request.\n\n" + exitCodes,
-		Example: "  controller restart --command 'ssh {host} sudo systemctl restart kafka' --dry-run\n" +
-			"  controller restart 3,4 --command 'kubectl delete pod kafka-{id}' --yes\n" +
-			"  controller restart --by-rack --command './upgrade {host}' --zookeeper zk1:2181/kafka\n" +
-			"  controller restart --command './upgrade {host}' --resume",
+		Example: "  baton restart --command 'ssh {host} sudo systemctl restart kafka' --dry-run\n" +
+			"  baton restart 3,4 --command 'kubectl delete pod kafka-{id}' --yes\n" +
+			"  baton restart --by-rack --command './upgrade {host}' --zookeeper zk1:2181/kafka\n" +
+			"  baton restart --command './upgrade {host}' --resume",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := r.readArguments(args); err != nil {
 				return err
@@ -204,13 +204,13 @@ func (r *rollingRestart) done(text string, begun time.Time) error {
 
 func (r *rollingRestart) warnOfDrains(record restart.Record) {
 	if ids := record.Where(func(t restart.Target) bool { return t.Drained }); len(ids) > 0 {
-		r.a.warning("", fmt.Sprintf("the drain of %s has not been undone: `controller undrain %s` ends it", brokerList(ids), commaSeparated(ids)))
+		r.a.warning("", fmt.Sprintf("the drain of %s has not been undone: `baton undrain %s` ends it", brokerList(ids), commaSeparated(ids)))
 	}
 }
 
 // resumeLine repeats the flags of this call. No flag takes a password.
 func (r *rollingRestart) resumeLine() string {
-	words := []string{r.a.name, "restart"}
+	words := []string{"baton", "restart"}
 	r.cmd.Flags().Visit(func(f *pflag.Flag) {
 		values := []string{f.Value.String()}
 		if list, ok := f.Value.(pflag.SliceValue); ok {

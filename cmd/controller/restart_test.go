@@ -28,7 +28,7 @@ func TestRestart(t *testing.T) {
 		run("9 --yes", "true").want(t, 2, "broker 9 is offline or unknown")
 		run("2 --yes", "x {rack}").want(t, 3, `the rack of broker 2 is ""`)
 		run("--resume", "true").want(t, 3, "no rolling restart is unfinished")
-		run("2 --yes", "exit {id}").want(t, 1, "exit status 2", "controller restart --command 'exit {id}' --socket "+sockets[0]+" --yes --resume")
+		run("2 --yes", "exit {id}").want(t, 1, "exit status 2", "baton restart --command 'exit {id}' --socket "+sockets[0]+" --yes --resume")
 		run("--yes", "true").want(t, 3, "has not finished broker 2", "--resume")
 		run("1 --yes --resume", "true").want(t, 2, "has other brokers")
 		run("--yes --resume --stop-wait 1s", "exit 9").want(t, 1, "has had its command", "has not stopped broker 2", "add --retry")

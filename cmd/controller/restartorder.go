@@ -22,8 +22,8 @@ func (a *app) restartOrderCommand() *cobra.Command {
 		Long: "Suggests an order for a rolling restart, rack by rack, with the reason for each step. The rack that leads the fewest\n" +
 			"partitions is the first one. Brokers of a rack restart together if each partition keeps as many replicas as writes with\n" +
 			"acks=all need; --at-once limits their number. The order assumes that all replicas are in sync again before each step:\n" +
-			"`controller restart` waits for that. Changes nothing.\n\n" + exitCodes,
-		Example: "  controller restart-order\n  controller restart-order --at-once 1 --ids\n  controller restart-order --snapshot cluster.json -o json",
+			"`baton restart` waits for that. Changes nothing.\n\n" + exitCodes,
+		Example: "  baton restart-order\n  baton restart-order --at-once 1 --ids\n  baton restart-order --snapshot cluster.json -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if atOnce < 0 {
 				return admin.Usage("--at-once %d: expected a number of brokers, 0 for no limit", atOnce)

@@ -26,9 +26,9 @@ type restoreResult struct {
 }
 
 const (
-	afterRestore = "  1. Start a Baton if none runs. Unless one has the role then, run `controller takeover`.\n" +
+	afterRestore = "  1. Start a Baton if none runs. Unless one has the role then, run `baton takeover`.\n" +
 		"  2. Start all brokers.\n" +
-		"  3. Follow `controller status`, which names the logs that the backup does not know."
+		"  3. Follow `baton status`, which names the logs that the backup does not know."
 	afterRehearsal = "If this was a rehearsal, start no broker or Baton on this tree, and delete it: it has the cluster's secrets.\n" +
 		"Otherwise make sure that all brokers have stopped."
 )
@@ -50,14 +50,14 @@ func (a *app) restoreCommand() *cobra.Command {
 	var dryRun, acceptRunning bool
 	c := &cobra.Command{
 		Use: "restore FILE", Short: "Write a backup into a ZooKeeper that has lost its data", Args: cobra.ExactArgs(1),
-		Long: "Writes a file of `controller backup` or from backup.dir into a ZooKeeper without topics. It prints a plan and asks\n" +
+		Long: "Writes a file of `baton backup` or from backup.dir into a ZooKeeper without topics. It prints a plan and asks\n" +
 			"first. It needs no running Baton, and refuses while a broker may run. After an interruption, repeat it: no broker can\n" +
 			"start until it has finished. Afterwards:\n\n" + afterRestore + "\n\n" +
 			"A directory means its newest intact backup. FILE can be a pipe, or - for standard input, which needs --yes or --dry-run.\n" +
 			"A dry run also works beside a healthy cluster: its exit code is 0 if only the running cluster prevents the restore.\n\n" + exitCodes,
-		Example: "  controller restore /var/lib/baton/backup --zookeeper zk1:2181/kafka --dry-run\n" +
-			"  controller restore shop.backup --config baton.properties\n" +
-			"  gpg --decrypt shop.backup.gpg | controller restore - --zookeeper spare:2181/kafka --" + acceptRunningFlag + " --yes",
+		Example: "  baton restore /var/lib/baton/backup --zookeeper zk1:2181/kafka --dry-run\n" +
+			"  baton restore shop.backup --config baton.properties\n" +
+			"  gpg --decrypt shop.backup.gpg | baton restore - --zookeeper spare:2181/kafka --" + acceptRunningFlag + " --yes",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == standardStream && !dryRun && !a.flags.yes {
 				return admin.Refused("nothing was changed: standard input has the backup, so it cannot confirm the plan; set --yes or --dry-run")

@@ -66,8 +66,8 @@ func (a *app) runCommand() *cobra.Command {
 			"one ends the process immediately. SIGHUP reloads the configuration, SIGUSR1 writes the status to the log.\n\n" +
 			"Exit codes: 0 clean shutdown, 1 invalid configuration (also: node.id is the id of a broker, or an address is in use),\n" +
 			"2 usage error, 70 internal error.",
-		Example: "  controller run --config baton.properties\n" +
-			"  controller run --config /etc/kafka/server.properties --set node.id=2000001 \\\n" +
+		Example: "  baton run --config baton.properties\n" +
+			"  baton run --config /etc/kafka/server.properties --set node.id=2000001 \\\n" +
 			"      --set listeners=PLAINTEXT://10.0.0.5:9290 --set controller.mode=observe",
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context(), forget) },
 	}
@@ -87,7 +87,7 @@ func (a *app) run(ctx context.Context, forget string) error {
 		return err
 	}
 	defer gcpace.Start(a.lookup)()
-	log, level := newLogger(a.namedWriter(a.errs), cfg)
+	log, level := newLogger(a.errs, cfg)
 	defer log.Sync() //nolint:errcheck // stderr cannot be synced
 	for _, w := range append(warnings, cfg.ModeWarnings()...) {
 		logWarning(log, w)

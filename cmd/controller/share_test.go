@@ -31,7 +31,7 @@ func TestShare(t *testing.T) {
 		return file
 	}
 	// Only `baton` has man pages. Completion also works for the other name.
-	for _, name := range []string{"baton", ownName} {
+	for _, name := range []string{"baton", "controller"} {
 		root := (&app{name: name}).root()
 		root.DisableAutoGenTag = true // it has the date
 		must(root.GenBashCompletionFileV2(create("bash-completion", "completions", name), true))

@@ -30,12 +30,12 @@ func (a *app) statusCommand() *cobra.Command {
 			"has acknowledged, PENDING the number of those that it has not acknowledged yet. In the table of ZooKeeper servers, EPOCH is\n" +
 			"higher after each election of their leader, and LATENCY is the time for a request since the server has started.\n\n" +
 			"The exit code is 0 whatever the verdict says. With --exit-code, it is 6 for a warning, and 7 for a critical verdict.\n\n" + exitCodes,
-		Example: "  controller status\n  controller status --socket /run/baton/admin.sock -o json\n  controller status --watch\n" +
-			"  controller status --exit-code > status.txt || mail -s Kafka oncall < status.txt\n" +
-			"  controller status --config baton.properties   # works without a running Baton\n" +
-			"  controller status --zookeeper zk1:2181/kafka  # needs no Baton and no file\n" +
-			"  controller status --bootstrap-server kafka1:9093 --command-config client.properties\n" +
-			"  controller status --address https://baton1.example:9190 --config client.properties",
+		Example: "  baton status\n  baton status --socket /run/baton/admin.sock -o json\n  baton status --watch\n" +
+			"  baton status --exit-code > status.txt || mail -s Kafka oncall < status.txt\n" +
+			"  baton status --config baton.properties   # works without a running Baton\n" +
+			"  baton status --zookeeper zk1:2181/kafka  # needs no Baton and no file\n" +
+			"  baton status --bootstrap-server kafka1:9093 --command-config client.properties\n" +
+			"  baton status --address https://baton1.example:9190 --config client.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if tellSeverity && a.flags.watch && !a.ignoreVariables(cmd, "exit-code") && !a.ignoreVariables(cmd, "watch") {
 				return admin.Usage("--exit-code cannot be used with --watch, which ends only when it is interrupted")
@@ -165,7 +165,7 @@ func statusTable(w io.Writer, st admin.Status) {
 			line("Standby cache:", "cold: "+i.Why)
 		}
 		if st.Compared != "" {
-			line("Compared:", st.Compared+" -> controller compare")
+			line("Compared:", st.Compared+" -> baton compare")
 		}
 		for _, l := range st.ListenerAccess {
 			line("Listener "+l.Name+":", l.Text)
@@ -384,9 +384,9 @@ func offlinePartitions(st admin.Status) string {
 		text += fmt.Sprintf(", and %d more", more)
 	}
 	if st.Source == admin.SourceBrokers {
-		return text + " -> controller partitions"
+		return text + " -> baton partitions"
 	}
-	return text + " -> controller explain --offline"
+	return text + " -> baton explain --offline"
 }
 
 func activeControllerLine(st admin.Status) string {
@@ -411,7 +411,7 @@ func activeControllerLine(st admin.Status) string {
 	}
 	text := fmt.Sprintf("broker %d%s", h.ID, since(h.Since))
 	if st.ReplacedByBroker {
-		text += " -> controller takeover"
+		text += " -> baton takeover"
 	}
 	return text
 }

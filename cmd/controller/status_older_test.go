@@ -9,7 +9,7 @@ import (
 
 func TestStatusOfAnOlderObserver(t *testing.T) {
 	for why, want := range map[string]bool{
-		"controller.mode=observe: this Baton only watches until an operator runs `controller takeover`": true,
+		"controller.mode=observe: this Baton only watches until an operator runs `baton takeover`": true,
 		"another Baton is active": false,
 	} {
 		var st admin.Status

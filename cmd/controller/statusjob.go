@@ -24,7 +24,7 @@ func jobLines(line func(...any), j *job.Progress) {
 	if j.Result != nil {
 		state = "ended at " + explain.Stamp(time.UnixMilli(j.Result.Ended))
 	}
-	line("Job:", fmt.Sprintf("%s, by %s: %s: %s -> controller job", j.Command, cmp.Or(j.Who, "an operator"), state, j.Summary()))
+	line("Job:", fmt.Sprintf("%s, by %s: %s: %s -> baton job", j.Command, cmp.Or(j.Who, "an operator"), state, j.Summary()))
 	for _, w := range j.Waits {
 		line("Job waits:", w.Text)
 	}
@@ -39,7 +39,7 @@ func reassignmentLines(line func(...any), all []admin.Operation) {
 			continue
 		}
 		if n++; n > shown {
-			line("Reassignment:", "and more topics -> controller job")
+			line("Reassignment:", "and more topics -> baton job")
 			return
 		}
 		line("Reassignment:", reassignmentText(o))

@@ -20,7 +20,7 @@ func TestStatusShowsTheJobAndOtherReassignments(t *testing.T) {
 		statusTable(&out, st)
 		return out.String()
 	}
-	for _, want := range []string{"running, 25 %: 1 of 4 steps done, 1 GB of 4 GB copied -> controller job", "broker 7 is offline",
+	for _, want := range []string{"running, 25 %: 1 of 4 steps done, 1 GB of 4 GB copied -> baton job", "broker 7 is offline",
 		"orders: 1 of 2 new replicas in sync, 500 B of 800 B copied"} {
 		if got := table(); !strings.Contains(got, want) || strings.Contains(got, "\x1b") || strings.Contains(got, " old:") {
 			t.Errorf("want %q in\n%s", want, got)

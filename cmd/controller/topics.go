@@ -28,8 +28,8 @@ func (a *app) topicsCommand() *cobra.Command {
 			"topics unless --limit is set; JSON and YAML have all.\n" +
 			"With the whole name of a topic, it also shows that topic's own settings and its partitions, the unhealthy ones first.\n" +
 			"--limit applies to them, too. Changes nothing.\n\n" + exitCodes,
-		Example: "  controller topics\n  controller topics orders\n  controller topics --sort size --limit 10\n" +
-			"  controller topics --sort replication-factor --reverse\n  controller topics --snapshot cluster.json -o json",
+		Example: "  baton topics\n  baton topics orders\n  baton topics --sort size --limit 10\n" +
+			"  baton topics --sort replication-factor --reverse\n  baton topics --snapshot cluster.json -o json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.Search = strings.Join(args, " ")
 			switch err := q.Check(); {
@@ -78,7 +78,7 @@ func topicsTable(w io.Writer, l *usage.TopicList, search string) {
 		parts := phrase.Each(strings.Fields(search), func(part string) string { return fmt.Sprintf("%q", part) })
 		_, _ = fmt.Fprintf(w, "No topic has %s in its name.\n", strings.Join(parts, " and "))
 		if first, _, _ := strings.Cut(search, " "); slices.Contains([]string{"list", "ls", "describe"}, first) { // as in other tools
-			_, _ = fmt.Fprintln(w, "`controller topics` lists all topics, and `controller topics NAME` describes one.")
+			_, _ = fmt.Fprintln(w, "`baton topics` lists all topics, and `baton topics NAME` describes one.")
 		}
 		return
 	}
@@ -115,7 +115,7 @@ func topicNotes(w io.Writer, l *usage.TopicList, d *snapshot.Document) {
 	var notes []string
 	if slices.ContainsFunc(l.Topics, func(t usage.TopicLoad) bool { return t.State == usage.TopicUnknown }) {
 		notes = append(notes, "In the state unknown, writes may fail, because ZooKeeper, the leader or an in-sync replica is not known "+
-			"to work: see `controller status`.")
+			"to work: see `baton status`.")
 	}
 	if d.Only != nil {
 		notes = append(notes, "The snapshot has only some topics of the cluster.")
@@ -123,10 +123,10 @@ func topicNotes(w io.Writer, l *usage.TopicList, d *snapshot.Document) {
 	switch {
 	case len(l.Topics) == 0:
 	case d.Load == nil:
-		notes = append(notes, "Sizes and traffic are unknown: `controller load` says why.")
+		notes = append(notes, "Sizes and traffic are unknown: `baton load` says why.")
 	default:
 		if slices.ContainsFunc(l.Topics, func(t usage.TopicLoad) bool { return t.Unmeasured > 0 }) {
-			notes = append(notes, "With ? or +, partitions are new, or their brokers have not reported sizes: see `controller load`.")
+			notes = append(notes, "With ? or +, partitions are new, or their brokers have not reported sizes: see `baton load`.")
 		}
 		if !d.Load.Taken.After(d.Load.Since) {
 			notes = append(notes, "Traffic is unknown, because the sizes were measured only once.")

@@ -48,8 +48,8 @@ func (a *app) adoptLogsCommand() *cobra.Command {
 		"records leads. A deletion or a reassignment from the backup is cancelled. The command shows its plan and asks first.\n" +
 		"A topic that ZooKeeper does not know needs its settings, because the default retention could delete its records. From\n" +
 		"inter-broker protocol 2.8 on it also needs its id, which is in the file partition.metadata next to each log.\n\n" + exitCodes
-	c.Example = "  controller adopt-logs --all\n" +
-		"  controller adopt-logs orders --topic-id 3Gk0yVvBQZ2p8cXn1LrT9w --topic-config cleanup.policy=compact"
+	c.Example = "  baton adopt-logs --all\n" +
+		"  baton adopt-logs orders --topic-id 3Gk0yVvBQZ2p8cXn1LrT9w --topic-config cleanup.policy=compact"
 	c.Flags().StringVar(&r.TopicID, "topic-id", "", "the topic_id in partition.metadata")
 	c.Flags().StringArrayVar(&settings, "topic-config", nil, "a setting of the topic, KEY=VALUE; repeatable")
 	c.Flags().BoolVar(&defaults, "default-config", false, "give the topic the brokers' default settings")
@@ -62,7 +62,7 @@ func (a *app) discardLogsCommand() *cobra.Command {
 	c.Use, c.Short = "discard-logs [TOPIC]", "Delete logs that ZooKeeper does not know"
 	c.Long = "Has brokers delete the logs of a topic that are no replicas of it, or have another topic id. They may be the only copy of\n" +
 		"their records. A deletion or a reassignment from a backup continues. The command shows its plan and asks first.\n\n" + exitCodes
-	c.Example = "  controller discard-logs --all --dry-run\n  controller discard-logs orders --reason 'only test data'"
+	c.Example = "  baton discard-logs --all --dry-run\n  baton discard-logs orders --reason 'only test data'"
 	return c
 }
 
@@ -105,7 +105,7 @@ func (a *app) resolveLogs(ctx context.Context, cl *admin.Client, req admin.Reque
 	if plan, err = callWithTimeout(ctx, a, send); err != nil {
 		return err
 	}
-	return a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, result+" `controller status` shows what is left.") })
+	return a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, result+" `baton status` shows what is left.") })
 }
 
 // logsTexts describes a plan and its result.

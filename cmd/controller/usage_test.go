@@ -14,15 +14,15 @@ func TestWrongUse(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"config", "chekc"}, `unknown command "chekc" for "controller config"`},
-		{[]string{"completion", "tcsh"}, `unknown command "tcsh" for "controller completion"`},
+		{[]string{"config", "chekc"}, `unknown command "chekc" for "baton config"`},
+		{[]string{"completion", "tcsh"}, `unknown command "tcsh" for "baton completion"`},
 		{[]string{"help", "nosuch"}, `unknown command "nosuch"`},
 		{[]string{"help", "config", "chekc"}, `unknown command "config chekc"`},
-		{[]string{"can-stop"}, "missing broker id: controller can-stop 3\nTry 'controller can-stop --help'."},
-		{[]string{"drain", "1", "2"}, "separate the ids of several brokers with commas: controller drain 1,2"},
+		{[]string{"can-stop"}, "missing broker id: baton can-stop 3\nTry 'baton can-stop --help'."},
+		{[]string{"drain", "1", "2"}, "separate the ids of several brokers with commas: baton drain 1,2"},
 		{[]string{"config", "check"}, "controller: missing --config FILE"},
-		{[]string{"why"}, "missing partition: controller why orders-0"},
-		{[]string{"partitions", "orders"}, "`controller explain orders` shows a topic"},
+		{[]string{"why"}, "missing partition: baton why orders-0"},
+		{[]string{"partitions", "orders"}, "`baton explain orders` shows a topic"},
 		{[]string{"elect", "best"}, "expected preferred, unclean or leader"},
 		{[]string{"status", "--address", "127.0.0.1:9190"}, "expected https://host:port"},
 	} {
@@ -78,7 +78,7 @@ func TestConfigCheckReadsTheFilesThatRunReads(t *testing.T) {
 
 func TestFlagsOfKafkaTopicsLeadToTopics(t *testing.T) {
 	for _, flag := range []string{"--describe", "--topic"} {
-		command(t, nil, "topics", flag).want(t, 2, "`controller topics NAME` describes a topic")
+		command(t, nil, "topics", flag).want(t, 2, "`baton topics NAME` describes a topic")
 	}
 }
 

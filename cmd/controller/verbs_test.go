@@ -17,7 +17,7 @@ import (
 	"baton/e2e/verbs"
 )
 
-// TestEveryVerb plays the script of all verbs on the cluster of `controller dev`; e2e/stories has it on real brokers.
+// TestEveryVerb plays the script of all verbs on the cluster of `baton dev`; e2e/stories has it on real brokers.
 func TestEveryVerb(t *testing.T) { onDemo(t, dev.Options{NoSamples: true}, testEveryVerb) }
 
 func testEveryVerb(t *testing.T, w *demo) {

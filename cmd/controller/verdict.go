@@ -37,7 +37,7 @@ func (a *app) verdict(w io.Writer, r *problems.Report) {
 }
 
 func firstStep(r *problems.Report) string {
-	return printable(r.Advice + prefixed(" -> ", r.Step.Command))
+	return printable(r.Advice + prefixed(" -> ", phrase.ShownCommand(r.Step.Command)))
 }
 
 // causes prints what the verdict leaves out.
@@ -66,7 +66,7 @@ func briefStep(s explain.Action) string {
 	if s.Loses {
 		s.Do += " (can lose records)"
 	}
-	return s.Do + prefixed(" -> ", s.Command)
+	return s.Do + prefixed(" -> ", phrase.ShownCommand(s.Command))
 }
 
 // noteVerdict says on standard error what the running Baton finds critical, because that comes before single partitions. file is that of --snapshot.

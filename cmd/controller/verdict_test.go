@@ -27,12 +27,12 @@ func TestExitCodeOfTheVerdict(t *testing.T) {
 // The terminal warns of the same steps as the web page.
 func TestStepsThatLoseRecordsAreMarked(t *testing.T) {
 	t.Parallel()
-	loses := explain.Action{Do: "Add an empty disk", Command: "controller can-stop 2", Loses: true}
+	loses := explain.Action{Do: "Add an empty disk", Command: "baton can-stop 2", Loses: true}
 	var out strings.Builder
 	causes(&out, &problems.Report{Causes: []problems.Cause{
 		{Steps: []explain.Action{{Do: "Repair the disk"}, {Do: "Start broker 3"}, loses}},
 		{Title: "A disk has failed", Steps: []explain.Action{loses}}}})
-	const marked = "Add an empty disk (can lose records) -> controller can-stop 2\n"
+	const marked = "Add an empty disk (can lose records) -> baton can-stop 2\n"
 	if want := "  Start broker 3\n  " + marked + "Also: A disk has failed. " + marked; out.String() != want {
 		t.Errorf("got\n%swant\n%s", &out, want)
 	}

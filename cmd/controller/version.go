@@ -13,7 +13,7 @@ func (a *app) versionCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "version", Short: "Show the version of this program", Args: cobra.NoArgs,
 		Long:    "Shows version, commit, Go version and platform.\n\n" + exitCodes,
-		Example: "  controller version\n  controller version -o json",
+		Example: "  baton version\n  baton version -o json",
 		RunE: func(*cobra.Command, []string) error {
 			v := version.Get()
 			return a.print(v, func(w io.Writer) {

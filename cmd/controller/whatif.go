@@ -32,8 +32,8 @@ func (a *app) whatifCommand() *cobra.Command {
 		Long: "Simulates the simultaneous failure of brokers on a copy of the cluster state, with the controller's own election code.\n" +
 			"Lists the partitions that get another leader, go offline or fall below min.insync.replicas, with the reason. Changes\n" +
 			"nothing.\n\n" + exitCodes,
-		Example: "  controller whatif --fail 3\n  controller whatif --fail 1,2 --unclean\n" +
-			"  controller snapshot > cluster.json; controller whatif --fail 1,2 --snapshot cluster.json -o json",
+		Example: "  baton whatif --fail 3\n  baton whatif --fail 1,2 --unclean\n" +
+			"  baton snapshot > cluster.json; baton whatif --fail 1,2 --snapshot cluster.json -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(failed) == 0 {
 				return admin.Usage("missing --fail: expected the ids of the brokers that fail")

@@ -30,7 +30,7 @@ func (a *app) whyCommand() *cobra.Command {
 			"cause, the operator, why each replica was or was not elected, the write to ZooKeeper, and the requests to brokers.\n\n" +
 			"Exit code 1 also means that no journal has a decision, for example because Kafka's own controller made it. Exit code 4:\n" +
 			"a Baton is unreachable or entries are missing, so there may be a later decision.\n\n" + exitCodes,
-		Example: "  controller why orders-3\n  controller why orders-3 --at 2026-11-23T03:00:00Z\n  controller why orders-3 --at 6h -o yaml",
+		Example: "  baton why orders-3\n  baton why orders-3 --at 2026-11-23T03:00:00Z\n  baton why orders-3 --at 6h -o yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := entry.ParseID(args[0])
 			if err != nil {

@@ -1,4 +1,4 @@
-// Command demo is `controller dev` on real brokers: a real ZooKeeper and Kafka brokers of one version, and the story and the
+// Command demo is `baton dev` on real brokers: a real ZooKeeper and Kafka brokers of one version, and the story and the
 // prompt of package dev told on them, with a takeover from Kafka's own controller before and a hand-back after it. It
 // ends with exit code 0 only if every partition that can be led is led and nothing acknowledged was lost.
 package main

@@ -14,7 +14,7 @@ import (
 	"baton/e2e/kafka"
 )
 
-// Kafka's own tools work with the client properties of `controller dev --secure`, and get the errors that it announces.
+// Kafka's own tools work with the client properties of `baton dev --secure`, and get the errors that it announces.
 func TestToolsOnSecuredDemo(t *testing.T) {
 	kafka.RequireJava(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

@@ -59,7 +59,7 @@ func kerberosProperties() properties {
 // kerberosAccess returns the mechanism of a user, and adds the same login to the properties of Java's clients.
 func (c *Cluster) kerberosAccess(user string, p properties) (sasl.Mechanism, error) {
 	p.merge(properties{"sasl.mechanism": GSSAPI, "sasl.jaas.config": localkdc.LoginModule(user, c.keytabs[user]), "sasl.kerberos.service.name": KerberosService,
-		krb5Property: c.opts.KDC.Conf}) // for `controller elect`
+		krb5Property: c.opts.KDC.Conf}) // for `baton elect`
 	settings, err := securetest.KerberosSettings(c.opts.KDC.Conf, user, c.keytabs[user], KerberosService)
 	if err != nil {
 		return nil, err

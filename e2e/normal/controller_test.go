@@ -11,7 +11,7 @@ func TestController(t *testing.T) {
 		"with epoch 16, after 1.2s.":                                                            "with epoch N, after T.",
 		"Decided:  2026-11-23 19:42:37.893Z by Baton 2000001-1795462916500, controller epoch 1": "Decided:  TIME by Baton 2000001-START, controller epoch N",
 		"Written:  2026-11-23 19:42:37.896Z, version 3 -> 4, after 3 ms":                        "Written:  TIME, version N -> N, after N ms",
-		"requested with controller elect by root@vm-1.example: disk":                            "requested with controller elect by root@HOST: disk",
+		"requested with baton elect by root@vm-1.example: disk":                                 "requested with baton elect by root@HOST: disk",
 		`"brokers":[{"id":1,"epoch":25}]`:                                                       `"brokers":[{"id":1,epoch: N}]`,
 		// What nobody may lose.
 		"3  yes  no  0  20  10…278  candidate":                        "3  yes  no  0  20  at least 10  candidate",

@@ -105,7 +105,7 @@ func TestWatching(t *testing.T) {
 		s.cli(i, 1, "can-stop 1", "min.insync.replicas")
 		s.cli(i, 0, "restart-order")
 		s.cli(i, 0, "snapshot", `"watching"`, `"orders"`)
-		s.cli(i, 5, "drain 1 --yes", "needs `controller takeover` first")
+		s.cli(i, 5, "drain 1 --yes", "needs `baton takeover` first")
 		s.metric(i, "baton_verdict 1")
 	}
 }

@@ -56,7 +56,7 @@ func TestComparison(t *testing.T) {
 	if len(r.Longest) != 1 || r.Longest[0].Outages[0].AtLeast || r.Longest[0].Outages[0].MS < session.Milliseconds()/2 {
 		t.Errorf("the time without a leader does not count from the crash: %+v", r.Longest)
 	}
-	s.says(2, "2 decisions of Kafka's controller in", "1 differs -> controller compare")
+	s.says(2, "2 decisions of Kafka's controller in", "1 differs -> baton compare")
 	s.cli(2, 3, "takeover", "Compared: 2 decisions")
 	b.open(s.batons[2])
 	b.wait("2 decisions: 1 the same as Baton's, 1 different.", difference, "Longest without a leader")

@@ -114,7 +114,7 @@ func TestChanges(t *testing.T) {
 	b.holds("the command that loses records is folded", "!document.body.innerText.includes('elect unclean')")
 	b.run(`const d = document.querySelector('#causes .loses'); d.open = true; d.querySelector('button').focus(); getSelection().selectAllChildren(d.querySelector('code'))`, nil)
 	s.set(shop(func(f *problems.Facts) {
-		f.Now, f.Healthy.Partitions, f.Work = night.Add(time.Minute), 39, []string{"12 offline partitions wait, see controller explain orders-1"}
+		f.Now, f.Healthy.Partitions, f.Work = night.Add(time.Minute), 39, []string{"12 offline partitions wait, see baton explain orders-1"}
 		f.Control.Batons[0].CannotLead = "it reaches no broker" // another card comes first
 	}, 2), "events")
 	b.wait("100 partitions", "Broker 2 is offline for 10 min", "12 offline partitions wait, see baton explain orders-1",

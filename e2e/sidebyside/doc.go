@@ -56,7 +56,7 @@ package main
 // seconds decides, and the table says so. Each controller first loses a broker, Baton twice, which does not count:
 // JVMs are slow at first. ZooKeeper has had four writes or more for each partition by then.
 //
-// "job" is Baton while `controller reassign` moves one replica of 27 % of the partitions: 27,000 steps at 100,000. It plays failover, warm
+// "job" is Baton while `baton reassign` moves one replica of 27 % of the partitions: 27,000 steps at 100,000. It plays failover, warm
 // and lost. Stubs report 100 GB for each log, and the new replicas grow at the job's rate, so the first copies run during all scenarios.
 // After each failover, the run fails unless the active Baton has the whole job, with copies and throttles.
 //

@@ -10,7 +10,7 @@ import (
 	"baton/e2e/kafka"
 )
 
-// TestCheckSecuredCluster: with a broker's own file, `controller check` finds nothing to correct on a cluster in which all connections use TLS and
+// TestCheckSecuredCluster: with a broker's own file, `baton check` finds nothing to correct on a cluster in which all connections use TLS and
 // logins. With a mistake in the file, it names the mistake.
 func TestCheckSecuredCluster(t *testing.T) {
 	overrides := map[string]string{}

@@ -11,7 +11,7 @@ import (
 	"baton/e2e/kafka"
 )
 
-// TestElectOnSecuredBroker: `controller elect` connects to a real broker with TLS and a login, with the client properties of Kafka's tools.
+// TestElectOnSecuredBroker: `baton elect` connects to a real broker with TLS and a login, with the client properties of Kafka's tools.
 func TestElectOnSecuredBroker(t *testing.T) {
 	for _, mechanism := range []string{"SCRAM-SHA-512", "PLAIN"} {
 		t.Run(mechanism, func(t *testing.T) {

@@ -129,7 +129,7 @@ func (s *story) startJob(b *batonproc.Baton, rate int64, command ...string) {
 	s.Helper()
 	s.hasSizes(b)
 	args := slices.Concat(command[1:], []string{"--yes", "--rate", units.Rate(rate)})
-	s.Logf("$ controller %s %s\n%s", command[0], strings.Join(args, " "), s.cliOut(b, command[0], args...))
+	s.Logf("$ baton %s %s\n%s", command[0], strings.Join(args, " "), s.cliOut(b, command[0], args...))
 }
 
 // jobOf waits until the job is in a state. It logs each new reason for which the job waits.

@@ -34,7 +34,7 @@ func TestSecondFailureDuringAJob(t *testing.T) {
 	}
 	s.until("two replicas to be in sync", func(_ []int, state kafka.PartitionState) bool { return len(state.ISR) == 2 }, "orders")
 	out := s.cliOut(b, "job", "cancel", "--yes")
-	s.Logf("$ controller job cancel\n%s", out)
+	s.Logf("$ baton job cancel\n%s", out)
 	contains(t, out, "archive-0")
 	contains(t, out, "empty-broker 2,3")
 	s.noThrottles()

@@ -63,7 +63,7 @@ func TestLoadAndProposals(t *testing.T) {
 	if len(r.Partitions) != 12 {
 		t.Errorf("the report has %d partitions", len(r.Partitions))
 	}
-	t.Logf("$ controller load\n%s", s.cli(b, 0, "load"))
+	t.Logf("$ baton load\n%s", s.cli(b, 0, "load"))
 
 	s.carryOut(b, "balance")
 	s.carryOut(b, "empty-broker", "3")
@@ -203,7 +203,7 @@ func (s *story) proposed(b *batonproc.Baton, verb string, args ...string) (text 
 // carryOut gives the proposal of a command to kafka-reassign-partitions, and checks that the next one is empty.
 func (s *story) carryOut(b *batonproc.Baton, verb string, args ...string) {
 	s.Helper()
-	s.Logf("$ controller %s %s\n%s", verb, strings.Join(args, " "), s.cli(b, 0, verb, args...))
+	s.Logf("$ baton %s %s\n%s", verb, strings.Join(args, " "), s.cli(b, 0, verb, args...))
 	text, moves := s.proposed(b, verb, args...)
 	if len(moves) == 0 {
 		s.Fatalf("%s proposes nothing", verb)

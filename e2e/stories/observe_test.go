@@ -29,7 +29,7 @@ func TestObserveUntilTakeover(t *testing.T) {
 		s.must(s.servingBroker().Restart(s.ctx))
 		s.embedded()
 	}
-	contains(t, s.cli(b, 0, "status"), "only watches until an operator runs `controller takeover`")
+	contains(t, s.cli(b, 0, "status"), "only watches until an operator runs `baton takeover`")
 
 	// What does not work is named before the takeover and after it.
 	s.must(s.cluster.Broker(1).Terminate(s.ctx))
@@ -37,7 +37,7 @@ func TestObserveUntilTakeover(t *testing.T) {
 	contains(t, s.cli(b, 0, "check"), "have replicas, but are not registered: 1 (")
 	contains(t, s.cli(b, 0, "takeover", "--yes"), "claimed /controller")
 	s.must(b.WaitReady(s.ctx))
-	contains(t, s.cli(b, 0, "status"), "single-0 -> controller explain --offline")
+	contains(t, s.cli(b, 0, "status"), "single-0 -> baton explain --offline")
 	contains(t, s.cli(b, 0, "explain", "--offline"), "no replica of the ISR [1] is online")
 	s.must(s.cluster.Broker(1).Start())
 	s.must(s.cluster.Broker(1).WaitRegistered(s.ctx))

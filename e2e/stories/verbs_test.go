@@ -13,7 +13,7 @@ import (
 	"baton/internal/testkit/tier"
 )
 
-// TestEveryVerb plays the script of all verbs on real brokers: what they print is what they print of the cluster of `controller dev`.
+// TestEveryVerb plays the script of all verbs on real brokers: what they print is what they print of the cluster of `baton dev`.
 func TestEveryVerb(t *testing.T) {
 	tier.Need(t, tier.Release, tier.EachKafka) // cmd/controller plays the script on simulated brokers
 	s := begin(t, kafka.Options{})

@@ -1,5 +1,5 @@
 // Package verbs has every verb of Baton's command line in one script with what it prints, for a real cluster and for the one of
-// `controller dev` alike: verbs.txt, which is the golden file of both. What may differ from run to run is what normal.Controller
+// `baton dev` alike: verbs.txt, which is the golden file of both. What may differ from run to run is what normal.Controller
 // replaces. Lines of the script, each with what belongs to it below:
 //
 //	# words                           for readers
@@ -11,8 +11,8 @@
 //	! role 1                          wait until Baton 1, or 2, leads
 //	! end of ZooKeeper                the Batons do not reach it any more
 //	? STEP                            the same while the next command waits for an answer; ? answer y gives it one
-//	$ controller VERB …               asked of Baton 1, $2 of Baton 2; what it prints follows, indented, and = CODE unless it is 0
-//	real $ controller VERB …          on real brokers only; simulated $ is the opposite
+//	$ baton VERB …                    asked of Baton 1, $2 of Baton 2; what it prints follows, indented, and = CODE unless it is 0
+//	real $ baton VERB …               on real brokers only; simulated $ is the opposite
 //	                                  CONFIG is the configuration of Baton 1
 //	~ TEXT                            stands for the whole output, which has to have TEXT in it
 //
@@ -58,7 +58,7 @@ type Result struct {
 
 // Site is a cluster with two Batons.
 type Site interface {
-	// Run runs `controller` with these arguments in the environment of Baton 1 or 2; on a terminal if answer is there, which is
+	// Run runs `baton` with these arguments in the environment of Baton 1 or 2; on a terminal if answer is there, which is
 	// called each time it asks.
 	Run(ctx context.Context, baton int, args []string, answer func() string) (Result, error)
 	Kill(ctx context.Context, broker int) error
@@ -81,7 +81,7 @@ type step struct {
 	code   int
 }
 
-// Commands are the command lines of the script, without `controller`.
+// Commands are the command lines of the script, without `baton`.
 func Commands() (out []string) {
 	for _, st := range steps() {
 		if _, command := st.command(); command != "" {
@@ -111,7 +111,7 @@ func steps() (out []*step) {
 func (st *step) command() (baton int, command string) {
 	line := strings.TrimPrefix(strings.TrimPrefix(st.line, "real "), "simulated ")
 	for i, prompt := range []string{"$ ", "$2 "} {
-		if rest, ok := strings.CutPrefix(line, prompt+"controller "); ok {
+		if rest, ok := strings.CutPrefix(line, prompt+"baton "); ok {
 			return i + 1, rest
 		}
 	}

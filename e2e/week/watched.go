@@ -56,7 +56,7 @@ func watched(ctx context.Context, seed uint64, d time.Duration, recording string
 	result, cliErr := b.CLI(ctx, "compare")
 	fmt.Printf("Kafka %s\n\n%s%s", w.cluster.Version(), result.Stdout, result.Stderr)
 	if cliErr == nil && result.ExitCode != 0 {
-		cliErr = fmt.Errorf("controller compare ends with exit code %d", result.ExitCode)
+		cliErr = fmt.Errorf("baton compare ends with exit code %d", result.ExitCode)
 	}
 	return errors.Join(err, <-recorded, cliErr)
 }

@@ -53,7 +53,7 @@ func (f *Facts) annotate(d *snapshot.Document) {
 	}
 	if len(d.Unreadable) > 0 || len(f.invalid(BadZnode.isRegistration)) > 0 {
 		d.Obstacles = append(d.Obstacles, "The registration of a broker is invalid, and a broker that starts ends when it reads that. "+
-			"Correct the znode that `controller status` names.")
+			"Correct the znode that `baton status` names.")
 	}
 	d.Obstacles = append(d.Obstacles, f.unreadTopics()...)
 }

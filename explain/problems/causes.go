@@ -286,7 +286,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		s.silentBroker(&c, o.broker)
 	case replicasLost:
 		c.Details = append(c.Details, "The in-sync replicas have lost records, for example with a new disk. Other replicas may lack some, too.")
-		c.Steps = step("Bring back the old disks, if you can", "this command names their brokers", phrase.Explain(c.Examples[0]))
+		c.Steps = step("Bring back the old disks, if you can", "this command names their brokers", phrase.ExplainCommand(c.Examples[0]))
 		if awaited := slices.DeleteFunc(slices.Sorted(maps.Keys(dm.awaited)), s.isForgotten); len(awaited) > 0 {
 			c.Steps[0].Do = "Start " + brokerNames(awaited) + ", and bring back the old disks of the others if you can"
 		}
@@ -297,7 +297,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		if e, err := explain.Partition(s.d, ids[0].Topic, ids[0].Number); err == nil {
 			c.Details = append(c.Details, shorten(c.Examples[0]+": "+e.Summary+".", maxText))
 		}
-		c.Steps = step("See what the election waits for", "", phrase.Explain(c.Examples[0]))
+		c.Steps = step("See what the election waits for", "", phrase.ExplainCommand(c.Examples[0]))
 	case fewReplicas:
 		c.fewReplicas(o)
 	case replicaStuck:
@@ -389,13 +389,13 @@ func (s *scan) silentBroker(c *Cause, id int32) {
 		c.Steps = slices.Concat(
 			step("Wait until "+s.place(id)+" has started", "if its log says that it has, check Baton's connection to it", checkCommand),
 			step("Give the role to the brokers, if Baton cannot reach them", "a replica that has lost records may then lead",
-				"controller handback"))
+				phrase.Command("handback")))
 		c.Steps[1].Loses = true
 	}
 }
 
 func restartIfHung(broker string) string {
-	return "if Kafka hangs there, ask `controller can-stop " + broker + "`, and restart it"
+	return "if Kafka hangs there, ask `baton can-stop " + broker + "`, and restart it"
 }
 
 func (s *scan) refusingBroker(c *Cause, id int32) {
@@ -452,7 +452,7 @@ func (s *scan) uncleanElection(c *Cause, electable int) explain.Action {
 	}
 	then := phrase.Many(electable, "partition") + verb(electable, " has", " have") + " an online replica that may lack records. This command shows how many would be lost, and asks before it elects"
 	return explain.Action{Do: "If the disks are lost, elect replicas that are not in sync", Then: then, Loses: true,
-		Command: "controller elect unclean " + which + " --candidate longest"}
+		Command: phrase.Command("elect unclean %s --candidate longest", which)}
 }
 
 // place names a broker with its host.

@@ -20,8 +20,6 @@ const (
 	// startTime is how long a Baton that starts may take to log in to ZooKeeper before that is a problem.
 	startTime = 10 * time.Second
 
-	checkCommand = "controller check"
-
 	zooKeeperOffline = "zookeeper-offline"
 	zooKeeperServer  = "zookeeper-server"
 	unknownState     = "unknown-state"
@@ -70,7 +68,7 @@ func (f *Facts) noControl() []Cause {
 		return []Cause{{Kind: unknownState, Impact: Unknown, Title: "The active controller, " + active.label() + ", cannot be asked",
 			Details: []string{sentence(c.Unasked), "This verdict has only what ZooKeeper shows. Only the active Baton knows whether the " +
 				"brokers have received its decisions."},
-			Steps: step("Run this command on "+active.Host+", where the active Baton runs", "", "controller status")}}
+			Steps: step("Run this command on "+active.Host+", where the active Baton runs", "", phrase.Command("status"))}}
 	case f.Cluster == nil:
 		return []Cause{{Kind: unknownState, Impact: Unknown, Title: "The state of the cluster is unknown",
 			Details: []string{sentence(f.NoCluster)}, Steps: c.lookAgain()}}
@@ -240,7 +238,7 @@ func cannotLead(b *Baton, impact Impact) Cause {
 		Steps:   checkBaton(b, "")}
 }
 
-const takeoverCommand = "controller takeover"
+var checkCommand, takeoverCommand = phrase.Command("check"), phrase.Command("takeover")
 
 func checkBaton(b *Baton, then string) []explain.Action {
 	return step("Check the network, the login and the certificate of Baton on "+b.Host, then, checkCommand)
@@ -286,7 +284,7 @@ func (f *Facts) alarms() []Cause {
 		c.Until, then = time.Time{}, "this warning ends when the cause has ended"
 	}
 	c.Steps = step("Read the whole text of "+verb(len(texts), "the alarm", "the alarms")+", and correct what is wrong", then,
-		"controller status")
+		phrase.Command("status"))
 	return []Cause{c}
 }
 
@@ -325,7 +323,7 @@ func (c *Control) risks(now time.Time, outside bool) (out []Cause) {
 			give = step("Start a Baton", "it takes the role back", "systemctl start baton")
 		}
 		out = append(out, Cause{Kind: "replaced-by-broker", Impact: Unnoticed, Title: upper(c.Active) + " is the controller, although Baton should be", Since: c.Since,
-			Details: []string{sentence(shorten(c.Waits, maxText)), "To leave the role with the brokers, run `controller handback`."},
+			Details: []string{sentence(shorten(c.Waits, maxText)), "To leave the role with the brokers, run `baton handback`."},
 			Steps:   give})
 	}
 	if active := c.active(); active != nil && standbys == 0 {

@@ -34,7 +34,7 @@ func (s *scan) describe(g *Problem) {
 		g.Title = g.subject() + verb(g.Partitions, " is not led by the preferred leader", " are not led by their preferred leader")
 		g.Effect = "Some brokers have more work than others."
 		g.Cause = "The preferred leader is in sync, and has not been elected yet."
-		g.Solutions = []explain.Action{{Do: "Elect the preferred leaders", Then: "leadership is balanced again", Command: "controller elect preferred --all-topic-partitions"}}
+		g.Solutions = []explain.Action{{Do: "Elect the preferred leaders", Then: "leadership is balanced again", Command: phrase.Command("elect preferred --all-topic-partitions")}}
 	}
 }
 
@@ -69,12 +69,12 @@ func (s *scan) describeOffline(g *Problem) {
 		g.Solutions = append(g.Solutions, s.forgetStep(g.Brokers[i], true))
 	}
 	elect := explain.Action{Do: "Elect a replica that is not in sync", Then: fmt.Sprintf("loses the records that only %s has; the command first shows how many", where), Loses: true,
-		Command: "controller elect unclean " + phrase.Quote(g.Examples[0]) + " --candidate longest"}
+		Command: phrase.Command("elect unclean %s --candidate longest", phrase.Quote(g.Examples[0]))}
 	if len(g.Brokers) > 1 {
 		elect.Then = fmt.Sprintf("loses the records that only %s have; the command first shows how many", where)
 	}
 	if g.Partitions > 1 {
-		elect.Command = "controller elect unclean --offline --candidate longest"
+		elect.Command = phrase.Command("elect unclean --offline --candidate longest")
 	}
 	g.Solutions = append(g.Solutions, elect)
 }

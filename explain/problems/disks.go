@@ -61,7 +61,7 @@ func (f *Facts) fillingCause(disks []brokerDisk, relieved []balance.DiskID) Caus
 		c.Title = fmt.Sprintf("%d disks fill up, the first one of broker %d %s", len(disks), first.broker, first.when())
 	}
 	c.Steps = append(f.makeRoom(disks, relieved), step("Lower the retention of the busiest topics, or add disks or brokers",
-		"this command lists the busiest partitions", "controller load --partitions")...)
+		"this command lists the busiest partitions", phrase.Command("load --partitions"))...)
 	return c
 }
 
@@ -77,7 +77,7 @@ func (f *Facts) fullCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
 		c.Steps = []explain.Action{awaitFreedSpace}
 	}
 	c.Steps = append(c.Steps, step("Make room in "+first.Paths[0]+": lower a retention, or enlarge the disk",
-		"this command lists its largest partitions", fmt.Sprint("controller load --broker ", first.broker))...)
+		"this command lists its largest partitions", phrase.Command("load --broker %d", first.broker))...)
 	return c
 }
 
@@ -130,7 +130,7 @@ func (f *Facts) moveAway(d brokerDisk, relieved []balance.DiskID) []explain.Acti
 		return nil
 	}
 	return []explain.Action{f.afterJob(explain.Action{Do: "Move replicas to disks with more room",
-		Then: "this command proposes a reassignment", Command: "controller balance"})}
+		Then: "this command proposes a reassignment", Command: phrase.Command("balance")})}
 }
 
 func (d brokerDisk) when() string {

@@ -54,7 +54,7 @@ func TestPartitionStartsEmptyOnlyIfAllReplicasAreForgotten(t *testing.T) {
 		stop(d, 1, 2, 3)
 		r := List(d, 10)
 		for _, a := range []explain.Action{*r.Step, r.Problems[0].Solutions[0]} {
-			repeats := strings.Contains(a.Then, "controller forget-broker 3")
+			repeats := strings.Contains(a.Then, "baton forget-broker 3")
 			if !strings.HasPrefix(a.Do, want) || repeats != (len(forgotten) < 3) || strings.Contains(a.Then, "no records are lost") {
 				t.Errorf("forgotten %v: got %+v, want %q", forgotten, a, want)
 			}

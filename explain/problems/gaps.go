@@ -37,7 +37,7 @@ func (f *Facts) incompleteReplicas() (out []Cause) {
 			Title:   fmt.Sprintf("Broker %d lacks the oldest records of %s", b, subject(n, names[b])),
 			Details: append(some(details[b]), "Such a replica is elected last. If it has to lead, the other replicas delete these records, too.")}
 		if n > maxDetails {
-			c.Details = append(c.Details, "`controller snapshot` lists all of them under \"gaps\".")
+			c.Details = append(c.Details, "`baton snapshot` lists all of them under \"gaps\".")
 		}
 		c.Steps = step(fmt.Sprintf("Stop broker %d, move the %s of %s out of its log.dirs, and start it", b,
 			verb(n, "directory", "directories"), subject(n, names[b])), "it copies all records from the leader", "")

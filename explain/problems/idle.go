@@ -60,7 +60,7 @@ func (f *Facts) idleController() []Cause {
 	}
 	c.Details = []string{fmt.Sprintf("%s %s waited for Kafka's controller since %s. %s", phrase.Many(missing, "partition"),
 		verb(missing, "has", "have"), clock(c.Since), example),
-		"A broker that starts now gets no partitions from this controller. `controller compare` counts the missing decisions."}
+		"A broker that starts now gets no partitions from this controller. `baton compare` counts the missing decisions."}
 	return []Cause{c}
 }
 

@@ -23,7 +23,7 @@ func TestIncidentIsOneLine(t *testing.T) {
 			"their leaders were elected without the logs of broker 3."
 		ends = "No log shows a loss. This ends by itself if broker 3 returns while Baton is the controller, and the leaders have all records. " +
 			"A replica that returns deletes the records that its leader lacks."
-		more = "There were more losses than this list has room for: `controller history` has them."
+		more = "There were more losses than this list has room for: `baton history` has them."
 
 		start   = "Start broker 3 if you can, but copy its logs first. Otherwise tell the owners of the data, then confirm the possible loss"
 		confirm = "Tell the owners of the data, then confirm the loss"

@@ -89,7 +89,7 @@ func (f *Facts) unreadTopics() []string {
 		t := f.InvalidTopics[name]
 		if is && d.Only == nil && d.Topic(name) == nil && !t.NoStates && (!t.Forbidden || !d.Controller.FromAddress) {
 			return []string{"The znode of topic " + phrase.Printable(shorten(name, maxNamed)) + " is invalid, so that broker may not serve " +
-				"the topic again. Correct the znode that `controller status` names."}
+				"the topic again. Correct the znode that `baton status` names."}
 		}
 	}
 	return nil

@@ -52,7 +52,7 @@ func (f *Facts) jobCauses() (out []Cause) {
 		out = append(out, Cause{Kind: jobUnreadable, Impact: Unnoticed, Title: "Baton cannot read the job",
 			Details: append(some(invalid), "Copies that have begun end as ordinary reassignments. The job's throttles may stay."),
 			Steps: step("If a newer Baton has started the job, upgrade this one. Otherwise delete /baton/job with zookeeper-shell",
-				"then `controller load` lists the throttles that are left, and a new job can move the rest", "")})
+				"then `baton load` lists the throttles that are left, and a new job can move the rest", "")})
 	}
 	j := f.openJob()
 	if j == nil {
@@ -70,7 +70,7 @@ func (f *Facts) jobCauses() (out []Cause) {
 }
 
 var cancelJob = explain.Action{Do: "To end the job instead, cancel it", Then: "finished steps stay as they are",
-	Command: "controller job cancel"}
+	Command: phrase.Command("job cancel")}
 
 func noBatonLeads(j *job.Progress) bool {
 	return slices.ContainsFunc(j.Waits, func(w job.Wait) bool { return w.Kind == job.WaitNoBaton })
@@ -80,7 +80,7 @@ func noBatonLeads(j *job.Progress) bool {
 func withoutBaton(then string) []explain.Action {
 	return []explain.Action{{Do: "Make a Baton the active controller", Then: then, Command: takeoverCommand},
 		{Do: "To end the job instead, cancel it", Then: "this removes its throttles, and needs no Baton",
-			Command: "controller job cancel --config FILE"}}
+			Command: phrase.Command("job cancel --config FILE")}}
 }
 
 func pausedJob(j *job.Progress) Cause {
@@ -93,9 +93,9 @@ func pausedJob(j *job.Progress) Cause {
 		}
 		c.Details = append(c.Details, shorten(text, maxText)+".")
 	}
-	c.Steps = append(step("Resume the job when it should continue", "", "controller job resume"), cancelJob)
+	c.Steps = append(step("Resume the job when it should continue", "", phrase.Command("job resume")), cancelJob)
 	if noBatonLeads(j) {
-		c.Steps = withoutBaton("then run `controller job resume`")
+		c.Steps = withoutBaton("then run `baton job resume`")
 	}
 	return c
 }
@@ -139,7 +139,8 @@ func (f *Facts) endWait(w job.Wait) explain.Action {
 	if len(w.Brokers) > 0 {
 		who = f.place(w.Brokers[0])
 	}
-	a := explain.Action{Do: "See why the job waits, and remove the cause", Then: "then the job continues by itself", Command: "controller job"}
+	a := explain.Action{Do: "See why the job waits, and remove the cause", Then: "then the job continues by itself",
+		Command: phrase.Command("job")}
 	switch w.Kind {
 	case job.WaitBroker:
 		return f.awaitedByJob(w.Brokers, a)
@@ -147,16 +148,16 @@ func (f *Facts) endWait(w job.Wait) explain.Action {
 		a.Do = "Check the disks of " + who + ", and its connections to the other brokers"
 		return f.awaitedByJob(w.Brokers, a)
 	case job.WaitLoad:
-		a.Do, a.Command = "Let Baton measure the logs of "+who, "controller load"
+		a.Do, a.Command = "Let Baton measure the logs of "+who, phrase.Command("load")
 		if i := slices.IndexFunc(w.Brokers, func(id int32) bool { return !f.Brokers[id].Silent.IsZero() }); i >= 0 {
 			a.Do, a.Command = f.checkConnection(w.Brokers[i]), checkCommand
 		}
 	case job.WaitSpace:
-		a.Do, a.Command = "Make room on "+who+", for example with a lower retention", "controller load"
+		a.Do, a.Command = "Make room on "+who+", for example with a lower retention", phrase.Command("load")
 	case job.WaitTraffic:
-		a.Do, a.Command = "Raise the rate of the job", "controller job resume --rate RATE"
+		a.Do, a.Command = "Raise the rate of the job", phrase.Command("job resume --rate RATE")
 	case job.WaitThrottle:
-		a.Do, a.Command = "Correct the throttle that the job names, or stop the tool that changes it", "controller load"
+		a.Do, a.Command = "Correct the throttle that the job names, or stop the tool that changes it", phrase.Command("load")
 	case job.WaitWrite:
 		a.Do = "Correct the znode that the job cannot write"
 	}
@@ -173,7 +174,7 @@ func (f *Facts) awaitedByJob(brokers []int32, otherwise explain.Action) explain.
 			return explain.Action{Do: f.makeRoomAndStart(id), Then: otherwise.Then}
 		case d.BrokerState(id).Is(brokerstate.Drained):
 			return explain.Action{Do: fmt.Sprint("End the drain of broker ", id), Then: otherwise.Then,
-				Command: fmt.Sprint("controller undrain ", id)}
+				Command: phrase.Command("undrain %d", id)}
 		}
 	}
 	return otherwise
@@ -211,7 +212,7 @@ func (s *scan) replaces(ids ...int32) bool {
 
 // awaitJob is the step for offline brokers that a job empties.
 func (s *scan) awaitJob(ids ...int32) explain.Action {
-	return explain.Action{Do: "Wait until the job has moved the replicas of " + brokerNames(ids), Command: "controller job --watch"}
+	return explain.Action{Do: "Wait until the job has moved the replicas of " + brokerNames(ids), Command: phrase.Command("job --watch")}
 }
 
 // afterJob returns a step that starts a job, or the step before it while another job has not ended: Baton refuses a second one.
@@ -220,12 +221,12 @@ func (f *Facts) afterJob(next explain.Action) explain.Action {
 	if j == nil {
 		return next
 	}
-	then := "only one job runs at a time. " + next.Do + " afterwards, with `" + next.Command + "`"
+	then := "only one job runs at a time. " + next.Do + " afterwards, with `" + phrase.ShownCommand(next.Command) + "`"
 	switch {
 	case noBatonLeads(j):
 		return withoutBaton(then)[0]
 	case j.State == job.Cancelling || advances(j):
-		return explain.Action{Do: "Wait until the job has ended", Then: then, Command: "controller job --watch"}
+		return explain.Action{Do: "Wait until the job has ended", Then: then, Command: phrase.Command("job --watch")}
 	}
 	return explain.Action{Do: "Cancel the job, because it does not advance", Then: then, Command: cancelJob.Command}
 }

@@ -68,7 +68,7 @@ func (f *Facts) cannotElect() []Cause {
 		return []Cause{{Kind: "controller-idle", Impact: NoRepair, blocks: true,
 			Title:   upper(d.Controller.HolderName()) + " is the controller, but cannot elect leaders",
 			Details: []string{sentence(why), "A migration to KRaft that was rolled back leaves such partitions."},
-			Steps:   step("Raise the controller epoch", "then the brokers elect a controller that can", "controller finish-rollback")}}
+			Steps:   step("Raise the controller epoch", "then the brokers elect a controller that can", phrase.Command("finish-rollback"))}}
 	}
 	return nil
 }
@@ -81,17 +81,17 @@ func (f *Facts) fitSteps(steps []explain.Action) []explain.Action {
 	}
 	out := steps[:0]
 	for _, a := range steps {
-		runs := func(command string) bool { return strings.HasPrefix(a.Command, "controller "+command) }
+		runs := func(command string) bool { return strings.HasPrefix(a.Command, phrase.Command("%s", command)) }
 		switch {
 		case a.Loses && f.logsUnseen(): // the records may be on a broker that the assignment does not name
 			continue
 		case a.NeedsBaton() && !d.UnderBaton() && runs("elect"):
-			a.Command = "controller elect unclean " + samePartitions(a.Command)
+			a.Command = phrase.Command("elect unclean %s", samePartitions(a.Command))
 			a.Then = "Kafka's controller compares no logs, and elects the first online replica. This command lists the partitions, and asks"
 		case a.NeedsBaton() && !d.UnderBaton(), d.Migration != "" && (runs("repair") || runs("balance")):
 			continue
 		case d.BrokersOnly != "" && runs("explain"):
-			a.Command = "controller partitions"
+			a.Command = phrase.Command("partitions")
 		case d.BrokersOnly != "" && runs("check"):
 			a.Command = ""
 		}
@@ -102,7 +102,7 @@ func (f *Facts) fitSteps(steps []explain.Action) []explain.Action {
 
 // samePartitions returns the flags of Kafka's election for the partitions of an unclean election with --candidate.
 func samePartitions(command string) string {
-	name, _, _ := strings.Cut(strings.TrimPrefix(command, "controller elect unclean "), " --candidate")
+	name, _, _ := strings.Cut(strings.TrimPrefix(command, phrase.Command("elect unclean ")), " --candidate")
 	if name == "--offline" {
 		return "--all-topic-partitions"
 	}

@@ -225,7 +225,7 @@ func (f *Facts) lostRecords() []Cause {
 		}
 	}
 	task := c.addOutage(losses, f.MoreLosses)
-	c.Steps = step("Tell the owners of the data"+task+", then confirm the loss", "", "controller confirm-loss --all")
+	c.Steps = step("Tell the owners of the data"+task+", then confirm the loss", "", phrase.Command("confirm-loss --all"))
 	if brokers := awaitedLogs(losses); len(brokers) > 0 {
 		detail, next := "A replica that returns deletes the records that its leader lacks.", "In any case,"
 		if task == "" {
@@ -238,9 +238,9 @@ func (f *Facts) lostRecords() []Cause {
 	}
 	c.Examples = phrase.Few(c.Examples, maxExamples)
 	if f.MoreLosses {
-		c.Details = append(c.Details, "There were more losses than this list has room for: `controller history` has them.")
+		c.Details = append(c.Details, "There were more losses than this list has room for: `baton history` has them.")
 	} else if len(ids) == 1 {
-		c.Steps[0].Command = "controller confirm-loss " + phrase.Quote(c.Examples[0])
+		c.Steps[0].Command = phrase.Command("confirm-loss %s", phrase.Quote(c.Examples[0]))
 	}
 	return []Cause{c}
 }
@@ -256,7 +256,7 @@ func (f *Facts) riskyElections() []Cause {
 	}
 	c := Cause{Kind: "risky-election", Impact: Unknown, Title: "Kafka's controller may have lost records", Since: recent[0].At,
 		Until: recent[len(recent)-1].At.Add(RiskyTime),
-		Steps: step("See which partitions are affected, and search the logs of their brokers for \"Truncating\"", "", "controller compare")}
+		Steps: step("See which partitions are affected, and search the logs of their brokers for \"Truncating\"", "", phrase.Command("compare"))}
 	c.Examples = phrase.Few(slices.Compact(slices.Sorted(slices.Values(
 		phrase.Each(recent, func(e RiskyElection) string { return e.Partition })))), maxExamples)
 	c.Details = []string{"It has elected replicas that had restarted or were not in sync, without comparing the logs. If such a leader " +

@@ -150,7 +150,7 @@ func (l *LostCluster) restoreCommand() string {
 }
 
 func (l *LostCluster) restoreOf(file string) string {
-	command := "controller restore " + file
+	command := phrase.Command("restore %s", file)
 	if l.ZooKeeper != "" {
 		command += " --zookeeper " + phrase.Quote(l.ZooKeeper)
 	}
@@ -186,7 +186,7 @@ func (f *Facts) unseenRestore() []Cause {
 func (c *Control) seeLogs() []explain.Action {
 	if b := c.active(); b != nil {
 		return step("Ask the active controller, "+b.label()+" on "+b.Host,
-			"run this there, without the cluster's address", "controller status")
+			"run this there, without the cluster's address", phrase.Command("status"))
 	}
 	do := "Give the role to Baton"
 	if len(c.Batons) == 0 {
@@ -194,5 +194,5 @@ func (c *Control) seeLogs() []explain.Action {
 	}
 	return append(step(do, "it finds the logs that ZooKeeper does not know", takeoverCommand), explain.Action{
 		Do:      "To stay with Kafka's controller, save the leftover logs that you need, and delete /baton/restored with zookeeper-shell",
-		Command: "controller load"})
+		Command: phrase.Command("load")})
 }

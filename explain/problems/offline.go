@@ -288,7 +288,7 @@ func (s *scan) emptyBroker(c *Cause, l *Load) {
 	}
 	lead := "This"
 	if s.d.UnderBaton() {
-		lead = fmt.Sprintf("If it was removed on purpose, run `controller forget-broker %d`. Otherwise this", l.ID)
+		lead = fmt.Sprintf("If it was removed on purpose, run `baton forget-broker %d`. Otherwise this", l.ID)
 	}
 	c.Details = append(c.Details, fmt.Sprintf("It has no replicas. %s warning ends by itself at %s, %s.", lead, explain.Stamp(c.Until), why))
 }

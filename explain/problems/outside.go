@@ -92,7 +92,7 @@ func (f *Facts) noTokens() Cause {
 	others := "Brokers and clients need the endpoint, too. Their own tokens may expire sooner."
 	if !t.NoEndpoint {
 		c.Kind, c.Title, c.noStartBefore = oauthLogin, "Baton gets no OAuth token", "Baton gets tokens again"
-		c.Steps = step(upper(t.Fix), restartNothing+"; after a change of the settings, run `controller config reload`", checkCommand)
+		c.Steps = step(upper(t.Fix), restartNothing+"; after a change of the settings, run `baton config reload`", checkCommand)
 		others = "Brokers with the same settings get no token either."
 	}
 	token := self + " has no token, so it cannot log in to any broker."

@@ -39,7 +39,8 @@ func (f *Facts) unevenRacks() []Cause {
 		Title: phrase.Many(n, "partition") + " could be spread more evenly over the racks",
 		Details: []string{"The failure of one rack would take more of " + verb(n, "its", "their") +
 			" replicas than it has to, although another rack has a broker for them."}}
-	a := explain.Action{Do: "Spread the replicas over the racks", Then: "this command proposes a job, and asks", Command: "controller balance"}
+	a := explain.Action{Do: "Spread the replicas over the racks", Then: "this command proposes a job, and asks",
+		Command: phrase.Command("balance")}
 	switch {
 	case racks.Refusal != "":
 		c.Steps = step("See why the replicas cannot be moved now", shorten(racks.Refusal, maxText), a.Command+" --dry-run")

@@ -49,21 +49,21 @@ func (f *Facts) returnSteps() (steps []explain.Action) {
 	names, r := f.Cluster.RemovedTopics, f.Removal
 	if r.Backup != "" && len(r.WithoutSettings) > 0 && len(f.Cluster.Topics)+f.Healthy.Partitions == 0 {
 		steps = step("Check the last backup from before the removal, which also has the settings",
-			"if it has the topics, stop all brokers and Batons, and restore it", "controller restore "+phrase.Quote(r.Backup)+" --dry-run")
+			"if it has the topics, stop all brokers and Batons, and restore it", phrase.Command("restore %s --dry-run", phrase.Quote(r.Backup)))
 	}
 	if !f.Cluster.UnderBaton() {
 		return append(steps, explain.Action{Do: "Give the role to Baton", Command: takeoverCommand,
-			Then: "`controller adopt-logs` then brings the topics back, and `controller discard-logs` deletes their logs"},
+			Then: "`baton adopt-logs` then brings the topics back, and `baton discard-logs` deletes their logs"},
 			explain.Action{Do: "To stay with Kafka's controller without these topics, delete their znodes in /baton/removed with zookeeper-shell",
 				Then: "their logs stay on the disks"})
 	}
 	first := phrase.Quote(names[0])
-	adopt := explain.Action{Do: "Bring the " + verb(len(names), "topic", "topics") + " back", Command: "controller adopt-logs " + first,
+	adopt := explain.Action{Do: "Bring the " + verb(len(names), "topic", "topics") + " back", Command: phrase.Command("adopt-logs %s", first),
 		Then: "the id, the settings and the records stay"}
 	switch {
 	case len(r.WithoutID) > 0:
 		name := r.WithoutID[0]
-		adopt.Do, adopt.Command = "Bring the topic back", "controller adopt-logs "+phrase.Quote(name)
+		adopt.Do, adopt.Command = "Bring the topic back", phrase.Command("adopt-logs %s", phrase.Quote(name))
 		adopt.Then = "Baton does not know its id. If brokers need one, the command without --topic-id names the file that has it"
 		if f.Cluster.Static.ChecksTopicIDs {
 			adopt.Command += " --topic-id ID"
@@ -73,11 +73,11 @@ func (f *Facts) returnSteps() (steps []explain.Action) {
 			adopt.Then += ". Give the settings that it had, because the default retention could delete its records"
 		}
 	case len(r.WithoutSettings) > 0:
-		adopt.Command = "controller adopt-logs " + phrase.Quote(r.WithoutSettings[0]) + " --topic-config KEY=VALUE"
+		adopt.Command = phrase.Command("adopt-logs %s --topic-config KEY=VALUE", phrase.Quote(r.WithoutSettings[0]))
 		adopt.Do, adopt.Then = "Bring the topic back", "give the settings that it had, because the default retention could delete its records"
 	case len(names) > 1:
-		adopt.Command = "controller adopt-logs --all"
+		adopt.Command = phrase.Command("adopt-logs --all")
 	}
 	return append(steps, adopt, explain.Action{Do: "If the records of a topic are not needed, discard them",
-		Then: "the brokers delete the logs", Command: "controller discard-logs " + first, Loses: true})
+		Then: "the brokers delete the logs", Command: phrase.Command("discard-logs %s", first), Loses: true})
 }

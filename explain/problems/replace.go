@@ -20,8 +20,8 @@ import (
 // hardware back, then those that replace replicas or give partitions a leader. An operator takes the first that is possible. rules.go
 // moves those that lose records to the end.
 
-const (
-	repairCommand   = "controller repair"
+var (
+	repairCommand   = phrase.Command("repair")
 	lessEvenCommand = repairCommand + " --accept-racks"
 )
 
@@ -62,7 +62,7 @@ func (s *scan) addLaterSteps(c *Cause, o origin, dm *damage) {
 	case len(c.Examples) == 0:
 		c.Steps = step("See the steps of the other causes", "they concern the same partitions", "")
 	default:
-		c.Steps = step("See what the partition waits for", "", phrase.Explain(c.Examples[0]))
+		c.Steps = step("See what the partition waits for", "", phrase.ExplainCommand(c.Examples[0]))
 	}
 	s.addOtherHardware(c, o)
 	if first, ok := s.notNeeded(c); ok {
@@ -140,13 +140,13 @@ func (s *scan) replaceSteps(condition string, ids ...int32) []explain.Action {
 	lost := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return !s.replaceable[id] })
 	j := s.f.openJob()
 	if j != nil && noBatonLeads(j) && len(lost) > 0 {
-		return withoutBaton("then `" + repairCommand + "` can replace the replicas")[:1]
+		return withoutBaton("then `baton repair` can replace the replicas")[:1]
 	}
 	way := balance.NoWay
 	for _, id := range lost {
 		if s.load[id].Drained && s.mayStart(id) {
 			a := s.forgetStep(id, false)
-			a.Then = "`" + repairCommand + "` leaves out a drained broker until it is forgotten. " + upper(a.Then)
+			a.Then = "`baton repair` leaves out a drained broker until it is forgotten. " + upper(a.Then)
 			return []explain.Action{a}
 		}
 		way = max(way, s.wayToReplace(id))
@@ -170,7 +170,7 @@ func (s *scan) replaceSteps(condition string, ids ...int32) []explain.Action {
 		return s.f.releaseStep(condition)
 	case s.f.Remedy.Reassigned != "":
 		return step(upper(condition+"cancel the reassignment of "+s.f.Remedy.Reassigned+" with `kafka-reassign-partitions --cancel`"),
-			"it waits for an offline replica. Then `"+repairCommand+"` can replace that replica", phrase.Explain(s.f.Remedy.Reassigned))
+			"it waits for an offline replica. Then `baton repair` can replace that replica", phrase.ExplainCommand(s.f.Remedy.Reassigned))
 	}
 	steps := step("Add a broker or a disk for the lost replicas", shorten(s.f.Remedy.Missing, maxText), repairCommand+" --dry-run")
 	switch r := s.f.Remedy; {
@@ -202,7 +202,7 @@ func (s *scan) missingBroker(ids []int32) []explain.Action {
 	if n == 0 {
 		return nil
 	}
-	return step("Add a broker, because no other one can take "+phrase.Many(n, "lost replica"), "then run `"+repairCommand+"`", "")
+	return step("Add a broker, because no other one can take "+phrase.Many(n, "lost replica"), "then run `baton repair`", "")
 }
 
 // hasReceiver reports whether a broker without a replica of a partition may get one.
@@ -242,19 +242,19 @@ func (f *Facts) repairStep(do, command string) []explain.Action {
 
 // releaseStep lets a drained or emptied broker get replicas again.
 func (f *Facts) releaseStep(condition string) []explain.Action {
-	id, why := f.Remedy.Withheld, "then `"+repairCommand+"` can use its disks"
+	id, why := f.Remedy.Withheld, "then `baton repair` can use its disks"
 	if f.Cluster.BrokerState(id).Is(brokerstate.Drained) {
-		return step(upper(fmt.Sprint(condition, "end the drain of broker ", id)), why, fmt.Sprint("controller undrain ", id))
+		return step(upper(fmt.Sprint(condition, "end the drain of broker ", id)), why, phrase.Command("undrain %d", id))
 	}
 	return step(upper(fmt.Sprintf("%skeep broker %d, which the last job has emptied", condition, id)), why, cancelJob.Command)
 }
 
-var awaitEnd = explain.Action{Do: "Wait until the job has ended", Command: "controller job --watch"}
+var awaitEnd = explain.Action{Do: "Wait until the job has ended", Command: phrase.Command("job --watch")}
 
 // jobStep is the step while a job has not ended, and `repair` would add nothing to it.
 func (f *Facts) jobStep(j *job.Progress) []explain.Action {
 	if j.State == job.Paused {
-		return step("Resume the job", "", "controller job resume")
+		return step("Resume the job", "", phrase.Command("job resume"))
 	}
 	if c, waits := f.waitingJob(j); waits {
 		return c.Steps

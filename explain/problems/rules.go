@@ -123,7 +123,7 @@ func (k *stopCheck) review(c *Cause) (reasons []string) {
 		if a.Stops == nil {
 			continue
 		}
-		a.Command = fmt.Sprint("controller can-stop ", *a.Stops)
+		a.Command = phrase.Command("can-stop %d", *a.Stops)
 		if why := k.objection(*a.Stops); why != "" {
 			a.Do = "When `can-stop` agrees or you accept its reasons, " + lower(strings.Replace(a.Do, " now,", ",", 1))
 			if text := fmt.Sprintf("Do not stop broker %d yet: %s.", *a.Stops, why); !slices.Contains(reasons, text) {
@@ -204,7 +204,7 @@ func (f *Facts) postponeTakeover(c *Cause) {
 	}
 	for i, a := range c.Steps {
 		if a.Command == takeoverCommand {
-			c.Steps[i] = checkBaton(&running[0], "it cannot work with the brokers. Run `"+takeoverCommand+"` afterwards")[0]
+			c.Steps[i] = checkBaton(&running[0], "it cannot work with the brokers. Run `baton takeover` afterwards")[0]
 		}
 	}
 }

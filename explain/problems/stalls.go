@@ -49,7 +49,7 @@ func (s *scan) stalledBroker(c *Cause, id int32) {
 	}
 	c.Steps = []explain.Action{kill, repair}
 	if c.Impact == ClientErrors && !s.d.Controller.Watching && !b.RemovedByDrain(s.f.Brokers[id].Drained.UnixMilli()) {
-		c.Steps = append(c.Steps, explain.Action{Do: "If you cannot reach its host, drain it", Command: fmt.Sprint("controller drain ", id),
+		c.Steps = append(c.Steps, explain.Action{Do: "If you cannot reach its host, drain it", Command: phrase.Command("drain %d", id),
 			Then: "it leaves the ISRs. Records with acks=1 that it still acknowledges are lost", Loses: true})
 	}
 }
@@ -114,7 +114,7 @@ func (s *scan) demotedBrokers() (out []Cause) {
 				Title:   fmt.Sprintf("Broker %d gets no leaders, because it was stalled", b.ID),
 				Details: []string{"Baton has replaced it. Being in sync does not prove that it can lead again."},
 				Steps: step("Find out why "+s.place(b.ID)+" has stalled, and then let it lead again", "a restart of the broker does that, too",
-					fmt.Sprint("controller undrain ", b.ID))})
+					phrase.Command("undrain %d", b.ID))})
 		}
 	}
 	return out

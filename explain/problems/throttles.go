@@ -58,7 +58,7 @@ func (f *Facts) leftThrottles() []Cause {
 		Details: []string{"They slow replicas that have to catch up, for example after a restart.",
 			fmt.Sprintf("Topics: %s. Brokers with a rate: %s.", firstNames(t.Topics), firstNames(t.Brokers))}}
 	c.Steps = append(step("Remove the throttles of each topic", "`kafka-reassign-partitions --verify` with their file does so, too",
-		RemoveThrottles(t.Topics[0])), explain.Action{Do: "List all throttles", Command: "controller load"})
+		RemoveThrottles(t.Topics[0])), explain.Action{Do: "List all throttles", Command: phrase.Command("load")})
 	return []Cause{c}
 }
 

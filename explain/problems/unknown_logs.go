@@ -111,7 +111,7 @@ func (s *scan) restoreWaits(c *Cause) {
 		c.Steps = append(deleteAgain(w.WithoutLogs), start)
 	}
 	c.Steps = append(c.Steps, explain.Action{Do: "If no other broker will start, end the wait", Loses: true,
-		Then: "partitions continue with the logs that are known", Command: "controller adopt-logs --stop-waiting"})
+		Then: "partitions continue with the logs that are known", Command: phrase.Command("adopt-logs --stop-waiting")})
 	if w.LeftMS > 0 {
 		c.Until = s.f.Now.Add(time.Duration(w.LeftMS) * time.Millisecond).UTC()
 		c.Details = append(c.Details, "Elections wait until "+clock(c.Until)+" at the latest.")
@@ -138,10 +138,10 @@ func (s *scan) startOrForget(c *Cause, brokers []int32, loss string) {
 	offline := slices.DeleteFunc(slices.Clone(brokers), s.registered)
 	if len(offline) == 0 {
 		c.Steps = step("Check that Baton can list all logs of "+brokerNames(brokers),
-			"that needs Describe on the cluster, and working log directories", "controller load")
+			"that needs Describe on the cluster, and working log directories", phrase.Command("load"))
 		return
 	}
 	forget := explain.Action{Do: fmt.Sprintf("If broker %d will not return, forget it", offline[0]), Then: loss, Loses: true,
-		Command: fmt.Sprint("controller forget-broker ", offline[0])}
+		Command: phrase.Command("forget-broker %d", offline[0])}
 	c.Steps, c.restarts = append(startForComparison(offline), forget), true
 }

@@ -83,7 +83,7 @@ func (s *scan) unknownLogs(c *Cause, examples []partition.ID) {
 	c.Details = append(c.Details, "These logs may be the only copy of their records, so Baton keeps them.")
 	adopt := s.adoption(c, first)
 	if all {
-		adopt.Command = "controller adopt-logs --all"
+		adopt.Command = phrase.Command("adopt-logs --all")
 	}
 	hasRivals := func(u unknownTopic) bool { return u.risk.Rivals && u.meaning == continues }
 	if first.risk.Rivals || all && slices.ContainsFunc(topics, hasRivals) {
@@ -96,7 +96,7 @@ func (s *scan) unknownLogs(c *Cause, examples []partition.ID) {
 
 // adoption returns the step that adopts the logs of a topic, and adds its risks to the details.
 func (s *scan) adoption(c *Cause, u *unknownTopic) explain.Action {
-	adopt := explain.Action{Do: "Continue with the records in these logs", Command: "controller adopt-logs " + u.name,
+	adopt := explain.Action{Do: "Continue with the records in these logs", Command: phrase.Command("adopt-logs %s", u.name),
 		Then: "the brokers that have them become the replicas", Loses: len(u.risk.Unlisted) > 0}
 	if ids := u.risk.Unlisted; len(ids) > 0 {
 		c.Details = append(c.Details, "The logs of "+brokerNames(ids)+" are in sync, but unknown. They would follow the adopted ones.")
@@ -140,7 +140,7 @@ func (s *scan) dirOf(l unknown.Log) string {
 // orderSteps puts the step first that destroys least.
 func (s *scan) orderSteps(c *Cause, u *unknownTopic, adopt explain.Action) {
 	discard := explain.Action{Do: "If these records are not needed, discard them", Then: "the brokers delete the logs",
-		Command: "controller discard-logs " + u.name, Loses: true}
+		Command: phrase.Command("discard-logs %s", u.name), Loses: true}
 	save := explain.Action{Do: "Copy these logs from the brokers' disks if you need their records",
 		Then: "the topic continues with its present logs, and two logs cannot be merged"}
 	c.Steps = []explain.Action{adopt, discard}

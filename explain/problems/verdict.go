@@ -221,7 +221,7 @@ func (r *Report) wellSummary() string {
 func (f *Facts) drained() (out []string) {
 	for _, id := range slices.Sorted(maps.Keys(f.Brokers)) {
 		if since := f.Brokers[id].Drained; !since.IsZero() {
-			out = append(out, fmt.Sprintf("broker %d has been drained since %s, and gets no leaders before `controller undrain %[1]d`",
+			out = append(out, fmt.Sprintf("broker %d has been drained since %s, and gets no leaders before `baton undrain %[1]d`",
 				id, explain.Stamp(since)))
 		}
 	}

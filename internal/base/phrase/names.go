@@ -35,11 +35,3 @@ func QuoteWords(text string) string {
 	}
 	return `"` + text + `"`
 }
-
-// Explain returns the command that explains a topic or a partition.
-func Explain(name string) string {
-	if strings.HasPrefix(name, "-") { // Kafka allows that, and it would be read as a flag
-		return "controller explain -- " + Quote(name)
-	}
-	return "controller explain " + Quote(name)
-}

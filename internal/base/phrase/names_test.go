@@ -9,8 +9,8 @@ func TestNames(t *testing.T) {
 		{Quote("User:CN=a, O=b"), "'User:CN=a, O=b'"},
 		{QuoteWords("ktadd a@B"), `"ktadd a@B"`},
 		{QuoteWords("ktadd A$@B"), `'ktadd A$@B'`},
-		{Explain("a b;c-0"), "controller explain 'a b;c-0'"},
-		{Explain("-a-0"), "controller explain -- '-a-0'"},
+		{Explain("a b;c-0"), "baton explain 'a b;c-0'"},
+		{Explain("-a-0"), "baton explain -- '-a-0'"},
 	} {
 		if c[0] != c[1] {
 			t.Errorf("got %q, want %q", c[0], c[1])

@@ -165,7 +165,7 @@ func TestWhenAFullDiskIsRelieved(t *testing.T) {
 		"cancelled": {0, func(d *doc, _ *Settings) { d.Job = &job.Progress{Head: job.Head{State: job.Ended, Declined: fullDisk}} },
 			"will not begin for the full disk of broker 1, because an operator has cancelled it"},
 		"a throttle is in the way": {80 * units.GB, func(d *doc, _ *Settings) { d.Brokers[1].Throttles = map[string]string{job.RateKey: "1"} },
-			"(broker 2 has a rate); `controller repair --dry-run` prints the commands that remove them]"},
+			"(broker 2 has a rate); `baton repair --dry-run` prints the commands that remove them]"},
 	} {
 		w, d, s := &Watch{}, full(c.other), withDisks
 		if _, got := decide(t, w.Decide(d, s), nil); !strings.Contains(got, "will begin for the full disk of broker 1 at 12:00:30") {

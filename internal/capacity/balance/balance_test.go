@@ -114,7 +114,7 @@ func TestRefusals(t *testing.T) {
 		{want: "two replicas on one broker", options: Options{Empty: ids{3}, To: ids{2}}},
 		{want: "beyond 85 %", options: empty3, change: func(d *snapshot.Document) { d.Brokers[3].LogDirs[0].UsableBytes = 260 * gb }},
 		{want: "is a Baton", options: Options{Empty: ids{3}, To: ids{balancetest.Baton}}},
-		{want: "`controller undrain 4`", options: to4, change: func(d *snapshot.Document) { d.Drained = ids{4} }},
+		{want: "`baton undrain 4`", options: to4, change: func(d *snapshot.Document) { d.Drained = ids{4} }},
 		{want: "(broker 4 is drained)", options: empty3, change: func(d *snapshot.Document) { d.Drained = ids{4} }},
 		{want: "4 accepts no connections", options: to4, change: func(d *snapshot.Document) { d.Brokers[3].Suspected = true }},
 		{want: "4 is shutting down", options: to4, change: func(d *snapshot.Document) { d.Brokers[3].Leaving = true }},

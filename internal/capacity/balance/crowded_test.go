@@ -21,7 +21,7 @@ func TestCrowdedAgreesWithTheProposal(t *testing.T) {
 }
 
 func TestBalanceAdvisesNoCommandThatIsRefused(t *testing.T) {
-	for want, replicas := range map[string][]int32{"add a broker": {1, 2, 3}, "not return, run `controller repair`": {1, 3}} {
+	for want, replicas := range map[string][]int32{"add a broker": {1, 2, 3}, "not return, run `baton repair`": {1, 3}} {
 		c := balancetest.WithRacks(units.TB, "", "", "")
 		c.Add("t", units.GB, 0, replicas)
 		d := c.Snapshot()

@@ -72,7 +72,7 @@ func ReadKafkaFile(name string, data []byte) (*KafkaFile, error) {
 		return nil, misuse(`%s: expected "partitions", found "steps": print the proposal with -o kafka instead of -o json`, name)
 	case doc.Partitions == nil && doc.Topics != nil:
 		return nil, misuse(`%s: expected "partitions", found "topics", as in the input of --generate: use its output, or `+
-			"`controller balance --topics`", name)
+			"`baton balance --topics`", name)
 	case doc.Partitions == nil:
 		return nil, misuse(`%s: expected "partitions", as in %s`, name, kafkaFileExample)
 	}

@@ -181,27 +181,27 @@ func (m *model) skipped(p *part) Skipped {
 	case beingDeleted:
 		s.Why = "the topic is marked for deletion"
 	case invalid:
-		s.Why, s.Remedy = "a znode is invalid", "Correct the znode that `controller status` names."+again
+		s.Why, s.Remedy = "a znode is invalid", "Correct the znode that `baton status` names."+again
 	case offline:
-		s.Why, s.Remedy = "there is no leader to copy from", "`controller explain --offline` says how to get one."+again
+		s.Why, s.Remedy = "there is no leader to copy from", "`baton explain --offline` says how to get one."+again
 	case noSize:
-		s.Why, s.Remedy = "the size is unknown", "`controller load` names the brokers that do not report their sizes."
+		s.Why, s.Remedy = "the size is unknown", "`baton load` names the brokers that do not report their sizes."
 	case silent:
-		s.Why, s.Remedy = fmt.Sprintf("broker %d does not report its sizes", p.awaited), "`controller load` says why."
+		s.Why, s.Remedy = fmt.Sprintf("broker %d does not report its sizes", p.awaited), "`baton load` says why."
 	case remote:
-		s.Why, s.Remedy = "the topic has remote storage", "`controller reassign` moves such partitions."
+		s.Why, s.Remedy = "the topic has remote storage", "`baton reassign` moves such partitions."
 	case reassigning:
 		s.Why, s.Remedy = awaitsOfflineReplica, "End it with `kafka-reassign-partitions --cancel`."+again
 		if job.KeepsSpares(assignmentOf(p.info), m.conditionOf(p).InSync) {
-			s.Why, s.Remedy = "the old replica stays until the others are in sync", "`controller repair` replaces those that are lost."+again
+			s.Why, s.Remedy = "the old replica stays until the others are in sync", "`baton repair` replaces those that are lost."+again
 		} else if canEnd(m.doc, p.topic.Topic, p.info) {
-			s.Why, s.Remedy = "another tool is reassigning it", "Wait until `controller job` shows no reassignment."+again
+			s.Why, s.Remedy = "another tool is reassigning it", "Wait until `baton job` shows no reassignment."+again
 		}
 	case changesDir:
-		s.Why, s.Remedy = "a move to another log directory has stopped", "Restart the broker that `controller load` names."+again
+		s.Why, s.Remedy = "a move to another log directory has stopped", "Restart the broker that `baton load` names."+again
 	case incomplete:
 		s.Why = fmt.Sprintf("the replica on broker %d lacks the oldest records", p.awaited)
-		s.Remedy = "Refill it as `controller status` says." + again
+		s.Remedy = "Refill it as `baton status` says." + again
 	case lagging:
 		s.Why = fmt.Sprintf("the replica on broker %d is not in sync", p.awaited)
 		s.Remedy = "Run this command again when it has caught up."
@@ -219,7 +219,7 @@ func (m *model) whyWritesStop(p *part) (why, remedy string) {
 	remedy = fmt.Sprintf("Lower min.insync.replicas of the topic to %d first", len(p.before))
 	if p.topic.MinISR.From == snapshot.Unknown {
 		why = "min.insync.replicas cannot be read, so a copy may stop writes"
-		remedy = "Run this command again when the settings of the topic can be read (see `controller status`)"
+		remedy = "Run this command again when the settings of the topic can be read (see `baton status`)"
 	}
 	if o := m.options; !o.evensOut() && !o.AcceptWriteStop {
 		remedy += ", or accept that with --accept-write-stop"
@@ -247,10 +247,10 @@ func (m *model) onFullDisk(p *part) bool {
 func (m *model) lostReplica(p *part, id int32) (why, remedy string) {
 	leavers := slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.options.Empty, []int32(m.conditionOf(p).Offline)))))
 	list := phrase.Each(leavers, func(id int32) string { return fmt.Sprint(id) })
-	command := "run `controller empty-broker " + strings.Join(list, ",") + "`."
+	command := "run `baton empty-broker " + strings.Join(list, ",") + "`."
 	// `empty-broker` would also move the replicas on a broker's working disks, and `repair` leaves out a drained broker.
 	if len(p.info.FailedDirs) > 0 || len(m.options.Empty) == 0 && !slices.ContainsFunc(leavers, m.isInMaintenance) {
-		command = "run `controller repair`."
+		command = "run `baton repair`."
 	}
 	if len(m.ids(func(b *broker) bool { return b.excluded == "" && !slices.Contains(leavers, b.id) })) < len(p.before) {
 		command = "add a broker and " + command
@@ -278,7 +278,7 @@ func (m *model) leftOutNotes() []string {
 				degraded = append(degraded, Skipped{Topic: p.topic.Name, Partition: p.info.Number, Why: why, Remedy: remedy})
 				if slices.ContainsFunc(p.before, func(r replica) bool { return r.inSync && on(p.now, r.broker) < 0 }) {
 					waiting = append(waiting, Skipped{Topic: p.topic.Name, Partition: p.info.Number, Why: why,
-						Remedy: "The job waits until that replica is back, or `controller repair` replaces it."})
+						Remedy: "The job waits until that replica is back, or `baton repair` replaces it."})
 				}
 			}
 		}

@@ -31,7 +31,7 @@ func TestLastCopiesAreRepairedFirst(t *testing.T) {
 	d.Topic("strict").MinISR.Value, d.Topic("worst").MinISR.Value = 3, 2
 	p := propose(t, d, Options{Empty: ids{9}})
 	wantText(t, p, "worst-0 will keep an offline replica, because broker 8 is offline. "+
-		"If it will not return, run `controller empty-broker 8,9`")
+		"If it will not return, run `baton empty-broker 8,9`")
 	var file []Target
 	for _, s := range slices.Backward(p.Steps) {
 		file = append(file, Target{Topic: s.Topic, Replicas: s.After})
@@ -52,7 +52,7 @@ func TestBalanceBesideAFailedDisk(t *testing.T) {
 	p := propose(t, d, Options{})
 	wantSameJob(t, "balance", d, Options{}, p)
 	wantText(t, p, "will not change, because a log directory of broker 3 has failed. Repair it and restart the broker, or run "+
-		"`controller repair`.")
+		"`baton repair`.")
 	if repair := propose(t, d, Options{Repair: true}); p.Copies == 0 || repair.Copies != 6 {
 		t.Errorf("balance has %d copies, and the advised command %d", p.Copies, repair.Copies)
 	}
@@ -74,12 +74,12 @@ func TestStepsThatCannotStartAreLeftOut(t *testing.T) {
 	p := propose(t, d, o)
 	wantSteps(t, p, ids{3, 2}, ids{3, 9})
 	wantText(t, p, "orders-1 will keep an offline replica, because broker 9 is offline. If it will not return, run "+
-		"`controller empty-broker 1,9`.")
+		"`baton empty-broker 1,9`.")
 	wantSkipped(t, p, "orders-2: the replica on broker 2 is not in sync",
 		"orders-3: a reassignment waits", "orders-4: a move to another log directory")
 	wantSkipped(t, propose(t, d, Options{Empty: ids{1, 9}}), "orders-2", "orders-3", "orders-4")
 	wantSkipped(t, reviewed(t, d, orders(1, 9), orders(2, 1, 3)),
-		"orders-1: broker 9 is offline. If it will not return, run `controller repair`")
+		"orders-1: broker 9 is offline. If it will not return, run `baton repair`")
 
 	plan := p.Plan(d, o, "empty-broker 1")
 	parts[0].ISR = ids{1}

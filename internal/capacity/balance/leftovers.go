@@ -110,10 +110,10 @@ func (m *model) leftoverNotes(order []*part) (notes []string) {
 		n, names := len(logs[i]), some(logs[i], len(logs[i]))
 		if why == "" {
 			notes = append(notes, fmt.Sprintf("%s will continue a leftover log (%s). A broker that rejects its log because of another topic id "+
-				"keeps it, and the copy then waits for `controller discard-logs`.", phrase.Many(n, "new replica"), names))
+				"keeps it, and the copy then waits for `baton discard-logs`.", phrase.Many(n, "new replica"), names))
 		} else {
 			notes = append(notes, fmt.Sprintf("%s will wait for a leftover log to be deleted (%s), because %s. If its records are not needed, "+
-				"run `controller discard-logs` for the topic.", phrase.Many(n, "new replica"), names, why))
+				"run `baton discard-logs` for the topic.", phrase.Many(n, "new replica"), names, why))
 		}
 	}
 	return notes

@@ -22,7 +22,7 @@ const (
 func (m *model) checkOptions() error {
 	d, o := m.doc, m.options
 	if len(d.Only) > 0 {
-		return misuse("the snapshot has only some topics: take one of all topics, with `controller snapshot` without arguments")
+		return misuse("the snapshot has only some topics: take one of all topics, with `baton snapshot` without arguments")
 	}
 	for _, id := range slices.Concat(o.Empty, o.To, o.Brokers) {
 		switch isBaton := slices.Contains(d.Batons, id); {
@@ -52,7 +52,7 @@ func checkIdle(d *snapshot.Document, repairs bool) error {
 		return refuse("a migration to KRaft has begun (%s): finish it or roll it back first", d.Migration)
 	}
 	if why := d.WhyNoElections(); why != "" {
-		return refuse("%s: run `controller finish-rollback` first", why)
+		return refuse("%s: run `baton finish-rollback` first", why)
 	}
 	// Under an active Baton, a broker that is not registered is never in sync, even if it runs in KRaft mode.
 	if missing := d.MissingState(); len(missing) > 0 && (!d.UnderBaton() || d.BrokersOnly != "") {
@@ -63,7 +63,7 @@ func checkIdle(d *snapshot.Document, repairs bool) error {
 	}
 	for t, p := range d.AllPartitions() {
 		if !repairs && p.Reassigning() && canEnd(d, t, p) {
-			return refuse("a reassignment of %s-%d is running: wait until `controller job` shows none, or cancel it with "+
+			return refuse("a reassignment of %s-%d is running: wait until `baton job` shows none, or cancel it with "+
 				"kafka-reassign-partitions", t.Name, p.Number)
 		}
 	}
@@ -81,11 +81,11 @@ func canEnd(d *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) bool
 func AnotherJob(h job.Head) error {
 	switch h.State {
 	case job.Paused:
-		return refuse("%s is paused: continue it with `controller job resume`, or end it with `controller job cancel`", h.Name())
+		return refuse("%s is paused: continue it with `baton job resume`, or end it with `baton job cancel`", h.Name())
 	case job.Cancelling:
-		return refuse("%s is being cancelled: wait for its end with `controller job --watch`", h.Name())
+		return refuse("%s is being cancelled: wait for its end with `baton job --watch`", h.Name())
 	default:
-		return refuse("%s is running: wait for its end with `controller job --watch`, or end it with `controller job cancel`", h.Name())
+		return refuse("%s is running: wait for its end with `baton job --watch`, or end it with `baton job cancel`", h.Name())
 	}
 }
 
@@ -182,7 +182,7 @@ func (b *broker) remedy() string {
 	if b.down() {
 		return "wait until it is online again"
 	}
-	return fmt.Sprintf("run `controller undrain %d`", b.id)
+	return fmt.Sprintf("run `baton undrain %d`", b.id)
 }
 
 // exclusions names the brokers that may not receive replicas, in parentheses after a space.
@@ -201,7 +201,7 @@ func (m *model) exclusions() string {
 
 // checkLoad checks that the load is recent and nearly complete.
 func (m *model) checkLoad() error {
-	const check = "`controller check` shows whether Baton can reach the brokers and may ask for their sizes"
+	const check = "`baton check` shows whether Baton can reach the brokers and may ask for their sizes"
 	if m.doc.Load == nil {
 		return refuse("the snapshot has no load: take it from a Baton of this release that has run for some seconds, and whose " +
 			"load.interval.ms is not 0")

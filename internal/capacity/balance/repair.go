@@ -33,7 +33,7 @@ func proposeRepair(d *snapshot.Document, o Options) (*Proposal, error) {
 func Brief(refusal error) string {
 	if first, _, hasMore := strings.Cut(refusal.Error(), "\n"); hasMore {
 		first, _, _ = strings.Cut(first, "): ")
-		return first + "); `controller repair --dry-run` prints the commands that remove them"
+		return first + "); `baton repair --dry-run` prints the commands that remove them"
 	}
 	return refusal.Error()
 }
@@ -224,7 +224,7 @@ func (m *model) repairNotes(hasSteps bool) []string {
 			note = fmt.Sprintf("Broker %d has been offline for at least %s.", a.ID, duration(m.doc.Taken.Sub(c.Since)))
 		}
 		if m.isInMaintenance(a.ID) {
-			note += fmt.Sprintf(" It is drained, so it keeps its replicas until `controller forget-broker %d`.", a.ID)
+			note += fmt.Sprintf(" It is drained, so it keeps its replicas until `baton forget-broker %d`.", a.ID)
 		}
 		notes = append(notes, note)
 	}

@@ -148,5 +148,5 @@ func (m *model) noPlace(p *part) error {
 		return refuse("%s would have two replicas on one broker: add a broker without a replica of it to --to", p.name())
 	}
 	return refuse("%s needs %d brokers, and each that may receive it has a replica already%s: add a broker, or choose a lower factor with "+
-		"`controller replication-factor`", p.name(), m.factorOf(p), m.exclusions())
+		"`baton replication-factor`", p.name(), m.factorOf(p), m.exclusions())
 }

@@ -51,7 +51,7 @@ func (m *model) unsolved() []Unsolved {
 	}
 	if !m.options.evensOut() {
 		if m.outside(allLoads, startDistance) > 0 {
-			add(NotAsked, nil, "The load is uneven afterwards. `controller balance` evens it out.")
+			add(NotAsked, nil, "The load is uneven afterwards. `baton balance` evens it out.")
 		}
 		return out
 	}
@@ -219,7 +219,7 @@ func (m *model) hasRoomForMore(b *broker) bool {
 func (m *model) notes() []string {
 	out := []string{}
 	if m.cancels != nil && (!m.options.Repair || m.options.ForKafkasTool) {
-		out = append(out, fmt.Sprintf("This proposal is for the cluster as `controller job cancel` would leave it, because %s has not ended. "+
+		out = append(out, fmt.Sprintf("This proposal is for the cluster as `baton job cancel` would leave it, because %s has not ended. "+
 			"Cancel that job before these steps start.", m.cancels.Name()))
 	}
 	if ids := m.ids(func(b *broker) bool { return b.role == member && b.capacity == 0 }); len(ids) > 0 {
@@ -244,7 +244,7 @@ func (m *model) notes() []string {
 		out = append(out, "Traffic chooses among moves and leaders but causes no copies, because "+m.idleTraffic+".")
 	}
 	if ids := m.ids(func(b *broker) bool { return b.role == bystander && b.excluded == emptied }); len(ids) > 0 {
-		out = append(out, fmt.Sprintf("Nothing moves to %s, which the last job has emptied. `controller job cancel` lifts that.",
+		out = append(out, fmt.Sprintf("Nothing moves to %s, which the last job has emptied. `baton job cancel` lifts that.",
 			brokerList(ids)))
 	}
 	var losers []*part

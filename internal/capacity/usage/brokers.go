@@ -11,7 +11,7 @@ import (
 )
 
 // Denied is the error of a broker that does not allow DescribeLogDirs. Before Kafka 3.2, it answers with no directories and no error.
-const Denied = "it does not allow Baton Describe on the cluster; `controller check` prints the command that grants it"
+const Denied = "it does not allow Baton Describe on the cluster; `baton check` prints the command that grants it"
 
 // maxDirs is the most log directories of a broker. An answer with more counts as invalid, so that the metrics stay bounded.
 const maxDirs = 256

@@ -180,7 +180,7 @@ func (q *question) electWhatIsLeft() bool {
 	why := "records are lost, but no live replica has more" // a power failure has destroyed them
 	switch {
 	case !q.doubt:
-		why = "controller forget-broker"
+		why = "baton forget-broker"
 	case q.enoughCopiesRemain():
 		why = fmt.Sprintf("%s lost records or cannot be compared, but each acknowledged record was on at least %d replicas",
 			phrase.IDs(q.ids(q.mayHaveLostRecords)), q.MinISR)

@@ -117,3 +117,7 @@ type Step struct {
 
 // MaxSteps limits the steps of a job.
 const MaxSteps = 100_000
+
+// OnlyWatches says why no job starts while a broker is the controller, and what to do.
+const OnlyWatches = "a Baton that only watches runs no jobs. Run `baton takeover` first, or print the file for " +
+	"kafka-reassign-partitions with -o kafka"

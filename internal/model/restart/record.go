@@ -45,7 +45,7 @@ const (
 )
 
 // ErrReplaced is the error for a write that Accepts does not allow.
-var ErrReplaced = errors.New("another `controller restart` has taken over the rolling restart")
+var ErrReplaced = errors.New("another `baton restart` has taken over the rolling restart")
 
 // Accepts reports whether next may replace the record. A process writes before each command, so one that was replaced starts no more.
 func (r Record) Accepts(next Record) bool {

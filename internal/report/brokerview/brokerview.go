@@ -147,7 +147,7 @@ func (v *View) noController(asked *Node) snapshot.Missing {
 	case Denied(v.from.movesErr):
 		m.Why, m.First = "this user lacks Describe on the cluster", "allow this user Describe on the cluster"
 	case v.Migrating:
-		m.First = "start the KRaft controllers, or end a rollback with `controller finish-rollback`"
+		m.First = "start the KRaft controllers, or end a rollback with `baton finish-rollback`"
 	case v.Controller == snapshot.KRaftController:
 		m.First = "check that most KRaft controllers run"
 	}

@@ -46,7 +46,7 @@ func (s *Source) maybeInKRaftMode(d *snapshot.Document) []snapshot.Missing {
 	}
 	return []snapshot.Missing{{What: "which brokers are online",
 		Why:   "/migration exists, so " + phrase.Brokers(ids) + " may run in KRaft mode, which ZooKeeper does not show",
-		First: "ask such a broker with --bootstrap-server, or end a rollback with `controller finish-rollback`"}}
+		First: "ask such a broker with --bootstrap-server, or end a rollback with `baton finish-rollback`"}}
 }
 
 // roleReader is a session that reads the role. Simplified sessions of tests do not.

@@ -1,4 +1,4 @@
-// Package localkdc runs MIT's KDC with a realm of its own on a loopback port, for `controller dev` and for tests. It uses none of the host's files for Kerberos,
+// Package localkdc runs MIT's KDC with a realm of its own on a loopback port, for `baton dev` and for tests. It uses none of the host's files for Kerberos,
 // and asks no DNS server for KDCs.
 package localkdc
 

@@ -1,5 +1,5 @@
 // Package securetest makes certificates, and writes them as the key stores and trust stores that Kafka reads. Tests, simulated brokers and
-// controller dev use it, so it does not import testing.
+// baton dev use it, so it does not import testing.
 package securetest
 
 import (

@@ -7,9 +7,10 @@ import (
 
 	"baton/config"
 	"baton/explain/problems"
+	"baton/internal/base/phrase"
 )
 
-const reloadCommand = "controller config reload"
+var reloadCommand = phrase.Command("config reload")
 
 // filesWait is how long the verdict waits for a file system.
 const filesWait = time.Second
@@ -25,7 +26,7 @@ func (a *Access) Risks(ctx context.Context) (out []problems.AccessRisk) {
 		if why := logins.OtherUsers[l.Name]; why != "" {
 			out = append(out, problems.AccessRisk{Why: "on listener " + l.Name + ", " + why,
 				Fix:     "this command shows the brokers' value; put it into Baton's files and reload them, or restart Baton for Kerberos",
-				Command: "controller check"})
+				Command: phrase.Command("check")})
 		}
 	}
 	if !c.HasUsers() {
@@ -37,7 +38,7 @@ func (a *Access) Risks(ctx context.Context) (out []problems.AccessRisk) {
 	case ctx.Err() != nil:
 	case err != nil: // its text can quote the files, which not every reader of the verdict may see
 		out = append(out, problems.AccessRisk{Why: "Baton's files are unreadable or invalid, so it cannot follow passwords and super users",
-			Fix: "correct what this command reports", Command: "controller config check"})
+			Fix: "correct what this command reports", Command: phrase.Command("config check")})
 	default:
 		if _, changed := c.WithUsers(files); len(changed) > 0 {
 			out = append(out, problems.AccessRisk{Why: "Baton's files have changes that it has not applied: " + strings.Join(changed, ", "),

@@ -52,7 +52,7 @@ func authorizerProblem(c *config.Config, class, where string) string {
 	return fmt.Sprintf("%s is %s %s: %s; %s", check.AuthorizerKey, cmp.Or(class, "not set"), where, why, fix)
 }
 
-const holdAdvice = "run `controller handback`, so that no Baton claims it until the migration is finalized or rolled back"
+const holdAdvice = "run `baton handback`, so that no Baton claims it until the migration is finalized or rolled back"
 
 // whyNoClaim returns why the brokers' settings do not allow this Baton to be the controller, "" if they do.
 func (t *table) whyNoClaim(now time.Time, c *config.Config) string {

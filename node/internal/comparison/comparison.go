@@ -136,7 +136,7 @@ func (c *Comparison) keepRecord(r *compare.Record) {
 	t := r.Tally()
 	c.Env.Metrics.Compared(t.Same, t.ByLogs, t.Different, t.NotJudged)
 	if t.Different > 0 {
-		c.Env.Log.Warn("Baton decides differently than Kafka's controller: see `controller compare`", zap.Int("partitions", t.Different))
+		c.Env.Log.Warn("Baton decides differently than Kafka's controller: see `baton compare`", zap.Int("partitions", t.Different))
 	}
 	text, err := json.Marshal(r)
 	if err != nil {

@@ -415,7 +415,7 @@ func TestResultsArePublished(t *testing.T) {
 	})
 }
 
-// `controller takeover` does not wait for a broker that hangs.
+// `baton takeover` does not wait for a broker that hangs.
 func TestTheFirstTestsHaveALimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, begun := newRig(t, byName, "listeners=PLAINTEXT://open:1"), time.Now()

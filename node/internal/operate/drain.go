@@ -40,7 +40,7 @@ func (c *Commands) Drain(ctx context.Context, d admin.Drain, req admin.Request) 
 	defer cancel()
 	answer, err := t.Call(ctx, call)
 	if err != nil {
-		return admin.Unreachable("the outcome is unknown, see `controller status`: %w", err)
+		return admin.Unreachable("the outcome is unknown, see `baton status`: %w", err)
 	}
 	switch r, ok := answer.(planner.ChangeDrainedReply); {
 	case !ok:
@@ -50,7 +50,7 @@ func (c *Commands) Drain(ctx context.Context, d admin.Drain, req admin.Request) 
 	case r.Err == kerr.NotController: // likewise
 		return admin.Unreachable("nothing was changed: %s", r.Message)
 	case r.Err == kerr.RequestTimedOut:
-		return admin.Unreachable("%s; the outcome is unknown, see `controller status`", r.Message)
+		return admin.Unreachable("%s; the outcome is unknown, see `baton status`", r.Message)
 	case r.Err != nil:
 		return fmt.Errorf("%s", r.Message)
 	}

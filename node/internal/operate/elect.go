@@ -68,14 +68,14 @@ func elect(ctx context.Context, t *term.Term, call planner.ElectLeaders, req adm
 	defer cancel()
 	answer, err := t.Call(ctx, call)
 	if err != nil {
-		return nil, admin.Unreachable("the outcome is unknown, see `controller explain`: %w", err)
+		return nil, admin.Unreachable("the outcome is unknown, see `baton explain`: %w", err)
 	}
 	reply, ok := answer.(planner.ElectLeadersReply)
 	switch {
 	case !ok || reply.Err == nil && len(reply.Results) == 0:
 		return nil, fmt.Errorf("unexpected reply type %T", answer)
 	case !t.Open() && len(reply.Results) == 1 && reply.Results[0].Err == kerr.RequestTimedOut:
-		return nil, admin.Unreachable("this Baton has just lost the controller role; the outcome is unknown, see `controller explain`")
+		return nil, admin.Unreachable("this Baton has just lost the controller role; the outcome is unknown, see `baton explain`")
 	case reply.Err != nil:
 		return nil, admin.Unreachable("this Baton has just lost the controller role: %s", reply.Err.Message)
 	}

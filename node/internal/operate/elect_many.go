@@ -121,7 +121,7 @@ func (c *Commands) requestPreferred(ctx context.Context, ids []partition.ID, top
 	defer cancel()
 	states, err := s.ElectPreferred(ctx, due)
 	if err != nil {
-		return nil, admin.Unreachable("the outcome is unknown, see `controller partitions`: %w", err)
+		return nil, admin.Unreachable("the outcome is unknown, see `baton partitions`: %w", err)
 	}
 	for _, now := range states {
 		r := planner.ElectionResult{ID: now.ID}

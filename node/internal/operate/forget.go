@@ -80,7 +80,7 @@ func (c *Commands) ForgetBroker(ctx context.Context, broker int32, accepted []wh
 	}
 	answer, err := t.Call(ctx, call)
 	if err != nil {
-		return admin.Unreachable("the outcome is unknown, see `controller status`: %w", err)
+		return admin.Unreachable("the outcome is unknown, see `baton status`: %w", err)
 	}
 	switch r, ok := answer.(planner.ForgetBrokerReply); {
 	case !ok:
@@ -94,7 +94,7 @@ func (c *Commands) ForgetBroker(ctx context.Context, broker int32, accepted []wh
 	case errors.Is(r.Err, kerr.NotController):
 		return admin.Unreachable("nothing was changed: %s", r.Message)
 	case errors.Is(r.Err, kerr.RequestTimedOut):
-		return admin.Unreachable("%s; the outcome is unknown, see `controller status`", r.Message)
+		return admin.Unreachable("%s; the outcome is unknown, see `baton status`", r.Message)
 	default:
 		return errors.New(r.Message)
 	}

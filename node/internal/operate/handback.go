@@ -36,7 +36,7 @@ func (c *Commands) Handback(ctx context.Context, req admin.Request, progress fun
 	}
 	done, err := c.Campaign.Handback(ctx, s, zkstore.Hold{Who: req.Who, When: time.Now(), Why: req.Why})
 	if done.Held {
-		progress("hold written: no Baton claims until `controller takeover`")
+		progress("hold written: no Baton claims until `baton takeover`")
 	}
 	if done.Ended != 0 {
 		progress("writes in flight finished, channels closed")

@@ -21,7 +21,7 @@ func (c *Commands) Handover(ctx context.Context, to int32, req admin.Request, pr
 		return err
 	}
 	if v.Controller == nil || v.Controller.Baton == nil {
-		return admin.Refused("%s; a handover goes from Baton to Baton, use `controller takeover`", session.Holder(v))
+		return admin.Refused("%s; a handover goes from Baton to Baton, use `baton takeover`", session.Holder(v))
 	}
 	id := c.Env.ID()
 	holds := v.Controller.BrokerID
@@ -35,7 +35,7 @@ func (c *Commands) Handover(ctx context.Context, to int32, req admin.Request, pr
 		return admin.Refused("no other live Baton to hand over to (asked for %d)", to)
 	case c.Campaign.OnlyWatches(ctx, s, *session.Member(v, to)):
 		return admin.Refused("Baton %d only watches (controller.mode=observe): "+
-			"run `controller takeover` on Baton %d, which keeps the role, and then hand over", to, holds)
+			"run `baton takeover` on Baton %d, which keeps the role, and then hand over", to, holds)
 	}
 	if why := session.WhyUnfit(v, to); why != "" {
 		return admin.Refused("Baton %d could not work with the brokers: %s", to, why)

@@ -57,7 +57,7 @@ func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Re
 	t, err := c.active(ctx)
 	if err != nil {
 		if brokerIsActive(v) && !admin.IsNotBegun(err) {
-			err = admin.Refused("nothing was changed: %s", admin.OnlyWatches)
+			err = admin.Refused("nothing was changed: %s", job.OnlyWatches)
 		}
 		return job.Head{}, err
 	}
@@ -150,7 +150,7 @@ func jobError(err error) error {
 	case errors.Is(err, zkstore.ErrNoJob), errors.Is(err, zkstore.ErrInvalid):
 		return admin.Refused("nothing was changed: %w", err)
 	}
-	return admin.Unreachable("the outcome is unknown, see `controller job`: %w", err)
+	return admin.Unreachable("the outcome is unknown, see `baton job`: %w", err)
 }
 
 func changeBy(req admin.Request, at time.Time) job.Change {
@@ -201,13 +201,13 @@ func describeChange(h job.Head, brokerLeads bool) string {
 		return admin.JobHasEnded
 	case h.State == job.Cancelling:
 		return "The job is being cancelled: Baton ends the running steps, and removes the throttles. " +
-			"`controller job --watch` waits for that."
+			"`baton job --watch` waits for that."
 	case h.State == job.Paused && brokerLeads:
-		return "The job is paused, and stays so after `controller takeover`."
+		return "The job is paused, and stays so after `baton takeover`."
 	case h.State == job.Paused:
-		return "The job is paused: no step starts, and " + h.PausedCopies() + ". `controller job resume` continues it."
+		return "The job is paused: no step starts, and " + h.PausedCopies() + ". `baton job resume` continues it."
 	case brokerLeads:
-		return "The job continues after `controller takeover`, because a broker is the controller now."
+		return "The job continues after `baton takeover`, because a broker is the controller now."
 	case h.KeepThrottles:
 		return "The job continues, under the throttles that it has not set itself."
 	}

@@ -37,7 +37,7 @@ func (c *Commands) handBackJob(ctx context.Context, s session.Session, req admin
 	case errors.Is(err, zkstore.ErrNoJob) || err == nil && !h.NeedsController():
 		return ""
 	case err != nil:
-		return fmt.Sprintf("if there is a job, it could not be paused: %v; `controller load` shows whether throttles remain", err)
+		return fmt.Sprintf("if there is a job, it could not be paused: %v; `baton load` shows whether throttles remain", err)
 	}
 	t := c.Role.State().Current()
 	if t == nil {
@@ -55,9 +55,9 @@ func (c *Commands) handBackJob(ctx context.Context, s session.Session, req admin
 func describeRest(p *job.Progress) string {
 	switch {
 	case p == nil || !p.Idle() && p.Running+p.Throttles == 0:
-		return "it is unknown whether steps of the job still run: see `controller job`; `controller job cancel` removes its throttles"
+		return "it is unknown whether steps of the job still run: see `baton job`; `baton job cancel` removes its throttles"
 	case p.StoresCancellations():
-		return fmt.Sprintf("Kafka's controller finishes %s when a leader returns, unless `controller takeover` comes first; "+
+		return fmt.Sprintf("Kafka's controller finishes %s when a leader returns, unless `baton takeover` comes first; "+
 			"throttles remain in %s", phrase.Many(len(p.Inherited.Changes), "cancelled step"), phrase.Many(p.Throttles, "configuration"))
 	case p.Idle() && p.LeftRunning > 0:
 		return fmt.Sprintf("Kafka's controller finishes %s of the job when the replicas that stay are in sync, and keeps the old ones "+
@@ -65,11 +65,11 @@ func describeRest(p *job.Progress) string {
 	case p.State == job.Ended:
 		return "the job has ended: " + p.Summary()
 	case p.Idle() && p.State == job.Paused:
-		return fmt.Sprintf("the job is paused (%s); no step runs, and no throttle remains; it continues after `controller takeover` and "+
-			"`controller job resume`", p.Summary())
+		return fmt.Sprintf("the job is paused (%s); no step runs, and no throttle remains; it continues after `baton takeover` and "+
+			"`baton job resume`", p.Summary())
 	}
 	return fmt.Sprintf("Kafka's controller finishes %s of the job, and its throttles remain in %s; the next active Baton removes them, "+
-		"and so does `controller job cancel`", phrase.Many(p.Running, "running step"), phrase.Many(p.Throttles, "configuration"))
+		"and so does `baton job cancel`", phrase.Many(p.Running, "running step"), phrase.Many(p.Throttles, "configuration"))
 }
 
 // reportJob tells the operator of a takeover what becomes of a job that has not ended.
@@ -85,7 +85,7 @@ func (c *Commands) reportJob(ctx context.Context, s session.Session, progress fu
 	case h.State == job.Paused:
 		progress(h.Name() + c.fateOfPaused(ctx, h))
 	default:
-		progress(h.Name() + " is continued: see `controller job`")
+		progress(h.Name() + " is continued: see `baton job`")
 	}
 }
 
@@ -97,7 +97,7 @@ func (c *Commands) fateOfPaused(ctx context.Context, h *job.Head) string {
 			return describePaused(p, h, c.Env.Config().AutoRepair)
 		}
 		if !sleep.For(ctx, jobPoll) {
-			return " was paused: see `controller job`"
+			return " was paused: see `baton job`"
 		}
 	}
 }
@@ -107,13 +107,13 @@ func describePaused(p *job.Progress, h *job.Head, repairsAutomatically bool) str
 	case p.ID != h.ID:
 		return " was paused, and " + p.Name() + " has replaced it"
 	case p.State == job.Ended || p.Waiting+p.Running == 0:
-		return " was paused, and ends now, because it has no steps left: see `controller job`"
+		return " was paused, and ends now, because it has no steps left: see `baton job`"
 	case p.State != job.Paused:
-		return " is continued: see `controller job`"
+		return " is continued: see `baton job`"
 	case p.Waiting == 0:
-		return " is paused, and ends when its running steps are done: see `controller job`"
+		return " is paused, and ends when its running steps are done: see `baton job`"
 	case repairsAutomatically:
-		return " stays paused until `controller job resume`, or until an automatic repair replaces it"
+		return " stays paused until `baton job resume`, or until an automatic repair replaces it"
 	}
-	return " stays paused until `controller job resume`"
+	return " stays paused until `baton job resume`"
 }

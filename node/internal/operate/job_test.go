@@ -24,11 +24,11 @@ func TestTakeoverSaysWhatBecomesOfAPausedJob(t *testing.T) {
 		now       job.Progress
 		automatic bool
 	}{
-		"stays paused until `controller job resume`": {now: job.Progress{Head: paused, Waiting: 1}},
-		"or until an automatic repair replaces it":   {job.Progress{Head: paused, Waiting: 1}, true},
-		"it has no steps left":                       {now: job.Progress{Head: paused, Done: 1}},
-		"ends when its running steps are done":       {now: job.Progress{Head: paused, Running: 1}},
-		"has replaced it":                            {now: job.Progress{Head: job.Head{ID: "b"}}},
+		"stays paused until `baton job resume`":    {now: job.Progress{Head: paused, Waiting: 1}},
+		"or until an automatic repair replaces it": {job.Progress{Head: paused, Waiting: 1}, true},
+		"it has no steps left":                     {now: job.Progress{Head: paused, Done: 1}},
+		"ends when its running steps are done":     {now: job.Progress{Head: paused, Running: 1}},
+		"has replaced it":                          {now: job.Progress{Head: job.Head{ID: "b"}}},
 	} {
 		if got := describePaused(&c.now, &paused, c.automatic); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)

@@ -37,9 +37,9 @@ func (c *Commands) Takeover(ctx context.Context, req admin.Request, progress fun
 	switch {
 	case err != nil:
 		return fmt.Errorf("this Baton has not become active: %w (%s). If its claim has removed the hold, a Baton may still take the role: "+
-			"ask `controller status`", err, st.Reason)
+			"ask `baton status`", err, st.Reason)
 	case !st.Active:
-		return admin.Refused("%s claimed /controller first; use `controller handover`", session.Holder(st.View))
+		return admin.Refused("%s claimed /controller first; use `baton handover`", session.Holder(st.View))
 	}
 	progress("claimed /controller")
 	if v.Hold != nil {
@@ -57,7 +57,7 @@ func (c *Commands) mayTakeOver(ctx context.Context, s session.Session, v zkstore
 		return admin.Refused("not taking over: %s", why)
 	}
 	if session.OtherBatonIsActive(v, c.Env.ID()) {
-		return admin.Refused("%s holds the role; use `controller handover`", session.Holder(v))
+		return admin.Refused("%s holds the role; use `baton handover`", session.Holder(v))
 	}
 	if v.Controller == nil || v.Controller.Baton != nil {
 		return nil

@@ -32,7 +32,7 @@ func (c *Commands) ResolveLogs(ctx context.Context, r unknown.Request, req admin
 	}
 	answer, err := t.Call(ctx, planner.ResolveLogs{Request: r})
 	if err != nil {
-		return none, admin.Unreachable("the outcome is unknown, see `controller status`: %w", err)
+		return none, admin.Unreachable("the outcome is unknown, see `baton status`: %w", err)
 	}
 	switch reply, ok := answer.(planner.ResolveLogsReply); {
 	case !ok:
@@ -44,6 +44,6 @@ func (c *Commands) ResolveLogs(ctx context.Context, r unknown.Request, req admin
 	case errors.Is(reply.Err, kerr.NotController):
 		return none, admin.Unreachable("nothing was changed: %s", reply.Message)
 	default:
-		return none, admin.Unreachable("%s; repeat the command if `controller status` still names the logs", reply.Message)
+		return none, admin.Unreachable("%s; repeat the command if `baton status` still names the logs", reply.Message)
 	}
 }

@@ -180,7 +180,7 @@ func (c *claim) start(ctx context.Context, plan *balance.Plan) error {
 	if plan.ReplacesJobID != "" {
 		h, err := Replace(ctx, c.term, c.store, c.View, check)
 		if err == nil && h.Replaces != "" {
-			c.note(fmt.Sprintf("Automatic repair has replaced job %s. `controller job` says how to do the rest.", plan.ReplacesJobID))
+			c.note(fmt.Sprintf("Automatic repair has replaced job %s. `baton job` says how to do the rest.", plan.ReplacesJobID))
 		}
 		return err
 	}

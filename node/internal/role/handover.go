@@ -175,7 +175,7 @@ func (c *Campaign) warnOfJob(ctx context.Context, s session.Session) {
 	}
 	if h, _ := jobs.ReadJobHead(ctx); h != nil && h.State != job.Ended {
 		c.Env.Log.Warn("stopping during a job: Kafka's controller finishes its running steps, and their throttles stay until a Baton is "+
-			"active again, or until `controller job cancel --config FILE`", zap.String("job", h.Command))
+			"active again, or until `baton job cancel --config FILE`", zap.String("job", h.Command))
 	}
 }
 

@@ -98,7 +98,7 @@ func next(v zkstore.RoleView, s ownState) (step, string) {
 	case s.whyNotLead[stuckReplica] != "":
 		return wait, "not taking over from " + session.Holder(v) + ": " + s.whyNotLead[stuckReplica]
 	case s.whyNotLead[failedTerm] != "" && !s.taken:
-		return leaveToBroker, fmt.Sprintf("this Baton failed as controller: %s; `controller takeover` retries", s.whyNotLead[failedTerm])
+		return leaveToBroker, fmt.Sprintf("this Baton failed as controller: %s; `baton takeover` retries", s.whyNotLead[failedTerm])
 	case s.unasked, s.resting:
 		return later, "" // their replies wake the campaign
 	case s.mode != process.Active || s.whyNotLead[failedTerm] != "":
@@ -164,7 +164,7 @@ func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
 		return wait, heldBy(v.Hold)
 	}
 	if s.mode == process.Observe && !s.taken && !s.force && !ours {
-		return wait, "controller.mode=observe: this Baton only watches until an operator runs `controller takeover`"
+		return wait, "controller.mode=observe: this Baton only watches until an operator runs `baton takeover`"
 	}
 	switch {
 	case v.Handover != nil && v.Handover.Consent == v.Epoch && v.Handover.To == s.id &&
@@ -198,7 +198,7 @@ func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
 	return wait, session.Holder(v)
 }
 
-const provisioned = "a migration to KRaft is prepared (/migration exists): run `controller takeover` if Baton should be " +
+const provisioned = "a migration to KRaft is prepared (/migration exists): run `baton takeover` if Baton should be " +
 	"the controller until it begins, or delete /migration if the KRaft controllers were removed permanently"
 
 func heldBy(h *zkstore.Hold) string {

@@ -73,7 +73,7 @@ func (c *Campaign) runSession(ctx context.Context) error {
 
 func (c *Campaign) reportLostCluster(why string) {
 	if c.setReason(why) {
-		c.Env.Log.Error("not writing to ZooKeeper; `controller status` has the next step", zap.String("reason", why))
+		c.Env.Log.Error("not writing to ZooKeeper; `baton status` has the next step", zap.String("reason", why))
 	}
 }
 

@@ -143,6 +143,6 @@ func whereActive(id int32, v zkstore.RoleView) error {
 		return admin.Unreachable("this Baton holds the role, but cannot act now: " +
 			"ZooKeeper has not confirmed its session recently, or the claim is not complete; try again")
 	}
-	return admin.Unreachable("this Baton is not the active controller (%s); this command needs `controller takeover` first",
+	return admin.Unreachable("this Baton is not the active controller (%s); this command needs `baton takeover` first",
 		session.Holder(v))
 }

@@ -43,9 +43,9 @@ func (s *Security) whyCertificateRejected(c *config.Config, listener string) str
 	i := slices.IndexFunc(c.AdvertisedListeners, func(l config.Listener) bool { return l.Name == listener })
 	switch {
 	case certificate == nil:
-		return "Baton cannot read its key store or trust store, see `controller check`"
+		return "Baton cannot read its key store or trust store, see `baton check`"
 	case now.After(certificate.NotAfter) || now.Before(certificate.NotBefore):
-		return "Baton's certificate is not valid now, see `controller check`"
+		return "Baton's certificate is not valid now, see `baton check`"
 	case i >= 0 && c.ListenerSecurity(listener).TLS.VerifyHost:
 		if _, err := secure.VerifyHost(certificate, c.AdvertisedListeners[i].Host); err != nil {
 			return "they would reject Baton's certificate: " + err.Error()

@@ -6,7 +6,7 @@ import (
 	"baton/zkstore"
 )
 
-// `controller status` warns of a broker as the controller only while an operator has given the role to Baton.
+// `baton status` warns of a broker as the controller only while an operator has given the role to Baton.
 func TestReplacedByBroker(t *testing.T) {
 	for name, change := range map[string]func(*Standing){
 		"":                       func(*Standing) {},

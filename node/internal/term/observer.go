@@ -238,7 +238,7 @@ func (o *observer) denied(broker int32) {
 	principal := cmp.Or(o.Security.OwnPrincipal(o.Env.Config()), "User:NAME")
 	text := fmt.Sprintf("broker %d denies the controller's requests, so it does not learn which partitions it leads: "+
 		"Baton's principal, %[2]s, has no ClusterAction permission. Requests are repeated until it has. "+
-		"Run `controller check` on this host, which prints the command, or "+
+		"Run `baton check` on this host, which prints the command, or "+
 		"kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %[3]s --operation ClusterAction --cluster",
 		broker, principal, phrase.Quote(principal))
 	o.Alarms.Raise(record.Alarm{Text: text, Cause: record.Denied})

@@ -92,7 +92,7 @@ func TestDeniedControllerRequests(t *testing.T) {
 	}
 }
 
-// `controller explain` shows remarks about logs only while they are true.
+// `baton explain` shows remarks about logs only while they are true.
 func TestOutdatedLogNotes(t *testing.T) {
 	o, _ := observing(t)
 	x := o.term

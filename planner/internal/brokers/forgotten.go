@@ -355,7 +355,7 @@ func (fb *ForgottenBrokers) Asker(id partition.ID, p *cluster.Partition) *api.As
 	for _, b := range p.Assignment.Replicas {
 		if r := fb.records[b]; r != nil && fb.env.Image.Forgotten(b) {
 			if _, ok := r.announced(id, p); ok {
-				return &api.Asked{Cause: fmt.Sprintf("requested with controller forget-broker %d", b), Who: r.Who, Why: r.Why}
+				return &api.Asked{Cause: fmt.Sprintf("requested with baton forget-broker %d", b), Who: r.Who, Why: r.Why}
 			}
 		}
 	}

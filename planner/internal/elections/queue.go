@@ -259,7 +259,7 @@ func (le *LeaderElections) noteResult(e *election) {
 // The causes of requested elections, for messages and the journal. If the client or operator is known, " by " and its name follow.
 const (
 	causeCall    = "requested with ElectLeaders"
-	causeNamed   = "requested with controller elect"
+	causeNamed   = "requested with baton elect"
 	causeZnode   = "requested in /admin/preferred_replica_election"
 	causeBalance = "auto leader rebalance"
 )

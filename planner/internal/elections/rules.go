@@ -29,7 +29,7 @@ func (le *LeaderElections) notElectable(e *election, id partition.ID) *kernel.Re
 	case t.Held != "":
 		return kernel.Refuse(unavailable, "No leader is elected for %v: %s.", id, t.Held)
 	case le.env.Outbox.Holds(p.Slot()):
-		return kernel.Refuse(unavailable, "No leader is elected for %v: another broker may have its log. See `controller status`.", id)
+		return kernel.Refuse(unavailable, "No leader is elected for %v: another broker may have its log. See `baton status`.", id)
 	case p.StateError() != "":
 		return kernel.Refuse(unavailable, "No leader is elected for %v: its state is unreadable: %s.", id, p.StateError())
 	case !p.Known:
@@ -42,7 +42,7 @@ func (le *LeaderElections) notElectable(e *election, id partition.ID) *kernel.Re
 		target := e.target(p.Assignment.Replicas)
 		if why := le.env.Image.BrokerState(target).WhyNot(brokerstate.Lead); why != "" && p.State.Leader != target {
 			if le.env.Image.BrokerState(target).Is(brokerstate.Drained | brokerstate.Demoted) {
-				why += fmt.Sprintf(" until `controller undrain %d`", target)
+				why += fmt.Sprintf(" until `baton undrain %d`", target)
 			}
 			return kernel.Refuse(kerr.PreferredLeaderNotAvailable, "No leader is elected for %v: broker %d %s.", id, target, why)
 		}

@@ -57,16 +57,16 @@ func (js *Jobs) blockedByPartition(s *job.Step, p *cluster.Partition) (job.Condi
 		return c, blocker{job.WaitPartition, -1, "has no leader", false, ""}
 	case obstacle == job.BelowMinISR:
 		return c, blocker{job.WaitPartition, -1, "would be left with fewer replicas than min.insync.replicas", true,
-			advise("lower that setting, or run `controller job cancel`")}
+			advise("lower that setting, or run `baton job cancel`")}
 	case obstacle == job.LastComplete:
 		return c, blocker{job.WaitPartition, b, "keeps its replica, which lacks the oldest records", true,
-			advise("refill it as `controller status` says, or run `controller job cancel`")}
+			advise("refill it as `baton status` says, or run `baton job cancel`")}
 	case obstacle == job.WriteStop && c.MinISRUnreadable:
 		return c, blocker{job.WaitPartition, -1, "has a min.insync.replicas that cannot be read, so a copy may stop its writes", true,
-			advise("correct the znode that `controller status` names")}
+			advise("correct the znode that `baton status` names")}
 	case obstacle == job.WriteStop:
 		return c, blocker{job.WaitPartition, -1, "has fewer replicas than min.insync.replicas, so a copy would stop its writes", true,
-			advise("lower that setting of topic %s to %d, or run `controller job cancel`", s.Topic, len(s.Before))}
+			advise("lower that setting of topic %s to %d, or run `baton job cancel`", s.Topic, len(s.Before))}
 	case !known, js.awaitsSkip(s, p):
 		return c, blockedForNow
 	case obstacle == job.Lagging && c.Offline.Has(b):
@@ -102,7 +102,7 @@ func (js *Jobs) blockedByReceiver(a *activeChange, p *cluster.Partition) blocker
 
 func blockedByOfflineReplica(broker int32) blocker {
 	return blocker{job.WaitPartition, broker, "keeps its replica, which is offline", true,
-		advise("`controller status` says what to do if it will not return")}
+		advise("`baton status` says what to do if it will not return")}
 }
 
 // blockedByLeftover is for a log whose deletion has been requested. It deletes nothing itself.

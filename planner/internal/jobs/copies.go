@@ -113,18 +113,18 @@ func (js *Jobs) reportCopies(x runningChange) {
 			state, end = "has only just returned", "that broker has run for a minute"
 		}
 		js.reportWait(job.WaitPartition, lasts, []int32{b}, "the step of %v keeps its old replica while broker %d %s%s", a.ID(), b, state,
-			advise("it ends when %s. If it is lost, `controller repair` replaces it", end))
+			advise("it ends when %s. If it is lost, `baton repair` replaces it", end))
 		return
 	}
 	if js.stuck(&a.activeStep) && a.Copied(cond.InSync) {
 		js.reportWait(job.WaitPartition, true, a.After, "the step of %v keeps its old replica until its next leader answers%s", a.ID(),
-			advise("`controller status` names a broker that does not"))
+			advise("`baton status` names a broker that does not"))
 		return
 	}
 	if js.stuck(&a.activeStep) {
 		js.reportWait(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes%s", a.ID(),
 			(js.env.Now-a.advancedAt)/60_000,
-			advise("`%s` shows its replicas. It ends after %d minutes, or with `controller job cancel`", phrase.Explain(a.ID().String()),
+			advise("`%s` shows its replicas. It ends after %d minutes, or with `baton job cancel`", phrase.Explain(a.ID().String()),
 				giveUpAfter/60_000))
 		return
 	}
@@ -139,7 +139,7 @@ func (js *Jobs) reportCopies(x runningChange) {
 		case lasts && a.grownAt-a.advancedAt > sizesEvery || js.throttled(a) && traffic >= js.job.Rate:
 			js.reportWait(job.WaitTraffic, lasts, []int32{c.broker}, "the copy of %v falls behind its leader: it lacks %s, and the partitions that "+
 				"broker %d copies get %s%s", a.ID(), units.Size(a.lacks(c)), c.broker, units.Rate(traffic),
-				advise("`controller job resume --rate` raises the rate"))
+				advise("`baton job resume --rate` raises the rate"))
 		}
 	}
 }

@@ -110,7 +110,7 @@ func TestPlanToForgetLeavesRunningStepsToTheJob(t *testing.T) {
 		}
 		w.Call(planner.ForgetBroker{ID: broker})
 		if broker == 2 {
-			w.UntilWait(job.WaitPartition, "`controller repair` replaces it")
+			w.UntilWait(job.WaitPartition, "`baton repair` replaces it")
 		} else {
 			w.Finish(nil)
 		}

@@ -612,7 +612,7 @@ func TestJobWaitsForAnOfflineBroker(t *testing.T) {
 	w.StopBroker(4)
 	w.Wait(plannertest.Second)
 	w.StartBroker(4)
-	w.UntilWait(job.WaitCalm, "controller job resume")
+	w.UntilWait(job.WaitCalm, "baton job resume")
 	if w.SetState(job.Running); len(w.M.Job().Waits) > 0 {
 		t.Errorf("after resume: %+v", w.M.Job().Waits)
 	}

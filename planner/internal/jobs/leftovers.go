@@ -110,7 +110,7 @@ func blockedByUnknownLog(broker int32, topic string, l job.Leftover) blocker {
 		return blocker{}
 	}
 	return blocker{job.WaitPartition, broker, "has a log of this partition, which may be the only copy of its records. The step does not " +
-		"continue it, because " + l.WhyItWaits(), true, advise("if these records are not needed, run `controller discard-logs %s`", topic)}
+		"continue it, because " + l.WhyItWaits(), true, advise("if these records are not needed, run `baton discard-logs %s`", topic)}
 }
 
 // continueUnknownLogs is called before a change is requested. Each log that a receiver still has by then is one that it continues.

@@ -170,7 +170,7 @@ func (js *Jobs) blockedByRate(a *activeChange, broker int32) blocker {
 // blockedByTraffic is also the blocker of a move between disks (moveBlockedBy).
 func (a *activeStep) blockedByTraffic() blocker {
 	return blocker{kind: job.WaitTraffic, broker: -1, lasts: true, why: fmt.Sprintf("gets %s, which is more than half of the rate",
-		units.Rate(a.traffic)), advice: advise("`controller job resume --rate` raises it")}
+		units.Rate(a.traffic)), advice: advise("`baton job resume --rate` raises it")}
 }
 
 func smallRate(rate int64, largeCopies int) int64 {

@@ -339,7 +339,7 @@ func (js *Jobs) measureMove(a *activeMove) {
 	}
 	if js.stuck(&a.activeStep) {
 		js.reportWait(job.WaitStuck, true, []int32{b}, "the move of %v between the disks of broker %d has not advanced for %d minutes%s", a.ID(),
-			b, (js.env.Now-a.advancedAt)/60_000, advise("raise the rate with `controller job resume --rate`, or restart the broker"))
+			b, (js.env.Now-a.advancedAt)/60_000, advise("raise the rate with `baton job resume --rate`, or restart the broker"))
 	}
 }
 

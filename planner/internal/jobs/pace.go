@@ -147,13 +147,13 @@ func (js *Jobs) setPace() {
 		js.reportWait(job.WaitUnreadable, true, nil, "%s", unreadableJob(js.unreadable))
 	case js.job.State == job.Paused:
 		js.reportWait(job.WaitPaused, false, nil, "the job is paused%s%s", changedBy(js.job.Changed),
-			advise("`controller job resume` continues it"))
+			advise("`baton job resume` continues it"))
 		pace.Waits = !js.job.FinishCopies // the operator waits for these copies, maybe to restart the next broker
 	case trouble:
 	case now < pace.calmAt:
 		js.reportTrouble(job.WaitCalm, false, nil,
 			"the cluster has just recovered%s",
-			advise("the job continues in %d s, or with `controller job resume`", (pace.calmAt-now+999)/1000))
+			advise("the job continues in %d s, or with `baton job resume`", (pace.calmAt-now+999)/1000))
 	default:
 		pace.Waits = false
 	}
@@ -195,7 +195,7 @@ func (js *Jobs) waitsForBrokers() bool {
 	w := js.run.waits[job.WaitBroker]
 	js.reportTrouble(job.WaitBroker, w != nil && js.env.Now-w.since >= giveUpAfter, brokers, "broker %d %s%s%s",
 		brokers[0], why, others, advise("the job continues two minutes after its return. "+
-			"`controller status` says what to do if it will not return"))
+			"`baton status` says what to do if it will not return"))
 	return true
 }
 

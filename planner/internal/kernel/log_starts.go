@@ -160,7 +160,7 @@ func (ls *LogStarts) giveUp(broker int32, b *brokerStarts, slots []int32) {
 	}
 	ls.ctx.Note(api.Note{Kind: api.NoteAlarm, Broker: broker,
 		Text: fmt.Sprintf("cannot compare the start of the log of %v on broker %d with its "+
-			"leader's in time: the broker gets leaders although it may lack old records. `controller check` tests the permissions",
+			"leader's in time: the broker gets leaders although it may lack old records. `baton check` tests the permissions",
 			ls.ctx.Image.ID(slots[0]), broker)})
 }
 

@@ -29,7 +29,7 @@ func (lc *LogCommands) planAdoptions(c *logCall, logs []unknown.Log) (adoptions 
 		if why := lc.identify(c, a, of); why != "" && c.Topic != "" {
 			return nil, why
 		} else if why != "" {
-			c.leaveOut(wholeTopic, "Topic %s is left out. `controller adopt-logs %[1]s` says what it needs.", a.name)
+			c.leaveOut(wholeTopic, "Topic %s is left out. `baton adopt-logs %[1]s` says what it needs.", a.name)
 		} else if lc.assign(c, a, of); len(a.logs) > 0 {
 			adoptions[a.name], c.plan.Logs = a, append(c.plan.Logs, a.logs...)
 		}
@@ -148,7 +148,7 @@ func (lc *LogCommands) withoutOlder(c *logCall, a *adoption, logs []unknown.Log)
 		return logs
 	}
 	c.leaveOut(besideLeader, "The logs of %v outside of its assignment are left out, because its in-sync replicas have their own. "+
-		"Copy them if you need their records, and then run `controller discard-logs`.", id)
+		"Copy them if you need their records, and then run `baton discard-logs`.", id)
 	return slices.DeleteFunc(slices.Clone(logs), func(l unknown.Log) bool { return !l.Reason.IsOrder() })
 }
 
@@ -225,7 +225,7 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 			weight = offlineWithout
 		}
 		c.leaveOut(weight, "%v is left out, because an in-sync replica may have other records. "+
-			"Start its broker, or run `controller forget-broker`. Keep its log on %s.", id, phrase.Brokers(holders))
+			"Start its broker, or run `baton forget-broker`. Keep its log on %s.", id, phrase.Brokers(holders))
 		return nil
 	case !runs:
 		a.holders[id.Number] = replicas.Filter(func(b int32) bool { return c.bytesOf(b, id) >= 0 })
@@ -240,14 +240,14 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 		}
 	case !holders.Any(hasRecords):
 		c.leaveOut(besideLeader, "%v is left out, because it has a leader, and its unknown logs are empty. "+
-			"Run `controller discard-logs` for them.", id)
+			"Run `baton discard-logs` for them.", id)
 		return nil
 	case c.bytesOf(p.State.Leader, id) == 0:
 		a.holders[id.Number], a.empty[id.Number] = holders, true
 		c.note("%v has an empty leader. Stop its producers first: what they write during the command is lost.", id)
 	default:
 		c.leaveOut(besideLeader, "%v is left out, because its leader has records, and two logs cannot be merged. "+
-			"Copy the unknown logs if you need their records, and then run `controller discard-logs`. "+
+			"Copy the unknown logs if you need their records, and then run `baton discard-logs`. "+
 			"It covers the whole topic, so adopt the logs of its other partitions first.", id)
 		return nil
 	}

@@ -133,7 +133,7 @@ func (lc *LogCommands) makePlan(c *logCall) (adoptions map[string]*adoption, ref
 		re.noteAbsentLogs(c)
 		return nil, ""
 	case lc.env.UnknownLogs.Incomplete:
-		return nil, "the logs of " + phrase.Brokers(re.awaited()) + " are not known yet. `controller adopt-logs --stop-waiting` ends that wait"
+		return nil, "the logs of " + phrase.Brokers(re.awaited()) + " are not known yet. `baton adopt-logs --stop-waiting` ends that wait"
 	}
 	var logs []unknown.Log
 	for broker, load := range c.loads {
@@ -168,7 +168,7 @@ func (lc *LogCommands) discardable(c *logCall, logs []unknown.Log) (out []unknow
 	for _, of := range unknown.ByTopic(logs) {
 		if ids := re.orderAwaits(of[0].Topic, unseen); len(ids) > 0 {
 			c.leaveOut(wholeTopic, "Topic %s is left out, because its deletion or reassignment would also delete logs that cannot be listed. "+
-				"Start %s with all log directories, or run `controller forget-broker`.", of[0].Topic, phrase.Brokers(ids))
+				"Start %s with all log directories, or run `baton forget-broker`.", of[0].Topic, phrase.Brokers(ids))
 		} else {
 			out = append(out, of...)
 		}

@@ -283,7 +283,7 @@ func (c *Cluster) readError(err error) error {
 
 // dataLost is the advice for a ZooKeeper that lacks the cluster of running brokers.
 const dataLost = "ZooKeeper has probably lost its data. Do not restart brokers: they still serve their partitions, " +
-	"but cannot start again.\nCheck ZooKeeper's dataDir and volume. If its files are lost, begin with `controller restore FILE --dry-run`"
+	"but cannot start again.\nCheck ZooKeeper's dataDir and volume. If its files are lost, begin with `baton restore FILE --dry-run`"
 
 // verify checks that ZooKeeper has a cluster, and that it is the one of the brokers. named is as in locate.
 func (c *Cluster) verify(ctx context.Context, n need, named bool) error {
