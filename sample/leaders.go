@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -33,18 +32,48 @@ type Leaders struct {
 	watch   *leaders.Watch
 	updated time.Time
 
-	askedAll atomic.Bool // the first round of this process has ended
+	askedAll bool      // a round has ended, and the samples have not paused for longer than wordLasts before the last one began
+	sampler  *Sampler  // the one that has begun the last round; nil if it has paused or ended
+	paused   time.Time // when it has
+}
+
+// AskedAll reports whether the findings cover each leader. They do not until the end of the first round after a start or a long pause.
+func (x *Leaders) AskedAll() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.coversAll(time.Now())
+}
+
+func (x *Leaders) coversAll(now time.Time) bool {
+	return x.askedAll && (x.sampler != nil || now.Sub(x.paused) <= wordLasts)
 }
 
 // AwaitFirstRound returns when each leader has been asked once, or ctx has ended.
 func (x *Leaders) AwaitFirstRound(ctx context.Context) {
-	for !x.askedAll.Load() && sleep.For(ctx, answerPoll) {
+	for !x.AskedAll() && sleep.For(ctx, answerPoll) {
 	}
+}
+
+// noteBegin is called when a sampler begins a round.
+func (x *Leaders) noteBegin(s *Sampler) {
+	x.with(func(_ *leaders.Watch, now time.Time) {
+		x.askedAll = x.coversAll(now)
+		x.sampler = s
+	})
+}
+
+// notePause is called while a sampler asks no leader. A process has one sampler for each role, so another one may be asking.
+func (x *Leaders) notePause(s *Sampler) {
+	x.with(func(_ *leaders.Watch, now time.Time) {
+		if x.sampler == s {
+			x.sampler, x.paused = nil, now
+		}
+	})
 }
 
 // noteQuestion doubts one partition of each request in the first round, so that a leader counts as unknown until it has answered.
 func (x *Leaders) noteQuestion(b *batch) {
-	if x != nil && !x.askedAll.Load() && len(b.logs) > 0 {
+	if x != nil && !x.AskedAll() && len(b.logs) > 0 {
 		x.with(func(w *leaders.Watch, now time.Time) { w.Doubt(b.logs[0].named(), now) })
 	}
 }
@@ -52,13 +81,15 @@ func (x *Leaders) noteQuestion(b *batch) {
 // noteRound is called when a round has sent its last request. After the first one, it waits briefly for the answers.
 func (s *Sampler) noteRound(ctx context.Context) {
 	x := s.o.Leaders
-	if x == nil || x.askedAll.Load() {
+	if x == nil || x.AskedAll() {
 		return
 	}
 	for end := time.Now().Add(step); s.awaitsAnswers() && time.Now().Before(end) && sleep.For(ctx, answerPoll); {
 	}
-	x.with(func(w *leaders.Watch, _ time.Time) { w.Backdate() })
-	x.askedAll.Store(true)
+	x.with(func(w *leaders.Watch, _ time.Time) {
+		w.Backdate()
+		x.askedAll = true
+	})
 }
 
 // Findings returns what speaks against leaders.

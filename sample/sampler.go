@@ -162,6 +162,8 @@ func (s *Sampler) Run(ctx context.Context) {
 			} else {
 				s.rest()
 			}
+		} else {
+			s.o.Leaders.notePause(s)
 		}
 		if !sleep.For(ctx, wait) {
 			return
@@ -171,6 +173,7 @@ func (s *Sampler) Run(ctx context.Context) {
 
 // rest frees what a standby does not need while it has nothing to sample.
 func (s *Sampler) rest() {
+	s.o.Leaders.notePause(s)
 	s.dropPeers(0)
 	if s.o.Book == nil {
 		s.book.forget(0)
@@ -179,6 +182,7 @@ func (s *Sampler) rest() {
 
 // close waits for the open requests, which end with ctx.
 func (s *Sampler) close() {
+	s.o.Leaders.notePause(s)
 	s.wg.Wait()
 	for _, p := range s.peers {
 		p.close()
@@ -223,6 +227,7 @@ func (s *Sampler) goRound(ctx context.Context) bool {
 
 func (s *Sampler) begin(from source, r *round) {
 	r.topics = from.TopicNames()
+	s.o.Leaders.noteBegin(s)
 	s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Prune(states{from}) })
 	s.o.Leaders.with(func(w *leaders.Watch, _ time.Time) {
 		w.DropDeleted(func(topic string) bool { _, partitions := from.Topic(topic); return partitions > 0 })

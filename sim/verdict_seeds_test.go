@@ -44,6 +44,15 @@ func TestVerdictSeeds(t *testing.T) {
 	family{runVerdicts, tier.Pick(6, 100, 300), 3}.search(t).Expect(t, 100, expected...)
 }
 
+// Without a standby cache, a watching Baton takes no samples.
+func TestVerdictSeedsWithoutACache(t *testing.T) {
+	run := func(cfg Config) Result { return runVerdictsWith(cfg, "standby.image=cold\n") }
+	family{run, tier.Pick(3, 20, 100), 1}.search(t).Expect(t, 100, comparisonOf(watchingSource, leaderRefuses))
+}
+
+// In this seed, a restarted Baton gets the role some seconds after its start.
+func TestLateClaimAwaitsTheLeaders(t *testing.T) { checkVerdictSeeds(t, 403829453) }
+
 // In these seeds, a leader keeps crashing, and is still registered after its process has ended.
 func TestDeadLeaderInACrashLoopIsNotHarmless(t *testing.T) { checkVerdictSeeds(t, 6, 92) }
 
@@ -68,6 +77,7 @@ func checkVerdictSeeds(t *testing.T, seeds ...uint64) {
 type judged struct {
 	*world
 	watcher atomic.Pointer[watcher] // nil while it restarts
+	image   string                  // the line with standby.image for both Batons
 	judge   *verdicts
 	focus   partition.ID // the faults hit its replicas
 
@@ -76,7 +86,9 @@ type judged struct {
 	hit    map[*machine]bool // the brokers that have a fault
 }
 
-func runVerdicts(cfg Config) Result {
+func runVerdicts(cfg Config) Result { return runVerdictsWith(cfg, "standby.image=warm\n") }
+
+func runVerdictsWith(cfg Config, image string) Result {
 	rng := rand.New(rand.NewPCG(cfg.Seed, 61))
 	w := &world{cfg: cfg, rng: rng, variety: &variety{releases: []string{oneOf(rng, "3.9.1", "3.9.1", "3.3.2", "2.8.2", "2.4.1")}},
 		mix: mix{brokers: controllerBroker, batons: 1, minISR: 1 + rng.IntN(2)}}
@@ -89,6 +101,7 @@ func runVerdicts(cfg Config) Result {
 	w.timing.lag, w.timing.request = 3*w.timing.session, 8*time.Second
 	w.settings = fmt.Sprintf("leader.imbalance.check.interval.seconds=%d\nleader.rebalance.settled.ms=0\n", oneOf(rng, 10, 300))
 	j := &judged{world: w, focus: partition.ID{Topic: oneOf(rng, topicName, pairTopic, singleTopic, singleTopic)}, hit: map[*machine]bool{}}
+	j.image, w.settings = image, w.settings+image
 	switch first := rng.Int32N(3); j.focus.Topic {
 	case pairTopic:
 		w.created[j.focus] = []int32{first + 1, (first+1)%3 + 1}
@@ -163,7 +176,7 @@ func (j *judged) replaceWatcher(ctx context.Context, _ *rand.Rand) {
 		old.stop()
 		<-old.done
 	}
-	x, err := j.startWatcher(ctx, controllerBroker)
+	x, err := j.startWatcher(ctx, controllerBroker, j.image)
 	if err != nil {
 		j.violate(judge.A, "starting the watching Baton: %v", err)
 	}

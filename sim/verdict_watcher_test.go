@@ -29,12 +29,12 @@ type watcher struct {
 }
 
 // startWatcher starts a Baton that takes a broker for the controller whenever the first Baton has the role.
-func (w *world) startWatcher(ctx context.Context, controller int32) (*watcher, error) {
+func (w *world) startWatcher(ctx context.Context, controller int32, settings string) (*watcher, error) {
 	const host = "10.0.2.1"
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s:2181\nlisteners=PLAINTEXT://%s:9092\ncontroller.mode=observe\n"+
 		"admin.listener=\nadmin.socket=\nmin.insync.replicas=%d\ninter.broker.protocol.version=%s\n",
 		watcherID, zooKeeper, host, w.mix.minISR, w.varies().protocol())
-	cfg, _, err := config.Parse(strings.NewReader(text), "sim", nil)
+	cfg, _, err := config.Parse(strings.NewReader(text+settings), "sim", nil)
 	if err != nil {
 		return nil, err
 	}

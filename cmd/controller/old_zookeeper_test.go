@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"baton/internal/testkit/testcluster"
 	"baton/jute"
 )
@@ -61,17 +63,18 @@ func spoilAddWatch(to io.Writer, from io.Reader) {
 	}
 }
 
-func TestAWatchingBatonWithoutACacheSaysThatItAsksNoLeader(t *testing.T) {
+func TestAWatchingBatonWithoutACacheAsksTheLeaders(t *testing.T) {
 	t.Parallel()
-	c := startScript(t, healthyScript())
+	c := startScript(t, forOrders(func() *kerr.Error { return kerr.NotLeaderForPartition }))
 	c.zooKeeper = withoutAddWatch(t, c.zooKeeper)
 	ask := c.heldBaton(t)
-	var r result
-	(&pageSite{T: t}).eventually("verdict without an unknown state", func() error {
-		if r = ask("status"); !strings.Contains(r.out, "All is well") && !strings.Contains(r.out, "Needs attention") {
-			return fmt.Errorf("%+v", r)
-		}
-		return nil
-	})
-	r.want(t, 0, "(leaders not asked: ZooKeeper has no persistent watches).")
+	for command, want := range map[string]string{"status": "Clients get errors. Broker 1 refuses to lead orders-0",
+		"partitions --offline": "offline: 1", "topics": "offline (1)"} {
+		(&pageSite{T: t}).eventually(want, func() error {
+			if r := ask(command); !strings.Contains(r.out, want) {
+				return fmt.Errorf("%+v", r)
+			}
+			return nil
+		})
+	}
 }

@@ -97,8 +97,8 @@ func TestWatching(t *testing.T) {
 	s.brokerClaims(1)
 	s.baton(2000003, "warm", admin.RoleStandby, "observe")
 	s.baton(2000004, "cold", admin.RoleStandby, "observe\nstandby.image=cold")
-	for i, clause := range map[int]string{2: "", 3: " (leaders not asked: standby.image=cold)"} {
-		s.says(i, "Needs attention"+clause+". Broker 3 is offline. All partitions accept writes.")
+	for _, i := range []int{2, 3} {
+		s.says(i, "Needs attention. Broker 3 is offline. All partitions accept writes.")
 		s.cli(i, 0, "partitions", "offline: 0, under min.insync.replicas: 0")
 		s.cli(i, 0, "explain orders-1", "leader 2 is the preferred leader")
 		s.cli(i, 0, "whatif --fail 1", "orders-0")

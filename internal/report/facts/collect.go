@@ -12,7 +12,6 @@ import (
 	"baton/epoch"
 	"baton/internal/base/phrase"
 	"baton/internal/base/sensitive"
-	"baton/internal/model/leaders"
 	"baton/partition"
 	"baton/planner"
 	"baton/recovery"
@@ -33,6 +32,7 @@ type Selection struct {
 	// Quick is for a status, together with Unhealthy and Live. The event loop is asked once, and the configurations are read
 	// only if a count depends on them.
 	Quick     bool
+	Leaders   bool          // an operator reads the answer, so a watching Baton without samples takes the time to ask the leaders
 	AnyRole   bool          // the cluster is also copied while another Baton is active, although that knows more
 	Wait      time.Duration // how long ZooKeeper may take for the topics' configurations
 	NoSession string        // why ZooKeeper is not asked at all
@@ -45,10 +45,7 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	}
 	f, higherEpochs := s.newFacts(sel), 0
 	filter, trim := &healthFilter{}, func(*cluster.Image, *planner.TopicMemory) {}
-	found, unsampled := leaders.Findings{}, ""
-	if s.Sampled != nil {
-		found, unsampled = s.Sampled()
-	}
+	found := s.Sampled
 	if sel.Unhealthy {
 		filter = s.newHealthFilter(ctx, f.Doubt == "")
 		trim, filter.stopping, filter.leaders = filter.trim, sel.Stopping, found
@@ -63,21 +60,24 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	default:
 		mem, c.Records, err = s.Read(ctx, sel.Only)
 		higherEpochs = s.higherEpochs(ctx, mem)
-		for i := range mem.Topics {
-			trim(mem.Image, &mem.Topics[i])
-		}
 	}
 	if err != nil {
 		return c, err
 	}
 	s.addOffline(&mem, f.Claimed)
 	f.Taken, f.Took = time.Now(), time.Since(start)
-	s.addSettings(ctx, sel, mem, &f)
-	if s.Direct != nil {
+	if s.Direct != nil { // before the filter, which has to keep a partition whose leader refuses
 		found = s.Direct.ask(ctx, &mem, s.ZooKeeper.ReadCluster)
+		filter.leaders = found
 	}
+	if s.Term == nil {
+		for i := range mem.Topics {
+			trim(mem.Image, &mem.Topics[i])
+		}
+	}
+	s.addSettings(ctx, sel, mem, &f)
 	c.Document, c.Healthy, c.Registered = snapshot.Make(mem, f), filter.left, mem.Image.Brokers()
-	addLeaders(c.Document, &found, unsampled)
+	addLeaders(c.Document, &found, s.Unasked)
 	c.Omitted, c.Missing = filter.omitted(), s.maybeInKRaftMode(c.Document)
 	if sel.Only == nil && !sel.Unhealthy {
 		s.addLastRacks(ctx, c.Document)

@@ -43,6 +43,25 @@ const (
 type Direct struct {
 	Dial      func(ctx context.Context, addr string) (net.Conn, error)
 	Addresses map[int32]string // of the brokers that have answered before; the verdict names the others anyway
+	Listener  string           // without Addresses, each registered broker is asked on this listener
+	Timeout   time.Duration    // for a request; 0: leaderTimeout
+}
+
+// SamplesOff is the clause for a Baton whose settings forbid it to ask the leaders.
+const SamplesOff = "leaders not asked: leader.log.sample.interval.ms=0"
+
+// addresses returns where the brokers of an image are asked.
+func (d *Direct) addresses(im *cluster.Image) map[int32]string {
+	if d.Addresses != nil {
+		return d.Addresses
+	}
+	out := map[int32]string{}
+	for _, b := range im.Brokers() {
+		if e, ok := b.Endpoint(d.Listener); ok {
+			out[b.ID] = e.Address()
+		}
+	}
+	return out
 }
 
 func directOf(v *brokerview.View) *Direct {
@@ -64,8 +83,11 @@ func named(t *planner.TopicMemory, p *cluster.Partition) leaders.Named {
 type inquiry struct {
 	*Direct
 	image *cluster.Image
-	mu    sync.Mutex
-	watch *leaders.Watch
+	addrs map[int32]string
+
+	mu      sync.Mutex
+	watch   *leaders.Watch
+	refused time.Time // when a leader has last refused
 }
 
 // ask asks all leaders in mem, and those that refuse again. reread reads some topics from the same source as mem.
@@ -76,17 +98,17 @@ func (d *Direct) ask(ctx context.Context, mem *planner.Memory,
 		ctx, cancel = context.WithTimeout(ctx, time.Until(end)*2/3)
 		defer cancel()
 	}
-	q, open := &inquiry{Direct: d, image: mem.Image, watch: leaders.NewWatch()}, map[int32][]leaders.Named{}
+	q, open := &inquiry{Direct: d, image: mem.Image, addrs: d.addresses(mem.Image), watch: leaders.NewWatch()}, map[int32][]leaders.Named{}
 	for i := range mem.Topics {
 		t := &mem.Topics[i]
 		for j := range t.Partitions {
-			if p := &t.Partitions[j]; p.Known && !t.Marked && !t.Deleting && d.Addresses[p.State.Leader] != "" {
+			if p := &t.Partitions[j]; p.Known && !t.Marked && !t.Deleting && q.addrs[p.State.Leader] != "" {
 				open[p.State.Leader] = append(open[p.State.Leader], named(t, p))
 			}
 		}
 	}
 	open = q.round(ctx, open)
-	refused := time.Now()
+	refused := q.refused // the wait for a leader that hangs also counts as patience with the others
 	for _, after := range []time.Duration{usualMove, leaders.Patience} {
 		if len(open) > 0 {
 			sleep.For(ctx, time.Until(refused.Add(after))) // if ctx ends, the requests fail
@@ -101,17 +123,17 @@ func (q *inquiry) round(ctx context.Context, asked map[int32][]leaders.Named) ma
 	brokers, refused := slices.Sorted(maps.Keys(asked)), map[int32][]leaders.Named{}
 	parallel.For(len(brokers), leadersAtOnce, func(i int) {
 		id := brokers[i]
-		codes, err := q.askBroker(ctx, q.Addresses[id], asked[id])
-		now := time.Now()
+		codes, err := q.askBroker(ctx, q.addrs[id], asked[id])
 		q.mu.Lock()
 		defer q.mu.Unlock()
+		now := time.Now()
 		if err != nil {
 			q.giveUp(id, asked[id], err)
 			return
 		}
 		for j, n := range asked[id] {
 			if q.watch.Answered(n, codes[j], now); q.watch.Doubts(n.ID) {
-				refused[id] = append(refused[id], n)
+				refused[id], q.refused = append(refused[id], n), now
 			}
 		}
 	})
@@ -169,7 +191,7 @@ func (q *inquiry) withoutMoved(ctx context.Context, refused map[int32][]leaders.
 func (d *Direct) askBroker(ctx context.Context, addr string, all []leaders.Named) (codes []int16, err error) {
 	var c *wire.Conn
 	ask := func(some []leaders.Named) (kmsg.Response, error) {
-		ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+		ctx, cancel := context.WithTimeout(ctx, cmp.Or(d.Timeout, leaderTimeout))
 		defer cancel()
 		if c == nil {
 			nc, err := d.Dial(ctx, addr)

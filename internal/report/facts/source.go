@@ -46,13 +46,14 @@ type Source struct {
 	Named       func(setting string) bool               // whether an operator has set it for this command; may be nil
 	effective   snapshot.Config                         // see AddAnswers
 
-	// Direct is set by a command that reads ZooKeeper itself, and has to ask the leaders.
-	Direct *Direct
+	// The word of the leaders comes from one of these two. Unasked is a clause for the headline if it is incomplete.
+	Direct  *Direct // only without a Term
+	Sampled leaders.Findings
+	Unasked string
 
 	// Only a running Baton has the rest.
-	Sampled       func() (_ leaders.Findings, off string) // what its samples say of the leaders, or why it takes none
-	Doubt         string                                  // see snapshot.Document
-	Cached        bool                                    // the standby cache is complete
+	Doubt         string // see snapshot.Document
+	Cached        bool   // the standby cache is complete
 	Seen          map[int32]SeenBroker
 	StrictMinISR  bool // see snapshot.Facts
 	Lenient       []int32

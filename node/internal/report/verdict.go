@@ -21,19 +21,20 @@ import (
 
 // Problems collects the facts, and returns the verdict on them.
 func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) problems.Report {
-	r.View.AwaitLeaders(ctx)
+	leadersUnasked := r.View.AwaitLeaders(ctx)
 	f := r.newFacts()
 	c, s := f.Control, r.Role.State().Session
 	c.Unasked, c.Lost, c.Backups = unasked, r.Memory.Lost(), r.Backups.Failing()
 	var servers sync.WaitGroup
 	servers.Go(func() { c.ZooKeeper = admin.Ensemble(r.Ensemble.Servers(ctx, s)) })
 	c.NoSession = r.readRecords(ctx, s, &f)
-	unhealthy := facts.Selection{Unhealthy: true, Live: true, Wait: statusWait, NoSession: c.NoSession, AnyRole: true}
+	unhealthy := facts.Selection{Unhealthy: true, Live: true, Leaders: true, Wait: statusWait, NoSession: c.NoSession, AnyRole: true}
 	copied, err := r.View.Copy(ctx, unhealthy)
 	r.addOwnFacts(ctx, &f)
 	if err != nil {
 		f.NoCluster = err.Error()
 	} else {
+		copied.LeadersUnasked = cmp.Or(copied.LeadersUnasked, leadersUnasked)
 		copied.AddTo(&f)
 		f.Removal.Backup = r.Memory.BackupBefore(ctx, f.Removal.Since)
 		f.TopicsBackup = r.Memory.BackupBefore(ctx, f.TopicsInvalidSince())
@@ -60,12 +61,12 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 
 // Snapshot returns the state of some topics, or of all if only is nil, with what the verdict knows of brokers and their surroundings.
 func (r *Reporter) Snapshot(ctx context.Context, only []string) (*snapshot.Document, error) {
-	return r.annotated(ctx, facts.Selection{Only: only, Live: true, Wait: facts.Wait})
+	return r.annotated(ctx, facts.Selection{Only: only, Live: true, Leaders: true, Wait: facts.Wait})
 }
 
 // SnapshotFor is Snapshot without the partitions that cannot change when some brokers stop.
 func (r *Reporter) SnapshotFor(ctx context.Context, brokers []int32) (*snapshot.Document, error) {
-	return r.annotated(ctx, facts.Selection{Unhealthy: true, Stopping: brokers, Live: true, Wait: facts.Wait})
+	return r.annotated(ctx, facts.Selection{Unhealthy: true, Stopping: brokers, Live: true, Leaders: true, Wait: facts.Wait})
 }
 
 func (r *Reporter) annotated(ctx context.Context, sel facts.Selection) (*snapshot.Document, error) {

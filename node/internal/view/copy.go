@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"baton/internal/model/job"
-	"baton/internal/model/leaders"
 	"baton/internal/report/facts"
 	"baton/node/internal/liveness"
 	"baton/node/internal/role"
@@ -23,7 +22,9 @@ func (vw *View) source(st role.State) *facts.Source {
 		Settings: vw.Brokers.PlannerSettings(), Started: vw.started, ReadWait: facts.Wait, Seen: map[int32]facts.SeenBroker{},
 		HighestMinISR: vw.recentMinISR, SessionLength: vw.sessionLength, AddLoad: vw.Load.Fill, OnInvalid: vw.publishBad,
 		LastJob: &vw.lastJob, Brokers: vw.askBrokers, Logged: vw.Load.Logged}
-	s.Sampled = func() (leaders.Findings, string) { return vw.Leaders.Findings(), vw.whyUnsampled(st) }
+	if s.Sampled = vw.Leaders.Findings(); !vw.mayAskLeaders() {
+		s.Unasked = facts.SamplesOff
+	}
 	if st.Term != nil {
 		s.Term = st.Term
 	} else if st.Session != nil {
@@ -37,33 +38,6 @@ func (vw *View) source(st role.State) *facts.Source {
 		s.Seen[id] = facts.SeenBroker{Rack: h.Rack, Offline: h.Offline}
 	}
 	return s
-}
-
-// firstRoundWait is for how long after the start of the process a verdict waits for the first answers of the leaders.
-const firstRoundWait = 2 * time.Second
-
-// AwaitLeaders keeps a Baton that has just started from saying that all is well before it has asked a leader.
-func (vw *View) AwaitLeaders(ctx context.Context) {
-	st := vw.Role.State()
-	if st.Session == nil || session.OtherBatonIsActive(st.View, vw.Env.ID()) || vw.whyUnsampled(st) != "" {
-		return
-	}
-	ctx, cancel := context.WithDeadline(ctx, vw.started.Add(firstRoundWait))
-	defer cancel()
-	vw.Leaders.AwaitFirstRound(ctx)
-}
-
-// whyUnsampled returns what keeps this Baton from asking the leaders as a clause, "" if there is none.
-func (vw *View) whyUnsampled(st role.State) string {
-	switch c := vw.Env.Config(); {
-	case c.LeaderLogSampleInterval == 0:
-		return "leaders not asked: leader.log.sample.interval.ms=0"
-	case st.Term == nil && c.StandbyImage != "warm":
-		return "leaders not asked: standby.image=" + c.StandbyImage
-	case st.Term == nil && st.Session != nil && st.Session.Image().Unsupported: // its samples need the standby cache
-		return "leaders not asked: ZooKeeper has no persistent watches"
-	}
-	return ""
 }
 
 // recentMinISR does not wait long for ZooKeeper, because a status has to answer without it.
@@ -89,7 +63,12 @@ func (vw *View) Copy(ctx context.Context, sel facts.Selection) (facts.Cluster, e
 	if st.Term == nil && session.BatonIsActive(st.View) && !sel.AnyRole {
 		return facts.Cluster{}, st.NotActive(vw.Env.ID())
 	}
-	return vw.source(st).Collect(ctx, sel)
+	sampled := vw.Leaders.AskedAll() // before source copies the findings
+	s := vw.source(st)
+	if sel.Leaders && st.Term == nil && !session.BatonIsActive(st.View) && vw.mayAskLeaders() && !(sampled && s.Cached) {
+		s.Direct = vw.direct()
+	}
+	return s.Collect(ctx, sel)
 }
 
 // TakeTurn waits until no other repeated computation has a large copy of the cluster, so that pages and the search for remedies do not
@@ -111,7 +90,7 @@ func (vw *View) Snapshot(ctx context.Context, only []string) (*snapshot.Document
 
 // Partitions lists the partitions that are in one of the states.
 func (vw *View) Partitions(ctx context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
-	c, err := vw.Copy(ctx, facts.Selection{Unhealthy: true, Wait: facts.Wait})
+	c, err := vw.Copy(ctx, facts.Selection{Unhealthy: true, Leaders: true, Wait: facts.Wait})
 	if err != nil {
 		return nil, err
 	}

@@ -40,6 +40,7 @@ type Options struct {
 // Leaders is what the samples say of the leaders.
 type Leaders interface {
 	Findings() leaders.Findings
+	AskedAll() bool
 	AwaitFirstRound(context.Context)
 }
 
