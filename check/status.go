@@ -3,6 +3,7 @@ package check
 import (
 	"cmp"
 	"context"
+	"net"
 	"time"
 
 	"baton/admin"
@@ -41,7 +42,11 @@ func addCluster(ctx context.Context, c *config.Config, r Reader, role zkstore.Ro
 	source := facts.Source{ZooKeeper: withoutRecords{r}, Role: role, ID: int32(c.NodeID), Started: time.Now(), ReadWait: readWait,
 		Settings: planner.Settings{MinISR: int32(c.MinInsyncReplicas), UncleanElection: c.UncleanLeaderElection, DeleteTopics: c.DeleteTopic}}
 	if more, ok := r.(RecordReader); ok {
-		source.ZooKeeper = more.Records()
+		if source.ZooKeeper = more.Records(); c.LeaderLogSampleInterval > 0 {
+			source.Direct = &facts.Direct{Dial: dialAsBaton(c), Listener: c.ControllerListener()}
+		} else {
+			source.Unasked = facts.SamplesOff
+		}
 	}
 	source.Logged = func() ([]string, bool) { return nil, false }
 	source.Brokers = func(ctx context.Context) (*brokerview.View, error) { return askRegistered(ctx, c, r) }
@@ -61,16 +66,21 @@ func addCluster(ctx context.Context, c *config.Config, r Reader, role zkstore.Ro
 	return err
 }
 
+// dialAsBaton returns how to connect to a broker with the certificate and the login of a Baton.
+func dialAsBaton(c *config.Config) func(context.Context, string) (net.Conn, error) {
+	if p := (Prober{}).secured(c); p.Dial != nil {
+		return p.Dial
+	}
+	return dialTCP
+}
+
 // askRegistered reads the cluster from the brokers, beginning with the registered ones.
 func askRegistered(ctx context.Context, c *config.Config, r Reader) (*brokerview.View, error) {
 	registered, _, err := r.Brokers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	asker := brokerview.Reader{Dial: Prober{}.secured(c).Dial, Listener: c.ControllerListener()}
-	if asker.Dial == nil {
-		asker.Dial = dialTCP
-	}
+	asker := brokerview.Reader{Dial: dialAsBaton(c), Listener: c.ControllerListener()}
 	var seeds []string
 	for _, b := range registered {
 		if e, ok := b.Endpoint(asker.Listener); ok {

@@ -127,7 +127,8 @@ func (c advised) statusWithoutBaton() admin.Status {
 		Dialer: simbroker.ZooKeeperDialer(c.net.Host(client))})
 	c.must(err)
 	defer s.Close()
-	cfg.ZooKeeperServers = nil // they would be asked for their roles over the real network
+	cfg.ZooKeeperServers = nil      // they would be asked for their roles over the real network
+	cfg.LeaderLogSampleInterval = 0 // and so would the leaders for their offsets
 	st, err := check.ReadStatus(c.t.Context(), cfg, sessionReader{s: s})
 	c.must(err)
 	return st

@@ -6,9 +6,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/go-zookeeper/zk"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/explain"
 	"baton/explain/problems"
@@ -77,4 +79,15 @@ func TestAddressWarnsOfAListenerThatBatonLacks(t *testing.T) {
 	t.Parallel()
 	ask := underBaton(t, `"reach":{"limited":[{"name":"CLIENT","clients":"clients","reason":"Baton has no such listener"}]}`)
 	ask("status --exit-code").want(t, 6, "Some clients cannot create topics. Clients of listener CLIENT cannot reach the controller.")
+}
+
+func TestStatusOfAStoppedBatonAsksTheLeaders(t *testing.T) {
+	t.Parallel()
+	c := startScript(t, forOrders(func() *kerr.Error { return kerr.NotLeaderForPartition }))
+	file := filepath.Join(t.TempDir(), "baton.properties")
+	settings := "node.id=2000001\nlisteners=PLAINTEXT://127.0.0.1:0\nadmin.listener=\nzookeeper.connect=" + c.zooKeeper
+	if err := os.WriteFile(file, []byte(settings), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	asking(t, "--config", file)("status --exit-code").want(t, 7, "reading the status from ZooKeeper", "Broker 1 refuses to lead orders-0")
 }
