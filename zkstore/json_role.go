@@ -74,11 +74,12 @@ type memberJSON struct {
 	Requests      bool   `json:"requests,omitempty"`
 	Reach         *Reach `json:"reach,omitempty"`
 	Socket        string `json:"socket,omitempty"`
+	Crashes       bool   `json:"crashes,omitempty"`
 }
 
 func encodeMember(m Member) []byte {
 	return mustJSON(memberJSON{m.BatonInfo, m.Mode, m.Host, m.PID, m.Admin, m.AdminProtocol, m.Endpoint, true, m.TakesRequests, m.Reach,
-		m.Socket})
+		m.Socket, m.SharesCrashes})
 }
 
 func decodeMember(data []byte) (Member, error) {
@@ -95,6 +96,7 @@ func decodeMember(data []byte) (Member, error) {
 		Endpoint:      optional(d, "endpoint", kindString, ""),
 		Answers:       string(d.object["answers"]) == "true",
 		TakesRequests: string(d.object["requests"]) == "true",
+		SharesCrashes: string(d.object["crashes"]) == "true",
 		Reach:         reach,
 	})
 }

@@ -41,6 +41,8 @@ type Member struct {
 	Answers bool
 	// TakesRequests: it answers what other Batons pass on through /baton/requests. Releases that do not write the key "requests" do not.
 	TakesRequests bool
+	// SharesCrashes: while it is active, it records controlled shutdowns in /baton/crashes. Releases without the key "crashes" do not.
+	SharesCrashes bool
 
 	Reach *Reach // nil: unknown, also for older releases
 	Owner int64  // session that owns the znode, as read

@@ -63,7 +63,7 @@ func (bs *Batons) Member() zkstore.Member {
 	c := bs.env.Config()
 	host, _ := os.Hostname()
 	m := zkstore.Member{ID: bs.env.ID(), BatonInfo: bs.Info(), Mode: string(c.Mode), Host: host, PID: os.Getpid(), Admin: bs.adminAt,
-		TakesRequests: true}
+		TakesRequests: true, SharesCrashes: true}
 	if bs.peerTLS != nil {
 		m.AdminProtocol = https
 	}

@@ -19,6 +19,7 @@ import (
 	"baton/node/internal/process"
 	"baton/node/internal/session"
 	"baton/whatif/observed"
+	"baton/zkstore"
 )
 
 // Tracker is safe for concurrent use.
@@ -62,7 +63,7 @@ func (t *Tracker) Listed(brokers []cluster.Broker) {
 		}
 	}
 	// Without a session, Baton gets no request for a shutdown, and an outage of ZooKeeper ends the registrations of healthy brokers.
-	knowsShutdowns := t.watched && (st.Active || t.shared && session.BatonIsActive(st.View))
+	knowsShutdowns := t.watched && (st.Active || t.shared && activeShares(st.View))
 	var ends []crashloop.End
 	for _, id := range slices.Sorted(maps.Keys(ended)) {
 		e := ended[id].end(id, now)
@@ -71,6 +72,15 @@ func (t *Tracker) Listed(brokers []cluster.Broker) {
 	}
 	t.watched = true
 	t.add(ends...)
+}
+
+// activeShares reports whether the controller records the controlled shutdowns, so that each other end is a crash.
+func activeShares(v zkstore.RoleView) bool {
+	if !session.BatonIsActive(v) {
+		return false
+	}
+	m := session.Member(v, v.Controller.BrokerID)
+	return m != nil && m.SharesCrashes
 }
 
 // Unwatched reports that changes of the registrations may be missed until the next list.
