@@ -71,7 +71,7 @@ func oldIDs(doc *snapshot.Document, p *snapshot.Partition) (out []Action) {
 	if len(p.Leftovers) == 0 {
 		return nil
 	}
-	for _, n := range FindNewIDs(doc) {
+	for _, n := range FindNewIDs(doc, nil) {
 		if slices.Contains(p.Replicas, n.Old) {
 			out = append(out, n.Action())
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"baton/internal/base/ordered"
+	"baton/internal/base/phrase"
 	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/snapshot"
@@ -16,17 +17,21 @@ import (
 // longestSession is the highest zookeeper.session.timeout.ms that ZooKeeper grants by default.
 const longestSession = 40 * time.Second
 
+// lastChosenID is the default of reserved.broker.max.id. Generated ids are higher, and each is higher than the one before.
+const lastChosenID = 1000
+
 // NewID is a registered broker that is probably an offline one under another id.
 type NewID struct {
 	Old, New int32
 	Logs     int // how many logs with records it has of the old id's partitions
+	Replicas int // how many are assigned to the new id
 	// Truncates: the old id is forgotten, so leaders may have been elected that lack records of these logs.
 	Truncates bool
 }
 
 // FindNewIDs returns the brokers that have registered after another one went offline, and that have the logs of most of its partitions with
-// records, without being a replica of any. They are sorted by their old ids.
-func FindNewIDs(doc *snapshot.Document) (out []NewID) {
+// records, without being a replica of any. They are sorted by their old ids. omitted counts the replicas by broker that doc leaves out.
+func FindNewIDs(doc *snapshot.Document, omitted map[int32]int) (out []NewID) {
 	offline, withRecords, logs := map[int32]bool{}, map[int32]int{}, map[int32]map[int32]int{}
 	led := map[int32]bool{}
 	for _, a := range doc.Away {
@@ -49,8 +54,12 @@ func FindNewIDs(doc *snapshot.Document) (out []NewID) {
 	for _, a := range doc.Away {
 		best := NewID{Old: a.ID, Logs: withRecords[a.ID] / 2}
 		for _, id := range ordered.Keys(logs[a.ID]) {
-			if n := logs[a.ID][id]; n > best.Logs && mayBeSame(doc, a, doc.Broker(id)) {
-				best.New, best.Logs = id, n
+			if logs[a.ID][id] <= best.Logs || !mayBeSame(doc, a, doc.Broker(id)) {
+				continue
+			}
+			// A broker with replicas is usually an ordinary one that has restarted, and has the logs from earlier moves.
+			if replicas := omitted[id] + replicasOn(doc, id); replicas == 0 || id > max(a.ID, lastChosenID) {
+				best.New, best.Logs, best.Replicas = id, logs[a.ID][id], replicas
 			}
 		}
 		if best.Logs > withRecords[a.ID]/2 {
@@ -59,6 +68,15 @@ func FindNewIDs(doc *snapshot.Document) (out []NewID) {
 		}
 	}
 	return out
+}
+
+func replicasOn(doc *snapshot.Document, broker int32) (n int) {
+	for _, p := range doc.AllPartitions() {
+		if slices.Contains(p.Replicas, broker) {
+			n++
+		}
+	}
+	return n
 }
 
 // mayBeSame reports whether nothing shows that two brokers have run at the same time.
@@ -80,6 +98,10 @@ func (n NewID) Action() Action {
 	then := "its logs are then replicas again, and no records are lost"
 	if n.Truncates {
 		then = fmt.Sprintf("but copy its logs first: they delete the records that leaders lack which were elected without broker %d", n.Old)
+	}
+	if n.Replicas > 0 {
+		then += fmt.Sprintf(". Move the %s of broker %d to other brokers before, because that id then stays offline",
+			phrase.Many(n.Replicas, "replica"), n.New)
 	}
 	return Action{Stops: &n.New, Then: then,
 		Do: fmt.Sprintf("if broker %d has the disks of broker %d, stop it, set broker.id=%[2]d in its settings and in meta.properties of "+

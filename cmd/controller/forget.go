@@ -166,7 +166,7 @@ func outageOf(d *snapshot.Document, stakes []whatif.Stake) *explain.Outage {
 
 // oldID returns the action for a broker that has probably returned under a new id.
 func oldID(d *snapshot.Document, broker int32) []explain.Action {
-	for _, n := range explain.FindNewIDs(d) {
+	for _, n := range explain.FindNewIDs(d, nil) {
 		if n.Old == broker {
 			return []explain.Action{n.Action()}
 		}

@@ -45,13 +45,13 @@ func (s *scan) stepsBeyond(t *snapshot.Topic, p *snapshot.Partition) (otherLogs,
 
 // findNewIDs keeps the brokers whose hosts and replicas agree with their logs. An ordinary broker can have such logs as leftovers.
 func (s *scan) findNewIDs() []explain.NewID {
-	return slices.DeleteFunc(explain.FindNewIDs(s.d), func(n explain.NewID) bool {
+	return slices.DeleteFunc(explain.FindNewIDs(s.d, s.f.Healthy.Replicas), func(n explain.NewID) bool {
 		was, is := s.f.Brokers[n.Old].Host, s.f.Brokers[n.New].Host
 		if was != "" && is != "" && was != is {
 			return true
 		}
 		sharesHost := func(b snapshot.Broker) bool { return b.ID != n.New && s.f.Brokers[b.ID].Host == was }
-		return s.load[n.New].Replicas > 0 && (was == "" || slices.ContainsFunc(s.d.Brokers, sharesHost))
+		return n.Replicas > 0 && (was == "" || slices.ContainsFunc(s.d.Brokers, sharesHost))
 	})
 }
 

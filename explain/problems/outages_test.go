@@ -17,10 +17,11 @@ func TestOnlyABrokerThatMayBeTheSameGetsTheOldID(t *testing.T) {
 		change func(*Facts)
 		isSame bool
 	}{
-		"same host":              {func(*Facts) {}, true},
-		"unknown hosts":          {func(f *Facts) { clear(f.Brokers) }, true},
-		"another host":           {func(f *Facts) { f.Brokers[2] = BrokerFacts{Host: "b"} }, false},
-		"both have run together": {func(f *Facts) { f.Cluster.Brokers[1].Since = at }, false},
+		"same host":                  {func(*Facts) {}, true},
+		"unknown hosts":              {func(f *Facts) { clear(f.Brokers) }, true},
+		"another host":               {func(f *Facts) { f.Brokers[2] = BrokerFacts{Host: "b"} }, false},
+		"both have run together":     {func(f *Facts) { f.Cluster.Brokers[1].Since = at }, false},
+		"replicas under a chosen id": {func(f *Facts) { f.Healthy.Replicas = map[int32]int{2: 1} }, false},
 		"replicas on a shared host": {func(f *Facts) {
 			f.Brokers[1], f.Healthy.Replicas = BrokerFacts{Host: "a"}, map[int32]int{2: 1}
 		}, false},
@@ -40,6 +41,23 @@ func TestOnlyABrokerThatMayBeTheSameGetsTheOldID(t *testing.T) {
 	}
 }
 
+func TestReplicasOfAGeneratedIDMoveBeforeItGetsTheOldOne(t *testing.T) {
+	d := document(3)
+	d.Topics = []snapshot.Topic{topic("t", 1, led(3, []int32{3}, 3))}
+	d.Topics[0].Partitions[0].Leftovers = []snapshot.Leftover{{Broker: 1001, Topic: "t", Path: "/data", Bytes: 100}}
+	stop(d, 3)
+	d.Brokers[1].ID, d.Brokers[1].Since = 1001, d.Taken
+	f := &Facts{Now: d.Taken, Cluster: d, Brokers: map[int32]BrokerFacts{1001: {Host: "a"}, 3: {Host: "a"}},
+		Healthy: Healthy{Replicas: map[int32]int{1001: 2}}}
+	if advice := Judge(f, 10).Advice; !strings.Contains(advice, "broker.id=3") || !strings.Contains(advice, "Move the 2 replicas") {
+		t.Error(advice)
+	}
+	f.Brokers[1] = BrokerFacts{Host: "a"}
+	if advice := Judge(f, 10).Advice; strings.Contains(advice, "broker.id=3") {
+		t.Errorf("on a shared host: %s", advice)
+	}
+}
+
 // Broker 2 has the disks of broker 3, whose partition also has an outdated replica on broker 1.
 func TestAdviceBesideAnOutdatedReplicaPromisesNoRescue(t *testing.T) {
 	d := document(3)
@@ -54,7 +72,7 @@ func TestAdviceBesideAnOutdatedReplicaPromisesNoRescue(t *testing.T) {
 		t.Errorf("broker 1 leads as soon as broker 3 is forgotten: %s", steps)
 	}
 	d.Forgotten, p.Leader, p.ISR = []int32{3}, 1, []int32{1}
-	ids := explain.FindNewIDs(d)
+	ids := explain.FindNewIDs(d, nil)
 	if len(ids) != 1 || !strings.Contains(ids[0].Action().Then, "copy its logs first") {
 		t.Errorf("broker 3 would truncate its log: %+v", ids)
 	}
