@@ -211,7 +211,7 @@ func (a asker) compared(id int32) string {
 func Forget(doc *snapshot.Document, broker int32) Action {
 	do := fmt.Sprintf("if broker %d will not return, forget it", broker)
 	if doc.BrokerState(broker).Is(brokerstate.Forgotten) {
-		do = fmt.Sprintf("forget broker %d again, because more is at stake than when it was forgotten", broker)
+		do = fmt.Sprintf("forget broker %d again, to accept elections that its earlier plan did not have", broker)
 	}
 	return Action{Do: do, Command: phrase.Command("forget-broker %d", broker), Loses: true,
 		Then: "then no election waits for it. This command first shows which records only this broker may have, and asks"}

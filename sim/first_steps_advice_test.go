@@ -46,12 +46,7 @@ var adviceSteps = []firstStep{
 		s.expect("single", 0, "only copy")
 	}},
 	{kind: "broker-forgotten", run: func(c advised) {
-		s := c.withClient()
-		s.create("u", []int32{3}, []int32{1})
-		s.produce("u", 0, "lost")
-		s.produce("u", 1, "kept")
-		c.crash(3)
-		s.forget(3)
+		s := c.withLostPartition()
 		first := c.says(s.baton, "Let u-0 start empty on other brokers").Steps[0]
 		s.advises("u", "start empty")
 		s.reassignAsPrinted(first.Command)
@@ -66,18 +61,27 @@ var adviceSteps = []firstStep{
 		s.expect("u", 1, "kept")
 	}},
 	{kind: "broker-forgotten", run: func(c advised) {
-		s := c.withClient()
-		s.create("u", []int32{3}, []int32{1})
-		s.produce("u", 0, "lost")
-		s.produce("u", 1, "kept")
-		c.crash(3)
-		s.forget(3)
+		s := c.withLostPartition()
 		if steps := c.says(s.baton, "start empty").Steps; !strings.Contains(steps[1].Do, "broker.id=3 and an empty disk") {
 			c.t.Fatalf("%+v", steps)
 		}
 		c.brokers[3].Disk().Replace()
 		c.run(3)
 		c.ends(s.baton)
+		s.expect("u", 1, "kept")
+	}},
+	// The role moves between the reassignment and the election.
+	{kind: "broker-forgotten", run: func(c advised) {
+		s := c.withLostPartition()
+		s.reassignAsPrinted(c.says(s.baton, "start empty").Steps[0].Command)
+		time.Sleep(5 * time.Second)
+		c.must(s.baton.stop())
+		s.baton = s.standby
+		time.Sleep(20 * time.Second)
+		c.says(s.baton, "to accept elections that its earlier plan did not have")
+		s.forget(3)
+		c.ends(s.baton)
+		s.produce("u", 0, "new")
 		s.expect("u", 1, "kept")
 	}},
 	{kind: "no-controller", run: func(c advised) {
@@ -150,9 +154,20 @@ const newID = 1004
 
 func (c advised) withClient(settings ...string) *topics {
 	s := &topics{cluster: c.cluster}
-	s.baton, _ = c.settled(settings...)
+	s.baton, s.standby = c.settled(settings...)
 	s.client = s.connect(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	c.t.Cleanup(s.client.Close)
+	return s
+}
+
+// withLostPartition forgets broker 3, which has the only replica of u-0.
+func (c advised) withLostPartition() *topics {
+	s := c.withClient()
+	s.create("u", []int32{3}, []int32{1})
+	s.produce("u", 0, "lost")
+	s.produce("u", 1, "kept")
+	c.crash(3)
+	s.forget(3)
 	return s
 }
 

@@ -27,8 +27,9 @@ import (
 // topics is a cluster with an active Baton and a client. Tests change its topics by requests, and in ZooKeeper as people and old tools do.
 type topics struct {
 	*cluster
-	baton  *process
-	client *kgo.Client
+	standby *process // nil unless the test has started one
+	baton   *process
+	client  *kgo.Client
 }
 
 const topicPath = "/brokers/topics/t"
