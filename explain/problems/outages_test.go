@@ -49,11 +49,12 @@ func TestReplicasOfAGeneratedIDMoveBeforeItGetsTheOldOne(t *testing.T) {
 	d.Brokers[1].ID, d.Brokers[1].Since = 1001, d.Taken
 	f := &Facts{Now: d.Taken, Cluster: d, Brokers: map[int32]BrokerFacts{1001: {Host: "a"}, 3: {Host: "a"}},
 		Healthy: Healthy{Replicas: map[int32]int{1001: 2}}}
-	if advice := Judge(f, 10).Advice; !strings.Contains(advice, "broker.id=3") || !strings.Contains(advice, "Move the 2 replicas") {
+	advice := fmt.Sprint(Judge(f, 10).Causes[0].Steps)
+	if !strings.Contains(advice, "broker.id=3") || !strings.Contains(advice, "Move the 2 replicas") {
 		t.Error(advice)
 	}
 	f.Brokers[1] = BrokerFacts{Host: "a"}
-	if advice := Judge(f, 10).Advice; strings.Contains(advice, "broker.id=3") {
+	if advice = fmt.Sprint(Judge(f, 10).Causes[0].Steps); strings.Contains(advice, "broker.id=3") {
 		t.Errorf("on a shared host: %s", advice)
 	}
 }
