@@ -33,6 +33,7 @@ type Leaders struct {
 	updated time.Time
 
 	askedAll bool      // a round has ended, and the samples have not paused for longer than wordLasts before the last one began
+	firstEnd time.Time // when askedAll has become true
 	sampler  *Sampler  // the one that has begun the last round; nil if it has paused or ended
 	paused   time.Time // when it has
 }
@@ -42,6 +43,14 @@ func (x *Leaders) AskedAll() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.coversAll(time.Now())
+}
+
+// Settled is AskedAll, but false until the leaders that have refused in the first round can have refused twice.
+func (x *Leaders) Settled() (settled bool) {
+	x.with(func(w *leaders.Watch, now time.Time) {
+		settled = x.coversAll(now) && (!w.Open() || now.Sub(x.firstEnd) > leaders.Patience+2*askAgainEvery)
+	})
+	return settled
 }
 
 func (x *Leaders) coversAll(now time.Time) bool {
@@ -86,9 +95,9 @@ func (s *Sampler) noteRound(ctx context.Context) {
 	}
 	for end := time.Now().Add(step); s.awaitsAnswers() && time.Now().Before(end) && sleep.For(ctx, answerPoll); {
 	}
-	x.with(func(w *leaders.Watch, _ time.Time) {
+	x.with(func(w *leaders.Watch, now time.Time) {
 		w.Backdate()
-		x.askedAll = true
+		x.askedAll, x.firstEnd = true, now
 	})
 }
 

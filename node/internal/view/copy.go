@@ -63,7 +63,7 @@ func (vw *View) Copy(ctx context.Context, sel facts.Selection) (facts.Cluster, e
 	if st.Term == nil && session.BatonIsActive(st.View) && !sel.AnyRole {
 		return facts.Cluster{}, st.NotActive(vw.Env.ID())
 	}
-	sampled := vw.Leaders.AskedAll() // before source copies the findings
+	sampled := vw.Leaders.Settled() // before source copies the findings
 	s := vw.source(st)
 	if sel.Leaders && st.Term == nil && !session.BatonIsActive(st.View) && vw.mayAskLeaders() && !(sampled && s.Cached) {
 		s.Direct = vw.direct()

@@ -41,6 +41,7 @@ type Options struct {
 type Leaders interface {
 	Findings() leaders.Findings
 	AskedAll() bool
+	Settled() bool
 	AwaitFirstRound(context.Context)
 }
 
