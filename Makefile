@@ -60,6 +60,29 @@ PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 help:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' Makefile
 
+## What a change needs
+
+# Without -count=1, Go neither links nor runs a package whose code and files have not changed. Many packages mostly wait, so six run at once.
+test-fast: ## after an edit: make test for the packages that have changed, without the simulations and e2e
+	@GOGC=400 $(GO) test -short -vet=off -p 6 -parallel 8 $(filter-out %sim,$(PACKAGES))
+
+# No debugger reads these test binaries, and the information for one costs a sixth of the compiler's time.
+test-fast test after-test: export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) -gcflags=baton/...=-dwarf=false
+
+test: ## before a commit: every package, with simulated brokers and few seeds; needs only Go
+	@$(RUN) first
+
+lint: ## golangci-lint, and the length of new lines
+	sh .ci/long-lines
+	$(LINT) run --allow-parallel-runners --timeout 30m ./...
+
+docs: ## write the reference pages, and the recorded session of make run
+	$(GO) test -count=1 ./docs ./admin ./cmd/controller -run '^TestReference$$' -rewrite
+	NO_COLOR=1 $(MAKE) -s run < /dev/null | dev/testdata/session.sh
+
+test-ci: test ## before a review: also the linter, the race detector, more seeds and real Kafka; runs make tools
+	@$(MAKE) --no-print-directory after-test
+
 ## Build and try
 
 build: ## bin/baton, a static binary, and the link bin/controller
@@ -90,28 +113,11 @@ run-kafka: ## the same on real Kafka 3.9.1; needs Java 17 and Maven 3
 clean: ## delete bin/ and dist/
 	rm -rf bin dist
 
-## Test
-
-# Without -count=1, Go neither links nor runs a package whose code and files have not changed. Many packages mostly wait, so six run at once.
-test-fast: ## after an edit: make test for the packages that have changed, without the simulations and e2e
-	@GOGC=400 $(GO) test -short -vet=off -p 6 -parallel 8 $(filter-out %sim,$(PACKAGES))
-
-# No debugger reads these test binaries, and the information for one costs a sixth of the compiler's time.
-test-fast test after-test: export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) -gcflags=baton/...=-dwarf=false
-
-test: ## every package, with simulated brokers and few seeds; needs only Go
-	@$(RUN) first
-
-test-ci: test ## also the linter, the race detector, more seeds and real Kafka; runs make tools
-	@$(MAKE) --no-print-directory after-test
+## Other tests
 
 # Of the matrix it runs only the oldest Kafka, unless KAFKAS is given.
 test-release: release-tools ## what .ci/run leaves out, in at most 150 minutes on two cores; as root; resumes when it is run again
 	@$(RUN) $(if $(call given,KAFKAS),,-kafkas $(firstword $(KAFKAS))) -resume tools compile release
-
-lint: ## golangci-lint, and the length of new lines
-	sh .ci/long-lines
-	$(LINT) run --allow-parallel-runners --timeout 30m ./...
 
 lint-workflow: ## actionlint, after a change in .github/workflows
 	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 .github/workflows/*.yml
@@ -181,10 +187,6 @@ fingerprint: ## hashes of what the planner does, which stay the same if code is 
 	@$(GO) run ./internal/testkit/coresim/fingerprint $(if $(call given,SEEDS),-seeds $(SEEDS))
 
 ## Write generated files
-
-docs: ## the reference pages, and the recorded session of make run
-	$(GO) test -count=1 ./docs ./admin ./cmd/controller -run '^TestReference$$' -rewrite
-	NO_COLOR=1 $(MAKE) -s run < /dev/null | dev/testdata/session.sh
 
 screenshots: tools ## docs/page: the pictures of the web page that the README and the manual show
 	$(GO) test -count=1 ./e2e/page -run '^TestStates$$' -only-shown -pictures '$(CURDIR)/docs/page'
