@@ -42,6 +42,8 @@ type app struct {
 	socketClient func(path string) *admin.Client // nil: admin.NewClient
 	adjustDemo   func(*dev.Options)              // nil: the demo has the options of its flags
 
+	sources map[*cobra.Command]sourceRule // what each command has declared
+
 	demo      *dev.Files       // not nil: the command is for this demo
 	cluster   *address.Cluster // not nil: the command reads the cluster itself, and asks no Baton
 	notes     []string         // what the command has last said about its look at that cluster
@@ -112,6 +114,7 @@ const exitCodes = `Exit codes: 0 success, 1 failure, 2 usage error, 3 refused as
 
 func (a *app) root() *cobra.Command {
 	a.name = cmp.Or(a.name, phrase.OlderProgram)
+	a.sources = map[*cobra.Command]sourceRule{}
 	root := &cobra.Command{
 		Use:   a.name,
 		Short: "Run Baton, a controller for Kafka clusters that use ZooKeeper",

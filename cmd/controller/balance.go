@@ -49,7 +49,11 @@ func (a *app) proposesForCluster(c *cobra.Command, o balance.Options) *cobra.Com
 	c.Flags().StringSliceVar(&topics, "topics", nil, "change only these `topics`, separated by commas; * stands for any text")
 	c.Flags().StringVar(&brokers, "brokers", "", "move replicas and leaders only among these `brokers`, separated by commas")
 	c.Flags().StringVar(&maxBytes, "max-bytes", "", "copy at most this `size`, such as 500GB; the most useful steps come first")
-	a.proposalFlags(c, &f)
+	if o.Repair {
+		a.proposalFlags(c, &f)
+	} else { // an even load is not worth a write
+		a.harmlessProposalFlags(c, &f)
+	}
 	return c
 }
 

@@ -43,6 +43,7 @@ func (a *app) checkCommand() *cobra.Command {
 	}
 	c.Flags().BoolVar(&leave, "leave", false, "check whether the cluster can migrate from ZooKeeper to KRaft")
 	a.addressFlags(c)
+	a.sources[c] = batonSettings
 	a.configFlags(c)
 	a.outputFlag(c)
 	a.timeoutFlag(c, time.Minute)

@@ -42,6 +42,7 @@ func (a *app) configInitCommand() *cobra.Command {
 		},
 	}
 	a.addressFlags(c)
+	a.sources[c] = addressOnly
 	a.configFlags(c)
 	a.timeoutFlag(c, snapshotTimeout)
 	return c

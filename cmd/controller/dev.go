@@ -53,6 +53,7 @@ func (a *app) devCommand() *cobra.Command {
 	c.Flags().IntVar(&f.Brokers, "brokers", 3, "number of brokers, at least 3")
 	c.Flags().IntVar(&f.Topics, "topics", 2, "number of topics")
 	c.Flags().IntVar(&f.Partitions, "partitions", 6, "number of partitions per topic")
+	a.sources[c] = ownProcess
 	return c
 }
 
@@ -95,7 +96,7 @@ func (a *app) atPrompt(ctx context.Context, demo dev.Files, args []string, in io
 		signals: func() (<-chan os.Signal, func()) { return nil, func() {} }} // an interrupt reaches the command through ctx
 	c, _, err := inner.root().Find(args)
 	completes := len(args) > 0 && args[0] == cobra.ShellCompNoDescRequestCmd // the library adds this command only when it runs
-	if !completes && (err != nil || c.Name() == "run" || c.Name() == "dev") {
+	if !completes && (err != nil || inner.sources[c] == ownProcess) {
 		return false
 	}
 	inner.main(ctx, append([]string{}, args...)) // it has printed its result; with nil, the library would take the arguments of the process

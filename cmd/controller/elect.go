@@ -130,6 +130,7 @@ func (a *app) electCommand() *cobra.Command {
 	}
 	a.clientFlags(c, electTime)
 	a.addressFlags(c)
+	a.sources[c] = brokersFirst
 	fl := c.Flags()
 	fl.StringVar(&f.kind, "election-type", "", "`type` of the election, preferred or unclean, instead of the argument")
 	fl.StringVar(&f.topic, "topic", "", "elect leaders for all partitions of this topic, or for --partition")

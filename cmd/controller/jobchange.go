@@ -103,6 +103,7 @@ func (a *app) jobUndoCommand() *cobra.Command {
 		},
 	}
 	a.proposalFlags(c, &f)
+	a.sources[c] = batonOnly
 	return c
 }
 

@@ -167,7 +167,8 @@ func (a *app) applyEntry(cmd *cobra.Command) error {
 		return admin.Usage("%s: this command asks no Baton: add bootstrap-server or zookeeper to cluster %s", a.entry.Where, a.entry.Name)
 	}
 	for key, value := range a.entry.Flags {
-		unused := (key == bootstrapFlag || key == zooKeeperFlag) && asksBaton && a.entry.Has("address", "socket") && cmd.Name() != "elect"
+		unused := (key == bootstrapFlag || key == zooKeeperFlag) && asksBaton && a.entry.Has("address", "socket") &&
+			a.sources[cmd] != brokersFirst
 		if f := cmd.Flags().Lookup(key); f != nil && !f.Changed && !unused {
 			_ = cmd.Flags().Set(key, value) // each one takes any text
 			a.variables[key] = true
@@ -214,7 +215,7 @@ func clusterOf(cl *admin.Client) string {
 // nameClusterOfDryRun is nameCluster for a plan from a Baton that no confirmation follows.
 func (a *app) nameClusterOfDryRun(cmd *cobra.Command) {
 	dry, _ := cmd.Flags().GetBool("dry-run") // false without that flag
-	forPeople := a.flags.output == "table" // a script may read JSON together with standard error
+	forPeople := a.flags.output == "table"   // a script may read JSON together with standard error
 	if dry && forPeople && a.cluster == nil && a.flags.zooKeeper+a.flags.bootstrap == "" && !cmd.Flags().Changed("snapshot") {
 		a.nameCluster()
 	}
@@ -223,8 +224,8 @@ func (a *app) nameClusterOfDryRun(cmd *cobra.Command) {
 // mayFallBack reports whether a command would only read from the Baton of a named cluster, and that cluster has another address.
 func (a *app) mayFallBack(cmd *cobra.Command) bool {
 	dry, _ := cmd.Flags().GetBool("dry-run") // false without that flag
-	changes := cmd.Flags().Lookup("yes") != nil && (a.flags.yes || changesFromAddress(cmd)) && !dry
-	if a.entry == nil || cmd.Flags().Lookup("socket") == nil || changes || cmd.Name() == "undo" {
+	changes := cmd.Flags().Lookup("yes") != nil && (a.flags.yes || a.sources[cmd].changesFromAddress()) && !dry
+	if a.entry == nil || cmd.Flags().Lookup("socket") == nil || changes || a.sources[cmd] == batonOnly {
 		return false
 	}
 	c, _, err := config.LoadWithoutNode(a.flags.config, a.flags.set, a.environ)

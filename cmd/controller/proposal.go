@@ -43,16 +43,19 @@ type proposalFlags struct {
 	acceptWriteStop                    bool
 }
 
+// proposalFlags adds the flags of a command that moves replicas, and may stop writes for that.
 func (a *app) proposalFlags(c *cobra.Command, f *proposalFlags) {
+	a.harmlessProposalFlags(c, f)
+	c.Flags().BoolVar(&f.acceptWriteStop, "accept-write-stop", false,
+		"also copy partitions with fewer replicas than min.insync.replicas, which reject acks=all meanwhile")
+}
+
+func (a *app) harmlessProposalFlags(c *cobra.Command, f *proposalFlags) {
 	c.Flags().StringVar(&f.rate, "rate", strings.ReplaceAll(units.Rate(balance.DefaultRate), " ", ""),
 		"`rate` at which each broker receives copies")
 	c.Flags().StringSliceVar(&f.exclude, "exclude-topics", nil, "do not change these `topics`, separated by commas; * stands for any text")
 	c.Flags().BoolVar(&f.acceptRacks, "accept-racks", false,
 		"accept that partitions get less even over their racks, and ignore racks if only some brokers have one")
-	if c.Name() != "balance" { // an even load is not worth a write
-		c.Flags().BoolVar(&f.acceptWriteStop, "accept-write-stop", false,
-			"also copy partitions with fewer replicas than min.insync.replicas, which reject acks=all meanwhile")
-	}
 	c.Flags().BoolVar(&f.keepThrottles, "keep-throttles", false, "set no throttles: yours have to apply to each copy of 10 MB or more")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "list all steps, and change nothing")
 	a.snapshotFlag(c, &f.file)

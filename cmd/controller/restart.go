@@ -69,6 +69,7 @@ func (a *app) restartCommand() *cobra.Command {
 	f.BoolVar(&r.abandon, "abandon", false, "give up the unfinished rolling restart")
 	acceptFlags(r.cmd, &r.Accept)
 	a.addressFlags(r.cmd)
+	a.sources[r.cmd] = batonOrChange
 	a.clientFlags(r.cmd, snapshotTimeout)
 	a.changeFlags(r.cmd)
 	return r.cmd

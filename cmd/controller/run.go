@@ -73,6 +73,7 @@ func (a *app) runCommand() *cobra.Command {
 	}
 	c.Flags().StringVar(&forget, "forget-cluster", "", "accept a new cluster if ZooKeeper no longer has the one with this `id`")
 	a.configFlags(c)
+	a.sources[c] = ownProcess
 	return c
 }
 
