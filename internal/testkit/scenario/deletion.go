@@ -141,7 +141,7 @@ type search struct {
 
 // mayKeep are the fields that may outlast a topic.
 var mayKeep = []string{
-	"Plan", "Event", "DecisionRecord", "current", "both", "skipped", "follows", // they are overwritten before their next use
+	"Plan", "Event", "DecisionRecord", "current", "both", "skipped", "onlyFollowed", // they are overwritten before their next use
 	"missedDeletions", "orphanedLogs", "stored", "storedOrders", // they wait for a broker's next registration
 	"Image", "image", "Settings", "settings", "live", // a string in them may equal a topic's name by chance
 }

@@ -7,9 +7,9 @@ import (
 	"baton/partition"
 )
 
-// brokerQueue is what a broker still has to be sent under its current registration. It has confirmed everything else. The queue only says which
-// partitions are outdated: a request is built from the image when the connection is free. So a broker always gets the newest state, and a slow one
-// costs no memory.
+// brokerQueue is what a broker still has to be sent under its current registration. It has confirmed everything else. The queue only says
+// which partitions are outdated: a request is built from the image when the connection is free. So a broker always gets the newest state,
+// and a slow one costs no memory.
 type brokerQueue struct {
 	epoch        epoch.Broker
 	registration int // a number that is different for each registration of the broker
@@ -22,7 +22,7 @@ type brokerQueue struct {
 	resumed      cluster.Slots // replicas that were being added already when the queue was made; see MayHideLog
 	metadata     cluster.Slots // UpdateMetadata to send
 	stopReplica  cluster.Slots // StopReplica without delete
-	// deletions are partitions of topics that are deleted or being deleted. The broker is sent that before anything else.
+	// deletions are partitions of topics that are deleted or being deleted. They leave its metadata before all else.
 	deletions         nameQueue[struct{}]
 	removals          nameQueue[*removal] // the replicas to stop and delete, except those in flight; see removals.go
 	removalsCheckedAt clock.Millis        // when dueRemovals last looked at them
@@ -56,7 +56,7 @@ type knowledge struct {
 	leads          cluster.Slots  // partitions that it was told to lead, until it confirms another leader; see replaced_leaders.go
 	// opened are the partitions for which it has answered a LeaderAndIsr, inMetadata those for which it has answered an UpdateMetadata.
 	opened, inMetadata cluster.Slots
-	ignored            cluster.Slots // the partitions for which it has answered that it already knows a leader epoch that this controller has written
+	ignored            cluster.Slots // the partitions whose leader epoch this controller has written, and that it says it knows already
 	unsent             cluster.Slots // the partitions whose leader epoch this controller has written, and has never sent to it
 	stopped            cluster.Slots // the partitions for which it was sent a StopReplica without delete
 	// changed are the partitions whose leader epoch this controller has written, until the broker has answered for that. elected are those of
@@ -71,12 +71,13 @@ type pacing struct {
 	// maxPartitions is how many partitions its next requests may name, 0: as many as for other brokers. It is set when a connection was lost
 	// with a large request, which the broker may not accept (socket.request.max.bytes) or not process in time.
 	maxPartitions int
-	// waitsForLeadersSince is since when it has waited for the leaders of partitions that it follows, 0: it does not wait; see leaders_first.go.
+	// waitsForLeadersSince is since when it has waited for the leaders of partitions that it follows, 0: it does not wait; see
+	// leaders_first.go.
 	waitsForLeadersSince clock.Millis
 	lastWaiting          int32         // the slot of a partition whose leader the broker waits for
-	follows              cluster.Slots // queued partitions that the broker was found not to lead while it waited for leaders
+	onlyFollowed         cluster.Slots // queued partitions that the broker was found not to lead while it waited for leaders
 	overdueRest          cluster.Slots // the overdue metadata that did not fit into the last request
-	leadersWentFirst     bool          // new leaders were sent since that request, so the rest is next
+	leadersWentFirst     bool          // new leaders were sent after the last overdue metadata, so overdueRest is next
 	answeredAt           clock.Millis  // when it last answered a request
 	createdLogAt         clock.Millis  // when it last confirmed a new log
 	manyNewLogsSince     clock.Millis  // see timeNewLogs
@@ -96,19 +97,22 @@ type pacing struct {
 
 // lostRequests is what a broker may still process of requests whose connection was closed.
 type lostRequests struct {
-	// toResend is the metadata that such a request may have overwritten. It is sent again at resendAt. Brokers apply UpdateMetadata in the order of
-	// arrival, and a request that was in flight may arrive after its successor.
+	// toResend is the metadata that a lost request may have overwritten. It is sent again at resendAt. Brokers apply UpdateMetadata in the
+	// order of arrival, and a request that was in flight may arrive after its successor.
 	toResend []partition.ID
 	resendAt clock.Millis
-	// lateLeaderAndISR holds partitions whose LeaderAndIsr may still arrive until the given time, and recreate a log that was deleted meanwhile.
+	// lateLeaderAndISR holds partitions whose LeaderAndIsr may still arrive until the given time, and recreate a log that was deleted
+	// meanwhile.
 	lateLeaderAndISR map[partition.ID]clock.Millis
 	// hangs: a LeaderAndIsr has timed out, so it may wait inside the broker for any time. The next answer that needs its lock ends that.
 	hangs bool
 }
 
-// resendAfter is how long such a request may take at most, in milliseconds. That is longer than a broker keeps a request that it has read.
+// resendAfter is how long a broker may still process a request whose connection was closed. It is longer than a broker keeps a request that
+// it has read.
 const resendAfter clock.Millis = 10_000
 
+// wait is the retry pause of a partition that a broker has rejected. It grows with the failures in a row.
 type wait struct {
 	until    clock.Millis
 	failures int
@@ -143,9 +147,9 @@ func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
 	}
 }
 
-// sets returns the sets from which a forgotten partition has to be removed, because its slot is used again. Three sets may keep such a slot:
-// follows is corrected when the slot is queued again, and inFlight.withoutLeader and inFlight.first count only for partitions that are still
-// in flight.
+// sets returns the sets from which a forgotten partition has to be removed, because its slot is used again. Three sets may keep such a
+// slot: onlyFollowed is corrected when the slot is queued again, and inFlight.withoutLeader and inFlight.first count only for partitions
+// that are still in flight.
 func (q *brokerQueue) sets() []*cluster.Slots {
 	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.resumed, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata,
 		&q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored, &q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.stopped,
@@ -156,8 +160,10 @@ func (q *brokerQueue) sets() []*cluster.Slots {
 	return all
 }
 
+// addLeaderAndISR queues a partition, and drops what was found out about its earlier state. An entry that is new stays new until it is
+// sent, because a broker with a failed directory creates no log otherwise.
 func (q *brokerQueue) addLeaderAndISR(slot int32, isNew bool) {
-	q.follows.Remove(slot)
+	q.onlyFollowed.Remove(slot)
 	q.leaderAndISR.Add(slot)
 	q.parked.Remove(slot)
 	if isNew {
@@ -175,6 +181,7 @@ func (q *brokerQueue) endDelay(id partition.ID) {
 	delete(q.delayed, id)
 }
 
+// dropLeaderAndISR takes a partition out of the queue, together with the marks that give its urgency.
 func (q *brokerQueue) dropLeaderAndISR(slot int32) {
 	q.leaderAndISR.Remove(slot)
 	q.isNew.Remove(slot)
@@ -182,8 +189,8 @@ func (q *brokerQueue) dropLeaderAndISR(slot int32) {
 	q.elected.Remove(slot)
 }
 
-// forget drops the pending updates of a partition, but not its deletion from the metadata and from the disk. A broker must be sent these before
-// the name is used again.
+// forget drops the pending updates of a partition, but not its deletion from the metadata and from the disk. A broker must be sent these
+// before the name is used again.
 func (q *brokerQueue) forget(id partition.ID, slot int32) {
 	for _, set := range q.sets() {
 		set.Remove(slot)

@@ -13,14 +13,21 @@ import (
 func (o *Outbox) request(kind RequestKind, b *cluster.Broker, q *brokerQueue) Request {
 	o.seq++
 	q.inFlight = &outstanding{seq: o.seq, kind: kind, sentAt: o.now}
-	return Request{Kind: kind, Broker: b.ID, BrokerEpoch: b.Epoch, Conn: q.conn, Seq: o.seq, ControllerID: o.self.ID, ControllerEpoch: o.controllerEpoch}
+	return Request{Kind: kind, Broker: b.ID, BrokerEpoch: b.Epoch, Conn: q.conn, Seq: o.seq, ControllerID: o.self.ID,
+		ControllerEpoch: o.controllerEpoch}
 }
 
+// leaderAndISR builds a LeaderAndIsr for queued partitions, which have to be sorted by name.
 func (o *Outbox) leaderAndISR(b *cluster.Broker, q *brokerQueue, due []int32) Request {
 	return o.leaderAndISRWithout(b, q, due, &cluster.Slots{})
 }
 
-// leaderAndISRWithout builds a request that has no leader for the partitions in withoutLeader. These remain queued.
+// leaderAndISRWithout builds a LeaderAndIsr for queued partitions, which have to be sorted by name, and moves them from the queue to the
+// request in flight. A partition whose entry is not its current state also stays queued: one in withoutLeader, whose log the broker only
+// opens, and one with the earlier of two epochs (two_epochs.go).
+//
+// A broker counts as a leader that knows its ISR from now on, and not from its response, because it may act on a request whose response is
+// lost.
 func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []int32, withoutLeader *cluster.Slots) Request {
 	r := o.request(LeaderAndISR, b, q)
 	q.waitsForLeadersSince = 0
@@ -46,7 +53,7 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 		if p.State.Leader == b.ID {
 			o.leaderISRs.sent(slot)
 			q.leads.Add(slot)
-			if o.replaced.has(slot) {
+			if o.replaced.delays(slot) {
 				o.epochs.add(slot) // it may have waited for its predecessor, so its followers wait from now on
 			}
 		} else if q.stopsLeading(b.ID, p) {
@@ -83,64 +90,47 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 	return r
 }
 
-// metadataBody is the partitions in an UpdateMetadata request. Brokers that have to be sent the same partitions share it: after a claim or the loss
-// of a broker, these are all brokers.
-type metadataBody struct {
-	metadata cluster.Slots // the partitions that were pending for a broker when the body was built
-	full     bool          // the broker knows every other partition
-	// complete: sent contains all of metadata, also partitions whose states are about to change
-	complete bool
-	sent     cluster.Slots // the part of metadata that the request contains
-	topics   []TopicStates
-	seq      uint64 // the number of the first request with this body, 0 before that
-	changes  uint64 // the value of Outbox.changes when the body was built
-}
-
-// maxBodies is how many bodies are kept for other brokers.
-const maxBodies = 4
-
-// nextMetadata returns the body of the next UpdateMetadata request to a broker. It may have been built for another broker.
-func (o *Outbox) nextMetadata(pending *cluster.Slots, whole bool) *metadataBody {
-	for _, b := range o.bodies {
-		if b.changes == o.changes && b.full == whole && !b.complete && b.metadata.Equal(pending) {
-			return b
-		}
+// nextMetadata returns the body of the next UpdateMetadata for some pending partitions. It may have been built for another broker. Unless
+// knowsOthers says that the broker has all other partitions, the body has only whole topics.
+func (o *Outbox) nextMetadata(pending *cluster.Slots, knowsOthers bool) *metadataBody {
+	kind := wholeTopics
+	if knowsOthers {
+		kind = singlePartitions
 	}
-	slots := o.finalStates(pending, whole)
-	for _, b := range o.bodies { // what differs between the brokers may not be part of this request
-		lacks := func(slot int32) bool { return !b.sent.Has(slot) }
-		if len(slots) > 0 && b.full == whole && b.sent.Len() == len(slots) && !slices.ContainsFunc(slots, lacks) {
-			return b
-		}
+	if b := o.bodies.builtFor(pending, kind); b != nil {
+		return b
 	}
-	b := &metadataBody{metadata: pending.Clone(), full: whole, changes: o.changes}
-	o.fillBody(b, slots)
-	return b
+	slots := o.finalStates(pending, knowsOthers)
+	if b := o.bodies.containing(slots, knowsOthers); b != nil { // what differs between the brokers may not be part of this request
+		return b
+	}
+	return o.buildBody(pending, kind, slots)
 }
 
 // sharedPart returns another broker's body that has most of what the next request would have, or nil. It has no partition that is new
 // to this broker, because clients count the partitions of a topic.
 func (o *Outbox) sharedPart(q *brokerQueue, pending *cluster.Slots) *metadataBody {
-	for _, b := range o.bodies {
-		if b.full && 2*b.sent.Len() > min(pending.Len(), o.maxPartitions()) && b.sent.SubsetOf(pending) && b.sent.SubsetOf(&q.inMetadata) {
+	for _, b := range o.bodies.kept {
+		if b.kind == singlePartitions && 2*b.sent.Len() > min(pending.Len(), o.maxPartitions()) &&
+			b.sent.SubsetOf(pending) && b.sent.SubsetOf(&q.inMetadata) {
 			return b
 		}
 	}
 	return nil
 }
 
-// fillBody adds the partition states to a body, and keeps it for other brokers. It leaves out those that ZooKeeper does not have.
-func (o *Outbox) fillBody(b *metadataBody, slots []int32) {
+// buildBody collects the states of slots, which were chosen from pending and are sorted by name, and keeps them for other brokers. It
+// leaves out states that ZooKeeper does not have.
+func (o *Outbox) buildBody(pending *cluster.Slots, kind bodyKind, slots []int32) *metadataBody {
+	b := &metadataBody{pending: pending.Clone(), kind: kind}
 	slots = slices.DeleteFunc(slots, o.unwritten.Has)
 	offline := o.offlineLists()
 	b.topics = o.topicStates(slots, func(slot int32, p *cluster.Partition) *PartitionState {
 		b.sent.Add(slot)
 		return o.rows.of(UpdateMetadata, slot, p, false, offline)
 	})
-	if len(o.bodies) == maxBodies {
-		o.bodies = slices.Delete(o.bodies, 0, 1)
-	}
-	o.bodies = append(o.bodies, b)
+	o.bodies.keep(b)
+	return b
 }
 
 // offlineLists returns Image.OfflineReplicas for many partitions in one step. Nearly all partitions with the same assignment share a list.
@@ -159,7 +149,8 @@ func (o *Outbox) offlineLists() func(*cluster.Partition) []int32 {
 	}
 }
 
-// updateMetadata builds an UpdateMetadata request with the partitions in body, or with the live brokers only if body is nil.
+// updateMetadata builds an UpdateMetadata request with the partitions in body, or with the live brokers only if body is nil. The partitions
+// move from the queue to the request in flight.
 func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadataBody) Request {
 	r := o.request(UpdateMetadata, b, q)
 	live := o.liveBrokers()
@@ -176,23 +167,23 @@ func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadat
 	q.overdueRest.RemoveAll(&body.sent)
 	q.inFlight.items, q.inFlight.named = body.sent.Clone(), r.Topics
 	q.inFlight.liveGeneration, q.inFlight.liveBrokers = o.liveGen, live.ids
-	// Until the broker responds, it certainly knows only the brokers that are in both lists. If the response is lost, it may have either list, and it
-	// ignores a leader that it does not know.
+	// Until the broker responds, it certainly knows only the brokers that are in both lists. If the response is lost, it may have either list,
+	// and it ignores a leader that it does not know.
 	if q.liveGeneration != o.liveGen {
 		q.liveBrokers = live.common(q.liveBrokers)
 	}
 	return r
 }
 
-// common returns those of some brokers that are in the list. It does not change them, because brokers share their lists.
+// common returns the given brokers that are also in the list. It returns a new map, because the queues of several brokers share theirs.
 func (l *liveList) common(brokers map[int32]bool) map[int32]bool {
-	known := map[int32]bool{}
+	inBoth := map[int32]bool{}
 	for id := range brokers {
 		if l.ids[id] {
-			known[id] = true
+			inBoth[id] = true
 		}
 	}
-	return known
+	return inBoth
 }
 
 // liveList is the list of live brokers as UpdateMetadata has it.
@@ -251,8 +242,8 @@ func partitionsOf(topics []TopicStates) iter.Seq[partition.ID] {
 	}
 }
 
-// Self returns Baton's entry in the list of live brokers. If the brokers have racks, Baton gets the rack of one of them: with a rack of its own,
-// or none, the brokers would place the replicas of the topics that they create badly.
+// Self returns Baton's entry in the list of live brokers. If the brokers have racks, Baton gets the rack of one of them: with a rack of its
+// own, or none, the brokers would place the replicas of the topics that they create badly.
 func (o *Outbox) Self() cluster.Broker {
 	self := o.self
 	self.Rack, self.HasRack = "", false
@@ -265,8 +256,8 @@ func (o *Outbox) Self() cluster.Broker {
 	return self
 }
 
-// stopReplica builds a StopReplica without delete. Its partitions move from the queue to the request in flight: stopReplicaReplied returns those that the
-// broker did not stop, and requeue all of them if the request is lost or rejected. Those in except remain queued.
+// stopReplica builds a StopReplica without delete. Its partitions move from the queue to the request in flight: stopReplicaReplied returns
+// those that the broker did not stop, and requeue all of them if the request is lost or rejected. Those in except remain queued.
 func (o *Outbox) stopReplica(b *cluster.Broker, q *brokerQueue, except *cluster.Slots) Request {
 	r := o.request(StopReplica, b, q)
 	q.takeTurn(stopReplicaTurn)

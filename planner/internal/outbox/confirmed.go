@@ -42,14 +42,15 @@ func (o *Outbox) Ignores(broker, slot int32) bool {
 	return o.Registered(broker) && o.byBroker[broker].ignored.Has(slot)
 }
 
-// IsMeasurable reports whether a connected broker can be asked what a partition's log contains. It opens the log when it is sent LeaderAndIsr, and can
-// only answer for topics that it knows from UpdateMetadata.
+// IsMeasurable reports whether a connected broker can be asked what a partition's log contains. It opens the log when it is sent
+// LeaderAndIsr, and can only answer for topics that it knows from UpdateMetadata.
 func (o *Outbox) IsMeasurable(broker, slot int32) bool {
 	q := o.byBroker[broker]
 	return q != nil && q.up && q.opened.Has(slot) && q.inMetadata.Has(slot)
 }
 
-// Measurable returns those of some partitions for which that is so.
+// Measurable returns the partitions among slots whose logs a broker can be asked about: it is connected, has opened the log, and has the
+// partition in its metadata.
 func (o *Outbox) Measurable(broker int32, slots *cluster.Slots) (out cluster.Slots) {
 	if q := o.byBroker[broker]; q != nil && q.up {
 		out = slots.Clone()
@@ -59,8 +60,8 @@ func (o *Outbox) Measurable(broker int32, slots *cluster.Slots) (out cluster.Slo
 	return out
 }
 
-// Backlog counts the partitions whose newest state a registered broker has not confirmed, and the requests that it has not answered: the one in flight,
-// and one of each kind that will follow.
+// Backlog counts the partitions whose newest state a registered broker has not confirmed, and the requests that it has not answered: the
+// one in flight, and one of each kind that will follow.
 func (o *Outbox) Backlog(broker int32) (partitions, requests int) {
 	q := o.byBroker[broker]
 	partitions = max(q.leaderAndISR.Len(), q.metadata.Len(), q.removals.len(), q.deletions.len())
@@ -89,15 +90,16 @@ func (o *Outbox) Withholds(broker int32) bool {
 	return q.up && q.leaderAndISR.Len() > 0 && requests == 1
 }
 
-// ConfirmedByLeaders removes the partitions whose connected leaders have confirmed the newest state, up to the first one for which that is not so, or
-// which a replaced leader may still lead. It reports whether none is left.
+// ConfirmedByLeaders reports whether the connected leaders of all partitions in slots have confirmed the newest state, and no replaced
+// leader may still lead one. It removes the confirmed partitions from slots, and stops at the first other one, so that a caller can ask in
+// each step at little cost.
 func (o *Outbox) ConfirmedByLeaders(slots *cluster.Slots) bool {
 	var done cluster.Slots
 	defer func() { slots.RemoveAll(&done) }()
 	for slot := range slots.All() {
 		_, p := o.image.At(slot)
 		q := o.byBroker[p.State.Leader]
-		if q != nil && q.up && q.lacksLeaderAndISR(slot) || o.mayHaveReplaced(p) {
+		if q != nil && q.up && q.lacksLeaderAndISR(slot) || o.predecessorMayLead(p) {
 			return false
 		}
 		done.Add(slot)
@@ -147,7 +149,7 @@ type Reach struct {
 	LastNewLog clock.Millis
 }
 
-// ReachOf counts what brokers have confirmed of a topic.
+// ReachOf counts what the registered brokers have confirmed of a topic. The calls that create topics and partitions wait by it.
 func (o *Outbox) ReachOf(t *cluster.Topic) (r Reach) {
 	for id, q := range o.byBroker {
 		complete, unaware := true, false

@@ -6,8 +6,8 @@ import (
 	"baton/partition"
 )
 
-// metadataOfDeleted builds an UpdateMetadata request after which the broker removes partitions from its metadata: they have the leader -2, and otherwise
-// their last state. It precedes all requests about a new topic of the same name.
+// metadataOfDeleted builds an UpdateMetadata request after which the broker removes partitions from its metadata: they have the leader -2,
+// and otherwise their last state. It precedes all requests about a new topic of the same name.
 func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
 	r := o.updateMetadata(b, q, nil)
 	r.Body = 0
@@ -30,7 +30,8 @@ func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
 	return r
 }
 
-// deletesReusedName reports whether a broker has to be sent the deletion of a topic whose name a new topic has.
+// deletesReusedName reports whether a broker has to be sent the deletion of a topic whose name a new topic has. No request may overtake
+// such a deletion, which would then remove the new topic from the broker's metadata.
 func (o *Outbox) deletesReusedName(q *brokerQueue) bool {
 	for id := range q.deletions.values {
 		if t := o.image.Topic(id.Topic); t != nil && !t.Deleting {

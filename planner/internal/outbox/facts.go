@@ -5,7 +5,8 @@ import (
 	"baton/partition"
 )
 
-// Fact is something that a broker has said, or that follows from it, and that concerns decisions or operators. It is one of the types in this file.
+// Fact is something that a broker has said, or that follows from it, and that concerns decisions or operators. It is one of the types in
+// this file.
 type Fact interface{ fact() }
 
 // Problem is for operators: a broker has rejected something, or accepts it again.
@@ -30,7 +31,8 @@ type ReplicaDeleted struct {
 	Tag    any
 }
 
-// NeedsEpoch: a follower has stored a partition's leader epoch without starting to fetch. It ignores the partition until there is a new one.
+// NeedsEpoch: a follower has stored a partition's leader epoch without starting to fetch. It ignores the partition until there is a new
+// one.
 type NeedsEpoch struct{ ID partition.ID }
 
 // EpochKnown: a broker has answered the first request with a leader epoch which this controller has written that it already knows this
@@ -48,8 +50,9 @@ type PartitionErrors struct {
 	Errors []PartitionError
 }
 
-// PartitionError is one of them. Code 0 is for a replica whose log directory had failed. The partition is sent again after each code except 0,
-// KAFKA_STORAGE_ERROR and INCONSISTENT_TOPIC_ID. After the last one, it is if Retry is called.
+// PartitionError is a partition of a LeaderAndIsr that a broker has not simply accepted. Code 0 is for a replica whose log directory had
+// failed. The outbox sends the partition again after each code except 0, KAFKA_STORAGE_ERROR and INCONSISTENT_TOPIC_ID. After
+// INCONSISTENT_TOPIC_ID, the caller can ask for that with Retry.
 type PartitionError struct {
 	ID      partition.ID
 	Code    int16
@@ -60,7 +63,8 @@ type PartitionError struct {
 	failures int
 }
 
-// LogsOpened: a broker has opened the logs of withheld replicas. They can be measured Within that time, and have online leaders.
+// LogsOpened says that a broker has opened the logs of withheld replicas whose leaders are online. Within is the time that is left to
+// measure them.
 type LogsOpened struct {
 	Broker int32
 	IDs    []partition.ID

@@ -11,14 +11,15 @@ import (
 )
 
 // A broker that has just started has no metadata, but answers clients as soon as it has processed its first UpdateMetadata. So this request
-// names all partitions. After its first LeaderAndIsr, a broker overwrites its checkpoint of high watermarks with those of the replicas that it
-// has loaded by then. So this request names all replicas that the broker hosts. For partitions whose leader may be about to change, the
+// names all partitions. After its first LeaderAndIsr, a broker overwrites its checkpoint of high watermarks with those of the replicas that
+// it has loaded by then. So this request names all replicas that the broker hosts. For partitions whose leader may be about to change, the
 // request names no leader: the broker opens the log, reads its high watermark and changes nothing else.
 
 // requestOverhead is an upper bound for the bytes of a request besides its partitions, such as the live brokers.
 const requestOverhead = 64 << 10
 
-// fitIntoRequest returns as many partitions, sorted by name, as fit into one request.
+// fitIntoRequest returns the first of some partitions, which are sorted by name, that fit into one request. Its estimate of the bytes must
+// not be too low, because a broker closes the connection for a request above its limit. It keeps at least one, so that the queue advances.
 func (o *Outbox) fitIntoRequest(slots []int32, q *brokerQueue) []int32 {
 	if q.maxPartitions > 0 {
 		slots = slots[:min(len(slots), q.maxPartitions)]
@@ -43,10 +44,12 @@ func (o *Outbox) fitIntoRequest(slots []int32, q *brokerQueue) []int32 {
 	return slots
 }
 
-// firstUpdateMetadata returns the first UpdateMetadata to a broker.
+// firstUpdateMetadata returns an UpdateMetadata with all partitions for a broker that may have just started. It drops the queued deletions
+// of partitions that exist again: they would follow this request, and remove the new partition.
 func (o *Outbox) firstUpdateMetadata(b *cluster.Broker, q *brokerQueue) Request {
 	for id := range q.deletions.values {
-		if t := o.image.Topic(id.Topic); t != nil && !t.Deleting && t.Partition(id.Number) != nil && q.metadata.Has(t.Partition(id.Number).Slot()) {
+		if t := o.image.Topic(id.Topic); t != nil && !t.Deleting && t.Partition(id.Number) != nil &&
+			q.metadata.Has(t.Partition(id.Number).Slot()) {
 			q.deletions.remove(id) // another topic of that name exists now
 		}
 	}
@@ -57,19 +60,17 @@ func (o *Outbox) firstUpdateMetadata(b *cluster.Broker, q *brokerQueue) Request 
 
 // completeBody returns the content of an UpdateMetadata that also names the partitions whose states are about to change.
 func (o *Outbox) completeBody(q *brokerQueue) *metadataBody {
-	for _, b := range o.bodies {
-		if b.changes == o.changes && b.complete && b.metadata.Equal(&q.metadata) {
-			return b
-		}
+	if b := o.bodies.builtFor(&q.metadata, allPending); b != nil {
+		return b
 	}
-	b := &metadataBody{metadata: q.metadata.Clone(), complete: true, changes: o.changes}
-	slots := slices.DeleteFunc(b.metadata.List(), o.unwritten.Has) // they must take no room in the request
+	slots := slices.DeleteFunc(q.metadata.List(), o.unwritten.Has) // they must take no room in the request
 	o.image.SortByName(slots)
-	o.fillBody(b, o.fitIntoRequest(slots, q))
-	return b
+	return o.buildBody(&q.metadata, allPending, o.fitIntoRequest(slots, q))
 }
 
-// firstLeaderAndISR returns the LeaderAndIsr that names all replicas that a broker hosts, except those of topics that are being deleted.
+// firstLeaderAndISR returns the LeaderAndIsr that names all replicas that a broker hosts, except those of topics that are being deleted. It
+// also leaves out those whose logs must not be opened yet, such as one with a pending removal, and those that the broker has rejected. It
+// reports false if none is left.
 func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	var slots []int32
 	var withoutLeader cluster.Slots

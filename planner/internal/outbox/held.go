@@ -16,25 +16,26 @@ func (o *Outbox) Hold(slot int32, held bool) (changed bool) {
 	return true
 }
 
-// Holds reports whether a partition is held.
+// Holds reports whether a partition is left out of each LeaderAndIsr, so that no broker creates an empty log for it.
 func (o *Outbox) Holds(slot int32) bool { return o.held.Has(slot) }
 
-// Held returns the held partitions.
+// Held returns the partitions that are left out of each LeaderAndIsr, so that no broker creates empty logs for them.
 func (o *Outbox) Held() []int32 { return o.held.List() }
 
-// Unwritten notes that the image has a state that ZooKeeper does not have, from which the next one is decided. No request names it.
-// from is the leader in ZooKeeper. That decision does not see it any more, but it has to stop leading no later than its successor begins.
+// Unwritten notes that the image has a state of a partition that ZooKeeper does not have. The next state is decided from it, but no request
+// names it until Written is called. from is the leader in ZooKeeper. The next decision does not see that broker, which still has to stop
+// leading no later than its successor begins.
 func (o *Outbox) Unwritten(p *cluster.Partition, from int32) {
 	o.unwritten.Add(p.Slot())
 	o.leaderReplaced(p, from)
 	o.DropBodies()
 }
 
-// Written ends that.
+// Written notes that ZooKeeper has the image's state of a partition, so requests may name it again.
 func (o *Outbox) Written(slot int32) { o.unwritten.Remove(slot) }
 
-// hasMetadata reports whether a broker has to be sent a state that ZooKeeper has. The write of another one may fail for ever, so no request
-// waits for it.
+// hasMetadata reports whether a broker has to be sent a state that ZooKeeper has. No request waits for an unwritten state, because its
+// write may fail for ever.
 func (o *Outbox) hasMetadata(q *brokerQueue) bool {
 	return q.metadata.Len() > o.unwritten.Len() || q.metadata.Len() > 0 && !q.metadata.SubsetOf(&o.unwritten)
 }

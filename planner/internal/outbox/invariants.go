@@ -14,17 +14,9 @@ func (o *Outbox) Verify() (err error) {
 		}
 	}
 	require(o.changedNow.Len() == 0 && len(o.facts) == 0, "changes were not queued, or facts not returned")
-	require(len(o.bodies) <= maxBodies, "too many bodies are kept")
+	require(len(o.bodies.kept) <= maxBodies, "too many bodies are kept")
 	sets := []*cluster.Slots{&o.epochs.young, &o.epochs.old, &o.elected, &o.leaderISRs.unsent}
-	for _, replaced := range []*cluster.Slots{&o.replaced.young, &o.replaced.old, &o.stayInSync} {
-		for slot := range replaced.All() {
-			require(len(o.predecessors[slot]) > 0, "a replaced leader is not known")
-		}
-		sets = append(sets, replaced)
-	}
-	for slot := range o.earlier {
-		require(len(o.predecessors[slot]) > 0 && !o.stayInSync.Has(slot), "an earlier leader epoch is kept for no replaced leader")
-	}
+	sets = append(sets, o.replaced.verify(require)...)
 	for id, q := range o.byBroker {
 		b := o.image.Broker(id)
 		require(b != nil && b.Epoch == q.epoch, "a queue belongs to no registration")

@@ -13,32 +13,10 @@ import (
 // A broker that is known to have a failed directory is sent the later partition, but not as new. It then creates no log, and reports the
 // replica as offline.
 
-// logOn is the log of a partition on a broker.
-type logOn struct {
-	Broker int32
-	ID     partition.ID
-}
-
-// IsExclusive reports whether there is such an order.
+// IsExclusive reports whether a broker has to delete an orphaned log before it may get a later partition of the same name, because it could
+// not tell the two apart.
 func (o *Outbox) IsExclusive(broker int32, id partition.ID) bool {
 	return !o.settings.RejectsOldLogs && o.HasOrphan(broker, id)
-}
-
-// NoteStoredOrder notes that ZooKeeper may have an exclusive order.
-func (o *Outbox) NoteStoredOrder(broker int32, id partition.ID) {
-	if o.storedOrders == nil {
-		o.storedOrders = map[logOn]bool{}
-	}
-	o.storedOrders[logOn{broker, id}] = true
-}
-
-// ForgetStoredOrders is called when these no longer count.
-func (o *Outbox) ForgetStoredOrders() { o.storedOrders = nil }
-
-// TakeEndedOrder reports whether one of them has ended since the last call.
-func (o *Outbox) TakeEndedOrder() (ended bool) {
-	ended, o.orderEnded = o.orderEnded, false
-	return ended
 }
 
 // awaitsOrder reports whether an exclusive order keeps a broker from being sent a partition.

@@ -7,10 +7,10 @@ import (
 	"baton/isr"
 )
 
-// A leader rejects fetches with a leader epoch that it does not know yet. The follower then waits for replica.fetch.backoff.ms, one second by
-// default, and writes with acks=all wait with it. So a new leader epoch is sent to the leader first, and to the followers once the leader has
-// answered. A leader that does not answer delays its followers for a limited time (leaderDelay). The replaced leader is an exception; see
-// replaced_leaders.go.
+// A leader rejects fetches with a leader epoch that it does not know yet. The follower then waits for replica.fetch.backoff.ms, one second
+// by default, and writes with acks=all wait with it. So a new leader epoch is sent to the leader first, and to the followers once the
+// leader has answered. A leader that does not answer delays its followers for a limited time (leaderDelay). The replaced leader is an
+// exception; see replaced_leaders.go.
 
 const (
 	// leaderDelay is how long followers wait for their leader at least. They may wait twice as long, and until the next tick.
@@ -28,17 +28,15 @@ type newEpochs struct {
 
 func (n *newEpochs) add(slot int32) { n.young.Add(slot) }
 
-// age drops the partitions that have waited for long enough, except those for which awaitsBusy is true. That is only asked if anyBusy is.
-func (n *newEpochs) age(now clock.Millis, anyBusy func() bool, awaitsBusy func(slot int32) bool) {
+// age drops the partitions that have waited for long enough. Those for which awaitsBusy is true begin their wait again.
+func (n *newEpochs) age(now clock.Millis, awaitsBusy func(slot int32) bool) {
 	if now-n.began < leaderDelay {
 		return
 	}
 	n.began = now
-	if n.old.Len() > 0 && anyBusy() {
-		for slot := range n.old.AllExcept(&n.young) {
-			if awaitsBusy(slot) {
-				n.young.Add(slot)
-			}
+	for slot := range n.old.AllExcept(&n.young) {
+		if awaitsBusy(slot) {
+			n.young.Add(slot)
 		}
 	}
 	if n.young.Len()+n.old.Len() > 0 {
@@ -48,22 +46,13 @@ func (n *newEpochs) age(now clock.Millis, anyBusy func() bool, awaitsBusy func(s
 }
 
 // ageEpochs ends the waits of brokers for each other at their time limit. The time does not count while the awaited broker gets on with its
-// requests, or while a portion is held back.
+// requests, or while a portion is held back. The waits for predecessors age first, because followers go on waiting while their leader does.
 func (o *Outbox) ageEpochs() {
-	o.replaced.age(o.now, o.anyBusy, o.awaitsBusyPredecessor)
-	o.epochs.age(o.now, o.anyBusy, o.awaitsBusyLeader)
+	o.replaced.waiting.age(o.now, o.awaitsBusyPredecessor)
+	o.epochs.age(o.now, o.awaitsBusyLeader)
 }
 
-// anyBusy reports whether any broker can still have a reason to wait for another one.
-func (o *Outbox) anyBusy() bool {
-	for _, q := range o.byBroker {
-		if q.inFlight != nil || q.leaderAndISR.Len() > 0 {
-			return true
-		}
-	}
-	return o.progress.Portion != nil || o.replaced.young.Len()+o.replaced.old.Len() > 0
-}
-
+// isHeldBack reports whether a partition belongs to a portion of planned changes that is sent only when all of it is written.
 func (o *Outbox) isHeldBack(slot int32) bool {
 	return o.progress.Portion != nil && o.progress.Portion.Has(slot)
 }
@@ -78,15 +67,15 @@ func (n *newEpochs) remove(slot int32) {
 // awaitsBusyLeader reports whether a partition's followers go on waiting: its leader works through its requests, or waits itself.
 func (o *Outbox) awaitsBusyLeader(slot int32) bool {
 	_, p := o.image.At(slot)
-	return o.isHeldBack(slot) || o.replaced.has(slot) || o.isBusyBefore(p.State.Leader, slot)
+	return o.isHeldBack(slot) || o.replaced.delays(slot) || o.isBusyBefore(p.State.Leader, slot)
 }
 
-// waitsForOther reports whether a partition's LeaderAndIsr to a broker has to wait for another broker: for the leader that it will follow, or if the
-// broker is the new or a replaced leader, for the other one.
+// waitsForOther reports whether a partition's LeaderAndIsr to a broker has to wait for another broker: for the leader that it will follow,
+// or if the broker is the new or a replaced leader, for the other one.
 func (o *Outbox) waitsForOther(broker int32, q *brokerQueue, p *cluster.Partition) bool {
 	switch {
 	case p.State.Leader == broker:
-		return o.followsReplaced(p)
+		return o.awaitsPredecessor(p)
 	case q.stopsLeading(broker, p):
 		return o.staysUntilReplaced(broker, p)
 	}
@@ -106,7 +95,8 @@ func (o *Outbox) afterLeader(leader int32, slot int32) bool {
 	return q.lacksLeaderAndISR(slot)
 }
 
-// awaitsLeaders reports whether a broker that would only be sent partitions to follow waits for more of them.
+// awaitsLeaders reports whether a broker that would only be sent partitions to follow waits for more of them. The first call begins that
+// wait, which lasts gatherDelay at most.
 func (o *Outbox) awaitsLeaders(q *brokerQueue) bool {
 	if q.waitsForLeadersSince == 0 {
 		q.waitsForLeadersSince = max(o.now, 1)
@@ -114,17 +104,17 @@ func (o *Outbox) awaitsLeaders(q *brokerQueue) bool {
 	return o.now-q.waitsForLeadersSince < gatherDelay && !o.hasLastLeaders(q)
 }
 
-// stillAwaitsLeaders reports that a broker goes on to wait, if that follows without looking at all its partitions again: the last one that waited still
-// does, and it only follows those that were queued since.
+// stillAwaitsLeaders is a shortcut for sendableLeaderAndISR, which would look at all queued partitions in each step. It reports true only
+// if the broker certainly goes on waiting: the partition that waited last still does, and the broker neither starts nor stops leading any.
 func (o *Outbox) stillAwaitsLeaders(broker int32, q *brokerQueue) bool {
 	if q.waitsForLeadersSince == 0 || !o.awaitsLeaders(q) || !q.leaderAndISR.Has(q.lastWaiting) || o.undecided.Has(q.lastWaiting) {
 		return false
 	}
-	for slot := range q.leaderAndISR.AllExcept(&q.follows) {
+	for slot := range q.leaderAndISR.AllExcept(&q.onlyFollowed) {
 		if _, p := o.image.At(slot); p.State.Leader == broker || q.stopsLeading(broker, p) {
 			return false
 		}
-		q.follows.Add(slot)
+		q.onlyFollowed.Add(slot)
 	}
 	_, p := o.image.At(q.lastWaiting)
 	return o.waitsForOther(broker, q, p)

@@ -8,9 +8,10 @@ import (
 	"baton/internal/model/waits"
 )
 
-// Clients find a new leader through UpdateMetadata, but brokers copy all their metadata for each such request. So while many partitions change, it is
-// collected. After a broker failure, most partitions keep their leader and only lose an in-sync replica, and ZooKeeper needs longer for them than for the
-// new leaders. With one interval for both, the last client finds its leader much later, so new leaders have requests of their own.
+// Clients find a new leader through UpdateMetadata, but brokers copy all their metadata for each such request. So while many partitions
+// change, it is collected. After a broker failure, most partitions keep their leader and only lose an in-sync replica, and ZooKeeper needs
+// longer for them than for the new leaders. With one interval for both, the last client finds its leader much later, so new leaders have
+// requests of their own.
 
 const (
 	// metadataInterval is how long UpdateMetadata waits while there is more to decide, and how long any request waits for others.
@@ -42,8 +43,9 @@ func (o *Outbox) newLeaders(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	return o.partOfMetadata(b, q, body, true), true
 }
 
-// metadataBeforeFollowing reports whether a broker is sent its metadata now, before the partitions that it will follow. During a controlled shutdown the
-// old leader rejects its clients. They have to find the new one before its connections close, so they hear of it as soon as it leads.
+// metadataBeforeFollowing reports whether a broker is sent its metadata now, before the partitions that it will follow. During a controlled
+// shutdown the old leader rejects its clients. They have to find the new one before its connections close, so they hear of it as soon as it
+// leads.
 func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
 	if !o.progress.ShutdownWaits || !q.knowsAll || !q.elected.Intersects(&q.leaderAndISR) || q.metadata.Len() > manyPartitions ||
 		!q.metadata.SubsetOf(&q.inMetadata) || q.metadata.Intersects(o.undecided) {
@@ -55,8 +57,9 @@ func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
 
 // overdueMetadata is overdueRequest for metadata. Until a broker has it, its clients are sent to outdated leaders, and it rejects the
 // followers of new topics with UNKNOWN_TOPIC_ID. What does not fit into the request stays overdue, without the partitions that change
-// later. One LeaderAndIsr with new leaders may go before each part: the metadata is of no use to producers until the replicas
-// have the state, and a slow broker would need its whole delay for it.
+// later. One LeaderAndIsr with new leaders may go before each part: the metadata is of no use to producers until the replicas have the
+// state, and a slow broker would need its whole delay for it. It returns the function that builds the request, or nil if none can be sent.
+// Callers may only be asking, so nothing but that function may take partitions from the queue.
 func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() Request {
 	rest, pending := &q.overdueRest, &q.overdueRest
 	if rest.Len() == 0 {
@@ -87,7 +90,8 @@ func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() Reque
 	}
 }
 
-// partOfMetadata builds an UpdateMetadata. If more follows, that goes on waiting.
+// partOfMetadata builds an UpdateMetadata. If more partitions follow, they keep the time since which they have waited, so that each part
+// does not delay the next one by a whole interval.
 func (o *Outbox) partOfMetadata(b *cluster.Broker, q *brokerQueue, body *metadataBody, more bool) Request {
 	since := q.waitingSince[metadataTurn]
 	r := o.updateMetadata(b, q, body)
@@ -133,7 +137,7 @@ func (o *Outbox) metadataOf(q *brokerQueue, pending *cluster.Slots) (body *metad
 		others.Remove(slot)
 	}
 	if divided {
-		body = o.nextMetadata(&others, body.full)
+		body = o.nextMetadata(&others, body.kind == singlePartitions)
 	}
 	return body, true
 }
@@ -151,9 +155,9 @@ func (o *Outbox) knowsUndecided(q *brokerQueue) bool {
 	return true
 }
 
-// earlyMetadata returns the metadata of those partitions that may be sent before LeaderAndIsr, because the broker has none pending for them. It
-// returns nil if there is none. If for more than half of these partitions no broker has a LeaderAndIsr pending, only they are sent: all
-// brokers can then get the same request body, although at different times.
+// earlyMetadata returns the metadata of those partitions that may be sent before LeaderAndIsr, because the broker has none pending for
+// them. It returns nil if there is none. If for more than half of these partitions no broker has a LeaderAndIsr pending, only they are
+// sent: all brokers can then get the same request body, although at different times.
 func (o *Outbox) earlyMetadata(q *brokerQueue, of *cluster.Slots) *metadataBody {
 	if q.inMetadata.Len() == 0 {
 		return nil

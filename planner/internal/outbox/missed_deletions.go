@@ -9,9 +9,9 @@ import (
 	"baton/partition"
 )
 
-// A topic may be deleted while a broker is offline. If the broker's process was only suspended or cut off from ZooKeeper, it still has the topic
-// in its metadata when it registers again, and would name it to clients until it restarts. So the broker is sent the deletions that it has
-// missed. kernel/history_deletions.go stores the newest ones.
+// A topic may be deleted while a broker is offline. If the broker's process was only suspended or cut off from ZooKeeper, it still has the
+// topic in its metadata when it registers again, and would name it to clients until it restarts. So the broker is sent the deletions that
+// it has missed. kernel/history_deletions.go stores the newest ones.
 
 // maxMissedDeletions is how many of the newest deleted partitions are kept, at least. At most a quarter more are.
 const maxMissedDeletions = 100_000
@@ -24,6 +24,7 @@ type missedDeletions struct {
 	confirmed map[int32]uint64
 }
 
+// add notes a deletion as the newest one. The oldest ones are dropped many at a time, because finding them needs a sort.
 func (d *missedDeletions) add(id partition.ID) {
 	d.last++
 	d.numbers[id] = d.last
@@ -33,7 +34,8 @@ func (d *missedDeletions) add(id partition.ID) {
 	}
 }
 
-// keepMissedDeletions keeps the deletions that a broker has not confirmed, when its registration ends.
+// keepMissedDeletions keeps the deletions that a broker has not confirmed, when its registration ends. They get new numbers, above the one
+// that counts as confirmed. It also keeps the partitions that the broker rejects.
 func (o *Outbox) keepMissedDeletions(broker int32, q *brokerQueue) {
 	q.requeue()
 	o.keepRejected(broker, q)
@@ -63,8 +65,8 @@ func (o *Outbox) QueueDeletionOn(broker int32, id partition.ID) {
 	o.byBroker[broker].deletions.put(id, struct{}{})
 }
 
-// queueMissedDeletions queues the missed deletions of a broker that has registered again. If a partition exists again, the broker is sent it
-// anyway.
+// queueMissedDeletions queues the missed deletions of a broker that has registered again. If a partition exists again, the broker is sent
+// it anyway.
 func (o *Outbox) queueMissedDeletions(broker int32, q *brokerQueue) {
 	confirmed := o.missedDeletions.confirmed[broker]
 	for id, n := range o.missedDeletions.numbers {
@@ -86,7 +88,7 @@ func (o *Outbox) LoadMissedDeletion(broker int32, id partition.ID) {
 
 // NoteAbsent notes that a broker exists, although it may never have been registered under this claim.
 func (o *Outbox) NoteAbsent(broker int32) {
-	if _, known := o.missedDeletions.confirmed[broker]; !known && !o.Registered(broker) {
+	if _, noted := o.missedDeletions.confirmed[broker]; !noted && !o.Registered(broker) {
 		o.missedDeletions.confirmed[broker] = 0
 	}
 }

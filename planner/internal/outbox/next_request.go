@@ -10,8 +10,8 @@ import (
 	"baton/partition"
 )
 
-// Progress is how far the decisions have come. Requests leave out states that are about to change, and wait for more while there is much to decide. The
-// outbox only reads it, and only during the call of Next.
+// Progress is how far the decisions have come. Requests leave out states that are about to change, and wait for more while there is much to
+// decide. The outbox only reads it, and only during the call of Next.
 type Progress struct {
 	Writing       *cluster.Slots    // partitions whose states are being written
 	Pending       *cluster.Slots    // partitions that have to be decided
@@ -21,6 +21,19 @@ type Progress struct {
 	ElectsLeaders bool              // partitions that have lost their leader are pending, or new leaders are being written
 	ShutdownWaits bool              // a broker waits for the answer to its ControlledShutdown
 	LastSeq       uint64            // the requests get the numbers that follow
+}
+
+// building is what Next works with. It is only valid during that call, and is kept so that each step uses the same memory.
+type building struct {
+	progress  Progress
+	undecided *cluster.Slots // the partitions that no request contains, because their states may be about to change
+	together  cluster.Slots  // the partitions whose replaced and new leaders are both sent their requests in this step
+	seq       uint64         // of the last request
+	requests  []Request
+
+	both     cluster.Slots // the memory of undecided, if that is more than the writes in flight
+	skipped  cluster.Slots // the memory for undecided together with a broker's parked partitions
+	sendable sendable      // see emptySendable
 }
 
 // backlog returns how many partitions are pending or being written.
@@ -39,14 +52,34 @@ func (pr *Progress) createsPartitionsOf(t *cluster.Topic) bool {
 // manyPartitions is the number of partitions above which a change takes several transactions, so that it pays to wait for the rest.
 const manyPartitions = 250
 
-// Next returns the next request for each connected broker that has none in flight. It ends a step.
+// Next returns the next request for each connected broker that has none in flight, and the facts that have come up. It ends a step.
+//
+// The order matters. First the queues get the changes of the step, and expired waits end, so that the requests see both. Replaced leaders
+// and their successors are served before all other brokers, because they need two connections that are free at once. The timers come last,
+// because they time what is still queued.
 func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
-	o.progress, o.seq, o.requests, o.undecided = pr, pr.LastSeq, nil, pr.Writing
+	o.progress, o.seq, o.requests = pr, pr.LastSeq, nil
 	o.Flush()
 	o.ageEpochs()
 	if o.elected.Len() > 0 && !o.bulk() && !o.anyBacklog() {
 		o.elected.Clear()
 	}
+	o.findUndecided()
+	o.sendReplaced()
+	o.sendToFreeBrokers()
+	for _, q := range o.byBroker {
+		if q.up {
+			o.timeTurns(q)
+			o.timeNewLogs(q)
+		}
+	}
+	return o.requests, o.takeFacts()
+}
+
+// findUndecided collects the partitions that requests leave out in this step, because their states may be about to change.
+func (o *Outbox) findUndecided() {
+	pr := &o.progress
+	o.undecided = pr.Writing
 	if pr.Sliced || o.unwritten.Len() > 0 || pr.Portion != nil {
 		o.both.Copy(pr.Writing)
 		o.both.AddAll(&o.unwritten)
@@ -58,7 +91,10 @@ func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
 		}
 		o.undecided = &o.both
 	}
-	o.sendReplaced()
+}
+
+// sendToFreeBrokers builds at most one request for each connected broker that has none in flight, and does not back off.
+func (o *Outbox) sendToFreeBrokers() {
 	for _, stopping := range []bool{true, false} { // the successors of a broker that shuts down wait for its request
 		for _, b := range o.image.Brokers() {
 			q := o.byBroker[b.ID]
@@ -70,17 +106,10 @@ func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
 			}
 		}
 	}
-	for _, q := range o.byBroker {
-		if q.up {
-			o.timeTurns(q)
-			o.timeNewLogs(q)
-		}
-	}
-	return o.requests, o.takeFacts()
 }
 
-// leaderAndISRDelay is how long, in milliseconds, a broker that was just sent LeaderAndIsr waits for the next request while more is being decided
-// or written. Each request has a fixed cost for the broker and for Baton, and a broker failure would cause hundreds of them.
+// leaderAndISRDelay is how long, in milliseconds, a broker that was just sent LeaderAndIsr waits for the next request while more is being
+// decided or written. Each request has a fixed cost for the broker and for Baton, and a broker failure would cause hundreds of them.
 const leaderAndISRDelay clock.Millis = 20
 
 // delaysRequest reports whether a broker's next request waits for more partitions.
@@ -88,8 +117,8 @@ func (o *Outbox) delaysRequest(q *brokerQueue) bool {
 	return q.knowsAll && q.leaderAndISRSentAt > 0 && o.now-q.leaderAndISRSentAt < leaderAndISRDelay && o.bulk() && !o.hasLastLeaders(q)
 }
 
-// hasLastLeaders reports whether all new leaders are written, and a broker has to be sent some of them. Only smaller ISRs follow, so it does not wait
-// for more.
+// hasLastLeaders reports whether all new leaders are written, and a broker has to be sent some of them. Only smaller ISRs follow, so it
+// does not wait for more.
 func (o *Outbox) hasLastLeaders(q *brokerQueue) bool {
 	return !o.progress.ElectsLeaders && o.elected.Intersects(&q.leaderAndISR)
 }
@@ -136,7 +165,7 @@ func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) 
 	return o.betweenRejected(b, q, o.nextUnrejected)
 }
 
-// betweenRejected lets the parts of rejected requests take turns with the requests of next.
+// betweenRejected lets the parts of rejected requests take turns with the requests of next, so that neither can keep the other waiting.
 func (o *Outbox) betweenRejected(b *cluster.Broker, q *brokerQueue,
 	next func(*cluster.Broker, *brokerQueue) (Request, bool)) (Request, bool) {
 	if !q.lastWasPart {
@@ -152,7 +181,9 @@ func (o *Outbox) betweenRejected(b *cluster.Broker, q *brokerQueue,
 	return o.nextRejectedPart(b, q)
 }
 
-// nextUnrejected is nextRequest without partitions that were rejected.
+// nextUnrejected chooses a request in the usual order of nextRequest, from LeaderAndIsr on, without the partitions that the broker has
+// rejected. Metadata with new leaders may go first (metadata_pace.go). logsToOpen and dueRemovals have to run before sendableLeaderAndISR,
+// because they end the withholdings and drop the removals that would keep a partition from being sent.
 func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	if r, ok := o.newLeaders(b, q); ok {
 		return r, true
@@ -202,11 +233,11 @@ func (o *Outbox) stopsFirst(q *brokerQueue) bool {
 	return o.settings.LeadersWriteISR && o.now >= q.retryStopAt && q.stopReplica.Intersects(o.progress.Writing)
 }
 
-// finalStates returns the pending metadata that no write in flight and no pending decision is about to replace. So after a broker failure the
-// old leaders are not sent once more before the new ones. A broker that was not sent every partition yet gets each topic as a whole. Otherwise
-// its clients would see topics without some of their partitions, and a producer that counts them would send keys to other partitions. For the same
-// reason, new partitions wait until all new partitions of their topic have a state.
-func (o *Outbox) finalStates(pending *cluster.Slots, whole bool) []int32 {
+// finalStates returns the pending metadata that no write in flight and no pending decision is about to replace. So after a broker failure
+// the old leaders are not sent once more before the new ones. A broker that was not sent every partition yet gets each topic as a whole.
+// Otherwise its clients would see topics without some of their partitions, and a producer that counts them would send keys to other
+// partitions. For the same reason, new partitions wait until all new partitions of their topic have a state.
+func (o *Outbox) finalStates(pending *cluster.Slots, knowsOthers bool) []int32 {
 	var final cluster.Slots
 	last, most, creating := (*cluster.Topic)(nil), o.maxPartitions(), false
 	for slot := range pending.AllExcept(o.undecided) {
@@ -222,7 +253,7 @@ func (o *Outbox) finalStates(pending *cluster.Slots, whole bool) []int32 {
 			continue
 		}
 		final.Add(slot)
-		if t != last && !whole {
+		if t != last && !knowsOthers {
 			for i := range t.Partitions {
 				if s := t.Partitions[i].Slot(); pending.Has(s) {
 					final.Add(s)
@@ -236,10 +267,11 @@ func (o *Outbox) finalStates(pending *cluster.Slots, whole bool) []int32 {
 	return limited(o, out)
 }
 
-// sendableLeaderAndISR returns the entries of the next LeaderAndIsr, and whether one that can be sent now names a leader that is not in the broker's
-// list of live brokers. Entries that no longer apply are dropped. Those whose leader is offline wait for the election. Those with a write in
-// flight wait, too: ZooKeeper may already have more ISR members than the image, and a restarted leader that is sent the older ISR would
-// acknowledge records without them. They are sent after the write's result, or after the election that the leader's restart causes.
+// sendableLeaderAndISR returns the entries of the next LeaderAndIsr, and whether one that can be sent now names a leader that is not in the
+// broker's list of live brokers. Entries that no longer apply are dropped. Those whose leader is offline wait for the election. Those with
+// a write in flight wait, too: ZooKeeper may already have more ISR members than the image, and a restarted leader that is sent the older
+// ISR would acknowledge records without them. They are sent after the write's result, or after the election that the leader's restart
+// causes.
 //
 // awaitsLeaders: the broker would only be sent partitions to follow, and more partitions wait for other brokers.
 func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32, unknownLeader, awaitsLeaders bool) {
@@ -251,7 +283,7 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 		return nil, false, true
 	}
 	all := o.emptySendable()
-	most, knowsAll := o.maxPartitionsFor(q), q.liveGeneration == o.liveGen
+	most, knowsLive := o.maxPartitionsFor(q), q.liveGeneration == o.liveGen
 	leads, waits := false, false
 	skipped := o.undecided
 	enoughLogs := o.newLogsPerRequest(q)
@@ -266,13 +298,13 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 			continue
 		}
 		t, p := o.image.At(slot)
-		ready, unknown := o.isSendable(broker, q, t, p, knowsAll)
+		ready, unknown := o.isSendable(broker, q, t, p, knowsLive)
 		if !ready {
 			continue
 		}
 		u := q.urgencyOf(broker, p)
 		if hasManyLogs && u == followsNewLog {
-			q.follows.Add(slot)
+			q.onlyFollowed.Add(slot)
 		}
 		if o.waitsForOther(broker, q, p) {
 			waits, q.lastWaiting = true, slot
@@ -305,34 +337,37 @@ func (o *Outbox) skipNewLogs(q *brokerQueue, u urgency) {
 	logs.RemoveAll(&q.opened)
 	logs.RemoveAll(&q.leads)
 	if u == followsNewLog {
-		logs.RetainAll(&q.follows)
+		logs.RetainAll(&q.onlyFollowed)
 	}
 	o.skipped.AddAll(&logs)
 }
 
-// isSendable reports whether a LeaderAndIsr entry can be sent now, and whether its leader is missing in the broker's list of live brokers. An entry
-// that no longer applies is dropped.
-func (o *Outbox) isSendable(broker int32, q *brokerQueue, t *cluster.Topic, p *cluster.Partition, knowsAll bool) (ready, unknownLeader bool) {
+// isSendable reports whether a queued LeaderAndIsr entry can be sent now, and whether its leader is missing in the broker's list of live
+// brokers. knowsLive says that the broker has the current list. An entry that no longer applies is dropped, and one that may wait for long
+// is parked, so that later steps skip it.
+func (o *Outbox) isSendable(broker int32, q *brokerQueue, t *cluster.Topic, p *cluster.Partition,
+	knowsLive bool) (ready, unknownLeader bool) {
 	if !p.Known || !p.IsVisibleOn(broker) && !q.stopsLeading(broker, p) {
 		q.dropLeaderAndISR(p.Slot())
 		return false, false
 	}
 	leader := p.State.Leader
-	follows := leader != isr.NoLeader && leader != broker
+	isFollower := leader != isr.NoLeader && leader != broker
 	if p.StateError() != "" || t.Held != "" || o.held.Has(p.Slot()) || o.isWithheld(broker, q, p) ||
-		o.hasRestartedInISR(broker, p) || follows && o.image.Broker(leader) == nil {
+		o.hasRestartedInISR(broker, p) || isFollower && o.image.Broker(leader) == nil {
 		q.parked.Add(p.Slot()) // the entry is kept, because it may have to tell the broker that the replica is new
 		return false, false
 	}
-	if o.mayReturnToISR(broker, q, p) || o.mustWait(broker, q, t, p) || o.awaitsOrder(broker, p.Slot()) || o.unwritten.Has(p.Slot()) {
+	if o.mayReturnToISR(broker, q, p) || o.awaitsRetryOrRemoval(broker, q, t, p) || o.awaitsOrder(broker, p.Slot()) ||
+		o.unwritten.Has(p.Slot()) {
 		return false, false
 	}
-	return true, follows && !knowsAll && !q.liveBrokers[leader]
+	return true, isFollower && !knowsLive && !q.liveBrokers[leader]
 }
 
-// mustWait reports whether a partition is sent to a broker later: the broker has just rejected it, or has to delete an old replica first. A leader stops
-// leading before it deletes its replica.
-func (o *Outbox) mustWait(broker int32, q *brokerQueue, t *cluster.Topic, p *cluster.Partition) bool {
+// awaitsRetryOrRemoval reports whether a partition is sent to a broker later: the broker has just rejected it, or has to delete an old
+// replica first. A leader stops leading before it deletes its replica.
+func (o *Outbox) awaitsRetryOrRemoval(broker int32, q *brokerQueue, t *cluster.Topic, p *cluster.Partition) bool {
 	if len(q.delayed)+q.removals.len() == 0 {
 		return false
 	}
@@ -360,7 +395,7 @@ func (o *Outbox) maxPartitions() int {
 	return math.MaxInt
 }
 
-// maxPartitionsFor returns the same for one broker.
+// maxPartitionsFor returns how many partitions a request to one broker may name. The limit is lower after a large request was lost.
 func (o *Outbox) maxPartitionsFor(q *brokerQueue) int {
 	if q.maxPartitions > 0 {
 		return min(q.maxPartitions, o.maxPartitions())

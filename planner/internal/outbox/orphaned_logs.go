@@ -11,30 +11,15 @@ import (
 )
 
 // An orphaned log is one of a deleted topic that a broker could not delete: it was offline, or the log is in a failed directory. The broker
-// would reject a later topic of that name (INCONSISTENT_TOPIC_ID), or continue the old log if topics have no ids. So the order is kept until
-// the broker has carried it out, and kernel/history_deletions.go stores it.
+// would reject a later topic of that name (INCONSISTENT_TOPIC_ID), or continue the old log if topics have no ids. So the order is kept
+// until the broker has carried it out, and kernel/history_deletions.go stores it.
 //
 // StopReplica has no topic ids. So an order is in doubt once the broker may have been sent a later partition of that name. It then ends
 // when the broker accepts that partition, and is carried out if the broker rejects its id (topics/id_conflicts.go).
 // later_partitions.go avoids that doubt if topics have no ids.
 
-// orphanedLog is the order to delete one such log.
-type orphanedLog struct {
-	// failedIn is the registration that has found the log in a failed directory, or 0. While that is broken, a broker may not see the log,
-	// and confirm its deletion.
-	failedIn epoch.Broker
-	inDoubt  bool
-}
-
-// orphan is the tag of such a deletion.
+// orphan is the tag of DeleteReplica for an orphaned log. No area waits for the answer, so it gives no ReplicaDeleted.
 type orphan struct{}
-
-func (o *Outbox) putOrphan(broker int32, id partition.ID, l orphanedLog) {
-	if o.orphanedLogs[broker] == nil {
-		o.orphanedLogs[broker] = map[partition.ID]orphanedLog{}
-	}
-	o.orphanedLogs[broker][id] = l
-}
 
 // DeleteOrphan has a broker delete an orphaned log, now or when it registers again.
 func (o *Outbox) DeleteOrphan(broker int32, id partition.ID) {
@@ -51,7 +36,8 @@ func (o *Outbox) DeleteOrphanInFailedDir(broker int32, id partition.ID) {
 	o.DeleteOrphan(broker, id)
 }
 
-// LoadOrphan takes over a stored order, before the broker is sent anything.
+// LoadOrphan takes over a stored order to delete an orphaned log, before the broker is sent anything. If the partition exists again, the
+// order is in doubt, unless it is exclusive (later_partitions.go).
 func (o *Outbox) LoadOrphan(broker int32, id partition.ID, failedIn epoch.Broker, exclusive bool) {
 	if !o.HasOrphan(broker, id) {
 		o.putOrphan(broker, id, orphanedLog{failedIn, !exclusive && o.image.Partition(id) != nil})
@@ -84,7 +70,8 @@ func (o *Outbox) resumeOrphan(broker int32, id partition.ID) {
 	o.DeleteOrphan(broker, id)
 }
 
-// orphanAnswered handles the answer to any deletion of a deleted topic's log.
+// orphanAnswered handles a broker's answer to the deletion of a deleted topic's log. A storage error keeps the order. Any other answer ends
+// it, unless the log was in a failed directory, where the broker may not see it.
 func (o *Outbox) orphanAnswered(broker int32, id partition.ID, code int16) {
 	if code == kerr.KafkaStorageError.Code {
 		o.putOrphan(broker, id, orphanedLog{o.image.Broker(broker).Epoch, o.orphanedLogs[broker][id].inDoubt})
@@ -93,7 +80,8 @@ func (o *Outbox) orphanAnswered(broker int32, id partition.ID, code int16) {
 	}
 }
 
-// sendOverOrphan is called when a broker is sent a partition. Even one with the old log in a failed directory may create a new replica.
+// sendOverOrphan is called when a broker is sent a partition of which it may have an orphaned log. That puts the order in doubt. Under an
+// exclusive order, the partition is not sent as new instead, so that the broker, whose directory has failed, creates no second log.
 func (o *Outbox) sendOverOrphan(broker int32, q *brokerQueue, slot int32) {
 	if id := o.image.ID(slot); o.IsExclusive(broker, id) {
 		q.isNew.Remove(slot)
@@ -139,7 +127,8 @@ func (o *Outbox) RestartedWithOrphans() (brokers []int32) {
 	return brokers
 }
 
-// DirsWork is called when such a broker has no failed directory. Its next confirmation ends these orders.
+// DirsWork is called when a broker of RestartedWithOrphans has no failed directory any more. It is asked again to delete the logs that were
+// in one, and this time its confirmation ends the orders.
 func (o *Outbox) DirsWork(broker int32) {
 	for id, l := range o.orphanedLogs[broker] {
 		if l.failedIn != 0 && !o.isRegisteredAs(broker, l.failedIn) {
@@ -149,49 +138,11 @@ func (o *Outbox) DirsWork(broker int32) {
 	}
 }
 
-// DirStillFails is called when such a broker has a failed directory. Its orders wait for the next restart.
+// DirStillFails is called when a broker of RestartedWithOrphans still has a failed directory. Its orders wait for its next restart.
 func (o *Outbox) DirStillFails(broker int32) {
 	for id, l := range o.orphanedLogs[broker] {
 		if l.failedIn != 0 {
 			o.putOrphan(broker, id, orphanedLog{o.image.Broker(broker).Epoch, l.inDoubt})
 		}
-	}
-}
-
-// OrphansOn returns the orphaned logs that a broker has not deleted yet, sorted, without those in doubt.
-func (o *Outbox) OrphansOn(broker int32) []partition.ID {
-	all := ordered.KeysFunc(o.orphanedLogs[broker], partition.Compare)
-	return slices.DeleteFunc(all, func(id partition.ID) bool { return !o.HasOrphan(broker, id) })
-}
-
-// HasOrphan reports whether a log is one of them.
-func (o *Outbox) HasOrphan(broker int32, id partition.ID) bool {
-	l, has := o.orphanedLogs[broker][id]
-	return has && !l.inDoubt
-}
-
-// MayHaveOrphan also reports an order in doubt.
-func (o *Outbox) MayHaveOrphan(broker int32, id partition.ID) bool {
-	_, has := o.orphanedLogs[broker][id]
-	return has
-}
-
-// BrokersWithOrphans returns the brokers with any order, sorted.
-func (o *Outbox) BrokersWithOrphans() []int32 { return ordered.Keys(o.orphanedLogs) }
-
-// OrdersFor returns all orders for a broker, each with the registration that has found its directory failed, or 0.
-func (o *Outbox) OrdersFor(broker int32) map[partition.ID]epoch.Broker {
-	all := make(map[partition.ID]epoch.Broker, len(o.orphanedLogs[broker]))
-	for id, l := range o.orphanedLogs[broker] {
-		all[id] = l.failedIn
-	}
-	return all
-}
-
-func (o *Outbox) forgetOrphan(broker int32, id partition.ID) {
-	o.orderEnded = o.orderEnded || o.storedOrders[logOn{broker, id}]
-	delete(o.orphanedLogs[broker], id)
-	if len(o.orphanedLogs[broker]) == 0 {
-		delete(o.orphanedLogs, broker)
 	}
 }

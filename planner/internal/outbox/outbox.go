@@ -1,5 +1,6 @@
-// Package outbox knows what each broker still has to be sent, and builds the requests. It reads the image and never changes it. It calls no other part
-// of the planner: it is told what has changed, gets the progress of the decisions as a parameter, and returns what brokers have said as facts.
+// Package outbox knows what each broker still has to be sent, and builds the requests. It reads the image and never changes it. It calls no
+// other part of the planner: it is told what has changed, gets the progress of the decisions as a parameter, and returns what brokers have
+// said as facts.
 package outbox
 
 import (
@@ -9,58 +10,45 @@ import (
 	"baton/partition"
 )
 
-// Outbox is what brokers still have to be sent, and what is shared between their requests.
+// Outbox is what brokers still have to be sent, and what is shared between their requests. A step of the planner calls Begin, then any
+// other methods, and Next at its end.
 //
-// Invariant: each set of slots in it has only partitions of the image. For a registered broker, the newest state of a partition is pending, in flight or
-// confirmed; for a partition that it hosts, so is its LeaderAndIsr, unless its replica is stopped or deleted.
+// Invariant: each set of slots in it has only partitions of the image. For a registered broker, the newest state of a partition is
+// pending, in flight or confirmed; for a partition that it hosts, so is its LeaderAndIsr, unless its replica is stopped or deleted.
 type Outbox struct {
 	image           *cluster.Image
 	self            cluster.Broker
 	controllerEpoch epoch.Controller
+	claimedAt       clock.Millis
 	now             clock.Millis
 	settings        Settings
 
 	byBroker      map[int32]*brokerQueue // the queue of each registered broker; the image has it with the same broker epoch
 	registrations int                    // counts the registrations of all brokers
-
-	epochs newEpochs // the partitions with a recent leader epoch; see leaders_first.go
-	// predecessors are the replaced leaders that may not know that yet, by slot. Their successors wait for them while the partition is in replaced.
-	// Some of the leaders of stayInSync stay in the ISR. Those of together are sent their requests in this step. See replaced_leaders.go.
-	// Invariant: each partition in replaced, stayInSync or earlier has predecessors.
-	predecessors         map[int32][]int32
-	replaced             newEpochs
-	stayInSync, together cluster.Slots
-	earlier              map[int32]partition.State // by slot, the states that the predecessors are sent first; see two_epochs.go
-	leaderISRs           leaderISRs
-
-	live     liveList
-	liveGen  uint64 // counts the changes of the list of live brokers
-	rows     sharedStates
-	sendable sendable        // see emptySendable
-	bodies   []*metadataBody // the last UpdateMetadata that brokers were sent, until it is outdated; at most maxBodies
-	changes  uint64          // counts the changes that brokers may have to be sent
 	// changedNow are the partitions of the step that are not in the queues of all brokers yet; see Flush. It is empty between steps.
 	changedNow cluster.Slots
-	elected    cluster.Slots // the partitions that got another leader during a large change; empty after it
 
+	// These decide what a request may name, and which broker is sent it first.
+	epochs          newEpochs // see leaders_first.go
+	replaced        replacements
+	elected         cluster.Slots // the partitions that got another leader during a large change; empty after it
+	leaderISRs      leaderISRs
 	held, unwritten cluster.Slots // see held.go
 
-	missedDeletions missedDeletions
-	rejected        map[int32][]partition.ID               // partitions that brokers rejected under their last registration
-	orphanedLogs    map[int32]map[partition.ID]orphanedLog // by broker
-	storedOrders    map[logOn]bool                         // see later_partitions.go
-	orderEnded      bool
-	claimedAt       clock.Millis
-	nextStuck       clock.Millis // when to check next for followers that may not fetch
+	// Requests share these.
+	live    liveList
+	liveGen uint64 // counts the changes of the list of live brokers
+	rows    sharedStates
+	bodies  sharedBodies
 
-	// These are valid during a call only.
-	progress  Progress
-	undecided *cluster.Slots // the partitions that no request contains, because their states may be about to change
-	both      cluster.Slots  // the memory of undecided, if that is more than the writes in flight
-	skipped   cluster.Slots  // the memory for undecided together with a broker's parked partitions
-	seq       uint64
-	requests  []Request
-	facts     []Fact
+	// These outlast the registration of a broker.
+	orphanOrders
+	missedDeletions missedDeletions
+	rejected        map[int32][]partition.ID // partitions that brokers rejected under their last registration
+
+	nextStuck clock.Millis // when to check next for followers that may not fetch
+	facts     []Fact       // those that the current call will return
+	building
 }
 
 // Settings limit requests and the pauses between them.
@@ -76,17 +64,18 @@ type Settings struct {
 // New returns the outbox of a controller that has claimed the role at the time now. self is its entry in the list of live brokers.
 func New(image *cluster.Image, self cluster.Broker, e epoch.Controller, now clock.Millis) *Outbox {
 	return &Outbox{
-		image: image, self: self, controllerEpoch: e, now: now, claimedAt: now, byBroker: map[int32]*brokerQueue{}, predecessors: map[int32][]int32{},
+		image: image, self: self, controllerEpoch: e, now: now, claimedAt: now, byBroker: map[int32]*brokerQueue{},
+		replaced:        replacements{predecessors: map[int32][]int32{}, earlier: map[int32]partition.State{}},
+		orphanOrders:    orphanOrders{orphanedLogs: map[int32]map[partition.ID]orphanedLog{}},
 		missedDeletions: missedDeletions{numbers: map[partition.ID]uint64{}, confirmed: map[int32]uint64{}},
-		rejected:        map[int32][]partition.ID{}, orphanedLogs: map[int32]map[partition.ID]orphanedLog{},
-		earlier: map[int32]partition.State{},
+		rejected:        map[int32][]partition.ID{},
 	}
 }
 
 // Begin sets the time and the settings for the calls that follow.
 func (o *Outbox) Begin(now clock.Millis, s Settings) { o.now, o.settings = now, s }
 
-// Tick handles the passage of time.
+// Tick ends the waits that have reached their time limits, and frees memory. The requests that follow from it are built by Next.
 func (o *Outbox) Tick() []Fact {
 	o.unpark()
 	o.releaseOverdue()
@@ -96,7 +85,8 @@ func (o *Outbox) Tick() []Fact {
 	return o.takeFacts()
 }
 
-// Forget drops what is pending for a partition that is being deleted, or leaves the image.
+// Forget drops what is pending for a partition that is being deleted, or leaves the image. Its slot will be used again, so each set of
+// slots in the outbox has to lose it here.
 func (o *Outbox) Forget(id partition.ID, slot int32) {
 	for _, q := range o.byBroker {
 		q.forget(id, slot)
@@ -106,21 +96,21 @@ func (o *Outbox) Forget(id partition.ID, slot int32) {
 	o.held.Remove(slot)
 	o.unwritten.Remove(slot)
 	o.epochs.remove(slot)
-	o.noneReplaced(slot)
+	o.replaced.forget(slot)
 	o.leaderISRs.sent(slot)
 }
 
 // Everything is what a broker has to be sent after its registration. It is the same for all brokers that register in one step.
 type Everything struct {
-	known    cluster.Slots  // partitions that have a state
-	adding   cluster.Slots  // partitions that have a state, and to which a reassignment adds replicas
-	deleting []partition.ID // partitions of topics that are being deleted
-	// LastWrite is the zxid of the newest partition state at a claim, otherwise 0. A broker that has registered later may have received no request
-	// yet.
+	withState cluster.Slots  // partitions that have a state
+	adding    cluster.Slots  // partitions that have a state, and to which a reassignment adds replicas
+	deleting  []partition.ID // partitions of topics that are being deleted
+	// LastWrite is the zxid of the newest partition state at a claim, otherwise 0. A broker that has registered later may have received no
+	// request yet.
 	LastWrite int64
 }
 
-// Everything collects that from the image.
+// Everything collects from the image what a broker has to be sent after its registration.
 func (o *Outbox) Everything() *Everything {
 	all := &Everything{}
 	o.image.Each(func(t *cluster.Topic, p *cluster.Partition) {
@@ -128,7 +118,7 @@ func (o *Outbox) Everything() *Everything {
 		case t.Deleting:
 			all.deleting = append(all.deleting, partition.ID{Topic: t.Name, Number: p.Number})
 		case p.Known:
-			all.known.Add(p.Slot())
+			all.withState.Add(p.Slot())
 			if len(p.Assignment.Adding) > 0 {
 				all.adding.Add(p.Slot())
 			}
@@ -137,8 +127,9 @@ func (o *Outbox) Everything() *Everything {
 	return all
 }
 
-// Register queues everything for a broker that has registered, and the states of its partitions for all others. deleted are the partitions whose logs it
-// has deleted.
+// Register gives a broker that has registered a new queue with everything, and queues the metadata of its partitions for all other brokers.
+// deleted are the partitions whose logs it has deleted. These, and the replicas that are being added, are sent as new, so that it creates
+// their logs even if it has a failed directory.
 func (o *Outbox) Register(b cluster.Broker, all *Everything, deleted []int32) {
 	o.Unregister(b.ID)
 	o.registrations++
@@ -149,8 +140,8 @@ func (o *Outbox) Register(b cluster.Broker, all *Everything, deleted []int32) {
 	for _, id := range all.deleting {
 		q.deletions.put(id, struct{}{}) // the same process may have registered again, and still has the partition in its metadata
 	}
-	q.metadata, q.leaderAndISR = all.known.Clone(), o.image.HostedBy(b.ID).Clone()
-	q.leaderAndISR.RetainAll(&all.known)
+	q.metadata, q.leaderAndISR = all.withState.Clone(), o.image.HostedBy(b.ID).Clone()
+	q.leaderAndISR.RetainAll(&all.withState)
 	o.queueForAll(&q.leaderAndISR)
 	for _, slot := range deleted {
 		q.isNew.Add(slot)
@@ -181,7 +172,7 @@ func (o *Outbox) DropBroker(broker int32) {
 }
 
 // Changed notes that there may be something new to send, because a decision has begun or ended.
-func (o *Outbox) Changed() { o.changes++ }
+func (o *Outbox) Changed() { o.bodies.changes++ }
 
 // LiveChanged notes that the list of live brokers has changed.
 func (o *Outbox) LiveChanged() {
@@ -189,6 +180,7 @@ func (o *Outbox) LiveChanged() {
 	o.unpark()
 }
 
+// unpark has the next requests look again at the partitions that could not be sent.
 func (o *Outbox) unpark() {
 	for _, q := range o.byBroker {
 		q.parked.Clear()
@@ -196,8 +188,8 @@ func (o *Outbox) unpark() {
 	}
 }
 
-// LiveGeneration counts these changes.
+// LiveGeneration counts the changes of the list of live brokers.
 func (o *Outbox) LiveGeneration() uint64 { return o.liveGen }
 
 // DropBodies drops the contents of earlier UpdateMetadata requests, because they may be outdated.
-func (o *Outbox) DropBodies() { o.bodies = nil }
+func (o *Outbox) DropBodies() { o.bodies.kept = nil }

@@ -27,7 +27,7 @@ const (
 	turns
 )
 
-// takeTurn ends a wait, because the request in flight is of that kind.
+// takeTurn notes the kind of the request that has just been built, and ends the wait of that kind.
 func (q *brokerQueue) takeTurn(t turn) { q.inFlight.turn, q.waitingSince[t] = t, 0 }
 
 // timeTurns begins and ends the waits of a connected broker at the end of a step.

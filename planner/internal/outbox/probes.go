@@ -19,20 +19,20 @@ func (o *Outbox) Probe(broker int32, seq uint64) {
 	}
 }
 
-// HasAnsweredAfter reports whether a broker is connected, and has accepted such a request. In a machine that only answers questions,
-// brokers have no queue, and count as answering.
+// HasAnsweredAfter reports whether a broker is connected, and has accepted a request whose number is higher than seq. In a machine that
+// only answers questions, brokers have no queue, and count as answering.
 func (o *Outbox) HasAnsweredAfter(broker int32, seq uint64) bool {
 	q := o.byBroker[broker]
 	return q == nil || q.up && q.lastAnswered > seq
 }
 
-// HasAnsweredWithin reports whether a broker is connected, and has accepted its last request at most that long ago.
+// HasAnsweredWithin reports whether a broker is connected, and has accepted its last request no longer ago than age.
 func (o *Outbox) HasAnsweredWithin(broker int32, age clock.Millis) bool {
 	q := o.byBroker[broker]
 	return q != nil && q.up && !q.repeats && o.now-q.answeredAt <= age
 }
 
-// IsProbed reports whether a broker has yet to answer such a request.
+// IsProbed reports whether a broker has yet to answer a request that Probe has asked for.
 func (o *Outbox) IsProbed(broker int32) bool {
 	return o.Registered(broker) && o.byBroker[broker].needsProbe()
 }

@@ -8,8 +8,8 @@ import (
 	"baton/partition"
 )
 
-// StateRead notes that a partition's state was read from ZooKeeper. Another controller or its leader has written it, and has sent it to the leader. from
-// is the leader before.
+// StateRead notes that a partition's state was read from ZooKeeper. Another controller or its leader has written it, and has sent it to the
+// leader. from is the leader before.
 func (o *Outbox) StateRead(p *cluster.Partition, from int32) {
 	o.noteLeader(p)
 	o.leaderReplaced(p, from)
@@ -22,8 +22,8 @@ func (o *Outbox) QueueISRChange(p *cluster.Partition) {
 	o.QueueMetadata(p)
 }
 
-// QueueFirstState queues the state of a new partition. Kafka sends it only to the ISR, and to other replicas when they register. But then a broker that
-// has registered during the write would never get it.
+// QueueFirstState queues the state of a new partition. Kafka sends it only to the ISR, and to other replicas when they register. But then a
+// broker that has registered during the write would never get it.
 func (o *Outbox) QueueFirstState(p *cluster.Partition) {
 	o.leaderISRs.sent(p.Slot())
 	o.epochs.add(p.Slot())
@@ -35,8 +35,10 @@ func (o *Outbox) QueueFirstState(p *cluster.Partition) {
 	o.QueueMetadata(p)
 }
 
-// QueueDecision queues a new leader epoch that this controller has written. from is the state before. deleted are the brokers that have deleted their
-// logs of the partition.
+// QueueDecision queues a new leader epoch that this controller has written. from is the state before. deleted are the brokers that have
+// deleted their logs of the partition. The order matters: keepEarlierEpoch needs the predecessors that leaderReplaced finds, and the unsent
+// marks as they were before this epoch. The loop comes last, because it takes back what QueueLeadership has queued for a broker that shuts
+// down.
 func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from partition.State, deleted []int32) {
 	o.leaderISRs.decided(p, from.LeaderAndISR, o.image.SlotsEnd())
 	o.leaderReplaced(p, from.Leader)
@@ -64,7 +66,8 @@ func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from parti
 	}
 }
 
-// QueueLeadership queues a partition's leader epoch for all replicas, and its state for all brokers. deleted: see QueueDecision.
+// QueueLeadership queues a partition's leader epoch for all replicas, and its state for all brokers. deleted are the brokers that have
+// deleted their logs of the partition, and are therefore sent it as new.
 func (o *Outbox) QueueLeadership(id partition.ID, p *cluster.Partition, deleted []int32) {
 	if len(o.byBroker) == 0 {
 		return // the claim has just begun: brokers will be sent everything
@@ -84,8 +87,8 @@ func (o *Outbox) QueueLeadership(id partition.ID, p *cluster.Partition, deleted 
 	}
 }
 
-// isBeingAdded reports whether a reassignment adds a replica, so that it is sent as new. It has no log anywhere, even if the broker has a failed log
-// directory (KAFKA-10314).
+// isBeingAdded reports whether a reassignment adds a replica, so that it is sent as new. It has no log anywhere, even if the broker has a
+// failed log directory (KAFKA-10314).
 func isBeingAdded(broker int32, p *cluster.Partition) bool {
 	return slices.Contains(p.Assignment.Adding, broker) && !p.State.ISR.Has(broker)
 }
@@ -97,7 +100,7 @@ func (o *Outbox) QueueNewReplica(broker, slot int32) {
 	}
 }
 
-// MarkNew does the same, but only if the partition is queued already.
+// MarkNew has a partition sent as new to a broker that has no log of it, but only if its LeaderAndIsr is queued already.
 func (o *Outbox) MarkNew(broker, slot int32) {
 	if q := o.byBroker[broker]; q != nil && q.leaderAndISR.Has(slot) {
 		q.isNew.Add(slot)
@@ -165,10 +168,10 @@ func (o *Outbox) QueueMetadataOf(broker int32) {
 	o.queueForAll(&slots)
 }
 
-// queueForAll queues the states of some partitions for all brokers.
+// queueForAll queues the states of some partitions for all brokers. Shared bodies with their earlier states are dropped, and parked entries
+// are looked at again.
 func (o *Outbox) queueForAll(slots *cluster.Slots) {
-	o.changes++
-	o.bodies = slices.DeleteFunc(o.bodies, func(b *metadataBody) bool { return b.sent.Intersects(slots) })
+	o.bodies.statesChanged(slots)
 	for _, q := range o.byBroker {
 		q.metadata.AddAll(slots)
 		q.parked.RemoveAll(slots)

@@ -13,13 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A broker that cannot create the log of one partition rejects the whole LeaderAndIsr that names it, with UNKNOWN_SERVER_ERROR. It may be out
-// of memory maps, or not know a setting of the topic. So a rejected request is sent again in two halves, and each half that is rejected in
-// halves again, until a request names only the partition that causes this. That partition then has a retry pause of its own, like one that
-// was answered with its own error code.
+// A broker that cannot create the log of one partition rejects the whole LeaderAndIsr that names it, with UNKNOWN_SERVER_ERROR. It may be
+// out of memory maps, or not know a setting of the topic. So a rejected request is sent again in two halves, and each half that is rejected
+// in halves again, until a request names only the partition that causes this. That partition then has a retry pause of its own, like one
+// that was answered with its own error code.
 //
-// The broker has processed a part of a rejected request. It may have stored leader epochs without starting to fetch, and ignores requests with
-// the same epoch afterwards (STALE_CONTROLLER_EPOCH). These partitions get a new leader epoch.
+// The broker has processed a part of a rejected request. It may have stored leader epochs without starting to fetch, and ignores requests
+// with the same epoch afterwards (STALE_CONTROLLER_EPOCH). These partitions get a new leader epoch.
 
 // rejections is what a broker has rejected since its last registration.
 type rejections struct {
@@ -53,7 +53,8 @@ func concernsRequest(code int16) bool {
 	return false
 }
 
-// leaderAndISRRejected queues the partitions of a rejected LeaderAndIsr for two requests, with half of them each.
+// leaderAndISRRejected queues the partitions of a rejected LeaderAndIsr for two requests, with half of them each. A single partition gets a
+// retry pause instead. A request that only opened logs is not repeated: its replicas are released without a measurement.
 func (o *Outbox) leaderAndISRRejected(e Response, q *brokerQueue) {
 	out := q.inFlight
 	out.part, q.justRegistered = nil, false
@@ -79,8 +80,8 @@ func (o *Outbox) leaderAndISRRejected(e Response, q *brokerQueue) {
 		o.rejectedAlone(e, q, items[0])
 	default:
 		r.parts = append(r.parts, items[:n/2:n/2], items[n/2:])
-		o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d rejected LeaderAndIsr for %d partitions: %s; it is sent again in two halves, to find the partition that causes this",
-			e.Broker, n, kerr.TypedErrorForCode(e.Code).Message)})
+		o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d rejected LeaderAndIsr for %d partitions: %s; "+
+			"it is sent again in two halves, to find the partition that causes this", e.Broker, n, kerr.TypedErrorForCode(e.Code).Message)})
 	}
 }
 
@@ -90,9 +91,10 @@ func (o *Outbox) rejectedAlone(e Response, q *brokerQueue, slot int32) {
 	w := wait{failures: q.delayed[id].failures + 1}
 	w.until = o.now + o.retryPause(w.failures)
 	q.delayed[id] = w
-	if _, known := q.alone[id]; !known {
+	if _, reported := q.alone[id]; !reported {
 		n := Problem{Alarm: true, Broker: e.Broker, Partition: id, Text: fmt.Sprintf("broker %d rejects LeaderAndIsr for %v: %s. "+
-			"It does not host this replica until it accepts the request, which is sent again and again; the broker's log names the cause", e.Broker, id, kerr.TypedErrorForCode(e.Code).Message)}
+			"It does not host this replica until it accepts the request, which is sent again and again; the broker's log names the cause",
+			e.Broker, id, kerr.TypedErrorForCode(e.Code).Message)}
 		for other := range q.alone {
 			if other.Topic == id.Topic {
 				n.Alarm = false // one alarm for each topic
@@ -106,7 +108,7 @@ func (o *Outbox) rejectedAlone(e Response, q *brokerQueue, slot int32) {
 	q.alone[id] = e.Code
 }
 
-// leaderAndISRAccepted processes the response to a LeaderAndIsr that was not rejected as a whole.
+// leaderAndISRAccepted ends the isolation and the retry pauses of the partitions in a LeaderAndIsr that was not rejected as a whole.
 func (o *Outbox) leaderAndISRAccepted(e Response, q *brokerQueue, out *outstanding) {
 	r := &q.rejections
 	r.inARow, r.until = 0, 0
@@ -123,7 +125,8 @@ func (o *Outbox) leaderAndISRAccepted(e Response, q *brokerQueue, out *outstandi
 	}
 }
 
-// reportIfStored decides whether a partition of a rejected request needs a new leader epoch, now that the broker has answered for this partition.
+// reportIfStored decides whether a partition of a rejected request needs a new leader epoch, now that the broker has answered for this
+// partition.
 func (o *Outbox) reportIfStored(q *brokerQueue, slot int32, code int16) {
 	if !q.maybeStored.Has(slot) {
 		if code == kerr.StaleControllerEpoch.Code {
@@ -138,15 +141,16 @@ func (o *Outbox) reportIfStored(q *brokerQueue, slot int32, code int16) {
 }
 
 const (
-	// stuckAfter is how long after the last change of its ISR, and after the claim, a partition gets a new leader epoch for a follower that may
-	// not fetch.
+	// stuckAfter is how long after the last change of its ISR, and after the claim, a partition gets a new leader epoch for a follower that
+	// may not fetch.
 	stuckAfter clock.Millis = 30_000
 	// stuckEvery is how often followers are checked.
 	stuckEvery clock.Millis = 10_000
 )
 
-// reportStuckFollowers handles requests that were rejected under an earlier controller. This controller cannot know which followers have stored
-// their leader epoch without starting to fetch. But such followers leave the ISR and do not rejoin it. Their partitions get one new leader epoch.
+// reportStuckFollowers handles requests that were rejected under an earlier controller. This controller cannot know which followers have
+// stored their leader epoch without starting to fetch. But such followers leave the ISR and do not rejoin it. Their partitions get one new
+// leader epoch.
 func (o *Outbox) reportStuckFollowers() {
 	if o.now < o.nextStuck || o.now < o.claimedAt+stuckAfter {
 		return
@@ -170,7 +174,9 @@ func (o *Outbox) reportStuckFollowers() {
 	}
 }
 
-// nextPart returns the partitions of the next part of a rejected request, and whether the broker does not know the leader of one of them.
+// nextPart takes the partitions that can be sent now from the next part of a rejected request. The rest of that part goes to the end of the
+// line, and is never merged with another one, or the halving would not end. If no part can be sent, it returns one partition that was
+// rejected alone, and whose pause is over. unknownLeader says that the broker needs the list of live brokers first; the part then stays.
 func (o *Outbox) nextPart(broker int32, q *brokerQueue) (due []int32, unknownLeader bool) {
 	r := &q.rejections
 	if o.now < r.until {
@@ -242,7 +248,8 @@ func (o *Outbox) nextRejectedPart(b *cluster.Broker, q *brokerQueue) (Request, b
 	return r, true
 }
 
-// keepRejected keeps the partitions that a broker rejects. After its next registration the first request must not be rejected because of them.
+// keepRejected keeps the partitions that a broker rejects. After its next registration the first request must not be rejected because of
+// them.
 func (o *Outbox) keepRejected(broker int32, q *brokerQueue) {
 	delete(o.rejected, broker)
 	if len(q.alone) > 0 {
@@ -265,8 +272,8 @@ func (o *Outbox) requeueRejected(broker int32, q *brokerQueue) {
 	}
 }
 
-// stopReplicaRejected halves the number of replicas in the next StopReplica, until a request names only the one that causes the rejection. That
-// one has its own retry pause.
+// stopReplicaRejected halves the number of replicas in the next StopReplica, until a request names only the one that causes the rejection.
+// That one has its own retry pause.
 func (o *Outbox) stopReplicaRejected(e Response, q *brokerQueue) {
 	out := q.inFlight
 	n := max(out.items.Len(), len(out.removals))
@@ -276,12 +283,14 @@ func (o *Outbox) stopReplicaRejected(e Response, q *brokerQueue) {
 		return
 	}
 	for id := range out.removals {
-		q.removals.get(id).again = o.now + RemovalRetry
-		o.report(Problem{Broker: e.Broker, Partition: id, Text: fmt.Sprintf("broker %d rejects StopReplica with delete for %v: %s", e.Broker, id, kerr.TypedErrorForCode(e.Code).Message)})
+		q.removals.get(id).notBefore = o.now + RemovalRetry
+		o.report(Problem{Broker: e.Broker, Partition: id,
+			Text: fmt.Sprintf("broker %d rejects StopReplica with delete for %v: %s", e.Broker, id, kerr.TypedErrorForCode(e.Code).Message)})
 	}
 	for slot := range out.items.All() {
 		q.stopReplica.Remove(slot)
-		o.report(Problem{Broker: e.Broker, Partition: o.image.ID(slot), Text: fmt.Sprintf("broker %d rejects StopReplica for %v: %s", e.Broker, o.image.ID(slot), kerr.TypedErrorForCode(e.Code).Message)})
+		o.report(Problem{Broker: e.Broker, Partition: o.image.ID(slot),
+			Text: fmt.Sprintf("broker %d rejects StopReplica for %v: %s", e.Broker, o.image.ID(slot), kerr.TypedErrorForCode(e.Code).Message)})
 	}
 }
 
@@ -311,7 +320,7 @@ type Rejected struct {
 	Error     string
 }
 
-// Rejected returns these partitions for the status and the metrics.
+// Rejected returns the partitions for which a broker rejects each LeaderAndIsr, for the status and the metrics.
 func (o *Outbox) Rejected() (out []Rejected) {
 	for _, b := range o.image.Brokers() {
 		q := o.byBroker[b.ID]

@@ -15,25 +15,27 @@ import (
 type removal struct {
 	epoch epoch.Leader
 	tag   any // the caller's value, which ReplicaDeleted returns
-	// again is the earliest time to send it. It is later than now if a response was lost, see delayAfterLostRequest, or did not name the replica.
-	again clock.Millis
+	// notBefore delays it after a response was lost (delayAfterLostRequest), or did not name the replica.
+	notBefore clock.Millis
 }
 
 // RemovalRetry is the time until a rejected deletion of a replica is repeated. After a restart the broker is asked at once.
 const RemovalRetry clock.Millis = 30_000
 
-// cancellable reports whether the removal is dropped if the replica belongs to its partition again. That is not so for topics that are being deleted.
+// cancellable reports whether the removal is dropped if the replica belongs to its partition again. That is not so for topics that are
+// being deleted.
 func (r *removal) cancellable() bool { return r.epoch != epoch.LeaderDuringDelete }
 
-// DeleteReplica makes a broker stop a replica and delete its log, by a StopReplica with deletePartition. e is the leader epoch in the request. For a
-// topic that is being deleted it is epoch.LeaderDuringDelete, which brokers do not compare. Otherwise it is the partition's own.
+// DeleteReplica makes a broker stop a replica and delete its log, by a StopReplica with deletePartition. e is the leader epoch in the
+// request. For a topic that is being deleted it is epoch.LeaderDuringDelete, which brokers do not compare. Otherwise it is the partition's
+// own.
 //
-// The broker's error code for this replica comes as a ReplicaDeleted with the tag. Until then the request is sent again if it was rejected as a whole, or
-// lost with its connection. Nothing is sent, and no answer comes, if the broker is not registered or its registration ends.
+// The broker's error code for this replica comes as a ReplicaDeleted with the tag. Until then the request is sent again if it was rejected
+// as a whole, or lost with its connection. Nothing is sent, and no answer comes, if the broker is not registered or its registration ends.
 //
-// Until the broker has answered, it is sent no LeaderAndIsr for this partition, not even for a new topic of the same name: the broker could delete
-// the new log instead of the old one. A second call for the same replica replaces the first. But a removal for a topic that is being deleted stays
-// one.
+// Until the broker has answered, it is sent no LeaderAndIsr for this partition, not even for a new topic of the same name: the broker could
+// delete the new log instead of the old one. A second call for the same replica replaces the first. But a removal for a topic that is being
+// deleted stays one.
 func (o *Outbox) DeleteReplica(broker int32, id partition.ID, e epoch.Leader, tag any) {
 	p := o.image.Partition(id)
 	if p != nil {
@@ -54,7 +56,7 @@ func (o *Outbox) DeleteReplica(broker int32, id partition.ID, e epoch.Leader, ta
 	}
 	if old := q.removals.get(id); old != nil {
 		r.replaceUnanswered(old)
-		r.again = old.again
+		r.notBefore = old.notBefore
 	}
 	q.removals.put(id, r)
 	if p != nil {
@@ -62,7 +64,8 @@ func (o *Outbox) DeleteReplica(broker int32, id partition.ID, e epoch.Leader, ta
 	}
 }
 
-// replaceUnanswered makes r replace an unanswered removal.
+// replaceUnanswered lets a removal inherit from the unanswered one that it replaces: it cannot be cancelled if the old one could not, and
+// an area that waits for the answer still gets it.
 func (r *removal) replaceUnanswered(old *removal) {
 	if !old.cancellable() {
 		r.epoch = epoch.LeaderDuringDelete
@@ -104,7 +107,7 @@ func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
 // removalWaits reports whether a queued removal cannot be sent yet.
 func (o *Outbox) removalWaits(broker int32, q *brokerQueue, id partition.ID, r *removal) bool {
 	switch {
-	case r.again > o.now || q.lateLeaderAndISR[id] > o.now: // see delayAfterLostRequest
+	case r.notBefore > o.now || q.lateLeaderAndISR[id] > o.now: // see delayAfterLostRequest
 		return true
 	case r.cancellable() && o.progress.WritingTopics[id.Topic] != 0: // the write may assign the replica to the partition again
 		return true
@@ -113,7 +116,7 @@ func (o *Outbox) removalWaits(broker int32, q *brokerQueue, id partition.ID, r *
 	}
 	// The broker is first sent the metadata without its replica, and a replaced leader its successor.
 	p := o.image.Partition(id)
-	return p != nil && (q.metadata.Has(p.Slot()) || o.replaced.has(p.Slot()) && q.stopsLeading(broker, p))
+	return p != nil && (q.metadata.Has(p.Slot()) || o.replaced.delays(p.Slot()) && q.stopsLeading(broker, p))
 }
 
 // deleteReplicas returns a StopReplica for removals only: up to v2 the delete flag holds for the whole request.
@@ -133,22 +136,23 @@ func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partiti
 		if topic == nil {
 			topic = &cluster.Topic{Name: id.Topic} // its znodes were deleted before the broker was sent the request
 		}
-		r.add(topic, PartitionState{Number: id.Number, Assignment: &partition.Assignment{}, State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: isr.NoLeader, LeaderEpoch: x.epoch}}})
+		r.add(topic, PartitionState{Number: id.Number, Assignment: &partition.Assignment{},
+			State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: isr.NoLeader, LeaderEpoch: x.epoch}}})
 	}
 	return r
 }
 
 // requeueRemovals queues the removals of a request without a response again.
-func (q *brokerQueue) requeueRemovals(again clock.Millis) {
+func (q *brokerQueue) requeueRemovals(notBefore clock.Millis) {
 	for id, r := range q.inFlight.removals {
-		r.again = again
+		r.notBefore = notBefore
 		q.removals.put(id, r)
 	}
 }
 
-// delayAfterLostRequest handles a connection that was closed: the broker may still process the last request. No later request fences a removal with
-// epoch.LeaderDuringDelete, or a LeaderAndIsr after the replica was removed. So removals are sent only when the broker must have processed the lost
-// request. Then a successful response means that no log is left.
+// delayAfterLostRequest handles a connection that was closed: the broker may still process the last request. No later request fences a
+// removal with epoch.LeaderDuringDelete, or a LeaderAndIsr after the replica was removed. So removals are sent only when the broker must
+// have processed the lost request. Then a successful response means that no log is left.
 func (o *Outbox) delayAfterLostRequest(q *brokerQueue) {
 	if q.inFlight != nil && q.inFlight.kind == LeaderAndISR {
 		for id := range partitionsOf(q.inFlight.named) {
@@ -178,7 +182,7 @@ func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 		}
 		if !answered || q.hangs {
 			r := out.removals[id]
-			r.again = o.now + 4*o.settings.RetryAfter
+			r.notBefore = o.now + 4*o.settings.RetryAfter
 			q.removals.put(id, r)
 			continue
 		}
@@ -193,14 +197,15 @@ func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 		}
 	}
 	if missing > 0 {
-		o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d did not confirm the deletion of %d of %d replicas", e.Broker, missing, len(out.removals))})
+		o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d did not confirm the deletion of %d of %d replicas", e.Broker, missing,
+			len(out.removals))})
 	}
 }
 
 // isObsolete reports whether a removal has to be dropped, because its replica belongs to the partition again. One that may have been sent
 // on an earlier connection stays until the broker must have processed it, so that nothing else about the partition overtakes it.
 func (o *Outbox) isObsolete(broker int32, id partition.ID, r *removal) bool {
-	if !r.cancellable() || r.again > o.now {
+	if !r.cancellable() || r.notBefore > o.now {
 		return false
 	}
 	p := o.image.Partition(id)

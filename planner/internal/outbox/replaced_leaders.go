@@ -13,29 +13,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A leader that was replaced goes on accepting records until it is sent the new leader epoch. Nobody copies them, and it truncates them afterwards, so
-// with acks=1 records are lost that were acknowledged. So a leader that is online is sent that no later than its successor:
+// A leader that was replaced goes on accepting records until it is sent the new leader epoch. Nobody copies them, and it truncates them
+// afterwards, so with acks=1 records are lost that were acknowledged. So a leader that is online is sent that no later than its successor:
 //
 //   - If it has left the ISR, as at the end of a reassignment, it is sent its request first, and its successor once it has answered.
-//   - If it is shutting down, its successor follows as soon as its own request is on the way. It stops leading at the start of that request, and
-//     answers 100 ms later or more, which clients would have to wait.
-//   - If it stays in the ISR, both are sent their requests in the same step. If it knew much earlier, its successor would reject its first fetch,
-//     and writes with acks=all would wait for it; see leaders_first.go. It goes on leading until both connections are free. The race
+//   - If it is shutting down, its successor follows as soon as its own request is on the way. It stops leading at the start of that
+//     request, and answers 100 ms later or more, which clients would have to wait.
+//   - If it stays in the ISR, both are sent their requests in the same step. If it knew much earlier, its successor would reject its first
+//     fetch, and writes with acks=all would wait for it; see leaders_first.go. It goes on leading until both connections are free. The race
 //     that remains can be avoided with a second leader epoch; see two_epochs.go.
 //
 // This delays the new leader for a limited time: like a new leader for its followers, a replaced one counts for leaderDelay to twice that,
 // and until the next tick, and longer while it gets on with its requests (silence.go). A broker that is not connected, or backs off after
 // an error, does not count.
 
-// noteLeader notes who leads a partition by a state that was read from ZooKeeper. Another controller has sent that to the broker. A broker that has
-// restarted since leads nothing yet.
+// noteLeader notes who leads a partition by a state that was read from ZooKeeper. Another controller has sent that to the broker. A broker
+// that has restarted since leads nothing yet.
 func (o *Outbox) noteLeader(p *cluster.Partition) {
 	if q := o.byBroker[p.State.Leader]; q != nil && !o.image.Restarted(p, p.State.Leader) {
 		q.leads.Add(p.Slot())
 	}
 }
 
-// NoteLeaders does this at a claim for all partitions.
+// NoteLeaders notes at a claim which partitions each registered broker leads, so that it is stopped in time if it is replaced. The brokers
+// have to be registered in the outbox before.
 func (o *Outbox) NoteLeaders() {
 	for _, b := range o.image.Brokers() {
 		if q := o.byBroker[b.ID]; q != nil {
@@ -51,7 +52,7 @@ func (o *Outbox) NoteLeaders() {
 // replacedLeaders returns the connected brokers that may still lead a partition although another replica should.
 func (o *Outbox) replacedLeaders(p *cluster.Partition) iter.Seq2[int32, *brokerQueue] {
 	return func(yield func(int32, *brokerQueue) bool) {
-		for _, b := range o.predecessors[p.Slot()] {
+		for _, b := range o.replaced.predecessors[p.Slot()] {
 			q := o.byBroker[b]
 			if q == nil || !q.stopsLeading(b, p) || !q.up || o.now < q.retryAt || o.image.Suspected(b) || slices.Contains(p.FailedDirBrokers(), b) {
 				continue
@@ -63,10 +64,10 @@ func (o *Outbox) replacedLeaders(p *cluster.Partition) iter.Seq2[int32, *brokerQ
 	}
 }
 
-// leaderReplaced queues a new leader epoch for the broker that led a partition before, and for earlier leaders that do not know yet that they were
-// replaced. They may not be replicas any more.
+// leaderReplaced queues a new leader epoch for the broker that led a partition before, and for earlier leaders that do not know yet that
+// they were replaced. They may not be replicas any more.
 func (o *Outbox) leaderReplaced(p *cluster.Partition, from int32) {
-	before := o.predecessors[p.Slot()]
+	before := o.replaced.predecessors[p.Slot()]
 	if t, _ := o.image.At(p.Slot()); from == p.State.Leader && len(before) == 0 || t.Deleting {
 		return
 	}
@@ -74,34 +75,26 @@ func (o *Outbox) leaderReplaced(p *cluster.Partition, from int32) {
 		before = append(before, from)
 	}
 	o.keepPredecessors(p, before)
-	for _, b := range o.predecessors[p.Slot()] {
-		o.replaced.add(p.Slot())
+	for _, b := range o.replaced.predecessors[p.Slot()] {
+		o.replaced.waiting.add(p.Slot())
 		o.byBroker[b].addLeaderAndISR(p.Slot(), false)
 		if p.State.ISR.Has(b) {
-			o.stayInSync.Add(p.Slot())
+			o.replaced.stayInSync.Add(p.Slot())
 		}
 	}
 }
 
-// keepPredecessors ends the waits of a partition, and remembers those of some brokers that may still lead it. One that has no connection
-// now may have one again at the next election.
+// keepPredecessors ends the waits of a partition, and keeps as its predecessors the given brokers that may still lead it. One that has no
+// connection now may have one again at the next election.
 func (o *Outbox) keepPredecessors(p *cluster.Partition, brokers []int32) {
-	o.noneReplaced(p.Slot())
+	o.replaced.forget(p.Slot())
 	brokers = slices.DeleteFunc(brokers, func(b int32) bool {
 		q := o.byBroker[b]
 		return q == nil || b == p.State.Leader || !q.leads.Has(p.Slot())
 	})
 	if len(brokers) > 0 {
-		o.predecessors[p.Slot()] = brokers
+		o.replaced.predecessors[p.Slot()] = brokers
 	}
-}
-
-// noneReplaced notes that no broker leads a partition any more that another one should lead.
-func (o *Outbox) noneReplaced(slot int32) {
-	o.replaced.remove(slot)
-	o.stayInSync.Remove(slot)
-	delete(o.predecessors, slot)
-	delete(o.earlier, slot)
 }
 
 // stopsLeading reports whether a broker still has to be sent that it does not lead a partition any more.
@@ -109,12 +102,12 @@ func (q *brokerQueue) stopsLeading(broker int32, p *cluster.Partition) bool {
 	return q.leads.Has(p.Slot()) && p.State.Leader != broker && p.State.Leader != isr.NoLeader
 }
 
-// followsReplaced reports whether a new leader has to wait until its predecessor was sent the new state.
-func (o *Outbox) followsReplaced(p *cluster.Partition) bool {
-	if o.hasEarlierEpoch(p.Slot()) {
-		return o.replaced.has(p.Slot()) && o.mayHaveReplaced(p)
+// awaitsPredecessor reports whether a new leader has to wait until its predecessor was sent the new state.
+func (o *Outbox) awaitsPredecessor(p *cluster.Partition) bool {
+	if o.replaced.hasEarlierEpoch(p.Slot()) {
+		return o.replaced.delays(p.Slot()) && o.predecessorMayLead(p)
 	}
-	if !o.replaced.has(p.Slot()) || o.together.Has(p.Slot()) {
+	if !o.replaced.delays(p.Slot()) || o.together.Has(p.Slot()) {
 		return false
 	}
 	for b, q := range o.replacedLeaders(p) {
@@ -139,7 +132,7 @@ func (o *Outbox) awaitsBusyPredecessor(slot int32) bool {
 	_, p := o.image.At(slot)
 	for b := range o.replacedLeaders(p) { // one that has stopped leading is a follower, and waits for the new leader itself
 		if o.isBusyBefore(b, slot) {
-			o.stayInSync.Remove(slot)
+			o.replaced.stayInSync.Remove(slot)
 			return true
 		}
 	}
@@ -148,18 +141,20 @@ func (o *Outbox) awaitsBusyPredecessor(slot int32) bool {
 
 // staysUntilReplaced reports whether a replaced leader goes on leading until its successor can be sent a request in the same step.
 func (o *Outbox) staysUntilReplaced(broker int32, p *cluster.Partition) bool {
-	if o.hasEarlierEpoch(p.Slot()) {
+	if o.replaced.hasEarlierEpoch(p.Slot()) {
 		return false
 	}
 	q := o.byBroker[p.State.Leader]
-	return o.replaced.has(p.Slot()) && o.stayInSync.Has(p.Slot()) && !o.together.Has(p.Slot()) && p.State.ISR.Has(broker) &&
+	return o.replaced.delays(p.Slot()) && o.replaced.stayInSync.Has(p.Slot()) && !o.together.Has(p.Slot()) && p.State.ISR.Has(broker) &&
 		q != nil && q.up && o.now >= q.retryAt && q.leaderAndISR.Has(p.Slot())
 }
 
-// sendReplaced sends LeaderAndIsr to the replaced leaders that stay in the ISR and to their successors in one step, if the connections of both are free.
+// sendReplaced sends LeaderAndIsr to the replaced leaders that stay in the ISR and to their successors in one step, if the connections of
+// both are free. A partition is sent to all of these brokers or to none. It has to run before any other request of the step takes a
+// connection.
 func (o *Outbox) sendReplaced() {
 	o.together.Clear()
-	if o.stayInSync.Len() == 0 {
+	if o.replaced.stayInSync.Len() == 0 {
 		return
 	}
 	free := map[int32]bool{}
@@ -172,7 +167,7 @@ func (o *Outbox) sendReplaced() {
 		return
 	}
 	due, leads := map[int32][]int32{}, map[int32]int{}
-	for slot := range o.stayInSync.AllExcept(o.undecided) {
+	for slot := range o.replaced.stayInSync.AllExcept(o.undecided) {
 		t, p := o.image.At(slot)
 		brokers, waits := []int32{p.State.Leader}, false
 		for b, q := range o.replacedLeaders(p) {
@@ -232,8 +227,8 @@ func containsAll(all, some []int32) bool {
 	return !slices.ContainsFunc(some, func(slot int32) bool { return !in.Has(slot) })
 }
 
-// stoppedLeading notes what a broker has stopped leading. It does not lead either what it has a newer leader epoch for, or what is in a failed log
-// directory. If its log has another topic id and has to be deleted, only that deletion can end the leadership.
+// stoppedLeading notes what a broker has stopped leading. It does not lead either what it has a newer leader epoch for, or what is in a
+// failed log directory. If its log has another topic id and has to be deleted, only that deletion can end the leadership.
 func (o *Outbox) stoppedLeading(broker int32, q *brokerQueue, out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
 	for slot := range out.stops.All() {
 		o.earlierEpochAnswered(slot)
@@ -245,8 +240,8 @@ func (o *Outbox) stoppedLeading(broker int32, q *brokerQueue, out *outstanding, 
 			continue
 		}
 		q.leads.Remove(slot)
-		if !o.mayHaveReplaced(p) {
-			o.keepPredecessors(p, o.predecessors[slot])
+		if !o.predecessorMayLead(p) {
+			o.keepPredecessors(p, o.replaced.predecessors[slot])
 		}
 		if o.image.ShuttingDown(broker) && p.IsVisibleOn(broker) && p.State.Leader != broker {
 			q.stopReplica.Add(slot) // it follows now, and would go on asking to join the ISR
@@ -254,15 +249,17 @@ func (o *Outbox) stoppedLeading(broker int32, q *brokerQueue, out *outstanding, 
 	}
 }
 
-func (o *Outbox) mayHaveReplaced(p *cluster.Partition) bool {
+// predecessorMayLead reports whether a connected broker may still lead a partition although it was replaced.
+func (o *Outbox) predecessorMayLead(p *cluster.Partition) bool {
 	for range o.replacedLeaders(p) {
 		return true
 	}
 	return false
 }
 
-// stateForRemoved returns the state for a replaced leader that is not a replica any more. A broker ignores partitions whose replicas do not include it,
-// and would go on leading until it has deleted its replica.
+// stateForRemoved returns the state for a replaced leader that is not a replica any more. A broker ignores partitions whose replicas do not
+// include it, and would go on leading until it has deleted its replica.
 func stateForRemoved(broker int32, p *cluster.Partition) *PartitionState {
-	return &PartitionState{Number: p.Number, State: p.State, Assignment: &partition.Assignment{Replicas: append(slices.Clone(p.VisibleAssignment().Replicas), broker)}}
+	return &PartitionState{Number: p.Number, State: p.State,
+		Assignment: &partition.Assignment{Replicas: append(slices.Clone(p.VisibleAssignment().Replicas), broker)}}
 }

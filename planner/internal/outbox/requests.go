@@ -9,7 +9,7 @@ import (
 // RequestKind is one of the three requests that a controller sends to brokers.
 type RequestKind int
 
-// They are declared in the order in which a broker is sent them.
+// The kinds are declared in the order in which a broker is sent them.
 const (
 	LeaderAndISR RequestKind = iota
 	UpdateMetadata
@@ -21,8 +21,8 @@ func (k RequestKind) String() string {
 	return [...]string{"LeaderAndIsr", "UpdateMetadata", "StopReplica"}[k]
 }
 
-// Request is a request to one broker. It may be sent on connection Conn only, and is answered by a Response with the same Seq. Each broker has
-// at most one request in flight.
+// Request is a request to one broker. It may be sent on connection Conn only, and is answered by a Response with the same Seq. Each broker
+// has at most one request in flight.
 type Request struct {
 	Kind            RequestKind
 	Broker          int32

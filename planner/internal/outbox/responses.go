@@ -27,7 +27,9 @@ func (o *Outbox) Connect(broker int32, e epoch.Broker, conn uint64) bool {
 	return true
 }
 
-// Disconnect notes that a connection was closed. A request without a response is sent again on the next one.
+// Disconnect notes that a connection was closed. A request without a response is sent again on the next one. The broker may still process
+// it, even after later ones, so its metadata is sent once more after resendAfter, and removals wait as long. A large request may have
+// caused the close, so the next ones are half as large. requeue comes last, because it ends the request in flight.
 func (o *Outbox) Disconnect(broker int32, conn uint64) {
 	if q := o.byBroker[broker]; q != nil && q.conn == conn {
 		if q.inFlight != nil && q.inFlight.items.Len() > largeRequest {
@@ -57,8 +59,8 @@ func (o *Outbox) partitionIDs(out *outstanding) []partition.ID {
 	return ids
 }
 
-// resendOverwritten sends the partitions, and the live brokers, of an UpdateMetadata again that was lost with its connection. The broker may have
-// processed it after newer ones.
+// resendOverwritten sends the partitions, and the live brokers, of an UpdateMetadata again that was lost with its connection. The broker
+// may have processed it after newer ones.
 func (o *Outbox) resendOverwritten() {
 	for _, q := range o.byBroker {
 		maps.DeleteFunc(q.lateLeaderAndISR, func(_ partition.ID, until clock.Millis) bool { return until <= o.now })
@@ -76,7 +78,8 @@ func (o *Outbox) resendOverwritten() {
 	}
 }
 
-// Answered processes a response. One from an earlier connection is ignored.
+// Answered processes a broker's response to the request in flight, and returns what follows from it for the areas. Any other response, such
+// as one from an earlier connection, is ignored, because its request has been queued again.
 func (o *Outbox) Answered(e Response) []Fact {
 	q := o.byBroker[e.Broker]
 	if q == nil || q.inFlight == nil || q.conn != e.Conn || q.inFlight.seq != e.Seq {
@@ -95,7 +98,8 @@ func (o *Outbox) Answered(e Response) []Fact {
 	return o.takeFacts()
 }
 
-// requestAccepted ends the request in flight. What the broker has not confirmed of it is pending again afterwards.
+// requestAccepted ends the request in flight. What the broker has not confirmed of it is pending again afterwards. hangs is cleared only
+// after removalsReplied, which repeats the removals of a broker that has hung.
 func (o *Outbox) requestAccepted(e Response, q *brokerQueue) {
 	out := q.inFlight
 	q.inFlight, q.lastAnswered, q.repeats = nil, out.seq, false
@@ -122,7 +126,8 @@ func (o *Outbox) requestAccepted(e Response, q *brokerQueue) {
 	}
 }
 
-// requestRejected ends the request in flight, and queues all of it again.
+// requestRejected ends the request in flight, and queues all of it again. If one partition may be the cause, the request is halved
+// (rejected.go). Otherwise the broker gets a pause.
 func (o *Outbox) requestRejected(e Response, q *brokerQueue) {
 	kind := q.inFlight.kind
 	switch {
@@ -142,18 +147,19 @@ func (o *Outbox) requestRejected(e Response, q *brokerQueue) {
 	o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d rejected %v: %v", e.Broker, kind, kerr.ErrorForCode(e.Code))})
 }
 
+// backOff pauses all requests to a broker after it has rejected one as a whole.
 func (o *Outbox) backOff(q *brokerQueue) {
 	q.failures++
 	q.retryAt = o.now + o.retryPause(q.failures)
 }
 
-// retryPause is the pause after that many failures in a row.
+// retryPause returns the pause after a number of failures in a row. It doubles with each.
 func (o *Outbox) retryPause(fails int) clock.Millis {
 	return backoff.Doubling[clock.Millis]{First: o.settings.RetryAfter, Max: 32 * o.settings.RetryAfter}.Pause(fails - 1)
 }
 
-// stopReplicaReplied queues the replicas again that the broker did not stop. They would fetch, and join the ISR that the broker has to leave. This
-// does not happen to replicas in a failed log directory.
+// stopReplicaReplied queues the replicas again that the broker did not stop. They would fetch, and join the ISR that the broker has to
+// leave. This does not happen to replicas in a failed log directory.
 //
 // Brokers 2.6 to 3.4.0 reject the leader epoch that they have (KAFKA-13972), which is the current one for a replaced leader and for a
 // follower outside of the ISR. They are asked again without an epoch, as older brokers always are. That is safe, because the broker is
@@ -176,39 +182,28 @@ func (o *Outbox) stopReplicaReplied(e Response, q *brokerQueue, out *outstanding
 	q.stopReplica.AddAll(&failed)
 	if failed.Len() > 0 {
 		q.retryStopAt = o.now + 4*o.settings.RetryAfter
-		o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d did not stop %d of %d replicas", e.Broker, failed.Len(), out.items.Len())})
+		o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d did not stop %d of %d replicas", e.Broker, failed.Len(),
+			out.items.Len())})
 	}
 }
 
-// leaderAndISRReplied processes the error code of each partition. STALE_CONTROLLER_EPOCH means that the broker already has this leader epoch.
-// KAFKA_STORAGE_ERROR means that the replica is in a failed log directory. After any other error the partition is sent again.
+// leaderAndISRReplied processes the error code of each partition. STALE_CONTROLLER_EPOCH means that the broker already has this leader
+// epoch. KAFKA_STORAGE_ERROR means that the replica is in a failed log directory. After any other error the partition is sent again.
 func (o *Outbox) leaderAndISRReplied(e Response, q *brokerQueue, out *outstanding) {
 	o.leaderAndISRAccepted(e, q, out)
 	q.justRegistered = false
+	// A partition that was queued again meanwhile keeps its urgency.
 	current := out.items.Clone()
 	current.RemoveAll(&q.leaderAndISR)
 	q.changed.RemoveAll(&current)
 	q.elected.RemoveAll(&current)
-	codes, accepted := map[int32]int16{}, cluster.Slots{}
-	for _, a := range e.Partitions {
-		p := o.image.Partition(a.ID)
-		switch {
-		case p == nil || !out.items.Has(p.Slot()): // the partition was deleted meanwhile
-		case a.Code == 0 && len(p.FailedDirBrokers()) == 0:
-			accepted.Add(p.Slot())
-		default:
-			codes[p.Slot()] = a.Code
-		}
-	}
-	if e.Whole {
-		accepted = o.withoutErrors(out, codes)
-	}
+	accepted, codes := o.splitByCode(e, out)
 	if accepted.Intersects(&out.isNew) {
 		q.createdLogAt = o.now
 	}
 	q.opened.AddAll(&accepted)
 	o.stoppedLeading(e.Broker, q, out, &accepted, codes)
-	if out.withoutLeader.Len() > 0 {
+	if out.withoutLeader.Len() > 0 { // the broker has not stored these states, so the rest must not take them for confirmed
 		o.logsOpened(e, q, out)
 		o.removeOpenedOnly(q, out, &accepted, codes)
 	}
@@ -228,7 +223,30 @@ func (o *Outbox) leaderAndISRReplied(e Response, q *brokerQueue, out *outstandin
 	}
 }
 
-// partitionErrors processes the partitions of a LeaderAndIsr that a broker has not simply accepted.
+// splitByCode returns the partitions of a LeaderAndIsr that need nothing more, and the codes of the others, as far as the response has
+// them. A partition with a failed log directory is in codes even without an error, because its replica may be online again. accepted may
+// share its memory with out.items.
+func (o *Outbox) splitByCode(e Response, out *outstanding) (accepted cluster.Slots, codes map[int32]int16) {
+	codes = map[int32]int16{}
+	for _, a := range e.Partitions {
+		p := o.image.Partition(a.ID)
+		switch {
+		case p == nil || !out.items.Has(p.Slot()): // the partition was deleted meanwhile
+		case a.Code == 0 && len(p.FailedDirBrokers()) == 0:
+			accepted.Add(p.Slot())
+		default:
+			codes[p.Slot()] = a.Code
+		}
+	}
+	if e.Whole {
+		accepted = o.withoutErrors(out, codes)
+	}
+	return accepted, codes
+}
+
+// partitionErrors processes the partitions of a LeaderAndIsr that a broker has not simply accepted. It reports them as PartitionErrors, and
+// queues those again that may succeed later. STALE_CONTROLLER_EPOCH only says that the broker has the leader epoch already. In the first
+// request with that epoch, it proves that ZooKeeper has lost a state (EpochKnown).
 func (o *Outbox) partitionErrors(broker int32, q *brokerQueue, out *outstanding, slots []int32, codes map[int32]int16) {
 	f := PartitionErrors{Broker: broker, Sent: out.items.Len()}
 	o.image.SortByName(slots)
@@ -275,8 +293,8 @@ func (o *Outbox) Retry(broker int32, e PartitionError) {
 	q.delayed[e.ID] = wait{until: o.now + o.retryPause(e.failures+1), failures: e.failures + 1}
 }
 
-// withoutErrors returns the partitions without an error in a response that names only those with errors. If a partition's log directory had failed,
-// it is online again. These partitions are added to codes.
+// withoutErrors returns the partitions without an error in a response that names only those with errors. If a partition's log directory had
+// failed, it is online again. These partitions are added to codes.
 func (o *Outbox) withoutErrors(out *outstanding, codes map[int32]int16) cluster.Slots {
 	if len(codes) == 0 && !out.items.Intersects(o.image.FailedDirs()) {
 		return out.items

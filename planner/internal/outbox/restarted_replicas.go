@@ -12,14 +12,14 @@ import (
 // So a replica that may have restarted is sent no leader as long as an election could take it for in sync. Then the answer of an in-sync
 // replica is the proof for every Baton, which needs no record of what was sent.
 
-// hasRestartedInISR reports whether a broker has registered since a state with a leader named it as in sync. The next state ends that.
+// hasRestartedInISR reports whether a broker has registered since the partition's current state, which has a leader, named it as in sync.
 func (o *Outbox) hasRestartedInISR(broker int32, p *cluster.Partition) bool {
 	leader := p.State.Leader
 	return leader != isr.NoLeader && o.image.Restarted(p, broker) && (leader == broker || p.State.ISR.Has(broker))
 }
 
-// mayReturnToISR reports whether a replica has left the ISR, but is put back if the partition goes offline before its leader is sent that
-// (leader_isrs.go). A replaced leader has to be sent its successor first, so it cannot wait for that.
+// mayReturnToISR reports whether a replica has left the ISR, but is put back if the partition goes offline before its leader is sent the
+// smaller ISR (leader_isrs.go). It is false for a replaced leader, which has to be sent its successor first, and so cannot wait.
 func (o *Outbox) mayReturnToISR(broker int32, q *brokerQueue, p *cluster.Partition) bool {
 	return !p.State.ISR.Has(broker) && o.LastKnownISR(p).Has(broker) && !q.stopsLeading(broker, p)
 }

@@ -6,16 +6,17 @@ import (
 	"baton/cluster"
 )
 
-// sharedStates are the newest states that were sent, by slot. The replicas of a partition, and then all brokers, are sent the same state. Sharing it
-// takes a quarter of the memory that copies take. That matters at a claim and after a broker failure, when many states are sent.
+// sharedStates are the newest states that were sent, by slot. The replicas of a partition, and then all brokers, are sent the same state.
+// Sharing it takes a quarter of the memory that copies take. That matters at a claim and after a broker failure, when many states are sent.
 type sharedStates struct {
 	last   []*PartitionState
 	unused []PartitionState // spare states, which are allocated many at a time
 }
 
-// of returns a partition's state for a request. It reuses the last one if that is still correct. A request ignores the fields of other kinds
-// of requests, so these may differ. offline returns the offline replicas.
-func (r *sharedStates) of(kind RequestKind, slot int32, p *cluster.Partition, isNew bool, offline func(*cluster.Partition) []int32) *PartitionState {
+// of returns a partition's state for a request. It reuses the last one if that is still correct. A request ignores the fields of other
+// kinds of requests, so these may differ. offline returns the offline replicas.
+func (r *sharedStates) of(kind RequestKind, slot int32, p *cluster.Partition, isNew bool,
+	offline func(*cluster.Partition) []int32) *PartitionState {
 	if int(slot) >= len(r.last) {
 		r.last = append(r.last, make([]*PartitionState, slot+1)...) // at least twice as many, so that it is copied seldom
 	}

@@ -22,6 +22,7 @@ func (o *Outbox) IsInTime(broker int32) bool {
 	return o.Answers(broker) || !o.image.ShuttingDown(broker) && o.answersWithin(broker, waits.SlowBrokerMS)
 }
 
+// answersWithin reports whether a broker is connected, does not back off, and has had no request in flight for as long as limit.
 func (o *Outbox) answersWithin(broker int32, limit clock.Millis) bool {
 	q := o.byBroker[broker]
 	return q != nil && q.up && o.now >= q.retryAt && (q.inFlight == nil || o.now < q.inFlight.sentAt+limit)
@@ -42,7 +43,7 @@ func (o *Outbox) staysFree(broker int32, q *brokerQueue) bool {
 		return false
 	}
 	for slot := range q.elected.All() {
-		if _, p := o.image.At(slot); p.State.Leader == broker && q.leaderAndISR.Has(slot) && o.followsReplaced(p) {
+		if _, p := o.image.At(slot); p.State.Leader == broker && q.leaderAndISR.Has(slot) && o.awaitsPredecessor(p) {
 			return !o.hasToStopLeading(broker, q) && len(o.sendableElections(broker, q)) == 0
 		}
 	}
@@ -58,8 +59,8 @@ func (o *Outbox) hasToStopLeading(broker int32, q *brokerQueue) bool {
 	return false
 }
 
-// getsOn reports whether nothing but time keeps a broker from confirming its requests.
-func (o *Outbox) getsOn(broker int32) bool {
+// makesProgress reports whether nothing but time keeps a broker from confirming its requests.
+func (o *Outbox) makesProgress(broker int32) bool {
 	q := o.byBroker[broker]
 	return q != nil && q.up && o.now >= q.retryAt && !q.repeats && !o.image.BrokerState(broker).Is(brokerstate.Stalled)
 }
@@ -78,13 +79,13 @@ func (o *Outbox) isOnItsWay(q *brokerQueue, slot int32) bool {
 // slowly (IsSlow) gets more time. That has a constant limit, because a broker that has hung once may hang again.
 func (o *Outbox) isBusyBefore(broker, slot int32) bool {
 	q := o.byBroker[broker]
-	return q != nil && o.isOnItsWay(q, slot) && o.getsOn(broker) &&
+	return q != nil && o.isOnItsWay(q, slot) && o.makesProgress(broker) &&
 		(o.Answers(broker) || o.now < q.slowUntil+silentAfter && o.answersWithin(broker, waits.SlowBrokerMS))
 }
 
 // WorksOn reports whether the metadata or the LeaderAndIsr of one of some partitions is on its way to a broker, which may be silent.
 func (o *Outbox) WorksOn(broker int32, slots *cluster.Slots) bool {
-	if !o.getsOn(broker) || !o.LacksAny(broker, slots) {
+	if !o.makesProgress(broker) || !o.LacksAny(broker, slots) {
 		return false
 	}
 	q := o.byBroker[broker]

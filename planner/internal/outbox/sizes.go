@@ -5,7 +5,7 @@ import "baton/internal/model/waits"
 // A broker processes one request of the controller after the other, so an election waits for whatever was sent before it. But an overloaded
 // broker needs seconds for any request, however small. So only the work that can wait is divided, and no size depends on a broker's speed.
 
-// A usual broker needs about 0.4 s for each of these.
+// A usual broker needs about 0.4 s for a request of any of the following sizes.
 const (
 	fewStates    = 800 // the states of a request that new leaders are in, or may have to wait for
 	fewNewLogs   = 25

@@ -19,33 +19,29 @@ import (
 // The time limits are those of replaced_leaders.go and leaders_first.go. Jobs, drains, the auto leader rebalance and
 // elections of several portions write two epochs.
 
-// keepEarlierEpoch keeps the state that a new leader epoch has replaced, if it can serve as that earlier epoch.
+// keepEarlierEpoch keeps the state from, which a new leader epoch has replaced, so that the predecessors are sent it first. It has to name
+// the same new leader, and no predecessor may have been sent it.
 func (o *Outbox) keepEarlierEpoch(p *cluster.Partition, from partition.State) {
 	slot := p.Slot()
 	wasSent := func(b int32) bool { return o.byBroker[b] == nil || !o.byBroker[b].unsent.Has(slot) }
-	if from.Leader == p.State.Leader && o.stayInSync.Has(slot) && !slices.ContainsFunc(o.predecessors[slot], wasSent) {
-		o.stayInSync.Remove(slot)
-		o.earlier[slot] = from
+	if from.Leader == p.State.Leader && o.replaced.stayInSync.Has(slot) && !slices.ContainsFunc(o.replaced.predecessors[slot], wasSent) {
+		o.replaced.stayInSync.Remove(slot)
+		o.replaced.earlier[slot] = from
 	}
-}
-
-func (o *Outbox) hasEarlierEpoch(slot int32) bool {
-	_, ok := o.earlier[slot]
-	return ok
 }
 
 // earlierEpochAnswered ends the use of the earlier epoch. A replaced leader that has answered with an error is sent the current one.
 func (o *Outbox) earlierEpochAnswered(slot int32) {
-	if o.hasEarlierEpoch(slot) {
-		delete(o.earlier, slot)
-		o.stayInSync.Add(slot)
+	if o.replaced.hasEarlierEpoch(slot) {
+		delete(o.replaced.earlier, slot)
+		o.replaced.stayInSync.Add(slot)
 		o.epochs.add(slot) // the successor has waited, so its followers wait from now on
 	}
 }
 
 // stateToStopLeading returns the state with the earlier epoch if a broker is sent that instead of the current one, and otherwise nil.
 func (o *Outbox) stateToStopLeading(broker int32, q *brokerQueue, p *cluster.Partition) *PartitionState {
-	if earlier, ok := o.earlier[p.Slot()]; ok && q.stopsLeading(broker, p) && p.IsVisibleOn(broker) {
+	if earlier, ok := o.replaced.earlier[p.Slot()]; ok && q.stopsLeading(broker, p) && p.IsVisibleOn(broker) {
 		return &PartitionState{Number: p.Number, State: earlier, Assignment: p.VisibleAssignment()}
 	}
 	return nil

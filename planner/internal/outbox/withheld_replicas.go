@@ -15,14 +15,15 @@ import (
 // measured first:
 //
 //  1. The broker is sent the partition's state by UpdateMetadata.
-//  2. It is sent a LeaderAndIsr without a leader. Brokers then open the log, but neither store the state nor truncate the log; see package measure,
-//     doc.go. LogsOpened says so.
+//  2. It is sent a LeaderAndIsr without a leader. Brokers then open the log, but neither store the state nor truncate the log; see package
+//     measure, doc.go. LogsOpened says so.
 //  3. After Release, or after Settings.WithholdFor, the broker is sent the leader. A broker may need minutes for its first LeaderAndIsr, so
 //     the time begins again when it has answered that.
 //
 // Requests about other partitions do not wait for it.
 
-// WithholdReplica withholds a replica until the broker's registration ends, at the latest.
+// WithholdReplica keeps a follower from being sent its leader, so that its log can be measured before it is truncated. That lasts until
+// Release, the time limit, or the end of the broker's registration.
 func (o *Outbox) WithholdReplica(broker, slot int32) {
 	q := o.byBroker[broker]
 	if q == nil || q.withholds(slot) {
@@ -40,7 +41,7 @@ func (q *brokerQueue) withholds(slot int32) bool {
 	return withheld
 }
 
-// Release ends that, and reports whether the replica was withheld.
+// Release lets a withheld replica be sent its leader, and reports whether it was withheld.
 func (o *Outbox) Release(broker int32, id partition.ID) bool {
 	q, p := o.byBroker[broker], o.image.Partition(id)
 	if q == nil || p == nil || !q.withholds(p.Slot()) {
@@ -52,13 +53,14 @@ func (o *Outbox) Release(broker int32, id partition.ID) bool {
 	return true
 }
 
+// endWithholding releases a replica whose log has not been measured, and reports why.
 func (o *Outbox) endWithholding(broker int32, id partition.ID, why string) {
 	if o.Release(broker, id) {
 		o.report(WithholdingEnded{broker, id, why})
 	}
 }
 
-// startTimeLimits starts the time limits when the broker is connected for the first time.
+// startTimeLimits starts the time limits of the replicas that were withheld while their broker was not connected.
 func (o *Outbox) startTimeLimits(q *brokerQueue) {
 	for slot, until := range q.withheldReplicas {
 		if until == 0 {
@@ -67,7 +69,8 @@ func (o *Outbox) startTimeLimits(q *brokerQueue) {
 	}
 }
 
-// restartTimeLimits is called when a broker has answered a LeaderAndIsr.
+// restartTimeLimits is called when a broker has answered a LeaderAndIsr. The first answer marks it as started, and gives its withheld
+// replicas their whole time again, because that request may have taken minutes.
 func (o *Outbox) restartTimeLimits(q *brokerQueue) {
 	if q.started {
 		return
@@ -92,7 +95,8 @@ func (o *Outbox) isWithheld(broker int32, q *brokerQueue, p *cluster.Partition) 
 	return q.withholds(p.Slot()) && p.State.Leader != isr.NoLeader
 }
 
-// logsToOpen returns the partitions whose logs a broker can open now: it has their metadata, and has not opened them.
+// logsToOpen returns the partitions whose logs a broker can open now: it has their metadata, and has not opened them. It releases replicas
+// that the broker no longer hosts, and parks those without an online leader to compare with.
 func (o *Outbox) logsToOpen(broker int32, q *brokerQueue) (ids []partition.ID) {
 	slots := slices.Collect(q.unopened.AllExcept(&q.parkedLogs))
 	o.image.SortByName(slots)
@@ -101,8 +105,8 @@ func (o *Outbox) logsToOpen(broker int32, q *brokerQueue) (ids []partition.ID) {
 		switch id := o.image.ID(slot); {
 		case !p.IsVisibleOn(broker):
 			o.endWithholding(broker, id, "")
-		case o.image.Broker(p.State.Leader) == nil || t.Held != "" || p.StateError() != "": // it may lead by an unreadable state, and would stop leading
-			q.parkedLogs.Add(slot)
+		case o.image.Broker(p.State.Leader) == nil || t.Held != "" || p.StateError() != "":
+			q.parkedLogs.Add(slot) // by an unreadable state it may lead, and would stop leading
 		case o.awaitsOrder(broker, slot), o.unwritten.Has(slot):
 		case !q.metadata.Has(slot) && !o.progress.Writing.Has(slot) && q.removals.get(id) == nil && o.isWithheld(broker, q, p):
 			ids = append(ids, id)
@@ -126,7 +130,8 @@ func (o *Outbox) openLogs(b *cluster.Broker, q *brokerQueue, ids []partition.ID)
 	return r
 }
 
-// logsOpened reports the logs of withheld replicas that a broker has opened.
+// logsOpened reports the logs of withheld replicas that a broker has opened. A replica whose log it could not open is released, because
+// there is nothing to measure.
 func (o *Outbox) logsOpened(e Response, q *brokerQueue, out *outstanding) {
 	codes := make(map[partition.ID]int16, len(e.Partitions))
 	for _, p := range e.Partitions {
