@@ -51,7 +51,7 @@ func (js *Jobs) blockedByPartition(s *job.Step, p *cluster.Partition) (job.Condi
 	if block := js.blockedByZnodes(s, p); block.blocks() {
 		return job.Condition{}, block
 	}
-	c, known := js.conditionOf(s, p)
+	c, hasSettings := js.conditionOf(s, p)
 	switch obstacle, b := s.Obstacle(c); {
 	case obstacle == job.NoLeader:
 		return c, blocker{job.WaitPartition, -1, "has no leader", false, ""}
@@ -67,7 +67,7 @@ func (js *Jobs) blockedByPartition(s *job.Step, p *cluster.Partition) (job.Condi
 	case obstacle == job.WriteStop:
 		return c, blocker{job.WaitPartition, -1, "has fewer replicas than min.insync.replicas, so a copy would stop its writes", true,
 			advise("lower that setting of topic %s to %d, or run `baton job cancel`", s.Topic, len(s.Before))}
-	case !known, js.awaitsSkip(s, p):
+	case !hasSettings, js.awaitsSkip(s, p):
 		return c, blockedForNow
 	case obstacle == job.Lagging && c.Offline.Has(b):
 		return c, blockedByOfflineReplica(b)
@@ -121,13 +121,14 @@ func (js *Jobs) blockedByLogs(a *activeChange, p *cluster.Partition) (block bloc
 				return found
 			}
 		}
-		switch l := js.pollLoad(b, idleSizesEvery); {
+		switch l := js.disks.pollLoad(b, idleSizesEvery); {
 		// A new leader epoch harms a move (see job.DiskMove). Before a repair, the failure has caused one already.
 		case l != nil && l.Logs[a.ID()].Future && (!l.MovesLogs || !slices.Contains(a.After, b)) && !a.repair:
 			return blocker{job.WaitPartition, b, "is moving its replica to another log directory", false, ""}
-		case l == nil && receives && a.repair && js.disks[b].failure != "" && js.env.Now-js.disks[b].failingSince >= loadMissingFor:
+		case l == nil && receives && a.repair && js.disks.byBroker[b].failure != "" &&
+			js.env.Now-js.disks.byBroker[b].failingSince >= loadMissingFor:
 			return blocker{job.WaitReceiver, b, "does not report the sizes of its logs", false, ""}
-		case l == nil && (receives || js.isAsked(b) || js.awaitsLoad(b) && !a.repair):
+		case l == nil && (receives || js.disks.isAsked(b) || js.awaitsLoad(b) && !a.repair):
 			block = blockedForNow
 		}
 	}

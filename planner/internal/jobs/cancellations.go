@@ -49,9 +49,9 @@ func (js *Jobs) cancellationsToStore() (_ *job.Inherited, mayEnd bool) {
 	if len(js.run.moves.active) > 0 || slices.ContainsFunc(js.run.changes, awaited) || !js.throttles.areAllNeeded() {
 		return nil, false
 	}
-	stored, known := js.begun()
-	if !known || len(stored.Changes) == 0 {
-		return nil, known
+	stored, complete := js.begun()
+	if !complete || len(stored.Changes) == 0 {
+		return nil, complete
 	}
 	for i := range stored.Changes {
 		stored.Changes[i].Cancelled = true
@@ -66,10 +66,10 @@ func (js *Jobs) followCancellations() {
 	js.findListed()
 	reassignments{js}.advance()
 	js.writeThrottles()
-	if pending := js.deleteLeftovers(); pending || js.found.reading {
+	if pending := js.deleteLeftovers(); pending || js.throttles.found.reading {
 		return
 	}
-	if stored, known := js.cancellationsToStore(); known && len(stored.AllChanges()) < len(js.job.Inherited.Changes) {
+	if stored, mayEnd := js.cancellationsToStore(); mayEnd && len(stored.AllChanges()) < len(js.job.Inherited.Changes) {
 		h := js.job.Head
 		h.Inherited, h.TakeBack = stored, h.TakeBack && stored != nil
 		js.saveHead(h)

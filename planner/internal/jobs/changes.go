@@ -20,7 +20,7 @@ import (
 // A round calls refresh for the steps of changed topics, and then advance. Later in the round, wantThrottles gives each active change its
 // throttle, and removes that of a released one.
 
-// reassignments is the kind of these steps.
+// reassignments is the kind of the steps that reassign a partition.
 type reassignments struct{ *Jobs }
 
 // activeChange is a change that has been chosen to start, or that runs.
@@ -77,7 +77,8 @@ func copiesOf(change *job.Step, p *cluster.Partition) []int32 {
 	return slices.DeleteFunc(change.Receivers(), isr.Set(p.Assignment.Replicas).Has)
 }
 
-// activateChange does not count the change against the limits. countCopies does that in each round, and tryCopies for those that it starts.
+// activateChange makes a change active in its first phase. It does not count it against the limits: countCopies does so in each round, and
+// tryCopies for the changes that it starts.
 func (js *Jobs) activateChange(a *activeChange, first phase) {
 	r := js.run
 	r.changes, r.byID[a.ID()] = append(r.changes, a), a
@@ -123,8 +124,9 @@ func (k reassignments) releaseAll() {
 	}
 }
 
-// load also recovers what the last controller may have left undone: logs that it has not deleted, space that is not free yet, and the
-// election after a step. loadSteps calls it once for each step of an open job, and reports the skipped ones itself.
+// load begins to follow a step, and adopts its change if one runs. It recovers what the last controller may have left undone: logs that it
+// has not deleted, space that is not free yet, and the election after a step. loadSteps calls it once for each step of an open job, and
+// reports the skipped ones itself.
 func (k reassignments) load(i int, p *cluster.Partition) {
 	r := k.run
 	s := &r.steps[i]
@@ -134,7 +136,7 @@ func (k reassignments) load(i int, p *cluster.Partition) {
 			k.deletedUnseen(b, s.Size)
 		}
 	}
-	if k.inherited && p != nil {
+	if k.inherits() && p != nil {
 		r.leftovers.suspect(i, s, p)
 	}
 	k.setPlaced(i, p)
@@ -224,7 +226,7 @@ func (js *Jobs) prepare(a *activeChange, p *cluster.Partition) {
 	a.repair = rest.Repairs(cond)
 	copies := copiesOf(a.Step, p)
 	if block.blocks() || !js.mayStart(a.repair) || js.isHeld() || !slices.Equal(rest.Before, a.Before) || len(copies) != len(a.copies) ||
-		js.blockedByReceiver(a, p).blocks() || js.blockedByLogs(a, p).blocks() || js.blockedByThrottles(a).blocks() || js.hasLostDir(a) {
+		js.blockedByReceiver(a, p).blocks() || js.blockedByLogs(a, p).blocks() || js.blockedByThrottles(a).blocks() || js.disks.hasLostDir(a) {
 		js.releaseChange(a)
 		return
 	}

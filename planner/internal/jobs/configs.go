@@ -13,7 +13,7 @@ import (
 // way. They arrive between rounds, and each round calls findListed before it advances or starts a step. throttle_rules.go draws the
 // consequences. All listed replicas of a broker share its rate, which is why the job's rate would slow those that another tool has listed.
 
-// foundThrottles is what ZooKeeper has, whichever tool has set it. throttleWritten adds the job's own writes at once.
+// foundThrottles is what ZooKeeper has, whichever tool has set it. noteWritten adds the job's own writes at once.
 type foundThrottles struct {
 	job.Configs
 	reading bool                  // more parts follow; until then no rate is written, a hold waits, and the job does not end
@@ -30,30 +30,30 @@ type listedTopics struct {
 	since api.Millis // when the job's rate began to concern them
 }
 
-// configs returns the settings with the rules of the brokers' release. Rates have to be read through it. js.found is enough for lists and
+// configs returns the settings with the rules of the brokers' release. Rates have to be read through it. ts.found is enough for lists and
 // plain values.
-func (js *Jobs) configs() *job.Configs {
-	js.found.DefaultsApply = job.DefaultsApplyIn(js.env.Settings.Inherited.Release)
-	return &js.found.Configs
+func (ts *jobThrottles) configs() *job.Configs {
+	ts.found.DefaultsApply = job.DefaultsApplyIn(ts.env.Settings.Inherited.Release)
+	return &ts.found.Configs
 }
 
 // ThrottlesRead takes over settings from ZooKeeper. They arrive in parts when a job begins, and no throttled step starts before the last
-// one. Later events have the settings that have changed, by the job's own writes, too. It writes nothing: the next round restores a
+// one. Later events have the settings that have changed, by the job's own writes, too. It writes nothing: the next round rewrites a
 // throttle that is missing.
 func (js *Jobs) ThrottlesRead(e api.ThrottlesRead) {
-	f := &js.found
+	f := &js.throttles.found
 	if e.Reset {
 		*f = foundThrottles{}
 	}
 	for entity, settings := range e.Settings {
-		f.set(entity, settings, js.env.Now+js.brokersDelay())
+		f.set(entity, settings, js.env.Now+js.throttles.brokersDelay())
 		for _, t := range js.throttles.in(entity) {
-			t.checkAgainst(js.configs())
+			t.checkAgainst(js.throttles.configs())
 		}
 	}
 	complete := f.reading && !e.More
 	f.reading = e.More
-	if complete && js.inherited && js.carriesOut() {
+	if complete && js.inherits() && js.carriesOut() {
 		js.inheritThrottles(true)
 	}
 }
@@ -93,7 +93,7 @@ func (f *foundThrottles) listChanged(topic string) {
 // findListed compares the lists that have changed with their topics. slowedOn and withdrawsRate use the result. The time of withdrawsRate
 // does not run while a broker has another tool's rate, because the job's is not in force then.
 func (js *Jobs) findListed() {
-	f := &js.found
+	f := &js.throttles.found
 	if f.reading || js.job.KeepThrottles {
 		return
 	}
@@ -104,7 +104,7 @@ func (js *Jobs) findListed() {
 				l.first = ""
 			}
 		}
-		for _, b := range js.listedByOthers(topic) {
+		for _, b := range js.throttles.listedByOthers(topic) {
 			if f.listed[b] == nil {
 				f.listed[b] = &listedTopics{names: map[string]bool{}, since: js.env.Now}
 			}
@@ -119,7 +119,7 @@ func (js *Jobs) findListed() {
 		case l.first == "":
 			l.first = slices.Min(slices.Collect(maps.Keys(l.names)))
 		}
-		if js.hasForeignRate(b) {
+		if js.throttles.hasForeignRate(b) {
 			l.since = js.env.Now
 		}
 	}
@@ -127,8 +127,8 @@ func (js *Jobs) findListed() {
 
 // listedByOthers returns the broker of each replica that a topic's list covers without the job. Leaders count, because they may become
 // followers. It is asked again only after listChanged, so neither it nor isForeignEntry can depend on leaders, ISRs or rates.
-func (js *Jobs) listedByOthers(topic string) (brokers []int32) {
-	t, list := js.env.Image.Topic(topic), js.found.List(job.Follower, topic)
+func (ts *jobThrottles) listedByOthers(topic string) (brokers []int32) {
+	t, list := ts.env.Image.Topic(topic), ts.found.List(job.Follower, topic)
 	if t == nil {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (js *Jobs) listedByOthers(topic string) (brokers []int32) {
 		}
 	}
 	for r := range list.Entries {
-		if p := t.Partition(r.Partition); p != nil && slices.Contains(p.Assignment.Replicas, r.Broker) && js.isForeignEntry(topic, r) {
+		if p := t.Partition(r.Partition); p != nil && slices.Contains(p.Assignment.Replicas, r.Broker) && ts.isForeignEntry(topic, r) {
 			brokers = append(brokers, r.Broker)
 		}
 	}
@@ -147,26 +147,28 @@ func (js *Jobs) listedByOthers(topic string) (brokers []int32) {
 
 // isForeignEntry reports whether a replica would stay listed if the job removed its entries. No copy starts under such an entry, except for
 // a repair or with KeepThrottles.
-func (js *Jobs) isForeignEntry(topic string, r job.Replica) bool {
-	list, own := js.found.List(job.Follower, topic), js.throttles.all[job.TopicEntity(topic)]
+func (ts *jobThrottles) isForeignEntry(topic string, r job.Replica) bool {
+	list, own := ts.found.List(job.Follower, topic), ts.all[job.TopicEntity(topic)]
 	return list.All || list.Entries[r] && (own == nil || !slices.Contains(own.Own, r))
 }
 
 // hasForeignRate reports whether another tool has set a broker's rate for followers. The default of all brokers does not count. Repairs and
 // running copies accept such a rate, and other large copies wait (blockedByThrottles).
-func (js *Jobs) hasForeignRate(broker int32) bool { return js.isForeign(&job.Throttle{Broker: broker}) }
+func (ts *jobThrottles) hasForeignRate(broker int32) bool {
+	return ts.isForeign(&job.Throttle{Broker: broker})
+}
 
 // isForeign reports whether another tool has set the rate that a throttle would change. The job never overwrites or removes such a rate.
 // The write checks that again in job.Throttle.Apply, so an exception that is only made here overwrites nothing.
-func (js *Jobs) isForeign(t *job.Throttle) bool {
-	value, own := js.found.Of(t.Entity())[t.Key()], js.throttles.all[t.ID()]
+func (ts *jobThrottles) isForeign(t *job.Throttle) bool {
+	value, own := ts.found.Of(t.Entity())[t.Key()], ts.all[t.ID()]
 	return value != "" && (own == nil || own.IsForeign(value))
 }
 
 // slowedOn returns a topic with a replica that the job's rate on a broker would slow although the job has not listed it, or "". It applies
 // at once to starts. Running copies lose the rate only when withdrawsRate says so.
-func (js *Jobs) slowedOn(broker int32) string {
-	if l := js.found.listed[broker]; l != nil {
+func (ts *jobThrottles) slowedOn(broker int32) string {
+	if l := ts.found.listed[broker]; l != nil {
 		return l.first
 	}
 	return ""

@@ -36,7 +36,7 @@ func (js *Jobs) measure(x runningChange) {
 		if inSync := x.cond.InSync.Has(c.broker); inSync != c.inSync {
 			c.inSync, c.unlisted, c.lacked, a.advancedAt, a.grownAt = inSync, false, math.MaxInt64, now, now
 		}
-		if l, ok := js.pollLog(c.broker, a.ID(), sizesEvery); ok {
+		if l, ok := js.disks.pollLog(c.broker, a.ID(), sizesEvery); ok {
 			js.measureCopy(a, c, l)
 		}
 		if x.cond.Offline.Has(c.broker) {
@@ -81,7 +81,7 @@ func (js *Jobs) measureCopy(a *activeChange, c *activeCopy, l job.Log) {
 // lose its throttle, and its end would not wait for that.
 func (js *Jobs) measureSender(a *activeChange, p *cluster.Partition, every api.Millis) {
 	a.sender = p.State.Leader
-	if l, ok := js.pollLog(a.sender, a.ID(), every); ok {
+	if l, ok := js.disks.pollLog(a.sender, a.ID(), every); ok {
 		a.size, a.traffic = l.Size, l.Traffic
 	}
 	// The last answer of the leader may be from a time when it was catching up itself.
@@ -151,7 +151,8 @@ func (a *activeChange) lacks(c *activeCopy) int64 {
 	return max(a.size-c.bytes, 0)
 }
 
-// copies includes the changes that have not started, and inherited ones. runningCopies filters them, and fills in the other fields.
+// copies returns the copies of all active changes, including inherited ones and those that have not started. runningCopies filters them,
+// and fills in the other fields.
 func (k reassignments) copies() (out []runningCopy) {
 	for _, a := range k.run.changes {
 		for _, c := range a.copies {

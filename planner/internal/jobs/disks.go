@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/base/units"
 	"baton/internal/model/job"
@@ -12,163 +11,38 @@ import (
 	"baton/planner/internal/api"
 )
 
-// This file asks brokers for their logs, and decides whether a copy fits. A broker is asked only through pollLoad, and its answer arrives
-// between rounds. An answer is always somewhat old, so reservedOn adds what it does not show. A copy starts if its disk stays below
-// job.StartBelow, and is taken back above job.TakeBackAbove.
+// This file decides whether a copy fits, by what brokers have answered (disk_reports.go). An answer is always somewhat old, so reservedOn
+// adds what it does not show. A copy starts if its disk stays below job.StartBelow, and is taken back above job.TakeBackAbove.
 
-const (
-	// sizesEvery is how often the brokers of running steps and the next receivers are asked for their logs, and idleSizesEvery how often
-	// the other brokers of the next steps are. After sizesValid an answer is not used any more. Only answers show that a copy grows, so
-	// sizesEvery has to stay well below heldUpAfter. advances and measureMove also take sizesValid for the time in which a copy has to
-	// advance.
-	sizesEvery     api.Millis = 10_000
-	idleSizesEvery api.Millis = 30_000
-	sizesValid     api.Millis = 60_000
-	// sizesRetry is the pause after a request that has failed.
-	sizesRetry api.Millis = 2_000
-	// freedAfter is how long the files of a deleted log count as used. Brokers keep them for a minute, and do not report them. Steps wait
-	// as long for space before they overtake each other (lanes.endRound).
-	freedAfter api.Millis = 120_000
-	// chooseAgainAfter is how long a broker that has refused AlterReplicaLogDirs chooses the directories itself.
-	chooseAgainAfter api.Millis = 60_000
-)
-
-// brokerDisks is what a job knows about the disks of one broker.
-type brokerDisks struct {
-	epoch      epoch.Broker // the registration that was asked
-	asking     uint64       // the Seq of the open request, 0 if there is none
-	askedAt    api.Millis
-	load       *job.Load
-	loadAt     api.Millis // when it was requested, so it shows all that the broker has done before; measureMove relies on that
-	answeredAt api.Millis // prepareMove needs an answer that has just arrived
-	movedAt    api.Millis // when an answer last showed that the moves between its disks have come nearer to their end
-
-	failure      string // why the last request has failed
-	failingSince api.Millis
-
-	arrived []arrivedCopy         // the copies that have ended after load was requested
-	deleted []deletedLogs         // only if the broker does not report its free space
-	behind  []job.Reserved        // what the replicas in load still lack that are catching up, without the copies of the job
-	cleared map[partition.ID]bool // the leftover logs in load whose deletion was requested
-
-	refusal      string // why it has refused AlterReplicaLogDirs
-	refusedUntil api.Millis
-}
-
-type arrivedCopy struct {
-	id partition.ID
-	job.Reserved
-	at api.Millis
-}
-
-type deletedLogs struct {
-	job.Reserved
-	until api.Millis
-}
-
-// pollLoad returns the last answer of a broker, or nil if there is no recent one or the broker is offline. It asks again if that is older
-// than every. Callers rely on js.disks[id] and its load after a result other than nil. Asking has a price: if the broker keeps failing,
-// waitsForLoad may slow the whole job.
-func (js *Jobs) pollLoad(id int32, every api.Millis) *job.Load {
-	b := js.env.Image.Broker(id)
-	if b == nil {
-		return nil
-	}
-	x, now := js.disks[id], js.env.Now
-	if x == nil {
-		x = &brokerDisks{}
-		js.disks[id] = x
-	}
-	if x.failure != "" {
-		every = sizesRetry
-	}
-	if restarted := x.epoch != b.Epoch; restarted || x.asking == 0 && now-x.askedAt >= every {
-		if restarted {
-			// It may only have lost its session. The load is too old to start a step, but is compared with the next one.
-			*x = brokerDisks{epoch: b.Epoch, deleted: x.deleted, load: x.load, loadAt: now - sizesValid}
-		}
-		js.env.Seq++
-		x.asking, x.askedAt = js.env.Seq, now
-		js.env.Plan.LogDirs = append(js.env.Plan.LogDirs, api.LogDirsRequest{Broker: *b, Seq: x.asking})
-	}
-	if now-x.loadAt >= sizesValid {
-		return nil
-	}
-	return x.load
-}
+// chooseAgainAfter is how long a broker that has refused AlterReplicaLogDirs chooses the directories itself.
+const chooseAgainAfter api.Millis = 60_000
 
 // awaitsLoad reports whether steps wait for the answer of a broker. One that the job does without may be unable to give it. It is false
 // until pollLoad has asked. If an awaited broker keeps failing, waitsForLoad stops the steps that are no repairs.
 func (js *Jobs) awaitsLoad(id int32) bool {
-	x := js.disks[id]
+	x := js.disks.byBroker[id]
 	return js.env.Image.Broker(id) != nil && x != nil && (x.failure == "" || !js.excused(id))
 }
 
-// isAsked reports whether the answer of a broker can be expected soon. makeLanes and deleteLeftovers wait for no other broker, and a repair
-// only for its receiver besides.
-func (js *Jobs) isAsked(id int32) bool { return js.awaitsLoad(id) && js.disks[id].failure == "" }
-
-// pollLog is pollLoad for one log. ok is false without a recent answer, too.
-func (js *Jobs) pollLog(broker int32, id partition.ID, every api.Millis) (l job.Log, ok bool) {
-	if load := js.pollLoad(broker, every); load != nil {
-		l, ok = load.Logs[id]
-	}
-	return l, ok
-}
-
-// LogDirsRead keeps a broker's answer, and what follows from comparing it with the last one. A failure is only kept here: when it has
-// lasted loadMissingFor, waitsForLoad reports it, and stops the steps that are no repairs. The answers to other areas' requests arrive
-// here, too, and have another Seq.
+// LogDirsRead takes a broker's answer to DescribeLogDirs, from which the space on its disks and the states of its moves follow. A failure
+// is only kept: when it has lasted loadMissingFor, waitsForLoad reports it, and stops the steps that are no repairs.
 func (js *Jobs) LogDirsRead(e api.LogDirsRead) {
-	x, now := js.disks[e.Broker], js.env.Now
-	if x == nil || x.asking != e.Seq {
+	if !js.disks.keepAnswer(e) {
 		return
 	}
-	x.asking = 0
-	if e.Load == nil {
-		if x.failure == "" {
-			x.failingSince = x.askedAt
-		}
-		x.failure, x.askedAt = e.Err, now
-		return
-	}
-	x.deleted = slices.DeleteFunc(x.deleted, func(d deletedLogs) bool { return d.until <= now })
-	if x.load != nil && !e.Load.ReportsFree {
-		byDir := map[string]int64{}
-		for id, l := range x.load.Logs {
-			if _, exists := e.Load.Logs[id]; !exists && !js.shouldKeep(e.Broker, id) { // otherwise the log is lost, and has left no files
-				byDir[l.Dir] += l.Size
-			}
-		}
-		for _, dir := range ordered.Keys(byDir) {
-			x.deleted = append(x.deleted, deletedLogs{job.Reserved{Dir: dir, Bytes: byDir[dir]}, now + freedAfter})
-		}
-	}
-	if x.load != nil && e.Load.Unmoved() < x.load.Unmoved() {
-		x.movedAt = now
-	}
-	x.load, x.loadAt, x.failure, x.cleared = e.Load, x.askedAt, "", nil
-	x.arrived = slices.DeleteFunc(x.arrived, func(c arrivedCopy) bool { return c.at < x.loadAt })
-	x.behind, x.answeredAt = js.catchingUp(e.Broker, e.Load), now
+	js.disks.byBroker[e.Broker].behind = js.catchingUp(e.Broker, e.Load)
 	js.observeMoves(e.Broker, e.Load)
 }
 
-// LogDirFailed drops a broker's last answer, so that no step starts with the space that was found in it. The answer to an open request is
-// ignored, and the next pollLoad asks again. The load stays only for comparisons with the next one.
-func (js *Jobs) LogDirFailed(broker int32) {
-	x := js.disks[broker]
-	if x == nil {
-		return
-	}
-	x.asking, x.askedAt, x.loadAt = 0, js.env.Now-sizesValid, js.env.Now-sizesValid
-}
+// LogDirFailed keeps steps from starting with the space that a broker has reported before one of its directories failed.
+func (js *Jobs) LogDirFailed(broker int32) { js.disks.outdate(broker) }
 
 // hasLostDir reports whether the directory that was chosen for a copy has failed since. The broker would take another one, however full.
 // Without a recent answer, it counts as failed. Only prepare asks; for a running copy, endIfReceiverIsLost does. chooseDir has to refuse
 // the same, or the change is chosen and released in each round.
-func (js *Jobs) hasLostDir(a *activeChange) bool {
+func (dr *diskReports) hasLostDir(a *activeChange) bool {
 	return slices.ContainsFunc(a.copies, func(c *activeCopy) bool {
-		l := js.pollLoad(c.broker, sizesEvery)
+		l := dr.pollLoad(c.broker, sizesEvery)
 		return l == nil || c.dir != "" && !l.HasDir(c.dir)
 	})
 }
@@ -195,35 +69,21 @@ func (js *Jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 	return out
 }
 
-// shouldKeep reports whether no controller would have a broker delete its log of a partition.
-func (js *Jobs) shouldKeep(broker int32, id partition.ID) bool {
-	p := js.env.Image.Partition(id)
-	return p != nil && !js.env.Image.Topic(id.Topic).Deleting && slices.Contains(p.Assignment.TargetReplicas(), broker)
-}
-
 // keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them, and the logs that it has
 // deleted, unless the next answer will show that they are missing. releaseChange calls it for each change that had started, also if that
 // was taken back.
 func (js *Jobs) keepSpace(a *activeChange) {
 	for _, c := range a.copies {
-		if x := js.disks[c.broker]; x != nil && a.size > 0 {
+		if x := js.disks.byBroker[c.broker]; x != nil && a.size > 0 {
 			x.arrived = append(x.arrived, arrivedCopy{a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size}, js.env.Now})
 		}
 	}
 	p := js.env.Image.Partition(a.ID())
 	for _, id := range a.Before {
-		if js.env.Image.Broker(id) != nil && p != nil && !slices.Contains(p.Assignment.Replicas, id) && !js.hasShown(id, a.ID()) {
+		if js.env.Image.Broker(id) != nil && p != nil && !slices.Contains(p.Assignment.Replicas, id) && !js.disks.hasShown(id, a.ID()) {
 			js.deletedUnseen(id, a.size)
 		}
 	}
-}
-
-// hasShown reports whether a log is in the last answer of a broker. If so, LogDirsRead will notice its deletion.
-func (js *Jobs) hasShown(broker int32, id partition.ID) (shown bool) {
-	if x := js.disks[broker]; x != nil && x.load != nil {
-		_, shown = x.load.Logs[id]
-	}
-	return shown
 }
 
 // deletedUnseen counts a deleted log that no answer has shown. Its directory is unknown, so it counts on each disk. At load, it is called
@@ -238,22 +98,12 @@ func (js *Jobs) deletedUnseen(broker int32, bytes int64) {
 	js.run.unseen[broker] = logs
 }
 
-// undeleted returns the files of deleted logs that may still exist.
-func (js *Jobs) undeleted(logs []deletedLogs) (out []job.Reserved) {
-	for _, d := range logs {
-		if js.env.Now < d.until {
-			out = append(out, d.Reserved)
-		}
-	}
-	return out
-}
-
 // reservedOn returns the space on a broker that is taken, and that its last answer does not show. Copies count with their full size, from
 // the phase preparing on. It needs an answer from pollLoad. Only starts use it; tooFull does not. prepareMove relies on it to include the
 // move that asks.
 func (js *Jobs) reservedOn(broker int32) []job.Reserved {
-	x, r := js.disks[broker], js.run
-	out := append(js.undeleted(x.deleted), x.behind...)
+	x, r := js.disks.byBroker[broker], js.run
+	out := append(js.disks.undeleted(x.deleted), x.behind...)
 	for _, c := range x.arrived {
 		out = append(out, x.notShown(c.id, c.Reserved))
 	}
@@ -261,7 +111,7 @@ func (js *Jobs) reservedOn(broker int32) []job.Reserved {
 		out = append(out, k.reserved(broker)...)
 	}
 	if !x.load.ReportsFree {
-		out = append(out, js.undeleted(r.unseen[broker])...)
+		out = append(out, js.disks.undeleted(r.unseen[broker])...)
 	}
 	return out
 }
@@ -274,12 +124,13 @@ func (x *brokerDisks) notShown(id partition.ID, whole job.Reserved) job.Reserved
 	return whole
 }
 
-// reserved includes halted changes, unlike countChange, because they continue without another check of the space.
+// reserved returns the space that active copies will take on a broker beyond its last answer. It includes halted changes, unlike
+// countChange, because they continue without another check of the space.
 func (k reassignments) reserved(broker int32) (out []job.Reserved) {
 	for _, a := range k.run.changes {
 		for _, c := range a.copies {
 			if c.broker == broker {
-				out = append(out, k.disks[broker].notShown(a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size}))
+				out = append(out, k.disks.byBroker[broker].notShown(a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size}))
 			}
 		}
 	}
@@ -289,20 +140,20 @@ func (k reassignments) reserved(broker int32) (out []job.Reserved) {
 // tooFull reports whether the disk of a running copy has passed the limit. endIfDiskIsFull then takes the copy back. Reserved space does
 // not count, and nothing is taken back without a recent answer. run.unseen must not count either, because after a failover it has all logs
 // that the job has ever deleted. What counts here has to count in reservedOn, or the copy starts again at once.
-func (js *Jobs) tooFull(c *activeCopy) bool {
-	l := js.pollLoad(c.broker, sizesEvery)
-	return l != nil && c.dir != "" && l.TooFull(c.dir, js.undeleted(js.disks[c.broker].deleted))
+func (dr *diskReports) tooFull(c *activeCopy) bool {
+	l := dr.pollLoad(c.broker, sizesEvery)
+	return l != nil && c.dir != "" && l.TooFull(c.dir, dr.undeleted(dr.byBroker[c.broker].deleted))
 }
 
 // chooseDir finds the directory of a new replica, or returns why it fits nowhere. passed is what earlier steps need of the broker's space.
 // A broker would take the directory with the fewest logs, however full it is. It only sets c.dir and c.choosing, because hasOtherReceiver
 // also calls it for a change that does not start. startCopy sends the request.
 func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker {
-	l := js.pollLoad(c.broker, sizesEvery)
+	l := js.disks.pollLoad(c.broker, sizesEvery)
 	if l == nil {
 		return blockedForNow
 	}
-	x, wanted := js.disks[c.broker], a.LogDir(c.broker)
+	x, wanted := js.disks.byBroker[c.broker], a.LogDir(c.broker)
 	if wanted != "" && !l.HasDir(wanted) {
 		return blocker{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true, ""}
 	}
@@ -347,7 +198,7 @@ func (js *Jobs) noSpace(a *activeStep, broker int32, refuses bool) blocker {
 	block.why = fmt.Sprintf("has no disk that stays below %d %% with %s more", job.StartBelow, units.Size(a.size))
 	if refuses {
 		block.why = fmt.Sprintf("has a disk that would pass %d %% with %s more, and lets Baton choose none (%s)", job.StartBelow,
-			units.Size(a.size), js.disks[broker].refusal)
+			units.Size(a.size), js.disks.byBroker[broker].refusal)
 	}
 	return block
 }
@@ -375,7 +226,7 @@ func (js *Jobs) DirChosen(e api.DirChosen) {
 	case e.Err == "" || a.phase != preparing:
 		a.copies[i].choosing = false
 	default:
-		x := js.disks[e.Broker]
+		x := js.disks.byBroker[e.Broker]
 		if x.refusal != e.Err {
 			js.note("job %s: broker %d chooses the log directories of its new replicas itself: %s", js.job.Command, e.Broker, e.Err)
 		}

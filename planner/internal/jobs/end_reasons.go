@@ -55,7 +55,8 @@ type runningChange struct {
 	cond job.Condition
 }
 
-// asRunning does not wait for min.insync.replicas, which is 0 in the condition while it is unknown.
+// asRunning pairs a change with the present condition of its partition. It does not wait for min.insync.replicas, which is 0 in the
+// condition while it is unknown.
 func (js *Jobs) asRunning(a *activeChange, p *cluster.Partition) runningChange {
 	cond, _ := js.conditionOf(a.Step, p)
 	cond.Unsteady = cond.InSync.Filter(js.isUnsteady)
@@ -92,7 +93,8 @@ func (js *Jobs) reasonToEnd(x runningChange) string {
 // endsAllSteps reports whether the job is being cancelled or handed back. mayStart is false then, and moves between disks are given up.
 func (js *Jobs) endsAllSteps() bool { return js.job.State == job.Cancelling || js.job.TakeBack }
 
-// endIfCancelled also carries out the cancellations that an earlier job has stored. mayLeave limits how long the job waits for this end.
+// endIfCancelled ends the changes of a cancelled job, and those whose cancellation an earlier job has stored. mayLeave limits how long the
+// job waits for this end.
 func (js *Jobs) endIfCancelled(x runningChange) string {
 	if js.job.State == job.Cancelling || x.Cancelled {
 		return "the job is cancelled"
@@ -100,8 +102,8 @@ func (js *Jobs) endIfCancelled(x runningChange) string {
 	return ""
 }
 
-// endIfHandedBack leaves the job paused, so its steps start again when an operator resumes it under a Baton. It must spare no change,
-// because the hand-back waits for each one that could end.
+// endIfHandedBack ends each change when the role is handed back. The job stays paused, so its steps start again when an operator resumes it
+// under a Baton. It must spare no change, because the hand-back waits for each one that could end.
 func (js *Jobs) endIfHandedBack(runningChange) string {
 	if js.job.TakeBack {
 		return "the controller role is handed back"
@@ -159,26 +161,27 @@ func (x runningChange) awaitedReplica() (broker int32, waits bool) {
 	return x.After[i], end != nil && end.Reassigning()
 }
 
-// endIfDiskIsFull relies on chooseDir, whose limit for a start is lower.
+// endIfDiskIsFull ends a change whose unfinished copy is on a disk above job.TakeBackAbove. It does not start again, because the limit of
+// chooseDir is lower.
 func (js *Jobs) endIfDiskIsFull(x runningChange) string {
-	if c := x.unfinished(js.tooFull); c != nil {
+	if c := x.unfinished(js.disks.tooFull); c != nil {
 		return fmt.Sprintf("a disk of broker %d is more than %d %% full", c.broker, job.TakeBackAbove)
 	}
 	return ""
 }
 
-// endIfOthersAreSlowed lets a repair go on, which loses its throttle instead (nextRate). blockedByThrottles keeps other copies from
-// starting. Any other copy that it spared would go on without a rate, too.
+// endIfOthersAreSlowed ends a change whose rate also slows a topic that another tool has listed. A repair goes on, and loses its throttle
+// instead (nextRate); any other copy that it spared would do so too. blockedByThrottles keeps the change from starting again.
 func (js *Jobs) endIfOthersAreSlowed(x runningChange) string {
-	c := x.unfinished(func(c *activeCopy) bool { return js.withdrawsRate(c.broker) })
+	c := x.unfinished(func(c *activeCopy) bool { return js.throttles.withdrawsRate(c.broker) })
 	if c != nil && !x.repair && js.throttled(x.activeChange) {
-		return fmt.Sprintf("its rate on broker %d slows topic %s, which another tool has listed", c.broker, js.slowedOn(c.broker))
+		return fmt.Sprintf("its rate on broker %d slows topic %s, which another tool has listed", c.broker, js.throttles.slowedOn(c.broker))
 	}
 	return ""
 }
 
-// endIfReceiverIsLost leaves a receiver that is only offline to endIfIdle. blockedByReceiver blocks each case, and a step that needs a
-// forgotten broker is then skipped.
+// endIfReceiverIsLost ends a change whose receiver can never finish its copy. One that is only offline is left to endIfIdle.
+// blockedByReceiver blocks each case, and a step that needs a forgotten broker is then skipped.
 func (js *Jobs) endIfReceiverIsLost(x runningChange) string {
 	if c := x.unfinished(func(c *activeCopy) bool { return js.env.UnknownLogs.Rejects(c.broker, x.ID()) }); c != nil {
 		return fmt.Sprintf("broker %d has a log of it with another topic id", c.broker)
@@ -229,8 +232,8 @@ func (js *Jobs) hasOtherReceiver(x runningChange) bool {
 
 // knowsRelease reports whether a channel to a broker has been up under this claim. Until then, StrictMinISR of its partitions is a guess.
 func (js *Jobs) knowsRelease(broker int32) bool {
-	_, known := js.strict[broker]
-	return known
+	_, connected := js.strict[broker]
+	return connected
 }
 
 // neverReturns reports whether an operator has forgotten a broker that is offline. The waiting steps and the moves that need it are

@@ -44,7 +44,8 @@ func (js *Jobs) supervise(a *activeChange, p *cluster.Partition) {
 	}
 }
 
-// followReason keeps whyEnd beyond the end of the change: changeEnded tells the job's own end from another tool's cancellation by it.
+// followReason puts a change into the phase ending while it has a reason to end, and otherwise back to running. whyEnd outlasts the change,
+// because changeEnded tells the job's own end from another tool's cancellation by it.
 func (js *Jobs) followReason(a *activeChange, why string) {
 	a.whyEnd = why
 	if why == "" {

@@ -29,7 +29,7 @@ type idleCopy struct {
 	until api.Millis
 }
 
-// epochOf returns 0 for a broker that is offline, so that its return ends a postponement, too.
+// epochOf returns a broker's epoch, or 0 if it is offline, so that its return ends a postponement, too.
 func (js *Jobs) epochOf(broker int32) epoch.Broker {
 	if b := js.env.Image.Broker(broker); b != nil {
 		return b.Epoch
@@ -49,8 +49,8 @@ func (js *Jobs) postponeIdleCopies(a *activeChange) {
 	}
 }
 
-// isPostponed makes blockedByReceiver block the copy, so that the step turns to its other receivers. That blocker's advice names both ways
-// in which this ends.
+// isPostponed reports whether a step's copy to a receiver was taken back for not growing, and may not start again yet. blockedByReceiver
+// then blocks it, so that the step turns to its other receivers. The advice of that blocker names both ways in which this ends.
 func (js *Jobs) isPostponed(i int, receiver int32) bool {
 	c, found := js.run.idle[stepCopy{i, receiver}]
 	return found && js.env.Now < c.until && c.epoch == js.epochOf(receiver)

@@ -32,7 +32,8 @@ func (js *Jobs) Hold(token uint64) {
 	js.hold.calls = append(js.hold.calls, holdCall{token, js.env.Now + holdWait})
 }
 
-// isHeld keeps steps of both kinds from being chosen, and releases those that are being prepared. Running steps go on, and may end.
+// isHeld reports whether a repair is about to replace the job. No step is chosen then, and those that are being prepared are released.
+// Running steps go on, and may end.
 func (js *Jobs) isHeld() bool { return len(js.hold.calls) > 0 || js.env.Now < js.hold.until }
 
 // AnswerCalls answers each HoldJob as soon as all that the job has begun is known. It is called at the end of each step of the planner, and
@@ -41,10 +42,10 @@ func (js *Jobs) AnswerCalls() {
 	if len(js.hold.calls) == 0 {
 		return
 	}
-	inherited, known := js.begun()
+	inherited, complete := js.begun()
 	js.hold.calls = slices.DeleteFunc(js.hold.calls, func(c holdCall) bool {
 		switch {
-		case known:
+		case complete:
 			js.hold.until = js.env.Now + api.HoldJobFor
 			js.env.Reply(c.token, api.HoldJobReply{Inherited: inherited})
 		case js.env.Now >= c.deadline:
@@ -59,15 +60,15 @@ func (js *Jobs) AnswerCalls() {
 
 // begun returns what a job that replaces this one inherits. It is nil if none is followed. The next job adopts the changes, and removes the
 // entries that it does not need. Moves between disks are not part of it: the caller takes them from Steps (job.Job.KeepMoves). The call
-// waits while known is false: until the head, the steps and the throttles are read, while a start is being written, and if the job has
+// waits while complete is false: until the head, the steps and the throttles are read, while a start is being written, and if the job has
 // begun more than job.MaxInherited.
-func (js *Jobs) begun() (_ *job.Inherited, known bool) {
+func (js *Jobs) begun() (_ *job.Inherited, complete bool) {
 	switch {
 	case js.job == nil || !js.job.NeedsController():
 		return nil, js.watched || !js.expected
 	case js.run == nil: // nothing more will be known about a job whose steps are unreadable
 		return &job.Inherited{}, js.unreadable.Reason != ""
-	case js.found.reading || len(js.throttles.queue) > 0: // queued throttles are not in open yet
+	case js.throttles.found.reading || len(js.throttles.queue) > 0: // queued throttles are not in open yet
 		return nil, false
 	}
 	in, entries := &job.Inherited{Listed: map[string][]job.Replica{}}, 0

@@ -14,7 +14,7 @@ type kind interface {
 	// refresh follows a later change of its topic, unless the step is final. state is what the topic's znode says now.
 	refresh(i int, state job.StepState, p *cluster.Partition)
 	// lanes returns the limits that the step waits for, with its urgency, and whether the settings for that were known.
-	lanes(i int) (keys []laneKey, known bool)
+	lanes(i int) (keys []laneKey, hasSettings bool)
 	// try activates a waiting step, unless something blocks it. startSteps calls it for the first steps of the lanes that have room.
 	try(i int) blocker
 

@@ -19,8 +19,8 @@ import (
 //     for an operator; job.Leftover decides that.
 //   - Any other log is empty, or was dropped from the assignment. The job has it deleted, and does not end before that.
 
-// jobLeftovers is what a run knows about these logs. A step that ends early drops replicas from the topic's znode before their logs are
-// deleted. After that only the steps may record where these are.
+// jobLeftovers is what a run knows about the logs of its partitions that belong to no replica. A step that ends early drops replicas from
+// the topic's znode before their logs are deleted. From then on, only the steps may record where these logs are.
 type jobLeftovers struct {
 	// unchecked has, by broker, the steps of which the last controller may have left a log there. diskMoves.load adds brokers without
 	// steps, which have to be asked all the same.
@@ -49,15 +49,15 @@ func (js *Jobs) protectLeftovers() {
 }
 
 // mayBeFromBackup reports whether the job, or one that it has replaced, may have come from a backup. All logs are unknown to it then.
-func (js *Jobs) mayBeFromBackup() bool { return js.inherited && js.env.BrokerHistory.JobFromBackup() }
+func (js *Jobs) mayBeFromBackup() bool { return js.inherits() && js.env.BrokerHistory.JobFromBackup() }
 
 // findUnknownLogs looks for logs with records that a receiver has before its steps, and that no order deletes. A dropped copy has its
 // order in /baton/brokers, also after a failover. Only the first answer counts, because a later one may show a copy of the job whose
 // deletion has just ended.
 func (js *Jobs) findUnknownLogs(broker int32, load *job.Load) map[partition.ID]bool {
-	known, registration := js.run.leftovers.unknown, js.env.Outbox.Registration(broker)
-	if known[broker].registration == registration {
-		return known[broker].ids
+	byBroker, registration := js.run.leftovers.unknown, js.env.Outbox.Registration(broker)
+	if byBroker[broker].registration == registration {
+		return byBroker[broker].ids
 	}
 	ids := map[partition.ID]bool{}
 	for _, steps := range [][]job.Step{js.run.steps, js.job.Inherited.AllChanges()} {
@@ -72,7 +72,7 @@ func (js *Jobs) findUnknownLogs(broker int32, load *job.Load) map[partition.ID]b
 			}
 		}
 	}
-	known[broker] = unknownLogs{registration, ids}
+	byBroker[broker] = unknownLogs{registration, ids}
 	return ids
 }
 
@@ -95,7 +95,7 @@ func (js *Jobs) blockedByFoundLog(a *activeChange, broker int32) blocker {
 	if js.deleteLeftover(a.index, broker) {
 		return blockedByLeftover(broker)
 	}
-	log, found := js.pollLog(broker, a.ID(), sizesEvery)
+	log, found := js.disks.pollLog(broker, a.ID(), sizesEvery)
 	if !found {
 		return blocker{}
 	}
@@ -104,7 +104,8 @@ func (js *Jobs) blockedByFoundLog(a *activeChange, broker int32) blocker {
 	return blockedByUnknownLog(broker, a.Topic, l)
 }
 
-// blockedByUnknownLog blocks nothing if the new replica continues the log.
+// blockedByUnknownLog returns why a step waits for an operator's decision about an unknown log. It blocks nothing if the new replica
+// continues the log.
 func blockedByUnknownLog(broker int32, topic string, l job.Leftover) blocker {
 	if l.WhyItWaits() == "" {
 		return blocker{}
@@ -116,7 +117,7 @@ func blockedByUnknownLog(broker int32, topic string, l job.Leftover) blocker {
 // continueUnknownLogs is called before a change is requested. Each log that a receiver still has by then is one that it continues.
 func (js *Jobs) continueUnknownLogs(a *activeChange) {
 	for _, c := range a.copies {
-		if js.hasShown(c.broker, a.ID()) && !js.env.Reassignments.KeepsLog(a.ID(), c.broker) {
+		if js.disks.hasShown(c.broker, a.ID()) && !js.env.Reassignments.KeepsLog(a.ID(), c.broker) {
 			js.env.Reassignments.KeepUntilAccepted(a.ID(), c.broker)
 			js.note("job %s: the new replica of %v on broker %d continues a leftover log", js.job.Command, a.ID(), c.broker)
 		}
@@ -162,8 +163,8 @@ func (js *Jobs) suspectInherited() {
 func (js *Jobs) deleteLeftovers() (pending bool) {
 	l := &js.run.leftovers
 	for _, b := range ordered.Keys(l.unchecked) {
-		if js.pollLoad(b, idleSizesEvery) == nil {
-			pending = pending || js.isAsked(b) && js.env.Now-js.run.begun < waits.BrokerAnswerMS
+		if js.disks.pollLoad(b, idleSizesEvery) == nil {
+			pending = pending || js.disks.isAsked(b) && js.env.Now-js.run.begun < waits.BrokerAnswerMS
 			continue
 		}
 		for _, i := range l.unchecked[b] {
@@ -185,11 +186,11 @@ func (js *Jobs) deleteLeftovers() (pending bool) {
 // Reassignments.DeleteLeftover spares a replica's log, and any log while the partition has no leader. The deletion is requested once for
 // each answer. It has to report such a log even if it does not delete it, because the copy would start otherwise.
 func (js *Jobs) deleteLeftover(i int, broker int32) bool {
-	id, load := js.run.steps[i].ID(), js.pollLoad(broker, sizesEvery)
-	if load == nil || js.isUnknownLog(broker, id, load) || !js.hasShown(broker, id) {
+	id, load := js.run.steps[i].ID(), js.disks.pollLoad(broker, sizesEvery)
+	if load == nil || js.isUnknownLog(broker, id, load) || !js.disks.hasShown(broker, id) {
 		return false
 	}
-	x := js.disks[broker]
+	x := js.disks.byBroker[broker]
 	if state, p := js.stateOf(&js.run.steps[i]); state != job.StepSkipped && p != nil && p.Known && !x.cleared[id] {
 		if x.cleared == nil {
 			x.cleared = map[partition.ID]bool{}

@@ -44,7 +44,8 @@ func (n *copyCounts) reset() {
 		moves: map[int32]int{}, moveTraffic: map[int32]int64{}, movesLarge: map[int32]bool{}}
 }
 
-// countCopies also gives the traffic from which the lowest rates follow (rateOf, moveRate).
+// countCopies counts what the active steps use of the limits, anew in each round. The lowest rates follow from the traffic that it adds up
+// (rateOf, moveRate).
 func (js *Jobs) countCopies() {
 	r := js.run
 	r.copies.reset()
@@ -61,8 +62,8 @@ func (k reassignments) count() {
 	}
 }
 
-// countChange leaves out a halted change, so that an offline broker holds up no other step. A repair counts in both counts, and gives its
-// receiver the full rate. The traffic of a change that is left out does not raise its receiver's lowest rate (rateOf).
+// countChange adds a change to the counts of the limits, unless it is halted, so that an offline broker holds up no other step. A repair is
+// in both counts, and gives its receiver the full rate. The traffic of a halted change does not raise its receiver's lowest rate (rateOf).
 func (js *Jobs) countChange(a *activeChange) {
 	if a.halted {
 		return
@@ -116,7 +117,7 @@ func (n *copyCounts) allow(a *activeChange) bool {
 	return n.from[a.sender] < maxCopies && !slices.ContainsFunc(a.copies, full)
 }
 
-// addMove has to count small moves, too, because wantMoveRates gives a rate to the brokers that have any.
+// addMove counts a move between disks. Small ones have to count, too, because wantMoveRates gives a rate to the brokers that have any.
 func (n *copyCounts) addMove(a *activeMove) {
 	b := a.Move.Broker
 	n.moves[b]++
@@ -152,14 +153,14 @@ func (js *Jobs) hasRoom(l laneKey) bool {
 func (js *Jobs) blockedByRate(a *activeChange, broker int32) blocker {
 	n, rate := &js.run.copies, js.paceFor(a.repair).RateFor(0)
 	switch {
-	case js.job.KeepThrottles && (a.large || js.configs().CopyRate(a.ID(), a.sender, broker) > 0):
+	case js.job.KeepThrottles && (a.large || js.throttles.configs().CopyRate(a.ID(), a.sender, broker) > 0):
 	case !a.large:
 		if js.run.pace.smallBytes[broker] > smallRate(rate, n.to[broker])*int64(smallAhead/1000) {
 			return blockedForNow
 		}
 	case a.traffic > js.job.Rate/2 && (!a.repair || a.traffic >= js.job.Rate): // a repair starts if it can catch up at all
 		return a.blockedByTraffic()
-	case js.run.repairs.to[broker] > 0 && js.withdrawsRate(broker): // without a rate, it copies one replica at a time
+	case js.run.repairs.to[broker] > 0 && js.throttles.withdrawsRate(broker): // without a rate, it copies one replica at a time
 		return blockedForNow
 	case n.to[broker] > 0 && n.traffic[broker]+a.traffic > rate/2:
 		return blockedForNow
@@ -167,7 +168,7 @@ func (js *Jobs) blockedByRate(a *activeChange, broker int32) blocker {
 	return blocker{}
 }
 
-// blockedByTraffic is also the blocker of a move between disks (moveBlockedBy).
+// blockedByTraffic returns the blocker of a copy, or of a move between disks, whose partition gets too much traffic for the job's rate.
 func (a *activeStep) blockedByTraffic() blocker {
 	return blocker{kind: job.WaitTraffic, broker: -1, lasts: true, why: fmt.Sprintf("gets %s, which is more than half of the rate",
 		units.Rate(a.traffic)), advice: advise("`baton job resume --rate` raises it")}

@@ -22,7 +22,7 @@ import (
 // movesEvery is how often a broker is asked for its logs while a move is about to start or to end.
 const movesEvery api.Millis = 2_000
 
-// diskMoves is the kind of these steps.
+// diskMoves is the kind of the steps that move a replica between the disks of its broker.
 type diskMoves struct{ *Jobs }
 
 // jobMoves is what a run knows about its moves between disks.
@@ -66,7 +66,7 @@ func (k diskMoves) releaseAll() {
 func (k diskMoves) load(i int, _ *cluster.Partition) {
 	r, broker := k.run, k.run.steps[i].Move.Broker
 	r.moves.of[broker] = append(r.moves.of[broker], i)
-	if _, listed := r.leftovers.unchecked[broker]; k.inherited && !listed {
+	if _, listed := r.leftovers.unchecked[broker]; k.inherits() && !listed {
 		r.leftovers.unchecked[broker] = nil
 	}
 }
@@ -90,21 +90,21 @@ func (k diskMoves) refresh(i int, state job.StepState, _ *cluster.Partition) {
 	k.skip(i, why)
 }
 
-// lanes never ranks a move as urgent, and uses its approved size. try decides by the measured one.
-func (k diskMoves) lanes(i int) (keys []laneKey, known bool) {
+// lanes returns the one lane of a move, by its approved size; try decides by the measured one. A move is never urgent.
+func (k diskMoves) lanes(i int) (keys []laneKey, hasSettings bool) {
 	s := &k.run.steps[i]
 	return []laneKey{{urgency: job.Ordinary, receiver: s.Move.Broker, large: s.Size >= job.SmallReplica, moves: true}}, true
 }
 
-// count includes the moves of an offline broker, because it continues them when it returns.
+// count adds the active moves to the counts of the limits. It includes those of an offline broker, which continues them when it returns.
 func (k diskMoves) count() {
 	for _, a := range k.run.moves.active {
 		k.run.copies.addMove(a)
 	}
 }
 
-// reserved leaves out the moves whose future logs an answer has shown, because catchingUp counts those. It has to include a move that is
-// being prepared, because prepareMove adds no size of its own.
+// reserved returns the space that active moves will take on a broker. It leaves out those whose future logs an answer has shown, because
+// catchingUp counts them. It has to include a move that is being prepared, because prepareMove adds no size of its own.
 func (k diskMoves) reserved(broker int32) (out []job.Reserved) {
 	for _, a := range k.run.moves.active {
 		if a.Move.Broker == broker && k.run.states[a.index] == job.StepWaiting {
@@ -114,7 +114,7 @@ func (k diskMoves) reserved(broker int32) (out []job.Reserved) {
 	return out
 }
 
-// copies includes the moves that have not started. runningCopies filters them, and fills in the other fields.
+// copies returns a copy for each active move, even if it has not started. runningCopies filters them, and fills in the other fields.
 func (k diskMoves) copies() (out []runningCopy) {
 	for _, a := range k.run.moves.active {
 		m := a.Move
@@ -186,7 +186,7 @@ func (k diskMoves) try(i int) blocker {
 	switch m := a.Move; {
 	case !js.run.copies.allowMove(m.Broker, a.size >= job.SmallReplica):
 		return blockedForNow
-	case !js.disks[m.Broker].load.Fits(m.To, a.size, js.reservedOn(m.Broker)):
+	case !js.disks.byBroker[m.Broker].load.Fits(m.To, a.size, js.reservedOn(m.Broker)):
 		block = js.noSpace(&a.activeStep, m.Broker, false)
 		if block.why != "" {
 			block.why = fmt.Sprintf("would pass %d %% in %s with %s more", job.StartBelow, m.To, units.Size(a.size))
@@ -209,8 +209,8 @@ func (js *Jobs) moveBlockedBy(a *activeMove, every api.Millis) blocker {
 	if ok, why := js.env.Image.MayReceive(b, cluster.Automatic); !ok {
 		return blocker{kind: job.WaitReceiver, broker: b, why: why}
 	}
-	l := js.pollLoad(b, every)
-	if l == nil || js.found.reading || !js.mayStart(noRepair) || js.isHeld() || js.run.moves.doubted[a.index] {
+	l := js.disks.pollLoad(b, every)
+	if l == nil || js.throttles.found.reading || !js.mayStart(noRepair) || js.isHeld() || js.run.moves.doubted[a.index] {
 		return blockedForNow
 	}
 	log := l.Logs[a.ID()]
@@ -222,7 +222,7 @@ func (js *Jobs) moveBlockedBy(a *activeMove, every api.Millis) blocker {
 		return blocker{kind: job.WaitReceiver, broker: b, why: job.OldBroker, lasts: true}
 	case slices.Contains(p.Assignment.Removing, b):
 		return blocker{kind: job.WaitPartition, broker: b, why: "is losing its replica to a reassignment"}
-	case js.job.KeepThrottles && js.configs().MoveQuota(b) == 0:
+	case js.job.KeepThrottles && js.throttles.configs().MoveQuota(b) == 0:
 		return blocker{kind: job.WaitThrottle, broker: b, why: "has no " + job.MoveRateKey, lasts: true}
 	case js.setsMoveRate(b) && a.traffic > js.job.Rate/2:
 		return a.blockedByTraffic()
@@ -290,9 +290,9 @@ func (js *Jobs) prepareMove(a *activeMove) {
 	case now < a.retryAt:
 	case js.moveBlockedBy(a, movesEvery).blocks():
 		js.releaseMove(a)
-	case !js.disks[b].load.Fits(a.Move.To, 0, js.reservedOn(b)): // the disk has filled since this move has reserved its space
+	case !js.disks.byBroker[b].load.Fits(a.Move.To, 0, js.reservedOn(b)): // the disk has filled since this move has reserved its space
 		js.releaseMove(a)
-	case now-js.disks[b].answeredAt <= movesEvery && !js.awaitsMoveRate(b):
+	case now-js.disks.byBroker[b].answeredAt <= movesEvery && !js.awaitsMoveRate(b):
 		js.enter(&a.activeStep, starting)
 		js.env.Plan.LogDirs = append(js.env.Plan.LogDirs, api.LogDirsRequest{Broker: *js.env.Image.Broker(b), ID: a.ID(), Dir: a.Move.To})
 	}
@@ -321,18 +321,18 @@ func (js *Jobs) measureMove(a *activeMove) {
 	if !seen || (a.size-a.bytes)/int64(sizesEvery/1000) < js.moveRate(b) && js.env.Now-a.advancedAt < sizesValid {
 		every = movesEvery
 	}
-	switch l, ok := js.pollLog(b, a.ID(), every); {
+	switch l, ok := js.disks.pollLog(b, a.ID(), every); {
 	case ok && l.Future:
 		if l.Size-l.FutureSize < a.size-a.bytes {
 			a.advancedAt = js.env.Now
 		}
 		a.size, a.traffic, a.bytes = l.Size, l.Traffic, l.FutureSize
-	case !seen && js.disks[b].loadAt > a.answeredAt: // a broker that has just started does not know the replica yet
+	case !seen && js.disks.byBroker[b].loadAt > a.answeredAt: // a broker that has just started does not know the replica yet
 		a.failure = "it has created no future log"
 		js.enter(&a.activeStep, preparing)
 	}
 	// A broker's thread finishes one log before it begins the next, so a move may wait for another one.
-	a.grownAt = max(a.grownAt, js.disks[b].movedAt)
+	a.grownAt = max(a.grownAt, js.disks.byBroker[b].movedAt)
 	if js.movesToFullDisk(a) {
 		js.reportWait(job.WaitSpace, false, []int32{b}, "the move of %v cannot be stopped, and %s of broker %d is more than %d %% full%s", a.ID(),
 			a.Move.To, b, job.TakeBackAbove, advise("make room there; cancelling the job would speed the move up"))
@@ -346,20 +346,20 @@ func (js *Jobs) measureMove(a *activeMove) {
 // movesToFullDisk reports whether the target of a running move has passed the limit at which a copy would be taken back. measureMove
 // reports it, and moveRate gives the broker the lowest rate.
 func (js *Jobs) movesToFullDisk(a *activeMove) bool {
-	x := js.disks[a.Move.Broker]
+	x := js.disks.byBroker[a.Move.Broker]
 	return a.hasStarted() && x != nil && x.load != nil && x.load.TooFull(a.Move.To, nil)
 }
 
 // setsMoveRate reports whether the job throttles the moves of a broker. A rate of another tool applies instead, and stays.
 func (js *Jobs) setsMoveRate(broker int32) bool {
-	return !js.job.KeepThrottles && !js.isForeign(&job.Throttle{Broker: broker, Moves: true})
+	return !js.job.KeepThrottles && !js.throttles.isForeign(&job.Throttle{Broker: broker, Moves: true})
 }
 
 // moveRate returns the rate that the moves of a broker should have. wantMoveRates has it written, and the progress shows it. A rate of the
 // job has to be above 0 and at most js.job.Rate, or no move starts (isInForce).
 func (js *Jobs) moveRate(broker int32) int64 {
 	if !js.setsMoveRate(broker) {
-		return js.configs().MoveQuota(broker)
+		return js.throttles.configs().MoveQuota(broker)
 	}
 	pace := js.paceFor(noRepair)
 	pace.Waits = pace.Waits || slices.ContainsFunc(js.run.moves.active, func(a *activeMove) bool {
@@ -368,8 +368,8 @@ func (js *Jobs) moveRate(broker int32) int64 {
 	return pace.RateFor(js.run.copies.moveTraffic[broker])
 }
 
-// awaitsMoveRate is awaitsThrottle for moves. wantMoveRates asks for the rate from the phase preparing on.
-// Unlike awaitsThrottle, it does not wait for an operator's rate, whose time js.found.setAt has.
+// awaitsMoveRate reports whether the moves of a broker need a rate of the job that the broker may not have applied yet. wantMoveRates asks
+// for the rate from the phase preparing on. Unlike awaitsThrottle, it does not wait for a rate that an operator has set.
 func (js *Jobs) awaitsMoveRate(broker int32) bool {
 	t := js.throttles.all[job.MovesID(job.BrokerEntity(broker))]
 	return js.setsMoveRate(broker) && (t == nil || !js.isInForce(t))

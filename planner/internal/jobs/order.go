@@ -35,9 +35,9 @@ type lanes struct {
 	of              [][]*lane // by the index of the step: one for each receiver that is left; none if it is final
 	repairs, others int       // steps
 
-	full    map[int32]*job.Load // the brokers that lose replicas and had a full disk at the beginning
-	cursor  int                 // the step that is ranked next
-	knownAt api.Millis          // when a round last had all settings for its ranking
+	full     map[int32]*job.Load // the brokers that lose replicas and had a full disk at the beginning
+	cursor   int                 // the step that is ranked next
+	rankedAt api.Millis          // when a round last had all settings for its ranking
 
 	// overtake: steps may take the space that an earlier one waits for, because nothing has run for as long as freed space takes.
 	overtake bool
@@ -55,7 +55,8 @@ type laneKey struct {
 // groups or transactions, so startSteps runs this lane last, one step at a time. In any other lane they would run together.
 var internalLane = laneKey{urgency: job.Ordinary + 1}
 
-// isRepair is as of the last ranking, and chooses the limits for hasRoom. A change that is tried finds out for itself whether it repairs.
+// isRepair reports whether the steps of a lane restored redundancy when they were last ranked, which chooses the limits for hasRoom. A
+// change that is tried finds out for itself whether it repairs.
 func (k laneKey) isRepair() bool { return k.urgency < job.RelievesDisk }
 
 type lane struct {
@@ -88,67 +89,68 @@ func (js *Jobs) orderSteps() bool {
 	default:
 		n = 0
 	}
-	ls, known := r.lanes, true
+	ls, hasSettings := r.lanes, true
 	for range n {
 		if !r.final(ls.cursor) {
-			known = js.rank(ls.cursor) && known
+			hasSettings = js.rank(ls.cursor) && hasSettings
 		}
 		ls.cursor = (ls.cursor + 1) % len(js.job.Steps)
 	}
-	if known {
-		ls.knownAt = js.env.Now
+	if hasSettings {
+		ls.rankedAt = js.env.Now
 	}
-	return known || js.env.Now-ls.knownAt >= settingsWait
+	return hasSettings || js.env.Now-ls.rankedAt >= settingsWait
 }
 
-// hasOfflineReplicas only decides whether steps are ranked again. It has to cover each case of isOffline, by which they are ranked.
+// hasOfflineReplicas reports whether any replica may count as offline, so that the steps have to be ranked again. It has to cover each case
+// of isOffline, by which they are ranked.
 func (js *Jobs) hasOfflineReplicas() bool {
 	im := js.env.Image
 	return js.job.Automatic() || im.FailedDirs().Len() > 0 || len(im.OfflineHosts()) > 0 ||
 		slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool { return im.Suspected(b.ID) })
 }
 
-// makeLanes reports false while it waits for the sizes of the brokers that lose replicas. It succeeds once for each run, so a disk that
-// fills later makes no step more urgent.
+// makeLanes creates the empty lanes, and notes which of the brokers that lose replicas have a full disk. It reports false while it waits
+// for their sizes. It succeeds once for each run, so a disk that fills later makes no step more urgent.
 func (js *Jobs) makeLanes() bool {
-	r, full, known := js.run, map[int32]*job.Load{}, true
+	r, full, answered := js.run, map[int32]*job.Load{}, true
 	for _, b := range ordered.Keys(r.gives) {
-		if l := js.pollLoad(b, idleSizesEvery); l == nil {
-			known = known && !js.isAsked(b)
+		if l := js.disks.pollLoad(b, idleSizesEvery); l == nil {
+			answered = answered && !js.disks.isAsked(b)
 		} else if !l.Fits("", 0, nil) {
 			full[b] = l
 		}
 	}
-	if known {
-		r.lanes = &lanes{byKey: map[laneKey]*lane{}, of: make([][]*lane, len(r.states)), full: full, knownAt: js.env.Now,
+	if answered {
+		r.lanes = &lanes{byKey: map[laneKey]*lane{}, of: make([][]*lane, len(r.states)), full: full, rankedAt: js.env.Now,
 			activeAt: js.env.Now}
 	}
-	return known
+	return answered
 }
 
 // rank puts a step into its lanes, and reports whether the settings of its topic were known. The step must not be final. setPlaced calls
 // it, too, when one of its receivers is done.
-func (js *Jobs) rank(i int) (known bool) {
+func (js *Jobs) rank(i int) (hasSettings bool) {
 	ls := js.run.lanes
-	keys, known := js.kindOf(i).lanes(i)
+	keys, hasSettings := js.kindOf(i).lanes(i)
 	if !slices.EqualFunc(ls.of[i], keys, func(l *lane, key laneKey) bool { return l.laneKey == key }) {
 		ls.remove(i)
 		ls.add(i, keys)
 	}
-	return known
+	return hasSettings
 }
 
 // lanes finds the urgency of a step, and puts it into the lane of each receiver that is left, so that none of its copies waits for another
 // receiver. The exception is internalLane. It returns at least one key, and all have the same urgency. job.Step.Urgency has the order of
 // repairs. Any urgency below job.RelievesDisk counts as a repair. Steps of different urgencies lose the job's order, which may be the only
 // one that fits the disks.
-func (k reassignments) lanes(i int) (keys []laneKey, known bool) {
-	key, known := laneKey{urgency: job.Ordinary, receiver: -1}, true
+func (k reassignments) lanes(i int) (keys []laneKey, hasSettings bool) {
+	key, hasSettings := laneKey{urgency: job.Ordinary, receiver: -1}, true
 	s, p := k.restOf(i)
 	s = k.run.steps[i].From(s.Before) // restOf has only the running change, which may be taken back, so all that is left is ranked
 	if p != nil && slices.ContainsFunc(s.Before, func(b int32) bool { return k.isOffline(p, b) }) {
 		var c job.Condition
-		c, known = k.conditionOf(s, p) // it may request the topic's settings
+		c, hasSettings = k.conditionOf(s, p) // it may request the topic's settings
 		key.urgency = s.Urgency(c)
 	}
 	for _, b := range s.Removed() {
@@ -157,7 +159,7 @@ func (k reassignments) lanes(i int) (keys []laneKey, known bool) {
 		}
 	}
 	if s.Internal() && !key.isRepair() {
-		return []laneKey{internalLane}, known
+		return []laneKey{internalLane}, hasSettings
 	}
 	for _, b := range s.Receivers() {
 		keys = append(keys, laneKey{urgency: key.urgency, receiver: b, large: s.Size >= job.SmallReplica})
@@ -165,7 +167,7 @@ func (k reassignments) lanes(i int) (keys []laneKey, known bool) {
 	if keys == nil {
 		keys = []laneKey{key}
 	}
-	return keys, known
+	return keys, hasSettings
 }
 
 func (ls *lanes) add(i int, keys []laneKey) {

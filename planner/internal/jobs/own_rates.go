@@ -10,13 +10,14 @@ import "baton/internal/model/job"
 // written has to have them, too. No rate or entry is written before that.
 func (js *Jobs) isRecorded(broker int32, rates ...int64) bool {
 	ts := &js.throttles
-	return js.job.OwnRates.Cover(broker, rates...) && (ts.sent == nil || ts.sentOver != js.version || ts.sent.Cover(broker, rates...))
+	return js.job.OwnRates.Cover(broker, rates...) && (ts.sent == nil || ts.sentOver != js.head.version || ts.sent.Cover(broker, rates...))
 }
 
 // isMoveRecorded is isRecorded for the rates of moves.
 func (js *Jobs) isMoveRecorded(broker int32, rates ...int64) bool {
 	ts := &js.throttles
-	return js.job.OwnMoveRates.Cover(broker, rates...) && (ts.sent == nil || ts.sentOver != js.version || ts.sentMoves.Cover(broker, rates...))
+	return js.job.OwnMoveRates.Cover(broker, rates...) &&
+		(ts.sent == nil || ts.sentOver != js.head.version || ts.sentMoves.Cover(broker, rates...))
 }
 
 // recordRates keeps the job's OwnRates up to date: it adds what is about to be written, and drops the brokers without throttles.
@@ -25,24 +26,7 @@ func (js *Jobs) isMoveRecorded(broker int32, rates ...int64) bool {
 // those only for recorded brokers. OwnRates must not become nil, which stands for an older release. A hand-back waits until the record is
 // empty.
 func (js *Jobs) recordRates() {
-	ts, rates, moves, disowns := &js.throttles, job.Rates{}, job.Rates{}, false
-	for _, t := range ts.open {
-		for _, r := range t.Own {
-			if rates[r.Broker] == nil {
-				rates[r.Broker] = []int64{}
-			}
-		}
-		if t.Moves {
-			moves[t.Broker] = withRates(t.OwnRates, t.Rate)
-		} else if t.Topic == "" {
-			rates[t.Broker] = t.OwnRates
-			if !js.hasForeignRate(t.Broker) {
-				rates[t.Broker] = withRates(t.OwnRates, t.Rate)
-			} else if js.job.IsUsualRate(js.configs().Quota(job.Follower, t.Broker)) && !t.writing {
-				rates[t.Broker], disowns = []int64{}, disowns || len(js.job.OwnRates[t.Broker]) > 0
-			}
-		}
-	}
+	rates, moves, disowns := js.ratesToRecord()
 	current := !disowns && js.job.OwnRates != nil && len(rates) == len(js.job.OwnRates) && len(moves) == len(js.job.OwnMoveRates)
 	for b := range moves {
 		current = current && js.isMoveRecorded(b, moves[b]...)
@@ -53,13 +37,36 @@ func (js *Jobs) recordRates() {
 	if current {
 		return
 	}
-	h, wasSaving := js.job.Head, js.saving
+	h := js.job.Head
 	h.OwnRates, h.OwnMoveRates = rates, moves
-	js.saveHead(h)
-	if js.saving && !wasSaving {
-		ts.sent, ts.sentMoves, ts.sentOver = rates, moves, js.version
+	if js.saveHead(h) {
+		js.throttles.sent, js.throttles.sentMoves, js.throttles.sentOver = rates, moves, js.head.version
 	}
-	if js.saveFailure != "" {
-		js.reportWait(job.WaitWrite, true, nil, "no throttle is set while the job cannot be written: %s", js.saveFailure)
+	if js.head.failure != "" {
+		js.reportWait(job.WaitWrite, true, nil, "no throttle is set while the job cannot be written: %s", js.head.failure)
 	}
+}
+
+// ratesToRecord returns, by broker, the rates for copies and for moves that the job has set or is about to set. disowns reports that the
+// record has to lose a broker's rates, because another tool has set one there that the next Baton could take for the job's.
+func (js *Jobs) ratesToRecord() (rates, moves job.Rates, disowns bool) {
+	rates, moves = job.Rates{}, job.Rates{}
+	for _, t := range js.throttles.open {
+		for _, r := range t.Own {
+			if rates[r.Broker] == nil {
+				rates[r.Broker] = []int64{}
+			}
+		}
+		if t.Moves {
+			moves[t.Broker] = withRates(t.OwnRates, t.Rate)
+		} else if t.Topic == "" {
+			rates[t.Broker] = t.OwnRates
+			if !js.throttles.hasForeignRate(t.Broker) {
+				rates[t.Broker] = withRates(t.OwnRates, t.Rate)
+			} else if js.job.IsUsualRate(js.throttles.configs().Quota(job.Follower, t.Broker)) && !t.writing {
+				rates[t.Broker], disowns = []int64{}, disowns || len(js.job.OwnRates[t.Broker]) > 0
+			}
+		}
+	}
+	return rates, moves, disowns
 }

@@ -238,12 +238,12 @@ func (js *Jobs) waitsForLoad() (waits bool) {
 	if js.job.State != job.Running {
 		return false
 	}
-	for _, b := range ordered.Keys(js.disks) {
-		x := js.disks[b]
+	for _, b := range ordered.Keys(js.disks.byBroker) {
+		x := js.disks.byBroker[b]
 		if x.failure == "" || !js.awaitsLoad(b) {
 			continue
 		}
-		js.pollLoad(b, sizesRetry)
+		js.disks.pollLoad(b, sizesRetry)
 		if x.failure != "" && js.env.Now-x.failingSince >= loadMissingFor {
 			js.reportWait(job.WaitLoad, js.env.Now-x.failingSince >= stuckAfter, []int32{b},
 				"the sizes of the logs on broker %d are unknown: %s%s", b, x.failure,

@@ -53,7 +53,8 @@ type activeStep struct {
 	grownAt api.Millis
 }
 
-// newActive registers nothing, so it also serves for steps that are only tried. The timers begin again when the copy starts.
+// newActive returns a step as it would be active. It registers nothing, so it also serves for steps that are only tried. The timers begin
+// again when the copy starts.
 func (js *Jobs) newActive(i int, s *job.Step) activeStep {
 	return activeStep{Step: s, index: i, size: s.Size, advancedAt: js.env.Now, grownAt: js.env.Now}
 }

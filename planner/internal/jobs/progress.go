@@ -16,8 +16,8 @@ import (
 // changes.
 func (js *Jobs) Stored() *job.Job { return js.job }
 
-// SkippedSteps returns indexes in Stored().Steps. The snapshot derives the states of steps from the topics, which do not show all skips.
-// Without these, automatic repair would rely on a step that never starts.
+// SkippedSteps returns the indexes in Stored().Steps of the steps that are skipped. The snapshot derives the states of steps from the
+// topics, which do not show all skips. Without this list, automatic repair would rely on a step that never starts.
 func (js *Jobs) SkippedSteps() (indexes []int) {
 	if js.run == nil || js.run.counts.Skipped == 0 {
 		return nil
@@ -120,7 +120,7 @@ func (js *Jobs) addActive(p *job.Progress) {
 	if js.advances() && p.Bytes > 0 && p.RateNow > 0 {
 		seconds := r.speed.SecondsLeft(js.leftAtFullRate())
 		if !js.job.KeepThrottles {
-			seconds = max(seconds, js.budget.TimeFor(int64(js.env.Now), r.long)/1000)
+			seconds = max(seconds, js.throttles.budget.TimeFor(int64(js.env.Now), r.long)/1000)
 		}
 		p.SecondsLeft = &seconds
 	}

@@ -13,7 +13,7 @@ import (
 // prepare (changes.go) requests its reassignment when the throttle is in force, and repeats the blockers until then. A check that is only
 // made here does not apply to a change that is being prepared, runs, or was adopted.
 
-// These name the argument of mayStart and paceFor.
+// aRepair and noRepair name the argument of mayStart and paceFor.
 const aRepair, noRepair = true, false
 
 // mayStart reports whether a repair, or another step, may start. Trouble does not stop repairs. setPace has decided about trouble in this
@@ -101,36 +101,12 @@ func (k reassignments) try(i int) blocker {
 	return block
 }
 
-// tryCopies activates a change if the limits, the rates and the disks have room for its copy. Some checks have effects: blockedByLogs has
-// old logs deleted, blockedByBudget may make the change small, which blockedByRate then sees, and chooseDir sets the directory. A change
-// that only removes or reorders replicas has no copies. It counts a start at once, because the next try of the round checks the same
-// limits. A check that it drops still applies if prepare has it.
+// tryCopies activates a change if the limits, the rates and the disks have room for its copy. Otherwise it has the later steps of the round
+// leave room for it. A change that only removes or reorders replicas has no copies. A start is counted at once, because the next try of the
+// round checks the same limits. prepare repeats some of the checks until the start.
 func (js *Jobs) tryCopies(a *activeChange, p *cluster.Partition) blocker {
 	js.measureSender(a, p, idleSizesEvery)
-	block := blockedForNow
-	if js.mayStart(a.repair) && js.run.countsFor(a.repair).allow(a) && js.leavesRoom(a) {
-		block = js.blockedByThrottles(a)
-	}
-	if !block.blocks() {
-		block = js.blockedByLogs(a, p)
-	}
-	if !block.blocks() {
-		block = js.blockedByBudget(a)
-		if block.blocks() && a.repair {
-			js.giveFullRate(a.copies[0].broker)
-		}
-	}
-	for _, c := range a.copies {
-		if !block.blocks() {
-			block = js.blockedByRate(a, c.broker)
-			if block.kind == notYet && a.repair {
-				js.giveFullRate(c.broker) // it waits for the copies before it
-			}
-		}
-		if !block.blocks() {
-			block = js.chooseDir(a, c, js.run.passed.bytes[c.broker])
-		}
-	}
+	block := js.blockedFromCopying(a, p)
 	for _, c := range a.copies {
 		switch {
 		case !block.blocks():
@@ -151,6 +127,39 @@ func (js *Jobs) tryCopies(a *activeChange, p *cluster.Partition) blocker {
 	return block
 }
 
+// blockedFromCopying returns the first reason why the limits, the rates or the disks have no room for a change. The checks have to keep
+// their order, because some have effects: blockedByLogs has old logs deleted, blockedByBudget may make the change small, which
+// blockedByRate then sees, and chooseDir sets the directory. A repair that waits for other copies speeds these up.
+func (js *Jobs) blockedFromCopying(a *activeChange, p *cluster.Partition) blocker {
+	if !js.mayStart(a.repair) || !js.run.countsFor(a.repair).allow(a) || !js.leavesRoom(a) {
+		return blockedForNow
+	}
+	if block := js.blockedByThrottles(a); block.blocks() {
+		return block
+	}
+	if block := js.blockedByLogs(a, p); block.blocks() {
+		return block
+	}
+	if block := js.blockedByBudget(a); block.blocks() {
+		if a.repair {
+			js.giveFullRate(a.copies[0].broker)
+		}
+		return block
+	}
+	for _, c := range a.copies {
+		if block := js.blockedByRate(a, c.broker); block.blocks() {
+			if block.kind == notYet && a.repair {
+				js.giveFullRate(c.broker)
+			}
+			return block
+		}
+		if block := js.chooseDir(a, c, js.run.passed.bytes[c.broker]); block.blocks() {
+			return block
+		}
+	}
+	return blocker{}
+}
+
 // startCopy takes what a copy needs before its step starts. Nothing is given back if the change is released: payForSmallCopies pays off the
 // bytes over time, and wantThrottles counts the planned notifications again in each round.
 func (js *Jobs) startCopy(a *activeChange, c *activeCopy) {
@@ -161,7 +170,7 @@ func (js *Jobs) startCopy(a *activeChange, c *activeCopy) {
 		pace.smallBytes[c.broker] += a.size
 	}
 	if js.throttled(a) {
-		js.budget.planned++
+		js.throttles.budget.planned++
 	}
 	if c.choosing {
 		js.sendDir(a, c)

@@ -94,7 +94,7 @@ func (js *Jobs) loadSteps() {
 			js.skip(i, js.whySkipped(s))
 		}
 	}
-	if js.inherited {
+	if js.inherits() {
 		js.suspectInherited()
 	}
 }
@@ -123,17 +123,18 @@ func (js *Jobs) restOf(i int) (*job.Step, *cluster.Partition) {
 	return s, nil
 }
 
-// isOffline includes a failed directory, a suspected broker and isLost. It decides which steps are repairs, and their order. It takes a
-// replica out of the ISR for the rules that end a change. hasOfflineReplicas has to cover each case, or steps are not ranked again.
+// isOffline reports whether the job counts a replica as offline, which includes a failed directory, a suspected broker and isLost. It
+// decides which steps are repairs, and their order. It takes a replica out of the ISR for the rules that end a change. hasOfflineReplicas
+// has to cover each case, or steps are not ranked again.
 func (js *Jobs) isOffline(p *cluster.Partition, broker int32) bool {
 	return js.env.Image.ReplicaStatus(p, broker) == partition.Offline || js.env.Image.Suspected(broker) || js.isLost(p, broker)
 }
 
-// conditionOf describes the partition of a step. known is false until min.insync.replicas has been read once, if the order of the steps or
-// the removal of a replica depends on it. A copy waits for it only just before its start, so that the steps keep their order. It requests
-// that read itself. MinISR is 0 while it is unknown or not needed. blockedByPartition waits for known, and the rules that end a change do
-// not.
-func (js *Jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition, known bool) {
+// conditionOf describes the partition of a step. hasSettings is false until min.insync.replicas has been read once, if the order of the
+// steps or the removal of a replica depends on it. A copy waits for it only just before its start, so that the steps keep their order. It
+// requests that read itself. MinISR is 0 while it is unknown or not needed. blockedByPartition waits for hasSettings, and the rules that
+// end a change do not.
+func (js *Jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition, hasSettings bool) {
 	c = js.replicasOf(p)
 	c.Racks = js.job.Racks
 	lowers, forbids := len(s.After) < len(s.Before), minISRMayForbid(s, c)
@@ -142,16 +143,16 @@ func (js *Jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition,
 	}
 	// For the order and a running copy, the last value is good enough, because a watch delivers changes. Each read has the whole topic
 	// decided again.
-	settings, known := js.run.settings[s.Topic]
+	settings, hasSettings := js.run.settings[s.Topic]
 	if kept, ok := js.env.TopicConfigs.KeptSettings(s.Topic); ok {
-		settings, js.run.settings[s.Topic], known = kept, kept, true
-	} else if !known || lowers || forbids && len(p.Assignment.Adding) == 0 {
+		settings, js.run.settings[s.Topic], hasSettings = kept, kept, true
+	} else if !hasSettings || lowers || forbids && len(p.Assignment.Adding) == 0 {
 		js.env.TopicConfigs.ReadConfig(s.Topic)
 	}
-	if known { // the topic may override the brokers' default
+	if hasSettings { // the topic may override the brokers' default
 		js.addMinISR(&c, settings, p)
 	}
-	return c, known || !lowers && len(c.Offline) == 0
+	return c, hasSettings || !lowers && len(c.Offline) == 0
 }
 
 // replicasOf returns the part of a partition's condition that the image has. Offline replicas are not in InSync, even while the ISR has
@@ -169,7 +170,8 @@ func (js *Jobs) replicasOf(p *cluster.Partition) job.Condition {
 	return c
 }
 
-// addMinISR does not limit a readable setting to the number of replicas, because the rules of steps compare the two.
+// addMinISR puts a topic's min.insync.replicas into a condition. It does not limit a readable setting to the number of replicas, because
+// the rules of steps compare the two.
 func (js *Jobs) addMinISR(c *job.Condition, settings api.TopicConfigRead, p *cluster.Partition) {
 	c.MinISRUnreadable = settings.Bad != ""
 	if c.MinISRUnreadable {
@@ -179,16 +181,16 @@ func (js *Jobs) addMinISR(c *job.Condition, settings api.TopicConfigRead, p *clu
 	}
 }
 
-// CopyStopsWrites asks of a copy without a job what is asked of a step. proven is false while the topic's settings or the release of its
-// leader are not known. A topic that gets its missing replicas does not start the copy while mayStop is set, and raises an alarm if that is
-// proven.
+// CopyStopsWrites reports whether a new replica that no job adds may stop writes with acks=all, by the rule for steps. proven is false
+// while the topic's settings or the release of its leader are not known. A topic that gets its missing replicas does not start the copy
+// while mayStop is set, and raises an alarm if that is proven.
 func (js *Jobs) CopyStopsWrites(topic string, p *cluster.Partition, receiver int32) (mayStop, proven bool) {
 	s, c := &job.Step{Before: p.Assignment.Replicas, After: append(slices.Clone(p.Assignment.Replicas), receiver)}, js.replicasOf(p)
 	if !minISRMayForbid(s, c) {
 		return false, false
 	}
-	settings, known := js.env.TopicConfigs.KeptSettings(topic)
-	if !known {
+	settings, hasSettings := js.env.TopicConfigs.KeptSettings(topic)
+	if !hasSettings {
 		js.env.TopicConfigs.ReadConfig(topic)
 		return true, false
 	}
@@ -222,13 +224,14 @@ func (js *Jobs) whySkipped(s *job.Step) string {
 // TopicChanged is called when a topic's assignment in the image may have changed. That includes the start of its deletion. The image may
 // not have the change yet, so it only marks the topic.
 func (js *Jobs) TopicChanged(name string) {
-	js.found.listChanged(name)
+	js.throttles.found.listChanged(name)
 	if js.carriesOut() && js.run.byTopic[name] != nil {
 		js.run.changed[name] = true
 	}
 }
 
-// refreshSteps is also called by observeMoves, between rounds. A final step never changes again, even if its replicas return.
+// refreshSteps takes the states of the steps of changed topics from the image. Each round begins with it, and observeMoves calls it between
+// rounds. A final step never changes again, even if its replicas return.
 func (js *Jobs) refreshSteps() {
 	r := js.run
 	for _, name := range ordered.Keys(r.changed) {

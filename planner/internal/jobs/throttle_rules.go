@@ -45,26 +45,26 @@ func (js *Jobs) throttled(a *activeChange) bool {
 // NotificationsCounted follows the length of /config/changes, which includes the notifications of other tools. brokersDelay follows from
 // it.
 func (js *Jobs) NotificationsCounted(e api.NotificationsCounted) {
-	js.budget.Count(int64(js.env.Now), e.Count)
+	js.throttles.budget.Count(int64(js.env.Now), e.Count)
 }
 
-// mayNotify spends nothing. writeThrottle does that for each write, and does not ask: the budget only delays starts, and leaves out
-// optional changes.
-func (js *Jobs) mayNotify(need job.Need) bool {
-	return js.budget.Allow(int64(js.env.Now), js.budget.planned, need)
+// mayNotify reports whether /config/changes has room for a notification that is needed this much. It spends nothing: write does so without
+// asking, because the budget only delays starts, and leaves out optional changes.
+func (ts *jobThrottles) mayNotify(need job.Need) bool {
+	return ts.budget.Allow(int64(ts.env.Now), ts.budget.planned, need)
 }
 
 // brokersDelay returns how much longer than usual the brokers may need to apply a change. It is added to the time of a write when that is
 // noted, so starts wait for it.
-func (js *Jobs) brokersDelay() api.Millis { return api.Millis(js.budget.Delay()) }
+func (ts *jobThrottles) brokersDelay() api.Millis { return api.Millis(ts.budget.Delay()) }
 
-// endDelay returns how much of that the end of a step waits. A hand-back has no time for it. awaitsUnthrottling adds it to both of its
-// times, and mayLeave to the limit of a cancellation.
+// endDelay returns how much longer the end of a step waits because brokers apply settings late (brokersDelay). A hand-back has no time for
+// it. awaitsUnthrottling adds it to both of its times, and mayLeave to the limit of a cancellation.
 func (js *Jobs) endDelay() api.Millis {
 	if js.job.TakeBack {
 		return 0
 	}
-	return min(js.brokersDelay(), waits.NotificationsMS)
+	return min(js.throttles.brokersDelay(), waits.NotificationsMS)
 }
 
 // blockedByBudget decides whether a large step is worth its notifications now. It may turn a brief one into a step without a throttle. Only
@@ -72,7 +72,7 @@ func (js *Jobs) endDelay() api.Millis {
 // briefBelow. A change without copies has to pass, because tryCopies takes the first copy of a repair that waits. Proposals count the
 // throttled steps by job.BriefBelow, too.
 func (js *Jobs) blockedByBudget(a *activeChange) blocker {
-	if !js.throttled(a) || js.mayNotify(job.Optional) {
+	if !js.throttled(a) || js.throttles.mayNotify(job.Optional) {
 		return blocker{}
 	}
 	r, rate := js.run, js.paceFor(a.repair).RateFor(0)
@@ -86,11 +86,11 @@ func (js *Jobs) blockedByBudget(a *activeChange) blocker {
 	case slices.ContainsFunc(a.copies, ahead):
 		return blockedForNow
 	case busy(r.countsFor(a.repair)):
-		if brief || !js.mayNotify(job.Useful) {
+		if brief || !js.throttles.mayNotify(job.Useful) {
 			return blockedForNow
 		}
-	case !js.mayNotify(job.Essential):
-		js.budget.showUntil = js.env.Now + budgetShown
+	case !js.throttles.mayNotify(job.Essential):
+		js.throttles.budget.showUntil = js.env.Now + budgetShown
 		return blockedForNow
 	}
 	return blocker{}
@@ -103,7 +103,7 @@ func (js *Jobs) blockedByThrottles(a *activeChange) blocker {
 	if !a.large && (a.repair || js.job.KeepThrottles) {
 		return blocker{}
 	}
-	if js.found.reading {
+	if js.throttles.found.reading {
 		return blockedForNow
 	}
 	for _, c := range a.copies {
@@ -111,20 +111,20 @@ func (js *Jobs) blockedByThrottles(a *activeChange) blocker {
 		var remedy advice
 		switch b := c.broker; {
 		case js.job.KeepThrottles:
-			if js.copyRate(a, c) == 0 && js.job.OwnRates != nil { // an older release accepted a job without any throttle
-				why = "would not throttle it: " + js.configs().WhyUnthrottled(a.ID(), b)
+			if js.throttles.copyRate(a, c) == 0 && js.job.OwnRates != nil { // an older release accepted a job without any throttle
+				why = "would not throttle it: " + js.throttles.configs().WhyUnthrottled(a.ID(), b)
 			}
-		case a.large && js.hasForeignRate(b):
+		case a.large && js.throttles.hasForeignRate(b):
 			if !a.repair {
 				why, remedy = foreignRateText(b)
 			}
-		case a.repair && js.slowedOn(b) != "":
-			if !js.withdrawsRate(b) {
+		case a.repair && js.throttles.slowedOn(b) != "":
+			if !js.throttles.withdrawsRate(b) {
 				return blockedForNow
 			}
-		case a.large && js.slowedOn(b) != "":
-			why, remedy = foreignListText(js.slowedOn(b))
-		case js.isForeignEntry(a.Topic, a.entry(c)): // also a small replica would be in the way of later copies
+		case a.large && js.throttles.slowedOn(b) != "":
+			why, remedy = foreignListText(js.throttles.slowedOn(b))
+		case js.throttles.isForeignEntry(a.Topic, a.entry(c)): // also a small replica would be in the way of later copies
 			why, remedy = foreignListText(a.Topic)
 		}
 		if why != "" {
@@ -150,11 +150,11 @@ func foreignListText(topic string) (string, advice) {
 // fail. So it must wait only for what wantThrottles asks for.
 func (js *Jobs) awaitsThrottle(a *activeChange, c *activeCopy) bool {
 	since, topic, receiver := js.env.Now-throttleFirst, job.TopicEntity(a.Topic), job.BrokerEntity(c.broker)
-	setAt := js.found.setAt
+	setAt := js.throttles.found.setAt
 	if !js.throttled(a) {
 		return a.large && max(setAt[topic], setAt[receiver], setAt[job.BrokerEntity(a.sender)], setAt[job.AllBrokers]) > since
 	}
-	if a.repair && js.withdrawsRate(c.broker) && !js.hasForeignRate(c.broker) {
+	if a.repair && js.throttles.withdrawsRate(c.broker) && !js.throttles.hasForeignRate(c.broker) {
 		return false
 	}
 	list, broker := js.throttles.all[topic], js.throttles.all[receiver]
@@ -162,10 +162,10 @@ func (js *Jobs) awaitsThrottle(a *activeChange, c *activeCopy) bool {
 		return true
 	}
 	beingRemoved := list.writing && !slices.Contains(list.listing, a.entry(c))
-	if at, listed := list.listed[a.entry(c)]; !listed || at > since || list.missing || !list.known || beingRemoved {
+	if at, listed := list.listed[a.entry(c)]; !listed || at > since || list.missing || !list.verified || beingRemoved {
 		return true
 	}
-	if js.hasForeignRate(c.broker) {
+	if js.throttles.hasForeignRate(c.broker) {
 		return setAt[receiver] > since
 	}
 	return !js.isInForce(broker)
@@ -175,21 +175,21 @@ func (js *Jobs) awaitsThrottle(a *activeChange, c *activeCopy) bool {
 // Copies and moves between disks wait for it. It must not ask for the rate of rateOf, because steadyRate may never write that.
 func (js *Jobs) isInForce(t *throttle) bool {
 	beingRemoved := t.writing && t.setting == 0
-	return t.rate > 0 && t.rate <= js.job.Rate && t.rateSince <= js.env.Now-throttleFirst && !t.missing && t.known && !beingRemoved
+	return t.rate > 0 && t.rate <= js.job.Rate && t.rateSince <= js.env.Now-throttleFirst && !t.missing && t.verified && !beingRemoved
 }
 
 // withdrawsRate reports whether a receiver must lose the job's rate although copies run, because it slows another topic. nextRate then
 // removes the rate. endIfOthersAreSlowed takes back the copies that are no repairs, and blockedByRate starts repairs one at a time. It is
 // already false while the broker has another tool's rate, because findListed restarts the time.
-func (js *Jobs) withdrawsRate(broker int32) bool {
-	l := js.found.listed[broker]
-	return l != nil && js.env.Now-l.since >= listSettles
+func (ts *jobThrottles) withdrawsRate(broker int32) bool {
+	l := ts.found.listed[broker]
+	return l != nil && ts.env.Now-l.since >= listSettles
 }
 
 // copyRate returns the rate at which the brokers throttle a copy, or 0. It follows from ZooKeeper's settings for both the leader and the
 // receiver, whichever tool has set them.
-func (js *Jobs) copyRate(a *activeChange, c *activeCopy) int64 {
-	return js.configs().CopyRate(a.ID(), a.sender, c.broker)
+func (ts *jobThrottles) copyRate(a *activeChange, c *activeCopy) int64 {
+	return ts.configs().CopyRate(a.ID(), a.sender, c.broker)
 }
 
 // ratesInForce returns the rate of each receiver that has copies left. That of the operator's throttles may be unknown, and is 0 then. Only
@@ -198,7 +198,7 @@ func (js *Jobs) ratesInForce() map[int32]int64 {
 	rates, highest := map[int32]int64{}, int64(0)
 	for _, a := range js.run.changes {
 		for _, c := range a.copies {
-			if rate := js.copyRate(a, c); !c.inSync && (js.job.KeepThrottles || !js.hasOwnRate(a, c)) {
+			if rate := js.throttles.copyRate(a, c); !c.inSync && (js.job.KeepThrottles || !js.hasOwnRate(a, c)) {
 				rates[c.broker], highest = max(rates[c.broker], rate), max(highest, rate)
 			}
 		}
@@ -209,7 +209,7 @@ func (js *Jobs) ratesInForce() map[int32]int64 {
 		case js.run.copies.moves[b] > 0 && js.run.copies.to[b] == 0:
 			rates[b] = js.moveRate(b)
 		case js.job.KeepThrottles:
-			rates[b] = cmp.Or(js.configs().Quota(job.Follower, b), highest)
+			rates[b] = cmp.Or(js.throttles.configs().Quota(job.Follower, b), highest)
 		default:
 			rates[b] = js.rateOf(b)
 		}
@@ -219,14 +219,14 @@ func (js *Jobs) ratesInForce() map[int32]int64 {
 
 // hasOwnRate reports whether no rate of another tool limits a copy. Only reports and the progress use it.
 func (js *Jobs) hasOwnRate(a *activeChange, c *activeCopy) bool {
-	sent := js.configs().Rate(job.Leader, a.ID(), a.sender)
-	return !js.hasForeignRate(c.broker) && (sent == 0 || sent >= js.rateOf(c.broker))
+	sent := js.throttles.configs().Rate(job.Leader, a.ID(), a.sender)
+	return !js.throttles.hasForeignRate(c.broker) && (sent == 0 || sent >= js.rateOf(c.broker))
 }
 
 // reportThrottles reports the running copies that do not have the throttle that the operator has approved, and the budget. Each round calls
 // it after the starts. blockedByBudget sets showUntil.
 func (js *Jobs) reportThrottles() {
-	if js.env.Now < js.budget.showUntil && js.mayStart(aRepair) {
+	if js.env.Now < js.throttles.budget.showUntil && js.mayStart(aRepair) {
 		js.reportWait(job.WaitSlowed, false, nil, "a throttled step starts only about every three seconds, because brokers apply all settings "+
 			"late if /config/changes is long")
 	}
@@ -243,16 +243,16 @@ func (js *Jobs) reportThrottles() {
 // reports: blockedByThrottles keeps such copies from starting, and endIfOthersAreSlowed ends them.
 func (js *Jobs) whyOtherRate(a *activeChange, c *activeCopy) (string, advice) {
 	switch b := c.broker; {
-	case !a.hasStarted() || !a.large || a.halted || c.inSync || js.found.reading:
+	case !a.hasStarted() || !a.large || a.halted || c.inSync || js.throttles.found.reading:
 	case js.job.KeepThrottles:
-		if js.copyRate(a, c) == 0 {
-			return "has no throttle: " + js.configs().WhyUnthrottled(a.ID(), b), ""
+		if js.throttles.copyRate(a, c) == 0 {
+			return "has no throttle: " + js.throttles.configs().WhyUnthrottled(a.ID(), b), ""
 		}
-	case js.hasForeignRate(b):
+	case js.throttles.hasForeignRate(b):
 		why, remedy := foreignRateText(b)
 		return "ignores the job's rate, because the broker " + why, remedy
-	case js.withdrawsRate(b):
-		why, remedy := foreignListText(js.slowedOn(b))
+	case js.throttles.withdrawsRate(b):
+		why, remedy := foreignListText(js.throttles.slowedOn(b))
 		return "has no throttle, because the broker " + why, remedy
 	case !js.hasOwnRate(a, c):
 		return "is slowed by another tool's throttle on its leader",

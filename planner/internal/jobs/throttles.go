@@ -32,6 +32,10 @@ const (
 // versions, so memory is never trusted: each notification leads to another comparison. A throttle that is removed is forgotten, because
 // the same setting may be another tool's from then on.
 type jobThrottles struct {
+	env    *Env
+	found  foundThrottles
+	budget notificationBudget
+
 	all   map[string]*throttle // by ID
 	open  map[string]*throttle // those that have or need a throttle, or are being compared
 	queue []*throttle          // those that wait for a comparison, and are not open
@@ -46,23 +50,26 @@ type jobThrottles struct {
 type throttle struct {
 	job.Throttle // what it should have
 
-	known     bool                       // listed and rate are what ZooKeeper had at some time under this claim
+	verified  bool                       // listed and rate are what ZooKeeper had at some time under this claim
 	listed    map[job.Replica]api.Millis // since when the list has each entry, plus the brokers' delay
 	rate      int64                      // of the last write that has succeeded
-	rateSince api.Millis                 // the same for any rate of the broker; a new value does not renew it, so it delays no start
+	rateSince api.Millis                 // since when the broker has any rate, plus that delay; a new value delays no start
 	needed    bool                       // by an active step
 	neededAt  api.Millis
 
-	outdated, queued, notify bool
-	writing                  bool
-	listing                  []job.Replica // the entries of the write in flight
-	setting                  int64         // its rate
-	writeAt                  api.Millis    // when the next write may follow
-	failure                  string
+	outdated bool // it has to be compared with ZooKeeper, even if the last write had the right values
+	queued   bool // it is in jobThrottles.queue
+	notify   bool // the next write notifies the brokers, even if it changes nothing
 
-	missing    bool // a read has not found all of it
-	restored   int  // how often it had to be written again
-	restoredAt api.Millis
+	writing bool
+	listing []job.Replica // the entries of the write in flight, or of a failed one that may have been applied
+	setting int64         // its rate
+	writeAt api.Millis    // when the next write may follow
+	failure string
+
+	missing     bool // a read has not found all of it
+	rewrites    int  // how often it had to be written again
+	rewrittenAt api.Millis
 }
 
 // of returns the throttle of an entity, and adds it if it is new. Such a one was not set by an inherited job, because inheritThrottles has
@@ -74,7 +81,7 @@ func (ts *jobThrottles) of(entity job.Throttle) *throttle {
 			ts.all, ts.open = map[string]*throttle{}, map[string]*throttle{}
 		}
 		t = &throttle{Throttle: job.Throttle{Topic: entity.Topic, Broker: entity.Broker, Moves: entity.Moves, OwnRates: []int64{}},
-			known: true}
+			verified: true}
 		ts.all[t.ID()] = t
 	}
 	return t
@@ -85,20 +92,21 @@ func (ts *jobThrottles) of(entity job.Throttle) *throttle {
 // What no active step needs is then removed.
 // That includes the throttles of a job that it has replaced, which it removes even with KeepThrottles.
 func (js *Jobs) inheritThrottles(again bool) {
-	for _, own := range js.job.WithOlderRates(js.configs()).Throttles() {
-		if value := js.configs().Of(own.Entity())[own.Key()]; !again || own.Apply(value) != value {
+	for _, own := range js.job.WithOlderRates(js.throttles.configs()).Throttles() {
+		if value := js.throttles.configs().Of(own.Entity())[own.Key()]; !again || own.Apply(value) != value {
 			t := js.throttles.of(own)
-			t.Own, t.OwnRates, t.known = slices.Concat(t.Own, own.Own), withRates(t.OwnRates, own.OwnRates...), false
+			t.Own, t.OwnRates, t.verified = slices.Concat(t.Own, own.Own), withRates(t.OwnRates, own.OwnRates...), false
 			if t.Topic == "" { // it stays open, and so in the record, until all topics are compared
 				js.throttles.open[t.ID()] = t
 			}
 			js.throttles.compare(t)
-			js.found.listChanged(own.Topic)
+			js.throttles.found.listChanged(own.Topic)
 		}
 	}
 }
 
-// withRates returns a new list, because writes in flight share the old one. It is never nil, which would make any rate count as the job's.
+// withRates adds rates to a list, without 0 and duplicates. It returns a new list, because writes in flight share the old one. It is never
+// nil, which would make any rate count as the job's.
 func withRates(rates []int64, more ...int64) []int64 {
 	out := append([]int64{}, rates...)
 	for _, rate := range more {
@@ -117,7 +125,7 @@ func (ts *jobThrottles) compare(t *throttle) {
 	}
 }
 
-// in returns up to two throttles, because a broker has one rate for copies and one for moves between disks.
+// in returns the job's throttles in one configuration. A broker may have two: one rate for copies, and one for moves between disks.
 func (ts *jobThrottles) in(entity string) []*throttle {
 	return slices.DeleteFunc([]*throttle{ts.all[entity], ts.all[job.MovesID(entity)]}, func(t *throttle) bool { return t == nil })
 }
@@ -135,7 +143,7 @@ func (js *Jobs) ConfigsChanged(e api.ConfigsChanged) {
 // of that name.
 func (ts *jobThrottles) topicDeleted(name string) {
 	if t := ts.all[job.TopicEntity(name)]; t != nil {
-		t.notify = t.notify || len(t.listed) > 0 || t.writing || !t.known
+		t.notify = t.notify || len(t.listed) > 0 || t.writing || !t.verified
 		ts.compare(t)
 	}
 }
@@ -158,7 +166,7 @@ func (ts *jobThrottles) lacks(topic string, r job.Replica) bool {
 		return true
 	}
 	_, listed := t.listed[r]
-	return t.known && !listed && !slices.Contains(t.listing, r)
+	return t.verified && !listed && !slices.Contains(t.listing, r)
 }
 
 // removed reports whether ZooKeeper is known to have none of the throttles.
@@ -167,7 +175,7 @@ func (ts *jobThrottles) removed() bool { return len(ts.all) == 0 }
 // areAllNeeded reports whether ZooKeeper is known to have only the throttles of active steps. The job does not end before that.
 func (ts *jobThrottles) areAllNeeded() bool {
 	for _, t := range ts.all {
-		if !t.needed || t.Topic != "" && (!t.known || t.writing || t.differs()) {
+		if !t.needed || t.Topic != "" && (!t.verified || t.writing || t.differs()) {
 			return false
 		}
 	}
@@ -179,7 +187,7 @@ func (ts *jobThrottles) areAllNeeded() bool {
 func (js *Jobs) countThrottles() int {
 	n := len(js.throttles.queue)
 	for _, t := range js.throttles.open {
-		if !t.known || !t.Removes() || len(t.listed)+len(t.listing) > 0 || t.rate > 0 || t.failure != "" {
+		if !t.verified || !t.Removes() || len(t.listed)+len(t.listing) > 0 || t.rate > 0 || t.failure != "" {
 			n++
 		}
 	}
@@ -197,7 +205,7 @@ func (t *throttle) differs() bool {
 }
 
 func (t *throttle) isContested(now api.Millis) bool {
-	return t.restored >= contestedAfter && now-t.restoredAt < contestedFor
+	return t.rewrites >= contestedAfter && now-t.rewrittenAt < contestedFor
 }
 
 // wantThrottles sets what the active steps need. A replica leaves the list as soon as it is in sync, because the end of its change waits
@@ -205,11 +213,11 @@ func (t *throttle) isContested(now api.Millis) bool {
 // does not ask for is removed. measure has found which copies are in sync.
 func (js *Jobs) wantThrottles() {
 	ts, now := &js.throttles, js.env.Now
-	js.budget.planned = 0
-	lingers := js.carriesOut() && js.mayStart(aRepair) && !js.mayNotify(job.Optional)
+	ts.budget.planned = 0
+	lingers := js.carriesOut() && js.mayStart(aRepair) && !js.throttles.mayNotify(job.Optional)
 	for _, t := range ts.open {
 		t.Listed, t.Rate, t.needed = nil, 0, false
-		if lingers && !t.Moves && t.rate > 0 && now-t.neededAt < rateLingers && js.run.toCopy[t.Broker] > 0 && js.slowedOn(t.Broker) == "" {
+		if lingers && !t.Moves && t.rate > 0 && now-t.neededAt < rateLingers && js.run.toCopy[t.Broker] > 0 && ts.slowedOn(t.Broker) == "" {
 			t.Rate = min(t.rate, js.job.Rate)
 		}
 	}
@@ -231,11 +239,11 @@ func (js *Jobs) wantThrottles() {
 			broker.Rate = js.nextRate(broker)
 			if !slices.Contains(list.Own, r) {
 				if !js.isRecorded(c.broker) {
-					js.budget.planned++
+					ts.budget.planned++
 					continue
 				}
 				list.Own = append(list.Own, r)
-				js.found.listChanged(a.Topic)
+				ts.found.listChanged(a.Topic)
 			}
 			if !c.inSync {
 				list.Listed = append(list.Listed, r)
@@ -247,7 +255,7 @@ func (js *Jobs) wantThrottles() {
 // nextRate returns the rate that a receiver with running copies gets. 0 removes it. awaitsThrottle expects that only with withdrawsRate,
 // and waits without a limit otherwise.
 func (js *Jobs) nextRate(t *throttle) int64 {
-	if js.withdrawsRate(t.Broker) {
+	if js.throttles.withdrawsRate(t.Broker) {
 		return 0
 	}
 	return js.steadyRate(t, js.rateOf(t.Broker))
@@ -256,7 +264,7 @@ func (js *Jobs) nextRate(t *throttle) int64 {
 // steadyRate leaves out small changes while notifications are scarce, because the lowest rate follows each measurement of the traffic. It
 // must not keep a rate of 0, or one above the job's, because no copy or move starts under these (isInForce).
 func (js *Jobs) steadyRate(t *throttle, rate int64) int64 {
-	if low, high := min(rate, t.rate), max(rate, t.rate); high < js.job.Rate && high-low < low/3 && !js.mayNotify(job.Optional) {
+	if low, high := min(rate, t.rate), max(rate, t.rate); high < js.job.Rate && high-low < low/3 && !js.throttles.mayNotify(job.Optional) {
 		return t.rate
 	}
 	return rate
@@ -285,17 +293,17 @@ func (js *Jobs) writeThrottles() {
 		switch due := t.outdated || t.missing || t.differs(); {
 		case t.writing || js.env.Now < t.writeAt:
 		case due && js.mayWrite(t):
-			js.writeThrottle(t)
+			ts.write(t)
 		case !due && t.Removes() && !t.needed && !t.queued && (t.Topic != "" || len(ts.queue) == 0):
 			delete(ts.open, entity)
 			delete(ts.all, entity)
-			js.found.listChanged(t.Topic)
+			ts.found.listChanged(t.Topic)
 		}
 		if js.carriesOut() {
 			js.reportWrites(t)
 		}
 	}
-	if js.carriesOut() && !js.job.KeepThrottles && !js.found.reading {
+	if js.carriesOut() && !js.job.KeepThrottles && !js.throttles.found.reading {
 		js.recordRates()
 	}
 }
@@ -303,14 +311,14 @@ func (js *Jobs) writeThrottles() {
 // mayWrite reports whether a throttle may be written now. A removal never waits. A rate waits until the head has it, and never replaces
 // another tool's. wantThrottles holds back the entries of lists in the same way.
 func (js *Jobs) mayWrite(t *throttle) bool {
-	if t.isContested(js.env.Now) && js.env.Now-t.restoredAt < contestedRetry && !t.differs() {
+	if t.isContested(js.env.Now) && js.env.Now-t.rewrittenAt < contestedRetry && !t.differs() {
 		return t.Removes()
 	}
 	recorded := js.isRecorded
 	if t.Moves {
 		recorded = js.isMoveRecorded
 	}
-	return t.Rate == 0 || !js.found.reading && !js.isForeign(&t.Throttle) && recorded(t.Broker, t.Rate)
+	return t.Rate == 0 || !js.throttles.found.reading && !js.throttles.isForeign(&t.Throttle) && recorded(t.Broker, t.Rate)
 }
 
 // reportWrites is called in each round for each open throttle of an open job. A failed write is repeated after collectThrottles.
@@ -320,53 +328,53 @@ func (js *Jobs) reportWrites(t *throttle) {
 	}
 	if t.needed && t.isContested(js.env.Now) {
 		js.reportWait(job.WaitThrottle, true, nil, "another tool has removed %s from /config/%s %d times%s", t.Key(), t.Entity(),
-			t.restored, advise("without it, no copy starts, and running ones are not throttled; let that tool ignore the setting"))
+			t.rewrites, advise("without it, no copy starts, and running ones are not throttled; let that tool ignore the setting"))
 	}
 }
 
-// writeThrottle has ZooKeeper's configuration compared with the throttle, and written if they differ. The result arrives in a later step,
-// perhaps after the job's end. A write that only restores what another tool has removed counts towards contestedAfter.
-func (js *Jobs) writeThrottle(t *throttle) {
+// write has ZooKeeper's configuration compared with the throttle, and written if they differ. The result arrives in a later step,
+// perhaps after the job's end. A write that only puts back what another tool has removed counts towards contestedAfter.
+func (ts *jobThrottles) write(t *throttle) {
 	slices.SortFunc(t.Listed, job.CompareReplicas)
-	ownRates, restores := t.OwnRates, !t.Removes() && (t.missing || t.known && !t.differs())
+	ownRates, isRewrite := t.OwnRates, !t.Removes() && (t.missing || t.verified && !t.differs())
 	t.OwnRates = withRates(t.OwnRates, t.Rate)
 	w := api.SetThrottle{Throttle: t.Throttle, Notify: t.notify}
 	if t.missing { // no copy starts before the result
-		t.known = false
+		t.verified = false
 	}
 	t.writing, t.listing, t.setting, t.outdated, t.missing, t.notify = true, w.Listed, w.Rate, false, false, false
-	js.env.Write(w, func(r api.Result) {
-		now := js.env.Now
+	ts.env.Write(w, func(r api.Result) {
+		now := ts.env.Now
 		t.writing = false
 		if r.Written || r.Outcome != api.Applied {
 			t.writeAt = now + collectThrottles
 		}
 		if r.Outcome != api.Applied {
 			if r.Reason != t.failure && !r.Gone {
-				js.env.WriteFailed(t.Topic, "cannot write a throttle of the job", r)
+				ts.env.WriteFailed(t.Topic, "cannot write a throttle of the job", r)
 			}
-			t.known, t.outdated, t.notify, t.failure = false, true, t.notify || w.Notify, r.Reason
+			t.verified, t.outdated, t.notify, t.failure = false, true, t.notify || w.Notify, r.Reason
 			t.OwnRates = slices.DeleteFunc(withRates(t.OwnRates), func(x int64) bool { return x == w.Rate && !slices.Contains(ownRates, x) })
 			return
 		}
 		if r.Written || w.Notify {
-			js.budget.Spend(int64(now), 1)
+			ts.budget.Spend(int64(now), 1)
 		}
-		if r.Written && restores {
-			if now-t.restoredAt >= contestedFor {
-				t.restored = 0
+		if r.Written && isRewrite {
+			if now-t.rewrittenAt >= contestedFor {
+				t.rewrites = 0
 			}
-			t.restored, t.restoredAt, t.listed, t.rate = t.restored+1, now, nil, 0
+			t.rewrites, t.rewrittenAt, t.listed, t.rate = t.rewrites+1, now, nil, 0
 		}
-		js.throttleWritten(t, &w.Throttle)
+		ts.noteWritten(t, &w.Throttle)
 	})
 }
 
-// throttleWritten follows a write or a comparison. What it has replaced stays the job's until the next one, because a broker may write back
+// noteWritten follows a write or a comparison. What it has replaced stays the job's until the next one, because a broker may write back
 // what it has read before. It is called only after a success. The times that it keeps are those from which starts wait. It relies on Own
 // and OwnRates having only grown at their ends since the write.
-func (js *Jobs) throttleWritten(t *throttle, w *job.Throttle) {
-	since := js.env.Now + js.brokersDelay()
+func (ts *jobThrottles) noteWritten(t *throttle, w *job.Throttle) {
+	since := ts.env.Now + ts.brokersDelay()
 	listed := make(map[job.Replica]api.Millis, len(w.Listed))
 	for _, r := range w.Listed {
 		listed[r] = since
@@ -379,7 +387,7 @@ func (js *Jobs) throttleWritten(t *throttle, w *job.Throttle) {
 	}
 	t.Own = slices.Concat(w.Listed, slices.SortedFunc(maps.Keys(t.listed), job.CompareReplicas), t.Own[len(w.Own):])
 	t.OwnRates = withRates(t.OwnRates[len(w.OwnRates):], t.rate, w.Rate)
-	t.known, t.listed, t.rate, t.listing, t.failure = true, listed, w.Rate, nil, ""
-	js.found.Apply(w)
-	js.found.listChanged(t.Topic)
+	t.verified, t.listed, t.rate, t.listing, t.failure = true, listed, w.Rate, nil, ""
+	ts.found.Apply(w)
+	ts.found.listChanged(t.Topic)
 }

@@ -6,6 +6,7 @@ import (
 	"baton/cluster"
 	"baton/isr"
 	"baton/partition"
+	"baton/planner/internal/kernel"
 )
 
 // A copy that Baton has started, and that has never been in sync, has only the oldest records. If it won an unclean election, the former
@@ -15,11 +16,17 @@ import (
 // /baton/brokers has the copies for the next Baton. That record may be a tick old or missing, so the running steps of a job, and the
 // topics that get their missing replicas, say which replicas are copies, too.
 
+// copyMarks marks the unfinished copies in the image, where elections find them, and has them recorded. It works without a job, too.
+type copyMarks struct {
+	ctx        *kernel.Context
+	withCopies cluster.Slots // the partitions that may have marks
+}
+
 // MarkNewCopies is called before Baton adds replicas to a partition, for a job or for a topic's missing or repaired replicas. It may be
 // repeated, and dropFinishedCopies removes the marks if the replicas are not added. Unlike AdoptCopies, it also marks them as never in
 // sync, on which the comparison of logs relies. The assignment in p does not have the brokers yet.
-func (js *Jobs) MarkNewCopies(p *cluster.Partition, brokers []int32) {
-	js.markCopies(p, brokers)
+func (cm *copyMarks) MarkNewCopies(p *cluster.Partition, brokers []int32) {
+	cm.markCopies(p, brokers)
 	if added := isr.Set(brokers).Filter(func(b int32) bool { return !slices.Contains(p.NeverInSync(), b) }); len(added) > 0 {
 		p.SetNeverInSync(slices.Concat(p.NeverInSync(), added))
 	}
@@ -27,9 +34,9 @@ func (js *Jobs) MarkNewCopies(p *cluster.Partition, brokers []int32) {
 
 // AdoptCopies is called for copies that another controller has started. They may have been in sync under it. It is called when a job adopts
 // a change, and at a claim for the topics that get their missing replicas. Callers pass only replicas that the reassignment is adding.
-func (js *Jobs) AdoptCopies(p *cluster.Partition, adding []int32) {
+func (cm *copyMarks) AdoptCopies(p *cluster.Partition, adding []int32) {
 	if !hasMarkedCopies(p) {
-		js.markCopies(p, adding)
+		cm.markCopies(p, adding)
 	}
 }
 
@@ -38,32 +45,35 @@ func hasMarkedCopies(p *cluster.Partition) bool {
 	return isr.Set(p.Assignment.Adding).Any(func(b int32) bool { return slices.Contains(p.UnfinishedCopies(), b) })
 }
 
-// markCopies leaves out brokers in the ISR, and has the marks written to /baton/brokers with the next tick. The brokers may be outside of
-// the assignment, or among the replicas that are being removed.
-func (js *Jobs) markCopies(p *cluster.Partition, brokers []int32) {
+// markCopies marks the replicas of some brokers as unfinished copies, unless they are in the ISR, and has the marks written to
+// /baton/brokers with the next tick. The brokers may be outside of the assignment, or among the replicas that are being removed.
+func (cm *copyMarks) markCopies(p *cluster.Partition, brokers []int32) {
 	for _, b := range brokers {
 		if !p.State.ISR.Has(b) && !slices.Contains(p.UnfinishedCopies(), b) {
 			p.SetUnfinishedCopies(append(slices.Clone(p.UnfinishedCopies()), b))
-			js.withCopies.Add(p.Slot())
-			js.env.BrokerHistory.RecordReplicasOf(p)
+			cm.withCopies.Add(p.Slot())
+			cm.ctx.BrokerHistory.RecordReplicasOf(p)
 		}
 	}
 }
 
 // MarkReturned is called after each state that Baton has written. was is the assignment that brokers knew before. A replica that the end of
 // a reassignment had removed, and that is needed again, lacks the records written since. So it counts as a copy until it is in sync.
-func (js *Jobs) MarkReturned(was *partition.Assignment, p *cluster.Partition) {
+func (cm *copyMarks) MarkReturned(was *partition.Assignment, p *cluster.Partition) {
 	if len(p.Assignment.Removing) > 0 {
-		js.markCopies(p, isr.Set(p.Assignment.Removing).Filter(func(b int32) bool {
+		cm.markCopies(p, isr.Set(p.Assignment.Removing).Filter(func(b int32) bool {
 			return p.IsVisibleOn(b) && !slices.Contains(was.Replicas, b)
 		}))
 	}
 }
 
-// RemoveReplicas has the logs deleted that a partition does not need any more. Their replicas stay in the assignment until the reassignment
-// ends, and begin as new copies if they are needed again before that. It is called for any partition, with or without a job: when a
-// decision keeps its state, and after Baton has changed the state of one that is removing replicas. Reassignments.RemoveReplicas decides
-// what is deleted, and when.
+// RemoveReplicas has the logs deleted that a partition does not need any more; Reassignments.RemoveReplicas decides which, and when. It is
+// called for any partition, with or without a job: when a decision keeps its state, and after Baton has changed the state of one that is
+// removing replicas.
+//
+// If the target of a reassignment fails after the deletions have begun, the removed replicas are needed again, and may be empty. They are
+// marked as copies, so that they win no election. That has to come first, because Reassignments.RemoveReplicas then forgets their
+// deletions.
 func (js *Jobs) RemoveReplicas(id partition.ID, p *cluster.Partition) {
 	if len(p.Assignment.Removing) > 0 && !p.Assignment.TargetReached(p.State.LeaderAndISR) {
 		js.markCopies(p, isr.Set(p.Assignment.Removing).Filter(func(b int32) bool { return js.env.Reassignments.IsDeleting(id, b) }))
@@ -73,12 +83,12 @@ func (js *Jobs) RemoveReplicas(id partition.ID, p *cluster.Partition) {
 
 // LoadCopies follows the copies that the previous active Baton has recorded. A claim calls it after BrokerHistory has put their marks into
 // the image. That Baton may have stopped before it could record what MarkReturned had marked, so the states are asked for that, too.
-func (js *Jobs) LoadCopies() {
-	js.withCopies = js.env.BrokerHistory.RecordedPartitions()
-	for _, t := range js.env.Image.Topics() {
+func (cm *copyMarks) LoadCopies() {
+	cm.withCopies = cm.ctx.BrokerHistory.RecordedPartitions()
+	for _, t := range cm.ctx.Image.Topics() {
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; wentOfflineAtItsTarget(p) {
-				js.markCopies(p, p.Assignment.Removing)
+				cm.markCopies(p, p.Assignment.Removing)
 			}
 		}
 	}

@@ -22,7 +22,7 @@ func (js *Jobs) isUnsteady(broker int32) bool {
 	case js.run == nil:
 		return js.expected
 	default:
-		return js.job.State != job.Ended && !js.endsAllSteps() && (js.inherited || at > js.run.begun)
+		return js.job.State != job.Ended && !js.endsAllSteps() && (js.inherits() || at > js.run.begun)
 	}
 }
 
@@ -39,7 +39,8 @@ func (js *Jobs) KeepsOldReplicas(id partition.ID, p *cluster.Partition) bool {
 	return true
 }
 
-// hasOpenStep also covers the spares of a partition whose step has not started. A move between disks has none.
+// hasOpenStep reports whether the job reassigns a partition, or has yet to. A step that has not started counts, because its partition may
+// have spares. A move between disks does not.
 func (js *Jobs) hasOpenStep(id partition.ID) bool {
 	r := js.run
 	return r != nil && (r.byID[id] != nil || slices.ContainsFunc(r.byTopic[id.Topic], func(i int32) bool {
@@ -47,7 +48,8 @@ func (js *Jobs) hasOpenStep(id partition.ID) bool {
 	}))
 }
 
-// recheckUnsteady is called in each tick, because no event marks the end of the wait.
+// recheckUnsteady has the partitions decided again whose target brokers have all run for long enough. It is called in each tick, because no
+// event marks the end of that wait.
 func (js *Jobs) recheckUnsteady() {
 	if js.unsteady.Len() == 0 {
 		return

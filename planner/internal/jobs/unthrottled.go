@@ -34,9 +34,9 @@ func (js *Jobs) EndAwaitsUnthrottling(id partition.ID, p *cluster.Partition) boo
 	return js.awaitsUnthrottling(a) || js.awaitsTakeBack(a)
 }
 
-// noteCopied keeps the time from which the limit of that wait counts. measure calls it in each round, and the ends do before they ask,
-// because the copy may have joined the ISR since. While copiedAt is 0, no end waits. It also lets a hand-back remove the throttle
-// (throttled), and releaseChange requeue the partition.
+// noteCopied keeps since when the copies of a change are in the ISR, from which the limit of awaitsUnthrottling counts. measure calls it in
+// each round, and the ends do before they ask, because a copy may have joined the ISR since. While copiedAt is 0, no end waits. It also
+// lets a hand-back remove the throttle (throttled), and releaseChange requeue the partition.
 func (js *Jobs) noteCopied(a *activeChange, p *cluster.Partition) {
 	switch {
 	case !a.large && !a.Cancelled || !a.Copied(p.State.ISR):
