@@ -56,8 +56,9 @@ func (rs *Reassignments) ask(q *question, p *cluster.Partition, brokers isr.Set,
 	return rs.ask(q, p, brokers, limit)
 }
 
-// hasAnsweredRound does not count a broker that has restarted, because it may lack records until an election has compared its log.
-// Nor does it count one that is proven to be stalled, which may answer although it cannot replicate.
+// hasAnsweredRound reports whether a replica's broker has answered a request since the round began. One that has restarted does not count,
+// because it may lack records until an election has compared its log. Nor does one that is proven to be stalled, which may answer although
+// it cannot replicate.
 func (rs *Reassignments) hasAnsweredRound(q *question, p *cluster.Partition, b int32) bool {
 	status := rs.env.Image.ReplicaStatus(p, b)
 	return (status == partition.Alive || status == partition.ShuttingDown) && rs.env.Outbox.HasAnsweredAfter(b, q.after) &&

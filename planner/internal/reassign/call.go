@@ -61,6 +61,8 @@ func (rs *Reassignments) unexpected(it *reassignmentItem, p *cluster.Partition) 
 	return nil
 }
 
+// AlterReassignments queues the items of a call for the next write of their topics' znodes, and refuses at once those that can never be
+// valid. AnswerCalls replies when each item has its result.
 func (rs *Reassignments) AlterReassignments(token uint64, c api.AlterReassignments) {
 	call := &reassignmentCall{token: token, open: map[int]*reassignmentItem{}, deadline: rs.env.Now + max(c.Timeout, rs.env.Settings.ToldWait)}
 	call.reply.Items = make([]api.AlterReassignmentsItem, len(c.Items))
@@ -84,6 +86,7 @@ func (rs *Reassignments) AlterReassignments(token uint64, c api.AlterReassignmen
 	}
 }
 
+// answer gives a request its result, once. err is nil for a success.
 func (it *reassignmentItem) answer(err *kernel.Rejection) {
 	if done := it.done; done != nil { // otherwise it was answered at the deadline
 		it.done = nil
@@ -142,26 +145,17 @@ func (rs *Reassignments) nextAssignment(p *cluster.Partition, deleting bool, r a
 	case rs.risksUnknownLog(p, next):
 		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
 			"A broker may have a log of the partition that ZooKeeper does not know. Adopt or discard that log first.")
-	case !rs.keepsRecords(p, next) && p.State.LostRecords:
-		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
-			"The in-sync replicas have lost records, and another replica may have them. Elect a leader before you remove replicas.")
-	case rs.dropsUncompared(p, next) && p.StateError() != "":
-		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
-			"The state of the partition is unreadable, so any replica may have its last records. Correct the znode before you remove replicas.")
-	case rs.dropsUncompared(p, next):
-		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
-			"The partition has no leader, and its in-sync replicas may have lost records. Remove the other replicas when it has a leader.")
-	case !rs.keepsRecords(p, next):
-		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
-			"None of the replicas %s is in sync, so the partition would lose records. Wait until one of them is, or choose a target that keeps "+
-				"one of %s.",
-			ScalaList("ArrayBuffer", next.Replicas), ScalaList("ArrayBuffer", p.State.ISR))
+	}
+	if err := rs.riskOf(p, next).rejection(p, next); err != nil {
+		return now, err
 	}
 	return next, nil
 }
 
 // startReassignments puts the requested changes that are possible now into parts, and returns their requests. It answers requests that are
-// rejected or change nothing.
+// rejected or change nothing. parts is the next content of the topic's znode. A partition changes only once in each write, so a request
+// waits if parts has a change for it already. A request that waits is not refused yet, because its error may rest on a state that is about
+// to change.
 func (rs *Reassignments) startReassignments(t *cluster.Topic, parts []api.PartitionRead) (written []*reassignmentItem) {
 	var wait []*reassignmentItem
 	for _, it := range rs.requests[t.Name] {

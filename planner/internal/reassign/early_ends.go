@@ -28,7 +28,7 @@ func (rs *Reassignments) EndEarly(id partition.ID, running *partition.Assignment
 	rs.request(&reassignmentItem{Reassignment: api.Reassignment{ID: id}, before: running, end: &earlyEnd{choose: choose}, done: done})
 }
 
-// earlyEnds iterates over these requests.
+// earlyEnds iterates over the waiting requests to end a reassignment early, in any order.
 func (rs *Reassignments) earlyEnds(yield func(*reassignmentItem) bool) {
 	for _, items := range rs.requests {
 		for _, it := range items {

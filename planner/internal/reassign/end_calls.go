@@ -6,7 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// EndCalls answers the calls of which a reassignment is written, or may be.
+// EndCalls answers the calls that have written a reassignment, or may have, when the term ends. The other calls get NOT_CONTROLLER, which
+// promises that nothing was changed. unwritten says that no write in flight has been applied.
 func (rs *Reassignments) EndCalls(unwritten bool) {
 	for _, c := range rs.calls {
 		if !rs.mayHaveWritten(c, unwritten) {

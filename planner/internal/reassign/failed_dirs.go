@@ -20,37 +20,35 @@ const (
 
 // dirWatch follows a broker that has removed replicas in a failed directory.
 type dirWatch struct {
-	known    int    // the registration whose directories are known
-	asked    int    // the registration that was asked last
-	seq      uint64 // of the request in flight; 0: none
-	failures int
-	retryAt  api.Millis
+	described int    // the registration whose directories are known
+	asked     int    // the registration that was asked last
+	seq       uint64 // of the request in flight; 0: none
+	failures  int
+	retryAt   api.Millis
 }
-
-// isGone reports whether the broker has deleted the log.
-func (x *ReplicaRemoval) isGone() bool { return x.done && !x.inFailedDir }
 
 // awaitDir keeps a removal until its directory works. failedIn is the registration that has reported the failure, or 0.
 func (rs *Reassignments) awaitDir(id partition.ID, broker int32, x *ReplicaRemoval, failedIn int) {
-	x.done, x.inFailedDir = true, true
+	x.log = logInFailedDir
 	rs.rememberRemoval(id, broker, x)
 	if rs.dirs[broker] == nil {
-		rs.dirs[broker] = &dirWatch{known: failedIn}
+		rs.dirs[broker] = &dirWatch{described: failedIn}
 	}
 }
 
-// describeDirs asks the brokers that have registered again.
+// describeDirs sends DescribeLogDirs to the brokers that had a log to delete in a failed directory, and have registered again since. Each
+// has one request in flight at most.
 func (rs *Reassignments) describeDirs() {
 	for _, b := range rs.env.Outbox.RestartedWithOrphans() {
 		if rs.dirs[b] == nil {
 			rs.dirs[b] = &dirWatch{}
-		} else if rs.dirs[b].known == rs.env.Outbox.Registration(b) {
+		} else if rs.dirs[b].described == rs.env.Outbox.Registration(b) {
 			rs.env.Outbox.DirStillFails(b)
 		}
 	}
 	for _, b := range ordered.Keys(rs.dirs) {
 		w, registration := rs.dirs[b], rs.env.Outbox.Registration(b)
-		if registration == 0 || registration == w.known {
+		if registration == 0 || registration == w.described {
 			continue
 		}
 		if w.asked != registration {
@@ -64,7 +62,9 @@ func (rs *Reassignments) describeDirs() {
 	}
 }
 
-// LogDirsRead handles an answer to DescribeLogDirs, which may be a job's.
+// LogDirsRead handles a broker's answer to describeDirs, and has the logs deleted that no failed directory can hide. After maxDescribes
+// failures, it takes all directories for working. The answers to a job's requests arrive here too, and are ignored, like those of an
+// earlier registration.
 func (rs *Reassignments) LogDirsRead(e api.LogDirsRead) {
 	w := rs.dirs[e.Broker]
 	if w == nil || w.seq != e.Seq || w.asked != rs.env.Outbox.Registration(e.Broker) {
@@ -74,7 +74,7 @@ func (rs *Reassignments) LogDirsRead(e api.LogDirsRead) {
 		w.retryAt = rs.env.Now + describeAgainAfter
 		return
 	}
-	w.known = w.asked
+	w.described = w.asked
 	rs.repeatRemovals(e.Broker, e.Load)
 	if e.Load == nil || !e.Load.HasFailedDir {
 		rs.env.Outbox.DirsWork(e.Broker)
@@ -86,13 +86,13 @@ func (rs *Reassignments) LogDirsRead(e api.LogDirsRead) {
 func (rs *Reassignments) repeatRemovals(broker int32, l *job.Load) {
 	for id, d := range rs.allRemovals {
 		x := d.brokers[broker]
-		if x == nil || !x.inFailedDir {
+		if x == nil || x.log != logInFailedDir {
 			continue
 		}
 		if l != nil && l.HasFailedDir && l.Logs[id].Dir == "" {
 			continue
 		}
-		x.done, x.inFailedDir, x.askedOf = false, false, 0
+		x.log, x.askedOf = logAwaited, 0
 		rs.env.Scheduler.Recheck(id)
 	}
 }

@@ -23,7 +23,8 @@ func targetHasGaps(p *cluster.Partition) bool {
 	return !target.Has(p.State.Leader) && !target.Any(func(b int32) bool { return !p.State.ISR.Has(b) || !p.Gaps().Has(b) })
 }
 
-// awaitRefill starts or ends that wait.
+// awaitRefill starts the wait of a reassignment whose whole target lacks the oldest records. It ends the wait when that is no longer so, or
+// when the partition has no leader.
 func (rs *Reassignments) awaitRefill(id partition.ID, p *cluster.Partition, d *replicaRemovals, hasGaps bool) {
 	switch {
 	case !hasGaps || !rs.env.Image.HasLeader(p):
@@ -34,7 +35,8 @@ func (rs *Reassignments) awaitRefill(id partition.ID, p *cluster.Partition, d *r
 	}
 }
 
-// endWithGaps returns the replicas with which such a reassignment ends, nil until the wait is over.
+// endWithGaps returns the target together with the old replicas, for a reassignment that has waited in vain because its whole target lacks
+// the oldest records. It raises an alarm, so the caller has to write the result. For any other partition it returns nil.
 func (rs *Reassignments) endWithGaps(id partition.ID, p *cluster.Partition) []int32 {
 	d := rs.work.Of(id).removals
 	if d == nil || d.refillBy == 0 || rs.env.Now < d.refillBy || !rs.canReassign(p) || !rs.env.Image.HasLeader(p) || !targetHasGaps(p) {

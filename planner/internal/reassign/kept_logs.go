@@ -11,7 +11,8 @@ import (
 // A new replica may continue a log that its broker had before. That log may be another topic's, and StopReplica has no topic ids. So it
 // becomes the replica's log only when the broker has accepted the partition. Until then, no removal deletes it, and none is recorded.
 
-// KeepUntilAccepted is called for a broker that may have such a log, before or while its replica is being added.
+// KeepUntilAccepted protects a log that a broker had before its new replica: no removal deletes it until the broker has accepted the
+// partition. It is called before or while the replica is being added.
 func (rs *Reassignments) KeepUntilAccepted(id partition.ID, broker int32) {
 	if !rs.unaccepted[id].Has(broker) {
 		rs.unaccepted[id] = append(rs.unaccepted[id], broker)

@@ -92,58 +92,78 @@ func (l *legacy) drop(id partition.ID) {
 	l.needsWrite = true
 }
 
-// startLegacy puts the changes that the znode requests and that are possible now into parts. It drops entries that are complete or
-// impossible. Like Kafka, it does not check whether the target brokers are online: the reassignment waits for them.
+// startLegacy puts the changes that the znode requests and that are possible now into parts, which is the next content of the topic's
+// znode. It drops the entries that are complete, and with an alarm those that are refused.
 func (rs *Reassignments) startLegacy(t *cluster.Topic, parts []api.PartitionRead) (changed bool) {
 	entries := rs.legacy.topics[t.Name]
-	for _, number := range slices.Sorted(maps.Keys(entries)) {
+	for _, number := range ordered.Keys(entries) {
 		target, id := entries[number], partition.ID{Topic: t.Name, Number: number}
-		i := kernel.IndexOf(parts, number)
-		why := ""
-		switch {
-		case i < 0:
-			why = "the partition does not exist"
-		case len(target) == 0:
-			why = "the target has no replicas"
-		case rs.env.ContainsBaton(target): // it may have registered its id after the znode was read
-			why = fmt.Sprintf("the target %v names a Baton, which cannot host replicas", target)
+		var planned *partition.Assignment
+		if i := kernel.IndexOf(parts, number); i >= 0 {
+			planned = &parts[i].Assignment
 		}
-		if why == "" {
-			now, p := parts[i].Assignment, t.Partition(number)
-			if slices.Equal(now.TargetReplicas(), target) {
-				if !now.Reassigning() && now.Equal(p.Assignment) {
-					rs.legacy.drop(id)
-				}
-				continue
-			}
-			if !now.Equal(p.Assignment) || !rs.canReassign(p) || rs.risksUnknownLog(p, now.ReassignTo(target)) {
-				rs.delayed[t.Name] = struct{}{}
-				continue
-			}
-			next := now.ReassignTo(target)
-			if !rs.env.TopicDeletions.Queued(t) && rs.keepsRecords(p, next) {
-				parts[i].Assignment, changed = next, true
-				continue
-			}
-			why = fmt.Sprintf("none of the replicas %v is in sync", next.Replicas)
-			if rs.dropsUncompared(p, next) {
-				why = "it has no leader, and its in-sync replicas may have lost records"
-			}
-			if p.StateError() != "" {
-				why = "its state is unreadable, so any replica may have its last records"
-			}
-			if p.State.LostRecords {
-				why = "its in-sync replicas have lost records, and another replica may have them"
-			}
-			if rs.env.TopicDeletions.Queued(t) {
-				why = "its topic is marked for deletion"
-			}
+		switch state, why := rs.checkEntry(t, t.Partition(number), planned, target); state {
+		case entryWaits:
+			rs.delayed[t.Name] = struct{}{}
+		case entryStarts:
+			*planned, changed = planned.ReassignTo(target), true
+		case entryRuns:
+		case entryComplete:
+			rs.legacy.drop(id)
+		case entryRefused:
+			rs.legacy.drop(id)
+			rs.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Partition: id,
+				Text: fmt.Sprintf("%s: %v is not reassigned: %s", pathReassign, id, why)})
 		}
-		rs.legacy.drop(id)
-		rs.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Partition: id,
-			Text: fmt.Sprintf("%s: %v is not reassigned: %s", pathReassign, id, why)})
 	}
 	return changed
+}
+
+// entryState is how far an entry of the znode is.
+type entryState int
+
+const (
+	entryWaits    entryState = iota // the assignment cannot change now, so the next tick checks it again
+	entryStarts                     // its reassignment can be written now
+	entryRuns                       // the partition has this target, and ZooKeeper does not have the end of its reassignment yet
+	entryComplete                   // ZooKeeper has only the target
+	entryRefused
+)
+
+// checkEntry returns the state of an entry, with the reason if it is refused. It changes nothing. planned is the assignment that the next
+// write of the topic has so far, or nil if the partition does not exist.
+//
+// A refusal is final, so the risk for records is judged only when nothing makes the entry wait. Like Kafka's controller, it does not check
+// whether the target's brokers are online: the reassignment waits for them.
+func (rs *Reassignments) checkEntry(t *cluster.Topic, p *cluster.Partition, planned *partition.Assignment,
+	target []int32) (_ entryState, whyRefused string) {
+	switch {
+	case planned == nil:
+		return entryRefused, "the partition does not exist"
+	case len(target) == 0:
+		return entryRefused, "the target has no replicas"
+	case rs.env.ContainsBaton(target): // it may have registered its id after the znode was read
+		return entryRefused, fmt.Sprintf("the target %v names a Baton, which cannot host replicas", target)
+	}
+	hasTarget, isWritten := slices.Equal(planned.TargetReplicas(), target), planned.Equal(p.Assignment)
+	switch {
+	case hasTarget && isWritten && !planned.Reassigning():
+		return entryComplete, ""
+	case hasTarget:
+		return entryRuns, ""
+	case !isWritten || !rs.canReassign(p):
+		return entryWaits, ""
+	}
+	next := planned.ReassignTo(target)
+	switch risk := rs.riskOf(p, next); {
+	case rs.risksUnknownLog(p, next):
+		return entryWaits, ""
+	case rs.env.TopicDeletions.Queued(t):
+		return entryRefused, "its topic is marked for deletion"
+	case risk != noRisk:
+		return entryRefused, risk.clause(next)
+	}
+	return entryStarts, ""
 }
 
 // maxInvalidNamed is how many invalid entries are listed.
@@ -151,7 +171,8 @@ const maxInvalidNamed = 20
 
 const pathReassign = "/admin/reassign_partitions"
 
-// shrinkLegacy removes completed entries from the znode, and deletes it when it is empty.
+// shrinkLegacy removes completed entries from the znode, and deletes it when it is empty. The write demands the version that was read, so
+// that it cannot overwrite a tool's newer request.
 func (rs *Reassignments) shrinkLegacy() {
 	l := &rs.legacy
 	if !l.needsWrite || l.writing || l.retryAt > rs.env.Now {

@@ -29,7 +29,7 @@ const (
 // removalHistory is the removals that the next active Baton has to know.
 type removalHistory struct {
 	recorded []api.RemovedReplica
-	open     []deletion.Replica // these, new ones, and those that have found no room; most new ones are deleted by the next tick
+	open     []deletion.Replica // the recorded ones, new ones, and those that have found no room
 	reviewAt api.Millis
 }
 
@@ -55,7 +55,7 @@ func (rs *Reassignments) entryOf(r deletion.Replica) (entry api.RemovedReplica, 
 	if d := rs.work.Of(r.ID).removals; d != nil && !rs.env.Image.Forgotten(r.Broker) {
 		if x := d.brokers[r.Broker]; x != nil && x.remembered && !x.isGone() {
 			created := rs.env.Image.Topic(r.ID.Topic).Created
-			return api.RemovedReplica{ID: r.ID, Created: created, Broker: r.Broker, InFailedDir: x.inFailedDir}, true
+			return api.RemovedReplica{ID: r.ID, Created: created, Broker: r.Broker, InFailedDir: x.log == logInFailedDir}, true
 		}
 	}
 	if p := rs.env.Image.Partition(r.ID); p != nil && slices.Contains(p.Assignment.Adding, r.Broker) {
@@ -65,7 +65,8 @@ func (rs *Reassignments) entryOf(r deletion.Replica) (entry api.RemovedReplica, 
 	return entry, false
 }
 
-// recordRemovals brings the record up to date.
+// recordRemovals brings the deletions and copies in /baton/brokers up to date. The brokers share the limited room, and entries that find
+// none stay open for a later call. A long record is compared less often.
 func (rs *Reassignments) recordRemovals() {
 	h := &rs.history
 	if len(h.recorded) > 0 {
