@@ -101,7 +101,8 @@ func (fb *ForgottenBrokers) put(r *forgottenRecord) {
 	fb.records[r.ID] = r
 }
 
-// Load handles the records at a claim. The image has to be complete.
+// Load takes over the records at a claim, and marks their brokers as forgotten unless they have returned. A record is doubted if the
+// previous controller has not written it. The image has to be complete, because its ISRs show whether a broker was online.
 func (fb *ForgottenBrokers) Load(brokers []api.ForgottenBroker, mayBeFromBackup bool) {
 	for _, b := range brokers {
 		r := fb.newRecord(b)
@@ -172,8 +173,8 @@ func (fb *ForgottenBrokers) addHostedLogs(r, earlier *forgottenRecord, mayHaveBe
 	for slot := range fb.env.Image.HostedBy(r.ID).All() {
 		t, p := fb.env.Image.At(slot)
 		id := fb.env.Image.ID(slot)
-		switch l, known := r.logs[id]; {
-		case !known || fb.hasPresentLog(r.ID, earlier, id, p):
+		switch l, recorded := r.logs[id]; {
+		case !recorded || fb.hasPresentLog(r.ID, earlier, id, p):
 			r.logs[id] = api.HostedLog{Partition: id, Of: IdentityOf(t)}
 		case mayHaveBeenOnline && IsReplacedBy(l.Of, t) && !fb.env.Outbox.HasOrphan(r.ID, id):
 			l.MayBeReplaced = true
@@ -197,7 +198,8 @@ func (fb *ForgottenBrokers) hasPresentLog(broker int32, earlier *forgottenRecord
 func (fb *ForgottenBrokers) Busy() bool { return fb.saving }
 
 // Forget writes the record of a broker, which adds to an earlier one, and then makes it count. then gets the result, and whether the broker
-// has registered meanwhile.
+// has registered meanwhile. Such a broker is not forgotten, and its record is written again as returned. The caller has to check Busy
+// first.
 func (fb *ForgottenBrokers) Forget(b api.ForgottenBroker, then func(r api.Result, registered bool)) {
 	next, registrations := fb.newRecord(b), fb.env.Image.RegistrationCount()
 	old := fb.records[b.ID]
@@ -239,6 +241,8 @@ func (fb *ForgottenBrokers) dropOldest(except int32) {
 	}
 }
 
+// write writes a record, and calls then with the result. A doubted record keeps its old controller epoch, so that the next Baton doubts it
+// too.
 func (fb *ForgottenBrokers) write(r *forgottenRecord, then func(api.Result)) {
 	if !r.doubted {
 		r.ControllerEpoch = fb.env.Fence.Epoch
@@ -255,7 +259,8 @@ func (fb *ForgottenBrokers) write(r *forgottenRecord, then func(api.Result)) {
 	})
 }
 
-// AnswerCalls writes a record that has changed.
+// AnswerCalls writes one record that has changed, at the end of a step; this area has no calls. It takes the lowest broker id, so that the
+// same events give the same plans. The record of a returned broker is dropped only when ZooKeeper has it as empty.
 func (fb *ForgottenBrokers) AnswerCalls() {
 	if len(fb.records) == 0 || fb.saving || fb.env.Now < fb.saveAt {
 		return
@@ -307,7 +312,7 @@ func (fb *ForgottenBrokers) StateApplied(c *kernel.Change) {
 // PassedOver notes that a broker may have records which a new leader lacks, so that the next Baton compares their logs too.
 func (fb *ForgottenBrokers) PassedOver(broker int32, id partition.ID) {
 	if r := fb.records[broker]; r != nil && !r.Returned {
-		if _, known := r.atRisk[id]; !known {
+		if _, recorded := r.atRisk[id]; !recorded {
 			r.atRisk[id], r.changed = PassedOverAtRisk(fb.env.Image.Topic(id.Topic), id), true
 		}
 	}
@@ -332,16 +337,20 @@ func (fb *ForgottenBrokers) Covers(id partition.ID, p *cluster.Partition, broker
 	return ok || !r.doubted
 }
 
-// AcceptsLoss reports whether an operator has accepted that a partition loses records which only a forgotten broker has.
+// AcceptsLoss reports whether an operator has accepted that a partition loses records which only a forgotten broker has. The consent covers
+// only what the operator was shown: the partition's present leader epoch, a risk beyond its last records, and the replicas that were
+// online. It lapses if one of these has gone offline or registered again since, because the loss may then be larger.
 func (fb *ForgottenBrokers) AcceptsLoss(id partition.ID, p *cluster.Partition, broker int32) bool {
 	r := fb.records[broker]
 	if r == nil || !fb.env.Image.Forgotten(broker) {
 		return false
 	}
 	s, ok := r.announced(id, p)
-	return ok && s.Risk > api.LastRecords && len(s.Online) > 0 && !slices.ContainsFunc(s.Online, func(b int32) bool {
+	sawLoss := ok && s.Risk > api.LastRecords && len(s.Online) > 0
+	hasFailedSince := func(b int32) bool {
 		return !fb.env.Image.EligibleForISR(p, b) || fb.env.Image.Broker(b).Epoch > s.NewestBroker
-	})
+	}
+	return sawLoss && !slices.ContainsFunc(s.Online, hasFailedSince)
 }
 
 // AllowsUnclean reports whether all in-sync replicas of a partition are forgotten, and an operator has accepted that another one leads.
@@ -367,7 +376,7 @@ func (fb *ForgottenBrokers) Doubted() []int32 {
 	return slices.DeleteFunc(ordered.Keys(fb.records), func(id int32) bool { return !fb.records[id].doubted || fb.records[id].Returned })
 }
 
-// EndDoubt does so if everything that is at stake now was announced.
+// EndDoubt trusts the record of a doubted broker again, if the operator has seen each partition that is at risk now in its present state.
 func (fb *ForgottenBrokers) EndDoubt(broker int32, now []api.PartitionAtRisk) {
 	r := fb.records[broker]
 	if !slices.ContainsFunc(now, func(s api.PartitionAtRisk) bool {
@@ -378,8 +387,8 @@ func (fb *ForgottenBrokers) EndDoubt(broker int32, now []api.PartitionAtRisk) {
 	}
 }
 
-// MarkReturned makes a broker an ordinary one again. It reports whether it was forgotten until now, and no other controller can have
-// seen it online.
+// MarkReturned makes a broker with a record an ordinary one again. It reports whether it was forgotten until now, and whether it is certain
+// that no other controller has seen it online.
 func (fb *ForgottenBrokers) MarkReturned(broker int32) (wasForgotten, certain bool) {
 	r := fb.records[broker]
 	wasForgotten, certain = !r.Returned, !r.Returned && !r.doubted

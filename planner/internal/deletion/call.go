@@ -15,16 +15,24 @@ type deleteCall struct {
 	kernel.ItemsCall
 	kernel.Mutations
 	reply         api.DeleteTopicsReply
-	marked        map[int]bool // topics that have a deletion marker, by index
-	unmarked      map[int]bool // marked topics whose marker was removed before the deletion started
+	markers       map[int]markerState // by the index of the topic; unmarked topics have no entry
 	deletingSince map[int]api.Millis
 }
+
+// markerState is what has become of the deletion marker that a call writes for a topic.
+type markerState int
+
+const (
+	unmarked markerState = iota // the write has not succeeded, or not yet
+	marked
+	withdrawn // it was removed by hand before the deletion started
+)
 
 // DeleteTopics marks topics for deletion. It makes the same checks as Kafka's controller, in the same order. Several requests can wait for
 // one topic.
 func (td *TopicDeletions) DeleteTopics(token uint64, c api.DeleteTopics) {
-	call := &deleteCall{ItemsCall: td.env.ItemsCall(token, c.Timeout), Mutations: kernel.Mutations{Caller: c.Caller}, marked: map[int]bool{},
-		unmarked: map[int]bool{}, deletingSince: map[int]api.Millis{}}
+	call := &deleteCall{ItemsCall: td.env.ItemsCall(token, c.Timeout), Mutations: kernel.Mutations{Caller: c.Caller},
+		markers: map[int]markerState{}, deletingSince: map[int]api.Millis{}}
 	charged := map[string]*kernel.Rejection{} // a topic that the request has twice counts once for the quota
 	call.reply.Topics = make([]api.DeletedTopic, len(c.Topics))
 	for i, want := range c.Topics {
@@ -60,11 +68,13 @@ func (td *TopicDeletions) DeleteTopics(token uint64, c api.DeleteTopics) {
 	td.deletes = append(td.deletes, call)
 }
 
+// topicMarked handles the result of writing the marker of a call's topic. After a success the topic stays pending, until the brokers have
+// removed it from their metadata.
 func (td *TopicDeletions) topicMarked(call *deleteCall, i int, w api.Result) {
 	r := &call.reply.Topics[i]
 	switch w.Outcome {
 	case api.Applied:
-		call.marked[i] = true
+		call.markers[i] = marked
 		td.queueDeletion(r.Name)
 		td.change = Change{Topic: r.Name}
 		return
@@ -80,21 +90,25 @@ func (td *TopicDeletions) topicMarked(call *deleteCall, i int, w api.Result) {
 // markerRemoved notes that a topic stays, because its marker was removed by hand. As with Kafka's controller, the requests time out.
 func (td *TopicDeletions) markerRemoved(name string) {
 	for _, c := range td.deletes {
-		for i := range c.marked {
-			c.unmarked[i] = c.unmarked[i] || c.reply.Topics[i].Name == name
+		for i := range c.markers {
+			if c.reply.Topics[i].Name == name {
+				c.markers[i] = withdrawn
+			}
 		}
 	}
 }
 
+// AnswerCalls answers the DeleteTopics calls whose topics have all failed or left the brokers' metadata, or whose deadline has passed. The
+// deletions go on after a time-out. The znodes stay for keepAfterReply after the answer.
 func (td *TopicDeletions) AnswerCalls() {
 	td.deletes = slices.DeleteFunc(td.deletes, func(c *deleteCall) bool {
-		if !c.Finished(td.env.Now, func(i int) bool { return c.marked[i] && td.removedFromMetadata(c, i) }) {
+		if !c.Finished(td.env.Now, func(i int) bool { return c.markers[i] != unmarked && td.removedFromMetadata(c, i) }) {
 			return false
 		}
 		for i := range c.Pending {
 			c.reply.Topics[i].Err = kerr.RequestTimedOut
 		}
-		for i := range c.marked {
+		for i := range c.markers {
 			if d := td.deletions[c.reply.Topics[i].Name]; d != nil {
 				d.keepUntil = td.env.Now + keepAfterReply
 			}
@@ -110,7 +124,7 @@ func (td *TopicDeletions) AnswerCalls() {
 func (td *TopicDeletions) removedFromMetadata(c *deleteCall, i int) bool {
 	name := c.reply.Topics[i].Name
 	t := td.env.Image.Topic(name)
-	if td.deletions[name] != nil && (t == nil || !t.Deleting) || t != nil && c.unmarked[i] {
+	if td.deletions[name] != nil && (t == nil || !t.Deleting) || t != nil && c.markers[i] == withdrawn {
 		return false
 	}
 	if t == nil || !t.Deleting {

@@ -16,7 +16,7 @@ type TopicDeletions struct {
 	change          Change                  // what the last write has changed; empty between steps
 }
 
-// Change says that a topic's marker was created or has disappeared or, with done, that its znodes are deleted.
+// Change says that a topic's marker was created or has disappeared or, with Done, that its znodes are deleted.
 type Change struct {
 	Topic string
 	Done  bool
@@ -69,6 +69,7 @@ func (td *TopicDeletions) Verify(v *kernel.Violations) {
 	}
 }
 
+// The values of cluster.Topic.Held that say why a topic gets no elections during its deletion.
 const (
 	BeingDeleted      = "it is being deleted"
 	MarkedForDeletion = "it is marked for deletion"

@@ -6,7 +6,9 @@ import (
 	"baton/partition"
 )
 
-// EndCalls answers as at the deadline, because any next controller sends the brokers the leaders that are written.
+// EndCalls answers the calls that may have elected a leader when the term ends, as at their deadline: any next controller sends the brokers
+// the leaders that are written. The other calls get NOT_CONTROLLER, which promises that nothing was changed. unwritten says that no write
+// in flight has been applied.
 func (le *LeaderElections) EndCalls(unwritten bool) {
 	for _, e := range le.elections {
 		elected := func(id partition.ID) bool {

@@ -40,7 +40,7 @@ type election struct {
 	all      bool
 	deadline api.Millis
 	hurryAt  api.Millis // see Context.HurryAt
-	hurries  bool       // that time has come
+	hurries  bool       // hurryAt has passed
 	answered bool
 	results  map[partition.ID]*kernel.Rejection // the results so far, nil for partitions with a new leader
 
@@ -48,10 +48,10 @@ type election struct {
 
 	elected, unneeded, failed int
 
-	restoring bool // it waits until ZooKeeper has the end of a demotion
-	automatic bool // it belongs to the auto leader rebalance, which has a pace
-	large     bool // it elects more preferred leaders than a first portion has
-	twoEpochs bool // each new leader gets a second leader epoch at once, so that producers do not wait for the replaced leader
+	endsDemotion bool // it waits until ZooKeeper has the end of a demotion
+	automatic    bool // it belongs to the auto leader rebalance, which has a pace
+	large        bool // it elects more preferred leaders than a first portion has
+	twoEpochs    bool // each new leader gets a second leader epoch at once, so that producers do not wait for the replaced leader
 
 	strategy partition.Strategy // the strategy of the last change that the election made
 	reason   string             // the result of ChangeReason for this strategy
@@ -89,7 +89,8 @@ func (le *LeaderElections) ElectPreferred(ids []partition.ID, asked api.Asked, d
 	le.startElection(&election{kind: api.Preferred, cause: asked.Cause, asker: asked, queue: ids, twoEpochs: true, done: done})
 }
 
-// ActivateElections activates partitions up to the limit, those of calls first.
+// ActivateElections takes partitions from the queues of the elections, up to the limit, and has them decided. Elections of calls go first,
+// because their clients wait. One step looks at maxChecked partitions at most, and RequestNextStep asks for the next one.
 func (le *LeaderElections) ActivateElections() {
 	looks := maxChecked
 	for _, calls := range []bool{true, false} {
@@ -100,7 +101,7 @@ func (le *LeaderElections) ActivateElections() {
 			for ; looks > 0 && le.mayGoOn(e); looks-- {
 				id := e.queue[0]
 				e.queue = e.queue[1:]
-				if e.automatic && !le.returns(id) || le.settleAtOnce(e, id) {
+				if e.automatic && !le.stillRebalances(id) || le.settleAtOnce(e, id) {
 					continue
 				}
 				le.activate(id, e)
@@ -112,7 +113,7 @@ func (le *LeaderElections) ActivateElections() {
 
 // mayGoOn reports whether an election has a next partition that may become active now.
 func (le *LeaderElections) mayGoOn(e *election) bool {
-	return len(e.queue) > 0 && le.roomFor(e) > 0 && !e.restoring && le.paceAllows(e)
+	return len(e.queue) > 0 && le.roomFor(e) > 0 && !e.endsDemotion && le.paceAllows(e)
 }
 
 // roomFor returns how many more partitions may be active. Large elections have a limit of their own, because their partitions stay active
@@ -206,6 +207,7 @@ func (le *LeaderElections) settleActive(id partition.ID, e *election, why *kerne
 	}
 }
 
+// settleElection counts the result of a partition that is not active, and keeps it for the reply. why is nil if it has a new leader.
 func (le *LeaderElections) settleElection(e *election, id partition.ID, why *kernel.Rejection) {
 	if e.token != 0 {
 		e.results[id] = why

@@ -38,8 +38,8 @@ func (le *LeaderElections) unsettled(broker int32) (why string, again api.Millis
 // longRegistered reports whether a broker has been registered for long enough. This is not known of brokers that registered before the
 // claim.
 func (le *LeaderElections) longRegistered(broker int32) bool {
-	at, known := le.env.RegisteredAt[broker]
-	return !known || le.env.Now-at >= le.env.Settings.SettledAfter
+	at, sinceClaim := le.env.RegisteredAt[broker]
+	return !sinceClaim || le.env.Now-at >= le.env.Settings.SettledAfter
 }
 
 // outOfSync counts the replicas of a broker that still have to join the ISR.
@@ -54,8 +54,9 @@ func (le *LeaderElections) outOfSync(broker int32) (n int) {
 	return n
 }
 
-// returns reports whether a queued partition still gets its preferred leader back. Its broker may have restarted since it was queued.
-func (le *LeaderElections) returns(id partition.ID) bool {
+// stillRebalances reports whether a queued partition still gets its preferred leader back. Its broker may have restarted since it was
+// queued.
+func (le *LeaderElections) stillRebalances(id partition.ID) bool {
 	p := le.env.Image.Partition(id)
 	if !le.env.Settings.AutoRebalance || p == nil || len(p.Assignment.Replicas) == 0 {
 		return false

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// ElectLeaders starts the elections of a call.
+// ElectLeaders starts the elections of a call. AnswerCalls replies. A call that names its leader has to be for exactly one partition.
 func (le *LeaderElections) ElectLeaders(token uint64, c api.ElectLeaders) {
 	if c.Candidate != nil && (c.All || len(c.Partitions) != 1) {
 		le.env.Reply(token, api.ElectLeadersReply{Err: kerr.InvalidRequest})
@@ -55,8 +55,8 @@ func (le *LeaderElections) endDemotions(e *election) {
 			}
 		}
 	}
-	e.restoring = true
-	le.env.Stalls.Restore(ids, func(string) { e.restoring = false }) // after a failure, the result of each partition names `undrain`
+	e.endsDemotion = true
+	le.env.Stalls.EndDemotion(ids, func(string) { e.endsDemotion = false }) // after a failure, the result of each partition names `undrain`
 }
 
 // AnswerCalls answers the calls whose new leaders the brokers know, or whose deadline has passed, and ends elections that have all results.

@@ -35,7 +35,7 @@ func (le *LeaderElections) notElectable(e *election, id partition.ID) *kernel.Re
 	case !p.Known:
 		return kernel.Refuse(unavailable, "No leader is elected for %v: it has no state yet.", id)
 	}
-	if why := le.outdated(e, p); why != "" {
+	if why := le.whyOutdated(e, p); why != "" {
 		return kernel.Refuse(kerr.InvalidUpdateVersion, "No leader is elected for %v: %s.", id, why)
 	}
 	if e.kind == api.Preferred && len(p.Assignment.Replicas) > 0 {
@@ -53,8 +53,8 @@ func (le *LeaderElections) notElectable(e *election, id partition.ID) *kernel.Re
 	return nil
 }
 
-// outdated describes what has changed since the candidate was chosen, empty if nothing has.
-func (le *LeaderElections) outdated(e *election, p *cluster.Partition) string {
+// whyOutdated describes what has changed since the candidate was chosen, empty if nothing has.
+func (le *LeaderElections) whyOutdated(e *election, p *cluster.Partition) string {
 	c := e.named
 	switch {
 	case c == nil:
@@ -73,7 +73,7 @@ func (le *LeaderElections) DropOutdated(id partition.ID, p *cluster.Partition) {
 		return
 	}
 	for _, e := range slices.Clone(le.work.Of(id).elections) {
-		if why := le.outdated(e, p); why != "" {
+		if why := le.whyOutdated(e, p); why != "" {
 			le.settleActive(id, e, kernel.Refuse(kerr.InvalidUpdateVersion, "No leader is elected for %v: %s.", id, why))
 		}
 	}
@@ -119,7 +119,8 @@ func (le *LeaderElections) notNeeded(e *election, p *cluster.Partition) bool {
 func (le *LeaderElections) WantsUnclean(id partition.ID) bool { return le.FirstUnclean(id) != nil }
 
 // Elect handles the requested elections of a partition for which nothing else has to be decided. It returns the first one that changes the
-// leader, and settles those before it.
+// leader, and settles those before it. An unclean election that gets here has failed, because the planner's earlier rules would have
+// carried it out. An election whose partition is being read again stays active.
 func (le *LeaderElections) Elect(id partition.ID, in partition.Input) (isr.LeaderAndISR, partition.Strategy, *election) {
 	p := le.env.Image.Partition(id)
 	for _, e := range slices.Clone(le.work.Of(id).elections) {
@@ -240,7 +241,7 @@ func (e *election) AskedBy() *api.Asked { return &e.asker }
 
 func (*election) WriteClass() api.Class { return api.Bulk }
 
-// AsRequest returns nil for no election.
+// AsRequest returns the election as the cause of a change. Without an election, it returns a nil interface, and not one that holds nil.
 func (e *election) AsRequest() kernel.ChangeRequest {
 	if e == nil {
 		return nil

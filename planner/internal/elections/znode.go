@@ -23,7 +23,8 @@ func (le *LeaderElections) PreferredRequested(ev api.PreferredRequested) {
 	le.startElection(e)
 }
 
-// deletePreferred deletes the znode. Tools cannot request further elections before.
+// deletePreferred deletes /admin/preferred_replica_election. Tools cannot request further elections while it exists, so a failure is
+// retried.
 func (le *LeaderElections) deletePreferred() {
 	le.retryDeleteAt = 0
 	le.env.Write(api.DeleteNotifications{Paths: []string{kernel.ScopePreferred}}, func(r api.Result) {
