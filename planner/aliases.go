@@ -109,6 +109,8 @@ const (
 	NoteUnmade      = api.NoteUnmade
 	NoteAllCompared = api.NoteAllCompared
 	NoteShortLog    = api.NoteShortLog
+	NoteGap         = api.NoteGap
+	NoteGapLost     = api.NoteGapLost
 	NoteJob         = api.NoteJob
 	GaveUpMeasuring = api.GaveUpMeasuring
 	GaveUpWaiting   = api.GaveUpWaiting
@@ -194,6 +196,7 @@ type (
 type (
 	Risk              = api.Risk
 	PartitionAtRisk   = api.PartitionAtRisk
+	ForgetPlan        = api.ForgetPlan
 	ForgetBroker      = api.ForgetBroker
 	ForgetBrokerReply = api.ForgetBrokerReply
 	ForgottenBroker   = api.ForgottenBroker

@@ -14,11 +14,14 @@
 //
 // # Layers
 //
-// This package is the top layer. It passes each event to the areas that it concerns, and decides a partition's next state. It also has the
-// areas that need all others: the ISR changes of leaders, stuck ISRs, newer leader epochs, and forgetting a broker. Begin with machine.go,
-// then read rules.go and results.go. Each package in internal imports only those after it in this list, and wire.go gives it what it can
-// reach:
+// This package is the top layer, and its areas keep no state. It passes each event to the areas that it concerns, and asks them in order
+// for a partition's next state. Begin with machine.go and settle.go, then read rules.go and results.go. Each package in internal imports
+// only those after it in this list, and wire.go gives it what it can reach:
 //
+//	clients    SCRAM credentials, producer ids
+//	insync     the ISR changes of leaders, stuck ISRs, replicas without their oldest records
+//	forget     forget-broker, and the return of a forgotten broker
+//	restore    restores of ZooKeeper, unknown logs and their adoption
 //	topics     topic znodes, new topics and partitions, topics that were removed by hand
 //	jobs       the steps and throttles of a job
 //	elections  requested elections, the auto leader rebalance, drains
@@ -29,5 +32,4 @@
 //	kernel     the image, the plan, the scheduler, reads and writes in flight, and what the next Baton has to know
 //	api        the messages
 //	outbox     what each broker still has to be sent
-//	clock      the type of times
 package planner

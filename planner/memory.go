@@ -64,7 +64,7 @@ func (m *Machine) Snapshot() Memory {
 		ID: m.ctx.ID, Fence: m.ctx.Fence, Settings: m.ctx.Settings, Image: m.ctx.Image.WithoutTopics(),
 		UncleanDynamic: m.ctx.TopicConfigs.Dynamic(), Now: m.ctx.Now,
 		Registered: maps.Clone(m.ctx.RegisteredAt), Live: m.Live(),
-		MayBeRestored: m.ctx.UnknownLogs.Restored || m.ctx.BrokerHistory.JobFromBackup(),
+		MayBeRestored: m.ctx.UnknownLogs.IsRestored() || m.ctx.BrokerHistory.JobFromBackup(),
 	}
 	if bad := m.ctx.Unreadable[kernel.ScopeDefaults]; len(bad) > 0 {
 		out.DefaultsBad = bad[0].Reason

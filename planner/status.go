@@ -23,3 +23,8 @@ func (m *Machine) SkippedSteps() []int { return m.jobs.SkippedSteps() }
 
 // HeldUpSteps returns the steps that do not advance, by their indexes.
 func (m *Machine) HeldUpSteps() map[int]job.HeldUp { return m.jobs.HeldUpSteps() }
+
+// PlanToForget returns what ForgetBroker would do now, or why it would be refused.
+func (m *Machine) PlanToForget(broker int32) (plan ForgetPlan, refused string) {
+	return m.forgetCommands.Plan(broker)
+}

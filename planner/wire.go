@@ -2,18 +2,23 @@ package planner
 
 import (
 	"baton/planner/internal/brokers"
+	"baton/planner/internal/clients"
 	"baton/planner/internal/deletion"
 	"baton/planner/internal/elections"
+	"baton/planner/internal/forget"
+	"baton/planner/internal/insync"
 	"baton/planner/internal/jobs"
 	"baton/planner/internal/kernel"
 	"baton/planner/internal/logs"
 	"baton/planner/internal/reassign"
+	"baton/planner/internal/restore"
 	"baton/planner/internal/topics"
 )
 
 // wire gives each package what it can reach, and prepares all areas.
 func (m *Machine) wire() {
 	ctx := &m.ctx
+	ctx.UnknownLogs = &m.restoreFindings
 	brokersEnv := &brokers.Env{Context: ctx}
 	logsEnv := &logs.Env{
 		Context:          ctx,
@@ -33,23 +38,60 @@ func (m *Machine) wire() {
 	}
 	jobsEnv := &jobs.Env{Context: ctx, LeaderElections: &m.leaderElections, Reassignments: &m.reassignments}
 	topicsEnv := &topics.Env{
+		Context:           ctx,
+		ForgottenBrokers:  &m.forgottenBrokers,
+		Jobs:              &m.jobs,
+		Reassignments:     &m.reassignments,
+		TopicDeletions:    &m.topicDeletions,
+		RemovedTopics:     &m.removedTopics,
+		StateRestores:     &m.stateRestores,
+		TopicIDConflicts:  &m.topicIDConflicts,
+		TopicZnodes:       &m.topicZnodes,
+		ForgetTopic:       m.forgetTopic,
+		WakeISRChanges:    m.isrChanges.WakeWaiting,
+		AdoptionChangesID: m.logCommands.ChangesID,
+		BrokersOfRestore:  m.restore.Brokers,
+		SkipEpochs:        m.restoreFindings.Skip,
+	}
+	restoreEnv := &restore.Env{
+		Context:          ctx,
+		LogComparisons:   &m.logComparisons,
+		Reassignments:    &m.reassignments,
+		RemovedTopics:    &m.removedTopics,
+		StateRestores:    &m.stateRestores,
+		TopicDeletions:   &m.topicDeletions,
+		TopicIDConflicts: &m.topicIDConflicts,
+		TopicZnodes:      &m.topicZnodes,
+		Findings:         &m.restoreFindings,
+		LogCommands:      &m.logCommands,
+		Restore:          &m.restore,
+	}
+	forgetEnv := &forget.Env{
 		Context:          ctx,
 		ForgottenBrokers: &m.forgottenBrokers,
 		Jobs:             &m.jobs,
+		LogComparisons:   &m.logComparisons,
+		PassedOver:       &m.passedOver,
 		Reassignments:    &m.reassignments,
-		TopicDeletions:   &m.topicDeletions,
-		LogCommands:      &m.logCommands,
-		Restore:          &m.restore,
 		RemovedTopics:    &m.removedTopics,
-		StateRestores:    &m.stateRestores,
-		TopicIDConflicts: &m.topicIDConflicts,
-		TopicZnodes:      &m.topicZnodes,
-		ForgetTopic:      m.forgetTopic,
-		WakeISRChanges:   m.isrChanges.wakeWaiting,
+		Restore:          &m.restore,
+		TopicDeletions:   &m.topicDeletions,
+		ReturnedBrokers:  &m.returnedBrokers,
 	}
+	insyncEnv := &insync.Env{
+		Context:         ctx,
+		LeaderElections: &m.leaderElections,
+		NewerEpochs:     &m.newerEpochs,
+		Reassignments:   &m.reassignments,
+		Stalls:          &m.stalls,
+		StuckISRs:       &m.stuckISRs,
+		Decide:          m.rules.decide,
+		Propose:         m.rules.propose,
+	}
+	clientsEnv := &clients.Env{Context: ctx}
 	// This order decides in which order writes, replies and notes follow each other in a plan.
 	m.areas = []kernel.Area{
-		prepared(&m.isrChanges, m),
+		prepared(&m.isrChanges, insyncEnv),
 		prepared(&m.shutdowns, brokersEnv),
 		prepared(&ctx.Scheduler, ctx),
 		prepared(&m.topicZnodes, topicsEnv),
@@ -66,13 +108,13 @@ func (m *Machine) wire() {
 		prepared(&m.brokerResponses, m),
 		prepared(&ctx.TopicWrites, ctx),
 		prepared(&ctx.TopicConfigs, ctx),
-		prepared(&ctx.UnknownLogs, ctx),
+		prepared(&m.restoreFindings, restoreEnv),
 		prepared(&m.topicIDConflicts, topicsEnv),
 		prepared(&m.removedTopics, topicsEnv),
 		prepared(&m.stateRestores, topicsEnv),
 		prepared(&ctx.StateReads, ctx),
-		prepared(&m.newerEpochs, m),
-		prepared(&m.stuckISRs, m),
+		prepared(&m.newerEpochs, restoreEnv),
+		prepared(&m.stuckISRs, insyncEnv),
 		prepared(&m.leaderless, logsEnv),
 		prepared(&ctx.BrokerHistory, ctx),
 		prepared(&m.passedOver, logsEnv),
@@ -81,17 +123,19 @@ func (m *Machine) wire() {
 		prepared(&m.drains, electionsEnv),
 		prepared(&ctx.DecisionRecord, ctx),
 		prepared(&m.rules, m),
-		prepared(&m.returnedBrokers, m),
-		prepared(&m.forgetCommands, m),
-		prepared(&m.scramChanges, m),
+		prepared(&m.returnedBrokers, forgetEnv),
+		prepared(&m.forgetCommands, forgetEnv),
+		prepared(&m.scramChanges, clientsEnv),
+		prepared(&m.producerBlocks, clientsEnv),
+		prepared(&m.gaps, insyncEnv),
 		prepared(&m.forgottenBrokers, brokersEnv),
 		prepared(&m.jobs, jobsEnv),
 		prepared(&m.stalls, brokersEnv),
 		prepared(&ctx.LogStarts, ctx),
 		prepared(&ctx.Successors, ctx),
 		prepared(&ctx.Pace, ctx),
-		prepared(&m.logCommands, topicsEnv),
-		prepared(&m.restore, topicsEnv),
+		prepared(&m.logCommands, restoreEnv),
+		prepared(&m.restore, restoreEnv),
 	}
 }
 
@@ -106,7 +150,7 @@ func prepared[E any](a areaOf[E], env *E) kernel.Area {
 	return a
 }
 
-// base is embedded in each area of this package. These are the top layer, and can reach all others.
+// base is embedded in each area of this package. These keep no state, and reach all other areas.
 type base struct {
 	kernel.Defaults
 	m   *Machine

@@ -16,7 +16,8 @@ import (
 )
 
 // plannerLayers are the packages in planner/internal. Each one may import only those after it.
-var plannerLayers = []string{"topics", "jobs", "elections", "reassign", "deletion", "logs", "brokers", "kernel", "api", "outbox"}
+var plannerLayers = []string{"clients", "insync", "forget", "restore", "topics",
+	"jobs", "elections", "reassign", "deletion", "logs", "brokers", "kernel", "api", "outbox"}
 
 func plannerRules() (rs []rule) {
 	for i, layer := range plannerLayers {

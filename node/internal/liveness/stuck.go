@@ -15,7 +15,7 @@ import (
 )
 
 // No test shows whether a leader can connect to the active Baton. It shows only when a replica does not return to the ISR
-// (planner/stuck_isrs.go). The role then moves once. All Batons keep that replica in their member znodes until it is in sync, so that no
+// (planner/internal/insync). The role then moves once. All Batons keep that replica in their member znodes until it is in sync, so that no
 // successor moves the role again: if it finds the same, the controller was not the cause.
 
 const (

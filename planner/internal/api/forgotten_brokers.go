@@ -118,3 +118,14 @@ type ForgottenStatus struct {
 	Since    int64 // Unix time in ms
 	Replicas int   // partitions that are still assigned to it
 }
+
+// ForgetPlan is what happens if a broker is forgotten now.
+type ForgetPlan struct {
+	Broker    int32
+	Known     bool              // it has replicas, is forgotten, or was registered under this claim
+	Forgotten bool              // already
+	Replicas  int               // partitions that stay assigned to it
+	Stakes    []PartitionAtRisk // the partitions at risk, sorted
+	Deletions []string          // the topics whose deletion does not wait for it any more, sorted
+	Targets   []partition.ID    // reassignments that cannot complete, because their target has the broker; sorted
+}

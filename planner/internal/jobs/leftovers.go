@@ -86,7 +86,7 @@ func (js *Jobs) isUnknownLog(broker int32, id partition.ID, load *job.Load) bool
 // leftoverOn describes an unknown log for the rule that proposals share, apart from its directory.
 func (js *Jobs) leftoverOn(broker int32, id partition.ID) job.Leftover {
 	return job.Leftover{HasTopicID: !js.env.Image.Topic(id.Topic).ID.IsZero(), BrokersCheck: js.env.Settings.ChecksTopicIDs(),
-		Rejected: js.env.UnknownLogs.Rejects(broker, id), MayBeRestored: js.env.UnknownLogs.Restored || js.mayBeFromBackup()}
+		Rejected: js.env.UnknownLogs.Rejects(broker, id), MayBeRestored: js.env.UnknownLogs.IsRestored() || js.mayBeFromBackup()}
 }
 
 // blockedByFoundLog returns what a log in the last answer of a receiver means for a change, and has it deleted unless it is unknown.

@@ -6,7 +6,7 @@ import "baton/planner/internal/api"
 // the steps of an open job. Each is true when it is written. But after ZooKeeper was restored from a backup, the partition may have moved
 // to that broker in between, and its log may be the only copy.
 //
-// A restore can go unnoticed (topics/restore.go), but the znodes keep their times. So the active Baton keeps /baton/brokers fresh while
+// A restore can go unnoticed (restore/restore.go), but the znodes keep their times. So the active Baton keeps /baton/brokers fresh while
 // such a record exists, and a claim that finds it old deletes nothing on the word of these records. The price is that these logs also stay
 // if no Baton has been active for that long.
 

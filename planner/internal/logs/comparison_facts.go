@@ -50,7 +50,7 @@ func (lc *LogComparisons) gather(id partition.ID, p *cluster.Partition, in parti
 		facts.Ends.ShortWait = lc.shortWaitEnd(id, p, in, &c, &facts)
 		facts.Ends.CleanOnly = lc.cleanOnlyEnd(id, p, &c, strategy, &facts)
 	}
-	if lc.env.UnknownLogs.Waited.Has(p.Slot()) {
+	if lc.env.UnknownLogs.HasWaited(p) {
 		facts.Ends.ShortWait, facts.Ends.LongWait = lc.env.Now, lc.env.Now
 	}
 	return gathered{facts, c, starts}

@@ -26,7 +26,7 @@ func (lc *LogComparisons) IsContradicted(id partition.ID) bool {
 // isrIsOutdated reports whether the ISR of a partition may be from a backup.
 func (lc *LogComparisons) isrIsOutdated(id partition.ID, p *cluster.Partition) bool {
 	c := lc.work.Of(id).comparison
-	return c != nil && c.origin == lostStates || lc.env.UnknownLogs.Outdated.Has(p.Slot())
+	return c != nil && c.origin == lostStates || lc.env.UnknownLogs.IsOutdated(p)
 }
 
 // wasSentLostEpoch reports whether a replica of an offline partition was sent a leader epoch that ZooKeeper has lost. No broker takes the

@@ -39,7 +39,7 @@ func (tc *TopicCreations) CreateTopics(token uint64, c api.CreateTopics) {
 	call := &createCall{ItemsCall: tc.env.ItemsCall(token, c.Timeout), Mutations: kernel.Mutations{Caller: c.Caller}, body: c,
 		waiting: map[int][]string{}, written: map[int]*readiness{}}
 	call.reply.Topics = make([]api.NewTopicReply, len(c.Topics))
-	room := int32(maxNewPartitions)
+	room := int32(MaxNewPartitions)
 	names := &topicNames{env: tc.env}
 	for i := range c.Topics {
 		room -= tc.create(call, i, room, names)
@@ -84,7 +84,7 @@ func (tc *TopicCreations) create(call *createCall, i int, room int32, names *top
 		if call.body.Automatic {
 			parts, r.ID = nil, old.id
 		}
-		parts = withMissing(old.assignments(), parts)
+		parts = WithMissing(old.Assignments(), parts)
 		r.Partitions, r.Factor = int32(len(parts)), int16(len(parts[0].Assignment.Replicas))
 	}
 	call.Pending[i] = true
@@ -95,13 +95,13 @@ func (tc *TopicCreations) create(call *createCall, i int, room int32, names *top
 	return r.Partitions
 }
 
-// maxNewPartitions limits the partitions of one request, so that a mistyped number does not exhaust the memory. A topic znode of 1 MB
+// MaxNewPartitions limits the partitions of one request, so that a mistyped number does not exhaust the memory. A topic znode of 1 MB
 // cannot hold that many.
-const maxNewPartitions = 200_000
+const MaxNewPartitions = 200_000
 
 func tooManyPartitions(n, room int32) *kernel.Rejection {
 	return kernel.Refuse(kerr.InvalidPartitions, "Too many partitions: %d. One request may create %d, of which %d are left.", n,
-		maxNewPartitions, room)
+		MaxNewPartitions, room)
 }
 
 // takenBy returns the topics that caused the error for a name.
@@ -285,7 +285,7 @@ func (tc *TopicCreations) manualAssignment(t api.NewTopic) ([]api.PartitionRead,
 func (tc *TopicCreations) topicCreated(call *createCall, i int, parts []api.PartitionRead, w api.Result) {
 	r := &call.reply.Topics[i]
 	wanted := tc.env.TopicWrites.FinishCreating(r.Name)
-	defer tc.env.TopicZnodes.applyEarlyRead(r.Name)
+	defer tc.env.TopicZnodes.ApplyEarlyRead(r.Name)
 	switch w.Outcome {
 	case api.Applied:
 		call.written[i] = tc.env.newReadiness()
@@ -293,7 +293,7 @@ func (tc *TopicCreations) topicCreated(call *createCall, i int, parts []api.Part
 			return // the topic was deleted before this result arrived
 		}
 		if old := tc.env.RemovedTopics.Of(r.Name); old != nil && !old.continuesIn(call.body) {
-			tc.env.RemovedTopics.drop(r.Name, len(parts))
+			tc.env.RemovedTopics.Drop(r.Name, len(parts))
 			tc.env.Note(kernel.TopicNote(r.Name, "topic %s is created again: brokers keep the logs of the removed one, with id %v", r.Name, old.id))
 		}
 		tc.env.TopicZnodes.ApplyTopicZnode(api.TopicRead{Name: r.Name, Version: w.Version, ID: r.ID, Partitions: parts}, nil)
@@ -315,7 +315,7 @@ func (tc *TopicCreations) AnswerCalls() {
 	tc.creates = slices.DeleteFunc(tc.creates, func(c *createCall) bool {
 		for _, i := range ordered.Keys(c.waiting) {
 			if slices.ContainsFunc(c.waiting[i], tc.keepsName) {
-				tc.create(c, i, maxNewPartitions, names)
+				tc.create(c, i, MaxNewPartitions, names)
 			}
 		}
 		if !c.Finished(tc.env.Now, func(i int) bool { return tc.env.isReady(c.reply.Topics[i].Name, c.written[i], c.HurryAt) }) {

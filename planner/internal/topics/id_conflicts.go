@@ -21,7 +21,7 @@ import (
 //
 //   - It is deleted only if its deletion is stored, or the broker had it when it was forgotten. The partition is then sent again.
 //     With Kafka 2.8, a leader also has to have all records without it.
-//   - Otherwise it stays until an operator adopts or discards it (log_commands.go), and its replica counts as offline.
+//   - Otherwise it stays until an operator adopts or discards it (restore/log_commands.go), and its replica counts as offline.
 //   - But if no replica of an older topic accepts the id, the leader is sent the partition again and again. Meanwhile it serves its log.
 
 // TopicIDConflicts is the topics that brokers reject, because they have logs of another topic of the same name.
@@ -34,7 +34,6 @@ type TopicIDConflicts struct {
 
 func (ti *TopicIDConflicts) Reset(env *Env) {
 	*ti = TopicIDConflicts{base: base{env: env}, rejections: map[string]map[deletion.Replica]epoch.Broker{}, appeared: map[string]api.Millis{}}
-	env.UnknownLogs.Rejects = ti.rejects
 }
 
 func (ti *TopicIDConflicts) ForgetTopic(name string) {
@@ -44,7 +43,7 @@ func (ti *TopicIDConflicts) ForgetTopic(name string) {
 	}
 }
 
-func (ti *TopicIDConflicts) rejects(broker int32, id partition.ID) bool {
+func (ti *TopicIDConflicts) Rejects(broker int32, id partition.ID) bool {
 	_, rejects := ti.rejections[id.Topic][deletion.Replica{ID: id, Broker: broker}]
 	return rejects
 }
@@ -62,12 +61,12 @@ func (ti *TopicIDConflicts) RejectingBrokers(topic string) map[int32][]int32 {
 	return brokers
 }
 
-func (ti *TopicIDConflicts) dropRejection(broker int32, id partition.ID) {
+func (ti *TopicIDConflicts) DropRejection(broker int32, id partition.ID) {
 	delete(ti.rejections[id.Topic], deletion.Replica{ID: id, Broker: broker})
 }
 
-// logs returns the logs with another id, in any order.
-func (ti *TopicIDConflicts) logs() (logs []unknown.Log) {
+// Logs returns the logs with another id, in any order.
+func (ti *TopicIDConflicts) Logs() (logs []unknown.Log) {
 	for name, all := range ti.rejections {
 		for r := range all {
 			logs = append(logs, unknown.Log{Topic: name, Partition: r.ID.Number, Broker: r.Broker, Reason: unknown.OtherID})
@@ -76,8 +75,8 @@ func (ti *TopicIDConflicts) logs() (logs []unknown.Log) {
 	return logs
 }
 
-// noteNew notes that a topic has appeared, which has no state yet.
-func (ti *TopicIDConflicts) noteNew(name string) { ti.appeared[name] = ti.env.Now }
+// NoteNew notes that a topic has appeared, which has no state yet.
+func (ti *TopicIDConflicts) NoteNew(name string) { ti.appeared[name] = ti.env.Now }
 
 // rejected reports whether a broker rejects the topic.
 func (ti *TopicIDConflicts) rejected(name string) bool { return len(ti.rejections[name]) > 0 }
@@ -109,21 +108,21 @@ func (ti *TopicIDConflicts) ProcessIDError(broker int32, id partition.ID, code i
 	if ti.rejections[id.Topic] == nil {
 		ti.rejections[id.Topic] = map[deletion.Replica]epoch.Broker{}
 	}
-	if !ti.rejects(broker, id) {
+	if !ti.Rejects(broker, id) {
 		ti.alarmed = true
 		ti.env.Note(api.Note{Kind: api.NoteAlarm, Broker: broker, Partition: id, OtherID: true,
 			Text: fmt.Sprintf("broker %d rejects %v, because it has a log of it with another topic id", broker, id)})
 	}
 	ti.rejections[id.Topic][deletion.Replica{ID: id, Broker: broker}] = ti.env.Image.Broker(broker).Epoch
-	accepts := func(b int32) bool { return !ti.rejects(b, id) && ti.env.Outbox.UpToDate(b, p.Slot()) }
+	accepts := func(b int32) bool { return !ti.Rejects(b, id) && ti.env.Outbox.UpToDate(b, p.Slot()) }
 	if _, appeared := ti.appeared[id.Topic]; !appeared && p.State.Leader != isr.NoLeader && !p.State.ISR.Any(accepts) {
 		return false // the partition is sent again later
 	}
-	ti.replicaOffline(id, p, broker)
+	ti.ReplicaOffline(id, p, broker)
 	return true
 }
 
-func (ti *TopicIDConflicts) replicaOffline(id partition.ID, p *cluster.Partition, broker int32) {
+func (ti *TopicIDConflicts) ReplicaOffline(id partition.ID, p *cluster.Partition, broker int32) {
 	if !slices.Contains(p.FailedDirBrokers(), broker) {
 		ti.env.Image.SetFailedDir(p, broker, true)
 		ti.env.Outbox.QueueMetadata(p)
@@ -177,12 +176,12 @@ func (ti *TopicIDConflicts) acceptID(t *cluster.Topic) {
 			continue
 		}
 		last := *p
-		last.State.LeaderEpoch = ti.env.UnknownLogs.Skip(last.State.LeaderEpoch)
-		last.State.PartitionEpoch = max(last.State.PartitionEpoch, unknownVersions)
+		last.State.LeaderEpoch = ti.env.SkipEpochs(last.State.LeaderEpoch)
+		last.State.PartitionEpoch = max(last.State.PartitionEpoch, UnknownVersions)
 		ti.env.StateRestores.KeepLastState(id, &last)
 	}
 	ti.env.Note(kernel.TopicNote(t.Name, "topic %s continues with the id in its znode", t.Name))
 }
 
-// unknownVersions is how many versions a state skips if those that brokers have seen are unknown.
-const unknownVersions epoch.Partition = 1_000
+// UnknownVersions is how many versions a state skips if those that brokers have seen are unknown.
+const UnknownVersions epoch.Partition = 1_000

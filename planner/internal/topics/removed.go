@@ -36,7 +36,7 @@ func (rt *RemovedTopics) Reset(env *Env) {
 
 // DeleteSaved deletes what is saved of a topic for the next controller, because the topic was deleted.
 func (rt *RemovedTopics) DeleteSaved(name string) {
-	if rt.env.StateRestores.restoresTopic(name) {
+	if rt.env.StateRestores.RestoresTopic(name) {
 		rt.env.saveRemoved(api.RemovedTopic{Name: name})
 	}
 }
@@ -55,8 +55,8 @@ func (rt *RemovedTopics) exists(name string) bool {
 	return rt.env.Image.Topic(name) != nil || rt.env.BadTopics[name] != ""
 }
 
-// idOf returns the last id of a topic, and whether that is a removed one.
-func (rt *RemovedTopics) idOf(name string) (_ cluster.TopicID, removed bool) {
+// IDOf returns the last id of a topic, and whether that is a removed one.
+func (rt *RemovedTopics) IDOf(name string) (_ cluster.TopicID, removed bool) {
 	if r := rt.removed[name]; r != nil {
 		return r.id, true
 	}
@@ -69,7 +69,7 @@ func (rt *RemovedTopics) idOf(name string) (_ cluster.TopicID, removed bool) {
 func (rt *RemovedTopics) keepStateless(t api.RemovedTopic) {
 	kept := statelessTopic{id: t.ID}
 	for _, p := range t.Partitions {
-		kept.brokers = union(kept.brokers, p.Assignment.Replicas)
+		kept.brokers = kernel.Union(kept.brokers, p.Assignment.Replicas)
 	}
 	rt.stateless[t.Name] = kept
 }
@@ -139,9 +139,9 @@ func (rt *RemovedTopics) KeepRemoved(t *cluster.Topic) {
 
 // KeepUnread keeps a topic whose znode was removed before it could be read. Its assignment is unknown, so any broker may have its logs.
 func (rt *RemovedTopics) KeepUnread(name string) {
-	brokers := union(rt.env.Image.OfflineHosts(), ordered.Keys(rt.env.Restore.brokers))
+	brokers := kernel.Union(rt.env.Image.OfflineHosts(), rt.env.BrokersOfRestore())
 	for _, b := range rt.env.Image.Brokers() {
-		brokers = union(brokers, isr.Set{b.ID})
+		brokers = kernel.Union(brokers, isr.Set{b.ID})
 	}
 	if _, known := rt.stateless[name]; known || rt.removed[name] != nil || len(brokers) == 0 {
 		return
@@ -157,8 +157,8 @@ func (rt *RemovedTopics) KeepUnread(name string) {
 // to that of an empty leader.
 func (r *removedTopic) continuesIn(c api.CreateTopics) bool { return c.Automatic || r.id.IsZero() }
 
-// assignments returns the last known assignment.
-func (r *removedTopic) assignments() []api.PartitionRead {
+// Assignments returns the last known assignment.
+func (r *removedTopic) Assignments() []api.PartitionRead {
 	return kernel.Assignments(&cluster.Topic{Partitions: r.partitions})
 }
 
@@ -168,7 +168,7 @@ func (r *removedTopic) restored(t api.TopicRead) api.TopicRead {
 	if !r.id.IsZero() {
 		t.ID = r.id
 	}
-	t.Partitions = withMissing(r.assignments(), t.Partitions)
+	t.Partitions = WithMissing(r.Assignments(), t.Partitions)
 	return t
 }
 
@@ -184,8 +184,8 @@ func (rt *RemovedTopics) continueTopic(name string) {
 	rt.env.Note(kernel.TopicNote(name, "topic %s exists in ZooKeeper again: it continues with its old id and logs", name))
 }
 
-// withMissing returns parts, and those of others whose numbers are not in parts.
-func withMissing(parts, others []api.PartitionRead) []api.PartitionRead {
+// WithMissing returns parts, and those of others whose numbers are not in parts.
+func WithMissing(parts, others []api.PartitionRead) []api.PartitionRead {
 	out, have := slices.Clone(parts), make(map[int32]struct{}, len(parts))
 	for i := range parts {
 		have[parts[i].Number] = struct{}{}
@@ -199,9 +199,9 @@ func withMissing(parts, others []api.PartitionRead) []api.PartitionRead {
 	return out
 }
 
-// drop forgets a removed topic, and removes the partitions from the brokers' metadata that a new one does not have. The logs stay,
+// Drop forgets a removed topic, and removes the partitions from the brokers' metadata that a new one does not have. The logs stay,
 // except those that a reassignment had removed.
-func (rt *RemovedTopics) drop(name string, newPartitions int) {
+func (rt *RemovedTopics) Drop(name string, newPartitions int) {
 	if _, known := rt.stateless[name]; known {
 		delete(rt.stateless, name)
 		rt.env.saveRemoved(api.RemovedTopic{Name: name})
@@ -235,7 +235,7 @@ func (env *Env) saveRemoved(t api.RemovedTopic) {
 // describeRemoved returns what the next Baton has to know about a removed topic.
 func (rt *RemovedTopics) describeRemoved(name string, r *removedTopic) api.RemovedTopic {
 	out := api.RemovedTopic{Name: name, ID: r.id, Partitions: make([]api.RemovedPartition, len(r.partitions))}
-	for i, read := range r.assignments() {
+	for i, read := range r.Assignments() {
 		p := &r.partitions[i]
 		out.Partitions[i] = api.RemovedPartition{PartitionRead: read, Removed: r.removing[partition.ID{Topic: name, Number: p.Number}]}
 		if p.Known {

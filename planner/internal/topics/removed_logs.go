@@ -28,7 +28,7 @@ type removedLogs struct {
 func (rt *RemovedTopics) Tick() {
 	for _, name := range ordered.Keys(rt.stateless) {
 		if rt.exists(name) {
-			rt.drop(name, 0)
+			rt.Drop(name, 0)
 		}
 	}
 	if len(rt.removed)+len(rt.stateless) == 0 {
@@ -39,7 +39,7 @@ func (rt *RemovedTopics) Tick() {
 		case l == nil || l.registration != b.Epoch:
 			rt.lists[b.ID] = &removedLogs{registration: b.Epoch, askAt: rt.env.Now + listRemovedAfter}
 		case rt.env.Now >= l.askAt:
-			l.askAt, l.seq = kernel.Never, rt.env.askForLogs(b)
+			l.askAt, l.seq = kernel.Never, rt.env.AskForLogs(b)
 		}
 	}
 }
@@ -59,13 +59,13 @@ func (rt *RemovedTopics) LogDirsRead(e api.LogDirsRead) {
 	}
 	l.topics = map[string]bool{}
 	for id := range e.Load.Logs {
-		if _, removed := rt.idOf(id.Topic); removed {
+		if _, removed := rt.IDOf(id.Topic); removed {
 			l.topics[id.Topic] = true
 		}
 	}
 	for _, name := range rt.Names() {
 		if !rt.brokersOf(name).Any(func(b int32) bool { return rt.mayHaveLog(b, name) }) {
-			rt.drop(name, 0)
+			rt.Drop(name, 0)
 			rt.env.Note(kernel.TopicNote(name, "no replica of the removed topic %s has a log any more", name))
 		}
 	}
@@ -75,7 +75,7 @@ func (rt *RemovedTopics) brokersOf(name string) isr.Set {
 	brokers := rt.stateless[name].brokers
 	if r := rt.removed[name]; r != nil {
 		for i := range r.partitions {
-			brokers = union(brokers, r.partitions[i].Assignment.Replicas)
+			brokers = kernel.Union(brokers, r.partitions[i].Assignment.Replicas)
 		}
 	}
 	return brokers

@@ -53,7 +53,7 @@ func (tz *TopicZnodes) TopicCommitted(w *api.SetTopic, r api.Result, then func(a
 		tz.topicRewritten(t, w, r.Version)
 	}
 	then(r)
-	tz.topicSettled(w.Name)
+	tz.TopicSettled(w.Name)
 }
 
 // topicRewritten puts a topic znode that this controller has written into the image. Reassignments compare each partition with the one
@@ -82,8 +82,8 @@ func (tz *TopicZnodes) topicRewritten(t *cluster.Topic, w *api.SetTopic, version
 	}
 }
 
-// topicSettled checks everything that has waited for a write of a topic's znode.
-func (tz *TopicZnodes) topicSettled(name string) {
+// TopicSettled checks everything that has waited for a write of a topic's znode.
+func (tz *TopicZnodes) TopicSettled(name string) {
 	tz.env.Scheduler.RecheckTopic(name)
 	tz.env.TopicDeletions.Recheck(name)
 	if t := tz.env.Image.Topic(name); t != nil {

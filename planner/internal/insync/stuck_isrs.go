@@ -1,4 +1,4 @@
-package planner
+package insync
 
 import (
 	"cmp"
@@ -13,7 +13,9 @@ import (
 	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/partition"
+	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
+	"baton/planner/internal/restore"
 )
 
 // A leader asks for a replica's return to the ISR as soon as the replica has caught up. Some leaders stop asking, for example because they
@@ -34,13 +36,13 @@ import (
 
 const (
 	// joinLimit is how long a replica may take to join the ISR after its broker has registered or the ISR has changed.
-	joinLimit Millis = 5_000
+	joinLimit api.Millis = 5_000
 	// joinLimitWritten is the same for leaders that write the ISR themselves: they may report it a minute later.
-	joinLimitWritten Millis = 90_000
+	joinLimitWritten api.Millis = 90_000
 	// stuckAgain is the pause between the two measurements that find a replica caught up.
-	stuckAgain Millis = 2_000
+	stuckAgain api.Millis = 2_000
 	// stalledAfter is how long the log of a replica that is behind may stand still before the replica counts as not fetching.
-	stalledAfter Millis = 30_000
+	stalledAfter api.Millis = 30_000
 	// stuckScan is the number of partitions that are looked at in one tick, and maxStuckAsked how many of them are measured at a time.
 	stuckScan     = 50_000
 	maxStuckAsked = 500
@@ -49,27 +51,27 @@ const (
 
 var (
 	// laggingPauses are the pauses between the measurements of a partition.
-	laggingPauses = backoff.Doubling[Millis]{First: joinLimit, Max: 60_000}
+	laggingPauses = backoff.Doubling[api.Millis]{First: joinLimit, Max: 60_000}
 	// raisePauses are the pauses between the new leader epochs that a partition gets to let a replica join.
-	raisePauses = backoff.Doubling[Millis]{First: joinLimit, Max: 600_000}
+	raisePauses = backoff.Doubling[api.Millis]{First: joinLimit, Max: 600_000}
 )
 
 // laggingPartition is a partition with a replica that is online and out of sync.
 type laggingPartition struct {
-	since  Millis // when the partition was first found lagging under its current leader
+	since  api.Millis // when the partition was first found lagging under its current leader
 	leader int32
-	next   Millis // when the replicas are measured next
-	pause  Millis
+	next   api.Millis // when the replicas are measured next
+	pause  api.Millis
 	found  lateLog         // the log that the last measurement found
 	state  partition.State // the partition's state at the last measurement
-	still  Millis          // since when all measurements have found the same log
+	still  api.Millis      // since when all measurements have found the same log
 
-	raised    Millis  // when the leader epoch was last raised to let a replica join, 0: never
-	raisedFor lateLog // the log for which the leader epoch was last raised
-	wait      Millis  // how long after raised the leader epoch may be raised again
+	raised    api.Millis // when the leader epoch was last raised to let a replica join, 0: never
+	raisedFor lateLog    // the log for which the leader epoch was last raised
+	wait      api.Millis // how long after raised the leader epoch may be raised again
 
-	stuck  *StuckReplica // the replica that Stats reports, nil as long as it may still join
-	inVain Millis        // when the partition got the leader epoch that has not helped
+	stuck  *api.StuckReplica // the replica that Stats reports, nil as long as it may still join
+	inVain api.Millis        // when the partition got the leader epoch that has not helped
 }
 
 // lateLog is the log of a replica that is out of sync. The zero value: none was measured.
@@ -94,88 +96,88 @@ const (
 	logAheadInVersion // the replica still has a leader epoch from before those that a restore has skipped
 )
 
-// stuckISRs is the partitions with replicas that are online, but do not join the ISR.
-type stuckISRs struct {
+// StuckISRs is the partitions with replicas that are online, but do not join the ISR.
+type StuckISRs struct {
 	base
 	from int32 // the first slot of the next scan
 	// allInSync: the scans since slot 0 have found no replica that is out of sync. None can then be late before nextPass.
 	allInSync  bool
-	nextPass   Millis
+	nextPass   api.Millis
 	lagging    map[partition.ID]*laggingPartition
 	asking     bool
-	reportedAt map[int32]Millis // when each leader has reported an ISR change last
-	joinedAt   map[int32]Millis // when each broker has last joined an ISR
+	reportedAt map[int32]api.Millis // when each leader has reported an ISR change last
+	joinedAt   map[int32]api.Millis // when each broker has last joined an ISR
 	// configs has the settings of the topics that got a new leader epoch, nil until they are read. It is emptied with lagging.
-	configs map[string]*TopicConfigRead
+	configs map[string]*api.TopicConfigRead
 }
 
-func (si *stuckISRs) Reset(m *Machine) {
-	*si = stuckISRs{base: baseOf(m), lagging: map[partition.ID]*laggingPartition{}, reportedAt: map[int32]Millis{},
-		joinedAt: map[int32]Millis{}, configs: map[string]*TopicConfigRead{}}
+func (si *StuckISRs) Reset(env *Env) {
+	*si = StuckISRs{base: base{env: env}, lagging: map[partition.ID]*laggingPartition{}, reportedAt: map[int32]api.Millis{},
+		joinedAt: map[int32]api.Millis{}, configs: map[string]*api.TopicConfigRead{}}
 }
 
-func (si *stuckISRs) ForgetPartition(id partition.ID, _ *cluster.Partition) { delete(si.lagging, id) }
+func (si *StuckISRs) ForgetPartition(id partition.ID, _ *cluster.Partition) { delete(si.lagging, id) }
 
 // reported notes that a leader has connected and reported ISR changes.
-func (si *stuckISRs) reported(leader int32) { si.reportedAt[leader] = si.ctx.Now }
+func (si *StuckISRs) reported(leader int32) { si.reportedAt[leader] = si.env.Now }
 
-// isrChanged notes the brokers that have joined an ISR.
-func (si *stuckISRs) isrChanged(from, to isr.Set) {
+// ISRChanged notes the brokers that have joined an ISR.
+func (si *StuckISRs) ISRChanged(from, to isr.Set) {
 	for _, b := range to {
 		if len(from) > 0 && !from.Has(b) {
-			si.joinedAt[b] = si.ctx.Now
+			si.joinedAt[b] = si.env.Now
 		}
 	}
 }
 
 // mayBeSlow reports whether slow brokers can explain why a replica has not joined the ISR yet. They cannot if it has ignored its state.
-func (si *stuckISRs) mayBeSlow(l *laggingPartition, found lateLog) bool {
-	if found.progress == 0 || found.ignoresState() || si.ctx.Now >= l.since+waits.SlowJoinMS {
+func (si *StuckISRs) mayBeSlow(l *laggingPartition, found lateLog) bool {
+	if found.progress == 0 || found.ignoresState() || si.env.Now >= l.since+waits.SlowJoinMS {
 		return false
 	}
 	joined, has := si.joinedAt[found.broker]
-	return has && si.ctx.Now < joined+joinLimit || si.ctx.Outbox.IsSlow(found.broker) || si.ctx.Outbox.IsSlow(l.leader)
+	return has && si.env.Now < joined+joinLimit || si.env.Outbox.IsSlow(found.broker) || si.env.Outbox.IsSlow(l.leader)
 }
 
 // needConfig makes sure that configs gets the settings of a topic.
-func (si *stuckISRs) needConfig(topic string) {
-	if c, ok := si.ctx.TopicConfigs.Of(topic); ok {
+func (si *StuckISRs) needConfig(topic string) {
+	if c, ok := si.env.TopicConfigs.Of(topic); ok {
 		si.configs[topic] = &c
 	} else if si.configs[topic] == nil {
 		si.configs[topic] = nil
-		si.ctx.TopicConfigs.ReadConfig(topic)
+		si.env.TopicConfigs.ReadConfig(topic)
 	}
 }
 
-func (si *stuckISRs) configRead(c TopicConfigRead) {
+func (si *StuckISRs) ConfigRead(c api.TopicConfigRead) {
 	if _, needed := si.configs[c.Topic]; needed {
 		si.configs[c.Topic] = &c
 	}
 }
 
 // rejectsWrites reports whether a partition is known to have fewer in-sync replicas than min.insync.replicas.
-func (si *stuckISRs) rejectsWrites(topic string, p *cluster.Partition) bool {
+func (si *StuckISRs) rejectsWrites(topic string, p *cluster.Partition) bool {
 	c := si.configs[topic]
-	return c != nil && c.Bad == "" && len(p.State.ISR) < si.ctx.TopicConfigs.MinISR(*c, p)
+	return c != nil && c.Bad == "" && len(p.State.ISR) < si.env.TopicConfigs.MinISR(*c, p)
 }
 
-// addToStats adds the replicas that are still stuck. A leader that has reported nothing since the new leader epoch is unheard if its
+// AddToStats adds the replicas that are still stuck. A leader that has reported nothing since the new leader epoch is unheard if its
 // replica fetches, which is proof, or if clients fail, which is worth a guess.
-func (si *stuckISRs) addToStats(st *Stats) {
+func (si *StuckISRs) AddToStats(st *api.Stats) {
 	for id, l := range si.lagging {
-		s, p := l.stuck, si.ctx.Image.Partition(id)
+		s, p := l.stuck, si.env.Image.Partition(id)
 		if s != nil && p != nil && !si.outdated(l, p) && !p.State.ISR.Has(s.Follower) &&
-			slices.Contains(p.Assignment.Replicas, s.Follower) && si.ctx.Image.EligibleForISR(p, s.Follower) {
+			slices.Contains(p.Assignment.Replicas, s.Follower) && si.env.Image.EligibleForISR(p, s.Follower) {
 			st.Stuck = append(st.Stuck, *s)
 		}
 	}
-	slices.SortFunc(st.Stuck, func(a, b StuckReplica) int { return partition.Compare(a.Partition, b.Partition) })
-	if si.ctx.Now < si.ctx.ClaimedAt+waits.LostRequestMS {
+	slices.SortFunc(st.Stuck, func(a, b api.StuckReplica) int { return partition.Compare(a.Partition, b.Partition) })
+	if si.env.Now < si.env.ClaimedAt+waits.LostRequestMS {
 		return // a leader may still wait for an answer of the previous controller, and sends no other ISR change until that times out
 	}
 	for _, s := range st.Stuck {
-		silent := !s.Behind && si.reportedAt[s.Leader] <= si.lagging[s.Partition].inVain && !si.ctx.Settings.LeadersWriteISR
-		if !silent || st.Unheard[s.Leader] != "" || !s.Fetches && !si.rejectsWrites(s.Partition.Topic, si.ctx.Image.Partition(s.Partition)) {
+		silent := !s.Behind && si.reportedAt[s.Leader] <= si.lagging[s.Partition].inVain && !si.env.Settings.LeadersWriteISR
+		if !silent || st.Unheard[s.Leader] != "" || !s.Fetches && !si.rejectsWrites(s.Partition.Topic, si.env.Image.Partition(s.Partition)) {
 			continue
 		}
 		why := "brokers do not connect to it: " + unreported(s.Partition, s.Follower, s.Leader) + ", not even with a new leader epoch"
@@ -190,23 +192,23 @@ func unreported(id partition.ID, follower, leader int32) string {
 	return fmt.Sprintf("replica %d of %v has all records, but leader %d does not report that", follower, id, leader)
 }
 
-func (si *stuckISRs) Tick() {
-	if si.asking || si.ctx.Scheduler.IsSliced() { // a large change goes first
+func (si *StuckISRs) Tick() {
+	if si.asking || si.env.Scheduler.IsSliced() { // a large change goes first
 		return
 	}
 	if len(si.lagging) == 0 {
 		clear(si.configs)
 	}
-	end := int32(si.ctx.Image.SlotsEnd())
+	end := int32(si.env.Image.SlotsEnd())
 	if si.from >= end {
-		if si.allInSync && end > stuckScan && si.ctx.Now < si.nextPass { // in a large cluster, the scans are much of an idle Baton's work
+		if si.allInSync && end > stuckScan && si.env.Now < si.nextPass { // in a large cluster, the scans are much of an idle Baton's work
 			return
 		}
-		si.from, si.allInSync, si.nextPass = 0, true, si.ctx.Now+joinLimit
+		si.from, si.allInSync, si.nextPass = 0, true, si.env.Now+joinLimit
 	}
-	leaders, followers, asked := map[int32][]AskedLog{}, map[int32][]AskedLog{}, 0
+	leaders, followers, asked := map[int32][]api.AskedLog{}, map[int32][]api.AskedLog{}, 0
 	for to := min(si.from+stuckScan, end); si.from < to && asked < maxStuckAsked; si.from++ {
-		t, p := si.ctx.Image.At(si.from)
+		t, p := si.env.Image.At(si.from)
 		if t == nil {
 			continue
 		}
@@ -226,14 +228,14 @@ func (si *stuckISRs) Tick() {
 		}
 		l := si.lagging[id]
 		if l == nil || si.outdated(l, p) {
-			l = &laggingPartition{since: si.ctx.Now, leader: p.State.Leader, pause: laggingPauses.First}
+			l = &laggingPartition{since: si.env.Now, leader: p.State.Leader, pause: laggingPauses.First}
 			si.lagging[id] = l
 		}
-		if si.ctx.Now < l.next {
+		if si.env.Now < l.next {
 			continue
 		}
 		asked++
-		log := AskedLog{ID: id, Epoch: p.State.LeaderEpoch}
+		log := api.AskedLog{ID: id, Epoch: p.State.LeaderEpoch}
 		leaders[p.State.Leader] = append(leaders[p.State.Leader], log)
 		for _, b := range late {
 			followers[b] = append(followers[b], log)
@@ -244,33 +246,33 @@ func (si *stuckISRs) Tick() {
 	}
 	// Leaders come first. If a busy one answered after its follower, its log would be longer than one that has caught up.
 	si.asking = true
-	si.ctx.Measurements.Measure(si.ctx.Measurements.AsksOf(leaders), stuckWait, func(led []MeasuredLog) {
-		si.ctx.Measurements.Measure(si.ctx.Measurements.AsksOf(followers), stuckWait,
-			func(followed []MeasuredLog) { si.measured(slices.Concat(led, followed)) })
+	si.env.Measurements.Measure(si.env.Measurements.AsksOf(leaders), stuckWait, func(led []api.MeasuredLog) {
+		si.env.Measurements.Measure(si.env.Measurements.AsksOf(followers), stuckWait,
+			func(followed []api.MeasuredLog) { si.measured(slices.Concat(led, followed)) })
 	})
 }
 
 // outdated reports whether the leader has changed, or a broker has restarted, since a replica was found late. That may have repaired it.
-func (si *stuckISRs) outdated(l *laggingPartition, p *cluster.Partition) bool {
+func (si *StuckISRs) outdated(l *laggingPartition, p *cluster.Partition) bool {
 	return p.State.Leader != l.leader || slices.ContainsFunc(p.Assignment.Replicas, func(b int32) bool {
-		return si.ctx.RegisteredAt[b] > l.since && (b == l.leader || !p.State.ISR.Has(b))
+		return si.env.RegisteredAt[b] > l.since && (b == l.leader || !p.State.ISR.Has(b))
 	})
 }
 
 // late returns the replicas that should have joined the ISR by now if they have caught up.
-func (si *stuckISRs) late(t *cluster.Topic, p *cluster.Partition) (out []int32) {
+func (si *StuckISRs) late(t *cluster.Topic, p *cluster.Partition) (out []int32) {
 	limit := joinLimit
-	if si.ctx.Settings.LeadersWriteISR {
+	if si.env.Settings.LeadersWriteISR {
 		limit = joinLimitWritten
 	}
 	if !p.Known || p.StateError() != "" || t.Deleting || t.Held != "" || p.State.Leader == isr.NoLeader ||
-		Millis(p.ISRSince+1)*1000+limit > si.ctx.Now ||
-		si.ctx.Now < si.ctx.ClaimedAt+limit || si.ctx.Scheduler.ChangeOf(p) != nil {
+		api.Millis(p.ISRSince+1)*1000+limit > si.env.Now ||
+		si.env.Now < si.env.ClaimedAt+limit || si.env.Scheduler.ChangeOf(p) != nil {
 		return nil
 	}
 	ready := func(b int32) bool {
-		return si.ctx.Outbox.Connected(b) && si.ctx.Outbox.UpToDate(b, p.Slot()) && !si.ctx.Image.Suspected(b) &&
-			si.ctx.Now >= si.ctx.RegisteredAt[b]+limit && si.ctx.Image.EligibleForISR(p, b)
+		return si.env.Outbox.Connected(b) && si.env.Outbox.UpToDate(b, p.Slot()) && !si.env.Image.Suspected(b) &&
+			si.env.Now >= si.env.RegisteredAt[b]+limit && si.env.Image.EligibleForISR(p, b)
 	}
 	for _, b := range p.Assignment.Replicas {
 		if !p.State.ISR.Has(b) && !slices.Contains(p.Assignment.Removing, b) && ready(b) {
@@ -284,18 +286,18 @@ func (si *stuckISRs) late(t *cluster.Topic, p *cluster.Partition) (out []int32) 
 }
 
 // measured handles the ends of the logs.
-func (si *stuckISRs) measured(got []MeasuredLog) {
+func (si *StuckISRs) measured(got []api.MeasuredLog) {
 	si.asking = false
 	byPartition := kernel.LogsByPartition(got)
 	raised, example := 0, ""
 	for _, id := range ordered.KeysFunc(byPartition, partition.Compare) {
-		l, p := si.lagging[id], si.ctx.Image.Partition(id)
+		l, p := si.lagging[id], si.env.Image.Partition(id)
 		if l == nil || p == nil {
 			continue
 		}
 		found := si.furthest(p, byPartition[id])
 		if si.mayBeSlow(l, found) {
-			l.found, l.next = lateLog{}, si.ctx.Now+joinLimit
+			l.found, l.next = lateLog{}, si.env.Now+joinLimit
 			continue
 		}
 		if !si.confirms(l, id, p, found) {
@@ -312,13 +314,13 @@ func (si *stuckISRs) measured(got []MeasuredLog) {
 	if raised > 0 {
 		text := fmt.Sprintf("new leader epoch for %s, because a replica does not return to the ISR: %s",
 			phrase.Count(raised, "partition"), example)
-		si.ctx.Note(Note{Kind: NoteAlarm, Broker: -1, Stuck: true, Text: text})
+		si.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Stuck: true, Text: text})
 	}
 }
 
 // confirms stores a measurement. It reports whether this is the second one in a row that asks for a new leader epoch.
-func (si *stuckISRs) confirms(l *laggingPartition, id partition.ID, p *cluster.Partition, found lateLog) bool {
-	before, now := l.found, si.ctx.Now
+func (si *StuckISRs) confirms(l *laggingPartition, id partition.ID, p *cluster.Partition, found lateLog) bool {
+	before, now := l.found, si.env.Now
 	sameState := l.state.LeaderEpoch == p.State.LeaderEpoch && l.state.PartitionEpoch == p.State.PartitionEpoch
 	same := sameState && found.progress == before.progress && found.broker == before.broker &&
 		(found.progress >= logCaughtUp || found.end == before.end)
@@ -326,7 +328,7 @@ func (si *stuckISRs) confirms(l *laggingPartition, id partition.ID, p *cluster.P
 	if !same {
 		l.still = now
 	}
-	stuck := &StuckReplica{Partition: id, Follower: found.broker, Leader: p.State.Leader}
+	stuck := &api.StuckReplica{Partition: id, Follower: found.broker, Leader: p.State.Leader}
 	switch {
 	case same && found.progress == logCaughtUp && l.raisedFor.progress == logCaughtUp && l.raisedFor.broker == found.broker:
 		stuck.Fetches = found.end > l.raisedFor.end
@@ -348,36 +350,36 @@ func (si *stuckISRs) confirms(l *laggingPartition, id partition.ID, p *cluster.P
 }
 
 // raise requests a new leader epoch, unless the last one is too recent. Measurements go on meanwhile, because clients may begin to write.
-func (si *stuckISRs) raise(l *laggingPartition, id partition.ID) (requested bool) {
-	requested = si.ctx.Now >= l.raised+l.wait
+func (si *StuckISRs) raise(l *laggingPartition, id partition.ID) (requested bool) {
+	requested = si.env.Now >= l.raised+l.wait
 	if requested {
-		l.raised, l.raisedFor, l.wait = max(si.ctx.Now, 1), l.found, raisePauses.Next(l.wait)
+		l.raised, l.raisedFor, l.wait = max(si.env.Now, 1), l.found, raisePauses.Next(l.wait)
 		si.needConfig(id.Topic)
-		si.ctx.Scheduler.NeedEpoch(id, partition.Refence)
-		si.ctx.Scheduler.RecheckFirst(id)
+		si.env.Scheduler.NeedEpoch(id, partition.Refence)
+		si.env.Scheduler.RecheckFirst(id)
 	}
-	l.found, l.next = lateLog{}, si.ctx.Now+min(l.wait, laggingPauses.Max)
+	l.found, l.next = lateLog{}, si.env.Now+min(l.wait, laggingPauses.Max)
 	return requested
 }
 
-// raiseVersion also raises the version, if a change brings the new leader epoch for a replica that knows a higher one than ZooKeeper.
-func (si *stuckISRs) raiseVersion(c *kernel.Change) {
+// RaiseVersion also raises the version, if a change brings the new leader epoch for a replica that knows a higher one than ZooKeeper.
+func (si *StuckISRs) RaiseVersion(c *kernel.Change) {
 	if c.Strategy != partition.Refence {
 		return
 	}
 	if l := si.lagging[c.ID]; l != nil && l.raisedFor.progress == logAheadInVersion {
-		c.MinVersion = c.From.PartitionEpoch + versionsAhead(l.raisedFor.sent, 0)
+		c.MinVersion = c.From.PartitionEpoch + restore.VersionsAhead(l.raisedFor.sent, 0)
 	}
 }
 
 // furthest returns the log of the replica outside of the ISR that is closest to joining it.
-func (si *stuckISRs) furthest(p *cluster.Partition, logs []MeasuredLog) (out lateLog) {
-	leader := slices.IndexFunc(logs, func(l MeasuredLog) bool { return l.Broker == p.State.Leader })
+func (si *StuckISRs) furthest(p *cluster.Partition, logs []api.MeasuredLog) (out lateLog) {
+	leader := slices.IndexFunc(logs, func(l api.MeasuredLog) bool { return l.Broker == p.State.Leader })
 	if leader < 0 {
 		return out
 	}
 	target, known := lastEnd(logs[leader])
-	t, _ := si.ctx.Image.At(p.Slot())
+	t, _ := si.env.Image.At(p.Slot())
 	late := si.late(t, p) // the state may have changed during the measurement
 	for _, l := range logs {
 		end, measured := lastEnd(l)
@@ -386,11 +388,11 @@ func (si *stuckISRs) furthest(p *cluster.Partition, logs []MeasuredLog) (out lat
 		}
 		found := lateLog{logBehind, l.Broker, end, l.Sent}
 		switch {
-		case l.WasSent && p.State.LeaderEpoch-l.Sent > kernel.UnknownEpochs/2:
+		case l.WasSent && p.State.LeaderEpoch-l.Sent > restore.UnknownEpochs/2:
 			found.progress = logAheadInVersion
 		case end >= target:
 			found.progress = logCaughtUp
-		case si.ctx.Outbox.Ignores(l.Broker, p.Slot()):
+		case si.env.Outbox.Ignores(l.Broker, p.Slot()):
 			found.progress = logIgnoring
 		}
 		if found.progress > out.progress {
@@ -401,18 +403,18 @@ func (si *stuckISRs) furthest(p *cluster.Partition, logs []MeasuredLog) (out lat
 }
 
 // lastEnd returns where a log ended when it was last asked, also if it has grown during the measurement.
-func lastEnd(l MeasuredLog) (end int64, known bool) {
+func lastEnd(l api.MeasuredLog) (end int64, known bool) {
 	if l.Log != nil {
 		return l.Log.End, true
 	}
 	return l.GrownTo, l.GrownTo > 0
 }
 
-func (si *stuckISRs) DropBroker(id int32) {
+func (si *StuckISRs) DropBroker(id int32) {
 	delete(si.reportedAt, id)
 	delete(si.joinedAt, id)
 }
 
-func (si *stuckISRs) Verify(v *kernel.Violations) {
-	v.Require(kernel.InImage(si.ctx.Image, si.lagging), "a partition with a late replica is not in the image")
+func (si *StuckISRs) Verify(v *kernel.Violations) {
+	v.Require(kernel.InImage(si.env.Image, si.lagging), "a partition with a late replica is not in the image")
 }

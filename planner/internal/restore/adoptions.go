@@ -1,4 +1,4 @@
-package topics
+package restore
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
+	"baton/planner/internal/topics"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -87,7 +88,7 @@ func (lc *LogCommands) advance(c *logCall, a *adoption) {
 		lc.writeTopic(c, a)
 	case len(a.holders) > 0:
 		lc.writeStates(a, t)
-	case !lc.env.StateRestores.restoresTopic(a.name):
+	case !lc.env.StateRestores.RestoresTopic(a.name):
 		a.done = true
 		lc.env.Note(kernel.TopicNote(a.name, "an operator has adopted %s of topic %s", phrase.Many(len(a.logs), "unknown log"), a.name))
 	}
@@ -125,9 +126,9 @@ func (lc *LogCommands) writeTopic(c *logCall, a *adoption) {
 		read := api.TopicRead{Name: a.name, Version: r.Version, ID: a.id, FreshID: lc.env.TopicWrites.NewID(a.name), Partitions: a.parts}
 		lc.env.TopicZnodes.ApplyTopicZnode(read, nil)
 		if t := lc.env.Image.Topic(a.name); t != nil {
-			lc.env.TopicIDConflicts.noteNew(a.name)
+			lc.env.TopicIDConflicts.NoteNew(a.name)
 			lc.writeStates(a, t)
-			lc.env.TopicZnodes.topicSettled(a.name)
+			lc.env.TopicZnodes.TopicSettled(a.name)
 		}
 	}
 	if a.version == noTopic {
@@ -135,7 +136,7 @@ func (lc *LogCommands) writeTopic(c *logCall, a *adoption) {
 		w := api.CreateTopic{Name: a.name, ID: a.id, Partitions: a.parts, Configs: a.configs, KeepsConfig: a.configs == nil}
 		lc.env.Write(w, func(r api.Result) {
 			written(r, lc.env.TopicWrites.FinishCreating(a.name))
-			lc.env.TopicZnodes.applyEarlyRead(a.name)
+			lc.env.TopicZnodes.ApplyEarlyRead(a.name)
 		})
 		return
 	}
@@ -155,21 +156,21 @@ func (lc *LogCommands) writeStates(a *adoption, t *cluster.Topic) {
 			continue
 		}
 		next := &cluster.Partition{Known: true, Decided: lc.env.Image.RegistrationCount()}
-		next.State.Leader, next.State.LeaderEpoch, next.State.ISR = isr.NoLeader, lc.env.UnknownLogs.Skip(p.State.LeaderEpoch), holders
+		next.State.Leader, next.State.LeaderEpoch, next.State.ISR = isr.NoLeader, lc.env.Findings.Skip(p.State.LeaderEpoch), holders
 		next.State.PartitionEpoch = p.State.PartitionEpoch + 1
 		if !lc.env.Restore.active { // brokers forget the version when they restart for a restore
-			next.State.PartitionEpoch += unknownVersions
+			next.State.PartitionEpoch += topics.UnknownVersions
 		}
 		lc.env.StateRestores.KeepLastState(id, next)
-		lc.env.UnknownLogs.Outdated.Add(p.Slot())
-		lc.env.UnknownLogs.OldISRs.Add(p.Slot())
+		lc.env.Findings.outdated.Add(p.Slot())
+		lc.env.Findings.oldISRs.Add(p.Slot())
 		lc.env.Scheduler.Recheck(id)
 		delete(a.holders, n)
 	}
 }
 
-// changesID reports whether an adoption gives a topic the id that its znode has.
-func (lc *LogCommands) changesID(t api.TopicRead) bool {
+// ChangesID reports whether an adoption gives a topic the id that its znode has.
+func (lc *LogCommands) ChangesID(t api.TopicRead) bool {
 	if lc.call == nil {
 		return false
 	}

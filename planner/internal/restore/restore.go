@@ -1,4 +1,4 @@
-package topics
+package restore
 
 import (
 	"fmt"
@@ -79,20 +79,20 @@ func (re *Restore) Load(r *api.Restore) {
 	re.env.Image.Each(func(_ *cluster.Topic, p *cluster.Partition) {
 		offline := p.Known && p.State.Leader == isr.NoLeader
 		if offline { // it may have had no leader since the restore
-			re.env.UnknownLogs.Outdated.Add(p.Slot())
+			re.env.Findings.outdated.Add(p.Slot())
 		}
-		if !r.Begun || offline && !re.env.UnknownLogs.HasSkipped(p) {
-			re.env.UnknownLogs.OldISRs.Add(p.Slot())
+		if !r.Begun || offline && !re.env.Findings.hasSkipped(p) {
+			re.env.Findings.oldISRs.Add(p.Slot())
 		}
 	})
-	re.env.UnknownLogs.Orders = map[string]bool{}
+	re.env.Findings.oldOrders = map[string]bool{}
 	for _, name := range r.Orders {
-		re.env.UnknownLogs.Orders[name] = true
+		re.env.Findings.oldOrders[name] = true
 	}
 	if !r.Begun {
 		re.env.BrokerHistory.KeepFresh() // without the orders from the backup
 		for _, t := range re.env.Image.Topics() {
-			re.env.UnknownLogs.Orders[t.Name] = true // review drops those without an order
+			re.env.Findings.oldOrders[t.Name] = true // review drops those without an order
 		}
 	}
 	re.BrokersChanged()
@@ -153,7 +153,7 @@ func (re *Restore) isGivenUp(broker int32) bool {
 	return l != nil && l.late || re.env.Image.Forgotten(broker)
 }
 
-func (re *Restore) waits() bool { return re.env.UnknownLogs.Incomplete || len(re.missing) > 0 }
+func (re *Restore) waits() bool { return re.env.Findings.awaitsLists || len(re.missing) > 0 }
 
 // risk says what the end of the wait gives up.
 func (re *Restore) risk() string {
@@ -168,8 +168,8 @@ func (re *Restore) stopWaiting() {
 	if re.waits() {
 		re.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Text: "after the restore of ZooKeeper, " + re.risk()})
 		for _, slot := range re.env.Outbox.Held() {
-			if re.env.UnknownLogs.Outdated.Has(slot) {
-				re.env.UnknownLogs.Waited.Add(slot)
+			if re.env.Findings.outdated.Has(slot) {
+				re.env.Findings.waited.Add(slot)
 			}
 		}
 	}
@@ -182,15 +182,15 @@ func (re *Restore) stopWaiting() {
 
 // review derives from the listings what other areas have to respect.
 func (re *Restore) review() {
-	ul := &re.env.UnknownLogs
-	ul.Restored = re.active
-	ul.Found, re.missing, ul.Incomplete = map[string]map[int32][]unknown.Log{}, map[partition.ID]bool{}, len(re.awaited()) > 0
+	fi := re.env.Findings
+	fi.restored = re.active
+	fi.logs, re.missing, fi.awaitsLists = map[string]map[int32][]unknown.Log{}, map[partition.ID]bool{}, len(re.awaited()) > 0
 	for _, b := range ordered.Keys(re.brokers) {
 		for _, l := range re.brokers[b].logs {
-			if ul.Found[l.Topic] == nil {
-				ul.Found[l.Topic] = map[int32][]unknown.Log{}
+			if fi.logs[l.Topic] == nil {
+				fi.logs[l.Topic] = map[int32][]unknown.Log{}
 			}
-			ul.Found[l.Topic][l.Partition] = append(ul.Found[l.Topic][l.Partition], l)
+			fi.logs[l.Topic][l.Partition] = append(fi.logs[l.Topic][l.Partition], l)
 		}
 	}
 	re.expected = re.expectedLists()
@@ -210,15 +210,15 @@ func (re *Restore) review() {
 }
 
 func (re *Restore) hasUnknownLog(id partition.ID) bool {
-	return slices.ContainsFunc(re.env.UnknownLogs.Found[id.Topic][id.Number], func(l unknown.Log) bool { return !l.Reason.IsOrder() })
+	return slices.ContainsFunc(re.env.Findings.logs[id.Topic][id.Number], func(l unknown.Log) bool { return !l.Reason.IsOrder() })
 }
 
 // Holds reports whether a partition is held, and keeps the outbox up to date about that.
 func (re *Restore) Holds(t *cluster.Topic, p *cluster.Partition) bool {
-	ul, id := &re.env.UnknownLogs, partition.ID{Topic: t.Name, Number: p.Number}
+	fi, id := re.env.Findings, partition.ID{Topic: t.Name, Number: p.Number}
 	absent := re.active && len(re.MayHaveOnlyLog(id, p)) > 0
 	if absent {
-		ul.Waited.Remove(p.Slot()) // the broker with the log may fail again during the comparison
+		fi.waited.Remove(p.Slot()) // the broker with the log may fail again during the comparison
 	}
 	stopped := re.active && !t.Deleting && !re.isRunning(p)
 	mayHaveMoved := stopped && re.unknownMayBeNewer(id, p)
@@ -226,12 +226,12 @@ func (re *Restore) Holds(t *cluster.Topic, p *cluster.Partition) bool {
 		re.askInSyncAgain(p)
 	}
 	held := re.env.LogCommands.adopts(id) || mayHaveMoved || stopped &&
-		(ul.Incomplete || re.missing[id] || !p.Known && len(ul.Found[t.Name]) > 0 || absent || p.Known && re.awaitsFirstList(p))
+		(fi.awaitsLists || re.missing[id] || !p.Known && len(fi.logs[t.Name]) > 0 || absent || p.Known && re.awaitsFirstList(p))
 	unsent := held || re.active && !t.Deleting && p.Known && re.isBeingAsked(p.State.Leader)
-	if re.env.Outbox.Hold(p.Slot(), unsent) || held && !ul.Outdated.Has(p.Slot()) {
+	if re.env.Outbox.Hold(p.Slot(), unsent) || held && !fi.outdated.Has(p.Slot()) {
 		re.env.Scheduler.Recheck(id)
 		if held {
-			ul.Outdated.Add(p.Slot())
+			fi.outdated.Add(p.Slot())
 		} else if p.Known && !unsent {
 			re.env.Reassignments.QueueLeadership(id, p)
 		}
@@ -253,7 +253,7 @@ func (re *Restore) isRunning(p *cluster.Partition) bool {
 
 // dropHarmlessOrders lets the orders from the backup continue that delete no log.
 func (re *Restore) dropHarmlessOrders() {
-	for name := range re.env.UnknownLogs.Orders {
+	for name := range re.env.Findings.oldOrders {
 		if t := re.env.Image.Topic(name); t == nil || !re.mayDeleteLog(t) {
 			re.allowOrders(name)
 		}
@@ -261,7 +261,7 @@ func (re *Restore) dropHarmlessOrders() {
 }
 
 func (re *Restore) mayDeleteLog(t *cluster.Topic) bool {
-	found := len(re.env.UnknownLogs.Found[t.Name]) > 0
+	found := len(re.env.Findings.logs[t.Name]) > 0
 	return re.losesLogs(t).Any(func(b int32) bool { return found || re.mayHaveUnlistedLog(b) })
 }
 
@@ -283,7 +283,7 @@ func (re *Restore) losesLogs(t *cluster.Topic) (brokers isr.Set) {
 
 // orderAwaits returns the brokers with unseen logs that a topic's order from the backup would delete.
 func (re *Restore) orderAwaits(topic string, unseen func(broker int32) bool) []int32 {
-	if t := re.env.Image.Topic(topic); t != nil && re.env.UnknownLogs.Orders[topic] {
+	if t := re.env.Image.Topic(topic); t != nil && re.env.Findings.oldOrders[topic] {
 		return re.losesLogs(t).Filter(unseen)
 	}
 	return nil
@@ -295,7 +295,7 @@ func (re *Restore) mayHaveUnlistedLog(broker int32) bool {
 }
 
 func (re *Restore) allowOrders(topic string) {
-	delete(re.env.UnknownLogs.Orders, topic)
+	delete(re.env.Findings.oldOrders, topic)
 	re.env.Scheduler.RecheckTopic(topic)
 }
 
@@ -305,8 +305,8 @@ func (re *Restore) save() {
 	if re.saving || re.env.Now < re.retryAt || !re.saved.Begun && !re.env.BrokerHistory.IsRewritten() {
 		return
 	}
-	w := api.SaveRestore{Restore: api.Restore{Begun: true, Brokers: ordered.Keys(re.brokers), Orders: ordered.Keys(re.env.UnknownLogs.Orders)}}
-	w.Ended = re.waitOver && len(w.Orders)+len(re.env.UnknownLogs.Found) == 0 && !re.awaitsFirstLeader()
+	w := api.SaveRestore{Restore: api.Restore{Begun: true, Brokers: ordered.Keys(re.brokers), Orders: ordered.Keys(re.env.Findings.oldOrders)}}
+	w.Ended = re.waitOver && len(w.Orders)+len(re.env.Findings.logs) == 0 && !re.awaitsFirstLeader()
 	for _, id := range w.Brokers {
 		l := re.brokers[id]
 		if l.cleared {
@@ -339,7 +339,7 @@ func (re *Restore) save() {
 // awaitsFirstLeader reports whether a partition has had no leader since the restore. After a failover, only the znode would say that its
 // leader epoch has to jump. Even a forgotten broker may return to lead it.
 func (re *Restore) awaitsFirstLeader() bool {
-	for slot := range re.env.UnknownLogs.Outdated.All() {
+	for slot := range re.env.Findings.outdated.All() {
 		if t, p := re.env.Image.At(slot); !t.Deleting && p.Known && p.State.Leader == isr.NoLeader {
 			return true
 		}
@@ -352,7 +352,7 @@ func (re *Restore) Status() (st unknown.Status) {
 	for _, l := range re.brokers {
 		st.Logs = append(st.Logs, l.logs...)
 	}
-	st.Logs = append(st.Logs, re.env.TopicIDConflicts.logs()...)
+	st.Logs = append(st.Logs, re.env.TopicIDConflicts.Logs()...)
 	slices.SortStableFunc(st.Logs, unknown.Compare)
 	st.Logs = slices.CompactFunc(st.Logs, func(a, b unknown.Log) bool { return unknown.Compare(a, b) == 0 })
 	if !re.active && len(st.Logs) == 0 {
@@ -369,9 +369,9 @@ func (re *Restore) Status() (st unknown.Status) {
 		st.Risks[logs[0].Topic] = re.adoptionRisk(logs)
 	}
 	st.Absent, st.MayHaveAbsent, _ = re.absentLogs()
-	for _, name := range ordered.Keys(re.env.UnknownLogs.Orders) {
+	for _, name := range ordered.Keys(re.env.Findings.oldOrders) {
 		if ids := re.orderAwaits(name, re.mayHaveUnlistedLog); len(ids) > 0 {
-			st.Orders, st.OrdersAwait = append(st.Orders, name), union(st.OrdersAwait, ids)
+			st.Orders, st.OrdersAwait = append(st.Orders, name), kernel.Union(st.OrdersAwait, ids)
 		}
 	}
 	slices.Sort(st.OrdersAwait)
@@ -389,3 +389,6 @@ func (re *Restore) Status() (st unknown.Status) {
 	}
 	return st
 }
+
+// Brokers returns the sorted brokers that the backup names, or that have registered since. There are none without a restore.
+func (re *Restore) Brokers() []int32 { return ordered.Keys(re.brokers) }

@@ -1,4 +1,4 @@
-package topics
+package restore
 
 import (
 	"cmp"
@@ -66,7 +66,7 @@ func (lc *LogCommands) Resolve(token uint64, r api.ResolveLogs) {
 		return
 	}
 	for _, b := range lc.env.Image.Brokers() {
-		lc.call.asked[b.ID] = lc.env.askForLogs(b)
+		lc.call.asked[b.ID] = lc.env.AskForLogs(b)
 	}
 }
 
@@ -132,7 +132,7 @@ func (lc *LogCommands) makePlan(c *logCall) (adoptions map[string]*adoption, ref
 		c.note("The %s.", re.risk())
 		re.noteAbsentLogs(c)
 		return nil, ""
-	case lc.env.UnknownLogs.Incomplete:
+	case lc.env.Findings.awaitsLists:
 		return nil, "the logs of " + phrase.Brokers(re.awaited()) + " are not known yet. `baton adopt-logs --stop-waiting` ends that wait"
 	}
 	var logs []unknown.Log
@@ -231,17 +231,17 @@ func (lc *LogCommands) discard(logs []unknown.Log) {
 		case l.Reason.IsOrder():
 			continue
 		case l.Reason == unknown.OtherID && p.IsVisibleOn(l.Broker):
-			lc.env.TopicIDConflicts.replicaOffline(id, p, l.Broker) // it must not lead with an empty log while another replica has records
+			lc.env.TopicIDConflicts.ReplicaOffline(id, p, l.Broker) // it must not lead with an empty log while another replica has records
 			lc.env.Outbox.QueueNewReplica(l.Broker, p.Slot())
 		case l.Reason == unknown.OtherID: // the broker is no replica any more, so no answer of it would end this mark
 			lc.env.Image.SetFailedDir(p, l.Broker, false)
 		}
-		lc.env.TopicIDConflicts.dropRejection(l.Broker, id)
+		lc.env.TopicIDConflicts.DropRejection(l.Broker, id)
 		lc.env.Outbox.DeleteOrphan(l.Broker, id)
 	}
 	for _, of := range unknown.ByTopic(logs) {
 		name := of[0].Topic
-		lc.env.RemovedTopics.drop(name, 0)
+		lc.env.RemovedTopics.Drop(name, 0)
 		lc.env.Restore.allowOrders(name)
 		lc.env.Note(kernel.TopicNote(name, "an operator has discarded %s of topic %s", phrase.Many(len(of), "unknown log"), name))
 	}

@@ -1,4 +1,4 @@
-package topics
+package restore
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
+	"baton/planner/internal/topics"
 	"baton/topicconfig"
 )
 
@@ -43,7 +44,7 @@ func (lc *LogCommands) planAdoptions(c *logCall, logs []unknown.Log) (adoptions 
 // identify gives an adoption the settings and the id of a topic that ZooKeeper does not know. It returns what is wrong with them.
 func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (refusal string) {
 	first, isOther := unknown.OfOtherTopic(logs)
-	lastID, removed := lc.env.RemovedTopics.idOf(a.name)
+	lastID, removed := lc.env.RemovedTopics.IDOf(a.name)
 	id := cmp.Or(lastID, cluster.TopicID(c.ID()))
 	lacksID, needs := lc.env.Settings.TopicIDs && id.IsZero(), ""
 	if lacksID {
@@ -53,7 +54,7 @@ func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (re
 		}
 	}
 	switch other := lc.env.Image.TopicByID(id); {
-	case logs[len(logs)-1].Partition >= maxNewPartitions:
+	case logs[len(logs)-1].Partition >= topics.MaxNewPartitions:
 		return fmt.Sprintf("%v has too high a number for a partition", logs[len(logs)-1].ID())
 	case !removed && c.Topic == "" && !lc.env.Restore.active && len(lc.env.RemovedTopics.Names()) > 0:
 		return "it was not removed" // the verdict advises --all for the removed topics, which is no consent to adopt older leftovers
@@ -92,7 +93,7 @@ func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (re
 // assign gives each partition with unknown logs the replicas that exist.
 func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
 	if removed := lc.env.RemovedTopics.Of(a.name); removed != nil { // it continues with its last states
-		a.parts, a.logs = removed.assignments(), logs
+		a.parts, a.logs = removed.Assignments(), logs
 		return
 	}
 	byNumber := map[int32][]unknown.Log{}
@@ -114,13 +115,13 @@ func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
 	if len(parts) == 0 {
 		return
 	}
-	a.parts = withMissing(parts, a.parts)
+	a.parts = topics.WithMissing(parts, a.parts)
 	for n := range parts[len(parts)-1].Number {
 		if kernel.IndexOf(a.parts, n) < 0 {
 			gaps = append(gaps, api.PartitionRead{Number: n, Assignment: parts[int(n)%len(parts)].Assignment})
 		}
 	}
-	if a.parts = withMissing(a.parts, gaps); len(gaps) > 0 {
+	if a.parts = topics.WithMissing(a.parts, gaps); len(gaps) > 0 {
 		c.note("No broker lists a log for %s of topic %s, which will be empty.", phrase.Many(len(gaps), "partition"), a.name)
 	}
 	if hasRivals {
@@ -211,8 +212,8 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 		return slices.Concat(holders[turn:], holders[:turn])
 	}
 	assigned := isr.Set(p.Assignment.Replicas)
-	replicas := union(assigned.Filter(func(b int32) bool { return c.bytesOf(b, id) != noLog }), holders)
-	replicas = union(replicas, assigned)[:max(len(replicas), len(p.Assignment.TargetReplicas()))]
+	replicas := kernel.Union(assigned.Filter(func(b int32) bool { return c.bytesOf(b, id) != noLog }), holders)
+	replicas = kernel.Union(replicas, assigned)[:max(len(replicas), len(p.Assignment.TargetReplicas()))]
 	hasRecords := func(b int32) bool { return c.bytesOf(b, id) > 0 }
 	switch runs := lc.env.Restore.isRunning(p); {
 	case runs && !holders.Any(func(b int32) bool { return !p.IsVisibleOn(b) }) && (!a.changesID || holders.Has(p.State.Leader)):
@@ -269,8 +270,4 @@ func (c *logCall) bytesOf(broker int32, id partition.ID) int64 {
 		return mayHaveLog
 	}
 	return noLog
-}
-
-func union(first, others isr.Set) isr.Set {
-	return slices.Concat(first, others.Filter(func(b int32) bool { return !first.Has(b) }))
 }

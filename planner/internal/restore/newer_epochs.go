@@ -1,4 +1,4 @@
-package planner
+package restore
 
 import (
 	"math"
@@ -8,6 +8,7 @@ import (
 	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
+	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 	"baton/planner/internal/logs"
 	"baton/planner/internal/outbox"
@@ -33,8 +34,8 @@ const (
 	epochsWait     = 10_000 // how long a measurement waits for the brokers' responses, in milliseconds
 )
 
-// newerEpochs is the partitions for which brokers know a newer leader epoch than ZooKeeper.
-type newerEpochs struct {
+// NewerEpochs is the partitions for which brokers know a newer leader epoch than ZooKeeper.
+type NewerEpochs struct {
 	base
 	asked  map[partition.ID]struct{} // the partitions whose replicas are being measured
 	raised map[partition.ID]int
@@ -44,63 +45,63 @@ type newerEpochs struct {
 	// known has the partitions of which a replica has ignored a new epoch. It does so only once, so they are kept until they are raised. The
 	// value is how often they were measured.
 	known     map[partition.ID]int
-	knownAt   Millis // when they are measured next
+	knownAt   api.Millis // when they are measured next
 	followers followerCheck
 }
 
 type followed struct {
 	epoch epoch.Leader
-	at    Millis
+	at    api.Millis
 }
 
 // followsAgain is how long after the first one the second such answer counts.
-const followsAgain Millis = 1_000
+const followsAgain api.Millis = 1_000
 
 // A partition in known is measured every askKnownEvery, at most maxAskKnown times.
 const (
-	askKnownEvery Millis = 1_000
-	maxAskKnown   int    = 60
+	askKnownEvery api.Millis = 1_000
+	maxAskKnown   int        = 60
 )
 
-func (ne *newerEpochs) Reset(m *Machine) {
-	*ne = newerEpochs{base: baseOf(m), asked: map[partition.ID]struct{}{}, raised: map[partition.ID]int{},
+func (ne *NewerEpochs) Reset(env *Env) {
+	*ne = NewerEpochs{base: base{env: env}, asked: map[partition.ID]struct{}{}, raised: map[partition.ID]int{},
 		follows: map[partition.ID]followed{}, known: map[partition.ID]int{}}
 }
 
-func (ne *newerEpochs) ForgetPartition(id partition.ID, _ *cluster.Partition) {
+func (ne *NewerEpochs) ForgetPartition(id partition.ID, _ *cluster.Partition) {
 	delete(ne.asked, id)
 	delete(ne.raised, id)
 	delete(ne.follows, id)
 	delete(ne.known, id)
 }
 
-// stateApplied counts an election above the epoch of the replicas' records as an attempt, because brokers may ignore its version.
-func (ne *newerEpochs) stateApplied(c *kernel.Change) {
+// StateApplied counts an election above the epoch of the replicas' records as an attempt, because brokers may ignore its version.
+func (ne *NewerEpochs) StateApplied(c *kernel.Change) {
 	if c.Above > c.From.LeaderEpoch && ne.raised[c.ID] == 0 {
 		ne.raised[c.ID] = 1
 	}
 }
 
 // fenced returns the partition if its state is still the one that a broker was asked about, and may be written.
-func (ne *newerEpochs) fenced(id partition.ID, leader int32, at epoch.Leader) *cluster.Partition {
-	t := ne.ctx.Image.Topic(id.Topic)
+func (ne *NewerEpochs) fenced(id partition.ID, leader int32, at epoch.Leader) *cluster.Partition {
+	t := ne.env.Image.Topic(id.Topic)
 	p := t.Partition(id.Number)
 	if p == nil || !p.Known || p.StateError() != "" || t.Held != "" || p.State.Leader != leader || p.State.LeaderEpoch != at ||
-		ne.ctx.Scheduler.ChangeOf(p) != nil {
+		ne.env.Scheduler.ChangeOf(p) != nil {
 		return nil
 	}
 	return p
 }
 
-// epochKnown handles a replica that has ignored a new leader epoch. Without topic ids, a follower may have that epoch from an earlier topic
+// EpochKnown handles a replica that has ignored a new leader epoch. Without topic ids, a follower may have that epoch from an earlier topic
 // of the same name, whose log must not win.
-func (ne *newerEpochs) epochKnown(f outbox.EpochKnown) {
+func (ne *NewerEpochs) EpochKnown(f outbox.EpochKnown) {
 	broker, id := f.Broker, f.ID
 	// A late answer says nothing about the raised epoch. A second election would replace a leader that may already acknowledge writes alone.
 	if f.Late && ne.raised[id] > 0 {
 		return
 	}
-	t := ne.ctx.Image.Topic(id.Topic)
+	t := ne.env.Image.Topic(id.Topic)
 	if t.ID.IsZero() && t.Partition(id.Number).State.Leader != broker {
 		return
 	}
@@ -108,37 +109,37 @@ func (ne *newerEpochs) epochKnown(f outbox.EpochKnown) {
 }
 
 // noteKnown has a partition measured and raised, because a replica knows a newer state than ZooKeeper.
-func (ne *newerEpochs) noteKnown(id partition.ID) {
+func (ne *NewerEpochs) noteKnown(id partition.ID) {
 	if _, known := ne.known[id]; !known {
 		ne.known[id], ne.knownAt = 0, 0
 	}
 }
 
-// leaderIsAhead handles a leader that has asked to change a state which is newer than ZooKeeper's. If only ISR changes were lost, nothing
+// LeaderIsAhead handles a leader that has asked to change a state which is newer than ZooKeeper's. If only ISR changes were lost, nothing
 // else shows that, because the leader epochs are equal. It has to repeat the request, because a single one may be for a deleted topic.
-func (ne *newerEpochs) leaderIsAhead(id partition.ID, broker int32) {
-	s := ne.ctx.Image.Partition(id).State
-	if s.Leader == broker && !ne.m.stateRestores.HasLastState(id) && ne.contradictsStill(FencedLeader{ID: id, Epoch: s.LeaderEpoch}) {
+func (ne *NewerEpochs) LeaderIsAhead(id partition.ID, broker int32) {
+	s := ne.env.Image.Partition(id).State
+	if s.Leader == broker && !ne.env.StateRestores.HasLastState(id) && ne.contradictsStill(api.FencedLeader{ID: id, Epoch: s.LeaderEpoch}) {
 		ne.noteKnown(id)
 	}
 }
 
 // AnswerCalls measures these partitions at the end of the step, because a leader with an old log may be accepting writes.
-func (ne *newerEpochs) AnswerCalls() {
+func (ne *NewerEpochs) AnswerCalls() {
 	ne.checkFollowers()
-	if len(ne.known) == 0 || ne.ctx.Now < ne.knownAt {
+	if len(ne.known) == 0 || ne.env.Now < ne.knownAt {
 		return
 	}
-	ne.knownAt = ne.ctx.Now + askKnownEvery
-	byLeader := map[int32][]FencedLeader{}
+	ne.knownAt = ne.env.Now + askKnownEvery
+	byLeader := map[int32][]api.FencedLeader{}
 	for _, id := range ordered.KeysFunc(ne.known, partition.Compare) {
-		switch s := ne.ctx.Image.Partition(id).State; {
+		switch s := ne.env.Image.Partition(id).State; {
 		case s.Leader == isr.NoLeader || ne.known[id] >= maxAskKnown || ne.raised[id] >= maxRaised:
 			delete(ne.known, id) // without a leader, the election compares the logs
 		case ne.mayAsk(id, s.Leader, s.LeaderEpoch):
 			ne.known[id]++
 			ne.asked[id] = struct{}{}
-			byLeader[s.Leader] = append(byLeader[s.Leader], FencedLeader{ID: id, Epoch: s.LeaderEpoch})
+			byLeader[s.Leader] = append(byLeader[s.Leader], api.FencedLeader{ID: id, Epoch: s.LeaderEpoch})
 		}
 	}
 	for _, leader := range ordered.Keys(byLeader) {
@@ -146,21 +147,21 @@ func (ne *newerEpochs) AnswerCalls() {
 	}
 }
 
-func (ne *newerEpochs) mayAsk(id partition.ID, leader int32, at epoch.Leader) bool {
+func (ne *NewerEpochs) mayAsk(id partition.ID, leader int32, at epoch.Leader) bool {
 	_, asked := ne.asked[id]
 	return ne.fenced(id, leader, at) != nil && !asked && len(ne.asked) < maxEpochsAsked && ne.raised[id] < maxRaised
 }
 
-// leadersFenced handles leaders that reject the leader epoch that ZooKeeper has.
-func (ne *newerEpochs) leadersFenced(e LeadersFenced) {
-	var some []FencedLeader
+// LeadersFenced handles leaders that reject the leader epoch that ZooKeeper has.
+func (ne *NewerEpochs) LeadersFenced(e api.LeadersFenced) {
+	var some []api.FencedLeader
 	for _, f := range e.Partitions {
 		if !ne.mayAsk(f.ID, e.Broker, f.Epoch) {
 			continue
 		}
-		p := ne.ctx.Image.Partition(f.ID)
+		p := ne.env.Image.Partition(f.ID)
 		// AllUpToDate leaves out a leader without a connection.
-		confirmed := ne.ctx.Outbox.UpToDate(e.Broker, p.Slot()) && ne.ctx.Outbox.AllUpToDate(p)
+		confirmed := ne.env.Outbox.UpToDate(e.Broker, p.Slot()) && ne.env.Outbox.AllUpToDate(p)
 		if f.Unknown && ne.raised[f.ID] == 0 || (f.Unknown || f.Follows) && !confirmed {
 			continue // usually the new epoch is on its way
 		}
@@ -174,17 +175,17 @@ func (ne *newerEpochs) leadersFenced(e LeadersFenced) {
 }
 
 // ask asks the replicas of one leader's partitions for the newest leader epoch that they were sent.
-func (ne *newerEpochs) ask(leader int32, some []FencedLeader) {
+func (ne *NewerEpochs) ask(leader int32, some []api.FencedLeader) {
 	if len(some) == 0 {
 		return
 	}
-	asked := map[int32][]AskedLog{}
+	asked := map[int32][]api.AskedLog{}
 	for _, f := range some {
-		for _, b := range ne.ctx.Image.Partition(f.ID).VisibleAssignment().Replicas {
-			asked[b] = append(asked[b], AskedLog{ID: f.ID, Epoch: math.MaxInt32})
+		for _, b := range ne.env.Image.Partition(f.ID).VisibleAssignment().Replicas {
+			asked[b] = append(asked[b], api.AskedLog{ID: f.ID, Epoch: math.MaxInt32})
 		}
 	}
-	ne.ctx.Measurements.Measure(ne.ctx.Measurements.AsksOf(asked), epochsWait, func(got []MeasuredLog) {
+	ne.env.Measurements.Measure(ne.env.Measurements.AsksOf(asked), epochsWait, func(got []api.MeasuredLog) {
 		var contradicted logs.Count
 		byPartition := kernel.LogsByPartition(got)
 		for _, f := range some {
@@ -194,14 +195,15 @@ func (ne *newerEpochs) ask(leader int32, some []FencedLeader) {
 		}
 		if contradicted.N > 0 {
 			ne.beginFollowerCheck()
-			ne.ctx.Note(Note{Kind: NoteAlarm, Broker: leader, Text: "brokers know newer leader epochs than ZooKeeper, as after restoring it " +
-				"from an older copy: the logs of " + contradicted.String() + " are compared"})
+			ne.env.Note(api.Note{Kind: api.NoteAlarm, Broker: leader,
+				Text: "brokers know newer leader epochs than ZooKeeper, as after restoring it " +
+					"from an older copy: the logs of " + contradicted.String() + " are compared"})
 		}
 	})
 }
 
 // answered handles the answers about a partition, and reports whether it loses its leader.
-func (ne *newerEpochs) answered(leader int32, f FencedLeader, answers []MeasuredLog) bool {
+func (ne *NewerEpochs) answered(leader int32, f api.FencedLeader, answers []api.MeasuredLog) bool {
 	var newest epoch.Leader
 	ignoresVersion := f.Unknown
 	for _, l := range answers {
@@ -216,42 +218,42 @@ func (ne *newerEpochs) answered(leader int32, f FencedLeader, answers []Measured
 		return false
 	}
 	if contradicted {
-		ne.m.logComparisons.Contradicted(f.ID, p, newest)
+		ne.env.LogComparisons.Contradicted(f.ID, p, newest)
 	} else {
 		next := *p
-		next.State.PartitionEpoch += versionsAhead(0, ne.raised[f.ID])
-		ne.m.stateRestores.KeepLastState(f.ID, &next)
+		next.State.PartitionEpoch += VersionsAhead(0, ne.raised[f.ID])
+		ne.env.StateRestores.KeepLastState(f.ID, &next)
 	}
 	delete(ne.known, f.ID)
 	ne.raised[f.ID]++
-	ne.ctx.Scheduler.RecheckFirst(f.ID)
+	ne.env.Scheduler.RecheckFirst(f.ID)
 	return contradicted
 }
 
 // contradictsStill reports whether a leader has contradicted the state of this epoch before.
-func (ne *newerEpochs) contradictsStill(f FencedLeader) bool {
+func (ne *NewerEpochs) contradictsStill(f api.FencedLeader) bool {
 	first, known := ne.follows[f.ID]
 	if !known || first.epoch != f.Epoch {
-		ne.follows[f.ID] = followed{f.Epoch, ne.ctx.Now}
+		ne.follows[f.ID] = followed{f.Epoch, ne.env.Now}
 		return false
 	}
-	if ne.ctx.Now < first.at+followsAgain {
+	if ne.env.Now < first.at+followsAgain {
 		return false
 	}
 	delete(ne.follows, f.ID)
 	return true
 }
 
-// versionsAhead returns by how much the version of a state znode is raised that brokers have seen that many leader epochs later. Each
+// VersionsAhead returns by how much the version of a state znode is raised that brokers have seen that many leader epochs later. Each
 // leader epoch comes with a few ISR changes.
-func versionsAhead(epochs epoch.Leader, attempts int) epoch.Partition {
+func VersionsAhead(epochs epoch.Leader, attempts int) epoch.Partition {
 	return epoch.Partition(min(4*int64(epochs)+16, maxVersionsAhead)) << (3 * attempts)
 }
 
 // maxVersionsAhead limits the first attempt. The last one adds 512 times as many.
 const maxVersionsAhead = 1000
 
-func (ne *newerEpochs) Verify(v *kernel.Violations) {
-	v.Require(len(ne.asked) <= maxEpochsAsked && kernel.InImage(ne.ctx.Image, ne.asked) && kernel.InImage(ne.ctx.Image, ne.raised),
-		"newerEpochs has too many partitions, or one that is not in the image")
+func (ne *NewerEpochs) Verify(v *kernel.Violations) {
+	v.Require(len(ne.asked) <= maxEpochsAsked && kernel.InImage(ne.env.Image, ne.asked) && kernel.InImage(ne.env.Image, ne.raised),
+		"NewerEpochs has too many partitions, or one that is not in the image")
 }

@@ -1,4 +1,4 @@
-package planner
+package insync
 
 import (
 	"maps"
@@ -7,11 +7,12 @@ import (
 	"baton/cluster"
 	"baton/isr"
 	"baton/partition"
+	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 )
 
-// isrChanges is the ISR changes that leaders request by AlterPartition.
-type isrChanges struct {
+// ISRChanges is the ISR changes that leaders request by AlterPartition.
+type ISRChanges struct {
 	base
 	work             *kernel.WorkTable[alterWork]
 	unread           []*alterItem      // items whose partitions cannot be read or fenced yet; answered at the next tick
@@ -27,25 +28,25 @@ type alterWork struct{ alters []*alterItem }
 
 func (w alterWork) Empty() bool { return len(w.alters) == 0 }
 
-func (ic *isrChanges) Reset(m *Machine) {
-	*ic = isrChanges{
-		base:         baseOf(m),
-		work:         kernel.NewWorkTable[alterWork](&m.ctx.Work),
+func (ic *ISRChanges) Reset(env *Env) {
+	*ic = ISRChanges{
+		base:         base{env: env},
+		work:         kernel.NewWorkTable[alterWork](&env.Work),
 		fencePauses:  map[partition.ID]fencePause{},
 		unproven:     map[int32]*unprovenReplicas{},
 		missedEpochs: map[int32]*cluster.Slots{},
 	}
 }
 
-func (ic *isrChanges) Tick() {
-	maps.DeleteFunc(ic.unproven, func(_ int32, u *unprovenReplicas) bool { return u.provenAt <= ic.ctx.Now })
+func (ic *ISRChanges) Tick() {
+	maps.DeleteFunc(ic.unproven, func(_ int32, u *unprovenReplicas) bool { return u.provenAt <= ic.env.Now })
 	ic.forgetFencePauses()
 	ic.answerUnread()
-	ic.answerDelayed(isr.NoLeader)
+	ic.AnswerDelayed(isr.NoLeader)
 }
 
-func (ic *isrChanges) ForgetPartition(id partition.ID, p *cluster.Partition) {
-	ic.refuseWaiting(id, ic.ctx.Scheduler.ChangeOf(p))
+func (ic *ISRChanges) ForgetPartition(id partition.ID, p *cluster.Partition) {
+	ic.RefuseWaiting(id, ic.env.Scheduler.ChangeOf(p))
 	delete(ic.fencePauses, id)
 	for _, u := range ic.unproven {
 		u.slots.Remove(p.Slot())
@@ -55,28 +56,28 @@ func (ic *isrChanges) ForgetPartition(id partition.ID, p *cluster.Partition) {
 	}
 }
 
-// isrChanged reads the states again that leaders below inter-broker protocol 2.7-IV2 have written. The notifications are deleted at once,
+// ISRChanged reads the states again that leaders below inter-broker protocol 2.7-IV2 have written. The notifications are deleted at once,
 // because the next controller reads every state when it claims the role.
-func (ic *isrChanges) isrChanged(e ISRChanged) {
-	ic.ctx.SetUnreadable(kernel.ScopeISRChanges, e.Bad)
-	ic.ctx.StateReads.ReadStates(slices.DeleteFunc(slices.Clone(e.Partitions), func(id partition.ID) bool {
-		p := ic.ctx.Image.Partition(id)
+func (ic *ISRChanges) ISRChanged(e api.ISRChanged) {
+	ic.env.SetUnreadable(kernel.ScopeISRChanges, e.Bad)
+	ic.env.StateReads.ReadStates(slices.DeleteFunc(slices.Clone(e.Partitions), func(id partition.ID) bool {
+		p := ic.env.Image.Partition(id)
 		return p == nil || !p.Known // deleted, or the write of its first state will find the existing one
 	}))
-	ic.ctx.Notifications.DeleteNotifications(e.Paths)
+	ic.env.Notifications.DeleteNotifications(e.Paths)
 }
 
-func (ic *isrChanges) DropBroker(id int32) { delete(ic.missedEpochs, id) }
+func (ic *ISRChanges) DropBroker(id int32) { delete(ic.missedEpochs, id) }
 
-func (ic *isrChanges) Verify(v *kernel.Violations) {
+func (ic *ISRChanges) Verify(v *kernel.Violations) {
 	for id, w := range ic.work.All {
-		if p := ic.ctx.Image.Partition(id); len(w.alters) > 0 {
-			v.Require(p != nil && (ic.ctx.Scheduler.ChangeOf(p) != nil || ic.ctx.StateReads.Reading(id) || ic.ctx.TopicWrites.Writing(id.Topic)),
+		if p := ic.env.Image.Partition(id); len(w.alters) > 0 {
+			v.Require(p != nil && (ic.env.Scheduler.ChangeOf(p) != nil || ic.env.StateReads.Reading(id) || ic.env.TopicWrites.Writing(id.Topic)),
 				"an AlterPartition waits for nothing")
 		}
 	}
 	for b, missed := range ic.missedEpochs {
-		v.Require(!ic.ctx.Outbox.Connected(b) && ic.ctx.Image.HasSlots(missed),
+		v.Require(!ic.env.Outbox.Connected(b) && ic.env.Image.HasSlots(missed),
 			"missedEpochs has a connected broker, or a partition that is not in the image")
 	}
 }

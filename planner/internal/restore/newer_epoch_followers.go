@@ -1,4 +1,4 @@
-package planner
+package restore
 
 import (
 	"math"
@@ -7,6 +7,7 @@ import (
 	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
+	"baton/planner/internal/api"
 )
 
 // A leader that has restarted accepts an outdated state, and its followers ignore that state with the same error code as one that they
@@ -20,45 +21,45 @@ type followerCheck struct {
 	next, end     int32 // the slots that are left
 }
 
-func (ne *newerEpochs) beginFollowerCheck() {
+func (ne *NewerEpochs) beginFollowerCheck() {
 	if !ne.followers.begun {
-		ne.followers = followerCheck{begun: true, end: int32(ne.ctx.Image.SlotsEnd())}
+		ne.followers = followerCheck{begun: true, end: int32(ne.env.Image.SlotsEnd())}
 	}
 }
 
 // isInherited reports whether a partition has a leader of an earlier controller, which no replica has contradicted yet.
-func (ne *newerEpochs) isInherited(id partition.ID, p *cluster.Partition) bool {
+func (ne *NewerEpochs) isInherited(id partition.ID, p *cluster.Partition) bool {
 	_, asked := ne.asked[id]
-	return p != nil && p.Known && p.State.Leader != isr.NoLeader && p.State.ControllerEpoch != ne.ctx.Fence.Epoch &&
+	return p != nil && p.Known && p.State.Leader != isr.NoLeader && p.State.ControllerEpoch != ne.env.Fence.Epoch &&
 		ne.raised[id] == 0 && !asked
 }
 
 // checkFollowers asks the in-sync followers of the next partitions.
-func (ne *newerEpochs) checkFollowers() {
+func (ne *NewerEpochs) checkFollowers() {
 	c := &ne.followers
 	if c.asking || c.next == c.end {
 		return
 	}
-	logs := map[int32][]AskedLog{}
+	logs := map[int32][]api.AskedLog{}
 	for last := min(c.next+maxEpochsAsked, c.end); c.next < last; c.next++ {
-		if _, p := ne.ctx.Image.At(c.next); p != nil && ne.isInherited(ne.ctx.Image.ID(c.next), p) {
+		if _, p := ne.env.Image.At(c.next); p != nil && ne.isInherited(ne.env.Image.ID(c.next), p) {
 			for _, b := range p.State.ISR {
-				if b != p.State.Leader && !ne.ctx.Image.BrokerState(b).Is(brokerstate.Stalled) { // a stalled broker would delay each batch
-					logs[b] = append(logs[b], AskedLog{ID: ne.ctx.Image.ID(c.next), Epoch: math.MaxInt32})
+				if b != p.State.Leader && !ne.env.Image.BrokerState(b).Is(brokerstate.Stalled) { // a stalled broker would delay each batch
+					logs[b] = append(logs[b], api.AskedLog{ID: ne.env.Image.ID(c.next), Epoch: math.MaxInt32})
 				}
 			}
 		}
 	}
-	if asks := ne.ctx.Measurements.AsksOf(logs); len(asks) > 0 {
+	if asks := ne.env.Measurements.AsksOf(logs); len(asks) > 0 {
 		c.asking = true
-		ne.ctx.Measurements.Measure(asks, epochsWait, ne.followersMeasured)
+		ne.env.Measurements.Measure(asks, epochsWait, ne.followersMeasured)
 	}
 }
 
-func (ne *newerEpochs) followersMeasured(logs []MeasuredLog) {
+func (ne *NewerEpochs) followersMeasured(logs []api.MeasuredLog) {
 	ne.followers.asking = false
 	for _, l := range logs {
-		p := ne.ctx.Image.Partition(l.ID)
+		p := ne.env.Image.Partition(l.ID)
 		if ne.isInherited(l.ID, p) && l.Leads && l.Sent > p.State.LeaderEpoch && !ne.mayLeadDeletedTopic(l.ID, p, l.Broker) {
 			ne.noteKnown(l.ID)
 		}
@@ -67,6 +68,6 @@ func (ne *newerEpochs) followersMeasured(logs []MeasuredLog) {
 
 // mayLeadDeletedTopic reports whether an in-sync follower may have answered for an earlier topic of the same name. With topic ids, it
 // rejects the state then. Without them, it can still be in the first ISR, which has all live replicas before they have fetched.
-func (ne *newerEpochs) mayLeadDeletedTopic(id partition.ID, p *cluster.Partition, broker int32) bool {
-	return !ne.ctx.Outbox.HasAccepted(broker, p.Slot()) || ne.ctx.Image.Topic(id.Topic).ID.IsZero() && p.State.LeaderEpoch == 0
+func (ne *NewerEpochs) mayLeadDeletedTopic(id partition.ID, p *cluster.Partition, broker int32) bool {
+	return !ne.env.Outbox.HasAccepted(broker, p.Slot()) || ne.env.Image.Topic(id.Topic).ID.IsZero() && p.State.LeaderEpoch == 0
 }

@@ -1,4 +1,4 @@
-package planner
+package insync
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"baton/internal/model/news"
 	"baton/isr"
 	"baton/partition"
+	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,11 +18,11 @@ import (
 type alterCall struct {
 	token   uint64
 	broker  int32
-	asked   Asked
+	asked   api.Asked
 	version int16
 	open    int
 	shrinks bool // the request removes a replica from an ISR
-	reply   AlterPartitionReply
+	reply   api.AlterPartitionReply
 	refused refusals
 }
 
@@ -51,37 +52,37 @@ type alterItem struct {
 	delayed  bool // the answer to the item was delayed; see unproven_replicas.go
 }
 
-func (*alterItem) WriteClass() Class { return ISR }
+func (*alterItem) WriteClass() api.Class { return api.ISR }
 
-// alterItemOf returns the leader's request that a change answers, or nil.
-func alterItemOf(c *kernel.Change) *alterItem {
+// RequestOf returns the leader's request that a change answers, or nil.
+func RequestOf(c *kernel.Change) *alterItem {
 	it, _ := c.Request.(*alterItem)
 	return it
 }
 
-func (ic *isrChanges) alterPartition(token uint64, c AlterPartition) {
-	if ic.ctx.StaleEpoch(c.Broker, c.BrokerEpoch) {
-		ic.ctx.Reply(token, AlterPartitionReply{Err: kerr.StaleBrokerEpoch})
+func (ic *ISRChanges) AlterPartition(token uint64, c api.AlterPartition) {
+	if ic.env.StaleEpoch(c.Broker, c.BrokerEpoch) {
+		ic.env.Reply(token, api.AlterPartitionReply{Err: kerr.StaleBrokerEpoch})
 		return
 	}
-	ic.m.stuckISRs.reported(c.Broker)
+	ic.env.StuckISRs.reported(c.Broker)
 	call := &alterCall{token: token, broker: c.Broker, version: c.Version, open: len(c.Items),
-		asked: Asked{Cause: fmt.Sprintf("AlterPartition of broker %d", c.Broker)}}
-	call.reply.Items = make([]AlterItemReply, len(c.Items))
+		asked: api.Asked{Cause: fmt.Sprintf("AlterPartition of broker %d", c.Broker)}}
+	call.reply.Items = make([]api.AlterItemReply, len(c.Items))
 	items := make([]*alterItem, len(c.Items))
 	for i, it := range c.Items {
 		name := it.Topic
 		if c.Version >= 2 {
-			if t := ic.ctx.Image.TopicByID(it.TopicID); t != nil {
+			if t := ic.env.Image.TopicByID(it.TopicID); t != nil {
 				name = t.Name
 			}
 		}
-		call.reply.Items[i] = AlterItemReply{Topic: name, TopicID: it.TopicID, Number: it.Number}
+		call.reply.Items[i] = api.AlterItemReply{Topic: name, TopicID: it.TopicID, Number: it.Number}
 		req := it.Request
 		req.Sender = c.Broker
 		item := &alterItem{call: call, index: i, id: partition.ID{Topic: name, Number: it.Number}, req: req,
-			registrationCount: ic.ctx.Image.RegistrationCount()}
-		p := ic.ctx.Image.Partition(item.id)
+			registrationCount: ic.env.Image.RegistrationCount()}
+		p := ic.env.Image.Partition(item.id)
 		item.unproven = ic.unprovenAmong(p, item)
 		call.shrinks = call.shrinks || p != nil && !p.State.ISR.SubsetOf(req.ISR)
 		items[i] = item
@@ -96,16 +97,16 @@ func (ic *isrChanges) alterPartition(token uint64, c AlterPartition) {
 }
 
 // decidePending makes the partition's pending decision now, because the controller's own decisions come before a leader's request.
-func (ic *isrChanges) decidePending(id partition.ID) {
-	if p := ic.ctx.Image.Partition(id); p != nil && ic.ctx.Scheduler.Take(p.Slot()) {
-		ic.m.rules.decide(id)
+func (ic *ISRChanges) decidePending(id partition.ID) {
+	if p := ic.env.Image.Partition(id); p != nil && ic.env.Scheduler.Take(p.Slot()) {
+		ic.env.Decide(id)
 	}
 }
 
 // alter decides about one item. If the partition is being written or read, the item waits for the result.
-func (ic *isrChanges) alter(it *alterItem) {
-	p := ic.ctx.Image.Partition(it.id)
-	if p == nil && ic.ctx.BadTopics[it.id.Topic] == "" || p != nil && ic.ctx.Image.Topic(it.id.Topic).Deleting {
+func (ic *ISRChanges) alter(it *alterItem) {
+	p := ic.env.Image.Partition(it.id)
+	if p == nil && ic.env.BadTopics[it.id.Topic] == "" || p != nil && ic.env.Image.Topic(it.id.Topic).Deleting {
 		// The topic does not exist, is being deleted, or was not read yet. The leader cannot rely on any state.
 		ic.answerAlter(it, kerr.OperationNotAttempted, isr.LeaderAndISR{})
 		return
@@ -117,7 +118,7 @@ func (ic *isrChanges) alter(it *alterItem) {
 		ic.unread = append(ic.unread, it)
 		return
 	}
-	if ic.ctx.Scheduler.ChangeOf(p) != nil || ic.ctx.StateReads.Reading(it.id) || ic.ctx.TopicWrites.Writing(it.id.Topic) {
+	if ic.env.Scheduler.ChangeOf(p) != nil || ic.env.StateReads.Reading(it.id) || ic.env.TopicWrites.Writing(it.id.Topic) {
 		ic.wait(it)
 		return
 	}
@@ -141,11 +142,11 @@ func (ic *isrChanges) alter(it *alterItem) {
 		if ic.refuseStalled(it, p) {
 			return
 		}
-		c := ic.ctx.NewChange(it.id, p, ISRChange, next)
+		c := ic.env.NewChange(it.id, p, api.ISRChange, next)
 		c.Request, c.Asked = it, &it.call.asked
-		c.Replicas = ic.ctx.DecisionRecord.Consider(partition.Input{Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR,
-			Standing: func(b int32) partition.ReplicaStatus { return ic.ctx.Image.ReplicaStatus(p, b) }}, next)
-		ic.m.rules.propose(c)
+		c.Replicas = ic.env.DecisionRecord.Consider(partition.Input{Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR,
+			Standing: func(b int32) partition.ReplicaStatus { return ic.env.Image.ReplicaStatus(p, b) }}, next)
+		ic.env.Propose(c)
 	case isr.Current:
 		ic.answerAlter(it, nil, p.State.LeaderAndISR)
 	case isr.Ahead:
@@ -153,7 +154,7 @@ func (ic *isrChanges) alter(it *alterItem) {
 	case isr.Fenced:
 		ic.answerAlter(it, kerr.FencedLeaderEpoch, isr.LeaderAndISR{})
 	default:
-		ic.m.reassignments.ResendStaleAssignment(it.id, p, it.req.ISR)
+		ic.env.Reassignments.ResendStaleAssignment(it.id, p, it.req.ISR)
 		if ic.addsStopping(p, it) {
 			ic.answerAlter(it, nil, p.State.LeaderAndISR)
 			return
@@ -163,8 +164,8 @@ func (ic *isrChanges) alter(it *alterItem) {
 }
 
 // refuseStalled rejects a shrink that would leave a stalled leader without successors, and reports whether it did.
-func (ic *isrChanges) refuseStalled(it *alterItem, p *cluster.Partition) bool {
-	keeps, known := ic.m.stalls.KeepsISR(it.id, p, it.req, it.call.version)
+func (ic *ISRChanges) refuseStalled(it *alterItem, p *cluster.Partition) bool {
+	keeps, known := ic.env.Stalls.KeepsISR(it.id, p, it.req, it.call.version)
 	if !known {
 		ic.unread = append(ic.unread, it) // the leader repeats its request after the next tick
 	} else if keeps {
@@ -174,7 +175,7 @@ func (ic *isrChanges) refuseStalled(it *alterItem, p *cluster.Partition) bool {
 }
 
 // answerUnread rejects the items whose state cannot be read, with an error code after which every leader repeats its request.
-func (ic *isrChanges) answerUnread() {
+func (ic *ISRChanges) answerUnread() {
 	items := ic.unread
 	ic.unread = nil
 	for _, it := range items {
@@ -187,47 +188,47 @@ func (ic *isrChanges) answerUnread() {
 // replica whose registration cannot be read may stay, as the ISR could not change at all otherwise. So may one that is shutting down: it is
 // still in the ISR because it waits for its portion, or because no other replica can lead, and a follower that joins lets its next try
 // succeed.
-func (ic *isrChanges) mayBeMember(p *cluster.Partition, b int32) bool {
-	switch ic.ctx.Image.ReplicaStatus(p, b) {
+func (ic *ISRChanges) mayBeMember(p *cluster.Partition, b int32) bool {
+	switch ic.env.Image.ReplicaStatus(p, b) {
 	case partition.Unreadable:
 		return p.State.ISR.Has(b)
 	case partition.ShuttingDown:
-		return p.State.ISR.Has(b) && !ic.ctx.Image.Restarted(p, b)
+		return p.State.ISR.Has(b) && !ic.env.Image.Restarted(p, b)
 	}
-	if ic.ctx.Image.Suspected(b) && !p.State.ISR.Has(b) {
+	if ic.env.Image.Suspected(b) && !p.State.ISR.Has(b) {
 		return false
 	}
-	return ic.ctx.Image.EligibleForISR(p, b) && (ic.ctx.Image.ReplicaStatus(p, b) != partition.Restarted || !p.State.ISR.Has(b))
+	return ic.env.Image.EligibleForISR(p, b) && (ic.env.Image.ReplicaStatus(p, b) != partition.Restarted || !p.State.ISR.Has(b))
 }
 
 // alterAhead handles a leader that knows a newer state than the image. The state is read again before the request is rejected, because a
 // leader with an inter-broker protocol below 2.7-IV2 writes it itself (KAFKA-14154). If ZooKeeper does not have that state either, it was
 // restored from a backup. The leader would repeat its request for ever and accept no write meanwhile, so it gets a state above its own.
-func (ic *isrChanges) alterAhead(it *alterItem) {
+func (ic *ISRChanges) alterAhead(it *alterItem) {
 	if it.reads > 0 {
-		ic.m.newerEpochs.leaderIsAhead(it.id, it.req.Sender)
+		ic.env.NewerEpochs.LeaderIsAhead(it.id, it.req.Sender)
 		ic.answerAlter(it, kerr.NotController, isr.LeaderAndISR{})
 		return
 	}
 	it.reads++
 	ic.wait(it)
-	ic.ctx.StateReads.ReadStates([]partition.ID{it.id})
+	ic.env.StateReads.ReadStates([]partition.ID{it.id})
 }
 
 // ineligible returns the error code after which a leader returns to its last committed ISR and tries again later. It depends on the version
 // of the request.
-func (ic *isrChanges) ineligible(version int16) *kerr.Error {
+func (ic *ISRChanges) ineligible(version int16) *kerr.Error {
 	if version >= 2 {
 		return kerr.IneligibleReplica
 	}
 	return kerr.OperationNotAttempted
 }
 
-func (ic *isrChanges) alterApplied(it *alterItem, now isr.LeaderAndISR) { ic.answerAlter(it, nil, now) }
+func (ic *ISRChanges) WriteApplied(it *alterItem, now isr.LeaderAndISR) { ic.answerAlter(it, nil, now) }
 
-// alterConflict decides again with the state that was found, at most three times.
-func (ic *isrChanges) alterConflict(it *alterItem) {
-	p := ic.ctx.Image.Partition(it.id)
+// WriteConflicted decides again with the state that was found, at most three times.
+func (ic *ISRChanges) WriteConflicted(it *alterItem) {
+	p := ic.env.Image.Partition(it.id)
 	it.reads++
 	if it.reads > 3 && (p == nil || !p.State.ISR.Equal(it.req.ISR)) {
 		// If the found state has the requested ISR, the item is not rejected: the leader would return to its older ISR, and acknowledge records
@@ -238,43 +239,43 @@ func (ic *isrChanges) alterConflict(it *alterItem) {
 	ic.wait(it)
 }
 
-func (ic *isrChanges) alterFailed(it *alterItem) {
+func (ic *ISRChanges) WriteFailed(it *alterItem) {
 	ic.answerAlter(it, kerr.OperationNotAttempted, isr.LeaderAndISR{})
 }
 
 // wait keeps an item until the write or read of its partition has a result.
-func (ic *isrChanges) wait(it *alterItem) {
+func (ic *ISRChanges) wait(it *alterItem) {
 	w := ic.work.Add(it.id)
 	w.alters = append(w.alters, it)
 }
 
-// wakeWaiting decides about the items that waited until a partition's state was written or read. The controller's own decision comes first.
+// WakeWaiting decides about the items that waited until a partition's state was written or read. The controller's own decision comes first.
 // If it changes the state, most items are outdated.
-func (ic *isrChanges) wakeWaiting(id partition.ID) {
+func (ic *ISRChanges) WakeWaiting(id partition.ID) {
 	items := ic.work.Of(id).alters
 	if len(items) == 0 {
 		return
 	}
 	ic.work.Of(id).alters = nil
-	ic.m.rules.decide(id)
+	ic.env.Decide(id)
 	for _, it := range items {
 		ic.alter(it)
 	}
 }
 
-// refuseWaiting rejects the items of a partition that no longer exists: those that wait, and the one that is being written.
-func (ic *isrChanges) refuseWaiting(id partition.ID, c *kernel.Change) {
+// RefuseWaiting rejects the items of a partition that no longer exists: those that wait, and the one that is being written.
+func (ic *ISRChanges) RefuseWaiting(id partition.ID, c *kernel.Change) {
 	items := ic.work.Of(id).alters
 	ic.work.Of(id).alters = nil
-	if c != nil && alterItemOf(c) != nil {
-		items = append(items, alterItemOf(c))
+	if c != nil && RequestOf(c) != nil {
+		items = append(items, RequestOf(c))
 	}
 	for _, it := range items {
 		ic.answerAlter(it, kerr.OperationNotAttempted, isr.LeaderAndISR{})
 	}
 }
 
-func (ic *isrChanges) answerAlter(it *alterItem, err *kerr.Error, now isr.LeaderAndISR) {
+func (ic *ISRChanges) answerAlter(it *alterItem, err *kerr.Error, now isr.LeaderAndISR) {
 	r := &it.call.reply.Items[it.index]
 	r.Err, r.State = err, now
 	if err != nil {
@@ -298,14 +299,14 @@ func (r *refusals) add(it *alterItem, err *kerr.Error) {
 	r.codes[err.Message]++
 }
 
-func (ic *isrChanges) finishAlter(c *alterCall) {
+func (ic *ISRChanges) finishAlter(c *alterCall) {
 	if r := &c.refused; r.count > 0 {
 		text := strings.Join(r.texts, "; ")
 		if more := r.count - len(r.texts); more > 0 {
 			text += fmt.Sprintf("; and %d more", more)
 		}
-		ic.ctx.Note(Note{Kind: NoteRefused, Partition: r.first, Broker: c.broker, Text: text, Refused: r.codes,
+		ic.env.Note(api.Note{Kind: api.NoteRefused, Partition: r.first, Broker: c.broker, Text: text, Refused: r.codes,
 			About: &news.About{Error: r.reason, Count: r.count}})
 	}
-	ic.ctx.Reply(c.token, c.reply)
+	ic.env.Reply(c.token, c.reply)
 }

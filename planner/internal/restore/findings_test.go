@@ -1,14 +1,15 @@
-package kernel
+package restore
 
 import (
 	"math"
 	"testing"
 
 	"baton/epoch"
+	"baton/planner/internal/kernel"
 )
 
-func restoredIn(controllerEpoch epoch.Controller) *UnknownLogs {
-	return &UnknownLogs{base: base{ctx: &Context{Fence: epoch.Fence{Epoch: controllerEpoch}}}, Restored: true}
+func restoredIn(controllerEpoch epoch.Controller) *Findings {
+	return &Findings{base: base{env: &Env{Context: &kernel.Context{Fence: epoch.Fence{Epoch: controllerEpoch}}}}, restored: true}
 }
 
 // The same backup is restored every ten seconds. Each time, the partition gets a leader, and then another id and an adoption.
@@ -16,12 +17,12 @@ func TestLeaderEpochsGrowOverRestoresInARow(t *testing.T) {
 	for _, withRecords := range []int{0, 1, 5} { // how many of the restores are followed by records
 		var onDisk, seen epoch.Leader = 7, 20
 		for i := range 5 {
-			ul := restoredIn(epoch.Controller(1005 + 10*i))
-			first := ul.Above(onDisk) + 1
+			fi := restoredIn(epoch.Controller(1005 + 10*i))
+			first := fi.Above(onDisk) + 1
 			if first <= seen {
 				t.Fatalf("restore %d continues in epoch %d, and clients have seen %d", i+1, first, seen)
 			}
-			if seen = ul.Above(ul.Skip(ul.Skip(first+1))+1) + 1; i < withRecords {
+			if seen = fi.Above(fi.Skip(fi.Skip(first+1))+1) + 1; i < withRecords {
 				onDisk = first
 			}
 		}
@@ -40,9 +41,9 @@ func TestSkipIsLongAwayFromTheFloor(t *testing.T) {
 		"a floor above its limit":             {20_000_000, true, maxSkippedTo + 1, maxSkippedTo + 10_001},
 		"the last epochs":                     {1005, true, math.MaxInt32 - 5, math.MaxInt32 - 1},
 	} {
-		ul := restoredIn(c.controllerEpoch)
-		if ul.Restored = c.restored; ul.Above(c.newest) != c.want {
-			t.Errorf("%s: got %d, want %d", name, ul.Above(c.newest), c.want)
+		fi := restoredIn(c.controllerEpoch)
+		if fi.restored = c.restored; fi.Above(c.newest) != c.want {
+			t.Errorf("%s: got %d, want %d", name, fi.Above(c.newest), c.want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package planner
+package clients
 
 import (
 	"crypto/hmac"
@@ -9,13 +9,14 @@ import (
 	"hash"
 	"slices"
 
+	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // scramMechanisms are the mechanisms that brokers support: the key in /config/users/<user>, and the hash function.
-var scramMechanisms = map[ScramMechanism]struct {
+var scramMechanisms = map[api.ScramMechanism]struct {
 	name string
 	hash func() hash.Hash
 }{
@@ -28,8 +29,8 @@ const (
 	maxScramIterations = 16384
 )
 
-// scramChanges is the open AlterScram calls.
-type scramChanges struct {
+// ScramChanges is the open AlterScram calls.
+type ScramChanges struct {
 	base
 	calls []*scramCall
 }
@@ -37,18 +38,18 @@ type scramChanges struct {
 // scramCall is one call that is not answered yet.
 type scramCall struct {
 	token uint64
-	reply AlterScramReply // a user has REQUEST_TIMED_OUT until the result of the write
-	open  int             // users whose credentials are being written
+	reply api.AlterScramReply // a user has REQUEST_TIMED_OUT until the result of the write
+	open  int                 // users whose credentials are being written
 }
 
-// alter checks each user in Kafka's order: first for invalid credentials, then for duplicates. Whether a credential to remove exists
+// Alter checks each user in Kafka's order: first for invalid credentials, then for duplicates. Whether a credential to remove exists
 // is checked by the write. All changes of one user are applied, or none.
-func (sc *scramChanges) alter(token uint64, b AlterScram) {
+func (sc *ScramChanges) Alter(token uint64, b api.AlterScram) {
 	c := &scramCall{token: token}
 	refused := scramRefusals(b)
 	writes := scramWrites(b)
 	for _, user := range b.Users() {
-		r := ScramUser{User: user, Err: kerr.RequestTimedOut}
+		r := api.ScramUser{User: user, Err: kerr.RequestTimedOut}
 		if no := refused[user]; no != nil {
 			r.Err, r.Message = no.Code, no.Text
 			delete(writes, user)
@@ -57,47 +58,47 @@ func (sc *scramChanges) alter(token uint64, b AlterScram) {
 	}
 	c.open = len(writes)
 	if c.open == 0 {
-		sc.ctx.Reply(token, c.reply)
+		sc.env.Reply(token, c.reply)
 		return
 	}
 	sc.calls = append(sc.calls, c)
 	for i, r := range c.reply.Users {
 		if w, ok := writes[r.User]; ok {
-			sc.ctx.Write(w, func(res Result) { sc.written(c, i, res) })
+			sc.env.Write(w, func(res api.Result) { sc.written(c, i, res) })
 		}
 	}
 }
 
-func (sc *scramChanges) written(c *scramCall, i int, w Result) {
+func (sc *ScramChanges) written(c *scramCall, i int, w api.Result) {
 	r := &c.reply.Users[i]
 	switch w.Outcome {
-	case Applied:
+	case api.Applied:
 		r.Err = nil
-	case Conflict:
+	case api.Conflict:
 		r.Err, r.Message = kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist"
-	case Failed:
+	case api.Failed:
 		r.Err = kerr.UnknownServerError
-		sc.ctx.Note(Note{Kind: NoteWriteFailed, Broker: -1, Text: fmt.Sprintf("credentials of user %q: %s", r.User, w.Reason)})
+		sc.env.Note(api.Note{Kind: api.NoteWriteFailed, Broker: -1, Text: fmt.Sprintf("credentials of user %q: %s", r.User, w.Reason)})
 	}
 	c.open--
 	if c.open == 0 {
 		sc.calls = slices.DeleteFunc(sc.calls, func(other *scramCall) bool { return other == c })
-		sc.ctx.Reply(c.token, c.reply)
+		sc.env.Reply(c.token, c.reply)
 	}
 }
 
-func (sc *scramChanges) EndCalls(unwritten bool) {
+func (sc *ScramChanges) EndCalls(unwritten bool) {
 	for _, c := range sc.calls {
-		if !unwritten || slices.ContainsFunc(c.reply.Users, func(u ScramUser) bool { return u.Err == nil }) {
-			sc.ctx.Reply(c.token, c.reply)
+		if !unwritten || slices.ContainsFunc(c.reply.Users, func(u api.ScramUser) bool { return u.Err == nil }) {
+			sc.env.Reply(c.token, c.reply)
 		}
 	}
 }
 
 // scramRefusals returns the error of each user whose part of the request is invalid. The messages are Kafka's.
-func scramRefusals(b AlterScram) map[string]*kernel.Rejection {
+func scramRefusals(b api.AlterScram) map[string]*kernel.Rejection {
 	out := map[string]*kernel.Rejection{}
-	named := func(user string, mechanism ScramMechanism) bool {
+	named := func(user string, mechanism api.ScramMechanism) bool {
 		if user == "" {
 			out[user] = kernel.Refuse(kerr.UnacceptableCredential, "Username must not be empty")
 			return false
@@ -121,7 +122,7 @@ func scramRefusals(b AlterScram) map[string]*kernel.Rejection {
 	}
 	type pair struct {
 		user      string
-		mechanism ScramMechanism
+		mechanism api.ScramMechanism
 	}
 	seen := map[pair]bool{}
 	once := func(p pair) {
@@ -140,8 +141,8 @@ func scramRefusals(b AlterScram) map[string]*kernel.Rejection {
 }
 
 // scramWrites returns one write for each user, including users with errors.
-func scramWrites(b AlterScram) map[string]AlterUser {
-	out := map[string]AlterUser{}
+func scramWrites(b api.AlterScram) map[string]api.AlterUser {
+	out := map[string]api.AlterUser{}
 	for _, d := range b.Deletions {
 		w := out[d.User]
 		w.User, w.Remove = d.User, append(w.Remove, scramMechanisms[d.Mechanism].name)
@@ -162,7 +163,7 @@ func scramWrites(b AlterScram) map[string]AlterUser {
 }
 
 // credential returns what brokers store of a password: the stored key and the server key of RFC 5802.
-func credential(h func() hash.Hash, u ScramUpsertion) string {
+func credential(h func() hash.Hash, u api.ScramUpsertion) string {
 	key := func(name string) []byte {
 		mac := hmac.New(h, u.Salted)
 		mac.Write([]byte(name))

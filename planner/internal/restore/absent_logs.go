@@ -1,4 +1,4 @@
-package topics
+package restore
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 	"baton/internal/base/ordered"
 	"baton/internal/base/phrase"
 	"baton/partition"
+	"baton/planner/internal/kernel"
 )
 
 // If no online replica has a log of a partition that had a state, these replicas have lost its records, as with replaced disks. An empty
@@ -76,7 +77,7 @@ func (re *Restore) expectedLists() map[int32]bool {
 // AwaitsLogs reports whether a partition is held for another reason than that all its replicas are offline.
 func (re *Restore) AwaitsLogs(id partition.ID, p *cluster.Partition) bool {
 	return re.env.Outbox.Holds(p.Slot()) &&
-		(re.env.UnknownLogs.Incomplete || !p.Known || re.unknownMayBeNewer(id, p) || !re.awaitsFirstList(p))
+		(re.env.Findings.awaitsLists || !p.Known || re.unknownMayBeNewer(id, p) || !re.awaitsFirstList(p))
 }
 
 // Knows reports whether the backup names a broker, or it has registered since.
@@ -97,7 +98,7 @@ func (re *Restore) WithoutLog() (ids []partition.ID) {
 func (re *Restore) absentLogs() (waiting []partition.ID, brokers []int32, empty []partition.ID) {
 	for _, id := range slices.DeleteFunc(re.WithoutLog(), re.hasUnknownLog) {
 		if ids := re.MayHaveOnlyLog(id, re.env.Image.Partition(id)); len(ids) > 0 {
-			waiting, brokers = append(waiting, id), union(brokers, ids)
+			waiting, brokers = append(waiting, id), kernel.Union(brokers, ids)
 		} else {
 			empty = append(empty, id)
 		}
@@ -112,7 +113,7 @@ func (re *Restore) topicsWithoutLogs() (names []string) {
 	_, _, empty := re.absentLogs()
 	count := map[string]int{}
 	for _, id := range empty {
-		if count[id.Topic]++; count[id.Topic] == len(re.env.Image.Topic(id.Topic).Partitions) && len(re.env.UnknownLogs.Found[id.Topic]) == 0 {
+		if count[id.Topic]++; count[id.Topic] == len(re.env.Image.Topic(id.Topic).Partitions) && len(re.env.Findings.logs[id.Topic]) == 0 {
 			names = append(names, id.Topic)
 		}
 	}

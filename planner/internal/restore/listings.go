@@ -1,4 +1,4 @@
-package topics
+package restore
 
 import (
 	"maps"
@@ -44,13 +44,6 @@ type listing struct {
 
 func (l *listing) hasAnswered() bool { return l.cleared || l.listed }
 
-// askForLogs returns the number of the request.
-func (env *Env) askForLogs(b *cluster.Broker) uint64 {
-	env.Seq++
-	env.Plan.LogDirs = append(env.Plan.LogDirs, api.LogDirsRequest{Broker: *b, Seq: env.Seq})
-	return env.Seq
-}
-
 func (re *Restore) askBrokers() {
 	for _, id := range ordered.Keys(re.brokers) {
 		switch l, b := re.brokers[id], re.env.Image.Broker(id); {
@@ -58,7 +51,7 @@ func (re *Restore) askBrokers() {
 			l.logs = nil
 			re.review()
 		case b != nil && (!l.cleared || l.askAgain) && l.seq == 0 && re.env.Now >= l.askAt:
-			l.seq = re.env.askForLogs(b)
+			l.seq = re.env.AskForLogs(b)
 		}
 	}
 }
@@ -145,13 +138,13 @@ func (env *Env) unknownLogsOf(broker int32, load *job.Load) (logs []unknown.Log)
 
 // whyUnknown returns nothing for the log of a replica, for one whose deletion was ordered, and if a znode is unreadable.
 func (env *Env) whyUnknown(broker int32, id partition.ID) unknown.Reason {
-	t, restored := env.Image.Topic(id.Topic), env.UnknownLogs.Orders[id.Topic]
+	t, restored := env.Image.Topic(id.Topic), env.Findings.oldOrders[id.Topic]
 	switch p := t.Partition(id.Number); {
 	case env.BadTopics[id.Topic] != "" || env.Outbox.HasOrphan(broker, id) || id.Topic == "__cluster_metadata":
 	case t == nil:
 		return unknown.NoTopic
 	case t.Deleting || p != nil && p.StateError() != "":
-	case env.UnknownLogs.Rejects(broker, id):
+	case env.Findings.Rejects(broker, id):
 		return unknown.OtherID
 	case (p == nil || !p.Known) && (len(t.Partitions) == 0 || !t.Partitions[0].Known):
 		return unknown.OlderTopic

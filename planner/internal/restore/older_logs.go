@@ -1,4 +1,4 @@
-package topics
+package restore
 
 import (
 	"slices"
@@ -7,6 +7,7 @@ import (
 	"baton/internal/model/unknown"
 	"baton/isr"
 	"baton/partition"
+	"baton/planner/internal/kernel"
 )
 
 // An unknown log is usually older than those of the replicas: Kafka's controller leaves one behind whenever a replica moves away from a
@@ -25,7 +26,7 @@ func (re *Restore) inSyncLogsOf(id partition.ID, p *cluster.Partition) (in inSyn
 	for _, b := range p.State.ISR {
 		switch l := re.brokers[b]; {
 		case re.env.Image.Forgotten(b):
-		case re.env.UnknownLogs.Rejects(b, id):
+		case re.env.Findings.Rejects(b, id):
 			in.anyLacks = true
 		case l != nil && l.withLog.Has(p.Slot()):
 			in.anyLog, in.anyRecords = true, in.anyRecords || l.withRecords.Has(p.Slot())
@@ -45,7 +46,7 @@ func (re *Restore) unknownMayBeNewer(id partition.ID, p *cluster.Partition) bool
 	}
 	in := re.inSyncLogsOf(id, p)
 	return !in.anyLog || in.anyLacks ||
-		!in.anyRecords && slices.ContainsFunc(re.env.UnknownLogs.Found[id.Topic][id.Number], joinsWithRecords)
+		!in.anyRecords && slices.ContainsFunc(re.env.Findings.logs[id.Topic][id.Number], joinsWithRecords)
 }
 
 // leadsWithoutUnknown reports whether a partition gets a leader after a restore, although it has an unknown log.
@@ -78,7 +79,7 @@ func (re *Restore) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 func (re *Restore) adoptionRisk(logs []unknown.Log) (risk unknown.Risk) {
 	t := re.env.Image.Topic(logs[0].Topic)
 	risk.Works = t != nil && slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool {
-		return re.env.Image.HasLeader(&p) && !re.env.UnknownLogs.Has(p.State.Leader, partition.ID{Topic: t.Name, Number: p.Number})
+		return re.env.Image.HasLeader(&p) && !re.env.Findings.Has(p.State.Leader, partition.ID{Topic: t.Name, Number: p.Number})
 	})
 	risk.Rivals = !re.active // only rejections are known then, and the command also adopts the logs that it finds on other brokers
 	for _, of := range unknown.ByPartition(logs) {
@@ -94,7 +95,7 @@ func (re *Restore) adoptionRisk(logs []unknown.Log) (risk unknown.Risk) {
 			risk.EmptyLeader = risk.EmptyLeader || !re.inSyncLogsOf(id, p).anyRecords
 			continue // an adoption leaves out a leader with records
 		default:
-			risk.Unlisted = union(risk.Unlisted, re.inSyncLogsOf(id, p).unlisted)
+			risk.Unlisted = kernel.Union(risk.Unlisted, re.inSyncLogsOf(id, p).unlisted)
 			listsRecords := func(b int32) bool { return re.brokers[b] != nil && re.brokers[b].withRecords.Has(p.Slot()) }
 			if slices.ContainsFunc(p.Assignment.Replicas, listsRecords) {
 				withRecords++
