@@ -137,7 +137,7 @@ func (rb *ReturnedBrokers) review(r deletion.Replica, l api.HostedLog, unused fu
 		return false
 	case p != nil && p.StateError() != "" && !(brokers.IsReplacedBy(l.Of, t) && unused(l, p)):
 		return false // the broker may be in sync, or have the only log
-	case t == nil && rb.env.RemovedTopics.Of(r.ID.Topic) != nil: // its znode may be restored
+	case t == nil && rb.env.RemovedTopics.Of(r.ID.Topic) != nil: // its znode may be put back
 	case p == nil:
 		rb.env.Outbox.QueueDeletionOn(r.Broker, r.ID) // its process may only have been cut off, and still have the metadata
 		rb.env.Outbox.DeleteOrphan(r.Broker, r.ID)

@@ -187,13 +187,13 @@ func (bh *History) LogsAwaited(broker int32) {
 }
 
 // WaitBegins is called with the times from which a partition's wait would count if a broker had been the first to return.
-func (bh *History) WaitBegins(broker int32, acknowledged, known api.Millis) {
+func (bh *History) WaitBegins(broker int32, acknowledged, measured api.Millis) {
 	p := bh.ProgressOf(broker)
 	if p.Acknowledged != Never && acknowledged != Never {
 		p.Acknowledged = max(p.Acknowledged, acknowledged)
 	}
-	if p.Known != Never && known != Never {
-		p.Known = max(p.Known, known)
+	if p.Known != Never && measured != Never {
+		p.Known = max(p.Known, measured)
 	}
 	bh.setProgress(broker, p)
 }

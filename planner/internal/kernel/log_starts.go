@@ -141,7 +141,7 @@ func (ls *LogStarts) Tick() {
 // election do not take the whole limit one after the other. Those of other leaders keep their time, because only a leader may be at fault.
 func (ls *LogStarts) giveUp(broker int32, b *brokerStarts, slots []int32) {
 	slices.Sort(slots)
-	known := len(b.overdue)
+	overdueBefore := len(b.overdue)
 	for _, slot := range slots {
 		if _, p := ls.ctx.Image.At(slot); !b.overdue.Has(p.State.Leader) {
 			b.overdue = append(b.overdue, p.State.Leader)
@@ -150,7 +150,7 @@ func (ls *LogStarts) giveUp(broker int32, b *brokerStarts, slots []int32) {
 		delete(b.awaited, slot)
 		ls.ctx.Scheduler.Recheck(ls.ctx.Image.ID(slot))
 	}
-	if len(b.overdue) == known {
+	if len(b.overdue) == overdueBefore {
 		return
 	}
 	for slot, w := range b.awaited {

@@ -45,9 +45,9 @@ type Pace struct {
 
 // share is a broker's part of the portion.
 type share struct {
-	room    int  // how many more states it may be sent
-	isSent  bool // it is sent at least one
-	follows bool // it followed one of these partitions before its change
+	room        int  // how many more states it may be sent
+	isSent      bool // it is sent at least one
+	wasFollower bool // it followed one of these partitions before its change
 }
 
 func (pc *Pace) Reset(ctx *Context) {
@@ -133,7 +133,7 @@ func (pc *Pace) add(p *cluster.Partition) {
 	for _, b := range p.State.ISR {
 		if pc.getsState(p, b) {
 			s := pc.shareOf(b)
-			s.room, s.isSent, s.follows = s.room-1, true, s.follows || b != p.State.Leader
+			s.room, s.isSent, s.wasFollower = s.room-1, true, s.wasFollower || b != p.State.Leader
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (pc *Pace) hasEnded() bool {
 	}
 	for b, s := range pc.shares {
 		awaited := s.isSent && (pc.ctx.Outbox.WorksOn(b, &pc.portion) || pc.ctx.Successors.awaitsAny(b, &pc.portion))
-		if awaited && (pc.ctx.Outbox.IsInTime(b) || s.follows && !pc.delaysShutdown()) {
+		if awaited && (pc.ctx.Outbox.IsInTime(b) || s.wasFollower && !pc.delaysShutdown()) {
 			return false
 		}
 	}

@@ -71,7 +71,7 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 	}
 	starts := lc.waitStarts(id, p, &c)
 	for _, own := range starts {
-		c.start = waitStart{min(c.start.acknowledged, own.acknowledged), min(c.start.known, own.known)}
+		c.start = waitStart{min(c.start.acknowledged, own.acknowledged), min(c.start.measured, own.measured)}
 	}
 	c.firstStart = min(c.firstStart, c.start.at())
 	c.waited = lc.waitedBefore(id, p, &c)
@@ -108,7 +108,7 @@ func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 			r.Status = election.BeingMeasured
 		}
 		// A broker that is still starting is as good as offline. After a loss, a known log is no better than one that cannot be measured.
-		r.LikeOffline = lc.isStarting(p, c, b) || c.start.known != kernel.Never && lc.env.Now < lc.longWaitUntil(id) ||
+		r.LikeOffline = lc.isStarting(p, c, b) || c.start.measured != kernel.Never && lc.env.Now < lc.longWaitUntil(id) ||
 			lc.ReplacesForgotten(id, p)
 	}
 	return r

@@ -39,10 +39,10 @@ type LogComparisons struct {
 	// accepted has the leader epoch of a partition's last election that was unclean, or has proved a loss. Records that were committed before
 	// it may be lost, so a replica may lead without them.
 	accepted map[partition.ID]epoch.Leader
-	// disabled: the machine answers a question (Resume) and talks to no broker, so it compares no logs. resumed has the slots of the
+	// onCopy: the machine answers a question (Resume) and talks to no broker, so it compares no logs. resumed has the slots of the
 	// partitions that wait for a comparison then, with the result of an unclean election.
-	disabled bool
-	resumed  map[int32]api.Prospect
+	onCopy  bool
+	resumed map[int32]api.Prospect
 }
 
 // comparisonWork is what is known of the logs of an offline partition.
@@ -115,7 +115,7 @@ func (lc *LogComparisons) ComparesLogs(p *cluster.Partition, in partition.Input,
 		return why == partition.OfflineElection // only a measurement finds the newest leader epoch, even that of a single replica
 	}
 	replicas := max(len(in.Replicas), len(p.Assignment.Replicas)) // those that a reassignment removes may still have their logs
-	if lc.disabled || replicas < 2 || lc.env.Settings.LogComparisonWait == 0 {
+	if lc.onCopy || replicas < 2 || lc.env.Settings.LogComparisonWait == 0 {
 		return false
 	}
 	return ElectsByLogs(replicas, p.State.Leader, next.Leader, why, lc.env.Image.Restarted(p, next.Leader))
@@ -123,7 +123,7 @@ func (lc *LogComparisons) ComparesLogs(p *cluster.Partition, in partition.Input,
 
 // HasDamagedOnline reports whether a replica is online that was in sync, and has lost a part of its records.
 func (lc *LogComparisons) HasDamagedOnline(p *cluster.Partition) bool {
-	return !lc.disabled && p.State.DamagedReplicas().Any(func(b int32) bool { return p.IsVisibleOn(b) && lc.isOnline(p, b) })
+	return !lc.onCopy && p.State.DamagedReplicas().Any(func(b int32) bool { return p.IsVisibleOn(b) && lc.isOnline(p, b) })
 }
 
 // isOnline reports whether a replica can be measured and elected. A suspect counts as offline.
@@ -272,8 +272,8 @@ func (lc *LogComparisons) LoadGivenUp(elections []loss.GivenUp) {
 	}
 }
 
-// Disable turns log comparisons off; see the field disabled.
-func (lc *LogComparisons) Disable() { lc.disabled, lc.resumed = true, map[int32]api.Prospect{} }
+// Disable turns log comparisons off; see the field onCopy.
+func (lc *LogComparisons) Disable() { lc.onCopy, lc.resumed = true, map[int32]api.Prospect{} }
 
 func (lc *LogComparisons) Verify(v *kernel.Violations) {
 	count := 0

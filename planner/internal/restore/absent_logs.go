@@ -67,7 +67,7 @@ func (re *Restore) isOverdue(broker int32) bool {
 func (re *Restore) expectedLists() map[int32]bool {
 	all := map[int32]bool{}
 	for id := range re.brokers {
-		if !re.isKnown(id) {
+		if !re.isAccountedFor(id) {
 			all[id] = re.isOverdue(id)
 		}
 	}

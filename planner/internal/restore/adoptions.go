@@ -88,7 +88,7 @@ func (lc *LogCommands) advance(c *logCall, a *adoption) {
 		lc.writeTopic(c, a)
 	case len(a.holders) > 0:
 		lc.writeStates(a, t)
-	case !lc.env.StateRestores.RestoresTopic(a.name):
+	case !lc.env.StateRewrites.RewritesTopic(a.name):
 		a.done = true
 		lc.env.Note(kernel.TopicNote(a.name, "an operator has adopted %s of topic %s", phrase.Many(len(a.logs), "unknown log"), a.name))
 	}
@@ -161,7 +161,7 @@ func (lc *LogCommands) writeStates(a *adoption, t *cluster.Topic) {
 		if !lc.env.Restore.active { // brokers forget the version when they restart for a restore
 			next.State.PartitionEpoch += topics.UnknownVersions
 		}
-		lc.env.StateRestores.KeepLastState(id, next)
+		lc.env.StateRewrites.KeepLastState(id, next)
 		lc.env.Findings.outdated.Add(p.Slot())
 		lc.env.Findings.oldISRs.Add(p.Slot())
 		lc.env.Scheduler.Recheck(id)

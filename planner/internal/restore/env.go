@@ -20,7 +20,7 @@ type Env struct {
 	LogComparisons   *logs.LogComparisons
 	Reassignments    *reassign.Reassignments
 	RemovedTopics    *topics.RemovedTopics
-	StateRestores    *topics.StateRestores
+	StateRewrites    *topics.StateRewrites
 	TopicDeletions   *deletion.TopicDeletions
 	TopicIDConflicts *topics.TopicIDConflicts
 	TopicZnodes      *topics.TopicZnodes

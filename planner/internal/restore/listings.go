@@ -138,7 +138,7 @@ func (env *Env) unknownLogsOf(broker int32, load *job.Load) (logs []unknown.Log)
 
 // whyUnknown returns nothing for the log of a replica, for one whose deletion was ordered, and if a znode is unreadable.
 func (env *Env) whyUnknown(broker int32, id partition.ID) unknown.Reason {
-	t, restored := env.Image.Topic(id.Topic), env.Findings.oldOrders[id.Topic]
+	t, hasOldOrder := env.Image.Topic(id.Topic), env.Findings.oldOrders[id.Topic]
 	switch p := t.Partition(id.Number); {
 	case env.BadTopics[id.Topic] != "" || env.Outbox.HasOrphan(broker, id) || id.Topic == "__cluster_metadata":
 	case t == nil:
@@ -150,12 +150,12 @@ func (env *Env) whyUnknown(broker int32, id partition.ID) unknown.Reason {
 		return unknown.OlderTopic
 	case p == nil || !p.Known:
 		return unknown.NoPartition
-	case !restored && (slices.Contains(p.Assignment.Replicas, broker) || slices.Contains(env.Reassignments.Removing(id), broker)):
+	case !hasOldOrder && (slices.Contains(p.Assignment.Replicas, broker) || slices.Contains(env.Reassignments.Removing(id), broker)):
 	case !p.IsVisibleOn(broker):
 		return unknown.NotAssigned
-	case restored && env.TopicDeletions.Queued(t):
+	case hasOldOrder && env.TopicDeletions.Queued(t):
 		return unknown.Deletion
-	case restored && !slices.Contains(p.Assignment.TargetReplicas(), broker):
+	case hasOldOrder && !slices.Contains(p.Assignment.TargetReplicas(), broker):
 		return unknown.Removal
 	}
 	return ""

@@ -61,7 +61,7 @@ func (ne *NewerEpochs) followersMeasured(logs []api.MeasuredLog) {
 	for _, l := range logs {
 		p := ne.env.Image.Partition(l.ID)
 		if ne.isInherited(l.ID, p) && l.Leads && l.Sent > p.State.LeaderEpoch && !ne.mayLeadDeletedTopic(l.ID, p, l.Broker) {
-			ne.noteKnown(l.ID)
+			ne.noteAhead(l.ID)
 		}
 	}
 }

@@ -39,40 +39,40 @@ type NewerEpochs struct {
 	base
 	asked  map[partition.ID]struct{} // the partitions whose replicas are being measured
 	raised map[partition.ID]int
-	// follows has the epochs with which leaders have said once that they do not lead, or have a newer state. They can say so, too, before
+	// firstDenials has the epochs with which leaders have said once that they do not lead, or have a newer state. They can say so, too, before
 	// they have received their first state.
-	follows map[partition.ID]followed
-	// known has the partitions of which a replica has ignored a new epoch. It does so only once, so they are kept until they are raised. The
+	firstDenials map[partition.ID]denial
+	// ahead has the partitions of which a replica has ignored a new epoch. It does so only once, so they are kept until they are raised. The
 	// value is how often they were measured.
-	known     map[partition.ID]int
-	knownAt   api.Millis // when they are measured next
-	followers followerCheck
+	ahead      map[partition.ID]int
+	askAheadAt api.Millis // when they are measured next
+	followers  followerCheck
 }
 
-type followed struct {
+type denial struct {
 	epoch epoch.Leader
 	at    api.Millis
 }
 
-// followsAgain is how long after the first one the second such answer counts.
-const followsAgain api.Millis = 1_000
+// secondDenialAfter is how long after the first one the second such answer counts.
+const secondDenialAfter api.Millis = 1_000
 
-// A partition in known is measured every askKnownEvery, at most maxAskKnown times.
+// A partition in ahead is measured every askAheadEvery, at most maxAskAhead times.
 const (
-	askKnownEvery api.Millis = 1_000
-	maxAskKnown   int        = 60
+	askAheadEvery api.Millis = 1_000
+	maxAskAhead   int        = 60
 )
 
 func (ne *NewerEpochs) Reset(env *Env) {
 	*ne = NewerEpochs{base: base{env: env}, asked: map[partition.ID]struct{}{}, raised: map[partition.ID]int{},
-		follows: map[partition.ID]followed{}, known: map[partition.ID]int{}}
+		firstDenials: map[partition.ID]denial{}, ahead: map[partition.ID]int{}}
 }
 
 func (ne *NewerEpochs) ForgetPartition(id partition.ID, _ *cluster.Partition) {
 	delete(ne.asked, id)
 	delete(ne.raised, id)
-	delete(ne.follows, id)
-	delete(ne.known, id)
+	delete(ne.firstDenials, id)
+	delete(ne.ahead, id)
 }
 
 // StateApplied counts an election above the epoch of the replicas' records as an attempt, because brokers may ignore its version.
@@ -82,8 +82,8 @@ func (ne *NewerEpochs) StateApplied(c *kernel.Change) {
 	}
 }
 
-// fenced returns the partition if its state is still the one that a broker was asked about, and may be written.
-func (ne *NewerEpochs) fenced(id partition.ID, leader int32, at epoch.Leader) *cluster.Partition {
+// unchanged returns the partition if its state is still the one that a broker was asked about, and may be written.
+func (ne *NewerEpochs) unchanged(id partition.ID, leader int32, at epoch.Leader) *cluster.Partition {
 	t := ne.env.Image.Topic(id.Topic)
 	p := t.Partition(id.Number)
 	if p == nil || !p.Known || p.StateError() != "" || t.Held != "" || p.State.Leader != leader || p.State.LeaderEpoch != at ||
@@ -105,13 +105,13 @@ func (ne *NewerEpochs) EpochKnown(f outbox.EpochKnown) {
 	if t.ID.IsZero() && t.Partition(id.Number).State.Leader != broker {
 		return
 	}
-	ne.noteKnown(id)
+	ne.noteAhead(id)
 }
 
-// noteKnown has a partition measured and raised, because a replica knows a newer state than ZooKeeper.
-func (ne *NewerEpochs) noteKnown(id partition.ID) {
-	if _, known := ne.known[id]; !known {
-		ne.known[id], ne.knownAt = 0, 0
+// noteAhead has a partition measured and raised, because a replica knows a newer state than ZooKeeper.
+func (ne *NewerEpochs) noteAhead(id partition.ID) {
+	if _, isAhead := ne.ahead[id]; !isAhead {
+		ne.ahead[id], ne.askAheadAt = 0, 0
 	}
 }
 
@@ -119,25 +119,25 @@ func (ne *NewerEpochs) noteKnown(id partition.ID) {
 // else shows that, because the leader epochs are equal. It has to repeat the request, because a single one may be for a deleted topic.
 func (ne *NewerEpochs) LeaderIsAhead(id partition.ID, broker int32) {
 	s := ne.env.Image.Partition(id).State
-	if s.Leader == broker && !ne.env.StateRestores.HasLastState(id) && ne.contradictsStill(api.FencedLeader{ID: id, Epoch: s.LeaderEpoch}) {
-		ne.noteKnown(id)
+	if s.Leader == broker && !ne.env.StateRewrites.HasLastState(id) && ne.contradictsStill(api.FencedLeader{ID: id, Epoch: s.LeaderEpoch}) {
+		ne.noteAhead(id)
 	}
 }
 
 // AnswerCalls measures these partitions at the end of the step, because a leader with an old log may be accepting writes.
 func (ne *NewerEpochs) AnswerCalls() {
 	ne.checkFollowers()
-	if len(ne.known) == 0 || ne.env.Now < ne.knownAt {
+	if len(ne.ahead) == 0 || ne.env.Now < ne.askAheadAt {
 		return
 	}
-	ne.knownAt = ne.env.Now + askKnownEvery
+	ne.askAheadAt = ne.env.Now + askAheadEvery
 	byLeader := map[int32][]api.FencedLeader{}
-	for _, id := range ordered.KeysFunc(ne.known, partition.Compare) {
+	for _, id := range ordered.KeysFunc(ne.ahead, partition.Compare) {
 		switch s := ne.env.Image.Partition(id).State; {
-		case s.Leader == isr.NoLeader || ne.known[id] >= maxAskKnown || ne.raised[id] >= maxRaised:
-			delete(ne.known, id) // without a leader, the election compares the logs
+		case s.Leader == isr.NoLeader || ne.ahead[id] >= maxAskAhead || ne.raised[id] >= maxRaised:
+			delete(ne.ahead, id) // without a leader, the election compares the logs
 		case ne.mayAsk(id, s.Leader, s.LeaderEpoch):
-			ne.known[id]++
+			ne.ahead[id]++
 			ne.asked[id] = struct{}{}
 			byLeader[s.Leader] = append(byLeader[s.Leader], api.FencedLeader{ID: id, Epoch: s.LeaderEpoch})
 		}
@@ -149,7 +149,7 @@ func (ne *NewerEpochs) AnswerCalls() {
 
 func (ne *NewerEpochs) mayAsk(id partition.ID, leader int32, at epoch.Leader) bool {
 	_, asked := ne.asked[id]
-	return ne.fenced(id, leader, at) != nil && !asked && len(ne.asked) < maxEpochsAsked && ne.raised[id] < maxRaised
+	return ne.unchanged(id, leader, at) != nil && !asked && len(ne.asked) < maxEpochsAsked && ne.raised[id] < maxRaised
 }
 
 // LeadersFenced handles leaders that reject the leader epoch that ZooKeeper has.
@@ -212,8 +212,8 @@ func (ne *NewerEpochs) answered(leader int32, f api.FencedLeader, answers []api.
 			ignoresVersion = false // it was asked before the epoch had arrived
 		}
 	}
-	_, known := ne.known[f.ID]
-	p, contradicted := ne.fenced(f.ID, leader, f.Epoch), known || f.Follows || newest > f.Epoch
+	_, isAhead := ne.ahead[f.ID]
+	p, contradicted := ne.unchanged(f.ID, leader, f.Epoch), isAhead || f.Follows || newest > f.Epoch
 	if p == nil || newest >= math.MaxInt32-1 || !contradicted && !ignoresVersion {
 		return false
 	}
@@ -222,9 +222,9 @@ func (ne *NewerEpochs) answered(leader int32, f api.FencedLeader, answers []api.
 	} else {
 		next := *p
 		next.State.PartitionEpoch += VersionsAhead(0, ne.raised[f.ID])
-		ne.env.StateRestores.KeepLastState(f.ID, &next)
+		ne.env.StateRewrites.KeepLastState(f.ID, &next)
 	}
-	delete(ne.known, f.ID)
+	delete(ne.ahead, f.ID)
 	ne.raised[f.ID]++
 	ne.env.Scheduler.RecheckFirst(f.ID)
 	return contradicted
@@ -232,15 +232,15 @@ func (ne *NewerEpochs) answered(leader int32, f api.FencedLeader, answers []api.
 
 // contradictsStill reports whether a leader has contradicted the state of this epoch before.
 func (ne *NewerEpochs) contradictsStill(f api.FencedLeader) bool {
-	first, known := ne.follows[f.ID]
-	if !known || first.epoch != f.Epoch {
-		ne.follows[f.ID] = followed{f.Epoch, ne.env.Now}
+	first, denied := ne.firstDenials[f.ID]
+	if !denied || first.epoch != f.Epoch {
+		ne.firstDenials[f.ID] = denial{f.Epoch, ne.env.Now}
 		return false
 	}
-	if ne.env.Now < first.at+followsAgain {
+	if ne.env.Now < first.at+secondDenialAfter {
 		return false
 	}
-	delete(ne.follows, f.ID)
+	delete(ne.firstDenials, f.ID)
 	return true
 }
 

@@ -138,11 +138,11 @@ func (re *Restore) Tick() {
 
 // awaited returns the brokers that elections wait for.
 func (re *Restore) awaited() []int32 {
-	return slices.DeleteFunc(ordered.Keys(re.brokers), func(id int32) bool { return re.isKnown(id) || re.brokers[id].late })
+	return slices.DeleteFunc(ordered.Keys(re.brokers), func(id int32) bool { return re.isAccountedFor(id) || re.brokers[id].late })
 }
 
-// isKnown reports whether a broker has listed its logs, or an operator has given them up.
-func (re *Restore) isKnown(broker int32) bool {
+// isAccountedFor reports whether a broker has listed its logs, or an operator has given them up.
+func (re *Restore) isAccountedFor(broker int32) bool {
 	l := re.brokers[broker]
 	return l == nil || l.hasAnswered() || re.env.Image.Forgotten(broker)
 }
@@ -241,7 +241,7 @@ func (re *Restore) Holds(t *cluster.Topic, p *cluster.Partition) bool {
 
 // isBeingAsked reports whether the first request for the logs of a registered broker has not ended.
 func (re *Restore) isBeingAsked(broker int32) bool {
-	return !re.isKnown(broker) && !re.brokers[broker].failed && !re.isGivenUp(broker) && re.env.Image.Broker(broker) != nil
+	return !re.isAccountedFor(broker) && !re.brokers[broker].failed && !re.isGivenUp(broker) && re.env.Image.Broker(broker) != nil
 }
 
 // isRunning reports whether a partition has a leader, or gets one that has not restarted.
@@ -291,7 +291,7 @@ func (re *Restore) orderAwaits(topic string, unseen func(broker int32) bool) []i
 
 func (re *Restore) mayHaveUnlistedLog(broker int32) bool {
 	l := re.brokers[broker]
-	return !re.isKnown(broker) || l != nil && l.hasFailedDir && !re.env.Image.Forgotten(broker)
+	return !re.isAccountedFor(broker) || l != nil && l.hasFailedDir && !re.env.Image.Forgotten(broker)
 }
 
 func (re *Restore) allowOrders(topic string) {

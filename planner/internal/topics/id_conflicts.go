@@ -178,7 +178,7 @@ func (ti *TopicIDConflicts) acceptID(t *cluster.Topic) {
 		last := *p
 		last.State.LeaderEpoch = ti.env.SkipEpochs(last.State.LeaderEpoch)
 		last.State.PartitionEpoch = max(last.State.PartitionEpoch, UnknownVersions)
-		ti.env.StateRestores.KeepLastState(id, &last)
+		ti.env.StateRewrites.KeepLastState(id, &last)
 	}
 	ti.env.Note(kernel.TopicNote(t.Name, "topic %s continues with the id in its znode", t.Name))
 }

@@ -36,7 +36,7 @@ func (rt *RemovedTopics) Reset(env *Env) {
 
 // DeleteSaved deletes what is saved of a topic for the next controller, because the topic was deleted.
 func (rt *RemovedTopics) DeleteSaved(name string) {
-	if rt.env.StateRestores.RestoresTopic(name) {
+	if rt.env.StateRewrites.RewritesTopic(name) {
 		rt.env.saveRemoved(api.RemovedTopic{Name: name})
 	}
 }
@@ -81,7 +81,7 @@ func (rt *RemovedTopics) forget(name string) { delete(rt.removed, name) }
 // the topic exists again:
 //
 //   - If CreateTopics creates it, it is a new topic, which the brokers with the old logs reject (id_conflicts.go).
-//   - Otherwise the old topic continues: the znode was restored, or a broker or a Baton has created the topic automatically. The topic
+//   - Otherwise the old topic continues: the znode was put back, or a broker or a Baton has created the topic automatically. The topic
 //     gets its old id and assignment. Its partitions continue with a leader epoch and a znode version that brokers accept.
 
 // maxRemoved limits the number of partitions whose states are kept of removed topics.
@@ -98,7 +98,7 @@ type removedTopic struct {
 // KeepRemoved keeps a topic whose znode was removed. A topic without any partition state has no logs, and is not kept.
 func (rt *RemovedTopics) KeepRemoved(t *cluster.Topic) {
 	if !slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool {
-		return p.Known || rt.env.StateRestores.HasLastState(partition.ID{Topic: t.Name, Number: p.Number})
+		return p.Known || rt.env.StateRewrites.HasLastState(partition.ID{Topic: t.Name, Number: p.Number})
 	}) {
 		return
 	}
@@ -123,7 +123,7 @@ func (rt *RemovedTopics) KeepRemoved(t *cluster.Topic) {
 	for i := range r.partitions {
 		p := &r.partitions[i]
 		id := partition.ID{Topic: t.Name, Number: p.Number}
-		if last := rt.env.StateRestores.lastState(id); last != nil && !p.Known { // the topic was removed again before the state was written
+		if last := rt.env.StateRewrites.lastState(id); last != nil && !p.Known { // the topic was removed again before the state was written
 			p.Known, p.State, p.Seen, p.Decided = true, last.State, last.Seen, last.Decided
 			p.SetRestartedMembers(last.RestartedMembers())
 		} else if last != nil {
@@ -162,9 +162,9 @@ func (r *removedTopic) Assignments() []api.PartitionRead {
 	return kernel.Assignments(&cluster.Topic{Partitions: r.partitions})
 }
 
-// restored returns the intended content of a topic znode that exists again: the old id and assignment, and partitions that were added
+// continuedZnode returns the intended content of a topic znode that exists again: the old id and assignment, and partitions that were added
 // since.
-func (r *removedTopic) restored(t api.TopicRead) api.TopicRead {
+func (r *removedTopic) continuedZnode(t api.TopicRead) api.TopicRead {
 	if !r.id.IsZero() {
 		t.ID = r.id
 	}
@@ -172,13 +172,13 @@ func (r *removedTopic) restored(t api.TopicRead) api.TopicRead {
 	return t
 }
 
-// continueTopic starts to restore the last known states of a topic that exists again.
+// continueTopic starts to rewrite the last known states of a topic that exists again.
 func (rt *RemovedTopics) continueTopic(name string) {
 	r := rt.removed[name]
 	delete(rt.removed, name)
 	for i := range r.partitions {
 		if p := &r.partitions[i]; p.Known {
-			rt.env.StateRestores.KeepLastState(partition.ID{Topic: name, Number: p.Number}, p)
+			rt.env.StateRewrites.KeepLastState(partition.ID{Topic: name, Number: p.Number}, p)
 		}
 	}
 	rt.env.Note(kernel.TopicNote(name, "topic %s exists in ZooKeeper again: it continues with its old id and logs", name))

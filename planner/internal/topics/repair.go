@@ -80,7 +80,7 @@ func (tz *TopicZnodes) assignAgain(t *cluster.Topic) (parts []api.PartitionRead,
 	factor := len(t.Partitions[0].Assignment.Replicas)
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		if tz.env.StateRestores.HasLastState(partition.ID{Topic: t.Name, Number: p.Number}) || p.Known || tz.env.Scheduler.ChangeOf(p) != nil ||
+		if tz.env.StateRewrites.HasLastState(partition.ID{Topic: t.Name, Number: p.Number}) || p.Known || tz.env.Scheduler.ChangeOf(p) != nil ||
 			p.StateError() != "" || p.Number != int32(i) || p.Assignment.Reassigning() || len(p.Assignment.Replicas) != factor {
 			return nil, false
 		}

@@ -11,47 +11,47 @@ import (
 	"baton/planner/internal/kernel"
 )
 
-// StateRestores is the partitions whose state in ZooKeeper may be older than the one that brokers know, or missing. That happens if a topic
+// StateRewrites is the partitions whose state in ZooKeeper may be older than the one that brokers know, or missing. That happens if a topic
 // was removed and exists again, if a state znode was removed by hand, and if ZooKeeper was restored from an older copy. Brokers ignore a
 // leader epoch or a znode version below those that they know, so such a partition continues from its last known state.
-type StateRestores struct {
+type StateRewrites struct {
 	base
 	lastStates     map[partition.ID]*cluster.Partition // the last known states, until ZooKeeper has states that brokers accept
 	lastStateCount map[string]int                      // the number of partitions in lastStates, by topic
 }
 
-func (re *StateRestores) Reset(env *Env) {
-	*re = StateRestores{base: base{env: env}, lastStates: map[partition.ID]*cluster.Partition{}, lastStateCount: map[string]int{}}
+func (sr *StateRewrites) Reset(env *Env) {
+	*sr = StateRewrites{base: base{env: env}, lastStates: map[partition.ID]*cluster.Partition{}, lastStateCount: map[string]int{}}
 }
 
-func (re *StateRestores) ForgetTopic(name string) {
-	if re.env.Image.Topic(name) != nil {
-		delete(re.lastStateCount, name)
+func (sr *StateRewrites) ForgetTopic(name string) {
+	if sr.env.Image.Topic(name) != nil {
+		delete(sr.lastStateCount, name)
 	}
 }
 
-func (re *StateRestores) ForgetPartition(id partition.ID, _ *cluster.Partition) {
-	delete(re.lastStates, id)
+func (sr *StateRewrites) ForgetPartition(id partition.ID, _ *cluster.Partition) {
+	delete(sr.lastStates, id)
 }
 
 // lastState returns the last known state of a partition if it still has to be written, and nil otherwise.
-func (re *StateRestores) lastState(id partition.ID) *cluster.Partition { return re.lastStates[id] }
+func (sr *StateRewrites) lastState(id partition.ID) *cluster.Partition { return sr.lastStates[id] }
 
 // HasLastState reports whether the last known state of a partition still has to be written.
-func (re *StateRestores) HasLastState(id partition.ID) bool { return re.lastStates[id] != nil }
+func (sr *StateRewrites) HasLastState(id partition.ID) bool { return sr.lastStates[id] != nil }
 
-// RestoresTopic reports whether the last known state of any partition of a topic still has to be written.
-func (re *StateRestores) RestoresTopic(name string) bool { return re.lastStateCount[name] > 0 }
+// RewritesTopic reports whether the last known state of any partition of a topic still has to be written.
+func (sr *StateRewrites) RewritesTopic(name string) bool { return sr.lastStateCount[name] > 0 }
 
 // noZnode stands for the version of a state znode that does not exist.
 const noZnode epoch.Partition = -1
 
-// RestoreLastState gives a partition its last known state, if the state in ZooKeeper is older or missing. That one may come from a backup,
+// ContinueLastState gives a partition its last known state, if the state in ZooKeeper is older or missing. That one may come from a backup,
 // or from a controller that did not know the old state. The next state is then decided from the last known one, and written by a
-// RestoreState. RestoreLastState reports whether that is so.
-func (re *StateRestores) RestoreLastState(id partition.ID, p *cluster.Partition) bool {
-	last := re.lastStates[id]
-	if last == nil || p.StateError() != "" || re.env.Scheduler.ChangeOf(p) != nil || re.env.TopicWrites.IsIncomplete(id.Topic) {
+// RestoreState. ContinueLastState reports whether that is so.
+func (sr *StateRewrites) ContinueLastState(id partition.ID, p *cluster.Partition) bool {
+	last := sr.lastStates[id]
+	if last == nil || p.StateError() != "" || sr.env.Scheduler.ChangeOf(p) != nil || sr.env.TopicWrites.IsIncomplete(id.Topic) {
 		return false
 	}
 	found := p.State
@@ -60,16 +60,16 @@ func (re *StateRestores) RestoreLastState(id partition.ID, p *cluster.Partition)
 	}
 	switch {
 	case p.Known && found.LeaderEpoch >= last.State.LeaderEpoch && found.PartitionEpoch >= last.State.PartitionEpoch:
-		re.StateRestored(id) // the znode was never removed, or another controller has continued the partition
+		sr.StateRewritten(id) // the znode was never removed, or another controller has continued the partition
 		return false
 	case !p.Known || found.LeaderEpoch <= last.State.LeaderEpoch:
 		p.Known, p.State, p.Seen, p.Decided = true, last.State, last.Seen, last.Decided
 		p.State.PartitionEpoch = found.PartitionEpoch
 		p.SetRestartedMembers(last.RestartedMembers())
-		re.env.Image.IndexVisibleReplicas(p)
-		re.env.Outbox.Unwritten(p, found.Leader)
+		sr.env.Image.IndexVisibleReplicas(p)
+		sr.env.Outbox.Unwritten(p, found.Leader)
 	}
-	re.env.Scheduler.NeedEpoch(id, partition.Refence)
+	sr.env.Scheduler.NeedEpoch(id, partition.Refence)
 	return true
 }
 
@@ -81,29 +81,29 @@ const (
 
 // RewritesRemovedState reports whether a state znode that was removed or replaced is written again. That happens only if a second
 // read finds the same: an operator who removes a topic by hand removes its states first, and the topic soon after.
-func (re *StateRestores) RewritesRemovedState(s api.StateRead, p *cluster.Partition) bool {
-	if re.lastStates[s.ID] == nil {
+func (sr *StateRewrites) RewritesRemovedState(s api.StateRead, p *cluster.Partition) bool {
+	if sr.lastStates[s.ID] == nil {
 		if !p.Known || !p.StateLost() {
 			return false
 		}
 		last := *p
 		last.SetStateError("")
-		re.KeepLastState(s.ID, &last)
+		sr.KeepLastState(s.ID, &last)
 		p.SetStateError("")
-		re.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Partition: s.ID,
+		sr.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Partition: s.ID,
 			Text: fmt.Sprintf("the state of %v was removed from ZooKeeper by hand and is written again", s.ID)})
 	}
 	p.State.PartitionEpoch = noZnode
 	if s.Exists {
 		p.State.PartitionEpoch = s.State.PartitionEpoch
 	}
-	re.env.Scheduler.Recheck(s.ID)
+	sr.env.Scheduler.Recheck(s.ID)
 	return true
 }
 
 // StateWrite returns the write of a change.
-func (re *StateRestores) StateWrite(c *kernel.Change, p *cluster.Partition) api.WriteBody {
-	switch last := re.lastStates[c.ID]; {
+func (sr *StateRewrites) StateWrite(c *kernel.Change, p *cluster.Partition) api.WriteBody {
+	switch last := sr.lastStates[c.ID]; {
 	case last != nil:
 		return api.RestoreState{ID: c.ID, State: c.To, New: c.To.PartitionEpoch == noZnode, Least: int32(last.State.PartitionEpoch) + 1}
 	case c.MinVersion > 0:
@@ -115,31 +115,31 @@ func (re *StateRestores) StateWrite(c *kernel.Change, p *cluster.Partition) api.
 }
 
 // KeepLastState keeps the last known state of a partition until it is written.
-func (re *StateRestores) KeepLastState(id partition.ID, last *cluster.Partition) {
-	if re.lastStates[id] == nil {
-		re.lastStateCount[id.Topic]++
+func (sr *StateRewrites) KeepLastState(id partition.ID, last *cluster.Partition) {
+	if sr.lastStates[id] == nil {
+		sr.lastStateCount[id.Topic]++
 	}
-	re.lastStates[id] = last
+	sr.lastStates[id] = last
 }
 
-// StateRestored forgets the last known state of a partition, because ZooKeeper has a state that brokers accept.
-func (re *StateRestores) StateRestored(id partition.ID) {
-	if re.lastStates[id] == nil {
+// StateRewritten forgets the last known state of a partition, because ZooKeeper has a state that brokers accept.
+func (sr *StateRewrites) StateRewritten(id partition.ID) {
+	if sr.lastStates[id] == nil {
 		return
 	}
-	delete(re.lastStates, id)
-	re.env.Outbox.Written(re.env.Image.Partition(id).Slot())
-	re.lastStateCount[id.Topic]--
-	if re.lastStateCount[id.Topic] == 0 {
-		delete(re.lastStateCount, id.Topic)
-		re.env.saveRemoved(api.RemovedTopic{Name: id.Topic})
+	delete(sr.lastStates, id)
+	sr.env.Outbox.Written(sr.env.Image.Partition(id).Slot())
+	sr.lastStateCount[id.Topic]--
+	if sr.lastStateCount[id.Topic] == 0 {
+		delete(sr.lastStateCount, id.Topic)
+		sr.env.saveRemoved(api.RemovedTopic{Name: id.Topic})
 	}
 }
 
-func (re *StateRestores) Verify(v *kernel.Violations) {
+func (sr *StateRewrites) Verify(v *kernel.Violations) {
 	counted := map[string]int{}
-	for id := range re.lastStates {
+	for id := range sr.lastStates {
 		counted[id.Topic]++
 	}
-	v.Require(maps.Equal(counted, re.lastStateCount), "the last states are miscounted")
+	v.Require(maps.Equal(counted, sr.lastStateCount), "the last states are miscounted")
 }

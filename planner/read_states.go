@@ -8,8 +8,8 @@ import (
 	"baton/planner/internal/topics"
 )
 
-// adopt puts a state that was read from ZooKeeper into the image, and queues it for the brokers.
-func (m *Machine) adopt(p *cluster.Partition, s StateRead) {
+// applyReadState puts a state that was read from ZooKeeper into the image, and queues it for the brokers.
+func (m *Machine) applyReadState(p *cluster.Partition, s StateRead) {
 	path := kernel.StatePath(s.ID)
 	switch {
 	case s.Bad != "":
@@ -19,7 +19,7 @@ func (m *Machine) adopt(p *cluster.Partition, s StateRead) {
 		}
 		return
 	case !s.Exists:
-		if m.stateRestores.RewritesRemovedState(s, p) {
+		if m.stateRewrites.RewritesRemovedState(s, p) {
 			return
 		}
 		if p.Known && p.StateError() == "" {
@@ -32,7 +32,7 @@ func (m *Machine) adopt(p *cluster.Partition, s StateRead) {
 		return
 	}
 	if p.Known && s.State.PartitionEpoch < p.State.PartitionEpoch {
-		if m.stateRestores.RewritesRemovedState(s, p) {
+		if m.stateRewrites.RewritesRemovedState(s, p) {
 			return
 		}
 		// The version of a znode only grows, so this one was deleted and created again. Brokers may know higher epochs than it has.
@@ -48,8 +48,8 @@ func (m *Machine) adopt(p *cluster.Partition, s StateRead) {
 		return
 	}
 	oldError := p.StateError()
-	from, was, known := p.State, p.VisibleAssignment(), p.Known
-	leaderKnown := known && oldError == "" && p.State.Leader == s.State.Leader && p.State.LeaderEpoch == s.State.LeaderEpoch
+	from, was, hadState := p.State, p.VisibleAssignment(), p.Known
+	leaderKnown := hadState && oldError == "" && p.State.Leader == s.State.Leader && p.State.LeaderEpoch == s.State.LeaderEpoch
 	m.ctx.Image.ApplyReadState(p, s.State, s.Zxid)
 	p.SetStateError("") // only now, because ApplyReadState keeps the restarts that an unreadable state has not accounted for
 	m.ctx.Image.IndexVisibleReplicas(p)
@@ -60,7 +60,7 @@ func (m *Machine) adopt(p *cluster.Partition, s StateRead) {
 			m.ctx.BrokerHistory.ISRShrunk()
 		}
 	}
-	if known {
+	if hadState {
 		m.leaderless.NoteLeader(s.ID, from.Leader, s.State.Leader)
 		m.reassignments.NeedEpochIfChanged(s.ID, was, p)
 		m.reassignments.RemoveDeparted(s.ID, was, p)
