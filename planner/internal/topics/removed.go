@@ -124,8 +124,7 @@ func (rt *RemovedTopics) KeepRemoved(t *cluster.Topic) {
 		p := &r.partitions[i]
 		id := partition.ID{Topic: t.Name, Number: p.Number}
 		if last := rt.env.StateRewrites.lastState(id); last != nil && !p.Known { // the topic was removed again before the state was written
-			p.Known, p.State, p.Seen, p.Decided = true, last.State, last.Seen, last.Decided
-			p.SetRestartedMembers(last.RestartedMembers())
+			kernel.DatedStateOf(last).ApplyTo(p)
 		} else if last != nil {
 			p.State.PartitionEpoch = max(p.State.PartitionEpoch, last.State.PartitionEpoch)
 		}
@@ -261,8 +260,7 @@ func (rt *RemovedTopics) LoadRemoved(topics []api.RemovedTopic) {
 		for _, pr := range t.Partitions {
 			p := cluster.Partition{Number: pr.Number, Assignment: rt.env.Image.InternAssignment(pr.Assignment)}
 			if pr.State != nil {
-				p.Known, p.State, p.Seen, p.Decided = true, *pr.State, t.Zxid, math.MaxInt64
-				p.SetRestartedMembers(pr.Lapsed)
+				kernel.DatedState{State: *pr.State, Seen: t.Zxid, Decided: math.MaxInt64, Restarted: pr.Lapsed}.ApplyTo(&p)
 			}
 			r.partitions = append(r.partitions, p)
 			r.removing[partition.ID{Topic: t.Name, Number: pr.Number}] = pr.Removed

@@ -63,9 +63,8 @@ func (sr *StateRewrites) ContinueLastState(id partition.ID, p *cluster.Partition
 		sr.StateRewritten(id) // the znode was never removed, or another controller has continued the partition
 		return false
 	case !p.Known || found.LeaderEpoch <= last.State.LeaderEpoch:
-		p.Known, p.State, p.Seen, p.Decided = true, last.State, last.Seen, last.Decided
+		kernel.DatedStateOf(last).ApplyTo(p)
 		p.State.PartitionEpoch = found.PartitionEpoch
-		p.SetRestartedMembers(last.RestartedMembers())
 		sr.env.Image.IndexVisibleReplicas(p)
 		sr.env.Outbox.Unwritten(p, found.Leader)
 	}
