@@ -43,6 +43,15 @@ const (
 // absence is a time in which a broker was offline. A restart that is faster than the broker's session expires is an absence of no length.
 type absence struct{ from, until api.Millis }
 
+// historyWriter says who has written the history that ZooKeeper has.
+type historyWriter uint8
+
+const (
+	noTerm historyWriter = iota // there is none, so a registration has nothing to correct
+	earlierTerm
+	thisTerm
+)
+
 // History is when brokers were offline, also before the claim.
 type History struct {
 	base
@@ -52,7 +61,7 @@ type History struct {
 	outOfSync map[int32]map[int32]int32
 	// connected has the first registration of each broker under this claim that has accepted a connection.
 	connected map[int32]epoch.Broker
-	recorded  bool       // ZooKeeper has a history
+	writtenBy historyWriter
 	seenAt    api.Millis // when the previous active Baton saw the cluster last; long ago if that is not known
 	// oldestState is when the oldest partition state was written, if no Baton has recorded a history. Otherwise it is long ago.
 	oldestState api.Millis
@@ -71,7 +80,7 @@ type History struct {
 	deletions   deletionHistory
 	provenUpTo  map[int32]epoch.Partition // IncompleteReplicas.UpTo of the last record, by slot
 
-	doubtedAtClaim, jobFromBackup, rewritten bool // see history_backups.go
+	doubtedAtClaim, jobFromBackup bool // see history_backups.go
 
 	savedAt api.Millis   // when the last write was sent
 	due     []api.Millis // the times at which the history is written, sorted and without duplicates
@@ -102,7 +111,7 @@ func (bh *History) Reset(ctx *Context) {
 func (bh *History) Load(h *api.BrokerHistory) {
 	if h != nil {
 		at := bh.ctx.Now - h.Age
-		bh.recorded, bh.seenAt, bh.replaced = true, at-h.Seen, h.ControllerEpoch+1 != bh.ctx.Fence.Epoch
+		bh.writtenBy, bh.seenAt, bh.replaced = earlierTerm, at-h.Seen, h.ControllerEpoch+1 != bh.ctx.Fence.Epoch
 		bh.loadComparisons(h, at)
 		bh.loadIncomplete(h)
 		bh.savedAt, bh.doubtedAtClaim = at, MayBeFromBackup(h) || h.JobFromBackup
@@ -241,7 +250,7 @@ func (bh *History) BrokerRegistered(broker int32) {
 	} else {
 		bh.addAbsence(broker, absence{bh.ctx.Now, bh.ctx.Now})
 	}
-	if bh.recorded {
+	if bh.writtenBy != noTerm {
 		bh.saveAt(bh.ctx.Now + recordAfter)
 		bh.saveNow()
 	}
@@ -303,7 +312,7 @@ func (bh *History) Tick() {
 			bh.saveAt(bh.ctx.Now + RetrySaveAfter)
 			return
 		}
-		if bh.recorded, bh.rewritten = true, true; bh.urgent {
+		if bh.writtenBy = thisTerm; bh.urgent {
 			bh.Tick()
 		}
 	})

@@ -28,7 +28,7 @@ func (bh *History) KeepFresh() {
 }
 
 // IsRewritten reports whether ZooKeeper has a history of this term.
-func (bh *History) IsRewritten() bool { return bh.rewritten }
+func (bh *History) IsRewritten() bool { return bh.writtenBy == thisTerm }
 
 // DoubtJob is called when a job turns out to have been open at the claim. The doubt is stored, because the next claim finds the history
 // fresh.

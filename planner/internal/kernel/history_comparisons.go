@@ -38,13 +38,40 @@ type comparisonHistory struct {
 	brokers     map[int32]BrokerProgress // the progress of the log comparison for each registered broker
 	beforeClaim map[int32]BrokerProgress // each broker's progress, as the previous active Baton saved it
 	periods     map[int32][]period       // when partitions have waited beside each broker before it failed, oldest first
-	changed     bool                     // something has changed since the history was last written
-	lossUntil   api.Millis               // until when elections take the long wait
-	lossUnsaved bool                     // ZooKeeper does not have any loss yet
-	recorded    bool                     // the last write has said that partitions wait
-	inherited   bool                     // partitions were waiting when the previous active Baton ended
-	inDoubt     bool                     // a broker has failed again whose logs may have been measured, under this claim or before it
+	record      waitRecord
+	lossUntil   api.Millis // until when elections take the long wait
+	lossUnsaved bool       // ZooKeeper does not have any loss yet
+	inherited   bool       // partitions were waiting when the previous active Baton ended
+	inDoubt     bool       // a broker has failed again whose logs may have been measured, under this claim or before it
 }
+
+// waitRecord is how the waits in /baton/brokers compare with those in memory. A write counts when it is sent, because History repeats it.
+type waitRecord uint8
+
+const (
+	noWaitsStored       waitRecord = iota // the znode says that no partition waits, and needs no write
+	waitsUnstored                         // it says that no partition waits, and there is progress to write
+	waitsStored                           // it has waits, and needs no write
+	storedWaitsOutdated                   // it has waits that have advanced or ended since
+)
+
+// waitRecordOf returns the state after a history was read or written.
+func waitRecordOf(h *api.BrokerHistory) waitRecord {
+	if len(h.Compared) > 0 || h.InDoubt {
+		return waitsStored
+	}
+	return noWaitsStored
+}
+
+// afterChange returns the state after a change of the waits in memory.
+func (r waitRecord) afterChange() waitRecord {
+	if r == noWaitsStored || r == waitsUnstored {
+		return waitsUnstored
+	}
+	return storedWaitsOutdated
+}
+
+func (r waitRecord) needsWrite() bool { return r == waitsUnstored || r == storedWaitsOutdated }
 
 // loadComparisons handles what was recorded at a time.
 func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
@@ -59,7 +86,7 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 		}
 		return at - ago
 	}
-	ch.recorded, ch.beforeClaim = len(h.Compared) > 0 || h.InDoubt, map[int32]BrokerProgress{}
+	ch.record, ch.beforeClaim = waitRecordOf(h), map[int32]BrokerProgress{}
 	for _, w := range h.Interrupted {
 		bh.addPeriod(w.ID, period{at - w.Began, at - w.Began + w.For})
 	}
@@ -68,7 +95,7 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 		ch.inherited = ch.inherited || p.Acknowledged != Never
 		if b := bh.ctx.Image.Broker(c.ID); b != nil && b.Epoch == c.Epoch {
 			if p.Acknowledged != Never && p.SilentSince() == Never {
-				p.Awaited, ch.changed = bh.ctx.Now, true
+				p.Awaited, ch.record = bh.ctx.Now, ch.record.afterChange()
 			}
 			ch.beforeClaim[c.ID], ch.brokers[c.ID] = p, p
 		} else if p.Acknowledged != Never {
@@ -88,7 +115,9 @@ func (bh *History) mayLackLeaders() (lacks bool) {
 	return lacks
 }
 
-func (bh *History) doubt() { bh.comparisons.inDoubt, bh.comparisons.changed = true, true }
+func (bh *History) doubt() {
+	bh.comparisons.inDoubt, bh.comparisons.record = true, bh.comparisons.record.afterChange()
+}
 
 // DoubtsInherited reports whether the previous active Baton may have known more about the partitions that were offline at the claim.
 func (bh *History) DoubtsInherited() bool {
@@ -108,7 +137,7 @@ func (bh *History) InDoubt() bool { return bh.comparisons.inDoubt }
 // addComparisons adds them to what is recorded now.
 func (bh *History) addComparisons(h *api.BrokerHistory) {
 	ch := &bh.comparisons
-	ch.changed, h.LossFor, h.InDoubt = false, max(0, ch.lossUntil-bh.ctx.Now), ch.inDoubt
+	h.LossFor, h.InDoubt = max(0, ch.lossUntil-bh.ctx.Now), ch.inDoubt
 	h.Interrupted = bh.recordedPeriods()
 	ago := func(at api.Millis) api.Millis {
 		if at == Never {
@@ -124,25 +153,35 @@ func (bh *History) addComparisons(h *api.BrokerHistory) {
 		h.Compared = append(h.Compared, api.ComparedBroker{ID: id, Epoch: bh.ctx.Image.Broker(id).Epoch,
 			Awaited: ago(p.Awaited), Acknowledged: ago(p.Acknowledged), Known: ago(p.Known), Failed: p.Failed, HasRecords: p.HasRecords})
 	}
-	ch.recorded = len(h.Compared) > 0 || h.InDoubt
+	ch.record = waitRecordOf(h)
 }
 
-// SaveProgress is called at each tick. It has the history written if partitions still wait, and otherwise forgets their times.
-func (bh *History) SaveProgress(waiting bool) {
-	ch := &bh.comparisons
-	if !waiting {
-		clear(ch.beforeClaim)
-		for id, p := range ch.brokers {
-			ch.brokers[id] = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Never, HasRecords: p.HasRecords}
-		}
-		if (ch.inDoubt || len(ch.periods) > 0) && bh.FirstFailure() == Never { // otherwise partitions may wait again when a replica returns
-			ch.inDoubt = false
-			clear(ch.periods)
-		}
-		ch.changed = ch.recorded && !ch.inDoubt // or the next Baton would take another outage for an inherited wait
-	}
-	if ch.changed || bh.waitsAreUnsaved() {
+// SaveProgress is called at each tick. It has the history written if the next Baton would otherwise continue from outdated waits.
+func (bh *History) SaveProgress() {
+	if bh.comparisons.record.needsWrite() || bh.waitsAreUnsaved() {
 		bh.saveAt(bh.ctx.Now)
+	}
+}
+
+// EndWaits is called at each tick at which no logs are compared, before SaveProgress. It forgets the brokers' times, so that the next
+// outage gets its full wait. The doubt and the periods stay while a replicated partition is offline: it waits again if a replica returns.
+func (bh *History) EndWaits() {
+	ch := &bh.comparisons
+	clear(ch.beforeClaim)
+	for id, p := range ch.brokers {
+		ch.brokers[id] = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Never, HasRecords: p.HasRecords}
+	}
+	if (ch.inDoubt || len(ch.periods) > 0) && bh.FirstFailure() == Never {
+		ch.inDoubt = false
+		clear(ch.periods)
+	}
+	switch {
+	case ch.record == noWaitsStored || ch.record == waitsUnstored:
+		ch.record = noWaitsStored // the waits have ended before they were written
+	case ch.inDoubt:
+		ch.record = waitsStored // the next Baton needs them to inherit the doubt
+	default:
+		ch.record = storedWaitsOutdated // the next Baton would take another outage for an inherited wait
 	}
 }
 
@@ -175,7 +214,7 @@ func (bh *History) ProgressBeforeClaim(broker int32) BrokerProgress {
 
 func (bh *History) setProgress(broker int32, p BrokerProgress) {
 	if p != bh.ProgressOf(broker) {
-		bh.comparisons.brokers[broker], bh.comparisons.changed = p, true
+		bh.comparisons.brokers[broker], bh.comparisons.record = p, bh.comparisons.record.afterChange()
 	}
 }
 
@@ -225,7 +264,7 @@ func (bh *History) LogsMeasured(broker int32, logs []api.MeasuredLog) {
 // NoteLoss notes that a log lacks committed records, and until when elections take the long wait because of it.
 func (bh *History) NoteLoss(until api.Millis) {
 	ch, first := &bh.comparisons, !bh.LossSeen()
-	ch.lossUntil, ch.changed = until, true
+	ch.lossUntil, ch.record = until, ch.record.afterChange()
 	if first {
 		ch.lossUnsaved = true
 		bh.saveNow()

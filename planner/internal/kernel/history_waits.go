@@ -55,7 +55,7 @@ func (bh *History) addPeriod(broker int32, p period) {
 		all[closest-1].until += all[closest].until - all[closest].from
 		all = slices.Delete(all, closest, closest+1)
 	}
-	ch.periods[broker], ch.changed = all, true
+	ch.periods[broker], ch.record = all, ch.record.afterChange()
 }
 
 // Waited returns for how long between two times partitions have waited beside any of some brokers, before these failed.

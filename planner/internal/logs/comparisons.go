@@ -169,7 +169,10 @@ func (lc *LogComparisons) compareAgain(c *comparison, at api.Millis) {
 // Tick decides partitions again whose wait is over or whose replicas did not answer.
 func (lc *LogComparisons) Tick() {
 	lc.reportGaveUp()
-	lc.env.BrokerHistory.SaveProgress(lc.count > 0)
+	if lc.count == 0 {
+		lc.env.BrokerHistory.EndWaits()
+	}
+	lc.env.BrokerHistory.SaveProgress()
 	for second, slots := range lc.due {
 		if second > lc.env.Now/1000 {
 			continue

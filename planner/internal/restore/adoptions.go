@@ -36,10 +36,19 @@ type adoption struct {
 	holders   map[int32]isr.Set // the next ISR of each partition that has yet to get its state
 	empty     map[int32]bool    // the partitions that have a running leader without records
 
-	nextAt               api.Millis // never during a write
-	configured, assigned bool
-	done                 bool
+	nextAt  api.Millis // never during a write
+	written adoptionStage
+	done    bool // it has succeeded or failed
 }
+
+// adoptionStage is the last write of an adoption that ZooKeeper has acknowledged.
+type adoptionStage uint8
+
+const (
+	nothingWritten adoptionStage = iota
+	settingsWritten
+	topicWritten // the logs are replicas from now on, even if the adoption fails
+)
 
 const (
 	noTopic int32 = -1 // the version of a znode that does not exist
@@ -55,7 +64,7 @@ func (lc *LogCommands) advanceAdoptions(c *logCall) {
 		if !a.done && lc.env.Now >= a.nextAt {
 			lc.advance(c, a)
 		}
-		if open = open || !a.done; a.done && a.assigned {
+		if open = open || !a.done; a.done && a.written == topicWritten {
 			adopted = append(adopted, a.logs...)
 		}
 	}
@@ -73,18 +82,20 @@ func (lc *LogCommands) advanceAdoptions(c *logCall) {
 // advance takes the next step.
 func (lc *LogCommands) advance(c *logCall, a *adoption) {
 	switch t := lc.env.Image.Topic(a.name); {
-	case t != nil && t.Deleting, t == nil && (a.assigned || a.version != noTopic), t != nil && !a.assigned && t.Version != a.version:
+	case a.isOvertaken(t):
 		a.done, c.failure = true, "topic "+a.name+" has changed meanwhile"
 	case lc.env.TopicDeletions.Has(a.name):
 		lc.env.TopicDeletions.Cancel(a.name)
-	case a.configs != nil && !a.configured:
+	case a.configs != nil && a.written == nothingWritten:
 		a.nextAt = kernel.Never
 		lc.env.Write(api.SetTopicConfig{Topic: a.name, Configs: a.configs}, func(r api.Result) {
-			a.configured, a.nextAt = c.succeeded(a, r), lc.env.Now+settingsApplyIn
+			if a.nextAt = lc.env.Now + settingsApplyIn; c.succeeded(a, r) {
+				a.written = settingsWritten
+			}
 		})
 	case lc.env.TopicWrites.Writing(a.name):
-	case !a.assigned && lc.awaitLeaderless(a, t):
-	case !a.assigned:
+	case a.written != topicWritten && lc.awaitLeaderless(a, t):
+	case a.written != topicWritten:
 		lc.writeTopic(c, a)
 	case len(a.holders) > 0:
 		lc.writeStates(a, t)
@@ -92,6 +103,14 @@ func (lc *LogCommands) advance(c *logCall, a *adoption) {
 		a.done = true
 		lc.env.Note(kernel.TopicNote(a.name, "an operator has adopted %s of topic %s", phrase.Many(len(a.logs), "unknown log"), a.name))
 	}
+}
+
+// isOvertaken reports whether another writer has changed or deleted the topic since the plan. t is nil if the topic does not exist.
+func (a *adoption) isOvertaken(t *cluster.Topic) bool {
+	if t == nil {
+		return a.written == topicWritten || a.version != noTopic
+	}
+	return t.Deleting || a.written != topicWritten && t.Version != a.version
 }
 
 // awaitLeaderless holds the partitions with an empty leader, and reports whether one of them may still have it.
@@ -120,7 +139,10 @@ func (c *logCall) succeeded(a *adoption, r api.Result) bool {
 func (lc *LogCommands) writeTopic(c *logCall, a *adoption) {
 	a.nextAt = kernel.Never
 	written := func(r api.Result, exists bool) {
-		if a.assigned, a.nextAt = c.succeeded(a, r), 0; !a.assigned || !exists {
+		if a.nextAt = 0; !c.succeeded(a, r) {
+			return
+		}
+		if a.written = topicWritten; !exists {
 			return
 		}
 		read := api.TopicRead{Name: a.name, Version: r.Version, ID: a.id, FreshID: lc.env.TopicWrites.NewID(a.name), Partitions: a.parts}

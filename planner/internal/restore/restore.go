@@ -220,13 +220,11 @@ func (re *Restore) Holds(t *cluster.Topic, p *cluster.Partition) bool {
 	if absent {
 		fi.waited.Remove(p.Slot()) // the broker with the log may fail again during the comparison
 	}
-	stopped := re.active && !t.Deleting && !re.isRunning(p)
-	mayHaveMoved := stopped && re.unknownMayBeNewer(id, p)
-	if mayHaveMoved {
+	why := re.whyHeld(t, p, absent)
+	if why == mayHaveMoved {
 		re.askInSyncAgain(p)
 	}
-	held := re.env.LogCommands.adopts(id) || mayHaveMoved || stopped &&
-		(fi.awaitsLists || re.missing[id] || !p.Known && len(fi.logs[t.Name]) > 0 || absent || p.Known && re.awaitsFirstList(p))
+	held := why != notHeld || re.env.LogCommands.adopts(id)
 	unsent := held || re.active && !t.Deleting && p.Known && re.isBeingAsked(p.State.Leader)
 	if re.env.Outbox.Hold(p.Slot(), unsent) || held && !fi.outdated.Has(p.Slot()) {
 		re.env.Scheduler.Recheck(id)
@@ -237,6 +235,35 @@ func (re *Restore) Holds(t *cluster.Topic, p *cluster.Partition) bool {
 		}
 	}
 	return held
+}
+
+// holdReason is why a partition gets no leader after a restore.
+type holdReason uint8
+
+const (
+	notHeld         holdReason = iota
+	mayHaveMoved               // an unknown log may be newer than those of its in-sync replicas
+	logsUnlisted               // a broker has not listed its logs, and may have its records
+	logMissing                 // a replica has no log, so another broker may have the only one
+	topicHasOldLogs            // it is new, and a first state would make brokers reuse or reject the unknown logs of its topic
+)
+
+// whyHeld returns the first reason for which a restore holds a partition, and changes nothing. A partition that runs is never held.
+// absent says that no online replica has a log, and that an offline broker may have one.
+func (re *Restore) whyHeld(t *cluster.Topic, p *cluster.Partition, absent bool) holdReason {
+	switch id := (partition.ID{Topic: t.Name, Number: p.Number}); {
+	case !re.active || t.Deleting || re.isRunning(p):
+		return notHeld
+	case re.unknownMayBeNewer(id, p):
+		return mayHaveMoved
+	case re.env.Findings.awaitsLists, p.Known && re.awaitsFirstList(p):
+		return logsUnlisted
+	case re.missing[id], absent:
+		return logMissing
+	case !p.Known && len(re.env.Findings.logs[t.Name]) > 0:
+		return topicHasOldLogs
+	}
+	return notHeld
 }
 
 // isBeingAsked reports whether the first request for the logs of a registered broker has not ended.
