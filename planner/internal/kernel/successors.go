@@ -133,9 +133,7 @@ func (su *Successors) awaitsAny(broker int32, slots *cluster.Slots) bool {
 func (su *Successors) AnswerCalls() {
 	for b, s := range su.brokers {
 		if s.answered.Len() > 0 {
-			undecided := su.ctx.Scheduler.pending.Clone()
-			undecided.AddAll(&su.ctx.Pace.waiting)
-			s.answered.RetainAll(&undecided)
+			su.ctx.Scheduler.retainUndecided(&s.answered)
 		}
 		if len(s.awaited)+s.answered.Len() == 0 {
 			delete(su.brokers, b)

@@ -158,7 +158,7 @@ func (lc *LogCommands) withoutOlder(c *logCall, a *adoption, logs []unknown.Log)
 func (lc *LogCommands) noteRivals(c *logCall, logs []unknown.Log, candidates isr.Set) bool {
 	id := logs[0].ID()
 	rivals := candidates.Filter(func(b int32) bool { return c.bytesOf(b, id) > 0 })
-	if !slices.ContainsFunc(logs, joinsWithRecords) || len(rivals) < 2 {
+	if !areRivals(logs, len(rivals)) {
 		return false
 	}
 	c.putAtStake(id, rivals, false)

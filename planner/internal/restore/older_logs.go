@@ -57,6 +57,13 @@ func (re *Restore) leadsWithoutUnknown(id partition.ID, p *cluster.Partition) bo
 // joinsWithRecords reports whether a log is not empty, and belongs to no replica yet.
 func joinsWithRecords(l unknown.Log) bool { return l.Bytes > 0 && !l.Reason.IsOrder() }
 
+// areRivals reports whether the election after an adoption could prefer the log of a deleted topic to one with current records. logs are
+// the unknown logs of one partition, and withRecords counts all its candidates that are not empty. Topic ids do not rule that out, because
+// brokers accept a log from before the topics had ids. The verdict and the plan both ask this function.
+func areRivals(logs []unknown.Log, withRecords int) bool {
+	return withRecords > 1 && slices.ContainsFunc(logs, joinsWithRecords)
+}
+
 // askInSyncAgain has the in-sync replicas of a partition list their logs, even those that had nothing unexpected. Their last list may be
 // from before the partition's records, or from before this claim.
 func (re *Restore) askInSyncAgain(p *cluster.Partition) {
@@ -101,7 +108,7 @@ func (re *Restore) adoptionRisk(logs []unknown.Log) (risk unknown.Risk) {
 				withRecords++
 			}
 		}
-		risk.Rivals = risk.Rivals || withRecords > 1
+		risk.Rivals = risk.Rivals || areRivals(of, withRecords)
 	}
 	return risk
 }
