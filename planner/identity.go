@@ -8,7 +8,8 @@ import (
 )
 
 // inSyncOnBatons searches for in-sync replicas on the ids of Batons. A Baton has no logs, so such an id belongs to a broker, and the
-// replicas on it stay.
+// replicas on it stay. It has to run before the topics are loaded, whose repair would remove these replicas. If the id is this Baton's own,
+// it resigns.
 func (m *Machine) inSyncOnBatons(states []StateRead) {
 	for i := range states {
 		s := &states[i]

@@ -90,7 +90,7 @@ func (m *Machine) Live() LiveMark {
 func (m *Machine) TopicNames() []string { return m.ctx.Image.TopicNames() }
 
 // SnapshotTopics copies topics until they have limit partitions or more, and returns the remaining names. It skips topics that do not exist
-// any more.
+// any more. The limit lets the caller copy a large cluster in several turns, so that no election waits for it.
 func (m *Machine) SnapshotTopics(names []string, limit int) (topics []TopicMemory, left []string) {
 	for n := 0; len(names) > 0 && n < limit; names = names[1:] {
 		t, ok := m.ctx.Image.CopyTopic(names[0])
@@ -128,7 +128,8 @@ func (m *Machine) SnapshotTopics(names []string, limit int) (topics []TopicMemor
 }
 
 // Resume returns an active machine with the state in mem. The machine has decided every partition, and the plan is the result. It has no
-// pending updates, because it talks to no broker. It owns the image in mem from then on.
+// pending updates, because it talks to no broker. It owns the image in mem from then on. Commands such as whatif use it, so its timers and
+// its comparison of logs are switched off.
 func Resume(mem Memory) (*Machine, Plan) {
 	m := New()
 	m.activate(cluster.Broker{ID: mem.ID}, mem.Fence, mem.Settings, mem.Image)

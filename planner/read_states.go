@@ -8,7 +8,9 @@ import (
 	"baton/planner/internal/topics"
 )
 
-// applyReadState puts a state that was read from ZooKeeper into the image, and queues it for the brokers.
+// applyReadState puts a state that was read from ZooKeeper into the image, and queues it for the brokers. Another writer has made it: an
+// old leader, another controller or an operator. A state that is unreadable, missing or older than the image's never replaces that one,
+// because brokers would ignore what follows from it. The partition gets an error instead, or its last state is written again.
 func (m *Machine) applyReadState(p *cluster.Partition, s StateRead) {
 	path := kernel.StatePath(s.ID)
 	switch {
@@ -47,6 +49,7 @@ func (m *Machine) applyReadState(p *cluster.Partition, s StateRead) {
 		m.registrations.StateUnchanged(p, s.Zxid)
 		return
 	}
+	// The areas below compare the new state with these values, so they are taken before the image changes.
 	oldError := p.StateError()
 	from, was, hadState := p.State, p.VisibleAssignment(), p.Known
 	leaderKnown := hadState && oldError == "" && p.State.Leader == s.State.Leader && p.State.LeaderEpoch == s.State.LeaderEpoch

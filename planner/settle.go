@@ -81,7 +81,8 @@ func (m *Machine) finishPlan() {
 	m.ctx.Plan.Writes = m.ctx.Scheduler.AppendShrinks(m.ctx.Plan.Writes)
 }
 
-// sendRequests adds the next request for each broker to the plan.
+// sendRequests adds the next request for each broker to the plan. It comes last, because the outbox delays states that are being written or
+// still pending, and has to know all of them.
 func (m *Machine) sendRequests() {
 	pr := m.ctx.Scheduler.Progress()
 	pr.WritingTopics, pr.ShutdownWaits, pr.LastSeq = m.ctx.TopicWrites.BeingWritten(), m.shutdowns.AnyWaits(), m.ctx.Seq

@@ -15,7 +15,8 @@ import (
 	"baton/planner/internal/topics"
 )
 
-// wire gives each package what it can reach, and prepares all areas.
+// wire gives each package what it can reach, and prepares all areas. Only pointers to fields of the machine are passed, so the order of the
+// Envs does not matter. An area that is missing from m.areas is never reset, and gets no tick.
 func (m *Machine) wire() {
 	ctx := &m.ctx
 	ctx.UnknownLogs = &m.restoreFindings
@@ -145,6 +146,7 @@ type areaOf[E any] interface {
 	Reset(*E)
 }
 
+// prepared resets an area with its Env, and returns it for the list of all areas.
 func prepared[E any](a areaOf[E], env *E) kernel.Area {
 	a.Reset(env)
 	return a

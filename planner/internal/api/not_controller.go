@@ -5,7 +5,7 @@ import "github.com/twmb/franz-go/pkg/kerr"
 // These are the replies of a Baton that is not the active controller, or that loses the role before a call has changed anything.
 // CallBody demands the method, so a call without such a reply does not compile.
 
-// NotControllerReply returns that reply for a call.
+// NotControllerReply returns the reply to a call that has changed nothing, because this Baton is not the active controller.
 func NotControllerReply(call CallBody) ReplyBody { return call.notController() }
 
 func (AlterPartition) notController() ReplyBody {

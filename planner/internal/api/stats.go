@@ -77,7 +77,7 @@ type Stats struct {
 	// Reassigning counts partitions with replicas being added or removed.
 	Reassigning int
 	OfflineStats
-	// These are counted as Kafka does. A deletion that waits for something is ineligible.
+	// Topics and replicas to delete are counted as Kafka does. A deletion that waits for something is ineligible.
 	TopicsToDelete, ReplicasToDelete, TopicsIneligible, ReplicasIneligible int
 	// Unknown has the logs that ZooKeeper does not account for.
 	Unknown unknown.Status

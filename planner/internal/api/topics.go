@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// CreatePartitions is the request of that name (API key 37, v0–3).
+// CreatePartitions is a request to add partitions to topics (API key 37, v0–3).
 type CreatePartitions struct {
 	Caller       Caller
 	Topics       []CreatePartitionsTopic
@@ -64,7 +64,7 @@ type SaveRemovedTopic struct{ RemovedTopic }
 
 func (SaveRemovedTopic) write() {}
 
-// RestoreState writes the state of a partition of which brokers know a newer state than ZooKeeper has. Brokers ignore a znode version
+// RestoreState rewrites the state of a partition of which brokers know a newer state than ZooKeeper has. Brokers ignore a znode version
 // below the one that they know, so the znode is written until its version is at least Least. If New is set, the znode must not exist.
 // Otherwise the write replaces the znode of version State.PartitionEpoch. If ZooKeeper has another version, the result is a Conflict with
 // the state found.

@@ -10,9 +10,9 @@ import (
 type Restore struct {
 	// Begun: a Baton has recorded Orders, and dropped the other orders from the backup.
 	Begun   bool
-	Brokers []int32  // those that may have logs
-	Cleared []int32  // those that have listed their logs, and have nothing unexpected
-	Late    []int32  // those that elections no longer wait for
+	Brokers []int32  // the brokers that may have logs
+	Cleared []int32  // the brokers that have listed their logs, and have nothing unexpected
+	Late    []int32  // the brokers that elections no longer wait for
 	Orders  []string // the topics with a deletion or a reassignment from the backup
 }
 

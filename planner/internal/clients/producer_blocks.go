@@ -10,7 +10,8 @@ import (
 // ProducerBlocks hands out blocks of producer ids. Only ZooKeeper knows the next block, so no failover can repeat one.
 type ProducerBlocks struct{ base }
 
-// Allocate allocates the next block for a broker.
+// Allocate allocates the next block for a broker. It answers only after ZooKeeper has acknowledged the block, because an id that is used
+// twice can make a broker drop records.
 func (pb *ProducerBlocks) Allocate(token uint64, c api.AllocateProducerIDs) {
 	switch {
 	case pb.env.Image.Broker(c.Broker) == nil:

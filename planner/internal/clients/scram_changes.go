@@ -69,6 +69,7 @@ func (sc *ScramChanges) Alter(token uint64, b api.AlterScram) {
 	}
 }
 
+// written handles the result for the user at index i, and answers the call after the last one. The errors are Kafka's.
 func (sc *ScramChanges) written(c *scramCall, i int, w api.Result) {
 	r := &c.reply.Users[i]
 	switch w.Outcome {
@@ -87,6 +88,7 @@ func (sc *ScramChanges) written(c *scramCall, i int, w api.Result) {
 	}
 }
 
+// EndCalls answers the calls that may have changed a credential, because the term ends. The others get NOT_CONTROLLER, and are repeated.
 func (sc *ScramChanges) EndCalls(unwritten bool) {
 	for _, c := range sc.calls {
 		if !unwritten || slices.ContainsFunc(c.reply.Users, func(u api.ScramUser) bool { return u.Err == nil }) {
@@ -95,7 +97,8 @@ func (sc *ScramChanges) EndCalls(unwritten bool) {
 	}
 }
 
-// scramRefusals returns the error of each user whose part of the request is invalid. The messages are Kafka's.
+// scramRefusals returns the error of each user whose part of the request is invalid. The messages are Kafka's. As in Kafka, a later error
+// of a user replaces an earlier one, and a duplicate counts only without another error.
 func scramRefusals(b api.AlterScram) map[string]*kernel.Rejection {
 	out := map[string]*kernel.Rejection{}
 	named := func(user string, mechanism api.ScramMechanism) bool {
@@ -140,7 +143,8 @@ func scramRefusals(b api.AlterScram) map[string]*kernel.Rejection {
 	return out
 }
 
-// scramWrites returns one write for each user, including users with errors.
+// scramWrites returns one write for each user, including users with errors. The caller has to drop those. One write makes all changes of a
+// user atomic.
 func scramWrites(b api.AlterScram) map[string]api.AlterUser {
 	out := map[string]api.AlterUser{}
 	for _, d := range b.Deletions {

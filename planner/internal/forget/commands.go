@@ -19,7 +19,8 @@ import (
 // An operator first gets a ForgetPlan, and sends its partitions at risk back with the command. One function finds them for both, so the
 // command is refused if more is at stake when it arrives.
 
-// exceedsAccepted describes why more is at stake than was accepted, empty if that is not so.
+// exceedsAccepted describes why more is at stake than was accepted, empty if that is not so. accepted is nil if the plan lacked the
+// partition. A consent covers only the harm that the operator has seen.
 func exceedsAccepted(s *api.PartitionAtRisk, accepted *api.PartitionAtRisk) string {
 	switch {
 	case accepted == nil:
@@ -39,7 +40,7 @@ func exceedsAccepted(s *api.PartitionAtRisk, accepted *api.PartitionAtRisk) stri
 // reviewDoubtsEvery is how often the partitions at risk are checked for brokers that may have been online under another controller.
 const reviewDoubtsEvery api.Millis = 2_000
 
-// Commands is the commands that wait for a write of ForgottenBrokers.
+// Commands carries out forget-broker. Its calls wait in line, because only one record is written at a time.
 type Commands struct {
 	base
 	waiting  []forgetCall
@@ -59,6 +60,7 @@ func (fc *Commands) Plan(broker int32) (plan api.ForgetPlan, refused string) {
 	return fc.plan(broker), ""
 }
 
+// whyNot returns why a broker cannot be forgotten, empty if it can. A registered one may still acknowledge records.
 func (fc *Commands) whyNot(broker int32) string {
 	switch im := fc.env.Image; {
 	case broker < 0:
@@ -74,6 +76,7 @@ func (fc *Commands) whyNot(broker int32) string {
 	return ""
 }
 
+// plan returns what forgetting an offline broker would put at risk, and which deletions and reassignments it concerns. It changes nothing.
 func (fc *Commands) plan(broker int32) api.ForgetPlan {
 	im := fc.env.Image
 	out := api.ForgetPlan{Broker: broker, Forgotten: im.Forgotten(broker), Stakes: fc.atRisk(broker)}
@@ -95,7 +98,8 @@ func (fc *Commands) plan(broker int32) api.ForgetPlan {
 	return out
 }
 
-// atRisk returns the partitions of which only an offline broker may have some records.
+// atRisk returns the partitions of which only an offline broker may have some records. The plan and the command both use it. Each entry has
+// the leader epoch and the online replicas, by which the command notices a change.
 func (fc *Commands) atRisk(broker int32) (out []api.PartitionAtRisk) {
 	ids := fc.env.Image.PartitionsOn(broker)
 	if moved := fc.env.Restore.WithoutLog(); len(moved) > 0 { // a restored assignment need not name the broker that has the log
@@ -126,7 +130,9 @@ func (fc *Commands) atRisk(broker int32) (out []api.PartitionAtRisk) {
 	return out
 }
 
-// assess sets the risk of a partition, if it has one, and what its election waits for.
+// assess sets the risk of a partition, if it has one, and what its election waits for. The first switch takes the risk with the strongest
+// evidence, so its order matters: the operator must never be shown less than may be lost. Other forgotten brokers count as having no copy.
+// The second switch finds the brokers that keep the partition offline even without this one.
 func (fc *Commands) assess(s *api.PartitionAtRisk, p *cluster.Partition, broker int32) {
 	id := s.Partition
 	other := func(b int32) bool { return b != broker && !fc.env.ForgottenBrokers.Covers(id, p, b) }
@@ -174,6 +180,7 @@ func (fc *Commands) mayHaveFailedWith(p *cluster.Partition, broker int32) bool {
 	return fc.env.BrokerHistory.CaughtUpUntil(p, broker, max(failedAt, fc.env.Now), fc.env.Now) >= failedAt-kernel.SameCause
 }
 
+// ForgetBroker queues a command, which AnswerCalls starts.
 func (fc *Commands) ForgetBroker(token uint64, c api.ForgetBroker) {
 	fc.waiting = append(fc.waiting, forgetCall{token, c})
 }
@@ -187,6 +194,8 @@ func (fc *Commands) AnswerCalls() {
 	}
 }
 
+// start refuses a command if the broker is registered, or if more is at stake than the operator has accepted. Otherwise it writes the
+// broker's record. Elections and deletions stop waiting for the broker only after ZooKeeper has it, so that a failover changes no outcome.
 func (fc *Commands) start(token uint64, c api.ForgetBroker) {
 	if why := fc.whyNot(c.ID); why != "" {
 		fc.env.Reply(token, api.ForgetBrokerReply{Err: kerr.InvalidRequest, Message: why})

@@ -37,7 +37,9 @@ func (rb *ReturnedBrokers) Reset(env *Env) {
 	*rb = ReturnedBrokers{base: base{env: env}, asked: map[deletion.Replica]struct{}{}}
 }
 
-// BrokerRegistered is called for each registration, before the broker is sent anything.
+// BrokerRegistered is called for each registration, before the broker is sent anything. For a forgotten broker, it starts the comparison of
+// its logs and the deletion of obsolete ones. A log with the name of a newer topic is deleted only if the broker is not in sync, and the
+// log is certainly the old one or a leader has all records.
 func (rb *ReturnedBrokers) BrokerRegistered(broker int32) {
 	if !rb.env.ForgottenBrokers.Has(broker) {
 		return
@@ -129,7 +131,9 @@ func (rb *ReturnedBrokers) dropDeletedLogs(broker int32) {
 	}
 }
 
-// review decides about one log, unless it is too early for that. It reports whether it has asked for its deletion.
+// review decides about one log, unless it is too early for that. It reports whether it has asked for its deletion. A log is deleted if its
+// partition no longer exists, has moved away, or belongs to a newer topic and unused allows it. The cases in which it may be the only copy
+// come first. A case without a return keeps the log, and drops it from the record.
 func (rb *ReturnedBrokers) review(r deletion.Replica, l api.HostedLog, unused func(api.HostedLog, *cluster.Partition) bool) (deletes bool) {
 	t, p := rb.env.Image.Topic(r.ID.Topic), rb.env.Image.Partition(r.ID)
 	switch {
@@ -159,7 +163,8 @@ func (rb *ReturnedBrokers) review(r deletion.Replica, l api.HostedLog, unused fu
 	return false
 }
 
-// ForgetTopic does not wait for the next tick, because a new topic of the same name may follow at once.
+// ForgetTopic has returned brokers delete their recorded logs of a deleted topic. It does not wait for the next tick, because a new topic
+// of the same name may follow at once. A topic that was only removed by hand keeps its logs.
 func (rb *ReturnedBrokers) ForgetTopic(name string) {
 	t := rb.env.Image.Topic(name)
 	if t == nil || !t.Deleting {
@@ -176,6 +181,8 @@ func (rb *ReturnedBrokers) ForgetTopic(name string) {
 	}
 }
 
+// Tick drops from the records of returned brokers what is done, and reviews the logs that are left. No log counts as unused any more,
+// because the broker may have been sent the new partition by now.
 func (rb *ReturnedBrokers) Tick() {
 	for _, broker := range rb.env.ForgottenBrokers.Returned() {
 		if !rb.env.Outbox.Registered(broker) {

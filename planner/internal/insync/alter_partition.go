@@ -60,6 +60,8 @@ func RequestOf(c *kernel.Change) *alterItem {
 	return it
 }
 
+// AlterPartition begins a leader's request to change ISRs. The reply has all its items in their order, and follows the last result. All
+// items are prepared before the first is decided, because a shrink in any of them forbids delaying the reply.
 func (ic *ISRChanges) AlterPartition(token uint64, c api.AlterPartition) {
 	if ic.env.StaleEpoch(c.Broker, c.BrokerEpoch) {
 		ic.env.Reply(token, api.AlterPartitionReply{Err: kerr.StaleBrokerEpoch})
@@ -103,7 +105,9 @@ func (ic *ISRChanges) decidePending(id partition.ID) {
 	}
 }
 
-// alter decides about one item. If the partition is being written or read, the item waits for the result.
+// alter decides about one item. If the partition is being written or read, the item waits for the result. Each path has to answer the item,
+// keep it for later or propose its write, and only one of these. A leader may get only error codes from which it recovers by itself, and no
+// replica joins whose restart the leader may have missed (unproven_replicas.go).
 func (ic *ISRChanges) alter(it *alterItem) {
 	p := ic.env.Image.Partition(it.id)
 	if p == nil && ic.env.BadTopics[it.id.Topic] == "" || p != nil && ic.env.Image.Topic(it.id.Topic).Deleting {
@@ -128,6 +132,7 @@ func (ic *ISRChanges) alter(it *alterItem) {
 		unproven = unproven || early
 		return !early && ic.mayBeMember(p, b)
 	})
+	// Leaders up to Kafka 3.1 never withdraw a rejected request, so they need a new leader epoch instead.
 	if it.call.version == 0 && (unproven && ic.fenceStale(it) || !unproven && verdict == isr.Ineligible && ic.fenceIneligible(it)) {
 		return
 	}
@@ -224,6 +229,7 @@ func (ic *ISRChanges) ineligible(version int16) *kerr.Error {
 	return kerr.OperationNotAttempted
 }
 
+// WriteApplied answers an item with the state that ZooKeeper has acknowledged.
 func (ic *ISRChanges) WriteApplied(it *alterItem, now isr.LeaderAndISR) { ic.answerAlter(it, nil, now) }
 
 // WriteConflicted decides again with the state that was found, at most three times.
@@ -239,6 +245,7 @@ func (ic *ISRChanges) WriteConflicted(it *alterItem) {
 	ic.wait(it)
 }
 
+// WriteFailed rejects an item whose state was certainly not written, so its leader may return to its older ISR.
 func (ic *ISRChanges) WriteFailed(it *alterItem) {
 	ic.answerAlter(it, kerr.OperationNotAttempted, isr.LeaderAndISR{})
 }
@@ -275,6 +282,7 @@ func (ic *ISRChanges) RefuseWaiting(id partition.ID, c *kernel.Change) {
 	}
 }
 
+// answerAlter sets the result of an item, and replies after the last one of its request. It must be called once for each item.
 func (ic *ISRChanges) answerAlter(it *alterItem, err *kerr.Error, now isr.LeaderAndISR) {
 	r := &it.call.reply.Items[it.index]
 	r.Err, r.State = err, now
@@ -287,6 +295,7 @@ func (ic *ISRChanges) answerAlter(it *alterItem, err *kerr.Error, now isr.Leader
 	}
 }
 
+// add counts a rejected item, and describes it if it is among the first few.
 func (r *refusals) add(it *alterItem, err *kerr.Error) {
 	if r.count == 0 {
 		r.first, r.reason, r.codes = it.id, err.Message, map[string]int{}
@@ -299,6 +308,7 @@ func (r *refusals) add(it *alterItem, err *kerr.Error) {
 	r.codes[err.Message]++
 }
 
+// finishAlter sends the reply, and makes one note of all rejected items.
 func (ic *ISRChanges) finishAlter(c *alterCall) {
 	if r := &c.refused; r.count > 0 {
 		text := strings.Join(r.texts, "; ")

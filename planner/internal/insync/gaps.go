@@ -17,6 +17,9 @@ import (
 // Gaps follows which replicas lack their oldest records. It has no state besides the image.
 type Gaps struct{ base }
 
+// GapsRead puts into the image which replicas lack their oldest records, so that elections avoid them, and records that for the next Baton.
+// A result counts only if the topic and the gap are still those from before the read. It ends an election's wait only if the broker has not
+// registered again since.
 func (gs *Gaps) GapsRead(e api.GapsRead) {
 	if len(e.Silent) > 0 {
 		gs.env.LogStarts.BrokersSilent(e.Silent)

@@ -38,6 +38,7 @@ func (ic *ISRChanges) Reset(env *Env) {
 	}
 }
 
+// Tick ends the waits that are over, and answers the items that were kept so that their leaders would not repeat them in a tight loop.
 func (ic *ISRChanges) Tick() {
 	maps.DeleteFunc(ic.unproven, func(_ int32, u *unprovenReplicas) bool { return u.provenAt <= ic.env.Now })
 	ic.forgetFencePauses()
@@ -45,6 +46,7 @@ func (ic *ISRChanges) Tick() {
 	ic.AnswerDelayed(isr.NoLeader)
 }
 
+// ForgetPartition rejects the open items of a deleted partition, and forgets its slot, which another partition will get.
 func (ic *ISRChanges) ForgetPartition(id partition.ID, p *cluster.Partition) {
 	ic.RefuseWaiting(id, ic.env.Scheduler.ChangeOf(p))
 	delete(ic.fencePauses, id)

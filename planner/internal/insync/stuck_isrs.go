@@ -37,7 +37,7 @@ import (
 const (
 	// joinLimit is how long a replica may take to join the ISR after its broker has registered or the ISR has changed.
 	joinLimit api.Millis = 5_000
-	// joinLimitWritten is the same for leaders that write the ISR themselves: they may report it a minute later.
+	// joinLimitWritten replaces joinLimit for leaders that write the ISR themselves: they may report it a minute later.
 	joinLimitWritten api.Millis = 90_000
 	// stuckAgain is the pause between the two measurements that find a replica caught up.
 	stuckAgain api.Millis = 2_000
@@ -149,6 +149,7 @@ func (si *StuckISRs) needConfig(topic string) {
 	}
 }
 
+// ConfigRead keeps the settings of a topic that needConfig has asked for.
 func (si *StuckISRs) ConfigRead(c api.TopicConfigRead) {
 	if _, needed := si.configs[c.Topic]; needed {
 		si.configs[c.Topic] = &c
@@ -192,6 +193,8 @@ func unreported(id partition.ID, follower, leader int32) string {
 	return fmt.Sprintf("replica %d of %v has all records, but leader %d does not report that", follower, id, leader)
 }
 
+// Tick scans the next slots for replicas that are late to join their ISR, and has their logs and those of their leaders measured. Only one
+// measurement runs at a time, and both the scan and the measurement are limited, so that a large cluster delays no election.
 func (si *StuckISRs) Tick() {
 	if si.asking || si.env.Scheduler.IsSliced() { // a large change goes first
 		return
@@ -259,7 +262,9 @@ func (si *StuckISRs) outdated(l *laggingPartition, p *cluster.Partition) bool {
 	})
 }
 
-// late returns the replicas that should have joined the ISR by now if they have caught up.
+// late returns the replicas that should have joined the ISR by now if they have caught up. A replica counts only if it and its leader are
+// connected, know the state, and have had their time since the claim, their registration and the last ISR change. Otherwise ordinary delays
+// would cause new leader epochs.
 func (si *StuckISRs) late(t *cluster.Topic, p *cluster.Partition) (out []int32) {
 	limit := joinLimit
 	if si.env.Settings.LeadersWriteISR {
@@ -285,7 +290,8 @@ func (si *StuckISRs) late(t *cluster.Topic, p *cluster.Partition) (out []int32) 
 	return out
 }
 
-// measured handles the ends of the logs.
+// measured handles the ends of the logs. A partition gets a new leader epoch only if two measurements in a row ask for it, and slow brokers
+// cannot explain them, because each epoch interrupts its clients. All partitions share one alarm.
 func (si *StuckISRs) measured(got []api.MeasuredLog) {
 	si.asking = false
 	byPartition := kernel.LogsByPartition(got)
@@ -318,7 +324,9 @@ func (si *StuckISRs) measured(got []api.MeasuredLog) {
 	}
 }
 
-// confirms stores a measurement. It reports whether this is the second one in a row that asks for a new leader epoch.
+// confirms stores a measurement. It reports whether this is the second one in a row that asks for a new leader epoch. Both have to find the
+// same replica in the same condition under the same state. It also sets when to measure next, and marks the replica as stuck if an earlier
+// epoch has not helped, or if its log has stood still for stalledAfter.
 func (si *StuckISRs) confirms(l *laggingPartition, id partition.ID, p *cluster.Partition, found lateLog) bool {
 	before, now := l.found, si.env.Now
 	sameState := l.state.LeaderEpoch == p.State.LeaderEpoch && l.state.PartitionEpoch == p.State.PartitionEpoch
@@ -372,7 +380,8 @@ func (si *StuckISRs) RaiseVersion(c *kernel.Change) {
 	}
 }
 
-// furthest returns the log of the replica outside of the ISR that is closest to joining it.
+// furthest returns the log of the replica outside of the ISR that is closest to joining it. The result is zero if the leader's end is
+// unknown, because nothing can be compared then.
 func (si *StuckISRs) furthest(p *cluster.Partition, logs []api.MeasuredLog) (out lateLog) {
 	leader := slices.IndexFunc(logs, func(l api.MeasuredLog) bool { return l.Broker == p.State.Leader })
 	if leader < 0 {

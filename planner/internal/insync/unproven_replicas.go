@@ -60,12 +60,14 @@ func (ic *ISRChanges) BrokerRegistered(b int32, offline api.Away) {
 // BrokerConnected is called when a broker can be sent the leader epochs that it has missed.
 func (ic *ISRChanges) BrokerConnected(b int32) { delete(ic.missedEpochs, b) }
 
+// BrokerOffline answers the delayed requests that would add the broker, because their leaders' writes wait for it.
 func (ic *ISRChanges) BrokerOffline(b int32) {
 	delete(ic.unproven, b)
 	ic.AnswerDelayed(b)
 }
 
-// NewEpoch notes that ZooKeeper has acknowledged a new leader epoch of the partition.
+// NewEpoch notes that ZooKeeper has acknowledged a new leader epoch of the partition. Requests from before a restart have an older epoch,
+// so the replicas are proven. So is that of a disconnected broker when it registers, because its old process has never learned this epoch.
 func (ic *ISRChanges) NewEpoch(p *cluster.Partition) {
 	for _, b := range p.Assignment.Replicas {
 		if u := ic.unproven[b]; u != nil {
@@ -150,7 +152,8 @@ func (ic *ISRChanges) addsStopping(p *cluster.Partition, it *alterItem) bool {
 }
 
 // fenceStale handles leaders up to Kafka 3.1. If such a leader gets an error code for its AlterPartition, it never withdraws the request.
-// So the partition gets a new leader epoch. The request then belongs to an older epoch, and is answered accordingly.
+// So the partition gets a new leader epoch. The request then belongs to an older epoch, and is answered accordingly. It reports false, and
+// withdraws its wish for an epoch, if no write has begun. The caller then has to answer the item.
 func (ic *ISRChanges) fenceStale(it *alterItem) (done bool) {
 	due := ic.env.Scheduler.NeededEpoch(it.id) // a new epoch that is needed for another reason has the same effect
 	if due == "" {

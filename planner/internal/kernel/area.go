@@ -8,7 +8,7 @@ import (
 // Area is one responsibility of the controller. It owns its state, and other code calls its methods. The machine calls these on all areas.
 type Area interface {
 	Tick()                   // handles the passage of time
-	AnswerCalls()            // at the end of each step: answers the calls whose outcome is known now
+	AnswerCalls()            // ends each step, after its decisions; most areas answer calls in it
 	ForgetTopic(name string) // the topic was deleted, or another one of its name was created
 	ForgetPartition(id partition.ID, p *cluster.Partition)
 	// EndCalls answers the open calls that may have changed something, because the term ends. The machine answers the others with

@@ -30,7 +30,8 @@ type ChangeRequest interface {
 	WriteClass() api.Class
 }
 
-// NewChange returns the change of a partition to a new state. It is not written yet.
+// NewChange returns the change of a partition to a new state. It is not written yet. While the partition stays offline, the state keeps its
+// evidence of lost records for the next Baton.
 func (ctx *Context) NewChange(id partition.ID, p *cluster.Partition, why partition.Strategy, next isr.LeaderAndISR) *Change {
 	c := ctx.DecisionRecord.newChange()
 	c.Slot, c.RegistrationCount = p.Slot(), ctx.Image.RegistrationCount()
@@ -59,7 +60,7 @@ func (c *Change) Class() api.Class {
 	return api.Bulk
 }
 
-// VersionSince is ChangedSince for the version of the state alone.
+// VersionSince describes how the version of a state has changed since a candidate was chosen, empty if it has not.
 func VersionSince(c *api.Candidate, p *cluster.Partition) string {
 	if p.State.PartitionEpoch == c.PartitionEpoch {
 		return ""

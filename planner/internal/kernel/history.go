@@ -107,7 +107,10 @@ func (bh *History) Reset(ctx *Context) {
 	}
 }
 
-// Load handles what the previous active Baton has recorded, nil if there is nothing. The image has to be complete.
+// Load handles what the previous active Baton has recorded, nil if there is nothing. The image has to be complete. Its durations become
+// times of this machine. Removals are dropped if the record may be from a backup, because they delete logs. The image then corrects the
+// record: registered brokers are online, and other hosts count as offline only since the claim, which makes elections wait for them. Last,
+// it keeps when replicas left their ISRs, before new states hide that.
 func (bh *History) Load(h *api.BrokerHistory) {
 	if h != nil {
 		at := bh.ctx.Now - h.Age
@@ -239,7 +242,8 @@ func (bh *History) BrokerOffline(broker int32) {
 	}
 }
 
-// BrokerRegistered is called for each registration after the claim.
+// BrokerRegistered is called for each registration after the claim. A stored history is corrected at once: the next Baton would take the
+// broker for offline, and not wait for the records that it gets from now on.
 func (bh *History) BrokerRegistered(broker int32) {
 	bh.everRegistered[broker] = true
 	delete(bh.unknown, broker)
@@ -265,7 +269,8 @@ func (bh *History) FirstState(p *cluster.Partition) {
 // ISRShrunk is called when a replica has left an ISR.
 func (bh *History) ISRShrunk() { bh.saveAt(bh.ctx.Now + recordAfter) }
 
-// ChannelUp is called when a broker has accepted a connection.
+// ChannelUp is called when a broker has accepted a connection. Unlike a registration, that proves that it runs, so its replicas may be
+// catching up.
 func (bh *History) ChannelUp(e api.ChannelUp) {
 	if _, known := bh.connected[e.Broker]; !known {
 		bh.connected[e.Broker] = e.Epoch
@@ -288,7 +293,8 @@ func (bh *History) saveNow() {
 	bh.Tick()
 }
 
-// Tick writes the history when it is due.
+// Tick writes the history when it is due. One write is in flight at a time, so that an older history cannot replace a newer one, and a
+// failed write is repeated. Deletions continue only after a write that was built after they began to wait.
 func (bh *History) Tick() {
 	if !bh.urgent {
 		bh.reviewDeletions()
@@ -318,7 +324,9 @@ func (bh *History) Tick() {
 	})
 }
 
-// current returns what the next active Baton has to know.
+// current returns what the next active Baton has to know. Times become durations before now, because Batons share no clock. In doubt, it
+// says that the cluster was seen earlier and that a broker went offline later, so that the next Baton waits for more replicas and never for
+// fewer. It marks the waits and the deletions as stored, so its result has to be written.
 func (bh *History) current() api.BrokerHistory {
 	h := api.BrokerHistory{ControllerEpoch: bh.ctx.Fence.Epoch, Removed: bh.removed, JobFromBackup: bh.jobFromBackup}
 	if bh.ctx.Now < bh.ctx.ClaimedAt+recordAfter { // brokers may still be registered that have failed before the claim
@@ -386,7 +394,8 @@ func (bh *History) FailedAt(p *cluster.Partition, leader int32) api.Millis {
 
 // CaughtUpUntil returns the latest time at which a replica outside of the ISR may have had all records, if its partition has been offline
 // since a time between offlineSince and latest. A replica may have been about to join the ISR if its broker had registered after the last
-// ISR change.
+// ISR change. It cannot have caught up while its broker was offline. An election waits for the replica if this time is close to the
+// leader's failure, so a result that is too late costs a wait, and one that is too early can cost records.
 func (bh *History) CaughtUpUntil(p *cluster.Partition, broker int32, offlineSince, latest api.Millis) api.Millis {
 	changed := p.ISRSince
 	if at, ok := bh.outOfSync[broker][p.Slot()]; ok {
@@ -397,6 +406,7 @@ func (bh *History) CaughtUpUntil(p *cluster.Partition, broker int32, offlineSinc
 	if len(all) > 0 && offlineSince == bh.seenAt && bh.seenAt < all[0].until && all[0].until < min(bh.ctx.ClaimedAt, latest) {
 		return max(until, all[0].until) // the leader may have failed at any time before the claim, also after this registration
 	}
+	// Absences that began after the partition went offline say nothing about its records.
 	for len(all) > 0 && all[len(all)-1].from > offlineSince {
 		all = all[:len(all)-1]
 	}
@@ -439,7 +449,7 @@ func (bh *History) Verify(v *Violations) {
 // SameCause is how long before its leader a replica may have gone offline from the same cause, such as a power loss.
 const SameCause api.Millis = recovery.SameCauseMS
 
-// RecordRemovals has these removals written with the next tick.
+// RecordRemovals replaces the replicas that brokers have yet to delete, and has them written with the next tick.
 func (bh *History) RecordRemovals(all []api.RemovedReplica) {
 	bh.removed = all
 	bh.saveAt(bh.ctx.Now)

@@ -20,7 +20,7 @@ const (
 // MayBeFromBackup reports whether what a claim has read may be a backup. h may be nil.
 func MayBeFromBackup(h *api.BrokerHistory) bool { return h != nil && h.Age > freshFor }
 
-// KeepFresh is called with each tick by the areas that have such a record.
+// KeepFresh is called with each tick by the areas whose record in ZooKeeper could make the next Baton delete a log.
 func (bh *History) KeepFresh() {
 	if bh.ctx.Now-bh.savedAt >= refreshEvery {
 		bh.saveAt(bh.ctx.Now)
@@ -39,10 +39,10 @@ func (bh *History) DoubtJob() {
 	}
 }
 
-// JobFromBackup reports whether there is such a doubt.
+// JobFromBackup reports whether the open job may be from a backup, so that it must neither delete nor continue a log that it finds.
 func (bh *History) JobFromBackup() bool { return bh.jobFromBackup }
 
-// EndJobDoubt is called when that job has ended, or has been replaced.
+// EndJobDoubt is called when a job that may be from a backup has ended, or has been replaced.
 func (bh *History) EndJobDoubt() {
 	if bh.jobFromBackup {
 		bh.jobFromBackup = false

@@ -30,7 +30,7 @@ func (p BrokerProgress) SilentSince() api.Millis {
 	return Never
 }
 
-// NoProgress is that of a broker for which no comparison has waited.
+// NoProgress is the progress of a broker for which no comparison has waited.
 var NoProgress = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Never}
 
 // comparisonHistory is the part of History that lets the next active Baton continue the log comparisons.
@@ -73,7 +73,9 @@ func (r waitRecord) afterChange() waitRecord {
 
 func (r waitRecord) needsWrite() bool { return r == waitsUnstored || r == storedWaitsOutdated }
 
-// loadComparisons handles what was recorded at a time.
+// loadComparisons continues the waits of a history that was written at a time. A broker keeps its progress only under the same
+// registration. If it has failed since it could be measured, its time still counts, but the waits are in doubt, because its logs were not
+// stored.
 func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 	ch := &bh.comparisons
 	if h.LossFor > 0 {
@@ -115,6 +117,7 @@ func (bh *History) mayLackLeaders() (lacks bool) {
 	return lacks
 }
 
+// doubt notes that a broker has failed whose logs may have been measured, so that a Baton which inherits the waits takes the long one.
 func (bh *History) doubt() {
 	bh.comparisons.inDoubt, bh.comparisons.record = true, bh.comparisons.record.afterChange()
 }
@@ -134,7 +137,7 @@ func (bh *History) MayHaveBeenMeasured(broker int32) bool {
 // InDoubt reports whether a broker has failed again whose logs may have been measured.
 func (bh *History) InDoubt() bool { return bh.comparisons.inDoubt }
 
-// addComparisons adds them to what is recorded now.
+// addComparisons adds the waits and the brokers' progress to a history that is about to be written, and counts them as stored.
 func (bh *History) addComparisons(h *api.BrokerHistory) {
 	ch := &bh.comparisons
 	h.LossFor, h.InDoubt = max(0, ch.lossUntil-bh.ctx.Now), ch.inDoubt
@@ -185,7 +188,8 @@ func (bh *History) EndWaits() {
 	}
 }
 
-// forgetProgress is called when a registration begins or ends.
+// forgetProgress is called when a registration begins or ends. The next process has to be measured anew, but the time that partitions have
+// waited beside the old one is kept. That of a suspect was kept when it was suspected.
 func (bh *History) forgetProgress(broker int32) {
 	if bh.ProgressOf(broker).Acknowledged != Never {
 		bh.doubt()
@@ -205,6 +209,7 @@ func (bh *History) ProgressOf(broker int32) BrokerProgress {
 	return NoProgress
 }
 
+// ProgressBeforeClaim returns how far a broker's present registration had come under the previous active Baton.
 func (bh *History) ProgressBeforeClaim(broker int32) BrokerProgress {
 	if p, ok := bh.comparisons.beforeClaim[broker]; ok {
 		return p
@@ -225,7 +230,8 @@ func (bh *History) LogsAwaited(broker int32) {
 	bh.setProgress(broker, p)
 }
 
-// WaitBegins is called with the times from which a partition's wait would count if a broker had been the first to return.
+// WaitBegins is called with the times from which a partition's wait would count if a broker had been the first to return. The broker keeps
+// the latest times of all its partitions, so that a failover shortens no wait.
 func (bh *History) WaitBegins(broker int32, acknowledged, measured api.Millis) {
 	p := bh.ProgressOf(broker)
 	if p.Acknowledged != Never && acknowledged != Never {
@@ -250,7 +256,7 @@ func (bh *History) ReplicasAcknowledged(broker int32) {
 	}
 }
 
-// LogsMeasured is called with the result.
+// LogsMeasured notes since when a log of a broker is known, whether its last measurement has failed for any, and whether it has records.
 func (bh *History) LogsMeasured(broker int32, logs []api.MeasuredLog) {
 	p := bh.ProgressOf(broker)
 	if slices.ContainsFunc(logs, func(l api.MeasuredLog) bool { return l.Log != nil }) {
@@ -274,6 +280,7 @@ func (bh *History) NoteLoss(until api.Millis) {
 // LossSeen reports whether a log in the cluster has lost records a short time ago.
 func (bh *History) LossSeen() bool { return bh.ctx.Now < bh.comparisons.lossUntil }
 
+// LossSeenUntil returns until when elections take the long wait, because a log has lost records.
 func (bh *History) LossSeenUntil() api.Millis { return bh.comparisons.lossUntil }
 
 // SavingLoss reports whether a loss was seen that the next active Baton would not know yet.

@@ -33,7 +33,8 @@ type deletionHistory struct {
 	giveUpAt  api.Millis // when deletions stop waiting for writes that keep failing; 0: the last one has succeeded
 }
 
-// StoreDeletion stores what brokers have yet to do about a deleted topic, if there is anything. It then calls then after the write.
+// StoreDeletion stores what brokers have yet to do about a deleted topic, if there is anything. It then calls then after the write. If it
+// reports false, then is never called. The topic's znodes have to stay until that write, or a failover would lose the orders.
 func (bh *History) StoreDeletion(t *cluster.Topic, then func()) (writes bool) {
 	anyPartition := func(is func(int32, partition.ID) bool) func(int32) bool {
 		return func(broker int32) bool {
@@ -95,7 +96,7 @@ func (bh *History) reviewDeletions() {
 	}
 }
 
-// updateDeletions reports whether they have changed.
+// updateDeletions takes the pending deletions from the outbox for the next write, and reports whether they differ from the stored ones.
 func (bh *History) updateDeletions() bool {
 	d := &bh.deletions
 	if len(d.waiting) == 0 && len(d.stored) == 0 && len(bh.brokersWithOrphans()) == 0 {
@@ -134,6 +135,7 @@ func (bh *History) ordersWritten(all []api.PendingDeletion, r api.Result) {
 	}
 }
 
+// pendingLogs returns the logs of deleted topics that brokers have yet to delete, as far as they fit into the znode.
 func (bh *History) pendingLogs() []api.PendingDeletion {
 	var lists [][]api.PendingDeletion
 	for _, broker := range bh.brokersWithOrphans() {
@@ -148,6 +150,7 @@ func (bh *History) pendingLogs() []api.PendingDeletion {
 	return ShareRoom(lists, storedLogBytes, bytesOf)
 }
 
+// pendingMetadata returns the newest deleted partitions that brokers may still have in their metadata, as far as they fit into the znode.
 func (bh *History) pendingMetadata() []api.PendingDeletion {
 	var lists [][]api.PendingDeletion
 	newest := bh.ctx.Outbox.NewestDeletions(storedMetadataBytes / partitionBytes)

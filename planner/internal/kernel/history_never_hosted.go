@@ -25,11 +25,13 @@ func (bh *History) NeverHosted(p *cluster.Partition, broker int32) bool {
 	return bh.initialised.Has(p.Slot()) || bh.unknown[broker]
 }
 
-// IsAssumption reports whether NeverHosted relies on its last rule, which is wrong for a broker that has failed before it joined any ISR.
+// IsAssumption reports whether NeverHosted can only conclude from the ISRs that a broker has never existed. That is wrong for a broker that
+// has failed before it joined any ISR.
 func (bh *History) IsAssumption(p *cluster.Partition) bool {
 	return p.Known && !bh.initialised.Has(p.Slot())
 }
 
+// neverInSync reports whether all partitions of a broker still have their first state or none, and no ISR has the broker.
 func (bh *History) neverInSync(broker int32) bool {
 	for slot := range bh.ctx.Image.HostedBy(broker).All() {
 		if _, p := bh.ctx.Image.At(slot); p.StateError() != "" || p.Known && (p.State.PartitionEpoch > 0 || p.State.ISR.Has(broker)) {

@@ -31,6 +31,9 @@ func (bh *History) LacksProof(p *cluster.Partition) bool {
 // RecordedPartitions returns the partitions whose incomplete replicas are recorded.
 func (bh *History) RecordedPartitions() cluster.Slots { return bh.incomplete.Clone() }
 
+// addIncomplete adds the replicas with gaps and the unfinished copies to a history that is about to be written, and forgets the partitions
+// that have none left. The room is limited, so those come first that the next Baton cannot find otherwise. That a copy was never in sync is
+// stored with the state's version, because it holds only up to that one.
 func (bh *History) addIncomplete(h *api.BrokerHistory) {
 	room := maxRecordedReplicas
 	var first, last []int32

@@ -91,7 +91,7 @@ func (ls *LogStarts) Hurry(p *cluster.Partition) {
 	}
 }
 
-// BrokersSilent restarts the waits that need an answer of these brokers. A leader that is proven to be stalled has failed, and its
+// BrokersSilent restarts the waits that need an answer of a silent broker. A leader that is proven to be stalled has failed, and its
 // partition takes no writes until it is replaced.
 func (ls *LogStarts) BrokersSilent(silent isr.Set) {
 	for broker, b := range ls.brokers {
@@ -105,7 +105,8 @@ func (ls *LogStarts) BrokersSilent(silent isr.Set) {
 	}
 }
 
-// StartRead follows the comparison of a replica with its leader.
+// StartRead notes that the start of a replica's log was compared with its leader's, and has the partition decided if it has waited for
+// that.
 func (ls *LogStarts) StartRead(id partition.ID, p *cluster.Partition, broker int32) {
 	b := ls.brokers[broker]
 	if b == nil {
@@ -118,6 +119,7 @@ func (ls *LogStarts) StartRead(id partition.ID, p *cluster.Partition, broker int
 	}
 }
 
+// Tick ends the waits whose election has become impossible, and those that have reached their limit. Only the latter count as read.
 func (ls *LogStarts) Tick() {
 	for _, broker := range ordered.Keys(ls.brokers) {
 		b := ls.brokers[broker]

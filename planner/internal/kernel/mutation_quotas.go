@@ -40,6 +40,7 @@ func (mq *MutationQuotas) Charge(c *Mutations, partitions int) *Rejection {
 // Throttle returns the rest of the throttle time.
 func (c *Mutations) Throttle(now api.Millis) api.Millis { return max(0, c.wait-(now-c.at)) }
 
+// QuotasChanged applies the quotas that were read. An entity with an unreadable znode keeps its last one.
 func (mq *MutationQuotas) QuotasChanged(e api.QuotasChanged) {
 	for _, r := range e.Read {
 		mq.quotas.Set(r.Entity, r.Rate)

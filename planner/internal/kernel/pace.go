@@ -36,11 +36,11 @@ type Pace struct {
 	portion cluster.Slots    // the partitions whose changes may be written now
 	shares  map[int32]*share // by broker
 	number  int              // how many portions of the same change were before it
-	divides bool             // it belongs to a change that needs several portions
-	beganAt api.Millis       // when it got its first partition
+	divides bool             // the portion belongs to a change that needs several portions
+	beganAt api.Millis       // when the portion got its first partition
 
-	waiting      cluster.Slots // the partitions for which it had no room
-	waitingSince api.Millis    // since when there have been any
+	waiting      cluster.Slots // the partitions for which the portion had no room
+	waitingSince api.Millis    // since when partitions have been waiting
 }
 
 // share is a broker's part of the portion.
@@ -125,6 +125,7 @@ func (pc *Pace) getsState(p *cluster.Partition, broker int32) bool {
 	return broker == p.State.Leader || !pc.ctx.Image.ShuttingDown(broker)
 }
 
+// add puts a partition into the portion, and charges its brokers for it, even if they have no room left.
 func (pc *Pace) add(p *cluster.Partition) {
 	if pc.portion.Len() == 0 {
 		pc.beganAt = pc.ctx.Now
@@ -138,6 +139,7 @@ func (pc *Pace) add(p *cluster.Partition) {
 	}
 }
 
+// shareOf returns a broker's part of the portion. Its room doubles with each portion of a change, and depends on no broker's speed.
 func (pc *Pace) shareOf(broker int32) *share {
 	s := pc.shares[broker]
 	if s == nil {
@@ -172,6 +174,7 @@ func (pc *Pace) delaysShutdown() bool {
 	return slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool { return im.ShuttingDown(b.ID) && pc.AnyWaits(im.HostedBy(b.ID)) })
 }
 
+// isLate reports whether the portion has taken as long as a broker may be silent.
 func (pc *Pace) isLate() bool { return pc.ctx.Now-pc.beganAt >= waits.SilentBrokerMS }
 
 // NextPortion has the next waiting partitions decided when the portion has ended, and all of them at the time limit.
@@ -221,7 +224,9 @@ func (pc *Pace) takeRestOfShutdown() {
 	pc.ctx.Scheduler.RecheckSlots(due)
 }
 
-// fillPortion takes the leaders of brokers that are shutting down first, because these may be killed if they take too long.
+// fillPortion moves waiting partitions into the portion while their brokers have room, and has them decided. It takes the leaders of
+// brokers that are shutting down first, and then their followers, because these brokers may be killed if they take too long. A partition
+// that has stopped working is decided even without room.
 func (pc *Pace) fillPortion() {
 	im := pc.ctx.Image
 	// Any other reason for which a partition cannot wait has it decided at once.

@@ -50,7 +50,8 @@ func (ws *PendingWrites) get(seq uint64) (w PendingWrite, found bool) {
 	return w, found
 }
 
-// Take is get, and removes the write.
+// Take returns the write with a Seq, and removes it. The entry is only marked, and the list is compacted when more than half of it is done,
+// so that a large change takes linear time.
 func (ws *PendingWrites) Take(seq uint64) (w PendingWrite, found bool) {
 	i, found := ws.index(seq)
 	if !found {

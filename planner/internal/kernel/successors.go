@@ -26,14 +26,14 @@ type successor struct {
 	awaited  map[int32]uint64 // by slot; the answer to a request with a higher number ends the wait
 	answered cluster.Slots    // the partitions that have had their answer, until they are decided
 	askedAt  api.Millis       // when the first of awaited began to wait, or the last answer if that is later
-	silence  api.Millis       // the time since then, at the last tick
+	silence  api.Millis       // the time since askedAt, at the last tick
 }
 
 func (su *Successors) Reset(ctx *Context) {
 	*su = Successors{base: base{ctx: ctx}, brokers: map[int32]*successor{}}
 }
 
-// RegistrationEnded drops the question. The partitions of that broker are decided again anyway.
+// RegistrationEnded stops waiting for a broker's answer. Its partitions are decided again anyway.
 func (su *Successors) RegistrationEnded(broker int32) { delete(su.brokers, broker) }
 
 func (su *Successors) ForgetPartition(_ partition.ID, p *cluster.Partition) {

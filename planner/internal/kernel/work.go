@@ -64,7 +64,8 @@ func (all WorkTables) Verify(v *Violations) {
 	}
 }
 
-// Of returns a partition's work, for reading or clearing fields.
+// Of returns a partition's work, for reading or clearing fields. Partitions without work share one empty value, so setting a field needs
+// Add.
 func (t *WorkTable[W]) Of(id partition.ID) *W {
 	if len(t.pages) == 0 { // nearly always, and each decision asks several tables
 		return &t.none
@@ -132,7 +133,9 @@ func (t *WorkTable[W]) drop(id partition.ID) {
 	}
 }
 
-// dropEmpty frees memory. A map that was large stays slow to iterate over, so it goes too.
+// dropEmpty frees the work that has become empty, and the pages without work. It looks only at what was handed out since the last tick, so
+// waiting partitions cost nothing. The cached page may be among the freed ones, and is looked up again. An empty map goes too, because one
+// that was large stays slow to iterate over.
 func (t *WorkTable[W]) dropEmpty() {
 	for _, page := range t.used {
 		for i, w := range &page.work {

@@ -21,6 +21,7 @@ func (f *writesInFlight) of(p *cluster.Partition) *Change {
 	return f.changes[p.Slot()]
 }
 
+// add notes a change whose partition has none in flight. The counters have to mirror those of remove.
 func (f *writesInFlight) add(c *Change) {
 	if int(c.Slot) >= len(f.changes) {
 		f.changes = append(f.changes, make([]*Change, c.Slot+1)...) // at least twice as many, so that it is copied seldom

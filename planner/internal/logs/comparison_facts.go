@@ -28,8 +28,9 @@ type scratch struct {
 	decider election.Decider
 }
 
-// gather returns that for a partition. stored is its comparison so far, nil if there is none. copies are its unfinished copies.
-// The result uses the memory of the last one.
+// gather returns all that election.Decide needs to know of a partition. stored is its comparison so far, nil if there is none. copies are
+// its unfinished copies. The result uses the memory of the last one. It must not change the stored comparison, because forecasts call it,
+// too. The deadlines come last, because they depend on the replicas.
 func (lc *LogComparisons) gather(id partition.ID, p *cluster.Partition, in partition.Input, stored *comparison, copies isr.Set) gathered {
 	c, starts := lc.continued(id, p, in, stored, copies)
 	facts := election.Partition{ISR: in.Current.ISR, Damaged: p.State.DamagedReplicas(), LostRecords: p.State.LostRecords,
@@ -56,7 +57,9 @@ func (lc *LogComparisons) gather(id partition.ID, p *cluster.Partition, in parti
 	return gathered{facts, c, starts}
 }
 
-// continued returns a partition's comparison as of now.
+// continued returns a copy of a partition's comparison as of now, and when each broker would begin its wait. A paused comparison begins a
+// new wait, to which the earlier ones of the outage are added. The start of a running wait only moves to an earlier time, so that no
+// returning broker prolongs it.
 func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in partition.Input, stored *comparison,
 	copies isr.Set) (comparison, []brokerStart) {
 	c := newComparison(p)
@@ -87,7 +90,8 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 	return c, starts
 }
 
-// replica returns what is known of one replica.
+// replica returns what is known of one replica. It is offline, measured, still being measured, or unmeasurable after a failure or its time
+// limit. Only an answer of the broker's present registration counts as measured, because a restart can lose records.
 func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comparison, b int32) election.Replica {
 	r := election.Replica{KeptRunning: lc.keptRunning(p, c, b), Leads: lc.leads(p, c, b), MayHaveMore: lc.MayHaveMore(id, p, b),
 		ReplicaLog: election.ReplicaLog{ID: b, InSync: p.State.WasInSync(b), Joining: slices.Contains(p.Assignment.Adding, b),
@@ -114,6 +118,9 @@ func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 	return r
 }
 
+// describeOffline fills in what decides whether an election waits for an offline replica: whether an operator has given it up or its
+// directory has failed, which high watermark limits its committed records, and which log it had when it was last measured. A limit can end
+// the wait, so it needs proof, which an ISR from a backup is not.
 func (lc *LogComparisons) describeOffline(id partition.ID, p *cluster.Partition, c *comparison, r *election.Replica) {
 	switch r.Forgotten = lc.env.ForgottenBrokers.Covers(id, p, r.ID); {
 	case lc.env.ForgottenBrokers.AcceptsLoss(id, p, r.ID), r.Forgotten && lc.ReplacesForgotten(id, p):
@@ -138,7 +145,7 @@ func (lc *LogComparisons) knownLog(p *cluster.Partition, c *comparison, b int32)
 	return nil
 }
 
-// lastAnswer is knownLog, but also returns a measurement that has failed.
+// lastAnswer returns the last measurement of an online replica under its broker's current registration, even a failed one, or nil.
 func (lc *LogComparisons) lastAnswer(p *cluster.Partition, c *comparison, b int32) *comparedLog {
 	if l := lc.brokers[b]; l != nil && c != nil && lc.isOnline(p, b) {
 		return c.logs.of(b, l.epoch)

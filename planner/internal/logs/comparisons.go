@@ -106,7 +106,9 @@ const (
 	remeasurePause api.Millis = 2_000
 )
 
-// ComparesLogs reports whether the pending election would choose a replica that may have lost records in a restart.
+// ComparesLogs reports whether the pending election would choose a replica that may have lost records in a restart. next and why are that
+// election. Evidence of a loss or of a restore comes first, because it demands a comparison even for a single replica, or if comparisons
+// are switched off.
 func (lc *LogComparisons) ComparesLogs(p *cluster.Partition, in partition.Input, next isr.LeaderAndISR, why partition.Strategy) bool {
 	if _, waits := lc.resumed[p.Slot()]; waits && p.State.Leader == isr.NoLeader || p.State.LostRecords || lc.HasDamagedOnline(p) {
 		return true
@@ -166,7 +168,9 @@ func (lc *LogComparisons) compareAgain(c *comparison, at api.Millis) {
 	lc.due[at/1000].Add(c.slot)
 }
 
-// Tick decides partitions again whose wait is over or whose replicas did not answer.
+// Tick decides partitions again whose wait is over or whose replicas did not answer. It looks only at the seconds that are due, because
+// most partitions of a cluster may be waiting. Before that, it raises the alarms of the last elections, and has the waits stored for the
+// next Baton.
 func (lc *LogComparisons) Tick() {
 	lc.reportGaveUp()
 	if lc.count == 0 {
@@ -248,7 +252,8 @@ func (lc *LogComparisons) all(yield func(partition.ID, *comparison) bool) {
 	}
 }
 
-// NewEpoch is called when ZooKeeper has acknowledged a new leader epoch.
+// NewEpoch is called when ZooKeeper has acknowledged a new leader epoch. If the election has given up records, later ones must not demand
+// them again.
 func (lc *LogComparisons) NewEpoch(c *kernel.Change, p *cluster.Partition) {
 	if c.Strategy == partition.Unclean || c.Loss != nil && c.Loss.Records > 0 {
 		lc.accepted[c.ID] = c.To.LeaderEpoch
@@ -275,7 +280,7 @@ func (lc *LogComparisons) LoadGivenUp(elections []loss.GivenUp) {
 	}
 }
 
-// Disable turns log comparisons off; see the field onCopy.
+// Disable makes this the machine of a copy of the cluster, which can measure no log, and elects by the forecasts of Resume.
 func (lc *LogComparisons) Disable() { lc.onCopy, lc.resumed = true, map[int32]api.Prospect{} }
 
 func (lc *LogComparisons) Verify(v *kernel.Violations) {

@@ -12,6 +12,10 @@ import (
 	"baton/planner/internal/kernel"
 )
 
+// A claim recognizes a restarted replica by a registration that is newer than the partition's state. A state that was decided just before a
+// registration, and written after it, hides that restart, and the replica could lead with a short log. So the next Baton trusts a state
+// only for the registrations that this record lists. Listing one too late costs an ISR shrink; listing it too early can cost records.
+
 // Registrations keeps /baton/registrations; see api.Registrations. It lists a registration as soon as no state can hide it from the next
 // Baton. Nothing waits for that write.
 type Registrations struct {
@@ -88,14 +92,16 @@ func (rs *Registrations) RereadStates() {
 	}
 }
 
-// StateUnchanged is called when a read has found the state that the image has.
+// StateUnchanged is called when a read has found the state that the image has. Its zxid can prove that the state is older than a
+// registration, and so hides nothing.
 func (rs *Registrations) StateUnchanged(p *cluster.Partition, zxid int64) {
 	if p.Seen == 0 && p.State.ISR.Any(func(b int32) bool { return rs.unlisted[b] != nil && rs.mayHide(p.Slot(), b) }) {
 		p.Seen = zxid
 	}
 }
 
-// Save writes the record if it can list another registration. It is called at the end of each step.
+// Save writes the record if it can list another registration. It is called at the end of each step. It needs the step's decisions, because
+// a write in flight can hide a registration, too. One write is in flight at a time, and a failed one is repeated.
 func (rs *Registrations) Save() {
 	for b, slots := range rs.unlisted {
 		if i := slices.IndexFunc(slots, func(slot int32) bool { return rs.mayHide(slot, b) }); i >= 0 {

@@ -17,7 +17,7 @@ func (lc *LogComparisons) Contradicted(id partition.ID, p *cluster.Partition, ne
 	c.contradicted, c.origin, c.lostVersion, c.newest = true, lostStates, true, newest
 }
 
-// IsContradicted reports whether a partition has to lose its leader because of that.
+// IsContradicted reports whether a partition has to lose its leader because brokers know a later state than ZooKeeper.
 func (lc *LogComparisons) IsContradicted(id partition.ID) bool {
 	c := lc.work.Of(id).comparison
 	return c != nil && c.contradicted
@@ -54,6 +54,8 @@ const (
 	lostStates // ZooKeeper has lost them in a restore
 )
 
+// originOf returns where the leader epochs in an answer come from. One that ZooKeeper does not know shows a restore, unless it can be from
+// a deleted topic, whose log must not win.
 func (lc *LogComparisons) originOf(p *cluster.Partition, got *api.MeasuredLog) origin {
 	switch isNewer := got.Newer > 0 || got.Log != nil && got.Log.ShowsRestore(int32(p.State.LeaderEpoch)); {
 	case !isNewer && !wasSentLostEpoch(p, got):

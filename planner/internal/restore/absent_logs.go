@@ -15,7 +15,7 @@ import (
 // leader would make the broker with the only copy truncate it. So the partition stays held after the wait, until each broker that may have
 // the log has listed its logs or is forgotten. A broker that lacks a log is not cleared, so the next Baton finds the same proof.
 
-// hasNoOnlineLog reports whether there is that proof for a held partition.
+// hasNoOnlineLog reports whether a replica of a held partition has listed no log of it, and no online replica has listed one.
 func (re *Restore) hasNoOnlineLog(id partition.ID, p *cluster.Partition) (proved bool) {
 	if !re.env.Outbox.Holds(p.Slot()) {
 		return false
@@ -32,7 +32,8 @@ func (re *Restore) hasNoOnlineLog(id partition.ID, p *cluster.Partition) (proved
 	return proved
 }
 
-// MayHaveOnlyLog returns the brokers that such a partition waits for.
+// MayHaveOnlyLog returns the brokers that a partition without an online log waits for: those that have not listed their logs, and its
+// offline replicas that have one. It is empty for all other partitions.
 func (re *Restore) MayHaveOnlyLog(id partition.ID, p *cluster.Partition) []int32 {
 	if !re.hasNoOnlineLog(id, p) {
 		return nil
@@ -127,7 +128,7 @@ func namesOf(ids []partition.ID) string {
 	return strings.Join(phrase.Few(phrase.Each(ids, partition.ID.String), maxNamed), ", ")
 }
 
-// noteAbsentLogs adds these partitions to the plan that ends the wait.
+// noteAbsentLogs tells the operator who ends the wait which partitions stay offline, and which start empty.
 func (re *Restore) noteAbsentLogs(c *logCall) {
 	waiting, brokers, empty := re.absentLogs()
 	if len(waiting) > 0 {

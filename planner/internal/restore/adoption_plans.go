@@ -19,7 +19,8 @@ import (
 
 // This file decides which replicas the partitions of an adoption get. Nothing in it changes the machine.
 
-// planAdoptions completes the plan of a call.
+// planAdoptions returns an adoption for each topic of some sorted logs, and adds them to the plan of a call. A topic that lacks its id or
+// settings refuses a call that names it, and is only left out of a call for all topics.
 func (lc *LogCommands) planAdoptions(c *logCall, logs []unknown.Log) (adoptions map[string]*adoption, refusal string) {
 	adoptions = map[string]*adoption{}
 	for _, of := range unknown.ByTopic(logs) {
@@ -41,7 +42,8 @@ func (lc *LogCommands) planAdoptions(c *logCall, logs []unknown.Log) (adoptions 
 	return adoptions, ""
 }
 
-// identify gives an adoption the settings and the id of a topic that ZooKeeper does not know. It returns what is wrong with them.
+// identify gives an adoption the settings and the id of a topic that ZooKeeper does not know. It returns what is wrong with them. Neither
+// is ever guessed: brokers reject a log with another id, and the default retention could delete its records.
 func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (refusal string) {
 	first, isOther := unknown.OfOtherTopic(logs)
 	lastID, removed := lc.env.RemovedTopics.IDOf(a.name)
@@ -90,7 +92,8 @@ func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (re
 	return ""
 }
 
-// assign gives each partition with unknown logs the replicas that exist.
+// assign gives each partition with unknown logs the brokers that have them as its replicas. The topic's other partitions stay, and missing
+// numbers become empty partitions, because Kafka allows no gaps. Each risk is noted in the plan, which is all that the operator approves.
 func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
 	if removed := lc.env.RemovedTopics.Of(a.name); removed != nil { // it continues with its last states
 		a.parts, a.logs = removed.Assignments(), logs
@@ -153,8 +156,8 @@ func (lc *LogCommands) withoutOlder(c *logCall, a *adoption, logs []unknown.Log)
 	return slices.DeleteFunc(slices.Clone(logs), func(l unknown.Log) bool { return !l.Reason.IsOrder() })
 }
 
-// noteRivals reports whether the election after an adoption could prefer a log of a deleted topic, and adds what it would lose to the plan.
-// Topic ids do not rule that out, because brokers accept a log from before the topics had ids.
+// noteRivals reports whether the election among some candidates could prefer a log of a deleted topic, and adds what it would lose to the
+// plan.
 func (lc *LogCommands) noteRivals(c *logCall, logs []unknown.Log, candidates isr.Set) bool {
 	id := logs[0].ID()
 	rivals := candidates.Filter(func(b int32) bool { return c.bytesOf(b, id) > 0 })
@@ -195,7 +198,10 @@ func (c *logCall) putAtStake(id partition.ID, brokers isr.Set, certain bool) {
 	}
 }
 
-// replicasOf returns the replicas of one partition, and notes its holders. It returns nil if the logs cannot be adopted.
+// replicasOf returns the replicas of one partition, and notes its holders. It returns nil if the logs cannot be adopted. The holders become
+// the ISR among which the comparison of logs elects. Each broker with a log stays a replica, and the replication factor does not fall. Two
+// logs cannot be merged, so it leaves out a partition whose leader has other records, or whose in-sync replica may have some and has not
+// answered.
 func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) []int32 {
 	id := logs[0].ID()
 	var holders isr.Set
@@ -205,6 +211,7 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 	p := lc.env.Image.Partition(id)
 	if p == nil || !p.Known {
 		a.holders[id.Number] = holders
+		// The preferred leaders take turns among the largest logs.
 		turn := int(id.Number) % len(holders)
 		if c.bytesOf(holders[turn], id) < c.bytesOf(holders[0], id) { // Kafka's controller would elect the first one
 			turn = 0
@@ -258,6 +265,7 @@ func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) [
 // The results of bytesOf that are no size.
 const noLog, mayHaveLog int64 = -1, -2
 
+// bytesOf returns the size of a broker's log, noLog if it certainly has none, and mayHaveLog if it has not listed all its logs.
 func (c *logCall) bytesOf(broker int32, id partition.ID) int64 {
 	load := c.loads[broker]
 	if load == nil {

@@ -56,6 +56,8 @@ const (
 	settingsApplyIn api.Millis = 2_000
 )
 
+// advanceAdoptions takes the next step of each adoption, and answers the call when all have ended or its time is up. Only the logs of ended
+// adoptions whose topic was written stop being unknown.
 func (lc *LogCommands) advanceAdoptions(c *logCall) {
 	var adopted []unknown.Log
 	open := false
@@ -79,7 +81,8 @@ func (lc *LogCommands) advanceAdoptions(c *logCall) {
 	lc.env.Restore.resolved(adopted)
 }
 
-// advance takes the next step.
+// advance takes the next step of an adoption. The cases are the steps of the type's comment, and must keep their order. An empty case
+// waits.
 func (lc *LogCommands) advance(c *logCall, a *adoption) {
 	switch t := lc.env.Image.Topic(a.name); {
 	case a.isOvertaken(t):
@@ -128,7 +131,7 @@ func (lc *LogCommands) ReplacesEmptyLeader(id partition.ID) bool {
 	return lc.adopts(id) && lc.call.adoptions[id.Topic].empty[id.Number]
 }
 
-// succeeded ends an adoption whose write has failed.
+// succeeded reports whether an adoption may continue after a write. A failed write ends it.
 func (c *logCall) succeeded(a *adoption, r api.Result) bool {
 	if r.Outcome != api.Applied {
 		a.done, c.failure = true, "cannot write topic "+a.name+": "+cmp.Or(r.Reason, "it has changed meanwhile")
@@ -136,6 +139,8 @@ func (c *logCall) succeeded(a *adoption, r api.Result) bool {
 	return !a.done
 }
 
+// writeTopic creates the topic's znode, or replaces the version of the plan. The image gets the new replicas and their states in the same
+// step, so that no rule decides a partition with the new replicas and the old ISR.
 func (lc *LogCommands) writeTopic(c *logCall, a *adoption) {
 	a.nextAt = kernel.Never
 	written := func(r api.Result, exists bool) {
@@ -170,7 +175,9 @@ func (lc *LogCommands) writeTopic(c *logCall, a *adoption) {
 	lc.env.TopicWrites.Start(a.name, seq)
 }
 
-// writeStates continues with numbers that are very likely higher than those that brokers and clients know.
+// writeStates has a state without a leader written for each partition, with the holders of its logs as the ISR. Its leader epoch and
+// version are very likely higher than those that brokers and clients know. A partition with a write in flight stays in a.holders for the
+// next tick.
 func (lc *LogCommands) writeStates(a *adoption, t *cluster.Topic) {
 	for n, holders := range a.holders {
 		id, p := partition.ID{Topic: a.name, Number: n}, t.Partition(n)

@@ -48,7 +48,7 @@ func (fi *Findings) Reset(env *Env) { *fi = Findings{base: base{env: env}} }
 
 func (fi *Findings) ForgetPartition(_ partition.ID, p *cluster.Partition) { fi.Elected(p) }
 
-// Elected is called when a partition has a leader.
+// Elected ends the doubts about a partition's state, because ZooKeeper has one with a leader.
 func (fi *Findings) Elected(p *cluster.Partition) {
 	fi.outdated.Remove(p.Slot())
 	fi.waited.Remove(p.Slot())

@@ -17,7 +17,7 @@ import (
 // This file asks brokers for their logs with DescribeLogDirs, and compares these with the image.
 
 const (
-	// listWithin is how long a registered broker may take for that.
+	// listWithin is how long a registered broker may take to list its logs.
 	listWithin api.Millis = waits.ListLogsMS
 	// listEvery is how often a broker is asked while it has something unexpected, and listAgainAfter the pause after an error.
 	listEvery, listAgainAfter api.Millis = 10_000, 2_000
@@ -28,15 +28,15 @@ type listing struct {
 	cleared, late bool // see api.Restore
 	listed        bool // it has listed its logs under this claim
 	failed        bool // a request for them has failed
-	hasFailedDir  bool // so it may have any log
+	hasFailedDir  bool // a log directory has failed, so it may have any log
 	logs          []unknown.Log
 	missing       []partition.ID        // it is in their ISRs, and has no logs of them
 	lacks         map[partition.ID]bool // the held partitions with a state of which it is a replica without a log
 	withLog       cluster.Slots         // the partitions of which it is a replica with a log
-	withRecords   cluster.Slots         // those whose logs are not empty
+	withRecords   cluster.Slots         // the partitions of withLog whose logs are not empty
 	askAgain      bool                  // it is asked even if it is cleared
 	registration  epoch.Broker
-	listBy        api.Millis // listWithin after that registration
+	listBy        api.Millis // listWithin after it has registered
 	seq           uint64     // of the request in flight; 0: none
 	askAt         api.Millis
 	err           string
@@ -44,6 +44,8 @@ type listing struct {
 
 func (l *listing) hasAnswered() bool { return l.cleared || l.listed }
 
+// askBrokers sends DescribeLogDirs to each registered broker that is not cleared, one request at a time. It drops the unknown logs of
+// forgotten brokers, which would hold their partitions for ever.
 func (re *Restore) askBrokers() {
 	for _, id := range ordered.Keys(re.brokers) {
 		switch l, b := re.brokers[id], re.env.Image.Broker(id); {
@@ -56,7 +58,9 @@ func (re *Restore) askBrokers() {
 	}
 }
 
-// LogDirsRead handles an answer to DescribeLogDirs, which may be another area's.
+// LogDirsRead handles an answer to DescribeLogDirs, which may be another area's. It replaces the broker's listing. A missing log counts
+// only for a held partition, because the broker may be about to create any other. A cleared broker is not awaited after a failover, so it
+// is cleared only if nothing is unknown, missing or unreadable. The review looks at all partitions, and therefore follows only a change.
 func (re *Restore) LogDirsRead(e api.LogDirsRead) {
 	l := re.brokers[e.Broker]
 	if l == nil || l.seq != e.Seq {
@@ -108,7 +112,7 @@ func (env *Env) hasLogOfUnreadTopic(load *job.Load) bool {
 	return false
 }
 
-// resolved drops logs that an operator has adopted or discarded.
+// resolved drops logs that an operator has adopted or discarded. logs has to be sorted.
 func (re *Restore) resolved(logs []unknown.Log) {
 	partitions := map[partition.ID]bool{}
 	for _, l := range logs {
@@ -136,7 +140,9 @@ func (env *Env) unknownLogsOf(broker int32, load *job.Load) (logs []unknown.Log)
 	return logs
 }
 
-// whyUnknown returns nothing for the log of a replica, for one whose deletion was ordered, and if a znode is unreadable.
+// whyUnknown returns why ZooKeeper does not account for a broker's log. It returns nothing for the log of a replica, for one whose deletion
+// was ordered since the restore, and if a znode is unreadable. An operator can discard each log with a reason, so a doubt must give none.
+// The first case that applies counts.
 func (env *Env) whyUnknown(broker int32, id partition.ID) unknown.Reason {
 	t, hasOldOrder := env.Image.Topic(id.Topic), env.Findings.oldOrders[id.Topic]
 	switch p := t.Partition(id.Number); {

@@ -45,7 +45,7 @@ type omission struct {
 	note   string
 }
 
-// omissionWeight says how much clients miss such logs.
+// omissionWeight says how much clients miss the logs that a plan leaves out.
 type omissionWeight int
 
 const (
@@ -54,7 +54,7 @@ const (
 	offlineWithout                       // the partition has no leader, and they may be its only copy
 )
 
-// Resolve begins a call.
+// Resolve begins a call by asking all registered brokers for their logs, so that no plan rests on an old list. Tick continues it.
 func (lc *LogCommands) Resolve(token uint64, r api.ResolveLogs) {
 	if lc.call != nil {
 		lc.env.Reply(token, api.ResolveLogsReply{Err: kerr.InvalidRequest, Message: "another command is adopting or discarding logs"})
@@ -79,7 +79,7 @@ func (lc *LogCommands) LogDirsRead(e api.LogDirsRead) {
 	}
 }
 
-// Tick advances the call.
+// Tick makes the plan when all brokers have answered or their time is up, and afterwards advances the adoptions.
 func (lc *LogCommands) Tick() {
 	switch c := lc.call; {
 	case c == nil:
@@ -90,6 +90,7 @@ func (lc *LogCommands) Tick() {
 	}
 }
 
+// EndCalls answers an adoption that may have written something. Any other call has changed nothing, and gets NOT_CONTROLLER.
 func (lc *LogCommands) EndCalls(bool) {
 	if lc.call != nil && lc.call.adoptions != nil {
 		lc.reply(kerr.RequestTimedOut, "this Baton has lost the controller role")
@@ -101,6 +102,8 @@ func (lc *LogCommands) reply(err *kerr.Error, message string) {
 	lc.call = nil
 }
 
+// begin makes the plan of a call, and carries it out if the operator has approved one with the same digest. A call without an approval only
+// gets the plan. An adoption is answered after its writes, and all else at once.
 func (lc *LogCommands) begin(c *logCall) {
 	adoptions, refusal := lc.makePlan(c)
 	c.plan.Digest = c.digest()
@@ -124,6 +127,8 @@ func (lc *LogCommands) begin(c *logCall) {
 	lc.reply(nil, "")
 }
 
+// makePlan fills in c.plan from the brokers' answers, or returns why the call is refused. It changes nothing else. No log is adopted or
+// discarded while a broker is awaited, because that one may have a better copy.
 func (lc *LogCommands) makePlan(c *logCall) (adoptions map[string]*adoption, refusal string) {
 	switch re := lc.env.Restore; {
 	case c.Action == unknown.StopWaiting && !re.waits():
@@ -211,6 +216,7 @@ func (c *logCall) withNote(refusal string) string {
 	return refusal
 }
 
+// digest identifies what an operator approves. It leaves out the sizes of logs, which may grow between the plan and the command.
 func (c *logCall) digest() string {
 	h := fnv.New64a()
 	for _, l := range c.plan.Logs {
@@ -223,7 +229,8 @@ func (c *logCall) digest() string {
 	return fmt.Sprintf("%016x", h.Sum64())
 }
 
-// discard orders the deletion of logs. A deletion or a reassignment from a backup deletes its own.
+// discard orders the deletion of logs. A deletion or a reassignment from a backup deletes its own. It cannot be undone, so logs has to be
+// those of an approved plan. Their topics then stop waiting for an operator.
 func (lc *LogCommands) discard(logs []unknown.Log) {
 	for _, l := range logs {
 		id := l.ID()

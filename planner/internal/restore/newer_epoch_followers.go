@@ -15,12 +15,13 @@ import (
 // outdated (newer_epochs.go), the followers of all states that this controller has not written are asked once whether they lead.
 // A newer epoch alone proves nothing against the leader, because that follower may have fallen behind.
 
-// followerCheck is the progress of that check, which asks for maxEpochsAsked partitions at a time.
+// followerCheck is the progress of asking all followers whether they lead, for maxEpochsAsked partitions at a time.
 type followerCheck struct {
 	begun, asking bool
 	next, end     int32 // the slots that are left
 }
 
+// beginFollowerCheck starts the check, at most once in a term.
 func (ne *NewerEpochs) beginFollowerCheck() {
 	if !ne.followers.begun {
 		ne.followers = followerCheck{begun: true, end: int32(ne.env.Image.SlotsEnd())}
@@ -34,7 +35,8 @@ func (ne *NewerEpochs) isInherited(id partition.ID, p *cluster.Partition) bool {
 		ne.raised[id] == 0 && !asked
 }
 
-// checkFollowers asks the in-sync followers of the next partitions.
+// checkFollowers asks the in-sync followers of the next inherited states whether they lead. One batch is in flight at a time. Only a
+// question with the highest possible epoch makes the measurement find that out.
 func (ne *NewerEpochs) checkFollowers() {
 	c := &ne.followers
 	if c.asking || c.next == c.end {
@@ -56,6 +58,7 @@ func (ne *NewerEpochs) checkFollowers() {
 	}
 }
 
+// followersMeasured has each partition measured of which a follower says that it leads in a newer epoch.
 func (ne *NewerEpochs) followersMeasured(logs []api.MeasuredLog) {
 	ne.followers.asking = false
 	for _, l := range logs {

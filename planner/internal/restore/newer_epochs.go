@@ -26,8 +26,8 @@ import (
 // raised generously, and more if the leader still has an older epoch after it has accepted the new one.
 
 const (
-	// maxRaised is how often this controller raises the epoch of one partition for this reason. More attempts would mean that something else
-	// writes it.
+	// maxRaised is how often this controller raises the epoch of one partition because brokers are ahead. More attempts would mean that
+	// something else writes it.
 	maxRaised = 4
 	// maxEpochsAsked is how many partitions are measured at a time. The others are reported again.
 	maxEpochsAsked = 1000
@@ -49,12 +49,13 @@ type NewerEpochs struct {
 	followers  followerCheck
 }
 
+// denial is a leader's first answer that contradicts the state of a leader epoch.
 type denial struct {
 	epoch epoch.Leader
 	at    api.Millis
 }
 
-// secondDenialAfter is how long after the first one the second such answer counts.
+// secondDenialAfter is how long after a leader's first denial a second one counts as proof.
 const secondDenialAfter api.Millis = 1_000
 
 // A partition in ahead is measured every askAheadEvery, at most maxAskAhead times.
@@ -124,7 +125,8 @@ func (ne *NewerEpochs) LeaderIsAhead(id partition.ID, broker int32) {
 	}
 }
 
-// AnswerCalls measures these partitions at the end of the step, because a leader with an old log may be accepting writes.
+// AnswerCalls measures the partitions of which a replica is ahead of ZooKeeper. It answers no call, and only uses the end of the step: a
+// leader with an old log may be accepting writes, so a tick would be late. Each partition is asked a limited number of times.
 func (ne *NewerEpochs) AnswerCalls() {
 	ne.checkFollowers()
 	if len(ne.ahead) == 0 || ne.env.Now < ne.askAheadAt {
@@ -147,12 +149,14 @@ func (ne *NewerEpochs) AnswerCalls() {
 	}
 }
 
+// mayAsk reports whether a partition still has a leader and an epoch, is not being measured, and is within the limits.
 func (ne *NewerEpochs) mayAsk(id partition.ID, leader int32, at epoch.Leader) bool {
 	_, asked := ne.asked[id]
 	return ne.unchanged(id, leader, at) != nil && !asked && len(ne.asked) < maxEpochsAsked && ne.raised[id] < maxRaised
 }
 
-// LeadersFenced handles leaders that reject the leader epoch that ZooKeeper has.
+// LeadersFenced handles leaders that reject the leader epoch that ZooKeeper has. It only has their replicas asked, and skips each rejection
+// that a state on its way can explain: a working partition must not lose its leader on a guess.
 func (ne *NewerEpochs) LeadersFenced(e api.LeadersFenced) {
 	var some []api.FencedLeader
 	for _, f := range e.Partitions {
@@ -174,7 +178,8 @@ func (ne *NewerEpochs) LeadersFenced(e api.LeadersFenced) {
 	ne.ask(e.Broker, some)
 }
 
-// ask asks the replicas of one leader's partitions for the newest leader epoch that they were sent.
+// ask asks the replicas of one leader's partitions for the newest leader epoch that they were sent. The caller has put them into asked, and
+// each answer takes its partition out again. The contradicted ones share one alarm, and begin the check of all followers.
 func (ne *NewerEpochs) ask(leader int32, some []api.FencedLeader) {
 	if len(some) == 0 {
 		return
@@ -202,7 +207,9 @@ func (ne *NewerEpochs) ask(leader int32, some []api.FencedLeader) {
 	})
 }
 
-// answered handles the answers about a partition, and reports whether it loses its leader.
+// answered handles the answers about a partition, and reports whether it loses its leader. It does if a replica has contradicted the state.
+// If the leader has only ignored the version, the same state is written with a higher one. Answers about a state that has changed since the
+// question count for nothing.
 func (ne *NewerEpochs) answered(leader int32, f api.FencedLeader, answers []api.MeasuredLog) bool {
 	var newest epoch.Leader
 	ignoresVersion := f.Unknown
@@ -230,7 +237,8 @@ func (ne *NewerEpochs) answered(leader int32, f api.FencedLeader, answers []api.
 	return contradicted
 }
 
-// contradictsStill reports whether a leader has contradicted the state of this epoch before.
+// contradictsStill notes that a leader contradicts its state, and reports whether it has done so in the same epoch at least
+// secondDenialAfter ago.
 func (ne *NewerEpochs) contradictsStill(f api.FencedLeader) bool {
 	first, denied := ne.firstDenials[f.ID]
 	if !denied || first.epoch != f.Epoch {

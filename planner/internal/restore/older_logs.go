@@ -22,6 +22,8 @@ type inSyncLogs struct {
 	anyLacks   bool // one has no log, or only one with another topic id
 }
 
+// inSyncLogsOf sums up what the in-sync replicas of a partition have listed. A replica lacks its log only on proof, and is unlisted
+// otherwise.
 func (re *Restore) inSyncLogsOf(id partition.ID, p *cluster.Partition) (in inSyncLogs) {
 	for _, b := range p.State.ISR {
 		switch l := re.brokers[b]; {
@@ -74,7 +76,7 @@ func (re *Restore) askInSyncAgain(p *cluster.Partition) {
 	}
 }
 
-// ForgetPartition is needed because another partition gets the slot.
+// ForgetPartition removes a deleted partition from the listings, because another partition gets its slot.
 func (re *Restore) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 	for _, l := range re.brokers {
 		l.withLog.Remove(p.Slot())
@@ -82,7 +84,8 @@ func (re *Restore) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 	}
 }
 
-// adoptionRisk returns what the adoption of the sorted logs of one topic would risk.
+// adoptionRisk returns what the adoption of the sorted logs of one topic would risk. The verdict marks its step by that, so it must not
+// show less than the command's plan would.
 func (re *Restore) adoptionRisk(logs []unknown.Log) (risk unknown.Risk) {
 	t := re.env.Image.Topic(logs[0].Topic)
 	risk.Works = t != nil && slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool {

@@ -65,7 +65,9 @@ func DropOrders(c *api.Claimed) {
 	}
 }
 
-// Load is called at a claim, when the image is complete. r is nil unless ZooKeeper was restored.
+// Load is called at a claim, when the image is complete. r is nil unless ZooKeeper was restored. It expects a list of logs from each broker
+// that may have some, and marks the states that may be from the backup. The first claim after a restore takes each open deletion and
+// reassignment for an old order; later ones read the old orders from the znode.
 func (re *Restore) Load(r *api.Restore) {
 	if r == nil {
 		return
@@ -98,7 +100,8 @@ func (re *Restore) Load(r *api.Restore) {
 	re.BrokersChanged()
 }
 
-// BrokersChanged has new brokers awaited, too.
+// BrokersChanged expects a list of logs from each registered broker, and gives each new registration its time for that. A broker that
+// appears after the wait has ended does not begin it again.
 func (re *Restore) BrokersChanged() {
 	if !re.active {
 		return
@@ -122,6 +125,7 @@ func (re *Restore) ChannelUp(broker int32) {
 	}
 }
 
+// Tick ends the wait at its time limit, repeats the requests for logs, and then stores the progress for the next Baton.
 func (re *Restore) Tick() {
 	if !re.active {
 		return
@@ -153,6 +157,7 @@ func (re *Restore) isGivenUp(broker int32) bool {
 	return l != nil && l.late || re.env.Image.Forgotten(broker)
 }
 
+// waits reports whether elections wait for a list of logs, or for a broker that has a missing log.
 func (re *Restore) waits() bool { return re.env.Findings.awaitsLists || len(re.missing) > 0 }
 
 // risk says what the end of the wait gives up.
@@ -164,6 +169,8 @@ func (re *Restore) risk() string {
 	return "elections stop waiting for " + who + ". Partitions that get a leader continue without the records that are only there"
 }
 
+// stopWaiting ends the wait for brokers, at its time limit or on an operator's command, with an alarm if anything was still awaited. The
+// held partitions have had their wait, so their comparisons of logs do not wait for the same brokers again.
 func (re *Restore) stopWaiting() {
 	if re.waits() {
 		re.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Text: "after the restore of ZooKeeper, " + re.risk()})
@@ -180,7 +187,8 @@ func (re *Restore) stopWaiting() {
 	re.review()
 }
 
-// review derives from the listings what other areas have to respect.
+// review derives from the listings what other areas have to respect. It has to follow each change of a listing. It computes the findings
+// anew, and only then which orders and partitions are held.
 func (re *Restore) review() {
 	fi := re.env.Findings
 	fi.restored = re.active
@@ -209,11 +217,14 @@ func (re *Restore) review() {
 	re.env.Image.Each(func(t *cluster.Topic, p *cluster.Partition) { re.Holds(t, p) })
 }
 
+// hasUnknownLog reports whether a broker has a log of a partition of which it is no replica.
 func (re *Restore) hasUnknownLog(id partition.ID) bool {
 	return slices.ContainsFunc(re.env.Findings.logs[id.Topic][id.Number], func(l unknown.Log) bool { return !l.Reason.IsOrder() })
 }
 
-// Holds reports whether a partition is held, and keeps the outbox up to date about that.
+// Holds reports whether a partition must get no leader, because of a restore or an adoption. It is more than a question: it also stops or
+// resumes the partition's requests, since LeaderAndIsr would create empty logs, and has it decided when that changes. A held partition is
+// marked as outdated, so that its next leader skips the epochs that clients may have seen.
 func (re *Restore) Holds(t *cluster.Topic, p *cluster.Partition) bool {
 	fi, id := re.env.Findings, partition.ID{Topic: t.Name, Number: p.Number}
 	absent := re.active && len(re.MayHaveOnlyLog(id, p)) > 0
@@ -287,6 +298,7 @@ func (re *Restore) dropHarmlessOrders() {
 	}
 }
 
+// mayDeleteLog reports whether a topic's deletion or reassignments would delete a log that a broker has listed, or may have.
 func (re *Restore) mayDeleteLog(t *cluster.Topic) bool {
 	found := len(re.env.Findings.logs[t.Name]) > 0
 	return re.losesLogs(t).Any(func(b int32) bool { return found || re.mayHaveUnlistedLog(b) })
@@ -316,17 +328,21 @@ func (re *Restore) orderAwaits(topic string, unseen func(broker int32) bool) []i
 	return nil
 }
 
+// mayHaveUnlistedLog reports whether a broker that is not forgotten has not answered, or has a failed log directory.
 func (re *Restore) mayHaveUnlistedLog(broker int32) bool {
 	l := re.brokers[broker]
 	return !re.isAccountedFor(broker) || l != nil && l.hasFailedDir && !re.env.Image.Forgotten(broker)
 }
 
+// allowOrders lets a topic's deletion or reassignments from the backup continue.
 func (re *Restore) allowOrders(topic string) {
 	delete(re.env.Findings.oldOrders, topic)
 	re.env.Scheduler.RecheckTopic(topic)
 }
 
-// save brings /baton/restored up to date. It stays for the whole wait, because brokers may yet start that the backup does not know.
+// save brings /baton/restored up to date. It stays for the whole wait, because brokers may yet start that the backup does not know. It is
+// deleted only when no order, unknown log or unlisted broker is left, and each partition has had a leader: without it, the next Baton would
+// trust the tree. The restore ends in memory only after that deletion.
 func (re *Restore) save() {
 	// With Begun, the next claim trusts the history.
 	if re.saving || re.env.Now < re.retryAt || !re.saved.Begun && !re.env.BrokerHistory.IsRewritten() {
@@ -374,7 +390,8 @@ func (re *Restore) awaitsFirstLeader() bool {
 	return false
 }
 
-// Status returns the unknown logs and the wait.
+// Status returns the unknown logs, what their adoption would risk, and what elections and old orders wait for. The verdict chooses its
+// steps by that. Logs with a rejected topic id are listed without a restore, too. It changes nothing, and sorts what comes from maps.
 func (re *Restore) Status() (st unknown.Status) {
 	for _, l := range re.brokers {
 		st.Logs = append(st.Logs, l.logs...)

@@ -35,6 +35,7 @@ type createCall struct {
 	written map[int]*readiness
 }
 
+// CreateTopics begins a call, and writes each valid topic. All topics share the limit MaxNewPartitions. AnswerCalls sends the reply.
 func (tc *TopicCreations) CreateTopics(token uint64, c api.CreateTopics) {
 	call := &createCall{ItemsCall: tc.env.ItemsCall(token, c.Timeout), Mutations: kernel.Mutations{Caller: c.Caller}, body: c,
 		waiting: map[int][]string{}, written: map[int]*readiness{}}
@@ -80,6 +81,7 @@ func (tc *TopicCreations) create(call *createCall, i int, room int32, names *top
 	if tc.env.Settings.TopicIDs {
 		r.ID = t.ID
 	}
+	// A removed topic that continues keeps its replicas, because they have its records.
 	if old := tc.env.RemovedTopics.Of(t.Name); old != nil && old.continuesIn(call.body) {
 		if call.body.Automatic {
 			parts, r.ID = nil, old.id
@@ -120,7 +122,8 @@ func (tc *TopicCreations) keepsName(name string) bool {
 	return !tc.env.TopicWrites.IsCreating(name) && !tc.env.TopicDeletions.DeletesSoon(name)
 }
 
-// validateTopic validates a new topic in Kafka's order, and returns its assignment, with at most room partitions.
+// validateTopic validates a new topic in Kafka's order, and returns its assignment, with at most room partitions. Clients have to get the
+// same error and message as from Kafka's controller, also if several things are wrong.
 func (tc *TopicCreations) validateTopic(t api.NewTopic, room int32, names *topicNames) ([]api.PartitionRead, *kernel.Rejection) {
 	if t.Name == "__cluster_metadata" {
 		return nil, kernel.Refuse(kerr.InvalidRequest, "Creation of internal topic %s is prohibited.", t.Name)
@@ -173,7 +176,8 @@ func (tc *TopicCreations) checkName(name string, names *topicNames) *kernel.Reje
 	return nil
 }
 
-// assignment assigns the replicas of a new topic automatically.
+// assignment places the replicas of a new topic as Kafka does, with Kafka's errors, but on the best brokers and away from full disks. The
+// number of partitions is checked against room before any memory is allocated for them.
 func (tc *TopicCreations) assignment(t api.NewTopic, room int32) ([]api.PartitionRead, *kernel.Rejection) {
 	n, factor := t.Partitions, t.Factor
 	if n == -1 {
@@ -225,7 +229,7 @@ func (env *Env) usableBrokers() []partition.UsableBroker {
 	return places
 }
 
-// numberPartitions returns partitions with these replicas, numbered from 0.
+// numberPartitions returns one partition for each list of replicas, numbered from 0.
 func numberPartitions(lists [][]int32) []api.PartitionRead {
 	parts := make([]api.PartitionRead, len(lists))
 	for i, l := range lists {
@@ -243,7 +247,8 @@ func scalaMap(numbers []int32, assignment map[int32][]int32) string {
 	return "HashMap(" + strings.Join(pairs, ", ") + ")"
 }
 
-// manualAssignment validates an assignment as Kafka does, and rejects Batons as replicas.
+// manualAssignment validates an assignment as Kafka does, and rejects Batons as replicas. As in Kafka, it may name brokers that are
+// offline. Clients have to get Kafka's error codes and messages.
 func (tc *TopicCreations) manualAssignment(t api.NewTopic) ([]api.PartitionRead, *kernel.Rejection) {
 	if len(t.Assignment) == 0 {
 		return nil, kernel.Refuse(kerr.InvalidReplicaAssignment, "The manual assignment is empty.")
@@ -281,7 +286,8 @@ func (tc *TopicCreations) manualAssignment(t api.NewTopic) ([]api.PartitionRead,
 	return parts, nil
 }
 
-// topicCreated processes the result of creating a topic's znodes. The partitions then get their first states like those of any new topic.
+// topicCreated processes the result of creating a topic's znodes. The partitions then get their first states like those of any new topic. A
+// read of the topic that has overtaken this result is applied last, when it is known whether a removed topic continues.
 func (tc *TopicCreations) topicCreated(call *createCall, i int, parts []api.PartitionRead, w api.Result) {
 	r := &call.reply.Topics[i]
 	wanted := tc.env.TopicWrites.FinishCreating(r.Name)
@@ -307,6 +313,8 @@ func (tc *TopicCreations) topicCreated(call *createCall, i int, parts []api.Part
 	delete(call.Pending, i)
 }
 
+// AnswerCalls validates the topics again that have waited for their names, and answers each call whose topics are ready or whose time is
+// up. A topic that clients can use counts as created then, and any other gets REQUEST_TIMED_OUT, although its creation continues.
 func (tc *TopicCreations) AnswerCalls() {
 	if len(tc.creates) == 0 {
 		return

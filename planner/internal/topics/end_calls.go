@@ -2,7 +2,8 @@ package topics
 
 import "github.com/twmb/franz-go/pkg/kerr"
 
-// EndCalls reports the written topics as created, because any next controller gives their partitions leaders.
+// EndCalls reports the written topics as created, because any next controller gives their partitions leaders. The other open topics time
+// out. A call that has certainly written nothing is skipped, and so gets NOT_CONTROLLER, after which the client repeats it.
 func (tc *TopicCreations) EndCalls(unwritten bool) {
 	for _, c := range tc.creates {
 		if len(c.written) == 0 && (unwritten || len(c.waiting) == len(c.Pending)) {
@@ -18,7 +19,8 @@ func (tc *TopicCreations) EndCalls(unwritten bool) {
 	}
 }
 
-// EndCalls reports the written partitions as created, because any next controller gives them leaders.
+// EndCalls reports the written partitions as created, because any next controller gives them leaders. The other open topics time out. A
+// call that has certainly written nothing is skipped, and so gets NOT_CONTROLLER, after which the client repeats it.
 func (pa *PartitionAdditions) EndCalls(unwritten bool) {
 	for _, c := range pa.calls {
 		if len(c.written) == 0 && (unwritten || len(c.waiting) == len(c.Pending)) {

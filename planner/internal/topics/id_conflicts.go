@@ -43,6 +43,7 @@ func (ti *TopicIDConflicts) ForgetTopic(name string) {
 	}
 }
 
+// Rejects reports whether a broker has a log of a partition with another topic id.
 func (ti *TopicIDConflicts) Rejects(broker int32, id partition.ID) bool {
 	_, rejects := ti.rejections[id.Topic][deletion.Replica{ID: id, Broker: broker}]
 	return rejects
@@ -61,6 +62,7 @@ func (ti *TopicIDConflicts) RejectingBrokers(topic string) map[int32][]int32 {
 	return brokers
 }
 
+// DropRejection forgets a rejection, because an operator has discarded the log.
 func (ti *TopicIDConflicts) DropRejection(broker int32, id partition.ID) {
 	delete(ti.rejections[id.Topic], deletion.Replica{ID: id, Broker: broker})
 }
@@ -84,7 +86,8 @@ func (ti *TopicIDConflicts) rejected(name string) bool { return len(ti.rejection
 // newTopicFor is how long, in milliseconds, a topic counts as new.
 const newTopicFor api.Millis = 60_000
 
-// ProcessIDError processes a broker's error code for one partition, and reports whether it concerns topic ids.
+// ProcessIDError handles a broker's INCONSISTENT_TOPIC_ID for one partition, by the three cases at the top of this file. It never deletes a
+// log without the record of an order. It reports false for another code, and if the caller has to send the partition again.
 func (ti *TopicIDConflicts) ProcessIDError(broker int32, id partition.ID, code int16) bool {
 	if code != kerr.InconsistentTopicID.Code {
 		return false
@@ -122,6 +125,8 @@ func (ti *TopicIDConflicts) ProcessIDError(broker int32, id partition.ID, code i
 	return true
 }
 
+// ReplicaOffline makes a replica that rejects its topic's id count as one in a failed directory, so that it neither leads nor stays in
+// sync.
 func (ti *TopicIDConflicts) ReplicaOffline(id partition.ID, p *cluster.Partition, broker int32) {
 	if !slices.Contains(p.FailedDirBrokers(), broker) {
 		ti.env.Image.SetFailedDir(p, broker, true)
@@ -130,7 +135,8 @@ func (ti *TopicIDConflicts) ReplicaOffline(id partition.ID, p *cluster.Partition
 	}
 }
 
-// Tick drops rejections that have ended.
+// Tick drops rejections that have ended. That of an offline broker stays, because its log is still there. One note ends all alarms when the
+// last rejection has ended.
 func (ti *TopicIDConflicts) Tick() {
 	for name, at := range ti.appeared {
 		if ti.env.Now-at >= newTopicFor && len(ti.rejections[name]) == 0 {

@@ -23,8 +23,9 @@ type readiness struct {
 
 func (env *Env) newReadiness() *readiness { return &readiness{written: env.Now} }
 
-// isReady reports whether all connected brokers know the leaders of a topic, or the others have not confirmed anything for too long.
-// From hurryAt on, it is enough that the topic is usable.
+// isReady reports whether all connected brokers know the leaders of a topic, or the others have not confirmed anything for too long. From
+// hurryAt on, it is enough that the topic is usable. Too long is Settings.ToldWait, or half the time that the confirmations have taken so
+// far if that is more. r is nil until the topic is written.
 func (env *Env) isReady(name string, r *readiness, hurryAt api.Millis) bool {
 	t := env.Image.Topic(name)
 	if r == nil || t == nil || !env.hasLeaders(t) {
@@ -53,8 +54,8 @@ func (env *Env) isUsable(name string) bool {
 	return t != nil && env.hasLeaders(t) && suffices(env.Outbox.ReachOf(t), true)
 }
 
-// suffices is the least for a success. Silent leaders are no error under Kafka's controller. One is probably about to be replaced, whereas
-// several may be creating their logs, so they are awaited while the client has time.
+// suffices reports whether enough brokers know a topic for a success. Silent leaders are no error under Kafka's controller. One is probably
+// about to be replaced, whereas several may be creating their logs, so they are awaited while the client has time.
 func suffices(r outbox.Reach, hurries bool) bool {
 	return r.Complete > 0 && (hurries || r.UnawareLeaders <= 1)
 }
@@ -70,6 +71,7 @@ func (env *Env) hasLeaders(t *cluster.Topic) bool {
 	return true
 }
 
+// allUpToDate reports whether the connected brokers have confirmed all partitions of a topic. The last one is the likeliest to be missing.
 func (env *Env) allUpToDate(t *cluster.Topic) bool {
 	for i := len(t.Partitions) - 1; i >= 0; i-- {
 		if !env.Outbox.AllUpToDate(&t.Partitions[i]) {

@@ -18,7 +18,7 @@ import (
 type RemovedTopics struct {
 	base
 	removed map[string]*removedTopic
-	// stateless are those whose states are unknown, because a Baton without the role has seen the removal, or there are too many. They do
+	// stateless are the topics whose states are unknown, because a Baton without the role has seen the removal, or there are too many. They do
 	// not continue by themselves, and their adoption compares the logs.
 	stateless map[string]statelessTopic
 	lists     map[int32]*removedLogs // see removed_logs.go
@@ -95,7 +95,9 @@ type removedTopic struct {
 	removing map[partition.ID][]int32
 }
 
-// KeepRemoved keeps a topic whose znode was removed. A topic without any partition state has no logs, and is not kept.
+// KeepRemoved keeps a topic whose znode was removed. A topic without any partition state has no logs, and is not kept. It raises an alarm,
+// and saves the topic for the next Baton. Above maxRemoved, only the id and the assignment are kept. The brokers' lists of logs are
+// dropped, because they do not cover this topic, and would seem to prove that it has no logs.
 func (rt *RemovedTopics) KeepRemoved(t *cluster.Topic) {
 	if !slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool {
 		return p.Known || rt.env.StateRewrites.HasLastState(partition.ID{Topic: t.Name, Number: p.Number})
@@ -245,7 +247,8 @@ func (rt *RemovedTopics) describeRemoved(name string, r *removedTopic) api.Remov
 	return out
 }
 
-// LoadRemoved loads, at a claim, the removed topics that earlier Batons have saved.
+// LoadRemoved loads, at a claim, the removed topics that earlier Batons have saved. It has to precede the topics' znodes. A broker that has
+// registered since a topic was saved counts as restarted.
 func (rt *RemovedTopics) LoadRemoved(topics []api.RemovedTopic) {
 	for _, t := range topics {
 		if !t.SupersededBy.IsZero() {

@@ -12,8 +12,8 @@ import (
 // forgets a removed topic of which no replica has a log. A broker drops such a log only when it restarts, so each registration is asked
 // once.
 
-// listRemovedAfter is the time before that request, and before its repetition after an error. Until then, a broker may still be creating
-// the logs of a new topic.
+// listRemovedAfter is the time before a broker is asked for its logs, and before its repetition after an error. Until then, a broker may
+// still be creating the logs of a new topic.
 const listRemovedAfter api.Millis = 60_000
 
 // removedLogs is what one registration of a broker has of the removed topics.
@@ -47,7 +47,8 @@ func (rt *RemovedTopics) Tick() {
 // DropBroker forgets what a broker has listed.
 func (rt *RemovedTopics) DropBroker(id int32) { delete(rt.lists, id) }
 
-// LogDirsRead handles an answer to DescribeLogDirs, which may be another area's.
+// LogDirsRead handles an answer to DescribeLogDirs, which may be another area's. It forgets each removed topic of which no replica can have
+// a log. An answer with a failed directory proves nothing, and is asked for again.
 func (rt *RemovedTopics) LogDirsRead(e api.LogDirsRead) {
 	l := rt.lists[e.Broker]
 	if l == nil || l.seq != e.Seq {
@@ -71,6 +72,7 @@ func (rt *RemovedTopics) LogDirsRead(e api.LogDirsRead) {
 	}
 }
 
+// brokersOf returns the brokers in the last assignment of a removed topic.
 func (rt *RemovedTopics) brokersOf(name string) isr.Set {
 	brokers := rt.stateless[name].brokers
 	if r := rt.removed[name]; r != nil {
@@ -81,6 +83,7 @@ func (rt *RemovedTopics) brokersOf(name string) isr.Set {
 	return brokers
 }
 
+// mayHaveLog reports whether a broker has listed a log of a removed topic, or has not answered yet.
 func (rt *RemovedTopics) mayHaveLog(broker int32, topic string) bool {
 	l := rt.lists[broker]
 	return !rt.env.Image.Forgotten(broker) && !rt.env.Image.IsBaton(broker) && (l == nil || l.topics == nil || l.topics[topic])

@@ -15,7 +15,7 @@ import (
 // RepairTopic replaces Batons in an assignment by brokers. Old brokers that create a topic automatically choose its replicas from the live
 // brokers that they know, and Baton is among these. Baton cannot host replicas. A partition gets its first state only after ZooKeeper has
 // acknowledged the repaired assignment. A partition that another controller has already given a state keeps its leader and ISR, and gets a
-// new leader epoch.
+// new leader epoch. The same write adds a missing topic id or missing partitions.
 func (tz *TopicZnodes) RepairTopic(t *cluster.Topic) {
 	if t.Held != "" || tz.env.TopicWrites.Writing(t.Name) {
 		return
@@ -158,6 +158,8 @@ func weight(position int) int {
 	return 1
 }
 
+// pickBroker returns the best broker of pool that is not taken. It compares, in this order: whether the broker works and stays, whether its
+// rack is new to the partition, whether it is in roomy, and its load. The first of equal brokers wins, so the result is repeatable.
 func pickBroker(pool, roomy, taken []int32, load map[int32]int, im *cluster.Image) (int32, bool) {
 	best, found := int32(0), false
 	var bestKey [4]int

@@ -48,7 +48,8 @@ const noZnode epoch.Partition = -1
 
 // ContinueLastState gives a partition its last known state, if the state in ZooKeeper is older or missing. That one may come from a backup,
 // or from a controller that did not know the old state. The next state is then decided from the last known one, and written by a
-// RestoreState. ContinueLastState reports whether that is so.
+// RestoreState. ContinueLastState reports whether that is so. The partition keeps the version that ZooKeeper has, because the write is
+// conditional on it.
 func (sr *StateRewrites) ContinueLastState(id partition.ID, p *cluster.Partition) bool {
 	last := sr.lastStates[id]
 	if last == nil || p.StateError() != "" || sr.env.Scheduler.ChangeOf(p) != nil || sr.env.TopicWrites.IsIncomplete(id.Topic) {
@@ -100,7 +101,8 @@ func (sr *StateRewrites) RewritesRemovedState(s api.StateRead, p *cluster.Partit
 	return true
 }
 
-// StateWrite returns the write of a change.
+// StateWrite returns the kind of write that a change needs. If brokers know a higher version than the znode has, it also raises the
+// version.
 func (sr *StateRewrites) StateWrite(c *kernel.Change, p *cluster.Partition) api.WriteBody {
 	switch last := sr.lastStates[c.ID]; {
 	case last != nil:

@@ -14,9 +14,9 @@ import (
 // TopicZnodes keeps the topics in the image equal to their znodes, and repairs znodes that lack something.
 type TopicZnodes struct {
 	base
-	duplicateIDs map[string]api.TopicRead // topics that are ignored because another topic has the same id; each is in Machine.BadTopics
+	duplicateIDs map[string]api.TopicRead // topics that are ignored because another topic has the same id; each is in Context.BadTopics
 	short        map[string]bool          // the topics of the image whose Wanted is above 0: their missing replicas are added later
-	copyAlarms   map[string]bool          // of these, the topics with an alarm that a copy would stop their writes
+	copyAlarms   map[string]bool          // the short topics with an alarm that a copy would stop their writes
 	earlyReads   map[string]api.TopicRead // removed topics that were read before the result of our CreateTopic arrived
 }
 
@@ -35,7 +35,7 @@ func (tz *TopicZnodes) ForgetTopic(name string) {
 	delete(tz.copyAlarms, name)
 }
 
-// TopicCommitted handles the result of TopicWrites.rewrite. then is called when the image has the result, and before anything that has
+// TopicCommitted handles the result of TopicWrites.Rewrite. then is called when the image has the result, and before anything that has
 // waited for it.
 func (tz *TopicZnodes) TopicCommitted(w *api.SetTopic, r api.Result, then func(api.Result)) {
 	if !tz.env.TopicWrites.Finish(w.Name, r.Seq) {
@@ -93,7 +93,7 @@ func (tz *TopicZnodes) TopicSettled(name string) {
 	}
 }
 
-// DeletionChanged follows a write of a topic's deletion.
+// DeletionChanged follows a write of a topic's deletion. It forgets a topic whose znodes are deleted, and otherwise suspends or resumes it.
 func (tz *TopicZnodes) DeletionChanged(c deletion.Change) {
 	if t := tz.env.Image.Topic(c.Topic); c.Done && t != nil && t.Deleting {
 		tz.env.ForgetTopic(c.Topic)
