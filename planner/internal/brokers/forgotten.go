@@ -16,7 +16,7 @@ import (
 	"baton/planner/internal/kernel"
 )
 
-// An operator can say that an offline broker will not return (planner/forget_commands.go). From then on, topic deletions do not wait for
+// An operator can say that an offline broker will not return (forget/commands.go). From then on, topic deletions do not wait for
 // it, and elections wait for it only if they would lose more than the operator has accepted:
 //
 //   - If no log shows that the online replicas lack records, the best one leads at once.
@@ -24,7 +24,7 @@ import (
 //     replicas are online. A loss that shows later has the usual waits, until the operator repeats the command.
 //
 // ZooKeeper has a record of each forgotten broker, with the logs that are on its disks, so that any later Baton can clean up if it returns
-// (planner/returned_brokers.go). Kafka's controller and older Batons do not know that record. The broker may return and fail again under
+// (forget/returned_brokers.go). Kafka's controller and older Batons do not know that record. The broker may return and fail again under
 // them, and have new records then. So after another controller, the record is in doubt: it ends if an ISR shows that the broker was online,
 // and it covers only the partitions that have not changed, until nothing else is at stake.
 
