@@ -243,6 +243,9 @@ func (w *World) claimed() planner.Claimed {
 				Election: loss.Election{Created: t.Created, LeaderEpoch: int32(s.State.LeaderEpoch) - 1}})
 		}
 	}
+	if e := w.num("given-up", -1); e >= 0 { // the leader epoch of an election that has given up records of the first partition
+		c.GivenUp = []loss.GivenUp{{ID: in.states[0].ID, Created: in.topics[0].Created, LeaderEpoch: int32(e)}}
+	}
 	if d := w.args.text("deleting", ""); d != "" {
 		c.Deleting = strings.Split(d, ",")
 	}

@@ -2,9 +2,12 @@ package brokers_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
+	"baton/internal/model/stall"
 	"baton/internal/testkit/plannertest"
+	"baton/internal/testkit/scenario"
 	"baton/partition"
 	"baton/planner"
 )
@@ -57,6 +60,21 @@ func TestStalledLeaderIsNotReplacedByAGap(t *testing.T) {
 	w.ExpectLedBy(2)
 }
 
+// The leader was never sent the ISR without its stalled follower, so it has committed no record without that follower.
+func TestStalledFollowerLeadsIfItsRemovalWasNeverSent(t *testing.T) {
+	w := scenario.NewWorld(false)
+	w.Play(t, "claim min-log-wait=60000\nbroker 1@11 2@12\ntopic t id=1 : 1,2\nstate t-0 leader=1 epoch=4 isr=1,2 version=7",
+		"connect", "settle", "drain 2", "settle", "disconnect 1")
+	w.Step(planner.BrokersStalled{Brokers: []stall.Broker{{ID: 2, Epoch: 12}}})
+	if got := w.Play(t, "config t", "settle", "image"); !strings.Contains(got, "leader 1 epoch 5 isr [1]") {
+		t.Fatalf("the stalled follower has not left the ISR: %s", got)
+	}
+	got := w.Play(t, "brokers\nbroker 2@12", "config t", "settle", "measured\n2 t-0 0..90 4 sent=4", "config t", "settle", "image")
+	if !strings.Contains(got, "leader 2 ") {
+		t.Errorf("the follower does not lead at once: %s", got)
+	}
+}
+
 func TestStalledBrokerIsNotCalledDrained(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.Topic("orders", 1, plannertest.MB, 1, 2, 3)
@@ -83,4 +101,17 @@ func TestStalledBrokerLeavesAnISRThatItsCopyJoinsLater(t *testing.T) {
 	if got := w.States[id].State; got.ISR.Has(1) {
 		t.Errorf("the stalled broker stays in the ISR: %v", got)
 	}
+}
+
+func TestRecoveredFollowerReplacesAStalledLeader(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 4)
+	w.Topic("orders", 1, plannertest.MB, 1, 2)
+	w.Claim()
+	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 1, PerSecond: 1}, {ID: 2, PerSecond: 1}}})
+	w.Step(planner.BrokersStalled{Brokers: []stall.Broker{{ID: 1, Epoch: w.Brokers[1].Epoch}, {ID: 2, Epoch: w.Brokers[2].Epoch}}})
+	w.Wait(plannertest.Second)
+	w.ExpectLedBy(1)
+	w.Step(w.StallOf(1))
+	w.Wait(plannertest.Second)
+	w.ExpectLedBy(2)
 }

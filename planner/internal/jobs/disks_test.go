@@ -33,6 +33,43 @@ func TestJobChecksTheSpaceAgainAfterADiskHasFailed(t *testing.T) {
 		func() { w.ExpectReplicas(plannertest.Orders0, 1, 2) })
 }
 
+// A broker remembers the directory that a job has chosen, and tries no other one if that directory fails.
+func TestJobChoosesTheLastWorkingDirectory(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 3)
+	w.SetDisks(3, 1000*plannertest.MB, 2000*plannertest.MB)
+	w.Topic("orders", 1, 300*plannertest.MB, 1, 2)
+	w.Start(w.Moves("orders", 1, 3))
+	w.Until("the throttle is set", func() bool { return w.Listed(plannertest.Orders0, 3) })
+	w.SetDisks(3, 1000*plannertest.MB)
+	w.Brokers[3].Damaged = true
+	w.Step(planner.LogDirFailed{Brokers: []int32{3}})
+	w.UntilCopying(1)
+	if dir := w.Brokers[3].Logs[plannertest.Orders0].Dir; dir != "/0" {
+		t.Errorf("the copy is in the failed directory %s", dir)
+	}
+}
+
+// Broker 2 is registered, but hangs. The job counts it as offline, and does not empty it.
+func TestJobDoesNotWaitForTheSizesOfABrokerThatItDoesWithout(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 3)
+	w.Topic("orders", 1, 100*plannertest.MB, 1, 2)
+	w.Brokers[2].Silent = true
+	w.Start(w.Moves("orders", 1, 3), func(h *job.Head) { h.Offline = []int32{2} })
+	w.ExpectDone(w.Finish(nil), 1, 0)
+}
+
+func TestStepThatWaitsForAFailedDirectoryNeedsAnOperatorAtOnce(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 3)
+	w.Topic("orders", 1, 100*plannertest.MB, 1, 2)
+	w.Start(w.Moves("orders", 3, 2))
+	w.UntilCopying(1)
+	w.Brokers[2].Failed, w.Brokers[2].Frozen = true, true
+	w.Step(planner.LogDirFailed{Brokers: []int32{2}})
+	if wait := w.UntilWait(job.WaitPartition, "broker 2 has its replica in a failed log directory"); !wait.NeedsOperator {
+		t.Errorf("the verdict would not show %+v", wait)
+	}
+}
+
 func TestJobCountsADeletedLogThatNoAnswerHasShown(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.SetDisks(2, 1000*plannertest.MB)

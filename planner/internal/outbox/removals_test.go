@@ -40,6 +40,17 @@ func TestDeleteReplicaReturnsTheBrokersErrorCode(t *testing.T) {
 	}
 }
 
+func TestDeleteReplicaIsAnsweredIfTheLogIsAlsoDeletedAsAnOrphan(t *testing.T) {
+	w := newWorld(t)
+	w.remove(epoch.LeaderDuringDelete)
+	w.o.DeleteOrphan(2, t0)
+	w.answer(2)
+	w.wantCodes(0)
+	if w.o.HasOrphan(2, t0) {
+		t.Error("the order to delete the orphaned log has not ended")
+	}
+}
+
 func TestDeleteReplicaIsSentAgainUntilAnswered(t *testing.T) {
 	t.Run("rejected as a whole", func(t *testing.T) {
 		w := newWorld(t)
