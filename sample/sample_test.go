@@ -41,6 +41,7 @@ type world struct {
 	answered, failed int
 	oldest           time.Duration
 	lost             func(partition.ID, int32, int64, int64)
+	leaders          *Leaders
 }
 
 func newWorld(brokers int) *world {
@@ -190,7 +191,7 @@ func (w *world) sampling(t *testing.T, set Settings, f func(s *Sampler)) {
 	t.Helper()
 	set.Listener = "IN"
 	s := New(Options{View: w.view, Settings: func() Settings { return set }, Dial: w.dial, Metrics: w, Busy: w.isBusy, Lost: w.lost,
-		Fenced: func(e planner.LeadersFenced) { w.set(func() { w.fenced = append(w.fenced, e) }) }})
+		Fenced: func(e planner.LeadersFenced) { w.set(func() { w.fenced = append(w.fenced, e) }) }, Leaders: w.leaders})
 	ctx, stop := context.WithCancel(t.Context())
 	over := make(chan struct{})
 	go func() { defer close(over); s.Run(ctx) }()

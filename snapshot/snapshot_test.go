@@ -46,6 +46,18 @@ func facts() Facts {
 		Registered: map[int32]time.Time{1: at.Add(-time.Hour)}, Written: map[partition.ID]time.Time{{Topic: "orders", Number: 1}: at.Add(3 * time.Second)}}
 }
 
+// A reassignment was removing the only replica of broker 7, so brokers are not sent that replica any more.
+func TestOfflineBrokerIsListedIfOnlyADeletionWaitsForIt(t *testing.T) {
+	for _, deleting := range []bool{false, true} {
+		m := memory()
+		orders := &m.Topics[1]
+		orders.Deleting, orders.Partitions[0].Assignment = deleting, &partition.Assignment{Replicas: []int32{1, 2, 7}, Removing: []int32{7}}
+		if d := Make(m, facts()); (d.OfflineBroker(7) != nil) != deleting {
+			t.Errorf("deleting %t: the offline brokers are %+v", deleting, d.Away)
+		}
+	}
+}
+
 func TestMake(t *testing.T) {
 	d := Make(memory(), facts())
 	at := facts().Claimed

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"baton/explain"
 	"baton/internal/base/phrase"
@@ -58,6 +59,32 @@ func TestPartitionStartsEmptyOnlyIfAllReplicasAreForgotten(t *testing.T) {
 			if !strings.HasPrefix(a.Do, want) || repeats != (len(forgotten) < 3) || strings.Contains(a.Then, "no records are lost") {
 				t.Errorf("forgotten %v: got %+v, want %q", forgotten, a, want)
 			}
+		}
+	}
+}
+
+// The only partition of broker 3 counts for the failed directory of broker 2.
+func TestForgottenBrokerHasACauseWhileItHasReplicas(t *testing.T) {
+	d := document(4)
+	d.Topics, d.Forgotten = []snapshot.Topic{topic("t", 1, led(1, []int32{1, 2, 3}, 1, 2, 3))}, []int32{3}
+	stop(d, 3)
+	failDir(&d.Topics[0].Partitions[0], 2)
+	if steps := causeOf(t, List(d, 10), brokerForgotten).Steps; steps[0].Command != repairCommand {
+		t.Errorf("the steps are %+v, want a repair", steps)
+	}
+}
+
+// Broker 1 is in sync, and has just stopped answering. If the election waits for its log, to forget broker 3 again would not end that wait.
+func TestBrokerIsNotForgottenAgainBesideAnUnmeasuredInSyncReplica(t *testing.T) {
+	for silent, wantAdvice := range map[string]bool{"": true, "it has not responded": false} {
+		d := document(3)
+		d.Topics, d.Forgotten = []snapshot.Topic{topic("t", 1, led(-1, []int32{1}, 1, 2, 3))}, []int32{3}
+		stop(d, 3)
+		p := &d.Topics[0].Partitions[0]
+		p.ISR, p.Rescue = []int32{1, 3}, &snapshot.Rescue{Comparing: true, Measured: []snapshot.MeasuredReplica{{Broker: 1, Silent: silent}}}
+		f := &Facts{Now: d.Taken, Cluster: d, Brokers: map[int32]BrokerFacts{1: {Silent: d.Taken.Add(-time.Second)}}}
+		if commands := advisedCommands(Judge(f, 0)); slices.Contains(commands, phrase.Command("forget-broker 3")) != wantAdvice {
+			t.Errorf("silent %q: the steps have the commands %q", silent, commands)
 		}
 	}
 }

@@ -29,6 +29,14 @@ func TestRepairReplacesOnlyLostReplicas(t *testing.T) {
 	wantSteps(t, propose(t, d, o), ids{1, 3, 2})
 }
 
+func TestRemedyNamesAReassignmentToAnOfflineBroker(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "", "").Add("orders", gb, 0, ids{1, 9}).Snapshot()
+	d.Away, d.Topics[0].Partitions[0].Adding = []snapshot.Away{{ID: 9}}, ids{9}
+	if r := RemedyOf(d); r.Reassigned != "orders-0" {
+		t.Errorf("the remedy is %+v", r)
+	}
+}
+
 func TestRemedyHasTheReasonThatANewBrokerRemoves(t *testing.T) {
 	d := balancetest.WithRacks(tb, "", "", "").Add("old", gb, 0, ids{1, 9}).Add("orders", gb, 0, ids{1, 2, 3, 9}).Snapshot()
 	d.Away, d.Topics[0].Deleting = []snapshot.Away{{ID: 9}}, true

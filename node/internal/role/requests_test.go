@@ -10,6 +10,7 @@ import (
 	"baton/controller"
 	"baton/epoch"
 	"baton/node/internal/process"
+	"baton/node/internal/process/processtest"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )
@@ -64,6 +65,25 @@ func TestARequestEndsWithTheProcess(t *testing.T) {
 			t.Error("no error")
 		}
 	})
+}
+
+// endingSession is a session that ends just after it has written a request for the role.
+type endingSession struct {
+	session.Session
+	request zkstore.Handover
+}
+
+func (s *endingSession) PutHandover(_ context.Context, h zkstore.Handover) error {
+	s.request = h
+	return zkstore.ErrSession
+}
+
+// A Baton without a session cannot withdraw its request. If the request stayed, the role would move long after the command has failed.
+func TestARequestForTheRoleEndsWithItsSession(t *testing.T) {
+	c, s := NewCampaign(Options{Env: processtest.New(t).Env, Published: NewPublished()}), &endingSession{}
+	if err := c.HandOver(t.Context(), s, processtest.ID+1, processtest.ID); !errors.Is(err, zkstore.ErrSession) || !s.request.Ephemeral {
+		t.Errorf("the request is %+v, and the error is %v", s.request, err)
+	}
 }
 
 // A write that hangs does not stop the campaign for as long as its caller is willing to wait.
