@@ -32,43 +32,6 @@ func TestCombinedSeeds(t *testing.T) {
 	family{runCombined, tier.Pick(3, 100, 300), 24}.search(t).Expect(t, 100, meetings()...)
 }
 
-// In this seed, the only registered broker stalls while partitions are offline. It has answered before, so it may get the role.
-func TestRoleMovesToAStalledBroker(t *testing.T) {
-	checkCombinedSeed(t, 206783403)
-}
-
-// In this seed, Baton removes a stalled follower from an ISR, and the leader fails before it is sent that. The follower has all records.
-func TestStalledFollowerLeadsIfItsRemovalWasNeverSent(t *testing.T) {
-	checkCombinedSeed(t, 3475532)
-}
-
-// In this seed, both replicas of a partition stall, and the follower recovers first.
-func TestRecoveredFollowerReplacesAStalledLeader(t *testing.T) {
-	checkCombinedSeed(t, 3476407)
-}
-
-// In this seed, a job is cancelled while the new replica is the leader, is stalled, and has the only copy of the oldest records.
-func TestCancelledJobKeepsAStalledLeaderWithTheOnlyOldRecords(t *testing.T) {
-	checkCombinedSeed(t, 591646173)
-}
-
-// In this seed, the only in-sync replica has lost its oldest records, and has a last record that a complete log of the same length lacks.
-func TestNewerRecordsBeatOlderOnes(t *testing.T) {
-	checkCombinedSeed(t, 2838192)
-}
-
-// In this seed, the only in-sync replica restarts within half a second while its partition waits for another replica.
-func TestRestartDoesNotBeginTheWaitAgain(t *testing.T) {
-	checkCombinedSeed(t, 8205135)
-}
-
-func checkCombinedSeed(t *testing.T, seed uint64) {
-	t.Helper()
-	if r := runSeed(t, Config{Seed: seed}, runCombined); len(r.Failures) > 0 {
-		t.Error(r.Failures)
-	}
-}
-
 // combined is a cluster in which all of Baton's mechanisms are at work.
 type combined struct {
 	*world

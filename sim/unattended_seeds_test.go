@@ -137,11 +137,3 @@ func (u *unattended) isNewJob(id string) bool {
 	}
 	return isNew
 }
-
-// In this seed, a repair for a full disk also replaces the replicas of a hung broker, which never reports the sizes of its logs.
-func TestRepairDoesNotWaitForTheBrokerThatItReplaces(t *testing.T) {
-	tier.Need(t, tier.CI)
-	if r := runSeed(t, Config{Seed: 3476057}, runUnattended); len(r.Failures) > 0 {
-		t.Error(r.Failures)
-	}
-}

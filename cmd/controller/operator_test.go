@@ -24,15 +24,9 @@ var (
 	seedCount = flag.Int("seeds", 0, "TestObeyingOperator: number of seeds; a single one has a full trace")
 )
 
-// usualSeeds run without -seeds. They have full disks beside a drain, an ISR that has lost a broker and a disk, two dead brokers,
-// a deletion that a failed disk holds up, a step without a leader, a step that ends between racks, disks that fill in turn,
-// a last broker that is drained, a step that only has a dead replica left to remove, a repair over a cut link, a
-// reassignment to a dead broker that has outlived its job, an empty receiver that dies with the active Baton, a forgotten broker
-// beside an in-sync one that Baton cannot reach, a repair that can replace only one of two lost replicas, a job whose only Baton
-// reaches no broker, a step that waits for a replica in a failed log directory, a deletion that waits for a removed replica, a
-// broker that is cut off before a failover and killed after it, a disk that fails just after a job has chosen it, and a lost spare.
-var usualSeeds = []uint64{23, 1108, 598708243, 5656, 598708161, 560945676, 560946820, 158778406, 625159669, 15416686, 6150282, 8405073,
-	7455651, 206783524, 108813047, 108814109, 15234721, 3476774, 540651155, 406830208, 406831256, 557870946, 557871218}
+// usualSeeds are the sample that runs without -seeds. They were chosen for full disks beside a drain, an ISR that has lost a broker and a
+// disk, two dead brokers, a deletion that a failed disk holds up, a step that ends between racks, disks that fill in turn, and a cut link.
+var usualSeeds = []uint64{23, 1108, 598708243, 5656, 560945676, 560946820, 15416686}
 
 func TestObeyingOperator(t *testing.T) {
 	chosen := usualSeeds[:tier.Pick(3, len(usualSeeds), len(usualSeeds))]

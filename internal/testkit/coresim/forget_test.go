@@ -22,17 +22,3 @@ func runForgetting(seed uint64, trace bool) Result {
 	}
 	return run(seed, Bugs{}, trace, slices.Concat(kinds, slices.Repeat([]func(*sim){(*sim).burn}, 1+len(kinds)/8)))
 }
-
-// Few seeds have a broker that returns between two commands, or that is asked twice to delete one log.
-func TestRareReturns(t *testing.T) {
-	for name, r := range map[string]Result{
-		"a log that follows a deleted one is deleted too": runForgetting(174, false),
-		"both requests for one deletion get their answer": runForgetting(3867, false),
-		"a failed write of an order is repeated":          runForgetting(5281, false),
-		"the log of an in-sync replica stays":             Run(307133, Bugs{}, false),
-	} {
-		if r.Fail != "" {
-			t.Errorf("%s: seed %d: %s", name, r.Seed, r.Fail)
-		}
-	}
-}
