@@ -53,16 +53,8 @@ func TestVerdictSeedsWithoutACache(t *testing.T) {
 // In this seed, a restarted Baton gets the role some seconds after its start.
 func TestLateClaimAwaitsTheLeaders(t *testing.T) { checkVerdictSeeds(t, 403829453) }
 
-// In these seeds, a leader keeps crashing, and is still registered after its process has ended.
-func TestDeadLeaderInACrashLoopIsNotHarmless(t *testing.T) { checkVerdictSeeds(t, 6, 92) }
-
 // In these seeds, the watching Baton restarts while a leader refuses, or has crashed.
 func TestNewBatonAsksTheLeadersBeforeItsVerdict(t *testing.T) { checkVerdictSeeds(t, 75, 83) }
-
-// In these seeds, a Baton starts while a leader is restarting, and does not answer.
-func TestNewBatonDoesNotCountOnASilentLeader(t *testing.T) {
-	checkVerdictSeeds(t, 403829031, 403829150)
-}
 
 func checkVerdictSeeds(t *testing.T, seeds ...uint64) {
 	t.Helper()

@@ -117,6 +117,8 @@ func TestRestartWithoutALostDiskComesBeforeLessEvenRacks(t *testing.T) {
 	checkSteps(t, f, "Repair the disk", "Add a broker", lessEvenCommand)
 	b.LogDirs[0] = snapshot.LogDir{Path: "/lost", TotalBytes: 100 * units.GB, UsableBytes: 90 * units.GB} // from before the failure
 	checkSteps(t, f, "Repair the disk", "Add a broker", lessEvenCommand)
+	b.LogDirs, d.Topics[0].Partitions[0].Sizes = nil, nil // nothing is measured yet after a failover
+	checkSteps(t, &Facts{Now: d.Taken, Cluster: d, Searching: true}, "Repair the disk", "repair --dry-run")
 }
 
 func TestDiskThatWasFullIsNamed(t *testing.T) {
