@@ -9,8 +9,8 @@ import (
 // BrokerLoad is what a broker has reported in the last round of DescribeLogDirs.
 type BrokerLoad struct {
 	ID                int32
-	Measured          bool // it has reported its sizes; otherwise the other fields are ignored
-	LogBytes, BytesIn int64
+	Measured          bool  // it has reported its sizes; otherwise the other fields are ignored
+	LogBytes, BytesIn int64 // BytesIn is negative if it is unknown
 	Disks             []Disk
 }
 
@@ -70,7 +70,9 @@ func (m *loadMetrics) Collect(out chan<- prometheus.Metric) {
 		}
 		gauge(m.measured, 1)
 		gauge(m.logBytes, b.LogBytes)
-		gauge(m.bytesIn, b.BytesIn)
+		if b.BytesIn >= 0 {
+			gauge(m.bytesIn, b.BytesIn)
+		}
 		named := map[string]bool{} // two series with the same labels would fail the whole scrape
 		for _, d := range b.Disks {
 			path := label(d.Path)

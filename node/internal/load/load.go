@@ -177,8 +177,12 @@ func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 	var all []metrics.BrokerLoad
 	var levels []timeline.DiskLevel
 	full := map[int32]bool{}
+	_, hasTraffic := h.BytesIn()
 	for _, b := range asked {
 		dirs, _, bytesIn := h.Broker(b.ID)
+		if !hasTraffic {
+			bytesIn = snapshot.UnknownSize
+		}
 		row := metrics.BrokerLoad{ID: b.ID, Measured: len(dirs) > 0, BytesIn: bytesIn}
 		for _, dir := range dirs {
 			row.LogBytes += dir.LogBytes
