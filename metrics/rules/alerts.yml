@@ -10,24 +10,53 @@ groups:
   - name: baton
     rules:
       # These two say what the web page and `baton status` say. The others are for single numbers.
-      # The commands in the labels have the program's older name.
       - alert: BatonVerdictCritical
-        expr: baton_verdict == 2
+        expr: |
+          max(baton_verdict)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          == 2
         for: 1m
         labels: {severity: critical}
+        # Each watching Baton has a verdict, and the words are those of the first one with this severity. A series with more labels than
+        # the others belongs to another cluster. The commands in the labels have the program's older name.
         annotations: &verdict
           summary: >-
-            {{ with printf "baton_verdict_info{instance=%q}" $labels.instance | query -}}
-            {{ first . | label "verdict_summary" | reReplaceAll "`(controller) " "`baton " }}{{ end }}
+            {{ $cluster := "" }}{{ range $name, $text := $labels }}{{ $cluster = printf "%s%s=%q," $cluster $name $text }}{{ end -}}
+            {{ $query := "baton_verdict_info{%s} and ignoring (verdict_impact, verdict_summary, verdict_advice) baton_verdict == %v" -}}
+            {{ $info := "" }}{{ range printf $query $cluster $value | query | sortByLabel "instance" -}}
+            {{ if or (not $info) (lt (len .Labels) (len $info)) }}{{ $info = .Labels }}{{ end }}{{ end -}}
+            {{ with $info }}{{ .verdict_summary | reReplaceAll "`(controller) " "`baton " }}{{ end }}
           description: >-
-            {{ with printf "baton_verdict_info{instance=%q}" $labels.instance | query -}}
-            {{ first . | label "verdict_advice" | reReplaceAll "`(controller) " "`baton " }}{{ end }}
+            {{ $cluster := "" }}{{ range $name, $text := $labels }}{{ $cluster = printf "%s%s=%q," $cluster $name $text }}{{ end -}}
+            {{ $query := "baton_verdict_info{%s} and ignoring (verdict_impact, verdict_summary, verdict_advice) baton_verdict == %v" -}}
+            {{ $info := "" }}{{ range printf $query $cluster $value | query | sortByLabel "instance" -}}
+            {{ if or (not $info) (lt (len .Labels) (len $info)) }}{{ $info = .Labels }}{{ end }}{{ end -}}
+            {{ with $info }}{{ .verdict_advice | reReplaceAll "`(controller) " "`baton " }} (from {{ .instance }}){{ end }}
 
       - alert: BatonVerdictWarning
-        expr: baton_verdict == 1
+        expr: |
+          max(baton_verdict)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          == 1
         for: 15m
         labels: {severity: warning}
         annotations: *verdict
+
+      # This rule looks back, because a target that has left service discovery has no series at all, not even "up".
+      - alert: BatonNoneRunning
+        expr: |
+          count(last_over_time(baton_build_info[7d]))
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name, version, commit, go)
+          unless count(baton_build_info)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name, version, commit, go)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No Baton of this cluster is running, or Prometheus reaches none.
+          description: >-
+            Without Baton, the cluster has no crash detection, no comparison of logs, no backups of ZooKeeper, and no alerts from the verdict.
+            Start the Batons, and run `baton status`. If you have removed them on purpose or changed their labels, silence this alert for
+            seven days, after which it ends.
 
       - alert: BatonNoActiveController
         expr: |
@@ -78,7 +107,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions have no leader."
+          summary: "{{ $value }} {{ if eq $value 1.0 }}partition has{{ else }}partitions have{{ end }} no leader."
           description: >-
             Clients can neither read nor write them. `baton explain --offline` shows why, and what brings them online.
 
@@ -90,7 +119,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "An operator can bring {{ $value }} offline partitions online now."
+          summary: "An operator can bring {{ $value }} {{ if eq $value 1.0 }}offline partition{{ else }}offline partitions{{ end }} online now."
           description: >-
             They have a live replica that is not in sync. `baton elect unclean TOPIC-PARTITION --candidate longest --dry-run` shows how many
             records would be lost. Nothing is lost if an in-sync replica comes online instead.
@@ -113,7 +142,7 @@ groups:
           > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions have a leader that was not in sync."
+          summary: "{{ $value }} {{ if eq $value 1.0 }}partition has{{ else }}partitions have{{ end }} a leader that was not in sync."
           description: >-
             Records may be lost. `baton history --since 1h` names the partitions. This alert ends five minutes after the last such election.
 
@@ -152,7 +181,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions have fewer in-sync replicas than min.insync.replicas."
+          summary: "{{ $value }} {{ if eq $value 1.0 }}partition has{{ else }}partitions have{{ end }} fewer in-sync replicas than min.insync.replicas."
           description: Brokers reject writes with acks=all to them. `baton status` shows offline and lagging brokers.
 
       - alert: BatonBrokerRejectsState
@@ -163,7 +192,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Broker {{ $labels.broker }} has not confirmed the state of {{ $value }} partitions."
+          summary: "Broker {{ $labels.broker }} has not confirmed the state of {{ $value }} partition{{ if ne $value 1.0 }}s{{ end }}."
           description: It may not know which partitions it leads. `baton status` shows the reason.
 
       - alert: BatonBrokerStalled
@@ -227,7 +256,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Baton cannot read {{ $value }} znodes."
+          summary: "Baton cannot read {{ $value }} znode{{ if ne $value 1.0 }}s{{ end }}."
           description: >-
             Their topics or brokers are not managed until the content is valid. `baton status` lists them.
 
@@ -260,7 +289,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} topics are marked for deletion, and none was deleted for an hour."
+          summary: "{{ $value }} {{ if eq $value 1.0 }}topic is{{ else }}topics are{{ end }} marked for deletion, and none was deleted for an hour."
           description: Usually a broker with replicas of them is offline. `baton status` shows what each deletion waits for.
 
       - alert: BatonReassignmentStuck
@@ -274,7 +303,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions are being reassigned, and none was finished for an hour."
+          summary: "{{ $value }} {{ if eq $value 1.0 }}partition is{{ else }}partitions are{{ end }} being reassigned, and none was finished for an hour."
           description: >-
             Large partitions take that long. Otherwise, the new replicas cannot keep up: check their brokers and the replication throttle.
 
@@ -296,7 +325,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} copies of the job do not grow."
+          summary: "{{ $value }} {{ if eq $value 1.0 }}copy of the job does{{ else }}copies of the job do{{ end }} not grow."
           description: "`baton job` names their brokers. Check the disk of the receiver, and its connection to the leader."
 
       - alert: BatonJobWithoutBaton
@@ -306,7 +335,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "A job has throttles on {{ $value }} brokers and topics, and no Baton is active to remove them."
+          summary: "A job has throttles on {{ $value }} {{ if eq $value 1.0 }}broker or topic{{ else }}brokers and topics{{ end }}, and no Baton is active to remove them."
           description: "`baton takeover` continues the job. `baton job cancel --config FILE` ends it, and removes its throttles."
 
       - alert: BatonBrokerRequestsDenied
@@ -334,7 +363,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} for the listener {{ $labels.listener }} expires in {{ $value }} days."
+          summary: "The certificate of {{ $labels.instance }} for the listener {{ $labels.listener }} expires in {{ $value }} day{{ if ne $value 1.0 }}s{{ end }}."
           description: Replace the key store. Baton reads it again without a restart.
 
       - alert: BatonDiskNearlyFull

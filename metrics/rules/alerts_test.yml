@@ -212,17 +212,17 @@ tests:
       - eval_time: 2m
         alertname: BatonVerdictCritical
         exp_alerts:
-          - exp_labels: {severity: critical, instance: baton1}
-            exp_annotations: {summary: ledger-0 has no leader., description: '`baton repair`'}
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: ledger-0 has no leader., description: '`baton repair` (from baton1)'}
       - eval_time: 5m
         alertname: BatonVerdictCritical
         exp_alerts:
-          - {exp_labels: {severity: critical, instance: baton1}, exp_annotations: {summary: Broker 3 is offline., description: Start broker 3.}}
+          - {exp_labels: {severity: critical}, exp_annotations: {summary: Broker 3 is offline., description: Start broker 3. (from baton1)}}
       - {eval_time: 20m, alertname: BatonVerdictWarning, exp_alerts: []}
       - eval_time: 30m
         alertname: BatonVerdictWarning
         exp_alerts:
-          - {exp_labels: {severity: warning, instance: baton1}, exp_annotations: {summary: Broker 3 is offline., description: Start broker 3.}}
+          - {exp_labels: {severity: warning}, exp_annotations: {summary: Broker 3 is offline., description: Start broker 3. (from baton1)}}
 
   - name: Prometheus's Helm chart adds the node and each label of a pod, here during a rollout
     interval: 1m
@@ -246,3 +246,51 @@ tests:
         eval_time: 5m
         exp_samples:
           - {labels: '{alertname="BatonSeveralActiveControllers", strimzi_io_cluster="b"}', value: 1}
+
+  - name: each cluster gets one alert with the words of its own worst verdict, also if another one only has a further label
+    interval: 1m
+    input_series:
+      - {series: 'baton_verdict{job="k", env="test", instance="a"}', values: '2x20'}
+      - {series: 'baton_verdict_info{job="k", env="test", instance="a", verdict_summary="A.", verdict_advice="Do a."}', values: '1x20'}
+      - {series: 'baton_verdict{job="k", instance="b"}', values: '1x20'}
+      - {series: 'baton_verdict_info{job="k", instance="b", verdict_summary="B.", verdict_advice="Do b."}', values: '1x20'}
+      - {series: 'baton_verdict{job="k", instance="c"}', values: '2x20'}
+      - {series: 'baton_verdict_info{job="k", instance="c", verdict_summary="C.", verdict_advice="Do c."}', values: '1x20'}
+      - {series: 'baton_verdict{job="k", instance="d"}', values: '2x20'}
+      - {series: 'baton_verdict_info{job="k", instance="d", verdict_summary="D.", verdict_advice="Do d."}', values: '1x20'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: BatonVerdictWarning, exp_alerts: []}
+      - eval_time: 20m
+        alertname: BatonVerdictCritical
+        exp_alerts:
+          - {exp_labels: {severity: critical, job: k, env: test}, exp_annotations: {summary: A., description: Do a. (from a)}}
+          - {exp_labels: {severity: critical, job: k}, exp_annotations: {summary: C., description: Do c. (from c)}}
+
+  - name: one cluster loses both Batons, and the only one of another cluster is upgraded on a new pod
+    interval: 1m
+    input_series:
+      - {series: 'baton_build_info{env="a", instance="baton1", version="1"}', values: '1x5 stale'}
+      - {series: 'baton_build_info{env="a", instance="baton2", version="2"}', values: '1x5 stale'}
+      - {series: 'baton_build_info{env="b", instance="10.1.0.7", node="x", version="1", commit="1", go="1"}', values: '1x5 stale'}
+      - {series: 'baton_build_info{env="b", instance="10.1.0.8", node="y", version="2", commit="2", go="2"}', values: '_x9 1x240'}
+    promql_expr_test:
+      - expr: count by (alertname, env) (last_over_time(ALERTS{alertstate="firing"}[4h]))
+        eval_time: 4h
+        exp_samples: &none
+          - {labels: '{alertname="BatonNoneRunning", env="a"}', value: 1}
+      - {expr: 'count by (alertname, env) (ALERTS{alertstate="firing"})', eval_time: 4h, exp_samples: *none}
+
+  - name: summaries have the singular and the plural
+    interval: 1m
+    input_series:
+      - {series: 'kafka_controller_kafkacontroller_offlinepartitionscount{env="a", instance="baton1"}', values: '1x5'}
+      - {series: 'kafka_controller_kafkacontroller_offlinepartitionscount{env="b", instance="baton1"}', values: '2x5'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: BatonOfflinePartitions
+        exp_alerts:
+          - exp_labels: {severity: critical, env: a}
+            exp_annotations:
+              summary: 1 partition has no leader.
+              description: &offline Clients can neither read nor write them. `baton explain --offline` shows why, and what brings them online.
+          - {exp_labels: {severity: critical, env: b}, exp_annotations: {summary: 2 partitions have no leader., description: *offline}}
