@@ -1,20 +1,17 @@
 package metrics
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"baton/docs"
+	"baton/internal/testkit/promtool"
 	"baton/internal/testkit/tier"
 )
 
@@ -94,8 +91,8 @@ func TestCurrentValues(t *testing.T) {
 // TestRules runs the tests of the alert rules with promtool, which also checks the expressions of the dashboard.
 func TestRules(t *testing.T) {
 	tier.Need(t, tier.CI) // it may fetch promtool
-	promtool(t, "test", "rules", "rules/alerts_test.yml")
-	promtool(t, "check", "rules", dashboardAsRules(t))
+	promtool.Run(t, "rules", "test", "rules", "rules/alerts_test.yml")
+	promtool.Run(t, "rules", "check", "rules", dashboardAsRules(t))
 }
 
 // TestScrapeConfigs checks the examples of the page about monitoring.
@@ -111,23 +108,10 @@ func TestScrapeConfigs(t *testing.T) {
 		if err := os.WriteFile(file, []byte(block.Text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		promtool(t, "check", "config", file)
+		promtool.Run(t, "rules", "check", "config", file)
 	}
 	if n == 0 {
 		t.Error("the page has no example")
-	}
-}
-
-func promtool(t *testing.T, args ...string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
-	out, err := exec.CommandContext(ctx, "rules/promtool.sh", args...).CombinedOutput()
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == 127 {
-		tier.Unable(t, "%s", out) // also in CI: whether a package can be fetched says nothing about the rules
-	}
-	if err != nil {
-		t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 }
 
