@@ -15,7 +15,7 @@ data:
     node.id=200000${env:BATON_INDEX}
     listeners=PLAINTEXT://0.0.0.0:9290
     # Brokers in any namespace find this name. For brokers outside of Kubernetes, publish an address that they reach.
-    advertised.listeners=PLAINTEXT://${env:BATON_POD}.baton.${env:BATON_NAMESPACE}.svc:9290
+    advertised.listeners=PLAINTEXT://${env:BATON_POD}.${env:BATON_SERVICE}.${env:BATON_NAMESPACE}.svc:9290
     controller.mode=observe
     instance.name=${env:BATON_POD}
     admin.listener=0.0.0.0:9190
@@ -89,6 +89,9 @@ spec:
             - name: BATON_POD
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            # The same as serviceName, which a pod cannot look up. With kustomize's namePrefix or nameSuffix, see docs/kubernetes.md.
+            - name: BATON_SERVICE
+              value: baton
             - name: BATON_NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}

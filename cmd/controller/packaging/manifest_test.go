@@ -4,6 +4,7 @@ package packaging
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -50,8 +51,8 @@ type statefulSet struct {
 
 type container struct {
 	Env []struct {
-		Name string
-		From struct {
+		Name, Value string
+		From        struct {
 			Field struct {
 				Path string `yaml:"fieldPath"`
 			} `yaml:"fieldRef"`
@@ -109,10 +110,11 @@ func (m *manifest) environment(t *testing.T, index int) (env []string) {
 	fields := map[string]string{"metadata.name": podName(index), "metadata.namespace": namespace,
 		"metadata.labels['apps.kubernetes.io/pod-index']": strconv.Itoa(index)}
 	for _, v := range m.container.Env {
-		if fields[v.From.Field.Path] == "" {
+		value := cmp.Or(v.Value, fields[v.From.Field.Path])
+		if value == "" {
 			t.Fatalf("the tests do not know the value of %s", v.Name)
 		}
-		env = append(env, v.Name+"="+fields[v.From.Field.Path])
+		env = append(env, v.Name+"="+value)
 	}
 	return env
 }

@@ -47,6 +47,12 @@ func TestSettings(t *testing.T) {
 	if c := load(m.settings, m.environment(t, 1)...); c.NodeID != 2000001 || c.AdvertisedListeners[0].Host != "baton-1.baton.kafka.svc" || c.InstanceName != "baton-1" {
 		t.Errorf("%+v", c)
 	}
+	// The manual's kustomization changes only this variable.
+	renamed := m.environment(t, 1)
+	renamed[slices.Index(renamed, "BATON_SERVICE="+m.set.ServiceName)] = "BATON_SERVICE=prod-baton"
+	if host := load(m.settings, renamed...).AdvertisedListeners[0].Host; host != "baton-1.prod-baton.kafka.svc" {
+		t.Errorf("below the Service prod-baton, Baton advertises %s", host)
+	}
 }
 
 // TestRestart: systemd restarts Baton after a panic. When the watchdog sends SIGABRT, Go ends with the same exit code.
