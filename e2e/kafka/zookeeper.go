@@ -72,7 +72,10 @@ func StartZooKeeper(ctx context.Context, env Env, o ZooKeeperOptions) (*ZooKeepe
 		}
 		z.Servers = append(z.Servers, s)
 	}
-	return z, z.WaitServing(ctx)
+	if err := z.WaitServing(ctx); err != nil {
+		return z, err
+	}
+	return z, z.Servers[0].checkRelease()
 }
 
 func (o *ZooKeeperOptions) complete(ctx context.Context, env Env) (err error) {
@@ -85,7 +88,7 @@ func (o *ZooKeeperOptions) complete(ctx context.Context, env Env) (err error) {
 		return fmt.Errorf("%d ZooKeeper servers: want 1 or 3", o.Servers)
 	}
 	if o.classpath == "" {
-		if o.classpath, err = Fetch(ctx, o.Version); err != nil {
+		if o.classpath, err = fetchZooKeeper(ctx, o.Version); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/testkit/tier"
 	"baton/journal/entry"
 )
 
@@ -19,6 +20,7 @@ const ensembleSession = 4 * time.Second
 
 // What befalls ZooKeeper does not befall the cluster.
 func TestEnsemble(t *testing.T) {
+	tier.Need(t, tier.CI, tier.NewZooKeeper)
 	s := begin(t, kafka.Options{ZooKeepers: 3, Proxies: []string{kafka.Internal}}, "orders")
 	e := &ensemble{}
 	sets := map[string]string{"zookeeper.session.timeout.ms": id(int(ensembleSession.Milliseconds()))}

@@ -11,7 +11,7 @@ import (
 // The active Baton is killed again and again beside a standby. The faster controller claims the role; if that is a broker, the
 // Baton that is configured as active takes the role from it. No message is lost and no partition loses its leader.
 func TestActiveKilled(t *testing.T) {
-	tier.Need(t, tier.CI, tier.EachKafka)
+	tier.Need(t, tier.CI, tier.EachKafka, tier.NewZooKeeper)
 	s := begin(t, kafka.Options{}, "orders")
 	holder, other := s.pair(batonproc.Standby)
 	for range rounds(8) {

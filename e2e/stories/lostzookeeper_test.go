@@ -31,7 +31,7 @@ import (
 // ZooKeeper's files are deleted after the cluster has changed since a backup, which is the only one that the operator has left. It is from
 // a Baton that has only watched, and the operator does only what the verdict says.
 func TestZooKeeperLosesItsFiles(t *testing.T) {
-	tier.Need(t, tier.CI, tier.EachKafka)
+	tier.Need(t, tier.CI, tier.EachKafka, tier.NewZooKeeper)
 	s := &disaster{acknowledged: map[string]bool{}, producers: map[int64]bool{}}
 	s.story = begin(t, kafka.Options{Brokers: 2, Protocol: kafka.SASLPlaintext, Authorizer: true, Users: []string{alice},
 		DataBytes: 1, // a nearly full disk would be one more cause in the verdict

@@ -28,7 +28,7 @@ const alice = "ALICE" // the listener of a user who has only the permissions tha
 // through takeover, broker failure, rolling restart, a new certificate and hand-back. Afterwards Kafka's controller works with what Baton created,
 // because its znodes have the ACLs that Kafka gives them.
 func TestSecuredCluster(t *testing.T) {
-	tier.Need(t, tier.CI, tier.EachKafka)
+	tier.Need(t, tier.CI, tier.EachKafka, tier.NewZooKeeper)
 	protocols := []string{kafka.SASLSSL}
 	if tier.Has(tier.Release) {
 		protocols = append(protocols, kafka.SSL, kafka.Plaintext)

@@ -11,7 +11,7 @@ import (
 
 // Takeovers and hand-backs in a row, under load: no error reaches a client, and epochs only grow.
 func TestTakeoverAndHandback(t *testing.T) {
-	tier.Need(t, tier.CI, tier.OlderKafka, tier.EachKafka)
+	tier.Need(t, tier.CI, tier.OlderKafka, tier.EachKafka, tier.NewZooKeeper)
 	s := begin(t, kafka.Options{}, "orders")
 	before := s.embedded()
 	b := s.baton(batonproc.Options{Mode: batonproc.Standby})

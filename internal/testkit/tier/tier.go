@@ -46,6 +46,7 @@ const (
 	OlderKafka   Mark = "OlderKafka"   // also on Kafka 2.8.2, in make test-ci
 	EachKafka    Mark = "EachKafka"    // also on each release of Kafka in make test-matrix, and on the oldest in make test-release
 	NewestClient Mark = "NewestClient" // also with a Java client that is newer than every broker, in make test-matrix
+	NewZooKeeper Mark = "NewZooKeeper" // also on a ZooKeeper that is newer than that of every Kafka, in make test-matrix
 	Upgrades     Mark = "Upgrades"     // also in make test-matrix, once
 	Jobs         Mark = "Jobs"         // also in make jobs
 	Packages     Mark = "Packages"     // by the scripts of make test-packages, which prepare its machine

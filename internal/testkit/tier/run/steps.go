@@ -150,6 +150,8 @@ func allSteps(o options) []step {
 	return append(steps,
 		step{name: "java-client", in: release, size: release, selects: marked(tier.NewestClient),
 			env: []string{"BATON_JAVA_CLIENT=" + o.javaClient}, flags: clusters},
+		step{name: "zookeeper", in: release, extra: true, size: release, selects: marked(tier.NewZooKeeper),
+			env: []string{"BATON_ZOOKEEPER=3.9.4"}, flags: clusters},
 		step{name: "upgrades", in: release, extra: true, size: release, selects: marked(tier.Upgrades), flags: clusters},
 		step{name: "kafkas-own-tests", in: release, extra: true, make: "test-kafka"},
 		step{name: "packages", in: release, make: "test-packages", covers: tier.Packages},

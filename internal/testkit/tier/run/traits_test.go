@@ -93,6 +93,7 @@ func TestNamesOfSteps(t *testing.T) {
 		"soak":             "[tools long-simulations long-tests long-stories more-race long-benchmarks fuzz]",
 		"kafkas-own-tests": "[kafkas-own-tests]",
 		"upgrades":         "[upgrades]",
+		"zookeeper":        "[zookeeper]",
 	} {
 		if got, err := choose(allSteps(options{kafkas: []string{"2.4.1"}}), []string{name}); fmt.Sprint(got) != want {
 			t.Errorf("%s stands for %v (%v), want %s", name, got, err, want)
