@@ -128,7 +128,8 @@ tools: ## install Java, Maven, kcat, a KDC, Chromium and gcc with apt-get, if th
 ## Long tests alone
 
 test-matrix: ## the stories on each Kafka in KAFKAS, a Java client 4.x, and upgrades under load; over an hour
-	@BATON_OLD='$(OLD)' $(RUN) -fixed-seeds $(if $(STORIES),-run '^($(STORIES))$$' tools matrix,tools matrix java-client upgrades)
+	@e2e/install.sh python node
+	@BATON_OLD='$(OLD)' $(RUN) -fixed-seeds $(if $(STORIES),-run '^($(STORIES))$$' tools matrix,tools matrix java-client zookeeper upgrades)
 
 test-kafka: tools ## Kafka's own integration tests with Baton as the controller; CLASSES=A,B chooses others
 	$(GO) run ./e2e/kafkatests -classes '$(CLASSES)'
@@ -146,6 +147,7 @@ fuzz: ## try FUZZTIME new inputs on every fuzz target; an input that fails is st
 	if [ -n "$$failed" ]; then echo "fuzz: failed:$$failed"; exit 1; fi
 
 soak: ## every test in its longest form, and more of the race detector; hours, with SEEDS seeds from SEED or from a random one
+	@e2e/install.sh python node
 	@BATON_SIM_SEEDS=$(SEEDS) $(RUN) soak
 
 disks: tools ## incidents with damaged disks under both controllers, and a table of what was lost; half an hour
@@ -210,6 +212,7 @@ after-test:
 release-tools:
 	@[ "$$(id -u)" = 0 ] || { echo 'make test-release needs root, for network namespaces, mounts and the packages.'; exit 1; }
 	@{ command -v ip && command -v nft; } > /dev/null || { apt-get update -q && apt-get install -y -q iproute2 nftables; }
+	@e2e/install.sh python node
 
 vet:
 	$(GO) vet ./...

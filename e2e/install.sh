@@ -1,7 +1,13 @@
 #!/usr/bin/env bash
 # Installs with apt-get what `make test-ci` needs besides Go: a JDK (17 or newer), Maven, kcat, MIT's KDC, Chromium for the test
 # of the web page, and a C compiler for the race detector. What is there already stays as it is. Where this cannot install anything, it prints the command and fails.
+# The arguments python and node add what the tests of the client libraries need.
 set -euo pipefail
+
+for tool in "$@"; do
+  [[ $tool == python || $tool == node ]] || { echo "unknown tool $tool; expected python or node" >&2; exit 2; }
+done
+wanted=(jdk maven kcat kerberos chromium gcc "$@")
 
 # javac comes with the JDK; java alone may be a runtime, or older.
 have_jdk() {
@@ -23,12 +29,14 @@ have() {
       { ! command -v dpkg-query >/dev/null && command -v krb5kdc >/dev/null && command -v faketime >/dev/null; } ;;
     chromium) command -v chromium >/dev/null && command -v chromedriver >/dev/null ;;
     gcc) [[ -n ${CC:-} ]] || command -v gcc >/dev/null ;;
+    python) python3 -m pip --version >/dev/null 2>&1 ;;
+    node) command -v node >/dev/null && command -v npm >/dev/null ;;
   esac
 }
 
 missing() {
   local tool
-  for tool in jdk maven kcat kerberos chromium gcc; do
+  for tool in "${wanted[@]}"; do
     have "$tool" || echo "$tool"
   done
 }
@@ -52,6 +60,8 @@ set_packages() {
       kerberos) packages+=("${kerberos[@]}") ;;
       gcc) packages+=(gcc libc6-dev) ;;
       chromium) packages+=(chromium chromium-driver) ;;
+      python) packages+=(python3 python3-pip) ;;
+      node) packages+=(nodejs npm) ;;
       *) packages+=("$tool") ;;
     esac
   done

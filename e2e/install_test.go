@@ -38,7 +38,8 @@ for word in "$@"; do
   case $word in
     *-jdk-headless) for tool in java javac; do tool $tool 'echo "openjdk version \"17.0.15\"" >&2'; done ;;
     maven) tool mvn ;;
-    kcat) tool kcat ;;
+    kcat | python3 | npm) tool $word ;;
+    nodejs) tool node ;;
     krb5-kdc) tool krb5kdc ;;
     faketime) tool faketime ;;
     chromium) tool chromium ;;
@@ -82,15 +83,16 @@ func (m *machine) environ() []string {
 }
 
 // install runs the script without a terminal, or, with an answer, on one.
-func (m *machine) install(answer string) (calls string, r batonproc.Result) {
+func (m *machine) install(answer string, tools ...string) (calls string, r batonproc.Result) {
 	m.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
+	args := append([]string{"install.sh"}, tools...)
 	var err error
 	if answer == "" {
-		r, err = batonproc.RunWith(ctx, m.environ(), m.bash, "install.sh")
+		r, err = batonproc.RunWith(ctx, m.environ(), m.bash, args...)
 	} else {
-		r, err = batonproc.OnTerminal(ctx, m.environ(), func() string { return answer }, m.bash, "install.sh")
+		r, err = batonproc.OnTerminal(ctx, m.environ(), func() string { return answer }, m.bash, args...)
 	}
 	must(m.T, err)
 	data, err := os.ReadFile(filepath.Join(m.dir, "calls"))
@@ -143,6 +145,18 @@ func TestInstall(t *testing.T) {
 				t.Errorf("stderr:\n%swant %q and at the end:\n%s", r.Stderr, c.fails, byHand)
 			}
 		})
+	}
+}
+
+func TestInstallForClientLibraries(t *testing.T) {
+	tier.Need(t, tier.CI) // it needs bash
+	m := newMachine(t)
+	m.hasTools("17.0.2")
+	if calls, r := m.install("", "ruby"); calls != "" || r.ExitCode != 2 {
+		t.Errorf("an unknown tool: exit code %d after %q", r.ExitCode, calls)
+	}
+	if calls, r := m.install("", "python", "node"); r.ExitCode != 0 || !strings.HasSuffix(calls, " python3 python3-pip nodejs npm\n") {
+		t.Errorf("exit code %d after %q", r.ExitCode, calls)
 	}
 }
 
