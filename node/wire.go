@@ -117,7 +117,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		Observe: p.crashes.Observe})
 	p.relay = relay.New(relay.Options{Env: env, Role: p.role})
 	p.server = endpoint.New(endpoint.Options{Env: env, Role: p.role, Journal: p.journal, Security: p.security, Access: p.access,
-		View: p.view, FromBroker: p.liveness.BrokerConnected})
+		View: p.view, Self: p.batons.AsBroker, FromBroker: p.liveness.BrokerConnected})
 	p.terms = &term.Options{Env: env, Alarms: p.alarms, Journal: p.journal, Losses: p.losses, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Liveness: p.liveness, Samples: sample.NewBook(), Disks: p.load, States: o.States, Notes: o.Notes,
 		Stalls: sample.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial), Leaders: leaders,

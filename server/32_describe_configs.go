@@ -8,6 +8,7 @@ import (
 
 	"baton/internal/auth/acl"
 	"baton/internal/base/sensitive"
+	"baton/internal/model/published"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,6 +17,9 @@ import (
 // DescribeConfigs, v0-4: Baton answers requests for its own id as a broker, which tools send for every node. All
 // others are forwarded to a broker. If a request has both, the other resources get an error, as from a broker that is
 // asked about another broker.
+//
+// It also answers the question of package published, in any role. That needs no permission, because Metadata gives the same to every
+// client once this Baton is active.
 
 // isBaton reports whether a config resource is Baton itself.
 func (r *request) isBaton(kind kmsg.ConfigResourceType, name string) bool {
@@ -23,6 +27,9 @@ func (r *request) isBaton(kind kmsg.ConfigResourceType, name string) bool {
 }
 
 func describeConfigs(_ context.Context, r *request, req *kmsg.DescribeConfigsRequest) (kmsg.Response, error) {
+	if q := req.Resources; len(q) == 1 && q[0].ResourceType == kmsg.ConfigResourceTypeBroker && q[0].ResourceName == published.Resource {
+		return r.describePublished(req), nil
+	}
 	if !slices.ContainsFunc(req.Resources, func(q kmsg.DescribeConfigsRequestResource) bool { return r.isBaton(q.ResourceType, q.ResourceName) }) {
 		return nil, errForward
 	}
@@ -45,6 +52,19 @@ func describeConfigs(_ context.Context, r *request, req *kmsg.DescribeConfigsReq
 	}
 	resp.Resources = append(resp.Resources, denied...)
 	return resp, nil
+}
+
+// describePublished returns the node that this Baton adds to the metadata of the client's listener while it is active.
+func (r *request) describePublished(req *kmsg.DescribeConfigsRequest) kmsg.Response {
+	values := map[string]string{published.NodeID: strconv.Itoa(int(r.cfg.ID)), published.Listener: r.listener, published.Address: ""}
+	self := r.cfg.Self()
+	if e, ok := self.Endpoint(r.listener); ok {
+		values[published.Address] = e.Address()
+	}
+	resp, q := respond[*kmsg.DescribeConfigsResponse](req), req.Resources[0]
+	resp.Resources = []kmsg.DescribeConfigsResponseResource{
+		{ResourceType: q.ResourceType, ResourceName: q.ResourceName, Configs: ownConfigs(values, q.ConfigNames)}}
+	return resp
 }
 
 // configsDenied returns the error for a config resource if the client lacks permission for it. The configs of everything but topics

@@ -24,6 +24,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"baton/cluster"
 	"baton/internal/auth/acl"
 	"baton/internal/connect/secure/sasl"
 	"baton/planner"
@@ -153,6 +154,8 @@ type Config struct {
 	ClientACLs func() (*acl.ACLs, error)
 	// BrokerFacts lets brokers confirm passwords for PLAIN and super users. nil means that SASL and ACLs decide alone.
 	BrokerFacts func(listener string) BrokerFacts
+	// Self returns the node that this Baton is in the metadata while it is active. nil means one without endpoints.
+	Self func() cluster.Broker
 }
 
 // noTimeout is long enough never to be reached.
@@ -246,6 +249,7 @@ func (c *Config) setDefaults() {
 	setDefault(&c.DeleteTopics, true)
 	setDefault(&c.Features, true)
 	setDefault(&c.BrokerConfig, nil)
+	setDefault(&c.Self, cluster.Broker{ID: c.ID})
 	if c.ACLs == nil {
 		c.ACLs = func() (*acl.ACLs, error) { return nil, nil } // there is no authorizer
 	}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"baton/cluster"
 	"baton/config"
 	"baton/node/internal/access"
 	"baton/node/internal/process"
@@ -26,6 +27,8 @@ type Options struct {
 	Security *security.Security
 	Access   *access.Access
 	View     *view.View
+	// Self returns this Baton as a node of the metadata.
+	Self func() cluster.Broker
 	// FromBroker is told when a connection was opened on which a broker has sent a request that only brokers send.
 	FromBroker func(opened time.Time)
 }
@@ -39,7 +42,7 @@ func New(o Options) *server.Server {
 func serverConfig(o Options) server.Config {
 	c := o.Env.Config()
 	out := server.Config{
-		ID: o.Env.ID(), ClusterID: o.View.ClusterID,
+		ID: o.Env.ID(), ClusterID: o.View.ClusterID, Self: o.Self,
 		AutoCreate:   func() bool { return o.Env.Config().AutoCreateTopics },
 		DeleteTopics: func() bool { return o.Env.Config().DeleteTopic },
 		Features:     o.View.HasFeatures,
