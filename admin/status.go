@@ -191,6 +191,8 @@ type Member struct {
 	Host    string `json:"host,omitempty"`
 	// CannotLead is why it could not be the controller: it reaches too few brokers, or they cannot connect to it.
 	CannotLead string `json:"cannotLead,omitempty"`
+	// Listeners has the addresses that it gives to clients while it is active, as in advertised.listeners. Older releases do not tell them.
+	Listeners string `json:"listeners,omitempty"`
 }
 
 // Broker is a registered broker.

@@ -171,6 +171,10 @@ func TestRulesOfTheBrokers(t *testing.T) {
 			f.Brokers[0].Endpoints = append(f.Brokers[0].Endpoints, cluster.Endpoint{Listener: "EXTRA"})
 		},
 			[]string{"warn listener EXTRA: no such listener"}},
+		"a listener that is left unpublished": {func(f *Facts) {
+			f.Config = parse(t, "verdict.ignored.listeners=EXTRA")
+			f.Brokers[0].Endpoints = append(f.Brokers[0].Endpoints, cluster.Endpoint{Listener: "EXTRA"})
+		}, nil},
 		"a listener we cannot serve": {func(f *Facts) {
 			f.Config = parse(t, "listeners=INTERNAL://10.0.0.5:9290,CLIENT://10.0.0.5:9291,SECURE://10.0.0.5:9292")
 			f.Brokers[0].Endpoints = append(f.Brokers[0].Endpoints, cluster.Endpoint{Listener: "SECURE", Protocol: cluster.SSL})

@@ -153,7 +153,7 @@ type Report struct {
 	OK          int  `json:"ok"`
 	Warnings    int  `json:"warnings"`
 	Failures    int  `json:"failures"`
-	// Verdict sums up EvaluateLeave.
+	// Verdict sums up EvaluateLeave, or `baton check --reach`.
 	Verdict string `json:"verdict,omitempty"`
 }
 

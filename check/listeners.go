@@ -6,28 +6,28 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/explain/problems"
 	"baton/internal/base/ordered"
 	"baton/internal/base/phrase"
+	"baton/internal/model/published"
 )
 
 // listeners checks that brokers and clients can connect to Baton over the listeners that they use.
 func (e *evaluation) listeners() {
 	e.compareListenerSetting("inter.broker.listener.name", e.Config.InterBrokerListener)
 	e.compareListenerSetting("control.plane.listener.name", e.Config.ControlPlaneListener)
-	published := map[string][]int16{}
+	offered := map[string][]int16{}
 	for _, b := range e.Brokers {
 		if b.Baton {
 			continue
 		}
 		for _, x := range b.Endpoints {
-			if !slices.Contains(published[x.Listener], x.Protocol) {
-				published[x.Listener] = append(published[x.Listener], x.Protocol)
+			if !slices.Contains(offered[x.Listener], x.Protocol) {
+				offered[x.Listener] = append(offered[x.Listener], x.Protocol)
 			}
 		}
 	}
-	for _, name := range ordered.Keys(published) {
-		e.listener(name, published[name])
+	for _, name := range ordered.Keys(offered) {
+		e.listener(name, offered[name])
 	}
 }
 
@@ -45,12 +45,18 @@ func (e *evaluation) listener(name string, protocols []int16) {
 	theirs := cluster.ProtocolName(protocols[0])
 	i := slices.IndexFunc(e.Config.AdvertisedListeners, func(l config.Listener) bool { return l.Name == name })
 	switch {
+	case i < 0 && !needed && slices.Contains(e.Config.IgnoredListeners, name):
+		e.add(OK, item, "", "Baton does not publish it, and verdict.ignored.listeners says that its clients need no controller")
+	case i < 0 && !needed:
+		e.add(level, item, "open a port to all its clients, and add "+name+"://host:port to listeners and advertised.listeners. "+
+			"If they need no controller, add "+name+" to verdict.ignored.listeners instead",
+			"Baton has no such listener, so clients that use it cannot connect to the controller. %s", published.WithoutController)
 	case i < 0:
 		e.add(level, item, "add "+name+"://host:port to listeners and advertised.listeners",
 			"Baton has no such listener, so clients that use it cannot connect to the controller")
 	case unservable(e.Config, name):
 		e.add(level, item, "correct the settings that `baton config check` names",
-			"Baton does not open it, so its clients cannot reach the controller. %s", problems.WithoutController)
+			"Baton does not open it, so its clients cannot reach the controller. %s", published.WithoutController)
 	case e.Config.AdvertisedListeners[i].Protocol != theirs:
 		e.add(level, item, "correct listener.security.protocol.map", "%s on the brokers, %s on Baton", theirs, e.Config.AdvertisedListeners[i].Protocol)
 	default:

@@ -13,6 +13,7 @@ import (
 	"baton/config"
 	"baton/explain/problems"
 	"baton/internal/base/ordered"
+	"baton/internal/model/published"
 )
 
 // service is how Baton serves the clients of one listener.
@@ -222,7 +223,7 @@ func (e *evaluation) logins(listener, addr string) {
 	e.add(OK, item, "", "%s", strings.Join(texts, "; "))
 	for _, l := range s.limits {
 		if l.fix != "" {
-			e.add(Warn, item, l.fix, "%s cannot reach the controller: %s. %s", l.Clients, l.Reason, problems.WithoutController)
+			e.add(Warn, item, l.fix, "%s cannot reach the controller: %s. %s", l.Clients, l.Reason, published.WithoutController)
 		}
 	}
 	for _, r := range e.routes(listener) {

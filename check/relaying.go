@@ -12,10 +12,10 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/explain/problems"
 	"baton/internal/base/parallel"
 	"baton/internal/connect/secure"
 	"baton/internal/connect/secure/sasl"
+	"baton/internal/model/published"
 )
 
 // Relay is the result of a connection to the address that a broker advertises for a listener. Nothing logs in on it.
@@ -110,7 +110,7 @@ func (e *evaluation) relays(listener string) {
 	if len(failed) == tested && !slices.ContainsFunc(e.routes(listener), needsBroker) {
 		effect = "No broker can confirm passwords for PLAIN, so a user whom the brokers refuse is admitted while Baton's files have it"
 	} else if len(failed) == tested {
-		effect = "Clients whose logins or permissions only a broker knows cannot reach the controller. " + problems.WithoutController
+		effect = "Clients whose logins or permissions only a broker knows cannot reach the controller. " + published.WithoutController
 	}
 	e.add(Warn, "listener "+listener, fix, "Baton cannot connect to this listener of brokers %s (broker %d at %s: %s). %s",
 		joinFirst(failed), first.Broker, first.Addr, first.Err, effect)

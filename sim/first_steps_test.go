@@ -47,6 +47,9 @@ var inRealTime = []string{"kdc-offline", "kerberos-login"}
 // underKRaft has the kinds that simulated brokers cannot cause. TestKRaftQuorum in cmd/controller has them.
 var underKRaft = []string{"kraft-controller"}
 
+// ofCommands has the kinds that no Baton finds. TestClientsReachBaton in e2e/stories does their first steps.
+var ofCommands = []string{"baton-port"}
+
 func TestFirstSteps(t *testing.T) {
 	for _, s := range firstSteps() {
 		t.Run(s.kind, func(t *testing.T) {
@@ -60,7 +63,7 @@ func TestFirstSteps(t *testing.T) {
 
 // The kinds are taken from the code of the verdict, so that a new one fails this test until it has a case.
 func TestEachKindOfCauseHasAFirstStep(t *testing.T) {
-	tested := slices.Concat(inRealTime, underKRaft)
+	tested := slices.Concat(inRealTime, underKRaft, ofCommands)
 	for _, s := range firstSteps() {
 		tested = append(tested, s.kind)
 	}

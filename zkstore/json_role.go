@@ -75,11 +75,12 @@ type memberJSON struct {
 	Reach         *Reach `json:"reach,omitempty"`
 	Socket        string `json:"socket,omitempty"`
 	Crashes       bool   `json:"crashes,omitempty"`
+	Listeners     string `json:"listeners,omitempty"`
 }
 
 func encodeMember(m Member) []byte {
 	return mustJSON(memberJSON{m.BatonInfo, m.Mode, m.Host, m.PID, m.Admin, m.AdminProtocol, m.Endpoint, true, m.TakesRequests, m.Reach,
-		m.Socket, m.SharesCrashes})
+		m.Socket, m.SharesCrashes, m.Listeners})
 }
 
 func decodeMember(data []byte) (Member, error) {
@@ -93,6 +94,7 @@ func decodeMember(data []byte) (Member, error) {
 		Admin:         optional(d, "admin", kindString, ""),
 		AdminProtocol: optional(d, "adminProtocol", kindString, ""),
 		Socket:        optional(d.lenient(), "socket", kindString, ""),
+		Listeners:     optional(d.lenient(), "listeners", kindString, ""),
 		Endpoint:      optional(d, "endpoint", kindString, ""),
 		Answers:       string(d.object["answers"]) == "true",
 		TakesRequests: string(d.object["requests"]) == "true",

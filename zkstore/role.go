@@ -37,6 +37,8 @@ type Member struct {
 	Socket string
 	// Endpoint is its address for brokers, host:port.
 	Endpoint string
+	// Listeners has the addresses that it gives to clients while it is active, as in advertised.listeners; empty for older releases.
+	Listeners string
 	// Answers: it answers questions about its id. Releases that do not write the key "answers" do not.
 	Answers bool
 	// TakesRequests: it answers what other Batons pass on through /baton/requests. Releases that do not write the key "requests" do not.

@@ -18,7 +18,11 @@ import (
 
 // underBaton returns how to ask a healthy cluster whose znodes name an active Baton with a standby. member has more keys for its znode.
 func underBaton(t *testing.T, member string) func(string) result {
-	c := startScript(t, healthyScript())
+	return asking(t, "--zookeeper", scriptUnderBaton(t, healthyScript(), member).zooKeeper)
+}
+
+func scriptUnderBaton(t *testing.T, s script, member string) *scriptedCluster {
+	c := startScript(t, s)
 	here, _ := os.Hostname()
 	const baton = `"name":"baton","version":"0.6.0","mode":"active"`
 	create := func(path string, flags int32, data string) {
@@ -34,7 +38,7 @@ func underBaton(t *testing.T, member string) func(string) result {
 	create("/baton/members", 0, "")
 	create("/baton/members/2000001", zk.FlagEphemeral, fmt.Sprintf(`{%s,"host":%q,%s}`, baton, here, member))
 	create("/baton/members/2000002", zk.FlagEphemeral, `{`+baton+`,"host":"other"}`)
-	return asking(t, "--zookeeper", c.zooKeeper)
+	return c
 }
 
 // answering returns the key for an admin.listener that has one response.

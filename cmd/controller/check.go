@@ -16,19 +16,30 @@ import (
 
 func (a *app) checkCommand() *cobra.Command {
 	var leave bool
+	var reach []string
 	c := &cobra.Command{
 		Use: "check", Short: "Check whether Baton can take over this cluster", Args: cobra.NoArgs,
 		Long: "Reads ZooKeeper, connects to each broker and reports what prevents a takeover. Changes nothing.\n" +
 			"With --zookeeper or --bootstrap-server, it checks only the cluster, and not the settings of a Baton.\n\n" +
+			"With --reach and --bootstrap-server, it tests whether clients on this host could use the named Batons, even while these\n" +
+			"only watch. It connects to each, logs in with --command-config, and verifies the certificate, the cluster and the address\n" +
+			"that clients would be given. That needs no ZooKeeper and no permission, and waits 10 s for the Batons.\n\n" +
 			"With --leave, it reports what prevents a migration from ZooKeeper to KRaft, or would cause damage in it. Run it before the KRaft\n" +
 			"controllers are started, and again before each restart of a broker. During a migration, it shows the phase.\n\n" +
-			"Exit codes: 0 success or warnings only, 1 invalid configuration, 2 usage error, 3 a check failed, 5 ZooKeeper unreachable.",
+			"Exit codes: 0 success or warnings only, 1 invalid configuration, 2 usage error, 3 a check failed, 5 ZooKeeper unreachable\n" +
+			"(with --reach: no broker answers).",
 		Example: "  baton check --zookeeper zk1:2181/kafka\n  baton check --config baton.properties\n" +
 			"  baton check --config /etc/kafka/server.properties --set node.id=2000001 \\\n" +
 			"      --set listeners=PLAINTEXT://10.0.0.5:9290 --set controller.mode=observe -o json\n" +
+			"  baton check --reach baton1:9290,baton2:9290 --bootstrap-server kafka1:9092 --command-config app.properties\n" +
 			"  baton check --leave --config baton.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			report, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (check.Report, error) { return a.check(ctx, leave) })
+			report, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (check.Report, error) {
+				if cmd.Flags().Changed("reach") {
+					return a.checkReach(ctx, strings.Join(reach, ","), leave)
+				}
+				return a.check(ctx, leave)
+			})
 			if err != nil {
 				return err
 			}
@@ -42,6 +53,7 @@ func (a *app) checkCommand() *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&leave, "leave", false, "check whether the cluster can migrate from ZooKeeper to KRaft")
+	c.Flags().StringArrayVar(&reach, "reach", nil, "test the way from this host to these Batons, `host:port`, comma-separated")
 	a.addressFlags(c)
 	a.sources[c] = batonSettings
 	a.configFlags(c)
@@ -72,6 +84,20 @@ func (a *app) check(ctx context.Context, leave bool) (check.Report, error) {
 		return check.EvaluateLeave(check.Prober{}.GatherLeave(ctx, cfg, a.connect)), nil
 	}
 	return check.Evaluate(check.Prober{}.Gather(ctx, cfg, a.connect)), nil
+}
+
+func (a *app) checkReach(ctx context.Context, list string, leave bool) (check.Report, error) {
+	batons, err := bootstrapServers(list)
+	switch {
+	case leave:
+		return check.Report{}, admin.Usage("set either --reach or --leave")
+	case err != nil || len(batons) == 0:
+		return check.Report{}, admin.Usage("--reach %q: expected HOST:PORT of each Baton, comma-separated", list)
+	case a.cluster == nil || len(a.cluster.Bootstrap) == 0:
+		return check.Report{}, admin.Usage("--reach needs --bootstrap-server HOST:PORT, the address that the clients use")
+	}
+	r, err := a.cluster.CheckReach(ctx, batons)
+	return r, a.withTimeoutHint(ctx, err)
 }
 
 // checkTable aligns the columns itself, because a tabwriter counts the bytes of colour codes.

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/explain/problems"
 	"baton/internal/base/phrase"
+	"baton/internal/model/published"
 )
 
 // outcome is the output of a command that changes the controller role.
@@ -102,6 +102,9 @@ func (a *app) takeoverCommand() *cobra.Command {
 			if st.Compared != "" {
 				plan += "\n      Compared: " + st.Compared + "."
 			}
+			for _, line := range clientAddresses(st) {
+				plan += "\n      " + printable(line)
+			}
 			for _, l := range st.ListenerAccess {
 				plan += "\n      " + printable(l.String())
 			}
@@ -109,7 +112,7 @@ func (a *app) takeoverCommand() *cobra.Command {
 				plan += "\n      " + printable(l.String())
 			}
 			if len(st.LimitedListeners) > 0 {
-				plan += "\n      " + problems.WithoutController
+				plan += "\n      " + published.WithoutController
 			}
 			if st.Instance.NoBackups {
 				plan += "\n      backup.dir is not set, so this Baton saves no backups of ZooKeeper."

@@ -14,6 +14,7 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
+	"baton/internal/model/published"
 	"baton/zkstore"
 )
 
@@ -89,7 +90,7 @@ func TestLimitedListenersAreNamed(t *testing.T) {
 	socket := serve(t, n)
 	command(t, nil, "takeover", "--socket", socket).want(t, 3,
 		"On listener WEB, clients without a login may do what the ACLs allow.",
-		"On listener APPS, clients cannot reach the controller: Baton has no such listener.", problems.WithoutController)
+		"On listener APPS, clients cannot reach the controller: Baton has no such listener.", published.WithoutController)
 	command(t, nil, "status", "--socket", socket).want(t, 0, "Listener APPS:", "Baton has no such listener",
 		"Listener WEB:", "may do what the ACLs allow")
 }

@@ -213,8 +213,8 @@ func sample() admin.Status {
 		ZooKeeper: admin.ZooKeeper{Connected: true, Server: "zk1:2181", SessionID: "0x1000", TimeoutMS: 6000, Servers: []admin.ZooKeeperServer{
 			{Address: "zk1:2181", Role: "leader", Version: "3.8.4", Epoch: 6, LatencyMS: 0.5, MaxLatencyMS: 120},
 			{Address: "zk2:2181", Error: "connect: connection refused"}}},
-		Members: []admin.Member{{ID: 2000001, Name: "one", Mode: "active", Version: "1.0", Host: "h1"},
-			{ID: 2000002, Name: "two", Mode: "standby", Version: "1.0", Host: "h2"}},
+		Members: []admin.Member{{ID: 2000001, Name: "one", Mode: "active", Version: "1.0", Host: "h1", Listeners: "PLAINTEXT://h1:9290"},
+			{ID: 2000002, Name: "two", Mode: "standby", Version: "1.0", Host: "h2", Listeners: "PLAINTEXT://h2:9290"}},
 		Brokers: []admin.Broker{
 			{ID: 1, Epoch: 101, Rack: "a", Endpoints: []string{"PLAINTEXT://b1:9092"}, Connected: true, Told: 12, FailedReplicas: 11},
 			{ID: 2, Epoch: 140, Endpoints: []string{"PLAINTEXT://b2:9092", "CLIENT://b2:9093"}, Told: 4, Untold: 8},

@@ -41,6 +41,7 @@ type script struct {
 	denied, hidden []string
 	leaderCode     func(topic string) int16 // for ListOffsets; nil: each leader leads
 	noOffsets      bool                     // brokers close the connection instead
+	baton          net.Listener             // of a controller that is listed, but no broker; may be nil
 }
 
 type scriptedPartition struct {
@@ -88,6 +89,9 @@ func serveScript(t testing.TB, s script, zooKeeper string) *scriptedCluster {
 		}
 		t.Cleanup(func() { _ = l.Close() })
 		c.listeners[id] = l
+	}
+	if s.baton != nil {
+		c.listeners[s.controller] = s.baton
 	}
 	for id, l := range c.listeners {
 		go func() {
@@ -245,6 +249,9 @@ func (c *scriptedCluster) metadata(self int32, withTopics bool) kmsg.Response {
 	}
 	if own, ok := c.lists[self]; ok {
 		list = own
+	}
+	if c.baton != nil {
+		list = append(slices.Clone(list), c.controller)
 	}
 	for _, id := range list {
 		addr := c.listeners[id].Addr().(*net.TCPAddr)

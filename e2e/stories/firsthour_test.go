@@ -69,7 +69,8 @@ func (s *story) beginFirstHour() firstHour {
 // follow runs a block of commands, and returns their output as the page should show it.
 func (h firstHour) follow(commands, shown string) (out string) {
 	h.prepare(commands)
-	typed := strings.NewReplacer("kafka1:9092", h.cluster.Broker(1).Addr(), "10.0.0.5", "127.0.0.1").Replace(commands)
+	typed := strings.NewReplacer("kafka1:9092", h.cluster.Broker(1).Addr(), "10.0.0.5:9290", "127.0.0.1:"+id(h.ports[0]),
+		"10.0.0.5", "127.0.0.1").Replace(commands)
 	agrees := func(context.Context) (bool, error) {
 		out = shortenedLike(shown, aligned(h.toPage(slowResignation.ReplaceAllString(h.enter(typed), ""))))
 		if *rewrite || masked(out) == masked(shown) {
@@ -88,6 +89,7 @@ func (h firstHour) follow(commands, shown string) (out string) {
 // prepare does what the page's text asks for before a block, and waits for what has happened by the time that a person has typed it.
 func (h firstHour) prepare(commands string) {
 	switch {
+	case strings.Contains(commands, "--reach"):
 	case strings.Contains(commands, "baton check"): // other tests run on this host
 		h.enter(fmt.Sprintf("sed -i 's/:9290$/:%d/; s/:9190$/:%d/' baton.properties", h.ports[0], h.ports[1]))
 	case commands == "baton status\n":

@@ -63,6 +63,8 @@ type Facts struct {
 	Throttles  Throttles  // they are read only while nothing Moves
 	// Listeners are those of the active Baton.
 	Listeners []LimitedListener
+	// UnreachedBaton is nil unless a command with --bootstrap-server has failed to connect to the active Baton.
+	UnreachedBaton *UnreachedBaton
 	// AccessRisks are those of this Baton in any role, because standbys forward the requests of clients.
 	AccessRisks []AccessRisk
 	// Stuck has the partitions with a replica that is online and does not return to the ISR. Only the active Baton knows them.

@@ -4,11 +4,16 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"baton/internal/base/phrase"
+	"baton/internal/model/published"
 )
 
-// This file has the cause for clients that can use the brokers, but not the controller.
+// This file has the causes for clients that can use the brokers, but not the controller.
 
 // WithoutController says what it means for clients that they cannot reach the controller.
+//
+// Deprecated: it is complete only for Java clients. The details of the cause `listener` have the whole text.
 const WithoutController = "They can produce and consume, but cannot create, grow or delete topics, elect leaders or reassign partitions."
 
 // LimitedListener is a listener of the brokers with clients that cannot reach the controller if it is a Baton.
@@ -37,6 +42,25 @@ func (f *Facts) limitedListeners() []Cause {
 	}
 	listeners := verb(len(names), "listener ", "listeners ") + strings.Join(names, ", ")
 	return []Cause{{Kind: "listener", Impact: Limited, Title: "Clients of " + listeners + " cannot reach the controller",
-		Details: append(some(details), WithoutController),
+		Details: append(some(details), published.WithoutController),
 		Steps:   step("Correct what Baton lacks", "if these clients need no controller, set verdict.ignored.listeners", checkCommand)}}
+}
+
+// UnreachedBaton is an active Baton that the host of a command cannot reach at the address that the brokers give to clients.
+type UnreachedBaton struct {
+	ID           int32
+	Address, Why string
+}
+
+// unreachedBaton is only a command's finding about its own host. No Baton learns of it, so it never moves the role.
+func (f *Facts) unreachedBaton() []Cause {
+	b := f.UnreachedBaton
+	if b == nil {
+		return nil
+	}
+	return []Cause{{Kind: "baton-port", Impact: NoNewConnections,
+		Title: fmt.Sprintf("This host cannot reach the controller, Baton %d at %s", b.ID, phrase.Printable(b.Address)),
+		Details: []string{sentence(shorten(phrase.Printable(b.Why), maxText)),
+			"Clients ask any node of the metadata, so even producers and consumers on this host can wait for their time-outs."},
+		Steps: step("Check that this Baton runs, and open its port to this host", "or "+published.Withdraw, "")}}
 }

@@ -77,6 +77,7 @@ var All = []Row{
 	{"throttles-left", Jobs, "A broker has a throttled rate and a topic lists throttled replicas, without a job or a reassignment."},
 
 	{"listener", Settings, "The clients of a listener cannot reach the controller."},
+	{"baton-port", Settings, "The host of `status --bootstrap-server` cannot reach the active Baton at its address for clients."},
 	{"access", Settings, "Clients may have other rights at Baton than at the brokers."},
 	{"invalid-znodes", Settings, "Znodes cannot be read or parsed."},
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/cluster"
+	"baton/config"
 	"baton/internal/base/phrase"
 	"baton/snapshot"
 	"baton/wire"
@@ -37,6 +38,8 @@ type View struct {
 	// Controller is the kind of the controller, "" if that is unknown. ControllerID is -1 unless it is a broker or a Baton.
 	Controller   snapshot.ControllerKind
 	ControllerID int32
+	// SilentBaton is the Baton in the list, if it has not answered.
+	SilentBaton *Node
 	// Migrating is set while a broker that uses ZooKeeper takes part in a migration to KRaft.
 	Migrating bool
 	Quorum    *snapshot.Quorum // nil unless a broker runs in KRaft mode; no other one passes DescribeQuorum on
@@ -78,7 +81,9 @@ func (r *Reader) Read(ctx context.Context, seeds []string, clusterID string) (*V
 	kraft := slices.ContainsFunc(nodes, (*Node).inKRaftMode)
 	for _, n := range nodes {
 		if n.isBaton(list) {
-			v.batons = append(v.batons, n.ID)
+			if v.batons = append(v.batons, n.ID); n.Err != nil {
+				v.SilentBaton = n
+			}
 			continue
 		}
 		v.Brokers = append(v.Brokers, *n)
@@ -127,7 +132,7 @@ func (v *View) findController(nodes []*Node, named int32) {
 		if i := slices.IndexFunc(nodes, isNamed); i >= 0 && !kraft && !v.Migrating {
 			asked = nodes[i]
 		}
-		v.miss(v.noController(asked))
+		v.miss(v.noController(asked, named))
 		return
 	}
 	n := answered[max(0, slices.IndexFunc(answered, isNamed))]
@@ -140,7 +145,7 @@ func (v *View) findController(nodes []*Node, named int32) {
 	}
 }
 
-func (v *View) noController(asked *Node) snapshot.Missing {
+func (v *View) noController(asked *Node, named int32) snapshot.Missing {
 	m := snapshot.Missing{What: "whether a controller works", First: "check that the controller runs, and that this host reaches it",
 		Why: phrase.Printable(fmt.Sprintf("none has answered at %s: %v", asked.Addr(), asked.movesErr))}
 	switch {
@@ -150,6 +155,9 @@ func (v *View) noController(asked *Node) snapshot.Missing {
 		m.First = "start the KRaft controllers, or end a rollback with `baton finish-rollback`"
 	case v.Controller == snapshot.KRaftController:
 		m.First = "check that most KRaft controllers run"
+	case named >= config.MinRecommendedID && asked.ID != named:
+		m.Why = fmt.Sprintf("the brokers name node %d, which does not publish this listener", named)
+		m.First = "ask on a listener that Baton publishes, or from a host that reaches ZooKeeper"
 	}
 	return m
 }

@@ -39,7 +39,7 @@ func AddRole(out *admin.Status, v zkstore.RoleView) {
 		out.Hold = &admin.Hold{Who: v.Hold.Who, Why: v.Hold.Why, When: v.Hold.When}
 	}
 	for _, m := range v.Members {
-		row := admin.Member{ID: m.ID, Name: m.Name, Mode: m.Mode, Version: m.Version, Host: m.Host}
+		row := admin.Member{ID: m.ID, Name: m.Name, Mode: m.Mode, Version: m.Version, Host: m.Host, Listeners: m.Listeners}
 		if m.Reach != nil {
 			row.CannotLead = m.Reach.Unfit
 		}

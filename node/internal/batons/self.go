@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"baton/cluster"
 	"baton/internal/base/version"
@@ -74,5 +75,12 @@ func (bs *Batons) Member() zkstore.Member {
 	if e, ok := self.Endpoint(c.ControllerListener()); ok {
 		m.Endpoint = e.Address()
 	}
+	var forClients []string
+	for _, e := range self.Endpoints {
+		if e.Listener != c.ControlPlaneListener {
+			forClients = append(forClients, e.Prefix()+e.Address())
+		}
+	}
+	m.Listeners = strings.Join(forClients, ",")
 	return m
 }

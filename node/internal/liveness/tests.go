@@ -93,7 +93,7 @@ func (m *Monitor) TestConnections(ctx context.Context, s session.Session) {
 	inbound := make(chan struct{}, 1) // held by the test of the addresses
 	var next time.Time
 	var wasComplete bool
-	publishedMode := m.Env.Config().Mode // a reload can change it
+	var publishedSelf zkstore.Member // a reload can change its mode, and a new certificate its listeners
 	for ctx.Err() == nil {
 		now, steady := time.Now(), s.Connected() && s.LeaseValid()
 		links, active := &m.links, m.Role.Standing().Active
@@ -135,9 +135,9 @@ func (m *Monitor) TestConnections(ctx context.Context, s session.Session) {
 			if active && m.Limited != nil {
 				r.Limited = m.Limited()
 			}
-			mode := m.Env.Config().Mode
-			if (published == nil || !reflect.DeepEqual(*published, r) || mode != publishedMode) && m.publishReach(ctx, s, r) {
-				published, publishedMode = &r, mode
+			self := m.Batons.Member()
+			if (published == nil || !reflect.DeepEqual(*published, r) || self != publishedSelf) && m.publishReach(ctx, s, r) {
+				published, publishedSelf = &r, self
 			}
 		}
 		select {

@@ -11,6 +11,7 @@ import (
 
 	"baton/admin"
 	"baton/check"
+	"baton/explain/problems"
 	"baton/internal/base/phrase"
 	"baton/internal/report/brokerview"
 	"baton/internal/report/facts"
@@ -137,6 +138,9 @@ func (c *Cluster) lookAlone(ctx context.Context, only []string, role zkstore.Rol
 			b.ConfErr = n.SettingsErr.Error()
 		}
 		l.brokers = append(l.brokers, b)
+	}
+	if n := v.SilentBaton; n != nil {
+		l.facts.UnreachedBaton = &problems.UnreachedBaton{ID: n.ID, Address: n.Addr(), Why: n.Err.Error()}
 	}
 	l.NoSettings = c.whyNoSettings(l.brokers)
 	c.Progress("reading the settings of the topics, and the sizes of their logs")

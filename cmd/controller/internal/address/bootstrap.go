@@ -89,6 +89,11 @@ func (c Client) askSeed(ctx context.Context, addr string) (*seed, error) {
 	}
 	conn := wire.NewConn(nc)
 	defer conn.Close()
+	return readSeed(ctx, conn)
+}
+
+// readSeed sends the requests with which every client begins.
+func readSeed(ctx context.Context, conn *wire.Conn) (*seed, error) {
 	conn.MaxResponse = maxSeedResponse
 	resp, err := conn.Ask(ctx, kmsg.NewPtrApiVersionsRequest())
 	if err != nil {

@@ -4,7 +4,7 @@
 // ZooKeeper has the state of the cluster, so the address of a broker only serves to find ZooKeeper (bootstrap.go). The brokers add their
 // settings and the sizes of their logs (brokers.go). look.go gives both to the collector that Batons use, and settings.go makes the file of
 // `config init` from the result. client.go opens connections to brokers, logins.go limits wrong passwords, and failure.go explains errors.
-// baton.go adds the verdict of the active Baton, if this host can ask it.
+// baton.go adds the verdict of the active Baton, if this host can ask it. reach.go tests the way of clients to the Batons.
 package address
 
 import (

@@ -74,12 +74,12 @@ func (c *Cluster) Read(ctx context.Context, only []string, p Purpose) (*Look, er
 		c.Close() // the next look asks the bootstrap server again
 		return c.withoutZooKeeper(ctx, only, p, &NoZooKeeperError{KRaft: true, Err: ErrKRaft})
 	case p == Monitoring || p == Stopping:
-		return c.withBaton(ctx, role, func() (*Look, error) { return c.fromZooKeeper(ctx, only, role) })
+		return c.withBaton(ctx, role, func() (*Look, error) { return c.fromZooKeeper(ctx, only, p, role) })
 	}
-	return c.fromZooKeeper(ctx, only, role)
+	return c.fromZooKeeper(ctx, only, p, role)
 }
 
-func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, role zkstore.RoleView) (*Look, error) {
+func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, p Purpose, role zkstore.RoleView) (*Look, error) {
 	l, err := c.begin(ctx, role)
 	if err != nil {
 		return nil, err
@@ -92,6 +92,10 @@ func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, role zkstore
 	defer cancel()
 	asking.Go(func() { c.history = c.askSizes(ctx, l.brokers) })
 	asking.Go(func() { servers = check.AskEnsemble(ctx, c.config, c.reader) })
+	var unreached *problems.UnreachedBaton
+	if p == Monitoring {
+		asking.Go(func() { unreached = c.tryController(ctx, l) })
+	}
 	source := c.newSource(l, asking.Wait)
 	source.ZooKeeper, source.Direct = c.session, &facts.Direct{Dial: c.Client.dial, Addresses: map[int32]string{}}
 	for _, b := range l.brokers {
@@ -105,6 +109,8 @@ func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, role zkstore
 	if l.facts, err = facts.WithoutBaton(ctx, c.config, l.role, c.session, "the command has read the cluster from its address"); err != nil {
 		return nil, c.readError(err)
 	}
+	asking.Wait()
+	l.facts.UnreachedBaton = unreached
 	server, timeout := c.reader.Session()
 	l.status = status.WithoutBaton(server, timeout, servers)
 	c.complete(l)

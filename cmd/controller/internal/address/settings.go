@@ -158,6 +158,10 @@ func (f *settingsFile) listeners(bs brokers) {
 		listeners = append(listeners, fmt.Sprintf("%s://<host>:%d", name, firstPort+i))
 		protocols = append(protocols, name+":"+f.protocols[name])
 	}
+	f.comment("All clients of these listeners will connect to Baton, also producers and consumers: test that with `baton check --reach`.")
+	if len(f.names) > 1 {
+		f.comment("Leave out a listener whose clients cannot reach this host, and add it to verdict.ignored.listeners.")
+	}
 	f.ask("listeners", strings.Join(listeners, ","), "the name or address by which brokers and clients reach Baton's host.")
 	if slices.ContainsFunc(bs, hasSettings) { // otherwise broker.config has them
 		f.set("listener.security.protocol.map", strings.Join(protocols, ","))
