@@ -27,7 +27,8 @@ func NewAuthority(format string) (*Authority, error) {
 func nameOf(user string) string { return "CN=" + user + ",O=Baton" }
 
 func (a *Authority) issue(user string) (*securetest.Pair, error) {
-	return a.ca.Issue(securetest.Options{Name: pkix.Name{CommonName: user, Organization: []string{"Baton"}}, Hosts: []string{"127.0.0.1", "localhost"}})
+	hosts := append([]string{"127.0.0.1", "localhost"}, certifiedHosts()...)
+	return a.ca.Issue(securetest.Options{Name: pkix.Name{CommonName: user, Organization: []string{"Baton"}}, Hosts: hosts})
 }
 
 // Stores writes a key store with a new certificate, and a trust store, and returns their settings.

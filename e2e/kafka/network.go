@@ -109,6 +109,16 @@ func run(argv ...string) error {
 	return nil
 }
 
+func hostAddress(n int) string { return "10.213.0." + strconv.Itoa(n) }
+
+// certifiedHosts returns the addresses of the first hosts of a Network, if this process has one. Each certificate is valid for them.
+func certifiedHosts() (addresses []string) {
+	for n := 1; n <= 8 && os.Getenv(ownNetwork) != ""; n++ {
+		addresses = append(addresses, hostAddress(n))
+	}
+	return addresses
+}
+
 // AddHost makes a host that lives until the end of the test.
 func (n *Network) AddHost() (Host, error) {
 	n.hosts++
@@ -131,7 +141,7 @@ func (n *Network) AddHost() (Host, error) {
 	if err != nil {
 		return Host{}, err
 	}
-	h := Host{address: "10.213.0." + strconv.Itoa(n.hosts), enter: []string{"nsenter", "--target", pid, "--net"}}
+	h := Host{address: hostAddress(n.hosts), enter: []string{"nsenter", "--target", pid, "--net"}}
 	for _, argv := range [][]string{
 		{"ip", "link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", pid},
 		{"ip", "link", "set", name, "master", "baton0", "up"},
