@@ -8,19 +8,9 @@ import (
 	"os"
 
 	"baton/internal/base/plaintext"
-	"baton/internal/base/units"
 )
 
-// readAtMost reads an input with a limit, because a wrong path can be that of a large log, or of a device without an end.
-func readAtMost(r io.Reader, limit int64) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(r, limit+1))
-	if int64(len(data)) > limit {
-		return nil, fmt.Errorf("expected at most %s", units.Size(limit))
-	}
-	return data, err
-}
-
-// readText is readAtMost for a large limit. It refuses binary data by its beginning.
+// readText is plaintext.ReadAtMost for a large limit. It refuses binary data by its beginning.
 func readText(r io.Reader, limit int64) ([]byte, error) {
 	const beginning = 4096
 	head, err := io.ReadAll(io.LimitReader(r, beginning))
@@ -30,12 +20,12 @@ func readText(r io.Reader, limit int64) ([]byte, error) {
 	case err != nil || len(head) < beginning:
 		return head, err
 	}
-	return readAtMost(io.MultiReader(bytes.NewReader(head), r), limit)
+	return plaintext.ReadAtMost(io.MultiReader(bytes.NewReader(head), r), limit)
 }
 
 // readFileAtMost is os.ReadFile with a limit.
 func readFileAtMost(path string, limit int64) ([]byte, error) {
-	return readFileWith(readAtMost, path, limit)
+	return readFileWith(plaintext.ReadAtMost, path, limit)
 }
 
 func readFileWith(read func(io.Reader, int64) ([]byte, error), path string, limit int64) ([]byte, error) {

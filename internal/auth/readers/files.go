@@ -7,7 +7,6 @@ package readers
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"regexp"
 	"strings"
@@ -35,11 +34,11 @@ func readText(path string) (string, error) {
 		return "", err
 	}
 	defer f.Close() //nolint:errcheck // opened for reading
-	data, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
-	if len(data) > maxFileBytes {
-		return "", fmt.Errorf("%s: expected at most %d bytes", path, maxFileBytes)
+	data, err := plaintext.ReadAtMost(f, maxFileBytes)
+	if err != nil {
+		return "", fmt.Errorf("cannot read %s: %w", path, err)
 	}
-	return string(plaintext.Bytes(data)), err
+	return string(plaintext.Bytes(data)), nil
 }
 
 // ReadUsers reads a web configuration file of Prometheus' exporters, or a file of htpasswd.

@@ -54,7 +54,7 @@ func (c *Decision) mayGoOn(t *snapshot.Topic, p *snapshot.Partition) bool {
 func (c *Decision) conditionForJob(t *snapshot.Topic, p *snapshot.Partition) job.Condition {
 	cond := c.doc.ConditionOf(t, p)
 	cond.Offline = cond.Offline.Filter(func(id int32) bool {
-		return !slices.Contains(c.failing, id) || slices.Contains(p.FailedDirs, id) || job.Failure{Broker: id}.In(c.doc.Job.Failures)
+		return !slices.Contains(c.failing, id) || slices.Contains(p.FailedDirs, id) || job.GivesUpOn(&c.doc.Job.Head, id)
 	})
 	return cond
 }

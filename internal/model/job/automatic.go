@@ -26,6 +26,10 @@ func (f Failure) In(list []Failure) bool {
 	})
 }
 
+// GivesUpOn reports whether a job is an automatic repair of a whole broker. It then counts that broker's replicas outside the ISR as
+// offline, even while the broker is registered. The planner and automatic repair have to agree on that.
+func GivesUpOn(h *Head, broker int32) bool { return Failure{Broker: broker}.In(h.Failures) }
+
 func (f Failure) String() string {
 	if f.Full {
 		return fmt.Sprint("the full disk of broker ", f.Broker)

@@ -102,7 +102,7 @@ func (js *Jobs) awaitsSkip(s *job.Step, p *cluster.Partition) bool {
 
 // isLost reports whether an automatic repair counts a replica as offline, even if its broker is registered.
 func (js *Jobs) isLost(p *cluster.Partition, broker int32) bool {
-	return js.job != nil && js.job.State != job.Ended && job.Failure{Broker: broker}.In(js.job.Failures) &&
+	return js.job != nil && js.job.State != job.Ended && job.GivesUpOn(&js.job.Head, broker) &&
 		!p.State.ISR.Has(broker) && !slices.Contains(p.Assignment.Adding, broker)
 }
 
