@@ -146,6 +146,7 @@ func (c *activeCounts) add(e *election, n int) {
 	}
 }
 
+// activate makes the election of a partition active. The partition's list and both counts have to change together, as in deactivate.
 func (le *LeaderElections) activate(id partition.ID, e *election) {
 	w := le.work.Add(id)
 	w.elections = append(w.elections, e)

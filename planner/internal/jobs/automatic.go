@@ -54,7 +54,9 @@ func (js *Jobs) followOverruling() {
 	}
 }
 
-// skipReturned follows the registrations of the failed brokers, and skips the waiting steps of those that work again.
+// skipReturned follows the registrations of the failed brokers, and skips the waiting steps of those that work again. A broker has to keep
+// one registration for steadyAfter, so that one that keeps crashing is still replaced. The search looks at all steps, so it runs only once
+// in checkReturnsEvery.
 func (js *Jobs) skipReturned() {
 	a, anySteady := &js.run.automatic, false
 	if a.brokers == nil {

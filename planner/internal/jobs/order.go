@@ -170,6 +170,7 @@ func (k reassignments) lanes(i int) (keys []laneKey, hasSettings bool) {
 	return keys, hasSettings
 }
 
+// add puts a step that is in no lane into those of keys, which must not be empty. lanes.next sorts a lane again if it has to.
 func (ls *lanes) add(i int, keys []laneKey) {
 	for _, key := range keys {
 		l := ls.byKey[key]

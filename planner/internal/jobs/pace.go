@@ -215,8 +215,8 @@ func (js *Jobs) waitsForMinISR() bool {
 			fine = append(fine, slot)
 			continue
 		}
-		switch minISR, known := js.env.TopicConfigs.KeptMinISR(t.Name, p); {
-		case !known:
+		switch minISR, hasMinISR := js.env.TopicConfigs.KeptMinISR(t.Name, p); {
+		case !hasMinISR:
 		case len(p.State.ISR) >= minISR:
 			fine = append(fine, slot)
 		default:

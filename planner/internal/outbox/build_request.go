@@ -207,7 +207,8 @@ func (o *Outbox) liveBrokers() *liveList {
 	return &o.live
 }
 
-// topicStates returns the entries of a request for partitions that are sorted by topic. They share one allocation.
+// topicStates returns the entries of a request for partitions that are sorted by topic. They share one allocation. state is called exactly
+// once for each partition, in order, because callers note in it what they send.
 func (o *Outbox) topicStates(slots []int32, state func(slot int32, p *cluster.Partition) *PartitionState) []TopicStates {
 	var last *cluster.Topic
 	topics := 0

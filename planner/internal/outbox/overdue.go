@@ -30,7 +30,8 @@ const (
 // takeTurn notes the kind of the request that has just been built, and ends the wait of that kind.
 func (q *brokerQueue) takeTurn(t turn) { q.inFlight.turn, q.waitingSince[t] = t, 0 }
 
-// timeTurns begins and ends the waits of a connected broker at the end of a step.
+// timeTurns begins and ends the waits of a connected broker at the end of a step. A wait that has begun keeps its start, and none begins
+// while a request of its kind is in flight. Parked partitions do not count. The time 0 means no wait.
 func (o *Outbox) timeTurns(q *brokerQueue) {
 	for t, pending := range [turns]bool{
 		deletionsTurn:    q.deletions.len() > 0,
@@ -69,7 +70,8 @@ func (o *Outbox) overdueTurns(q *brokerQueue) (overdue []turn) {
 	return overdue
 }
 
-// nextOverdue returns the first overdue request that can be sent.
+// nextOverdue returns the first overdue request that can be sent. A broker that has just started still gets its first LeaderAndIsr before
+// any other request about replicas, or it would lose its high watermarks (first_requests.go).
 func (o *Outbox) nextOverdue(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	for _, t := range o.overdueTurns(q) {
 		if q.justRegistered && t != deletionsTurn && t != metadataTurn { // it precedes all other requests about replicas

@@ -85,7 +85,8 @@ func (o *Outbox) leaderAndISRRejected(e Response, q *brokerQueue) {
 	}
 }
 
-// rejectedAlone starts the retry pause of a partition that was rejected in a request of its own.
+// rejectedAlone starts the retry pause of a partition that was rejected in a request of its own. The pause grows with each failure, and
+// only the first one is reported.
 func (o *Outbox) rejectedAlone(e Response, q *brokerQueue, slot int32) {
 	id := o.image.ID(slot)
 	w := wait{failures: q.delayed[id].failures + 1}

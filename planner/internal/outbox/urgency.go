@@ -24,7 +24,8 @@ const (
 	urgencies
 )
 
-// urgencyOf says how urgent a queued state is.
+// urgencyOf says how urgent a queued state is. The first case that applies counts: a broker that has to stop leading is urgent even outside
+// the ISR, because it loses the records that it accepts.
 func (q *brokerQueue) urgencyOf(broker int32, p *cluster.Partition) urgency {
 	leads, creates := p.State.Leader == broker, q.createsLog(p.Slot())
 	switch {

@@ -35,7 +35,9 @@ type question struct {
 	silent         isr.Set    // those that have let a round reach its limit; later rounds do not wait for them
 }
 
-// ask continues a question. When it is over, silent has the brokers that have not answered within the limit.
+// ask begins or continues a question, and has the brokers probed that have not answered in this round. Callers repeat it until it is over.
+// silent then has the brokers that have not answered within the limit. A round that has reached the limit, or has taken so long that its
+// first answers prove nothing, is followed by another one.
 func (rs *Reassignments) ask(q *question, p *cluster.Partition, brokers isr.Set, limit api.Millis) (silent isr.Set, over bool) {
 	now := rs.env.Now
 	if q.round == 0 {

@@ -39,7 +39,8 @@ func (rs *Reassignments) earlyEnds(yield func(*reassignmentItem) bool) {
 	}
 }
 
-// earlyAssignment returns the assignment that an early end writes, which may be the current one. It reports false while it waits.
+// earlyAssignment returns the assignment that an early end writes, which may be the current one. It reports false while it waits. It waits
+// for the answers of the in-sync replicas, and for reads and writes of the state, because the choice must not rest on an outdated ISR.
 func (rs *Reassignments) earlyAssignment(it *reassignmentItem, p *cluster.Partition) (_ partition.Assignment, ready bool) {
 	if p.Assignment.TargetReached(p.State.LeaderAndISR) || rs.unexpected(it, p) != nil {
 		return *p.Assignment, true

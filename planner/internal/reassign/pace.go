@@ -25,7 +25,8 @@ type topicPace struct {
 	requested, moving, ready cluster.Slots
 }
 
-// setPace is called when all reassignments of a topic were checked. parts is the assignment that results.
+// setPace sets when the reassignments of a large topic are checked again, and notes the partitions that wait for it. It is called when all
+// of them were checked. parts is the assignment that results.
 func (rs *Reassignments) setPace(t *cluster.Topic, parts []api.PartitionRead) {
 	if len(t.Partitions) < pacedFrom {
 		return
@@ -53,7 +54,8 @@ func (rs *Reassignments) setPace(t *cluster.Topic, parts []api.PartitionRead) {
 // dropPace has the topic's reassignments checked at once, because there are new requests.
 func (rs *Reassignments) dropPace(topic string) { delete(rs.pace, topic) }
 
-// isDue reports whether the reassignments of a topic have to be checked, after some of its partitions were decided.
+// isDue reports whether the reassignments of a topic have to be checked, after some of its partitions were decided. A large topic waits for
+// its pace, unless all its reassignments are ready. It is then put into delayed, because nothing else would have it checked again.
 func (rs *Reassignments) isDue(topic string, decided []kernel.PendingPartition) bool {
 	pace, due := rs.pace[topic], len(rs.requests[topic])+len(rs.legacy.topics[topic]) > 0
 	for _, d := range decided {

@@ -47,7 +47,8 @@ func (rs *Reassignments) rememberCopy(id partition.ID, broker int32) {
 	rs.history.open = append(rs.history.open, deletion.Replica{ID: id, Broker: broker})
 }
 
-// entryOf returns the entry of a removal or a copy, if that belongs into the record.
+// entryOf returns the entry of a removal or a copy, if that belongs into the record. The next Baton deletes logs by these entries, so a log
+// that may be another topic's gets none, and each names its topic's czxid.
 func (rs *Reassignments) entryOf(r deletion.Replica) (entry api.RemovedReplica, ok bool) {
 	if rs.KeepsLog(r.ID, r.Broker) {
 		return entry, false
