@@ -28,28 +28,47 @@ type newEpochs struct {
 
 func (n *newEpochs) add(slot int32) { n.young.Add(slot) }
 
-// age drops the partitions that have waited for long enough. Those for which awaitsBusy is true begin their wait again.
-func (n *newEpochs) age(now clock.Millis, awaitsBusy func(slot int32) bool) {
-	if now-n.began < leaderDelay {
-		return
-	}
-	n.began = now
+// isDue reports whether the older generation has waited for long enough.
+func (n *newEpochs) isDue(now clock.Millis) bool { return now-n.began >= leaderDelay }
+
+// prolong lets the partitions of the older generation for which awaitsBusy is true begin their wait again.
+func (n *newEpochs) prolong(awaitsBusy func(slot int32) bool) {
 	for slot := range n.old.AllExcept(&n.young) {
 		if awaitsBusy(slot) {
 			n.young.Add(slot)
 		}
 	}
-	if n.young.Len()+n.old.Len() > 0 {
-		n.old, n.young = n.young, n.old
-		n.young.Clear()
-	}
+}
+
+// age drops the older generation, and begins a new one.
+func (n *newEpochs) age(now clock.Millis) {
+	n.old, n.young, n.began = n.young, n.old, now
+	n.young.Clear()
 }
 
 // ageEpochs ends the waits of brokers for each other at their time limit. The time does not count while the awaited broker gets on with its
 // requests, or while a portion is held back. The waits for predecessors age first, because followers go on waiting while their leader does.
 func (o *Outbox) ageEpochs() {
-	o.replaced.waiting.age(o.now, o.awaitsBusyPredecessor)
-	o.epochs.age(o.now, o.awaitsBusyLeader)
+	if successors := &o.replaced.waiting; successors.isDue(o.now) {
+		successors.prolong(o.awaitsBusyPredecessor)
+		successors.age(o.now)
+	}
+	if o.epochs.isDue(o.now) {
+		if o.anyLeaderMayBeBusy() {
+			o.epochs.prolong(o.awaitsBusyLeader)
+		}
+		o.epochs.age(o.now)
+	}
+}
+
+// anyLeaderMayBeBusy is false only if awaitsBusyLeader is false for all partitions. It saves asking for each one after a large change.
+func (o *Outbox) anyLeaderMayBeBusy() bool {
+	for _, q := range o.byBroker {
+		if q.inFlight != nil || q.leaderAndISR.Len() > 0 {
+			return true
+		}
+	}
+	return o.progress.Portion != nil || o.replaced.waiting.young.Len()+o.replaced.waiting.old.Len() > 0
 }
 
 // isHeldBack reports whether a partition belongs to a portion of planned changes that is sent only when all of it is written.
