@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"baton/internal/base/phrase"
+	"baton/internal/base/topiclist"
 	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
@@ -32,6 +33,8 @@ type Verdict struct {
 
 	accept Accept
 	ids    []int32
+	// The topics of accept.
+	offline, delay, possibleLoss topiclist.Set
 }
 
 // UnknownTopicError names a topic that does not exist.
@@ -50,7 +53,13 @@ type Reason struct {
 	First string `json:"first,omitempty"`
 
 	words words
+	needs Accept
 }
+
+// Needs returns what an operator has to accept for the reason, as Reason.Accept says it in words.
+func (r Reason) Needs() Accept { return r.needs }
+
+func (r *Reason) acceptWith(a Accept) { r.needs, r.Accept = a, a.Flags() }
 
 // WithFlag returns the reason with the flag that accepts it.
 func (r Reason) WithFlag() string {
@@ -79,7 +88,8 @@ func (r *Reason) add(id partition.ID) {
 	}
 }
 
-// Accept is the unavailability that an operator accepts while a broker is shut down.
+// Accept is the unavailability that an operator accepts while a broker is shut down. An entry for topics has names or patterns with *,
+// separated by commas.
 type Accept struct {
 	// SingleReplica: partitions whose only replica is on the broker go offline.
 	SingleReplica bool
@@ -104,10 +114,41 @@ const (
 
 // Known returns a without the topics that do not exist.
 func (a Accept) Known(doc *snapshot.Document) Accept {
-	unknown := func(name string) bool { return !knowsTopic(doc, name) }
-	a.Offline, a.Delay = slices.DeleteFunc(slices.Clone(a.Offline), unknown), slices.DeleteFunc(slices.Clone(a.Delay), unknown)
-	a.PossibleLoss = slices.DeleteFunc(slices.Clone(a.PossibleLoss), unknown)
+	for _, list := range []*[]string{&a.Offline, &a.Delay, &a.PossibleLoss} {
+		*list, _ = splitTopics(doc, *list)
+	}
 	return a
+}
+
+// Flags returns a as flags for a shell. The list is never shortened, because the operator has to act on all of it.
+func (a Accept) Flags() string {
+	flags := slices.Concat(topiclist.Flags(AcceptOffline, a.Offline), topiclist.Flags(AcceptPossibleLoss, a.PossibleLoss),
+		topiclist.Flags(AcceptDelay, a.Delay),
+		topiclist.Flags(AcceptOfflineBroker, phrase.Each(a.OfflineBrokers, func(id int32) string { return fmt.Sprint(id) })))
+	if a.SingleReplica {
+		flags = append(flags, AcceptSingleReplica)
+	}
+	return strings.Join(flags, " ")
+}
+
+// splitTopics returns the names and patterns in some values that match a topic, and those that match none.
+func splitTopics(doc *snapshot.Document, values []string) (known, unknown []string) {
+	for _, value := range values {
+		if knowsTopic(doc, value) {
+			known = append(known, value)
+			continue
+		}
+		for _, item := range topiclist.Items([]string{value}) {
+			matches := topiclist.Of(item).Has
+			if knowsTopic(doc, item) || slices.ContainsFunc(doc.RemovedTopics, matches) ||
+				slices.ContainsFunc(doc.Topics, func(t snapshot.Topic) bool { return matches(t.Name) }) {
+				known = append(known, item)
+			} else {
+				unknown = append(unknown, item)
+			}
+		}
+	}
+	return known, unknown
 }
 
 // CanStop checks whether a broker can be shut down and restarted safely. Meanwhile, no partition may be offline, under
@@ -126,12 +167,11 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 	if err := checkBrokerIDs(doc, ids); err != nil {
 		return nil, err
 	}
-	for _, name := range slices.Concat(accept.Offline, accept.Delay, accept.PossibleLoss) {
-		if !knowsTopic(doc, name) {
-			return nil, &UnknownTopicError{name}
-		}
+	if _, unknown := splitTopics(doc, slices.Concat(accept.Offline, accept.Delay, accept.PossibleLoss)); len(unknown) > 0 {
+		return nil, &UnknownTopicError{unknown[0]}
 	}
 	v := &Verdict{Broker: ids[0], Reasons: []Reason{}, Notes: []Reason{}, Leaders: []Gain{}, accept: accept, ids: ids}
+	v.offline, v.delay, v.possibleLoss = topiclist.Of(accept.Offline...), topiclist.Of(accept.Delay...), topiclist.Of(accept.PossibleLoss...)
 	if len(ids) > 1 {
 		v.Brokers = ids
 	}
@@ -181,7 +221,7 @@ func (v *Verdict) addLastComplete(doc *snapshot.Document) {
 		case !slices.ContainsFunc(p.ISR, incomplete) || slices.ContainsFunc(p.ISR, succeeds):
 		case slices.ContainsFunc(p.ISR, func(b int32) bool { return incomplete(b) && !gaps.Of(b).Possible }):
 			reason.add(id)
-		case slices.Contains(v.accept.PossibleLoss, t.Name):
+		case v.possibleLoss.Has(t.Name):
 			accepted.add(id)
 		default:
 			possible.add(id)
@@ -191,7 +231,7 @@ func (v *Verdict) addLastComplete(doc *snapshot.Document) {
 		v.Reasons = append(v.Reasons, reason)
 	}
 	if possible.Count > 0 {
-		possible.Accept = acceptTopics(AcceptPossibleLoss, possible.topics)
+		possible.acceptTopics(AcceptPossibleLoss, possible.topics)
 		v.Reasons = append(v.Reasons, possible.Reason)
 	}
 	if accepted.Count > 0 {
@@ -212,7 +252,8 @@ func (v *Verdict) addEffects(r *Result) {
 	}
 	only := " only replica is on " + v.oneOrMany("this broker", "one of these brokers")
 	single := would("go offline").explainedFor(": its"+only, ": their"+only)
-	single.Accept, single.First = AcceptSingleReplica, "add a replica with `baton replication-factor TOPIC 2`"
+	single.acceptWith(Accept{SingleReplica: true})
+	single.First = "add a replica with `baton replication-factor TOPIC 2`"
 	accepted := would("be offline or reject acks=all until " + v.oneOrMany("the broker is", "the brokers are") + " online again (accepted)")
 	handled := map[partition.ID]bool{} // counted in accepted or single
 	for i := range r.Changes {
@@ -240,7 +281,7 @@ func (v *Verdict) addEffects(r *Result) {
 			}
 		}
 		if t.effect != Loss {
-			reason.Accept = acceptTopics(AcceptOffline, reason.topics)
+			reason.acceptTopics(AcceptOffline, reason.topics)
 		}
 		if reason.Count > 0 {
 			v.Reasons = append(v.Reasons, reason.Reason)
@@ -254,16 +295,19 @@ func (v *Verdict) hasOnlyReplica(replicas []int32) bool {
 }
 
 func (v *Verdict) accepts(topic string, replicas []int32) bool {
-	return v.accept.SingleReplica && v.hasOnlyReplica(replicas) || slices.Contains(v.accept.Offline, topic)
+	return v.accept.SingleReplica && v.hasOnlyReplica(replicas) || v.offline.Has(topic)
 }
 
-// acceptTopics returns the flags that accept these topics, or a description of them if there are many.
-func acceptTopics(flag string, topics map[string]bool) string {
-	if len(topics) > maxExamples {
-		return flag + " TOPIC for each of these topics"
+// acceptTopics lets a flag accept the reason for some topics.
+func (r *Reason) acceptTopics(flag string, topics map[string]bool) {
+	switch names := slices.Sorted(maps.Keys(topics)); flag {
+	case AcceptOffline:
+		r.acceptWith(Accept{Offline: names})
+	case AcceptPossibleLoss:
+		r.acceptWith(Accept{PossibleLoss: names})
+	case AcceptDelay:
+		r.acceptWith(Accept{Delay: names})
 	}
-	accept := func(name string) string { return flag + " " + phrase.Quote(name) }
-	return strings.Join(phrase.Each(slices.Sorted(maps.Keys(topics)), accept), " ")
 }
 
 // topicReason is a reason with the topics that it concerns.
@@ -386,7 +430,7 @@ func (v *Verdict) addOperations(doc *snapshot.Document) {
 		switch {
 		case t.DeletionWaitsFor != "" || needed != &deleted && v.reassignmentWaits(doc, p):
 			stuck.add(id)
-		case slices.Contains(v.accept.Delay, t.Name):
+		case v.delay.Has(t.Name):
 			delayed.add(id)
 		default:
 			needed.add(id)
@@ -394,7 +438,7 @@ func (v *Verdict) addOperations(doc *snapshot.Document) {
 	}
 	for _, r := range []topicReason{copied, moving, deleted, unreadable} {
 		if r.Count > 0 {
-			r.Accept = acceptTopics(r.flag, r.topics)
+			r.acceptTopics(r.flag, r.topics)
 			v.Reasons = append(v.Reasons, r.Reason)
 		}
 	}
@@ -451,7 +495,7 @@ func (v *Verdict) addOfflineBrokers(doc *snapshot.Document) (ids []int32) {
 		r := reasons[id]
 		if s := doc.BrokerState(id); s.May(brokerstate.Serve) && !s.May(brokerstate.BeTrusted) {
 			// It is still in the ISRs, so the simulation has counted on it. Only whole topics can be given up.
-			r.Accept = acceptTopics(AcceptOffline, r.topics)
+			r.acceptTopics(AcceptOffline, r.topics)
 			v.Reasons = append(v.Reasons, r.Reason)
 			continue
 		}
@@ -461,7 +505,7 @@ func (v *Verdict) addOfflineBrokers(doc *snapshot.Document) (ids []int32) {
 			v.Notes = append(v.Notes, r.Reason)
 			continue
 		}
-		r.Accept = fmt.Sprintf("%s %d", AcceptOfflineBroker, id) // the flag for its topics would also accept their outage
+		r.acceptWith(Accept{OfflineBrokers: []int32{id}}) // the flag for its topics would also accept their outage
 		v.Reasons = append(v.Reasons, r.Reason)
 	}
 	return ids

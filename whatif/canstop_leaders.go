@@ -25,7 +25,7 @@ func (v *Verdict) addDoubtedLeaders(doc *snapshot.Document) {
 		}
 	}
 	if reason.Count > 0 {
-		reason.Accept = acceptTopics(AcceptOffline, reason.topics)
+		reason.acceptTopics(AcceptOffline, reason.topics)
 		v.Reasons = append(v.Reasons, reason.Reason)
 	}
 }

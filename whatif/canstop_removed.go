@@ -16,7 +16,7 @@ func (v *Verdict) addRemovedTopics(doc *snapshot.Document) {
 	var open, accepted []string
 	topics := map[string]bool{}
 	for _, name := range doc.RemovedTopics {
-		if slices.Contains(v.accept.Offline, name) {
+		if v.offline.Has(name) {
 			accepted = append(accepted, name)
 		} else {
 			open, topics[name] = append(open, name), true
@@ -27,8 +27,9 @@ func (v *Verdict) addRemovedTopics(doc *snapshot.Document) {
 			phrase.Some(phrase.Few(names, maxExamples), maxExamples, len(names))
 	}
 	if len(open) > 0 {
-		v.Reasons = append(v.Reasons, Reason{Text: describe(open), Accept: acceptTopics(AcceptOffline, topics),
-			First: "bring them back, or discard their logs: `baton status` says how"})
+		r := Reason{Text: describe(open), First: "bring them back, or discard their logs: `baton status` says how"}
+		r.acceptTopics(AcceptOffline, topics)
+		v.Reasons = append(v.Reasons, r)
 	}
 	if len(accepted) > 0 {
 		v.Notes = append(v.Notes, Reason{Text: describe(accepted) + " (accepted)"})

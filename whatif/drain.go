@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/base/topiclist"
 	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
@@ -99,8 +100,9 @@ func WhyNotInSync(doc *snapshot.Document, ids []int32, accept Accept) *Reason {
 		on = fmt.Sprintf("on broker %d", ids[0])
 	}
 	behind, failed := topicReason{Reason: are("not in sync " + on)}, topicReason{Reason: are("in a failed log directory " + on)}
+	accepted := topiclist.Of(accept.Offline...)
 	for t, p := range doc.AllPartitions() {
-		if t.Marked || t.Deleting || slices.Contains(accept.Offline, t.Name) {
+		if t.Marked || t.Deleting || accepted.Has(t.Name) {
 			continue
 		}
 		if !p.New && p.Leader == isr.NoLeader && !canBeLed(doc, p) {
@@ -120,7 +122,7 @@ func WhyNotInSync(doc *snapshot.Document, ids []int32, accept Accept) *Reason {
 	}
 	for _, r := range []topicReason{failed, behind} {
 		if r.Count > 0 {
-			r.Accept = acceptTopics(AcceptOffline, r.topics)
+			r.acceptTopics(AcceptOffline, r.topics)
 			return &r.Reason
 		}
 	}

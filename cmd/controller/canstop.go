@@ -14,6 +14,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/base/sleep"
+	"baton/internal/base/topiclist"
 	"baton/snapshot"
 	"baton/whatif"
 )
@@ -82,18 +83,20 @@ func (a *app) canStopCommand() *cobra.Command {
 	return c
 }
 
+const topicsUsage = "; commas separate, * is any text"
+
 func acceptFlags(c *cobra.Command, accept *whatif.Accept) {
 	f := c.Flags()
 	f.BoolVar(&accept.SingleReplica, "accept-single-replica", false,
 		"accept that partitions whose only replica is on this broker go offline")
 	f.StringArrayVar(&accept.Offline, "accept-offline", nil,
-		"accept that partitions of this `topic` go offline or reject acks=all; repeatable")
+		"accept that partitions of these `topics` go offline or reject acks=all"+topicsUsage)
 	f.StringArrayVar(&accept.Delay, "accept-delay", nil,
-		"accept that the reassignment or deletion of this `topic` waits for the broker; repeatable")
+		"accept that the reassignment or deletion of these `topics` waits for the broker"+topicsUsage)
 	f.StringArrayVar(&accept.PossibleLoss, "accept-possible-loss", nil,
-		"accept that this `topic` loses old records that may have been deleted on purpose; repeatable")
+		"accept that these `topics` lose old records that may have been deleted on purpose"+topicsUsage)
 	f.Int32SliceVar(&accept.OfflineBrokers, "accept-offline-broker", nil,
-		"accept that this other `broker` is offline meanwhile; repeatable")
+		"accept that these other `brokers` are offline meanwhile; separated by commas")
 }
 
 // brokerIDs reads an argument with broker ids, separated by commas.
@@ -134,9 +137,9 @@ func canStop(d *snapshot.Document, ids []int32, accept whatif.Accept) (*whatif.V
 func unknownAccepted(err error, accept whatif.Accept) error {
 	if noTopic := (*whatif.UnknownTopicError)(nil); errors.As(err, &noTopic) {
 		flag := whatif.AcceptPossibleLoss
-		if slices.Contains(accept.Offline, noTopic.Topic) {
+		if slices.Contains(topiclist.Items(accept.Offline), noTopic.Topic) {
 			flag = whatif.AcceptOffline
-		} else if slices.Contains(accept.Delay, noTopic.Topic) {
+		} else if slices.Contains(topiclist.Items(accept.Delay), noTopic.Topic) {
 			flag = whatif.AcceptDelay
 		}
 		return admin.Usage("%s %s: %w", flag, noTopic.Topic, err)

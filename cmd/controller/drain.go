@@ -224,7 +224,8 @@ func (a *app) undrainCommand() *cobra.Command {
 		},
 	}
 	c.Flags().DurationVar(&wait, "wait", 0, "first wait up to this `duration` until the broker's replicas are in sync")
-	c.Flags().StringArrayVar(&accept.Offline, "accept-offline", nil, "with --wait, do not wait for the replicas of this `topic`; repeatable")
+	c.Flags().StringArrayVar(&accept.Offline, "accept-offline", nil,
+		"with --wait, do not wait for the replicas of these `topics`"+topicsUsage)
 	a.clientFlags(c, time.Minute)
 	a.changeFlags(c)
 	return c
