@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"baton/internal/model/job"
+	"baton/internal/model/restart"
 )
 
 // Verdict is what the web page and `baton status` say about the cluster.
@@ -21,6 +22,9 @@ type Verdict struct {
 	LostRecords                       int64
 	UnderMinISR                       *int          // by each topic's own min.insync.replicas; nil: unknown
 	Job                               *job.Progress // nil: there is none, or it has ended
+
+	Restart *restart.Progress // nil: none is unfinished
+	Planned bool              // its step is the only cause
 }
 
 // verdictMetrics exports one verdict as a whole, so that no scrape has parts of two.
@@ -28,6 +32,7 @@ type verdictMetrics struct {
 	now                               atomic.Pointer[Verdict]
 	level, info, kinds, lost, drained *prometheus.Desc
 	stalled, stopped                  *prometheus.Desc
+	restart                           restartMetrics
 }
 
 func newVerdictMetrics(s *Set) *verdictMetrics {
@@ -44,6 +49,7 @@ func newVerdictMetrics(s *Set) *verdictMetrics {
 		stalled: desc("baton_broker_stalled_seconds", "For how long a stalled broker has kept other brokers waiting.", "broker"),
 		stopped: desc("baton_stopped_partitions", "Partitions whose high watermark has stood still below the log's end for 10 s."),
 		drained: desc("baton_broker_drained_seconds", "For how long a broker has been drained. Only the active Baton has it.", "broker"),
+		restart: newRestartMetrics(desc),
 	})
 }
 
@@ -52,6 +58,7 @@ func (m *verdictMetrics) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{m.level, m.info, m.kinds, m.lost, m.drained, m.stalled, m.stopped} {
 		out <- d
 	}
+	m.restart.describe(out)
 }
 
 var verdictLevels = map[string]float64{"warning": 1, "critical": 2}
@@ -67,6 +74,7 @@ func (m *verdictMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 	gauge(m.level, verdictLevels[v.Severity])
 	gauge(m.info, 1, v.Impact, strings.ToValidUTF8(v.Summary, "?"), strings.ToValidUTF8(v.Advice, "?"))
+	m.restart.collect(v, gauge)
 	gauge(m.lost, float64(v.LostRecords))
 	for id, age := range v.Drained {
 		gauge(m.drained, age.Seconds(), strconv.Itoa(int(id)))

@@ -178,6 +178,7 @@ func (p *parts) sessionDuties() []role.Duty {
 		p.watchBrokers,
 		func(ctx context.Context, s session.Session) { p.brokers.KeepHosts(ctx, s, p.role) },
 		p.crashes.Share,
+		p.journal.FollowRestart,
 		p.access.FollowBrokers,
 		p.access.WatchACLs,
 		p.liveness.WatchActive,

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"baton/internal/model/restart"
+	"baton/zkstore/internal/client"
 )
 
 func decodeRestart(data []byte) (restart.Record, error) {
@@ -15,8 +17,38 @@ func decodeRestart(data []byte) (restart.Record, error) {
 
 // ReadRestart reads /baton/restart.
 func (s *Session) ReadRestart(ctx context.Context) (restart.Record, error) {
-	r, _, err := readOwn(ctx, s, pathRestart, decodeRestart)
+	return s.readRestart(ctx, s.conn.Read)
+}
+
+func (s *Session) readRestart(ctx context.Context, read func(context.Context, string) (znode, error)) (r restart.Record, _ error) {
+	n, err := client.OrRefused(read(ctx, pathRestart))
+	if err == nil {
+		r, err = decodeOwnZnode(pathRestart, n, decodeRestart)
+	}
+	if err == nil && n.Exists {
+		r.Age = time.Duration(s.age(n.Stat.Mtime)) * time.Millisecond
+	}
 	return r, err
+}
+
+// WatchRestart calls callback with /baton/restart: now, after each change, and when the process of a run has become silent. It returns
+// when ctx is done, the session has ended or the znode cannot be read.
+func (s *Session) WatchRestart(ctx context.Context, callback func(restart.Record)) error {
+	wake, cancel := s.conn.WakeOn(pathRestart, false)
+	defer cancel()
+	silence := time.AfterFunc(restart.SilentAfter, func() { client.Signal(wake) })
+	defer silence.Stop()
+	return s.conn.WatchLoop(ctx, wake, 0, func(bool) error {
+		r, err := s.readRestart(ctx, s.conn.Watch)
+		if err != nil {
+			return err
+		}
+		if silence.Stop(); r.Runs() {
+			silence.Reset(restart.SilentAfter - r.Age)
+		}
+		callback(r)
+		return nil
+	})
 }
 
 // SaveRestart writes /baton/restart, or returns restart.ErrReplaced. It works under any controller, so it has no fence.

@@ -224,7 +224,10 @@ func statusTable(w io.Writer, st admin.Status) {
 // workLines gives each operation in progress a line.
 func workLines(line func(...any), st admin.Status) {
 	label := "Work in progress:"
-	if len(st.InProgress) == 0 {
+	if v := st.Verdict; v != nil && v.Restart != nil {
+		line(label, v.Restart.Text+prefixed(" -> ", v.Restart.ContinueWith))
+		label = ""
+	} else if len(st.InProgress) == 0 {
 		line(label, orUnknown(st, "none"))
 	}
 	for _, text := range firstOf(st.InProgress) {

@@ -38,6 +38,10 @@ func (r *Report) addActive(active *Report) {
 		}
 	}
 	r.Impact, r.Severity, r.Headline = first.Impact, first.Impact.Severity(), first.Headline
+	if r.Severity == Critical && first.Severity == Warning && second.Severity != Critical { // see excusePlanned
+		r.Severity = Warning
+	}
+	r.Planned = first.Planned && (second.Planned || second.Impact == NoImpact)
 	r.Summary, r.Advice, r.Step, r.Kinds = first.Summary, first.Advice, first.Step, kinds
 	r.Causes = causes[:min(len(causes), maxCauses)]
 	r.OmittedCauses = first.OmittedCauses + len(causes) - len(r.Causes)

@@ -50,7 +50,7 @@ const (
 
 var origins = []string{
 	restoreWaits, unknownLogs, brokersOffline, brokerForgotten, logDirectory, brokerStalled, loginRefused, brokerSilent, replicasLost,
-	leaderRefuses, noLeader, fewReplicas, replicaStuck, catchingUp,
+	leaderRefuses, noLeader, fewReplicas, replicaStuck, rollingRestart, catchingUp,
 }
 
 // damage is the partitions with one origin.
@@ -82,8 +82,11 @@ func (s *scan) damageOf(o origin) *damage {
 func (s *scan) blame(t *snapshot.Topic, p *snapshot.Partition, h partition.Health) {
 	s.noteLostReplicas(p, h)
 	o := s.origin(t, p, h)
-	if o.kind == brokersOffline {
+	switch o.kind {
+	case brokersOffline:
 		s.need(t, p, h)
+	case rollingRestart:
+		s.noteRestartHarm(t, p, h)
 	}
 	dm, worst := s.damageOf(o), 0
 	dm.internal = dm.internal || t.Name == "__transaction_state" || t.Name == "__consumer_offsets"
@@ -151,7 +154,7 @@ func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Heal
 			return origin{kind: logDirectory, broker: id}
 		}
 	}
-	if i := slices.IndexFunc(needed, s.isDown); i >= 0 {
+	if i := slices.IndexFunc(needed, func(id int32) bool { return s.isDown(id) && !s.restart.Restarts(id) }); i >= 0 {
 		return origin{kind: brokerForgotten, broker: needed[i]}
 	}
 	if i := slices.IndexFunc(p.Replicas, s.isStalled); i >= 0 {
@@ -161,6 +164,9 @@ func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Heal
 		if s.isSilent(id) {
 			return s.silence(id)
 		}
+	}
+	if _, stuck := s.stuck(t, p); s.lacksRestarting(p, h, needed) && (!stuck || slices.ContainsFunc(needed, s.isDown)) {
+		return origin{kind: rollingRestart}
 	}
 	if h.Offline {
 		return origin{kind: noLeader}
@@ -216,6 +222,9 @@ func (s *scan) causes() (out []Cause) {
 	s.addUnknown()
 	if len(s.down) > 0 {
 		s.damageOf(origin{kind: brokersOffline})
+	}
+	if len(s.restart.down) > 0 {
+		s.damageOf(origin{kind: rollingRestart})
 	}
 	for _, b := range s.d.Brokers {
 		ids := s.f.Brokers[b.ID].Unconfirmed
@@ -274,6 +283,8 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		s.unknownLogs(&c, ids)
 	case brokersOffline:
 		s.offlineBrokers(&c)
+	case rollingRestart:
+		s.restartingBrokers(&c)
 	case brokerForgotten:
 		s.forgottenBroker(&c, o.broker, dm)
 	case logDirectory:

@@ -22,6 +22,9 @@ func (s *scan) describe(g *Problem) {
 		} else {
 			s.describeSpecial(g)
 		}
+		if s.origin(g.firstTopic, g.first, s.d.Health(g.firstTopic, g.first)).kind == rollingRestart {
+			g.Solutions = []explain.Action{awaitRestart(s.restart.Restarting...)}
+		}
 	case UnderMinISR:
 		g.Title = g.subject() + verb(g.Partitions, " rejects writes with acks=all", " reject writes with acks=all")
 		g.Effect = "Producers with acks=all get errors. Consumers still work."
@@ -125,6 +128,8 @@ func (s *scan) repair(p *snapshot.Partition, id int32, then string) explain.Acti
 	switch {
 	case s.registered(id) && slices.Contains(p.FailedDirs, id):
 		return stopping(id, explain.Action{Do: fmt.Sprintf("Repair the log directory of broker %d and restart it", id), Then: then})
+	case s.restart.Restarts(id):
+		return awaitRestart(id)
 	case s.registered(id): // its process has ended
 		return explain.Action{Do: fmt.Sprintf("Restart broker %d", id), Then: then}
 	}

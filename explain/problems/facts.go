@@ -7,6 +7,7 @@ import (
 	"baton/internal/capacity/balance"
 	"baton/internal/capacity/usage"
 	"baton/internal/model/loss"
+	"baton/internal/model/restart"
 	"baton/internal/model/stall"
 	"baton/internal/model/unknown"
 	"baton/partition"
@@ -39,6 +40,8 @@ type Facts struct {
 	Removal Removal
 	// KeptRunning has the brokers that have to restart after a restore of ZooKeeper.
 	KeptRunning KeptRunning
+	// Restart is the last rolling restart.
+	Restart restart.Record
 	// Relieved has the disks that `balance` would make emptier. It is needed only if Cluster leaves out partitions, and a disk lacks room.
 	Relieved []balance.DiskID
 	// Remedy is what `repair` could do now; nil: unknown.

@@ -18,11 +18,15 @@ import (
 
 func (s *scan) isForgotten(id int32) bool { return s.d.BrokerState(id).Is(brokerstate.Forgotten) }
 
-// mayStart reports whether a broker is down, and is expected to run again.
-func (s *scan) mayStart(id int32) bool { return s.isDown(id) && !s.isForgotten(id) }
+// mayStart reports whether a broker is down, and waits for an operator to start it.
+func (s *scan) mayStart(id int32) bool {
+	return s.isDown(id) && !s.isForgotten(id) && !s.restart.Restarts(id)
+}
 
-// mayForget reports whether `forget-broker` accepts a broker.
-func (s *scan) mayForget(id int32) bool { return s.load[id] != nil && s.load[id].State == Away }
+// mayForget reports whether `forget-broker` accepts a broker that no rolling restart is about to start.
+func (s *scan) mayForget(id int32) bool {
+	return s.load[id] != nil && s.load[id].State == Away && !s.restart.Restarts(id)
+}
 
 func (s *scan) allForgotten(ids []int32) bool {
 	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id int32) bool { return !s.isForgotten(id) })

@@ -71,6 +71,8 @@ func (s *scan) findBrokers() {
 		}
 		if s.load[id] = l; s.mayStart(id) {
 			s.down = append(s.down, id)
+		} else if s.isDown(id) && s.restart.Restarts(id) {
+			s.restart.down = append(s.restart.down, id)
 		}
 	}
 	slices.Sort(s.down)
@@ -187,17 +189,10 @@ func (s *scan) offlineBrokers(c *Cause) {
 	c.Start = s.startOrder()
 	c.Steps, c.Since = []explain.Action{s.start(c.Start[0])}, time.Time{}
 	c.restarts = true
-	stuck, inSync := 0, 0
 	for _, id := range s.down {
 		l := s.load[id]
 		if !l.Since.IsZero() && (c.Since.IsZero() || l.Since.Before(c.Since)) {
 			c.Since = l.Since
-		}
-		if l.State == Suspected && s.d.BrokerState(id).May(brokerstate.Work) {
-			stuck += l.Leaders
-		}
-		if l.State == Suspected || !s.online[id] {
-			inSync = max(inSync, s.awaiting(id)) // brokers can have the same partitions
 		}
 	}
 	first := s.load[s.down[0]]
@@ -219,6 +214,28 @@ func (s *scan) offlineBrokers(c *Cause) {
 	if len(c.Details) == 0 && slices.ContainsFunc(s.down, s.onlySessionEnded) {
 		c.Details = append(c.Details, "If the process of an offline broker still runs, check its connection to "+s.registry()+".")
 	}
+	s.addWaitingWrites(c, s.down)
+	c.Details = append(c.Details, s.wereFull(s.down...)...)
+	if len(s.down) == 1 && first.Replicas == 0 {
+		s.emptyBroker(c, first)
+	}
+	if c.Effects.Offline == 0 && s.replaces(s.down...) && advances(s.d.Job) {
+		c.Steps, c.restarts = []explain.Action{s.awaitJob(s.down...)}, false
+	}
+}
+
+// addWaitingWrites adds the effects of brokers that are down, but still leaders or in ISRs. It reports whether there are any.
+func (s *scan) addWaitingWrites(c *Cause, down []int32) bool {
+	stuck, inSync := 0, 0
+	for _, id := range down {
+		l := s.load[id]
+		if l.State == Suspected && s.d.BrokerState(id).May(brokerstate.Work) {
+			stuck += l.Leaders
+		}
+		if l.State == Suspected || !s.online[id] {
+			inSync = max(inSync, s.awaiting(id)) // brokers can have the same partitions
+		}
+	}
 	switch {
 	case stuck > 0:
 		c.Impact = ClientErrors
@@ -231,20 +248,14 @@ func (s *scan) offlineBrokers(c *Cause) {
 			c.Impact, c.summary = ClientErrors, c.Title+", and writes with acks=all wait."
 		}
 		until := "the controller has removed it"
-		if slices.ContainsFunc(s.down, s.registered) {
+		if slices.ContainsFunc(down, s.registered) {
 			until = "its ZooKeeper session has expired"
 		}
 		c.Details = append(c.Details, "Where it is still in the ISR, writes with acks=all wait until "+until+".")
 	case c.Impact == Unnoticed && s.allConfirmed():
 		c.summary = c.Title + ". All partitions accept writes."
 	}
-	c.Details = append(c.Details, s.wereFull(s.down...)...)
-	if len(s.down) == 1 && first.Replicas == 0 {
-		s.emptyBroker(c, first)
-	}
-	if c.Effects.Offline == 0 && s.replaces(s.down...) && advances(s.d.Job) {
-		c.Steps, c.restarts = []explain.Action{s.awaitJob(s.down...)}, false
-	}
+	return stuck+inSync > 0
 }
 
 // registry names what a broker has to reach to be online.

@@ -15,7 +15,9 @@ import (
 
 	"baton/explain"
 	"baton/internal/base/phrase"
+	"baton/internal/base/topiclist"
 	"baton/internal/model/brokerstate"
+	"baton/internal/model/restart"
 	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"
@@ -68,6 +70,10 @@ type Report struct {
 	Control       *Control          `json:"control,omitempty"`
 	Work          []string          `json:"workInProgress"` // some deletions, reassignments and waits
 	Job           *Job              `json:"job,omitempty"`  // absent: there is none, or it has ended
+	// Restart is the unfinished rolling restart; absent: there is none.
+	Restart *restart.Progress `json:"restart,omitempty"`
+	// Planned: the only cause is a step of that restart which is in time, and does only accepted harm. That is never critical.
+	Planned bool `json:"planned,omitempty"`
 	// Reassignments are those of other tools, for at most 10 topics.
 	Reassignments []snapshot.Reassignment `json:"reassignments,omitempty"`
 	Problems      []Problem               `json:"problems"`          // the partitions by state and by their offline replicas, worst first
@@ -130,6 +136,7 @@ func (r *Report) scan(f *Facts, limit int) *scan {
 	s := &scan{f: f, d: d, online: map[int32]bool{}, groups: map[string]*Problem{}, load: map[int32]*Load{}, damage: map[origin]*damage{}, demands: map[string]*demand{}}
 	s.failedDir, s.replaceable, s.notInJob = map[int32]bool{}, map[int32]bool{}, map[int32]bool{}
 	s.unplaced, s.placed, s.inSync = map[int32]int{}, map[int32]bool{}, map[int32]int{}
+	s.restart = restartStep{Progress: r.Restart, accepted: topiclist.Of(f.Restart.Activity.Offline)}
 	s.findBrokers()
 	s.outages, s.newIDs = map[origin]*explain.Outage{}, s.findNewIDs()
 	for _, b := range d.Brokers {
@@ -181,6 +188,7 @@ type scan struct {
 	outages map[origin]*explain.Outage
 	newIDs  []explain.NewID
 	key     []byte
+	restart restartStep
 	// By broker: it has a replica in a failed directory; a partition with a leader has lost a replica on it; no job replaces that one.
 	failedDir, replaceable, notInJob map[int32]bool
 	repairing                        bool // the job is replacing a lost replica

@@ -169,6 +169,9 @@ func (k *stopCheck) objection(id int32) string {
 	if why == "" && f.Healthy.Replicas[id] > 0 {
 		why = k.doubtHealthy(id)
 	}
+	if why == "" && f.Restart.Runs() {
+		why = "a rolling restart is running, and may stop another broker"
+	}
 	k.objections[id] = strings.TrimSuffix(phrase.Shorten(why, maxText), ".")
 	return k.objections[id]
 }

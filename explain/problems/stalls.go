@@ -75,7 +75,7 @@ func (s *scan) stoppedWrites() []string {
 // unexplainedStop reports writes that have stopped, unless another cause says already that clients get errors.
 func (s *scan) unexplainedStop(others []Cause) []Cause {
 	found := &s.f.Stalls
-	if slices.ContainsFunc(others, func(c Cause) bool { return c.Impact == ClientErrors }) {
+	if slices.ContainsFunc(others, func(c Cause) bool { return c.Impact == ClientErrors && !c.planned }) {
 		return nil
 	}
 	c, brokers := Cause{Kind: writesStopped}, found.Involved
@@ -99,7 +99,7 @@ func (s *scan) unexplainedStop(others []Cause) []Cause {
 	// A broker that has ended holds the high watermarks until its session expires, and has a better step. The samples show the stop
 	// for some seconds after that, when only the healthy leaders are left in it.
 	justLeft := func(a snapshot.Away) bool { return found.Stopped > 0 && s.f.Now.Sub(a.Since) < changePatience }
-	ended := slices.IndexFunc(others, func(c Cause) bool { return c.Kind == brokersOffline })
+	ended := slices.IndexFunc(others, func(c Cause) bool { return c.Kind == brokersOffline || c.Kind == rollingRestart })
 	if ended >= 0 && (slices.ContainsFunc(brokers, s.isDown) || slices.ContainsFunc(s.d.Away, justLeft)) {
 		c.Steps, c.restarts, c.otherHardware = slices.Clone(others[ended].Steps), others[ended].restarts, others[ended].otherHardware
 	}

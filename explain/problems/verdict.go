@@ -71,6 +71,8 @@ type Cause struct {
 	noStartBefore string
 	// restarts is set if the first step starts or restarts a broker.
 	restarts bool
+	// planned is set for the step of a rolling restart, unless it does harm that the operator has not accepted.
+	planned bool
 	// unreached names what does not answer this Baton, if nothing else shows that it has failed.
 	unreached string
 	// otherHardware has the steps that bring back the brokers and disks of other causes.
@@ -99,7 +101,7 @@ func Judge(f *Facts, limit int) Report {
 	r := Report{Taken: f.Now.UTC(), ClusterName: f.ClusterName, ClusterID: f.ClusterID, Control: f.Control,
 		Work:     some(slices.Concat(f.Work, f.drained())),
 		Problems: []Problem{}, Doubts: []string{}, Brokers: []Load{}, Kinds: map[string]Impact{}}
-	r.Notes = f.newRegistrations()
+	r.Notes, r.Restart = f.newRegistrations(), f.Restart.Progress(f.Now)
 	causes := append(f.blockers(), f.unseenRestore()...)
 	if d := f.Cluster; d != nil {
 		f.excuseDirs()
@@ -111,7 +113,7 @@ func Judge(f *Facts, limit int) Report {
 		causes = slices.Concat(causes, f.withCrashLoops(s.causes()), f.removedTopics(), f.keptRunning(), f.offlineVoters())
 	}
 	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.accessRisks(),
-		f.incompleteReplicas(), f.risks(causes), f.jobCauses(), f.leftThrottles(), f.unevenRacks(), f.unreachedBaton())
+		f.incompleteReplicas(), f.risks(causes), stoppedRestart(r.Restart), f.jobCauses(), f.leftThrottles(), f.unevenRacks(), f.unreachedBaton())
 	causes = append(causes, f.missingKnowledge(causes)...)
 	r.Impact, r.Summary = NoImpact, r.wellSummary()
 	if len(causes) > 0 {
@@ -122,6 +124,7 @@ func Judge(f *Facts, limit int) Report {
 		r.Advice = strings.TrimSpace(sentence(r.Step.Do) + " " + sentence(r.Step.Then))
 	}
 	r.Severity, r.Headline = r.Impact.Severity(), f.headline(r.Impact, causes)+f.clauses(r.Impact)
+	r.excusePlanned(causes)
 	for _, c := range slices.Backward(causes) {
 		r.Kinds[c.Kind] = c.Impact
 	}
@@ -207,6 +210,8 @@ func (r *Report) wellSummary() string {
 		}
 	}
 	switch n := len(drained); {
+	case r.Restart != nil:
+		return "No problems. A rolling restart is running."
 	case n > maxNames:
 		return "No problems. " + phrase.Many(n, "broker") + " are drained."
 	case n > 0:

@@ -526,6 +526,9 @@ func (g *grouper) noted(e *Entry, n *Note) {
 		if ev.rows++; len(n.Text) > len(ev.head) {
 			ev.head = n.Text
 		}
+	case news.Restart: // each Baton has recorded it
+		ev := g.event(e, n.Kind+a.Cause+n.Text, n.Kind, eventGap)
+		ev.head, ev.rows = n.Text, ev.rows+1
 	case planner.NoteJob:
 		g.noteOfJob(e, n, a)
 	case planner.NoteRefused:

@@ -46,6 +46,8 @@ var All = []Row{
 	{"certificate", Control, "The certificate of a Baton has less than 14 days left."},
 
 	{"brokers-offline", Brokers, "Brokers are offline, are shutting down or have probably ended, or no session holds their registrations."},
+	{"rolling-restart", Brokers, "Brokers are offline or not in sync because of a step of `baton restart` that is in time."},
+	{"restart-stopped", Brokers, "A rolling restart is unfinished, and its process has stopped, or has been silent for 30 s."},
 	{"broker-forgotten", Brokers, "A forgotten broker still has replicas."},
 	{"restore-waits", Brokers, "ZooKeeper was restored, and elections, deletions or reassignments wait for brokers that may have logs."},
 	{"unknown-logs", Brokers, "Brokers have logs with another topic id, or logs that a restored ZooKeeper does not know."},

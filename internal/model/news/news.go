@@ -36,3 +36,6 @@ type About struct {
 	Epoch    int64    `json:"epoch,omitempty"`    // of ZooKeeper's new leader
 	ByClient bool     `json:"byClient,omitempty"` // a command is the request of a Kafka client
 }
+
+// Restart is the kind of the notes about a rolling restart. Their cause names its process.
+const Restart = "restart"

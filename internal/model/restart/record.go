@@ -21,6 +21,10 @@ type Record struct {
 	Who      string    `json:"who"`               // the operator
 	Since    time.Time `json:"since,omitzero"`    // when the run began, by the operator's clock
 	Brokers  []Target  `json:"brokers"`           // in the order of the plan
+	Activity Activity  `json:"activity,omitzero"` // absent up to release 0.6.0
+
+	// Age is how long ago ZooKeeper has stored it, at the time of the read.
+	Age time.Duration `json:"-"`
 }
 
 // Target is a broker that the run restarts.

@@ -11,6 +11,7 @@ import (
 	"baton/config"
 	"baton/explain/problems"
 	"baton/internal/model/brokerstate"
+	"baton/internal/model/restart"
 	"baton/partition"
 	"baton/zkstore"
 )
@@ -52,7 +53,8 @@ func Baton(v zkstore.RoleView, m zkstore.Member, takenOver bool) problems.Baton 
 	return b
 }
 
-// AddRecords adds the losses and the brokers' last hosts. A running Baton also knows losses that it has not stored yet. zk may be nil.
+// AddRecords adds the losses, the rolling restart and the brokers' last hosts. A running Baton also knows losses that it has not stored
+// yet. zk may be nil.
 func AddRecords(ctx context.Context, f *problems.Facts, zk ZooKeeper, losses func() (admin.Losses, error)) error {
 	lost, err := losses()
 	f.Losses, f.MoreLosses = lost.Losses, lost.Incomplete
@@ -72,11 +74,22 @@ func AddRecords(ctx context.Context, f *problems.Facts, zk ZooKeeper, losses fun
 			return err
 		}
 	}
+	if r, ok := zk.(restartReader); ok {
+		f.Restart, err = r.ReadRestart(ctx)
+		if err = UnlessInvalid(f, err); err != nil {
+			return err
+		}
+	}
 	hosts, err := zk.ReadHosts(ctx)
 	for id, h := range hosts {
 		f.Brokers[id] = problems.BrokerFacts{Host: h.Name, Rack: h.Rack}
 	}
 	return UnlessInvalid(f, err)
+}
+
+// restartReader is a session that knows of rolling restarts.
+type restartReader interface {
+	ReadRestart(ctx context.Context) (restart.Record, error)
 }
 
 // restorable is a session that knows of restores. Simplified sessions of tests do not.

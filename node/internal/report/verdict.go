@@ -138,6 +138,7 @@ func (r *Reporter) Publish(found *problems.Report) {
 	for _, b := range stalls.Stalled {
 		v.Stalled[b.ID] = time.Since(b.Since)
 	}
+	v.Restart, v.Planned = found.Restart, found.Planned
 	if found.Job != nil {
 		v.Job = found.Job.Progress
 	}

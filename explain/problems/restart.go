@@ -1,0 +1,92 @@
+package problems
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/explain"
+	"baton/internal/base/phrase"
+	"baton/internal/base/topiclist"
+	"baton/internal/model/restart"
+	"baton/isr"
+	"baton/partition"
+	"baton/snapshot"
+)
+
+// While the step of a rolling restart is in time, its brokers are a cause of their own, whose step is to wait. The headline still says
+// what clients see, but harm that the operator has accepted is not critical. Otherwise these brokers are judged like any other.
+
+const rollingRestart = "rolling-restart"
+
+// restartStep is what a scan knows of that step.
+type restartStep struct {
+	*restart.Progress // nil: no run is unfinished
+
+	accepted   topiclist.Set
+	down       []int32 // its brokers that would otherwise be in scan.down
+	unexpected bool    // it does harm that the operator has not accepted
+}
+
+// lacksRestarting reports whether a partition lacks one of the needed replicas because of the step.
+func (s *scan) lacksRestarting(p *snapshot.Partition, h partition.Health, needed []int32) bool {
+	return slices.ContainsFunc(needed, func(id int32) bool {
+		return s.restart.Restarts(id) && (s.isDown(id) || !slices.Contains(p.ISR, id) || h.Offline && len(p.Replicas) == 1)
+	})
+}
+
+// noteRestartHarm counts a partition of the step. A consent does not cover the failure of another replica.
+func (s *scan) noteRestartHarm(t *snapshot.Topic, p *snapshot.Partition, h partition.Health) {
+	fails := func(id int32) bool {
+		return !s.restart.Restarts(id) && !isr.Set(p.ISR).Has(id) && !isr.Set(p.Adding).Has(id)
+	}
+	accepted := s.f.Restart.Activity.SingleReplica && len(p.Replicas) == 1 || s.restart.accepted.Has(t.Name)
+	if !accepted || slices.ContainsFunc(p.Replicas, fails) {
+		s.restart.unexpected = s.restart.unexpected || h.Offline || h.UnderMinISR
+		return
+	}
+	if h.Offline {
+		s.restart.AcceptedOffline++
+	}
+	if h.UnderMinISR {
+		s.restart.AcceptedUnderMinISR++
+	}
+}
+
+func (s *scan) restartingBrokers(c *Cause) {
+	ids := s.restart.Restarting
+	c.Title = upper(someBrokers(ids)) + verb(len(ids), " is", " are") + " being restarted"
+	c.Steps = []explain.Action{awaitRestart(ids...)}
+	c.planned = !s.addWaitingWrites(c, s.restart.down) && !s.restart.unexpected
+	if c.planned && c.Impact == ClientErrors {
+		c.Details = append(c.Details, "The operator of the rolling restart, "+s.restart.Who+", has accepted that.")
+	}
+}
+
+func awaitRestart(ids ...int32) explain.Action {
+	return explain.Action{Do: "Wait for the rolling restart", Then: "it is restarting " + someBrokers(ids) + ", and is in time"}
+}
+
+// stoppedRestart lasts until an operator decides, because the brokers may differ, and no other run can begin.
+func stoppedRestart(p *restart.Progress) []Cause {
+	if p == nil || p.State != restart.Stopped {
+		return nil
+	}
+	return []Cause{{Kind: "restart-stopped", Impact: Unnoticed, Since: p.Updated,
+		Title: fmt.Sprintf("A rolling restart has stopped after %d of %s", len(p.Done), phrase.Count(p.Total, "broker")),
+		Details: []string{sentence(p.Activity),
+			fmt.Sprintf("It was begun by %s, and has not finished %s.", p.Who, someBrokers(slices.Concat(p.Restarting, p.Waiting)))},
+		Steps: slices.Concat(
+			step("Correct the cause, and continue the rolling restart", "it needs its command and its flags again", p.ContinueWith),
+			step("Or give it up", "the other brokers are not restarted", "baton restart --abandon"))}}
+}
+
+// excusePlanned lowers a severity that only accepted harm has raised.
+func (r *Report) excusePlanned(causes []Cause) {
+	if len(causes) == 0 || !r.Sees() {
+		return
+	}
+	r.Planned = !slices.ContainsFunc(causes, func(c Cause) bool { return !c.planned })
+	if !slices.ContainsFunc(causes, func(c Cause) bool { return !c.planned && c.Impact.Severity() == Critical }) && r.Severity == Critical {
+		r.Severity = Warning
+	}
+}

@@ -1,0 +1,40 @@
+package record
+
+import (
+	"context"
+	"time"
+
+	"baton/internal/base/sleep"
+	"baton/internal/model/news"
+	"baton/internal/model/restart"
+	"baton/journal/entry"
+	"baton/node/internal/session"
+	"baton/zkstore"
+)
+
+// restartWatcher is a session that follows the rolling restart. Simplified sessions of tests do not.
+type restartWatcher interface {
+	WatchRestart(context.Context, func(restart.Record)) error
+}
+
+var _ restartWatcher = (*zkstore.Session)(nil)
+
+// watchAgainAfter follows an unreadable znode, which the verdict reports.
+const watchAgainAfter = 10 * time.Second
+
+// FollowRestart adds the progress of rolling restarts to the journal. It reads ZooKeeper, because a run may not use any Baton.
+func (j Journal) FollowRestart(ctx context.Context, s session.Session) {
+	var last *restart.Record
+	changed := func(r restart.Record) {
+		if last != nil {
+			for _, text := range r.NewsSince(*last) {
+				note := entry.Note{Kind: news.Restart, Text: text, About: &news.About{Cause: r.Owner}}
+				j.Add(0, entry.Entry{Kind: entry.Noted, Notes: []entry.Note{note}})
+			}
+		}
+		last = &r
+	}
+	for w, ok := s.(restartWatcher); ok; ok = sleep.For(ctx, watchAgainAfter) {
+		_ = w.WatchRestart(ctx, changed)
+	}
+}
