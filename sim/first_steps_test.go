@@ -38,7 +38,7 @@ type firstStep struct {
 
 func firstSteps() []firstStep {
 	return slices.Concat(brokerSteps, stallSteps, roleSteps, outsideSteps, tokenSteps, loadSteps, accessSteps, gapSteps, jobSteps,
-		networkSteps, lostSteps, backupSteps, noticedSteps, restoreSteps, crashSteps, leaderSteps, adviceSteps)
+		networkSteps, lostSteps, backupSteps, noticedSteps, restoreSteps, crashSteps, leaderSteps, adviceSteps, rollingSteps)
 }
 
 // inRealTime has the kinds that need a real KDC. TestFirstStepsWithAKDC has them.

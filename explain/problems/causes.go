@@ -50,7 +50,7 @@ const (
 
 var origins = []string{
 	restoreWaits, unknownLogs, brokersOffline, brokerForgotten, logDirectory, brokerStalled, loginRefused, brokerSilent, replicasLost,
-	leaderRefuses, noLeader, fewReplicas, replicaStuck, rollingRestart, catchingUp,
+	leaderRefuses, noLeader, fewReplicas, replicaStuck, catchingUp,
 }
 
 // damage is the partitions with one origin.
@@ -249,6 +249,9 @@ func (s *scan) causes() (out []Cause) {
 			cmp.Compare(slices.Index(origins, a.kind), slices.Index(origins, b.kind)), cmp.Compare(a.broker, b.broker),
 			cmp.Compare(a.detail, b.detail), cmp.Compare(a.leader, b.leader))
 	})
+	if i := slices.Index(order, origin{kind: rollingRestart}); i >= 0 { // the steps of the others do more than wait
+		order = append(slices.Delete(order, i, i+1), origin{kind: rollingRestart})
+	}
 	for _, o := range order {
 		out = append(out, s.cause(o, s.damage[o]))
 	}

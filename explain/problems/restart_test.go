@@ -1,0 +1,48 @@
+package problems
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"baton/internal/model/restart"
+	"baton/snapshot"
+)
+
+func TestTheVerdictDuringARollingRestart(t *testing.T) {
+	const wait, start = "Wait for the rolling restart", "Start broker 1"
+	for name, c := range map[string]struct {
+		change   func(*Facts)
+		severity Severity
+		step     string
+	}{
+		"accepted":        {func(*Facts) {}, Warning, wait},
+		"another topic":   {func(f *Facts) { f.Restart.Activity.Offline = "orders" }, Critical, wait},
+		"no single one":   {func(f *Facts) { f.Restart.Activity.SingleReplica = false }, Critical, wait},
+		"another lags":    {func(f *Facts) { f.Cluster.Topics[0].Partitions[0].ISR = []int32{2} }, Critical, wait},
+		"another crashes": {func(f *Facts) { stop(f.Cluster, 3) }, Critical, "Start broker 3"},
+		"late":            {func(f *Facts) { f.Restart.Activity.Late = true }, Critical, start},
+		"stopped":         {func(f *Facts) { f.Restart.Stopped = true }, Critical, start},
+		"killed":          {func(f *Facts) { f.Restart.Age = restart.SilentAfter }, Critical, start},
+	} {
+		d := document(3)
+		d.Topics = []snapshot.Topic{topic("orders", 2, led(1, []int32{1, 2, 3}, 1, 2, 3)), topic("pair", 2, led(1, []int32{1, 2}, 1, 2)),
+			topic("single", 1, led(1, []int32{1}, 1))}
+		stop(d, 1)
+		f := &Facts{Now: d.Taken, Cluster: d, Restart: restart.Record{Activity: restart.Activity{SingleReplica: true, Offline: "orders,p*"},
+			Brokers: []restart.Target{{ID: 1, Phase: restart.Started}, {ID: 2, Phase: restart.Waiting}}}}
+		c.change(f)
+		for _, f.ActiveVerdict = range []*Report{nil, new(Judge(f, 10))} {
+			r := Judge(f, 10)
+			if r.Headline != "Clients get errors" || r.Severity != c.severity || r.Planned != (c.severity == Warning) || r.Step.Do != c.step {
+				t.Errorf("%s: %s, %s, planned: %t, %s", name, r.Headline, r.Severity, r.Planned, r.Advice)
+			}
+			if all := fmt.Sprint(r.Causes, r.Problems); c.step != start && (strings.Contains(all, start) || strings.Contains(all, "-broker 1")) {
+				t.Errorf("%s: a step is against the run: %s", name, all)
+			}
+			if r.Planned && (r.Restart.AcceptedOffline != 1 || r.Restart.AcceptedUnderMinISR != 1) {
+				t.Errorf("%s: %+v", name, r.Restart)
+			}
+		}
+	}
+}
