@@ -98,3 +98,23 @@ func TestOfflinePartitionInAFailedDirectoryAllowsTheRestart(t *testing.T) {
 		t.Errorf("%+v, %v", v, err)
 	}
 }
+
+func TestFlagsTakeListsAndPatterns(t *testing.T) {
+	d := document(led([]int32{1, 2}, []int32{1, 2}))
+	d.Topics = slices.Repeat(d.Topics, 7)
+	for i := range d.Topics {
+		d.Topics[i].Name = fmt.Sprint("t", i)
+	}
+	for value, want := range map[string]string{"t0": "--accept-offline t1,t2,t3,t4,t5,t6", "t*": "", "t[0-4], t6": "--accept-offline t5",
+		"t0,u*": "unknown topic u*", "t0,": "unknown topic ", "[": "unknown topic ["} {
+		got := ""
+		if v, err := CanStopAccepting(d, 1, Accept{Offline: []string{value}}); err != nil {
+			got = err.Error()
+		} else if !v.OK {
+			got = v.Reasons[0].Accept
+		}
+		if got != want {
+			t.Errorf("%q: %q, want %q", value, got, want)
+		}
+	}
+}

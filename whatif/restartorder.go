@@ -3,6 +3,7 @@ package whatif
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"baton/internal/model/brokerstate"
@@ -34,7 +35,7 @@ type RestartStep struct {
 
 // RestartOrder suggests an order in which to restart the brokers, rack by rack. Brokers of one rack restart together, at most atOnce of them (0: no
 // limit), if each partition keeps as many replicas as writes with acks=all need. The rack that leads the fewest partitions is the first one, and so
-// is the broker in a rack. Brokers with a failed log directory come before all others. The order assumes
+// is the broker in a rack. The Blockers come before all others. The order assumes
 // that all replicas are in sync before each step, which CanStopTogether checks.
 func RestartOrder(doc *snapshot.Document, atOnce int) *Order {
 	type rack struct {
@@ -55,10 +56,14 @@ func RestartOrder(doc *snapshot.Document, atOnce int) *Order {
 	out := &Order{Steps: []RestartStep{}, Offline: []int32{}, Obstacles: obstacles(doc, hosted)}
 	out.addJob(doc)
 	var racks []*rack
+	blockers := Blockers(doc)
 	for i := range doc.Brokers {
 		b := &doc.Brokers[i]
-		if slices.ContainsFunc(hosted[b.ID], func(h hostedPartition) bool { return slices.Contains(h.p.FailedDirs, b.ID) }) {
-			one := RestartStep{Brokers: []int32{b.ID}, Why: "it has a failed log directory, so its partitions lack a replica: repair the disk"}
+		if why := blockers[b.ID]; why != "" {
+			one := RestartStep{Brokers: []int32{b.ID}, Why: "it " + why + ", so the others cannot stop"}
+			if why == hasFailedDir {
+				one.Why = "it " + why + ", so its partitions lack a replica: repair the disk"
+			}
 			if one.count(hosted, leads); b.Rack != nil {
 				one.Rack = *b.Rack
 			}
@@ -99,6 +104,35 @@ func RestartOrder(doc *snapshot.Document, atOnce int) *Order {
 			left, why = rest, "the rest of rack "+r.name
 		}
 	}
+	return out
+}
+
+const hasFailedDir = "has a failed log directory"
+
+// Blockers returns the running brokers because of which `can-stop` refuses others, and whose restart may end that. Each text continues a
+// sentence about its broker.
+func Blockers(doc *snapshot.Document) map[int32]string {
+	out := map[int32]string{}
+	for t, p := range doc.AllPartitions() {
+		if p.Refusal != "" && out[p.Leader] == "" {
+			out[p.Leader] = "refuses to lead " + partition.ID{Topic: t.Name, Number: p.Number}.String()
+		}
+		for _, id := range p.FailedDirs {
+			if !t.Deleting && !t.Marked && slices.Contains(p.Replicas, id) {
+				out[id] = hasFailedDir
+			}
+		}
+	}
+	for _, b := range doc.Brokers {
+		switch {
+		case out[b.ID] == hasFailedDir || len(doc.Obstacles) > 0: // an obstacle explains why brokers do not answer
+		case !b.State().May(brokerstate.BeCountedOn):
+			out[b.ID] = whyOffline(doc, b.ID)
+		case b.SilentLeader != "" && b.NoNewConnection == "":
+			out[b.ID] = "does not say whether it leads"
+		}
+	}
+	maps.DeleteFunc(out, func(id int32, _ string) bool { return !doc.BrokerState(id).May(brokerstate.Work) })
 	return out
 }
 
