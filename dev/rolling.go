@@ -36,7 +36,7 @@ func (w *World) rollingRestart(ctx context.Context, arguments string, brokers in
 	result := make(chan error, 1)
 	go func() {
 		defer ended.Store(true)
-		result <- w.showCommand(command, arguments+" --yes --command "+quote("touch "+phrase.Quote(prefix)+"{id}"))
+		result <- w.showCommand(command, arguments+" --yes --pause 0s --command "+quote("touch "+phrase.Quote(prefix)+"{id}"))
 	}()
 	err := w.restartOnRequest(ctx, prefix, brokers, ended.Load)
 	cancel()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/signal"
 	"slices"
 	"strings"
@@ -35,11 +36,13 @@ func (a *app) restartCommand() *cobra.Command {
 	r.cmd = &cobra.Command{
 		Use: "restart [BROKER[,BROKER...]]", Short: "Restart brokers in turn, with a command of yours", Args: cobra.MaximumNArgs(1),
 		Long: "Restarts all brokers, or the named ones, one at a time. For each, it waits until `baton can-stop` agrees, drains the\n" +
-			"broker, runs --command, and waits until the broker has registered again, is in sync and has its leaders. It waits while\n" +
-			"another broker is offline. Under Kafka's controller or from an address, there is no drain. A broker that is the controller\n" +
-			"comes last.\n" +
+			"broker, and runs --command. The broker then has to register again, get its leaders, and stay in sync for --pause. The run\n" +
+			"stops if a restarted broker fails again. It waits while another broker has gone offline, or is offline and shares a\n" +
+			"partition, and ends only when the cluster is as healthy as before. Under Kafka's controller or from an address, there is\n" +
+			"no drain. A broker that blocks the others comes first, and one that is the controller last.\n" +
+			"--dry-run prints the flags that the run needs. No flag ends the wait for a replica that can catch up.\n" +
 			"The command runs on this host, in /bin/sh, with {id}, {host} and {rack} replaced. It may return before the broker stops,\n" +
-			"and has no terminal to ask for a password.\n" +
+			"and has no terminal to ask for a password. It outlives this process, and its output is kept below $TMPDIR.\n" +
 			"ZooKeeper has the progress (/baton/restart), but not the command. After a failure or an interrupt, --resume continues and\n" +
 			"--abandon gives up; another run is refused until then. --timeout applies to each request.\n\n" + exitCodes,
 		Example: "  baton restart --command 'ssh {host} sudo systemctl restart kafka' --dry-run\n" +
@@ -53,7 +56,7 @@ func (a *app) restartCommand() *cobra.Command {
 			if r.Cluster, err = a.restartCluster(); err != nil {
 				return err
 			}
-			r.Execute, r.Report = a.runInShell, a.progress
+			r.Report = func(text string) { a.progress(time.Now().UTC().Format("15:04:05Z") + "  " + text) }
 			return r.run(cmd.Context())
 		},
 	}
@@ -61,6 +64,7 @@ func (a *app) restartCommand() *cobra.Command {
 	f.StringVar(&r.Command.Template, "command", "", "shell `command` that restarts one broker, with {id}, {host} or {rack}")
 	f.StringVar(&r.Command.Listener, "listener", "", "`name` of the listener whose host is {host}; default: each broker's first")
 	f.BoolVar(&r.byRack, "by-rack", false, "restart the brokers of a rack together, as far as their partitions allow")
+	f.DurationVar(&r.Pause, "pause", time.Minute, "let each restarted broker run in sync for this `duration` before the run goes on")
 	f.DurationVar(&r.Wait, "wait", 30*time.Minute, "stop if one of the waits takes longer than this `duration`")
 	f.DurationVar(&r.StopWait, "stop-wait", 2*time.Minute, "stop if a broker still runs this `duration` after its command has ended")
 	f.BoolVar(&r.dry, "dry-run", false, "only print the plan")
@@ -85,6 +89,10 @@ func (r *rollingRestart) readArguments(args []string) (err error) {
 		return admin.Usage("missing --command, such as 'ssh {host} sudo systemctl restart kafka'")
 	case r.Wait <= 0 || r.StopWait <= 0:
 		return admin.Usage("--wait %v, --stop-wait %v: expected positive durations", r.Wait, r.StopWait)
+	case r.Pause < 0:
+		return admin.Usage("--pause %v: expected a duration of 0s or more", r.Pause)
+	case !r.abandon && r.Command.Check() != nil:
+		return r.Command.Check()
 	case len(args) > 0:
 		r.named, err = brokerIDs(args[0])
 	}
@@ -124,15 +132,17 @@ func (r *rollingRestart) run(ctx context.Context) error {
 	case err != nil:
 		return unknownAccepted(err, r.Accept)
 	case r.dry:
-		return r.a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, restartPlanText(plan)) })
+		return r.a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, r.planText(plan)) })
 	case r.Check(plan) != nil:
+		r.a.showWhole(r.planText(plan))
 		return r.Check(plan)
 	}
-	if err := r.a.confirm(restartPlanText(plan)); err != nil {
+	if err := r.a.confirm(r.planText(plan)); err != nil {
 		return err
 	}
 	ctx, stop := r.a.untilInterrupted(ctx)
 	defer stop()
+	r.Execute = r.a.restartShell().Execute
 	begun := time.Now()
 	record, err = r.Run(ctx, record, plan, d)
 	return r.finish(record, begun, err)
@@ -180,7 +190,7 @@ func (r *rollingRestart) giveUp(ctx context.Context, record restart.Record) (err
 
 func (r *rollingRestart) finish(record restart.Record, begun time.Time, err error) error {
 	r.warnOfDrains(record)
-	done := len(record.In(restart.Done))
+	done, outOfTurn := len(record.In(restart.Done)), errors.Is(err, rolling.ErrOutOfTurn)
 	switch {
 	case err == nil:
 		return r.done(fmt.Sprintf("Done: restarted %s.", phrase.Count(done, "broker")), begun)
@@ -190,7 +200,9 @@ func (r *rollingRestart) finish(record restart.Record, begun time.Time, err erro
 	r.a.stderrf("%s: %v", r.a.name, err)
 	r.a.showWhole(fmt.Sprintf("The rolling restart has stopped after %d of %s. This continues it:\n  %s", done,
 		phrase.Count(len(record.Brokers), "broker"), r.resumeLine()))
-	if ids := record.In(restart.Failed); len(ids) > 0 {
+	if outOfTurn {
+		r.a.stderrf("Continue only if the other broker has failed by itself. Otherwise run `baton restart --abandon`, and correct the command.")
+	} else if ids := record.In(restart.Failed); len(ids) > 0 {
 		r.a.stderrf("That only waits for %s. If no restart is pending there, add --retry to run the command for it again.", brokerList(ids))
 	}
 	if done > 0 {
@@ -230,11 +242,14 @@ func (r *rollingRestart) resumeLine() string {
 	return strings.Join(append(words, "--resume"), " ")
 }
 
-func restartPlanText(p *rolling.Plan) string {
+func (r *rollingRestart) planText(p *rolling.Plan) string {
 	var b strings.Builder
 	moves := "There is no drain, so leaders move in each broker's controlled shutdown."
 	if p.Drains {
 		moves = "Each is drained first."
+	}
+	if p.Warning != "" {
+		fmt.Fprintf(&b, "Warning: %s.\n", p.Warning)
 	}
 	fmt.Fprintf(&b, "Plan: restart %s. %s\n", phrase.Count(len(p.Brokers), "broker"), moves)
 	columns(&b, func(line func(...any)) {
@@ -243,19 +258,35 @@ func restartPlanText(p *rolling.Plan) string {
 			line(row.Step, row.ID, cmp.Or(row.Command, "-"))
 		}
 	})
+	if r.Pause > 0 {
+		fmt.Fprintf(&b, "Each has to run in sync for %v before the run goes on (--pause).\n", r.Pause)
+	}
 	if len(p.Done) > 0 {
 		fmt.Fprintf(&b, "Restarted already: %s.\n", brokerList(p.Done))
 	}
 	for _, note := range p.Notes {
-		fmt.Fprintf(&b, "Note: %s.\n", printable(note))
+		if note != p.Warning {
+			fmt.Fprintf(&b, "Note: %s.\n", printable(note))
+		}
+	}
+	for _, text := range p.Obstacles {
+		fmt.Fprintf(&b, "Obstacle: %s.\n", printable(text))
+	}
+	if p.Flags != "" {
+		fmt.Fprintf(&b, "If you accept that, the run needs these flags:\n  %s\n", printable(p.Flags))
+	}
+	if p.FlagsNotToWait != "" {
+		fmt.Fprintf(&b, "If you accept what the notes say instead of waiting for its end, the run needs these flags:\n  %s\n",
+			printable(p.FlagsNotToWait))
 	}
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// untilInterrupted returns a context that the first signal ends. A second one ends the process.
+// untilInterrupted returns a context that the first signal ends. A second one ends the process, but a closed pipe does not.
 func (a *app) untilInterrupted(ctx context.Context) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	outlivesTerminal := signal.Ignored(syscall.SIGHUP) // as with nohup
+	outlivesTerminal := signal.Ignored(syscall.SIGHUP)      // as with nohup
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // commands would inherit signal.Ignore
 	signals, stopSignals := a.signals()
 	go func() {
 		defer stopSignals()

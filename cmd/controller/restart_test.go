@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"baton/admin"
@@ -22,24 +23,36 @@ func TestRestart(t *testing.T) {
 			return s.command("restart --socket "+sockets[0]+" "+flags, "--command", command)
 		}
 		run("--dry-run", "ssh {host} x").want(t, 0, "Plan: restart 3 brokers. Each is drained first.", "ssh 127.0.0.1 x",
-			"get the same command", "would wait", "--accept-single-replica")
+			"get the same command", "would wait", "--accept-single-replica", "in sync for 1m0s")
+		run("--yes", "echo {id}").want(t, 3, "would wait in vain", "needs these flags:\n  --accept-")
+		run("2 --dry-run", "ssh {hostname} x").want(t, 3, "unknown placeholder {hostname}")
+		run("2 --pause -1s", "true").want(t, 2, "--pause -1s")
 		run("--yes", "echo {host}").want(t, 3, "get the same command")
 		run("2", "true").want(t, 3, "set --yes")
 		run("9 --yes", "true").want(t, 2, "broker 9 is offline or unknown")
 		run("2 --yes", "x {rack}").want(t, 3, `the rack of broker 2 is ""`)
 		run("--resume", "true").want(t, 3, "no rolling restart is unfinished")
 		run("2 --yes", "exit {id}").want(t, 1, "exit status 2", "baton restart --command 'exit {id}' --socket "+sockets[0]+" --yes --resume")
+		for _, status := range []result{s.ask("status"), s.command("status --socket " + sockets[0])} {
+			status.want(t, 0, "0 of 1 broker done, stopped -> ", "restart --resume", "command for broker 2 has failed: exit status 2")
+		}
 		run("--yes", "true").want(t, 3, "has not finished broker 2", "--resume")
 		run("1 --yes --resume", "true").want(t, 2, "has other brokers")
 		run("--yes --resume --stop-wait 1s", "exit 9").want(t, 1, "has had its command", "has not stopped broker 2", "add --retry")
 
 		asked, ended := filepath.Join(s.dir, "asked"), make(chan result, 1)
-		go func() { ended <- run("--yes --resume --retry", fmt.Sprintf("echo {id} > %q", asked)) }()
+		go func() { ended <- run("--yes --resume --retry --pause 0s", fmt.Sprintf("echo {id} > %q", asked)) }()
 		s.eventually("command", func() error { _, err := os.Stat(asked); return err })
 		_, err := s.brokers[2].Stop(t.Context())
 		s.must(err)
 		s.must(s.brokers[2].Start(t.Context()))
-		(<-ended).want(t, 0, "gets the command again", "1 of 1  broker 2  registered again", "Done: restarted 1 broker.")
+		(<-ended).want(t, 0, "gets the command again", "Z  1 of 1  broker 2  registered again", "Done: restarted 1 broker.")
+		s.eventually("end in the history", func() error {
+			if r := s.command("history --socket " + sockets[0]); !strings.Contains(r.out, "restart has ended after 1 of 1 broker") {
+				return fmt.Errorf("%+v", r)
+			}
+			return nil
+		})
 		s.ask("explain orders-2").want(t, 0, "leader 2 is the preferred leader")
 		s.ask("topics skewed").want(t, 0, "Settings of skewed:\n  min.insync.replicas=1\n")
 	})

@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
+	"path/filepath"
 	"slices"
-	"syscall"
+	"time"
 
 	"baton/admin"
 	"baton/cluster"
@@ -30,14 +30,20 @@ func (a *app) restartCluster() (rolling.Cluster, error) {
 	return restartByBaton{a, cl, req}, err
 }
 
-// runInShell lets a command outlive this process and its interrupt: it has no terminal, and writes to no pipe of this process.
-func (a *app) runInShell(line string) error {
-	cmd := exec.Command("/bin/sh", "-c", line)
-	cmd.Env, cmd.SysProcAttr = a.environ, &syscall.SysProcAttr{Setsid: true}
-	if f, ok := a.errs.(*os.File); ok {
-		cmd.Stdout, cmd.Stderr = f, f
+// restartShell makes a directory for the output of the commands. A host without one can still restart brokers.
+func (a *app) restartShell() rolling.Shell {
+	parent := a.tempDir()
+	if a.demo != nil { // it leaves nothing behind
+		parent = filepath.Dir(a.demo.Socket)
 	}
-	return cmd.Run()
+	dir, err := os.MkdirTemp(parent, "baton-restart-"+time.Now().UTC().Format("20060102-150405-"))
+	if err != nil {
+		a.warning("the output of the commands is not kept: ", err.Error()+"; set TMPDIR")
+	} else {
+		a.stderrf("The output of the commands is kept in %s.", dir)
+	}
+	show, _ := a.errs.(*os.File)
+	return rolling.Shell{Env: a.environ, Dir: dir, Show: show}
 }
 
 // restartByBaton implements rolling.Cluster with a running Baton in any role.
@@ -58,7 +64,12 @@ func (b restartByBaton) Record(ctx context.Context) (restart.Record, error) {
 func (b restartByBaton) Save(ctx context.Context, r restart.Record) error {
 	ctx, cancel := b.a.withTimeout(ctx)
 	defer cancel()
-	return b.cl.SaveRestart(ctx, r)
+	err := b.cl.SaveRestart(ctx, r)
+	if err != nil && admin.KindOf(err) == admin.KindUsage { // release 0.6.0 refuses keys that it does not know
+		r.Activity = restart.Activity{}
+		return b.cl.SaveRestart(ctx, r)
+	}
+	return err
 }
 
 func (b restartByBaton) Drain(ctx context.Context, ids []int32, drained bool) error {

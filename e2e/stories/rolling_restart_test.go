@@ -48,7 +48,7 @@ func TestRestartCommand(t *testing.T) {
 			sh.command("restart", fmt.Sprintf(`echo "$1" >> commands
 if [ "$(wc -l < commands)" -lt 3 ]; then later='?later'; fi
 curl -fsS "%s/kafka$1$later" && touch asked`, hosts.URL))
-			line := "baton restart --yes " + source
+			line := "baton restart --yes --pause 0s " + source
 			exits := func(code int, flags, text string) {
 				t.Helper()
 				contains(t, sh.run(fmt.Sprintf("code=0; %s %s || code=$?; test $code = %d", line, flags, code)), text)
@@ -67,11 +67,53 @@ kill -9 $!`, line)), "has not finished")
 	}
 }
 
+// The command installs a release that crashes 20 s after each start, and that is started again as by systemd.
+func TestRestartWithACrashingRelease(t *testing.T) {
+	tier.Need(t, tier.Release)
+	sets := map[string]string{"min.insync.replicas": "2"}
+	s := begin(t, kafka.Options{Brokers: 3, Overrides: sets})
+	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Minute)
+	t.Cleanup(cancel)
+	s.ctx = ctx
+	socket := " --socket " + s.takesOver(sets).AdminSocket()
+	s.must(s.cluster.CreateTopic(s.ctx, "orders", 6, 3))
+	s.produce(s.cluster.Seeds(), 6, "orders")
+
+	sh, hosts := s.shell(), s.brokerHosts()
+	installed, rollBack := context.WithCancel(ctx)
+	var crashes sync.WaitGroup
+	defer crashes.Wait()
+	defer rollBack()
+	hosts.afterStart = func(b *kafka.Broker) {
+		crashes.Go(func() {
+			err := b.WaitRegistered(ctx)
+			for err == nil && sleep.For(installed, 20*time.Second) {
+				err = errors.Join(b.Kill(), b.Restart(ctx))
+			}
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	out := sh.run("code=0; baton restart --yes --command 'curl -fsS " + hosts.URL + "/kafka{id}'" + socket + " || code=$?; test $code = 1")
+	hosts.Close()
+	if len(hosts.restarted) != 1 {
+		t.Fatalf("these brokers have the release: %v", hosts.restarted)
+	}
+	for _, text := range []string{out, sh.run("baton status" + socket)} {
+		contains(t, text, fmt.Sprintf("roker %d has failed after its restart", hosts.restarted[0]))
+	}
+	rollBack()
+	crashes.Wait()
+	s.neverUnderMinISR(s.finish())
+}
+
 // brokerHosts restarts brokers for requests such as /kafka3. With ?later, it responds at once, and stops the broker 20 s later.
 type brokerHosts struct {
 	*httptest.Server
 	s          *story
 	beforeStop func(before int) // gets the number of earlier restarts
+	afterStart func(*kafka.Broker)
 
 	mu        sync.Mutex
 	restarted []int
@@ -79,7 +121,7 @@ type brokerHosts struct {
 }
 
 func (s *story) brokerHosts() *brokerHosts {
-	h := &brokerHosts{s: s, beforeStop: func(int) {}}
+	h := &brokerHosts{s: s, beforeStop: func(int) {}, afterStart: func(*kafka.Broker) {}}
 	var restarts sync.WaitGroup
 	h.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var id int
@@ -114,6 +156,7 @@ func (h *brokerHosts) restart(id int, delay time.Duration) {
 	if broker := h.s.cluster.Broker(id); errors.Join(broker.Terminate(h.s.ctx), broker.Start()) != nil {
 		h.s.Errorf("broker %d cannot be restarted", id)
 	}
+	h.afterStart(h.s.cluster.Broker(id))
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.stopping = 0

@@ -35,12 +35,15 @@ type fakeCluster struct {
 	record     restart.Record
 	commands   []int32
 	together   int // how many brokers may be out of sync at once
+	// change alters each document, under the lock.
+	change func(*snapshot.Document)
 }
 
 func inCluster(t *testing.T, test func(*fakeCluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		test(&fakeCluster{t: t, stops: map[int32][]time.Time{}, elected: map[int32]time.Time{}, together: 1})
+		test(&fakeCluster{t: t, stops: map[int32][]time.Time{}, elected: map[int32]time.Time{}, together: 1,
+			change: func(*snapshot.Document) {}})
 		time.Sleep(time.Hour) // commands outlive a run
 	})
 }
@@ -95,11 +98,12 @@ func (c *fakeCluster) document() *snapshot.Document {
 		p.Leader = p.ISR[max(0, undrained, slices.IndexFunc(p.ISR, c.leads))]
 		d.Topics[0].Partitions = append(d.Topics[0].Partitions, p)
 	}
+	c.change(d)
 	return d
 }
 
 // execute runs a command that is a verb and the id of a broker.
-func (c *fakeCluster) execute(line string) error {
+func (c *fakeCluster) execute(_ int32, line string) error {
 	var verb string
 	var id int32
 	_, _ = fmt.Sscan(line, &verb, &id)
@@ -187,7 +191,7 @@ func (p process) ElectPreferred(_ context.Context, ids []partition.ID) error {
 
 func (c *fakeCluster) options(verb string, fails func() bool) *Options {
 	return &Options{Cluster: process{c, fails}, Command: Command{Template: verb + " {id}"}, Wait: 5 * time.Minute, StopWait: time.Minute,
-		Execute: c.execute, Report: func(string) {}}
+		Pause: 5 * time.Second, Execute: c.execute, Report: func(string) {}}
 }
 
 func never() bool { return false }
@@ -206,6 +210,9 @@ func (c *fakeCluster) runWith(ctx context.Context, o *Options) (err error) {
 		return err
 	}
 	plan, err := o.Plan(r, c.document())
+	if err == nil {
+		err = o.Check(plan)
+	}
 	if err == nil {
 		_, err = o.Run(ctx, r, plan, c.document())
 	}

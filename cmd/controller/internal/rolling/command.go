@@ -27,6 +27,31 @@ var (
 	plainRack = regexp.MustCompile(`^[A-Za-z0-9_/][A-Za-z0-9_.:/-]*$`)
 )
 
+var (
+	// braced matches a word in braces, with a character before it that gives it another meaning, as in ${x}, %{x} and {{x}}.
+	braced = regexp.MustCompile(`([$%{\\]|-I ?)?\{( *[A-Za-z][\w.-]* *)\}`)
+	// nearly matches what operators write when they mean a placeholder.
+	nearly = regexp.MustCompile(`(?i)^ *(broker|node|kafka)?[._-]?(id|di|[host]{3,5}|[rack]{3,5}|broker)[._-]?(name|id|s)? *$`)
+	// ofOtherTools matches the words that awk and kubectl have in braces, and the ranges of shells.
+	ofOtherTools = regexp.MustCompile(`^(print|next|exit|getline|end)$| |\.\.`)
+)
+
+// Check refuses a misspelt placeholder. A word in single quotes may be for a program such as jq, so it has to resemble one.
+func (c Command) Check() error {
+	for _, at := range braced.FindAllStringSubmatchIndex(c.Template, -1) {
+		whole, word, before := c.Template[at[0]:at[1]], c.Template[at[4]:at[5]], c.Template[:at[0]]
+		ofXargs := strings.Contains(strings.ReplaceAll(before, " ", ""), "-I"+whole)
+		if at[2] >= 0 || ofXargs || placeholder.MatchString(whole) {
+			continue
+		}
+		if nearly.MatchString(word) || strings.Count(before, "'")%2 == 0 && !ofOtherTools.MatchString(word) {
+			return admin.Refused("nothing was changed: --command has the unknown placeholder %s: expected {id}, {host} or {rack}. "+
+				"If another program needs these braces, put the command into a script", whole)
+		}
+	}
+	return nil
+}
+
 // For returns the command for a broker.
 func (c Command) For(b *snapshot.Broker) (line string, err error) {
 	plain := func(what, value string, form *regexp.Regexp) string {

@@ -37,50 +37,45 @@ func whyNotCurrent(d *snapshot.Document) string {
 	return d.Doubt
 }
 
-func whyNotWorking(d *snapshot.Document, id int32) string {
-	switch b := d.Broker(id); {
-	case b == nil:
-		return fmt.Sprintf("broker %d is offline", id)
-	case !b.State().May(brokerstate.Work):
-		return fmt.Sprintf("broker %d %s", id, b.State().WhyNot(brokerstate.Work))
+func whyNot(d *snapshot.Document, id int32, purpose brokerstate.Purpose) string {
+	if why := d.BrokerState(id).WhyNot(purpose); why != "" {
+		return fmt.Sprintf("broker %d %s", id, why)
 	}
 	return ""
 }
 
-// whyNotStop also waits for a broker that is going offline by itself, because its return would look like the work of the command.
-func whyNotStop(d *snapshot.Document, ids []int32, accept whatif.Accept) (string, error) {
-	for _, id := range ids {
-		if b := d.Broker(id); b == nil || b.Leaving || b.Suspected {
-			return whyNotWorking(d, id), nil
-		}
-	}
-	v, err := whatif.CanStopTogether(d, ids, accept)
-	if err != nil || v.OK {
-		return "", err
-	}
-	return v.WhyNot(), nil
-}
-
-// whyOthersFail covers the brokers that share no partition with the step. Their failure may have the same cause as the restart, such as a
-// new release.
-func whyOthersFail(d *snapshot.Document, seen, step []int32, accept whatif.Accept) string {
-	for _, id := range seen {
-		if why := whyNotWorking(d, id); why != "" && !slices.Contains(slices.Concat(step, accept.OfflineBrokers, d.Forgotten), id) {
+func whyOffline(d *snapshot.Document, ids []int32, accept whatif.Accept) string {
+	for _, id := range without(ids, slices.Concat(accept.OfflineBrokers, d.Forgotten)) {
+		if why := whyNot(d, id, brokerstate.Work); why != "" {
 			return fmt.Sprintf("%s; to accept this: %s %d", why, whatif.AcceptOfflineBroker, id)
 		}
 	}
 	return ""
 }
 
-// hasStopped reports whether the process that a broker had before its command has ended, or is shutting down.
-func hasStopped(d *snapshot.Document, t restart.Target) bool {
-	b := d.Broker(t.ID)
-	return b == nil || b.Epoch != t.Epoch || b.Leaving || b.Suspected
+// hasStopped reports whether the process with a broker epoch has ended, or is shutting down.
+func hasStopped(d *snapshot.Document, id int32, epoch int64) bool {
+	return !d.BrokerState(id).May(brokerstate.Work) || d.Broker(id).Epoch != epoch
+}
+
+// unmoved returns the brokers of a step that still run although they have had their commands.
+func unmoved(r restart.Record, d *snapshot.Document, ids []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return hasStopped(d, id, r.Target(id).Epoch) })
+}
+
+// stoppedSince returns the brokers that have stopped since an earlier look, in which nothing announced that.
+func stoppedSince(before, d *snapshot.Document) (ids []int32) {
+	for _, b := range before.Brokers {
+		if b.State().May(brokerstate.Work|brokerstate.BeCountedOn) && hasStopped(d, b.ID, b.Epoch) {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
 }
 
 func whyNotRegistered(d *snapshot.Document, t restart.Target) string {
 	switch b := d.Broker(t.ID); {
-	case !hasStopped(d, t):
+	case !hasStopped(d, t.ID, t.Epoch):
 		return fmt.Sprintf("broker %d has not stopped yet", t.ID)
 	case b == nil || b.Epoch == t.Epoch:
 		return fmt.Sprintf("broker %d has not registered again yet", t.ID)
@@ -96,7 +91,7 @@ func whyNotProcessed(before, d *snapshot.Document, ids []int32) string {
 		if old == nil || old.Partition(p.Number) == nil || p.Leader == isr.NoLeader || t.Marked || t.Held != "" {
 			continue
 		}
-		if old.Partition(p.Number).PartitionEpoch == p.PartitionEpoch && slices.ContainsFunc(p.ISR, isr.Set(ids).Has) {
+		if old.Partition(p.Number).PartitionEpoch == p.PartitionEpoch && hasAny(p.ISR, ids) {
 			outdated++
 		}
 	}

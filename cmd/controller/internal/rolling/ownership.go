@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"strings"
 	"time"
 
 	"baton/admin"
@@ -18,6 +19,9 @@ const (
 	renewEvery = 3 * time.Second
 	endedAfter = 15 * time.Second
 )
+
+// maxAccepted limits the bytes of the accepted topics in the record. The verdict does not know of the consent for further ones.
+const maxAccepted = 32 << 10
 
 // Describe names a run for an operator.
 func Describe(r restart.Record) string {
@@ -45,6 +49,10 @@ func (o *Options) AwaitEnd(ctx context.Context, r restart.Record) error {
 func (o *Options) claim(ctx context.Context, record restart.Record) (*runner, error) {
 	r := &runner{Options: o, record: record.Clone()}
 	r.record.Owner, r.record.Replaces, r.record.Stopped = rand.Text(), record.Sequence, false
+	r.record.Activity = restart.Activity{SingleReplica: o.Accept.SingleReplica, Offline: strings.Join(o.Accept.Offline, ",")}
+	if list := r.record.Activity.Offline; len(list) > maxAccepted {
+		r.record.Activity.Offline = list[:max(0, strings.LastIndex(list[:maxAccepted], ","))]
+	}
 	if err := r.save(ctx); err != nil {
 		return nil, fmt.Errorf("no broker was restarted: %w", err)
 	}
@@ -53,6 +61,7 @@ func (o *Options) claim(ctx context.Context, record restart.Record) (*runner, er
 
 func (r *runner) save(ctx context.Context) error {
 	r.record.Sequence++
+	r.record.Activity.Late = !r.due.IsZero() && !time.Now().Before(r.due)
 	err := r.Cluster.Save(ctx, r.record.Clone())
 	if err == nil {
 		r.saved = time.Now()
@@ -60,8 +69,8 @@ func (r *runner) save(ctx context.Context) error {
 	return err
 }
 
-// pause waits, and shows meanwhile that this process works.
-func (r *runner) pause(ctx context.Context, d time.Duration) error {
+// idle waits, and shows meanwhile that this process works.
+func (r *runner) idle(ctx context.Context, d time.Duration) error {
 	for end := time.Now().Add(d); time.Now().Before(end) && ctx.Err() == nil; sleep.For(ctx, min(lookEvery, time.Until(end))) {
 		if time.Since(r.saved) < renewEvery {
 			continue

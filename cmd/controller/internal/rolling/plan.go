@@ -1,5 +1,6 @@
-// Package rolling restarts the brokers of a cluster in turn, with a command of the operator. plan.go has the order, and conditions.go says
-// what a step waits for; both are pure. runner.go carries the steps out, and ownership.go keeps a second process away.
+// Package rolling restarts the brokers of a cluster in turn, with a command of the operator. plan.go has the order, and forecast.go the
+// flags that it needs. obstacles.go, conditions.go and health.go say what a step waits for. All these are pure. runner.go and proof.go
+// carry the steps out, shell.go runs the commands, and ownership.go keeps a second process away.
 package rolling
 
 import (
@@ -30,15 +31,30 @@ func Targets(d *snapshot.Document, named []int32, atOnce int) (all []restart.Tar
 	if len(all) == 0 || len(all) > restart.MaxBrokers {
 		return nil, admin.Refused("there are %d brokers to restart: expected 1 to %d", len(all), restart.MaxBrokers)
 	}
-	return all, nil
+	return laggingFirst(d, all), nil
 }
 
-// nextStep returns the brokers to deal with now. A broker that is the controller comes last, so that the role moves only once.
+// laggingFirst does not let the others wait for a replica that may only catch up after its broker's restart.
+func laggingFirst(d *snapshot.Document, all []restart.Target) []restart.Target {
+	rank := map[int32]int{}
+	for _, x := range defectsOf(d, whatif.Accept{}) {
+		rank[x.broker] = -1
+	}
+	slices.SortStableFunc(all, func(a, b restart.Target) int { return rank[a.ID] - rank[b.ID] })
+	return all
+}
+
+// nextStep returns the brokers to deal with now. A broker that blocks the others comes first. Otherwise, one that is the controller
+// comes last, so that the role moves only once.
 func nextStep(r restart.Record, d *snapshot.Document) []int32 {
 	for _, phase := range []restart.Phase{restart.Started, restart.Failed} {
 		if ids := r.In(phase); len(ids) > 0 {
 			return ids
 		}
+	}
+	blockers := whatif.Blockers(d)
+	if ids := r.Where(func(t restart.Target) bool { return t.Phase == restart.Waiting && blockers[t.ID] != "" }); len(ids) > 0 {
+		return ids[:1]
 	}
 	others := slices.DeleteFunc(r.In(restart.Waiting), d.IsController)
 	if len(others) == 0 {
@@ -46,6 +62,15 @@ func nextStep(r restart.Record, d *snapshot.Document) []int32 {
 	}
 	step := r.Target(others[0]).Step
 	return slices.DeleteFunc(others, func(id int32) bool { return r.Target(id).Step != step })
+}
+
+// moveForward puts brokers before all others that wait. One that blocks the others then keeps its turn when its drain hides that.
+func moveForward(r restart.Record, ids []int32) {
+	rank := map[int32]int{}
+	for _, id := range without(r.In(restart.Waiting), ids) {
+		rank[id] = 1
+	}
+	slices.SortStableFunc(r.Brokers, func(a, b restart.Target) int { return rank[a.ID] - rank[b.ID] })
 }
 
 // stepsOf returns the remaining steps.
@@ -58,7 +83,7 @@ func stepsOf(r restart.Record, d *snapshot.Document) (steps [][]int32) {
 
 // noticeLateStops finds the brokers that have stopped although their commands counted as failed. They must not get them again.
 func noticeLateStops(r restart.Record, d *snapshot.Document) (found bool) {
-	late := r.Where(func(t restart.Target) bool { return t.Phase == restart.Failed && hasStopped(d, t) })
+	late := r.Where(func(t restart.Target) bool { return t.Phase == restart.Failed && hasStopped(d, t.ID, t.Epoch) })
 	r.Move(late, restart.Started)
 	return len(late) > 0
 }
@@ -69,8 +94,15 @@ type Plan struct {
 	Done    []int32         `json:"done,omitempty"` // by the run that is resumed
 	Drains  bool            `json:"drains"`
 	Notes   []string        `json:"notes,omitempty"`
+	// Warning is about brokers with the same command. It is also the first of the notes.
+	Warning string `json:"warning,omitempty"`
+	// Obstacles are what no wait can change. A run does not start with any.
+	Obstacles []string `json:"obstacles,omitempty"`
+	// Flags are all that the run needs, if some of them are missing. FlagsNotToWait also accept what may end by itself.
+	Flags          string `json:"flags,omitempty"`
+	FlagsNotToWait string `json:"flagsNotToWait,omitempty"`
 
-	ambiguous string // the note about brokers with the same command
+	awaited []int32 // the other brokers that a step needs. The run waits for them before the first one, and not halfway
 }
 
 // PlannedBroker is a row of a plan.
@@ -85,6 +117,7 @@ func (o *Options) Plan(r restart.Record, d *snapshot.Document) (*Plan, error) {
 	r = r.Clone()
 	noticeLateStops(r, d)
 	p, steps := &Plan{Done: r.In(restart.Done), Drains: drains(d)}, stepsOf(r, d)
+	blockers := whatif.Blockers(d)
 	for i, ids := range steps {
 		for _, id := range ids {
 			row := PlannedBroker{Step: i + 1, ID: id}
@@ -95,23 +128,25 @@ func (o *Options) Plan(r restart.Record, d *snapshot.Document) (*Plan, error) {
 				}
 			}
 			p.Brokers = append(p.Brokers, row)
-			if note := o.noteOn(d, *r.Target(id)); note != "" {
+			if note := o.noteOn(d, *r.Target(id), blockers[id]); note != "" {
 				p.Notes = append(p.Notes, fmt.Sprintf("broker %d %s", id, note))
 			}
 		}
 	}
 	p.noteEqualCommands()
-	offline := slices.DeleteFunc(whatif.RestartOrder(d, 1).Offline, func(id int32) bool { return r.Target(id) != nil })
+	var offline []int32
+	for _, a := range d.OfflineBrokers() {
+		if r.Target(a.ID) == nil {
+			offline = append(offline, a.ID)
+		}
+	}
 	if len(offline) > 0 {
 		p.Notes = append(p.Notes, "offline, and left out: "+phrase.Brokers(offline))
 	}
-	if len(r.In(restart.Started)) > 0 {
-		return p, nil
-	}
-	return p, p.noteFirstWait(d, steps, o.Accept)
+	return p, p.addForecast(r, d, steps, o.Accept)
 }
 
-func (o *Options) noteOn(d *snapshot.Document, t restart.Target) string {
+func (o *Options) noteOn(d *snapshot.Document, t restart.Target, blocks string) string {
 	switch {
 	case isGivenUp(d, t.ID, o.Accept):
 		return "stays offline, and is left out"
@@ -121,6 +156,8 @@ func (o *Options) noteOn(d *snapshot.Document, t restart.Target) string {
 		return "gets the command again, because the last one has not stopped it. Make sure that no restart is still pending there"
 	case d.Broker(t.ID) == nil:
 		return "is offline, so the run waits for it, and then runs the command for it"
+	case blocks != "":
+		return blocks + ", so it is restarted first"
 	case d.IsController(t.ID):
 		return "is the controller, so it is restarted last"
 	case slices.Contains(d.Drained, t.ID) && !t.Drained:
@@ -133,35 +170,22 @@ func (p *Plan) noteEqualCommands() {
 	first := map[string]int32{}
 	for _, b := range p.Brokers {
 		if other, seen := first[b.Command]; seen && b.Command != "" {
-			p.ambiguous = fmt.Sprintf("brokers %d and %d get the same command: use {id}, or {host} with --listener", other, b.ID)
-			p.Notes = append(p.Notes, p.ambiguous)
+			p.Warning = fmt.Sprintf("brokers %d and %d get the same command: use {id}, or {host} with --listener", other, b.ID)
+			p.Notes = slices.Insert(p.Notes, 0, p.Warning)
 			return
 		}
 		first[b.Command] = b.ID
 	}
 }
 
-// Check refuses a plan whose placeholders do not tell the brokers apart, because one broker would be restarted in the place of another.
+// Check refuses a plan that cannot end, or whose placeholders do not tell the brokers apart, because one broker would be restarted in the
+// place of another.
 func (o *Options) Check(p *Plan) error {
-	if p.ambiguous != "" && placeholder.MatchString(o.Command.Template) {
-		return admin.Refused("nothing was changed: %s", p.ambiguous)
-	}
-	return nil
-}
-
-// maxSimulated limits the partitions that a plan simulates, summed up over its steps.
-const maxSimulated = 1_000_000
-
-// noteFirstWait lets the operator add a flag before the run, and not after half of it.
-func (p *Plan) noteFirstWait(d *snapshot.Document, steps [][]int32, accept whatif.Accept) error {
-	for i, ids := range steps[:min(len(steps), 1+maxSimulated/max(d.PartitionCount(), 1))] {
-		why, err := whyNotStop(d, ids, accept)
-		if why != "" {
-			p.Notes = append(p.Notes, fmt.Sprintf("as the cluster is now, step %d would wait: %s", i+1, why))
-		}
-		if why != "" || err != nil {
-			return err
-		}
+	switch {
+	case p.Warning != "" && placeholder.MatchString(o.Command.Template):
+		return admin.Refused("nothing was changed: %s", p.Warning)
+	case len(p.Obstacles) > 0:
+		return admin.Refused("nothing was changed: %s", p.Obstacles[0])
 	}
 	return nil
 }

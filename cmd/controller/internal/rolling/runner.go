@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"baton/admin"
@@ -34,8 +35,9 @@ type Options struct {
 	Accept   whatif.Accept
 	Wait     time.Duration // the limit of each wait
 	StopWait time.Duration // how long a broker may go on running after its command has ended
+	Pause    time.Duration // how long a restarted broker has to serve before its step ends
 	// Execute runs a command to its end. It is never cancelled, because it may be between the stop and the start of a broker.
-	Execute func(line string) error
+	Execute func(id int32, line string) error
 	Report  func(text string)
 }
 
@@ -54,12 +56,20 @@ const (
 
 type runner struct {
 	*Options
-	plan   *Plan
-	record restart.Record
-	saved  time.Time
-	last   *snapshot.Document // the last look that was current
-	seen   []int32            // the brokers that have been registered during this run
-	prefix string             // of the reports about this step
+	plan     *Plan
+	record   restart.Record
+	saved    time.Time
+	last     *snapshot.Document // the last look that was current
+	seen     []int32            // the brokers that have been registered during this run
+	defects  map[defect]bool    // that the cluster had when this process began
+	returned map[int32]int64    // the broker epochs of the restarted brokers
+
+	// The rest is about this step.
+	step    []int32
+	prefix  string               // of its reports
+	before  *snapshot.Document   // the look before its commands; nil until then
+	due     time.Time            // when it is late; zero before its commands
+	running map[int32]chan error // the commands that have not ended
 }
 
 // Run restarts the remaining brokers of a record by a plan that was made from d. It returns the record as it is at the end, which has no
@@ -69,9 +79,14 @@ func (o *Options) Run(ctx context.Context, record restart.Record, p *Plan, d *sn
 	if err != nil {
 		return restart.Record{}, err
 	}
-	r.plan, r.seen = p, append(record.In(restart.Done), record.Remaining()...)
+	r.plan, r.seen = p, slices.Concat(record.In(restart.Done), record.Remaining(), p.awaited)
+	r.defects, r.returned, r.running = map[defect]bool{}, map[int32]int64{}, map[int32]chan error{}
+	for _, x := range defectsOf(d, o.Accept) {
+		r.defects[x] = true
+	}
 	r.see(d)
-	err = errors.Join(r.restartAll(ctx), r.stop(ctx))
+	err = r.restartAll(ctx)
+	err = errors.Join(err, r.stop(ctx, err))
 	return r.record, err
 }
 
@@ -89,10 +104,18 @@ func (o *Options) Abandon(ctx context.Context, record restart.Record) (restart.R
 
 func (r *runner) restartAll(ctx context.Context) error {
 	begun, steps := time.Now(), 0
-	for r.leaveOutLost(); len(r.record.Remaining()) > 0; r.leaveOutLost() {
+	for len(r.record.Remaining()) > 0 {
+		if lost := r.givenUp(r.last); len(lost) > 0 {
+			r.beginStep(lost)
+			r.say("stays offline, and is left out")
+			if err := r.finish(ctx, lost, restart.Abandoned); err != nil {
+				return err
+			}
+			continue
+		}
 		noticeLateStops(r.record, r.last)
 		ids, start := nextStep(r.record, r.last), time.Now()
-		r.prefix = fmt.Sprintf("%d of %d  %s  ", len(r.record.In(restart.Done))+len(ids), len(r.record.Brokers), phrase.Brokers(ids))
+		r.beginStep(ids)
 		switch err := r.restartStep(ctx, ids); {
 		case errors.Is(err, errOtherStep):
 			continue
@@ -109,19 +132,19 @@ func (r *runner) restartAll(ctx context.Context) error {
 	return nil
 }
 
-func (r *runner) leaveOutLost() {
-	for _, id := range r.record.Remaining() {
-		if isGivenUp(r.last, id, r.Accept) {
-			r.record.Target(id).Phase = restart.Abandoned
-			r.Report(fmt.Sprintf("broker %d stays offline, and is left out", id))
-		}
-	}
+func (r *runner) beginStep(ids []int32) {
+	moveForward(r.record, ids)
+	r.step, r.before, r.due, r.record.Activity.Text = ids, nil, time.Time{}, ""
+	r.prefix = fmt.Sprintf("%d of %d  %s  ", len(r.record.In(restart.Done))+len(ids), len(r.record.Brokers), phrase.Brokers(ids))
+}
+
+func (r *runner) givenUp(d *snapshot.Document) []int32 {
+	return slices.DeleteFunc(r.record.Remaining(), func(id int32) bool { return !isGivenUp(d, id, r.Accept) })
 }
 
 var errOtherStep = admin.Refused("another step comes first")
 
 func (r *runner) restartStep(ctx context.Context, ids []int32) error {
-	running := map[int32]chan error{}
 	if r.record.Target(ids[0]).Phase != restart.Started {
 		var lines []string
 		err := r.await(ctx, ids, func(d *snapshot.Document) (why string, err error) {
@@ -134,37 +157,41 @@ func (r *runner) restartStep(ctx context.Context, ids []int32) error {
 			return err
 		}
 		for i, id := range ids {
-			r.Report(r.prefix + "running: " + lines[i])
 			ended := make(chan error, 1)
-			running[id] = ended
-			go func() { ended <- r.Execute(lines[i]) }()
+			r.running[id] = ended
+			go func() { ended <- r.Execute(id, lines[i]) }()
+		}
+		for _, line := range lines { // only now, because a terminal can block until the look is too old
+			r.Report(r.prefix + "running: " + line)
 		}
 	}
-	before := r.last
-	if err := r.awaitCommands(ctx, running); err != nil {
+	r.before, r.due = r.last, time.Now().Add(r.Wait).Add(r.Pause)
+	if err := r.awaitCommands(ctx, ids); err != nil {
 		return err
 	}
 	if err := r.awaitRegistrations(ctx, ids); err != nil {
 		return err
 	}
-	r.Report(r.prefix + "registered again")
-	if err := r.awaitService(ctx, ids, before); err != nil {
+	r.say("registered again")
+	if err := r.prove(ctx, ids, r.before); err != nil {
 		return err
 	}
-	r.record.Move(ids, restart.Done) // the next write has it; until then, a resumed run only repeats the waits
-	return nil
+	return r.finish(ctx, ids, restart.Done)
 }
 
 // prepare drains brokers once they can be stopped. It returns "" when one and the same look shows both.
 func (r *runner) prepare(ctx context.Context, d *snapshot.Document, ids []int32) (why string, err error) {
-	if noticeLateStops(r.record, d) || !slices.Equal(ids, nextStep(r.record, d)) {
+	if noticeLateStops(r.record, d) || len(r.givenUp(d)) > 0 || !slices.Equal(ids, nextStep(r.record, d)) {
 		return "", errOtherStep
 	}
 	why, err = whyNotStop(d, ids, r.Accept.Known(d))
-	if why = cmp.Or(whyOthersFail(d, r.seen, ids, r.Accept), why); why != "" || err != nil || !drains(d) {
-		return why, err
+	if why = cmp.Or(r.whyOthersFail(d, ids), why); why != "" {
+		return "cannot stop yet: " + why, err
 	}
-	if undrained := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(d.Drained, id) }); len(undrained) > 0 {
+	if err != nil || !drains(d) {
+		return "", err
+	}
+	if undrained := without(ids, d.Drained); len(undrained) > 0 {
 		for _, id := range undrained {
 			r.record.Target(id).Drained = true
 		}
@@ -191,7 +218,7 @@ func (r *runner) markStarted(ctx context.Context, d *snapshot.Document, ids []in
 			return nil, err
 		}
 		if planned := r.plan.commandOf(id); planned != "" && planned != line {
-			return nil, admin.Refused("broker %d has another host or rack than in the plan, so its command would be: %s", id, line)
+			return nil, admin.Refused("broker %d has another host or rack than in the plan, so its command would be another one", id)
 		}
 		lines = append(lines, line)
 	}
@@ -200,6 +227,7 @@ func (r *runner) markStarted(ctx context.Context, d *snapshot.Document, ids []in
 		t := r.record.Target(id)
 		t.Phase, t.Epoch = restart.Started, d.Broker(id).Epoch
 	}
+	r.record.Activity.Text = phrase.Brokers(ids) + ": the command has begun"
 	err := cmp.Or(r.save(ctx), ctx.Err())
 	if err == nil && time.Since(begun) > maxMarkTime {
 		err = errors.New("ZooKeeper is slow")
@@ -210,33 +238,59 @@ func (r *runner) markStarted(ctx context.Context, d *snapshot.Document, ids []in
 	return lines, err
 }
 
-// awaitCommands waits for all commands of a step, also if one fails.
-func (r *runner) awaitCommands(ctx context.Context, running map[int32]chan error) error {
+// awaitCommands waits for all commands of a step, also after a failure: in a container, they would end with this process.
+func (r *runner) awaitCommands(ctx context.Context, ids []int32) error {
 	var failures []error
+	var seen error
 	err := r.repeat(ctx, func() (string, error) {
-		for id, ended := range running {
+		for id, ended := range r.running {
 			if len(ended) == 0 {
 				continue
 			}
-			delete(running, id)
+			delete(r.running, id)
 			if err := <-ended; err != nil {
 				r.record.Target(id).Phase = restart.Failed
 				failures = append(failures, fmt.Errorf("the command for broker %d has failed: %w", id, err))
 			}
 		}
-		if len(running) > 0 {
-			return "the command is still running", nil
+		if seen == nil {
+			if _, err := r.look(ctx, ids, func(*snapshot.Document) (string, error) { return "", nil }); isFinal(err) {
+				seen, r.due = err, time.Now()
+			}
 		}
-		return "", nil
+		switch {
+		case len(r.running) == 0:
+			return "", nil
+		case seen != nil:
+			return "the run stops, and only waits for the end of the command: " + seen.Error(), nil
+		}
+		return "the command is still running", nil
 	})
-	return errors.Join(append(failures, err)...)
+	return errors.Join(append(failures, seen, err)...)
+}
+
+// ErrOutOfTurn means that the same command may restart the wrong broker again.
+var ErrOutOfTurn = errors.New("the command may restart the wrong broker")
+
+// watchTurn ends the run if other brokers have stopped since the commands of a step, and its own ones have not.
+func (r *runner) watchTurn(d *snapshot.Document, ids []int32) error {
+	if r.before == nil {
+		return nil
+	}
+	meant := unmoved(r.record, d, ids)
+	others := without(stoppedSince(r.before, d), ids)
+	if len(meant) == 0 || len(others) == 0 {
+		return nil
+	}
+	r.record.Move(meant, restart.Failed)
+	return admin.Refused("%s stopped or restarted instead of %s, so %w", phrase.Brokers(others), phrase.Brokers(meant), ErrOutOfTurn)
 }
 
 // awaitRegistrations does not believe the exit code: a command may return before the broker stops, or restart nothing.
 func (r *runner) awaitRegistrations(ctx context.Context, ids []int32) error {
 	begun := time.Now()
 	return r.await(ctx, ids, func(d *snapshot.Document) (why string, _ error) {
-		unmoved := r.record.Where(func(t restart.Target) bool { return t.Phase == restart.Started && !hasStopped(d, t) })
+		unmoved := unmoved(r.record, d, ids)
 		if len(unmoved) > 0 && time.Since(begun) >= min(r.StopWait, r.Wait) {
 			r.record.Move(unmoved, restart.Failed)
 			return "", admin.Refused("the command has not stopped %s within %v. If it needs longer, raise --stop-wait",
@@ -256,17 +310,13 @@ func (r *runner) awaitService(ctx context.Context, ids []int32, before *snapshot
 	var lastCount int
 	var changed time.Time
 	return r.await(ctx, ids, func(d *snapshot.Document) (string, error) {
-		if reason := whatif.WhyNotInSync(d, ids, r.Accept); reason != nil && time.Since(begun) < r.Wait/2 {
-			return reason.String(), nil // catching up is normal, and nothing to accept
-		} else if reason != nil {
-			return reason.WithFlag(), nil
+		if why := r.whyNotServing(d, ids); why != "" {
+			return why, nil
 		}
 		if why := whyNotProcessed(before, d, since); why != "" && time.Since(begun) < processedWait {
 			return why, nil
 		}
-		drained := r.record.Where(func(t restart.Target) bool {
-			return t.Drained && (t.Phase == restart.Done || slices.Contains(ids, t.ID))
-		})
+		drained := r.record.Where(func(t restart.Target) bool { return t.Drained && t.Phase != restart.Abandoned })
 		if len(drained) > 0 && drains(d) {
 			return "in sync, so the drain ends", r.undrain(ctx, drained)
 		}
@@ -296,10 +346,15 @@ func (r *runner) undrain(ctx context.Context, ids []int32) error {
 }
 
 // stop also runs after an interrupt. It writes first, because a process that was replaced must not undo the drain of its successor.
-func (r *runner) stop(ctx context.Context) error {
+func (r *runner) stop(ctx context.Context, cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpWait)
 	defer cancel()
-	save := func() (string, error) { return "", r.save(ctx) }
+	save := func() (string, error) {
+		if r.record.Activity.Text = ""; cause != nil {
+			r.record.Activity.Text = phrase.Shorten(strings.ReplaceAll(cause.Error(), "\n", "; "), restart.MaxText)
+		}
+		return "", r.save(ctx)
+	}
 	err := r.repeat(ctx, save)
 	if err == nil {
 		r.undoDrains(ctx)

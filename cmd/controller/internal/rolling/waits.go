@@ -1,6 +1,7 @@
 package rolling
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/base/phrase"
+	"baton/internal/model/restart"
 	"baton/snapshot"
 )
 
@@ -26,7 +29,11 @@ func passing(err error) error {
 
 // repeat calls try until that has nothing to wait for, and reports what it waits for.
 func (r *runner) repeat(ctx context.Context, try func() (why string, _ error)) error {
-	begun := time.Now()
+	return r.repeatFrom(ctx, time.Now(), try)
+}
+
+// repeatFrom is repeat with the time from which --wait counts.
+func (r *runner) repeatFrom(ctx context.Context, begun time.Time, try func() (why string, _ error)) error {
 	var said string
 	var saidAt time.Time
 	for {
@@ -40,14 +47,14 @@ func (r *runner) repeat(ctx context.Context, try func() (why string, _ error)) e
 		case err != nil:
 			why = err.Error()
 		}
-		if time.Since(begun) >= r.Wait {
+		if start.Sub(begun) >= r.Wait {
 			return fmt.Errorf("after %v (--wait): %s", r.Wait, why)
 		}
 		if quiet := time.Since(saidAt); quiet >= remindEvery || quiet >= reportEvery && why != said {
-			r.Report(r.prefix + "waiting: " + why)
+			r.say(why)
 			said, saidAt = why, time.Now()
 		}
-		if err := r.pause(ctx, min(max(lookEvery, 4*time.Since(start)), longestPause)); err != nil {
+		if err := r.idle(ctx, min(max(lookEvery, 4*time.Since(start)), longestPause)); err != nil {
 			return err
 		}
 	}
@@ -58,20 +65,32 @@ const longestPause = 10 * time.Second
 
 // await is repeat with a new look at the cluster for each try.
 func (r *runner) await(ctx context.Context, ids []int32, try func(*snapshot.Document) (why string, _ error)) error {
-	return r.repeat(ctx, func() (string, error) {
-		d, err := r.Cluster.Look(ctx, ids)
-		if err != nil {
-			return "", passing(err)
-		}
-		if err := CheckController(d); err != nil {
-			return "", err
-		}
-		if why := whyNotCurrent(d); why != "" {
-			return why, nil
-		}
-		r.see(d)
-		return try(d)
-	})
+	return r.repeat(ctx, func() (string, error) { return r.look(ctx, ids, try) })
+}
+
+// look calls try with the current cluster, unless that shows a reason to end the run.
+func (r *runner) look(ctx context.Context, ids []int32, try func(*snapshot.Document) (why string, _ error)) (string, error) {
+	d, err := r.Cluster.Look(ctx, ids)
+	if err != nil {
+		return "", passing(err)
+	}
+	if err := CheckController(d); err != nil {
+		return "", err
+	}
+	if why := whyNotCurrent(d); why != "" {
+		return why, nil
+	}
+	r.see(d)
+	if err := cmp.Or(r.watchTurn(d, ids), r.watchRestarted(d)); err != nil {
+		return "", err
+	}
+	return try(d)
+}
+
+// say tells the operator and the readers of the record what the step does. The record must not get the command, which may have a secret.
+func (r *runner) say(text string) {
+	r.record.Activity.Text = phrase.Shorten(phrase.Brokers(r.step)+": "+text, restart.MaxText)
+	r.Report(r.prefix + text)
 }
 
 func (r *runner) see(d *snapshot.Document) {
