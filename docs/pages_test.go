@@ -54,6 +54,7 @@ func TestLinks(t *testing.T) {
 var runners = map[string]string{
 	"docs/install.md": "e2e/stories.TestTakeoverPages", "docs/takeover.md": "e2e/stories.TestTakeoverPages", "docs/migration.md": "e2e/stories.TestTakeoverPages",
 	"docs/first-hour.md":    "e2e/stories.TestTakeoverPages",
+	"docs/restart.md":       "e2e/stories.TestMaintenancePage",
 	"docs/security.md":      "e2e/stories.TestSecurityPage",
 	"docs/compatibility.md": "e2e/stories.TestBesideOtherSoftware",
 	"docs/operations.md":    "cmd/controller.TestPages", "docs/monitoring.md": "cmd/controller.TestPages", "docs/troubleshooting.md": "cmd/controller.TestPages",

@@ -132,11 +132,7 @@ func (s *pageSite) shell(ctx context.Context, script string) *exec.Cmd {
 // page runs the commands of a page and returns what they print.
 func (s *pageSite) page(name string) string {
 	s.Helper()
-	text := docs.Text(name)
-	if name == "operations.md" { // e2e/stories restarts real brokers with these commands
-		text = strings.Replace(text, docs.Section(text, "## Restart all brokers"), "", 1)
-	}
-	return s.run(name, text)
+	return s.run(name, docs.Text(name))
 }
 
 // run runs the commands in a part of a page and returns what they print.

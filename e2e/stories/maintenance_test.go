@@ -15,7 +15,7 @@ import (
 	"baton/journal/entry"
 )
 
-// An operator restarts five brokers with the commands of operations.md, and drains one. Meanwhile, no partition is offline or
+// An operator restarts five brokers with the commands of restart.md, and drains one. Meanwhile, no partition is offline or
 // has fewer in-sync replicas than min.insync.replicas, and the producer sees no error. They run on the host of a standby, and the
 // role moves to a third Baton while a broker is drained. ssh is replaced.
 func TestMaintenancePage(t *testing.T) {
@@ -41,9 +41,9 @@ func TestMaintenancePage(t *testing.T) {
 echo "$1" >> restarted
 if [ "$(wc -l < restarted)" -eq 3 ]; then baton handover %d --yes; fi
 exec curl -fsS "%s/$1"`, successor.ID(), hosts.URL))
-	page := docs.Text("operations.md")
-	restart, drain := docs.Section(page, "## Restart all brokers"), docs.Section(page, "## Drain a broker")
-	sh.run("set -x\n"+docs.Commands(restart+drain, "{host}", "kafka{id}"), "BATON_SOCKET="+standby.AdminSocket(), "BATON_YES=true")
+	restart, drain := docs.Text("restart.md"), docs.Section(docs.Text("operations.md"), "## Drain a broker")
+	sh.run("set -x\n"+docs.Commands(restart+drain, "{host}", "kafka{id}"), "BATON_SOCKET="+standby.AdminSocket(), "BATON_YES=true",
+		"BATON_PAUSE=0s")
 	hosts.expectEachOnce()
 	s.leads(successor)
 	s.eachCommandOnce(standby, "rolling restart", 10)
