@@ -130,7 +130,7 @@ var ownZnodes = []OwnZnode{
 		Effect:  "the crashes of brokers are forgotten after a failover"},
 	{Path: pathRestart, check: checkBy(decodeRestart),
 		Content: "how far the last rolling restart has come, without its command",
-		Effect:  "`restart` fails"},
+		Effect:  "`restart` fails, and the verdict knows of no rolling restart"},
 	{Path: pathLogStarts, check: checkBy(decodeRecord[[]LogStart]),
 		Content: "up to 2,000 followers whose logs begin later than their leaders' because of retention",
 		Effect:  "after a failover, such a follower has a possible gap if the retention was raised"},

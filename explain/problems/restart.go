@@ -76,8 +76,9 @@ func stoppedRestart(p *restart.Progress) []Cause {
 		Details: []string{sentence(p.Activity),
 			fmt.Sprintf("It was begun by %s, and has not finished %s.", p.Who, someBrokers(slices.Concat(p.Restarting, p.Waiting)))},
 		Steps: slices.Concat(
-			step("Correct the cause, and continue the rolling restart", "it needs its command and its flags again", p.ContinueWith),
-			step("Or give it up", "the other brokers are not restarted", "baton restart --abandon"))}}
+			step("Correct the cause, and continue the rolling restart", "it needs its command and its flags again",
+				phrase.Command(restart.Resume)),
+			step("Or give it up", "the other brokers are not restarted", phrase.Command("restart --abandon")))}}
 }
 
 // excusePlanned lowers a severity that only accepted harm has raised.

@@ -13,6 +13,9 @@ import (
 // SilentAfter is how long the record may stay the same before readers take the process for ended. It writes every few seconds.
 const SilentAfter = 30 * time.Second
 
+// Resume has the arguments that continue a run. Only its operator knows the command.
+const Resume = "restart --resume --command COMMAND"
+
 // MaxText limits the characters of a text in the record.
 const MaxText = 400
 
@@ -66,7 +69,7 @@ func (r Record) Progress(now time.Time) *Progress {
 		Activity: shown(r.Activity.Text)}
 	p.Text = fmt.Sprintf("rolling restart by %s, %s done", p.Who, r.count())
 	if !r.Runs() {
-		p.State, p.InTime, p.Activity, p.ContinueWith = Stopped, false, r.whyStopped(), "baton restart --resume --command COMMAND"
+		p.State, p.InTime, p.Activity, p.ContinueWith = Stopped, false, r.whyStopped(), phrase.Program+" "+Resume
 		p.Text += ", stopped"
 	} else if p.Activity != "" {
 		p.Text += "; " + p.Activity
