@@ -107,8 +107,8 @@ func next(v zkstore.RoleView, s ownState) (step, string) {
 	return takeFromBroker, why
 }
 
-// ours reports whether this session owns /controller. The owner counts, even if the content of the znode was overwritten.
-func (s ownState) ours(v zkstore.RoleView) bool {
+// ownsZnode reports whether this session owns /controller. The owner counts, even if the content of the znode was overwritten.
+func (s ownState) ownsZnode(v zkstore.RoleView) bool {
 	c := v.Controller
 	return c != nil && c.Owner == s.session && (c.BrokerID == s.id || v.Bad[session.PathController] != "")
 }
@@ -118,7 +118,7 @@ func nextOfActive(v zkstore.RoleView, s ownState) (step, string) {
 	switch {
 	case v.EpochVersion < s.version:
 		return keep, "" // the view was read before the claim
-	case !s.ours(v):
+	case !s.ownsZnode(v):
 		return resign, "lost the controller role: " + session.Holder(v)
 	case s.whyNotLead[brokerSettings] != "":
 		return release, s.whyNotLead[brokerSettings]
@@ -144,48 +144,101 @@ func nextOfActive(v zkstore.RoleView, s ownState) (step, string) {
 	return keep, ""
 }
 
-// nextOfStandby is next for a standby. It does not decide whether a claim is delayed.
+// nextOfStandby is next for a standby. It does not decide whether a claim is delayed. What forbids a claim comes first, so that not even a
+// handover or a free role overrides it.
 func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
-	c, ours := v.Controller, s.ours(v)
-	// If this session owns the znode without a term, no other controller can claim until the session ends.
-	if why := cmp.Or(session.WhyUnsafe(v), s.whyNotLead[brokerSettings]); why != "" {
-		if ours {
-			return release, why
+	if todo, why := whyNoClaim(v, s); why != "" {
+		if s.ownsZnode(v) {
+			return release, why // otherwise no other controller could claim until this session ends
 		}
-		if v.Hold != nil && v.Bad[pathHold] == "" && !s.force { // no claim is wanted, so an obstacle is no alarm
-			return wait, heldBy(v.Hold)
-		}
-		return refuse, why
+		return todo, why
 	}
-	if v.Hold != nil && !s.force {
-		if ours {
-			return release, heldBy(v.Hold)
+	if todo, why := nextInHandover(v, s); why != "" {
+		return todo, why
+	}
+	switch s.ownerOf(v) {
+	case noOwner:
+		if s.whyNotLead[connections] != "" && s.leavesFreeRole && !s.force {
+			return wait, "no active controller, but this Baton leaves the role to others: " + s.whyNotLead[connections]
 		}
+		return claim, "no active controller"
+	case thisBaton:
+		return claim, "/controller was created by an earlier session of this Baton"
+	case sameID:
+		return wait, "another process with the id of this Baton holds /controller: " + session.Holder(v)
+	case endedBaton:
+		return claim, session.Holder(v) + " has ended: it accepts no connections"
+	case otherBaton:
+		return wait, session.Holder(v)
+	default:
+		return nextBesideKafka(v, s)
+	}
+}
+
+// whyNoClaim returns why a standby must not claim the role, whoever has it, and whether that needs an operator. The reason is empty if
+// nothing forbids a claim.
+func whyNoClaim(v zkstore.RoleView, s ownState) (step, string) {
+	unsafe, held, owns := cmp.Or(session.WhyUnsafe(v), s.whyNotLead[brokerSettings]), v.Hold != nil && !s.force, s.ownsZnode(v)
+	switch {
+	case unsafe != "" && (owns || !held || v.Bad[pathHold] != ""): // under a valid hold no claim is wanted, so an obstacle is no alarm
+		return refuse, unsafe
+	case held:
 		return wait, heldBy(v.Hold)
-	}
-	if s.mode == process.Observe && !s.taken && !s.force && !ours {
+	case s.mode == process.Observe && !s.taken && !s.force && !owns:
 		return wait, "controller.mode=observe: this Baton only watches until an operator runs `baton takeover`"
 	}
-	switch {
-	case v.Handover != nil && v.Handover.Consent == v.Epoch && v.Handover.To == s.id &&
-		s.whyNotLead[connections] != "" && !ours && c != nil:
-		return wait, fmt.Sprintf("not taking over from Baton %d: %s", v.Handover.From, s.whyNotLead[connections])
-	case v.Handover != nil && v.Handover.Consent == v.Epoch && v.Handover.To == s.id:
-		return claim, fmt.Sprintf("Baton %d hands over the controller role", v.Handover.From)
-	case c == nil && v.Handover != nil && v.Handover.Consent == v.Epoch && session.IsMember(v, v.Handover.To):
-		return wait, fmt.Sprintf("Baton %d is taking over", v.Handover.To)
-	case c == nil && s.whyNotLead[connections] != "" && s.leavesFreeRole && !s.force:
-		return wait, "no active controller, but this Baton leaves the role to others: " + s.whyNotLead[connections]
+	return idle, ""
+}
+
+// nextInHandover decides for a standby while the active Baton has consented to a handover. The reason is empty if there is none, or if it
+// does not concern this Baton.
+func nextInHandover(v zkstore.RoleView, s ownState) (step, string) {
+	switch h := v.Handover; {
+	case h == nil || h.Consent != v.Epoch:
+	case h.To == s.id && s.whyNotLead[connections] != "" && v.Controller != nil && !s.ownsZnode(v):
+		return wait, fmt.Sprintf("not taking over from Baton %d: %s", h.From, s.whyNotLead[connections])
+	case h.To == s.id:
+		return claim, fmt.Sprintf("Baton %d hands over the controller role", h.From)
+	case v.Controller == nil && session.IsMember(v, h.To):
+		return wait, fmt.Sprintf("Baton %d is taking over", h.To)
+	}
+	return idle, ""
+}
+
+// owner is who has created /controller, as a standby sees it.
+type owner int
+
+const (
+	noOwner         owner = iota
+	thisBaton             // this session without a term, or one of ownState.former
+	sameID                // another process that has the id of this Baton, and may still run
+	endedBaton            // a Baton whose process has ended, and that has no handover open
+	otherBaton            // any other Baton
+	kafkaController       // a broker, or a KRaft controller
+)
+
+func (s ownState) ownerOf(v zkstore.RoleView) owner {
+	switch c := v.Controller; {
 	case c == nil:
-		return claim, "no active controller"
-	case ours, c.BrokerID == s.id && c.Baton != nil && slices.Contains(s.former, c.Owner):
-		return claim, "/controller was created by an earlier session of this Baton"
-	case c.BrokerID == s.id && c.Baton != nil:
-		return wait, fmt.Sprintf("another process with the id of this Baton holds /controller: %s", session.Holder(v))
-	case c.Baton != nil && c.Owner != 0 && c.Owner == s.ended && !hasOpenHandover(v):
-		return claim, session.Holder(v) + " has ended: it accepts no connections"
-	case c.Baton != nil:
-		return wait, session.Holder(v)
+		return noOwner
+	case s.ownsZnode(v):
+		return thisBaton
+	case c.Baton == nil:
+		return kafkaController
+	case c.BrokerID == s.id && slices.Contains(s.former, c.Owner):
+		return thisBaton
+	case c.BrokerID == s.id:
+		return sameID
+	case c.Owner != 0 && c.Owner == s.ended && !hasOpenHandover(v):
+		return endedBaton
+	}
+	return otherBaton
+}
+
+// nextBesideKafka decides whether a standby takes the role from Kafka's controller. Only an operator's `takeover` overrides a prepared
+// migration.
+func nextBesideKafka(v zkstore.RoleView, s ownState) (step, string) {
+	switch {
 	case s.force:
 		return claim, "taking over from " + session.Holder(v)
 	case (s.mode == process.Active || s.taken) && v.Phase() == zkstore.Provisioned:
