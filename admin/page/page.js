@@ -75,15 +75,11 @@ function duration(ms) {
 
 // Data. Each source asks for itself, so that a slow one delays no other.
 
-// JSON has the program's older name.
-const named = json =>
-  json.replace(/(`|"command": ?"|(?:: |\(|with |see |by )(?=\w+ (?:drain|elect|empty|explain|forget)\b))controller /g, '$1baton ');
-
 async function get(path) {
   const url = new URL('api/v1/' + path, location.origin + location.pathname); // fetch refuses an address with a password
   const response = await fetch(url, { cache: 'no-store', signal: AbortSignal.timeout(path.startsWith('problems') ? LOST : TIMEOUT) });
   const invalid = response.status === 404 ? 'the active Baton has an older release, so use its own page' : 'invalid response, HTTP status ' + response.status;
-  const body = await response.text().then(text => JSON.parse(named(text))).catch(() => ({ error: invalid }));
+  const body = await response.text().then(text => JSON.parse(text)).catch(() => ({ error: invalid }));
   if (!response.ok || body.error) throw Object.assign(new Error(body.error), { status: response.status, kind: body.kind });
   return body;
 }
@@ -172,7 +168,9 @@ const linkTo = (name, mark) => el('a', { href: '#' + encodeURIComponent(name) + 
 const batonLabel = b => `Baton ${b.id} (${b.name})`;
 const batonName = b => /^https?:\/\//.test(b.page) && !b.offlineSince ? el('a', { href: b.page }, batonLabel(b)) : el('b', batonLabel(b));
 
-function command(text, previews = true) {
+// The values of the JSON key "command" begin with the program's older name.
+function command(value, previews = true) {
+  const text = value?.replace(/^controller /, 'baton ');
   const [, name] = previews && text?.match(/^baton (repair|balance)$/) || [];
   return text && el('div.command', el('code', text), el('button', { 'data-copy': text, 'aria-label': 'copy ' + text }, view.copied === text ? 'copied' : 'copy'),
     name && previewButton(name));

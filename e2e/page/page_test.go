@@ -115,10 +115,11 @@ func TestChanges(t *testing.T) {
 	b.run(`const d = document.querySelector('#causes .loses'); d.open = true; d.querySelector('button').focus(); getSelection().selectAllChildren(d.querySelector('code'))`, nil)
 	s.set(shop(func(f *problems.Facts) {
 		f.Now, f.Healthy.Partitions, f.Work = night.Add(time.Minute), 39, []string{"12 offline partitions wait, see baton explain orders-1"}
+		f.Work = append(f.Work, "ann says: controller drain 2") // what a user has written is not rewritten
 		f.Control.Batons[0].CannotLead = "it reaches no broker" // another card comes first
 	}, 2), "events")
 	b.wait("100 partitions", "Broker 2 is offline for 10 min", "12 offline partitions wait, see baton explain orders-1",
-		"This can lose records")
+		"says: controller drain 2", "This can lose records")
 	b.holds("selection and focus stay", `String(getSelection()) === 'baton forget-broker 2' && document.activeElement.dataset.copy`)
 
 	b.run(`document.querySelector('[data-broker="3"]').dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))`, nil)
