@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"baton/internal/model/restart"
 )
 
 // Kind classifies an error by what a caller can do about it.
@@ -63,7 +65,8 @@ func kindf(k Kind, format string, args ...any) error {
 	return &Error{Kind: k, Err: fmt.Errorf(format, args...)}
 }
 
-// KindOf returns the kind of an error. A time-out counts as KindUnreachable.
+// KindOf returns the kind of an error. A time-out counts as KindUnreachable, and the write of a rolling restart that another one has
+// replaced as KindRefused.
 func KindOf(err error) Kind {
 	var e *Error
 	switch {
@@ -71,6 +74,8 @@ func KindOf(err error) Kind {
 		return e.Kind
 	case errors.Is(err, context.DeadlineExceeded):
 		return KindUnreachable
+	case errors.Is(err, restart.ErrReplaced):
+		return KindRefused
 	}
 	return KindFailed
 }

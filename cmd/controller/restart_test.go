@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"baton/admin"
 	"baton/internal/model/restart"
 	"baton/internal/testkit/tier"
 )
@@ -73,5 +72,5 @@ func TestRestartNeedsTheLoginForProtectedZnodes(t *testing.T) {
 func (*fakeNode) Restart(context.Context) (restart.Record, error) { return restart.Record{}, nil }
 
 func (*fakeNode) SaveRestart(context.Context, restart.Record) error {
-	return admin.Refused("%w", restart.ErrReplaced)
+	return restart.ErrReplaced
 }

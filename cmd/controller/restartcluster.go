@@ -138,11 +138,7 @@ func (c *restartFromAddress) Save(ctx context.Context, r restart.Record) error {
 			}
 			c.prepared = s
 		}
-		err := s.SaveRestart(ctx, r)
-		if errors.Is(err, restart.ErrReplaced) {
-			return admin.Refused("%w", err)
-		}
-		return err
+		return s.SaveRestart(ctx, r)
 	})
 }
 

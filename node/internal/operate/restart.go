@@ -2,9 +2,7 @@ package operate
 
 import (
 	"context"
-	"errors"
 
-	"baton/admin"
 	"baton/internal/model/restart"
 )
 
@@ -22,9 +20,6 @@ func (c *Commands) SaveRestart(ctx context.Context, r restart.Record) error {
 	s, _, err := c.ready(ctx)
 	if err == nil {
 		err = s.SaveRestart(ctx, r)
-	}
-	if errors.Is(err, restart.ErrReplaced) {
-		return admin.Refused("%w", err)
 	}
 	return err
 }

@@ -164,7 +164,7 @@ func (p process) Record(context.Context) (r restart.Record, _ error) {
 func (p process) Save(_ context.Context, r restart.Record) error {
 	return p.request(func() error {
 		if !p.record.Accepts(r) {
-			return admin.Refused("%w", restart.ErrReplaced)
+			return restart.ErrReplaced
 		}
 		p.record = r
 		return r.Check()
