@@ -320,7 +320,7 @@ func (sc *standbyCache) nextRequest(c *client.SideConn, due *time.Time) (send fu
 		return func() error { return sc.pauseWatches(c) }, again
 	case changes:
 		*due = now
-		return func() error { return sc.restoreWatches(c) }, again
+		return func() error { return sc.resumeWatches(c) }, again
 	case v != nil && v.sync:
 		v.sync = false
 		return one(request{op: jute.OpSync}, &jute.PathRequest{Path: sc.s.abs("/")}), again

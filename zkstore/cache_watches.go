@@ -26,8 +26,8 @@ func (sc *standbyCache) pauseWatches(c *client.SideConn) error {
 	return sc.sendEach(c, jute.OpRemoveWatches, jute.WatchAny, sc.watchedTrees())
 }
 
-// restoreWatches sets them again, and then lists the entries and the topics.
-func (sc *standbyCache) restoreWatches(c *client.SideConn) error {
+// resumeWatches sets the recursive watches again, and then lists the entries and the topics.
+func (sc *standbyCache) resumeWatches(c *client.SideConn) error {
 	if err := sc.sendEach(c, jute.OpAddWatch, jute.WatchPersistentRecursive, sc.watchedTrees()); err != nil {
 		return err
 	}

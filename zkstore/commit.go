@@ -182,7 +182,7 @@ func (c *commit) write(ctx context.Context, body planner.WriteBody) (planner.Res
 	case planner.SaveRegistrations:
 		return c.saveOwn(ctx, pathRegistrations, encodeRegistrations(w.Registrations))
 	case planner.RestoreState:
-		return c.restoreState(ctx, w)
+		return c.rewriteState(ctx, w)
 	case planner.SetTopic:
 		return c.setTopic(ctx, w)
 	case planner.CreateTopic:

@@ -535,7 +535,7 @@ func TestEqualContentWithoutALostReply(t *testing.T) {
 
 // A restore that needs more multis than a write has attempts is finished, although replies are lost.
 func TestLongRestore(t *testing.T) {
-	const least = (maxAttempts + 2) * setsOfRestore
+	const least = (maxAttempts + 2) * setsOfRewrite
 	tr, st := smallCluster(t)
 	tr.lose = func(n int) string { return map[int]string{2: "before", 4: "after"}[n] }
 	got, err := committing(planner.RestoreState{ID: pid(0), State: stateOf(1, 0, 1), Least: least}, "", "").run(t.Context(), st)

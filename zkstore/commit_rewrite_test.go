@@ -7,9 +7,9 @@ import (
 	"baton/planner"
 )
 
-// TestARestoredStateHasAVersionThatBrokersAccept: the state znode is created with its parents or overwritten, in as many multis as
+// TestARewrittenStateHasAVersionThatBrokersAccept: the state znode is created with its parents or overwritten, in as many multis as
 // needed.
-func TestARestoredStateHasAVersionThatBrokersAccept(t *testing.T) {
+func TestARewrittenStateHasAVersionThatBrokersAccept(t *testing.T) {
 	s, _ := pair(t)
 	st := s.Store(claim(t, s, 2_000_001))
 	state := stateOf(1, 0, 1, 2)
@@ -24,7 +24,7 @@ func TestARestoredStateHasAVersionThatBrokersAccept(t *testing.T) {
 		version int32
 	}{
 		{what: "a topic without partitions", number: 0, new: true, least: 7, version: 7},
-		{what: "many versions", number: 1, new: true, least: 3*setsOfRestore + 1, version: 3*setsOfRestore + 1},
+		{what: "many versions", number: 1, new: true, least: 3*setsOfRewrite + 1, version: 3*setsOfRewrite + 1},
 		{what: "over an old copy", number: 2, found: string(encodeState(stateOf(2, 0, 2))), least: 9, version: 9},
 		{what: "an old copy that was not expected", number: 3, found: string(encodeState(stateOf(2, 0, 2))), new: true, least: 9, want: planner.Conflict},
 		{what: "nothing where an old copy was expected", number: 4, least: 9, want: planner.Conflict},

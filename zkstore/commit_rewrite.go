@@ -8,12 +8,12 @@ import (
 	"baton/planner"
 )
 
-// setsOfRestore is how often one multi writes a state znode to raise its version.
-const setsOfRestore = 500
+// setsOfRewrite is how often one multi writes a state znode to raise its version.
+const setsOfRewrite = 500
 
-// restoreState writes the state of a partition whose topic was removed from ZooKeeper and created again, as often as needed to give
+// rewriteState writes the state of a partition whose topic was removed from ZooKeeper and created again, as often as needed to give
 // the znode a version that brokers accept. If it is interrupted, the next attempt continues from the version that it finds.
-func (c *commit) restoreState(ctx context.Context, w planner.RestoreState) (planner.Result, error) {
+func (c *commit) rewriteState(ctx context.Context, w planner.RestoreState) (planner.Result, error) {
 	path, data := statePath(w.ID), encodeState(w.State)
 	begun := false
 	for tries := 0; tries <= maxAttempts; tries++ {
@@ -25,12 +25,12 @@ func (c *commit) restoreState(ctx context.Context, w planner.RestoreState) (plan
 			return failed(path, errNoTopic), nil
 		}
 		found := stateRead(w.ID, nodes[3], &stateCache{})
-		ours := begun && found.Exists && found.Bad == "" && found.State.SameZnode(w.State)
+		isOwnWrite := begun && found.Exists && found.Bad == "" && found.State.SameZnode(w.State)
 		version := int32(found.State.PartitionEpoch)
 		switch {
-		case ours && version >= w.Least:
+		case isOwnWrite && version >= w.Least:
 			return applied(version), nil
-		case !ours && (found.Exists == w.New || found.Bad != "" || !w.New && found.State.PartitionEpoch != w.State.PartitionEpoch):
+		case !isOwnWrite && (found.Exists == w.New || found.Bad != "" || !w.New && found.State.PartitionEpoch != w.State.PartitionEpoch):
 			return planner.Result{Outcome: planner.Conflict, Found: &found, Reason: "found another version"}, nil
 		}
 		var ops []jute.MultiOp
@@ -45,10 +45,10 @@ func (c *commit) restoreState(ctx context.Context, w planner.RestoreState) (plan
 		} else {
 			ops, version = append(ops, c.s.opSet(path, data, version)), version+1
 		}
-		for ; version < w.Least && len(ops) < setsOfRestore; version++ {
+		for ; version < w.Least && len(ops) < setsOfRewrite; version++ {
 			ops = append(ops, c.s.opSet(path, data, version))
 		}
-		a, err := c.attempt(ctx, "restoring "+path, ops...)
+		a, err := c.attempt(ctx, "rewriting "+path, ops...)
 		switch {
 		case err != nil:
 			return planner.Result{}, err
