@@ -12,7 +12,8 @@ type (
 	Prospect = api.Prospect
 )
 
-// AddForecasts asks the election about each offline partition in the copy of a topic that SnapshotTopics has just returned.
+// AddForecasts asks the election about each offline partition in the copy of a topic that SnapshotTopics has just returned. It has to run
+// in the same turn of the loop, because it expects these partitions in the image. It only predicts, and must change nothing.
 func (m *Machine) AddForecasts(t *TopicMemory) {
 	for i := range t.Partitions {
 		if p := &t.Partitions[i]; !p.Known || p.State.Leader != isr.NoLeader {

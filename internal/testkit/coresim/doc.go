@@ -10,6 +10,6 @@
 // their reports and for waits, and the classes of failures.
 //
 // What is modelled only as far as decisions depend on it: znodes are typed values and
-// not bytes; brokers follow 10.1-10.3 of the controller notes for 3.x; a log is a list
+// not bytes; brokers handle the controller's requests as Kafka 3.x does; a log is a list
 // of (epoch, record) pairs.
 package coresim

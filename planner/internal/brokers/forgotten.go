@@ -69,6 +69,8 @@ func (fb *ForgottenBrokers) Reset(env *Env) {
 	*fb = ForgottenBrokers{base: base{env: env}, records: map[int32]*forgottenRecord{}}
 }
 
+// newRecord indexes the logs and the partitions at risk by partition; of two entries for one partition, the later counts. From then on only
+// the maps have them, and stored turns them back into lists.
 func (fb *ForgottenBrokers) newRecord(b api.ForgottenBroker) *forgottenRecord {
 	r := &forgottenRecord{ForgottenBroker: b, logs: map[partition.ID]api.HostedLog{}, atRisk: map[partition.ID]api.PartitionAtRisk{}}
 	r.Logs, r.Stakes = nil, nil
@@ -150,7 +152,8 @@ func (fb *ForgottenBrokers) Tick() {
 	}
 }
 
-// wasInSyncSince returns a partition whose ISR the broker has joined since it was forgotten.
+// wasInSyncSince returns a partition whose ISR the broker has joined since it was forgotten, which proves that the broker has been online
+// meanwhile. An ISR that the operator has seen in the plan, with the same leader epoch, proves nothing.
 func (fb *ForgottenBrokers) wasInSyncSince(r *forgottenRecord) (partition.ID, bool) {
 	for slot := range fb.env.Image.HostedBy(r.ID).All() {
 		t, p := fb.env.Image.At(slot)
@@ -230,7 +233,8 @@ func (fb *ForgottenBrokers) Forget(b api.ForgottenBroker, then func(r api.Result
 	})
 }
 
-// dropOldest keeps the number of records within maxForgotten, except that of the broker which was just forgotten.
+// dropOldest keeps the number of records within maxForgotten, except that of the broker which was just forgotten. Only the record of a
+// broker without replicas is dropped, because no election depends on it.
 func (fb *ForgottenBrokers) dropOldest(except int32) {
 	unused := slices.DeleteFunc(ordered.Keys(fb.records), func(id int32) bool { return id == except || fb.env.Image.HostedBy(id).Len() > 0 })
 	if len(fb.records) > maxForgotten && len(unused) > 0 {
@@ -324,7 +328,8 @@ func (r *forgottenRecord) announced(id partition.ID, p *cluster.Partition) (api.
 	return s, ok && s.LeaderEpoch == p.State.LeaderEpoch
 }
 
-// Covers reports whether the election of a partition need not wait for a broker unless logs show a loss.
+// Covers reports whether a forgotten broker may be left out of the election of a partition, unless logs show a loss. If the record is in
+// doubt, the broker may have run since, so that holds only for the partitions that the operator has seen in their present state.
 func (fb *ForgottenBrokers) Covers(id partition.ID, p *cluster.Partition, broker int32) bool {
 	if !fb.env.Image.Forgotten(broker) {
 		return false

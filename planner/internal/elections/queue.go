@@ -177,7 +177,8 @@ func (le *LeaderElections) RequestNextStep() {
 	le.env.Plan.Again = le.env.Plan.Again || slices.ContainsFunc(le.elections, le.mayGoOn)
 }
 
-// settleAtOnce settles a partition that has the right leader already, or for which no election is possible. It reports whether it did.
+// settleAtOnce settles a partition that has the right leader already, or for which no election is possible. It reports whether it did. A
+// partition whose state is being written does not count as having the right leader, because the write may change that.
 func (le *LeaderElections) settleAtOnce(e *election, id partition.ID) bool {
 	p := le.env.Image.Partition(id)
 	if why := le.notElectable(e, id); why != nil {
@@ -226,7 +227,8 @@ func (le *LeaderElections) settleElection(e *election, id partition.ID, why *ker
 	}
 }
 
-// timeOut ends an election. Its partitions without a result fail.
+// timeOut ends an election. Its partitions without a result fail. No partition may keep it as an active election, or a later decision would
+// still carry it out.
 func (le *LeaderElections) timeOut(e *election) {
 	le.env.Note(api.Note{Kind: api.NoteNoElection, Broker: -1,
 		Text: fmt.Sprintf("election of %d partitions timed out after %d s (%s)", len(e.queue)+e.active, electionTimeout/1000, e.cause)})

@@ -60,6 +60,7 @@ func (le *LeaderElections) endDemotions(e *election) {
 }
 
 // AnswerCalls answers the calls whose new leaders the brokers know, or whose deadline has passed, and ends elections that have all results.
+// An election that is answered at its deadline stays open, and continues until it expires.
 func (le *LeaderElections) AnswerCalls() {
 	open := le.elections[:0]
 	for _, e := range le.elections {

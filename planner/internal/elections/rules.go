@@ -53,7 +53,8 @@ func (le *LeaderElections) notElectable(e *election, id partition.ID) *kernel.Re
 	return nil
 }
 
-// whyOutdated describes what has changed since the candidate was chosen, empty if nothing has.
+// whyOutdated describes what has changed since the candidate was chosen, empty if nothing has. The operator has approved a candidate by
+// these facts, so it must not be elected on others. An unclean election also depends on which replicas are online.
 func (le *LeaderElections) whyOutdated(e *election, p *cluster.Partition) string {
 	c := e.named
 	switch {

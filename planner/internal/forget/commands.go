@@ -19,7 +19,7 @@ import (
 // An operator first gets a ForgetPlan, and sends its partitions at risk back with the command. One function finds them for both, so the
 // command is refused if more is at stake when it arrives.
 
-// exceedsAccepted describes why more is at stake than was accepted, empty if that is not so. accepted is nil if the plan lacked the
+// exceedsAccepted describes why more is at stake than was accepted, empty if nothing more is. accepted is nil if the plan lacked the
 // partition. A consent covers only the harm that the operator has seen.
 func exceedsAccepted(s *api.PartitionAtRisk, accepted *api.PartitionAtRisk) string {
 	switch {
@@ -228,7 +228,8 @@ func (fc *Commands) start(token uint64, c api.ForgetBroker) {
 	})
 }
 
-// moreAtStake describes what was not accepted, empty if everything was.
+// moreAtStake describes what is at risk now beyond the plan that the operator has accepted, and is empty if nothing is. The command is
+// refused for any such partition, because consent covers only the loss that was shown.
 func moreAtStake(now, accepted []api.PartitionAtRisk) string {
 	byID := make(map[partition.ID]*api.PartitionAtRisk, len(accepted))
 	for i := range accepted {

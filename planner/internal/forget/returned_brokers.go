@@ -131,7 +131,7 @@ func (rb *ReturnedBrokers) dropDeletedLogs(broker int32) {
 	}
 }
 
-// review decides about one log, unless it is too early for that. It reports whether it has asked for its deletion. A log is deleted if its
+// review decides about one log, unless it is too early. It reports whether it has asked for its deletion. A log is deleted if its
 // partition no longer exists, has moved away, or belongs to a newer topic and unused allows it. The cases in which it may be the only copy
 // come first. A case without a return keeps the log, and drops it from the record.
 func (rb *ReturnedBrokers) review(r deletion.Replica, l api.HostedLog, unused func(api.HostedLog, *cluster.Partition) bool) (deletes bool) {

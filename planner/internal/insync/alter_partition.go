@@ -170,13 +170,13 @@ func (ic *ISRChanges) alter(it *alterItem) {
 
 // refuseStalled rejects a shrink that would leave a stalled leader without successors, and reports whether it did.
 func (ic *ISRChanges) refuseStalled(it *alterItem, p *cluster.Partition) bool {
-	keeps, known := ic.env.Stalls.KeepsISR(it.id, p, it.req, it.call.version)
-	if !known {
+	keeps, hasMinISR := ic.env.Stalls.KeepsISR(it.id, p, it.req, it.call.version)
+	if !hasMinISR {
 		ic.unread = append(ic.unread, it) // the leader repeats its request after the next tick
 	} else if keeps {
 		ic.answerAlter(it, kerr.OperationNotAttempted, isr.LeaderAndISR{})
 	}
-	return keeps || !known
+	return keeps || !hasMinISR
 }
 
 // answerUnread rejects the items whose state cannot be read, with an error code after which every leader repeats its request.

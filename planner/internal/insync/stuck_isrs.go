@@ -387,12 +387,12 @@ func (si *StuckISRs) furthest(p *cluster.Partition, logs []api.MeasuredLog) (out
 	if leader < 0 {
 		return out
 	}
-	target, known := lastEnd(logs[leader])
+	target, leaderMeasured := lastEnd(logs[leader])
 	t, _ := si.env.Image.At(p.Slot())
 	late := si.late(t, p) // the state may have changed during the measurement
 	for _, l := range logs {
 		end, measured := lastEnd(l)
-		if !known || !measured || !slices.Contains(late, l.Broker) {
+		if !leaderMeasured || !measured || !slices.Contains(late, l.Broker) {
 			continue
 		}
 		found := lateLog{logBehind, l.Broker, end, l.Sent}
@@ -412,7 +412,7 @@ func (si *StuckISRs) furthest(p *cluster.Partition, logs []api.MeasuredLog) (out
 }
 
 // lastEnd returns where a log ended when it was last asked, also if it has grown during the measurement.
-func lastEnd(l api.MeasuredLog) (end int64, known bool) {
+func lastEnd(l api.MeasuredLog) (end int64, measured bool) {
 	if l.Log != nil {
 		return l.Log.End, true
 	}

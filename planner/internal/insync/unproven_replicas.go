@@ -37,6 +37,7 @@ type unprovenReplicas struct {
 }
 
 // provenAt returns when the replicas of a broker that registers now are no longer unproven. offline is what is known of its time offline.
+// Until then a leader's request to add one of them to an ISR may be about the broker's previous process, which may have had more records.
 func (ic *ISRChanges) provenAt(offline api.Away) api.Millis {
 	switch _, claims := ic.env.Event.(api.Claimed); {
 	case claims: // leaders repeat the requests that no controller has answered

@@ -147,7 +147,8 @@ func (l *jobLeftovers) suspect(i int, s *job.Step, p *cluster.Partition) {
 	}
 }
 
-// suspectInherited is suspect for the changes of a job that this one has replaced.
+// suspectInherited notes the brokers that may have a leftover log from a change of the job that this one has replaced. deleteLeftovers asks
+// these brokers.
 func (js *Jobs) suspectInherited() {
 	r := js.run
 	for _, change := range js.job.Inherited.AllChanges() {

@@ -26,7 +26,9 @@ func (p *passedSteps) add(a *activeChange) {
 	}
 }
 
-// reach is called before the round tries a step. Steps of equal urgency may overtake each other.
+// reach is called with the urgency of a step before the round tries it. When the urgency changes, the steps that were passed at the last
+// one begin to count as more urgent, one for each leader, and leavesRoom keeps room for them. Steps of equal urgency may overtake each
+// other.
 func (p *passedSteps) reach(u job.Urgency) {
 	if u == p.urgency {
 		return

@@ -32,6 +32,7 @@ type advice string
 // advise returns an advice that follows the cause directly, so the format needs a bare %s for it.
 func advise(format string, args ...any) advice { return advice("; " + fmt.Sprintf(format, args...)) }
 
+// withoutAdvice returns a copy of the arguments of a wait's text in which each advice is empty.
 func withoutAdvice(args []any) []any {
 	args = slices.Clone(args)
 	for i, arg := range args {

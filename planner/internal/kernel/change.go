@@ -47,7 +47,8 @@ func (c *Change) MovesLeader() bool {
 	return c.To.Leader != c.From.Leader && c.To.Leader != isr.NoLeader
 }
 
-// Class returns the priority of the write.
+// Class returns the priority of the write. Changes that a failure or a shutdown forces go before planned ones, because clients wait for
+// them. A requested change has the class of its request.
 func (c *Change) Class() api.Class {
 	if c.Request != nil {
 		return c.Request.WriteClass()
@@ -69,7 +70,8 @@ func VersionSince(c *api.Candidate, p *cluster.Partition) string {
 }
 
 // ChangedSince describes what has changed since a candidate was chosen for an unclean election: the version of the state, or the broker
-// epochs of the live replicas. It is empty if nothing has.
+// epochs of the live replicas. It is empty if nothing has. After any such change another replica may have the best log, so the choice no
+// longer holds.
 func (ctx *Context) ChangedSince(c *api.Candidate, p *cluster.Partition) string {
 	if why := VersionSince(c, p); why != "" {
 		return why

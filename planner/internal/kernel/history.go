@@ -272,7 +272,7 @@ func (bh *History) ISRShrunk() { bh.saveAt(bh.ctx.Now + recordAfter) }
 // ChannelUp is called when a broker has accepted a connection. Unlike a registration, that proves that it runs, so its replicas may be
 // catching up.
 func (bh *History) ChannelUp(e api.ChannelUp) {
-	if _, known := bh.connected[e.Broker]; !known {
+	if _, wasConnected := bh.connected[e.Broker]; !wasConnected {
 		bh.connected[e.Broker] = e.Epoch
 		delete(bh.outOfSync, e.Broker)
 	}

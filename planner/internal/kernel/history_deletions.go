@@ -135,7 +135,9 @@ func (bh *History) ordersWritten(all []api.PendingDeletion, r api.Result) {
 	}
 }
 
-// pendingLogs returns the logs of deleted topics that brokers have yet to delete, as far as they fit into the znode.
+// pendingLogs returns the logs of deleted topics that brokers have yet to delete, as far as they fit into the znode. The brokers share the
+// room, so that one with many logs displaces no other. The next Baton continues these deletions, because no topic znode shows them any
+// more.
 func (bh *History) pendingLogs() []api.PendingDeletion {
 	var lists [][]api.PendingDeletion
 	for _, broker := range bh.brokersWithOrphans() {

@@ -62,7 +62,8 @@ func (bh *History) addIncomplete(h *api.BrokerHistory) {
 	}
 }
 
-// loadIncomplete puts the recorded replicas into the image.
+// loadIncomplete puts the recorded gaps and unfinished copies into the image, so that elections avoid these replicas after a failover, too.
+// An entry about an earlier topic of the same name is ignored.
 func (bh *History) loadIncomplete(h *api.BrokerHistory) {
 	for _, r := range h.Incomplete {
 		if p := bh.ctx.Image.Partition(r.ID); p != nil && bh.ctx.Image.Topic(r.ID.Topic).Created == r.Created {

@@ -58,7 +58,8 @@ func (bh *History) addPeriod(broker int32, p period) {
 	ch.periods[broker], ch.record = all, ch.record.afterChange()
 }
 
-// Waited returns for how long between two times partitions have waited beside any of some brokers, before these failed.
+// Waited returns for how long between two times partitions have waited beside any of some brokers, before these failed. Periods that
+// overlap count once, because a partition has waited only once in that time.
 func (bh *History) Waited(brokers []int32, from, until api.Millis) (sum api.Millis) {
 	var all []period
 	for _, b := range brokers {

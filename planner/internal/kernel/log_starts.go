@@ -105,8 +105,8 @@ func (ls *LogStarts) BrokersSilent(silent isr.Set) {
 	}
 }
 
-// StartRead notes that the start of a replica's log was compared with its leader's, and has the partition decided if it has waited for
-// that.
+// StartRead notes that the start of a replica's log was compared with its leader's. A partition whose election has waited for this
+// comparison is decided again, because nothing else would end its wait before the time limit.
 func (ls *LogStarts) StartRead(id partition.ID, p *cluster.Partition, broker int32) {
 	b := ls.brokers[broker]
 	if b == nil {

@@ -150,7 +150,7 @@ func (pc *Pace) shareOf(broker int32) *share {
 	return s
 }
 
-// hasEnded reports whether the portion is written, and its brokers know it or have had enough time for that. A silent follower may still
+// hasEnded reports whether the portion is written, and its brokers know it or have had enough time. A silent follower may still
 // fetch, and more leader epochs that it does not learn would stop the writes of more partitions.
 func (pc *Pace) hasEnded() bool {
 	if pc.ctx.Scheduler.AnyBusy(&pc.portion) {

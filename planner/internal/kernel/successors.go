@@ -71,7 +71,8 @@ func (su *Successors) MayLead(p *cluster.Partition, leader int32) bool {
 	return false
 }
 
-// BrokerAnswered has the partitions decided that have waited for this response.
+// BrokerAnswered has the partitions decided that have waited for this response. Only a response to a request that was sent after a
+// partition began to wait counts for it, because an earlier one does not show that the broker still runs.
 func (su *Successors) BrokerAnswered(broker int32) {
 	s := su.brokers[broker]
 	if s == nil || !su.ctx.Outbox.HasAnsweredWithin(broker, 0) {

@@ -24,7 +24,8 @@ const (
 	ScopePreferred   = "/admin/preferred_replica_election"
 )
 
-// SetUnreadable replaces the znodes of a scope that cannot be parsed, and reports new ones.
+// SetUnreadable replaces the znodes of a scope that cannot be parsed, and reports new ones. One that was unreadable for the same reason
+// before is not reported again, because each read of the scope calls this. The status lists them all.
 func (ctx *Context) SetUnreadable(scope string, now []api.Bad) {
 	before := ctx.Unreadable[scope]
 	for _, b := range now {

@@ -36,7 +36,8 @@ func (f *writesInFlight) add(c *Change) {
 	}
 }
 
-// remove removes a change, and reports whether it was still being written.
+// remove removes a change, and reports whether it was still being written. It was not if its partition was deleted meanwhile, and the slot
+// may then belong to another change, which has to stay.
 func (f *writesInFlight) remove(c *Change) bool {
 	if !f.slots.Has(c.Slot) || f.changes[c.Slot] != c {
 		return false

@@ -44,8 +44,8 @@ func (lc *LogComparisons) gather(id partition.ID, p *cluster.Partition, in parti
 		}
 	}
 	facts.KafkasLeader = lc.unmeasuredLeader(id, p, in, facts.Replicas)
-	strategy, _, known := lc.env.TopicConfigs.KeptStrategy(id.Topic)
-	if facts.SettingsUnread = !known; known {
+	strategy, _, hasSettings := lc.env.TopicConfigs.KeptStrategy(id.Topic)
+	if facts.SettingsUnread = !hasSettings; hasSettings {
 		ordinary := isr.Set(in.Replicas).Filter(func(b int32) bool { return !c.copies.Has(b) })
 		facts.MinISR = min(lc.env.TopicConfigs.ProvenCopies(id.Topic, p), len(ordinary))
 		facts.Ends.ShortWait = lc.shortWaitEnd(id, p, in, &c, &facts)
@@ -182,8 +182,8 @@ func hasStatus(all []election.Replica, s election.Status) bool {
 func (lc *LogComparisons) kafkasLeader(id partition.ID, p *cluster.Partition, in partition.Input, among func(int32) bool) int32 {
 	in.AllowUnclean = false
 	in.Current.ISR = in.Current.ISR.Filter(func(b int32) bool { return among(b) && lc.isOnline(p, b) })
-	last, known := lc.env.Leaderless.LastLeader(id)
-	if known && in.Current.ISR.Has(last.Leader) && slices.Contains(in.Replicas, last.Leader) {
+	last, hasLast := lc.env.Leaderless.LastLeader(id)
+	if hasLast && in.Current.ISR.Has(last.Leader) && slices.Contains(in.Replicas, last.Leader) {
 		return last.Leader
 	}
 	next, _ := partition.Elect(in)

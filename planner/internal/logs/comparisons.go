@@ -156,7 +156,8 @@ func (lc *LogComparisons) PauseComparison(id partition.ID, p *cluster.Partition)
 	}
 }
 
-// compareAgain schedules the next decision on a comparison.
+// compareAgain schedules the next decision on a comparison. An earlier time that is already set stays, so that no wait outlasts its limit.
+// Tick looks only at the seconds that are due.
 func (lc *LogComparisons) compareAgain(c *comparison, at api.Millis) {
 	if at >= c.decideAt {
 		return

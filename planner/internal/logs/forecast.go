@@ -73,8 +73,8 @@ func (lc *LogComparisons) Resume(topic string, rescues []api.RescueMemory, forec
 // electAsForecast is the election on a copy of the cluster, which cannot measure logs. Only a request ends the wait, and that always risks
 // records.
 func (lc *LogComparisons) electAsForecast(p *cluster.Partition, in partition.Input) kernel.NextState {
-	f, known := lc.resumed[p.Slot()]
-	if !known || !in.AllowUnclean || !lc.isOnline(p, f.Leader) {
+	f, waiting := lc.resumed[p.Slot()]
+	if !waiting || !in.AllowUnclean || !lc.isOnline(p, f.Leader) {
 		return kernel.NextState{}
 	}
 	out := ledBy(in, f.Leader, partition.Unclean)

@@ -19,7 +19,7 @@ type shortLogs struct{ since, until api.Millis }
 
 // offlineSince returns when a partition has lost its leader, now if it still has one.
 func (lc *LogComparisons) offlineSince(id partition.ID) api.Millis {
-	if last, known := lc.env.Leaderless.LastLeader(id); known {
+	if last, hasLast := lc.env.Leaderless.LastLeader(id); hasLast {
 		return last.At
 	}
 	if since, inherited := lc.env.Leaderless.offlineAtClaim(id); inherited {

@@ -50,7 +50,8 @@ func (rs *Registrations) BrokerRegistered(b int32) {
 	}
 }
 
-// mayHide reports whether ZooKeeper has or may get a state that is newer than a broker's registration, but was decided without it.
+// mayHide reports whether ZooKeeper has or may get a state that is newer than a broker's registration, but was decided without it. The next
+// Baton would take such a state for proof that the broker's present process is in sync.
 func (rs *Registrations) mayHide(slot, b int32) bool {
 	im := rs.env.Image
 	if im.Broker(b) == nil || !im.HostedBy(b).Has(slot) {

@@ -194,7 +194,8 @@ type liveList struct {
 	body    metadataBody     // the body of an UpdateMetadata without partitions
 }
 
-// liveBrokers returns the list of live brokers, and builds it only after a change.
+// liveBrokers returns the list of live brokers, and builds it only after a change. It includes this Baton, because brokers and clients find
+// the controller there. Requests share the list, so it is replaced, and never changed.
 func (o *Outbox) liveBrokers() *liveList {
 	if o.live.gen != o.liveGen {
 		o.live = liveList{gen: o.liveGen, ids: map[int32]bool{}}

@@ -104,6 +104,8 @@ func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, 
 }
 
 // removeOpenedOnly removes from a response the partitions that the request named without a leader: the broker has only opened their logs.
+// They must not count as confirmed, because the broker still has to be sent their leaders. accepted may share its memory with the request's
+// items, so it is copied first.
 func (o *Outbox) removeOpenedOnly(q *brokerQueue, out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
 	var done cluster.Slots
 	for slot := range out.withoutLeader.All() {

@@ -25,8 +25,9 @@ func (o *Outbox) delaysMetadata(q *brokerQueue) bool {
 	return q.knowsAll && q.metadata.Len() > 0 && !o.hasWaited(q.waitingSince[metadataTurn])
 }
 
-// newLeaders returns an UpdateMetadata with new leaders only, if it is time for one. The rest of the metadata goes on waiting. While more
-// leaders are being elected, such requests are newLeadersInterval apart.
+// newLeaders returns an UpdateMetadata with new leaders only, if it is time for one. Clients need these to continue, while the rest of the
+// metadata can go on waiting. While more leaders are being elected, such requests are newLeadersInterval apart, because each one makes the
+// broker copy its whole metadata.
 func (o *Outbox) newLeaders(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	since := q.waitingSince[metadataTurn]
 	waits := o.progress.ElectsLeaders && o.now-max(since, q.newLeadersSentAt) < newLeadersInterval

@@ -25,6 +25,7 @@ func (q *nameQueue[V]) has(id partition.ID) bool {
 	return has
 }
 
+// put adds a partition or replaces its value. A new name is sorted in only when the queue is next read, so that many cost one sort.
 func (q *nameQueue[V]) put(id partition.ID, v V) {
 	if q.values == nil {
 		q.values = map[partition.ID]V{}
@@ -70,7 +71,8 @@ func (q *nameQueue[V]) firstWhere(n int, wanted func(partition.ID, V) bool) (ids
 	return ids
 }
 
-// sortAdded merges added into sorted, without duplicates.
+// sortAdded merges added into sorted, without duplicates. A name that was removed and put again may still be in sorted, and must not be
+// there twice, or a request would name it twice.
 func (q *nameQueue[V]) sortAdded() {
 	if len(q.added) == 0 {
 		return

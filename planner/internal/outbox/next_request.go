@@ -375,8 +375,8 @@ func (o *Outbox) awaitsRetryOrRemoval(broker int32, q *brokerQueue, t *cluster.T
 	return q.delayed[id].until > o.now || q.removals.get(id) != nil && !q.stopsLeading(broker, p)
 }
 
-// dropStopReplicas drops the StopReplica entries of replicas that are not assigned to the broker any more, that it leads again,
-// or that are online again after a storage error.
+// dropStopReplicas drops the StopReplica entries of replicas that are not assigned to the broker any more, that it leads again, or that are
+// online again after a storage error. Such a request would stop a replica that has to run, until its next leader epoch.
 func (o *Outbox) dropStopReplicas(broker int32, q *brokerQueue) {
 	for slot := range q.stopReplica.All() {
 		_, p := o.image.At(slot)

@@ -157,7 +157,8 @@ func (o *Outbox) Flush() {
 	}
 }
 
-// QueueMetadataOf queues the states of a broker's partitions for all brokers.
+// QueueMetadataOf queues the states of a broker's partitions for all brokers. Their lists of offline replicas change when it goes offline,
+// even if no state does.
 func (o *Outbox) QueueMetadataOf(broker int32) {
 	slots := o.image.HostedBy(broker).Clone()
 	for slot := range slots.All() {

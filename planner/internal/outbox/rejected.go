@@ -232,7 +232,8 @@ func (o *Outbox) nextPart(broker int32, q *brokerQueue) (due []int32, unknownLea
 	return nil, false
 }
 
-// nextRejectedPart returns the next request for partitions that a broker has rejected together with others.
+// nextRejectedPart returns the next request for partitions that a broker has rejected together with others. If the broker does not know one
+// of their leaders yet, it is first sent the live brokers, because it would ignore that leader.
 func (o *Outbox) nextRejectedPart(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	if q.isolated.Len() == 0 {
 		return Request{}, false

@@ -65,7 +65,7 @@ func (o *Outbox) replacedLeaders(p *cluster.Partition) iter.Seq2[int32, *brokerQ
 }
 
 // leaderReplaced queues a new leader epoch for the broker that led a partition before, and for earlier leaders that do not know yet that
-// they were replaced. They may not be replicas any more.
+// they were replaced. They may not be replicas any more. A replaced leader accepts records until it is told, so the new one waits for it.
 func (o *Outbox) leaderReplaced(p *cluster.Partition, from int32) {
 	before := o.replaced.predecessors[p.Slot()]
 	if t, _ := o.image.At(p.Slot()); from == p.State.Leader && len(before) == 0 || t.Deleting {

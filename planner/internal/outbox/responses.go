@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Connect notes that the connection to a registration of a broker accepts requests. It reports whether that is the current registration.
+// Connect notes that the connection to a registration of a broker accepts requests. It reports whether that is the current registration. A
+// request that was in flight on an earlier connection is queued again, and the broker may still process it, so removals are delayed first.
 func (o *Outbox) Connect(broker int32, e epoch.Broker, conn uint64) bool {
 	q := o.byBroker[broker]
 	if q == nil || q.epoch != e {

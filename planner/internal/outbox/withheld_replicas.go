@@ -115,7 +115,8 @@ func (o *Outbox) logsToOpen(broker int32, q *brokerQueue) (ids []partition.ID) {
 	return limited(o, ids)
 }
 
-// openLogs returns a LeaderAndIsr that names no leaders.
+// openLogs returns a LeaderAndIsr that names no leaders. The broker opens these logs, so that they can be measured. With a leader it would
+// follow at once, and truncate them.
 func (o *Outbox) openLogs(b *cluster.Broker, q *brokerQueue, ids []partition.ID) Request {
 	r := o.request(LeaderAndISR, b, q)
 	q.takeTurn(openLogsTurn)

@@ -50,7 +50,8 @@ func (rs *Reassignments) RequestedByZnode(id partition.ID) bool {
 	return requested
 }
 
-// unexpected returns an error if a partition is not as a request demands.
+// unexpected refuses a request that depends on an assignment, as a job's step does, if the partition has another one now, or
+// /admin/reassign_partitions names it. So a job never overwrites the reassignment of another tool.
 func (rs *Reassignments) unexpected(it *reassignmentItem, p *cluster.Partition) *kernel.Rejection {
 	if it.before == nil || p == nil {
 		return nil
@@ -94,7 +95,7 @@ func (it *reassignmentItem) answer(err *kernel.Rejection) {
 	}
 }
 
-// wellFormed checks what does not depend on the cluster.
+// wellFormed checks what does not depend on the cluster. The messages are Kafka's.
 func wellFormed(r api.Reassignment) *kernel.Rejection {
 	switch {
 	case r.Replicas == nil:

@@ -29,7 +29,8 @@ func (rs *Reassignments) IsOwnCopy(id partition.ID, broker int32) bool {
 	return slices.Contains(rs.history.open, deletion.Replica{ID: id, Broker: broker})
 }
 
-// noteAcceptedLogs makes ordinary copies of the logs that their brokers have accepted.
+// noteAcceptedLogs makes ordinary copies of the logs that their brokers have accepted. Until then a log may be that of another topic, and
+// is kept if its copy is taken back. Afterwards it is deleted like any other copy.
 func (rs *Reassignments) noteAcceptedLogs() {
 	for _, id := range ordered.KeysFunc(rs.unaccepted, partition.Compare) {
 		p := rs.env.Image.Partition(id)

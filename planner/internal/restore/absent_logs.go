@@ -15,7 +15,8 @@ import (
 // leader would make the broker with the only copy truncate it. So the partition stays held after the wait, until each broker that may have
 // the log has listed its logs or is forgotten. A broker that lacks a log is not cleared, so the next Baton finds the same proof.
 
-// hasNoOnlineLog reports whether a replica of a held partition has listed no log of it, and no online replica has listed one.
+// hasNoOnlineLog reports whether a replica of a held partition has listed no log of it, and no online replica has listed one. A replica
+// that has not answered proves nothing, so at least one has to lack the log.
 func (re *Restore) hasNoOnlineLog(id partition.ID, p *cluster.Partition) (proved bool) {
 	if !re.env.Outbox.Holds(p.Slot()) {
 		return false

@@ -65,14 +65,14 @@ func (fi *Findings) Above(newest epoch.Leader) epoch.Leader {
 	return max(fi.Skip(newest), epoch.Leader(min(fi.epochFloor(), maxSkippedTo)))
 }
 
-// Skip returns a leader epoch above those that can have followed a known one unseen. A partition makes only one long skip for a restore.
+// Skip returns a leader epoch above those that can have followed newest unseen. A partition makes only one long skip for a restore.
 // Further ones, as in an adoption, would take it above the floor of a restore that follows within minutes.
-func (fi *Findings) Skip(known epoch.Leader) epoch.Leader {
+func (fi *Findings) Skip(newest epoch.Leader) epoch.Leader {
 	step := int64(UnknownEpochs)
-	if toFloor := fi.epochFloor() - int64(known); fi.restored && fi.epochFloor() >= lowestFloor && max(toFloor, -toFloor) < step {
+	if toFloor := fi.epochFloor() - int64(newest); fi.restored && fi.epochFloor() >= lowestFloor && max(toFloor, -toFloor) < step {
 		step = epochsPerControllerEpoch // the floor of the next restore gains that in a second
 	}
-	return epoch.Leader(min(int64(known)+step, math.MaxInt32-1))
+	return epoch.Leader(min(int64(newest)+step, math.MaxInt32-1))
 }
 
 // epochFloor returns the leader epoch above which partitions continue after a restore.

@@ -58,7 +58,8 @@ func (ne *NewerEpochs) checkFollowers() {
 	}
 }
 
-// followersMeasured has each partition measured of which a follower says that it leads in a newer epoch.
+// followersMeasured has each partition measured of which a follower says that it leads in a newer epoch. ZooKeeper has then lost a later
+// state, and two brokers may accept writes. A broker that may only lead a deleted topic of the same name does not count.
 func (ne *NewerEpochs) followersMeasured(logs []api.MeasuredLog) {
 	ne.followers.asking = false
 	for _, l := range logs {

@@ -162,7 +162,8 @@ func (tc *TopicCreations) validateTopic(t api.NewTopic, room int32, names *topic
 	return parts, nil
 }
 
-// checkName returns an error if a name is invalid or not free.
+// checkName returns an error if a name is invalid or not free. The messages are Kafka's. Names collide if they differ only in '.' and '_',
+// because their metrics would have the same name.
 func (tc *TopicCreations) checkName(name string, names *topicNames) *kernel.Rejection {
 	if err := topicconfig.ValidName(name); err != nil {
 		return kernel.Refuse(kerr.InvalidTopicException, "%s", err)

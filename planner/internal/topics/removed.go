@@ -60,7 +60,7 @@ func (rt *RemovedTopics) IDOf(name string) (_ cluster.TopicID, removed bool) {
 	if r := rt.removed[name]; r != nil {
 		return r.id, true
 	}
-	if t, known := rt.stateless[name]; known && !rt.exists(name) {
+	if t, isStateless := rt.stateless[name]; isStateless && !rt.exists(name) {
 		return t.id, true
 	}
 	return cluster.TopicID{}, false
@@ -144,7 +144,7 @@ func (rt *RemovedTopics) KeepUnread(name string) {
 	for _, b := range rt.env.Image.Brokers() {
 		brokers = kernel.Union(brokers, isr.Set{b.ID})
 	}
-	if _, known := rt.stateless[name]; known || rt.removed[name] != nil || len(brokers) == 0 {
+	if _, isStateless := rt.stateless[name]; isStateless || rt.removed[name] != nil || len(brokers) == 0 {
 		return
 	}
 	saved := api.RemovedTopic{Name: name, Partitions: make([]api.RemovedPartition, 1)}
@@ -173,7 +173,8 @@ func (r *removedTopic) continuedZnode(t api.TopicRead) api.TopicRead {
 	return t
 }
 
-// continueTopic starts to rewrite the last known states of a topic that exists again.
+// continueTopic starts to rewrite the last known states of a topic that exists again. Brokers still know their leader epochs and versions,
+// and would ignore states that begin at 0.
 func (rt *RemovedTopics) continueTopic(name string) {
 	r := rt.removed[name]
 	delete(rt.removed, name)
@@ -185,7 +186,7 @@ func (rt *RemovedTopics) continueTopic(name string) {
 	rt.env.Note(kernel.TopicNote(name, "topic %s exists in ZooKeeper again: it continues with its old id and logs", name))
 }
 
-// WithMissing returns parts, and those of others whose numbers are not in parts.
+// WithMissing returns parts, and those of others whose numbers are not in parts. The result is a sorted copy.
 func WithMissing(parts, others []api.PartitionRead) []api.PartitionRead {
 	out, have := slices.Clone(parts), make(map[int32]struct{}, len(parts))
 	for i := range parts {
@@ -203,7 +204,7 @@ func WithMissing(parts, others []api.PartitionRead) []api.PartitionRead {
 // Drop forgets a removed topic, and removes the partitions from the brokers' metadata that a new one does not have. The logs stay,
 // except those that a reassignment had removed.
 func (rt *RemovedTopics) Drop(name string, newPartitions int) {
-	if _, known := rt.stateless[name]; known {
+	if _, isStateless := rt.stateless[name]; isStateless {
 		delete(rt.stateless, name)
 		rt.env.saveRemoved(api.RemovedTopic{Name: name})
 	}

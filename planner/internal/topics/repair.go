@@ -136,7 +136,8 @@ func repair(parts []api.PartitionRead, im *cluster.Image) (out []api.PartitionRe
 	return out, true
 }
 
-// replaceAdding returns the adding replicas without Batons, and with the brokers that replace them.
+// replaceAdding returns the adding replicas of a repaired assignment. If a Baton was among them, it is removed, and the brokers that the
+// repair has put in count as adding, because they have no log yet.
 func replaceAdding(adding, before, after []int32, im *cluster.Image) []int32 {
 	out := slices.DeleteFunc(slices.Clone(adding), im.IsBaton)
 	if len(out) == len(adding) {

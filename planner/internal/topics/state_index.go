@@ -29,7 +29,8 @@ func IndexStates(states []api.StateRead) *stateIndex {
 
 func compareStates(a, b api.StateRead) int { return partition.Compare(a.ID, b.ID) }
 
-// Of returns the state of a partition, nil if none was read. A nil index has no states.
+// Of returns the state of a partition, nil if none was read. A nil index has no states. It tries the state after the last result first,
+// because a claim asks for nearly all of them in order.
 func (x *stateIndex) Of(id partition.ID) *api.StateRead {
 	if x == nil {
 		return nil
