@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// ElectLeaders starts the elections of a call. AnswerCalls replies. A call that names its leader has to be for exactly one partition.
+// ElectLeaders starts the elections of a call. AnswerCalls replies. A call that names its leader has to be for exactly one partition. A
+// call for all partitions queues only those that may need an election, so that a large cluster costs little.
 func (le *LeaderElections) ElectLeaders(token uint64, c api.ElectLeaders) {
 	if c.Candidate != nil && (c.All || len(c.Partitions) != 1) {
 		le.env.Reply(token, api.ElectLeadersReply{Err: kerr.InvalidRequest})

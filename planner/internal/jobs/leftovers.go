@@ -114,7 +114,8 @@ func blockedByUnknownLog(broker int32, topic string, l job.Leftover) blocker {
 		"continue it, because " + l.WhyItWaits(), true, advise("if these records are not needed, run `baton discard-logs %s`", topic)}
 }
 
-// continueUnknownLogs is called before a change is requested. Each log that a receiver still has by then is one that it continues.
+// continueUnknownLogs is called before a change is requested. Each log that a receiver still has by then is one that it continues. It may
+// be another topic's, so it is protected from deletion until the broker has accepted the partition.
 func (js *Jobs) continueUnknownLogs(a *activeChange) {
 	for _, c := range a.copies {
 		if js.disks.hasShown(c.broker, a.ID()) && !js.env.Reassignments.KeepsLog(a.ID(), c.broker) {

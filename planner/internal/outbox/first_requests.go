@@ -70,7 +70,8 @@ func (o *Outbox) completeBody(q *brokerQueue) *metadataBody {
 
 // firstLeaderAndISR returns the LeaderAndIsr that names all replicas that a broker hosts, except those of topics that are being deleted. It
 // also leaves out those whose logs must not be opened yet, such as one with a pending removal, and those that the broker has rejected. It
-// reports false if none is left.
+// reports false if none is left. A replica whose leader cannot be sent yet is named without one, because a broker that has just started
+// keeps only the high watermarks of the replicas in this request.
 func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	var slots []int32
 	var withoutLeader cluster.Slots
