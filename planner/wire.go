@@ -52,7 +52,7 @@ func (m *Machine) wire() {
 		WakeISRChanges:    m.isrChanges.WakeWaiting,
 		AdoptionChangesID: m.logCommands.ChangesID,
 		BrokersOfRestore:  m.restore.Brokers,
-		SkipEpochs:        m.restoreFindings.Skip,
+		SkipEpochs:        m.restoreFindings.SkipEpochs,
 	}
 	restoreEnv := &restore.Env{
 		Context:          ctx,

@@ -185,7 +185,7 @@ func (lc *LogCommands) writeStates(a *adoption, t *cluster.Topic) {
 			continue
 		}
 		next := &cluster.Partition{Known: true, Decided: lc.env.Image.RegistrationCount()}
-		next.State.Leader, next.State.LeaderEpoch, next.State.ISR = isr.NoLeader, lc.env.Findings.Skip(p.State.LeaderEpoch), holders
+		next.State.Leader, next.State.LeaderEpoch, next.State.ISR = isr.NoLeader, lc.env.Findings.SkipEpochs(p.State.LeaderEpoch), holders
 		next.State.PartitionEpoch = p.State.PartitionEpoch + 1
 		if !lc.env.Restore.active { // brokers forget the version when they restart for a restore
 			next.State.PartitionEpoch += topics.UnknownVersions

@@ -62,12 +62,12 @@ func (fi *Findings) MayHaveLeftISR(p *cluster.Partition) bool {
 
 // Above returns a leader epoch that neither a broker nor a client has seen, if newest is the highest one that is known.
 func (fi *Findings) Above(newest epoch.Leader) epoch.Leader {
-	return max(fi.Skip(newest), epoch.Leader(min(fi.epochFloor(), maxSkippedTo)))
+	return max(fi.SkipEpochs(newest), epoch.Leader(min(fi.epochFloor(), maxSkippedTo)))
 }
 
-// Skip returns a leader epoch above those that can have followed newest unseen. A partition makes only one long skip for a restore.
+// SkipEpochs returns a leader epoch above those that can have followed newest unseen. A partition makes only one long skip for a restore.
 // Further ones, as in an adoption, would take it above the floor of a restore that follows within minutes.
-func (fi *Findings) Skip(newest epoch.Leader) epoch.Leader {
+func (fi *Findings) SkipEpochs(newest epoch.Leader) epoch.Leader {
 	step := int64(UnknownEpochs)
 	if toFloor := fi.epochFloor() - int64(newest); fi.restored && fi.epochFloor() >= lowestFloor && max(toFloor, -toFloor) < step {
 		step = epochsPerControllerEpoch // the floor of the next restore gains that in a second

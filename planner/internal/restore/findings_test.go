@@ -22,7 +22,7 @@ func TestLeaderEpochsGrowOverRestoresInARow(t *testing.T) {
 			if first <= seen {
 				t.Fatalf("restore %d continues in epoch %d, and clients have seen %d", i+1, first, seen)
 			}
-			if seen = fi.Above(fi.Skip(fi.Skip(first+1))+1) + 1; i < withRecords {
+			if seen = fi.Above(fi.SkipEpochs(fi.SkipEpochs(first+1))+1) + 1; i < withRecords {
 				onDisk = first
 			}
 		}
