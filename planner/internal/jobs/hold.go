@@ -58,10 +58,10 @@ func (js *Jobs) AnswerCalls() {
 	})
 }
 
-// begun returns what a job that replaces this one inherits. It is nil if none is followed. The next job adopts the changes, and removes the
-// entries that it does not need. Moves between disks are not part of it: the caller takes them from Steps (job.Job.KeepMoves). The call
-// waits while complete is false: until the head, the steps and the throttles are read, while a start is being written, and if the job has
-// begun more than job.MaxInherited.
+// begun returns the running changes and the entries in throttle lists that a job inherits if it replaces the current one, or nil without a
+// current job. The next job finishes the changes, and removes the entries that it does not need, so an incomplete list would leave a
+// throttle behind. complete is false until /baton/job, its steps and the throttles are read, while a start is being written, and if the
+// job has begun more than job.MaxInherited. Moves between disks are left out, because the caller takes them from Steps (job.Job.KeepMoves).
 func (js *Jobs) begun() (_ *job.Inherited, complete bool) {
 	switch {
 	case js.job == nil || !js.job.NeedsController():
@@ -87,7 +87,7 @@ func (js *Jobs) begun() (_ *job.Inherited, complete bool) {
 			return nil, false
 		}
 		if p := js.env.Image.Partition(a.ID()); !a.hasStarted() || p == nil || js.asRunning(a, p).hasOnlySpares() {
-			continue
+			continue // nothing runs, or only the removal of replicas is left, which any controller finishes
 		}
 		in.Changes = append(in.Changes, job.Step{Topic: a.Topic, Created: a.Created, Partition: a.Partition, Before: a.Before, After: a.After,
 			Size: a.size, AcceptWriteStop: a.AcceptWriteStop, Cancelled: a.Cancelled || js.job.State == job.Cancelling})

@@ -124,7 +124,8 @@ func (n *copyCounts) addMove(a *activeMove) {
 	n.moveTraffic[b], n.movesLarge[b] = n.moveTraffic[b]+a.traffic, n.movesLarge[b] || a.size >= job.SmallReplica
 }
 
-// allowMove permits one large move to a broker, because a move cannot be cancelled, and loses its throttle if the job has to end it.
+// allowMove reports whether a broker may begin another move between its disks. It may run maxSmallSteps moves, of which only one is
+// large, because a move cannot be cancelled: if the job ends first, the move goes on without a throttle.
 func (n *copyCounts) allowMove(broker int32, large bool) bool {
 	return n.moves[broker] < maxSmallSteps && (!large || !n.movesLarge[broker])
 }

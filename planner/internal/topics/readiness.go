@@ -23,9 +23,10 @@ type readiness struct {
 
 func (env *Env) newReadiness() *readiness { return &readiness{written: env.Now} }
 
-// isReady reports whether all connected brokers know the leaders of a topic, or the others have not confirmed anything for too long. From
-// hurryAt on, it is enough that the topic is usable. Too long is Settings.ToldWait, or half the time that the confirmations have taken so
-// far if that is more. r is nil until the topic is written.
+// isReady reports whether the client that has created a topic can get its answer. Enough brokers always have to know the topic (suffices).
+// The other connected brokers are awaited until hurryAt, or until none has confirmed anything for too long, so that a silent one blocks no
+// client. Too long is Settings.ToldWait, or half the time that the confirmations have taken so far if that is more. isReady notes their
+// progress in r, which is nil until the topic is written.
 func (env *Env) isReady(name string, r *readiness, hurryAt api.Millis) bool {
 	t := env.Image.Topic(name)
 	if r == nil || t == nil || !env.hasLeaders(t) {
