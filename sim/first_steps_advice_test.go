@@ -139,6 +139,10 @@ var adviceSteps = []firstStep{
 		id := strings.Split((&topics{cluster: c.cluster}).topicID(), `"`)[3]
 		s := c.withEmptyTopicZnode()
 		s.remove()
+		// The verdict has the cause a moment before the record, which tells it that the id is unknown.
+		if !c.within(time.Minute, func() bool { return c.get("/baton/removed/t") != "" }) {
+			c.t.Fatal("Baton has not recorded the removal")
+		}
 		c.says(s.baton, "--topic-id")
 		s.nextBaton()
 		time.Sleep(2 * time.Minute)
