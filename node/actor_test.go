@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -31,16 +29,12 @@ type actor struct {
 	stop  context.CancelFunc
 	over  chan struct{} // closed when the campaign has returned
 	ended error         // what the campaign has returned
-
-	mu   sync.Mutex
-	last *fakeSession
+	host  string
+	last  atomic.Pointer[hookedSession]
 }
 
-func (a *actor) session() *fakeSession {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.last
-}
+// session returns the newest session.
+func (a *actor) session() *hookedSession { return a.last.Load() }
 
 func (a *actor) leads() bool { return a.current() != nil }
 
@@ -48,7 +42,7 @@ func (a *actor) current() *term.Term { return a.parts.role.State().Current() }
 
 func (a *actor) why() string { return a.parts.role.State().Reason }
 
-// join starts a node. At the test's end it is stopped.
+// join starts the campaign of a node. At the test's end it is stopped.
 func (w *world) join(t *testing.T, id int32, mode Mode, settings ...string) *actor {
 	t.Helper()
 	a := w.newActor(t, id, mode, settings...)
@@ -59,18 +53,26 @@ func (w *world) join(t *testing.T, id int32, mode Mode, settings ...string) *act
 	return a
 }
 
-// noNetwork is a network without any host.
-type noNetwork struct{}
+// onlyZooKeeper is a network in which no broker answers, so a takeover from a registered broker waits for role.ResignTime. Brokers that
+// refused connections would be retried ten times a second.
+type onlyZooKeeper struct{ Network }
 
-func (noNetwork) Listen(string) (net.Listener, error) { return nil, errTest }
+func (n onlyZooKeeper) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	if strings.HasPrefix(addr, "broker-") {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return n.Network.Dial(ctx, addr)
+}
 
-func (noNetwork) Dial(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
+// forHours is the setting of a node in a test that lets hours pass.
+var forHours = fmt.Sprint("zookeeper.session.timeout.ms=", longSession.Milliseconds())
 
 // configOf returns the configuration of a node in the world.
 func configOf(t *testing.T, id int32, mode Mode, settings ...string) *config.Config {
 	t.Helper()
-	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=zk:2181\nlisteners=PLAINTEXT://127.0.0.1:0\ncontroller.mode=%s\n%s\n",
-		id, mode, strings.Join(settings, "\n"))
+	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s:2181\nzookeeper.session.timeout.ms=6000\nlisteners=PLAINTEXT://127.0.0.1:0\n"+
+		"controller.mode=%s\n%s\n", id, zooKeeperHost, mode, strings.Join(settings, "\n"))
 	c, _, err := config.Parse(strings.NewReader(text), "test", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -86,22 +88,17 @@ func (w *world) newActor(t *testing.T, id int32, mode Mode, settings ...string) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &actor{over: make(chan struct{})}
+	a := &actor{over: make(chan struct{}), host: fmt.Sprint("10.0.1.", len(w.hosts)+1)}
+	w.hosts = append(w.hosts, a.host)
 	a.files.Store(configOf(t, id, mode, settings...))
-	o := Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(), Network: noNetwork{},
+	o := Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(), Network: onlyZooKeeper{w.net.Host(a.host)},
 		Load: func() (*config.Config, error) { return a.files.Load(), nil }}
 	a.parts = wireParts(a.files.Load(), o, standIns{
 		describe:  w.describe,
 		tryBroker: func(_ context.Context, b cluster.Broker) (liveness.Sign, error) { return w.tryBroker(id, b) },
-		connect: func(ctx context.Context) (session.Session, error) {
-			s, err := w.connect(ctx)
-			if err != nil {
-				return nil, err
-			}
-			a.mu.Lock()
-			defer a.mu.Unlock()
-			a.last = s
-			return s, nil
+		session: func(s session.Session) session.Session {
+			a.last.Store(&hookedSession{Session: s, hooks: &w.hooks, endTerm: make(chan error, 1)})
+			return a.session()
 		},
 	})
 	a.Node = a.parts.node(o)
@@ -125,8 +122,8 @@ func (w *world) describe(_ context.Context, b cluster.Broker) check.Broker {
 func (w *world) tryBroker(baton int32, b cluster.Broker) (liveness.Sign, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if f, ok := w.refusing[[2]int32{baton, b.ID}]; ok {
-		return f.sign, f.error
+	if baton == w.rejected {
+		return liveness.Rejected, errTest
 	}
 	if w.configs[b.ID] == nil {
 		return liveness.Unclear, errors.New("connection refused")

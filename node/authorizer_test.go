@@ -1,18 +1,16 @@
 package node
 
 import (
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"baton/admin"
 	"baton/check"
-	"baton/cluster"
 	"baton/internal/auth/acl"
-	"baton/zkstore"
+	"baton/node/internal/role"
 )
 
 const (
@@ -20,12 +18,8 @@ const (
 	ownACLs         = check.AuthorizerKey + "=" + kafkaAuthorizer
 )
 
-func allowRead(user string) []byte {
-	return []byte(`{"version":1,"acls":[{"principal":"` + user + `","permissionType":"Allow","operation":"Read","host":"*"}]}`)
-}
-
-func topicACL(name string, data []byte) acl.Znode {
-	return acl.Znode{Pattern: acl.Pattern{Type: acl.Topic, PatternType: acl.Literal, Name: name}, Data: data}
+func allowRead(user string) string {
+	return `{"version":1,"acls":[{"principal":"` + user + `","permissionType":"Allow","operation":"Read","host":"*"}]}`
 }
 
 // allowed asks as the endpoint does. The error is that of ACLs.
@@ -53,10 +47,7 @@ func authorizers(classes ...string) (out map[int32]map[string]string) {
 	return out
 }
 
-var (
-	orders = acl.Resource{Type: acl.Topic, Name: "orders"}
-	twoOf  = []cluster.Broker{{ID: 1, Epoch: 7}, {ID: 2, Epoch: 8}}
-)
+var orders = acl.Resource{Type: acl.Topic, Name: "orders"}
 
 func TestWithoutAnAuthorizer(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
@@ -65,12 +56,12 @@ func TestWithoutAnAuthorizer(t *testing.T) {
 		if !a.leads() || !a.closesConnections() {
 			t.Error("without brokers it has to claim, but cannot know whether they have an authorizer")
 		}
-		w.change(func(*zkstore.RoleView) { w.brokers, w.configs = twoOf, authorizers("", "") })
+		w.startTwo(authorizers("", ""))
 		time.Sleep(time.Second)
 		if acls, err := a.parts.access.ACLs(); acls != nil || err != nil {
 			t.Errorf("%v, %v", acls, err)
 		}
-		if w.aclReads != 0 {
+		if w.reached(beforeWatchACLs) != 0 {
 			t.Error("it has read ACLs")
 		}
 	})
@@ -79,8 +70,8 @@ func TestWithoutAnAuthorizer(t *testing.T) {
 // The ACLs decide, and the last known ones while ZooKeeper is offline.
 func TestKafkasAuthorizer(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers, w.configs = twoOf, authorizers("", kafkaAuthorizer)
-		w.acls = []acl.Znode{topicACL("orders", allowRead("User:alice"))}
+		w.startTwo(authorizers("", kafkaAuthorizer))
+		w.putACL("orders", allowRead("User:alice"))
 		a := w.join(t, a1, Active, ownACLs, "super.users=User:admin", "controller.broker.principals=User:broker", check.FallbackKey+"=allow")
 		expect := func(when, reader string) {
 			t.Helper()
@@ -98,24 +89,22 @@ func TestKafkasAuthorizer(t *testing.T) {
 			t.Fatalf("it does not lead: %s", a.why())
 		}
 		expect("at first", "User:alice")
-		w.change(func(*zkstore.RoleView) { w.acls[0].Data = allowRead("User:bob") })
+		w.putACL("orders", allowRead("User:bob"))
 		time.Sleep(time.Second)
 		expect("after a change", "User:bob")
 		w.setDown(true)
-		time.Sleep(time.Minute)
+		time.Sleep(3 * time.Second)
 		expect("ZooKeeper is offline", "User:bob")
-		a.session().expire()
+		w.expire(a)
 		time.Sleep(time.Minute)
 		expect("the session has expired", "User:bob")
-		w.change(func(*zkstore.RoleView) { w.acls[0].Data = allowRead("User:alice") })
+		w.putACL("orders", allowRead("User:alice"))
 		w.setDown(false)
 		time.Sleep(10 * time.Second)
 		expect("a new session", "User:alice")
 
 		// Baton would deny requests that the brokers allow. It leaves the role to them until its own configuration is changed, too.
-		w.change(func(*zkstore.RoleView) {
-			w.brokers, w.configs = []cluster.Broker{{ID: 1, Epoch: 9}, {ID: 2, Epoch: 10}}, authorizers("", "")
-		})
+		w.startTwo(authorizers("", ""))
 		time.Sleep(5 * time.Second)
 		if a.leads() || !a.closesConnections() {
 			t.Error("the brokers have no authorizer any more")
@@ -126,7 +115,7 @@ func TestKafkasAuthorizer(t *testing.T) {
 // A Baton that an earlier release let lead by this setting, without the brokers' authorizer settings, still leads and allows everything.
 func TestFallbackAllowWithoutAuthorizerSettings(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers, w.configs = twoOf, authorizers(kafkaAuthorizer, kafkaAuthorizer)
+		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
 		a := w.join(t, a1, Active, check.FallbackKey+"=allow")
 		time.Sleep(10 * time.Second)
 		if acls, err := a.parts.access.ACLs(); !a.leads() || acls != nil || err != nil {
@@ -138,22 +127,23 @@ func TestFallbackAllowWithoutAuthorizerSettings(t *testing.T) {
 // A Baton that cannot decide yet does not claim, and its endpoint closes connections instead of denying requests.
 func TestNoClaimBeforeTheACLsAreRead(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers, w.configs = twoOf, authorizers(kafkaAuthorizer, kafkaAuthorizer)
-		w.aclErr = errors.New("not authenticated")
+		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
+		w.setACLsReadable(false)
 		a := w.join(t, a1, Standby, ownACLs)
 		time.Sleep(time.Minute)
-		if w.claimed() != 0 || !a.closesConnections() || !strings.Contains(a.why(), "cannot read the ACLs in ZooKeeper: not authenticated") {
+		const why = "cannot read the ACLs in ZooKeeper: list /kafka-acl/Topic: zk: not authenticated"
+		if w.claimed() != 0 || !a.closesConnections() || !strings.Contains(a.why(), why) {
 			t.Errorf("%d claims, reason %q", w.claimed(), a.why())
 		}
 		if ready, _ := a.Ready(); ready {
 			t.Error("it is ready")
 		}
-		w.change(func(*zkstore.RoleView) { w.aclErr = nil })
+		w.setACLsReadable(true)
 		time.Sleep(5 * time.Second)
 		if !a.leads() || a.closesConnections() {
 			t.Errorf("the ACLs can be read: %q", a.why())
 		}
-		w.change(func(*zkstore.RoleView) { w.aclErr = errors.New("not authenticated") })
+		w.setACLsReadable(false)
 		time.Sleep(time.Minute)
 		if !a.leads() || a.closesConnections() {
 			t.Errorf("the last known ACLs are not used: %q", a.why())
@@ -166,7 +156,7 @@ func TestAnotherAuthorizer(t *testing.T) {
 	const own = check.AuthorizerKey + "=org.example.Own"
 	for _, class := range []string{"org.example.Own", ""} { // "": on one broker only
 		inWorld(t, 0, func(t *testing.T, w *world) {
-			w.brokers, w.configs = twoOf, authorizers(class, "org.example.Own")
+			w.startTwo(authorizers(class, "org.example.Own"))
 			a := w.join(t, a1, Active, own, "super.users=User:admin", "allow.everyone.if.no.acl.found=true")
 			time.Sleep(5 * time.Second)
 			if a.leads() || !a.closesConnections() {
@@ -186,7 +176,7 @@ func TestAnotherAuthorizer(t *testing.T) {
 					t.Errorf("%s may read: %v", user, got)
 				}
 			}
-			if w.aclReads != 0 {
+			if w.reached(beforeWatchACLs) != 0 {
 				t.Error("it has read ACLs")
 			}
 		})
@@ -196,7 +186,7 @@ func TestAnotherAuthorizer(t *testing.T) {
 // Super users are in Baton's own configuration only. Without them it would deny the requests of most clusters' brokers.
 func TestAnAuthorizerThatBatonDoesNotKnow(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers, w.configs = twoOf, authorizers(kafkaAuthorizer, kafkaAuthorizer)
+		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
 		a := w.join(t, a1, Active)
 		time.Sleep(5 * time.Second)
 		if a.leads() || !a.closesConnections() || !strings.Contains(a.why(), "set "+check.AuthorizerKey+", super.users") {
@@ -208,11 +198,12 @@ func TestAnAuthorizerThatBatonDoesNotKnow(t *testing.T) {
 // Without DescribeConfigs, Baton would not notice a migration to KRaft. It claims when one broker allows it. The active controller keeps
 // the role.
 func TestNoClaimWhileAllBrokersDenyTheirSettings(t *testing.T) {
+	const pastAllTimers = 31 * time.Minute // a node remembers the settings of a broker that has stopped for half an hour
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		denied := map[int32]map[string]string{1: {"denied": ""}, 2: {"denied": ""}}
-		w.brokers, w.configs = twoOf, denied
-		a := w.join(t, a1, Active, ownACLs)
-		time.Sleep(time.Hour)
+		w.startTwo(denied)
+		a := w.join(t, a1, Active, ownACLs, forHours)
+		time.Sleep(pastAllTimers)
 		ready, why := a.Ready()
 		for _, text := range []string{why, a.why(), fmt.Sprint(alarmTexts(a)), fmt.Sprint(a.Takeover(t.Context(), admin.Request{}, quiet))} {
 			if ready || !strings.Contains(text, "--allow-principal User:ANONYMOUS --operation DescribeConfigs --cluster") {
@@ -222,15 +213,13 @@ func TestNoClaimWhileAllBrokersDenyTheirSettings(t *testing.T) {
 		if w.claimed() != 0 {
 			t.Error("it has claimed the role")
 		}
-		w.change(func(*zkstore.RoleView) { w.configs = authorizers(kafkaAuthorizer, kafkaAuthorizer) })
-		time.Sleep(4 * time.Second)
+		w.configure(authorizers(kafkaAuthorizer, kafkaAuthorizer))
+		time.Sleep(4*time.Second + role.ResignTime)
 		if !a.leads() {
 			t.Fatalf("the ACL was added: %s", a.why())
 		}
-		w.change(func(*zkstore.RoleView) {
-			w.brokers, w.configs = []cluster.Broker{{ID: 1, Epoch: 9}, {ID: 2, Epoch: 10}}, denied
-		})
-		time.Sleep(time.Hour)
+		w.startTwo(denied)
+		time.Sleep(pastAllTimers)
 		if !a.leads() || w.claimed() != 1 {
 			t.Errorf("leads: %v, %d claims: %s", a.leads(), w.claimed(), a.why())
 		}
@@ -244,9 +233,9 @@ func TestClaimsAlthoughBrokersDenyTheirSettings(t *testing.T) {
 		check.FallbackKey + "=allow": {1: {"denied": ""}, 2: {"denied": ""}},
 	} {
 		inWorld(t, 1, func(t *testing.T, w *world) {
-			w.brokers, w.configs = twoOf, configs
+			w.startTwo(configs)
 			a := w.join(t, a1, Active, settings)
-			time.Sleep(5 * time.Second)
+			time.Sleep(5*time.Second + role.ResignTime)
 			if !a.leads() {
 				t.Errorf("%s: %s", settings, a.why())
 			}
@@ -272,14 +261,15 @@ func countAlarms(a *actor, part string) (n int) {
 
 func TestUnreadableACLs(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers, w.configs = twoOf, authorizers(kafkaAuthorizer, kafkaAuthorizer)
-		w.acls = []acl.Znode{topicACL("orders", allowRead("User:alice")), topicACL("bad", []byte(`{"version":2}`))}
+		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
+		w.putACL("orders", allowRead("User:alice"))
+		w.putACL("bad", `{"version":2}`)
 		a := w.join(t, a1, Active, ownACLs, "allow.everyone.if.no.acl.found=true")
 		time.Sleep(5 * time.Second)
 		if !a.allowed(t, "User:alice", acl.Read, orders) || a.allowed(t, "User:alice", acl.Read, acl.Resource{Type: acl.Topic, Name: "bad"}) {
 			t.Error("an unreadable znode denies its own topic, and no other")
 		}
-		w.change(func(*zkstore.RoleView) { w.acls[0].Data = []byte("garbage") })
+		w.putACL("orders", "garbage")
 		time.Sleep(time.Minute)
 		if !a.allowed(t, "User:alice", acl.Read, orders) || a.allowed(t, "User:bob", acl.Read, orders) {
 			t.Error("the last known ACLs are not in use")
@@ -289,7 +279,7 @@ func TestUnreadableACLs(t *testing.T) {
 				t.Errorf("%d alarms with %q: %q", n, part, alarmTexts(a))
 			}
 		}
-		w.change(func(*zkstore.RoleView) { w.acls = slices.Delete(w.acls, 1, 2) })
+		w.putACL("bad", "")
 		time.Sleep(time.Second)
 		if !a.allowed(t, "User:alice", acl.Read, acl.Resource{Type: acl.Topic, Name: "bad"}) {
 			t.Error("the znode was deleted")
@@ -300,22 +290,20 @@ func TestUnreadableACLs(t *testing.T) {
 // A request waits for a change that is being read, but not for long.
 func TestRequestsWaitForNewACLs(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers, w.configs = twoOf, authorizers(kafkaAuthorizer, kafkaAuthorizer)
+		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
 		a := w.join(t, a1, Standby, ownACLs)
 		time.Sleep(5 * time.Second)
-		w.mu.Lock()
-		reading := w.aclsReading
-		w.mu.Unlock()
-		reading(true)
-		time.AfterFunc(100*time.Millisecond/2, func() {
-			w.change(func(*zkstore.RoleView) { w.acls = []acl.Znode{topicACL("orders", allowRead("User:alice"))} })
-			time.Sleep(time.Millisecond)
-			reading(false)
-		})
-		if !a.allowed(t, "User:alice", acl.Read, orders) {
+		w.putACL("other", allowRead("User:bob")) // from now on, the directory of changes exists
+		synctest.Wait()
+		time.AfterFunc(50*time.Millisecond, w.suspend(a))
+		w.putACL("orders", allowRead("User:alice"))
+		if synctest.Wait(); !a.allowed(t, "User:alice", acl.Read, orders) {
 			t.Error("the new ACL does not count")
 		}
-		reading(true)
+		synctest.Wait()
+		defer w.suspend(a)()
+		w.putACL("other", allowRead("User:alice"))
+		synctest.Wait()
 		begun := time.Now()
 		if !a.allowed(t, "User:alice", acl.Read, orders) || time.Since(begun) != 100*time.Millisecond {
 			t.Errorf("waited %v", time.Since(begun))

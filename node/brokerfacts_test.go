@@ -8,8 +8,6 @@ import (
 
 	"baton/admin"
 	"baton/check"
-	"baton/cluster"
-	"baton/zkstore"
 )
 
 // Baton cannot run an authorizer other than Kafka's own. It becomes the controller only if an operator accepts what that means.
@@ -24,8 +22,7 @@ func TestBrokersWithAnAuthorizer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 1, func(t *testing.T, w *world) {
-				w.brokers = []cluster.Broker{{ID: 1, Epoch: 7}, {ID: 2, Epoch: 8}}
-				w.configs = map[int32]map[string]string{1: {}, 2: c.configs}
+				w.startTwo(map[int32]map[string]string{1: {}, 2: c.configs})
 				a := w.join(t, a1, Active, check.AuthorizerKey+"="+class)
 				time.Sleep(5 * time.Second)
 				for _, want := range []string{c.why, check.FallbackKey + "=super.users"} {
@@ -63,26 +60,25 @@ func TestAnAuthorizerInTheOwnConfiguration(t *testing.T) {
 // A claim does not wait for brokers. A later reply can end the term, and prevents further claims.
 func TestAnAuthorizerThatIsLearnedLate(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers = []cluster.Broker{{ID: 1, Epoch: 7}} // which does not reply yet
+		w.register(1) // which does not reply yet
 		a := w.join(t, a1, Standby)
 		time.Sleep(time.Second)
 		if !a.leads() {
 			t.Fatal("it waits for a broker")
 		}
-		w.change(func(*zkstore.RoleView) { w.configs[1] = map[string]string{"denied": ""} })
+		w.configure(map[int32]map[string]string{1: {"denied": ""}})
 		time.Sleep(time.Minute)
 		if a.leads() || w.now().Controller != nil || w.claimed() != 1 {
 			t.Errorf("it leads, or has claimed again: %+v, %d claims", w.now().Controller, w.claimed())
 		}
 		// With ACLs that allow DescribeConfigs, the authorizer class is known. Without an authorizer, Baton becomes the controller again.
-		w.change(func(*zkstore.RoleView) { w.configs[1] = map[string]string{check.AuthorizerKey: "org.example.Own"} })
+		w.configure(map[int32]map[string]string{1: {check.AuthorizerKey: "org.example.Own"}})
 		time.Sleep(time.Minute)
 		if a.leads() || !strings.Contains(a.why(), "org.example.Own") {
 			t.Errorf("reason %q", a.why())
 		}
-		w.change(func(*zkstore.RoleView) {
-			w.brokers, w.configs[1] = []cluster.Broker{{ID: 1, Epoch: 9}}, map[string]string{}
-		})
+		w.configure(map[int32]map[string]string{1: {}})
+		w.register(1)
 		time.Sleep(time.Minute)
 		if !a.leads() {
 			t.Errorf("the broker has no authorizer any more: %q", a.why())
@@ -93,11 +89,10 @@ func TestAnAuthorizerThatIsLearnedLate(t *testing.T) {
 // A broker that was removed permanently with this setting prevents claims only for a limited time.
 func TestABrokerRemovedDuringAMigration(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers = []cluster.Broker{{ID: 1, Epoch: 7}, {ID: 2, Epoch: 8}}
-		w.configs = map[int32]map[string]string{1: {}, 2: {check.MigrationKey: "true"}}
-		a := w.join(t, a1, Standby)
+		w.startTwo(map[int32]map[string]string{1: {}, 2: {check.MigrationKey: "true"}})
+		a := w.join(t, a1, Standby, forHours)
 		time.Sleep(5 * time.Second)
-		w.change(func(*zkstore.RoleView) { w.brokers = w.brokers[:1] })
+		w.unregister(2)
 		time.Sleep(29 * time.Minute)
 		if a.leads() {
 			t.Error("the broker may be back soon")

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,9 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
-	"baton/cluster"
 	"baton/controller"
-	"baton/node/internal/liveness"
 	"baton/planner"
 	"baton/zkstore"
 )
@@ -21,17 +20,6 @@ import (
 const a1, b2 = 2_000_001, 2_000_002
 
 func quiet(string) {}
-
-// inWorld runs a test with fake time in a cluster. The broker is the controller, unless it is 0.
-func inWorld(t *testing.T, broker int32, f func(t *testing.T, w *world)) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld()
-		if broker != 0 {
-			w.brokerClaims(broker)
-		}
-		f(t, w)
-	})
-}
 
 func holds(w *world, id int32) bool {
 	c := w.now().Controller
@@ -82,15 +70,11 @@ func TestAnExpiredSessionMakesAStandby(t *testing.T) {
 			t.Fatal("does not lead")
 		}
 		s := a.session()
-		w.mu.Lock()
-		w.during = func() { t.Error("the expired session claimed") }
-		w.mu.Unlock()
-		s.expire()
-		w.mu.Lock()
-		w.during = nil
-		w.mu.Unlock()
+		w.expire(a)
 		w.brokerClaims(1)
-		time.Sleep(5 * time.Second)
+		if time.Sleep(5 * time.Second); w.claimed() != 1 {
+			t.Error("the expired session claimed")
+		}
 		if a.leads() || !holds(w, 1) || a.session() == s {
 			t.Errorf("leads: %v", a.leads())
 		}
@@ -113,18 +97,17 @@ func TestASessionThatEndsWhileAWriteWaits(t *testing.T) {
 		time.Sleep(time.Second)
 		first := a.current()
 		answered := make(chan planner.ReplyBody, 1)
-		w.setDown(true)
+		w.suspend(a)
 		go func() {
 			b, _ := first.Call(context.Background(), planner.AlterScram{Deletions: []planner.ScramDeletion{{User: "u", Mechanism: 1}}})
 			answered <- b
 		}()
 		synctest.Wait()
-		a.session().expire()
+		w.expire(a)
 		if b, ok := (<-answered).(planner.AlterScramReply); !ok || b.Users[0].Err != kerr.RequestTimedOut {
 			t.Errorf("answered %+v", b)
 		}
 		<-first.Done()
-		w.setDown(false)
 		time.Sleep(10 * time.Second)
 		if next := a.current(); next == nil || next == first {
 			t.Error("never claimed again")
@@ -136,13 +119,7 @@ func TestASessionThatEndsWhileAWriteWaits(t *testing.T) {
 // ends. Kafka's controller does not correct this, because the znode has its own id.
 func TestNoGhostController(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		w.during = func() {
-			w.change(func(v *zkstore.RoleView) {
-				owner := w.sessions
-				v.Epoch, v.EpochVersion = v.Epoch+1, v.EpochVersion+1
-				v.Controller = &zkstore.Registration{BrokerID: a1, KRaftEpoch: -1, Owner: owner, Baton: &zkstore.BatonInfo{Name: v.Members[0].Name}}
-			})
-		}
+		w.on(afterClaim, 1, func(context.Context) error { return zkstore.ErrTaken })
 		a := w.join(t, a1, Active)
 		time.Sleep(10 * time.Second)
 		if !a.leads() || !holds(w, a1) {
@@ -151,16 +128,18 @@ func TestNoGhostController(t *testing.T) {
 	})
 }
 
-// A claim that was in progress when the hold was written must be reverted.
+// A claim that was in progress when the hold was written must fail, or be reverted.
 func TestAHoldWrittenDuringAClaimIsObeyed(t *testing.T) {
-	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.during = func() { w.change(func(v *zkstore.RoleView) { v.Hold = &zkstore.Hold{Who: "x"} }) }
-		a := w.join(t, a1, Active)
-		time.Sleep(5 * time.Second)
-		if w.claimed() != 1 || w.now().Controller != nil || a.leads() {
-			t.Errorf("%d claims, %+v", w.claimed(), w.now().Controller)
-		}
-	})
+	for when, claims := range map[moment]int{beforeClaim: 0, afterClaim: 1} {
+		inWorld(t, 0, func(t *testing.T, w *world) {
+			w.once(when, func() { w.putHold("x") })
+			a := w.join(t, a1, Active)
+			time.Sleep(5 * time.Second)
+			if w.claimed() != claims || w.now().Controller != nil || a.leads() {
+				t.Errorf("%d claims, want %d; %+v", w.claimed(), claims, w.now().Controller)
+			}
+		})
+	}
 }
 
 func TestAClaimUnderWayDoesNotSurviveAHandback(t *testing.T) {
@@ -168,10 +147,8 @@ func TestAClaimUnderWayDoesNotSurviveAHandback(t *testing.T) {
 		a := w.join(t, a1, Standby)
 		time.Sleep(time.Second)
 		answer := make(chan struct{})
-		w.mu.Lock()
-		w.during = func() { <-answer }
-		w.mu.Unlock()
-		w.change(func(v *zkstore.RoleView) { v.Controller = nil })
+		w.once(beforeClaim, func() { <-answer })
+		w.remove("/controller")
 		synctest.Wait() // the claim is in progress
 		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 		defer cancel()
@@ -245,7 +222,7 @@ func TestAFailedReleaseIsTriedAgain(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Active)
 		time.Sleep(time.Second)
-		w.failing("release", 3)
+		w.failing(beforeRelease, 3)
 		if _, err := a.Handback(context.Background(), admin.Request{Who: "x"}, quiet); !errors.Is(err, errTest) {
 			t.Errorf("%v", err)
 		}
@@ -261,7 +238,7 @@ func TestASessionThatEndsDuringAHandback(t *testing.T) {
 		a := w.join(t, a1, Active)
 		time.Sleep(time.Second)
 		w.setDown(true)
-		go func() { time.Sleep(time.Second); a.session().expire(); w.setDown(false); w.brokerClaims(1) }()
+		go func() { time.Sleep(time.Second); w.expire(a); w.setDown(false); w.brokerClaims(1) }()
 		_, err := a.Handback(context.Background(), admin.Request{Who: "x"}, quiet)
 		if err == nil {
 			t.Error("no error, although the hold was not written")
@@ -276,7 +253,7 @@ func TestASessionThatEndsDuringAHandback(t *testing.T) {
 // A term that fails releases /controller. The next claims are delayed.
 func TestFaultsBackOff(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.load = func(context.Context) error { return errTest }
+		w.failing(beforeLoad, always)
 		a := w.join(t, a1, Active)
 		time.Sleep(10*time.Second + 50*time.Millisecond)
 		if n := w.claimed(); n < 3 || n > 6 { // after 0.5, 1, 2, 4 s
@@ -285,9 +262,7 @@ func TestFaultsBackOff(t *testing.T) {
 		if w.now().Controller != nil {
 			t.Error("it holds without leading")
 		}
-		w.mu.Lock()
-		w.load = nil
-		w.mu.Unlock()
+		w.failing(beforeLoad, 0)
 		time.Sleep(time.Minute)
 		if !a.leads() {
 			t.Error("does not lead after the cure")
@@ -300,7 +275,7 @@ func TestReclaimBacksOffAndKeepsTheZnode(t *testing.T) {
 		a := w.join(t, a1, Active)
 		time.Sleep(time.Second)
 		gaps, before := w.gapCount(), w.claimed()
-		a.session().store <- controller.ErrReclaim
+		a.session().endTerm <- controller.ErrReclaim
 		synctest.Wait()
 		if w.claimed() != before {
 			t.Error("claimed again at once")
@@ -317,12 +292,12 @@ func TestARefusedReclaimGivesTheRoleUp(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Active)
 		time.Sleep(time.Second)
-		w.change(func(v *zkstore.RoleView) { v.Bad["/baton/handover"] = "x" })
+		w.put("/baton/handover", "x")
 		time.Sleep(time.Second)
 		if !a.leads() {
 			t.Fatal("what cannot be read ended a term")
 		}
-		a.session().store <- controller.ErrReclaim
+		a.session().endTerm <- controller.ErrReclaim
 		time.Sleep(2 * time.Second)
 		if w.now().Controller != nil {
 			t.Error("it holds without leading")
@@ -330,12 +305,14 @@ func TestARefusedReclaimGivesTheRoleUp(t *testing.T) {
 	})
 }
 
+// ZooKeeper keeps its sessions when it restarts, however long that takes.
 func TestZooKeeperAwayAndBack(t *testing.T) {
-	inWorld(t, 0, func(t *testing.T, w *world) {
+	file := filepath.Join(t.TempDir(), "snapshot")
+	inWorldWith(t, file, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Standby)
 		time.Sleep(time.Second)
 		first := a.current()
-		w.setDown(true)
+		w.must(w.server.Close())
 		time.Sleep(time.Minute)
 		if a.leads() {
 			t.Error("acts without a valid lease")
@@ -343,8 +320,8 @@ func TestZooKeeperAwayAndBack(t *testing.T) {
 		if ready, _ := a.Ready(); ready {
 			t.Error("ready without a valid lease")
 		}
-		w.setDown(false)
-		time.Sleep(time.Second)
+		w.startZooKeeper(file)
+		time.Sleep(5 * time.Second)
 		if a.current() != first || w.claimed() != 1 {
 			t.Errorf("another term, %d claims", w.claimed())
 		}
@@ -353,12 +330,10 @@ func TestZooKeeperAwayAndBack(t *testing.T) {
 
 func TestAStopEnds(t *testing.T) {
 	for name, before := range map[string]func(*world){
-		"while leading":          func(*world) {},
-		"with ZooKeeper offline": func(w *world) { w.setDown(true) },
-		"when the release fails": func(w *world) { w.failing("release", 1000) },
-		"with a member that never takes": func(w *world) {
-			w.change(func(v *zkstore.RoleView) { v.Members = append(v.Members, zkstore.Member{ID: 9}) })
-		},
+		"while leading":                  func(*world) {},
+		"with ZooKeeper offline":         func(w *world) { w.setDown(true) },
+		"when the release fails":         func(w *world) { w.failing(beforeRelease, always) },
+		"with a member that never takes": (*world).startIdleMember,
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 0, func(t *testing.T, w *world) {
@@ -379,7 +354,7 @@ func TestAStopEnds(t *testing.T) {
 func TestAStopDoesNotWaitForAClaimOrALoad(t *testing.T) {
 	t.Run("claim", func(t *testing.T) {
 		inWorld(t, 0, func(t *testing.T, w *world) {
-			w.during = func() { w.setDown(true) }
+			w.once(beforeClaim, func() { w.setDown(true) })
 			a := w.join(t, a1, Standby)
 			time.Sleep(time.Minute)
 			a.stop()
@@ -392,7 +367,7 @@ func TestAStopDoesNotWaitForAClaimOrALoad(t *testing.T) {
 	})
 	t.Run("load", func(t *testing.T) {
 		inWorld(t, 0, func(t *testing.T, w *world) {
-			w.load = func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+			w.on(beforeLoad, always, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() })
 			a := w.join(t, a1, Standby)
 			time.Sleep(time.Minute)
 			a.stop()
@@ -462,12 +437,12 @@ func TestAHandoverToAMemberThatNeverClaims(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Active)
 		time.Sleep(time.Second)
-		w.change(func(v *zkstore.RoleView) { v.Members = append(v.Members, zkstore.Member{ID: 9}) })
+		w.startIdleMember()
 		time.Sleep(time.Second)
 		first := a.current()
 		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 		defer cancel()
-		if err := a.Handover(ctx, 9, admin.Request{}, quiet); !errors.Is(err, context.DeadlineExceeded) {
+		if err := a.Handover(ctx, idleMember, admin.Request{}, quiet); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%v", err)
 		}
 		if a.current() != first || w.now().Handover != nil {
@@ -495,7 +470,8 @@ func TestCommandsEndWithTheProcess(t *testing.T) {
 
 func TestARoleThatCannotBeReadIsReadAgain(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		w.failing("read", 3)
+		w.put("/migration", "")
+		w.setReadable("/migration", false)
 		a := w.join(t, a1, Active)
 		time.Sleep(1500 * time.Millisecond)
 		if w.claimed() != 0 {
@@ -504,6 +480,7 @@ func TestARoleThatCannotBeReadIsReadAgain(t *testing.T) {
 		if why := a.why(); !strings.Contains(why, "cannot read the controller znodes") {
 			t.Error(why)
 		}
+		w.remove("/migration")
 		time.Sleep(10 * time.Second)
 		if !a.leads() {
 			t.Error("never read it again")
@@ -539,9 +516,8 @@ func TestStatusKnowsABatonThatHasJustStarted(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Active)
 		time.Sleep(time.Second)
-		w.mu.Lock()
-		w.view.Members = append(w.view.Members, zkstore.Member{ID: a1 + 1}) // the watch has not reported it yet
-		w.mu.Unlock()
+		w.failing(beforeRoleView, always) // the watch has not reported it yet
+		w.startIdleMember()
 		if st, err := a.Status(context.Background()); err != nil || len(st.Members) != 2 {
 			t.Errorf("%+v, %v", st.Members, err)
 		}
@@ -578,11 +554,9 @@ func TestTheDirectoryOfALeaderHasNewBrokersAtOnce(t *testing.T) {
 		if e := a.view.Endpoints("PLAINTEXT"); len(e) > 0 {
 			t.Fatalf("%+v", e)
 		}
-		a.current().Push(planner.BrokersChanged{Brokers: []cluster.Broker{
-			{ID: 1, Epoch: 11, Endpoints: []cluster.Endpoint{{Listener: "PLAINTEXT", Host: "b1", Port: 9092}}},
-		}})
+		w.register(1)
 		synctest.Wait()
-		if e := a.view.Endpoints("PLAINTEXT"); len(e) != 1 || e[0].Addr != "b1:9092" {
+		if e := a.view.Endpoints("PLAINTEXT"); len(e) != 1 || e[0].Addr != "broker-1:9092" {
 			t.Errorf("%+v", e)
 		}
 	})
@@ -591,8 +565,7 @@ func TestTheDirectoryOfALeaderHasNewBrokersAtOnce(t *testing.T) {
 // The brokers reject one Baton after the other. The role moves within ten seconds at first, and then after growing pauses.
 func TestTheRoleFollowsTheConnections(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers = []cluster.Broker{{ID: 1, Epoch: 7}, {ID: 2, Epoch: 8}}
-		w.configs = map[int32]map[string]string{1: {}, 2: {}}
+		w.startTwo(map[int32]map[string]string{1: {}, 2: {}})
 		w.join(t, a1, Standby)
 		time.Sleep(time.Second)
 		w.join(t, b2, Standby)
@@ -600,9 +573,7 @@ func TestTheRoleFollowsTheConnections(t *testing.T) {
 		holder, next := int32(a1), int32(b2)
 		for i, want := range []struct{ least, most time.Duration }{{0, 10 * time.Second}, {15 * time.Second, 25 * time.Second}, {30 * time.Second, 40 * time.Second}} {
 			begun := time.Now()
-			w.change(func(*zkstore.RoleView) {
-				w.refusing = map[[2]int32]failure{{holder, 1}: {liveness.Rejected, errTest}, {holder, 2}: {liveness.Rejected, errTest}}
-			})
+			w.reject(holder)
 			for !holds(w, next) && time.Since(begun) < time.Minute {
 				time.Sleep(100 * time.Millisecond)
 			}

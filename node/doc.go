@@ -29,5 +29,6 @@
 // Facts go up as values: a part returns copies, and signals a change on a channel. What starts and ends with the process is listed in
 // processDuties, with a session in sessionDuties, and with a term in term.Term.Start.
 //
-// Tests: world_test.go simulates the controller znodes in memory. The scenarios of campaign_test.go run several nodes on it with fake time.
+// The tests use the embedded ZooKeeper and fake time. Those of the campaign run in a world (world_test.go), whose brokers only register.
+// The stories run whole Batons with simulated brokers (site_test.go).
 package node

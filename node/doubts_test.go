@@ -3,16 +3,15 @@ package node
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/check"
-	"baton/cluster"
 	"baton/config"
 	"baton/internal/connect/secure/sasl"
 	"baton/wire"
-	"baton/zkstore"
 )
 
 func frameOf(t *testing.T, req kmsg.Request) []byte {
@@ -33,7 +32,7 @@ func (a *actor) denies(t *testing.T) bool {
 
 func TestAnotherAuthorizerDeniesNothing(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers, w.configs = twoOf, authorizers("org.example.Own", "org.example.Own")
+		w.startTwo(authorizers("org.example.Own", "org.example.Own"))
 		a := w.join(t, a1, Active, check.AuthorizerKey+"=org.example.Own", check.FallbackKey+"=super.users")
 		time.Sleep(5 * time.Second)
 		if !a.leads() || a.closesConnections() || a.denies(t) {
@@ -45,7 +44,7 @@ func TestAnotherAuthorizerDeniesNothing(t *testing.T) {
 // The last known ACLs allow requests, but only the current ones deny them.
 func TestOutdatedACLsDenyNothing(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers, w.configs = twoOf, authorizers(kafkaAuthorizer, kafkaAuthorizer)
+		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
 		a := w.join(t, a1, Standby, ownACLs)
 		after := func(what string, denies bool, change func()) {
 			t.Helper()
@@ -58,15 +57,20 @@ func TestOutdatedACLsDenyNothing(t *testing.T) {
 		after("the start", true, func() {})
 		after("ZooKeeper is offline", false, func() { w.setDown(true) })
 		after("ZooKeeper is online", true, func() { w.setDown(false) })
-		after("a change is being read", false, func() { w.readingACLs(true) })
-		after("it is read", true, func() { w.readingACLs(false) })
-		after("they cannot be listed", false, func() { w.change(func(*zkstore.RoleView) { w.aclErr = zkstore.ErrInvalid }) })
-		after("they can be listed", true, func() { w.change(func(*zkstore.RoleView) { w.aclErr = nil }) })
+		w.putACL("orders", allowRead("User:alice")) // from now on, the directory of changes exists
+		synctest.Wait()
+		resume := w.suspend(a)
+		w.putACL("orders", allowRead("User:bob"))
+		if time.Sleep(time.Second); a.denies(t) {
+			t.Error("it denies while a change is being read")
+		}
+		after("it is read", true, resume)
+		after("they cannot be listed", false, func() { w.setACLsReadable(false) })
+		after("they can be listed", true, func() { w.setACLsReadable(true) })
 		after("a broker has a principal builder", false, func() {
-			w.change(func(*zkstore.RoleView) {
-				w.brokers, w.configs = []cluster.Broker{{ID: 1, Epoch: 9}}, authorizers(kafkaAuthorizer)
-				w.configs[1]["principal.builder.class"] = "org.example.Names"
-			})
+			w.configure(map[int32]map[string]string{1: {check.AuthorizerKey: kafkaAuthorizer, "principal.builder.class": "org.example.Names"}})
+			w.unregister(2)
+			w.register(1)
 		})
 	})
 }
@@ -93,22 +97,12 @@ func TestLoginsThatBrokersMayAccept(t *testing.T) {
 			}
 		}
 		expect("without brokers", map[string]bool{sasl.Plain: false, "OAUTHBEARER": false, sasl.ScramSHA256: false})
-		w.change(func(*zkstore.RoleView) {
-			w.brokers = []cluster.Broker{{ID: 1, Epoch: 7, Endpoints: []cluster.Endpoint{{Listener: "APPS", Protocol: 2}}}}
-			w.configs = map[int32]map[string]string{1: {"sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER"}}
-		})
+		w.configure(map[int32]map[string]string{1: {"sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER"}})
+		w.registerListener(1, "APPS", "SASL_PLAINTEXT")
 		expect("a broker has OAUTHBEARER", map[string]bool{sasl.Plain: true, "OAUTHBEARER": false, sasl.ScramSHA256: true})
 		const relayed = "APPS, clients that log in with OAUTHBEARER (relayed to a broker)"
 		if got := a.parts.access.ListenerAccess(); len(got) != 2 || !strings.Contains(got[0].String(), relayed) {
 			t.Errorf("access: %v", got)
 		}
 	})
-}
-
-// readingACLs tells the last WatchACLs that a change of the ACLs was reported, or has been read.
-func (w *world) readingACLs(on bool) {
-	w.mu.Lock()
-	reading := w.aclsReading
-	w.mu.Unlock()
-	reading(on)
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -23,7 +22,7 @@ func TestAStableTermForgetsFailures(t *testing.T) {
 			{time.Second, 500 * time.Millisecond}, {50 * time.Second, time.Second}, {time.Second, 2 * time.Second}, {70 * time.Second, 500 * time.Millisecond},
 		} {
 			time.Sleep(c.lasts)
-			a.session().store <- errTest
+			a.session().endTerm <- errTest
 			if time.Sleep(c.pause - time.Millisecond); a.leads() || w.now().Controller != nil {
 				t.Errorf("%+v: it has claimed too early, or kept /controller", c)
 			}
@@ -39,7 +38,7 @@ func TestAStableTermForgetsFailures(t *testing.T) {
 
 func TestAFailedClaimIsRepeatedAfterAPause(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.failing("claim", 4)
+		w.failing(beforeClaim, 4)
 		a := w.join(t, a1, Standby)
 		if time.Sleep(7 * time.Second); a.leads() || !strings.Contains(a.why(), "cannot claim /controller") {
 			t.Errorf("leads: %v, %q", a.leads(), a.why())
@@ -55,7 +54,7 @@ func TestAFailedBatonLeavesTheRoleToABroker(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Active)
 		time.Sleep(time.Second)
-		a.session().store <- errTest
+		a.session().endTerm <- errTest
 		synctest.Wait()
 		w.brokerClaims(1)
 		if time.Sleep(10 * time.Second); a.leads() || countAlarms(a, "failed as controller") != 1 {
@@ -72,15 +71,14 @@ func TestAConsentToAnOfflineBatonIsWithdrawn(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Active)
 		time.Sleep(time.Second)
-		w.failing("consent", 1)
-		w.change(func(v *zkstore.RoleView) {
-			v.Members, v.Handover = append(v.Members, zkstore.Member{ID: 9}), &zkstore.Handover{To: 9}
-		})
+		w.failing(beforeConsent, 1)
+		w.startIdleMember()
+		w.must(w.store.PutHandover(t.Context(), zkstore.Handover{To: idleMember}))
 		if time.Sleep(time.Second); w.now().Handover.Consent != w.now().Epoch || w.now().Handover.From != a1 {
 			t.Fatalf("%+v", w.now().Handover)
 		}
-		w.failing("clear handover", 1)
-		w.change(func(v *zkstore.RoleView) { v.Members = slices.Clone(v.Members[:1]) })
+		w.failing(beforeClearHandover, 1)
+		w.stopIdleMember()
 		if time.Sleep(time.Second); w.now().Handover != nil || !a.leads() {
 			t.Errorf("%+v", w.now().Handover)
 		}

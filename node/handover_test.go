@@ -3,13 +3,11 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"baton/admin"
-	"baton/zkstore"
 )
 
 // A handover does not wait for a Baton that has stopped, even if that happens while the handover is written.
@@ -19,20 +17,18 @@ func TestAHandoverEndsWhenItsSuccessorStops(t *testing.T) {
 			inWorld(t, 0, func(t *testing.T, w *world) {
 				a := w.join(t, a1, Active)
 				time.Sleep(time.Second)
-				w.change(func(v *zkstore.RoleView) { v.Members = append(v.Members, zkstore.Member{ID: 9}) })
+				w.startIdleMember()
 				time.Sleep(time.Second)
-				stops := func() { w.change(func(v *zkstore.RoleView) { v.Members = slices.Clone(v.Members[:1]) }) }
-				w.change(func(*zkstore.RoleView) {
-					w.offering = func() {
-						time.AfterFunc(after, stops)
-						time.Sleep(time.Millisecond)
-					}
+				w.once(beforeOffer, func() {
+					time.AfterFunc(after, w.stopIdleMember)
+					time.Sleep(time.Millisecond)
 				})
 				begun := time.Now()
 				if byOperator {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					defer cancel()
-					if err := a.Handover(ctx, 9, admin.Request{}, quiet); err == nil || !strings.Contains(err.Error(), "has stopped") || !a.leads() {
+					err := a.Handover(ctx, idleMember, admin.Request{}, quiet)
+					if err == nil || !strings.Contains(err.Error(), "has stopped") || !a.leads() {
 						t.Errorf("%s: %v, leads: %v", name, err, a.leads())
 					}
 				} else {
@@ -63,10 +59,10 @@ func TestAHandoverIsNoReplacement(t *testing.T) {
 				t.Errorf("after the handover to %d: %v, %v", to, replaced(a), replaced(b))
 			}
 		}
-		w.change(func(v *zkstore.RoleView) { v.Members = append(v.Members, zkstore.Member{ID: 9}) })
+		w.startIdleMember()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := a.Handover(ctx, 9, admin.Request{}, quiet); err == nil {
+		if err := a.Handover(ctx, idleMember, admin.Request{}, quiet); err == nil {
 			t.Fatal("no error")
 		}
 		w.brokerClaims(1)
@@ -79,7 +75,7 @@ func TestAHandoverIsNoReplacement(t *testing.T) {
 // A command whose caller has given up while the campaign was busy is not carried out later.
 func TestAnAbandonedHandbackChangesNothing(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.during = func() { time.Sleep(3 * time.Second) }
+		w.once(beforeClaim, func() { time.Sleep(3 * time.Second) })
 		a := w.join(t, a1, Standby)
 		time.Sleep(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -2,12 +2,11 @@ package node
 
 import (
 	"errors"
+	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"time"
-
-	"baton/cluster"
-	"baton/zkstore"
 )
 
 // A second process with the id of a running one reports that and does not claim, whatever its name is and which controller is active.
@@ -22,7 +21,7 @@ func TestASecondProcessWithTheSameID(t *testing.T) {
 				if b.leads() || a.leads() != (broker == 0) || w.claimed() > 1 {
 					t.Errorf("a leads: %v, b leads: %v, %d claims", a.leads(), b.leads(), w.claimed())
 				}
-				if ready, why := b.Ready(); ready || !strings.Contains(why, "id 2000001 is in use by baton-2000001") {
+				if ready, why := b.Ready(); ready || !strings.Contains(why, `id 2000001 is in use by "baton-2000001"`) {
 					t.Errorf("ready: %v, %q", ready, why)
 				}
 				a.stop()
@@ -41,14 +40,13 @@ func TestAProcessThatDoesNotAnswerIsReplaced(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Standby)
 		time.Sleep(time.Second)
-		w.mu.Lock()
-		w.dead[a.session().id] = true
-		w.mu.Unlock()
+		resume := w.suspend(a)
 		b := w.join(t, a1, Standby)
 		time.Sleep(time.Second)
 		if !b.leads() || w.gapCount() != 0 {
 			t.Fatalf("b leads: %v, %d gaps", b.leads(), w.gapCount())
 		}
+		resume()
 		time.Sleep(time.Minute)
 		if a.leads() || !b.leads() || w.claimed() != 2 {
 			t.Errorf("a leads: %v, b leads: %v, %d claims", a.leads(), b.leads(), w.claimed())
@@ -58,7 +56,7 @@ func TestAProcessThatDoesNotAnswerIsReplaced(t *testing.T) {
 
 func TestTheIDOfABroker(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.taken = &zkstore.BrokerIDError{ID: a1, Why: "x"}
+		w.register(a1)
 		a := w.join(t, a1, Active)
 		<-a.over // it refuses to start
 		var wrong interface{ WrongConfiguration() bool }
@@ -69,12 +67,12 @@ func TestTheIDOfABroker(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Active)
 		time.Sleep(time.Second)
-		w.change(func(*zkstore.RoleView) { w.brokers = []cluster.Broker{{ID: a1, Epoch: 9}} }) // started with a Baton's id
+		w.register(a1) // a broker was started with a Baton's id
 		time.Sleep(5 * time.Second)
 		if a.leads() || w.now().Controller != nil {
 			t.Error("it is active although a broker has its id")
 		}
-		w.change(func(*zkstore.RoleView) { w.brokers = nil })
+		w.unregister(a1)
 		time.Sleep(5 * time.Second)
 		if !a.leads() {
 			t.Error("it does not lead after the broker was stopped")
@@ -85,15 +83,18 @@ func TestTheIDOfABroker(t *testing.T) {
 // A Baton that could not be the controller does not interrupt a working one.
 func TestABatonThatCouldNotLead(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		w.unfit = errTest
+		putState := func(controllerEpoch int32) {
+			w.put("/brokers/topics/t/partitions/0/state",
+				fmt.Sprintf(`{"version":1,"controller_epoch":%d,"leader":1,"leader_epoch":0,"isr":[1]}`, controllerEpoch))
+		}
+		w.put("/brokers/topics/t", `{"version":1,"partitions":{"0":[1]}}`)
+		putState(math.MaxInt32)
 		a := w.join(t, a1, Active)
 		time.Sleep(time.Minute / 2)
-		if w.claimed() != 0 || !strings.Contains(a.why(), errTest.Error()) {
+		if w.claimed() != 0 || !strings.Contains(a.why(), "too close to the largest value") {
 			t.Errorf("%d claims, %q", w.claimed(), a.why())
 		}
-		w.mu.Lock()
-		w.unfit = nil
-		w.mu.Unlock()
+		putState(6)
 		time.Sleep(time.Minute)
 		if !a.leads() {
 			t.Error("it never looks again")

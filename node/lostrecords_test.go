@@ -77,9 +77,8 @@ func TestLosses(t *testing.T) {
 // That there were more losses than the znode has is confirmed only by an operator who was shown that.
 func TestIncompleteLosses(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.mu.Lock()
-		w.losses.Incomplete = true
-		w.mu.Unlock()
+		w.must(w.store.EnsurePaths(t.Context()))
+		w.must(w.store.ChangeLosses(t.Context(), func(l *loss.Record) { l.Incomplete = true }))
 		a := w.join(t, a1, Standby)
 		time.Sleep(time.Second)
 		for _, shown := range []bool{false, true} {

@@ -8,9 +8,6 @@ import (
 
 	"baton/admin"
 	"baton/check"
-	"baton/cluster"
-	"baton/epoch"
-	"baton/zkstore"
 )
 
 // The settings of the brokers are known before Baton takes over from one of them.
@@ -26,7 +23,7 @@ func TestTakingTheRoleFromABroker(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 1, func(t *testing.T, w *world) {
-				w.brokers, w.configs = []cluster.Broker{{ID: 1, Epoch: 7}, {ID: 2, Epoch: 8}}, c.configs
+				w.startTwo(c.configs)
 				a := w.join(t, a1, Active)
 				time.Sleep(5 * time.Second)
 				if (w.claimed() == 1) != (c.why == "") || !strings.Contains(a.why(), c.why) {
@@ -45,19 +42,18 @@ func TestTakingTheRoleFromABroker(t *testing.T) {
 // If a broker reports the flag after the claim, the term ends. While a broker has the flag, no Baton claims.
 func TestABrokerInMigrationMode(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		registers := func(incarnation epoch.Broker, flag string) {
-			w.change(func(*zkstore.RoleView) {
-				w.brokers = []cluster.Broker{{ID: 1, Epoch: 7}, {ID: 2, Epoch: incarnation}}
-				w.configs[1], w.configs[2] = map[string]string{}, map[string]string{check.MigrationKey: flag}
-			})
+		registers := func(flag string) {
+			w.configure(map[int32]map[string]string{1: {}, 2: {check.MigrationKey: flag}})
+			w.register(2)
 		}
-		registers(1, "false")
+		w.register(1)
+		registers("false")
 		a, b := w.join(t, a1, Standby), w.join(t, b2, Active)
 		time.Sleep(time.Second)
 		if a.leads() == b.leads() {
 			t.Fatal("no Baton is active, or both are")
 		}
-		registers(2, "true")
+		registers("true")
 		time.Sleep(10 * time.Second)
 		// The Baton that gets the reply later may claim once more before that.
 		claims := w.claimed()
@@ -69,12 +65,12 @@ func TestABrokerInMigrationMode(t *testing.T) {
 				t.Errorf("reason %q", why)
 			}
 		}
-		w.change(func(*zkstore.RoleView) { w.brokers = w.brokers[:1] }) // it restarts
+		w.unregister(2) // it restarts
 		time.Sleep(10 * time.Second)
 		if w.claimed() != claims {
 			t.Error("a Baton claims while the broker is offline")
 		}
-		registers(3, "false") // rolled back
+		registers("false") // rolled back
 		time.Sleep(10 * time.Second)
 		if a.leads() == b.leads() {
 			t.Error("no Baton is active after the migration was rolled back, or both are")

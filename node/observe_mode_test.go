@@ -2,18 +2,18 @@ package node
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
 	"baton/admin"
-	"baton/zkstore"
 )
 
 // A Baton in mode observe does not claim before an operator has run takeover on any Baton of the cluster. This remains after restarts.
 func TestObserve(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Observe)
-		w.change(func(v *zkstore.RoleView) { v.Controller = nil }) // the broker that is the controller restarts
+		w.remove("/controller") // the broker that is the controller restarts
 		time.Sleep(20 * time.Second)
 		if w.claimed() != 0 {
 			t.Fatal("it claimed by itself")
@@ -27,8 +27,8 @@ func TestObserve(t *testing.T) {
 		if err := a.Takeover(t.Context(), admin.Request{Who: "ann"}, quiet); err != nil || !a.leads() {
 			t.Fatalf("takeover: %v", err)
 		}
-		if w.takeover == nil || w.takeover.Who != "ann" {
-			t.Errorf("recorded: %+v", w.takeover)
+		if record := w.get("/baton/takeover"); !strings.Contains(record, `"who":"ann"`) {
+			t.Errorf("recorded: %s", record)
 		}
 		a.stop() // hands over
 		<-a.over
@@ -133,7 +133,7 @@ func TestTakeBack(t *testing.T) {
 		takeover()
 		restart()
 		after(3*time.Second, true, false, "an operator's takeover has ended the pauses")
-		w.change(func(v *zkstore.RoleView) { v.Hold = &zkstore.Hold{Who: "ann"} })
+		w.putHold("ann")
 		restart()
 		after(5*time.Minute, false, false, "after a hand-back")
 	})

@@ -1,14 +1,13 @@
 package node
 
 import (
+	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"baton/admin"
-	"baton/zkstore"
 )
 
 // The active controller returns a snapshot even while ZooKeeper is offline, and reports what is missing. A standby returns the active
@@ -27,6 +26,7 @@ func TestSnapshot(t *testing.T) {
 			t.Errorf("of the standby: %v", err)
 		}
 		w.setDown(true)
+		time.Sleep(6 * time.Second) // the lease ends
 		begun := time.Now()
 		d, err = a.Snapshot(t.Context(), []string{"x"})
 		if err != nil || d.Doubt == "" || d.Unread == "" || len(d.Only) != 1 {
@@ -68,12 +68,7 @@ func TestActive(t *testing.T) {
 			{"127.0.0.1:9190", here, true, "accepts connections from that host only"},
 			{"127.0.0.1:9190", "h", false, "only its own host h can reach"},
 		} {
-			w.change(func(v *zkstore.RoleView) {
-				v.Members = slices.Clone(v.Members)
-				for i := range v.Members {
-					v.Members[i].Admin, v.Members[i].Host = c.admin, c.host
-				}
-			})
+			w.put(fmt.Sprint("/baton/members/", a1), fmt.Sprintf(`{"name":"baton-2000001","admin":%q,"host":%q}`, c.admin, c.host))
 			time.Sleep(time.Second)
 			p, err := b.Active(c.remote)
 			if c.want == "" && (p == nil || err != nil) || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,16 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
-	"baton/cluster"
 	"baton/planner"
 	"baton/topicconfig"
-	"baton/zkstore"
 )
 
 // A term decides by the oldest protocol of the brokers, also if they report it after the claim.
 func TestTermsDecideByTheBrokersProtocol(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers = []cluster.Broker{{ID: 1, Epoch: 7}}
+		w.register(1)
 		a := w.join(t, a1, Standby)
 		time.Sleep(time.Second)
 		decides := func() (s planner.Settings) {
@@ -31,7 +28,7 @@ func TestTermsDecideByTheBrokersProtocol(t *testing.T) {
 		if s := decides(); !s.TopicIDs || s.Inherited.Release != (topicconfig.Release{Major: 3, Minor: 9}) {
 			t.Fatalf("no broker has answered, and the default protocol has topic ids: %+v", s)
 		}
-		w.change(func(*zkstore.RoleView) { w.configs[1] = map[string]string{"inter.broker.protocol.version": "2.4"} })
+		w.configure(map[int32]map[string]string{1: {"inter.broker.protocol.version": "2.4"}})
 		for range 60 {
 			time.Sleep(time.Second)
 			a.parts.brokers.PlannerSettings() // another reader must not hide the change from the term
@@ -51,9 +48,10 @@ func TestTermsDecideByTheBrokersProtocol(t *testing.T) {
 // Clients do not wait until a claim has loaded the cluster. A broker replies to them.
 func TestViewsWhileLoading(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.brokers, w.configs[1] = []cluster.Broker{{ID: 1, Epoch: 11}}, map[string]string{}
+		w.configure(map[int32]map[string]string{1: {}})
+		w.register(1)
 		loaded := make(chan struct{})
-		w.load = func(context.Context) error { <-loaded; return nil }
+		w.once(beforeLoad, func() { <-loaded })
 		a := w.join(t, a1, Standby)
 		time.Sleep(time.Second)
 		begun, metadata := time.Now(), frameOf(t, kmsg.NewPtrMetadataRequest())
@@ -65,9 +63,6 @@ func TestViewsWhileLoading(t *testing.T) {
 		}
 		close(loaded)
 		time.Sleep(time.Second)
-		a.current().Push(planner.BrokersChanged{Brokers: []cluster.Broker{
-			{ID: 1, Epoch: 11, Endpoints: []cluster.Endpoint{{Listener: "PLAINTEXT", Host: "broker-1", Port: 9092}}}}})
-		synctest.Wait()
 		if reply, err := a.server.Handle(t.Context(), "PLAINTEXT", metadata); !bytes.Contains(reply, []byte("broker-1")) {
 			t.Errorf("the reply is not from the image: %q, %v", reply, err)
 		}

@@ -6,21 +6,12 @@ import (
 	"time"
 
 	"baton/check"
-	"baton/cluster"
 	"baton/config"
-	"baton/epoch"
 	"baton/internal/auth/acl"
-	"baton/zkstore"
 )
 
 var withApps = []string{"listeners=PLAINTEXT://127.0.0.1:0,APPS://127.0.0.2:0",
 	"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,APPS:PLAINTEXT"}
-
-// register replaces the registered brokers, and gives the nodes time to notice it.
-func (w *world) register(brokers ...cluster.Broker) {
-	w.change(func(*zkstore.RoleView) { w.brokers = brokers })
-	time.Sleep(5 * time.Second)
-}
 
 func (a *actor) countsAsBroker(principal string) bool {
 	acls, _ := a.parts.access.ACLs()
@@ -35,7 +26,7 @@ func TestUsersOfTheFilesApplyWhenABrokerRestarts(t *testing.T) {
 			"listener.name.plaintext.plain.sasl.jaas.config=a.PlainLoginModule required password=x username=" + user + ";"}
 	}
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.configs = authorizers("x.A", "x.A")
+		w.configure(authorizers("x.A", "x.A"))
 		a := w.join(t, a1, Observe, files("old")...)
 		go a.parts.access.FollowFiles(t.Context())
 		expect := func(when string, want ...string) {
@@ -45,13 +36,16 @@ func TestUsersOfTheFilesApplyWhenABrokerRestarts(t *testing.T) {
 				t.Errorf("%s, %v have the rights of brokers, want %v", when, got, want)
 			}
 		}
-		w.register(cluster.Broker{ID: 1, Epoch: 1}, cluster.Broker{ID: 2, Epoch: 2})
+		w.register(1, 2)
+		time.Sleep(5 * time.Second)
 		a.files.Store(configOf(t, a1, Observe, files("new")...))
 		time.Sleep(time.Minute)
 		expect("before a restart", "old", "old-admin")
-		w.register(cluster.Broker{ID: 1, Epoch: 3}, cluster.Broker{ID: 2, Epoch: 2})
+		w.register(1)
+		time.Sleep(5 * time.Second)
 		expect("during the rolling restart", "old", "new", "new-admin")
-		w.register(cluster.Broker{ID: 1, Epoch: 5}, cluster.Broker{ID: 2, Epoch: 4})
+		w.register(1, 2)
+		time.Sleep(5 * time.Second)
 		expect("when all brokers have restarted since", "new", "new-admin")
 	})
 }
@@ -59,11 +53,14 @@ func TestUsersOfTheFilesApplyWhenABrokerRestarts(t *testing.T) {
 func TestListenerThatTheBrokersHaveSecured(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Observe, withApps...)
-		for protocol, want := range [][]string{nil, {config.NoLogin}} { // PLAINTEXT, then SSL
-			w.register(cluster.Broker{ID: 1, Epoch: epoch.Broker(1 + protocol),
-				Endpoints: []cluster.Endpoint{{Listener: "APPS", Protocol: int16(protocol)}}})
-			if got := a.parts.access.BrokerFacts("APPS").Retired; !slices.Equal(got, want) {
-				t.Errorf("with protocol %d, %q is retired, want %q", protocol, got, want)
+		for _, c := range []struct {
+			protocol string
+			retired  []string
+		}{{"PLAINTEXT", nil}, {"SSL", []string{config.NoLogin}}} {
+			w.registerListener(1, "APPS", c.protocol)
+			time.Sleep(5 * time.Second)
+			if got := a.parts.access.BrokerFacts("APPS").Retired; !slices.Equal(got, c.retired) {
+				t.Errorf("with protocol %s, %q is retired, want %q", c.protocol, got, c.retired)
 			}
 		}
 	})

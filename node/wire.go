@@ -67,9 +67,9 @@ type parts struct {
 	server     *server.Server
 }
 
-// standIns replace ZooKeeper and the brokers in tests. nil is the real thing.
+// standIns let tests inject faults into each ZooKeeper session, and answer for the brokers. nil is the real thing.
 type standIns struct {
-	connect   func(context.Context) (session.Session, error)
+	session   func(session.Session) session.Session
 	describe  func(context.Context, cluster.Broker) check.Broker
 	tryBroker func(context.Context, cluster.Broker) (liveness.Sign, error)
 }
@@ -83,8 +83,12 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.config.Store(cfg)
 	env := process.Env{Config: p.config.Load, Log: o.Log, Metrics: o.Metrics, Network: cmp.Or[Network](o.Network, process.TCP{}),
 		Stopped: p.role.Stopped()}
-	if with.connect == nil {
-		with.connect = func(ctx context.Context) (session.Session, error) { return p.connect(ctx, o.MaxBatch) }
+	connect := func(ctx context.Context) (session.Session, error) {
+		s, err := p.connect(ctx, o.MaxBatch)
+		if err == nil && with.session != nil {
+			s = with.session(s)
+		}
+		return s, err
 	}
 	if with.describe == nil {
 		with.describe = func(ctx context.Context, b cluster.Broker) check.Broker {
@@ -124,7 +128,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged, ShuttingDown: p.crashes.ShuttingDown,
 		Day: new(timeline.Day)}
 	p.campaign = role.NewCampaign(role.Options{Env: env, Published: p.role, Alarms: p.alarms, Journal: p.journal, Batons: p.batons,
-		Brokers: p.brokers, Access: p.access, Liveness: p.liveness, Connect: with.connect, Duties: p.sessionDuties(), Memory: p.memory,
+		Brokers: p.brokers, Access: p.access, Liveness: p.liveness, Connect: connect, Duties: p.sessionDuties(), Memory: p.memory,
 		AwaitResignation: func(ctx context.Context, b cluster.Broker) error {
 			return p.security.Prober(role.ResignTime).AwaitResignation(ctx, brokers.Address(b, env.Config().ControllerListener()))
 		},

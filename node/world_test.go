@@ -3,117 +3,242 @@ package node
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
+	"fmt"
+	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
 
-	"baton/cluster"
+	"github.com/go-zookeeper/zk"
+	"go.uber.org/zap"
+
 	"baton/internal/auth/acl"
-	"baton/node/internal/liveness"
+	"baton/internal/testkit/bubble"
+	"baton/internal/testkit/testcluster"
+	"baton/jute"
+	"baton/simbroker"
+	"baton/zkserver"
 	"baton/zkstore"
 )
 
-// world simulates the controller znodes for several nodes. It checks the conditions of zkstore's transactions.
+const zooKeeperHost, toolHost = "10.0.9.1", "10.0.8.1"
+
+// world is an embedded ZooKeeper in fake time, for the campaigns of several nodes. Its brokers are only znodes: the test registers them,
+// makes them the controller, and chooses their replies.
 type world struct {
-	mu       sync.Mutex
-	view     zkstore.RoleView
-	changed  chan struct{}
-	down     bool // ZooKeeper is offline
-	sessions int64
-	claims   int
-	gaps     int            // how often there was no controller
-	during   func()         // runs once in the middle of the next claim
-	offering func()         // runs before each offer of a handover is written
-	fail     map[string]int // operation → how often it will fail
-	load     func(context.Context) error
-	loads    int
-	asBroker []int32 // Batons in /brokers/ids
-	looks    int     // for expired tokens
+	t      *testing.T
+	net    *simbroker.Memory
+	server *zkserver.Server
+	conn   *zk.Conn         // writes znodes as brokers and tools do
+	store  *zkstore.Session // reads and writes Baton's znodes
+	hosts  []string         // of the nodes
+	hooks
 
-	takeover *zkstore.Takeover // an operator has run `takeover`
-	returns  zkstore.Returns
-	losses   zkstore.Losses
+	claims atomic.Int32 // how often a Baton has created /controller
+	gaps   atomic.Int32 // how often a transaction has left no /controller
 
-	taken   error          // a broker has the id
-	dead    map[int64]bool // sessions whose process was killed
-	brokers []cluster.Broker
+	mu      sync.Mutex
 	configs map[int32]map[string]string // the settings of the brokers; a missing one does not reply
-	// refusing are the pairs of a Baton and a broker that it cannot work with.
-	refusing map[[2]int32]failure
-	unfit    error // the result of Survey
-
-	acls     []acl.Znode // all there are
-	aclErr   error       // the result of WatchACLs
-	aclReads int
-	// aclsReading is what the last WatchACLs was given.
-	aclsReading func(bool)
+	// rejected is the Baton whose logins all brokers reject, 0 if there is none.
+	rejected int32
 }
 
-func newWorld() *world {
-	return &world{changed: make(chan struct{}), fail: map[string]int{}, dead: map[int64]bool{}, configs: map[int32]map[string]string{},
-		view: zkstore.RoleView{Epoch: 5, EpochVersion: 5, Bad: map[string]string{}}}
+// inWorld runs a test in a cluster at controller epoch 5. Then the broker becomes the controller, unless it is 0.
+func inWorld(t *testing.T, broker int32, test func(*testing.T, *world)) {
+	inWorldWith(t, "", broker, test)
 }
 
-// failure is the result of a test that fails.
-type failure struct {
-	sign liveness.Sign
-	error
+// inWorldWith is inWorld with a ZooKeeper that keeps its data in a file.
+func inWorldWith(t *testing.T, file string, broker int32, test func(*testing.T, *world)) {
+	bubble.Test(t, func(t *testing.T) {
+		w := &world{t: t, net: simbroker.NewMemory()}
+		w.startZooKeeper(file)
+		w.conn = testcluster.ConnectInFakeTime(t, w.net, zooKeeperHost, toolHost)
+		var err error
+		w.store, err = zkstore.Connect(context.Background(), zkstore.Config{Servers: []string{zooKeeperHost + ":2181"},
+			SessionTimeout: longSession, Log: zap.NewNop(), Dialer: simbroker.ZooKeeperDialer(w.net.Host(toolHost))})
+		w.must(err)
+		t.Cleanup(w.store.Close)
+		w.put("/cluster/id", `{"version":"1","id":"c"}`)
+		w.put("/controller_epoch", "5")
+		if broker != 0 {
+			w.brokerClaims(broker)
+		}
+		test(t, w)
+	})
 }
 
-var errTest = errors.New("for the test")
+// longSession is the session time-out of clients that should rarely renew their lease, because a test lets hours pass.
+const longSession = 10 * time.Minute
 
-// change changes the world and notifies all watches.
-func (w *world) change(f func(v *zkstore.RoleView)) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	before := w.view.Controller
-	f(&w.view)
-	if before != nil && w.view.Controller == nil {
-		w.gaps++
+func (w *world) startZooKeeper(file string) {
+	w.server = testcluster.ServeOnHost(w.t, w.net, zooKeeperHost,
+		zkserver.Options{TickTime: time.Second, MaxSession: longSession, SnapshotFile: file, OnTxn: w.count})
+}
+
+// count notes what a transaction does to /controller.
+func (w *world) count(x *zkserver.Txn) {
+	vacant := false
+	for _, c := range x.Changes {
+		if c.Path != "/controller" {
+			continue
+		}
+		if vacant = c.Op == jute.OpDelete; c.Op == jute.OpCreate && strings.Contains(string(c.Data), `"baton"`) {
+			w.claims.Add(1)
+		}
 	}
-	close(w.changed)
-	w.changed = make(chan struct{})
+	if vacant {
+		w.gaps.Add(1)
+	}
+}
+
+func (w *world) claimed() int  { return int(w.claims.Load()) }
+func (w *world) gapCount() int { return int(w.gaps.Load()) }
+
+// must may be called from any goroutine.
+func (w *world) must(err error) {
+	if w.t.Helper(); err != nil {
+		w.t.Error(err)
+	}
 }
 
 func (w *world) now() zkstore.RoleView {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	v := w.view
-	v.Members, v.Bad = slices.Clone(v.Members), maps.Clone(v.Bad)
+	v, err := w.store.ReadRole(context.Background())
+	w.must(err)
 	return v
 }
 
-func (w *world) setDown(on bool) {
-	w.mu.Lock()
-	w.down = on
-	w.mu.Unlock()
-	w.change(func(*zkstore.RoleView) {})
+// setDown cuts all nodes off from ZooKeeper, or ends that. Their sessions expire after their time-outs.
+func (w *world) setDown(down bool) {
+	for _, host := range w.hosts {
+		if down {
+			w.net.Cut(host, zooKeeperHost)
+		} else {
+			w.net.Heal(host, zooKeeperHost)
+		}
+	}
 }
 
-// failing makes an operation fail a number of times.
-func (w *world) failing(op string, times int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.fail[op] = times
+// suspend makes ZooKeeper serve no request of a node until resume is called. The node still gets its watch events.
+func (w *world) suspend(a *actor) (resume func()) {
+	return w.server.Inject(zkserver.Fault{Session: a.session().ID(), Do: zkserver.Hold}).Remove
 }
 
-// gapCount returns how often /controller was deleted.
-func (w *world) gapCount() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.gaps
+func (w *world) expire(a *actor) { w.server.Expire(a.session().ID()) }
+
+var openACL = zk.WorldACL(zk.PermAll)
+
+func (w *world) put(path, data string) { testcluster.Put(w.t, w.conn, path, data) }
+
+func (w *world) get(path string) string {
+	data, _, err := w.conn.Get(path)
+	w.must(err)
+	return string(data)
 }
 
-func (w *world) claimed() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.claims
+func (w *world) remove(path string) { w.must(w.conn.Delete(path, -1)) }
+
+// setReadable allows or forbids all clients to read a znode.
+func (w *world) setReadable(path string, readable bool) {
+	allowed := openACL
+	if !readable {
+		allowed = zk.WorldACL(zk.PermAll &^ zk.PermRead)
+	}
+	_, err := w.conn.SetACL(path, allowed, -1)
+	w.must(err)
+}
+
+// replace creates an ephemeral znode instead of the one that may exist, in one transaction with more operations.
+func (w *world) replace(path, data string, more ...any) {
+	exists, _, err := w.conn.Exists(path)
+	if exists {
+		more = append(more, &zk.DeleteRequest{Path: path, Version: -1})
+	}
+	_, multiErr := w.conn.Multi(append(more, &zk.CreateRequest{Path: path, Data: []byte(data), Acl: openACL, Flags: zk.FlagEphemeral})...)
+	w.must(errors.Join(err, multiErr))
 }
 
 // brokerClaims makes a broker the controller, with the next epoch.
 func (w *world) brokerClaims(id int32) {
-	w.change(func(v *zkstore.RoleView) {
-		v.Controller = &zkstore.Registration{BrokerID: id, KRaftEpoch: -1, Owner: 77}
-		v.Epoch, v.EpochVersion = v.Epoch+1, v.EpochVersion+1
-	})
+	w.replace("/controller", fmt.Sprintf(`{"version":1,"brokerid":%d,"timestamp":"0"}`, id),
+		&zk.SetDataRequest{Path: "/controller_epoch", Data: []byte(strconv.Itoa(int(w.now().Epoch) + 1)), Version: -1})
+}
+
+func (w *world) putHold(who string) {
+	w.must(w.store.PutHold(context.Background(), zkstore.Hold{Who: who}))
+}
+
+// idleMember is the id of a Baton that registers, but never claims.
+const idleMember = 9
+
+func (w *world) startIdleMember() {
+	w.replace(fmt.Sprint("/baton/members/", idleMember), `{"name":"idle"}`)
+}
+func (w *world) stopIdleMember() { w.remove(fmt.Sprint("/baton/members/", idleMember)) }
+
+// register starts brokers. Those that are online restart, and so get a higher broker epoch.
+func (w *world) register(ids ...int32) {
+	for _, id := range ids {
+		w.registerListener(id, "PLAINTEXT", "PLAINTEXT")
+	}
+}
+
+// registerListener is register for a broker with another listener.
+func (w *world) registerListener(id int32, listener, protocol string) {
+	if exists, _, _ := w.conn.Exists("/brokers/ids"); !exists { // put reports an error of the connection
+		w.put("/brokers/ids", "")
+	}
+	w.replace(fmt.Sprint("/brokers/ids/", id), fmt.Sprintf(
+		`{"version":4,"endpoints":["%[1]s://broker-%[2]d:9092"],"listener_security_protocol_map":{"%[1]s":"%[3]s"}}`, listener, id, protocol))
+}
+
+func (w *world) unregister(id int32) { w.remove(fmt.Sprint("/brokers/ids/", id)) }
+
+// configure sets the replies of all brokers to a request for their settings. A node asks once for each registration, until it has a reply.
+func (w *world) configure(configs map[int32]map[string]string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.configs = configs
+}
+
+// startTwo starts or restarts the brokers 1 and 2 with their settings.
+func (w *world) startTwo(configs map[int32]map[string]string) {
+	w.configure(configs)
+	w.register(1, 2)
+}
+
+// reject makes all brokers reject the logins of one Baton, and accept those of the others.
+func (w *world) reject(baton int32) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.rejected = baton
+}
+
+var topicACLs = acl.Directory(acl.Literal, acl.Topic)
+
+// putACL writes the ACLs of a topic as Kafka's authorizer does. Without data, it deletes them.
+func (w *world) putACL(topic, data string) {
+	if data == "" {
+		w.remove(topicACLs + "/" + topic)
+	} else {
+		w.put(topicACLs+"/"+topic, data)
+	}
+	w.notifyACLs("Topic:" + topic)
+}
+
+func (w *world) notifyACLs(change string) {
+	if exists, _, _ := w.conn.Exists(acl.LiteralChanges); !exists { // put reports an error of the connection
+		w.put(acl.LiteralChanges, "")
+	}
+	_, err := w.conn.Create(acl.LiteralChanges+"/acl_changes_", []byte(change), zk.FlagSequence, openACL)
+	w.must(err)
+}
+
+// setACLsReadable allows or forbids listing the ACLs of topics. An invalid notification then makes the nodes read all ACLs again.
+func (w *world) setACLsReadable(readable bool) {
+	w.put(topicACLs, "")
+	w.setReadable(topicACLs, readable)
+	w.notifyACLs("invalid")
 }

@@ -37,9 +37,15 @@ func ZooKeeperInFakeTime(t testing.TB, network *simbroker.Memory, host, clientHo
 // ServeInFakeTime starts and returns only that server.
 func ServeInFakeTime(t testing.TB, network *simbroker.Memory, host string) *zkserver.Server {
 	t.Helper()
+	return ServeOnHost(t, network, host, zkserver.Options{TickTime: time.Second})
+}
+
+// ServeOnHost is ServeInFakeTime with other options.
+func ServeOnHost(t testing.TB, network *simbroker.Memory, host string, o zkserver.Options) *zkserver.Server {
+	t.Helper()
 	l, err := network.Host(host).Listen(":2181")
 	must(t, err)
-	return serve(t, l, zkserver.Options{TickTime: time.Second})
+	return serve(t, l, o)
 }
 
 // ConnectInFakeTime returns a session with the server on port 2181 of a host in memory.

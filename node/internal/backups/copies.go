@@ -32,15 +32,6 @@ const (
 	warnEvery  = 3 // failures
 )
 
-// source is a session from which backups are saved.
-type source interface {
-	tree
-	Connected() bool
-	ChangedSince(ctx context.Context, m zkstore.Mark, pause func()) (bool, error)
-}
-
-var _ source = session.ZooKeeper{}
-
 // Copies saves a backup in backup.dir after each change and at an interval, in every role.
 type Copies struct {
 	Env  process.Env
@@ -104,12 +95,12 @@ func (c *Copies) Run(ctx context.Context) {
 	for due := started; ctx.Err() == nil; sleep.For(ctx, time.Second) {
 		interval := c.Env.Config().BackupInterval
 		c.Env.Metrics.BackupSaved(cmp.Or(a.newest.Saved, started), interval)
-		t, ok := c.Role.Standing().Session.(source)
-		if !ok || !t.Connected() || time.Now().Before(due) || t.Mark().Topics == 0 {
+		s := c.Role.Standing().Session
+		if s == nil || !s.Connected() || time.Now().Before(due) || s.Mark().Topics == 0 {
 			continue
 		}
 		due = time.Now().Add(min(checkEvery, interval))
-		a = c.attempt(ctx, t, dir, a)
+		a = c.attempt(ctx, s, dir, a)
 		c.publish(a)
 		c.Env.Metrics.BackupSaved(cmp.Or(a.newest.Saved, started), interval)
 		if regular := a.newest.Saved.Add(interval); regular.After(time.Now()) && regular.Before(due) {
@@ -119,16 +110,16 @@ func (c *Copies) Run(ctx context.Context) {
 }
 
 // attempt saves a backup if one is due, and returns a with the result.
-func (c *Copies) attempt(ctx context.Context, t source, dir *directory, a attempts) attempts {
+func (c *Copies) attempt(ctx context.Context, s session.Session, dir *directory, a attempts) attempts {
 	running := a
 	running.running = time.Now()
 	c.publish(running)
-	switch newest, err := c.saveIfDue(ctx, t, dir); {
+	switch newest, err := c.saveIfDue(ctx, s, dir); {
 	case err == nil:
 		return attempts{newest: newest}
 	case errors.Is(err, zkstore.ErrNothingToSave):
 		return attempts{newest: a.newest}
-	case ctx.Err() == nil && t.Connected(): // a lost connection is a cause of its own
+	case ctx.Err() == nil && s.Connected(): // a lost connection is a cause of its own
 		if a.failures%warnEvery == 0 {
 			c.Env.Log.Warn("cannot save a backup of ZooKeeper", zap.String("backup.dir", dir.path), zap.Error(err))
 		}
@@ -138,22 +129,22 @@ func (c *Copies) attempt(ctx context.Context, t source, dir *directory, a attemp
 }
 
 // saveIfDue returns the newest backup. One from an earlier process counts.
-func (c *Copies) saveIfDue(ctx context.Context, t source, dir *directory) (backupdir.Candidate, error) {
+func (c *Copies) saveIfDue(ctx context.Context, s session.Tree, dir *directory) (backupdir.Candidate, error) {
 	ctx, cancel := context.WithTimeout(ctx, saveTime)
 	defer cancel()
 	newest, pause := dir.newest(), c.pauses(ctx)
 	series := newest.Series
-	switch same, err := continues(ctx, t, newest); {
+	switch same, err := continues(ctx, s, newest); {
 	case err != nil:
 		return newest, err
 	case !same:
 		series++
 	case time.Since(newest.Saved) < c.Env.Config().BackupInterval:
-		if changed, err := c.isOutdated(ctx, t, newest, pause); err != nil || !changed {
+		if changed, err := c.isOutdated(ctx, s, newest, pause); err != nil || !changed {
 			return newest, err
 		}
 	}
-	saved, err := c.save(ctx, t, dir.path, series, pause)
+	saved, err := c.save(ctx, s, dir.path, series, pause)
 	if err != nil {
 		return newest, err
 	}
@@ -167,23 +158,23 @@ func (c *Copies) saveIfDue(ctx context.Context, t source, dir *directory) (backu
 }
 
 // isOutdated reads the znodes only if ZooKeeper has written anything since it last did. The reads of continues have just shown its zxid.
-func (c *Copies) isOutdated(ctx context.Context, t source, b backupdir.Candidate, pause func()) (bool, error) {
-	now := comparison{b.Path, t.Mark().Zxid}
+func (c *Copies) isOutdated(ctx context.Context, s session.Tree, b backupdir.Candidate, pause func()) (bool, error) {
+	now := comparison{b.Path, s.Mark().Zxid}
 	if now == c.unchanged {
 		return false, nil
 	}
-	changed, err := t.ChangedSince(ctx, b.Head.Mark, pause)
+	changed, err := s.ChangedSince(ctx, b.Head.Mark, pause)
 	if err == nil && !changed {
 		c.unchanged = now
 	}
 	return changed, err
 }
 
-func (c *Copies) save(ctx context.Context, t source, dir string, series int, pause func()) (saved backupdir.Candidate, _ error) {
+func (c *Copies) save(ctx context.Context, s session.Tree, dir string, series int, pause func()) (saved backupdir.Candidate, _ error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return saved, err
 	}
-	b, err := t.Backup(ctx, pause)
+	b, err := s.Backup(ctx, pause)
 	if err != nil {
 		return saved, err
 	}
@@ -199,11 +190,11 @@ func (c *Copies) save(ctx context.Context, t source, dir string, series int, pau
 }
 
 // continues reports whether the tree has come from that of a backup. It needs no Memory, which a restart may have lost.
-func continues(ctx context.Context, t tree, b backupdir.Candidate) (bool, error) {
+func continues(ctx context.Context, s session.Tree, b backupdir.Candidate) (bool, error) {
 	if b.Path == "" || b.Damage != nil || b.Saved.After(time.Now()) {
 		return false, nil
 	}
-	return t.Continues(ctx, b.Head.Mark, t.Mark())
+	return s.Continues(ctx, b.Head.Mark, s.Mark())
 }
 
 // pauses returns what one backup calls between its portions. It waits while the controller makes a large change.

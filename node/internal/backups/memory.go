@@ -21,23 +21,6 @@ import (
 	"baton/zkstore"
 )
 
-// tree is a session with ZooKeeper's data. Simplified sessions of tests have none.
-type tree interface {
-	ReadMark(ctx context.Context) (zkstore.Mark, error)
-	WhyBehind(ctx context.Context, m zkstore.Mark) (string, error)
-	WhyLower(ctx context.Context, m zkstore.Mark) (string, error)
-	Continues(ctx context.Context, earlier, now zkstore.Mark) (bool, error)
-	RecordRestore(ctx context.Context, last zkstore.Mark) error
-	AdvanceEpochAbove(ctx context.Context, last zkstore.Mark) error
-	HasEndedTopics() bool
-	RecordRemovedTopics(ctx context.Context) error
-	Track(m zkstore.Mark)
-	Mark() zkstore.Mark
-	Backup(ctx context.Context, pause func()) (*zkstore.Backup, error)
-}
-
-var _ tree = session.ZooKeeper{}
-
 // lookEvery is how often a session reads how far the tree has come, while that changes or lacks the cluster.
 const lookEvery = time.Second
 
@@ -80,10 +63,10 @@ func (m *Memory) set(last zkstore.Mark) {
 }
 
 // remember takes what a session has seen of the remembered cluster, or of the first one that has topics.
-func (m *Memory) remember(t tree) {
+func (m *Memory) remember(s session.Tree) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now, last := t.Mark(), m.last
+	now, last := s.Mark(), m.last
 	if now.ClusterID == "" || now.Topics == 0 && last.ClusterID == "" {
 		return
 	}
@@ -116,11 +99,7 @@ func lacks(now, last zkstore.Mark) bool {
 // Admit returns when a new session may write. While ZooKeeper lacks the cluster, it calls waits with the reason. If the tree has gone back
 // in time, it records the restore first.
 func (m *Memory) Admit(ctx context.Context, s session.Session, waits func(why string)) error {
-	t, ok := s.(tree)
-	if !ok {
-		return nil
-	}
-	now, err := m.awaitCluster(ctx, t, s.Timeout(), waits)
+	now, err := m.awaitCluster(ctx, s, s.Timeout(), waits)
 	if err != nil {
 		return err
 	}
@@ -128,31 +107,31 @@ func (m *Memory) Admit(ctx context.Context, s session.Session, waits func(why st
 	switch last := m.remembered(); {
 	case last.ClusterID == "":
 	case now.Restored.After(last.Restored):
-		if err := t.AdvanceEpochAbove(ctx, last); err != nil {
+		if err := s.AdvanceEpochAbove(ctx, last); err != nil {
 			return fmt.Errorf("ZooKeeper was restored, and Baton cannot advance the controller epoch: %w", err)
 		}
 	default:
-		why, err := t.WhyBehind(ctx, last)
+		why, err := s.WhyBehind(ctx, last)
 		if err != nil {
 			return err
 		}
 		if why == "" {
-			t.Track(last)
-		} else if now, err = m.recordRestore(ctx, t, last, why); err != nil {
+			s.Track(last)
+		} else if now, err = m.recordRestore(ctx, s, last, why); err != nil {
 			return err
 		}
 	}
-	t.Track(now)
-	m.remember(t)
+	s.Track(now)
+	m.remember(s)
 	return nil
 }
 
-func (m *Memory) awaitCluster(ctx context.Context, t tree, timeout time.Duration, waits func(string)) (zkstore.Mark, error) {
+func (m *Memory) awaitCluster(ctx context.Context, s session.Tree, timeout time.Duration, waits func(string)) (zkstore.Mark, error) {
 	defer m.setLost(nil)
 	saved := sync.OnceValue(func() []problems.Backup { return restorable(m.env.Config().BackupDir, m.remembered().ClusterID) })
 	for since := time.Now(); ; {
 		read, cancel := context.WithTimeout(ctx, timeout) // ZooKeeper may be stopped, to get its files back
-		now, err := t.ReadMark(read)
+		now, err := s.ReadMark(read)
 		cancel()
 		last := m.remembered()
 		if err != nil || !lacks(now, last) {
@@ -179,12 +158,12 @@ func (m *Memory) awaitCluster(ctx context.Context, t tree, timeout time.Duration
 	}
 }
 
-func (m *Memory) recordRestore(ctx context.Context, t tree, last zkstore.Mark, why string) (zkstore.Mark, error) {
-	if err := t.RecordRestore(ctx, last); err != nil {
+func (m *Memory) recordRestore(ctx context.Context, s session.Tree, last zkstore.Mark, why string) (zkstore.Mark, error) {
+	if err := s.RecordRestore(ctx, last); err != nil {
 		return last, fmt.Errorf("ZooKeeper has returned with older data, and Baton cannot advance the producer ids: %w", err)
 	}
 	const text = "ZooKeeper has returned with older data, so Baton has advanced the producer ids"
 	m.env.Log.Warn(text, zap.String("proof", why))
 	m.journal.Remark(string(planner.NoteAlarm), text+": "+why)
-	return t.ReadMark(ctx)
+	return s.ReadMark(ctx)
 }

@@ -18,27 +18,23 @@ const rememberEvery = 500 * time.Millisecond
 
 // Follow keeps the memory up to date until the session or ctx ends.
 func (m *Memory) Follow(ctx context.Context, s session.Session) {
-	t, ok := s.(tree)
-	if !ok {
-		return
-	}
 	var looks sync.WaitGroup
-	looks.Go(func() { m.keepLooking(ctx, s, t) }) // its reads can wait for long behind a large change
-	looks.Go(func() { m.keepRemovedTopics(ctx, t) })
+	looks.Go(func() { m.keepLooking(ctx, s) }) // its reads can wait for long behind a large change
+	looks.Go(func() { m.keepRemovedTopics(ctx, s) })
 	for sleep.For(ctx, rememberEvery) {
-		m.remember(t)
+		m.remember(s)
 	}
 	looks.Wait()
-	m.remember(t)
+	m.remember(s)
 }
 
-func (m *Memory) keepLooking(ctx context.Context, s session.Session, t tree) {
+func (m *Memory) keepLooking(ctx context.Context, s session.Session) {
 	for readAt := int64(0); sleep.For(ctx, lookEvery); {
 		// The renewals of the lease show ZooKeeper's zxid, so an idle cluster needs no reads.
-		now := t.Mark()
+		now := s.Mark()
 		if zxid := now.Zxid; zxid != readAt {
 			var err error
-			if now, err = m.verify(ctx, s, t); err != nil {
+			if now, err = m.verify(ctx, s); err != nil {
 				continue
 			}
 			readAt = zxid
@@ -46,19 +42,19 @@ func (m *Memory) keepLooking(ctx context.Context, s session.Session, t tree) {
 			continue
 		}
 		now.Seen = time.Now().UTC()
-		t.Track(now)
-		m.remember(t)
+		s.Track(now)
+		m.remember(s)
 		m.noteRunning(now.Brokers)
 	}
 }
 
 // keepRemovedTopics records the topics that were removed by hand while this Baton did not have the role.
-func (m *Memory) keepRemovedTopics(ctx context.Context, t tree) {
+func (m *Memory) keepRemovedTopics(ctx context.Context, s session.Tree) {
 	for failed := false; sleep.For(ctx, rememberEvery); {
-		if !t.HasEndedTopics() {
+		if !s.HasEndedTopics() {
 			continue
 		}
-		err := t.RecordRemovedTopics(ctx)
+		err := s.RecordRemovedTopics(ctx)
 		if err != nil && !failed && ctx.Err() == nil {
 			m.env.Log.Warn("cannot record the topics that were removed by hand, retrying", zap.Error(err))
 		}
@@ -72,34 +68,32 @@ func (m *Memory) HasSeenAbove(controllerEpoch int32) bool {
 }
 
 // Verify ends the session and returns an error if the cluster's znodes were deleted or replaced during it.
-func (m *Memory) Verify(ctx context.Context, s session.Session) (err error) {
-	if t, ok := s.(tree); ok {
-		_, err = m.verify(ctx, s, t)
-	}
+func (m *Memory) Verify(ctx context.Context, s session.Session) error {
+	_, err := m.verify(ctx, s)
 	return err
 }
 
 var errReplaced = errors.New("ZooKeeper's data was deleted or replaced")
 
-func (m *Memory) verify(ctx context.Context, s session.Session, t tree) (zkstore.Mark, error) {
+func (m *Memory) verify(ctx context.Context, s session.Session) (zkstore.Mark, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()
-	m.remember(t)
+	m.remember(s)
 	last := m.remembered()
-	now, err := t.ReadMark(ctx)
+	now, err := s.ReadMark(ctx)
 	switch {
 	case err != nil:
 		return now, err
-	case lacks(now, last) || now.Restored.After(t.Mark().Restored):
+	case lacks(now, last) || now.Restored.After(s.Mark().Restored):
 	case now.Epoch >= last.Epoch && now.NextProducerID >= last.NextProducerID:
 		return now, nil
 	default:
-		why, err := t.WhyLower(ctx, last)
+		why, err := s.WhyLower(ctx, last)
 		if why == "" {
 			return now, err
 		}
 		// The next session would be too late: when this one ends, another controller claims the role, and raises the epoch.
-		if _, err := m.recordRestore(ctx, t, last, why); err != nil {
+		if _, err := m.recordRestore(ctx, s, last, why); err != nil {
 			m.env.Log.Warn("cannot record the restore of ZooKeeper; the next session tries again", zap.Error(err))
 		}
 	}

@@ -133,23 +133,14 @@ func (t *Tracker) Loops() map[int32]Loop {
 	return out
 }
 
-// store is a session that keeps /baton/crashes. Simplified sessions of tests do not.
-type store interface {
-	ReadCrashes(ctx context.Context) (crashloop.Log, error)
-	AddCrashes(ctx context.Context, ends crashloop.Log) error
-}
-
-var _ store = session.ZooKeeper{}
-
 // retryAfter is the pause after a failed read or write.
 const retryAfter = 5 * time.Second
 
 // Share reads /baton/crashes after each end and each change of the role, until ctx ends. The active Baton also writes it.
 func (t *Tracker) Share(ctx context.Context, s session.Session) {
-	zk, ok := s.(store)
-	for failed := false; ok && ctx.Err() == nil; {
+	for failed := false; ctx.Err() == nil; {
 		ended, role := t.changed.Changed(), t.Role.Changed()
-		err := t.exchange(ctx, zk, t.Role.Standing().Active && s.LeaseValid())
+		err := t.exchange(ctx, s, t.Role.Standing().Active && s.LeaseValid())
 		if err != nil && !failed && ctx.Err() == nil {
 			t.Env.Log.Warn("cannot share the crashes of brokers with other Batons, retrying", zap.Error(err))
 		}
@@ -166,8 +157,8 @@ func (t *Tracker) Share(ctx context.Context, s session.Session) {
 	}
 }
 
-func (t *Tracker) exchange(ctx context.Context, zk store, writes bool) error {
-	stored, err := zk.ReadCrashes(ctx)
+func (t *Tracker) exchange(ctx context.Context, s session.Records, writes bool) error {
+	stored, err := s.ReadCrashes(ctx)
 	t.mu.Lock()
 	t.log, t.shared = t.log.With(time.Now(), stored...), err == nil
 	known := t.log
@@ -175,5 +166,5 @@ func (t *Tracker) exchange(ctx context.Context, zk store, writes bool) error {
 	if err != nil || !writes || len(known) == 0 {
 		return err
 	}
-	return zk.AddCrashes(ctx, known)
+	return s.AddCrashes(ctx, known)
 }

@@ -14,7 +14,6 @@ import (
 	"baton/internal/base/sleep"
 	"baton/node/internal/brokers"
 	"baton/node/internal/session"
-	"baton/zkstore"
 )
 
 // The brokers in /baton/kept-running have to restart. A new registration does not show that, because a broker that has lost its session
@@ -30,14 +29,6 @@ const (
 	// keptRunningAge is how often the znode is read while it exists, because other Batons and operators change it, too.
 	keptRunningAge = 5 * time.Second
 )
-
-// keptRunningList is a session that knows of restores. Simplified sessions of tests do not.
-type keptRunningList interface {
-	ReadKeptRunning(ctx context.Context) (zkstore.KeptRunning, error)
-	DropKeptRunning(ctx context.Context, broker int32) error
-}
-
-var _ keptRunningList = session.ZooKeeper{}
 
 // witness is what a Baton has seen of a broker that has to restart.
 type witness struct {
@@ -67,15 +58,11 @@ func (w witness) whyEnded(now time.Time) string {
 // AwaitRestarts removes the brokers whose processes have ended from /baton/kept-running, until that is empty or ctx ends. Only a restore
 // adds brokers, and that ends the session of each Baton.
 func (m *Monitor) AwaitRestarts(ctx context.Context, s session.Session) {
-	list, ok := s.(keptRunningList)
-	if !ok {
-		return
-	}
 	var running sync.WaitGroup
 	defer running.Wait()
 	ends := map[int32]context.CancelFunc{}
 	for {
-		if k, err := list.ReadKeptRunning(ctx); err == nil { // the verdict reports an unreadable znode
+		if k, err := s.ReadKeptRunning(ctx); err == nil { // the verdict reports an unreadable znode
 			for id, end := range ends {
 				if _, listed := k.Brokers[id]; !listed {
 					end()
@@ -89,7 +76,7 @@ func (m *Monitor) AwaitRestarts(ctx context.Context, s session.Session) {
 				if ends[id] == nil {
 					listed, end := context.WithCancel(ctx)
 					ends[id] = end
-					running.Go(func() { m.dropAfterEnd(listed, list, id, address) })
+					running.Go(func() { m.dropAfterEnd(listed, s, id, address) })
 				}
 			}
 		}
@@ -99,14 +86,14 @@ func (m *Monitor) AwaitRestarts(ctx context.Context, s session.Session) {
 	}
 }
 
-func (m *Monitor) dropAfterEnd(ctx context.Context, list keptRunningList, id int32, address string) {
+func (m *Monitor) dropAfterEnd(ctx context.Context, s session.Restores, id int32, address string) {
 	why := m.awaitEnd(ctx, id, address)
 	if why == "" {
 		return
 	}
 	m.Env.Log.Info("broker has stopped since the restore of ZooKeeper", zap.Int32("broker", id), zap.String("evidence", why))
 	for failed := false; ; failed = true {
-		err := list.DropKeptRunning(ctx, id)
+		err := s.DropKeptRunning(ctx, id)
 		if err != nil && !failed && ctx.Err() == nil {
 			m.Env.Log.Warn("cannot write a znode of Baton, retrying", zap.Error(err))
 		}

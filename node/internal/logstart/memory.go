@@ -18,8 +18,6 @@ type Store interface {
 	SettingsChanged(ctx context.Context, logs []zkstore.LogStart) ([]time.Time, error)
 }
 
-var _ Store = (*zkstore.Session)(nil)
-
 // Memory has the late starts that retention has explained, in this term and in earlier ones. Brokers know only today's retention, so
 // these would become gaps when it is raised. Its methods may be called from any goroutine.
 type Memory struct {

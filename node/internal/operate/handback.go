@@ -47,10 +47,8 @@ func (c *Commands) Handback(ctx context.Context, req admin.Request, progress fun
 	if err != nil {
 		return admin.Handback{}, err
 	}
-	if r, ok := s.(session.Restores); ok {
-		if err := r.EndSettledRestore(ctx); err != nil {
-			progress("cannot delete /baton/restored: " + err.Error())
-		}
+	if err := s.EndSettledRestore(ctx); err != nil {
+		progress("cannot delete /baton/restored: " + err.Error())
 	}
 	out := admin.Handback{Broker: -1}
 	err = c.Role.AwaitView(ctx, func(v zkstore.RoleView) bool {

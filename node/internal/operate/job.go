@@ -15,7 +15,6 @@ import (
 	"baton/internal/model/job"
 	"baton/internal/model/news"
 	"baton/node/internal/repair"
-	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/snapshot"
 	"baton/zkstore"
@@ -33,16 +32,6 @@ const (
 	maxJobText = 1000
 )
 
-// readyForJobs is ready for the commands of a job.
-func (c *Commands) readyForJobs(ctx context.Context) (session.Jobs, zkstore.RoleView, error) {
-	s, v, err := c.ready(ctx)
-	store, ok := s.(session.Jobs)
-	if err == nil && !ok {
-		err = admin.Refused("this Baton cannot store jobs")
-	}
-	return store, v, err
-}
-
 // StartJob checks a plan against the cluster as it is now, and stores it as a job. The planner learns of it from ZooKeeper.
 func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Request) (_ job.Head, err error) {
 	begun := time.Now()
@@ -50,7 +39,7 @@ func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Re
 	what := fmt.Sprintf("%s, a job of %s", plan.Command, phrase.Many(len(plan.Steps), "step"))
 	about := news.About{What: news.Started, Cause: "job " + plan.Command}
 	defer recordResult(&err, func() { c.Journal.CommandAbout(what, about, req, begun, err) })
-	store, v, err := c.readyForJobs(ctx)
+	store, v, err := c.ready(ctx)
 	if err != nil {
 		return job.Head{}, err
 	}
@@ -172,7 +161,7 @@ func (c *Commands) ChangeJob(ctx context.Context, action admin.JobAction, change
 		about.What = news.Started
 	}
 	defer recordResult(&err, func() { c.Journal.CommandAbout(what, about, req, begun, err) })
-	store, v, err := c.readyForJobs(ctx)
+	store, v, err := c.ready(ctx)
 	if err != nil {
 		return admin.JobChanged{}, err
 	}

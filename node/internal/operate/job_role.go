@@ -22,14 +22,10 @@ const takeBackWait = 10 * time.Second
 // handBackJob pauses the job, and waits until its running steps have ended and its throttles are removed. It returns what remains of
 // the job. No failure prevents the hand-back.
 func (c *Commands) handBackJob(ctx context.Context, s session.Session, req admin.Request, progress func(string)) string {
-	store, ok := s.(session.Jobs)
-	if !ok {
-		return ""
-	}
 	ctx, cancel := context.WithTimeout(ctx, takeBackWait)
 	defer cancel()
 	by := changeBy(req, time.Now())
-	h, err := store.ChangeJob(ctx, func(h *job.Head) error {
+	h, err := s.ChangeJob(ctx, func(h *job.Head) error {
 		h.HandBack(by)
 		return nil
 	})
@@ -74,13 +70,9 @@ func describeRest(p *job.Progress) string {
 
 // reportJob tells the operator of a takeover what becomes of a job that has not ended.
 func (c *Commands) reportJob(ctx context.Context, s session.Session, progress func(string)) {
-	store, ok := s.(session.Jobs)
-	if !ok {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, session.Patience)
 	defer cancel()
-	switch h, _ := store.ReadJobHead(ctx); { // the verdict reports an unreadable job
+	switch h, _ := s.ReadJobHead(ctx); { // the verdict reports an unreadable job
 	case h == nil || h.State == job.Ended:
 	case h.State == job.Paused:
 		progress(h.Name() + c.fateOfPaused(ctx, h))

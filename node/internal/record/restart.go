@@ -9,15 +9,7 @@ import (
 	"baton/internal/model/restart"
 	"baton/journal/entry"
 	"baton/node/internal/session"
-	"baton/zkstore"
 )
-
-// restartWatcher is a session that follows the rolling restart. Simplified sessions of tests do not.
-type restartWatcher interface {
-	WatchRestart(context.Context, func(restart.Record)) error
-}
-
-var _ restartWatcher = (*zkstore.Session)(nil)
 
 // watchAgainAfter follows an unreadable znode, which the verdict reports.
 const watchAgainAfter = 10 * time.Second
@@ -34,7 +26,7 @@ func (j Journal) FollowRestart(ctx context.Context, s session.Session) {
 		}
 		last = &r
 	}
-	for w, ok := s.(restartWatcher); ok; ok = sleep.For(ctx, watchAgainAfter) {
-		_ = w.WatchRestart(ctx, changed)
+	for again := true; again; again = sleep.For(ctx, watchAgainAfter) {
+		_ = s.WatchRestart(ctx, changed)
 	}
 }

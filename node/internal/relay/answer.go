@@ -26,9 +26,8 @@ import (
 func (r *Relay) AnswerWith(a admin.Answerer) { r.answerer.Store(&a) }
 
 // Answer answers the requests of other Batons until the session ends.
-func (r *Relay) Answer(ctx context.Context, current session.Session) {
-	s, carries := current.(exchanger)
-	for carries {
+func (r *Relay) Answer(ctx context.Context, s session.Session) {
+	for {
 		err := s.AnswerExchanges(ctx, func(ctx context.Context, x *zkstore.Exchange, first []byte) {
 			ctx, cancel := context.WithCancel(ctx)
 			defer cancel()
@@ -41,12 +40,14 @@ func (r *Relay) Answer(ctx context.Context, current session.Session) {
 			}
 		})
 		r.Env.Log.Debug("cannot read the requests of other Batons", zap.Error(err)) // a forbidden directory is reported as a bad znode
-		carries = !errors.Is(err, zkstore.ErrSession) && sleep.For(ctx, time.Second)
+		if errors.Is(err, zkstore.ErrSession) || !sleep.For(ctx, time.Second) {
+			return
+		}
 	}
 }
 
 // answer checks who has sent a request, and serves it.
-func (r *Relay) answer(ctx context.Context, s exchanger, x *zkstore.Exchange, first []byte) error {
+func (r *Relay) answer(ctx context.Context, s session.Exchanges, x *zkstore.Exchange, first []byte) error {
 	from, answerer := memberOf(r.Role.State().View, x.Asker), r.answerer.Load()
 	if from == nil {
 		return x.Send(ctx, message(wordRetry, []byte("the session that has sent it is not registered in /baton/members")))

@@ -26,12 +26,11 @@ func (r *Relay) Pass(ctx context.Context, request []byte, repeatable bool) (_ io
 		return nil, admin.NotBegun(admin.ErrNoRelay)
 	}
 	to := st.View.Controller.Owner
-	s, carries := st.Session.(exchanger)
 	active := memberOf(st.View, to)
 	switch {
 	case active == nil: // it has just ended
 		return nil, admin.NotBegun(admin.ErrNoRelay)
-	case !carries || !active.TakesRequests:
+	case st.Session == nil || !active.TakesRequests:
 		return nil, admin.ErrNoRelay
 	case !st.Session.LeaseValid():
 		return nil, admin.Unreachable("nothing was changed: ZooKeeper has not confirmed the session of this Baton recently")
@@ -56,7 +55,7 @@ func (r *Relay) Pass(ctx context.Context, request []byte, repeatable bool) (_ io
 	defer stop()
 
 	messages := split(packed)
-	x, err := s.OpenExchange(ctx, to, messages[0])
+	x, err := st.Session.OpenExchange(ctx, to, messages[0])
 	if err != nil {
 		return nil, admin.NotBegun(admin.Unreachable("cannot pass the request to %s on %s: %w", name, batons.Location(*active), err))
 	}

@@ -24,7 +24,6 @@ import (
 	"baton/admin"
 	"baton/node/internal/process"
 	"baton/node/internal/role"
-	"baton/node/internal/session"
 	"baton/zkstore"
 )
 
@@ -73,15 +72,6 @@ type Relay struct {
 
 // New returns a relay that refuses requests until AnswerWith is called.
 func New(o Options) *Relay { return &Relay{Options: o} }
-
-// exchanger is a session that carries exchanges. Simplified sessions of tests do not.
-type exchanger interface {
-	OpenExchange(ctx context.Context, to int64, first []byte) (*zkstore.Exchange, error)
-	AnswerExchanges(ctx context.Context, answer func(context.Context, *zkstore.Exchange, []byte)) error
-	CheckExchangeACL(ctx context.Context) error
-}
-
-var _ exchanger = session.ZooKeeper{}
 
 // turns is one side of an exchange.
 type turns interface {

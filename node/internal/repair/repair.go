@@ -12,7 +12,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/epoch"
 	"baton/internal/base/sleep"
 	"baton/internal/capacity/autorepair"
 	"baton/internal/capacity/balance"
@@ -46,15 +45,6 @@ type Options struct {
 	View    *view.View
 }
 
-// store is a session that keeps the job. Simplified sessions of tests do not.
-type store interface {
-	session.Jobs
-	StartJobAfter(ctx context.Context, fence epoch.Fence, last string, j job.Job) error
-	ChangeJobFenced(ctx context.Context, fence epoch.Fence, id string, change func(*job.Head)) error
-}
-
-var _ store = session.ZooKeeper{}
-
 // Repairer is safe for concurrent use.
 type Repairer struct {
 	Options
@@ -75,10 +65,9 @@ func (r *Repairer) Outlooks() []autorepair.Outlook {
 // Run looks at the cluster regularly until the session ends.
 func (r *Repairer) Run(ctx context.Context, s session.Session) {
 	defer r.outlooks.Store(nil)
-	jobs, keepsJobs := s.(store)
 	connected := time.Now()
 	var c *claim
-	for keepsJobs && sleep.For(ctx, min(max(r.Env.Config().AutoRepairDelay/10, shortestInterval), longestInterval)) {
+	for sleep.For(ctx, min(max(r.Env.Config().AutoRepairDelay/10, shortestInterval), longestInterval)) {
 		t := r.Role.State().Current()
 		if t == nil || !r.Env.Config().AutoRepair {
 			r.outlooks.Store(nil)
@@ -86,7 +75,7 @@ func (r *Repairer) Run(ctx context.Context, s session.Session) {
 			continue
 		}
 		if c == nil || c.term != t {
-			c = &claim{Repairer: r, term: t, store: jobs, watch: autorepair.Watch{Connected: connected}}
+			c = &claim{Repairer: r, term: t, store: s, watch: autorepair.Watch{Connected: connected}}
 		}
 		if err := c.look(ctx); err != nil && ctx.Err() == nil {
 			r.Env.Log.Info("automatic repair was interrupted, retrying", zap.Error(err))
@@ -98,7 +87,7 @@ func (r *Repairer) Run(ctx context.Context, s session.Session) {
 type claim struct {
 	*Repairer
 	term  *term.Term
-	store store
+	store session.Jobs
 	watch autorepair.Watch
 
 	// The last proposal: when and for which situation it was made, and the failures that got no step.

@@ -144,8 +144,8 @@ func (r *Reporter) Status(ctx context.Context) admin.Status {
 	st.View, out.Interrupted = roleNow(read, s, st.View), r.interrupted(read, s)
 	status.AddRole(&out, st.View)
 	out.ReplacedByBroker = st.ReplacedByBroker()
-	if restores, ok := s.(session.Restores); ok && s.Connected() && s.LeaseValid() {
-		open, err := restores.HasOpenRestore(read)
+	if s != nil && s.Connected() && s.LeaseValid() {
+		open, err := s.HasOpenRestore(read)
 		out.RestoreOpen = open && err == nil
 	}
 	if st.Active {

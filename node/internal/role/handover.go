@@ -169,11 +169,7 @@ func (c *Campaign) stop(ctx context.Context, s session.Session) {
 
 // warnOfJob says what remains of a job when the last Baton stops. Its steps are not taken back, because most stops are restarts.
 func (c *Campaign) warnOfJob(ctx context.Context, s session.Session) {
-	jobs, ok := s.(session.Jobs)
-	if !ok {
-		return
-	}
-	if h, _ := jobs.ReadJobHead(ctx); h != nil && h.State != job.Ended {
+	if h, _ := s.ReadJobHead(ctx); h != nil && h.State != job.Ended {
 		c.Env.Log.Warn("stopping during a job: Kafka's controller finishes its running steps, and their throttles stay until a Baton is "+
 			"active again, or until `baton job cancel --config FILE`", zap.String("job", h.Command))
 	}

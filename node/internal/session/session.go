@@ -11,6 +11,7 @@ import (
 	"baton/epoch"
 	"baton/internal/auth/acl"
 	"baton/internal/connect/secure/sasl"
+	"baton/internal/model/crashloop"
 	"baton/internal/model/job"
 	"baton/internal/model/restart"
 	"baton/internal/report/facts"
@@ -20,11 +21,15 @@ import (
 	"baton/zkstore"
 )
 
-// Session is one ZooKeeper session as a node uses it. ZooKeeper adapts the one of zkstore. Tests implement it in memory.
+// Session is one ZooKeeper session as a node uses it. ZooKeeper adapts the one of zkstore.
 type Session interface {
 	roleSession
 	Records
+	Jobs
+	Tree
+	Restores
 	Questions
+	Exchanges
 	sasl.Credentials
 	check.EnsembleReader
 	ID() int64
@@ -52,9 +57,21 @@ type Session interface {
 	ReadFacts(ctx context.Context, want zkstore.FactsWanted) (zkstore.Facts, error)
 	ReadFeatures(ctx context.Context) (version int32, enabled bool, err error)
 	ExpireTokens(ctx context.Context, fence epoch.Fence, now time.Time) (int, error)
+	ReadThrottled(ctx context.Context, always bool) (zkstore.Throttled, error)
+	ReadBadOwnZnodes(ctx context.Context) ([]planner.Bad, error)
+	SettingsChanged(ctx context.Context, logs []zkstore.LogStart) ([]time.Time, error)
 	OutOfSync(ctx context.Context, r zkstore.Replica) (bool, error)
 	// Store gives access to the cluster's data under a claim.
-	Store(fence epoch.Fence) controller.Store
+	Store(fence epoch.Fence) Store
+}
+
+// Store is the cluster's data under one claim.
+type Store interface {
+	controller.Store
+	controller.Raiser
+	controller.Announcer
+	// LogWrites spares standbys the watch on partition states; see zkstore.Store.LogWrites.
+	LogWrites(onlyController bool)
 }
 
 // roleSession is the part of a session that the campaign uses.
@@ -85,30 +102,51 @@ type roleSession interface {
 type Records interface {
 	ReadRestart(ctx context.Context) (restart.Record, error)
 	SaveRestart(ctx context.Context, r restart.Record) error
+	WatchRestart(ctx context.Context, changed func(restart.Record)) error
 	ReadLosses(ctx context.Context) (zkstore.Losses, error)
 	ChangeLosses(ctx context.Context, change func(*zkstore.Losses)) error
 	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
 	AddHosts(ctx context.Context, registered map[int32]zkstore.Host) error
+	ReadCrashes(ctx context.Context) (crashloop.Log, error)
+	AddCrashes(ctx context.Context, ends crashloop.Log) error
+	ReadLogStarts(ctx context.Context) ([]zkstore.LogStart, error)
+	PutLogStarts(ctx context.Context, all []zkstore.LogStart) error
 }
 
-// Jobs is a session that keeps the job. Simplified sessions of tests do not.
+// Jobs is the part of a session that keeps the job.
 type Jobs interface {
 	ReadJobHead(ctx context.Context) (*job.Head, error)
 	StartJob(ctx context.Context, j job.Job) error
+	StartJobAfter(ctx context.Context, fence epoch.Fence, last string, j job.Job) error
 	ReplaceJob(ctx context.Context, fence epoch.Fence, seen job.Head, j job.Job) error
 	ChangeJob(ctx context.Context, change func(*job.Head) error) (job.Head, error)
+	ChangeJobFenced(ctx context.Context, fence epoch.Fence, id string, change func(*job.Head)) error
 	EndCancelledJob(ctx context.Context, id string) (zkstore.EndedJob, error)
 }
 
-var _ Jobs = ZooKeeper{}
+// Tree is the part of a session that shows which cluster ZooKeeper has and how far that has come, and that copies its data.
+type Tree interface {
+	ReadMark(ctx context.Context) (zkstore.Mark, error)
+	WhyBehind(ctx context.Context, m zkstore.Mark) (string, error)
+	WhyLower(ctx context.Context, m zkstore.Mark) (string, error)
+	Continues(ctx context.Context, earlier, now zkstore.Mark) (bool, error)
+	ChangedSince(ctx context.Context, m zkstore.Mark, pause func()) (bool, error)
+	RecordRestore(ctx context.Context, last zkstore.Mark) error
+	AdvanceEpochAbove(ctx context.Context, last zkstore.Mark) error
+	HasEndedTopics() bool
+	RecordRemovedTopics(ctx context.Context) error
+	Track(m zkstore.Mark)
+	Mark() zkstore.Mark
+	Backup(ctx context.Context, pause func()) (*zkstore.Backup, error)
+}
 
-// Restores is a session that knows how far a restore of ZooKeeper has come. Simplified sessions of tests do not.
+// Restores is the part of a session that knows how far a restore of ZooKeeper has come.
 type Restores interface {
 	HasOpenRestore(ctx context.Context) (bool, error)
 	EndSettledRestore(ctx context.Context) error
+	ReadKeptRunning(ctx context.Context) (zkstore.KeptRunning, error)
+	DropKeptRunning(ctx context.Context, broker int32) error
 }
-
-var _ Restores = ZooKeeper{}
 
 // Questions is the part of a session through which Batons ask each other whether they reach a process.
 type Questions interface {
@@ -119,11 +157,18 @@ type Questions interface {
 // Answers are the answers to a question, by the id of the Baton that has given each.
 type Answers = map[int32]zkstore.ProbeResult
 
+// Exchanges is the part of a session through which a standby passes requests to the active Baton.
+type Exchanges interface {
+	OpenExchange(ctx context.Context, to int64, first []byte) (*zkstore.Exchange, error)
+	AnswerExchanges(ctx context.Context, answer func(context.Context, *zkstore.Exchange, []byte)) error
+	CheckExchangeACL(ctx context.Context) error
+}
+
 // ZooKeeper is a zkstore.Session whose Store has the type that a term needs.
 type ZooKeeper struct{ *zkstore.Session }
 
 // Store implements Session.
-func (s ZooKeeper) Store(fence epoch.Fence) controller.Store { return s.Session.Store(fence) }
+func (s ZooKeeper) Store(fence epoch.Fence) Store { return s.Session.Store(fence) }
 
 // ErrNone means that the process has no session at the moment.
 var ErrNone = facts.ErrNoSession

@@ -10,9 +10,7 @@ func (t *Term) settings() planner.Settings {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.decidesBy = p
-	if t.writeLog != nil {
-		t.writeLog.LogWrites(p.Cluster.AlterPartition())
-	}
+	t.store.LogWrites(p.Cluster.AlterPartition())
 	return p.PlannerSettings(t.with.Env.Config())
 }
 

@@ -69,13 +69,13 @@ type Term struct {
 	*controller.Term
 	with    *Options
 	claim   Claim
+	store   session.Store
 	claimed time.Time
 
 	observer     *observer
 	samples      *sample.Sampler
 	registration *registration
 	logStarts    *logstart.Memory
-	writeLog     writeLog // nil: the store has none
 
 	loaded atomic.Bool   // the cluster is loaded
 	over   chan struct{} // closed when the term and its duties have ended
@@ -87,21 +87,16 @@ type Term struct {
 	decidesBy brokers.Protocols
 }
 
-// writeLog is a store that spares standbys the watch on partition states; see zkstore.Store.LogWrites.
-type writeLog interface{ LogWrites(onlyController bool) }
-
 // New returns the term of a claim. It does nothing before Start.
 func New(o *Options, c Claim) *Term {
 	watcher, store := newObserver(o), c.Session.Store(c.Fence)
 	watcher.isCurrent = c.Session.LeaseValid
-	t := &Term{Term: controller.NewTerm(c.Fence, store, watcher), with: o, claim: c, claimed: time.Now(), observer: watcher,
-		over: make(chan struct{}), logNotes: map[partition.ID][]logNote{}}
+	t := &Term{Term: controller.NewTerm(c.Fence, store, watcher), with: o, claim: c, store: store, claimed: time.Now(),
+		observer: watcher, over: make(chan struct{}), logNotes: map[partition.ID][]logNote{}}
 	watcher.term = t
-	t.writeLog, _ = store.(writeLog)
 	t.samples = t.newSampler()
 	t.registration = t.newRegistration()
-	starts, _ := c.Session.(logstart.Store)
-	t.logStarts = logstart.NewMemory(starts)
+	t.logStarts = logstart.NewMemory(c.Session)
 	t.SetChannels(channel.NewManager(t.channelConfig(), t.Push))
 	t.SetMeasurer(measurer{o, t.samples})
 	t.SetLogDirs(logDirs{t})

@@ -19,22 +19,14 @@ func (vw *View) PublishBadZnodes() {
 	}
 }
 
-// ownZnodeReader is a session that checks the znodes below /baton. Simplified sessions of tests do not.
-type ownZnodeReader interface {
-	ReadBadOwnZnodes(ctx context.Context) ([]planner.Bad, error)
-}
-
-var _ ownZnodeReader = session.ZooKeeper{}
-
 // readBadZnodes publishes the invalid znodes. A scrape must not make ZooKeeper send all topics, so without the standby cache it checks only
 // Baton's own znodes.
 func (vw *View) readBadZnodes(ctx context.Context, s session.Session) (none struct{}, _ error) {
-	own, ok := s.(ownZnodeReader)
-	if s.Image().Warm || !ok {
+	if s.Image().Warm {
 		_, _, err := vw.source(vw.Role.State()).Read(ctx, nil)
 		return none, err
 	}
-	bad, err := own.ReadBadOwnZnodes(ctx)
+	bad, err := s.ReadBadOwnZnodes(ctx)
 	if err == nil {
 		vw.publishBad(bad)
 	}

@@ -7,18 +7,10 @@ import (
 	"baton/explain/problems"
 	"baton/node/internal/session"
 	"baton/snapshot"
-	"baton/zkstore"
 )
 
 // throttlesAge is how often the throttles are read at most. If a broker has a rate, that takes the configurations of all topics.
 const throttlesAge = 30 * time.Second
-
-// throttleReader is a session that reads throttles. Simplified sessions of tests do not.
-type throttleReader interface {
-	ReadThrottled(ctx context.Context, always bool) (zkstore.Throttled, error)
-}
-
-var _ throttleReader = session.ZooKeeper{}
 
 // LeftThrottles returns the throttles that nothing in a copy of the cluster explains.
 func (vw *View) LeftThrottles(ctx context.Context, d *snapshot.Document) problems.Throttles {
@@ -32,11 +24,7 @@ func (vw *View) LeftThrottles(ctx context.Context, d *snapshot.Document) problem
 	return found
 }
 
-func readThrottles(ctx context.Context, s session.Session) (out problems.Throttles, _ error) {
-	r, ok := s.(throttleReader)
-	if !ok {
-		return out, nil
-	}
-	all, err := r.ReadThrottled(ctx, false)
+func readThrottles(ctx context.Context, s session.Session) (problems.Throttles, error) {
+	all, err := s.ReadThrottled(ctx, false)
 	return problems.ThrottlesOf(all.Brokers, all.Topics), err
 }
