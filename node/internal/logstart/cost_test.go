@@ -23,6 +23,7 @@ import (
 	"baton/planner"
 	"baton/sample"
 	"baton/wire"
+	"baton/zkstore"
 )
 
 // logs says where the logs of a flowing cluster begin.
@@ -161,8 +162,18 @@ func (f *flowing) sample(ctx context.Context, stalls *sample.Stalls) {
 		Stalls: stalls}).Run(ctx)
 }
 
+// untouched is a ZooKeeper that keeps no starts, and whose settings have never changed.
+type untouched struct{}
+
+func (untouched) ReadLogStarts(context.Context) ([]zkstore.LogStart, error) { return nil, nil }
+func (untouched) PutLogStarts(context.Context, []zkstore.LogStart) error    { return nil }
+
+func (untouched) SettingsChanged(_ context.Context, logs []zkstore.LogStart) ([]time.Time, error) {
+	return make([]time.Time, len(logs)), nil
+}
+
 func (f *flowing) compare(ctx context.Context) {
-	Run(ctx, Options{View: f.view, Settings: defaultSettings, Dial: f.dial, Found: f.found, Memory: NewMemory(nil)})
+	Run(ctx, Options{View: f.view, Settings: defaultSettings, Dial: f.dial, Found: f.found, Memory: NewMemory(untouched{})})
 }
 
 // usage is per simulated minute.

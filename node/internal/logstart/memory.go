@@ -42,7 +42,7 @@ type topicMemory struct {
 	judgedAt time.Time
 }
 
-// NewMemory returns the memory of a term. Without a store, settings count as unchanged, and the memory ends with the term.
+// NewMemory returns the memory of a term.
 func NewMemory(store Store) *Memory {
 	return &Memory{store: store, topics: map[topicID]*topicMemory{}, brokers: map[int32]brokerMemory{}}
 }
@@ -103,7 +103,7 @@ func (m *Memory) endRound(begun time.Time, judged map[topicID]bool) {
 // load reads the starts of earlier terms once. After an error, the next comparison tries again.
 func (m *Memory) load(ctx context.Context) {
 	m.mu.Lock()
-	needed := m.store != nil && !m.loaded
+	needed := !m.loaded
 	m.mu.Unlock()
 	if !needed {
 		return

@@ -18,7 +18,7 @@ func (w *watch) prove(ctx context.Context, all []replica) {
 		switch r := &all[i]; {
 		case r.done || !r.searched:
 			r.done = true
-		case w.Memory.store == nil || !r.Was.Possible && r.Is.From < r.Was.To:
+		case !r.Was.Possible && r.Is.From < r.Was.To:
 			r.prove(r.Was.From)
 		default:
 			open, logs = append(open, r), append(logs, zkstore.LogStart{Topic: r.ID.Topic, Created: r.Created, Broker: r.Broker})

@@ -58,7 +58,7 @@ func (m *Memory) lacksDefaults(broker int32) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b := m.brokers[broker]
-	return m.store != nil && b.readUnder != b.registered.epoch
+	return b.readUnder != b.registered.epoch
 }
 
 func (m *Memory) setDefaults(broker int32, e epoch.Broker, defaults string) {
