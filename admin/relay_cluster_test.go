@@ -14,15 +14,12 @@ import (
 
 	"github.com/go-zookeeper/zk"
 	"github.com/prometheus/client_golang/prometheus"
-	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/config"
+	"baton/internal/testkit/batontest"
 	"baton/internal/testkit/bubble"
 	"baton/internal/testkit/testcluster"
-	"baton/journal"
 	"baton/journal/entry"
-	"baton/metrics"
 	"baton/node"
 	"baton/simbroker"
 	"baton/zkserver"
@@ -98,30 +95,19 @@ func (c *cluster) put(path, data string) { testcluster.Put(c.T, c.zk, path, data
 
 func (c *cluster) start() *baton {
 	n := len(c.batons) + 1
-	b := &baton{c: c, id: int32(2_000_000 + n), host: fmt.Sprint("10.0.1.", n), metrics: prometheus.NewRegistry()}
-	cfg, _, err := config.Parse(strings.NewReader(fmt.Sprintf("node.id=%d\ninstance.name=n%d\nzookeeper.connect=%s:2181\n"+
-		"listeners=PLAINTEXT://%s:9092\ncontroller.mode=standby\nzookeeper.session.timeout.ms=18000\nadmin.listener=\nadmin.socket=\n",
-		b.id, n, zooKeeperHost, b.host)), "test", nil)
-	c.must(err)
-	set, err := metrics.New(b.metrics, nil, metrics.Build{})
-	c.must(err)
-	host, log := c.net.Host(b.host), zap.NewNop()
-	b.Node = node.New(cfg, node.Options{Log: log, Metrics: set, Level: zap.NewAtomicLevel(), Network: host,
-		Load:    func() (*config.Config, error) { return cfg, nil },
-		Journal: journal.New(journal.Options{Dir: c.TempDir(), MaxBytes: 8 << 20, Baton: b.id, Log: log, Metrics: set.Journal()})})
+	b := &baton{c: c, id: int32(2_000_000 + n), host: fmt.Sprint("10.0.1.", n)}
+	cfg := batontest.Config(c, fmt.Sprint("node.id=", b.id), fmt.Sprint("instance.name=n", n), "zookeeper.connect="+zooKeeperHost+":2181",
+		"listeners=PLAINTEXT://"+b.host+":9092", "controller.mode=standby", "zookeeper.session.timeout.ms=18000",
+		"admin.listener=", "admin.socket=")
+	host := c.net.Host(b.host)
+	process := batontest.New(c, cfg, batontest.Options{Options: node.Options{Network: host}, JournalDir: c.TempDir()})
+	b.Node, b.metrics = process.Node, process.Registry
 	l, err := host.Listen(":1")
 	c.must(err)
-	server := admin.NewServer(b, admin.Options{Gatherer: b.metrics})
-	b.server = server
-	b.client = server.SocketOver(l, func(ctx context.Context) (net.Conn, error) { return host.Dial(ctx, b.host+":1") })
-	ctx, stop := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { _ = b.Run(ctx) })
-	running.Go(func() { _ = server.Run(ctx) })
-	c.Cleanup(func() {
-		stop()
-		running.Wait()
-	})
+	b.server = admin.NewServer(b, admin.Options{Gatherer: b.metrics})
+	b.client = b.server.SocketOver(l, func(ctx context.Context) (net.Conn, error) { return host.Dial(ctx, b.host+":1") })
+	process.Go(b.server.Run)
+	process.Start()
 	c.batons = append(c.batons, b)
 	time.Sleep(3 * time.Second)
 	return b

@@ -14,21 +14,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/zap"
 
 	"baton/admin"
 	"baton/config"
 	"baton/internal/connect/secure"
+	"baton/internal/testkit/batontest"
 	"baton/internal/testkit/securetest"
 	"baton/internal/testkit/testcluster"
 	"baton/internal/testkit/tier"
-	"baton/journal"
 	"baton/journal/entry"
-	"baton/metrics"
 	"baton/node"
 	"baton/partition"
 	"baton/simbroker"
@@ -71,17 +68,15 @@ func (c *cutNetwork) cut() {
 
 // process is a Baton with its admin endpoints and its journal.
 type process struct {
-	*node.Node
-	net  *cutNetwork
-	dir  string
-	srv  *admin.Server
-	stop func()
+	*batontest.Baton
+	net *cutNetwork
+	dir string
 }
 
 func startProcess(t *testing.T, id int, mode, zooKeeper string, settings ...string) *process {
 	t.Helper()
 	p := newProcess(t, id, mode, zooKeeper, settings...)
-	p.start(t)
+	p.Start()
 	return p
 }
 
@@ -93,19 +88,11 @@ func newProcess(t *testing.T, id int, mode, zooKeeper string, settings ...string
 // newSecureProcess is newProcess with admin endpoints over TLS, unless tls is nil.
 func newSecureProcess(t *testing.T, id int, mode, zooKeeper string, tls *secure.Listeners, settings ...string) *process {
 	t.Helper()
-	text := fmt.Sprintf("node.id=%d\ninstance.name=n%d\nzookeeper.connect=%s\nlisteners=PLAINTEXT://127.0.0.1:0\ncontroller.mode=%s\n"+
-		"zookeeper.session.timeout.ms=6000\nadmin.listener=127.0.0.1:0\nadmin.socket=\n", id, id, zooKeeper, mode) + strings.Join(settings, "\n")
-	cfg, _, err := config.Parse(strings.NewReader(text), "test", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	set, err := metrics.New(prometheus.NewRegistry(), nil, metrics.Build{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	cfg := batontest.Config(t, append([]string{fmt.Sprint("node.id=", id), fmt.Sprint("instance.name=n", id), "zookeeper.connect=" + zooKeeper,
+		"listeners=PLAINTEXT://127.0.0.1:0", "controller.mode=" + mode, "zookeeper.session.timeout.ms=6000", "admin.listener=127.0.0.1:0",
+		"admin.socket="}, settings...)...)
 	p := &process{net: &cutNetwork{}, dir: filepath.Join(t.TempDir(), "journal")}
-	p.Node = node.New(cfg, node.Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(), Network: p.net,
-		Journal: journal.New(journal.Options{Dir: p.dir, MaxBytes: 8 << 20, Baton: int32(id), Log: zap.NewNop(), Metrics: set.Journal()})})
+	p.Baton = batontest.New(t, cfg, batontest.Options{Options: node.Options{Network: p.net}, JournalDir: p.dir})
 	opts := admin.Options{Listener: cfg.AdminListener}
 	if tls != nil {
 		opts.TLS = &admin.TLS{
@@ -119,25 +106,8 @@ func newSecureProcess(t *testing.T, id int, mode, zooKeeper string, tls *secure.
 			return tls.Client(ctx, nc, config.AdminListenerName, host)
 		})
 	}
-	p.srv = admin.NewServer(p.Node, opts)
-	if err := p.srv.Listen(); err != nil {
-		t.Fatal(err)
-	}
-	p.ServedAt(p.srv.Addr())
+	p.ServeAdmin(opts)
 	return p
-}
-
-func (p *process) start(t *testing.T) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var wg sync.WaitGroup
-	wg.Go(func() { _ = p.srv.Run(ctx) })
-	wg.Go(func() {
-		if err := p.Run(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-	p.stop = sync.OnceFunc(func() { cancel(); wg.Wait() })
-	t.Cleanup(p.stop)
 }
 
 // await waits until f returns no error.
@@ -217,8 +187,7 @@ func TestWhyOutlivesTheHoldersDisk(t *testing.T) {
 	await(t, "copy", func() error { x, _ := standby.why(t, true); return led(x, 2) })
 
 	holder.net.cut()
-	holder.stop()
-	if err := os.RemoveAll(holder.dir); err != nil {
+	if err := errors.Join(holder.Stop(), os.RemoveAll(holder.dir)); err != nil {
 		t.Fatal(err)
 	}
 	await(t, "new holder", func() error { return readyAs(standby, admin.RoleActive) })
@@ -253,7 +222,7 @@ func TestWhyOutlivesTheHoldersDisk(t *testing.T) {
 	third := newProcess(t, 2000003, "standby", zooKeeper)
 	third.ServedAt(silent.Addr().String())
 	_ = silent.Close()
-	third.start(t)
+	third.Start()
 	await(t, "third", func() error {
 		_, a := standby.why(t, false)
 		if len(a.Unreached) != 1 || !strings.HasPrefix(a.Unreached[0], "Baton 2000003 (n2000003): ") {
@@ -285,7 +254,7 @@ func TestJournalsOverTLS(t *testing.T) {
 	}
 	start := func(id int, mode string, tls *secure.Listeners) *process {
 		p := newSecureProcess(t, id, mode, zooKeeper, tls)
-		p.start(t)
+		p.Start()
 		return p
 	}
 	active := start(2000001, "active", tls)

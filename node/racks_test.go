@@ -1,4 +1,4 @@
-package node
+package node_test
 
 import (
 	"fmt"
@@ -20,7 +20,7 @@ func TestOfflineBrokerKeepsItsRackOverARestart(t *testing.T) {
 		s.create(a, "t", []int32{1, 2})
 		s.crash(1)
 		s.within(time.Minute, "the Baton remembers the rack", knowsRack(a))
-		a.stop()
+		a.Terminate()
 		s.within(time.Minute, "the next Baton reads the rack", knowsRack(s.join()))
 	})
 }

@@ -102,7 +102,9 @@ func TestTakeoverWithTLS(t *testing.T) {
 	second := startProcess(t, 2000002, "standby", zooKeeper, settings...)
 	await(t, "standby", func() error { return readyAs(second, admin.RoleStandby) })
 	createTopic(t, seeds, kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) { return network.Dial(ctx, addr) }))
-	first.stop()
+	if err := first.Stop(); err != nil {
+		t.Error(err)
+	}
 	await(t, "takeover", func() error { return readyAs(second, admin.RoleActive) })
 	brokers[0].Close()
 	await(t, "election", func() error {

@@ -1,15 +1,12 @@
-package node
+package node_test
 
 import (
 	"context"
 	"encoding/json"
 	"fmt"
 	"net"
-	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/go-zookeeper/zk"
@@ -19,14 +16,17 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/internal/testkit/batontest"
+	"baton/internal/testkit/bubble"
 	"baton/internal/testkit/testcluster"
-	"baton/journal"
 	"baton/journal/entry"
+	"baton/node"
 	"baton/node/internal/process/processtest"
 	"baton/simbroker"
 	"baton/snapshot"
 	"baton/wire"
 	"baton/zkserver"
+	"baton/zkstore"
 )
 
 // site is a whole cluster with fake time: ZooKeeper, three brokers, and Batons that run as in production.
@@ -35,16 +35,14 @@ type site struct {
 	net     *simbroker.Memory
 	zk      *zkserver.Server
 	brokers map[int32]*simbroker.Broker
-	batons  []*siteBaton
-	running sync.WaitGroup
+	joined  int // Batons
 }
 
 // siteBaton is a Baton whose log and metrics a test can read.
 type siteBaton struct {
-	*Node
+	*batontest.Baton
 	*processtest.Process
 	host string
-	stop context.CancelFunc
 }
 
 const siteSession = 6 * time.Second
@@ -53,22 +51,16 @@ func brokerHost(id int32) string { return fmt.Sprint("10.0.0.", id) }
 
 // onSite runs a test in a cluster without Batons. change sets the options of each broker; it may be nil.
 func onSite(t *testing.T, change func(*simbroker.Options), test func(*testing.T, *site)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := &site{t: t, net: simbroker.NewMemory(), brokers: map[int32]*simbroker.Broker{}}
-		var err error
-		s.zk, err = zkserver.New(zkserver.Options{TickTime: time.Second})
-		s.must(err)
-		l, err := s.net.Host("10.0.9.1").Listen(":2181")
-		s.must(err)
-		s.running.Go(func() { _ = s.zk.Serve(l) })
-		defer s.close()
+		s.zk = testcluster.ServeInFakeTime(t, s.net, "10.0.9.1")
 		for id := int32(1); id <= 3; id++ {
 			o := testcluster.OnHost(s.net, brokerHost(id), testcluster.Options(id, "10.0.9.1:2181", siteSession))
 			o.LagTime, o.FetchWait = 5*time.Second, 2*time.Second
 			if change != nil {
 				change(&o)
 			}
-			s.brokers[id] = simbroker.New(o)
+			s.brokers[id] = testcluster.NewBroker(t, o)
 			s.start(id)
 		}
 		test(t, s)
@@ -85,34 +77,14 @@ func (s *site) start(broker int32) { s.must(s.brokers[broker].Start(context.Back
 
 func (s *site) crash(broker int32) { s.must(s.brokers[broker].Crash(simbroker.CrashOptions{})) }
 
-func (s *site) close() {
-	for _, b := range s.batons {
-		b.stop()
-	}
-	for _, b := range s.brokers {
-		s.running.Go(b.Close)
-	}
-	time.Sleep(30 * time.Second) // a Baton that stops waits for a handover, and for ZooKeeper
-	_ = s.zk.Close()
-	s.running.Wait()
-}
-
 // join starts a Baton and gives it a second. The first one has the id a1.
 func (s *site) join(settings ...string) *siteBaton {
-	id, host := a1+len(s.batons), fmt.Sprint("10.0.1.", len(s.batons)+1)
+	id, host := a1+s.joined, fmt.Sprint("10.0.1.", s.joined+1)
 	p := processtest.New(s.t, append([]string{fmt.Sprint("node.id=", id), "instance.name=" + host, "zookeeper.connect=10.0.9.1:2181",
 		"listeners=PLAINTEXT://" + host + ":9092", fmt.Sprint("zookeeper.session.timeout.ms=", siteSession.Milliseconds())}, settings...)...)
-	j := journal.New(journal.Options{Dir: filepath.Join(s.t.TempDir(), "journal"), MaxBytes: 8 << 20, Baton: int32(id), Log: p.Log,
-		Metrics: p.Metrics.Journal()})
-	ctx, stop := context.WithCancel(context.Background())
-	b := &siteBaton{Process: p, host: host, stop: stop,
-		Node: New(p.Config(), Options{Log: p.Log, Metrics: p.Metrics, Level: zap.NewAtomicLevel(), Network: s.net.Host(host), Journal: j})}
-	s.batons = append(s.batons, b)
-	s.running.Go(func() {
-		if err := b.Run(ctx); err != nil {
-			s.t.Error(err)
-		}
-	})
+	b := &siteBaton{Process: p, host: host, Baton: batontest.Start(s.t, p.Config(),
+		batontest.Options{Options: node.Options{Log: p.Log, Metrics: p.Metrics, Network: s.net.Host(host)}, JournalDir: s.t.TempDir()})}
+	s.joined++
 	time.Sleep(time.Second)
 	return b
 }
@@ -230,6 +202,18 @@ func (s *site) measures(b *siteBaton, texts ...string) {
 			s.t.Errorf("%s: it is %v", text, got)
 		}
 	}
+}
+
+// hosts returns the content of /baton/hosts.
+func (s *site) hosts() map[int32]zkstore.Host {
+	s.t.Helper()
+	session, err := zkstore.Connect(s.t.Context(), zkstore.Config{Servers: []string{"10.0.9.1:2181"}, SessionTimeout: siteSession,
+		Log: zap.NewNop(), Dialer: simbroker.ZooKeeperDialer(s.net.Host("10.0.8.1"))})
+	s.must(err)
+	defer session.Close()
+	hosts, err := session.ReadHosts(s.t.Context())
+	s.must(err)
+	return hosts
 }
 
 // set overwrites a znode, as another tool would.

@@ -1,9 +1,7 @@
-package node
+package node_test
 
 import (
 	"context"
-	"errors"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -12,46 +10,16 @@ import (
 
 	"baton/admin"
 	"baton/jute"
-	"baton/node/internal/process/processtest"
-	"baton/node/internal/role"
 	"baton/simbroker"
 	"baton/snapshot"
-	"baton/wire"
 	"baton/zkserver"
 )
 
+const a1, b2 = 2_000_001, 2_000_002
+
 var kim = admin.Request{Who: "kim", Why: "a test"}
 
-// A node that is given no network uses that of the host, for its listeners and for its connections.
-func TestTheDefaultNetwork(t *testing.T) {
-	zk, err := zkserver.New(zkserver.Options{})
-	l, listenErr := net.Listen("tcp", "127.0.0.1:0")
-	if err := errors.Join(err, listenErr); err != nil {
-		t.Fatal(err)
-	}
-	go zk.Serve(l)
-	defer zk.Close()
-	p, served := processtest.New(t, "listeners=PLAINTEXT://127.0.0.1:0", "zookeeper.connect="+l.Addr().String()), make(chan struct{})
-	n := New(p.Config(), Options{Log: p.Log, Metrics: p.Metrics, Serving: func() { close(served) }})
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- n.Run(ctx) }()
-	select {
-	case err := <-ended:
-		t.Fatal(err)
-	case <-served:
-	}
-	nc, err := n.env.Network.Dial(ctx, n.batons.Member().Endpoint)
-	if err == nil {
-		_, err = wire.AskOnce(ctx, nc, kmsg.NewPtrApiVersionsRequest())
-	}
-	_, waitErr := n.campaign.Published.Await(ctx, func(st role.State) bool { return st.Active })
-	stop()
-	if err := errors.Join(err, waitErr, <-ended); err != nil {
-		t.Error(err)
-	}
-}
+func quiet(string) {}
 
 func TestAHealthyCluster(t *testing.T) {
 	onSite(t, nil, func(t *testing.T, s *site) {
@@ -85,11 +53,10 @@ func TestAHealthyCluster(t *testing.T) {
 		if a.Node.Publish(nil); len(a.Series("baton_verdict")) != 0 {
 			t.Error("the verdict stays among the metrics")
 		}
-		hosts, err := a.campaign.Published.State().Session.ReadHosts(t.Context())
-		if err != nil || hosts[3].Name != brokerHost(3) {
-			t.Errorf("/baton/hosts has %+v, %v", hosts, err)
+		if hosts := s.hosts(); hosts[3].Name != brokerHost(3) {
+			t.Errorf("/baton/hosts has %+v", hosts)
 		}
-		a.stop()
+		a.Terminate()
 		s.within(time.Second, "the standby takes over at a stop", b.isActive)
 		time.Sleep(time.Second)
 		s.logs(a, "handed over the controller role", "no longer the active controller", "!resigning")
@@ -403,7 +370,7 @@ func TestATopicIDIsRestored(t *testing.T) {
 			return s.ask(b.host, &kmsg.MetadataRequest{Version: 10}).(*kmsg.MetadataResponse).Topics[0].TopicID
 		}
 		before := idOf(a)
-		a.stop()
+		a.Terminate()
 		time.Sleep(time.Second)
 		s.set("/brokers/topics/t", `{"version":1,"partitions":{"0":[1,2]}}`)
 		b := s.join()
@@ -431,14 +398,11 @@ func TestInvalidZnodesAreReported(t *testing.T) {
 func TestABrokerThatOnlyAnEarlierBatonHasSeenCanBeForgotten(t *testing.T) {
 	onSite(t, nil, func(t *testing.T, s *site) {
 		a := s.join()
-		s.within(time.Minute, "/baton/hosts has broker 3", func() bool {
-			hosts, _ := a.campaign.Published.State().Session.ReadHosts(t.Context())
-			return hosts[3].Name != ""
-		})
+		s.within(time.Minute, "/baton/hosts has broker 3", func() bool { return s.hosts()[3].Name != "" })
 		s.crash(3)
 		time.Sleep(2 * siteSession)
 		b := s.join()
-		a.stop()
+		a.Terminate()
 		s.within(time.Minute, "broker 3 can be forgotten", func() bool {
 			_, err := b.Node.ForgetPlan(t.Context(), 3)
 			return err == nil

@@ -12,12 +12,10 @@ import (
 
 	"github.com/go-zookeeper/zk"
 	"github.com/prometheus/client_golang/prometheus"
-	"go.uber.org/zap"
 
 	"baton/config"
+	"baton/internal/testkit/batontest"
 	"baton/internal/testkit/testcluster"
-	"baton/journal"
-	"baton/metrics"
 	"baton/node"
 	"baton/partition"
 	"baton/planner"
@@ -106,7 +104,7 @@ type process struct {
 func (c *cluster) start(settings ...string) *process {
 	c.t.Helper()
 	c.nodes++
-	p := &process{host: fmt.Sprintf("10.0.1.%d", c.nodes), settings: settings, metrics: prometheus.NewRegistry()}
+	p := &process{host: fmt.Sprintf("10.0.1.%d", c.nodes), settings: settings}
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s:2181\nlisteners=PLAINTEXT://%s:9092\ncontroller.mode=active\nzookeeper.session.timeout.ms=18000\n"+
 		"instance.name=baton\nadmin.listener=\nadmin.socket=\njournal.dir=\n", firstBaton, zooKeeper, p.host)
 	load := func() (*config.Config, error) {
@@ -121,19 +119,12 @@ func (c *cluster) start(settings ...string) *process {
 	}
 	cfg, err := load()
 	c.must(err)
-	set, err := metrics.New(p.metrics, nil, metrics.Build{})
-	c.must(err)
-	o := node.Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(), Network: resolving{c.net.Host(p.host), c},
-		Notes: c.notes, Load: load}
+	o := batontest.Options{Options: node.Options{Network: resolving{c.net.Host(p.host), c}, Notes: c.notes, Load: load}}
 	if c.journaled {
-		o.Journal = journal.New(journal.Options{Dir: c.t.TempDir(), MaxBytes: 10 << 20, Baton: int32(cfg.NodeID), Log: o.Log, Metrics: set.Journal()})
+		o.JournalDir = c.t.TempDir()
 	}
-	p.Node = node.New(cfg, o)
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	go func() { err = p.Run(ctx); close(ended) }()
-	p.stop = func() error { cancel(); <-ended; return err }
-	c.t.Cleanup(func() { _ = p.stop() })
+	b := batontest.Start(c.t, cfg, o)
+	p.Node, p.metrics, p.stop = b.Node, b.Registry, b.Stop
 	return p
 }
 
@@ -376,7 +367,10 @@ func (c *cluster) startWithStandby(settings ...string) (active, standby *process
 	c.t.Helper()
 	active = c.start(settings...)
 	// After a restart, the brokers still name this Baton before it has claimed the role, and the standby could claim first.
-	hasClaimed := func() bool { st, err := active.Status(c.t.Context()); return err == nil && st.Instance.Role == "active" }
+	hasClaimed := func() bool {
+		st, err := active.Status(c.t.Context())
+		return err == nil && st.Instance.Role == "active"
+	}
 	if !c.within(10*time.Second, func() bool { return hasClaimed() && c.active() }) {
 		c.t.Fatal("the first Baton is not active")
 	}

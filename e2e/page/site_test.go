@@ -1,27 +1,20 @@
 package page
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/config"
 	"baton/e2e/kafka"
 	"baton/explain"
 	"baton/internal/auth/readers"
-	"baton/journal"
-	"baton/metrics"
-	"baton/node"
+	"baton/internal/testkit/batontest"
 	"baton/simbroker"
 	"baton/zkserver"
 )
@@ -66,31 +59,16 @@ func (s *site) baton(id int, name, role, mode string) {
 	s.Helper()
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s\ncontroller.mode=%s\nzookeeper.session.timeout.ms=%d\ninstance.name=%s\nlisteners=PLAINTEXT://127.0.0.1:0\n"+
 		"inter.broker.protocol.version=3.9\nauto.leader.rebalance.enable=false\n", id, s.zk.Servers[0], mode, s.zk.SessionTimeout.Milliseconds(), name)
-	cfg, _, err := config.Parse(strings.NewReader(text+s.settings), "test", nil)
-	must(s.TB, err)
-	reg := prometheus.NewRegistry()
-	set, err := metrics.New(reg, nil, metrics.Build{})
-	must(s.TB, err)
-	n := node.New(cfg, node.Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(),
-		Journal: journal.New(journal.Options{Dir: s.TempDir(), MaxBytes: 10 << 20, Baton: int32(id), Log: zap.NewNop(), Metrics: set.Journal()})})
-	o := admin.Options{Listener: "127.0.0.1:0", Gatherer: reg}
+	cfg := batontest.Config(s, text, s.settings)
+	b, o := batontest.New(s, cfg, batontest.Options{JournalDir: s.TempDir()}), admin.Options{Listener: "127.0.0.1:0"}
 	if cfg.AdminUsersFile != "" {
+		var err error
 		o.Login, err = readers.Open(cfg.AdminUsersFile, zap.NewNop())
 		must(s.TB, err)
 	}
-	srv := admin.NewServer(n, o)
-	must(s.TB, srv.Listen())
-	n.ServedAt(srv.Addr())
-	ctx, cancel := context.WithCancel(context.WithoutCancel(s.Context()))
-	var running sync.WaitGroup
-	running.Go(func() { _ = srv.Run(ctx) })
-	running.Go(func() { _ = n.Run(ctx) })
-	stop := func() {
-		cancel()
-		running.Wait()
-	}
-	s.Cleanup(stop)
-	s.stop = append(s.stop, stop)
+	srv := b.ServeAdmin(o)
+	b.Start()
+	s.stop = append(s.stop, func() { must(s.TB, b.Stop()) })
 	url := "http://" + s.login + srv.Addr() + "/"
 	s.batons = append(s.batons, url)
 	eventually(s.TB, name, func() error {

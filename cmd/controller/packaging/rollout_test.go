@@ -15,16 +15,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"go.uber.org/zap"
-
 	"baton/admin"
 	"baton/config"
+	"baton/internal/testkit/batontest"
 	"baton/internal/testkit/bubble"
 	"baton/internal/testkit/testcluster"
-	"baton/journal"
 	"baton/journal/entry"
-	"baton/metrics"
 	"baton/node"
 	"baton/simbroker"
 )
@@ -83,7 +79,7 @@ type imitation struct {
 }
 
 type pod struct {
-	*node.Node
+	*batontest.Baton
 	address string
 	since   time.Time
 	stop    func()
@@ -113,29 +109,22 @@ func (k *imitation) start(index int) *pod {
 		k.Fatalf("backup.dir %q is not on the persistent volume", cfg.BackupDir)
 	}
 	cfg.JournalDir, cfg.BackupDir = volume+below, volume+backups
-	set, err := metrics.New(prometheus.NewRegistry(), nil, metrics.Build{})
-	must(k.T, err)
-	network, log := resolving{k.net.Host(p.address), &k.dns}, zap.NewNop()
-	p.Node = node.New(cfg, node.Options{Log: log, Metrics: set, Level: zap.NewAtomicLevel(), Network: network, Journal: journal.New(
-		journal.Options{Dir: cfg.JournalDir, MaxBytes: int64(cfg.JournalMaxBytes), Baton: int32(cfg.NodeID), Log: log, Metrics: set.Journal()})})
+	network := resolving{k.net.Host(p.address), &k.dns}
+	p.Baton = batontest.New(k, cfg, batontest.Options{Options: node.Options{Network: network}, JournalDir: cfg.JournalDir})
 	p.ServedAt(cfg.AdminListener)
 	l, err := network.Listen(cfg.AdminListener)
 	must(k.T, err)
 
 	server := &http.Server{Handler: admin.NewServer(p.Node, admin.Options{}).Handler()}
-	ctx, terminate := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { _ = server.Serve(l) })
-	running.Go(func() {
+	go server.Serve(l)
+	p.Start()
+	p.stop = func() {
 		defer server.Close()
-		if err := p.Run(ctx); err != nil {
+		begun := time.Now()
+		if err := p.Stop(); err != nil {
 			k.Errorf("%s: %v", podName(index), err)
 		}
-	})
-	p.stop = func() {
-		begun := time.Now()
-		terminate()
-		if running.Wait(); time.Since(begun) > time.Duration(k.set.Template.Spec.Grace)*time.Second {
+		if time.Since(begun) > time.Duration(k.set.Template.Spec.Grace)*time.Second {
 			k.Errorf("%s takes %v to stop, so the kubelet would kill it", podName(index), time.Since(begun))
 		}
 	}

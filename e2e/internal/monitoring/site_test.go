@@ -7,17 +7,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"go.uber.org/zap"
-
 	"baton/admin"
-	"baton/config"
+	"baton/internal/testkit/batontest"
 	"baton/internal/testkit/bubble"
 	"baton/internal/testkit/testcluster"
 	"baton/internal/testkit/tier"
@@ -46,10 +41,9 @@ type broker struct {
 }
 
 type baton struct {
-	*node.Node
+	*batontest.Baton
 	name    string
 	handler http.Handler
-	stop    func()
 }
 
 // play runs a story on three brokers and two Batons that watch. Afterwards, promtool checks what the story has expected.
@@ -82,30 +76,20 @@ func play(t *testing.T, story func(*site)) {
 
 func (s *site) startBaton(n int) {
 	host := fmt.Sprint("10.0.2.", n)
-	text := fmt.Sprintf("node.id=200000%d\nzookeeper.connect=%s:2181\nlisteners=PLAINTEXT://%s:9092\ncontroller.mode=observe\n"+
-		"admin.listener=\nadmin.socket=\ninter.broker.protocol.version=3.9\n", n, zooKeeperHost, host)
-	cfg, _, err := config.Parse(strings.NewReader(text), "test", nil)
-	must(s, err)
-	registry := prometheus.NewRegistry()
-	set, err := metrics.New(registry, nil, metrics.Build{Version: fmt.Sprint(n), Commit: fmt.Sprint(n), Go: fmt.Sprint(n)})
-	must(s, err)
-	b := &baton{name: fmt.Sprint("baton", n),
-		Node: node.New(cfg, node.Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(), Network: s.network.Host(host)})}
-	b.handler = admin.NewServer(b.Node, admin.Options{Gatherer: registry}).Handler()
-	ctx, cancel := context.WithCancel(s.Context())
-	var running sync.WaitGroup
-	running.Go(func() { _ = b.Run(ctx) })
-	b.stop = func() {
-		cancel()
-		running.Wait()
-	}
-	s.Cleanup(b.stop)
+	cfg := batontest.Config(s, fmt.Sprint("node.id=200000", n), "zookeeper.connect="+zooKeeperHost+":2181",
+		"listeners=PLAINTEXT://"+host+":9092", "controller.mode=observe", "admin.listener=", "admin.socket=",
+		"inter.broker.protocol.version=3.9")
+	o := batontest.Options{Options: node.Options{Network: s.network.Host(host)},
+		Build: metrics.Build{Version: fmt.Sprint(n), Commit: fmt.Sprint(n), Go: fmt.Sprint(n)}}
+	b := &baton{name: fmt.Sprint("baton", n), Baton: batontest.New(s.T, cfg, o)}
+	b.handler = admin.NewServer(b.Node, admin.Options{Gatherer: b.Registry}).Handler()
+	b.Start()
 	s.batons = append(s.batons, b)
 }
 
 // stopBaton stops the oldest Baton. Its target leaves service discovery, so not even the series "up" remains.
 func (s *site) stopBaton() {
-	s.batons[0].stop()
+	must(s, s.batons[0].Stop())
 	s.batons = s.batons[1:]
 }
 
