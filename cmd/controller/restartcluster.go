@@ -65,9 +65,8 @@ func (b restartByBaton) Save(ctx context.Context, r restart.Record) error {
 	ctx, cancel := b.a.withTimeout(ctx)
 	defer cancel()
 	err := b.cl.SaveRestart(ctx, r)
-	if err != nil && admin.KindOf(err) == admin.KindUsage { // release 0.6.0 refuses keys that it does not know
-		r.Activity = restart.Activity{}
-		return b.cl.SaveRestart(ctx, r)
+	if err != nil && admin.KindOf(err) == admin.KindUsage {
+		return b.cl.SaveRestart(ctx, r.WithoutNewKeys())
 	}
 	return err
 }

@@ -22,9 +22,16 @@ type Record struct {
 	Since    time.Time `json:"since,omitzero"`    // when the run began, by the operator's clock
 	Brokers  []Target  `json:"brokers"`           // in the order of the plan
 	Activity Activity  `json:"activity,omitzero"` // absent up to release 0.6.0
+	Baseline Baseline  `json:"baseline,omitzero"` // absent up to release 0.6.0
 
 	// Age is how long ago ZooKeeper has stored it, at the time of the read.
 	Age time.Duration `json:"-"`
+}
+
+// Baseline is the health of the cluster when the run began. Without it, a resumed run would take the harm that has stopped it for normal.
+type Baseline struct {
+	Brokers []int32 `json:"brokers"` // the registered ones; empty: there is no baseline
+	Defects int     `json:"defects"` // offline partitions, replicas that were not in sync, and registered brokers that did not work
 }
 
 // Target is a broker that the run restarts.
@@ -34,6 +41,8 @@ type Target struct {
 	Phase   Phase `json:"phase"`             // waiting, started, failed, done or abandoned
 	Epoch   int64 `json:"epoch,omitempty"`   // its broker epoch before the command
 	Drained bool  `json:"drained,omitempty"` // this run may have drained it, and has not undone that
+	// Returned is its broker epoch after the command. It is absent until a process has seen that, and up to release 0.6.0.
+	Returned int64 `json:"returned,omitempty"`
 }
 
 // Phase is how far the restart of a broker has come.
@@ -107,6 +116,16 @@ func (r Record) Move(ids []int32, to Phase) {
 
 // Clone returns an independent copy.
 func (r Record) Clone() Record {
-	r.Brokers = slices.Clone(r.Brokers)
+	r.Brokers, r.Baseline.Brokers = slices.Clone(r.Brokers), slices.Clone(r.Baseline.Brokers)
+	return r
+}
+
+// WithoutNewKeys returns a copy that a Baton of release 0.6.0 stores. Its API refuses keys that it does not know.
+func (r Record) WithoutNewKeys() Record {
+	r = r.Clone()
+	r.Activity, r.Baseline = Activity{}, Baseline{}
+	for i := range r.Brokers {
+		r.Brokers[i].Returned = 0
+	}
 	return r
 }

@@ -53,6 +53,13 @@ func whyOffline(d *snapshot.Document, ids []int32, accept whatif.Accept) string 
 	return ""
 }
 
+func registered(d *snapshot.Document) (ids []int32) {
+	for _, b := range d.Brokers {
+		ids = append(ids, b.ID)
+	}
+	return ids
+}
+
 // hasStopped reports whether the process with a broker epoch has ended, or is shutting down.
 func hasStopped(d *snapshot.Document, id int32, epoch int64) bool {
 	return !d.BrokerState(id).May(brokerstate.Work) || d.Broker(id).Epoch != epoch

@@ -29,7 +29,7 @@ func (p *Plan) addForecast(r restart.Record, d *snapshot.Document, steps [][]int
 		}
 		restarted = append(restarted, ids...)
 	}
-	for _, id := range r.In(restart.Done, restart.Waiting, restart.Failed) {
+	for _, id := range slices.Concat(r.In(restart.Done, restart.Waiting, restart.Failed), without(r.Baseline.Brokers, r.In(restart.Started))) {
 		if d.Broker(id) == nil && !isGivenUp(d, id, accept) {
 			all = append(all, obstacle{needs: whatif.Accept{OfflineBrokers: []int32{id}}})
 		}

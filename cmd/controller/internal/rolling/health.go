@@ -117,11 +117,14 @@ func defectsOf(d *snapshot.Document, accept whatif.Accept) (all []defect) {
 	return all
 }
 
-// whyWorse names a defect that the cluster did not have before.
-func whyWorse(before map[defect]bool, d *snapshot.Document, accept whatif.Accept) string {
-	for _, x := range defectsOf(d, accept) {
+// whyWorse names a defect that the cluster did not have when this process began, or any if there are more than when the run began. The
+// record has no room for their names.
+func whyWorse(before map[defect]bool, count int, d *snapshot.Document, accept whatif.Accept) string {
+	all := defectsOf(d, accept)
+	areMore := len(all) > count && !slices.ContainsFunc(all, func(x defect) bool { return !before[x] })
+	for _, x := range all {
 		switch {
-		case before[x]:
+		case before[x] && !areMore:
 		case x.partition.Topic == "":
 			return whyNot(d, x.broker, serving)
 		case x.broker == isr.NoLeader:

@@ -17,7 +17,8 @@ import (
 // A new release may fail only under load, or after some time. So a restarted broker has to serve for a pause, each later look checks that
 // it still has the same registration, and the last step ends only in a cluster that is as healthy as before.
 
-// watchRestarted ends the run if a broker has failed since its restart. That broker has to prove itself again in a resumed run.
+// watchRestarted ends the run if a broker has failed since its restart. That broker has to prove itself again in a resumed run,
+// and so has one that has stopped between two processes.
 func (r *runner) watchRestarted(d *snapshot.Document) error {
 	var failures []error
 	for i := range r.record.Brokers {
@@ -31,7 +32,11 @@ func (r *runner) watchRestarted(d *snapshot.Document) error {
 			failures = append(failures, admin.Refused("broker %d has failed after its restart: it %s. Read its log before another broker "+
 				"gets the command", t.ID, cmp.Or(why, "has registered once more")))
 		case !watched && hasRun && why == "" && d.Broker(t.ID).Epoch != t.Epoch:
-			r.returned[t.ID] = d.Broker(t.ID).Epoch
+			if t.Returned != 0 && t.Returned != d.Broker(t.ID).Epoch { // an operator may have restarted it, so the run continues
+				t.Phase = restart.Started
+				r.Report(fmt.Sprintf("broker %d has registered again while the run was stopped, and has to prove itself again", t.ID))
+			}
+			t.Returned, r.returned[t.ID] = d.Broker(t.ID).Epoch, d.Broker(t.ID).Epoch
 		}
 	}
 	return errors.Join(failures...)
@@ -83,7 +88,7 @@ func (r *runner) whyOthersFail(d *snapshot.Document, step []int32) string {
 func (r *runner) finish(ctx context.Context, ids []int32, as restart.Phase) error {
 	if len(ids) == len(r.record.Remaining()) {
 		err := r.await(ctx, ids, func(d *snapshot.Document) (string, error) {
-			if why := cmp.Or(r.whyOthersFail(d, ids), whyWorse(r.defects, d, r.Accept)); why != "" {
+			if why := cmp.Or(r.whyOthersFail(d, ids), whyWorse(r.defects, r.record.Baseline.Defects, d, r.Accept)); why != "" {
 				return "the cluster is not as healthy as before: " + why, nil
 			}
 			return "", nil

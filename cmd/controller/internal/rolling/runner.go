@@ -79,10 +79,13 @@ func (o *Options) Run(ctx context.Context, record restart.Record, p *Plan, d *sn
 	if err != nil {
 		return restart.Record{}, err
 	}
-	r.plan, r.seen = p, slices.Concat(record.In(restart.Done), record.Remaining(), p.awaited)
+	r.plan, r.seen = p, slices.Concat(record.In(restart.Done), record.Remaining(), record.Baseline.Brokers, p.awaited)
 	r.defects, r.returned, r.running = map[defect]bool{}, map[int32]int64{}, map[int32]chan error{}
 	for _, x := range defectsOf(d, o.Accept) {
 		r.defects[x] = true
+	}
+	if len(record.Baseline.Brokers) == 0 {
+		r.record.Baseline = restart.Baseline{Brokers: registered(d), Defects: len(r.defects)}
 	}
 	r.see(d)
 	err = r.restartAll(ctx)

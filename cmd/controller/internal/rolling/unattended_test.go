@@ -110,10 +110,57 @@ func TestDoneNeedsAClusterAsHealthyAsBefore(t *testing.T) {
 					p.Leader, p.LostRecords = -1, true
 				}
 			}
-			if err := c.runAnd(whatif.Accept{}, nothing); !strings.Contains(fmt.Sprint(err), want) || (err == nil) != (c.record.Remaining() == nil) {
-				t.Errorf("%v, want %q: %+v", err, want, c.record)
+			for range 2 { // the second process finds the defect at its start
+				err := c.runAnd(whatif.Accept{}, nothing)
+				if !strings.Contains(fmt.Sprint(err), want) || (err == nil) != (c.record.Remaining() == nil) {
+					t.Errorf("%v, want %q: %+v", err, want, c.record)
+				}
 			}
 		})
+	}
+}
+
+func TestAResumedRunMissesABrokerOutsideTheRun(t *testing.T) {
+	inCluster(t, func(c *fakeCluster) {
+		c.record = restart.Record{Owner: "a", Sequence: 1, Stopped: true, Brokers: []restart.Target{{ID: 1, Phase: restart.Waiting}}}
+		const want = "not as healthy as before: broker 6 is offline; to accept this: --accept-offline-broker 6"
+		c.expectStop(c.runAnd(whatif.Accept{}, func(int, int32) {
+			time.AfterFunc(time.Second, func() { c.locked(func() { c.dead = []int32{6} }) })
+		}), want)
+		if p, err := c.options("blocks", never).Plan(c.record, c.document()); err != nil || p.FlagsNotToWait != "--accept-offline-broker 6" {
+			t.Errorf("%+v, %v", p, err)
+		}
+		c.expectStop(c.runAnd(whatif.Accept{}, nothing), want)
+		if err := c.runAnd(whatif.Accept{OfflineBrokers: []int32{6}}, nothing); err != nil || len(c.commands) != 1 {
+			t.Errorf("%v after the commands for %v", err, c.commands)
+		}
+	})
+}
+
+// The run stops after its first step. Broker 1 then crashes, and is started again before or after the run is resumed.
+func TestABrokerThatFailsBetweenTwoProcessesProvesItselfAgain(t *testing.T) {
+	for _, resumeAfter := range []time.Duration{time.Second, time.Minute} {
+		for _, crashesAgain := range []bool{false, true} {
+			inCluster(t, func(c *fakeCluster) {
+				o := c.options("blocks", never)
+				o.Execute = func(id int32, line string) error {
+					if id != 1 {
+						return errors.New("exit status 255")
+					}
+					return c.execute(id, line)
+				}
+				c.expectStop(c.runWith(c.t.Context(), o), "has failed")
+				if c.stops[1] = append(c.stops[1], time.Now()); crashesAgain {
+					c.stops[1] = append(c.stops[1], time.Now().Add(resumeAfter+50*time.Second))
+				}
+				time.Sleep(resumeAfter)
+				err := c.runAnd(whatif.Accept{}, nothing)
+				if crashesAgain && (!strings.Contains(fmt.Sprint(err), "broker 1 has failed after its restart") || len(c.commands) != 1) ||
+					!crashesAgain && (err != nil || len(c.commands) != 6) {
+					t.Errorf("resumed after %v, crashes again: %t: %v after the commands for %v", resumeAfter, crashesAgain, err, c.commands)
+				}
+			})
+		}
 	}
 }
 

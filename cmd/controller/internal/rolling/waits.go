@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"baton/admin"
@@ -94,10 +93,5 @@ func (r *runner) say(text string) {
 }
 
 func (r *runner) see(d *snapshot.Document) {
-	r.last = d
-	for _, b := range d.Brokers {
-		if !slices.Contains(r.seen, b.ID) {
-			r.seen = append(r.seen, b.ID)
-		}
-	}
+	r.last, r.seen = d, append(r.seen, without(registered(d), r.seen)...)
 }
