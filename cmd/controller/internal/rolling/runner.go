@@ -107,6 +107,7 @@ func (o *Options) Abandon(ctx context.Context, record restart.Record) (restart.R
 
 func (r *runner) restartAll(ctx context.Context) error {
 	begun, steps := time.Now(), 0
+	start := begun // of a step. It stays if another step comes first, so that --wait also ends a wait whose step keeps changing
 	for len(r.record.Remaining()) > 0 {
 		if lost := r.givenUp(r.last); len(lost) > 0 {
 			r.beginStep(lost)
@@ -117,9 +118,9 @@ func (r *runner) restartAll(ctx context.Context) error {
 			continue
 		}
 		noticeLateStops(r.record, r.last)
-		ids, start := nextStep(r.record, r.last), time.Now()
+		ids := nextStep(r.record, r.last)
 		r.beginStep(ids)
-		switch err := r.restartStep(ctx, ids); {
+		switch err := r.restartStep(ctx, ids, start); {
 		case errors.Is(err, errOtherStep):
 			continue
 		case err != nil:
@@ -131,6 +132,7 @@ func (r *runner) restartAll(ctx context.Context) error {
 			text += "; about " + phrase.Duration(int64(time.Since(begun).Seconds())*int64(left)/int64(steps)) + " left"
 		}
 		r.Report(r.prefix + text)
+		start = time.Now()
 	}
 	return nil
 }
@@ -147,16 +149,16 @@ func (r *runner) givenUp(d *snapshot.Document) []int32 {
 
 var errOtherStep = admin.Refused("another step comes first")
 
-func (r *runner) restartStep(ctx context.Context, ids []int32) error {
+func (r *runner) restartStep(ctx context.Context, ids []int32, start time.Time) error {
 	if r.record.Target(ids[0]).Phase != restart.Started {
 		var lines []string
-		err := r.await(ctx, ids, func(d *snapshot.Document) (why string, err error) {
+		try := func(d *snapshot.Document) (why string, err error) {
 			if why, err = r.prepare(ctx, d, ids); why == "" && err == nil {
 				lines, err = r.markStarted(ctx, d, ids)
 			}
 			return why, err
-		})
-		if err != nil {
+		}
+		if err := r.repeatFrom(ctx, start, func() (string, error) { return r.look(ctx, ids, try) }); err != nil {
 			return err
 		}
 		for i, id := range ids {

@@ -1,6 +1,7 @@
 package rolling
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -281,6 +282,23 @@ func TestABrokerThatBlocksTheOthersComesFirst(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Brokers 2 and 3 block the others in turn, while broker 6 keeps all of them from stopping.
+func TestAWaitEndsAlthoughItsStepChanges(t *testing.T) {
+	inCluster(t, func(c *fakeCluster) {
+		begun := time.Now()
+		c.dead, c.change = []int32{6}, func(d *snapshot.Document) {
+			d.Broker(2 + int32(time.Since(begun)/time.Minute)%2).Unresponsive = "does not answer"
+		}
+		c.record = restart.Record{Owner: "a", Sequence: 1, Stopped: true,
+			Brokers: []restart.Target{{ID: 2, Phase: restart.Waiting}, {ID: 3, Phase: restart.Waiting}, {ID: 6, Phase: restart.Done}}}
+		ctx, cancel := context.WithTimeout(c.t.Context(), time.Hour)
+		defer cancel()
+		o := c.options("blocks", never)
+		o.Accept.Offline = []string{"t"}
+		c.expectStop(c.runWith(ctx, o), "after 5m0s (--wait): cannot stop yet: broker 6 is offline")
+	})
 }
 
 func TestAnotherBrokerRestartsInstead(t *testing.T) {
