@@ -33,9 +33,10 @@ groups:
             {{ if or (not $info) (lt (len .Labels) (len $info)) }}{{ $info = .Labels }}{{ end }}{{ end -}}
             {{ with $info }}{{ .verdict_advice | reReplaceAll "`(controller) " "`baton " }} (from {{ .instance }}){{ end }}
 
+      # This rule and those for offline brokers and partitions leave out what a step of `baton restart` does with its operator's consent.
       - alert: BatonVerdictWarning
         expr: |
-          max(baton_verdict)
+          max(baton_verdict unless baton_verdict_planned == 1)
           without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           == 1
         for: 15m
@@ -104,6 +105,10 @@ groups:
           max(kafka_controller_kafkacontroller_offlinepartitionscount)
           without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
+          unless max(kafka_controller_kafkacontroller_offlinepartitionscount)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          <= max(baton_restart_accepted_offline_partitions)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -148,7 +153,7 @@ groups:
 
       - alert: BatonBrokerOffline
         expr: |
-          min(baton_broker_registered)
+          min(baton_broker_registered unless baton_broker_restarting)
           without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           == 0
         for: 5m
@@ -175,7 +180,7 @@ groups:
 
       - alert: BatonUnderMinISR
         expr: |
-          max(baton_under_min_isr_partitions)
+          max(baton_under_min_isr_partitions unless baton_under_min_isr_partitions <= baton_restart_accepted_under_min_isr_partitions)
           without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
         for: 10m

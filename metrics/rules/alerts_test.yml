@@ -294,3 +294,39 @@ tests:
               summary: 1 partition has no leader.
               description: &offline Clients can neither read nor write them. `baton explain --offline` shows why, and what brings them online.
           - {exp_labels: {severity: critical, env: b}, exp_annotations: {summary: 2 partitions have no leader., description: *offline}}
+
+  # In "late", the step is in time for 20 minutes. In "more", another broker fails, too. In "watched", a broker is the controller.
+  - name: a rolling restart raises no alert for accepted harm while its step is in time
+    interval: 1m
+    input_series:
+      - {series: 'baton_verdict{env="late", instance="baton1"}', values: '1x40'}
+      - {series: 'baton_verdict_planned{env="late", instance="baton1"}', values: '1x20 0x19'}
+      - {series: 'kafka_controller_kafkacontroller_offlinepartitionscount{env="late", instance="baton1"}', values: '3x40'}
+      - {series: 'baton_restart_accepted_offline_partitions{env="late", instance="baton1"}', values: '3x20 0x19'}
+      - {series: 'baton_under_min_isr_partitions{env="late", instance="baton1"}', values: '2x40'}
+      - {series: 'baton_restart_accepted_under_min_isr_partitions{env="late", instance="baton1"}', values: '2x20 0x19'}
+      - {series: 'baton_broker_registered{env="late", instance="baton1", broker="1"}', values: '0x40'}
+      - {series: 'baton_broker_restarting{env="late", instance="baton1", broker="1"}', values: '1x20 stale'}
+      - {series: 'kafka_controller_kafkacontroller_offlinepartitionscount{env="more", instance="baton1"}', values: '4x40'}
+      - {series: 'baton_restart_accepted_offline_partitions{env="more", instance="baton1"}', values: '3x40'}
+      - {series: 'baton_under_min_isr_partitions{env="more", instance="baton1"}', values: '3x40'}
+      - {series: 'baton_restart_accepted_under_min_isr_partitions{env="more", instance="baton1"}', values: '2x40'}
+      - {series: 'baton_broker_registered{env="more", instance="baton1", broker="1"}', values: '0x40'}
+      - {series: 'baton_broker_registered{env="more", instance="baton1", broker="2"}', values: '0x40'}
+      - {series: 'baton_broker_restarting{env="more", instance="baton1", broker="1"}', values: '1x40'}
+      - {series: 'kafka_controller_kafkacontroller_offlinepartitionscount{env="watched", instance="kafka2"}', values: '3x40'}
+      - {series: 'baton_restart_accepted_offline_partitions{env="watched", instance="baton1"}', values: '3x40'}
+    promql_expr_test:
+      - expr: count by (alertname, env, broker) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="BatonOfflinePartitions", env="more"}', value: 1}
+          - {labels: '{alertname="BatonUnderMinISR", env="more"}', value: 1}
+          - {labels: '{alertname="BatonBrokerOffline", env="more", broker="2"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing", env="late"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="BatonVerdictWarning"}', value: 1}
+          - {labels: '{alertname="BatonOfflinePartitions"}', value: 1}
+          - {labels: '{alertname="BatonUnderMinISR"}', value: 1}
+          - {labels: '{alertname="BatonBrokerOffline"}', value: 1}
