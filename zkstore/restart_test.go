@@ -1,0 +1,39 @@
+package zkstore
+
+import (
+	"strings"
+	"testing"
+
+	"baton/internal/model/restart"
+)
+
+// Release 0.6.0 has written this znode. It reads one with more keys if the version is the same, but its API stores only these.
+func TestRestartKeepsTheFormatOfTheLastRelease(t *testing.T) {
+	const released = `{"version":1,"data":{"owner":"OQGYUGHYPJQOFHVJJBPLCLSTI2","sequence":8,"replaces":0,"stopped":true,"who":"ann@ops1",` +
+		`"since":"2027-01-04T01:38:36.144131129Z","brokers":[{"id":1,"step":1,"phase":"done","epoch":25},` +
+		`{"id":2,"step":2,"phase":"failed","epoch":42},{"id":3,"step":3,"phase":"waiting"}]}}`
+	s, other := pair(t)
+	write(t, other, pathRestart, released)
+	r, err := s.ReadRestart(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Activity, r.Baseline, r.Brokers[0].Returned = restart.Activity{Text: "waits"}, restart.Baseline{Brokers: []int32{1, 2, 3}}, 164
+	stored := func(r restart.Record) string {
+		if err := s.SaveRestart(t.Context(), r); err != nil {
+			t.Fatal(err)
+		}
+		n, err := s.get(t.Context(), pathRestart)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(n.data)
+	}
+	if got := stored(r.WithoutNewKeys()); got != released {
+		t.Errorf("without the new keys, the znode is %s", got)
+	}
+	newKeys := strings.NewReplacer(`,"returned":164`, "", `,"activity":{"text":"waits"},"baseline":{"brokers":[1,2,3],"defects":0}`, "")
+	if got := stored(r); got == released || newKeys.Replace(got) != released {
+		t.Errorf("the znode is %s", got)
+	}
+}
