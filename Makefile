@@ -122,7 +122,7 @@ test-release: release-tools ## what .ci/run leaves out, in at most 150 minutes o
 lint-workflow: ## actionlint, after a change in .github/workflows
 	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 .github/workflows/*.yml
 
-tools: ## install Java, Maven, kcat, a KDC, Chromium and gcc with apt-get, if they are missing; as root
+tools: ## install Java, Maven, kcat, a KDC, Chromium, gcc and nftables with apt-get, if they are missing; as root
 	@e2e/install.sh
 
 ## Long tests alone
@@ -211,7 +211,6 @@ after-test:
 # Some stories cut the network in a namespace of their own. Without this, the run would only fail at its end.
 release-tools:
 	@[ "$$(id -u)" = 0 ] || { echo 'make test-release needs root, for network namespaces, mounts and the packages.'; exit 1; }
-	@{ command -v ip && command -v nft; } > /dev/null || { apt-get update -q && apt-get install -y -q iproute2 nftables; }
 	@e2e/install.sh python node
 
 vet:

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs with apt-get what `make test-ci` needs besides Go: a JDK (17 or newer), Maven, kcat, MIT's KDC, Chromium for the test
-# of the web page, and a C compiler for the race detector. What is there already stays as it is. Where this cannot install anything, it prints the command and fails.
+# of the web page, a C compiler for the race detector, and for root ip and nft. What is there already stays as it is.
+# Where this cannot install anything, it prints the command and fails.
 # The arguments python and node add what the tests of the client libraries need.
 set -euo pipefail
 
@@ -8,6 +9,8 @@ for tool in "$@"; do
   [[ $tool == python || $tool == node ]] || { echo "unknown tool $tool; expected python or node" >&2; exit 2; }
 done
 wanted=(jdk maven kcat kerberos chromium gcc "$@")
+# Only root can run the tests with a firewall in a network namespace, and the PATH of other users lacks nft.
+if [[ $(id -u) == 0 ]]; then wanted+=(iproute2 nftables); fi
 
 # javac comes with the JDK; java alone may be a runtime, or older.
 have_jdk() {
@@ -19,16 +22,21 @@ have_jdk() {
 
 kerberos=(krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit faketime)
 
+# installed says whether dpkg has all these packages.
+installed() { [[ $(dpkg-query -W -f '${db:Status-Status} ' "$@" 2>/dev/null) == "$(printf 'installed %.0s' "$@")" ]]; }
+
 have() {
   case $1 in
     jdk) have_jdk ;;
     maven) command -v mvn >/dev/null ;;
     kcat) command -v kcat >/dev/null ;;
     # The KDC's programs are in /usr/sbin. Tests also need kcat's plug-in for Kerberos, and a KDC with another time.
-    kerberos) [[ $(dpkg-query -W -f '${db:Status-Status} ' "${kerberos[@]}" 2>/dev/null) == "$(printf 'installed %.0s' "${kerberos[@]}")" ]] ||
+    kerberos) installed "${kerberos[@]}" ||
       { ! command -v dpkg-query >/dev/null && command -v krb5kdc >/dev/null && command -v faketime >/dev/null; } ;;
     chromium) command -v chromium >/dev/null && command -v chromedriver >/dev/null ;;
     gcc) [[ -n ${CC:-} ]] || command -v gcc >/dev/null ;;
+    iproute2) command -v ip >/dev/null || installed iproute2 ;;
+    nftables) command -v nft >/dev/null || installed nftables ;;
     python) python3 -m pip --version >/dev/null 2>&1 ;;
     node) command -v node >/dev/null && command -v npm >/dev/null ;;
   esac

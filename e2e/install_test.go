@@ -21,7 +21,7 @@ type machine struct {
 	bash string
 }
 
-// newMachine is run by root and has apt-get, which installs what it is asked for, and a C compiler.
+// newMachine is run by root and has apt-get, which installs what it is asked for, a C compiler, ip and nft.
 func newMachine(t *testing.T) *machine {
 	t.Helper()
 	bash, err := exec.LookPath("bash")
@@ -31,7 +31,9 @@ func newMachine(t *testing.T) *machine {
 	m := &machine{T: t, dir: t.TempDir(), bash: bash}
 	must(t, os.Symlink(env, filepath.Join(m.dir, "env")))
 	m.has("id", "echo 0")
-	m.has("gcc", "")
+	for _, name := range []string{"gcc", "ip", "nft"} {
+		m.has(name, "")
+	}
 	m.has("apt-cache", `echo "$3 | 17"`)
 	m.has("apt-get", `echo "apt-get $*" >> "$HOME/calls"
 for word in "$@"; do
@@ -40,6 +42,8 @@ for word in "$@"; do
     maven) tool mvn ;;
     kcat | python3 | npm) tool $word ;;
     nodejs) tool node ;;
+    iproute2) tool ip ;;
+    nftables) tool nft ;;
     krb5-kdc) tool krb5kdc ;;
     faketime) tool faketime ;;
     chromium) tool chromium ;;
@@ -157,6 +161,23 @@ func TestInstallForClientLibraries(t *testing.T) {
 	}
 	if calls, r := m.install("", "python", "node"); r.ExitCode != 0 || !strings.HasSuffix(calls, " python3 python3-pip nodejs npm\n") {
 		t.Errorf("exit code %d after %q", r.ExitCode, calls)
+	}
+}
+
+// Without ip and nft, CI would skip the stories with a firewall.
+func TestInstallForFirewalls(t *testing.T) {
+	tier.Need(t, tier.CI) // it needs bash
+	m := newMachine(t)
+	m.hasTools("17.0.2")
+	m.hasNo("ip")
+	m.hasNo("nft")
+	user(m)
+	if calls, r := m.install(""); calls != "" || r.ExitCode != 0 {
+		t.Errorf("a user who cannot run those stories: exit code %d after %q", r.ExitCode, calls)
+	}
+	m.has("id", "echo 0")
+	if calls, r := m.install(""); r.ExitCode != 0 || !strings.HasSuffix(calls, "--no-install-recommends iproute2 nftables\n") {
+		t.Errorf("root: exit code %d after %q", r.ExitCode, calls)
 	}
 }
 
