@@ -156,7 +156,7 @@ func (m *model) replicaAt(p *part, id int32) (replica, error) {
 	switch {
 	case b != nil && on(p.before, b.index) >= 0:
 	case slices.Contains(m.doc.Batons, id):
-		return replica{}, refuse("%s would get a replica on %d, which is a Baton: name a broker", p.name(), id)
+		return replica{}, refuse("%s would get a replica on %d, which is a Baton: name a broker, or use `baton replication-factor`", p.name(), id)
 	case b == nil:
 		return replica{}, m.unknownBroker(id)
 	case b.role == leaver:

@@ -60,7 +60,7 @@ func TestReviewRefusals(t *testing.T) {
 		{"/b of broker 4 has failed", false, []Target{move.in("any", "any", "/b")},
 			func(d *snapshot.Document) { d.Brokers[3].LogDirs[1].Error = "failed" }},
 		{"in no order of the steps does orders-0 find room", false, []Target{move.in("any", "any", "/a")}, nil},
-		{"is a Baton", false, []Target{orders(0, 1, 2, balancetest.Baton)}, nil},
+		{"is a Baton: name a broker, or use `baton replication-factor`", false, []Target{orders(0, 1, 2, balancetest.Baton)}, nil},
 		{"broker 4 is drained, so it cannot receive orders-0", false, []Target{move}, func(d *snapshot.Document) { d.Drained = ids{4} }},
 		{"no broker can keep replicas", false, []Target{orders(0, 2, 1, 3)}, func(d *snapshot.Document) { d.Drained = ids{1, 2, 3, 4} }},
 		{"broker 4 is offline", false, []Target{move},
