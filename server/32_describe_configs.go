@@ -18,8 +18,8 @@ import (
 // others are forwarded to a broker. If a request has both, the other resources get an error, as from a broker that is
 // asked about another broker.
 //
-// It also answers the question of package published, in any role. That needs no permission, because Metadata gives the same to every
-// client once this Baton is active.
+// It also answers the question of package published, in any role. That needs a login, but no permission: the answer is only about the
+// client's own listener, and Metadata gives the same id and address to every client once this Baton is active.
 
 // isBaton reports whether a config resource is Baton itself.
 func (r *request) isBaton(kind kmsg.ConfigResourceType, name string) bool {

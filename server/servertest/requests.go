@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"baton/internal/model/published"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -141,6 +143,12 @@ func (b builder) describeConfigs(r *kmsg.DescribeConfigsRequest) {
 	}
 	r.Resources = append(r.Resources, own)
 	r.IncludeSynonyms, r.IncludeDocumentation = true, true
+}
+
+// PublishedRequest asks a Baton for the address that it would publish.
+func PublishedRequest(version int16) *kmsg.DescribeConfigsRequest {
+	return &kmsg.DescribeConfigsRequest{Version: version,
+		Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: published.Resource}}}
 }
 
 func (b builder) alterPartition(r *kmsg.AlterPartitionRequest) {

@@ -69,6 +69,9 @@ func Samples() []Sample {
 			}
 		}
 	}
+	for v := keys[32][0]; v <= keys[32][1]; v++ {
+		out = append(out, sample(ServerFor(Full), PublishedRequest(v), "published"))
+	}
 	// An unsupported version is answered in v0.
 	high := kmsg.NewPtrApiVersionsRequest()
 	high.Version = 5

@@ -9,11 +9,15 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/check"
 	"baton/cluster"
 	"baton/config"
 	"baton/internal/connect/secure/sasl"
+	"baton/wire"
 )
 
 func TestWayToABaton(t *testing.T) {
@@ -65,4 +69,42 @@ func TestSilentPortIsNotReached(t *testing.T) {
 			t.Error(why)
 		}
 	})
+}
+
+// However many Batons do not answer, the command ends after one wait, in fake time.
+func TestReachWaitsForAllBatonsTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := func(ctx context.Context, _, addr string) (net.Conn, error) {
+			if strings.HasPrefix(addr, "dropped") {
+				<-ctx.Done()
+				return nil, &net.OpError{Op: "dial", Err: ctx.Err()}
+			}
+			near, far := net.Pipe()
+			if addr == "kafka:1" {
+				go answerWithoutContent(far)
+			}
+			return near, nil
+		}
+		c := New(Options{Bootstrap: []string{"dropped:9", "kafka:1"}, Client: Client{Network: network}, Progress: func(string) {}})
+		start := time.Now()
+		r, err := c.CheckReach(t.Context(), []string{"dropped:1", "dropped:2", "silent:1", "silent:2"})
+		if took := time.Since(start); err != nil || r.OK != 0 || r.Failures != 4 || took != nextSeed+reachWait || took > 15*time.Second {
+			t.Errorf("after %v: %+v, %v", took, r, err)
+		}
+	})
+}
+
+// answerWithoutContent gives an empty response to each request.
+func answerWithoutContent(nc net.Conn) {
+	defer nc.Close()
+	for {
+		frame, err := wire.ReadFrame(nc, nil, wire.MaxFrame)
+		if err != nil {
+			return
+		}
+		h, _, _ := wire.ParseRequestHeader(frame)
+		resp := kmsg.ResponseForKey(h.Key)
+		resp.SetVersion(h.Version)
+		_, _ = nc.Write(wire.AppendResponse(nil, h.CorrelationID, resp))
+	}
 }
