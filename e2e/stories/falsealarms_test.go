@@ -17,11 +17,7 @@ import (
 // did. Each broker and each Baton has a host of its own, so that the network between two of them can be cut.
 func TestFalseAlarms(t *testing.T) {
 	tier.Need(t, tier.Release)
-	n := kafka.InOwnNetwork(t, func(ctx context.Context) error {
-		_, fetched := kafka.Fetch(ctx, kafka.SelectedVersion())
-		_, built := batonproc.Build(ctx)
-		return errors.Join(fetched, built)
-	})
+	n := kafka.InOwnNetwork(t, fetchAndBuild)
 	if n == nil {
 		return
 	}

@@ -54,13 +54,17 @@ type firewalled struct {
 	listener string // for `check --reach`
 }
 
+// fetchAndBuild does for a story in its own network what needs the machine's. The build has no time limit, as in begin: it takes minutes
+// on a busy machine, and all stories of this process would share its failure.
+func fetchAndBuild(ctx context.Context) error {
+	_, fetched := kafka.Fetch(ctx, kafka.SelectedVersion())
+	_, built := batonproc.Build(context.WithoutCancel(ctx))
+	return errors.Join(fetched, built)
+}
+
 // beginBehindFirewall returns when `check --reach` accepts two watching Batons. It returns nil as kafka.InOwnNetwork does.
 func beginBehindFirewall(t *testing.T, o kafka.Options, listener string) *firewalled {
-	n := kafka.InOwnNetwork(t, func(ctx context.Context) error {
-		_, fetched := kafka.Fetch(ctx, kafka.SelectedVersion())
-		_, built := batonproc.Build(ctx)
-		return errors.Join(fetched, built)
-	})
+	n := kafka.InOwnNetwork(t, fetchAndBuild)
 	if n == nil {
 		return nil
 	}
