@@ -9,6 +9,7 @@ import (
 	"baton/admin"
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/model/job"
 	"baton/internal/report/brokerview"
 	"baton/internal/report/facts"
 	"baton/internal/report/status"
@@ -90,7 +91,7 @@ func askRegistered(ctx context.Context, c *config.Config, r Reader) (*brokerview
 	return asker.Read(ctx, seeds, "")
 }
 
-// withoutRecords is the source of facts for a Reader that is no RecordReader.
+// withoutRecords is the source of facts for a Reader that is no RecordReader. What such a Reader cannot read counts as absent.
 type withoutRecords struct{ Reader }
 
 func (r withoutRecords) ReadCluster(ctx context.Context, _ []string) (*planner.Claimed, error) {
@@ -112,4 +113,19 @@ func (r withoutRecords) ReadClusterID(ctx context.Context) (string, error) { ret
 
 func (withoutRecords) ReadHosts(context.Context) (map[int32]zkstore.Host, error) {
 	return map[int32]zkstore.Host{}, nil
+}
+
+func (withoutRecords) ReadRemoval(context.Context, []string) (zkstore.Removal, error) {
+	return zkstore.Removal{}, nil
+}
+
+func (withoutRecords) ReadInvalidTopic(context.Context, string) (zkstore.InvalidTopic, error) {
+	return zkstore.InvalidTopic{}, nil
+}
+
+func (withoutRecords) ReadJobHead(context.Context) (*job.Head, error) { return nil, nil }
+func (withoutRecords) ReadJob(context.Context) (*job.Job, error)      { return nil, nil }
+
+func (withoutRecords) ReadThrottled(context.Context, bool) (zkstore.Throttled, error) {
+	return zkstore.Throttled{}, nil
 }

@@ -151,17 +151,12 @@ func (s *Source) Read(ctx context.Context, only []string) (planner.Memory, Recor
 	return mem, out, nil
 }
 
-// removalReader is a session that knows of removed topics. Simplified sessions of tests do not.
-type removalReader interface {
-	ReadRemoval(ctx context.Context, topics []string) (zkstore.Removal, error)
-}
-
 // readRemoval looks at the first removed topics. The verdict also has a step without that.
 func (s *Source) readRemoval(ctx context.Context, topics []string) (r zkstore.Removal) {
-	if reader, ok := s.ZooKeeper.(removalReader); ok && len(topics) > 0 {
+	if s.ZooKeeper != nil && len(topics) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, Patience)
 		defer cancel()
-		r, _ = reader.ReadRemoval(ctx, topics[:min(len(topics), admin.MaxNamed)])
+		r, _ = s.ZooKeeper.ReadRemoval(ctx, topics[:min(len(topics), admin.MaxNamed)])
 	}
 	return r
 }

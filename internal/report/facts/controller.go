@@ -49,11 +49,6 @@ func (s *Source) maybeInKRaftMode(d *snapshot.Document) []snapshot.Missing {
 		First: "ask such a broker with --bootstrap-server, or end a rollback with `baton finish-rollback`"}}
 }
 
-// roleReader is a session that reads the role. Simplified sessions of tests do not.
-type roleReader interface {
-	ReadRole(ctx context.Context) (zkstore.RoleView, error)
-}
-
 // higherEpochs counts the partitions whose state Kafka's controller takes for that of its successor, and leaves alone. A Baton raises
 // its epoch instead.
 func (s *Source) higherEpochs(ctx context.Context, mem planner.Memory) (n int) {
@@ -67,10 +62,10 @@ func (s *Source) higherEpochs(ctx context.Context, mem planner.Memory) (n int) {
 			}
 		}
 	}
-	if r, ok := s.ZooKeeper.(roleReader); ok && n > 0 {
+	if s.ZooKeeper != nil && n > 0 {
 		ctx, cancel := context.WithTimeout(ctx, Patience)
 		defer cancel()
-		if now, err := r.ReadRole(ctx); err == nil && now.Epoch != s.Role.Epoch { // there is a successor since the role was read
+		if now, err := s.ZooKeeper.ReadRole(ctx); err == nil && now.Epoch != s.Role.Epoch { // there is a successor since the role was read
 			return 0
 		}
 	}

@@ -7,18 +7,11 @@ import (
 	"baton/admin"
 	"baton/explain/problems"
 	"baton/planner"
-	"baton/zkstore"
 )
-
-// invalidTopicReader is a session that describes invalid topics. Simplified sessions of tests do not.
-type invalidTopicReader interface {
-	ReadInvalidTopic(ctx context.Context, name string) (zkstore.InvalidTopic, error)
-}
 
 // readInvalidTopics looks at the first topics whose znodes are invalid. The verdict also has a step without that.
 func (s *Source) readInvalidTopics(ctx context.Context, bad []planner.Bad) map[string]problems.InvalidTopic {
-	reader, ok := s.ZooKeeper.(invalidTopicReader)
-	if !ok || len(bad) == 0 {
+	if s.ZooKeeper == nil || len(bad) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, Patience)
@@ -29,7 +22,7 @@ func (s *Source) readInvalidTopics(ctx context.Context, bad []planner.Bad) map[s
 		if !is || strings.Contains(name, "/") {
 			continue
 		}
-		t, err := reader.ReadInvalidTopic(ctx, name)
+		t, err := s.ZooKeeper.ReadInvalidTopic(ctx, name)
 		if out[name] = problems.InvalidTopic(t); err != nil || len(out) == admin.MaxNamed {
 			break
 		}

@@ -15,15 +15,6 @@ import (
 	"baton/zkstore"
 )
 
-// jobReader is a session that reads the job. Simplified sessions of tests do not.
-type jobReader interface {
-	ReadThrottled(ctx context.Context, always bool) (zkstore.Throttled, error)
-	ReadJobHead(ctx context.Context) (*job.Head, error)
-	ReadJob(ctx context.Context) (*job.Job, error)
-}
-
-var _ jobReader = (*zkstore.Session)(nil)
-
 // JobSteps returns the steps of the job with their states.
 func (s *Source) JobSteps(ctx context.Context) ([]job.StepStatus, error) {
 	if t := s.Term; t != nil && t.Loaded() {
@@ -87,13 +78,11 @@ func (s *Source) storedJob(ctx context.Context) (j *job.Job, p *job.Progress, er
 		return nil, nil, err
 	}
 	p = d.ProgressOf(j, s.batonIsActive())
-	if r, ok := s.ZooKeeper.(jobReader); ok {
-		found, err := r.ReadThrottled(ctx, false)
-		if err != nil {
-			return nil, nil, admin.Unreachable("cannot read the job's throttles: %w", err)
-		}
-		p.Throttles = found.CountOf(j)
+	found, err := s.ZooKeeper.ReadThrottled(ctx, false)
+	if err != nil {
+		return nil, nil, admin.Unreachable("cannot read the job's throttles: %w", err)
 	}
+	p.Throttles = found.CountOf(j)
 	return j, p, nil
 }
 
@@ -102,11 +91,7 @@ func (s *Source) readJob(ctx context.Context) (*job.Job, error) {
 	if s.ZooKeeper == nil {
 		return nil, admin.Unreachable("%w", ErrNoSession)
 	}
-	r, ok := s.ZooKeeper.(jobReader)
-	if !ok {
-		return nil, nil // there is no job
-	}
-	head, err := r.ReadJobHead(ctx)
+	head, err := s.ZooKeeper.ReadJobHead(ctx)
 	if head == nil {
 		return nil, cannotReadJob(err)
 	}
@@ -114,7 +99,7 @@ func (s *Source) readJob(ctx context.Context) (*job.Job, error) {
 	if known := last.Load(); known != nil && known.ID == head.ID {
 		return &job.Job{Head: *head, Steps: known.Steps}, nil
 	}
-	j, err := r.ReadJob(ctx)
+	j, err := s.ZooKeeper.ReadJob(ctx)
 	last.Store(j)
 	return j, cannotReadJob(err)
 }

@@ -75,7 +75,13 @@ type SeenBroker struct {
 type ZooKeeper interface {
 	ReadCluster(ctx context.Context, only []string) (*planner.Claimed, error)
 	settingsReader
+	ReadRole(ctx context.Context) (zkstore.RoleView, error)
+	ReadRemoval(ctx context.Context, topics []string) (zkstore.Removal, error)
+	ReadInvalidTopic(ctx context.Context, name string) (zkstore.InvalidTopic, error)
 	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
+	ReadJobHead(ctx context.Context) (*job.Head, error)
+	ReadJob(ctx context.Context) (*job.Job, error)
+	ReadThrottled(ctx context.Context, always bool) (zkstore.Throttled, error)
 }
 
 // settingsReader is either source.

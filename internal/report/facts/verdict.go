@@ -53,49 +53,42 @@ func Baton(v zkstore.RoleView, m zkstore.Member, takenOver bool) problems.Baton 
 	return b
 }
 
+// recordReader is a session that reads what Batons have stored for operators.
+type recordReader interface {
+	HasOpenRestore(ctx context.Context) (bool, error)
+	ReadKeptRunning(ctx context.Context) (zkstore.KeptRunning, error)
+	ReadRestart(ctx context.Context) (restart.Record, error)
+	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
+}
+
 // AddRecords adds the losses, the rolling restart and the brokers' last hosts. A running Baton also knows losses that it has not stored
 // yet. zk may be nil.
-func AddRecords(ctx context.Context, f *problems.Facts, zk ZooKeeper, losses func() (admin.Losses, error)) error {
+func AddRecords(ctx context.Context, f *problems.Facts, zk recordReader, losses func() (admin.Losses, error)) error {
 	lost, err := losses()
 	f.Losses, f.MoreLosses = lost.Losses, lost.Incomplete
 	if err = UnlessInvalid(f, err); err != nil || zk == nil {
 		return err
 	}
 	leads := func(b problems.Baton) bool { return b.Active && b.ID == f.Control.SelfID }
-	if r, ok := zk.(restorable); ok && f.Control != nil && !slices.ContainsFunc(f.Control.Batons, leads) {
-		if f.Control.Restored, err = r.HasOpenRestore(ctx); err != nil {
+	if f.Control != nil && !slices.ContainsFunc(f.Control.Batons, leads) {
+		if f.Control.Restored, err = zk.HasOpenRestore(ctx); err != nil {
 			return err
 		}
 	}
-	if r, ok := zk.(restorable); ok {
-		k, err := r.ReadKeptRunning(ctx)
-		f.KeptRunning = problems.KeptRunning{Since: k.When, Brokers: slices.Sorted(maps.Keys(k.Brokers))}
-		if err = UnlessInvalid(f, err); err != nil {
-			return err
-		}
+	k, err := zk.ReadKeptRunning(ctx)
+	f.KeptRunning = problems.KeptRunning{Since: k.When, Brokers: slices.Sorted(maps.Keys(k.Brokers))}
+	if err = UnlessInvalid(f, err); err != nil {
+		return err
 	}
-	if r, ok := zk.(restartReader); ok {
-		f.Restart, err = r.ReadRestart(ctx)
-		if err = UnlessInvalid(f, err); err != nil {
-			return err
-		}
+	f.Restart, err = zk.ReadRestart(ctx)
+	if err = UnlessInvalid(f, err); err != nil {
+		return err
 	}
 	hosts, err := zk.ReadHosts(ctx)
 	for id, h := range hosts {
 		f.Brokers[id] = problems.BrokerFacts{Host: h.Name, Rack: h.Rack}
 	}
 	return UnlessInvalid(f, err)
-}
-
-// restartReader is a session that knows of rolling restarts.
-type restartReader interface {
-	ReadRestart(ctx context.Context) (restart.Record, error)
-}
-
-// restorable is a session that knows of restores. Simplified sessions of tests do not.
-type restorable interface {
-	HasOpenRestore(ctx context.Context) (bool, error)
-	ReadKeptRunning(ctx context.Context) (zkstore.KeptRunning, error)
 }
 
 // UnlessInvalid returns the error of a read, unless it is about an invalid znode. That is a fact, and is added.

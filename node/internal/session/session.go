@@ -30,6 +30,7 @@ type Session interface {
 	Restores
 	Questions
 	Exchanges
+	facts.ZooKeeper
 	sasl.Credentials
 	check.EnsembleReader
 	ID() int64
@@ -50,14 +51,10 @@ type Session interface {
 	ViewCache(use func(zkstore.Cache)) bool
 	TakeChanges() []observed.Change
 	ReadBrokers(ctx context.Context) ([]cluster.Broker, []planner.Bad, error)
-	ReadCluster(ctx context.Context, only []string) (*planner.Claimed, error)
 	HighestMinISR(ctx context.Context) (int32, error)
 	ElectPreferred(ctx context.Context, ids []partition.ID) ([]planner.StateRead, error)
-	ReadClusterID(ctx context.Context) (string, error)
-	ReadFacts(ctx context.Context, want zkstore.FactsWanted) (zkstore.Facts, error)
 	ReadFeatures(ctx context.Context) (version int32, enabled bool, err error)
 	ExpireTokens(ctx context.Context, fence epoch.Fence, now time.Time) (int, error)
-	ReadThrottled(ctx context.Context, always bool) (zkstore.Throttled, error)
 	ReadBadOwnZnodes(ctx context.Context) ([]planner.Bad, error)
 	SettingsChanged(ctx context.Context, logs []zkstore.LogStart) ([]time.Time, error)
 	OutOfSync(ctx context.Context, r zkstore.Replica) (bool, error)
