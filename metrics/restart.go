@@ -45,9 +45,7 @@ func (m restartMetrics) collect(v *Verdict, gauge func(*prometheus.Desc, float64
 	gauge(m.brokers, float64(p.Total))
 	gauge(m.done, float64(len(p.Done)))
 	gauge(m.stopped, oneIf[p.State == restart.Stopped])
-	for _, id := range p.Restarting {
-		if p.Restarts(id) {
-			gauge(m.restarting, 1, strconv.Itoa(int(id)))
-		}
+	for _, id := range p.Step() {
+		gauge(m.restarting, 1, strconv.Itoa(int(id)))
 	}
 }

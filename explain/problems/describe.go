@@ -23,7 +23,7 @@ func (s *scan) describe(g *Problem) {
 			s.describeSpecial(g)
 		}
 		if s.origin(g.firstTopic, g.first, s.d.Health(g.firstTopic, g.first)).kind == rollingRestart {
-			g.Solutions = []explain.Action{awaitRestart(s.restart.Restarting...)}
+			g.Solutions = []explain.Action{awaitRestart(s.restart.Step()...)}
 		}
 	case UnderMinISR:
 		g.Title = g.subject() + verb(g.Partitions, " rejects writes with acks=all", " reject writes with acks=all")

@@ -53,7 +53,7 @@ func (s *scan) noteRestartHarm(t *snapshot.Topic, p *snapshot.Partition, h parti
 }
 
 func (s *scan) restartingBrokers(c *Cause) {
-	ids := s.restart.Restarting
+	ids := s.restart.Step()
 	c.Title = upper(someBrokers(ids)) + verb(len(ids), " is", " are") + " being restarted"
 	c.Steps = []explain.Action{awaitRestart(ids...)}
 	c.planned = !s.addWaitingWrites(c, s.restart.down) && !s.restart.unexpected

@@ -52,6 +52,8 @@ type Progress struct {
 	Activity     string    `json:"activity,omitempty"`     // what it does, or why it has stopped
 	Text         string    `json:"text"`                   // all this in one line
 	ContinueWith string    `json:"continueWith,omitempty"` // the command that continues a stopped run
+	// Those of the restarting brokers whose command an earlier process has run. The run only waits for them, so it excuses no failure.
+	Inherited []int32 `json:"inherited,omitempty"`
 	// The partitions that this step has taken offline with the operator's consent.
 	AcceptedOffline int `json:"acceptedOffline,omitempty"`
 	// Those that it has taken below min.insync.replicas.
@@ -66,7 +68,7 @@ func (r Record) Progress(now time.Time) *Progress {
 	in := func(phases ...Phase) []int32 { return append([]int32{}, r.In(phases...)...) }
 	p := &Progress{State: Running, Who: shown(r.Who), Since: r.Since, Updated: now.Add(-r.Age).UTC().Round(time.Second), Done: in(Done),
 		Restarting: in(Started), Waiting: in(Waiting, Failed), Total: len(r.Brokers), InTime: !r.Activity.Late,
-		Activity: shown(r.Activity.Text)}
+		Activity: shown(r.Activity.Text), Inherited: r.Where(func(t Target) bool { return t.Phase == Started && t.Inherited })}
 	p.Text = fmt.Sprintf("rolling restart by %s, %s done", p.Who, r.count())
 	if !r.Runs() {
 		p.State, p.InTime, p.Activity, p.ContinueWith = Stopped, false, r.whyStopped(), phrase.Program+" "+Resume
@@ -82,7 +84,12 @@ func (r Record) Runs() bool { return len(r.Remaining()) > 0 && !r.Stopped && r.A
 
 // Restarts reports whether a step that is in time explains why a broker is offline or not in sync. p may be nil.
 func (p *Progress) Restarts(id int32) bool {
-	return p != nil && p.InTime && slices.Contains(p.Restarting, id)
+	return p != nil && p.InTime && slices.Contains(p.Restarting, id) && !slices.Contains(p.Inherited, id)
+}
+
+// Step returns the brokers for which Restarts holds.
+func (p *Progress) Step() []int32 {
+	return slices.DeleteFunc(slices.Clone(p.Restarting), func(id int32) bool { return !p.Restarts(id) })
 }
 
 // shown is for texts that any client of ZooKeeper may have written.

@@ -43,6 +43,8 @@ type Target struct {
 	Drained bool  `json:"drained,omitempty"` // this run may have drained it, and has not undone that
 	// Returned is its broker epoch after the command. It is absent until a process has seen that, and up to release 0.6.0.
 	Returned int64 `json:"returned,omitempty"`
+	// Inherited is set if an earlier process has run its command. The owner only waits for this broker, and does not start it.
+	Inherited bool `json:"inherited,omitempty"`
 }
 
 // Phase is how far the restart of a broker has come.
@@ -124,8 +126,8 @@ func (r Record) Clone() Record {
 func (r Record) WithoutNewKeys() Record {
 	r = r.Clone()
 	r.Activity, r.Baseline = Activity{}, Baseline{}
-	for i := range r.Brokers {
-		r.Brokers[i].Returned = 0
+	for i, t := range r.Brokers {
+		r.Brokers[i] = Target{ID: t.ID, Step: t.Step, Phase: t.Phase, Epoch: t.Epoch, Drained: t.Drained}
 	}
 	return r
 }

@@ -53,6 +53,9 @@ func (o *Options) claim(ctx context.Context, record restart.Record) (*runner, er
 	if list := r.record.Activity.Offline; len(list) > maxAccepted {
 		r.record.Activity.Offline = list[:max(0, strings.LastIndex(list[:maxAccepted], ","))]
 	}
+	for i, t := range record.Brokers {
+		r.record.Brokers[i].Inherited = t.Phase != restart.Waiting
+	}
 	if err := r.save(ctx); err != nil {
 		return nil, fmt.Errorf("no broker was restarted: %w", err)
 	}

@@ -34,7 +34,7 @@ func (r *runner) watchRestarted(d *snapshot.Document) error {
 		case !watched && hasRun && why == "" && d.Broker(t.ID).Epoch != t.Epoch:
 			if t.Returned != 0 && t.Returned != d.Broker(t.ID).Epoch { // an operator may have restarted it, so the run continues
 				t.Phase = restart.Started
-				r.Report(fmt.Sprintf("broker %d has registered again while the run was stopped, and has to prove itself again", t.ID))
+				r.Report(fmt.Sprintf("broker %d has restarted once more since its command, and has to prove itself again", t.ID))
 			}
 			t.Returned, r.returned[t.ID] = d.Broker(t.ID).Epoch, d.Broker(t.ID).Epoch
 		}

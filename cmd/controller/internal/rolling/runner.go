@@ -11,6 +11,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
 	"baton/internal/model/restart"
 	"baton/partition"
 	"baton/snapshot"
@@ -230,7 +231,7 @@ func (r *runner) markStarted(ctx context.Context, d *snapshot.Document, ids []in
 	before, begun := r.record.Clone(), time.Now()
 	for _, id := range ids {
 		t := r.record.Target(id)
-		t.Phase, t.Epoch = restart.Started, d.Broker(id).Epoch
+		t.Phase, t.Epoch, t.Inherited = restart.Started, d.Broker(id).Epoch, false
 	}
 	r.record.Activity.Text = phrase.Brokers(ids) + ": the command has begun"
 	err := cmp.Or(r.save(ctx), ctx.Err())
@@ -301,8 +302,8 @@ func (r *runner) awaitRegistrations(ctx context.Context, ids []int32) error {
 			return "", admin.Refused("the command has not stopped %s within %v. If it needs longer, raise --stop-wait",
 				phrase.Brokers(unmoved), min(r.StopWait, r.Wait))
 		}
-		for _, id := range ids {
-			why = cmp.Or(why, whyNotRegistered(d, *r.record.Target(id)))
+		for _, id := range ids { // a broker that has crashed stays registered until its session expires
+			why = cmp.Or(why, whyNotRegistered(d, *r.record.Target(id)), whyNot(d, id, brokerstate.Work))
 		}
 		return why, nil
 	})

@@ -334,3 +334,32 @@ func TestAMisspeltPlaceholderIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// Broker 1 crashes in the step of broker 2, and is still dead when the run is resumed.
+func TestAResumedRunExcusesOnlyTheBrokersOfItsOwnCommands(t *testing.T) {
+	inCluster(t, func(c *fakeCluster) {
+		err := c.runAnd(whatif.Accept{}, func(n int, _ int32) {
+			if n == 2 {
+				time.AfterFunc(30*time.Second, func() { c.locked(func() { c.dead = []int32{1} }) })
+			}
+		})
+		c.expectStop(err, "broker 1 has failed after its restart")
+		time.AfterFunc(time.Minute, func() { c.locked(func() { c.dead, c.stops[1] = nil, append(c.stops[1], time.Now()) }) })
+		excused, o := map[int32]bool{}, c.options("blocks", never)
+		o.Report = func(string) {
+			c.locked(func() {
+				for id := range int32(7) {
+					excused[id] = excused[id] || c.record.Progress(time.Now()).Restarts(id)
+				}
+			})
+		}
+		if err := c.runWith(c.t.Context(), o); err != nil || len(c.commands) != 6 {
+			t.Fatalf("%v after the commands for %v", err, c.commands)
+		}
+		for i, id := range c.commands {
+			if excused[id] != (i >= 2) {
+				t.Errorf("the commands were for %v, and these were excused: %v", c.commands, excused)
+			}
+		}
+	})
+}
