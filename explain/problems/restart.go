@@ -66,6 +66,27 @@ func awaitRestart(ids ...int32) explain.Action {
 	return explain.Action{Do: "Wait for the rolling restart", Then: "it is restarting " + someBrokers(ids) + ", and is in time"}
 }
 
+// lookForCommand puts a step before the start of a broker that the command of an interrupted run may still be restarting.
+func (f *Facts) lookForCommand(c *Cause) {
+	var ids []int32
+	for _, next := range c.Start {
+		if f.Restart.CommandMayRun(next.Broker) {
+			ids = append(ids, next.Broker)
+		}
+	}
+	if len(ids) == 0 || !c.restarts {
+		return
+	}
+	at := 0
+	if ids[0] != c.Start[0].Broker { // that one has failed by itself
+		at = 1
+	}
+	slices.Sort(ids)
+	c.Steps = slices.Insert(c.Steps, at, explain.Action{
+		Do:   "Check whether the command of the rolling restart still runs for " + someBrokers(ids),
+		Then: "it outlives `baton restart` on the operator's host. If it runs, wait for it. Otherwise take the next step"})
+}
+
 // stoppedRestart lasts until an operator decides, because the brokers may differ, and no other run can begin.
 func stoppedRestart(p *restart.Progress) []Cause {
 	if p == nil || p.State != restart.Stopped {

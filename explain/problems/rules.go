@@ -42,6 +42,7 @@ func (f *Facts) review(r *Report, causes []Cause) {
 		if noStart >= 0 && c.restarts {
 			c.Steps[0].Then = "do not start or restart a broker before " + causes[noStart].noStartBefore
 		}
+		f.lookForCommand(c)
 	}
 	for i := range r.Problems {
 		solved := Cause{Steps: f.fitSteps(r.Problems[i].Solutions)}

@@ -92,6 +92,12 @@ func (p *Progress) Step() []int32 {
 	return slices.DeleteFunc(slices.Clone(p.Restarting), func(id int32) bool { return !p.Restarts(id) })
 }
 
+// CommandMayRun reports whether the command for a broker may have outlived its process, and may still start that broker.
+func (r Record) CommandMayRun(id int32) bool {
+	t := r.Target(id)
+	return t != nil && t.Phase == Started && !t.Ended && t.Returned == 0 && (t.Inherited || !r.Runs())
+}
+
 // shown is for texts that any client of ZooKeeper may have written.
 func shown(text string) string { return phrase.Printable(phrase.Shorten(text, MaxText)) }
 

@@ -45,6 +45,8 @@ type Target struct {
 	Returned int64 `json:"returned,omitempty"`
 	// Inherited is set if an earlier process has run its command. The owner only waits for this broker, and does not start it.
 	Inherited bool `json:"inherited,omitempty"`
+	// Ended is set once a process has seen the end of its command.
+	Ended bool `json:"ended,omitempty"`
 }
 
 // Phase is how far the restart of a broker has come.

@@ -231,7 +231,7 @@ func (r *runner) markStarted(ctx context.Context, d *snapshot.Document, ids []in
 	before, begun := r.record.Clone(), time.Now()
 	for _, id := range ids {
 		t := r.record.Target(id)
-		t.Phase, t.Epoch, t.Inherited = restart.Started, d.Broker(id).Epoch, false
+		t.Phase, t.Epoch, t.Inherited, t.Ended = restart.Started, d.Broker(id).Epoch, false, false
 	}
 	r.record.Activity.Text = phrase.Brokers(ids) + ": the command has begun"
 	err := cmp.Or(r.save(ctx), ctx.Err())
@@ -254,6 +254,7 @@ func (r *runner) awaitCommands(ctx context.Context, ids []int32) error {
 				continue
 			}
 			delete(r.running, id)
+			r.record.Target(id).Ended = true
 			if err := <-ended; err != nil {
 				r.record.Target(id).Phase = restart.Failed
 				failures = append(failures, fmt.Errorf("the command for broker %d has failed: %w", id, err))

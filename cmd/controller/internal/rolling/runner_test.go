@@ -179,3 +179,15 @@ func TestAHostOrARackStaysOneWord(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRecordShowsThatACommandMayOutliveTheRun(t *testing.T) {
+	for verb, want := range map[string]bool{"blocks": true, "kills": false} {
+		inCluster(t, func(c *fakeCluster) {
+			ctx, cancel := context.WithTimeout(c.t.Context(), startTime/2+lookEvery/2)
+			defer cancel()
+			if c.expectStop(c.runWith(ctx, c.options(verb, never)), "deadline exceeded", 1); c.record.CommandMayRun(1) != want {
+				t.Errorf("%s: %+v", verb, c.record)
+			}
+		})
+	}
+}
