@@ -88,17 +88,21 @@ func (f *Facts) lookForCommand(c *Cause) {
 }
 
 // stoppedRestart lasts until an operator decides, because the brokers may differ, and no other run can begin.
-func stoppedRestart(p *restart.Progress) []Cause {
+func (f *Facts) stoppedRestart(p *restart.Progress) []Cause {
 	if p == nil || p.State != restart.Stopped {
 		return nil
+	}
+	do, then := "Correct the cause, and continue the rolling restart", "it needs its command and its flags again"
+	if !f.Restart.Stopped {
+		do = "If its process has ended, continue the rolling restart"
+		then += ". A process that still runs continues by itself once it reaches its Baton or ZooKeeper again"
 	}
 	return []Cause{{Kind: "restart-stopped", Impact: Unnoticed, Since: p.Updated,
 		Title: fmt.Sprintf("A rolling restart has stopped after %d of %s", len(p.Done), phrase.Count(p.Total, "broker")),
 		Details: []string{sentence(p.Activity),
 			fmt.Sprintf("It was begun by %s, and has not finished %s.", p.Who, someBrokers(slices.Concat(p.Restarting, p.Waiting)))},
 		Steps: slices.Concat(
-			step("Correct the cause, and continue the rolling restart", "it needs its command and its flags again",
-				phrase.Command(restart.Resume)),
+			step(do, then, phrase.Command(restart.Resume)),
 			step("Or give it up", "the other brokers are not restarted", phrase.Command("restart --abandon")))}}
 }
 

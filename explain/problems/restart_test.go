@@ -54,3 +54,14 @@ func TestTheVerdictDuringARollingRestart(t *testing.T) {
 		}
 	}
 }
+
+func TestASilentRunMayNeedNoResume(t *testing.T) {
+	for _, stopped := range []bool{false, true} {
+		d := document(3)
+		r := Judge(&Facts{Now: d.Taken, Cluster: d, Restart: restart.Record{Stopped: stopped, Age: restart.SilentAfter,
+			Brokers: []restart.Target{{ID: 1, Phase: restart.Waiting}}}}, 10)
+		if !strings.Contains(r.Advice, "continue the rolling restart") || strings.Contains(r.Advice, "continues by itself") == stopped {
+			t.Errorf("stopped: %t: %s", stopped, r.Advice)
+		}
+	}
+}
