@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 
 	"baton/internal/model/restart"
 )
@@ -65,5 +66,9 @@ func (c *Client) Restart(ctx context.Context) (restart.Record, error) {
 
 // SaveRestart replaces that record. It is refused if another process has written it meanwhile.
 func (c *Client) SaveRestart(ctx context.Context, r restart.Record) error {
-	return c.command(ctx, PathRestart, body{Restart: &r}, nil, nil)
+	err := c.command(ctx, PathRestart, body{Restart: &r}, nil, nil)
+	if err != nil && strings.Contains(err.Error(), restart.ErrReplaced.Error()) { // the response has only its text
+		return Refused("%w", restart.ErrReplaced)
+	}
+	return err
 }

@@ -189,8 +189,16 @@ func (r *rollingRestart) giveUp(ctx context.Context, record restart.Record) (err
 }
 
 func (r *rollingRestart) finish(record restart.Record, begun time.Time, err error) error {
-	r.warnOfDrains(record)
 	done, outOfTurn := len(record.In(restart.Done)), errors.Is(err, rolling.ErrOutOfTurn)
+	failure := exitError(admin.KindFailed.ExitCode())
+	if done > 0 {
+		failure = exitError(admin.KindPartly.ExitCode())
+	}
+	if record.Owner != "" && errors.Is(err, restart.ErrReplaced) { // the record and its drains belong to the other process
+		r.a.stderrf("%s: %v", r.a.name, err)
+		return failure
+	}
+	r.warnOfDrains(record)
 	switch {
 	case err == nil:
 		return r.done(fmt.Sprintf("Done: restarted %s.", phrase.Count(done, "broker")), begun)
@@ -205,10 +213,7 @@ func (r *rollingRestart) finish(record restart.Record, begun time.Time, err erro
 	} else if ids := record.In(restart.Failed); len(ids) > 0 {
 		r.a.stderrf("That only waits for %s. If no restart is pending there, add --retry to run the command for it again.", brokerList(ids))
 	}
-	if done > 0 {
-		return exitError(admin.KindPartly.ExitCode())
-	}
-	return exitError(admin.KindFailed.ExitCode())
+	return failure
 }
 
 func (r *rollingRestart) done(text string, begun time.Time) error {

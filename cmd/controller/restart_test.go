@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"baton/admin"
 	"baton/internal/model/restart"
 	"baton/internal/testkit/tier"
 )
@@ -52,6 +55,10 @@ func TestRestart(t *testing.T) {
 			}
 			return nil
 		})
+		stale := restart.Record{Owner: "stale", Sequence: 1}
+		if err := admin.NewClient(sockets[0]).SaveRestart(t.Context(), stale); !errors.Is(err, restart.ErrReplaced) {
+			t.Errorf("a replaced process gets %v", err)
+		}
 		s.ask("explain orders-2").want(t, 0, "leader 2 is the preferred leader")
 		s.ask("topics skewed").want(t, 0, "Settings of skewed:\n  min.insync.replicas=1\n")
 	})
@@ -73,4 +80,14 @@ func (*fakeNode) Restart(context.Context) (restart.Record, error) { return resta
 
 func (*fakeNode) SaveRestart(context.Context, restart.Record) error {
 	return restart.ErrReplaced
+}
+
+func TestAReplacedRestartAdvisesNothing(t *testing.T) {
+	var out strings.Builder
+	r := &rollingRestart{a: &app{name: "baton", errs: &out}}
+	record := restart.Record{Owner: "a", Brokers: []restart.Target{{ID: 1, Phase: restart.Started, Drained: true}}}
+	err := r.finish(record, time.Time{}, restart.ErrReplaced)
+	if want := "baton: " + restart.ErrReplaced.Error() + "\n"; !errors.Is(err, exitError(1)) || out.String() != want {
+		t.Errorf("%v: %q", err, out.String())
+	}
 }

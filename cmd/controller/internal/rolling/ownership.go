@@ -72,6 +72,14 @@ func (r *runner) save(ctx context.Context) error {
 	return err
 }
 
+// change writes the record before it changes the cluster, so that a process which was replaced meanwhile changes nothing.
+func (r *runner) change(ctx context.Context, do func() error) error {
+	if err := r.save(ctx); err != nil {
+		return err
+	}
+	return passing(do())
+}
+
 // idle waits, and shows meanwhile that this process works.
 func (r *runner) idle(ctx context.Context, d time.Duration) error {
 	for end := time.Now().Add(d); time.Now().Before(end) && ctx.Err() == nil; sleep.For(ctx, min(lookEvery, time.Until(end))) {

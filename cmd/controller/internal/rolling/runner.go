@@ -23,7 +23,7 @@ type Cluster interface {
 	// Look may leave out the partitions that cannot change when some brokers stop.
 	Look(ctx context.Context, stopping []int32) (*snapshot.Document, error)
 	Record(context.Context) (restart.Record, error)
-	// Save returns an error of admin.KindRefused if another process has replaced this one.
+	// Save returns restart.ErrReplaced if another process has replaced this one.
 	Save(context.Context, restart.Record) error
 	Drain(ctx context.Context, ids []int32, drained bool) error
 	ElectPreferred(context.Context, []partition.ID) error
@@ -201,10 +201,7 @@ func (r *runner) prepare(ctx context.Context, d *snapshot.Document, ids []int32)
 		for _, id := range undrained {
 			r.record.Target(id).Drained = true
 		}
-		if err := r.save(ctx); err != nil {
-			return "", err
-		}
-		return "the drain has begun", passing(r.Cluster.Drain(ctx, undrained, true))
+		return "the drain has begun", r.change(ctx, func() error { return r.Cluster.Drain(ctx, undrained, true) })
 	}
 	drain, err := whatif.Drain(d, ids)
 	if err != nil || drain.Moves == 0 {
@@ -336,15 +333,17 @@ func (r *runner) awaitService(ctx context.Context, ids []int32, before *snapshot
 		case time.Since(changed) >= leadersWait:
 			r.Report(fmt.Sprintf("%scontinuing without the return of %s: `%s` says why", r.prefix, leaders, phrase.Explain(due[0].String())))
 		default:
-			return "in sync, and getting back " + leaders, passing(r.Cluster.ElectPreferred(ctx, due[:min(len(due), admin.MaxElections)]))
+			return "in sync, and getting back " + leaders, r.change(ctx, func() error {
+				return r.Cluster.ElectPreferred(ctx, due[:min(len(due), admin.MaxElections)])
+			})
 		}
 		return "", nil
 	})
 }
 
 func (r *runner) undrain(ctx context.Context, ids []int32) error {
-	if err := r.Cluster.Drain(ctx, ids, false); err != nil {
-		return passing(err)
+	if err := r.change(ctx, func() error { return r.Cluster.Drain(ctx, ids, false) }); err != nil {
+		return err
 	}
 	for _, id := range ids {
 		r.record.Target(id).Drained = false
@@ -354,6 +353,9 @@ func (r *runner) undrain(ctx context.Context, ids []int32) error {
 
 // stop also runs after an interrupt. It writes first, because a process that was replaced must not undo the drain of its successor.
 func (r *runner) stop(ctx context.Context, cause error) error {
+	if errors.Is(cause, restart.ErrReplaced) {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpWait)
 	defer cancel()
 	save := func() (string, error) {
@@ -367,6 +369,9 @@ func (r *runner) stop(ctx context.Context, cause error) error {
 		r.undoDrains(ctx)
 		r.record.Stopped = true
 		err = r.repeat(ctx, save)
+	}
+	if errors.Is(err, restart.ErrReplaced) {
+		return err
 	}
 	if err != nil && !isFinal(err) {
 		return fmt.Errorf("cannot record the end of this process: %w", err)

@@ -2,11 +2,14 @@ package rolling
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
+	"baton/internal/model/restart"
 	"baton/snapshot"
 	"baton/whatif"
 )
@@ -187,6 +190,26 @@ func TestTheRecordShowsThatACommandMayOutliveTheRun(t *testing.T) {
 			defer cancel()
 			if c.expectStop(c.runWith(ctx, c.options(verb, never)), "deadline exceeded", 1); c.record.CommandMayRun(1) != want {
 				t.Errorf("%s: %+v", verb, c.record)
+			}
+		})
+	}
+}
+
+// Another process takes the record over during each look of the first step.
+func TestAReplacedProcessChangesNothing(t *testing.T) {
+	for last := 4; last < 35; last++ { // the first three looks are for the plan
+		inCluster(t, func(c *fakeCluster) {
+			var before string
+			state := func() string { return fmt.Sprint(c.drained, c.elected, c.record) }
+			looks := 0
+			c.change = func(*snapshot.Document) {
+				if looks++; looks == last {
+					c.record.Owner = "other"
+					before = state()
+				}
+			}
+			if err := c.run("blocks"); !errors.Is(err, restart.ErrReplaced) || state() != before {
+				t.Errorf("look %d: %v; %s has become %s", last, err, before, state())
 			}
 		})
 	}
