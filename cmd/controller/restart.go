@@ -117,7 +117,9 @@ func (r *rollingRestart) run(ctx context.Context) error {
 	if !r.retry {
 		record.Move(record.In(restart.Failed), restart.Started)
 	}
-	if !r.resume {
+	if r.resume {
+		r.Recall(record, r.cmd.Flags().Changed)
+	} else {
 		atOnce := 1
 		if r.byRack {
 			atOnce = 0

@@ -45,6 +45,24 @@ func (o *Options) AwaitEnd(ctx context.Context, r restart.Record) error {
 	return ctx.Err()
 }
 
+// Recall takes the flags that this call does not set from the run that it resumes.
+func (o *Options) Recall(r restart.Record, isSet func(flag string) bool) {
+	if r.Flags == (restart.RunFlags{}) {
+		return
+	}
+	recall := func(flag string, value *time.Duration, ms int64, least time.Duration) {
+		if d := time.Duration(ms) * time.Millisecond; !isSet(flag) && d >= least {
+			*value = d
+		}
+	}
+	recall("pause", &o.Pause, r.Flags.PauseMS, 0)
+	recall("wait", &o.Wait, r.Flags.WaitMS, time.Millisecond)
+	recall("stop-wait", &o.StopWait, r.Flags.StopWaitMS, time.Millisecond)
+	if !isSet("listener") {
+		o.Command.Listener = r.Flags.Listener
+	}
+}
+
 // claim makes this process the owner of a record, which has the sequence that was last read.
 func (o *Options) claim(ctx context.Context, record restart.Record) (*runner, error) {
 	r := &runner{Options: o, record: record.Clone()}
@@ -53,6 +71,8 @@ func (o *Options) claim(ctx context.Context, record restart.Record) (*runner, er
 	if list := r.record.Activity.Offline; len(list) > maxAccepted {
 		r.record.Activity.Offline = list[:max(0, strings.LastIndex(list[:maxAccepted], ","))]
 	}
+	r.record.Flags = restart.RunFlags{PauseMS: o.Pause.Milliseconds(), WaitMS: o.Wait.Milliseconds(), StopWaitMS: o.StopWait.Milliseconds(),
+		Listener: o.Command.Listener}
 	for i, t := range record.Brokers {
 		r.record.Brokers[i].Inherited = t.Phase != restart.Waiting
 	}
