@@ -72,6 +72,8 @@ func (c Client) howFar(err error) string {
 		return "no TCP connection: " + err.Error()
 	case inTLS:
 		return open + ", but the TLS handshake fails: " + secure.Why(err)
+	case answersHTTP(err):
+		return open + ", but the port does not speak Kafka's protocol: it looks like HTTP, as on Baton's admin port"
 	case badSize && size.Size>>16 == tlsAlert:
 		return "the server answers with TLS; " + c.setProtocol("security.protocol=SSL or SASL_SSL")
 	case inLogin:
@@ -87,6 +89,12 @@ func (c Client) howFar(err error) string {
 	}
 	return fmt.Sprintf("%s, but the server does not answer as a broker: %v. If the listener uses TLS, %s. "+
 		"If this is the address of ZooKeeper, use --zookeeper", open, err, c.setProtocol("its security.protocol"))
+}
+
+// answersHTTP reports whether the first bytes of a response, which were read as the size of a frame, are "HTTP".
+func answersHTTP(err error) bool {
+	size, ok := errors.AsType[*wire.FrameSizeError](err)
+	return ok && size.Size == 'H'<<24|'T'<<16|'T'<<8|'P'
 }
 
 func (c Client) setProtocol(setting string) string {

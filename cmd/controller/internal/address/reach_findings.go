@@ -79,6 +79,8 @@ func (c Client) whyUnreached(err error) (why, fix string) {
 	switch {
 	case errors.Is(err, errNoBaton), errors.Is(err, errOtherCluster):
 		return err.Error(), nameAddress
+	case answersHTTP(err):
+		return c.howFar(err), nameAddress
 	case inDNS && !inLogin:
 		return fmt.Sprintf("this host cannot resolve %s: %s", name.Name, name.Err), "let this host resolve the name, and open the port to it"
 	case isNoConnection(err) && silent:

@@ -29,6 +29,7 @@ func TestWayToABaton(t *testing.T) {
 		return visit{metadata: brokers, id: id, listener: "APPS", publishes: publishes}
 	}
 	dial := func(err error) visit { return visit{err: &net.OpError{Op: "dial", Err: err}} }
+	_, fromHTTP := wire.ReadFrame(strings.NewReader("HTTP/1.1 400 Bad Request"), nil, maxSeedResponse)
 	for _, c := range []struct {
 		atA, atB visit
 		why, fix string // without a fix, the way works
@@ -38,6 +39,7 @@ func TestWayToABaton(t *testing.T) {
 		{atA: dial(context.DeadlineExceeded), why: "a firewall drops", fix: "open the port"},
 		{atA: dial(syscall.ECONNREFUSED), why: "connection refused", fix: "open the port"},
 		{atA: visit{err: io.EOF}, why: "no Baton answers with PLAINTEXT", fix: "open the port"},
+		{atA: visit{err: fromHTTP}, why: "does not speak Kafka's protocol: it looks like HTTP", fix: "name the address"},
 		{atA: visit{err: errNoBaton}, why: "a broker answers", fix: "the plan of `baton takeover`"},
 		{atA: visit{err: fmt.Errorf("%w: %w", errNoMetadata, io.EOF)}, why: "not Metadata", fix: "reach the brokers"},
 		{atA: visit{err: &sasl.LoginError{Mechanism: "PLAIN", Rejected: true, Cause: io.EOF}}, why: "login with PLAIN", fix: "`baton check`"},
