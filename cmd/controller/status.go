@@ -160,7 +160,8 @@ func statusTable(w io.Writer, st admin.Status) {
 			line("Observes only:", why)
 		}
 		if i := st.Image; i != nil && i.Warm {
-			line("Standby cache:", fmt.Sprintf("warm, %d topics, %d partitions, %d ms old", i.Topics, i.Partitions, i.AgeMS))
+			line("Standby cache:", fmt.Sprintf("warm, %s, %s, %d ms old",
+				phrase.Count(i.Topics, "topic"), phrase.Count(i.Partitions, "partition"), i.AgeMS))
 		} else if i != nil {
 			line("Standby cache:", "cold: "+i.Why)
 		}

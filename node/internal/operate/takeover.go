@@ -92,8 +92,8 @@ func (c *Commands) finishTakeover(ctx context.Context, s session.Session, t *ter
 	}
 	var text string
 	err := t.View(ctx, func(v planner.View) {
-		text = fmt.Sprintf("leading at epoch %d: %d brokers, %d topics, %d partitions",
-			v.Fence.Epoch, v.Image.BrokerCount(), v.Image.TopicCount(), v.Image.PartitionCount())
+		text = fmt.Sprintf("leading at epoch %d: %s, %s, %s", v.Fence.Epoch, phrase.Count(v.Image.BrokerCount(), "broker"),
+			phrase.Count(v.Image.TopicCount(), "topic"), phrase.Count(v.Image.PartitionCount(), "partition"))
 	})
 	if err == nil {
 		progress(text) // outside of the view: the event loop must not wait for an operator's terminal
