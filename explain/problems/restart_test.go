@@ -17,17 +17,17 @@ func TestTheVerdictDuringARollingRestart(t *testing.T) {
 		severity Severity
 		step     string
 	}{
-		"accepted":                  {func(*Facts) {}, Warning, wait},
-		"another topic":             {func(f *Facts) { f.Restart.Activity.Offline = "orders" }, Critical, wait},
-		"no single one":             {func(f *Facts) { f.Restart.Activity.SingleReplica = false }, Critical, wait},
-		"another lags":              {func(f *Facts) { f.Cluster.Topics[0].Partitions[0].ISR = []int32{2} }, Critical, wait},
-		"another crashes":           {func(f *Facts) { stop(f.Cluster, 3) }, Critical, "Start broker 3"},
-		"late":                      {func(f *Facts) { f.Restart.Activity.Late = true }, Critical, start},
-		"resumed after its crash":   {func(f *Facts) { f.Restart.Brokers[0].Inherited, f.Restart.Brokers[0].Returned = true, 7 }, Critical, start},
-		"stopped":                   {func(f *Facts) { f.Restart.Stopped = true }, Critical, look},
-		"stopped after its command": {func(f *Facts) { f.Restart.Stopped, f.Restart.Brokers[0].Ended = true, true }, Critical, start},
-		"resumed":                   {func(f *Facts) { f.Restart.Brokers[0].Inherited = true }, Critical, look},
-		"killed":                    {func(f *Facts) { f.Restart.Age = restart.SilentAfter }, Critical, look},
+		"accepted":        {func(*Facts) {}, Warning, wait},
+		"another topic":   {func(f *Facts) { f.Restart.Activity.Offline = "orders" }, Critical, wait},
+		"no single one":   {func(f *Facts) { f.Restart.Activity.SingleReplica = false }, Critical, wait},
+		"another lags":    {func(f *Facts) { f.Cluster.Topics[0].Partitions[0].ISR = []int32{2} }, Critical, wait},
+		"another crashes": {func(f *Facts) { stop(f.Cluster, 3) }, Critical, "Start broker 3"},
+		"late":            {func(f *Facts) { f.Restart.Activity.Late = true }, Critical, start},
+		"resumed, failed": {func(f *Facts) { f.Restart.Brokers[0].Inherited, f.Restart.Brokers[0].Returned = true, 7 }, Critical, start},
+		"stopped":         {func(f *Facts) { f.Restart.Stopped = true }, Critical, look},
+		"command ended":   {func(f *Facts) { f.Restart.Stopped, f.Restart.Brokers[0].Ended = true, true }, Critical, start},
+		"resumed":         {func(f *Facts) { f.Restart.Brokers[0].Inherited = true }, Critical, look},
+		"killed":          {func(f *Facts) { f.Restart.Age = restart.SilentAfter }, Critical, look},
 	} {
 		d := document(3)
 		d.Topics = []snapshot.Topic{topic("orders", 2, led(1, []int32{1, 2, 3}, 1, 2, 3)), topic("pair", 2, led(1, []int32{1, 2}, 1, 2)),
