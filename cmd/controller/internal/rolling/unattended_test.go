@@ -363,3 +363,17 @@ func TestAResumedRunExcusesOnlyTheBrokersOfItsOwnCommands(t *testing.T) {
 		}
 	})
 }
+
+// Broker 1 has crashed after its restart, and its session has not expired yet.
+func TestADeadBrokerIsNotReportedAsRegistered(t *testing.T) {
+	inCluster(t, func(c *fakeCluster) {
+		c.record = restart.Record{Owner: "a", Sequence: 1, Stopped: true, Brokers: []restart.Target{{ID: 1, Phase: restart.Started, Epoch: 99}}}
+		c.change = func(d *snapshot.Document) { d.Broker(1).Suspected = true }
+		var said string
+		o := c.options("blocks", never)
+		o.Report = func(text string) { said += text + "\n" }
+		if c.expectStop(c.runWith(c.t.Context(), o), "broker 1 accepts no connections"); strings.Contains(said, "registered again") {
+			t.Error(said)
+		}
+	})
+}
