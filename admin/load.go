@@ -18,8 +18,14 @@ func (s *Server) load(ctx context.Context, r *http.Request) (usage.Report, error
 		return usage.Report{}, err
 	}
 	report, err := awaitShared(ctx, s.loads)
+	if wantsLastTraffic(r) {
+		report = report.WithLastTraffic()
+	}
 	return report.First(limit), err
 }
+
+// wantsLastTraffic reports whether a request asks for measured traffic instead of moving averages.
+func wantsLastTraffic(r *http.Request) bool { return r.URL.Query().Get("last") == "true" }
 
 // summarizeLoad computes the report that requests share.
 func (s *Server) summarizeLoad(ctx context.Context) (usage.Report, error) {

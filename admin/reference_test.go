@@ -47,6 +47,7 @@ type example struct {
 
 const (
 	limitQuery = "limit: maximum number\n"
+	lastQuery  = "last: true for the traffic of brokers and topics between the last two measurements, instead of moving averages\n"
 	timesQuery = "topic: only this topic\npartition: only this partition of it\nsince: RFC 3339\nuntil: RFC 3339\n" + limitQuery + "local: true for the journals on this host only\n"
 )
 
@@ -56,10 +57,11 @@ var examples = []example{
 		query: "limit: maximum number of problems: 100 by default, 1000 at most\nfresh: true for a new report\n", send: "/api/v1/problems?limit=0", body: problems.Report{}, inPage: true},
 	{route: "GET /api/v1/brokers", text: "All brokers, the offline ones first, and whether each can be stopped. As old as the list of problems.", send: "/api/v1/brokers", body: Brokers{}},
 	{route: "GET /api/v1/load", text: "Sizes and traffic of brokers, disks and the busiest partitions, like `baton load`.",
-		query: "limit: maximum number of partitions: 100 by default, 1000 at most\n", send: "/api/v1/load?limit=1", body: usage.Report{}},
+		query: "limit: maximum number of partitions: 100 by default, 1000 at most\n" + lastQuery,
+		send:  "/api/v1/load?limit=1", body: usage.Report{}},
 	{route: "GET /api/v1/topics", text: "Topics with their size, traffic and state, like `baton topics`. As old as the list of problems.",
 		query: "search: words that a name has to contain\nsort: name, size, traffic, partitions, replication-factor or state\n" +
-			"reverse: true reverses the order\nlimit: maximum number of topics: 100 by default, 1000 at most\n",
+			"reverse: true reverses the order\nlimit: maximum number of topics: 100 by default, 1000 at most\n" + lastQuery,
 		send: "/api/v1/topics?search=ord&sort=size", body: usage.TopicList{}},
 	{route: "GET /api/v1/explain/{topic}/{partition}", text: "Why a partition has its leader or is offline, and what each possible action would do, like `baton explain`.", send: "/api/v1/explain/ledger/0", body: explain.Explanation{}},
 	{route: "GET /api/v1/explain/{topic}", text: "The same for all partitions of a topic, without the actions.", query: limitQuery, send: "/api/v1/explain/ledger", body: []explain.Explanation{}},

@@ -26,6 +26,9 @@ func (s *Server) topics(ctx context.Context, r *http.Request) (usage.TopicList, 
 		return usage.TopicList{}, Usage("%w", err)
 	}
 	all, err := awaitShared(ctx, s.topicLists)
+	if wantsLastTraffic(r) {
+		all = all.WithLastTraffic()
+	}
 	return all.Select(q), err
 }
 

@@ -39,7 +39,7 @@ func newLoadMetrics(s *Set) *loadMetrics {
 			"1 if the broker has reported the sizes of its logs in the last round, 0 if it has not."),
 		logBytes: desc("baton_broker_log_bytes", "Size of all logs of the broker."),
 		bytesIn: desc("baton_broker_written_bytes_per_second",
-			"Traffic to the broker's leaders and followers, as the mean of five minutes."),
+			"Traffic to the broker's leaders and followers, as a moving average with a time constant of five minutes."),
 		used:  desc("baton_disk_used_bytes", "Used space of a disk, named by its first log directory. Before Kafka 3.3: all logs.", dir),
 		total: desc("baton_disk_size_bytes", "Size of a disk. Before Kafka 3.3 it needs broker.disk.capacity.", dir),
 		fullIn: desc("baton_disk_full_seconds",

@@ -294,10 +294,12 @@ type Partition struct {
 	Dirs []int32 `json:"dirs,omitempty"`
 	// Its logs with records on brokers that have no replica of it.
 	Leftovers []Leftover `json:"leftovers,omitempty"`
-	// The bytes that are written to it in a second, as the mean of a day.
+	// The bytes that are written to it in a second, as a moving average with a time constant of a day.
 	BytesIn int64 `json:"bytesIn,omitempty"`
-	// The same as the mean of five minutes.
+	// The same with a time constant of five minutes.
 	RecentBytesIn int64 `json:"recentBytesIn,omitempty"`
+	// The same between the last two measurements, without an average. Only the Baton that has measured it knows it.
+	LastBytesIn int64 `json:"-"`
 	// What the job does with it; absent if the job has no step for it, or has ended.
 	Step *PartitionStep `json:"step,omitempty"`
 	// The replication factor, if an unfinished step of the last job has given it more replicas than that.

@@ -29,8 +29,8 @@ func (a *app) loadCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "load", Short: "Show the sizes and the traffic of brokers, disks and partitions", Args: cobra.NoArgs,
 		Long: "Shows how much each broker stores and is sent, how full its disks are and when they will be full, and the five busiest\n" +
-			"partitions. It also names logs that belong to no replica, and replication throttles. Traffic is the mean of five\n" +
-			"minutes. It works with a Baton that only watches. `baton snapshot` has all partitions. Changes nothing.\n\n" + exitCodes,
+			"partitions. It also names logs that belong to no replica, and replication throttles. Traffic is a moving\n" +
+			"average. It works with a Baton that only watches. `baton snapshot` has all partitions. Changes nothing.\n\n" + exitCodes,
 		Example: "  baton load\n  baton load --partitions --limit 200\n  baton load --broker 3\n" +
 			"  baton load --snapshot cluster.json -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -23,7 +23,7 @@ func (a *app) topicsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "topics [PART...]", Short: "List the topics with their size, traffic and state",
 		Long: "Lists the topics, or those whose names contain each PART, in upper or lower case. SIZE counts one replica of each\n" +
-			"partition, and TRAFFIC is what is written, as the mean of five minutes. FACTOR is the replication factor. STATE is the most\n" +
+			"partition, and TRAFFIC is what is written, as a moving average. FACTOR is the replication factor. STATE is the most\n" +
 			"urgent one, with the number of partitions in it. --sort puts the largest or the most urgent topic first. A table has 50\n" +
 			"topics unless --limit is set; JSON and YAML have all.\n" +
 			"With the whole name of a topic, it also shows that topic's own settings and its partitions, the unhealthy ones first.\n" +

@@ -23,7 +23,7 @@ func (p *part) partitionID() partition.ID {
 	return partition.ID{Topic: p.topic.Name, Number: p.info.Number}
 }
 
-// peakIn returns the higher of the traffic of a day, and of the last five minutes, which a job asks before it starts a step.
+// peakIn returns the higher of the day's average traffic and the recent one, which a job asks before it starts a step.
 func (p *part) peakIn() int64 { return NeededRate(p.info) / 2 }
 
 // NeededRate returns the lowest rate at which a proposal copies a partition: twice its traffic.

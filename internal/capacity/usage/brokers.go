@@ -24,7 +24,7 @@ type broker struct {
 	elapsed time.Duration // since the one before; 0 if there was none
 	dirs    []directory
 	futures map[partition.ID]future
-	bytesIn float64 // of all replicas, as the mean of five minutes
+	bytesIn float64 // of all replicas, as a moving average
 
 	movesLogs bool
 }

@@ -23,7 +23,7 @@ type ReplicaLoad struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Bytes     int64  `json:"bytes"`
-	BytesIn   int64  `json:"bytesIn"` // a second, as the mean of five minutes
+	BytesIn   int64  `json:"bytesIn"` // a second, as a moving average with a time constant of five minutes
 	// The log directory to which the broker is moving it.
 	MovesTo string `json:"movesTo,omitempty"`
 }

@@ -90,6 +90,7 @@ func (h *History) FillSizes(d *snapshot.Document) {
 
 func (h *History) fillPartition(p *snapshot.Partition, at int, reported map[int32]bool) {
 	p.BytesIn, p.RecentBytesIn = int64(h.parts[at].day+0.5), int64(h.parts[at].recent+0.5)
+	p.LastBytesIn = int64(h.parts[at].last + 0.5)
 	p.Sizes = make([]int64, len(p.Replicas))
 	for i, id := range p.Replicas {
 		r := on(h.replicasOf(at), id)

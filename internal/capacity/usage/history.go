@@ -46,6 +46,7 @@ type Log struct {
 // The partitions are in three flat tables, because maps and a slice for each would need three times the memory.
 type History struct {
 	since, taken time.Time
+	previous     time.Time // when the round before was taken
 	brokers      map[int32]*broker
 	names        string    // of all topics, one after the other
 	topics       []topic   // sorted by name
@@ -100,7 +101,7 @@ func (h *History) Next(taken time.Time, answers []Answer) *History {
 	if h == nil {
 		h = &History{}
 	}
-	next := &History{since: h.since, taken: taken, brokers: map[int32]*broker{}}
+	next := &History{since: h.since, taken: taken, previous: h.taken, brokers: map[int32]*broker{}}
 	for id, b := range h.brokers {
 		if taken.Sub(b.at) < keepSilent {
 			next.brokers[id] = b.silent("")
@@ -284,8 +285,8 @@ func on(replicas []replica, broker int32) *replica {
 	return nil
 }
 
-// Broker returns a broker's directories or why they are unknown, and the bytes that its replicas get in a second, as the mean of five
-// minutes. A broker that was not asked in the last round has neither directories nor an error.
+// Broker returns a broker's directories or why they are unknown, and the bytes that its replicas get in a second, as a moving
+// average. A broker that was not asked in the last round has neither directories nor an error.
 func (h *History) Broker(id int32) (dirs []snapshot.LogDir, loadError string, bytesIn int64) {
 	if h == nil || h.brokers[id] == nil {
 		return nil, "", 0
@@ -300,15 +301,23 @@ func (h *History) Broker(id int32) (dirs []snapshot.LogDir, loadError string, by
 	return dirs, "", int64(b.bytesIn)
 }
 
-// BytesIn returns what is written to all partitions in a second, as the mean of five minutes. It needs two rounds.
-func (h *History) BytesIn() (bytes int64, known bool) {
-	if h == nil || h.since.IsZero() || !h.taken.After(h.since) {
-		return 0, false
+// Traffic is what was written to all partitions between two rounds.
+type Traffic struct {
+	From, Until time.Time
+	BytesIn     int64 // a second
+}
+
+// LastTraffic returns what the last round has measured. It is unknown unless a broker has answered in that round and in an earlier one.
+func (h *History) LastTraffic() (t Traffic, known bool) {
+	if h == nil {
+		return Traffic{}, false
 	}
+	for _, b := range h.brokers {
+		known = known || b.current && b.elapsed > 0
+	}
+	var sum float64
 	for p := range h.parts {
-		if slices.ContainsFunc(h.replicasOf(p), func(r replica) bool { return h.brokers[r.broker].current }) {
-			bytes += int64(h.parts[p].recent)
-		}
+		sum += float64(h.parts[p].last)
 	}
-	return bytes, true
+	return Traffic{From: h.previous, Until: h.taken, BytesIn: int64(sum + 0.5)}, known
 }

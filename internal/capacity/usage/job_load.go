@@ -49,7 +49,7 @@ func (h *History) JobLoad(a Answer, capacity int64) (*job.Load, error) {
 	return l, nil
 }
 
-// partitionLoad returns the bytes that a partition gets in a second, as the mean of five minutes, and the size of its largest log on a
+// partitionLoad returns the bytes that a partition gets in a second, as the recent average, and the size of its largest log on a
 // broker that answers. They are 0 if they are unknown.
 func (h *History) partitionLoad(id partition.ID) (traffic, largest int64) {
 	at := h.find(h.partsOf(id.Topic), id.Number)

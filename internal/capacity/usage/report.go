@@ -36,7 +36,7 @@ type Report struct {
 	JobThrottles  int                 `json:"jobThrottles,omitempty"` // how many of `throttleCount` are the job's
 }
 
-// BrokerLoad is the load of a broker. Traffic is in bytes a second, as the mean of five minutes.
+// BrokerLoad is the load of a broker. Traffic is in bytes a second, as a moving average with a time constant of five minutes.
 type BrokerLoad struct {
 	ID   int32  `json:"id"`
 	Rack string `json:"rack,omitempty"`
@@ -49,6 +49,8 @@ type BrokerLoad struct {
 	Leaders       int     `json:"leaders"`
 	Disks         []Disk  `json:"disks"`
 	AfterJob      *Target `json:"afterJob,omitempty"` // absent if no job moves replicas
+
+	lastBytesIn, lastLeaderBytesIn int64 // see WithLastTraffic
 }
 
 // PartitionLoad is the load of a partition.
@@ -56,8 +58,8 @@ type PartitionLoad struct {
 	Topic      string  `json:"topic"`
 	Partition  int32   `json:"partition"`
 	Bytes      int64   `json:"bytes"`      // of its leader's log, or else of its largest one; -1: unknown
-	BytesIn    int64   `json:"bytesIn"`    // a second, as the mean of five minutes
-	DayBytesIn int64   `json:"dayBytesIn"` // a second, as the mean of a day
+	BytesIn    int64   `json:"bytesIn"`    // a second, as a moving average with a time constant of five minutes
+	DayBytesIn int64   `json:"dayBytesIn"` // the same with a time constant of a day
 	Leader     int32   `json:"leader"`     // -1: none
 	Replicas   []int32 `json:"replicas"`
 }
@@ -118,6 +120,16 @@ func (r Report) First(limit int) Report {
 	return r
 }
 
+// WithLastTraffic returns the report with the brokers' traffic between the last two measurements, instead of their moving averages.
+func (r Report) WithLastTraffic() Report {
+	r.Brokers = slices.Clone(r.Brokers)
+	for i := range r.Brokers {
+		b := &r.Brokers[i]
+		b.BytesIn, b.LeaderBytesIn = b.lastBytesIn, b.lastLeaderBytesIn
+	}
+	return r
+}
+
 func (r *Report) addBrokers(d *snapshot.Document) {
 	rows := map[int32]*BrokerLoad{}
 	for i := range d.Brokers {
@@ -134,7 +146,9 @@ func (r *Report) addBrokers(d *snapshot.Document) {
 			}
 			row := rows[id]
 			row.Replicas, row.Bytes, row.BytesIn = row.Replicas+1, row.Bytes+max(p.Size(i), 0), row.BytesIn+p.RecentBytesIn
+			row.lastBytesIn += p.LastBytesIn
 			if id == p.Leader {
+				row.lastLeaderBytesIn += p.LastBytesIn
 				row.Leaders, row.LeaderBytesIn = row.Leaders+1, row.LeaderBytesIn+p.RecentBytesIn
 			}
 		}

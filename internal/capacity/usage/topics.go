@@ -28,7 +28,7 @@ type TopicLoad struct {
 	DiskBytes int64  `json:"diskBytes"` // of all replicas that brokers have reported; -1: unknown
 	// The number of partitions whose size is unknown, and which `bytes` and `bytesIn` leave out.
 	Unmeasured int   `json:"unmeasured,omitempty"`
-	BytesIn    int64 `json:"bytesIn"` // a second, as the mean of five minutes; -1: unknown
+	BytesIn    int64 `json:"bytesIn"` // a second, as a moving average with a time constant of five minutes; -1: unknown
 	Partitions int   `json:"partitions"`
 	// The lowest one of its partitions, without the replicas that a reassignment is adding.
 	ReplicationFactor    int `json:"replicationFactor"`
@@ -36,6 +36,8 @@ type TopicLoad struct {
 	// The first that applies of offline, under-min-isr, under-replicated, invalid, deleting, unknown, reassigning, not-preferred and ok.
 	State    string `json:"state"`
 	Affected int    `json:"affected,omitempty"` // the number of partitions in that state; absent if it is a state of the whole topic
+
+	lastBytesIn int64 // see WithLastTraffic
 }
 
 // The states of a topic that are no snapshot.PartitionState.
@@ -87,6 +89,7 @@ func (r *TopicLoad) addLoad(load *snapshot.Load, t *snapshot.Topic) {
 			continue
 		}
 		r.Bytes, r.BytesIn = addBytes(r.Bytes, size), addBytes(r.BytesIn, p.RecentBytesIn)
+		r.lastBytesIn = addBytes(r.lastBytesIn, p.LastBytesIn)
 		for _, size := range p.Sizes {
 			r.DiskBytes = addBytes(r.DiskBytes, size)
 		}
@@ -136,6 +139,17 @@ func (r *TopicLoad) addState(d *snapshot.Document, t *snapshot.Topic) {
 			count(state, 1)
 		}
 	}
+}
+
+// WithLastTraffic returns the list with the traffic between the last two measurements, instead of the moving averages.
+func (l TopicList) WithLastTraffic() TopicList {
+	l.Topics = slices.Clone(l.Topics)
+	for i := range l.Topics {
+		if t := &l.Topics[i]; t.BytesIn != snapshot.UnknownSize {
+			t.BytesIn = t.lastBytesIn
+		}
+	}
+	return l
 }
 
 // TopicQuery selects and orders topics.

@@ -40,14 +40,14 @@ func someTopics() *snapshot.Document {
 func TestListTopics(t *testing.T) {
 	d := someTopics()
 	want := []TopicLoad{
-		{"Orders.EU", 150, 190, 0, 10, 2, 2, 3, "under-min-isr", 1},
-		{"eu-orders", 40, 40, 0, 80, 3, 2, 2, "under-replicated", 2},
-		{"ledger", 500, 500, 1, 5, 2, 1, 1, "offline", 1},
-		{"moving", 31, 66, 0, 1, 1, 2, 2, "reassigning", 1},
-		{"old", -1, -1, 1, -1, 1, 1, 1, "deleting", 0},
-		{"scribbled", -1, -1, 0, -1, 0, 0, 0, "invalid", 0},
-		{"views", 6, 14, 0, 0, 1, 2, 2, "not-preferred", 1},
-		{"__consumer_offsets", 9, 27, 0, 2, 1, 3, 3, "ok", 0},
+		{"Orders.EU", 150, 190, 0, 10, 2, 2, 3, "under-min-isr", 1, 0},
+		{"eu-orders", 40, 40, 0, 80, 3, 2, 2, "under-replicated", 2, 0},
+		{"ledger", 500, 500, 1, 5, 2, 1, 1, "offline", 1, 0},
+		{"moving", 31, 66, 0, 1, 1, 2, 2, "reassigning", 1, 0},
+		{"old", -1, -1, 1, -1, 1, 1, 1, "deleting", 0, 0},
+		{"scribbled", -1, -1, 0, -1, 0, 0, 0, "invalid", 0, 0},
+		{"views", 6, 14, 0, 0, 1, 2, 2, "not-preferred", 1, 0},
+		{"__consumer_offsets", 9, 27, 0, 2, 1, 3, 3, "ok", 0, 0},
 	}
 	if got := ListTopics(d).Topics; !slices.Equal(got, want) {
 		t.Errorf("got  %v\nwant %v", got, want)

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The windows of the two moving means.
+// The time constants of the two moving averages. After writes have stopped, an average falls to a third within that time.
 const (
 	recentWindow = float32(5 * time.Minute / time.Second)
 	dayWindow    = float32(24 * time.Hour / time.Second)
@@ -18,13 +18,14 @@ const copyFactor = 1.5
 
 // traffic is how many bytes are written to a partition in a second.
 type traffic struct {
-	recent, day float32
+	last        float32 // what the last round has measured
+	recent, day float32 // moving averages, for proposals and jobs
 	seconds     float32 // for how long it was observed, up to dayWindow
 }
 
 // add returns the means after a round. While a window is not full, its mean is the plain one of all rounds.
 func (t traffic) add(g growth) traffic {
-	t.seconds = min(t.seconds+g.seconds, dayWindow)
+	t.last, t.seconds = g.rate, min(t.seconds+g.seconds, dayWindow)
 	t.recent += (g.rate - t.recent) * min(g.seconds/min(t.seconds, recentWindow), 1)
 	t.day += (g.rate - t.day) * min(g.seconds/t.seconds, 1)
 	return t
@@ -70,6 +71,8 @@ func (h *History) observe(t traffic, before, now []replica) traffic {
 		slices.SortFunc(rates, byRate)
 		median = rates[(len(rates)-1)/2]
 		t = t.add(median)
+	} else if !slices.ContainsFunc(now, func(r replica) bool { return h.brokers[r.broker].current }) {
+		t.last = 0 // the averages stay, because a proposal needs the traffic that the partition will have again
 	}
 	for i := range now {
 		r := &now[i]

@@ -59,6 +59,40 @@ func document(h *History, replicas ...int32) *snapshot.Document {
 
 func near(got, want int64) bool { return math.Abs(float64(got-want)) <= 0.01*float64(want) }
 
+func TestLastTrafficShowsThatWritesHaveStopped(t *testing.T) {
+	var w world
+	for i, c := range []struct {
+		sizes []int64
+		want  int64 // -1: unknown
+	}{
+		{[]int64{0, 0}, -1},
+		{[]int64{60_000, 60_000}, 1000},
+		{[]int64{10, 10}, 1000}, // retention hides the growth
+		{[]int64{10, 10}, 0},
+		{[]int64{120_010, silent, none}, 2000},
+		{[]int64{silent, silent, none}, 0},
+		{[]int64{silent, silent, silent}, -1},
+	} {
+		w.round(c.sizes...)
+		got, known := w.h.LastTraffic()
+		if known != (c.want >= 0) || known && got != (Traffic{From: w.now.Add(-time.Minute), Until: w.now, BytesIn: c.want}) {
+			t.Errorf("round %d: %+v, %t, want %d", i, got, known, c.want)
+		}
+		if !known || c.sizes[0] == silent {
+			continue
+		}
+		d := document(w.h, 1, 2)
+		report, err := Summarize(d, 0)
+		broker, topic := report.WithLastTraffic().Brokers[0], ListTopics(d).WithLastTraffic().Topics[0]
+		if err != nil || broker.BytesIn != c.want || broker.LeaderBytesIn != c.want || topic.BytesIn != c.want {
+			t.Errorf("round %d: %+v, %+v, %v, want %d", i, broker, topic, err, c.want)
+		}
+		if report.Brokers[0].BytesIn == 0 {
+			t.Errorf("round %d: the shared report has lost its moving average", i)
+		}
+	}
+}
+
 // In each case, producers write 1,000 bytes a second, which is 60,000 in a round.
 func TestTraffic(t *testing.T) {
 	const step = 60_000

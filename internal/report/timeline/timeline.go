@@ -18,12 +18,12 @@ const (
 	fullestDisks = 3
 )
 
-// Point has the highest figures of a minute, or of several.
+// Point has the highest figures of a minute, or of several. The traffic of several minutes is their mean, so that a pause shows.
 type Point struct {
 	At              time.Time   `json:"at"`              // its start
 	Offline         int64       `json:"offline"`         // partitions without a leader; -1: unknown
 	UnderReplicated int64       `json:"underReplicated"` // -1: unknown
-	BytesIn         int64       `json:"bytesIn"`         // written in a second, without replication, as a mean of five minutes; -1: unknown
+	BytesIn         int64       `json:"bytesIn"`         // written in a second, without replication, as measured in that time; -1: unknown
 	Disks           []DiskLevel `json:"disks,omitempty"` // the three fullest disks, the fullest first; absent: unknown
 }
 
@@ -54,6 +54,17 @@ func Counts(at time.Time, offline, underReplicated int) Point {
 func Load(at time.Time, bytesIn int64, disks []DiskLevel) Point {
 	disks = slices.SortedFunc(slices.Values(disks), fullerFirst)
 	return Point{At: at, Offline: Unknown, UnderReplicated: Unknown, BytesIn: bytesIn, Disks: disks[:min(len(disks), fullestDisks)]}
+}
+
+// Traffic returns the points for traffic that was measured between two times: one in the middle, and one for each minute whose middle is
+// between them. So a measurement does not spread to a minute that it only touches.
+func Traffic(from, until time.Time, bytesIn int64) []Point {
+	points := []Point{Load(from.Add(until.Sub(from)/2), bytesIn, nil)}
+	middle := until.Add(-time.Minute / 2).Truncate(time.Minute).Add(time.Minute / 2)
+	for ; middle.After(from) && len(points) <= Minutes; middle = middle.Add(-time.Minute) {
+		points = append(points, Load(middle, bytesIn, nil))
+	}
+	return points
 }
 
 // figures is a Point without a pointer.
@@ -114,13 +125,18 @@ func (d *Day) Last(now time.Time, minutes, step int) Series {
 	all := d.minutes // the event loop adds points, and must not wait for the rest
 	d.mu.Unlock()
 	var sum figures
+	var written, measured int64 // the sum of the step's traffic, and its minutes that have any
 	for m := first; m <= minuteOf(now); m++ {
 		if f := &all[m%Minutes]; f.minute == m {
 			start := max(first, m-m%int64(step))
 			if start != sum.minute {
-				s.Points = append(s.Points, Point{})
+				s.Points, written, measured = append(s.Points, Point{}), 0, 0
 			}
 			sum.add(start, f.point())
+			if f.bytesIn >= 0 {
+				written, measured = written+f.bytesIn, measured+1
+				sum.bytesIn = written / measured
+			}
 			s.Points[len(s.Points)-1] = sum.point()
 		}
 	}

@@ -47,3 +47,20 @@ func TestADayNeverGrows(t *testing.T) {
 		t.Error("the copy of another Baton differs")
 	}
 }
+
+func TestTrafficIsInTheMinutesOfItsMeasurement(t *testing.T) {
+	var d Day
+	now := noon.Add(time.Hour)
+	for _, m := range []struct{ from, until, bytesIn int64 }{{10, 70, 900}, {70, 130, 0}, {130, 140, 30}, {170, 350, 60}} {
+		d.Add(now, Traffic(noon.Add(time.Duration(m.from)*time.Second), noon.Add(time.Duration(m.until)*time.Second), m.bytesIn)...)
+	}
+	for step, want := range map[int]string{1: "00:900 01:0 02:30 03:60 04:60 05:60 ", 5: "00:210 05:60 "} {
+		var got []byte
+		for _, p := range d.Last(now, Minutes, step).Points {
+			got = fmt.Appendf(got, "%s:%d ", p.At.Format("04"), p.BytesIn)
+		}
+		if string(got) != want {
+			t.Errorf("step %d: %s, want %s", step, got, want)
+		}
+	}
+}

@@ -49,6 +49,8 @@ type Options struct {
 	Busy func() bool
 	// Listed returns the brokers to ask instead of the registered ones, or nil. It may be nil itself.
 	Listed func(context.Context) []cluster.Broker
+	// Day gets the traffic of each round.
+	Day *timeline.Day
 }
 
 // Monitor is safe for concurrent use.
@@ -177,7 +179,7 @@ func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 	var all []metrics.BrokerLoad
 	var levels []timeline.DiskLevel
 	full := map[int32]bool{}
-	_, hasTraffic := h.BytesIn()
+	traffic, hasTraffic := h.LastTraffic()
 	for _, b := range asked {
 		dirs, _, bytesIn := h.Broker(b.ID)
 		if !hasTraffic {
@@ -201,18 +203,17 @@ func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 	}
 	m.Env.Metrics.SetLoad(all)
 	m.publishFullDisks(full)
-	bytesIn, known := h.BytesIn()
-	if !known {
-		bytesIn = timeline.Unknown
+	if hasTraffic {
+		m.Day.Add(time.Now(), timeline.Traffic(traffic.From, traffic.Until, traffic.BytesIn)...)
 	}
-	m.point.Store(new(timeline.Load(time.Now(), bytesIn, levels)))
+	m.point.Store(new(timeline.Load(time.Now(), timeline.Unknown, levels)))
 }
 
-// Point returns the figures of the last round for the timeline, unless no broker has answered or the next round is overdue.
+// Point returns the disks of the last round for the timeline, unless no broker has answered or the next round is overdue.
 func (m *Monitor) Point(now time.Time) (_ timeline.Point, ok bool) {
 	p := m.point.Load()
 	if p == nil || len(p.Disks) == 0 || now.Sub(p.At) > m.Env.Config().LoadInterval+measureWait {
 		return timeline.Point{}, false
 	}
-	return timeline.Load(now, p.BytesIn, p.Disks), true
+	return timeline.Load(now, timeline.Unknown, p.Disks), true
 }

@@ -21,6 +21,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/internal/capacity/usage"
+	"baton/internal/report/timeline"
 	"baton/metrics"
 	"baton/node/internal/process"
 	"baton/snapshot"
@@ -52,7 +53,7 @@ func run(t *testing.T, hosts []string, test func(*site)) {
 			t.Fatal(err)
 		}
 		s.register(hosts...)
-		s.monitor = New(Options{Brokers: s, Busy: func() bool { return locked(s, &s.busy) },
+		s.monitor = New(Options{Brokers: s, Day: new(timeline.Day), Busy: func() bool { return locked(s, &s.busy) },
 			Env:  process.Env{Config: func() *config.Config { return locked(s, &s.config) }, Log: zap.NewNop(), Metrics: set},
 			Dial: func(string) func(context.Context, string) (net.Conn, error) { return s.dial }})
 		go s.monitor.Run(t.Context())
@@ -277,6 +278,23 @@ func TestMeasureAwaitsANewRound(t *testing.T) {
 		s.monitor.Measure(s.t.Context())
 		if took := time.Since(began); took != measureWait {
 			s.t.Errorf("without a round, the callers have waited for %v", took)
+		}
+	})
+}
+
+// The log grows by 1,000 bytes a second. Rounds are at 2 s, 12 s, 72 s, 132 s and 192 s.
+func TestTheTimelineHasTheTrafficOfEachMeasuredMinute(t *testing.T) {
+	run(t, []string{"new"}, func(s *site) {
+		s.until(200)
+		var got []int64
+		for _, p := range s.monitor.Day.Last(time.Now(), timeline.Minutes, 1).Points {
+			got = append(got, p.BytesIn)
+		}
+		if !slices.Equal(got, []int64{1000, 1000, 1000}) {
+			s.t.Errorf("traffic by minute: %v", got)
+		}
+		if p, ok := s.monitor.Point(time.Now()); !ok || p.BytesIn != timeline.Unknown {
+			s.t.Errorf("the current minute repeats the traffic of the last one: %+v, %t", p, ok)
 		}
 	})
 }
