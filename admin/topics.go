@@ -21,7 +21,8 @@ func (s *Server) topics(ctx context.Context, r *http.Request) (usage.TopicList, 
 	if err != nil {
 		return usage.TopicList{}, err
 	}
-	q := usage.TopicQuery{Search: values.Get("search"), Sort: values.Get("sort"), Reverse: values.Get("reverse") == "true", Limit: limit}
+	q := usage.TopicQuery{Search: values.Get("search"), Sort: values.Get("sort"), Reverse: values.Get("reverse") == "true", Limit: limit,
+		UnhealthyFirst: values.Get("unhealthy-first") == "true"}
 	if err := q.Check(); err != nil {
 		return usage.TopicList{}, Usage("%w", err)
 	}

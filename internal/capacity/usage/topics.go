@@ -59,6 +59,11 @@ func compareStates(a, b string) int {
 	return cmp.Compare(slices.Index(topicStates, a), slices.Index(topicStates, b))
 }
 
+// urgency is 0 for the worst state. It is the same for all states that need no operator.
+func (r *TopicLoad) urgency() int {
+	return min(slices.Index(topicStates, r.State), slices.Index(topicStates, topicDeleting))
+}
+
 // ListTopics returns all topics of a snapshot by name, the internal ones last.
 func ListTopics(d *snapshot.Document) TopicList {
 	l := TopicList{Taken: d.Taken, Total: len(d.Topics), Matching: len(d.Topics), Topics: make([]TopicLoad, len(d.Topics))}
@@ -158,6 +163,8 @@ type TopicQuery struct {
 	Sort    string // one of TopicColumns; empty: the name
 	Reverse bool
 	Limit   int // at most this number of topics
+	// UnhealthyFirst orders by urgency before Sort applies, so that Limit cuts off healthy topics first.
+	UnhealthyFirst bool
 }
 
 // TopicColumns are the columns by which topics can be sorted.
@@ -205,6 +212,9 @@ func (l TopicList) Select(q TopicQuery) TopicList {
 	slices.SortFunc(found, func(a, b int) int { return cmp.Or(order(&l.Topics[a], &l.Topics[b]), a-b) })
 	if q.Reverse {
 		slices.Reverse(found)
+	}
+	if q.UnhealthyFirst {
+		slices.SortStableFunc(found, func(a, b int) int { return l.Topics[a].urgency() - l.Topics[b].urgency() })
 	}
 	rows := make([]TopicLoad, min(len(found), q.Limit))
 	for i := range rows {

@@ -77,6 +77,8 @@ func TestSelectTopics(t *testing.T) {
 		{Search: "s.e", Limit: 9}:                             "1: Orders.EU",
 		{Search: "eu ledger", Limit: 9}:                       "0: ",
 		{}:                                                    "8: ",
+
+		{Sort: "size", UnhealthyFirst: true, Limit: 6}: "8: ledger Orders.EU eu-orders scribbled moving __consumer_offsets",
 	} {
 		l := all.Select(q)
 		got := fmt.Sprint(l.Matching, ": ", strings.Join(phrase.Each(l.Topics, func(t TopicLoad) string { return t.Name }), " "))
