@@ -111,10 +111,12 @@ func (s *Server) readEvents(ctx context.Context, f entry.Filter, local bool) (en
 	if n, ok := s.node.(EventReader); ok {
 		return n.Events(ctx, f, local)
 	}
-	limit := f.Limit
-	f.Limit = 0
-	a, err := s.node.History(ctx, f, local)
-	return entry.EventsOf(a, limit), err
+	all := f
+	all.Limit = 0
+	a, err := s.node.History(ctx, all, local)
+	list := entry.EventsOf(a, 0)
+	list.Events = f.Cut(list.Events)
+	return list, err
 }
 
 func (s *Server) journals(w http.ResponseWriter, _ *http.Request) {
@@ -163,12 +165,14 @@ func historyValues(f entry.Filter, local bool) url.Values {
 	set("until", f.Until.Format(time.RFC3339Nano), !f.Until.IsZero())
 	set("limit", strconv.Itoa(f.Limit), f.Limit > 0)
 	set("tellings", "true", f.Tellings)
+	set("important", "true", f.Important)
 	set("local", "true", local)
 	return v
 }
 
 func filterOf(v url.Values) (f entry.Filter, local bool, err error) {
 	f.Topic, f.Tellings, local = v.Get("topic"), v.Get("tellings") == "true", v.Get("local") == "true"
+	f.Important = v.Get("important") == "true"
 	var errs []error
 	if text := v.Get("partition"); text != "" {
 		n, err := strconv.ParseInt(text, 10, 32)

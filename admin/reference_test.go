@@ -61,6 +61,7 @@ var examples = []example{
 		send:  "/api/v1/load?limit=1", body: usage.Report{}},
 	{route: "GET /api/v1/topics", text: "Topics with their size, traffic and state, like `baton topics`. As old as the list of problems.",
 		query: "search: words that a name has to contain\nsort: name, size, traffic, partitions, replication-factor or state\n" +
+			"unhealthy-first: true puts unhealthy topics before all others, the most urgent first\n" +
 			"reverse: true reverses the order\nlimit: maximum number of topics: 100 by default, 1000 at most\n" + lastQuery,
 		send: "/api/v1/topics?search=ord&sort=size", body: usage.TopicList{}},
 	{route: "GET /api/v1/explain/{topic}/{partition}", text: "Why a partition has its leader or is offline, and what each possible action would do, like `baton explain`.", send: "/api/v1/explain/ledger/0", body: explain.Explanation{}},
@@ -87,7 +88,8 @@ var examples = []example{
 	{route: "GET /api/v1/history", text: "Entries of the journals of all Batons, like `baton history --details`.", query: timesQuery + "tellings: true for the requests to brokers, too\n",
 		send: "/api/v1/history?topic=orders&limit=1", body: entry.Answer{}},
 	{route: "GET /api/v1/events", text: "What has happened, with one event for each cause, newest first, like `baton history`.",
-		query: timesQuery + shareParameter, send: "/api/v1/events?limit=2", body: entry.EventList{}},
+		query: timesQuery + "important: true if `limit` leaves out the least important events instead of the oldest\n" + shareParameter,
+		send:  "/api/v1/events?limit=2", body: entry.EventList{}},
 	{route: "GET /api/v1/compare", text: "The decisions of Kafka's controller beside Baton's, like `baton compare`.", query: "since: a time as in RFC 3339\nall: true for each incident\n",
 		send: "/api/v1/compare?all=true", body: compare.Report{}},
 	{route: "GET /api/v1/journals", text: "The journals on this host.", send: "/api/v1/journals", body: []entry.Info{}},

@@ -37,7 +37,7 @@ func (j *Journal) Events(ctx context.Context, f entry.Filter) (entry.EventList, 
 	var times []time.Time // of the events so far, newest first; a cause in two files counts twice
 	for _, file := range files {
 		last := f.Limit + spareEvents
-		if file.changed.Before(f.Since) || len(times) > last && times[last].After(file.changed) || len(all) >= maxGrouped {
+		if file.changed.Before(f.Since) || !f.Important && len(times) > last && times[last].After(file.changed) || len(all) >= maxGrouped {
 			break
 		}
 		found, h, err := j.readFile(ctx, file.segment, f)
@@ -51,9 +51,8 @@ func (j *Journal) Events(ctx context.Context, f entry.Filter) (entry.EventList, 
 		}
 		slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })
 	}
-	events := entry.Events(all)
 	journals := entry.Merge(entry.Filter{}, read...)
-	return entry.EventList{Events: events[:min(len(events), f.Limit)], Journals: journals.Journals, Unreached: []string{}, Missing: journals.Missing, Gone: []string{}}, nil
+	return entry.EventList{Events: f.Cut(entry.Events(all)), Journals: journals.Journals, Unreached: []string{}, Missing: journals.Missing, Gone: []string{}}, nil
 }
 
 // readFile returns the entries of a segment that match a filter, in a form for entry.Events.

@@ -99,6 +99,10 @@ func TestEventsOfSeveralFiles(t *testing.T) {
 	if err != nil || len(l.Events) != 3 {
 		t.Errorf("%+v, %v", l.Events, err)
 	}
+	l, err = f.j.Events(t.Context(), entry.Filter{Limit: 2, Important: true})
+	if err != nil || len(l.Events) != 2 || l.Events[1].Text != "copied" {
+		t.Errorf("the change of the controller is cut off: %+v, %v", l.Events, err)
+	}
 	if _, err := (*Journal)(nil).Events(t.Context(), entry.Filter{}); !errors.Is(err, ErrOff) {
 		t.Error(err)
 	}

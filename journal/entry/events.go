@@ -27,6 +27,11 @@ type Event struct {
 	Last    string `json:"last"`
 	// ByClient: the command is the request of a Kafka client.
 	ByClient bool `json:"byClient,omitempty"`
+	// Importance is 4 if partitions have lost their leader in a failure, or records may be lost; 3 if a broker has ended without a
+	// controlled shutdown; 2 for a warning; 1 for a change of the controller, a recovery, and the start and end of long work; absent: routine.
+	Importance int `json:"importance,omitempty"`
+	// OfflineTopics names the topics whose partitions have lost their leader, at most five.
+	OfflineTopics string `json:"offlineTopics,omitempty"`
 }
 
 // ClientWithID is the start of Entry.Who for the request of a Kafka client.
@@ -65,7 +70,7 @@ func newestEvents(entries []Entry, limit int) []Event {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, byTime)
 	g := grouper{open: map[string]*event{}, suspected: map[int32]*event{}, writes: map[string][]writeRef{},
-		latest: map[subject]int{}}
+		latest: map[subject]int{}, stopping: map[int32]bool{}}
 	for i := range entries {
 		g.add(&entries[i])
 	}
@@ -87,6 +92,7 @@ type grouper struct {
 	writes    map[string][]writeRef // decisions by journal and controller epoch, in the order of their writes
 	job       jobEvents
 	latest    map[subject]int // the position of the last event about each subject
+	stopping  map[int32]bool  // the last news of the broker is its controlled shutdown
 }
 
 // change is what a decision does to a partition.
@@ -114,12 +120,13 @@ type event struct {
 	rows     int
 	decided  []partitionChange // in the order of time
 	topics   map[string]*newPartitions
-	reason   string // of rejections
-	evidence string // why a broker is suspected, until its registration has ended
-	took     string // from the end of a broker until its partitions had new leaders
-	repeats  int    // notes that differ from the first one only in names and numbers
-	always   bool   // show the event even without rows
-	hidden   bool   // another event says enough
+	offline  map[string]bool // the topics of the partitions that have lost their leader
+	reason   string          // of rejections
+	evidence string          // why a broker is suspected, until its registration has ended
+	took     string          // from the end of a broker until its partitions had new leaders
+	repeats  int             // notes that differ from the first one only in names and numbers
+	always   bool            // show the event even without rows
+	hidden   bool            // another event says enough
 }
 
 // newPartitions is the partitions of a topic that were created.
@@ -267,6 +274,9 @@ func (g *grouper) decided(e *Entry) {
 			r.event.decided = append(r.event.decided, partitionChange{partition: id, change: r.change,
 				unclean: r.unclean, ms: int32(e.At.Sub(r.event.Time).Milliseconds())})
 			r.event.rows++
+			if r.change == noLeader {
+				r.event.lostLeader(name)
+			}
 			if r.change == created {
 				g.markLatest(r.event, topicSubject(name))
 				r.event.created(name)
@@ -420,6 +430,10 @@ func (g *grouper) begin(e *Entry, ev *event, verb news.Kind, id int32) {
 	delete(g.open, isrKey(e, joined, id))
 	delete(g.open, isrKey(e, removed, id))
 	delete(g.suspected, id)
+	if verb == news.Offline || verb == news.RegisteredAgain {
+		g.ended(ev, id)
+	}
+	g.stopping[id] = verb == news.ShuttingDown
 	g.open[newsKey(verb, id)] = ev
 	g.markLatest(ev, liveBrokers)
 }
@@ -513,6 +527,7 @@ func (g *grouper) noted(e *Entry, n *Note) {
 		ev.Kind = EventBrokerSuspected
 		ev.head, ev.evidence = fmt.Sprintf("broker %d is suspected to have ended", broker), a.Evidence
 		g.suspected[broker] = ev
+		g.ended(ev, broker)
 	case planner.NoteSuspicionWithdrawn:
 		delete(g.suspected, broker)
 		g.noteOfBrokers(e, n.Text, a)
@@ -529,13 +544,14 @@ func (g *grouper) noted(e *Entry, n *Note) {
 	case news.Restart: // each Baton has recorded it
 		ev := g.event(e, n.Kind+a.Cause+n.Text, n.Kind, eventGap)
 		ev.head, ev.rows = n.Text, ev.rows+1
+		ev.raise(importanceOfNote(n))
 	case planner.NoteJob:
 		g.noteOfJob(e, n, a)
 	case planner.NoteRefused:
 		g.rejected(e, a)
 	case LeaderLog:
 		if a.What == news.Loss { // the others are the lengths of logs, which `why` shows
-			g.repeated(e, "lost", n.Kind, n.Text)
+			g.repeated(e, "lost", n.Kind, n.Text).raise(outage)
 		}
 	case planner.NoteElections:
 		if a.Cause != "" && a.Cause == g.job.cause { // only a note without failures has a cause
@@ -553,9 +569,11 @@ func (g *grouper) noted(e *Entry, n *Note) {
 			g.repeated(e, n.Kind+noteShape(n), EventTopic, n.Text).concerns(a)
 		}
 	case planner.NoteISRChange, planner.NoteReturned, planner.NoteDirectory, planner.NoteWriteFailed: // the broker is not their subject
-		g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text, subjectsOf(n)...)
+		g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text, subjectsOf(n)...).raise(importanceOfNote(n))
 	default:
-		g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text, subjectsOf(n)...).concerns(a)
+		ev := g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text, subjectsOf(n)...)
+		ev.concerns(a)
+		ev.raise(importanceOfNote(n))
 	}
 }
 

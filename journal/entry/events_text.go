@@ -28,7 +28,10 @@ var verbs = map[news.Kind]struct{ kind, one, many string }{
 // finish returns the event with its text.
 func (e *event) finish() Event {
 	out, waves := e.Event, e.waves()
-	out.Entries = max(e.rows, 1)
+	out.Entries, out.Importance = max(e.rows, 1), max(e.Importance, e.importanceOf(waves))
+	if count(waves, noLeader) > 0 {
+		out.OfflineTopics = listOf(phrase.Topics(maps.Keys(e.offline)))
+	}
 	effects, lastAt := e.effectsOf(waves), ""
 	if e.Until.Sub(e.Time) > burstGap {
 		lastAt = ", the last one at " + clock(e.Until)
@@ -133,6 +136,14 @@ func (e *event) created(name string) {
 		e.topics[id.Topic] = t
 	}
 	t.count, t.first = t.count+1, t.first || id.Number == 0
+}
+
+// lostLeader notes the topic of a partition that has become offline.
+func (e *event) lostLeader(partition string) {
+	if e.offline == nil {
+		e.offline = map[string]bool{}
+	}
+	e.offline[topicOf(&Note{Partition: partition})] = true
 }
 
 // maxNames limits the topics and brokers that a text names.

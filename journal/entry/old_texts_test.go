@@ -27,6 +27,7 @@ func TestOldJournalsKeepTheirEvents(t *testing.T) {
 		}
 		var got []byte
 		for _, e := range Events(entries) {
+			e.Importance, e.OfflineTopics = routine, "" // that release did not have them
 			got = append(appendJSON(got, e), '\n')
 		}
 		if want := read(name + ".events"); !bytes.Equal(got, want) {

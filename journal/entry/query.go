@@ -15,6 +15,7 @@ type Filter struct {
 	Limit     int  // maximum number of entries, the newest ones
 	Tellings  bool // include requests to brokers and their responses
 	Compared  bool // the entries of this kind instead of all others
+	Important bool // for events: Limit leaves out the least important ones, instead of the oldest
 }
 
 // Of returns the filter for all entries about one partition.

@@ -16,13 +16,15 @@ const (
 	Job             Kind = "job"         // the job has requested the decisions, or continues under another Baton
 	JobStarted      Kind = "job-started" // the active Baton has begun a job
 	JobEnded        Kind = "job-ended"
-	Started         Kind = "started" // the work of a command goes on after it has returned
+	Started         Kind = "started"      // the work of a command goes on after it has returned
+	RestartStep     Kind = "restart-step" // a rolling restart has begun or finished some brokers
+	RestartStopped  Kind = "restart-stopped"
 )
 
 // About is the meaning of a text.
 type About struct {
-	// What is offline, registered, registered-again, shutting-down, claim, partitions, loss, job, job-started, job-ended or
-	// started; absent: something else.
+	// What is offline, registered, registered-again, shutting-down, claim, partitions, loss, job, job-started, job-ended,
+	// started, restart-step or restart-stopped; absent: something else.
 	What    Kind    `json:"what,omitempty"`
 	Brokers []int32 `json:"brokers,omitempty"` // that it is about
 	// Cause equals the cause or the detail of the decisions that a note belongs to.

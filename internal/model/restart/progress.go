@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"baton/internal/base/phrase"
+	"baton/internal/model/news"
 )
 
 // This file has what others are told of a run.
@@ -115,20 +116,26 @@ func (r Record) whyStopped() string {
 	return shown(r.Activity.Text)
 }
 
+// News is something that has happened to a run.
+type News struct {
+	What news.Kind // empty: it has begun, continues or has ended
+	Text string
+}
+
 // NewsSince returns what has happened since an earlier record, for the journal.
-func (r Record) NewsSince(old Record) (news []string) {
+func (r Record) NewsSince(old Record) (all []News) {
 	if r.Sequence == 0 {
 		return nil
 	}
-	say := func(format string, args ...any) {
-		news = append(news, "the rolling restart "+fmt.Sprintf(format, args...))
+	say := func(what news.Kind, format string, args ...any) {
+		all = append(all, News{what, "the rolling restart " + fmt.Sprintf(format, args...)})
 	}
 	isNew := old.Sequence == 0 || !r.Since.Equal(old.Since)
 	if isNew {
 		old = Record{}
-		say("of %s by %s has begun", phrase.Count(len(r.Brokers), "broker"), shown(r.Who))
+		say("", "of %s by %s has begun", phrase.Count(len(r.Brokers), "broker"), shown(r.Who))
 	} else if r.Runs() && (!old.Runs() || r.Owner != old.Owner) {
-		say("continues after %s", r.count())
+		say("", "continues after %s", r.count())
 	}
 	entered := func(phase Phase, past ...Phase) []int32 {
 		return slices.DeleteFunc(r.In(phase), func(id int32) bool {
@@ -137,16 +144,16 @@ func (r Record) NewsSince(old Record) (news []string) {
 		})
 	}
 	if ids := entered(Done); len(ids) > 0 {
-		say("is done with %s", phrase.Brokers(ids))
+		say(news.RestartStep, "is done with %s", phrase.Brokers(ids))
 	}
 	if ids := entered(Started, Done); len(ids) > 0 {
-		say("is restarting %s", phrase.Brokers(ids))
+		say(news.RestartStep, "is restarting %s", phrase.Brokers(ids))
 	}
 	switch unfinished := len(r.Remaining()) > 0; {
 	case unfinished && !r.Runs() && (isNew || old.Runs()):
-		say("has stopped after %s: %s. `baton restart --resume` continues it", r.count(), r.whyStopped())
+		say(news.RestartStopped, "has stopped after %s: %s. `baton restart --resume` continues it", r.count(), r.whyStopped())
 	case !unfinished && (isNew || len(old.Remaining()) > 0):
-		say("has ended after %s", r.count())
+		say("", "has ended after %s", r.count())
 	}
-	return news
+	return all
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"baton/internal/model/news"
 )
 
 func TestNewsOfARun(t *testing.T) {
@@ -11,8 +13,14 @@ func TestNewsOfARun(t *testing.T) {
 	r := Record{Owner: "a", Sequence: 1, Who: "ann", Brokers: []Target{{ID: 1, Phase: Waiting}, {ID: 2, Phase: Waiting}}}
 	expect := func(want string) {
 		t.Helper()
+		var texts []string
+		for _, n := range r.NewsSince(old) {
+			if texts = append(texts, n.Text); strings.Contains(n.Text, "has stopped") != (n.What == news.RestartStopped) {
+				t.Errorf("%+v", n)
+			}
+		}
 		got := strings.NewReplacer("the rolling restart ", "", ". `baton restart --resume` continues it", "").
-			Replace(strings.Join(r.NewsSince(old), "|"))
+			Replace(strings.Join(texts, "|"))
 		if old = r.Clone(); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}

@@ -19,8 +19,8 @@ func (j Journal) FollowRestart(ctx context.Context, s session.Session) {
 	var last *restart.Record
 	changed := func(r restart.Record) {
 		if last != nil {
-			for _, text := range r.NewsSince(*last) {
-				note := entry.Note{Kind: news.Restart, Text: text, About: &news.About{Cause: r.Owner}}
+			for _, n := range r.NewsSince(*last) {
+				note := entry.Note{Kind: news.Restart, Text: n.Text, About: &news.About{What: n.What, Cause: r.Owner}}
 				j.Add(0, entry.Entry{Kind: entry.Noted, Notes: []entry.Note{note}})
 			}
 		}

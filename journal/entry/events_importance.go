@@ -1,0 +1,82 @@
+package entry
+
+import (
+	"slices"
+
+	"baton/internal/model/news"
+	"baton/planner"
+)
+
+// A rolling restart makes a dozen events for each broker. A list that has to be short must not show them instead of a crash.
+
+// The values of Event.Importance.
+const (
+	routine = iota
+	notable
+	warning
+	crash
+	outage
+)
+
+func (e *event) raise(importance int) { e.Importance = max(e.Importance, importance) }
+
+// ended rates an event in which the process or the session of a broker has ended.
+func (g *grouper) ended(ev *event, id int32) {
+	if !g.stopping[id] {
+		ev.raise(crash)
+	}
+}
+
+// importanceOf rates what an event has done to partitions, and its kind.
+func (e *event) importanceOf(waves []wave) int {
+	// An operator who stops the only replica of a partition expects it to go offline.
+	isShutdown := e.verb == news.ShuttingDown || e.verb == news.Offline && e.Importance < crash
+	switch offline := count(waves, noLeader) > 0; {
+	case offline && !isShutdown, slices.ContainsFunc(waves, func(w wave) bool { return w.unclean > 0 }):
+		return outage
+	case offline, e.verb == removed, e.Kind == EventBroker && count(waves, smallerISR) > 0, e.Kind == string(Dropped):
+		return warning
+	case count(waves, leaderAgain) > 0, e.Kind == EventController, e.Kind == ZooKeeper, e.Kind == string(planner.NoteJob):
+		return notable
+	}
+	return routine
+}
+
+// importanceOfNote rates a note that is an event by itself.
+func importanceOfNote(n *Note) int {
+	switch planner.NoteKind(n.Kind) {
+	case planner.NoteShortLog, planner.NoteGapLost:
+		return outage
+	case planner.NoteAlarm, planner.NoteBad, planner.NoteDirectory, planner.NoteWriteFailed, planner.NoteReturned, planner.NoteRescue:
+		return warning
+	case news.Restart:
+		what := n.about().What
+		if what == news.RestartStopped {
+			return warning
+		}
+		if what != news.RestartStep {
+			return notable
+		}
+	}
+	return routine
+}
+
+// Cut returns at most Limit events of a list that begins with the newest one, in the same order. Zero is no limit.
+func (f Filter) Cut(events []Event) []Event {
+	if f.Limit <= 0 || len(events) <= f.Limit {
+		return events
+	}
+	if !f.Important {
+		return events[:f.Limit]
+	}
+	order := make([]int, len(events))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return events[b].Importance - events[a].Importance })
+	kept := make([]Event, 0, f.Limit)
+	for _, i := range slices.Sorted(slices.Values(order[:f.Limit])) {
+		kept = append(kept, events[i])
+	}
+	return kept
+}
