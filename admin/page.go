@@ -24,6 +24,10 @@ var (
 	pageStyle string
 	//go:embed page/page.js
 	pageBase string
+	//go:embed page/brokers.js
+	pageBrokers string
+	//go:embed page/events.js
+	pageEvents string
 	//go:embed page/topic.js
 	pageTopic string
 	//go:embed page/timeline.js
@@ -33,7 +37,7 @@ var (
 	//go:embed page/main.js
 	pageMain string
 
-	pageCode = pageBase + pageTopic + pageTimeline + pagePreview + pageMain
+	pageCode = pageBase + pageBrokers + pageEvents + pageTopic + pageTimeline + pagePreview + pageMain
 )
 
 var pageScript = strings.Replace(compact(pageCode), "/* causes */", strings.Join(phrase.Each(pageCauses, func(c causes.Row) string {

@@ -7,6 +7,7 @@ function update() {
   clusterState = r ? JSON.stringify([r.counts, r.brokers]) : '';
   const ids = String(r?.brokers.filter(b => !isDown(b)).map(b => b.id));
   if (ids !== serving.ids || r?.job?.running) Object.assign(serving, { ids, since: Date.now() });
+  chooseRange(r);
   [report, explanation, failure, comparison, load, topics, series, earlier, preview].forEach(source => source.poll());
   chooseTopic();
   grid.poll();
@@ -17,7 +18,7 @@ function update() {
     events.poll(summary !== lastSummary);
     lastSummary = summary;
   }
-  if (r) [drawCauses, drawJob, drawWork, drawBrokers, drawBatons].forEach(part => part(r));
+  if (r) [drawFigures, drawCauses, drawJob, drawWork, drawBrokers, drawBatons].forEach(part => part(r));
   [drawTopics, drawComparison, drawExplanation, drawEvents, drawTimeline, drawPreview, drawTopic].forEach(part => part());
 }
 
@@ -25,9 +26,10 @@ function update() {
 
 document.addEventListener('click', event => {
   const button = event.target.closest('button'), data = button?.dataset ?? {};
-  if (data.broker) view.broker = Number(data.broker);
-  if (data.measure) view.measure = data.measure;
-  if ('more' in data) view.events = MAX_EVENTS;
+  const broker = Number(event.target.closest('[data-broker]')?.dataset.broker);
+  if (broker >= 0 && (button || getSelection().isCollapsed)) view.broker = broker === view.broker ? null : broker; // a reader may copy the host
+  if (data.order) view.order = data.order;
+  if (data.toggle) view[data.toggle] = !view[data.toggle];
   if (data.sort) Object.assign(view, { sort: data.sort, reverse: data.sort === view.sort && !view.reverse });
   for (const key of ['rows', 'offset', 'minutes']) if (data[key]) view[key] = Number(data[key]);
   if (data.mark) view.mark = button.ariaPressed === 'true' ? null : Number(data.mark);
@@ -41,11 +43,30 @@ document.addEventListener('click', event => {
 });
 
 byId('brokers').addEventListener('keydown', event => {
-  const bars = [...document.querySelectorAll('.broker')], at = bars.indexOf(event.target), next = at >= 0 && bars[at + { ArrowLeft: -1, ArrowRight: 1 }[event.key]];
+  const all = [...document.querySelectorAll('.broker')], at = all.indexOf(event.target);
+  const next = at >= 0 && all[at + { ArrowUp: -1, ArrowDown: 1 }[event.key]];
   if (!next) return;
   event.preventDefault();
   next.focus();
   next.click();
+});
+
+for (const type of ['pointermove', 'pointerdown']) {
+  document.addEventListener(type, event => {
+    const plot = event.target.closest?.('.plot')?.getBoundingClientRect();
+    if (plot || view.pointer !== null) pointAt(plot ? (event.clientX - plot.left) / plot.width : null);
+  });
+}
+
+byId('timeline').addEventListener('focusout', event => {
+  if (event.target.matches('.plot')) view.pointer = null;
+});
+
+byId('timeline').addEventListener('keydown', event => {
+  const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+  if (!direction || !event.target.matches('.plot') || !series.value?.points.length) return;
+  const { step, length } = axisOf(series.value);
+  pointAt(view.pointer === null ? 1 : view.pointer + direction * step / length);
 });
 
 byId('search').addEventListener('input', update);

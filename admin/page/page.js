@@ -2,8 +2,8 @@
 
 // Times in milliseconds.
 const POLL = 3000, POLL_SLOW = 60000, POLL_HIDDEN = 30000, LATE = 5000, LOST = 10000, TIMEOUT = 30000, MEASURING = 20000;
-const MAX_EVENTS = 50, MAX_DIFFERENCES = 10, FEW_BROKERS = 24, WIDE_BARS = 5, BUSIEST = 5;
-const FORECAST_DAYS = 2, COPIES = 3, FEW_TOPICS = 10, MAX_TOPICS = 1000;
+const MAX_EVENTS = 50, MAX_DIFFERENCES = 10, BUSIEST = 5;
+const FORECAST_DAYS = 2, COPIES = 3, FIRST_STARTS = 3, FEW_TOPICS = 10, MAX_TOPICS = 1000;
 // The causes of the groups control and events. Baton fills them in.
 const GROUP = { /* causes */ };
 
@@ -65,6 +65,8 @@ function bytes(n) {
 const rate = n => bytes(n) + '/s';
 const clock = time => new Date(time).toISOString().slice(11, 19);
 const day = time => new Date(time).toUTCString().slice(5, 11);
+const minute = time => clock(time).slice(0, 5);
+const moment = time => day(time) === day(batonTime()) ? clock(time) : `${day(time)} ${minute(time)}`;
 
 function duration(ms) {
   const s = Math.max(0, Math.floor(ms / 1000));
@@ -103,8 +105,8 @@ class Source {
   }
 }
 
-const view = { broker: null, measure: 'disks', events: 10, copied: null, sort: 'size', reverse: false, rows: FEW_TOPICS,
-  topic: null, offset: 0, drawn: null, minutes: 1440, mark: null, preview: '' };
+const view = { broker: null, order: 'state', allBrokers: false, allEvents: false, copied: null, sort: 'state', reverse: false,
+  rows: FEW_TOPICS, topic: null, offset: 0, drawn: null, minutes: 0, step: 5, mark: null, pointer: null, preview: '' };
 
 // Questions that cost more in a large cluster are repeated less often, but at once when the cluster changes.
 const thrifty = took => Math.min(Math.max(POLL, 100 * took), 120000);
@@ -138,13 +140,18 @@ const comparison = new Source(() => !document.hidden && report.value?.controller
 
 // The load is asked for more often while it changes: Baton measures a broker some seconds after its start, and during a job.
 const serving = { ids: null, since: 0 };
-const load = new Source(() => !document.hidden && report.value && 'all', () => get('load?limit=' + BUSIEST),
-  took => Date.now() - serving.since < MEASURING ? thrifty(took) : Math.max(POLL_SLOW, thrifty(took)));
+const load = new Source(() => !document.hidden && report.value && 'all', () => get('load?last=true&limit=' + BUSIEST),
+  took => Date.now() - serving.since < MEASURING ? thrifty(took) : Math.max(MEASURING, thrifty(3 * took)));
 const loadOf = b => load.error ? undefined : load.value?.brokers.find(row => row.id === b.id);
 
 // Baton searches and sorts, so the page costs the same with any number of topics.
-const topicQuery = () => String(new URLSearchParams({ search: byId('search').value, sort: view.sort, reverse: view.reverse, limit: view.rows }));
-const topics = new Source(() => !document.hidden && report.value && topicQuery(), () => get('topics?' + topicQuery()), thrifty);
+function topicQuery() {
+  const order = view.sort === 'state' && !view.reverse ? { sort: 'size', 'unhealthy-first': true } : { sort: view.sort, reverse: view.reverse };
+  return String(new URLSearchParams({ search: byId('search').value, ...order, last: true, limit: view.rows }));
+}
+
+const topics = new Source(() => !document.hidden && report.value && topicQuery() + report.value.counts.offline,
+  () => get('topics?' + topicQuery()), thrifty);
 
 const opened = Date.now();
 const silence = () => Date.now() - (report.answered || opened);
@@ -159,6 +166,11 @@ function isStale() {
 }
 
 // The parts of the page.
+
+// One state has one colour everywhere: red if it is offline or clients get errors, orange if something is at risk.
+const tone = state => /^(offline|suspected|under-min|invalid|unreadable|disk failed)/.test(state) ? 'bad' :
+  /^(under-|shutting|crashing|disk )/.test(state) ? 'warn' : 'dim';
+const stateText = (state, more) => el('span.state.' + tone(state), state, more);
 
 const title = (text, ...more) => el('h2', el('span', text), more);
 // A slash marks a topic whose name looks like that of a partition.
@@ -226,21 +238,23 @@ function effects(of, all) {
   const rest = all - parts.reduce((sum, [n]) => sum + n, 0);
   if (rest > 0) parts.push([rest, 'i', 'not affected']);
   return el('div.effects', el('div.shares', parts.map(([n, look]) => el(look, { 'data-n': n }))),
-    el('div.legend', parts.map(([n, look, text], i) => el('span', el(look), el('b', i ? number(n) : count(n, 'partition')), ' ' + text))));
+    el('div.legend', parts.map(([n, look, text], i) => el('span', el(look), el('b', i ? number(n) : count(n, 'partition')),
+      i && look === 'i.lacking' ? ' only ' : ' ', text))));
 }
 
 function startOrder(gains) {
-  const most = Math.max(1, ...gains.map(g => g.leaders + g.writes));
-  const gain = g => [g.leaders && count(g.leaders, 'leader'), g.writes && 'writes to ' + count(g.writes, 'partition')].filter(Boolean).join(', ') || 'replicas';
-  return el('div.order', el('p', 'Start them in this order. Each one brings back:'), el('div.gains', gains.map(g => [
-    el('span', el('b', 'Broker ' + g.broker), g.host && ' on ' + g.host), el('i', { 'data-n': 100 * (g.leaders + g.writes) / most }), el('span', gain(g))])));
+  const gain = g => [g.leaders && count(g.leaders, 'leader'), g.writes && 'writes to ' + count(g.writes, 'partition')].filter(Boolean);
+  const row = g => el('li', 'Broker ' + g.broker, g.host && ' on ' + g.host, el('span.dim', ' brings back ', gain(g).join(' and ') || 'its replicas'));
+  return el('div.step', el('b', 'Start them in this order:'), el('ol', gains.slice(0, FIRST_STARTS).map(row)), gains.length > FIRST_STARTS &&
+    el('details', el('summary', 'The next ones'), el('ol', { start: FIRST_STARTS + 1 }, gains.slice(FIRST_STARTS).map(row))));
 }
 
 function drawCauses(r) {
   const card = (c, i) => el('article', { 'data-key': c.kind },
-    el('h3', c.title, c.since && el('span.dim', GROUP[c.kind] === 'events' ? ` ${age(c.since)} ago` : ' for ' + age(c.since))),
-    c.effects && effects(c.effects, r.counts.partitions), c.details.map(text => el('p', text)), c.start?.length > 1 && startOrder(c.start),
-    c.examples && el('p.names', 'Explain: ', c.examples.map(name => [link(name), ' '])), c.steps.slice(i ? 0 : 1).map(step)); // the verdict has the first step
+    el('h3', c.title, c.since && el('span.dim', GROUP[c.kind] === 'events' ? ` ${age(c.since)} ago` : ` for ${age(c.since)}, since ${moment(c.since)} UTC`)),
+    c.effects && effects(c.effects, r.counts.partitions), c.examples && el('p.names', 'Explain: ', c.examples.map(name => [link(name), ' '])),
+    c.details.length > 0 && el('p.dim', c.details.join(' ')),
+    c.start?.length > 1 && startOrder(c.start), c.steps.slice(i ? 0 : 1).map(step)); // the verdict has the first step
   const doubts = r.outdated ? [] : r.doubts;
   draw('causes', r.causes.length + doubts.length > 0 && [title('What to do'), r.causes.map(card), r.omittedCauses && el('p', `and ${r.omittedCauses} more`), doubts.map(d => el('p.bad', sentence(d)))]);
 }
@@ -252,9 +266,21 @@ const copyRow = (key, name, c) => el('li.copy', { 'data-key': key },
   el('span', name, c.bytes > 0 && `: ${bytes(c.copiedBytes ?? 0)} of ${bytes(c.bytes)}`),
   c.bytes > 0 && meter(key, 100 * (c.copiedBytes ?? 0) / c.bytes, c.stuck));
 
+// The card of a stopped run has its reason and its command, unless ten other causes come first.
+function restartRow(p, hasCard) {
+  const stopped = p.state === 'stopped', next = p.waiting.length;
+  return el('li.restart', el('p', el('b', 'Rolling restart: ', stopped && el('span.warn', 'stopped, '),
+    `${p.done.length} of ${count(p.total, 'broker')} done `), el('span.dim', `begun by ${p.who}`, p.since && ` ${age(p.since)} ago`)),
+  meter('Rolling restart', 100 * p.done.length / p.total, stopped),
+  !hasCard && el('p', !stopped && !p.inTime && el('b.warn', 'This step is late. '), sentence(p.activity),
+    next > 0 && `${count(next, 'broker')} ${next > 1 ? 'have' : 'has'} not been restarted yet.`),
+  !hasCard && command(p.continueWith));
+}
+
 function drawWork(r) {
   const other = o => copyRow(o.topic, [topicLink(o.topic), `, ${o.inSync} of ${count(o.adding, 'new replica')} in sync`], o);
-  const rows = [r.workInProgress.map(text => el('li', text)), r.reassignments?.map(other) ?? []].flat();
+  const restart = r.restart && restartRow(r.restart, r.causes.some(c => c.kind === 'restart-stopped'));
+  const rows = nodes([restart, r.workInProgress.map(text => el('li', text)), r.reassignments?.map(other)]);
   draw('work', rows.length > 0 && [title('In progress'), el('ul', rows)]);
 }
 
@@ -299,115 +325,9 @@ function drawComparison() {
     c.decisions > 0 && command('baton compare')));
 }
 
-function describeBroker(b) {
-  const state = isDown(b) ? (b.state === 'suspected' ? 'accepts no connections' : 'offline') + (b.since ? ' for ' + age(b.since) : '') : b.state;
-  return [b.host, b.rack && 'rack ' + b.rack, state, b.drained && 'drained'].filter(Boolean).join(', ') + `. ${count(b.leaders, 'leader')}, ${count(b.replicas, 'replica')}.`;
-}
-
-const percent = d => 100 * d.usedBytes / d.totalBytes;
-const lacksRoom = d => d.nearlyFull || d.fullInSeconds < FORECAST_DAYS * 86400;
-
-function describeLoad(l) {
-  if (!l) return;
-  if (l.unknown) return el('p', `Its load is unknown: ${l.unknown}.`);
-  const disk = d => el(d.error || lacksRoom(d) ? 'li.bad' : 'li', d.paths.join(', ') + ': ', d.error ? 'failed' : bytes(d.usedBytes),
-    d.totalBytes && ` of ${bytes(d.totalBytes)}, ${Math.round(percent(d))} %`,
-    d.fullInSeconds < 365 * 86400 && ', full in ' + duration(1000 * d.fullInSeconds));
-  return [el('p', `${rate(l.bytesIn)} in, ${rate(l.leaderBytesIn)} of that as the leader.`), el('ul', l.disks.map(disk))];
-}
-
-const reasonToStay = r => el('p.step', sentence(r.partitions ? `${number(r.partitions)} of its partitions ${r.text}` : r.text),
-  r.first && sentence('first ' + r.first), r.examples && el('span.names', r.examples.map(name => [link(name), ' '])));
-
-function aboutBroker(b, r) {
-  if (!b) return el('p.dim', 'Select a broker: where is it, and can it be stopped?');
-  const head = [el('p', el('b', `Broker ${b.id}: `), describeBroker(b))];
-  if (isDown(b)) return head;
-  head.push(describeLoad(loadOf(b)));
-  if (isStale() || Object.values(r.kinds).includes('no-repair')) {
-    return [head, el('p.bad', 'Do not stop it now: ', isStale() ? 'this page has no current data.' : 'its partitions would get no other leaders.')];
-  }
-  if (failure.error || !failure.value) return [head, el('p.dim', sentence(failure.error?.message) || 'Asking whether it can be stopped…')];
-  const [stop, { totals }] = failure.value;
-  const results = [[totals.uncleanElections, 'lose records'], [totals.offline, 'go offline'], [totals.underMinIsr, 'reject writes with acks=all'], [totals.leaderMoves, 'get another leader']];
-  return [head, stop.ok ? el('p', el('b', 'It can be stopped.')) : [el('p.bad', el('b', 'Do not stop it now.')), stop.reasons.map(reasonToStay)],
-    r.job && stop.notes.map(n => !n.partitions && el('p', sentence(n.text))),
-    el('p', `If broker ${b.id} failed now: `, results.filter(([n]) => n).map(([n, text]) => `${count(n, 'partition')} would ${text}`).join(', ') || 'no leader would change', '.')];
-}
-
-// measures returns what the bars can show. parts are a broker's bars, none if they are unknown. top is the value of a full bar.
-function measures(all) {
-  const after = b => loadOf(b)?.afterJob ?? {};
-  const counted = key => ({ parts: b => [{ value: b[key] }], goal: b => after(b)[key], text: n => `${number(n)} ${key}`, figure: number,
-    short: n => n.toLocaleString('en-US', { notation: 'compact' }) });
-  const found = { leaders: counted('leaders'), replicas: counted('replicas') }, disks = b => loadOf(b)?.disks ?? [];
-  if (!all.some(b => disks(b).length)) return found;
-  const sized = text => ({ text, figure: text, short: n => bytes(n).replace(/ |B$/g, '') });
-  const share = n => Math.round(n) + ' %', hasSizes = all.flatMap(disks).every(d => d.totalBytes || d.error);
-  const level = d => ({ value: percent(d), look: lacksRoom(d) ? 'i.filling' : 'i',
-    more: 100 * FORECAST_DAYS * Math.max(d.growthPerDay ?? 0, 0) / d.totalBytes });
-  const disk = d => d.error ? { value: 0, look: 'i.stopped' } : hasSizes ? level(d) : { value: d.usedBytes };
-  const traffic = b => disks(b).length && load.value.measured !== load.value.since ? [{ value: loadOf(b).bytesIn }] : [];
-  const diskUnit = hasSizes ? { text: share, figure: share, short: Math.round, top: 100 } : sized(bytes);
-  const sum = (b, key) => disks(b).reduce((n, d) => n + (d[key] ?? 0), 0);
-  const filled = b => (sum(b, 'usedBytes') + after(b).bytes - loadOf(b)?.bytes) / (hasSizes ? sum(b, 'totalBytes') / 100 : disks(b).length);
-  return { disks: { parts: b => disks(b).map(disk), goal: filled, ...diskUnit },
-    traffic: { parts: traffic, goal: b => after(b).bytesIn, ...sized(rate) }, ...found };
-}
-
-// The sentence beside the picture. Uneven load is never a problem of the verdict.
-function loadAdvice(r) {
-  const l = !load.error && load.value;
-  if (!l || r.job || r.brokers.some(isDown)) return;
-  const unknown = l.brokers.find(b => b.unknown);
-  if (unknown) return el('p.dim', `The load of broker ${unknown.id} is unknown: ${unknown.unknown}.`);
-  return l.uneven && el('div.advice', el('p', l.uneven, ' If you want to change that, this command proposes moves:'), command('baton balance'));
-}
-
-function busiest() {
-  const all = load.error ? [] : load.value?.partitions.filter(p => p.bytesIn > 0) ?? [];
-  const row = p => [el('span', link(`${p.topic}-${p.partition}`)), el('i', { 'data-n': 100 * p.bytesIn / all[0].bytesIn }),
-    el('span', rate(p.bytesIn), p.bytes >= 0 && ', ' + bytes(p.bytes))];
-  return all.length > 0 && el('details.busiest', el('summary', 'Busiest partitions'), el('div.gains', all.map(row)));
-}
-
-function drawBrokers(r) {
-  const all = r.brokers, few = all.length <= FEW_BROKERS, wide = all.length <= WIDE_BARS, online = all.filter(b => !isDown(b)).length;
-  const choices = measures(all), shown = view.measure in choices ? view.measure : 'leaders', m = choices[shown];
-  const parts = b => isDown(b) ? [] : m.parts(b); // an offline broker serves nothing, whatever is assigned to it
-  const highest = b => parts(b).reduce((a, p) => p.value > a.value ? p : a, parts(b)[0]);
-  const hasGoal = b => r.job && highest(b) && m.goal(b) >= 0, goals = all.filter(hasGoal).map(m.goal);
-  const most = m.top ?? Math.max(1, ...goals, ...all.map(b => highest(b)?.value ?? 0));
-  const column = ({ value, more, look }) => el(more === undefined ? 'span.part' : 'span.part.disk',
-    more >= 1 && value < most && el('i.more', { 'data-n': Math.min(more, most - value) }),
-    el(look ?? 'i', { 'data-n': Math.min(100 * value / most, 100) }));
-  const tabStop = selected() ?? all[0], racks = [...new Set(all.map(b => b.rack ?? ''))].sort();
-  const bar = b => {
-    const top = highest(b), figure = isDown(b) ? '✕' : !top ? '?' : few && (wide ? m.figure : m.short)(top.value);
-    return el(isDown(b) ? 'button.broker.down' : 'button.broker',
-      { 'data-key': b.id, 'data-broker': b.id, tabindex: b === tabStop ? 0 : -1, 'aria-pressed': b.id === view.broker,
-        'aria-label': `Broker ${b.id}, ${b.state}${top ? ', ' + m.text(top.value) : ''}` },
-      el('span.bar', el('b', figure), el('span.parts', (!top ? [{ value: 0 }] : few ? parts(b) : [top]).map(column),
-        hasGoal(b) && el('i.goal', { 'data-n': Math.min(100 * m.goal(b) / most, 100) }))),
-      wide && 'broker ', few && b.id);
-  };
-  const rack = name => {
-    const brokers = all.filter(b => (b.rack ?? '') === name);
-    return el('div.rack', { 'data-key': name, 'data-n': brokers.length }, name && el('span.dim', 'rack ' + name), el('div', brokers.map(bar)));
-  };
-  const choice = key => el('button', { 'data-key': key, 'data-measure': key, 'aria-pressed': key === shown },
-    key[0].toUpperCase() + key.slice(1));
-  const c = r.counts, disk = few ? 'one disk' : 'the fullest disk of a broker';
-  const scale = m.top ? `Each bar shows how full ${disk} is, in percent.` : !few && `The tallest bar is ${m.text(most)}.`;
-  draw('brokers', all.length > 0 && [title('Brokers', Object.keys(choices).map(choice)),
-    el('div', el('p', r.outdated && 'Before ZooKeeper went offline: ', el(online < all.length ? 'b.bad' : 'b', `${online} of ${count(all.length, 'broker')} online. `),
-      `${count(c.topics, 'topic')}, ${count(c.partitions, 'partition')}. `, c.notPreferred > 0 && `${number(c.notPreferred)} not led by the preferred leader.`),
-    loadAdvice(r), (scale || goals.length > 0) && el('p.dim', scale, goals.length > 0 && ' Lines: each broker after the job.',
-      all.some(b => parts(b).some(p => p.more >= 1)) && ' Hatched on top: what 48 hours add.'),
-    el('div.racks' + (few ? '.few' : '') + (goals.length ? '.goals' : ''), racks.map(rack)),
-    el('div', { id: 'about' }, aboutBroker(selected(), r)), busiest(),
-    el('div.command', previewButton('repair', 'Preview a repair'), previewButton('balance', 'Preview a balance')))]);
-}
+// sortHead returns the head of a table. Its buttons put their column's key into an attribute.
+const sortHead = (columns, attribute, sorted, order) => el('thead', el('tr', Object.entries(columns).map(([key, text]) =>
+  el('th', key === sorted ? { 'aria-sort': order } : {}, el('button', { [attribute]: key }, text)))));
 
 const TOPIC_COLUMNS = { name: 'Topic', size: 'Size', traffic: 'Traffic', partitions: 'Partitions', 'replication-factor': 'Replicas', state: 'State' };
 
@@ -417,7 +337,6 @@ function drawTopics() {
   if (topics.error) return draw('topic-table', el('p.bad', sentence(topics.error.message)));
   if (!l) return; // the last answer stays, in grey, so that the page does not jump at each key
   const order = (view.sort === 'name') === view.reverse ? 'descending' : 'ascending';
-  const head = ([key, text]) => el('th', key === view.sort ? { 'aria-sort': order } : {}, el('button', { 'data-sort': key }, text));
   const row = t => {
     const figure = (n, text) => el('td', n < 0 ? '?' : text(n) + (t.unmeasured ? '+' : ''));
     return el('tr', el('td', topicLink(t.name)), figure(t.bytes, bytes), figure(t.bytesIn, rate), el('td', number(t.partitions)),
@@ -426,8 +345,8 @@ function drawTopics() {
   };
   const isOld = batonTime() - Date.parse(l.taken) > LOST, hasMore = l.matching > l.topics.length && view.rows < MAX_TOPICS;
   draw('topic-table', !l.matching ? el('p', l.total ? 'No topic has that in its name.' : 'There are no topics.') : [
-    el('table', el('thead', el('tr', Object.entries(TOPIC_COLUMNS).map(head))), el('tbody', l.topics.map(row))),
-    el('p.dim', `${number(l.topics.length)} of ${count(l.matching, l.matching < l.total ? 'matching topic' : 'topic')}`,
+    el('table.list', sortHead(TOPIC_COLUMNS, 'data-sort', view.sort, order), el('tbody', l.topics.map(row))),
+    el('p.note', `${number(l.topics.length)} of ${count(l.matching, l.matching < l.total ? 'matching topic' : 'topic')}`,
       isOld && `, at ${clock(l.taken)} UTC`, '. Sizes count one replica. ',
       l.topics.some(t => t.unmeasured) && 'With ? or +, some partitions have not been measured. ',
       hasMore && el('button', { 'data-rows': 10 * view.rows }, 'more'))]);
@@ -438,7 +357,7 @@ function drawBatons({ control: c, kinds, counts }) {
   const state = b => {
     if (c.noSession) return 'state unknown';
     if (b.offlineSince) return el('span.bad', 'offline for ' + age(b.offlineSince));
-    return [b.active ? 'the controller' : b.cannotLead ? el('span.bad', 'cannot take over') : b.watches || c.held ? 'watches' : 'can take over',
+    return [b.active ? 'the controller' : b.cannotLead ? el('span.warn', 'cannot take over') : b.watches || c.held ? 'watches' : 'can take over',
       b.brokers >= 0 && `, reaches ${b.brokers} of ${count(Math.max(b.brokers, counts.brokers), 'broker')}`,
       b.certificateExpires && ', certificate valid until ' + b.certificateExpires.slice(0, 10)];
   };
@@ -461,14 +380,4 @@ function drawExplanation() {
     el('ul', e.replicas.map(r => el('li', el('b', `Broker ${r.broker}, ${state(r)}: `), r.text)),
       [...e.logs ?? [], ...e.doubts].map(text => el('li.dim', text))),
     e.actions.map(step)));
-}
-
-const isNews = e => e.kind !== 'rejected' && !e.byClient;
-
-function drawEvents() {
-  const all = events.value?.events.filter(isNews) ?? [], today = new Date(batonTime()).toISOString().slice(0, 10);
-  const time = t => new Date(t).toISOString().startsWith(today) ? clock(t) : `${day(t)} ${clock(t).slice(0, 5)}`;
-  draw('events', all.length > 0 && [title('What happened', el(events.error ? 'span.bad' : 'span.dim', events.error ? 'newer events are missing' : 'UTC')),
-    el('ul', all.slice(0, view.events).map(e => el('li', { 'data-key': e.first + e.kind }, el('time', time(e.time)), el('span', e.text)))),
-    all.length > view.events && el('div', el('button', { 'data-more': '' }, 'more'))]);
 }

@@ -15,7 +15,6 @@ function roleOf(p, id) {
 }
 
 const roleSign = (role, text = ROLES[role][1]) => el('b.role.' + role, { role: 'img', title: text, 'aria-label': text }, ROLES[role][0]);
-const stateText = (state, more) => el(/^(offline|under|invalid)/.test(state) ? 'span.bad' : 'span.dim', state, more);
 
 // The grid stays while the reader looks at the partitions of its topic.
 function chooseTopic() {
@@ -40,7 +39,7 @@ function gridTable(v, known) {
       racks.map(([name, all]) => el('td.first.name', { colspan: all.length }, name || '?')), el('td.size')),
     el('tr', el('th', 'Broker'), listed(), cells('th', heading), el('th.size', 'Size')),
     sum('Leaders', b => b.leaders), sum('Replicas', b => b.replicas),
-    v.brokers.some(b => b.outOfSync) && sum('Not in sync', b => b.outOfSync > 0 && el('b.bad', b.outOfSync))),
+    v.brokers.some(b => b.outOfSync) && sum('Not in sync', b => b.outOfSync > 0 && el('b.warn', b.outOfSync))),
   el('tbody', v.partitions.map(row)));
 }
 
@@ -60,7 +59,7 @@ function drawTopic() {
       ['Its own settings: ', settings.map(([key, value]) => [el('code', `${key}=${value}`), ' '])]),
     el('p.legend', Object.entries(ROLES).map(([role, [, text]]) => el('span', roleSign(role), ' ' + text))),
     el('div.grid', { tabindex: 0, role: 'region', 'aria-label': 'Partitions by brokers' }, gridTable(v, report.value.brokers)),
-    el('p.dim', `${number(Math.min(v.offset + 1, end))} to ${number(end)} of ${number(t.partitions)}, the unhealthy ones first, at ${clock(v.taken)} UTC.`,
+    el('p.note', `${number(Math.min(v.offset + 1, end))} to ${number(end)} of ${number(t.partitions)}, the unhealthy ones first, at ${clock(v.taken)} UTC.`,
       v.offset > 0 && turn('previous', Math.max(0, v.offset - GRID_ROWS)), end < t.partitions && turn('next', end))));
   if (isNew) part.scrollIntoView();
 }

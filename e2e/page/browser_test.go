@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"image"
 	"image/color"
-	"image/draw"
 	"image/png"
 	"io"
 	"maps"
@@ -110,7 +109,13 @@ func (b *browser) devTools(command string, params map[string]any, result any) {
 // resize sets the width of the page. A window cannot be as narrow as a phone.
 func (b *browser) resize(width int) {
 	b.Helper()
-	b.devTools("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": 844, "deviceScaleFactor": 1, "mobile": false}, nil)
+	b.resizeTo(width, 844)
+}
+
+func (b *browser) resizeTo(width, height int) {
+	b.Helper()
+	b.devTools("Emulation.setDeviceMetricsOverride",
+		map[string]any{"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false}, nil)
 }
 
 // media sets a preference of the reader.
@@ -165,7 +170,15 @@ func (b *browser) screenshot(file string) {
 	}
 	colors := slices.SortedFunc(maps.Keys(used), func(a, b color.Color) int { return used[b] - used[a] })
 	small := image.NewPaletted(area, colors[:min(len(colors), 256)])
-	draw.Draw(small, area, picture, area.Min, draw.Src)
+	nearest := make(map[color.Color]uint8, len(colors)) // a search for each pixel would take seconds
+	for _, c := range colors {
+		nearest[c] = uint8(small.Palette.Index(c))
+	}
+	for y := area.Min.Y; y < area.Max.Y; y++ {
+		for x := area.Min.X; x < area.Max.X; x++ {
+			small.SetColorIndex(x, y, nearest[picture.At(x, y)])
+		}
+	}
 	var out bytes.Buffer
 	must(b.TB, (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&out, small))
 	must(b.TB, os.WriteFile(file, out.Bytes(), 0o644))

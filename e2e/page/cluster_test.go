@@ -36,7 +36,8 @@ func TestIncident(t *testing.T) {
 	const verdict, step = "Broker 2 is offline, and ledger-0 has no leader.", "Start broker 2 on 127.0.0.1."
 	for i, url := range s.batons { // the second one asks the first
 		b.open(url + "#ledger-0")
-		b.wait(verdict, step, "rack b", "no replica of the ISR [2] is online", "claimed /controller")
+		b.wait(verdict, step, "no replica of the ISR [2] is online", "claimed /controller")
+		b.holds("the offline broker keeps its rack", `document.querySelector('[data-broker="2"]').cells[2].textContent === 'b'`)
 		for _, command := range []string{"status", "partitions", "explain ledger-0"} {
 			s.cli(i, 0, command, "Clients get errors. "+verdict+"\nFirst step: "+step)
 		}

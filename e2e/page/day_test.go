@@ -21,6 +21,9 @@ import (
 
 // Timeline invents a day with a gap of 90 minutes. The last nine minutes have the counts of the scene.
 func (s *stage) Timeline(_ time.Time, minutes, step int) timeline.Series {
+	if story := s.currentStory(); story != nil {
+		return story.day.Last(night, minutes, step)
+	}
 	day, counts := new(timeline.Day), s.facts().Cluster.Counts()
 	for ago := range int64(timeline.Minutes) {
 		at := night.Add(-time.Duration(ago) * time.Minute)
@@ -81,14 +84,14 @@ func TestIncidentInDetail(t *testing.T) {
 			return f
 		}, "")
 		b.open(s.url)
-		b.wait("The last day", "Offline partitions recently up to 1", "50 % on broker 1", "Select ▲")
+		b.wait("The last hour", "A step is 1 minute") // the problem is nine minutes old
+		b.click("[data-minutes='1440']")
+		b.wait("The last day", "Offline partitions highest 1 at 02:05", "Fullest disks highest 50 %", "Select a mark")
 		b.holds("a time without data is a gap",
 			"[...document.querySelectorAll('.chart .line')].map(e => e.getAttribute('d').split('M').length - 1).join() === '2,2,2,2'")
 		b.click("[data-mark]:last-child")
 		b.holds("a mark leads to its event", "document.querySelector('.marked')?.innerText.includes('broker 2 is offline')")
 		b.picture("day", "timeline", width)
-		b.click("[data-minutes='60']")
-		b.wait("The last hour", "highest value of 1 minute")
 
 		b.run(`document.querySelector('[data-broker="3"]').click()`, nil)
 		b.wait("Do not stop it now", "of its partitions would be under min.insync.replicas")
@@ -148,7 +151,7 @@ func TestLogin(t *testing.T) {
 		b.resize(width)
 		b.open("about:blank")
 		b.open(s.batons[2] + "#ledger")
-		b.wait("Topic ledger", "min.insync.replicas=1", "claimed /controller", "The last hour", "Select ▲")
+		b.wait("Topic ledger", "min.insync.replicas=1", "claimed /controller", "Since ", "Select a mark")
 		b.holds("the day has the incident", "series.value?.points.some(p => p.underReplicated === 1)")
 		b.run("document.querySelector('[data-mark]').click()", nil) // a new event can replace the mark at any time
 		b.picture("login", "timeline", width)

@@ -26,5 +26,5 @@ func TestDemo(t *testing.T) {
 		t.Fatalf("no address in %s", text)
 	}
 	b.open(string(address))
-	b.wait("All is well", "3 of 3 brokers online")
+	b.wait("All is well", "Brokers online", "3 of 3")
 }

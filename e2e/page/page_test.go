@@ -46,7 +46,8 @@ func TestStates(t *testing.T) {
 		for _, width := range []int{390, 1440, 2560} {
 			b.resize(width)
 			b.holds(name+": nothing is cut off", "document.documentElement.scrollWidth <= innerWidth")
-			b.holds(name+": the first screen has the verdict and the start of the first card", "[...document.querySelectorAll('.verdict, #causes h3')].slice(0, 2).every(e => e.getBoundingClientRect().bottom < 480)")
+			b.holds(name+": the first screen has the verdict and the start of the first card", "[...document.querySelectorAll('.verdict, #causes h3')].slice(0, 2).every(e => e.getBoundingClientRect().bottom < "+
+				"(innerWidth > 2000 ? 700 : 480))") // a wall monitor has larger letters
 			b.holds(name+": the page is as wide as the window, and aligned with its head", "byId('verdict').offsetWidth > 0.8 * innerWidth && byId('verdict').offsetLeft === byId('head').firstChild.offsetLeft")
 			b.holds(name+": a finger hits the buttons", "innerWidth > 390 || [...document.querySelectorAll('button')].every(e => !e.checkVisibility() || e.offsetHeight >= 36)")
 			b.holds(name+": the brokers are near", "byId('brokers').offsetTop < 2000")
@@ -64,7 +65,7 @@ func TestStates(t *testing.T) {
 		s.set(scene.facts, "")
 		b.open(s.url)
 		b.wait(scene.verdict, "16 Nov 02:14") // an event of last week has its date
-		b.wait("Busiest partitions", "The last day")
+		b.wait("Busiest partitions", "A step is")
 		if scene.facts().Cluster.Controller.Watching {
 			b.wait("1,214 decisions")
 		}
@@ -87,7 +88,7 @@ func TestStates(t *testing.T) {
 	resp, err := http.Get(s.url)
 	must(t, err)
 	defer resp.Body.Close()
-	if size, _ := io.Copy(io.Discard, resp.Body); size > 60_000 {
+	if size, _ := io.Copy(io.Discard, resp.Body); size > 70_000 {
 		t.Errorf("the page has %d bytes", size)
 	}
 }
@@ -105,10 +106,8 @@ func TestChanges(t *testing.T) {
 
 	s.set(shop(nil, 2), "events")
 	b.wait("Broker 2 is offline for 9 min", "Do not stop it now", "60 partitions would reject writes", "orders-37: leader 3, because the preferred leader 2 is offline")
-	b.run(`document.querySelector('[data-measure="leaders"]').click()`, nil)
-	b.holds("bars have numbers", `/^\d+$/.test(document.querySelector('[data-broker="3"] b').textContent)`)
-	b.holds("an offline broker has the lowest bar",
-		`document.querySelector('.down i').offsetHeight < document.querySelector('[data-broker="3"] i').offsetHeight / 4`)
+	b.holds("the offline broker is the first row", `document.querySelector('#brokers tbody tr').innerText.trim().split(/\s+/).join(' ') ===
+		'2 kafka-2.example b 0 61 – – offline for 9 min'`)
 	b.holds("hosts name a cluster without a name",
 		`clusterName({ ...report.value, clusterName: '' }) === 'Kafka on kafka-1.example and 2 more'`)
 	b.holds("the command that loses records is folded", "!document.body.innerText.includes('elect unclean')")
@@ -118,12 +117,13 @@ func TestChanges(t *testing.T) {
 		f.Work = append(f.Work, "ann says: controller drain 2") // what a user has written is not rewritten
 		f.Control.Batons[0].CannotLead = "it reaches no broker" // another card comes first
 	}, 2), "events")
-	b.wait("100 partitions", "Broker 2 is offline for 10 min", "12 offline partitions wait, see baton explain orders-1",
+	b.wait("100\n\nin 2 topics", "Broker 2 is offline for 10 min", "12 offline partitions wait, see baton explain orders-1",
 		"says: controller drain 2", "This can lose records")
 	b.holds("selection and focus stay", `String(getSelection()) === 'baton forget-broker 2' && document.activeElement.dataset.copy`)
 
-	b.run(`document.querySelector('[data-broker="3"]').dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))`, nil)
-	b.wait("Broker 2: kafka-2.example, rack b, offline for 10 min")
+	b.run(`document.querySelector('[data-broker="1"] button').dispatchEvent(
+		new KeyboardEvent('keydown', {key: 'ArrowUp', bubbles: true}))`, nil)
+	b.wait("Broker 2: kafka-2.example, rack b, offline since 02:05:09 UTC")
 	for name, want := range map[string]string{"orders": "1 to 50 of 60", "nothing-1": "Unknown topic nothing"} {
 		b.run(fmt.Sprintf("byId('name').value = %q; byId('ask').requestSubmit()", name), nil)
 		b.wait(want)
@@ -141,23 +141,26 @@ func TestChanges(t *testing.T) {
 	s.set(shop(nil, 1, 2, 3), "events")
 	b.holds("the title of a hidden tab changes", "(skip(), document.title === '✕ shop · Baton')")
 	b.run("hide = false", nil)
-	b.holds("no broker online is bad", "document.querySelector('#brokers .bad')?.textContent.startsWith('0 of 3 brokers')")
+	b.holds("no broker online is bad", "document.querySelector('#figures .bad')?.textContent === '0 of 3'")
 }
 
-// TestLoad reads the picture of the load, also where a part of it is unknown.
+// TestLoad reads the table of brokers, also where a part of it is unknown.
 func TestLoad(t *testing.T) {
 	t.Parallel()
 	b, s := openBrowser(t), newStage(t, fillingDisk)
-	figure := func(broker int, want string) {
+	const leaders, disk, traffic, state = 3, 5, 6, 7
+	cell := func(broker, column int, want string) {
 		t.Helper()
-		b.holds("the bar shows "+want, fmt.Sprintf(`document.querySelector('[data-broker="%d"] b').textContent === %q`, broker, want))
+		b.holds("the table shows "+want,
+			fmt.Sprintf(`document.querySelector('[data-broker="%d"]')?.cells[%d].textContent === %q`, broker, column, want))
 	}
 	b.open(s.url)
-	b.wait("Brokers 10, 11 and 12 are empty", "A disk of broker 4 is full in about 43 hours", "baton balance")
-	figure(4, "82")
-	b.holds("each disk has a bar", `document.querySelectorAll('[data-broker="4"] .part').length === 2`)
-	b.holds("only the disk that grows has a forecast",
-		`document.querySelectorAll('.more').length === 1 && document.querySelector('.filling')`)
+	b.wait("Brokers 10, 11 and 12 are empty", "A disk of broker 4 is full in about 43 hours", "baton balance", "on broker 4")
+	cell(4, disk, "82 %")
+	cell(4, state, "disk fills up")
+	b.holds("only the disk that grows is marked", `document.querySelectorAll('.filling').length === 1`)
+	b.click("[data-order=replicas]")
+	b.holds("the table can be sorted", `document.querySelector('#brokers tbody tr').dataset.broker === '2'`)
 	b.run(`document.querySelector('[data-broker="4"]').click()`, nil)
 	b.wait("/data-1: 1.6 TB of 2.0 TB, 82 %, full in 43 hours")
 
@@ -167,15 +170,24 @@ func TestLoad(t *testing.T) {
 	}), "")
 	b.open(s.url)
 	b.wait("The load of broker 2 is unknown: it does not allow Baton Describe")
-	figure(1, "1.8 TB")
-	figure(2, "?")
-	b.run(`document.querySelector('[data-measure="traffic"]').click()`, nil)
-	figure(1, "3.8 MB/s")
+	cell(1, disk, "1.8 TB")
+	cell(2, disk, "?")
+	cell(1, traffic, "3.8 MB/s")
+
+	s.set(shop(func(f *problems.Facts) {
+		for _, p := range f.Cluster.AllPartitions() {
+			p.LastBytesIn = 0
+		}
+	}), "")
+	b.open(s.url)
+	b.wait("measured at", "Sizes count one replica")
+	b.holds("no table has traffic after the writes have stopped",
+		`[...document.querySelectorAll('#figures, table')].every(e => e.innerText.includes('0 B/s') && !/[kM]B\/s/.test(e.innerText))`)
 
 	s.set(shop(func(f *problems.Facts) { f.Cluster.Load = nil }), "")
 	b.open(s.url)
 	b.wait("All is well")
-	figure(1, "20")
+	cell(1, leaders, "20")
 }
 
 // TestJob keeps one page open while a job runs, waits and ends.
@@ -185,12 +197,11 @@ func TestJob(t *testing.T) {
 	b.open(s.url + "#orders-45")
 	b.wait("All is well", "Job: balance", "anna@host-a 3 hours ago: three new brokers", "35 %: 45 of 135 steps done", "about 8 hours left",
 		"orders-45 from broker 1 to 10: 24 GB of 30 GB", "ledger, 0 of 1 new replica in sync: 12 GB of 30 GB",
-		`The job "balance" is moving it from [1 4 7] to [10 4 7]`, "each broker after the job")
+		`The job "balance" is moving it from [1 4 7] to [10 4 7]`, "→ is after the job")
 	b.holds("a screen reader gets the progress", `document.querySelector('#job [role=progressbar][aria-label=Job]').ariaValueNow === '35'`)
 	b.holds("the bar is as long as the job is far",
 		`(m => Math.abs(m.firstChild.offsetWidth / m.clientWidth - 0.35) < 0.01)(document.querySelector('#job .meter'))`)
-	b.holds("a new broker will be fuller", `(([now, then]) => then.offsetHeight > 2 * now.offsetHeight)(
-		document.querySelectorAll('[data-broker="10"] i'))`)
+	b.holds("a new broker will have more replicas", `document.querySelector('[data-broker="10"]').cells[4].innerText.endsWith('→ 45')`)
 	b.holds("no other job is proposed", "!document.body.innerText.includes('baton balance')")
 
 	s.set(moving(func(j *job.Progress) {
@@ -203,5 +214,5 @@ func TestJob(t *testing.T) {
 	s.set(moving(func(j *job.Progress) { j.State = job.Paused }), "")
 	b.wait("The job is paused", "baton job resume", "Paused. 35 %")
 	s.set(moving(func(j *job.Progress) { j.State = job.Ended }), "")
-	b.holds("an ended job is hidden", "byId('job').hidden && !document.querySelector('.goal')")
+	b.holds("an ended job is hidden", "byId('job').hidden && !byId('brokers').innerText.includes('→')")
 }

@@ -28,6 +28,7 @@ type stage struct {
 	mu     sync.Mutex
 	scene  func() *problems.Facts
 	broken string // requests with this in their path get no response
+	story  *story // nil: the journal and the timeline are the same for each scene
 }
 
 var night = time.Date(2026, 11, 23, 2, 14, 9, 0, time.UTC)
@@ -69,6 +70,12 @@ func (s *stage) facts() *problems.Facts {
 	return s.scene()
 }
 
+func (s *stage) currentStory() *story {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.story
+}
+
 func (s *stage) Problems(_ context.Context, limit int, _ string) problems.Report {
 	return problems.Judge(s.facts(), limit)
 }
@@ -80,6 +87,9 @@ func (s *stage) Snapshot(context.Context, []string) (*snapshot.Document, error) 
 }
 
 func (s *stage) History(context.Context, entry.Filter, bool) (entry.Answer, error) {
+	if story := s.currentStory(); story != nil {
+		return entry.Answer{Entries: story.journal}, nil
+	}
 	a := entry.Answer{Entries: []entry.Entry{{At: night.AddDate(0, 0, -7), Kind: entry.Command, Text: "config reload", Who: "anna@host-a"},
 		{At: night.AddDate(0, 0, -6), Kind: entry.Command, Text: "create topics clicks", Who: entry.ClientWithID + `"etl"`}}}
 	for i, b := range s.facts().Cluster.Away {
@@ -148,6 +158,7 @@ func addLoad(d *snapshot.Document) {
 	d.Load = &snapshot.Load{Since: d.Controller.Since, Taken: night.Add(-20 * time.Second)}
 	for _, p := range d.AllPartitions() {
 		p.BytesIn = 20*units.KB + int64(p.Number%7)*15*units.KB
+		p.LastBytesIn = p.BytesIn
 		p.RecentBytesIn, p.Sizes = p.BytesIn, slices.Repeat([]int64{30 * units.GB}, len(p.Replicas))
 	}
 	for i := range d.Brokers {

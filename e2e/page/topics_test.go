@@ -19,7 +19,7 @@ func manyTopics() *problems.Facts {
 	d := f.Cluster
 	add := func(name string, size, traffic int64) {
 		d.Topics = append(d.Topics, snapshot.Topic{Name: name, Partitions: []snapshot.Partition{
-			{Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, Sizes: []int64{size}, RecentBytesIn: traffic}}})
+			{Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, Sizes: []int64{size}, LastBytesIn: traffic}}})
 	}
 	add(markup, 3*units.TB, 0)
 	add(strings.Repeat("w", 249), 2*units.TB, 0)
@@ -47,7 +47,7 @@ func TestTopics(t *testing.T) {
 	for _, width := range []int{1440, 390} {
 		b.resize(width)
 		b.open(s.url)
-		begins(markup, strings.Repeat("w", 249), "orders")
+		begins("ledger", "orders", markup, strings.Repeat("w", 249))
 		b.wait("10 of 20,000 topics", "under-replicated (60)", "1.8 TB")
 		b.holds("a name is not taken for HTML", "document.images.length === 0")
 		b.holds("a finger hits the buttons",
