@@ -51,8 +51,11 @@ func (s Shell) Execute(id int32, line string) error {
 		err = cmd.Run()
 	}
 	_ = write.Close()
-	kept := make(chan error, 1)
-	go func() { kept <- keep.Wait() }()
+	kept := make(chan struct{})
+	go func() {
+		defer close(kept)
+		_ = keep.Wait() // only the result of the operator's command decides
+	}()
 	select {
 	case <-kept:
 	case <-time.After(outputWait):
