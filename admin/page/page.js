@@ -190,7 +190,10 @@ function command(value, previews = true) {
 
 // A command that loses records is folded below the words that say when it is needed. So are the other commands for lost hardware beside it.
 function step(s, _, all) {
-  if (s.command && (s.loses || s.do.startsWith('If ') && all?.some(x => x.loses))) return el(s.loses ? 'details.loses' : 'details', { 'data-key': s.do }, el('summary', sentence(s.do)), el('div.step', s.loses && el('b.bad', 'This can lose records. '), sentence(s.then), command(s.command)));
+  if (s.command && (s.loses || s.do.startsWith('If ') && all?.some(x => x.loses))) {
+    return el(s.loses ? 'details.loses' : 'details', { 'data-key': s.do },
+      el('summary', sentence(s.do), s.loses && el('b.bad', 'This can lose records.')), el('div.step', sentence(s.then), command(s.command)));
+  }
   return el('div.step', el('b', sentence(s.do)), el(s.loses ? 'span.bad' : 'span', sentence(s.then)), command(s.command));
 }
 
@@ -231,7 +234,7 @@ function noVerdict(r) {
 }
 
 const EFFECTS = [['offline', 'stopped', 'without a leader'], ['unconfirmed', 'stopped', 'without a confirmed leader'],
-  ['rejectWrites', 'rejecting', 'without writes with acks=all'], ['underReplicated', 'lacking', 'under-replicated']];
+  ['rejectWrites', 'rejecting', 'rejecting acks=all'], ['underReplicated', 'lacking', 'under-replicated']];
 
 function effects(of, all) {
   const parts = EFFECTS.filter(([key]) => of[key]).map(([key, look, text]) => [of[key], 'i.' + look, text]);
@@ -243,18 +246,21 @@ function effects(of, all) {
 }
 
 function startOrder(gains) {
-  const gain = g => [g.leaders && count(g.leaders, 'leader'), g.writes && 'writes to ' + count(g.writes, 'partition')].filter(Boolean);
+  const gain = g => [g.leaders && count(g.leaders, 'leader'), g.writes && 'the writes to ' + count(g.writes, 'partition')].filter(Boolean);
   const row = g => el('li', 'Broker ' + g.broker, g.host && ' on ' + g.host, el('span.dim', ' brings back ', gain(g).join(' and ') || 'its replicas'));
   return el('div.step', el('b', 'Start them in this order:'), el('ol', gains.slice(0, FIRST_STARTS).map(row)), gains.length > FIRST_STARTS &&
     el('details', el('summary', 'The next ones'), el('ol', { start: FIRST_STARTS + 1 }, gains.slice(FIRST_STARTS).map(row))));
 }
+
+const repeatsOrder = (c, s) => c.start?.length > 1 && /^Start .*, too$/.test(s.do);
 
 function drawCauses(r) {
   const card = (c, i) => el('article', { 'data-key': c.kind },
     el('h3', c.title, c.since && el('span.dim', GROUP[c.kind] === 'events' ? ` ${age(c.since)} ago` : ` for ${age(c.since)}, since ${moment(c.since)} UTC`)),
     c.effects && effects(c.effects, r.counts.partitions), c.examples && el('p.names', 'Explain: ', c.examples.map(name => [link(name), ' '])),
     c.details.length > 0 && el('p.dim', c.details.join(' ')),
-    c.start?.length > 1 && startOrder(c.start), c.steps.slice(i ? 0 : 1).map(step)); // the verdict has the first step
+    c.start?.length > 1 && startOrder(c.start),
+    c.steps.slice(i ? 0 : 1).filter(s => !repeatsOrder(c, s)).map(step)); // the verdict has the first step
   const doubts = r.outdated ? [] : r.doubts;
   draw('causes', r.causes.length + doubts.length > 0 && [title('What to do'), r.causes.map(card), r.omittedCauses && el('p', `and ${r.omittedCauses} more`), doubts.map(d => el('p.bad', sentence(d)))]);
 }

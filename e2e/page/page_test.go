@@ -111,6 +111,7 @@ func TestChanges(t *testing.T) {
 	b.holds("hosts name a cluster without a name",
 		`clusterName({ ...report.value, clusterName: '' }) === 'Kafka on kafka-1.example and 2 more'`)
 	b.holds("the command that loses records is folded", "!document.body.innerText.includes('elect unclean')")
+	b.holds("its warning is not", "document.querySelector('#causes .loses summary').innerText.includes('This can lose records')")
 	b.run(`const d = document.querySelector('#causes .loses'); d.open = true; d.querySelector('button').focus(); getSelection().selectAllChildren(d.querySelector('code'))`, nil)
 	s.set(shop(func(f *problems.Facts) {
 		f.Now, f.Healthy.Partitions, f.Work = night.Add(time.Minute), 39, []string{"12 offline partitions wait, see baton explain orders-1"}
