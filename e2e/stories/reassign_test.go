@@ -63,6 +63,12 @@ func TestReassignment(t *testing.T) {
 		t.Errorf("listed: %v", got)
 	}
 	refusals := s.reassignRefusals(b.Addr())
+	// Unlike Kafka's controller, Baton also refuses the valid partitions of a request that names it as a replica.
+	answers := s.alterAssignments(b.Addr(), targets{3: {1, batonproc.FirstID}, 4: {1, 2}})
+	for _, n := range []int32{3, 4} {
+		contains(t, answers[n], "39 The whole request is refused")
+		contains(t, answers[n], "baton replication-factor")
+	}
 	s.more(50)
 
 	// Kafka's own controller ends what Baton has begun.
@@ -209,7 +215,7 @@ func (s *story) reassignRefusals(addr string) []string {
 	s.Helper()
 	set := regexp.MustCompile(`(Set|HashSet|ArrayBuffer|Buffer|List|Vector)\([^)]*\)`)
 	var out []string
-	for _, bad := range []targets{{3: {}}, {3: {1, 1}}, {3: {1, -2}}, {3: {1, 77}}, {3: {1, batonproc.FirstID}}, {3: nil}, {77: {1, 2}}, {77: nil}} {
+	for _, bad := range []targets{{3: {}}, {3: {1, 1}}, {3: {1, -2}}, {3: {1, 77}}, {3: nil}, {77: {1, 2}}, {77: nil}} {
 		for n, text := range s.alterAssignments(addr, bad) {
 			if !kafka.AtLeast(s.cluster.Version(), 2, 8) { // which said nothing but that it was invalid
 				text, _, _ = strings.Cut(text, " ")
