@@ -117,9 +117,10 @@ func (r *rollingRestart) run(ctx context.Context) error {
 	if !r.retry {
 		record.Move(record.In(restart.Failed), restart.Started)
 	}
-	if r.resume {
-		r.Recall(record, r.cmd.Flags().Changed)
-	} else {
+	if r.resume && !r.cmd.Flags().Changed("pause") {
+		r.KeepPause(record)
+	}
+	if !r.resume {
 		atOnce := 1
 		if r.byRack {
 			atOnce = 0

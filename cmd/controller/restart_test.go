@@ -41,12 +41,9 @@ func TestRestart(t *testing.T) {
 		run("--yes", "true").want(t, 3, "has not finished broker 2", "--resume")
 		run("1 --yes --resume", "true").want(t, 2, "has other brokers")
 		run("--yes --resume --stop-wait 1s", "exit 9").want(t, 1, "has had its command", "has not stopped broker 2", "add --retry")
-		run("--yes --resume", "true").want(t, 1, "has not stopped broker 2 within 1s")
 
 		asked, ended := filepath.Join(s.dir, "asked"), make(chan result, 1)
-		go func() {
-			ended <- run("--yes --resume --retry --pause 0s --stop-wait 2m", fmt.Sprintf("echo {id} > %q", asked))
-		}()
+		go func() { ended <- run("--yes --resume --retry --pause 0s", fmt.Sprintf("echo {id} > %q", asked)) }()
 		s.eventually("command", func() error { _, err := os.Stat(asked); return err })
 		_, err := s.brokers[2].Stop(t.Context())
 		s.must(err)

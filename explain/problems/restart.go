@@ -92,7 +92,7 @@ func (f *Facts) stoppedRestart(p *restart.Progress) []Cause {
 	if p == nil || p.State != restart.Stopped {
 		return nil
 	}
-	do, then := "Correct the cause, and continue the rolling restart", "it needs its command and its --accept flags again"
+	do, then := "Correct the cause, and continue the rolling restart", "it needs its command and its flags again"
 	if !f.Restart.Stopped {
 		do = "If its process has ended, continue the rolling restart"
 		then += ". A process that still runs continues by itself once it reaches its Baton or ZooKeeper again"

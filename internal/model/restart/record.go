@@ -23,18 +23,10 @@ type Record struct {
 	Brokers  []Target  `json:"brokers"`           // in the order of the plan
 	Activity Activity  `json:"activity,omitzero"` // absent up to release 0.6.0
 	Baseline Baseline  `json:"baseline,omitzero"` // absent up to release 0.6.0
-	Flags    RunFlags  `json:"flags,omitzero"`    // absent up to release 0.6.0
+	PauseMS  *int64    `json:"pauseMs,omitempty"` // --pause, which a resumed run keeps; absent up to release 0.6.0
 
 	// Age is how long ago ZooKeeper has stored it, at the time of the read.
 	Age time.Duration `json:"-"`
-}
-
-// RunFlags are the flags that a resumed run keeps. Consents are not among them: an operator gives those for the plan at hand.
-type RunFlags struct {
-	PauseMS    int64  `json:"pauseMs"`            // --pause
-	WaitMS     int64  `json:"waitMs"`             // --wait
-	StopWaitMS int64  `json:"stopWaitMs"`         // --stop-wait
-	Listener   string `json:"listener,omitempty"` // --listener
 }
 
 // Baseline is the health of the cluster when the run began. Without it, a resumed run would take the harm that has stopped it for normal.
@@ -136,7 +128,7 @@ func (r Record) Clone() Record {
 // WithoutNewKeys returns a copy that a Baton of release 0.6.0 stores. Its API refuses keys that it does not know.
 func (r Record) WithoutNewKeys() Record {
 	r = r.Clone()
-	r.Activity, r.Baseline, r.Flags = Activity{}, Baseline{}, RunFlags{}
+	r.Activity, r.Baseline, r.PauseMS = Activity{}, Baseline{}, nil
 	for i, t := range r.Brokers {
 		r.Brokers[i] = Target{ID: t.ID, Step: t.Step, Phase: t.Phase, Epoch: t.Epoch, Drained: t.Drained}
 	}

@@ -45,21 +45,10 @@ func (o *Options) AwaitEnd(ctx context.Context, r restart.Record) error {
 	return ctx.Err()
 }
 
-// Recall takes the flags that this call does not set from the run that it resumes.
-func (o *Options) Recall(r restart.Record, isSet func(flag string) bool) {
-	if r.Flags == (restart.RunFlags{}) {
-		return
-	}
-	recall := func(flag string, value *time.Duration, ms int64, least time.Duration) {
-		if d := time.Duration(ms) * time.Millisecond; !isSet(flag) && d >= least {
-			*value = d
-		}
-	}
-	recall("pause", &o.Pause, r.Flags.PauseMS, 0)
-	recall("wait", &o.Wait, r.Flags.WaitMS, time.Millisecond)
-	recall("stop-wait", &o.StopWait, r.Flags.StopWaitMS, time.Millisecond)
-	if !isSet("listener") {
-		o.Command.Listener = r.Flags.Listener
+// KeepPause takes the pause from the run that is resumed, so that a long one does not silently become the default.
+func (o *Options) KeepPause(r restart.Record) {
+	if r.PauseMS != nil && *r.PauseMS >= 0 {
+		o.Pause = time.Duration(*r.PauseMS) * time.Millisecond
 	}
 }
 
@@ -71,8 +60,7 @@ func (o *Options) claim(ctx context.Context, record restart.Record) (*runner, er
 	if list := r.record.Activity.Offline; len(list) > maxAccepted {
 		r.record.Activity.Offline = list[:max(0, strings.LastIndex(list[:maxAccepted], ","))]
 	}
-	r.record.Flags = restart.RunFlags{PauseMS: o.Pause.Milliseconds(), WaitMS: o.Wait.Milliseconds(), StopWaitMS: o.StopWait.Milliseconds(),
-		Listener: o.Command.Listener}
+	r.record.PauseMS = new(o.Pause.Milliseconds())
 	for i, t := range record.Brokers {
 		r.record.Brokers[i].Inherited = t.Phase != restart.Waiting
 	}

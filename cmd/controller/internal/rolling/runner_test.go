@@ -215,24 +215,15 @@ func TestAReplacedProcessChangesNothing(t *testing.T) {
 	}
 }
 
-func TestAResumedRunKeepsTheFlagsThatItDoesNotSet(t *testing.T) {
+func TestAResumedRunKeepsItsPause(t *testing.T) {
 	inCluster(t, func(c *fakeCluster) {
 		first := c.options("fails", never)
-		first.Pause, first.Command.Listener = time.Hour, "IN"
+		first.Pause = time.Hour
 		c.expectStop(c.runWith(c.t.Context(), first), "has failed")
-		for _, x := range []struct {
-			record    restart.Record
-			set, want string
-		}{
-			{c.record, "", "1h0m0s 5m0s 1m0s IN"},
-			{c.record, "pause", "1s 5m0s 1m0s IN"},
-			{c.record, "listener", "1h0m0s 5m0s 1m0s OUT"},
-			{c.record.WithoutNewKeys(), "", "1s 2s 3s OUT"},
-		} {
-			o := Options{Pause: time.Second, Wait: 2 * time.Second, StopWait: 3 * time.Second, Command: Command{Listener: "OUT"}}
-			o.Recall(x.record, func(flag string) bool { return flag == x.set })
-			if got := fmt.Sprintf("%v %v %v %s", o.Pause, o.Wait, o.StopWait, o.Command.Listener); got != x.want {
-				t.Errorf("with %q: %s, want %s", x.set, got, x.want)
+		for want, record := range map[time.Duration]restart.Record{time.Hour: c.record, time.Minute: c.record.WithoutNewKeys()} {
+			o := Options{Pause: time.Minute}
+			if o.KeepPause(record); o.Pause != want {
+				t.Errorf("the pause is %v, want %v", o.Pause, want)
 			}
 		}
 	})
