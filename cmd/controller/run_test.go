@@ -86,7 +86,12 @@ func startDaemon(t *testing.T, n *fakeNode, args ...string) *daemonTest {
 	select {
 	case <-ready:
 	case code := <-d.code:
-		t.Fatalf("ended with %d:\n%s", code, d.log)
+		select {
+		case <-ready: // the node has run, and has ended at once
+			d.code <- code
+		default:
+			t.Fatalf("ended with %d:\n%s", code, d.log)
+		}
 	}
 	return d
 }
