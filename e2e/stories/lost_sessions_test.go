@@ -135,17 +135,19 @@ func (s *story) followersLead(absent int, since time.Time) {
 	s.must(err)
 }
 
-// recovers reconnects brokers, and waits until all replicas are in sync and the verdict finds nothing wrong.
+// recovers reconnects brokers, and waits until all replicas are in sync and the verdict finds nothing wrong. A broker that has lost its
+// session twice stays a cause for a minute, which the story does not wait for.
 func (s *story) recovers(active *batonproc.Baton, brokers ...int) {
 	s.Helper()
 	s.reconnect(brokers...)
 	s.must(s.cluster.WaitISRFull(s.ctx, s.topics...))
 	s.more(50)
-	s.eventually("a verdict without a cause", func(ctx context.Context) (bool, error) {
+	s.eventually("a verdict without another cause than repeated crashes", func(ctx context.Context) (bool, error) {
 		var r problems.Report
 		_, body, err := active.Get(ctx, "/api/v1/problems?limit=0")
 		err = errors.Join(err, json.Unmarshal([]byte(body), &r))
-		return err == nil && r.Counted && r.Impact == problems.NoImpact, errors.Join(err, errors.New(body))
+		delete(r.Kinds, "broker-crashes")
+		return err == nil && r.Counted && len(r.Kinds) == 0, errors.Join(err, errors.New(body))
 	})
 }
 
