@@ -143,70 +143,12 @@ func (a *app) root() *cobra.Command {
 	root.SetErr(a.errs)
 	root.SetIn(a.in)
 	explainFlags(root)
-	for _, g := range []struct {
-		id, title string
-		commands  []*cobra.Command
-	}{
-		{"look", "Look, and change nothing:", []*cobra.Command{a.statusCommand(), a.topicsCommand(), a.partitionsCommand(), a.explainCommand(),
-			a.whyCommand(), a.historyCommand(), a.whatifCommand(), a.snapshotCommand()}},
-		{"maintain", "Maintain brokers and partitions:", []*cobra.Command{a.canStopCommand(), a.restartCommand(), a.restartOrderCommand(),
-			a.drainCommand(), a.undrainCommand(), a.forgetBrokerCommand(), a.electCommand(), a.confirmLossCommand(),
-			a.adoptLogsCommand(), a.discardLogsCommand()}},
-		{"place", "Show the load, and move replicas:", []*cobra.Command{a.loadCommand(), a.balanceCommand(), a.emptyBrokerCommand(),
-			a.repairCommand(), a.replicationFactorCommand(), a.reassignCommand(), a.jobCommand()}},
-		{"role", "Move the controller role:", []*cobra.Command{a.checkCommand(), a.compareCommand(), a.takeoverCommand(), a.handbackCommand(), a.handoverCommand(), a.finishRollbackCommand()}},
-		{"backup", "Save and restore ZooKeeper's data:", []*cobra.Command{a.backupCommand(), a.restoreCommand()}},
-		{"run", "Run and configure Baton:", []*cobra.Command{a.runCommand(), a.configCommand(), a.devCommand(), a.versionCommand()}},
-	} {
-		root.AddGroup(&cobra.Group{ID: g.id, Title: g.title})
-		for _, c := range g.commands {
-			c.GroupID = g.id
-			root.AddCommand(c)
-		}
-	}
-	root.SetHelpCommandGroupID("run")
-	root.SetCompletionCommandGroupID("run")
+	a.addCommands(root)
 	completion(root)
 	for _, c := range root.Commands() {
 		nameVariables(c)
 	}
 	return root
-}
-
-// completion adds exit codes and examples to the completion command of the library.
-func completion(root *cobra.Command) {
-	root.InitDefaultCompletionCmd()
-	c, _, err := root.Find([]string{"completion"})
-	if err != nil {
-		return // a test fails if the library has no such command
-	}
-	for _, shell := range c.Commands() {
-		shell.Long += "\n\n" + exitCodes
-		shell.Example = "  baton completion " + shell.Name()
-	}
-}
-
-// unknownCommand returns the error for a subcommand or a help topic that does not exist. The library prints the help for them, and reports success.
-// That is right if the command line asks for the help of what comes before, as `config help` does.
-func unknownCommand(root *cobra.Command, args []string) error {
-	if slices.ContainsFunc(args, func(arg string) bool { return arg == "-h" || arg == "--help" || strings.HasPrefix(arg, "--help=") }) {
-		return nil
-	}
-	root.InitDefaultHelpCmd() // it has a help, too
-	noName := func(arg string) bool { return arg == "" || arg[0] == '-' }
-	if len(args) > 0 && args[0] == "help" {
-		topic := slices.DeleteFunc(slices.Clone(args[1:]), noName)
-		// The words after a command that can run are its arguments, as in `help elect preferred`.
-		if c, rest, err := root.Find(topic); err != nil || len(rest) > 0 && !c.Runnable() && rest[0] != "help" {
-			return fmt.Errorf("unknown command %q", strings.Join(topic, " "))
-		}
-		return nil
-	}
-	c, rest, err := root.Find(args)
-	if err != nil || c == root || c.Runnable() || len(rest) == 0 || rest[0] == "help" || noName(rest[0]) {
-		return nil // the library handles it
-	}
-	return fmt.Errorf("unknown command %q for %q", rest[0], advisedPath(c))
 }
 
 // one accepts exactly one argument. Its errors say how to write the command.

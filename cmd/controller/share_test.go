@@ -34,6 +34,9 @@ func TestShare(t *testing.T) {
 	for _, name := range []string{"baton", "controller"} {
 		root := (&app{name: name}).root()
 		root.DisableAutoGenTag = true // it has the date
+		for _, c := range root.Commands() {
+			c.Hidden = false // a command that the help does not list keeps its man page
+		}
 		must(root.GenBashCompletionFileV2(create("bash-completion", "completions", name), true))
 		must(root.GenZshCompletionFile(create("zsh", "site-functions", "_"+name)))
 		must(root.GenFishCompletionFile(create("fish", "vendor_completions.d", name+".fish"), true))
@@ -43,6 +46,7 @@ func TestShare(t *testing.T) {
 		}
 	}
 	for path, want := range map[string]string{"man/man1/baton.1": "baton-takeover", "man/man1/baton-takeover.1": "baton check",
+		"man/man1/baton-restart-order.1":    "--at-once",
 		"bash-completion/completions/baton": "baton", "bash-completion/completions/controller": "__start_controller", "zsh/site-functions/_baton": "#compdef baton",
 		"fish/vendor_completions.d/baton.fish": "complete -c baton"} {
 		text, err := os.ReadFile(filepath.Join(dir, path))

@@ -45,6 +45,28 @@ func TestWaysToAskForHelp(t *testing.T) {
 	}
 }
 
+func TestNounsOfOtherToolsGetAHint(t *testing.T) {
+	for line, want := range map[string]string{
+		"brokers": "`baton load` lists the brokers", "brokers list --help": "`baton load`", "help brokers": "`baton load`",
+		"cluster health": "`baton status` shows", "clusters": "`baton status --cluster` lists", "topic list": "`baton topics` lists",
+		"group describe g": "Use Kafka's tools",
+	} {
+		t.Run(line, func(t *testing.T) { command(t, nil, strings.Fields(line)...).want(t, 2, "unknown command", want) })
+	}
+	for _, c := range (&app{}).root().Commands() {
+		for _, name := range append([]string{c.Name()}, c.Aliases...) {
+			if nounHint(name) != "" {
+				t.Errorf("a hint hides the command %s", name)
+			}
+		}
+	}
+}
+
+func TestRestartOrderIsUnlisted(t *testing.T) {
+	command(t, nil, "help").without(t, "restart-order").want(t, 0, "Recover:\n  forget-broker")
+	command(t, nil, "help", "restart-order").want(t, 0, "--at-once")
+}
+
 func TestVersionFlag(t *testing.T) {
 	if flag, verb := command(t, nil, "--version"), command(t, nil, "version"); flag != verb || verb.out == "" {
 		t.Errorf("--version: %+v, version: %+v", flag, verb)
