@@ -22,7 +22,7 @@ OLD      ?= $(BATON_OLD)
 # Patterns for go test -run that replace the usual stories of make test-matrix and make jobs.
 STORIES  ?=
 JOBS     ?= $(shell $(RUN) -marked Jobs)
-# The first seed of make test-release and make soak, and the seed of make mutants. Empty is a random one.
+# The first seed of make soak, and the seed of make mutants; empty is a random one. It also replaces the stored first seed of a release.
 SEED     ?=
 # Seeds of the simulations in a soak.
 SEEDS    ?= 20000
@@ -55,7 +55,7 @@ PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 
 .PHONY: help build install dist release run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
 .PHONY: test-packages fuzz soak disks jobs week bench bench-brokers failover bugs mutants fingerprint docs screenshots record-brokers
-.PHONY: power-failures after-test tools release-tools vet compile bench-go bench-e2e lint-workflow released-api
+.PHONY: test-seeds power-failures after-test tools release-tools vet compile bench-go bench-e2e lint-workflow released-api
 
 help:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' Makefile
@@ -118,6 +118,11 @@ clean: ## delete bin/ and dist/
 # Of the matrix it runs only the oldest Kafka, unless KAFKAS is given.
 test-release: release-tools ## what .ci/run leaves out, in at most 150 minutes on two cores; as root; resumes when it is run again
 	@$(RUN) $(if $(call given,KAFKAS),,-kafkas $(firstword $(KAFKAS))) -resume tools compile release
+
+test-seeds: ## only the seeds of make test-release, with their failures by class; resumes when it is run again
+	@$(RUN) -resume seeds
+
+test-release test-seeds: SEED := $(or $(SEED),$(shell cat internal/base/version/FIRST_SEED))
 
 lint-workflow: ## actionlint, after a change in .github/workflows
 	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 .github/workflows/*.yml

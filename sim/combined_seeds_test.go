@@ -29,7 +29,7 @@ const (
 )
 
 func TestCombinedSeeds(t *testing.T) {
-	family{runCombined, tier.Pick(3, 100, 300), 24}.search(t).Expect(t, 100, meetings()...)
+	family{runCombined, tier.Pick(3, 100, 300), 20}.search(t).Expect(t, 100, meetings()...)
 }
 
 // combined is a cluster in which all of Baton's mechanisms are at work.

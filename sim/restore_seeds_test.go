@@ -44,7 +44,7 @@ const (
 )
 
 func TestRestoreSeeds(t *testing.T) {
-	family{runRestore, tier.Pick(8, 60, 200), 7}.search(t).Expect(t, 150, seenLostTopic, seenDeletionAgain, seenOldList, seenOwnLeftover,
+	family{runRestore, tier.Pick(8, 60, 200), 10}.search(t).Expect(t, 150, seenLostTopic, seenDeletionAgain, seenOldList, seenOwnLeftover,
 		seenOtherLeftover, seenRejection, seenQuietEpoch, seenSecondRestore, seenAdoption, seenDiscard,
 		fromBatonsCopy, fromOlderFiles, fromUnnoticedFiles)
 }

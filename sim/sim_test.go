@@ -27,14 +27,11 @@ var (
 	count = flag.Int("seeds", 0, "the number of seeds")
 )
 
-// releaseTime is what all families together get in a search for new failures.
-const releaseTime = 21 * time.Minute
-
 // family is one kind of seeds.
 type family struct {
 	run     func(Config) Result
 	usual   int // how many seeds it has in the running tier
-	percent int // its share of releaseTime
+	percent int // its share of the seeds of a release
 }
 
 func (f family) search(t *testing.T) *seeds.Summary {
@@ -43,7 +40,7 @@ func (f family) search(t *testing.T) *seeds.Summary {
 	if *given != "" {
 		situation = " -situation " + *given
 	}
-	return seeds.Search(t, seeds.Family{First: *first, Asked: *count, Usual: f.usual, Time: releaseTime / 100 * time.Duration(f.percent),
+	return seeds.Search(t, seeds.Family{First: *first, Asked: *count, Usual: f.usual, World: tier.Sim, Percent: f.percent,
 		OneThread: true, Args: []string{"-situation=" + *given},
 		Again: func(seed uint64) string {
 			return fmt.Sprintf("go test ./sim -run '%s$' -seed %d -seeds 1%s", t.Name(), seed, situation)
@@ -61,7 +58,7 @@ func TestSeeds(t *testing.T) {
 	if slower > 1 {
 		usual = 10
 	}
-	all := family{Run, usual, 25}.search(t)
+	all := family{Run, usual, 30}.search(t)
 	if all.Seeds >= 500 && all.With[seenDeath] < all.Seeds/4 {
 		t.Errorf("expected in a quarter of the seeds: a %s", seenDeath)
 	}

@@ -18,7 +18,7 @@ import (
 const seenSlowBroker = "slow broker"
 
 func TestSlowSeeds(t *testing.T) {
-	family{runSlow, tier.Pick(1, 20, 100), 20}.search(t).Expect(t, 20, seenSlowBroker, seenCrashLoop)
+	family{runSlow, tier.Pick(1, 20, 100), 8}.search(t).Expect(t, 20, seenSlowBroker, seenCrashLoop)
 }
 
 func runSlow(cfg Config) Result {

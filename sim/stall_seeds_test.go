@@ -23,7 +23,7 @@ import (
 
 func TestStallSeeds(t *testing.T) {
 	tier.Need(t, tier.First, tier.Race)
-	family{runStall, 11, 5}.search(t)
+	family{runStall, 11, 6}.search(t)
 }
 
 // stalling is a cluster with one partition for each broker to lead.

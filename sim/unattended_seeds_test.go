@@ -31,7 +31,7 @@ const (
 )
 
 func TestUnattendedSeeds(t *testing.T) {
-	family{runUnattended, tier.Pick(3, 100, 300), 16}.search(t).Expect(t, 100, seenRepair, seenReplacement, seenSecondTry, seenHang,
+	family{runUnattended, tier.Pick(3, 100, 300), 12}.search(t).Expect(t, 100, seenRepair, seenReplacement, seenSecondTry, seenHang,
 		seenFailover, seenFullDisk, seenCrashLoop)
 }
 

@@ -41,13 +41,13 @@ func TestVerdictSeeds(t *testing.T) {
 	for _, r := range []writeResult{writeWorks, leaderMissing, leaderRefuses, isrTooSmall} {
 		expected = append(expected, comparisonOf(activeSource, r), comparisonOf(watchingSource, r))
 	}
-	family{runVerdicts, tier.Pick(6, 100, 300), 3}.search(t).Expect(t, 100, expected...)
+	family{runVerdicts, tier.Pick(6, 100, 300), 8}.search(t).Expect(t, 100, expected...)
 }
 
 // Without a standby cache, a watching Baton takes no samples.
 func TestVerdictSeedsWithoutACache(t *testing.T) {
 	run := func(cfg Config) Result { return runVerdictsWith(cfg, "standby.image=cold\n") }
-	family{run, tier.Pick(3, 20, 100), 1}.search(t).Expect(t, 100, comparisonOf(watchingSource, leaderRefuses))
+	family{run, tier.Pick(3, 20, 100), 2}.search(t).Expect(t, 100, comparisonOf(watchingSource, leaderRefuses))
 }
 
 // In this seed, a restarted Baton gets the role some seconds after its start.

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"baton/admin"
 	"baton/internal/testkit/bubble"
@@ -30,7 +29,7 @@ var usualSeeds = []uint64{23, 1108, 598708243, 5656, 560945676, 560946820, 15416
 
 func TestObeyingOperator(t *testing.T) {
 	chosen := usualSeeds[:tier.Pick(3, len(usualSeeds), len(usualSeeds))]
-	f := seeds.Family{First: *firstSeed, Asked: *seedCount, Chosen: chosen, Time: 4 * time.Minute, OneThread: true,
+	f := seeds.Family{First: *firstSeed, Asked: *seedCount, Chosen: chosen, World: tier.Sim, Percent: 4, OneThread: true,
 		Run: func(seed uint64, alone bool) seeds.Outcome { return obey(t, seed, alone) },
 		Again: func(seed uint64) string {
 			return fmt.Sprintf("go test ./cmd/controller -run TestObeyingOperator -seed %d -seeds 1", seed)

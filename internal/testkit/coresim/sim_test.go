@@ -9,7 +9,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"testing"
-	"time"
 
 	"baton/internal/testkit/judge"
 	"baton/internal/testkit/seeds"
@@ -37,14 +36,11 @@ func runSeed(seed uint64, slow, trace bool) Result {
 	return s.run(nil)
 }
 
-// releaseTime is what all families together get in a search for new failures.
-const releaseTime = 15 * time.Minute
-
 // family is one kind of seeds.
 type family struct {
 	run     func(seed uint64, trace bool) Result
 	usual   int // how many seeds it has in the running tier
-	percent int // its share of releaseTime
+	percent int // its share of the seeds of a release
 }
 
 // sized returns the number of seeds in the running tier, for a family that has some number in the last one.
@@ -52,7 +48,7 @@ func sized(most int) int { return min(most, defaultSeeds, tier.Pick(min(most/2, 
 
 func (f family) search(t *testing.T) *seeds.Summary {
 	t.Helper()
-	return seeds.Search(t, seeds.Family{First: *firstFlag, Usual: f.usual, Time: releaseTime / 100 * time.Duration(f.percent),
+	return seeds.Search(t, seeds.Family{First: *firstFlag, Usual: f.usual, World: tier.Coresim, Percent: f.percent,
 		Again: func(seed uint64) string {
 			return fmt.Sprintf("BATON_SIM_SEEDS=1 go test ./internal/testkit/coresim -run '%s$' -first=%d", t.Name(), seed)
 		},

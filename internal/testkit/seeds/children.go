@@ -16,7 +16,7 @@ const (
 	// childEnv has the first seed and the number of seeds of a process that Search has started. It prints outcomeLine for each.
 	childEnv    = "BATON_SIM_RANGE"
 	outcomeLine = "outcome of a seed: "
-	// seedsPerChild limits how far a search can overrun its time.
+	// seedsPerChild is small, so that no core is idle for long at the end of a family.
 	seedsPerChild = 25
 )
 

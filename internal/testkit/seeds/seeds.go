@@ -1,7 +1,7 @@
 // Package seeds runs the seeds of a simulation on all cores, and reports their failures by class and message. A failure ends a
 // range only with -failfast.
 //
-// In a search for new failures, a family of seeds gets a time. Otherwise it gets a number of seeds, which BATON_SIM_SEEDS can set.
+// With a first seed in the last tier, a family gets its share of a release's seeds. BATON_SIM_SEEDS sets another number in any tier.
 package seeds
 
 import (
@@ -27,10 +27,12 @@ type Family struct {
 	Again func(seed uint64) string
 
 	First  uint64
-	Asked  int           // the number of seeds on the command line; 0 if there is none
-	Usual  int           // the number in the running tier
-	Chosen []uint64      // these run instead of Usual seeds from First
-	Time   time.Duration // what it gets in a search for new failures
+	Asked  int      // the number of seeds on the command line; 0 if there is none
+	Usual  int      // the number in the running tier
+	Chosen []uint64 // these run instead of Usual seeds from First
+
+	World   tier.World
+	Percent int // its share of that world's seeds in a release
 
 	// OneThread: runs are easier to repeat with one thread, so other processes of the test run them. These also get Args.
 	OneThread bool
@@ -51,10 +53,7 @@ type Outcome struct {
 // Counts says how often something has happened, by its name.
 type Counts map[string]int
 
-// searching is held by the family whose time is running, because it uses all cores.
-var searching sync.Mutex
-
-// Search runs the seeds of a family. It fails the test for each group of failures that is no open fault.
+// Search runs the seeds of a family. It fails the test for each group of failures that the run does not tolerate.
 func Search(t *testing.T, f Family) *Summary {
 	t.Helper()
 	sum := newSummary(f)
@@ -63,18 +62,13 @@ func Search(t *testing.T, f Family) *Summary {
 		return sum
 	}
 	left := budget{next: f.First, seeds: f.number(t)}
-	if left.seeds == 0 && !tier.Soaking() {
+	if left.seeds == 0 {
 		began := time.Now()
 		for _, seed := range f.Chosen {
 			sum.add(f.run(seed, false))
 		}
 		sum.report(t, time.Since(began))
 		return sum
-	}
-	if left.seeds == 0 {
-		searching.Lock()
-		defer searching.Unlock()
-		left.until = time.Now().Add(f.Time)
 	}
 	began, alone, workers := time.Now(), left.seeds == 1, runtime.GOMAXPROCS(0)
 	add := func(o Outcome) {
@@ -84,9 +78,7 @@ func Search(t *testing.T, f Family) *Summary {
 	}
 	size := 1
 	if f.OneThread {
-		if size = seedsPerChild; left.seeds > 0 {
-			size = min(size, (left.seeds+workers-1)/workers)
-		}
+		size = min(seedsPerChild, (left.seeds+workers-1)/workers)
 	}
 	var wg sync.WaitGroup
 	for range workers {
@@ -121,14 +113,14 @@ func (f Family) run(seed uint64, alone bool) Outcome {
 	return o
 }
 
-// number returns how many seeds run, or 0 if the family gets its time or has chosen seeds.
+// number returns how many seeds run, or 0 if the family runs its chosen seeds.
 func (f Family) number(t *testing.T) int {
 	text := os.Getenv("BATON_SIM_SEEDS")
 	switch {
 	case f.Asked > 0:
 		return f.Asked
-	case text == "" && tier.Soaking():
-		return 0
+	case text == "" && tier.Has(tier.Release) && tier.FirstSeed() != 0:
+		return f.World.ReleaseSeeds() * f.Percent / 100
 	case text == "":
 		return f.Usual
 	}
@@ -141,22 +133,19 @@ func (f Family) number(t *testing.T) int {
 
 func failFast() bool { return flag.Lookup("test.failfast").Value.String() == "true" }
 
-// budget hands out consecutive seeds, up to a number or until a time.
+// budget hands out consecutive seeds, up to a number.
 type budget struct {
 	mu    sync.Mutex
 	next  uint64
 	seeds int
-	until time.Time
 }
 
 // take returns up to n seeds.
 func (b *budget) take(n int) (first uint64, taken int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !time.Now().Before(b.until) {
-		n = min(n, b.seeds)
-		b.seeds -= n
-	}
+	n = min(n, b.seeds)
+	b.seeds -= n
 	b.next += uint64(n)
 	return b.next - uint64(n), n
 }
@@ -164,5 +153,5 @@ func (b *budget) take(n int) (first uint64, taken int) {
 func (b *budget) end() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.seeds, b.until = 0, time.Time{}
+	b.seeds = 0
 }

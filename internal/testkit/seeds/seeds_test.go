@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"baton/internal/testkit/judge"
+	"baton/internal/testkit/tier"
 )
 
 func TestFailuresAreGrouped(t *testing.T) {
@@ -44,19 +44,17 @@ failures by class in 3 seeds: A 1, B 1, C 2`
 	if got := s.byClass(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
+	want = "[{ 3 [{A a record is lost [2]} {B the job has no end [2]} {C at … ms: … is … ms late [1 2]}]}]"
+	if got := fmt.Sprint(tier.SeedResultsIn("    a_test.go:3: " + s.result().Line() + "\n")); got != want {
+		t.Errorf("the runner reads %s, want %s", got, want)
+	}
 }
 
 func TestBudget(t *testing.T) {
-	counted, timed := budget{next: 7, seeds: 5}, budget{next: 7, until: time.Now().Add(time.Hour)}
+	counted := budget{next: 7, seeds: 5}
 	take := func(b *budget) string { return fmt.Sprint(b.take(3)) }
 	if got := []string{take(&counted), take(&counted), take(&counted)}; !slices.Equal(got, []string{"7 3", "10 2", "12 0"}) {
 		t.Errorf("five seeds are handed out as %q", got)
-	}
-	if got := []string{take(&timed), take(&timed)}; !slices.Equal(got, []string{"7 3", "10 3"}) {
-		t.Errorf("within its time, a family gets %q", got)
-	}
-	if timed.until = time.Now(); take(&timed) != "13 0" {
-		t.Error("a family gets seeds after its time")
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
+	"baton/internal/testkit/tier"
 )
 
 // Summary is the result of a search.
@@ -109,6 +110,16 @@ func (s *Summary) byClass() string {
 	return strings.Join(append(lines, fmt.Sprintf("failures by class in %d seeds: %s", s.Seeds, strings.Join(totals, ", "))), "\n")
 }
 
+// result returns what the runner of a release has to know. An open fault counts there like any other failure of its class.
+func (s *Summary) result() tier.SeedResult {
+	r := tier.SeedResult{World: s.family.World, Seeds: s.Seeds}
+	for _, key := range ordered.Keys(s.groups) {
+		g := s.groups[key]
+		r.Failures = append(r.Failures, tier.SeedFailure{Class: string(g.class), Message: g.kind, Seeds: slices.Sorted(slices.Values(g.seeds))})
+	}
+	return r
+}
+
 func (s *Summary) report(t *testing.T, took time.Duration) {
 	t.Helper()
 	for _, key := range ordered.Keys(s.groups) {
@@ -117,9 +128,14 @@ func (s *Summary) report(t *testing.T, took time.Duration) {
 		all := fmt.Sprintf("%d of %d seeds, such as %v", len(g.seeds), s.Seeds, g.seeds[:min(len(g.seeds), listedSeeds)])
 		if o := g.shortest; g.open != nil {
 			t.Logf("an open fault, %v\n  in %s\n  the shortest says: %s\n  again: %s", g.open, all, g.message, s.family.Again(o.Seed))
+		} else if g.class == judge.C && tier.Limited() { // the runner of a release counts these over all families
+			t.Logf("seed %d: %s\n  it is the shortest of %s\n  again: %s", o.Seed, g.message, all, s.family.Again(o.Seed))
 		} else {
 			t.Errorf("seed %d: %s\n  it is the shortest of %s\n  again: %s\n%s", o.Seed, g.message, all, s.family.Again(o.Seed), o.Details)
 		}
+	}
+	if tier.Limited() {
+		t.Log(s.result().Line())
 	}
 	if t.Logf("%d seeds from %d in %v\n%s", s.Seeds, s.family.First, took.Round(time.Millisecond), s.byClass()); !testing.Verbose() {
 		return

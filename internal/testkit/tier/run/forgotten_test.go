@@ -104,7 +104,7 @@ func forgotten(t *testing.T, root string) (complaints []string) {
 			if in < tier.Release {
 				needStep(in.Target(), func(s step) bool { return !s.extra && s.in <= in && s.size >= x.tier })
 			}
-			if !x.isLeftToSoak() && (in == tier.Release || x.hasAny(needsRelease|mayBeUnable|timed)) {
+			if !x.isLeftToSoak() && (in == tier.Release || x.hasAny(needsRelease|mayBeUnable|isFamily)) {
 				needStep(tier.Release.Target(), func(s step) bool { return !s.extra && s.size == tier.Release })
 			}
 			needStep(soakName, func(s step) bool { return s.soak && s.size == tier.Release })

@@ -22,7 +22,9 @@ import (
 func selection(s step, packages []*testPackage, before *result) (dirs []string, run, skip []string) {
 	wanted, others := map[string]bool{}, map[string]bool{}
 	for _, p := range packages {
-		open := func(t test) bool { return s.takes(p, t) && before.outcomeOf(p.dir, t.name) != passed }
+		open := func(t test) bool {
+			return s.takes(p, t) && before.outcomeOf(p.dir, t.name) != passed && !before.staysFailed(p.dir, t)
+		}
 		if done := before.Packages[p.dir]; done != nil && done.Passed || !slices.ContainsFunc(p.tests, open) {
 			continue
 		}
@@ -223,7 +225,11 @@ func (r *reader) testEnded(dir, name string, e event) {
 	case took >= reportedAfter:
 		fmt.Fprintf(r.out, "%v: ok   %s %s (%v)\n", r.step, dir, name, took)
 	}
-	r.result.of(dir).Tests[name], r.result.of(dir).Took[name] = o, took
+	p := r.result.of(dir)
+	p.Tests[name], p.Took[name] = o, took
+	if found := tier.SeedResultsIn(output); found != nil {
+		p.Seeds[name] = found
+	}
 }
 
 // lastMessage returns the last line that a test has logged.

@@ -104,6 +104,9 @@ func run(ctx context.Context, root string, args []string, out io.Writer) error {
 	}
 	r.runAll(ctx, steps)
 	ok := report(out, steps, r.results)
+	if q.only == "" && q.seed != 0 && slices.ContainsFunc(steps, func(s step) bool { return s.name == seedsStep }) {
+		ok = judgeSeeds(out, q.seed, r.results.Steps[seedsStep]) && ok
+	}
 	if isRelease {
 		fmt.Fprintf(out, "This run has taken %v. The limit on two cores is %.0f minutes.\n", time.Since(start).Round(time.Second),
 			releaseLimit.Minutes())
@@ -150,7 +153,7 @@ func newRunner(ctx context.Context, root string, q request, packages []*testPack
 	if !q.resume {
 		return r, nil
 	}
-	r.resumeFile = filepath.Join(root, logDir, "results.json")
+	r.resumeFile = filepath.Join(root, logDir, resumeName(q.names))
 	if r.results.Inputs, err = hashInputs(ctx, root, fmt.Sprint(q.names, q.kafkas), q.javaClient, q.only); err != nil {
 		return nil, err
 	}
@@ -162,6 +165,9 @@ func newRunner(ctx context.Context, root string, q request, packages []*testPack
 	}
 	return r, err
 }
+
+// resumeName returns the file for the results of a run. make test-seeds must not overwrite those of an unfinished make test-release.
+func resumeName(names []string) string { return "results-" + names[len(names)-1] + ".json" }
 
 func printMarked(out io.Writer, packages []*testPackage, mark tier.Mark) error {
 	var names []string

@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"baton/internal/testkit/tier"
 )
 
 // outcome is how a test has ended.
@@ -40,6 +42,7 @@ type packageResult struct {
 	Processor time.Duration
 	Tests     map[string]outcome // without subtests
 	Took      map[string]time.Duration
+	Seeds     map[string][]tier.SeedResult
 }
 
 func (r *result) of(dir string) *packageResult {
@@ -52,6 +55,9 @@ func (r *result) of(dir string) *packageResult {
 	if r.Packages[dir].Took == nil {
 		r.Packages[dir].Took = map[string]time.Duration{}
 	}
+	if r.Packages[dir].Seeds == nil {
+		r.Packages[dir].Seeds = map[string][]tier.SeedResult{}
+	}
 	return r.Packages[dir]
 }
 
@@ -61,6 +67,11 @@ func (r *result) outcomeOf(dir, name string) outcome {
 		return p.Tests[name]
 	}
 	return ""
+}
+
+// staysFailed reports whether a test with new seeds has failed. A second run could pass by luck, because it may have another timing.
+func (r *result) staysFailed(dir string, t test) bool {
+	return t.hasAny(isFamily|newSeeds) && r.outcomeOf(dir, t.name) == failed
 }
 
 func (r *result) count(o outcome) (n int) {

@@ -48,13 +48,18 @@ func newModule(t *testing.T, tests map[string]string) module {
 	m.must(err)
 	makefile := fmt.Sprintf("%%:\n\t@echo make $@ $(BUGS) >> %[1]s/ran\n\t@test ! -e %[1]s/broken-$@\n\nMakefile: ;\n", m.notes)
 	files := map[string]string{"go.mod": "module baton\n\ngo 1.26\n", ".gitignore": "/.cache/\n",
-		"internal/testkit/tier/tier.go": string(source),
-		"Makefile":                      makefile}
+		"internal/testkit/tier/tier.go":   string(source),
+		"internal/testkit/seeds/seeds.go": "package seeds\nfunc Search() {}\n",
+		"Makefile":                        makefile}
 	for key, body := range tests {
 		dir, name, _ := strings.Cut(key, " ")
 		kind := map[byte]string{'T': "T", 'B': "B"}[name[0]]
+		imports := ""
+		if strings.Contains(body, "seeds.") {
+			imports = `"baton/internal/testkit/seeds"`
+		}
 		files[dir+"/"+name+"_test.go"] = fmt.Sprintf(`package p
-import ("fmt"; "os"; "testing"; "baton/internal/testkit/tier")
+import ("fmt"; "os"; "testing"; "baton/internal/testkit/tier"; %[5]s)
 func %[1]s(t *testing.%[2]s) {
 	%[3]s
 	f, _ := os.OpenFile(%[4]q+"/ran", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -63,7 +68,7 @@ func %[1]s(t *testing.%[2]s) {
 	_ = tier.First
 	if _, err := os.Stat(%[4]q+"/broken-%[1]s"); err == nil { t.Error("%[1]s is broken") }
 }
-`, name, kind, body, m.notes)
+`, name, kind, body, m.notes, imports)
 	}
 	m.root = writeFiles(t, files)
 	m.must(exec.CommandContext(t.Context(), "git", "init", "-q", m.root).Run())
@@ -125,7 +130,7 @@ func TestFirstTier(t *testing.T) {
 func TestReleaseGoesOnAndResumes(t *testing.T) {
 	tier.Need(t, tier.CI) // it links a dozen programs
 	m := newModule(t, map[string]string{"a TestQuick": "", "a TestLong": "tier.Need(t, tier.Release)", "a BenchmarkA": "",
-		"a TestSized": "_ = tier.Pick(1, 2, 3)", "b TestQuick": "_ = tier.Pick(1, 2, 3)",
+		"a TestSized": "_ = tier.Pick(1, 2, 3)", "b TestQuick": "_ = tier.Pick(1, 2, 3)", "a TestRange": wholeRange(),
 		"e2e/s TestStory": "tier.Need(t, tier.CI, tier.EachKafka)", "e2e/s TestSlow": "tier.Need(t, tier.Release, tier.Soak)",
 		"e2e/s TestOther": `tier.Need(t, tier.Release); if tier.Soaking() { t.Error("the long form runs") }`})
 	args := []string{"-resume", "-kafkas", "2.4.1 3.9.2", "release"}
@@ -140,32 +145,35 @@ func TestReleaseGoesOnAndResumes(t *testing.T) {
 
 	m.mends("TestLong")
 	_, ran = m.run(errFailed, args...)
-	m.matches(strings.Join(ran, ""), "^TestLong release kafka= seed="+seed+"\nmake bugs -seeds -check\n$")
+	m.matches(strings.Join(ran, ""), "^TestLong release kafka= seed="+seed+"\nmake bugs -first\nmake bugs -seeds -check\n$")
 
 	m.mends("bugs")
 	m.must(os.WriteFile(filepath.Join(m.root, "README.md"), []byte("a change"), 0o644))
 	out, ran = m.run(nil, args...)
 	m.matches(strings.Join(ran, ""), "^TestLong", "TestSized", "TestStory", "make fuzz")
 	m.matches(out, `has passed. It has left 1 tests .*make soak.*\n.*needs .ci/run to pass on the same commit.\n$`)
-	if _, err := os.Stat(filepath.Join(m.root, logDir, "results.json")); err == nil {
+	if _, err := os.Stat(filepath.Join(m.root, logDir, resumeName(args))); err == nil {
 		t.Error("the next run would take its results from this one")
 	}
 }
 
 func TestFailedSeedStaysFailed(t *testing.T) {
 	tier.Need(t, tier.CI)
-	m := newModule(t, map[string]string{"a TestSeeded": "_ = tier.FirstSeed()"})
+	m := newModule(t, map[string]string{"a TestSeeded": "_ = tier.FirstSeed()", "a TestLong": "tier.Need(t, tier.Release)"})
 	m.breaks("TestSeeded")
-	m.run(errFailed, "-resume", "release")
+	m.breaks("TestLong")
+	m.run(errFailed, "-resume", "release-tests")
 	m.mends("TestSeeded")
-	out, _ := m.run(errFailed, "-resume", "release")
-	m.matches(out, "release-tests has failed in an earlier run of the same source, and stays failed")
+	m.mends("TestLong")
+	out, ran := m.run(errFailed, "-resume", "release-tests")
+	m.matches(out, "release-tests: FAIL: a test with new seeds has failed in an earlier run of the same source, and stays failed")
+	m.matches(strings.Join(ran, ""), "^TestLong .*\n$")
 }
 
 func TestReleaseFailsForATestThatNeverRan(t *testing.T) {
 	tier.Need(t, tier.CI)
 	tool := filepath.Join(t.TempDir(), "tool")
-	m := newModule(t, map[string]string{
+	m := newModule(t, map[string]string{"a TestRange": wholeRange(),
 		"a TestNever":     fmt.Sprintf(`if _, err := os.Stat(%q); err != nil { tier.Unable(t, "no tool") }`, tool),
 		"a TestInstalled": `tier.Need(t, tier.Release, tier.Packages); if os.Getpid() > 0 { tier.Unable(t, "a script runs it") }`})
 	out, _ := m.run(errFailed, "-resume", "release")

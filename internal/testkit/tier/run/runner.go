@@ -86,10 +86,6 @@ func (r *runner) runStep(ctx context.Context, s step) {
 		fmt.Fprintf(r, "=== %v has passed in an earlier run\n", s)
 		return
 	}
-	if r.hasFailedSeed(found) {
-		fmt.Fprintf(r, "=== %v has failed in an earlier run of the same source, and stays failed\n", s)
-		return
-	}
 	fmt.Fprintf(r, "=== %v\n", s)
 	start := time.Now()
 	var err error
@@ -109,11 +105,9 @@ func (r *runner) runStep(ctx context.Context, s step) {
 	})
 }
 
-// hasFailedSeed reports whether a test with new seeds has failed. A second run could pass by luck: it may end before that seed, or have
-// another timing.
 func (r *runner) hasFailedSeed(found *result) bool {
 	return slices.ContainsFunc(r.packages, func(p *testPackage) bool {
-		return slices.ContainsFunc(p.tests, func(t test) bool { return t.hasAny(timed|newSeeds) && found.outcomeOf(p.dir, t.name) == failed })
+		return slices.ContainsFunc(p.tests, func(t test) bool { return found.staysFailed(p.dir, t) })
 	})
 }
 
@@ -129,6 +123,9 @@ func (r *runner) command(ctx context.Context, s step, argv ...string) *exec.Cmd 
 }
 
 func (r *runner) goTest(ctx context.Context, s step, found *result) (err error) {
+	if r.hasFailedSeed(found) {
+		err = errors.New("a test with new seeds has failed in an earlier run of the same source, and stays failed")
+	}
 	ran := false
 	for _, packages := range batches(s, r.packages) {
 		if args := r.testArgs(s, packages, found); args != nil {

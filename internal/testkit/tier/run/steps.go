@@ -82,11 +82,11 @@ func partlyWithRace(p *testPackage, _ test) bool {
 func addedByRelease(among func(*testPackage, test) bool) func(*testPackage, test) bool {
 	return func(p *testPackage, t test) bool {
 		adds := t.hasAny(needsRelease|newSeeds|mayBeUnable) || t.hasAny(larger) && !p.isE2E()
-		return adds && among(p, t) && !t.hasAny(timed) && !t.isLeftToSoak()
+		return adds && among(p, t) && !t.hasAny(isFamily) && !t.isLeftToSoak()
 	}
 }
 
-func withTimedSeeds(_ *testPackage, t test) bool { return t.hasAny(timed) && !t.isLeftToSoak() }
+func families(_ *testPackage, t test) bool { return t.hasAny(isFamily) && !t.isLeftToSoak() }
 
 // seedsFrom returns the variables that let tests begin at a seed, with this number of seeds for TestSequences.
 func seedsFrom(seed, sequences uint64) []string {
@@ -103,11 +103,6 @@ func allSteps(o options) []step {
 	// More packages and tests run than there are cores, because many of them mostly wait.
 	many := []string{fmt.Sprint("-p=", runtime.GOMAXPROCS(0)+2), "-parallel=8"}
 	limited, seeds := append(seedsFrom(o.seed, 8), "BATON_LIMITED=1"), seedsFrom(o.seed, 300)
-	// With a first seed, seeded tests get a time, and a package beside them would take half of their seeds.
-	var alone []string
-	if o.seed != 0 {
-		alone = []string{"-p=1"}
-	}
 	steps := []step{
 		{name: "go", in: first, size: first, selects: everything, flags: many, compilesAll: true},
 
@@ -126,17 +121,17 @@ func allSteps(o options) []step {
 		{name: "benchmarks", in: ci, size: first, selects: outsideE2E, benchmarks: true},
 		{name: "e2e-benchmarks", in: ci, size: ci, selects: inE2E, benchmarks: true},
 
-		// The first two steps have times of their own, so they come before the one that runs in the background. The seeds are
-		// not limited, because they only get their time while tier.Soaking is true.
-		{name: "seeds", in: release, size: release, selects: withTimedSeeds, env: seeds, flags: []string{"-p=1"}},
-		{name: "planted-bugs", in: release, make: "bugs", flags: []string{"BUGS=-seeds -check"}},
+		// The search for planted bugs limits the time of each test, so it comes before the steps that run in the background.
+		{name: "planted-bugs", in: release, make: "bugs", flags: []string{"BUGS=-first"}},
+		{name: "planted-bugs", variant: "by-seeds", in: release, make: "bugs", flags: []string{"BUGS=-seeds -check"}},
+		{name: seedsStep, in: release, size: release, selects: families, env: limited, background: true, flags: []string{"-p=1"}},
 		{name: "release-simulations", in: release, size: release, selects: addedByRelease(inBackground), env: limited, background: true,
 			flags: []string{"-p=1"}},
 		{name: "release-tests", in: release, size: release, selects: addedByRelease(withRealClock), env: limited},
 		{name: "release-stories", in: release, size: release, selects: addedByRelease(inE2E), env: limited, flags: clusters},
 
-		{name: "long-simulations", in: release, extra: true, soak: true, size: release, selects: inBackground, env: seeds, flags: alone},
-		{name: "long-tests", in: release, extra: true, soak: true, size: release, selects: withRealClock, env: seeds, flags: alone},
+		{name: "long-simulations", in: release, extra: true, soak: true, size: release, selects: inBackground, env: seeds},
+		{name: "long-tests", in: release, extra: true, soak: true, size: release, selects: withRealClock, env: seeds},
 		{name: "long-stories", in: release, extra: true, soak: true, size: release, selects: inE2E, env: seeds, flags: clusters},
 		{name: "more-race", in: release, extra: true, soak: true, size: ci, selects: partlyWithRace, env: []string{"BATON_SIM_SEEDS=25"},
 			flags: append([]string{"-p=1"}, race...)},

@@ -22,7 +22,7 @@ const (
 	larger                          // it has another size in the last tier
 	newSeeds                        // it begins at the seed of the run
 	mayBeUnable                     // the machine of CI may have skipped it
-	timed                           // it tries seeds on all cores until its time is over
+	isFamily                        // it has a share of the release's range of seeds
 )
 
 const (
@@ -141,7 +141,7 @@ func traitsAt(n ast.Node, around []ast.Node, imports map[string]string) traits {
 	}
 	owner, name := qualified(n)
 	if imports[owner] == seedsDir && name == "Search" {
-		return timed
+		return isFamily
 	}
 	if imports[owner] != tierDir {
 		return 0

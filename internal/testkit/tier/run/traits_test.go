@@ -67,29 +67,12 @@ func TestStepsOfARelease(t *testing.T) {
 	}
 }
 
-// A test that gets a time for its seeds needs all cores.
-func TestSeedsRunAlone(t *testing.T) {
-	x, inBackground := test{name: "TestA", traits: timed | newSeeds}, false
-	for _, s := range allSteps(options{seed: 7}) {
-		if !slices.Contains(s.env, "BATON_SEED=7") {
-			continue
-		}
-		inBackground = inBackground || s.background
-		if s.takes(&testPackage{dir: "sim", background: true}, x) || s.takes(&testPackage{dir: "cmd"}, x) {
-			if !slices.Contains(s.flags, "-p=1") || inBackground && !s.extra {
-				t.Errorf("in step %v, another package runs beside the seeds", s)
-			}
-			if slices.Contains(s.env, "BATON_LIMITED=1") {
-				t.Errorf("in step %v, tier.Soaking is false, so the seeds get no time", s)
-			}
-		}
-	}
-}
-
 // The Makefile, .ci/older-targets.mk and people choose steps by these names.
 func TestNamesOfSteps(t *testing.T) {
 	for name, want := range map[string]string{
-		"release":          "[seeds planted-bugs release-simulations release-tests release-stories matrix-2.4.1 java-client packages fuzz]",
+		"release": "[planted-bugs planted-bugs-by-seeds seeds release-simulations release-tests release-stories matrix-2.4.1 java-client " +
+			"packages fuzz]",
+		"seeds":            "[seeds]",
 		"soak":             "[tools long-simulations long-tests long-stories more-race long-benchmarks fuzz]",
 		"kafkas-own-tests": "[kafkas-own-tests]",
 		"upgrades":         "[upgrades]",
