@@ -121,7 +121,7 @@ func TestRulesOfTheRole(t *testing.T) {
 			[]string{"warn /baton/ids/2: 2 is the id of a broker"}},
 		"our id was a broker's before": {func(f *Facts) {
 			f.Batons, f.Topics.InSync, f.Topics.OnBatons = []int32{2000001}, map[int32]string{2000001: "a-0"}, map[int32][]string{2000001: {"a"}}
-		}, []string{"fail node.id: 1 topics have replicas on 2000001"}},
+		}, []string{"fail node.id: 1 topic has replicas on 2000001"}},
 		"hold": {func(f *Facts) { f.Role.Hold = hold }, []string{"warn /baton/hold: set by ann at 1970-01-01 00:00:00Z: trial over"}},
 		"our id holds under another name": {func(f *Facts) {
 			f.Role.Controller.BrokerID, f.Role.Controller.Baton = 2000001, &zkstore.BatonInfo{Name: "two", Version: "1"}
@@ -136,7 +136,7 @@ func TestRulesOfTheRole(t *testing.T) {
 		"replicas on our id": {func(f *Facts) { f.Topics.OnBatons = map[int32][]string{2000001: {"a", "b"}} },
 			[]string{"fail node.id: 2 topics have replicas on 2000001, which was not a Baton's id: a, b"}},
 		"replicas to repair": {func(f *Facts) { f.Batons = []int32{2000001}; f.Topics.OnBatons = map[int32][]string{2000001: {"a"}} },
-			[]string{"warn replicas on Baton ids: 1 topics"}},
+			[]string{"warn replicas on Baton ids: 1 topic has"}},
 	})
 }
 

@@ -42,10 +42,10 @@ func (e *evaluation) identity() {
 		case other != id && e.whyBrokerID(other) != "": // its own replicas
 		case other == id && !known:
 			e.add(Fail, item, "choose an id that no broker has had: Baton would remove these replicas as assigned to a Baton by mistake",
-				"%d topics have replicas on %d, which was not a Baton's id: %s", len(topics), id, joinFirst(topics))
+				"%s replicas on %d, which was not a Baton's id: %s", countHave(len(topics), "topic"), id, joinFirst(topics))
 		default:
 			e.add(Warn, "replicas on Baton ids", "Baton corrects these assignments after a takeover",
-				"%d topics have replicas on Baton %d: %s", len(topics), other, joinFirst(topics))
+				"%s replicas on Baton %d: %s", countHave(len(topics), "topic"), other, joinFirst(topics))
 		}
 	}
 	e.generatedIDs(id)

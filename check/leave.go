@@ -8,6 +8,7 @@ import (
 
 	"baton/config"
 	"baton/internal/base/ordered"
+	"baton/internal/base/phrase"
 	"baton/zkstore"
 )
 
@@ -146,7 +147,8 @@ func (e *evaluation) leaveBatons() {
 	for _, id := range ordered.Keys(e.Topics.OnBatons) {
 		if slices.Contains(e.Batons, id) && e.whyBrokerID(id) == "" {
 			e.add(Fail, "replicas on Batons", "run `baton takeover`, which corrects these assignments, then `baton handback`",
-				"%d topics have replicas on Baton %d: %s. KRaft controllers wait for every broker in an assignment", len(e.Topics.OnBatons[id]), id, joinFirst(e.Topics.OnBatons[id]))
+				"%s replicas on Baton %d: %s. KRaft controllers wait for every broker in an assignment",
+				countHave(len(e.Topics.OnBatons[id]), "topic"), id, joinFirst(e.Topics.OnBatons[id]))
 		}
 	}
 }
@@ -223,7 +225,7 @@ func (e *evaluation) leaveAbsent() {
 		}
 		a := e.Leave.Absent[id]
 		e.add(Fail, fmt.Sprintf("broker %d", id), "start the broker, or reassign its replicas: KRaft controllers wait for every broker in an assignment",
-			"is not registered, but has replicas of %d partitions (%s)", a.Partitions, joinFirst(a.Topics))
+			"is not registered, but has replicas of %s (%s)", phrase.Count(a.Partitions, "partition"), joinFirst(a.Topics))
 	}
 }
 
@@ -245,13 +247,16 @@ func (e *evaluation) leaveTopics() {
 	}
 	if l := e.Leave.WithoutState; len(l) > 0 {
 		e.add(Warn, item, "wait until the controller has elected their leaders",
-			"%d partitions have no state: KRaft controllers would consider all their replicas in sync, which can lose records: %s", len(l), joinFirst(l))
+			"%s no state: KRaft controllers would consider all replicas in sync, which can lose records: %s",
+			countHave(len(l), "partition"), joinFirst(l))
 	}
 	if l := e.Leave.Leaderless; len(l) > 0 {
-		e.add(Warn, item, "bring them online first: `baton explain TOPIC-PARTITION` says how", "%d partitions have no leader, and would have none after the migration: %s", len(l), joinFirst(l))
+		e.add(Warn, item, "bring them online first: `baton explain TOPIC-PARTITION` says how",
+			"%s no leader, and would have none after the migration: %s", countHave(len(l), "partition"), joinFirst(l))
 	}
 	if len(e.found) == before {
-		e.add(OK, item, "", "%d topics, %d partitions: all have ids, states and leaders", e.Topics.Count, e.Topics.Partitions)
+		e.add(OK, item, "", "%s, %s: all have ids, states and leaders",
+			phrase.Count(e.Topics.Count, "topic"), phrase.Count(e.Topics.Partitions, "partition"))
 	}
 }
 
@@ -262,10 +267,11 @@ func (e *evaluation) leaveOperations() {
 		e.add(Fail, item, "wait until the controller has finished it, or delete the znode", "%s has a request, which KRaft controllers never read", path)
 	}
 	if l := e.Topics.Deleting; len(l) > 0 {
-		e.add(Warn, item, "wait until the deletions are complete", "%d topics are being deleted: their logs would stay on the brokers' disks: %s", len(l), joinFirst(l))
+		e.add(Warn, item, "wait until the deletions are complete",
+			"%s being deleted: the logs would stay on the brokers' disks: %s", countAre(len(l), "topic"), joinFirst(l))
 	}
 	if l := e.Topics.Reassigning; len(l) > 0 {
-		e.add(Warn, item, "wait until the reassignments are complete", "%d topics are being reassigned: %s", len(l), joinFirst(l))
+		e.add(Warn, item, "wait until the reassignments are complete", "%s being reassigned: %s", countAre(len(l), "topic"), joinFirst(l))
 	}
 	if len(e.found) == before {
 		e.add(OK, item, "", "no topic deletion or reassignment in progress")

@@ -53,7 +53,7 @@ func TestLeaveFindings(t *testing.T) {
 		"replicas on a Baton": {func(f *Facts) {
 			f.Batons, f.Role.Hold, f.Topics.OnBatons = []int32{2000001}, hold, map[int32][]string{2000001: {"orders"}}
 			f.Leave.Absent = map[int32]Replicas{2000001: {1, []string{"orders"}}}
-		}, []string{"fail replicas on Batons: 1 topics have replicas on Baton 2000001: orders"}},
+		}, []string{"fail replicas on Batons: 1 topic has replicas on Baton 2000001: orders"}},
 
 		"an ended job": {func(f *Facts) { f.Leave.Job = &job.Head{State: job.Ended} }, nil},
 		"a paused job": {func(f *Facts) { f.Leave.Job = &job.Head{Command: "balance", State: job.Paused} },
@@ -93,8 +93,8 @@ func TestLeaveFindings(t *testing.T) {
 
 		"invalid topic": {func(f *Facts) { f.Topics.Bad = bad }, []string{"fail /x: invalid content: no JSON"}},
 		"no topic id":   {func(f *Facts) { f.Leave.WithoutID = []string{"a"} }, []string{"fail topics: 1 have no topic id"}},
-		"no state":      {func(f *Facts) { f.Leave.WithoutState = []string{"a-0"} }, []string{"warn topics: 1 partitions have no state"}},
-		"no leader":     {func(f *Facts) { f.Leave.Leaderless = []string{"a-0"} }, []string{"warn topics: 1 partitions have no leader"}},
+		"no state":      {func(f *Facts) { f.Leave.WithoutState = []string{"a-0"} }, []string{"warn topics: 1 partition has no state"}},
+		"no leader":     {func(f *Facts) { f.Leave.Leaderless = []string{"a-0"} }, []string{"warn topics: 1 partition has no leader"}},
 		"a request":     {func(f *Facts) { f.Leave.Requests = []string{"/x"} }, []string{"fail operations: /x has a request"}},
 		"a deletion":    {func(f *Facts) { f.Topics.Deleting = []string{"a"} }, []string{"warn operations: being deleted"}},
 		"a move":        {func(f *Facts) { f.Topics.Reassigning = []string{"a"} }, []string{"warn operations: being reassigned"}},

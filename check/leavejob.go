@@ -22,10 +22,10 @@ func (e *evaluation) leaveJob() {
 	const when = "if no reassignment needs them, remove them: "
 	if topics := ordered.Keys(l.Throttled.Topics); len(topics) > 0 {
 		e.add(Warn, "throttles", when+problems.RemoveThrottles(topics[0]),
-			"%d topics have throttled replicas, which would stay throttled after the migration: %s", len(topics), joinFirst(topics))
+			"%s throttled replicas, which would stay throttled after the migration: %s", countHave(len(topics), "topic"), joinFirst(topics))
 	}
 	if brokers := ordered.Keys(l.Throttled.Brokers); len(brokers) > 0 {
 		e.add(Warn, "throttles", when+"`kafka-configs --entity-type brokers --delete-config`",
-			"%d brokers have a throttled rate, which would stay after the migration: %s", len(brokers), joinFirst(brokers))
+			"%s a throttled rate, which would stay after the migration: %s", countHave(len(brokers), "broker"), joinFirst(brokers))
 	}
 }

@@ -83,7 +83,7 @@ func TestCheckLeave(t *testing.T) {
 			"Batons: Baton 2000001 (one) is the active controller"},
 		{"no hold", "/baton/ids/2000001", "", "Batons: /baton/hold is not set"},
 		{"offline broker with replicas", topic, `{"version":3,"topic_id":"AAAAAAAAAAAAAAAAAAAAAg","partitions":{"0":[1,4]},"adding_replicas":{},"removing_replicas":{}}`,
-			"broker 4: is not registered, but has replicas of 1 partitions (orders)"},
+			"broker 4: is not registered, but has replicas of 1 partition (orders)"},
 		{"topic without id", topic, `{"version":2,"partitions":{"0":[1]},"adding_replicas":{},"removing_replicas":{}}`, "topics: 1 have no topic id"},
 		{"reassignment request", "/admin/reassign_partitions", `{"version":1,"partitions":[]}`, "operations: /admin/reassign_partitions has a request"},
 		{"election request", "/admin/preferred_replica_election", `{"version":1,"partitions":[]}`, "operations: /admin/preferred_replica_election has a request"},
