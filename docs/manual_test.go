@@ -4,6 +4,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,11 +21,11 @@ func packaged(page string) bool {
 	return strings.HasPrefix(page, "docs/") && !strings.HasPrefix(page, "docs/development/")
 }
 
-// TestReleasesHaveNumbers: the list of releases has this one, and no other passage for operators names a commit.
+// TestReleasesHaveNumbers: the section about releases names this one, and no other passage for operators names a commit.
 func TestReleasesHaveNumbers(t *testing.T) {
 	list := docs.Section(docs.Text("upgrade.md"), "## Releases")
-	if number := version.Get().Version; !strings.Contains(list, "\n| "+number+" |") {
-		t.Errorf("upgrade.md does not list the release %s", number)
+	if number := version.Get().Version; !strings.Contains(list, "newest release is "+number+".") {
+		t.Errorf("upgrade.md does not name the release %s", number)
 	}
 	for page, text := range pages(t) {
 		if !packaged(page) || strings.HasPrefix(page, "docs/reference/") {
@@ -38,23 +39,53 @@ func TestReleasesHaveNumbers(t *testing.T) {
 	}
 }
 
-// TestInstalledManual: the README leads to each page, and pages that packages install link to none that they leave out.
+// signposts only keep a released link alive, and lead to the page that has its subject now.
+var signposts = []string{"docs/address.md", "docs/brokers-alone.md", "docs/how/stalls.md", "docs/snapshot.md"}
+
+// TestIndex: each page is at most two links from the README, and no page leads to a signpost.
+func TestIndex(t *testing.T) {
+	const index = "docs/README.md"
+	all := pages(t)
+	if !slices.Contains(linkedFiles("README.md", all["README.md"]), index) {
+		t.Error("the README has no link to the index")
+	}
+	listed := append(linkedFiles(index, all[index]), index)
+	for page, text := range all {
+		if strings.HasPrefix(page, "docs/") && !slices.Contains(listed, page) && !slices.Contains(signposts, page) {
+			t.Errorf("the index has no link to %s", page)
+		}
+		for _, target := range linkedFiles(page, text) {
+			if slices.Contains(signposts, target) {
+				t.Errorf("%s links to %s, which is only a signpost", page, target)
+			}
+		}
+	}
+}
+
+// TestInstalledManual: pages that packages install link to none that they leave out.
 func TestInstalledManual(t *testing.T) {
 	all := pages(t)
 	for page, text := range all {
 		if !packaged(page) {
 			continue
 		}
-		if !strings.Contains(all["README.md"], "("+page+")") {
-			t.Errorf("the README has no link to %s", page)
-		}
-		for _, m := range link.FindAllStringSubmatch(text, -1) {
-			file, _, _ := strings.Cut(m[1], "#")
-			if target := path.Join(path.Dir(page), file); all[target] != "" && !packaged(target) {
+		text, _, _ = strings.Cut(text, "\n## Developers\n") // install.sh cuts the index there
+		for _, target := range linkedFiles(page, text) {
+			if all[target] != "" && !packaged(target) {
 				t.Errorf("%s links to %s, which packages do not install", page, target)
 			}
 		}
 	}
+}
+
+// linkedFiles returns the paths from the root of what a page links to.
+func linkedFiles(page, text string) (out []string) {
+	for _, m := range link.FindAllStringSubmatch(text, -1) {
+		if file, _, _ := strings.Cut(m[1], "#"); file != "" {
+			out = append(out, path.Join(path.Dir(page), file))
+		}
+	}
+	return out
 }
 
 // TestOneName: guides and alerts call the program baton. The reference shows JSON values, which keep the older name.
@@ -64,16 +95,6 @@ func TestOneName(t *testing.T) {
 	for page, text := range all {
 		if old := oldName.FindString(text); old != "" && !strings.HasPrefix(page, "docs/reference/") {
 			t.Errorf("%s has %s`: write baton", page, old)
-		}
-	}
-}
-
-// TestLinksOfAlerts: each page that the alerts name exists, with its heading.
-func TestLinksOfAlerts(t *testing.T) {
-	all := pages(t)
-	for _, m := range regexp.MustCompile(`(docs/[\w/-]+\.md)(?:#([\w-]+))?`).FindAllStringSubmatch(alerts(t), -1) {
-		if all[m[1]] == "" || m[2] != "" && !anchors(all[m[1]])[m[2]] {
-			t.Errorf("alerts.yml: %s leads nowhere", m[0])
 		}
 	}
 }

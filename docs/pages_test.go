@@ -61,7 +61,7 @@ var runners = map[string]string{
 	"docs/recovery.md": "cmd/controller.TestPages", "docs/upgrade.md": "cmd/controller.TestPages",
 	"docs/demo.md": "cmd/controller.TestDemoPage", "docs/balance.md": "cmd/controller.TestBalancePage",
 	"docs/connect.md": "cmd/controller.TestConnectPage", "docs/backup.md": "cmd/controller.TestBackupPage",
-	"docs/address.md": "cmd/controller.TestAddressPage", "README.md": "cmd/controller.TestReadme",
+	"README.md": "cmd/controller.TestReadme",
 }
 
 // reasons are why no test runs a block of commands: it needs systemd, or a package manager or root to install something, or it starts this

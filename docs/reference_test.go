@@ -27,11 +27,13 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write the generated pages")
 
-// TestReference: the pages in reference/ say what the code has. cmd/controller has the test of commands.md.
+// TestReference: the generated pages say what the code has. cmd/controller has the test of commands.md.
 func TestReference(t *testing.T) {
-	for name, text := range map[string]string{"settings.md": settingsPage(), "metrics.md": metricsPage(t), "snapshot.md": snapshotPage(t),
-		"waits.md": waitsPage(), "znodes.md": znodesPage(), "causes.md": causesPage(), "rare-cases.md": rareCasesPage()} {
-		path := filepath.Join("reference", name)
+	for path, text := range map[string]string{
+		"reference/settings.md": settingsPage(), "reference/metrics.md": metricsPage(t), "reference/snapshot.md": snapshotPage(t),
+		"reference/znodes.md": znodesPage(), "reference/causes.md": causesPage(),
+		"development/waits.md": waitsPage(), "development/rare-cases.md": rareCasesPage(),
+	} {
 		if err := docs.Generated(path, text, *rewrite); err != nil {
 			t.Error(err)
 		}
@@ -73,7 +75,7 @@ func causesPage() string {
 In an outage, a step at the wrong time can do more harm than the failure. These rules make the first step safe to follow:
 
 - **A cause that blocks repairs comes first:** the KDC, DNS, the network, ZooKeeper and the controller. While one of them does not work,
-  ~baton can-stop~ says no, and ~baton restart-order~ says why no broker should be restarted. The same holds while a broker with
+  ~baton can-stop~ says no, because a stopped broker might not be able to return. The same holds while a broker with
   replicas of the same partitions does not answer, which Baton notices within about 5 s.
 - **Safe steps come before those with a price.** The steps first bring hardware back, then give partitions a leader, and then replace lost
   replicas. A stop that ~baton can-stop~ refuses follows the safe steps, with the reason. A step that can lose records says so, and is last.
@@ -149,22 +151,37 @@ arguments of a process. Baton refuses them in ` + "`--set`" + ` and warns if eve
 A value can come from a config provider, as in a broker: ` + "`${file:/etc/kafka/values.properties:rack}`, `${dir:/etc/kafka/values:rack}` or `${env:RACK}`" + `. ` + "`config.providers`" + `
 lists the names, and ` + "`config.providers.NAME.class`" + ` has the class of each: ` + "`FileConfigProvider`, `DirectoryConfigProvider` or `EnvVarConfigProvider`" + ` of Kafka, with their
 parameters ` + "`allowed.paths` and `allowlist.pattern`" + `. Baton cannot run other classes. A reload reads these values again.
-
-**Connections.** ` + "`max.connections` and `ulimit -n`" + ` (minus a quarter, 1,024 at most) limit the number of clients; one whose requests Baton passes on to a broker counts
-twice. At the limit, Baton closes new connections of clients, and the log names the limit. 10 connections are reserved for each broker. At a broker, a Baton has up to three
-connections, and one for each client whose requests it passes on. ` + "`max.connections.per.ip`, `max.connection.creation.rate`" + ` and limits of single listeners have no effect.
-
-**Large requests** (over 256 KB) share ` + "`socket.request.max.bytes`" + ` for all brokers, and the same for all clients. Others wait for up to 30 s. They have to arrive at 256 KB/s or
-faster, and may name 4,000,000 topics, partitions and replicas.
-
-**Memory.** Garbage takes up to four times the memory in use while the total is below 250 MB, and less above, down to 40 % of it.
-In a container or a service with a memory limit, Baton also collects garbage at three quarters of that limit. In the environment,
-` + "`GOGC` replaces the first rule, and `GOMEMLIMIT` both." + `
 `)
+	b.WriteString(strings.ReplaceAll(settingsLimits, "~", "`"))
 	settingsTable(&b, "Baton's own settings", true)
 	settingsTable(&b, "Settings that brokers have, too", false)
 	return b.String()
 }
+
+const settingsLimits = `
+## Limits
+
+**Connections.** ~max.connections~ and ~ulimit -n~ limit the number of clients. Baton keeps a quarter of the file descriptors for itself, at
+most 1,024, and 10 connections for each broker. A client counts twice if Baton passes its requests on to a broker. At the limit, Baton closes
+new connections of clients, and the log names the limit. ~max.connections.per.ip~, ~max.connection.creation.rate~ and limits of single
+listeners have no effect.
+
+**Large requests.** Requests above 256 KB wait for up to 30 s while others use up ~socket.request.max.bytes~. All brokers together have
+that much, and so have all clients. Such a request has to arrive at 256 KB/s or faster, and may name 4,000,000 topics, partitions and
+replicas.
+
+**Memory.** Baton collects garbage more often as it grows, and at three quarters of the memory limit of its container or service. So set
+such a limit if memory is scarce. In the environment, ~GOGC~ replaces the first rule, and ~GOMEMLIMIT~ both.
+
+**Files.**
+
+| file | limit |
+|---|---|
+| ~clusters.yaml~, ~admin.users.file~, properties files and JAAS files | 1 MB each |
+| YAML | each key once in its mapping, no ~%TAG~ directive, 100,000 of the characters ~:,-?[{~, and 64 KiB for a list in ~clusters.yaml~ |
+| the patterns in a setting with principal rules | about 200,000 characters together, where ~a{9}~ counts as nine |
+| the values of config providers | 16 MiB together, with the files that they are read from |
+`
 
 // brokerKey matches the keys that Kafka or its JVM defines. All others are Baton's own.
 var brokerKey = regexp.MustCompile(`^(advertised|allow|alter|authorizer|auto\.(create|leader)|broker\.rack|connections?|control|` +

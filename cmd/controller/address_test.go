@@ -336,7 +336,12 @@ func TestAddressPage(t *testing.T) {
 	s.must(os.Chmod(s.file("baton", fmt.Sprintf("#!/bin/sh\n%s=1 exec %q \"$@\"\n", asController, self(t))), 0o700))
 	s.file("env-1", "export TMPDIR="+s.dir)
 	s.replace = []string{"zk1:2181/kafka", s.zooKeeper, "kafka1:9092", s.seed(), "10.0.0.5", "127.0.0.1"}
-	if out := s.run("address.md", docs.Text("address.md")); !strings.Contains(out, "2000002 is not in use") {
+	s.run("connect.md", docs.Section(docs.Text("connect.md"), "## From an address"))
+	const firstSettings = "```sh\n" + `baton config init --zookeeper zk1:2181/kafka > baton.properties
+sed -i 's/<host>/10.0.0.5/g' baton.properties
+baton check --config baton.properties
+` + "```\n"
+	if out := s.run("config init", firstSettings); !strings.Contains(out, "2000002 is not in use") {
 		t.Errorf("the file of `config init` was not checked:\n%s", out)
 	}
 }

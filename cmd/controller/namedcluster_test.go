@@ -111,7 +111,7 @@ func TestConnectPage(t *testing.T) {
 	s.must(os.Chmod(s.file("baton", fmt.Sprintf("#!/bin/sh\n%s=1 exec %q \"$@\"\n", asController, self(t))), 0o700))
 	s.file("env-1", "export TMPDIR="+s.dir+" HOME="+s.dir+" XDG_CONFIG_HOME=")
 	s.replace = []string{"kafka1:9093,kafka2:9093", s.seed(), "prod.properties", s.login[1], "~/", s.dir + "/"}
-	if out := s.run("connect.md", docs.Text("connect.md")); !strings.Contains(out, "skewed") {
+	if out := s.run("connect.md", docs.Section(docs.Text("connect.md"), "## Named clusters")); !strings.Contains(out, "skewed") {
 		t.Errorf("the topics are missing:\n%s", out)
 	}
 }

@@ -124,7 +124,7 @@ func TestRules(t *testing.T) {
 }
 
 func TestManualHasTheRulesInTheirOrder(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/how/log-comparison.md")
+	page, err := os.ReadFile("../../../docs/development/rules.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -185,8 +185,8 @@ var All = []Group{
 	{"A request to a broker, or an answer", []Wait{{
 		For: "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor. " +
 			"A slow successor's less urgent requests wait, too, for up to " + duration(SilentBrokerMS) + " after its last response.",
-		Limit: duration(SilentBrokerMS) + " and a tick, and after a slow response up to " + duration(SlowBrokerMS) + "; " +
-			duration(2*LeaderFirstMS) + " and a tick if the awaited broker is stalled, or has rejected or lost a request",
+		Limit: duration(SilentBrokerMS) + " and a tick, or up to " + duration(SlowBrokerMS) + " after a slow response. A broker that is " +
+			"stalled, or has rejected or lost a request, has only " + duration(2*LeaderFirstMS) + " and a tick.",
 		From: "the start of the awaited broker's current request; the shorter limit from the write of the state",
 		Then: "The request is sent.",
 	}, {
@@ -202,12 +202,12 @@ var All = []Group{
 	}, {
 		For: "Brokers confirm one portion of a controlled shutdown, a drain or a large election before the next one is written. " +
 			"The old leaders serve meanwhile. A partition waits only while its leader answers, and in a shutdown its whole ISR.",
-		Limit: duration(SlowBrokerMS) + " for a silent leader, and for any silent broker in a shutdown, but " +
-			duration(SilentBrokerMS) + " for the one that shuts down; " +
-			duration(PlannedChangesMS) + " for all, and at most half of the time-out of ElectLeaders",
+		Limit: "A leader has " + duration(SlowBrokerMS) + " for a portion. So has every broker in a shutdown, but the one that stops has " +
+			duration(SilentBrokerMS) + ". All portions together have " + duration(PlannedChangesMS) +
+			", and at most half of the time-out of ElectLeaders.",
 		From: "the start of its request, and of the first portion",
-		Then: "The next portion is written, and at the last limit all that wait. After a portion of " + duration(SilentBrokerMS) +
-			", a shutdown moves all its leaders, and then shrinks all its ISRs.",
+		Then: "The next portion is written, or all of them when their common time is up. If a portion of a shutdown has taken " +
+			duration(SilentBrokerMS) + ", Baton moves all remaining leaders, and then shrinks all ISRs.",
 	}, {
 		For:   "The new leaders answer before a broker that shuts down gets its answer.",
 		Limit: duration(ShutdownMS) + " and a tick",
@@ -215,8 +215,8 @@ var All = []Group{
 		Then:  "The broker gets its answer.",
 	}, {
 		For: "All connected brokers know new partitions before the client that asked for them gets its answer.",
-		Limit: duration(AnswerMS) + ", or half as long as brokers have needed until then, and at most half of the client's time-out; " +
-			"that half while two of their leaders do not know them, and the whole time-out while no broker does",
+		Limit: duration(AnswerMS) + ", or half of the time that brokers have needed so far, but at most half of the client's time-out. " +
+			"Baton uses all of that half while two of the leaders lack their partitions, and the whole time-out while all brokers do.",
 		From: "the last confirmation by a broker of one of them, or of any new log while it lacks one of them",
 		Then: "The client gets its answer. That is REQUEST_TIMED_OUT if no broker knows them.",
 	}, {

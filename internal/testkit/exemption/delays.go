@@ -68,5 +68,5 @@ var (
 			"partition is offline until it returns. With inter-broker protocol 2.7 or later, Kafka's controller on another broker would "+
 			"not get the request, and would keep the ISR.",
 		"The same request is right if the followers have failed. So Baton refuses it only [for a proven "+
-			"stall](../how/stalls.md#what-baton-does), and with `min.insync.replicas` above 1.")
+			"stall](../broker-fails.md#a-broker-is-stalled), and with `min.insync.replicas` above 1.")
 )

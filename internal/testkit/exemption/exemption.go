@@ -1,6 +1,6 @@
 // Package exemption has the table of what the simulations allow or avoid although an invariant forbids it. An exemption can hide a defect,
-// so each row says what an operator would see and why, and a run of seeds prints how often it was used. docs/reference/rare-cases.md is
-// made from the table.
+// so each row says what an operator would see and why, and a run of seeds prints how often it was used. docs/development/rare-cases.md
+// is made from the table.
 package exemption
 
 import (
@@ -19,7 +19,7 @@ const (
 	Defect  Kind = "defect"  // a general rule would remove it
 )
 
-// Case is a row of the manual. Its texts are whole sentences in Markdown, with links from docs/reference.
+// Case is a row of the manual. Its texts are whole sentences in Markdown, with links from docs/development.
 type Case struct {
 	Kind      Kind
 	What, Why string
