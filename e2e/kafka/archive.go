@@ -101,12 +101,21 @@ func archiveABroker(ctx context.Context, version, path string) error {
 	}
 	defer env.Close()
 	tmp := path + ".tmp"
-	c, err := New(ctx, env, Options{Version: version, Brokers: 1, archive: tmp,
-		Overrides: map[string]string{"controlled.shutdown.enable": "false"}}) // there is no other broker to move leaders to
+	o := Options{Version: version, Brokers: 1, archive: tmp,
+		Overrides: map[string]string{"controlled.shutdown.enable": "false"}} // there is no other broker to move leaders to
+	var c interface {
+		Create(context.Context, NewTopic) error
+		Broker(id int) *Broker
+	}
+	if AtLeast(version, 4, 0) {
+		c, err = NewKRaft(ctx, env, o)
+	} else {
+		c, err = New(ctx, env, o)
+	}
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(c.CreateTopic(ctx, "archived", 1, 1), c.Broker(1).Terminate(ctx)); err != nil {
+	if err := errors.Join(c.Create(ctx, NewTopic{Name: "archived", Partitions: 1, Factor: 1}), c.Broker(1).Terminate(ctx)); err != nil {
 		return err
 	}
 	return os.Rename(tmp, path)

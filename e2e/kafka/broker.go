@@ -41,6 +41,15 @@ func (e endpoint) advertised() string {
 }
 
 func (c *Cluster) newBroker(env Env, id int, classpath string) (*Broker, error) {
+	b, err := c.prepareBroker(env, id)
+	if err != nil {
+		return nil, err
+	}
+	return b, b.firstStart(env, classpath)
+}
+
+// prepareBroker gives a broker its directories, ports and configuration.
+func (c *Cluster) prepareBroker(env Env, id int) (*Broker, error) {
 	b := &Broker{id: id, cluster: c, watcher: c.Watcher, dir: filepath.Join(env.TempDir(), "broker-"+strconv.Itoa(id))}
 	data := b.dir
 	if c.dataDir != "" {
@@ -99,13 +108,13 @@ func (c *Cluster) newBroker(env Env, id int, classpath string) (*Broker, error) 
 		"kafka.log.LogCleaner":      "WARN",
 		"org.apache.kafka.common.u": "WARN",
 	})
-	if err != nil {
-		return nil, err
-	}
-	name := "broker-" + strconv.Itoa(id)
-	b.Process, err = StartProcess(env, name, filepath.Join(c.logDir, name+".log"),
-		b.command(classpath)...)
 	return b, err
+}
+
+func (b *Broker) firstStart(env Env, classpath string) (err error) {
+	name := "broker-" + strconv.Itoa(b.id)
+	b.Process, err = StartProcess(env, name, filepath.Join(b.cluster.logDir, name+".log"), b.command(classpath)...)
+	return err
 }
 
 func (b *Broker) command(classpath string) []string {
@@ -134,7 +143,6 @@ func (c *Cluster) brokerProperties(b *Broker) properties {
 	internalReplicas := strconv.Itoa(min(3, c.opts.Brokers))
 	p := properties{
 		"broker.id":                                strconv.Itoa(b.id),
-		"zookeeper.connect":                        c.ConnectString(),
 		"zookeeper.session.timeout.ms":             strconv.Itoa(int(c.opts.BrokerSession.Milliseconds())),
 		"zookeeper.connection.timeout.ms":          "30000",
 		"listeners":                                strings.Join(listen, ","),
@@ -169,6 +177,8 @@ func (c *Cluster) brokerProperties(b *Broker) properties {
 	}
 	if b.zooKeeper != nil {
 		p["zookeeper.connect"] = b.zooKeeper.Addr() + c.opts.Chroot
+	} else if c.ZooKeeper != nil {
+		p["zookeeper.connect"] = c.ConnectString()
 	}
 	p.merge(b.protocol)
 	p.merge(c.opts.authorizerProperties())

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Quorum is a KRaft controller to which a cluster can migrate. It is the only one of its quorum.
+// Quorum is a KRaft controller, to which a cluster can migrate. It is the only one of its quorum.
 type Quorum struct {
 	*Process
 	cluster    *Cluster
@@ -26,39 +26,51 @@ const controllerListener = "CONTROLLER"
 // StartQuorum starts a KRaft controller that waits for the cluster to migrate. epoch is that of its metadata log: each election raises it,
 // so that a quorum with a long history begins with a high one.
 func (c *Cluster) StartQuorum(ctx context.Context, epoch int) (*Quorum, error) {
-	ports, err := ReservePorts(c.env, 1)
+	q, err := c.newQuorum()
 	if err != nil {
 		return nil, err
 	}
-	q := &Quorum{cluster: c, port: ports[0], dir: filepath.Join(c.env.TempDir(), "quorum-"+strconv.Itoa(ports[0]))}
-	if err := os.MkdirAll(q.dir, 0o755); err != nil {
-		return nil, err
-	}
-	q.properties = filepath.Join(q.dir, "controller.properties")
 	if err := q.configure(true); err != nil {
 		return nil, err
 	}
 	if err := q.format(ctx, epoch); err != nil {
 		return nil, err
 	}
-	log4j, err := writeLog4j(q.dir, "INFO", map[string]string{"kafka.server.KafkaConfig": "WARN", "org.apache.zookeeper": "WARN"})
+	return q, q.start(ctx)
+}
+
+func (c *Cluster) newQuorum() (*Quorum, error) {
+	ports, err := ReservePorts(c.env, 1)
 	if err != nil {
 		return nil, err
 	}
-	o := c.opts
+	q := &Quorum{cluster: c, port: ports[0], dir: filepath.Join(c.env.TempDir(), "quorum-"+strconv.Itoa(ports[0]))}
+	q.properties = filepath.Join(q.dir, "controller.properties")
+	return q, os.MkdirAll(q.dir, 0o755)
+}
+
+// addr is on the host that has, or would have, ZooKeeper.
+func (q *Quorum) addr() string { return Host{address: q.cluster.opts.ZooKeeper.address}.Addr(q.port) }
+
+func (q *Quorum) start(ctx context.Context) error {
+	log4j, err := writeLog4j(q.dir, "INFO", map[string]string{"kafka.server.KafkaConfig": "WARN", "org.apache.zookeeper": "WARN"})
+	if err != nil {
+		return err
+	}
+	c, o := q.cluster, q.cluster.opts
 	q.Process, err = StartProcess(c.env, "quorum", filepath.Join(c.logDir, "quorum-"+strconv.Itoa(q.port)+".log"),
 		javaCommand(jvm(o.BrokerHeapMB, o.Shipped, c.classpath), log4j, c.classpath, "kafka.Kafka", q.properties)...)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return q, q.waitListening(ctx, loopback(q.port))
+	return q.waitListening(ctx, q.addr())
 }
 
-func (q *Quorum) configure(migrate bool) error {
+func (q *Quorum) settings() properties {
 	p := properties{
 		"process.roles": "controller",
 		"node.id":       strconv.Itoa(QuorumID),
-		"listeners":     controllerListener + "://" + loopback(q.port),
+		"listeners":     controllerListener + "://" + q.addr(),
 		"log.dirs":      filepath.Join(q.dir, "data"),
 		// How brokers and controllers reach each other.
 		"inter.broker.listener.name":               Internal,
@@ -66,6 +78,11 @@ func (q *Quorum) configure(migrate bool) error {
 		"transaction.state.log.replication.factor": "1",
 	}
 	p.merge(q.voters())
+	return p
+}
+
+func (q *Quorum) configure(migrate bool) error {
+	p := q.settings()
 	if migrate {
 		p["zookeeper.metadata.migration.enable"] = "true"
 		p["zookeeper.connect"] = q.cluster.ConnectString()
@@ -80,7 +97,7 @@ func (q *Quorum) voters() properties {
 		protocols = append(protocols, name+":PLAINTEXT")
 	}
 	return properties{
-		"controller.quorum.voters":       fmt.Sprintf("%d@%s", QuorumID, loopback(q.port)),
+		"controller.quorum.voters":       fmt.Sprintf("%d@%s", QuorumID, q.addr()),
 		"controller.listener.names":      controllerListener,
 		"listener.security.protocol.map": strings.Join(protocols, ","),
 	}
@@ -92,10 +109,8 @@ func (q *Quorum) format(ctx context.Context, epoch int) error {
 	if err != nil {
 		return err
 	}
-	// The id can begin with a hyphen.
-	r, err := q.cluster.Tool(ctx, "kafka.tools.StorageTool", "format", "--cluster-id="+clusterID, "--release-version", q.cluster.opts.IBP, "--config", q.properties)
-	if err != nil || r.ExitCode != 0 {
-		return fmt.Errorf("format the quorum's directory: exit code %d, %w\n%s%s", r.ExitCode, err, r.Stdout, r.Stderr)
+	if err := q.cluster.formatStorage(ctx, clusterID, q.properties, "--release-version", q.cluster.opts.IBP); err != nil {
+		return err
 	}
 	dir := filepath.Join(q.dir, "data", "__cluster_metadata-0")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -103,6 +118,16 @@ func (q *Quorum) format(ctx context.Context, epoch int) error {
 	}
 	state := fmt.Sprintf(`{"clusterId":"","leaderId":-1,"leaderEpoch":%d,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":%d}],"data_version":0}`, epoch, QuorumID)
 	return os.WriteFile(filepath.Join(dir, "quorum-state"), []byte(state), 0o644)
+}
+
+// formatStorage runs kafka-storage for the node with this configuration file.
+func (c *Cluster) formatStorage(ctx context.Context, clusterID, config string, more ...string) error {
+	args := append([]string{"format", "--cluster-id=" + clusterID, "--config", config}, more...) // The id can begin with a hyphen.
+	r, err := c.Tool(ctx, "kafka.tools.StorageTool", args...)
+	if err == nil && r.ExitCode != 0 {
+		err = fmt.Errorf("format the directories in %s: exit code %d\n%s%s", config, r.ExitCode, r.Stdout, r.Stderr)
+	}
+	return err
 }
 
 // Finalize ends the migration: the controller restarts without ZooKeeper.
@@ -113,7 +138,7 @@ func (q *Quorum) Finalize(ctx context.Context) error {
 	if err := q.Restart(ctx); err != nil {
 		return err
 	}
-	return q.waitListening(ctx, loopback(q.port))
+	return q.waitListening(ctx, q.addr())
 }
 
 // BecomeMigrating restarts the broker with zookeeper.metadata.migration.enable.
@@ -127,8 +152,8 @@ func (b *Broker) BecomeMigrating(ctx context.Context, q *Quorum) error {
 	return b.Restart(ctx)
 }
 
-// BecomeKRaft restarts the broker in KRaft mode, in which it is not registered in ZooKeeper.
-func (b *Broker) BecomeKRaft(ctx context.Context, q *Quorum) error {
+// kraftProperties are the broker's settings in KRaft mode.
+func (b *Broker) kraftProperties(q *Quorum) properties {
 	p := b.cluster.brokerProperties(b)
 	p.merge(q.voters())
 	for key := range p {
@@ -139,7 +164,12 @@ func (b *Broker) BecomeKRaft(ctx context.Context, q *Quorum) error {
 	delete(p, "broker.id")
 	delete(p, "inter.broker.protocol.version")
 	p["process.roles"], p["node.id"] = "broker", strconv.Itoa(b.id)
-	if err := p.write(b.properties); err != nil {
+	return p
+}
+
+// BecomeKRaft restarts the broker in KRaft mode, in which it is not registered in ZooKeeper.
+func (b *Broker) BecomeKRaft(ctx context.Context, q *Quorum) error {
+	if err := b.kraftProperties(q).write(b.properties); err != nil {
 		return err
 	}
 	if err := b.Process.Restart(ctx); err != nil {

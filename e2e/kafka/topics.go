@@ -59,7 +59,14 @@ func (c *Cluster) CreateTopicOn(ctx context.Context, topic string, assignment ..
 func (c *Cluster) Create(ctx context.Context, topic NewTopic) error {
 	ctx, cancel := deadline(ctx, 2*time.Minute)
 	defer cancel()
-	client, err := kgo.NewClient(append(ClientOptions(c.Seeds()...), kgo.AlwaysRetryEOF())...)
+	if err := requestTopic(ctx, c.Seeds(), topic); err != nil {
+		return err
+	}
+	return c.WaitISRFull(ctx, topic.Name)
+}
+
+func requestTopic(ctx context.Context, seeds []string, topic NewTopic) error {
+	client, err := kgo.NewClient(append(ClientOptions(seeds...), kgo.AlwaysRetryEOF())...)
 	if err != nil {
 		return err
 	}
@@ -78,7 +85,7 @@ func (c *Cluster) Create(ctx context.Context, topic NewTopic) error {
 			return fmt.Errorf("create topic %s: %w: %s", t.Topic, err, message)
 		}
 	}
-	return c.WaitISRFull(ctx, topic.Name)
+	return nil
 }
 
 // The topics of the coordinators.
@@ -90,11 +97,18 @@ const (
 // CreateInternalTopics gives the clients the same coordinators in each cluster. Brokers would place these topics at random, and the same
 // incident would then hit a coordinator under one controller only.
 func (c *Cluster) CreateInternalTopics(ctx context.Context, replicas [][]int32) error {
-	compact := "compact"
-	for _, name := range []string{OffsetsTopic, TransactionsTopic} {
-		if err := c.Create(ctx, NewTopic{Name: name, Replicas: replicas, Configs: map[string]*string{"cleanup.policy": &compact}}); err != nil {
+	for _, topic := range InternalTopics(replicas) {
+		if err := c.Create(ctx, topic); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// InternalTopics returns the topics that CreateInternalTopics creates.
+func InternalTopics(replicas [][]int32) []NewTopic {
+	compact := map[string]*string{"cleanup.policy": kmsg.StringPtr("compact")}
+	return []NewTopic{
+		{Name: OffsetsTopic, Replicas: replicas, Configs: compact}, {Name: TransactionsTopic, Replicas: replicas, Configs: compact},
+	}
 }

@@ -311,10 +311,11 @@ func (r *Reads) partitions(topic string, ok func([]int, PartitionState) bool) (s
 
 // WaitISRFull waits until every partition of the topics has a leader and all its replicas in sync.
 func (w *Watcher) WaitISRFull(ctx context.Context, topics ...string) error {
-	return w.WaitPartitions(ctx, "the ISR of "+strings.Join(topics, ", ")+" to be full", topics,
-		func(replicas []int, s PartitionState) bool {
-			return s.Leader >= 0 && len(s.ISR) == len(replicas)
-		})
+	return w.WaitPartitions(ctx, "the ISR of "+strings.Join(topics, ", ")+" to be full", topics, fullISR)
+}
+
+func fullISR(replicas []int, s PartitionState) bool {
+	return s.Leader >= 0 && len(s.ISR) == len(replicas)
 }
 
 // WaitNotLeading waits until the broker leads none of the topics' partitions.
