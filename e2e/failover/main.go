@@ -1,9 +1,11 @@
-// Command failover measures how long writes wait after the process of a broker has ended: from kill -9 until every partition has
-// acknowledged a record that was sent after it (acks=all). It does so under Kafka's own controller and under Baton, on three real brokers
-// with default time-outs and a producer with the default settings of Kafka's Java client, and prints a table. At the end of each row,
-// the producer reads all records back.
+// Command failover measures how long writes wait after a broker has failed: until every partition has acknowledged a record that was sent
+// after the failure (acks=all). It also measures the time until another broker's metadata names a live leader for every partition. It does
+// so under Kafka's own controller, under Baton and under KRaft, on three real brokers with default time-outs and a producer with the
+// default settings of Kafka's Java client, and prints a table. At the end of each row, the producer reads all records back.
 //
-// In cluster 4, the broker's host vanishes with the process, as a pod does. It runs in network namespaces, and only on request.
+// KRaft has a cluster of its own, with one separate controller that never fails, as ZooKeeper does not.
+//
+// In clusters 4 and 7, the broker's host vanishes (failure.go). They run in network namespaces, and only on request.
 //
 // Between two kills, the broker is restarted and becomes the preferred leader of a third of the partitions again. So that this takes seconds,
 // the command ends the registration of the dead broker as soon as its time has been taken.
@@ -22,8 +24,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"baton/e2e/batonproc"
 	"baton/e2e/javaprog"
 	"baton/e2e/kafka"
@@ -38,35 +38,46 @@ type setting struct {
 	partitions int    // of both topics together
 	dir        string // where the files of the cluster are: empty is the usual temporary directory
 	interval   int    // milliseconds between two records of a partition
-	// kills is how often a broker is killed under each controller, at most. Under Kafka's own, a kill takes half a minute.
-	kafka, baton int
-	together     bool // also kill the active controller together with a broker
-	vanish       bool // the broker's host vanishes with it, so that nothing refuses connections
+	kills      kills
+	together   bool // also kill the active controller together with a broker, except under KRaft
+	failure    failure
+	session    time.Duration // of the brokers in ZooKeeper
 }
+
+// kills is how often a broker fails under each controller, at most. Under Kafka's own, a kill takes half a minute.
+type kills struct{ kafka, baton, kraft int }
+
+// Kafka's default sessions.
+const (
+	zooKeeperSession = 18 * time.Second
+	kraftSession     = 9 * time.Second
+)
 
 var settings = []setting{
-	{"60 partitions", 60, kafka.InMemory(), 100, 10, 10, true, false},
-	{"1,000 partitions", 1000, kafka.InMemory(), 2000, 3, 5, false, false},
-	{"60 partitions, files on disk", 60, "", 100, 3, 5, false, false},
-	{"60 partitions, its host vanishes", 60, kafka.InMemory(), 100, 5, 5, false, true},
+	{"60 partitions", 60, kafka.InMemory(), 100, kills{10, 10, 10}, true, killed, zooKeeperSession},
+	{"1,000 partitions", 1000, kafka.InMemory(), 2000, kills{3, 5, 3}, false, killed, zooKeeperSession},
+	{"60 partitions, files on disk", 60, "", 100, kills{3, 5, 3}, false, killed, zooKeeperSession},
+	{"60 partitions, its host vanishes", 60, kafka.InMemory(), 100, kills{5, 5, 5}, false, removed, zooKeeperSession},
+	{"60 partitions, frozen", 60, kafka.InMemory(), 100, kills{5, 5, 5}, false, frozen, zooKeeperSession},
+	{"60 partitions, frozen, a session of 9 s", 60, kafka.InMemory(), 100, kills{baton: 5}, false, frozen, kraftSession},
+	{"60 partitions, its host loses power", 60, kafka.InMemory(), 100, kills{5, 5, 5}, false, powerless, zooKeeperSession},
 }
 
-// row is a line of the table.
-type row struct {
-	what, controller           string
-	took                       []time.Duration
-	acknowledged, lost, others int64
-}
-
-func (r row) String() string {
-	slices.Sort(r.took)
-	n := len(r.took)
-	if n == 0 {
-		return fmt.Sprintf("| %s | %s | | | | 0 | | |", r.what, r.controller)
+// chosen returns the settings that the flags ask for.
+func chosen(numbers, controllers string, most int) (out []setting) {
+	limit := func(controller string, n int) int {
+		if !strings.Contains(controllers, controller) {
+			return 0
+		}
+		return min(n, most)
 	}
-	median := (r.took[(n-1)/2] + r.took[n/2]) / 2
-	return fmt.Sprintf("| %s | %s | %d | %.2f | %.2f | %.2f | %d | %d |", r.what, r.controller, n, median.Seconds(), r.took[0].Seconds(), r.took[n-1].Seconds(),
-		r.acknowledged, r.lost)
+	for i, s := range settings {
+		if strings.Contains(numbers, fmt.Sprint(i+1)) {
+			s.kills = kills{limit("kafka", s.kills.kafka), limit("baton", s.kills.baton), limit("kraft", s.kills.kraft)}
+			out = append(out, s)
+		}
+	}
+	return out
 }
 
 func main() {
@@ -77,69 +88,89 @@ func main() {
 }
 
 func run() error {
-	kills := flag.Int("kills", 10, "how often a broker is killed in each row at most")
-	only := flag.String("settings", "1,2,3", "clusters: 1 has 60 partitions, 2 has 1,000 partitions, 3 has its files on disk, in 4 the broker's host vanishes (needs root)")
-	who := flag.String("controllers", "kafka,baton", "which controllers are measured")
+	most := flag.Int("kills", 10, "how often a broker fails in each row at most")
+	only := flag.String("settings", "1,2,3,5,6", "clusters: 1 has 60 partitions, 2 has 1,000 partitions, 3 has its files on disk; "+
+		"in 5 the broker freezes, in 6 too, under Baton with KRaft's session of 9 s; "+
+		"with root: in 4 the host vanishes after the process has ended, in 7 it loses power")
+	who := flag.String("controllers", "kafka,baton,kraft", "which controllers are measured")
 	keep := flag.Bool("keep", false, "keep the logs in e2e/logs")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	for i, s := range settings {
-		if s.vanish && strings.Contains(*only, fmt.Sprint(i+1)) {
-			if err := enterNamespace(ctx); err != nil {
-				return err
-			}
+	todo := chosen(*only, *who, *most)
+	var network hosts
+	if slices.ContainsFunc(todo, func(s setting) bool { return s.failure.needsHosts() }) {
+		if err := enterNamespace(ctx, strings.Contains(*who, "kraft")); err != nil {
+			return err
+		}
+		env, err := kafka.NewRun("hosts", say)
+		if err != nil {
+			return err
+		}
+		defer env.Close()
+		if network, err = addHosts(env); err != nil {
+			return err
 		}
 	}
 	var rows []row
 	var failed error
-	for i, s := range settings {
-		if !strings.Contains(*only, fmt.Sprint(i+1)) {
-			continue
-		}
-		s.kafka, s.baton = min(s.kafka, *kills), min(s.baton, *kills)
-		if !strings.Contains(*who, "kafka") {
-			s.kafka = 0
-		}
-		if !strings.Contains(*who, "baton") {
-			s.baton = 0
-		}
-		got, err := s.measure(ctx, *keep)
-		rows = append(rows, got...)
-		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("%s: %w", s.name, err))
+	for _, s := range todo {
+		for _, kraft := range []bool{false, true} {
+			got, err := s.measure(ctx, network, kraft, *keep)
+			rows = append(rows, got...)
+			if err != nil {
+				failed = errors.Join(failed, fmt.Errorf("%s: %w", s.name, err))
+			}
 		}
 	}
-	fmt.Println("| killed | controller | kills | median (s) | minimum | maximum | records acknowledged | lost |\n|---|---|---|---|---|---|---|---|")
+	fmt.Println(header)
 	for _, r := range rows {
 		fmt.Println(r)
 		if r.lost+r.others > 0 {
 			failed = errors.Join(failed, fmt.Errorf("%s, %s: %d records lost, %d failed or there twice", r.what, r.controller, r.lost, r.others))
 		}
 	}
+	fmt.Printf("\nKafka %s on ZooKeeper, and Kafka %s on KRaft.\n", kafka.DefaultVersion, kafka.KRaftVersion)
 	return failed
 }
+
+// cluster is what a cluster on ZooKeeper and one on KRaft have in common.
+type cluster interface {
+	Seeds() []string
+	Broker(id int) *kafka.Broker
+	Create(context.Context, kafka.NewTopic) error
+	WaitISRFull(ctx context.Context, topics ...string) error
+	WaitPartitions(ctx context.Context, what string, topics []string, ok func(replicas []int, s kafka.PartitionState) bool) error
+}
+
+const brokers = 3
 
 // site is a running cluster.
 type site struct {
 	setting
-	*kafka.Cluster
-	env    *kafka.Run
-	batons []*batonproc.Baton
-	topics []string
-	next   int // broker to kill
-
-	// Only where hosts vanish:
-	network     *kafka.Network
-	brokerHosts []kafka.Host
-	batonHosts  [3]kafka.Host
+	cluster
+	zooKeeper *kafka.Cluster // One of these two is the cluster, and the other one is nil.
+	kraft     *kafka.KRaft
+	env       *kafka.Run
+	batons    []*batonproc.Baton
+	topics    []string
+	next      int   // broker to kill
+	hosts     hosts // only if they vanish
 }
 
 func say(format string, args ...any) {
 	fmt.Fprintf(os.Stderr, time.Now().Format("15:04:05.000 ")+format+"\n", args...)
 }
 
-func (s setting) measure(ctx context.Context, keep bool) (rows []row, err error) {
+// measure returns the rows of one cluster: that on KRaft, or that on ZooKeeper, which serves Kafka's controller and then Baton.
+func (s setting) measure(ctx context.Context, network hosts, kraft, keep bool) (rows []row, err error) {
+	name, kills := "failover", s.kills.kafka+s.kills.baton
+	if kraft {
+		name, kills = "failover-kraft", s.kills.kraft
+	}
+	if kills <= 0 {
+		return nil, nil
+	}
 	if s.dir != "" {
 		if _, err := os.Stat(s.dir); err != nil {
 			say("%v: the files of the cluster are on disk", err)
@@ -148,7 +179,7 @@ func (s setting) measure(ctx context.Context, keep bool) (rows []row, err error)
 	}
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute)
 	defer cancel()
-	env, err := kafka.NewRunIn(s.dir, "failover", say)
+	env, err := kafka.NewRunIn(s.dir, name, say)
 	if err != nil {
 		return nil, err
 	}
@@ -160,43 +191,45 @@ func (s setting) measure(ctx context.Context, keep bool) (rows []row, err error)
 	}()
 	say("%s: the cluster is starting", s.name)
 	at := &site{setting: s, env: env}
-	if err := at.start(ctx); err != nil {
+	if s.failure.needsHosts() {
+		at.hosts = network
+	}
+	if err := at.start(ctx, kraft); err != nil {
 		return nil, err
 	}
-	if s.kafka > 0 {
-		if rows, err = at.rows(ctx, rows, "Kafka", s.kafka); err != nil {
+	if kraft {
+		return at.rows(ctx, nil, "KRaft", s.kills.kraft)
+	}
+	if s.kills.kafka > 0 {
+		if rows, err = at.rows(ctx, rows, "Kafka", s.kills.kafka); err != nil {
 			return rows, err
 		}
 	}
-	if s.baton > 0 {
+	if s.kills.baton > 0 {
 		if err := at.startBatons(ctx); err != nil {
 			return rows, err
 		}
-		rows, err = at.rows(ctx, rows, "Baton", s.baton)
+		rows, err = at.rows(ctx, rows, "Baton", s.kills.baton)
 	}
 	return rows, err
 }
 
-func (s *site) start(ctx context.Context) (err error) {
-	if s.vanish {
-		if err := s.addHosts(); err != nil {
-			return err
-		}
+func (s *site) start(ctx context.Context, kraft bool) (err error) {
+	o := kafka.Options{Brokers: brokers, Hosts: s.hosts.brokers, Overrides: map[string]string{"replica.lag.time.max.ms": "30000"}}
+	if kraft {
+		s.kraft, err = kafka.NewKRaft(ctx, s.env, o)
+		s.cluster = s.kraft
+	} else {
+		o.Version, o.BrokerSession = kafka.DefaultVersion, s.session
+		s.zooKeeper, err = kafka.New(ctx, s.env, o)
+		s.cluster = s.zooKeeper
 	}
-	s.Cluster, err = kafka.New(ctx, s.env, kafka.Options{
-		Hosts:   s.brokerHosts,
-		Version: kafka.DefaultVersion, BrokerSession: 18 * time.Second, Overrides: map[string]string{"replica.lag.time.max.ms": "30000"},
-	})
 	if err != nil {
 		return err
 	}
 	for _, topic := range []string{"orders", "payments"} {
 		s.topics = append(s.topics, topic)
-		err := s.CreateTopic(ctx, topic, s.partitions/2, 3)
-		if errors.Is(err, kerr.RequestTimedOut) { // the controller continues
-			err = s.WaitISRFull(ctx, topic)
-		}
-		if err != nil {
+		if err := s.Create(ctx, kafka.NewTopic{Name: topic, Partitions: int32(s.partitions / 2), Factor: brokers}); err != nil {
 			return err
 		}
 	}
@@ -206,7 +239,8 @@ func (s *site) start(ctx context.Context) (err error) {
 // startBatons starts three Batons. The first one takes the role from a broker.
 func (s *site) startBatons(ctx context.Context) error {
 	for i := range 3 {
-		b, err := batonproc.New(ctx, s.env, batonproc.Options{Cluster: s.Cluster, ID: batonproc.FirstID + i, Host: s.batonHosts[i], Sets: map[string]string{"journal.dir": s.env.TempDir()}})
+		b, err := batonproc.New(ctx, s.env, batonproc.Options{Cluster: s.zooKeeper, ID: batonproc.FirstID + i, Host: s.hosts.batons[i],
+			Sets: map[string]string{"journal.dir": s.env.TempDir()}})
 		if err != nil {
 			return err
 		}
@@ -226,7 +260,7 @@ func (s *site) startBatons(ctx context.Context) error {
 func (s *site) rows(ctx context.Context, rows []row, controller string, kills int) ([]row, error) {
 	r, err := s.row(ctx, row{what: "a broker; " + s.name, controller: controller}, kills, false)
 	rows = append(rows, r)
-	if err != nil || !s.together {
+	if err != nil || !s.together || s.kraft != nil {
 		return rows, err
 	}
 	r, err = s.row(ctx, row{what: "a broker and the active controller; " + s.name, controller: controller}, kills, true)
@@ -242,7 +276,7 @@ func (s *site) row(ctx context.Context, r row, kills int, together bool) (row, e
 	}
 	defer run.Close()
 	defer context.AfterFunc(ctx, run.Close)() // an interrupt ends the producer, which may be waiting
-	w, err := javaprog.New(ctx, run, s.Version(), "Writer", map[string][]byte{"Writer.java": writerSource})
+	w, err := javaprog.New(ctx, run, kafka.DefaultVersion, "Writer", map[string][]byte{"Writer.java": writerSource})
 	if err != nil {
 		return r, err
 	}
@@ -253,11 +287,11 @@ func (s *site) row(ctx context.Context, r row, kills int, together bool) (row, e
 		if err := s.waitSteady(ctx, w); err != nil {
 			return r, err
 		}
-		took, err := s.kill(ctx, w, together)
+		writes, leaders, err := s.kill(ctx, w, together)
 		if err != nil {
 			return r, err
 		}
-		r.took = append(r.took, took)
+		r.writes, r.leaders = append(r.writes, writes), append(r.leaders, leaders)
 	}
 	answer, err := w.Ask("stop")
 	if err != nil {
@@ -307,58 +341,85 @@ func (s *site) waitSteady(ctx context.Context, w *javaprog.Program) error {
 	return ctx.Err()
 }
 
-// kill ends a broker, or a broker and the active controller, and restores the cluster.
-func (s *site) kill(ctx context.Context, w *javaprog.Program, together bool) (time.Duration, error) {
-	held, err := s.WaitController(ctx, nil)
-	if err != nil {
-		return 0, err
+// victims returns the next broker that fails, and the active Baton if that fails with it.
+func (s *site) victims(ctx context.Context, together bool) (broker *kafka.Broker, baton *batonproc.Baton, err error) {
+	s.next = s.next%brokers + 1
+	if s.kraft != nil {
+		return s.Broker(s.next), nil, nil
 	}
-	var baton *batonproc.Baton
-	s.next = s.next%len(s.Brokers) + 1
+	held, err := s.zooKeeper.WaitController(ctx, nil)
 	switch {
+	case err != nil:
+		return nil, nil, err
 	case held.BrokerID >= batonproc.FirstID && together:
 		baton = s.batons[held.BrokerID-batonproc.FirstID]
 	case together:
 		s.next = held.BrokerID
 	case s.next == held.BrokerID:
-		s.next = s.next%len(s.Brokers) + 1
+		s.next = s.next%brokers + 1
 	}
-	broker := s.Broker(s.next)
-	from := time.Now()
-	if baton != nil {
-		err = baton.Signal(syscall.SIGKILL)
-	}
-	if s.vanish {
-		err = errors.Join(err, s.network.Vanish(s.brokerHosts[s.next-1], func() error { from = time.Now(); return broker.Kill() }))
-	} else {
-		err = errors.Join(err, broker.Signal(syscall.SIGKILL))
-	}
-	if err != nil {
-		return 0, err
-	}
-	half, all, err := accepted(w)
-	if err != nil {
-		return 0, err
-	}
-	say("kill -9 of broker %d at %s, controller %d: half of the partitions accept records after %v, all after %v", broker.ID(), from.Format("05.000"), held.BrokerID,
-		half.Sub(from).Round(time.Millisecond), all.Sub(from).Round(time.Millisecond))
-	return all.Sub(from), s.restore(ctx, broker, baton)
+	return s.Broker(s.next), baton, nil
 }
 
-// restore starts what was killed.
+// kill lets a broker fail, or a broker and the active controller, and restores the cluster. It returns the times until all partitions
+// accept writes, and until all have a live leader.
+func (s *site) kill(ctx context.Context, w *javaprog.Program, together bool) (writes, leaders time.Duration, err error) {
+	broker, baton, err := s.victims(ctx, together)
+	if err == nil && baton != nil {
+		err = baton.Signal(syscall.SIGKILL)
+	}
+	if err != nil {
+		return 0, 0, err
+	}
+	from, err := s.inflict(broker)
+	if err != nil {
+		return 0, 0, err
+	}
+	elected := make(chan error, 1)
+	go func() {
+		live := func(_ []int, p kafka.PartitionState) bool { return p.Leader >= 0 && p.Leader != broker.ID() }
+		limited, cancel := context.WithTimeout(ctx, 2*time.Minute)
+		defer cancel()
+		err := s.Broker(broker.ID()%brokers+1).WaitMetadata(limited, "live leaders", s.topics, live)
+		leaders = time.Since(from)
+		elected <- err
+	}()
+	half, all, err := accepted(w)
+	if err := errors.Join(err, <-elected); err != nil {
+		return 0, 0, err
+	}
+	say("broker %d has failed at %s: all partitions have a live leader after %v, half of them accept records after %v, all after %v",
+		broker.ID(), from.Format("05.000"), leaders.Round(time.Millisecond), half.Sub(from).Round(time.Millisecond),
+		all.Sub(from).Round(time.Millisecond))
+	return all.Sub(from), leaders, s.restore(ctx, broker, baton)
+}
+
+// restore undoes a failure.
 func (s *site) restore(ctx context.Context, broker *kafka.Broker, baton *batonproc.Baton) error {
-	if err := broker.Kill(); err != nil { // it has ended, or is about to
+	if err := s.repair(broker); err != nil {
 		return err
 	}
-	if s.vanish {
-		if err := s.network.Restore(s.brokerHosts[broker.ID()-1]); err != nil {
+	if !broker.Running() {
+		if err := s.restart(ctx, broker, baton); err != nil {
 			return err
 		}
+	}
+	if err := s.WaitISRFull(ctx, s.topics...); err != nil {
+		return err
+	}
+	return s.electPreferred(ctx)
+}
+
+// restart starts what was killed.
+func (s *site) restart(ctx context.Context, broker *kafka.Broker, baton *batonproc.Baton) error {
+	if s.kraft != nil {
+		_, err := s.kraft.StartBroker(ctx, broker)
+		return err
 	}
 	if epoch, err := broker.Epoch(); err != nil {
 		return err
 	} else if epoch != 0 {
-		if err := s.Conn.Delete(fmt.Sprintf("%s/brokers/ids/%d", s.Chroot(), broker.ID()), -1); err != nil {
+		if err := s.zooKeeper.Conn.Delete(fmt.Sprintf("%s/brokers/ids/%d", s.zooKeeper.Chroot(), broker.ID()), -1); err != nil {
 			return err
 		}
 	}
@@ -367,11 +428,5 @@ func (s *site) restore(ctx context.Context, broker *kafka.Broker, baton *batonpr
 			return err
 		}
 	}
-	if err := broker.Restart(ctx); err != nil {
-		return err
-	}
-	if err := s.WaitISRFull(ctx, s.topics...); err != nil {
-		return err
-	}
-	return s.electPreferred(ctx)
+	return broker.Restart(ctx)
 }

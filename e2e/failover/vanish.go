@@ -17,7 +17,7 @@ const inNamespace = "BATON_FAILOVER_NAMESPACE"
 
 // enterNamespace starts the command again in a network namespace without a connection to this machine's network, unless it is there already. The
 // kernel removes the namespace with its last process.
-func enterNamespace(ctx context.Context) error {
+func enterNamespace(ctx context.Context, kraft bool) error {
 	if os.Getenv(inNamespace) != "" {
 		return nil
 	}
@@ -28,6 +28,11 @@ func enterNamespace(ctx context.Context) error {
 	if _, err := kafka.Fetch(ctx, kafka.DefaultVersion); err != nil { // downloads need the machine's network
 		return err
 	}
+	if kraft {
+		if _, err := kafka.Fetch(ctx, kafka.KRaftVersion); err != nil {
+			return err
+		}
+	}
 	if _, err := batonproc.Build(ctx); err != nil {
 		return err
 	}
@@ -35,19 +40,25 @@ func enterNamespace(ctx context.Context) error {
 	return fmt.Errorf("run %s: %w", unshare, err)
 }
 
+// hosts are those of the brokers and Batons. All clusters use the same ones, because a namespace has room for one network.
+type hosts struct {
+	*kafka.Network
+	brokers []kafka.Host
+	batons  [brokers]kafka.Host
+}
+
 // addHosts gives each of the three brokers and Batons a host of its own.
-func (s *site) addHosts() (err error) {
-	if s.network, err = kafka.NewNetwork(s.env); err != nil {
-		return err
+func addHosts(env kafka.Env) (h hosts, err error) {
+	if h.Network, err = kafka.NewNetwork(env); err != nil {
+		return h, err
 	}
-	for range 3 {
-		broker, err1 := s.network.AddHost()
-		baton, err2 := s.network.AddHost()
+	for i := range brokers {
+		broker, err1 := h.AddHost()
+		baton, err2 := h.AddHost()
 		if err := errors.Join(err1, err2); err != nil {
-			return err
+			return h, err
 		}
-		s.batonHosts[len(s.brokerHosts)] = baton
-		s.brokerHosts = append(s.brokerHosts, broker)
+		h.brokers, h.batons[i] = append(h.brokers, broker), baton
 	}
-	return nil
+	return h, nil
 }

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+const header = "| killed | controller | kills | median (s) | minimum | maximum | records acknowledged | lost " +
+	"| until leaders: median (s) | minimum | maximum |\n|---|---|---|---|---|---|---|---|---|---|---|"
+
+// row is a line of the table.
+type row struct {
+	what, controller           string
+	writes, leaders            []time.Duration // until all partitions accept writes, and until all have a live leader
+	acknowledged, lost, others int64
+}
+
+func (r row) String() string {
+	return fmt.Sprintf("| %s | %s | %d | %s | %d | %d | %s |", r.what, r.controller, len(r.writes), spread(r.writes), r.acknowledged, r.lost,
+		spread(r.leaders))
+}
+
+// spread returns three cells: the median, the minimum and the maximum.
+func spread(times []time.Duration) string {
+	n := len(times)
+	if n == 0 {
+		return "| |"
+	}
+	times = slices.Sorted(slices.Values(times))
+	median := (times[(n-1)/2] + times[n/2]) / 2
+	return fmt.Sprintf("%.2f | %.2f | %.2f", median.Seconds(), times[0].Seconds(), times[n-1].Seconds())
+}
