@@ -35,7 +35,7 @@ BENCH    ?= -json bench.json -svg bench.svg
 BROKERS  ?= -json bench-brokers.json
 # Which random weeks are played under both controllers: flags of e2e/week.
 WEEK     ?= -seeds 1-3
-# Which power failures are played under both controllers: flags of e2e/internal/powerfailures.
+# Which power failures are played under Kafka's controller, KRaft and Baton: flags of e2e/internal/powerfailures.
 POWER    ?= -seeds 1-3
 # Flags of internal/testkit/bugs.
 BUGS     ?=
@@ -175,13 +175,13 @@ bench: $(bench_first) $(if $(findstring -against,$(BENCH)),,bench-go) ## both co
 bench-brokers: tools ## how long producers wait on real brokers with 4,000 replicas each; BROKERS=-help lists the flags
 	@$(GO) run ./e2e/internal/realbrokers $(BROKERS)
 
-failover: tools ## how long writes wait after kill -9 of a broker; FAILOVER='-kills 3 -settings 1' for less
+failover: tools ## how long writes wait after a broker fails, also under KRaft; FAILOVER='-kills 3 -settings 1' for less
 	@$(GO) run ./e2e/failover $(FAILOVER)
 
 week: tools ## random weeks of work and failures under both controllers; WEEK=-help lists the flags
 	@$(GO) run ./e2e/week $(WEEK)
 
-power-failures: tools ## what random power failures cost under both controllers; POWER=-help lists the flags
+power-failures: tools ## what random power failures cost under Kafka's controller, KRaft and Baton; POWER=-help lists the flags
 	@$(GO) run ./e2e/internal/powerfailures $(POWER)
 
 bugs: ## plant known bugs, and show which kind of test finds which; BUGS=-first is many times faster

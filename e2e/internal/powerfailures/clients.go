@@ -20,7 +20,7 @@ import (
 const (
 	// pace is the time between two transactions, two commits of a group, and two retries.
 	pace = 100 * time.Millisecond
-	// patience is how long a producer may need to work again. After a loss of records it may never do so, under either controller.
+	// patience is how long a producer may need to work again. After a loss of records it may never do so, under any controller.
 	patience = 20 * time.Second
 )
 
@@ -150,6 +150,13 @@ func (c *clients) await(ctx context.Context, what string, holds func() bool) err
 		defer c.mu.Unlock()
 		return holds(), fmt.Errorf("%d committed transactions, %d committed offsets", c.paid, len(c.commits))
 	})
+}
+
+// ended returns the number of transactions that have ended so far, and that the judge will see.
+func (c *clients) ended() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.transactions)
 }
 
 // stopConsumers keeps the groups from committing again, which would hide an offset that went back.

@@ -1,7 +1,7 @@
-// Command powerfailures plays the same power failures on real brokers under Kafka's controller and under Baton, one cluster at a time, and
-// prints a table of what was lost. The exit code is 1 if Baton has lost something that a timely broker had, or has not reported a loss
-// although a broker had the records or some log was short. It is 2 if a seed could not be played to its end. The logs of such a seed stay
-// in e2e/logs.
+// Command powerfailures plays the same power failures on real brokers under Kafka's controller, under KRaft and under Baton, one cluster at
+// a time, and prints a table of what was lost. The exit code is 1 if Baton has lost something that a timely broker had, or has not reported
+// a loss although a broker had the records or some log was short. It is 2 if a seed could not be played to its end. The logs of such a seed
+// stay in e2e/logs.
 //
 // # A failure
 //
@@ -10,7 +10,13 @@
 // ends, and a disk may be emptied. When the sessions have expired, the Batons start, and then one broker after the other. The last one may
 // be late: it starts after Baton's wait for it has ended. The seed alone decides all of that (schedule.go).
 //
-// If Baton leaves the decision to an operator although all brokers are online, this program elects the longest log, and counts that.
+// KRaft has one separate controller, which keeps running as ZooKeeper does, and eligible leader replicas. An emptied disk is formatted
+// before the sessions have expired.
+//
+// If a controller leaves the decision to an operator although all brokers are online, this program asks for an unclean election, and counts
+// that. Under Baton, it asks for the longest log.
+//
+// One more failure has a cluster and rows of its own: the last in-sync replica loses records after its peers have shut down.
 //
 // # What is counted
 //

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/e2e/kafka"
 	"baton/e2e/load"
 )
 
@@ -40,9 +39,10 @@ func messageID(producer, number uint64) string {
 }
 
 // readDisks reads all logs of all brokers, which may be running.
-func readDisks(c *kafka.Cluster) (disks, error) {
+func readDisks(c cluster) (disks, error) {
 	all := disks{}
-	for _, b := range c.Brokers {
+	for id := 1; id <= brokers; id++ {
+		b := c.Broker(id)
 		all[b.ID()] = logs{}
 		for _, t := range targets(topics...) {
 			file, raw, err := b.Segment(t.Topic, t.Partition)

@@ -22,6 +22,7 @@ type options struct {
 	failures    int
 	controllers []string
 	wait        time.Duration
+	cleanStops  bool
 	keep        bool
 }
 
@@ -30,8 +31,9 @@ func parse(args []string, output io.Writer) (o options, err error) {
 	flags.SetOutput(output)
 	flags.StringVar(&o.seedText, "seeds", "1-3", "the schedules to play, such as 7,21-40")
 	flags.IntVar(&o.failures, "failures", 4, "failures in each seed")
-	controllers := flags.String("controllers", "kafka,baton", "the controllers to play them under")
+	controllers := flags.String("controllers", "kafka,kraft,baton", "the controllers to play them under")
 	flags.DurationVar(&o.wait, "wait", 30*time.Second, "how long Baton waits for offline replicas; a broker that needs longer is late")
+	flags.BoolVar(&o.cleanStops, "clean-stops", true, "also let the last in-sync replica lose records after its peers have shut down")
 	flags.BoolVar(&o.keep, "keep", false, "keep the logs in e2e/logs")
 	if err := flags.Parse(args); err != nil {
 		return o, err
@@ -40,9 +42,9 @@ func parse(args []string, output io.Writer) (o options, err error) {
 		return o, err
 	}
 	for name := range strings.SplitSeq(*controllers, ",") {
-		controller, ok := map[string]string{"kafka": underKafka, "baton": underBaton}[name]
+		controller, ok := map[string]string{"kafka": underKafka, "kraft": underKRaft, "baton": underBaton}[name]
 		if !ok {
-			return o, fmt.Errorf("unknown controller %q: want kafka or baton", name)
+			return o, fmt.Errorf("unknown controller %q: want kafka, kraft or baton", name)
 		}
 		o.controllers = append(o.controllers, controller)
 	}
@@ -73,21 +75,13 @@ func run(ctx context.Context, args []string) (code int) {
 		fmt.Fprintln(os.Stderr, "powerfailures:", err)
 		return 2
 	}
-	var columns []column
-	for _, controller := range o.controllers {
-		columns = append(columns, column{controller: controller})
-	}
-	for _, seed := range o.seeds {
-		for i, c := range columns {
-			results, err := playSeed(ctx, o, seed, c.controller)
-			if err != nil {
-				fmt.Fprintf(os.Stderr, "powerfailures: seed %d under %s: %v\n", seed, c.controller, err)
-				return 2
-			}
-			columns[i].results = append(c.results, results...)
-		}
+	columns, err := playAll(ctx, o)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "powerfailures:", err)
+		return 2
 	}
 	fmt.Print(table(o.seedText, columns))
+	fmt.Printf("\nKafka %s on ZooKeeper, and Kafka %s on KRaft.\n", kafka.SelectedVersion(), kafka.KRaftVersion)
 	for _, c := range columns {
 		for _, fault := range c.faults() {
 			fmt.Fprintln(os.Stderr, fault)
@@ -101,30 +95,58 @@ func say(format string, args ...any) {
 	fmt.Fprintf(os.Stderr, time.Now().Format("15:04:05 ")+format+"\n", args...)
 }
 
-// playSeed plays the failures of a seed on a new cluster.
-func playSeed(ctx context.Context, o options, seed uint64, controller string) (results []result, err error) {
-	env, err := kafka.NewRunIn(kafka.InMemory(), fmt.Sprintf("power-failures-%d-%s", seed, strings.ToLower(controller)), say)
+func playAll(ctx context.Context, o options) (columns []column, err error) {
+	for _, controller := range o.controllers {
+		c := column{controller: controller}
+		if o.cleanStops {
+			if c.cleanStops, err = playCluster(ctx, o, "clean stops", controller, []failure{afterCleanStops()}); err != nil {
+				return nil, err
+			}
+		}
+		columns = append(columns, c)
+	}
+	for _, seed := range o.seeds {
+		for i, c := range columns {
+			results, err := playCluster(ctx, o, fmt.Sprint("seed ", seed), c.controller, schedule(seed, o.failures))
+			if err != nil {
+				return nil, err
+			}
+			columns[i].results = append(c.results, results...)
+		}
+	}
+	return columns, nil
+}
+
+// playCluster plays failures on a new cluster.
+func playCluster(ctx context.Context, o options, name, controller string, failures []failure) (results []result, err error) {
+	dir := strings.ToLower(strings.ReplaceAll("power failures "+name+" "+controller, " ", "-"))
+	env, err := kafka.NewRunIn(kafka.InMemory(), dir, say)
 	if err != nil {
 		return nil, err
 	}
 	defer func() {
-		if err != nil || o.keep || len(column{controller, results}.faults()) > 0 {
+		if err != nil || o.keep || len(column{controller: controller, results: results}.faults()) > 0 {
 			env.Fail()
 		}
 		env.Close()
 	}()
 	s, err := open(ctx, env, controller, o.wait)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%s under %s: %w", name, controller, err)
 	}
-	for i, f := range schedule(seed, o.failures) {
-		say("seed %d under %s, failure %d: %v", seed, controller, i+1, f)
+	for i, f := range failures {
+		say("%s under %s, failure %d: %v", name, controller, i+1, f)
 		r, err := s.play(ctx, f)
 		if err != nil {
-			return nil, fmt.Errorf("failure %d: %w", i+1, err)
+			return nil, fmt.Errorf("%s under %s: failure %d: %w", name, controller, i+1, err)
 		}
-		r.name = fmt.Sprintf("seed %d, failure %d", seed, i+1)
+		r.name = fmt.Sprintf("%s, failure %d", name, i+1)
 		say("  %v", r)
+		for _, t := range targets(orders, clicks, payments) {
+			if n := r.partitions[t][timelyBroker]; n > 0 {
+				say("  %s-%d has lost %d records, markers included, that a timely broker had", t.Topic, t.Partition, n)
+			}
+		}
 		results = append(results, r)
 	}
 	return results, nil

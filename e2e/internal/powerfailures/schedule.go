@@ -44,6 +44,7 @@ type failure struct {
 // damage is what a broker loses.
 type damage struct {
 	broker int
+	clean  bool // It has shut down before the power fails, after the brokers before it.
 	empty  bool
 	cuts   map[load.Target]int // records at the end of logs
 }
@@ -82,6 +83,16 @@ func schedule(seed uint64, n int) (out []failure) {
 	return out[:n]
 }
 
+// afterCleanStops is the failure that KRaft's eligible leader replicas are made for. Two brokers shut down, and then the last in-sync
+// replica loses power, and records that the second one has. It spares clicks, because that topic accepts writes with one replica.
+func afterCleanStops() failure {
+	cuts := map[load.Target]int{}
+	for _, t := range targets(orders, payments, kafka.OffsetsTopic, kafka.TransactionsTopic) {
+		cuts[t] = longestCut
+	}
+	return failure{brokers: []damage{{broker: 1, clean: true}, {broker: 2, clean: true}, {broker: 3, cuts: cuts}}}
+}
+
 // drawCuts damages half of the logs. The kernel writes each file on its own, so one broker can have the best log of one partition and the
 // worst of another.
 func drawCuts(random *rand.Rand) map[load.Target]int {
@@ -98,7 +109,9 @@ func (f failure) String() string {
 	var parts []string
 	for _, d := range f.brokers {
 		what := "is intact"
-		if d.empty {
+		if d.clean {
+			what = "has shut down"
+		} else if d.empty {
 			what = "is empty"
 		} else if len(d.cuts) > 0 {
 			what = "loses ends of logs"

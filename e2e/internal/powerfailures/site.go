@@ -21,11 +21,12 @@ import (
 // The controllers.
 const (
 	underKafka = "Kafka"
+	underKRaft = "KRaft"
 	underBaton = "Baton"
 )
 
 const (
-	// session is that of brokers and Batons in ZooKeeper, and so about the time without power.
+	// session is that of brokers and Batons in ZooKeeper, and so about the time without power. It is also KRaft's default.
 	session = 9 * time.Second
 	// margin is the time that Baton gets to measure logs, to elect and to report, before the schedule goes on. It covers one sample.
 	margin = 7 * time.Second
@@ -34,8 +35,9 @@ const (
 // site is one cluster under one controller.
 type site struct {
 	env     kafka.Env
-	cluster *kafka.Cluster
-	batons  []*batonproc.Baton // none under Kafka's controller
+	cluster cluster
+	watcher *kafka.Watcher     // of the Batons' ZooKeeper
+	batons  []*batonproc.Baton // none under the other controllers
 	wait    time.Duration      // of Baton for offline replicas
 	judge   judge
 	played  int
@@ -44,33 +46,48 @@ type site struct {
 func open(ctx context.Context, env kafka.Env, controller string, wait time.Duration) (*site, error) {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute) // The first run downloads Kafka and builds Baton.
 	defer cancel()
-	c, err := kafka.New(ctx, env, kafka.Options{Brokers: brokers, BrokerHeapMB: 256, BrokerSession: session, Overrides: map[string]string{
-		"min.insync.replicas":                  "2",
-		"offsets.topic.num.partitions":         strconv.Itoa(partitions),
-		"transaction.state.log.num.partitions": strconv.Itoa(partitions),
-	}})
-	if err != nil {
+	s := &site{env: env, wait: wait}
+	if err := s.start(ctx, controller); err != nil {
 		return nil, err
 	}
-	s := &site{env: env, cluster: c, wait: wait}
-	if controller == underBaton {
-		ms := func(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
-		sets := map[string]string{"log.comparison.min.wait.ms": ms(wait), "log.comparison.wait.ms": ms(wait)}
-		for i := range 2 {
-			b, err := batonproc.New(ctx, env, batonproc.Options{Cluster: c, ID: batonproc.FirstID + i, Sets: sets})
-			if err != nil {
-				return nil, err
-			}
-			s.batons = append(s.batons, b)
-		}
-		if _, err := s.activeBaton(ctx); err != nil {
+	all, oneInSync := assignment(brokers), map[string]*string{"min.insync.replicas": kmsg.StringPtr("1")}
+	for _, topic := range append(kafka.InternalTopics(all), kafka.NewTopic{Name: orders, Replicas: all},
+		kafka.NewTopic{Name: payments, Replicas: all}, kafka.NewTopic{Name: clicks, Replicas: assignment(2), Configs: oneInSync}) {
+		if err := s.cluster.Create(ctx, topic); err != nil {
 			return nil, err
 		}
 	}
-	oneInSync := map[string]*string{"min.insync.replicas": kmsg.StringPtr("1")}
-	return s, errors.Join(c.CreateInternalTopics(ctx, assignment(brokers)), c.CreateTopicOn(ctx, orders, assignment(brokers)...),
-		c.CreateTopicOn(ctx, payments, assignment(brokers)...),
-		c.Create(ctx, kafka.NewTopic{Name: clicks, Replicas: assignment(2), Configs: oneInSync}))
+	return s, nil
+}
+
+func (s *site) start(ctx context.Context, controller string) error {
+	o := kafka.Options{Brokers: brokers, BrokerHeapMB: 256, BrokerSession: session, Overrides: map[string]string{
+		"min.insync.replicas":                  "2",
+		"offsets.topic.num.partitions":         strconv.Itoa(partitions),
+		"transaction.state.log.num.partitions": strconv.Itoa(partitions),
+	}}
+	if controller == underKRaft {
+		c, err := kafka.NewKRaft(ctx, s.env, o)
+		s.cluster = onKRaft{c}
+		return err
+	}
+	c, err := kafka.New(ctx, s.env, o)
+	s.cluster = onZooKeeper{c}
+	if err != nil || controller == underKafka {
+		return err
+	}
+	s.watcher = c.Watcher
+	wait := strconv.FormatInt(s.wait.Milliseconds(), 10)
+	sets := map[string]string{"log.comparison.min.wait.ms": wait, "log.comparison.wait.ms": wait}
+	for i := range 2 {
+		b, err := batonproc.New(ctx, s.env, batonproc.Options{Cluster: c, ID: batonproc.FirstID + i, Sets: sets})
+		if err != nil {
+			return err
+		}
+		s.batons = append(s.batons, b)
+	}
+	_, err = s.activeBaton(ctx)
+	return err
 }
 
 func assignment(factor int) [][]int32 {
@@ -90,7 +107,7 @@ func (s *site) activeBaton(ctx context.Context) (*batonproc.Baton, error) {
 			return nil, err
 		}
 	}
-	held, err := s.cluster.WaitController(ctx, func(id int) bool { return id >= batonproc.FirstID })
+	held, err := s.watcher.WaitController(ctx, func(id int) bool { return id >= batonproc.FirstID })
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +138,8 @@ func (s *site) play(ctx context.Context, f failure) (r result, err error) {
 		return r, err
 	}
 	c.stopConsumers()
-	before, after, err := s.damage(f)
+	r.beforeOutage = c.ended()
+	before, after, err := s.damage(ctx, f)
 	if err != nil {
 		return r, err
 	}
@@ -129,6 +147,7 @@ func (s *site) play(ctx context.Context, f failure) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
+	r.inOutage = c.ended() - r.beforeOutage
 	if r.elections, err = s.waitInSync(ctx); err != nil {
 		return r, err
 	}
@@ -139,7 +158,7 @@ func (s *site) play(ctx context.Context, f failure) (r result, err error) {
 	p.stop()
 	r.failure, r.offline = f, p.times(time.Now())
 	o.before, o.after, o.late = before, after, late
-	if o.final, err = s.leadersLogs(); err != nil {
+	if o.final, err = s.leadersLogs(ctx); err != nil {
 		return r, err
 	}
 	r.verdict = s.judge.judge(o)
@@ -173,7 +192,12 @@ func (s *site) cutPower(ctx context.Context, f failure) (err error) {
 		processes = append(processes, b.Process)
 	}
 	for _, d := range f.brokers {
-		processes = append(processes, s.cluster.Broker(d.broker).Process)
+		b := s.cluster.Broker(d.broker)
+		if !d.clean {
+			processes = append(processes, b.Process)
+		} else if err := errors.Join(b.Terminate(ctx), s.cluster.WaitOffline(ctx, b)); err != nil {
+			return err
+		}
 	}
 	for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGKILL} {
 		for _, p := range processes {
@@ -193,14 +217,14 @@ func (s *site) failedBatons(f failure) []*batonproc.Baton {
 	return s.batons
 }
 
-func (s *site) damage(f failure) (before, after disks, err error) {
+func (s *site) damage(ctx context.Context, f failure) (before, after disks, err error) {
 	if before, err = readDisks(s.cluster); err != nil {
 		return nil, nil, err
 	}
 	for _, d := range f.brokers {
 		b := s.cluster.Broker(d.broker)
 		if d.empty {
-			err = errors.Join(err, b.EmptyDisks())
+			err = errors.Join(err, s.cluster.ReplaceDisks(ctx, b))
 		}
 		for t, n := range d.cuts {
 			err = errors.Join(err, b.CutLog(t.Topic, t.Partition, n))
@@ -217,7 +241,7 @@ func (s *site) damage(f failure) (before, after disks, err error) {
 // busy machine can be more than the schedule has.
 func (s *site) restorePower(ctx context.Context, f failure) (late []int, err error) {
 	for _, d := range f.brokers {
-		if err := s.cluster.Broker(d.broker).WaitGone(ctx); err != nil {
+		if err := s.cluster.WaitOffline(ctx, s.cluster.Broker(d.broker)); err != nil {
 			return nil, err
 		}
 	}
@@ -228,9 +252,9 @@ func (s *site) restorePower(ctx context.Context, f failure) (late []int, err err
 	for i, d := range f.brokers {
 		planned := f.late && i == len(f.brokers)-1
 		if planned {
-			sleep.For(ctx, s.wait+margin) // the same time under both controllers
+			sleep.For(ctx, s.wait+margin) // the same time under all controllers
 		}
-		registered, err := s.startBroker(ctx, s.cluster.Broker(d.broker))
+		registered, err := s.cluster.StartBroker(ctx, s.cluster.Broker(d.broker))
 		if err != nil {
 			return nil, err
 		}
@@ -252,7 +276,7 @@ func (s *site) restartBatons(ctx context.Context, batons []*batonproc.Baton) err
 	if len(batons) == 0 {
 		return nil
 	}
-	err := s.cluster.Until(ctx, "the end of the Batons' sessions", func(r *kafka.Reads) (string, error) {
+	err := s.watcher.Until(ctx, "the end of the Batons' sessions", func(r *kafka.Reads) (string, error) {
 		members, err := r.Children("/baton/members")
 		if len(members) > 0 {
 			return fmt.Sprint("the members are ", members), err
@@ -269,18 +293,6 @@ func (s *site) restartBatons(ctx context.Context, batons []*batonproc.Baton) err
 	return err
 }
 
-// startBroker returns the time of the broker's registration.
-func (s *site) startBroker(ctx context.Context, b *kafka.Broker) (time.Time, error) {
-	if err := b.Restart(ctx); err != nil {
-		return time.Time{}, err
-	}
-	_, stat, err := s.cluster.Conn.Get(fmt.Sprint("/brokers/ids/", b.ID()))
-	if err != nil {
-		return time.Time{}, fmt.Errorf("read the registration of broker %d: %w", b.ID(), err)
-	}
-	return time.UnixMilli(stat.Ctime), nil
-}
-
 // waitInSync waits until all replicas are in sync, and returns how many elections by an operator that has needed.
 func (s *site) waitInSync(ctx context.Context) (elections int, err error) {
 	for {
@@ -291,14 +303,14 @@ func (s *site) waitInSync(ctx context.Context) (elections int, err error) {
 			return elections, err
 		}
 		for _, t := range targets(topics...) {
-			state, err := s.state(t)
+			state, err := s.cluster.state(ctx, t)
 			if err != nil {
 				return elections, err
 			}
-			if len(state.ISR) > 0 { // Only Baton empties an ISR, when it waits for an operator.
+			if len(state.ISR) > 0 { // All brokers are online, so with an empty ISR, Baton or KRaft waits for an operator.
 				continue
 			}
-			if err := s.electLongest(ctx, t); err != nil {
+			if err := s.elect(ctx, t); err != nil {
 				return elections, err
 			}
 			elections++
@@ -306,17 +318,17 @@ func (s *site) waitInSync(ctx context.Context) (elections int, err error) {
 	}
 }
 
-func (s *site) state(t load.Target) (kafka.PartitionState, error) {
-	return s.cluster.State(t.Topic, fmt.Sprint(t.Partition))
-}
-
-func (s *site) electLongest(ctx context.Context, t load.Target) error {
+// elect does what an operator can do. Only Baton's command can ask for the longest log.
+func (s *site) elect(ctx context.Context, t load.Target) error {
+	name := fmt.Sprintf("%s-%d", t.Topic, t.Partition)
+	s.env.Logf("%s waits for an operator", name)
+	if len(s.batons) == 0 {
+		return electUnclean(ctx, s.cluster.Seeds()[0], t)
+	}
 	active, err := s.activeBaton(ctx)
 	if err != nil {
 		return err
 	}
-	name := fmt.Sprintf("%s-%d", t.Topic, t.Partition)
-	s.env.Logf("%s waits for an operator", name)
 	r, err := active.CLI(ctx, "elect", "unclean", name, "--candidate", "longest", "--yes")
 	if err == nil && r.ExitCode != 0 {
 		err = fmt.Errorf("elect a leader of %s: exit code %d\n%s%s", name, r.ExitCode, r.Stdout, r.Stderr)
@@ -324,14 +336,14 @@ func (s *site) electLongest(ctx context.Context, t load.Target) error {
 	return err
 }
 
-func (s *site) leadersLogs() (logs, error) {
+func (s *site) leadersLogs(ctx context.Context) (logs, error) {
 	all, err := readDisks(s.cluster)
 	if err != nil {
 		return nil, err
 	}
 	leaders := logs{}
 	for _, t := range targets(topics...) {
-		state, err := s.state(t)
+		state, err := s.cluster.state(ctx, t)
 		if err != nil {
 			return nil, err
 		}

@@ -29,7 +29,7 @@ func TestOnePowerFailure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Log("\n" + table("none", []column{{underBaton, []result{r}}}))
+	t.Log("\n" + table("none", []column{{controller: underBaton, results: []result{r}}}))
 	for _, text := range r.evidence {
 		t.Error(text)
 	}

@@ -19,11 +19,15 @@ type result struct {
 	shortLog  bool                 // Baton has found a log that has lost records
 	elections int                  // by an operator
 	offline   []time.Duration      // of each partition that was
+	// The transactions that had ended when the power failed, and those from then until the last broker had returned.
+	beforeOutage, inOutage int
 }
 
 func (r result) String() string {
-	return fmt.Sprintf("records lost: %d of timely brokers, %d of late ones, %d of no disk; broken transactions: %d; offsets set back: %d",
-		r.records[timelyBroker], r.records[lateBroker], r.records[noDisk], r.broken.all, r.wentBack.all)
+	return fmt.Sprintf("records lost: %d of timely brokers, %d of late ones, %d of no disk; "+
+		"transactions: %d before the outage, %d in it, %d after it, %d broken; offsets set back: %d",
+		r.records[timelyBroker], r.records[lateBroker], r.records[noDisk],
+		r.beforeOutage, r.inOutage, r.transactions-r.beforeOutage-r.inOutage, r.broken.all, r.wentBack.all)
 }
 
 // unreported names the partitions that have lost records without a report, although a broker had them or Baton has found a short log.
@@ -40,15 +44,16 @@ func (r result) unreported() (out []string) {
 type column struct {
 	controller string
 	results    []result
+	cleanStops []result // of afterCleanStops, which only its own rows count
 }
 
 // faults describes what Baton has lost although a timely broker had it, and the losses that it should have reported. Both are expected of
-// Kafka's controller.
+// the other controllers.
 func (c column) faults() (out []string) {
 	if c.controller != underBaton {
 		return nil
 	}
-	for _, r := range c.results {
+	for _, r := range slices.Concat(c.results, c.cleanStops) {
 		for _, text := range slices.Sorted(slices.Values(r.evidence)) {
 			out = append(out, r.name+": Baton has lost what a timely broker had: "+text)
 		}
@@ -66,11 +71,12 @@ type row struct {
 
 var rows = []row{
 	{"acknowledged records", sum(func(r result) int { return r.acknowledged })},
-	{"lost, although a timely broker had them", sum(func(r result) int { return r.records[timelyBroker] })},
+	{"lost, although a timely broker still had them", lostOfTimely},
 	{"lost, and only a late broker had them", sum(func(r result) int { return r.records[lateBroker] })},
 	{"lost, and no disk had them", sum(func(r result) int { return r.records[noDisk] })},
 	{"internal records lost, although a timely broker had them", sum(func(r result) int { return r.internal[timelyBroker] })},
 	{"transactions", sum(func(r result) int { return r.transactions })},
+	{"of these, while a broker was still offline", sum(func(r result) int { return r.inOutage })},
 	{"broken transactions", sum(func(r result) int { return r.broken.all })},
 	{"of these, although timely brokers had complete logs", sum(func(r result) int { return r.broken.avoidable })},
 	{"offsets that went back", sum(func(r result) int { return r.wentBack.all })},
@@ -80,6 +86,19 @@ var rows = []row{
 	{"elections by an operator", sum(func(r result) int { return r.elections })},
 	{"seconds offline without a late broker: median (longest)", offline(false)},
 	{"seconds offline with a late broker", offline(true)},
+	{"one more failure, after clean stops: records lost", ofCleanStops(lostOfTimely)},
+	{"the same: seconds offline", ofCleanStops(offline(false))},
+}
+
+var lostOfTimely = sum(func(r result) int { return r.records[timelyBroker] })
+
+func ofCleanStops(cell func(column) string) func(column) string {
+	return func(c column) string {
+		if len(c.cleanStops) == 0 {
+			return "not played"
+		}
+		return cell(column{controller: c.controller, results: c.cleanStops})
+	}
 }
 
 func sum(figure func(result) int) func(column) string {
@@ -92,7 +111,7 @@ func sum(figure func(result) int) func(column) string {
 	}
 }
 
-// reports counts the partitions with a loss, once for each failure. Kafka's controller has no reports.
+// reports counts the partitions with a loss, once for each failure. Only Baton has reports.
 func reports(onADisk bool) func(column) string {
 	return func(c column) string {
 		all, reported := 0, 0
