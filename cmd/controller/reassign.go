@@ -20,7 +20,7 @@ func (a *app) reassignCommand() *cobra.Command {
 		Use: "reassign FILE", Short: "Move replicas as a file of kafka-reassign-partitions says", Args: one("file", "moves.json"),
 		Long: "Reads a file in the format of kafka-reassign-partitions, or - for standard input, and proposes its reassignments with\n" +
 			"the checks and throttles of `baton balance`. The file can be the whole output of --generate. Partitions that it\n" +
-			"does not change are no steps. Those that cannot move, such as offline ones, are listed, and the exit code is 4.\n" +
+			"does not change are skipped. Those that cannot move, such as offline ones, are listed, and the exit code is 4.\n" +
 			startsJob + exitCodes,
 		Example: "  baton reassign moves.json\n  baton reassign moves.json --dry-run\n" +
 			"  baton reassign - --yes --rate 50MB/s < moves.json",

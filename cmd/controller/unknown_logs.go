@@ -44,7 +44,7 @@ func (a *app) adoptLogsCommand() *cobra.Command {
 		return nil
 	})
 	c.Use, c.Short = "adopt-logs [TOPIC]", "Continue with logs that ZooKeeper does not know"
-	c.Long = "Makes the brokers that have the logs of a partition its replicas, as after a restore of ZooKeeper. The log with the most\n" +
+	c.Long = "Makes the brokers that have the logs of a partition its replicas, as after a restore of ZooKeeper. The log with the newest\n" +
 		"records leads. A deletion or a reassignment from the backup is cancelled. The command shows its plan and asks first.\n" +
 		"A topic that ZooKeeper does not know needs its settings, because the default retention could delete its records. From\n" +
 		"inter-broker protocol 2.8 on it also needs its id, which is in the file partition.metadata next to each log.\n\n" + exitCodes
