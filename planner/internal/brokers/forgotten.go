@@ -177,7 +177,7 @@ func (fb *ForgottenBrokers) addHostedLogs(r, earlier *forgottenRecord, mayHaveBe
 		t, p := fb.env.Image.At(slot)
 		id := fb.env.Image.ID(slot)
 		switch l, recorded := r.logs[id]; {
-		case !recorded || fb.hasPresentLog(r.ID, earlier, id, p):
+		case !recorded || !fb.RejectsIfOld(l, t) && fb.hasPresentLog(r.ID, earlier, id, p):
 			r.logs[id] = api.HostedLog{Partition: id, Of: IdentityOf(t)}
 		case mayHaveBeenOnline && IsReplacedBy(l.Of, t) && !fb.env.Outbox.HasOrphan(r.ID, id):
 			l.MayBeReplaced = true
@@ -186,7 +186,13 @@ func (fb *ForgottenBrokers) addHostedLogs(r, earlier *forgottenRecord, mayHaveBe
 	}
 }
 
-// hasPresentLog reports whether the ISR shows that a broker has replaced the log in its record. A first ISR can name a broker that has
+// RejectsIfOld reports whether a broker that still has a recorded log would reject the present topic's id. Its response then shows which
+// of the two logs it has, and nothing has to be inferred from an ISR.
+func (fb *ForgottenBrokers) RejectsIfOld(l api.HostedLog, t *cluster.Topic) bool {
+	return fb.env.Settings.ChecksTopicIDs() && !l.Of.ID.IsZero() && !t.ID.IsZero() && l.Of.ID != t.ID
+}
+
+// hasPresentLog reports whether the ISR suggests that a broker has replaced the log in its record. A first ISR can name a broker that has
 // failed before it deleted the old log. And a state without a leader that the record already knows shows nothing new.
 func (fb *ForgottenBrokers) hasPresentLog(broker int32, earlier *forgottenRecord, id partition.ID, p *cluster.Partition) bool {
 	if earlier != nil && !earlier.Returned && p.State.Leader == isr.NoLeader {

@@ -51,11 +51,17 @@ func (rb *ReturnedBrokers) BrokerRegistered(broker int32) {
 		rb.env.NoteBroker(broker, "was forgotten, and is an ordinary broker again")
 	}
 	rb.compareLogs(record, atClaim)
+	atRisk := map[partition.ID]bool{}
+	for _, s := range record.Stakes {
+		atRisk[s.Partition] = true
+	}
 	obsolete := rb.cleanUp(record, func(l api.HostedLog, p *cluster.Partition) bool {
 		isOld := stayedOffline && !l.MayBeReplaced
 		switch {
 		case p.State.ISR.Has(broker):
 			return false
+		case !isOld && atRisk[l.Partition] && rb.env.ForgottenBrokers.RejectsIfOld(l, rb.env.Image.Topic(l.Partition.Topic)):
+			return false // its leader may lack records of this log
 		case p.StateError() != "": // it has joined no ISR while it was offline
 			return isOld && !atClaim
 		case atClaim: // the previous Baton may have had time to send it the new partition, but not to write that it has returned
