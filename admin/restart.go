@@ -67,7 +67,8 @@ func (c *Client) Restart(ctx context.Context) (restart.Record, error) {
 // SaveRestart replaces that record. It is refused if another process has written it meanwhile.
 func (c *Client) SaveRestart(ctx context.Context, r restart.Record) error {
 	err := c.command(ctx, PathRestart, body{Restart: &r}, nil, nil)
-	if err != nil && strings.Contains(err.Error(), restart.ErrReplaced.Error()) { // the response has only its text
+	// The response has only the text of the error, and release 0.6.0 calls the command by another name in it.
+	if err != nil && strings.Contains(err.Error(), "has taken over the rolling restart") {
 		return Refused("%w", restart.ErrReplaced)
 	}
 	return err
