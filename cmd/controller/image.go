@@ -124,7 +124,7 @@ func decode(name string, r io.Reader) (*snapshot.Document, error) {
 
 func (a *app) snapshotCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "snapshot [TOPIC...]", Short: "Print the cluster state as the active Baton sees it, as JSON",
+		Use: "snapshot [TOPIC...]", Short: "Print the cluster state as JSON",
 		Long: "Prints the cluster state that the active Baton uses for its decisions: brokers, topics with their relevant settings,\n" +
 			"and partitions with assignment, leader and ISR. Without arguments, it includes all topics. whatif, can-stop and explain\n" +
 			"can read the output; docs/reference/snapshot.md describes its format. -o table prints a summary. Changes nothing.\n\n" + exitCodes,
