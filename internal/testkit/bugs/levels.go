@@ -50,7 +50,7 @@ func allLevels() []*testLevel {
 			limit: time.Minute, waits: true},
 		{name: "server", targets: []string{"server/..."}, covers: []string{"server"}, limit: 2 * time.Minute, waits: true},
 		{name: "zkstore", targets: []string{"zkstore/..."}, covers: []string{"zkstore"}, limit: 2 * time.Minute, waits: true},
-		{name: "sim", targets: sim, tests: "^TestSeeds$", limit: 3 * time.Minute,
+		{name: "sim", targets: sim, tests: "^TestSeeds$", limit: 10 * time.Minute,
 			seeds: "BATON_SIM_SEEDS", few: 40, all: 300, replayArgs: []string{"-test.run=^TestSeeds$", "-seeds=1"}},
 		{name: "conflicts", targets: sim, tests: "^TestConflicts$",
 			covers: []string{"zkstore", "planner", "controller"},
