@@ -120,6 +120,8 @@ type reader struct {
 	out    io.Writer
 	output map[string]map[string][]event // by package and by test that is running, with its subtests; "" is the package itself
 	clocks map[[2]string]clock           // by package and test
+
+	isInterrupted func() bool
 }
 
 // clock has what go test's own figure for a test gets wrong, in seconds. That figure leaves out parallel subtests, and it includes the
@@ -175,7 +177,8 @@ func (r *reader) handle(e event) (ended bool) {
 	if e.Action == "build-output" {
 		fmt.Fprint(r.out, e.Output)
 	}
-	if e.Package == "" {
+	// After an interrupt, go test calls the running tests failed. A test with new seeds would then stay failed in the resumed run.
+	if e.Package == "" || r.isInterrupted() {
 		return false
 	}
 	dir := strings.TrimPrefix(e.Package, r.module+"/")

@@ -11,7 +11,8 @@ import (
 
 func TestSlowestTestsAreReported(t *testing.T) {
 	s, found := step{name: "stories"}, &result{}
-	read := reader{step: s, module: "baton", result: found, log: io.Discard, out: io.Discard, output: map[string]map[string][]event{},
+	read := reader{isInterrupted: func() bool { return false },
+		step: s, module: "baton", result: found, log: io.Discard, out: io.Discard, output: map[string]map[string][]event{},
 		clocks: map[[2]string]clock{}}
 	events := []event{
 		{Action: "output", Test: "TestLate/a", Output: "room.go:68: room for 1 clusters: waited 600 s, used it for 70 s\n"},

@@ -1,8 +1,11 @@
 package main
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"baton/internal/testkit/tier"
 )
@@ -168,6 +172,28 @@ func TestFailedSeedStaysFailed(t *testing.T) {
 	out, ran := m.run(errFailed, "-resume", "release-tests")
 	m.matches(out, "release-tests: FAIL: a test with new seeds has failed in an earlier run of the same source, and stays failed")
 	m.matches(strings.Join(ran, ""), "^TestLong .*\n$")
+}
+
+func TestAnInterruptedRunResumes(t *testing.T) {
+	tier.Need(t, tier.CI)
+	started := filepath.Join(t.TempDir(), "started")
+	m := newModule(t, map[string]string{"a TestEarlier": "_ = tier.FirstSeed()", "a TestSeeded": fmt.Sprintf(
+		`_ = tier.FirstSeed(); if os.Mkdir(%q, 0o755) == nil { t.Log("interrupt now"); <-t.Context().Done() }`, started)})
+	ctx, interrupt := context.WithCancel(t.Context())
+	go func() {
+		defer interrupt()
+		for ctx.Err() == nil {
+			if log, _ := os.ReadFile(filepath.Join(m.root, logDir, "release-tests.log")); bytes.Contains(log, []byte("interrupt now")) {
+				return
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}()
+	if err := run(ctx, m.root, []string{"-resume", "release-tests"}, io.Discard); !errors.Is(err, errFailed) {
+		t.Fatalf("the interrupted run has ended with %v", err)
+	}
+	_, ran := m.run(nil, "-resume", "release-tests")
+	m.matches(strings.Join(ran, ""), "^TestSeeded .*\n$")
 }
 
 func TestReleaseFailsForATestThatNeverRan(t *testing.T) {

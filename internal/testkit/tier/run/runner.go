@@ -163,7 +163,7 @@ func (r *runner) goTestOnce(ctx context.Context, s step, args []string, found *r
 		return err
 	}
 	read := reader{step: s, module: r.module, result: found, log: log, out: r.out, output: map[string]map[string][]event{},
-		clocks: map[[2]string]clock{}}
+		clocks: map[[2]string]clock{}, isInterrupted: func() bool { return ctx.Err() != nil }}
 	readErr := read.readAll(events, r.update)
 	if err := cmd.Wait(); err != nil {
 		return fmt.Errorf("go test: %w; %s has the full output", err, name)
