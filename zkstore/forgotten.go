@@ -32,6 +32,8 @@ type forgottenTopicJSON struct {
 	Logs  []int32 `json:"logs,omitempty"`
 	// MayBeReplaced has those of Logs in whose place the broker may have the log of a later topic.
 	MayBeReplaced []int32 `json:"may_be_replaced,omitempty"`
+	// MayBeOlder has those in whose place it may still have the log of an earlier topic.
+	MayBeOlder []int32 `json:"may_be_older,omitempty"`
 	// LastRecords has the leader epochs of the partitions with that risk, which are all of them after a power failure.
 	// AtStake has the others.
 	LastRecords map[int32]epoch.Leader `json:"last_records,omitempty"`
@@ -88,6 +90,9 @@ func forgottenTopics(b planner.ForgottenBroker) (out []forgottenTopicJSON) {
 		if l.MayBeReplaced {
 			t.MayBeReplaced = append(t.MayBeReplaced, l.Partition.Number)
 		}
+		if l.MayBeOlder {
+			t.MayBeOlder = append(t.MayBeOlder, l.Partition.Number)
+		}
 	}
 	return out
 }
@@ -122,7 +127,8 @@ func (t *forgottenTopicJSON) addTo(b *planner.ForgottenBroker) (err error) {
 	}
 	id := func(n int32) partition.ID { return partition.ID{Topic: t.Name, Number: n} }
 	for _, n := range t.Logs {
-		b.Logs = append(b.Logs, planner.HostedLog{Partition: id(n), Of: of, MayBeReplaced: slices.Contains(t.MayBeReplaced, n)})
+		b.Logs = append(b.Logs, planner.HostedLog{Partition: id(n), Of: of, MayBeReplaced: slices.Contains(t.MayBeReplaced, n),
+			MayBeOlder: slices.Contains(t.MayBeOlder, n)})
 	}
 	for n, e := range t.LastRecords {
 		b.Stakes = append(b.Stakes, planner.PartitionAtRisk{Partition: id(n), Of: of, LeaderEpoch: e, Risk: planner.LastRecords})

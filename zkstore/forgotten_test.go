@@ -15,7 +15,7 @@ func TestForgottenBrokerIsReadAsWritten(t *testing.T) {
 	id := func(topic string, n int32) partition.ID { return partition.ID{Topic: topic, Number: n} }
 	want := planner.ForgottenBroker{Who: "ann", Why: "burnt", Since: 1_700_000_000_123, ControllerEpoch: 5, Returned: true,
 		Logs: []planner.HostedLog{{Partition: id("a", 0), Of: recreated}, {Partition: id("t", 0), Of: old},
-			{Partition: id("t", 1), Of: old, MayBeReplaced: true}},
+			{Partition: id("t", 1), Of: old, MayBeReplaced: true, MayBeOlder: true}},
 		Stakes: []planner.PartitionAtRisk{
 			{Partition: id("t", 0), Of: recreated, LeaderEpoch: 4, Risk: planner.OnlyInSync, Online: []int32{1, 2}, NewestBroker: 31},
 			{Partition: id("t", 1), Of: old, LeaderEpoch: -1, Risk: planner.LastRecords},

@@ -29,6 +29,9 @@ func showForgotten(b planner.SaveForgotten) string {
 		if l.MayBeReplaced {
 			return l.Partition.String() + "?"
 		}
+		if l.MayBeOlder {
+			return l.Partition.String() + " or older"
+		}
 		return l.Partition.String()
 	})
 	stakes := phrase.Each(b.Stakes, func(s planner.PartitionAtRisk) string {

@@ -94,6 +94,8 @@ type HostedLog struct {
 	Of        TopicIdentity
 	// MayBeReplaced: the broker may have been online since, and may have the log of a later topic of that name instead.
 	MayBeReplaced bool
+	// MayBeOlder: only an ISR says that the broker has this log. It may still have that of an earlier topic of the name instead.
+	MayBeOlder bool
 }
 
 // TopicIdentity tells a topic from earlier and later ones of the same name.

@@ -135,7 +135,7 @@ func (fb *ForgottenBrokers) keepUnnamedLogs(r *forgottenRecord) {
 	before := len(r.logs)
 	maps.DeleteFunc(r.logs, func(id partition.ID, l api.HostedLog) bool {
 		p := fb.env.Image.Partition(id)
-		return p == nil || IsReplacedBy(l.Of, fb.env.Image.Topic(id.Topic)) || !slices.Contains(p.Assignment.Replicas, r.ID)
+		return p == nil || mayBeOlderThan(l, fb.env.Image.Topic(id.Topic)) || !slices.Contains(p.Assignment.Replicas, r.ID)
 	})
 	if n := before - len(r.logs); n > 0 {
 		r.changed = true
@@ -177,8 +177,8 @@ func (fb *ForgottenBrokers) addHostedLogs(r, earlier *forgottenRecord, mayHaveBe
 		t, p := fb.env.Image.At(slot)
 		id := fb.env.Image.ID(slot)
 		switch l, recorded := r.logs[id]; {
-		case !recorded || !fb.RejectsIfOld(l, t) && fb.hasPresentLog(r.ID, earlier, id, p):
-			r.logs[id] = api.HostedLog{Partition: id, Of: IdentityOf(t)}
+		case !recorded || fb.hasPresentLog(r.ID, earlier, id, p):
+			r.logs[id] = api.HostedLog{Partition: id, Of: IdentityOf(t), MayBeOlder: recorded && mayBeOlderThan(l, t)}
 		case mayHaveBeenOnline && IsReplacedBy(l.Of, t) && !fb.env.Outbox.HasOrphan(r.ID, id):
 			l.MayBeReplaced = true
 			r.logs[id] = l
@@ -186,14 +186,13 @@ func (fb *ForgottenBrokers) addHostedLogs(r, earlier *forgottenRecord, mayHaveBe
 	}
 }
 
-// RejectsIfOld reports whether a broker that still has a recorded log would reject the present topic's id. Its response then shows which
-// of the two logs it has, and nothing has to be inferred from an ISR.
-func (fb *ForgottenBrokers) RejectsIfOld(l api.HostedLog, t *cluster.Topic) bool {
-	return fb.env.Settings.ChecksTopicIDs() && !l.Of.ID.IsZero() && !t.ID.IsZero() && l.Of.ID != t.ID
+// mayBeOlderThan reports whether a recorded log may belong to an earlier topic with the name of t.
+func mayBeOlderThan(l api.HostedLog, t *cluster.Topic) bool {
+	return l.MayBeOlder || IsReplacedBy(l.Of, t)
 }
 
-// hasPresentLog reports whether the ISR suggests that a broker has replaced the log in its record. A first ISR can name a broker that has
-// failed before it deleted the old log. And a state without a leader that the record already knows shows nothing new.
+// hasPresentLog reports whether the ISR suggests that a broker has replaced the log in its record. That is no proof: a first ISR can name a
+// broker that has failed before it deleted the old log. A state without a leader that the record already knows shows nothing new.
 func (fb *ForgottenBrokers) hasPresentLog(broker int32, earlier *forgottenRecord, id partition.ID, p *cluster.Partition) bool {
 	if earlier != nil && !earlier.Returned && p.State.Leader == isr.NoLeader {
 		if _, isUnchanged := earlier.announced(id, p); isUnchanged {
@@ -421,19 +420,18 @@ func (fb *ForgottenBrokers) RecordOf(broker int32) api.ForgottenBroker {
 	return fb.records[broker].stored()
 }
 
-// HasOlderLog reports whether a broker that was forgotten has a log of an earlier topic of the same name.
+// HasOlderLog reports whether a broker that was forgotten may have a log of an earlier topic of the same name.
 func (fb *ForgottenBrokers) HasOlderLog(broker int32, id partition.ID) bool {
-	of, ok := fb.LogOf(broker, id)
-	return ok && IsReplacedBy(of, fb.env.Image.Topic(id.Topic))
+	l, ok := fb.LogOf(broker, id)
+	return ok && mayBeOlderThan(l, fb.env.Image.Topic(id.Topic))
 }
 
-// LogOf returns the topic of a log that a broker had when it was forgotten, unless that log is dealt with.
-func (fb *ForgottenBrokers) LogOf(broker int32, id partition.ID) (of api.TopicIdentity, ok bool) {
+// LogOf returns a log that a broker had when it was forgotten, unless that log is dealt with.
+func (fb *ForgottenBrokers) LogOf(broker int32, id partition.ID) (l api.HostedLog, ok bool) {
 	if r := fb.records[broker]; r != nil {
-		l, has := r.logs[id]
-		return l.Of, has
+		l, ok = r.logs[id]
 	}
-	return of, false
+	return l, ok
 }
 
 // DropLog is called when a log of a returned broker is deleted, or is in use again.

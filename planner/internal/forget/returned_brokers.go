@@ -51,17 +51,11 @@ func (rb *ReturnedBrokers) BrokerRegistered(broker int32) {
 		rb.env.NoteBroker(broker, "was forgotten, and is an ordinary broker again")
 	}
 	rb.compareLogs(record, atClaim)
-	atRisk := map[partition.ID]bool{}
-	for _, s := range record.Stakes {
-		atRisk[s.Partition] = true
-	}
 	obsolete := rb.cleanUp(record, func(l api.HostedLog, p *cluster.Partition) bool {
 		isOld := stayedOffline && !l.MayBeReplaced
 		switch {
 		case p.State.ISR.Has(broker):
 			return false
-		case !isOld && atRisk[l.Partition] && rb.env.ForgottenBrokers.RejectsIfOld(l, rb.env.Image.Topic(l.Partition.Topic)):
-			return false // its leader may lack records of this log
 		case p.StateError() != "": // it has joined no ISR while it was offline
 			return isOld && !atClaim
 		case atClaim: // the previous Baton may have had time to send it the new partition, but not to write that it has returned
@@ -155,8 +149,8 @@ func (rb *ReturnedBrokers) review(r deletion.Replica, l api.HostedLog, unused fu
 	case !brokers.IsReplacedBy(l.Of, t) && !slices.Contains(p.Assignment.Replicas, r.Broker) && !p.IsVisibleOn(r.Broker):
 		rb.env.Reassignments.DeleteUnassignedReplica(r.ID, p, r.Broker)
 		return true
-	case !brokers.IsReplacedBy(l.Of, t):
-	case !p.IsVisibleOn(r.Broker) || !p.Known || unused(l, p):
+	case !brokers.IsReplacedBy(l.Of, t) && !l.MayBeOlder:
+	case brokers.IsReplacedBy(l.Of, t) && (!p.IsVisibleOn(r.Broker) || !p.Known || unused(l, p)):
 		if p.IsVisibleOn(r.Broker) {
 			rb.env.Outbox.MarkNew(r.Broker, p.Slot())
 		}
