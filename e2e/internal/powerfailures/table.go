@@ -86,8 +86,8 @@ var rows = []row{
 	{"elections by an operator", sum(func(r result) int { return r.elections })},
 	{"seconds offline without a late broker: median (longest)", offline(false)},
 	{"seconds offline with a late broker", offline(true)},
-	{"one more failure, after clean stops: records lost", ofCleanStops(lostOfTimely)},
-	{"the same: seconds offline", ofCleanStops(offline(false))},
+	{"records lost in the failure after clean stops", ofCleanStops(lostOfTimely)},
+	{"seconds offline in that failure", ofCleanStops(offline(false))},
 }
 
 var lostOfTimely = sum(func(r result) int { return r.records[timelyBroker] })
