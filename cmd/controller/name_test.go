@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -26,11 +27,13 @@ func TestNameOfTheCommand(t *testing.T) {
 	command(t, asBaton, "completion", "bash").want(t, 0, "__start_baton")
 	command(t, asBaton, "version").want(t, 0, "baton ")
 	var all strings.Builder
+	listedCommand := regexp.MustCompile(`\n  \S+  +`) // the line before it may end with "controller"
 	var help func(c *cobra.Command, path []string)
 	help = func(c *cobra.Command, path []string) {
 		r := command(t, asBaton, append(path, "--help")...)
 		r.want(t, 0)
-		all.WriteString(strings.Join(strings.Fields(r.out), " ")) // a line can end inside of a command
+		text := listedCommand.ReplaceAllString(r.out, ". ")
+		all.WriteString(strings.Join(strings.Fields(text), " ")) // a line can end inside of a command
 		for _, sub := range c.Commands() {
 			help(sub, append(path[:len(path):len(path)], sub.Name()))
 		}

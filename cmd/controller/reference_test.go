@@ -178,7 +178,7 @@ func TestCommandsInTexts(t *testing.T) {
 			}
 		}
 		if path == "" {
-			if where != "" && len(words) > 0 && !strings.HasPrefix(words[0], "-") {
+			if where != "" && len(words) > 0 && !strings.HasPrefix(words[0], "-") && words[0] != "help" {
 				t.Errorf("%s: there is no command %q", where, "baton "+text)
 			}
 			return
