@@ -6,7 +6,8 @@ GO       ?= go
 ifeq ($(shell GOTOOLCHAIN=local $(GO) list -m 2> /dev/null),baton)
 export GOTOOLCHAIN ?= local
 endif
-LINT     := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+# The empty -gcflags keeps the build of the linter the same in make lint and make test-ci.
+LINT     := $(GO) run -gcflags=all= github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 VERSION  ?= $(shell cmd/controller/packaging/version.sh)
 LDFLAGS   = -X baton/internal/base/version.number=$(VERSION)
 # 1 lets make dist build with a Go that is older than the toolchain of go.mod, and lacks its security fixes.
@@ -49,8 +50,8 @@ RUN       = $(GO) run ./internal/testkit/tier/run -go '$(GO)' -kafkas '$(KAFKAS)
 # go test for a target that prints what its tests find. With BATON_SEED, stories have their long form.
 LONG      = CI=true BATON_TIER=release $(GO) test -vet=off -count=1 -timeout $(or $(TIMEOUT),6h)
 # A first run mostly waits for the compiler, so Baton's own code is not optimised here. The libraries are the same as for make test.
-DEMO      = GOGC=600 $(GO) build -buildvcs=false -gcflags='baton/...=-dwarf=false -N -l' -ldflags=-w -o bin/demo/baton \
-	./cmd/controller && bin/demo/baton dev
+DEMO      = GOGC=600 $(GO) build -buildvcs=false -gcflags=all=-dwarf=false -gcflags='baton/...=-dwarf=false -N -l' -ldflags=-w \
+	-o bin/demo/baton ./cmd/controller && bin/demo/baton dev
 PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 
 .PHONY: help build install dist release run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
@@ -67,7 +68,7 @@ test-fast: ## after an edit: make test for the packages that have changed, witho
 	@GOGC=400 $(GO) test -short -vet=off -p 6 -parallel 8 $(filter-out %sim,$(PACKAGES))
 
 # No debugger reads these test binaries, and the information for one costs a sixth of the compiler's time.
-test-fast test after-test: export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) -gcflags=baton/...=-dwarf=false
+test-fast test after-test: export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) -gcflags=all=-dwarf=false
 
 test: ## before a commit: every package, with simulated brokers and few seeds; needs only Go
 	@$(RUN) first

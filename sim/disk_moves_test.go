@@ -14,6 +14,7 @@ import (
 	"baton/internal/base/units"
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
+	"baton/internal/testkit/tier"
 	"baton/snapshot"
 )
 
@@ -32,6 +33,7 @@ const (
 
 // A job moves replicas between disks, and reassigns one of their partitions, too.
 func TestDiskMoves(t *testing.T) {
+	tier.Need(t, tier.CI)
 	for seed := *first; seed < *first+*moveSeeds; seed++ {
 		var r Result
 		inBubble(t, func() {

@@ -165,7 +165,7 @@ var brokerSteps = []firstStep{
 		c.ends(p)
 	}},
 	// Both replicas restart, and Kafka's controller elects the first one that returns.
-	{kind: "risky-election", elections: true, long: true, run: func(c advised) {
+	{kind: "risky-election", elections: true, run: func(c advised) {
 		c.crash(1, 2) // so that broker 3 is the controller
 		c.run(1, 2)
 		epoch := c.get("/controller_epoch")

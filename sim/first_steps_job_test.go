@@ -37,7 +37,7 @@ var jobSteps = []firstStep{
 		c.ends(p)
 		c.finishes(p)
 	}},
-	{kind: "copy-stuck", long: true, run: func(c advised) {
+	{kind: "copy-stuck", run: func(c advised) {
 		p, _ := c.copying()
 		c.net.Refuse(brokerHost(3), brokerHost(1))
 		c.net.End(brokerHost(3), brokerHost(1))

@@ -11,7 +11,7 @@ import (
 )
 
 var loadSteps = []firstStep{
-	{kind: "disk-fills", long: true, run: func(c advised) {
+	{kind: "disk-fills", run: func(c advised) {
 		began := time.Now()
 		for id, disk := range map[int32]int64{1: 10 * units.TB, 2: units.TB, 3: 10 * units.TB} {
 			c.rebuild(id, func(o *simbroker.Options) {

@@ -110,7 +110,7 @@ var roleSteps = []firstStep{
 		c.net.Heal(p.host, p.host) // its first step is to check the firewall
 		c.ends(p)
 	}},
-	{kind: "alarm", long: true, run: func(c advised) {
+	{kind: "alarm", run: func(c advised) {
 		first, second := c.settled()
 		c.net.Cut(first.host, brokerHost(3))
 		time.Sleep(20 * time.Second) // the role moves

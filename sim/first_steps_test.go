@@ -32,7 +32,6 @@ import (
 type firstStep struct {
 	kind      string
 	elections bool // the brokers compete for the controller role
-	long      bool // it takes an hour of fake time
 	run       func(advised)
 }
 
@@ -51,11 +50,9 @@ var underKRaft = []string{"kraft-controller"}
 var ofCommands = []string{"baton-port"}
 
 func TestFirstSteps(t *testing.T) {
+	tier.Need(t, tier.CI)
 	for _, s := range firstSteps() {
 		t.Run(s.kind, func(t *testing.T) {
-			if s.long {
-				tier.Need(t, tier.CI) // it waits for an hour of fake time
-			}
 			inCluster(t, func(c *cluster) { c.topic("t", 1, 1, 2) }, s.elections, func(c *cluster) { s.run(advised{c, s.kind}) })
 		})
 	}

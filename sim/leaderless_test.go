@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"baton/internal/testkit/judge"
+	"baton/internal/testkit/tier"
 	"baton/partition"
 )
 
 // The Batons wait for an hour, and the judge is told a minute. The only online replica crashes, and the role moves, again and again.
 func TestBoundHoldsOverRestartsAndFailovers(t *testing.T) {
+	tier.Need(t, tier.CI)
 	var r Result
 	inBubble(t, func() {
 		w := &world{cfg: Config{Seed: 1}, mix: mix{brokers: 2, batons: 2, minISR: 1, latency: time.Millisecond}}

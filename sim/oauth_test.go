@@ -15,6 +15,7 @@ import (
 	"baton/internal/auth/oauth"
 	"baton/internal/connect/secure/sasl"
 	"baton/internal/testkit/oauthtest"
+	"baton/internal/testkit/tier"
 	"baton/simbroker"
 )
 
@@ -130,6 +131,7 @@ func inTokenCluster(t *testing.T, maxReauth time.Duration, f func(tokenCluster))
 
 // All connections share one token, and renew their logins before the brokers end the sessions.
 func TestTokensAreRenewed(t *testing.T) {
+	tier.Need(t, tier.CI)
 	for _, maxReauth := range []time.Duration{0, 1500 * time.Millisecond, 25 * time.Second} {
 		t.Run(maxReauth.String(), func(t *testing.T) {
 			inTokenCluster(t, maxReauth, func(c tokenCluster) {

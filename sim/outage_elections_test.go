@@ -16,6 +16,7 @@ import (
 	"baton/admin"
 	losses "baton/internal/model/loss"
 	"baton/internal/testkit/testcluster"
+	"baton/internal/testkit/tier"
 	"baton/partition"
 	"baton/simbroker"
 )
@@ -368,6 +369,7 @@ func TestNothingHidesAPossibleLoss(t *testing.T) {
 
 // A broker with more partitions than the record lists returns after the wait, under the same Baton or the next one. Nothing is lost.
 func TestLargeIncidentIsBoundedAndEndsByItself(t *testing.T) {
+	tier.Need(t, tier.CI)
 	const partitions = losses.MaxUncompared + 50
 	for name, failover := range map[string]bool{"one Baton": false, "a failover": true} {
 		t.Run(name, func(t *testing.T) {

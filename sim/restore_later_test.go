@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/testkit/tier"
 	"baton/zkstore"
 )
 
@@ -54,6 +55,7 @@ func TestOldListOfLogsDoesNotMakeALeftoverTheFirstStep(t *testing.T) {
 }
 
 func TestLeaderEpochJumpsWhenAForgottenBrokerReturns(t *testing.T) {
+	tier.Need(t, tier.CI)
 	withTopics(t, func(s *topics) {
 		c := advised{cluster: s.cluster}
 		s.create("t", []int32{3})

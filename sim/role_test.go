@@ -16,6 +16,7 @@ import (
 	"baton/config"
 	"baton/internal/testkit/batontest"
 	"baton/internal/testkit/testcluster"
+	"baton/internal/testkit/tier"
 	"baton/node"
 	"baton/partition"
 	"baton/planner"
@@ -385,6 +386,7 @@ func (c *cluster) startWithStandby(settings ...string) (active, standby *process
 // A firewall rejects connections between two Batons, and both are alive. The standby learns that through ZooKeeper. If it could not, the role would
 // move once, but not back.
 func TestBatonsThatRefuseEachOther(t *testing.T) {
+	tier.Need(t, tier.CI)
 	inCluster(t, noSetup, false, func(c *cluster) {
 		first, second := c.startWithStandby()
 		c.net.Cut(first.host, second.host)

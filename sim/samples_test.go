@@ -12,6 +12,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/testkit/testcluster"
+	"baton/internal/testkit/tier"
 	"baton/measure"
 	"baton/partition"
 	"baton/simbroker"
@@ -142,6 +143,7 @@ func (c powerFailure) killActive() {
 
 // All brokers lose power, and two return without the last records. Only a sampled high watermark shows that, so it has to outlive the term.
 func TestSamplesOutliveTheTerm(t *testing.T) {
+	tier.Need(t, tier.CI)
 	outage := func(c powerFailure) {
 		c.powerOff(1, 2, 3)
 		c.awaitOutage()
@@ -196,6 +198,7 @@ func TestSamplesOutliveTheTerm(t *testing.T) {
 // The standby has sampled 10 records, and cannot ask again. The log is shorter afterwards for a good reason, so the next outage must cost
 // no more than the short wait for broker 1.
 func TestOutdatedSamplesProveNothing(t *testing.T) {
+	tier.Need(t, tier.CI)
 	for name, shorten := range map[string]func(powerFailure){
 		"the topic was recreated": func(c powerFailure) {
 			c.put("/admin/delete_topics/t", "")

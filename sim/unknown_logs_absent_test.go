@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"baton/internal/model/unknown"
+	"baton/internal/testkit/tier"
 	"baton/simbroker"
 	"baton/whatif"
 )
@@ -47,6 +48,7 @@ func (s *topics) forgetThird() []whatif.Stake {
 
 // Only broker 3 has the log. Broker 2 misses the wait, too.
 func TestUnknownLogsOnlyOnAMissingBroker(t *testing.T) {
+	tier.Need(t, tier.CI)
 	for i := range 6 {
 		replicas, returns := []string{"[1,2,3]", "[2,3]", "[1]"}[i/2], i%2 == 0
 		t.Run(fmt.Sprintf("on %s, returns %t", replicas, returns), func(t *testing.T) {

@@ -46,6 +46,7 @@ func TestVerdictSeeds(t *testing.T) {
 
 // Without a standby cache, a watching Baton takes no samples.
 func TestVerdictSeedsWithoutACache(t *testing.T) {
+	tier.Need(t, tier.CI)
 	run := func(cfg Config) Result { return runVerdictsWith(cfg, "standby.image=cold\n") }
 	family{run, tier.Pick(3, 20, 100), 2}.search(t).Expect(t, 100, comparisonOf(watchingSource, leaderRefuses))
 }

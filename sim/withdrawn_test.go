@@ -14,6 +14,7 @@ import (
 
 	"baton/config"
 	"baton/internal/connect/secure/sasl"
+	"baton/internal/testkit/tier"
 	"baton/simbroker"
 	"baton/wire"
 )
@@ -155,6 +156,7 @@ func TestLoginsEndWithARollingRestart(t *testing.T) {
 }
 
 func TestBrokersChangeTheirOwnPassword(t *testing.T) {
+	tier.Need(t, tier.CI)
 	const newLogin, second = "username=kafka password=new user_kafka=new", "username=second password=new user_second=new"
 	twoInSync := regexp.MustCompile(`"isr":\[\d,\d\]`)
 	for name, x := range map[string]struct {

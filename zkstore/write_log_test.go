@@ -406,7 +406,7 @@ func (m *loggingModel) step(img *image) {
 // A verified cache equals the server's data however pauses, promises, claims of others and lost entries fall between events and answers.
 func TestImageIsExactAfterPauses(t *testing.T) {
 	pauses := 0
-	seeds := tier.Pick[uint64](3000, 10_000, 10_000)
+	seeds := tier.Pick[uint64](500, 10_000, 10_000)
 	for seed := range seeds {
 		m := &loggingModel{model: model{rng: rand.New(rand.NewPCG(seed, 2)), nodes: map[string]znode{}, zxid: 1}}
 		img := newImage()

@@ -310,6 +310,7 @@ func TestFromAddressWithAnOfflineBroker(t *testing.T) {
 }
 
 func TestFromAddressOfASecuredCluster(t *testing.T) {
+	tier.Need(t, tier.CI)
 	t.Parallel()
 	s := newAddressSite(t, true)
 	s.everyCommandAnswers()

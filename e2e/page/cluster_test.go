@@ -88,6 +88,7 @@ func TestOwnProblems(t *testing.T) {
 
 // TestWatching asks a Baton that has never been the controller, with and without a standby cache.
 func TestWatching(t *testing.T) {
+	tier.Need(t, tier.CI)
 	t.Parallel()
 	s := newSite(t, 3, session)
 	s.create("orders", "2", []int32{1, 2, 3}, []int32{2, 3, 1})

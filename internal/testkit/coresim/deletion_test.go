@@ -1,10 +1,15 @@
 package coresim
 
-import "testing"
+import (
+	"testing"
+
+	"baton/internal/testkit/tier"
+)
 
 // TestDeletionsAcrossRoles: Batons crash, lose their sessions and are pushed aside at every
 // step of deletions, and brokers die; whoever leads in the end has finished them all.
 func TestDeletionsAcrossRoles(t *testing.T) {
+	tier.Need(t, tier.CI)
 	t.Parallel()
 	kinds := []func(*sim){
 		(*sim).marker, (*sim).marker, (*sim).marker, (*sim).clientCall, (*sim).autoCreate, (*sim).addPartition, (*sim).rivalClaims,

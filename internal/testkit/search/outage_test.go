@@ -18,6 +18,7 @@ const (
 )
 
 func TestFailoversInChosenOutages(t *testing.T) {
+	tier.Need(t, tier.CI)
 	for name, c := range map[string]struct {
 		outage
 		kept, reported int // without a failover; reported is -1 if there is no report, and 0 if the report has no number
