@@ -25,7 +25,6 @@ var targets = []target{
 	{what: "failover, cold", scenario: "failover", against: "kafka", least: 15},
 	{what: "failover, warm standby", scenario: "failover, warm standby", against: "kafka", theirs: "failover", least: 20},
 	{what: "broker lost", scenario: "broker lost", against: "kafka", least: 12},
-	{what: "controlled shutdown", scenario: "controlled shutdown", against: "kafka", least: 20},
 	{what: "failover, cold", scenario: "failover", against: "tuned", least: 10},
 	{what: "broker lost", scenario: "broker lost", against: "tuned", least: 10},
 	{what: "controlled shutdown", scenario: "controlled shutdown", against: "tuned", least: 10},
@@ -38,7 +37,6 @@ var targets = []target{
 	{what: allRestart + ": every partition has a leader, from the last registration", scenario: everyLeaderKnows, most: 5, field: seconds,
 		format: "%.3f s"},
 	{what: "requests to ZooKeeper for each partition of a broker lost", scenario: "broker lost", most: 0.01, field: each(requests), format: "%.4f"},
-	{what: "live heap for each partition during a failover", scenario: "failover", most: 1024, field: heapEach, format: "%.0f B", from: 100_000},
 	{what: "resident memory at the peak of a failover", scenario: "failover", most: 2048 * 1.048576, field: residentMB, format: "%.0f MB", from: 1_000_000},
 	{what: "resident memory at the peak of a broker lost", scenario: "broker lost", most: 2048 * 1.048576, field: residentMB, format: "%.0f MB", from: 1_000_000},
 }

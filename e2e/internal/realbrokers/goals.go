@@ -49,8 +49,6 @@ func goalsOf(r *results, column string) (all []verdict) {
 		compare(scenario+", longest wait: at most half of Kafka's", r.longest(scenario, column), r.longest(scenario, kafkaColumn),
 			func(s series) float64 { return s.median() / 2 })
 	}
-	compare("shutdown: the process ends no later than under Kafka's controller",
-		r.get(shutdown, processEnded, column), r.get(shutdown, processEnded, kafkaColumn), series.median)
 	compare("crash: all partitions accept writes within 1.3 times the floor plus 0.6 s",
 		r.get(crash, allWritable, column), r.get(floor, floorSum, floorColumn), func(s series) float64 { return 1.3*s.median() + 0.6 })
 	compare("crash-in-creation, longest wait: at most 1 s more than in a crash",

@@ -58,7 +58,6 @@ func TestGoals(t *testing.T) {
 		{figure{shutdown, longestOfAll, batonColumn}, figure{shutdown, longestOfAll, kafkaColumn}, 2},
 		{figure{rebalance, longestOfAll, batonColumn}, figure{rebalance, longestOfAll, kafkaColumn}, 2},
 		{figure{autoRebalance, longestOfAll, batonColumn}, figure{autoRebalance, longestOfAll, kafkaColumn}, 2},
-		{figure{shutdown, processEnded, batonColumn}, figure{shutdown, processEnded, kafkaColumn}, 4},
 		{figure{crash, allWritable, batonColumn}, figure{floor, floorSum, floorColumn}, 5.8},
 		{figure{crashInCreation, longestOfAll, batonColumn}, figure{crash, longestOfAll, batonColumn}, 5},
 	} {

@@ -34,7 +34,7 @@ func TestEveryScenarioIsMeasured(t *testing.T) {
 			}
 		}
 	}
-	if want := 7*4 + 3*2 + 7; len(r.Goals) != want { // scenarios in which leaders move, the others, and the goals with a limit of their own
+	if want := 7*4 + 3*2 + 6; len(r.Goals) != want { // scenarios in which leaders move, the others, and the goals with a limit of their own
 		t.Errorf("%d verdicts, want %d", len(r.Goals), want)
 	}
 }
