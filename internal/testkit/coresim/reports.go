@@ -69,10 +69,14 @@ func (s *sim) fateOf(id partition.ID) *fate {
 	return t.fates[id.Number]
 }
 
-// noteCommitted is called when a high watermark passes a record.
+// noteCommitted is called when a high watermark passes a record. If a leader continues the leftover log of a deleted topic, its records
+// are committed a second time, in the new topic.
 func (s *sim) noteCommitted(id partition.ID, record, copies int) {
-	if w, f := s.written[record], s.fateOf(id); w.copies == 0 {
-		w.copies, f.committed = copies, append(f.committed, record)
+	if w := s.written[record]; w.copies == 0 {
+		w.copies = copies
+	}
+	if f := s.fateOf(id); !slices.Contains(f.committed, record) {
+		f.committed = append(f.committed, record)
 	}
 }
 
