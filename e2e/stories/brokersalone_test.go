@@ -123,14 +123,15 @@ func (s *story) awaitImpact(a asker, want problems.Impact) (st admin.Status) {
 	return st
 }
 
-// sameAnswers compares ZooKeeper's answers with those of the brokers, except for their times.
+// sameAnswers compares ZooKeeper's answers with those of the brokers, except for their times and for the advised command, because
+// `explain` needs ZooKeeper.
 func (s *story) sameAnswers(zooKeeper, brokers asker) {
 	s.Helper()
-	times := regexp.MustCompile(`\d{4}-\d\d-\d\d[T ][\d:.]+Z`)
+	varying := regexp.MustCompile(`\d{4}-\d\d-\d\d[T ][\d:.]+Z|possible actions: baton .*`)
 	for _, line := range []string{"topics", "partitions --all", "can-stop 1 -o json", "can-stop 2 -o json", "can-stop 3 -o json"} {
 		s.repeat(func() string {
 			z, b := zooKeeper(line), brokers(line)
-			if z.ExitCode == b.ExitCode && times.ReplaceAllString(z.Stdout, "") == times.ReplaceAllString(b.Stdout, "") &&
+			if z.ExitCode == b.ExitCode && varying.ReplaceAllString(z.Stdout, "") == varying.ReplaceAllString(b.Stdout, "") &&
 				strings.Contains(z.Stderr, "read from ZooKeeper") && strings.Contains(b.Stderr, "brokers alone") {
 				return ""
 			}
