@@ -127,7 +127,7 @@ func (s *story) awaitImpact(a asker, want problems.Impact) (st admin.Status) {
 // `explain` needs ZooKeeper.
 func (s *story) sameAnswers(zooKeeper, brokers asker) {
 	s.Helper()
-	varying := regexp.MustCompile(`\d{4}-\d\d-\d\d[T ][\d:.]+Z|possible actions: baton .*`)
+	varying := regexp.MustCompile(`\d{4}-\d\d-\d\d[T ][\d:.]+Z|possible actions: baton (explain single-0|status)`)
 	for _, line := range []string{"topics", "partitions --all", "can-stop 1 -o json", "can-stop 2 -o json", "can-stop 3 -o json"} {
 		s.repeat(func() string {
 			z, b := zooKeeper(line), brokers(line)
