@@ -20,8 +20,11 @@ func TestEveryVerb(t *testing.T) {
 	host, err := os.Hostname()
 	s.must(err)
 	site := realSite{s, nil, map[string]string{host: "HOST", s.cluster.ConnectString(): "ZOOKEEPER", s.cluster.Broker(1).PropertiesPath(): "CONFIG", kafka.Internal + "://": "PLAINTEXT://"}}
-	if !kafka.AtLeast(s.cluster.Version(), 3, 2) {
-		site.names[`"leaderRecovery":false`] = `"leaderRecovery":true` // all that a snapshot lacks of it
+	switch v := s.cluster.Version(); { // a snapshot names what the brokers can do
+	case !kafka.AtLeast(v, 3, 0):
+		site.names[`"leaderRecovery":false`] = `"leaderRecovery":true,"checksTopicIds":true`
+	case !kafka.AtLeast(v, 3, 2):
+		site.names[`"leaderRecovery":false`] = `"leaderRecovery":true`
 	}
 	site.names[`,"strictMinIsr":true`] = "" // only snapshots of older brokers have it
 	for i := range 2 {
