@@ -130,6 +130,7 @@ func (o *ZooKeeperOptions) startServer(env Env, id int, ports []int) (*ZooKeeper
 	if o.tls {
 		server.securePort = ports[3*o.Servers+id-1]
 		conf["secureClientPort"], conf["secureClientPortAddress"] = strconv.Itoa(server.securePort), "127.0.0.1"
+		conf["ssl.protocol"] = "TLSv1.2" // brokers offer only that by default, and ZooKeeper 3.9 accepts only TLSv1.3 by default
 	}
 	conf.merge(o.ExtraConfig)
 	file := filepath.Join(dir, "zoo.cfg")
