@@ -56,7 +56,8 @@ func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
 func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark) {
 	l := d.Loss.Entry()
 	l.When = now()
-	if i := slices.IndexFunc(d.Measured, func(c recovery.Candidate) bool { return c.ID == d.To.Leader }); i >= 0 && l.Unclean {
+	i := slices.IndexFunc(d.Measured, func(c recovery.Candidate) bool { return c.ID == d.To.Leader })
+	if i >= 0 && l.Unclean && !d.Loss.MayHaveGrown {
 		l.Records = max(l.Records, recovery.CertainLoss(d.Measured[i], d.Measured, sampled))
 	}
 	if a := d.Asked; a != nil {

@@ -115,6 +115,8 @@ type ElectionLoss struct {
 	Unclean bool
 	// Records is how many committed records the leader lacks, at least. Its log ends at End then.
 	Records, End int64
+	// MayHaveGrown: the leader may have fetched records since it was measured, so its measured log proves no loss.
+	MayHaveGrown bool
 }
 
 // Entry returns the loss as it is recorded.

@@ -1,0 +1,26 @@
+package record
+
+import (
+	"testing"
+
+	"go.uber.org/zap"
+
+	"baton/partition"
+	"baton/planner"
+	"baton/recovery"
+)
+
+func TestLogThatMayHaveGrownProvesNoLoss(t *testing.T) {
+	for mayHaveGrown, want := range map[bool]int64{false: 10, true: 0} {
+		id := partition.ID{Topic: "t"}
+		d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true, MayHaveGrown: mayHaveGrown},
+			Measured: []recovery.Candidate{{ID: 3, Log: &recovery.Log{End: 90}}}}
+		d.To.Leader, d.Loss.Doubt = 3, true
+		ls := NewLosses(zap.NewNop())
+		ls.Elected(d, &recovery.HighWatermark{End: 100})
+		got, _ := ls.Read(t.Context(), nil) // without a session, it has only what is in memory
+		if len(got.Losses) != 1 || got.Losses[0].Records != want {
+			t.Errorf("may have grown: %v; the losses are %+v, expected one of %d records", mayHaveGrown, got.Losses, want)
+		}
+	}
+}
