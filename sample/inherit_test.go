@@ -247,6 +247,20 @@ func TestStoredHighWatermarkShowsALoss(t *testing.T) {
 	}
 }
 
+func TestExpectedHighWatermarkShowsTheLossOfAnUncleanElection(t *testing.T) {
+	for start, lost := range map[int64]int64{90: 10, 100: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			s, from := sampledTerm(t, 100), state(-1, 8)
+			from.ISR = isr.Set{1}
+			s.Moved(one, from, state(2, 9))
+			s.Expect(one, recovery.HighWatermark{End: 100, Epoch: 7})
+			if got := s.book.began(leader{id: one, broker: 2, epoch: 9}, s.book.find(one), start); got != lost {
+				t.Errorf("the epoch begins at %d: %d records are lost, want %d", start, got, lost)
+			}
+		})
+	}
+}
+
 // The second unclean election chooses a replica with the records that the first leader has lacked.
 func TestLaterLeaderBringsRecordsBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

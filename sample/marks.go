@@ -70,6 +70,7 @@ type Book struct {
 	brokers registrations
 	// stored has the high watermarks from the states that elections have replaced, if they are above the samples, until the new leader's log
 	// is checked. Another Baton has sampled them, and no election has measured a single replica's log against them.
+	// It also has those of Sampler.Expect.
 	stored map[partition.ID]recovery.HighWatermark
 }
 

@@ -131,6 +131,14 @@ func (s *Sampler) Elected(id partition.ID, end int64) {
 	}
 }
 
+// Expect has the log of a partition's new leader checked against a high watermark, also after an unclean election. Options.Lost gets what
+// it lacks. Call it after Moved.
+func (s *Sampler) Expect(id partition.ID, committed recovery.HighWatermark) {
+	s.book.mu.Lock()
+	defer s.book.mu.Unlock()
+	s.book.stored[id] = committed
+}
+
 // Led returns the last samples of a topic's leaders by partition number.
 func (s *Sampler) Led(topic string) map[int32]Led { return s.book.led(topic, time.Now()) }
 

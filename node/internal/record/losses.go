@@ -42,12 +42,18 @@ type Losses struct {
 	unsaved []loss.Update
 	stored  zkstore.Losses // the znode, as it was last read or written
 	// latest is the loss by each partition's last election. What is found later belongs to it.
-	latest map[partition.ID]zkstore.Loss
+	latest map[partition.ID]electionLoss
+}
+
+// electionLoss is the loss by one election. With awaitsSample, the election has accepted a loss whose size only the next sample can show.
+type electionLoss struct {
+	zkstore.Loss
+	awaitsSample bool
 }
 
 // NewLosses returns a record without losses. Keep writes it.
 func NewLosses(log *zap.Logger) *Losses {
-	return &Losses{log: log, wake: make(chan struct{}, 1), saving: make(chan struct{}, 1), latest: map[partition.ID]zkstore.Loss{}}
+	return &Losses{log: log, wake: make(chan struct{}, 1), saving: make(chan struct{}, 1), latest: map[partition.ID]electionLoss{}}
 }
 
 func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
@@ -67,7 +73,7 @@ func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark) 
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if len(ls.latest) < maxUnsaved {
-		ls.latest[d.ID] = l
+		ls.latest[d.ID] = electionLoss{l, d.Loss.Unreached != nil}
 	}
 	ls.add(loss.Elected(l))
 }
@@ -122,19 +128,22 @@ func (ls *Losses) AllCompared(broker int32) {
 	ls.add(loss.AllCompared{Broker: broker})
 }
 
-// Measured records that a leader lacks at least some records. It returns how many of them its election has not reported.
+// Measured records that a leader lacks at least some records. It returns how many of them its election has neither reported nor accepted.
 func (ls *Losses) Measured(id partition.ID, records int64) (more int64) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	l, known := ls.latest[id]
 	if !known {
-		l = loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}
+		l.Loss = loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}
 	}
 	if more = max(0, records-l.Records); more > 0 {
 		if l.Records = records; known {
-			ls.latest[id] = l
+			ls.latest[id] = electionLoss{Loss: l.Loss}
 		}
-		ls.add(loss.Found{Entry: l})
+		ls.add(loss.Found{Entry: l.Loss})
+	}
+	if l.awaitsSample {
+		return 0
 	}
 	return more
 }

@@ -24,3 +24,19 @@ func TestLogThatMayHaveGrownProvesNoLoss(t *testing.T) {
 		}
 	}
 }
+
+func TestSampleGivesTheSizeOfAnAcceptedLoss(t *testing.T) {
+	id := partition.ID{Topic: "t"}
+	ls := NewLosses(zap.NewNop())
+	ls.Elected(&planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true, MayHaveGrown: true,
+		Unreached: &recovery.HighWatermark{End: 100}}}, nil)
+	if more := ls.Measured(id, 10); more != 0 {
+		t.Errorf("%d records of an accepted loss raise an alarm", more)
+	}
+	if got, _ := ls.Read(t.Context(), nil); len(got.Losses) != 1 || got.Losses[0].Records != 10 {
+		t.Errorf("the losses are %+v, expected one of 10 records", got.Losses)
+	}
+	if more := ls.Measured(id, 15); more != 5 {
+		t.Errorf("a later loss has %d more records, expected 5", more)
+	}
+}

@@ -112,6 +112,9 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 		}
 	}
 	o.term.samples.Moved(note.Partition, note.From, note.To)
+	if d := note.Decision; d != nil && d.Loss != nil && d.Loss.Unreached != nil {
+		o.term.samples.Expect(d.ID, *d.Loss.Unreached)
+	}
 	if note.To.Leader != isr.NoLeader {
 		o.Alarms.EndOffline(func(id partition.ID) bool { return id == note.Partition })
 	}

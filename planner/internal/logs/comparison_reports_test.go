@@ -1,0 +1,26 @@
+package logs
+
+import (
+	"slices"
+	"testing"
+
+	"baton/planner/internal/api"
+	"baton/recovery"
+)
+
+func TestDeferProof(t *testing.T) {
+	committed := &recovery.HighWatermark{End: 100, Epoch: 4}
+	for _, follows := range []bool{false, true} {
+		measured := comparedLog{Candidate: recovery.Candidate{ID: 3, Log: &recovery.Log{End: 90}}, knowsLeader: follows}
+		w := comparisonWork{live: &liveLogs{logs: comparedLogs{measured}, highWatermarks: highWatermarks{committed: committed}}}
+		out := api.ElectionLoss{Records: 10, End: 90}
+		out.Uncompared = []int32{1}
+		w.deferProof(&out, 3)
+		// Replica 1 may return without the same ten records, so its comparison must not end the report.
+		isDeferred := out.Records == 0 && out.MayHaveGrown && out.Unreached == committed && slices.Equal(out.Unmeasured, []int32{1})
+		isCertain := out.Records == 10 && !out.MayHaveGrown && out.Unreached == nil && out.Unmeasured == nil
+		if isDeferred != follows || isCertain == follows {
+			t.Errorf("the leader was a follower: %v; the loss is %+v", follows, out)
+		}
+	}
+}
