@@ -45,10 +45,10 @@ type Losses struct {
 	latest map[partition.ID]electionLoss
 }
 
-// electionLoss is the loss by one election. With awaitsSample, the election has accepted a loss whose size only the next sample can show.
+// electionLoss is the loss by one election. With unreached, it has accepted a loss whose size only the next sample can show.
 type electionLoss struct {
 	zkstore.Loss
-	awaitsSample bool
+	unreached *recovery.HighWatermark
 }
 
 // NewLosses returns a record without losses. Keep writes it.
@@ -63,7 +63,7 @@ func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark) 
 	l := d.Loss.Entry()
 	l.When = now()
 	i := slices.IndexFunc(d.Measured, func(c recovery.Candidate) bool { return c.ID == d.To.Leader })
-	if i >= 0 && l.Unclean && !d.Loss.MayHaveGrown {
+	if i >= 0 && l.Unclean && d.Loss.Unreached == nil {
 		l.Records = max(l.Records, recovery.CertainLoss(d.Measured[i], d.Measured, sampled))
 	}
 	if a := d.Asked; a != nil {
@@ -73,7 +73,7 @@ func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark) 
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if len(ls.latest) < maxUnsaved {
-		ls.latest[d.ID] = electionLoss{l, d.Loss.Unreached != nil}
+		ls.latest[d.ID] = electionLoss{l, d.Loss.Unreached}
 	}
 	ls.add(loss.Elected(l))
 }
@@ -128,8 +128,9 @@ func (ls *Losses) AllCompared(broker int32) {
 	ls.add(loss.AllCompared{Broker: broker})
 }
 
-// Measured records that a leader lacks at least some records. It returns how many of them its election has neither reported nor accepted.
-func (ls *Losses) Measured(id partition.ID, records int64) (more int64) {
+// Measured records that a leader lacks at least some records from an offset on. It returns how many of them its election has neither
+// reported nor accepted.
+func (ls *Losses) Measured(id partition.ID, offset, records int64) (more int64) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	l, known := ls.latest[id]
@@ -142,7 +143,7 @@ func (ls *Losses) Measured(id partition.ID, records int64) (more int64) {
 		}
 		ls.add(loss.Found{Entry: l.Loss})
 	}
-	if l.awaitsSample {
+	if l.unreached != nil && l.unreached.End == offset+records {
 		return 0
 	}
 	return more

@@ -10,33 +10,40 @@ import (
 	"baton/recovery"
 )
 
-func TestLogThatMayHaveGrownProvesNoLoss(t *testing.T) {
-	for mayHaveGrown, want := range map[bool]int64{false: 10, true: 0} {
-		id := partition.ID{Topic: "t"}
-		d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true, MayHaveGrown: mayHaveGrown},
-			Measured: []recovery.Candidate{{ID: 3, Log: &recovery.Log{End: 90}}}}
-		d.To.Leader, d.Loss.Doubt = 3, true
-		ls := NewLosses(zap.NewNop())
-		ls.Elected(d, &recovery.HighWatermark{End: 100})
-		got, _ := ls.Read(t.Context(), nil) // without a session, it has only what is in memory
-		if len(got.Losses) != 1 || got.Losses[0].Records != want {
-			t.Errorf("may have grown: %v; the losses are %+v, expected one of %d records", mayHaveGrown, got.Losses, want)
-		}
+// electFollower records the unclean election of a replica whose measured log has 90 of 100 committed records.
+func electFollower(id partition.ID, unreached *recovery.HighWatermark) *Losses {
+	d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true, Unreached: unreached},
+		Measured: []recovery.Candidate{{ID: 3, Log: &recovery.Log{End: 90}}}}
+	d.To.Leader, d.Loss.Doubt = 3, true
+	ls := NewLosses(zap.NewNop())
+	ls.Elected(d, &recovery.HighWatermark{End: 100})
+	return ls
+}
+
+func expectLoss(t *testing.T, ls *Losses, records int64) {
+	t.Helper()
+	got, _ := ls.Read(t.Context(), nil) // without a session, it has only what is in memory
+	if len(got.Losses) != 1 || got.Losses[0].Records != records {
+		t.Errorf("the losses are %+v, expected one of %d records", got.Losses, records)
 	}
 }
 
-func TestSampleGivesTheSizeOfAnAcceptedLoss(t *testing.T) {
+func TestSampleGivesTheLossOfALogThatMayHaveGrown(t *testing.T) {
 	id := partition.ID{Topic: "t"}
-	ls := NewLosses(zap.NewNop())
-	ls.Elected(&planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true, MayHaveGrown: true,
-		Unreached: &recovery.HighWatermark{End: 100}}}, nil)
-	if more := ls.Measured(id, 10); more != 0 {
+	expectLoss(t, electFollower(id, nil), 10)
+
+	ls := electFollower(id, &recovery.HighWatermark{End: 100})
+	expectLoss(t, ls, 0)
+	if more := ls.Measured(id, 94, 6); more != 0 {
 		t.Errorf("%d records of an accepted loss raise an alarm", more)
 	}
-	if got, _ := ls.Read(t.Context(), nil); len(got.Losses) != 1 || got.Losses[0].Records != 10 {
-		t.Errorf("the losses are %+v, expected one of 10 records", got.Losses)
-	}
-	if more := ls.Measured(id, 15); more != 5 {
-		t.Errorf("a later loss has %d more records, expected 5", more)
+	expectLoss(t, ls, 6)
+}
+
+// The follower had fetched all records, so the first sample has found no loss.
+func TestLaterLossIsNotTakenForAnAcceptedOne(t *testing.T) {
+	id := partition.ID{Topic: "t"}
+	if more := electFollower(id, &recovery.HighWatermark{End: 100}).Measured(id, 120, 5); more != 5 {
+		t.Errorf("%d records raise an alarm, expected 5", more)
 	}
 }

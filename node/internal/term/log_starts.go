@@ -33,7 +33,7 @@ func (t *Term) lostOldest(n *planner.Note) {
 		t.with.Losses.Found(n.Partition, 0, time.Now())
 		t.with.Env.Log.Warn("records may be lost", zap.String("text", n.Text))
 	} else {
-		t.with.Losses.Measured(n.Partition, n.Gap.Records())
+		t.with.Losses.Measured(n.Partition, 0, n.Gap.Records())
 		t.with.announceLoss(sample.Loss{Partition: n.Partition, Records: n.Gap.Records()}, text)
 	}
 	t.logNote(n.Partition, logNoteNow(text))

@@ -59,7 +59,7 @@ func (t *Term) Committed(id partition.ID) *recovery.HighWatermark { return t.sam
 
 // lostRecords reports that the log of an elected leader ended before the high watermark. No other replica had the missing records.
 func (t *Term) lostRecords(id partition.ID, leader int32, offset, records int64) {
-	if more := t.with.Losses.Measured(id, records); more > 0 {
+	if more := t.with.Losses.Measured(id, offset, records); more > 0 {
 		t.announceShortLog(id, leader, offset, records, more)
 	}
 }

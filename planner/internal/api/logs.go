@@ -115,10 +115,9 @@ type ElectionLoss struct {
 	Unclean bool
 	// Records is how many committed records the leader lacks, at least. Its log ends at End then.
 	Records, End int64
-	// MayHaveGrown: the leader may have fetched records since it was measured, so its measured log proves no loss. Unreached is the high
-	// watermark that this log has not reached, or nil. The first sample after the election shows whether records below it are lost.
-	MayHaveGrown bool
-	Unreached    *recovery.HighWatermark
+	// Unreached is set instead if the leader may have fetched the records since it was measured. It is the high watermark that its log had
+	// not reached. The first sample after the election shows whether records below it are lost.
+	Unreached *recovery.HighWatermark
 }
 
 // Entry returns the loss as it is recorded.

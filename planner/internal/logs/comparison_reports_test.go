@@ -17,8 +17,8 @@ func TestDeferProof(t *testing.T) {
 		out.Uncompared = []int32{1}
 		w.deferProof(&out, 3)
 		// Replica 1 may return without the same ten records, so its comparison must not end the report.
-		isDeferred := out.Records == 0 && out.MayHaveGrown && out.Unreached == committed && slices.Equal(out.Unmeasured, []int32{1})
-		isCertain := out.Records == 10 && !out.MayHaveGrown && out.Unreached == nil && out.Unmeasured == nil
+		isDeferred := out.Records == 0 && out.Unreached == committed && slices.Equal(out.Unmeasured, []int32{1})
+		isCertain := out.Records == 10 && out.Unreached == nil && out.Unmeasured == nil
 		if isDeferred != follows || isCertain == follows {
 			t.Errorf("the leader was a follower: %v; the loss is %+v", follows, out)
 		}
