@@ -80,9 +80,10 @@ type comparison struct {
 	lacks          int64
 	// acknowledged has the registrations that have opened their log of the partition.
 	acknowledged []acknowledgement
-	risked       election.Risk // what the elected replica lacks or may lack
-	decideAt     api.Millis    // when the partition is decided again
-	measuredAt   api.Millis    // when a log was measured last
+	risked       election.Risk // what the elected replica lacks or may lack; read it with riskOf
+	elected      int32
+	decideAt     api.Millis // when the partition is decided again
+	measuredAt   api.Millis // when a log was measured last
 	logs         comparedLogs
 	highWatermarks
 	reason string // the reason of the last decision

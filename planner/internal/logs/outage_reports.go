@@ -47,7 +47,7 @@ func (lc *LogComparisons) noteShortLog(id partition.ID) {
 // is the age of a time at which the leader certainly worked, or -1.
 func (lc *LogComparisons) OutageOf(d *kernel.Change, p *cluster.Partition) *loss.Outage {
 	c, now, history := lc.work.Of(d.ID).comparison, lc.env.Now, &lc.env.BrokerHistory
-	restarted := d.Strategy == partition.Unclean || c != nil && c.risked.Restarted ||
+	restarted := d.Strategy == partition.Unclean || c != nil && c.riskOf(d.To.Leader).Restarted ||
 		p.Known && len(p.Assignment.Replicas) == 1 && lc.env.Image.Restarted(p, d.To.Leader)
 	if !restarted || d.To.Leader == isr.NoLeader || lc.env.Settings.LogComparisonWait == 0 {
 		return nil
