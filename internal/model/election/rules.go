@@ -252,7 +252,13 @@ func (q *question) takesShortWait(r *Replica) bool {
 	case q.best == nil:
 		return q.isAbsentWithMore(r) || r.Had != nil
 	}
-	return q.isAbsentWithMore(r) && (r.Limit == nil || !q.best.Reaches(r.Limit))
+	return q.isAbsentWithMore(r) && !q.best.hasAllBelow(r.Limit)
+}
+
+// hasAllBelow reports whether a log provably has the committed records below a high watermark, which may be nil. Its length alone does not
+// prove that: outside the ISR, it may end with records of an earlier leader that were never committed.
+func (l *ReplicaLog) hasAllBelow(c *HighWatermark) bool {
+	return c != nil && l.Reaches(c) && (l.InSync || l.Last.Min >= c.Epoch || l.High >= c.End)
 }
 
 // isAbsentWithMore reports whether a replica may have more records, and is offline or counts as that.
