@@ -1,6 +1,8 @@
 package logs
 
 import (
+	"slices"
+
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/model/election"
@@ -9,6 +11,7 @@ import (
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
+	"baton/recovery"
 )
 
 // An in-sync replica whose broker has restarted may have lost records. If that is so for all in-sync replicas of a partition, the logs of
@@ -39,6 +42,8 @@ type LogComparisons struct {
 	// accepted has the leader epoch of a partition's last election that was unclean, or has proved a loss. Records that were committed before
 	// it may be lost, so a replica may lead without them.
 	accepted map[partition.ID]epoch.Leader
+	// kept has the log of that election's leader, if this Baton has measured it. The election has given up none of these records.
+	kept map[partition.ID]recovery.Log
 	// onCopy: the machine answers a question (Resume) and talks to no broker, so it compares no logs. resumed has the slots of the
 	// partitions that wait for a comparison then, with the result of an unclean election.
 	onCopy  bool
@@ -59,6 +64,7 @@ func (lc *LogComparisons) Reset(env *Env) {
 		work:     kernel.NewWorkTable[comparisonWork](&env.Work),
 		due:      map[api.Millis]*cluster.Slots{},
 		accepted: map[partition.ID]epoch.Leader{},
+		kept:     map[partition.ID]recovery.Log{},
 		brokers:  map[int32]*brokerLogs{},
 	}
 }
@@ -238,6 +244,7 @@ func (lc *LogComparisons) forgetComparison(id partition.ID) {
 
 func (lc *LogComparisons) ForgetPartition(id partition.ID, p *cluster.Partition) {
 	delete(lc.accepted, id)
+	delete(lc.kept, id)
 	lc.ForgetReplicas(p.Slot())
 	lc.forgetComparison(id)
 }
@@ -259,6 +266,10 @@ func (lc *LogComparisons) all(yield func(partition.ID, *comparison) bool) {
 func (lc *LogComparisons) NewEpoch(c *kernel.Change, p *cluster.Partition) {
 	if c.Strategy == partition.Unclean || c.Loss != nil && c.Loss.Records > 0 {
 		lc.accepted[c.ID] = c.To.LeaderEpoch
+		delete(lc.kept, c.ID)
+		if i := slices.IndexFunc(c.Measured, func(l recovery.Candidate) bool { return l.ID == c.To.Leader && l.Log != nil }); i >= 0 {
+			lc.kept[c.ID] = *c.Measured[i].Log
+		}
 	}
 	if p.State.Leader != isr.NoLeader {
 		lc.noteGaveUp(c, p)
@@ -270,6 +281,9 @@ func (lc *LogComparisons) NewEpoch(c *kernel.Change, p *cluster.Partition) {
 
 // LossAccepted notes that an operator has accepted the loss of records from before a leader epoch, perhaps under another Baton.
 func (lc *LogComparisons) LossAccepted(id partition.ID, before epoch.Leader) {
+	if before > lc.accepted[id] {
+		delete(lc.kept, id)
+	}
 	lc.accepted[id] = max(lc.accepted[id], before)
 }
 
