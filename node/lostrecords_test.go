@@ -49,7 +49,7 @@ func TestLosses(t *testing.T) {
 		early := expect("after an election, and an outage of ZooKeeper", "[0 false ann]")
 		compare(0, false)
 		expect("the old leader has an empty disk", "[0 false ann]")
-		a.parts.losses.Measured(id, 40)
+		a.parts.losses.Measured(id, 0, 40)
 		late := expect("a log shows more", "[40 false ann]")
 		if err := b.ConfirmLosses(t.Context(), early, admin.Request{}); admin.KindOf(err) != admin.KindPartly {
 			t.Errorf("confirming less than is lost: %v", err)
@@ -67,7 +67,7 @@ func TestLosses(t *testing.T) {
 		compare(0, true)
 		expect("that one has lost nothing", "[50 true ]")
 		a.parts.losses.WentOffline(id)
-		a.parts.losses.Measured(id, 7)
+		a.parts.losses.Measured(id, 0, 7)
 		a.stop()
 		<-a.over
 		expect("a loss just before the Baton stops", "[50 true ][7 false ]")
