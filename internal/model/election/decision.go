@@ -190,7 +190,7 @@ func (q *question) mayHaveMoreThan(r *Replica, led *ReplicaLog) bool {
 	case r.Status == Measured, r.Had != nil && !r.MayHaveGrown && Compare(led.Log, *r.Had) >= Equal:
 		return false
 	}
-	return slices.Contains(q.MayHaveMissing, r.ID) || r.MayHaveMore && !led.hasAllBelow(r.Limit)
+	return slices.Contains(q.MayHaveMissing, r.ID) || r.MayHaveMore && !q.hasAllBelow(led, r.Limit)
 }
 
 // wait ends a decision without a leader.

@@ -252,13 +252,14 @@ func (q *question) takesShortWait(r *Replica) bool {
 	case q.best == nil:
 		return q.isAbsentWithMore(r) || r.Had != nil
 	}
-	return q.isAbsentWithMore(r) && !q.best.hasAllBelow(r.Limit)
+	return q.isAbsentWithMore(r) && !q.hasAllBelow(q.best, r.Limit)
 }
 
 // hasAllBelow reports whether a log provably has the committed records below a high watermark, which may be nil. Its length alone does not
-// prove that: outside the ISR, it may end with records of an earlier leader that were never committed.
-func (l *ReplicaLog) hasAllBelow(c *HighWatermark) bool {
-	return c != nil && l.Reaches(c) && (l.InSync || l.Last.Min >= c.Epoch || l.High >= c.End)
+// prove that: outside the ISR, it may end with records of an earlier leader that were never committed, or were given up. But
+// the ranking lets no log lead that lacks the records of an intact in-sync one.
+func (q *question) hasAllBelow(l *ReplicaLog, c *HighWatermark) bool {
+	return c != nil && l.Reaches(c) && (q.intact || l.InSync || l.Last.Min >= c.Epoch || !l.Outdated && l.High >= c.End)
 }
 
 // isAbsentWithMore reports whether a replica may have more records, and is offline or counts as that.
