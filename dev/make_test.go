@@ -44,6 +44,9 @@ func TestMakeRunWithoutJava(t *testing.T) {
 			t.Errorf("expected %q", want)
 		}
 	}
+	if strings.Contains(string(out), "keeps crashing") {
+		t.Error("the rolling restart has met a broker that keeps crashing, which makes the demo a minute longer")
+	}
 	if strings.Contains(string(out), "\x1b") {
 		t.Error("the output has colours although NO_COLOR is set")
 	}

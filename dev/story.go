@@ -44,11 +44,11 @@ func (w *World) chapters() []func(context.Context) error {
 	if w.isSimulated() { // the shutdown has flushed the logs of firstToReturn, so it loses the records since then
 		all = append(all, w.powerFailure)
 	}
-	all = append(all, w.offlinePartition)
 	if w.isSimulated() && w.runsCommands() {
-		return append(all, w.restartTwo, w.newBrokerChapter, w.lostZooKeeper, w.deadBrokerChapter)
+		// In offlinePartition, broker 2 crashes for the second time. After that, a rolling restart waits until it has run for a minute.
+		return append(all, w.restartTwo, w.offlinePartition, w.newBrokerChapter, w.lostZooKeeper, w.deadBrokerChapter)
 	}
-	all = append(all, w.networkPartition)
+	all = append(all, w.offlinePartition, w.networkPartition)
 	if w.cluster.OwnController {
 		all = append(all, w.handback)
 	}
