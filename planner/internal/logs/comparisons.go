@@ -42,7 +42,8 @@ type LogComparisons struct {
 	// accepted has the leader epoch of a partition's last election that was unclean, or has proved a loss. Records that were committed before
 	// it may be lost, so a replica may lead without them.
 	accepted map[partition.ID]epoch.Leader
-	// kept has the log of that election's leader, if this Baton has measured it. The election has given up none of these records.
+	// kept has the log of that election's leader, if this Baton has measured it. The election has given up none of these records. A later
+	// one may do so without knowing it, so the entry ends with the next epoch that has a leader.
 	kept map[partition.ID]recovery.Log
 	// onCopy: the machine answers a question (Resume) and talks to no broker, so it compares no logs. resumed has the slots of the
 	// partitions that wait for a comparison then, with the result of an unclean election.
@@ -264,9 +265,12 @@ func (lc *LogComparisons) all(yield func(partition.ID, *comparison) bool) {
 // NewEpoch is called when ZooKeeper has acknowledged a new leader epoch. If the election has given up records, later ones must not demand
 // them again.
 func (lc *LogComparisons) NewEpoch(c *kernel.Change, p *cluster.Partition) {
-	if c.Strategy == partition.Unclean || c.Loss != nil && c.Loss.Records > 0 {
-		lc.accepted[c.ID] = c.To.LeaderEpoch
+	givesUp := c.Strategy == partition.Unclean || c.Loss != nil && c.Loss.Records > 0
+	if givesUp || c.To.Leader != isr.NoLeader {
 		delete(lc.kept, c.ID)
+	}
+	if givesUp {
+		lc.accepted[c.ID] = c.To.LeaderEpoch
 		if i := slices.IndexFunc(c.Measured, func(l recovery.Candidate) bool { return l.ID == c.To.Leader && l.Log != nil }); i >= 0 {
 			lc.kept[c.ID] = *c.Measured[i].Log
 		}
