@@ -1,8 +1,6 @@
 package logs
 
 import (
-	"slices"
-
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/model/election"
@@ -42,13 +40,19 @@ type LogComparisons struct {
 	// accepted has the leader epoch of a partition's last election that was unclean, or has proved a loss. Records that were committed before
 	// it may be lost, so a replica may lead without them.
 	accepted map[partition.ID]epoch.Leader
-	// kept has the log of that election's leader, if this Baton has measured it. The election has given up none of these records. A later
-	// one may do so without knowing it, so the entry ends with the next epoch that has a leader.
-	kept map[partition.ID]recovery.Log
+	// kept has the log of that election's leader, if this Baton has measured it.
+	kept map[partition.ID]keptLog
 	// onCopy: the machine answers a question (Resume) and talks to no broker, so it compares no logs. resumed has the slots of the
 	// partitions that wait for a comparison then, with the result of an unclean election.
 	onCopy  bool
 	resumed map[int32]api.Prospect
+}
+
+// keptLog is the log of a leader at its election, which has given up none of these records. A later leader may have done so without a trace,
+// so it counts only in the epoch validIn. That follows only the states without a leader which this Baton writes.
+type keptLog struct {
+	recovery.Log
+	validIn epoch.Leader
 }
 
 // comparisonWork is what is known of the logs of an offline partition.
@@ -65,7 +69,7 @@ func (lc *LogComparisons) Reset(env *Env) {
 		work:     kernel.NewWorkTable[comparisonWork](&env.Work),
 		due:      map[api.Millis]*cluster.Slots{},
 		accepted: map[partition.ID]epoch.Leader{},
-		kept:     map[partition.ID]recovery.Log{},
+		kept:     map[partition.ID]keptLog{},
 		brokers:  map[int32]*brokerLogs{},
 	}
 }
@@ -265,21 +269,27 @@ func (lc *LogComparisons) all(yield func(partition.ID, *comparison) bool) {
 // NewEpoch is called when ZooKeeper has acknowledged a new leader epoch. If the election has given up records, later ones must not demand
 // them again.
 func (lc *LogComparisons) NewEpoch(c *kernel.Change, p *cluster.Partition) {
-	givesUp := c.Strategy == partition.Unclean || c.Loss != nil && c.Loss.Records > 0
-	if givesUp || c.To.Leader != isr.NoLeader {
-		delete(lc.kept, c.ID)
-	}
-	if givesUp {
+	if c.Strategy == partition.Unclean || c.Loss != nil && c.Loss.Records > 0 {
 		lc.accepted[c.ID] = c.To.LeaderEpoch
-		if i := slices.IndexFunc(c.Measured, func(l recovery.Candidate) bool { return l.ID == c.To.Leader && l.Log != nil }); i >= 0 {
-			lc.kept[c.ID] = *c.Measured[i].Log
-		}
+		lc.keepLog(c)
+	} else if kept, ok := lc.kept[c.ID]; ok && kept.validIn == c.From.LeaderEpoch && c.To.Leader == isr.NoLeader {
+		lc.kept[c.ID] = keptLog{kept.Log, c.To.LeaderEpoch}
 	}
 	if p.State.Leader != isr.NoLeader {
 		lc.noteGaveUp(c, p)
 	}
 	if stored := lc.work.Of(c.ID).comparison; stored != nil {
 		stored.contradicted = false
+	}
+}
+
+// keepLog stores the log of an elected leader. A measurement from before its last restart may have records that it has lost since.
+func (lc *LogComparisons) keepLog(c *kernel.Change) {
+	leader := lc.env.Image.Broker(c.To.Leader)
+	for _, l := range c.Measured {
+		if leader != nil && l.ID == leader.ID && l.Epoch == leader.Epoch && l.Log != nil {
+			lc.kept[c.ID] = keptLog{*l.Log, c.To.LeaderEpoch}
+		}
 	}
 }
 
