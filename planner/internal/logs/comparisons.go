@@ -48,8 +48,8 @@ type LogComparisons struct {
 	resumed map[int32]api.Prospect
 }
 
-// keptLog is the log of a leader at its election, which has given up none of these records. A later leader may have done so without a trace,
-// so it counts only in the epoch validIn. That follows only the states without a leader which this Baton writes.
+// keptLog is the log of a leader at its election, which has given up none of these records. A later leader may have done so without a
+// trace, so it counts only in the epoch validIn. That advances only with the states without a leader which this Baton writes.
 type keptLog struct {
 	recovery.Log
 	validIn epoch.Leader
