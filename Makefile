@@ -56,7 +56,7 @@ PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 
 .PHONY: help build install dist release run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
 .PHONY: test-packages fuzz soak disks jobs week bench bench-brokers failover bugs mutants fingerprint docs screenshots record-brokers
-.PHONY: test-seeds power-failures after-test tools release-tools vet compile bench-go bench-e2e lint-workflow released-api
+.PHONY: test-seeds power-failures after-test tools release-tools vet compile bench-go bench-e2e lint-workflow released-schemas
 
 help:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' Makefile
@@ -202,10 +202,8 @@ screenshots: tools ## docs/page: the pictures of the web page that the README an
 record-brokers: tools ## the answers of real brokers, which make test compares simulated brokers with
 	$(LONG) -v ./simbroker/internal/conformance -run '^TestRecord$$' -record
 
-released-api: ## the Go API and the OpenAPI schemas of the commit in internal/base/version/LAST_RELEASE, for make test
+released-schemas: ## the OpenAPI schemas of the commit in internal/base/version/LAST_RELEASE, for make test
 	@mkdir -p .cache
-	$(GO) run ./internal/testkit/goapi $$(cat internal/base/version/LAST_RELEASE) > .cache/released.txt
-	@mv .cache/released.txt internal/testkit/goapi/testdata
 	git show $$(cat internal/base/version/LAST_RELEASE):admin/openapi.json > .cache/openapi.json
 	$(GO) test ./admin -run '^TestReleasedSchemas' -pin-schemas $(CURDIR)/.cache/openapi.json
 

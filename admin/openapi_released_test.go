@@ -13,7 +13,7 @@ import (
 
 const releasedSchemas = "testdata/released_schemas.txt"
 
-var pinSchemas = flag.String("pin-schemas", "", "for make released-api: write the names in this openapi.json to "+releasedSchemas)
+var pinSchemas = flag.String("pin-schemas", "", "for make released-schemas: write the names in this openapi.json to "+releasedSchemas)
 
 // Generated clients have a type for each schema. Its name comes from the Go type that TestReference meets first, so a new type can take it.
 func TestReleasedSchemasKeepTheirNamesAndFields(t *testing.T) {

@@ -35,7 +35,7 @@ var groups = map[string][]string{
 	"testkit": {"base", "model", "auth", "connect", "capacity", "report"},
 }
 
-// testWorlds are built around the controller, and have released paths.
+// testWorlds are built around the controller.
 var testWorlds = []string{"dev", "sim", "simbroker", "zkserver", "e2e"}
 
 func groupRules() (rs []rule) {
