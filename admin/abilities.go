@@ -18,6 +18,7 @@ type CompleteNode interface {
 	LossKeeper
 	Relay
 	changeMaker
+	checker
 	dayKeeper
 	loadMeasurer
 	partCopier

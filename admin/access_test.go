@@ -129,6 +129,7 @@ var access = map[string]Access{
 	"GET /api/v1/compare": ForReaders, "GET /api/v1/losses": ForReaders, "POST /api/v1/confirm-loss": ForCommanders,
 	"GET /api/v1/job": ForReaders, "GET /api/v1/job/steps": ForReaders, "GET /api/v1/reassignments": ForReaders,
 	"POST /api/v1/job": ForCommanders, "POST /api/v1/job/pause": ForCommanders, "POST /api/v1/job/resume": ForCommanders,
+	"GET /api/v1/settings": ForCommanders, "GET /api/v1/check": ForCommanders,
 	"POST /api/v1/job/cancel": ForCommanders, "GET /api/v1/restart": ForReaders, "POST /api/v1/restart": ForCommanders,
 	"GET /api/v1/topics/{topic}": ForReaders, "GET /api/v1/timeline": ForReaders, "GET /api/v1/preview/{command}": ForReaders,
 

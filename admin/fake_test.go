@@ -134,6 +134,14 @@ func (f *fakeNode) Compare(_ context.Context, q compare.Query) (compare.Report, 
 
 func (*fakeNode) Restart(context.Context) (restart.Record, error) { return restart.Record{}, nil }
 
+func (*fakeNode) Settings() Settings {
+	return Settings{[]Setting{{Key: "min.insync.replicas", Value: "2", Origin: "brokers"}}}
+}
+
+func (*fakeNode) Check(context.Context) (Checked, error) {
+	return Checked{Findings: []Finding{{Level: "ok", Item: "brokers", Detail: "3 registered: 1, 2, 3"}}}, nil
+}
+
 func (*fakeNode) SaveRestart(context.Context, restart.Record) error { return nil }
 
 func (*fakeNode) Timeline(now time.Time, minutes, step int) timeline.Series {

@@ -145,6 +145,10 @@ var examples = []example{
 		send: `{"who": "anna", "job": {"rate": 50000000}}`, body: JobChanged{}},
 	{route: "POST /api/v1/job/cancel", text: "Cancels the job, like `baton job cancel`. With `id`, it cancels no other job.",
 		send: `{"who": "anna", "job": {"id": "20261123-020517-k3f7"}}`, body: JobChanged{}},
+	{route: "GET /api/v1/settings", text: "The settings that this Baton uses, with the brokers' values of the cluster-wide ones.",
+		send: "/api/v1/settings", body: Settings{}},
+	{route: "GET /api/v1/check", text: "What `baton check` finds with these settings, and what still needs a reload or a restart.",
+		send: "/api/v1/check", body: Checked{}},
 	{route: "GET /api/v1/restart", text: "How far the last `baton restart` has come.", send: "/api/v1/restart", body: restart.Record{}},
 	{route: "POST /api/v1/restart", text: "Stores that record for `baton restart`, with at most 256 KiB. It restarts nothing.",
 		send: `{"restart": {"owner": "K3F7", "sequence": 1, "replaces": 0, "who": "anna", ` +

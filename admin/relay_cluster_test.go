@@ -16,6 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"baton/admin"
+	"baton/check"
+	"baton/config"
 	"baton/internal/testkit/batontest"
 	"baton/internal/testkit/bubble"
 	"baton/internal/testkit/testcluster"
@@ -100,7 +102,8 @@ func (c *cluster) start() *baton {
 		"listeners=PLAINTEXT://"+b.host+":9092", "controller.mode=standby", "zookeeper.session.timeout.ms=18000",
 		"admin.listener=", "admin.socket=")
 	host := c.net.Host(b.host)
-	process := batontest.New(c, cfg, batontest.Options{Options: node.Options{Network: host}, JournalDir: c.TempDir()})
+	passes := func(context.Context, *config.Config) check.Report { return check.Report{} }
+	process := batontest.New(c, cfg, batontest.Options{Options: node.Options{Network: host, Check: passes}, JournalDir: c.TempDir()})
 	b.Node, b.metrics = process.Node, process.Registry
 	l, err := host.Listen(":1")
 	c.must(err)

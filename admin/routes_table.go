@@ -72,6 +72,8 @@ var routes = []Route{
 	getRoute(PathJournals, ForReaders, reading((*Server).journals)),
 	getRoute(PathJournals+"/{origin}", ForReaders, (*Server).streamJournal),
 	getRoute(PathOpenAPI, ForReaders, serveOpenAPI),
+	getRoute(PathSettings, ForCommanders, query((*Server).settings)),
+	getRoute(PathCheck, ForCommanders, query((*Server).check)),
 
 	postRoute(PathTakeover, maxCommand, ownCommand("takeover", (*Server).takeover), "takeover"),
 	postRoute(PathHandback, maxCommand, command("handback", (*Server).handback), "handback"),

@@ -115,7 +115,7 @@ func TestEncodingIsKafkasByteForByte(t *testing.T) {
 }
 
 func TestStopReplicaAboveThreeIsNeverSent(t *testing.T) {
-	cfg := Config{Versions: Versions{LeaderAndISR: 7, UpdateMetadata: 8, StopReplica: 4}}
+	cfg := Config{Versions: newestVersions}
 	for _, c := range []struct {
 		kind      planner.RequestKind
 		max, want int16

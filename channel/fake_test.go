@@ -178,7 +178,7 @@ func run(t *testing.T, test func(h *harness), options ...func(*Config)) {
 		h := &harness{t: t, broker: &fakeBroker{versions: zkVersions(), handle: ok}, open: true}
 		cfg := Config{
 			ControllerID: 2000001, Listener: "INTERNAL", InterBrokerListener: "INTERNAL",
-			Versions: Versions{LeaderAndISR: 7, UpdateMetadata: 8, StopReplica: 4},
+			Versions: newestVersions,
 			Dial:     h.broker.dial,
 			Gate: func() bool {
 				h.mu.Lock()
@@ -257,3 +257,5 @@ func request(kind planner.RequestKind, conn, seq uint64) planner.Request {
 	r.Conn, r.Seq = conn, seq
 	return r
 }
+
+func newestVersions() Versions { return Versions{LeaderAndISR: 7, UpdateMetadata: 8, StopReplica: 4} }

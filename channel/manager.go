@@ -47,14 +47,14 @@ type Metrics interface {
 
 // Config configures a Manager. Durations, Dial, Gate, Log and Metrics have defaults.
 type Config struct {
-	ControllerID        int32  // the client id is its decimal string, as Kafka's is
-	Listener            string // the control plane listener if configured, else the inter-broker listener
-	InterBrokerListener string // the listener whose addresses LeaderAndIsr gives for the live leaders
-	Versions            Versions
-	RequestTimeout      time.Duration // the limit from the first byte written to the response; 30 s by default
-	ConnectTimeout      time.Duration // the limit for opening a connection; 10 s by default
-	Backoff             time.Duration // the pause after a failure, doubled with each one in a row; 100 ms by default
-	MaxBackoff          time.Duration // the longest pause after a failure; 1 s by default
+	ControllerID        int32           // the client id is its decimal string, as Kafka's is
+	Listener            string          // the control plane listener if configured, else the inter-broker listener
+	InterBrokerListener string          // the listener whose addresses LeaderAndIsr gives for the live leaders
+	Versions            func() Versions // is called for each request, because the protocol changes during an upgrade
+	RequestTimeout      time.Duration   // the limit from the first byte written to the response; 30 s by default
+	ConnectTimeout      time.Duration   // the limit for opening a connection; 10 s by default
+	Backoff             time.Duration   // the pause after a failure, doubled with each one in a row; 100 ms by default
+	MaxBackoff          time.Duration   // the longest pause after a failure; 1 s by default
 	// Gate is called immediately before a frame is written. False means that this process may have lost its ZooKeeper session. Then the frame
 	// is not started and the connection is closed. It is opened again when Gate returns true.
 	Gate func() bool
@@ -101,7 +101,8 @@ func (c Config) withDefaults() Config {
 
 // version returns the request version for a broker with the given maximum.
 func (c *Config) version(kind planner.RequestKind, brokerMax int16) int16 {
-	configured := [...]int16{c.Versions.LeaderAndISR, c.Versions.UpdateMetadata, c.Versions.StopReplica}
+	v := c.Versions()
+	configured := [...]int16{v.LeaderAndISR, v.UpdateMetadata, v.StopReplica}
 	return wire.SendVersion(apiKeys[kind], configured[kind], brokerMax)
 }
 

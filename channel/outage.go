@@ -122,5 +122,6 @@ func (c *channel) logConnected(addr string, s *session) {
 		c.log.Warn("the broker closed the last connection instead of answering a request", zap.String("address", addr), zap.Error(err))
 	}
 	c.outage.logged, c.outage.unanswered = "", nil
-	c.log.Log(level, "connected to broker", zap.String("address", addr), zap.Uint64("conn", s.conn), zap.Int16s("versions", s.versions[:]))
+	c.log.Log(level, "connected to broker", zap.String("address", addr), zap.Uint64("conn", s.conn),
+		zap.Int16s("highest_versions", s.versions[:]))
 }

@@ -40,7 +40,7 @@ type session struct {
 	conn uint64 // the number by which events name this connection
 	// requests has one slot, because at most one request is in flight.
 	requests     chan planner.Request
-	versions     [len(apiKeys)]int16 // the version to send, by kind of request
+	versions     [len(apiKeys)]int16 // the broker's highest version, by kind of request
 	strictMinISR bool                // see planner.ChannelUp
 
 	frames  chan []byte // the responses that the reader has read; closed when it has ended and readErr is set
@@ -157,7 +157,7 @@ func (s *session) handshake() error {
 	return nil
 }
 
-// agree selects the request versions.
+// agree stores the broker's highest request versions, unless it lacks those that it would be sent.
 func (s *session) agree(keys map[int16][2]int16) error {
 	for kind, key := range apiKeys {
 		rng, ok := keys[key]
@@ -168,7 +168,7 @@ func (s *session) agree(keys map[int16][2]int16) error {
 		if v < rng[0] {
 			return fmt.Errorf("%v version %d is lower than the broker's minimum %d", planner.RequestKind(kind), v, rng[0])
 		}
-		s.versions[kind] = v
+		s.versions[kind] = rng[1]
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ func (s *session) serve() error {
 
 // request sends one request and reports the response.
 func (s *session) request(r *planner.Request) error {
-	version := s.versions[r.Kind]
+	version := s.c.m.cfg.version(r.Kind, s.versions[r.Kind])
 	start := time.Now()
 	body, err := s.encodeAndSend(r, version)
 	if err != nil {

@@ -31,7 +31,7 @@ func TestOverTCP(t *testing.T) {
 	events := make(chan planner.Event, 100)
 	m := NewManager(Config{
 		ControllerID: 2000001, Listener: "INTERNAL", InterBrokerListener: "INTERNAL", Backoff: 1,
-		Versions: Versions{LeaderAndISR: 7, UpdateMetadata: 8, StopReplica: 4},
+		Versions: newestVersions,
 	}, func(e planner.Event) { events <- e })
 	b := registered(10)
 	b.Endpoints[1].Host, b.Endpoints[1].Port = "127.0.0.1", int32(l.Addr().(*net.TCPAddr).Port)

@@ -2,19 +2,17 @@ package check
 
 import (
 	"cmp"
-	"fmt"
 
 	"baton/config"
-	"baton/internal/auth/acl"
 	"baton/internal/base/ordered"
 )
 
 // copySettings is the remedy if Baton lacks the settings of the brokers' authorizer.
-const copySettings = "set " + AuthorizerKey + ", " + superUsersKey + " and " + allowEveryoneKey + " for Baton as in the brokers' server.properties"
+const copySettings = "set " + AuthorizerKey + " and " + superUsersKey + " for Baton as in the brokers' server.properties"
 
-// AuthorizerProblem returns why a broker's authorizer is a problem for Baton, and how to correct that; why is "" if it is none. class is the
+// authorizerProblem returns why a broker's authorizer is a problem for Baton, and how to correct that; why is "" if it is none. class is the
 // broker's authorizer.class.name or UnknownAuthorizer; "" is a broker without an authorizer.
-func AuthorizerProblem(c *config.Config, class string) (why, fix string) {
+func authorizerProblem(c *config.Config, class string) (why, fix string) {
 	theirs, ours := config.KindOfAuthorizer(class), config.KindOfAuthorizer(c.Authorizer)
 	const fallbacks = askBrokers + "; or set " + FallbackKey + "=super.users, if it is enough that super users can change topics"
 	switch {
@@ -39,43 +37,16 @@ func acceptsEverything(c *config.Config) bool {
 	return c.Authorizer == "" && c.AuthorizerFallback == "allow"
 }
 
-// SettingsDenied returns why Baton does not claim the controller role while every broker denies it DescribeConfigs, and how to allow that. why is ""
-// if an operator has accepted that Baton does not know the brokers' authorizer.
-func SettingsDenied(c *config.Config) (why, fix string) { return SettingsDeniedTo(c, "") }
-
-// SettingsDeniedTo is SettingsDenied for a Baton whose principal is not in its settings, but in its certificate or its token.
-func SettingsDeniedTo(c *config.Config, principal string) (why, fix string) {
-	if acceptsEverything(c) {
-		return "", ""
-	}
-	e := &evaluation{Facts: &Facts{Config: c, Principal: principal}}
-	operation := acl.DescribeConfigs.String()
-	return "the brokers do not allow " + e.principal() + " " + operation + " on the cluster, so Baton could not notice a migration to KRaft",
-		e.grant(nil, []string{operation}, "--cluster")
-}
-
-// authorizers compares the authorizers of Baton and the brokers, and says what an authorizer means for Baton.
+// authorizers says what an authorizer means for Baton.
 func (e *evaluation) authorizers() {
-	byClass := map[string][]string{}
-	for i := range e.Brokers {
-		if found, known := e.Brokers[i].Barriers(); known && !e.Brokers[i].Baton {
-			byClass[found.Authorizer] = append(byClass[found.Authorizer], fmt.Sprint(e.Brokers[i].ID))
-		}
-	}
-	if len(byClass) == 0 {
-		byClass[e.Config.Authorizer] = nil
-	}
-	secured := e.Config.Authorizer != ""
-	for _, class := range ordered.Keys(byClass) {
+	found, secured := e.reported().authorizers(e.Config), e.Config.Authorizer != ""
+	for _, class := range ordered.Keys(found) {
 		secured = secured || class != ""
-		where := cmp.Or(class, "none") + " on brokers " + joinFirst(byClass[class])
-		if byClass[class] == nil {
-			where = class + " in Baton's own configuration"
-		}
-		why, fix := AuthorizerProblem(e.Config, class)
-		switch {
-		case why != "":
-			e.add(Fail, AuthorizerKey, fix, "%s: %s", where, why)
+		where := class + " " + found[class]
+		switch why, _ := authorizerProblem(e.Config, class); {
+		case why != "" && class == "" && len(found) > 1:
+			e.add(Warn, AuthorizerKey, "set it for these brokers, too", "none %s: %s", found[class], why)
+		case why != "": // see barriers
 		case class != "" && acceptsEverything(e.Config):
 			e.add(Warn, AuthorizerKey, copySettings,
 				"%s: clients can create, change and delete topics through Baton although ACLs deny that, as %s=allow accepts", where, FallbackKey)

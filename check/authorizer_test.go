@@ -5,19 +5,6 @@ import (
 	"testing"
 )
 
-func TestSettingsDenied(t *testing.T) {
-	for settings, want := range map[string]string{
-		"authorizer.class.name=kafka.security.authorizer.AclAuthorizer": "--add --allow-principal User:ANONYMOUS --operation DescribeConfigs --cluster",
-		"authorizer.class.name=org.example.Own":                         "allow User:ANONYMOUS DescribeConfigs with the tool of the brokers' authorizer",
-		FallbackKey + "=allow":                                          "",
-	} {
-		why, fix := SettingsDenied(parse(t, settings))
-		if (why == "") != (want == "") || !strings.Contains(fix, want) || (fix == "") != (want == "") {
-			t.Errorf("%s: %q, %q", settings, why, fix)
-		}
-	}
-}
-
 func TestAuthorizerProblem(t *testing.T) {
 	const kafka, old, other = "kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer", "org.example.Own"
 	for _, x := range []struct{ ours, fallback, url, broker, want string }{
@@ -43,7 +30,7 @@ func TestAuthorizerProblem(t *testing.T) {
 		{ours: kafka, broker: kafka, url: "zk2:2181,zk1:2181/kafka", want: ""},
 	} {
 		c := parse(t, "authorizer.class.name="+x.ours, FallbackKey+"="+x.fallback, "authorizer.zookeeper.url="+x.url)
-		why, fix := AuthorizerProblem(c, x.broker)
+		why, fix := authorizerProblem(c, x.broker)
 		if (why == "") != (x.want == "") || !strings.Contains(why, x.want) || (why == "") != (fix == "") {
 			t.Errorf("%+v: %q, %q", x, why, fix)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/config"
 	"baton/wire"
 )
 
@@ -23,7 +24,7 @@ type dynamicSetting struct {
 }
 
 // Static returns the settings that the broker would have without dynamic ones, which may be those of an incident. They are for writing
-// and comparing files. Configs says how the broker behaves now.
+// files. Configs says how the broker behaves now.
 func (b *Broker) Static() map[string]string {
 	out := maps.Clone(b.Configs)
 	for key, d := range b.dynamic {
@@ -32,6 +33,26 @@ func (b *Broker) Static() map[string]string {
 		}
 	}
 	return out
+}
+
+// Answer returns the broker's settings for a process that follows the cluster's dynamic default itself.
+func (b *Broker) Answer() config.Answer {
+	a := config.Answer{Broker: b.ID, Values: b.Configs, Static: map[string]string{}}
+	for _, key := range []string{config.UncleanKey, config.MinISRKey} {
+		switch d, dynamic := b.dynamic[key]; {
+		case !dynamic:
+			a.Static[key] = b.Configs[key]
+		case !d.own && d.static != nil:
+			a.Static[key] = *d.static
+		}
+	}
+	return a
+}
+
+// Since28 reports whether the broker runs Kafka 2.8 or later, which has introduced DescribeCluster.
+func (b *Broker) Since28() bool {
+	_, ok := b.APIs[kmsg.DescribeCluster.Int16()]
+	return ok
 }
 
 // describe asks the broker for its settings.

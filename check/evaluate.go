@@ -56,9 +56,12 @@ func Evaluate(f *Facts) Report {
 	return e.report()
 }
 
-func (e *evaluation) report() Report {
-	r := Report{Findings: e.found, Unreachable: e.Session.Err != ""}
-	for _, x := range e.found {
+func (e *evaluation) report() Report { return NewReport(e.found, e.Session.Err != "") }
+
+// NewReport counts findings.
+func NewReport(found []Finding, unreachable bool) Report {
+	r := Report{Findings: found, Unreachable: unreachable}
+	for _, x := range found {
 		switch x.Level {
 		case OK:
 			r.OK++
@@ -79,6 +82,9 @@ type evaluation struct {
 func (e *evaluation) add(l Level, item, fix, detail string, args ...any) {
 	e.found = append(e.found, Finding{Level: l, Item: item, Detail: fmt.Sprintf(detail, args...), Fix: fix})
 }
+
+// harmless marks the last finding as one that does not concern the controller's work.
+func (e *evaluation) harmless() { e.found[len(e.found)-1].harmless = true }
 
 // brokersBy groups the brokers for which value returns true. It yields each value in ascending order, with the ids of its brokers as a text.
 func (e *evaluation) brokersBy(value func(Broker) (string, bool)) iter.Seq2[string, string] {

@@ -148,14 +148,14 @@ func TestRulesOfTheBrokers(t *testing.T) {
 		"broker unreachable":      {func(f *Facts) { f.Brokers[0].Err = "timeout" }, []string{"fail broker 1: timeout"}},
 		"broker without listener": {func(f *Facts) { f.Brokers[0].Addr = "" }, []string{"fail broker 1: no endpoint on listener INTERNAL, only on INTERNAL, CLIENT"}},
 		"KRaft broker":            {func(f *Facts) { delete(f.Brokers[0].APIs, 4) }, []string{"fail broker 1: KRaft mode"}},
-		"migrating broker":        {func(f *Facts) { f.Brokers[0].Configs["zookeeper.metadata.migration.enable"] = "true" }, []string{"fail broker 1: migrate to KRaft"}},
+		"migrating broker":        {func(f *Facts) { f.Brokers[0].Configs["zookeeper.metadata.migration.enable"] = "true" }, []string{"fail zookeeper.metadata.migration.enable: true on broker 1: a migration to KRaft"}},
 		"one broker without a rack": {func(f *Facts) { f.Brokers[0].Rack, f.Brokers[0].HasRack = "a", true },
 			[]string{"warn broker.rack: brokers 1 have a rack, brokers 2 have none"}},
 		"old broker": {func(f *Facts) { f.Brokers[0].APIs[4] = Range{0, 2} }, []string{"warn broker 1: older than 2.4"}},
 		"secretive broker": {func(f *Facts) { f.Brokers[0].Configs, f.Brokers[0].ConfErr = nil, "CLUSTER_AUTHORIZATION_FAILED" },
 			[]string{"warn broker 1: CLUSTER_AUTHORIZATION_FAILED"}},
 		"older protocol on one": {func(f *Facts) { f.Brokers[1].Configs["inter.broker.protocol.version"] = "2.8-IV1" },
-			[]string{"warn inter.broker.protocol.version: the brokers have different versions: 2.8-IV1 on 2; 3.9-IV0 on 1", "fail inter.broker.protocol.version: Baton has 3.9-IV0, the lowest version of a broker is 2.8-IV1"}},
+			[]string{"warn inter.broker.protocol.version: the brokers have different versions: 2.8-IV1 on 2; 3.9-IV0 on 1"}},
 		"protocol not set": {func(f *Facts) {
 			f.Config, _, _ = config.Parse(strings.NewReader(strings.Replace(properties, "inter.broker.protocol.version=3.9\n", "", 1)), "baton.properties", nil)
 			f.Brokers[0].Configs["inter.broker.protocol.version"], f.Brokers[1].Configs["inter.broker.protocol.version"] = "2.8-IV1", "2.8-IV1"
@@ -187,20 +187,17 @@ func TestRulesOfTheBrokers(t *testing.T) {
 		"mixed protocols": {func(f *Facts) { f.Brokers[1].Endpoints[1].Protocol = cluster.SSL },
 			[]string{"warn listener CLIENT: different protocols for it: PLAINTEXT, SSL"}},
 		"other default": {func(f *Facts) { f.Brokers[1].Configs["unclean.leader.election.enable"] = "true" },
-			[]string{"warn unclean.leader.election.enable: Baton has \"false\", brokers 2 have \"true\""}},
+			[]string{"warn unclean.leader.election.enable: false on broker 1 and true on broker 2, so Baton uses false"}},
 		"strategies that nobody has": {func(f *Facts) {
 			f.Config = parse(t, "unclean.recovery.strategy.topics=orders=longest,audit-*=first,audit-a*=none")
 			f.Topics.Names = []string{"audit-a", "payments"}
 		}, []string{"warn unclean.recovery.strategy.topics orders=longest: no topic matches",
 			"warn unclean.recovery.strategy.topics audit-a*=none: no effect"}},
 		"policy": {func(f *Facts) { f.Brokers[1].Configs["create.topic.policy.class.name"] = "com.acme.P" },
-			[]string{"fail create.topic.policy.class.name: com.acme.P on brokers 2: the policy is not applied"}},
-		"own policy": {func(f *Facts) { f.Config.CreateTopicPolicy = "com.acme.Q" },
-			[]string{"fail create.topic.policy.class.name: com.acme.Q in Baton's own configuration: the policy is not applied"}},
-		"policy for configs, which brokers run": {func(f *Facts) {
-			f.Config.AlterConfigPolicy, f.Brokers[1].Configs["alter.config.policy.class.name"] = "com.acme.Q", "com.acme.Q"
-		}, nil},
-		"ACL of /brokers/topics": {func(f *Facts) { f.Role.Protection = "/brokers/topics has the ACL world:anyone:r" }, []string{"fail ZooKeeper ACLs: world:anyone:r"}},
+			[]string{"fail create.topic.policy.class.name: com.acme.P on broker 2: Baton cannot enforce"}},
+		"policy that only an outdated file has": {func(f *Facts) { f.Config = parse(t, "create.topic.policy.class.name=com.acme.Q") }, nil},
+		"policy for configs, which brokers run": {func(f *Facts) { f.Brokers[1].Configs["alter.config.policy.class.name"] = "com.acme.Q" }, nil},
+		"ACL of /brokers/topics":                {func(f *Facts) { f.Role.Protection = "/brokers/topics has the ACL world:anyone:r" }, []string{"fail ZooKeeper ACLs: world:anyone:r"}},
 		"ACL with failed reads": {func(f *Facts) {
 			f.Role.Protection, f.ReadErrs = "/brokers/topics has the ACL x", []string{"/brokers/ids: not authenticated"}
 		},

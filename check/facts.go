@@ -2,6 +2,7 @@ package check
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"baton/cluster"
@@ -19,6 +20,8 @@ type Facts struct {
 	Session Session
 	// OnlyCluster: see Prober.
 	OnlyCluster bool
+	// NotAsked is why the command judges the files, and not a Baton that may run with them; "" in that Baton itself.
+	NotAsked string
 	// BlindToICMP: this host cannot tell the refusal of a firewall from that of a broker's host.
 	BlindToICMP bool
 	// The following fields were read from ZooKeeper. They are empty if Session.Err is set.
@@ -130,7 +133,7 @@ type Topics struct {
 // Level is the severity of a finding.
 type Level string
 
-// The levels. Fail means that a takeover is refused or would cause damage.
+// The levels. Fail means that a takeover is refused, unless the finding is only about admin.listener.
 const (
 	OK   Level = "ok"
 	Warn Level = "warn"
@@ -143,6 +146,8 @@ type Finding struct {
 	Item   string `json:"item"`
 	Detail string `json:"detail"`
 	Fix    string `json:"fix,omitempty"`
+
+	harmless bool // it fails, but a takeover would not make it worse
 }
 
 // Report is the result of all checks.
@@ -155,6 +160,11 @@ type Report struct {
 	Failures    int  `json:"failures"`
 	// Verdict sums up EvaluateLeave, or `baton check --reach`.
 	Verdict string `json:"verdict,omitempty"`
+}
+
+// Harmful returns the failures for which a takeover is refused.
+func (r Report) Harmful() []Finding {
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return f.Level != Fail || f.harmless })
 }
 
 // ExitCode is 0 without failures, 3 with some, 5 if ZooKeeper could not be read.

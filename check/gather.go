@@ -130,7 +130,7 @@ func (f *Facts) read(ctx context.Context, r Reader) {
 	f.Topics.Deleting, err = r.Deletions(ctx)
 	failed("/admin/delete_topics", err)
 	f.Offline = offline(&planner.Claimed{ID: batons[0], Batons: batons, Brokers: brokers, BadIDs: registered(nil, bad), Topics: topics,
-		States: states, Deleting: f.Topics.Deleting, Settings: planner.Settings{DeleteTopics: f.Config.DeleteTopic}})
+		States: states, Deleting: f.Topics.Deleting, Settings: planner.Settings{DeleteTopics: true}})
 	failed("ACLs", f.readACLs(ctx, r))
 	f.readConsumerQuota(ctx, r)
 	if f.Leave != nil {

@@ -149,7 +149,7 @@ func TestGather(t *testing.T) {
 		t.Errorf("servers %+v", f.Servers)
 	}
 	if b := f.Brokers[0]; b.Err != "" || b.ConfErr != "" || b.Addr != addr || b.APIs[32] != (Range{1, 4}) ||
-		b.Configs["num.partitions"] != "4" || b.Configs[uncleanKey] != "true" || len(b.Static()) != 2 {
+		b.Configs["num.partitions"] != "4" || b.Configs[config.UncleanKey] != "true" || len(b.Static()) != 2 {
 		t.Errorf("broker 1: %+v", b)
 	}
 	if b := f.Brokers[1]; b.Err == "" {
@@ -174,9 +174,8 @@ func TestAuthorizerBehindAnError(t *testing.T) {
 	for code, want := range map[int16]string{kerr.ClusterAuthorizationFailed.Code: UnknownAuthorizer, kerr.UnknownServerError.Code: ""} {
 		host, port, _ := serve(t, func(c net.Conn) { answerAs(c, code) })
 		b := Prober{}.Broker(t.Context(), cluster.Broker{ID: 1, Endpoints: []cluster.Endpoint{{Listener: "INTERNAL", Host: host, Port: port}}}, "INTERNAL")
-		found, known := b.Barriers()
-		if found.Authorizer != want || known != (want != "") || b.Configs != nil || b.ConfErr == "" {
-			t.Errorf("code %d: %+v, known %v, broker %+v", code, found, known, b)
+		if b.authorizer() != want || b.Denied != (want != "") || b.Configs != nil || b.ConfErr == "" {
+			t.Errorf("code %d: broker %+v", code, b)
 		}
 	}
 }
@@ -238,7 +237,7 @@ func TestReadStatus(t *testing.T) {
 		topics:  []planner.TopicRead{topicRead("a", []int32{1, 2}, []int32{1, 2})},
 		states:  []planner.StateRead{stateRead("a", 0, 1, 1, 2), stateRead("a", 1, isr.NoLeader, 1)},
 	}
-	st, err := ReadStatus(t.Context(), parse(t, "min.insync.replicas=2"), r)
+	st, err := (Prober{}).ReadStatus(t.Context(), parse(t, "min.insync.replicas=2"), r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -252,7 +251,7 @@ func TestReadStatus(t *testing.T) {
 		t.Errorf("%+v", st)
 	}
 	r.err = errors.New("gone")
-	if _, err := ReadStatus(t.Context(), parse(t), r); admin.KindOf(err) != admin.KindUnreachable {
+	if _, err := (Prober{}).ReadStatus(t.Context(), parse(t), r); admin.KindOf(err) != admin.KindUnreachable {
 		t.Errorf("error %v", err)
 	}
 }

@@ -88,8 +88,8 @@ func (e *evaluation) kerberosUsers() {
 	if i := slices.IndexFunc(e.Brokers, func(b Broker) bool { return b.NoUser != "" }); i >= 0 {
 		e.add(Fail, "Kerberos realm", e.Brokers[i].NoUserFix, "brokers %s cannot log in to Baton: %s", joinFirst(e.brokerIDs(func(b Broker) bool { return b.NoUser != "" })), e.Brokers[i].NoUser)
 	}
-	var differences []config.Difference
-	brokers := map[config.Difference][]string{}
+	var differences []config.Mismatch
+	brokers := map[config.Mismatch][]string{}
 	for _, b := range e.Brokers {
 		for _, d := range e.Config.CompareKerberos(b.Configs) {
 			if brokers[d] == nil {

@@ -178,7 +178,7 @@ func (e *evaluation) leaveBroker(b Broker, running bool) {
 	}
 	if limit, err := strconv.Atoi(b.Configs["reserved.broker.max.id"]); err == nil && b.Configs["broker.id.generation.enable"] == "true" && int(b.ID) > limit {
 		e.add(Fail, item, fmt.Sprintf("set broker.id=%d and broker.id.generation.enable=false, and restart the broker", b.ID),
-			"its id was generated (it is above reserved.broker.max.id=%d): the broker would not start with %s", limit, MigrationKey)
+			"its id was generated (it is above reserved.broker.max.id=%d): the broker would not start with %s", limit, config.MigrationKey)
 	}
 	for _, voter := range strings.Split(b.Configs["controller.quorum.voters"], ",") {
 		id, _, _ := strings.Cut(strings.TrimSpace(voter), "@")
@@ -187,7 +187,7 @@ func (e *evaluation) leaveBroker(b Broker, running bool) {
 		}
 	}
 	if b.Migrating() && !running && e.Role.Phase() == zkstore.NotStarted {
-		e.add(Warn, item, "start the KRaft controllers, or remove the setting", "%s=true, but no KRaft controller has run yet", MigrationKey)
+		e.add(Warn, item, "start the KRaft controllers, or remove the setting", "%s=true, but no KRaft controller has run yet", config.MigrationKey)
 	}
 	e.leaveWarnings(item, b)
 	if len(e.found) == before {

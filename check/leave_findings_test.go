@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/config"
 	"baton/internal/model/job"
 	"baton/isr"
 	"baton/planner"
@@ -80,9 +81,9 @@ func TestLeaveFindings(t *testing.T) {
 		"highest reserved id": {set("reserved.broker.max.id", "2"), nil},
 		"no generated ids":    {set("reserved.broker.max.id", "1", "broker.id.generation.enable", "false"), nil},
 		"a broker's id votes": {set("controller.quorum.voters", "3000@a:9093, 1@b:9093"), []string{"fail broker 2: 1 is the id of a broker"}},
-		"waits for KRaft":     {set(MigrationKey, "true"), []string{"warn broker 2: no KRaft controller has run yet"}},
+		"waits for KRaft":     {set(config.MigrationKey, "true"), []string{"warn broker 2: no KRaft controller has run yet"}},
 		"KRaft is provisioned": {func(f *Facts) {
-			set(MigrationKey, "true")(f)
+			set(config.MigrationKey, "true")(f)
 			f.Role.KRaft = &zkstore.Migration{ControllerID: -1}
 		}, nil},
 		"log directories": {set("log.dirs", "/a,/b"), []string{"warn broker 2: has 2 log directories"}},

@@ -12,7 +12,7 @@ func (e *evaluation) onlyCluster() {
 	e.racks()
 	e.disks()
 	e.protocols()
-	e.brokersPolicy()
+	e.barriers()
 	for class, ids := range e.brokersBy(func(b Broker) (string, bool) {
 		return b.Configs[AuthorizerKey], config.KindOfAuthorizer(b.Configs[AuthorizerKey]) == config.OtherAuthorizer
 	}) {

@@ -14,10 +14,9 @@ import (
 )
 
 const (
-	superUsersKey    = "super.users"
-	allowEveryoneKey = "allow.everyone.if.no.acl.found"
-	aclEnsembleKey   = "authorizer.zookeeper.url"
-	builderKey       = "principal.builder.class"
+	superUsersKey  = "super.users"
+	aclEnsembleKey = "authorizer.zookeeper.url"
+	builderKey     = "principal.builder.class"
 )
 
 // access checks the permissions of Baton and the brokers, and that Baton decides as the brokers do.
@@ -33,6 +32,7 @@ func (e *evaluation) access() {
 		e.add(Warn, "controller.principal.map", config.WideRuleAdvice, "%s", rule)
 	}
 	e.unshownSettings()
+	e.allowEveryone()
 	e.decisions()
 	e.clusterPermissions()
 	e.loadPermission()
@@ -75,7 +75,7 @@ func (e *evaluation) principalBuilders() {
 
 // unshownSettings compares which settings of the authorizer are given. Brokers do not show their values.
 func (e *evaluation) unshownSettings() {
-	for _, key := range []string{superUsersKey, allowEveryoneKey, aclEnsembleKey} {
+	for _, key := range []string{superUsersKey, aclEnsembleKey} {
 		with := e.brokerIDs(func(b Broker) bool { return b.Configs != nil && b.hasAuthorizer() && slices.Contains(b.Unshown, key) })
 		without := e.brokerIDs(func(b Broker) bool { return b.Configs != nil && b.hasAuthorizer() && !slices.Contains(b.Unshown, key) })
 		switch given := e.Config.Given(key); {
@@ -92,40 +92,47 @@ func (e *evaluation) decisions() {
 	if e.ACLs == nil {
 		return
 	}
-	principal, compared := e.principal(), 0
+	compared := 0
 	for _, b := range e.Brokers {
 		a := b.Access
 		if a == nil || a.Err != "" || a.Host == "" {
 			continue
 		}
 		compared++
-		differ := func(what string, theirs, ours int32) {
-			e.add(Fail, "permissions", "set "+superUsersKey+", "+allowEveryoneKey+" and controller.principal.map for Baton so that they match the brokers' server.properties",
-				"broker %d allows %s at %s %s on %s, Baton would allow %s", b.ID, principal, a.Host, operationNames(theirs), what, operationNames(ours))
-		}
-		const describe = int32(1) << acl.Describe
-		group := int32(0)
-		if a.AnyGroup {
-			group = describe
-		}
-		if ours := e.ACLs.AuthorizedOperations(principal, a.Host, acl.Resource{Type: acl.Group, Name: probeGroup}) & describe; ours != group {
-			differ("a consumer group without ACLs", group, ours)
-			return
-		}
-		for _, topic := range ordered.Keys(a.Topics) {
-			ours := e.ACLs.AuthorizedOperations(principal, a.Host, acl.Resource{Type: acl.Topic, Name: topic})
-			if ours&describe == 0 {
-				ours = 0 // a broker does not say more about such a topic
-			}
-			if theirs := a.Topics[topic]; ours != theirs {
-				differ("topic "+topic, theirs, ours)
-				return // one example is enough
-			}
+		if other := e.otherDecision(a, e.aclsOf(&b)); other != "" {
+			e.add(Fail, "permissions", "set "+superUsersKey+" and controller.principal.map for Baton so that they match the brokers' "+
+				"server.properties", "broker %d allows %s at %s %s", b.ID, e.principal(), a.Host, other)
+			return // one example is enough
 		}
 	}
 	if compared > 0 {
-		e.add(OK, "permissions", "", "Baton decides about %s as the brokers do", principal)
+		e.add(OK, "permissions", "", "Baton decides about %s as the brokers do", e.principal())
 	}
+}
+
+// otherDecision describes what a broker allows Baton differently from some ACLs, "" if there is nothing.
+func (e *evaluation) otherDecision(a *Access, acls *acl.ACLs) string {
+	const describe = int32(1) << acl.Describe
+	text := func(what string, theirs, ours int32) string {
+		return fmt.Sprintf("%s on %s, Baton would allow %s", operationNames(theirs), what, operationNames(ours))
+	}
+	principal, group := e.principal(), int32(0)
+	if a.AnyGroup {
+		group = describe
+	}
+	if ours := acls.AuthorizedOperations(principal, a.Host, acl.Resource{Type: acl.Group, Name: probeGroup}) & describe; ours != group {
+		return text("a consumer group without ACLs", group, ours)
+	}
+	for _, topic := range ordered.Keys(a.Topics) {
+		ours := acls.AuthorizedOperations(principal, a.Host, acl.Resource{Type: acl.Topic, Name: topic})
+		if ours&describe == 0 {
+			ours = 0 // a broker does not say more about such a topic
+		}
+		if theirs := a.Topics[topic]; ours != theirs {
+			return text("topic "+topic, theirs, ours)
+		}
+	}
+	return ""
 }
 
 func operationNames(field int32) string {
@@ -141,8 +148,7 @@ func operationNames(field int32) string {
 // missing are brokers that deny Baton the same operations on the cluster.
 type missing struct{ operations, host string }
 
-// clusterPermissions checks what every controller needs: ClusterAction, and DescribeConfigs to compare settings and to notice a
-// migration to KRaft.
+// clusterPermissions checks what every controller needs: ClusterAction, and DescribeConfigs for the brokers' settings.
 func (e *evaluation) clusterPermissions() {
 	found := map[missing][]string{}
 	for _, b := range e.Brokers {
@@ -167,11 +173,11 @@ func (e *evaluation) clusterPermissions() {
 	}
 	for _, m := range slices.SortedFunc(maps.Keys(found), func(a, b missing) int { return strings.Compare(a.operations+a.host, b.operations+b.host) }) {
 		brokers := found[m]
-		why := "Baton's requests as the controller would be rejected"
+		level, why := Fail, "Baton's requests as the controller would be rejected"
 		if !strings.Contains(m.operations, acl.ClusterAction.String()) {
-			why = "Baton cannot compare the settings, and cannot notice a migration to KRaft. While all brokers deny this, it does not claim the controller role"
+			level, why = Warn, "Baton cannot follow their settings, and cannot notice a policy or a migration to KRaft" // see barriers
 		}
-		e.add(Fail, "cluster permissions", e.grant([]string{m.host}, strings.Split(m.operations, ", "), "--cluster"), "%s not allow %s at %s %s on the cluster: %s",
+		e.add(level, "cluster permissions", e.grant([]string{m.host}, strings.Split(m.operations, ", "), "--cluster"), "%s not allow %s at %s %s on the cluster: %s",
 			brokersDo(brokers), e.principal(), m.host, m.operations, why)
 	}
 }
@@ -207,10 +213,14 @@ func (e *evaluation) topicPermissions() {
 	}
 	a, broker := e.Brokers[i].Access, e.Brokers[i].ID
 	var denied, noConfigs []string
+	var acls *acl.ACLs
+	if e.ACLs != nil {
+		acls = e.aclsOf(&e.Brokers[i])
+	}
 	for _, topic := range e.Topics.Names {
 		operations, asked := a.Topics[topic]
-		if !asked && e.ACLs != nil {
-			operations = e.ACLs.AuthorizedOperations(e.principal(), a.Host, acl.Resource{Type: acl.Topic, Name: topic})
+		if !asked && acls != nil {
+			operations = acls.AuthorizedOperations(e.principal(), a.Host, acl.Resource{Type: acl.Topic, Name: topic})
 		} else if !asked {
 			continue
 		}
@@ -244,9 +254,12 @@ func (e *evaluation) brokerPermissions() {
 	type group struct{ names, hosts []string }
 	denied := map[string]group{}
 	for _, b := range e.Brokers {
-		principal, found := cmp.Or(b.Principal, e.principal()), e.BrokerHosts[b.ID]
+		principal, found, acls := cmp.Or(b.Principal, e.principal()), e.BrokerHosts[b.ID], e.ACLs
+		if principal == e.principal() { // Baton can ask a broker with this login
+			acls = e.aclsOf(&b)
+		}
 		if len(found) == 0 || slices.Contains(e.Config.BrokerPrincipals, principal) ||
-			slices.ContainsFunc(found, func(h string) bool { return e.ACLs.Decide(principal, h, acl.ClusterAction, acl.ClusterResource) }) {
+			slices.ContainsFunc(found, func(h string) bool { return acls.Decide(principal, h, acl.ClusterAction, acl.ClusterResource) }) {
 			continue
 		}
 		g := denied[principal]
@@ -257,6 +270,12 @@ func (e *evaluation) brokerPermissions() {
 	for _, principal := range ordered.Keys(denied) {
 		g := denied[principal]
 		slices.Sort(g.hosts)
+		if key := config.AllowEveryoneKey; principal != e.principal() && e.mayAllowEveryone() && !e.Config.States(key) {
+			e.add(Fail, key, "set broker.config, or set it for Baton as in the brokers' server.properties",
+				"the brokers have this setting, and no ACL allows %s ClusterAction: Baton would reject the ISR changes of brokers %s",
+				principal, joinFirst(g.names))
+			continue
+		}
 		e.add(Warn, "broker permissions", e.grantTo(principal, slices.Compact(g.hosts), []string{acl.ClusterAction.String()}, "--cluster"),
 			"no ACL allows %s ClusterAction on the cluster at the addresses of brokers %s: if they connect from there, every controller rejects their ISR changes", principal, joinFirst(g.names))
 	}

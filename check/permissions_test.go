@@ -64,7 +64,7 @@ func TestPermissions(t *testing.T) {
 		"no DescribeConfigs": {secured(func(f *Facts) {
 			b := &f.Brokers[0]
 			b.Configs, b.ConfErr, b.Denied, b.Unshown = nil, "CLUSTER_AUTHORIZATION_FAILED", true, nil
-		}), []string{"warn broker 1: does not show its settings to Baton", "fail cluster permissions: broker 1 does not allow User:ANONYMOUS at 10.0.0.5 DescribeConfigs on the cluster: Baton cannot compare"}},
+		}), []string{"warn broker 1: does not show its settings to Baton", "warn cluster permissions: broker 1 does not allow User:ANONYMOUS at 10.0.0.5 DescribeConfigs on the cluster: Baton cannot follow"}},
 		"no Read on a topic": {func(f *Facts) {
 			withACLs(t, f, "cluster:ClusterAction:*", "topic:Describe:*", "topic:DescribeConfigs:*")
 			each(f, func(b *Broker) { b.Access.Topics = map[string]int32{"a": 1<<acl.Describe | 1<<acl.DescribeConfigs} })
@@ -86,9 +86,9 @@ func TestPermissions(t *testing.T) {
 		"permissions not known": {secured(func(f *Facts) { f.Brokers[0].Access.Err = "timeout" }), []string{"warn broker 1: cannot find out what it allows to Baton: timeout"}},
 		"super users only on brokers": {secured(func(f *Facts) { f.Config = parse(t, "authorizer.class.name="+aclAuthorizer) }),
 			[]string{"fail super.users: brokers 1, 2 have this setting, Baton does not"}},
-		"everyone is allowed by Baton": {secured(func(f *Facts) {
+		"everyone is allowed only by an outdated file": {secured(func(f *Facts) {
 			f.Config = parse(t, "authorizer.class.name="+aclAuthorizer, "super.users=User:admin", "allow.everyone.if.no.acl.found=true")
-		}), []string{"fail allow.everyone.if.no.acl.found: Baton has this setting, brokers 1, 2 do not"}},
+		}), nil},
 		"principals of a Java class": {secured(func(f *Facts) { f.Brokers[1].Configs[builderKey] = "org.example.Names" }),
 			[]string{"fail principal.builder.class: org.example.Names on brokers 2: Baton cannot run Java classes"}},
 		"Strimzi's principal builder": {secured(func(f *Facts) {
@@ -114,7 +114,7 @@ func TestPermissions(t *testing.T) {
 		"no authorizer in Baton's settings": {secured(func(f *Facts) { f.Config, f.ACLs = parse(t), nil }),
 			[]string{"fail authorizer.class.name: " + aclAuthorizer + " on brokers 1, 2: Baton has none in its own configuration", "fail super.users: brokers 1, 2 have this setting, Baton does not"}},
 		"no authorizer on a broker": {secured(func(f *Facts) { b := &f.Brokers[1]; delete(b.Configs, AuthorizerKey); b.Access, b.Unshown = nil, nil }),
-			[]string{"fail authorizer.class.name: none on brokers 2: Baton has " + aclAuthorizer}},
+			[]string{"warn authorizer.class.name: none on broker 2: Baton has " + aclAuthorizer}},
 		"no settings known": {func(f *Facts) {
 			f.Config = parse(t, "authorizer.class.name=x.Y")
 			each(f, func(b *Broker) { b.Configs, b.ConfErr = nil, "timeout" })

@@ -138,7 +138,7 @@ func TestKRaftControllersThatWriteNothing(t *testing.T) {
 func TestStatusFromZooKeeper(t *testing.T) {
 	r, c := troubled(), parse(t)
 	c.ZooKeeperServers = nil
-	st, err := ReadStatus(t.Context(), c, r)
+	st, err := (Prober{}).ReadStatus(t.Context(), c, r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,14 +155,14 @@ func TestStatusFromZooKeeper(t *testing.T) {
 	two := zkstore.BatonInfo{Name: "two"}
 	r.role.Controller, r.role.Hold = &zkstore.Registration{BrokerID: 2000002, KRaftEpoch: -1, Baton: &two}, &zkstore.Hold{}
 	r.role.Members = []zkstore.Member{{ID: 2000002, BatonInfo: two}, {ID: 2000003}}
-	if st, err = ReadStatus(t.Context(), c, r); err != nil {
+	if st, err = (Prober{}).ReadStatus(t.Context(), c, r); err != nil {
 		t.Fatal(err)
 	}
 	if v := st.Verdict.Control; v.Active != "two" || !v.Held || len(v.Batons) != 2 || !v.Batons[0].Active || v.Batons[1].Active {
 		t.Errorf("under a Baton: %+v", v)
 	}
 	r.role.Controller = nil
-	if st, err = ReadStatus(t.Context(), c, r); err != nil || st.Verdict.Kinds["no-controller"] == "" {
+	if st, err = (Prober{}).ReadStatus(t.Context(), c, r); err != nil || st.Verdict.Kinds["no-controller"] == "" {
 		t.Errorf("without a controller: %+v, %v", st.Verdict, err)
 	}
 }

@@ -50,7 +50,7 @@ func TestReportNamesWhatHasPassed(t *testing.T) {
 		"one server": {func(f *Facts) { f.Servers = []Server{{Addr: "a:1", Mode: "standalone"}, {Addr: "b:1"}} },
 			[]string{"ZooKeeper a:1: standalone", "no ZooKeeper a:1: epoch", "ZooKeeper b:1: reachable"}},
 		"no chroot":           {func(f *Facts) { f.Config = parse(t, "zookeeper.connect=zk1:2181") }, []string{"no chroot: "}},
-		"another setting":     {func(f *Facts) { f.Brokers[1].Configs["num.partitions"] = "9" }, []string{"no settings: "}},
+		"another setting":     {func(f *Facts) { f.Brokers[1].Configs["unclean.leader.election.enable"] = "true" }, []string{"no settings: "}},
 		"no settings to read": {func(f *Facts) { f.Brokers[0].Configs, f.Brokers[1].Configs = nil, nil }, []string{"no settings: ", "no inter.broker.protocol.version: "}},
 		"an unreadable hold":  {func(f *Facts) { f.Role.Bad = map[string]string{"/baton/hold": "no JSON"} }, []string{"no /baton/hold: "}},
 		"a failed read":       {func(f *Facts) { f.ReadErrs = []string{"denied"} }, []string{"no topics: ", "no /migration: "}},
@@ -99,16 +99,16 @@ func TestEveryBrokerIsChecked(t *testing.T) {
 	const protocol = "inter.broker.protocol.version"
 	unreachable := func(f *Facts) { f.Brokers[0].Configs, f.Brokers[0].Access, f.Brokers[0].Err = nil, nil, "refused" }
 	evaluateEach(t, map[string]spoiled{
-		"an older protocol": {func(f *Facts) { unreachable(f); f.Brokers[1].Configs[protocol] = "2.8" },
-			[]string{"fail broker 1: refused", "fail " + protocol + ": 2.8"}},
-		"after an unknown one": {func(f *Facts) { f.Brokers[0].Configs[protocol], f.Brokers[1].Configs[protocol] = "9.9", "2.8" },
-			[]string{"fail " + protocol + ": 9.9", "fail " + protocol + ": 2.8"}},
-		"another setting": {func(f *Facts) { unreachable(f); f.Brokers[1].Configs["num.partitions"] = "9" },
-			[]string{"fail broker 1: refused", `warn num.partitions: "9"`}},
+		"an unknown protocol": {func(f *Facts) { unreachable(f); f.Brokers[1].Configs[protocol] = "9.9" },
+			[]string{"fail broker 1: refused", "fail " + protocol + ": 9.9"}},
+		"two unknown ones": {func(f *Facts) { f.Brokers[0].Configs[protocol], f.Brokers[1].Configs[protocol] = "9.9", "9.8" },
+			[]string{"fail " + protocol + ": 9.9", "fail " + protocol + ": 9.8"}},
+		"a policy": {func(f *Facts) { unreachable(f); f.Brokers[1].Configs["create.topic.policy.class.name"] = "a.B" },
+			[]string{"fail broker 1: refused", "fail create.topic.policy.class.name: a.B"}},
 		"two other settings": {func(f *Facts) {
 			f.Brokers[0].Configs["num.partitions"], f.Brokers[1].Configs["num.partitions"] = "8", "9"
 		},
-			[]string{`warn num.partitions: "8"`, `warn num.partitions: "9"`}},
+			[]string{"warn num.partitions: 8 on broker 1 and 9 on broker 2, so Baton uses 9"}},
 		"two other listeners": {func(f *Facts) {
 			f.Brokers[0].Configs["inter.broker.listener.name"], f.Brokers[1].Configs["inter.broker.listener.name"] = "A", ""
 			f.Brokers[1].Configs["security.inter.broker.protocol"] = "SSL"

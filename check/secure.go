@@ -243,6 +243,9 @@ func (e *evaluation) certificates() {
 		default:
 			e.add(OK, item, "", "%s, valid for %s", c.Subject, phrase.Count(int(c.ValidFor/(24*time.Hour)), "day"))
 		}
+		if c.Listener == config.AdminListenerName {
+			e.harmless()
+		}
 	}
 }
 
@@ -296,7 +299,7 @@ func (e *evaluation) certificatesWithSASL(l config.Listener) {
 		return
 	}
 	for theirs, ids := range e.brokersBy(func(b Broker) (string, bool) {
-		return "required", config.NeedsCertificateWithSASL(l.Name, b.Configs)
+		return "required", config.NeedsCertificateWithSASL(l.Name, b.Configs, b.Since28())
 	}) {
 		e.add(Fail, listenerPrefix(l.Name)+"ssl.client.auth", "set it for Baton as on the brokers",
 			`Baton has "none", brokers %s have %q: Baton would close the connections of clients`, ids, theirs)

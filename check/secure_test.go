@@ -179,7 +179,8 @@ func TestCertificatesBesideSASL(t *testing.T) {
 	const key = "listener.name.apps.ssl.client.auth"
 	const file = "node.id=2000001\nzookeeper.connect=z\nlisteners=PLAINTEXT://h:1,APPS://h:2\nssl.keystore.location=/k\n" +
 		"ssl.keystore.password=p\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,APPS:SASL_SSL\nsasl.enabled.mechanisms=SCRAM-SHA-256\n"
-	brokers := []Broker{{Broker: cluster.Broker{ID: 1}, Configs: map[string]string{key: "required", "inter.broker.protocol.version": "3.9"}}}
+	brokers := []Broker{{Broker: cluster.Broker{ID: 1}, Configs: map[string]string{key: "required"},
+		APIs: map[int16]Range{60: {}}}}
 	for own, want := range map[string][]string{key: nil, "ssl.client.auth": {"fail " + key + `: Baton has "none"`}} {
 		e := &evaluation{Facts: &Facts{Config: parseText(t, file+own+"=required\n"), Brokers: brokers}}
 		e.authentication()

@@ -9,6 +9,7 @@ import (
 	"baton/admin"
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/base/parallel"
 	"baton/internal/model/job"
 	"baton/internal/report/brokerview"
 	"baton/internal/report/facts"
@@ -19,7 +20,7 @@ import (
 
 // ReadStatus reads a status from ZooKeeper, for `status` without a running Baton. It lacks what only the active controller
 // knows, such as which requests the brokers have acknowledged.
-func ReadStatus(ctx context.Context, c *config.Config, r Reader) (admin.Status, error) {
+func (p Prober) ReadStatus(ctx context.Context, c *config.Config, r Reader) (admin.Status, error) {
 	server, timeout := r.Session()
 	st := status.WithoutBaton(server, timeout, AskEnsemble(ctx, c, r))
 	st.Instance = admin.Instance{ID: int32(c.NodeID), Name: c.InstanceName, Mode: string(c.Mode)}
@@ -28,7 +29,7 @@ func ReadStatus(ctx context.Context, c *config.Config, r Reader) (admin.Status, 
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
 	status.AddRole(&st, role)
-	if err := addCluster(ctx, c, r, role, &st); err != nil && facts.UnderKRaft(role) {
+	if err := p.addCluster(ctx, c, r, role, &st); err != nil && facts.UnderKRaft(role) {
 		return st, err
 	} else if err != nil {
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
@@ -39,9 +40,12 @@ func ReadStatus(ctx context.Context, c *config.Config, r Reader) (admin.Status, 
 // readWait is so long that the time limit of the command decides.
 const readWait = time.Hour
 
-func addCluster(ctx context.Context, c *config.Config, r Reader, role zkstore.RoleView, st *admin.Status) error {
+func (p Prober) addCluster(ctx context.Context, c *config.Config, r Reader, role zkstore.RoleView, st *admin.Status) error {
 	source := facts.Source{ZooKeeper: withoutRecords{r}, Role: role, ID: int32(c.NodeID), Started: time.Now(), ReadWait: readWait,
-		Settings: planner.Settings{MinISR: int32(c.MinInsyncReplicas), UncleanElection: c.UncleanLeaderElection, DeleteTopics: c.DeleteTopic}}
+		Config: c}
+	if !facts.UnderKRaft(role) { // otherwise the source asks them itself
+		source.Follow(p.askSettings(ctx, c, r), facts.Holder(role))
+	}
 	if more, ok := r.(RecordReader); ok {
 		if source.ZooKeeper = more.Records(); c.LeaderLogSampleInterval > 0 {
 			source.Direct = &facts.Direct{Dial: dialAsBaton(c), Listener: c.ControllerListener()}
@@ -65,6 +69,19 @@ func addCluster(ctx context.Context, c *config.Config, r Reader, role zkstore.Ro
 	st.ListenerAccess = ListenerAccess(c, brokers, c.BrokerLogins, published)
 	st.Verdict, err = verdict(ctx, c, r, role, &found, st.ZooKeeper.Servers)
 	return err
+}
+
+// askSettings returns the answers of the registered brokers. An error of ZooKeeper is reported by the next read.
+func (p Prober) askSettings(ctx context.Context, c *config.Config, r Reader) (answers []config.Answer) {
+	registered, _, _ := r.Brokers(ctx)
+	p, asked := p.secured(c), make([]Broker, len(registered))
+	parallel.For(len(registered), maxParallel, func(i int) { asked[i] = p.Broker(ctx, registered[i], c.ControllerListener()) })
+	for _, b := range asked {
+		if b.APIs != nil {
+			answers = append(answers, config.Answer{Broker: b.ID, Values: b.Configs})
+		}
+	}
+	return answers
 }
 
 // dialAsBaton returns how to connect to a broker with the certificate and the login of a Baton.

@@ -26,7 +26,7 @@ func TestBrokerConfig(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.NodeID != 2000001 || c.BrokerID != 3 || c.NumPartitions != 7 || c.ZooKeeperChroot != "/kafka" || c.LogLevel != "debug" {
+	if c.NodeID != 2000001 || c.BrokerID != 3 || c.files.NumPartitions != 7 || c.ZooKeeperChroot != "/kafka" || c.LogLevel != "debug" {
 		t.Errorf("%+v", c)
 	}
 	for _, l := range append(c.Listeners, c.AdvertisedListeners...) {

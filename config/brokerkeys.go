@@ -10,6 +10,7 @@ import (
 const brokerKeys = `
 advertised.host.name
 advertised.port
+alter.config.policy.class.name
 alter.log.dirs.replication.quota.window.num
 alter.log.dirs.replication.quota.window.size.seconds
 authorizer.zookeeper.connection.timeout.ms
@@ -39,6 +40,7 @@ controller.quorum.fetch.timeout.ms
 controller.quorum.request.timeout.ms
 controller.quorum.retry.backoff.ms
 controller.quorum.voters
+create.topic.policy.class.name
 delegation.token.expiry.time.ms
 delegation.token.master.key
 delegation.token.max.lifetime.ms
@@ -147,6 +149,7 @@ offsets.commit.timeout.ms
 offsets.load.buffer.size
 offsets.retention.check.interval.ms
 offsets.retention.minutes
+offsets.topic.compression.codec
 password.encoder.cipher.algorithm
 password.encoder.iterations
 password.encoder.key.length

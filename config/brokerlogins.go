@@ -114,7 +114,7 @@ func (c *Config) CompareLogins(to *BrokerLogins, listener string, shown map[stri
 	if class, _ := theirs(builderKey); foreignBuilder(class) {
 		to.Builder = class
 	}
-	for _, key := range []string{superUsersKey, allowEveryoneKey, "authorizer.zookeeper.url"} {
+	for _, key := range []string{superUsersKey, "authorizer.zookeeper.url"} {
 		if slices.Contains(unshown, key) && !c.Given(key) {
 			to.Authorizer = key
 		}
@@ -137,4 +137,23 @@ func (c *Config) PermissionDoubt(b BrokerLogins, listener, principal string) str
 		return fmt.Sprintf("controller.principal.map does not say what %s makes of %s", b.Builder, principal)
 	}
 	return ""
+}
+
+// NamesUsersDifferently reports whether a broker makes other user names than Baton of the certificates or Kerberos principals of a
+// listener. Beside a principal builder, Baton's rules imitate that class, so they differ on purpose.
+func (c *Config) NamesUsersDifferently(listener string, shown map[string]string) bool {
+	differs := func(key string) bool {
+		theirs, ok := shownFor(shown, listener, key)
+		return ok && !slices.Equal(items(theirs, ","), items(c.ListenerValue(listener, key), ","))
+	}
+	class, _ := shownFor(shown, listener, builderKey)
+	switch own := c.ListenerSecurity(listener); {
+	case foreignBuilder(class) || c.customPrincipals(listener):
+		return false
+	case own.Protocol == SSL:
+		auth, _ := shownFor(shown, listener, clientAuthKey)
+		return strings.EqualFold(auth, "none") || differs("ssl.principal.mapping.rules")
+	default:
+		return own.SASL.Kerberos != nil && differs(userRuleKey)
+	}
 }

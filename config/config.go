@@ -43,45 +43,26 @@ type Config struct {
 	ListenerSecurityProtocolMap map[string]string // listener name (upper case) to protocol
 	InterBrokerListener         string            // inter.broker.listener.name, or derived from security.inter.broker.protocol
 	ControlPlaneListener        string            // control.plane.listener.name, "" if there is none
-	InterBrokerProtocol         IBP               // inter.broker.protocol.version
+	InterBrokerProtocol         IBP               // inter.broker.protocol.version in the files; see Protocol
 
-	Loss // a CrashDetection, embedded by its former name because that is the name of the field
+	CrashDetection
 	Rebalance
 	Usage
 	Repair
 	Backups
 
 	Mode                      Mode   // controller.mode
-	UncleanLeaderElection     bool   // unclean.leader.election.enable
 	UncleanRecovery           string // unclean.recovery.strategy: none, longest, wait or first
 	UncleanRecoveryTopics     []TopicStrategy
 	UncleanRecoveryWait       time.Duration // unclean.recovery.wait.minutes
-	AutoLeaderRebalance       bool          // auto.leader.rebalance.enable
-	ImbalanceCheckInterval    time.Duration // leader.imbalance.check.interval.seconds
-	ImbalancePercentage       int           // leader.imbalance.per.broker.percentage
-	NumPartitions             int
-	DefaultReplicationFactor  int
-	MinInsyncReplicas         int
-	AutoCreateTopics          bool          // auto.create.topics.enable
-	DeleteTopic               bool          // delete.topic.enable
-	QuotaWindows              int           // controller.quota.window.num
-	QuotaWindowSize           time.Duration // controller.quota.window.size.seconds
-	TokenExpiryCheck          time.Duration // delegation.token.expiry.check.interval.ms
+	IgnoredPolicies           []string      // controller.ignored.policies
 	DelegationTokens          bool          // the brokers have a secret key for delegation tokens
-	Log                       LogSettings
-	TieredStorage             bool // remote.log.storage.system.enable
-	OffsetsTopic              InternalTopic
-	OffsetsCompressionCodec   int // offsets.topic.compression.codec: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd
-	TransactionTopic          InternalTopic
-	TransactionMinISR         int // transaction.state.log.min.isr
 	Rack                      string
 	ControllerSocketTimeout   time.Duration
 	RequestTimeout            time.Duration
 	SocketRequestMaxBytes     int
 	MaxConnections            int
 	ConnectionsMaxIdle        time.Duration   // connections.max.idle.ms, negative: no limit
-	CreateTopicPolicy         string          // create.topic.policy.class.name: a Java class that Baton cannot run
-	AlterConfigPolicy         string          // alter.config.policy.class.name: a Java class that the brokers run
 	Authorizer                string          // authorizer.class.name: a Java class, "" if the file's broker has none
 	AuthorizerFallback        string          // controller.authorizer.fallback: "", ask.brokers, super.users or allow
 	SuperUsers                []string        // super.users
@@ -120,6 +101,10 @@ type Config struct {
 	MetricsLabels               []Label // sorted by name
 	securityInterBrokerProtocol string
 
+	files          Values // the cluster-wide settings in Baton's files; Cluster returns those that count
+	unsupported    map[string]string
+	hasBrokersFile bool // broker.config is set, or the file is a broker's own
+
 	scoped            map[string]Secret // settings that are parsed only if they are needed, by key, also those with the prefix of a listener
 	security          map[string]ListenerSecurity
 	unserved          []string // names of listeners whose settings Baton does not support
@@ -130,19 +115,6 @@ type Config struct {
 	origins map[string]given // values from the file and --set, by key; absent = default
 }
 
-// InternalTopic has the settings with which __consumer_offsets or __transaction_state is created.
-type InternalTopic struct {
-	Partitions, ReplicationFactor, SegmentBytes int
-}
-
-// LogSettings are the brokers' defaults for topic configurations, used to validate new topics. They are kept as text; "" where Kafka has no default.
-type LogSettings struct {
-	RetentionMillis, RetentionMinutes, RetentionHours, RetentionBytes string // log.retention.*
-	LocalRetentionMillis, LocalRetentionBytes                         string // log.local.retention.*
-	CleanupPolicy                                                     string // log.cleanup.policy
-	MinCompactionLag, MaxCompactionLag                                string // log.cleaner.*.compaction.lag.ms
-}
-
 // Origin is the source of a value.
 type Origin string
 
@@ -151,6 +123,7 @@ const (
 	OriginDefault Origin = "default"
 	OriginFile    Origin = "file"
 	OriginSet     Origin = "set"
+	OriginBrokers Origin = "brokers" // for a cluster-wide setting
 	// Values with references to config providers:
 	OriginFileProvider Origin = "file, by provider"
 	OriginSetProvider  Origin = "set, by provider"
@@ -163,7 +136,7 @@ type given struct {
 	where  string // "server.properties:12" or "--set", for messages
 	// provided: value has references to config providers. It is shown instead of what they stand for.
 	provided bool
-	brokers  bool // from the file that broker.config names
+	brokers  bool // from the file that broker.config names; after the load, from any broker's file
 }
 
 // source is the origin as Effective returns it.
@@ -185,15 +158,32 @@ type Entry struct {
 	Doc        string // what the setting does
 }
 
-// Effective lists every supported key with its effective value, sorted by key, and the settings of single listeners that are set.
-func (c *Config) Effective() []Entry {
+// origin returns where Baton's files have the value of a key from.
+func (c *Config) origin(key string) Origin {
+	if g, ok := c.origins[key]; ok {
+		return g.source()
+	}
+	return OriginDefault
+}
+
+// Effective lists every supported key with its effective value, sorted by key, and the settings of single listeners that are set. cl has
+// the cluster-wide settings. If it is nil, those that the brokers decide have no value.
+func (c *Config) Effective(cl *Cluster) []Entry {
 	out := make([]Entry, 0, len(specs))
 	for _, s := range specs {
-		origin := OriginDefault
-		if g, ok := c.origins[s.key]; ok {
-			origin = g.source()
+		e := Entry{Key: s.key, Value: s.show(c), Origin: c.origin(s.key), Doc: s.doc}
+		switch {
+		case s.key == settledKey && !c.Given(s.key):
+			if e.Value = ""; cl != nil {
+				e.Value = formatMillis(c.SettledAfter(cl))
+			}
+		case !s.clusterWide || c.switchesOff(&s):
+		case cl == nil:
+			e.Value, e.Origin = "", OriginBrokers
+		case cl.FromBrokers(s.key):
+			e = cl.entries[s.key]
 		}
-		out = append(out, Entry{Key: s.key, Value: s.show(c), Origin: origin, Doc: s.doc})
+		out = append(out, e)
 	}
 	for key := range c.scoped {
 		if specByKey[key] == nil {
@@ -229,10 +219,15 @@ func (c *Config) Reloadable(next *Config) (applied, needsRestart []Change) {
 	}
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.key, b.key) })
 	for _, s := range all {
-		if s.format(c) == s.format(next) {
+		change := Change{s.key, s.show(c), s.show(next), s.secret || c.origins[s.key].provided || next.origins[s.key].provided}
+		same := s.format(c) == s.format(next)
+		if s.clusterWide {
+			change.Old, change.New = c.ownValue(&s), next.ownValue(&s)
+			same = change.Old == change.New && (same || change.Old == "")
+		}
+		if same {
 			continue
 		}
-		change := Change{s.key, s.show(c), s.show(next), s.secret || c.origins[s.key].provided || next.origins[s.key].provided}
 		if s.reload {
 			applied = append(applied, change)
 		} else {
@@ -252,6 +247,14 @@ func (c *Config) Reloadable(next *Config) (applied, needsRestart []Change) {
 	return applied, needsRestart
 }
 
+// ownValue shows the value of a setting in Baton's own file, "" if there is none.
+func (c *Config) ownValue(s *spec) string {
+	if !c.GivenForBaton(s.key) {
+		return ""
+	}
+	return s.show(c)
+}
+
 func merged[V any](a, b map[string]V) map[string]V {
 	out := maps.Clone(a)
 	maps.Copy(out, b)
@@ -263,6 +266,7 @@ func merged[V any](a, b map[string]V) map[string]V {
 func (c *Config) Reload(next *Config) *Config {
 	out := *c
 	out.origins = merged(map[string]given{}, c.origins)
+	out.unsupported = next.unsupported
 	out.reloadScoped(next)
 	for _, s := range specs {
 		if !s.reload || s.scoped {
@@ -272,45 +276,12 @@ func (c *Config) Reload(next *Config) *Config {
 		if err := s.parse(&out, s.format(next)); err != nil {
 			panic(fmt.Sprintf("config: cannot parse the formatted value of %s: %v", s.key, err))
 		}
-		delete(out.origins, s.key)
-		if g, ok := next.origins[s.key]; ok {
-			out.origins[s.key] = g
-		}
+		out.takeOrigin(next, s.key)
 	}
 	return &out
 }
 
-// Difference is a cluster-wide setting that has different values in a broker and in Baton.
-type Difference struct{ Key, Ours, Theirs string }
-
-func (d Difference) String() string {
-	return fmt.Sprintf("%s: Baton has %q, the broker has %q", d.Key, d.Ours, d.Theirs)
-}
-
-// CompareWithBroker compares a broker's DescribeConfigs response (key to value) with c and returns the cluster-wide
-// settings that differ, sorted by key. The active controller uses its own values of these settings, so each difference
-// changes the cluster's behaviour at a takeover. Parsed values are compared, not text ("2.4" equals "2.4-IV1"). Keys that
-// the broker did not report are skipped, because older brokers lack some; a value that cannot be parsed is a difference.
-func (c *Config) CompareWithBroker(theirs map[string]string) []Difference {
-	var out []Difference
-	for _, s := range specs {
-		value, ok := theirs[s.key]
-		if !ok || !s.shared {
-			continue
-		}
-		var scratch Config
-		shown := trim(value)
-		if err := s.parse(&scratch, value); err == nil {
-			shown = s.format(&scratch)
-		}
-		if s.format(c) != shown {
-			out = append(out, Difference{s.key, s.show(c), shown})
-		}
-	}
-	return out
-}
-
-// Value is the effective value of a supported key, as text; "" for any other key and for secret ones.
+// Value is the value that Baton's files give a supported key, as text; "" for any other key and for secret ones.
 func (c *Config) Value(key string) string {
 	if s, ok := specByKey[key]; ok && !s.secret {
 		return s.format(c)
@@ -328,3 +299,6 @@ func (c *Config) Given(key string) bool {
 	_, ok := c.origins[key]
 	return ok
 }
+
+// GivenForBaton is Given without what is from a broker's file.
+func (c *Config) GivenForBaton(key string) bool { return c.Given(key) && !c.origins[key].brokers }

@@ -32,7 +32,7 @@ func TestDefaultsAreKafkas(t *testing.T) {
 	kafka := map[string]string{
 		"zookeeper.session.timeout.ms": "18000", "num.partitions": "1", "default.replication.factor": "1", "min.insync.replicas": "1",
 		"offsets.topic.num.partitions": "50", "offsets.topic.replication.factor": "3", "offsets.topic.segment.bytes": "104857600",
-		"offsets.topic.compression.codec": "0", "transaction.state.log.num.partitions": "50", "transaction.state.log.replication.factor": "3",
+		"transaction.state.log.num.partitions": "50", "transaction.state.log.replication.factor": "3",
 		"transaction.state.log.min.isr": "2", "transaction.state.log.segment.bytes": "104857600", "controller.socket.timeout.ms": "30000",
 		"request.timeout.ms": "30000", "socket.request.max.bytes": "104857600", "unclean.leader.election.enable": "false",
 		"auto.create.topics.enable": "true", "delete.topic.enable": "true", "inter.broker.protocol.version": "3.9-IV0",
@@ -41,7 +41,8 @@ func TestDefaultsAreKafkas(t *testing.T) {
 		"controller.quota.window.num": "11", "controller.quota.window.size.seconds": "1",
 		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL,SSL:SSL",
 	}
-	for _, e := range mustParse(t, minimal).Effective() {
+	c := mustParse(t, minimal)
+	for _, e := range c.Effective(c.Cluster(nil)) {
 		if want, ok := kafka[e.Key]; ok && e.Value != want {
 			t.Errorf("%s: default %q, Kafka's %q", e.Key, e.Value, want)
 		}
@@ -58,7 +59,7 @@ func TestReload(t *testing.T) {
 		"offsets.topic.num.partitions=5")
 	applied, restart := old.Reloadable(next)
 	if got := fmt.Sprint(applied); got != `[controller.mode: "standby" -> "active" log.level: "info" -> "debug" `+
-		`offsets.topic.num.partitions: "50" -> "5" unclean.leader.election.enable: "false" -> "true"]` {
+		`offsets.topic.num.partitions: "" -> "5" unclean.leader.election.enable: "" -> "true"]` {
 		t.Error(got)
 	}
 	if got := fmt.Sprint(restart); got != `[admin.socket: "/tmp/baton-2000001.sock" -> "/tmp/baton-2000002.sock" `+
@@ -66,36 +67,19 @@ func TestReload(t *testing.T) {
 		t.Error(got)
 	}
 	now := old.Reload(next)
-	if now.LogLevel != "debug" || now.Mode != Active || !now.UncleanLeaderElection || now.NodeID != 2000001 || now.LogFormat != "json" {
+	if now.LogLevel != "debug" || now.Mode != Active || !now.files.UncleanLeaderElection || now.NodeID != 2000001 || now.LogFormat != "json" {
 		t.Errorf("%+v", now)
 	}
-	if old.LogLevel != "info" || old.UncleanLeaderElection {
+	if old.LogLevel != "info" || old.files.UncleanLeaderElection {
 		t.Error("Reload changed the running Config")
 	}
 	if a, r := now.Reloadable(next); len(a) != 0 || len(r) != 4 {
 		t.Errorf("after Reload: %v %v", a, r)
 	}
-	for _, e := range now.Effective() {
+	for _, e := range now.Effective(nil) {
 		if e.Key == "controller.mode" && e.Origin != OriginSet || e.Key == "log.format" && e.Origin != OriginFile {
 			t.Errorf("%+v", e)
 		}
-	}
-}
-
-func TestCompareWithBroker(t *testing.T) {
-	c := mustParse(t, minimal, "inter.broker.protocol.version=2.4", "min.insync.replicas=2")
-	got := c.CompareWithBroker(map[string]string{
-		"inter.broker.protocol.version": "2.4-IV1", "min.insync.replicas": "1", "num.partitions": "1",
-		"unclean.leader.election.enable": "true", "default.replication.factor": "?", "delete.topic.enable": "TRUE",
-		"listeners": "PLAINTEXT://other:1", "log.level": "debug", "request.timeout.ms": "5",
-	})
-	want := `[default.replication.factor: Baton has "1", the broker has "?" min.insync.replicas: Baton has "2", the broker has "1" ` +
-		`unclean.leader.election.enable: Baton has "false", the broker has "true"]`
-	if fmt.Sprint(got) != want {
-		t.Errorf("got %v\nwant %s", got, want)
-	}
-	if d := c.CompareWithBroker(nil); d != nil {
-		t.Error(d)
 	}
 }
 
@@ -130,7 +114,7 @@ func FuzzParse(f *testing.F) {
 			}
 		}
 		if text == secured { // a changed text can have the marker in a setting that is not secret
-			checkHidden(t, "a configuration", fmt.Sprintf("%+v %v", *c, c.Effective()))
+			checkHidden(t, "a configuration", fmt.Sprintf("%+v %v", *c, c.Effective(nil)))
 		}
 		if a, r := c.Reloadable(c.Reload(c)); len(a)+len(r) != 0 {
 			t.Errorf("differs from itself: %v %v", a, r)

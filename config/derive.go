@@ -46,7 +46,7 @@ func (l *loader) derive() {
 	if _, ok := l.raw["journal.dir"]; !ok {
 		l.c.JournalDir = filepath.Join(l.env.tempDir, fmt.Sprintf("baton-%d.journal", l.c.NodeID))
 	}
-	l.deriveRebalance()
+	l.warnCopies()
 	l.secureListeners()
 	l.secureAdmin()
 	l.secureZooKeeper()

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// ProtocolKey is the setting for the inter-broker protocol version.
+const ProtocolKey = "inter.broker.protocol.version"
+
 // IBP is an inter.broker.protocol.version: a position in the ordered list of protocol versions that ZooKeeper-mode
 // Kafka has had, 0.9.0 to 3.9-IV0. Newer versions are greater. The zero value is 0.9.0.
 type IBP int

@@ -132,13 +132,13 @@ func sameKerberos(a, b *kerberos.Settings) bool {
 }
 
 // CompareKerberos compares a broker's DescribeConfigs response with the settings by which Baton's listeners identify clients with Kerberos.
-func (c *Config) CompareKerberos(theirs map[string]string) (out []Difference) {
+func (c *Config) CompareKerberos(theirs map[string]string) (out []Mismatch) {
 	for _, l := range c.Servable() {
 		k := c.ListenerSecurity(l.Name).SASL.Kerberos
 		if k == nil {
 			continue
 		}
-		for _, d := range []Difference{{Key: userRuleKey, Ours: c.ListenerValue(l.Name, userRuleKey)}, {Key: serviceKey, Ours: k.Service}} {
+		for _, d := range []Mismatch{{Key: userRuleKey, Ours: c.ListenerValue(l.Name, userRuleKey)}, {Key: serviceKey, Ours: k.Service}} {
 			if own := listenerPrefix + strings.ToLower(l.Name) + "." + d.Key; theirs[own] != "" {
 				d.Key = own
 			}
@@ -149,4 +149,11 @@ func (c *Config) CompareKerberos(theirs map[string]string) (out []Difference) {
 		}
 	}
 	return out
+}
+
+// Mismatch is a setting for logins that has different values in a broker and in Baton.
+type Mismatch struct{ Key, Ours, Theirs string }
+
+func (d Mismatch) String() string {
+	return fmt.Sprintf("%s: Baton has %q, the broker has %q", d.Key, d.Ours, d.Theirs)
 }

@@ -79,7 +79,7 @@ func TestListenerSecurity(t *testing.T) {
 	if c.ZooKeeperTLS() != nil || c.OwnPrincipal() != "User:kafka" {
 		t.Error(c.ZooKeeperTLS(), c.OwnPrincipal())
 	}
-	entries := fmt.Sprint(c.Effective())
+	entries := fmt.Sprint(c.Effective(nil))
 	for _, want := range []string{"{listener.name.web.ssl.key.password [hidden] file", "{listener.name.web.ssl.keystore.location /etc/kafka/web.jks file", "{ssl.key.password  default"} {
 		if !strings.Contains(entries, want) {
 			t.Errorf("missing %q", want)
@@ -311,7 +311,7 @@ func TestZooKeeperTLS(t *testing.T) {
 	if got := c.ZooKeeperTLS(); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
 	}
-	checkHidden(t, "Config", fmt.Sprintf("%+v %#v", *c, c.Effective()))
+	checkHidden(t, "Config", fmt.Sprintf("%+v %#v", *c, c.Effective(nil)))
 	next := mustParse(t, minimal+strings.Replace(stores, "k.p12", "new.p12", 1)+"zookeeper.set.acl=true\n")
 	if got := c.Reload(next).ZooKeeperTLS().KeyStore.Location; got != "new.p12" {
 		t.Error(got)

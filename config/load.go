@@ -173,6 +173,8 @@ func parse(r io.Reader, name string, sets []string, env environment) (*Config, [
 	l.keepListenerSettings()
 	l.nameKeys()
 	l.warnReferences()
+	l.keepUnsupported()
+	l.c.hasBrokersFile = l.brokersFile || l.brokersPath != ""
 	l.derive()
 	if len(l.errs) > 0 {
 		return nil, l.warnings, errors.Join(l.errs...)
@@ -183,6 +185,7 @@ func parse(r io.Reader, name string, sets []string, env environment) (*Config, [
 			if !g.provided {
 				g.value = "" // could be a secret
 			}
+			g.brokers = l.ofBroker(g)
 			l.c.origins[k] = g
 		}
 	}

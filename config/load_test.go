@@ -52,7 +52,7 @@ func TestBrokersOwnFileWithTwoSets(t *testing.T) {
 	if got := strings.Join(c.ZooKeeperServers, " "); got != "zk-1.example.net:2181 zk-2.example.net:2181 zk-3.example.net:2181" {
 		t.Errorf("servers %s", got)
 	}
-	if c.ZooKeeperChroot != "/kafka/orders" || c.NodeID != 2000001 || c.BrokerID != 1 || c.NumPartitions != 3 || c.Rack != "rack-a" {
+	if c.ZooKeeperChroot != "/kafka/orders" || c.NodeID != 2000001 || c.BrokerID != 1 || c.files.NumPartitions != 3 || c.Rack != "rack-a" {
 		t.Errorf("%+v", c)
 	}
 	if c.Mode != Standby || c.InterBrokerProtocol != LatestIBP || c.AdminSocket != "/scratch/baton-2000001.sock" || c.AdminListener != "127.0.0.1:9190" {
@@ -123,11 +123,12 @@ func TestSecuredBrokersFileOverPlaintext(t *testing.T) {
 	if got := formatListeners(c.Servable()) + " " + formatListeners(c.Publishable(nil)); got != "CLIENTS://h:19092 CLIENTS://h:19092" {
 		t.Errorf("servable and publishable %s", got)
 	}
-	for _, want := range []string{`org.example.NamePolicy": Baton cannot run Java`,
-		"Baton does not open listener INTERNAL (SASL_SSL): testdata/broker-tls.properties:10: ssl.keystore.password=[hidden]"} {
-		if !slices.ContainsFunc(warnings, func(w Warning) bool { return w.Severity == SeverityError && strings.Contains(w.Text, want) }) {
-			t.Errorf("no warning %q: %v", want, warnings)
-		}
+	const want = "Baton does not open listener INTERNAL (SASL_SSL): testdata/broker-tls.properties:10: ssl.keystore.password=[hidden]"
+	if !slices.ContainsFunc(warnings, func(w Warning) bool { return w.Severity == SeverityError && strings.Contains(w.Text, want) }) {
+		t.Errorf("no warning %q: %v", want, warnings)
+	}
+	if got := c.Unsupported()[PolicyKey]; got != "org.example.NamePolicy" {
+		t.Errorf("policy %q", got)
 	}
 	for _, w := range warnings {
 		if strings.Contains(w.Text, "unknown") {
@@ -138,7 +139,8 @@ func TestSecuredBrokersFileOverPlaintext(t *testing.T) {
 
 func TestOwnFile(t *testing.T) {
 	c, warnings := mustLoad(t, "baton.properties")
-	if len(warnings) != 1 || !strings.HasPrefix(warnings[0].Text, "Baton does not open listener OUTSIDE (SSL): testdata/baton.properties: ssl.keystore.location is not set: expected a key store") {
+	if len(warnings) != 2 || !strings.HasSuffix(warnings[0].Text, "hide theirs: default.replication.factor, min.insync.replicas") ||
+		!strings.HasPrefix(warnings[1].Text, "Baton does not open listener OUTSIDE (SSL): testdata/baton.properties: ssl.keystore.location is not set: expected a key store") {
 		t.Errorf("warnings: %v", warnings)
 	}
 	want := map[string]string{
@@ -147,10 +149,10 @@ func TestOwnFile(t *testing.T) {
 		"advertised.listeners": "INTERNAL://baton-a:19092,CONTROL://baton-a:19093", "control.plane.listener.name": "CONTROL",
 		"inter.broker.listener.name": "INTERNAL", "inter.broker.protocol.version": "2.7-IV1", "controller.mode": "active",
 		"admin.listener": "", "admin.socket": "/run/baton/a.sock", "metrics.labels": "cluster=orders,env=prod",
-		"offsets.topic.compression.codec": "2", "state.change.log": "/var/log/baton/state-change.log",
+		"state.change.log":          "/var/log/baton/state-change.log",
 		"unclean.recovery.strategy": "wait", "unclean.recovery.strategy.topics": "orders=longest,audit-*=none", "unclean.recovery.wait.minutes": "30",
 	}
-	for _, e := range c.Effective() {
+	for _, e := range c.Effective(nil) {
 		if v, ok := want[e.Key]; ok && v != e.Value {
 			t.Errorf("%s: got %q, want %q", e.Key, e.Value, v)
 		}
@@ -183,7 +185,7 @@ func TestEveryMistakeIsReportedAtOnce(t *testing.T) {
 	if !errors.As(err, &ke) || ke.Key == "" {
 		t.Errorf("no KeyError in %v", err)
 	}
-	if len(warnings) != 2 || warnings[0].Text != f+`4: unknown key "num.partition", did you mean num.partitions?` ||
+	if len(warnings) != 3 || warnings[0].Text != f+`4: unknown key "num.partition", did you mean num.partitions?` ||
 		warnings[1].Text != f+`12: unknown key "wholly.different"` {
 		t.Errorf("warnings: %v", warnings)
 	}
@@ -219,7 +221,6 @@ func TestCrossChecks(t *testing.T) {
 		{"config provider", []string{"config.providers=file", "num.partitions=${file:/a:b}"}, "config providers are available only if the configuration is read from a file"},
 		{"long socket", []string{"admin.socket=/" + strings.Repeat("x", 107)}, "a path of at most 107 bytes"},
 		{"admin without a port", []string{"admin.listener=localhost"}, "or an empty value for off"},
-		{"codec", []string{"offsets.topic.compression.codec=5"}, "an integer from 0 to 4"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, _, err := Parse(strings.NewReader(minimal), "f", tt.sets)
@@ -231,7 +232,7 @@ func TestCrossChecks(t *testing.T) {
 func TestPrecedenceAndOrigins(t *testing.T) {
 	c := mustParse(t, minimal+"num.partitions=3\nnum.partitions=4\nmin.insync.replicas=2\n", "num.partitions=5", "num.partitions= 6 ")
 	got := make(map[string]string)
-	for _, e := range c.Effective() {
+	for _, e := range c.Effective(c.Cluster(nil)) {
 		got[e.Key] = e.Value + " " + string(e.Origin)
 		if e.Doc == "" || !strings.HasSuffix(e.Doc, ".") {
 			t.Errorf("%s: doc %q", e.Key, e.Doc)
@@ -286,7 +287,7 @@ func TestFilesSavedInOtherWays(t *testing.T) {
 		c, warnings, err := Parse(bytes.NewReader(text), "a.properties", sets)
 		out := fmt.Sprintln(warnings, err)
 		if c != nil {
-			out += fmt.Sprintln(c.Effective())
+			out += fmt.Sprintln(c.Effective(nil))
 		}
 		return line.ReplaceAllString(out, ".properties")
 	}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -29,7 +30,8 @@ func TestAdvisedLinesAreAccepted(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", line, warnings, want)
 		}
 		if _, advised, ok := strings.Cut(got, "; write "); ok {
-			if _, warnings, err := Parse(strings.NewReader(minimal+advised), "a.properties", nil); err != nil || len(warnings) > 0 {
+			if _, warnings, err := Parse(strings.NewReader(minimal+advised), "a.properties", nil); err != nil ||
+				slices.ContainsFunc(warnings, func(w Warning) bool { return w.Severity != SeverityInfo }) {
 				t.Errorf("%s: %q, %v", advised, warnings, err)
 			}
 		}

@@ -45,7 +45,7 @@ func TestSourceOfTokens(t *testing.T) {
 				t.Errorf("%s: listener %s has %+v", name, listener, s)
 			}
 		}
-		checkHidden(t, name, fmt.Sprintf("%v %+v %+v", warnings, cfg.Effective(), cfg.ListenerSecurity("INTERNAL").SASL.OAuth))
+		checkHidden(t, name, fmt.Sprintf("%v %+v %+v", warnings, cfg.Effective(nil), cfg.ListenerSecurity("INTERNAL").SASL.OAuth))
 	}
 }
 

@@ -55,11 +55,11 @@ func TestConfigProviders(t *testing.T) {
 			t.Errorf("the keys of config providers are used: %s", w.Text)
 		}
 	}
-	if c.NumPartitions != 7 || fmt.Sprint(c.ZooKeeperServers) != "[zk1:2181 zk2:2181]" || c.ZooKeeperChroot != "/kafka" || c.Rack != "rack-a" ||
-		c.MinInsyncReplicas != 8 || c.InstanceName != "Z\u00fcrich \U0001f41f \u00fc\u00fc-8" || c.OffsetsTopic.Partitions != 5 {
+	if c.files.NumPartitions != 7 || fmt.Sprint(c.ZooKeeperServers) != "[zk1:2181 zk2:2181]" || c.ZooKeeperChroot != "/kafka" || c.Rack != "rack-a" ||
+		c.files.MinInsyncReplicas != 8 || c.InstanceName != "Z\u00fcrich \U0001f41f \u00fc\u00fc-8" || c.files.OffsetsTopic.Partitions != 5 {
 		t.Errorf("%+v", c)
 	}
-	for _, e := range c.Effective() {
+	for _, e := range c.Effective(c.Cluster(nil)) {
 		if e.Key == "num.partitions" && (e.Value != "${file:"+dir+"/values.properties:partitions}" || e.Origin != OriginFileProvider) {
 			t.Errorf("%+v", e)
 		}
@@ -71,7 +71,7 @@ func TestConfigProviders(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if applied, restart := c.Reloadable(next); fmt.Sprint(applied, restart) != "[num.partitions: changed] [instance.name: changed]" || c.Reload(next).NumPartitions != 9 {
+	if applied, restart := c.Reloadable(next); fmt.Sprint(applied, restart) != "[num.partitions: changed] [instance.name: changed]" || c.Reload(next).files.NumPartitions != 9 {
 		t.Errorf("%v %v", applied, restart)
 	}
 }
@@ -145,7 +145,7 @@ func TestBrokerIDFromAConfigProvider(t *testing.T) {
 func TestAllowedByConfigProviders(t *testing.T) {
 	_, load := providerFiles(t, "broker.rack=${dir:DIR/allowed:rack}\nnum.partitions=${env:PARTITIONS}\n"+
 		"config.providers.dir.param.allowed.paths=/tmp,DIR/allowed\nconfig.providers.env.param.allowlist.pattern=PART.*|X\n")
-	if c, _, err := load(); err != nil || c.Rack != "rack-b" || c.NumPartitions != 8 {
+	if c, _, err := load(); err != nil || c.Rack != "rack-b" || c.files.NumPartitions != 8 {
 		t.Errorf("%+v, %v", c, err)
 	}
 }

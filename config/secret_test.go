@@ -80,7 +80,7 @@ func withSecretSetting(t *testing.T) {
 func TestSecretSettings(t *testing.T) {
 	withSecretSetting(t)
 	c := mustParse(t, minimal+"test.password="+marker+"\ntest.secret=good"+marker+"\n")
-	for _, e := range c.Effective() {
+	for _, e := range c.Effective(nil) {
 		if strings.HasPrefix(e.Key, "test.") && (e.Value != Hidden || e.Origin != OriginFile) {
 			t.Errorf("%+v", e)
 		}

@@ -165,7 +165,9 @@ func securitySpecs() []spec {
 			func(c *Config) *string { return &c.ACLZooKeeper }, reload),
 		build("super.users", "", "Principals that may do everything, Type:name, separated by semicolons. It must have the same value as on the brokers.",
 			func(c *Config) *[]string { return &c.SuperUsers }, parsePrincipals, formatPrincipals, reload),
-		boolean("allow.everyone.if.no.acl.found", "false", "Whether everyone may use a resource that has no ACLs. It must have the same value as on the brokers.",
+		boolean(AllowEveryoneKey, "false", "Whether everyone may use a resource that has no ACLs. Baton asks the brokers that, with each client's "+
+			"login. Where it cannot, as with certificates, the value in broker.config counts. One in Baton's own file counts only for the "+
+			"requests of brokers.",
 			func(c *Config) *bool { return &c.AllowEveryoneIfNoACLFound }, reload),
 		build("controller.principal.map", "", "Replaces the principals of clients, LISTENER/PRINCIPAL=PRINCIPAL, separated by semicolons. * stands for every principal, or as the result for the same one, and the first match "+
 			"counts. For brokers whose principal.builder.class is not Kafka's own. Example: "+ruleExample+".",

@@ -104,7 +104,7 @@ func TestZooKeeperLogin(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, c, err)
 			continue
 		}
-		checkHidden(t, name, fmt.Sprintf("%+v %#v %v %v", *c, c, c.Effective(), warnings))
+		checkHidden(t, name, fmt.Sprintf("%+v %#v %v %v", *c, c, c.Effective(nil), warnings))
 	}
 }
 

@@ -19,10 +19,14 @@ type spec struct {
 	format   func(*Config) string
 	required bool
 	reload   bool // takes effect on SIGHUP
-	shared   bool // cluster-wide: compared with the brokers' own value
 	secret   bool // never shown, and not allowed in --set
 	scoped   bool // see scoped
 	label    bool // a name that only people read, so a file may have it in UTF-8
+	// The brokers decide about a cluster-wide setting. The other three fields say more about one.
+	clusterWide bool
+	permission  bool // it allows the controller something, so false in Baton's own file counts, too
+	essential   bool // Kafka's default can do harm if the brokers have another value
+	mayDiffer   bool // brokers can have different values for good, without harm
 	// mask removes the parts of a value that may be secret. It may be nil.
 	mask func(string) string
 }
@@ -31,7 +35,6 @@ type option func(*spec)
 
 func required(s *spec) { s.required = true }
 func reload(s *spec)   { s.reload = true }
-func shared(s *spec)   { s.shared = true }
 func label(s *spec)    { s.label = true }
 
 // show returns the value for output.
@@ -74,8 +77,7 @@ var specByKey = func() map[string]*spec {
 }()
 
 func buildSpecs() []spec {
-	all := slices.Concat(zooKeeperSpecs(), listenerSpecs(), topicSpecs(), logSpecs(), internalTopicSpecs(),
-		ownSpecs(), lossSpecs(), rebalanceSpecs(), securitySpecs(), tlsSpecs(), saslSpecs(), oauthSpecs(),
+	all := slices.Concat(zooKeeperSpecs(), listenerSpecs(), clusterSpecs(), ownSpecs(), lossSpecs(), rebalanceSpecs(), securitySpecs(), tlsSpecs(), saslSpecs(), oauthSpecs(),
 		zooKeeperTLSSpecs(), adminSpecs(), usageSpecs(), repairSpecs(), backupSpecs())
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.key, b.key) })
 	return all
@@ -128,8 +130,9 @@ func listenerSpecs() []spec {
 			}),
 		name("control.plane.listener.name", "Name of the listener for communication between the controller and brokers, if the brokers have a separate one.",
 			func(c *Config) *string { return &c.ControlPlaneListener }),
-		build("inter.broker.protocol.version", "3.9", "The brokers' inter.broker.protocol.version; during a rolling upgrade, the lowest one. It determines the request versions and features that Baton uses.",
-			func(c *Config) *IBP { return &c.InterBrokerProtocol }, ParseIBP, IBP.String, shared),
+		build(ProtocolKey, "3.9", "Baton uses the request versions and features of the brokers' lowest version. "+
+			"In Baton's own file, this is an upper limit. From broker.config, it counts only until a broker has answered.",
+			func(c *Config) *IBP { return &c.InterBrokerProtocol }, ParseIBP, IBP.String),
 		millis("controller.socket.timeout.ms", "30000", "Maximum time to wait for a connection to a broker, in ms. Values above 10000 count as 10000.",
 			func(c *Config) *time.Duration { return &c.ControllerSocketTimeout }),
 		millis("request.timeout.ms", "30000", "Maximum time to wait for a broker's response to LeaderAndIsr, UpdateMetadata or StopReplica, in ms.",
@@ -143,88 +146,6 @@ func listenerSpecs() []spec {
 				"The active Baton closes idle connections of Java producers and consumers after a second at most.",
 			func(c *Config) *time.Duration { return &c.ConnectionsMaxIdle }, parseIdle, formatMillis),
 		text("broker.rack", "", "Rack that Baton publishes for itself.", func(c *Config) *string { return &c.Rack }),
-	}
-}
-
-func topicSpecs() []spec {
-	return []spec{
-		boolean("unclean.leader.election.enable", "false", "Whether a replica that is not in the ISR can become leader as a last resort. This can lose data.",
-			func(c *Config) *bool { return &c.UncleanLeaderElection }, reload, shared),
-		boolean("auto.leader.rebalance.enable", "true", "Whether Baton runs preferred leader elections automatically.",
-			func(c *Config) *bool { return &c.AutoLeaderRebalance }, reload, shared),
-		seconds("leader.imbalance.check.interval.seconds", "300", "How often to check for leader imbalance, in seconds.",
-			func(c *Config) *time.Duration { return &c.ImbalanceCheckInterval }, reload, shared),
-		integer("leader.imbalance.per.broker.percentage", "10", 0, math.MaxInt32, "Leader imbalance allowed per broker, in percent: of the partitions that have the broker as preferred leader, the share with another leader. "+
-			"Above it, Baton runs preferred leader elections.",
-			func(c *Config) *int { return &c.ImbalancePercentage }, reload, shared),
-		integer("num.partitions", "1", 1, math.MaxInt32, "Default number of partitions of a new topic.",
-			func(c *Config) *int { return &c.NumPartitions }, reload, shared),
-		integer("default.replication.factor", "1", 1, math.MaxInt16, "Default replication factor of a new topic.",
-			func(c *Config) *int { return &c.DefaultReplicationFactor }, reload, shared),
-		integer("min.insync.replicas", "1", 1, math.MaxInt32, "Minimum number of in-sync replicas for writes with acks=all; the default for topics without a value of their own.",
-			func(c *Config) *int { return &c.MinInsyncReplicas }, reload, shared),
-		boolean("auto.create.topics.enable", "true", "Whether a Metadata request for an unknown topic creates the topic.",
-			func(c *Config) *bool { return &c.AutoCreateTopics }, reload, shared),
-		boolean("delete.topic.enable", "true", "Whether clients can delete topics.",
-			func(c *Config) *bool { return &c.DeleteTopic }, shared),
-		integer("controller.quota.window.num", "11", 1, math.MaxInt32, "Number of samples that a controller_mutation_rate quota is measured over. More samples allow larger bursts.",
-			func(c *Config) *int { return &c.QuotaWindows }, reload, shared),
-		seconds("controller.quota.window.size.seconds", "1", "Time span of each sample of a controller_mutation_rate quota, in seconds.",
-			func(c *Config) *time.Duration { return &c.QuotaWindowSize }, reload, shared),
-		build("delegation.token.expiry.check.interval.ms", "3600000", "How often to remove expired delegation tokens, in ms.",
-			func(c *Config) *time.Duration { return &c.TokenExpiryCheck }, parseLongMillis, formatMillis, reload, shared),
-		text("create.topic.policy.class.name", "", "The brokers' policy class for new topics. Baton cannot run Java classes: the policy is not applied to topics created through Baton.",
-			func(c *Config) *string { return &c.CreateTopicPolicy }),
-		text("alter.config.policy.class.name", "", "The brokers' policy class for configuration changes. The brokers apply it, also to changes that are requested through Baton.",
-			func(c *Config) *string { return &c.AlterConfigPolicy }),
-	}
-}
-
-// logSpecs are the brokers' defaults for topic configurations. Baton validates a new topic with them where it sets no value of its own.
-func logSpecs() []spec {
-	const brokerDefault = "Broker default used to validate new topics: "
-	return []spec{
-		boolean("remote.log.storage.system.enable", "false", "Whether the brokers have tiered storage. If not, Baton rejects topics with remote.storage.enable=true.",
-			func(c *Config) *bool { return &c.TieredStorage }, reload, shared),
-		long("log.retention.ms", "", math.MinInt64, brokerDefault+"retention time, in ms. Default: log.retention.minutes.",
-			func(c *Config) *string { return &c.Log.RetentionMillis }),
-		long("log.retention.minutes", "", math.MinInt32, brokerDefault+"retention time, in minutes. Default: log.retention.hours.",
-			func(c *Config) *string { return &c.Log.RetentionMinutes }),
-		long("log.retention.hours", "168", math.MinInt32, brokerDefault+"retention time, in hours.",
-			func(c *Config) *string { return &c.Log.RetentionHours }),
-		long("log.retention.bytes", "-1", math.MinInt64, brokerDefault+"maximum size of a partition, in bytes. -1: no limit.",
-			func(c *Config) *string { return &c.Log.RetentionBytes }),
-		long("log.local.retention.ms", "-2", -2, brokerDefault+"retention time on local disks with tiered storage, in ms. -2: the same as log.retention.ms.",
-			func(c *Config) *string { return &c.Log.LocalRetentionMillis }),
-		long("log.local.retention.bytes", "-2", -2, brokerDefault+"maximum size of a partition on local disks with tiered storage, in bytes. -2: the same as log.retention.bytes.",
-			func(c *Config) *string { return &c.Log.LocalRetentionBytes }),
-		word("log.cleanup.policy", "delete", brokerDefault+"cleanup policy, delete, compact or both.",
-			func(c *Config) *string { return &c.Log.CleanupPolicy }, parseCleanupPolicy, reload),
-		long("log.cleaner.min.compaction.lag.ms", "0", math.MinInt64, brokerDefault+"minimum time that a record remains uncompacted, in ms.",
-			func(c *Config) *string { return &c.Log.MinCompactionLag }),
-		long("log.cleaner.max.compaction.lag.ms", "9223372036854775807", 1, brokerDefault+"maximum time that a record remains ineligible for compaction, in ms.",
-			func(c *Config) *string { return &c.Log.MaxCompactionLag }),
-	}
-}
-
-func internalTopicSpecs() []spec {
-	return []spec{
-		integer("offsets.topic.num.partitions", "50", 1, math.MaxInt32, "Number of partitions of __consumer_offsets, used when the topic is created.",
-			func(c *Config) *int { return &c.OffsetsTopic.Partitions }, reload, shared),
-		integer("offsets.topic.replication.factor", "3", 1, math.MaxInt16, "Replication factor of __consumer_offsets, used when the topic is created.",
-			func(c *Config) *int { return &c.OffsetsTopic.ReplicationFactor }, reload, shared),
-		integer("offsets.topic.segment.bytes", "104857600", 1, math.MaxInt32, "Segment size of __consumer_offsets, in bytes, used when the topic is created.",
-			func(c *Config) *int { return &c.OffsetsTopic.SegmentBytes }, reload, shared),
-		integer("offsets.topic.compression.codec", "0", 0, 4, "Compression codec of __consumer_offsets, used when the topic is created: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.",
-			func(c *Config) *int { return &c.OffsetsCompressionCodec }, reload, shared),
-		integer("transaction.state.log.num.partitions", "50", 1, math.MaxInt32, "Number of partitions of __transaction_state, used when the topic is created.",
-			func(c *Config) *int { return &c.TransactionTopic.Partitions }, reload, shared),
-		integer("transaction.state.log.replication.factor", "3", 1, math.MaxInt16, "Replication factor of __transaction_state, used when the topic is created.",
-			func(c *Config) *int { return &c.TransactionTopic.ReplicationFactor }, reload, shared),
-		integer("transaction.state.log.min.isr", "2", 1, math.MaxInt32, "min.insync.replicas of __transaction_state, used when the topic is created.",
-			func(c *Config) *int { return &c.TransactionMinISR }, reload, shared),
-		integer("transaction.state.log.segment.bytes", "104857600", 1, math.MaxInt32, "Segment size of __transaction_state, in bytes, used when the topic is created.",
-			func(c *Config) *int { return &c.TransactionTopic.SegmentBytes }, reload, shared),
 	}
 }
 
@@ -251,6 +172,10 @@ func ownSpecs() []spec {
 				return Mode(w), err
 			},
 			func(m Mode) string { return string(m) }, reload),
+		build(IgnoredPoliciesKey, "", "Rules of the brokers that you give up while Baton is the controller, because it cannot enforce them, "+
+			"comma-separated: the class in "+PolicyKey+", and "+PlacementKey+". With any other such rule, Baton leaves the role to the brokers.",
+			func(c *Config) *[]string { return &c.IgnoredPolicies }, func(v string) ([]string, error) { return items(v, ","), nil },
+			func(names []string) string { return strings.Join(names, ",") }, reload),
 		word("admin.listener", "127.0.0.1:9190", "Address of the web page, the HTTP API, the metrics and the health checks, host:port. "+
 			"Other Batons copy the journal and forward requests here, so they have to reach it. "+
 			"For 0.0.0.0, they use the host in advertised.listeners. Empty: off.",
@@ -296,7 +221,8 @@ func ownSpecs() []spec {
 			func(c *Config) *string { return &c.StandbyImage }, words("warm", "cold")),
 		integer("standby.image.reads.per.second", "20000", 100, math.MaxInt32, "Maximum number of znodes per second that a standby reads to keep topics and partition states in memory.",
 			func(c *Config) *int { return &c.StandbyImageReads }),
-		text(brokerConfigKey, "", "Path of a broker's server.properties. Its settings apply unless this file or --set has them, except for node.id and the listeners.",
+		text(brokerConfigKey, "", "Path of a broker's server.properties, for how clients log in. Its settings apply unless this file or "+
+			"--set has them, except for node.id and the listeners. Its cluster-wide settings count only if the brokers hide theirs.",
 			func(c *Config) *string { return &c.BrokerConfig }),
 		text("cluster.name", "", "Name of the cluster on the web page and in its title, also in UTF-8. Default: the hosts of the brokers.",
 			func(c *Config) *string { return &c.ClusterName }, label),
@@ -352,7 +278,7 @@ func long(key, def string, lo int64, doc string, at func(*Config) *string) spec 
 			return "", fmt.Errorf("an integer of at least %d", lo)
 		}
 		return v, nil
-	}, reload)
+	})
 }
 
 func boolean(key, def, doc string, at func(*Config) *bool, opts ...option) spec {

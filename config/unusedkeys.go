@@ -42,6 +42,9 @@ func (l *loader) nameKeys() {
 		if strings.HasSuffix(key, "ssl.engine.factory.class") || strings.HasSuffix(key, ".class") && l.ownListener(key) != "" {
 			continue // an error if the listener needs the class
 		}
+		if key == PolicyKey || key == PlacementKey {
+			continue // see Unsupported
+		}
 		if key == "config.providers" || strings.HasPrefix(key, "config.providers.") {
 			continue // see resolve
 		}
@@ -78,9 +81,7 @@ func (l *loader) nameKeys() {
 type unappliedSetting struct{ key, consequence string }
 
 var unappliedSettings = []unappliedSetting{
-	{"create.topic.policy.class.name", "Baton cannot run Java classes, so this policy is NOT applied to topics created through Baton"},
 	{"confluent.balancer.enable", "Self-Balancing runs in the broker that is the controller, so it does NOT run while Baton is active"},
-	{"confluent.log.placement.constraints", "these constraints are NOT applied to topics created through Baton"},
 }
 
 // unapplied returns what users lose because Baton does not apply a key, "" if they lose nothing.

@@ -39,7 +39,7 @@ func TestWarningsAboutBrokerSettings(t *testing.T) {
 		"zookeeper.conect=zk:2181":                                         "did you mean zookeeper.connect?",
 		"confluent.balancer.enable=TRUE":                                   "error: server.properties:6: confluent.balancer.enable=\"TRUE\": Self-Balancing",
 		"confluent.balancer.enable=false":                                  "",
-		"confluent.log.placement.constraints={}":                           "NOT applied",
+		"confluent.log.placement.constraints={}":                           "",
 		"security.inter.broker.protocol=plaintext":                         "",
 		"ssl.key.password=ab${cd:ef}":                                      "config provider " + Hidden,
 		"zookeeper.client.secure=true\nzookeeper.ssl.client.enable=true":   "and zookeeper.ssl.client.enable counts",

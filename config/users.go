@@ -1,6 +1,6 @@
 package config
 
-// This file has the settings about users that brokers read only when they start, and that Baton follows without a restart.
+// This file has the settings that brokers read only when they start, and that Baton follows without a restart.
 
 import (
 	"maps"
@@ -8,7 +8,10 @@ import (
 	"strings"
 )
 
-const superUsersKey, allowEveryoneKey = "super.users", "allow.everyone.if.no.acl.found"
+const superUsersKey = "super.users"
+
+// AllowEveryoneKey opens the resources without ACLs to all clients. Brokers show whether they have it, but not its value.
+const AllowEveryoneKey = "allow.everyone.if.no.acl.found"
 
 // HasPassword reports whether Baton's own login is one with a user name and a password.
 func (s SASL) HasPassword() bool {
@@ -69,16 +72,41 @@ func (c *Config) WithUsers(next *Config) (_ *Config, changed []string) {
 		return &out, changed // the super users of another authorizer, or of none, could leave out the brokers
 	}
 	out.SuperUsers, out.AllowEveryoneIfNoACLFound = next.SuperUsers, next.AllowEveryoneIfNoACLFound
-	for _, key := range []string{superUsersKey, allowEveryoneKey} {
-		if c.Value(key) != next.Value(key) {
+	for _, key := range []string{superUsersKey, AllowEveryoneKey} {
+		if c.Value(key) != next.Value(key) || c.GivenForBaton(key) != next.GivenForBaton(key) {
 			changed = append(changed, key)
 		}
-		if delete(out.origins, key); next.Given(key) {
-			out.origins[key] = next.origins[key]
-		}
+		out.takeOrigin(next, key)
 	}
 	return &out, changed
 }
+
+// WithBrokersFile is Reload for only the cluster-wide settings and the policies of a broker's file. It returns c if they are the same.
+func (c *Config) WithBrokersFile(next *Config) *Config {
+	out, same := *c, maps.Equal(c.unsupported, next.unsupported)
+	out.origins, out.unsupported = maps.Clone(c.origins), next.unsupported
+	for _, s := range specs {
+		if s.clusterWide && !c.GivenForBaton(s.key) && !next.GivenForBaton(s.key) && s.format(c) != s.format(next) {
+			_ = s.parse(&out, s.format(next)) // parse has accepted the value before
+			out.takeOrigin(next, s.key)
+			same = false
+		}
+	}
+	if same {
+		return c
+	}
+	return &out
+}
+
+func (c *Config) takeOrigin(from *Config, key string) {
+	if delete(c.origins, key); from.Given(key) {
+		c.origins[key] = from.origins[key]
+	}
+}
+
+// BrokersFileStates reports whether the value of a setting is that of a broker's own file, which may leave it out. Unlike a copy in Baton's
+// file, that one changes with the broker.
+func (c *Config) BrokersFileStates(key string) bool { return c.hasBrokersFile && !c.GivenForBaton(key) }
 
 // RefusesLogin reports whether a broker's settings show that a listener does not accept a login of LoginRoutes. shown and unshown are those
 // of CompareLogins.
@@ -99,9 +127,7 @@ func (c *Config) RefusesLogin(listener, login string, shown map[string]string, u
 }
 
 // NeedsCertificateWithSASL reports whether a broker's SASL_SSL listener requires a certificate. Only the key with the listener's prefix
-// applies there, and only since Kafka 2.8.
-func NeedsCertificateWithSASL(listener string, shown map[string]string) bool {
-	protocol, err := ParseIBP(shown["inter.broker.protocol.version"])
-	return err == nil && protocol >= mustIBP("2.8-IV0") &&
-		strings.EqualFold(shown[listenerPrefix+strings.ToLower(listener)+"."+clientAuthKey], "required")
+// applies there, and only since Kafka 2.8, whatever the inter-broker protocol is.
+func NeedsCertificateWithSASL(listener string, shown map[string]string, since28 bool) bool {
+	return since28 && strings.EqualFold(shown[listenerPrefix+strings.ToLower(listener)+"."+clientAuthKey], "required")
 }

@@ -48,9 +48,8 @@ func (w *World) startBaton(b *baton) error {
 	if w.o.LoseRecords {
 		wait = 0
 	}
-	// No automatic preferred leader elections, so that each run of the demo has the same events.
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s\ncontroller.mode=standby\nzookeeper.session.timeout.ms=%d\n"+
-		"cluster.name=demo\ninstance.name=dev-%d\nadmin.listener=\nadmin.socket=\nauto.create.topics.enable=false\nauto.leader.rebalance.enable=false\n"+
+		"cluster.name=demo\ninstance.name=dev-%d\nadmin.listener=\nadmin.socket=\n"+
 		"load.interval.ms=2000\nleader.log.sample.interval.ms=%d\nlog.comparison.wait.ms=%d\n%s",
 		b.id, w.cluster.ZooKeeper, w.cluster.Session.Milliseconds(), b.id-firstBaton+1, samples, wait, w.cluster.Baton)
 	var cfg *config.Config

@@ -3,6 +3,7 @@ package dev
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -44,7 +45,7 @@ func simulated(ctx context.Context, s Site) (c *Cluster, err error) {
 		return nil, err
 	}
 	c = &Cluster{Text: fmt.Sprintf("an embedded ZooKeeper and %d simulated brokers", s.Brokers), ZooKeeper: zk.addr, Session: s.Session,
-		Baton:  "listeners=" + plainListener + "://127.0.0.1:0\ninter.broker.protocol.version=3.9\n",
+		Baton:  "listeners=" + plainListener + "://127.0.0.1:0\n",
 		CutOff: "from ZooKeeper, the other brokers and the Batons", security: sec, zooKeeper: zk}
 	s.Net.Own(zooKeeperHost, c.ZooKeeper)
 	c.Close = func() {
@@ -64,7 +65,7 @@ func simulated(ctx context.Context, s Site) (c *Cluster, err error) {
 		if sec.realm != nil {
 			c.Text += ", and a KDC for the realm " + sec.realm.kdc.Realm
 		}
-		c.Baton = sec.settings() + "inter.broker.protocol.version=3.9\n"
+		c.Baton = sec.settings()
 		if err := prepare(ctx, c, s.Net.transport); err != nil {
 			c.Close()
 			return nil, err
@@ -119,11 +120,13 @@ func newSimulated(id int32, s Site, c *Cluster) simulatedBroker {
 	o := simbroker.Options{ID: id, Network: s.Net.Host(brokerHost(id)), LagTime: replicaLag, LogSize: largeLogs(s.Options),
 		CopyRate: copyRate, FlushEvery: s.flushEvery,
 		FetchWait: 200 * time.Millisecond, FetchBackoff: 200 * time.Millisecond, RequestTimeout: 10 * time.Second, ZooKeeper: zooKeeperOf(c)}
+	// No automatic preferred leader elections, so that each run of the demo has the same events.
+	o.Configs = map[string]string{"auto.create.topics.enable": "false", "auto.leader.rebalance.enable": "false"}
 	if c.security == nil {
 		return simulatedBroker{simbroker.New(o), plainListener}
 	}
 	o.Listeners, o.Security = []simbroker.Listener{{Name: securedListener, Addr: "127.0.0.1:0"}}, []config.ListenerSecurity{c.listener}
-	o.Configs = accessSettings // Baton compares them with its own
+	maps.Copy(o.Configs, accessSettings)
 	return simulatedBroker{simbroker.New(o), securedListener}
 }
 

@@ -155,6 +155,7 @@ parameters ` + "`allowed.paths` and `allowlist.pattern`" + `. Baton cannot run o
 	b.WriteString(strings.ReplaceAll(settingsLimits, "~", "`"))
 	settingsTable(&b, "Baton's own settings", true)
 	settingsTable(&b, "Settings that brokers have, too", false)
+	clusterWideTable(&b)
 	return b.String()
 }
 
@@ -184,15 +185,13 @@ such a limit if memory is scarce. In the environment, ~GOGC~ replaces the first 
 `
 
 // brokerKey matches the keys that Kafka or its JVM defines. All others are Baton's own.
-var brokerKey = regexp.MustCompile(`^(advertised|allow|alter|authorizer|auto\.(create|leader)|broker\.rack|connections?|control|` +
-	`controller\.(quota|socket)|create|default|delegation|delete|inter|java|leader\.imbalance|listeners?|` +
-	`log\.(cleaner|cleanup|local|retention)|max|min|node|num|offsets|principal|remote|replica|request|sasl|security|socket|ssl|` +
-	`super|transaction|unclean\.leader|zookeeper)\b`)
+var brokerKey = regexp.MustCompile(`^(advertised|allow|authorizer|broker\.rack|connections?|control|controller\.socket|inter|java|` +
+	`listeners?|max|node|principal|replica|request|sasl|security|socket|ssl|super|zookeeper)\b`)
 
 func settingsTable(b *strings.Builder, title string, own bool) {
 	fmt.Fprintf(b, "\n## %s\n\n| key | default | applies | |\n|---|---|---|---|\n", title)
 	for _, s := range config.Settings() {
-		if brokerKey.MatchString(s.Key) == own {
+		if brokerKey.MatchString(s.Key) == own || s.ClusterWide {
 			continue
 		}
 		value, applies := "", "at the start"
@@ -203,6 +202,25 @@ func settingsTable(b *strings.Builder, title string, own bool) {
 			applies = "on reload"
 		}
 		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", s.Key, value, applies, cell(s.Doc))
+	}
+}
+
+func clusterWideTable(b *strings.Builder) {
+	b.WriteString("\n## Cluster-wide settings\n\nSet these only on the brokers. Baton [follows them](../how/settings.md) without a reload. " +
+		"If a setting has \"off\" in the second column,\n`false` in Baton's own file switches it off for Baton, too.\n\n" +
+		"| key | | Kafka's default | |\n|---|---|---|---|\n")
+	for _, s := range config.Settings() {
+		if !s.ClusterWide {
+			continue
+		}
+		value, own := "", ""
+		if s.Default != "" {
+			value = "`" + s.Default + "`"
+		}
+		if s.Permission {
+			own = "off"
+		}
+		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", s.Key, own, value, cell(s.Doc))
 	}
 }
 
@@ -256,7 +274,7 @@ rejects ~acks=all~. From 3.7 on, it is under min ISR only while a replica is out
 func snapshotPage(t *testing.T) string {
 	t.Helper()
 	var declarations []ast.Decl
-	for _, name := range []string{"document.go", "job.go", "load.go", "disk_moves.go", "recovery.go", "forecast.go", "quorum.go",
+	for _, name := range []string{"document.go", "job.go", "load.go", "disk_moves.go", "recovery.go", "forecast.go", "quorum.go", "settings.go",
 		"../partition/gaps.go", "../internal/model/job/held_up.go"} {
 		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", "snapshot", name), nil, parser.ParseComments)
 		if err != nil {

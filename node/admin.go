@@ -138,6 +138,12 @@ func (n *Node) Reload(_ context.Context, req admin.Request) (applied, needsResta
 	return n.commands.Reload(req)
 }
 
+// Settings returns the settings in force.
+func (n *Node) Settings() admin.Settings { return n.commands.Settings() }
+
+// Check does what `baton check` does, with the settings in force.
+func (n *Node) Check(ctx context.Context) (admin.Checked, error) { return n.commands.Checked(ctx) }
+
 // Drain moves the leaders away from brokers and keeps them away, or ends that.
 func (n *Node) Drain(ctx context.Context, d admin.Drain, req admin.Request) error {
 	return n.commands.Drain(ctx, d, req)

@@ -189,13 +189,13 @@ func TestAnAuthorizerThatBatonDoesNotKnow(t *testing.T) {
 		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
 		a := w.join(t, a1, Active)
 		time.Sleep(5 * time.Second)
-		if a.leads() || !a.closesConnections() || !strings.Contains(a.why(), "set "+check.AuthorizerKey+", super.users") {
+		if a.leads() || !a.closesConnections() || !strings.Contains(a.why(), "set "+check.AuthorizerKey+" and super.users") {
 			t.Errorf("it leads, or the reason is unclear: %q", a.why())
 		}
 	})
 }
 
-// Without DescribeConfigs, Baton would not notice a migration to KRaft. It claims when one broker allows it. The active controller keeps
+// Without DescribeConfigs or its files, Baton does not know the settings. It claims when one broker allows it. The active controller keeps
 // the role.
 func TestNoClaimWhileAllBrokersDenyTheirSettings(t *testing.T) {
 	const pastAllTimers = 31 * time.Minute // a node remembers the settings of a broker that has stopped for half an hour
@@ -226,11 +226,11 @@ func TestNoClaimWhileAllBrokersDenyTheirSettings(t *testing.T) {
 	})
 }
 
-// One broker that shows its settings is enough, and an operator may accept that Baton does not know the authorizer.
+// One broker that shows its settings is enough, and so are files that state them.
 func TestClaimsAlthoughBrokersDenyTheirSettings(t *testing.T) {
 	for settings, configs := range map[string]map[int32]map[string]string{
-		ownACLs:                      {1: {"denied": ""}, 2: {check.AuthorizerKey: kafkaAuthorizer}},
-		check.FallbackKey + "=allow": {1: {"denied": ""}, 2: {"denied": ""}},
+		ownACLs:                         {1: {"denied": ""}, 2: {check.AuthorizerKey: kafkaAuthorizer}},
+		ownACLs + "\n" + statedSettings: {1: {"denied": ""}, 2: {"denied": ""}},
 	} {
 		inWorld(t, 1, func(t *testing.T, w *world) {
 			w.startTwo(configs)
@@ -310,3 +310,7 @@ func TestRequestsWaitForNewACLs(t *testing.T) {
 		}
 	})
 }
+
+// statedSettings are all that Baton needs to know of brokers that hide theirs.
+const statedSettings = "unclean.leader.election.enable=true\nauto.leader.rebalance.enable=true\nauto.create.topics.enable=true\n" +
+	"delete.topic.enable=true\nmin.insync.replicas=2\nnum.partitions=4\ndefault.replication.factor=2"

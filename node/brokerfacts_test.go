@@ -8,6 +8,7 @@ import (
 
 	"baton/admin"
 	"baton/check"
+	"baton/config"
 )
 
 // Baton cannot run an authorizer other than Kafka's own. It becomes the controller only if an operator accepts what that means.
@@ -89,7 +90,7 @@ func TestAnAuthorizerThatIsLearnedLate(t *testing.T) {
 // A broker that was removed permanently with this setting prevents claims only for a limited time.
 func TestABrokerRemovedDuringAMigration(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.startTwo(map[int32]map[string]string{1: {}, 2: {check.MigrationKey: "true"}})
+		w.startTwo(map[int32]map[string]string{1: {}, 2: {config.MigrationKey: "true"}})
 		a := w.join(t, a1, Standby, forHours)
 		time.Sleep(5 * time.Second)
 		w.unregister(2)

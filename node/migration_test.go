@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/check"
+	"baton/config"
 )
 
 // The settings of the brokers are known before Baton takes over from one of them.
@@ -19,7 +19,7 @@ func TestTakingTheRoleFromABroker(t *testing.T) {
 		"all is well":              {map[int32]map[string]string{1: {}, 2: {}}, ""},
 		"one broker is away":       {map[int32]map[string]string{1: {}}, ""},
 		"no broker can be reached": {nil, "it reaches no broker; broker 2: connection refused"},
-		"a migration has begun":    {map[int32]map[string]string{1: {}, 2: {check.MigrationKey: "true"}}, check.MigrationKey + "=true on brokers 2"},
+		"a migration has begun":    {map[int32]map[string]string{1: {}, 2: {config.MigrationKey: "true"}}, config.MigrationKey + ": true on broker 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 1, func(t *testing.T, w *world) {
@@ -43,7 +43,7 @@ func TestTakingTheRoleFromABroker(t *testing.T) {
 func TestABrokerInMigrationMode(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		registers := func(flag string) {
-			w.configure(map[int32]map[string]string{1: {}, 2: {check.MigrationKey: flag}})
+			w.configure(map[int32]map[string]string{1: {}, 2: {config.MigrationKey: flag}})
 			w.register(2)
 		}
 		w.register(1)
@@ -61,7 +61,7 @@ func TestABrokerInMigrationMode(t *testing.T) {
 			t.Errorf("a Baton leads during a migration: %+v, %d claims", w.now().Controller, claims)
 		}
 		for _, x := range []*actor{a, b} {
-			if why := x.why(); !strings.Contains(why, "baton handback") || !strings.Contains(why, "brokers 2") {
+			if why := x.why(); !strings.Contains(why, "baton handback") || !strings.Contains(why, "broker 2") {
 				t.Errorf("reason %q", why)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/check"
 	"baton/config"
 	"baton/internal/base/boot"
 	"baton/internal/report/timeline"
@@ -55,7 +56,9 @@ type Options struct {
 	States  *statelog.Writer
 	Journal *journal.Journal // the Node runs it
 	// Load reads the configuration again, for Reload, which is refused without it.
-	Load  func() (*config.Config, error)
+	Load func() (*config.Config, error)
+	// Check does what `baton check` does. It connects over TCP, so it is nil with another Network. A takeover then heeds only the barriers.
+	Check func(context.Context, *config.Config) check.Report
 	Level zap.AtomicLevel
 	// Network is TCP if not given.
 	Network Network

@@ -346,9 +346,11 @@ func TestAFailedLogDirectory(t *testing.T) {
 
 // A single Baton that needs more witnesses says why it does not suspect a broker, and when that one's session will have expired.
 func TestABrokerThatIsNotSuspected(t *testing.T) {
-	timeout := func(o *simbroker.Options) { o.Configs = map[string]string{"zookeeper.session.timeout.ms": "6000"} }
+	timeout := func(o *simbroker.Options) {
+		o.Configs, o.MinISR = map[string]string{"zookeeper.session.timeout.ms": "6000"}, 2
+	}
 	onSite(t, timeout, func(t *testing.T, s *site) {
-		a := s.join("broker.loss.witnesses=3", "min.insync.replicas=2")
+		a := s.join("broker.loss.witnesses=3")
 		s.create(a, "t", []int32{1, 2})
 		s.crash(1)
 		time.Sleep(2 * time.Second)

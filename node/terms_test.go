@@ -31,7 +31,7 @@ func TestTermsDecideByTheBrokersProtocol(t *testing.T) {
 		w.configure(map[int32]map[string]string{1: {"inter.broker.protocol.version": "2.4"}})
 		for range 60 {
 			time.Sleep(time.Second)
-			a.parts.brokers.PlannerSettings() // another reader must not hide the change from the term
+			a.parts.brokers.Settings() // another reader must not hide the change from the term
 		}
 		for _, when := range []string{"after the broker's reply", "after a reload"} {
 			if s := decides(); s.TopicIDs || s.LeaderRecovery || s.Inherited.Release != (topicconfig.Release{Major: 2, Minor: 4}) {

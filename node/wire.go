@@ -118,10 +118,10 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		BackupsFail: func() bool { return p.backups.Failing() != nil }, Limited: p.access.WarnedListeners})
 	p.history = history.New(history.Options{Env: env, Role: p.role, Journal: o.Journal, Batons: p.batons})
 	p.comparison = comparison.New(comparison.Options{Env: env, Role: p.role, Journal: o.Journal, TakeRefusals: p.liveness.TakeRefusals,
-		Observe: p.crashes.Observe})
+		Observe: p.crashes.Observe, Brokers: p.brokers})
 	p.relay = relay.New(relay.Options{Env: env, Role: p.role})
 	p.server = endpoint.New(endpoint.Options{Env: env, Role: p.role, Journal: p.journal, Security: p.security, Access: p.access,
-		View: p.view, Self: p.batons.AsBroker, FromBroker: p.liveness.BrokerConnected})
+		Brokers: p.brokers, View: p.view, Self: p.batons.AsBroker, FromBroker: p.liveness.BrokerConnected})
 	p.terms = &term.Options{Env: env, Alarms: p.alarms, Journal: p.journal, Losses: p.losses, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Liveness: p.liveness, Samples: sample.NewBook(), Disks: p.load, States: o.States, Notes: o.Notes,
 		Stalls: sample.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial), Leaders: leaders,
@@ -144,9 +144,10 @@ func (p *parts) node(o Options) *Node {
 		report: report.New(report.Options{Env: p.env, Role: p.role, Alarms: p.alarms, Losses: p.losses, Ensemble: p.ensemble, Memory: p.memory,
 			Batons: p.batons, Brokers: p.brokers, Access: p.access, Liveness: p.liveness, View: p.view, Comparison: p.comparison,
 			Backups: p.backups, Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim, Stalls: p.terms.Stalls.Findings,
-			Crashes: p.crashes}),
+			Crashes: p.crashes, Barred: p.campaign.Barred}),
 		commands: operate.New(operate.Options{Env: p.env, Role: p.role, Campaign: p.campaign, Journal: p.journal, Losses: p.losses,
 			Security: p.security, Batons: p.batons, Brokers: p.brokers, Liveness: p.liveness, View: p.view, Load: o.Load, Level: o.Level,
+			Check: o.Check,
 			Apply: func(c *config.Config) {
 				p.config.Store(c)
 				p.access.Refresh()
@@ -180,6 +181,7 @@ func (p *parts) sessionDuties() []role.Duty {
 		p.memory.Follow,
 		p.losses.Keep,
 		p.watchBrokers,
+		p.brokers.WatchDynamic,
 		func(ctx context.Context, s session.Session) { p.brokers.KeepHosts(ctx, s, p.role) },
 		p.crashes.Share,
 		p.journal.FollowRestart,

@@ -80,6 +80,7 @@ const (
 type (
 	Settings        = api.Settings
 	SettingsChanged = api.SettingsChanged
+	Answers         = api.Answers
 )
 
 // Note is something that operators should know, for the log and the journal.

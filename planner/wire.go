@@ -109,6 +109,7 @@ func (m *Machine) wire() {
 		prepared(&m.brokerResponses, m),
 		prepared(&ctx.TopicWrites, ctx),
 		prepared(&ctx.TopicConfigs, ctx),
+		prepared(&ctx.BrokerSettings, ctx),
 		prepared(&m.restoreFindings, restoreEnv),
 		prepared(&m.topicIDConflicts, topicsEnv),
 		prepared(&m.removedTopics, topicsEnv),

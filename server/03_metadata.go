@@ -63,7 +63,11 @@ func metadata(ctx context.Context, r *request, req *kmsg.MetadataRequest) (kmsg.
 	if req.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = r.clusterOperations()
 	}
-	create := r.cfg.AutoCreate() && (req.Version < 4 || req.AllowAutoTopicCreation) && !requestsByID(req)
+	wanted := (req.Version < 4 || req.AllowAutoTopicCreation) && !requestsByID(req)
+	if wanted && len(b.missing) > 0 && r.awaitSettings(ctx, quickAnswer) != nil {
+		return nil, errForward // a broker knows its own
+	}
+	create := wanted && r.cfg.AutoCreate()
 	missing, denied := b.missing, b.denied
 	if create && r.acls != nil {
 		var notCreated []kmsg.MetadataResponseTopic

@@ -110,6 +110,9 @@ func (r *request) coordinators(ctx context.Context, topic string, keys []string,
 	if err != nil || !missing {
 		return err
 	}
+	if r.awaitSettings(ctx, quickAnswer) != nil {
+		return errForward // a broker knows its own
+	}
 	// The client has to ask again, whether the creation succeeds or not.
 	_, err = r.createMissingTopics(ctx, []string{topic}, true)
 	return err

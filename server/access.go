@@ -82,6 +82,8 @@ type access struct {
 	err  error     // the ACLs are not known
 	// doubt is the result of Config.Doubt.
 	doubt string
+	// lenient are the ACLs with allow.everyone.if.no.acl.found if the brokers may have that, and none has said. Otherwise it is nil.
+	lenient *acl.ACLs
 	// amongBrokers: brokers use the listener, too.
 	amongBrokers bool
 	// question is not nil if a broker decides about the permissions, see asked.
@@ -139,6 +141,8 @@ func (a *access) noteDenial(o acl.Operation, t acl.ResourceType, name string) {
 	case a.asked(o):
 	case a.doubt != "":
 		a.leaveUndecided(o, t, name, a.doubt)
+	case a.lenientAllowsMore(o, acl.Resource{Type: t, Name: name}):
+		a.leaveUndecided(o, t, name, everyoneUnconfirmed)
 	case a.acls.Unreadable(acl.Resource{Type: t, Name: name}):
 		a.leaveUndecided(o, t, name, unreadableACLs)
 	case !utf8.ValidString(name):
@@ -159,7 +163,9 @@ func (a *access) allowsAny(o acl.Operation, t acl.ResourceType) bool {
 	if a.acls.AnyResource(a.principal, a.host, o, t) {
 		return true
 	}
-	if a.doubt != "" || a.acls.AnyUnreadable(t) {
+	if a.lenient != nil && a.lenient.AnyResource(a.principal, a.host, o, t) {
+		a.leaveUndecided(o, t, acl.Wildcard, everyoneUnconfirmed)
+	} else if a.doubt != "" || a.acls.AnyUnreadable(t) {
 		a.leaveUndecided(o, t, acl.Wildcard, cmp.Or(a.doubt, unreadableACLs))
 	}
 	return false

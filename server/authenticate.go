@@ -45,13 +45,13 @@ type AuthenticationMetrics interface {
 
 // login is the authentication of a connection.
 type login struct {
-	session   *sasl.Session // nil: the listener has no SASL
-	deadline  time.Time     // of the current exchange; zero after it
-	end       func()        // lets another connection authenticate
-	release   func()        // ends the gcpace.Hold for loginMemory
-	maxFrame  int           // before the client has authenticated
-	newest    epoch.Broker  // BrokerFacts.Newest at the last login
-	superUser outcome       // what the broker of a relayed login has said about that
+	session             *sasl.Session // nil: the listener has no SASL
+	deadline            time.Time     // of the current exchange; zero after it
+	end                 func()        // lets another connection authenticate
+	release             func()        // ends the gcpace.Hold for loginMemory
+	maxFrame            int           // before the client has authenticated
+	newest              epoch.Broker  // BrokerFacts.Newest at the last login
+	superUser, everyone outcome       // what the broker of a relayed login has said about these rights
 }
 
 // authenticating reports whether the client has to authenticate before other requests.

@@ -28,11 +28,12 @@ const (
 	maxConfirmations = 10_000
 )
 
-// claim says that a password is valid on a listener, or that a login is that of a super user.
+// claim says that a password is valid on a listener, that a login is that of a super user, or that it may use resources without ACLs.
 type claim struct {
 	listener  string
 	password  [sha256.Size]byte
 	superUser string
+	everyone  string
 }
 
 // inquiry has what is needed to test a claim.
@@ -81,6 +82,9 @@ func (s *Server) confirm(ctx context.Context, f BrokerFacts, q inquiry, ofBroker
 	}
 	for ctx.Err() == nil {
 		found, wait := k.decide(time.Now(), &f, q.listed, ofBroker)
+		if q.everyone != "" && found == unanswered && wait > 0 {
+			found, wait = k.decideSoon(time.Now(), &f)
+		}
 		if wait <= 0 {
 			return found
 		}
@@ -149,7 +153,7 @@ func (s *Server) inquire(f BrokerFacts, q inquiry, k *confirmation, known bool) 
 	defer ks.mu.Unlock()
 	close(k.news)
 	k.last, k.ended, k.news = found, time.Now(), nil
-	if k.said != confirmed && !q.listed {
+	if k.said != confirmed && !q.listed && q.everyone == "" {
 		delete(ks.all, q.claim) // wrong passwords must not displace other outcomes
 	}
 }

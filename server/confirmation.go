@@ -1,7 +1,8 @@
 package server
 
-// Brokers read their passwords for PLAIN and their super users when they start, and show neither. Baton's files may be older or newer. So
-// Baton lets a broker confirm each of these claims. This file decides what follows from the answers, and confirm.go gets them.
+// Brokers read their passwords for PLAIN, their super users and allow.everyone.if.no.acl.found when they start, and show none of them.
+// Baton's files may be older or newer. So Baton lets a broker confirm each of these claims. This file decides what follows from the
+// answers, and confirm.go gets them.
 
 import (
 	"slices"
@@ -22,10 +23,21 @@ type BrokerFacts struct {
 	Users map[string]config.Secret
 	// Retired has the logins that Baton's settings allow and no broker accepts any more, as in config.LoginRoute.
 	Retired []string
+	// Unserved: no registered broker has the listener.
+	Unserved bool
+	// OtherUsers: all brokers make other user names than Baton of certificates or Kerberos principals.
+	OtherUsers bool
+	Everyone   EveryoneInFiles
 	// NeedsCertificate: all brokers require a certificate besides the SASL login.
 	NeedsCertificate bool
 	// OtherBuilder and OtherAuthorizer are set if the brokers have such a class that Baton cannot run.
 	OtherBuilder, OtherAuthorizer bool
+}
+
+// EveryoneInFiles is what Baton's files say about allow.everyone.if.no.acl.found.
+type EveryoneInFiles struct {
+	Allows   bool
+	OfBroker bool // that is the value in a broker's own file, and no copy
 }
 
 func (f *BrokerFacts) registered(e epoch.Broker) bool {
@@ -108,6 +120,15 @@ func (k *confirmation) decide(now time.Time, f *BrokerFacts, listed, ofBroker bo
 		return confirmed, 0
 	}
 	return k.last, 0
+}
+
+// decideSoon replaces the wait of decide for a claim that most requests do not need, so that a hung broker does not hold up each client.
+// What a broker has denied stays denied until one restarts.
+func (k *confirmation) decideSoon(now time.Time, f *BrokerFacts) (_ outcome, wait time.Duration) {
+	if (k.said == denied || k.said == disputed) && k.newest == f.Newest {
+		return k.said, 0
+	}
+	return unanswered, optionalWait - now.Sub(k.began)
 }
 
 // witnesses returns the brokers to ask, as two lists of which one broker each has to answer. During a rolling restart, the broker that

@@ -321,6 +321,7 @@ func (c *conn) admit(ctx context.Context, frame []byte) (access, error) {
 	who := c.accessOf(c.sender)
 	if c.asks = false; who.acls != nil {
 		demoted := c.checkSuperUser(ctx, &who, key)
+		c.checkEveryone(ctx, &who, key)
 		if c.asks = c.asksBroker(who.acls, demoted); c.asks {
 			who.question = c.newQuestion(ctx)
 		}

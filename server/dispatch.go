@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"baton/internal/auth/acl"
 	"baton/wire"
@@ -57,6 +58,8 @@ type api struct {
 	commonVersions bool
 	// partly: Baton answers only requests about itself, so they are decoded by wire.InspectRequest.
 	partly bool
+	// bySettings: the result depends on the cluster-wide settings.
+	bySettings bool
 }
 
 // standbyRule is what happens to a request while this process is not the active controller.
@@ -70,21 +73,24 @@ const (
 
 // apiTable has the APIs that Baton answers itself.
 var apiTable = map[kmsg.Key]*api{
-	kmsg.Metadata:                   {max: 12, handle: typed(metadata), standby: forwards},
-	kmsg.LeaderAndISR:               {max: 7, withError: typedError(leaderAndISR), requires: acl.ClusterAction},
-	kmsg.StopReplica:                {max: 4, withError: typedError(stopReplica), requires: acl.ClusterAction},
-	kmsg.UpdateMetadata:             {max: 8, withError: typedError(updateMetadata), requires: acl.ClusterAction},
-	kmsg.ControlledShutdown:         {min: 1, max: 3, handle: typed(controlledShutdown), withError: typedError(newControlledShutdown), standby: rejects, requires: acl.ClusterAction},
-	kmsg.FindCoordinator:            {max: 6, handle: typed(findCoordinator), standby: forwards},
-	kmsg.ListGroups:                 {max: 5, handle: typed(listGroups), partly: true},
-	kmsg.ApiVersions:                {max: 4, handle: typed(apiVersions)},
-	kmsg.CreateTopics:               {max: 7, handle: typed(createTopics), withError: typedError(createTopicsError), standby: rejects},
-	kmsg.DeleteTopics:               {max: 6, handle: typed(deleteTopics), withError: typedError(deleteTopicsResult), standby: rejects},
-	kmsg.DescribeConfigs:            {max: 4, handle: typed(describeConfigs), partly: true, commonVersions: true},
-	kmsg.AlterConfigs:               {max: 2, handle: typed(alterConfigs), partly: true, commonVersions: true},
-	kmsg.AlterReplicaLogDirs:        {max: 2, withError: typedError(alterReplicaLogDirs), requires: acl.Alter, partly: true},
-	kmsg.DescribeLogDirs:            {max: 4, withError: typedError(describeLogDirs), requires: acl.Describe, partly: true},
-	kmsg.CreatePartitions:           {max: 3, handle: typed(createPartitions), withError: typedError(createPartitionsError), standby: rejects},
+	kmsg.Metadata:           {max: 12, handle: typed(metadata), standby: forwards},
+	kmsg.LeaderAndISR:       {max: 7, withError: typedError(leaderAndISR), requires: acl.ClusterAction},
+	kmsg.StopReplica:        {max: 4, withError: typedError(stopReplica), requires: acl.ClusterAction},
+	kmsg.UpdateMetadata:     {max: 8, withError: typedError(updateMetadata), requires: acl.ClusterAction},
+	kmsg.ControlledShutdown: {min: 1, max: 3, handle: typed(controlledShutdown), withError: typedError(newControlledShutdown), standby: rejects, requires: acl.ClusterAction},
+	kmsg.FindCoordinator:    {max: 6, handle: typed(findCoordinator), standby: forwards},
+	kmsg.ListGroups:         {max: 5, handle: typed(listGroups), partly: true},
+	kmsg.ApiVersions:        {max: 4, handle: typed(apiVersions)},
+	kmsg.CreateTopics: {max: 7, handle: typed(createTopics), withError: typedError(createTopicsError),
+		standby: rejects, bySettings: true},
+	kmsg.DeleteTopics: {max: 6, handle: typed(deleteTopics), withError: typedError(deleteTopicsResult),
+		standby: rejects, bySettings: true},
+	kmsg.DescribeConfigs:     {max: 4, handle: typed(describeConfigs), partly: true, commonVersions: true},
+	kmsg.AlterConfigs:        {max: 2, handle: typed(alterConfigs), partly: true, commonVersions: true},
+	kmsg.AlterReplicaLogDirs: {max: 2, withError: typedError(alterReplicaLogDirs), requires: acl.Alter, partly: true},
+	kmsg.DescribeLogDirs:     {max: 4, withError: typedError(describeLogDirs), requires: acl.Describe, partly: true},
+	kmsg.CreatePartitions: {max: 3, handle: typed(createPartitions), withError: typedError(createPartitionsError),
+		standby: rejects, bySettings: true},
 	kmsg.ElectLeaders:               {max: 2, handle: typed(electLeaders), withError: typedError(electLeadersError), standby: rejects, requires: acl.Alter},
 	kmsg.IncrementalAlterConfigs:    {max: 1, handle: typed(incrementalAlterConfigs), partly: true, commonVersions: true},
 	kmsg.AlterPartitionAssignments:  {handle: typed(alterReassignments), withError: typedError(alterReassignmentsError), standby: rejects, requires: acl.Alter},
@@ -123,6 +129,11 @@ func (s *Server) answer(ctx context.Context, who access, frame []byte) (header, 
 	if h.version < a.min || h.version > a.max {
 		return h, nil, fmt.Errorf("%w: API key %d has no version %d", errMalformed, h.key, h.version)
 	}
+	if a.bySettings && active {
+		if err := s.awaitSettings(ctx, s.cfg.CallTimeout); err != nil {
+			return h, nil, err
+		}
+	}
 	r := &request{Server: s, header: h, access: who, frame: frame}
 	resp, err := s.handle(ctx, a, active, r)
 	switch {
@@ -132,6 +143,16 @@ func (s *Server) answer(ctx context.Context, who access, frame []byte) (header, 
 		return h, nil, r.undecided
 	}
 	return h, resp, err
+}
+
+// awaitSettings waits for the brokers' settings. After an error, the client has to try again.
+func (s *Server) awaitSettings(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if err := s.cfg.AwaitSettings(ctx); err != nil {
+		return fmt.Errorf("no registered broker has reported its settings: %w", err)
+	}
+	return nil
 }
 
 // checkForward returns errForward, or the reason why the request cannot be forwarded.

@@ -92,11 +92,13 @@ type Config struct {
 	ClusterID    func() string // can be empty until it is read from ZooKeeper
 	FeatureEpoch func() int64  // the version of /feature, or -1 if it does not exist or is not enabled
 	Listeners    []Listener
-	AutoCreate   func() bool          // auto.create.topics.enable
-	DeleteTopics func() bool          // delete.topic.enable
-	Features     func() bool          // whether the inter-broker protocol version is 2.7-IV0 or later
-	Offsets      func() InternalTopic // current offsets.topic.* settings; defaults 50, 3, 100 MiB
-	Transactions func() InternalTopic // transaction.state.log.*; defaults 50, 3, 100 MiB, 2
+	// AwaitSettings returns when the cluster-wide settings are those of a registered broker. nil means that they always are.
+	AwaitSettings func(context.Context) error
+	AutoCreate    func() bool          // auto.create.topics.enable
+	DeleteTopics  func() bool          // delete.topic.enable
+	Features      func() bool          // whether the inter-broker protocol version is 2.7-IV0 or later
+	Offsets       func() InternalTopic // current offsets.topic.* settings; defaults 50, 3, 100 MiB
+	Transactions  func() InternalTopic // transaction.state.log.*; defaults 50, 3, 100 MiB, 2
 
 	MaxFrame       int           // socket.request.max.bytes: 100 MiB
 	MaxConnections int           // max.connections: limited only by open files
@@ -250,6 +252,9 @@ func (c *Config) setDefaults() {
 	setDefault(&c.Features, true)
 	setDefault(&c.BrokerConfig, nil)
 	setDefault(&c.Self, cluster.Broker{ID: c.ID})
+	if c.AwaitSettings == nil {
+		c.AwaitSettings = func(context.Context) error { return nil }
+	}
 	if c.ACLs == nil {
 		c.ACLs = func() (*acl.ACLs, error) { return nil, nil } // there is no authorizer
 	}

@@ -59,6 +59,10 @@ func (c *conn) checkLogin(ctx context.Context, key kmsg.Key) error {
 		return err
 	}
 	switch p, brokers := c.proof(), c.facts.Registered; {
+	case c.facts.Unserved && !c.ofBroker(key):
+		return fmt.Errorf("%w: no registered broker has this listener", sasl.ErrUnverified)
+	case c.facts.OtherUsers && c.namedByRules() && !c.ofBroker(key):
+		return fmt.Errorf("%w: the brokers have other rules than Baton for the user name of %s", sasl.ErrUnverified, c.loggedIn)
 	case c.facts.NeedsCertificate && !c.certificate && !c.ofBroker(key): // brokers present theirs only if Baton's settings ask for it
 		return fmt.Errorf("%w: the brokers require a certificate on this listener (ssl.client.auth)", sasl.ErrUnverified)
 	case p != nil && p.Mechanism == sasl.Plain:
@@ -70,6 +74,14 @@ func (c *conn) checkLogin(ctx context.Context, key kmsg.Key) error {
 		return fmt.Errorf("%w: all brokers have restarted since the login of %s, so it has to log in again", sasl.ErrUnverified, c.principal)
 	}
 	return nil
+}
+
+// namedByRules reports whether Baton's own rules have made the client's user name, of a certificate or of a Kerberos principal.
+func (c *conn) namedByRules() bool {
+	if c.login.session == nil {
+		return c.certificate
+	}
+	return c.login.session.Mechanism() == sasl.GSSAPI && !c.relayed
 }
 
 // judge is an upstream that also implements sasl.Judge.
@@ -121,42 +133,58 @@ func (c *conn) checkSuperUser(ctx context.Context, who *access, key kmsg.Key) (d
 }
 
 func (c *conn) confirmSuperUser(ctx context.Context, acls *acl.ACLs, ofBroker bool) outcome {
-	if c.relayed {
-		return c.confirmRelayedSuperUser(ctx, acls, ofBroker)
-	}
-	dial, principal := c.asSender(), c.principal
-	if dial == nil {
+	if !c.relayed && c.asSender() == nil {
 		return confirmed // no broker can be asked, so Baton's files decide
 	}
+	principal := c.principal
+	return c.confirmRight(ctx, right{claim: claim{listener: c.listener, superUser: c.loggedIn}, listed: true, relayed: &c.login.superUser,
+		question: func(nc net.Conn) kmsg.Request { return superUserQuestion(acls, principal, nc) }, holds: allowsEverything}, ofBroker)
+}
+
+// right is a claim about what a login may do, with the request that tests it.
+type right struct {
+	claim
+	listed   bool     // Baton's files have it
+	relayed  *outcome // keeps the answer for a relayed login
+	question func(to net.Conn) kmsg.Request
+	holds    func(kmsg.Response, error) (bool, error)
+}
+
+// confirmRight asks brokers with the client's login, which has to be relayed or one that Baton can repeat.
+func (c *conn) confirmRight(ctx context.Context, r right, ofBroker bool) outcome {
+	if c.relayed {
+		return c.confirmRelayed(ctx, r, ofBroker)
+	}
+	dial := c.asSender()
 	test := func(ctx context.Context, addr string) (bool, error) {
 		nc, err := dial(ctx, addr)
 		if err != nil {
 			return false, err
 		}
-		return allowsEverything(wire.AskOnce(ctx, nc, superUserQuestion(acls, principal, nc)))
+		return r.holds(wire.AskOnce(ctx, nc, r.question(nc)))
 	}
-	return c.confirm(ctx, c.facts, inquiry{claim{listener: c.listener, superUser: c.loggedIn}, true, test}, ofBroker)
+	return c.confirm(ctx, c.facts, inquiry{r.claim, r.listed, test}, ofBroker)
 }
 
-// confirmRelayedSuperUser asks the broker that has the client's login. Once is enough, because that login ends with the broker.
-func (c *conn) confirmRelayedSuperUser(ctx context.Context, acls *acl.ACLs, ofBroker bool) outcome {
-	if c.login.superUser == unanswered && c.backend.nc != nil {
+// confirmRelayed asks the broker that has the client's login. Once is enough, because that login ends with the broker.
+func (c *conn) confirmRelayed(ctx context.Context, r right, ofBroker bool) outcome {
+	if *r.relayed == unanswered && c.backend.nc != nil {
 		wait := retryableTimeout
 		if ofBroker {
 			wait = quickAnswer
 		}
 		ctx, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()
-		if holds, err := allowsEverything(upstream{c}.Ask(ctx, superUserQuestion(acls, c.principal, c.backend.nc))); holds {
-			c.login.superUser = confirmed
+		if holds, err := r.holds(upstream{c}.Ask(ctx, r.question(c.backend.nc))); holds {
+			*r.relayed = confirmed
 		} else if err == nil {
-			c.login.superUser = denied
+			*r.relayed = denied
 		}
 	}
-	if c.login.superUser == unanswered && ofBroker {
+	if *r.relayed == unanswered && ofBroker && r.listed {
 		return confirmed
 	}
-	return c.login.superUser
+	return *r.relayed
 }
 
 // superUserQuestion asks for operations that the ACLs do not give a principal on a connection to a broker.

@@ -14,12 +14,14 @@ import (
 
 	"baton/admin"
 	"baton/check"
+	clusterimage "baton/cluster"
 	"baton/config"
 	"baton/docs"
 	"baton/internal/base/phrase"
 	"baton/internal/capacity/balance"
 	"baton/internal/capacity/usage"
 	"baton/internal/model/job"
+	"baton/planner"
 	"baton/simbroker"
 	"baton/whatif"
 	"baton/wire"
@@ -129,7 +131,7 @@ func (c advised) statusWithoutBaton() admin.Status {
 	defer s.Close()
 	cfg.ZooKeeperServers = nil      // they would be asked for their roles over the real network
 	cfg.LeaderLogSampleInterval = 0 // and so would the leaders for their offsets
-	st, err := check.ReadStatus(c.t.Context(), cfg, sessionReader{s: s})
+	st, err := check.Prober{Dial: c.net.Host(client).Dial}.ReadStatus(c.t.Context(), cfg, sessionReader{s: s})
 	c.must(err)
 	return st
 }
@@ -143,6 +145,9 @@ type sessionReader struct {
 func (r sessionReader) Session() (string, time.Duration) { return zooKeeper, r.s.Timeout() }
 func (r sessionReader) ReadRole(ctx context.Context) (zkstore.RoleView, error) {
 	return r.s.ReadRole(ctx)
+}
+func (r sessionReader) Brokers(ctx context.Context) ([]clusterimage.Broker, []planner.Bad, error) {
+	return r.s.ReadBrokers(ctx)
 }
 func (r sessionReader) Records() *zkstore.Session { return r.s }
 

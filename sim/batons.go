@@ -53,8 +53,8 @@ func (w *world) startBaton(b *baton) error {
 	w.batonHosts.Store(b.id, b.host())
 	w.moves.started()
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s:2181\nlisteners=%s://%s:9092\ncontroller.mode=%s\nzookeeper.session.timeout.ms=4000\n"+
-		"instance.name=sim-%d\nadmin.listener=\nadmin.socket=\nmin.insync.replicas=%d\nrequest.timeout.ms=8000\n",
-		b.id, zooKeeper, w.secured.name(), b.host(), w.mode(b), b.id, w.mix.minISR) + w.secured.batonSettings()
+		"instance.name=sim-%d\nadmin.listener=\nadmin.socket=\nrequest.timeout.ms=8000\n",
+		b.id, zooKeeper, w.secured.name(), b.host(), w.mode(b), b.id) + w.secured.batonSettings()
 	text += w.misleading.settings() + "inter.broker.protocol.version=" + w.varies().protocol() + "\n"
 	if w.jobs != nil {
 		text += w.jobs.settings()

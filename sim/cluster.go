@@ -28,6 +28,8 @@ type layout struct {
 	equip   func(*simbroker.Options) // changes the options of each broker
 	// settings are those of the Batons, and override the others.
 	settings string
+	// imbalanceCheck is leader.imbalance.check.interval.seconds of the brokers; 0: the default.
+	imbalanceCheck int
 }
 
 // timing has the brokers' time-outs. Those that are zero are Kafka's defaults.
@@ -68,6 +70,7 @@ func (w *world) start(ctx context.Context) (err error) {
 	}
 	for _, m := range w.machines[:w.mix.brokers] {
 		w.install(m)
+		w.beginLenient(m)
 		if err := m.b.Start(ctx); err != nil {
 			return err
 		}
@@ -87,6 +90,7 @@ func (w *world) start(ctx context.Context) (err error) {
 			time.Sleep(time.Second)
 		}
 	}
+	w.becomeStrict(ctx)
 	options := w.clientOptions()
 	if w.clients != realProducer {
 		options = append(options, kgo.MetadataMaxAge(time.Hour))
@@ -127,6 +131,9 @@ func (w *world) install(m *machine) {
 		w.equip(&o)
 	}
 	m.b, w.brokers = simbroker.New(o), append(w.brokers, m)
+	if w.imbalanceCheck > 0 {
+		m.b.Edit("leader.imbalance.check.interval.seconds", fmt.Sprint(w.imbalanceCheck))
+	}
 }
 
 // reportSession lets a broker tell Baton its session time-out, which is how long the proof of a stall takes.

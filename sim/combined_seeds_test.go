@@ -82,9 +82,10 @@ func runCombined(cfg Config) Result {
 	c := withSteadyWriters(cfg, 21, 4)
 	rng, n := c.rng, int32(c.mix.brokers)
 	c.automatic, c.logBytes = rng.IntN(3) > 0, oneOf[int64](rng, 20, 60, 120)*units.MB
-	c.settings = fmt.Sprintf("load.interval.ms=10000\nrepair.auto.enable=%t\nrepair.auto.delay.ms=%d\nbroker.stall.replace.enable=%t\n"+
-		"leader.imbalance.check.interval.seconds=%d\nleader.rebalance.settled.ms=%d\n",
-		c.automatic, repairDelay.Milliseconds(), rng.IntN(4) > 0, oneOf(rng, 10, 300), oneOf(rng, 0, 10_000))
+	c.settings = fmt.Sprintf("load.interval.ms=10000\nrepair.auto.enable=%t\nrepair.auto.delay.ms=%d\nbroker.stall.replace.enable=%t\n",
+		c.automatic, repairDelay.Milliseconds(), rng.IntN(4) > 0)
+	c.imbalanceCheck = oneOf(rng, 10, 300)
+	c.settings += fmt.Sprintf("leader.rebalance.settled.ms=%d\n", oneOf(rng, 0, 10_000))
 	if c.mix.uncleanTopic = jobTopic; rng.IntN(3) == 0 {
 		c.mix.uncleanTopic, c.mix.recoveryTopics = "", jobTopic+"=longest"
 	}

@@ -17,7 +17,8 @@
 // follows (job_failures.go).
 //
 // The seed also chooses what real clusters differ in (variety.go): the brokers' releases, also mixed, the size of records, and idle and
-// empty partitions. In one situation, brokers need minutes for their first LeaderAndIsr.
+// empty partitions. In one situation, brokers need minutes for their first LeaderAndIsr. The brokers' cluster-wide settings change under
+// the running Batons (settings.go).
 //
 // In other runs, an operator only obeys the verdict (operator.go, operator_steps.go), after up to three lasting failures among jobs,
 // drains and failovers (operator_events.go). The end has to be as good as the hardware allows (operator_judge.go). TestObeyingOperator in

@@ -37,7 +37,7 @@ type firstStep struct {
 
 func firstSteps() []firstStep {
 	return slices.Concat(brokerSteps, stallSteps, roleSteps, outsideSteps, tokenSteps, loadSteps, accessSteps, gapSteps, jobSteps,
-		networkSteps, lostSteps, backupSteps, noticedSteps, restoreSteps, crashSteps, leaderSteps, adviceSteps, rollingSteps)
+		networkSteps, lostSteps, backupSteps, noticedSteps, restoreSteps, crashSteps, leaderSteps, adviceSteps, rollingSteps, settingsSteps)
 }
 
 // inRealTime has the kinds that need a real KDC. TestFirstStepsWithAKDC has them.

@@ -67,7 +67,7 @@ func newMix(rng *rand.Rand) mix {
 // Run runs one seed. It must be called in a testing/synctest bubble.
 func Run(cfg Config) Result {
 	w := newWorld(cfg)
-	w.variety = newVariety(cfg.Seed)
+	w.variety, w.edits = newVariety(cfg.Seed), newEdits(cfg.Seed)
 	w.jobs = chooseJob(w)
 	return w.play(w.runSchedule)
 }
@@ -82,6 +82,7 @@ func (w *world) runSchedule(ctx context.Context) error {
 		if i == w.mix.steps/2 && w.chosen.situation != nil {
 			w.situation(ctx)
 		}
+		w.editFile()
 		w.mislead(ctx)
 		w.vanish()
 		w.step(ctx)

@@ -64,6 +64,7 @@ func TestSeeds(t *testing.T) {
 	}
 	all.Expect(t, 500, seenSuspicion, seenSilent, seenFalseAlarm, seenPrevented, seenJobEnd, seenCancellation, seenHandBack, seenNamedWait)
 	all.Expect(t, 500, jobNames[:]...)
+	all.Expect(t, 50, seenStricter, seenEdit)
 }
 
 // Tests that are no families start their own processes, in which childEnv is set. These print a line with seedLine before each seed, and

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -24,7 +23,7 @@ func TestSlowSeeds(t *testing.T) {
 func runSlow(cfg Config) Result {
 	c := withSteadyWriters(cfg, 41, 3)
 	c.costs = simbroker.RealCosts()
-	c.settings = fmt.Sprintf("leader.imbalance.check.interval.seconds=%d\nleader.rebalance.settled.ms=0\n", oneOf(c.rng, 10, 300))
+	c.settings, c.imbalanceCheck = "leader.rebalance.settled.ms=0\n", oneOf(c.rng, 10, 300)
 	c.addRing(topicName, c.mix.brokers)
 	c.addRing(idleTopic, 200+c.rng.IntN(500))
 	return c.play(func(ctx context.Context) error {

@@ -51,7 +51,8 @@ func (c advised) busy(o busyOptions) *busyCluster {
 		x := c.brokerOptions(id, o.session)
 		x.Release, x.MinISR, x.Acknowledged = o.release, o.minISR, b.acknowledged
 		x.LagTime, x.FetchWait, x.FlushEvery = o.session+12*time.Second, 2*time.Second, time.Minute
-		x.Configs = map[string]string{"zookeeper.session.timeout.ms": fmt.Sprint(o.session.Milliseconds())}
+		x.Configs = map[string]string{"zookeeper.session.timeout.ms": fmt.Sprint(o.session.Milliseconds()),
+			"leader.imbalance.check.interval.seconds": "10"}
 		if o.elections {
 			x.Election = func(simbroker.Elected) {}
 		}
@@ -76,8 +77,7 @@ func (c *busyCluster) begin(settings ...string) *process {
 }
 
 func (c *busyCluster) baton(settings ...string) *process {
-	settings = append(settings, fmt.Sprint("min.insync.replicas=", c.minISR), fmt.Sprint("node.id=", firstBaton+c.nodes),
-		"leader.imbalance.check.interval.seconds=10", "leader.rebalance.settled.ms=0")
+	settings = append(settings, fmt.Sprint("node.id=", firstBaton+c.nodes), "leader.rebalance.settled.ms=0")
 	if c.release != "" {
 		settings = append(settings, "inter.broker.protocol.version="+c.release[:3])
 	}

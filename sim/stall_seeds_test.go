@@ -69,7 +69,8 @@ func runStall(cfg Config) Result {
 	if isStall {
 		s.sick = []int32{s.x.id}
 	}
-	w.settings = fmt.Sprintf("leader.imbalance.check.interval.seconds=10\nleader.rebalance.settled.ms=0\nbroker.stall.replace.enable=%t\n",
+	w.imbalanceCheck = 10
+	w.settings = fmt.Sprintf("leader.rebalance.settled.ms=0\nbroker.stall.replace.enable=%t\n",
 		!isStall || rng.IntN(2) == 0)
 	w.onNote = s.checkNote
 	return w.play(func(ctx context.Context) error { return s.schedule(ctx, all[turn], isStall) })

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -92,7 +91,7 @@ func runVerdictsWith(cfg Config, image string) Result {
 			}
 		}}
 	w.timing.lag, w.timing.request = 3*w.timing.session, 8*time.Second
-	w.settings = fmt.Sprintf("leader.imbalance.check.interval.seconds=%d\nleader.rebalance.settled.ms=0\n", oneOf(rng, 10, 300))
+	w.settings, w.imbalanceCheck = "leader.rebalance.settled.ms=0\n", oneOf(rng, 10, 300)
 	j := &judged{world: w, focus: partition.ID{Topic: oneOf(rng, topicName, pairTopic, singleTopic, singleTopic)}, hit: map[*machine]bool{}}
 	j.image, w.settings = image, w.settings+image
 	switch first := rng.Int32N(3); j.focus.Topic {

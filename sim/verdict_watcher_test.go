@@ -32,8 +32,8 @@ type watcher struct {
 func (w *world) startWatcher(ctx context.Context, controller int32, settings string) (*watcher, error) {
 	const host = "10.0.2.1"
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s:2181\nlisteners=PLAINTEXT://%s:9092\ncontroller.mode=observe\n"+
-		"admin.listener=\nadmin.socket=\nmin.insync.replicas=%d\ninter.broker.protocol.version=%s\n",
-		watcherID, zooKeeper, host, w.mix.minISR, w.varies().protocol())
+		"admin.listener=\nadmin.socket=\ninter.broker.protocol.version=%s\n",
+		watcherID, zooKeeper, host, w.varies().protocol())
 	cfg, _, err := config.Parse(strings.NewReader(text+settings), "sim", nil)
 	if err != nil {
 		return nil, err

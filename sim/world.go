@@ -73,6 +73,7 @@ type world struct {
 
 	secured    *secured // nil: PLAINTEXT
 	variety    *variety // nil: usualVariety
+	edits      *edits
 	misleading misleading
 	forgetting *forgetting
 	yardstick  *yardstick

@@ -10,13 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// defaultConfigs are Kafka's defaults of the settings that a controller compares with its own.
+// defaultConfigs are Kafka's defaults of the settings that a controller follows.
 var defaultConfigs = map[string]string{
 	"auto.create.topics.enable":                "true",
+	"auto.leader.rebalance.enable":             "true",
 	"default.replication.factor":               "1",
 	"delete.topic.enable":                      "true",
+	"leader.imbalance.check.interval.seconds":  "300",
+	"leader.imbalance.per.broker.percentage":   "10",
 	"num.partitions":                           "1",
-	"offsets.topic.compression.codec":          "0",
 	"offsets.topic.num.partitions":             "50",
 	"offsets.topic.replication.factor":         "3",
 	"offsets.topic.segment.bytes":              "104857600",
@@ -24,8 +26,11 @@ var defaultConfigs = map[string]string{
 	"transaction.state.log.num.partitions":     "50",
 	"transaction.state.log.replication.factor": "3",
 	"transaction.state.log.segment.bytes":      "104857600",
-	"unclean.leader.election.enable":           "false",
+	uncleanKey:                                 "false",
 }
+
+// pluginKeys are settings that only a plug-in knows. A broker lists them as sensitive, without their values.
+var pluginKeys = []string{"super.users", "allow.everyone.if.no.acl.found", "confluent.log.placement.constraints"}
 
 // DescribeConfigs, v0-4, for this broker and for topics. Of a topic's settings, it has only min.insync.replicas. Other resources have no
 // configs.
@@ -36,7 +41,7 @@ func describeConfigs(p *process, from *request, req *kmsg.DescribeConfigsRequest
 		out := kmsg.DescribeConfigsResponseResource{ResourceType: res.ResourceType, ResourceName: res.ResourceName, ErrorCode: code(err)}
 		for _, key := range slices.Sorted(maps.Keys(all)) {
 			if res.ConfigNames == nil || slices.Contains(res.ConfigNames, key) {
-				out.Configs = append(out.Configs, all[key].describe(key, res.ResourceType))
+				out.Configs = append(out.Configs, all[key].describe(key, res.ResourceType, req.IncludeSynonyms))
 			}
 		}
 		resp.Resources = append(resp.Resources, out)
@@ -44,18 +49,28 @@ func describeConfigs(p *process, from *request, req *kmsg.DescribeConfigsRequest
 	return resp
 }
 
-// setting is the value of a config, and where it comes from.
-type setting struct {
+// setting has the values of a config with where they come from, the one that counts first.
+type setting []layer
+
+type layer struct {
 	value  string
 	source kmsg.ConfigSource
 }
 
-func (s setting) describe(key string, of kmsg.ConfigResourceType) kmsg.DescribeConfigsResponseResourceConfig {
-	return kmsg.DescribeConfigsResponseResourceConfig{Name: key, Value: &s.value, Source: s.source,
-		ReadOnly: of == kmsg.ConfigResourceTypeBroker}
+func (s setting) describe(key string, of kmsg.ConfigResourceType, synonyms bool) kmsg.DescribeConfigsResponseResourceConfig {
+	out := kmsg.DescribeConfigsResponseResourceConfig{Name: key, Source: s[0].source, ReadOnly: of == kmsg.ConfigResourceTypeBroker}
+	if out.IsSensitive = slices.Contains(pluginKeys, key); out.IsSensitive {
+		return out
+	}
+	out.Value = &s[0].value
+	for i := 0; synonyms && i < len(s); i++ {
+		out.ConfigSynonyms = append(out.ConfigSynonyms,
+			kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: key, Value: &s[i].value, Source: s[i].source})
+	}
+	return out
 }
 
-const minISRKey = "min.insync.replicas"
+const minISRKey, uncleanKey = "min.insync.replicas", "unclean.leader.election.enable"
 
 func (p *process) configsOf(from *request, kind kmsg.ConfigResourceType, name string) (map[string]setting, *kerr.Error) {
 	switch kind {
@@ -74,7 +89,7 @@ func (p *process) configsOf(from *request, kind kmsg.ConfigResourceType, name st
 		case p.cache.sizes[name] == 0:
 			return nil, kerr.UnknownTopicOrPartition
 		case p.minISR[name] != 0:
-			return map[string]setting{minISRKey: {strconv.Itoa(p.minISR[name]), kmsg.ConfigSourceDynamicTopicConfig}}, nil
+			return map[string]setting{minISRKey: {{strconv.Itoa(p.minISR[name]), kmsg.ConfigSourceDynamicTopicConfig}}}, nil
 		}
 		return map[string]setting{minISRKey: p.ownConfigs()[minISRKey]}, nil
 	}
@@ -92,11 +107,24 @@ func (p *process) ownConfigs() map[string]setting {
 	}
 	maps.Copy(static, p.opts.Configs)
 	all := map[string]setting{}
-	for key, value := range defaultConfigs {
-		all[key] = setting{value, kmsg.ConfigSourceDefaultConfig}
+	add := func(values map[string]string, source kmsg.ConfigSource) {
+		for key, value := range values {
+			all[key] = append(all[key], layer{value, source})
+		}
 	}
-	for key, value := range static {
-		all[key] = setting{value, kmsg.ConfigSourceStaticBrokerConfig}
-	}
+	add(p.dynamic[strconv.Itoa(int(p.opts.ID))], kmsg.ConfigSourceDynamicBrokerConfig)
+	add(p.dynamic["<default>"], kmsg.ConfigSourceDynamicDefaultBrokerConfig)
+	add(static, kmsg.ConfigSourceStaticBrokerConfig)
+	add(defaultConfigs, kmsg.ConfigSourceDefaultConfig)
 	return all
+}
+
+// keepDynamic stores those dynamic settings of this broker or of all brokers that a controller follows.
+func (p *process) keepDynamic(entity string, config map[string]string) {
+	if name, ok := strings.CutPrefix(entity, "brokers/"); ok {
+		p.dynamic[name] = maps.Clone(config)
+		maps.DeleteFunc(p.dynamic[name], func(key, _ string) bool {
+			return key != minISRKey && key != uncleanKey && !strings.HasPrefix(key, "log.")
+		})
+	}
 }

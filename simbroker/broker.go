@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -149,6 +150,22 @@ type Broker struct {
 func New(o Options) *Broker {
 	o.complete()
 	return &Broker{opts: o}
+}
+
+// Edit changes a setting in the broker's file, so it applies from the next start on. An empty value removes it.
+func (b *Broker) Edit(key, value string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if key == minISRKey {
+		b.opts.MinISR, _ = strconv.Atoi(cmp.Or(value, "1"))
+		return
+	}
+	configs := map[string]string{} // the process keeps the old one
+	maps.Copy(configs, b.opts.Configs)
+	if configs[key] = value; value == "" {
+		delete(configs, key)
+	}
+	b.opts.Configs = configs
 }
 
 // ErrRunning and ErrStopped are returned if the broker is already running, or is not running.

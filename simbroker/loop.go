@@ -47,11 +47,12 @@ type process struct {
 	written         isrWrites
 	control         controlQueue
 	pids            producerIDs
-	minISR          map[string]int            // of topics that set it
-	ownMinISR       int                       // of this broker's dynamic configuration; 0: not set
-	defaultMinISR   int                       // of that of all brokers
-	reading         map[string]bool           // topics whose configuration is being read
-	fetchedBy       map[string][]fetchedBytes // by client id
+	minISR          map[string]int               // of topics that set it
+	ownMinISR       int                          // of this broker's dynamic configuration; 0: not set
+	defaultMinISR   int                          // of that of all brokers
+	dynamic         map[string]map[string]string // what DescribeConfigs shows of these two
+	reading         map[string]bool              // topics whose configuration is being read
+	fetchedBy       map[string][]fetchedBytes    // by client id
 	throttles       throttles
 	mover           logMover
 	chosenDirs      map[partition.ID]*logDir // by AlterReplicaLogDirs, for logs that do not exist yet
@@ -66,6 +67,7 @@ func newProcess(o Options) *process {
 		fetchedBy: map[string][]fetchedBytes{}, kafka: parseRelease(o.Release), ibp: parseRelease(cmp.Or(o.Protocol, o.Release)).series(),
 	}
 	p.throttles.listed, p.chosenDirs = map[string][]int32{}, map[partition.ID]*logDir{}
+	p.dynamic = map[string]map[string]string{}
 	p.written = isrWrites{changed: map[partition.ID]bool{}, notified: time.Now()}
 	p.ctx, p.end = context.WithCancel(context.Background())
 	p.alters, p.forward = newControllerChannel(p), newControllerChannel(p)

@@ -70,6 +70,7 @@ func (t *throttles) holdsBack(r *replica) time.Duration {
 func (p *process) configure(entity string, config map[string]string) {
 	minISR, _ := strconv.Atoi(config[minISRKey])
 	p.setMinISR(entity, minISR)
+	p.keepDynamic(entity, config)
 	t, own := &p.throttles, strconv.Itoa(int(p.opts.ID))
 	rate, _ := strconv.ParseInt(config[followerRateKey], 10, 64)
 	moveRate, _ := strconv.ParseInt(config[moveRateKey], 10, 64)

@@ -118,12 +118,20 @@ type Controller struct {
 type Static struct {
 	Unclean bool  `json:"unclean.leader.election.enable"` // applies where neither the topic nor the dynamic default has a value
 	MinISR  int32 `json:"min.insync.replicas"`            // applies where neither the topic nor the dynamic default has a value
+	// The dynamic default of unclean.leader.election.enable changes nothing, because the value above includes it or overrides it.
+	UncleanFixed bool `json:"uncleanFixed,omitempty"`
+	// The same for min.insync.replicas.
+	MinISRFixed bool `json:"minIsrFixed,omitempty"`
+	// The highest min.insync.replicas that a single broker has as a dynamic value. A lower dynamic default does not count.
+	OwnMinISR int32 `json:"ownMinIsr,omitempty"`
+	// The cluster-wide settings in which Baton does not behave like each broker.
+	Differences []SettingDifference `json:"differences,omitempty"`
 	// A broker older than 3.7 is online, which rejects acks=all for a partition with fewer replicas than min.insync.replicas.
 	// Later releases then need all replicas.
 	StrictMinISR bool `json:"strictMinIsr,omitempty"`
-	// Why min.insync.replicas is only Kafka's default: a command without a Baton could not read the brokers' settings.
+	// Why min.insync.replicas is only Kafka's default: the brokers' settings could not be read.
 	Assumed string `json:"assumed,omitempty"`
-	// From Baton's configuration.
+	// From the brokers, unless Baton's file switches it off.
 	DeleteTopics bool `json:"delete.topic.enable"`
 	// The inter-broker protocol marks unclean leaders as recovering (3.2-IV0).
 	LeaderRecovery bool `json:"leaderRecovery"`

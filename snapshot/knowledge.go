@@ -92,7 +92,9 @@ func (d *Document) MissingMinISR(selected func(*Partition) bool) []Missing {
 			continue
 		case d.Static.Assumed != "" && selected(p):
 			m.Why = "the brokers' min.insync.replicas is unknown: " + d.Static.Assumed
-			m.First = "let the command read min.insync.replicas, or name it with --set min.insync.replicas=N"
+			if m.First = "let Baton read the brokers' settings"; d.Controller.FromAddress || d.BrokersOnly != "" {
+				m.First = "let the command read min.insync.replicas, or name it with --set min.insync.replicas=N"
+			}
 		case t.MinISR.From == Unknown && selected(p):
 			m.Why = phrase.Printable("min.insync.replicas of " + t.Name + " cannot be read: " + t.MinISR.Unreadable)
 			m.First = "make the settings of the topics readable"

@@ -30,11 +30,11 @@ type Facts struct {
 	// read.
 	Config     map[string]Config
 	Defaults   Config
-	Effective  Config // what the brokers have answered; only a topic's own setting takes precedence
 	Unread     string
 	Registered map[int32]time.Time        // by broker
 	Written    map[partition.ID]time.Time // when states were written
 	Logs       map[partition.ID][]string
+	SettingsFacts
 	// StrictMinISR: see Static.
 	StrictMinISR bool
 	Lenient      []int32 // brokers to which it does not apply
@@ -47,6 +47,13 @@ type Facts struct {
 	RemoteStorage    map[string]bool
 	Assigned         map[string]time.Time         // see Topic
 	Settings         map[string]map[string]string // see Topic
+}
+
+// SettingsFacts says where the cluster-wide settings of a machine are from.
+type SettingsFacts struct {
+	UncleanFromBrokers, MinISRFromBrokers bool   // otherwise from Baton's files
+	Assumed                               string // see Static
+	Differences                           []SettingDifference
 }
 
 // Config has the relevant settings of a configuration znode. nil: not set.
@@ -62,6 +69,8 @@ func Make(mem planner.Memory, f Facts) *Document {
 		Format: Format, Version: Version, Taken: f.Taken.UTC(), TookMS: f.Took.Milliseconds(), Torn: f.Torn, Doubt: f.Doubt, ClusterID: f.ClusterID, Only: f.Only,
 		Controller: Controller{ID: mem.ID, Name: f.Name, Epoch: int32(mem.Fence.Epoch), Since: f.Claimed.UTC(), Watching: f.Watching},
 		Static: Static{Unclean: mem.Settings.UncleanElection, MinISR: mem.Settings.MinISR, DeleteTopics: mem.Settings.DeleteTopics,
+			UncleanFixed: mem.Settings.UncleanFixed, MinISRFixed: mem.Settings.MinISRFixed, OwnMinISR: mem.Settings.OwnMinISR,
+			Assumed: f.Assumed, Differences: f.Differences,
 			LeaderRecovery: mem.Settings.LeaderRecovery, StrictMinISR: f.StrictMinISR, ChecksTopicIDs: mem.Settings.ChecksTopicIDs()},
 		Defaults: Defaults{Unclean: mem.UncleanDynamic, MinISR: f.Defaults.MinISR, Unreadable: mem.DefaultsBad},
 		Unread:   f.Unread, Batons: mem.Image.Batons(), Unreadable: mem.Image.UnreadableBrokers(), Drained: mem.Image.DrainedBrokers(), Brokers: []Broker{}, Away: []Away{}, Topics: []Topic{},
@@ -141,12 +150,8 @@ func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts
 	if !t.ID.IsZero() {
 		out.ID = t.ID.String()
 	}
-	out.Unclean, out.MinISR = d.effective(f.Config[t.Name], f.Defaults.Bad)
 	c := f.Config[t.Name]
-	if d.Unread == "" && c.Bad == "" {
-		out.Unclean.inherit(f.Effective.Unclean)
-		out.MinISR.inherit(f.Effective.MinISR)
-	}
+	out.Unclean, out.MinISR = d.effective(c, &mem.Settings, &f)
 	out.Recovery = d.Static.strategy(t.Name, d.Unread == "" && c.Bad == "" && c.Unclean == nil)
 	lost, recoveries, forecasts := t.Lost, t.Rescues, t.Forecasts
 	for i := range t.Partitions {
@@ -174,7 +179,7 @@ func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts
 }
 
 // effective returns the effective settings of a topic with configuration c. As in the planner, unclean elections are not allowed if a configuration is invalid.
-func (d *Document) effective(c Config, defaultsBad string) (unclean Setting[bool], minISR Setting[int32]) {
+func (d *Document) effective(c Config, s *planner.Settings, f *Facts) (unclean Setting[bool], minISR Setting[int32]) {
 	if d.Unread != "" {
 		return Setting[bool]{From: Unknown, Unreadable: d.Unread}, Setting[int32]{Value: d.Static.MinISR, From: Unknown, Unreadable: d.Unread}
 	}
@@ -183,32 +188,30 @@ func (d *Document) effective(c Config, defaultsBad string) (unclean Setting[bool
 		unclean = Setting[bool]{From: Unknown, Unreadable: c.Bad}
 	case c.Unclean != nil:
 		unclean = Setting[bool]{Value: *c.Unclean, From: FromTopic}
-	case d.Defaults.Unreadable != "":
+	case d.Defaults.Unreadable != "" && !s.UncleanFixed:
 		unclean = Setting[bool]{From: Unknown, Unreadable: d.Defaults.Unreadable}
-	case d.Defaults.Unclean != nil:
-		unclean = Setting[bool]{Value: *d.Defaults.Unclean, From: FromDefault}
 	default:
-		unclean = Setting[bool]{Value: d.Static.Unclean, From: FromStatic}
+		unclean = inherited(s.Unclean(d.Defaults.Unclean), d.Defaults.Unclean, f.UncleanFromBrokers)
 	}
-	switch {
-	case c.MinISR != nil:
-		minISR = Setting[int32]{Value: *c.MinISR, From: FromTopic}
-	case d.Defaults.MinISR != nil:
-		minISR = Setting[int32]{Value: *d.Defaults.MinISR, From: FromDefault}
-	default:
-		minISR = Setting[int32]{Value: d.Static.MinISR, From: FromStatic}
+	if c.MinISR != nil {
+		return unclean, Setting[int32]{Value: *c.MinISR, From: FromTopic}
 	}
-	if bad := cmp.Or(c.Bad, defaultsBad); bad != "" && minISR.From != FromTopic {
+	minISR = inherited(s.MinInsync(d.Defaults.MinISR), d.Defaults.MinISR, f.MinISRFromBrokers)
+	if bad := cmp.Or(c.Bad, f.Defaults.Bad); c.Bad != "" || bad != "" && !s.MinISRFixed {
 		minISR.From, minISR.Unreadable = Unknown, bad
 	}
 	return unclean, minISR
 }
 
-// inherit applies the brokers' answer, which may be nil. It keeps an origin that explains the answer.
-func (s *Setting[T]) inherit(answer *T) {
-	if answer != nil && s.From != FromTopic && (s.From == Unknown || any(s.Value) != any(*answer)) {
-		*s = Setting[T]{Value: *answer, From: FromBrokers}
+// inherited returns a value that no topic has set with its origin. dynamic is the cluster's default, which may be nil.
+func inherited[T comparable](value T, dynamic *T, fromBrokers bool) Setting[T] {
+	switch {
+	case dynamic != nil && *dynamic == value:
+		return Setting[T]{Value: value, From: FromDefault}
+	case fromBrokers:
+		return Setting[T]{Value: value, From: FromBrokers}
 	}
+	return Setting[T]{Value: value, From: FromStatic}
 }
 
 func makePartition(im *cluster.Image, p *cluster.Partition) Partition {

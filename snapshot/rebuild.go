@@ -40,6 +40,7 @@ func (d *Document) Memory() planner.Memory {
 	mem := planner.Memory{
 		ID: d.Controller.ID, Fence: epoch.Fence{Epoch: epoch.Controller(d.Controller.Epoch)}, Image: im,
 		Settings: planner.Settings{UncleanElection: d.Static.Unclean, MinISR: d.Static.MinISR, DeleteTopics: d.Static.DeleteTopics,
+			UncleanFixed: d.Static.UncleanFixed, MinISRFixed: d.Static.MinISRFixed, OwnMinISR: d.Static.OwnMinISR,
 			LeaderRecovery: d.Static.LeaderRecovery, Recovery: d.Static.policy()},
 		UncleanDynamic: d.Defaults.Unclean, DefaultsBad: d.Defaults.Unreadable,
 	}
@@ -96,8 +97,12 @@ func (t *Topic) ConfigRead() planner.TopicConfigRead {
 		out.MinISR = &t.MinISR.Value
 	}
 	switch t.Unclean.From {
-	case FromTopic, FromBrokers:
+	case FromTopic:
 		out.Unclean = &t.Unclean.Value
+	case FromBrokers:
+		if t.Recovery == nil { // a value of the topic would take precedence over that strategy
+			out.Unclean = &t.Unclean.Value
+		}
 	case Unknown:
 		if t.Recovery == nil || t.Recovery.From != FromStatic { // otherwise the topic's configuration is known to have no such setting
 			out.Bad = t.Unclean.Unreadable

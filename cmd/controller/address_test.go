@@ -129,7 +129,7 @@ func (s *addressSite) ask(line string) result {
 func (s *addressSite) settings() string {
 	s.Helper()
 	r := s.ask("config init")
-	r.want(s.T, 0, "\ncontroller.mode=observe\n", "\nmin.insync.replicas=2\n", "\nnum.partitions=7\n", "\nbackup.dir=/")
+	r.want(s.T, 0, "\ncontroller.mode=observe\n", "\nbackup.dir=/")
 	if strings.Contains(r.out+r.errs, "sesame") {
 		s.Errorf("the password is printed:\n%s%s", r.out, r.errs)
 	}
@@ -228,7 +228,7 @@ func (s *addressSite) everyCommandAnswers() {
 	if n := s.writes.Load() - before; n > 0 {
 		s.Errorf("the commands have written to ZooKeeper %d times", n)
 	}
-	s.command("check --config", s.settings()).want(s.T, 0, " 0 failures", "Baton has the same cluster-wide settings as the brokers")
+	s.command("check --config", s.settings()).want(s.T, 0, " 0 failures", "Baton takes the cluster-wide settings from the brokers, which agree")
 }
 
 // watchShowsTraffic: the second look knows the sizes of the first one.

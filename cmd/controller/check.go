@@ -20,6 +20,7 @@ func (a *app) checkCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "check", Short: "Check whether Baton can take over this cluster", Args: cobra.NoArgs,
 		Long: "Reads ZooKeeper, connects to each broker and reports what prevents a takeover. Changes nothing.\n" +
+			"If the Baton of --config runs, it checks the settings that this one uses, and names those that need a reload or a restart.\n" +
 			"With --zookeeper or --bootstrap-server, it checks only the cluster, and not the settings of a Baton.\n\n" +
 			"With --reach and --bootstrap-server, it tests whether clients on this host could use the named Batons, even while these\n" +
 			"only watch. It connects to each, logs in with --command-config, and verifies the certificate, the cluster and the address\n" +
@@ -83,7 +84,7 @@ func (a *app) check(ctx context.Context, leave bool) (check.Report, error) {
 	if a.warn(warnings); leave {
 		return check.EvaluateLeave(check.Prober{}.GatherLeave(ctx, cfg, a.connect)), nil
 	}
-	return check.Evaluate(check.Prober{}.Gather(ctx, cfg, a.connect)), nil
+	return a.checkBaton(ctx, cfg), nil
 }
 
 func (a *app) checkReach(ctx context.Context, list string, leave bool) (check.Report, error) {

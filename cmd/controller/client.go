@@ -100,10 +100,14 @@ func (a *app) client() (*admin.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	return a.clientOf(path), nil
+}
+
+func (a *app) clientOf(socket string) *admin.Client {
 	if a.socketClient != nil {
-		return a.socketClient(path), nil
+		return a.socketClient(socket)
 	}
-	return admin.NewClient(path), nil
+	return admin.NewClient(socket)
 }
 
 // withClient calls do with a client of the running Baton.

@@ -91,7 +91,7 @@ func (a *app) takeoverCommand() *cobra.Command {
 	return a.changeCommand(change{
 		use: "takeover", short: "Make this Baton the active controller", args: cobra.NoArgs,
 		long: "Removes /baton/hold and takes the controller role from the broker that has it. Refused while the cluster migrates to\n" +
-			"KRaft, and if this Baton cannot control the cluster. Run `baton check` before the first takeover. After it, and\n" +
+			"KRaft, if this Baton cannot control the cluster, and for each failure of `baton check` that can do harm. After it, and\n" +
 			"until `baton handback`, Batons of any mode take the role back from a broker.",
 		example: "  baton takeover --reason 'controller upgrade'\n  baton takeover --socket /run/baton/admin.sock --yes -o json",
 		plan: func(st admin.Status, _ []string) (string, error) {

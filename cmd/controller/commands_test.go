@@ -211,10 +211,10 @@ func TestConfigCheck(t *testing.T) {
 	command(t, nil, "config", "check", "--config", configFile(t), "--set", "node.id=x", "--set", "num.partitions=0").want(t, 1, "node.id", "num.partitions")
 	command(t, nil, "config", "check", "--config", "/none").want(t, 1, "/none")
 	command(t, nil, "config", "check").want(t, 2, "missing --config FILE", "BATON_CONFIG")
-	command(t, func(a *app) { a.environ = append(a.environ, "BATON_SET=num.partitions=7\nlog.level=debug") },
+	command(t, func(a *app) { a.environ = append(a.environ, "BATON_SET=max.connections=7\nlog.level=debug") },
 		"config", "check", "--config", configFile(t), "-o", "yaml").want(t, 0, "value: \"7\"", "value: debug")
 	// --set is added to the variable, and wins.
-	command(t, func(a *app) { a.environ = append(a.environ, "BATON_SET=num.partitions=7\nlog.level=debug") },
+	command(t, func(a *app) { a.environ = append(a.environ, "BATON_SET=max.connections=7\nlog.level=debug") },
 		"config", "check", "--config", configFile(t), "-o", "yaml", "--set", "log.level=warn").want(t, 0, "value: \"7\"", "value: warn")
 }
 

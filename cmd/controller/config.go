@@ -47,13 +47,14 @@ type warning struct {
 func (a *app) configCheckCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "check", Short: "Validate the configuration and show the value of every setting", Args: cobra.NoArgs,
-		Long: "Reads the configuration like `baton run`, and shows each setting with its value and origin: default, file or set.\n" +
+		Long: "Reads the configuration like `baton run`, and shows each setting with its value and origin: default, file, set or\n" +
+			"brokers. The brokers decide about the cluster-wide settings, so these have a value only if this Baton runs and has read them.\n" +
 			"It fails if `baton run` would refuse the file of users, a key store or a trust store.\n" +
 			"Secret values are hidden. For a value from a config provider, shows the reference, such as ${env:RACK}. Starts nothing.\n\n" + exitCodes,
 		Example: "  baton config check --config /etc/kafka/server.properties \\\n" +
 			"      --set node.id=2000001 --set listeners=PLAINTEXT://10.0.0.5:9290\n" +
 			"  baton config check --config baton.properties -o yaml",
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, warnings, err := a.load()
 			if a.flags.config == "" {
 				return err
@@ -71,7 +72,7 @@ func (a *app) configCheckCommand() *cobra.Command {
 					Text: rule + ": " + config.WideRuleAdvice})
 			}
 			report := configReport{Settings: []setting{}, Warnings: []warning{}}
-			for _, e := range cfg.Effective() {
+			for _, e := range a.effectiveSettings(cmd.Context(), cfg) {
 				report.Settings = append(report.Settings, setting{e.Key, e.Value, string(e.Origin), e.Doc})
 			}
 			for _, w := range warnings {

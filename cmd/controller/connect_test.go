@@ -58,7 +58,7 @@ func TestWrongPasswordIsSentOnceForEachListener(t *testing.T) {
 				rejected.Add(1)
 				return &kmsg.SASLAuthenticateResponse{ErrorCode: kerr.SaslAuthenticationFailed.Code}
 			case key == kmsg.DescribeConfigs:
-				return describing("num.partitions", "7")(req, self)
+				return describing("zookeeper.set.acl", "true")(req, self)
 			}
 			return req.ResponseKind()
 		}).String()
@@ -78,7 +78,7 @@ func TestWrongPasswordIsSentOnceForEachListener(t *testing.T) {
 		}
 	}
 	secondAccepts.Store(true)
-	s.ask("config init").want(t, 0, "\nnum.partitions=7\n")
+	s.ask("config init").want(t, 0, "\nzookeeper.set.acl=true\n")
 }
 
 func TestConnectToASecuredCluster(t *testing.T) {
@@ -121,7 +121,7 @@ func TestAnswerOfAnotherBrokerDoesNotCount(t *testing.T) {
 	s.ask("check").want(t, 0, "not checked: another broker answers", "not checked: a broker of the cluster ")
 }
 
-func TestFilesHaveTheBrokersStaticSettingsAndServers(t *testing.T) {
+func TestFilesHaveTheBrokersServersAndNoClusterWideSettings(t *testing.T) {
 	t.Parallel()
 	s := newBareSite(t)
 	type synonym = kmsg.DescribeConfigsResponseResourceConfigConfigSynonym
@@ -151,13 +151,12 @@ func TestFilesHaveTheBrokersStaticSettingsAndServers(t *testing.T) {
 	})
 	s.hold("/brokers/ids/1", fmt.Sprintf(`{"version":3,"host":null,"port":-1,"timestamp":"1","endpoints":["PLAINTEXT://%v"]}`, broker))
 	r := s.ask("config init")
-	r.want(t, 0, "\nmin.insync.replicas=2\n", "\nlog.retention.hours=24\n", "\nzookeeper.connect="+ensemble+"\n")
-	if strings.Contains(r.out, unclean) || strings.Contains(r.out, "log.retention.ms") {
-		t.Errorf("the file has a dynamic setting:\n%s", r.out)
+	r.want(t, 0, "\nzookeeper.connect="+ensemble+"\n")
+	if strings.Contains(r.out, unclean) || strings.Contains(r.out, "log.retention") || strings.Contains(r.out, "min.insync") {
+		t.Errorf("the file has a cluster-wide setting:\n%s", r.out)
 	}
-	r = s.command("check --config", configFile(t, "zookeeper.connect="+s.zooKeeper, "min.insync.replicas=2",
-		"listeners=PLAINTEXT://127.0.0.1:0"))
-	r.want(t, 0, "the same cluster-wide settings", "a dynamic value of their own", "Baton knows 1 server, and brokers 1 know 3")
+	r = s.command("check --config", configFile(t, "zookeeper.connect="+s.zooKeeper, "listeners=PLAINTEXT://127.0.0.1:0"))
+	r.want(t, 0, "takes the cluster-wide settings from the brokers", "Baton knows 1 server, and brokers 1 know 3")
 }
 
 func TestForgottenChrootBesideAnEmptyCluster(t *testing.T) {

@@ -247,7 +247,9 @@ func TestStaticSettingsDoNotHideTheBrokersAnswer(t *testing.T) {
 	s.topics["late"] = []scriptedPartition{{3, []int32{3, 2}, []int32{3}}}
 	for _, ask := range bothSources(t, startScript(t, s)) {
 		ask("can-stop 1 --set min.insync.replicas=1").want(t, 1, "under min.insync.replicas", "pair-0")
-		ask("can-stop 1 --set min.insync.replicas=3").want(t, 1, "orders-0")
+		if r := ask("can-stop 1 --set min.insync.replicas=3"); !strings.Contains(r.out, "pair-0") || strings.Contains(r.out, "orders-0") {
+			t.Errorf("only the brokers decide: %s", r.out)
+		}
 		ask("can-stop 3 --accept-offline late --set unclean.leader.election.enable=false").want(t, 1, "lose records")
 	}
 }

@@ -26,6 +26,9 @@ var _ admin.CompleteNode = (*batonnode.Node)(nil)
 func newRealNode(p parts) (node, error) {
 	return batonnode.New(p.config, batonnode.Options{
 		Log: p.log, Metrics: p.metrics, States: p.states, Journal: p.journal, Level: p.level, Serving: p.serving, ForgetCluster: p.forget,
+		Check: func(ctx context.Context, c *config.Config) check.Report {
+			return check.Evaluate(check.Prober{}.Gather(ctx, c, realConnect))
+		},
 		Load: func() (*config.Config, error) {
 			c, _, err := p.load()
 			return c, err

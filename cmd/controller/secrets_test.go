@@ -81,7 +81,10 @@ func smallCluster(t *testing.T) (zooKeeper string, broker *simbroker.Broker) {
 	t.Helper()
 	zooKeeper = testcluster.ZooKeeper(t, testcluster.AnyPort,
 		zkserver.Options{TickTime: 100 * time.Millisecond, MaxSession: 20 * time.Second, Users: map[string]string{"kafka": marker}})
-	return zooKeeper, testcluster.StartBroker(t, testcluster.Options(1, zooKeeper, 10*time.Second))
+	o := testcluster.Options(1, zooKeeper, 10*time.Second)
+	// Baton serves no listener that the brokers lack. It takes this one for a listener behind a proxy with TLS.
+	o.Listeners = []simbroker.Listener{{Name: "PLAINTEXT", Addr: testcluster.AnyPort}, {Name: "APPS", Addr: testcluster.AnyPort}}
+	return zooKeeper, testcluster.StartBroker(t, o)
 }
 
 // TestSecretsAreNotShown runs a Baton whose configuration file has a marker in each secret setting, and searches for the marker in

@@ -97,7 +97,7 @@ func (a *app) status(ctx context.Context) (admin.Status, error) {
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
 	defer r.Close()
-	return check.ReadStatus(ctx, cfg, r)
+	return check.Prober{}.ReadStatus(ctx, cfg, r)
 }
 
 // statusWithVerdict asks for both at the same time, because each may wait for a ZooKeeper that is offline.

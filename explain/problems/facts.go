@@ -70,6 +70,10 @@ type Facts struct {
 	UnreachedBaton *UnreachedBaton
 	// AccessRisks are those of this Baton in any role, because standbys forward the requests of clients.
 	AccessRisks []AccessRisk
+	// HiddenSettings is nil unless the brokers deny this Baton their settings.
+	HiddenSettings *HiddenSettings
+	// Barred is why the active Baton has to give up the role, "" if it need not.
+	Barred string
 	// Stuck has the partitions with a replica that is online and does not return to the ISR. Only the active Baton knows them.
 	Stuck map[partition.ID]StuckReplica
 	// CrashLoops has them by broker. Only a running Baton knows them.

@@ -114,7 +114,7 @@ func Judge(f *Facts, limit int) Report {
 	}
 	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.accessRisks(),
 		f.incompleteReplicas(), f.risks(causes), f.stoppedRestart(r.Restart), f.jobCauses(), f.leftThrottles(), f.unevenRacks(),
-		f.unreachedBaton())
+		f.unreachedBaton(), f.settingsCauses(r.Restart))
 	causes = append(causes, f.missingKnowledge(causes)...)
 	r.Impact, r.Summary = NoImpact, r.wellSummary()
 	if len(causes) > 0 {

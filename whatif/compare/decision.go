@@ -200,7 +200,7 @@ func (d *decision) states() (out []situation) {
 	}
 	for _, a := range d.assignments {
 		for _, members := range isrs {
-			for _, unclean := range d.uncleanAt(d.id.Topic, d.first.Zxid) {
+			for _, unclean := range d.uncleanAt(d.id.Topic, d.first) {
 				out = append(out, situation{assignment: a, isNew: d.isNew, leader: d.before.Leader, isr: members, brokers: union(a.Replicas, members), unclean: unclean, requested: requested})
 			}
 		}

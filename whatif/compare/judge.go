@@ -23,7 +23,7 @@ const (
 // judge compares the decisions of one watch.
 type judge struct {
 	began   time.Time
-	static  bool // unclean.leader.election.enable of the brokers' files
+	unclean *uncleanSince // the watcher's
 	brokers brokers
 	configs map[string]*observed.Config // by topic; "": the dynamic default
 	answers answers
@@ -54,8 +54,9 @@ type assigned struct {
 	at time.Time
 }
 
-func newJudge(began time.Time, static bool) *judge {
-	return &judge{began: began, static: static, brokers: newBrokers(), configs: map[string]*observed.Config{}, pending: map[partition.ID]*pending{}, incidents: newIncidents()}
+func newJudge(began time.Time, unclean *uncleanSince) *judge {
+	return &judge{began: began, unclean: unclean, brokers: newBrokers(), configs: map[string]*observed.Config{},
+		pending: map[partition.ID]*pending{}, incidents: newIncidents()}
 }
 
 func (j *judge) add(c observed.Change) {
@@ -101,18 +102,22 @@ func (j *judge) pendingOf(id partition.ID, now time.Time) *pending {
 // local returns when a state was written, by the clock of this process.
 func (j *judge) local(s observed.State) time.Time { return time.UnixMilli(s.Time).Add(j.offset) }
 
-// uncleanAt returns whether unclean elections were allowed for a topic at a zxid, and both values if that is not known.
-func (j *judge) uncleanAt(topic string, zxid int64) []bool {
-	for _, name := range []string{topic, ""} {
-		switch c := j.configs[name]; {
-		case c == nil:
-		case c.Unknown || c.Zxid > zxid:
-			return []bool{false, true}
-		case c.Unclean != nil:
-			return []bool{*c.Unclean}
-		}
+// uncleanAt returns whether unclean elections were allowed for a topic at a write, and both values if that is not known.
+func (j *judge) uncleanAt(topic string, written observed.State) []bool {
+	both, value := []bool{false, true}, j.unclean.Allowed
+	own, dynamic := j.configs[topic], j.configs[""]
+	changed := func(c *observed.Config) bool { return c != nil && (c.Unknown || c.Zxid > written.Zxid) }
+	switch {
+	case changed(own):
+		return both
+	case own != nil && own.Unclean != nil:
+		value = *own.Unclean
+	case changed(dynamic) || j.unclean.Unknown || j.local(written).Before(j.unclean.since):
+		return both
+	case dynamic != nil && dynamic.Unclean != nil && !j.unclean.Fixed:
+		value = *dynamic.Unclean
 	}
-	return []bool{j.static}
+	return []bool{value}
 }
 
 // assignmentAt returns the replicas at the time of a write.

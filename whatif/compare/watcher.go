@@ -39,10 +39,28 @@ const (
 // Watcher compares the decisions of one watch after the other.
 type Watcher struct {
 	Baton int32
-	// Unclean is unclean.leader.election.enable in the brokers' files. A change applies from the next watch on.
-	Unclean bool
 
+	unclean uncleanSince
 	watches []*watch // oldest first; all but the last have ended
+}
+
+// Unclean is unclean.leader.election.enable for topics without a value of their own, as Baton would apply it.
+type Unclean struct {
+	Allowed bool // unless the cluster has a dynamic default
+	Fixed   bool // even then
+	Unknown bool // no registered broker has reported its settings
+}
+
+type uncleanSince struct {
+	Unclean
+	since time.Time
+}
+
+// SetUnclean gives the watcher the value from now on.
+func (w *Watcher) SetUnclean(u Unclean, now time.Time) {
+	if u != w.unclean.Unclean {
+		w.unclean = uncleanSince{u, now}
+	}
 }
 
 type watch struct {
@@ -55,7 +73,7 @@ type watch struct {
 func (w *Watcher) Add(c observed.Change) {
 	if c.Began {
 		w.Add(observed.Change{At: c.At, Ended: observed.Disconnected})
-		w.watches = append(w.watches, &watch{judge: newJudge(c.At, w.Unclean), Record: Record{Baton: w.Baton, Began: c.At.UTC()}, recorded: c.At})
+		w.watches = append(w.watches, &watch{judge: newJudge(c.At, &w.unclean), Record: Record{Baton: w.Baton, Began: c.At.UTC()}, recorded: c.At})
 		return
 	}
 	switch now := w.current(); {

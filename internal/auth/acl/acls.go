@@ -11,6 +11,7 @@ import (
 type ACLs struct {
 	superUsers    map[string]struct{}
 	allowEveryone bool
+	brokers       []string
 	types         [User + 1]typeACLs
 	// unreadable has an entry for each pattern whose znode could not be read the last time. It is nil before the first read.
 	unreadable *ACLs
@@ -66,7 +67,7 @@ func New(s Settings) *ACLs { return (&ACLs{}).With(s) }
 // With returns the same ACLs with other settings.
 func (a *ACLs) With(s Settings) *ACLs {
 	next := *a
-	next.allowEveryone = s.AllowEveryoneIfNoACLFound
+	next.allowEveryone, next.brokers = s.AllowEveryoneIfNoACLFound, s.Brokers
 	next.superUsers = make(map[string]struct{}, len(s.SuperUsers))
 	for _, u := range s.SuperUsers {
 		next.superUsers[u] = struct{}{}

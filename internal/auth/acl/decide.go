@@ -1,5 +1,7 @@
 package acl
 
+import "slices"
+
 // impliedBy has, for each operation, those whose Allow entries allow it. Deny entries do not extend to other operations.
 var impliedBy = func() (m [operations]mask) {
 	for o := range m {
@@ -93,7 +95,11 @@ func (a *ACLs) Decide(principal, host string, o Operation, r Resource) bool {
 		return false
 	}
 	v := a.types[r.Type].verdict(principal, host, r.Name)
-	return v.allows(o, a.allowEveryone)
+	return v.allows(o, a.allowEveryone) || a.allowsBroker(principal, o, r.Type, v)
+}
+
+func (a *ACLs) allowsBroker(principal string, o Operation, t ResourceType, v verdict) bool {
+	return o == ClusterAction && t == Cluster && v.deny&bit(o) == 0 && slices.Contains(a.brokers, principal)
 }
 
 // AnyResource reports whether the principal may do the operation on at least one resource of the type. InitProducerId asks

@@ -26,7 +26,7 @@ func (a *ACLs) Update(znodes ...Znode) (*ACLs, Problems) {
 // Reload returns the ACLs after all znodes were read: patterns that are not among them have no ACLs.
 func (a *ACLs) Reload(znodes ...Znode) (*ACLs, Problems) {
 	changes, problems := a.read(znodes)
-	empty := &ACLs{superUsers: a.superUsers, allowEveryone: a.allowEveryone}
+	empty := &ACLs{superUsers: a.superUsers, allowEveryone: a.allowEveryone, brokers: a.brokers}
 	return empty.Apply(changes...).noteUnreadable(znodes, problems), problems
 }
 

@@ -34,7 +34,7 @@ func (a *ACLs) AuthorizedOperations(principal, host string, r Resource) (field i
 	}
 	v := a.types[r.Type].verdict(principal, host, r.Name)
 	for _, o := range supported[r.Type] {
-		if v.allows(o, a.allowEveryone) {
+		if v.allows(o, a.allowEveryone) || a.allowsBroker(principal, o, r.Type, v) {
 			field |= 1 << o
 		}
 	}

@@ -10,6 +10,9 @@ type Settings struct {
 	SuperUsers []string // super.users, as ParseSuperUsers returns them
 	// AllowEveryoneIfNoACLFound is allow.everyone.if.no.acl.found.
 	AllowEveryoneIfNoACLFound bool
+	// Brokers are principals that need no ACL for ClusterAction. An entry for them would take the cluster from everyone else if it has no
+	// ACLs and everyone may use it.
+	Brokers []string
 }
 
 // ParseSuperUsers reads super.users: principals of the form Type:name, with semicolons between them. Like Kafka, it accepts

@@ -81,6 +81,7 @@ var All = []Row{
 	{"listener", Settings, "The clients of a listener cannot reach the controller."},
 	{"baton-port", Settings, "The host of `status --bootstrap-server` cannot reach the active Baton at its address for clients."},
 	{"access", Settings, "Clients may have other rights at Baton than at the brokers."},
+	{"settings", Settings, "Brokers differ in a cluster-wide setting for good or hide theirs, or Baton does not follow or enforce one."},
 	{"invalid-znodes", Settings, "Znodes cannot be read or parsed."},
 
 	{"records-lost", Events, "There is a loss of records that no operator has confirmed."},

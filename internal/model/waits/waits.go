@@ -12,6 +12,7 @@ const (
 	FewLogsMS          = 60_000
 	LateISRChangeMS    = 2_000
 	DelayedISRChangeMS = 1_000
+	BrokerSettingsMS   = 10_000
 	StallProofMS       = 5_000
 	LogStartMS         = 15_000
 	SilentLogStartMS   = 120_000
@@ -131,6 +132,18 @@ var All = []Group{
 		Limit: duration(AdoptLogsMS),
 		From:  "the first write",
 		Then:  "The command fails, and can be repeated.",
+	}}},
+	{"What depends on a cluster-wide setting", []Wait{{
+		For: "A registered broker reports its settings. This delays new topics, deletions, unclean elections that the topic does not allow " +
+			"itself, the auto leader rebalance, and what needs `min.insync.replicas`.",
+		Limit: "none: without such a broker, Kafka has no controller. A client's request waits for 30 s at most",
+		From:  "the claim, or the end of the last registration that had reported them",
+		Then:  "The client's connection is closed, and it tries again.",
+	}, {
+		For:   "Each further broker reports its settings, before such an unclean election or the start of a deletion.",
+		Limit: duration(BrokerSettingsMS) + " and a tick",
+		From:  "its registration, or the claim",
+		Then:  "The settings of the other brokers count, and those from its last registration.",
 	}}},
 	{"An unclean election, only with `unclean.recovery.strategy`", []Wait{{
 		For:   "With `wait`, an in-sync replica returns.",
@@ -286,6 +299,11 @@ var All = []Group{
 		Then:  "Its preferred leaders are elected, at `leader.rebalance.partitions.per.second`.",
 	}}},
 	{"The controller role, a login or a permission", []Wait{{
+		For:   "Partitions get their leaders by a comparison of logs, before Baton gives up the role because of a broker's setting.",
+		Limit: "`log.comparison.wait.ms`, and " + duration(UnmeasuredLogMS) + " more",
+		From:  "when Baton has learned of the setting",
+		Then:  "Baton gives up the role, and reports a possible loss for each partition that still waits.",
+	}, {
 		For:   "A better connected controller claims the free role, because this Baton cannot work with the brokers.",
 		Limit: duration(FreeRoleMS) + "; " + duration(DeadBatonMS) + " if it could replace a Baton that has ended",
 		From:  "when the role is free, or that Baton has ended",

@@ -5,14 +5,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
 	"baton/cluster"
+	"baton/config"
 	"baton/explain/problems"
 	"baton/internal/model/stall"
 	"baton/internal/report/brokerview"
@@ -26,10 +25,6 @@ import (
 // KRaftHasRole is why ZooKeeper is not the source during and after a migration.
 const KRaftHasRole = "a KRaft controller has the role"
 
-const minISRKey, uncleanKey = "min.insync.replicas", "unclean.leader.election.enable"
-
-func (s *Source) isNamed(setting string) bool { return s.Named != nil && s.Named(setting) }
-
 // Answer is what a broker has said about itself.
 type Answer struct {
 	ID       int32
@@ -37,24 +32,13 @@ type Answer struct {
 	Settings map[string]string // the effective ones; nil: it has not shown them
 }
 
-// AddAnswers lets the brokers' own values replace all defaults. The highest min.insync.replicas counts, because each broker may lead.
-// Unclean elections are the controller's choice; if that is no broker, one that allows them counts. A setting in Source.Named counts only
-// if it is the more cautious one, because a broker's file lacks the dynamic values.
+// AddAnswers is for a source that has just asked the brokers, so their values include all dynamic ones.
 func (s *Source) AddAnswers(answers []Answer, controller snapshot.Controller) {
-	s.StrictMinISR, s.Lenient, s.effective = false, nil, snapshot.Config{}
-	decides := func(a Answer) bool {
-		return a.Settings != nil && controller.Holder != nil && a.ID == *controller.Holder
-	}
-	anyDecides, e := slices.ContainsFunc(answers, decides), &s.effective
+	s.StrictMinISR, s.Lenient = false, nil
+	var settings []config.Answer
 	for _, a := range answers {
-		n, err := strconv.ParseInt(a.Settings[minISRKey], 10, 32)
-		if err == nil && (!s.isNamed(minISRKey) || int32(n) >= s.Settings.MinISR) && (e.MinISR == nil || int32(n) > *e.MinISR) {
-			e.MinISR, s.Settings.MinISR = new(int32(n)), int32(n)
-		}
-		value, shown := a.Settings[uncleanKey]
-		if allows := strings.EqualFold(value, "true"); shown && (allows || !s.isNamed(uncleanKey)) && (decides(a) || !anyDecides) {
-			e.Unclean = new(allows || e.Unclean != nil && *e.Unclean)
-			s.Settings.UncleanElection = *e.Unclean
+		if a.Fetch > 0 || a.Settings != nil {
+			settings = append(settings, config.Answer{Broker: a.ID, Values: a.Settings})
 		}
 		if wire.StrictMinISR(a.Fetch) {
 			s.StrictMinISR = true
@@ -62,14 +46,7 @@ func (s *Source) AddAnswers(answers []Answer, controller snapshot.Controller) {
 			s.Lenient = append(s.Lenient, a.ID)
 		}
 	}
-}
-
-// LacksMinISR says so if a broker has shown its settings, but no min.insync.replicas, and is "" otherwise. A proxy may leave out keys.
-func LacksMinISR(broker int32, settings map[string]string) string {
-	if _, err := strconv.ParseInt(settings[minISRKey], 10, 32); err == nil || settings == nil {
-		return ""
-	}
-	return fmt.Sprintf("the settings of broker %d have no number for it", broker)
+	s.Follow(settings, controller)
 }
 
 // fromBrokers reports whether the brokers are the source.
@@ -120,10 +97,8 @@ func (s Source) collectFromBrokers(ctx context.Context, sel Selection) (c Cluste
 	addLeaders(c.Document, &found, "")
 	c.Controller.Kind, c.Controller.Holder, c.BrokersOnly, c.Missing = holder.Kind, holder.Holder, why, v.Unknown
 	for _, n := range v.Brokers {
-		if n.SettingsErr != nil && !s.isNamed(minISRKey) { // this source does not even have the dynamic default
+		if n.SettingsErr != nil && !s.Config.States(config.MinISRKey) { // this source does not even have the dynamic default
 			c.Static.Assumed = fmt.Sprintf("broker %d: %v", n.ID, n.SettingsErr)
-		} else if !s.isNamed(minISRKey) {
-			c.Static.Assumed = cmp.Or(c.Static.Assumed, LacksMinISR(n.ID, n.Settings))
 		}
 	}
 	c.Quorum = v.Quorum

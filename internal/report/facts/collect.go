@@ -103,7 +103,7 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 
 func (s *Source) newFacts(sel Selection) snapshot.Facts {
 	return snapshot.Facts{Only: sel.Only, Name: s.Name, Doubt: cmp.Or(sel.NoSession, s.Doubt), Unread: sel.NoSession, Watching: s.Term == nil,
-		Claimed: s.Started, StrictMinISR: s.StrictMinISR, Lenient: s.Lenient, Migration: s.Role.Migration, Effective: s.effective}
+		Claimed: s.Started, StrictMinISR: s.StrictMinISR, Lenient: s.Lenient, Migration: s.Role.Migration, SettingsFacts: s.settings}
 }
 
 // asWatched adds what a claim would have added to a cluster that was only read.
@@ -213,7 +213,7 @@ func (s *Source) addSettings(ctx context.Context, sel Selection, mem planner.Mem
 	} else if err := addFacts(ctx, s.ZooKeeper, mem, f, sel); err != nil {
 		f.Unread = "ZooKeeper: " + err.Error()
 	}
-	if s.isNamed(minISRKey) { // the operator has said what an unreadable default is
+	if s.Config.Given(config.MinISRKey) && !s.settings.MinISRFromBrokers { // the operator has said what an unreadable default is
 		f.Defaults.Bad = ""
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/config"
 	"baton/internal/model/job"
 	"baton/internal/model/leaders"
 	"baton/internal/report/brokerview"
@@ -35,7 +36,9 @@ type Source struct {
 	Role      zkstore.RoleView
 	ID        int32
 	Name      string
-	Settings  planner.Settings
+	Config    *config.Config
+	Settings  planner.Settings // Follow adds the cluster-wide ones
+	settings  snapshot.SettingsFacts
 	Started   time.Time
 	ReadWait  time.Duration // how long ZooKeeper may take for all topics
 
@@ -43,8 +46,6 @@ type Source struct {
 	Brokers     func(context.Context) (*brokerview.View, error)
 	NoZooKeeper string
 	Logged      func() (topics []string, measured bool) // see brokerview.View.FindHidden; needed with Brokers
-	Named       func(setting string) bool               // whether an operator has set it for this command; may be nil
-	effective   snapshot.Config                         // see AddAnswers
 
 	// The word of the leaders comes from one of these two. Unasked is a clause for the headline if it is incomplete.
 	Direct  *Direct // only without a Term

@@ -59,6 +59,11 @@ func TestQuickMeasurementAfterRestore(t *testing.T) {
 	}
 }
 
+func TestChangingSettings(t *testing.T) {
+	t.Parallel()
+	runSituation(t, 30, 5, func(s *sim) *sim { return s.with((*sim).withSettings) }, "settings-changed", "settings-awaited")
+}
+
 func TestUsers(t *testing.T) {
 	t.Parallel()
 	runSituation(t, 8, 1, func(s *sim) *sim { return s.with((*sim).withUsers) }, "credential-written", "credential-missing")

@@ -66,11 +66,12 @@ type authorization struct {
 	err     error     // it cannot be decided yet what clients may do
 
 	// The authorization was made from the following fields.
-	kind    config.AuthorizerKind
-	problem string
-	read    *acl.ACLs
-	config  *config.Config
-	own     []string // see ownPrincipals
+	kind     config.AuthorizerKind
+	problem  string
+	read     *acl.ACLs
+	config   *config.Config
+	own      []string // see ownPrincipals
+	everyone bool     // the brokers may have allow.everyone.if.no.acl.found=true; the endpoint finds out for each client
 
 	replaced chan struct{} // closed when there is a newer one
 }
@@ -155,11 +156,13 @@ func (a *Access) Refresh() {
 	c := a.Env.Config()
 	kind, problem := a.Brokers.Authorizer(c)
 	before, own := a.authorization.Load(), a.ownPrincipals(c)
+	everyone := c.AllowEveryoneIfNoACLFound || a.Brokers.Logins().MayAllowEveryone
 	if before != nil && slices.Equal(before.own, own) && before.kind == kind && before.problem == problem && before.read == a.acls.now &&
-		before.config == c {
+		before.config == c && before.everyone == everyone {
 		return
 	}
-	next := &authorization{kind: kind, problem: problem, read: a.acls.now, config: c, own: own, replaced: make(chan struct{})}
+	next := &authorization{kind: kind, problem: problem, read: a.acls.now, config: c, own: own, everyone: everyone,
+		replaced: make(chan struct{})}
 	switch {
 	case problem != "":
 		next.err = errors.New(problem)
@@ -167,11 +170,13 @@ func (a *Access) Refresh() {
 	case kind == config.KafkaACLs && next.read == nil:
 		next.err = errors.New("they are being read from ZooKeeper")
 	case kind == config.KafkaACLs:
-		next.clients = next.read.With(acl.Settings{SuperUsers: c.SuperUsers, AllowEveryoneIfNoACLFound: c.AllowEveryoneIfNoACLFound})
-		next.acls = withBrokers(next.clients, c.BrokerPrincipals)
+		settings := acl.Settings{SuperUsers: c.SuperUsers, AllowEveryoneIfNoACLFound: everyone}
+		next.clients = next.read.With(settings)
+		settings.Brokers = c.BrokerPrincipals
+		next.acls = next.read.With(settings)
 	case kind == config.OtherAuthorizer: // what these ACLs do not allow is not denied but unknown, see PermissionDoubt
 		next.clients = acl.New(acl.Settings{SuperUsers: c.SuperUsers})
-		next.acls = withBrokers(next.clients, slices.Concat(own, c.BrokerPrincipals))
+		next.acls = acl.New(acl.Settings{SuperUsers: c.SuperUsers, Brokers: slices.Concat(own, c.BrokerPrincipals)})
 	default:
 		next.err = fmt.Errorf("no broker has reported its settings, and %s is not set", check.AuthorizerKey)
 	}
@@ -204,24 +209,4 @@ func (a *Access) logAuthorizer(now *authorization) {
 		a.Env.Log.Warn("Baton cannot run the brokers' authorizer: it serves only super users and brokers, and disconnects other clients",
 			zap.String("authorizer", now.config.Authorizer), fallback)
 	}
-}
-
-// withBrokers allows the brokers' principals ClusterAction without an ACL.
-func withBrokers(acls *acl.ACLs, principals []string) *acl.ACLs {
-	// An entry for brokers would take the cluster from everyone else if it has no ACLs and everyone may use it.
-	if len(principals) == 0 || acls.Decide("User:", acl.EveryHost, acl.ClusterAction, acl.ClusterResource) {
-		return acls
-	}
-	return acls.Replace(clusterPattern, slices.Concat(acls.Entries(clusterPattern), clusterActions(principals)))
-}
-
-var clusterPattern = acl.Pattern{Type: acl.Cluster, PatternType: acl.Literal, Name: acl.ClusterName}
-
-func clusterActions(principals []string) (out []acl.Entry) {
-	for _, p := range principals {
-		if p != acl.EveryPrincipal { // a list of principals has no wildcards, as super.users
-			out = append(out, acl.Entry{Principal: p, Host: acl.EveryHost, Operation: acl.ClusterAction, Permission: acl.Allow})
-		}
-	}
-	return out
 }

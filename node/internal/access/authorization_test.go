@@ -37,7 +37,7 @@ func TestBrokersWithoutTheirAuthorizer(t *testing.T) {
 		if s.Err() != nil {
 			t.Fatal(s.Err())
 		}
-		acls := withBrokers(acl.New(acl.Settings{}), []string{s.OwnPrincipal(env.Config())})
+		acls := acl.New(acl.Settings{Brokers: []string{s.OwnPrincipal(env.Config())}})
 		for _, principal := range []string{config.Anonymous, "User:kafka", "User:CN=baton"} {
 			if got := acls.Decide(principal, "10.0.0.1", acl.ClusterAction, acl.ClusterResource); got != (principal == want) {
 				t.Errorf("%s: %s: %v", protocol, principal, got)

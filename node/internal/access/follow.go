@@ -29,7 +29,7 @@ func (a *Access) follow(ctx context.Context, f func()) {
 	}
 }
 
-// FollowFiles applies the passwords and super users in Baton's files whenever a broker registers, which has then read its own.
+// FollowFiles applies what only Baton's files can tell whenever a broker registers, which has then read its own.
 func (a *Access) FollowFiles(ctx context.Context) {
 	var applied epoch.Broker
 	a.follow(ctx, func() {
@@ -47,6 +47,9 @@ func (a *Access) applyFiles(ctx context.Context) (done bool) {
 		return false // Risks reports it
 	}
 	next, changed := old.WithUsers(files)
+	if reread := next.WithBrokersFile(files); reread != next {
+		next, changed = reread, append(changed, "the cluster-wide ones of broker.config")
+	}
 	if len(changed) == 0 {
 		return true
 	}

@@ -1,8 +1,11 @@
 package brokers
 
 import (
+	"time"
+
 	"baton/config"
 	"baton/internal/model/waits"
+	"baton/internal/report/facts"
 	"baton/planner"
 	"baton/recovery"
 	"baton/topicconfig"
@@ -16,32 +19,24 @@ const maxPerRequest = 20_000
 const bytesOfPartition = 2 << 10
 
 // perRequest returns how many partitions a request may have, so that it stays below the brokers' socket.request.max.bytes. Brokers close
-// the connection after a larger one. maxBytes is Baton's own setting of the same name.
+// the connection after a larger one.
 func perRequest(maxBytes int) int { return max(1, min(maxPerRequest, maxBytes/bytesOfPartition)) }
 
-// PlannerSettings returns the planner's settings: the configuration, limited by the oldest broker in the cluster.
-func (r *Registry) PlannerSettings() planner.Settings {
-	return r.Protocols().PlannerSettings(r.Env.Config())
-}
-
-// PlannerSettings returns the planner's settings for these versions.
-func (p Protocols) PlannerSettings(c *config.Config) planner.Settings {
-	protocol, inherited := p.Cluster, topicconfig.InheritFrom(c.Value)
-	inherited.Release, _ = topicconfig.ReleaseOf(p.Brokers.String()) // the text of a protocol version is valid
-	return planner.Settings{
-		UncleanElection: c.UncleanLeaderElection,
-		Partitions:      int32(c.NumPartitions),
-		Factor:          int16(c.DefaultReplicationFactor),
-		DeleteTopics:    c.DeleteTopic,
-		Inherited:       inherited,
+// ForPlanner returns the planner's settings for some protocol versions.
+func (s *Settings) ForPlanner(p Protocols) planner.Settings {
+	c, protocol := s.Config, p.Cluster
+	release, _ := topicconfig.ReleaseOf(p.Brokers.String()) // the text of a protocol version is valid
+	return facts.WithCluster(planner.Settings{
+		Answers: &planner.Answers{Epochs: s.answered, LowestMinISR: int32(s.lowestMinISR),
+			RaisedAgo: planner.Millis(time.Since(s.minISRRaised).Milliseconds())},
+		Inherited:       topicconfig.Inherited{Release: release},
 		TopicIDs:        protocol.TopicIDs(),
 		ReusesOldLogs:   protocol.ReusesOldLogs(),
 		LeaderRecovery:  protocol.LeaderRecovery(),
 		LeadersWriteISR: !protocol.AlterPartition(),
 		FeatureVersion:  protocol.FeatureNode(),
-		MinISR:          int32(c.MinInsyncReplicas),
-		MaxPerRequest:   perRequest(c.SocketRequestMaxBytes),
-		MaxRequestBytes: c.SocketRequestMaxBytes,
+		MaxPerRequest:   perRequest(s.maxRequestBytes),
+		MaxRequestBytes: s.maxRequestBytes,
 		RetryAfter:      500,
 		ToldWait:        waits.AnswerMS,
 
@@ -49,14 +44,12 @@ func (p Protocols) PlannerSettings(c *config.Config) planner.Settings {
 		LogComparisonWait:  planner.Millis(c.LogComparisonWait.Milliseconds()),
 		MinComparisonWait:  planner.Millis(c.MinComparisonWait.Milliseconds()),
 		MaxSuspectsPercent: c.LossMaxSuspects, SuspectNone: c.LossWitnesses == 0, ReplaceStalled: c.ReplaceStalled,
-		DistrustFor:   planner.Millis(c.LossDistrust.Milliseconds()),
-		QuotaWindow:   planner.Millis(c.QuotaWindows) * planner.Millis(c.QuotaWindowSize.Milliseconds()),
-		AutoRebalance: c.AutoLeaderRebalance, RebalanceEvery: planner.Millis(c.ImbalanceCheckInterval.Milliseconds()),
-		RebalancePercent: c.ImbalancePercentage, RebalancePerSecond: c.RebalancePerSecond,
-		ReadLogStarts: c.LeaderLogSampleInterval > 0,
-		AskSuccessors: true,
-		SettledAfter:  planner.Millis(c.RebalanceSettled.Milliseconds()),
-	}
+		DistrustFor:        planner.Millis(c.LossDistrust.Milliseconds()),
+		RebalancePerSecond: c.RebalancePerSecond,
+		ReadLogStarts:      c.LeaderLogSampleInterval > 0,
+		AskSuccessors:      true,
+		SettledAfter:       planner.Millis(c.SettledAfter(s.Cluster).Milliseconds()),
+	}, s.Cluster)
 }
 
 func recoveryPolicy(c *config.Config) recovery.Policy {

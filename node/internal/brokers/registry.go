@@ -30,15 +30,20 @@ type Options struct {
 type Registry struct {
 	Options
 	changed process.Signal
+	slots   chan struct{} // for the requests for settings that run
 
 	mu    sync.Mutex
 	table table
-	// compared has the differences between the brokers' settings and Baton's that were logged, each with the last broker that had it.
+	// dynamic is the last result of WatchBrokerConfigs.
+	dynamic map[string]string
+	// compared has the differences between the brokers' Kerberos settings and Baton's that were reported, each with the last broker.
 	compared map[string]int32
 }
 
 // New returns a registry without brokers. Watch fills it.
-func New(o Options) *Registry { return &Registry{Options: o, compared: map[string]int32{}} }
+func New(o Options) *Registry {
+	return &Registry{Options: o, slots: make(chan struct{}, asksAtOnce), compared: map[string]int32{}}
+}
 
 // Changed returns a channel that is closed when brokers have registered, gone offline or replied.
 func (r *Registry) Changed() <-chan struct{} { return r.changed.Changed() }
@@ -56,21 +61,28 @@ func (r *Registry) Registered() (out []cluster.Broker) {
 
 // Facts is what the brokers mean for a claim of this Baton.
 type Facts struct {
-	// WhyNoClaim says why the brokers' ids or settings do not allow this Baton to be the controller. It is "" if they do.
-	WhyNoClaim  string
-	DeniedByAll bool // registered brokers deny their settings, and none has returned them
-	Unasked     bool // a registered broker has not been asked for its settings yet
+	Barriers []check.Barrier
+	// IDInUse says so if a broker is registered with the id of this Baton, and is "" otherwise.
+	IDInUse string
+	Unasked bool // a registered broker has not been asked for its settings yet
 }
 
-// Facts returns what the brokers mean for a claim now.
-func (r *Registry) Facts() Facts {
+// Facts returns what the brokers mean for a claim now. principal is Baton's own one, which the remedy of a barrier may name.
+func (r *Registry) Facts(principal string) Facts {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	f := Facts{WhyNoClaim: r.table.whyNoClaim(time.Now(), r.Env.Config()), DeniedByAll: r.table.deniedByAll(), Unasked: r.table.unasked()}
+	reported := r.table.reported(time.Now())
+	reported.Principal = principal
+	f := Facts{Barriers: reported.Barriers(r.Env.Config()), Unasked: r.table.unasked()}
 	if b := r.table.all[r.Env.ID()]; b != nil && b.registration != nil {
-		f.WhyNoClaim = fmt.Sprintf("a broker is registered with the id of this Baton, %d: change one of the two ids", r.Env.ID())
+		f.IDInUse = fmt.Sprintf("a broker is registered with the id of this Baton, %d: change one of the two ids", r.Env.ID())
 	}
 	return f
+}
+
+// HasPolicy reports whether the brokers have a rule for new topics that Baton would break.
+func (r *Registry) HasPolicy() bool {
+	return slices.ContainsFunc(r.Facts("").Barriers, func(b check.Barrier) bool { return b.Kind == check.PolicyBarrier })
 }
 
 // Authorizer returns the kind of the brokers' authorizer, and why Baton cannot decide like it with a configuration.

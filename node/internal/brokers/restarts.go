@@ -23,27 +23,22 @@ type Restarts struct {
 type restarts struct {
 	Restarts
 	last []cluster.Broker // the last list that was not empty
-	// seen has the listeners of Baton that a broker has had, with the same protocol or any secured one. A broker that
-	// registers PLAINTEXT may have a proxy for TLS.
-	seen map[string]bool
 }
 
 // note stores a list of the registered brokers.
-func (r *restarts) note(registered []cluster.Broker, c *config.Config) {
+func (r *restarts) note(registered []cluster.Broker) {
 	r.Registered = slices.SortedFunc(slices.Values(registered), func(a, b cluster.Broker) int { return cmp.Compare(a.Epoch, b.Epoch) })
 	if len(registered) == 0 {
 		return
 	}
 	r.last, r.Newest = r.Registered, max(r.Newest, r.Registered[len(registered)-1].Epoch)
-	if r.seen == nil {
-		r.First, r.seen = r.Newest, map[string]bool{}
-	}
-	for _, l := range c.Servable() {
-		r.seen[l.Name] = r.seen[l.Name] || slices.ContainsFunc(registered, func(b cluster.Broker) bool {
-			e, has := b.Endpoint(l.Name)
-			return listens(b, l) || has && cluster.ProtocolName(e.Protocol) != config.Plaintext
-		})
-	}
+	r.First = cmp.Or(r.First, r.Newest)
+}
+
+// serves reports whether a broker has a listener of Baton. One that registers PLAINTEXT may have a proxy for TLS.
+func serves(b cluster.Broker, l config.Listener) bool {
+	e, ok := b.Endpoint(l.Name)
+	return listens(b, l) || ok && cluster.ProtocolName(e.Protocol) == config.Plaintext && (l.Protocol == config.SSL || l.Protocol == config.SASLSSL)
 }
 
 func listens(b cluster.Broker, l config.Listener) bool {
@@ -54,11 +49,12 @@ func listens(b cluster.Broker, l config.Listener) bool {
 // retired returns the logins of a listener that Baton's settings allow, and that no broker accepts any more. Offline brokers do not count,
 // because they may never return.
 func (t *table) retired(c *config.Config, l config.Listener) (logins []string) {
-	if !t.restarts.seen[l.Name] {
+	last := t.restarts.last
+	if len(last) == 0 || slices.ContainsFunc(last, func(b cluster.Broker) bool { return serves(b, l) && !listens(b, l) }) {
 		return nil
 	}
 	for _, r := range c.LoginRoutes(l.Name, config.BrokerLogins{}) {
-		if t.allRefuse(l, func(s *settings) bool { return c.RefusesLogin(l.Name, r.Login, s.shown, s.unshown) }) {
+		if t.allRefuse(l, func(s *settings) bool { return c.RefusesLogin(l.Name, r.Login, s.Configs, s.Unshown) }) {
 			logins = append(logins, r.Login)
 		}
 	}
@@ -72,7 +68,7 @@ func (t *table) allRefuse(l config.Listener, refuses func(*settings) bool) bool 
 	for _, b := range t.restarts.last {
 		switch known := t.all[b.ID]; {
 		case !listens(b, l):
-		case known == nil || known.settings == nil || known.settings.shown == nil:
+		case known == nil || known.settings == nil || known.settings.Configs == nil:
 			unknown = true
 		case refuses(known.settings):
 			refused = true
@@ -85,8 +81,13 @@ func (t *table) allRefuse(l config.Listener, refuses func(*settings) bool) bool 
 
 // needsCertificate reports whether all brokers with a listener require a certificate besides the SASL login.
 func (t *table) needsCertificate(l config.Listener) bool {
-	return l.Protocol == config.SASLSSL && slices.ContainsFunc(t.restarts.last, func(b cluster.Broker) bool { return listens(b, l) }) &&
-		t.allRefuse(l, func(s *settings) bool { return config.NeedsCertificateWithSASL(l.Name, s.shown) })
+	return l.Protocol == config.SASLSSL &&
+		t.allListening(l, func(s *settings) bool { return config.NeedsCertificateWithSASL(l.Name, s.Configs, s.Since28()) })
+}
+
+// allListening is allRefuse for a listener that a broker has.
+func (t *table) allListening(l config.Listener, refuses func(*settings) bool) bool {
+	return slices.ContainsFunc(t.restarts.last, func(b cluster.Broker) bool { return listens(b, l) }) && t.allRefuse(l, refuses)
 }
 
 // otherUsers returns why the registered brokers identify the clients of a listener differently from Baton, "" if they do not. Beside a
@@ -98,7 +99,7 @@ func (t *table) otherUsers(c *config.Config, l config.Listener) string {
 	found := c.BrokerLogins(l.Name)
 	for _, b := range t.restarts.Registered {
 		if known := t.all[b.ID]; listens(b, l) && known != nil && known.settings != nil {
-			c.CompareLogins(&found, l.Name, known.settings.shown, known.settings.unshown)
+			c.CompareLogins(&found, l.Name, known.settings.Configs, known.settings.Unshown)
 		}
 	}
 	if found.Builder != "" {

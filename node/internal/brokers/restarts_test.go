@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/check"
 	"baton/cluster"
 	"baton/config"
 )
@@ -27,7 +30,7 @@ func withApps(t *testing.T, protocol int16, shown ...map[string]string) (*table,
 	}
 	var f table
 	f.update(all, "", time.Now())
-	f.restarts.note(all, c)
+	f.restarts.note(all)
 	for i, b := range all {
 		if shown[i] != nil {
 			answers(&f, b, shown[i])
@@ -59,10 +62,13 @@ func TestRetiredLogins(t *testing.T) {
 
 func TestCertificatesBesideSASL(t *testing.T) {
 	for _, x := range []struct {
-		prefix, protocol string
-		want             bool
-	}{{"listener.name.apps.", "2.8", true}, {"listener.name.apps.", "2.7", false}, {"", "3.9", false}} {
-		f, _ := withApps(t, saslSSL, map[string]string{x.prefix + "ssl.client.auth": "required", "inter.broker.protocol.version": x.protocol})
+		prefix        string
+		since28, want bool
+	}{{"listener.name.apps.", true, true}, {"listener.name.apps.", false, false}, {"", true, false}} {
+		f, _ := withApps(t, saslSSL, map[string]string{x.prefix + "ssl.client.auth": "required", "inter.broker.protocol.version": "2.4"})
+		if x.since28 {
+			f.all[0].settings.APIs = map[int16]check.Range{kmsg.DescribeCluster.Int16(): {}}
+		}
 		if got := f.needsCertificate(config.Listener{Name: "APPS", Protocol: config.SASLSSL}); got != x.want {
 			t.Errorf("%+v: got %v", x, got)
 		}
@@ -87,8 +93,8 @@ func TestOtherRulesForUserNames(t *testing.T) {
 		"another listener":    {saslSSL, map[string]string{rules: "RULE:a/b/"}, false},
 	} {
 		f, _ := withApps(t, x.protocol, x.shown)
-		if why := f.compareLogins(time.Now(), c).OtherUsers["APPS"]; (why != "") != x.differ {
-			t.Errorf("%s: %q", name, why)
+		if found := f.compareLogins(time.Now(), c); (found.OtherUsers["APPS"] != "") != x.differ || found.AllOtherUsers["APPS"] != x.differ {
+			t.Errorf("%s: %q, %v", name, found.OtherUsers, found.AllOtherUsers)
 		}
 	}
 }

@@ -1,77 +1,38 @@
 package brokers
 
 import (
-	"cmp"
-	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"baton/check"
+	"baton/cluster"
 	"baton/config"
-	"baton/internal/base/phrase"
 )
 
-// This file decides what follows from the brokers' settings.
+// This file decides what follows from the brokers' settings for logins, permissions and the protocol.
 
 // unknownAuthorizer means that no broker has reported its settings yet, and Baton's own configuration has no authorizer.
 const unknownAuthorizer config.AuthorizerKind = ""
 
-// authorizer returns the kind of the brokers' authorizer. problem says why Baton cannot decide like it, "" if it can: above all, Baton
-// needs the brokers' super users, which only its own configuration has. Without them it would deny the requests of brokers.
+// reported returns the replies of the brokers whose settings count.
+func (t *table) reported(now time.Time) check.Reported {
+	r := check.Reported{Denied: t.deniedByAll()}
+	for _, s := range t.counting(now) {
+		r.Brokers = append(r.Brokers, s.Broker)
+	}
+	return r
+}
+
+// authorizer returns the kind of the brokers' authorizer. problem says why Baton cannot decide like it, "" if it can.
 func (t *table) authorizer(now time.Time, c *config.Config) (kind config.AuthorizerKind, problem string) {
-	brokers := map[string]int32{} // by class, the one with the lowest id, so that the text does not change with each reply
-	for id, s := range t.counting(now) {
-		if old, ok := brokers[s.Authorizer]; !ok || id < old {
-			brokers[s.Authorizer] = id
-		}
-	}
-	if len(brokers) == 0 { // when the whole cluster starts
-		if c.Authorizer == "" {
-			return unknownAuthorizer, ""
-		}
-		return c.AuthorizerKind(), authorizerProblem(c, c.Authorizer, "in Baton's own configuration")
-	}
-	if len(brokers) > 1 {
-		delete(brokers, "") // while an authorizer is introduced, some brokers have none yet
-	}
-	for _, class := range slices.Sorted(maps.Keys(brokers)) {
-		if problem := authorizerProblem(c, class, fmt.Sprintf("on broker %d", brokers[class])); problem != "" {
-			return config.OtherAuthorizer, problem
-		}
+	r := t.reported(now)
+	switch barrier := r.AuthorizerBarrier(c); {
+	case len(r.Brokers) == 0 && c.Authorizer == "":
+		return unknownAuthorizer, ""
+	case barrier != nil:
+		return config.OtherAuthorizer, barrier.String()
 	}
 	return c.AuthorizerKind(), ""
-}
-
-func authorizerProblem(c *config.Config, class, where string) string {
-	why, fix := check.AuthorizerProblem(c, class)
-	if why == "" {
-		return ""
-	}
-	return fmt.Sprintf("%s is %s %s: %s; %s", check.AuthorizerKey, cmp.Or(class, "not set"), where, why, fix)
-}
-
-const holdAdvice = "run `baton handback`, so that no Baton claims it until the migration is finalized or rolled back"
-
-// whyNoClaim returns why the brokers' settings do not allow this Baton to be the controller, "" if they do.
-func (t *table) whyNoClaim(now time.Time, c *config.Config) string {
-	var migrating []int32
-	for id, s := range t.counting(now) {
-		if s.Migrating {
-			migrating = append(migrating, id)
-		}
-	}
-	var why []string
-	if len(migrating) > 0 {
-		slices.Sort(migrating)
-		why = append(why, fmt.Sprintf("a migration to KRaft has started: %s=true on brokers %s; %s",
-			check.MigrationKey, phrase.IDs(migrating), holdAdvice))
-	}
-	if _, problem := t.authorizer(now, c); problem != "" {
-		why = append(why, problem)
-	}
-	return strings.Join(why, "; ")
 }
 
 // lowest returns the lowest inter-broker protocol version of the brokers; ok is false if none is known.
@@ -97,6 +58,10 @@ type Logins struct {
 	// NeedsCertificate has the listeners on which all brokers require a certificate besides the SASL login.
 	NeedsCertificate map[string]bool
 	OtherUsers       map[string]string // by listener, why the registered brokers identify its clients differently
+	AllOtherUsers    map[string]bool   // the listeners on which all of them make other user names
+	Served           map[string]bool   // the listeners that a registered broker has
+	// MayAllowEveryone: a broker has allow.everyone.if.no.acl.found, or that is unknown.
+	MayAllowEveryone bool
 	Restarts
 	made time.Time
 }
@@ -107,15 +72,32 @@ func (t *table) compareLogins(now time.Time, c *config.Config) Logins {
 		return t.logins
 	}
 	t.logins = Logins{Config: c, made: now, ByListener: map[string]config.BrokerLogins{}, Retired: map[string][]string{},
-		NeedsCertificate: map[string]bool{}, OtherUsers: map[string]string{}, Restarts: t.restarts.Restarts}
+		NeedsCertificate: map[string]bool{}, OtherUsers: map[string]string{}, AllOtherUsers: map[string]bool{}, Served: map[string]bool{},
+		Restarts: t.restarts.Restarts, MayAllowEveryone: t.mayAllowEveryone(c)}
 	for _, l := range c.Servable() {
 		found := c.BrokerLogins(l.Name)
 		for _, s := range t.counting(now) {
-			t.logins.Reported = t.logins.Reported || s.shown != nil
-			c.CompareLogins(&found, l.Name, s.shown, s.unshown)
+			t.logins.Reported = t.logins.Reported || s.Configs != nil
+			c.CompareLogins(&found, l.Name, s.Configs, s.Unshown)
 		}
 		t.logins.ByListener[l.Name], t.logins.Retired[l.Name] = found, t.retired(c, l)
 		t.logins.NeedsCertificate[l.Name], t.logins.OtherUsers[l.Name] = t.needsCertificate(l), t.otherUsers(c, l)
+		t.logins.AllOtherUsers[l.Name] = t.allListening(l, func(s *settings) bool { return c.NamesUsersDifferently(l.Name, s.Configs) })
+		t.logins.Served[l.Name] = slices.ContainsFunc(t.restarts.Registered, func(b cluster.Broker) bool { return serves(b, l) })
 	}
 	return t.logins
+}
+
+// mayAllowEveryone reports whether a broker can have allow.everyone.if.no.acl.found=true. A broker's file stands for brokers that have not
+// shown whether they have the setting.
+func (t *table) mayAllowEveryone(c *config.Config) bool {
+	shown := false
+	for r := range t.registrations {
+		if s := t.all[r.ID].settings; s != nil && !s.Denied {
+			if shown = true; s.MayAllowEveryone() {
+				return true
+			}
+		}
+	}
+	return !shown && !c.BrokersFileStates(config.AllowEveryoneKey)
 }

@@ -5,6 +5,7 @@ package brokers
 import (
 	"cmp"
 	"iter"
+	"slices"
 	"strconv"
 	"time"
 
@@ -26,6 +27,11 @@ type table struct {
 	logins Logins
 
 	restarts restarts
+	inForce  *Settings // nil: it has to be made again
+	// answers are the last ones of registered brokers. They stay while none has any.
+	answers []config.Answer
+	// minISRRaised is when a broker has last reported a higher min.insync.replicas than before.
+	minISRRaised time.Time
 }
 
 // broker is what is known of one broker id. It is kept while the broker is offline; see dropDeparted.
@@ -42,21 +48,20 @@ type broker struct {
 // registration is what ends with a broker's znode.
 type registration struct {
 	cluster.Broker
-	asking   bool      // its settings are being requested, or have been read
+	outdated bool      // its settings have to be requested
+	asking   bool      // they are being requested
 	tried    bool      // a request for its settings has had a result
-	shown    bool      // the last request has returned them
-	denied   bool      // the last request was denied
+	shown    bool      // a request has returned them
+	denied   bool      // none has, and the last one was denied
 	accepted time.Time // when the test began that has last found it reachable again
 }
 
 // settings are a broker's relevant settings, from its last reply.
 type settings struct {
-	check.Barriers
+	// Broker is the last reply with settings. Denied is that of the last reply, and Epoch its registration.
+	check.Broker
 	protocol *config.IBP   // nil: unknown
 	session  time.Duration // zookeeper.session.timeout.ms, 0: unknown
-	// shown and unshown are Configs and Unshown of the last reply that had them.
-	shown   map[string]string
-	unshown []string
 }
 
 // of returns the record of a broker, which it creates if there is none.
@@ -87,16 +92,13 @@ func (t *table) registrations(yield func(*registration) bool) {
 	}
 }
 
-// update stores the registered brokers. It returns those whose settings have to be read, and the ids of those that have gone offline.
-func (t *table) update(registered []cluster.Broker, listener string, now time.Time) (ask []cluster.Broker, offline []int32) {
-	t.listed, t.logins = true, Logins{}
+// update stores the registered brokers. It returns the ids of those that have gone offline.
+func (t *table) update(registered []cluster.Broker, listener string, now time.Time) (offline []int32) {
+	t.listed, t.logins, t.inForce = true, Logins{}, nil
 	online := map[int32]bool{}
 	for _, b := range registered {
-		r := cmp.Or(t.current(b), &registration{})
-		if !r.asking {
-			ask = append(ask, b)
-		}
-		r.Broker, r.asking, online[b.ID] = b, true, true
+		r := cmp.Or(t.current(b), &registration{outdated: true})
+		r.Broker, online[b.ID] = b, true
 		e, _ := b.Endpoint(listener)
 		known := t.of(b.ID)
 		known.last = b
@@ -107,35 +109,55 @@ func (t *table) update(registered []cluster.Broker, listener string, now time.Ti
 			b.registration, b.offline, offline = nil, now, append(offline, id)
 		}
 	}
-	return ask, offline
+	t.collectAnswers()
+	return offline
+}
+
+// due returns the brokers whose settings have to be requested now, and notes that they are.
+func (t *table) due() (ask []cluster.Broker) {
+	for r := range t.registrations {
+		if r.outdated && !r.asking {
+			r.outdated, r.asking, ask = false, true, append(ask, r.Broker)
+		}
+	}
+	slices.SortFunc(ask, func(a, b cluster.Broker) int { return cmp.Compare(a.ID, b.ID) })
+	return ask
 }
 
 // learn stores the reply of a registration, or that there is none. It returns false if the registration has ended.
-func (t *table) learn(reply check.Broker) (current bool) {
+func (t *table) learn(reply check.Broker, now time.Time) (current bool) {
 	r := t.current(reply.Broker)
 	if r == nil {
 		return false
 	}
-	r.tried, r.shown, r.denied = true, reply.Configs != nil, reply.Configs == nil && reply.Denied
-	found, answered := reply.Barriers()
-	if !answered {
-		return true
+	if r.tried = true; reply.Configs == nil && (r.shown || r.denied || !reply.Denied) {
+		return true // a process keeps the settings that it has shown, and a failure says nothing new
 	}
+	r.shown, r.denied = reply.Configs != nil, reply.Configs == nil
 	b := t.all[reply.ID]
-	s := settings{Barriers: found, shown: reply.Configs, unshown: reply.Unshown}
-	if reply.Configs == nil && b.settings != nil { // the broker rejected the request, which shows only that it has an authorizer
+	s := settings{Broker: reply}
+	if r.denied && b.settings != nil { // that shows only that the broker has an authorizer
 		s = *b.settings
-		found.Migrating = s.Migrating
-		s.Barriers = found
+		s.Denied, s.Epoch = true, reply.Epoch
 	}
-	if ibp, err := config.ParseIBP(reply.Configs["inter.broker.protocol.version"]); err == nil {
+	if ibp, err := config.ParseIBP(reply.Configs[config.ProtocolKey]); err == nil {
 		s.protocol = &ibp
 	}
-	if ms, err := strconv.ParseInt(reply.Configs["zookeeper.session.timeout.ms"], 10, 32); err == nil {
+	if ms := s.number("zookeeper.session.timeout.ms"); ms > 0 {
 		s.session = time.Duration(ms) * time.Millisecond
 	}
-	b.settings, t.logins = &s, Logins{}
+	if b.settings != nil && s.number(config.MinISRKey) > b.settings.number(config.MinISRKey) {
+		t.minISRRaised = now
+	}
+	b.settings, t.logins, t.inForce = &s, Logins{}, nil
+	t.collectAnswers()
 	return true
+}
+
+// number returns the value of a setting, 0 if it is unknown.
+func (s *settings) number(key string) int {
+	n, _ := strconv.Atoi(s.Configs[key])
+	return n
 }
 
 // unasked reports whether there is a registered broker without a result. It is true before the first list of brokers.

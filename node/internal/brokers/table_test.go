@@ -20,7 +20,7 @@ func ibp(t *testing.T, s string) config.IBP {
 
 // answers stores the results of DescribeConfigs for registered brokers.
 func answers(f *table, b cluster.Broker, configs map[string]string) bool {
-	return f.learn(check.Broker{Broker: b, Addr: "b:1", Configs: configs})
+	return f.learn(check.Broker{Broker: b, Addr: "b:1", Configs: configs}, time.Now())
 }
 
 func TestTheOldestBrokerDecides(t *testing.T) {
@@ -34,7 +34,7 @@ func TestTheOldestBrokerDecides(t *testing.T) {
 		}
 	}
 	one, two := cluster.Broker{ID: 1, Epoch: 10}, cluster.Broker{ID: 2, Epoch: 20}
-	if ask, _ := f.update([]cluster.Broker{one, two}, "", now); len(ask) != 2 || !f.unasked() {
+	if f.update([]cluster.Broker{one, two}, "", now); len(f.due()) != 2 || !f.unasked() {
 		t.Fatal("both are asked")
 	}
 	if _, ok := f.lowest(now); ok {
@@ -43,13 +43,13 @@ func TestTheOldestBrokerDecides(t *testing.T) {
 	answers(&f, one, map[string]string{key: "2.8"})
 	answers(&f, two, map[string]string{key: "2.4"})
 	expect("both have answered", "2.4")
-	if ask, _ := f.update([]cluster.Broker{one, two}, "", now); len(ask) != 0 || f.unasked() {
+	if f.update([]cluster.Broker{one, two}, "", now); len(f.due()) != 0 || f.unasked() {
 		t.Error("each registration is asked once")
 	}
 	f.update([]cluster.Broker{one}, "", now) // 2 has restarted
 	expect("2 is offline", "2.4")
 	again := cluster.Broker{ID: 2, Epoch: 21}
-	if ask, _ := f.update([]cluster.Broker{one, again}, "", now); len(ask) != 1 {
+	if f.update([]cluster.Broker{one, again}, "", now); len(f.due()) != 1 {
 		t.Error("the new registration is asked")
 	}
 	if answers(&f, two, map[string]string{key: "2.4"}) {

@@ -42,18 +42,18 @@ func (r *Registry) UnderMinISR(st planner.Stats) int {
 
 // Protocols are the inter-broker protocol versions that the controller's decisions depend on.
 type Protocols struct {
-	Brokers config.IBP // the lowest of the brokers, or Baton's while none is known
-	Cluster config.IBP // the lowest of the brokers and Baton
+	Brokers config.IBP // the lowest of the brokers, or that of Baton's files while none is known
+	Cluster config.IBP // the lowest of that and the one in Baton's own file
 }
 
 // Protocols returns the versions in force.
 func (r *Registry) Protocols() Protocols {
-	own := r.Env.Config().InterBrokerProtocol
+	c := r.Env.Config()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	lowest, ok := r.table.lowest(time.Now())
 	if !ok {
-		lowest = own
+		lowest = c.InterBrokerProtocol
 	}
-	return Protocols{Brokers: lowest, Cluster: min(lowest, own)}
+	return Protocols{Brokers: lowest, Cluster: c.Protocol(lowest)}
 }

@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"maps"
 	"time"
 
 	"go.uber.org/zap"
 
 	"baton/check"
 	"baton/cluster"
+	"baton/config"
 	"baton/internal/base/backoff"
 	"baton/internal/base/sleep"
 	"baton/node/internal/process"
@@ -32,12 +33,11 @@ var askAgain = backoff.Doubling[time.Duration]{First: time.Second, Max: 30 * tim
 // Watch follows /brokers/ids until the session or ctx ends. It calls listed with each list, before the new brokers are asked for their
 // settings, and unwatched whenever it may miss a change.
 func (r *Registry) Watch(ctx context.Context, s session.Session, listed func([]cluster.Broker), unwatched func()) {
-	slots := make(chan struct{}, asksAtOnce)
 	for {
 		err := s.WatchBrokers(ctx, func(registered []cluster.Broker) {
 			r.mu.Lock()
-			ask, offline := r.table.update(registered, r.Env.Config().InterBrokerListener, time.Now())
-			r.table.restarts.note(registered, r.Env.Config())
+			offline := r.table.update(registered, r.Env.Config().InterBrokerListener, time.Now())
+			r.table.restarts.note(registered)
 			r.mu.Unlock()
 			for _, id := range offline {
 				r.Versions(id, nil)
@@ -45,9 +45,7 @@ func (r *Registry) Watch(ctx context.Context, s session.Session, listed func([]c
 			r.dropDeparted(time.Now())
 			listed(registered)
 			r.changed.Notify()
-			for _, b := range ask {
-				go r.askSettings(ctx, b, slots)
-			}
+			r.askDue(ctx)
 		})
 		unwatched()
 		if ctx.Err() != nil || errors.Is(err, zkstore.ErrSession) {
@@ -58,20 +56,81 @@ func (r *Registry) Watch(ctx context.Context, s session.Session, listed func([]c
 	}
 }
 
-// askSettings reads the settings of a broker. It retries until the broker replies or its registration ends.
-func (r *Registry) askSettings(ctx context.Context, b cluster.Broker, slots chan struct{}) {
-	for wait := askAgain.First; ; wait = askAgain.Next(wait) {
+// appliedAfter has the pauses before brokers are asked again after a change of their dynamic settings. They apply it within a second, or
+// much later if /config/changes is long.
+var appliedAfter = []time.Duration{100 * time.Millisecond, 400 * time.Millisecond, time.Second, 4 * time.Second, 30 * time.Second}
+
+// WatchDynamic asks the brokers for their settings again whenever ZooKeeper has other dynamic values of cluster-wide ones, until the
+// session or ctx ends.
+func (r *Registry) WatchDynamic(ctx context.Context, s session.Session) {
+	stop := func() {}
+	for {
+		err := s.WatchBrokerConfigs(ctx, config.IsClusterWide, func(dynamic map[string]string) {
+			r.mu.Lock()
+			same := maps.Equal(r.dynamic, dynamic)
+			r.dynamic = dynamic
+			r.mu.Unlock()
+			if !same {
+				stop()
+				stop = r.askAgainSoon(ctx)
+			}
+		})
+		if ctx.Err() != nil || errors.Is(err, zkstore.ErrSession) {
+			return
+		}
+		r.Env.Log.Warn("cannot watch /config/brokers", zap.Error(err))
+		sleep.For(ctx, time.Second)
+	}
+}
+
+// askAgainSoon asks all brokers after each pause of appliedAfter. If the session ends before, the next one asks them.
+func (r *Registry) askAgainSoon(ctx context.Context) (stop func()) {
+	pauses, stop := context.WithCancel(ctx)
+	go func() {
+		defer stop()
+		for _, pause := range appliedAfter {
+			waited := sleep.For(pauses, pause)
+			r.mu.Lock()
+			for one := range r.table.registrations {
+				one.outdated = true
+			}
+			r.mu.Unlock()
+			if !waited {
+				return
+			}
+			r.askDue(ctx)
+		}
+	}()
+	return stop
+}
+
+// askDue starts the requests for settings that are due.
+func (r *Registry) askDue(ctx context.Context) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, b := range r.table.due() {
+		go func() {
+			r.askSettings(ctx, b)
+			ended := ctx.Err() != nil
+			r.change(b, func(one *registration) { one.asking, one.outdated = false, one.outdated || ended }) // for the next session
+			if !ended {
+				r.askDue(ctx)
+			}
+		}()
+	}
+}
+
+// askSettings reads the settings of a broker. It retries until the broker replies, or its registration or ctx ends.
+func (r *Registry) askSettings(ctx context.Context, b cluster.Broker) {
+	for wait := askAgain.First; ctx.Err() == nil; wait = askAgain.Next(wait) {
 		select {
 		case <-ctx.Done():
-		case slots <- struct{}{}:
-		}
-		if ctx.Err() != nil {
-			r.change(b, func(one *registration) { one.asking = false }) // the next session reads them again
 			return
+		case r.slots <- struct{}{}:
 		}
 		asked := time.Now()
 		reply := r.Describe(ctx, b)
-		<-slots
+		<-r.slots
 		if current := r.learn(reply); reply.Configs != nil || !current {
 			return
 		}
@@ -116,7 +175,7 @@ func (r *Registry) awaitAccepted(ctx context.Context, b cluster.Broker, after ti
 // learn stores the reply of a broker. It returns false if the registration has ended.
 func (r *Registry) learn(reply check.Broker) (current bool) {
 	r.mu.Lock()
-	current = r.table.learn(reply)
+	current = r.table.learn(reply, time.Now())
 	r.mu.Unlock()
 	if current && reply.APIs != nil {
 		keys := make(map[int16][2]int16, len(reply.APIs))
@@ -127,30 +186,21 @@ func (r *Registry) learn(reply check.Broker) (current bool) {
 	}
 	r.changed.Notify()
 	if current && reply.Configs != nil {
-		r.compareSettings(reply)
+		r.compareKerberos(reply)
 	}
 	return current
 }
 
-const protocolKey = "inter.broker.protocol.version"
-
-// compareSettings logs each difference between a broker's settings and Baton's once.
-func (r *Registry) compareSettings(b check.Broker) {
-	users := r.Env.Config().CompareKerberos(b.Configs)
-	for _, d := range append(r.Env.Config().CompareWithBroker(b.Static()), users...) {
-		if d.Key == protocolKey && !r.Env.Config().Given(protocolKey) {
-			continue // Baton then takes the lowest version of the brokers
-		}
+// compareKerberos reports each difference between a broker's settings for Kerberos and Baton's once.
+func (r *Registry) compareKerberos(b check.Broker) {
+	for _, d := range r.Env.Config().CompareKerberos(b.Configs) {
 		r.mu.Lock()
 		_, known := r.compared[d.Key+"="+d.Theirs]
 		r.compared[d.Key+"="+d.Theirs] = b.ID
 		r.mu.Unlock()
-		if known {
-			continue
-		}
-		r.Env.Log.Warn("setting differs from a broker's",
-			zap.String("key", d.Key), zap.String("ours", d.Ours), zap.String("theirs", d.Theirs), zap.Int32("broker", b.ID))
-		if slices.Contains(users, d) {
+		if !known {
+			r.Env.Log.Warn("setting differs from a broker's",
+				zap.String("key", d.Key), zap.String("ours", d.Ours), zap.String("theirs", d.Theirs), zap.Int32("broker", b.ID))
 			r.Alarms.Raise(record.Alarm{
 				Text: fmt.Sprintf("Baton and broker %d authenticate clients differently: %s; set it for Baton as on the brokers", b.ID, d)})
 		}

@@ -109,7 +109,7 @@ func TestWhenSettingsAreAskedForAgain(t *testing.T) {
 		w.reply.Store(&check.Broker{Denied: true})
 		expect("it denies the request", 30*time.Second, 1)
 		expect("an ACL may follow soon", 3*deniedAsk, 3)
-		if f := w.Facts(); !f.DeniedByAll || f.Unasked || w.process.Logged("cannot watch /brokers/ids") != 1 {
+		if f := w.Facts(""); !w.Settings().Denied || w.Settings().Known || f.Unasked || w.process.Logged("cannot watch /brokers/ids") != 1 {
 			t.Errorf("%+v", f)
 		}
 		endSession()
@@ -119,7 +119,7 @@ func TestWhenSettingsAreAskedForAgain(t *testing.T) {
 		w.watch(t.Context())
 		w.register(2, 1)
 		expect("the next session", time.Minute, 2)
-		if keys, _ := w.versions.Load(int32(2)); keys != 1 || w.process.Logged("delete.topic.enable") != 1 || w.Registered()[0].ID != 1 ||
+		if keys, _ := w.versions.Load(int32(2)); keys != 1 || w.Settings().DeleteTopic || w.Registered()[0].ID != 1 ||
 			w.SessionTimeout(1) != 9*time.Second || w.SessionTimeout(3) != 0 || w.LongestSessionTimeout() != 9*time.Second ||
 			w.UnderMinISR(planner.Stats{UnderMinISR: 3, FewReplicas: 2}) != 5 || len(w.Alarms.List()) > 0 {
 			t.Errorf("versions %v, time-out %v, %+v", keys, w.SessionTimeout(1), w.Alarms.List())
@@ -167,7 +167,7 @@ func TestPlannerSettingsFollowTheProtocol(t *testing.T) {
 	c := processtest.New(t, "unclean.recovery.strategy.topics=a=longest", "broker.loss.witnesses=0", "controller.quota.window.num=3",
 		"controller.quota.window.size.seconds=2").Config()
 	for protocol, leadersWrite := range map[string]bool{"2.4": true, "3.9": false} {
-		s := Protocols{Brokers: ibp(t, protocol), Cluster: ibp(t, protocol)}.PlannerSettings(c)
+		s := new(table).settings(c).ForPlanner(Protocols{Brokers: ibp(t, protocol), Cluster: ibp(t, protocol)})
 		if s.LeadersWriteISR != leadersWrite || !s.SuspectNone || s.QuotaWindow != 6000 || len(s.Recovery.Topics) != 1 {
 			t.Errorf("%s: %+v", protocol, s)
 		}

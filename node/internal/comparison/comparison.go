@@ -17,6 +17,7 @@ import (
 	"baton/internal/base/cached"
 	"baton/journal"
 	"baton/journal/entry"
+	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
 	"baton/whatif/compare"
@@ -40,6 +41,7 @@ const (
 
 // Options are what a Comparison needs.
 type Options struct {
+	Brokers *brokers.Registry
 	Env     process.Env
 	Role    session.Source
 	Journal *journal.Journal // nil: none is kept
@@ -100,7 +102,9 @@ func (c *Comparison) Run(ctx context.Context) {
 // takeChanges gives the watcher what is new, and returns the current session and the number of changes. last is the session of the call
 // before.
 func (c *Comparison) takeChanges(w *compare.Watcher, last session.Session) (session.Session, int) {
-	w.Unclean = c.Env.Config().UncleanLeaderElection
+	settings := c.Brokers.Settings()
+	w.SetUnclean(compare.Unclean{Allowed: settings.UncleanLeaderElection, Fixed: settings.UncleanFixed, Unknown: !settings.Known},
+		time.Now())
 	changes := c.TakeRefusals()
 	s := c.Role.Standing().Session
 	if last != nil && last != s {

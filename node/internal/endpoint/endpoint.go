@@ -10,6 +10,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/node/internal/access"
+	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/role"
@@ -26,6 +27,7 @@ type Options struct {
 	Journal  record.Journal
 	Security *security.Security
 	Access   *access.Access
+	Brokers  *brokers.Registry
 	View     *view.View
 	// Self returns this Baton as a node of the metadata.
 	Self func() cluster.Broker
@@ -35,7 +37,7 @@ type Options struct {
 
 // New returns the server. It does not listen yet.
 func New(o Options) *server.Server {
-	return server.New(serverConfig(o), currentTerm{o.Role, o.Journal}, o.View)
+	return server.New(serverConfig(o), currentTerm{o.Role, o.Journal, o.Brokers}, o.View)
 }
 
 // serverConfig is the configuration of the endpoint.
@@ -43,14 +45,15 @@ func serverConfig(o Options) server.Config {
 	c := o.Env.Config()
 	out := server.Config{
 		ID: o.Env.ID(), ClusterID: o.View.ClusterID, Self: o.Self,
-		AutoCreate:   func() bool { return o.Env.Config().AutoCreateTopics },
-		DeleteTopics: func() bool { return o.Env.Config().DeleteTopic },
-		Features:     o.View.HasFeatures,
-		FeatureEpoch: o.View.FeatureEpoch,
-		Offsets:      func() server.InternalTopic { return internalTopic(o.Env.Config().OffsetsTopic, 0) },
+		AwaitSettings: o.Brokers.AwaitSettings,
+		AutoCreate:    func() bool { return o.Brokers.Settings().AutoCreateTopics },
+		DeleteTopics:  func() bool { return o.Brokers.Settings().DeleteTopic },
+		Features:      o.View.HasFeatures,
+		FeatureEpoch:  o.View.FeatureEpoch,
+		Offsets:       func() server.InternalTopic { return internalTopic(o.Brokers.Settings().OffsetsTopic, 0) },
 		Transactions: func() server.InternalTopic {
-			c := o.Env.Config()
-			return internalTopic(c.TransactionTopic, c.TransactionMinISR)
+			s := o.Brokers.Settings()
+			return internalTopic(s.TransactionTopic, s.TransactionMinISR)
 		},
 		Listen: o.Env.Network.Listen,
 		Dial: func(ctx context.Context, listener, addr string) (net.Conn, error) {
@@ -74,8 +77,8 @@ func serverConfig(o Options) server.Config {
 		SASL:         o.Access.Logins(),
 		FromBroker:   o.FromBroker,
 		BrokerConfig: func() map[string]string {
-			m := map[string]string{}
-			for _, e := range o.Env.Config().Effective() {
+			m, s := map[string]string{}, o.Brokers.Settings()
+			for _, e := range s.Config.Effective(s.Cluster) {
 				m[e.Key] = e.Value
 			}
 			return m
@@ -102,6 +105,7 @@ func internalTopic(t config.InternalTopic, minISR int) server.InternalTopic {
 type currentTerm struct {
 	role    *role.Published
 	journal record.Journal
+	brokers *brokers.Registry
 }
 
 // Active implements server.Controller.
@@ -112,6 +116,15 @@ func (e currentTerm) Call(ctx context.Context, body planner.CallBody) (planner.R
 	t := e.role.State().Current()
 	if t == nil {
 		return nil, planner.ErrNotActive
+	}
+	switch body.(type) {
+	case planner.CreateTopics, planner.CreatePartitions:
+		if e.brokers.HasPolicy() { // the role is about to go to a broker, which enforces it
+			return nil, planner.ErrNotActive
+		}
+		t.FollowSettings()
+	case planner.DeleteTopics:
+		t.FollowSettings()
 	}
 	begun := time.Now()
 	r, err := t.Call(ctx, body)

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/check"
 	"baton/config"
 	"baton/controller"
 	"baton/internal/base/loopback"
@@ -44,6 +45,8 @@ type Options struct {
 
 	// Load reads the configuration files again. It is nil if there are none, as in the demo.
 	Load func() (*config.Config, error)
+	// Check does what `baton check` does. It is nil if the process has a simulated network.
+	Check func(context.Context, *config.Config) check.Report
 	// Apply makes a configuration the one in force.
 	Apply func(*config.Config)
 	Level zap.AtomicLevel
@@ -52,11 +55,12 @@ type Options struct {
 // Commands is safe for concurrent use.
 type Commands struct {
 	Options
-	reloading sync.Mutex // one reload runs at a time
+	reloading sync.Mutex    // one reload runs at a time
+	checking  chan struct{} // one slot: a check reads all topics
 }
 
 // New returns the commands of a process.
-func New(o Options) *Commands { return &Commands{Options: o} }
+func New(o Options) *Commands { return &Commands{Options: o, checking: make(chan struct{}, 1)} }
 
 // zooKeeperWait is how long a command waits for its first reply from ZooKeeper.
 const zooKeeperWait = 10 * time.Second

@@ -37,7 +37,7 @@ func (c *Commands) Reload(req admin.Request) (applied, needsRestart []string, er
 		}
 	}
 	if t := c.Role.State().Term; t != nil { // even if its lease has expired: ZooKeeper may confirm the session again
-		t.ReloadSettings()
+		t.FollowSettings()
 	}
 	for _, change := range reloadable {
 		applied = append(applied, change.String())

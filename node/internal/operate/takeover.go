@@ -50,7 +50,7 @@ func (c *Commands) Takeover(ctx context.Context, req admin.Request, progress fun
 
 // mayTakeOver returns why this Baton must not claim the role. A controller that works is not interrupted by one that would fail.
 func (c *Commands) mayTakeOver(ctx context.Context, s session.Session, v zkstore.RoleView) error {
-	if err := c.Env.Await(ctx, c.Brokers, func() bool { return !c.Brokers.Facts().Unasked }); err != nil {
+	if err := c.Env.Await(ctx, c.Brokers, func() bool { return !c.Brokers.Facts("").Unasked }); err != nil {
 		return fmt.Errorf("waiting for the brokers' settings: %w", err)
 	}
 	if why := c.Campaign.WhyNoClaim(v); why != "" {
@@ -59,9 +59,16 @@ func (c *Commands) mayTakeOver(ctx context.Context, s session.Session, v zkstore
 	if session.OtherBatonIsActive(v, c.Env.ID()) {
 		return admin.Refused("%s holds the role; use `baton handover`", session.Holder(v))
 	}
-	if v.Controller == nil || v.Controller.Baton != nil {
-		return nil
+	if v.Controller != nil && v.Controller.Baton == nil {
+		if err := c.mayReplaceBroker(ctx, s, v); err != nil {
+			return err
+		}
 	}
+	return c.passesCheck(ctx)
+}
+
+// mayReplaceBroker returns an error unless this Baton could work with the brokers and the znodes.
+func (c *Commands) mayReplaceBroker(ctx context.Context, s session.Session, v zkstore.RoleView) error {
 	if err := c.Liveness.AwaitTests(ctx); err != nil {
 		return fmt.Errorf("waiting for the first connections to the brokers: %w", err)
 	}

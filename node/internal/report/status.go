@@ -53,6 +53,8 @@ type Options struct {
 	Stalls     func() stall.Findings
 	// WhyNoClaim returns why this Baton may not claim in a role view, "" if it may.
 	WhyNoClaim func(zkstore.RoleView) string
+	// Barred returns why the active controller has to give up the role, "" if it need not.
+	Barred func() string
 }
 
 // Reporter is safe for concurrent use.

@@ -219,7 +219,11 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	if !session.BatonIsActive(now.View) {
 		r.addWatchedFacts(f)
 	}
+	if s := r.Brokers.Settings(); s.Denied {
+		f.HiddenSettings = &problems.HiddenSettings{FilesCount: len(s.Config.Unstated()) == 0, Active: now.Active}
+	}
 	if now.Active {
+		f.Barred = r.Barred()
 		f.ConnectionDoubts, f.Listeners = found.Doubts, r.Access.LimitedListeners()
 	}
 }

@@ -1,14 +1,12 @@
 package role
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"go.uber.org/zap"
 
-	"baton/check"
 	"baton/cluster"
 	"baton/internal/base/sleep"
 	"baton/node/internal/access"
@@ -67,6 +65,7 @@ type Campaign struct {
 	enrolled    bool    // this process has registered its id in some session
 
 	handedOver handover  // the last handover that this Baton has agreed to
+	barredAt   time.Time // since when the active controller has known of a barrier; zero: there is none
 	activeAt   time.Time // when this Baton was last the active controller
 	logged     logged
 }
@@ -119,7 +118,7 @@ func (c *Campaign) keepUp(s session.Session) {
 	settings, st := c.Env.Config(), c.Published.State()
 	if c.term != nil {
 		c.activeAt = time.Now()
-		c.term.FollowProtocols()
+		c.term.FollowSettings() // the protocol of an offline broker stops counting without an event
 	} else if st.Seen && time.Since(c.activeAt) >= followAfter && settings.StandbyImage == "warm" {
 		s.StartCache(settings.StandbyImageReads)
 	}
@@ -134,7 +133,7 @@ func (c *Campaign) act(ctx, inner context.Context, s session.Session) {
 		return
 	}
 	st := c.Published.State()
-	v, own := st.View, c.ownState(s, st)
+	v, own := st.View, c.ownState(ctx, s, st)
 	todo, why := next(v, own)
 	if todo == idle {
 		c.reportUnwatched(st.viewErr)
@@ -184,8 +183,8 @@ func (c *Campaign) act(ctx, inner context.Context, s session.Session) {
 }
 
 // ownState collects the facts of the other parts for next.
-func (c *Campaign) ownState(s session.Session, st State) ownState {
-	now, registered, links := time.Now(), c.Brokers.Facts(), c.Liveness.Observe(st.View, c.term != nil)
+func (c *Campaign) ownState(ctx context.Context, s session.Session, st State) ownState {
+	now, registered, links := time.Now(), c.brokerFacts(), c.Liveness.Observe(st.View, c.term != nil)
 	awaitsACLs, _ := c.Access.AwaitsACLs()
 	own := ownState{
 		id: c.Env.ID(), session: s.ID(), former: append([]int64{c.predecessor}, c.sessions...), mode: c.Env.Mode(),
@@ -199,34 +198,17 @@ func (c *Campaign) ownState(s session.Session, st State) ownState {
 		untested: links.Untested, leavesFreeRole: st.Vacant.IsZero() || now.Sub(st.Vacant) < freeRoleTime, ended: links.EndedSession,
 		resting: now.Before(c.moves.until), transfer: links.Transfer,
 	}
-	if t := c.term; t != nil {
+	if t := c.term; t == nil {
+		c.barredAt = time.Time{}
+	} else {
 		own.holding, own.version, own.raising, own.cleared = true, t.Fence().Version, int32(t.Raising()), t.Cleared()
+		own.finishesElections = c.finishesElections(ctx, registered, now)
 	}
 	return own
 }
 
 // isForced reports whether an operator's `takeover` is running.
 func (c *Campaign) isForced() bool { return c.forced != nil && c.forced.Err() == nil }
-
-// WhyNoClaim returns why this Baton may not claim in a role view, "" if it may. Any goroutine may call it.
-func (c *Campaign) WhyNoClaim(v zkstore.RoleView) string {
-	return cmp.Or(session.WhyUnsafe(v), c.whyBrokersForbid(c.Published.State(), c.Brokers.Facts()))
-}
-
-// whyBrokersForbid returns why registered brokers do not allow this Baton to be the controller, "" if they do.
-func (c *Campaign) whyBrokersForbid(st State, f brokers.Facts) string {
-	if f.WhyNoClaim != "" {
-		return f.WhyNoClaim
-	}
-	// The active controller stays active: a cluster is often set up with the ACLs of brokers only, and those of Baton follow.
-	if owns := session.BatonIsActive(st.View) && st.View.Controller.BrokerID == c.Env.ID(); f.DeniedByAll && !st.Active && !owns {
-		if why, fix := check.SettingsDeniedTo(c.Env.Config(), c.Access.OwnPrincipal()); why != "" {
-			return why + "; to allow it: " + fix
-		}
-	}
-	_, failure := c.Access.AwaitsACLs()
-	return failure
-}
 
 // setReason publishes why this process is not the active controller, and reports whether that is new.
 func (c *Campaign) setReason(why string) (changed bool) {

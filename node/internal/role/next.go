@@ -68,11 +68,13 @@ type ownState struct {
 	leavesFreeRole bool
 	ended          int64 // the session of a controller whose process has ended
 
-	holding  bool              // this Baton is the active controller
-	version  int32             // the dataVersion of /controller_epoch of its claim
-	raising  int32             // the epoch that its term sets instead of the one of the claim; 0: none
-	resting  bool              // the role has just moved because of connections
-	transfer liveness.Transfer // what the active controller should do because of its connections
+	holding bool // this Baton is the active controller
+	// finishesElections: it keeps the role for now, although the brokers' settings do not allow that.
+	finishesElections bool
+	version           int32             // the dataVersion of /controller_epoch of its claim
+	raising           int32             // the epoch that its term sets instead of the one of the claim; 0: none
+	resting           bool              // the role has just moved because of connections
+	transfer          liveness.Transfer // what the active controller should do because of its connections
 	// cleared is the hold that the claim deleted. The znodes of a role view are read one after another, so it may still contain the hold.
 	cleared *zkstore.Hold
 }
@@ -120,7 +122,7 @@ func nextOfActive(v zkstore.RoleView, s ownState) (step, string) {
 		return keep, "" // the view was read before the claim
 	case !s.ownsZnode(v):
 		return resign, "lost the controller role: " + session.Holder(v)
-	case s.whyNotLead[brokerSettings] != "":
+	case s.whyNotLead[brokerSettings] != "" && !s.finishesElections:
 		return release, s.whyNotLead[brokerSettings]
 	case v.Protection != "":
 		return release, v.Protection + "; " + v.ProtectionRemedy()

@@ -44,6 +44,7 @@ type Session interface {
 	// SurveyOutage returns why Baton could not be the controller of this cluster, and whether an election would have to compare logs.
 	SurveyOutage(ctx context.Context) (bool, error)
 	WatchBrokers(ctx context.Context, callback func([]cluster.Broker)) error
+	WatchBrokerConfigs(ctx context.Context, keep func(key string) bool, callback func(map[string]string)) error
 	WatchACLs(ctx context.Context, changed func(all bool, znodes []acl.Znode), reading func(bool)) error
 	// StartCache starts the standby cache for the next claim, if it is not running.
 	StartCache(readsPerSecond int)

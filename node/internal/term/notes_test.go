@@ -195,7 +195,7 @@ func TestTokensAreTriedAgainSoon(t *testing.T) {
 		o.term.Term, o.term.claim.Session = controller.NewTerm(epoch.Fence{}, nil, o), tokens{attempts: new(int)}
 		begun := time.Now()
 		o.term.expireTokens(t.Context())
-		if time.Since(begun) != tokenRetry+p.Config().TokenExpiryCheck || p.Logged("cannot remove") != 1 || p.Logged("removed expired") != 1 {
+		if time.Since(begun) != tokenRetry+time.Hour || p.Logged("cannot remove") != 1 || p.Logged("removed expired") != 1 {
 			t.Errorf("it has ended after %v, with %d lines in the log", time.Since(begun), p.Logged(""))
 		}
 	})

@@ -1,29 +1,53 @@
 package term
 
 import (
+	"context"
+
+	"baton/node/internal/brokers"
 	"baton/planner"
 )
 
-// settings returns the planner's settings, and stores that the term has them.
-func (t *Term) settings() planner.Settings {
-	p := t.with.Brokers.Protocols()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.decidesBy = p
-	t.store.LogWrites(p.Cluster.AlterPartition())
-	return p.PlannerSettings(t.with.Env.Config())
+// basis is what the planner's settings are made of.
+type basis struct {
+	settings  *brokers.Settings
+	protocols brokers.Protocols
 }
 
-// ReloadSettings sends the planner the settings of the current configuration.
-func (t *Term) ReloadSettings() { t.Push(planner.SettingsChanged{Settings: t.settings()}) }
-
-// FollowProtocols sends the planner new settings if the protocol versions of the brokers have changed.
-func (t *Term) FollowProtocols() {
-	now := t.with.Brokers.Protocols()
-	t.mu.Lock()
-	outdated := t.decidesBy != now
-	t.mu.Unlock()
-	if outdated && t.Loaded() { // earlier settings are replaced when the cluster is loaded
-		t.ReloadSettings()
+// newSettings returns the planner's settings if they have changed, and stores that the term has them. The caller holds settingsMu.
+func (t *Term) newSettings() (_ planner.Settings, changed bool) {
+	now := basis{t.with.Brokers.Settings(), t.with.Brokers.Protocols()}
+	if now == t.decidesBy {
+		return planner.Settings{}, false
 	}
+	t.decidesBy = now
+	t.store.LogWrites(now.protocols.Cluster.AlterPartition())
+	return now.settings.ForPlanner(now.protocols), true
+}
+
+// firstSettings returns the settings for the loaded cluster.
+func (t *Term) firstSettings() planner.Settings {
+	t.settingsMu.Lock()
+	defer t.settingsMu.Unlock()
+	s, _ := t.newSettings()
+	return s
+}
+
+// FollowSettings sends the planner new settings if those of the brokers or of Baton have changed. They precede all later calls.
+func (t *Term) FollowSettings() {
+	t.settingsMu.Lock()
+	defer t.settingsMu.Unlock()
+	if t.decidesBy.settings == nil { // the cluster is still being read, and gets the newest ones
+		return
+	}
+	if s, changed := t.newSettings(); changed {
+		t.Push(planner.SettingsChanged{Settings: s})
+	}
+}
+
+// followSettings does not leave new settings to the campaign, which may be waiting for ZooKeeper.
+func (t *Term) followSettings(ctx context.Context) {
+	_ = t.with.Env.Await(ctx, t.with.Brokers, func() bool {
+		t.FollowSettings()
+		return false
+	})
 }

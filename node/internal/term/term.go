@@ -83,8 +83,9 @@ type Term struct {
 
 	mu       sync.Mutex
 	logNotes map[partition.ID][]logNote // what is known about the logs of each partition's replicas
-	// decidesBy are the versions in the settings that were last made for the machine.
-	decidesBy brokers.Protocols
+
+	settingsMu sync.Mutex
+	decidesBy  basis // of the settings that were last made for the machine
 }
 
 // New returns the term of a claim. It does nothing before Start.
@@ -108,7 +109,7 @@ func (t *Term) Start(ctx context.Context) {
 	t.with.Env.Metrics.Claimed(int32(t.Fence().Epoch))
 	// These duties start and end with the term.
 	duties := []func(context.Context){t.samples.Run, t.registration.run, t.expireTokens, t.compareLogStarts, t.compareAwaitedStarts,
-		t.followFullDisks}
+		t.followFullDisks, t.followSettings}
 	during, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	for _, duty := range duties {
@@ -204,11 +205,12 @@ func gate(t interface{ Open() bool }, s interface{ LeaseValid() bool }) func() b
 func (t *Term) channelConfig() channel.Config {
 	o := t.with
 	c := o.Env.Config()
-	ibp := c.InterBrokerProtocol
 	return channel.Config{
 		ControllerID: o.Env.ID(), Listener: c.ControllerListener(), InterBrokerListener: c.InterBrokerListener,
-		Versions: channel.Versions{LeaderAndISR: ibp.LeaderAndIsr(), UpdateMetadata: ibp.UpdateMetadata(),
-			StopReplica: ibp.StopReplica()},
+		Versions: func() channel.Versions {
+			ibp := o.Brokers.Protocols().Cluster
+			return channel.Versions{LeaderAndISR: ibp.LeaderAndIsr(), UpdateMetadata: ibp.UpdateMetadata(), StopReplica: ibp.StopReplica()}
+		},
 		RequestTimeout: c.RequestTimeout, ConnectTimeout: min(c.ControllerSocketTimeout, 10*time.Second),
 		Gate: gate(t, t.claim.Session),
 		OnVersions: func(broker int32, keys map[int16][2]int16) {
@@ -225,7 +227,7 @@ func (t *Term) channelConfig() channel.Config {
 func (t *Term) prepare(loaded *planner.Claimed) {
 	o := t.with
 	o.Env.Metrics.Claimed(int32(loaded.Fence.Epoch)) // loading may have raised it
-	loaded.ID, loaded.Settings, loaded.Self = o.Env.ID(), t.settings(), o.Batons.AsBroker()
+	loaded.ID, loaded.Settings, loaded.Self = o.Env.ID(), t.firstSettings(), o.Batons.AsBroker()
 	t.keepTopicIDs(loaded)
 	o.Samples.Claimed(loaded)
 	t.warnListeners(loaded)

@@ -18,10 +18,13 @@ const UnconfirmedSession = "ZooKeeper has not confirmed the session recently: an
 
 // source returns what this Baton can collect facts from in a role.
 func (vw *View) source(st role.State) *facts.Source {
+	settings := vw.Brokers.Settings()
 	s := &facts.Source{ZooKeeper: st.Session, Role: st.View, ID: vw.Env.ID(), Name: vw.Env.Config().InstanceName,
-		Settings: vw.Brokers.PlannerSettings(), Started: vw.started, ReadWait: facts.Wait, Seen: map[int32]facts.SeenBroker{},
+		Config: settings.Config, Settings: settings.ForPlanner(vw.Brokers.Protocols()),
+		Started: vw.started, ReadWait: facts.Wait, Seen: map[int32]facts.SeenBroker{},
 		HighestMinISR: vw.recentMinISR, SessionLength: vw.sessionLength, AddLoad: vw.Load.Fill, OnInvalid: vw.publishBad,
 		LastJob: &vw.lastJob, Brokers: vw.askBrokers, Logged: vw.Load.Logged}
+	s.Follow(settings.Answers, facts.Holder(st.View))
 	if s.Sampled = vw.Leaders.Findings(); !vw.mayAskLeaders() {
 		s.Unasked = facts.SamplesOff
 	}

@@ -159,7 +159,7 @@ func (si *StuckISRs) ConfigRead(c api.TopicConfigRead) {
 // rejectsWrites reports whether a partition is known to have fewer in-sync replicas than min.insync.replicas.
 func (si *StuckISRs) rejectsWrites(topic string, p *cluster.Partition) bool {
 	c := si.configs[topic]
-	return c != nil && c.Bad == "" && len(p.State.ISR) < si.env.TopicConfigs.MinISR(*c, p)
+	return c != nil && si.env.TopicConfigs.KnowsMinISR(*c) && len(p.State.ISR) < si.env.TopicConfigs.MinISR(*c, p)
 }
 
 // AddToStats adds the replicas that are still stuck. A leader that has reported nothing since the new leader epoch is unheard if its

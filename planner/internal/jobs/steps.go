@@ -173,7 +173,7 @@ func (js *Jobs) replicasOf(p *cluster.Partition) job.Condition {
 // addMinISR puts a topic's min.insync.replicas into a condition. It does not limit a readable setting to the number of replicas, because
 // the rules of steps compare the two.
 func (js *Jobs) addMinISR(c *job.Condition, settings api.TopicConfigRead, p *cluster.Partition) {
-	c.MinISRUnreadable = settings.Bad != ""
+	c.MinISRUnreadable = !js.env.TopicConfigs.KnowsMinISR(settings)
 	if c.MinISRUnreadable {
 		c.MinISR = js.env.TopicConfigs.MinISR(settings, p)
 	} else {

@@ -42,6 +42,7 @@ type Context struct {
 	BrokerHistory  History
 	Measurements   Measurements
 	TopicConfigs   TopicConfigs
+	BrokerSettings BrokerSettings
 	LogStarts      LogStarts
 	Successors     Successors
 	UnknownLogs    UnknownLogs

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -166,17 +165,8 @@ func (c *Cluster) askSizes(ctx context.Context, bs brokers) *usage.History {
 	return c.history.Next(time.Now(), answers)
 }
 
-const (
-	minISRKey = "min.insync.replicas"
-	deleteKey = "delete.topic.enable"
-)
-
-// addSettings gives a source the brokers' settings, unless the operator has named others.
-func (bs brokers) addSettings(s *facts.Source, c *config.Config) {
-	s.Settings.MinISR, s.Settings.UncleanElection, s.Settings.DeleteTopics = int32(c.MinInsyncReplicas), c.UncleanLeaderElection, c.DeleteTopic
-	if b := bs.controller(s.Role.Controller); b != nil && b.Configs[deleteKey] != "" && !c.Given(deleteKey) {
-		s.Settings.DeleteTopics = strings.EqualFold(b.Configs[deleteKey], "true")
-	}
+// addSettings gives a source the brokers' settings.
+func (bs brokers) addSettings(s *facts.Source) {
 	protocol, answers := config.LatestIBP, []facts.Answer{}
 	for _, b := range bs {
 		if v, err := config.ParseIBP(b.Configs["inter.broker.protocol.version"]); err == nil {

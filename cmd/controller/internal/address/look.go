@@ -123,7 +123,7 @@ func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, p Purpose, r
 
 // newSource returns the source for a look. c.history is read after awaitSizes.
 func (c *Cluster) newSource(l *Look, awaitSizes func()) *facts.Source {
-	s := &facts.Source{Role: l.role, ID: int32(c.config.NodeID), Started: time.Now(), ReadWait: readWait, Named: c.config.Given,
+	s := &facts.Source{Role: l.role, ID: int32(c.config.NodeID), Started: time.Now(), ReadWait: readWait, Config: c.config,
 		AddLoad: func(d *snapshot.Document, complete bool) {
 			awaitSizes()
 			if c.history.FillBrokers(d, c.config.DiskCapacity); complete {
@@ -132,7 +132,7 @@ func (c *Cluster) newSource(l *Look, awaitSizes func()) *facts.Source {
 				c.history.FillSizes(d)
 			}
 		}}
-	l.brokers.addSettings(s, c.config)
+	l.brokers.addSettings(s)
 	return s
 }
 
@@ -159,13 +159,10 @@ func (c *Cluster) complete(l *Look) {
 	d, f := l.Document, &l.facts
 	d.Batons = slices.DeleteFunc(d.Batons, func(id int32) bool { return id == d.Controller.ID })
 	d.Controller.ID, d.Controller.FromAddress = -1, true
-	if !l.config.Given(minISRKey) {
-		d.Static.Assumed = l.NoSettings
+	if !l.config.States(config.MinISRKey) {
+		d.Static.Assumed = cmp.Or(l.NoSettings, d.Static.Assumed)
 		if i := slices.IndexFunc(l.brokers, func(b check.Broker) bool { return b.Err == "" && !hasSettings(b) }); i >= 0 {
 			d.Static.Assumed = c.whyNoSettings(l.brokers[i : i+1]) // its value may be the highest
-		}
-		for _, b := range l.brokers {
-			d.Static.Assumed = cmp.Or(d.Static.Assumed, facts.LacksMinISR(b.ID, b.Configs))
 		}
 	}
 	f.Now = time.Now()
@@ -187,7 +184,7 @@ func (c *Cluster) complete(l *Look) {
 
 // gaps says what is missing because of the brokers or the login.
 func (l *Look) gaps() (notes []string) {
-	assumed := fmt.Sprintf("%s=%d is assumed for topics without a value of their own", minISRKey, l.config.MinInsyncReplicas)
+	assumed := fmt.Sprintf("%s=%d is assumed for topics without a value of their own", config.MinISRKey, l.Static.MinISR)
 	if l.brokers.answered() == 0 {
 		return []string{"no broker could be asked, so sizes and failed log directories are unknown, and " + assumed + ": " + l.NoSettings}
 	}

@@ -33,6 +33,7 @@ type settingsFile struct {
 	strings.Builder
 	open     int // how many values the operator has to supply
 	defaults *config.Config
+	heading  string // of a section that is only written if it gets a line
 	// protocols has the security protocol of each listener that brokers publish, and names their order.
 	protocols map[string]string
 	names     []string
@@ -168,31 +169,29 @@ func (f *settingsFile) listeners(bs brokers) {
 	}
 }
 
-// likeBroker adds the static settings that Baton has to share with a broker, as far as they are not the defaults.
+// likeBroker adds the static settings by which clients log in at a broker, as far as they are not the defaults.
 func (f *settingsFile) likeBroker(b *check.Broker, own *config.Config) {
 	interBroker := strings.ToUpper(cmp.Or(b.Configs["inter.broker.listener.name"], b.Configs["security.inter.broker.protocol"]))
 	f.set("inter.broker.listener.name", cmp.Or(interBroker, config.Plaintext))
 	if name := b.Configs["control.plane.listener.name"]; name != "" {
 		f.set("control.plane.listener.name", name)
 	}
-	f.section(fmt.Sprintf("The rest is as on broker %d. On a broker's host, broker.config=/etc/kafka/server.properties can replace it.", b.ID))
-	shared, static := map[string]bool{}, b.Static()
+	f.heading = fmt.Sprintf("Logins, as on broker %d. On a broker's host, broker.config=/etc/kafka/server.properties can replace them.", b.ID)
+	defer func() { f.heading = "" }()
+	static := b.Static()
 	for key, value := range b.Configs {
 		// Listeners and stores are often configured only dynamically, and Baton cannot connect without them.
 		if _, ok := static[key]; !ok && (strings.HasPrefix(key, listenerPrefix) || strings.HasSuffix(key, "store.location")) {
 			static[key] = value
 		}
 	}
-	for _, d := range f.defaults.CompareWithBroker(static) {
-		shared[d.Key] = d.Key != "inter.broker.protocol.version" // without a value, Baton follows an upgrade of the brokers
-	}
 	keys := slices.Concat(slices.Collect(maps.Keys(static)), b.Unshown)
 	slices.Sort(keys)
 	for _, key := range keys {
 		value, shown := static[key]
 		switch {
-		case shared[key]:
-			f.set(key, value)
+		case key == config.AllowEveryoneKey:
+			f.allowEveryone(b, interBroker)
 		case !f.applies(key, b) || shown && f.isDefault(key, value):
 		case strings.HasSuffix(key, "store.location"):
 			f.ask(key, "<path>", storeOf(key)+" The broker has "+value+".")
@@ -205,7 +204,19 @@ func (f *settingsFile) likeBroker(b *check.Broker, own *config.Config) {
 	f.notInSettings(b, interBroker, own)
 }
 
-// applies reports whether a key of the broker that is not cluster-wide means something to Baton.
+// allowEveryone adds nothing unless Baton cannot ask the brokers for that setting, because it cannot repeat the logins of a listener.
+func (f *settingsFile) allowEveryone(b *check.Broker, interBroker string) {
+	unasked := slices.DeleteFunc(slices.Clone(f.names), func(name string) bool { return !b.HasUnrepeatableLogins(name, f.protocols[name]) })
+	if len(unasked) > 0 {
+		f.comment(fmt.Sprintf("If the brokers have %s=true, set broker.config. Otherwise the clients of %s need ACLs at Baton.",
+			config.AllowEveryoneKey, strings.Join(unasked, ", ")))
+	}
+	if slices.Contains(unasked, interBroker) {
+		f.ask(config.AllowEveryoneKey, "<value>", "as in the brokers' server.properties. It counts only for the requests of brokers.")
+	}
+}
+
+// applies reports whether Baton needs a copy of a key of the broker.
 func (f *settingsFile) applies(key string, b *check.Broker) bool {
 	protocols := slices.Collect(maps.Values(f.protocols))
 	uses := func(part string) bool {
@@ -229,7 +240,7 @@ func (f *settingsFile) applies(key string, b *check.Broker) bool {
 	case family == "sasl", key == "connections.max.reauth.ms":
 		return uses("SASL")
 	}
-	return slices.Contains([]string{"log", "authorizer", "super", "allow", "principal"}, family) || key == "zookeeper.set.acl"
+	return slices.Contains([]string{"authorizer", "super", "principal"}, family) || key == "zookeeper.set.acl"
 }
 
 // isDefault reports whether Baton behaves the same without a setting.
@@ -291,7 +302,15 @@ func (f *settingsFile) section(text string) {
 	f.comment(text)
 }
 
-func (f *settingsFile) comment(text string) { f.WriteString("# " + phrase.Printable(text) + "\n") }
+func (f *settingsFile) comment(text string) { f.line("# " + phrase.Printable(text)) }
+
+func (f *settingsFile) line(text string) {
+	if heading := f.heading; heading != "" {
+		f.heading = ""
+		f.section(heading)
+	}
+	f.WriteString(text + "\n")
+}
 
 func (f *settingsFile) ask(key, placeholder, what string) {
 	f.open++
@@ -300,7 +319,7 @@ func (f *settingsFile) ask(key, placeholder, what string) {
 }
 
 func (f *settingsFile) set(key, value string) {
-	f.WriteString(escape(key, " =:#!") + "=" + escape(strings.TrimSpace(value), "") + "\n")
+	f.line(escape(key, " =:#!") + "=" + escape(strings.TrimSpace(value), ""))
 }
 
 // escape writes a text so that a properties file has it literally, in ASCII. special are further characters that need an escape.

@@ -1,0 +1,67 @@
+package check
+
+// Brokers do not show the value of allow.everyone.if.no.acl.found. Baton asks them with each client's login, where it can repeat that.
+
+import (
+	"slices"
+	"strings"
+
+	"baton/config"
+	"baton/internal/auth/acl"
+)
+
+// MayAllowEveryone reports whether the broker has the setting, with any value.
+func (b *Broker) MayAllowEveryone() bool {
+	return slices.Contains(b.Unshown, config.AllowEveryoneKey) || strings.EqualFold(b.Configs[config.AllowEveryoneKey], "true")
+}
+
+// HasUnrepeatableLogins reports whether clients of a listener can log in with a certificate or a Kerberos ticket, which Baton does not have.
+func (b *Broker) HasUnrepeatableLogins(listener, protocol string) bool {
+	value := func(key string) string {
+		if v, ok := b.Configs[listenerPrefix(listener)+key]; ok {
+			return v
+		}
+		return b.Configs[key]
+	}
+	switch protocol {
+	case config.SSL:
+		return isSet(value("ssl.client.auth")) && !strings.EqualFold(value("ssl.client.auth"), "none")
+	case config.SASLPlaintext, config.SASLSSL:
+		return strings.Contains(value(mechanismsKey), "GSSAPI")
+	}
+	return false
+}
+
+func (f *Facts) mayAllowEveryone() bool {
+	return slices.ContainsFunc(f.Brokers, func(b Broker) bool { return b.MayAllowEveryone() })
+}
+
+// aclsWith returns the ACLs with a value of the setting.
+func (f *Facts) aclsWith(allowEveryone bool) *acl.ACLs {
+	return f.ACLs.With(acl.Settings{SuperUsers: f.Config.SuperUsers, AllowEveryoneIfNoACLFound: allowEveryone})
+}
+
+// aclsOf returns the ACLs with the value that explains a broker's decisions about Baton. If both do, that of Baton's files counts.
+func (e *evaluation) aclsOf(b *Broker) *acl.ACLs {
+	inFiles := e.Config.AllowEveryoneIfNoACLFound
+	if a := b.Access; a != nil && (inFiles || b.MayAllowEveryone() || b.Denied) && e.otherDecision(a, e.aclsWith(inFiles)) != "" &&
+		e.otherDecision(a, e.aclsWith(!inFiles)) == "" {
+		return e.aclsWith(!inFiles)
+	}
+	return e.aclsWith(inFiles)
+}
+
+// allowEveryone warns of the clients for which neither a broker nor a broker's file tells Baton the value.
+func (e *evaluation) allowEveryone() {
+	c := e.Config
+	if e.ACLs == nil || !e.mayAllowEveryone() || c.BrokersFileStates(config.AllowEveryoneKey) {
+		return
+	}
+	for _, l := range c.Servable() {
+		if slices.ContainsFunc(e.Brokers, func(b Broker) bool { return b.HasUnrepeatableLogins(l.Name, l.Protocol) }) {
+			e.add(Warn, config.AllowEveryoneKey, "set broker.config, and remove the key from Baton's own file; or give these clients ACLs",
+				"the brokers have this setting, and Baton cannot ask them for clients of listener %s with a certificate or with Kerberos: "+
+					"it closes the connection if one of these asks for a resource without ACLs", l.Name)
+		}
+	}
+}

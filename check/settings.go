@@ -1,0 +1,38 @@
+package check
+
+import (
+	"strings"
+
+	"baton/config"
+	"baton/internal/report/facts"
+)
+
+// settings looks at what follows from the brokers' settings.
+func (e *evaluation) settings() {
+	e.barriers()
+	e.clusterWide()
+	e.fewerServers()
+	e.authorizers()
+	e.protection()
+}
+
+// clusterWide says where the cluster-wide settings are from, and in which of them Baton does not behave like each broker.
+func (e *evaluation) clusterWide() {
+	const item = "settings"
+	var answers []config.Answer
+	for _, b := range e.reported().Brokers {
+		answers = append(answers, b.Answer())
+	}
+	cl := e.Config.Cluster(answers)
+	for _, d := range facts.Differences(cl) {
+		e.add(Warn, d.Key, d.Fix(), "%s", d.Text())
+	}
+	switch {
+	case cl.Denied && len(e.Config.Unstated()) == 0:
+		e.add(Warn, item, "keep Baton's files up to date, or let it read the settings", "%s", facts.FilesCount)
+	case len(answers) > 0 && !cl.Denied && len(cl.Differences) == 0:
+		e.add(OK, item, "", "Baton takes the cluster-wide settings from the brokers, which agree")
+	}
+}
+
+func isSet(v string) bool { return strings.TrimSpace(v) != "" }

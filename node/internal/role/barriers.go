@@ -1,0 +1,77 @@
+package role
+
+// This file applies the barriers of package check to the campaign.
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"baton/check"
+	"baton/internal/base/phrase"
+	"baton/internal/model/waits"
+	"baton/node/internal/brokers"
+	"baton/node/internal/session"
+	"baton/planner"
+	"baton/zkstore"
+)
+
+func (c *Campaign) brokerFacts() brokers.Facts { return c.Brokers.Facts(c.Access.OwnPrincipal()) }
+
+// WhyNoClaim returns why this Baton may not claim in a role view, "" if it may. Any goroutine may call it.
+func (c *Campaign) WhyNoClaim(v zkstore.RoleView) string {
+	return cmp.Or(session.WhyUnsafe(v), c.whyBrokersForbid(c.Published.State(), c.brokerFacts()))
+}
+
+// whyBrokersForbid returns why registered brokers do not allow this Baton to be the controller, "" if they do.
+func (c *Campaign) whyBrokersForbid(st State, f brokers.Facts) string {
+	barriers := f.Barriers
+	if st.Active || session.BatonIsActive(st.View) && st.View.Controller.BrokerID == c.Env.ID() {
+		barriers = endingTerm(barriers)
+	}
+	_, failure := c.Access.AwaitsACLs()
+	return cmp.Or(f.IDInUse, describe(barriers), failure)
+}
+
+// Barred returns the barriers for which the active controller gives up the role, "" if there are none. Any goroutine may call it.
+func (c *Campaign) Barred() string { return describe(endingTerm(c.brokerFacts().Barriers)) }
+
+func describe(all []check.Barrier) string {
+	return strings.Join(phrase.Each(all, check.Barrier.String), "; ")
+}
+
+// endingTerm returns the barriers for which the active controller gives up the role. A denial is none of them: an authorizer also denies
+// while it fails, and a cluster is often set up with the ACLs of brokers only, and those of Baton follow.
+func endingTerm(all []check.Barrier) []check.Barrier {
+	return slices.DeleteFunc(slices.Clone(all), func(b check.Barrier) bool { return b.Kind == check.HiddenBarrier })
+}
+
+// statsTime limits how long the campaign waits for the event loop.
+const statsTime = time.Second
+
+// finishesElections reports whether the active controller keeps the role in spite of a barrier, because Kafka's controller would elect
+// leaders without comparing logs. That is of no use if Baton cannot authorize the requests of brokers.
+func (c *Campaign) finishesElections(ctx context.Context, f brokers.Facts, now time.Time) bool {
+	barriers := endingTerm(f.Barriers)
+	if len(barriers) == 0 {
+		c.barredAt = time.Time{}
+		return false
+	}
+	if c.barredAt.IsZero() {
+		c.barredAt = now
+	}
+	wait := c.Env.Config().LogComparisonWait
+	if f.IDInUse != "" || wait == 0 || now.Sub(c.barredAt) >= wait+waits.UnmeasuredLogMS*time.Millisecond ||
+		slices.ContainsFunc(barriers, func(b check.Barrier) bool { return b.Kind == check.AuthorizerBarrier }) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, statsTime)
+	defer cancel()
+	needsLogs := make(chan bool, 1)
+	if !c.term.Loaded() || c.term.ViewMachine(ctx, func(m *planner.Machine) { needsLogs <- m.Stats().NeedsLogs }) != nil {
+		return true // it is not known yet
+	}
+	return <-needsLogs
+}
