@@ -28,9 +28,11 @@ func (e *evaluation) registrations() {
 	for _, id := range e.brokerIDs(func(b Broker) bool { return b.Persistent }) {
 		e.add(Fail, "/brokers/ids/"+id, "delete it with zookeeper-shell, and then start or restart the broker",
 			"is persistent, as after a copy of ZooKeeper: no session holds it, so it never expires, and broker %s cannot register", id)
+		e.harms(insteadOfWork)
 	}
 	for _, b := range e.BadBrokers {
 		e.add(Fail, b.Path, "restart this broker: otherwise, Baton treats it as offline after a takeover", "invalid registration: %s", b.Reason)
+		e.harms(insteadOfWork)
 	}
 }
 
@@ -56,6 +58,7 @@ func (e *evaluation) brokers() {
 				fix = ""
 			}
 			e.add(Fail, item, fix, "cannot connect to %s (%s): %s", b.Addr, listener, b.Err)
+			e.harms(insteadOfWork)
 		case isKRaft(b):
 			e.add(Fail, item, "Baton supports only brokers that use ZooKeeper", "%s is in KRaft mode", b.Addr)
 		case b.APIs[apiLeaderAndISR].Max < leaderAndISR24:

@@ -83,8 +83,8 @@ func (e *evaluation) add(l Level, item, fix, detail string, args ...any) {
 	e.found = append(e.found, Finding{Level: l, Item: item, Detail: fmt.Sprintf(detail, args...), Fix: fix})
 }
 
-// harmless marks the last finding as one that does not concern the controller's work.
-func (e *evaluation) harmless() { e.found[len(e.found)-1].harmless = true }
+// harms says of the last finding when a takeover would do harm.
+func (e *evaluation) harms(when harm) { e.found[len(e.found)-1].harm = when }
 
 // brokersBy groups the brokers for which value returns true. It yields each value in ascending order, with the ids of its brokers as a text.
 func (e *evaluation) brokersBy(value func(Broker) (string, bool)) iter.Seq2[string, string] {
@@ -269,6 +269,7 @@ func (e *evaluation) epochs() {
 	case top > epoch.MaxController:
 		e.add(Fail, item, "correct controller_epoch in this znode; until then, Baton elects no leader for the partition and does not take the role from a broker",
 			"%s has controller epoch %d, which is too high: a new controller needs a higher one", e.Topics.HighestPath, top)
+		e.harms(insteadOfWork)
 	case int32(top) > e.Role.Epoch:
 		e.add(Warn, item, "Baton raises /controller_epoch when it claims the role; Kafka's own controller elects no leaders for such partitions",
 			"it is %d, but %s has controller epoch %d", e.Role.Epoch, e.Topics.HighestPath, top)

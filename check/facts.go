@@ -147,8 +147,17 @@ type Finding struct {
 	Detail string `json:"detail"`
 	Fix    string `json:"fix,omitempty"`
 
-	harmless bool // it fails, but a takeover would not make it worse
+	harm harm
 }
+
+// harm says when a failure is a reason against a takeover.
+type harm int
+
+const (
+	always        harm = iota
+	insteadOfWork      // one broker or znode is bad, and the rest of the cluster is better off with Baton than with no controller at work
+	never              // it does not concern the controller's work
+)
 
 // Report is the result of all checks.
 type Report struct {
@@ -162,9 +171,11 @@ type Report struct {
 	Verdict string `json:"verdict,omitempty"`
 }
 
-// Harmful returns the failures for which a takeover is refused.
-func (r Report) Harmful() []Finding {
-	return slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return f.Level != Fail || f.harmless })
+// Harmful returns the failures for which a takeover is refused. controllerWorks: it would replace a controller that makes decisions.
+func (r Report) Harmful(controllerWorks bool) []Finding {
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool {
+		return f.Level != Fail || f.harm == never || f.harm == insteadOfWork && !controllerWorks
+	})
 }
 
 // ExitCode is 0 without failures, 3 with some, 5 if ZooKeeper could not be read.

@@ -28,7 +28,7 @@ func (e *evaluation) readerLogin() {
 	c := e.Config
 	if e.ReaderLoginErr != "" {
 		e.add(Fail, item, "correct the file", "%s", e.ReaderLoginErr)
-		e.harmless()
+		e.harms(never)
 	}
 	host, _, err := net.SplitHostPort(c.AdminListener)
 	if c.AdminUsersFile == "" || err != nil || c.AdminProtocol == config.SSL {

@@ -244,7 +244,7 @@ func (e *evaluation) certificates() {
 			e.add(OK, item, "", "%s, valid for %s", c.Subject, phrase.Count(int(c.ValidFor/(24*time.Hour)), "day"))
 		}
 		if c.Listener == config.AdminListenerName {
-			e.harmless()
+			e.harms(never)
 		}
 	}
 }

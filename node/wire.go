@@ -138,16 +138,17 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 
 // node adds what serves operators.
 func (p *parts) node(o Options) *Node {
+	reports := report.New(report.Options{Env: p.env, Role: p.role, Alarms: p.alarms, Losses: p.losses, Ensemble: p.ensemble, Memory: p.memory,
+		Batons: p.batons, Brokers: p.brokers, Access: p.access, Liveness: p.liveness, View: p.view, Comparison: p.comparison,
+		Backups: p.backups, Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim, Stalls: p.terms.Stalls.Findings,
+		Crashes: p.crashes, Barred: p.campaign.Barred})
 	return &Node{
 		env: p.env, journal: o.Journal, security: p.security, batons: p.batons, history: p.history, comparison: p.comparison,
 		campaign: p.campaign, view: p.view, relay: p.relay, server: p.server, day: p.terms.Day, duties: p.processDuties(), serving: o.Serving,
-		report: report.New(report.Options{Env: p.env, Role: p.role, Alarms: p.alarms, Losses: p.losses, Ensemble: p.ensemble, Memory: p.memory,
-			Batons: p.batons, Brokers: p.brokers, Access: p.access, Liveness: p.liveness, View: p.view, Comparison: p.comparison,
-			Backups: p.backups, Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim, Stalls: p.terms.Stalls.Findings,
-			Crashes: p.crashes, Barred: p.campaign.Barred}),
+		report: reports,
 		commands: operate.New(operate.Options{Env: p.env, Role: p.role, Campaign: p.campaign, Journal: p.journal, Losses: p.losses,
 			Security: p.security, Batons: p.batons, Brokers: p.brokers, Liveness: p.liveness, View: p.view, Load: o.Load, Level: o.Level,
-			Check: o.Check,
+			Check: o.Check, ControllerIdles: func(ctx context.Context) bool { return reports.Problems(ctx, 0, "").ControllerIdles() },
 			Apply: func(c *config.Config) {
 				p.config.Store(c)
 				p.access.Refresh()

@@ -71,7 +71,7 @@ func (a *app) checkBaton(ctx context.Context, cfg *config.Config) check.Report {
 		pending = []check.Finding{{Level: check.OK, Item: runningItem, Detail: "it uses the settings that its files have"}}
 	} else if !checked.Unreachable {
 		files := checkFiles("")
-		pending, checked.Unreachable = append(pending, laterFailures(found, files)...), files.Unreachable
+		pending, checked.Unreachable = append(pending, laterFindings(found, files)...), files.Unreachable
 	}
 	return check.NewReport(append(found, pending...), checked.Unreachable)
 }
@@ -104,10 +104,10 @@ func (b *runningBaton) pending(cfg *config.Config, checked admin.Checked) (out [
 	return out
 }
 
-// laterFailures returns the failures that the files have, and the running Baton does not have yet.
-func laterFailures(now []check.Finding, files check.Report) (out []check.Finding) {
+// laterFindings returns the warnings and failures that the files have, and the running Baton does not have yet.
+func laterFindings(now []check.Finding, files check.Report) (out []check.Finding) {
 	for _, f := range files.Findings {
-		if f.Level == check.Fail && !slices.ContainsFunc(now, func(n check.Finding) bool { return n.Level == f.Level && n.Item == f.Item }) {
+		if f.Level != check.OK && !slices.ContainsFunc(now, func(n check.Finding) bool { return n.Level == f.Level && n.Item == f.Item }) {
 			f.Detail = "with the changed settings: " + f.Detail
 			out = append(out, f)
 		}

@@ -20,6 +20,7 @@ type Broker struct {
 	dataDirs   []string
 	listeners  []endpoint
 	protocol   properties // key stores and logins for the listeners and for ZooKeeper
+	edited     properties // see RestartWith
 	zooKeeper  *TCPProxy  // nil if there is none
 	watcher    *Watcher
 	cluster    *Cluster
@@ -186,6 +187,7 @@ func (c *Cluster) brokerProperties(b *Broker) properties {
 	if c.opts.PerBroker != nil {
 		p.merge(c.opts.PerBroker(b.id))
 	}
+	p.merge(b.edited)
 	return p
 }
 
@@ -336,6 +338,15 @@ func (b *Broker) Become(ctx context.Context, version, ibp string) error {
 		return err
 	}
 	b.setCommand(b.command(classpath))
+	return b.Restart(ctx)
+}
+
+// RestartWith restarts the broker with more settings in its file, instead of those of an earlier call.
+func (b *Broker) RestartWith(ctx context.Context, settings map[string]string) error {
+	b.edited = settings
+	if err := b.cluster.brokerProperties(b).write(b.properties); err != nil {
+		return err
+	}
 	return b.Restart(ctx)
 }
 

@@ -42,6 +42,7 @@ func newSite(t testing.TB, brokers int, session time.Duration, prepare ...func(*
 	for id := range int32(brokers) {
 		rack := string(rune('a' + id%3))
 		b := simbroker.New(simbroker.Options{ID: id + 1, Rack: rack, LagTime: 4 * session, FetchWait: session / 40, FetchBackoff: 200 * time.Millisecond, ZooKeeper: s.zk})
+		b.Edit("auto.leader.rebalance.enable", "false")
 		must(t, b.Start(t.Context()))
 		t.Cleanup(b.Close)
 		s.brokers = append(s.brokers, b)
@@ -58,7 +59,7 @@ func newSite(t testing.TB, brokers int, session time.Duration, prepare ...func(*
 func (s *site) baton(id int, name, role, mode string) {
 	s.Helper()
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s\ncontroller.mode=%s\nzookeeper.session.timeout.ms=%d\ninstance.name=%s\nlisteners=PLAINTEXT://127.0.0.1:0\n"+
-		"inter.broker.protocol.version=3.9\nauto.leader.rebalance.enable=false\n", id, s.zk.Servers[0], mode, s.zk.SessionTimeout.Milliseconds(), name)
+		"inter.broker.protocol.version=3.9\n", id, s.zk.Servers[0], mode, s.zk.SessionTimeout.Milliseconds(), name)
 	cfg := batontest.Config(s, text, s.settings)
 	b, o := batontest.New(s, cfg, batontest.Options{JournalDir: s.TempDir()}), admin.Options{Listener: "127.0.0.1:0"}
 	if cfg.AdminUsersFile != "" {

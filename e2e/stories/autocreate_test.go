@@ -157,7 +157,7 @@ func (s *story) autoCreateAtEveryNode(b *batonproc.Baton) map[int][]string {
 			}
 		}
 		factor := 2
-		if node == 3 {
+		if node == 3 || node == b.ID() { // for Baton, the highest default counts
 			factor = 3 // of four
 		}
 		all[factor] = append(all[factor], topics...)

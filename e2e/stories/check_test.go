@@ -80,8 +80,8 @@ func (s *story) checks(b *batonproc.Baton) {
 		row{check.OK, "listener CLIENT", ""}, row{check.OK, "listener INTERNAL", ""}, row{check.OK, "inter.broker.protocol.version", "3.6"})
 	s.checked(b, "another Baton's id", 3, map[string]string{"instance.name": "other"}, row{check.Fail, "node.id", "in use by a running Baton"})
 	s.checked(b, "a broker's id", 3, map[string]string{"node.id": "2"}, row{check.Fail, "node.id", "registered broker"})
-	s.checked(b, "newer protocol", 3, map[string]string{"inter.broker.protocol.version": "3.9"},
-		row{check.Fail, "inter.broker.protocol.version", "Baton has 3.9-IV0, the lowest version of a broker is 3.6"})
+	s.checked(b, "newer protocol", 0, map[string]string{"inter.broker.protocol.version": "3.9"},
+		row{check.Warn, "running Baton", "other settings than this command: inter.broker.protocol.version"})
 	s.checked(b, "older protocol", 0, map[string]string{"inter.broker.protocol.version": "3.0"},
 		row{check.Warn, "inter.broker.protocol.version", "Baton has 3.0"})
 	internal := "INTERNAL://" + b.Addr(kafka.Internal)
@@ -148,17 +148,17 @@ func (w *work) configures(s *story, b *batonproc.Baton) {
 	s.logs(b.Process, "debugged-0")
 	contains(s.T, s.cliOut(b, "config", "log-level", "info"), "log level info, was debug")
 
-	w.add(s, "min.insync.replicas=2", "broker.rack=elsewhere")
+	w.add(s, "leader.rebalance.settled.ms=2000", "broker.rack=elsewhere")
 	out := s.cliOut(b, "config", "reload")
-	contains(s.T, out, `min.insync.replicas: "1" -> "2"`)
-	w.add(s, "num.partitions=5")
+	contains(s.T, out, `leader.rebalance.settled.ms: "60000" -> "2000"`)
+	w.add(s, "leader.rebalance.settled.ms=5000")
 	s.must(os.Rename(w.states, w.states+".1"))
 	s.must(b.Signal(syscall.SIGHUP))
-	s.logs(b.Process, `num.partitions: \"1\" -> \"5\"`)
-	w.add(s, "num.partitions=none")
+	s.logs(b.Process, `leader.rebalance.settled.ms: \"2000\" -> \"5000\"`)
+	w.add(s, "leader.rebalance.settled.ms=none")
 	s.must(b.Signal(syscall.SIGHUP))
 	s.logs(b.Process, "cannot reload the configuration; the old one stays in effect")
-	w.add(s, "num.partitions=5")
+	w.add(s, "leader.rebalance.settled.ms=5000")
 
 	s.must(s.cluster.Broker(3).Kill())
 	s.must(s.cluster.WaitNotLeading(s.ctx, 3, s.topics...))

@@ -20,12 +20,13 @@ import (
 // SCRAM credentials and features are changed through Baton as through Kafka's own controller: the same answers, and in
 // ZooKeeper the same content, which brokers read. A topic that is only validated has the same configs. Expired delegation tokens go while Baton leads.
 func TestCredentialsFeaturesAndTokens(t *testing.T) {
-	s := begin(t, kafka.Options{Brokers: 1, Overrides: map[string]string{"delegation.token.secret.key": "secret"}})
+	s := begin(t, kafka.Options{Brokers: 1, Overrides: map[string]string{"delegation.token.secret.key": "secret",
+		"delegation.token.expiry.check.interval.ms": "200"}})
 	s.must(s.cluster.CreateTopic(s.ctx, "there", 1, 1, "segment.bytes=1048576"))
 	java := javaclient.New(t)
 	broker := s.cluster.Broker(1).Addr()
 	kafkas := s.credentials(java, broker, broker)
-	b := s.baton(batonproc.Options{Sets: map[string]string{"delegation.token.expiry.check.interval.ms": "200"}})
+	b := s.baton(batonproc.Options{})
 	s.leads(b)
 	s.must(s.knownAsController(b))
 	batons := s.credentials(java, b.Addr(), broker)

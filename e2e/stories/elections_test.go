@@ -140,10 +140,13 @@ func (e *electionScript) electInZooKeeper(topic string) {
 	e.gone(path)
 }
 
-// rebalancing is Baton set to bring leaders home by itself.
+// rebalancing switches the auto leader rebalance on. A Baton reads the file of broker 1 as its own, so that takes a new one.
 func (s *story) rebalancing(before *batonproc.Baton) *batonproc.Baton {
-	b := s.baton(batonproc.Options{ID: before.ID() + 1, Mode: batonproc.Standby,
-		Sets: map[string]string{"auto.leader.rebalance.enable": "true", "leader.imbalance.check.interval.seconds": "1"}})
+	for _, broker := range s.cluster.Brokers {
+		s.must(broker.RestartWith(s.ctx, map[string]string{"auto.leader.rebalance.enable": "true", "leader.imbalance.check.interval.seconds": "1"}))
+		s.must(s.cluster.WaitISRFull(s.ctx, "home-baton", "home-stock"))
+	}
+	b := s.baton(batonproc.Options{ID: before.ID() + 1, Mode: batonproc.Standby})
 	s.must(b.WaitStandby(s.ctx))
 	s.cli(before, 0, "handover", "--yes")
 	s.must(b.WaitReady(s.ctx))

@@ -75,7 +75,7 @@ func (s *story) fromAddress(seed string, login ...string) {
 		{"explain orders-0", "min.insync.replicas"}, {"whatif --fail 1", "skewed-7"}, {"can-stop 2", "broker 2 can be stopped"},
 		{"restart-order", "STEP"}, {"snapshot", `"name":"skewed"`}, {"topics", "skewed"}, {"partitions --topic skewed --all", "skewed-7"},
 		{"balance --dry-run", "skewed-"}, {"repair --dry-run", ""},
-		{"replication-factor skewed 2 --dry-run", "skewed-7"}, {"config init", "\nnum.partitions=7\n"},
+		{"replication-factor skewed 2 --dry-run", "skewed-7"}, {"config init", "\nnode.id=2000001\n"},
 	} {
 		for _, address := range [][]string{{"--zookeeper", s.cluster.ConnectString()}, {"--bootstrap-server", seed}} {
 			r := s.withoutBaton(0, slices.Concat(strings.Fields(c[0]), address, login)...)

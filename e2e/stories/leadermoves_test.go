@@ -25,7 +25,7 @@ func TestWaitsWhileLeadersMove(t *testing.T) {
 	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it mainly measures
 	topic := filledTopic{name: "moved", replicas: inTurns(6, 3, 3)}
 	s := beginFilled(t, kafka.Options{Brokers: 3,
-		Overrides: map[string]string{"auto.leader.rebalance.enable": "false", "replica.fetch.backoff.ms": "1000"}}, topic, steady)
+		Overrides: map[string]string{"auto.leader.rebalance.enable": "true", "replica.fetch.backoff.ms": "1000"}}, topic, steady)
 	waits := s.startClients(topic)
 
 	// Kafka's controller has no drain. It makes the same elections if the order of the replicas is changed first.
@@ -47,7 +47,7 @@ func TestWaitsWhileLeadersMove(t *testing.T) {
 		return began
 	})
 	for _, binary := range slices.Compact([]string{os.Getenv("BATON_OTHER"), ""}) {
-		b := s.baton(batonproc.Options{Mode: batonproc.Active, Binary: binary, Sets: map[string]string{"auto.leader.rebalance.enable": "true"}})
+		b := s.baton(batonproc.Options{Mode: batonproc.Active, Binary: binary})
 		s.leads(b)
 		s.more(30)
 		s.measureMoves("Baton "+binary, waits, func(away bool) time.Time {

@@ -20,15 +20,15 @@ import (
 // role moves to a third Baton while a broker is drained. ssh is replaced.
 func TestMaintenancePage(t *testing.T) {
 	tier.Need(t, tier.Release, tier.Upgrades)
-	s := begin(t, kafka.Options{Brokers: 5, Racks: []string{"a", "a", "b", "b", "c"}, Overrides: map[string]string{"min.insync.replicas": "2"}})
+	s := begin(t, kafka.Options{Brokers: 5, Racks: []string{"a", "a", "b", "b", "c"},
+		Overrides: map[string]string{"auto.leader.rebalance.enable": "true", "min.insync.replicas": "2"}})
 	ctx, cancel := context.WithTimeout(context.Background(), 25*time.Minute) // a minute or two for each broker on a busy machine
 	t.Cleanup(cancel)
 	s.ctx = ctx
-	sets := map[string]string{"auto.leader.rebalance.enable": "true", "min.insync.replicas": "2"}
-	first := s.baton(batonproc.Options{Mode: batonproc.Active, Sets: sets})
+	first := s.baton(batonproc.Options{Mode: batonproc.Active})
 	s.leads(first)
-	standby := s.baton(batonproc.Options{ID: batonproc.FirstID + 1, Mode: batonproc.Standby, Sets: sets})
-	successor := s.baton(batonproc.Options{ID: batonproc.FirstID + 2, Mode: batonproc.Standby, Sets: sets})
+	standby := s.baton(batonproc.Options{ID: batonproc.FirstID + 1, Mode: batonproc.Standby})
+	successor := s.baton(batonproc.Options{ID: batonproc.FirstID + 2, Mode: batonproc.Standby})
 	s.stands(standby)
 	s.stands(successor)
 	for _, topic := range []string{"orders", "payments"} {

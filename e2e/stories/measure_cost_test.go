@@ -104,16 +104,14 @@ public class ForgetfulStore implements RemoteStorageManager {
 }
 `
 
-// TestRemoteLogsAreCompared: an idle partition with tiered storage has no local record. Its logs are measured exactly after a restart, too.
-func TestRemoteLogsAreCompared(t *testing.T) {
-	tier.Need(t, tier.Release) // it needs a cluster of its own
-	kafka.RequireJava(t)
-	const version = "3.9.1"
-	classpath, err := kafka.Fetch(t.Context(), version)
+// tieredStorage returns the settings of two brokers of the newest release that soon move their segments to a forgetfulStore.
+func tieredStorage(t *testing.T) map[string]string {
+	t.Helper()
+	classpath, err := kafka.Fetch(t.Context(), newest)
 	must(t, err)
-	store, err := kafka.Compile(t.Context(), version, classpath, map[string][]byte{"ForgetfulStore.java": []byte(forgetfulStore)})
+	store, err := kafka.Compile(t.Context(), newest, classpath, map[string][]byte{"ForgetfulStore.java": []byte(forgetfulStore)})
 	must(t, err)
-	s := begin(t, kafka.Options{Version: version, Brokers: 2, Overrides: map[string]string{
+	return map[string]string{
 		"remote.log.storage.system.enable":                         "true",
 		"remote.log.storage.manager.class.name":                    "ForgetfulStore",
 		"remote.log.storage.manager.class.path":                    store,
@@ -123,7 +121,14 @@ func TestRemoteLogsAreCompared(t *testing.T) {
 		"remote.log.manager.task.interval.ms":                      "500",
 		"log.retention.check.interval.ms":                          "500",
 		"log.initial.task.delay.ms":                                "500",
-	}})
+	}
+}
+
+// TestRemoteLogsAreCompared: an idle partition with tiered storage has no local record. Its logs are measured exactly after a restart, too.
+func TestRemoteLogsAreCompared(t *testing.T) {
+	tier.Need(t, tier.Release) // it needs a cluster of its own
+	kafka.RequireJava(t)
+	s := begin(t, kafka.Options{Version: newest, Brokers: 2, Overrides: tieredStorage(t)})
 	s.must(s.cluster.CreateTopic(s.ctx, "idle", 1, 2, "remote.storage.enable", "true", "local.retention.ms", "1000"))
 	s.produceToEach("idle", 1, 100)
 	s.eventually("the local segments to be deleted", func(context.Context) (bool, error) {

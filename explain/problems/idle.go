@@ -35,7 +35,7 @@ func (f *Facts) idleController() []Cause {
 			note(b.ID, b.Since)
 		}
 	}
-	c := Cause{Kind: "controller-idle", Impact: NoRepair, Title: upper(ctl.Active) + " is the controller, but makes no decisions",
+	c := Cause{Kind: controllerIdle, Impact: NoRepair, Title: upper(ctl.Active) + " is the controller, but makes no decisions",
 		blocks: true, Steps: step("Give the role to Baton", "it makes the missing decisions at once", takeoverCommand)}
 	if ctl.FromAddress && len(ctl.Batons) == 0 {
 		c.Steps = step("Delete /controller with zookeeper-shell", "then the brokers elect a controller, which reads the cluster again", "")
@@ -104,4 +104,11 @@ func later(a, b time.Time) time.Time {
 		return a
 	}
 	return b
+}
+
+const controllerIdle = "controller-idle"
+
+// ControllerIdles reports whether a broker has the role, and makes no decisions.
+func (r Report) ControllerIdles() bool {
+	return slices.ContainsFunc(r.Causes, func(c Cause) bool { return c.Kind == controllerIdle })
 }

@@ -9,6 +9,7 @@ import (
 	"baton/check"
 	"baton/config"
 	"baton/internal/base/phrase"
+	"baton/zkstore"
 )
 
 // Settings returns the settings in force. Until a broker has answered, the cluster-wide ones have no values.
@@ -66,7 +67,7 @@ func (c *Commands) check(ctx context.Context) (check.Report, error) {
 const namedFailures = 3
 
 // passesCheck returns an error if a takeover could do harm, by what `baton check` finds.
-func (c *Commands) passesCheck(ctx context.Context) error {
+func (c *Commands) passesCheck(ctx context.Context, v zkstore.RoleView) error {
 	if c.Check == nil {
 		return nil
 	}
@@ -74,7 +75,7 @@ func (c *Commands) passesCheck(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("checking the cluster: %w", err)
 	}
-	harmful := report.Harmful()
+	harmful := report.Harmful(v.Controller != nil && !c.ControllerIdles(ctx))
 	if len(harmful) == 0 {
 		return nil
 	}

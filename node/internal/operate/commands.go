@@ -47,6 +47,8 @@ type Options struct {
 	Load func() (*config.Config, error)
 	// Check does what `baton check` does. It is nil if the process has a simulated network.
 	Check func(context.Context, *config.Config) check.Report
+	// ControllerIdles reports whether the verdict says that a broker has the role, and makes no decisions.
+	ControllerIdles func(context.Context) bool
 	// Apply makes a configuration the one in force.
 	Apply func(*config.Config)
 	Level zap.AtomicLevel

@@ -64,7 +64,7 @@ func (c *Commands) mayTakeOver(ctx context.Context, s session.Session, v zkstore
 			return err
 		}
 	}
-	return c.passesCheck(ctx)
+	return c.passesCheck(ctx, v)
 }
 
 // mayReplaceBroker returns an error unless this Baton could work with the brokers and the znodes.

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"baton/admin"
+	"baton/config"
+	"baton/simbroker"
+)
+
+// beside runs a command with the file and the socket of the running Baton.
+func (s *addressSite) beside(line string) result {
+	s.Helper()
+	sameHost := func(a *app) { withConnections(a); a.environ = []string{"TMPDIR=" + s.dir} }
+	return command(s.T, sameHost, append(strings.Fields(line), "--config", filepath.Join(s.dir, "baton.properties"))...)
+}
+
+func TestCheckJudgesTheRunningBaton(t *testing.T) {
+	t.Parallel()
+	newAddressSite(t, false, func(s *addressSite) {
+		text, err := os.ReadFile(filepath.Join(s.dir, "baton.properties"))
+		s.must(err)
+		for _, setting := range config.Settings() {
+			if setting.ClusterWide && strings.Contains(string(text), "\n"+setting.Key+"=") {
+				t.Errorf("config init has copied %s", setting.Key)
+			}
+		}
+		s.beside("check").want(t, 0, "it uses the settings that its files have")
+		if out := s.beside("config check").out; !regexp.MustCompile(`(?m)^num.partitions +7 +brokers`).MatchString(out) {
+			t.Errorf("config check does not show the brokers' num.partitions:\n%s", out)
+		}
+
+		s.file("baton.properties", string(text)+"delete.topic.enable=false\nzookeeper.session.timeout.ms=9000\n")
+		s.beside("check").want(t, 0, "need a reload: delete.topic.enable", "need a restart: zookeeper.", "which agree")
+		s.beside("config reload")
+		r := s.beside("check")
+		if r.want(t, 0, "Baton's file switches it off", "need a restart"); strings.Contains(r.out, "need a reload") {
+			t.Errorf("after the reload:\n%s", r.out)
+		}
+	})
+}
+
+func TestTakeoverRefusesWhatCheckFails(t *testing.T) {
+	t.Parallel()
+	newAddressSite(t, false, func(s *addressSite) {
+		s.beside("handback --yes").want(t, 0)
+		var other int32
+		s.eventually("a broker as the controller", func() error {
+			h := s.status().Holder
+			if h == nil || h.Kind != admin.HolderBroker {
+				return fmt.Errorf("the controller is %v", h)
+			}
+			other = (h.ID + 1) % 3
+			return nil
+		})
+		s.must(s.brokers[other].Crash(simbroker.CrashOptions{})) // its registration stays, as behind a firewall
+		s.beside("check").want(t, 3, "cannot connect")
+		s.beside("takeover --yes").want(t, 3, "`baton check` has 1 failure", fmt.Sprint("broker ", other))
+	})
+}
