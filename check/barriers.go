@@ -1,6 +1,6 @@
 package check
 
-// This file has the one list of the brokers' settings that keep Baton from the controller role. `check`, `takeover` and the campaign use it.
+// This file has the one list of the brokers' settings that keep Baton from the role. `check`, `takeover` and the campaign use it.
 
 import (
 	"cmp"

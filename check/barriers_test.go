@@ -33,9 +33,9 @@ func TestFilesStandForBrokersThatHideTheirSettings(t *testing.T) {
 		return false
 	}
 	stated := []string{config.UncleanKey + "=false", config.MinISRKey + "=2", "delete.topic.enable=true", "auto.create.topics.enable=true",
-		"auto.leader.rebalance.enable=true", "num.partitions=1", "default.replication.factor=3"}
+		"auto.leader.rebalance.enable=true", "num.partitions=1", "default.replication.factor=3", config.ProtocolKey + "=3.9"}
 	if !has(HiddenBarrier) || !has(HiddenBarrier, stated[1:]...) || has(HiddenBarrier, stated...) {
-		t.Error("Baton's file has to state all seven settings, and no more")
+		t.Error("Baton's file has to state all eight settings, and no more")
 	}
 	if has(PolicyBarrier) || !has(PolicyBarrier, config.PolicyKey+"=org.example.Policy") {
 		t.Error("a policy in Baton's files has to be a barrier")

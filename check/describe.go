@@ -103,3 +103,14 @@ func (b *Broker) addDynamic(x kmsg.DescribeConfigsResponseResourceConfig) {
 		}
 	}
 }
+
+// releaseProtocol has the oldest release for each highest version of LeaderAndIsr. The later ones are those of the newest protocols.
+var releaseProtocol = map[int16]string{leaderAndISR24: "2.4", 5: "2.8", 6: "3.2"}
+
+// HighestProtocol returns an inter-broker protocol version that the broker's release has, for a broker that hides its own.
+func (b *Broker) HighestProtocol() config.IBP {
+	if ibp, err := config.ParseIBP(releaseProtocol[b.APIs[apiLeaderAndISR].Max]); err == nil {
+		return ibp
+	}
+	return config.LatestIBP
+}

@@ -15,7 +15,7 @@ func (b *Broker) MayAllowEveryone() bool {
 	return slices.Contains(b.Unshown, config.AllowEveryoneKey) || strings.EqualFold(b.Configs[config.AllowEveryoneKey], "true")
 }
 
-// HasUnrepeatableLogins reports whether clients of a listener can log in with a certificate or a Kerberos ticket, which Baton does not have.
+// HasUnrepeatableLogins reports whether clients of a listener can log in with a certificate or a Kerberos ticket, which Baton lacks.
 func (b *Broker) HasUnrepeatableLogins(listener, protocol string) bool {
 	value := func(key string) string {
 		if v, ok := b.Configs[listenerPrefix(listener)+key]; ok {
@@ -54,12 +54,13 @@ func (e *evaluation) aclsOf(b *Broker) *acl.ACLs {
 // allowEveryone warns of the clients for which neither a broker nor a broker's file tells Baton the value.
 func (e *evaluation) allowEveryone() {
 	c := e.Config
-	if e.ACLs == nil || !e.mayAllowEveryone() || c.BrokersFileStates(config.AllowEveryoneKey) {
+	if e.ACLs == nil || !e.mayAllowEveryone() || c.BrokersFileStates(config.AllowEveryoneKey) ||
+		c.Given(config.AllowEveryoneKey) && !c.AllowEveryoneIfNoACLFound {
 		return
 	}
 	for _, l := range c.Servable() {
 		if slices.ContainsFunc(e.Brokers, func(b Broker) bool { return b.HasUnrepeatableLogins(l.Name, l.Protocol) }) {
-			e.add(Warn, config.AllowEveryoneKey, "set broker.config, and remove the key from Baton's own file; or give these clients ACLs",
+			e.add(Warn, config.AllowEveryoneKey, "set broker.config, and remove the key from Baton's own file; or set it to false for Baton",
 				"the brokers have this setting, and Baton cannot ask them for clients of listener %s with a certificate or with Kerberos: "+
 					"it closes the connection if one of these asks for a resource without ACLs", l.Name)
 		}

@@ -187,7 +187,8 @@ func (e *evaluation) leaveBroker(b Broker, running bool) {
 		}
 	}
 	if b.Migrating() && !running && e.Role.Phase() == zkstore.NotStarted {
-		e.add(Warn, item, "start the KRaft controllers, or remove the setting", "%s=true, but no KRaft controller has run yet", config.MigrationKey)
+		e.add(Warn, item, "start the KRaft controllers, or remove the setting",
+			"%s=true, but no KRaft controller has run yet", config.MigrationKey)
 	}
 	e.leaveWarnings(item, b)
 	if len(e.found) == before {

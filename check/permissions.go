@@ -23,6 +23,7 @@ const (
 func (e *evaluation) access() {
 	for _, bad := range e.BadACLs {
 		e.add(Fail, "ACLs", "correct the znode: until then, only super users may use its resources through Baton", "%s", bad)
+		e.harms(insteadOfWork)
 	}
 	if len(e.UnknownACLs) > 0 {
 		e.add(Warn, "ACLs", "correct these entries; the brokers ignore them, too", "%s", joinFirst(e.UnknownACLs))

@@ -58,6 +58,8 @@ type Answer struct {
 	// Static has the values without the dynamic ones, for the keys that follow the cluster's dynamic default on this broker. Without an
 	// entry, the one in Values counts whatever that default says.
 	Static map[string]string
+	// Earlier has what it has shown before it began to deny the request. Baton's files may be older than that.
+	Earlier map[string]string
 }
 
 // Cluster has the cluster-wide settings that count. Treat it as read-only.
@@ -96,7 +98,7 @@ func (c *Config) Cluster(answers []Answer) *Cluster {
 		byValue, counting, hidden := s.answered(answers)
 		switch {
 		case len(counting) > 0:
-			if hidden && c.Given(s.key) {
+			if hidden && (c.Given(s.key) || !shown && c.States(s.key)) {
 				counting = append(counting, e.Value)
 			}
 			e.Value, e.Origin = slices.MaxFunc(counting, compareCaution), OriginBrokers
@@ -125,6 +127,9 @@ func (s *spec) answered(answers []Answer) (byValue map[string][]int32, counting 
 		value, ok := s.valueIn(a.Values)
 		if !ok {
 			hidden = hidden || a.Values == nil || s.essential // all releases have these, but a proxy may leave out keys
+			if earlier, ok := s.valueIn(a.Earlier); ok {
+				counting = append(counting, earlier)
+			}
 			continue
 		}
 		byValue[value] = append(byValue[value], a.Broker)
@@ -210,6 +215,9 @@ func (c *Config) Unstated() (keys []string) {
 		if s.essential && !c.States(s.key) {
 			keys = append(keys, s.key)
 		}
+	}
+	if !c.States(ProtocolKey) {
+		keys = append(keys, ProtocolKey)
 	}
 	return keys
 }

@@ -77,7 +77,8 @@ var specByKey = func() map[string]*spec {
 }()
 
 func buildSpecs() []spec {
-	all := slices.Concat(zooKeeperSpecs(), listenerSpecs(), clusterSpecs(), ownSpecs(), lossSpecs(), rebalanceSpecs(), securitySpecs(), tlsSpecs(), saslSpecs(), oauthSpecs(),
+	all := slices.Concat(zooKeeperSpecs(), listenerSpecs(), clusterSpecs(), ownSpecs(), lossSpecs(), rebalanceSpecs(), securitySpecs(),
+		tlsSpecs(), saslSpecs(), oauthSpecs(),
 		zooKeeperTLSSpecs(), adminSpecs(), usageSpecs(), repairSpecs(), backupSpecs())
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.key, b.key) })
 	return all

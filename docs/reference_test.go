@@ -274,8 +274,8 @@ rejects ~acks=all~. From 3.7 on, it is under min ISR only while a replica is out
 func snapshotPage(t *testing.T) string {
 	t.Helper()
 	var declarations []ast.Decl
-	for _, name := range []string{"document.go", "job.go", "load.go", "disk_moves.go", "recovery.go", "forecast.go", "quorum.go", "settings.go",
-		"../partition/gaps.go", "../internal/model/job/held_up.go"} {
+	for _, name := range []string{"document.go", "job.go", "load.go", "disk_moves.go", "recovery.go", "forecast.go", "quorum.go",
+		"settings.go", "../partition/gaps.go", "../internal/model/job/held_up.go"} {
 		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", "snapshot", name), nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)

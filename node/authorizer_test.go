@@ -261,7 +261,8 @@ func countAlarms(a *actor, part string) (n int) {
 
 func TestUnreadableACLs(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
+		allowing := map[string]string{check.AuthorizerKey: kafkaAuthorizer, "allow.everyone.if.no.acl.found": "true"}
+		w.startTwo(map[int32]map[string]string{1: allowing, 2: allowing})
 		w.putACL("orders", allowRead("User:alice"))
 		w.putACL("bad", `{"version":2}`)
 		a := w.join(t, a1, Active, ownACLs, "allow.everyone.if.no.acl.found=true")
@@ -312,5 +313,6 @@ func TestRequestsWaitForNewACLs(t *testing.T) {
 }
 
 // statedSettings are all that Baton needs to know of brokers that hide theirs.
-const statedSettings = "unclean.leader.election.enable=true\nauto.leader.rebalance.enable=true\nauto.create.topics.enable=true\n" +
+const statedSettings = "inter.broker.protocol.version=3.9\n" +
+	"unclean.leader.election.enable=true\nauto.leader.rebalance.enable=true\nauto.create.topics.enable=true\n" +
 	"delete.topic.enable=true\nmin.insync.replicas=2\nnum.partitions=4\ndefault.replication.factor=2"

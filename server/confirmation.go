@@ -38,6 +38,7 @@ type BrokerFacts struct {
 type EveryoneInFiles struct {
 	Allows   bool
 	OfBroker bool // that is the value in a broker's own file, and no copy
+	Given    bool // a file has the key
 }
 
 func (f *BrokerFacts) registered(e epoch.Broker) bool {
@@ -125,8 +126,8 @@ func (k *confirmation) decide(now time.Time, f *BrokerFacts, listed, ofBroker bo
 // decideSoon replaces the wait of decide for a claim that most requests do not need, so that a hung broker does not hold up each client.
 // What a broker has denied stays denied until one restarts.
 func (k *confirmation) decideSoon(now time.Time, f *BrokerFacts) (_ outcome, wait time.Duration) {
-	if (k.said == denied || k.said == disputed) && k.newest == f.Newest {
-		return k.said, 0
+	if (k.last == denied || k.last == disputed) && k.newest == f.Newest {
+		return k.last, 0
 	}
 	return unanswered, optionalWait - now.Sub(k.began)
 }

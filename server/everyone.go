@@ -46,7 +46,7 @@ func (c *conn) confirmEveryone(ctx context.Context, acls *acl.ACLs, ofBroker boo
 			holds:    func(resp kmsg.Response, err error) (bool, error) { return allowsUnprotected(r, resp, err) }}, ofBroker)
 	case listed:
 		return confirmed
-	case files.OfBroker:
+	case files.OfBroker, files.Given && !files.Allows:
 		return denied
 	}
 	return unanswered

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/config"
+	"baton/internal/testkit/testcluster"
 	"baton/simbroker"
 )
 
@@ -209,17 +210,29 @@ var (
 		"controller.broker.principals=" + config.Anonymous}
 )
 
+func hidesSettings(a simbroker.Access) bool {
+	return a.Operation != kmsg.ACLOperationDescribeConfigs || a.Name != ""
+}
+
 func TestHiddenSettings(t *testing.T) {
-	hides := func(a simbroker.Access) bool { return a.Operation != kmsg.ACLOperationDescribeConfigs || a.Name != "" }
 	whileFollowing(t, brokersWithoutACLs, batonsWithoutACLs, func(f *following) {
 		c := f.advised()
-		f.authorize(hides, brokersWithoutACLs, 1, 2, 3, spare)
-		if c.says(f.baton, "Allow Baton DescribeConfigs"); f.role(f.baton) != "active" {
-			f.t.Error("a denial has ended the role")
+		f.authorize(hidesSettings, brokersWithoutACLs, 1, 2, 3, spare)
+		if c.says(f.baton, "Allow Baton DescribeConfigs"); f.role(f.baton) != "active" || !f.deletes() {
+			f.t.Error("a denial has ended the role, or stops its work")
 		}
 		if f.must(f.baton.stop()); f.within(time.Minute, f.batonOwnsController) {
 			f.t.Fatal("the standby has claimed the role without the settings")
 		}
+		f.must(f.standby.stop())
+
+		c.crash(1, 2, 3, spare)
+		f.baton = f.start(batonsWithoutACLs...)
+		f.awaitRole("the role, while no broker is registered", f.batonOwnsController)
+		c.run(1, 2, 3, spare)
+		f.await("the end of a term without the settings", func() bool { return !f.batonOwnsController() })
+		f.must(f.baton.stop())
+
 		file := f.t.TempDir() + "/server.properties"
 		f.must(os.WriteFile(file, []byte(deleteKey+"=false\n"), 0o600))
 		f.file = "broker.config=" + file + "\n"
@@ -227,6 +240,58 @@ func TestHiddenSettings(t *testing.T) {
 		f.awaitRole("the role", f.batonOwnsController)
 		if cause, _ := c.awaitCause(f.baton, true, time.Minute); !strings.Contains(cause.Title, "its files count") || f.deletes() {
 			f.t.Errorf("the broker's file should count: %s", cause.Title)
+		}
+	})
+}
+
+func TestDenialRevivesNoOutdatedCopy(t *testing.T) {
+	whileFollowing(t, brokersWithoutACLs, append([]string{config.UncleanKey + "=true"}, batonsWithoutACLs...), func(f *following) {
+		if f.authorize(hidesSettings, brokersWithoutACLs, 1, 2, 3, spare); f.electsUncleanly() {
+			f.t.Error("Baton has elected uncleanly, although each broker has shown it false")
+		}
+	})
+}
+
+// The broker's file leaves out inter.broker.protocol.version, so that is its release.
+func TestHiddenProtocolIsAtMostTheRelease(t *testing.T) {
+	inCluster(t, noSetup, false, func(c *cluster) {
+		f := &following{topics: &topics{cluster: c}}
+		for id := range c.brokers {
+			f.advised().rebuild(id, func(o *simbroker.Options) {
+				o.Release, o.Allows, o.Configs = "2.4.1", hidesSettings, brokersWithoutACLs
+			})
+		}
+		file := c.t.TempDir() + "/server.properties"
+		f.must(os.WriteFile(file, nil, 0o600))
+		f.file = "broker.config=" + file + "\n"
+		f.baton = c.start(batonsWithoutACLs...)
+		f.await("the role", c.active)
+		f.ask(createRequest("t", [][]int32{{1, 2}}))
+		if f.awaitState(`"leader"`, "t"); f.topicID() != "" {
+			f.t.Errorf("brokers of Kafka 2.4 know no topic ids: %s", f.get(topicPath))
+		}
+	})
+}
+
+// One replica has acknowledged a record alone, and loses its disk after min.insync.replicas was raised. No Baton that runs then has seen
+// the old value.
+func TestRaisedMinimumProvesNoCopiesOfOlderRecords(t *testing.T) {
+	whileFollowing(t, nil, nil, func(f *following) {
+		topic := f.newTopic(1, 2)
+		f.produce(topic, 0, "on both")
+		f.advised().shutDown(2)
+		f.produce(topic, 0, "only on broker 1")
+		time.Sleep(30 * time.Second)
+		f.advised().crash(1)
+		f.edit(config.MinISRKey, "2", 2)
+		f.advised().run(2)
+		f.roll(config.MinISRKey, "2", 3, spare)
+		f.failOver()
+		f.failOver()
+		o := f.brokerOptions(1, 4*time.Second)
+		o.MinISR = 2
+		if f.brokers[1] = testcluster.StartBroker(f.t, o); f.leads(2, topic, 15*time.Minute) {
+			f.t.Error("a replica without the acknowledged record leads, and no operator has agreed")
 		}
 	})
 }

@@ -52,3 +52,12 @@ func TestReleaseOfInvalidVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestBrokersDefaultsCountFromKafka36On(t *testing.T) {
+	for release, rejected := range map[Release]bool{{2, 4}: false, {3, 5}: false, {3, 6}: true} {
+		inherited := Inherited{Release: release, Configs: map[string]string{"max.compaction.lag.ms": "5"}}
+		if err := Validate(configs("min.compaction.lag.ms", "10"), inherited); err != nil != rejected {
+			t.Errorf("%v: %v", release, err)
+		}
+	}
+}

@@ -189,7 +189,7 @@ func checkCombinations(configs map[string]*string, inherited Inherited) *Error {
 		if v := configs[name]; v != nil {
 			return javastring.Trim(*v)
 		}
-		if v, ok := inherited.Configs[name]; ok {
+		if v, ok := inherited.Configs[name]; ok && !inherited.Release.before(Release{3, 6}) { // older ones use Kafka's defaults
 			return v
 		}
 		d, _ := Lookup(name)

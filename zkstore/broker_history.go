@@ -21,6 +21,8 @@ type brokerHistoryJSON struct {
 	Removed         []removedReplicaJSON  `json:"removed,omitempty"`
 	Deletions       []pendingDeletionJSON `json:"deletions,omitempty"`
 	JobFromBackup   bool                  `json:"job_from_backup,omitempty"`
+	MinISR          int32                 `json:"min_isr,omitempty"`
+	MinISRMS        int64                 `json:"min_isr_ms,omitempty"`
 	// The other keys exist only while partitions wait for a comparison of their logs. Earlier releases ignore them.
 	LossMS      int64                 `json:"loss_ms,omitempty"`
 	InDoubt     bool                  `json:"in_doubt,omitempty"`
@@ -95,7 +97,8 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 		return out
 	}
 	out := brokerHistoryJSON{Version: 1, ControllerEpoch: int32(h.ControllerEpoch), SeenMS: int64(h.Seen), Offline: list(h.Offline),
-		Registered: list(h.Registered), Unknown: h.Unknown, LossMS: int64(h.LossFor), InDoubt: h.InDoubt, JobFromBackup: h.JobFromBackup}
+		Registered: list(h.Registered), Unknown: h.Unknown, LossMS: int64(h.LossFor), InDoubt: h.InDoubt, JobFromBackup: h.JobFromBackup,
+		MinISR: h.MinISR, MinISRMS: int64(h.MinISRFor)}
 	for _, b := range h.Compared {
 		out.Compared = append(out.Compared, comparedBrokerJSON(b))
 	}
@@ -127,7 +130,8 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 	}
 	out := &planner.BrokerHistory{ControllerEpoch: epoch.Controller(in.ControllerEpoch), Seen: planner.Millis(in.SeenMS), Unknown: in.Unknown}
 	out.LossFor, out.InDoubt, out.JobFromBackup = planner.Millis(in.LossMS), in.InDoubt, in.JobFromBackup
-	bad := in.SeenMS < 0 || in.LossMS < 0
+	out.MinISR, out.MinISRFor = in.MinISR, planner.Millis(in.MinISRMS)
+	bad := in.SeenMS < 0 || in.LossMS < 0 || in.MinISR < 0 || in.MinISRMS < 0
 	for _, b := range in.Compared {
 		bad = bad || b.ID < 0 || min(b.Awaited, b.Acknowledged, b.Known) < -1
 		out.Compared = append(out.Compared, planner.ComparedBroker(b))

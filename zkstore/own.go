@@ -100,8 +100,8 @@ var ownZnodes = []OwnZnode{
 		Content: "each forgotten broker, with its logs and the losses that the operator has accepted",
 		Effect:  "`forget-broker` fails for that broker, and it is not forgotten after a failover"},
 	{Path: pathBrokers, check: checkBy(decodeBrokerHistory),
-		Content: "since when brokers are offline, how long elections have waited for them, which replicas are incomplete, " +
-			"and which removed ones are not deleted yet",
+		Content: "since when brokers are offline, how long elections have waited for them, since when `min.insync.replicas` has " +
+			"applied, which replicas are incomplete, and which removed ones are not deleted yet",
 		Effect: "after a failure of all brokers, partitions may wait for brokers that have been offline for long; " +
 			"logs of removed replicas may stay"},
 	{Path: pathRegistrations, check: checkBy(decodeRegistrations),

@@ -136,24 +136,32 @@ func (s *addressSite) settings() string {
 	return s.file("baton.properties", strings.NewReplacer("<host>:9290", "127.0.0.1:0", "<path>", s.jaas).Replace(r.out))
 }
 
-// startPartitions lets a Baton with the file of `config init` lead until the brokers have their replicas, and underBaton have run.
-func (s *addressSite) startPartitions(underBaton ...func(*addressSite)) {
+// runBaton runs a Baton with the file of `config init`, until stop is called.
+func (s *addressSite) runBaton(mode string) (stop func()) {
 	s.Helper()
 	file := s.settings()
-	ctx, stop := context.WithCancel(s.Context())
-	defer stop()
+	ctx, cancel := context.WithCancel(s.Context())
 	var log strings.Builder
 	a := &app{out: io.Discard, errs: &log, environ: []string{"TMPDIR=" + s.dir}}
 	withConnections(a)
-	ended := make(chan int, 1)
+	ended := make(chan struct{})
 	go func() {
-		ended <- a.main(ctx, []string{"run", "--config", file, "--set", "controller.mode=active", "--set", "admin.listener=",
+		defer close(ended)
+		a.main(ctx, []string{"run", "--config", file, "--set", "controller.mode=" + mode, "--set", "admin.listener=",
 			"--set", "log.level=error", "--set", "backup.dir=" + s.dir})
-	}()
-	s.eventually("replicas", func() error {
-		if len(ended) > 0 {
-			s.Fatalf("Baton has ended: %s", &log)
+		if ctx.Err() == nil {
+			s.Errorf("Baton has ended: %s", &log)
 		}
+	}()
+	return func() { cancel(); <-ended }
+}
+
+// startPartitions lets a Baton with the file of `config init` lead until the brokers have their replicas, and underBaton have run.
+func (s *addressSite) startPartitions(underBaton ...func(*addressSite)) {
+	s.Helper()
+	stop := s.runBaton("active")
+	defer stop()
+	s.eventually("replicas", func() error {
 		for i, want := range []int{12, 3, 3} {
 			if k, _ := s.brokers[i].Knowledge(); len(k.Logs) != want || len(k.Live) < 3 {
 				return fmt.Errorf("broker %d has %d logs, and knows the brokers %v", i, len(k.Logs), k.Live)
@@ -166,7 +174,6 @@ func (s *addressSite) startPartitions(underBaton ...func(*addressSite)) {
 		run(s)
 	}
 	stop()
-	<-ended
 	s.eventually("broker as the controller", func() error {
 		if st := s.status(); st.Holder == nil || st.Holder.Kind != admin.HolderBroker {
 			return fmt.Errorf("the controller is %v", st.Holder)
@@ -228,7 +235,7 @@ func (s *addressSite) everyCommandAnswers() {
 	if n := s.writes.Load() - before; n > 0 {
 		s.Errorf("the commands have written to ZooKeeper %d times", n)
 	}
-	s.command("check --config", s.settings()).want(s.T, 0, " 0 failures", "Baton takes the cluster-wide settings from the brokers, which agree")
+	s.command("check --config", s.settings()).want(s.T, 0, " 0 failures", "settings from the brokers, which agree")
 }
 
 // watchShowsTraffic: the second look knows the sizes of the first one.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -8,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"baton/admin"
 	"baton/config"
 	"baton/simbroker"
 )
@@ -47,19 +47,16 @@ func TestCheckJudgesTheRunningBaton(t *testing.T) {
 
 func TestTakeoverRefusesWhatCheckFails(t *testing.T) {
 	t.Parallel()
-	newAddressSite(t, false, func(s *addressSite) {
-		s.beside("handback --yes").want(t, 0)
-		var other int32
-		s.eventually("a broker as the controller", func() error {
-			h := s.status().Holder
-			if h == nil || h.Kind != admin.HolderBroker {
-				return fmt.Errorf("the controller is %v", h)
-			}
-			other = (h.ID + 1) % 3
-			return nil
-		})
-		s.must(s.brokers[other].Crash(simbroker.CrashOptions{})) // its registration stays, as behind a firewall
-		s.beside("check").want(t, 3, "cannot connect")
-		s.beside("takeover --yes").want(t, 3, "`baton check` has 1 failure", fmt.Sprint("broker ", other))
+	s := newAddressSite(t, false)
+	other := (s.status().Holder.ID + 1) % 3
+	defer s.runBaton("observe")()
+	s.eventually("a Baton that watches", func() error {
+		if r := s.beside("check"); !strings.Contains(r.out, "it uses the settings that its files have") {
+			return errors.New(r.out)
+		}
+		return nil
 	})
+	s.must(s.brokers[other].Crash(simbroker.CrashOptions{})) // its registration stays, as behind a firewall
+	s.beside("check").want(t, 3, "cannot connect")
+	s.beside("takeover --yes").want(t, 3, "`baton check` has 1 failure", fmt.Sprint("broker ", other))
 }

@@ -142,8 +142,9 @@ func (e *electionScript) electInZooKeeper(topic string) {
 
 // rebalancing switches the auto leader rebalance on. A Baton reads the file of broker 1 as its own, so that takes a new one.
 func (s *story) rebalancing(before *batonproc.Baton) *batonproc.Baton {
+	on := map[string]string{"auto.leader.rebalance.enable": "true", "leader.imbalance.check.interval.seconds": "1"}
 	for _, broker := range s.cluster.Brokers {
-		s.must(broker.RestartWith(s.ctx, map[string]string{"auto.leader.rebalance.enable": "true", "leader.imbalance.check.interval.seconds": "1"}))
+		s.must(broker.RestartWith(s.ctx, on))
 		s.must(s.cluster.WaitISRFull(s.ctx, "home-baton", "home-stock"))
 	}
 	b := s.baton(batonproc.Options{ID: before.ID() + 1, Mode: batonproc.Standby})

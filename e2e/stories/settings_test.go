@@ -122,7 +122,7 @@ func (s *story) clientResults(controller string) (results []string) {
 				ThrottleMillis
 			return throttled > 0, nil
 		})
-		note("the first throttled topic, and whether it waits for 3 s at most", fmt.Sprint(tries, throttled <= 3000))
+		note("it waits for 3 s at most, and not for 7 s as with the default window", throttled <= 3000)
 	}
 	s.outdatedReplicaLeads("unclean")
 	return results

@@ -26,7 +26,8 @@ func (f *Facts) settingsCauses(run *restart.Progress) (out []Cause) {
 		return out
 	}
 	rolling := f.mayBeRolling(run)
-	lasting := slices.DeleteFunc(slices.Clone(f.Cluster.Static.Differences), func(d snapshot.SettingDifference) bool { return rolling && !d.ByFile() })
+	lasting := slices.DeleteFunc(slices.Clone(f.Cluster.Static.Differences),
+		func(d snapshot.SettingDifference) bool { return rolling && !d.ByFile() })
 	if len(lasting) == 0 {
 		return out
 	}
@@ -51,20 +52,16 @@ func (f *Facts) mayBeRolling(run *restart.Progress) bool {
 // HiddenSettings says that the registered brokers deny a running Baton their settings.
 type HiddenSettings struct {
 	FilesCount bool // Baton's files state them
-	Active     bool
 }
 
 func (h *HiddenSettings) cause() Cause {
 	c := Cause{Kind: "settings", Impact: Unnoticed, Title: "Baton may not read the brokers' settings, so its files count",
 		Details: []string{"The brokers deny Baton DescribeConfigs on the cluster, so it misses each change that its files lack."},
 		Steps:   step("Allow Baton DescribeConfigs on the cluster", "This command shows how", phrase.Command("check"))}
-	if h.Active && !h.FilesCount {
-		c.Impact = Limited
-	}
 	if !h.FilesCount {
 		c.Title = "Baton may not read the brokers' settings, and its files do not state them"
-		c.Details = []string{"The brokers deny Baton DescribeConfigs on the cluster. It does not claim the role. While it has it, " +
-			"new topics, deletions and unclean elections wait."}
+		c.Details = []string{"The brokers deny Baton DescribeConfigs on the cluster. It does not claim the role. If it has the role, " +
+			"it keeps to what the brokers have shown before."}
 	}
 	return c
 }

@@ -249,7 +249,8 @@ func TestSlowShutdown(t *testing.T) {
 
 func TestUncleanElectionsOfTheBrokersFiles(t *testing.T) {
 	s := newScript(1, 1).ends(1).decides(2, 2)
-	if got := brief(Summarize(play(&Watcher{unclean: uncleanSince{Unclean: Unclean{Allowed: true}}}, s.changes, time.Minute), Query{})); got != "unclean election: 1 same" {
+	allowing := &Watcher{unclean: uncleanSince{Unclean: Unclean{Allowed: true}}}
+	if got := brief(Summarize(play(allowing, s.changes, time.Minute), Query{})); got != "unclean election: 1 same" {
 		t.Error(got)
 	}
 }

@@ -73,7 +73,8 @@ type watch struct {
 func (w *Watcher) Add(c observed.Change) {
 	if c.Began {
 		w.Add(observed.Change{At: c.At, Ended: observed.Disconnected})
-		w.watches = append(w.watches, &watch{judge: newJudge(c.At, &w.unclean), Record: Record{Baton: w.Baton, Began: c.At.UTC()}, recorded: c.At})
+		w.watches = append(w.watches, &watch{judge: newJudge(c.At, &w.unclean), Record: Record{Baton: w.Baton, Began: c.At.UTC()},
+			recorded: c.At})
 		return
 	}
 	switch now := w.current(); {

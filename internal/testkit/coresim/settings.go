@@ -12,8 +12,7 @@ import (
 
 // withSettings lets the brokers' settings change, and the Batons wait for the answer of each registration.
 func (s *sim) withSettings() {
-	const longAgo = 1 << 40
-	s.p.settings.Answers = &planner.Answers{LowestMinISR: s.p.settings.MinISR, RaisedAgo: longAgo}
+	s.p.settings.Answers = &planner.Answers{LowestMinISR: s.p.settings.MinISR}
 	s.addFaults((*sim).changeSettings, (*sim).bounceBroker)
 	s.reportSettings(map[*baton]toldSettings{})
 }
@@ -38,7 +37,7 @@ func (s *sim) changeSettings() {
 func (s *sim) reportSettings(told map[*baton]toldSettings) {
 	s.after(s.r.between(20, 600), func() {
 		before := s.p.settings.Answers
-		next := &planner.Answers{Epochs: map[int32]epoch.Broker{}, LowestMinISR: before.LowestMinISR, RaisedAgo: before.RaisedAgo}
+		next := &planner.Answers{Epochs: map[int32]epoch.Broker{}, LowestMinISR: before.LowestMinISR}
 		for _, id := range ordered.Keys(s.zk.brokers) {
 			if e := epoch.Broker(s.zk.brokers[id].czxid); before.Epochs[id] == e || s.healed || s.r.chance(70) {
 				next.Epochs[id] = e

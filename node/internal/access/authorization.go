@@ -156,7 +156,7 @@ func (a *Access) Refresh() {
 	c := a.Env.Config()
 	kind, problem := a.Brokers.Authorizer(c)
 	before, own := a.authorization.Load(), a.ownPrincipals(c)
-	everyone := c.AllowEveryoneIfNoACLFound || a.Brokers.Logins().MayAllowEveryone
+	everyone := a.Brokers.Logins().MayAllowEveryone
 	if before != nil && slices.Equal(before.own, own) && before.kind == kind && before.problem == problem && before.read == a.acls.now &&
 		before.config == c && before.everyone == everyone {
 		return

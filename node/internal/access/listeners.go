@@ -45,7 +45,7 @@ func (a *Access) BrokerFacts(listener string) server.BrokerFacts {
 	return server.BrokerFacts{Registered: known.Registered, First: known.First, Newest: known.Newest,
 		Users: known.Config.ListenerSecurity(listener).SASL.Users, Retired: known.Retired[listener],
 		NeedsCertificate: known.NeedsCertificate[listener], Unserved: !known.Served[listener], OtherUsers: known.AllOtherUsers[listener],
-		Everyone: server.EveryoneInFiles{Allows: known.Config.AllowEveryoneIfNoACLFound,
+		Everyone: server.EveryoneInFiles{Allows: known.Config.AllowEveryoneIfNoACLFound, Given: known.Config.Given(config.AllowEveryoneKey),
 			OfBroker: known.Config.BrokersFileStates(config.AllowEveryoneKey)},
 		OtherBuilder: known.ByListener[listener].Builder != "", OtherAuthorizer: a.authorization.Load().kind == config.OtherAuthorizer}
 }

@@ -7,7 +7,6 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"time"
 
 	"baton/config"
 	"baton/epoch"
@@ -18,14 +17,13 @@ type Settings struct {
 	*config.Cluster
 	Config  *config.Config
 	Answers []config.Answer // by broker id
-	// Known: a registered broker has shown them, or Baton's files stand for brokers that hide them.
+	// Known: a registered broker has shown them, or Baton's files or earlier answers stand for brokers that hide them.
 	Known bool
 
 	answered map[int32]epoch.Broker
 	// maxRequestBytes is the lowest socket.request.max.bytes of the brokers and Baton.
 	maxRequestBytes int
 	lowestMinISR    int
-	minISRRaised    time.Time
 }
 
 // Settings returns the cluster-wide settings.
@@ -48,7 +46,7 @@ func (t *table) collectAnswers() {
 		switch s := t.all[r.ID].settings; {
 		case s == nil:
 		case s.Denied:
-			all = append(all, config.Answer{Broker: r.ID})
+			all = append(all, config.Answer{Broker: r.ID, Earlier: s.Configs})
 		default:
 			all = append(all, s.Answer())
 		}
@@ -65,7 +63,7 @@ func (t *table) settings(c *config.Config) *Settings {
 	}
 	s := &Settings{Cluster: c.Cluster(t.answers), Config: c, Answers: t.answers, answered: map[int32]epoch.Broker{},
 		maxRequestBytes: c.SocketRequestMaxBytes}
-	deniedCounts := len(c.Unstated()) == 0 || !t.deniedByAll()
+	deniedCounts := len(c.Unstated()) == 0 || t.everShown()
 	for r := range t.registrations {
 		if r.shown || r.denied && deniedCounts {
 			s.answered[r.ID] = r.Epoch
@@ -75,25 +73,23 @@ func (t *table) settings(c *config.Config) *Settings {
 		}
 	}
 	s.Known = len(s.answered) > 0
-	s.lowestMinISR, s.minISRRaised = t.lowestMinISR(c)
+	s.lowestMinISR = t.lowestMinISR(c)
 	t.inForce = s
 	return s
 }
 
-// lowestMinISR returns how many copies every broker requires of a record, 0 if that is unknown, and since when. A broker with a lower value
-// may have acknowledged records until it went offline.
-func (t *table) lowestMinISR(c *config.Config) (lowest int, since time.Time) {
+// lowestMinISR returns how many copies every broker requires of a record, 0 if that is unknown.
+func (t *table) lowestMinISR(c *config.Config) (lowest int) {
 	for i, a := range t.answers {
 		n, _ := strconv.Atoi(cmp.Or(a.Values[config.MinISRKey], c.Value(config.MinISRKey)))
 		if i == 0 || n < lowest {
 			lowest = n
 		}
 	}
-	since = t.minISRRaised
-	for _, b := range t.all {
-		if b.settings != nil && b.settings.Configs != nil && b.settings.number(config.MinISRKey) < lowest && b.offline.After(since) {
-			since = b.offline
-		}
-	}
-	return lowest, since
+	return lowest
+}
+
+// everShown reports whether a registered broker has shown its settings, now or before it began to deny them.
+func (t *table) everShown() bool {
+	return slices.ContainsFunc(t.answers, func(a config.Answer) bool { return a.Values != nil || a.Earlier != nil })
 }

@@ -1,8 +1,6 @@
 package brokers
 
 import (
-	"time"
-
 	"baton/config"
 	"baton/internal/model/waits"
 	"baton/internal/report/facts"
@@ -27,8 +25,7 @@ func (s *Settings) ForPlanner(p Protocols) planner.Settings {
 	c, protocol := s.Config, p.Cluster
 	release, _ := topicconfig.ReleaseOf(p.Brokers.String()) // the text of a protocol version is valid
 	return facts.WithCluster(planner.Settings{
-		Answers: &planner.Answers{Epochs: s.answered, LowestMinISR: int32(s.lowestMinISR),
-			RaisedAgo: planner.Millis(time.Since(s.minISRRaised).Milliseconds())},
+		Answers:         &planner.Answers{Epochs: s.answered, LowestMinISR: int32(s.lowestMinISR)},
 		Inherited:       topicconfig.Inherited{Release: release},
 		TopicIDs:        protocol.TopicIDs(),
 		ReusesOldLogs:   protocol.ReusesOldLogs(),

@@ -65,6 +65,7 @@ type Facts struct {
 	// IDInUse says so if a broker is registered with the id of this Baton, and is "" otherwise.
 	IDInUse string
 	Unasked bool // a registered broker has not been asked for its settings yet
+	Shown   bool // one has shown them, now or earlier
 }
 
 // Facts returns what the brokers mean for a claim now. principal is Baton's own one, which the remedy of a barrier may name.
@@ -73,7 +74,7 @@ func (r *Registry) Facts(principal string) Facts {
 	defer r.mu.Unlock()
 	reported := r.table.reported(time.Now())
 	reported.Principal = principal
-	f := Facts{Barriers: reported.Barriers(r.Env.Config()), Unasked: r.table.unasked()}
+	f := Facts{Barriers: reported.Barriers(r.Env.Config()), Unasked: r.table.unasked(), Shown: r.table.everShown()}
 	if b := r.table.all[r.Env.ID()]; b != nil && b.registration != nil {
 		f.IDInUse = fmt.Sprintf("a broker is registered with the id of this Baton, %d: change one of the two ids", r.Env.ID())
 	}

@@ -38,7 +38,8 @@ func (r *restarts) note(registered []cluster.Broker) {
 // serves reports whether a broker has a listener of Baton. One that registers PLAINTEXT may have a proxy for TLS.
 func serves(b cluster.Broker, l config.Listener) bool {
 	e, ok := b.Endpoint(l.Name)
-	return listens(b, l) || ok && cluster.ProtocolName(e.Protocol) == config.Plaintext && (l.Protocol == config.SSL || l.Protocol == config.SASLSSL)
+	return listens(b, l) || ok && cluster.ProtocolName(e.Protocol) == config.Plaintext &&
+		(l.Protocol == config.SSL || l.Protocol == config.SASLSSL)
 }
 
 func listens(b cluster.Broker, l config.Listener) bool {

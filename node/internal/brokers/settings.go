@@ -35,14 +35,20 @@ func (t *table) authorizer(now time.Time, c *config.Config) (kind config.Authori
 	return c.AuthorizerKind(), ""
 }
 
-// lowest returns the lowest inter-broker protocol version of the brokers; ok is false if none is known.
-func (t *table) lowest(now time.Time) (ibp config.IBP, ok bool) {
+// lowest returns the lowest inter-broker protocol version of the brokers. That of Baton's files stands for brokers that hide theirs.
+func (t *table) lowest(now time.Time, inFiles config.IBP) config.IBP {
+	var all []config.IBP
 	for _, s := range t.counting(now) {
-		if s.protocol != nil && (!ok || *s.protocol < ibp) {
-			ibp, ok = *s.protocol, true
+		if s.protocol != nil {
+			all = append(all, *s.protocol)
+		} else if s.Denied {
+			all = append(all, min(inFiles, s.HighestProtocol()))
 		}
 	}
-	return ibp, ok
+	if len(all) == 0 {
+		return inFiles
+	}
+	return slices.Min(all)
 }
 
 // loginsAge is how long a comparison with the brokers is used, unless one of them reports its settings. The settings of an offline broker
@@ -99,5 +105,5 @@ func (t *table) mayAllowEveryone(c *config.Config) bool {
 			}
 		}
 	}
-	return !shown && !c.BrokersFileStates(config.AllowEveryoneKey)
+	return !shown && (c.AllowEveryoneIfNoACLFound || !c.BrokersFileStates(config.AllowEveryoneKey))
 }

@@ -30,8 +30,6 @@ type table struct {
 	inForce  *Settings // nil: it has to be made again
 	// answers are the last ones of registered brokers. They stay while none has any.
 	answers []config.Answer
-	// minISRRaised is when a broker has last reported a higher min.insync.replicas than before.
-	minISRRaised time.Time
 }
 
 // broker is what is known of one broker id. It is kept while the broker is offline; see dropDeparted.
@@ -125,7 +123,7 @@ func (t *table) due() (ask []cluster.Broker) {
 }
 
 // learn stores the reply of a registration, or that there is none. It returns false if the registration has ended.
-func (t *table) learn(reply check.Broker, now time.Time) (current bool) {
+func (t *table) learn(reply check.Broker) (current bool) {
 	r := t.current(reply.Broker)
 	if r == nil {
 		return false
@@ -145,9 +143,6 @@ func (t *table) learn(reply check.Broker, now time.Time) (current bool) {
 	}
 	if ms := s.number("zookeeper.session.timeout.ms"); ms > 0 {
 		s.session = time.Duration(ms) * time.Millisecond
-	}
-	if b.settings != nil && s.number(config.MinISRKey) > b.settings.number(config.MinISRKey) {
-		t.minISRRaised = now
 	}
 	b.settings, t.logins, t.inForce = &s, Logins{}, nil
 	t.collectAnswers()

@@ -20,7 +20,7 @@ func ibp(t *testing.T, s string) config.IBP {
 
 // answers stores the results of DescribeConfigs for registered brokers.
 func answers(f *table, b cluster.Broker, configs map[string]string) bool {
-	return f.learn(check.Broker{Broker: b, Addr: "b:1", Configs: configs}, time.Now())
+	return f.learn(check.Broker{Broker: b, Addr: "b:1", Configs: configs})
 }
 
 func TestTheOldestBrokerDecides(t *testing.T) {
@@ -29,7 +29,7 @@ func TestTheOldestBrokerDecides(t *testing.T) {
 	now := time.Now()
 	expect := func(when, want string) {
 		t.Helper()
-		if got, ok := f.lowest(now); !ok || got != ibp(t, want) {
+		if got := f.lowest(now, config.LatestIBP); got != ibp(t, want) {
 			t.Errorf("%s: %v, want %s", when, got, want)
 		}
 	}
@@ -37,7 +37,7 @@ func TestTheOldestBrokerDecides(t *testing.T) {
 	if f.update([]cluster.Broker{one, two}, "", now); len(f.due()) != 2 || !f.unasked() {
 		t.Fatal("both are asked")
 	}
-	if _, ok := f.lowest(now); ok {
+	if f.lowest(now, 0) != 0 {
 		t.Error("no broker has replied")
 	}
 	answers(&f, one, map[string]string{key: "2.8"})

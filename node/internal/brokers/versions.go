@@ -51,9 +51,6 @@ func (r *Registry) Protocols() Protocols {
 	c := r.Env.Config()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	lowest, ok := r.table.lowest(time.Now())
-	if !ok {
-		lowest = c.InterBrokerProtocol
-	}
+	lowest := r.table.lowest(time.Now(), c.InterBrokerProtocol)
 	return Protocols{Brokers: lowest, Cluster: c.Protocol(lowest)}
 }

@@ -63,9 +63,9 @@ var appliedAfter = []time.Duration{100 * time.Millisecond, 400 * time.Millisecon
 // WatchDynamic asks the brokers for their settings again whenever ZooKeeper has other dynamic values of cluster-wide ones, until the
 // session or ctx ends.
 func (r *Registry) WatchDynamic(ctx context.Context, s session.Session) {
-	stop := func() {}
+	stop, followed := func() {}, func(key string) bool { return config.IsClusterWide(key) || key == config.PlacementKey }
 	for {
-		err := s.WatchBrokerConfigs(ctx, config.IsClusterWide, func(dynamic map[string]string) {
+		err := s.WatchBrokerConfigs(ctx, followed, func(dynamic map[string]string) {
 			r.mu.Lock()
 			same := maps.Equal(r.dynamic, dynamic)
 			r.dynamic = dynamic
@@ -175,7 +175,7 @@ func (r *Registry) awaitAccepted(ctx context.Context, b cluster.Broker, after ti
 // learn stores the reply of a broker. It returns false if the registration has ended.
 func (r *Registry) learn(reply check.Broker) (current bool) {
 	r.mu.Lock()
-	current = r.table.learn(reply, time.Now())
+	current = r.table.learn(reply)
 	r.mu.Unlock()
 	if current && reply.APIs != nil {
 		keys := make(map[int16][2]int16, len(reply.APIs))

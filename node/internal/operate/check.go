@@ -43,8 +43,8 @@ func (c *Commands) Checked(ctx context.Context) (out admin.Checked, _ error) {
 	}
 	files, err := c.Load()
 	if err != nil {
-		out.Findings = append(out.Findings, admin.Finding{Level: string(check.Warn), Item: "running Baton", Fix: "correct them before it restarts",
-			Detail: "it could not read its files again: " + err.Error()})
+		out.Findings = append(out.Findings, admin.Finding{Level: string(check.Warn), Item: "running Baton",
+			Detail: "it could not read its files again: " + err.Error(), Fix: "correct them before it restarts"})
 		return out, nil
 	}
 	reloadable, others := c.Env.Config().Reloadable(files)

@@ -220,7 +220,7 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 		r.addWatchedFacts(f)
 	}
 	if s := r.Brokers.Settings(); s.Denied {
-		f.HiddenSettings = &problems.HiddenSettings{FilesCount: len(s.Config.Unstated()) == 0, Active: now.Active}
+		f.HiddenSettings = &problems.HiddenSettings{FilesCount: len(s.Config.Unstated()) == 0}
 	}
 	if now.Active {
 		f.Barred = r.Barred()

@@ -29,23 +29,23 @@ func (c *Campaign) WhyNoClaim(v zkstore.RoleView) string {
 func (c *Campaign) whyBrokersForbid(st State, f brokers.Facts) string {
 	barriers := f.Barriers
 	if st.Active || session.BatonIsActive(st.View) && st.View.Controller.BrokerID == c.Env.ID() {
-		barriers = endingTerm(barriers)
+		barriers = endingTerm(f)
 	}
 	_, failure := c.Access.AwaitsACLs()
 	return cmp.Or(f.IDInUse, describe(barriers), failure)
 }
 
 // Barred returns the barriers for which the active controller gives up the role, "" if there are none. Any goroutine may call it.
-func (c *Campaign) Barred() string { return describe(endingTerm(c.brokerFacts().Barriers)) }
+func (c *Campaign) Barred() string { return describe(endingTerm(c.brokerFacts())) }
 
 func describe(all []check.Barrier) string {
 	return strings.Join(phrase.Each(all, check.Barrier.String), "; ")
 }
 
-// endingTerm returns the barriers for which the active controller gives up the role. A denial is none of them: an authorizer also denies
-// while it fails, and a cluster is often set up with the ACLs of brokers only, and those of Baton follow.
-func endingTerm(all []check.Barrier) []check.Barrier {
-	return slices.DeleteFunc(slices.Clone(all), func(b check.Barrier) bool { return b.Kind == check.HiddenBarrier })
+// endingTerm returns the barriers for which the active controller gives up the role. Brokers that begin to hide their settings are none of
+// them, because an authorizer also denies while it fails. What they have shown before counts then.
+func endingTerm(f brokers.Facts) []check.Barrier {
+	return slices.DeleteFunc(slices.Clone(f.Barriers), func(b check.Barrier) bool { return b.Kind == check.HiddenBarrier && f.Shown })
 }
 
 // statsTime limits how long the campaign waits for the event loop.
@@ -54,7 +54,7 @@ const statsTime = time.Second
 // finishesElections reports whether the active controller keeps the role in spite of a barrier, because Kafka's controller would elect
 // leaders without comparing logs. That is of no use if Baton cannot authorize the requests of brokers.
 func (c *Campaign) finishesElections(ctx context.Context, f brokers.Facts, now time.Time) bool {
-	barriers := endingTerm(f.Barriers)
+	barriers := endingTerm(f)
 	if len(barriers) == 0 {
 		c.barredAt = time.Time{}
 		return false

@@ -13,7 +13,9 @@ import (
 type BrokerSettings struct {
 	base
 	unknown, incomplete bool
-	minISRRaised        api.Millis // when api.Answers.LowestMinISR was raised
+	// minISR is the last api.Answers.LowestMinISR, also of earlier Batons. It was raised at minISRRaised, and never if there is no record.
+	minISR       int32
+	minISRRaised api.Millis
 }
 
 // Unknown reports whether no registered broker has reported its settings.
@@ -22,10 +24,37 @@ func (bs *BrokerSettings) Unknown() bool { return bs.unknown }
 // Incomplete reports whether the settings are unknown, or a broker that has just registered may still report others.
 func (bs *BrokerSettings) Incomplete() bool { return bs.incomplete }
 
-// Replaced is called with new settings, before Update.
+// Reset prepares for a claim.
+func (bs *BrokerSettings) Reset(ctx *Context) {
+	*bs = BrokerSettings{base: base{ctx: ctx}, minISRRaised: ctx.Now - LongAgo}
+}
+
+// load takes over what the previous active Baton has recorded at a time.
+func (bs *BrokerSettings) load(h *api.BrokerHistory, at api.Millis) {
+	if h.MinISR > 0 {
+		bs.minISR, bs.minISRRaised = h.MinISR, at-h.MinISRFor
+		bs.Replaced()
+	}
+}
+
+// Replaced is called with new settings, before Update. A higher min.insync.replicas says nothing about the records from before it.
 func (bs *BrokerSettings) Replaced() {
-	if a := bs.ctx.Settings.Answers; a != nil {
-		bs.minISRRaised = bs.ctx.Now - a.RaisedAgo
+	a := bs.ctx.Settings.Answers
+	if a == nil || a.LowestMinISR == 0 || a.LowestMinISR == bs.minISR {
+		return
+	}
+	if bs.minISR > 0 && a.LowestMinISR > bs.minISR {
+		bs.minISRRaised = bs.ctx.Now
+	}
+	if h := &bs.ctx.BrokerHistory; h.writtenBy != noTerm || bs.minISR > 0 {
+		h.saveAt(bs.ctx.Now)
+	}
+	bs.minISR = a.LowestMinISR
+}
+
+func (bs *BrokerSettings) addTo(h *api.BrokerHistory) {
+	if bs.minISR > 0 {
+		h.MinISR, h.MinISRFor = bs.minISR, bs.ctx.Now-bs.minISRRaised
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 //   - while partitions wait for a comparison of their logs (history_comparisons.go, history_waits.go);
 //   - when it finds replicas that elections should avoid (history_replicas.go);
 //   - when a broker does not delete a removed replica (reassign/removal_history.go), or a deleted topic (history_deletions.go);
+//   - when the brokers' min.insync.replicas changes (broker_settings.go);
 //   - when it starts or ends a copy, which may have to be deleted;
 //   - every two minutes while a record in ZooKeeper could make the next Baton delete a log (history_backups.go).
 //
@@ -117,6 +118,7 @@ func (bh *History) Load(h *api.BrokerHistory) {
 		bh.writtenBy, bh.seenAt, bh.replaced = earlierTerm, at-h.Seen, h.ControllerEpoch+1 != bh.ctx.Fence.Epoch
 		bh.loadComparisons(h, at)
 		bh.loadIncomplete(h)
+		bh.ctx.BrokerSettings.load(h, at)
 		bh.savedAt, bh.doubtedAtClaim = at, MayBeFromBackup(h) || h.JobFromBackup
 		if !MayBeFromBackup(h) {
 			bh.removed = h.Removed
@@ -337,6 +339,7 @@ func (bh *History) current() api.BrokerHistory {
 	h.Deletions = bh.deletions.stored
 	bh.addComparisons(&h)
 	bh.addIncomplete(&h)
+	bh.ctx.BrokerSettings.addTo(&h)
 	bh.addOfflineHosts()
 	for _, id := range ordered.Keys(bh.absences) {
 		last := bh.absences[id][len(bh.absences[id])-1]

@@ -38,7 +38,8 @@ func TestSettings(t *testing.T) {
 		"ssl.endpoint.identification.algorithm": "", "listener.name.internal.ssl.client.auth": "none",
 		"listener.name.other.ssl.client.auth": "required", "sasl.oauthbearer.token.endpoint.url": "https://kafka:sesame@idp/token",
 		"ssl.key.password": "sesame", "authorizer.class.name": "com.example.Authorizer", "zookeeper.ssl.protocol": "TLSv1.3",
-	}, "super.users", "allow.everyone.if.no.acl.found", "ssl.keystore.password", "listener.name.internal.scram-sha-512.sasl.jaas.config", "password.encoder.secret")
+	}, "super.users", "allow.everyone.if.no.acl.found", "ssl.keystore.password",
+		"listener.name.internal.scram-sha-512.sasl.jaas.config", "password.encoder.secret")
 	want := map[string]string{
 		"zookeeper.connect": "zk1:2181/kafka", "controller.mode": "observe", "node.id": "2000003", "admin.listener": "127.0.0.1:9190",
 		"listeners": "INTERNAL://<host>:9290,APPS://<host>:9291", "listener.security.protocol.map": "INTERNAL:SASL_SSL,APPS:PLAINTEXT",
