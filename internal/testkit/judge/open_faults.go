@@ -13,7 +13,15 @@ type OpenFault struct {
 	failure *regexp.Regexp
 }
 
-var openFaults []OpenFault
+// The patterns are narrow, because planted bugs have similar messages.
+var openFaults = []OpenFault{
+	// Seed 1071 of TestSeeds in sim shows it.
+	{"reassignments", "a receiver keeps its log if the copy is cancelled after a failover, and it crashes just then",
+		regexp.MustCompile(`not healthy (13m)?41s after the faults ended: 10\.0\.0\.3: .*has a log of t-2$`)},
+	// Seeds 1467 and 1951 of TestSeeds in sim show it.
+	{"role", "a partition waits 6 s for a Baton that has lost its session, and then claims and loads from a slow ZooKeeper",
+		regexp.MustCompile(`t-0 has had no working leader for 6\.25s, unlike under Kafka's controller: .* since (19\.112|48\.053)s`)},
+}
 
 // OpenFaultOf returns the open fault that the message of a judge describes, nil if it describes none.
 func OpenFaultOf(message string) *OpenFault {
