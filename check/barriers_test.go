@@ -53,3 +53,11 @@ func TestFailuresAgainstATakeover(t *testing.T) {
 		t.Errorf("a policy always counts: %+v", harmful)
 	}
 }
+
+func TestListenerThatNoBrokerHas(t *testing.T) {
+	evaluateEach(t, map[string]spoiled{"it was removed": {func(f *Facts) {
+		for i := range f.Brokers {
+			f.Brokers[i].Endpoints = f.Brokers[i].Endpoints[:1]
+		}
+	}, []string{"warn listener CLIENT: no registered broker has it"}}})
+}

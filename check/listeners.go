@@ -29,6 +29,12 @@ func (e *evaluation) listeners() {
 	for _, name := range ordered.Keys(offered) {
 		e.listener(name, offered[name])
 	}
+	for _, l := range e.Config.AdvertisedListeners {
+		if len(offered) > 0 && offered[l.Name] == nil {
+			e.add(Warn, "listener "+l.Name, "remove it from Baton's listeners, or add it to the brokers",
+				"no registered broker has it, so Baton serves no client there")
+		}
+	}
 }
 
 func (e *evaluation) listener(name string, protocols []int16) {

@@ -5,6 +5,7 @@ package config
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -111,7 +112,10 @@ func (c *Config) Cluster(answers []Answer) *Cluster {
 		if !s.mayDiffer && (len(byValue) > 1 || c.switchesOff(s) && byValue["true"] != nil) {
 			out.Differences = append(out.Differences, c.difference(s, byValue))
 		}
-		_ = s.parse(&merged, e.Value) // parse has accepted each of these values before
+		_ = s.parse(&merged, e.Value)                         // parse has accepted each of these values before
+		if !hidden && len(byValue) > 0 && !c.switchesOff(s) { // operators see the value with the dynamic default
+			e.Value = slices.MaxFunc(slices.Collect(maps.Keys(byValue)), compareCaution)
+		}
 		out.entries[s.key] = e
 	}
 	out.Values = merged.files
@@ -177,6 +181,7 @@ func (c *Config) difference(s *spec, byValue map[string][]int32) Difference {
 	}
 	if c.switchesOff(s) {
 		d.Used = "false"
+		delete(d.Brokers, "false")
 	}
 	return d
 }

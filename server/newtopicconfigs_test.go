@@ -1,10 +1,14 @@
 package server_test
 
 import (
+	"context"
+	"errors"
+	"net"
 	"strings"
 	"testing"
 	"time"
 
+	"baton/server"
 	"baton/server/servertest"
 	"baton/wire"
 
@@ -63,6 +67,24 @@ func TestConfigsOfCreatedTopics(t *testing.T) {
 				t.Errorf("%+v", c)
 			}
 		}
+	}
+}
+
+func TestConfigsOnAListenerWithoutALoginForBaton(t *testing.T) {
+	r := newTestEndpoint(t, 1, func(c *server.Config) {
+		c.ControllerListener = "BROKERS"
+		c.Dial = func(ctx context.Context, listener, addr string) (net.Conn, error) {
+			if listener != "BROKERS" {
+				return nil, errors.New("no login")
+			}
+			return new(net.Dialer).DialContext(ctx, "tcp", addr)
+		}
+	})
+	setDescribeConfigs(r.brokers[0], func(req *kmsg.DescribeConfigsRequest) *kmsg.DescribeConfigsResponse {
+		return servertest.DescribeAll(req, 3)
+	})
+	if topic := ask[*kmsg.CreateTopicsResponse](r.dial(t), createRequest(5, "a")).Topics[0]; len(topic.Configs) != 3 {
+		t.Errorf("%+v", topic)
 	}
 }
 

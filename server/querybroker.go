@@ -24,11 +24,18 @@ func (s *Server) shuffledBrokers(listener string) []Endpoint {
 
 // queryAnyBroker sends a read-only request to live brokers, one after the other, until one answers or ctx ends.
 // question creates the request for a broker.
-func (r *request) queryAnyBroker(ctx context.Context, question func(broker int32) kmsg.Request) (resp kmsg.Response, err error) {
-	listener := r.listener
-	if r.relayed || r.question != nil { // Baton may have no login or no permissions there
-		listener = cmp.Or(r.cfg.ControllerListener, listener)
+func (r *request) queryAnyBroker(ctx context.Context, question func(broker int32) kmsg.Request) (kmsg.Response, error) {
+	// Baton may have no login or no permissions on the client's listener.
+	own := cmp.Or(r.cfg.ControllerListener, r.listener)
+	if own != r.listener && !r.relayed && r.question == nil {
+		if resp, err := r.queryOn(ctx, r.listener, question); err == nil || ctx.Err() != nil {
+			return resp, err
+		}
 	}
+	return r.queryOn(ctx, own, question)
+}
+
+func (r *request) queryOn(ctx context.Context, listener string, question func(broker int32) kmsg.Request) (resp kmsg.Response, err error) {
 	err = fmt.Errorf("no live broker with listener %s", listener)
 	for n, e := range r.shuffledBrokers(listener) {
 		if e.ID == r.cfg.ID || n > maxAttempts {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"baton/config"
 	"baton/internal/testkit/testcluster"
 	"baton/simbroker"
+	"baton/whatif"
 )
 
 const deleteKey = "delete.topic.enable"
@@ -78,12 +80,35 @@ func TestDynamicSettingsOfOneBroker(t *testing.T) {
 		if !f.electsUncleanly() {
 			f.t.Error("the cluster's dynamic default does not count")
 		}
+		if got := f.shown(f.baton, config.UncleanKey); got != "true from brokers" {
+			f.t.Errorf("operators are shown %s", got)
+		}
 		f.setDynamic("3", config.UncleanKey, "false")
 		if f.electsUncleanly() {
 			f.t.Error("Baton has elected uncleanly, although broker 3 forbids it")
 		}
 		if f.setDynamic("2", config.MinISRKey, "2"); f.allowsStop() {
 			f.t.Error("can-stop ignores the dynamic min.insync.replicas of broker 2")
+		}
+	})
+}
+
+// During a rolling restart, the only broker that forbids unclean elections is also the only in-sync replica.
+func TestPredictionDropsTheSettingsOfAFailedBroker(t *testing.T) {
+	whileFollowing(t, allowsUnclean, nil, func(f *following) {
+		f.roll(config.UncleanKey, "false", 3)
+		topic := f.newTopic(3, 1)
+		f.net.Cut(brokerHost(1), brokerHost(3))
+		f.produce(topic, 0, "only on broker 3")
+		f.awaitState(`"isr":[3]`, topic)
+		d, err := f.baton.Snapshot(f.t.Context(), nil)
+		f.must(err)
+		predicted, err := whatif.Fail(d, []int32{3}, whatif.Options{})
+		if f.must(err); len(predicted.Changes) != 1 || !slices.Contains(predicted.Changes[0].Effects, whatif.Loss) {
+			f.t.Errorf("the prediction is %+v", predicted.Changes)
+		}
+		if f.advised().crash(3); !f.leads(1, topic, time.Minute) {
+			f.t.Error("an offline broker forbids the election")
 		}
 	})
 }

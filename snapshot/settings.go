@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"baton/internal/base/ordered"
@@ -15,7 +16,7 @@ type SettingDifference struct {
 	Brokers map[string][]int32 `json:"brokers"` // the ids of the brokers by their values
 }
 
-// ByFile reports whether the brokers agree, so that only Baton's file makes the difference.
+// ByFile reports whether Baton's file makes the difference.
 func (d SettingDifference) ByFile() bool { return len(d.Brokers) == 1 }
 
 // Text says who has which value.
@@ -36,4 +37,11 @@ func (d SettingDifference) Fix() string {
 		return "remove " + d.Key + " from Baton's file and reload it, or switch it off on the brokers, too"
 	}
 	return "give all brokers the same " + d.Key + ", in server.properties and in their dynamic settings"
+}
+
+// SwitchesUncleanOn reports whether unclean elections are off only because of brokers that do not remain registered.
+func (s *Static) SwitchesUncleanOn(remains func(broker int32) bool) bool {
+	return slices.ContainsFunc(s.Differences, func(d SettingDifference) bool {
+		return d.Key == "unclean.leader.election.enable" && !d.ByFile() && !slices.ContainsFunc(d.Brokers["false"], remains)
+	})
 }

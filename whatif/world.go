@@ -34,6 +34,7 @@ type World struct {
 	doc          *snapshot.Document
 	opts         Options
 	m            *planner.Machine
+	settings     planner.Settings
 	brokers      []cluster.Broker // registered brokers
 	unreadable   []int32
 	lastStrategy map[partition.ID]partition.Strategy // strategy of the last decision
@@ -59,6 +60,7 @@ func Open(doc *snapshot.Document, opts Options) (*World, error) {
 	for _, b := range mem.Image.Brokers() {
 		w.brokers = append(w.brokers, *b)
 	}
+	w.settings = mem.Settings
 	var plan planner.Plan
 	w.m, plan = planner.Resume(mem)
 	return w, w.apply(plan)
@@ -68,6 +70,15 @@ func Open(doc *snapshot.Document, opts Options) (*World, error) {
 func (w *World) Fail(ids ...int32) error {
 	w.brokers = slices.DeleteFunc(w.brokers, func(b cluster.Broker) bool { return slices.Contains(ids, b.ID) })
 	w.unreadable = slices.DeleteFunc(slices.Clone(w.unreadable), func(id int32) bool { return slices.Contains(ids, id) })
+	remains := func(id int32) bool {
+		return slices.ContainsFunc(w.brokers, func(b cluster.Broker) bool { return b.ID == id })
+	}
+	if w.doc.Static.SwitchesUncleanOn(remains) {
+		w.settings.UncleanElection, w.settings.UncleanFixed = true, true
+		if err := w.step(planner.SettingsChanged{Settings: w.settings}); err != nil {
+			return err
+		}
+	}
 	return w.step(w.registered())
 }
 
@@ -193,7 +204,11 @@ func applied(w planner.Write) planner.Result {
 
 func (w *World) config(topic string) planner.TopicConfigRead {
 	if t := w.doc.Topic(topic); t != nil && !w.opts.Unclean {
-		return t.ConfigRead()
+		read := t.ConfigRead()
+		if t.Unclean.From == snapshot.FromBrokers && w.settings.UncleanElection != w.doc.Static.Unclean { // see Fail
+			read.Unclean = nil
+		}
+		return read
 	}
 	return planner.TopicConfigRead{Topic: topic}
 }

@@ -8,8 +8,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"baton/config"
+	"baton/internal/testkit/testcluster"
 	"baton/simbroker"
 )
 
@@ -59,4 +61,22 @@ func TestTakeoverRefusesWhatCheckFails(t *testing.T) {
 	s.must(s.brokers[other].Crash(simbroker.CrashOptions{})) // its registration stays, as behind a firewall
 	s.beside("check").want(t, 3, "cannot connect")
 	s.beside("takeover --yes").want(t, 3, "`baton check` has 1 failure", fmt.Sprint("broker ", other))
+}
+
+func TestCheckNamesTheBarrierOfAnOfflineBroker(t *testing.T) {
+	t.Parallel()
+	s := newAddressSite(t, false)
+	defer s.runBaton("observe")()
+	z := simbroker.ZooKeeper{Servers: []string{strings.TrimSuffix(s.zooKeeper, "/kafka")}, Chroot: "/kafka", SessionTimeout: time.Minute}
+	b := testcluster.StartBroker(t, simbroker.Options{ID: 3, ZooKeeper: z, ShutdownTries: 1, RequestTimeout: 100 * time.Millisecond,
+		ShutdownPause: time.Millisecond, Configs: map[string]string{config.PolicyKey: "org.example.Policy"}})
+	s.eventually("Baton to know the policy", func() error {
+		if r := s.beside("takeover --yes"); !strings.Contains(r.errs, "not taking over: "+config.PolicyKey) {
+			return errors.New(r.errs)
+		}
+		return nil
+	})
+	_, err := b.Stop(t.Context())
+	s.must(err)
+	s.beside("check").want(t, 3, "3 registered", "org.example.Policy on broker 3")
 }

@@ -319,7 +319,9 @@ func (c *Control) risks(now time.Time, outside bool) (out []Cause) {
 	}
 	if c.ReplacedByBroker {
 		give := step("Give the role to Baton now", "", takeoverCommand)
-		if len(c.Batons) == 0 && c.Unasked != "" {
+		if c.Barred {
+			give = step("Remove what keeps Baton from the role", "This command shows how", checkCommand)
+		} else if len(c.Batons) == 0 && c.Unasked != "" {
 			give = step("Start a Baton", "it takes the role back", "systemctl start baton")
 		}
 		out = append(out, Cause{Kind: "replaced-by-broker", Impact: Unnoticed, Title: upper(c.Active) + " is the controller, although Baton should be", Since: c.Since,

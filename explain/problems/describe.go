@@ -186,7 +186,7 @@ func sentence(text string) string {
 	if text == "" {
 		return ""
 	}
-	return upper(text) + "."
+	return upperWord(text) + "."
 }
 
 // lower makes a sentence that begins with a verb part of another one.

@@ -184,6 +184,7 @@ type Control struct {
 	Since  time.Time `json:"since,omitzero"` // when it became active, or since when there is none
 	// ReplacedByBroker: a broker is active, although an operator has given the role to Baton.
 	ReplacedByBroker bool    `json:"replacedByBroker,omitempty"`
+	Barred           bool    `json:"barred,omitempty"`  // a setting of the brokers keeps this Baton from the role
 	Held             bool    `json:"held,omitempty"`    // an operator has handed the role back
 	Waits            string  `json:"waits,omitempty"`   // why this Baton does not claim the role
 	Unasked          string  `json:"unasked,omitempty"` // why the report is not that of the active Baton

@@ -3,6 +3,7 @@ package operate
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"baton/admin"
@@ -37,6 +38,11 @@ func (c *Commands) Checked(ctx context.Context) (out admin.Checked, _ error) {
 	out.Unreachable = report.Unreachable
 	for _, f := range report.Findings {
 		out.Findings = append(out.Findings, admin.Finding{Level: string(f.Level), Item: f.Item, Detail: f.Detail, Fix: f.Fix})
+	}
+	for _, b := range c.Brokers.Facts("").Barriers { // an offline broker cannot tell the check of its own
+		if !slices.ContainsFunc(report.Findings, func(f check.Finding) bool { return f.Level == check.Fail && f.Item == b.Item }) {
+			out.Findings = append(out.Findings, admin.Finding{Level: string(check.Fail), Item: b.Item, Detail: b.Why, Fix: b.Fix})
+		}
 	}
 	if c.Load == nil {
 		return out, nil

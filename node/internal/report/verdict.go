@@ -172,6 +172,7 @@ func (r *Reporter) newFacts() problems.Facts {
 	f := facts.ForVerdict(r.Env.Config(), st.View)
 	c := f.Control
 	f.Started, c.ReplacedByBroker, c.Waits = r.started, st.ReplacedByBroker(), st.Reason
+	c.Barred = r.Barred() != ""
 	f.ActiveHeard, f.SessionTimeout = r.Liveness.ActiveHeard(), r.Env.Config().ZooKeeperSessionTimeout
 	if st.Session != nil {
 		f.SessionTimeout = st.Session.Timeout()
