@@ -172,6 +172,11 @@ func (c *Config) switchesOff(s *spec) bool {
 	return s.permission && c.GivenForBaton(s.key) && s.format(c) == "false"
 }
 
+// SwitchesOffAny reports whether Baton's own file switches a cluster-wide setting off.
+func (c *Config) SwitchesOffAny() bool {
+	return slices.ContainsFunc(specs, func(s spec) bool { return c.switchesOff(&s) })
+}
+
 func (c *Config) difference(s *spec, byValue map[string][]int32) Difference {
 	d := Difference{Key: s.key, Brokers: byValue}
 	for value, ids := range byValue {

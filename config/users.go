@@ -81,12 +81,13 @@ func (c *Config) WithUsers(next *Config) (_ *Config, changed []string) {
 	return &out, changed
 }
 
-// WithBrokersFile is Reload for only the cluster-wide settings and the policies of a broker's file. It returns c if they are the same.
-func (c *Config) WithBrokersFile(next *Config) *Config {
+// WithClusterWide is Reload for only the cluster-wide settings and the policies. It returns c if they are the same. Baton's own file may be
+// that of a broker, so what it switches off can end with the broker's restart, too.
+func (c *Config) WithClusterWide(next *Config) *Config {
 	out, same := *c, maps.Equal(c.unsupported, next.unsupported)
 	out.origins, out.unsupported = maps.Clone(c.origins), next.unsupported
 	for _, s := range specs {
-		if s.clusterWide && !c.GivenForBaton(s.key) && !next.GivenForBaton(s.key) && s.format(c) != s.format(next) {
+		if s.clusterWide && (s.format(c) != s.format(next) || c.switchesOff(&s) != next.switchesOff(&s)) {
 			_ = s.parse(&out, s.format(next)) // parse has accepted the value before
 			out.takeOrigin(next, s.key)
 			same = false

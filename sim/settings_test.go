@@ -66,6 +66,19 @@ func TestBatonsFileSwitchesOff(t *testing.T) {
 	})
 }
 
+// Baton runs with `--config server.properties`, and the operator edits that file for the broker.
+func TestBatonSharesItsFileWithABroker(t *testing.T) {
+	whileFollowing(t, map[string]string{deleteKey: "false"}, nil, func(f *following) {
+		f.file = deleteKey + "=false\n"
+		_, _, err := f.baton.Reload(f.t.Context(), operator)
+		f.must(err)
+		f.file = deleteKey + "=true\n"
+		if f.roll(deleteKey, "true", 1, 2, 3, spare); !f.deletes() {
+			f.t.Error("Baton still switches deletions off")
+		}
+	})
+}
+
 // setDynamic does what kafka-configs.sh does for a broker, or for all.
 func (f *following) setDynamic(entity, key, value string) {
 	f.put("/config/brokers/"+entity, fmt.Sprintf(`{"version":1,"config":{%q:%q}}`, key, value))

@@ -140,7 +140,7 @@ func (e *electionScript) electInZooKeeper(topic string) {
 	e.gone(path)
 }
 
-// rebalancing switches the auto leader rebalance on. A Baton reads the file of broker 1 as its own, so that takes a new one.
+// rebalancing has the brokers switch the auto leader rebalance on, and another Baton bring leaders home by itself.
 func (s *story) rebalancing(before *batonproc.Baton) *batonproc.Baton {
 	on := map[string]string{"auto.leader.rebalance.enable": "true", "leader.imbalance.check.interval.seconds": "1"}
 	for _, broker := range s.cluster.Brokers {

@@ -33,7 +33,8 @@ func (a *Access) follow(ctx context.Context, f func()) {
 func (a *Access) FollowFiles(ctx context.Context) {
 	var applied epoch.Broker
 	a.follow(ctx, func() {
-		if newest := a.Brokers.Logins().Newest; newest != applied && (!a.Env.Config().HasUsers() || a.applyFiles(ctx)) {
+		c, newest := a.Env.Config(), a.Brokers.Logins().Newest
+		if newest != applied && (!c.HasUsers() && !c.SwitchesOffAny() || a.applyFiles(ctx)) {
 			applied = newest
 		}
 	})
@@ -47,8 +48,8 @@ func (a *Access) applyFiles(ctx context.Context) (done bool) {
 		return false // Risks reports it
 	}
 	next, changed := old.WithUsers(files)
-	if reread := next.WithBrokersFile(files); reread != next {
-		next, changed = reread, append(changed, "the cluster-wide ones of broker.config")
+	if reread := next.WithClusterWide(files); reread != next {
+		next, changed = reread, append(changed, "cluster-wide ones")
 	}
 	if len(changed) == 0 {
 		return true
