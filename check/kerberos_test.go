@@ -46,7 +46,7 @@ func TestKerberos(t *testing.T) {
 			}
 		}
 	}
-	want(findings(""), "[{ok Kerberos SASL_PLAINTEXT the KDC knows kafka/baton1@EXAMPLE.TEST, and the keytab has its key }]User:kafka")
+	want(findings(""), "[{ok Kerberos SASL_PLAINTEXT the KDC knows kafka/baton1@EXAMPLE.TEST, and the keytab has its key  0}]User:kafka")
 	want(findings("listeners=SASL_PLAINTEXT://baton2:1\n"), "{fail Kerberos SASL_PLAINTEXT the KDC does not know kafka/baton2@EXAMPLE.TEST", `kadmin -q "addprinc -randkey kafka/baton2@EXAMPLE.TEST"`)
 	want(findings("listeners=SASL_PLAINTEXT://broker1:1\n"), "{fail Kerberos SASL_PLAINTEXT", "cannot be decrypted", `kadmin -q "ktadd -k`)
 	want(findings("sasl.kerberos.principal.to.local.rules=RULE:[2:$2](baton1)\n"), "{fail Kerberos realm brokers 1 cannot log in to Baton", "{fail sasl.kerberos.principal.to.local.rules Baton has")

@@ -42,7 +42,7 @@ func TestClusterWithAnAuthorizer(t *testing.T) {
 	other := s.baton(batonproc.Options{Mode: batonproc.Active, Sets: map[string]string{check.AuthorizerKey: "org.example.Own"}})
 	s.must(other.WaitStandby(s.ctx))
 	s.checked(other, "another authorizer", 3, nil, row{check.Fail, check.AuthorizerKey, "Baton evaluates only the ACLs of Kafka's own authorizer"},
-		row{check.Fail, "cluster permissions", "DescribeConfigs"})
+		row{check.Warn, "cluster permissions", "DescribeConfigs"})
 	contains(t, s.cli(other, 3, "takeover", "--yes"), check.FallbackKey+"=super.users")
 	s.must(s.cluster.Broker(first).Kill())
 	// Any broker takes the role when the session is over. A Baton that did not know of the authorizer would be faster.
@@ -54,12 +54,11 @@ func TestClusterWithAnAuthorizer(t *testing.T) {
 	s.must(s.cluster.Broker(first).Restart(s.ctx))
 
 	b := s.baton(batonproc.Options{ID: batonproc.FirstID + 1, Mode: batonproc.Active})
-	s.must(b.WaitStandby(s.ctx))
-	s.checked(b, "ACLs", 3, nil, row{check.Fail, "cluster permissions", "DescribeConfigs"}, row{check.OK, "permissions", "as the brokers do"})
-	contains(t, s.cli(b, 3, "takeover", "--yes"), "--allow-principal User:ANONYMOUS --operation DescribeConfigs --cluster")
-	allow(t, z, "ClusterAction", "DescribeConfigs")
-	s.must(b.WaitActive(s.ctx)) // may take until its next survey of the brokers
+	s.must(b.WaitActive(s.ctx)) // it has a broker's file, which stands for the hidden settings
 	s.must(b.WaitReady(s.ctx))
+	s.checked(b, "ACLs", 0, nil, row{check.Warn, "cluster permissions", "DescribeConfigs"}, row{check.Warn, "settings", "from its files"},
+		row{check.OK, "permissions", "as the brokers do"})
+	allow(t, z, "ClusterAction", "DescribeConfigs")
 	denied(b.Addr())
 
 	// The brokers do not allow DescribeLogDirs yet, and that does not make them empty.

@@ -151,13 +151,19 @@ func (s *story) autoCreateAtEveryNode(b *batonproc.Baton) map[int][]string {
 		}
 		m, err := metadata(s.ctx, s.nodes(b)[node], topics...)
 		s.must(err)
+		if node == b.ID() { // the highest default counts, and Baton does not take itself for a fourth broker
+			if slices.ContainsFunc(m.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.ErrorCode != kerr.InvalidReplicationFactor.Code }) {
+				s.Errorf("Baton about topics with four replicas: %+v", m.Topics)
+			}
+			continue
+		}
 		for _, t := range m.Topics {
 			if t.ErrorCode != 0 && t.ErrorCode != kerr.LeaderNotAvailable.Code {
 				s.Errorf("node %d about %s: %v", node, *t.Topic, kerr.ErrorForCode(t.ErrorCode))
 			}
 		}
 		factor := 2
-		if node == 3 || node == b.ID() { // for Baton, the highest default counts
+		if node == 3 {
 			factor = 3 // of four
 		}
 		all[factor] = append(all[factor], topics...)

@@ -150,7 +150,7 @@ func (w *work) configures(s *story, b *batonproc.Baton) {
 
 	w.add(s, "leader.rebalance.settled.ms=2000", "broker.rack=elsewhere")
 	out := s.cliOut(b, "config", "reload")
-	contains(s.T, out, `leader.rebalance.settled.ms: "60000" -> "2000"`)
+	contains(s.T, out, `leader.rebalance.settled.ms: "" -> "2000"`)
 	w.add(s, "leader.rebalance.settled.ms=5000")
 	s.must(os.Rename(w.states, w.states+".1"))
 	s.must(b.Signal(syscall.SIGHUP))
