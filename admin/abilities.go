@@ -20,7 +20,10 @@ type CompleteNode interface {
 	changeMaker
 	checker
 	dayKeeper
+	guard
+	identifier
 	loadMeasurer
+	lossHearer
 	partCopier
 	partitionLister
 	restartKeeper

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -12,19 +14,19 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"baton/config"
+	"baton/internal/base/loopback"
 )
 
-// Access says which clients may send a request over TLS. Over the Unix socket, every request is allowed. Over PLAINTEXT, requests for
-// commanders are allowed from this host only, for root and the user that runs Baton, and all others from everywhere. With
-// Options.Login, readers without a certificate need a password, and PLAINTEXT takes no commands.
+// Access says which clients may send a request to admin.listener. Over the Unix socket, every request is allowed.
 type Access string
 
 // The kinds of access.
 const (
 	ForEveryone Access = "everyone" // also without a certificate, and without TLS
-	// ForReaders: the principals of admin.readers, or every client with a trusted certificate if it is empty; commanders; other Batons.
+	// ForReaders: users with a password, the principals of admin.readers, commanders and other Batons; on an open cluster also strangers.
 	ForReaders    Access = "readers"
-	ForCommanders Access = "commanders" // the principals of admin.commanders
+	ForCommanders Access = "commanders" // the principals of admin.commanders, over TLS
+	ForBatons     Access = "Batons"     // the handler verifies the signature
 )
 
 // Principals are the principals with access over TLS.
@@ -46,26 +48,28 @@ const (
 // authorized returns the handler of a route, which rejects clients without access.
 func (s *Server) authorized(over transport, rt Route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r = r.WithContext(context.WithValue(r.Context(), transportKey{}, over))
 		var denied error
-		switch byPassword := s.needsPassword(r, over, rt); {
-		case lacksTLS(r) && (rt.Access != ForEveryone || byPassword):
-			writeError(w, http.StatusBadRequest, Usage("this port of Baton uses TLS (admin.security.protocol=SSL): connect with https"))
-			return
-		case byPassword:
-			if !s.logsIn(w, r) {
-				return
-			}
-		case over == overTLS:
-			denied = s.deniedOverTLS(r, rt.Access)
+		switch {
 		case over == overZooKeeper:
 			denied = s.deniedOverZooKeeper(r, rt)
-		case over == overPlaintext && rt.Access == ForCommanders && s.opts.Login != nil: // a proxy for readers may run as root
-			denied = Refused("with admin.users.file, %s needs the Unix socket (admin.socket), or a certificate of admin.commanders", r.URL.Path)
-		case over == overPlaintext && rt.Access == ForCommanders:
-			if why := cmp.Or(whyNotLocal(r), s.foreign(r)); why != "" {
-				s.log.Warn("rejected admin command", zap.String("from", r.RemoteAddr), zap.String("path", r.URL.Path), zap.String("why", why))
-				denied = Refused("%s is only for local clients of root or Baton's own user: %s. Use the Unix socket (admin.socket) on the host of this Baton", r.URL.Path, why)
+		case over == overSocket, rt.Access == ForBatons && !lacksTLS(r), rt.Access == ForEveryone && rt.Path != pathVersion:
+		case rt.Access != ForCommanders:
+			admitted, done := s.admitReader(w, r, rt)
+			if admitted == nil {
+				return
 			}
+			defer done()
+			r = admitted
+		case lacksTLS(r):
+			writeError(w, http.StatusBadRequest, errNeedsTLS)
+			return
+		case over == overTLS:
+			denied = s.deniedOverTLS(r, rt.Access)
+		default:
+			s.log.Warn("rejected admin command", zap.String("from", r.RemoteAddr), zap.String("path", r.URL.Path))
+			denied = Refused("%s needs the Unix socket (admin.socket) on the host of a Baton, or HTTPS with a certificate of admin.commanders",
+				r.URL.Path)
 		}
 		if denied != nil {
 			writeError(w, http.StatusForbidden, denied)
@@ -79,24 +83,32 @@ func (s *Server) authorized(over transport, rt Route) http.Handler {
 		if r.Method == http.MethodPost {
 			r.Body = http.MaxBytesReader(w, r.Body, rt.maxBody)
 		}
-		rt.serve(s, w, r.WithContext(context.WithValue(r.Context(), transportKey{}, over)))
+		rt.serve(s, w, r)
 	})
 }
 
+var errNeedsTLS = Usage("this port of Baton uses TLS (admin.security.protocol=SSL): connect with https")
+
 type transportKey struct{}
 
-// isRemotePlaintext reports whether a request came over PLAINTEXT and not from this host.
+func transportOf(r *http.Request) transport {
+	over, _ := r.Context().Value(transportKey{}).(transport) // authorized has set it
+	return over
+}
+
+// isRemotePlaintext reports whether a request came over PLAINTEXT, and may be from another host.
 func isRemotePlaintext(r *http.Request) bool {
-	return r.Context().Value(transportKey{}) == overPlaintext && whyNotLocal(r) != ""
+	from, _, _ := net.SplitHostPort(r.RemoteAddr)
+	host := (&url.URL{Host: r.Host}).Hostname() // a web page can have its own name resolved to a loopback address
+	local := loopback.Is(from) && loopback.Is(host) && cmp.Or(throughProxy(r), fromWebPage(r)) == ""
+	return transportOf(r) == overPlaintext && !local
 }
 
 // mayCommand reports whether the client of a request may send commands to this Baton.
 func (s *Server) mayCommand(r *http.Request) bool {
-	switch r.Context().Value(transportKey{}) {
+	switch transportOf(r) {
 	case overSocket:
 		return true
-	case overPlaintext:
-		return s.opts.Login == nil && whyNotLocal(r) == "" && s.foreign(r) == ""
 	case overTLS:
 		return s.opts.TLS.Principals().commands(principalOf(r.Context())) && cmp.Or(throughProxy(r), fromWebPage(r)) == ""
 	}
@@ -108,8 +120,14 @@ func (p Principals) commands(who string) bool {
 	return who != config.Anonymous && slices.Contains(p.Commanders, who)
 }
 
-func (p Principals) reads(who string) bool {
-	return p.commands(who) || slices.Contains(p.Readers, who) || who != config.Anonymous && (len(p.Readers) == 0 || who == p.Own)
+// lists reports whether a principal is a commander, a reader or a Baton.
+func (p Principals) lists(who string) bool {
+	return p.commands(who) || slices.Contains(p.Readers, who) || who != config.Anonymous && who == p.Own
+}
+
+// readsIfOpen reports whether a principal may read without being listed, unless the brokers hide their topics.
+func (p Principals) readsIfOpen(who string) bool {
+	return who != config.Anonymous && len(p.Readers) == 0
 }
 
 // deniedOverZooKeeper returns why a request that a standby has passed on is not accepted, nil if it is. A client that has a certificate
@@ -131,15 +149,12 @@ func (s *Server) deniedOverZooKeeper(r *http.Request, rt Route) error {
 
 // deniedOverTLS returns why a client may not send a request, nil if it may.
 func (s *Server) deniedOverTLS(r *http.Request, needed Access) error {
-	if needed == ForEveryone {
-		return nil
-	}
 	var (
 		who       = principalOf(r.Context())
 		known     = s.opts.TLS.Principals()
 		anonymous = who == config.Anonymous // no certificate, so never a commander or another Baton
 		commander = known.commands(who)
-		reader    = known.reads(who)
+		reader    = known.lists(who) || known.readsIfOpen(who) && s.isOpen()
 		denied    error
 	)
 	switch {

@@ -116,6 +116,7 @@ var access = map[string]Access{
 	"GET /metrics": ForReaders, "GET /api/v1/status": ForReaders, "GET /api/v1/snapshot": ForReaders, "GET /api/v1/history": ForReaders, "GET /api/v1/events": ForReaders,
 	"GET /{$}": ForReaders, "GET /api/v1/problems": ForReaders, "GET /api/v1/brokers": ForReaders,
 	"GET /api/v1/load": ForReaders, "GET /api/v1/topics": ForReaders, "GET /api/v1/explain/{topic}": ForReaders,
+	"GET /api/v1/identity": ForReaders, "POST /api/v1/lost-cluster": ForBatons,
 	"GET /api/v1/partitions":                  ForReaders,
 	"GET /api/v1/explain/{topic}/{partition}": ForReaders, "GET /api/v1/can-stop/{broker}": ForReaders, "GET /api/v1/whatif": ForReaders,
 	"GET /api/v1/why/{topic}/{partition}": ForReaders,
@@ -158,7 +159,7 @@ func TestAccess(t *testing.T) {
 		allowed     []Access
 	}{
 		"socket":                          {socket: true, allowed: all},
-		"PLAINTEXT, this host":            {allowed: all},
+		"PLAINTEXT, this host":            {allowed: readers},
 		"PLAINTEXT, another host":         {remote: true, allowed: readers},
 		"TLS, no certificate":             {known: &Principals{}, allowed: everyone},
 		"TLS, no certificate, some":       {known: &some, allowed: everyone},

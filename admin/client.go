@@ -21,6 +21,7 @@ type Client struct {
 	socket string // or host:port
 	base   string // URL without a path
 	http   *http.Client
+	before func(context.Context) error // nil, or called before each request; see Verified
 }
 
 // NewClient returns a Client for a Unix socket. It connects with the first call.
@@ -152,6 +153,11 @@ func fetch[T any](ctx context.Context, c *Client, path string) (T, error) {
 }
 
 func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
+	if c.before != nil {
+		if err := c.before(ctx); err != nil {
+			return nil, err
+		}
+	}
 	r, err := http.NewRequestWithContext(ctx, method, c.base+path, body)
 	if err != nil {
 		return nil, fmt.Errorf("request: %w", err)

@@ -34,7 +34,7 @@ func TestForward(t *testing.T) {
 	active := httptest.NewServer(localHandler(exampleNode(), Options{}))
 	defer active.Close()
 	n := &standby{fakeNode: &fakeNode{st: Status{Instance: Instance{Name: "baton-b"}}}, to: peerOf(active)}
-	h := localHandler(n, Options{})
+	h := NewServer(n, Options{}).Handler()
 	for path, want := range map[string]string{
 		PathProblems + "?limit=1":    `"omitted": 1`,
 		PathBrokers:                  `"state": "offline"`,

@@ -239,13 +239,14 @@ func (e *statusError) Error() string { return fmt.Sprintf("%s responded with %s"
 
 // Peer reads another Baton's journals over its admin.listener.
 type Peer struct {
-	addr string
-	http *http.Client
+	addr             string
+	http             *http.Client
+	checksSignatures bool
 }
 
 // NewPeer returns a Peer. timeout is the limit for connecting, and for the start of a response.
 func NewPeer(addr string, dial func(ctx context.Context, addr string) (net.Conn, error), timeout time.Duration) *Peer {
-	return &Peer{addr, &http.Client{Transport: &http.Transport{DisableKeepAlives: true, ResponseHeaderTimeout: timeout,
+	return &Peer{addr: addr, http: &http.Client{Transport: &http.Transport{DisableKeepAlives: true, ResponseHeaderTimeout: timeout,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()

@@ -93,7 +93,7 @@ func TestEventsOfAnEarlierVersion(t *testing.T) {
 
 func TestHistoryAskedWrongly(t *testing.T) {
 	n := &fakeNode{}
-	h := localHandler(n, Options{})
+	h := NewServer(n, Options{}).Handler()
 	for _, q := range []string{"partition=1", "topic=t&partition=x", "topic=t&partition=-1", "since=noon", "until=1", "limit=0", "limit=x"} {
 		if code, body := get(t, h, PathHistory+"?"+q); code != http.StatusBadRequest || !strings.Contains(body, `"kind": "usage"`) {
 			t.Errorf("%s: %d %s", q, code, body)

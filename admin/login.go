@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"strings"
 
-	"baton/config"
 	"baton/internal/auth/readers"
 )
 
@@ -16,22 +15,9 @@ type Login interface {
 	Check(host, user, password string) error
 }
 
-// needsPassword reports whether only a login can allow a request. With a login, admin.listener tells strangers nothing but its health.
-func (s *Server) needsPassword(r *http.Request, over transport, rt Route) bool {
-	isRead := rt.Access == ForReaders || rt.Path == pathVersion
-	switch {
-	case s.opts.Login == nil || !isRead:
-		return false
-	case over == overTLS:
-		who := principalOf(r.Context())
-		return lacksTLS(r) || who == config.Anonymous || !s.opts.TLS.Principals().reads(who)
-	}
-	return over == overPlaintext
-}
-
 // logsIn responds unless a request has the password of a reader.
 func (s *Server) logsIn(w http.ResponseWriter, r *http.Request) bool {
-	err := errors.New("this Baton needs a login (admin.users.file): commands take it from --login-file, and Batons from admin.login.file")
+	err := errors.New("this Baton needs a login (admin.users.file): its operator can add a user to that file, and commands take it from --login-file")
 	if user, password, given := r.BasicAuth(); given {
 		host, _, _ := net.SplitHostPort(r.RemoteAddr)
 		err = s.opts.Login.Check(host, user, password)
@@ -39,19 +25,25 @@ func (s *Server) logsIn(w http.ResponseWriter, r *http.Request) bool {
 	if err == nil {
 		return true
 	}
-	code, kind, advice := http.StatusUnauthorized, KindRefused, "Baton needs a user name and a password. Reload this page to log in."
+	code, kind, advice := http.StatusUnauthorized, KindRefused,
+		"Baton needs a user name and a password. Its operator can add one to admin.users.file. Reload this page to log in."
 	if errors.Is(err, readers.ErrTooMany) {
 		code, kind, advice = http.StatusTooManyRequests, KindBusy, "Baton is checking too many logins. Reload this page in a few seconds."
 		w.Header().Set("Retry-After", "5")
 	} else {
 		w.Header().Set("WWW-Authenticate", `Basic realm="Baton", charset="UTF-8"`)
 	}
-	if strings.Contains(r.Header.Get("Accept"), "text/html") { // a browser shows it if the reader cancels the dialog
+	refuse(w, r, code, kindf(kind, "%w", err), advice)
+	return false
+}
+
+// refuse sends an error, or advice as text to a browser. That shows it if the reader cancels the dialog for the password.
+func refuse(w http.ResponseWriter, r *http.Request, code int, err error, advice string) {
+	if strings.Contains(r.Header.Get("Accept"), "text/html") {
 		http.Error(w, advice, code)
 	} else {
-		writeError(w, code, kindf(kind, "%w", err))
+		writeError(w, code, err)
 	}
-	return false
 }
 
 // isDenied reports whether another Baton has not let this one read.
@@ -60,10 +52,10 @@ func isDenied(resp *http.Response) bool {
 		resp.StatusCode == http.StatusTooManyRequests
 }
 
-// errorOf returns the error in a peer's response. A reader must not take a refusal of this Baton's password for one of their own.
+// errorOf returns the error in a peer's response. A reader must not take a refusal of this Baton for one of their own password.
 func (p *Peer) errorOf(resp *http.Response) error {
 	if resp.StatusCode == http.StatusUnauthorized {
-		return Refused("%s needs a login: admin.login.file of the Baton that asks must have a user of its admin.users.file", p.addr)
+		return Refused("%s does not recognise the Baton that asks: it has no ZooKeeper session, or an older release", p.addr)
 	}
 	return responseError(resp, p.addr)
 }

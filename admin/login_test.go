@@ -31,7 +31,6 @@ func TestWithALoginOnlyHealthChecksAreOpen(t *testing.T) {
 	known := Principals{Readers: []string{config.Anonymous, "User:CN=reader"}}
 	s := NewServer(exampleNode(), Options{Gatherer: prometheus.NewRegistry(), Login: onePassword{},
 		TLS: &TLS{Principals: func() Principals { return known }}})
-	s.foreign = func(*http.Request) string { return "" } // as for a proxy that runs as root
 	as := func(who string) context.Context { return context.WithValue(t.Context(), principalKey{}, who) }
 	for name, c := range map[string]struct {
 		over                   transport
@@ -55,7 +54,7 @@ func TestWithALoginOnlyHealthChecksAreOpen(t *testing.T) {
 				}
 				s.authorized(c.over, rt).ServeHTTP(w, r)
 				reads := rt.Access != ForCommanders && (c.byIdentity || c.byPassword && password == "sesame")
-				if want := reads || slices.Contains([]string{"/livez", "/readyz", "/leader", "/standby"}, rt.Path); served != want {
+				if want := reads || slices.Contains(probes, rt.Path) || rt.Access == ForBatons && c.byPassword; served != want {
 					t.Errorf("%s, password %q, %s %s: status %d", name, password, rt.Method, rt.Path, w.Code)
 				}
 			}

@@ -207,7 +207,8 @@ func TestRealAnswersFitOpenAPI(t *testing.T) {
 		settle()
 		d.send(&baton{c: c, server: admin.NewServer(handsBack{standby}, admin.Options{})}, "POST /api/v1/handback", "")
 		for _, rt := range admin.Routes() {
-			if route := rt.Method + " " + strings.TrimSuffix(rt.Path, "{$}"); rt.Method != "" && !d.succeeded[route] {
+			if route := rt.Method + " " + strings.TrimSuffix(rt.Path, "{$}"); rt.Method != "" && rt.Access != admin.ForBatons &&
+				!d.succeeded[route] {
 				c.Errorf("%s has had no successful answer. Run make docs, or send it in this test in a state in which it works: %s",
 					route, d.failures[route])
 			}

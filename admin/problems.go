@@ -107,7 +107,11 @@ func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 		}
 		j.Publish(now)
 	}
-	s.metrics.ServeHTTP(w, r)
+	if isStranger(r) && !s.isOpen() {
+		s.unnamedMetrics.ServeHTTP(w, r)
+	} else {
+		s.metrics.ServeHTTP(w, r)
+	}
 }
 
 // Problems returns what is wrong, without the list Report.Problems. With fresh, it is not one that was made for an earlier request.

@@ -78,6 +78,8 @@ var examples = []example{
 		send: "/api/v1/whatif?fail=1,3&limit=1", body: WhatIf{}},
 	{route: "GET /api/v1/why/{topic}/{partition}", text: "The decision behind a partition's leader and ISR, from the journals, like `baton why`.", query: "at: RFC 3339; without it, the newest decision\n", send: "/api/v1/why/orders/0", body: Why{}},
 	{route: "GET /api/v1/status", text: "The status of this Baton, like `baton status`.", query: "active: true for the status of the active Baton\n", send: "/api/v1/status", body: Status{}},
+	{route: "GET /api/v1/identity", text: "The cluster of this Baton. Commands compare it with their settings before each request.",
+		body: Identity{}},
 	{route: "GET /api/v1/snapshot", text: "The cluster state, in the [snapshot format](snapshot.md).",
 		query: "topic: only this topic; repeatable\nmeasure: `true` asks the brokers for their sizes first, for 25 s at most\n" +
 			"stop: the ids of brokers, with commas; leaves out the partitions that cannot change when these stop\n",
@@ -215,7 +217,7 @@ func TestReference(t *testing.T) {
 	}
 	for _, rt := range Routes() {
 		name := strings.TrimSpace(rt.Method + " " + strings.TrimSuffix(rt.Path, "{$}"))
-		if !seen[name] && !strings.HasPrefix(name, "/debug/") {
+		if !seen[name] && !strings.HasPrefix(name, "/debug/") && rt.Access != ForBatons {
 			t.Errorf("%s has no example: add one to admin/reference_test.go, then run make docs", name)
 		}
 	}
@@ -333,11 +335,7 @@ func TestQueryErrors(t *testing.T) {
 	}
 }
 
-// localHandler answers requests without a connection as if they came from Baton's own user.
-func localHandler(n Node, o Options) http.Handler {
-	s := NewServer(n, o)
-	s.foreign = func(*http.Request) string { return "" }
-	return s.Handler()
-}
+// localHandler answers requests without a connection as if they came over the socket.
+func localHandler(n Node, o Options) http.Handler { return NewServer(n, o).handler(overSocket) }
 
 const shareParameter = "share: for the page: requests with the same text may get the same answer for up to 5 s\n"

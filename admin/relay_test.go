@@ -54,19 +54,18 @@ func TestWhoMayPassRequests(t *testing.T) {
 	for name, c := range map[string]struct {
 		over              transport
 		principal, header string
-		remote, otherUser bool
+		remote            bool
 		active            Options
 		passes            bool
 		who, refusal      string
 	}{
-		"socket":             {over: overSocket, active: commanders(), passes: true, who: "ann via Baton 2"},
-		"owner on this host": {over: overPlaintext, passes: true, who: "ann via Baton 2"},
-		"other user":         {over: overPlaintext, otherUser: true},
-		"other host":         {over: overPlaintext, remote: true},
-		"proxy":              {over: overPlaintext, header: "X-Forwarded-For"},
-		"web page":           {over: overTLS, principal: "User:ops", header: "Origin"},
-		"reader":             {over: overTLS, principal: "User:monitor"},
-		"a Baton's own":      {over: overTLS, principal: "User:baton"},
+		"socket":        {over: overSocket, active: commanders(), passes: true, who: "ann via Baton 2"},
+		"this host":     {over: overPlaintext},
+		"other host":    {over: overPlaintext, remote: true},
+		"proxy":         {over: overPlaintext, header: "X-Forwarded-For"},
+		"web page":      {over: overTLS, principal: "User:ops", header: "Origin"},
+		"reader":        {over: overTLS, principal: "User:monitor"},
+		"a Baton's own": {over: overTLS, principal: "User:baton"},
 		"commander of both": {over: overTLS, principal: "User:ops", active: commanders("User:ops"), passes: true,
 			who: "User:ops (ann) via Baton 2"},
 		"of the standby alone": {over: overTLS, principal: "User:ops", active: commanders(), passes: true, refusal: "add it to admin.commanders"},
@@ -77,7 +76,6 @@ func TestWhoMayPassRequests(t *testing.T) {
 			NewServer(active, c.active)
 			standby := &relaying{fakeNode: &fakeNode{}, to: active}
 			s := NewServer(standby, commanders("User:ops"))
-			s.foreign = func(*http.Request) string { return map[bool]string{true: "another user"}[c.otherUser] }
 			send := func(method, path, body string) string {
 				ctx := context.WithValue(t.Context(), principalKey{}, c.principal)
 				r, w := httptest.NewRequestWithContext(ctx, method, "http://localhost"+path, strings.NewReader(body)), httptest.NewRecorder()

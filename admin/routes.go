@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
-	"net/netip"
 	"strings"
 
 	"baton/internal/base/phrase"
@@ -38,33 +36,6 @@ func (s *Server) handler(over transport) http.Handler {
 	return mux
 }
 
-// whyNotLocal returns why a request over TCP does not count as local, empty if it does.
-func whyNotLocal(r *http.Request) string {
-	a, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil || !a.Addr().Unmap().IsLoopback() {
-		return "the request came from " + r.RemoteAddr + ", and only local clients may send commands or read profiles"
-	}
-	if why := throughProxy(r); why != "" {
-		return why
-	}
-	if !loopbackName(r.Host) {
-		return fmt.Sprintf("the request is for host %q, not for a loopback address", r.Host)
-	}
-	return fromWebPage(r)
-}
-
-func loopbackName(hostport string) bool {
-	host := hostport
-	if h, _, err := net.SplitHostPort(hostport); err == nil {
-		host = h
-	}
-	if host == "localhost" {
-		return true
-	}
-	a, err := netip.ParseAddr(strings.Trim(host, "[]"))
-	return err == nil && a.IsLoopback()
-}
-
 func (s *Server) livez(w http.ResponseWriter, _ *http.Request) {
 	if !s.node.Alive() {
 		http.Error(w, "the event loop makes no progress", http.StatusServiceUnavailable)
@@ -73,9 +44,9 @@ func (s *Server) livez(w http.ResponseWriter, _ *http.Request) {
 	_, _ = fmt.Fprintln(w, "ok")
 }
 
-func (s *Server) readyz(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	if ok, why := s.node.Ready(); !ok {
-		http.Error(w, "not ready: "+why, http.StatusServiceUnavailable)
+		http.Error(w, "not ready: "+s.reasonFor(r, why), http.StatusServiceUnavailable)
 		return
 	}
 	_, _ = fmt.Fprintln(w, "ok")
@@ -86,7 +57,7 @@ func (s *Server) roleIs(w http.ResponseWriter, r *http.Request, role string) {
 	current, err := s.role(r.Context())
 	switch {
 	case err != nil:
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		http.Error(w, s.reasonFor(r, err.Error()), http.StatusServiceUnavailable)
 	case current != role:
 		http.Error(w, "this instance is "+current, http.StatusServiceUnavailable)
 	default:

@@ -43,6 +43,7 @@ var routes = []Route{
 
 	getRoute("/{$}", ForReaders, (*Server).page),
 	getRoute(pathMetrics, ForReaders, (*Server).serveMetrics),
+	getRoute(PathIdentity, ForReaders, (*Server).identity),
 	getRoute(PathStatus, ForReaders, passable((*Server).status), "status", "takeover", "handback", "handover", "elect", "drain"),
 	getRoute(PathSnapshot, ForReaders, byActive((*Server).snapshot),
 		"snapshot", "explain", "whatif", "can-stop", "restart-order", "elect", "drain", "balance", "empty-broker", "replication-factor",
@@ -96,6 +97,7 @@ var routes = []Route{
 	postRoute(PathJob+"/"+string(PauseJob), maxCommand, changeJob(PauseJob), "job pause"),
 	postRoute(PathJob+"/"+string(ResumeJob), maxCommand, changeJob(ResumeJob), "job resume"),
 	postRoute(PathJob+"/"+string(CancelJob), maxCommand, changeJob(CancelJob), "job cancel", "repair"),
+	{Method: http.MethodPost, Path: PathLostCluster, Access: ForBatons, serve: (*Server).hearOfLoss, maxBody: maxCommand},
 	profile("/debug/pprof/", pprof.Index),
 	profile("/debug/pprof/cmdline", pprof.Cmdline),
 	profile("/debug/pprof/profile", pprof.Profile),

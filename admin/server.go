@@ -37,10 +37,11 @@ type Server struct {
 	node Node
 	log  *zap.Logger
 	// running is the name of the running command. Only one runs at a time.
-	mu            sync.Mutex
-	running       string
-	metrics       http.Handler  // nil: there is no /metrics
-	snapshotSlots chan struct{} // limits concurrent snapshots
+	mu             sync.Mutex
+	running        string
+	metrics        http.Handler  // nil: there is no /metrics
+	unnamedMetrics http.Handler  // those for strangers
+	snapshotSlots  chan struct{} // limits concurrent snapshots
 	// readSlots and streamSlots limit concurrent readers of the journals.
 	readSlots, streamSlots chan struct{}
 	forwardSlots           chan struct{} // limits concurrent requests to the active Baton
@@ -53,7 +54,6 @@ type Server struct {
 	answers                sharedAnswers
 	stopping               context.Context // cancelled when the server stops
 	stop                   context.CancelFunc
-	foreign                func(*http.Request) string // whyNotOwner
 
 	listeners map[string]net.Listener
 }
@@ -67,7 +67,7 @@ func NewServer(node Node, opts Options) *Server {
 		opts.Level = zap.NewAtomicLevel()
 	}
 	stopping, stop := context.WithCancel(context.Background())
-	s := &Server{stopping: stopping, stop: stop, opts: opts, node: node, log: opts.Log, foreign: whyNotOwner,
+	s := &Server{stopping: stopping, stop: stop, opts: opts, node: node, log: opts.Log,
 		snapshotSlots: make(chan struct{}, 4), readSlots: make(chan struct{}, maxReading), streamSlots: make(chan struct{}, maxStreaming),
 		forwardSlots: make(chan struct{}, maxForwarding), listeners: map[string]net.Listener{},
 	}
@@ -76,7 +76,8 @@ func NewServer(node Node, opts Options) *Server {
 	s.previews = map[string]*cached.Value[Preview]{
 		"repair": s.newPreview(balance.Options{Repair: true}), "balance": s.newPreview(balance.Options{})}
 	if opts.Gatherer != nil {
-		s.metrics = promhttp.HandlerFor(opts.Gatherer, promhttp.HandlerOpts{ErrorLog: zap.NewStdLog(s.log)})
+		o := promhttp.HandlerOpts{ErrorLog: zap.NewStdLog(s.log)}
+		s.metrics, s.unnamedMetrics = promhttp.HandlerFor(opts.Gatherer, o), promhttp.HandlerFor(withoutNames(opts.Gatherer), o)
 	}
 	if n, ok := s.node.(Relay); ok {
 		n.AnswerWith(s.answerPassed(s.handler(overZooKeeper)))

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -52,50 +53,22 @@ func TestProbes(t *testing.T) {
 	want(PathStatus, 503, `"kind": "unreachable"`)
 }
 
-// TestRemoteMutationIsRefused: everything but a plain local request, and the same for profiles.
-func TestRemoteMutationIsRefused(t *testing.T) {
+// Any process of a host can reach a loopback address, and so can a port forwarding from another host.
+func TestNoCommandOverPlainTCP(t *testing.T) {
 	n := &fakeNode{}
-	s := NewServer(n, Options{})
-	s.foreign = func(r *http.Request) string { return r.Header.Get("Test-Foreign") }
-	h := s.Handler()
-	for name, c := range map[string]struct {
-		change func(*http.Request)
-		code   int
-	}{
-		"another user":    {func(r *http.Request) { r.Header.Set("Test-Foreign", "the client has user id 65534") }, 403},
-		"local":           {func(*http.Request) {}, 200},
-		"local IPv6":      {func(r *http.Request) { r.RemoteAddr, r.Host = "[::1]:999", "[::1]:9190" }, 200},
-		"localhost":       {func(r *http.Request) { r.Host = "localhost:9190" }, 200},
-		"remote":          {func(r *http.Request) { r.RemoteAddr = "10.1.2.3:999" }, 403},
-		"mapped remote":   {func(r *http.Request) { r.RemoteAddr = "[::ffff:10.1.2.3]:999" }, 403},
-		"no address":      {func(r *http.Request) { r.RemoteAddr = "@" }, 403},
-		"through a proxy": {func(r *http.Request) { r.Header.Set("X-Forwarded-For", "10.1.2.3") }, 403},
-		"rebound name":    {func(r *http.Request) { r.Host = "evil.example:9190" }, 403},
-		"web page":        {func(r *http.Request) { r.Header.Set("Origin", "http://evil.example") }, 403},
-		"cross-site":      {func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", "cross-site") }, 403},
-		"form":            {func(r *http.Request) { r.Header.Set("Content-Type", "text/plain") }, 403},
-		"no body":         {func(r *http.Request) { r.Body = http.NoBody }, 200},
-	} {
-		r := httptest.NewRequest(http.MethodPost, PathTakeover, strings.NewReader(`{"who":"me"}`))
+	h := NewServer(n, Options{}).Handler()
+	for _, rt := range routes {
+		if rt.Access != ForCommanders {
+			continue
+		}
+		r := httptest.NewRequestWithContext(t.Context(), cmp.Or(rt.Method, http.MethodGet), rt.Path, strings.NewReader(`{"who":"me"}`))
 		r.RemoteAddr, r.Host = "127.0.0.1:999", "127.0.0.1:9190"
 		r.Header.Set("Content-Type", "application/json")
-		c.change(r)
 		w := httptest.NewRecorder()
-		before := len(n.reqs)
 		h.ServeHTTP(w, r)
-		if w.Code != c.code || (len(n.reqs) > before) != (c.code == 200) {
-			t.Errorf("%s: %d, %d calls: %s", name, w.Code, len(n.reqs)-before, w.Body)
+		if body := w.Body.String(); w.Code != http.StatusForbidden || len(n.reqs) > 0 || !strings.Contains(body, "Unix socket") {
+			t.Errorf("%s: status %d, %d calls: %s", rt.Path, w.Code, len(n.reqs), body)
 		}
-		if c.code == 403 && (!strings.Contains(w.Body.String(), "Unix socket") || !strings.Contains(w.Body.String(), `"refused"`)) {
-			t.Errorf("%s: the message does not help: %s", name, w.Body)
-		}
-	}
-	r := httptest.NewRequest(http.MethodGet, "/debug/pprof/cmdline", nil)
-	r.RemoteAddr = "10.1.2.3:999"
-	w := httptest.NewRecorder()
-	h.ServeHTTP(w, r)
-	if w.Code != 403 {
-		t.Errorf("pprof from afar: %d", w.Code)
 	}
 }
 

@@ -19,7 +19,7 @@ func listenSocket(path string) (net.Listener, error) {
 		return nil, err
 	}
 	// /run/baton, for example, does not exist after a restart of the machine.
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, fmt.Errorf("admin.socket: the directory %s does not exist and cannot be created (%w): create it, writable for the user that runs Baton", filepath.Dir(path), err)
 	}
 	// Linux gives the file the mode of the socket, so no other user can connect before the chmod, which is for other systems. The umask

@@ -144,7 +144,7 @@ type Instance struct {
 	StartedAt time.Time `json:"startedAt,omitzero"`
 	// OnlyWatches: it claims the role only after an operator has run `baton takeover`.
 	OnlyWatches bool `json:"onlyWatches,omitempty"`
-	// NoBackups: backup.dir is not set.
+	// NoBackups: backup.dir is empty.
 	NoBackups bool `json:"noBackups,omitempty"`
 }
 
@@ -189,6 +189,8 @@ type Member struct {
 	Mode    string `json:"mode"`
 	Version string `json:"version"`
 	Host    string `json:"host,omitempty"`
+	// OnlyWatches: it claims the role only after an operator has run `baton takeover`.
+	OnlyWatches bool `json:"onlyWatches,omitempty"`
 	// CannotLead is why it could not be the controller: it reaches too few brokers, or they cannot connect to it.
 	CannotLead string `json:"cannotLead,omitempty"`
 	// Listeners has the addresses that it gives to clients while it is active, as in advertised.listeners. Older releases do not tell them.

@@ -20,10 +20,18 @@ const (
 
 func (e *evaluation) registrations() {
 	ids := e.brokerIDs(func(b Broker) bool { return !b.Baton && !b.Persistent })
-	if len(ids) == 0 {
-		e.add(Warn, "brokers", "start the brokers, then check again", "no broker is registered")
-	} else {
+	switch {
+	case len(ids) > 0:
 		e.add(OK, "brokers", "", "%d registered: %s", len(ids), joinFirst(ids))
+	case e.Topics.Count > 0:
+		e.add(Warn, "brokers", "start the brokers, then check again", "no broker is registered")
+	case e.Backup != "":
+		try := phrase.Command("restore %s --zookeeper %s --dry-run", phrase.Quote(e.Backup), phrase.Quote(e.Config.Value("zookeeper.connect")))
+		e.add(Warn, "brokers", "do not start or stop a broker yet; check the backup: "+try,
+			"ZooKeeper has no topics and no brokers, but this Baton has a backup with topics, so ZooKeeper has probably lost its data")
+	default:
+		e.add(Warn, "brokers", "if brokers have run with it before, it has lost its data: see docs/backup.md before you start or stop one",
+			"ZooKeeper has no topics and no brokers")
 	}
 	for _, id := range e.brokerIDs(func(b Broker) bool { return b.Persistent }) {
 		e.add(Fail, "/brokers/ids/"+id, "delete it with zookeeper-shell, and then start or restart the broker",

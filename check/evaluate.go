@@ -29,7 +29,7 @@ func Evaluate(f *Facts) Report {
 	default:
 		e.activeController()
 		e.role()
-		e.mode()
+		e.exposedSecrets()
 		e.backups()
 		e.detection()
 		e.epochs()
@@ -131,6 +131,8 @@ func (e *evaluation) servers() {
 	}
 }
 
+const unlessLost = "If it is right, no broker has started yet, or ZooKeeper has lost its data"
+
 func (e *evaluation) session() {
 	const item = "ZooKeeper session"
 	s, c := e.Session, e.Config
@@ -163,13 +165,13 @@ func (e *evaluation) session() {
 	}
 	switch {
 	case !s.HasChroot:
-		e.add(Fail, "chroot", "correct the path at the end of zookeeper.connect; only brokers create it",
+		e.add(Fail, "chroot", "correct the path at the end of zookeeper.connect; only brokers create it. "+unlessLost,
 			"%s does not exist", c.ZooKeeperChroot)
 	case c.ZooKeeperChroot != "":
 		e.add(OK, "chroot", "", "%s exists", c.ZooKeeperChroot)
 	}
 	if e.ClusterID == "" {
-		e.add(Fail, "cluster id", "correct zookeeper.connect: no broker has ever started here", "/cluster/id does not exist")
+		e.add(Fail, "cluster id", "correct zookeeper.connect. "+unlessLost, "/cluster/id does not exist")
 	} else {
 		e.add(OK, "cluster id", "", "%s", e.ClusterID)
 	}
@@ -202,7 +204,7 @@ func (e *evaluation) activeController() {
 		e.add(OK, item, "", "the active controller is broker %d; controller epoch %d", h.BrokerID, epoch)
 	}
 	if e.Role.EpochVersion < 0 && e.Role.Bad["/controller_epoch"] == "" {
-		e.add(Warn, "/controller_epoch", "", "does not exist: no controller has ever been elected here")
+		e.add(Warn, "/controller_epoch", "", "does not exist: no controller has been elected in this tree")
 	}
 }
 
@@ -229,17 +231,18 @@ func (e *evaluation) role() {
 	}
 }
 
-func (e *evaluation) mode() {
-	for _, w := range e.Config.ModeWarnings() {
-		risk, fix, _ := strings.Cut(w.Text, ". Set ")
-		e.add(Warn, w.Keys[0], "set "+fix, "%s", risk)
+// exposedSecrets does not stop a takeover, because a Baton that runs has had the file already.
+func (e *evaluation) exposedSecrets() {
+	if why := e.Config.ExposedSecrets; why != "" {
+		e.add(Fail, "secrets", "Baton does not start until then", "%s", why)
+		e.harms(never)
 	}
 }
 
 // backups is no warning, because an operator may save ZooKeeper's own files instead.
 func (e *evaluation) backups() {
 	if e.Config.BackupDir == "" {
-		e.add(OK, "backup.dir", "", "not set, so this Baton saves no backups: set it, unless ZooKeeper is backed up in another way")
+		e.add(OK, "backup.dir", "", "empty, so this Baton saves no backups: remove the setting, unless ZooKeeper is backed up in another way")
 	}
 }
 

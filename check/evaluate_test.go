@@ -98,7 +98,7 @@ func TestRulesOfTheRole(t *testing.T) {
 		"persistent":   {func(f *Facts) { f.Role.Controller.Owner = 0 }, []string{"fail /controller: not ephemeral"}},
 		"unregistered holder": {func(f *Facts) { f.Role.Controller.BrokerID = 9 },
 			[]string{"warn /controller: broker 9, which is not registered"}},
-		"never any controller": {func(f *Facts) { f.Role.EpochVersion = -1 }, []string{"warn /controller_epoch: no controller has ever"}},
+		"never any controller": {func(f *Facts) { f.Role.EpochVersion = -1 }, []string{"warn /controller_epoch: no controller has been elected"}},
 		"migration":            {func(f *Facts) { f.Role.Migration = "dual write" }, []string{"fail /migration: dual write"}},
 		"migration prepared":   {func(f *Facts) { f.Role.KRaft = &zkstore.Migration{ControllerID: -1} }, []string{"warn /migration: prepared"}},
 		"migration rolled back": {func(f *Facts) { f.Role.KRaft = &zkstore.Migration{ControllerID: 3000, Offset: 9} },

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"baton/cluster"
 	"baton/config"
 	"baton/internal/auth/acl"
 )
@@ -15,21 +16,33 @@ func (b *Broker) MayAllowEveryone() bool {
 	return slices.Contains(b.Unshown, config.AllowEveryoneKey) || strings.EqualFold(b.Configs[config.AllowEveryoneKey], "true")
 }
 
+// listenerValue returns the value that a setting has for a listener of the broker.
+func (b *Broker) listenerValue(listener, key string) string {
+	if v, ok := b.Configs[listenerPrefix(listener)+key]; ok {
+		return v
+	}
+	return b.Configs[key]
+}
+
 // HasUnrepeatableLogins reports whether clients of a listener can log in with a certificate or a Kerberos ticket, which Baton lacks.
 func (b *Broker) HasUnrepeatableLogins(listener, protocol string) bool {
-	value := func(key string) string {
-		if v, ok := b.Configs[listenerPrefix(listener)+key]; ok {
-			return v
-		}
-		return b.Configs[key]
-	}
 	switch protocol {
 	case config.SSL:
-		return isSet(value("ssl.client.auth")) && !strings.EqualFold(value("ssl.client.auth"), "none")
+		clientAuth := b.listenerValue(listener, "ssl.client.auth")
+		return isSet(clientAuth) && !strings.EqualFold(clientAuth, "none")
 	case config.SASLPlaintext, config.SASLSSL:
-		return strings.Contains(value(mechanismsKey), "GSSAPI")
+		return strings.Contains(b.listenerValue(listener, mechanismsKey), "GSSAPI")
 	}
 	return false
+}
+
+// HidesTopics reports whether the broker has an authorizer, or demands a login or a certificate at one of its endpoints.
+func (b *Broker) HidesTopics(endpoints []cluster.Endpoint) bool {
+	return b.hasAuthorizer() || slices.ContainsFunc(endpoints, func(e cluster.Endpoint) bool {
+		protocol := cluster.ProtocolName(e.Protocol)
+		required := strings.EqualFold(strings.TrimSpace(b.listenerValue(e.Listener, "ssl.client.auth")), "required")
+		return strings.HasPrefix(protocol, "SASL") || protocol == config.SSL && required
+	})
 }
 
 func (f *Facts) mayAllowEveryone() bool {

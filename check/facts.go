@@ -37,7 +37,9 @@ type Facts struct {
 	Token        *Token // nil: Baton does not log in with OAUTHBEARER
 	Address      Address
 	Peers        []Peer // empty if no other Baton is running
-	// ReaderLoginErr is why admin.users.file or admin.login.file cannot be used.
+	// Backup is the path of the newest backup in backup.dir, "" if there is none.
+	Backup string
+	// ReaderLoginErr is why admin.users.file cannot be used.
 	ReaderLoginErr string
 	// Principal is Baton's own one, if it comes from its certificate or its token.
 	Principal string

@@ -14,6 +14,7 @@ import (
 	"baton/internal/auth/oauth"
 	"baton/internal/base/parallel"
 	"baton/internal/base/refusal"
+	"baton/internal/report/backupdir"
 	"baton/isr"
 	"baton/planner"
 	"baton/zkstore"
@@ -80,6 +81,9 @@ func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *
 	}
 	f.Address = p.address(ctx, f.Role.Members, int32(c.NodeID))
 	f.Peers, f.ReaderLoginErr = p.peers(ctx, c, f.Role.Members), whyNoReaderLogin(c)
+	if l, _ := backupdir.List(c.BackupDir); len(l.Saved) > 0 { // a running Baton reports a directory that it cannot use
+		f.Backup = l.Saved[len(l.Saved)-1].Path
+	}
 	parallel.For(len(f.Brokers), maxParallel, func(i int) {
 		b := &f.Brokers[i]
 		if p.broker(ctx, b, listener, c); b.hasAuthorizer() && !isKRaft(*b) {

@@ -32,7 +32,7 @@ func (p Prober) peers(ctx context.Context, c *config.Config, members []zkstore.M
 	parallel.For(len(members), maxParallel, func(i int) {
 		m := members[i]
 		out[i] = Peer{ID: m.ID, Name: m.Name}
-		at := admin.PeerAddress{Addr: m.Admin, Protocol: m.AdminProtocol, Host: m.Host, LoginFile: c.AdminLoginFile}
+		at := admin.PeerAddress{Addr: m.Admin, Protocol: m.AdminProtocol, Host: m.Host, PublicKey: m.PublicKey}
 		if err := p.pingPeer(ctx, at, handshake); err != nil {
 			out[i].Err = err.Error()
 			return
@@ -47,7 +47,7 @@ func (p Prober) peers(ctx context.Context, c *config.Config, members []zkstore.M
 }
 
 func (p Prober) pingPeer(ctx context.Context, at admin.PeerAddress, handshake admin.Secure) error {
-	peer, err := at.Peer(dialTCP, handshake, p.timeout())
+	peer, err := at.Peer(dialTCP, handshake, nil, p.timeout())
 	if err != nil {
 		return err
 	}

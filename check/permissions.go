@@ -39,7 +39,6 @@ func (e *evaluation) access() {
 	e.loadPermission()
 	e.topicPermissions()
 	e.brokerPermissions()
-	e.adminListener()
 }
 
 // principal is the principal that brokers see when Baton connects to them.

@@ -8,16 +8,11 @@ import (
 	"baton/internal/base/loopback"
 )
 
-// whyNoReaderLogin returns why the files for the login of readers cannot be used, "" if they can.
+// whyNoReaderLogin returns why admin.users.file cannot be used, "" if it can.
 func whyNoReaderLogin(c *config.Config) string {
 	if c.AdminUsersFile != "" {
 		if _, err := readers.ReadUsers(c.AdminUsersFile); err != nil {
 			return "admin.users.file: " + err.Error()
-		}
-	}
-	if c.AdminLoginFile != "" {
-		if _, _, err := readers.ReadLogin(c.AdminLoginFile); err != nil {
-			return "admin.login.file: " + err.Error()
 		}
 	}
 	return ""

@@ -73,7 +73,7 @@ func TestReportNamesWhatHasPassed(t *testing.T) {
 		"a strategy for some topics": {func(f *Facts) {
 			f.Config, f.Topics.Names = parse(t, "unclean.recovery.strategy.topics=a=longest"), []string{"a", "b"}
 		}, []string{"unclean.recovery.strategy: unclean.leader.election.enable applies"}},
-		"no backups": {func(*Facts) {}, []string{"backup.dir: not set"}},
+		"no backups": {func(*Facts) {}, []string{"backup.dir: empty"}},
 		"backups":    {func(f *Facts) { f.Config = parse(t, "backup.dir=/b") }, []string{"no backup.dir: "}},
 		"a strategy for all topics": {func(f *Facts) { f.Config = parse(t, "unclean.recovery.strategy=longest") },
 			[]string{"unclean.recovery.strategy: longest"}},

@@ -249,19 +249,6 @@ func (e *evaluation) certificates() {
 	}
 }
 
-// adminListener warns if everybody can read the names of topics that ACLs hide.
-func (e *evaluation) adminListener() {
-	c := e.Config
-	host, _, err := net.SplitHostPort(c.AdminListener)
-	if err != nil || c.AdminProtocol == config.SSL || c.AdminUsersFile != "" || host == "localhost" {
-		return
-	}
-	if ip := net.ParseIP(host); ip == nil || !ip.IsLoopback() {
-		e.add(Warn, "admin.listener", "set admin.security.protocol=SSL, or an address such as 127.0.0.1:9190",
-			"%s is reachable from other hosts without authentication: status, metrics, snapshots and journals show the names of all topics, whatever the ACLs say", c.AdminListener)
-	}
-}
-
 const mechanismsKey = "sasl.enabled.mechanisms"
 
 // comparedSettings are those by which brokers and Baton must authenticate clients in the same way.

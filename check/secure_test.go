@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
 	"maps"
 	"net"
 	"slices"
@@ -185,19 +184,6 @@ func TestCertificatesBesideSASL(t *testing.T) {
 		e := &evaluation{Facts: &Facts{Config: parseText(t, file+own+"=required\n"), Brokers: brokers}}
 		e.authentication()
 		compareFindings(t, own, e.found, want)
-	}
-}
-
-func TestOpenAdminListener(t *testing.T) {
-	for addr, warned := range map[string]bool{"127.0.0.1:1": false, "[::1]:1": false, "localhost:1": false, "": false, "0.0.0.0:1": true, ":1": true, "baton-1:1": true} {
-		f := healthy(t)
-		withACLs(t, f)
-		f.Config = parse(t, "authorizer.class.name="+aclAuthorizer, "super.users=User:admin", "admin.listener="+addr)
-		want := []string{}
-		if warned {
-			want = []string{"warn admin.listener: reachable from other hosts without authentication"}
-		}
-		compare(t, fmt.Sprintf("%q", addr), Evaluate(f), want)
 	}
 }
 

@@ -28,7 +28,11 @@ func (p Prober) ReadStatus(ctx context.Context, c *config.Config, r Reader) (adm
 	if err != nil {
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
-	status.AddRole(&st, role)
+	takenOver := false
+	if more, ok := r.(RecordReader); ok {
+		takenOver, _ = more.Records().TakenOver(ctx) // the next read reports a lost connection
+	}
+	status.AddRole(&st, role, takenOver)
 	if err := p.addCluster(ctx, c, r, role, &st); err != nil && facts.UnderKRaft(role) {
 		return st, err
 	} else if err != nil {

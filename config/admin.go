@@ -18,16 +18,16 @@ func adminSpecs() []spec {
 				}
 				return "", fmt.Errorf("%s or %s", Plaintext, SSL)
 			}),
-		build("admin.readers", "", "Principals that can read status, metrics, snapshots and journals over HTTPS, Type:name, separated by semicolons. Empty: every client with a certificate from a CA in ssl.truststore.location.",
+		build("admin.readers", "", "Principals that can read status, metrics, snapshots and journals over HTTPS, Type:name, separated by "+
+			"semicolons. Empty: if the brokers demand no login and have no authorizer, every client with a certificate from a CA in "+
+			"ssl.truststore.location; otherwise only admin.commanders and other Batons.",
 			func(c *Config) *[]string { return &c.AdminReaders }, parsePrincipals, formatPrincipals, reload),
 		build("admin.commanders", "", "Principals that can send commands over HTTPS, such as `baton handback`, Type:name, separated by semicolons. Empty: commands work only on the host of "+
 			"Baton.",
 			func(c *Config) *[]string { return &c.AdminCommanders }, parsePrincipals, formatPrincipals, reload),
 		text("admin.users.file", "", "File with the bcrypt hashes of users who can read from admin.listener with a password: "+
-			"basic_auth_users as for Prometheus' exporters, or lines of htpasswd. Changes of its content apply within 2 s. Empty: no login.",
+			"basic_auth_users as for Prometheus' exporters, or lines of htpasswd. Changes of its content apply within 2 s. Empty: no passwords.",
 			func(c *Config) *string { return &c.AdminUsersFile }),
-		text("admin.login.file", "", "File with one line USER:PASSWORD, with which this Baton reads from other Batons that have "+
-			"admin.users.file and no TLS.", func(c *Config) *string { return &c.AdminLoginFile }, reload),
 	}
 }
 
@@ -39,10 +39,6 @@ func (l *loader) secureAdmin() {
 			if len(principals) > 0 {
 				l.warn(SeverityWarn, []string{key}, "%s: %s has no effect, because %s is not %s", l.raw[key].where, key, adminProtocolKey, SSL)
 			}
-		}
-		if c.AdminUsersFile != "" && c.AdminLoginFile == "" {
-			l.warn(SeverityWarn, []string{"admin.login.file"}, "%s: admin.users.file is set, but admin.login.file is not, so this Baton "+
-				"cannot copy the journals of other Batons with a login, or show their page", l.raw["admin.users.file"].where)
 		}
 		return
 	}

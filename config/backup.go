@@ -12,7 +12,8 @@ type Backups struct {
 func backupSpecs() []spec {
 	return []spec{
 		text("backup.dir", "", "Directory in which this Baton saves backups of ZooKeeper for `baton restore`, also while it only watches. "+
-			"They contain secrets. Each Baton needs its own. Empty: off.", func(c *Config) *string { return &c.BackupDir }),
+			"They contain secrets. Each Baton needs its own. Default: backup in Baton's directory. Empty: off.",
+			func(c *Config) *string { return &c.BackupDir }),
 		millis("backup.interval.ms", "900000",
 			"How often a backup is saved in backup.dir even without a change, in ms. One of each interval stays.",
 			func(c *Config) *time.Duration { return &c.BackupInterval }),

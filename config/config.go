@@ -78,10 +78,10 @@ type Config struct {
 	ACLZooKeeper                string        // authorizer.zookeeper.url, see ACLsElsewhere
 	AdminListener               string        // host:port, "" = off
 	AdminProtocol               string        // admin.security.protocol: PLAINTEXT or SSL
-	AdminReaders                []string      // admin.readers: principals, empty: every client with a trusted certificate
+	AdminReaders                []string      // admin.readers: principals
 	AdminCommanders             []string      // admin.commanders: principals
 	AdminUsersFile              string        // admin.users.file: path, "" = readers need no password
-	AdminLoginFile              string        // admin.login.file: path
+	StateDir                    string        // Baton's directory, "" if no part uses it
 	AdminSocket                 string        // path, "" = off
 	LogLevel, LogFormat         string        // debug|info|warn|error, console|json
 	StateChangeLog              string        // path, "" = off
@@ -100,6 +100,8 @@ type Config struct {
 	BrokerConfig                string  // broker.config
 	MetricsLabels               []Label // sorted by name
 	securityInterBrokerProtocol string
+	// ExposedSecrets says that every user can read the secrets in Baton's own file, "" if that is not so. Baton then does not start.
+	ExposedSecrets string
 
 	files          Values // the cluster-wide settings in Baton's files; Cluster returns those that count
 	unsupported    map[string]string
@@ -221,7 +223,7 @@ func (c *Config) Reloadable(next *Config) (applied, needsRestart []Change) {
 	for _, s := range all {
 		change := Change{s.key, s.show(c), s.show(next), s.secret || c.origins[s.key].provided || next.origins[s.key].provided}
 		same := s.format(c) == s.format(next)
-		if s.clusterWide {
+		if s.clusterWide || s.key == settledKey { // its default follows the brokers, too
 			change.Old, change.New = c.ownValue(&s), next.ownValue(&s)
 			same = change.Old == change.New && (same || change.Old == "")
 		}

@@ -58,12 +58,11 @@ func TestReload(t *testing.T) {
 	next := mustParse(t, minimal+"log.level=debug\n", "unclean.leader.election.enable=true", "controller.mode=active", "node.id=2000002",
 		"offsets.topic.num.partitions=5")
 	applied, restart := old.Reloadable(next)
-	if got := fmt.Sprint(applied); got != `[controller.mode: "standby" -> "active" log.level: "info" -> "debug" `+
+	if got := fmt.Sprint(applied); got != `[controller.mode: "observe" -> "active" log.level: "info" -> "debug" `+
 		`offsets.topic.num.partitions: "" -> "5" unclean.leader.election.enable: "" -> "true"]` {
 		t.Error(got)
 	}
-	if got := fmt.Sprint(restart); got != `[admin.socket: "/tmp/baton-2000001.sock" -> "/tmp/baton-2000002.sock" `+
-		`journal.dir: "/tmp/baton-2000001.journal" -> "/tmp/baton-2000002.journal" log.format: "json" -> "console" node.id: "2000001" -> "2000002"]` {
+	if got := fmt.Sprint(restart); got != `[log.format: "json" -> "console" node.id: "2000001" -> "2000002"]` {
 		t.Error(got)
 	}
 	now := old.Reload(next)
@@ -73,7 +72,7 @@ func TestReload(t *testing.T) {
 	if old.LogLevel != "info" || old.files.UncleanLeaderElection {
 		t.Error("Reload changed the running Config")
 	}
-	if a, r := now.Reloadable(next); len(a) != 0 || len(r) != 4 {
+	if a, r := now.Reloadable(next); len(a) != 0 || len(r) != 2 {
 		t.Errorf("after Reload: %v %v", a, r)
 	}
 	for _, e := range now.Effective(nil) {

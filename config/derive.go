@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -35,17 +34,7 @@ func (l *loader) derive() {
 	if l.c.InstanceName == "" {
 		l.c.InstanceName = l.env.host
 	}
-	if _, ok := l.raw["admin.socket"]; !ok && !l.failed["node.id"] {
-		path, err := parseSocketPath(filepath.Join(l.env.tempDir, fmt.Sprintf("baton-%d.sock", l.c.NodeID)))
-		if err != nil {
-			l.errs = append(l.errs, &KeyError{Where: l.name, Key: "admin.socket", missing: true,
-				Expected: err.Error() + "; the default path in TMPDIR is too long"})
-		}
-		l.c.AdminSocket = path
-	}
-	if _, ok := l.raw["journal.dir"]; !ok {
-		l.c.JournalDir = filepath.Join(l.env.tempDir, fmt.Sprintf("baton-%d.journal", l.c.NodeID))
-	}
+	l.placeState()
 	l.warnCopies()
 	l.secureListeners()
 	l.secureAdmin()

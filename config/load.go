@@ -70,16 +70,17 @@ func (w Warning) String() string { return w.Text }
 
 // environment has what a configuration depends on besides the file and --set.
 type environment struct {
-	tempDir, host string
-	providers     bool     // config providers may read files and variables
-	variables     []string // K=V
-	exposed       bool     // every user can read the configuration file
-	noNode        bool     // see LoadWithoutNode
+	host      string
+	stateRoot string   // see StateRoot
+	providers bool     // config providers may read files and variables
+	variables []string // K=V
+	exposed   bool     // every user can read the configuration file
+	noNode    bool     // see LoadWithoutNode
 }
 
 // Load reads the properties file at path. sets ("key=value", as given to --set) override the file, and a later one an
-// earlier one. env is the process's environment ("K=V", os.Environ), for TMPDIR and config providers. All errors are returned
-// together (errors.Join of *KeyError; for a file that cannot be read, a *SyntaxError or the file system's error), and
+// earlier one. env is the process's environment ("K=V", os.Environ), for StateRoot and config providers. All errors are
+// returned together (errors.Join of *KeyError; for a file that cannot be read, a *SyntaxError or the file system's error), and
 // then the Config is nil. Warnings are returned in both cases.
 func Load(path string, sets []string, env []string) (*Config, []Warning, error) {
 	return parseFile(path, sets, hostEnvironment(env))
@@ -106,22 +107,17 @@ func parseFile(path string, sets []string, e environment) (*Config, []Warning, e
 }
 
 func hostEnvironment(env []string) environment {
-	e := environment{tempDir: "/tmp", host: "localhost", providers: true, variables: env}
-	for _, kv := range env {
-		if dir, ok := strings.CutPrefix(kv, "TMPDIR="); ok && dir != "" {
-			e.tempDir = dir
-		}
-	}
+	e := environment{stateRoot: StateRoot(env), host: "localhost", providers: true, variables: env}
 	if h, err := os.Hostname(); err == nil {
 		e.host = h
 	}
 	return e
 }
 
-// Parse is Load for an open reader; messages call it name. It uses only its arguments: the temporary directory is /tmp,
-// the host name localhost, and there are no config providers.
+// Parse is Load for an open reader; messages call it name. It uses only its arguments: Baton has no directory,
+// the host name is localhost, and there are no config providers.
 func Parse(r io.Reader, name string, sets []string) (*Config, []Warning, error) {
-	return parse(r, name, sets, environment{tempDir: "/tmp", host: "localhost"})
+	return parse(r, name, sets, environment{host: "localhost"})
 }
 
 // loader has the state of one load: the unparsed values, the Config so far, and the errors and warnings so far.

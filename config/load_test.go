@@ -19,7 +19,7 @@ const minimal = "node.id=2000001\nzookeeper.connect=zk:2181\nlisteners=PLAINTEXT
 
 func loadFile(t *testing.T, name string, sets ...string) (*Config, []Warning, error) {
 	t.Helper()
-	return Load(filepath.Join("testdata", name), sets, []string{"HOME=/", "TMPDIR=/scratch"})
+	return Load(filepath.Join("testdata", name), sets, []string{"HOME=/scratch"})
 }
 
 func mustLoad(t *testing.T, name string, sets ...string) (*Config, []Warning) {
@@ -55,7 +55,7 @@ func TestBrokersOwnFileWithTwoSets(t *testing.T) {
 	if c.ZooKeeperChroot != "/kafka/orders" || c.NodeID != 2000001 || c.BrokerID != 1 || c.files.NumPartitions != 3 || c.Rack != "rack-a" {
 		t.Errorf("%+v", c)
 	}
-	if c.Mode != Standby || c.InterBrokerProtocol != LatestIBP || c.AdminSocket != "/scratch/baton-2000001.sock" || c.AdminListener != "127.0.0.1:9190" {
+	if c.Mode != Observe || c.InterBrokerProtocol != LatestIBP || c.AdminSocket != c.StateDir+"/admin.sock" || c.AdminListener != "127.0.0.1:9190" {
 		t.Errorf("%+v", c)
 	}
 	// The file's advertised.listeners is the broker's address and must not become Baton's.
@@ -240,7 +240,7 @@ func TestPrecedenceAndOrigins(t *testing.T) {
 	}
 	for key, want := range map[string]string{
 		"num.partitions": "6 set", "min.insync.replicas": "2 file", "delete.topic.enable": "true default", "instance.name": "localhost default",
-		"admin.socket": "/tmp/baton-2000001.sock default", "inter.broker.listener.name": "PLAINTEXT default",
+		"controller.mode": "observe default", "inter.broker.listener.name": "PLAINTEXT default",
 	} {
 		if got[key] != want {
 			t.Errorf("%s: got %q, want %q", key, got[key], want)

@@ -97,24 +97,28 @@ func (l *loader) secretExpected() string {
 // not secret.
 func (l *loader) warnExposed() {
 	if l.env.exposed {
-		l.warnSecrets(l.name, false)
+		if text := l.warnSecrets(l.name, false); !l.brokersFile { // Baton does not decide about a broker's file
+			l.c.ExposedSecrets = text
+		}
 	}
 	if l.brokersExposed {
 		l.warnSecrets(l.brokersPath, true)
 	}
 }
 
-// warnSecrets warns about the secrets of one file: that of broker.config, or the other one.
-func (l *loader) warnSecrets(file string, brokers bool) {
+// warnSecrets warns about the secrets of one file: that of broker.config, or the other one. It returns the warning, "" if there is none.
+func (l *loader) warnSecrets(file string, brokers bool) string {
 	var keys []string
 	for _, key := range l.order {
 		if g := l.raw[key]; g.origin == OriginFile && g.brokers == brokers && IsSecret(key) && trim(g.value) != "" && !strings.Contains(g.value, "${") {
 			keys = append(keys, key)
 		}
 	}
-	if len(keys) > 0 {
-		l.warnReadable(file, keys, "secrets ("+strings.Join(keys, ", ")+")")
+	if len(keys) == 0 {
+		return ""
 	}
+	l.warnReadable(file, keys, "secrets ("+strings.Join(keys, ", ")+")")
+	return l.warnings[len(l.warnings)-1].Text
 }
 
 func (l *loader) warnReadable(file string, keys []string, what string) {

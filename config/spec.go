@@ -163,7 +163,7 @@ func ownSpecs() []spec {
 			func(c *Config) *[]TopicStrategy { return &c.UncleanRecoveryTopics }, parseTopicStrategies, formatTopicStrategies, reload),
 		build("unclean.recovery.wait.minutes", "10", "With strategy wait: how long Baton waits for an in-sync replica to come online, in minutes.",
 			func(c *Config) *time.Duration { return &c.UncleanRecoveryWait }, parseMinutes, formatMinutes, reload),
-		build("controller.mode", string(Standby), "When Baton claims the controller role before the first `baton takeover`. "+
+		build("controller.mode", string(Observe), "When Baton claims the controller role before the first `baton takeover`. "+
 			"observe: never. standby: only if no controller is active. active: also if a broker is the controller. "+
 			"After `baton takeover`, Batons of every mode claim the role and take it from a broker. "+
 			"After `baton handback`, none does.",
@@ -179,10 +179,11 @@ func ownSpecs() []spec {
 			func(names []string) string { return strings.Join(names, ",") }, reload),
 		word("admin.listener", "127.0.0.1:9190", "Address of the web page, the HTTP API, the metrics and the health checks, host:port. "+
 			"Other Batons copy the journal and forward requests here, so they have to reach it. "+
-			"For 0.0.0.0, they use the host in advertised.listeners. Empty: off.",
+			"For 0.0.0.0, they use the host in advertised.listeners. If the brokers demand a login or have an authorizer, "+
+			"readers need a password or a listed certificate. Empty: off.",
 			func(c *Config) *string { return &c.AdminListener }, parseHostPort),
 		word("admin.socket", "", "Path of the Unix socket that the `baton` commands connect to. "+
-			"Default: $TMPDIR/baton-<node.id>.sock. Empty: off.",
+			"Default: admin.sock in Baton's directory. Empty: off.",
 			func(c *Config) *string { return &c.AdminSocket }, parseSocketPath),
 		word("log.level", "info", "Lowest level that is logged: debug, info, warn or error.",
 			func(c *Config) *string { return &c.LogLevel }, words("debug", "info", "warn", "error"), reload),
@@ -190,8 +191,8 @@ func ownSpecs() []spec {
 			func(c *Config) *string { return &c.LogFormat }, words("console", "json")),
 		text("state.change.log", "", "File for partition state changes in the format of Kafka's state-change.log. Empty: off.",
 			func(c *Config) *string { return &c.StateChangeLog }),
-		text("journal.dir", "", "Directory of the journal, which records each decision for `baton history` and `baton why`. Default: "+
-			"$TMPDIR/baton-<node.id>.journal. Empty: off. If you set it, Baton also remembers there which cluster ZooKeeper had.",
+		text("journal.dir", "", "Directory of the journal, which records each decision for `baton history` and `baton why`. Baton also "+
+			"remembers there which cluster ZooKeeper had. Default: journal in Baton's directory. Empty: off.",
 			func(c *Config) *string { return &c.JournalDir }),
 		integer("journal.max.bytes", "134217728", 1<<20, math.MaxInt32, "Maximum size of the journal directory, in bytes: half for this Baton's journal, half for copies of the other Batons' journals.",
 			func(c *Config) *int { return &c.JournalMaxBytes }),

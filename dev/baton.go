@@ -95,11 +95,15 @@ func (w *World) startBaton(b *baton) error {
 // servePage serves a Baton's web page until ctx ends. After a restart it has the same address, so that an open page finds it again.
 func (w *World) servePage(ctx context.Context, b *baton, n *node.Node, registry prometheus.Gatherer) (err error) {
 	for _, addr := range []string{cmp.Or(b.page, anyPort), anyPort} {
-		server := admin.NewServer(n, admin.Options{Listener: addr, Gatherer: registry})
+		o, login := admin.Options{Listener: addr, Gatherer: registry}, ""
+		if s := w.cluster.security; s != nil {
+			o.Login, login = s, fmt.Sprintf(" (user %s, password %s)", adminUser, s.pagePassword)
+		}
+		server := admin.NewServer(n, o)
 		if err = server.Listen(); err == nil {
 			b.page = server.Addr()
 			n.ServedAt(b.page)
-			w.out.Say("web page of Baton %d: http://%s/", b.id, b.page)
+			w.out.Say("web page of Baton %d: http://%s/%s", b.id, b.page, login)
 			go func() { _ = server.Run(ctx) }() // the demo works without it
 			return nil
 		}

@@ -2,6 +2,7 @@ package dev
 
 import (
 	"crypto/rand"
+	"crypto/subtle"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"baton/config"
+	"baton/internal/auth/readers"
 	"baton/internal/connect/secure/sasl"
 	"baton/internal/testkit/securetest"
 	"baton/simbroker"
@@ -36,15 +38,16 @@ var accessSettings = map[string]string{
 
 // security has the certificates and passwords of a demo cluster with TLS, SASL, ACLs and a protected ZooKeeper. They are made for one run.
 type security struct {
-	dir       string // for key stores, client properties and configuration files
-	files     securetest.Files
-	ca        *x509.Certificate
-	passwords map[string]string
-	realm     *realm // nil: all log in with SCRAM
+	dir          string // for key stores, client properties and configuration files
+	files        securetest.Files
+	ca           *x509.Certificate
+	passwords    map[string]string
+	pagePassword string // the demo prints it, so it is none of a Kafka user
+	realm        *realm // nil: all log in with SCRAM
 }
 
 func newSecurity(kerberos bool) (_ *security, err error) {
-	s := &security{passwords: map[string]string{}}
+	s := &security{passwords: map[string]string{}, pagePassword: rand.Text()}
 	for _, user := range []string{brokerUser, adminUser, restrictedUser, zooKeeperUser} {
 		s.passwords[user] = rand.Text()
 	}
@@ -137,6 +140,14 @@ func (s *security) settings() string {
 		fmt.Fprintf(&b, "%s=%s\n", key, value)
 	}
 	return b.String()
+}
+
+// Check implements admin.Login for the web pages, which are closed to strangers as the brokers are.
+func (s *security) Check(_, user, password string) error {
+	if user != adminUser || subtle.ConstantTimeCompare([]byte(password), []byte(s.pagePassword)) != 1 {
+		return readers.ErrWrong
+	}
+	return nil
 }
 
 // load reads settings as Baton does. They are in a file, because others cannot name a JAAS file.

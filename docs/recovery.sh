@@ -28,6 +28,7 @@ controller.mode=active
 admin.listener=127.0.0.1:$ADMIN
 admin.socket=$PWD/admin.sock
 journal.dir=$PWD/journal
+backup.dir=$PWD/backup
 leader.log.sample.interval.ms=1000"
 until (: < "/dev/tcp/127.0.0.1/$ZK") 2> baton.out; do sleep 0.2; done
 baton run > baton.out 2>&1 &

@@ -24,6 +24,9 @@ func (d *directory) open(o Origin) (*appender, error) {
 	if err := os.MkdirAll(d.dir(o), 0o700); err != nil {
 		return nil, err
 	}
+	if err := d.label(o, false); err != nil {
+		return nil, err
+	}
 	ss, err := d.segments(o)
 	if err != nil {
 		return nil, err

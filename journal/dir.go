@@ -51,9 +51,10 @@ type directory struct {
 	self int32
 	max  int64 // bytes of each half
 
-	mu     sync.Mutex      // protects active and ends; held while segments are removed
-	active map[Origin]bool // journals that are being written, so their last segment is not removed
-	ends   map[Origin]end  // other Batons ask for them every few seconds, and a segment has megabytes
+	mu      sync.Mutex      // protects the following fields; held while segments are removed
+	cluster string          // see SetCluster
+	active  map[Origin]bool // journals that are being written, so their last segment is not removed
+	ends    map[Origin]end  // other Batons ask for them every few seconds, and a segment has megabytes
 }
 
 // end is the number of a journal's last readable record, as long as its last segment stays the same.
@@ -189,6 +190,7 @@ func (d *directory) prune(own bool, room int64) (size int64, err error) {
 		}
 		size, count, remaining[s.origin] = size-s.size, count-1, remaining[s.origin]-1
 		if remaining[s.origin] == 0 {
+			_ = os.Remove(d.clusterFile(s.origin))
 			_ = os.Remove(d.dir(s.origin)) // fails if it has other files, which stay
 			delete(d.ends, s.origin)
 		}

@@ -97,7 +97,7 @@ type changedFile struct {
 
 // newestFirst returns the segments of all journals in the order in which they were changed.
 func (d *directory) newestFirst() ([]changedFile, error) {
-	all, err := d.segmentsOf(anyOrigin)
+	all, err := d.segmentsOf(d.isCurrent)
 	if err != nil {
 		return nil, err
 	}

@@ -19,7 +19,7 @@ func (j *Journal) Journals() ([]entry.Info, error) {
 	if j == nil || j.o.Sink != nil {
 		return nil, ErrOff
 	}
-	origins, err := j.d.origins()
+	origins, err := j.d.currentOrigins()
 	if err != nil {
 		return nil, fmt.Errorf("journal.dir: %w", err)
 	}
@@ -52,7 +52,7 @@ func (j *Journal) Select(ctx context.Context, f entry.Filter) (entry.Answer, err
 	if j == nil || j.o.Sink != nil {
 		return entry.Answer{}, ErrOff
 	}
-	origins, err := j.d.origins()
+	origins, err := j.d.currentOrigins()
 	if err != nil {
 		return entry.Answer{}, fmt.Errorf("journal.dir: %w", err)
 	}

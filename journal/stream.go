@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -27,6 +28,9 @@ func (j *Journal) Stream(ctx context.Context, w io.Writer, flush func() error, o
 	}
 	if j == nil || j.o.Sink != nil {
 		return ErrOff
+	}
+	if !j.d.isCurrent(o) {
+		return fmt.Errorf("%s is a journal of another cluster", o)
 	}
 	at := position{seq: from}
 	for {

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"time"
 
@@ -28,6 +30,30 @@ func (n *Node) Ready() (bool, string) { return n.report.Ready() }
 
 // Role returns the role for /leader and /standby. It never blocks. An error means that this Baton owns /controller but cannot act now.
 func (n *Node) Role() (string, error) { return n.report.RoleName() }
+
+// Identity says which cluster this Baton belongs to.
+func (n *Node) Identity() admin.Identity {
+	id := admin.Identity{NodeID: n.env.ID(), ZooKeeper: n.env.Config().Value("zookeeper.connect"),
+		ClusterID: cmp.Or(n.report.Memory.ClusterID(), n.view.KnownClusterID())}
+	if s := n.view.Role.State().Session; s != nil {
+		id.SessionID = fmt.Sprintf("0x%x", s.ID())
+	}
+	return id
+}
+
+// IsOpen reports whether the brokers are known to demand no login, and to have no authorizer.
+func (n *Node) IsOpen() bool { return n.report.Memory.IsOpen() }
+
+// PublicKey returns the key that this Baton registers in ZooKeeper.
+func (n *Node) PublicKey() string { return n.batons.PublicKey() }
+
+// IsBaton reports whether a running Baton has registered a key.
+func (n *Node) IsBaton(ctx context.Context, publicKey string) bool {
+	return n.batons.IsBaton(ctx, publicKey)
+}
+
+// HearOfLoss takes the cluster that another Baton remembers, unless this one remembers one itself.
+func (n *Node) HearOfLoss(l admin.LostCluster) { n.report.Memory.HearOfLoss(l) }
 
 // Status returns what `baton status` shows.
 func (n *Node) Status(ctx context.Context) (admin.Status, error) { return n.report.Status(ctx), nil }

@@ -4,11 +4,11 @@
 //	process     the configuration, log, metrics and network that all parts use
 //	session     a ZooKeeper session, and what it shows of the role
 //	record      alarms, journal entries, lost records
-//	backups     which cluster ZooKeeper had, and copies of its data
 //	security    key stores, Kerberos tickets, secured connections
 //	ensemble    the servers of ZooKeeper
 //	batons      how this Baton presents itself, and how it reaches the others
 //	brokers     one record for each broker: registration, host, settings, versions
+//	backups     which cluster ZooKeeper had, and copies of its data
 //	crashes     how the registrations of brokers have ended
 //	access      what clients may do
 //	liveness    which brokers and Batons are alive, and how well this one is connected

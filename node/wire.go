@@ -97,14 +97,14 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	}
 	p.env, p.alarms, p.losses = env, record.NewAlarms(env), record.NewLosses(env.Log)
 	p.memory = backups.NewMemory(env, p.journal, o.ForgetCluster)
-	p.backups = &backups.Copies{Env: env, Role: p.role, Busy: func() bool { return p.role.State().Busy() }}
 	p.security = security.Open(env, p.alarms)
 	p.security.ReadFilesWith(o.Load)
 	p.ensemble, p.batons = ensemble.New(env, p.journal, p.security), batons.New(env, p.security)
 	p.brokers = brokers.New(brokers.Options{Env: env, Alarms: p.alarms, Describe: with.describe,
 		// The endpoint offers the API versions that all brokers support, because it forwards requests to them.
 		Versions: func(broker int32, keys map[int16][2]int16) { p.server.SetBrokerVersions(broker, keys) }})
-	p.memory.Address = p.brokers.LastAddress
+	p.memory.Brokers, p.memory.Batons = p.brokers, p.batons
+	p.backups = &backups.Copies{Env: env, Role: p.role, Batons: p.batons, Busy: func() bool { return p.role.State().Busy() }}
 	p.crashes = &crashes.Tracker{Env: env, Role: p.role}
 	p.access = access.New(access.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Brokers: p.brokers,
 		Replace: p.config.CompareAndSwap})

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"baton/internal/report/backupdir"
+
+	"github.com/go-zookeeper/zk"
 )
 
 // saved returns the backups in backup.dir, oldest first.
@@ -52,6 +54,13 @@ func TestBackupsFollowChanges(t *testing.T) {
 			follows("a password", true, put("/config/users/ana", `{"version":1,"config":{"SCRAM-SHA-256":"b"}}`))
 			follows("a new ACL", true, put("/kafka-acl-extended/prefixed/Topic/u", `{"version":1,"acls":[]}`))
 			follows("a deleted ACL", true, func() { v.removeByHand("/kafka-acl-extended/prefixed/Topic/u") })
+			setACL := func(path string) func() {
+				return func() {
+					_, err := v.zk.SetACL(path, append(zk.WorldACL(zk.PermAll), zk.ACL{Perms: zk.PermRead, Scheme: "ip", ID: "10.0.0.1"}), -1)
+					c.must(err)
+				}
+			}
+			follows("an ACL of ZooKeeper", true, setACL("/config/users/ana"))
 			follows("an election", false, func() { v.crash(1) })
 			follows("a restart", false, func() {
 				c.must(p.stop())
@@ -134,4 +143,23 @@ var backupSteps = []firstStep{
 		c.must(os.Remove(blocker))
 		c.ends(active)
 	}},
+}
+
+func TestThePageStaysAsTheBrokersHaveLeftIt(t *testing.T) {
+	inCluster(t, func(*cluster) {}, false, func(c *cluster) {
+		v := advised{cluster: c}.onVolume()
+		p := v.baton()
+		time.Sleep(10 * time.Second)
+		v.crash(1, 2, 3)
+		time.Sleep(time.Minute)
+		c.must(p.stop())
+		remembering, fresh := v.baton(), v.baton("node.id=2000002", "journal.dir=", "backup.dir=")
+		if time.Sleep(10 * time.Second); !remembering.IsOpen() || fresh.IsOpen() {
+			t.Errorf("without brokers, the page is open: %t with a memory, and %t without", remembering.IsOpen(), fresh.IsOpen())
+		}
+		v.startBrokers()
+		if !c.within(time.Minute, fresh.IsOpen) {
+			t.Error("the page of an open cluster stays closed")
+		}
+	})
 }

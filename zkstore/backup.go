@@ -200,6 +200,7 @@ func (c *copier) add(ctx context.Context, paths []string) (parents []string, _ e
 		return nil, err
 	}
 	for i, n := range read {
+		c.ACLChanges.add(paths[i], n.Stat)
 		switch {
 		case n.Refused != nil && !client.NeedsLogin(n.Refused):
 			return nil, n.Refused

@@ -53,6 +53,8 @@ type BackupHead struct {
 	AboveChroot []ZnodeACL `json:"above_chroot,omitempty"` // those that are not open
 	Gaps        BackupGaps `json:"gaps,omitzero"`
 	Foreign     ZnodeList  `json:"foreign,omitzero"` // they are not saved, because Apache Kafka does not define them
+	// The files of release 1.0.0 lack this key, and that release ignores it.
+	ACLChanges ACLChanges `json:"acl_changes,omitzero"`
 }
 
 // ZnodeACL is the ACL of a znode with an absolute path.

@@ -3,6 +3,7 @@ package zkstore
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"baton/internal/base/sleep"
 	"baton/jute"
@@ -16,13 +17,46 @@ import (
 var describing = []string{pathTopics, pathTopicConfigs, pathUserConfigs, pathClientConfigs, "/config/brokers", "/config/ips", "/kafka-acl",
 	"/kafka-acl-extended", pathTokens}
 
-// ChangedSince reports whether a topic, an assignment, a setting, a user or an ACL has changed after a mark, which the tree has to
-// continue. Of leaders and ISRs, only a partition's first ones count, because a restore would not know its logs without them. It calls
-// pause before each portion of reads.
-func (s *Session) ChangedSince(ctx context.Context, m Mark, pause func()) (bool, error) {
+// ACLChanges counts how often the ACLs of a backup's znodes were set. That leaves no zxid in a znode.
+type ACLChanges struct {
+	All     int64 `json:"all"`
+	Watched int64 `json:"watched"` // of the znodes that ChangedSince reads
+}
+
+func (c *ACLChanges) add(path string, stat jute.Stat) {
+	c.All += int64(stat.Aversion)
+	ofPartition := isBelow(path, pathTopics) && strings.Count(path, "/") > strings.Count(partitionsPath("topic"), "/")
+	if slices.Contains(watchedAlone, path) || !ofPartition && isDescribing(path) {
+		c.Watched += int64(stat.Aversion)
+	}
+}
+
+// watchedAlone are the znodes of each backup of which only a new ACL counts as a change.
+var watchedAlone = slices.DeleteFunc(slices.Clone(savedAlone), func(path string) bool { return path == pathTakeover })
+
+func isDescribing(path string) bool {
+	return slices.ContainsFunc(describing, func(dir string) bool { return path == dir || isBelow(path, dir) })
+}
+
+// announcing are the counters that advance when Kafka creates a topic, or changes a setting, a user or an ACL.
+var announcing = []string{pathTopics, pathConfigChanges, "/kafka-acl-changes", "/kafka-acl-extended-changes"}
+
+// AnnouncesChangeSince reports whether Kafka has announced a change between two marks. It needs no read, but misses some changes.
+func (m Mark) AnnouncesChangeSince(earlier Mark) bool {
+	return slices.ContainsFunc(announcing, func(path string) bool { return m.Znodes[path].Created != earlier.Znodes[path].Created })
+}
+
+// ChangedSince reports whether a topic, an assignment, a setting, a user, one of Kafka's ACLs or one of ZooKeeper's has changed after a
+// backup, which the tree has to continue. Of leaders and ISRs, only a partition's first ones count, because a restore would not know its
+// logs without them. It calls pause before each portion of reads.
+func (s *Session) ChangedSince(ctx context.Context, b BackupHead, pause func()) (bool, error) {
+	var now BackupHead
+	if err := s.readRoots(ctx, &now); err != nil || !now.hasRootsOf(b) {
+		return err == nil, err
+	}
 	reader := s.conn.NewBulkReader(client.ManyReads)
 	defer reader.Close()
-	for level := describing; len(level) > 0; {
+	for level := slices.Concat(describing, watchedAlone); len(level) > 0; {
 		var parents, known []string
 		for portion := range slices.Chunk(level, backupPortion) {
 			if len(portion) == backupPortion {
@@ -34,10 +68,11 @@ func (s *Session) ChangedSince(ctx context.Context, m Mark, pause func()) (bool,
 				return false, err
 			}
 			for i, stat := range stats {
-				if max(stat.Mzxid, stat.Pzxid) > m.Zxid { // Pzxid is that of the last creation or deletion of a child
-					return true, nil
-				}
+				now.ACLChanges.add(portion[i], stat)
 				switch path := portion[i]; {
+				case !isDescribing(path):
+				case max(stat.Mzxid, stat.Pzxid) > b.Mark.Zxid: // Pzxid is that of the last creation or deletion of a child
+					return true, nil
 				case stat.NumChildren == 0:
 				case parentOf(path) == pathTopics:
 					known = append(known, partitionsPath(lastElement(path)))
@@ -52,7 +87,12 @@ func (s *Session) ChangedSince(ctx context.Context, m Mark, pause func()) (bool,
 		}
 		level = append(listed, known...)
 	}
-	return false, nil
+	return now.ACLChanges.Watched != b.ACLChanges.Watched, nil
+}
+
+func (h BackupHead) hasRootsOf(other BackupHead) bool {
+	return slices.Equal(h.RootACL, other.RootACL) &&
+		slices.EqualFunc(h.AboveChroot, other.AboveChroot, func(a, b ZnodeACL) bool { return a.Path == b.Path && slices.Equal(a.ACL, b.ACL) })
 }
 
 // childrenOfAll returns the paths of the children of znodes. For a few, it opens no connection.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+
+	"github.com/go-zookeeper/zk"
 )
 
 func TestChangedSince(t *testing.T) {
@@ -20,7 +22,7 @@ func TestChangedSince(t *testing.T) {
 
 			ordersState: false, "/consumers/g/offsets": false, "/config/changes/config_change_1": false, "/hbase": false,
 		} {
-			before := backupOf(t, s).Mark
+			before := backupOf(t, s).BackupHead
 			write(t, s, path, onBroker1)
 			if changed, err := s.ChangedSince(t.Context(), before, func() {}); changed != want || err != nil {
 				t.Errorf("after a write to %s: %t, %v", path, changed, err)
@@ -57,4 +59,23 @@ func TestOnlySomeGapsMatter(t *testing.T) {
 			t.Errorf("a backup without %s: expected %t", path, want)
 		}
 	}
+}
+
+func TestANewACLOfZooKeeperIsAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t).shop()
+		acl := append(zk.WorldACL(zk.PermAll), zk.ACL{Perms: zk.PermRead, Scheme: "ip", ID: "10.0.0.1"})
+		for _, path := range []string{"/", "/brokers", pathTopics, "/brokers/topics/orders", "/config/topics/orders", pathControllerEpoch} {
+			before := backupOf(t, s).BackupHead
+			if changed, err := s.ChangedSince(t.Context(), before, func() {}); changed || err != nil {
+				t.Errorf("before the ACL of %s is set: %t, %v", path, changed, err)
+			}
+			if _, err := s.conn.SetACL(s.abs(path), acl, -1); err != nil {
+				t.Fatal(err)
+			}
+			if changed, err := s.ChangedSince(t.Context(), before, func() {}); !changed || err != nil {
+				t.Errorf("after the ACL of %s was set: %t, %v", path, changed, err)
+			}
+		}
+	})
 }

@@ -67,25 +67,28 @@ type memberJSON struct {
 	Host string `json:"host"`
 	PID  int    `json:"pid"`
 
-	Admin         string `json:"admin,omitempty"`
-	AdminProtocol string `json:"adminProtocol,omitempty"` // absent: http
-	Endpoint      string `json:"endpoint,omitempty"`
-	Answers       bool   `json:"answers,omitempty"`
-	Requests      bool   `json:"requests,omitempty"`
-	Reach         *Reach `json:"reach,omitempty"`
-	Socket        string `json:"socket,omitempty"`
-	Crashes       bool   `json:"crashes,omitempty"`
-	Listeners     string `json:"listeners,omitempty"`
+	Admin         string       `json:"admin,omitempty"`
+	AdminProtocol string       `json:"adminProtocol,omitempty"` // absent: http
+	Endpoint      string       `json:"endpoint,omitempty"`
+	Answers       bool         `json:"answers,omitempty"`
+	Requests      bool         `json:"requests,omitempty"`
+	Reach         *Reach       `json:"reach,omitempty"`
+	Socket        string       `json:"socket,omitempty"`
+	Crashes       bool         `json:"crashes,omitempty"`
+	Listeners     string       `json:"listeners,omitempty"`
+	PublicKey     string       `json:"publicKey,omitempty"`
+	Backup        MemberBackup `json:"backup,omitzero"`
 }
 
 func encodeMember(m Member) []byte {
 	return mustJSON(memberJSON{m.BatonInfo, m.Mode, m.Host, m.PID, m.Admin, m.AdminProtocol, m.Endpoint, true, m.TakesRequests, m.Reach,
-		m.Socket, m.SharesCrashes, m.Listeners})
+		m.Socket, m.SharesCrashes, m.Listeners, m.PublicKey, m.Backup})
 }
 
 func decodeMember(data []byte) (Member, error) {
 	d := newDecoder(data)
 	reach, _ := field[*Reach](d.lenient(), "reach", kindObject) // the member takes part even if it is invalid
+	backup, _ := field[MemberBackup](d.lenient(), "backup", kindObject)
 	return decoded(d, Member{
 		BatonInfo:     d.batonInfo(),
 		Mode:          optional(d, "mode", kindString, ""),
@@ -95,6 +98,8 @@ func decodeMember(data []byte) (Member, error) {
 		AdminProtocol: optional(d, "adminProtocol", kindString, ""),
 		Socket:        optional(d.lenient(), "socket", kindString, ""),
 		Listeners:     optional(d.lenient(), "listeners", kindString, ""),
+		PublicKey:     optional(d.lenient(), "publicKey", kindString, ""),
+		Backup:        backup,
 		Endpoint:      optional(d, "endpoint", kindString, ""),
 		Answers:       string(d.object["answers"]) == "true",
 		TakesRequests: string(d.object["requests"]) == "true",

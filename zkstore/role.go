@@ -26,13 +26,17 @@ type BatonInfo struct {
 type Member struct {
 	ID int32
 	BatonInfo
-	Mode string // standby | active
+	Mode string // controller.mode
 	Host string
 	PID  int
 	// Admin is the address of its admin endpoints for other Batons, host:port; empty if there is none.
 	Admin string
 	// AdminProtocol is https if Admin uses TLS, otherwise empty.
 	AdminProtocol string
+	// PublicKey verifies its requests to the admin endpoints of other Batons; empty for release 1.0.0.
+	PublicKey string
+	// Backup is its newest backup; the path is empty if it has none.
+	Backup MemberBackup
 	// Socket is the absolute path of its admin.socket; empty if there is none, and for older releases.
 	Socket string
 	// Endpoint is its address for brokers, host:port.
@@ -48,6 +52,18 @@ type Member struct {
 
 	Reach *Reach // nil: unknown, also for older releases
 	Owner int64  // session that owns the znode, as read
+}
+
+// MemberBackup describes a backup on a Baton's host. The other Batons remember it, because ZooKeeper is empty when they need to know.
+type MemberBackup struct {
+	Path       string    `json:"path"`
+	ClusterID  string    `json:"clusterId"`
+	Saved      time.Time `json:"saved"`
+	Restored   time.Time `json:"restored,omitzero"`
+	Zxid       int64     `json:"zxid"`
+	Topics     int       `json:"topics"`
+	Partitions int       `json:"partitions"`
+	Incomplete bool      `json:"incomplete,omitempty"`
 }
 
 // Hold is the content of /baton/hold: no Baton claims while it exists.

@@ -43,7 +43,7 @@ type addressSite struct {
 
 // newAddressSite starts brokers 0, 1 and 2. If secured, they have only SCRAM, and protect their znodes.
 func newAddressSite(t *testing.T, secured bool, underBaton ...func(*addressSite)) *addressSite {
-	s := &addressSite{pageSite: pageSite{T: t, dir: t.TempDir()}}
+	s := &addressSite{pageSite: pageSite{T: t, dir: shortTempDir(t)}}
 	server := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{TickTime: time.Second, MaxSession: 2 * time.Minute,
 		Users: map[string]string{"kafka": "of ZooKeeper"}, OnTxn: func(x *zkserver.Txn) {
 			if x.Op != jute.OpCreateSession && x.Op != jute.OpCloseSession {
@@ -129,7 +129,7 @@ func (s *addressSite) ask(line string) result {
 func (s *addressSite) settings() string {
 	s.Helper()
 	r := s.ask("config init")
-	r.want(s.T, 0, "\ncontroller.mode=observe\n", "\nbackup.dir=/")
+	r.want(s.T, 0, "\ncontroller.mode=observe\n")
 	if strings.Contains(r.out+r.errs, "sesame") {
 		s.Errorf("the password is printed:\n%s%s", r.out, r.errs)
 	}
@@ -142,7 +142,7 @@ func (s *addressSite) runBaton(mode string) (stop func()) {
 	file := s.settings()
 	ctx, cancel := context.WithCancel(s.Context())
 	var log strings.Builder
-	a := &app{out: io.Discard, errs: &log, environ: []string{"TMPDIR=" + s.dir}}
+	a := &app{out: io.Discard, errs: &log, environ: []string{"XDG_STATE_HOME=" + s.dir}}
 	withConnections(a)
 	ended := make(chan struct{})
 	go func() {
@@ -342,7 +342,7 @@ func TestAddressPage(t *testing.T) {
 	t.Parallel()
 	s := newAddressSite(t, false)
 	s.must(os.Chmod(s.file("baton", fmt.Sprintf("#!/bin/sh\n%s=1 exec %q \"$@\"\n", asController, self(t))), 0o700))
-	s.file("env-1", "export TMPDIR="+s.dir)
+	s.file("env-1", "export XDG_STATE_HOME="+s.dir)
 	s.replace = []string{"zk1:2181/kafka", s.zooKeeper, "kafka1:9092", s.seed(), "10.0.0.5", "127.0.0.1"}
 	s.run("connect.md", docs.Section(docs.Text("connect.md"), "## From an address"))
 	const firstSettings = "```sh\n" + `baton config init --zookeeper zk1:2181/kafka > baton.properties
@@ -475,11 +475,11 @@ func TestChoiceOfSource(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		if c.socket {
-			if err := os.WriteFile(filepath.Join(dir, "baton-1.sock"), nil, 0o600); err != nil {
+			if err := os.MkdirAll(filepath.Join(dir, "baton", "1", config.SocketName), 0o700); err != nil {
 				t.Fatal(err)
 			}
 		}
-		a := &app{environ: []string{"TMPDIR=" + dir, c.variable}}
+		a := &app{environ: []string{"TMPDIR=" + dir, "XDG_STATE_HOME=" + dir, c.variable}}
 		cmd, _, _ := a.root().Find([]string{"load"})
 		got := "other"
 		if err := firstError(cmd.ParseFlags(strings.Fields(c.line)), a.fromEnvironment(cmd), a.chooseSource(cmd)); err != nil {
@@ -495,24 +495,6 @@ func TestChoiceOfSource(t *testing.T) {
 	command(t, nil, "config", "init").want(t, 2, "missing --zookeeper")
 }
 
-func TestUnsetModeIsAWarning(t *testing.T) {
-	const warning = "controller.mode is not set"
-	for _, mode := range []string{"", "controller.mode=standby"} {
-		file := configFile(t, mode)
-		for _, line := range []string{"check", "config check", "run"} {
-			r := command(t, func(a *app) {
-				withConnections(a)
-				a.connect = connectTo(fakeReader{}, nil)
-				a.newNode = func(parts) (node, error) { return nil, io.EOF }
-			}, append(strings.Fields(line), "--config", file, "--set", "zookeeper.connect="+testcluster.ZooKeeper(t, testcluster.AnyPort,
-				zkserver.Options{}))...)
-			if strings.Contains(r.out+r.errs, warning) != (mode == "") {
-				t.Errorf("%s with %q: %+v", line, mode, r)
-			}
-		}
-	}
-}
-
 // Hosts may share one file, and give each service its node.id in a variable. Commands ask the running Baton there.
 func TestPackagedFileWithoutAnIDIsNoAddress(t *testing.T) {
 	t.Parallel()
@@ -521,7 +503,7 @@ func TestPackagedFileWithoutAnIDIsNoAddress(t *testing.T) {
 	if err := os.WriteFile(file, []byte("zookeeper.connect=z:1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	a := &app{environ: []string{"TMPDIR=" + t.TempDir()}, packaged: packages{config: file, sockets: socket}}
+	a := &app{environ: []string{"TMPDIR=" + t.TempDir()}, packaged: packages{config: file, sockets: []string{socket}}}
 	cmd, _, _ := a.root().Find([]string{"balance"})
 	if err := firstError(cmd.ParseFlags([]string{"--yes"}), a.fromEnvironment(cmd), a.chooseSource(cmd)); err != nil || a.cluster != nil {
 		t.Errorf("the file is an address: %v", err)

@@ -52,6 +52,7 @@ type app struct {
 	started   bool            // the command line is valid: later errors are not usage errors
 
 	entry        *clusters.Cluster // not nil: the command is for this named cluster
+	verified     admin.Identity    // of the last Baton that refuseOtherCluster has accepted
 	clusterNamed bool              // see nameCluster
 	fallsBack    *cobra.Command    // not nil: this command can do without the Baton of the named cluster; see fallBack
 }
@@ -60,7 +61,7 @@ type flags struct {
 	config, output, socket, reason    string
 	set                               []string
 	timeout, interval                 time.Duration
-	yes, watch                        bool
+	yes, acceptLoss, watch            bool
 	address, cert, key, ca, loginFile string // see remoteFlags
 
 	zooKeeper, bootstrap, commandConfig string // see addressFlags
@@ -197,6 +198,10 @@ func (a *app) timeoutFlag(c *cobra.Command, d time.Duration) {
 func (a *app) changeFlags(c *cobra.Command) {
 	c.Flags().StringVar(&a.flags.reason, "reason", "", "reason `text`, recorded in the log and in ZooKeeper")
 	c.Flags().BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation")
+}
+
+func (a *app) lossFlag(c *cobra.Command, usage string) {
+	c.Flags().BoolVar(&a.flags.acceptLoss, acceptLossFlag, false, usage)
 }
 
 // variable is the name of a flag's environment variable: BATON_CONFIG for --config.

@@ -197,8 +197,6 @@ func TestRememberedCluster(t *testing.T) {
 	}
 	const accepted, refused = "Start broker 1", "ZooKeeper has another cluster"
 	kept := "--set=journal.dir=" + dir + "/kept"
-	runUntil(shop, accepted)
-	runUntil(bank, accepted) // the default journal.dir remembers nothing
 	runUntil(shop, accepted, kept)
 	runUntil(bank, refused, kept)
 	runUntil(bank, accepted, kept, "--forget-cluster=shop")

@@ -31,7 +31,7 @@ func (a *app) checkCommand() *cobra.Command {
 			"(with --reach: no broker answers).",
 		Example: "  baton check --zookeeper zk1:2181/kafka\n  baton check --config baton.properties\n" +
 			"  baton check --config /etc/kafka/server.properties --set node.id=2000001 \\\n" +
-			"      --set listeners=PLAINTEXT://10.0.0.5:9290 --set controller.mode=observe -o json\n" +
+			"      --set listeners=PLAINTEXT://10.0.0.5:9290 -o json\n" +
 			"  baton check --reach baton1:9290,baton2:9290 --bootstrap-server kafka1:9092 --command-config app.properties\n" +
 			"  baton check --leave --config baton.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {

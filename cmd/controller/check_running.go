@@ -29,6 +29,9 @@ func (a *app) askRunning(ctx context.Context, cfg *config.Config) (*runningBaton
 	if cfg.AdminSocket == "" {
 		return nil, errors.New("admin.socket is empty")
 	}
+	if err := refuseForeign(cfg.AdminSocket); err != nil && !cfg.Given("admin.socket") {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, settingsWait)
 	defer cancel()
 	b := &runningBaton{Client: a.clientOf(cfg.AdminSocket), settings: map[string]admin.Setting{}}

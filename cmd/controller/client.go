@@ -2,13 +2,11 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
 	"os/user"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -27,70 +25,22 @@ func (a *app) clientFlags(c *cobra.Command, timeout time.Duration) {
 	a.timeoutFlag(c, timeout)
 }
 
-// socket finds the running Baton's admin socket: by --socket, by the configuration, or because there is only one on this host.
-func (a *app) socket() (string, error) {
-	if a.flags.socket != "" {
-		return a.flags.socket, nil
-	}
-	if a.entry != nil && a.flags.config == "" { // a Baton on this host may belong to another cluster
-		return "", admin.Usage("%s: this command needs a running Baton: add its address or socket to cluster %s", a.entry.Where, a.entry.Name)
-	}
-	found := a.sockets()
-	if a.flags.config != "" && (len(found) != 1 || a.flags.config != a.packaged.config) {
-		cfg, _, err := a.load()
-		if err != nil {
-			return "", err
-		}
-		if cfg.AdminSocket == "" {
-			return "", admin.Usage("%s: admin.socket is empty, so this Baton accepts no commands", a.flags.config)
-		}
-		return cfg.AdminSocket, nil
-	}
-	switch len(found) {
-	case 1:
-		return found[0], nil
-	case 0:
-		if demo, err := a.runningDemo(); err != nil {
-			return "", err
-		} else if demo != nil {
-			return demo.Socket, nil
-		}
-		return "", admin.Unreachable("no running Baton found (no %s); set --socket or --config", strings.Join(a.socketPatterns(), " or "))
-	}
-	return "", admin.Usage("several Batons run on this host; set --socket to one of %s", strings.Join(found, " "))
-}
-
-// socketPatterns are the paths of admin sockets: the default one, and that of the packages.
-func (a *app) socketPatterns() []string {
-	patterns := []string{filepath.Join(a.tempDir(), "baton-*.sock")}
-	if a.packaged.sockets != "" {
-		patterns = append(patterns, a.packaged.sockets)
-	}
-	return patterns
-}
-
-func (a *app) tempDir() string {
-	dir, _ := a.lookup("TMPDIR")
-	return cmp.Or(dir, os.TempDir())
-}
-
-// sockets returns the admin sockets on this host. A command for the demo sees none of them.
-func (a *app) sockets() (found []string) {
-	if a.demo != nil {
-		return nil
-	}
-	for _, pattern := range a.socketPatterns() {
-		paths, _ := filepath.Glob(pattern) // the patterns are valid
-		found = append(found, paths...)
-	}
-	return found
-}
-
-// client returns a client for the Baton at --address, or for the one on this host.
+// client returns a client for the Baton at --address, or for the one on this host. It refuses a Baton of another cluster.
 func (a *app) client() (*admin.Client, error) {
 	if a.simulated != nil {
 		return a.simulated, nil
 	}
+	cl, err := a.unverifiedClient()
+	if err != nil {
+		return nil, err
+	}
+	if m := a.meantCluster(); m.source != "" {
+		return cl.Verified(func(ctx context.Context, id admin.Identity) error { return a.refuseOtherCluster(ctx, m, cl, id) }), nil
+	}
+	return cl, nil
+}
+
+func (a *app) unverifiedClient() (*admin.Client, error) {
 	if remote, err := a.isRemote(); err != nil {
 		return nil, err
 	} else if remote {
@@ -166,6 +116,19 @@ func (a *app) confirm(plan string) error {
 		return errNoTerminal
 	}
 	return a.askYes("Continue?")
+}
+
+const acceptLossFlag = "accept-data-loss"
+
+// confirmPlan is confirm for a plan that may give up records. Only an answer on the terminal, or --accept-data-loss, consents to that.
+func (a *app) confirmPlan(plan string, losesRecords bool) error {
+	if !losesRecords || a.flags.acceptLoss || a.tty && !a.flags.yes {
+		return a.confirm(plan)
+	}
+	a.nameCluster()
+	a.showWhole(plan)
+	return admin.Refused("nothing was changed: acknowledged records may be lost; without a question on the terminal, set --yes --%s",
+		acceptLossFlag)
 }
 
 // askYes asks a question on the terminal, and returns an error unless the answer is yes.

@@ -29,6 +29,8 @@ type change struct {
 	args                      cobra.PositionalArgs
 	// plan describes the change for the confirmation prompt. It is empty if there is nothing to change.
 	plan func(st admin.Status, args []string) (string, error)
+	// losesRecords reports whether the plan may give up records. It is nil for a command that never does.
+	losesRecords func(st admin.Status) bool
 	// do makes the change that plan has described, and returns the result.
 	do func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error)
 }
@@ -53,7 +55,7 @@ func (a *app) changeCommand(ch change) *cobra.Command {
 					return err
 				}
 				if plan != "" { // otherwise there is nothing to confirm
-					if err := a.confirm(plan); err != nil {
+					if err := a.confirmPlan(plan, ch.losesRecords != nil && ch.losesRecords(st)); err != nil {
 						return err
 					}
 				}
@@ -69,6 +71,9 @@ func (a *app) changeCommand(ch change) *cobra.Command {
 	}
 	a.clientFlags(c, 2*time.Minute)
 	a.changeFlags(c)
+	if ch.losesRecords != nil {
+		a.lossFlag(c, "with --yes, accept that Kafka's controller may lose the records that the plan names")
+	}
 	return c
 }
 
@@ -115,7 +120,7 @@ func (a *app) takeoverCommand() *cobra.Command {
 				plan += "\n      " + published.WithoutController
 			}
 			if st.Instance.NoBackups {
-				plan += "\n      backup.dir is not set, so this Baton saves no backups of ZooKeeper."
+				plan += "\n      backup.dir is empty, so this Baton saves no backups of ZooKeeper."
 			}
 			if st.Hold != nil {
 				plan += fmt.Sprintf("\n      The znode /baton/hold, set by %s (%s), is removed.", printable(st.Hold.Who),
@@ -135,22 +140,34 @@ func (a *app) handbackCommand() *cobra.Command {
 		long: "Sets /baton/hold, which forbids all Batons to claim the controller role until `baton takeover`. Then resigns the\n" +
 			"role and waits until a broker has claimed it. Run it before a migration to KRaft, and keep /baton/hold until the\n" +
 			"migration is finalized or rolled back. A job is paused first: Baton ends its running steps and removes its\n" +
-			"throttles, for ten seconds at most.",
+			"throttles, for ten seconds at most. If Kafka's controller may lose records that Baton would save, the plan says so,\n" +
+			"and --yes needs --accept-data-loss.",
 		example: "  baton handback --reason 'end of the trial'\n  baton handback --yes",
 		plan: func(st admin.Status, _ []string) (string, error) {
 			const hold = "\n      /baton/hold is set: no Baton claims the controller role until `baton takeover`."
-			if st.Holder != nil && (st.Holder.Kind == admin.HolderBroker || st.Holder.Kind == admin.HolderKRaft) {
+			if kafkaIsActive(st) {
 				return fmt.Sprintf("Plan: %s stays the active controller.", activeController(st)) + hold + interrupted(st), nil
 			}
 			return fmt.Sprintf("Plan: a broker becomes the active controller. Active controller now: %s.", activeController(st)) + hold + unfinished(st) +
 				drainedAtHandback(st) + forgottenAtHandback(st) + jobAtHandback(st) + interrupted(st), nil
 		},
+		losesRecords: kafkaMayLoseRecords,
 		do: func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error) {
 			h, err := cl.Handback(ctx, req, a.progress)
 			took := time.Duration(h.TookMS) * time.Millisecond
 			return outcome{Done: fmt.Sprintf("Broker %d is the active controller with controller epoch %d, after %v.", h.Broker, h.Epoch, took), Detail: &h}, err
 		},
 	})
+}
+
+func kafkaIsActive(st admin.Status) bool {
+	return st.Holder != nil && (st.Holder.Kind == admin.HolderBroker || st.Holder.Kind == admin.HolderKRaft)
+}
+
+// kafkaMayLoseRecords reports whether unfinished names a risk. If the active Baton cannot be asked, each offline partition may be one.
+func kafkaMayLoseRecords(st admin.Status) bool {
+	unknown := st.Holder != nil && st.SourceWhy != "" && (st.Counts == nil || st.Counts.Offline > 0)
+	return !kafkaIsActive(st) && (unknown || st.RestoreOpen || len(st.LostRecords)+len(st.WithGaps)+st.Awaiting > 0)
 }
 
 // interrupted names the brokers whose own controllers may be broken.

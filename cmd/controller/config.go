@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
@@ -66,7 +67,6 @@ func (a *app) configCheckCommand() *cobra.Command {
 				a.warn(warnings)
 				return fmt.Errorf("%s: invalid configuration:\n%w", a.flags.config, err)
 			}
-			warnings = append(warnings, cfg.ModeWarnings()...)
 			for _, rule := range cfg.WideRules(cfg.OwnPrincipal()) { // `check` and a running Baton also know the principal of a certificate
 				warnings = append(warnings, config.Warning{Severity: config.SeverityWarn, Keys: []string{"controller.principal.map"},
 					Text: rule + ": " + config.WideRuleAdvice})
@@ -98,11 +98,11 @@ func (a *app) configCheckCommand() *cobra.Command {
 // user may not read is only a warning, because Baton may run as another user.
 func checkNamedFiles(c *config.Config, warnings []config.Warning) ([]config.Warning, error) {
 	var failures []error
-	add := func(err error, fatal bool, keys ...string) {
+	add := func(err error, keys ...string) {
 		if err != nil && len(keys) > 0 {
 			err = fmt.Errorf("%s: %w", keys[0], err)
 		}
-		if err != nil && fatal && !errors.Is(err, fs.ErrPermission) {
+		if err != nil && !errors.Is(err, fs.ErrPermission) {
 			failures = append(failures, err)
 		} else if err != nil {
 			warnings = append(warnings, config.Warning{Severity: config.SeverityWarn, Keys: append([]string{}, keys...), Text: err.Error()})
@@ -110,15 +110,15 @@ func checkNamedFiles(c *config.Config, warnings []config.Warning) ([]config.Warn
 	}
 	if c.AdminUsersFile != "" {
 		_, err := readers.ReadUsers(c.AdminUsersFile)
-		add(err, true, "admin.users.file")
+		add(err, "admin.users.file")
 	}
-	if c.AdminLoginFile != "" {
-		_, _, err := readers.ReadLogin(c.AdminLoginFile)
-		add(err, false, "admin.login.file")
+	if c.ExposedSecrets != "" {
+		add(errors.New(c.ExposedSecrets))
+		warnings = slices.DeleteFunc(warnings, func(w config.Warning) bool { return w.Text == c.ExposedSecrets })
 	}
 	_, err := newAdminTLS(c, zap.NewNop(), nil)
-	add(err, true)
-	add(batonnode.CheckStores(c), true)
+	add(err)
+	add(batonnode.CheckStores(c))
 	return warnings, errors.Join(failures...)
 }
 

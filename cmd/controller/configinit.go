@@ -3,6 +3,9 @@ package main
 import (
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -16,7 +19,8 @@ func (a *app) configInitCommand() *cobra.Command {
 		Long: "Reads a cluster from its address, and prints a properties file with controller.mode=observe, a free node.id, the brokers'\n" +
 			"listeners, and the settings that Baton has to share with them. It prints no secret. Each value that you have to supply\n" +
 			"has a comment FILL IN, and a text in angle brackets. One ZooKeeper server is enough for --zookeeper, because the file\n" +
-			"gets the brokers' whole zookeeper.connect if they show it. Changes nothing.\n\n" + exitCodes,
+			"gets the brokers' whole zookeeper.connect if they show it. If the output is a file, other users lose the\n" +
+			"permission to read it, because it will have passwords. Changes nothing in the cluster.\n\n" + exitCodes,
 		Example: "  baton config init --zookeeper zk1:2181/kafka > baton.properties\n" +
 			"  baton config init --bootstrap-server kafka1:9093 --command-config client.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -33,6 +37,9 @@ func (a *app) configInitCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := makePrivate(a.out); err != nil {
+				return fmt.Errorf("output: the file is meant for secrets, and other users could read it: %w", err)
+			}
 			if _, err := io.WriteString(a.out, text); err != nil {
 				return fmt.Errorf("output: %w", err)
 			}
@@ -46,4 +53,24 @@ func (a *app) configInitCommand() *cobra.Command {
 	a.configFlags(c)
 	a.timeoutFlag(c, snapshotTimeout)
 	return c
+}
+
+// makePrivate closes a regular file to other users. A file that was given to another group, such as that of the service, stays open to it.
+func makePrivate(w io.Writer) error {
+	f, ok := w.(*os.File)
+	if !ok {
+		return nil
+	}
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return err
+	}
+	kept := fs.FileMode(0o600)
+	if int(info.Sys().(*syscall.Stat_t).Gid) != os.Getegid() {
+		kept = 0o660
+	}
+	if mode := info.Mode().Perm(); mode&^kept != 0 {
+		return f.Chmod(mode & kept)
+	}
+	return nil
 }

@@ -1,10 +1,14 @@
 package main
 
 import (
+	"baton/admin"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -55,4 +59,57 @@ func TestCommandsWithTheDemo(t *testing.T) {
 	typed.Close()
 	(<-ended).want(t, 0, "ledger-0", "Continue? [y/N]", "Broker 3 is drained", "unknown command run", "unknown topic nothing-0")
 	command(t, beside, "explain", "ledger-0").want(t, 5, "no running Baton found")
+}
+
+func TestAStrangerLearnsNoTopicFromASecuredDemo(t *testing.T) {
+	t.Setenv("TMPDIR", shortTempDir(t))
+	in, typed := io.Pipe()
+	shown := lockedBuffer{lines: make(chan string, 10_000)}
+	ended := make(chan result)
+	go func() {
+		defer in.Close()
+		at := func(a *app) { a.adjustDemo, a.tty, a.in, a.out = withLongTimeouts, true, in, &shown }
+		ended <- command(t, at, "dev", "--secure", "--topics", "1", "--partitions", "1")
+	}()
+	// The prompt reads one line ahead, so the demo is ready when it reads the second empty line.
+	for _, line := range []string{"", ""} {
+		fmt.Fprintln(typed, line)
+	}
+	defer func() { typed.Close(); <-ended }()
+	pages := regexp.MustCompile(`(http://\S+)/ \(user (\w+), password (\w+)\)`).FindAllStringSubmatch(shown.String(), -1)
+	if len(pages) != 2 {
+		t.Fatalf("the demo shows %d pages with a login:\n%s", len(pages), shown.String())
+	}
+	ask := func(method, url string, login ...string) (int, string) {
+		r, _ := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader("{}"))
+		if r.Header.Set("Content-Type", "application/json"); login != nil {
+			r.SetBasicAuth(login[0], login[1])
+		}
+		resp, err := http.DefaultClient.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		body, _ := io.ReadAll(resp.Body)
+		return resp.StatusCode, string(body)
+	}
+	var api struct{ Paths map[string]map[string]any }
+	_, text := ask(http.MethodGet, pages[0][1]+admin.PathOpenAPI, pages[0][2:]...)
+	if err := json.Unmarshal([]byte(text), &api); err != nil || len(api.Paths) < 40 {
+		t.Fatalf("openapi.json has %d paths: %v", len(api.Paths), err)
+	}
+	example := strings.NewReplacer("{topic}", "orders", "{partition}", "0", "{broker}", "1", "{command}", "repair", "{origin}", "2000001-1")
+	names := regexp.MustCompile(`orders|ledger|alice`)
+	for _, page := range pages { // the standby asks the active Baton, which has to recognise it
+		if code, body := ask(http.MethodGet, page[1]+admin.PathSnapshot, page[2:]...); code != http.StatusOK || !names.MatchString(body) {
+			t.Errorf("%s with a login: %d %s", page[1], code, body)
+		}
+		for path, methods := range api.Paths {
+			for method := range methods {
+				if code, body := ask(strings.ToUpper(method), page[1]+example.Replace(path)); names.MatchString(body) {
+					t.Errorf("%s %s%s without a login: %d %s", method, page[1], path, code, body)
+				}
+			}
+		}
+	}
 }

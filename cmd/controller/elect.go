@@ -99,9 +99,6 @@ func (a *app) electCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a.ignoreOtherKinds(cmd, args)
 			byBaton, err := a.isNamed(cmd, n, args)
-			if err == nil && byBaton && a.isGiven(cmd, bootstrapFlag) {
-				err = a.refuseOtherCluster(cmd.Context())
-			}
 			switch {
 			case err != nil:
 				return err
@@ -138,7 +135,7 @@ func (a *app) electCommand() *cobra.Command {
 	fl.StringVar(&f.file, "path-to-json-file", "", "JSON `file` with partitions: {\"partitions\":[{\"topic\":\"t\",\"partition\":0}]}")
 	fl.BoolVar(&f.all, "all-topic-partitions", false, "elect leaders for all partitions of all topics")
 	fl.StringVar(&f.properties, "admin.config", "", "the same as --command-config")
-	fl.BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation. Without --offline, it also accepts the loss of records that only offline replicas have (deprecated)")
+	fl.BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation")
 	a.namedFlags(c, n)
 	return c
 }
@@ -266,7 +263,7 @@ func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *named
 		results, moves = predict(false, ids, current, refusalsIn(a.activeSnapshot(ctx, topicsOf(f, named))))
 	}
 	if unclean && !dryRun && len(ids) > 0 {
-		if err := a.confirmUnclean(n, a.lossOfUnclean(ctx, moves), uncleanPlan(len(ids), offlineAmong(ids, current), moves)); err != nil {
+		if err := a.confirmUnclean(a.lossOfUnclean(ctx, moves), uncleanPlan(len(ids), offlineAmong(ids, current), moves)); err != nil {
 			return err
 		}
 	}

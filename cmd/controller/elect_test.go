@@ -95,7 +95,9 @@ func TestElect(t *testing.T) {
 		t.Error("elected without an answer")
 	}
 	run(func(a *app) { a.tty, a.in = true, strings.NewReader("no\n") }, "elect unclean --topic t"+to).want(t, 3, "not confirmed")
-	run(nil, "elect unclean --topic t --partition 2 --yes"+to).want(t, 0, "Successfully completed leader election (UNCLEAN) for partitions t-2\n")
+	run(nil, "elect unclean --topic t --partition 2 --yes"+to).want(t, 3, "--accept-data-loss")
+	run(nil, "elect unclean --topic t --partition 2 --yes --accept-data-loss"+to).
+		want(t, 0, "Successfully completed leader election (UNCLEAN) for partitions t-2\n")
 	if !f.unclean || len(f.ids) != 1 {
 		t.Errorf("%+v", f)
 	}
@@ -188,7 +190,8 @@ func TestVariablesOfOtherElections(t *testing.T) {
 	command(t, with(all...), "elect", "preferred", "--topic", "t", "--partition", "1").want(t, 0, "(PREFERRED) for partitions t-1", "The reason is not recorded")
 	command(t, with(all...), "elect", "preferred", "--all-topic-partitions").want(t, 4, "(PREFERRED) for partitions t-1")
 	command(t, with(all...), "elect", "preferred").want(t, 1, "other-9: UNKNOWN_TOPIC_OR_PARTITION")
-	command(t, with(all...), "elect", "unclean", "--topic", "t", "--partition", "2", "--yes").want(t, 0, "(UNCLEAN) for partitions t-2")
+	command(t, with(all...), "elect", "unclean", "--topic", "t", "--partition", "2", "--yes", "--accept-data-loss").
+		want(t, 0, "(UNCLEAN) for partitions t-2")
 
 	n := &fakeNode{measured: admin.Measurement{Topic: "a-topic", Partition: 7, Leader: 3, Replicas: []admin.Measured{
 		{Broker: 3, Epoch: 13, Log: &admin.MeasuredLog{End: 5}}}, Doubts: []string{"2 could not be measured"}}}

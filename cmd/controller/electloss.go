@@ -77,21 +77,13 @@ func (s lossSum) String() string {
 	return fmt.Sprintf("Lost records: %v. Of these, acknowledged with acks=all: %s.", s.all, s.acksAllText())
 }
 
-// confirmUnclean shows the plan with the loss, and asks. A loss that no operator sees needs its own flag, even an estimate of 0: the former leader may have
-// accepted records after its last sample. Recovery scripts for earlier releases have only --yes, and must not fail in an emergency, so the forms that
-// these releases have get a warning.
-func (a *app) confirmUnclean(f *namedFlags, loss lossSum, plan string) error {
-	if loss.partitions == 0 {
-		return a.confirm(plan)
+// confirmUnclean shows the plan with the loss, and asks. Even an estimate of 0 counts as a loss, because the former leader may have
+// accepted records after its last sample.
+func (a *app) confirmUnclean(loss lossSum, plan string) error {
+	if loss.partitions > 0 {
+		plan += "\n      " + loss.String()
 	}
-	switch plan += "\n      " + loss.String(); {
-	case !a.flags.yes || f.acceptLoss:
-	case f.offline:
-		return admin.Refused("nothing was changed: acknowledged records may be lost, so --yes requires --accept-data-loss")
-	default:
-		plan += "\n" + a.paint(yellow, "warning") + ": --yes alone accepts this loss, which is deprecated: add --accept-data-loss"
-	}
-	return a.confirm(plan)
+	return a.confirmPlan(plan, loss.partitions > 0)
 }
 
 // lossTable prints the losses of many elections, those that producers with acks=all notice first. It has one row for each topic if there are too many

@@ -19,11 +19,10 @@ import (
 
 // namedFlags are the flags of elections that name the new leader.
 type namedFlags struct {
-	candidate  string
-	replica    int32
-	acceptLoss bool
-	offline    bool
-	dryRun     bool
+	candidate string
+	replica   int32
+	offline   bool
+	dryRun    bool
 }
 
 // kafkaFlags are the flags of kafka-leader-election, which elections with a named leader do not accept.
@@ -34,7 +33,7 @@ func (a *app) namedFlags(c *cobra.Command, f *namedFlags) {
 	fl := c.Flags()
 	fl.StringVar(&f.candidate, "candidate", "", "`replica` to elect although it is not in sync: longest, first, or a broker id")
 	fl.Int32Var(&f.replica, "replica", -1, "in-sync replica to elect, by its broker `id`")
-	fl.BoolVar(&f.acceptLoss, "accept-data-loss", false, "accept that an unclean election loses acknowledged records")
+	a.lossFlag(c, "accept that an unclean election loses acknowledged records")
 	fl.BoolVar(&f.offline, "offline", false, "elect the --candidate of all offline partitions, or of those of --topic")
 	fl.BoolVar(&f.dryRun, "dry-run", false, "show the plan without changing anything")
 	fl.StringVar(&a.flags.reason, "reason", "", "reason `text`, recorded in the log and the journal; only with --candidate or --replica")
@@ -52,7 +51,7 @@ func (a *app) ignoreOtherKinds(c *cobra.Command, args []string) {
 	if kind != "leader" {
 		a.ignoreVariables(c, "replica")
 	} else {
-		a.ignoreVariables(c, "accept-data-loss")
+		a.ignoreVariables(c, acceptLossFlag)
 	}
 	if kind == "leader" || given("candidate") || given("replica") {
 		a.ignoreVariables(c, kafkaFlags...)
@@ -62,7 +61,7 @@ func (a *app) ignoreOtherKinds(c *cobra.Command, args []string) {
 		a.stderrf("The reason is not recorded, because Kafka's ElectLeaders request has no field for it.")
 	}
 	if kind == "preferred" {
-		a.ignoreVariables(c, "accept-data-loss")
+		a.ignoreVariables(c, acceptLossFlag)
 	}
 	if len(args) > 0 {
 		a.ignoreVariables(c, "election-type")
@@ -86,7 +85,7 @@ func (a *app) isNamed(c *cobra.Command, f *namedFlags, args []string) (bool, err
 		return true, admin.Usage("expected elect unclean --offline --candidate longest|first|ID")
 	}
 	if kind != "leader" && !candidate && !replica {
-		if f.acceptLoss && kind == "preferred" {
+		if a.flags.acceptLoss && kind == "preferred" {
 			return false, admin.Usage("--accept-data-loss is only for elect unclean")
 		}
 		if c.Flags().Changed("reason") {
@@ -105,38 +104,13 @@ func (a *app) isNamed(c *cobra.Command, f *namedFlags, args []string) (bool, err
 	switch {
 	case len(args) != 2 && !f.offline:
 		return true, admin.Usage("missing partition: expected elect %s TOPIC-PARTITION", kind)
-	case kind == "unclean" && candidate && !replica, kind == "leader" && replica && !candidate && !f.acceptLoss:
+	case kind == "unclean" && candidate && !replica, kind == "leader" && replica && !candidate && !a.flags.acceptLoss:
 		return true, nil
 	}
 	if kind == "leader" && !candidate && !replica {
 		return true, admin.Usage("elect leader %s: missing --replica ID, the in-sync replica to elect", args[1])
 	}
 	return true, admin.Usage("expected elect unclean TOPIC-PARTITION --candidate longest|first|ID, or elect leader TOPIC-PARTITION --replica ID")
-}
-
-// refuseOtherCluster compares the cluster of --bootstrap-server with that of the Baton which would elect. Scripts pass the flag to all
-// kinds of elections, so only a proven difference is an error.
-func (a *app) refuseOtherCluster(ctx context.Context) error {
-	cl, err := a.client()
-	if err != nil {
-		return err
-	}
-	ctx, cancel := a.withTimeout(ctx)
-	defer cancel()
-	meant := ""
-	if client, err := a.brokerClient(); err == nil {
-		if addrs, _ := bootstrapServers(a.flags.bootstrap); len(addrs) > 0 {
-			meant, _ = client.Reach(ctx, addrs)
-		}
-	}
-	switch d, err := cl.Snapshot(ctx, "__consumer_offsets"); { // any one topic keeps it small
-	case err != nil || meant == "" || d.ClusterID == "":
-		a.warning("", "--bootstrap-server is ignored: the election is in the cluster of the Baton at "+cl.String())
-	case meant != d.ClusterID:
-		return admin.Refused("nothing was changed: --bootstrap-server names cluster %s, but the Baton at %s belongs to cluster %s; "+
-			"set --socket or --address", printable(meant), cl, printable(d.ClusterID))
-	}
-	return nil
 }
 
 // errMissingReplica returns the error for a partition without a named leader. It suggests the complete command.
@@ -230,12 +204,12 @@ func (a *app) uncleanChoice(ctx context.Context, cl *admin.Client, req admin.Req
 	switch {
 	case m.Leader < 0:
 		return admin.Choice{}, admin.Refused("no replica can be elected: %s", strings.Join(m.Doubts, "; "))
-	case len(m.Doubts) > 0 && !f.acceptLoss:
+	case len(m.Doubts) > 0 && !a.flags.acceptLoss:
 		return admin.Choice{}, admin.Refused("nothing was changed: --accept-data-loss is required: %s", strings.Join(m.Doubts, "; "))
 	case f.dryRun:
 		return admin.Choice{}, nil
 	}
-	return m.Choice(), a.confirmUnclean(f, sumLosses([]admin.Measurement{m}), fmt.Sprintf("Plan: broker %d becomes the leader of %s-%d, as the only in-sync replica. Records that it does not have are lost\n"+
+	return m.Choice(), a.confirmUnclean(sumLosses([]admin.Measurement{m}), fmt.Sprintf("Plan: broker %d becomes the leader of %s-%d, as the only in-sync replica. Records that it does not have are lost\n"+
 		"      permanently, including acknowledged ones: the other replicas delete them. Nothing is changed if the partition's\n"+
 		"      state changes or a replica restarts before the election.", m.Leader, topic, number))
 }

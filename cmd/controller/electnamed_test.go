@@ -141,7 +141,8 @@ func testElectLongest(t *testing.T, w *demo) {
 	until(t, node, "nothing changed", ordersAre(0, -1, 2))
 	until(t, node, "1 and 3 measured again", bothMeasured)
 
-	ask("elect-longest", 0, "elect", "unclean", "orders-0", "--candidate", "longest", "--yes", "--reason", "disk of 2 is gone")
+	ask("elect-longest", 0, "elect", "unclean", "orders-0", "--candidate", "longest", "--yes", "--accept-data-loss",
+		"--reason", "disk of 2 is gone")
 	until(t, node, "3 in sync", ordersAre(0, 1, 1, 3))
 	ask("elect-leader", 0, "elect", "leader", "orders-0", "--replica", "3", "--yes")
 	until(t, node, "3 leads", ordersAre(0, 3, 1, 3))

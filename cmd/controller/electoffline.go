@@ -42,7 +42,7 @@ func (a *app) electOffline(ctx context.Context, cl *admin.Client, req admin.Requ
 		switch m := &all[i]; {
 		case m.Leader < 0:
 			out.Failed = append(out.Failed, failedElection{ids[i].String(), "ELIGIBLE_LEADERS_NOT_AVAILABLE", strings.Join(m.Doubts, "; ")})
-		case len(m.Doubts) > 0 && !f.acceptLoss:
+		case len(m.Doubts) > 0 && !a.flags.acceptLoss:
 			return admin.Refused("nothing was changed: --accept-data-loss is required: %v: %s", ids[i], strings.Join(m.Doubts, "; "))
 		default:
 			choices = append(choices, m.Choice())
@@ -54,7 +54,7 @@ func (a *app) electOffline(ctx context.Context, cl *admin.Client, req admin.Requ
 	case len(choices) == 0:
 		return admin.Refused("nothing was changed: no replica can be elected")
 	}
-	if err := a.confirmUnclean(f, sumLosses(all), fmt.Sprintf("Plan: unclean elections for %s. Records that the candidates do not have are lost permanently: the other\n"+
+	if err := a.confirmUnclean(sumLosses(all), fmt.Sprintf("Plan: unclean elections for %s. Records that the candidates do not have are lost permanently: the other\n"+
 		"      replicas delete them. A partition is left out if its state changes or a replica restarts before its election.", phrase.Count(len(choices), "partition"))); err != nil {
 		return err
 	}

@@ -118,11 +118,23 @@ type result struct {
 	out, errs string
 }
 
+// shortTempDir is t.TempDir with room for a socket below it, whatever the name of the test is.
+func shortTempDir(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "baton") //nolint:usetesting // see above
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
+
 // command runs one command line in an environment of its own.
 func command(t *testing.T, change func(*app), args ...string) result {
 	t.Helper()
 	var out, errs bytes.Buffer
-	a := &app{in: strings.NewReader(""), out: &out, errs: &errs, environ: []string{"TMPDIR=" + t.TempDir(), "SUDO_USER=ann"}}
+	a := &app{in: strings.NewReader(""), out: &out, errs: &errs,
+		environ: []string{"TMPDIR=" + t.TempDir(), "XDG_STATE_HOME=" + shortTempDir(t), "SUDO_USER=ann"}}
 	a.signals = func() (<-chan os.Signal, func()) { return nil, func() {} }
 	if change != nil {
 		change(a)

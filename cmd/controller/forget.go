@@ -60,7 +60,7 @@ func actionLines(actions []explain.Action) []string {
 }
 
 func (a *app) forgetBrokerCommand() *cobra.Command {
-	var dry, acceptLoss bool
+	var dry bool
 	c := &cobra.Command{
 		Use: "forget-broker BROKER", Short: "Stop waiting for a broker that will not return", Args: one("id of a broker", "3"),
 		Long: "Says that an offline broker will not return. Elections and topic deletions stop waiting for it, and the verdict stops\n" +
@@ -79,25 +79,25 @@ func (a *app) forgetBrokerCommand() *cobra.Command {
 				return admin.Usage("%q: expected one broker, because the plan for the next one depends on it", args[0])
 			}
 			return a.withClient(func(cl *admin.Client, req admin.Request) error {
-				return a.forgetBroker(cmd.Context(), cl, req, ids[0], dry, acceptLoss)
+				return a.forgetBroker(cmd.Context(), cl, req, ids[0], dry)
 			})
 		},
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the plan without changing anything")
-	c.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "accept that the records are lost which only this broker has")
+	a.lossFlag(c, "accept that the records are lost which only this broker has")
 	a.clientFlags(c, time.Minute)
 	a.changeFlags(c)
 	return c
 }
 
-func (a *app) forgetBroker(ctx context.Context, cl *admin.Client, req admin.Request, broker int32, dry, acceptLoss bool) error {
+func (a *app) forgetBroker(ctx context.Context, cl *admin.Client, req admin.Request, broker int32, dry bool) error {
 	plan, err := callWithTimeout(ctx, a, func(ctx context.Context) (forgetPlan, error) { return planToForget(ctx, cl, broker) })
 	switch {
 	case err != nil:
 		return err
 	case dry:
 		return a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, plan.text()) })
-	case len(plan.AtStake) > 0 && !acceptLoss:
+	case len(plan.AtStake) > 0 && !a.flags.acceptLoss:
 		a.stderrf("%s", plan.text())
 		return admin.Refused("nothing was changed: acknowledged records may be lost, so --accept-data-loss is required")
 	}

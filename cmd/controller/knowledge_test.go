@@ -49,20 +49,18 @@ func bothSources(t *testing.T, c *scriptedCluster) []func(string) result {
 // heldBaton starts a Baton after a handback, and returns how to ask it once it has the sizes of all brokers.
 func (c *scriptedCluster) heldBaton(t *testing.T) func(string) result {
 	testcluster.Put(t, c.znodes, "/baton/hold", `{"version":1,"who":"test","why":"migration","when":"2026-01-01T00:00:00Z"}`)
-	dir, err := os.MkdirTemp("", "baton") // the path of a socket is limited
-	if err != nil {
-		t.Fatal(err)
-	}
-	a, ended := &app{out: io.Discard, errs: t.Output(), environ: []string{"TMPDIR=" + dir}}, make(chan int)
+	dir := shortTempDir(t)
+	a, ended := &app{out: io.Discard, errs: t.Output(), environ: []string{"XDG_STATE_HOME=" + dir}}, make(chan int)
 	withConnections(a)
 	file := filepath.Join(dir, "baton.properties")
 	if err := os.WriteFile(file, []byte("node.id=2000001\nlisteners=PLAINTEXT://127.0.0.1:0\nadmin.listener=\ncontroller.mode=standby\n"+
+		"admin.socket="+dir+"/admin.sock\n"+
 		"inter.broker.protocol.version=3.9\nlog.level=error\nload.interval.ms=1000\nzookeeper.connect="+c.zooKeeper), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	go func() { ended <- a.main(t.Context(), []string{"run", "--config", file}) }()
-	t.Cleanup(func() { <-ended; _ = os.RemoveAll(dir) })
-	ask := asking(t, "--socket", filepath.Join(dir, "baton-2000001.sock"))
+	t.Cleanup(func() { <-ended })
+	ask := asking(t, "--socket", filepath.Join(dir, "admin.sock"))
 	(&pageSite{T: t}).eventually("sizes", func() error {
 		if r := ask("load -o json"); strings.Count(r.out, `"/data"`) < len(c.online) {
 			return fmt.Errorf("%+v", r)

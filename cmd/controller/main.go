@@ -23,6 +23,9 @@ func main() {
 		name: calledAs(os.Args[0]), packaged: packaged,
 		newNode: newRealNode, connect: realConnect, elector: newSaramaElector,
 	}
+	if a.stateRoot() == "" { // a service or a container without a home directory
+		a.environ = append(a.environ, "XDG_STATE_HOME=/var/lib")
+	}
 	signals := make(chan os.Signal, 4)
 	a.signals = func() (<-chan os.Signal, func()) {
 		signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGUSR1)

@@ -22,11 +22,11 @@ func calledAs(path string) string {
 
 // packages is where packages keep Baton's files, in addition to the built-in defaults.
 type packages struct {
-	config  string // path of the configuration file
-	sockets string // pattern of admin sockets
+	config  string   // path of the configuration file
+	sockets []string // patterns of admin sockets, in directories that only root can create
 }
 
-var packaged = packages{config: "/etc/baton/baton.properties", sockets: "/run/baton/*.sock"}
+var packaged = packages{config: "/etc/baton/baton.properties", sockets: []string{"/run/baton/*.sock", "/var/lib/baton/*/admin.sock"}}
 
 // configuration returns the path of the packages' configuration file, "" if there is none.
 func (p packages) configuration() string {

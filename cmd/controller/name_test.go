@@ -61,7 +61,7 @@ func TestNameOfTheCommand(t *testing.T) {
 func TestPackagesFiles(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "baton.properties")
-	installed := func(a *app) { a.packaged = packages{config: file, sockets: filepath.Join(dir, "*.sock")} }
+	installed := func(a *app) { a.packaged = packages{config: file, sockets: []string{filepath.Join(dir, "*.sock")}} }
 	command(t, installed, "config", "check").want(t, 2, "missing --config FILE")
 	broker := configFile(t, "broker.id=1")
 	if err := os.WriteFile(file, []byte("broker.config="+broker+"\nnode.id=2000007\nlisteners=PLAINTEXT://127.0.0.1:9290\nadmin.socket="+dir+"/other\n"), 0o600); err != nil {

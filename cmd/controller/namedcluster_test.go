@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"baton/admin"
 	"baton/cmd/controller/internal/address"
 	"baton/docs"
 	"baton/explain/problems"
 	"baton/internal/testkit/tier"
-	"baton/snapshot"
 )
 
 // withClusters returns the variable that leads to a file with these clusters.
@@ -33,7 +33,7 @@ func TestNamedClusters(t *testing.T) {
 		"both: {zookeeper: '"+s.address+"', socket: "+other+"}", "odd: {brokers: b1}")
 	run := func(line string, environ ...string) result {
 		return command(t, func(a *app) {
-			a.connect, a.packaged = realConnect, packages{config: configFile(t), sockets: own}
+			a.connect, a.packaged = realConnect, packages{config: configFile(t), sockets: []string{own}}
 			a.elector = func(addrs []string, _ address.Client) (elector, error) { brokers.addrs = addrs; return brokers, nil }
 			a.environ = append(append(a.environ, folder), environ...)
 		}, strings.Fields(line)...)
@@ -69,13 +69,11 @@ func TestNamedElectionStaysInTheClusterOfItsBrokers(t *testing.T) {
 	t.Parallel()
 	seed := serveScript(t, healthyScript(), "").listeners[1].Addr().String()
 	for _, id := range []string{"abc", "other", ""} {
-		n := &fakeNode{st: sample(), snapshot: func([]string) *snapshot.Document {
-			return &snapshot.Document{Format: snapshot.Format, Version: snapshot.Version, ClusterID: id}
-		}}
+		n := identified{&fakeNode{st: sample()}, admin.Identity{ZooKeeper: "z:1", ClusterID: id}}
 		ask := asking(t, "--socket", serve(t, n), "--bootstrap-server", seed, "--yes")
 		for _, line := range []string{"unclean pair-0 --candidate longest", "unclean --offline --candidate first"} {
 			r := ask("elect " + line)
-			if strings.Contains(r.errs, "names cluster abc") != (id == "other") || strings.Contains(r.errs, "is ignored") != (id == "") {
+			if strings.Contains(r.errs, "belongs to another cluster") != (id == "other") {
 				t.Errorf("%s with a Baton of cluster %q: %+v", line, id, r)
 			}
 		}
@@ -109,7 +107,7 @@ func TestConnectPage(t *testing.T) {
 	t.Parallel()
 	s := newAddressSite(t, true)
 	s.must(os.Chmod(s.file("baton", fmt.Sprintf("#!/bin/sh\n%s=1 exec %q \"$@\"\n", asController, self(t))), 0o700))
-	s.file("env-1", "export TMPDIR="+s.dir+" HOME="+s.dir+" XDG_CONFIG_HOME=")
+	s.file("env-1", "export XDG_STATE_HOME="+s.dir+" HOME="+s.dir+" XDG_CONFIG_HOME=")
 	s.replace = []string{"kafka1:9093,kafka2:9093", s.seed(), "prod.properties", s.login[1], "~/", s.dir + "/"}
 	if out := s.run("connect.md", docs.Section(docs.Text("connect.md"), "## Named clusters")); !strings.Contains(out, "skewed") {
 		t.Errorf("the topics are missing:\n%s", out)
@@ -140,7 +138,7 @@ func TestAVariableOfAScriptIsNoNamedCluster(t *testing.T) {
 	s, socket := newLeaving(t, nil, 1), serve(t, &fakeNode{st: sample()})
 	run := func(sockets, name string, environ ...string) result {
 		return command(t, func(a *app) {
-			a.connect, a.packaged = realConnect, packages{sockets: sockets}
+			a.connect, a.packaged = realConnect, packages{sockets: []string{sockets}}
 			a.environ = append(append(a.environ, "HOME="+t.TempDir(), "BATON_CLUSTER=prod"), environ...)
 		}, name)
 	}

@@ -97,7 +97,8 @@ func newPageSite(t *testing.T) *pageSite {
 func (s *pageSite) baton(n int, adminListener string) {
 	s.Helper()
 	env := fmt.Sprintf("export BATON_CONFIG=%[1]s/server.properties\nexport BATON_SET='node.id=%[2]d\ninstance.name=page-%[3]d\nlisteners=PLAINTEXT://127.0.0.1:0\n"+
-		"admin.listener=%[4]s\nadmin.socket=%[1]s/%[3]d.sock\njournal.dir=%[1]s/journal-%[3]d'\n", s.dir, 2000000+n, n, adminListener)
+		"admin.listener=%[4]s\nadmin.socket=%[1]s/%[3]d.sock\njournal.dir=%[1]s/journal-%[3]d\nbackup.dir=%[1]s/backup-%[3]d\n"+
+		"controller.mode=standby'\n", s.dir, 2000000+n, n, adminListener)
 	s.must(os.WriteFile(filepath.Join(s.dir, fmt.Sprint("env-", n)), []byte(env), 0o600))
 	log, err := os.Create(filepath.Join(s.dir, fmt.Sprintf("baton-%d.log", n)))
 	s.must(err)

@@ -44,7 +44,8 @@ func TestProtectedZooKeeper(t *testing.T) {
 
 	dir := t.TempDir()
 	file := filepath.Join(dir, "baton.properties")
-	text := "zookeeper.connect=" + zooKeeper + "\nnode.id=2000001\nlisteners=PLAINTEXT://127.0.0.1:0\nadmin.listener=\nadmin.socket=" + dir + "/b.sock\njournal.dir=\n"
+	text := "zookeeper.connect=" + zooKeeper + "\nnode.id=2000001\nlisteners=PLAINTEXT://127.0.0.1:0\nadmin.listener=\ncontroller.mode=standby\n" +
+		"admin.socket=" + dir + "/b.sock\njournal.dir=\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ func TestReadme(t *testing.T) {
 		s.must(err)
 	})
 	s.must(os.Chmod(s.file("baton", fmt.Sprintf("#!/bin/sh\n%s=1 exec %q \"$@\"\n", asController, self(t))), 0o700))
-	s.file("env-1", "export TMPDIR="+s.dir)
+	s.file("env-1", "export XDG_STATE_HOME="+s.dir)
 	s.replace = []string{"bin/baton", "baton", "kafka1:9092", s.seed()}
 	text, err := os.ReadFile("../../README.md")
 	s.must(err)

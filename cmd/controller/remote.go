@@ -20,8 +20,8 @@ import (
 // remoteFlags adds the flags for a Baton on another host. There is none for a password, which other users of this host could see.
 func (a *app) remoteFlags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&a.flags.address, "address", "", "`URL` of a Baton's admin.listener, instead of the socket. http://host:port only reads, "+
-		"unless it is on loopback. https://host:port uses the client certificate of ssl.* in --config, or --cert")
+	f.StringVar(&a.flags.address, "address", "", "`URL` of a Baton's admin.listener, instead of the socket. http://host:port only reads. "+
+		"https://host:port uses the client certificate of ssl.* in --config, or --cert")
 	f.StringVar(&a.flags.cert, "cert", "", "PEM `file` with the client certificate for --address")
 	f.StringVar(&a.flags.key, "key", "", "PEM `file` with the private key of --cert; default: the same file")
 	f.StringVar(&a.flags.ca, "ca", "", "PEM `file` with the CA of the Baton at --address; default: the CAs that this host trusts")

@@ -42,7 +42,7 @@ func (a *app) restartCommand() *cobra.Command {
 			"no drain. A broker that blocks the others comes first, and one that is the controller last.\n" +
 			"--dry-run prints the flags that the run needs. No flag ends the wait for a replica that can catch up.\n" +
 			"The command runs on this host, in /bin/sh, with {id}, {host} and {rack} replaced. It may return before the broker stops,\n" +
-			"and has no terminal to ask for a password. It outlives this process, and its output is kept below $TMPDIR.\n" +
+			"and has no terminal to ask for a password. It outlives this process, and its output is kept in ~/.local/state/baton.\n" +
 			"ZooKeeper has the progress (/baton/restart), but not the command. After a failure or an interrupt, --resume continues and\n" +
 			"--abandon gives up; another run is refused until then. --timeout applies to each request.\n\n" + exitCodes,
 		Example: "  baton restart --command 'ssh {host} sudo systemctl restart kafka' --dry-run\n" +

@@ -32,13 +32,14 @@ func (a *app) restartCluster() (rolling.Cluster, error) {
 
 // restartShell makes a directory for the output of the commands. A host without one can still restart brokers.
 func (a *app) restartShell() rolling.Shell {
-	parent := a.tempDir()
+	parent := cmp.Or(a.stateRoot(), a.tempDir())
 	if a.demo != nil { // it leaves nothing behind
 		parent = filepath.Dir(a.demo.Socket)
 	}
-	dir, err := os.MkdirTemp(parent, "baton-restart-"+time.Now().UTC().Format("20060102-150405-"))
+	_ = os.MkdirAll(parent, 0o700) // the next line reports a failure
+	dir, err := os.MkdirTemp(parent, "restart-"+time.Now().UTC().Format("20060102-150405-"))
 	if err != nil {
-		a.warning("the output of the commands is not kept: ", err.Error()+"; set TMPDIR")
+		a.warning("the output of the commands is not kept: ", err.Error()+"; set XDG_STATE_HOME")
 	} else {
 		a.stderrf("The output of the commands is kept in %s.", dir)
 	}

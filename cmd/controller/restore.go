@@ -21,7 +21,8 @@ type restoreResult struct {
 	backupSummary
 	Candidates []backupCandidate `json:"candidates,omitempty"` // the backups in the file's directory, newest first
 	Plan       string            `json:"plan,omitempty"`
-	Refusal    string            `json:"refusal,omitempty"` // of a dry run: why a restore would not begin now
+	TakenBack  *takenBack        `json:"takenBack,omitempty"` // of a dry run
+	Refusal    string            `json:"refusal,omitempty"`   // of a dry run: why a restore would not begin now
 	Done       string            `json:"done"`
 }
 
@@ -54,7 +55,8 @@ func (a *app) restoreCommand() *cobra.Command {
 			"first. It needs no running Baton, and refuses while a broker may run. After an interruption, repeat it: no broker can\n" +
 			"start until it has finished. Afterwards:\n\n" + afterRestore + "\n\n" +
 			"A directory means its newest intact backup. FILE can be a pipe, or - for standard input, which needs --yes or --dry-run.\n" +
-			"A dry run also works beside a healthy cluster: its exit code is 0 if only the running cluster prevents the restore.\n\n" + exitCodes,
+			"A dry run lists what the backup would take back, as far as ZooKeeper, the brokers or a later backup on this host show it.\n" +
+			"It also works beside a healthy cluster: its exit code is 0 if only the running cluster prevents the restore.\n\n" + exitCodes,
 		Example: "  baton restore /var/lib/baton/backup --zookeeper zk1:2181/kafka --dry-run\n" +
 			"  baton restore shop.backup --config baton.properties\n" +
 			"  gpg --decrypt shop.backup.gpg | baton restore - --zookeeper spare:2181/kafka --" + acceptRunningFlag + " --yes",
@@ -113,6 +115,7 @@ func (r *restoration) check(ctx context.Context) (running bool, err error) {
 // dryRun describes the file whatever ZooKeeper has.
 func (r *restoration) dryRun(ctx context.Context) error {
 	running, refusal := r.check(ctx)
+	r.out.TakenBack = r.findTakenBack(ctx)
 	r.out.Plan, r.out.Done = r.plan(), "Nothing was changed."
 	if refusal != nil {
 		r.out.Refusal = refusal.Error()
@@ -186,10 +189,8 @@ func (r *restoration) plan() string {
 		fmt.Sprintf("%s cluster %s into %s.", verb, phrase.Printable(s.ClusterID), strings.TrimSpace("ZooKeeper "+r.zooKeeper)),
 		fmt.Sprintf("The backup in %s is %v old, from %s.", phrase.Printable(r.source.name()), max(time.Since(s.Saved), 0).Round(time.Second),
 			explain.Stamp(s.Saved)),
-		"What returns: "+s.content()+".",
-		"What may be missing: later topics, partitions, moves, settings, users and ACLs. The logs stay on the brokers.",
-		"What may return by mistake: deleted topics, revoked ACLs, old passwords, and old settings.",
-		"If you have raised a retention or changed a cleanup.policy since, the old value deletes records when the brokers start.",
+		"What returns: "+s.content()+".")
+	lines = append(append(lines, r.out.TakenBack.lines(s.Saved)...),
 		"Producer ids, generated broker ids and the controller epoch jump ahead.",
 		describeForeign(b.Foreign))
 	if b.Deleting > 0 {

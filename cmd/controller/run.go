@@ -64,11 +64,13 @@ func (a *app) runCommand() *cobra.Command {
 		Use: "run", Short: "Start a Baton", Args: cobra.NoArgs,
 		Long: "Starts a Baton, which runs until SIGTERM or SIGINT. On these signals it resigns the controller role cleanly; a second\n" +
 			"one ends the process immediately. SIGHUP reloads the configuration, SIGUSR1 writes the status to the log.\n\n" +
+			"The socket, the journal and the backups are in a directory below ~/.local/state/baton, or below $XDG_STATE_HOME/baton,\n" +
+			"unless settings move them. Baton does not start if every user can read secrets in its file.\n\n" +
 			"Exit codes: 0 clean shutdown, 1 invalid configuration (also: node.id is the id of a broker, or an address is in use),\n" +
 			"2 usage error, 70 internal error.",
 		Example: "  baton run --config baton.properties\n" +
 			"  baton run --config /etc/kafka/server.properties --set node.id=2000001 \\\n" +
-			"      --set listeners=PLAINTEXT://10.0.0.5:9290 --set controller.mode=observe",
+			"      --set listeners=PLAINTEXT://10.0.0.5:9290",
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context(), forget) },
 	}
 	c.Flags().StringVar(&forget, "forget-cluster", "", "accept a new cluster if ZooKeeper no longer has the one with this `id`")
@@ -87,10 +89,16 @@ func (a *app) run(ctx context.Context, forget string) error {
 		a.warn(warnings)
 		return err
 	}
+	if cfg.ExposedSecrets != "" {
+		return errors.New(cfg.ExposedSecrets)
+	}
+	if err := cfg.MakeStateDir(); err != nil {
+		return fmt.Errorf("cannot use Baton's directory: %w; set XDG_STATE_HOME, or admin.socket, journal.dir and backup.dir", err)
+	}
 	defer gcpace.Start(a.lookup)()
 	log, level := newLogger(a.errs, cfg)
 	defer log.Sync() //nolint:errcheck // stderr cannot be synced
-	for _, w := range append(warnings, cfg.ModeWarnings()...) {
+	for _, w := range warnings {
 		logWarning(log, w)
 	}
 	states, err := statelog.Open(cfg.StateChangeLog)
@@ -137,7 +145,8 @@ func (a *app) run(ctx context.Context, forget string) error {
 	}
 	n.ServedAt(address)
 	log.Info("starting", zap.String("version", build.Version), zap.String("commit", build.Commit), zap.Int("id", cfg.NodeID),
-		zap.String("name", cfg.InstanceName), zap.String("mode", string(cfg.Mode)), zap.String("admin.listener", srv.Addr()), zap.String("admin.socket", cfg.AdminSocket))
+		zap.String("name", cfg.InstanceName), zap.String("mode", string(cfg.Mode)), zap.String("admin.listener", srv.Addr()), zap.String("admin.socket", cfg.AdminSocket),
+		zap.String("journal.dir", cfg.JournalDir), zap.String("backup.dir", cfg.BackupDir))
 	d := &daemon{node: n, admin: srv, log: log, states: states}
 	if err := d.run(ctx, a.signals); err != nil {
 		log.Error("stopped", zap.Error(err))

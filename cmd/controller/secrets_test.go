@@ -98,7 +98,8 @@ func TestSecretsAreNotShown(t *testing.T) {
 	socket := filepath.Join(dir, "b.sock")
 	configure := func(text string) {
 		t.Helper()
-		text = "zookeeper.connect=" + zooKeeper + "\nnode.id=2000001\nlisteners=PLAINTEXT://127.0.0.1:0\nadmin.listener=127.0.0.1:0\nadmin.socket=" + socket +
+		text = "zookeeper.connect=" + zooKeeper + "\ncontroller.mode=standby" +
+			"\nnode.id=2000001\nlisteners=PLAINTEXT://127.0.0.1:0\nadmin.listener=127.0.0.1:0\nadmin.socket=" + socket +
 			"\njournal.dir=" + dir + "/journal\nstate.change.log=" + dir + "/state-change.log\nlog.level=debug\nlog.format=json\n" +
 			"config.providers=file,env\nconfig.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n" +
 			"config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n" + text

@@ -154,10 +154,8 @@ func statusTable(w io.Writer, st admin.Status) {
 			if !st.Instance.Ready {
 				ready = "NOT READY: " + st.Instance.Why
 			}
-			line("This instance:", fmt.Sprintf("%d (%s), %s, mode %s, version %s, %s", st.Instance.ID, st.Instance.Name, st.Instance.Role, st.Instance.Mode, st.Instance.Version, ready))
-		}
-		if why := st.Instance.Why; st.Instance.Ready && onlyWatches(st) && why != "" {
-			line("Observes only:", why)
+			line("This instance:", fmt.Sprintf("%d (%s), %s, version %s, %s", st.Instance.ID, st.Instance.Name, activityOf(st.Instance),
+				st.Instance.Version, ready))
 		}
 		if i := st.Image; i != nil && i.Warm {
 			line("Standby cache:", fmt.Sprintf("warm, %s, %s, %d ms old",
@@ -283,9 +281,9 @@ func members(w io.Writer, st admin.Status) {
 		return
 	}
 	nextTable(w, func(line func(...any)) {
-		line("BATON", "NAME", "ROLE", "CONFIGURED MODE", "VERSION", "HOST")
+		line("BATON", "NAME", "ROLE", "VERSION", "HOST")
 		for _, m := range st.Members {
-			line(m.ID, m.Name, roleOf(st, m), m.Mode, m.Version, m.Host)
+			line(m.ID, m.Name, roleOf(st, m), m.Version, m.Host)
 		}
 	})
 	for _, m := range st.Members {
@@ -295,13 +293,26 @@ func members(w io.Writer, st admin.Status) {
 	}
 }
 
-// roleOf returns what a Baton is now. Its mode only says when it claims the role.
+// activityOf says what a Baton does now. Its mode only says what it did before the first takeover.
+func activityOf(i admin.Instance) string {
+	switch {
+	case i.Role == admin.RoleHeld:
+		return "watching since `baton handback`"
+	case i.OnlyWatches:
+		return "watching until `baton takeover`"
+	}
+	return i.Role
+}
+
+// roleOf returns what a Baton is now.
 func roleOf(st admin.Status, m admin.Member) string {
 	switch h := st.Holder; {
 	case h != nil && h.Kind == admin.HolderBaton && h.ID == m.ID:
 		return admin.RoleActive
 	case !st.ZooKeeper.Connected:
 		return "unknown"
+	case st.Hold != nil, m.OnlyWatches:
+		return "watching"
 	}
 	return admin.RoleStandby
 }
@@ -432,9 +443,4 @@ func zooKeeperLine(z admin.ZooKeeper) string {
 		return "not connected"
 	}
 	return fmt.Sprintf("connected%s%s, timeout %v", prefixed(" to ", z.Server), prefixed(", session ", z.SessionID), time.Duration(z.TimeoutMS)*time.Millisecond)
-}
-
-// onlyWatches reports whether the instance waits for a takeover. Batons up to release 0.3.0 say that only in words.
-func onlyWatches(st admin.Status) bool {
-	return st.Instance.OnlyWatches || strings.HasPrefix(st.Instance.Why, "controller.mode=observe")
 }

@@ -85,6 +85,7 @@ func (a *app) logsCommand(r *unknown.Request, complete func() error) *cobra.Comm
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the plan without changing anything")
 	a.clientFlags(c, 3*time.Minute)
 	a.changeFlags(c)
+	a.lossFlag(c, "with --yes, accept that the plan deletes records, or makes them unreadable")
 	return c
 }
 
@@ -98,7 +99,7 @@ func (a *app) resolveLogs(ctx context.Context, cl *admin.Client, req admin.Reque
 	if dry {
 		return a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, text) })
 	}
-	if err := a.confirm(text); err != nil {
+	if err := a.confirmPlan(text, r.Action != unknown.Adopt || len(plan.AtStake) > 0); err != nil {
 		return err
 	}
 	r.Approved = plan.Digest

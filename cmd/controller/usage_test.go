@@ -94,7 +94,6 @@ func TestConfigCheckReadsTheFilesThatRunReads(t *testing.T) {
 		return command(t, nil, "config", "check", "--config", configFile(t, settings...))
 	}
 	check("admin.users.file="+invalid).want(t, 1, "admin.users.file: ", "bcrypt")
-	check("admin.login.file="+invalid).want(t, 0, "admin.login.file: ", "USER:PASSWORD")
 	check("admin.listener=localhost:9190", "admin.security.protocol=SSL", "ssl.keystore.location="+invalid).want(t, 1, "ssl.keystore.location")
 }
 

@@ -83,7 +83,7 @@ func startWatcher(b *testing.B, binary, zooKeeper string, n int, backups string)
 		b.Fatal(err)
 	}
 	cmd := exec.Command(binary, "run", "--config", file)
-	cmd.Env, cmd.Stderr = []string{asController + "=1", "TMPDIR=" + dir}, os.Stderr
+	cmd.Env, cmd.Stderr = []string{asController + "=1", "XDG_STATE_HOME=" + dir}, os.Stderr
 	if err := cmd.Start(); err != nil {
 		b.Fatal(err)
 	}

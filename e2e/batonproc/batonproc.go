@@ -142,10 +142,8 @@ func New(ctx context.Context, env kafka.Env, o Options) (*Baton, error) {
 		return nil, err
 	}
 	name := "baton-" + strconv.Itoa(o.ID)
-	argv := append([]string{o.Binary, "run"}, b.ConfigArgs()...)
-	if len(o.Environ) > 0 {
-		argv = slices.Concat([]string{"env"}, o.Environ, argv) // it becomes the Baton, under the same pid
-	}
+	// env becomes the Baton, under the same pid. Its backups must not outlive the test, because a later cluster can have the same port.
+	argv := slices.Concat([]string{"env", "XDG_STATE_HOME=" + filepath.Dir(b.socket)}, o.Environ, []string{o.Binary, "run"}, b.ConfigArgs())
 	b.Process, err = kafka.StartProcess(env, name, filepath.Join(logs, name+".log"), o.Host.Command(argv...)...)
 	return b, err
 }

@@ -62,7 +62,7 @@ func (w *world) returnsEmpty(incident string, one, two []string) {
 // acceptLoss runs the command that explain and the alarm name.
 func (w *world) acceptLoss(topic string) {
 	w.Helper()
-	w.cli("elect", "unclean", topic+"-0", "--candidate", "longest", "--yes")
+	w.cli("elect", "unclean", topic+"-0", "--candidate", "longest", "--yes", "--accept-data-loss")
 }
 
 // TestOneLogDirectoryReturnsEmpty: the topics in the other directory are led at once.

@@ -150,8 +150,7 @@ func TestManyElections(t *testing.T) {
 	must(t, s.brokers[0].Start(t.Context()))
 	s.cli(1, 3, "confirm-loss orders --dry-run")
 	for i, topic := range []string{"orders", "events"} {
-		cl, err := admin.NewRemoteClient(strings.TrimSuffix(s.batons[i], "/"), nil)
-		must(t, err)
+		cl := admin.NewClient(s.sockets[i])
 		eventually(t, "preferred election", func() error {
 			got, err := cl.ElectPreferred(t.Context(), []admin.Question{{Topic: topic}, {Topic: "none"}}, admin.Request{})
 			if err != nil || got[0].Error != "" {

@@ -126,9 +126,8 @@ func TestLogin(t *testing.T) {
 	hash, err := bcrypt.GenerateFromPassword([]byte("sesame"), bcrypt.MinCost)
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "users"), fmt.Appendf(nil, "basic_auth_users:\n  ann: %s\n", hash), 0o600))
-	must(t, os.WriteFile(filepath.Join(dir, "login"), []byte("ann:sesame"), 0o600))
 	s := newSite(t, 3, session, func(s *site) {
-		s.login, s.settings = "ann:sesame@", fmt.Sprintf("admin.users.file=%[1]s/users\nadmin.login.file=%[1]s/login\n", dir)
+		s.login, s.settings = "ann:sesame@", "admin.users.file="+dir+"/users\n"
 	})
 	hasIncident := func(baton int) {
 		t.Helper()

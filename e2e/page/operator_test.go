@@ -21,7 +21,7 @@ func (s *site) cli(baton, code int, command string, texts ...string) (out string
 	binary, err := batonproc.Build(s.Context())
 	must(s.TB, err)
 	eventually(s.TB, "result of "+command, func() error {
-		r, err := batonproc.Run(s.Context(), binary, append(strings.Fields(command), "--address", strings.TrimSuffix(s.batons[baton], "/"))...)
+		r, err := batonproc.Run(s.Context(), binary, append(strings.Fields(command), "--socket", s.sockets[baton])...)
 		if out = r.Stderr + r.Stdout; err != nil || r.ExitCode != code {
 			return fmt.Errorf("exit code %d, %w:\n%s", r.ExitCode, err, out)
 		}

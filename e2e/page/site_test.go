@@ -3,6 +3,7 @@ package page
 import (
 	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -28,8 +29,9 @@ type site struct {
 	stop    []func() // of the Batons
 	server  *zkserver.Server
 
-	settings string // more lines for each Baton
-	login    string // USER:PASSWORD@, if these need it
+	sockets  []string // of the Batons
+	settings string   // more lines for each Baton
+	login    string   // USER:PASSWORD@, if these need it
 }
 
 // newSite starts the processes. A cluster with much to do needs a longer session time-out.
@@ -62,6 +64,7 @@ func (s *site) baton(id int, name, role, mode string) {
 		"inter.broker.protocol.version=3.9\n", id, s.zk.Servers[0], mode, s.zk.SessionTimeout.Milliseconds(), name)
 	cfg := batontest.Config(s, text, s.settings)
 	b, o := batontest.New(s, cfg, batontest.Options{JournalDir: s.TempDir()}), admin.Options{Listener: "127.0.0.1:0"}
+	o.Socket = filepath.Join(s.TempDir(), "s")
 	if cfg.AdminUsersFile != "" {
 		var err error
 		o.Login, err = readers.Open(cfg.AdminUsersFile, zap.NewNop())
@@ -71,7 +74,7 @@ func (s *site) baton(id int, name, role, mode string) {
 	b.Start()
 	s.stop = append(s.stop, func() { must(s.TB, b.Stop()) })
 	url := "http://" + s.login + srv.Addr() + "/"
-	s.batons = append(s.batons, url)
+	s.batons, s.sockets = append(s.batons, url), append(s.sockets, o.Socket)
 	eventually(s.TB, name, func() error {
 		var st admin.Status
 		if err := get(url+"api/v1/status", &st); err != nil || st.Instance.Role != role || !st.Instance.Ready {

@@ -53,7 +53,7 @@ func (s *story) beginFirstHour() firstHour {
 	s.Cleanup(func() { os.RemoveAll(temp) })
 	sh := s.shell()
 	names := []string{s.cluster.ConnectString(), "zk1:2181", "127.0.0.1:" + id(ports[0]), "10.0.0.5:9290", "127.0.0.1:9290", "10.0.0.5:9290",
-		"127.0.0.1:" + id(ports[1]), "127.0.0.1:9190", sh.dir, "/home/ana", temp, "/tmp"}
+		"127.0.0.1:" + id(ports[1]), "127.0.0.1:9190", sh.dir, "/home/ana", temp, "/home/ana/.local/state"}
 	for _, b := range s.cluster.Brokers {
 		names = append(names, b.Addr(), fmt.Sprintf("kafka%d:9092", b.ID()))
 	}
@@ -61,9 +61,10 @@ func (s *story) beginFirstHour() firstHour {
 	s.must(err)
 	hostName := regexp.MustCompile(`(?m)([(@]|, |  )` + regexp.QuoteMeta(host) + `\b`)
 	toPage := func(out string) string {
+		out = regexp.MustCompile(`/2000001-[0-9a-f]{8}/`).ReplaceAllString(out, "/2000001-41870263/") // it follows from ZooKeeper's port
 		return hostName.ReplaceAllString(strings.NewReplacer(names...).Replace(out), "${1}ops1")
 	}
-	return firstHour{sh.open("TMPDIR="+temp, "SUDO_USER=ana"), ports, toPage}
+	return firstHour{sh.open("XDG_STATE_HOME="+temp, "SUDO_USER=ana"), ports, toPage}
 }
 
 // follow runs a block of commands, and returns their output as the page should show it.

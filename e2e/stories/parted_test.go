@@ -53,7 +53,7 @@ func TestLongerLogIsTheWrongOne(t *testing.T) {
 	client := admin.NewClient(b.AdminSocket())
 	late, err := client.Measure(s.ctx, admin.Question{Topic: "batons", Candidate: "1"}, admin.Request{Who: "story"})
 	s.must(err)
-	s.cli(b, 0, "elect", "unclean", "batons-0", "--candidate", "longest", "--yes", "--reason", "2 is dead")
+	s.cli(b, 0, "elect", "unclean", "batons-0", "--candidate", "longest", "--yes", "--accept-data-loss", "--reason", "2 is dead")
 	if _, err := client.Elect(s.ctx, late.Choice(), admin.Request{Who: "story"}); admin.KindOf(err) != admin.KindRefused {
 		t.Errorf("a choice of before somebody else elected: %v", err)
 	}

@@ -58,7 +58,7 @@ func TestReturnedLeader(t *testing.T) {
 			t.Errorf("a busy leader's loss is two numbers: %s", lossOf(l))
 		}
 	}
-	t.Log(s.cli(b, 0, "elect", "unclean", "longest-0", "--candidate", "longest", "--yes"))
+	t.Log(s.cli(b, 0, "elect", "unclean", "longest-0", "--candidate", "longest", "--yes", "--accept-data-loss"))
 	s.cli(b, 0, "elect", "unclean", "first-0", "--candidate", "3", "--accept-data-loss", "--yes")
 	s.until("1 to lead", ledBy(1), "longest")
 	s.until("3 to lead", ledBy(3), "first")

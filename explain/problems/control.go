@@ -22,6 +22,7 @@ const (
 
 	zooKeeperOffline = "zookeeper-offline"
 	zooKeeperServer  = "zookeeper-server"
+	zooKeeperLost    = "zookeeper-lost"
 	unknownState     = "unknown-state"
 )
 
@@ -58,6 +59,8 @@ func (f *Facts) noControl() []Cause {
 		return []Cause{out}
 	case f.PersistentRole:
 		return []Cause{f.persistentRole()}
+	case f.hasEmptyTree():
+		return []Cause{emptyTree()}
 	case c.Active == "":
 		return []Cause{f.noController()}
 	case active != nil && active.CannotLead != "" && len(f.PersistentBrokers) == 0: // no Baton could work with those

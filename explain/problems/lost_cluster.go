@@ -2,6 +2,8 @@ package problems
 
 import (
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,21 +23,39 @@ type LostCluster struct {
 	FoundTopics int
 	Unfinished  bool // a restore runs, or was interrupted
 
-	// Backups has the cluster's newest backup in backup.dir, and then earlier ones from before a large loss of topics.
+	// Backups has the newest backup of each Baton, the best one first, and then earlier ones from before a large loss of topics.
 	Backups   []Backup
 	ZooKeeper string // zookeeper.connect; empty if a command also needs the Baton's login
-
-	// Backup and Saved are the path and the time of the first of Backups, for programs that do not know that field.
-	Backup string
-	Saved  time.Time
 }
 
 // Backup is a file that a restore can use.
 type Backup struct {
-	Path               string
-	Saved              time.Time
-	Topics, Partitions int
-	Incomplete         bool // it lacks znodes that it could not save
+	Path       string    `json:"path"`
+	Saved      time.Time `json:"saved"`
+	Restored   time.Time `json:"restored,omitzero"` // when ZooKeeper was last restored before the backup
+	Zxid       int64     `json:"zxid"`
+	Topics     int       `json:"topics"`
+	Partitions int       `json:"partitions"`
+	Incomplete bool      `json:"incomplete,omitempty"` // it lacks znodes that it could not save
+	Earlier    bool      `json:"earlier,omitempty"`    // many topics were deleted after it
+	// Baton and Host say where it is. Host is empty for a backup of this Baton.
+	Baton int32  `json:"baton,omitempty"`
+	Host  string `json:"host,omitempty"`
+}
+
+func (b Backup) place() string {
+	return fmt.Sprintf("Baton %d on %s", b.Baton, phrase.Printable(shorten(b.Host, maxSummary)))
+}
+
+// String is a detail of the verdict.
+func (b Backup) String() string {
+	switch path := phrase.Printable(shorten(b.Path, maxText)); {
+	case b.Earlier:
+		return "Many topics were deleted after " + path + ". It " + b.describe() + "."
+	case b.Host != "":
+		return "The newest backup that " + b.place() + " has reported is " + path + ". It " + b.describe() + "."
+	}
+	return "This Baton's newest backup " + b.describe() + "."
 }
 
 func (b Backup) describe() string {
@@ -62,7 +82,7 @@ func (l *LostCluster) Title() string {
 
 func (c *Control) lostCluster() Cause {
 	l, outside := c.Lost, c.servers(func(s ZooKeeperServer) bool { return s.Offline || s.NotServing })
-	return Cause{Kind: "zookeeper-lost", Impact: NoRepair, Title: l.Title(), Since: l.Since, Details: l.details(), Steps: l.steps(outside),
+	return Cause{Kind: zooKeeperLost, Impact: NoRepair, Title: l.Title(), Since: l.Since, Details: l.details(), Steps: l.steps(outside),
 		blocks: true, noStartBefore: "ZooKeeper has the cluster again"}
 }
 
@@ -82,13 +102,9 @@ func (l *LostCluster) details() (out []string) {
 		"Running brokers still serve their partitions, and their disks have the records. A broker that stops cannot start again.",
 		"Do not delete meta.properties or any log, and do not create the topics again.")
 	if len(l.Backups) == 0 {
-		return append(out, "This Baton has no backup in backup.dir. Another one may have one.")
+		return append(out, "This Baton has no backup in backup.dir, and knows of none that another Baton has.")
 	}
-	out = append(out, "This Baton's newest backup "+l.Backups[0].describe()+".")
-	for _, b := range l.Backups[1:] {
-		out = append(out, "Many topics were deleted after "+phrase.Printable(b.Path)+". It "+b.describe()+".")
-	}
-	return out
+	return append(out, phrase.Each(l.Backups, Backup.String)...)
 }
 
 func clusterID(id string) string { return phrase.Printable(shorten(id, maxSummary)) }
@@ -129,7 +145,10 @@ var findFiles = explain.Action{Do: "Keep the brokers running. Check zookeeper.co
 func (l *LostCluster) restoreSteps() []explain.Action {
 	check := explain.Action{Do: findFiles.Do + ". If its files are lost, check the backup", Command: l.restoreCommand() + " --dry-run",
 		Then: findFiles.Then}
-	if len(l.Backups) > 1 {
+	if best := l.Backups[0]; best.Host != "" {
+		check.Do += " of " + best.place() + ", on that host"
+	}
+	if slices.ContainsFunc(l.Backups, func(b Backup) bool { return b.Earlier }) {
 		check.Then = "many topics were deleted before the newest backup: if that was an accident, take an earlier one"
 	}
 	restore := explain.Action{Command: l.restoreCommand(), Then: startAfterRestore,
@@ -141,10 +160,13 @@ func (l *LostCluster) restoreSteps() []explain.Action {
 	return []explain.Action{check, restore}
 }
 
-// restoreCommand returns the command for the newest backup.
+// restoreCommand returns the command for the best backup. For another Baton it names the directory, which may have a newer one by now.
 func (l *LostCluster) restoreCommand() string {
-	if len(l.Backups) == 0 {
+	switch {
+	case len(l.Backups) == 0:
 		return l.restoreOf("FILE")
+	case l.Backups[0].Host != "":
+		return l.restoreOf(phrase.Quote(path.Dir(l.Backups[0].Path)))
 	}
 	return l.restoreOf(phrase.Quote(l.Backups[0].Path))
 }
@@ -155,6 +177,22 @@ func (l *LostCluster) restoreOf(file string) string {
 		command += " --zookeeper " + phrase.Quote(l.ZooKeeper)
 	}
 	return command
+}
+
+// hasEmptyTree reports whether ZooKeeper has neither brokers nor topics.
+func (f *Facts) hasEmptyTree() bool {
+	d := f.Cluster
+	return d != nil && d.Doubt == "" && !f.Control.Restored && len(d.Brokers)+len(d.Topics)+len(f.InvalidTopics)+f.Healthy.Partitions == 0
+}
+
+// emptyTree is the cause if nothing here remembers a cluster. So the tree may be a new one, or may have lost its data.
+func emptyTree() Cause {
+	return Cause{Kind: zooKeeperLost, Impact: NoRepair, Title: "ZooKeeper has no topics and no brokers", blocks: true,
+		noStartBefore: "ZooKeeper has the cluster again",
+		Details: []string{"If brokers have run with this ZooKeeper before, it has lost its data. Do not delete meta.properties or any log.",
+			"If the cluster is new, this ends when its first broker registers."},
+		Steps: []explain.Action{findFiles, {Do: "If its files are lost, look for a backup on the hosts of all Batons, and check it",
+			Command: phrase.Command("restore FILE --dry-run"), Then: "running brokers have to run until a backup has passed this check"}}}
 }
 
 // roleAfterRestore returns the step for a restored tree without a controller and without brokers.

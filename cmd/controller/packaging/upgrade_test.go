@@ -12,6 +12,7 @@ import (
 
 	"baton/internal/base/version"
 	"baton/internal/testkit/tier"
+	"baton/simbroker"
 )
 
 // TestUpgrade installs the package of $BATON_DEB over that of the last release, $BATON_OLD_DEB, while that one is the controller. The new
@@ -27,16 +28,20 @@ func TestUpgrade(t *testing.T) {
 	if release, _, _ := strings.Cut(before, "+"); release == version.Get().Version {
 		t.Fatalf("the old package has the version %s, which is no earlier release", before)
 	}
-	settings := d.configure(cluster(t))
+	zooKeeper := cluster(t)
+	must(t, simbroker.CreateZnodes(t.Context(), simbroker.ZooKeeper{Servers: []string{zooKeeper}, SessionTimeout: time.Minute},
+		simbroker.Znode{Path: "/brokers/topics/orders", Data: `{"version":1,"partitions":{"0":[1]}}`}))
+	settings := d.configure(zooKeeper)
 	write(t, settings, strings.Replace(read(t, settings), "admin.listener=127.0.0.1:9190", "admin.listener=127.0.0.1:0", 1))
 	edited := read(t, settings)
 	d.run("install", "-d", "-o", "baton", "-g", "baton", "-m", "750", "/run/baton", "/var/lib/baton") // as systemd does
-	d.run("rm", "-rf", "/var/lib/baton/journal")
+	d.run("rm", "-rf", "/var/lib/baton/journal", "/var/lib/baton/backup")
 
 	stop := d.startBaton()
 	d.awaitStatus(", ready\n")
 	d.run("baton", "takeover", "--yes", "--reason", "before the upgrade")
 	d.awaitStatus(", active,")
+	backup := strings.TrimSpace(d.run("sh", "-c", "until ls /var/lib/baton/backup/*.backup 2> /dev/null; do sleep 0.2; done | head -1"))
 
 	d.install(os.Getenv("BATON_DEB"))
 	after := d.run("dpkg-query", "--show", "--showformat=${Version}", "baton")
@@ -47,11 +52,20 @@ func TestUpgrade(t *testing.T) {
 	}
 	// The package's script uses the new command on the old process, which runs until the service restarts.
 	contains(t, d.run("baton", "status"), before)
+	const socket = "/run/baton/second"
+	stopSecond := d.startBaton("--set=node.id=2000002", "--set=admin.socket="+socket, "--set=journal.dir=", "--set=backup.dir=")
+	contains(t, d.awaitStatus(", ready\n", "--socket", socket), after)
+	d.run("baton", "handover", "2000002", "--yes")
+	d.awaitStatus(", active,", "--socket", socket)
+	d.run("baton", "handover", "2000001", "--yes", "--socket", socket)
+	contains(t, d.awaitStatus(", active,"), before)
+	stopSecond()
 	stop()
 
 	stop = d.startBaton()
 	contains(t, d.awaitStatus(", active,"), after) // its mode is observe, so only the stored takeover allows the claim
 	contains(t, d.run("baton", "history"), "before the upgrade")
+	contains(t, d.run("baton", "restore", backup, "--dry-run"), "The file is intact")
 	stop()
 	d.run("dpkg", "--purge", "baton")
 	d.run("rm", "-rf", "/var/lib/baton") // the next test has another cluster
@@ -95,10 +109,10 @@ func (d debian) configure(zooKeeper string) string {
 }
 
 // startBaton runs the installed program as the service's user. stop shuts it down cleanly.
-func (d debian) startBaton() (stop func()) {
+func (d debian) startBaton(flags ...string) (stop func()) {
 	d.Helper()
-	c := exec.CommandContext(d.Context(), "chroot", "--userspec=baton:baton", d.root, "baton", "run", "--config",
-		"/etc/baton/baton.properties")
+	c := exec.CommandContext(d.Context(), "chroot", append([]string{"--userspec=baton:baton", d.root, "baton", "run", "--config",
+		"/etc/baton/baton.properties"}, flags...)...)
 	c.Stdout, c.Stderr = d.Output(), d.Output()
 	must(d.T, c.Start())
 	wait := sync.OnceValue(c.Wait)
@@ -111,10 +125,10 @@ func (d debian) startBaton() (stop func()) {
 }
 
 // awaitStatus returns the first output of `baton status` whose line about this Baton has a text.
-func (d debian) awaitStatus(text string) string {
+func (d debian) awaitStatus(text string, flags ...string) string {
 	d.Helper()
 	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		out, err := d.command("baton", "status").CombinedOutput()
+		out, err := d.command(append([]string{"baton", "status"}, flags...)...).CombinedOutput()
 		for line := range strings.Lines(string(out)) {
 			if err == nil && strings.HasPrefix(line, "This instance:") && strings.Contains(line, text) {
 				return string(out)

@@ -329,7 +329,7 @@ func (s *site) elect(ctx context.Context, t load.Target) error {
 	if err != nil {
 		return err
 	}
-	r, err := active.CLI(ctx, "elect", "unclean", name, "--candidate", "longest", "--yes")
+	r, err := active.CLI(ctx, "elect", "unclean", name, "--candidate", "longest", "--yes", "--accept-data-loss")
 	if err == nil && r.ExitCode != 0 {
 		err = fmt.Errorf("elect a leader of %s: exit code %d\n%s%s", name, r.ExitCode, r.Stdout, r.Stderr)
 	}

@@ -116,7 +116,8 @@ public final class Attachments {
         zoo.adminPorts.add(adminPort);
         List<String> command = new ArrayList<>(List.of(System.getProperty("baton.binary"), "run", "--config", file.toString()));
         for (String set : List.of("node.id=" + ID, "controller.mode=active", "listeners=" + listeners, "advertised.listeners=" + listeners,
-                "admin.listener=127.0.0.1:" + adminPort, "admin.socket=", "log.level=" + System.getProperty("baton.log.level"))) {
+                "admin.listener=127.0.0.1:" + adminPort, "admin.socket=", "journal.dir=", "backup.dir=",
+                "log.level=" + System.getProperty("baton.log.level"))) {
             command.add("--set");
             command.add(set);
         }

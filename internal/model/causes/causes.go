@@ -30,7 +30,7 @@ var All = []Row{
 	{"dns", Control, "The names of all brokers or of all ZooKeeper servers cannot be resolved."},
 	{"new-connections", Control, "New connections to all brokers or to ZooKeeper fail, while the open ones work."},
 	{"zookeeper-offline", Control, "This Baton has no ZooKeeper session."},
-	{"zookeeper-lost", Control, "ZooKeeper lacks the cluster that this Baton remembers, or its restore has not finished."},
+	{"zookeeper-lost", Control, "ZooKeeper lacks the cluster that a Baton remembers, has no topics and no brokers, or is being restored."},
 	{"zookeeper-server", Control, "A ZooKeeper server does not respond, closes each connection, is read-only or is outside of the quorum."},
 	{"no-controller", Control, "There is no active controller, or no session holds `/controller`."},
 	{"cannot-lead", Control, "A Baton cannot work with the brokers."},

@@ -23,8 +23,8 @@ func WithoutBaton(server string, timeout time.Duration, servers []admin.ZooKeepe
 	}
 }
 
-// AddRole copies the role view.
-func AddRole(out *admin.Status, v zkstore.RoleView) {
+// AddRole copies the role view. takenOver is whether an operator has run `takeover` in this cluster.
+func AddRole(out *admin.Status, v zkstore.RoleView, takenOver bool) {
 	out.Epoch, out.Migration = v.Epoch, v.MigrationText()
 	for _, path := range slices.Sorted(maps.Keys(v.Bad)) {
 		out.BadZnodes = append(out.BadZnodes, admin.BadZnode{Path: path, Reason: v.Bad[path]})
@@ -39,7 +39,8 @@ func AddRole(out *admin.Status, v zkstore.RoleView) {
 		out.Hold = &admin.Hold{Who: v.Hold.Who, Why: v.Hold.Why, When: v.Hold.When}
 	}
 	for _, m := range v.Members {
-		row := admin.Member{ID: m.ID, Name: m.Name, Mode: m.Mode, Version: m.Version, Host: m.Host, Listeners: m.Listeners}
+		row := admin.Member{ID: m.ID, Name: m.Name, Mode: m.Mode, Version: m.Version, Host: m.Host, Listeners: m.Listeners,
+			OnlyWatches: facts.Baton(v, m, takenOver).Watches}
 		if m.Reach != nil {
 			row.CannotLead = m.Reach.Unfit
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // nodeParts are the packages below node/internal. Each may import only those before it.
-var nodeParts = []string{"process", "session", "record", "backups", "security", "ensemble", "batons", "brokers", "crashes", "access",
+var nodeParts = []string{"process", "session", "record", "security", "ensemble", "batons", "brokers", "backups", "crashes", "access",
 	"liveness", "history", "comparison", "logstart", "term", "role", "load", "view", "lastday", "repair", "relay", "endpoint", "report",
 	"operate"}
 

@@ -15,6 +15,7 @@ import (
 	"baton/explain/problems"
 	"baton/internal/base/sleep"
 	"baton/internal/report/backupdir"
+	"baton/node/internal/batons"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
 	"baton/zkstore"
@@ -24,6 +25,10 @@ const (
 	// checkEvery is how often Baton looks for changes, or repeats a backup that has failed. It leaves a large backup time to end within
 	// a minute after the change.
 	checkEvery = 20 * time.Second
+	// Brokers cannot show their topics' settings without ZooKeeper. So after a change that Kafka announces, the next backup only waits
+	// restFactor times as long as the last attempt took, and at least leastRest.
+	restFactor = 20
+	leastRest  = 2 * time.Second
 	saveTime   = 30 * time.Minute // for one backup
 	busyTime   = 15 * time.Second // how long the pauses of one backup for the controller's large changes may take together
 	busyPause  = 50 * time.Millisecond
@@ -34,11 +39,15 @@ const (
 
 // Copies saves a backup in backup.dir after each change and at an interval, in every role.
 type Copies struct {
-	Env  process.Env
-	Role session.Source
-	Busy func() bool // whether the controller makes a large change
+	Env    process.Env
+	Role   session.Source
+	Batons *batons.Batons
+	Busy   func() bool // whether the controller makes a large change
 
-	unchanged comparison // the last one that has found no change; only Run uses it
+	// Only Run uses these two.
+	unchanged comparison // the last one that has found no change
+	// aclsMove: the last backup has found other ACLs than the one before. A tool may be setting those of partitions, which only a backup reads.
+	aclsMove bool
 
 	mu       sync.Mutex
 	attempts attempts
@@ -92,20 +101,37 @@ func (c *Copies) Run(ctx context.Context) {
 		return
 	}
 	started, a := time.Now(), attempts{newest: dir.newest()}
-	for due := started; ctx.Err() == nil; sleep.For(ctx, time.Second) {
+	c.register(a.newest)
+	var tried zkstore.Mark
+	for due, rested := started, started; ctx.Err() == nil; sleep.For(ctx, lookEvery/2) {
 		interval := c.Env.Config().BackupInterval
 		c.Env.Metrics.BackupSaved(cmp.Or(a.newest.Saved, started), interval)
 		s := c.Role.Standing().Session
-		if s == nil || !s.Connected() || time.Now().Before(due) || s.Mark().Topics == 0 {
+		if s == nil || !s.Connected() {
 			continue
 		}
-		due = time.Now().Add(min(checkEvery, interval))
+		now, mark := time.Now(), s.Mark()
+		if early := a.failures == 0 && !now.Before(rested) && mark.AnnouncesChangeSince(tried); mark.Topics == 0 || now.Before(due) && !early {
+			continue
+		}
+		due, tried = now.Add(min(checkEvery, interval)), mark
 		a = c.attempt(ctx, s, dir, a)
+		rested = now.Add(max(leastRest, restFactor*time.Since(now)))
 		c.publish(a)
+		c.register(a.newest)
 		c.Env.Metrics.BackupSaved(cmp.Or(a.newest.Saved, started), interval)
 		if regular := a.newest.Saved.Add(interval); regular.After(time.Now()) && regular.Before(due) {
 			due = regular
 		}
+	}
+}
+
+// register lets the other Batons know the newest backup.
+func (c *Copies) register(b backupdir.Candidate) {
+	if mark := b.Head.Mark; b.Damage == nil && b.Path != "" {
+		path, _ := filepath.Abs(b.Path) // without a working directory, no backup was saved
+		c.Batons.SetBackup(zkstore.MemberBackup{Path: path, ClusterID: mark.ClusterID, Saved: b.Saved, Restored: mark.Restored, Zxid: mark.Zxid,
+			Topics: mark.Topics, Partitions: b.Head.Partitions, Incomplete: len(b.Head.Gaps.Describe()) > 0})
 	}
 }
 
@@ -139,7 +165,7 @@ func (c *Copies) saveIfDue(ctx context.Context, s session.Tree, dir *directory) 
 		return newest, err
 	case !same:
 		series++
-	case time.Since(newest.Saved) < c.Env.Config().BackupInterval:
+	case time.Since(newest.Saved) < c.Env.Config().BackupInterval && !c.aclsMove:
 		if changed, err := c.isOutdated(ctx, s, newest, pause); err != nil || !changed {
 			return newest, err
 		}
@@ -148,6 +174,7 @@ func (c *Copies) saveIfDue(ctx context.Context, s session.Tree, dir *directory) 
 	if err != nil {
 		return newest, err
 	}
+	c.aclsMove = series == newest.Series && saved.Head.ACLChanges.All > newest.Head.ACLChanges.All
 	if gaps := saved.Head.Gaps.Describe(); len(gaps) > 0 && !slices.Equal(gaps, newest.Head.Gaps.Describe()) {
 		c.Env.Log.Warn("the backup of ZooKeeper leaves out some znodes, and has all others", zap.Strings("because", gaps))
 	}
@@ -163,7 +190,7 @@ func (c *Copies) isOutdated(ctx context.Context, s session.Tree, b backupdir.Can
 	if now == c.unchanged {
 		return false, nil
 	}
-	changed, err := s.ChangedSince(ctx, b.Head.Mark, pause)
+	changed, err := s.ChangedSince(ctx, b.Head, pause)
 	if err == nil && !changed {
 		c.unchanged = now
 	}

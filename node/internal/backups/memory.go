@@ -1,5 +1,5 @@
-// Package backups prepares for the loss of ZooKeeper's data. Memory knows which cluster ZooKeeper had and how far that had come, and lets a
-// session be used only for that cluster. Copies saves backups in backup.dir.
+// Package backups prepares for the loss of ZooKeeper's data. Memory knows which cluster ZooKeeper had and how far that had come, from its
+// file, a backup or another Baton, and lets a session be used only for that cluster. Copies saves backups in backup.dir.
 package backups
 
 import (
@@ -14,6 +14,8 @@ import (
 	"baton/internal/base/cached"
 	"baton/internal/base/sleep"
 	"baton/internal/report/backupdir"
+	"baton/node/internal/batons"
+	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
@@ -26,26 +28,31 @@ const lookEvery = time.Second
 
 // Memory remembers the last cluster that had topics.
 type Memory struct {
-	// Address returns where a broker that has registered listens, "" if that is unknown. It is set before the first session.
-	Address func(broker int32) string
+	// These are set before the first session.
+	Brokers *brokers.Registry
+	Batons  *batons.Batons
 
 	env     process.Env
 	journal record.Journal
 	forget  string        // the id of a cluster whose loss the operator has accepted
-	loaded  zkstore.Mark  // what the file had at the start
+	loaded  content       // what the file had at the start
+	started string        // the id of the cluster that it remembered at the start
 	changed chan struct{} // one slot: last has to be stored
 	listing *cached.Value[backupdir.Listing]
 
-	mu   sync.Mutex
-	last zkstore.Mark          // without a ClusterID, no cluster is remembered
-	lost *problems.LostCluster // nil unless Admit waits
+	mu     sync.Mutex
+	last   zkstore.Mark          // without a ClusterID, no cluster is remembered
+	lost   *problems.LostCluster // nil unless Admit waits
+	others []problems.Backup     // the newest backup of each other Baton; the slice is never changed
+	open   bool                  // the last answer of IsOpen
 }
 
 // NewMemory returns what an earlier process has stored. forget is the value of --forget-cluster.
 func NewMemory(env process.Env, journal record.Journal, forget string) *Memory {
 	m := &Memory{env: env, journal: journal, forget: forget, changed: make(chan struct{}, 1), listing: newListing(env)}
 	m.loaded = m.load()
-	m.last = m.loaded
+	m.last, m.others, m.open = m.newerOf(m.loaded.Mark), m.loaded.Others, m.loaded.Open
+	m.started = m.last.ClusterID
 	return m
 }
 
@@ -55,11 +62,34 @@ func (m *Memory) remembered() zkstore.Mark {
 	return m.last
 }
 
-func (m *Memory) set(last zkstore.Mark) {
+// forgetCluster keeps the time, so that no earlier backup brings the cluster back.
+func (m *Memory) forgetCluster() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.last = last
+	m.last, m.others, m.open = zkstore.Mark{Seen: time.Now().UTC()}, nil, false
 	sleep.Wake(m.changed)
+}
+
+// IsOpen reports whether the brokers show their topics to any client. While none answers, their last answer counts.
+func (m *Memory) IsOpen() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if open, known := m.Brokers.IsOpen(); known && open != m.open {
+		m.open = open
+		sleep.Wake(m.changed)
+	}
+	return m.open
+}
+
+// ClusterID returns the id of the cluster that this Baton answers for, "" if it knows none. That is the remembered one, unless
+// ZooKeeper has another one with topics.
+func (m *Memory) ClusterID() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if l := m.lost; l != nil && l.FoundID != "" && l.FoundTopics > 0 {
+		return l.FoundID
+	}
+	return m.last.ClusterID
 }
 
 // remember takes what a session has seen of the remembered cluster, or of the first one that has topics.
@@ -67,7 +97,7 @@ func (m *Memory) remember(s session.Tree) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now, last := s.Mark(), m.last
-	if now.ClusterID == "" || now.Topics == 0 && last.ClusterID == "" {
+	if now.ClusterID == "" || now.Topics == 0 && last.ClusterID == "" || lacks(now, last) {
 		return
 	}
 	if len(now.Brokers) == 0 {
@@ -89,6 +119,7 @@ func (m *Memory) setLost(l *problems.LostCluster) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.lost = l
+	sleep.Wake(m.changed)
 }
 
 // lacks reports whether a tree does not have the remembered cluster, or only a part of any.
@@ -99,7 +130,7 @@ func lacks(now, last zkstore.Mark) bool {
 // Admit returns when a new session may write. While ZooKeeper lacks the cluster, it calls waits with the reason. If the tree has gone back
 // in time, it records the restore first.
 func (m *Memory) Admit(ctx context.Context, s session.Session, waits func(why string)) error {
-	now, err := m.awaitCluster(ctx, s, s.Timeout(), waits)
+	now, err := m.awaitCluster(ctx, s, waits)
 	if err != nil {
 		return err
 	}
@@ -126,11 +157,11 @@ func (m *Memory) Admit(ctx context.Context, s session.Session, waits func(why st
 	return nil
 }
 
-func (m *Memory) awaitCluster(ctx context.Context, s session.Tree, timeout time.Duration, waits func(string)) (zkstore.Mark, error) {
+func (m *Memory) awaitCluster(ctx context.Context, s session.Session, waits func(string)) (zkstore.Mark, error) {
 	defer m.setLost(nil)
-	saved := sync.OnceValue(func() []problems.Backup { return restorable(m.env.Config().BackupDir, m.remembered().ClusterID) })
+	saved := sync.OnceValue(m.restorable)
 	for since := time.Now(); ; {
-		read, cancel := context.WithTimeout(ctx, timeout) // ZooKeeper may be stopped, to get its files back
+		read, cancel := context.WithTimeout(ctx, s.Timeout()) // ZooKeeper may be stopped, to get its files back
 		now, err := s.ReadMark(read)
 		cancel()
 		last := m.remembered()
@@ -139,19 +170,17 @@ func (m *Memory) awaitCluster(ctx context.Context, s session.Tree, timeout time.
 		}
 		if last.ClusterID == m.forget && !now.Unfinished {
 			m.env.Log.Warn("accepting a new cluster because of --forget-cluster", zap.String("forgotten", last.ClusterID))
-			m.set(zkstore.Mark{})
+			m.forgetCluster()
 			return now, nil
 		}
 		lost := &problems.LostCluster{ID: last.ClusterID, Topics: last.Topics, Brokers: last.Brokers, Seen: last.Seen, Since: since,
 			FoundID: now.ClusterID, FoundTopics: now.Topics, Unfinished: now.Unfinished, Backups: saved()}
-		if len(lost.Backups) > 0 {
-			lost.Backup, lost.Saved = lost.Backups[0].Path, lost.Backups[0].Saved
-		}
 		if c := m.env.Config(); c.ZooKeeperLogin == nil && c.ZooKeeperTLS() == nil {
 			lost.ZooKeeper = c.Value("zookeeper.connect")
 		}
 		m.setLost(lost)
 		waits(lost.Title())
+		m.tellOfLoss(ctx, s)
 		if !sleep.For(ctx, lookEvery) {
 			return now, ctx.Err()
 		}

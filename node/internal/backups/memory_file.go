@@ -8,11 +8,14 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
+	"baton/explain/problems"
 	"baton/internal/base/sealed"
+	"baton/internal/report/backupdir"
 	"baton/zkstore"
 )
 
@@ -21,46 +24,88 @@ var memoryFormat = sealed.Format{Kind: "baton-cluster", Version: 1, Limit: 1 << 
 // storeEvery is how often the memory is stored while the tree does not change.
 const storeEvery = time.Minute
 
-// file is "" unless the operator has set journal.dir. The default directory outlives the throw-away clusters that use it.
+// content is what the file has.
+type content struct {
+	zkstore.Mark
+	Others []problems.Backup `json:"other_backups,omitempty"`
+	Open   bool              `json:"open,omitempty"`
+}
+
+// file is "" without a journal.
 func (m *Memory) file() string {
-	if c := m.env.Config(); c.JournalDir != "" && c.Given("journal.dir") {
-		return filepath.Join(c.JournalDir, "cluster")
+	if dir := m.env.Config().JournalDir; dir != "" {
+		return filepath.Join(dir, "cluster")
 	}
 	return ""
 }
 
-func (m *Memory) load() (last zkstore.Mark) {
+func (m *Memory) content() content {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return content{m.last, m.others, m.open}
+}
+
+func (m *Memory) load() (last content) {
 	if m.file() == "" {
 		return last
 	}
-	content, err := memoryFormat.Read(m.file())
+	text, err := memoryFormat.Read(m.file())
 	if err == nil {
-		err = json.Unmarshal(content, &last)
+		err = json.Unmarshal(text, &last)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		m.env.Log.Error("cannot read which cluster this Baton had, so it accepts the one in ZooKeeper", zap.Error(err))
-		return zkstore.Mark{}
+		m.env.Log.Error("cannot read which cluster this Baton had, so only its backups and other Batons can tell", zap.Error(err))
+		return content{}
 	}
 	return last
 }
 
+// newerOf returns the mark of the newest intact backup if the file is missing or was not kept up to date, and otherwise the stored one.
+func (m *Memory) newerOf(stored zkstore.Mark) zkstore.Mark {
+	l, _ := backupdir.List(m.env.Config().BackupDir) // Copies reports a directory that cannot be used
+	for _, f := range slices.Backward(l.Saved) {
+		if !f.Saved.After(stored.Seen) || stored.ClusterID != "" && f.Saved.Sub(stored.Seen) < 2*storeEvery {
+			break
+		}
+		if b := f.Read(); b.Damage == nil {
+			b.Head.Mark.Running = map[int32]string{}
+			for _, broker := range b.Head.Brokers {
+				if len(broker.Addresses) > 0 {
+					b.Head.Mark.Running[broker.ID] = broker.Addresses[0]
+				}
+			}
+			return b.Head.Mark
+		}
+	}
+	return stored
+}
+
 // Store writes the memory to journal.dir until ctx ends. No session waits for it, because a disk can hang.
 func (m *Memory) Store(ctx context.Context) {
-	stored := m.loaded
-	for failing, ended := false, m.file() == ""; !ended; {
+	stored, labelled, failing := m.loaded, "", false
+	label := func(id string) error {
+		if id == labelled {
+			return nil
+		}
+		labelled = id
+		return m.journal.SetCluster(id)
+	}
+	first := label(m.started) // before a session can make it forget the cluster of the earlier journals
+	for ended := m.file() == ""; !ended; first = nil {
 		select {
 		case <-m.changed:
 		case <-ctx.Done():
 			ended = true
 		}
-		last := m.remembered()
-		if provesTheSame(last, stored) && last.Seen.Sub(stored.Seen) < storeEvery {
-			continue
+		last, err := m.content(), errors.Join(first, label(m.ClusterID()))
+		if !provesTheSame(last, stored) || last.Seen.Sub(stored.Seen) >= storeEvery {
+			if failed := m.store(last); failed == nil {
+				stored = last
+			} else {
+				err = failed
+			}
 		}
-		err := m.store(last)
-		if err == nil {
-			stored = last
-		} else if !failing {
+		if err != nil && !failing {
 			m.env.Log.Error("cannot store which cluster this Baton has; check journal.dir", zap.Error(err))
 		}
 		failing = err != nil
@@ -68,15 +113,15 @@ func (m *Memory) Store(ctx context.Context) {
 }
 
 // provesTheSame compares all that decides about a restore. The contents of a znode can be known later than its version.
-func provesTheSame(a, b zkstore.Mark) bool {
+func provesTheSame(a, b content) bool {
 	return a.ClusterID == b.ClusterID && a.Epoch == b.Epoch && a.NextProducerID == b.NextProducerID && a.Restored.Equal(b.Restored) &&
-		maps.Equal(a.Znodes, b.Znodes) && maps.Equal(a.Running, b.Running)
+		maps.Equal(a.Znodes, b.Znodes) && maps.Equal(a.Running, b.Running) && slices.Equal(a.Others, b.Others) && a.Open == b.Open
 }
 
-func (m *Memory) store(last zkstore.Mark) error {
-	content, err := json.Marshal(last)
+func (m *Memory) store(last content) error {
+	text, err := json.Marshal(last)
 	if err = errors.Join(err, os.MkdirAll(filepath.Dir(m.file()), 0o700)); err != nil {
 		return err
 	}
-	return memoryFormat.Write(m.file(), content)
+	return memoryFormat.Write(m.file(), text)
 }

@@ -23,6 +23,8 @@ func (m *Memory) Follow(ctx context.Context, s session.Session) {
 	looks.Go(func() { m.keepRemovedTopics(ctx, s) })
 	for sleep.For(ctx, rememberEvery) {
 		m.remember(s)
+		m.noteBackups()
+		m.IsOpen()
 	}
 	looks.Wait()
 	m.remember(s)
@@ -32,7 +34,7 @@ func (m *Memory) keepLooking(ctx context.Context, s session.Session) {
 	for readAt := int64(0); sleep.For(ctx, lookEvery); {
 		// The renewals of the lease show ZooKeeper's zxid, so an idle cluster needs no reads.
 		now := s.Mark()
-		if zxid := now.Zxid; zxid != readAt {
+		if zxid := now.Zxid; zxid != readAt || lacks(now, m.remembered()) {
 			var err error
 			if now, err = m.verify(ctx, s); err != nil {
 				continue

@@ -22,7 +22,7 @@ const probeEvery = 2 * time.Second
 func (m *Memory) noteRunning(registered []int32) {
 	running, before := map[int32]string{}, m.remembered().Running
 	for _, id := range registered {
-		if address := cmp.Or(m.Address(id), before[id]); address != "" {
+		if address := cmp.Or(m.Brokers.LastAddress(id), before[id]); address != "" {
 			running[id] = address
 		}
 	}

@@ -22,14 +22,17 @@ const remembered = 24 * time.Hour
 type Batons struct {
 	env      process.Env
 	security *security.Security
+	key      *admin.Key
 
 	// These are set before the process runs.
 	adminAt string       // the address of the admin endpoints for other Batons, "" if they cannot connect
 	peerTLS admin.Secure // connects to other Batons' admin endpoints over TLS; nil if those of this Baton do not use TLS
 
-	mu    sync.Mutex
-	ports map[string]int // the port of each listener, once they are bound; the map is never changed
-	seen  map[int32]Seen
+	mu      sync.Mutex
+	ports   map[string]int // the port of each listener, once they are bound; the map is never changed
+	seen    map[int32]Seen
+	backup  zkstore.MemberBackup
+	changed process.Signal // of seen
 }
 
 // Seen is a Baton that runs or has run. ZooKeeper forgets where it ran just when an operator needs to know.
@@ -40,11 +43,12 @@ type Seen struct {
 
 // New returns a record that knows no other Baton yet.
 func New(env process.Env, s *security.Security) *Batons {
-	return &Batons{env: env, security: s, seen: map[int32]Seen{}}
+	return &Batons{env: env, security: s, key: admin.NewKey(), seen: map[int32]Seen{}}
 }
 
 // Saw stores the running Batons.
 func (bs *Batons) Saw(members []zkstore.Member, now time.Time) {
+	defer bs.changed.Notify()
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	for id, b := range bs.seen {

@@ -1,8 +1,10 @@
 package batons
 
 import (
+	"context"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"baton/admin"
@@ -39,8 +41,23 @@ func published(addr string, hosts []string) string {
 
 // Peer returns a client for the admin endpoints of another Baton, or why it cannot be reached.
 func (bs *Batons) Peer(m zkstore.Member) (*admin.Peer, error) {
-	at := admin.PeerAddress{Addr: m.Admin, Protocol: m.AdminProtocol, Host: m.Host, LoginFile: bs.env.Config().AdminLoginFile}
-	return at.Peer(bs.env.Network.Dial, bs.peerTLS, peerTimeout)
+	at := admin.PeerAddress{Addr: m.Admin, Protocol: m.AdminProtocol, Host: m.Host, PublicKey: m.PublicKey}
+	return at.Peer(bs.env.Network.Dial, bs.peerTLS, bs.key, peerTimeout)
+}
+
+// PublicKey returns the key with which other Batons verify this one's requests.
+func (bs *Batons) PublicKey() string { return bs.key.Public() }
+
+// registrationWait is how long the request of a Baton that has just started waits until its registration is read here.
+const registrationWait = time.Second
+
+// IsBaton reports whether a running Baton has registered a key. Without a session, the last registrations count.
+func (bs *Batons) IsBaton(ctx context.Context, publicKey string) bool {
+	ctx, cancel := context.WithTimeout(ctx, registrationWait)
+	defer cancel()
+	return bs.env.Await(ctx, &bs.changed, func() bool {
+		return slices.ContainsFunc(bs.All(time.Now()), func(b Seen) bool { return b.Offline.IsZero() && b.PublicKey == publicKey })
+	}) == nil
 }
 
 // Location is the host of a Baton, with the option of the commands that connects to it from other hosts.

@@ -59,12 +59,22 @@ func (bs *Batons) Info() zkstore.BatonInfo {
 	return zkstore.BatonInfo{Name: bs.env.Config().InstanceName, Version: version.Get().Version}
 }
 
+// SetBackup stores this Baton's newest backup for its registration.
+func (bs *Batons) SetBackup(b zkstore.MemberBackup) {
+	bs.mu.Lock()
+	defer bs.mu.Unlock()
+	bs.backup = b
+}
+
 // Member is this Baton's registration, which other Batons read.
 func (bs *Batons) Member() zkstore.Member {
 	c := bs.env.Config()
 	host, _ := os.Hostname()
 	m := zkstore.Member{ID: bs.env.ID(), BatonInfo: bs.Info(), Mode: string(c.Mode), Host: host, PID: os.Getpid(), Admin: bs.adminAt,
-		TakesRequests: true, SharesCrashes: true}
+		TakesRequests: true, SharesCrashes: true, PublicKey: bs.PublicKey()}
+	bs.mu.Lock()
+	m.Backup = bs.backup
+	bs.mu.Unlock()
 	if bs.peerTLS != nil {
 		m.AdminProtocol = https
 	}

@@ -48,7 +48,7 @@ const (
 	Kerberos                 // there is a problem with tickets or keytabs
 	Reported                 // the verdict has this loss, invalid znode, removed topic or stuck replica while it lasts; the alarm is kept
 	OtherID                  // a broker rejects a topic id, which the verdict finds by itself
-	ReaderFiles              // admin.users.file or admin.login.file cannot be used
+	ReaderFiles              // admin.users.file cannot be used
 )
 
 // OfNote returns the alarm for a note of the planner.

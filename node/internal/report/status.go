@@ -144,7 +144,7 @@ func (r *Reporter) Status(ctx context.Context) admin.Status {
 	read, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
 	st.View, out.Interrupted = roleNow(read, s, st.View), r.interrupted(read, s)
-	status.AddRole(&out, st.View)
+	status.AddRole(&out, st.View, st.TakenOver)
 	out.ReplacedByBroker = st.ReplacedByBroker()
 	if s != nil && s.Connected() && s.LeaseValid() {
 		open, err := s.HasOpenRestore(read)

@@ -11,11 +11,11 @@ import (
 	"baton/node/internal/record"
 )
 
-// readerFilesPause is the time between two tests of admin.users.file and admin.login.file.
+// readerFilesPause is the time between two tests of admin.users.file.
 const readerFilesPause = 10 * time.Second
 
-// WatchReaderFiles keeps an alarm while a file for the login of readers cannot be used, until ctx ends. The running Baton hides such a
-// fault until it restarts, or until the journal of another Baton is needed.
+// WatchReaderFiles keeps an alarm while admin.users.file cannot be used, until ctx ends. The running Baton hides such a fault until it
+// restarts.
 func (s *Security) WatchReaderFiles(ctx context.Context) {
 	var before []string
 	for ctx.Err() == nil {
@@ -35,11 +35,6 @@ func readerFileProblems(c *config.Config) (out []string) {
 	if c.AdminUsersFile != "" {
 		if _, err := readers.ReadUsers(c.AdminUsersFile); err != nil {
 			out = append(out, "admin.users.file cannot be used, so this Baton keeps its earlier users and cannot restart: "+err.Error())
-		}
-	}
-	if c.AdminLoginFile != "" {
-		if _, _, err := readers.ReadLogin(c.AdminLoginFile); err != nil {
-			out = append(out, "admin.login.file cannot be used, so this Baton has no password for other Batons: "+err.Error())
 		}
 	}
 	return out

@@ -37,6 +37,7 @@ const (
 
 // seed is what a bootstrap server has said.
 type seed struct {
+	addr      string
 	clusterID string
 	brokers   []cluster.Broker // by id, each with its endpoint on the listener of the bootstrap server
 	kraft     bool             // it runs in KRaft mode
@@ -89,7 +90,11 @@ func (c Client) askSeed(ctx context.Context, addr string) (*seed, error) {
 	}
 	conn := wire.NewConn(nc)
 	defer conn.Close()
-	return readSeed(ctx, conn)
+	s, err := readSeed(ctx, conn)
+	if err == nil {
+		s.addr = addr
+	}
+	return s, err
 }
 
 // readSeed sends the requests with which every client begins.

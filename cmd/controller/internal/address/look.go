@@ -224,7 +224,7 @@ func (l *Look) sources() string {
 // Status returns the status with its verdict. The look needs all topics.
 func (l *Look) Status() admin.Status {
 	st := l.status
-	status.AddRole(&st, l.role)
+	status.AddRole(&st, l.role, l.facts.Control != nil && !l.facts.Control.NoTakeover)
 	status.AddCluster(&st, &l.Cluster)
 	st.LogDirsWork = !slices.ContainsFunc(l.Brokers, func(b snapshot.Broker) bool {
 		return len(b.LogDirs) == 0 || l.facts.Brokers[b.ID].FailedDir

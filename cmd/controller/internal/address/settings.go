@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf16"
@@ -69,20 +68,19 @@ func (l *Look) Settings(packaged bool) (text string, open int, err error) {
 		f.section("TLS for ZooKeeper, as this command has used it.")
 		f.zooKeeperTLS(l.config)
 	}
-	f.section("The web page and the metrics, which need no login. Only this host reaches this address, which is enough for one Baton.")
-	f.comment("For Batons or Prometheus on other hosts, use an address that they reach.")
+	f.section("The web page and the metrics. Only this host reaches this address, which is enough for one Baton.")
+	f.comment("For Batons or Prometheus on other hosts, use an address that they reach. A second Baton on this host needs another port.")
 	f.set("admin.listener", f.defaults.AdminListener)
-	prefix := ""
-	if f.section("The paths of Baton's packages. Without them, the socket and the journal are in $TMPDIR."); !packaged {
-		prefix = "#"
+	if packaged {
+		f.section("The paths of Baton's packages. Remove them for another Baton on this host, which then gets a directory of its own.")
+		f.set("admin.socket", "/run/baton/admin.sock")
+		f.set("journal.dir", "/var/lib/baton/journal")
+		f.comment("Backups of ZooKeeper, which contain secrets. Use another disk than ZooKeeper's.")
+		f.set("backup.dir", "/var/lib/baton/backup")
+	} else {
+		f.section("The socket, the journal and the backups of ZooKeeper are below ~/.local/state/baton.")
+		f.comment("If ZooKeeper uses the same disk, set backup.dir to a directory on another one.")
 	}
-	f.WriteString(prefix + "admin.socket=/run/baton/admin.sock\n" + prefix + "journal.dir=/var/lib/baton/journal\n")
-	f.section("Backups of ZooKeeper, which contain secrets. Use another disk than ZooKeeper's.")
-	backups := "/var/lib/baton/backup"
-	if here, err := filepath.Abs("baton-backup"); err == nil && !packaged {
-		backups = here
-	}
-	f.set("backup.dir", backups)
 	return f.String(), f.open, nil
 }
 

@@ -1,7 +1,6 @@
 package address
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -49,7 +48,6 @@ func TestSettings(t *testing.T) {
 		"authorizer.class.name": "com.example.Authorizer", "controller.authorizer.fallback": "<value>", "super.users": "<value>",
 		"ssl.keystore.password": "<value>", "listener.name.internal.scram-sha-512.sasl.jaas.config": "<value>",
 	}
-	want["backup.dir"], _ = filepath.Abs("baton-backup")
 	got, err := config.ParseProperties(strings.NewReader(text), "file")
 	if err != nil || len(got) != len(want) || strings.Contains(text, "sesame") {
 		t.Errorf("%d settings, want %d (%v)", len(got), len(want), err)

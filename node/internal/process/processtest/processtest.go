@@ -38,7 +38,8 @@ type Process struct {
 // New returns a process in a network that refuses all connections. Later settings replace earlier ones.
 func New(t testing.TB, settings ...string) *Process {
 	t.Helper()
-	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=zk:2181\nlisteners=PLAINTEXT://baton-1:9092\n%s\n", ID, strings.Join(settings, "\n"))
+	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=zk:2181\nlisteners=PLAINTEXT://baton-1:9092\ncontroller.mode=standby\n%s\n", ID,
+		strings.Join(settings, "\n"))
 	c, _, err := config.Parse(strings.NewReader(text), "test", nil)
 	registry := prometheus.NewRegistry()
 	set, setErr := metrics.New(registry, nil, metrics.Build{})

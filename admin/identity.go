@@ -1,0 +1,50 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+)
+
+// PathIdentity is the path of the query for a Baton's cluster.
+const PathIdentity = "/api/v1/identity"
+
+// Identity says which cluster a Baton belongs to. A Baton answers it without a request to ZooKeeper or to another Baton.
+type Identity struct {
+	NodeID    int32  `json:"nodeId"`
+	ZooKeeper string `json:"zookeeper"`           // zookeeper.connect
+	ClusterID string `json:"clusterId,omitempty"` // absent if it has never seen a cluster
+	SessionID string `json:"sessionId,omitempty"` // hexadecimal; absent without a ZooKeeper session
+}
+
+// identifier is a Node that knows its cluster.
+type identifier interface {
+	Identity() Identity
+}
+
+func (s *Server) identity(w http.ResponseWriter, r *http.Request) {
+	if n, ok := s.node.(identifier); ok {
+		writeJSON(w, http.StatusOK, n.Identity())
+	} else {
+		http.NotFound(w, r)
+	}
+}
+
+// Verified returns a client that sends no other request until verify has accepted the Baton's identity.
+func (c *Client) Verified(verify func(context.Context, Identity) error) *Client {
+	var mu sync.Mutex
+	verified := *c
+	verified.before = func(ctx context.Context) error {
+		id, err := fetch[Identity](ctx, c, PathIdentity)
+		if unknown, ok := errors.AsType[*statusError](err); ok && unknown.code == http.StatusNotFound {
+			return nil // release 1.0.0 has no identity, and an upgrade has to hand its role over
+		} else if err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		return verify(ctx, id)
+	}
+	return &verified
+}

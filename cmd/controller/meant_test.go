@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"baton/admin"
+	"baton/config"
+	"baton/internal/model/unknown"
+)
+
+// identified is a Baton that says which cluster it has.
+type identified struct {
+	*fakeNode
+	id admin.Identity
+}
+
+func (n identified) Identity() admin.Identity { return n.id }
+
+func TestSettingsRefuseABatonOfAnotherCluster(t *testing.T) {
+	t.Parallel()
+	n := identified{&fakeNode{st: sample()}, admin.Identity{NodeID: 2000001, ZooKeeper: "zk1:2181,zk2:2181/prod"}}
+	socket, home := serve(t, n), t.TempDir()
+	settings := func(connect string) string {
+		return configFile(t, "zookeeper.connect="+connect, "admin.socket="+socket)
+	}
+	test := settings("zk1:2181,zk2:2181/test")
+	clusters := "clusters:\n  test:\n    zookeeper: zk1:2181/test\n    socket: " + socket + "\n"
+	if err := firstError(os.Mkdir(filepath.Join(home, "baton"), 0o700),
+		os.WriteFile(filepath.Join(home, "baton", "clusters.yaml"), []byte(clusters), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		flags, variable string
+		refused         bool
+	}{
+		{"--config " + test, "", true},
+		{"--config " + settings("zk3:2181/prod"), "", true},
+		{"--config " + test + " --socket " + socket, "", true},
+		{"--set zookeeper.connect=zk1:2181", "", true},
+		{"--cluster test", "", true},
+		{"", "BATON_CONFIG=" + test, true},
+		{"", "BATON_ZOOKEEPER=zk1:2181/test", true},
+		{"--config " + settings("ZK2/prod"), "", false},
+		{"--socket " + socket, "BATON_CONFIG=" + test, false},
+		{"", "", false},
+	} {
+		r := command(t, func(a *app) {
+			a.environ, a.packaged.sockets = append(a.environ, c.variable, "XDG_CONFIG_HOME="+home), []string{socket}
+		}, append([]string{"takeover", "--yes"}, strings.Fields(c.flags)...)...)
+		if refused := r.code == 3 && strings.Contains(r.errs, "belongs to another cluster"); refused != c.refused || !refused && r.code != 0 {
+			t.Errorf("%s takeover %s: %+v", c.variable, c.flags, r)
+		}
+	}
+}
+
+func TestASocketOfAnotherUserHasToBeNamed(t *testing.T) {
+	t.Parallel()
+	state, file := shortTempDir(t), filepath.Join(t.TempDir(), "baton.properties")
+	if err := os.WriteFile(file, []byte("node.id=2000001\nzookeeper.connect=z:1\nlisteners=PLAINTEXT://h:1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c, _, err := config.Load(file, nil, []string{"XDG_STATE_HOME=" + state})
+	if err != nil {
+		t.Fatal(err)
+	}
+	foreign := "/" // it stands for a socket of root
+	if os.Geteuid() == 0 {
+		foreign = serve(t, &fakeNode{st: sample()})
+		err = os.Chown(foreign, 65534, 65534)
+	}
+	if err := firstError(err, c.MakeStateDir(), os.Symlink(foreign, c.AdminSocket)); err != nil {
+		t.Fatal(err)
+	}
+	here := func(a *app) { a.environ = append(a.environ, "XDG_STATE_HOME="+state) }
+	command(t, here, "takeover", "--yes").want(t, 3, "belongs to another user")
+	command(t, here, "takeover", "--yes", "--config", file).want(t, 3, "belongs to another user")
+	if r := command(t, here, "takeover", "--yes", "--socket", c.AdminSocket); strings.Contains(r.errs, "belongs to another user") {
+		t.Errorf("a named socket is refused: %+v", r)
+	}
+}
+
+func TestYesAcceptsNoLoss(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*admin.Status){
+		"a comparison of logs": func(st *admin.Status) { st.Awaiting = 1 },
+		"a gap":                func(st *admin.Status) { st.WithGaps = []string{"t-0"} },
+		"lost records":         func(st *admin.Status) { st.LostRecords = []string{"t-0"} },
+		"a restore":            func(st *admin.Status) { st.RestoreOpen = true },
+		"an offline partition, and no answer of the active Baton": func(st *admin.Status) { st.SourceWhy = "it does not answer" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			st := sample()
+			change(&st)
+			socket := serve(t, &fakeNode{st: st})
+			answers := func(a *app) { a.tty, a.in = true, strings.NewReader("y\n") }
+			command(t, nil, "handback", "--yes", "--socket", socket).want(t, 3, "Plan:", "--accept-data-loss")
+			command(t, answers, "handback", "--yes", "--socket", socket).want(t, 3, "--accept-data-loss")
+			command(t, nil, "handback", "--accept-data-loss", "--socket", socket).want(t, 3, "set --yes")
+			command(t, answers, "handback", "--socket", socket).want(t, 0, "is the active controller")
+			command(t, nil, "handback", "--yes", "--accept-data-loss", "--socket", socket).want(t, 0, "is the active controller")
+		})
+	}
+	for line, stakes := range map[string][]unknown.Stake{
+		"discard-logs t": nil, "adopt-logs --stop-waiting": nil, "adopt-logs t": {{Topic: "t"}},
+	} {
+		ask := asking(t, "--socket", serve(t, resolver{&fakeNode{}, stakes}), "--yes")
+		ask(line).want(t, 3, "Plan:", "--accept-data-loss")
+		ask(line+" --accept-data-loss").want(t, 0, "shows what is left")
+	}
+	asking(t, "--socket", serve(t, resolver{&fakeNode{}, nil}), "--yes")("adopt-logs t").want(t, 0, "Adopted")
+}
+
+// resolver has a plan for any unknown logs.
+type resolver struct {
+	*fakeNode
+	stakes []unknown.Stake
+}
+
+func (n resolver) ResolveLogs(context.Context, unknown.Request, admin.Request) (unknown.Plan, error) {
+	return unknown.Plan{AtStake: n.stakes, Digest: "d"}, nil
+}

@@ -1,0 +1,132 @@
+package zkstore
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"baton/internal/base/ordered"
+	"baton/internal/base/phrase"
+	"baton/internal/base/sensitive"
+)
+
+// This file says what a restore would take back. No text has the content of a user, a token or a password.
+
+// Assignments has the replicas of each partition, by topic.
+type Assignments map[string]map[int32][]int32
+
+// Assignments returns the topics of the backup. One with an invalid znode has no partitions.
+func (b *Backup) Assignments() Assignments {
+	all := Assignments{}
+	for _, z := range b.znodes {
+		if parentOf(z.Path) == pathTopics {
+			_, parts, _ := decodeTopic(z.Data)
+			replicas := make(map[int32][]int32, len(parts))
+			for _, p := range parts {
+				replicas[p.Number] = p.Assignment.Replicas
+			}
+			all[lastElement(z.Path)] = replicas
+		}
+	}
+	return all
+}
+
+// TakenBackBy describes what changes if the topics return to those of a backup.
+func (now Assignments) TakenBackBy(old Assignments) (changes []string) {
+	for _, topic := range ordered.Keys(now) {
+		before, known := old[topic]
+		moved := 0
+		for number, replicas := range before {
+			if current, ok := now[topic][number]; ok && !slices.Equal(slices.Sorted(slices.Values(replicas)), slices.Sorted(slices.Values(current))) {
+				moved++
+			}
+		}
+		if !known {
+			changes = append(changes, "topic "+topic+" is missing in the backup")
+		} else if len(before) != len(now[topic]) {
+			changes = append(changes, fmt.Sprintf("topic %s goes back from %s to %d", topic, phrase.Many(len(now[topic]), "partition"), len(before)))
+		}
+		if moved > 0 {
+			changes = append(changes, fmt.Sprintf("topic %s gets its earlier replicas for %s", topic, phrase.Many(moved, "partition")))
+		}
+	}
+	for _, topic := range ordered.Keys(old) {
+		if _, exists := now[topic]; !exists {
+			changes = append(changes, "topic "+topic+" returns")
+		}
+	}
+	return changes
+}
+
+// settingsOf returns the znodes with settings, users, ACLs and tokens.
+func (b *Backup) settingsOf() map[string][]byte {
+	all := map[string][]byte{}
+	for _, z := range b.znodes {
+		if isDescribing(z.Path) && !isBelow(z.Path, pathTopics) && len(z.Data) > 0 {
+			all[z.Path] = z.Data
+		}
+	}
+	return all
+}
+
+// SettingsTakenBackBy describes which settings, users and ACLs of this backup an older one would change.
+func (b *Backup) SettingsTakenBackBy(old *Backup) (changes []string) {
+	now, before := b.settingsOf(), old.settingsOf()
+	both := maps.Clone(now)
+	maps.Copy(both, before)
+	for _, path := range ordered.Keys(both) {
+		switch {
+		case bytes.Equal(now[path], before[path]):
+		case isBelow(path, pathConfig):
+			changes = append(changes, settingChanges(path, now[path], before[path])...)
+		case isBelow(path, pathTokens):
+			changes = append(changes, "a delegation token "+fate(now[path], before[path]))
+		default:
+			changes = append(changes, "the znode "+path+" with Kafka's ACLs "+fate(now[path], before[path]))
+		}
+	}
+	return changes
+}
+
+func fate(now, before []byte) string {
+	switch {
+	case before == nil:
+		return "is missing in the backup"
+	case now == nil:
+		return "was deleted, and returns"
+	}
+	return "goes back to its earlier content"
+}
+
+// settingChanges compares the znodes of an entity below /config.
+func settingChanges(path string, nowData, beforeData []byte) (changes []string) {
+	kind, name, _ := strings.Cut(strings.TrimPrefix(path, pathConfig+"/"), "/")
+	entity := strings.TrimSuffix(kind, "s") + " " + name
+	now, errNow := decodeConfig(nowData)
+	before, errBefore := decodeConfig(beforeData)
+	if errNow != nil || errBefore != nil {
+		return []string{"the znode of " + entity + " " + fate(nowData, beforeData)}
+	}
+	both := object{}
+	maps.Copy(both, now)
+	maps.Copy(both, before)
+	for _, key := range ordered.Keys(both) {
+		switch {
+		case bytes.Equal(now[key], before[key]):
+		case kind != "topics" && (sensitive.Name(key) || strings.HasPrefix(key, "SCRAM-")):
+			changes = append(changes, fmt.Sprintf("%s: %s %s", entity, key, fate(now[key], before[key])))
+		default:
+			changes = append(changes, fmt.Sprintf("%s: %s goes back from %s to %s", entity, key, valueText(now[key]), valueText(before[key])))
+		}
+	}
+	return changes
+}
+
+func valueText(value []byte) string {
+	if value == nil {
+		return "the default"
+	}
+	return phrase.Abridge(strings.Trim(string(value), `"`))
+}
