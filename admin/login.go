@@ -17,7 +17,8 @@ type Login interface {
 
 // logsIn responds unless a request has the password of a reader.
 func (s *Server) logsIn(w http.ResponseWriter, r *http.Request) bool {
-	err := errors.New("this Baton needs a login (admin.users.file): its operator can add a user to that file, and commands take it from --login-file")
+	err := errors.New("this Baton needs a login (admin.users.file): its operator can add a user to that file, " +
+		"and commands take it from --login-file")
 	if user, password, given := r.BasicAuth(); given {
 		host, _, _ := net.SplitHostPort(r.RemoteAddr)
 		err = s.opts.Login.Check(host, user, password)

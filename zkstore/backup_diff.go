@@ -39,7 +39,8 @@ func (now Assignments) TakenBackBy(old Assignments) (changes []string) {
 		before, known := old[topic]
 		moved := 0
 		for number, replicas := range before {
-			if current, ok := now[topic][number]; ok && !slices.Equal(slices.Sorted(slices.Values(replicas)), slices.Sorted(slices.Values(current))) {
+			current, ok := now[topic][number]
+			if ok && !slices.Equal(slices.Sorted(slices.Values(replicas)), slices.Sorted(slices.Values(current))) {
 				moved++
 			}
 		}

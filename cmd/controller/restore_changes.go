@@ -120,5 +120,6 @@ func (t *takenBack) lines(saved time.Time) (lines []string) {
 		lines = append(lines, fmt.Sprintf("Brokers cannot show settings, users and ACLs without ZooKeeper. Any change after %s is taken back.",
 			explain.Stamp(saved)))
 	}
-	return append(lines, "If you have raised a retention or changed a cleanup.policy since, the old value deletes records when the brokers start.")
+	return append(lines,
+		"If you have raised a retention or changed a cleanup.policy since, the old value deletes records when the brokers start.")
 }

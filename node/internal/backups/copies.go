@@ -46,7 +46,8 @@ type Copies struct {
 
 	// Only Run uses these two.
 	unchanged comparison // the last one that has found no change
-	// aclsMove: the last backup has found other ACLs than the one before. A tool may be setting those of partitions, which only a backup reads.
+	// aclsMove: the last backup has found other ACLs than the one before. A tool may be setting those of partitions, which only a backup
+	// reads.
 	aclsMove bool
 
 	mu       sync.Mutex
