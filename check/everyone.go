@@ -57,8 +57,11 @@ func (f *Facts) aclsWith(allowEveryone bool) *acl.ACLs {
 // aclsOf returns the ACLs with the value that explains a broker's decisions about Baton. If both do, that of Baton's files counts.
 func (e *evaluation) aclsOf(b *Broker) *acl.ACLs {
 	inFiles := e.Config.AllowEveryoneIfNoACLFound
-	if a := b.Access; a != nil && (inFiles || b.MayAllowEveryone() || b.Denied) && e.otherDecision(a, e.aclsWith(inFiles)) != "" &&
-		e.otherDecision(a, e.aclsWith(!inFiles)) == "" {
+	explains := func(allowEveryone bool) bool {
+		other, _ := e.otherDecision(b.Access, e.aclsWith(allowEveryone))
+		return other == ""
+	}
+	if b.Access != nil && (inFiles || b.MayAllowEveryone() || b.Denied) && !explains(inFiles) && explains(!inFiles) {
 		return e.aclsWith(!inFiles)
 	}
 	return e.aclsWith(inFiles)

@@ -157,7 +157,7 @@ type harm int
 
 const (
 	always        harm = iota
-	insteadOfWork      // one broker or znode is bad, and the rest of the cluster is better off with Baton than with no controller at work
+	insteadOfWork      // only a part would not work, and the rest is better off with Baton than with no controller at work
 	never              // it does not concern the controller's work
 )
 

@@ -92,47 +92,51 @@ func (e *evaluation) decisions() {
 	if e.ACLs == nil {
 		return
 	}
-	compared := 0
+	compared, example, allowsMore := 0, "", false
 	for _, b := range e.Brokers {
 		a := b.Access
 		if a == nil || a.Err != "" || a.Host == "" {
 			continue
 		}
 		compared++
-		if other := e.otherDecision(a, e.aclsOf(&b)); other != "" {
-			e.add(Fail, "permissions", "set "+superUsersKey+" and controller.principal.map for Baton so that they match the brokers' "+
-				"server.properties", "broker %d allows %s at %s %s", b.ID, e.principal(), a.Host, other)
-			return // one example is enough
+		if other, more := e.otherDecision(a, e.aclsOf(&b)); other != "" && (example == "" || more && !allowsMore) {
+			example, allowsMore = fmt.Sprintf("broker %d allows %s at %s %s", b.ID, e.principal(), a.Host, other), more
 		}
 	}
-	if compared > 0 {
+	if example != "" {
+		e.add(Fail, "permissions", "set "+superUsersKey+" and controller.principal.map for Baton so that they match the brokers' "+
+			"server.properties", "%s", example)
+		if !allowsMore {
+			e.harms(insteadOfWork)
+		}
+	} else if compared > 0 {
 		e.add(OK, "permissions", "", "Baton decides about %s as the brokers do", e.principal())
 	}
 }
 
-// otherDecision describes what a broker allows Baton differently from some ACLs, "" if there is nothing.
-func (e *evaluation) otherDecision(a *Access, acls *acl.ACLs) string {
+// otherDecision describes what a broker allows Baton differently from some ACLs, "" if there is nothing. It prefers an example in which
+// the ACLs allow more.
+func (e *evaluation) otherDecision(a *Access, acls *acl.ACLs) (example string, allowsMore bool) {
 	const describe = int32(1) << acl.Describe
-	text := func(what string, theirs, ours int32) string {
-		return fmt.Sprintf("%s on %s, Baton would allow %s", operationNames(theirs), what, operationNames(ours))
+	compare := func(what string, theirs, ours int32) {
+		if more := ours&^theirs != 0; ours != theirs && (example == "" || more && !allowsMore) {
+			example, allowsMore = fmt.Sprintf("%s on %s, Baton would allow %s", operationNames(theirs), what, operationNames(ours)), more
+		}
 	}
 	principal, group := e.principal(), int32(0)
 	if a.AnyGroup {
 		group = describe
 	}
-	if ours := acls.AuthorizedOperations(principal, a.Host, acl.Resource{Type: acl.Group, Name: probeGroup}) & describe; ours != group {
-		return text("a consumer group without ACLs", group, ours)
-	}
+	compare("a consumer group without ACLs", group,
+		acls.AuthorizedOperations(principal, a.Host, acl.Resource{Type: acl.Group, Name: probeGroup})&describe)
 	for _, topic := range ordered.Keys(a.Topics) {
 		ours := acls.AuthorizedOperations(principal, a.Host, acl.Resource{Type: acl.Topic, Name: topic})
 		if ours&describe == 0 {
 			ours = 0 // a broker does not say more about such a topic
 		}
-		if theirs := a.Topics[topic]; ours != theirs {
-			return text("topic "+topic, theirs, ours)
-		}
+		compare("topic "+topic, a.Topics[topic], ours)
 	}
-	return ""
+	return example, allowsMore
 }
 
 func operationNames(field int32) string {

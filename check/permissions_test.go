@@ -156,3 +156,16 @@ func TestGrant(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAStricterBatonIsBetterThanNoController(t *testing.T) {
+	f := healthy(t)
+	withACLs(t, f)
+	f.Brokers[0].Access.AnyGroup = true
+	if r := Evaluate(f); len(r.Harmful(true)) != 1 || len(r.Harmful(false)) != 0 {
+		t.Errorf("Baton would allow less: %+v", r.Findings)
+	}
+	f.Brokers[1].Access.Topics["b"] = 0
+	if r := Evaluate(f); len(r.Harmful(false)) != 1 {
+		t.Errorf("Baton would also allow more: %+v", r.Findings)
+	}
+}
