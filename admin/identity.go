@@ -15,7 +15,7 @@ type Identity struct {
 	NodeID    int32  `json:"nodeId"`
 	ZooKeeper string `json:"zookeeper"`           // zookeeper.connect
 	ClusterID string `json:"clusterId,omitempty"` // absent if it has never seen a cluster
-	SessionID string `json:"sessionId,omitempty"` // hexadecimal; absent without a ZooKeeper session
+	SessionID string `json:"sessionId,omitempty"` // hexadecimal; absent unless it is connected to ZooKeeper
 }
 
 // identifier is a Node that knows its cluster.
@@ -38,8 +38,9 @@ func (c *Client) Verified(verify func(context.Context, Identity) error) *Client 
 	verified.before = func(ctx context.Context) error {
 		id, err := fetch[Identity](ctx, c, PathIdentity)
 		if unknown, ok := errors.AsType[*statusError](err); ok && unknown.code == http.StatusNotFound {
-			return nil // release 1.0.0 has no identity, and an upgrade has to hand its role over
-		} else if err != nil {
+			id, err = c.identityByStatus(ctx)
+		}
+		if err != nil {
 			return err
 		}
 		mu.Lock()
@@ -47,4 +48,14 @@ func (c *Client) Verified(verify func(context.Context, Identity) error) *Client 
 		return verify(ctx, id)
 	}
 	return &verified
+}
+
+// identityByStatus returns what release 1.0.0 says of itself. It has no PathIdentity, and an upgrade has to hand its role over.
+func (c *Client) identityByStatus(ctx context.Context) (Identity, error) {
+	st, err := c.Status(ctx)
+	id := Identity{NodeID: st.Instance.ID}
+	if st.ZooKeeper.Connected {
+		id.SessionID = st.ZooKeeper.SessionID
+	}
+	return id, err
 }

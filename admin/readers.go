@@ -24,8 +24,8 @@ type guard interface {
 
 // closedPage is the refusal for a stranger.
 var closedPage = Refused("this Baton needs a login, because the brokers demand one, have an authorizer, or have not answered yet. " +
-	"Its operator can add a user to the file in admin.users.file (`htpasswd -nBC 10 NAME`), or set admin.security.protocol=SSL and " +
-	"list your certificate in admin.readers. On the host of a Baton, `baton status` needs neither")
+	"Its operator can add a user to the file in admin.users.file (`htpasswd -nBC 10 NAME`; a new file needs a restart), or set " +
+	"admin.security.protocol=SSL and list your certificate in admin.readers. On the host of a Baton, `baton status` needs neither")
 
 // openEvery is how often a stranger's running request tests whether the cluster is still open. The stream of a journal has no end.
 const openEvery = time.Second

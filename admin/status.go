@@ -116,6 +116,8 @@ type Status struct {
 	Awaiting    int      `json:"awaitingReplicas,omitempty"`
 	// WithGaps names partitions in which a replica lacks its oldest records, at most 100.
 	WithGaps []string `json:"partitionsWithGaps,omitempty"`
+	// UncleanByKafka is the number of offline partitions in which Kafka's controller may elect a replica outside the ISR at once.
+	UncleanByKafka int `json:"uncleanByKafka,omitempty"`
 	// Interrupted are the brokers that a Baton has fenced while their controllers may have worked, and that have not registered again.
 	Interrupted []int32 `json:"interruptedControllers,omitempty"`
 	// RestoreOpen: ZooKeeper was restored, and brokers have not listed their logs yet, or have logs that it does not know.

@@ -69,7 +69,9 @@ type Cluster struct {
 	// UncleanFixed and MinISRFixed: the cluster's dynamic default changes nothing, because Baton's own file or dynamic values of single
 	// brokers decide. OwnMinISR is the highest of these values, below which that default does not count; 0 if there is none.
 	UncleanFixed, MinISRFixed bool
-	OwnMinISR                 int
+	// AnyBrokerAllowsUnclean: as the controller, a broker would elect uncleanly by default, whatever counts for Baton.
+	AnyBrokerAllowsUnclean bool
+	OwnMinISR              int
 	// Denied: brokers were asked, and all have denied the request, so Baton's files count.
 	Denied      bool
 	Differences []Difference // sorted by key
@@ -193,6 +195,8 @@ func (c *Config) difference(s *spec, byValue map[string][]int32) Difference {
 
 // addDynamic finds what takes precedence over the cluster's dynamic default.
 func (cl *Cluster) addDynamic(c *Config, answers []Answer) {
+	byValue, _, _ := specByKey[UncleanKey].answered(answers)
+	cl.AnyBrokerAllowsUnclean = byValue["true"] != nil
 	own, all := ownValues(specByKey[UncleanKey], answers)
 	cl.UncleanFixed = all || slices.Contains(own, "false") || c.switchesOff(specByKey[UncleanKey])
 	if own, cl.MinISRFixed = ownValues(specByKey[MinISRKey], answers); len(own) > 0 {

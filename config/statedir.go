@@ -83,10 +83,14 @@ func stateDir(root string, id int, connect string) string {
 	prefix, sum := fmt.Sprint(id, "-"), sha256.Sum256([]byte(strings.Join(treeOf(connect), ",")))
 	named := filepath.Join(root, fmt.Sprintf("%s%x", prefix, sum[:4]))
 	used := slices.DeleteFunc(StateDirs(root, connect), func(dir string) bool { return !strings.HasPrefix(filepath.Base(dir), prefix) })
-	if len(used) == 0 || slices.Contains(used, named) {
-		return named
+	if len(used) > 0 && !slices.Contains(used, named) {
+		return used[0]
 	}
-	return used[0]
+	// A Baton whose ZooKeeper has moved away from this address keeps the directory with its name.
+	for len(used) == 0 && ZooKeeperOfDir(named) != "" {
+		named += "+"
+	}
+	return named
 }
 
 // placeState gives each part that has no setting its place in Baton's directory. Without a directory, these parts are off.

@@ -52,6 +52,14 @@ func TestTheDirectoryFollowsZooKeeperAndTheID(t *testing.T) {
 			t.Errorf("%s has %s, and the first Baton %s", sets, c.StateDir, first.StateDir)
 		}
 	}
+	for _, moved := range []string{"c,d/kafka", "d/kafka"} {
+		if c := load(connect + moved); c.StateDir != first.StateDir || c.MakeStateDir() != nil {
+			t.Errorf("after a move to %s: %s", moved, c.StateDir)
+		}
+	}
+	if c := load(connect + "a,b,c/kafka"); c.StateDir == first.StateDir {
+		t.Error("a new cluster at the old address gets the directory of the moved one")
+	}
 	if c := load("journal.dir=/j", "backup.dir="); c.StateDir != "" || c.JournalDir != "/j" || c.BackupDir != "" {
 		t.Errorf("with settings for all parts: %+v", c)
 	}

@@ -23,15 +23,17 @@ func (d *directory) clusterOf(o Origin) string {
 	return string(id)
 }
 
-func (d *directory) currentCluster() string {
+func (d *directory) clusters() (own, shown string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.cluster
+	return d.own, d.shown
 }
 
-// label gives a journal the current cluster if it has none. A journal that is being written follows the cluster of its process.
+// label gives a journal this Baton's cluster if it has none. A process changes its cluster only before it has worked with one, so its
+// journal follows.
 func (d *directory) label(o Origin, live bool) error {
-	id, has := d.currentCluster(), d.clusterOf(o)
+	id, _ := d.clusters()
+	has := d.clusterOf(o)
 	if id == "" || has == id || has != "" && !live {
 		return nil
 	}
@@ -41,13 +43,14 @@ func (d *directory) label(o Origin, live bool) error {
 	return clusterFormat.Write(d.clusterFile(o), []byte(id))
 }
 
-// SetCluster says which cluster this Baton has. The journals that do not know theirs yet belong to it.
-func (j *Journal) SetCluster(id string) error {
+// SetCluster says which cluster this Baton has, and whose journals readers get. These differ while ZooKeeper has another cluster. The
+// journals that do not know theirs yet belong to the first one.
+func (j *Journal) SetCluster(own, shown string) error {
 	if j == nil || j.o.Sink != nil {
 		return nil
 	}
 	j.d.mu.Lock()
-	j.d.cluster = id
+	j.d.own, j.d.shown = own, shown
 	j.d.mu.Unlock()
 	all, err := j.d.origins()
 	for _, o := range all {
@@ -58,7 +61,8 @@ func (j *Journal) SetCluster(id string) error {
 
 // isCurrent reports whether a journal is not known to be of another cluster.
 func (d *directory) isCurrent(o Origin) bool {
-	id, has := d.currentCluster(), d.clusterOf(o)
+	_, id := d.clusters()
+	has := d.clusterOf(o)
 	return id == "" || has == "" || has == id
 }
 

@@ -51,10 +51,10 @@ type directory struct {
 	self int32
 	max  int64 // bytes of each half
 
-	mu      sync.Mutex      // protects the following fields; held while segments are removed
-	cluster string          // see SetCluster
-	active  map[Origin]bool // journals that are being written, so their last segment is not removed
-	ends    map[Origin]end  // other Batons ask for them every few seconds, and a segment has megabytes
+	mu         sync.Mutex      // protects the following fields; held while segments are removed
+	own, shown string          // see SetCluster
+	active     map[Origin]bool // journals that are being written, so their last segment is not removed
+	ends       map[Origin]end  // other Batons ask for them every few seconds, and a segment has megabytes
 }
 
 // end is the number of a journal's last readable record, as long as its last segment stays the same.

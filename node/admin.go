@@ -35,7 +35,7 @@ func (n *Node) Role() (string, error) { return n.report.RoleName() }
 func (n *Node) Identity() admin.Identity {
 	id := admin.Identity{NodeID: n.env.ID(), ZooKeeper: n.env.Config().Value("zookeeper.connect"),
 		ClusterID: cmp.Or(n.report.Memory.ClusterID(), n.view.KnownClusterID())}
-	if s := n.view.Role.State().Session; s != nil {
+	if s := n.view.Role.State().Session; s != nil && s.Connected() {
 		id.SessionID = fmt.Sprintf("0x%x", s.ID())
 	}
 	return id

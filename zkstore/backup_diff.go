@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"baton/internal/base/ordered"
@@ -72,8 +73,9 @@ func (b *Backup) settingsOf() map[string][]byte {
 	return all
 }
 
-// SettingsTakenBackBy describes which settings, users and ACLs of this backup an older one would change.
-func (b *Backup) SettingsTakenBackBy(old *Backup) (changes []string) {
+// SettingsTakenBackBy describes which settings, users and ACLs of this backup an older one would change. deletes is true if brokers may
+// delete records by the old settings that they keep now.
+func (b *Backup) SettingsTakenBackBy(old *Backup) (changes []string, deletes bool) {
 	now, before := b.settingsOf(), old.settingsOf()
 	both := maps.Clone(now)
 	maps.Copy(both, before)
@@ -82,13 +84,51 @@ func (b *Backup) SettingsTakenBackBy(old *Backup) (changes []string) {
 		case bytes.Equal(now[path], before[path]):
 		case isBelow(path, pathConfig):
 			changes = append(changes, settingChanges(path, now[path], before[path])...)
+			deletes = deletes || keepsLess(before[path], now[path])
 		case isBelow(path, pathTokens):
 			changes = append(changes, "a delegation token "+fate(now[path], before[path]))
 		default:
 			changes = append(changes, "the znode "+path+" with Kafka's ACLs "+fate(now[path], before[path]))
 		}
 	}
-	return changes
+	return changes, deletes
+}
+
+// isRetention reports whether a setting of a topic or of brokers says which records are deleted.
+func isRetention(key string) bool {
+	return slices.Contains([]string{"retention.ms", "retention.bytes", "cleanup.policy"}, strings.TrimPrefix(key, "log."))
+}
+
+// keepsLess compares two znodes below /config. A missing value counts as lower and as higher, because its default is unknown.
+func keepsLess(data, otherData []byte) bool {
+	own, _ := decodeConfig(data) // an invalid znode has no values
+	other, _ := decodeConfig(otherData)
+	return slices.ContainsFunc(slices.Concat(ordered.Keys(own), ordered.Keys(other)), func(key string) bool {
+		limit, err := strconv.ParseInt(valueText(own[key]), 10, 64)
+		otherLimit, otherErr := strconv.ParseInt(valueText(other[key]), 10, 64)
+		keepsAll := err == nil && (limit < 0 || otherErr == nil && otherLimit >= 0 && limit >= otherLimit)
+		return isRetention(key) && !bytes.Equal(own[key], other[key]) && !keepsAll
+	})
+}
+
+// Retentions describes the backup's settings by which brokers delete records.
+func (b *Backup) Retentions() (all []string) {
+	settings := b.settingsOf()
+	for _, path := range ordered.Keys(settings) {
+		values, _ := decodeConfig(settings[path]) // other znodes have none
+		for _, key := range ordered.Keys(values) {
+			if value := valueText(values[key]); isRetention(key) && value != "-1" {
+				all = append(all, fmt.Sprintf("%s: %s=%s", entityOf(path), key, value))
+			}
+		}
+	}
+	return all
+}
+
+// entityOf names whose settings a znode below /config has.
+func entityOf(path string) string {
+	kind, name, _ := strings.Cut(strings.TrimPrefix(path, pathConfig+"/"), "/")
+	return strings.TrimSuffix(kind, "s") + " " + name
 }
 
 func fate(now, before []byte) string {
@@ -103,8 +143,7 @@ func fate(now, before []byte) string {
 
 // settingChanges compares the znodes of an entity below /config.
 func settingChanges(path string, nowData, beforeData []byte) (changes []string) {
-	kind, name, _ := strings.Cut(strings.TrimPrefix(path, pathConfig+"/"), "/")
-	entity := strings.TrimSuffix(kind, "s") + " " + name
+	entity := entityOf(path)
 	now, errNow := decodeConfig(nowData)
 	before, errBefore := decodeConfig(beforeData)
 	if errNow != nil || errBefore != nil {
@@ -116,7 +155,7 @@ func settingChanges(path string, nowData, beforeData []byte) (changes []string) 
 	for _, key := range ordered.Keys(both) {
 		switch {
 		case bytes.Equal(now[key], before[key]):
-		case kind != "topics" && (sensitive.Name(key) || strings.HasPrefix(key, "SCRAM-")):
+		case !isBelow(path, pathTopicConfigs) && (sensitive.Name(key) || strings.HasPrefix(key, "SCRAM-")):
 			changes = append(changes, fmt.Sprintf("%s: %s %s", entity, key, fate(now[key], before[key])))
 		default:
 			changes = append(changes, fmt.Sprintf("%s: %s goes back from %s to %s", entity, key, valueText(now[key]), valueText(before[key])))

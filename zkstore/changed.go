@@ -46,13 +46,13 @@ func (m Mark) AnnouncesChangeSince(earlier Mark) bool {
 	return slices.ContainsFunc(announcing, func(path string) bool { return m.Znodes[path].Created != earlier.Znodes[path].Created })
 }
 
-// ChangedSince reports whether a topic, an assignment, a setting, a user, one of Kafka's ACLs or one of ZooKeeper's has changed after a
-// backup, which the tree has to continue. Of leaders and ISRs, only a partition's first ones count, because a restore would not know its
-// logs without them. It calls pause before each portion of reads.
-func (s *Session) ChangedSince(ctx context.Context, b BackupHead, pause func()) (bool, error) {
+// ChangedSince reports whether a topic, an assignment, a setting, a user or one of Kafka's ACLs has changed after a backup, which the tree
+// has to continue. Of leaders and ISRs, only a partition's first ones count, because a restore would not know its logs without them.
+// Otherwise acls is ACLChanges.Watched as of now. It calls pause before each portion of reads.
+func (s *Session) ChangedSince(ctx context.Context, b BackupHead, pause func()) (changed bool, acls int64, _ error) {
 	var now BackupHead
 	if err := s.readRoots(ctx, &now); err != nil || !now.hasRootsOf(b) {
-		return err == nil, err
+		return err == nil, 0, err
 	}
 	reader := s.conn.NewBulkReader(client.ManyReads)
 	defer reader.Close()
@@ -65,14 +65,14 @@ func (s *Session) ChangedSince(ctx context.Context, b BackupHead, pause func()) 
 			pause()
 			stats := make([]jute.Stat, len(portion))
 			if err := reader.Read(ctx, portion, topicsOfBatch, func(i int, n znode) { stats[i] = n.Stat }); err != nil {
-				return false, err
+				return false, 0, err
 			}
 			for i, stat := range stats {
 				now.ACLChanges.add(portion[i], stat)
 				switch path := portion[i]; {
 				case !isDescribing(path):
 				case max(stat.Mzxid, stat.Pzxid) > b.Mark.Zxid: // Pzxid is that of the last creation or deletion of a child
-					return true, nil
+					return true, 0, nil
 				case stat.NumChildren == 0:
 				case parentOf(path) == pathTopics:
 					known = append(known, partitionsPath(lastElement(path)))
@@ -83,11 +83,11 @@ func (s *Session) ChangedSince(ctx context.Context, b BackupHead, pause func()) 
 		}
 		listed, err := s.childrenOfAll(ctx, reader, parents)
 		if err != nil {
-			return false, err
+			return false, 0, err
 		}
 		level = append(listed, known...)
 	}
-	return now.ACLChanges.Watched != b.ACLChanges.Watched, nil
+	return false, now.ACLChanges.Watched, nil
 }
 
 func (h BackupHead) hasRootsOf(other BackupHead) bool {

@@ -24,7 +24,7 @@ func TestChangedSince(t *testing.T) {
 		} {
 			before := backupOf(t, s).BackupHead
 			write(t, s, path, onBroker1)
-			if changed, err := s.ChangedSince(t.Context(), before, func() {}); changed != want || err != nil {
+			if changed, _, err := s.ChangedSince(t.Context(), before, func() {}); changed != want || err != nil {
 				t.Errorf("after a write to %s: %t, %v", path, changed, err)
 			}
 		}
@@ -65,15 +65,19 @@ func TestANewACLOfZooKeeperIsAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t).shop()
 		acl := append(zk.WorldACL(zk.PermAll), zk.ACL{Perms: zk.PermRead, Scheme: "ip", ID: "10.0.0.1"})
+		differs := func(b BackupHead) (bool, error) {
+			changed, acls, err := s.ChangedSince(t.Context(), b, func() {})
+			return changed || acls != b.ACLChanges.Watched, err
+		}
 		for _, path := range []string{"/", "/brokers", pathTopics, "/brokers/topics/orders", "/config/topics/orders", pathControllerEpoch} {
 			before := backupOf(t, s).BackupHead
-			if changed, err := s.ChangedSince(t.Context(), before, func() {}); changed || err != nil {
+			if changed, err := differs(before); changed || err != nil {
 				t.Errorf("before the ACL of %s is set: %t, %v", path, changed, err)
 			}
 			if _, err := s.conn.SetACL(s.abs(path), acl, -1); err != nil {
 				t.Fatal(err)
 			}
-			if changed, err := s.ChangedSince(t.Context(), before, func() {}); !changed || err != nil {
+			if changed, err := differs(before); !changed || err != nil {
 				t.Errorf("after the ACL of %s was set: %t, %v", path, changed, err)
 			}
 		}

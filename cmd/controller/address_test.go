@@ -142,7 +142,7 @@ func (s *addressSite) runBaton(mode string) (stop func()) {
 	file := s.settings()
 	ctx, cancel := context.WithCancel(s.Context())
 	var log strings.Builder
-	a := &app{out: io.Discard, errs: &log, environ: []string{"XDG_STATE_HOME=" + s.dir}}
+	a := &app{out: io.Discard, errs: &log, environ: []string{"XDG_STATE_HOME=" + s.dir + "/state"}}
 	withConnections(a)
 	ended := make(chan struct{})
 	go func() {
@@ -342,7 +342,7 @@ func TestAddressPage(t *testing.T) {
 	t.Parallel()
 	s := newAddressSite(t, false)
 	s.must(os.Chmod(s.file("baton", fmt.Sprintf("#!/bin/sh\n%s=1 exec %q \"$@\"\n", asController, self(t))), 0o700))
-	s.file("env-1", "export XDG_STATE_HOME="+s.dir)
+	s.file("env-1", "export XDG_STATE_HOME="+s.dir+"/state")
 	s.replace = []string{"zk1:2181/kafka", s.zooKeeper, "kafka1:9092", s.seed(), "10.0.0.5", "127.0.0.1"}
 	s.run("connect.md", docs.Section(docs.Text("connect.md"), "## From an address"))
 	const firstSettings = "```sh\n" + `baton config init --zookeeper zk1:2181/kafka > baton.properties

@@ -18,7 +18,7 @@ import (
 // beside runs a command with the file and the socket of the running Baton.
 func (s *addressSite) beside(line string) result {
 	s.Helper()
-	sameHost := func(a *app) { withConnections(a); a.environ = []string{"XDG_STATE_HOME=" + s.dir} }
+	sameHost := func(a *app) { withConnections(a); a.environ = []string{"XDG_STATE_HOME=" + s.dir + "/state"} }
 	return command(s.T, sameHost, append(strings.Fields(line), "--config", filepath.Join(s.dir, "baton.properties"))...)
 }
 

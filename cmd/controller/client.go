@@ -34,10 +34,11 @@ func (a *app) client() (*admin.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m := a.meantCluster(); m.source != "" {
-		return cl.Verified(func(ctx context.Context, id admin.Identity) error { return a.refuseOtherCluster(ctx, m, cl, id) }), nil
+	m, err := a.meantCluster()
+	if err != nil || len(m.zooKeepers)+len(m.bootstrap) == 0 {
+		return cl, err
 	}
-	return cl, nil
+	return cl.Verified(func(ctx context.Context, id admin.Identity) error { return a.refuseOtherCluster(ctx, m, cl, id) }), nil
 }
 
 func (a *app) unverifiedClient() (*admin.Client, error) {

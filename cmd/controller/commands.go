@@ -167,7 +167,7 @@ func kafkaIsActive(st admin.Status) bool {
 // kafkaMayLoseRecords reports whether unfinished names a risk. If the active Baton cannot be asked, each offline partition may be one.
 func kafkaMayLoseRecords(st admin.Status) bool {
 	unknown := st.Holder != nil && st.SourceWhy != "" && (st.Counts == nil || st.Counts.Offline > 0)
-	return !kafkaIsActive(st) && (unknown || st.RestoreOpen || len(st.LostRecords)+len(st.WithGaps)+st.Awaiting > 0)
+	return !kafkaIsActive(st) && (unknown || st.RestoreOpen || len(st.LostRecords)+len(st.WithGaps)+st.Awaiting+st.UncleanByKafka > 0)
 }
 
 // interrupted names the brokers whose own controllers may be broken.
@@ -202,6 +202,10 @@ func unfinished(st admin.Status) (text string) {
 		text += "\n      A replica lacks its oldest records in " + phrase.Some(phrase.Few(slices.Clone(st.WithGaps), maxNames), maxNames, n) +
 			".\n      Kafka's own controller may elect it within seconds, and then these records are lost. Refill it first: `baton status`" +
 			" says how."
+	}
+	if st.UncleanByKafka > 0 {
+		text += "\n      Brokers allow unclean elections. In " + phrase.Count(st.UncleanByKafka, "offline partition") +
+			", Kafka's own controller may elect a replica that lacks records."
 	}
 	if st.Awaiting > 0 {
 		wait := "wait"

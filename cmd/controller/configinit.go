@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/cmd/controller/internal/address"
+	"baton/config"
 	"baton/internal/base/phrase"
 )
 
@@ -33,7 +35,7 @@ func (a *app) configInitCommand() *cobra.Command {
 			if err != nil {
 				return a.withTimeoutHint(ctx, err)
 			}
-			text, open, err := l.Settings(a.packaged.configuration() != "")
+			text, open, err := l.Settings(a.ofPackagedCluster(l))
 			if err != nil {
 				return err
 			}
@@ -73,4 +75,13 @@ func makePrivate(w io.Writer) error {
 		return f.Chmod(mode & kept)
 	}
 	return nil
+}
+
+// ofPackagedCluster reports whether this host has the packages' paths, and their file does not use them for another cluster.
+func (a *app) ofPackagedCluster(l *address.Look) bool {
+	if a.packaged.configuration() == "" {
+		return false
+	}
+	c, _, err := config.LoadWithoutNode(a.packaged.config, nil, a.environ)
+	return err != nil || !c.Given("zookeeper.connect") || l.UsesZooKeeper(c.Value("zookeeper.connect"))
 }

@@ -254,6 +254,14 @@ func TestTwoClustersOnOneHost(t *testing.T) {
 		h.baton(line+" --config "+ofTest).want(t, 5, "no running Baton")
 		h.baton(line+" --config "+ofTest+" --socket "+h.settings(ofProduction).AdminSocket).want(t, 3, "belongs to another cluster")
 	}
+	withBrokersOf := func(c *lastingCluster) func(*app) {
+		return func(a *app) {
+			withConnections(a)
+			a.environ = append(h.environ(), "BATON_BOOTSTRAP_SERVER="+c.brokers[0].Addr("PLAINTEXT"))
+		}
+	}
+	command(t, withBrokersOf(test), "drain", "1", "--yes").want(t, 3, "belongs to another cluster")
+	command(t, withBrokersOf(production), "history").want(t, 0)
 	// Another name for the same ZooKeeper is no other cluster.
 	alias := strings.Replace(production.address, "127.0.0.1", "localhost", 1)
 	h.baton("history --set zookeeper.connect="+alias).want(t, 0)
@@ -293,6 +301,39 @@ func TestAJournalKnowsItsCluster(t *testing.T) {
 	}
 	h.run(ofFirst)
 	h.await("history --details --config "+ofFirst, "payments")
+}
+
+func TestTwoClustersShareTheirBackupDir(t *testing.T) {
+	t.Parallel()
+	h, first, second := newUserHost(t), newLastingCluster(t), newLastingCluster(t)
+	second.topic("payments")
+	shared := filepath.Join(h.dir, "backup")
+	for i, c := range []*lastingCluster{first, second} {
+		file := h.file(c.required(2000001) + "\njournal.dir=")
+		stop := h.run(file)
+		backup := h.awaitBackup(file, i+1)
+		stop()
+		h.must(firstError(os.MkdirAll(shared, 0o700), os.Rename(backup, filepath.Join(shared, filepath.Base(backup)))))
+	}
+	file := h.file(first.required(2000001) + "\nbackup.dir=" + shared)
+	h.run(file)
+	h.await("status --config "+file, ", ready")
+}
+
+func TestATakeoverIsForOneCluster(t *testing.T) {
+	t.Parallel()
+	h, first, second := newUserHost(t), newLastingCluster(t), newLastingCluster(t)
+	var id struct{ ID string }
+	h.must(json.Unmarshal([]byte(first.content("/cluster/id")), &id))
+	file := h.file(first.required(2000001) + "\nzookeeper.session.timeout.ms=4000")
+	h.run(file, "--forget-cluster="+id.ID)
+	h.await("takeover --yes --config "+file, "is the active controller")
+	first.crashBrokers()
+	first.restartWith(second.files())
+	h.await("status --config "+file, "ZooKeeper has another cluster")
+	if strings.Contains(first.content("/controller"), "baton") {
+		t.Error("Baton is the controller of a cluster that nobody has given to it")
+	}
 }
 
 func TestALossIsNoticedByWhateverHasSurvived(t *testing.T) {
@@ -338,6 +379,7 @@ func TestADryRunListsWhatABackupTakesBack(t *testing.T) {
 	file, older := h.firstHour(c), filepath.Join(t.TempDir(), "older.backup")
 	stop := h.run(file)
 	h.await("takeover --yes", "is the active controller")
+	testcluster.Put(t, c.conn, "/config/topics/orders", `{"version":1,"config":{"cleanup.policy":"compact"}}`)
 	h.baton("backup "+older+" --config "+file).want(t, 0)
 	dryRun := "restore " + older + " --dry-run --zookeeper " + c.address
 	h.baton(dryRun).want(t, 0, "Compared with ZooKeeper, the backup takes back nothing")
@@ -364,8 +406,12 @@ func TestADryRunListsWhatABackupTakesBack(t *testing.T) {
 	stop()
 	c.restartWith(nil)
 	h.await(dryRun, append(changes, "the topics that the brokers show and the later backup")...)
+	spare, _ := zooKeeperWith(t)
+	restore := "restore " + older + " --yes --accept-running-brokers --set backup.dir=" + filepath.Dir(backup) + " --zookeeper " + spare
+	h.baton(restore).want(t, 3, changes[0], "--accept-data-loss")
+	h.baton(restore+" --accept-data-loss").want(t, 0, "ZooKeeper is restored")
 	h.must(os.RemoveAll(filepath.Dir(backup)))
-	h.await(dryRun, changes[2], "Brokers cannot show settings")
+	h.await(dryRun, changes[2], "Brokers cannot show settings", "topic orders: cleanup.policy=compact")
 }
 
 func TestAFileForSecretsIsPrivate(t *testing.T) {

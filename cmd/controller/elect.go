@@ -268,10 +268,14 @@ func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *named
 		}
 	}
 	var stopped error
-	if dryRun {
+	switch {
+	case dryRun:
 		out.Moves = moves
-	} else if results, stopped = a.runElections(cluster, unclean, ids); stopped != nil && len(results) == 0 {
-		return stopped
+	case unclean && len(moves) == 0 && !a.flags.acceptLoss: // nobody has accepted a loss, and a replica may have returned since the plan
+	default:
+		if results, stopped = a.runElections(cluster, unclean, ids); stopped != nil && len(results) == 0 {
+			return stopped
+		}
 	}
 	if unclean {
 		out.Type = "UNCLEAN"

@@ -26,8 +26,7 @@ type namedFlags struct {
 }
 
 // kafkaFlags are the flags of kafka-leader-election, which elections with a named leader do not accept.
-var kafkaFlags = []string{"election-type", "topic", "partition", "path-to-json-file", "all-topic-partitions", "admin.config",
-	commandConfigFlag, zooKeeperFlag}
+var kafkaFlags = []string{"election-type", "topic", "partition", "path-to-json-file", "all-topic-partitions", "admin.config", zooKeeperFlag}
 
 func (a *app) namedFlags(c *cobra.Command, f *namedFlags) {
 	fl := c.Flags()

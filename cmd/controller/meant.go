@@ -7,53 +7,67 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"baton/admin"
 	"baton/config"
 	"baton/zkstore"
 )
 
-// meantCluster is what a command knows of its cluster without asking a Baton.
+// meantCluster is what a command knows of its cluster without asking a Baton. The Baton has to agree with all of it.
 type meantCluster struct {
-	source    string         // what names the cluster, for a message; "": nothing does
-	settings  *config.Config // with zookeeper.connect; nil: only brokers are named
-	bootstrap []string
+	zooKeepers []meantZooKeeper
+	bootstrap  []string
 }
 
-// meantCluster follows the order of sources.go: a Baton on the command line takes precedence over variables and the files of this host.
-func (a *app) meantCluster() (m meantCluster) {
-	file, sets := a.flags.config, a.flags.set
-	zooKeeper, _ := a.lookup(variable(zooKeeperFlag))
-	bootstrap := ""
-	if !a.variables[bootstrapFlag] { // scripts set the variable for `elect`, and expect other commands to ask Baton
-		bootstrap = a.flags.bootstrap
+type meantZooKeeper struct {
+	settings *config.Config
+	source   string // what names it, for a message
+}
+
+// meantCluster follows the order of sources.go: the command line takes precedence over variables and the files of this host.
+func (a *app) meantCluster() (m meantCluster, _ error) {
+	f, source := a.flags, "the settings"
+	zooKeeper, bootstrap, zooKeeperSource := "", "", "$"+variable(zooKeeperFlag)
+	if !a.variables[bootstrapFlag] {
+		bootstrap = f.bootstrap
 	}
 	switch {
 	case a.entry != nil:
-		zooKeeper, bootstrap = a.entry.Flags[zooKeeperFlag], a.entry.Flags[bootstrapFlag]
+		source = "cluster " + printable(a.entry.Name)
+		zooKeeper, bootstrap, zooKeeperSource = a.entry.Flags[zooKeeperFlag], a.entry.Flags[bootstrapFlag], source
 	case a.demo != nil:
-		return m
-	case a.flags.socket != "" && !a.variables["socket"], a.flags.address != "" && !a.variables["address"]:
-		if zooKeeper, sets = "", a.givenSettings(); a.variables["config"] {
-			file = ""
+		return m, nil
+	case f.socket != "" && !a.variables["socket"], f.address != "" && !a.variables["address"]:
+		if f.set = a.givenSettings(); a.variables["config"] {
+			f.config = ""
 		}
-	case a.flags.socket+a.flags.address != "":
-		if zooKeeper = ""; a.variables["config"] && file == a.packaged.config {
-			file = ""
+	case f.socket+f.address != "":
+		if a.usesPackagedFile() {
+			f.config = ""
 		}
+	case bootstrap == "" && (f.config == "" || a.variables["config"]) && !slices.ContainsFunc(a.givenSettings(), namesZooKeeper):
+		zooKeeper, _ = a.lookup(variable(zooKeeperFlag))
+		bootstrap, _ = a.lookup(variable(bootstrapFlag))
 	}
-	if m.bootstrap, _ = bootstrapServers(bootstrap); len(m.bootstrap) > 0 { // the command has reported invalid ones
-		m.source = "--" + bootstrapFlag
+	switch c, _, err := config.LoadWithoutNode(f.config, f.set, a.environ); {
+	case err == nil && c.Given("zookeeper.connect"):
+		m.zooKeepers = append(m.zooKeepers, meantZooKeeper{c, source})
+	case err != nil && f.config != a.packaged.config && !isClientFile(f.config, f.set): // only the service may be able to load the packages'
+		return m, err
 	}
-	if c, _, err := config.LoadWithoutNode(file, sets, a.environ); err == nil && c.Given("zookeeper.connect") {
-		m.settings, m.source = c, "the settings"
-	} else if c, _, err := config.LoadWithoutNode("", []string{"zookeeper.connect=" + zooKeeper}, a.environ); err == nil {
-		m.settings, m.source = c, "$"+variable(zooKeeperFlag)
+	if c, _, err := config.LoadWithoutNode("", []string{"zookeeper.connect=" + zooKeeper}, a.environ); err == nil {
+		m.zooKeepers = append(m.zooKeepers, meantZooKeeper{c, zooKeeperSource})
 	}
-	if a.entry != nil && m.source != "" {
-		m.source = "cluster " + printable(a.entry.Name)
+	if a.entry == nil || len(m.zooKeepers) == 0 {
+		m.bootstrap, _ = bootstrapServers(bootstrap) // a command that uses them reports invalid ones
 	}
-	return m
+	return m, nil
+}
+
+// usesPackagedFile reports whether the command has the packages' file only because that exists.
+func (a *app) usesPackagedFile() bool {
+	return a.variables["config"] && a.flags.config == a.packaged.config
 }
 
 // refuseOtherCluster returns an error unless a Baton belongs to the cluster.
@@ -61,15 +75,16 @@ func (a *app) refuseOtherCluster(ctx context.Context, m meantCluster, baton *adm
 	if id == a.verified {
 		return nil
 	}
-	if m.settings != nil {
-		if connect := m.settings.Value("zookeeper.connect"); !config.SameZooKeeper(connect, id.ZooKeeper) && !a.isMember(ctx, m.settings, id) {
-			return admin.Refused("the Baton at %s belongs to another cluster: it uses ZooKeeper %s, and not %s as in %s",
-				baton, printable(id.ZooKeeper), connect, m.source)
+	for _, z := range m.zooKeepers {
+		if why := a.whyOtherZooKeeper(ctx, z, id); why != "" {
+			return admin.Refused("the Baton at %s belongs to another cluster: %s", baton, why)
 		}
 	}
-	// Brokers that do not answer prove nothing, and an operator needs the Baton most while they are offline.
-	if len(m.bootstrap) > 0 && (m.settings == nil || a.entry == nil) {
-		if theirs := a.clusterOfBrokers(ctx, m.bootstrap); theirs != "" && id.ClusterID != "" && theirs != id.ClusterID {
+	if len(m.bootstrap) > 0 {
+		switch theirs := a.clusterOfBrokers(ctx, m.bootstrap); {
+		case theirs == "" || id.ClusterID == "": // that proves nothing, and an operator needs the Baton most while the brokers are offline
+			a.warning("", fmt.Sprintf("cannot tell whether the Baton at %s belongs to the brokers at %s", baton, m.bootstrap[0]))
+		case theirs != id.ClusterID:
 			return admin.Refused("the Baton at %s belongs to another cluster: it has the cluster id %s, and the brokers at %s have %s",
 				baton, printable(id.ClusterID), m.bootstrap[0], printable(theirs))
 		}
@@ -78,23 +93,45 @@ func (a *app) refuseOtherCluster(ctx context.Context, m meantCluster, baton *adm
 	return nil
 }
 
-// isMember reports whether a Baton's session is registered in a ZooKeeper that has another address for this command. The cluster id would
-// not prove that, because a restored copy of a cluster has the same one.
-func (a *app) isMember(ctx context.Context, c *config.Config, id admin.Identity) bool {
-	if id.SessionID == "" || a.connect == nil {
-		return false
+// whyOtherZooKeeper returns "" if a Baton uses a ZooKeeper. An equal address proves that only on this host, because localhost and short
+// names mean other servers elsewhere. A host that only reaches the admin.listener must not wait long for ZooKeeper, though.
+func (a *app) whyOtherZooKeeper(ctx context.Context, z meantZooKeeper, id admin.Identity) string {
+	connect, wait := z.settings.Value("zookeeper.connect"), briefWait
+	same := config.SameZooKeeper(connect, id.ZooKeeper)
+	if remote, _ := a.isRemote(); same && !remote {
+		return ""
+	} else if same {
+		wait = time.Second
 	}
-	ctx, cancel := context.WithTimeout(ctx, briefWait)
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
+	switch member, known := a.isMember(ctx, z.settings, id); {
+	case member, same && !known:
+		return ""
+	case id.ZooKeeper != "" && !same:
+		return fmt.Sprintf("it uses ZooKeeper %s, and not %s as in %s", printable(id.ZooKeeper), connect, z.source)
+	case known:
+		return fmt.Sprintf("it is not registered in ZooKeeper %s of %s", connect, z.source)
+	}
+	a.warning("", "cannot tell whether this Baton of an earlier release uses ZooKeeper "+connect)
+	return ""
+}
+
+// isMember reports whether a Baton's session is registered in a ZooKeeper. The cluster id would not prove that, because a restored copy of
+// a cluster has the same one. known is false if the Baton has no session, or if ZooKeeper does not answer.
+func (a *app) isMember(ctx context.Context, c *config.Config, id admin.Identity) (member, known bool) {
+	if id.SessionID == "" || a.connect == nil {
+		return false, false
+	}
 	r, err := a.connect(ctx, c)
 	if err != nil {
-		return false
+		return false, false
 	}
 	defer r.Close()
-	role, _ := r.ReadRole(ctx) // without members, nothing is proved
+	role, err := r.ReadRole(ctx)
 	return slices.ContainsFunc(role.Members, func(m zkstore.Member) bool {
 		return m.ID == id.NodeID && fmt.Sprintf("0x%x", m.Owner) == id.SessionID
-	})
+	}), err == nil
 }
 
 // clusterOfBrokers returns their cluster id, "" if none of them answers in time.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/internal/model/unknown"
+
+	"go.uber.org/zap"
 )
 
 // identified is a Baton that says which cluster it has.
@@ -57,6 +60,58 @@ func TestSettingsRefuseABatonOfAnotherCluster(t *testing.T) {
 	}
 }
 
+func TestSettingsThatDoNotLoadReachNoBaton(t *testing.T) {
+	t.Parallel()
+	socket := serve(t, identified{&fakeNode{st: sample()}, admin.Identity{NodeID: 2000001, ZooKeeper: "zk1:2181/prod"}})
+	for file, cause := range map[string]string{
+		configFile(t, "zookeeper.connect=zk1:2181/test", "log.level=loud"): "log.level", "/no/such.properties": "/no/such.properties",
+	} {
+		command(t, nil, "takeover", "--yes", "--config", file, "--socket", socket).want(t, 1, cause)
+	}
+}
+
+func TestThePackagesFileHidesNoOtherCluster(t *testing.T) {
+	t.Parallel()
+	socket := serve(t, identified{&fakeNode{st: sample()}, admin.Identity{NodeID: 2000001, ZooKeeper: "zk1:2181/prod"}})
+	state := shortTempDir(t)
+	with := func(variable string) func(*app) {
+		return func(a *app) {
+			a.packaged = packages{configFile(t, "zookeeper.connect=zk1:2181/prod"), []string{socket}}
+			a.environ = append(a.environ, "XDG_STATE_HOME="+state, variable)
+		}
+	}
+	command(t, with("BATON_ZOOKEEPER=zk1:2181/prod"), "takeover", "--yes").want(t, 0)
+	command(t, with("BATON_ZOOKEEPER=zk1:2181/test"), "takeover", "--yes").want(t, 3, "belongs to another cluster", "$BATON_ZOOKEEPER")
+
+	own := filepath.Join(state, "baton", "1", config.SocketName)
+	if err := os.MkdirAll(filepath.Dir(own), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: own})
+	if err != nil {
+		t.Fatal(err)
+	}
+	command(t, with(""), "takeover", "--yes").want(t, 2, "several Batons", own, socket)
+	l.SetUnlinkOnClose(false)
+	l.Close()
+	command(t, with(""), "takeover", "--yes").want(t, 0)
+}
+
+// An equal address can mean another ZooKeeper on another host, and release 1.0.0 does not say which one it uses.
+func TestARegistrationProvesTheCluster(t *testing.T) {
+	t.Parallel()
+	zooKeeper, _ := zooKeeperWith(t, clusterWithATopic("test")...)
+	st := sample()
+	st.ZooKeeper = admin.ZooKeeper{Connected: true, SessionID: "0x77"}
+	n := &fakeNode{st: st}
+	address := freeAddress(t)
+	runAdmin(t, admin.NewServer(identified{n, admin.Identity{NodeID: 2000001, ZooKeeper: zooKeeper, SessionID: "0x77"}},
+		admin.Options{Listener: address, Level: zap.NewAtomicLevel()}))
+	for _, baton := range []string{"--socket=" + serve(t, n), "--address=http://" + address} {
+		command(t, withConnections, "status", baton, "--set", "zookeeper.connect="+zooKeeper).want(t, 3, "it is not registered in ZooKeeper")
+	}
+}
+
 func TestASocketOfAnotherUserHasToBeNamed(t *testing.T) {
 	t.Parallel()
 	state, file := shortTempDir(t), filepath.Join(t.TempDir(), "baton.properties")
@@ -86,10 +141,11 @@ func TestASocketOfAnotherUserHasToBeNamed(t *testing.T) {
 func TestYesAcceptsNoLoss(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*admin.Status){
-		"a comparison of logs": func(st *admin.Status) { st.Awaiting = 1 },
-		"a gap":                func(st *admin.Status) { st.WithGaps = []string{"t-0"} },
-		"lost records":         func(st *admin.Status) { st.LostRecords = []string{"t-0"} },
-		"a restore":            func(st *admin.Status) { st.RestoreOpen = true },
+		"a comparison of logs":         func(st *admin.Status) { st.Awaiting = 1 },
+		"a gap":                        func(st *admin.Status) { st.WithGaps = []string{"t-0"} },
+		"lost records":                 func(st *admin.Status) { st.LostRecords = []string{"t-0"} },
+		"an unclean election by Kafka": func(st *admin.Status) { st.UncleanByKafka = 1 },
+		"a restore":                    func(st *admin.Status) { st.RestoreOpen = true },
 		"an offline partition, and no answer of the active Baton": func(st *admin.Status) { st.SourceWhy = "it does not answer" },
 	} {
 		t.Run(name, func(t *testing.T) {

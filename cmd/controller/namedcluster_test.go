@@ -28,7 +28,7 @@ func withClusters(t *testing.T, entries ...string) string {
 func TestNamedClusters(t *testing.T) {
 	t.Parallel()
 	s, local, brokers := newLeaving(t, nil, 1), &fakeNode{st: sample()}, &fakeElector{}
-	own, other := serve(t, local), serve(t, &fakeNode{st: sample()})
+	own, other := serve(t, local), serve(t, identified{&fakeNode{st: sample()}, admin.Identity{ZooKeeper: s.address}})
 	folder := withClusters(t, "prod: {zookeeper: '"+s.address+"'}", "led: {socket: "+other+"}", "far: {brokers: 'SSL://b1:1'}",
 		"both: {zookeeper: '"+s.address+"', socket: "+other+"}", "odd: {brokers: b1}")
 	run := func(line string, environ ...string) result {

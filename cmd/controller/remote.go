@@ -114,18 +114,7 @@ func (a *app) clientTLS() (config.TLS, error) {
 
 // configuredTLS returns the ssl.* settings of --config: the file of a Baton or a broker, or a client properties file of Kafka's tools.
 func (a *app) configuredTLS() (config.TLS, error) {
-	f, err := os.Open(a.flags.config)
-	if err != nil {
-		return config.TLS{}, err
-	}
-	defer f.Close() //nolint:errcheck // opened for reading
-	props, err := config.ParseProperties(f, a.flags.config)
-	if err != nil {
-		return config.TLS{}, err
-	}
-	isServer := slices.ContainsFunc(props, func(p config.Property) bool { return p.Key == "zookeeper.connect" || p.Key == "broker.config" }) ||
-		slices.ContainsFunc(a.flags.set, func(s string) bool { return strings.HasPrefix(s, "zookeeper.connect") })
-	if isServer {
+	if !isClientFile(a.flags.config, a.flags.set) {
 		c, _, err := config.Load(a.flags.config, append(slices.Clone(a.flags.set), "admin.listener=localhost:9190", "admin.security.protocol=SSL"), a.environ)
 		if err != nil {
 			return config.TLS{}, err
@@ -137,4 +126,16 @@ func (a *app) configuredTLS() (config.TLS, error) {
 		err = fmt.Errorf("%s: security.protocol is %s: expected SSL, because --address uses a client certificate", a.flags.config, s.Protocol)
 	}
 	return s.TLS, err
+}
+
+// isClientFile reports whether --config is a readable file that names no ZooKeeper, such as the client properties of Kafka's tools.
+func isClientFile(path string, sets []string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close() //nolint:errcheck // opened for reading
+	props, err := config.ParseProperties(f, path)
+	ofServer := func(p config.Property) bool { return p.Key == "zookeeper.connect" || p.Key == "broker.config" }
+	return err == nil && !slices.ContainsFunc(props, ofServer) && !slices.ContainsFunc(sets, namesZooKeeper)
 }

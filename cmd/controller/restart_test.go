@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/config"
 	"baton/internal/model/restart"
 	"baton/internal/testkit/tier"
 )
@@ -20,7 +21,7 @@ func TestRestart(t *testing.T) {
 	tier.Need(t, tier.CI) // it needs a shell
 	t.Parallel()
 	s := newAddressSite(t, false, func(s *addressSite) {
-		sockets, _ := filepath.Glob(filepath.Join(s.dir, "*.sock"))
+		sockets, _ := filepath.Glob(filepath.Join(s.dir, "state", "baton", "*", config.SocketName))
 		run := func(flags, command string) result {
 			return s.command("restart --socket "+sockets[0]+" "+flags, "--command", command)
 		}

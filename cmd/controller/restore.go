@@ -21,8 +21,8 @@ type restoreResult struct {
 	backupSummary
 	Candidates []backupCandidate `json:"candidates,omitempty"` // the backups in the file's directory, newest first
 	Plan       string            `json:"plan,omitempty"`
-	TakenBack  *takenBack        `json:"takenBack,omitempty"` // of a dry run
-	Refusal    string            `json:"refusal,omitempty"`   // of a dry run: why a restore would not begin now
+	TakenBack  *takenBack        `json:"takenBack,omitempty"`
+	Refusal    string            `json:"refusal,omitempty"` // of a dry run: why a restore would not begin now
 	Done       string            `json:"done"`
 }
 
@@ -55,8 +55,8 @@ func (a *app) restoreCommand() *cobra.Command {
 			"first. It needs no running Baton, and refuses while a broker may run. After an interruption, repeat it: no broker can\n" +
 			"start until it has finished. Afterwards:\n\n" + afterRestore + "\n\n" +
 			"A directory means its newest intact backup. FILE can be a pipe, or - for standard input, which needs --yes or --dry-run.\n" +
-			"A dry run lists what the backup would take back, as far as ZooKeeper, the brokers or a later backup on this host show it.\n" +
-			"It also works beside a healthy cluster: its exit code is 0 if only the running cluster prevents the restore.\n\n" + exitCodes,
+			"The plan lists what the backup would take back, as far as ZooKeeper, the brokers or a later backup on this host show it.\n" +
+			"A dry run also works beside a healthy cluster: its exit code is 0 if only the running cluster prevents the restore.\n\n" + exitCodes,
 		Example: "  baton restore /var/lib/baton/backup --zookeeper zk1:2181/kafka --dry-run\n" +
 			"  baton restore shop.backup --config baton.properties\n" +
 			"  gpg --decrypt shop.backup.gpg | baton restore - --zookeeper spare:2181/kafka --" + acceptRunningFlag + " --yes",
@@ -83,6 +83,7 @@ func (a *app) restoreCommand() *cobra.Command {
 	a.outputFlag(c)
 	a.timeoutFlag(c, 10*time.Minute)
 	c.Flags().BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation")
+	a.lossFlag(c, "with --yes, accept that an earlier retention or cleanup.policy returns, which may delete records")
 	return c
 }
 
@@ -137,8 +138,9 @@ func (r *restoration) run(ctx context.Context) error {
 		return err
 	}
 	if r.state != zkstore.RestoreFinished {
+		r.out.TakenBack = r.findTakenBack(ctx)
 		r.out.Plan = r.plan()
-		if err := r.confirm(r.out.Plan); err != nil {
+		if err := r.confirmPlan(r.out.Plan, r.out.TakenBack.DeletesRecords); err != nil {
 			return err
 		}
 	}

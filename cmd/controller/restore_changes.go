@@ -24,6 +24,10 @@ type takenBack struct {
 	TopicsFrom   string   `json:"topicsFrom,omitempty"`
 	SettingsFrom string   `json:"settingsFrom,omitempty"`
 	Changes      []string `json:"changes"`
+	// DeletesRecords: by a setting of the backup, brokers may delete records that they keep now.
+	DeletesRecords bool `json:"deletesRecords,omitempty"`
+	// Retentions are the backup's settings that delete records, if nothing could tell whether they have changed.
+	Retentions []string `json:"retentions,omitempty"`
 }
 
 func (r *restoration) findTakenBack(ctx context.Context) *takenBack {
@@ -44,9 +48,12 @@ func (r *restoration) findTakenBack(ctx context.Context) *takenBack {
 	if topics != nil {
 		t.Changes = append(t.Changes, topics.TakenBackBy(r.source.Assignments())...)
 	}
-	if now != nil {
-		t.Changes = append(now.SettingsTakenBackBy(r.source.Backup), t.Changes...) // an old retention deletes records, so these come first
+	if now == nil {
+		t.Retentions = r.source.Retentions()
+		return t
 	}
+	settings, deletes := now.SettingsTakenBackBy(r.source.Backup)
+	t.Changes, t.DeletesRecords = append(settings, t.Changes...), deletes // an old retention deletes records, so these come first
 	return t
 }
 
@@ -61,7 +68,7 @@ const fromZooKeeper = "ZooKeeper"
 
 // latestCopy returns the cluster as ZooKeeper has it, or else its newest backup on this host if that is a later one. from names it.
 func (r *restoration) latestCopy(ctx context.Context) (_ *zkstore.Backup, from string) {
-	if r.store != nil {
+	if r.store != nil && r.state != zkstore.RestoreInterrupted {
 		if now, err := r.store.Backup(ctx, nil); err == nil && now.Mark.ClusterID == r.source.Mark.ClusterID {
 			return now, fromZooKeeper
 		}
@@ -93,11 +100,8 @@ func (r *restoration) backupDirs() (dirs []string) {
 	return dirs
 }
 
-// lines returns the part of the plan about later changes. t is nil if nothing was compared.
+// lines returns the part of the plan about later changes.
 func (t *takenBack) lines(saved time.Time) (lines []string) {
-	if t == nil {
-		t = &takenBack{}
-	}
 	if t.TopicsFrom != "" {
 		compared := "Compared with " + t.TopicsFrom
 		if t.SettingsFrom != "" && t.SettingsFrom != t.TopicsFrom {
@@ -120,6 +124,14 @@ func (t *takenBack) lines(saved time.Time) (lines []string) {
 		lines = append(lines, fmt.Sprintf("Brokers cannot show settings, users and ACLs without ZooKeeper. Any change after %s is taken back.",
 			explain.Stamp(saved)))
 	}
-	return append(lines,
+	if t.DeletesRecords {
+		return append(lines, "An old retention or cleanup.policy may delete records when the brokers start. Correct it before that.")
+	}
+	lines = append(lines,
 		"If you have raised a retention or changed a cleanup.policy since, the old value deletes records when the brokers start.")
+	if len(t.Retentions) == 0 {
+		return lines
+	}
+	lines = append(lines, `The brokers log each change with "Processing override for entityPath". Compare these values with it:`)
+	return append(lines, firstLines(t.Retentions, func(r string) string { return r })...)
 }

@@ -259,7 +259,7 @@ func (d *daemon) run(ctx context.Context, signals func() (<-chan os.Signal, func
 				go d.dump(ctx)
 			default:
 				if stopping {
-					return fmt.Errorf("terminated immediately by a second %v", sig)
+					return fmt.Errorf("terminated immediately by a second signal (%v)", sig)
 				}
 				stopping = true
 				notifySystemd(d.log, systemd.SdNotifyStopping)

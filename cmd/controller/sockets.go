@@ -4,7 +4,8 @@ package main
 
 import (
 	"cmp"
-	"fmt"
+	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,7 +24,7 @@ func (a *app) socket() (string, error) {
 		return a.flags.socket, nil
 	case a.entry != nil && a.flags.config == "": // a Baton on this host may belong to another cluster
 		return "", admin.Usage("%s: this command needs a running Baton: add its address or socket to cluster %s", a.entry.Where, a.entry.Name)
-	case a.flags.config == "":
+	case a.flags.config == "", a.usesPackagedFile() && len(ofPackages) > 0 && a.runsBesides(ofPackages):
 		return a.onlySocket()
 	case a.flags.config == a.packaged.config && len(ofPackages) == 1 && a.demo == nil: // the service may get settings from variables
 		return ofPackages[0], nil
@@ -59,11 +60,29 @@ func (a *app) onlySocket() (string, error) {
 	return "", admin.Unreachable("no running Baton found (no %s); set --socket or --config", strings.Join(a.socketPatterns(), " or "))
 }
 
-func describeSocket(path string) string {
-	if connect := config.ZooKeeperOfDir(filepath.Dir(path)); connect != "" {
-		return fmt.Sprintf("  %s (ZooKeeper %s)", path, printable(connect))
+// runsBesides reports whether a Baton runs on this host whose socket is none of these.
+func (a *app) runsBesides(sockets []string) bool {
+	return slices.ContainsFunc(a.sockets(), func(path string) bool { return !slices.Contains(sockets, path) && !hasEnded(path) })
+}
+
+// hasEnded reports whether a socket is left from a Baton that has crashed.
+func hasEnded(path string) bool {
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: path})
+	if err == nil {
+		_ = conn.Close() // nothing was sent
 	}
-	return "  " + path
+	return errors.Is(err, syscall.ECONNREFUSED)
+}
+
+func describeSocket(path string) string {
+	text := "  " + path
+	if connect := config.ZooKeeperOfDir(filepath.Dir(path)); connect != "" {
+		text += " (ZooKeeper " + printable(connect) + ")"
+	}
+	if hasEnded(path) {
+		text += ", which does not run"
+	}
+	return text
 }
 
 // refuseForeign returns an error for a socket that another user has made, and can answer on as they like.

@@ -101,6 +101,9 @@ func (l *LostCluster) details() (out []string) {
 	out = append(out, fmt.Sprintf("Now it has %s and %s. Baton writes nothing there.", found, phrase.Many(l.FoundTopics, "topic")),
 		"Running brokers still serve their partitions, and their disks have the records. A broker that stops cannot start again.",
 		"Do not delete meta.properties or any log, and do not create the topics again.")
+	if l.FoundID != "" {
+		out = append(out, "If this Baton is meant for the cluster that ZooKeeper has, give it a journal.dir and a backup.dir of its own.")
+	}
 	if len(l.Backups) == 0 {
 		return append(out, "This Baton has no backup in backup.dir, and knows of none that another Baton has.")
 	}

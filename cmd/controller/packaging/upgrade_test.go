@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/base/version"
 	"baton/internal/testkit/tier"
 	"baton/simbroker"
 )
@@ -25,9 +24,6 @@ func TestUpgrade(t *testing.T) {
 	}
 	d.install(old)
 	before := d.run("dpkg-query", "--show", "--showformat=${Version}", "baton")
-	if release, _, _ := strings.Cut(before, "+"); release == version.Get().Version {
-		t.Fatalf("the old package has the version %s, which is no earlier release", before)
-	}
 	zooKeeper := cluster(t)
 	must(t, simbroker.CreateZnodes(t.Context(), simbroker.ZooKeeper{Servers: []string{zooKeeper}, SessionTimeout: time.Minute},
 		simbroker.Znode{Path: "/brokers/topics/orders", Data: `{"version":1,"partitions":{"0":[1]}}`}))

@@ -44,11 +44,14 @@ type Copies struct {
 	Batons *batons.Batons
 	Busy   func() bool // whether the controller makes a large change
 
-	// Only Run uses these two.
+	// Only Run uses these fields.
 	unchanged comparison // the last one that has found no change
 	// aclsMove: the last backup has found other ACLs than the one before. A tool may be setting those of partitions, which only a backup
 	// reads.
 	aclsMove bool
+	// seenACLs is how often ACLs were set by the last comparison, and savedACLs was that before the last backup. A backup's own count can
+	// differ for good, because it reads other znodes.
+	seenACLs, savedACLs int64
 
 	mu       sync.Mutex
 	attempts attempts
@@ -175,6 +178,7 @@ func (c *Copies) saveIfDue(ctx context.Context, s session.Tree, dir *directory) 
 	if err != nil {
 		return newest, err
 	}
+	c.savedACLs = c.seenACLs
 	c.aclsMove = series == newest.Series && saved.Head.ACLChanges.All > newest.Head.ACLChanges.All
 	if gaps := saved.Head.Gaps.Describe(); len(gaps) > 0 && !slices.Equal(gaps, newest.Head.Gaps.Describe()) {
 		c.Env.Log.Warn("the backup of ZooKeeper leaves out some znodes, and has all others", zap.Strings("because", gaps))
@@ -191,11 +195,15 @@ func (c *Copies) isOutdated(ctx context.Context, s session.Tree, b backupdir.Can
 	if now == c.unchanged {
 		return false, nil
 	}
-	changed, err := s.ChangedSince(ctx, b.Head, pause)
-	if err == nil && !changed {
-		c.unchanged = now
+	changed, acls, err := s.ChangedSince(ctx, b.Head, pause)
+	if err != nil || changed {
+		return changed, err
 	}
-	return changed, err
+	if c.seenACLs = acls; acls != b.Head.ACLChanges.Watched && acls != c.savedACLs {
+		return true, nil
+	}
+	c.unchanged = now
+	return false, nil
 }
 
 func (c *Copies) save(ctx context.Context, s session.Tree, dir string, series int, pause func()) (saved backupdir.Candidate, _ error) {

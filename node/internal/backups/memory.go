@@ -34,7 +34,6 @@ type Memory struct {
 
 	env     process.Env
 	journal record.Journal
-	forget  string        // the id of a cluster whose loss the operator has accepted
 	loaded  content       // what the file had at the start
 	started string        // the id of the cluster that it remembered at the start
 	changed chan struct{} // one slot: last has to be stored
@@ -45,6 +44,11 @@ type Memory struct {
 	lost   *problems.LostCluster // nil unless Admit waits
 	others []problems.Backup     // the newest backup of each other Baton; the slice is never changed
 	open   bool                  // the last answer of IsOpen
+	// forget is the id of a cluster whose loss the operator has accepted. It ends if this process has worked with that cluster, because a
+	// later loss is no accepted one.
+	forget string
+	unused bool // the tree of the session has no topics, and no broker of a cluster
+	heard  bool // last is only the word of another Baton, and is not stored
 }
 
 // NewMemory returns what an earlier process has stored. forget is the value of --forget-cluster.
@@ -62,12 +66,16 @@ func (m *Memory) remembered() zkstore.Mark {
 	return m.last
 }
 
-// forgetCluster keeps the time, so that no earlier backup brings the cluster back.
-func (m *Memory) forgetCluster() {
+// forgetCluster reports whether --forget-cluster has applied. It keeps the time, so that no earlier backup brings the cluster back.
+func (m *Memory) forgetCluster() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.last, m.others, m.open = zkstore.Mark{Seen: time.Now().UTC()}, nil, false
+	if m.last.ClusterID != m.forget {
+		return false
+	}
+	m.last, m.others, m.open, m.heard = zkstore.Mark{Seen: time.Now().UTC()}, nil, false, false
 	sleep.Wake(m.changed)
+	return true
 }
 
 // IsOpen reports whether the brokers show their topics to any client. While none answers, their last answer counts.
@@ -97,8 +105,12 @@ func (m *Memory) remember(s session.Tree) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now, last := s.Mark(), m.last
+	m.unused = now.Topics == 0 && (now.ClusterID == "" || len(now.Brokers) == 0)
 	if now.ClusterID == "" || now.Topics == 0 && last.ClusterID == "" || lacks(now, last) {
 		return
+	}
+	if m.heard = false; now.ClusterID == m.forget {
+		m.forget = ""
 	}
 	if len(now.Brokers) == 0 {
 		now.Brokers = last.Brokers
@@ -159,7 +171,12 @@ func (m *Memory) Admit(ctx context.Context, s session.Session, waits func(why st
 
 func (m *Memory) awaitCluster(ctx context.Context, s session.Session, waits func(string)) (zkstore.Mark, error) {
 	defer m.setLost(nil)
-	saved := sync.OnceValue(m.restorable)
+	saved, tried := sync.OnceValue(m.restorable), ""
+	ownBackup := func(now zkstore.Mark) bool {
+		first := now.ClusterID != tried
+		tried = now.ClusterID
+		return first && !now.Unfinished && m.takeBackupOf(now.ClusterID)
+	}
 	for since := time.Now(); ; {
 		read, cancel := context.WithTimeout(ctx, s.Timeout()) // ZooKeeper may be stopped, to get its files back
 		now, err := s.ReadMark(read)
@@ -168,9 +185,11 @@ func (m *Memory) awaitCluster(ctx context.Context, s session.Session, waits func
 		if err != nil || !lacks(now, last) {
 			return now, err
 		}
-		if last.ClusterID == m.forget && !now.Unfinished {
+		if !now.Unfinished && m.forgetCluster() {
 			m.env.Log.Warn("accepting a new cluster because of --forget-cluster", zap.String("forgotten", last.ClusterID))
-			m.forgetCluster()
+			return now, nil
+		}
+		if ownBackup(now) {
 			return now, nil
 		}
 		lost := &problems.LostCluster{ID: last.ClusterID, Topics: last.Topics, Brokers: last.Brokers, Seen: last.Seen, Since: since,

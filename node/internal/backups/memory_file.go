@@ -39,10 +39,10 @@ func (m *Memory) file() string {
 	return ""
 }
 
-func (m *Memory) content() content {
+func (m *Memory) content() (_ content, heard bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return content{m.last, m.others, m.open}
+	return content{m.last, m.others, m.open}, m.heard
 }
 
 func (m *Memory) load() (last content) {
@@ -67,7 +67,7 @@ func (m *Memory) newerOf(stored zkstore.Mark) zkstore.Mark {
 		if !f.Saved.After(stored.Seen) || stored.ClusterID != "" && f.Saved.Sub(stored.Seen) < 2*storeEvery {
 			break
 		}
-		if b := f.Read(); b.Damage == nil {
+		if b := f.Read(); b.Damage == nil && (stored.ClusterID == "" || b.Head.Mark.ClusterID == stored.ClusterID) {
 			b.Head.Mark.Running = map[int32]string{}
 			for _, broker := range b.Head.Brokers {
 				if len(broker.Addresses) > 0 {
@@ -80,24 +80,44 @@ func (m *Memory) newerOf(stored zkstore.Mark) zkstore.Mark {
 	return stored
 }
 
+// takeBackupOf reports whether the memory has changed to a backup of the cluster in ZooKeeper. It does if it is only from a backup itself,
+// because Batons of several clusters may share backup.dir.
+func (m *Memory) takeBackupOf(cluster string) bool {
+	if cluster == "" || m.loaded.ClusterID != "" || m.started == "" || m.remembered().ClusterID != m.started {
+		return false
+	}
+	mark := m.newerOf(zkstore.Mark{ClusterID: cluster, Seen: m.loaded.Seen})
+	if mark.Zxid == 0 {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.last = mark
+	return true
+}
+
 // Store writes the memory to journal.dir until ctx ends. No session waits for it, because a disk can hang.
 func (m *Memory) Store(ctx context.Context) {
-	stored, labelled, failing := m.loaded, "", false
-	label := func(id string) error {
-		if id == labelled {
+	stored, labelled, failing := m.loaded, [2]string{}, false
+	label := func(own, shown string) error {
+		if labelled == [2]string{own, shown} {
 			return nil
 		}
-		labelled = id
-		return m.journal.SetCluster(id)
+		labelled = [2]string{own, shown}
+		return m.journal.SetCluster(own, shown)
 	}
-	first := label(m.started) // before a session can make it forget the cluster of the earlier journals
+	first := label(m.started, m.started) // before a session can make it forget the cluster of the earlier journals
 	for ended := m.file() == ""; !ended; first = nil {
 		select {
 		case <-m.changed:
 		case <-ctx.Done():
 			ended = true
 		}
-		last, err := m.content(), errors.Join(first, label(m.ClusterID()))
+		last, heard := m.content()
+		if heard {
+			continue
+		}
+		err := errors.Join(first, label(last.ClusterID, m.ClusterID()))
 		if !provesTheSame(last, stored) || last.Seen.Sub(stored.Seen) >= storeEvery {
 			if failed := m.store(last); failed == nil {
 				stored = last

@@ -65,7 +65,7 @@ func (m *Memory) addOthers(backups []problems.Backup) {
 
 // restorable returns the backups of the remembered cluster that the verdict names, the best one first.
 func (m *Memory) restorable() []problems.Backup {
-	known := m.content()
+	known, _ := m.content()
 	own := restorable(m.env.Config().BackupDir, known.ClusterID)
 	newest := slices.Concat(own[:min(len(own), 1)], known.Others)
 	slices.SortStableFunc(newest, newestFirst)
@@ -101,15 +101,17 @@ func (m *Memory) tellOfLoss(ctx context.Context, s session.Session) {
 	telling.Wait()
 }
 
-// HearOfLoss takes the cluster that another Baton remembers, unless this one remembers one itself. Its session then ends.
+// HearOfLoss takes the cluster that another Baton remembers, unless this one remembers one itself. Its session then ends. Nothing proves
+// who has sent it, so it counts only beside a tree that nobody uses, and only until a restart.
 func (m *Memory) HearOfLoss(l admin.LostCluster) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.last.ClusterID != "" || l.ID == "" || l.ID == m.forget || !l.Seen.After(m.last.Seen) {
+	if !m.unused || m.last.ClusterID != "" || l.ID == "" || l.ID == m.forget || !l.Seen.After(m.last.Seen) {
 		return
 	}
 	m.env.Log.Warn("another Baton remembers a cluster that ZooKeeper does not have", zap.String("cluster", phrase.Abridge(l.ID)))
 	m.last = zkstore.Mark{ClusterID: l.ID, Seen: l.Seen, Restored: l.Restored, Topics: l.Topics, Brokers: l.Brokers}
+	m.heard = true
 	m.addOthers(l.Backups)
 	sleep.Wake(m.changed)
 }

@@ -204,7 +204,9 @@ func (r *Reporter) fillActive(ctx context.Context, out *admin.Status, t *term.Te
 			time.Since(t.Progress()).Round(time.Second))
 		out.SourceWhy = out.Instance.Why
 	default:
-		status.AddCluster(out, &c)
+		if status.AddCluster(out, &c); c.Live != nil && r.Brokers.Settings().AnyBrokerAllowsUnclean {
+			out.UncleanByKafka = c.Live.OfflineWithLive
+		}
 	}
 }
 

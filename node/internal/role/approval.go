@@ -40,7 +40,7 @@ func (c *Campaign) learnApproval(ctx context.Context, s session.Session) bool {
 		return !observes
 	}
 	if c.approval = time.Now(); given {
-		c.approve()
+		c.approve(s)
 	}
 	return true
 }
@@ -62,7 +62,17 @@ func (c *Campaign) renewApproval(ctx context.Context, s session.Session) {
 	c.renewed = s.ID()
 }
 
-func (c *Campaign) approve() { c.Published.update(func(st *State) { st.TakenOver = true }) }
+func (c *Campaign) approve(s session.Session) {
+	c.approvedIn = s.Mark().ClusterID
+	c.Published.update(func(st *State) { st.TakenOver = true })
+}
+
+// dropForeignApproval keeps a takeover from counting for another cluster.
+func (c *Campaign) dropForeignApproval(s session.Session) {
+	if s.Mark().ClusterID != c.approvedIn {
+		c.Published.update(func(st *State) { st.TakenOver = false })
+	}
+}
 
 func takenOver(ctx context.Context, s session.Session) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())

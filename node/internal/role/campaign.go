@@ -51,14 +51,15 @@ type Campaign struct {
 	requests chan request
 	wake     chan struct{} // one slot: there is a new role view or configuration
 
-	term     *term.Term      // nil on a standby
-	forced   context.Context // an operator's `takeover` is running until this ends; nil: none was run
-	failures failures
-	moves    roleMoves
-	outage   bool      // the last survey has found a partition whose in-sync replicas have all failed
-	approval time.Time // when /baton/takeover was last read
-	renewed  int64     // the last session in which renewApproval has succeeded
-	renewAt  time.Time // when it is tried again
+	term       *term.Term      // nil on a standby
+	forced     context.Context // an operator's `takeover` is running until this ends; nil: none was run
+	failures   failures
+	moves      roleMoves
+	outage     bool      // the last survey has found a partition whose in-sync replicas have all failed
+	approval   time.Time // when /baton/takeover was last read
+	approvedIn string    // the id of the cluster that an operator has taken over
+	renewed    int64     // the last session in which renewApproval has succeeded
+	renewAt    time.Time // when it is tried again
 
 	sessions    []int64 // the newest sessions of this process
 	predecessor int64   // the session of the previous process with this id, which did not respond

@@ -86,7 +86,7 @@ func (c *Campaign) RecordTakeover(ctx context.Context, s session.Session, t zkst
 	if err := s.PutReturns(ctx, zkstore.Returns{}); err != nil {
 		c.Env.Log.Warn("cannot reset the pause before the role is taken back from a broker", zap.Error(err))
 	}
-	_ = c.ask(ctx, s, func(context.Context) error { c.approve(); return nil }) // otherwise the campaign reads the znode later
+	_ = c.ask(ctx, s, func(context.Context) error { c.approve(s); return nil }) // otherwise the campaign reads the znode later
 	return nil
 }
 

@@ -48,6 +48,7 @@ func (c *Campaign) runSession(ctx context.Context) error {
 	if err := c.Memory.Admit(ctx, s, c.reportLostCluster); err != nil {
 		return err
 	}
+	c.dropForeignApproval(s)
 	if err := s.EnsurePaths(ctx); err != nil {
 		return fmt.Errorf("preparing ZooKeeper: %w", err)
 	}

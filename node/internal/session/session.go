@@ -128,7 +128,7 @@ type Tree interface {
 	WhyBehind(ctx context.Context, m zkstore.Mark) (string, error)
 	WhyLower(ctx context.Context, m zkstore.Mark) (string, error)
 	Continues(ctx context.Context, earlier, now zkstore.Mark) (bool, error)
-	ChangedSince(ctx context.Context, b zkstore.BackupHead, pause func()) (bool, error)
+	ChangedSince(ctx context.Context, b zkstore.BackupHead, pause func()) (changed bool, acls int64, _ error)
 	RecordRestore(ctx context.Context, last zkstore.Mark) error
 	AdvanceEpochAbove(ctx context.Context, last zkstore.Mark) error
 	HasEndedTopics() bool

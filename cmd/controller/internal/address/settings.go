@@ -335,3 +335,9 @@ func escape(text, special string) string {
 	}
 	return out.String()
 }
+
+// UsesZooKeeper reports whether a value of zookeeper.connect names the ZooKeeper of the command, or that of a broker.
+func (l *Look) UsesZooKeeper(connect string) bool {
+	return config.SameZooKeeper(connect, l.config.Value(connectKey)) ||
+		slices.ContainsFunc(l.brokers, func(b check.Broker) bool { return config.SameZooKeeper(connect, zooKeeperOf(b)) })
+}
