@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"baton/internal/base/ordered"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
 )
@@ -122,4 +123,11 @@ func (v *RoleView) addMember(name string, n znode) error {
 	m.ID, m.Owner = id, n.Stat.EphemeralOwner
 	v.Members = append(v.Members, m)
 	return nil
+}
+
+// HasAllMembers reports whether the registration of each Baton could be read.
+func (v *RoleView) HasAllMembers() bool {
+	return !slices.ContainsFunc(ordered.Keys(v.Bad), func(path string) bool {
+		return path == pathBatonMembers || isBelow(path, pathBatonMembers)
+	})
 }

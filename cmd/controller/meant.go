@@ -118,7 +118,7 @@ func (a *app) whyOtherZooKeeper(ctx context.Context, z meantZooKeeper, id admin.
 }
 
 // isMember reports whether a Baton's session is registered in a ZooKeeper. The cluster id would not prove that, because a restored copy of
-// a cluster has the same one. known is false if the Baton has no session, or if ZooKeeper does not answer.
+// a cluster has the same one. known is false if the Baton has no session, or if ZooKeeper does not show the registrations.
 func (a *app) isMember(ctx context.Context, c *config.Config, id admin.Identity) (member, known bool) {
 	if id.SessionID == "" || a.connect == nil {
 		return false, false
@@ -131,7 +131,7 @@ func (a *app) isMember(ctx context.Context, c *config.Config, id admin.Identity)
 	role, err := r.ReadRole(ctx)
 	return slices.ContainsFunc(role.Members, func(m zkstore.Member) bool {
 		return m.ID == id.NodeID && fmt.Sprintf("0x%x", m.Owner) == id.SessionID
-	}), err == nil
+	}), err == nil && role.HasAllMembers()
 }
 
 // clusterOfBrokers returns their cluster id, "" if none of them answers in time.

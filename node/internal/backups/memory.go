@@ -36,6 +36,7 @@ type Memory struct {
 	journal record.Journal
 	loaded  content       // what the file had at the start
 	started string        // the id of the cluster that it remembered at the start
+	earlier string        // that of the earlier journals; "" while only a backup names it, which may be of another cluster
 	changed chan struct{} // one slot: last has to be stored
 	listing *cached.Value[backupdir.Listing]
 
@@ -56,7 +57,9 @@ func NewMemory(env process.Env, journal record.Journal, forget string) *Memory {
 	m := &Memory{env: env, journal: journal, forget: forget, changed: make(chan struct{}, 1), listing: newListing(env)}
 	m.loaded = m.load()
 	m.last, m.others, m.open = m.newerOf(m.loaded.Mark), m.loaded.Others, m.loaded.Open
-	m.started = m.last.ClusterID
+	if m.started = m.last.ClusterID; m.loaded.ClusterID != "" || m.started == forget {
+		m.earlier = m.started
+	}
 	return m
 }
 

@@ -106,7 +106,7 @@ func (m *Memory) Store(ctx context.Context) {
 		labelled = [2]string{own, shown}
 		return m.journal.SetCluster(own, shown)
 	}
-	first := label(m.started, m.started) // before a session can make it forget the cluster of the earlier journals
+	first := label(m.earlier, m.earlier) // before a session can make it forget the cluster of the earlier journals
 	for ended := m.file() == ""; !ended; first = nil {
 		select {
 		case <-m.changed:
