@@ -198,7 +198,7 @@ func TestHandbackDoesNotLoseRecords(t *testing.T) {
 		w.damaged(slices.Concat(one, two)...)
 		w.start(2)
 		w.awaitRefusal(one...)
-		w.cli("handback", "--yes")
+		w.cli("handback", "--yes", "--accept-data-loss")
 		// A restart has Kafka's controller decide about the partition again.
 		w.kill(2)
 		w.start(2)

@@ -44,7 +44,7 @@ func TestIncident(t *testing.T) {
 	}
 	s.metric(0, "baton_verdict 2", `verdict_summary="`+verdict, `baton_problem{kind="brokers-offline",verdict_impact="client-errors"} 1`)
 
-	s.cli(0, 0, "elect unclean ledger-0 --candidate longest --yes --reason disk", "Lost records:", "add --accept-data-loss")
+	s.cli(0, 0, "elect unclean ledger-0 --candidate longest --yes --accept-data-loss --reason disk", "Lost records:")
 	must(t, s.brokers[1].Start(t.Context()))
 	const loss = "Records were lost. ledger-0 has lost 2 records."
 	s.says(0, loss)
@@ -140,7 +140,7 @@ func TestManyElections(t *testing.T) {
 	if !regexp.MustCompile(`orders-0 .* none *\n`).MatchString(plan) {
 		t.Errorf("records with acks=all may be lost:\n%s", plan)
 	}
-	s.cli(0, 3, elect+" --yes", electable, "--yes requires --accept-data-loss")
+	s.cli(0, 3, elect+" --yes", electable, "set --yes --accept-data-loss")
 	if out := s.cli(0, 4, elect+" --yes --accept-data-loss", fmt.Sprintf("Leaders were elected for %d partitions", n-1), "Not for single-0"); strings.Count(out, "\n") > 20 {
 		t.Errorf("more than one screen:\n%s", out)
 	}

@@ -29,7 +29,7 @@ func TestObserveUntilTakeover(t *testing.T) {
 		s.must(s.servingBroker().Restart(s.ctx))
 		s.embedded()
 	}
-	contains(t, s.cli(b, 0, "status"), "only watches until an operator runs `baton takeover`")
+	contains(t, s.cli(b, 0, "status"), "watching until `baton takeover`")
 
 	// What does not work is named before the takeover and after it.
 	s.must(s.cluster.Broker(1).Terminate(s.ctx))
