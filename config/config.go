@@ -249,9 +249,9 @@ func (c *Config) Reloadable(next *Config) (applied, needsRestart []Change) {
 	return applied, needsRestart
 }
 
-// ownValue shows the value of a setting in Baton's own file, "" if there is none.
+// ownValue shows the value that Baton's files give a setting, "" if there is none or if it is a broker's copy of a cluster-wide one.
 func (c *Config) ownValue(s *spec) string {
-	if !c.GivenForBaton(s.key) {
+	if !c.Given(s.key) || s.clusterWide && !c.GivenForBaton(s.key) {
 		return ""
 	}
 	return s.show(c)

@@ -82,6 +82,14 @@ func TestReload(t *testing.T) {
 	}
 }
 
+func TestReloadNamesBatonsSettingInABrokersFile(t *testing.T) {
+	const file, own = "broker.id=1\n" + minimal, "listeners=PLAINTEXT://h:19093"
+	applied, _ := mustParse(t, file, own).Reloadable(mustParse(t, file+"leader.rebalance.settled.ms=2000\nnum.partitions=5\n", own))
+	if got := fmt.Sprint(applied); got != `[leader.rebalance.settled.ms: "" -> "2000"]` {
+		t.Error(got)
+	}
+}
+
 func TestSuggest(t *testing.T) {
 	for key, want := range map[string]string{
 		"num.partition": "num.partitions", "zookeper.connect": "zookeeper.connect", "lisetners": "listeners", "log.dris": "log.dir",

@@ -228,16 +228,20 @@ func (b *Baton) AdminSocket() string { return b.socket }
 // JournalDir is where the Baton keeps its journal, beside its socket.
 func (b *Baton) JournalDir() string { return filepath.Join(filepath.Dir(b.socket), "journal") }
 
-// Get asks the admin listener.
+// Get asks the admin listener, or the socket for a path of the API.
 func (b *Baton) Get(ctx context.Context, path string) (status int, body string, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, b.AdminURL()+path, nil)
 	if err != nil {
 		return 0, "", err
 	}
+	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if strings.HasPrefix(path, "/api/") { // on a cluster with logins or ACLs, the port serves that only after a login
+			network, addr = "unix", b.socket
+		}
+		return (&net.Dialer{Timeout: time.Second}).DialContext(ctx, network, addr)
+	}
 	// No kept connection: it would outlive a paused or killed Baton.
-	client := &http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: time.Second}).DialContext,
-	}, Timeout: 5 * time.Second}
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}, Timeout: 5 * time.Second}
 	resp, err := client.Do(req)
 	if err != nil {
 		return 0, "", err
