@@ -116,10 +116,12 @@ const returnedSince = -1
 func (f *forgetting) begin(was, is planner.ForgottenBroker, controllerEpoch int32) {
 	kept := map[partition.ID]int32{}
 	for _, l := range was.Logs {
-		if slices.ContainsFunc(is.Logs, func(o planner.HostedLog) bool { return o.Partition == l.Partition && o.Of == l.Of }) {
-			if kept[l.Partition] = f.recordedUnder(is.ID, l.Partition); was.Returned {
-				kept[l.Partition] = returnedSince
-			}
+		switch i := slices.IndexFunc(is.Logs, func(o planner.HostedLog) bool { return o.Partition == l.Partition }); {
+		case i < 0:
+		case is.Logs[i].Of == l.Of && was.Returned:
+			kept[l.Partition] = returnedSince
+		case is.Logs[i].Of == l.Of, was.Returned && is.Logs[i].MayBeOlder: // the record names the later topic only because of its ISR
+			kept[l.Partition] = f.recordedUnder(is.ID, l.Partition)
 		}
 	}
 	f.under[is.ID], f.inherited[is.ID] = controllerEpoch, kept

@@ -204,11 +204,16 @@ func (j *jobs) checkIdle(when string, h *job.Head) {
 		}
 		for _, p := range j.dropped[id] {
 			if j.healed && p.alive && p.b.logs[id] != nil && !slices.Contains(j.zk.replicas(id), p.b.id) && !j.isForeign(id) &&
-				!p.b.failed[id] && j.wasAnswered(id) {
+				!p.b.failed[id] && j.wasAnswered(id) && !j.hasForeignID(p.b, id) {
 				j.failf(judge.C, "the job %s, and broker %d still has a log of %v", when, p.b.id, id)
 			}
 		}
 	}
+}
+
+// hasForeignID reports whether a broker's log has the id of an earlier topic. No copy of the job has created it, so it stays.
+func (j *jobs) hasForeignID(b *broker, id partition.ID) bool {
+	return exemption.OldLogRejects.If(j.p.settings.TopicIDs && b.logs[id].czxid != j.zk.topics[id.Topic].czxid)
 }
 
 // isLed reports whether a partition has a leader that works.

@@ -146,6 +146,10 @@ func (s *sim) compared(got planner.MeasuredLog, l planner.AskedLog) planner.Meas
 		got.Log, got.Silent = nil, "its leader does not answer"
 		return got
 	}
+	if h := leader.proc.parts[l.ID]; h == nil || h.epoch != l.Epoch { // the question names the epoch, and a broker compares that first
+		got.Log, got.Silent = nil, "its leader is in another leader epoch"
+		return got
+	}
 	mine, theirs := s.broker(got.Broker).logs[l.ID].recs, leader.logs[l.ID].recs
 	for int(got.Parted) < min(len(mine), len(theirs)) && mine[got.Parted] == theirs[got.Parted] {
 		got.Parted++

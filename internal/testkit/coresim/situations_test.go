@@ -89,3 +89,17 @@ func TestUncleanRecoveries(t *testing.T) {
 	t.Parallel()
 	runSituation(t, 10, 3, func(s *sim) *sim { return s.with((*sim).withUncleanRecoveries) }, "unclean")
 }
+
+// In these seeds, Baton is right although it looks wrong.
+func TestRightInRareSeeds(t *testing.T) {
+	t.Parallel()
+	for name, s := range map[string]*sim{
+		"without topic ids, a broker is forgotten twice":    newSim(183762887, Bugs{}, false).with((*sim).withStalls),
+		"a replica returns before its new leader leads":     newSim(183767146, Bugs{}, false).with((*sim).withSuspicions),
+		"a job keeps a log with the id of an earlier topic": newSim(183763854, Bugs{}, false).withJobs(),
+	} {
+		if failure := s.run(nil).Fail; failure != "" {
+			t.Errorf("%s: %s", name, failure)
+		}
+	}
+}
