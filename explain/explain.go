@@ -424,6 +424,9 @@ func WhyWait(r *snapshot.Rescue) string {
 	case r.AfterLoss:
 		return "the wait is the long one (log.comparison.wait.ms), because a log in this cluster has lost records, as after a power " +
 			"failure: any online replica may lack records, too, and brokers need minutes to recover their logs"
+	case r.WithoutSample:
+		return "the wait is the long one (log.comparison.wait.ms), because no Baton has sampled the leader until the outage, as when " +
+			"the Batons lose power too: a log that has lost records would look intact"
 	case r.MayLackRecords:
 		return "the wait is the long one (log.comparison.wait.ms), because nothing shows that an online replica has all records"
 	case slices.ContainsFunc(r.Measured, func(m snapshot.MeasuredReplica) bool { return m.Silent != "" }):

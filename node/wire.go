@@ -59,6 +59,7 @@ type parts struct {
 	history    *history.History
 	comparison *comparison.Comparison
 	terms      *term.Options
+	samples    term.SampleFile
 	campaign   *role.Campaign
 	load       *load.Monitor
 	view       *view.View
@@ -122,8 +123,12 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.relay = relay.New(relay.Options{Env: env, Role: p.role})
 	p.server = endpoint.New(endpoint.Options{Env: env, Role: p.role, Journal: p.journal, Security: p.security, Access: p.access,
 		Brokers: p.brokers, View: p.view, Self: p.batons.AsBroker, FromBroker: p.liveness.BrokerConnected})
+	p.samples = term.SampleFile{Env: env, Book: sample.NewBook(), ClusterID: p.memory.ClusterID}
+	if o.ForgetCluster == "" {
+		p.samples.Load()
+	}
 	p.terms = &term.Options{Env: env, Alarms: p.alarms, Journal: p.journal, Losses: p.losses, Security: p.security, Batons: p.batons,
-		Brokers: p.brokers, Liveness: p.liveness, Samples: sample.NewBook(), Disks: p.load, States: o.States, Notes: o.Notes,
+		Brokers: p.brokers, Liveness: p.liveness, Samples: p.samples.Book, Disks: p.load, States: o.States, Notes: o.Notes,
 		Stalls: sample.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial), Leaders: leaders,
 		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged, ShuttingDown: p.crashes.ShuttingDown,
 		Day: p.load.Day}
@@ -172,6 +177,7 @@ func (p *parts) processDuties() []func(context.Context) {
 		p.load.Run,
 		(&lastday.Recorder{Env: p.env, Role: p.role, Batons: p.batons, Load: p.load, View: p.view, Day: p.terms.Day}).Run,
 		p.memory.Store,
+		p.samples.Store,
 		p.backups.Run,
 	}
 }

@@ -344,8 +344,8 @@ func ParseRisk(name string) (Risk, bool) { return api.ParseRisk(name) }
 
 // ElectsByLogs reports whether the replicas' logs decide an election that would otherwise replace one leader by the next: the partition was
 // offline, or the next leader has restarted since the ISR was written.
-func ElectsByLogs(replicas int, leader, next int32, why partition.Strategy, restarted bool) bool {
-	return logs.ElectsByLogs(replicas, leader, next, why, restarted)
+func ElectsByLogs(leader, next int32, why partition.Strategy, restarted bool) bool {
+	return logs.ElectsByLogs(leader, next, why, restarted)
 }
 
 // Unknown logs, and a restore of ZooKeeper.

@@ -22,11 +22,12 @@ func (m *Machine) wire() {
 	ctx.UnknownLogs = &m.restoreFindings
 	brokersEnv := &brokers.Env{Context: ctx}
 	logsEnv := &logs.Env{
-		Context:          ctx,
-		ForgottenBrokers: &m.forgottenBrokers,
-		Suspicions:       &m.suspicions,
-		Leaderless:       &m.leaderless,
-		LogComparisons:   &m.logComparisons,
+		Context:           ctx,
+		ForgottenBrokers:  &m.forgottenBrokers,
+		Suspicions:        &m.suspicions,
+		Leaderless:        &m.leaderless,
+		LogComparisons:    &m.logComparisons,
+		BeforeEmptyLeader: m.coldStart.BeforeEmptyLeader,
 	}
 	deletionEnv := &deletion.Env{Context: ctx}
 	reassignEnv := &reassign.Env{Context: ctx, TopicDeletions: &m.topicDeletions}
@@ -89,7 +90,7 @@ func (m *Machine) wire() {
 		Decide:          m.rules.decide,
 		Propose:         m.rules.propose,
 	}
-	clientsEnv := &clients.Env{Context: ctx}
+	clientsEnv := &clients.Env{Context: ctx, IsColdStart: m.coldStart.IsStarting}
 	// This order decides in which order writes, replies and notes follow each other in a plan.
 	m.areas = []kernel.Area{
 		prepared(&m.isrChanges, insyncEnv),
@@ -137,6 +138,7 @@ func (m *Machine) wire() {
 		prepared(&ctx.Successors, ctx),
 		prepared(&ctx.Pace, ctx),
 		prepared(&m.logCommands, restoreEnv),
+		prepared(&m.coldStart, restoreEnv),
 		prepared(&m.restore, restoreEnv),
 	}
 }

@@ -1,6 +1,10 @@
 package recovery
 
-import "testing"
+import (
+	"testing"
+
+	"baton/internal/model/election"
+)
 
 func TestLossIsCertainOnlyBelowAHighWatermark(t *testing.T) {
 	replica := func(id int32, end, high int64, history ...EpochEntry) Candidate {
@@ -11,7 +15,7 @@ func TestLossIsCertainOnlyBelowAHighWatermark(t *testing.T) {
 		return c
 	}
 	outdated := replica(2, 100, 95)
-	outdated.Outdated = true
+	outdated.Trust = election.Unproven
 	for name, c := range map[string]struct {
 		live    []Candidate // the first one is elected
 		sampled *HighWatermark

@@ -19,12 +19,11 @@ type Candidate struct {
 	Log    *Log
 	Silent string
 	// History is empty unless the last epochs of the candidates' logs differ.
-	History History
-	Unread  string // why History could not be read
-	High    int64  // the replica's own high watermark
-	InSync  bool   // it is in the ISR, and that is not from a backup of ZooKeeper
-	// Outdated: an unclean election may have given up what this replica takes for committed.
-	Outdated   bool
+	History    History
+	Unread     string // why History could not be read
+	High       int64  // the replica's own high watermark
+	InSync     bool   // it is in the ISR, and that is not from a backup of ZooKeeper
+	Trust      election.Trust
 	StaleBelow int32 // records of earlier leader epochs that contradict this log were never committed; see WithSample
 	SampledEnd int64 // a sample vouches for the log up to this offset
 }
@@ -67,7 +66,7 @@ func logsOf(live []Candidate) (logs election.Logs) {
 	for _, c := range live {
 		if c.Log != nil {
 			logs.All = append(logs.All, election.ReplicaLog{ID: c.ID, Log: *c.Log, History: c.History, High: c.High, StaleBelow: c.StaleBelow,
-				SampledEnd: c.SampledEnd, InSync: c.InSync, Outdated: c.Outdated})
+				SampledEnd: c.SampledEnd, InSync: c.InSync, Trust: c.Trust})
 		}
 	}
 	return logs

@@ -3,6 +3,8 @@ package recovery
 import (
 	"fmt"
 	"slices"
+
+	"baton/internal/model/election"
 )
 
 // Sample is the last measurement of the failed leader's log.
@@ -97,7 +99,7 @@ func CertainLoss(c Candidate, live []Candidate, sampled *HighWatermark) int64 {
 	}
 	lost, logs := c.Log.Lacks(sampled), logsWith(c, live)
 	for _, other := range live {
-		if other.Log == nil || other.ID == c.ID || other.Outdated || logs.Order(c.ID, other.ID) != Behind {
+		if other.Log == nil || other.ID == c.ID || other.Trust != election.Trusted || logs.Order(c.ID, other.ID) != Behind {
 			continue
 		}
 		shared := c.Log.End

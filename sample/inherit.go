@@ -7,9 +7,11 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
+	"baton/recovery"
 )
 
 // A log that ends before a sampled high watermark has lost records, and the partition may then wait for an operator. That is wrong if an
@@ -77,6 +79,8 @@ func (b *Book) inherit(m *mark, read *planner.StateRead, now time.Duration) {
 	}
 	to := lastState{read.State.LeaderAndISR, read.Zxid}
 	outdated := m.committed == 1 && m.last.Leader != isr.NoLeader && now-m.committedAt > emptyFor
+	// A Baton has reported what a later era has given up. An operator may have confirmed that long before the file was read.
+	outdated = outdated || m.stored && election.Era(int32(to.LeaderEpoch)) > election.Era(m.committedIn)
 	m.doubted = m.doubted || m.reelected || b.brokers.mayAcceptLoss(m.last, to)
 	if outdated || m.doubted && (m.committed <= 1 || int32(to.LeaderEpoch) <= m.committedIn) {
 		m.dropCommitted()
@@ -95,17 +99,22 @@ type Loss struct {
 	After           time.Time // when an earlier leader still had them
 }
 
+// lossOf returns the records below a high watermark that a leader lacks, by its answer about the epochs before its own.
+func lossOf(l leader, c *recovery.HighWatermark, e epochEnd) Loss {
+	from := e.keptUpTo(c)
+	return Loss{Partition: l.id, Leader: l.broker, Offset: from, Records: max(0, c.End-from)}
+}
+
 // checkDoubted compares a doubted high watermark with the end of its leader epoch in a later leader's log, and drops it.
-func (b *Book) checkDoubted(l leader, end int64) (loss Loss) {
+func (b *Book) checkDoubted(l leader, e epochEnd) (loss Loss) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m := b.asked(l)
 	if m == nil || !m.doubted || l.before != m.committedIn {
 		return loss
 	}
-	if end < m.committed-1 {
-		loss = Loss{l.id, l.broker, end, m.committed - 1 - end, b.begun.Add(m.committedAt)}
-	}
+	loss = lossOf(l, m.highWatermark(), e)
+	loss.After = b.begun.Add(m.committedAt)
 	m.dropCommitted()
 	return loss
 }
@@ -116,7 +125,7 @@ func (b *Book) Claimed(c *planner.Claimed) {
 	defer b.mu.Unlock()
 	b.brokers.add(c.Brokers)
 	clear(b.passed) // another controller may have made later unclean elections
-	clear(b.stored)
+	clear(b.expected)
 	same := make(map[string]bool, len(b.topics))
 	for i := range c.Topics {
 		if t := b.topics[c.Topics[i].Name]; t != nil && t.created == c.Topics[i].Created {

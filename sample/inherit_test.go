@@ -125,8 +125,9 @@ func TestHighWatermarksInTheNextTerm(t *testing.T) {
 			s := sampledTerm(t, c.high)
 			c.inTerm(s)
 			time.Sleep(c.between)
-			got, age := claim(s.book, c.created, c.found).LastCommitted(one)
-			if (got != nil) != c.kept || c.kept && (*got != recovery.HighWatermark{End: c.high, Epoch: 7} || age != c.between) {
+			last := claim(s.book, c.created, c.found).LastCommitted(one)
+			got, age := last.HighWatermark, last.Age
+			if (got != nil) != c.kept || c.kept && (got.End != c.high || got.Epoch != 7 || age != c.between) {
 				t.Errorf("%s: %+v, %v old", c.name, got, age)
 			}
 		})
@@ -239,7 +240,7 @@ func TestStoredHighWatermarkShowsALoss(t *testing.T) {
 			claim(b, created, offline).Moved(one, offline, state(1, 9))
 			m := b.see("t", created, 1, 1).find(0)
 			for i, want := range []int64{c.lost, 0} { // it is reported once
-				if got := b.began(leader{id: one, broker: 1, epoch: 9 + int32(i)}, m, c.start); got != want {
+				if got := b.began(leader{id: one, broker: 1, epoch: 9 + int32(i)}, m, epochEnd{newest: 7, end: c.start}).Records; got != want {
 					t.Errorf("%s: %d records are lost, want %d", name, got, want)
 				}
 			}
@@ -254,7 +255,7 @@ func TestExpectedHighWatermarkShowsTheLossOfAnUncleanElection(t *testing.T) {
 			from.ISR = isr.Set{1}
 			s.Moved(one, from, state(2, 9))
 			s.Expect(one, recovery.HighWatermark{End: 100, Epoch: 7})
-			if got := s.book.began(leader{id: one, broker: 2, epoch: 9}, s.book.find(one), start); got != lost {
+			if got := s.book.began(leader{id: one, broker: 2, epoch: 9}, s.book.find(one), epochEnd{newest: 7, end: start}).Records; got != lost {
 				t.Errorf("the epoch begins at %d: %d records are lost, want %d", start, got, lost)
 			}
 		})

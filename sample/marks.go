@@ -32,7 +32,10 @@ type mark struct {
 	// leader changes, because the log of the next leader must reach it.
 	committed   int64
 	committedIn int32
-	committedAt time.Duration // when the leader was asked for the high watermark in committed
+	committedAt time.Duration       // when the leader was asked for the high watermark in committed
+	newest      recovery.EpochEntry // see HighWatermark.Newest
+	// stored: committed is from the file of an earlier process.
+	stored bool
 	// reelected: the partition was offline after committed was read, and has got a leader since. That election may have accepted a loss.
 	reelected bool
 	// doubted: another controller may have accepted a loss since committed was read. It only serves to report that loss now.
@@ -46,11 +49,26 @@ type mark struct {
 // fresh returns the mark without the data of its leader.
 func (m *mark) fresh() mark {
 	return mark{pace: m.pace, leader: isr.NoLeader, committed: m.committed, committedIn: m.committedIn, committedAt: m.committedAt,
-		reelected: m.reelected, doubted: m.doubted, last: m.last}
+		newest: m.newest, stored: m.stored, reelected: m.reelected, doubted: m.doubted, last: m.last}
 }
 
 func (m *mark) dropCommitted() {
-	m.committed, m.committedIn, m.reelected, m.doubted = 0, 0, false, false
+	m.committed, m.committedIn, m.newest, m.stored, m.reelected, m.doubted = 0, 0, recovery.EpochEntry{}, false, false, false
+}
+
+// highWatermark must only be called if committed is known.
+func (m *mark) highWatermark() *recovery.HighWatermark {
+	return &recovery.HighWatermark{End: m.committed - 1, Epoch: m.committedIn, Newest: m.newest}
+}
+
+// newestBelow returns the newest leader epoch that is known to have records below an offset, with its start. It is zero if none is.
+func (m *mark) newestBelow(offset int64) recovery.EpochEntry {
+	for i, start := range m.starts[:m.n] {
+		if start != recovery.Unbounded && start < offset {
+			return recovery.EpochEntry{Epoch: m.epochs[i], Offset: start}
+		}
+	}
+	return recovery.EpochEntry{}
 }
 
 // marks of a topic, by partition number.
@@ -68,10 +86,9 @@ type Book struct {
 	topics  map[string]*marks
 	passed  map[partition.ID]passed
 	brokers registrations
-	// stored has the high watermarks from the states that elections have replaced, if they are above the samples, until the new leader's log
-	// is checked. Another Baton has sampled them, and no election has measured a single replica's log against them.
-	// It also has those of Sampler.Expect.
-	stored map[partition.ID]recovery.HighWatermark
+	// expected has high watermarks until the new leader's log is checked against them: those of Sampler.Expect, and those from the states
+	// that elections have replaced, if they are above the samples. Such an election may not have been able to measure its leader's log.
+	expected map[partition.ID]recovery.HighWatermark
 }
 
 // passed is the high watermark of a partition before an unclean election.
@@ -86,7 +103,7 @@ const maxPassed = 10_000
 // NewBook returns a Book without samples.
 func NewBook() *Book {
 	return &Book{begun: time.Now().Add(-1), topics: map[string]*marks{}, passed: map[partition.ID]passed{}, brokers: registrations{},
-		stored: map[partition.ID]recovery.HighWatermark{}}
+		expected: map[partition.ID]recovery.HighWatermark{}}
 }
 
 func (b *Book) since(t time.Time) time.Duration { return t.Sub(b.begun) }
@@ -131,7 +148,7 @@ func (b *Book) forget(round uint64) {
 	defer b.mu.Unlock()
 	maps.DeleteFunc(b.topics, func(_ string, t *marks) bool { return t.round != round })
 	maps.DeleteFunc(b.passed, func(id partition.ID, _ passed) bool { return b.topics[id.Topic] == nil })
-	maps.DeleteFunc(b.stored, func(id partition.ID, _ recovery.HighWatermark) bool { return b.topics[id.Topic] == nil })
+	maps.DeleteFunc(b.expected, func(id partition.ID, _ recovery.HighWatermark) bool { return b.topics[id.Topic] == nil })
 }
 
 // next returns the leader epoch whose end has to be read next. ok is false if all are known. The start of an epoch is the end of the previous one.
@@ -198,6 +215,7 @@ func (m *mark) high(l *leader, offset int64, at time.Duration) {
 	}
 	if offset+1 >= m.committed || m.committedIn == l.epoch { // also the same offset, which the leader then had later
 		m.committed, m.committedIn, m.committedAt, m.reelected = offset+1, l.epoch, at, false
+		m.newest, m.stored = m.newestBelow(offset), false
 	}
 }
 
@@ -210,6 +228,14 @@ type epochEnd struct {
 	unknown bool
 }
 
+// keptUpTo returns up to which offset the leader's log can have the records below a high watermark.
+func (e epochEnd) keptUpTo(c *recovery.HighWatermark) int64 {
+	if e.unknown {
+		return e.end
+	}
+	return c.KeptUpTo(e.end, e.newest)
+}
+
 // logEnd returns the end of a leader's log, if it has answered the request of that time. An older end may be below the high watermark.
 func (b *Book) logEnd(l leader, asked time.Time) (end int64, ok bool) {
 	b.mu.Lock()
@@ -220,21 +246,21 @@ func (b *Book) logEnd(l leader, asked time.Time) (end int64, ok bool) {
 	return 0, false
 }
 
-// setEpochEnd stores where the epochs up to l.before end. It returns how many committed records the leader's log lacked at least when its
-// epoch began.
-func (b *Book) setEpochEnd(l leader, e epochEnd) (lost int64) {
+// setEpochEnd stores where the epochs up to l.before end. It returns the committed records that the leader's log lacked when its epoch
+// began.
+func (b *Book) setEpochEnd(l leader, e epochEnd) (lost Loss) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m := b.asked(l)
 	if m == nil || m.leader != l.broker || m.epoch != l.epoch {
-		return 0
+		return lost
 	}
 	if before, ok := m.next(l.broker, l.epoch); !ok || before != l.before {
-		return 0 // a duplicate request
+		return lost // a duplicate request
 	}
 	if m.n == 0 || m.epochs[0] != l.epoch {
 		m.n, m.epochs[0] = 1, l.epoch
-		lost = b.began(l, m, e.end)
+		lost = b.began(l, m, e)
 	}
 	if m.noStart = e.unknown; e.unknown {
 		m.starts[m.n-1] = recovery.Unbounded
@@ -248,18 +274,23 @@ func (b *Book) setEpochEnd(l leader, e epochEnd) (lost int64) {
 	return lost
 }
 
-// began stores where a leader's log ended at most when its epoch began, and returns how many committed records are missing.
-func (b *Book) began(l leader, m *mark, start int64) (lost int64) {
-	b.keep(l.id, start)
-	if w, ok := b.stored[l.id]; ok && w.Epoch < l.epoch {
-		lost = max(w.End-start, 0)
-		delete(b.stored, l.id)
+// began stores where a leader's log ended at most when its epoch began, and returns the committed records that are missing.
+func (b *Book) began(l leader, m *mark, e epochEnd) (lost Loss) {
+	b.keep(l.id, e.end)
+	if w, ok := b.expected[l.id]; ok && w.Epoch < l.epoch {
+		lost = lossOf(l, &w, e)
+		delete(b.expected, l.id)
 	}
-	if m.committed == 0 || m.committedIn >= l.epoch || start >= m.committed-1 {
+	if m.committed == 0 || m.committedIn >= l.epoch {
 		return lost
 	}
-	lost = max(lost, m.committed-1-start)
-	m.committed, m.committedIn = start+1, l.epoch
+	sampled := lossOf(l, m.highWatermark(), e)
+	if sampled.Records > 0 {
+		m.committed, m.committedIn, m.newest = sampled.Offset+1, l.epoch, recovery.EpochEntry{}
+	}
+	if sampled.Records > lost.Records {
+		return sampled
+	}
 	return lost
 }
 
@@ -277,21 +308,32 @@ func (b *Book) elected(id partition.ID, end int64) {
 	b.keep(id, end)
 }
 
-// lastCommitted returns the last known high watermark of a partition and how long ago its leader was asked for it, nil if there is none.
-func (b *Book) lastCommitted(id partition.ID) (*recovery.HighWatermark, time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	m := b.find(id)
-	if m == nil || m.committed == 0 || m.doubted {
-		return nil, 0
-	}
-	return &recovery.HighWatermark{End: m.committed - 1, Epoch: m.committedIn}, b.since(time.Now()) - m.committedAt
+// Committed is the last known high watermark of a partition.
+type Committed struct {
+	*recovery.HighWatermark               // nil if none is known
+	Age                     time.Duration // how long ago its leader was asked for it
+	Stored                  bool          // it is from the file of an earlier process, and has no Age
 }
 
-// Committed returns the last known high watermark of a partition, nil if there is none.
+func (b *Book) lastCommitted(id partition.ID) Committed {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch m := b.find(id); {
+	case m == nil || m.committed == 0 || m.doubted:
+		return Committed{}
+	case m.stored:
+		return Committed{HighWatermark: m.highWatermark(), Stored: true}
+	default:
+		return Committed{HighWatermark: m.highWatermark(), Age: b.since(time.Now()) - m.committedAt}
+	}
+}
+
+// Committed returns the last high watermark of a partition that this process has sampled, nil if there is none.
 func (b *Book) Committed(id partition.ID) *recovery.HighWatermark {
-	committed, _ := b.lastCommitted(id)
-	return committed
+	if c := b.lastCommitted(id); !c.Stored {
+		return c.HighWatermark
+	}
+	return nil
 }
 
 // leastLost returns the minimum number of committed records that the last unclean election has lost.
@@ -312,9 +354,9 @@ func (b *Book) moved(id partition.ID, from, to partition.State) {
 	m := b.find(id)
 	unclean := to.Leader != isr.NoLeader && len(from.ISR) > 0 && !from.ISR.Has(to.Leader)
 	if w := from.Committed; unclean || to.LeaderEpoch == 0 {
-		delete(b.stored, id)
-	} else if w != nil && to.Leader != isr.NoLeader && w.End > b.stored[id].End && (m == nil || w.End >= m.committed) {
-		b.stored[id] = *w
+		delete(b.expected, id)
+	} else if w != nil && to.Leader != isr.NoLeader && w.End > b.expected[id].End && (m == nil || w.End >= m.committed) {
+		b.expected[id] = *w
 	}
 	if m == nil {
 		return
@@ -329,7 +371,7 @@ func (b *Book) moved(id partition.ID, from, to partition.State) {
 	case unclean:
 		// An unclean election accepts the loss of records. Their number is known when the in-sync replicas are online again.
 		if m.committed > 0 && !m.doubted && len(b.passed) < maxPassed {
-			b.passed[id] = passed{recovery.HighWatermark{End: m.committed - 1, Epoch: m.committedIn}, recovery.Unbounded}
+			b.passed[id] = passed{*m.highWatermark(), recovery.Unbounded}
 		} else if p, ok := b.passed[id]; ok { // this leader may bring back what an earlier one has lacked
 			b.passed[id] = passed{p.HighWatermark, recovery.Unbounded}
 		}

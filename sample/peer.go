@@ -301,11 +301,11 @@ func (s *Sampler) takeEpochs(logs []leader, resp *kmsg.OffsetForLeaderEpochRespo
 			if !ok || p.ErrorCode != 0 {
 				continue
 			}
-			if loss := s.book.checkDoubted(l, e.end); loss.Records > 0 && s.o.LostEarlier != nil {
+			if loss := s.book.checkDoubted(l, e); loss.Records > 0 && s.o.LostEarlier != nil {
 				s.o.LostEarlier(loss)
 			}
-			if lost := s.book.setEpochEnd(l, e); lost > 0 && s.o.Lost != nil {
-				s.o.Lost(l.id, l.broker, e.end, lost)
+			if lost := s.book.setEpochEnd(l, e); lost.Records > 0 && s.o.Lost != nil {
+				s.o.Lost(l.id, l.broker, lost.Offset, lost.Records)
 			}
 		}
 	}

@@ -307,8 +307,8 @@ func TestHighWatermarkOfAnIdleLog(t *testing.T) {
 			w.topic("t", led(1, 8))
 			time.Sleep(often)
 			synctest.Wait()
-			if got, age := s.LastCommitted(one); got == nil || *got != (recovery.HighWatermark{End: 100, Epoch: 8}) || age > 2*often {
-				t.Errorf("committed: %+v, %v ago", got, age)
+			if got := s.LastCommitted(one); got.HighWatermark == nil || got.End != 100 || got.Epoch != 8 || got.Age > 2*often {
+				t.Errorf("committed: %+v, %v ago", got.HighWatermark, got.Age)
 			}
 		})
 	})
@@ -325,7 +325,7 @@ func TestALeaderThatLostItsRecords(t *testing.T) {
 			lost = append(lost, fmt.Sprintf("%v by %d: %d from %d on", id, leader, records, offset))
 		}
 		w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
-			if got := s.Committed(one); got == nil || *got != (recovery.HighWatermark{End: 100, Epoch: 7}) {
+			if got := s.Committed(one); got == nil || got.End != 100 || got.Epoch != 7 {
 				t.Errorf("committed: %+v", got)
 			}
 			s.Moved(one, state(1, 7), state(-1, 8))

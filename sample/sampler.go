@@ -104,14 +104,13 @@ func (s *Sampler) Lost(id partition.ID) *recovery.Sample { return s.book.of(id) 
 
 // Committed returns the last known high watermark of a partition, nil if there is none. It also works on a nil Sampler.
 func (s *Sampler) Committed(id partition.ID) *recovery.HighWatermark {
-	w, _ := s.LastCommitted(id)
-	return w
+	return s.LastCommitted(id).HighWatermark
 }
 
-// LastCommitted returns the same as Committed, and how long ago the leader was asked for it.
-func (s *Sampler) LastCommitted(id partition.ID) (*recovery.HighWatermark, time.Duration) {
+// LastCommitted returns the same as Committed, and from when it is.
+func (s *Sampler) LastCommitted(id partition.ID) Committed {
 	if s == nil {
-		return nil, 0
+		return Committed{}
 	}
 	return s.book.lastCommitted(id)
 }
@@ -136,7 +135,7 @@ func (s *Sampler) Elected(id partition.ID, end int64) {
 func (s *Sampler) Expect(id partition.ID, committed recovery.HighWatermark) {
 	s.book.mu.Lock()
 	defer s.book.mu.Unlock()
-	s.book.stored[id] = committed
+	s.book.expected[id] = committed
 }
 
 // Led returns the last samples of a topic's leaders by partition number.

@@ -60,6 +60,7 @@ func TestEndedWaitDoesNotProlongTheNextOne(t *testing.T) {
 		doubt := c.get("/baton/brokers")
 		c.powerOn(1, 3)
 		c.awaitISR(3)
+		time.Sleep(20 * time.Second) // for a sample of the new leader
 		c.kill(c.first)
 		c.put("/baton/brokers", doubt)
 		c.crash(1, 2, 3)

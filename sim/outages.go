@@ -20,6 +20,7 @@ func (l *look) outageOf(p history.Partition, online []int32) judge.Outage {
 		Stayed:     !p.Known || slices.ContainsFunc(online, func(id int32) bool { return l.stayed(p.ID, id) || l.keptRunning(p.ID, id) }),
 		Restored:   p.State.IsRestored() && slices.ContainsFunc(p.Replicas, func(id int32) bool { return !l.brokers[id].works }),
 		ManyOnline: len(online) >= max(2, l.mix.minISR), Marked: p.State.LostRecords, ClusterHasLoss: l.records.damaged.Load(),
+		Unsampled:  !p.State.HasHighWatermark,
 		Incomplete: acknowledged && !slices.ContainsFunc(online, func(id int32) bool { return l.has(id, p.ID, last) }),
 	}
 	for _, id := range slices.Concat(p.Replicas, p.State.ISR) {

@@ -162,7 +162,7 @@ func (c *restored) noteEpochs() {
 
 // checkEpoch is called when a broker begins to lead.
 func (c *restored) checkEpoch(id partition.ID, epoch int32) {
-	if known, ok := c.clientsKnow.Load(id); ok && epoch <= known.(int32) && !exemption.EpochGoesBack.If(c.way == fromUnnoticedFiles) {
+	if known, ok := c.clientsKnow.Load(id); ok && epoch <= known.(int32) {
 		c.violate(judge.B, "%v has no leader for running clients: it is led in epoch %d, and they have seen %d", id, epoch, known)
 	}
 }

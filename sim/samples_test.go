@@ -64,6 +64,15 @@ func (c powerFailure) powerOff(ids ...int32) {
 	}
 }
 
+// powerOffWithBatons ends all processes but ZooKeeper, and waits until their sessions have expired.
+func (c powerFailure) powerOffWithBatons() {
+	c.kill(c.first)
+	c.kill(c.second)
+	c.powerOff(1, 2, 3)
+	_, _ = c.first.stop(), c.second.stop()
+	c.await("the end of all sessions", func() bool { return c.get("/controller")+c.get("/baton/members/2000002") == "" })
+}
+
 func (c powerFailure) state() string { return c.get("/brokers/topics/t/partitions/0/state") }
 
 func (c powerFailure) offline() bool { return strings.Contains(c.state(), `"leader":-1`) }
@@ -179,7 +188,12 @@ func TestSamplesOutliveTheTerm(t *testing.T) {
 		"the active Baton is killed afterwards": {nil, killedAfter, 10},
 		// The sessions expire one by one, and the standby has no round until the partition is offline.
 		"the standby misses states": {[]string{"leader.log.sample.interval.ms=50000", "broker.loss.witnesses=0"}, killedAfter, 10},
-		"without samples":           {[]string{"leader.log.sample.interval.ms=0"}, killedAfter, 5},
+		"the Batons lose power, too": {nil, func(c powerFailure) {
+			c.powerOffWithBatons()
+			c.start()
+			c.awaitOutage()
+		}, 10},
+		"without samples": {[]string{"leader.log.sample.interval.ms=0"}, killedAfter, 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inPowerFailure(t, test.settings, func(c powerFailure) {

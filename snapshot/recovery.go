@@ -29,6 +29,8 @@ type Rescue struct {
 	Comparing bool `json:"comparing,omitempty"`
 	// Some log in the cluster has lost records, so the election waits for log.comparison.wait.ms.
 	AfterLoss bool `json:"afterLoss,omitempty"`
+	// No Baton has a sample from before the outage, which also makes the wait the long one.
+	WithoutSample bool `json:"withoutSample,omitempty"`
 	// Nothing shows that an online replica has all records, which also makes the wait the long one.
 	MayLackRecords bool `json:"mayLackRecords,omitempty"`
 }
@@ -87,7 +89,7 @@ func (s *Static) strategy(topic string, topicUnset bool) *Setting[string] {
 }
 
 func makeRecovery(r planner.RescueMemory, at func(planner.Millis) time.Time) *Rescue {
-	out := &Rescue{Why: r.Why, Comparing: r.Comparing, AfterLoss: r.AfterLoss, MayLackRecords: r.MayLackRecords}
+	out := &Rescue{Why: r.Why, Comparing: r.Comparing, AfterLoss: r.AfterLoss, WithoutSample: r.WithoutSample, MayLackRecords: r.MayLackRecords}
 	if r.Until > 0 {
 		out.Until = at(r.Until)
 	}

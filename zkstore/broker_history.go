@@ -17,6 +17,7 @@ type brokerHistoryJSON struct {
 	Offline         []brokerSinceJSON     `json:"offline"`
 	Registered      []brokerSinceJSON     `json:"registered"`
 	Unknown         []int32               `json:"unknown,omitempty"`
+	Uncompared      []int32               `json:"uncompared,omitempty"`
 	Incomplete      []incompleteJSON      `json:"incomplete,omitempty"`
 	Removed         []removedReplicaJSON  `json:"removed,omitempty"`
 	Deletions       []pendingDeletionJSON `json:"deletions,omitempty"`
@@ -98,7 +99,7 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 	}
 	out := brokerHistoryJSON{Version: 1, ControllerEpoch: int32(h.ControllerEpoch), SeenMS: int64(h.Seen), Offline: list(h.Offline),
 		Registered: list(h.Registered), Unknown: h.Unknown, LossMS: int64(h.LossFor), InDoubt: h.InDoubt, JobFromBackup: h.JobFromBackup,
-		MinISR: h.MinISR, MinISRMS: int64(h.MinISRFor)}
+		MinISR: h.MinISR, MinISRMS: int64(h.MinISRFor), Uncompared: h.Uncompared}
 	for _, b := range h.Compared {
 		out.Compared = append(out.Compared, comparedBrokerJSON(b))
 	}
@@ -130,7 +131,7 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 	}
 	out := &planner.BrokerHistory{ControllerEpoch: epoch.Controller(in.ControllerEpoch), Seen: planner.Millis(in.SeenMS), Unknown: in.Unknown}
 	out.LossFor, out.InDoubt, out.JobFromBackup = planner.Millis(in.LossMS), in.InDoubt, in.JobFromBackup
-	out.MinISR, out.MinISRFor = in.MinISR, planner.Millis(in.MinISRMS)
+	out.MinISR, out.MinISRFor, out.Uncompared = in.MinISR, planner.Millis(in.MinISRMS), in.Uncompared
 	bad := in.SeenMS < 0 || in.LossMS < 0 || in.MinISR < 0 || in.MinISRMS < 0
 	for _, b := range in.Compared {
 		bad = bad || b.ID < 0 || min(b.Awaited, b.Acknowledged, b.Known) < -1

@@ -115,6 +115,9 @@ func (c *commit) nextProducerIDs(ctx context.Context, w planner.NextProducerIDs)
 			r.Bad = []planner.Bad{{Path: pathProducerIDs, Reason: err.Error()}}
 			return r, nil
 		}
+		if w.AboveClock {
+			start = max(start, producerIDFloor())
+		}
 		block := planner.Result{Outcome: planner.Applied, Start: start, Length: blockSize}
 		return c.send(ctx, pathProducerIDs, block, c.s.opPut(pathProducerIDs, n, encodeBlock(w.Broker, start)))
 	})

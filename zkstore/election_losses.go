@@ -57,7 +57,7 @@ func (st *Store) loadLosses(ctx context.Context, c *planner.Claimed) error {
 			st.s.log.Warn("cannot remove the possible losses of elections that were not written", zap.Error(err))
 		}
 	}
-	c.PassedOver, c.GivenUp = made.PassedOver(time.Now()), made.GivenUp()
+	c.PassedOver = made.PassedOver(time.Now())
 	return nil
 }
 

@@ -157,19 +157,3 @@ func TestClaimContinuesRecordedElections(t *testing.T) {
 		})
 	}
 }
-
-func TestClaimKnowsWhichElectionsHaveGivenUpRecords(t *testing.T) {
-	tr, st := withoutLosses(t)
-	election := electWithLoss(t, tr, st)
-	if claimed, err := st.Load(t.Context()); err != nil || len(claimed.GivenUp) > 0 {
-		t.Fatalf("before the election is known to be written: %+v, %v", claimed, err)
-	}
-	written := loss.Elected{Topic: "t", Records: 4, Election: &election}
-	if err := st.s.ChangeLosses(t.Context(), func(l *Losses) { *l = l.With(written) }); err != nil {
-		t.Fatal(err)
-	}
-	want := []loss.GivenUp{{ID: pid(0), Created: election.Created, LeaderEpoch: 2}}
-	if claimed, err := st.Load(t.Context()); err != nil || !reflect.DeepEqual(claimed.GivenUp, want) {
-		t.Errorf("got %+v, %v; want %+v", claimed, err, want)
-	}
-}

@@ -40,7 +40,7 @@ func appendState(b []byte, state partition.State) []byte {
 		own.ISR = state.ISR
 	}
 	if c := state.Committed; c != nil {
-		own.HighWatermark, own.Epoch = &c.End, &c.Epoch
+		own.HighWatermark, own.Epoch, own.NewestEpoch, own.NewestOffset = &c.End, &c.Epoch, c.Newest.Epoch, c.Newest.Offset
 	}
 	return append(append(append(b, `,"baton":`...), mustJSON(own)...), '}')
 }
@@ -51,6 +51,8 @@ type ownStateJSON struct {
 	Damaged       []int32 `json:"damaged,omitempty"`
 	HighWatermark *int64  `json:"high_watermark,omitempty"`
 	Epoch         *int32  `json:"high_watermark_epoch,omitempty"`
+	NewestEpoch   int32   `json:"newest_epoch,omitempty"`
+	NewestOffset  int64   `json:"newest_offset,omitempty"`
 }
 
 func appendIDs(b []byte, ids []int32) []byte {
@@ -80,7 +82,8 @@ func parseOwnState(d *decoder, state *partition.State) {
 		}
 	}
 	if end := optional[int64](own, "high_watermark", "an offset", -1); end >= 0 {
-		state.Committed = &election.HighWatermark{End: end, Epoch: own.number("high_watermark_epoch")}
+		state.Committed = &election.HighWatermark{End: end, Epoch: own.number("high_watermark_epoch"), Newest: election.EpochEntry{
+			Epoch: optional[int32](own, "newest_epoch", "a leader epoch", 0), Offset: optional[int64](own, "newest_offset", "an offset", 0)}}
 	}
 	if own.err != nil {
 		d.fail(fmt.Errorf("key \"baton\": %w", own.err))

@@ -35,10 +35,13 @@ type lastRestore struct {
 
 func (m Mark) age() time.Duration { return min(max(time.Since(m.Seen), 0), maxJumpAge) }
 
+// producerIDFloor returns an id above all that were given out earlier, because the clock runs faster than any cluster uses them.
+func producerIDFloor() int64 { return time.Now().UnixMilli() * producerIDsPerMS }
+
 // blockAbove returns a block of producer ids above all that can have been used after two marks.
 func blockAbove(a, b Mark) []byte {
 	used := max(a.NextProducerID, b.NextProducerID)
-	return encodeBlock(-1, max(used, used+producerIDJump, time.Now().UnixMilli()*producerIDsPerMS)) // the sum may overflow
+	return encodeBlock(-1, max(used, used+producerIDJump, producerIDFloor())) // the sum may overflow
 }
 
 // epochAbove returns the same for the controller epoch.

@@ -3,7 +3,9 @@ package zkstore
 import (
 	"context"
 	"errors"
+	"time"
 
+	"baton/epoch"
 	"baton/internal/model/job"
 	"baton/planner"
 )
@@ -28,18 +30,23 @@ func (st *Store) loadRestore(ctx context.Context, c *planner.Claimed) error {
 	} else {
 		c.Restore = &planner.Restore{Brokers: r.Brokers}
 	}
-	h, err := st.s.ReadJobHead(ctx)
+	c.JobOpen, err = st.s.pauseOldJob(ctx, st.fence, !c.Restore.Begun)
+	return err
+}
+
+// pauseOldJob reports whether a job is open, and pauses it if the restore is new. Each step of a job from a backup would delete a log.
+func (s *Session) pauseOldJob(ctx context.Context, fence epoch.Fence, isNew bool) (open bool, _ error) {
+	h, err := s.ReadJobHead(ctx)
 	if errors.Is(err, ErrInvalid) {
-		return nil
+		return false, nil
 	}
-	if c.JobOpen = h != nil && h.NeedsController(); !c.JobOpen || c.Restore.Begun {
-		return err
+	if open = h != nil && h.NeedsController(); !open || !isNew {
+		return open, err
 	}
-	// Each step of the job would delete a log.
-	return st.s.ChangeJobFenced(ctx, st.fence, h.ID, func(h *job.Head) {
+	return true, s.ChangeJobFenced(ctx, fence, h.ID, func(h *job.Head) {
 		if h.State == job.Running {
 			h.State = job.Paused
-			h.Changed = &job.Change{Who: "Baton", Why: "the job is from a backup of ZooKeeper", Since: st.s.conn.Now().UnixMilli()}
+			h.Changed = &job.Change{Who: "Baton", Why: "the job is from a backup of ZooKeeper", Since: s.conn.Now().UnixMilli()}
 		}
 	})
 }
@@ -50,6 +57,11 @@ func (c *commit) saveRestore(ctx context.Context, w planner.SaveRestore) (planne
 	switch {
 	case err != nil && !errors.Is(err, ErrInvalid):
 		return planner.Result{}, err
+	case r == nil && err == nil && w.Creates && !w.Ended:
+		if _, err := c.s.pauseOldJob(ctx, c.st.fence, true); err != nil {
+			return planner.Result{}, err
+		}
+		r = &Restored{When: time.Now().UTC()}
 	case r == nil || w.Ended: // saveOwn refuses an unreadable znode
 		return c.saveOwn(ctx, pathRestored, nil)
 	}

@@ -35,8 +35,9 @@ type State struct {
 	// Damaged are the in-sync replicas that Baton has taken out of ISR, because they have lost records.
 	Damaged []int32 `json:"-"`
 	// Committed is the high watermark that Baton has stored in a state without a leader, and CommittedIn its leader epoch.
-	Committed   int64 `json:"-"`
-	CommittedIn int32 `json:"-"`
+	Committed        int64 `json:"-"`
+	CommittedIn      int32 `json:"-"`
+	HasHighWatermark bool  `json:"-"`
 
 	// ByLeader: the partition's leader has written the state.
 	ByLeader bool `json:"-"`
@@ -286,8 +287,8 @@ func (h *History) topic(x *zkserver.Txn, c *zkserver.Change, parts []string, rem
 		var own struct {
 			Baton struct {
 				ISR, Damaged []int32
-				Committed    int64 `json:"high_watermark"`
-				CommittedIn  int32 `json:"high_watermark_epoch"`
+				Committed    *int64 `json:"high_watermark"`
+				CommittedIn  int32  `json:"high_watermark_epoch"`
 			}
 		}
 		var s State
@@ -298,7 +299,9 @@ func (h *History) topic(x *zkserver.Txn, c *zkserver.Change, parts []string, rem
 		if s.Leader == NoLeader && len(s.ISR) == 0 {
 			s.ISR, s.LostRecords = own.Baton.ISR, true
 		}
-		s.Damaged, s.Committed, s.CommittedIn = own.Baton.Damaged, own.Baton.Committed, own.Baton.CommittedIn
+		if s.Damaged = own.Baton.Damaged; own.Baton.Committed != nil {
+			s.Committed, s.CommittedIn, s.HasHighWatermark = *own.Baton.Committed, own.Baton.CommittedIn, true
+		}
 		s.Version, s.written, s.ByLeader = c.Version, time.Now(), h.byLeader(x)
 		s.newestEpoch = max(h.states[id].newestEpoch, s.LeaderEpoch)
 		s.restored = h.restoring || h.states[id].restored && (s.Leader == NoLeader || s.LeaderEpoch <= h.states[id].newestEpoch)

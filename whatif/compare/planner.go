@@ -120,7 +120,8 @@ func (s *situation) decide() *answer {
 		if p := world.Partition(id); p != nil && p.Known {
 			a.leader, a.isr = p.State.Leader, p.State.ISR
 		}
-		a.byLogs = !s.isNew && planner.ElectsByLogs(len(s.assignment.Replicas), s.leader, a.leader, a.why, s.standingOf(a.leader)&restarted != 0)
+		a.byLogs = !s.isNew && len(s.assignment.Replicas) > 1 && // a single replica leads whatever its log is
+			planner.ElectsByLogs(s.leader, a.leader, a.why, s.standingOf(a.leader)&restarted != 0)
 		return a
 	}
 	if err == nil && s.requested != nil && read().is(s.leader, s.isr) {

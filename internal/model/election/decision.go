@@ -70,7 +70,7 @@ const (
 
 // Risk is what an election has proved to be lost, and what else it may lose.
 type Risk struct {
-	// Lacks is how many committed records the leader lacks, at least. Its log ends at End then.
+	// Lacks is how many committed records the leader lacks, at least. They begin at the offset End.
 	Lacks, End int64
 	// Doubt: in-sync replicas have lost records, and nothing shows that the leader has them.
 	Doubt bool
@@ -134,7 +134,7 @@ func (q *question) risk(unclean bool) Risk {
 	led := q.logs.Of(q.Elected)
 	out := Risk{Lacks: q.lacks(led), Unclean: unclean, Unmeasured: led == nil, Restarted: true}
 	if out.Doubt = out.Lacks > 0 || q.lossIsProven() && !q.enoughCopiesRemain(); out.Lacks > 0 {
-		out.End = led.End
+		out.End = q.Committed.End - out.Lacks
 	}
 	if led != nil && led.InSync && !q.Restored {
 		out.Vouched = led.End
@@ -162,7 +162,7 @@ func (q *question) noteDiverged(running bool) {
 	led := q.Replica(q.Elected)
 	for i := range q.Replicas {
 		switch r := &q.Replicas[i]; {
-		case r == led || r.Outdated:
+		case r == led || r.Trust != Trusted:
 		case r.ActsAsLeader && r.GrownTo > 0, led.Status == Measured && r.hasRecordsMissingIn(led, running):
 			q.Risk.Diverged = append(q.Risk.Diverged, r.ID)
 		case r.InNewestEpoch && !r.ActsAsLeader: // it follows the running leader

@@ -18,7 +18,7 @@ func TestElectionAfterARestoreReportsDivergedLogs(t *testing.T) {
 	running := func(r Replica) Replica { r.KeptRunning = true; return r }
 	leading := func(r Replica) Replica { r.ActsAsLeader = true; return r }
 	newest := func(r Replica) Replica { r.InNewestEpoch = true; return r }
-	outdated := func(r Replica) Replica { r.Outdated = true; return r }
+	outdated := func(r Replica) Replica { r.Trust = Unproven; return r }
 	for name, c := range map[string]struct {
 		other, winner Replica
 		notRestored   bool

@@ -2,5 +2,6 @@
 // reads no clock.
 //
 // Begin with rules.go, which has the rules in their order. partition.go has what they are given, and decision.go what they return.
-// log.go compares two logs, and ranking.go ranks all online ones, also for unclean elections.
+// log.go compares two logs, and ranking.go ranks all online ones, also for unclean elections. era.go says how leader epochs mark
+// the elections that have given up records.
 package election

@@ -16,7 +16,7 @@ func TestHasAllBelow(t *testing.T) {
 		"beside an intact in-sync log": {log: ReplicaLog{Log: old}, intact: true, want: true},
 		"in the sampled epoch":         {log: ReplicaLog{Log: Log{End: 5, Last: Epochs{Min: 2, Max: 2}}}, want: true},
 		"its own high watermark":       {log: ReplicaLog{Log: old, High: 5}, want: true},
-		"an outdated high watermark":   {log: ReplicaLog{Log: old, High: 5, Outdated: true}},
+		"an outdated high watermark":   {log: ReplicaLog{Log: old, High: 5, Trust: Unproven}},
 	} {
 		var q question
 		q.intact = c.intact

@@ -40,6 +40,17 @@ func (l Log) ShowsRestore(leaderEpoch int32) bool { return !l.IsEmpty() && l.Las
 type HighWatermark struct {
 	End   int64
 	Epoch int32
+	// Newest says that the records from its offset up to End have at least its leader epoch. A log from an older disk can be longer than
+	// End, and still lack them. The zero value says nothing.
+	Newest EpochEntry
+}
+
+// KeptUpTo returns up to which offset a log can have the committed records, given its end and the leader epoch of its last record.
+func (c *HighWatermark) KeptUpTo(end int64, lastEpoch int32) int64 {
+	if lastEpoch != NoEpoch && lastEpoch < c.Newest.Epoch {
+		return min(end, c.Newest.Offset)
+	}
+	return end
 }
 
 // Higher returns the higher one of a sample and the high watermark in a state. Each may be nil.
@@ -51,14 +62,17 @@ func Higher(sampled, stored *HighWatermark) *HighWatermark {
 }
 
 // Reaches reports whether a log has all records up to a high watermark.
-func (l *Log) Reaches(c *HighWatermark) bool { return l.End >= c.End || l.Last.Min > c.Epoch }
+func (l *Log) Reaches(c *HighWatermark) bool { return l.Lacks(c) == 0 }
 
 // Lacks returns how many records up to a high watermark a log lacks, at least. That is 0 if the high watermark is nil.
 func (l *Log) Lacks(c *HighWatermark) int64 {
-	if c == nil || l.Reaches(c) {
+	switch {
+	case c == nil || l.Last.Min > c.Epoch:
 		return 0
+	case l.IsEmpty():
+		return max(0, c.End-l.End)
 	}
-	return c.End - l.End
+	return max(0, c.End-c.KeptUpTo(l.End, l.Last.Max))
 }
 
 // EpochEntry is the start offset of a leader epoch in a log, as in Kafka's leader epoch cache.

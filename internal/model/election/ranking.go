@@ -23,8 +23,7 @@ type ReplicaLog struct {
 	// SampledEnd is an offset below which a sample of a leader's high watermark vouches for the log. It is 0 if none is known.
 	SampledEnd int64
 	InSync     bool
-	// Outdated: an unclean election may have given up what this replica takes for committed.
-	Outdated bool
+	Trust      Trust
 	// Joining: a reassignment is adding the replica. Copy says more if it is one of Baton's jobs.
 	Joining bool
 	Copy    Copy
@@ -144,7 +143,7 @@ func (ls Logs) mayLead() []*ReplicaLog {
 		switch candidates = append(candidates, l); {
 		case ls.vouchesAsInSync(l):
 			all, deleted = append(all, vouched{l, l.End, true}), max(deleted, l.Start)
-		case !l.Outdated && !ls.isGivenUp(l):
+		case (l.Trust == Trusted || l.Trust == EarlierEra) && !ls.isGivenUp(l):
 			all, deleted = append(all, vouched{l, min(max(l.High, l.Start), l.End), false}), max(deleted, l.Start)
 		}
 	}
@@ -167,10 +166,14 @@ func (ls Logs) mayLead() []*ReplicaLog {
 	return narrow(candidates, func(l *ReplicaLog) bool { return l.End > max(deleted, l.Start) })
 }
 
-// isGivenUp reports whether a later leader has lacked committed records of a log. It was elected uncleanly then, and that loss is final.
+// isGivenUp reports whether another log has a record from after an election that has given up committed records of this one. That loss is
+// final. Baton marks such an election by an era. One of Kafka's controller shows only in a record that contradicts a sample.
 func (ls Logs) isGivenUp(l *ReplicaLog) bool {
 	for i := range ls.All {
-		if later := &ls.All[i]; !later.Outdated && later.Last.Min > l.Last.Max && later.divergesBefore(l, l.SampledEnd) {
+		switch later := &ls.All[i]; {
+		case later.Trust != OtherTopic && Era(later.lastEpoch()) > Era(l.Last.Max):
+			return true
+		case later.Trust == Trusted && later.Last.Min > l.Last.Max && later.divergesBefore(l, l.SampledEnd):
 			return true
 		}
 	}

@@ -16,7 +16,7 @@ func (l ReplicaLog) inSync() ReplicaLog            { l.InSync = true; return l }
 func (l ReplicaLog) from(at int64) ReplicaLog      { l.Start = at; return l }
 func (l ReplicaLog) high(end int64) ReplicaLog     { l.High = end; return l }
 func (l ReplicaLog) staleBelow(e int32) ReplicaLog { l.StaleBelow = e; return l }
-func (l ReplicaLog) outdated() ReplicaLog          { l.Outdated = true; return l }
+func (l ReplicaLog) outdated() ReplicaLog          { l.Trust = Unproven; return l }
 func (l ReplicaLog) as(kind Copy) ReplicaLog       { l.Copy, l.Joining = kind, true; return l }
 func (l ReplicaLog) ending(e Epochs) ReplicaLog    { l.Last, l.History = e, nil; return l }
 

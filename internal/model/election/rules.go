@@ -259,7 +259,7 @@ func (q *question) takesShortWait(r *Replica) bool {
 // prove that: outside the ISR, it may end with records of an earlier leader that were never committed, or were given up. But
 // the ranking lets no log lead that lacks the records of an intact in-sync one.
 func (q *question) hasAllBelow(l *ReplicaLog, c *HighWatermark) bool {
-	return c != nil && l.Reaches(c) && (q.intact || l.InSync || l.Last.Min >= c.Epoch || !l.Outdated && l.High >= c.End)
+	return c != nil && l.Reaches(c) && (q.intact || l.InSync || l.Last.Min >= c.Epoch || l.Trust == Trusted && l.High >= c.End)
 }
 
 // isAbsentWithMore reports whether a replica may have more records, and is offline or counts as that.

@@ -134,23 +134,6 @@ func (r Record) PassedOver(now time.Time) (out []PassedOver) {
 	return out
 }
 
-// GivenUp is an election that has given up the committed records which its leader lacked.
-type GivenUp struct {
-	ID          partition.ID
-	Created     int64 // see Election
-	LeaderEpoch int32 // of its leader
-}
-
-// GivenUp returns the elections that were unclean, or have proved a loss. Older high watermarks no longer say which log has to lead.
-func (r Record) GivenUp() (out []GivenUp) {
-	for _, e := range r.List {
-		if e.Election != nil && !e.Election.Proposed && (e.Unclean || e.Records > 0) {
-			out = append(out, GivenUp{e.ID(), e.Election.Created, e.Election.LeaderEpoch + 1})
-		}
-	}
-	return out
-}
-
 // Confirmed returns the record without the losses that an operator was shown. It keeps those that have grown since, and counts them.
 func (r Record) Confirmed(shown Record) (_ Record, larger int) {
 	type key struct {

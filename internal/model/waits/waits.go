@@ -31,6 +31,7 @@ const (
 	StoreDeletionMS    = 60_000
 	StoredOrderMS      = 900_000
 	ListLogsMS         = 15_000
+	FirstListMS        = 2_000
 	AdoptLogsMS        = 120_000
 	StayingReplicasMS  = 60_000
 	SteadyMS           = 60_000
@@ -88,9 +89,9 @@ var All = []Group{
 		From:  "the first known log, or its registration if that is later",
 		Then:  "Baton waits for the replica as for an offline one.",
 	}, {
-		For:   "An online replica answers, if it left the ISR long ago, or if an in-sync follower has kept running.",
+		For:   "An online replica answers, if it left the ISR long ago, if an in-sync follower has kept running, or if it is the only one.",
 		Limit: duration(LaggingLogMS),
-		From:  "the first known log",
+		From:  "the first known log, or when the only replica is acknowledged",
 		Then:  "The election continues without it.",
 	}, {
 		For: "An offline or suspected replica returns that may have more records. No log shows a loss.",
@@ -100,8 +101,8 @@ var All = []Group{
 		Then: "The best log leads. Alarm.",
 	}, {
 		For: "An offline replica returns, or a log that could not be measured is known. This applies if a log in the cluster has lost " +
-			"records, the offline replica was measured with more records, the only known logs are on brokers without any record, " +
-			"or all in-sync replicas are forgotten.",
+			"records, no Baton has a sample from before the outage, the offline replica was measured with more records, the only known " +
+			"logs are on brokers without any record, or all in-sync replicas are forgotten.",
 		Limit: "`log.comparison.wait.ms`",
 		From:  "the same, or the first known log of any replica if the in-sync ones are forgotten",
 		Then:  "The best log leads. Alarm.",
@@ -110,6 +111,17 @@ var All = []Group{
 		Limit: "none, if one of these logs is empty and no other replica certainly has the records",
 		From:  "the proof",
 		Then:  "The alarm names the command that ends the wait.",
+	}, {
+		For: "A broker lists its logs: after a start from nothing before its first LeaderAndIsr, and before an empty log leads whose " +
+			"outage no Baton has seen.",
+		Limit: duration(FirstListMS) + " and a tick",
+		From:  "the request",
+		Then:  "Baton continues without that list.",
+	}, {
+		For:   "All brokers with replicas list their logs, if two or more replicas were in sync, and none of them has a log any more.",
+		Limit: "`log.comparison.wait.ms`",
+		From:  "the first known log",
+		Then:  "The partition begins empty.",
 	}}},
 	{"An election after a restore of ZooKeeper", []Wait{{
 		For:   "All brokers list their logs. If an in-sync replica has none, brokers start that the backup does not know.",
@@ -179,7 +191,7 @@ var All = []Group{
 		Then:  "It ends with the old replicas in addition, whose records Kafka's controller would delete. Alarm.",
 	}}},
 	{"A replica's return to the ISR", []Wait{{
-		For:   "The log of a replica that an election has passed over is compared with the leader's.",
+		For:   "The log of a replica is compared with the leader's, if an election has passed it over, or another controller may have.",
 		Limit: "`returned.log.measure.timeout.ms`",
 		From:  "when its broker has answered its first LeaderAndIsr, or the election",
 		Then:  "The replica follows the leader, and its loss is reported as unknown.",

@@ -143,8 +143,8 @@ func (b *broker) describeLogDirs() *job.Load {
 	for _, dir := range b.workingDirs() {
 		var bytes int64
 		for id, l := range b.logs {
-			if l.dir == dir && !b.failed[id] {
-				load.Logs[id] = job.Log{Dir: dir, Size: b.s.sizeOf(id) - l.missing, Future: l.future != "", FutureDir: l.future, FutureSize: l.moved}
+			if cmp.Or(l.dir, logDirs[0]) == dir && !b.failed[id] {
+				load.Logs[id] = job.Log{Dir: dir, Size: b.listedSize(id, l), Future: l.future != "", FutureDir: l.future, FutureSize: l.moved}
 				bytes += load.Logs[id].Size
 			}
 		}
@@ -155,4 +155,12 @@ func (b *broker) describeLogDirs() *job.Load {
 		load.Disks = append(load.Disks, disk)
 	}
 	return load
+}
+
+// listedSize is the size that a broker reports. Jobs need sizes, so in their worlds logs without records have one, too.
+func (b *broker) listedSize(id partition.ID, l *plog) int64 {
+	if b.s.jobs == nil {
+		return int64(len(l.recs))
+	}
+	return b.s.sizeOf(id) - l.missing
 }

@@ -65,5 +65,5 @@ func (b *baton) loadLosses(c *planner.Claimed) {
 	if z.sessions[b.session] {
 		z.losses = made
 	}
-	c.PassedOver, c.GivenUp = made.PassedOver(timeOf(b.s.now)), made.GivenUp()
+	c.PassedOver = made.PassedOver(timeOf(b.s.now))
 }

@@ -120,8 +120,18 @@ func (b *baton) sample() {
 			continue
 		}
 		if h := proc.parts[id]; h != nil && h.leading && h.epoch == p.State.LeaderEpoch && h.high >= h.began {
-			b.committed[id], b.sampledAt[id] = recovery.HighWatermark{End: int64(h.high), Epoch: int32(h.epoch)}, b.s.now
+			b.committed[id], b.sampledAt[id] = recovery.HighWatermark{End: int64(h.high), Epoch: int32(h.epoch),
+				Newest: newestEpoch(proc.b.logs[id].recs[:h.high])}, b.s.now
 			b.sampledIn[id] = b.s.zk.topics[id.Topic]
 		}
 	}
+}
+
+// newestEpoch returns the leader epoch of the last record, and where that begins. It is zero without records.
+func newestEpoch(recs []rec) recovery.EpochEntry {
+	if len(recs) == 0 {
+		return recovery.EpochEntry{}
+	}
+	last := recs[len(recs)-1].epoch
+	return recovery.EpochEntry{Epoch: int32(last), Offset: int64(slices.IndexFunc(recs, func(r rec) bool { return r.epoch == last }))}
 }

@@ -29,6 +29,7 @@ type outage struct {
 	unmeasurable []int32          // these brokers refuse to have their logs read
 	failovers    []planner.Millis // after the brokers have started
 	newBatons    bool             // all Batons crash after the brokers, so only the states have samples
+	powerless    bool             // all Batons crash with the brokers, so nothing has samples
 	crashing     int32            // this broker keeps crashing until the late one starts, so only the bound of class B limits the waits
 	crashEvery   planner.Millis
 	short, long  planner.Millis // log.comparison.min.wait.ms and log.comparison.wait.ms
@@ -80,6 +81,7 @@ func (s *sim) chooseOutage() *outage {
 	if b := pick(&r, s.brokers).id; o.late != 0 && b != o.late && !o.shortened && o.slow == nil && r.chance(25) {
 		o.crashing, o.crashEvery, o.lateBy = b, r.between(8_000, 50_000), 400_000
 	}
+	o.powerless = !o.clean && !o.emptied && r.chance(30)
 	return o
 }
 
@@ -98,6 +100,10 @@ func (s *sim) runOutage(o *outage) {
 		}
 		b.stop(o.clean)
 		b.staysOffline = true
+	}
+	if o.powerless {
+		s.mark("outage-without-samples")
+		s.crashBatons()
 	}
 	s.runUntil(s.now + s.p.session + 1_000)
 	if o.newBatons {
@@ -294,14 +300,15 @@ func (s *sim) waitOf(id partition.ID, st partition.State) (earliest, latest plan
 	wasEmpty := o.emptied && st.Committed != nil && st.Committed.End == 0
 	truth := judge.Outage{Offline: absent || blind && measured, Starting: starting, Blank: len(s.acked[id]) == 0 && s.hasBlankBroker(id),
 		ClusterHasLoss: s.lossSeen(), LossIsVisible: o.cut && !wasEmpty, Unclean: s.waitsForNobody(id)}
-	truth.MayHaveMore = truth.Offline
+	truth.MayHaveMoved = o.emptied && len(st.ISR) > 1 && !st.ISR.Has(o.late)
+	truth.MayHaveMore, truth.Unsampled = truth.Offline, measured && st.Committed == nil
 	if longest, row := o.limits().Longest(truth); row != nil {
 		latest = max(latest, first+millisOf(longest))
 	}
 	if starting && o.late != 0 && s.broker(o.late).proc != nil {
 		latest = max(latest, o.startedAt+o.lateBy+waits.UnmeasuredLogMS)
 	}
-	switch {
+	switch truth.Unsampled = truth.Unsampled && o.powerless; { // otherwise a Baton may have a sample that the state lacks
 	case o.clean || truth.Unclean || len(s.zk.replicas(id)) < 2: // a sample may show that an offline replica has nothing more
 	case absent:
 		earliest = first + millisOf(o.limits().Shortest(truth))

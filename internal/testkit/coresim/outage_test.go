@@ -23,6 +23,7 @@ func TestOutages(t *testing.T) {
 		"other Batons take over during the wait": {outage{late: 2, lateBy: 200_000, failovers: failover}, "alarm-stopped-waiting"},
 		"they take over after a loss":            {outage{late: 2, lateBy: 110_000, shortened: true, failovers: failover}, "outage-with-loss"},
 		"the only complete log does not return":  {outage{late: 2, lateBy: 200_000, shortened: true, failovers: failover}, "outage-with-loss"},
+		"the Batons lose power, too":             {outage{late: 2, lateBy: 110_000, shortened: true, powerless: true}, "outage-with-loss"},
 		"all brokers need minutes to start":      {outage{slow: all, slowBy: 200_000, late: 3, lateBy: 230_000, newBatons: true}, "outage"},
 		"one broker needs minutes to start":      {outage{slow: []int32{1}, slowBy: 100_000, newBatons: true}, "outage"},
 		"another broker keeps crashing": {outage{late: 1, lateBy: 400_000, crashing: 2, crashEvery: 40_000, failovers: failover},

@@ -59,7 +59,7 @@ type sim struct {
 	bugs       Bugs
 	failures   []string
 	said       map[string]bool // the failures without their times
-	ended      bool            // by a failure
+	ended      bool            // by a failure, or because an operator would have to act
 	conditions *judge.Record
 	steps      int
 	healed     bool

@@ -43,7 +43,7 @@ func TestMovesBetweenDisks(t *testing.T) {
 
 func TestNewerEpochs(t *testing.T) {
 	t.Parallel()
-	runSituation(t, 20, 4, func(s *sim) *sim { return s.with((*sim).withRestore) }, "zookeeper-restored", "backup-leader-behind",
+	runSituation(t, 40, 4, func(s *sim) *sim { return s.with((*sim).withRestore) }, "zookeeper-restored", "backup-leader-behind",
 		"state-restored", "sessions-ended-by-restore", "late-leader-stopped")
 }
 

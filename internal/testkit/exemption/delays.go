@@ -7,7 +7,8 @@ var (
 			"intact.",
 		"If all online replicas have lost the same records, their logs cannot show it.")
 	LongWait = leaderless.row("long-wait", Price,
-		"That wait is ten minutes if any log in the cluster has lost records, or a replica returns with a shorter log. It pauses while no "+
+		"That wait is ten minutes if any log in the cluster has lost records, a replica returns with a shorter log, or no Baton has a "+
+			"sample from before the outage. It pauses while no "+
 			"in-sync replica is online, and all waits of one outage together never exceed ten minutes.",
 		"The power has failed then, and brokers need minutes to recover their logs before they register.")
 	LongerLog = leaderless.row("longer-log-seen", Price,

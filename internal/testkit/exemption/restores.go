@@ -6,10 +6,6 @@ var (
 		"After a restore of ZooKeeper that [no Baton has noticed](../how/restores.md#a-restore-that-no-baton-has-noticed), Baton carries "+
 			"out the reassignments in the backup. That can delete a log which has become a replica again since.",
 		"Nothing tells them from those that the previous controller has left unfinished.")
-	EpochGoesBack = leaderless.row("epoch-after-an-unnoticed-restore", Defect,
-		"After a restore of ZooKeeper that no Baton has noticed, a partition can continue below a leader epoch that clients have seen. A "+
-			"Java client then ignores its leader until you restart that client.",
-		"Baton skips leader epochs only if it knows of a restore, and an epoch without records is on no disk.")
 	LeftoversLead = losses.row("leftovers-lead-after-a-stale-backup", Price,
 		"If a partition has moved since the restored backup, and all its former in-sync replicas have left logs behind, one of these "+
 			"leads without the newer records. The newer log stays, and the verdict names it.",

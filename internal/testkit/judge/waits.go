@@ -22,12 +22,13 @@ const (
 
 // Outage is the truth about a partition that has no leader, although an in-sync replica is online. What Baton believes plays no part.
 type Outage struct {
-	Stayed     bool // an in-sync replica has been online since it was in sync
-	ManyOnline bool // at least two in-sync replicas are online, and at least min.insync.replicas
-	Incomplete bool // no online in-sync replica has all acknowledged records
-	Marked     bool // the state says that all in-sync replicas have lost records
-	Blank      bool // the online in-sync replicas are on brokers without any record
-	Restored   bool // the state comes from a backup, so any replica may have led since
+	Stayed       bool // an in-sync replica has been online since it was in sync
+	ManyOnline   bool // at least two in-sync replicas are online, and at least min.insync.replicas
+	Incomplete   bool // no online in-sync replica has all acknowledged records
+	Marked       bool // the state says that all in-sync replicas have lost records
+	Blank        bool // the online in-sync replicas are on brokers without any record
+	MayHaveMoved bool // several replicas were in sync, none of them has a log, and another broker has not listed its logs
+	Restored     bool // the state comes from a backup, so any replica may have led since
 
 	Offline       bool // a replica is offline
 	Silent        bool // a replica is offline, or does not answer
@@ -35,6 +36,7 @@ type Outage struct {
 	Starting      bool // such a replica has registered again, and is opening its logs
 	LongerLogSeen bool // an offline replica has the longest log, and Baton could have measured it
 
+	Unsampled      bool // no Baton has sampled the leader until the outage
 	ClusterHasLoss bool // some log in the cluster has lost records
 	LossIsVisible  bool // a sample or an empty disk shows that the online in-sync replicas have
 	Unclean        bool // the topic or an operator allows an unclean election
@@ -55,13 +57,15 @@ func (l Limits) Longest(o Outage) (time.Duration, *exemption.Row) {
 		return 0, nil
 	case o.Blank && o.Offline: // any offline replica may have more than a new disk
 		return l.Long, exemption.BlankBrokers
+	case o.MayHaveMoved:
+		return l.Long, exemption.UnknownLog
 	case o.LongerLogSeen:
 		return l.Long, exemption.LongerLog
 	case o.Starting:
 		return l.Long, exemption.LateBroker
 	case !o.MayHaveMore:
 		return 0, nil
-	case o.ClusterHasLoss:
+	case o.ClusterHasLoss, o.Unsampled:
 		return l.Long, exemption.LongWait
 	case o.ManyOnline && l.Short == 0:
 		return 0, nil
@@ -74,7 +78,7 @@ func (l Limits) Shortest(o Outage) time.Duration {
 	switch {
 	case o.Unclean || !o.MayHaveMore:
 		return 0
-	case o.LossIsVisible:
+	case o.LossIsVisible, o.Unsampled:
 		return l.Long
 	}
 	return l.Short

@@ -26,7 +26,7 @@ var commands map[string]func(*World)
 func init() {
 	commands = map[string]func(*World){
 		// claim [epoch=5] [unclean] [default=true] [no-recovery] [no-ids] [no-delete] [batons=7,8] [deleting=a] [rebalance=PERCENT
-		// every=MS] [per-second=N] [settled=MS] [measure-returned=MS] [log-wait=MS] [min-isr=N] [recovery=STRATEGY]
+		// every=MS] [per-second=N] [settled=MS] [measure-returned=MS] [log-wait=MS] [samples] [min-isr=N] [recovery=STRATEGY]
 		// [recovery-topics=(a=STRATEGY,b-*=STRATEGY)] [recovery-wait=MS] [in-flight=WRITES]: the Baton becomes active. The input is everything
 		// that it has read.
 		"claim": func(w *World) { w.Step(w.claimed()) },
@@ -121,8 +121,8 @@ func init() {
 			w.Step(planner.Committed{Results: []planner.Result{r}})
 		},
 		// measured: the oldest measurement returns. The input has a line for each log: BROKER t-0 START..END EPOCH [parted=OFFSET]
-		// [sent=EPOCH] [committed=OFFSET/EPOCH[/AGE]], or BROKER t-0 silent REASON. An epoch that is not known exactly is LOW-HIGH. parted is
-		// the offset where the log diverges from the leader's.
+		// [sent=EPOCH] [committed=OFFSET/EPOCH[/AGE] [newest=EPOCH@OFFSET] [stored]], or BROKER t-0 silent REASON. An epoch that is not known
+		// exactly is LOW-HIGH. parted is the offset where the log diverges from the leader's.
 		"measured": measured,
 		// answer BROKER … [code=N] [t-0=N]: brokers respond to the requests in flight
 		"answer": answer,
@@ -206,6 +206,7 @@ func (w *World) settings() planner.Settings {
 		AutoRebalance: w.args.has("rebalance"), RebalancePercent: int(w.num("rebalance", 0)),
 		RebalanceEvery:  planner.Millis(w.num("every", 60000)),
 		MeasureReturned: planner.Millis(w.num("measure-returned", 0)), LogComparisonWait: planner.Millis(w.num("log-wait", 600_000)),
+		NoSamples:          !w.args.has("samples"),
 		MinISR:             int32(w.num("min-isr", 1)),
 		MinComparisonWait:  planner.Millis(w.num("min-log-wait", 0)),
 		RebalancePerSecond: int(w.num("per-second", 0)), SettledAfter: planner.Millis(w.num("settled", 0)),
@@ -242,9 +243,6 @@ func (w *World) claimed() planner.Claimed {
 			c.PassedOver = append(c.PassedOver, planner.PassedOverReplica{ID: s.ID, Broker: int32(b), AgeMS: 3_600_000,
 				Election: loss.Election{Created: t.Created, LeaderEpoch: int32(s.State.LeaderEpoch) - 1}})
 		}
-	}
-	if e := w.num("given-up", -1); e >= 0 { // the leader epoch of an election that has given up records of the first partition
-		c.GivenUp = []loss.GivenUp{{ID: in.states[0].ID, Created: in.topics[0].Created, LeaderEpoch: int32(e)}}
 	}
 	if d := w.args.text("deleting", ""); d != "" {
 		c.Deleting = strings.Split(d, ",")
@@ -355,6 +353,15 @@ func measured(w *World) {
 			}
 			if v, ok := strings.CutPrefix(x, "newer="); ok { // the leader epoch of the last record is above the one in ZooKeeper
 				l.Newer = epoch.Leader(w.parseNum(v))
+				return true
+			}
+			if x == "stored" { // the high watermark is from the file of an earlier process
+				l.Stored = true
+				return true
+			}
+			if v, ok := strings.CutPrefix(x, "newest="); ok { // EPOCH@OFFSET of the high watermark, after committed=
+				e, offset, _ := strings.Cut(v, "@")
+				l.Committed.Newest = recovery.EpochEntry{Epoch: int32(w.parseNum(e)), Offset: w.parseNum(offset)}
 				return true
 			}
 			if x == "leads" { // the broker says that it leads

@@ -371,6 +371,9 @@ func showHistory(h planner.BrokerHistory) string {
 	if h.InDoubt {
 		out = append(out, "in doubt")
 	}
+	if len(h.Uncompared) > 0 {
+		out = append(out, fmt.Sprint("uncompared ", h.Uncompared))
+	}
 	for _, w := range h.Interrupted {
 		out = append(out, fmt.Sprintf("waited beside %d for %d ms from %d ms ago", w.ID, w.For, w.Began))
 	}

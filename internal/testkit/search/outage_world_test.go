@@ -117,7 +117,7 @@ func (r *outageRun) failOver(samples bool) {
 // load is what package zkstore does with the record of losses at a claim.
 func (r *outageRun) load(c *planner.Claimed) {
 	r.losses = r.losses.WithoutUnmade(func(_ partition.ID, e loss.Election) bool { return e.LeaderEpoch == int32(r.zk.state.LeaderEpoch) })
-	c.PassedOver, c.GivenUp = r.losses.PassedOver(clock(r.now)), r.losses.GivenUp()
+	c.PassedOver = r.losses.PassedOver(clock(r.now))
 }
 
 // record puts the writes of the record on their way, so a failover can come before and after each of them.

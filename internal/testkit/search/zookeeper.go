@@ -132,6 +132,7 @@ func (r *run) write(w planner.Write) {
 		r.say("demoted: %v", z.demoted)
 	case planner.SaveBrokerHistory:
 		z.history, z.historyAt = &b.BrokerHistory, r.now
+	case planner.NextProducerIDs: // the jump after a start from nothing; no producer here has an id
 	default:
 		panic(fmt.Sprintf("the search does not know the write %T", b))
 	}

@@ -44,6 +44,7 @@ func (s *Settings) ForPlanner(p Protocols) planner.Settings {
 		DistrustFor:        planner.Millis(c.LossDistrust.Milliseconds()),
 		RebalancePerSecond: c.RebalancePerSecond,
 		ReadLogStarts:      c.LeaderLogSampleInterval > 0,
+		NoSamples:          c.LeaderLogSampleInterval == 0,
 		AskSuccessors:      true,
 		SettledAfter:       planner.Millis(c.SettledAfter(s.Cluster).Milliseconds()),
 	}, s.Cluster)

@@ -108,8 +108,11 @@ func (c *Commands) measureOffline(ctx context.Context, questions []admin.Questio
 func (b *offlineLogs) markInSync() {
 	restored := slices.ContainsFunc(b.live, func(c recovery.Candidate) bool { return c.Log != nil && c.Log.ShowsRestore(b.p.LeaderEpoch) })
 	for i := range b.live {
-		inSync := slices.Contains(b.p.ISR, b.live[i].ID)
-		b.live[i].InSync, b.live[i].Outdated = inSync && !restored, !inSync && b.p.Recovering
+		c := &b.live[i]
+		inSync := slices.Contains(b.p.ISR, c.ID)
+		if c.InSync = inSync && !restored; !inSync && c.Log != nil {
+			c.Trust = election.TrustOutsideISR(*c.Log, b.p.LeaderEpoch, b.p.Recovering)
+		}
 	}
 }
 

@@ -67,10 +67,11 @@ func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.Meas
 			if id := wanted[i].Logs[j].ID; withEpochs[id] && got.Log != nil {
 				histories, places = append(histories, measure.Asked{Addr: wanted[i].Addr, ID: id, Log: *got.Log}), append(places, len(out))
 			}
-			committed, age := x.samples.LastCommitted(wanted[i].Logs[j].ID)
+			committed := x.samples.LastCommitted(wanted[i].Logs[j].ID)
 			out = append(out, planner.MeasuredLog{Broker: wanted[i].Broker, ID: wanted[i].Logs[j].ID, Log: got.Log, Silent: got.Silent,
 				WasSent: got.WasSent, Sent: epoch.Leader(got.Sent), Newer: epoch.Leader(got.Newer), High: got.High, GrownTo: got.GrownTo,
-				Leads: got.Leads, Committed: committed, CommittedAge: planner.Millis(age.Milliseconds()) + 1})
+				Leads: got.Leads, Committed: committed.HighWatermark, CommittedAge: planner.Millis(committed.Age.Milliseconds()) + 1,
+				Stored: committed.Stored})
 		}
 	}
 	for i, got := range reader.Histories(ctx, histories) {

@@ -66,8 +66,8 @@ func (t *Term) lostRecords(id partition.ID, leader int32, offset, records int64)
 
 // announceShortLog tells operators of such a loss. more is how many of its records have not been counted yet.
 func (t *Term) announceShortLog(id partition.ID, leader int32, offset, records, more int64) {
-	text := fmt.Sprintf("records are lost: the log of replica %d ended at offset %d when it became the leader, "+
-		"and at least %d later records had been acknowledged", leader, offset, records)
+	text := fmt.Sprintf("records are lost: replica %d lacked at least %d acknowledged records from offset %d on when it became the leader",
+		leader, records, offset)
 	l := sample.Loss{Partition: id, Leader: leader, Offset: offset, Records: more}
 	t.with.announceLoss(l, text)
 	t.noteLoss(l, text)

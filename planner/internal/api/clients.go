@@ -46,7 +46,11 @@ type AllocateProducerIDsReply struct {
 func (AllocateProducerIDsReply) reply() {}
 
 // NextProducerIDs allocates the next block of 1000 ids in /latest_producer_id_block.
-type NextProducerIDs struct{ Broker int32 }
+type NextProducerIDs struct {
+	Broker int32
+	// AboveClock: the block begins above a floor that grows with time, because the znode may be from a backup.
+	AboveClock bool
+}
 
 func (NextProducerIDs) write() {}
 

@@ -7,7 +7,6 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/clock"
-	"baton/internal/model/loss"
 	"baton/partition"
 )
 
@@ -156,8 +155,6 @@ type Claimed struct {
 	JobThrottles bool
 	// PassedOver are the replicas in /baton/losses whose logs have yet to be compared with their leaders'.
 	PassedOver []PassedOverReplica
-	// GivenUp are the elections in /baton/losses that have given up committed records.
-	GivenUp []loss.GivenUp
 	// Registrations is what /baton/registrations had before the claim replaced it by AfterClaim. With nil, no record is kept.
 	Registrations *Registrations
 	// Restore is the content of /baton/restored, nil if there is none.

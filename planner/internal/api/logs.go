@@ -75,6 +75,8 @@ type MeasuredLog struct {
 	// leader was asked for it, 0 if that is not known.
 	Committed    *recovery.HighWatermark
 	CommittedAge Millis
+	// Stored: Committed is from a file that an earlier process has written. It can prove a loss, but may be far below the last one.
+	Stored bool
 }
 
 // LeaderEpochs returns History, or nil if it was not read.
@@ -113,7 +115,7 @@ type ElectionLoss struct {
 	ID partition.ID
 	loss.Election
 	Unclean bool
-	// Records is how many committed records the leader lacks, at least. Its log ends at End then.
+	// Records is how many committed records the leader lacks, at least. They begin at the offset End.
 	Records, End int64
 	// Unreached is set instead if the leader may have fetched the records since it was measured. It is the high watermark that its log had
 	// not reached. The first sample after the election shows whether records below it are lost.

@@ -29,6 +29,8 @@ type RescueMemory struct {
 	Comparing bool
 	// AfterLoss: some log in the cluster has lost records, so the wait is the long one.
 	AfterLoss bool
+	// WithoutSample: no Baton has a sample from before the outage, which also makes the wait the long one.
+	WithoutSample bool
 	// MayLackRecords: nothing shows that an online replica has all records, which also makes the wait the long one.
 	MayLackRecords bool
 }

@@ -20,6 +20,8 @@ type Restore struct {
 type SaveRestore struct {
 	Restore
 	Ended bool
+	// Creates: the brokers' logs have proved the restore, so the znode does not exist yet.
+	Creates bool
 }
 
 func (SaveRestore) write() {}

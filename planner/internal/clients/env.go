@@ -6,6 +6,9 @@ import "baton/planner/internal/kernel"
 // Env is all that the areas of this package can reach.
 type Env struct {
 	*kernel.Context
+
+	// IsColdStart reports whether ZooKeeper may have returned older although no Baton has noticed that.
+	IsColdStart func() bool
 }
 
 // base is embedded in each area of this package.

@@ -21,7 +21,7 @@ func (pb *ProducerBlocks) Allocate(token uint64, c api.AllocateProducerIDs) {
 		pb.env.Reply(token, api.AllocateProducerIDsReply{Err: kerr.StaleBrokerEpoch})
 		return
 	}
-	pb.env.Write(api.NextProducerIDs{Broker: c.Broker}, func(r api.Result) {
+	pb.env.Write(api.NextProducerIDs{Broker: c.Broker, AboveClock: pb.env.IsColdStart()}, func(r api.Result) {
 		pb.env.SetUnreadable(kernel.ScopeProducerIDs, r.Bad)
 		if r.Outcome != api.Applied {
 			pb.env.Note(api.Note{Kind: api.NoteWriteFailed, Broker: c.Broker, Text: "cannot allocate producer ids: " + r.Reason})

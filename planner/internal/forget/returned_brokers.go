@@ -79,15 +79,8 @@ func (rb *ReturnedBrokers) compareLogs(record api.ForgottenBroker, atClaim bool)
 		}
 		if atClaim {
 			unknown.Add(s.Partition)
-		}
-		if p.State.ISR.Has(record.ID) {
-			continue
-		}
-		if !atClaim {
+		} else if !p.State.ISR.Has(record.ID) {
 			rb.env.PassedOver.Add(record.ID, s.Partition, loss.Election{LeaderEpoch: int32(s.LeaderEpoch)})
-		}
-		if s.Risk > api.LastRecords && len(s.Online) > 0 { // otherwise its old high watermark would prove the accepted loss once more
-			rb.env.LogComparisons.LossAccepted(s.Partition, s.LeaderEpoch+1)
 		}
 	}
 	if unknown.N > 0 {

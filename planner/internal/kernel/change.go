@@ -19,8 +19,9 @@ type Change struct {
 	Request           ChangeRequest // the request that it answers, or nil
 	StrategySource    string        // the setting by which a measured replica becomes the leader, or empty
 	// Missed: a newer version was read during the write.
-	Missed bool
-	Above  epoch.Leader // a leader epoch that records already have, although the state's is lower
+	Missed  bool
+	Skipped epoch.Leader // how many leader epochs it leaves out, to begin an era or because clients may have seen them
+	Above   epoch.Leader // a leader epoch that records already have, although the state's is lower
 	// MinVersion is the lowest version that the znode may have afterwards, 0 if the next one will do.
 	MinVersion epoch.Partition
 }
@@ -92,6 +93,7 @@ func (ctx *Context) ChangedSince(c *api.Candidate, p *cluster.Partition) string 
 
 // NextState is the state that a partition should have. If it is not settled, the decision has to wait.
 type NextState struct {
+	Skip        epoch.Leader // see Change.Skipped
 	Next        isr.LeaderAndISR
 	Why         partition.Strategy // the strategy that leads to Next; Keep if the state stays as it is
 	Lost        bool               // the ISR has lost records

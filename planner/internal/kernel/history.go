@@ -6,6 +6,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/recovery"
@@ -22,7 +23,8 @@ import (
 //   - when it finds replicas that elections should avoid (history_replicas.go);
 //   - when a broker does not delete a removed replica (reassign/removal_history.go), or a deleted topic (history_deletions.go);
 //   - when the brokers' min.insync.replicas changes (broker_settings.go);
-//   - when it starts or ends a copy, which may have to be deleted;
+//   - before it starts a copy, which may have to be deleted, and when that ends;
+//   - when a broker has returned that was offline under another controller (history_uncompared.go);
 //   - every two minutes while a record in ZooKeeper could make the next Baton delete a log (history_backups.go).
 //
 // Nothing else is recorded while all replicas are in sync and complete.
@@ -68,6 +70,8 @@ type History struct {
 	oldestState api.Millis
 	// replaced: another controller was active since the history was written, and brokers may have caught up under it.
 	replaced bool
+	// uncompared has the brokers that another controller may have passed over; see history_uncompared.go.
+	uncompared isr.Set
 	// unknown says which ids in assignments were never a broker's, of those that have not been registered since the claim.
 	unknown map[int32]bool
 	// initialised are the partitions whose first state this controller has written. everRegistered are all brokers that were registered since
@@ -83,10 +87,11 @@ type History struct {
 
 	doubtedAtClaim, jobFromBackup bool // see history_backups.go
 
-	savedAt api.Millis   // when the last write was sent
-	due     []api.Millis // the times at which the history is written, sorted and without duplicates
-	saving  bool
-	urgent  bool // the next write does not wait for a tick
+	savedAt   api.Millis   // when the last write was sent
+	due       []api.Millis // the times at which the history is written, sorted and without duplicates
+	saving    bool
+	urgent    bool     // the next write does not wait for a tick
+	afterSave []func() // what waits for the next write, whether that succeeds or not
 
 	// FirstFailure returns the earliest time at which a replicated partition that is offline may have lost its leader, never if there is none.
 	FirstFailure func() api.Millis
@@ -150,6 +155,7 @@ func (bh *History) Load(h *api.BrokerHistory) {
 		bh.everRegistered[id] = true
 	}
 	bh.addOfflineHosts()
+	bh.loadUncompared(h)
 	bh.findUnknown(bh.ctx.Image.OfflineHosts())
 	if h == nil {
 		bh.oldestState = bh.ctx.Now
@@ -306,8 +312,8 @@ func (bh *History) Tick() {
 	}
 	bh.due = slices.DeleteFunc(bh.due, func(at api.Millis) bool { return at <= bh.ctx.Now })
 	bh.saving, bh.urgent, bh.savedAt = true, false, bh.ctx.Now
-	h, waiting := bh.current(), bh.deletions.waiting
-	bh.deletions.waiting = nil
+	h, waiting, afterSave := bh.current(), bh.deletions.waiting, bh.afterSave
+	bh.deletions.waiting, bh.afterSave = nil, nil
 	bh.noteStoredOrders(h.Deletions)
 	bh.ctx.Write(api.SaveBrokerHistory{BrokerHistory: h}, func(r api.Result) {
 		if h.LossFor > 0 { // also after a failure: a znode that cannot be written must not keep damaged replicas in the ISR
@@ -315,12 +321,15 @@ func (bh *History) Tick() {
 		}
 		bh.ordersWritten(h.Deletions, r)
 		bh.continueDeletions(waiting, r)
-		bh.saving = false
-		if r.Outcome != api.Applied {
-			bh.saveAt(bh.ctx.Now + RetrySaveAfter)
-			return
+		for _, then := range afterSave {
+			then()
 		}
-		if bh.writtenBy = thisTerm; bh.urgent {
+		if bh.saving = false; r.Outcome == api.Applied {
+			bh.writtenBy = thisTerm
+		} else {
+			bh.saveAt(bh.ctx.Now + RetrySaveAfter)
+		}
+		if bh.urgent && r.Outcome == api.Applied || len(bh.afterSave) > 0 {
 			bh.Tick()
 		}
 	})
@@ -330,7 +339,8 @@ func (bh *History) Tick() {
 // says that the cluster was seen earlier and that a broker went offline later, so that the next Baton waits for more replicas and never for
 // fewer. It marks the waits and the deletions as stored, so its result has to be written.
 func (bh *History) current() api.BrokerHistory {
-	h := api.BrokerHistory{ControllerEpoch: bh.ctx.Fence.Epoch, Removed: bh.removed, JobFromBackup: bh.jobFromBackup}
+	h := api.BrokerHistory{ControllerEpoch: bh.ctx.Fence.Epoch, Removed: bh.removed, JobFromBackup: bh.jobFromBackup,
+		Uncompared: bh.uncompared}
 	if bh.ctx.Now < bh.ctx.ClaimedAt+recordAfter { // brokers may still be registered that have failed before the claim
 		h.Seen = bh.ctx.Now - bh.seenAt
 	}
@@ -435,6 +445,7 @@ func (bh *History) DropBroker(id int32) {
 	delete(bh.connected, id)
 	delete(bh.unknown, id)
 	delete(bh.everRegistered, id)
+	bh.LogsCompared(id)
 	bh.forgetProgress(id)
 	delete(bh.comparisons.periods, id)
 }
@@ -456,4 +467,10 @@ const SameCause api.Millis = recovery.SameCauseMS
 func (bh *History) RecordRemovals(all []api.RemovedReplica) {
 	bh.removed = all
 	bh.saveAt(bh.ctx.Now)
+}
+
+// SaveThen has the history written at once, and then calls a function. A failure of the write does not delay that.
+func (bh *History) SaveThen(then func()) {
+	bh.afterSave = append(bh.afterSave, then)
+	bh.saveNow()
 }

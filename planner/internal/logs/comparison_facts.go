@@ -101,7 +101,7 @@ func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 		lc.describeOffline(id, p, c, &r)
 	case found != nil && found.Log != nil && !lc.awaitsHistory(id, p, c, found):
 		r.Status, r.Log, r.History = election.Measured, *found.Log, found.History
-		r.High, r.StaleBelow, r.SampledEnd, r.Outdated = found.High, found.StaleBelow, found.SampledEnd, found.Outdated
+		r.High, r.StaleBelow, r.SampledEnd, r.Trust = found.High, found.StaleBelow, found.SampledEnd, found.Trust
 		r.Damaged = p.State.DamagedReplicas().Has(b) || p.State.LostRecords && r.InSync && !lc.env.Image.Restarted(p, b)
 		r.ActsAsLeader, r.InNewestEpoch = found.leadsIn != epoch.UnknownLeader, found.Log.Last.Min == int32(c.newest)
 		r.Blank = !lc.env.BrokerHistory.ProgressOf(b).HasRecords
@@ -112,7 +112,7 @@ func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 			r.Status = election.BeingMeasured
 		}
 		// A broker that is still starting is as good as offline. After a loss, a known log is no better than one that cannot be measured.
-		r.LikeOffline = lc.isStarting(p, c, b) || c.start.measured != kernel.Never && lc.env.Now < lc.longWaitUntil(id) ||
+		r.LikeOffline = lc.isStarting(p, c, b) || c.start.measured != kernel.Never && lc.env.Now < lc.longWaitUntil(id, c) ||
 			lc.ReplacesForgotten(id, p)
 	}
 	return r

@@ -4,12 +4,10 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/model/election"
-	"baton/internal/model/loss"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
-	"baton/recovery"
 )
 
 // An in-sync replica whose broker has restarted may have lost records. If that is so for all in-sync replicas of a partition, the logs of
@@ -37,22 +35,10 @@ type LogComparisons struct {
 	awaiting awaiting
 	gaveUp   gaveUp
 	short    shortLogs
-	// accepted has the leader epoch of a partition's last election that was unclean, or has proved a loss. Records that were committed before
-	// it may be lost, so a replica may lead without them.
-	accepted map[partition.ID]epoch.Leader
-	// kept has the log of that election's leader, if this Baton has measured it.
-	kept map[partition.ID]keptLog
 	// onCopy: the machine answers a question (Resume) and talks to no broker, so it compares no logs. resumed has the slots of the
 	// partitions that wait for a comparison then, with the result of an unclean election.
 	onCopy  bool
 	resumed map[int32]api.Prospect
-}
-
-// keptLog is the log of a leader at its election, which has given up none of these records. A later leader may have done so without a
-// trace, so it counts only in the epoch validIn. That advances only with the states without a leader which this Baton writes.
-type keptLog struct {
-	recovery.Log
-	validIn epoch.Leader
 }
 
 // comparisonWork is what is known of the logs of an offline partition.
@@ -65,12 +51,10 @@ func (w comparisonWork) Empty() bool { return w.comparison == nil && w.live == n
 
 func (lc *LogComparisons) Reset(env *Env) {
 	*lc = LogComparisons{
-		base:     base{env: env},
-		work:     kernel.NewWorkTable[comparisonWork](&env.Work),
-		due:      map[api.Millis]*cluster.Slots{},
-		accepted: map[partition.ID]epoch.Leader{},
-		kept:     map[partition.ID]keptLog{},
-		brokers:  map[int32]*brokerLogs{},
+		base:    base{env: env},
+		work:    kernel.NewWorkTable[comparisonWork](&env.Work),
+		due:     map[api.Millis]*cluster.Slots{},
+		brokers: map[int32]*brokerLogs{},
 	}
 }
 
@@ -119,20 +103,16 @@ const (
 )
 
 // ComparesLogs reports whether the pending election would choose a replica that may have lost records in a restart. next and why are that
-// election. Evidence of a loss or of a restore comes first, because it demands a comparison even for a single replica, or if comparisons
-// are switched off.
-func (lc *LogComparisons) ComparesLogs(p *cluster.Partition, in partition.Input, next isr.LeaderAndISR, why partition.Strategy) bool {
+// election. Evidence of a loss or of a restore comes first, because it demands a comparison even if comparisons are switched off.
+func (lc *LogComparisons) ComparesLogs(p *cluster.Partition, next isr.LeaderAndISR, why partition.Strategy) bool {
 	if _, waits := lc.resumed[p.Slot()]; waits && p.State.Leader == isr.NoLeader || p.State.LostRecords || lc.HasDamagedOnline(p) {
 		return true
 	}
 	if c := lc.comparisonAt(p.Slot()); c != nil && c.origin == lostStates && p.State.Leader == isr.NoLeader {
-		return why == partition.OfflineElection // only a measurement finds the newest leader epoch, even that of a single replica
+		return why == partition.OfflineElection // only a measurement finds the newest leader epoch
 	}
-	replicas := max(len(in.Replicas), len(p.Assignment.Replicas)) // those that a reassignment removes may still have their logs
-	if lc.onCopy || replicas < 2 || lc.env.Settings.LogComparisonWait == 0 {
-		return false
-	}
-	return ElectsByLogs(replicas, p.State.Leader, next.Leader, why, lc.env.Image.Restarted(p, next.Leader))
+	return !lc.onCopy && lc.env.Settings.LogComparisonWait != 0 &&
+		ElectsByLogs(p.State.Leader, next.Leader, why, lc.env.Image.Restarted(p, next.Leader))
 }
 
 // HasDamagedOnline reports whether a replica is online that was in sync, and has lost a part of its records.
@@ -153,8 +133,8 @@ func (lc *LogComparisons) ReplacesForgotten(id partition.ID, p *cluster.Partitio
 
 // ElectsByLogs reports whether the replicas' logs decide an election that would otherwise replace one leader by the next: the partition was
 // offline, or the next leader has restarted since the ISR was written.
-func ElectsByLogs(replicas int, leader, next int32, why partition.Strategy, restarted bool) bool {
-	return why == partition.OfflineElection && replicas > 1 && next != isr.NoLeader && (leader == isr.NoLeader || restarted)
+func ElectsByLogs(leader, next int32, why partition.Strategy, restarted bool) bool {
+	return why == partition.OfflineElection && next != isr.NoLeader && (leader == isr.NoLeader || restarted)
 }
 
 // PauseComparison keeps the measured logs while the partition is offline, because a replica that goes offline may be the one with the most
@@ -248,8 +228,6 @@ func (lc *LogComparisons) forgetComparison(id partition.ID) {
 }
 
 func (lc *LogComparisons) ForgetPartition(id partition.ID, p *cluster.Partition) {
-	delete(lc.accepted, id)
-	delete(lc.kept, id)
 	lc.ForgetReplicas(p.Slot())
 	lc.forgetComparison(id)
 }
@@ -266,47 +244,13 @@ func (lc *LogComparisons) all(yield func(partition.ID, *comparison) bool) {
 	}
 }
 
-// NewEpoch is called when ZooKeeper has acknowledged a new leader epoch. If the election has given up records, later ones must not demand
-// them again.
+// NewEpoch is called when ZooKeeper has acknowledged a new leader epoch.
 func (lc *LogComparisons) NewEpoch(c *kernel.Change, p *cluster.Partition) {
-	if c.Strategy == partition.Unclean || c.Loss != nil && c.Loss.Records > 0 {
-		lc.accepted[c.ID] = c.To.LeaderEpoch
-		lc.keepLog(c)
-	} else if kept, ok := lc.kept[c.ID]; ok && kept.validIn == c.From.LeaderEpoch && c.To.Leader == isr.NoLeader {
-		lc.kept[c.ID] = keptLog{kept.Log, c.To.LeaderEpoch}
-	}
 	if p.State.Leader != isr.NoLeader {
 		lc.noteGaveUp(c, p)
 	}
 	if stored := lc.work.Of(c.ID).comparison; stored != nil {
 		stored.contradicted = false
-	}
-}
-
-// keepLog stores the log of an elected leader. A measurement from before its last restart may have records that it has lost since.
-func (lc *LogComparisons) keepLog(c *kernel.Change) {
-	leader := lc.env.Image.Broker(c.To.Leader)
-	for _, l := range c.Measured {
-		if leader != nil && l.ID == leader.ID && l.Epoch == leader.Epoch && l.Log != nil {
-			lc.kept[c.ID] = keptLog{*l.Log, c.To.LeaderEpoch}
-		}
-	}
-}
-
-// LossAccepted notes that an operator has accepted the loss of records from before a leader epoch, perhaps under another Baton.
-func (lc *LogComparisons) LossAccepted(id partition.ID, before epoch.Leader) {
-	if before > lc.accepted[id] {
-		delete(lc.kept, id)
-	}
-	lc.accepted[id] = max(lc.accepted[id], before)
-}
-
-// LoadGivenUp continues with what earlier Batons have accepted.
-func (lc *LogComparisons) LoadGivenUp(elections []loss.GivenUp) {
-	for _, e := range elections {
-		if lc.env.Image.Partition(e.ID) != nil && lc.env.Image.Topic(e.ID.Topic).Created == e.Created {
-			lc.LossAccepted(e.ID, epoch.Leader(e.LeaderEpoch))
-		}
 	}
 }
 
@@ -321,7 +265,6 @@ func (lc *LogComparisons) Verify(v *kernel.Violations) {
 		v.Require(c.decideAt == kernel.Never || due != nil && due.Has(c.slot), "a comparison would not be decided again when it is due")
 	}
 	v.Require(count == lc.count, "the comparisons are miscounted")
-	v.Require(kernel.InImage(lc.env.Image, lc.accepted), "log comparison has a partition that is not in the image")
 	for _, b := range lc.env.Image.Brokers() {
 		l := lc.brokers[b.ID]
 		v.Require((l != nil) == lc.env.Outbox.Registered(b.ID), "log comparison and the outbox have different brokers")

@@ -6,6 +6,9 @@
 package logs
 
 import (
+	"baton/cluster"
+	"baton/partition"
+	"baton/planner/internal/api"
 	"baton/planner/internal/brokers"
 	"baton/planner/internal/kernel"
 )
@@ -13,6 +16,9 @@ import (
 // Env is all that the areas of this package can reach.
 type Env struct {
 	*kernel.Context
+
+	// BeforeEmptyLeader returns what the election of an empty log waits for, if no Baton has seen the outage begin.
+	BeforeEmptyLeader func(id partition.ID, p *cluster.Partition, longWaitEnd api.Millis) ListWait
 
 	ForgottenBrokers *brokers.ForgottenBrokers
 	Suspicions       *brokers.Suspicions

@@ -23,7 +23,7 @@ func (lc *LogComparisons) Forecast(id partition.ID, p *cluster.Partition, in par
 	found, compared := lc.Findings(id)
 	lc.facts = lc.gather(id, p, in, stored, copies)
 	for _, r := range lc.facts.Replicas {
-		begins := r.InSync && lc.ComparesLogs(p, in, isr.LeaderAndISR{Leader: r.ID}, partition.OfflineElection)
+		begins := r.InSync && lc.ComparesLogs(p, isr.LeaderAndISR{Leader: r.ID}, partition.OfflineElection)
 		if (compared || begins) && (!r.Status.IsOnline() || r.InSync && p.State.LostRecords) {
 			out.Returns[r.ID] = lc.prospect(afterReturn(lc.facts.Partition, r))
 		}

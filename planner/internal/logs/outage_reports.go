@@ -42,13 +42,11 @@ func (lc *LogComparisons) noteShortLog(id partition.ID) {
 	}
 }
 
-// OutageOf returns the outage that an election ends, nil if an in-sync replica has kept running. Nothing shows that for the only replica of
-// a partition, so it counts as restarted when its broker has registered again. AliveMS tells applications from when on to send again, so it
-// is the age of a time at which the leader certainly worked, or -1.
+// OutageOf returns the outage that an election ends, nil if an in-sync replica has kept running. AliveMS tells applications from when on to
+// send again, so it is the age of a time at which the leader certainly worked, or -1.
 func (lc *LogComparisons) OutageOf(d *kernel.Change, p *cluster.Partition) *loss.Outage {
 	c, now, history := lc.work.Of(d.ID).comparison, lc.env.Now, &lc.env.BrokerHistory
-	restarted := d.Strategy == partition.Unclean || c != nil && c.riskOf(d.To.Leader).Restarted ||
-		p.Known && len(p.Assignment.Replicas) == 1 && lc.env.Image.Restarted(p, d.To.Leader)
+	restarted := d.Strategy == partition.Unclean || c != nil && c.riskOf(d.To.Leader).Restarted
 	if !restarted || d.To.Leader == isr.NoLeader || lc.env.Settings.LogComparisonWait == 0 {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/model/election"
 	"baton/planner/internal/api"
 )
 
@@ -20,7 +21,14 @@ func (lc *LogComparisons) keptRunning(p *cluster.Partition, c *comparison, b int
 	}
 	found := lc.lastAnswer(p, c, b)
 	return found != nil && found.knowsLeader && p.State.ISR.Has(b) &&
-		!c.hasLostRecords(found) && !p.State.LostRecords && !p.State.DamagedReplicas().Has(b)
+		!c.hasLostRecords(found) && !p.State.LostRecords && !p.State.DamagedReplicas().Has(b) && !lc.yieldsToAdoption(p, c, found)
+}
+
+// yieldsToAdoption reports whether a running replica never had a record, while another one has some, after a restore or an adoption. The
+// empty one has only begun because the records were unknown, and must not make the other one truncate them.
+func (lc *LogComparisons) yieldsToAdoption(p *cluster.Partition, c *comparison, l *comparedLog) bool {
+	return l.Log != nil && l.Log.End == 0 && lc.env.UnknownLogs.IsOutdated(p) &&
+		slices.ContainsFunc(c.logs, func(o comparedLog) bool { return o.Log != nil && !o.Log.IsEmpty() && o.Trust != election.OtherTopic })
 }
 
 // leads reports whether a replica says that it leads in the newest epoch that any replica has shown.

@@ -88,6 +88,7 @@ type pacing struct {
 	newLeadersSentAt     clock.Millis  // when it was last sent an UpdateMetadata with new leaders only, 0: never
 	retryStopAt          clock.Millis  // when replicas that the broker did not stop are sent again
 	retryAt              clock.Millis  // back-off after a rejected request
+	listsUntil           clock.Millis  // see AwaitList
 	failures             int
 	// waitingSince is since when each kind of request has waited, 0: it does not wait; see overdue.go.
 	waitingSince [turns]clock.Millis

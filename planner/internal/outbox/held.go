@@ -1,6 +1,9 @@
 package outbox
 
-import "baton/cluster"
+import (
+	"baton/cluster"
+	"baton/internal/base/clock"
+)
 
 // Hold sets whether a partition is left out of each LeaderAndIsr, and reports whether that has changed. Even a state without a leader
 // makes a broker create an empty log, which would hide that the replica has moved.
@@ -14,6 +17,13 @@ func (o *Outbox) Hold(slot int32, held bool) (changed bool) {
 		o.held.Remove(slot)
 	}
 	return true
+}
+
+// AwaitList delays all but the first UpdateMetadata of a broker until a time, because it is listing its logs. 0 ends that.
+func (o *Outbox) AwaitList(broker int32, until clock.Millis) {
+	if q := o.byBroker[broker]; q != nil {
+		q.listsUntil = until
+	}
 }
 
 // Holds reports whether a partition is left out of each LeaderAndIsr, so that no broker creates an empty log for it.

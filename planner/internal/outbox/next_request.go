@@ -148,7 +148,7 @@ func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) 
 		return o.firstUpdateMetadata(b, q), true
 	case q.liveGeneration == 0:
 		return o.updateMetadata(b, q, nil), true
-	case o.staysFree(b.ID, q):
+	case o.now < q.listsUntil, o.staysFree(b.ID, q):
 		return Request{}, false
 	}
 	if r, ok := o.nextOverdue(b, q); ok {

@@ -33,8 +33,8 @@ type reassignmentItem struct {
 	done   func(*kernel.Rejection) // gets the result, and is nil from then on
 }
 
-// Reassign starts a reassignment of a partition that has this assignment before. So it never replaces the work of another tool.
-func (rs *Reassignments) Reassign(id partition.ID, before, start *partition.Assignment, done func(*kernel.Rejection)) {
+// reassign starts a reassignment of a partition that has this assignment before. So it never replaces the work of another tool.
+func (rs *Reassignments) reassign(id partition.ID, before, start *partition.Assignment, done func(*kernel.Rejection)) {
 	rs.request(&reassignmentItem{Reassignment: api.Reassignment{ID: id, Replicas: start.TargetReplicas()}, before: before, start: start,
 		done: done})
 }
@@ -232,8 +232,10 @@ func (rs *Reassignments) refuseReassignments(name string) {
 	}
 }
 
-// AnswerCalls answers the calls that have no open items or have reached their deadline.
+// AnswerCalls answers the calls that have no open items or have reached their deadline. It also uses the end of the step to record
+// the copies that begin.
 func (rs *Reassignments) AnswerCalls() {
+	rs.recordStarts()
 	open := rs.calls[:0]
 	for _, c := range rs.calls {
 		if len(c.open) > 0 && rs.env.Now < c.deadline {

@@ -31,6 +31,9 @@ type removalHistory struct {
 	recorded []api.RemovedReplica
 	open     []deletion.Replica // the recorded ones, new ones, and those that have found no room
 	reviewAt api.Millis
+	// announced has the copies that are recorded ahead of their assignment. starts are their requests, until the record is being written.
+	announced map[deletion.Replica]bool
+	starts    []func()
 }
 
 // rememberRemoval has a removal recorded with the next tick, unless it is done by then.
@@ -47,6 +50,44 @@ func (rs *Reassignments) rememberCopy(id partition.ID, broker int32) {
 	rs.history.open = append(rs.history.open, deletion.Replica{ID: id, Broker: broker})
 }
 
+// Reassign starts a job's change, which may begin copies on some brokers. These are recorded first, with the others of the same step of
+// the machine. After a failover, the next Baton could not tell the log of an unrecorded copy from an unknown one, and would never delete it.
+func (rs *Reassignments) Reassign(id partition.ID, brokers []int32, before, start *partition.Assignment, done func(*kernel.Rejection)) {
+	h := &rs.history
+	if len(brokers) == 0 {
+		rs.reassign(id, before, start, done)
+		return
+	}
+	for _, b := range brokers {
+		h.announced[deletion.Replica{ID: id, Broker: b}] = true
+		rs.rememberCopy(id, b)
+	}
+	h.starts = append(h.starts, func() {
+		rs.reassign(id, before, start, func(err *kernel.Rejection) {
+			for _, b := range brokers {
+				delete(h.announced, deletion.Replica{ID: id, Broker: b})
+			}
+			done(err)
+		})
+	})
+}
+
+// recordStarts writes the copies of Reassign, and then requests their reassignments.
+func (rs *Reassignments) recordStarts() {
+	h := &rs.history
+	starts := h.starts
+	if len(starts) == 0 {
+		return
+	}
+	h.starts, h.reviewAt = nil, 0
+	rs.recordRemovals()
+	rs.env.BrokerHistory.SaveThen(func() {
+		for _, start := range starts {
+			start()
+		}
+	})
+}
+
 // entryOf returns the entry of a removal or a copy, if that belongs into the record. The next Baton deletes logs by these entries, so a log
 // that may be another topic's gets none, and each names its topic's czxid.
 func (rs *Reassignments) entryOf(r deletion.Replica) (entry api.RemovedReplica, ok bool) {
@@ -59,7 +100,7 @@ func (rs *Reassignments) entryOf(r deletion.Replica) (entry api.RemovedReplica, 
 			return api.RemovedReplica{ID: r.ID, Created: created, Broker: r.Broker, InFailedDir: x.log == logInFailedDir}, true
 		}
 	}
-	if p := rs.env.Image.Partition(r.ID); p != nil && slices.Contains(p.Assignment.Adding, r.Broker) {
+	if p := rs.env.Image.Partition(r.ID); p != nil && (slices.Contains(p.Assignment.Adding, r.Broker) || rs.history.announced[r]) {
 		return api.RemovedReplica{ID: r.ID, Created: rs.env.Image.Topic(r.ID.Topic).Created, Broker: r.Broker,
 			InFailedDir: slices.Contains(p.FailedDirBrokers(), r.Broker)}, true
 	}
@@ -113,7 +154,7 @@ func (rs *Reassignments) LoadRemovals(h *api.BrokerHistory) {
 		case slices.Contains(p.Assignment.Replicas, r.Broker):
 			rs.rememberCopy(r.ID, r.Broker) // entryOf drops it unless it is being added
 			continue
-		case rs.env.Settings.LeadersWriteISR && p.Known && t.Zxid > p.Seen: // the leader may still have the last assignment
+		case rs.env.Settings.LeadersWriteISR && p.Known: // the leader may still have the last assignment
 			rs.env.Scheduler.NeedEpoch(r.ID, partition.Reassign)
 		}
 		rs.DeleteUnassignedReplica(r.ID, p, r.Broker)

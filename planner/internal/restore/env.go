@@ -3,6 +3,7 @@
 // leader epochs than ZooKeeper. The packages below it ask kernel.UnknownLogs.
 //
 // Begin with restore.go and findings.go. The commands begin in log_commands.go, and running brokers are in newer_epochs.go.
+// cold_start.go finds a restore that no Baton has noticed.
 package restore
 
 import (

@@ -6,23 +6,27 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/internal/model/unknown"
 	"baton/partition"
 )
 
-// UnknownEpochs is how many leader epochs a state skips if those that brokers and clients have seen are unknown.
-const UnknownEpochs epoch.Leader = 10_000
+// UnknownEpochs is how many leader epochs a state skips if those that brokers and clients have seen are unknown. That leaves room for four
+// elections that have begun an era, and whose leaders have got no record.
+const UnknownEpochs epoch.Leader = 5 * election.EraLength
 
 // Clients ignore a leader epoch below one that they have seen, and no disk shows the epochs without records. Skipping UnknownEpochs is not
 // enough after a restore, because the same backup may be restored again. But each restore raises the controller epoch by the seconds since
 // its backup, so a leader epoch that is a multiple of that is higher each time.
 const (
-	epochsPerControllerEpoch = 100
-	// maxSkippedTo leaves half of the leader epochs for the future. A controller epoch gets there with backups that are four months old.
+	epochsPerControllerEpoch = 1000
+	// maxSkippedTo leaves half of the leader epochs for the future. A controller epoch gets there with backups that are twelve days old.
 	maxSkippedTo = math.MaxInt32 / 2
 	// lowestFloor is the floor after the smallest jump of the controller epoch. That does not jump while a broker has the role.
 	lowestFloor = 1000 * epochsPerControllerEpoch
-	maxClaims   = 500 // while /baton/restored exists
+	// nearFloor is how far from the floor a leader epoch can be that has just skipped to it.
+	nearFloor = 100 * epochsPerControllerEpoch
+	maxClaims = 500 // while /baton/restored exists
 )
 
 // Findings is what a restore and the adoptions of logs mean for the other areas, which ask it as kernel.UnknownLogs. Restore.review derives
@@ -69,7 +73,7 @@ func (fi *Findings) Above(newest epoch.Leader) epoch.Leader {
 // Further ones, as in an adoption, would take it above the floor of a restore that follows within minutes.
 func (fi *Findings) SkipEpochs(newest epoch.Leader) epoch.Leader {
 	step := int64(UnknownEpochs)
-	if toFloor := fi.epochFloor() - int64(newest); fi.restored && fi.epochFloor() >= lowestFloor && max(toFloor, -toFloor) < step {
+	if toFloor := fi.epochFloor() - int64(newest); fi.restored && fi.epochFloor() >= lowestFloor && max(toFloor, -toFloor) < nearFloor {
 		step = epochsPerControllerEpoch // the floor of the next restore gains that in a second
 	}
 	return epoch.Leader(min(int64(newest)+step, math.MaxInt32-1))

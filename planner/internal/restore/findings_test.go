@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/planner/internal/kernel"
 )
 
@@ -29,16 +30,29 @@ func TestLeaderEpochsGrowOverRestoresInARow(t *testing.T) {
 	}
 }
 
+// Elections since the backup have begun eras, and only clients have seen these, because no record was written.
+func TestRestoreSkipsUnseenEras(t *testing.T) {
+	for _, inBackup := range []int32{7, 300_004, 2_000_000} {
+		seen := inBackup
+		for range 4 {
+			seen = election.NextEra(seen+2) + 3
+		}
+		if got := restoredIn(1005).Above(epoch.Leader(inBackup)); int32(got) <= seen {
+			t.Errorf("epoch %d continues above %d, and clients have seen %d", inBackup, got, seen)
+		}
+	}
+}
+
 func TestSkipIsLongAwayFromTheFloor(t *testing.T) {
 	for name, c := range map[string]struct {
 		controllerEpoch epoch.Controller
 		restored        bool
 		newest, want    epoch.Leader
 	}{
-		"no restore":                          {1005, false, 100_501, 110_501},
-		"the controller epoch has not jumped": {5, true, 3, 10_003},
-		"an epoch far above the floor":        {1005, true, 300_000, 310_000},
-		"a floor above its limit":             {20_000_000, true, maxSkippedTo + 1, maxSkippedTo + 10_001},
+		"no restore":                          {1005, false, 1_005_001, 1_505_001},
+		"the controller epoch has not jumped": {5, true, 3, 500_003},
+		"an epoch far above the floor":        {1005, true, 1_200_000, 1_700_000},
+		"a floor above its limit":             {20_000_000, true, maxSkippedTo + 1, maxSkippedTo + 500_001},
 		"the last epochs":                     {1005, true, math.MaxInt32 - 5, math.MaxInt32 - 1},
 	} {
 		fi := restoredIn(c.controllerEpoch)

@@ -35,6 +35,7 @@ import (
 type Restore struct {
 	base
 	active  bool
+	proved  bool // this term has found the restore, so it has to create the znode
 	brokers map[int32]*listing
 	// missing has the partitions of which an in-sync replica has no log.
 	missing      map[partition.ID]bool
@@ -98,6 +99,17 @@ func (re *Restore) Load(r *api.Restore) {
 		}
 	}
 	re.BrokersChanged()
+}
+
+// Proved begins a restore that no Baton had noticed, because a broker that is no replica has the records of an empty partition.
+func (re *Restore) Proved(id partition.ID, broker int32) {
+	if re.active {
+		return
+	}
+	re.env.Note(api.Note{Kind: api.NoteAlarm, Broker: broker, Text: fmt.Sprintf("ZooKeeper seems to have returned with older data: "+
+		"the in-sync replicas of %v have no records, and broker %d, which is no replica, has some", id, broker)})
+	re.proved = true
+	re.Load(&api.Restore{})
 }
 
 // BrokersChanged expects a list of logs from each registered broker, and gives each new registration its time for that. A broker that
@@ -349,6 +361,7 @@ func (re *Restore) save() {
 		return
 	}
 	w := api.SaveRestore{Restore: api.Restore{Begun: true, Brokers: ordered.Keys(re.brokers), Orders: ordered.Keys(re.env.Findings.oldOrders)}}
+	w.Creates = re.proved && !re.saved.Begun
 	w.Ended = re.waitOver && len(w.Orders)+len(re.env.Findings.logs) == 0 && !re.awaitsFirstLeader()
 	for _, id := range w.Brokers {
 		l := re.brokers[id]

@@ -1,0 +1,235 @@
+package restore
+
+import (
+	"maps"
+	"slices"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/internal/base/ordered"
+	"baton/internal/model/election"
+	"baton/internal/model/job"
+	"baton/internal/model/waits"
+	"baton/partition"
+	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
+	"baton/planner/internal/logs"
+)
+
+// ZooKeeper can return older although no Baton remembers the cluster, as after the restore of whole machines. Then only the brokers' disks
+// know. So if no Baton has seen a partition's outage begin, and its next leader's log ends at offset 0, the brokers list their logs first.
+// Records of that partition on a broker that is no replica prove the restore, and restore.go takes over.
+//
+// A LeaderAndIsr creates the logs that a broker lacks. So after a start from nothing, each broker is asked before its first one. Its answer
+// tells a partition that has moved away from one that never had a record, and only the first kind waits for brokers that are still offline.
+
+// ColdStart looks for the proof of a restore that no Baton has noticed.
+type ColdStart struct {
+	base
+	// until is when the start from nothing is over: never before the first connection, and 0 if a broker has kept running.
+	until api.Millis
+	lists map[int32]*diskList
+	// asking has the partitions that wait for lists, and begunEmpty those that have stopped waiting. A late broker may have their records.
+	asking, begunEmpty cluster.Slots
+	proof              *proof
+}
+
+// diskList is the logs of one registration of a broker.
+type diskList struct {
+	registration     epoch.Broker
+	seq              uint64 // of the request in flight; 0: none
+	askedAt, expires api.Millis
+	isFirst, listed  bool          // it was asked before the first LeaderAndIsr; it has been answered
+	others           cluster.Slots // the partitions of which the broker has records, and is no replica
+	lacks            cluster.Slots // the partitions of which it is a replica without a log; only if isFirst
+}
+
+// proof is a broker with the records of a partition that would begin empty.
+type proof struct {
+	id     partition.ID
+	broker int32
+}
+
+func (cs *ColdStart) Reset(env *Env) {
+	*cs = ColdStart{base: base{env: env}, lists: map[int32]*diskList{}}
+}
+
+// Load is called at a claim, when the image is complete. Registrations may be from the backup, so only a connection shows that a broker
+// runs. Brokers before 3.0 take producer ids from ZooKeeper while they start, so the counter jumps at once if none is registered.
+func (cs *ColdStart) Load() {
+	if cs.env.Image.PartitionCount() == 0 || cs.env.Findings.restored || cs.env.Settings.NoSamples {
+		return
+	}
+	if cs.until = kernel.Never; cs.env.Image.BrokerCount() == 0 {
+		cs.env.Write(api.NextProducerIDs{Broker: -1, AboveClock: true}, func(r api.Result) {
+			if r.Outcome != api.Applied {
+				cs.env.WriteFailed("", "cannot advance the producer ids", r)
+			}
+		})
+	}
+}
+
+// IsStarting reports whether the cluster may be starting from nothing, so that ZooKeeper may be older than the brokers' disks.
+func (cs *ColdStart) IsStarting() bool { return cs.env.Now < cs.until }
+
+// ChannelUp is called when the present registration of a broker has accepted a connection.
+func (cs *ColdStart) ChannelUp(b *cluster.Broker) {
+	_, isNew := cs.env.RegisteredAt[b.ID]
+	if cs.until == kernel.Never && !isNew {
+		cs.until = 0
+	} else if cs.until == kernel.Never {
+		cs.until = cs.env.Now + cs.env.Settings.LogComparisonWait
+	}
+	if l := cs.listOf(b); cs.IsStarting() && !cs.env.Findings.restored && (l == nil || !l.listed && !l.isFirst) {
+		l = cs.ask(b)
+		l.isFirst, l.expires = true, cs.until
+		cs.env.Outbox.AwaitList(b.ID, cs.env.Now+waits.FirstListMS)
+	}
+}
+
+// listOf returns nil if the registration was not asked.
+func (cs *ColdStart) listOf(b *cluster.Broker) *diskList {
+	if l := cs.lists[b.ID]; l != nil && l.registration == b.Epoch {
+		return l
+	}
+	return nil
+}
+
+func (cs *ColdStart) ask(b *cluster.Broker) *diskList {
+	cs.lists[b.ID] = &diskList{registration: b.Epoch, seq: cs.env.AskForLogs(b), askedAt: cs.env.Now, expires: cs.env.Now + listWithin}
+	return cs.lists[b.ID]
+}
+
+// LogDirsRead handles an answer to DescribeLogDirs, which may be another area's.
+func (cs *ColdStart) LogDirsRead(e api.LogDirsRead) {
+	l := cs.lists[e.Broker]
+	if l == nil || l.seq != e.Seq {
+		return
+	}
+	cs.env.Outbox.AwaitList(e.Broker, 0)
+	if l.seq, l.listed = 0, e.Load != nil; l.listed {
+		cs.compare(e.Broker, l, e.Load)
+	} else {
+		l.expires = cs.env.Now + listAgainAfter
+	}
+	cs.recheckAsking()
+}
+
+// compare fills in a list. A log that is known to be another topic's counts for nothing.
+func (cs *ColdStart) compare(broker int32, l *diskList, load *job.Load) {
+	for id, log := range load.Logs {
+		if p := cs.env.Image.Partition(id); p != nil && log.Size > 0 && !p.IsVisibleOn(broker) && !cs.env.Outbox.HasOrphan(broker, id) {
+			l.others.Add(p.Slot())
+		}
+	}
+	for slot := range l.others.All() {
+		if cs.begunEmpty.Has(slot) && cs.proof == nil {
+			cs.proof = &proof{cs.env.Image.ID(slot), broker}
+		}
+	}
+	for slot := range cs.env.Image.HostedBy(broker).All() {
+		if _, has := load.Logs[cs.env.Image.ID(slot)]; !has && l.isFirst && !load.HasFailedDir {
+			l.lacks.Add(slot)
+		}
+	}
+}
+
+// BeforeEmptyLeader returns what the election of an empty log has to wait for. longWaitEnd is when the partition stops waiting in any case.
+func (cs *ColdStart) BeforeEmptyLeader(id partition.ID, p *cluster.Partition, longWaitEnd api.Millis) (w logs.ListWait) {
+	lacking := p.State.ISR.Filter(func(b int32) bool { return cs.lists[b] != nil && cs.lists[b].lacks.Has(p.Slot()) })
+	hasMoved := len(lacking) == len(p.State.ISR)
+	// Replicas with logs are empty for a known reason if they were when the partition went offline, or if an election has given up records.
+	wasEmpty := p.State.Committed != nil && p.State.Committed.End == 0 || election.Era(int32(p.State.LeaderEpoch)) > 0
+	if cs.env.Findings.restored || wasEmpty && !hasMoved {
+		return w
+	}
+	for _, b := range ordered.Keys(cs.lists) {
+		if cs.lists[b].others.Has(p.Slot()) {
+			cs.proof = &proof{id, b}
+			return logs.ListWait{Brokers: []int32{b}, Until: cs.env.Now + waits.FirstListMS}
+		}
+	}
+	if hasMoved && len(lacking) > 1 { // a single one may have a new disk
+		w = cs.awaitAll(longWaitEnd)
+	} else {
+		w = cs.awaitRegistered()
+	}
+	if len(w.Brokers) > 0 {
+		cs.asking.Add(p.Slot())
+	} else if cs.IsStarting() {
+		cs.begunEmpty.Add(p.Slot())
+	}
+	return w
+}
+
+// awaitRegistered gives each registered broker a moment to list its logs.
+func (cs *ColdStart) awaitRegistered() (w logs.ListWait) {
+	for _, b := range cs.env.Image.Brokers() {
+		l := cs.listOf(b)
+		if l == nil {
+			l = cs.ask(b)
+		}
+		if until := l.askedAt + waits.FirstListMS; l.seq != 0 && cs.env.Now < until {
+			w.Brokers, w.Until = append(w.Brokers, b.ID), max(w.Until, until)
+		}
+	}
+	return w
+}
+
+// awaitAll waits for the list of each broker that ZooKeeper knows, unless an operator has given it up.
+func (cs *ColdStart) awaitAll(until api.Millis) logs.ListWait {
+	if cs.env.Now >= until {
+		return logs.ListWait{}
+	}
+	missing := slices.DeleteFunc(slices.Clone(cs.env.Image.OfflineHosts()), func(b int32) bool {
+		return cs.env.Image.IsBaton(b) || cs.env.Image.Forgotten(b) || cs.lists[b] != nil && cs.lists[b].listed
+	})
+	for _, b := range cs.env.Image.Brokers() {
+		l := cs.listOf(b)
+		if l == nil {
+			l = cs.ask(b)
+		}
+		if !l.listed {
+			missing = append(missing, b.ID)
+		}
+	}
+	return logs.ListWait{Brokers: missing, Until: until}
+}
+
+// AnswerCalls answers no call. It uses the end of the step to begin the restore, which changes how each partition is decided.
+func (cs *ColdStart) AnswerCalls() {
+	if found := cs.proof; found != nil {
+		cs.proof, cs.begunEmpty = nil, cluster.Slots{}
+		clear(cs.lists)
+		cs.env.Restore.Proved(found.id, found.broker)
+	}
+}
+
+// Tick drops the lists that are outdated or have failed. The partitions that still wait have them asked for again.
+func (cs *ColdStart) Tick() {
+	before := len(cs.lists)
+	maps.DeleteFunc(cs.lists, func(_ int32, l *diskList) bool { return l.seq == 0 && cs.env.Now >= l.expires })
+	if len(cs.lists) < before {
+		cs.recheckAsking()
+	}
+	if !cs.IsStarting() {
+		cs.begunEmpty.Clear()
+	}
+}
+
+func (cs *ColdStart) recheckAsking() {
+	for slot := range cs.asking.All() {
+		cs.env.Scheduler.Recheck(cs.env.Image.ID(slot))
+	}
+	cs.asking.Clear()
+}
+
+// ForgetPartition removes a deleted partition, because another one gets its slot.
+func (cs *ColdStart) ForgetPartition(_ partition.ID, p *cluster.Partition) {
+	cs.asking.Remove(p.Slot())
+	cs.begunEmpty.Remove(p.Slot())
+	for _, l := range cs.lists {
+		l.others.Remove(p.Slot())
+		l.lacks.Remove(p.Slot())
+	}
+}

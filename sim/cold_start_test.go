@@ -1,0 +1,107 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"baton/internal/model/unknown"
+	"baton/partition"
+)
+
+// In these tests, all processes have ended, and no Baton remembers the cluster.
+
+// coldStart is restore without the znode that says so.
+func (s *topics) coldStart(change func(), brokers ...int32) {
+	s.restore(func() {
+		s.must(s.zk.Delete("/baton/restored", -1))
+		change()
+	}, brokers...)
+}
+
+// ledAtOnce checks that t-0 gets a leader without a wait, and that no restore is reported.
+func (s *topics) ledAtOnce() {
+	s.t.Helper()
+	if !s.within(time.Second, s.hasLeader("t")) || s.get("/baton/restored") != "" {
+		s.t.Fatalf("the state is %s, and the verdict %s", s.state("t", 0), s.causesText())
+	}
+}
+
+func TestDisksProveARestore(t *testing.T) {
+	for name, late := range map[string]time.Duration{"all brokers start together": 0, "the broker with the records is late": 3 * time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			withTopics(t, func(s *topics) {
+				s.create("u", []int32{3})
+				s.create("t", []int32{3})
+				s.produce("t", 0, "a")
+				s.coldStart(func() { s.assign("[1,2]", "") }, 1, 2)
+				time.Sleep(late)
+				advised{cluster: s.cluster}.run(3)
+				s.awaitUnknown("t-0 on broker 3")
+				s.nextBaton()
+				if s.awaitUnknown("t-0 on broker 3"); s.hasLeader("t")() {
+					s.t.Fatalf("the state is %s", s.state("t", 0))
+				}
+				s.resolve(unknown.Request{Action: unknown.Adopt})
+				s.awaitHealth()
+				s.expect("t", 0, "a")
+			})
+		})
+	}
+}
+
+// The backup does not know the broker with the records, so nothing waits for it. Its start still shows the restore.
+func TestLateBrokerProvesARestore(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.create("t", []int32{3})
+		s.produce("t", 0, "a")
+		s.coldStart(func() { s.assign("[1,2]", "") }, 1, 2)
+		s.awaitLeader(0, 3)
+		advised{cluster: s.cluster}.run(3)
+		s.await("the record of the restore", func() bool { return s.get("/baton/restored") != "" })
+		s.causesHave("t-0 on broker 3")
+	})
+}
+
+func TestOrdinaryColdStartHoldsNothing(t *testing.T) {
+	for name, change := range map[string]func(*topics){
+		"a leftover":                     func(*topics) {},
+		"a leftover and a replaced disk": func(s *topics) { s.brokers[1].Disk().Replace(0) },
+		"a leftover of an expired topic": func(s *topics) {
+			for id := int32(1); id <= 2; id++ {
+				s.brokers[id].Disk().LoseOldest(partition.ID{Topic: "t"}, 1)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTopics(t, func(s *topics) {
+				s.besideLeftover("b")
+				s.coldStart(func() { change(s) }, 1, 2, 3)
+				s.ledAtOnce()
+			})
+		})
+	}
+}
+
+// Its replicas have logs, so it has not moved to the broker that is offline.
+func TestUnusedPartitionAwaitsNoOtherBroker(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.create("u", []int32{3})
+		s.create("t", []int32{1, 2})
+		s.coldStart(func() {}, 1, 2)
+		s.ledAtOnce()
+	})
+}
+
+// Clients that have kept running may know later leader epochs and producer ids than ZooKeeper, although no disk shows that.
+func TestCountersJumpAfterAColdStart(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.create("t", []int32{1, 2})
+		s.produce("t", 0, "a")
+		s.coldStart(func() { s.assign("[1,2]", "") }, 1, 2)
+		s.awaitState(`"leader_epoch":1002`, "t")
+		if block := s.get("/latest_producer_id_block"); !strings.Contains(block, `"block_start":"946684`) {
+			s.t.Errorf("the producer ids do not follow the clock: %s", block)
+		}
+	})
+}

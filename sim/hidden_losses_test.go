@@ -1,0 +1,123 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"baton/internal/testkit/testcluster"
+	"baton/simbroker"
+)
+
+// awaitLoss waits until a Baton reports some certainly lost records of a topic, in its newest loss.
+func (c powerFailure) awaitLoss(p *process, topic string, records int64) {
+	c.t.Helper()
+	c.await("the report of the loss", func() bool {
+		all, err := p.Losses(c.t.Context())
+		for _, l := range all.Losses {
+			if err == nil && l.Topic == topic && l.Records == records {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// fillSingle writes to the topic s, whose only replica is on broker 2, and lets the Batons sample it.
+func (c powerFailure) fillSingle(records int) {
+	c.t.Helper()
+	c.awaitSingle(`"leader":2`)
+	cl := c.client()
+	defer cl.Close()
+	for range records {
+		c.must(cl.ProduceSync(c.t.Context(), &kgo.Record{Topic: "s"}).FirstErr())
+	}
+	time.Sleep(20 * time.Second)
+}
+
+func (c powerFailure) createSingle() {
+	c.put("/brokers/topics/s", `{"version":1,"partitions":{"0":[2]}}`)
+}
+
+func (c powerFailure) awaitSingle(text string) {
+	c.t.Helper()
+	c.await(text, func() bool { return strings.Contains(c.get("/brokers/topics/s/partitions/0/state"), text) })
+}
+
+// All replicas lack the same records, and no process remembers them. The file of the last Baton proves the loss.
+func TestStoredSamplesProveALoss(t *testing.T) {
+	inPowerFailure(t, nil, func(c powerFailure) {
+		dir := "journal.dir=" + t.TempDir()
+		c.must(c.second.stop())
+		c.second = c.start("node.id=2000002", dir)
+		time.Sleep(time.Minute)
+		c.powerOffWithBatons()
+		c.brokers[1].Disk().LoseTail(nil)
+		next := c.start("node.id=2000002", dir)
+		c.awaitOutage()
+		c.powerOn(1, 2, 3)
+		c.awaitLoss(next, "t", 5)
+	})
+}
+
+// The role moves before the first sample after the election, to a Baton that has started during the outage.
+func TestLossOfASingleReplicaOutlivesAFailover(t *testing.T) {
+	inPowerFailure(t, nil, func(c powerFailure) {
+		c.createSingle()
+		c.fillSingle(7)
+		c.must(c.second.stop())
+		c.powerOff(2)
+		c.awaitSingle(`"leader":-1`)
+		c.second = c.start("node.id=2000002", "controller.mode=standby")
+		time.Sleep(20 * time.Second)
+		c.powerOn(2)
+		c.awaitSingle(`"leader":2`)
+		c.killActive()
+		c.awaitLoss(c.second, "s", 7)
+	})
+}
+
+// A broker leads with an empty disk for a while. Its old disk then has a longer log, without the records of that time.
+func TestOlderDiskLosesTheNewerRecords(t *testing.T) {
+	inPowerFailure(t, nil, func(c powerFailure) {
+		restartWith := func(disk *simbroker.Disk) {
+			_, err := c.brokers[2].Stop(t.Context())
+			c.must(err)
+			c.brokers[2].Close()
+			o := c.brokerOptions(2, 6*time.Second)
+			o.Disk = disk
+			c.brokers[2] = testcluster.StartBroker(c.t, o)
+		}
+		c.createSingle()
+		c.fillSingle(10)
+		old := c.brokers[2].Disk()
+		restartWith(simbroker.NewDisk(1))
+		c.awaitLoss(c.first, "s", 10)
+		c.fillSingle(4)
+		restartWith(old)
+		c.awaitLoss(c.first, "s", 4)
+	})
+}
+
+// Another controller elects a short log, and no Baton has a sample. The intact replica shows the loss before it truncates its log.
+func TestReturningReplicaShowsTheLossOfAnotherController(t *testing.T) {
+	inPowerFailure(t, nil, func(c powerFailure) {
+		_, err := c.brokers[1].Stop(t.Context()) // so that its disk has the high watermark
+		c.must(err)
+		c.powerOn(1)
+		c.awaitISR(3)
+		c.powerOffWithBatons()
+		c.powerOn(2)
+		c.put("/controller_epoch", "20")
+		c.put("/brokers/topics/t/partitions/0/state", `{"controller_epoch":20,"leader":2,"version":1,"leader_epoch":40,"isr":[2]}`)
+		first := c.start()
+		c.awaitISR(1)
+		second := c.start("node.id=2000002")
+		time.Sleep(2 * time.Minute)
+		c.newTerm(secondBaton, func() { c.kill(first) })
+		c.powerOn(1)
+		c.awaitLoss(second, "t", 5)
+	})
+}
