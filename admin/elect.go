@@ -72,6 +72,8 @@ type MeasuredLog struct {
 	// The leader epoch of the last record is between these. -1: the log has never had a record.
 	EpochMin int32 `json:"lastEpochMin"`
 	EpochMax int32 `json:"lastEpochMax"`
+	// Follows: the replica still knows a leader, and may fetch more records from it before the election.
+	Follows bool `json:"follows,omitempty"`
 	// Minimum and maximum number of lost offsets. The maximum is absent if it is unknown, both if there is no log to compare with.
 	LossMin *int64 `json:"lossMin,omitempty"`
 	LossMax *int64 `json:"lossMax,omitempty"`

@@ -26,9 +26,10 @@ func newLogMetrics(s *Set) logMetrics {
 				"or doubtful (an operator has to decide).", "kind"),
 		returned: s.counters("baton_returned_logs_total",
 			"Former in-sync replicas that came online after an unclean election: measured, or not_measured (log not compared with the leader's).", "result"),
-		lostRecords: s.counter("baton_lost_records_total", "Acknowledged records that were lost, as far as the replicas' logs show."),
-		samples:     s.counters("baton_leader_log_samples_total", "Partitions whose leader was asked for its log end offset: answered or failed.", "result"),
-		sampleAge:   s.gauge("baton_leader_log_sample_age_seconds", "Age of the oldest known log end offset of any partition leader, in seconds (0 unless active)."),
+		lostRecords: s.counter("baton_lost_records_total",
+			"Acknowledged records that were certainly lost, as the verdict counts them. Each counts on the Baton that has recorded it."),
+		samples:   s.counters("baton_leader_log_samples_total", "Partitions whose leader was asked for its log end offset: answered or failed.", "result"),
+		sampleAge: s.gauge("baton_leader_log_sample_age_seconds", "Age of the oldest known log end offset of any partition leader, in seconds (0 unless active)."),
 	}
 }
 
@@ -46,14 +47,13 @@ func (s *Set) Recovering(waiting, measuring, doubtful int) {
 	s.own.recovering.WithLabelValues("doubtful").Set(float64(doubtful))
 }
 
-// ReturnedLog counts a former in-sync replica that came online after an unclean election, and the committed records that only it had.
-func (s *Set) ReturnedLog(measured bool, lost int64) {
+// ReturnedLog counts a former in-sync replica that came online after an unclean election.
+func (s *Set) ReturnedLog(measured bool) {
 	result := "not_measured"
 	if measured {
 		result = "measured"
 	}
 	s.own.returned.WithLabelValues(result).Inc()
-	s.own.lostRecords.Add(float64(lost))
 }
 
 // LostRecords counts acknowledged records that no replica has.

@@ -96,7 +96,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 			return p.security.Prober(describeTimeout).Broker(ctx, b, env.Config().ControllerListener())
 		}
 	}
-	p.env, p.alarms, p.losses = env, record.NewAlarms(env), record.NewLosses(env.Log)
+	p.env, p.alarms, p.losses = env, record.NewAlarms(env), record.NewLosses(env.Log, env.Metrics.LostRecords)
 	p.memory = backups.NewMemory(env, p.journal, o.ForgetCluster)
 	p.security = security.Open(env, p.alarms)
 	p.security.ReadFilesWith(o.Load)

@@ -20,7 +20,7 @@ type StoredTopic struct {
 	Partitions []StoredPartition `json:"partitions"`
 }
 
-// StoredPartition is a high watermark, with the last state that was known then. The keys are short, because a file may have 200,000 of each.
+// StoredPartition is a high watermark, with the last state that was known then. The keys are short, because a file has many.
 type StoredPartition struct {
 	Number       int32           `json:"n"`
 	End          int64           `json:"hw"`

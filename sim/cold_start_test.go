@@ -28,14 +28,25 @@ func (s *topics) ledAtOnce() {
 }
 
 func TestDisksProveARestore(t *testing.T) {
-	for name, late := range map[string]time.Duration{"all brokers start together": 0, "the broker with the records is late": 3 * time.Minute} {
+	late := func(*topics) { time.Sleep(3 * time.Minute) }
+	for name, meanwhile := range map[string]func(*topics){
+		"all brokers start together":          func(*topics) {},
+		"the broker with the records is late": late,
+		"the role moves before it starts":     func(s *topics) { time.Sleep(30 * time.Second); s.nextBaton(); late(s) },
+		"a replica restarts before it starts": func(s *topics) {
+			time.Sleep(30 * time.Second)
+			advised{cluster: s.cluster}.crash(2)
+			advised{cluster: s.cluster}.run(2)
+			late(s)
+		},
+	} {
 		t.Run(name, func(t *testing.T) {
 			withTopics(t, func(s *topics) {
 				s.create("u", []int32{3})
 				s.create("t", []int32{3})
 				s.produce("t", 0, "a")
 				s.coldStart(func() { s.assign("[1,2]", "") }, 1, 2)
-				time.Sleep(late)
+				meanwhile(s)
 				advised{cluster: s.cluster}.run(3)
 				s.awaitUnknown("t-0 on broker 3")
 				s.nextBaton()
@@ -103,5 +114,40 @@ func TestCountersJumpAfterAColdStart(t *testing.T) {
 		if block := s.get("/latest_producer_id_block"); !strings.Contains(block, `"block_start":"946684`) {
 			s.t.Errorf("the producer ids do not follow the clock: %s", block)
 		}
+	})
+}
+
+// Broker 3 stays dead. The proof for t must not keep u offline for longer than the long wait.
+func TestWaitAfterAProvedRestoreEnds(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.create("u", []int32{1, 3})
+		s.produce("u", 0, "a")
+		s.create("t", []int32{2})
+		s.produce("t", 0, "a")
+		s.coldStart(func() { s.assign("[1]", "") }, 2, 1)
+		if !s.within(11*time.Minute, func() bool { return s.get("/baton/restored") != "" && s.hasLeader("u")() }) || s.hasLeader("t")() {
+			s.t.Fatalf("t-0 is %s, and u-0 is %s", s.state("t", 0), s.state("u", 0))
+		}
+	})
+}
+
+// The cluster has kept running, and the last Baton has seen the outage begin. So a leftover beside the new disk is no restore.
+func TestNewDiskProvesNoRestoreAfterAFailover(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		c := advised{cluster: s.cluster}
+		s.create("t", []int32{3})
+		s.produce("t", 0, "a")
+		s.coldStart(func() { s.assign("[1]", "") }, 1, 2)
+		time.Sleep(11 * time.Minute)
+		c.run(3)
+		s.client.PurgeTopicsFromClient("t")
+		s.produce("t", 0, "b")
+		time.Sleep(20 * time.Second)
+		c.crash(1)
+		s.awaitState(`"leader":-1`, "t")
+		s.brokers[1].Disk().Replace(0)
+		s.nextBaton()
+		c.run(1)
+		s.ledAtOnce()
 	})
 }

@@ -121,3 +121,17 @@ func TestReturningReplicaShowsTheLossOfAnotherController(t *testing.T) {
 		c.awaitLoss(second, "t", 5)
 	})
 }
+
+// The setting alone measures no log. The first sample of the new leader gives the number, although no in-sync replica returns.
+func TestUncleanElectionByTheSettingIsCounted(t *testing.T) {
+	inPowerFailure(t, nil, func(c powerFailure) {
+		c.put("/config/topics/t", `{"version":1,"config":{"unclean.leader.election.enable":"true"}}`)
+		c.powerOff(2, 3)
+		c.awaitISR(1)
+		c.powerOff(1)
+		c.awaitOutage()
+		c.powerOn(2)
+		c.awaitLoss(c.first, "t", 5)
+		c.await("the metric", func() bool { return c.first.counter("baton_lost_records_total") == 5 })
+	})
+}

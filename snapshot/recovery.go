@@ -89,7 +89,8 @@ func (s *Static) strategy(topic string, topicUnset bool) *Setting[string] {
 }
 
 func makeRecovery(r planner.RescueMemory, at func(planner.Millis) time.Time) *Rescue {
-	out := &Rescue{Why: r.Why, Comparing: r.Comparing, AfterLoss: r.AfterLoss, WithoutSample: r.WithoutSample, MayLackRecords: r.MayLackRecords}
+	out := &Rescue{Why: r.Why, Comparing: r.Comparing, AfterLoss: r.AfterLoss, WithoutSample: r.WithoutSample,
+		MayLackRecords: r.MayLackRecords}
 	if r.Until > 0 {
 		out.Until = at(r.Until)
 	}

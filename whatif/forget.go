@@ -2,9 +2,12 @@ package whatif
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"baton/epoch"
 	"baton/internal/base/phrase"
+	"baton/internal/model/loss"
 	"baton/partition"
 	"baton/planner"
 )
@@ -16,9 +19,11 @@ type ForgetPlan struct {
 	Forgotten bool  `json:"forgotten"` // it is forgotten already
 	Replicas  int   `json:"replicas"`  // partitions that stay assigned to it
 	// AtStake are the partitions of which only this broker may have some acknowledged records.
-	AtStake       []Stake  `json:"atStake"`
-	Deletions     []string `json:"deletions"`     // topics whose deletion stops waiting for it
-	Reassignments []string `json:"reassignments"` // partitions whose reassignment cannot complete, because its target has the broker
+	AtStake []Stake `json:"atStake"`
+	// GivenUp are the partitions that have got a leader without this broker's log, which may be the last copy of some records.
+	GivenUp       []GivenUp `json:"givenUp,omitempty"`
+	Deletions     []string  `json:"deletions"`     // topics whose deletion stops waiting for it
+	Reassignments []string  `json:"reassignments"` // partitions whose reassignment cannot complete, because its target has the broker
 	// Job says what the job still has to do with the broker. Only `baton forget-broker` adds it.
 	Job     string `json:"job,omitempty"`
 	Emptied bool   `json:"emptiedByJob,omitempty"` // the job moves its replicas to other brokers
@@ -38,6 +43,27 @@ type Stake struct {
 	NewestBroker int64   `json:"newestBrokerEpoch,omitempty"`
 	Then         Outcome `json:"then,omitempty"`     // clean-election, best-replica, keeps-leader, waits or stays-offline
 	WaitsFor     []int32 `json:"waitsFor,omitempty"` // other offline brokers for which it still waits
+}
+
+// GivenUp is a partition that an election has continued without a replica's log.
+type GivenUp struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Records   int64  `json:"records"` // how many the leader lacks, at least
+}
+
+// AddLosses adds the recorded losses that wait for the broker's log.
+func (p *ForgetPlan) AddLosses(entries []loss.Entry) {
+	byPartition := map[partition.ID][]loss.Entry{}
+	for _, e := range entries {
+		if e.Election != nil && slices.Contains(e.Election.Uncompared, p.Broker) {
+			byPartition[e.ID()] = append(byPartition[e.ID()], e)
+		}
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(byPartition), partition.Compare) {
+		records, _ := loss.Certain(byPartition[id])
+		p.GivenUp = append(p.GivenUp, GivenUp{id.Topic, id.Number, records})
+	}
 }
 
 // Outcome is what becomes of a partition. JSON output has these values, so they do not change.

@@ -26,6 +26,7 @@ type brokerHistoryJSON struct {
 	MinISRMS        int64                 `json:"min_isr_ms,omitempty"`
 	// The other keys exist only while partitions wait for a comparison of their logs. Earlier releases ignore them.
 	LossMS      int64                 `json:"loss_ms,omitempty"`
+	ListsMS     int64                 `json:"lists_ms,omitempty"`
 	InDoubt     bool                  `json:"in_doubt,omitempty"`
 	Compared    []comparedBrokerJSON  `json:"compared,omitempty"`
 	Interrupted []interruptedWaitJSON `json:"interrupted,omitempty"`
@@ -99,7 +100,7 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 	}
 	out := brokerHistoryJSON{Version: 1, ControllerEpoch: int32(h.ControllerEpoch), SeenMS: int64(h.Seen), Offline: list(h.Offline),
 		Registered: list(h.Registered), Unknown: h.Unknown, LossMS: int64(h.LossFor), InDoubt: h.InDoubt, JobFromBackup: h.JobFromBackup,
-		MinISR: h.MinISR, MinISRMS: int64(h.MinISRFor), Uncompared: h.Uncompared}
+		MinISR: h.MinISR, MinISRMS: int64(h.MinISRFor), Uncompared: h.Uncompared, ListsMS: int64(h.ListsFor)}
 	for _, b := range h.Compared {
 		out.Compared = append(out.Compared, comparedBrokerJSON(b))
 	}
@@ -132,7 +133,8 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 	out := &planner.BrokerHistory{ControllerEpoch: epoch.Controller(in.ControllerEpoch), Seen: planner.Millis(in.SeenMS), Unknown: in.Unknown}
 	out.LossFor, out.InDoubt, out.JobFromBackup = planner.Millis(in.LossMS), in.InDoubt, in.JobFromBackup
 	out.MinISR, out.MinISRFor, out.Uncompared = in.MinISR, planner.Millis(in.MinISRMS), in.Uncompared
-	bad := in.SeenMS < 0 || in.LossMS < 0 || in.MinISR < 0 || in.MinISRMS < 0
+	out.ListsFor = planner.Millis(in.ListsMS)
+	bad := in.SeenMS < 0 || in.ListsMS < 0 || in.LossMS < 0 || in.MinISR < 0 || in.MinISRMS < 0
 	for _, b := range in.Compared {
 		bad = bad || b.ID < 0 || min(b.Awaited, b.Acknowledged, b.Known) < -1
 		out.Compared = append(out.Compared, planner.ComparedBroker(b))

@@ -11,7 +11,7 @@ import (
 
 func TestBrokerHistoryIsSaved(t *testing.T) {
 	first := planner.BrokerHistory{ControllerEpoch: 7, Seen: 5, Offline: []planner.BrokerSince{{ID: 3, For: 62_000}}, Registered: []planner.BrokerSince{{ID: 2}}, Unknown: []int32{9},
-		Uncompared: []int32{3}}
+		Uncompared: []int32{3}, ListsFor: 4}
 	first.LossFor = 500_000
 	first.Incomplete = []planner.IncompleteReplicas{{ID: partition.ID{Topic: "t", Number: 2}, Created: 1 << 40, Copies: []int32{4},
 		NeverInSync: []int32{4}, UpTo: 6,

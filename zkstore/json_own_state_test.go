@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 	"baton/recovery"
@@ -19,6 +20,8 @@ func TestStatesWithLostRecords(t *testing.T) {
 		head + `"isr":[],"baton":{"isr":[2,3]}}`:                           {LeaderAndISR: offline, LostRecords: true},
 		head + `"isr":[],"leader_recovery_state":1,"baton":{"isr":[2,3]}}`: {LeaderAndISR: recovering, LostRecords: true},
 		head + `"isr":[2,3],"baton":{"damaged":[1]}}`:                      {LeaderAndISR: offline, Damaged: &isr.Set{1}},
+		head + `"isr":[2,3],"baton":{"high_watermark":9,"high_watermark_epoch":4,"newest_epoch":3,"newest_offset":5}}`: {LeaderAndISR: offline,
+			Committed: &election.HighWatermark{End: 9, Epoch: 4, Newest: election.EpochEntry{Epoch: 3, Offset: 5}}},
 		head + `"isr":[2,3],"baton":{"high_watermark":0,"high_watermark_epoch":4}}`: {LeaderAndISR: offline,
 			Committed: &recovery.HighWatermark{Epoch: 4}},
 	} {

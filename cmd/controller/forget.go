@@ -288,14 +288,32 @@ var outcomeTexts = map[whatif.Outcome]string{
 	whatif.StaysOffline:  "No other replica is online, so there is still no leader.",
 }
 
+// givenUpText names the records that are lost to clients already, and that only the broker's disks may still have.
+func givenUpText(all []whatif.GivenUp) string {
+	var records int64
+	names := make([]string, len(all))
+	for i, g := range all {
+		records, names[i] = records+g.Records, partition.ID{Topic: g.Topic, Number: g.Partition}.String()
+	}
+	what := "some records"
+	if records > 0 {
+		what = "at least " + phrase.Many(int(records), "record")
+	}
+	return fmt.Sprintf("Earlier elections have continued without its logs of %s (%s). Its disks may be the last copy of %s.",
+		phrase.Many(len(all), "partition"), firstNames(names), what)
+}
+
 func forgetText(p *whatif.ForgetPlan) string {
 	lines := []string{fmt.Sprintf("Plan: forget broker %d. Elections and topic deletions stop waiting for it.", p.Broker)}
 	if p.Forgotten {
 		lines[0] = fmt.Sprintf("Plan: forget broker %d again, with what is at stake now.", p.Broker)
 	}
-	if len(p.AtStake) == 0 {
+	if len(p.GivenUp) > 0 {
+		lines = append(lines, givenUpText(p.GivenUp))
+	}
+	if len(p.AtStake)+len(p.GivenUp) == 0 {
 		lines = append(lines, "No partition has acknowledged records that only this broker may have.")
-	} else {
+	} else if len(p.AtStake) > 0 {
 		lines = append(lines, "Only this broker may have some acknowledged records of "+phrase.Many(len(p.AtStake), "partition")+":")
 	}
 	for _, r := range riskTexts {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"baton/admin"
+	"baton/internal/model/loss"
 	"baton/partition"
 	"baton/planner"
 	"baton/snapshot"
@@ -125,5 +126,15 @@ func TestForgetNamesTheLogsOfOtherBrokers(t *testing.T) {
 	text := forgetPlan{plan, append(oldID(d, 2), outageOf(d, plan.AtStake).UseOtherLogs()...)}.text()
 	if !strings.Contains(text, "set broker.id=2") || !strings.Contains(text, "/data/single-0 on broker 1004") {
 		t.Errorf("the plan is:\n%s", text)
+	}
+}
+
+func TestForgetPlanCountsWhatElectionsHaveGivenUp(t *testing.T) {
+	p := whatif.Forget(planner.ForgetPlan{Broker: 3})
+	without := func(broker int32) *loss.Election { return &loss.Election{Uncompared: []int32{broker}} }
+	p.AddLosses([]loss.Entry{{Topic: "t", Records: 40, Election: without(3)}, {Topic: "u", Records: 5, Election: without(2)}})
+	if text := forgetText(p); !strings.Contains(text, "1 partition (t-0). Its disks may be the last copy of at least 40 records.") ||
+		strings.Contains(text, "No partition has") {
+		t.Error(text)
 	}
 }

@@ -234,14 +234,15 @@ type ZooKeeperServer struct {
 
 // Loss is a loss of a partition's records.
 type Loss struct {
-	Topic     string    `json:"topic"`
-	Partition int32     `json:"partition"`
-	When      time.Time `json:"when"`
-	Records   int64     `json:"records"`           // at least so many
-	Exact     bool      `json:"exact,omitempty"`   // and no more
-	Unclean   bool      `json:"unclean,omitempty"` // by an unclean election; otherwise the log of the elected replica had lost them
-	Who       string    `json:"who,omitempty"`     // the operator or client who requested the election
-	Why       string    `json:"why,omitempty"`
+	Topic     string     `json:"topic"`
+	Partition int32      `json:"partition"`
+	When      time.Time  `json:"when"`
+	Records   int64      `json:"records"`           // at least so many
+	Range     loss.Range `json:"range,omitzero"`    // which records these are; absent if that is unknown
+	Exact     bool       `json:"exact,omitempty"`   // and no more
+	Unclean   bool       `json:"unclean,omitempty"` // by an unclean election; otherwise the log of the elected replica had lost them
+	Who       string     `json:"who,omitempty"`     // the operator or client who requested the election
+	Why       string     `json:"why,omitempty"`
 	// Election says which logs could show more about the loss. It is nil if the loss was found after the election.
 	Election *loss.Election `json:"election,omitempty"`
 }

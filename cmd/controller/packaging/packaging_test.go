@@ -78,6 +78,11 @@ func TestHome(t *testing.T) {
 	contains(t, read(t, "baton.service"), "\nProtectHome=read-only\n")
 }
 
+// TestOrder: a broker that starts before every Baton elects leaders without comparing their logs.
+func TestOrder(t *testing.T) {
+	contains(t, read(t, "baton.service"), "\nBefore=kafka.service ")
+}
+
 // TestDependencies: the rpm package names files that it needs, because the packages that have them differ between Red Hat and SUSE.
 func TestDependencies(t *testing.T) {
 	var nfpm struct {

@@ -38,6 +38,7 @@ type Entry struct {
 	Partition int32     `json:"partition"`
 	When      time.Time `json:"when"`
 	Records   int64     `json:"records"` // at least, unless Exact
+	Range     Range     `json:"range,omitzero"`
 	Exact     bool      `json:"exact,omitempty"`
 	Unclean   bool      `json:"unclean,omitempty"` // by an unclean election; otherwise no replica had the records any more
 	Who       string    `json:"who,omitempty"`
@@ -47,19 +48,6 @@ type Entry struct {
 
 // ID returns the partition.
 func (e Entry) ID() partition.ID { return partition.ID{Topic: e.Topic, Number: e.Partition} }
-
-// Certain returns how many records some entries have lost together, at least. Two elections in a row can lack the same records, so only
-// the largest loss of each partition counts.
-func Certain(entries []Entry) (records int64, exact bool) {
-	largest := map[partition.ID]int64{}
-	for _, e := range entries {
-		largest[e.ID()] = max(largest[e.ID()], e.Records)
-	}
-	for _, n := range largest {
-		records += n
-	}
-	return records, len(largest) == len(entries) && !slices.ContainsFunc(entries, func(e Entry) bool { return !e.Exact })
-}
 
 // Election is what is still open of the election that has caused a loss.
 type Election struct {

@@ -76,7 +76,7 @@ func (u Proposed) apply(ed *editor) {
 	if open.Proposed = true; u.Records > 0 {
 		open.Doubt, open.Unmeasured = true, slices.Concat(open.Unmeasured, open.Uncompared)
 	}
-	u.Records, u.Election = 0, &open
+	u.Records, u.Range, u.Election = 0, Range{}, &open
 	Elected(u).apply(ed)
 }
 
@@ -84,13 +84,15 @@ func (u Proposed) apply(ed *editor) {
 type Elected Entry
 
 func (u Elected) apply(ed *editor) {
+	ed.olderDiskLeads(Entry(u))
 	switch e, old := Entry(u), ed.same(Entry(u)); {
 	case old != nil:
 		if old.Records > e.Records && old.Election != nil && old.Election.Doubt { // later updates have made Records a lower bound
 			open := *e.Election
 			open.Doubt, e.Election = true, &open
 		}
-		old.Records, old.Exact, old.Unclean, old.Election = max(old.Records, e.Records), false, e.Unclean, e.Election
+		old.grow(e.Records, e.Range)
+		old.Exact, old.Unclean, old.Election = false, e.Unclean, e.Election
 		old.Who, old.Why = cmp.Or(e.Who, old.Who), cmp.Or(e.Why, old.Why)
 	case !e.onlyAwaitsComparison() || ed.uncompared < MaxUncompared:
 		ed.add(e)
@@ -125,6 +127,7 @@ type Compared struct {
 	// watermarks. Intact: nothing shows that it has lost records itself.
 	Measured, Intact bool
 	Lost, Beyond     int64
+	Range            Range // of Lost
 	// MayLead: it leads, or the partition needs another leader. It has not truncated its log, so it may bring back the lost records.
 	MayLead bool
 	// Known is how many lost records were known before. If an operator has confirmed these, only a larger loss is reported again.
@@ -146,7 +149,7 @@ func (u Compared) apply(ed *editor) {
 			own.update(e)
 		}
 		if u.MayLead && slices.Contains(e.Election.Unmeasured, u.Broker) {
-			e.Records = 0
+			e.Records, e.Range = 0, Range{}
 		}
 		if own.Lost > 0 && !e.Unclean {
 			ed.provedLater(u.ID, e.When)
@@ -176,7 +179,8 @@ func (u Compared) update(e *Entry) {
 	if u.Measured && beyond >= 0 {
 		open.Doubt = (open.Doubt || u.Lost > e.Records) && !u.Intact
 	}
-	e.Election, e.Records = &open, records
+	e.Election = &open
+	e.grow(u.Lost, u.Range)
 	e.Exact = len(open.Uncompared)+len(open.Unmeasured) == 0 && !open.Doubt
 }
 
@@ -205,7 +209,8 @@ func (u Found) apply(ed *editor) {
 	} else if u.Records <= old.Records && (u.Records > 0 || old.Exact) {
 		return
 	}
-	if old.Records, old.Exact = max(old.Records, u.Records), false; old.Election != nil {
+	old.grow(u.Records, u.Range)
+	if old.Exact = false; old.Election != nil {
 		open := *old.Election
 		open.Doubt, old.Election = true, &open
 	}

@@ -6,6 +6,7 @@ import (
 	"baton/internal/model/job"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/jobrules"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/planner"
 )
@@ -57,4 +58,20 @@ func (j *jobs) hasReusedOrphan() bool {
 		}
 	}
 	return false
+}
+
+// endWithProvedRestore ends a run in which Baton has taken a leftover for the proof of a restore. What follows needs an operator, so
+// package sim tests it. Baton is right if a broker that is no replica lists records of a partition whose replicas have none.
+func (s *sim) endWithProvedRestore() {
+	for id := range s.zk.states {
+		replicas := s.zk.replicas(id)
+		isEmpty := !slices.ContainsFunc(s.was(id).ISR, func(b int32) bool { return len(s.recordsOf(b, id)) > 0 })
+		hasLeftover := slices.ContainsFunc(s.brokers, func(b *broker) bool {
+			return b.logs[id] != nil && b.listedSize(id, b.logs[id]) > 0 && !slices.Contains(replicas, b.id)
+		})
+		s.ended = s.ended || isEmpty && hasLeftover
+	}
+	if s.mark("restore-proved"); !s.ended {
+		s.failf(judge.B, "Baton has recorded a restore of ZooKeeper, although no empty partition has a leftover")
+	}
 }

@@ -322,9 +322,7 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 		z.tick()
 		z.s.checkDamageClaim("the cluster", b.LossFor > 0)
 	case planner.SaveRestore:
-		// A partition is empty beside a leftover with a size. What follows needs an operator, so package sim tests it.
-		z.s.mark("restore-proved")
-		z.s.ended = true
+		z.s.endWithProvedRestore()
 	case planner.SaveRegistrations:
 		z.registrations = b.Registrations
 		z.tick()

@@ -30,6 +30,10 @@ var (
 		"After a [restore of ZooKeeper](../troubleshooting.md#zookeeper-was-restored), partitions wait for all brokers. One with an unknown "+
 			"log waits for an operator if an in-sync replica has no log, or if only the unknown one has records.",
 		"A log that ZooKeeper does not name may be the only copy.")
+	MayHaveMoved = leaderless.row("may-have-moved", Price,
+		"After a start from nothing, a partition waits up to ten minutes for all brokers if it had several in-sync replicas, and none of "+
+			"them has a log any more.",
+		"ZooKeeper may have returned older, and the partition may have moved to a broker that starts later.")
 	NoCompleteLog = leaderless.row("no-complete-in-sync-log", Price,
 		"Such a partition stays offline while no online in-sync replica has all records, until an operator accepts the loss.",
 		"An old disk may still have the records.")

@@ -58,7 +58,7 @@ func (l Limits) Longest(o Outage) (time.Duration, *exemption.Row) {
 	case o.Blank && o.Offline: // any offline replica may have more than a new disk
 		return l.Long, exemption.BlankBrokers
 	case o.MayHaveMoved:
-		return l.Long, exemption.UnknownLog
+		return l.Long, exemption.MayHaveMoved
 	case o.LongerLogSeen:
 		return l.Long, exemption.LongerLog
 	case o.Starting:

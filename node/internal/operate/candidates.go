@@ -95,7 +95,7 @@ func (c *Commands) measureOffline(ctx context.Context, questions []admin.Questio
 	}
 	for i, logs := range term.LogReader(c.Env, c.Security).Measure(ctx, wanted) {
 		for j, one := range asked[wanted[i].Broker] {
-			one.Log, one.Silent, one.High = logs[j].Log, logs[j].Silent, logs[j].High
+			one.Log, one.Silent, one.High, one.Follows = logs[j].Log, logs[j].Silent, logs[j].High, logs[j].WasSent
 		}
 	}
 	for _, b := range all {
@@ -206,7 +206,8 @@ func addr(b *snapshot.Broker, listener string) string {
 
 // measuredLog describes a candidate's log: its epochs, what is lost with it, and where it diverges from the log of the chosen replica.
 func measuredLog(live []recovery.Candidate, c recovery.Candidate, leader *recovery.Sample, chosen int32) *admin.MeasuredLog {
-	l := &admin.MeasuredLog{Start: c.Log.Start, End: c.Log.End, EpochMin: c.Log.Last.Min, EpochMax: c.Log.Last.Max, EpochsUnread: c.Unread}
+	l := &admin.MeasuredLog{Start: c.Log.Start, End: c.Log.End, EpochMin: c.Log.Last.Min, EpochMax: c.Log.Last.Max, EpochsUnread: c.Unread,
+		Follows: c.Follows}
 	if loss := recovery.EstimateLoss(c, live, leader); loss.Known {
 		l.From, l.LossMin = loss.From, &loss.Min
 		if loss.Max != recovery.Unbounded {

@@ -89,6 +89,7 @@ func shown(c admin.Choice) (live []recovery.Candidate, loss recovery.Loss) {
 		one := recovery.Candidate{ID: r.Broker, Epoch: epoch.Broker(r.Epoch), Silent: r.Silent}
 		if l := r.Log; l != nil {
 			one.Log = &recovery.Log{Start: l.Start, End: l.End, Last: recovery.Epochs{Min: l.EpochMin, Max: l.EpochMax}}
+			one.Follows = l.Follows
 		}
 		if r.Broker == c.Leader {
 			loss = r.Log.Loss()

@@ -10,6 +10,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/base/phrase"
+	"baton/internal/model/loss"
 	"baton/planner"
 	"baton/whatif"
 	"baton/zkstore"
@@ -37,7 +38,16 @@ func (c *Commands) ForgetPlan(ctx context.Context, broker int32) (*whatif.Forget
 			return nil, err
 		}
 	}
-	return whatif.Forget(plan), nil
+	out := whatif.Forget(plan)
+	limited, cancel := context.WithTimeout(ctx, zooKeeperWait)
+	defer cancel()
+	recorded, _ := c.Losses.Read(limited, c.Role.State().Session) // an unreadable record must not prevent a recovery
+	entries := make([]loss.Entry, len(recorded.Losses))
+	for i, l := range recorded.Losses {
+		entries[i] = loss.Entry(l)
+	}
+	out.AddLosses(entries)
+	return out, nil
 }
 
 // requireSeen returns an error unless this or an earlier Baton has seen the registration of a broker.

@@ -12,6 +12,7 @@ import (
 	"baton/admin"
 	"baton/explain/problems"
 	"baton/internal/base/sleep"
+	"baton/internal/model/election"
 	"baton/internal/model/loss"
 	"baton/node/internal/session"
 	"baton/partition"
@@ -33,8 +34,11 @@ const (
 // Losses keeps losses of records until an operator confirms them. They are in /baton/losses, and in memory until that is written.
 type Losses struct {
 	log    *zap.Logger
-	wake   chan struct{} // one slot: wakes Keep
-	saving chan struct{} // one slot: held during a write
+	count  func(records int64) // gets the number by which a write has raised the certainly lost records
+	wake   chan struct{}       // one slot: wakes Keep
+	saving chan struct{}       // one slot: held during a write
+	// uncounted is the growth by the write that is being tried. saving guards it.
+	uncounted int64
 
 	mu sync.Mutex
 	// unsaved are the updates that the znode may not have, oldest first. Only save removes some, from the start, after ZooKeeper has
@@ -45,26 +49,33 @@ type Losses struct {
 	latest map[partition.ID]electionLoss
 }
 
-// electionLoss is the loss by one election. With unreached, it has accepted a loss whose size only the next sample can show.
+// electionLoss is the loss by one election. With unreached, it has accepted the loss of the records below that.
 type electionLoss struct {
 	zkstore.Loss
 	unreached *recovery.HighWatermark
 }
 
 // NewLosses returns a record without losses. Keep writes it.
-func NewLosses(log *zap.Logger) *Losses {
-	return &Losses{log: log, wake: make(chan struct{}, 1), saving: make(chan struct{}, 1), latest: map[partition.ID]electionLoss{}}
+func NewLosses(log *zap.Logger, count func(records int64)) *Losses {
+	return &Losses{log: log, count: count, wake: make(chan struct{}, 1), saving: make(chan struct{}, 1),
+		latest: map[partition.ID]electionLoss{}}
 }
 
 func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
 
-// Elected records an election that has lost records, or may have. sampled is the last sample of the high watermark, or nil.
-func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark) {
+// Elected records an election that has lost records, or may have. sampled is the last sample of the high watermark, or nil. For an unclean
+// election, it returns the high watermark that the new leader's first sample has to be compared with, nil if none is known.
+func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark) (unreached *recovery.HighWatermark) {
 	l := d.Loss.Entry()
 	l.When = now()
+	if l.Unclean {
+		unreached = election.Higher(d.Loss.Unreached, election.Higher(sampled, d.From.Committed))
+	}
 	i := slices.IndexFunc(d.Measured, func(c recovery.Candidate) bool { return c.ID == d.To.Leader })
-	if i >= 0 && l.Unclean && d.Loss.Unreached == nil {
-		l.Records = max(l.Records, recovery.CertainLoss(d.Measured[i], d.Measured, sampled))
+	if i >= 0 && l.Unclean && d.Loss.Unreached == nil && !d.Measured[i].Follows {
+		if n := recovery.CertainLoss(d.Measured[i], d.Measured, sampled); n > l.Records {
+			l.Records, l.Range = n, loss.Range{}
+		}
 	}
 	if a := d.Asked; a != nil {
 		cut := func(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxReason)], "") }
@@ -73,9 +84,10 @@ func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark) 
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if len(ls.latest) < maxUnsaved {
-		ls.latest[d.ID] = electionLoss{l, d.Loss.Unreached}
+		ls.latest[d.ID] = electionLoss{l, unreached}
 	}
 	ls.add(loss.Elected(l))
+	return unreached
 }
 
 // Outage records an election among restarted replicas, or that a log has lost records.
@@ -138,7 +150,7 @@ func (ls *Losses) Measured(id partition.ID, offset, records int64) (more int64) 
 		l.Loss = loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}
 	}
 	if more = max(0, records-l.Records); more > 0 {
-		if l.Records = records; known {
+		if l.Records, l.Range = records, (loss.Range{End: offset + records}); known {
 			ls.latest[id] = electionLoss{Loss: l.Loss}
 		}
 		ls.add(loss.Found{Entry: l.Loss})
@@ -149,11 +161,12 @@ func (ls *Losses) Measured(id partition.ID, offset, records int64) (more int64) 
 	return more
 }
 
-// Found records that a partition has lost at least some records under another controller, after a time.
-func (ls *Losses) Found(id partition.ID, records int64, after time.Time) {
+// Found records that a partition has lost at least some records from an offset on under another controller, after a time.
+func (ls *Losses) Found(id partition.ID, offset, records int64, after time.Time) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	ls.add(loss.Found{Entry: loss.Entry{Topic: id.Topic, Partition: id.Number, When: now(), Records: records}, After: after})
+	e := loss.Entry{Topic: id.Topic, Partition: id.Number, When: now(), Records: records, Range: loss.Range{End: offset + records}}
+	ls.add(loss.Found{Entry: e, After: after})
 }
 
 // WentOffline notes that what a partition loses from now on is another loss.
@@ -195,9 +208,17 @@ func (ls *Losses) save(ctx context.Context, s session.Records) error {
 		return nil
 	}
 	var written *zkstore.Losses
-	if err := s.ChangeLosses(ctx, func(l *zkstore.Losses) { *l, written = l.With(updates...), l }); err != nil {
+	err := s.ChangeLosses(ctx, func(l *zkstore.Losses) {
+		before, _ := loss.Certain(l.List)
+		*l, written = l.With(updates...), l
+		after, _ := loss.Certain(l.List)
+		ls.uncounted = max(ls.uncounted, after-before) // after a lost reply, the next attempt finds no growth
+	})
+	if err != nil {
 		return err
 	}
+	ls.count(ls.uncounted)
+	ls.uncounted = 0
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	ls.unsaved, ls.stored = slices.Clone(ls.unsaved[len(updates):]), *written

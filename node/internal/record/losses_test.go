@@ -1,13 +1,18 @@
 package record
 
 import (
+	"context"
+	"errors"
 	"testing"
 
 	"go.uber.org/zap"
 
+	"baton/internal/model/loss"
+	"baton/node/internal/session"
 	"baton/partition"
 	"baton/planner"
 	"baton/recovery"
+	"baton/zkstore"
 )
 
 // electFollower records the unclean election of a replica whose measured log has 90 of 100 committed records.
@@ -15,7 +20,7 @@ func electFollower(id partition.ID, unreached *recovery.HighWatermark) *Losses {
 	d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true, Unreached: unreached},
 		Measured: []recovery.Candidate{{ID: 3, Log: &recovery.Log{End: 90}}}}
 	d.To.Leader, d.Loss.Doubt = 3, true
-	ls := NewLosses(zap.NewNop())
+	ls := NewLosses(zap.NewNop(), func(int64) {})
 	ls.Elected(d, &recovery.HighWatermark{End: 100})
 	return ls
 }
@@ -45,5 +50,43 @@ func TestLaterLossIsNotTakenForAnAcceptedOne(t *testing.T) {
 	id := partition.ID{Topic: "t"}
 	if more := electFollower(id, &recovery.HighWatermark{End: 100}).Measured(id, 120, 5); more != 5 {
 		t.Errorf("%d records raise an alarm, expected 5", more)
+	}
+}
+
+// The old leader has kept running, and the chosen replica may have fetched the records since the operator has seen its log.
+func TestChosenFollowerLosesNothingBeforeItsFirstSample(t *testing.T) {
+	id, sampled := partition.ID{Topic: "t"}, &recovery.HighWatermark{End: 100}
+	d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true},
+		Measured: []recovery.Candidate{{ID: 3, Log: &recovery.Log{End: 90}, Follows: true}}}
+	d.To.Leader, d.Loss.Doubt = 3, true
+	ls := NewLosses(zap.NewNop(), func(int64) {})
+	if got := ls.Elected(d, sampled); got != sampled {
+		t.Errorf("the first sample is compared with %v", got)
+	}
+	expectLoss(t, ls, 0)
+}
+
+// znode is /baton/losses.
+type znode struct {
+	session.Records
+	zkstore.Losses
+}
+
+func (z *znode) ChangeLosses(_ context.Context, change func(*zkstore.Losses)) error {
+	change(&z.Losses)
+	return nil
+}
+
+// The next Baton compares the old leader's log, and finds the same records missing, and two more.
+func TestLossCountsOnceOverAFailover(t *testing.T) {
+	id, z, total := partition.ID{Topic: "t"}, &znode{}, int64(0)
+	count := func(records int64) { total += records }
+	first, next := NewLosses(zap.NewNop(), count), NewLosses(zap.NewNop(), count)
+	d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true, Records: 10, Range: loss.Range{End: 100}}}
+	d.Loss.Created, d.Loss.Uncompared = 5, []int32{1}
+	first.Elected(d, nil)
+	next.Compared(id, 1, &planner.Returned{Measured: true, Intact: true, Lost: 12, Range: loss.Range{End: 102}})
+	if err := errors.Join(first.save(t.Context(), z), next.save(t.Context(), z)); err != nil || total != 12 {
+		t.Errorf("%d records are counted, %v", total, err)
 	}
 }

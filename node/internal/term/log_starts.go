@@ -30,10 +30,10 @@ func (t *Term) logStartOptions() logstart.Options {
 func (t *Term) lostOldest(n *planner.Note) {
 	text := strings.TrimPrefix(n.Text, n.Partition.String()+": ")
 	if n.Gap.Possible {
-		t.with.Losses.Found(n.Partition, 0, time.Now())
+		t.with.Losses.Found(n.Partition, 0, 0, time.Now())
 		t.with.Env.Log.Warn("records may be lost", zap.String("text", n.Text))
 	} else {
-		t.with.Losses.Measured(n.Partition, 0, n.Gap.Records())
+		t.with.Losses.Measured(n.Partition, n.Gap.From, n.Gap.Records())
 		t.with.announceLoss(sample.Loss{Partition: n.Partition, Records: n.Gap.Records()}, text)
 	}
 	t.logNote(n.Partition, logNoteNow(text))

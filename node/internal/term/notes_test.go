@@ -36,7 +36,7 @@ func TestNotesAreLoggedAndCounted(t *testing.T) {
 		"a clean election": {planner.Note{Kind: planner.NoteElection, Strategy: "preferred"}, "", map[string]float64{"elections_total": 1}},
 		"an unclean one":   {planner.Note{Kind: planner.NoteElection, Strategy: partition.Unclean}, "leader changed", nil},
 		"no leader":        {planner.Note{Kind: planner.NoteElection, Strategy: partition.Leaderless}, "leader changed", nil},
-		"a returned log":   {planner.Note{Kind: planner.NoteReturned, Returned: &planner.Returned{Measured: true, Lost: 4}}, "online again", map[string]float64{"lost_records_total": 4}},
+		"a returned log":   {planner.Note{Kind: planner.NoteReturned, Returned: &planner.Returned{Measured: true, Lost: 4}}, "online again", map[string]float64{"returned_logs_total": 1}},
 		"a suspicion":      {planner.Note{Kind: planner.NoteSuspected}, "the text", map[string]float64{"broker_suspicions_total": 1, "broker_silence_suspicions_total": 0}},
 		"a silence":        {planner.Note{Kind: planner.NoteSuspected, Reason: planner.ReasonSilence}, "the text", map[string]float64{"broker_silence_suspicions_total": 1}},
 		"a false alarm":    {planner.Note{Kind: planner.NoteSuspicionWithdrawn}, "the text", map[string]float64{"broker_false_alarms_total": 1}},
@@ -146,13 +146,13 @@ func TestBulkChangesPauseTheSampler(t *testing.T) {
 
 // The sampler has found that a leader's log ends before the high watermark.
 func TestLostRecordsAreReported(t *testing.T) {
-	o, p := observing(t)
+	o, _ := observing(t)
 	o.term.Term = controller.NewTerm(epoch.Fence{}, nil, o)
 	id := partition.ID{Topic: "t"}
 	o.term.lostRecords(id, 1, 10, 5)
 	losses, _ := o.Losses.Read(t.Context(), nil)
 	if len(losses.Losses) != 1 || losses.Losses[0].Records != 5 || losses.Losses[0].Exact || len(o.term.logNotes[id]) != 1 ||
-		p.Metric("baton_lost_records_total") != 5 || countAlarms(o, "t-0: records are lost") != 1 {
+		countAlarms(o, "t-0: records are lost") != 1 {
 		t.Errorf("%+v, %+v", losses, o.Alarms.List())
 	}
 }

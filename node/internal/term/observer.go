@@ -123,7 +123,7 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 	case planner.NoteAlarm, planner.NoteBad:
 		o.Alarms.Raise(record.OfNote(n))
 	case planner.NoteReturned:
-		m.ReturnedLog(n.Returned.Measured, n.Returned.Lost)
+		m.ReturnedLog(n.Returned.Measured)
 		o.Losses.Compared(n.Partition, n.Broker, n.Returned)
 		log.Warn("replica is online again", zap.String("text", n.Text))
 		o.term.logNote(n.Partition, logNoteNow(n.Returned.Text))

@@ -25,8 +25,9 @@ import (
 func observing(t *testing.T, settings ...string) (*observer, *processtest.Process) {
 	p := processtest.New(t, settings...)
 	alarms := record.NewAlarms(p.Env)
-	o := newObserver(&Options{Env: p.Env, Alarms: alarms, Losses: record.NewLosses(p.Log), Security: security.Open(p.Env, alarms),
-		Brokers: brokers.New(brokers.Options{Env: p.Env}), BrokersChanged: func() {}, ShuttingDown: func(int32) {}})
+	o := newObserver(&Options{Env: p.Env, Alarms: alarms, Losses: record.NewLosses(p.Log, p.Env.Metrics.LostRecords),
+		Security: security.Open(p.Env, alarms),
+		Brokers:  brokers.New(brokers.Options{Env: p.Env}), BrokersChanged: func() {}, ShuttingDown: func(int32) {}})
 	o.Liveness = liveness.New(liveness.Options{Env: p.Env, Alarms: alarms, Security: o.Security})
 	o.term = &Term{with: o.Options, observer: o, logNotes: map[partition.ID][]logNote{}, samples: sample.New(sample.Options{})}
 	return o, p

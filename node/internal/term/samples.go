@@ -59,16 +59,16 @@ func (t *Term) Committed(id partition.ID) *recovery.HighWatermark { return t.sam
 
 // lostRecords reports that the log of an elected leader ended before the high watermark. No other replica had the missing records.
 func (t *Term) lostRecords(id partition.ID, leader int32, offset, records int64) {
-	if more := t.with.Losses.Measured(id, offset, records); more > 0 {
-		t.announceShortLog(id, leader, offset, records, more)
+	if t.with.Losses.Measured(id, offset, records) > 0 {
+		t.announceShortLog(id, leader, offset, records)
 	}
 }
 
-// announceShortLog tells operators of such a loss. more is how many of its records have not been counted yet.
-func (t *Term) announceShortLog(id partition.ID, leader int32, offset, records, more int64) {
+// announceShortLog tells operators of such a loss.
+func (t *Term) announceShortLog(id partition.ID, leader int32, offset, records int64) {
 	text := fmt.Sprintf("records are lost: replica %d lacked at least %d acknowledged records from offset %d on when it became the leader",
 		leader, records, offset)
-	l := sample.Loss{Partition: id, Leader: leader, Offset: offset, Records: more}
+	l := sample.Loss{Partition: id, Leader: leader, Offset: offset, Records: records}
 	t.with.announceLoss(l, text)
 	t.noteLoss(l, text)
 }
@@ -77,7 +77,7 @@ func (t *Term) announceShortLog(id partition.ID, leader int32, offset, records, 
 func (o *Options) lostEarlier(l sample.Loss) string {
 	text := fmt.Sprintf("records are lost by an election: leader %d lacks at least %d acknowledged records from offset %d on",
 		l.Leader, l.Records, l.Offset)
-	o.Losses.Found(l.Partition, l.Records, l.After)
+	o.Losses.Found(l.Partition, l.Offset, l.Records, l.After)
 	o.announceLoss(l, text)
 	return text
 }
@@ -85,7 +85,6 @@ func (o *Options) lostEarlier(l sample.Loss) string {
 func (o *Options) announceLoss(l sample.Loss, text string) {
 	text = fmt.Sprintf("%v: %s", l.Partition, text)
 	o.Alarms.Raise(record.Alarm{Text: text, Cause: record.Reported, Message: "records lost", Fields: []zap.Field{zap.String("text", text)}})
-	o.Env.Metrics.LostRecords(l.Records)
 }
 
 // noteLoss keeps a loss for `explain` and `why`.
@@ -102,18 +101,19 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 	if d := note.Decision; d != nil && d.Outage != nil {
 		o.Losses.Outage(d.Outage)
 	}
+	var unreached *recovery.HighWatermark
 	if d := note.Decision; d != nil && d.Loss != nil {
-		o.Losses.Elected(d, o.term.Committed(note.Partition))
+		unreached = o.Losses.Elected(d, o.term.Committed(note.Partition))
 		if l := d.Loss; l.Records > 0 && !l.Unclean {
-			o.term.announceShortLog(d.ID, d.To.Leader, l.End, l.Records, l.Records)
+			o.term.announceShortLog(d.ID, d.To.Leader, l.End, l.Records)
 		} else if len(l.Uncompared) > 0 && !l.Unclean {
 			o.term.logNote(d.ID, logNoteNow(fmt.Sprintf("records may be lost: replica %d was elected without the log of %s", d.To.Leader,
 				phrase.IDs(l.Uncompared))))
 		}
 	}
 	o.term.samples.Moved(note.Partition, note.From, note.To)
-	if d := note.Decision; d != nil && d.Loss != nil && d.Loss.Unreached != nil {
-		o.term.samples.Expect(d.ID, *d.Loss.Unreached)
+	if unreached != nil {
+		o.term.samples.Expect(note.Partition, *unreached)
 	}
 	if note.To.Leader != isr.NoLeader {
 		o.Alarms.EndOffline(func(id partition.ID) bool { return id == note.Partition })

@@ -117,6 +117,7 @@ type ElectionLoss struct {
 	Unclean bool
 	// Records is how many committed records the leader lacks, at least. They begin at the offset End.
 	Records, End int64
+	Range        loss.Range
 	// Unreached is set instead if the leader may have fetched the records since it was measured. It is the high watermark that its log had
 	// not reached. The first sample after the election shows whether records below it are lost.
 	Unreached *recovery.HighWatermark
@@ -124,7 +125,8 @@ type ElectionLoss struct {
 
 // Entry returns the loss as it is recorded.
 func (l *ElectionLoss) Entry() loss.Entry {
-	return loss.Entry{Topic: l.ID.Topic, Partition: l.ID.Number, Records: l.Records, Unclean: l.Unclean, Election: new(l.Election)}
+	return loss.Entry{Topic: l.ID.Topic, Partition: l.ID.Number, Records: l.Records, Range: l.Range, Unclean: l.Unclean,
+		Election: new(l.Election)}
 }
 
 // PassedOverReplica is a replica that an earlier active Baton has not waited for.
@@ -135,6 +137,7 @@ type Returned struct {
 	Measured bool
 	// If Measured: the leader does not have Lost offsets below a high watermark, and Beyond others, which may never have been acknowledged.
 	Lost, Beyond int64
+	Range        loss.Range // of Lost
 	// Intact: nothing shows that its own log has lost records, so no more than these are lost.
 	Intact bool
 	// MayLead: it leads, or the partition needs another leader, so it may bring back the records that an election has lost.
@@ -147,5 +150,5 @@ type Returned struct {
 // Compared returns the result as it is recorded, except for its time.
 func (r *Returned) Compared(id partition.ID, broker int32) loss.Compared {
 	return loss.Compared{ID: id, Broker: broker, SinceEpoch: int32(r.SinceEpoch), Measured: r.Measured, Intact: r.Intact,
-		Lost: r.Lost, Beyond: r.Beyond, MayLead: r.MayLead}
+		Lost: r.Lost, Range: r.Range, Beyond: r.Beyond, MayLead: r.MayLead}
 }

@@ -40,6 +40,7 @@ type comparisonHistory struct {
 	periods     map[int32][]period       // when partitions have waited beside each broker before it failed, oldest first
 	record      waitRecord
 	lossUntil   api.Millis // until when elections take the long wait
+	listsUntil  api.Millis // until when an empty partition waits for the lists of all brokers
 	lossUnsaved bool       // ZooKeeper does not have any loss yet
 	inherited   bool       // partitions were waiting when the previous active Baton ended
 	inDoubt     bool       // a broker has failed again whose logs may have been measured, under this claim or before it
@@ -80,6 +81,9 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 	ch := &bh.comparisons
 	if h.LossFor > 0 {
 		ch.lossUntil = at + min(h.LossFor, bh.ctx.Settings.LogComparisonWait)
+	}
+	if h.ListsFor > 0 {
+		ch.listsUntil = at + min(h.ListsFor, bh.ctx.Settings.LogComparisonWait)
 	}
 	ch.inDoubt, ch.inherited = h.InDoubt, h.InDoubt || bh.LossSeen()
 	since := func(ago api.Millis) api.Millis {
@@ -141,7 +145,7 @@ func (bh *History) InDoubt() bool { return bh.comparisons.inDoubt }
 func (bh *History) addComparisons(h *api.BrokerHistory) {
 	ch := &bh.comparisons
 	h.LossFor, h.InDoubt = max(0, ch.lossUntil-bh.ctx.Now), ch.inDoubt
-	h.Interrupted = bh.recordedPeriods()
+	h.Interrupted, h.ListsFor = bh.recordedPeriods(), max(0, ch.listsUntil-bh.ctx.Now)
 	ago := func(at api.Millis) api.Millis {
 		if at == Never {
 			return -1
@@ -285,3 +289,14 @@ func (bh *History) LossSeenUntil() api.Millis { return bh.comparisons.lossUntil 
 
 // SavingLoss reports whether a loss was seen that the next active Baton would not know yet.
 func (bh *History) SavingLoss() bool { return bh.comparisons.lossUnsaved && bh.LossSeen() }
+
+// AwaitLists notes that a partition which may have moved waits for the lists of all brokers (restore/cold_start.go).
+func (bh *History) AwaitLists(until api.Millis) {
+	if bh.comparisons.listsUntil < until {
+		bh.comparisons.listsUntil = until
+		bh.saveNow()
+	}
+}
+
+// ListsAwaitedUntil returns the end of that wait, also if an earlier Baton has begun it.
+func (bh *History) ListsAwaitedUntil() api.Millis { return bh.comparisons.listsUntil }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
 	"baton/recovery"
 )
 
@@ -15,7 +16,7 @@ func TestDeferProof(t *testing.T) {
 		w := comparisonWork{live: &liveLogs{logs: comparedLogs{measured}, highWatermarks: highWatermarks{committed: committed}}}
 		out := api.ElectionLoss{Records: 10, End: 90}
 		out.Uncompared = []int32{1}
-		w.deferProof(&out, 3)
+		w.deferProof(&out, electionOf(3))
 		// Replica 1 may return without the same ten records, so its comparison must not end the report.
 		isDeferred := out.Records == 0 && out.Unreached == committed && slices.Equal(out.Unmeasured, []int32{1})
 		isCertain := out.Records == 10 && out.Unreached == nil && out.Unmeasured == nil
@@ -23,4 +24,10 @@ func TestDeferProof(t *testing.T) {
 			t.Errorf("the leader was a follower: %v; the loss is %+v", follows, out)
 		}
 	}
+}
+
+func electionOf(leader int32) *kernel.Change {
+	c := &kernel.Change{}
+	c.To.Leader = leader
+	return c
 }

@@ -50,8 +50,8 @@ func (rs *Reassignments) rememberCopy(id partition.ID, broker int32) {
 	rs.history.open = append(rs.history.open, deletion.Replica{ID: id, Broker: broker})
 }
 
-// Reassign starts a job's change, which may begin copies on some brokers. These are recorded first, with the others of the same step of
-// the machine. After a failover, the next Baton could not tell the log of an unrecorded copy from an unknown one, and would never delete it.
+// Reassign starts a job's change, which may begin copies on some brokers. These are recorded first, with the others of the same step.
+// After a failover, the next Baton could not tell the log of an unrecorded copy from an unknown one, and would never delete it.
 func (rs *Reassignments) Reassign(id partition.ID, brokers []int32, before, start *partition.Assignment, done func(*kernel.Rejection)) {
 	h := &rs.history
 	if len(brokers) == 0 {

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -28,7 +29,11 @@ type ColdStart struct {
 	base
 	// until is when the start from nothing is over: never before the first connection, and 0 if a broker has kept running.
 	until api.Millis
-	lists map[int32]*diskList
+	// inherited: a partition has waited for all lists under the last Baton. Its replicas have logs by now, so any empty one may be it.
+	inherited bool
+	lists     map[int32]*diskList
+	// lacked has the partitions of which a broker had no log at a start. It has created that log since, so no later list shows this.
+	lacked map[int32]*cluster.Slots
 	// asking has the partitions that wait for lists, and begunEmpty those that have stopped waiting. A late broker may have their records.
 	asking, begunEmpty cluster.Slots
 	proof              *proof
@@ -41,7 +46,6 @@ type diskList struct {
 	askedAt, expires api.Millis
 	isFirst, listed  bool          // it was asked before the first LeaderAndIsr; it has been answered
 	others           cluster.Slots // the partitions of which the broker has records, and is no replica
-	lacks            cluster.Slots // the partitions of which it is a replica without a log; only if isFirst
 }
 
 // proof is a broker with the records of a partition that would begin empty.
@@ -51,13 +55,17 @@ type proof struct {
 }
 
 func (cs *ColdStart) Reset(env *Env) {
-	*cs = ColdStart{base: base{env: env}, lists: map[int32]*diskList{}}
+	*cs = ColdStart{base: base{env: env}, lists: map[int32]*diskList{}, lacked: map[int32]*cluster.Slots{}}
 }
 
 // Load is called at a claim, when the image is complete. Registrations may be from the backup, so only a connection shows that a broker
 // runs. Brokers before 3.0 take producer ids from ZooKeeper while they start, so the counter jumps at once if none is registered.
 func (cs *ColdStart) Load() {
 	if cs.env.Image.PartitionCount() == 0 || cs.env.Findings.restored || cs.env.Settings.NoSamples {
+		return
+	}
+	if until := cs.env.BrokerHistory.ListsAwaitedUntil(); cs.env.Now < until {
+		cs.until, cs.inherited = until, true
 		return
 	}
 	if cs.until = kernel.Never; cs.env.Image.BrokerCount() == 0 {
@@ -80,7 +88,7 @@ func (cs *ColdStart) ChannelUp(b *cluster.Broker) {
 	} else if cs.until == kernel.Never {
 		cs.until = cs.env.Now + cs.env.Settings.LogComparisonWait
 	}
-	if l := cs.listOf(b); cs.IsStarting() && !cs.env.Findings.restored && (l == nil || !l.listed && !l.isFirst) {
+	if l := cs.listOf(b); isNew && cs.IsStarting() && !cs.env.Findings.restored && (l == nil || !l.listed && !l.isFirst) {
 		l = cs.ask(b)
 		l.isFirst, l.expires = true, cs.until
 		cs.env.Outbox.AwaitList(b.ID, cs.env.Now+waits.FirstListMS)
@@ -96,8 +104,9 @@ func (cs *ColdStart) listOf(b *cluster.Broker) *diskList {
 }
 
 func (cs *ColdStart) ask(b *cluster.Broker) *diskList {
-	cs.lists[b.ID] = &diskList{registration: b.Epoch, seq: cs.env.AskForLogs(b), askedAt: cs.env.Now, expires: cs.env.Now + listWithin}
-	return cs.lists[b.ID]
+	l := &diskList{registration: b.Epoch, seq: cs.env.AskForLogs(b), askedAt: cs.env.Now, expires: cs.env.Now + listWithin}
+	cs.lists[b.ID] = l
+	return l
 }
 
 // LogDirsRead handles an answer to DescribeLogDirs, which may be another area's.
@@ -127,20 +136,25 @@ func (cs *ColdStart) compare(broker int32, l *diskList, load *job.Load) {
 			cs.proof = &proof{cs.env.Image.ID(slot), broker}
 		}
 	}
+	if !l.isFirst || load.HasFailedDir {
+		return
+	}
+	cs.lacked[broker] = cmp.Or(cs.lacked[broker], &cluster.Slots{})
 	for slot := range cs.env.Image.HostedBy(broker).All() {
-		if _, has := load.Logs[cs.env.Image.ID(slot)]; !has && l.isFirst && !load.HasFailedDir {
-			l.lacks.Add(slot)
+		if _, has := load.Logs[cs.env.Image.ID(slot)]; !has {
+			cs.lacked[broker].Add(slot)
 		}
 	}
 }
 
 // BeforeEmptyLeader returns what the election of an empty log has to wait for. longWaitEnd is when the partition stops waiting in any case.
 func (cs *ColdStart) BeforeEmptyLeader(id partition.ID, p *cluster.Partition, longWaitEnd api.Millis) (w logs.ListWait) {
-	lacking := p.State.ISR.Filter(func(b int32) bool { return cs.lists[b] != nil && cs.lists[b].lacks.Has(p.Slot()) })
-	hasMoved := len(lacking) == len(p.State.ISR)
+	hadLog := func(b int32) bool { return cs.lacked[b] == nil || !cs.lacked[b].Has(p.Slot()) }
+	hasMoved := cs.IsStarting() && (cs.inherited || !p.State.ISR.Any(hadLog))
 	// Replicas with logs are empty for a known reason if they were when the partition went offline, or if an election has given up records.
 	wasEmpty := p.State.Committed != nil && p.State.Committed.End == 0 || election.Era(int32(p.State.LeaderEpoch)) > 0
-	if cs.env.Findings.restored || wasEmpty && !hasMoved {
+	wasSeen := p.State.Committed != nil && !cs.IsStarting() // by an earlier Baton, and the cluster has kept running
+	if cs.env.Findings.restored || wasSeen || wasEmpty && !hasMoved {
 		return w
 	}
 	for _, b := range ordered.Keys(cs.lists) {
@@ -149,8 +163,10 @@ func (cs *ColdStart) BeforeEmptyLeader(id partition.ID, p *cluster.Partition, lo
 			return logs.ListWait{Brokers: []int32{b}, Until: cs.env.Now + waits.FirstListMS}
 		}
 	}
-	if hasMoved && len(lacking) > 1 { // a single one may have a new disk
-		w = cs.awaitAll(longWaitEnd)
+	if hasMoved && len(p.State.ISR) > 1 { // a single one may have a new disk
+		if w = cs.awaitAll(min(longWaitEnd, cs.until)); len(w.Brokers) > 0 {
+			cs.env.BrokerHistory.AwaitLists(cs.until)
+		}
 	} else {
 		w = cs.awaitRegistered()
 	}
@@ -201,7 +217,11 @@ func (cs *ColdStart) AnswerCalls() {
 	if found := cs.proof; found != nil {
 		cs.proof, cs.begunEmpty = nil, cluster.Slots{}
 		clear(cs.lists)
-		cs.env.Restore.Proved(found.id, found.broker)
+		until := cs.env.Now + cs.env.Settings.LogComparisonWait
+		if cs.IsStarting() { // the waits of one outage add up
+			until = min(until, cs.until)
+		}
+		cs.env.Restore.Proved(found.id, found.broker, until)
 	}
 }
 
@@ -214,6 +234,7 @@ func (cs *ColdStart) Tick() {
 	}
 	if !cs.IsStarting() {
 		cs.begunEmpty.Clear()
+		clear(cs.lacked)
 	}
 }
 
@@ -230,6 +251,8 @@ func (cs *ColdStart) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 	cs.begunEmpty.Remove(p.Slot())
 	for _, l := range cs.lists {
 		l.others.Remove(p.Slot())
-		l.lacks.Remove(p.Slot())
+	}
+	for _, slots := range cs.lacked {
+		slots.Remove(p.Slot())
 	}
 }
