@@ -30,8 +30,8 @@ import (
 type step func(t *testing.T, before []byte) []byte
 
 func request(version int16, req kmsg.Request) step {
+	req.SetVersion(version) // now, because scripts that run in parallel share their steps
 	return func(t *testing.T, _ []byte) []byte {
-		req.SetVersion(version)
 		id := "client"
 		frame, err := wire.AppendRequest(nil, &id, 7, req)
 		if err != nil {
