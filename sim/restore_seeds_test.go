@@ -148,6 +148,9 @@ func (c *restored) loseAndRestore(ctx context.Context) error {
 	}
 	if c.later.Replicas != nil && c.history.Topic(laterTopic) == 0 {
 		if c.count(seenLostTopic, 1); c.way == fromUnnoticedFiles || c.rng.IntN(2) == 0 { // its application misses it
+			if c.way == fromUnnoticedFiles { // it gets a new id, so clients forget its leader epochs as after a deletion
+				c.clientsKnow.Delete(partition.ID{Topic: laterTopic})
+			}
 			c.create(ctx, laterTopic, [][]int32{c.later.Replicas})
 			time.Sleep(reaction)
 		}

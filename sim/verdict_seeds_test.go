@@ -99,6 +99,9 @@ func runVerdictsWith(cfg Config, image string) Result {
 		w.created[j.focus] = []int32{first + 1, (first+1)%3 + 1}
 	case singleTopic:
 		w.created[j.focus] = []int32{first + 1}
+		if cfg.Seed%2 == 0 { // otherwise a broker with a foreign log is not elected, and no leader refuses under Baton
+			w.settings += "log.comparison.wait.ms=0\n"
+		}
 	}
 	j.judge = &verdicts{world: w, nodes: j.nodes, wrong: map[string]bool{}, seen: experience{}}
 	return w.run(j.schedule)

@@ -75,6 +75,8 @@ func (fi *Findings) SkipEpochs(newest epoch.Leader) epoch.Leader {
 	step := int64(UnknownEpochs)
 	if toFloor := fi.epochFloor() - int64(newest); fi.restored && fi.epochFloor() >= lowestFloor && max(toFloor, -toFloor) < nearFloor {
 		step = epochsPerControllerEpoch // the floor of the next restore gains that in a second
+	} else if fi.restored { // several steps would go beyond the floor
+		step = max(step, min(fi.epochFloor(), maxSkippedTo)-int64(newest))
 	}
 	return epoch.Leader(min(int64(newest)+step, math.MaxInt32-1))
 }

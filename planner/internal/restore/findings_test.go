@@ -30,6 +30,14 @@ func TestLeaderEpochsGrowOverRestoresInARow(t *testing.T) {
 	}
 }
 
+// Two adoptions come before the first election.
+func TestAdoptionsStayBelowTheNextRestore(t *testing.T) {
+	fi := restoredIn(1005)
+	if seen, next := fi.Above(fi.SkipEpochs(fi.SkipEpochs(1)+1)+1), restoredIn(1015).Above(1); next <= seen {
+		t.Errorf("the next restore continues above %d, and clients have seen %d", next, seen)
+	}
+}
+
 // Elections since the backup have begun eras, and only clients have seen these, because no record was written.
 func TestRestoreSkipsUnseenEras(t *testing.T) {
 	for _, inBackup := range []int32{7, 300_004, 2_000_000} {
