@@ -47,7 +47,8 @@ func BenchmarkRepair100000(b *testing.B) {
 	go func() {
 		done <- commandIn(ctx, b, "run", "--set", "zookeeper.connect="+address, "--set", "node.id=2000001", "--set", "admin.socket="+socket,
 			"--set", "listeners=PLAINTEXT://127.0.0.1:0", "--set", "admin.listener=", "--set", "auto.leader.rebalance.enable=false",
-			"--set", "inter.broker.protocol.version=2.4", "--set", "broker.disk.capacity=4TB", "--config", "/dev/null")
+			"--set", "inter.broker.protocol.version=2.4", "--set", "broker.disk.capacity=4TB", "--set", "controller.mode=active",
+			"--config", "/dev/null")
 	}()
 	var last string
 	repair := func() bool {
