@@ -97,6 +97,8 @@ func TestRightInRareSeeds(t *testing.T) {
 		"without topic ids, a broker is forgotten twice":    newSim(183762887, Bugs{}, false).with((*sim).withStalls),
 		"a replica returns before its new leader leads":     newSim(183767146, Bugs{}, false).with((*sim).withSuspicions),
 		"a job keeps a log with the id of an earlier topic": newSim(183763854, Bugs{}, false).withJobs(),
+		"a replica that is being removed proves no restore": newSim(183763876, Bugs{}, false).withJobs(),
+		"a log that grew after a start proves no restore":   newSim(183761250, Bugs{}, false),
 	} {
 		if failure := s.run(nil).Fail; failure != "" {
 			t.Errorf("%s: %s", name, failure)

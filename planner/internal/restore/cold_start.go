@@ -124,15 +124,20 @@ func (cs *ColdStart) LogDirsRead(e api.LogDirsRead) {
 	cs.recheckAsking()
 }
 
-// compare fills in a list. A log that is known to be another topic's counts for nothing.
+// compare fills in a list. A log counts for nothing if ZooKeeper knows of it, as a replica or as one that is to be deleted.
 func (cs *ColdStart) compare(broker int32, l *diskList, load *job.Load) {
 	for id, log := range load.Logs {
-		if p := cs.env.Image.Partition(id); p != nil && log.Size > 0 && !p.IsVisibleOn(broker) && !cs.env.Outbox.HasOrphan(broker, id) {
+		p := cs.env.Image.Partition(id)
+		if p == nil || log.Size == 0 || slices.Contains(p.Assignment.Replicas, broker) {
+			continue
+		}
+		if !cs.env.Outbox.HasOrphan(broker, id) && !cs.env.Outbox.IsRemoving(broker, id) {
 			l.others.Add(p.Slot())
 		}
 	}
 	for slot := range l.others.All() {
-		if cs.begunEmpty.Has(slot) && cs.proof == nil {
+		// A broker that was listed before may have got its records since the partition began.
+		if cs.begunEmpty.Has(slot) && cs.proof == nil && cs.lacked[broker] == nil {
 			cs.proof = &proof{cs.env.Image.ID(slot), broker}
 		}
 	}
@@ -144,6 +149,13 @@ func (cs *ColdStart) compare(broker int32, l *diskList, load *job.Load) {
 		if _, has := load.Logs[cs.env.Image.ID(slot)]; !has {
 			cs.lacked[broker].Add(slot)
 		}
+	}
+}
+
+// LogDeleted takes a log off its broker's list, so that only records that still exist prove a restore.
+func (cs *ColdStart) LogDeleted(broker int32, id partition.ID) {
+	if l, p := cs.lists[broker], cs.env.Image.Partition(id); l != nil && p != nil {
+		l.others.Remove(p.Slot())
 	}
 }
 
