@@ -99,6 +99,7 @@ func TestRightInRareSeeds(t *testing.T) {
 		"a job keeps a log with the id of an earlier topic": newSim(183763854, Bugs{}, false).withJobs(),
 		"a replica that is being removed proves no restore": newSim(183763876, Bugs{}, false).withJobs(),
 		"a log that grew after a start proves no restore":   newSim(183761250, Bugs{}, false),
+		"a wait for lists that has ended is not inherited":  newSim(381, Bugs{}, false),
 	} {
 		if failure := s.run(nil).Fail; failure != "" {
 			t.Errorf("%s: %s", name, failure)

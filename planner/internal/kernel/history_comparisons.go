@@ -298,5 +298,11 @@ func (bh *History) AwaitLists(until api.Millis) {
 	}
 }
 
+// EndListWait notes that all brokers have listed their logs, so that the next Baton does not wait for them in a later outage.
+func (bh *History) EndListWait() {
+	bh.comparisons.listsUntil = 0
+	bh.saveNow()
+}
+
 // ListsAwaitedUntil returns the end of that wait, also if an earlier Baton has begun it.
 func (bh *History) ListsAwaitedUntil() api.Millis { return bh.comparisons.listsUntil }

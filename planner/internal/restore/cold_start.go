@@ -118,6 +118,9 @@ func (cs *ColdStart) LogDirsRead(e api.LogDirsRead) {
 	cs.env.Outbox.AwaitList(e.Broker, 0)
 	if l.seq, l.listed = 0, e.Load != nil; l.listed {
 		cs.compare(e.Broker, l, e.Load)
+		if cs.env.Now < cs.env.BrokerHistory.ListsAwaitedUntil() && len(cs.unlisted()) == 0 {
+			cs.env.BrokerHistory.EndListWait()
+		}
 	} else {
 		l.expires = cs.env.Now + listAgainAfter
 	}
@@ -209,19 +212,25 @@ func (cs *ColdStart) awaitAll(until api.Millis) logs.ListWait {
 	if cs.env.Now >= until {
 		return logs.ListWait{}
 	}
+	for _, b := range cs.env.Image.Brokers() {
+		if cs.listOf(b) == nil {
+			cs.ask(b)
+		}
+	}
+	return logs.ListWait{Brokers: cs.unlisted(), Until: until}
+}
+
+// unlisted returns the brokers whose lists are missing.
+func (cs *ColdStart) unlisted() []int32 {
 	missing := slices.DeleteFunc(slices.Clone(cs.env.Image.OfflineHosts()), func(b int32) bool {
 		return cs.env.Image.IsBaton(b) || cs.env.Image.Forgotten(b) || cs.lists[b] != nil && cs.lists[b].listed
 	})
 	for _, b := range cs.env.Image.Brokers() {
-		l := cs.listOf(b)
-		if l == nil {
-			l = cs.ask(b)
-		}
-		if !l.listed {
+		if l := cs.listOf(b); l == nil || !l.listed {
 			missing = append(missing, b.ID)
 		}
 	}
-	return logs.ListWait{Brokers: missing, Until: until}
+	return missing
 }
 
 // AnswerCalls answers no call. It uses the end of the step to begin the restore, which changes how each partition is decided.
