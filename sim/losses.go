@@ -48,6 +48,7 @@ type records struct {
 	givenUp   map[partition.ID]bool               // it has lost records within a limit of the manual
 	sampled   map[partition.ID]simbroker.Record   // the newest one that the active Baton has certainly seen committed
 	offline   map[partition.ID]offlineTime
+	begunIn   map[partition.ID]int32 // the leader epoch in which a broker has last begun to lead
 	states    map[partition.ID]history.State
 	elections map[partition.ID]election    // the last one
 	misled    map[partition.ID]bool        // a former leader has rejected a batch for its sequence number
@@ -64,7 +65,7 @@ func newRecords() *records {
 		all: map[partition.ID][]simbroker.Record{}, readmitted: map[replicaOn]int32{},
 		givenUp: map[partition.ID]bool{}, offline: map[partition.ID]offlineTime{},
 		states: map[partition.ID]history.State{}, elections: map[partition.ID]election{}, requested: map[partition.ID][]time.Time{},
-		misled: map[partition.ID]bool{}}
+		misled: map[partition.ID]bool{}, begunIn: map[partition.ID]int32{}}
 }
 
 func (r *records) acknowledged(id partition.ID, last simbroker.Record) {

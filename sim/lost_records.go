@@ -22,6 +22,8 @@ type offlineTime struct {
 	from, until time.Time // until is zero while it lasts
 	isr         []int32   // at its beginning
 	endedIn     int32     // the leader epoch of the election that has ended it
+	// earlier is the one before, if the leader that has ended that one never began to lead. Its wait has given up the same records.
+	earlier *offlineTime
 }
 
 // election is a write that has given a partition another leader.
@@ -40,7 +42,11 @@ func (r *records) onState(id partition.ID, s history.State) {
 	r.states[id] = s
 	switch o, was := r.offline[id]; {
 	case s.Leader == history.NoLeader && (!was || !o.until.IsZero()):
-		r.offline[id] = offlineTime{from: time.Now(), isr: s.ISR}
+		next := offlineTime{from: time.Now(), isr: s.ISR}
+		if was && r.begunIn[id] < o.endedIn {
+			next.earlier = &o
+		}
+		r.offline[id] = next
 	case s.Leader != history.NoLeader && was && o.until.IsZero():
 		o.until, o.endedIn = time.Now(), s.LeaderEpoch
 		r.offline[id] = o
@@ -125,6 +131,9 @@ func (r *records) lacking(id partition.ID, epoch int32, has func(simbroker.Recor
 // acknowledged records.
 func (w *world) leads(broker int32, id partition.ID, epoch int32, has func(simbroker.Record) bool) {
 	w.reports.onLeader(id, has)
+	w.records.mu.Lock()
+	w.records.begunIn[id] = epoch
+	w.records.mu.Unlock()
 	missing := w.records.lacking(id, epoch, has)
 	if len(missing) == 0 {
 		return
@@ -165,10 +174,7 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 	}
 	truth := judge.Outage{Unclean: w.history.Unclean(id) && !w.forgetting.hasAllowedUnclean(id), MayHaveMore: true,
 		ClusterHasLoss: w.records.damaged.Load(), LossIsVisible: w.lossIsVisible(id, offline, missing[0])}
-	waited, due, facts := offline.until.Sub(w.waitBegan(p, offline)), w.limits().Shortest(truth), w.factsOf(id, e)
-	if !offline.until.IsZero() && slices.ContainsFunc(missing, func(r simbroker.Record) bool { return r.Epoch >= offline.endedIn }) {
-		waited = 0 // that outage had ended before these records were written
-	}
+	waited, due, facts := w.waitedFor(p, offline, missing), w.limits().Shortest(truth), w.factsOf(id, e)
 	// An election is decided at its request, and its write may wait for a new connection to ZooKeeper.
 	if i := slices.IndexFunc(requested, func(at time.Time) bool { return at.Before(e.at) && e.at.Sub(at) < sessionTime }); i >= 0 {
 		facts.Notice += e.at.Sub(requested[i])
@@ -188,6 +194,18 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 		w.giveUp(id, r, row)
 	}
 	w.trace.add("%v has lost %d acknowledged records, after a wait of %v of %v", id, len(missing), waited, due)
+}
+
+// waitedFor returns how long an election that has given up some records has waited for them.
+func (w *world) waitedFor(p history.Partition, o offlineTime, missing []simbroker.Record) time.Duration {
+	if !o.until.IsZero() && slices.ContainsFunc(missing, func(r simbroker.Record) bool { return r.Epoch >= o.endedIn }) {
+		return 0 // that outage had ended before these records were written
+	}
+	waited := o.until.Sub(w.waitBegan(p, o))
+	if o.earlier != nil {
+		return max(waited, w.waitedFor(p, *o.earlier, missing))
+	}
+	return waited
 }
 
 func (w *world) factsOf(id partition.ID, e election) judge.Election {

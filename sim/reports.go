@@ -192,7 +192,9 @@ func (r *reports) judgeSilence(p history.Partition) {
 	e, offline := r.records.elections[p.ID], r.records.offline[p.ID]
 	sampled, hasSample := r.records.sampled[p.ID]
 	r.records.mu.Unlock()
-	lastClaim := r.lastClaim()
+	// A sample can show the loss only once the leader answers.
+	tooEarly := time.Since(e.at) < reportsWithin || time.Since(r.lastClaim()) < reportsWithin ||
+		r.conditions.Was(p.State.Leader, judge.Loading|judge.OpensLogs, time.Now().Add(-reportsWithin))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	lost := slices.DeleteFunc(r.givenUp[p.ID], func(g givenUp) bool { return g.Offset < start || r.committed[p.ID][g.Record] })
@@ -226,7 +228,7 @@ func (r *reports) judgeSilence(p history.Partition) {
 		r.count("loss of which Baton had no evidence", 1)
 	case message == "" || wasReported:
 		r.count("loss that Baton has reported", 1)
-	case time.Since(e.at) < reportsWithin || time.Since(lastClaim) < reportsWithin:
+	case tooEarly:
 		return
 	default:
 		r.keep(message)

@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/model/election"
 	"baton/internal/model/loss"
 	"baton/internal/testkit/judge"
 	"baton/isr"
@@ -108,9 +109,17 @@ func (b *baton) currentEvidence(id partition.ID, broker int32) (_ evidence, ok b
 	return e, measured && registered != nil && e.epoch == registered.Epoch && !b.s.ledSince(id, e.version)
 }
 
-// provesLoss reports whether a measured log ends before a record that the sample or the state shows to be committed.
+// provesLoss reports whether a measured log ends before a record that the sample or the state shows to be committed: by its offset, or by
+// its leader epoch.
 func (s *sim) provesLoss(e evidence, st partition.State, record int) bool {
-	return int64(len(e.recs)) <= s.written[record].offset && (s.covers(e.sample, record) || s.covers(st.Committed, record))
+	w := s.written[record]
+	endsBefore := int64(len(e.recs)) <= w.offset || e.recs[len(e.recs)-1].epoch < w.epoch
+	return endsBefore && (s.covers(e.sample, record) || s.covers(st.Committed, record))
+}
+
+// wasGivenUp reports whether an unclean election has chosen a log without a record. Such a log lacks the record, and has not lost it.
+func (s *sim) wasGivenUp(id partition.ID, st partition.State, record int) bool {
+	return s.fateOf(id).gone[record] && election.Era(int32(s.written[record].epoch)) < election.Era(int32(st.LeaderEpoch))
 }
 
 // noteShortLogs looks for the proof of a loss in the answers that a Baton has got. Without a session, it cannot report that.
@@ -121,7 +130,7 @@ func (b *baton) noteShortLogs(answers map[bounce]evidence) {
 	for of := range answers {
 		e, current := b.currentEvidence(of.id, of.broker)
 		st := b.s.was(of.id)
-		isProven := func(record int) bool { return b.s.provesLoss(e, st, record) }
+		isProven := func(record int) bool { return b.s.provesLoss(e, st, record) && !b.s.wasGivenUp(of.id, st, record) }
 		if current && !e.hasRun && st.Leader == isr.NoLeader && st.ISR.Has(of.broker) && slices.ContainsFunc(b.s.acked[of.id], isProven) {
 			b.s.shortLogs = append(b.s.shortLogs, period{b.s.zk.states[of.id].ledAt, b.s.now})
 		}
