@@ -101,8 +101,8 @@ func (o *Outbox) EndDoubts() {
 			if !l.inDoubt && (p == nil || !o.isRegisteredAs(broker, l.failedIn) || !o.HasAccepted(broker, p.Slot())) {
 				continue
 			}
-			if p == nil || p.IsVisibleOn(broker) && o.UpToDate(broker, p.Slot()) && !slices.Contains(p.FailedDirBrokers(), broker) &&
-				(p.State.ISR.Has(broker) || o.image.Topic(id.Topic).ID.IsZero()) {
+			if p == nil || p.HasState() && p.IsVisibleOn(broker) && o.UpToDate(broker, p.Slot()) &&
+				!slices.Contains(p.FailedDirBrokers(), broker) && (p.State.ISR.Has(broker) || o.image.Topic(id.Topic).ID.IsZero()) {
 				o.forgetOrphan(broker, id)
 			} else if l.failedIn == 0 && o.Registered(broker) && o.byBroker[broker].removals.get(id) == nil && o.AllUpToDate(p) {
 				o.resumeOrphan(broker, id) // the later partition may have had no leader when the broker registered
