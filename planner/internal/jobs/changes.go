@@ -240,7 +240,7 @@ func (js *Jobs) prepare(a *activeChange, p *cluster.Partition) {
 	if js.mayRequest(a) {
 		js.continueUnknownLogs(a)
 		js.enter(&a.activeStep, starting)
-		js.env.Reassignments.Reassign(a.ID(), copies, p.Assignment, a.Start(p.Assignment), js.afterRequest(a, running, preparing))
+		js.env.Reassignments.Reassign(a.ID(), p.Assignment, a.Start(p.Assignment), js.afterRequest(a, running, preparing))
 	}
 }
 

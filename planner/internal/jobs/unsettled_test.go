@@ -70,12 +70,12 @@ func TestJobDropsNoOldReplicaBeforeTheOthersHaveAnswered(t *testing.T) {
 }
 
 // A failover can come at any moment after the assignment, and the next Baton deletes only the logs that a record names.
-func TestCopyIsRecordedBeforeItsAssignment(t *testing.T) {
+func TestAddedAndRemovedReplicasAreRecordedBeforeTheAssignment(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 4)
 	w.Topic("orders", 1, 500*plannertest.MB, 1, 2)
 	w.Start(w.Moves("orders", 1, 3))
 	w.Until("the copy is assigned", func() bool { return slices.Contains(w.Assignment(plannertest.Orders0).Adding, 3) })
-	if h := w.History; h == nil || len(h.Removed) != 1 || h.Removed[0].Broker != 3 {
+	if h := w.History; h == nil || len(h.Removed) != 2 || h.Removed[0].Broker+h.Removed[1].Broker != 2+3 {
 		t.Errorf("/baton/brokers has %+v", h)
 	}
 }

@@ -31,7 +31,7 @@ type removalHistory struct {
 	recorded []api.RemovedReplica
 	open     []deletion.Replica // the recorded ones, new ones, and those that have found no room
 	reviewAt api.Millis
-	// announced has the copies that are recorded ahead of their assignment. starts are their requests, until the record is being written.
+	// announced has the replicas that are recorded ahead of their assignment. starts are their requests, until the record is being written.
 	announced map[deletion.Replica]bool
 	starts    []func()
 }
@@ -50,14 +50,11 @@ func (rs *Reassignments) rememberCopy(id partition.ID, broker int32) {
 	rs.history.open = append(rs.history.open, deletion.Replica{ID: id, Broker: broker})
 }
 
-// Reassign starts a job's change, which may begin copies on some brokers. These are recorded first, with the others of the same step.
-// After a failover, the next Baton could not tell the log of an unrecorded copy from an unknown one, and would never delete it.
-func (rs *Reassignments) Reassign(id partition.ID, brokers []int32, before, start *partition.Assignment, done func(*kernel.Rejection)) {
-	h := &rs.history
-	if len(brokers) == 0 {
-		rs.reassign(id, before, start, done)
-		return
-	}
+// Reassign starts a job's change. The replicas that it adds or removes are recorded first, with the others of the same step, because its
+// end drops one kind or the other. After a failover, the next Baton could not tell an unrecorded log from an unknown one, and would never
+// delete it.
+func (rs *Reassignments) Reassign(id partition.ID, before, start *partition.Assignment, done func(*kernel.Rejection)) {
+	h, brokers := &rs.history, slices.Concat(start.Adding, start.Removing)
 	for _, b := range brokers {
 		h.announced[deletion.Replica{ID: id, Broker: b}] = true
 		rs.rememberCopy(id, b)
@@ -72,7 +69,7 @@ func (rs *Reassignments) Reassign(id partition.ID, brokers []int32, before, star
 	})
 }
 
-// recordStarts writes the copies of Reassign, and then requests their reassignments.
+// recordStarts writes the replicas of Reassign, and then requests their reassignments.
 func (rs *Reassignments) recordStarts() {
 	h := &rs.history
 	starts := h.starts
@@ -100,7 +97,9 @@ func (rs *Reassignments) entryOf(r deletion.Replica) (entry api.RemovedReplica, 
 			return api.RemovedReplica{ID: r.ID, Created: created, Broker: r.Broker, InFailedDir: x.log == logInFailedDir}, true
 		}
 	}
-	if p := rs.env.Image.Partition(r.ID); p != nil && (slices.Contains(p.Assignment.Adding, r.Broker) || rs.history.announced[r]) {
+	p := rs.env.Image.Partition(r.ID)
+	if p != nil && (slices.Contains(p.Assignment.Adding, r.Broker) || slices.Contains(p.Assignment.Removing, r.Broker) ||
+		rs.history.announced[r]) {
 		return api.RemovedReplica{ID: r.ID, Created: rs.env.Image.Topic(r.ID.Topic).Created, Broker: r.Broker,
 			InFailedDir: slices.Contains(p.FailedDirBrokers(), r.Broker)}, true
 	}
@@ -152,7 +151,7 @@ func (rs *Reassignments) LoadRemovals(h *api.BrokerHistory) {
 		case p == nil || t.Created != r.Created || t.Deleting:
 			continue
 		case slices.Contains(p.Assignment.Replicas, r.Broker):
-			rs.rememberCopy(r.ID, r.Broker) // entryOf drops it unless it is being added
+			rs.rememberCopy(r.ID, r.Broker) // entryOf drops it unless it is being added or removed
 			continue
 		case rs.env.Settings.LeadersWriteISR && p.Known: // the leader may still have the last assignment
 			rs.env.Scheduler.NeedEpoch(r.ID, partition.Reassign)
