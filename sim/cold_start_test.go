@@ -61,6 +61,24 @@ func TestDisksProveARestore(t *testing.T) {
 	}
 }
 
+// A broker that is faster than the first Baton has not kept running.
+func TestDisksProveARestoreToALateBaton(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.create("u", []int32{3})
+		s.create("t", []int32{3})
+		s.produce("t", 0, "a")
+		s.coldStart(func() {
+			s.assign("[1,2]", "")
+			advised{cluster: s.cluster}.run(1)
+		}, 2)
+		time.Sleep(time.Minute)
+		advised{cluster: s.cluster}.run(3)
+		if s.awaitUnknown("t-0 on broker 3"); s.hasLeader("t")() {
+			s.t.Fatalf("the state is %s", s.state("t", 0))
+		}
+	})
+}
+
 // The backup does not know the broker with the records, so nothing waits for it. Its start still shows the restore.
 func TestLateBrokerProvesARestore(t *testing.T) {
 	withTopics(t, func(s *topics) {

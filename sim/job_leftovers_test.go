@@ -28,8 +28,9 @@ func withLeftover(t *testing.T, otherID bool, run func(c advised, active *proces
 				c.brokers[id] = testcluster.NewBroker(c.t, c.brokerOptions(id, 4*time.Second))
 			}
 		}
-		c.run(1, 2) // beside an empty partition, the log of broker 3 would look like a restore of ZooKeeper
+		c.run(1, 2)
 		active, _ := c.settled("repair.auto.enable=true", "repair.auto.delay.ms=30000", "load.interval.ms=10000")
+		time.Sleep(longWait) // until then, the log of broker 3 would look like a restore of ZooKeeper beside the empty partition
 		c.run(3)
 		run(c, active)
 	})

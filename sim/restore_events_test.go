@@ -75,8 +75,8 @@ func (c *restored) noteRejections(id partition.ID, replicas []int32) {
 	}
 }
 
-// moveReplicas replaces one replica with Kafka's tool. If the restore will be known, it may replace all of them. Some of the
-// brokers that lose their replicas keep the logs, as under Kafka's controller if they are offline.
+// moveReplicas replaces one replica with Kafka's tool, or all of them. Some of the brokers that lose their replicas keep the logs, as
+// under Kafka's controller if they are offline.
 func (c *restored) moveReplicas(ctx context.Context, r *rand.Rand) {
 	id := oneOf(r, ordered.KeysFunc(c.created, partition.Compare)...)
 	p, _ := c.history.Partition(id)
@@ -85,11 +85,8 @@ func (c *restored) moveReplicas(ctx context.Context, r *rand.Rand) {
 		return
 	}
 	target, at := slices.Clone(p.Replicas), r.IntN(len(p.Replicas))
-	if c.way == fromUnnoticedFiles { // one replica stays, or no replica of the backup would have the records
-		at = 0
-	}
 	target[at] = oneOf(r, others...).id
-	if c.way != fromUnnoticedFiles && len(others) >= c.mix.minISR && r.IntN(2) == 0 {
+	if len(others) >= c.mix.minISR && r.IntN(2) == 0 {
 		target = nil
 		for _, i := range r.Perm(len(others))[:c.mix.minISR] {
 			target = append(target, others[i].id)

@@ -129,7 +129,9 @@ func (c *restored) removeDeletedTopics(plan unknown.Plan) (removed bool) {
 // announce tells the judges what the operator has ordered.
 func (c *restored) announce(action unknown.Action, plan unknown.Plan) {
 	if action == unknown.Adopt {
-		c.count(seenAdoption, 1)
+		if c.count(seenAdoption, 1); c.way == fromUnnoticedFiles {
+			c.count(seenProof, 1)
+		}
 	} else {
 		c.count(seenDiscard, 1)
 		for _, l := range plan.Logs {

@@ -31,6 +31,7 @@ const (
 	seenOtherLeftover = "leftover of a deleted topic"
 	seenRejection     = "new replica on a broker that rejects the topic's id"
 	seenQuietEpoch    = "leader epoch that only clients remember"
+	seenProof         = "restore that only the brokers' disks prove"
 	seenSecondRestore = "second restore of the same backup"
 	seenAdoption      = "adoption of logs"
 	seenDiscard       = "discarded logs"
@@ -45,7 +46,7 @@ const (
 
 func TestRestoreSeeds(t *testing.T) {
 	family{runRestore, tier.Pick(8, 60, 200), 10}.search(t).Expect(t, 150, seenLostTopic, seenDeletionAgain, seenOldList, seenOwnLeftover,
-		seenOtherLeftover, seenRejection, seenQuietEpoch, seenSecondRestore, seenAdoption, seenDiscard,
+		seenOtherLeftover, seenRejection, seenQuietEpoch, seenSecondRestore, seenAdoption, seenDiscard, seenProof,
 		fromBatonsCopy, fromOlderFiles, fromUnnoticedFiles)
 }
 

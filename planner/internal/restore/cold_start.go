@@ -31,6 +31,7 @@ type ColdStart struct {
 	until api.Millis
 	// inherited: a partition has waited for all lists under the last Baton. Its replicas have logs by now, so any empty one may be it.
 	inherited bool
+	running   []epoch.Broker // the registrations at the claim that have kept running, unless they are from the backup
 	lists     map[int32]*diskList
 	// lacked has the partitions of which a broker had no log at a start. It has created that log since, so no later list shows this.
 	lacked map[int32]*cluster.Slots
@@ -59,7 +60,7 @@ func (cs *ColdStart) Reset(env *Env) {
 }
 
 // Load is called at a claim, when the image is complete. Registrations may be from the backup, so only a connection shows that a broker
-// runs. Brokers before 3.0 take producer ids from ZooKeeper while they start, so the counter jumps at once if none is registered.
+// runs. Brokers before 3.0 take producer ids from ZooKeeper while they start, so the counter jumps at once if none has kept running.
 func (cs *ColdStart) Load() {
 	if cs.env.Image.PartitionCount() == 0 || cs.env.Findings.restored || cs.env.Settings.NoSamples {
 		return
@@ -68,7 +69,12 @@ func (cs *ColdStart) Load() {
 		cs.until, cs.inherited = until, true
 		return
 	}
-	if cs.until = kernel.Never; cs.env.Image.BrokerCount() == 0 {
+	for _, b := range cs.env.Image.Brokers() {
+		if !cs.hasJustStarted(b.ID) {
+			cs.running = append(cs.running, b.Epoch)
+		}
+	}
+	if cs.until = kernel.Never; len(cs.running) == 0 {
 		cs.env.Write(api.NextProducerIDs{Broker: -1, AboveClock: true}, func(r api.Result) {
 			if r.Outcome != api.Applied {
 				cs.env.WriteFailed("", "cannot advance the producer ids", r)
@@ -77,18 +83,30 @@ func (cs *ColdStart) Load() {
 	}
 }
 
+// hasJustStarted reports whether all states that have a broker in their ISRs are older than its registration, as if it has been faster than
+// the first controller.
+func (cs *ColdStart) hasJustStarted(broker int32) (restarted bool) {
+	for slot := range cs.env.Image.HostedBy(broker).All() {
+		if _, p := cs.env.Image.At(slot); p.State.ISR.Has(broker) {
+			if restarted = cs.env.Image.Restarted(p, broker); !restarted {
+				break
+			}
+		}
+	}
+	return restarted
+}
+
 // IsStarting reports whether the cluster may be starting from nothing, so that ZooKeeper may be older than the brokers' disks.
 func (cs *ColdStart) IsStarting() bool { return cs.env.Now < cs.until }
 
 // ChannelUp is called when the present registration of a broker has accepted a connection.
 func (cs *ColdStart) ChannelUp(b *cluster.Broker) {
-	_, isNew := cs.env.RegisteredAt[b.ID]
-	if cs.until == kernel.Never && !isNew {
+	if slices.Contains(cs.running, b.Epoch) {
 		cs.until = 0
 	} else if cs.until == kernel.Never {
 		cs.until = cs.env.Now + cs.env.Settings.LogComparisonWait
 	}
-	if l := cs.listOf(b); isNew && cs.IsStarting() && !cs.env.Findings.restored && (l == nil || !l.listed && !l.isFirst) {
+	if l := cs.listOf(b); cs.IsStarting() && !cs.env.Findings.restored && (l == nil || !l.listed && !l.isFirst) {
 		l = cs.ask(b)
 		l.isFirst, l.expires = true, cs.until
 		cs.env.Outbox.AwaitList(b.ID, cs.env.Now+waits.FirstListMS)
