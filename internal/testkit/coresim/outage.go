@@ -30,6 +30,8 @@ type outage struct {
 	failovers    []planner.Millis // after the brokers have started
 	newBatons    bool             // all Batons crash after the brokers, so only the states have samples
 	powerless    bool             // all Batons crash with the brokers, so nothing has samples
+	olderDisks   bool             // the shortened logs are longer instead, with uncommitted records of an earlier leader epoch
+	brokerElects planner.Millis   // so long after the start, a broker is the controller for a moment, and elects as Kafka does
 	crashing     int32            // this broker keeps crashing until the late one starts, so only the bound of class B limits the waits
 	crashEvery   planner.Millis
 	short, long  planner.Millis // log.comparison.min.wait.ms and log.comparison.wait.ms
@@ -37,8 +39,9 @@ type outage struct {
 	startedAt    planner.Millis
 	acknowledged map[bounce]planner.Millis
 	offline      map[partition.ID]partition.State
-	cut          bool                  // a log was shortened
-	done         map[partition.ID]bool // it has a leader again, or its wait is not judged
+	cut          bool                   // a log was shortened
+	shown        map[partition.ID][]int // the records that Kafka's election has lost below the late broker's own high watermark
+	done         map[partition.ID]bool  // it has a leader again, or its wait is not judged
 }
 
 const (
@@ -82,6 +85,12 @@ func (s *sim) chooseOutage() *outage {
 		o.crashing, o.crashEvery, o.lateBy = b, r.between(8_000, 50_000), 400_000
 	}
 	o.powerless = !o.clean && !o.emptied && r.chance(30)
+	if o.shortened && !o.emptied {
+		if o.olderDisks = r.chance(40); r.chance(40) {
+			o.brokerElects = r.between(1_000, 4_000)
+			o.lateBy = max(o.lateBy, slices.Max(append(o.failovers, o.brokerElects))+15_000) // a Baton is active when that broker returns
+		}
+	}
 	return o
 }
 
@@ -90,7 +99,7 @@ func (s *sim) runOutage(o *outage) {
 	s.trace("outage: %+v", *o)
 	s.mark("outage")
 	o.acknowledged, o.done = map[bounce]planner.Millis{}, map[partition.ID]bool{}
-	o.offline = map[partition.ID]partition.State{}
+	o.offline, o.shown = map[partition.ID]partition.State{}, map[partition.ID][]int{}
 	s.p.settings.MinComparisonWait, s.p.settings.LogComparisonWait = o.short, o.long
 	s.watchers(func(b *baton) { b.step(planner.SettingsChanged{Settings: s.p.settings}) })
 	for _, b := range s.brokers {
@@ -126,6 +135,9 @@ func (s *sim) runOutage(o *outage) {
 	for _, at := range o.failovers {
 		s.after(at, s.crashBatons)
 	}
+	if o.brokerElects > 0 {
+		s.after(o.brokerElects, s.electAsKafka)
+	}
 	s.keepCrashing()
 	for end := s.now + o.lateBy + o.slowBy + 2*s.leaderlessBound(); !s.ended && !s.watchWaits(); {
 		if s.runUntil(s.now + watchEvery); s.now > end {
@@ -134,17 +146,11 @@ func (s *sim) runOutage(o *outage) {
 	}
 	o.unmeasurable = nil
 	s.runUntil(max(s.now, o.startedAt+max(o.lateBy, o.slowBy, slices.Max(append(o.failovers, 0)))) + 30_000)
-}
-
-// keepCrashing restarts a broker again and again, with all its records.
-func (s *sim) keepCrashing() {
-	if o := s.outage; o.crashing != 0 && s.now+o.crashEvery < o.startedAt+o.lateBy {
-		s.after(o.crashEvery, func() {
-			s.mark("outage-with-crash-loop")
-			s.broker(o.crashing).stop(false)
-			s.after(1_000, s.broker(o.crashing).boot)
-			s.keepCrashing()
-		})
+	for _, id := range ordered.KeysFunc(o.shown, partition.Compare) {
+		for _, record := range o.shown[id] {
+			s.fateOf(id).evidence[record] = lossEvidence{isProven: true}
+		}
+		s.checkReport(id)
 	}
 }
 
@@ -158,39 +164,6 @@ func (s *sim) markAlarms(notes []planner.Note) {
 		case n.GaveUp == planner.GaveUpWaiting:
 			s.mark("alarm-stopped-waiting")
 		}
-	}
-}
-
-func (s *sim) crashBatons() {
-	for _, b := range s.batons {
-		if b.up {
-			b.crash()
-		}
-	}
-}
-
-// empty replaces the disks of a broker, and gives up the records of which it had the last copy.
-func (s *sim) empty(b *broker) {
-	s.mark("outage-with-empty-disks")
-	s.outage.cut, s.logsDiffer = true, true
-	for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
-		delete(b.logs, id)
-		s.giveUpRecordsWithoutCopy(id)
-	}
-}
-
-// shorten takes the last record from the logs of a broker that the late broker has too.
-func (s *sim) shorten(b *broker) {
-	o := s.outage
-	for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
-		l, n := b.logs[id], s.zk.states[id]
-		if !o.shortened || n == nil || len(l.recs) < 2 || !n.state.ISR.Has(o.late) || !n.state.ISR.Has(b.id) ||
-			n.state.Recovery != isr.Recovered {
-			continue
-		}
-		l.truncate(len(l.recs) - 1)
-		o.cut, s.logsDiffer = true, true
-		s.mark("outage-with-loss")
 	}
 }
 
@@ -294,6 +267,7 @@ func (s *sim) waitOf(id partition.ID, st partition.State) (earliest, latest plan
 	if blind {
 		latest = max(latest, max(lastBlind, first)+waits.UnmeasuredLogMS)
 	}
+	acknowledged := first
 	if measured { // the wait for offline replicas counts from the first known log, if there is one
 		first = known
 	}
@@ -315,7 +289,8 @@ func (s *sim) waitOf(id partition.ID, st partition.State) (earliest, latest plan
 	case blind && !measured:
 		earliest = first + waits.UnmeasuredLogMS
 	}
-	return earliest, latest, begun
+	// The first known log begins the long wait anew only while the first in-sync replica could still be expected to answer.
+	return min(earliest, acknowledged+waits.UnmeasuredLogMS+o.long), latest, begun
 }
 
 // hasBlankBroker reports whether a replica is on a broker without a record in the logs that are compared.
