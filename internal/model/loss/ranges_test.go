@@ -3,6 +3,8 @@ package loss
 import (
 	"testing"
 	"time"
+
+	"baton/partition"
 )
 
 // lostAt is the loss of some offsets by the election that has replaced a leader epoch. era is that of the records.
@@ -38,5 +40,23 @@ func TestOlderDiskBringsRecordsBack(t *testing.T) {
 	r := Record{}.With(Elected(lostAt(4, 0, 100, 0)), Elected(again))
 	if got, _ := Certain(r.List); got != 40 || len(r.List) != 2 {
 		t.Errorf("%d records are certainly lost: %+v", got, r.List)
+	}
+}
+
+// Two elections have passed a replica over. Its log has the records that the first one has lost, at the offsets of the second one's.
+func TestReturningReplicaLeavesALaterLossAlone(t *testing.T) {
+	returned := Compared{ID: partition.ID{Topic: "t"}, Broker: 2, SinceEpoch: 4, Measured: true, Lost: 10, Range: Range{End: 30}, Known: 15}
+	first, second := Elected(lostAt(4, 20, 35, 0)), Elected(lostAt(100_002, 23, 27, 1))
+	for want, r := range map[int64]Record{19: Record{}.With(first, second, returned), 4: Record{}.With(second, returned)} {
+		if got, _ := Certain(r.List); got != want || r.List[len(r.List)-1].Records != 4 {
+			t.Errorf("%d records are certainly lost, want %d: %+v", got, want, r.List)
+		}
+	}
+}
+
+func TestLogOfAnotherTopicIsAPossibleLoss(t *testing.T) {
+	returned := Compared{ID: partition.ID{Topic: "t"}, Broker: 2, Measured: true, Intact: true, Beyond: 5, MayBeForeign: true}
+	if r := (Record{}).With(returned, returned); len(r.List) != 1 || r.List[0].Records != 0 || r.List[0].Exact {
+		t.Errorf("the losses are %+v", r.List)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"baton/internal/model/election"
 	"baton/partition"
 )
 
@@ -128,6 +129,8 @@ type Compared struct {
 	Measured, Intact bool
 	Lost, Beyond     int64
 	Range            Range // of Lost
+	// MayBeForeign: the records of Beyond were committed, but maybe in a deleted topic of the same name.
+	MayBeForeign bool
 	// MayLead: it leads, or the partition needs another leader. It has not truncated its log, so it may bring back the lost records.
 	MayLead bool
 	// Known is how many lost records were known before. If an operator has confirmed these, only a larger loss is reported again.
@@ -141,11 +144,12 @@ func (u Compared) apply(ed *editor) {
 		if e.Election == nil || e.Election.LeaderEpoch < u.SinceEpoch {
 			continue
 		}
-		own := u
-		if listed { // the records count once, for the last election
+		// The records count once, for the last election. One that has lost records of a later era has other ones at the same offsets.
+		own, isAbout := u, e.Range.Era <= election.Era(u.SinceEpoch)
+		if listed || !isAbout {
 			own.Lost, own.Beyond = 0, 0
 		}
-		if listed = true; slices.Contains(e.Election.Uncompared, u.Broker) || own.Lost+own.Beyond > e.Records {
+		if listed = listed || isAbout; slices.Contains(e.Election.Uncompared, u.Broker) || own.Lost+own.Beyond > e.Records {
 			own.update(e)
 		}
 		if u.MayLead && slices.Contains(e.Election.Unmeasured, u.Broker) {
@@ -156,7 +160,7 @@ func (u Compared) apply(ed *editor) {
 		}
 	}
 	e := Entry{Topic: u.ID.Topic, Partition: u.ID.Number, When: u.When, Election: &Election{LeaderEpoch: u.SinceEpoch, Doubt: true}}
-	if !listed && u.Lost > u.Known {
+	if !listed && (u.Lost > u.Known || u.MayBeForeign) {
 		u.update(&e)
 		ed.add(e)
 	}

@@ -58,7 +58,7 @@ var (
 	OldLogUsed = leftovers.row("old-log-without-topic-ids", Physics,
 		"Up to inter-broker protocol 2.8, a broker that has missed a deletion can use its old log for a new topic of the same name, "+
 			"if Kafka's controller may have sent it that topic, or if the controller has changed since `forget-broker`. "+
-			"Baton then reports no loss by that log. Start the broker with empty disks.",
+			"Start it with empty disks.",
 		"There are no topic ids that tell the two apart, and Kafka 2.8 does not compare them when it opens a log.")
 )
 

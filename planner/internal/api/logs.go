@@ -138,6 +138,7 @@ type Returned struct {
 	// If Measured: the leader does not have Lost offsets below a high watermark, and Beyond others, which may never have been acknowledged.
 	Lost, Beyond int64
 	Range        loss.Range // of Lost
+	MayBeForeign bool       // see loss.Compared
 	// Intact: nothing shows that its own log has lost records, so no more than these are lost.
 	Intact bool
 	// MayLead: it leads, or the partition needs another leader, so it may bring back the records that an election has lost.
@@ -150,5 +151,5 @@ type Returned struct {
 // Compared returns the result as it is recorded, except for its time.
 func (r *Returned) Compared(id partition.ID, broker int32) loss.Compared {
 	return loss.Compared{ID: id, Broker: broker, SinceEpoch: int32(r.SinceEpoch), Measured: r.Measured, Intact: r.Intact,
-		Lost: r.Lost, Range: r.Range, Beyond: r.Beyond, MayLead: r.MayLead}
+		Lost: r.Lost, Range: r.Range, Beyond: r.Beyond, MayBeForeign: r.MayBeForeign, MayLead: r.MayLead}
 }
