@@ -77,7 +77,10 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 		c.start = waitStart{min(c.start.acknowledged, own.acknowledged), min(c.start.measured, own.measured)}
 	}
 	c.firstStart = min(c.firstStart, c.start.at())
-	c.waited = lc.waitedBefore(id, p, &c)
+	c.waited = lc.waitedBefore(id, p, &c, c.start.at())
+	if c.waitedLong = c.waited; c.start.ofLongWait() < c.start.at() {
+		c.waitedLong = lc.waitedBefore(id, p, &c, c.start.ofLongWait())
+	}
 	logs := election.Logs{All: make([]election.ReplicaLog, 0, 4)} // a constant size stays on the stack
 	for _, b := range in.Replicas {
 		if l := lc.knownLog(p, &c, b); l != nil {

@@ -66,6 +66,7 @@ type comparison struct {
 	start      waitStart
 	firstStart api.Millis // when the first wait of this outage began, as far as this Baton has seen
 	waited     api.Millis // how long the partition has waited before start, beside in-sync replicas that have failed again
+	waitedLong api.Millis // the same before the start of the long wait
 	waitUntil  api.Millis // when the wait for replicas that may have more records ends; 0: there is no wait, or it has not begun
 	waitsFor   []int32
 	copies     isr.Set // the unfinished copies, which neither begin nor end a wait
