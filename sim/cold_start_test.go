@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"baton/internal/model/unknown"
+	"baton/internal/testkit/testcluster"
 	"baton/partition"
 )
 
@@ -61,7 +62,7 @@ func TestDisksProveARestore(t *testing.T) {
 	}
 }
 
-// A broker that is faster than the first Baton has not kept running.
+// A broker that is faster than the first Baton has not kept running, and neither has one without replicas.
 func TestDisksProveARestoreToALateBaton(t *testing.T) {
 	withTopics(t, func(s *topics) {
 		s.create("u", []int32{3})
@@ -70,6 +71,7 @@ func TestDisksProveARestoreToALateBaton(t *testing.T) {
 		s.coldStart(func() {
 			s.assign("[1,2]", "")
 			advised{cluster: s.cluster}.run(1)
+			s.brokers[4] = testcluster.StartBroker(s.t, s.brokerOptions(4, 4*time.Second))
 		}, 2)
 		time.Sleep(time.Minute)
 		advised{cluster: s.cluster}.run(3)
@@ -157,6 +159,7 @@ func TestNewDiskProvesNoRestoreAfterAFailover(t *testing.T) {
 		s.produce("t", 0, "a")
 		s.coldStart(func() { s.assign("[1]", "") }, 1, 2)
 		time.Sleep(11 * time.Minute)
+		s.create("u", []int32{2}) // shows the next Baton that the cluster has kept running
 		c.run(3)
 		s.client.PurgeTopicsFromClient("t")
 		s.produce("t", 0, "b")

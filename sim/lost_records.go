@@ -22,7 +22,8 @@ type offlineTime struct {
 	from, until time.Time // until is zero while it lasts
 	isr         []int32   // at its beginning
 	endedIn     int32     // the leader epoch of the election that has ended it
-	// earlier is the one before, if the leader that has ended that one never began to lead. Its wait has given up the same records.
+	endedBy     int32     // the leader of that election
+	// earlier is the one before, if its leader never began to lead. If that one is elected again, both waits were for the same records.
 	earlier *offlineTime
 }
 
@@ -48,7 +49,7 @@ func (r *records) onState(id partition.ID, s history.State) {
 		}
 		r.offline[id] = next
 	case s.Leader != history.NoLeader && was && o.until.IsZero():
-		o.until, o.endedIn = time.Now(), s.LeaderEpoch
+		o.until, o.endedIn, o.endedBy = time.Now(), s.LeaderEpoch, s.Leader
 		r.offline[id] = o
 	}
 }
@@ -202,7 +203,7 @@ func (w *world) waitedFor(p history.Partition, o offlineTime, missing []simbroke
 		return 0 // that outage had ended before these records were written
 	}
 	waited := o.until.Sub(w.waitBegan(p, o))
-	if o.earlier != nil {
+	if o.earlier != nil && o.earlier.endedBy == o.endedBy {
 		return max(waited, w.waitedFor(p, *o.earlier, missing))
 	}
 	return waited

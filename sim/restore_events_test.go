@@ -25,6 +25,10 @@ type leftover struct {
 	log simbroker.Leftover
 }
 
+// keepsOwnLogs reports whether former replicas may keep their logs. Such a log hides a restore that no Baton remembers, so a seed has
+// either that or partitions that move altogether.
+func (c *restored) keepsOwnLogs() bool { return c.way != fromUnnoticedFiles || c.oneStays }
+
 func (c *restored) keepLog(l leftover, kind string) {
 	p, _ := c.history.Partition(l.id)
 	if !slices.Contains(p.Replicas, l.broker) && c.machine(l.broker).b.Keep(l.id, l.log) {
@@ -51,7 +55,7 @@ func (c *restored) leaveLog(_ context.Context, r *rand.Rand) {
 		}
 		c.keepLog(leftover{at, simbroker.LeftoverOfDeletedTopic(topicID, oneOf[int32](r, 0, 0, 2, 40), oneOf[int64](r, 3, 500))},
 			seenOtherLeftover)
-	} else if p.Led() && id.Topic != laterTopic {
+	} else if p.Led() && id.Topic != laterTopic && c.keepsOwnLogs() {
 		if log, ok := c.machine(p.State.Leader).b.CopyLog(id); ok {
 			c.keepLog(leftover{at, log}, seenOwnLeftover)
 		}
@@ -85,8 +89,11 @@ func (c *restored) moveReplicas(ctx context.Context, r *rand.Rand) {
 		return
 	}
 	target, at := slices.Clone(p.Replicas), r.IntN(len(p.Replicas))
+	if c.oneStays {
+		at = 0
+	}
 	target[at] = oneOf(r, others...).id
-	if len(others) >= c.mix.minISR && r.IntN(2) == 0 {
+	if !c.oneStays && len(others) >= c.mix.minISR && r.IntN(2) == 0 {
 		target = nil
 		for _, i := range r.Perm(len(others))[:c.mix.minISR] {
 			target = append(target, others[i].id)
@@ -94,7 +101,7 @@ func (c *restored) moveReplicas(ctx context.Context, r *rand.Rand) {
 	}
 	percent := oneOf(r, 0, 50, 100, 100)
 	for _, b := range p.Replicas {
-		if log, ok := c.machine(b).b.CopyLog(id); ok && !slices.Contains(target, b) && r.IntN(100) < percent {
+		if log, ok := c.machine(b).b.CopyLog(id); ok && !slices.Contains(target, b) && r.IntN(100) < percent && c.keepsOwnLogs() {
 			c.leftBehind = append(c.leftBehind, leftover{replicaOn{id, b}, log})
 		}
 	}

@@ -126,21 +126,16 @@ func (c *restored) awaitLeaders(ids []partition.ID) error {
 	return nil
 }
 
-// giveUpBehindLeftovers gives up the records that no replica of the backup has, if its in-sync replicas all have logs. If no Baton notices
-// the restore, one such log is enough to make it look like an ordinary start.
+// giveUpBehindLeftovers gives up the records that no replica of the backup has, if its in-sync replicas all have logs.
 func (c *restored) giveUpBehindLeftovers() {
 	for _, p := range c.history.Partitions() {
-		left := slices.DeleteFunc(slices.Clone(p.State.ISR), func(b int32) bool { return !c.isLeftover(p.ID, b) })
-		unproven := c.way == fromUnnoticedFiles && len(left) > 0
-		if !unproven && (!c.hasAllLogs(p) || len(left) < len(p.State.ISR)) {
+		if !c.hasAllLogs(p) || slices.ContainsFunc(p.State.ISR, func(b int32) bool { return !c.isLeftover(p.ID, b) }) {
 			continue
 		}
 		for _, r := range c.records.needed(p.ID) {
 			holders := slices.DeleteFunc(c.holdersOf(p.ID), func(b int32) bool { return !c.has(b, p.ID, r) })
-			if len(holders) == 0 || slices.ContainsFunc(holders, func(b int32) bool { return slices.Contains(p.Replicas, b) }) {
-				continue
-			}
-			if c.giveUp(p.ID, r, exemption.LeftoversLead); !unproven {
+			if len(holders) > 0 && !slices.ContainsFunc(holders, func(b int32) bool { return slices.Contains(p.Replicas, b) }) {
+				c.giveUp(p.ID, r, exemption.LeftoversLead)
 				c.passedOver = append(c.passedOver, replicaOn{p.ID, holders[0]})
 			}
 		}

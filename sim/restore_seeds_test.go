@@ -53,8 +53,9 @@ func TestRestoreSeeds(t *testing.T) {
 // restored is a cluster whose ZooKeeper goes back in time.
 type restored struct {
 	*combined
-	way    string
-	backup backup
+	way      string
+	backup   backup
+	oneStays bool // each partition keeps a replica of the backup
 	// leftBehind are the logs of moved replicas that their brokers still have at the next restore.
 	leftBehind []leftover
 	rejected   bool // a new replica waits for the operator
@@ -76,6 +77,7 @@ type backup struct {
 func runRestore(cfg Config) Result {
 	c := &restored{combined: withSteadyWriters(cfg, 51, 4), kept: map[int32][]partition.ID{}}
 	c.way = oneOf(c.rng, fromBatonsCopy, fromBatonsCopy, fromBatonsCopy, fromOlderFiles, fromOlderFiles, fromUnnoticedFiles)
+	c.oneStays = c.way == fromUnnoticedFiles && cfg.Seed%2 == 0
 	c.addRing(topicName, 2)
 	c.created[partition.ID{Topic: idleTopic}], c.created[partition.ID{Topic: idleTopic, Number: 1}] = []int32{3, 4, 1}, []int32{4, 2, 3}
 	c.equip = func(o *simbroker.Options) {

@@ -8,8 +8,7 @@ var (
 		"Nothing tells them from those that the previous controller has left unfinished.")
 	LeftoversLead = losses.row("leftovers-lead-after-a-stale-backup", Price,
 		"If a partition has moved since the restored backup, and all its former in-sync replicas have left logs behind, one of these "+
-			"leads without the newer records. The newer log stays, and the verdict names it. If no Baton has noticed the restore, one such "+
-			"log is enough, and only `baton load` lists the newer one.",
+			"leads without the newer records. The newer log stays, and the verdict names it.",
 		"An unknown log is usually the older one, and nothing tells a leftover from the log of a replica.")
 )
 

@@ -70,7 +70,7 @@ func (cs *ColdStart) Load() {
 		return
 	}
 	for _, b := range cs.env.Image.Brokers() {
-		if !cs.hasJustStarted(b.ID) {
+		if cs.hasBeenInSync(b.ID) {
 			cs.running = append(cs.running, b.Epoch)
 		}
 	}
@@ -83,17 +83,15 @@ func (cs *ColdStart) Load() {
 	}
 }
 
-// hasJustStarted reports whether all states that have a broker in their ISRs are older than its registration, as if it has been faster than
-// the first controller.
-func (cs *ColdStart) hasJustStarted(broker int32) (restarted bool) {
+// hasBeenInSync reports whether a state has a broker in its ISR, and is newer than its registration. No state is so for a broker that has
+// only been faster than the first controller.
+func (cs *ColdStart) hasBeenInSync(broker int32) bool {
 	for slot := range cs.env.Image.HostedBy(broker).All() {
-		if _, p := cs.env.Image.At(slot); p.State.ISR.Has(broker) {
-			if restarted = cs.env.Image.Restarted(p, broker); !restarted {
-				break
-			}
+		if _, p := cs.env.Image.At(slot); p.State.ISR.Has(broker) && !cs.env.Image.Restarted(p, broker) {
+			return true
 		}
 	}
-	return restarted
+	return false
 }
 
 // IsStarting reports whether the cluster may be starting from nothing, so that ZooKeeper may be older than the brokers' disks.

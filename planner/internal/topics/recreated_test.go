@@ -20,8 +20,8 @@ func TestARecreatedTopicIgnoresEarlierWrites(t *testing.T) {
 	}
 	m := planner.New()
 	p := m.Step(0,
-		planner.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 5, Version: 5}, Settings: planner.Settings{RetryAfter: 500, TopicIDs: true},
-			Brokers: []cluster.Broker{{ID: 1, Epoch: 10}}, Topics: []planner.TopicRead{read(1)}})
+		planner.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 5, Version: 5}, Topics: []planner.TopicRead{read(1)},
+			Brokers: []cluster.Broker{{ID: 1, Epoch: 10}}, Settings: planner.Settings{RetryAfter: 500, TopicIDs: true, NoSamples: true}})
 	if len(p.Writes) != 1 {
 		t.Fatalf("want the write of a topic id, got %+v", p.Writes)
 	}
