@@ -38,7 +38,8 @@ func (s *story) measuredEnd(broker int, topic string, want int64) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
 	defer cancel()
-	w := []measure.Wanted{{Addr: s.cluster.Broker(broker).Addr(), Logs: []measure.Partition{{ID: partition.ID{Topic: topic}, Epoch: maxEpoch}}}}
+	const tenEras = 1_000_000 // above each leader epoch of a story
+	w := []measure.Wanted{{Addr: s.cluster.Broker(broker).Addr(), Logs: []measure.Partition{{ID: partition.ID{Topic: topic}, Epoch: tenEras}}}}
 	s.must(kafka.Eventually(ctx, "the log to be open", func(ctx context.Context) (bool, error) {
 		m := measure.Measurer{Dial: dialTCP}.Measure(ctx, w)[0][0]
 		if m.Log == nil {

@@ -21,13 +21,22 @@ type Range struct {
 
 // RangeBelow returns the range of the last records below a high watermark.
 func RangeBelow(c *election.HighWatermark, records int64) Range {
-	if c == nil || records <= 0 {
-		return Range{}
-	}
 	if c.End-records < c.Newest.Offset {
 		return Range{End: c.End}
 	}
 	return Range{End: c.End, Era: election.Era(c.Newest.Epoch)}
+}
+
+// Lacked returns how many records a log lacks below a high watermark, and which. Either may be nil.
+func Lacked(l *election.Log, c *election.HighWatermark) (records int64, r Range) {
+	if l == nil || l.Lacks(c) == 0 {
+		return 0, Range{}
+	}
+	records = l.Lacks(c)
+	if r = RangeBelow(c, records); c.End-records == l.End { // they were written after its last one
+		r.Era = max(r.Era, election.Era(max(0, min(l.Last.Min, c.Newest.Epoch))))
+	}
+	return records, r
 }
 
 // grow raises the number of an entry's lost records.

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/model/election"
 	"baton/partition"
 )
 
@@ -58,5 +59,22 @@ func TestLogOfAnotherTopicIsAPossibleLoss(t *testing.T) {
 	returned := Compared{ID: partition.ID{Topic: "t"}, Broker: 2, Measured: true, Intact: true, Beyond: 5, MayBeForeign: true}
 	if r := (Record{}).With(returned, returned); len(r.List) != 1 || r.List[0].Records != 0 || r.List[0].Exact {
 		t.Errorf("the losses are %+v", r.List)
+	}
+}
+
+func TestLackedKnowsTheEra(t *testing.T) {
+	mark := &election.HighWatermark{End: 27, Epoch: 100_002, Newest: election.EpochEntry{Epoch: 100_002, Offset: 25}}
+	for name, c := range map[string]struct {
+		end       int64
+		last, era int32
+	}{
+		"all are of the newest leader epoch": {25, 100_001, 1},
+		"the log has records of that era":    {23, 100_000, 1},
+		"some may be older":                  {20, 3, 0},
+	} {
+		records, r := Lacked(&election.Log{End: c.end, Last: election.Epochs{Min: c.last, Max: c.last}}, mark)
+		if records != 27-c.end || r != (Range{End: 27, Era: c.era}) {
+			t.Errorf("%s: %d records in %+v", name, records, r)
+		}
 	}
 }

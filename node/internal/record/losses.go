@@ -74,7 +74,9 @@ func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark) 
 	i := slices.IndexFunc(d.Measured, func(c recovery.Candidate) bool { return c.ID == d.To.Leader })
 	if i >= 0 && l.Unclean && d.Loss.Unreached == nil && !d.Measured[i].Follows {
 		if n := recovery.CertainLoss(d.Measured[i], d.Measured, sampled); n > l.Records {
-			l.Records, l.Range = n, loss.Range{}
+			if l.Records, l.Range = loss.Lacked(d.Measured[i].Log, sampled); n > l.Records { // another replica proves more
+				l.Records, l.Range = n, loss.Range{}
+			}
 		}
 	}
 	if a := d.Asked; a != nil {
@@ -149,13 +151,17 @@ func (ls *Losses) Measured(id partition.ID, offset, records int64) (more int64) 
 	if !known {
 		l.Loss = loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}
 	}
+	r, isAccepted := loss.Range{End: offset + records}, l.unreached != nil && l.unreached.End == offset+records
+	if isAccepted {
+		r = loss.RangeBelow(l.unreached, records)
+	}
 	if more = max(0, records-l.Records); more > 0 {
-		if l.Records, l.Range = records, (loss.Range{End: offset + records}); known {
+		if l.Records, l.Range = records, r; known {
 			ls.latest[id] = electionLoss{Loss: l.Loss}
 		}
 		ls.add(loss.Found{Entry: l.Loss})
 	}
-	if l.unreached != nil && l.unreached.End == offset+records {
+	if isAccepted {
 		return 0
 	}
 	return more
