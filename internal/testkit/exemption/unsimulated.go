@@ -15,6 +15,9 @@ var (
 			"that it leads. The follower loses the records that only it has.",
 		"Below inter-broker protocol 2.8, its epoch may be from a deleted topic of the same name.")
 	_ = losses.note(Physics,
+		"A log that lacks records in its middle looks complete if its start and its end are intact. It can lead, and Baton reports no loss.",
+		"Only reading the whole log shows such a hole.")
+	_ = losses.note(Physics,
 		"After a restore below inter-broker protocol 2.8, the log of a deleted topic with the same name can be elected, if no replica "+
 			"knows a high watermark.",
 		"Without topic ids, only committed records tell it from the log of a later leader.")
