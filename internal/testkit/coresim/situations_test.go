@@ -98,6 +98,7 @@ func TestRightInRareSeeds(t *testing.T) {
 		"a replica returns before its new leader leads":     newSim(183767146, Bugs{}, false).with((*sim).withSuspicions),
 		"a job keeps a log with the id of an earlier topic": newSim(183763854, Bugs{}, false).withJobs(),
 		"a replica that is being removed proves no restore": newSim(183763876, Bugs{}, false).withJobs(),
+		"nor does one that cannot be deleted yet":           newSim(183767365, Bugs{}, false).withJobs(),
 		"a log that grew after a start proves no restore":   newSim(183761250, Bugs{}, false),
 		"a wait for lists that has ended is not inherited":  newSim(381, Bugs{}, false),
 	} {

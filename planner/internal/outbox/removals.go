@@ -64,12 +64,6 @@ func (o *Outbox) DeleteReplica(broker int32, id partition.ID, e epoch.Leader, ta
 	}
 }
 
-// IsRemoving reports whether a broker has yet to answer a DeleteReplica.
-func (o *Outbox) IsRemoving(broker int32, id partition.ID) bool {
-	q := o.byBroker[broker]
-	return q != nil && (q.removals.get(id) != nil || q.inFlight != nil && q.inFlight.removals[id] != nil)
-}
-
 // replaceUnanswered lets a removal inherit from the unanswered one that it replaces: it cannot be cancelled if the old one could not, and
 // an area that waits for the answer still gets it.
 func (r *removal) replaceUnanswered(old *removal) {

@@ -150,7 +150,7 @@ func (cs *ColdStart) compare(broker int32, l *diskList, load *job.Load) {
 		if p == nil || log.Size == 0 || slices.Contains(p.Assignment.Replicas, broker) {
 			continue
 		}
-		if !cs.env.Outbox.HasOrphan(broker, id) && !cs.env.Outbox.IsRemoving(broker, id) {
+		if !cs.env.Outbox.HasOrphan(broker, id) && !cs.env.Reassignments.HasToDelete(id, broker) {
 			l.others.Add(p.Slot())
 		}
 	}
