@@ -19,6 +19,9 @@ type Range struct {
 	Era int32 `json:"era,omitempty"`
 }
 
+// from returns the offset of the first one of so many records.
+func (r Range) from(records int64) int64 { return r.End - records }
+
 // RangeBelow returns the range of the last records below a high watermark.
 func RangeBelow(c *election.HighWatermark, records int64) Range {
 	if c.End-records < c.Newest.Offset {
@@ -86,7 +89,7 @@ func offsets(all []Entry) (n int64) {
 	slices.SortFunc(all, func(a, b Entry) int { return cmp.Compare(b.Range.End, a.Range.End) })
 	below := int64(math.MaxInt64)
 	for _, e := range all {
-		from := e.Range.End - e.Records
+		from := e.Range.from(e.Records)
 		n, below = n+max(0, min(below, e.Range.End)-from), min(below, from)
 	}
 	return n

@@ -160,7 +160,13 @@ func (u Compared) apply(ed *editor) {
 		}
 	}
 	e := Entry{Topic: u.ID.Topic, Partition: u.ID.Number, When: u.When, Election: &Election{LeaderEpoch: u.SinceEpoch, Doubt: true}}
-	if !listed && (u.Lost > u.Known || u.MayBeForeign) {
+	isSame := func(old *Entry) bool {
+		return old.Election == nil && old.Records > 0 && old.Range.from(old.Records) == u.Range.from(u.Lost)
+	}
+	if sampled := ed.newest(u.ID, isSame); !listed && u.Range.End > 0 && sampled != nil { // a sample has shown that loss before
+		sampled.Election = e.Election
+		u.update(sampled)
+	} else if !listed && (u.Lost > u.Known || u.MayBeForeign) {
 		u.update(&e)
 		ed.add(e)
 	}

@@ -7,6 +7,8 @@ import (
 
 	"baton/admin"
 	"baton/internal/base/phrase"
+	"baton/internal/model/loss"
+	"baton/partition"
 )
 
 // UnconfirmedLosses returns the losses of records that no operator has confirmed.
@@ -20,12 +22,13 @@ func (c *Commands) UnconfirmedLosses(ctx context.Context) (admin.Losses, error) 
 
 // ConfirmLosses removes the losses that an operator was shown.
 func (c *Commands) ConfirmLosses(ctx context.Context, shown admin.Losses, req admin.Request) (err error) {
-	begun, records := time.Now(), int64(0)
+	begun, entries, partitions := time.Now(), []loss.Entry{}, map[partition.ID]bool{}
 	for _, l := range shown.Losses {
-		records += l.Records
+		entries, partitions[l.ID()] = append(entries, loss.Entry(l)), true
 	}
-	what := phrase.Count(len(shown.Losses), "partition")
-	if len(shown.Losses) == 1 {
+	records, _ := loss.Certain(entries)
+	what := phrase.Count(len(partitions), "partition")
+	if len(partitions) == 1 {
 		what = shown.Losses[0].ID().String()
 	}
 	defer recordResult(&err, func() {

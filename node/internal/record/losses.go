@@ -175,6 +175,16 @@ func (ls *Losses) Found(id partition.ID, offset, records int64, after time.Time)
 	ls.add(loss.Found{Entry: e, After: after})
 }
 
+// Inherited is Found for the active Baton. Like the loss by an election of its own, a replica that returns does not report it again.
+func (ls *Losses) Inherited(id partition.ID, offset, records int64, after time.Time) {
+	ls.Found(id, offset, records, after)
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if _, known := ls.latest[id]; !known && len(ls.latest) < maxUnsaved {
+		ls.latest[id] = electionLoss{Loss: loss.Entry{Topic: id.Topic, Partition: id.Number, When: now(), Records: records}}
+	}
+}
+
 // WentOffline notes that what a partition loses from now on is another loss.
 func (ls *Losses) WentOffline(id partition.ID) {
 	ls.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -87,6 +88,19 @@ func TestLossCountsOnceOverAFailover(t *testing.T) {
 	first.Elected(d, nil)
 	next.Compared(id, 1, &planner.Returned{Measured: true, Intact: true, Lost: 12, Range: loss.Range{End: 102}})
 	if err := errors.Join(first.save(t.Context(), z), next.save(t.Context(), z)); err != nil || total != 12 {
+		t.Errorf("%d records are counted, %v", total, err)
+	}
+}
+
+// The operator confirms what a sample has shown of another controller's election, before an intact replica shows the same.
+func TestConfirmedLossOfAnotherControllerCountsOnce(t *testing.T) {
+	id, z, total := partition.ID{Topic: "t"}, &znode{}, int64(0)
+	ls := NewLosses(zap.NewNop(), func(records int64) { total += records })
+	ls.Inherited(id, 400, 30, time.Time{})
+	shown, _ := ls.Read(t.Context(), nil)
+	_, confirmErr := ls.Confirm(t.Context(), z, shown)
+	ls.Compared(id, 2, &planner.Returned{Measured: true, Intact: true, Lost: 30, Range: loss.Range{End: 430}})
+	if err := errors.Join(confirmErr, ls.save(t.Context(), z)); err != nil || total != 30 {
 		t.Errorf("%d records are counted, %v", total, err)
 	}
 }

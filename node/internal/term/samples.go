@@ -22,7 +22,10 @@ import (
 func (t *Term) newSampler() *sample.Sampler {
 	options := samplerOptions(t.with, 1)
 	options.View, options.Busy, options.Lost = t.View, t.observer.busy, t.lostRecords
-	options.LostEarlier = func(l sample.Loss) { t.noteLoss(l, t.with.lostEarlier(l)) }
+	options.LostEarlier = func(l sample.Loss) {
+		t.with.Losses.Inherited(l.Partition, l.Offset, l.Records, l.After)
+		t.noteLoss(l, t.with.announceEarlierLoss(l))
+	}
 	options.Fenced = func(e planner.LeadersFenced) { t.Push(e) }
 	options.Stalled = func(all []stall.Broker) { t.Push(planner.BrokersStalled{Brokers: all}) }
 	return sample.New(options)
@@ -73,11 +76,10 @@ func (t *Term) announceShortLog(id partition.ID, leader int32, offset, records i
 	t.noteLoss(l, text)
 }
 
-// lostEarlier reports a loss by the election of another controller, and returns its description.
-func (o *Options) lostEarlier(l sample.Loss) string {
+// announceEarlierLoss tells operators of a loss by the election of another controller, and returns its description.
+func (o *Options) announceEarlierLoss(l sample.Loss) string {
 	text := fmt.Sprintf("records are lost by an election: leader %d lacks at least %d acknowledged records from offset %d on",
 		l.Leader, l.Records, l.Offset)
-	o.Losses.Found(l.Partition, l.Offset, l.Records, l.After)
 	o.announceLoss(l, text)
 	return text
 }
@@ -90,9 +92,13 @@ func (o *Options) announceLoss(l sample.Loss, text string) {
 // noteLoss keeps a loss for `explain` and `why`.
 func (t *Term) noteLoss(l sample.Loss, text string) {
 	t.logNote(l.Partition, logNoteNow(text))
-	t.with.Journal.Note(int32(t.Fence().Epoch),
-		planner.Note{Kind: entry.LeaderLog, Partition: l.Partition, Broker: l.Leader, Text: fmt.Sprintf("%v: %s", l.Partition, text),
-			About: &news.About{What: news.Loss}})
+	t.with.journalLoss(t.Fence().Epoch, l, text)
+}
+
+// journalLoss keeps a loss for `history`. A standby has no controller epoch, and passes 0.
+func (o *Options) journalLoss(in epoch.Controller, l sample.Loss, text string) {
+	o.Journal.Note(int32(in), planner.Note{Kind: entry.LeaderLog, Partition: l.Partition, Broker: l.Leader,
+		Text: fmt.Sprintf("%v: %s", l.Partition, text), About: &news.About{What: news.Loss}})
 }
 
 // moved passes a state change to the sampler. If the partition is offline now, the last sample of its leader's log is written to the log

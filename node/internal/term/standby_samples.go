@@ -23,7 +23,8 @@ func SampleAsStandby(ctx context.Context, s session.Session, o *Options, role se
 	options.Standby = x
 	options.LostEarlier = func(l sample.Loss) {
 		if x.withoutBaton.Load() > l.After.UnixNano() {
-			o.lostEarlier(l)
+			o.Losses.Found(l.Partition, l.Offset, l.Records, l.After)
+			o.journalLoss(0, l, o.announceEarlierLoss(l))
 		}
 	}
 	options.Busy = x.busy
