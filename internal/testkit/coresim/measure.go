@@ -87,7 +87,9 @@ func (b *baton) measure(q planner.Measure) {
 		for _, a := range q.Asks {
 			s.noteMeasurement(a, true)
 			s.conditions.Drop(a.Broker.ID)
-			s.after(q.Within, func() { s.conditions.Drop(a.Broker.ID) }) // Baton waits for the answer until then
+			for left := q.Within; left > 0; left -= 1_000 { // Baton waits for the answer until then, and asks for no other log meanwhile
+				s.after(left, func() { s.conditions.Drop(a.Broker.ID) })
+			}
 		}
 		return
 	}

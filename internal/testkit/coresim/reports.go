@@ -117,9 +117,12 @@ func (s *sim) provesLoss(e evidence, st partition.State, record int) bool {
 	return endsBefore && (s.covers(e.sample, record) || s.covers(st.Committed, record))
 }
 
-// wasGivenUp reports whether an unclean election has chosen a log without a record. Such a log lacks the record, and has not lost it.
-func (s *sim) wasGivenUp(id partition.ID, st partition.State, record int) bool {
-	return s.fateOf(id).gone[record] && election.Era(int32(s.written[record].epoch)) < election.Era(int32(st.LeaderEpoch))
+// ofThisEra returns a high watermark, or nil if an election has given up records since. A log may then lack what it has never had.
+func ofThisEra(mark *recovery.HighWatermark, st partition.State) *recovery.HighWatermark {
+	if mark == nil || election.Era(mark.Epoch) < election.Era(int32(st.LeaderEpoch)) {
+		return nil
+	}
+	return mark
 }
 
 // noteShortLogs looks for the proof of a loss in the answers that a Baton has got. Without a session, it cannot report that.
@@ -130,7 +133,8 @@ func (b *baton) noteShortLogs(answers map[bounce]evidence) {
 	for of := range answers {
 		e, current := b.currentEvidence(of.id, of.broker)
 		st := b.s.was(of.id)
-		isProven := func(record int) bool { return b.s.provesLoss(e, st, record) && !b.s.wasGivenUp(of.id, st, record) }
+		e.sample, st.Committed = ofThisEra(e.sample, st), ofThisEra(st.Committed, st)
+		isProven := func(record int) bool { return b.s.provesLoss(e, st, record) }
 		if current && !e.hasRun && st.Leader == isr.NoLeader && st.ISR.Has(of.broker) && slices.ContainsFunc(b.s.acked[of.id], isProven) {
 			b.s.shortLogs = append(b.s.shortLogs, period{b.s.zk.states[of.id].ledAt, b.s.now})
 		}

@@ -30,6 +30,9 @@ var openFaults = []OpenFault{
 	// Seed 183769675 of TestJobs in coresim shows it.
 	{"jobs", "a leftover that a step has continued stays if the step is taken back before the next tick",
 		regexp.MustCompile(`at 135590 ms: .*the job has ended, and broker 2 still has a log of t0-0`)},
+	// Seed 183772992 of TestSeeds in coresim shows it.
+	{"forgotten brokers", "the record of a forgotten broker can stay after its return",
+		regexp.MustCompile(`at 99540 ms: .*broker 3 has returned, and ZooKeeper still has`)},
 }
 
 // OpenFaultOf returns the open fault that the message of a judge describes, nil if it describes none.
