@@ -94,11 +94,15 @@ func (c *clients) transact(ctx context.Context) {
 		if err != nil {
 			return // waitWritten reports that no transaction is committed.
 		}
+		// A record that a broker keeps refusing ends only with its client.
+		isOpen := context.AfterFunc(ctx, client.Close)
 		for ; err == nil; n++ {
 			err = c.transaction(ctx, client, fmt.Sprintf("transaction %d of %s", n, c.name), n%5 != 0)
 			sleep.For(ctx, pace)
 		}
-		client.Close()
+		if isOpen() {
+			client.Close()
+		}
 	}
 }
 

@@ -22,7 +22,7 @@ type options struct {
 	failures    int
 	controllers []string
 	wait        time.Duration
-	cleanStops  bool
+	chosen      bool
 	keep        bool
 }
 
@@ -32,8 +32,8 @@ func parse(args []string, output io.Writer) (o options, err error) {
 	flags.StringVar(&o.seedText, "seeds", "1-3", "the schedules to play, such as 7,21-40")
 	flags.IntVar(&o.failures, "failures", 4, "failures in each seed")
 	controllers := flags.String("controllers", "kafka,kraft,baton", "the controllers to play them under")
-	flags.DurationVar(&o.wait, "wait", 30*time.Second, "how long Baton waits for offline replicas; a broker that needs longer is late")
-	flags.BoolVar(&o.cleanStops, "clean-stops", true, "also let the last in-sync replica lose records after its peers have shut down")
+	flags.DurationVar(&o.wait, "wait", 2*shortWait, "Baton's long wait for offline replicas; a broker that needs longer is late")
+	flags.BoolVar(&o.chosen, "chosen", true, "also play the two failures that have rows of their own")
 	flags.BoolVar(&o.keep, "keep", false, "keep the logs in e2e/logs")
 	if err := flags.Parse(args); err != nil {
 		return o, err
@@ -53,8 +53,8 @@ func parse(args []string, output io.Writer) (o options, err error) {
 		return o, fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	case len(o.seeds) == 0 || o.failures < 1:
 		return o, errors.New("nothing to play: want at least one seed and one failure")
-	case o.wait < time.Second:
-		return o, fmt.Errorf("wait %v: want at least 1s", o.wait)
+	case o.wait <= shortWait:
+		return o, fmt.Errorf("wait %v: want more than the short wait of %v", o.wait, shortWait)
 	}
 	return o, nil
 }
@@ -98,8 +98,8 @@ func say(format string, args ...any) {
 func playAll(ctx context.Context, o options) (columns []column, err error) {
 	for _, controller := range o.controllers {
 		c := column{controller: controller}
-		if o.cleanStops {
-			if c.cleanStops, err = playCluster(ctx, o, "clean stops", controller, []failure{afterCleanStops()}); err != nil {
+		if o.chosen {
+			if c.chosen, err = playCluster(ctx, o, "chosen", controller, []failure{withoutSamples(), afterCleanStops()}); err != nil {
 				return nil, err
 			}
 		}

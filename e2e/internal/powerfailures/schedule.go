@@ -38,8 +38,11 @@ func targets(topics ...string) (out []load.Target) {
 type failure struct {
 	brokers []damage // in the order in which they return
 	batons  bool     // They lose power, too.
-	late    bool     // The last broker returns after Baton's wait has ended.
+	slow    bool     // Only the first broker returns within Baton's short wait, and the others within its long one.
+	late    bool     // The last broker returns after the long wait.
 }
+
+func (f failure) isPrompt() bool { return !f.slow && !f.late }
 
 // damage is what a broker loses.
 type damage struct {
@@ -61,8 +64,10 @@ func schedule(seed uint64, n int) (out []failure) {
 			return chosen
 		}
 		onlyTwo, batons, late, empty, intact := some(1), some(2), some(1), some(1), some(2)
+		wasSlow := map[bool]bool{} // once with the Batons, and once without them
 		for i := range block {
-			f := failure{batons: batons[i], late: late[i]}
+			f := failure{batons: batons[i], late: late[i], slow: !late[i] && !wasSlow[batons[i]]}
+			wasSlow[f.batons] = wasSlow[f.batons] || f.slow
 			order := random.Perm(brokers)
 			if onlyTwo[i] {
 				order = order[:2]
@@ -84,13 +89,25 @@ func schedule(seed uint64, n int) (out []failure) {
 }
 
 // afterCleanStops is the failure that KRaft's eligible leader replicas are made for. Two brokers shut down, and then the last in-sync
-// replica loses power, and records that the second one has. It spares clicks, because that topic accepts writes with one replica.
+// replica loses power, and records that the second one has.
 func afterCleanStops() failure {
+	return failure{brokers: []damage{{broker: 1, clean: true}, {broker: 2, clean: true}, {broker: 3, cuts: longestCuts()}}}
+}
+
+// withoutSamples is the failure that Baton's long wait is made for. All brokers and Batons lose power, and nothing shows that the logs of
+// the first broker that returns are short. The intact ones are slow. It has to be the first failure of its cluster, because the short logs
+// of an earlier one would cause the long wait.
+func withoutSamples() failure {
+	return failure{batons: true, slow: true, brokers: []damage{{broker: 1, cuts: longestCuts()}, {broker: 2}, {broker: 3}}}
+}
+
+// longestCuts spares clicks, because that topic accepts writes with one replica.
+func longestCuts() map[load.Target]int {
 	cuts := map[load.Target]int{}
 	for _, t := range targets(orders, payments, kafka.OffsetsTopic, kafka.TransactionsTopic) {
 		cuts[t] = longestCut
 	}
-	return failure{brokers: []damage{{broker: 1, clean: true}, {broker: 2, clean: true}, {broker: 3, cuts: cuts}}}
+	return cuts
 }
 
 // drawCuts damages half of the logs. The kernel writes each file on its own, so one broker can have the best log of one partition and the
@@ -120,6 +137,9 @@ func (f failure) String() string {
 	}
 	if f.late {
 		parts[len(parts)-1] += " and is late"
+	}
+	if f.slow {
+		parts[0] += " and is alone for the short wait"
 	}
 	if f.batons {
 		parts = slices.Insert(parts, 0, "Batons fail too")

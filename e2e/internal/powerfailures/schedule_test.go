@@ -37,8 +37,11 @@ func TestFourFailuresHaveEveryKind(t *testing.T) {
 			count("all", len(f.brokers) == brokers)
 			count("batons", f.batons)
 			count("late", f.late)
+			count("slow", f.slow && !f.late && !f.batons)
+			count("slow with the Batons", f.slow && !f.late && f.batons)
 		}
-		if want := map[string]int{"empty": 1, "two": 1, "all": 3, "batons": 2, "late": 1}; !reflect.DeepEqual(seen, want) {
+		want := map[string]int{"empty": 1, "two": 1, "all": 3, "batons": 2, "late": 1, "slow": 1, "slow with the Batons": 1}
+		if !reflect.DeepEqual(seen, want) {
 			t.Errorf("seed %d: %v, want %v", seed, seen, want)
 		}
 	}

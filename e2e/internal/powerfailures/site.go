@@ -28,6 +28,8 @@ const (
 const (
 	// session is that of brokers and Batons in ZooKeeper, and so about the time without power. It is also KRaft's default.
 	session = 9 * time.Second
+	// shortWait is the default of log.comparison.min.wait.ms. No setting makes it shorter while only one log is known.
+	shortWait = time.Minute
 	// margin is the time that Baton gets to measure logs, to elect and to report, before the schedule goes on. It covers one sample.
 	margin = 7 * time.Second
 )
@@ -38,7 +40,7 @@ type site struct {
 	cluster cluster
 	watcher *kafka.Watcher     // of the Batons' ZooKeeper
 	batons  []*batonproc.Baton // none under the other controllers
-	wait    time.Duration      // of Baton for offline replicas
+	wait    time.Duration      // log.comparison.wait.ms
 	judge   judge
 	played  int
 }
@@ -77,8 +79,7 @@ func (s *site) start(ctx context.Context, controller string) error {
 		return err
 	}
 	s.watcher = c.Watcher
-	wait := strconv.FormatInt(s.wait.Milliseconds(), 10)
-	sets := map[string]string{"log.comparison.min.wait.ms": wait, "log.comparison.wait.ms": wait}
+	sets := map[string]string{"log.comparison.wait.ms": strconv.FormatInt(s.wait.Milliseconds(), 10)}
 	for i := range 2 {
 		b, err := batonproc.New(ctx, s.env, batonproc.Options{Cluster: c, ID: batonproc.FirstID + i, Sets: sets})
 		if err != nil {
@@ -251,8 +252,11 @@ func (s *site) restorePower(ctx context.Context, f failure) (late []int, err err
 	var first time.Time
 	for i, d := range f.brokers {
 		planned := f.late && i == len(f.brokers)-1
-		if planned {
-			sleep.For(ctx, s.wait+margin) // the same time under all controllers
+		switch { // the same times under all controllers
+		case planned:
+			sleep.For(ctx, s.wait+margin)
+		case f.slow && i == 1:
+			sleep.For(ctx, shortWait+margin)
 		}
 		registered, err := s.cluster.StartBroker(ctx, s.cluster.Broker(d.broker))
 		if err != nil {

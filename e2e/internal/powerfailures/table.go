@@ -44,7 +44,7 @@ func (r result) unreported() (out []string) {
 type column struct {
 	controller string
 	results    []result
-	cleanStops []result // of afterCleanStops, which only its own rows count
+	chosen     []result // of withoutSamples and afterCleanStops, which only their own rows count
 }
 
 // faults describes what Baton has lost although a timely broker had it, and the losses that it should have reported. Both are expected of
@@ -53,7 +53,7 @@ func (c column) faults() (out []string) {
 	if c.controller != underBaton {
 		return nil
 	}
-	for _, r := range slices.Concat(c.results, c.cleanStops) {
+	for _, r := range slices.Concat(c.results, c.chosen) {
 		for _, text := range slices.Sorted(slices.Values(r.evidence)) {
 			out = append(out, r.name+": Baton has lost what a timely broker had: "+text)
 		}
@@ -84,20 +84,22 @@ var rows = []row{
 	{"partitions that lost records which a broker had", reports(true)},
 	{"partitions that lost only records which no disk had", reports(false)},
 	{"elections by an operator", sum(func(r result) int { return r.elections })},
-	{"seconds offline without a late broker: median (longest)", offline(false)},
-	{"seconds offline with a late broker", offline(true)},
-	{"records lost in the failure after clean stops", ofCleanStops(lostOfTimely)},
-	{"seconds offline in that failure", ofCleanStops(offline(false))},
+	{"seconds offline if all brokers return at once: median (longest)", offline(failure.isPrompt)},
+	{"seconds offline with slow brokers", offline(func(f failure) bool { return f.slow })},
+	{"seconds offline with a late broker", offline(func(f failure) bool { return f.late })},
+	{"records lost if the Batons fail too, and the intact brokers are slow", ofChosen(0, lostOfTimely)},
+	{"records lost in the failure after clean stops", ofChosen(1, lostOfTimely)},
+	{"seconds offline in that failure", ofChosen(1, offline(failure.isPrompt))},
 }
 
 var lostOfTimely = sum(func(r result) int { return r.records[timelyBroker] })
 
-func ofCleanStops(cell func(column) string) func(column) string {
+func ofChosen(i int, cell func(column) string) func(column) string {
 	return func(c column) string {
-		if len(c.cleanStops) == 0 {
+		if i >= len(c.chosen) {
 			return "not played"
 		}
-		return cell(column{controller: c.controller, results: c.cleanStops})
+		return cell(column{controller: c.controller, results: c.chosen[i : i+1]})
 	}
 }
 
@@ -132,11 +134,11 @@ func reports(onADisk bool) func(column) string {
 	}
 }
 
-func offline(late bool) func(column) string {
+func offline(counts func(failure) bool) func(column) string {
 	return func(c column) string {
 		var all []time.Duration
 		for _, r := range c.results {
-			if r.failure.late == late {
+			if counts(r.failure) {
 				all = append(all, r.offline...)
 			}
 		}

@@ -70,7 +70,7 @@ func TestProbeAddsUpPauses(t *testing.T) {
 }
 
 func TestWrongFlags(t *testing.T) {
-	for _, args := range []string{"-seeds=", "-seeds=3-1", "-failures=0", "-controllers=raft", "-wait=0", "1-3"} {
+	for _, args := range []string{"-seeds=", "-seeds=3-1", "-failures=0", "-controllers=raft", "-wait=1m", "1-3"} {
 		if _, err := parse([]string{args}, io.Discard); err == nil {
 			t.Errorf("%s is accepted", args)
 		}

@@ -87,8 +87,13 @@ func (b *baton) measure(q planner.Measure) {
 		for _, a := range q.Asks {
 			s.noteMeasurement(a, true)
 			s.conditions.Drop(a.Broker.ID)
-			for left := q.Within; left > 0; left -= 1_000 { // Baton waits for the answer until then, and asks for no other log meanwhile
-				s.after(left, func() { s.conditions.Drop(a.Broker.ID) })
+			gen := b.gen
+			for left := q.Within; left > 0; left -= 1_000 { // Baton asks that registration for no other log until the time is over
+				s.after(left, func() {
+					if now := s.zk.brokers[a.Broker.ID]; left == q.Within || b.gen == gen && now != nil && now.czxid == int64(a.Broker.Epoch) {
+						s.conditions.Drop(a.Broker.ID)
+					}
+				})
 			}
 		}
 		return
