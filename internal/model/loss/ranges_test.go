@@ -82,7 +82,8 @@ func TestLackedKnowsTheEra(t *testing.T) {
 // Another controller has elected a short log. The leader's first sample shows that, and then the replicas that return.
 func TestSampleAndReplicaShowOneLoss(t *testing.T) {
 	sampled := Found{Entry: Entry{Topic: "t", When: time.Unix(5, 0), Records: 30, Range: Range{End: 290}}}
-	returned := Compared{ID: partition.ID{Topic: "t"}, Broker: 2, SinceEpoch: 4, Measured: true, Intact: true, Lost: 40, Range: Range{End: 300}}
+	returned := Compared{ID: partition.ID{Topic: "t"}, Broker: 2, SinceEpoch: 4, Measured: true, Intact: true, Lost: 40,
+		Range: Range{End: 300}}
 	if r := (Record{}).With(sampled, returned, returned); len(r.List) != 1 || r.List[0].Records != 40 {
 		t.Errorf("the losses are %+v", r.List)
 	}
