@@ -22,7 +22,7 @@ func TestTable(t *testing.T) {
 		"a timely broker still had them | 6 | 3 |", "a late broker had them | 4 | 2 |", "no disk had them | 2 | 1 |",
 		"which a broker had | 4 | 2, reported 1 |", "which no disk had | 2 | 1, reported 0 |",
 		"(longest) | 9 (60) | 9 (60) |", "with a late broker | none | none |",
-		"after clean stops | 3 | not played |",
+		"are slow | 3 | not played |",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
