@@ -36,8 +36,9 @@ func Lacked(l *election.Log, c *election.HighWatermark) (records int64, r Range)
 		return 0, Range{}
 	}
 	records = l.Lacks(c)
-	if r = RangeBelow(c, records); c.End-records == l.End { // they were written after its last one
-		r.Era = max(r.Era, election.Era(max(0, min(l.Last.Min, c.Newest.Epoch))))
+	// They were written after its last record. That is certain only within one era, because a later one may continue another log.
+	if r = RangeBelow(c, records); c.End-records == l.End && election.Era(l.Last.Min) == election.Era(c.Newest.Epoch) {
+		r.Era = election.Era(c.Newest.Epoch)
 	}
 	return records, r
 }

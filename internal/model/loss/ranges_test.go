@@ -88,3 +88,11 @@ func TestSampleAndReplicaShowOneLoss(t *testing.T) {
 		t.Errorf("the losses are %+v", r.List)
 	}
 }
+
+// The log has a record of an era that the leader of the high watermark has never seen.
+func TestLogOfAnotherEraDatesNoLostRecord(t *testing.T) {
+	mark := &election.HighWatermark{End: 9, Epoch: 300_000, Newest: election.EpochEntry{Epoch: 300_000, Offset: 6}}
+	if records, r := Lacked(&election.Log{End: 3, Last: election.Epochs{Min: 200_000, Max: 200_000}}, mark); records != 6 || r.Era != 0 {
+		t.Errorf("%d records in %+v", records, r)
+	}
+}
