@@ -1,6 +1,7 @@
 package zkstore
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -148,7 +149,8 @@ func (s *Session) ReadRemoval(ctx context.Context, topics []string) (r Removal, 
 		if t, err := decodeRemoved(read[len(topics)+i].Data); err == nil && t.ID.IsZero() && !slices.ContainsFunc(t.Partitions, hasState) {
 			r.WithoutID = append(r.WithoutID, name)
 		}
-		if ms := read[len(topics)+i].Stat.Mtime; ms != 0 && (r.Since.IsZero() || ms < r.Since.UnixMilli()) {
+		// The controller knows of a removal a moment before it has written the record.
+		if ms := cmp.Or(read[len(topics)+i].Stat.Mtime, time.Now().UnixMilli()); r.Since.IsZero() || ms < r.Since.UnixMilli() {
 			r.Since = time.UnixMilli(ms).UTC()
 		}
 	}

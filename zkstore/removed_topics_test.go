@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"baton/cluster"
 	"baton/planner"
@@ -42,6 +43,15 @@ func TestRemovedTopicsAreSaved(t *testing.T) {
 	}
 	if data := string(tr.nodes[pathRemoved+"/b"].data); data != `{"version":1,"partitions":{"0":{"replicas":[1,2,3]}}}` {
 		t.Errorf("the released format has changed: %s", data)
+	}
+}
+
+// Without a time, the verdict would name no backup.
+func TestRemovalThatIsNotRecordedYetIsNew(t *testing.T) {
+	_, st := smallCluster(t)
+	before := time.Now().Truncate(time.Millisecond)
+	if r, err := st.s.ReadRemoval(t.Context(), []string{"gone"}); err != nil || r.Since.Before(before) {
+		t.Errorf("%+v, %v", r, err)
 	}
 }
 
