@@ -32,15 +32,22 @@ func RangeBelow(c *election.HighWatermark, records int64) Range {
 
 // Lacked returns how many records a log lacks below a high watermark, and which. Either may be nil.
 func Lacked(l *election.Log, c *election.HighWatermark) (records int64, r Range) {
-	if l == nil || l.Lacks(c) == 0 {
+	if l != nil {
+		records = l.Lacks(c)
+	}
+	if records == 0 {
 		return 0, Range{}
 	}
-	records = l.Lacks(c)
 	// They were written after its last record. That is certain only within one era, because a later one may continue another log.
 	if r = RangeBelow(c, records); c.End-records == l.End && election.Era(l.Last.Min) == election.Era(c.Newest.Epoch) {
 		r.Era = election.Era(c.Newest.Epoch)
 	}
 	return records, r
+}
+
+// IsApartFrom reports whether an entry provably names none of the last records of a range.
+func (e *Entry) IsApartFrom(r Range, records int64) bool {
+	return e.Range.End > 0 && r.End > 0 && (e.Range.End <= r.from(records) || r.End <= e.Range.from(e.Records))
 }
 
 // grow raises the number of an entry's lost records.

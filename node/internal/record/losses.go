@@ -45,7 +45,7 @@ type Losses struct {
 	// acknowledged them. So each loss is in the znode or here, up to maxUnsaved.
 	unsaved []loss.Update
 	stored  zkstore.Losses // the znode, as it was last read or written
-	// latest is the loss by each partition's last election. What is found later belongs to it.
+	// latest is the loss by each partition's last election. What is found later belongs to it, unless it has other offsets.
 	latest map[partition.ID]electionLoss
 }
 
@@ -123,7 +123,7 @@ func (ls *Losses) Unmade(id partition.ID, leaderEpoch int32) {
 func (ls *Losses) Compared(id partition.ID, broker int32, r *planner.Returned) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	l, known := ls.latest[id]
+	l, known := ls.latestAbout(id, r.Range, r.Lost)
 	u := r.Compared(id, broker)
 	u.When, u.Known = now(), l.Records
 	ls.add(u)
@@ -133,6 +133,14 @@ func (ls *Losses) Compared(id partition.ID, broker int32, r *planner.Returned) {
 	if l.Records = max(l.Records, r.Lost); known {
 		ls.latest[id] = l
 	}
+}
+
+// latestAbout returns the loss that some missing records belong to, or else a new one without records; ls.mu is held.
+func (ls *Losses) latestAbout(id partition.ID, r loss.Range, records int64) (_ electionLoss, known bool) {
+	if l, ok := ls.latest[id]; ok && !l.IsApartFrom(r, records) {
+		return l, true
+	}
+	return electionLoss{Loss: loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}}, false
 }
 
 // AllCompared records that no log of a broker awaits a comparison any more.
@@ -147,11 +155,9 @@ func (ls *Losses) AllCompared(broker int32) {
 func (ls *Losses) Measured(id partition.ID, offset, records int64) (more int64) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	l, known := ls.latest[id]
-	if !known {
-		l.Loss = loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}
-	}
-	r, isAccepted := loss.Range{End: offset + records}, l.unreached != nil && l.unreached.End == offset+records
+	r := loss.Range{End: offset + records}
+	l, known := ls.latestAbout(id, r, records)
+	isAccepted := l.unreached != nil && l.unreached.End == r.End
 	if isAccepted {
 		r = loss.RangeBelow(l.unreached, records)
 	}
@@ -168,20 +174,21 @@ func (ls *Losses) Measured(id partition.ID, offset, records int64) (more int64) 
 }
 
 // Found records that a partition has lost at least some records from an offset on under another controller, after a time.
-func (ls *Losses) Found(id partition.ID, offset, records int64, after time.Time) {
+func (ls *Losses) Found(id partition.ID, offset, records int64, after time.Time) loss.Entry {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	e := loss.Entry{Topic: id.Topic, Partition: id.Number, When: now(), Records: records, Range: loss.Range{End: offset + records}}
 	ls.add(loss.Found{Entry: e, After: after})
+	return e
 }
 
 // Inherited is Found for the active Baton. Like the loss by an election of its own, a replica that returns does not report it again.
 func (ls *Losses) Inherited(id partition.ID, offset, records int64, after time.Time) {
-	ls.Found(id, offset, records, after)
+	e := ls.Found(id, offset, records, after)
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if _, known := ls.latest[id]; !known && len(ls.latest) < maxUnsaved {
-		ls.latest[id] = electionLoss{Loss: loss.Entry{Topic: id.Topic, Partition: id.Number, When: now(), Records: records}}
+		ls.latest[id] = electionLoss{Loss: e}
 	}
 }
 

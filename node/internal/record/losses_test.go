@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/zap"
@@ -102,5 +103,27 @@ func TestConfirmedLossOfAnotherControllerCountsOnce(t *testing.T) {
 	ls.Compared(id, 2, &planner.Returned{Measured: true, Intact: true, Lost: 30, Range: loss.Range{End: 430}})
 	if err := errors.Join(confirmErr, ls.save(t.Context(), z)); err != nil || total != 30 {
 		t.Errorf("%d records are counted, %v", total, err)
+	}
+}
+
+// A leader lacks 5 records at other offsets than the 30 that another controller has lost.
+func TestLossDoesNotHideASmallerOneOfOtherRecords(t *testing.T) {
+	id := partition.ID{Topic: "t"}
+	for name, find := range map[string]func(*Losses){
+		"a sample shows it": func(ls *Losses) { ls.Measured(id, 900, 5) },
+		"a replica shows it": func(ls *Losses) {
+			ls.Compared(id, 2, &planner.Returned{Measured: true, Intact: true, Lost: 5, Range: loss.Range{End: 905}})
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			total := int64(0)
+			ls := NewLosses(zap.NewNop(), func(records int64) { total += records })
+			ls.Inherited(id, 400, 30, time.Time{})
+			time.Sleep(time.Minute)
+			find(ls)
+			if err := ls.save(t.Context(), &znode{}); err != nil || total != 35 {
+				t.Errorf("%s: %d records are counted, %v", name, total, err)
+			}
+		})
 	}
 }
