@@ -205,6 +205,10 @@ type Broker struct {
 	Epoch     int64    `json:"epoch"` // czxid of its registration
 	Rack      string   `json:"rack,omitempty"`
 	Endpoints []string `json:"endpoints"` // NAME://host:port
+	// AnswerMS is how long it takes to answer a heartbeat of this Baton, on average over 10 s; absent: unknown.
+	AnswerMS *float64 `json:"answerMs,omitempty"`
+	// OwesAnswer: it has not answered its last heartbeat for a second or more. AnswerMS is at least that time then.
+	OwesAnswer bool `json:"owesAnswer,omitempty"`
 	// The following fields are known only if the source of the status is the active Baton.
 	Connected bool `json:"connected"`
 	Leaving   bool `json:"leaving"` // in a controlled shutdown

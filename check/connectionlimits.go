@@ -27,7 +27,7 @@ const (
 	overridesKey = "max.connections.per.ip.overrides"
 
 	// ownConnections is how many connections a Baton has to a broker at most, without those for clients.
-	ownConnections = 3
+	ownConnections = 5
 	// ampleConnections is a limit that the connections for clients are unlikely to reach.
 	ampleConnections = 1000
 	// ampleRate is the same for new connections in a second.

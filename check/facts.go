@@ -22,8 +22,6 @@ type Facts struct {
 	OnlyCluster bool
 	// NotAsked is why the command judges the files, and not a Baton that may run with them; "" in that Baton itself.
 	NotAsked string
-	// BlindToICMP: this host cannot tell the refusal of a firewall from that of a broker's host.
-	BlindToICMP bool
 	// The following fields were read from ZooKeeper. They are empty if Session.Err is set.
 	ClusterID    string
 	Role         zkstore.RoleView
@@ -111,6 +109,8 @@ type Broker struct {
 	Access  *Access // nil if the broker has no authorizer
 	// From is the address of this host on the connection to the broker.
 	From netip.Addr
+	// MayBeProxy: the connection may end at another program than the broker.
+	MayBeProxy bool
 
 	logDirs []logDir
 	dynamic map[string]dynamicSetting

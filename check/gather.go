@@ -13,7 +13,6 @@ import (
 	"baton/internal/auth/kerberos"
 	"baton/internal/auth/oauth"
 	"baton/internal/base/parallel"
-	"baton/internal/base/refusal"
 	"baton/internal/report/backupdir"
 	"baton/isr"
 	"baton/planner"
@@ -58,7 +57,7 @@ const maxParallel = 16
 
 // Gather collects the facts. It records errors as facts, too.
 func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *Facts {
-	f := &Facts{Config: c, Leave: p.leave, OnlyCluster: p.OnlyCluster, BlindToICMP: !refusal.SeesICMP()}
+	f := &Facts{Config: c, Leave: p.leave, OnlyCluster: p.OnlyCluster}
 	f.readCertificates(ctx)
 	logins := kerberos.NewLogins()
 	f.readKerberos(ctx, p, logins)

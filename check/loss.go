@@ -1,9 +1,11 @@
 package check
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
-// detection says how soon Baton notices that a broker has ended. One witness beside the active Baton can be the broker's host, which has closed a
-// connection.
+// detection says how soon Baton notices that a broker has ended. The active Baton and the broker's own socket are two witnesses.
 func (e *evaluation) detection() {
 	const item = "detection of failed brokers"
 	needed, others := e.Config.LossWitnesses, 0
@@ -12,17 +14,22 @@ func (e *evaluation) detection() {
 			others++
 		}
 	}
+	var unproven []string
+	for i := range e.Brokers {
+		if b := &e.Brokers[i]; b.MayBeProxy {
+			unproven = append(unproven, fmt.Sprint(b.ID))
+		}
+	}
 	switch {
 	case needed == 0:
 		e.add(OK, item, "", "when their ZooKeeper sessions expire, because broker.loss.witnesses is 0")
 	case others+2 < needed:
 		e.add(OK, item, "", "when their ZooKeeper sessions expire, and writes wait until then; within a second if %d Batons run (broker.loss.witnesses is %d), on different hosts; %s",
 			needed-1, needed, running(others))
-	case e.BlindToICMP:
-		e.add(OK, item, "", "within a second if a broker has also ended its open connection, otherwise when its ZooKeeper session expires: "+
-			"before Linux 5.8, the refusal of a firewall looks like that of the broker's host")
-	case needed == 1:
-		e.add(OK, item, "", "within a second, by the active Baton alone (broker.loss.witnesses=1): if a firewall rejects its connections to a broker that is alive, records with acks=1 can be lost")
+	case len(unproven) > 0 && !e.Config.LossNoProxy:
+		e.add(OK, item, "", "for broker %s only when the ZooKeeper session expires, because Baton cannot rule out a proxy. It can on Linux, "+
+			"if a broker's socket.receive.buffer.bytes is fixed at 1 MiB or less. If there is no proxy, set broker.loss.no.proxy=true",
+			strings.Join(unproven, ", "))
 	default:
 		e.add(OK, item, "", "within a second")
 	}

@@ -18,7 +18,7 @@ func TestDetectionOfFailedBrokers(t *testing.T) {
 		"two Batons":                {nil, 1, "within a second"},
 		"a single one of two":       {[]string{"broker.loss.witnesses=3"}, 0, "when their ZooKeeper sessions expire, and writes wait until then; within a second if 2 Batons run"},
 		"two of three":              {[]string{"broker.loss.witnesses=4"}, 1, "1 is running"},
-		"a single one, one witness": {[]string{"broker.loss.witnesses=1"}, 0, "records with acks=1 can be lost"},
+		"a single one, one witness": {[]string{"broker.loss.witnesses=1"}, 0, "within a second"},
 		"switched off":              {[]string{"broker.loss.witnesses=0"}, 2, "broker.loss.witnesses is 0"},
 	} {
 		f := healthy(t)
@@ -35,10 +35,15 @@ func TestDetectionOfFailedBrokers(t *testing.T) {
 	}
 }
 
-func TestDetectionOnOldKernels(t *testing.T) {
-	f := healthy(t)
-	f.BlindToICMP = true
-	if !slices.ContainsFunc(Evaluate(f).Findings, func(f Finding) bool { return strings.Contains(f.Detail, "before Linux 5.8") }) {
-		t.Error("the report does not name the limit of the kernel")
+func TestBrokersWithoutAProofOfTheirEndAreNamed(t *testing.T) {
+	for setting, named := range map[string]bool{"broker.loss.no.proxy=false": true, "broker.loss.no.proxy=true": false} {
+		f := healthy(t)
+		f.Config, f.Brokers[0].MayBeProxy = parse(t, setting), true
+		names := func(f Finding) bool {
+			return strings.Contains(f.Detail, "for broker 1 only when the ZooKeeper session expires")
+		}
+		if slices.ContainsFunc(Evaluate(f).Findings, names) != named {
+			t.Errorf("%s: the broker is named: %v", setting, !named)
+		}
 	}
 }

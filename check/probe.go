@@ -17,6 +17,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/internal/base/phrase"
+	"baton/internal/base/refusal"
 	"baton/wire"
 )
 
@@ -165,7 +166,7 @@ func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings
 		return
 	}
 	defer c.Close()
-	b.From = localAddr(c)
+	b.From, b.MayBeProxy = localAddr(c), refusal.MayBeProxy(c.NetConn())
 	if settings != nil {
 		b.Principal = peerPrincipal(settings, c.NetConn())
 	}

@@ -51,7 +51,7 @@ func classOf(ev planner.Event) class {
 		case planner.AlterPartition, planner.ControlledShutdown:
 			return urgent
 		}
-	case planner.BrokersStalled:
+	case planner.BrokersStalled, planner.FollowersAwaited:
 		return answers
 	case planner.ChannelUp, planner.ChannelDown, planner.BrokerRefused, planner.BrokerReplied, planner.Refreshed, planner.TopicConfigRead, planner.Measured, planner.LeadersFenced, planner.SettingsChanged, planner.Tick, planner.Continue:
 		return answers

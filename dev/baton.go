@@ -49,7 +49,7 @@ func (w *World) startBaton(b *baton) error {
 		wait = 0
 	}
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s\ncontroller.mode=standby\nzookeeper.session.timeout.ms=%d\n"+
-		"cluster.name=demo\ninstance.name=dev-%d\nadmin.listener=\nadmin.socket=\n"+
+		"cluster.name=demo\ninstance.name=dev-%d\nadmin.listener=\nadmin.socket=\nbroker.loss.no.proxy=true\n"+
 		"load.interval.ms=2000\nleader.log.sample.interval.ms=%d\nlog.comparison.wait.ms=%d\n%s",
 		b.id, w.cluster.ZooKeeper, w.cluster.Session.Milliseconds(), b.id-firstBaton+1, samples, wait, w.cluster.Baton)
 	var cfg *config.Config

@@ -18,6 +18,7 @@ type Verdict struct {
 	Kinds                             map[string]string       // the impact of each kind of problem
 	Drained                           map[int32]time.Duration // for how long each drained broker has been drained
 	Stalled                           map[int32]time.Duration // the same for stalled brokers
+	Answers                           map[int32]time.Duration // how long each broker takes to answer a heartbeat
 	Stopped                           int                     // partitions whose high watermark stands still
 	LostRecords                       int64
 	UnderMinISR                       *int          // by each topic's own min.insync.replicas; nil: unknown
@@ -31,7 +32,7 @@ type Verdict struct {
 type verdictMetrics struct {
 	now                               atomic.Pointer[Verdict]
 	level, info, kinds, lost, drained *prometheus.Desc
-	stalled, stopped                  *prometheus.Desc
+	stalled, stopped, answers         *prometheus.Desc
 	restart                           restartMetrics
 }
 
@@ -47,6 +48,8 @@ func newVerdictMetrics(s *Set) *verdictMetrics {
 		kinds:   desc("baton_problem", "1 for each kind of problem that the verdict has found, with what clients notice of it.", "kind", "verdict_impact"),
 		lost:    desc("baton_lost_records_unconfirmed", "Lost records that no operator has confirmed with `baton confirm-loss`, as far as their number is known."),
 		stalled: desc("baton_broker_stalled_seconds", "For how long a stalled broker has kept other brokers waiting.", "broker"),
+		answers: desc("baton_broker_answer_seconds", "How long a broker takes to answer a heartbeat, on average over 10 s, or for how long "+
+			"it has been silent. Absent like baton_verdict.", "broker"),
 		stopped: desc("baton_stopped_partitions", "Partitions whose high watermark has stood still below the log's end for 10 s."),
 		drained: desc("baton_broker_drained_seconds", "For how long a broker has been drained. Only the active Baton has it.", "broker"),
 		restart: newRestartMetrics(desc),
@@ -55,7 +58,7 @@ func newVerdictMetrics(s *Set) *verdictMetrics {
 
 // Describe implements prometheus.Collector.
 func (m *verdictMetrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{m.level, m.info, m.kinds, m.lost, m.drained, m.stalled, m.stopped} {
+	for _, d := range []*prometheus.Desc{m.level, m.info, m.kinds, m.lost, m.drained, m.stalled, m.stopped, m.answers} {
 		out <- d
 	}
 	m.restart.describe(out)
@@ -82,6 +85,9 @@ func (m *verdictMetrics) Collect(out chan<- prometheus.Metric) {
 	gauge(m.stopped, float64(v.Stopped))
 	for id, age := range v.Stalled {
 		gauge(m.stalled, age.Seconds(), strconv.Itoa(int(id)))
+	}
+	for id, takes := range v.Answers {
+		gauge(m.answers, takes.Seconds(), strconv.Itoa(int(id)))
 	}
 	for kind, impact := range v.Kinds {
 		gauge(m.kinds, 1, kind, impact)

@@ -5,6 +5,9 @@ import "baton/isr"
 // Stalled: a broker that is registered but replicates nothing loses its leadership, its place in the ISR, or both.
 const Stalled Strategy = "stalled"
 
+// Doubted: a follower that is silent or stalled leaves the ISR, because writes wait for it.
+const Doubted Strategy = "doubted"
+
 // RemoveStalled removes stalled brokers from a state for which Elect has no change. As suspects do, they lose only what other replicas can
 // take over: the partition stays online, its ISR does not become smaller than in.MinISR, and no replica with a gap becomes its leader.
 // If the ISR cannot shrink, a stalled leader is still replaced, because no replica can catch up with it.

@@ -154,6 +154,7 @@ type (
 	DrainStatus             = api.DrainStatus
 	ControlledShutdown      = api.ControlledShutdown
 	ControlledShutdownReply = api.ControlledShutdownReply
+	FollowersAwaited        = api.FollowersAwaited
 	BrokersStalled          = api.BrokersStalled
 	DemotedBroker           = api.DemotedBroker
 	Registrations           = api.Registrations

@@ -134,6 +134,7 @@ func (m *Machine) wire() {
 		prepared(&m.forgottenBrokers, brokersEnv),
 		prepared(&m.jobs, jobsEnv),
 		prepared(&m.stalls, brokersEnv),
+		prepared(&m.doubts, brokersEnv),
 		prepared(&ctx.LogStarts, ctx),
 		prepared(&ctx.Successors, ctx),
 		prepared(&ctx.Pace, ctx),

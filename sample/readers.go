@@ -16,8 +16,14 @@ type reader struct {
 	reading atomic.Bool
 }
 
-// read calls do for each batch whose broker has finished the last one, and closes the connections that are not needed.
-func (all *readers) read(next batches, do func(*peer, *batch)) {
+// readAll calls do for each batch, and waits for these calls. It keeps all connections.
+func (all *readers) readAll(next batches, do func(*peer, *batch)) {
+	all.start(next, do)
+	all.reading.Wait()
+}
+
+// start calls do for each batch whose broker has finished the last one.
+func (all *readers) start(next batches, do func(*peer, *batch)) {
 	if all.of == nil {
 		all.of = map[int32]*reader{}
 	}
@@ -32,6 +38,11 @@ func (all *readers) read(next batches, do func(*peer, *batch)) {
 			})
 		}
 	}
+}
+
+// read is start, and also closes the connections that are not needed.
+func (all *readers) read(next batches, do func(*peer, *batch)) {
+	all.start(next, do)
 	for id, r := range all.of {
 		if next[id] == nil && !r.reading.Load() {
 			r.peer.close()

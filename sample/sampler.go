@@ -56,6 +56,9 @@ type Options struct {
 	Stalls *Stalls
 	// Stalled receives the stalled brokers twice a second while there are any, and once more afterwards. nil: not needed.
 	Stalled func([]stall.Broker)
+	// Doubtful returns the brokers that owe an answer or are stalled, and Awaited receives those for which writes wait. nil: not needed.
+	Doubtful func() map[int32]epoch.Broker
+	Awaited  func(planner.FollowersAwaited)
 	// Leaders gets what the leaders say of themselves. nil: not needed.
 	Leaders *Leaders
 	// Standby is used instead of View by a Baton that is not the active controller. nil: it is the active controller.
@@ -153,6 +156,9 @@ func (s *Sampler) Run(ctx context.Context) {
 	defer stop()
 	if s.o.Stalls != nil {
 		s.wg.Go(func() { s.watchStalls(ctx) })
+	}
+	if s.o.Doubtful != nil {
+		s.wg.Go(func() { s.watchDoubts(ctx) })
 	}
 	if s.o.Leaders != nil {
 		s.wg.Go(func() { s.watchLeaders(ctx) })

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/wire"
 )
 
 // ApiVersions, v0-4: always answered by Baton itself.
@@ -25,6 +27,10 @@ func apiVersions(_ context.Context, r *request, req *kmsg.ApiVersionsRequest) (k
 	resp := respond[*kmsg.ApiVersionsResponse](req)
 	if req.Version >= 3 && (!software.MatchString(req.ClientSoftwareName) || !software.MatchString(req.ClientSoftwareVersion)) {
 		resp.ErrorCode = kerr.InvalidRequest.Code
+		return resp, nil
+	}
+	if r.clientID == wire.StandbyClientID && r.cfg.LostZooKeeper != nil && r.cfg.LostZooKeeper() {
+		resp.ErrorCode = kerr.NetworkException.Code
 		return resp, nil
 	}
 	resp.FinalizedFeaturesEpoch = r.cfg.FeatureEpoch()

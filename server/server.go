@@ -152,6 +152,8 @@ type Config struct {
 	OptionalListeners []string
 	// FromBroker is called with the first request of a connection that only brokers send, and the time when the connection was opened. It may be nil.
 	FromBroker func(opened time.Time)
+	// LostZooKeeper reports whether ZooKeeper has stopped answering this Baton. Standbys learn that from their heartbeats. It may be nil.
+	LostZooKeeper func() bool
 	// ClientACLs replaces ACLs on the listeners that are not among BrokerListeners, where no principal counts as a broker. It may be nil.
 	ClientACLs func() (*acl.ACLs, error)
 	// BrokerFacts lets brokers confirm passwords for PLAIN and super users. nil means that SASL and ACLs decide alone.

@@ -6,20 +6,15 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"baton/internal/base/refusal"
 )
 
 // stillOpen reports whether an idle connection to a broker can still be used. The broker may have closed it
 // (connections.max.idle.ms, a restart). If that was noticed only after sending a request, it would be unknown whether
 // the broker has executed it. A connection with unexpected data cannot be used either.
 func stillOpen(nc net.Conn) bool {
-	socket := nc
-	for {
-		over, ok := socket.(interface{ NetConn() net.Conn })
-		if !ok {
-			break
-		}
-		socket = over.NetConn()
-	}
+	socket := refusal.Socket(nc)
 	sc, ok := socket.(syscall.Conn)
 	if !ok {
 		return true

@@ -82,7 +82,7 @@ func (w *world) startBaton(b *baton) error {
 	records := &bytes.Buffer{} // owned by the journal until the node has stopped
 	w.journals = append(w.journals, records)
 	n := node.New(cfg, node.Options{Log: log, Metrics: set, Level: zap.NewAtomicLevel(), Network: b.net, MaxBatch: w.mix.maxBatch,
-		Journal: journal.New(journal.Options{Sink: records, Baton: b.id, Log: log, Metrics: set.Journal()}), Notes: w.onNote})
+		Journal: journal.New(journal.Options{Sink: records, Baton: b.id, Log: log, Metrics: set.Journal()}), Notes: w.checkNote})
 	ctx, cancel := context.WithCancel(context.Background())
 	w.wg.Go(func() {
 		if err := n.Run(ctx); err != nil {

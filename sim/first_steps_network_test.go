@@ -29,7 +29,7 @@ var networkSteps = []firstStep{
 	}},
 	// The host of the active Baton vanishes with a broker.
 	{kind: "active-silent", run: func(c advised) {
-		active, standby := c.settled()
+		active, standby := c.settled("controller.loss.witness=session") // otherwise the role moves before a verdict is ready
 		for _, host := range []string{zooKeeper, standby.host, brokerHost(2), brokerHost(3)} {
 			c.net.Freeze(active.host, host)
 			c.net.Freeze(brokerHost(1), host)
@@ -38,7 +38,7 @@ var networkSteps = []firstStep{
 		}
 		time.Sleep(7 * time.Second)
 		r, err := admin.NewServer(standby.Node, admin.Options{}).Client().Problems(c.t.Context(), true)
-		if c.must(err); !strings.HasPrefix(r.Summary, "The active Baton is silent, and the role moves in about ") ||
+		if c.must(err); !strings.HasPrefix(r.Summary, "The active Baton is silent, and the role moves within ") ||
 			!strings.HasPrefix(r.Advice, "Look again in ") {
 			c.t.Fatalf("the standby says: %s %s", r.Summary, r.Advice)
 		}

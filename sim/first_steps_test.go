@@ -36,7 +36,7 @@ type firstStep struct {
 }
 
 func firstSteps() []firstStep {
-	return slices.Concat(brokerSteps, stallSteps, roleSteps, outsideSteps, tokenSteps, loadSteps, accessSteps, gapSteps, jobSteps,
+	return slices.Concat(brokerSteps, stallSteps, slowSteps, roleSteps, outsideSteps, tokenSteps, loadSteps, accessSteps, gapSteps, jobSteps,
 		networkSteps, lostSteps, backupSteps, noticedSteps, restoreSteps, crashSteps, leaderSteps, adviceSteps, rollingSteps, settingsSteps)
 }
 

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"baton/internal/testkit/judge"
+	"baton/partition"
+	"baton/planner"
 )
 
 // Faults that look as if a broker had ended, although it is alive: a firewall refuses the connections of one or all Batons, or they are closed
@@ -23,13 +25,15 @@ type misleading struct {
 	// vanishing decides about closed connections that are followed by silence.
 	vanishing *rand.Rand
 	silence   time.Duration
+	proxied   int32 // the broker that is behind a proxy; 0: none
 }
 
 func newMisleading(seed uint64) misleading {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	pick := func(of ...int) int { return of[rng.IntN(len(of))] }
 	return misleading{rng: rng, off: rng.IntN(5) == 0, witnesses: pick(1, 2, 2), percent: pick(50, 50, 100), distrust: time.Duration(pick(1, 1000, 60_000)) * time.Millisecond,
-		every: pick(0, 2, 4), vanishing: rand.New(rand.NewPCG(seed, 7)), silence: time.Duration(500+seed%2*1500) * time.Millisecond}
+		every: pick(0, 2, 4), vanishing: rand.New(rand.NewPCG(seed, 7)), silence: time.Duration(500+seed%2*1500) * time.Millisecond,
+		proxied: int32(max(0, rand.New(rand.NewPCG(seed, 11)).IntN(9)-5))}
 }
 
 func (m *misleading) settings() string {
@@ -120,11 +124,44 @@ func (w *world) vanish() {
 	})
 }
 
+// crashProxy may end the proxy before a broker for some time. To the Batons, that looks exactly like the end of the broker.
+func (w *world) crashProxy() {
+	if w.misleading.proxied == 0 || w.misleading.vanishing.IntN(6) != 0 {
+		return
+	}
+	host, d := brokerHost(int(w.misleading.proxied)), time.Duration(500+w.misleading.vanishing.IntN(8000))*time.Millisecond
+	w.trace.add("step: the proxy before %s ends for %v", host, d)
+	w.count(seenProxyCrash, 1)
+	for _, b := range w.batons {
+		w.cuts[[2]string{b.host(), host}] = true
+		w.net.End(host, b.host())
+		w.wg.Go(func() {
+			time.Sleep(d)
+			w.net.Heal(b.host(), host)
+		})
+	}
+}
+
+// checkNote judges the note of a Baton. Nothing proves the end of a broker behind a proxy.
+func (w *world) checkNote(epoch int32, n planner.Note) {
+	if w.onNote != nil {
+		w.onNote(epoch, n)
+	}
+	if n.Kind == planner.NoteSuspected && n.Broker == w.misleading.proxied && n.Broker != 0 {
+		w.violate(judge.A, "broker %d is suspected, although it is behind a proxy", n.Broker)
+	}
+	if n.Strategy == partition.Doubted {
+		w.count(seenDoubt, 1)
+	}
+}
+
 // The names of some counts.
 const (
 	seenSuspicion  = "suspicion"
 	seenSilent     = "suspicion of a silent broker"
 	seenFalseAlarm = "false suspicion"
+	seenProxyCrash = "crash of a proxy"
+	seenDoubt      = "removal of a doubtful follower"
 	seenPrevented  = "suspicion that a guard has prevented"
 )
 

@@ -85,6 +85,7 @@ func (w *world) runSchedule(ctx context.Context) error {
 		w.editFile()
 		w.mislead(ctx)
 		w.vanish()
+		w.crashProxy()
 		w.step(ctx)
 		time.Sleep(time.Duration(w.rng.Int64N(int64(2 * w.mix.pace))))
 		if err := w.broken(); err != nil {

@@ -29,8 +29,8 @@ func TestASilentBroker(t *testing.T) {
 		"the standby is only cut off":    {closed, lost, "witnesses=1", "too few other Batons"},
 		"the active one is only cut off": {lost, closed, "witnesses=1", ""},
 		"both are only cut off":          {lost, lost, "witnesses=1", ""},
-		"a firewall resets connections":  {reset, reset, "witnesses=1", "too few other Batons"},
-		"reset at the active Baton only": {reset, closed, "witnesses=2", "is suspected to have ended"},
+		"a firewall resets connections":  {reset, reset, "witnesses=1", ""},
+		"reset at the active Baton only": {reset, closed, "witnesses=2", ""},
 		"three witnesses are needed":     {closed, closed, "witnesses=3", "too few other Batons"},
 		"too many suspects":              {closed, closed, "max.suspects.percent=0", "are suspected already"},
 		"only sessions count":            {closed, closed, "witnesses=0", "would take over its partitions now"},
@@ -86,9 +86,7 @@ func TestAHostVanishesWithABatonAndABroker(t *testing.T) {
 		c.topic("t", 1, 4, 1, 2)
 		first, second := c.startWithStandby()
 		third := c.start("node.id=2000003", "controller.mode=standby")
-		// It connects to the brokers and to the first one. After exactly 5 s, its heartbeats would be on their way, and a connection that
-		// ends instead of an answer is no proof.
-		time.Sleep(6 * time.Second)
+		time.Sleep(6 * time.Second) // it connects to the brokers and to the first one
 		epoch := c.get("/controller_epoch")
 		for _, host := range []string{zooKeeper, second.host, third.host, brokerHost(1), brokerHost(2), brokerHost(3)} {
 			c.net.Freeze(first.host, host)

@@ -62,7 +62,8 @@ func TestSeeds(t *testing.T) {
 	if all.Seeds >= 500 && all.With[seenDeath] < all.Seeds/4 {
 		t.Errorf("expected in a quarter of the seeds: a %s", seenDeath)
 	}
-	all.Expect(t, 500, seenSuspicion, seenSilent, seenFalseAlarm, seenPrevented, seenJobEnd, seenCancellation, seenHandBack, seenNamedWait)
+	all.Expect(t, 500, seenSuspicion, seenSilent, seenFalseAlarm, seenPrevented, seenJobEnd, seenCancellation, seenHandBack, seenNamedWait,
+		seenProxyCrash, seenDoubt)
 	all.Expect(t, 500, jobNames[:]...)
 	all.Expect(t, 50, seenStricter, seenEdit)
 }

@@ -39,6 +39,7 @@ type busyOptions struct {
 	release   string
 	minISR    int
 	elections bool
+	proxies   bool // all brokers are behind proxies
 }
 
 // busy replaces the brokers by some with Kafka's default time-outs. It comes before the first Baton.
@@ -55,6 +56,9 @@ func (c advised) busy(o busyOptions) *busyCluster {
 			"leader.imbalance.check.interval.seconds": "10"}
 		if o.elections {
 			x.Election = func(simbroker.Elected) {}
+		}
+		if o.proxies {
+			c.net.Proxy(brokerHost(int(id)))
 		}
 		c.brokers[id] = testcluster.StartBroker(c.t, x)
 		lists = append(lists, fmt.Sprintf(`"%d":[%d,%d,%d]`, id-1, id, b.after(id), b.after(b.after(id))))

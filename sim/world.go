@@ -182,6 +182,9 @@ func (w *world) open() error {
 	w.net.OnChange(w.noteLinks)
 	w.history.Refused = func(id int32) bool { _, refused := w.refused.Load(id); return refused }
 	w.net.Delay(w.cfg.Seed, w.mix.latency)
+	if id := w.misleading.proxied; id != 0 {
+		w.net.Proxy(brokerHost(int(id)))
+	}
 	w.trace.add("seed %d: %v; %v; %v", w.cfg.Seed, w.mix, w.varies(), w.jobs)
 	zk, err := zkserver.New(zkserver.Options{TickTime: time.Second, OnTxn: func(x *zkserver.Txn) {
 		w.trace.txn(x)

@@ -27,6 +27,7 @@ type Memory struct {
 	cut       map[pair]bool
 	refusing  map[[2]string]bool     // new connections from a host to another one
 	frozen    map[pair]chan struct{} // closed when the pair heals
+	proxied   map[string]bool        // the hosts whose listeners look like proxies
 	conns     map[*memConn]struct{}
 	port      int
 	seed      uint64
@@ -47,7 +48,7 @@ func pairOf(a, b string) pair {
 // NewMemory returns a network without hosts. Host creates them.
 func NewMemory() *Memory {
 	return &Memory{listeners: map[string]*memListener{}, cut: map[pair]bool{}, refusing: map[[2]string]bool{}, frozen: map[pair]chan struct{}{},
-		conns: map[*memConn]struct{}{}, port: 20000, dialled: map[[2]string]uint64{}}
+		proxied: map[string]bool{}, conns: map[*memConn]struct{}{}, port: 20000, dialled: map[[2]string]uint64{}}
 }
 
 // Delay delays every write and every new connection by a time between 0 and most. The time depends only on the seed, the two hosts, the
@@ -98,6 +99,13 @@ func (m *Memory) End(ended, other string) {
 			_ = c.Close()
 		}
 	}
+}
+
+// Proxy makes new connections to a host look as if they ended at a proxy. End is the crash of that proxy.
+func (m *Memory) Proxy(host string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.proxied[host] = true
 }
 
 // separate refuses new connections between two hosts until Heal, and returns both ends of the open ones.
@@ -283,6 +291,12 @@ type memAddr string
 func (memAddr) Network() string  { return "memory" }
 func (a memAddr) String() string { return string(a) }
 
+// proxyAddr is the address of a socket whose receive buffer the kernel tunes.
+type proxyAddr struct{ memAddr }
+
+// WindowScale returns what such a socket announces in its handshake.
+func (proxyAddr) WindowScale() int { return 7 }
+
 type memListener struct {
 	m      *Memory
 	addr   memAddr
@@ -317,7 +331,7 @@ type memConn struct {
 	net.Conn
 	m      *Memory
 	pair   pair
-	remote memAddr
+	remote net.Addr
 	done   chan struct{}
 	once   sync.Once
 	host   string      // of this end
@@ -331,6 +345,9 @@ func newMemConn(m *Memory, c net.Conn, p pair, host, remote string, d *delay) *m
 	mc := &memConn{Conn: c, m: m, pair: p, host: host, remote: memAddr(remote), done: make(chan struct{}), delay: d}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if to, _, hasPort := strings.Cut(remote, ":"); hasPort && m.proxied[to] {
+		mc.remote = proxyAddr{memAddr(remote)}
+	}
 	m.conns[mc] = struct{}{}
 	return mc
 }

@@ -90,6 +90,12 @@ func (s *Session) Connected() bool { return s.conn.Connected() }
 // expiry. It is cheap.
 func (s *Session) LeaseValid() bool { return s.conn.LeaseValid() }
 
+// Unanswered returns for how long no server has sent anything, although a request was due.
+func (s *Session) Unanswered() time.Duration { return s.conn.Unanswered() }
+
+// Resumed returns when the session last got a connection after it had lost one, zero if that has never happened.
+func (s *Session) Resumed() time.Time { return s.conn.Resumed() }
+
 // Close ends the session on the server too, which removes its ephemeral znodes.
 func (s *Session) Close() { s.conn.Close() }
 

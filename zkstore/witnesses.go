@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 	"sync"
@@ -48,7 +49,7 @@ const (
 
 const questionWord = "ask"
 
-var errEnough = errors.New("enough Batons have answered") // never leaves AskWitnesses
+var errEnough = errors.New("enough Batons have answered") // never leaves awaitAnswers
 
 func (r Refusal) name(word string, baton int32) string {
 	return fmt.Sprintf("%d-%d-%s-%d", r.Broker, r.Epoch, word, baton)
@@ -68,11 +69,50 @@ func parseRefusalName(name string) (r Refusal, word string, baton int32, ok bool
 
 // AskWitnesses asks all other Batons. It returns the answers by Baton as soon as enough returns true for them, or ctx ends.
 func (s *Session) AskWitnesses(ctx context.Context, r Refusal, enough func(map[int32]ProbeResult) bool) (map[int32]ProbeResult, error) {
-	q, err := s.joinQuestion(ctx, childPath(pathWitnesses, r.name(questionWord, r.Asker)))
+	q, err := s.putQuestion(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	defer s.leaveQuestion(q)
+	return s.awaitAnswers(ctx, r, enough)
+}
+
+// AskBaton reports whether another Baton answers a question within a time after its creation. No answer counts only if ZooKeeper has
+// served this session before and after that time. Otherwise it returns an error.
+func (s *Session) AskBaton(ctx context.Context, asker, baton int32, within time.Duration) (answered bool, _ error) {
+	// The time makes each question a new one: answers of a Baton that has ended exist until its session expires.
+	r, resumed := Refusal{Broker: baton, Epoch: epoch.Broker(time.Now().UnixNano()), Asker: asker}, s.Resumed()
+	creating, cancel := context.WithTimeout(ctx, s.Timeout())
+	defer cancel()
+	q, err := s.putQuestion(creating, r)
+	if err != nil {
+		return false, err
+	}
+	defer s.leaveQuestion(q)
+	waiting, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	got, err := s.awaitAnswers(waiting, r, func(got map[int32]ProbeResult) bool { return got[baton] != "" })
+	if err != nil || got[baton] != "" {
+		return err == nil, err
+	}
+	checking, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	if err := s.conn.CatchUp(checking); err != nil {
+		return false, err
+	}
+	names, err := s.children(checking, pathWitnesses)
+	if err == nil && !s.Resumed().Equal(resumed) {
+		err = errors.New("the connection to ZooKeeper was lost meanwhile")
+	}
+	return r.answersIn(names)[baton] != "", err
+}
+
+// putQuestion returns when the znode of a question exists. Unless it fails, the caller has to leave the question.
+func (s *Session) putQuestion(ctx context.Context, r Refusal) (*openQuestion, error) {
+	q, err := s.joinQuestion(ctx, childPath(pathWitnesses, r.name(questionWord, r.Asker)))
+	if err != nil {
+		return nil, err
+	}
 	select {
 	case <-q.created:
 		err = q.err
@@ -80,17 +120,16 @@ func (s *Session) AskWitnesses(ctx context.Context, r Refusal, enough func(map[i
 		err = fmt.Errorf("create %s: %w", q.path, ctx.Err())
 	}
 	if err != nil {
+		s.leaveQuestion(q)
 		return nil, err
 	}
+	return q, nil
+}
+
+func (s *Session) awaitAnswers(ctx context.Context, r Refusal, enough func(map[int32]ProbeResult) bool) (map[int32]ProbeResult, error) {
 	answers := map[int32]ProbeResult{}
-	err = s.watchChildren(ctx, pathWitnesses, func(names []string) error {
-		for _, name := range names {
-			about, word, baton, ok := parseRefusalName(name)
-			if about.Asker = r.Asker; ok && about == r && word != questionWord && baton != r.Asker {
-				answers[baton] = ProbeResult(word)
-			}
-		}
-		if enough(answers) {
+	err := s.watchChildren(ctx, pathWitnesses, func(names []string) error {
+		if maps.Copy(answers, r.answersIn(names)); enough(answers) {
 			return errEnough
 		}
 		return nil
@@ -99,6 +138,18 @@ func (s *Session) AskWitnesses(ctx context.Context, r Refusal, enough func(map[i
 		err = nil
 	}
 	return answers, err
+}
+
+// answersIn returns the answers to a question among the names of some znodes, by Baton.
+func (r Refusal) answersIn(names []string) map[int32]ProbeResult {
+	answers := map[int32]ProbeResult{}
+	for _, name := range names {
+		about, word, baton, ok := parseRefusalName(name)
+		if about.Asker = r.Asker; ok && about == r && word != questionWord && baton != r.Asker {
+			answers[baton] = ProbeResult(word)
+		}
+	}
+	return answers
 }
 
 // openQuestions has the questions whose znodes this session is creating, keeping or removing.

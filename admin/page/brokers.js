@@ -9,17 +9,18 @@ const diskText = d => d.totalBytes ? Math.round(percent(d)) + ' %' : bytes(d.use
 const disksOf = b => !isDown(b) && loadOf(b)?.disks || [];
 const fullestDisk = b => disksOf(b).filter(d => !d.error).sort((x, y) => diskLevel(y) - diskLevel(x))[0];
 const trafficOf = (b, key = 'bytesIn') => disksOf(b).length && load.value.measured !== load.value.since ? loadOf(b)[key] : -1;
+const answerTime = b => b.answerMs >= 0 && !isDown(b) ? number(Math.max(1, Math.round(b.answerMs))) + ' ms' : undefined;
 
 // BROKER_STATES are in the order of urgency.
-const BROKER_STATES = ['offline', 'suspected', 'unreadable', 'disk failed', 'crashing', 'shutting down', 'disk nearly full', 'disk fills up',
-  'restarting', 'drained', 'online'];
+const BROKER_STATES = ['offline', 'suspected', 'unreadable', 'disk failed', 'crashing', 'silent', 'slow', 'shutting down',
+  'disk nearly full', 'disk fills up', 'restarting', 'drained', 'online'];
 
 function brokerState(b) {
   const restart = report.value.restart, disks = disksOf(b);
   if (restart?.inTime && restart.restarting.includes(b.id)) return 'restarting';
   if (b.state !== 'online') return b.state;
   const holds = { 'disk failed': disks.some(d => d.error), crashing: b.crashing, 'disk nearly full': disks.some(d => d.nearlyFull),
-    'disk fills up': disks.some(lacksRoom), drained: b.drained, online: true };
+    'disk fills up': disks.some(lacksRoom), silent: b.silent, slow: b.slow, drained: b.drained, online: true };
   return BROKER_STATES.find(state => holds[state]);
 }
 
@@ -47,8 +48,8 @@ function drawFigures(r) {
 
 function describeBroker(b) {
   const state = b.state === 'suspected' ? 'accepts no connections' : b.state;
-  return [b.host, b.rack && 'rack ' + b.rack, state + (b.since ? ` since ${moment(b.since)} UTC` : ''), b.drained && 'drained']
-    .filter(Boolean).join(', ') + '.';
+  return [b.host, b.rack && 'rack ' + b.rack, state + (b.since ? ` since ${moment(b.since)} UTC` : ''), b.drained && 'drained',
+    b.slow && 'answers in ' + answerTime(b)].filter(Boolean).join(', ') + '.';
 }
 
 function describeLoad(b) {
@@ -96,12 +97,12 @@ function busiest() {
 }
 
 const BROKER_COLUMNS = { id: 'Broker', host: 'Host', rack: 'Rack', leaders: 'Leaders', replicas: 'Replicas', disk: 'Fullest disk',
-  traffic: 'Traffic', state: 'State' };
+  traffic: 'Traffic', answers: 'Answer time', state: 'State' };
 const byText = key => (a, b) => (a[key] ?? '').localeCompare(b[key] ?? '', 'en', { numeric: true });
 const largestFirst = figure => (a, b) => figure(b) - figure(a);
 const BROKER_ORDERS = { id: (a, b) => a.id - b.id, host: byText('host'), rack: byText('rack'), leaders: largestFirst(b => b.leaders),
   replicas: largestFirst(b => b.replicas), disk: largestFirst(b => diskLevel(fullestDisk(b))), traffic: largestFirst(trafficOf),
-  state: largestFirst(b => -BROKER_STATES.indexOf(brokerState(b))) };
+  answers: largestFirst(b => b.answerMs ?? -1), state: largestFirst(b => -BROKER_STATES.indexOf(brokerState(b))) };
 
 function brokerRow(b, r, isTabStop) {
   const disk = fullestDisk(b), state = brokerState(b), unknown = isDown(b) ? '–' : '?', after = r.job && loadOf(b)?.afterJob;
@@ -113,8 +114,8 @@ function brokerRow(b, r, isTabStop) {
     el('td', b.host), el('td', b.rack ?? '–'), counted('leaders'), counted('replicas'),
     el('td', disk?.totalBytes && el(lacksRoom(disk) ? 'i.meter.filling' : 'i.meter', el('i', { 'data-n': percent(disk) })),
       el('span.level', disk ? diskText(disk) : unknown)),
-    el('td', trafficOf(b) < 0 ? unknown : rate(trafficOf(b))), el('td', stateText(state, more))),
-  b.id === view.broker && el('tr.about', el('td', { colspan: 8 }, el('div', { id: 'about' }, aboutBroker(b, r))))];
+    el('td', trafficOf(b) < 0 ? unknown : rate(trafficOf(b))), el('td', answerTime(b) ?? unknown), el('td', stateText(state, more))),
+  b.id === view.broker && el('tr.about', el('td', { colspan: 9 }, el('div', { id: 'about' }, aboutBroker(b, r))))];
 }
 
 function drawBrokers(r) {

@@ -169,7 +169,7 @@ function isStale() {
 
 // One state has one colour everywhere: red if it is offline or clients get errors, orange if something is at risk.
 const tone = state => /^(offline|suspected|under-min|invalid|unreadable|disk failed)/.test(state) ? 'bad' :
-  /^(under-|shutting|crashing|disk )/.test(state) ? 'warn' : 'dim';
+  /^(under-|shutting|crashing|silent|slow|disk )/.test(state) ? 'warn' : 'dim';
 const stateText = (state, more) => el('span.state.' + tone(state), state, more);
 
 const title = (text, ...more) => el('h2', el('span', text), more);

@@ -335,6 +335,7 @@ var triggerTexts = map[string]string{
 	"LeadersFenced":        "the leader knew another leader epoch than Baton",
 	"BrokersChanged":       "a broker had registered or gone offline",
 	"ChannelUp":            "Baton had connected to a broker",
+	"FollowersAwaited":     "writes waited for a follower that was silent or stalled",
 	"BrokersStalled":       "a broker was stalled",
 	"ChannelDown":          "Baton had lost its connection to a broker",
 	"LogDirFailed":         "a log directory had failed",

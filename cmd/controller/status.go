@@ -27,8 +27,9 @@ func (a *app) statusCommand() *cobra.Command {
 		Use: "status", Short: "Show the active controller and the cluster's health", Args: cobra.NoArgs,
 		Long: "Begins with what is wrong, and the first step. If no Baton is running, and with --config, reads ZooKeeper.\n\n" +
 			"In the table of brokers, EPOCH is the broker epoch. CONFIRMED is the number of partitions whose current state the broker\n" +
-			"has acknowledged, PENDING the number of those that it has not acknowledged yet. In the table of ZooKeeper servers, EPOCH is\n" +
-			"higher after each election of their leader, and LATENCY is the time for a request since the server has started.\n\n" +
+			"has acknowledged, PENDING the number of those that it has not acknowledged yet. ANSWERS is how long it takes to answer a\n" +
+			"heartbeat, on average over 10 s. In the table of ZooKeeper servers, EPOCH is higher after each election of their leader, and\n" +
+			"LATENCY is the time for a request since the server has started.\n\n" +
 			"The exit code is 0 whatever the verdict says. With --exit-code, it is 6 for a warning, and 7 for a critical verdict.\n\n" + exitCodes,
 		Example: "  baton status\n  baton status --socket /run/baton/admin.sock -o json\n  baton status --watch\n" +
 			"  baton status --exit-code > status.txt || mail -s Kafka oncall < status.txt\n" +
@@ -322,12 +323,16 @@ func brokers(w io.Writer, st admin.Status) {
 		return
 	}
 	active := fromActive(st)
+	timed := slices.ContainsFunc(st.Brokers, func(b admin.Broker) bool { return b.AnswerMS != nil })
 	nextTable(w, func(line func(...any)) {
 		head := []any{"BROKER", "EPOCH", "RACK"}
 		if active {
 			head = append(head, "STATE", "CONFIRMED", "PENDING")
 		} else if len(st.OfflineBrokers) > 0 {
 			head = append(head, "STATE")
+		}
+		if timed {
+			head = append(head, "ANSWERS")
 		}
 		line(append(head, "ENDPOINTS")...)
 		for _, b := range st.Brokers {
@@ -340,6 +345,9 @@ func brokers(w io.Writer, st admin.Status) {
 			} else if len(st.OfflineBrokers) > 0 {
 				row = append(row, online)
 			}
+			if timed {
+				row = append(row, answerTime(b))
+			}
 			line(append(row, list(b.Endpoints))...)
 		}
 		for _, b := range st.OfflineBrokers {
@@ -348,9 +356,22 @@ func brokers(w io.Writer, st admin.Status) {
 			if active {
 				row = append(row, "-", "-")
 			}
+			if timed {
+				row = append(row, "-")
+			}
 			line(append(row, host)...)
 		}
 	})
+}
+
+func answerTime(b admin.Broker) string {
+	switch {
+	case b.AnswerMS == nil:
+		return "-"
+	case b.OwesAnswer:
+		return fmt.Sprintf("not for %.0f s", max(1, *b.AnswerMS/1000))
+	}
+	return fmt.Sprintf("in %.0f ms", max(1, *b.AnswerMS))
 }
 
 func brokerState(b admin.Broker) string {
@@ -361,6 +382,8 @@ func brokerState(b admin.Broker) string {
 		return "disconnected"
 	case b.Leaving:
 		return "shutting down"
+	case b.OwesAnswer:
+		return "silent"
 	}
 	return "connected"
 }

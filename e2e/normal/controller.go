@@ -60,12 +60,13 @@ var controllerRules = []struct {
 var (
 	gaps    = regexp.MustCompile(`(\S) {2,}`)
 	brokers = regexp.MustCompile(`(?m)^(\d+)  \d+  (\S+)  (connected|disconnected|shutting down)  \d+  \d+  `)
-	untold  = regexp.MustCompile(`(?m)^(\d+)  \d+  (\S+)  (\w+://)`) // as a standby lists them
+	answers = regexp.MustCompile(`  in \d+ ms  `)
+	untold  = regexp.MustCompile(`(?m)^(\d+)  \d+  (\S+)  ((?:T  )?\w+://)`) // as a standby lists them
 )
 
 // Columns are as wide as what is in them: of tables whose cells were replaced only what divides the cells is left. In the list of
 // brokers neither epochs nor how much each was told are the same twice.
 func Columns(text string) string {
-	text = gaps.ReplaceAllString(text, "$1  ")
+	text = answers.ReplaceAllString(gaps.ReplaceAllString(text, "$1  "), "  T  ")
 	return untold.ReplaceAllString(brokers.ReplaceAllString(text, "$1  N  $2  $3  N  N  "), "$1  N  $2  $3")
 }

@@ -44,7 +44,6 @@ func TestFalseAlarms(t *testing.T) {
 	const (
 		suspected = "broker 3 is suspected to have ended"
 		refuses   = "broker 3 refuses connections"
-		mistaken  = "broker 3 accepts connections again"
 	)
 	restore := func(at ...kafka.Host) func() error {
 		return func() (err error) {
@@ -71,7 +70,7 @@ func TestFalseAlarms(t *testing.T) {
 			}, end: restore(brokers...)},
 		{name: "a firewall refuses the active Baton at one broker", lasts: 5 * time.Second, history: []string{refuses},
 			begin: func() error { return n.Refuse(brokers[2], activeHost()) }, end: restore(brokers[2])},
-		{name: "a firewall refuses all Batons at one broker", lasts: 5 * time.Second, history: []string{suspected, mistaken},
+		{name: "a firewall refuses all Batons at one broker", lasts: 5 * time.Second, history: []string{refuses},
 			begin: func() error { return n.Refuse(brokers[2], batonHosts...) }, end: restore(brokers[2])},
 	} {
 		active = s.activeOf(batons)

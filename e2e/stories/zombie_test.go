@@ -84,6 +84,7 @@ func (s *story) zombieStopped() {
 		s.Errorf("the request before the stop was answered %d", code)
 	}
 	s.leads(next)
+	s.gone("/baton/members/" + id(zombie.ID())) // a standby does not wait for the end of its session
 	s.must(s.cluster.WaitISRFull(s.ctx, "orders", "zombie-1", "zombie-2", "zombie-3"))
 
 	woken := time.Now()

@@ -255,7 +255,7 @@ func (s *scan) causes() (out []Cause) {
 	for _, o := range order {
 		out = append(out, s.cause(o, s.damage[o]))
 	}
-	return slices.Concat(out, s.unexplainedStop(out), s.unknownLeaders(), s.demotedBrokers())
+	return slices.Concat(out, s.unexplainedStop(out), s.unknownLeaders(), s.slowBrokers(), s.demotedBrokers())
 }
 
 func (c *Cause) fewReplicas(o origin) {

@@ -8,6 +8,7 @@ import (
 	"baton/internal/capacity/usage"
 	"baton/internal/model/loss"
 	"baton/internal/model/restart"
+	"baton/internal/model/slow"
 	"baton/internal/model/stall"
 	"baton/internal/model/unknown"
 	"baton/partition"
@@ -80,6 +81,9 @@ type Facts struct {
 	CrashLoops map[int32]CrashLoop
 	// Stalls says whether writes go on. Only a running Baton knows that.
 	Stalls stall.Findings
+	// Answers says how the brokers answer heartbeats, and Slow has the slow ones. Only a running Baton knows that.
+	Answers map[int32]slow.Answers
+	Slow    []slow.Broker
 	// ConnectionDoubts are the failed tests of the active Baton's connections that do not prove that it cannot work with the brokers.
 	ConnectionDoubts []string
 	// Tickets is nil unless this Baton gets no Kerberos tickets.

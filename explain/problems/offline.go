@@ -10,6 +10,7 @@ import (
 	"baton/explain"
 	"baton/internal/base/phrase"
 	"baton/internal/model/brokerstate"
+	"baton/internal/model/slow"
 	"baton/isr"
 	"baton/partition"
 	"baton/recovery"
@@ -43,6 +44,11 @@ type Load struct {
 	DrainedSince time.Time `json:"drainedSince,omitzero"` // absent: unknown
 	// Crashing: it keeps crashing, so `can-stop` does not count on it.
 	Crashing bool `json:"crashing,omitempty"`
+	// AnswerMS is how long it takes to answer a heartbeat, on average over 10 s, or for how long it has been Silent; absent: unknown.
+	AnswerMS *float64 `json:"answerMs,omitempty"`
+	Silent   bool     `json:"silent,omitempty"`
+	// Slow: it has answered far more slowly than the other brokers for a minute.
+	Slow bool `json:"slow,omitempty"`
 }
 
 // Gain is what the start of a broker repairs, if those before it in the list run.
@@ -97,6 +103,10 @@ func (s *scan) loads() []Load {
 	out := []Load{}
 	for _, id := range slices.Sorted(maps.Keys(s.load)) {
 		_, s.load[id].Crashing = s.f.crashing(id)
+		if a, known := s.f.Answers[id]; known {
+			s.load[id].AnswerMS, s.load[id].Silent = a.MS(), a.Silent
+			s.load[id].Slow = slices.ContainsFunc(s.f.Slow, func(b slow.Broker) bool { return b.ID == id })
+		}
 		out = append(out, *s.load[id])
 	}
 	return out

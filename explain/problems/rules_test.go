@@ -183,7 +183,7 @@ func TestSilenceProvesNothing(t *testing.T) {
 		{func(f *Facts) { f.Control.ZooKeeper[0] = servers(true)[0] }, "This Baton cannot reach ZooKeeper on zk1. Check from another host"},
 		{func(f *Facts) { f.Control.Batons[1].Unreachable, f.Control.Batons[1].Silent = true, true },
 			"This Baton cannot reach Baton 2 (b). Check from another host"},
-		{standby(NoAnswer, 8500*time.Millisecond), "The active Baton is silent, and the role moves in about 12 s. Look again in 12 s."},
+		{standby(NoAnswer, 8500*time.Millisecond), "The active Baton is silent, and the role moves within 13 s. Look again in 13 s."},
 		{standby(NoAnswer, time.Second), "The active controller, Baton 1 (a), cannot be asked."},
 		{standby(NoAnswer, time.Minute), "The active controller, Baton 1 (a), cannot be asked."},
 		{standby(ActiveNoSession, time.Second), "The active Baton cannot reach ZooKeeper, and the role moves within 18 s."},

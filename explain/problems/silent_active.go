@@ -18,7 +18,7 @@ const (
 
 const (
 	// heartbeatGap is the time between two answers to a standby's heartbeat, and answerTime how long the next one may take.
-	heartbeatGap = 5 * time.Second
+	heartbeatGap = time.Second
 	answerTime   = 2 * time.Second
 	// expiryDelay is how much later than its time-out a session may end.
 	expiryDelay = 6 * time.Second
@@ -44,17 +44,17 @@ func (f *Facts) activeIsSilent() bool {
 
 func (f *Facts) silentActive(active *Baton) Cause {
 	c := Cause{Kind: activeSilent, Impact: Unknown, Title: "The active Baton is silent", blocks: true}
-	left, moves := f.SessionTimeout, "within"
+	left := f.SessionTimeout
 	if f.Control.Unasked == ActiveNoSession {
 		c.Impact, c.Title = NoRepair, "The active Baton cannot reach ZooKeeper"
 	} else if !f.ActiveHeard.IsZero() {
-		left, moves = max(f.ActiveHeard.Add(heartbeatGap/2+f.SessionTimeout).Sub(f.Now), time.Second), "in about"
+		left = max(f.ActiveHeard.Add(expiryDelay/2+f.SessionTimeout).Sub(f.Now), time.Second)
 	}
 	seconds := fmt.Sprintf("%d s", left.Round(time.Second)/time.Second)
-	c.summary, c.Until = fmt.Sprintf("%s, and the role moves %s %s.", c.Title, moves, seconds), f.Now.Add(left).UTC()
+	c.summary, c.Until = fmt.Sprintf("%s, and the role moves within %s.", c.Title, seconds), f.Now.Add(left).UTC()
 	c.Details = []string{fmt.Sprintf("%s on %s has the role. %s", active.label(), active.Host, sentence(f.Control.Unasked)),
-		"It loses the role when its ZooKeeper session expires, and keeps it if it reaches ZooKeeper before. Until then, this verdict " +
-			"has only what ZooKeeper shows."}
+		"Unless it works again, it loses the role to a standby, at the latest when its ZooKeeper session expires. Until then, this " +
+			"verdict has only what ZooKeeper shows."}
 	c.Steps = step("Look again in "+seconds, "if the role has not moved by then, check "+active.Host+" and the network to it", "")
 	return c
 }

@@ -26,7 +26,7 @@ import (
 //     from an older state that an operator has restored.
 //  6. After DemandFence, znodes that only the controller may change are changed with a check of the version of /controller_epoch.
 //  7. A Baton takes /controller from another Baton only with its consent, and the same transaction deletes the consent, or after that one's
-//     host has refused connections (Refused).
+//     host has refused connections (Refused), or after that one has left a question in ZooKeeper unanswered (questions.go).
 //  8. A topic is deleted only after it has a deletion marker, and the marker is deleted after the topic (operations.go).
 //  9. A replica that a reassignment removes stays in the assignment until it has left the ISR (operations.go).
 //  10. A controller sends brokers only states that are in ZooKeeper, and none that was replaced or deleted before the controller's
@@ -35,7 +35,7 @@ func (h *History) checkRole(x *zkserver.Txn, before Role) {
 	now := h.role
 	if before.Baton && now.Baton && now.Holder != before.Holder && now.Session != before.Session && !slices.ContainsFunc(x.Changes, func(c zkserver.Change) bool {
 		return c.Op == jute.OpDelete && c.Path == "/baton/handover"
-	}) && (h.Refused == nil || !h.Refused(before.Holder)) {
+	}) && (h.Refused == nil || !h.Refused(before.Holder)) && !h.questions.isUnanswered(before.Holder, now.Holder) {
 		h.violate(x, judge.C, "%d took /controller from Baton %d without its consent", now.Holder, before.Holder)
 	}
 	if now.Epoch < before.Epoch {

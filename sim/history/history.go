@@ -148,13 +148,15 @@ type History struct {
 	violations      []string
 	writes          int
 	operations      operations
+	questions       questions
 	sentStates      sentStates
 	jobs            jobs
 }
 
 // New returns the history of an empty cluster.
 func New() *History {
-	return &History{changed: make(chan struct{}), states: map[partition.ID]State{}, replicas: map[partition.ID][]int32{},
+	return &History{questions: questions{},
+		changed: make(chan struct{}), states: map[partition.ID]State{}, replicas: map[partition.ID][]int32{},
 		brokers: map[int32]Broker{}, role: Role{Holder: NoLeader}, claims: map[int32]int64{}, ended: map[int64]bool{},
 		seen: map[int32]bool{}, tails: map[tail]time.Time{}, unclean: map[partition.ID]bool{}, excused: map[partition.ID]bool{},
 		members: map[string]int64{}, operations: newOperations(), sentStates: newSentStates(), jobs: newJobs()}
@@ -174,6 +176,7 @@ func (h *History) Apply(x *zkserver.Txn) {
 	}
 	for i := range x.Changes {
 		h.change(x, &x.Changes[i], &events)
+		h.questions.note(&x.Changes[i])
 	}
 	h.checkRole(x, before)
 	h.checkDeletions(x)

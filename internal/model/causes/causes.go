@@ -57,6 +57,7 @@ var All = []Row{
 	{"login-refused", Brokers, "A broker refuses Baton's login or certificate."},
 	{"broker-silent", Brokers, "A registered broker does not answer Baton."},
 	{"broker-stalled", Brokers, "A registered broker has replicated nothing for its session time-out, while two others have waited for it."},
+	{"broker-slow", Brokers, "For a minute, a broker has answered Baton far more slowly than the others, and than its own best."},
 	{"broker-crashes", Brokers, "A broker has lost its registration twice in ten minutes without a shutdown, and has not run for a minute."},
 	{"broker-demoted", Brokers, "Baton has replaced a stalled broker. It gets no leaders before its restart or `undrain`."},
 	{"writes-stopped", Brokers, "A high watermark has stood still below the log's end for 10 s, or a leader neither writes nor copies."},

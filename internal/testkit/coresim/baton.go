@@ -69,6 +69,7 @@ func (b *baton) tick() {
 				b.sample()
 				b.reportFenced()
 				b.reportStalls()
+				b.reportDoubts()
 				b.watchStarts()
 			}
 			b.campaign()
@@ -127,6 +128,7 @@ func (b *baton) step(ev planner.Event) {
 	s.markSuspicions(plan.Notes)
 	s.markGaps(plan.Notes)
 	b.checkStalledLeft(plan.Decisions)
+	b.checkDoubtedLeft(plan.Decisions)
 	b.checkGapsAvoided(plan.Decisions)
 	image := b.mach.View().Image
 	maps.DeleteFunc(b.writing, func(id partition.ID, _ uint64) bool { return image.Partition(id) == nil }) // as the machine does

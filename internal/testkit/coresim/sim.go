@@ -70,6 +70,7 @@ type sim struct {
 	// situations are the parts of the world that only some runs have. Each is called when the parameters have been chosen.
 	situations  []func(*sim)
 	suspects    bool     // Batons notice brokers that refuse connections
+	doubts      bool     // they remove the followers for which writes wait
 	stalls      bool     // Batons notice brokers that replicate nothing
 	slowBrokers bool     // LeaderAndIsr takes time
 	restore     *restore // at the end of the run, nil if it has none

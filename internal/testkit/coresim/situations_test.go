@@ -21,8 +21,19 @@ func TestSuspicions(t *testing.T) {
 
 func TestStalls(t *testing.T) {
 	t.Parallel()
-	runSituation(t, 30, 10, func(s *sim) *sim { return s.with((*sim).withStalls) }, "stalled-removed", "stalled-leader-replaced", "demoted",
+	runSituation(t, 30, 5, func(s *sim) *sim { return s.with((*sim).withStalls) }, "stalled-removed", "stalled-leader-replaced", "demoted",
 		"demotion-ended")
+}
+
+func TestDoubts(t *testing.T) {
+	t.Parallel()
+	kind := func(s *sim) *sim {
+		if s.seed%4 == 0 {
+			return s.withJobs().with((*sim).withDoubts)
+		}
+		return s.with((*sim).withStalls, (*sim).withDoubts)
+	}
+	runSituation(t, 20, 5, kind, "doubtful-removed")
 }
 
 func TestGaps(t *testing.T) {

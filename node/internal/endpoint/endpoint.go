@@ -20,6 +20,9 @@ import (
 	"baton/server"
 )
 
+// zooKeeperPatience is enough to connect to another server of ZooKeeper, even after the client library's pause of a second.
+const zooKeeperPatience = 2 * time.Second
+
 // Options are what the endpoint needs.
 type Options struct {
 	Env      process.Env
@@ -76,6 +79,10 @@ func serverConfig(o Options) server.Config {
 		OwnPrincipal: func(listener string) string { return o.Security.OwnPrincipalOn(o.Env.Config(), listener) },
 		SASL:         o.Access.Logins(),
 		FromBroker:   o.FromBroker,
+		LostZooKeeper: func() bool {
+			s := o.Role.State().Session
+			return s == nil || s.Unanswered() >= zooKeeperPatience
+		},
 		BrokerConfig: func() map[string]string {
 			m, s := map[string]string{}, o.Brokers.Settings()
 			for _, e := range s.Config.Effective(s.Cluster) {

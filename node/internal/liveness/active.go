@@ -5,39 +5,44 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
-	"baton/epoch"
 	"baton/internal/base/backoff"
 	"baton/internal/base/loopback"
 	"baton/internal/base/refusal"
 	"baton/internal/base/sleep"
+	"baton/internal/connect/secure"
 	"baton/internal/model/waits"
 	"baton/node/internal/session"
+	"baton/wire"
 	"baton/zkstore"
 )
 
-// A standby watches the process of the active Baton, so that it can replace it before its ZooKeeper session expires.
-
-// takeTurns is how long a Baton that was replaced as controller waits before it replaces another one whose port refuses connections.
-// Without it, two Batons that cannot reach each other would take the role from each other all the time.
-const takeTurns = time.Minute
+// A standby watches the active Baton, so that it can replace it before its ZooKeeper session expires. The role is then never free, and no
+// broker can win it. The standby asks through ZooKeeper only while heartbeats are missing, so a healthy pair writes nothing for this.
 
 const (
+	// silentAfter is how long the active Baton may owe a heartbeat, and aliveTimeout how long it may then take to answer through ZooKeeper.
+	silentAfter  = 750 * time.Millisecond
+	aliveTimeout = 750 * time.Millisecond
+	// waryTimeout replaces aliveTimeout if the heartbeats are no second witness. The answer may have to wait while a Baton loads the cluster.
+	waryTimeout = 3 * time.Second
+	// askAgain is the pause between two questions.
+	askAgain = 2 * time.Second
+	// takeTurns is how long a Baton is wary after it was replaced as controller. Two that are short of processor time would otherwise take
+	// the role from each other all the time.
+	takeTurns = time.Minute
+
 	// activeTimeout limits one attempt to connect to the active Baton, and loginLimit the TLS handshake and the login after it.
 	activeTimeout = time.Second
 	loginLimit    = 10 * time.Second
-	// aliveTimeout is how long a standby waits for the active Baton to answer through ZooKeeper.
-	aliveTimeout = time.Second
-	// firstAliveTimeout replaces it if the standby has had no connection since the claim. A firewall is the likely cause then, and the
-	// answer may have to wait while the active Baton loads the cluster.
-	firstAliveTimeout = 3 * time.Second
-	// aliveTime is how long such an answer counts.
-	aliveTime = 5 * time.Second
 	// lookAgain is the pause while there is no Baton to watch, or its host does not answer.
 	lookAgain = 500 * time.Millisecond
+	// afterRejection is the pause after a rejected login, because the active Baton logs each one.
+	afterRejection = time.Minute
 	// unfitDelay is how long a standby that cannot work with the brokers leaves the role of a Baton that has ended to other standbys.
 	unfitDelay = waits.DeadBatonMS * time.Millisecond
 )
@@ -62,209 +67,236 @@ func (c claim) sessionIn(v zkstore.RoleView) int64 {
 	return c.session
 }
 
-// activeWatch is what a standby knows about the process of the active Baton.
+// activeWatch is what a standby knows about the active Baton. The mutex of the Monitor guards it.
 type activeWatch struct {
-	claim   claim
-	open    Sign    // how the last connection has ended
-	refused int     // how many connections were refused in a row
-	short   int     // how many connections in a row have lasted less than a second
-	plain   bool    // the active Baton does not accept this one's login, so connections stay silent
-	warned  bool    // the log says that it refuses connections although it is alive
-	silence silence // what has happened since its host has closed a connection
+	claim claim
+	id    int32
+	beat  *heartbeat // the newest one; nil: the active Baton has accepted none
+	owes  time.Time  // since when it had owed an answer before that one
+	heard time.Time  // when it had last answered before that one; zero: never
+	// refused is how many connections were refused in a row. refusing has one slot, and is woken when these are enough.
+	refused  int
+	refusing chan struct{}
+	// aliveAt is when it has last answered through ZooKeeper.
+	aliveAt time.Time
 }
 
-// WatchActive keeps a connection to the Baton that is the controller, at the port to which brokers connect. If that process ends, its host
-// closes the connection and refuses new ones. This Baton then claims at once, instead of when the other session expires. If the other one
-// is alive after all, it has only lost the role: its writes and requests are fenced by the controller epoch.
+// state returns since when the active Baton has owed a heartbeat, what the heartbeat shows, and when it has last answered.
+func (w *activeWatch) state() (quiet time.Time, open Sign, heard time.Time) {
+	if w.beat == nil {
+		return w.owes, NeverOpen, w.heard
+	}
+	quiet, failing, last := w.beat.state()
+	switch open = w.beat.sign(); {
+	case last.IsZero():
+		return w.owes, open, w.heard
+	case failing && open == Silent:
+		open = NoZooKeeper
+	}
+	return quiet, open, last
+}
+
+// WatchActive lets the campaign claim the role when the Baton that has it has ended, is silent, or has lost ZooKeeper.
 func (m *Monitor) WatchActive(ctx context.Context, s session.Session) {
-	defer m.setEnded(claim{}) // what this Baton has seen while it lost its session is no proof in the next one
-	var w activeWatch
 	for ctx.Err() == nil {
-		c, addr := m.watched()
-		if addr == "" {
-			w = activeWatch{}
+		if c, id, addr := m.watched(); c != (claim{}) {
+			m.watchClaim(ctx, s, &activeWatch{claim: c, id: id, owes: time.Now(), refusing: make(chan struct{}, 1)}, addr)
+		} else {
 			sleep.For(ctx, lookAgain)
-			continue
 		}
-		if c != w.claim {
-			w = activeWatch{claim: c}
-		}
-		sleep.For(ctx, m.watchOnce(ctx, s, &w, addr))
 	}
 }
 
-// watched returns the claim and the address of the Baton that is the controller, if this one may replace it when its process has ended.
-func (m *Monitor) watched() (_ claim, addr string) {
+// watched returns the claim and the id of the Baton that is the controller, if this one may replace it. addr is its port for brokers, or
+// empty if this Baton cannot connect to that.
+func (m *Monitor) watched() (_ claim, id int32, addr string) {
 	st := m.Role.Standing()
 	c := st.View.Controller
 	if m.Env.Config().LossWitness != "connection" || st.Active || !st.Seen || !session.OtherBatonIsActive(st.View, m.Env.ID()) ||
-		time.Since(st.ReplacedAt) < takeTurns || st.OnlyWatches(m.Env.Mode()) {
-		return claim{}, ""
+		st.OnlyWatches(m.Env.Mode()) {
+		return claim{}, 0, ""
 	}
 	active := session.Member(st.View, c.BrokerID)
 	if active == nil {
-		return claim{}, ""
+		return claim{}, 0, ""
 	}
-	host, port, err := net.SplitHostPort(active.Endpoint)
-	if err != nil || port == "0" || loopback.Is(host) && active.Host != m.Batons.Member().Host {
-		return claim{}, ""
+	if host, port, err := net.SplitHostPort(active.Endpoint); err == nil && port != "0" {
+		if !loopback.Is(host) || active.Host == m.Batons.Member().Host {
+			addr = active.Endpoint
+		}
 	}
-	return claim{c.Owner, st.View.EpochVersion}, active.Endpoint
+	return claim{c.Owner, st.View.EpochVersion}, c.BrokerID, addr
 }
 
-// watchOnce connects to the active Baton, and waits until the connection ends. It returns the pause before the next attempt.
-func (m *Monitor) watchOnce(ctx context.Context, s session.Questions, w *activeWatch, addr string) time.Duration {
-	c, err := m.dialActive(ctx, w, addr)
-	w.silence = w.silence.after(time.Now(), err)
-	if err == nil {
-		w.refused, w.warned = 0, false
-		m.setEnded(claim{})
-		begun := time.Now()
-		if w.open = m.whileActive(ctx, w, c); w.open == Closed {
-			w.silence.closed = time.Now()
-		}
-		if time.Since(begun) >= time.Second {
-			w.short = 0
-		}
-		w.short++ // the active Baton may have too many connections
-		return afterClose.Pause(w.short - 1)
+// watchClaim judges the active Baton again and again, until its claim is not the watched one any more.
+func (m *Monitor) watchClaim(ctx context.Context, s session.Session, w *activeWatch, addr string) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	m.setWatch(w)
+	defer m.setWatch(nil) // what this Baton has seen while it lost its session is no proof in the next one
+	isWatched := func() bool { c, _, at := m.watched(); return c == w.claim && at == addr }
+	running.Go(func() {
+		defer cancel()
+		_ = m.Env.Await(ctx, m.Role, func() bool { return !isWatched() })
+	})
+	if addr != "" {
+		running.Go(func() { m.keepActiveHeartbeat(ctx, w, addr) })
 	}
-	e := &evidence{of: activeBaton, open: w.open, limits: limitsOf(m.Env.Config())}
-	if !refusal.ByHost(ctx, addr, err) {
-		w.refused = 0
-		if e.new, e.silenceLasts = Silent, w.silence.lasts(time.Now(), e.limits.silence); e.silenceLasts {
-			w.silence = silence{} // each silence is judged once
+	for ctx.Err() == nil && isWatched() { // a reload can end the watch, too
+		e, pause := &evidence{of: activeBaton}, askAgain
+		r := m.judgeActive(ctx, s, w, e)
+		if r.outcome == ended && ctx.Err() == nil {
+			m.replaceActive(ctx, w, r.name)
+		} else if r.outcome == alive {
+			m.setEnded(claim{})
 		}
-		if m.judgeActive(ctx, s, e) == ended {
-			m.Env.Log.Warn("the active Baton has closed its connection, and answers neither new ones nor through ZooKeeper",
-				zap.String("address", addr))
-			m.replaceActive(ctx, w)
+		if e.quiet < silentAfter {
+			pause = silentAfter - e.quiet
 		}
-		return lookAgain
+		select {
+		case <-ctx.Done():
+		case <-w.refusing:
+		case <-time.After(pause):
+		}
 	}
-	w.refused++
-	e.new, e.refusals = Refused, w.refused
-	switch m.judgeActive(ctx, s, e) {
-	case alive:
-		if !w.warned {
-			w.warned = true
-			m.Env.Log.Warn("the active Baton refuses connections of this one, but is alive: it has answered through ZooKeeper",
-				zap.String("address", addr))
-		}
-		return aliveTime
-	case ended:
-		m.replaceActive(ctx, w)
-	}
-	return afterRefusal.Pause(w.refused)
 }
 
-// judgeActive collects the evidence about the active Baton that the judgement asks for.
-func (m *Monitor) judgeActive(ctx context.Context, s session.Questions, e *evidence) outcome {
+// judgeActive collects the evidence about the active Baton that the judgement asks for. A heartbeat that comes meanwhile counts.
+func (m *Monitor) judgeActive(ctx context.Context, s session.Session, w *activeWatch, e *evidence) *rule {
 	for {
-		switch found := judge(e).outcome; found {
+		m.observeActive(s, w, e)
+		switch r := judge(e); r.outcome {
 		case askBrokers:
 			all := slices.Clone(m.Online())
 			rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 			e.brokers = m.askBrokers(ctx, all)
 		case askWitnesses:
-			e.witnesses = m.askActive(ctx, s, e.open)
+			e.witnesses = m.askActive(ctx, s, w, e.wary)
 		default:
-			return found
+			return r
 		}
 	}
 }
 
-// askActive asks the other Batons about the active one. If it answers itself, it is alive and has its ZooKeeper session, although a
-// firewall may reject connections between the two.
-func (m *Monitor) askActive(ctx context.Context, s session.Questions, open Sign) witnessesSign {
-	c := m.Role.Standing().View.Controller
-	if c == nil {
-		return witnessesSign{asked: true}
-	}
-	timeout := aliveTimeout
-	if open == Unchecked {
-		timeout = firstAliveTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	answered := func(got session.Answers) bool { return got[c.BrokerID] != "" }
-	// The time makes each question a new one: answers of a Baton that has ended exist until its session expires.
-	q := zkstore.Refusal{Broker: c.BrokerID, Epoch: epoch.Broker(time.Now().UnixNano()), Asker: m.Env.ID()}
-	got, err := s.AskWitnesses(ctx, q, answered)
-	return witnessesSign{asked: true, itself: answered(got), err: err}
-}
-
-// replaceActive lets the campaign claim the role of a Baton that has ended. Even a standby that cannot work with the brokers is better than
-// that one, because it passes the role on. It only lets other standbys go first.
-func (m *Monitor) replaceActive(ctx context.Context, w *activeWatch) {
-	if v := m.Role.Standing().View; len(v.Members) > 2 && session.WhyUnfit(v, m.Env.ID()) != "" {
-		sleep.For(ctx, unfitDelay)
-	}
-	m.setEnded(w.claim)
-	m.changed.Notify()
-}
-
-func (m *Monitor) setEnded(c claim) {
+// observeActive fills in what is known without asking. After an election in ZooKeeper, each session has its whole time-out again, so a
+// standby can wait for half of it.
+func (m *Monitor) observeActive(s session.Session, w *activeWatch, e *evidence) {
+	replaced, resumed := m.Role.Standing().ReplacedAt, s.Resumed()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.ended = c
+	quiet, open, heard := w.state()
+	if e.quiet, e.open, e.refusals = 0, open, w.refused; !quiet.IsZero() {
+		e.quiet = time.Since(quiet)
+	}
+	e.wary = heard.IsZero() || w.aliveAt.After(quiet) || time.Since(replaced) < takeTurns && (open != Closed || w.refused < refusals)
+	e.resumed = time.Since(resumed) < s.Timeout()/2
 }
 
-// dialActive connects to the active Baton as brokers do. If it rejects the login, a connection without one shows the end of the process,
-// too.
-func (m *Monitor) dialActive(ctx context.Context, w *activeWatch, addr string) (net.Conn, error) {
-	nc, err := m.Env.DialWithin(ctx, addr, activeTimeout)
-	if err != nil || w.plain {
-		return nc, err
+// askActive asks the active Baton through ZooKeeper. If it answers, it works, although a firewall may be between the two.
+func (m *Monitor) askActive(ctx context.Context, s session.Questions, w *activeWatch, wary bool) witnessesSign {
+	timeout := aliveTimeout
+	if wary {
+		timeout = waryTimeout
 	}
-	login, cancel := context.WithTimeout(ctx, loginLimit)
-	defer cancel()
-	host, _, _ := net.SplitHostPort(addr) // watched has parsed it
-	secured, err := m.Security.SecureTo(login, nc, m.Env.Config().ControllerListener(), host)
-	if err == nil {
-		return secured, nil
+	answered, err := s.AskBaton(ctx, m.Env.ID(), w.id, timeout)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if quiet, _, _ := w.state(); answered {
+		if !quiet.IsZero() && !w.aliveAt.After(quiet) {
+			m.Env.Log.Warn("the active Baton does not answer the heartbeats of this one, but is alive: it has answered through ZooKeeper")
+		}
+		if w.aliveAt = time.Now(); w.beat != nil {
+			w.beat.dropIfStuck()
+		}
 	}
-	_ = nc.Close()
-	w.plain = true
-	m.Env.Log.Warn("the active Baton does not accept this one's login; its end is still detected",
-		zap.String("address", addr), zap.Error(err))
-	return m.Env.DialWithin(ctx, addr, activeTimeout)
+	return witnessesSign{asked: true, itself: answered, err: err}
 }
 
-// whileActive uses a connection until it ends or another claim is the active one, and returns how it has ended.
-func (m *Monitor) whileActive(ctx context.Context, w *activeWatch, c net.Conn) Sign {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func(watched claim) {
-		defer cancel()
-		_ = m.Env.Await(ctx, m.Role, func() bool {
-			st := m.Role.Standing()
-			return !st.Seen || st.View.Controller == nil || watched != claim{st.View.Controller.Owner, st.View.EpochVersion}
-		})
-	}(w.claim)
-	if !w.plain {
-		beat := newHeartbeat(c)
-		m.mu.Lock()
-		m.activeBeat, m.beatOf = beat, w.claim
-		m.mu.Unlock()
-		return beat.run(ctx, m.Env.ID())
+// replaceActive lets the campaign claim the role of a Baton that has failed. Even a standby that cannot work with the brokers is better
+// than that one, because it passes the role on. It only lets other standbys go first.
+func (m *Monitor) replaceActive(ctx context.Context, w *activeWatch, why string) {
+	if v := m.Role.Standing().View; len(v.Members) > 2 && session.WhyUnfit(v, m.Env.ID()) != "" && !sleep.For(ctx, unfitDelay) {
+		return
 	}
-	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-	_, _ = c.Read(make([]byte, 1))
-	_ = c.Close()
-	return Unclear
+	if m.setEnded(w.claim) {
+		m.Env.Log.Warn("the active Baton has failed", zap.Int32("baton", w.id), zap.String("evidence", why))
+		m.changed.Notify()
+	}
+}
+
+func (m *Monitor) setEnded(c claim) (changed bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	changed, m.ended = m.ended != c, c
+	return changed
+}
+
+func (m *Monitor) setWatch(w *activeWatch) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.active, m.ended = w, claim{}
+}
+
+// keepActiveHeartbeat keeps a heartbeat to the port of the active Baton to which brokers connect, until ctx ends.
+func (m *Monitor) keepActiveHeartbeat(ctx context.Context, w *activeWatch, addr string) {
+	p := pulse{clientID: wire.StandbyClientID, pause: func() time.Duration { return heartbeatPause }}
+	for short, pause := 0, time.Duration(0); sleep.For(ctx, pause) && ctx.Err() == nil; {
+		beat, err := dialHeartbeat(func() (net.Conn, error) { return m.dialActive(ctx, addr) })
+		refused := m.noteAttempt(w, beat, err != nil && refusal.ByHost(ctx, addr, err))
+		switch begun := time.Now(); {
+		case err == nil:
+			if beat.run(ctx, p); time.Since(begun) >= time.Second {
+				short = 0
+			}
+			pause, short = afterClose.Pause(short), short+1 // the active Baton may have too many connections
+		case refused > 0:
+			pause = afterRefusal.Pause(refused)
+		case secure.Refused(err):
+			pause = afterRejection
+			m.Env.Log.Warn("the active Baton does not accept this one's login, so its failure is noticed later",
+				zap.String("address", addr), zap.Error(err))
+		default:
+			pause = lookAgain
+		}
+	}
+}
+
+// noteAttempt notes an attempt to connect to the active Baton, and returns how many were refused in a row. beat is nil after a failure.
+func (m *Monitor) noteAttempt(w *activeWatch, beat *heartbeat, refused bool) int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if beat != nil {
+		w.owes, _, w.heard = w.state()
+		w.beat = beat
+	}
+	if !refused {
+		w.refused = 0
+	} else if w.refused++; w.refused == refusals {
+		sleep.Wake(w.refusing)
+	}
+	return w.refused
+}
+
+// dialActive connects to the active Baton as brokers do.
+func (m *Monitor) dialActive(ctx context.Context, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, loginLimit)
+	defer cancel()
+	connect := func(ctx context.Context, addr string) (net.Conn, error) {
+		return m.Env.DialWithin(ctx, addr, activeTimeout)
+	}
+	return secure.Dial(ctx, addr, connect, func(nc net.Conn, host string) (net.Conn, error) {
+		return m.Security.SecureTo(ctx, nc, m.Env.Config().ControllerListener(), host)
+	})
 }
 
 // ActiveHeard returns when the active Baton has last answered this one's heartbeat, or zero if that is unknown.
-func (m *Monitor) ActiveHeard() time.Time {
-	watched, _ := m.watched()
+func (m *Monitor) ActiveHeard() (heard time.Time) {
 	m.mu.Lock()
-	beat, of := m.activeBeat, m.beatOf
-	m.mu.Unlock()
-	if beat == nil || of != watched {
-		return time.Time{}
+	defer m.mu.Unlock()
+	if m.active != nil {
+		_, _, heard = m.active.state()
 	}
-	beat.mu.Lock()
-	defer beat.mu.Unlock()
-	return beat.last
+	return heard
 }

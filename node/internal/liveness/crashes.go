@@ -18,6 +18,8 @@ import (
 // collects the other evidence, and answers the same questions for other Batons.
 
 const (
+	// refusals is how many connections in a row a host has to refuse. A single one can meet a listener that is being reconfigured.
+	refusals = 2
 	// witnessTimeout is how long an active Baton waits for the other Batons' answers. A Baton that has not answered by then has no say: it
 	// may have ended together with the broker.
 	witnessTimeout = 300 * time.Millisecond
@@ -30,7 +32,7 @@ const (
 // CrashDetection returns the settings with which the channels of a term detect that a broker has crashed. They can be reloaded.
 func (m *Monitor) CrashDetection(s session.Questions) channel.CrashDetection {
 	return channel.CrashDetection{
-		Refusals: m.Env.Config().LossRefusals, Silent: m.isSilent,
+		Refusals: refusals, Silent: m.isSilent,
 		Judge: func(ctx context.Context, l channel.Lost) (string, planner.Guard, string) {
 			return m.confirmCrash(ctx, s, l)
 		},
@@ -45,7 +47,7 @@ func (m *Monitor) isSilent(b cluster.Broker) bool {
 // confirmCrash returns the proof that a broker has ended, or the guard that prevents the suspicion, and why.
 func (m *Monitor) confirmCrash(ctx context.Context, s session.Questions, l channel.Lost) (proof string, _ planner.Guard, why string) {
 	b := l.Broker
-	e := &evidence{of: lostBroker, new: Refused, served: m.Brokers.LastServed(b.ID) == b.Epoch, blindToICMP: m.blindToICMP,
+	e := &evidence{of: lostBroker, new: Refused, proxied: m.heartbeatOf(b).proxied && !m.Env.Config().LossNoProxy,
 		batons: len(m.Role.Standing().Others(m.Env.ID())), limits: limitsOf(m.Env.Config())}
 	if l.Silent {
 		e.new, e.silenceLasts = Silent, true
@@ -118,7 +120,7 @@ func (m *Monitor) probeForBaton(ctx context.Context, r zkstore.Refusal) zkstore.
 	if open == Closed && m.heartbeatOf(b).silence.lasts(time.Now(), c.LossSilence/2) {
 		return zkstore.Vanished
 	}
-	for range max(c.LossRefusals, 1) {
+	for range refusals {
 		attempt, cancel := context.WithTimeout(ctx, portTimeout)
 		got := m.probePort(attempt, e.Address())
 		cancel()
@@ -127,9 +129,6 @@ func (m *Monitor) probeForBaton(ctx context.Context, r zkstore.Refusal) zkstore.
 		} else if got != Refused {
 			return zkstore.Silent
 		}
-	}
-	if mayBeFirewall(m.blindToICMP, open) {
-		return zkstore.Silent
 	}
 	return zkstore.Refused
 }

@@ -16,17 +16,18 @@ type Sign int
 
 // The signs. Unchecked means that nobody has looked.
 const (
-	Unchecked Sign = iota
-	Answers        // the process has answered, or its host has accepted the connection
-	Unclear        // the process refuses or closes connections, or is slow: it has ended, is starting or is busy
-	Silent         // nothing has answered: the process or its host has ended or hangs, or this Baton is cut off
-	Refused        // the host itself has refused the connection, so no process has the port
-	Rejected       // the process runs, but rejects this Baton's login or certificate
-	NoTicket       // this Baton could not try, because no KDC or token endpoint answers; a broker as the controller needs that, too
-	NoToken        // this Baton has no OAuth token, and brokers probably have one: even its open connections are of no use
-	Closed         // the host has closed in order a connection that was in use, which a firewall cannot do
-	Reset          // a connection in use was reset, or closed instead of an answer, which a firewall can do, too
-	NeverOpen      // no connection has worked since the broker registered
+	Unchecked   Sign = iota
+	Answers          // the process has answered, or its host has accepted the connection
+	Unclear          // the process refuses or closes connections, or is slow: it has ended, is starting or is busy
+	Silent           // nothing has answered: the process or its host has ended or hangs, or this Baton is cut off
+	Refused          // the host itself has refused the connection, so no process has the port
+	Rejected         // the process runs, but rejects this Baton's login or certificate
+	NoTicket         // this Baton could not try, because no KDC or token endpoint answers; a broker as the controller needs that, too
+	NoToken          // this Baton has no OAuth token, and brokers probably have one: even its open connections are of no use
+	NoZooKeeper      // the active Baton answers that it has lost ZooKeeper
+	Closed           // the host has closed a heartbeat in order, which a firewall cannot do
+	Reset            // a connection in use was reset, or closed instead of an answer, which a firewall can do, too
+	NeverOpen        // no connection has worked since the broker registered
 )
 
 // subject is the kind of process that is judged.
@@ -52,8 +53,14 @@ type evidence struct {
 	refusals int  // how many of them were refused in a row
 	// silenceLasts is true if the process has been silent for broker.loss.silence.ms since it closed the heartbeat connection.
 	silenceLasts bool
-	served       bool // this process has sent requests to the broker's registration, so that is not starting
-	blindToICMP  bool // a firewall's refusal looks like the host's on this system; see refusal.SeesICMP
+	proxied      bool // the socket at its address may not be its own; see refusal.MayBeProxy
+
+	// quiet is how long the active Baton has owed a heartbeat, or has answered that it has lost ZooKeeper.
+	quiet time.Duration
+	// wary is true if its silence may have a harmless cause, such as a firewall between the Batons.
+	wary bool
+	// resumed is true if this Baton has only just got its own connection to ZooKeeper back.
+	resumed bool
 
 	// failing is how long the connection tests have failed.
 	failing time.Duration
@@ -99,12 +106,11 @@ func (w witnessesSign) saying(answer zkstore.ProbeResult) (ids []string) {
 
 // limits are the settings that say how much evidence is enough.
 type limits struct {
-	refusals  int           // broker.loss.refusals
 	witnesses int           // broker.loss.witnesses, which includes this Baton
 	silence   time.Duration // broker.loss.silence.ms
 }
 
-func limitsOf(c *config.Config) limits { return limits{c.LossRefusals, c.LossWitnesses, c.LossSilence} }
+func limitsOf(c *config.Config) limits { return limits{c.LossWitnesses, c.LossSilence} }
 
 // othersNeeded returns how many more witnesses have to agree with this Baton. With broker.loss.witnesses=0, the planner suspects no broker,
 // but the judgement is made as by default, so that the history says what Baton would have done.
@@ -122,7 +128,7 @@ func (e *evidence) agreeing() int {
 	switch {
 	case e.new == Silent: // a Baton that only gets no answer does not agree, because the network may be cut
 		return refused + len(e.witnesses.saying(zkstore.Vanished))
-	case e.open == Closed && len(e.witnesses.answers) == refused:
+	case len(e.witnesses.answers) == refused:
 		// The closed connection is a witness, too. But if a Baton gets no answer at all, something else may have closed it.
 		return refused + 1
 	}

@@ -4,10 +4,10 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
 	"net"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -16,125 +16,195 @@ import (
 
 	"baton/internal/auth/oauth"
 	"baton/internal/base/sleep"
-	"baton/internal/connect/secure/sasl"
 	"baton/wire"
 )
 
-// heartbeatPause is the time between two requests on a heartbeat connection. No broker closes idle connections so soon.
-const heartbeatPause = 5 * time.Second
+const (
+	// heartbeatPause is the average time between an answer and the next request.
+	heartbeatPause = 400 * time.Millisecond
+	// bothEnd is how long a host may take to close the second connection of a process that has ended.
+	bothEnd = 500 * time.Millisecond
+)
 
-// heartbeat is a connection to a broker or to another Baton, with a small request every few seconds. While the process runs, it has no
-// reason to close the connection. When it ends, its host closes the connection in order, which a firewall cannot do: it can only block or
-// reset connections.
+// heartbeat is the one probe of a broker or of another Baton: a small request again and again. It shows whether the process answers, how
+// fast, and whether it has ended.
+//
+// When a process ends, its host closes its idle connections in order, which a firewall cannot do. But it resets one with an unread request,
+// as a firewall does. So a heartbeat has two connections and uses them in turn, and one of them is always idle.
 type heartbeat struct {
-	nc   net.Conn
-	send chan struct{} // one slot: sends the next request at once
+	conns [2]net.Conn
+	send  chan struct{} // one slot: sends the next request at once
 
 	mu       sync.Mutex
-	waiting  bool          // a request has no response yet; there is at most one
-	last     time.Time     // when the last response came; zero: none has yet
-	answered chan struct{} // closed and replaced with each response
-	over     chan struct{} // closed when the connection has ended
-	// end is how the connection has ended: Closed or Reset if it was in use, else Unclear. It is set before over is closed.
-	end Sign
+	waiting  net.Conn      // the connection whose request has no response yet; nil: none
+	asked    time.Time     // when that request was sent
+	quiet    time.Time     // since when the process has owed an answer without an error; zero: it owes none
+	failing  bool          // its last answer had an error
+	last     time.Time     // when the last answer came; zero: none has yet
+	answered chan struct{} // closed and replaced with each answer
+	ending   bool          // a connection has ended, so the other one is left idle
+	// end is how the heartbeat has ended: Closed, Reset or Unclear. It is set before over is closed.
+	end  Sign
+	over chan struct{}
 }
 
-func newHeartbeat(nc net.Conn) *heartbeat {
-	return &heartbeat{nc: nc, send: make(chan struct{}, 1), answered: make(chan struct{}), over: make(chan struct{})}
+// pulse is how a heartbeat runs.
+type pulse struct {
+	clientID string
+	pause    func() time.Duration
+	took     func(time.Duration) // gets each answer time; it may be nil
 }
 
-// run uses the connection until it or ctx ends, and returns how it has ended.
-func (h *heartbeat) run(ctx context.Context, id int32) Sign {
+// dialHeartbeat opens the connections of a heartbeat.
+func dialHeartbeat(dial func() (net.Conn, error)) (*heartbeat, error) {
+	first, err := dial()
+	if err != nil {
+		return nil, err
+	}
+	second, err := dial()
+	if err != nil {
+		_ = first.Close()
+		return nil, err
+	}
+	return &heartbeat{conns: [2]net.Conn{first, second}, send: make(chan struct{}, 1), answered: make(chan struct{}),
+		over: make(chan struct{})}, nil
+}
+
+// run uses the connections until one of them or ctx ends, and returns how the heartbeat has ended.
+func (h *heartbeat) run(ctx context.Context, p pulse) Sign {
 	ctx, cancel := context.WithCancel(ctx)
-	var requests sync.WaitGroup
-	requests.Go(func() { h.request(ctx, id) })
-	stop := context.AfterFunc(ctx, func() { _ = h.nc.Close() })
-	err := h.receive()
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	ends := make(chan Sign, len(h.conns))
+	for _, nc := range h.conns {
+		running.Go(func() { ends <- h.receive(nc, p.took) })
+		running.Go(func() { <-ctx.Done(); _ = nc.Close() })
+	}
+	running.Go(func() { h.request(ctx, p) })
+	first, second := <-ends, Unclear
+	select {
+	case second = <-ends:
+	case <-time.After(bothEnd):
+	}
 	h.mu.Lock()
-	switch inUse := !h.last.IsZero() && time.Since(h.last) < 2*heartbeatPause && ctx.Err() == nil; {
-	case inUse && errors.Is(err, io.EOF) && !h.waiting: // a broker also closes a connection after a request whose login has expired
+	defer h.mu.Unlock()
+	switch {
+	case h.last.IsZero() || ctx.Err() != nil:
+		h.end = Unclear
+	case first == Closed && second != Unclear || second == Closed && first != Unclear:
 		h.end = Closed
-	case inUse && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
+	case first == Reset:
 		h.end = Reset
 	default:
 		h.end = Unclear
 	}
-	h.mu.Unlock()
 	close(h.over)
-	cancel()
-	stop()
-	_ = h.nc.Close()
-	requests.Wait()
-	return h.ending()
+	return h.end
 }
 
-// ending returns how the connection has ended, or Silent while it is open.
-func (h *heartbeat) ending() Sign {
+// request sends a request after each answer and a pause.
+func (h *heartbeat) request(ctx context.Context, p pulse) {
+	req := kmsg.NewPtrApiVersionsRequest()
+	for number := int32(1); ctx.Err() == nil; number = max(number+1, 1) {
+		frame, err := wire.AppendRequest(nil, &p.clientID, number, req)
+		nc := h.conns[number%2]
+		answered, open := h.asking(nc)
+		if err != nil || !open {
+			return
+		}
+		switch _, err = nc.Write(frame); {
+		case errors.Is(err, oauth.ErrNoToken): // nothing was sent, and the connection works again with the next token
+			h.mu.Lock()
+			h.waiting = nil
+			h.mu.Unlock()
+		case err != nil: // after a failed login, the connection is open, but takes no more requests
+			_ = nc.Close()
+			return
+		default:
+			select {
+			case <-answered:
+			case <-ctx.Done():
+			}
+		}
+		// The pauses differ, because equal ones could meet a process that is stopped at regular intervals only while it runs.
+		pause := p.pause()
+		select {
+		case <-h.send:
+		case <-ctx.Done():
+		case <-time.After(pause/2 + pause*time.Duration(number%100*61%100)/100):
+		}
+	}
+}
+
+// asking notes a request before it is sent, and returns the channel that its answer closes.
+func (h *heartbeat) asking(nc net.Conn) (answered <-chan struct{}, open bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.ending {
+		h.waiting, h.asked = nc, time.Now()
+		h.quiet = cmp.Or(h.quiet, h.asked)
+	}
+	return h.answered, !h.ending
+}
+
+// receive reads the answers on a connection, and returns how it has ended.
+func (h *heartbeat) receive(nc net.Conn, took func(time.Duration)) Sign {
+	in, frame := bufio.NewReaderSize(nc, 1024), []byte(nil)
+	for {
+		var err error
+		if frame, err = wire.ReadFrame(in, frame[:0], wire.MaxFrame); err != nil {
+			return h.ended(nc, err)
+		}
+		const errorAt = 4 // after the correlation id
+		if d := h.heard(len(frame) >= errorAt+2 && binary.BigEndian.Uint16(frame[errorAt:]) != 0); took != nil {
+			took(d)
+		}
+	}
+}
+
+// heard notes an answer, and returns how long it has taken.
+func (h *heartbeat) heard(failing bool) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.waiting, h.last, h.failing = nil, time.Now(), failing; !failing {
+		h.quiet = time.Time{}
+	}
+	close(h.answered)
+	h.answered = make(chan struct{})
+	return h.last.Sub(h.asked)
+}
+
+// ended notes the end of a connection, and returns what it shows.
+func (h *heartbeat) ended(nc net.Conn, err error) Sign {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.ending, h.quiet = true, cmp.Or(h.quiet, time.Now())
+	switch {
+	case errors.Is(err, io.EOF) && h.waiting != nc: // a broker also closes a connection after a request whose login has expired
+		return Closed
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, net.ErrClosed):
+		return Reset
+	}
+	return Unclear
+}
+
+// sign returns how the heartbeat has ended, or Silent while it is open.
+func (h *heartbeat) sign() Sign {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return cmp.Or(h.end, Silent)
 }
 
-// request sends a request after each pause. While one has no response, it sends no other.
-func (h *heartbeat) request(ctx context.Context, id int32) {
-	client, req := strconv.Itoa(int(id)), kmsg.NewPtrApiVersionsRequest()
-	for number := int32(1); ctx.Err() == nil; number++ {
-		frame, err := wire.AppendRequest(nil, &client, number, req)
-		if err != nil {
-			return
-		}
-		h.mu.Lock()
-		free := !h.waiting
-		h.waiting = true
-		h.mu.Unlock()
-		if free {
-			_, err := h.nc.Write(frame)
-			_, noLogin := errors.AsType[*sasl.LoginError](err)
-			switch {
-			case noLogin: // the connection is open, but takes no more requests
-				_ = h.nc.Close()
-				return
-			case errors.Is(err, oauth.ErrNoToken): // nothing was sent, and the connection works again with the next token
-				h.mu.Lock()
-				h.waiting = false
-				h.mu.Unlock()
-			case err != nil:
-				return // receive notices it, too
-			}
-		}
-		select {
-		case <-h.send:
-		case <-ctx.Done():
-		case <-time.After(heartbeatPause):
-		}
-	}
+// state returns since when the process has owed an answer without an error, whether it answers with errors, and when it last answered.
+func (h *heartbeat) state() (quiet time.Time, failing bool, last time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.quiet, h.failing, h.last
 }
 
-func (h *heartbeat) receive() error {
-	in := bufio.NewReader(h.nc)
-	for {
-		if _, err := wire.ReadFrame(in, nil, wire.MaxFrame); err != nil {
-			return err
-		}
-		h.mu.Lock()
-		h.waiting, h.last = false, time.Now()
-		close(h.answered)
-		h.answered = make(chan struct{})
-		h.mu.Unlock()
-	}
-}
-
-// noticeTime is how long the end of a connection may take to be noticed on a busy host.
-const noticeTime = 5 * time.Millisecond
-
-// answers reports whether the process responds now. A request to a process that has just ended would hide why the connection ends, so it
-// first waits for the end.
+// answers reports whether the process responds now.
 func (h *heartbeat) answers(ctx context.Context) bool {
-	select {
-	case <-h.over:
-		return false
-	case <-time.After(noticeTime):
-	}
 	h.mu.Lock()
 	answered := h.answered
 	h.mu.Unlock()
@@ -148,9 +218,22 @@ func (h *heartbeat) answers(ctx context.Context) bool {
 	return false
 }
 
+// dropIfStuck ends a heartbeat whose request has had no answer for long. Call it when the process has shown in another way that it works.
+// A firewall may have forgotten the connection, and TCP repeats a lost packet only every two minutes in the end.
+func (h *heartbeat) dropIfStuck() {
+	h.mu.Lock()
+	stuck := h.waiting
+	if time.Since(h.asked) < answerLimit {
+		stuck = nil
+	}
+	h.mu.Unlock()
+	if stuck != nil {
+		go func() { _ = stuck.Close() }() // TLS waits until it has sent its last message
+	}
+}
+
 // worked reports whether the process has responded at all.
 func (h *heartbeat) worked() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return !h.last.IsZero()
+	_, _, last := h.state()
+	return !last.IsZero()
 }

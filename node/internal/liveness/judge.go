@@ -44,15 +44,18 @@ var rules = []rule{
 	{of: lostBroker, name: "most other brokers accept no connection of this Baton either", guard: planner.GuardDisconnected,
 		applies: func(e *evidence) bool { return !e.brokers.most }},
 	{of: lostBroker, name: "the open connection has not been tried", outcome: askOpen,
-		applies: func(e *evidence) bool { return e.new == Refused && e.open == Unchecked }},
+		applies: func(e *evidence) bool { return e.open == Unchecked }},
 	{of: lostBroker, name: "it still answers on an open connection of this Baton", outcome: alive, guard: planner.GuardReachable,
 		applies: func(e *evidence) bool { return e.open == Answers }},
 	{of: lostBroker, guard: planner.GuardUnconfirmed,
 		name:    "it has not accepted a connection of this Baton since it registered, so it may be starting",
-		applies: func(e *evidence) bool { return e.open == NeverOpen && !e.served }},
+		applies: func(e *evidence) bool { return e.open == NeverOpen }},
+	// Only the broker's own socket proves its end. Other Batons may be behind the same firewall or proxy, so they cannot replace that proof.
+	{of: lostBroker, name: "it has not closed its connections in order, so a firewall may be the cause", guard: planner.GuardUnconfirmed,
+		applies: func(e *evidence) bool { return e.open != Closed }},
 	{of: lostBroker, guard: planner.GuardUnconfirmed,
-		name:    "it has not ended the open connection, and a firewall's refusal looks the same before Linux 5.8",
-		applies: func(e *evidence) bool { return e.new == Refused && mayBeFirewall(e.blindToICMP, e.open) }},
+		name:    "its port may be that of a proxy, whose end says nothing about the broker (broker.loss.no.proxy)",
+		applies: func(e *evidence) bool { return e.proxied }},
 	{of: lostBroker, name: "other Batons have not been asked", outcome: askWitnesses,
 		applies: func(e *evidence) bool { return e.batons > 0 && !e.witnesses.asked }},
 	{of: lostBroker, name: "other Batons cannot be asked", guard: planner.GuardUnconfirmed,
@@ -71,25 +74,22 @@ var rules = []rule{
 		applies: func(e *evidence) bool { return e.new == Silent }},
 	{of: lostBroker, name: "no other Baton has confirmed it", guard: planner.GuardUnconfirmed, applies: always},
 
-	// For a Baton that refuses connections, two of three signs have to agree: the closed connection, brokers that do accept this Baton, and
-	// no answer through ZooKeeper. For one that is silent, the first and the last one have to.
-	{of: activeBaton, name: "it has not been silent for long enough after a closed connection",
-		applies: func(e *evidence) bool { return e.new != Refused && !e.silenceLasts }},
-	{of: activeBaton, name: "it has refused too few connections",
-		applies: func(e *evidence) bool { return e.new == Refused && e.refusals < max(e.limits.refusals, 2) }},
+	// A mistake about the active Baton only moves the role, because the controller epoch fences it.
+	{of: activeBaton, name: "it answers heartbeats", outcome: alive,
+		applies: func(e *evidence) bool { return e.quiet < silentAfter && e.refusals < refusals }},
 	{of: activeBaton, name: "brokers have not been tried", outcome: askBrokers,
-		applies: func(e *evidence) bool { return e.new == Refused && !e.brokers.asked }},
-	{of: activeBaton, name: "the refusal may come from this Baton's own network",
-		applies: func(e *evidence) bool { return e.new == Refused && e.open != Closed && !e.brokers.most }},
+		applies: func(e *evidence) bool { return e.hasCrashed() && !e.brokers.asked }},
 	{of: activeBaton, name: "its host has closed the connection, and refuses new ones while brokers accept them", outcome: ended,
-		applies: func(e *evidence) bool { return e.new == Refused && e.open == Closed && e.brokers.most }},
+		applies: func(e *evidence) bool { return e.hasCrashed() && e.brokers.most }},
+	{of: activeBaton, name: "it may still be connecting after an election in ZooKeeper",
+		applies: func(e *evidence) bool { return e.resumed && (e.wary || e.open == NoZooKeeper) }},
 	{of: activeBaton, name: "it has not been asked through ZooKeeper", outcome: askWitnesses,
 		applies: func(e *evidence) bool { return !e.witnesses.asked }},
 	{of: activeBaton, name: "it has answered through ZooKeeper", outcome: alive,
 		applies: func(e *evidence) bool { return e.witnesses.itself }},
 	{of: activeBaton, name: "this Baton could not ask it through ZooKeeper",
 		applies: func(e *evidence) bool { return e.witnesses.err != nil }},
-	{of: activeBaton, name: "it answers neither connections nor through ZooKeeper", outcome: ended, applies: always},
+	{of: activeBaton, name: "it answers neither heartbeats nor through ZooKeeper", outcome: ended, applies: always},
 
 	// A broker that does not answer may have ended together with many others, and stays registered until its session expires.
 	{of: testedBroker, name: "this Baton could not try",
@@ -120,11 +120,8 @@ func judge(e *evidence) *rule {
 	panic("liveness: the last case of a subject has to apply")
 }
 
-// mayBeFirewall reports whether a firewall may be what refuses connections, although they look refused by the host. Where the two look the
-// same, the process must also have ended the heartbeat connection: one in a long pause keeps that open without answering.
-func mayBeFirewall(blindToICMP bool, open Sign) bool {
-	return blindToICMP && open != Closed && open != Reset
-}
+// hasCrashed reports whether the active Baton looks as it does after a crash. That needs no question through ZooKeeper.
+func (e *evidence) hasCrashed() bool { return e.open == Closed && e.refusals >= refusals && !e.wary }
 
 // reason returns the case as a text for operators.
 func (r *rule) reason(e *evidence) string {
@@ -137,7 +134,7 @@ func (r *rule) reason(e *evidence) string {
 // proof describes for operators why a lost broker has ended. The text continues a sentence about the broker.
 func (e *evidence) proof() string {
 	refused := e.witnesses.saying(zkstore.Refused)
-	text := fmt.Sprintf("has refused %d connections in a row", e.limits.refusals)
+	text := fmt.Sprintf("has refused %d connections in a row", refusals)
 	if e.new == Silent {
 		text = fmt.Sprintf("does not answer new ones (it has accepted none for %d ms)", e.limits.silence.Milliseconds())
 		if vanished := e.witnesses.saying(zkstore.Vanished); len(vanished) > 0 {

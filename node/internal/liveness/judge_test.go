@@ -25,13 +25,13 @@ func TestEachRuleHasAnExample(t *testing.T) {
 		return evidence{new: Refused, brokers: most, open: open, batons: batons, witnesses: w}
 	}
 	silent := func(lasts bool, w witnessesSign) evidence {
-		return evidence{new: Silent, brokers: most, silenceLasts: lasts, batons: 1, witnesses: w}
+		return evidence{new: Silent, open: Closed, brokers: most, silenceLasts: lasts, batons: 1, witnesses: w}
 	}
 	active := func(open Sign, b brokersSign, w witnessesSign) evidence {
-		return evidence{of: activeBaton, new: Refused, refusals: 3, open: open, brokers: b, witnesses: w}
+		return evidence{of: activeBaton, refusals: 3, open: open, brokers: b, witnesses: w}
 	}
 	vanished := func(w witnessesSign) evidence {
-		return evidence{of: activeBaton, new: Silent, silenceLasts: true, witnesses: w}
+		return evidence{of: activeBaton, open: Silent, quiet: silentAfter, witnesses: w}
 	}
 	itself := witnessesSign{asked: true, itself: true}
 	const cutOff, reachable, unconfirmed = planner.GuardDisconnected, planner.GuardReachable, planner.GuardUnconfirmed
@@ -48,31 +48,25 @@ func TestEachRuleHasAnExample(t *testing.T) {
 		"only this broker refuses":           {refusing(Unchecked, 1, witnessesSign{}), "open connection has not", askOpen, ""},
 		"a firewall refuses new connections": {refusing(Answers, 1, said()), "still answers", alive, reachable},
 		"a broker is starting":               {refusing(NeverOpen, 1, said(zkstore.Refused)), "may be starting", unknown, unconfirmed},
-		"a broker was served before a takeover": {evidence{new: Refused, brokers: most, open: NeverOpen, served: true, batons: 1,
-			witnesses: said(zkstore.Refused)}, "enough witnesses", ended, ""},
-		"a paused broker on an old kernel": {evidence{new: Refused, brokers: most, open: Silent, blindToICMP: true},
-			"Linux 5.8", unknown, unconfirmed},
-		"a silent broker on an old kernel": {evidence{new: Silent, silenceLasts: true, brokers: most, blindToICMP: true, batons: 1,
-			witnesses: said(zkstore.Vanished)}, "enough witnesses", ended, ""},
-		"a broker was killed":       {refusing(Closed, 1, witnessesSign{}), "Batons have not been asked", askWitnesses, ""},
-		"ZooKeeper is offline, too": {refusing(Closed, 1, failed), "cannot be asked", unknown, unconfirmed},
-		"one witness is enough, without ZooKeeper": {evidence{new: Refused, brokers: most, open: Reset, batons: 1, witnesses: failed,
+		"a firewall resets both Batons":      {refusing(Reset, 1, said(zkstore.Refused)), "a firewall may be", unknown, unconfirmed},
+		"a proxy has crashed":                {evidence{new: Refused, brokers: most, open: Closed, proxied: true}, "of a proxy", unknown, unconfirmed},
+		"a broker was killed":                {refusing(Closed, 1, witnessesSign{}), "Batons have not been asked", askWitnesses, ""},
+		"ZooKeeper is offline, too":          {refusing(Closed, 1, failed), "cannot be asked", unknown, unconfirmed},
+		"one witness is enough, without ZooKeeper": {evidence{new: Refused, brokers: most, open: Closed, batons: 1, witnesses: failed,
 			limits: limits{witnesses: 1}}, "enough witnesses", ended, ""},
-		"one witness is not enough for a silence": {evidence{new: Silent, silenceLasts: true, brokers: most, limits: limits{witnesses: 1}},
-			"no other Baton is running", unknown, planner.GuardSingleBaton},
+		"one witness is not enough for a silence": {evidence{new: Silent, open: Closed, silenceLasts: true, brokers: most,
+			limits: limits{witnesses: 1}}, "no other Baton is running", unknown, planner.GuardSingleBaton},
 		"a silent broker has returned":     {silent(false, said(zkstore.Vanished)), "silence has ended", unknown, unconfirmed},
 		"another Baton reaches the broker": {refusing(Closed, 1, said(zkstore.Accepted)), "accepts connections of", alive, reachable},
-		"another Baton is refused, too":    {refusing(Reset, 1, said(zkstore.Refused)), "enough witnesses", ended, ""},
-		"a single Baton sees a reset":      {refusing(Reset, 0, witnessesSign{}), "Baton is running", unknown, planner.GuardSingleBaton},
+		"another Baton is refused, too":    {refusing(Closed, 1, said(zkstore.Refused)), "enough witnesses", ended, ""},
 		"the network to a broker is cut":   {silent(true, said(zkstore.Silent)), "too few other", unknown, unconfirmed},
 		"another Baton gets no answer":     {refusing(Closed, 1, said(zkstore.Silent)), "Baton has confirmed", unknown, unconfirmed},
 
-		"the active Baton is slow": {evidence{of: activeBaton, new: Silent}, "not been silent for long", unknown, ""},
-		"it has refused once":      {evidence{of: activeBaton, new: Refused, refusals: 1}, "too few connections", unknown, ""},
-		"it has refused twice":     {evidence{of: activeBaton, new: Refused, refusals: 2}, "brokers have not", askBrokers, ""},
-		"the setting asks for more refusals": {evidence{of: activeBaton, new: Refused, refusals: 2, limits: limits{refusals: 3}},
-			"too few connections", unknown, ""},
-		"the standby is behind a firewall": {active(Reset, few, said()), "own network", unknown, ""},
+		"the active Baton is a little late": {evidence{of: activeBaton, quiet: silentAfter - 1}, "answers heartbeats", alive, ""},
+		"it has refused once":               {evidence{of: activeBaton, open: Closed, refusals: 1}, "answers heartbeats", alive, ""},
+		"it has refused twice":              {evidence{of: activeBaton, open: Closed, refusals: 2}, "brokers have not", askBrokers, ""},
+		"ZooKeeper has elected a leader": {evidence{of: activeBaton, open: NoZooKeeper, quiet: time.Minute, resumed: true},
+			"may still be connecting", unknown, ""},
 		"the active Baton was killed":      {active(Closed, most, witnessesSign{}), "its host has closed", ended, ""},
 		"it was killed with the brokers":   {active(Closed, few, witnessesSign{}), "not been asked", askWitnesses, ""},
 		"its connection was reset":         {active(Reset, most, witnessesSign{}), "not been asked", askWitnesses, ""},
@@ -119,7 +113,7 @@ func TestProofNamesEachWitness(t *testing.T) {
 		"does not answer new ones (it has accepted none for 1000 ms), and refuses those of Baton 2": {new: Silent,
 			witnesses: witnessesSign{answers: session.Answers{2: zkstore.Refused}}},
 	} {
-		e.brokers.accepting, e.limits = "1", limits{refusals: 2, silence: time.Second}
+		e.brokers.accepting, e.limits = "1", limits{silence: time.Second}
 		if got := e.proof(); got != want+accepted {
 			t.Errorf("%q, want %q", got, want+accepted)
 		}

@@ -3,6 +3,8 @@ package liveness
 import (
 	"context"
 	"errors"
+	"net"
+	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -120,13 +122,13 @@ func (m *Monitor) awaitEnd(ctx context.Context, id int32, address string) string
 	connecting.Go(func() {
 		for ok := true; ok; ok = sleep.For(ctx, witnessPause) {
 			attempt, cancel := context.WithTimeout(ctx, loginLimit)
-			nc, err := m.Security.Dial(listener)(attempt, address)
+			beat, err := dialHeartbeat(func() (net.Conn, error) { return m.Security.Dial(listener)(attempt, address) })
 			cancel()
 			update(func() { connected, w.refused = err == nil, w.refused || errors.Is(err, syscall.ECONNREFUSED) })
 			if err != nil {
 				continue
 			}
-			end := newHeartbeat(nc).run(ctx, m.Env.ID())
+			end := beat.run(ctx, pulse{clientID: strconv.Itoa(int(m.Env.ID())), pause: m.pauseForBrokers})
 			update(func() {
 				if connected = false; end == Closed || end == Reset {
 					w.closedAt = time.Now()

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/base/refusal"
 	"baton/internal/base/sleep"
+	"baton/internal/model/slow"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
@@ -49,22 +49,19 @@ type Options struct {
 // Monitor is safe for concurrent use, and returns copies.
 type Monitor struct {
 	Options
-	blindToICMP bool // see refusal.SeesICMP
-	changed     process.Signal
-	retest      chan struct{} // one slot: wakes TestConnections
+	changed process.Signal
+	retest  chan struct{} // one slot: wakes TestConnections
 
 	mu       sync.Mutex
 	links    connections
-	ended    claim             // the claim of the active Baton, if its process has ended
+	ended    claim             // the claim of the active Baton, if it has failed
 	refusals []observed.Change // for TakeRefusals
-	// activeBeat is the last heartbeat to the Baton with the claim beatOf.
-	activeBeat *heartbeat
-	beatOf     claim
+	active   *activeWatch      // nil: no active Baton is watched
 }
 
 // New returns a monitor that has observed nothing yet.
 func New(o Options) *Monitor {
-	m := &Monitor{Options: o, blindToICMP: !refusal.SeesICMP(), retest: make(chan struct{}, 1)}
+	m := &Monitor{Options: o, retest: make(chan struct{}, 1)}
 	if m.TryBroker == nil {
 		m.TryBroker = m.tryBroker
 	}
@@ -89,7 +86,7 @@ func (m *Monitor) Registered(ctx context.Context, registered []cluster.Broker) {
 	}
 	for _, l := range m.links.brokers {
 		if l.beat == nil || l.beat.ctx.Err() != nil {
-			l.beat = &brokerHeartbeat{accepted: make(chan struct{})}
+			l.beat = &brokerHeartbeat{accepted: make(chan struct{}), times: &slow.Times{}}
 			l.beat.ctx, l.beat.end = context.WithCancel(ctx)
 			go m.keepHeartbeat(l.beat.ctx, l.broker, l.beat)
 		}
@@ -106,7 +103,7 @@ type Facts struct {
 	Untested         bool     // there are brokers, and none has been tested yet
 	Incomplete       bool     // a connection has not been tested yet
 	Transfer         Transfer // what an active controller should do because of its connections
-	EndedSession     int64    // the session of the Baton that owns /controller, if its process has ended
+	EndedSession     int64    // the session of the Baton that owns /controller, if it has ended or is silent
 }
 
 // Observe takes in who has the role and what the other Batons have written, and returns what follows. Only the campaign calls it.

@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -17,7 +16,6 @@ import (
 	"baton/channel"
 	"baton/cluster"
 	"baton/internal/auth/kerberos"
-	"baton/node/internal/process"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
@@ -43,30 +41,6 @@ var byName = processtest.Dialer(func(ctx context.Context, addr string) (net.Conn
 
 var thisHost, _ = os.Hostname()
 
-// A standby that cannot use ZooKeeper has no proof that the active Baton is silent there.
-func TestAFailedQuestionIsNoSilence(t *testing.T) {
-	for name, network := range map[string]func(net.Conn) process.Network{
-		"it refuses connections": func(c net.Conn) process.Network { return &onceOpen{active: c, reset: true} },
-		"its host has vanished":  func(c net.Conn) process.Network { return &vanishing{onceOpen{active: c}} },
-	} {
-		for _, failure := range []error{nil, errTest} {
-			synctest.Test(t, func(t *testing.T) {
-				near, far := net.Pipe()
-				a, stop := newRig(t, network(near), "broker.loss.silence.ms=2000"), make(chan struct{})
-				a.process.Publish(otherIsActive())
-				go serveHeartbeats(far, stop)
-				go a.WatchActive(t.Context(), witnessed{err: failure})
-				time.Sleep(time.Second)
-				changed := a.Changed()
-				close(stop)
-				if time.Sleep(time.Minute); a.activeHasEnded() != (failure == nil) || isClosed(changed) != (failure == nil) {
-					t.Errorf("%s, and the question ends with %v: it counts as ended: %v", name, failure, a.activeHasEnded())
-				}
-			})
-		}
-	}
-}
-
 func isClosed(c <-chan struct{}) bool {
 	select {
 	case <-c:
@@ -79,11 +53,11 @@ func isClosed(c <-chan struct{}) bool {
 // What a Baton has seen while it was losing its session may have come from its own network.
 func TestProofEndsWithTheSessionAndTheClaim(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newRig(t, &onceOpen{})
+		a := newRig(t, nil)
 		a.process.Publish(otherIsActive())
 		ctx, endSession := context.WithCancel(t.Context())
 		go a.WatchActive(ctx, witnessed{})
-		if time.Sleep(firstAliveTimeout + time.Second); !a.activeHasEnded() {
+		if time.Sleep(waryTimeout + time.Second); !a.activeHasEnded() {
 			t.Fatal("it does not count as ended")
 		}
 		later := otherIsActive().View
@@ -111,7 +85,7 @@ func TestAnUnfitStandbyGoesLast(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			a, begun := newRig(t, nil), time.Now()
 			a.process.Publish(session.Standing{View: zkstore.RoleView{Members: c.members}})
-			if a.replaceActive(t.Context(), &activeWatch{}); time.Since(begun) != c.want {
+			if a.replaceActive(t.Context(), &activeWatch{}, ""); time.Since(begun) != c.want {
 				t.Errorf("%s: it has waited for %v", name, time.Since(begun))
 			}
 		})
@@ -143,48 +117,10 @@ func TestWhichActiveBatonIsWatched(t *testing.T) {
 		a, st := newRig(t, nil, c.setting), otherIsActive()
 		c.change(&st)
 		a.process.Publish(st)
-		if _, addr := a.watched(); (addr != "") != c.watched {
+		if _, _, addr := a.watched(); (addr != "") != c.watched {
 			t.Errorf("%s: it watches %q", name, addr)
 		}
 	}
-}
-
-// A standby neither floods an active Baton that closes each connection, nor keeps a connection to one that has lost the role.
-func TestConnectionsToTheActiveBaton(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var lasts time.Duration
-		a, w := newRig(t, processtest.Dialer(func(context.Context, string) (net.Conn, error) {
-			near, far := net.Pipe()
-			stop := make(chan struct{})
-			time.AfterFunc(lasts, func() { close(stop) })
-			go serveHeartbeats(far, stop)
-			return near, nil
-		})), &activeWatch{claim: claim{12, 7}, refused: 3}
-		a.process.Publish(otherIsActive())
-		var pauses []time.Duration
-		for _, lasts = range []time.Duration{0, 0, 0, time.Second} {
-			pauses = append(pauses, a.watchOnce(t.Context(), witnessed{}, w, "baton-2:9092"))
-		}
-		if fmt.Sprint(pauses) != "[10ms 20ms 40ms 10ms]" || w.refused != 0 {
-			t.Errorf("pauses %v, %d refusals", pauses, w.refused)
-		}
-		lasts = time.Hour
-		for i, change := range []func(*session.Standing){
-			func(s *session.Standing) { s.Seen = false },
-			func(s *session.Standing) { s.View.Controller = nil },
-			func(s *session.Standing) { s.View.EpochVersion++ },
-		} {
-			st, begun := otherIsActive(), time.Now()
-			a.process.Publish(otherIsActive())
-			change(&st)
-			time.AfterFunc(time.Second, func() { a.process.Publish(st) })
-			w.plain = i == 2
-			if a.watchOnce(t.Context(), witnessed{}, w, "baton-2:9092"); time.Since(begun) != time.Second || w.open != Unclear {
-				t.Errorf("change %d: the connection has ended after %v with %v", i, time.Since(begun), w.open)
-			}
-		}
-		time.Sleep(time.Hour)
-	})
 }
 
 func TestAnotherProcessWithTheSameID(t *testing.T) {
@@ -226,28 +162,26 @@ func TestAnswersToOtherBatons(t *testing.T) {
 		host     string
 		open     Sign
 		silent   time.Duration
-		blind    bool
 		question zkstore.Refusal
 		want     zkstore.ProbeResult
 	}{
-		"it refuses":                     {"refusing", Closed, 0, false, asked, zkstore.Refused},
-		"it accepts":                     {"open", Closed, 0, false, asked, zkstore.Accepted},
-		"it answers on an open one":      {"refusing", Answers, 0, false, asked, zkstore.Accepted},
-		"it does not answer":             {"silent", Closed, 0, false, asked, zkstore.Silent},
-		"it has vanished":                {"silent", Closed, time.Second, false, asked, zkstore.Vanished},
-		"it is silent after a reset":     {"silent", Reset, time.Second, false, asked, zkstore.Silent},
-		"a firewall may have refused":    {"refusing", NeverOpen, 0, true, asked, zkstore.Silent},
-		"loopback means another host":    {"127.0.0.1", Closed, 0, false, asked, zkstore.Silent},
-		"it is another registration":     {"refusing", Closed, 0, false, zkstore.Refusal{Broker: 7, Epoch: 69, Asker: 2}, zkstore.Silent},
-		"it is another broker":           {"refusing", Closed, 0, false, zkstore.Refusal{Broker: 8, Epoch: 70, Asker: 2}, zkstore.Silent},
-		"the Baton that asks is unknown": {"refusing", Closed, 0, false, zkstore.Refusal{Broker: 7, Epoch: 70, Asker: 9}, zkstore.Silent},
+		"it refuses":                     {"refusing", Closed, 0, asked, zkstore.Refused},
+		"it accepts":                     {"open", Closed, 0, asked, zkstore.Accepted},
+		"it answers on an open one":      {"refusing", Answers, 0, asked, zkstore.Accepted},
+		"it does not answer":             {"silent", Closed, 0, asked, zkstore.Silent},
+		"it has vanished":                {"silent", Closed, time.Second, asked, zkstore.Vanished},
+		"it is silent after a reset":     {"silent", Reset, time.Second, asked, zkstore.Silent},
+		"loopback means another host":    {"127.0.0.1", Closed, 0, asked, zkstore.Silent},
+		"it is another registration":     {"refusing", Closed, 0, zkstore.Refusal{Broker: 7, Epoch: 69, Asker: 2}, zkstore.Silent},
+		"it is another broker":           {"refusing", Closed, 0, zkstore.Refusal{Broker: 8, Epoch: 70, Asker: 2}, zkstore.Silent},
+		"the Baton that asks is unknown": {"refusing", Closed, 0, zkstore.Refusal{Broker: 7, Epoch: 70, Asker: 9}, zkstore.Silent},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			a, b, h := newRig(t, byName, "broker.loss.silence.ms=2000"), brokerAt(7, c.host), heartbeatWith(t, c.open)
 			a.Brokers.Watch(t.Context(), listing{broker: b}, func([]cluster.Broker) {}, func() {})
 			a.withOthers(1)
 			a.holding(b, h)
-			h.silence, a.blindToICMP = silence{time.Now().Add(-c.silent), time.Now()}, c.blind
+			h.silence = silence{time.Now().Add(-c.silent), time.Now()}
 			if got := a.probeForBaton(t.Context(), c.question); got != c.want {
 				t.Errorf("%s: %s, want %s", name, got, c.want)
 			}
@@ -255,77 +189,34 @@ func TestAnswersToOtherBatons(t *testing.T) {
 	}
 }
 
-// host is a broker's host: its process can end, and the host can vanish with it.
-type host struct {
-	mu       sync.Mutex
-	end      chan struct{} // nil: no process runs
-	vanished bool
-	dials    int
-}
-
-func (h *host) set(running, vanished bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.end != nil {
-		close(h.end)
-	}
-	if h.end, h.vanished, h.dials = nil, vanished, 0; running {
-		h.end = make(chan struct{})
-	}
-}
-
-func (h *host) dialed() int {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.dials
-}
-
-func (h *host) dial(ctx context.Context, addr string) (net.Conn, error) {
-	if !strings.HasPrefix(addr, "lost") {
-		return byName(ctx, "open:1")
-	}
-	h.mu.Lock()
-	end, vanished := h.end, h.vanished
-	h.dials++
-	h.mu.Unlock()
-	switch {
-	case vanished:
-		return byName(ctx, addr)
-	case end == nil:
-		return nil, syscall.ECONNREFUSED
-	}
-	near, far := net.Pipe()
-	go serveHeartbeats(far, end)
-	return near, nil
-}
-
 func TestTheHeartbeatFollowsABroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var h host
-		a, b := newRig(t, processtest.Dialer(h.dial), "broker.loss.silence.ms=2000"), lost.Broker
+		h := runningHost()
+		dialed := func() int { _, n := h.state(); return n }
+		a, b := newRig(t, h, "broker.loss.silence.ms=2000"), lost.Broker
 		a.withOthers(1)
-		h.set(true, false)
+		h.become(running)
 		for range 2 {
 			a.Registered(t.Context(), []cluster.Broker{b})
 		}
-		if time.Sleep(time.Minute + time.Second); a.askOpen(t.Context(), b) != Answers || h.dialed() != 1 || a.TakeRefusals() != nil {
-			t.Errorf("while it runs: %d connections", h.dialed())
+		if time.Sleep(time.Minute + time.Second); a.askOpen(t.Context(), b) != Answers || dialed() != 2 || a.TakeRefusals() != nil {
+			t.Errorf("while it runs: %d connections", dialed())
 		}
-		killed := time.Now()
-		h.set(false, false)
+		ended := time.Now()
+		h.become(killed)
 		time.Sleep(time.Minute)
-		if got := a.TakeRefusals(); len(got) != 1 || !got[0].Refused.Since.Equal(killed) || a.askOpen(t.Context(), b) != Closed {
+		if got := a.TakeRefusals(); len(got) != 1 || !got[0].Refused.Since.Equal(ended) || a.askOpen(t.Context(), b) != Closed {
 			t.Errorf("after it was killed: %+v", got)
 		}
-		if a.isSilent(b) || h.dialed() > 40 || !a.links.brokers[b.ID].soon {
-			t.Errorf("while it refuses: %d connections, %+v", h.dialed(), a.links.brokers[b.ID])
+		if a.isSilent(b) || dialed() > 40 || !a.links.brokers[b.ID].soon {
+			t.Errorf("while it refuses: %d connections, %+v", dialed(), a.links.brokers[b.ID])
 		}
-		h.set(true, false)
+		h.become(running)
 		time.Sleep(time.Minute)
 		if got := a.TakeRefusals(); len(got) != 1 || !got[0].Refused.Since.IsZero() {
 			t.Errorf("after it has started: %+v", got)
 		}
-		h.set(false, true)
+		h.become(removed)
 		if time.Sleep(time.Second); a.isSilent(b) {
 			t.Error("a second counts as a silence")
 		}
@@ -335,14 +226,14 @@ func TestTheHeartbeatFollowsABroker(t *testing.T) {
 		if proof, _, why := detection.Judge(t.Context(), gone); !detection.Silent(b) || !strings.Contains(proof, "the same to Baton 2") {
 			t.Errorf("after its host has vanished: %q, %q", proof, why)
 		}
-		h.set(true, false)
+		h.become(running)
 		time.Sleep(20 * time.Second)
-		if _, _, why := detection.Judge(t.Context(), gone); !strings.Contains(why, "silence has ended") {
+		if _, _, why := detection.Judge(t.Context(), gone); !strings.Contains(why, "still answers") {
 			t.Errorf("after its host has returned: %q", why)
 		}
 		a.Registered(t.Context(), nil)
-		h.set(false, false)
-		if time.Sleep(time.Minute); h.dialed() > 0 {
+		h.become(killed)
+		if time.Sleep(time.Minute); dialed() > 0 {
 			t.Error("it connects to a broker that is not registered")
 		}
 	})

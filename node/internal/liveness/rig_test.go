@@ -1,13 +1,14 @@
 package liveness
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -15,6 +16,8 @@ import (
 
 	"baton/check"
 	"baton/cluster"
+	"baton/internal/base/sleep"
+	"baton/internal/model/slow"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
@@ -51,7 +54,6 @@ func newRig(t *testing.T, network process.Network, settings ...string) rig {
 	registry.Watch(t.Context(), witnessed{}, func([]cluster.Broker) {}, func() {})
 	m := New(Options{Env: p.Env, Role: p, Alarms: alarms, Security: s, Batons: batons.New(p.Env, s), Brokers: registry,
 		Online: registry.Registered})
-	m.blindToICMP = false
 	return rig{m, p}
 }
 
@@ -89,6 +91,21 @@ type witnessed struct {
 	session.Session
 	answers session.Answers
 	err     error
+	resumed time.Time     // when it has got its connection back
+	asked   *atomic.Int32 // counts the questions to the active Baton; it may be nil
+}
+
+func (witnessed) Timeout() time.Duration { return 18 * time.Second }
+func (w witnessed) Resumed() time.Time   { return w.resumed }
+
+func (w witnessed) AskBaton(ctx context.Context, _, baton int32, within time.Duration) (bool, error) {
+	if w.asked != nil {
+		w.asked.Add(1)
+	}
+	if w.err == nil && w.answers[baton] == "" {
+		sleep.For(ctx, within)
+	}
+	return w.answers[baton] != "", w.err
 }
 
 func (witnessed) WatchBrokers(_ context.Context, callback func([]cluster.Broker)) error {
@@ -103,71 +120,130 @@ func (w witnessed) AskWitnesses(ctx context.Context, _ zkstore.Refusal, enough f
 	return w.answers, w.err
 }
 
-// heartbeatWith returns a connection to a broker that shows Answers, Closed, Reset or NeverOpen.
-func heartbeatWith(t *testing.T, p Sign) *brokerHeartbeat {
-	near, far := net.Pipe()
-	h := newHeartbeat(near)
-	if p == Reset {
-		h.nc = resetConn{near}
+// heartbeatWith returns a heartbeat to a broker that shows Answers, Silent, Closed, Reset or NeverOpen.
+func heartbeatWith(t *testing.T, sign Sign) *brokerHeartbeat {
+	h := runningHost()
+	beat, err := dialHeartbeat(func() (net.Conn, error) { return h.Dial(t.Context(), "lost:9092") })
+	if err != nil {
+		t.Fatal(err)
 	}
-	end, over := make(chan struct{}), make(chan struct{})
-	closeIt := sync.OnceFunc(func() { close(end); <-over })
-	t.Cleanup(closeIt)
-	if p == NeverOpen {
-		_ = far.Close()
+	if sign == NeverOpen {
+		h.become(killed)
 	}
-	go serveHeartbeats(far, end)
-	go func() { h.run(t.Context(), 1); close(over) }()
-	if synctest.Wait(); p != Answers {
-		closeIt()
-	}
-	return &brokerHeartbeat{ctx: t.Context(), end: func() {}, last: h}
+	go beat.run(t.Context(), pulse{pause: func() time.Duration { return heartbeatPause }})
+	synctest.Wait()
+	h.become(map[Sign]condition{Silent: frozen, Closed: killed, Reset: rejecting, NeverOpen: killed}[sign])
+	synctest.Wait()
+	return &brokerHeartbeat{ctx: t.Context(), end: func() {}, last: beat, times: &slow.Times{}}
 }
 
-// onceOpen is the network of a standby. The active Baton accepts one connection and refuses later ones. Brokers accept all.
-type onceOpen struct {
-	active net.Conn // the standby's end; nil: taken
-	reset  bool     // something else than the process ends the connection
+// condition is what a host does with connections.
+type condition int
+
+const (
+	running     condition = iota
+	frozen                // connections stay open and new ones are accepted, but nothing is answered
+	noZooKeeper           // heartbeats are answered with an error
+	killed                // idle connections are closed in order, the others are reset, and new ones are refused
+	removed               // the same, but new ones get no answer
+	rejecting             // a firewall resets all connections, and refuses new ones
+	dropping              // a firewall drops all packets
+)
+
+// host is a network with one process that a test controls. Addresses that begin with "broker" accept connections, and close them.
+type host struct {
+	process.Network
+	proxy bool
+
+	mu    sync.Mutex
+	is    condition
+	open  []*hostConn
+	dials int
 }
 
-// Listen implements Network.
-func (*onceOpen) Listen(string) (net.Listener, error) { return nil, errTest }
+// hostConn is the end of a connection that the monitor has.
+type hostConn struct {
+	net.Conn
+	far           net.Conn
+	proxy         bool
+	unread, reset atomic.Bool
+}
+
+func runningHost() *host { return &host{} }
+
+func (h *host) become(c condition) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.is, h.dials = c, 0; c != killed && c != removed && c != rejecting {
+		return
+	}
+	for _, nc := range h.open {
+		nc.reset.Store(c == rejecting || nc.unread.Load())
+		_ = nc.far.Close()
+	}
+	h.open = nil
+}
+
+func (h *host) state() (_ condition, dials int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.is, h.dials
+}
 
 // Dial implements Network.
-func (o *onceOpen) Dial(_ context.Context, addr string) (net.Conn, error) {
+func (h *host) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	near, far := net.Pipe()
 	if strings.HasPrefix(addr, "broker") {
-		near, far := net.Pipe()
-		_ = far.Close()
-		return near, nil
+		return near, far.Close()
 	}
-	c := o.active
-	if o.active = nil; c == nil {
+	h.mu.Lock()
+	is, nc := h.is, &hostConn{Conn: near, far: far, proxy: h.proxy}
+	h.dials, h.open = h.dials+1, append(h.open, nc)
+	h.mu.Unlock()
+	switch is {
+	case killed, rejecting:
 		return nil, syscall.ECONNREFUSED
+	case removed, dropping:
+		<-ctx.Done()
+		return nil, os.ErrDeadlineExceeded
+	default:
+		go h.serve(nc)
+		return nc, nil
 	}
-	if o.reset {
-		return resetConn{c}, nil
-	}
-	return c, nil
 }
 
-type resetConn struct{ net.Conn }
+// serve answers requests until the connection ends. One that it has not answered at once stays unanswered.
+func (h *host) serve(nc *hostConn) {
+	for {
+		if _, err := wire.ReadFrame(nc.far, nil, wire.MaxFrame); err != nil {
+			return
+		}
+		switch is, _ := h.state(); is {
+		case running:
+			_, _ = nc.far.Write([]byte{0, 0, 0, 6, 0, 0, 0, 1, 0, 0})
+		case noZooKeeper:
+			_, _ = nc.far.Write([]byte{0, 0, 0, 6, 0, 0, 0, 1, 0, 13})
+		default:
+			nc.unread.Store(true)
+		}
+	}
+}
 
-func (c resetConn) Read(b []byte) (int, error) {
+func (c *hostConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if errors.Is(err, io.EOF) {
+	if errors.Is(err, io.EOF) && c.reset.Load() {
 		err = syscall.ECONNRESET
 	}
 	return n, err
 }
 
-// serveHeartbeats answers requests until stop is closed, and closes the connection then.
-func serveHeartbeats(nc net.Conn, stop <-chan struct{}) {
-	go func() { <-stop; _ = nc.Close() }()
-	in := bufio.NewReader(nc)
-	for {
-		if _, err := wire.ReadFrame(in, nil, wire.MaxFrame); err != nil {
-			return
-		}
-		_, _ = nc.Write([]byte{0, 0, 0, 4, 0, 0, 0, 1})
+func (c *hostConn) RemoteAddr() net.Addr {
+	if c.proxy {
+		return proxyAddr{c.Conn.RemoteAddr()}
 	}
+	return c.Conn.RemoteAddr()
 }
+
+type proxyAddr struct{ net.Addr }
+
+func (proxyAddr) WindowScale() int { return 7 }

@@ -23,8 +23,8 @@ import (
 //	closed by the process; packets lost   closed at once       no answer
 //
 // So the error of a new connection does not distinguish a removed host from a cut network. Only the closed connection does. The last row
-// looks like the first one to a single Baton, so another one must have seen the same. A reset is enough to ask, because a large process
-// takes a while to end and often leaves a request unread. It is not enough to agree, because a firewall can send it, too.
+// looks like the first one to a single Baton, so another one must have seen the same. A reset proves nothing, because a firewall can
+// send it, too.
 
 const (
 	// silentAttempt is how long an attempt to connect waits for an answer after a closed connection, and the time until the next one.

@@ -63,7 +63,7 @@ func TestSilenceNeedsAgreement(t *testing.T) {
 		"an unknown answer":               {answers{2: "other"}, 1, planner.GuardUnconfirmed, "too few"},
 		"one of two reaches the broker":   {answers{2: zkstore.Vanished, 3: zkstore.Accepted}, 1, planner.GuardReachable, "Baton 3"},
 	} {
-		e := &evidence{new: Silent, silenceLasts: true, brokers: brokersSign{asked: true, most: true}, batons: 2,
+		e := &evidence{new: Silent, open: Closed, silenceLasts: true, brokers: brokersSign{asked: true, most: true}, batons: 2,
 			witnesses: witnessesSign{asked: true, answers: c.answers}, limits: limits{witnesses: c.needed + 1}}
 		r := judge(e)
 		text := r.reason(e)

@@ -155,7 +155,18 @@ func (r *Reporter) Status(ctx context.Context) admin.Status {
 	} else {
 		r.fillStandby(&out, st)
 	}
+	r.addAnswerTimes(&out)
 	return out
+}
+
+func (r *Reporter) addAnswerTimes(out *admin.Status) {
+	answers, _ := r.Liveness.AnswerTimes()
+	for i := range out.Brokers {
+		b := &out.Brokers[i]
+		if a, known := answers[b.ID]; known {
+			b.AnswerMS, b.OwesAnswer = a.MS(), a.Silent
+		}
+	}
 }
 
 // interrupted returns the brokers whose controllers a claim may have broken, as far as ZooKeeper answers.
@@ -224,6 +235,7 @@ func (r *Reporter) AddCluster(ctx context.Context, out *admin.Status) error {
 		return err
 	}
 	status.AddCluster(out, &c)
+	r.addAnswerTimes(out)
 	return nil
 }
 

@@ -133,6 +133,11 @@ func (r *Reporter) Publish(found *problems.Report) {
 			v.Drained[b.ID] = found.Taken.Sub(b.DrainedSince)
 		}
 	}
+	answers, _ := r.Liveness.AnswerTimes()
+	v.Answers = map[int32]time.Duration{}
+	for id, a := range answers {
+		v.Answers[id] = a.Takes
+	}
 	stalls := r.Stalls()
 	v.Stopped, v.Stalled = stalls.Stopped, map[int32]time.Duration{}
 	for _, b := range stalls.Stalled {
@@ -216,6 +221,7 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	for id, l := range r.Crashes.Loops() {
 		f.CrashLoops[id] = problems.CrashLoop(l)
 	}
+	f.Answers, f.Slow = r.Liveness.AnswerTimes()
 	addFailures(f, found)
 	if !session.BatonIsActive(now.View) {
 		r.addWatchedFacts(f)

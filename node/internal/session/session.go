@@ -37,6 +37,8 @@ type Session interface {
 	Timeout() time.Duration
 	Connected() bool
 	LeaseValid() bool
+	Unanswered() time.Duration
+	Resumed() time.Time
 	Done() <-chan struct{}
 	Close()
 	EnsurePaths(ctx context.Context) error
@@ -149,6 +151,7 @@ type Restores interface {
 // Questions is the part of a session through which Batons ask each other whether they reach a process.
 type Questions interface {
 	AskWitnesses(ctx context.Context, r zkstore.Refusal, enough func(Answers) bool) (Answers, error)
+	AskBaton(ctx context.Context, asker, baton int32, within time.Duration) (answered bool, _ error)
 	AnswerProbes(baton int32, look func(context.Context, zkstore.Refusal) zkstore.ProbeResult)
 }
 

@@ -28,7 +28,20 @@ func (t *Term) newSampler() *sample.Sampler {
 	}
 	options.Fenced = func(e planner.LeadersFenced) { t.Push(e) }
 	options.Stalled = func(all []stall.Broker) { t.Push(planner.BrokersStalled{Brokers: all}) }
+	options.Doubtful, options.Awaited = t.doubtful, func(e planner.FollowersAwaited) { t.Push(e) }
 	return sample.New(options)
+}
+
+// doubtful returns the brokers that leave the ISRs in which they follow, if writes wait for them.
+func (t *Term) doubtful() map[int32]epoch.Broker {
+	if !t.with.Env.Config().ShrinkDoubtful {
+		return nil
+	}
+	all := t.with.Liveness.Doubtful()
+	for _, b := range t.with.Stalls.Findings().Stalled {
+		all[b.ID] = b.Epoch
+	}
+	return all
 }
 
 // samplerOptions returns what the samplers of a term and of a standby have in common. The sampler takes

@@ -56,7 +56,7 @@ func (c *Change) Class() api.Class {
 	}
 	switch c.Strategy {
 	case partition.Shrink, partition.OfflineElection, partition.ControlledShutdown, partition.Unclean, partition.LogsCompared,
-		partition.Leaderless, partition.Refence, partition.Stalled:
+		partition.Leaderless, partition.Refence, partition.Stalled, partition.Doubted:
 		return api.Offline
 	}
 	return api.Bulk

@@ -56,6 +56,15 @@ func (l *lease) valid() bool { return int64(monotonic()) < l.until.Load() }
 // expiry. It is cheap.
 func (s *Session) LeaseValid() bool { return !s.Ended() && s.lease.valid() }
 
+// renewals is how often the lease is renewed within a session timeout.
+const renewals = 8
+
+// Unanswered returns for how long no server has sent anything, although a renewal of the lease was due. A server that is only busy with
+// this session's requests keeps sending their replies.
+func (s *Session) Unanswered() time.Duration {
+	return max(0, monotonic()-time.Duration(s.heard.Load())-s.Timeout()/renewals)
+}
+
 // keepLease renews the lease until the session ends.
 func (s *Session) keepLease() {
 	for !s.Ended() {
@@ -64,6 +73,6 @@ func (s *Session) keepLease() {
 		if err == nil || Classify(err) == NoNode {
 			s.lease.confirm(at, s.Timeout())
 		}
-		sleep.For(s.life, s.Timeout()/8)
+		sleep.For(s.life, s.Timeout()/renewals)
 	}
 }

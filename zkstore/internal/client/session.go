@@ -60,6 +60,7 @@ type Session struct {
 	noMultiRead   atomic.Bool            // the servers are older than ZooKeeper 3.6
 	ensembleEpoch atomic.Int64           // the highest epoch of the ensemble's leader that a reply has shown, plus 1
 	seen          atomic.Int64           // the highest zxid of a reply; a SideConn rejects a server that is behind it
+	heard         atomic.Int64           // when the last reply came, as a result of monotonic
 	subject       atomic.Pointer[string] // the subject of the client certificate that the server has received
 
 	mu          sync.Mutex
@@ -67,6 +68,8 @@ type Session struct {
 	connected   bool              // a server is connected; never true after the session has ended
 	changed     chan struct{}     // it is closed and replaced whenever the connection is made or lost
 	lost        time.Time         // when the connection was lost, or when the session was created
+	resumed     time.Time         // when the session last got a connection after it had lost one; zero: never
+	broken      bool              // it has lost a connection
 	unreachable map[string]string // why the last attempt to connect has failed, by server
 	rejecting   map[string]bool   // the servers that rejected the login at the last attempt, or with which TLS failed
 	giveUp      func()            // it ends the wait for the first session
@@ -148,6 +151,13 @@ func (s *Session) Connected() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.connected
+}
+
+// Resumed returns when the session last got a connection after it had lost one, zero if that has never happened.
+func (s *Session) Resumed() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.resumed
 }
 
 // Close ends the session on the server too, which removes its ephemeral znodes.
@@ -283,7 +293,9 @@ func (s *Session) setConnected(now bool) (was bool) {
 	}
 	s.connected = now
 	if !now {
-		s.lost = time.Now()
+		s.lost, s.broken = time.Now(), true
+	} else if s.heard.Store(int64(monotonic())); s.broken {
+		s.resumed = time.Now()
 	}
 	close(s.changed)
 	s.changed = make(chan struct{})
@@ -324,6 +336,7 @@ func (s *Session) Seen() int64 { return s.seen.Load() }
 // sawZxid is called with the zxid of each reply. Its upper half is the epoch of the ensemble's leader, which each
 // election raises.
 func (s *Session) sawZxid(zxid int64) {
+	s.heard.Store(int64(monotonic()))
 	if zxid > s.seen.Load() { // the library reads one reply at a time
 		s.seen.Store(zxid)
 	}
