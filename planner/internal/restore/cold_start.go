@@ -155,8 +155,7 @@ func (cs *ColdStart) compare(broker int32, l *diskList, load *job.Load) {
 		}
 	}
 	for slot := range l.others.All() {
-		// A broker that was listed before may have got its records since the partition began.
-		if cs.begunEmpty.Has(slot) && cs.proof == nil && cs.lacked[broker] == nil {
+		if cs.begunEmpty.Has(slot) && cs.proof == nil && !cs.mayHaveCopied(broker, slot) {
 			cs.proof = &proof{cs.env.Image.ID(slot), broker}
 		}
 	}
@@ -169,6 +168,14 @@ func (cs *ColdStart) compare(broker int32, l *diskList, load *job.Load) {
 			cs.lacked[broker].Add(slot)
 		}
 	}
+}
+
+// mayHaveCopied reports whether a broker may have got its records of a partition since this start. That is so if it was listed before, or
+// may be a replica that has returned under a new id, as after the loss of meta.properties.
+func (cs *ColdStart) mayHaveCopied(broker, slot int32) bool {
+	_, p := cs.env.Image.At(slot)
+	hasLeft := func(b int32) bool { return cs.lacked[b] != nil && cs.env.Image.Broker(b) == nil }
+	return cs.lacked[broker] != nil || cs.env.Image.HostedBy(broker).Len() == 0 && slices.ContainsFunc(p.Assignment.Replicas, hasLeft)
 }
 
 // LogDeleted takes a log off its broker's list, so that only records that still exist prove a restore.
