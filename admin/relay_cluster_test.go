@@ -100,7 +100,7 @@ func (c *cluster) start() *baton {
 	b := &baton{c: c, id: int32(2_000_000 + n), host: fmt.Sprint("10.0.1.", n)}
 	cfg := batontest.Config(c, fmt.Sprint("node.id=", b.id), fmt.Sprint("instance.name=n", n), "zookeeper.connect="+zooKeeperHost+":2181",
 		"listeners=PLAINTEXT://"+b.host+":9092", "controller.mode=standby", "zookeeper.session.timeout.ms=18000",
-		"admin.listener=", "admin.socket=")
+		"admin.listener=", "admin.socket=", "controller.loss.witness=session") // so that a failover takes long enough to look at it
 	host := c.net.Host(b.host)
 	passes := func(context.Context, *config.Config) check.Report { return check.Report{} }
 	process := batontest.New(c, cfg, batontest.Options{Options: node.Options{Network: host, Check: passes}, JournalDir: c.TempDir()})

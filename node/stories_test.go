@@ -117,7 +117,7 @@ func TestAKilledSuccessorIsReplacedAtOnce(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		s.kill(b)
 		s.within(time.Second, "the former controller claims", a.isActive)
-		s.journals(a, "handover to 2000002", "is no longer the active controller", "has ended: it accepts no connections")
+		s.journals(a, "handover to 2000002", "is no longer the active controller", "has failed: it has ended")
 		s.logs(a, "handover requested")
 		time.Sleep(siteSession)
 		s.shows(b.status(), `"ready":false`)

@@ -30,9 +30,11 @@ const (
 
 // doubt is what is known while some brokers are doubtful.
 type doubt struct {
-	brokers  map[int32]epoch.Broker
+	// last is the last reading. It has ended at readAt, and was for these brokers.
 	last     map[stall.Key]stall.Followed
-	readings int
+	readAt   time.Time
+	brokers  map[int32]epoch.Broker
+	readings int // since a broker has last become doubtful
 	readers  readers
 }
 
@@ -40,33 +42,42 @@ type doubt struct {
 func (s *Sampler) watchDoubts(ctx context.Context) {
 	var d doubt
 	defer d.readers.close()
-	for next := time.Now(); sleep.For(ctx, doubtEvery); {
+	for sleep.For(ctx, doubtEvery) {
 		set, doubtful := s.o.Settings(), s.o.Doubtful()
-		if !maps.Equal(doubtful, d.brokers) {
-			d.brokers, d.last, d.readings, next = doubtful, nil, 0, time.Now()
-		}
 		if len(doubtful) == 0 || set.Interval == 0 {
+			d.last, d.brokers = nil, nil
 			d.readers.close()
 			continue
 		}
-		if time.Until(next) >= doubtEvery || !sleep.For(ctx, time.Until(next)) {
+		if wait := time.Until(d.due(doubtful, set.PerSecond)); wait >= doubtEvery || !sleep.For(ctx, wait) {
 			continue
 		}
-		awaited := s.readDoubt(ctx, &d, set.Listener)
-		if len(awaited) > 0 && maps.Equal(s.o.Doubtful(), doubtful) {
-			s.o.Awaited(planner.FollowersAwaited{Brokers: awaited, Doubtful: doubtful})
+		awaited, still := s.readDoubt(ctx, &d, doubtful, set.Listener), s.o.Doubtful()
+		maps.DeleteFunc(awaited, func(id int32, _ []partition.ID) bool {
+			return d.brokers[id] != doubtful[id] || still[id] != doubtful[id]
+		})
+		if d.readAt, d.brokers, d.readings = time.Now(), doubtful, d.readings+1; len(awaited) > 0 {
+			s.o.Awaited(planner.FollowersAwaited{Waits: awaited, Doubtful: still})
 		}
-		pause := stall.WaitLimit
-		if d.readings++; d.readings >= quickReadings {
-			pause = max(pause, time.Duration(len(d.last))*time.Second/time.Duration(max(set.PerSecond, 1)))
-		}
-		next = time.Now().Add(pause)
 	}
 }
 
-// readDoubt takes the next reading, and returns the brokers for which writes have waited since the last one.
-func (s *Sampler) readDoubt(ctx context.Context, d *doubt, listener string) []int32 {
-	doubtful, followers, leaders := isr.Set(ordered.Keys(d.brokers)), batches{}, batches{}
+// due returns the time of the next reading.
+func (d *doubt) due(doubtful map[int32]epoch.Broker, perSecond int) time.Time {
+	for id, registration := range doubtful {
+		if d.brokers[id] != registration {
+			d.readings = 0
+		}
+	}
+	if d.readings < quickReadings {
+		return d.readAt.Add(stall.WaitLimit)
+	}
+	return d.readAt.Add(max(stall.WaitLimit, time.Duration(len(d.last))*time.Second/time.Duration(max(perSecond, 1))))
+}
+
+// readDoubt takes the next reading, and returns where writes have waited for each broker since the last one.
+func (s *Sampler) readDoubt(ctx context.Context, d *doubt, brokers map[int32]epoch.Broker, listener string) map[int32][]partition.ID {
+	doubtful, followers, leaders := isr.Set(ordered.Keys(brokers)), batches{}, batches{}
 	states := map[stall.Key]stall.Followed{}
 	if s.o.View(ctx, func(v planner.View) {
 		chooseFollowers(v.Image, doubtful, d.last, followers, listener)

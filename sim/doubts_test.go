@@ -61,6 +61,25 @@ func TestWhatADoubtCostsABroker(t *testing.T) {
 	}
 }
 
+// The broker cannot learn of the new topic, so it does not copy that. It goes on copying the others, which have no writes now.
+func TestABrokerBehindAFirewallLeavesOnlyTheISRsThatItHasMissed(t *testing.T) {
+	inCluster(t, func(c *cluster) { c.topic("t", 1, 1, 2, 3) }, false, func(c *cluster) {
+		s := advised{c, ""}.withClient()
+		s.produce("t", 0, "a")
+		c.net.Freeze(brokerHost(3), s.baton.host)
+		defer c.net.Heal(brokerHost(3), s.baton.host)
+		c.net.Cut(brokerHost(3), client) // it would answer that there is no such topic
+		c.put("/brokers/topics/new", `{"version":1,"partitions":{"0":[1,2,3]}}`)
+		time.Sleep(3 * time.Second)
+		begun := time.Now()
+		s.produce("new", 0, "b")
+		old, added := c.get("/brokers/topics/t/partitions/0/state"), c.get("/brokers/topics/new/partitions/0/state")
+		if took := time.Since(begun); took > 3*time.Second || !strings.Contains(old, "[1,2,3]") || !strings.Contains(added, "[1,2]") {
+			t.Errorf("the write has taken %v, and the states are %s and %s", took, old, added)
+		}
+	})
+}
+
 // Each removal gives two thirds of the partitions a new leader epoch.
 func TestABrokerThatPausesOftenIsRemovedThreeTimesInFiveMinutes(t *testing.T) {
 	inBusyCluster(t, busyOptions{}, func(c *busyCluster) {

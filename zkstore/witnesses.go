@@ -242,10 +242,14 @@ func (s *Session) AnswerProbes(baton int32, connect func(context.Context, Refusa
 			if answers[r] != "" {
 				continue
 			}
-			answers[r] = childPath(pathWitnesses, r.name(string(connect(s.conn.Life(), r)), baton))
-			if err := s.createEphemeral(s.conn.Life(), answers[r], nil); err != nil && !s.conn.Ended() {
-				s.log.Warn("cannot answer another Baton whose connections a broker refuses", zap.Int32("broker", r.Broker), zap.Error(err))
+			path := childPath(pathWitnesses, r.name(string(connect(s.conn.Life(), r)), baton))
+			if err := s.createEphemeral(s.conn.Life(), path, nil); err != nil {
+				if !s.conn.Ended() {
+					s.log.Warn("cannot answer the question of another Baton, retrying", zap.Int32("about", r.Broker), zap.Error(err))
+				}
+				return err
 			}
+			answers[r] = path
 		}
 		for r, path := range answers {
 			if open[r] {

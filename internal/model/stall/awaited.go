@@ -2,10 +2,10 @@ package stall
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"baton/isr"
+	"baton/partition"
 )
 
 // A broker that does not answer Baton may only be behind a firewall. If it left the ISRs then, it could not learn the new leader epochs,
@@ -30,10 +30,10 @@ type Copy struct {
 	Broker int32
 }
 
-// Awaited returns the doubtful brokers for which writes wait, sorted. before and now are readings that are at least WaitLimit apart, and
-// ends has the log ends of some other followers from between them. A broker that has fetched in any partition is not among them.
-func Awaited(doubtful isr.Set, before, now map[Key]Followed, ends map[Copy]int64) []int32 {
-	awaited, fetches := map[int32]bool{}, map[int32]bool{}
+// Awaited returns in which partitions writes wait for each doubtful broker. before and now are readings that are at least WaitLimit apart,
+// and ends has the log ends of some other followers from between them. A broker that has fetched in any partition is missing.
+func Awaited(doubtful isr.Set, before, now map[Key]Followed, ends map[Copy]int64) map[int32][]partition.ID {
+	awaited, fetches := map[int32][]partition.ID{}, map[int32]bool{}
 	for k, was := range before {
 		is, read := now[k]
 		if !read || is.Epoch != was.Epoch {
@@ -47,9 +47,10 @@ func Awaited(doubtful isr.Set, before, now map[Key]Followed, ends map[Copy]int64
 			case is.High > was.High:
 				fetches[b] = true
 			case waits:
-				awaited[b] = true
+				awaited[b] = append(awaited[b], k.ID)
 			}
 		}
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(awaited)), func(b int32) bool { return fetches[b] })
+	maps.DeleteFunc(awaited, func(b int32, _ []partition.ID) bool { return fetches[b] })
+	return awaited
 }

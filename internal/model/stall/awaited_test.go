@@ -1,6 +1,7 @@
 package stall
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -32,7 +33,7 @@ func TestWhenWritesWaitForADoubtfulFollower(t *testing.T) {
 	} {
 		got := Awaited(isr.Set{3}, map[Key]Followed{first: c.was, second: idle}, map[Key]Followed{first: c.is, second: c.other},
 			map[Copy]int64{{first, 2}: c.secondFollower})
-		if !slices.Equal(got, c.want) {
+		if !slices.Equal(slices.Sorted(maps.Keys(got)), c.want) || c.want != nil && !slices.Equal(got[3], []partition.ID{first.ID}) {
 			t.Errorf("%s: writes wait for %v, want %v", name, got, c.want)
 		}
 	}

@@ -17,16 +17,16 @@ func (b *baton) reportDoubts() {
 	if !s.doubts {
 		return
 	}
-	ev := planner.FollowersAwaited{Doubtful: map[int32]epoch.Broker{}}
+	ev := planner.FollowersAwaited{Waits: map[int32][]partition.ID{}, Doubtful: map[int32]epoch.Broker{}}
 	for _, known := range b.mach.View().Image.Brokers() {
 		p := s.broker(known.ID).proc
 		if p == nil || p.isStalled() || !s.healed && s.r.chance(3) {
 			if ev.Doubtful[known.ID] = known.Epoch; s.r.chance(70) {
-				ev.Brokers = append(ev.Brokers, known.ID)
+				ev.Waits[known.ID] = b.mach.View().Image.PartitionsOn(known.ID)
 			}
 		}
 	}
-	if len(ev.Brokers) > 0 {
+	if len(ev.Waits) > 0 {
 		b.step(ev)
 	}
 }

@@ -28,8 +28,6 @@ const (
 	// silentAfter is how long the active Baton may owe a heartbeat, and aliveTimeout how long it may then take to answer through ZooKeeper.
 	silentAfter  = 750 * time.Millisecond
 	aliveTimeout = 750 * time.Millisecond
-	// waryTimeout replaces aliveTimeout if the heartbeats are no second witness. The answer may have to wait while a Baton loads the cluster.
-	waryTimeout = 3 * time.Second
 	// askAgain is the pause between two questions.
 	askAgain = 2 * time.Second
 	// takeTurns is how long a Baton is wary after it was replaced as controller. Two that are short of processor time would otherwise take
@@ -71,6 +69,7 @@ func (c claim) sessionIn(v zkstore.RoleView) int64 {
 type activeWatch struct {
 	claim claim
 	id    int32
+	began time.Time
 	beat  *heartbeat // the newest one; nil: the active Baton has accepted none
 	owes  time.Time  // since when it had owed an answer before that one
 	heard time.Time  // when it had last answered before that one; zero: never
@@ -100,7 +99,8 @@ func (w *activeWatch) state() (quiet time.Time, open Sign, heard time.Time) {
 func (m *Monitor) WatchActive(ctx context.Context, s session.Session) {
 	for ctx.Err() == nil {
 		if c, id, addr := m.watched(); c != (claim{}) {
-			m.watchClaim(ctx, s, &activeWatch{claim: c, id: id, owes: time.Now(), refusing: make(chan struct{}, 1)}, addr)
+			now := time.Now()
+			m.watchClaim(ctx, s, &activeWatch{claim: c, id: id, began: now, owes: now, refusing: make(chan struct{}, 1)}, addr)
 		} else {
 			sleep.For(ctx, lookAgain)
 		}
@@ -147,10 +147,14 @@ func (m *Monitor) watchClaim(ctx context.Context, s session.Session, w *activeWa
 	for ctx.Err() == nil && isWatched() { // a reload can end the watch, too
 		e, pause := &evidence{of: activeBaton}, askAgain
 		r := m.judgeActive(ctx, s, w, e)
-		if r.outcome == ended && ctx.Err() == nil {
-			m.replaceActive(ctx, w, r.name)
-		} else if r.outcome == alive {
+		if r.outcome == ended && m.letOthersGoFirst(ctx) {
+			r = m.judgeActive(ctx, s, w, e)
+		}
+		if r.outcome == alive {
 			m.setEnded(claim{})
+		} else if r.outcome == ended && ctx.Err() == nil && m.setEnded(w.claim) {
+			m.Env.Log.Warn("the active Baton has failed", zap.Int32("baton", w.id), zap.String("evidence", r.name))
+			m.changed.Notify()
 		}
 		if e.quiet < silentAfter {
 			pause = silentAfter - e.quiet
@@ -191,14 +195,15 @@ func (m *Monitor) observeActive(s session.Session, w *activeWatch, e *evidence) 
 		e.quiet = time.Since(quiet)
 	}
 	e.wary = heard.IsZero() || w.aliveAt.After(quiet) || time.Since(replaced) < takeTurns && (open != Closed || w.refused < refusals)
-	e.resumed = time.Since(resumed) < s.Timeout()/2
+	// A session that is new may have begun during such an election, too.
+	e.resumed = time.Since(resumed) < s.Timeout()/2 || open == NoZooKeeper && time.Since(w.began) < s.Timeout()/2
 }
 
 // askActive asks the active Baton through ZooKeeper. If it answers, it works, although a firewall may be between the two.
-func (m *Monitor) askActive(ctx context.Context, s session.Questions, w *activeWatch, wary bool) witnessesSign {
+func (m *Monitor) askActive(ctx context.Context, s session.Session, w *activeWatch, wary bool) witnessesSign {
 	timeout := aliveTimeout
-	if wary {
-		timeout = waryTimeout
+	if wary { // the answer may have to wait while that Baton loads the cluster. Its session lasts at least twice as long.
+		timeout = s.Timeout() / 3
 	}
 	answered, err := s.AskBaton(ctx, m.Env.ID(), w.id, timeout)
 	m.mu.Lock()
@@ -214,16 +219,11 @@ func (m *Monitor) askActive(ctx context.Context, s session.Questions, w *activeW
 	return witnessesSign{asked: true, itself: answered, err: err}
 }
 
-// replaceActive lets the campaign claim the role of a Baton that has failed. Even a standby that cannot work with the brokers is better
-// than that one, because it passes the role on. It only lets other standbys go first.
-func (m *Monitor) replaceActive(ctx context.Context, w *activeWatch, why string) {
-	if v := m.Role.Standing().View; len(v.Members) > 2 && session.WhyUnfit(v, m.Env.ID()) != "" && !sleep.For(ctx, unfitDelay) {
-		return
-	}
-	if m.setEnded(w.claim) {
-		m.Env.Log.Warn("the active Baton has failed", zap.Int32("baton", w.id), zap.String("evidence", why))
-		m.changed.Notify()
-	}
+// letOthersGoFirst waits if this Baton cannot work with the brokers, and reports whether it did. Even such a standby is better than a
+// Baton that has failed, because it passes the role on.
+func (m *Monitor) letOthersGoFirst(ctx context.Context) (waited bool) {
+	v := m.Role.Standing().View
+	return len(v.Members) > 2 && session.WhyUnfit(v, m.Env.ID()) != "" && sleep.For(ctx, unfitDelay)
 }
 
 func (m *Monitor) setEnded(c claim) (changed bool) {

@@ -38,19 +38,19 @@ func TestWhenAStandbyReplacesTheActiveBaton(t *testing.T) {
 		resumed, replaced bool          // the standby has just got ZooKeeper back, or has just lost the role
 		from, to          time.Duration // 0: it is not replaced
 	}{
-		"its process has ended":                                  {becomes: killed, from: ms, to: 100 * ms},
-		"it is frozen":                                           {becomes: frozen, from: 1500 * ms, to: 2100 * ms},
-		"its host has vanished":                                  {becomes: dropping, from: 1500 * ms, to: 2100 * ms},
-		"its pod was removed":                                    {becomes: removed, from: 1500 * ms, to: 1500 * ms},
-		"it has lost ZooKeeper":                                  {becomes: noZooKeeper, from: 1500 * ms, to: 2100 * ms},
-		"only another Baton answers":                             {becomes: rejecting, zooKeeper: third, from: 750 * ms, to: 1500 * ms},
-		"a firewall rejects connections":                         {becomes: rejecting, zooKeeper: alive},
-		"a firewall drops packets":                               {becomes: dropping, zooKeeper: alive},
-		"the standby cannot use ZooKeeper":                       {becomes: frozen, zooKeeper: witnessed{err: errTest}},
-		"it does not return after an election":                   {becomes: noZooKeeper, resumed: true, from: 9 * time.Second, to: 12 * time.Second},
-		"it is frozen after an election":                         {becomes: frozen, resumed: true, from: 1500 * ms, to: 2100 * ms},
-		"it is frozen after it has taken the role from this one": {becomes: frozen, replaced: true, from: 3750 * ms, to: 4400 * ms},
-		"it ends after it has taken the role from this one":      {becomes: killed, replaced: true, from: ms, to: 100 * ms},
+		"its process has ended":                        {becomes: killed, from: ms, to: 100 * ms},
+		"it is frozen":                                 {becomes: frozen, from: 1500 * ms, to: 2100 * ms},
+		"its host has vanished":                        {becomes: dropping, from: 1500 * ms, to: 2100 * ms},
+		"its pod was removed":                          {becomes: removed, from: 1500 * ms, to: 1500 * ms},
+		"it has lost ZooKeeper":                        {becomes: noZooKeeper, from: 1500 * ms, to: 2100 * ms},
+		"only another Baton answers":                   {becomes: rejecting, zooKeeper: third, from: 750 * ms, to: 1500 * ms},
+		"a firewall rejects connections":               {becomes: rejecting, zooKeeper: alive},
+		"a firewall drops packets":                     {becomes: dropping, zooKeeper: alive},
+		"the standby cannot use ZooKeeper":             {becomes: frozen, zooKeeper: witnessed{err: errTest}},
+		"it stays without ZooKeeper after an election": {becomes: noZooKeeper, resumed: true, from: 9000 * ms, to: 12000 * ms},
+		"it is frozen after an election":               {becomes: frozen, resumed: true, from: 1500 * ms, to: 2100 * ms},
+		"it is frozen after it has replaced this one":  {becomes: frozen, replaced: true, from: 6750 * ms, to: 7400 * ms},
+		"it ends after it has replaced this one":       {becomes: killed, replaced: true, from: ms, to: 100 * ms},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			h, st, s := runningHost(), otherIsActive(), c.zooKeeper

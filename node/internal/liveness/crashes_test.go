@@ -105,7 +105,7 @@ func TestABrokerIsDoubtfulWhileItOwesAnAnswer(t *testing.T) {
 			after    time.Duration
 			doubtful bool
 		}{
-			{"it is starting", nil, 10 * time.Second, false},
+			{"it was frozen before this Baton started", nil, 10 * time.Second, true},
 			{"it works", []condition{killed, running}, time.Minute, false},
 			{"it has just frozen", []condition{frozen}, doubtAfter - 1, false},
 			{"it has been frozen for a while", nil, 2*heartbeatPause + silentShown, true},
@@ -117,7 +117,7 @@ func TestABrokerIsDoubtfulWhileItOwesAnAnswer(t *testing.T) {
 			}
 			time.Sleep(step.after)
 			answers, _ := a.AnswerTimes()
-			if got := a.Doubtful(); (got[7] == lost.Broker.Epoch) != step.doubtful || answers[7].Silent != step.doubtful {
+			if got := a.Doubtful(); (got[7] == lost.Broker.Epoch) != step.doubtful || len(answers) > 0 && answers[7].Silent != step.doubtful {
 				t.Errorf("%s: %v are doubtful, and it answers %+v", step.name, got, answers[7])
 			}
 		}

@@ -51,7 +51,7 @@ type brokerHeartbeat struct {
 	last         *heartbeat // the newest connection; nil: the broker has accepted none yet
 	workedBefore bool       // an earlier connection to this registration has worked
 	proxied      bool       // the newest connection may end at a proxy
-	owes         time.Time  // since when the broker had owed an answer before the newest connection; zero: it had not
+	owes         time.Time  // since when the broker had owed an answer before the newest connection, or its first one
 	times        *slow.Times
 	silence      silence // what has happened since the newest connection has ended; zero while that is open
 	// accepted ends the pause between two attempts when the broker has accepted a test's connection. The pause grows while a broker starts,
@@ -123,11 +123,11 @@ func (m *Monitor) pauseForBrokers() time.Duration {
 	return max(pause, time.Duration(len(m.links.brokers))*heartbeatPace)
 }
 
-// quietSince returns since when the broker has owed an answer. It is zero if it owes none, or has never answered because it is starting.
-// A proxy accepts a new connection without the broker, so only an answer ends that time.
+// quietSince returns since when the broker has owed an answer, zero if it owes none. A proxy accepts a new connection without the broker,
+// so only an answer ends that time.
 func (h *brokerHeartbeat) quietSince() time.Time {
 	if h.last == nil {
-		return time.Time{}
+		return h.owes
 	}
 	quiet, _, last := h.last.state()
 	if last.IsZero() {

@@ -49,7 +49,7 @@ func TestEachRuleHasAnExample(t *testing.T) {
 		"a firewall refuses new connections": {refusing(Answers, 1, said()), "still answers", alive, reachable},
 		"a broker is starting":               {refusing(NeverOpen, 1, said(zkstore.Refused)), "may be starting", unknown, unconfirmed},
 		"a firewall resets both Batons":      {refusing(Reset, 1, said(zkstore.Refused)), "a firewall may be", unknown, unconfirmed},
-		"a proxy has crashed":                {evidence{new: Refused, brokers: most, open: Closed, proxied: true}, "of a proxy", unknown, unconfirmed},
+		"a proxy has crashed":                {evidence{brokers: most, open: Closed, proxied: true}, "of a proxy", unknown, unconfirmed},
 		"a broker was killed":                {refusing(Closed, 1, witnessesSign{}), "Batons have not been asked", askWitnesses, ""},
 		"ZooKeeper is offline, too":          {refusing(Closed, 1, failed), "cannot be asked", unknown, unconfirmed},
 		"one witness is enough, without ZooKeeper": {evidence{new: Refused, brokers: most, open: Closed, batons: 1, witnesses: failed,

@@ -86,7 +86,7 @@ func (m *Monitor) Registered(ctx context.Context, registered []cluster.Broker) {
 	}
 	for _, l := range m.links.brokers {
 		if l.beat == nil || l.beat.ctx.Err() != nil {
-			l.beat = &brokerHeartbeat{accepted: make(chan struct{}), times: &slow.Times{}}
+			l.beat = &brokerHeartbeat{accepted: make(chan struct{}), owes: time.Now(), times: &slow.Times{}}
 			l.beat.ctx, l.beat.end = context.WithCancel(ctx)
 			go m.keepHeartbeat(l.beat.ctx, l.broker, l.beat)
 		}

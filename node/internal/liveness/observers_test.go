@@ -57,7 +57,7 @@ func TestProofEndsWithTheSessionAndTheClaim(t *testing.T) {
 		a.process.Publish(otherIsActive())
 		ctx, endSession := context.WithCancel(t.Context())
 		go a.WatchActive(ctx, witnessed{})
-		if time.Sleep(waryTimeout + time.Second); !a.activeHasEnded() {
+		if time.Sleep(witnessed{}.Timeout()/3 + time.Second); !a.activeHasEnded() {
 			t.Fatal("it does not count as ended")
 		}
 		later := otherIsActive().View
@@ -85,7 +85,7 @@ func TestAnUnfitStandbyGoesLast(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			a, begun := newRig(t, nil), time.Now()
 			a.process.Publish(session.Standing{View: zkstore.RoleView{Members: c.members}})
-			if a.replaceActive(t.Context(), &activeWatch{}, ""); time.Since(begun) != c.want {
+			if a.letOthersGoFirst(t.Context()); time.Since(begun) != c.want {
 				t.Errorf("%s: it has waited for %v", name, time.Since(begun))
 			}
 		})

@@ -169,7 +169,7 @@ func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
 	case sameID:
 		return wait, "another process with the id of this Baton holds /controller: " + session.Holder(v)
 	case endedBaton:
-		return claim, session.Holder(v) + " has ended: it accepts no connections"
+		return claim, session.Holder(v) + " has failed: it has ended, is silent, or has lost ZooKeeper"
 	case otherBaton:
 		return wait, session.Holder(v)
 	default:
@@ -214,7 +214,7 @@ const (
 	noOwner         owner = iota
 	thisBaton             // this session without a term, or one of ownState.former
 	sameID                // another process that has the id of this Baton, and may still run
-	endedBaton            // a Baton whose process has ended, and that has no handover open
+	endedBaton            // a Baton that has failed, and has not consented to a handover
 	otherBaton            // any other Baton
 	kafkaController       // a broker, or a KRaft controller
 )
@@ -231,7 +231,7 @@ func (s ownState) ownerOf(v zkstore.RoleView) owner {
 		return thisBaton
 	case c.BrokerID == s.id:
 		return sameID
-	case c.Owner != 0 && c.Owner == s.ended && !hasOpenHandover(v):
+	case c.Owner != 0 && c.Owner == s.ended && (v.Handover == nil || v.Handover.Consent != v.Epoch):
 		return endedBaton
 	}
 	return otherBaton
@@ -262,10 +262,4 @@ func heldBy(h *zkstore.Hold) string {
 
 func sameHold(a, b *zkstore.Hold) bool {
 	return a != nil && b != nil && a.Who == b.Who && a.Why == b.Why && a.When.Equal(b.When)
-}
-
-// hasOpenHandover reports whether a handover can still take place. The consent of an earlier term stays in ZooKeeper if a third Baton has
-// claimed the role.
-func hasOpenHandover(v zkstore.RoleView) bool {
-	return v.Handover != nil && (v.Handover.Consent == 0 || v.Handover.Consent == v.Epoch)
 }

@@ -86,8 +86,11 @@ func TestNext(t *testing.T) {
 		"but not the next one":                               {sawEnd, func(v *zkstore.RoleView) { v.Controller = baton(2_000_002, 13, "b") }, wait},
 		"nor a broker":                                       {sawEnd, func(v *zkstore.RoleView) { v.Controller.Owner = 12 }, wait},
 		"nor during a handover": {sawEnd, func(v *zkstore.RoleView) {
-			v.Controller, v.Handover = baton(2_000_002, 12, "b"), &zkstore.Handover{From: 2_000_002, To: 2_000_003}
+			v.Controller, v.Epoch, v.Handover = baton(2_000_002, 12, "b"), 9, &zkstore.Handover{To: 2_000_003, Consent: 9}
 		}, wait},
+		"unless it has failed before its consent": {sawEnd, func(v *zkstore.RoleView) {
+			v.Controller, v.Epoch, v.Handover = baton(2_000_002, 12, "b"), 9, &zkstore.Handover{From: 2_000_002, To: 2_000_003}
+		}, claim},
 		"nor under a hold":                              {sawEnd, func(v *zkstore.RoleView) { v.Controller, v.Hold = baton(2_000_002, 12, "b"), &zkstore.Hold{} }, wait},
 		"a standby does not take over from a broker":    {us, nil, wait},
 		"an active one takes over from a broker":        {active, nil, takeFromBroker},

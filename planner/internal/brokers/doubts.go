@@ -7,6 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"
@@ -49,14 +50,31 @@ func (d *Doubts) FollowersAwaited(e api.FollowersAwaited) {
 	if d.doubtful = e.Doubtful; len(e.Doubtful)*100 > im.BrokerCount()*d.env.Settings.MaxSuspectsPercent {
 		return
 	}
-	for _, id := range e.Brokers {
+	for _, id := range ordered.Keys(e.Waits) {
 		if b := im.Broker(id); b != nil && b.Epoch == e.Doubtful[id] && !im.Suspected(id) {
-			d.remove(b)
+			d.remove(b, d.toLeave(id, e.Waits[id]))
 		}
 	}
 }
 
-func (d *Doubts) remove(b *cluster.Broker) {
+// toLeave returns the partitions whose ISRs a broker has to leave. One that is only cut off from Baton goes on copying, but not where it
+// has missed a state. So if writes wait only in such partitions, it keeps the others.
+func (d *Doubts) toLeave(broker int32, waiting []partition.ID) *cluster.Slots {
+	var missed cluster.Slots
+	for _, id := range waiting {
+		p := d.env.Image.Partition(id)
+		switch {
+		case p == nil:
+		case !d.env.Outbox.LacksLeaderAndISR(broker, p.Slot()):
+			return d.env.Image.HostedBy(broker)
+		default:
+			missed.Add(p.Slot())
+		}
+	}
+	return &missed
+}
+
+func (d *Doubts) remove(b *cluster.Broker, from *cluster.Slots) {
 	a, now := d.awaited[b.ID], d.env.Now
 	if a == nil || a.epoch != b.Epoch {
 		a = &awaited{epoch: b.Epoch}
@@ -74,7 +92,7 @@ func (d *Doubts) remove(b *cluster.Broker) {
 	}
 	a.provenAt = now
 	a.leaves.Clear()
-	for slot := range d.env.Image.HostedBy(b.ID).All() {
+	for slot := range from.All() {
 		if _, p := d.env.Image.At(slot); p.Known && p.State.Leader != b.ID && p.State.ISR.Has(b.ID) && len(p.State.ISR) > 2 {
 			a.leaves.Add(slot)
 			d.env.Scheduler.Recheck(d.env.Image.ID(slot))

@@ -6,11 +6,15 @@ import (
 
 	"baton/epoch"
 	"baton/internal/testkit/plannertest"
+	"baton/partition"
 	"baton/planner"
 )
 
 func doubt(w *plannertest.JobWorld, awaited []int32, doubtful ...int32) {
-	e := planner.FollowersAwaited{Brokers: awaited, Doubtful: map[int32]epoch.Broker{}}
+	e := planner.FollowersAwaited{Waits: map[int32][]partition.ID{}, Doubtful: map[int32]epoch.Broker{}}
+	for _, id := range awaited {
+		e.Waits[id] = []partition.ID{plannertest.Orders0}
+	}
 	for _, id := range slices.Concat(awaited, doubtful) {
 		e.Doubtful[id] = w.Brokers[id].Epoch
 	}
@@ -57,7 +61,8 @@ func TestAProofAboutAnEarlierRegistrationRemovesNoFollower(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.Topic("orders", 1, plannertest.MB, 1, 2, 3)
 	w.Claim()
-	w.Step(planner.FollowersAwaited{Brokers: []int32{3}, Doubtful: map[int32]epoch.Broker{3: w.Brokers[3].Epoch - 1}})
+	w.Step(planner.FollowersAwaited{Waits: map[int32][]partition.ID{3: {plannertest.Orders0}},
+		Doubtful: map[int32]epoch.Broker{3: w.Brokers[3].Epoch - 1}})
 	if got := w.States[plannertest.Orders0].State; len(got.ISR) != 3 {
 		t.Errorf("the state is %v", got)
 	}
