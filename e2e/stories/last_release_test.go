@@ -34,7 +34,7 @@ func TestHandoversWithTheLastRelease(t *testing.T) {
 		s.more(50)
 	}
 	for _, absent := range []int{1, 2} {
-		s.killBrokers(active)
+		s.killBrokers(active, standby)
 		s.back(3-absent, 3)
 		end := s.waitsUntil(active, 3-absent, 3)
 		s.eventually("a part of the wait to pass", func(context.Context) (bool, error) { return time.Until(end) < wait-passed, nil })

@@ -35,7 +35,7 @@ func TestAllBrokersLoseTheirSessions(t *testing.T) {
 	s.stands(second)
 
 	// The active Baton fails without having seen the outage, so the states still name their leaders.
-	leader, followers := s.endSessions(first)
+	leader, followers := s.endSessions(first, second)
 	s.reconnect(followers...)
 	for _, follower := range followers {
 		if got := s.measuredLog(follower); !got.WasSent {
@@ -43,7 +43,7 @@ func TestAllBrokersLoseTheirSessions(t *testing.T) {
 		}
 	}
 	begun := time.Now()
-	s.must(first.Kill())
+	s.must(errors.Join(first.Kill(), second.Resume()))
 	s.followersLead(leader, begun)
 	s.leads(second)
 	s.must(first.Start())
@@ -51,9 +51,10 @@ func TestAllBrokersLoseTheirSessions(t *testing.T) {
 	s.recovers(second, leader)
 
 	// The active Baton has taken the leaders away, and the brokers return to its successor.
-	leader, followers = s.endSessions(second)
+	leader, followers = s.endSessions(second, first)
 	s.must(second.Resume())
 	s.until("all partitions to be offline", func(_ []int, st kafka.PartitionState) bool { return st.Leader == -1 }, s.topics...)
+	s.must(first.Resume())
 	s.cli(second, 0, "handover", id(first.ID()), "--yes")
 	s.leads(first)
 	s.reconnect(followers...)
@@ -61,7 +62,7 @@ func TestAllBrokersLoseTheirSessions(t *testing.T) {
 	s.recovers(first, leader)
 
 	// A broker that has restarted must not pass for one that has kept running.
-	s.killBrokers(first)
+	s.killBrokers(first, second)
 	s.back(2)
 	s.waitsUntil(first, 2)
 	if got := s.measuredLog(2); got.WasSent {
@@ -82,12 +83,12 @@ func (s *story) waiting(short, long time.Duration) map[string]string {
 }
 
 // endSessions cuts all brokers off from ZooKeeper, and returns their roles in orders-0. The sessions do not expire at the same moment, so
-// it pauses the active Baton, which would otherwise remove the first brokers from the ISRs.
-func (s *story) endSessions(active *batonproc.Baton) (leader int, followers []int) {
+// it pauses the active Baton, which would otherwise remove the first brokers from the ISRs, and the standby, which would replace it.
+func (s *story) endSessions(active, standby *batonproc.Baton) (leader int, followers []int) {
 	s.Helper()
 	state, err := s.cluster.State("orders", "0")
 	s.must(err)
-	s.must(active.Pause())
+	s.must(errors.Join(standby.Pause(), active.Pause()))
 	for _, b := range s.cluster.Brokers {
 		b.ZooKeeperProxy().Refuse(true)
 		b.ZooKeeperProxy().Cut()
@@ -152,15 +153,16 @@ func (s *story) recovers(active *batonproc.Baton, brokers ...int) {
 }
 
 // killBrokers ends all brokers, so that the active Baton sees them fail together, and waits until the partitions are offline.
-func (s *story) killBrokers(active *batonproc.Baton) {
+func (s *story) killBrokers(active, standby *batonproc.Baton) {
 	s.Helper()
-	s.must(active.Pause())
+	s.must(errors.Join(standby.Pause(), active.Pause()))
 	for _, b := range s.cluster.Brokers {
 		s.must(b.Kill())
 	}
 	s.allUnregistered()
 	s.must(active.Resume())
 	s.until("all partitions to be offline", func(_ []int, st kafka.PartitionState) bool { return st.Leader == -1 }, s.topics...)
+	s.must(standby.Resume())
 }
 
 // waitsUntil waits until a Baton has measured the logs of orders-0 on some brokers, and returns when its wait for the others ends.
