@@ -49,7 +49,8 @@ func (s *Sampler) watchDoubts(ctx context.Context) {
 			d.readers.close()
 			continue
 		}
-		if wait := time.Until(d.due(doubtful, set.PerSecond)); wait >= doubtEvery || !sleep.For(ctx, wait) {
+		wait := time.Until(d.due(doubtful, set.PerSecond))
+		if wait >= doubtEvery || wait > 0 && !sleep.For(ctx, wait) {
 			continue
 		}
 		awaited, still := s.readDoubt(ctx, &d, doubtful, set.Listener), s.o.Doubtful()

@@ -242,7 +242,7 @@ func (m *Monitor) setWatch(w *activeWatch) {
 // keepActiveHeartbeat keeps a heartbeat to the port of the active Baton to which brokers connect, until ctx ends.
 func (m *Monitor) keepActiveHeartbeat(ctx context.Context, w *activeWatch, addr string) {
 	p := pulse{clientID: wire.StandbyClientID, pause: func() time.Duration { return heartbeatPause }}
-	for short, pause := 0, time.Duration(0); sleep.For(ctx, pause) && ctx.Err() == nil; {
+	for short, pause := 0, time.Duration(0); ctx.Err() == nil; sleep.For(ctx, pause) {
 		beat, err := dialHeartbeat(func() (net.Conn, error) { return m.dialActive(ctx, addr) })
 		refused := m.noteAttempt(w, beat, err != nil && refusal.ByHost(ctx, addr, err))
 		switch begun := time.Now(); {
