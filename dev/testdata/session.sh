@@ -22,7 +22,7 @@ awk '
 	/  baton (balance|repair) / { print; print "  (the loads of the brokers before and after, the steps, and what they cost)"; proposal = 1; next }
 	proposal && !/^[0-9][0-9]:[0-9][0-9]\./ { next }
 	{ proposal = 0 }
-	/  job: / { next }
+	/  job: |^Job .* has started/ { next }
 	/^$| is registered$| is not registered any more| records acknowledged | restarting | in sync again; preferred|a producer writes| has stopped;|web page of| claims .controller|ZooKeeper: |by the controller:|partition states written| is the active controller after/ { next }
 	{ print; last = $0 }
 	END { if (last !~ /  finished in /) { print "session.sh: the session has failed" > "/dev/stderr"; exit 1 } }
