@@ -5,7 +5,9 @@
 //
 // KRaft has a cluster of its own, with one separate controller that never fails, as ZooKeeper does not.
 //
-// In clusters 4 and 7, the broker's host vanishes (failure.go). They run in network namespaces, and only on request.
+// Clusters 8 to 10 measure what else a silent broker or controller holds up (silence.go). KRaft has three controllers in 8 and 9.
+//
+// In clusters 4, 7 and 9, a host vanishes (failure.go). They run in network namespaces, and only on request.
 //
 // Between two kills, the broker is restarted and becomes the preferred leader of a third of the partitions again. So that this takes seconds,
 // the command ends the registration of the dead broker as soon as its time has been taken.
@@ -37,9 +39,9 @@ type setting struct {
 	name       string
 	partitions int    // of both topics together
 	dir        string // where the files of the cluster are: empty is the usual temporary directory
-	interval   int    // milliseconds between two records of a partition
+	interval   int    // milliseconds between two records of a partition; noProducer: see silence.go
 	kills      kills
-	together   bool // also kill the active controller together with a broker, except under KRaft
+	together   bool // the active controller fails, too: with a producer together with a broker, except under KRaft
 	failure    failure
 	session    time.Duration // of the brokers in ZooKeeper
 }
@@ -53,6 +55,9 @@ const (
 	kraftSession     = 9 * time.Second
 )
 
+// noProducer is the interval of the settings that silence.go measures.
+const noProducer = 0
+
 var settings = []setting{
 	{"60 partitions", 60, kafka.InMemory(), 100, kills{10, 10, 10}, true, killed, zooKeeperSession},
 	{"1,000 partitions", 1000, kafka.InMemory(), 2000, kills{3, 5, 3}, false, killed, zooKeeperSession},
@@ -61,6 +66,9 @@ var settings = []setting{
 	{"60 partitions, frozen", 60, kafka.InMemory(), 100, kills{5, 5, 5}, false, frozen, zooKeeperSession},
 	{"60 partitions, frozen, a session of 9 s", 60, kafka.InMemory(), 100, kills{baton: 5}, false, frozen, kraftSession},
 	{"60 partitions, its host loses power", 60, kafka.InMemory(), 100, kills{5, 5, 5}, false, powerless, zooKeeperSession},
+	{"60 partitions, frozen", 60, kafka.InMemory(), noProducer, kills{5, 5, 5}, true, frozen, zooKeeperSession},
+	{"60 partitions, its host loses power", 60, kafka.InMemory(), noProducer, kills{5, 5, 5}, true, powerless, zooKeeperSession},
+	{"4,000 partitions, frozen", 4000, kafka.InMemory(), noProducer, kills{5, 5, 5}, false, frozen, zooKeeperSession},
 }
 
 // chosen returns the settings that the flags ask for.
@@ -72,7 +80,7 @@ func chosen(numbers, controllers string, most int) (out []setting) {
 		return min(n, most)
 	}
 	for i, s := range settings {
-		if strings.Contains(numbers, fmt.Sprint(i+1)) {
+		if slices.Contains(strings.Split(numbers, ","), fmt.Sprint(i+1)) {
 			s.kills = kills{limit("kafka", s.kills.kafka), limit("baton", s.kills.baton), limit("kraft", s.kills.kraft)}
 			out = append(out, s)
 		}
@@ -89,9 +97,10 @@ func main() {
 
 func run() error {
 	most := flag.Int("kills", 10, "how often a broker fails in each row at most")
-	only := flag.String("settings", "1,2,3,5,6", "clusters: 1 has 60 partitions, 2 has 1,000 partitions, 3 has its files on disk; "+
+	only := flag.String("settings", "1,2,3,5,6,8", "clusters: 1 has 60 partitions, 2 has 1,000 partitions, 3 has its files on disk; "+
 		"in 5 the broker freezes, in 6 too, under Baton with KRaft's session of 9 s; "+
-		"with root: in 4 the host vanishes after the process has ended, in 7 it loses power")
+		"in 8 a follower or the controller freezes, in 10 a follower of 4,000 partitions; "+
+		"with root: in 4 the host vanishes after the process has ended, in 7 it loses power, and 9 is 8 with such a host")
 	who := flag.String("controllers", "kafka,baton,kraft", "which controllers are measured")
 	keep := flag.Bool("keep", false, "keep the logs in e2e/logs")
 	flag.Parse()
@@ -123,14 +132,13 @@ func run() error {
 			}
 		}
 	}
-	fmt.Println(header)
+	printTables(rows)
 	for _, r := range rows {
-		fmt.Println(r)
 		if r.lost+r.others > 0 {
 			failed = errors.Join(failed, fmt.Errorf("%s, %s: %d records lost, %d failed or there twice", r.what, r.controller, r.lost, r.others))
 		}
 	}
-	fmt.Printf("\nKafka %s on ZooKeeper, and Kafka %s on KRaft.\n", kafka.DefaultVersion, kafka.KRaftVersion)
+	fmt.Printf("Kafka %s on ZooKeeper, and Kafka %s on KRaft.\n", kafka.DefaultVersion, kafka.KRaftVersion)
 	return failed
 }
 
@@ -217,7 +225,11 @@ func (s setting) measure(ctx context.Context, network hosts, kraft, keep bool) (
 func (s *site) start(ctx context.Context, kraft bool) (err error) {
 	o := kafka.Options{Brokers: brokers, Hosts: s.hosts.brokers, Overrides: map[string]string{"replica.lag.time.max.ms": "30000"}}
 	if kraft {
-		s.kraft, err = kafka.NewKRaft(ctx, s.env, o)
+		var controllers []kafka.Host
+		if s.interval == noProducer && s.together {
+			controllers = s.hosts.batons[:]
+		}
+		s.kraft, err = kafka.NewKRaft(ctx, s.env, o, controllers...)
 		s.cluster = s.kraft
 	} else {
 		o.Version, o.BrokerSession = kafka.DefaultVersion, s.session
@@ -258,6 +270,9 @@ func (s *site) startBatons(ctx context.Context) error {
 }
 
 func (s *site) rows(ctx context.Context, rows []row, controller string, kills int) ([]row, error) {
+	if s.interval == noProducer {
+		return s.silentRows(ctx, rows, controller, kills)
+	}
 	r, err := s.row(ctx, row{what: "a broker; " + s.name, controller: controller}, kills, false)
 	rows = append(rows, r)
 	if err != nil || !s.together || s.kraft != nil {
@@ -404,10 +419,7 @@ func (s *site) restore(ctx context.Context, broker *kafka.Broker, baton *batonpr
 			return err
 		}
 	}
-	if err := s.WaitISRFull(ctx, s.topics...); err != nil {
-		return err
-	}
-	return s.electPreferred(ctx)
+	return s.settle(ctx)
 }
 
 // restart starts what was killed.

@@ -26,6 +26,9 @@ func TestChosenSettings(t *testing.T) {
 	if len(got) != 2 || got[0].kills != (kills{kafka: 4, baton: 4}) || got[1].kills != (kills{baton: 4}) {
 		t.Errorf("without KRaft: %+v", got)
 	}
+	if got := chosen("10", "baton", 4); len(got) != 1 || got[0].partitions != 4000 {
+		t.Errorf("only the tenth: %+v", got)
+	}
 	if got := chosen("2", "kraft", 10); len(got) != 1 || got[0].kills != (kills{kraft: 3}) {
 		t.Errorf("only KRaft: %+v", got)
 	}

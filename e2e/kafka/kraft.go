@@ -9,11 +9,14 @@ import (
 	"strings"
 )
 
-// Quorum is a KRaft controller, to which a cluster can migrate. It is the only one of its quorum.
+// Quorum is a KRaft controller, to which a cluster can migrate. It is the only one of its quorum, unless it has peers.
 type Quorum struct {
 	*Process
 	cluster    *Cluster
+	id         int
+	host       Host
 	port       int
+	peers      []*Quorum // all controllers of its quorum, with itself
 	dir        string
 	properties string
 }
@@ -44,13 +47,13 @@ func (c *Cluster) newQuorum() (*Quorum, error) {
 	if err != nil {
 		return nil, err
 	}
-	q := &Quorum{cluster: c, port: ports[0], dir: filepath.Join(c.env.TempDir(), "quorum-"+strconv.Itoa(ports[0]))}
-	q.properties = filepath.Join(q.dir, "controller.properties")
+	q := &Quorum{cluster: c, id: QuorumID, port: ports[0], dir: filepath.Join(c.env.TempDir(), "quorum-"+strconv.Itoa(ports[0]))}
+	q.host = Host{address: c.opts.ZooKeeper.address} // the host that has, or would have, ZooKeeper
+	q.properties, q.peers = filepath.Join(q.dir, "controller.properties"), []*Quorum{q}
 	return q, os.MkdirAll(q.dir, 0o755)
 }
 
-// addr is on the host that has, or would have, ZooKeeper.
-func (q *Quorum) addr() string { return Host{address: q.cluster.opts.ZooKeeper.address}.Addr(q.port) }
+func (q *Quorum) addr() string { return q.host.Addr(q.port) }
 
 func (q *Quorum) start(ctx context.Context) error {
 	log4j, err := writeLog4j(q.dir, "INFO", map[string]string{"kafka.server.KafkaConfig": "WARN", "org.apache.zookeeper": "WARN"})
@@ -59,8 +62,8 @@ func (q *Quorum) start(ctx context.Context) error {
 	}
 	c, o := q.cluster, q.cluster.opts
 	q.Process, err = StartProcess(c.env, "quorum", filepath.Join(c.logDir, "quorum-"+strconv.Itoa(q.port)+".log"),
-		javaCommand(jvm(o.BrokerHeapMB, o.Shipped, c.classpath), log4j, c.classpath, "kafka.Kafka", q.properties)...)
-	if err != nil {
+		q.host.Command(javaCommand(jvm(o.BrokerHeapMB, o.Shipped, c.classpath), log4j, c.classpath, "kafka.Kafka", q.properties)...)...)
+	if err != nil || len(q.peers) > 1 { // it may not listen before its peers have started
 		return err
 	}
 	return q.waitListening(ctx, q.addr())
@@ -69,7 +72,7 @@ func (q *Quorum) start(ctx context.Context) error {
 func (q *Quorum) settings() properties {
 	p := properties{
 		"process.roles": "controller",
-		"node.id":       strconv.Itoa(QuorumID),
+		"node.id":       strconv.Itoa(q.id),
 		"listeners":     controllerListener + "://" + q.addr(),
 		"log.dirs":      filepath.Join(q.dir, "data"),
 		// How brokers and controllers reach each other.
@@ -92,12 +95,15 @@ func (q *Quorum) configure(migrate bool) error {
 
 // voters are the settings with which brokers and controllers find the quorum.
 func (q *Quorum) voters() properties {
-	var protocols []string
+	var protocols, voters []string
+	for _, peer := range q.peers {
+		voters = append(voters, fmt.Sprintf("%d@%s", peer.id, peer.addr()))
+	}
 	for _, name := range append(q.cluster.opts.listeners(), controllerListener) {
 		protocols = append(protocols, name+":PLAINTEXT")
 	}
 	return properties{
-		"controller.quorum.voters":       fmt.Sprintf("%d@%s", QuorumID, q.addr()),
+		"controller.quorum.voters":       strings.Join(voters, ","),
 		"controller.listener.names":      controllerListener,
 		"listener.security.protocol.map": strings.Join(protocols, ","),
 	}

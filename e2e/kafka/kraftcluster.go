@@ -20,7 +20,7 @@ const KRaftVersion = "4.4.0"
 // kraftClusterID can be the same for all clusters, because a broker knows only the address of its own controller.
 const kraftClusterID = "YmF0b24tYmVuY2htYXJrcw"
 
-// KRaft is a cluster that has never had a ZooKeeper, with one controller in a process of its own. Its brokers have the settings of those
+// KRaft is a cluster that has never had a ZooKeeper, with controllers in processes of their own. Its brokers have the settings of those
 // of a Cluster. Their methods that read ZooKeeper, such as Restart, must not be called: use WaitOffline and StartBroker.
 type KRaft struct {
 	cluster    *Cluster // without ZooKeeper and Watcher
@@ -28,8 +28,9 @@ type KRaft struct {
 }
 
 // NewKRaft starts a cluster that lives until env ends, by default of KRaftVersion. It fails unless eligible leader replicas are on.
-// The options for ZooKeeper, proxies and security do not apply, and sessions have Kafka's default length.
-func NewKRaft(ctx context.Context, env Env, o Options) (*KRaft, error) {
+// The options for ZooKeeper, proxies and security do not apply, and sessions have Kafka's default length. It has one controller, or one on
+// each of some hosts.
+func NewKRaft(ctx context.Context, env Env, o Options, controllers ...Host) (*KRaft, error) {
 	o.Version = cmp.Or(o.Version, KRaftVersion)
 	if err := o.complete(ctx, env); err != nil {
 		return nil, err
@@ -49,7 +50,7 @@ func NewKRaft(ctx context.Context, env Env, o Options) (*KRaft, error) {
 	}
 	defer started()
 	k := &KRaft{cluster: &Cluster{opts: o, env: env, classpath: classpath, logDir: o.ZooKeeper.logDirectory}}
-	if err := k.startController(ctx); err != nil {
+	if err := k.startControllers(ctx, controllers); err != nil {
 		return nil, err
 	}
 	for id := 1; id <= o.Brokers; id++ {
@@ -65,21 +66,57 @@ func NewKRaft(ctx context.Context, env Env, o Options) (*KRaft, error) {
 	return k, errors.Join(k.cluster.waitKnown(ctx), k.checkEligibleLeaders(ctx))
 }
 
-func (k *KRaft) startController(ctx context.Context) (err error) {
-	if k.controller, err = k.cluster.newQuorum(); err != nil {
-		return err
+func (k *KRaft) startControllers(ctx context.Context, hosts []Host) error {
+	all := make([]*Quorum, max(1, len(hosts)))
+	for i := range all {
+		q, err := k.cluster.newQuorum()
+		if err != nil {
+			return err
+		}
+		if q.id, q.peers, all[i] = QuorumID+i, all, q; len(hosts) > 0 {
+			q.host = hosts[i]
+		}
 	}
-	// The controller reads some of the brokers' settings. With eligible leader replicas, its min.insync.replicas replaces theirs.
-	p := k.controller.settings()
-	p["auto.leader.rebalance.enable"] = "false"
-	p.merge(k.cluster.opts.Overrides)
-	if err := p.write(k.controller.properties); err != nil {
-		return err
+	k.controller = all[0]
+	for _, q := range all {
+		// A controller reads some of the brokers' settings. With eligible leader replicas, its min.insync.replicas replaces theirs.
+		p := q.settings()
+		p["auto.leader.rebalance.enable"] = "false"
+		p.merge(k.cluster.opts.Overrides)
+		if err := p.write(q.properties); err != nil {
+			return err
+		}
+		if err := k.cluster.formatStorage(ctx, kraftClusterID, q.properties); err != nil {
+			return err
+		}
+		if err := q.start(ctx); err != nil {
+			return err
+		}
 	}
-	if err := k.cluster.formatStorage(ctx, kraftClusterID, k.controller.properties); err != nil {
-		return err
-	}
-	return k.controller.start(ctx)
+	return nil
+}
+
+// WaitActive waits until a controller other than except leads the quorum, and returns it with its number from 0. except may be nil.
+func (k *KRaft) WaitActive(ctx context.Context, except *Quorum) (active *Quorum, number int, _ error) {
+	req := &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata",
+		Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}}
+	ctx, cancel := deadline(ctx, time.Minute)
+	defer cancel()
+	err := Eventually(ctx, "an active KRaft controller", func(ctx context.Context) (bool, error) {
+		var failed error
+		for number, active = range k.controller.peers {
+			if active == except {
+				continue
+			}
+			resp, err := Ask(ctx, active.addr(), req)
+			if r, ok := resp.(*kmsg.DescribeQuorumResponse); ok && len(r.Topics) == 1 && r.Topics[0].Partitions[0].ErrorCode == 0 {
+				return true, nil
+			}
+			failed = errors.Join(failed, err)
+		}
+		return false, failed
+	})
+	return active, number, err
 }
 
 func (k *KRaft) addBroker(ctx context.Context, id int) error {

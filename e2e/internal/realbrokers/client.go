@@ -3,9 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -13,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/e2e/kafka"
 	"baton/wire"
 )
 
@@ -108,27 +107,11 @@ func (c *client) metadataOf(ctx context.Context, broker int32, topics ...string)
 	return v, nil
 }
 
-// oneRecord is a batch with one record of 100 bytes.
-var oneRecord = func() []byte {
-	const length, crc, attributes = 8, 17, 21 // positions in a batch
-	record := kmsg.Record{Value: make([]byte, 100)}
-	record.Length = int32(len(record.AppendTo(nil)) - 1)
-	now := time.Now().UnixMilli()
-	batch := kmsg.RecordBatch{
-		Magic: 2, PartitionLeaderEpoch: -1, FirstTimestamp: now, MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
-		NumRecords: 1, Records: record.AppendTo(nil),
-	}
-	b := batch.AppendTo(nil)
-	binary.BigEndian.PutUint32(b[length:], uint32(len(b)-length-4))
-	binary.BigEndian.PutUint32(b[crc:], crc32.Checksum(b[attributes:], crc32.MakeTable(crc32.Castagnoli)))
-	return b
-}()
-
 // produce writes one record with acks=all to partitions of one topic, and returns those that have not acknowledged it.
 func (c *client) produce(ctx context.Context, leader int32, partitions ...partition) (failed []partition) {
 	t := kmsg.ProduceRequestTopic{Topic: partitions[0].topic}
 	for _, p := range partitions {
-		t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: p.number, Records: oneRecord})
+		t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: p.number, Records: kafka.OneRecord})
 	}
 	resp, err := c.ask(ctx, leader, &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 30_000, Topics: []kmsg.ProduceRequestTopic{t}})
 	if err != nil {
