@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -58,8 +59,9 @@ type pausable interface {
 	Resume() error
 }
 
-// whileSilent freezes a process, or lets its host vanish, and returns the time until await has returned.
-func (s *site) whileSilent(p pausable, host kafka.Host, await func() error) (time.Duration, error) {
+// whileSilent freezes a process, or lets its host vanish, and returns the time until await has returned. The process
+// stays silent until each further wait has ended, too.
+func (s *site) whileSilent(p pausable, host kafka.Host, await func() error, further ...func() error) (time.Duration, error) {
 	var at time.Time
 	freeze := func() error { at = time.Now(); return p.Pause() }
 	var err error
@@ -72,6 +74,9 @@ func (s *site) whileSilent(p pausable, host kafka.Host, await func() error) (tim
 		err = await()
 	}
 	took := time.Since(at)
+	for _, wait := range further {
+		err = errors.Join(err, wait())
+	}
 	if s.failure == powerless {
 		err = errors.Join(err, s.hosts.Restore(host))
 	}
@@ -129,7 +134,10 @@ func (s *site) silenceController(ctx context.Context) (time.Duration, error) {
 	}
 	if held.BrokerID < batonproc.FirstID {
 		b := s.Broker(held.BrokerID)
-		return s.whileSilent(b, s.brokerHost(b), replaced)
+		return s.whileSilent(b, s.brokerHost(b), replaced, func() error { // otherwise the ISRs would still be full when it returns
+			hasLeft := func(_ []int, p kafka.PartitionState) bool { return !slices.Contains(p.ISR, b.ID()) }
+			return s.WaitPartitions(ctx, "the former controller to leave the ISRs", s.topics, hasLeft)
+		})
 	}
 	n := held.BrokerID - batonproc.FirstID
 	b := s.batons[n]
