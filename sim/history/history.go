@@ -178,7 +178,9 @@ func (h *History) Apply(x *zkserver.Txn) {
 		h.change(x, &x.Changes[i], &events)
 		h.questions.note(&x.Changes[i])
 	}
-	h.checkRole(x, before)
+	if h.checkRole(x, before); h.role.Epoch != before.Epoch {
+		clear(h.questions) // a question is proof only against the claim during which it was asked
+	}
 	h.checkDeletions(x)
 	if h.role.Epoch != before.Epoch {
 		h.claims[h.role.Epoch] = h.role.Claimer
