@@ -114,12 +114,16 @@ func (l *loader) placeState() {
 	}
 }
 
-// MakeStateDir creates Baton's directory if a part uses it, closes it to other users, and notes ZooKeeper's address in it.
+// MakeStateDir creates Baton's directory if a part uses it, closes it to other users, and notes ZooKeeper's address in it. A full
+// or read-only disk keeps Baton from starting only if its socket is there. The journal and the backups report it themselves.
 func (c *Config) MakeStateDir() error {
 	if c.StateDir == "" {
 		return nil
 	}
 	if err := os.MkdirAll(c.StateDir, 0o700); err != nil {
+		if filepath.Dir(c.AdminSocket) != c.StateDir {
+			return nil
+		}
 		return err
 	}
 	switch info, err := os.Stat(c.StateDir); {
@@ -133,7 +137,6 @@ func (c *Config) MakeStateDir() error {
 		}
 	}
 	if connect := c.Value("zookeeper.connect"); ZooKeeperOfDir(c.StateDir) != connect {
-		// A full disk must not keep Baton from starting. The journal and the backups report it.
 		_ = addressFormat.Write(filepath.Join(c.StateDir, addressName), []byte(connect))
 	}
 	return nil

@@ -64,3 +64,13 @@ func TestTheDirectoryFollowsZooKeeperAndTheID(t *testing.T) {
 		t.Errorf("with settings for all parts: %+v", c)
 	}
 }
+
+func TestOnlyTheSocketNeedsTheDirectoryAtTheStart(t *testing.T) {
+	c := Config{StateDir: os.DevNull + "/baton", AdminSocket: "/run/baton/admin.sock"}
+	if err := c.MakeStateDir(); err != nil {
+		t.Errorf("with a socket elsewhere: %v", err)
+	}
+	if c.AdminSocket = filepath.Join(c.StateDir, SocketName); c.MakeStateDir() == nil {
+		t.Error("no error, although no command could reach this Baton")
+	}
+}
