@@ -22,12 +22,12 @@ func (m *Machine) wire() {
 	ctx.UnknownLogs = &m.restoreFindings
 	brokersEnv := &brokers.Env{Context: ctx}
 	logsEnv := &logs.Env{
-		Context:           ctx,
-		ForgottenBrokers:  &m.forgottenBrokers,
-		Suspicions:        &m.suspicions,
-		Leaderless:        &m.leaderless,
-		LogComparisons:    &m.logComparisons,
-		BeforeEmptyLeader: m.coldStart.BeforeEmptyLeader,
+		Context:              ctx,
+		ForgottenBrokers:     &m.forgottenBrokers,
+		Suspicions:           &m.suspicions,
+		Leaderless:           &m.leaderless,
+		LogComparisons:       &m.logComparisons,
+		BeforeUnseenElection: m.coldStart.BeforeUnseenElection,
 	}
 	deletionEnv := &deletion.Env{Context: ctx}
 	reassignEnv := &reassign.Env{Context: ctx, TopicDeletions: &m.topicDeletions}

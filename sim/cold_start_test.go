@@ -62,6 +62,29 @@ func TestDisksProveARestore(t *testing.T) {
 	}
 }
 
+// One former replica has kept an old log. The other two have none, which no new disk explains.
+func TestAnOldLogHidesNoRestore(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.brokers[4] = testcluster.StartBroker(s.t, s.brokerOptions(4, 4*time.Second))
+		id := partition.ID{Topic: "t"}
+		s.create("t", []int32{3})
+		s.produce("t", 0, "a")
+		old, _ := s.brokers[3].CopyLog(id)
+		s.produce("t", 0, "b")
+		s.coldStart(func() {
+			advised{cluster: s.cluster}.crash(4)
+			s.brokers[1].Keep(id, old)
+			s.assign("[1,2,4]", "")
+		}, 1, 2, 3, 4)
+		if s.awaitUnknown("t-0 on broker 3"); s.hasLeader("t")() {
+			s.t.Fatalf("the state is %s", s.state("t", 0))
+		}
+		s.resolve(unknown.Request{Action: unknown.Adopt})
+		s.awaitHealth()
+		s.expect("t", 0, "a", "b")
+	})
+}
+
 // A broker that is faster than the first Baton has not kept running, and neither has one without replicas.
 func TestDisksProveARestoreToALateBaton(t *testing.T) {
 	withTopics(t, func(s *topics) {

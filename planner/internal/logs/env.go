@@ -17,8 +17,8 @@ import (
 type Env struct {
 	*kernel.Context
 
-	// BeforeEmptyLeader returns what the election of an empty log waits for, if no Baton has seen the outage begin.
-	BeforeEmptyLeader func(id partition.ID, p *cluster.Partition, longWaitEnd api.Millis) ListWait
+	// BeforeUnseenElection returns what an election waits for if no Baton has seen the outage begin.
+	BeforeUnseenElection func(id partition.ID, p *cluster.Partition, empty bool, longWaitEnd api.Millis) ListWait
 
 	ForgottenBrokers *brokers.ForgottenBrokers
 	Suspicions       *brokers.Suspicions

@@ -19,7 +19,8 @@ import (
 
 // ZooKeeper can return older although no Baton remembers the cluster, as after the restore of whole machines. Then only the brokers' disks
 // know. So if no Baton has seen a partition's outage begin, and its next leader's log ends at offset 0, the brokers list their logs first.
-// Records of that partition on a broker that is no replica prove the restore, and restore.go takes over.
+// So they do if two in-sync replicas have no log, because the next leader's may be an old one. Records of that partition on a broker that
+// is no replica prove the restore, and restore.go takes over.
 //
 // A LeaderAndIsr creates the logs that a broker lacks. So after a start from nothing, each broker is asked before its first one. Its answer
 // tells a partition that has moved away from one that never had a record, and only the first kind waits for brokers that are still offline.
@@ -185,14 +186,23 @@ func (cs *ColdStart) LogDeleted(broker int32, id partition.ID) {
 	}
 }
 
-// BeforeEmptyLeader returns what the election of an empty log has to wait for. longWaitEnd is when the partition stops waiting in any case.
-func (cs *ColdStart) BeforeEmptyLeader(id partition.ID, p *cluster.Partition, longWaitEnd api.Millis) (w logs.ListWait) {
-	hadLog := func(b int32) bool { return cs.lacked[b] == nil || !cs.lacked[b].Has(p.Slot()) }
-	hasMoved := cs.IsStarting() && (cs.inherited || !p.State.ISR.Any(hadLog))
+// BeforeUnseenElection returns what an election has to wait for. empty says that the next leader's log ends at offset 0, and longWaitEnd
+// is when the partition stops waiting in any case.
+func (cs *ColdStart) BeforeUnseenElection(id partition.ID, p *cluster.Partition, empty bool, longWaitEnd api.Millis) (w logs.ListWait) {
+	lacking := 0
+	for _, b := range p.State.ISR {
+		if cs.lacked[b] != nil && cs.lacked[b].Has(p.Slot()) {
+			lacking++
+		}
+	}
+	if !empty && lacking < 2 { // a single one may have a new disk
+		return w
+	}
+	hasMoved := cs.IsStarting() && empty && (cs.inherited || lacking == len(p.State.ISR))
 	// Replicas with logs are empty for a known reason if they were when the partition went offline, or if an election has given up records.
 	wasEmpty := p.State.Committed != nil && p.State.Committed.End == 0 || election.Era(int32(p.State.LeaderEpoch)) > 0
 	wasSeen := p.State.Committed != nil && !cs.IsStarting() // by an earlier Baton, and the cluster has kept running
-	if cs.env.Findings.restored || wasSeen || wasEmpty && !hasMoved {
+	if cs.env.Findings.restored || wasSeen || wasEmpty && empty && !hasMoved {
 		return w
 	}
 	for _, b := range ordered.Keys(cs.lists) {

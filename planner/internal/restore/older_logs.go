@@ -16,6 +16,7 @@ import (
 
 // inSyncLogs is what the in-sync replicas of a partition have listed.
 type inSyncLogs struct {
+	empty      int     // how many have a log without records, as after the first LeaderAndIsr
 	unlisted   isr.Set // they are not forgotten, and no list under this claim says whether they have a log
 	anyLog     bool
 	anyRecords bool
@@ -32,6 +33,9 @@ func (re *Restore) inSyncLogsOf(id partition.ID, p *cluster.Partition) (in inSyn
 			in.anyLacks = true
 		case l != nil && l.withLog.Has(p.Slot()):
 			in.anyLog, in.anyRecords = true, in.anyRecords || l.withRecords.Has(p.Slot())
+			if !l.withRecords.Has(p.Slot()) {
+				in.empty++
+			}
 		case l != nil && l.listed && !l.hasFailedDir && (l.lacks[id] || !p.IsVisibleOn(b)):
 			in.anyLacks = true
 		default: // a list from before the partition was held proves no absence, because the broker may have got a replica since
@@ -48,7 +52,7 @@ func (re *Restore) unknownMayBeNewer(id partition.ID, p *cluster.Partition) bool
 	}
 	in := re.inSyncLogsOf(id, p)
 	return !in.anyLog || in.anyLacks ||
-		!in.anyRecords && slices.ContainsFunc(re.env.Findings.logs[id.Topic][id.Number], joinsWithRecords)
+		(!in.anyRecords || in.empty > 1) && slices.ContainsFunc(re.env.Findings.logs[id.Topic][id.Number], joinsWithRecords)
 }
 
 // leadsWithoutUnknown reports whether a partition gets a leader after a restore, although it has an unknown log.

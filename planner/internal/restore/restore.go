@@ -101,14 +101,14 @@ func (re *Restore) Load(r *api.Restore) {
 	re.BrokersChanged()
 }
 
-// Proved begins a restore that no Baton had noticed, because a broker that is no replica has the records of an empty partition.
+// Proved begins a restore that no Baton had noticed, because a broker that is no replica has records that the replicas lack.
 // The channels are up already, so the caller says when the wait for brokers ends.
 func (re *Restore) Proved(id partition.ID, broker int32, waitUntil api.Millis) {
 	if re.active {
 		return
 	}
 	re.env.Note(api.Note{Kind: api.NoteAlarm, Broker: broker, Text: fmt.Sprintf("ZooKeeper seems to have returned with older data: "+
-		"the in-sync replicas of %v have no records, and broker %d, which is no replica, has some", id, broker)})
+		"in-sync replicas of %v have no records, and broker %d, which is no replica, has some", id, broker)})
 	re.proved, re.waitUntil = true, max(waitUntil, re.env.Now+listWithin)
 	re.Load(&api.Restore{})
 }
