@@ -28,11 +28,9 @@ type channel struct {
 	// current is set from before the ChannelUp of a connection until before its ChannelDown, and nil otherwise. Only run changes it, and only run uses
 	// the fields below.
 	current atomic.Pointer[session]
-	refused int     // connections in a row that the broker's host has refused
-	inquiry inquiry // the check whether the broker's process has ended; see refused.go
-	served  bool    // a connection to this registration has worked before
+	served  bool // a connection to this registration has worked before
 	outage  outage
-	// stopWatch ends watchSilence, which runs while there is no connection.
+	// stopWatch ends watchLoss, which runs while there is no connection.
 	stopWatch func()
 }
 
@@ -77,8 +75,7 @@ func (c *channel) run(before <-chan struct{}) {
 		return
 	}
 	addr := ep.Address()
-	defer c.inquiry.end()
-	c.stopWatch = c.watchSilence()
+	c.stopWatch = c.watchLoss()
 	defer func() { c.stopWatch() }()
 	for c.ctx.Err() == nil {
 		if !cfg.Gate() {
@@ -92,7 +89,7 @@ func (c *channel) run(before <-chan struct{}) {
 		}
 		c.outage.add(healthy)
 		c.logFailure(addr, healthy, err)
-		sleep.For(c.ctx, c.detectLoss(addr, healthy, err, c.pause(err)))
+		sleep.For(c.ctx, c.pause(healthy, err))
 	}
 }
 
@@ -109,7 +106,6 @@ func (c *channel) connect(addr string) (healthy bool, err error) {
 	if err := s.handshake(); err != nil {
 		return false, err
 	}
-	c.inquiry.end()
 	start := time.Now()
 	s.conn = lastConn.Add(1)
 	c.current.Store(s) // before ChannelUp, which may cause a Send immediately
@@ -127,6 +123,6 @@ func (c *channel) connect(addr string) (healthy bool, err error) {
 	if c.m.ctx.Err() == nil {
 		c.m.sink(planner.ChannelDown{Broker: c.broker.ID, Conn: s.conn, Reason: err.Error()})
 	}
-	c.stopWatch = c.watchSilence()
+	c.stopWatch = c.watchLoss()
 	return s.answered || time.Since(start) > c.m.cfg.MaxBackoff, err
 }

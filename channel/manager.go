@@ -26,6 +26,7 @@ import (
 	"time"
 	"weak"
 
+	"baton/cluster"
 	"baton/planner"
 	"baton/wire"
 
@@ -60,8 +61,9 @@ type Config struct {
 	Gate func() bool
 	// Dial must return when its context ends, because Close waits for it.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Loss returns the settings for the detection of a broker's end. By default, it is not detected.
-	Loss func() CrashDetection
+	// AwaitLoss is called when a channel begins, and while it has no connection. It returns when the broker seems to have ended, with the
+	// evidence or with the guard that prevents the suspicion, or when its context ends. It may be nil.
+	AwaitLoss func(context.Context, cluster.Broker) planner.BrokerRefused
 	// OnVersions receives the API versions of a broker (api key → minimum, maximum) before the ChannelUp of that connection.
 	OnVersions func(broker int32, keys map[int16][2]int16)
 	Log        *zap.Logger
@@ -87,9 +89,6 @@ func (c Config) withDefaults() Config {
 	if c.Dial == nil {
 		d := &net.Dialer{KeepAlive: keepAlive}
 		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
-	}
-	if c.Loss == nil {
-		c.Loss = func() CrashDetection { return CrashDetection{} }
 	}
 	if c.OnVersions == nil {
 		c.OnVersions = func(int32, map[int16][2]int16) {}

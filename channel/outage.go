@@ -54,7 +54,10 @@ func (c *Config) pauses() backoff.Doubling[time.Duration] {
 
 // pause returns the time until the next attempt. Up to 20 % of it is random, so that hundreds of channels do not connect at the same time. The seed
 // is the time and the broker's id, so that tests with fake time are reproducible.
-func (c *channel) pause(err error) time.Duration {
+func (c *channel) pause(healthy bool, err error) time.Duration {
+	if healthy && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
+		return time.Millisecond
+	}
 	cfg, o := &c.m.cfg, &c.outage
 	d := cfg.pauses().Pause(o.failures)
 	switch {

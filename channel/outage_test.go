@@ -1,58 +1,15 @@
 package channel
 
 import (
-	"context"
-	"net"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"baton/cluster"
-	"baton/internal/base/sleep"
 	"baton/planner"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 )
-
-// A broker that is starting refuses connections, as one that has ended. Looking for evidence must not delay its first metadata, and must not end
-// in a suspicion after the broker has accepted a connection.
-func TestEvidenceDoesNotDelayConnections(t *testing.T) {
-	inquiries := 0
-	run(t, func(h *harness) {
-		h.broker.refuse = true
-		other := cluster.Broker{ID: 2, Epoch: 20, Endpoints: []cluster.Endpoint{{Listener: "INTERNAL", Host: "other", Port: 1}}}
-		h.Apply([]planner.ChannelChange{{Broker: registered(10)}, {Broker: other}})
-		time.Sleep(time.Second)
-		h.none()
-		h.broker.set(func() { h.broker.refuse = false })
-		time.Sleep(portPause * 6 / 5)
-		one[planner.ChannelUp](h)
-		time.Sleep(time.Minute)
-		h.none()
-		if inquiries != 1 {
-			t.Errorf("%d inquiries", inquiries)
-		}
-	}, func(c *Config) {
-		dial := c.Dial
-		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			if !strings.HasPrefix(addr, "other:") {
-				return dial(ctx, addr)
-			}
-			a, b := net.Pipe()
-			context.AfterFunc(ctx, func() { _ = b.Close() })
-			return a, nil
-		}
-		c.Loss = func() CrashDetection {
-			return CrashDetection{Refusals: 2, Confirm: func(ctx context.Context, _ cluster.Broker) (string, planner.Guard, string) {
-				inquiries++
-				sleep.For(ctx, 5*time.Second) // the other Batons are slow
-				return confirmed()
-			}}
-		}
-	})
-}
 
 // logged returns the logged failures of a channel by level.
 func logged(logs *observer.ObservedLogs) map[string]int {

@@ -2,7 +2,8 @@ package check
 
 import (
 	"fmt"
-	"strings"
+
+	"baton/internal/base/phrase"
 )
 
 // detection says how soon Baton notices that a broker has ended. The active Baton and the broker's own socket are two witnesses.
@@ -14,10 +15,10 @@ func (e *evaluation) detection() {
 			others++
 		}
 	}
-	var unproven []string
+	var unproven []int32
 	for i := range e.Brokers {
 		if b := &e.Brokers[i]; b.MayBeProxy {
-			unproven = append(unproven, fmt.Sprint(b.ID))
+			unproven = append(unproven, b.ID)
 		}
 	}
 	switch {
@@ -29,7 +30,7 @@ func (e *evaluation) detection() {
 	case len(unproven) > 0 && !e.Config.LossNoProxy:
 		e.add(OK, item, "", "for broker %s only when the ZooKeeper session expires, because Baton cannot rule out a proxy. It can on Linux, "+
 			"if a broker's socket.receive.buffer.bytes is fixed at 1 MiB or less. If there is no proxy, set broker.loss.no.proxy=true",
-			strings.Join(unproven, ", "))
+			phrase.IDs(unproven))
 	default:
 		e.add(OK, item, "", "within a second")
 	}

@@ -33,7 +33,7 @@ func (s *site) inflict(b *kafka.Broker) (time.Time, error) {
 	if s.failure == powerless {
 		end = b.Pause // It sends nothing from now on, and the kernel only answers packets, which are dropped.
 	}
-	err := s.hosts.Vanish(s.hosts.brokers[b.ID()-1], func() error { at = time.Now(); return end() })
+	err := s.hosts.Vanish(s.brokerHost(b), func() error { at = time.Now(); return end() })
 	return at, err
 }
 
@@ -43,7 +43,7 @@ func (s *site) repair(b *kafka.Broker) error {
 	case s.failure == frozen:
 		return b.Resume()
 	case s.failure.needsHosts():
-		return errors.Join(b.Kill(), s.hosts.Restore(s.hosts.brokers[b.ID()-1]))
+		return errors.Join(b.Kill(), s.hosts.Restore(s.brokerHost(b)))
 	}
 	return b.Kill() // it has ended, or is about to
 }

@@ -2,19 +2,14 @@ package liveness
 
 import (
 	"context"
-	"math/rand/v2"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
-	"baton/internal/base/backoff"
 	"baton/internal/base/loopback"
-	"baton/internal/base/refusal"
 	"baton/internal/base/sleep"
-	"baton/internal/connect/secure"
 	"baton/internal/model/waits"
 	"baton/node/internal/session"
 	"baton/wire"
@@ -34,21 +29,13 @@ const (
 	// the role from each other all the time.
 	takeTurns = time.Minute
 
-	// activeTimeout limits one attempt to connect to the active Baton, and loginLimit the TLS handshake and the login after it.
-	activeTimeout = time.Second
-	loginLimit    = 10 * time.Second
-	// lookAgain is the pause while there is no Baton to watch, or its host does not answer.
+	// lookAgain is the pause while there is no Baton to watch.
 	lookAgain = 500 * time.Millisecond
-	// afterRejection is the pause after a rejected login, because the active Baton logs each one.
-	afterRejection = time.Minute
+	// longestBatonPause limits the pause between two attempts to connect. An answer through ZooKeeper does not end it, because the active
+	// Baton may have too many connections.
+	longestBatonPause = 5 * time.Second
 	// unfitDelay is how long a standby that cannot work with the brokers leaves the role of a Baton that has ended to other standbys.
 	unfitDelay = waits.DeadBatonMS * time.Millisecond
-)
-
-// These are the pauses before the next attempt to connect to the active Baton, after it has refused or closed connections in a row.
-var (
-	afterRefusal = backoff.Doubling[time.Duration]{First: 10 * time.Millisecond, Max: 640 * time.Millisecond}
-	afterClose   = backoff.Doubling[time.Duration]{First: 10 * time.Millisecond, Max: 5120 * time.Millisecond}
 )
 
 // claim identifies a claim of a Baton by its session and the version of /controller_epoch. A later claim of the same session differs.
@@ -65,42 +52,19 @@ func (c claim) sessionIn(v zkstore.RoleView) int64 {
 	return c.session
 }
 
-// activeWatch is what a standby knows about the active Baton. The mutex of the Monitor guards it.
+// activeWatch is what a standby knows about the active Baton.
 type activeWatch struct {
-	claim claim
-	id    int32
-	began time.Time
-	beat  *heartbeat // the newest one; nil: the active Baton has accepted none
-	owes  time.Time  // since when it had owed an answer before that one
-	heard time.Time  // when it had last answered before that one; zero: never
-	// refused is how many connections were refused in a row. refusing has one slot, and is woken when these are enough.
-	refused  int
-	refusing chan struct{}
-	// aliveAt is when it has last answered through ZooKeeper.
-	aliveAt time.Time
-}
-
-// state returns since when the active Baton has owed a heartbeat, what the heartbeat shows, and when it has last answered.
-func (w *activeWatch) state() (quiet time.Time, open Sign, heard time.Time) {
-	if w.beat == nil {
-		return w.owes, NeverOpen, w.heard
-	}
-	quiet, failing, last := w.beat.state()
-	switch open = w.beat.sign(); {
-	case last.IsZero():
-		return w.owes, open, w.heard
-	case failing && open == Silent:
-		open = NoZooKeeper
-	}
-	return quiet, open, last
+	*probe
+	claim   claim
+	id      int32
+	aliveAt time.Time // when it has last answered through ZooKeeper
 }
 
 // WatchActive lets the campaign claim the role when the Baton that has it has ended, is silent, or has lost ZooKeeper.
 func (m *Monitor) WatchActive(ctx context.Context, s session.Session) {
 	for ctx.Err() == nil {
 		if c, id, addr := m.watched(); c != (claim{}) {
-			now := time.Now()
-			m.watchClaim(ctx, s, &activeWatch{claim: c, id: id, began: now, owes: now, refusing: make(chan struct{}, 1)}, addr)
+			m.watchClaim(ctx, s, &activeWatch{probe: newProbe(addr), claim: c, id: id})
 		} else {
 			sleep.For(ctx, lookAgain)
 		}
@@ -129,20 +93,21 @@ func (m *Monitor) watched() (_ claim, id int32, addr string) {
 }
 
 // watchClaim judges the active Baton again and again, until its claim is not the watched one any more.
-func (m *Monitor) watchClaim(ctx context.Context, s session.Session, w *activeWatch, addr string) {
+func (m *Monitor) watchClaim(ctx context.Context, s session.Session, w *activeWatch) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
 	m.setWatch(w)
 	defer m.setWatch(nil) // what this Baton has seen while it lost its session is no proof in the next one
-	isWatched := func() bool { c, _, at := m.watched(); return c == w.claim && at == addr }
+	isWatched := func() bool { c, _, at := m.watched(); return c == w.claim && at == w.address }
 	running.Go(func() {
 		defer cancel()
 		_ = m.Env.Await(ctx, m.Role, func() bool { return !isWatched() })
 	})
-	if addr != "" {
-		running.Go(func() { m.keepActiveHeartbeat(ctx, w, addr) })
+	refusing := make(chan struct{}, 1)
+	if w.address != "" {
+		running.Go(func() { m.keep(ctx, w.probe, m.activeTarget(w.address, refusing)) })
 	}
 	for ctx.Err() == nil && isWatched() { // a reload can end the watch, too
 		e, pause := &evidence{of: activeBaton}, askAgain
@@ -161,7 +126,7 @@ func (m *Monitor) watchClaim(ctx context.Context, s session.Session, w *activeWa
 		}
 		select {
 		case <-ctx.Done():
-		case <-w.refusing:
+		case <-refusing:
 		case <-time.After(pause):
 		}
 	}
@@ -173,9 +138,7 @@ func (m *Monitor) judgeActive(ctx context.Context, s session.Session, w *activeW
 		m.observeActive(s, w, e)
 		switch r := judge(e); r.outcome {
 		case askBrokers:
-			all := slices.Clone(m.Online())
-			rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-			e.brokers = m.askBrokers(ctx, all)
+			e.brokers = m.askBrokers(ctx, w.id)
 		case askWitnesses:
 			e.witnesses = m.askActive(ctx, s, w, e.wary)
 		default:
@@ -187,16 +150,13 @@ func (m *Monitor) judgeActive(ctx context.Context, s session.Session, w *activeW
 // observeActive fills in what is known without asking. After an election in ZooKeeper, each session has its whole time-out again, so a
 // standby can wait for half of it.
 func (m *Monitor) observeActive(s session.Session, w *activeWatch, e *evidence) {
-	replaced, resumed := m.Role.Standing().ReplacedAt, s.Resumed()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	quiet, open, heard := w.state()
-	if e.quiet, e.open, e.refusals = 0, open, w.refused; !quiet.IsZero() {
-		e.quiet = time.Since(quiet)
+	replaced, resumed, f := m.Role.Standing().ReplacedAt, s.Resumed(), w.look()
+	if e.quiet, e.open, e.refusals = 0, f.open, f.refused; !f.quiet.IsZero() {
+		e.quiet = time.Since(f.quiet)
 	}
-	e.wary = heard.IsZero() || w.aliveAt.After(quiet) || time.Since(replaced) < takeTurns && (open != Closed || w.refused < refusals)
+	e.wary = f.heard.IsZero() || w.aliveAt.After(f.quiet) || time.Since(replaced) < takeTurns && (f.open != Closed || f.refused < refusals)
 	// A session that is new may have begun during such an election, too.
-	e.resumed = time.Since(resumed) < s.Timeout()/2 || open == NoZooKeeper && time.Since(w.began) < s.Timeout()/2
+	e.resumed = time.Since(resumed) < s.Timeout()/2 || f.open == NoZooKeeper && time.Since(w.began) < s.Timeout()/2
 }
 
 // askActive asks the active Baton through ZooKeeper. If it answers, it works, although a firewall may be between the two.
@@ -206,15 +166,12 @@ func (m *Monitor) askActive(ctx context.Context, s session.Session, w *activeWat
 		timeout = s.Timeout() / 3
 	}
 	answered, err := s.AskBaton(ctx, m.Env.ID(), w.id, timeout)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if quiet, _, _ := w.state(); answered {
+	if quiet := w.look().quiet; answered {
 		if !quiet.IsZero() && !w.aliveAt.After(quiet) {
 			m.Env.Log.Warn("the active Baton does not answer the heartbeats of this one, but is alive: it has answered through ZooKeeper")
 		}
-		if w.aliveAt = time.Now(); w.beat != nil {
-			w.beat.dropIfStuck()
-		}
+		w.aliveAt = time.Now()
+		w.dropIfStuck()
 	}
 	return witnessesSign{asked: true, itself: answered, err: err}
 }
@@ -239,56 +196,20 @@ func (m *Monitor) setWatch(w *activeWatch) {
 	m.active, m.ended = w, claim{}
 }
 
-// keepActiveHeartbeat keeps a heartbeat to the port of the active Baton to which brokers connect, until ctx ends.
-func (m *Monitor) keepActiveHeartbeat(ctx context.Context, w *activeWatch, addr string) {
-	p := pulse{clientID: wire.StandbyClientID, pause: func() time.Duration { return heartbeatPause }}
-	for short, pause := 0, time.Duration(0); ctx.Err() == nil; sleep.For(ctx, pause) {
-		beat, err := dialHeartbeat(func() (net.Conn, error) { return m.dialActive(ctx, addr) })
-		refused := m.noteAttempt(w, beat, err != nil && refusal.ByHost(ctx, addr, err))
-		switch begun := time.Now(); {
-		case err == nil:
-			if beat.run(ctx, p); time.Since(begun) >= time.Second {
-				short = 0
+// activeTarget is the port of the active Baton to which brokers connect. refusing is woken when its host has refused enough connections.
+func (m *Monitor) activeTarget(addr string, refusing chan struct{}) target {
+	return target{
+		pulse:    pulse{clientID: wire.StandbyClientID, pause: func() time.Duration { return heartbeatPause }},
+		listener: m.Env.Config().ControllerListener(), longestPause: longestBatonPause, afterRejection: time.Minute,
+		noticed: func(f finding) {
+			if f.refused == refusals {
+				sleep.Wake(refusing)
+			} else if f.rejected != nil {
+				m.Env.Log.Warn("the active Baton does not accept this one's login, so its failure is noticed later",
+					zap.String("address", addr), zap.Error(f.rejected))
 			}
-			pause, short = afterClose.Pause(short), short+1 // the active Baton may have too many connections
-		case refused > 0:
-			pause = afterRefusal.Pause(refused)
-		case secure.Refused(err):
-			pause = afterRejection
-			m.Env.Log.Warn("the active Baton does not accept this one's login, so its failure is noticed later",
-				zap.String("address", addr), zap.Error(err))
-		default:
-			pause = lookAgain
-		}
+		},
 	}
-}
-
-// noteAttempt notes an attempt to connect to the active Baton, and returns how many were refused in a row. beat is nil after a failure.
-func (m *Monitor) noteAttempt(w *activeWatch, beat *heartbeat, refused bool) int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if beat != nil {
-		w.owes, _, w.heard = w.state()
-		w.beat = beat
-	}
-	if !refused {
-		w.refused = 0
-	} else if w.refused++; w.refused == refusals {
-		sleep.Wake(w.refusing)
-	}
-	return w.refused
-}
-
-// dialActive connects to the active Baton as brokers do.
-func (m *Monitor) dialActive(ctx context.Context, addr string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, loginLimit)
-	defer cancel()
-	connect := func(ctx context.Context, addr string) (net.Conn, error) {
-		return m.Env.DialWithin(ctx, addr, activeTimeout)
-	}
-	return secure.Dial(ctx, addr, connect, func(nc net.Conn, host string) (net.Conn, error) {
-		return m.Security.SecureTo(ctx, nc, m.Env.Config().ControllerListener(), host)
-	})
 }
 
 // ActiveHeard returns when the active Baton has last answered this one's heartbeat, or zero if that is unknown.
@@ -296,7 +217,7 @@ func (m *Monitor) ActiveHeard() (heard time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.active != nil {
-		_, _, heard = m.active.state()
+		heard = m.active.look().heard
 	}
 	return heard
 }

@@ -47,8 +47,8 @@ const SessionSlack = waits.SessionSlackMS * time.Millisecond
 // brokerLink is what this Baton has observed of one registration of a broker.
 type brokerLink struct {
 	broker cluster.Broker
-	seen   time.Time        // when this process first saw the registration
-	beat   *brokerHeartbeat // the connection that stays open
+	seen   time.Time // when this process first saw the registration
+	probe  *brokerProbe
 	// answered: a test has reached its process. awaited: an election needs a comparison of logs; see starting.go.
 	answered, awaited bool
 

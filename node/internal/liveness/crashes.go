@@ -2,24 +2,28 @@ package liveness
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"time"
 
-	"baton/channel"
 	"baton/cluster"
 	"baton/internal/base/loopback"
+	"baton/internal/base/phrase"
 	"baton/internal/base/refusal"
+	"baton/internal/base/sleep"
+	"baton/node/internal/brokers"
 	"baton/node/internal/session"
 	"baton/planner"
 	"baton/zkstore"
 )
 
-// The active controller's channel to a broker reports that the broker refuses connections, or has closed one and is silent. This file
-// collects the other evidence, and answers the same questions for other Batons.
+// When a process ends, its host closes all its connections and refuses new ones. The probe shows that at once, while the ZooKeeper session
+// of a broker expires some seconds later. This file collects the other evidence, and answers the same questions for other Batons.
 
 const (
-	// refusals is how many connections in a row a host has to refuse. A single one can meet a listener that is being reconfigured.
-	refusals = 2
+	// othersAsked is how many other brokers a Baton connects to, to find out whether it is itself cut off. othersTimeout limits that.
+	othersAsked   = 5
+	othersTimeout = 300 * time.Millisecond
 	// witnessTimeout is how long an active Baton waits for the other Batons' answers. A Baton that has not answered by then has no say: it
 	// may have ended together with the broker.
 	witnessTimeout = 300 * time.Millisecond
@@ -29,33 +33,44 @@ const (
 	portTimeout = 250 * time.Millisecond
 )
 
-// CrashDetection returns the settings with which the channels of a term detect that a broker has crashed. They can be reloaded.
-func (m *Monitor) CrashDetection(s session.Questions) channel.CrashDetection {
-	return channel.CrashDetection{
-		Refusals: refusals, Silent: m.isSilent,
-		Judge: func(ctx context.Context, l channel.Lost) (string, planner.Guard, string) {
-			return m.confirmCrash(ctx, s, l)
-		},
+// AwaitLoss returns when the host of a broker refuses connections, or has closed the heartbeat and is silent. The result has the proof
+// that the broker has ended, or the guard that prevents the suspicion. It means nothing if ctx has ended.
+func (m *Monitor) AwaitLoss(ctx context.Context, s session.Questions, b cluster.Broker) planner.BrokerRefused {
+	m.followAddress(b)
+	for begun := time.Now(); ctx.Err() == nil; {
+		registered, p := m.Changed(), m.probeOf(b)
+		changed, f := p.changed.Changed(), p.look()
+		switch {
+		case p.address != brokers.Address(b, m.Env.Config().ControllerListener()):
+		case f.refused >= refusals && f.tried.Before(begun): // the broker may have opened its port since
+			sleep.Wake(p.retry)
+		case f.refused >= refusals:
+			return m.confirmCrash(ctx, s, b, Refused)
+		case m.isSilent(b):
+			return m.confirmCrash(ctx, s, b, Silent)
+		}
+		select {
+		case <-ctx.Done():
+		case <-registered:
+		case <-changed:
+		}
 	}
+	return planner.BrokerRefused{}
 }
 
 // isSilent reports whether a broker has closed the heartbeat connection, and has been silent since for broker.loss.silence.ms.
 func (m *Monitor) isSilent(b cluster.Broker) bool {
-	return m.heartbeatOf(b).silence.lasts(time.Now(), m.Env.Config().LossSilence)
+	return m.probeOf(b).look().silence.lasts(time.Now(), m.Env.Config().LossSilence)
 }
 
-// confirmCrash returns the proof that a broker has ended, or the guard that prevents the suspicion, and why.
-func (m *Monitor) confirmCrash(ctx context.Context, s session.Questions, l channel.Lost) (proof string, _ planner.Guard, why string) {
-	b := l.Broker
-	e := &evidence{of: lostBroker, new: Refused, proxied: m.heartbeatOf(b).proxied && !m.Env.Config().LossNoProxy,
-		batons: len(m.Role.Standing().Others(m.Env.ID())), limits: limitsOf(m.Env.Config())}
-	if l.Silent {
-		e.new, e.silenceLasts = Silent, true
-	}
+// confirmCrash collects the evidence that the judgement asks for. attempts is what new connections have shown: Refused or Silent.
+func (m *Monitor) confirmCrash(ctx context.Context, s session.Questions, b cluster.Broker, attempts Sign) planner.BrokerRefused {
+	e := &evidence{of: lostBroker, new: attempts, silenceLasts: attempts == Silent, limits: limitsOf(m.Env.Config()),
+		proxied: m.probeOf(b).look().proxied && !m.Env.Config().LossNoProxy, batons: len(m.Role.Standing().Others(m.Env.ID()))}
 	for {
 		switch r := judge(e); r.outcome {
 		case askBrokers:
-			e.brokers = m.askBrokers(ctx, l.Others)
+			e.brokers = m.askBrokers(ctx, b.ID)
 		case askOpen:
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, witnessTimeout) // for the heartbeat connection and the other Batons together
@@ -65,17 +80,39 @@ func (m *Monitor) confirmCrash(ctx context.Context, s session.Questions, l chann
 			e.witnesses = m.askWitnesses(ctx, s, b, e)
 			e.silenceLasts = m.isSilent(b)
 		case ended:
-			return e.proof(), "", ""
+			return planner.BrokerRefused{Silent: attempts == Silent, Evidence: e.proof()}
 		case alive, unknown:
-			return "", r.guard, r.reason(e)
+			return planner.BrokerRefused{Silent: attempts == Silent, GuardName: r.guard, Guard: r.reason(e)}
 		}
 	}
 }
 
-// askBrokers connects to a few of some brokers. Open connections prove nothing, because an idle one outlives the network path.
-func (m *Monitor) askBrokers(ctx context.Context, others []cluster.Broker) brokersSign {
-	accepting, most := channel.MostAccept(ctx, others, m.Env.Config().ControllerListener(), m.Env.Network.Dial)
-	return brokersSign{asked: true, none: len(others) == 0, most: most, accepting: accepting}
+// askBrokers connects to a few brokers but one. Open connections prove nothing, because an idle one outlives the network path.
+func (m *Monitor) askBrokers(ctx context.Context, except int32) brokersSign {
+	ctx, cancel := context.WithTimeout(ctx, othersTimeout)
+	defer cancel()
+	type answer struct {
+		broker   int32
+		accepted bool
+	}
+	online, answers, asked := m.Brokers.Registered(), make(chan answer, othersAsked), 0
+	for _, i := range rand.Perm(len(online)) {
+		b := online[i]
+		if addr := m.addressOf(b); b.ID != except && addr != "" && asked < othersAsked {
+			asked++
+			go func() { answers <- answer{b.ID, m.probePort(ctx, addr) == Answers} }()
+		}
+	}
+	var yes []int32
+	for no := 0; 2*len(yes) < asked && 2*no <= asked; {
+		if a := <-answers; a.accepted {
+			yes = append(yes, a.broker)
+		} else {
+			no++
+		}
+	}
+	slices.Sort(yes)
+	return brokersSign{asked: true, none: asked == 0, most: asked > 0 && 2*len(yes) >= asked, accepting: phrase.IDs(yes)}
 }
 
 // askWitnesses asks the other Batons what happens to their connections to a broker.
@@ -117,7 +154,7 @@ func (m *Monitor) probeForBaton(ctx context.Context, r zkstore.Refusal) zkstore.
 		return zkstore.Accepted // although it may refuse new connections
 	}
 	// Half of the time is enough, because the Baton that asks may have noticed the closed connection earlier.
-	if open == Closed && m.heartbeatOf(b).silence.lasts(time.Now(), c.LossSilence/2) {
+	if open == Closed && m.probeOf(b).look().silence.lasts(time.Now(), c.LossSilence/2) {
 		return zkstore.Vanished
 	}
 	for range refusals {

@@ -1,20 +1,21 @@
 package liveness
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"baton/channel"
 	"baton/cluster"
 	"baton/node/internal/session"
+	"baton/planner"
 	"baton/zkstore"
 )
 
 // lost is broker 7, while broker 1 accepts connections.
-var lost = channel.Lost{Broker: brokerAt(7, "lost"), Others: []cluster.Broker{brokerAt(1, "broker1")}}
+var lost = brokerAt(7, "lost")
 
 func TestLossNeedsWitnesses(t *testing.T) {
 	const refused, accepted, silent = zkstore.Refused, zkstore.Accepted, zkstore.Silent
@@ -50,9 +51,10 @@ func TestLossNeedsWitnesses(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a := newRig(t, runningHost(), "broker.loss.witnesses="+c.needed)
 				a.withOthers(c.others)
-				a.holding(lost.Broker, heartbeatWith(t, c.own))
+				a.holding(lost, heartbeatWith(t, c.own))
 				begun := time.Now()
-				evidence, name, guard := a.confirmCrash(t.Context(), witnessed{answers: c.answers, err: c.err}, lost)
+				got := a.confirmCrash(t.Context(), witnessed{answers: c.answers, err: c.err}, lost, Refused)
+				evidence, name, guard := got.Evidence, got.GuardName, got.Guard
 				if took := time.Since(begun); took != c.within {
 					t.Errorf("took %v, want %v", took, c.within)
 				}
@@ -78,14 +80,14 @@ func TestOnlyTheOwnSocketOfABrokerProvesItsEnd(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			h := &host{proxy: c.proxy}
 			a := newRig(t, h, c.setting)
-			a.Registered(t.Context(), []cluster.Broker{lost.Broker})
+			a.Registered(t.Context(), []cluster.Broker{lost})
 			if time.Sleep(time.Minute); c.hangs {
 				h.become(frozen)
 				time.Sleep(15 * time.Second)
 			}
 			h.become(killed)
-			synctest.Wait()
-			if _, _, guard := a.confirmCrash(t.Context(), witnessed{}, lost); (guard == "") != (c.guard == "") || !strings.Contains(guard, c.guard) {
+			guard := a.AwaitLoss(t.Context(), witnessed{}, lost).Guard
+			if (guard == "") != (c.guard == "") || !strings.Contains(guard, c.guard) {
 				t.Errorf("%s: the guard is %q, want %q", name, guard, c.guard)
 			}
 		})
@@ -98,7 +100,7 @@ func TestABrokerIsDoubtfulWhileItOwesAnAnswer(t *testing.T) {
 		h := &host{is: frozen}
 		a := newRig(t, h)
 		a.process.Publish(session.Standing{Active: true})
-		a.Registered(t.Context(), []cluster.Broker{lost.Broker})
+		a.Registered(t.Context(), []cluster.Broker{lost})
 		for _, step := range []struct {
 			name     string
 			becomes  []condition
@@ -117,9 +119,106 @@ func TestABrokerIsDoubtfulWhileItOwesAnAnswer(t *testing.T) {
 			}
 			time.Sleep(step.after)
 			answers, _ := a.AnswerTimes()
-			if got := a.Doubtful(); (got[7] == lost.Broker.Epoch) != step.doubtful || len(answers) > 0 && answers[7].Silent != step.doubtful {
+			if got := a.Doubtful(); (got[7] == lost.Epoch) != step.doubtful || len(answers) > 0 && answers[7].Silent != step.doubtful {
 				t.Errorf("%s: %v are doubtful, and it answers %+v", step.name, got, answers[7])
 			}
 		}
 	})
+}
+
+func TestACrashIsNoProofWhileThisBatonMayBeCutOff(t *testing.T) {
+	for want, online := range map[string][]cluster.Broker{
+		"no other broker is online": {lost},
+		"most other brokers accept": {lost, brokerAt(1, "broker1"), brokerAt(2, "lost"), brokerAt(3, "lost")},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h := runningHost()
+			a := newRig(t, h)
+			a.Brokers.Watch(t.Context(), listing{brokers: online}, func([]cluster.Broker) {}, func() {})
+			a.Registered(t.Context(), []cluster.Broker{lost})
+			time.Sleep(time.Minute)
+			h.become(killed)
+			got := a.AwaitLoss(t.Context(), witnessed{}, lost)
+			if got.GuardName != planner.GuardDisconnected || !strings.HasPrefix(got.Guard, want) {
+				t.Errorf("%+v, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestWhatIsNoLoss(t *testing.T) {
+	for name, c := range map[string]struct {
+		before, then []condition // a minute apart
+		asked        cluster.Broker
+	}{
+		"it has closed the heartbeat, and accepts the next one": {nil, []condition{killed, running}, lost},
+		"it has opened its port since the last refusal":         {[]condition{killed}, []condition{running}, lost},
+		"it is frozen":              {nil, []condition{frozen}, lost},
+		"a firewall drops packets":  {nil, []condition{dropping}, lost},
+		"its former address closes": {nil, []condition{killed}, brokerAt(7, "broker7")},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h := runningHost()
+			a := newRig(t, h)
+			a.Registered(t.Context(), []cluster.Broker{lost})
+			for _, conditions := range [][]condition{c.before, c.then} {
+				time.Sleep(time.Minute)
+				for _, next := range conditions {
+					h.become(next)
+				}
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if got := a.AwaitLoss(ctx, witnessed{}, c.asked); ctx.Err() == nil {
+				t.Errorf("%s: %+v", name, got)
+			}
+		})
+	}
+}
+
+func TestWhatAProbeRemembersOfACrash(t *testing.T) {
+	moved := brokerAt(7, "moved")
+	for name, c := range map[string]struct {
+		history func(rig, *host)
+		at      cluster.Broker
+		proves  bool
+	}{
+		"it has changed its address before": {func(a rig, h *host) {
+			a.followAddress(moved)
+			time.Sleep(time.Minute)
+			h.become(killed)
+		}, moved, true},
+		"it accepts a last connection while it ends": {func(_ rig, h *host) {
+			h.become(killed)
+			h.become(frozen)
+			time.Sleep(2 * firstPause)
+			h.become(killed)
+		}, lost, true},
+		"it ends just after a slow start": {func(a rig, h *host) {
+			h.become(killed)
+			time.Sleep(time.Minute)
+			h.become(running)
+			a.probeOf(lost).works()
+			time.Sleep(time.Millisecond)
+			h.become(killed)
+		}, lost, true},
+		"it has closed a heartbeat long before a firewall resets the next one": {func(_ rig, h *host) {
+			h.become(killed)
+			h.become(frozen)
+			time.Sleep(time.Minute)
+			h.become(rejecting)
+		}, lost, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h := runningHost()
+			a := newRig(t, h)
+			a.Registered(t.Context(), []cluster.Broker{lost})
+			time.Sleep(time.Minute)
+			c.history(a, h)
+			begun := time.Now()
+			if got := a.AwaitLoss(t.Context(), witnessed{}, c.at); (got.Guard == "") != c.proves || time.Since(begun) > answerTimeout {
+				t.Errorf("%s: %+v after %v", name, got, time.Since(begun))
+			}
+		})
+	}
 }

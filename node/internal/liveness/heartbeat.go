@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/internal/auth/oauth"
+	"baton/internal/base/refusal"
 	"baton/internal/base/sleep"
 	"baton/wire"
 )
@@ -26,14 +27,15 @@ const (
 	bothEnd = 500 * time.Millisecond
 )
 
-// heartbeat is the one probe of a broker or of another Baton: a small request again and again. It shows whether the process answers, how
-// fast, and whether it has ended.
+// heartbeat sends a broker or another Baton a small request again and again. It shows whether the process answers, how fast, and whether
+// it has ended.
 //
 // When a process ends, its host closes its idle connections in order, which a firewall cannot do. But it resets one with an unread request,
 // as a firewall does. So a heartbeat has two connections and uses them in turn, and one of them is always idle.
 type heartbeat struct {
-	conns [2]net.Conn
-	send  chan struct{} // one slot: sends the next request at once
+	conns   [2]net.Conn
+	proxied bool          // they may end at a proxy
+	send    chan struct{} // one slot: sends the next request at once
 
 	mu       sync.Mutex
 	waiting  net.Conn      // the connection whose request has no response yet; nil: none
@@ -44,8 +46,9 @@ type heartbeat struct {
 	answered chan struct{} // closed and replaced with each answer
 	ending   bool          // a connection has ended, so the other one is left idle
 	// end is how the heartbeat has ended: Closed, Reset or Unclear. It is set before over is closed.
-	end  Sign
-	over chan struct{}
+	end     Sign
+	endedAt time.Time
+	over    chan struct{}
 }
 
 // pulse is how a heartbeat runs.
@@ -67,7 +70,7 @@ func dialHeartbeat(dial func() (net.Conn, error)) (*heartbeat, error) {
 		return nil, err
 	}
 	return &heartbeat{conns: [2]net.Conn{first, second}, send: make(chan struct{}, 1), answered: make(chan struct{}),
-		over: make(chan struct{})}, nil
+		over: make(chan struct{}), proxied: refusal.MayBeProxy(first) || refusal.MayBeProxy(second)}, nil
 }
 
 // run uses the connections until one of them or ctx ends, and returns how the heartbeat has ended.
@@ -99,6 +102,7 @@ func (h *heartbeat) run(ctx context.Context, p pulse) Sign {
 	default:
 		h.end = Unclear
 	}
+	h.endedAt = time.Now()
 	close(h.over)
 	return h.end
 }
@@ -194,6 +198,13 @@ func (h *heartbeat) sign() Sign {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return cmp.Or(h.end, Silent)
+}
+
+// hasEndedWith reports whether the heartbeat has ended right after one that had ended before it was opened.
+func (h *heartbeat) hasEndedWith(earlier *heartbeat) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.end != Unchecked && h.endedAt.Sub(earlier.endedAt) <= bothEnd
 }
 
 // state returns since when the process has owed an answer without an error, whether it answers with errors, and when it last answered.

@@ -144,8 +144,5 @@ func (e *evidence) proof() string {
 	if len(refused) > 0 {
 		text += ", and refuses those of Baton " + strings.Join(refused, ", ")
 	}
-	if e.new == Refused && len(refused) < e.othersNeeded() {
-		text += ", and its host has closed one that was in use"
-	}
 	return text + ", while connections are accepted by broker " + e.brokers.accepting
 }

@@ -107,7 +107,7 @@ func TestProofNamesEachWitness(t *testing.T) {
 			witnesses: witnessesSign{answers: session.Answers{4: zkstore.Refused, 3: zkstore.Refused, 2: zkstore.Refused}}},
 		"has refused 2 connections in a row, and refuses those of Baton 2": {new: Refused,
 			witnesses: witnessesSign{answers: session.Answers{2: zkstore.Refused}}},
-		"has refused 2 connections in a row, and its host has closed one that was in use": {new: Refused},
+		"has refused 2 connections in a row": {new: Refused},
 		"does not answer new ones (it has accepted none for 1000 ms), and has done the same to Baton 2": {new: Silent,
 			witnesses: witnessesSign{answers: session.Answers{2: zkstore.Vanished}}},
 		"does not answer new ones (it has accepted none for 1000 ms), and refuses those of Baton 2": {new: Silent,

@@ -2,11 +2,7 @@ package liveness
 
 import (
 	"context"
-	"errors"
-	"net"
-	"strconv"
 	"sync"
-	"syscall"
 	"time"
 
 	"go.uber.org/zap"
@@ -113,29 +109,21 @@ func (m *Monitor) awaitEnd(ctx context.Context, id int32, address string) string
 	defer cancel()
 	listener := m.Env.Config().InterBrokerListener
 	var mu sync.Mutex
-	w, connected := witness{registration: m.registrationOf(id).Epoch, seenAt: time.Now()}, false
+	w, p := witness{registration: m.registrationOf(id).Epoch, seenAt: time.Now()}, newProbe(address)
 	update := func(change func()) {
 		mu.Lock()
 		defer mu.Unlock()
 		change()
 	}
-	connecting.Go(func() {
-		for ok := true; ok; ok = sleep.For(ctx, witnessPause) {
-			attempt, cancel := context.WithTimeout(ctx, loginLimit)
-			beat, err := dialHeartbeat(func() (net.Conn, error) { return m.Security.Dial(listener)(attempt, address) })
-			cancel()
-			update(func() { connected, w.refused = err == nil, w.refused || errors.Is(err, syscall.ECONNREFUSED) })
-			if err != nil {
-				continue
+	t := target{pulse: m.pulseForBrokers(), listener: listener, longestPause: witnessPause, afterRejection: witnessPause}
+	t.noticed = func(f finding) {
+		update(func() {
+			if w.refused = w.refused || !f.refusing.IsZero(); f.hasJustEnded() {
+				w.closedAt = f.ended
 			}
-			end := beat.run(ctx, pulse{clientID: strconv.Itoa(int(m.Env.ID())), pause: m.pauseForBrokers})
-			update(func() {
-				if connected = false; end == Closed || end == Reset {
-					w.closedAt = time.Now()
-				}
-			})
-		}
-	})
+		})
+	}
+	connecting.Go(func() { m.keep(ctx, p, t) })
 	why := ""
 	for why == "" && sleep.For(ctx, witnessPause) {
 		b, now := m.registrationOf(id), time.Now()
@@ -143,7 +131,7 @@ func (m *Monitor) awaitEnd(ctx context.Context, id int32, address string) string
 			if b.Epoch != w.registration {
 				w.registration, w.changedAt = b.Epoch, now
 			}
-			if b.Epoch != 0 || connected {
+			if beat := p.newest(); b.Epoch != 0 || beat != nil && beat.sign() == Silent {
 				w.seenAt = now
 			}
 			registered := brokers.Address(b, listener)

@@ -1,9 +1,9 @@
 // Package liveness finds out which brokers and Batons are alive, and how well this Baton can work with the brokers.
 //
-// Four observers collect evidence: for a broker that the active Baton has lost (crashes.go), for the active Baton on a standby (active.go),
-// for the regular connection tests (tests.go), and for another process with the same id (same_id.go). They describe it in one type
-// (evidence.go), and one pure function decides (judge.go). What follows from the connection tests for the controller role is pure, too
-// (connections.go, transfer.go).
+// One probe watches each broker, and on a standby the active Baton (probe.go). brokers.go has the table from its evidence to the action.
+// One pure function decides whether a process is alive (evidence.go, judge.go): a broker that the active Baton has lost (crashes.go), the
+// active Baton (active.go), and another process with the same id (same_id.go). The connection tests ask through the probe, and add what it
+// cannot show: that new logins work (tests.go). What follows from them for the controller role is pure, too (connections.go, transfer.go).
 //
 // The package does not change the role. The campaign reads Facts, and is woken through Changed.
 package liveness
@@ -17,7 +17,6 @@ import (
 
 	"baton/cluster"
 	"baton/internal/base/sleep"
-	"baton/internal/model/slow"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
@@ -36,7 +35,7 @@ type Options struct {
 	Security *security.Security
 	Batons   *batons.Batons
 	Brokers  *brokers.Registry
-	// Online returns the online brokers, with the addresses that running brokers have changed. Its result is not changed.
+	// Online returns the online brokers, with the addresses that running brokers have changed. It may block.
 	Online func() []cluster.Broker
 	// BackupsFail is published with the results of the connection tests. It may be nil.
 	BackupsFail func() bool
@@ -77,18 +76,16 @@ func (m *Monitor) notify() {
 	m.changed.Notify()
 }
 
-// Registered starts to observe new registrations of brokers, and forgets those that have ended. The heartbeats last as long as ctx.
+// Registered starts to observe new registrations of brokers, and forgets those that have ended. The probes last as long as ctx.
 func (m *Monitor) Registered(ctx context.Context, registered []cluster.Broker) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, l := range m.links.register(time.Now(), registered) {
-		l.beat.end()
+		l.probe.end()
 	}
 	for _, l := range m.links.brokers {
-		if l.beat == nil || l.beat.ctx.Err() != nil {
-			l.beat = &brokerHeartbeat{accepted: make(chan struct{}), owes: time.Now(), times: &slow.Times{}}
-			l.beat.ctx, l.beat.end = context.WithCancel(ctx)
-			go m.keepHeartbeat(l.beat.ctx, l.broker, l.beat)
+		if l.probe == nil || l.probe.session.Err() != nil {
+			m.startProbe(ctx, l, brokers.Address(l.broker, m.Env.Config().ControllerListener()))
 		}
 	}
 	m.notify()

@@ -13,7 +13,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/channel"
 	"baton/cluster"
 	"baton/internal/auth/kerberos"
 	"baton/node/internal/process/processtest"
@@ -145,14 +144,14 @@ func TestAnotherProcessWithTheSameID(t *testing.T) {
 	}
 }
 
-// listing is a session in a cluster with one broker.
+// listing is a session in a cluster with some brokers.
 type listing struct {
 	session.Session
-	broker cluster.Broker
+	brokers []cluster.Broker
 }
 
 func (l listing) WatchBrokers(_ context.Context, callback func([]cluster.Broker)) error {
-	callback([]cluster.Broker{l.broker})
+	callback(l.brokers)
 	return zkstore.ErrSession
 }
 
@@ -178,10 +177,10 @@ func TestAnswersToOtherBatons(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			a, b, h := newRig(t, byName, "broker.loss.silence.ms=2000"), brokerAt(7, c.host), heartbeatWith(t, c.open)
-			a.Brokers.Watch(t.Context(), listing{broker: b}, func([]cluster.Broker) {}, func() {})
+			a.Brokers.Watch(t.Context(), listing{brokers: []cluster.Broker{b}}, func([]cluster.Broker) {}, func() {})
 			a.withOthers(1)
 			a.holding(b, h)
-			h.silence = silence{time.Now().Add(-c.silent), time.Now()}
+			h.attempts.silence = silence{time.Now().Add(-c.silent), time.Now()}
 			if got := a.probeForBaton(t.Context(), c.question); got != c.want {
 				t.Errorf("%s: %s, want %s", name, got, c.want)
 			}
@@ -193,7 +192,7 @@ func TestTheHeartbeatFollowsABroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := runningHost()
 		dialed := func() int { _, n := h.state(); return n }
-		a, b := newRig(t, h, "broker.loss.silence.ms=2000"), lost.Broker
+		a, b := newRig(t, h, "broker.loss.silence.ms=2000"), lost
 		a.withOthers(1)
 		h.become(running)
 		for range 2 {
@@ -221,14 +220,13 @@ func TestTheHeartbeatFollowsABroker(t *testing.T) {
 			t.Error("a second counts as a silence")
 		}
 		time.Sleep(2 * time.Second)
-		gone := channel.Lost{Broker: b, Silent: true, Others: lost.Others}
-		detection := a.CrashDetection(witnessed{answers: session.Answers{2: zkstore.Vanished}})
-		if proof, _, why := detection.Judge(t.Context(), gone); !detection.Silent(b) || !strings.Contains(proof, "the same to Baton 2") {
-			t.Errorf("after its host has vanished: %q, %q", proof, why)
+		agrees := witnessed{answers: session.Answers{2: zkstore.Vanished}}
+		if got := a.AwaitLoss(t.Context(), agrees, b); !got.Silent || !strings.Contains(got.Evidence, "the same to Baton 2") {
+			t.Errorf("after its host has vanished: %+v", got)
 		}
 		h.become(running)
 		time.Sleep(20 * time.Second)
-		if _, _, why := detection.Judge(t.Context(), gone); !strings.Contains(why, "still answers") {
+		if why := a.confirmCrash(t.Context(), agrees, b, Silent).Guard; !strings.Contains(why, "still answers") {
 			t.Errorf("after its host has returned: %q", why)
 		}
 		a.Registered(t.Context(), nil)
@@ -346,7 +344,7 @@ func TestOpenConnectionsCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, failure := newRig(t, nil), error(nil)
 		a.TryBroker = func(context.Context, cluster.Broker) (Sign, error) { return Silent, failure }
-		a.holding(lost.Broker, heartbeatWith(t, Answers))
+		a.holding(lost, heartbeatWith(t, Answers))
 		try := func(err error) Findings {
 			failure, a.links.brokers[7].login = err, true
 			a.testBroker(t.Context(), 7)

@@ -62,9 +62,9 @@ func brokerAt(id int32, host string) cluster.Broker {
 }
 
 // holding makes a heartbeat connection the one to a broker, which is then the only one that the monitor observes.
-func (r rig) holding(b cluster.Broker, h *brokerHeartbeat) {
+func (r rig) holding(b cluster.Broker, h *brokerProbe) {
 	r.links.register(time.Now(), []cluster.Broker{b})
-	r.links.brokers[b.ID].beat = h
+	r.links.brokers[b.ID].probe = h
 }
 
 // withOthers publishes that some other Batons are running, with ids from 2.
@@ -121,7 +121,7 @@ func (w witnessed) AskWitnesses(ctx context.Context, _ zkstore.Refusal, enough f
 }
 
 // heartbeatWith returns a heartbeat to a broker that shows Answers, Silent, Closed, Reset or NeverOpen.
-func heartbeatWith(t *testing.T, sign Sign) *brokerHeartbeat {
+func heartbeatWith(t *testing.T, sign Sign) *brokerProbe {
 	h := runningHost()
 	beat, err := dialHeartbeat(func() (net.Conn, error) { return h.Dial(t.Context(), "lost:9092") })
 	if err != nil {
@@ -134,7 +134,9 @@ func heartbeatWith(t *testing.T, sign Sign) *brokerHeartbeat {
 	synctest.Wait()
 	h.become(map[Sign]condition{Silent: frozen, Closed: killed, Reset: rejecting, NeverOpen: killed}[sign])
 	synctest.Wait()
-	return &brokerHeartbeat{ctx: t.Context(), end: func() {}, last: beat, times: &slow.Times{}}
+	p := newProbe("lost:9092")
+	p.opened(beat)
+	return &brokerProbe{probe: p, session: t.Context(), end: func() {}, times: &slow.Times{}}
 }
 
 // condition is what a host does with connections.

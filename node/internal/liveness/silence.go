@@ -1,13 +1,10 @@
 package liveness
 
 import (
-	"context"
 	"errors"
 	"net"
 	"syscall"
 	"time"
-
-	"baton/internal/base/sleep"
 )
 
 // When a pod or a virtual machine is removed, its process ends first, and then its address. So its connections are closed, but no host is
@@ -42,6 +39,14 @@ type silence struct {
 	until time.Time
 }
 
+// silenceAfter returns the silence that begins when a heartbeat ends.
+func silenceAfter(end Sign, now time.Time) (s silence) {
+	if end == Closed {
+		s.closed = now
+	}
+	return s
+}
+
 // after returns the silence after an attempt to connect, which has ended with err.
 func (s silence) after(now time.Time, err error) silence {
 	switch {
@@ -53,9 +58,14 @@ func (s silence) after(now time.Time, err error) silence {
 	return silence{closed: s.closed}
 }
 
-// lasts reports whether the silence is as long as needed, and still counts. needed 0: no silence counts.
+// mayCount reports whether the silence is recent enough to count, now or later. needed 0: no silence counts.
+func (s silence) mayCount(now time.Time, needed time.Duration) bool {
+	return needed > 0 && !s.closed.IsZero() && now.Sub(s.closed) < needed+silenceCounts
+}
+
+// lasts reports whether the silence is as long as needed, and still counts.
 func (s silence) lasts(now time.Time, needed time.Duration) bool {
-	return needed > 0 && !s.until.IsZero() && s.until.Sub(s.closed) >= needed && now.Sub(s.closed) < needed+silenceCounts
+	return s.mayCount(now, needed) && !s.until.IsZero() && s.until.Sub(s.closed) >= needed
 }
 
 // unanswered reports whether an attempt to connect has found no host. The name of a pod is removed with it. A rejection is an answer, and
@@ -65,33 +75,4 @@ func unanswered(err error) bool {
 	var timeout net.Error
 	return errors.As(err, &timeout) && timeout.Timeout() || errors.As(err, &name) && name.IsNotFound ||
 		errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EHOSTDOWN)
-}
-
-// startMeasuringSilence runs measureSilence until stop is called.
-func (m *Monitor) startMeasuringSilence(ctx context.Context, addr string, h *brokerHeartbeat) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	go m.measureSilence(ctx, addr, h)
-	return cancel
-}
-
-// measureSilence connects to a broker that has just closed the heartbeat connection, until it accepts a connection or its silence would not
-// count any more. It opens plain connections, because a broker that is slow to finish a login is not silent.
-func (m *Monitor) measureSilence(ctx context.Context, addr string, h *brokerHeartbeat) {
-	needed := m.Env.Config().LossSilence
-	s := silence{closed: time.Now()}
-	sleep.For(ctx, afterRefusal.First) // a process that ends may close its port last
-	for needed > 0 && ctx.Err() == nil && !s.closed.IsZero() && time.Since(s.closed) < needed+silenceCounts {
-		next := time.Now().Add(silentAttempt)
-		nc, err := m.Env.DialWithin(ctx, addr, silentAttempt)
-		if err == nil {
-			_ = nc.Close()
-		}
-		s = s.after(time.Now(), err)
-		m.mu.Lock()
-		if ctx.Err() == nil { // otherwise there is a new heartbeat connection
-			h.silence = s
-		}
-		m.mu.Unlock()
-		sleep.For(ctx, time.Until(next))
-	}
 }

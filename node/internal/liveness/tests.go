@@ -206,9 +206,7 @@ func (m *Monitor) testBroker(ctx context.Context, id int32) {
 	changed := m.links.finish(b, t, ctx.Err() != nil)
 	reached := l.failures == 0
 	if t.login && t.err == nil {
-		if sleep.Wake(l.beat.accepted); l.beat.last != nil {
-			l.beat.last.dropIfStuck()
-		}
+		l.probe.works()
 	}
 	m.mu.Unlock()
 	if changed && reached {

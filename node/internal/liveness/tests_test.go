@@ -25,7 +25,7 @@ func TestLoginsAreRare(t *testing.T) {
 					logins++
 					return Answers, nil
 				}
-				a.holding(lost.Broker, heartbeatWith(t, c.own))
+				a.holding(lost, heartbeatWith(t, c.own))
 				links := &a.links
 				for begun := time.Now(); time.Since(begun) < time.Minute; time.Sleep(testTick) {
 					for _, id := range links.due(time.Now(), false) {

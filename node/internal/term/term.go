@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/channel"
+	"baton/cluster"
 	"baton/controller"
 	"baton/epoch"
 	"baton/internal/model/waits"
@@ -218,8 +219,10 @@ func (t *Term) channelConfig() channel.Config {
 			t.registration.sawVersions(broker, keys)
 		},
 		Dial: o.Security.Dial(c.ControllerListener()),
-		Loss: func() channel.CrashDetection { return o.Liveness.CrashDetection(t.claim.Session) },
-		Log:  o.Env.Log.Named("channel"), Metrics: channelMetrics{o},
+		AwaitLoss: func(ctx context.Context, b cluster.Broker) planner.BrokerRefused {
+			return o.Liveness.AwaitLoss(ctx, t.claim.Session, b)
+		},
+		Log: o.Env.Log.Named("channel"), Metrics: channelMetrics{o},
 	}
 }
 
