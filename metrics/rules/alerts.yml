@@ -13,7 +13,7 @@ groups:
       - alert: BatonVerdictCritical
         expr: |
           max(baton_verdict)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           == 2
         for: 1m
         labels: {severity: critical}
@@ -37,7 +37,7 @@ groups:
       - alert: BatonVerdictWarning
         expr: |
           max(baton_verdict unless baton_verdict_planned == 1)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           == 1
         for: 15m
         labels: {severity: warning}
@@ -47,9 +47,9 @@ groups:
       - alert: BatonNoneRunning
         expr: |
           count(last_over_time(baton_build_info[7d]))
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name, version, commit, go)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name, version, commit, go)
           unless count(baton_build_info)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name, version, commit, go)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name, version, commit, go)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -64,7 +64,7 @@ groups:
           sum(
             kafka_controller_kafkacontroller_activecontrollercount_value or kafka_controller_kafkacontroller_activecontrollercount
           )
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           == 0
         for: 1m
         labels: {severity: critical}
@@ -76,7 +76,7 @@ groups:
       - alert: BatonReplacedByBroker
         expr: |
           max(baton_replaced_by_broker)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           == 1
         for: 5m
         labels: {severity: warning}
@@ -90,7 +90,7 @@ groups:
           sum(
             kafka_controller_kafkacontroller_activecontrollercount_value or kafka_controller_kafkacontroller_activecontrollercount
           )
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 1
         for: 1m
         labels: {severity: critical}
@@ -103,12 +103,12 @@ groups:
       - alert: BatonOfflinePartitions
         expr: |
           max(kafka_controller_kafkacontroller_offlinepartitionscount)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
           unless max(kafka_controller_kafkacontroller_offlinepartitionscount)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           <= max(baton_restart_accepted_offline_partitions)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -119,7 +119,7 @@ groups:
       - alert: BatonOfflinePartitionsWithLiveReplica
         expr: |
           max(baton_offline_with_live_replica_partitions)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
         for: 5m
         labels: {severity: critical}
@@ -129,10 +129,15 @@ groups:
             They have a live replica that is not in sync. `baton elect unclean TOPIC-PARTITION --candidate longest --dry-run` shows how many
             records would be lost. Nothing is lost if an in-sync replica comes online instead.
 
+      # increase() misses what was counted before the first scrape of the last hour, as after an outage of the whole site. So this rule and
+      # those for alarms also compare with the last value before that hour.
       - alert: BatonRecordsLost
         expr: |
-          sum(increase(baton_lost_records_total[1h]))
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          sum(
+            increase(baton_lost_records_total[1h]) > 0
+            or (baton_lost_records_total > 0 unless baton_lost_records_total == last_over_time(baton_lost_records_total[7d] offset 1h))
+          )
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
         labels: {severity: critical}
         annotations:
@@ -143,7 +148,7 @@ groups:
       - alert: BatonUncleanElection
         expr: |
           max(kafka_controller_controllerstats_uncleanleaderelectionspersec)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
         labels: {severity: warning}
         annotations:
@@ -154,7 +159,7 @@ groups:
       - alert: BatonBrokerOffline
         expr: |
           min(baton_broker_registered unless baton_broker_restarting)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           == 0
         for: 5m
         labels: {severity: warning}
@@ -163,13 +168,14 @@ groups:
           description: >-
             Its partitions have fewer replicas. Start it, or move its replicas to other brokers. `baton status` shows since when it is offline.
 
-      # The series begins with the first false alarm, which increase() would miss.
       - alert: BatonBrokerFalseAlarm
         expr: |
           sum(
-            baton_broker_false_alarms_total - (baton_broker_false_alarms_total offset 1h or baton_broker_false_alarms_total * 0)
+            increase(baton_broker_false_alarms_total[1h]) > 0
+            or (baton_broker_false_alarms_total > 0
+              unless baton_broker_false_alarms_total == last_over_time(baton_broker_false_alarms_total[7d] offset 1h))
           )
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
         labels: {severity: warning}
         annotations:
@@ -181,7 +187,7 @@ groups:
       - alert: BatonUnderMinISR
         expr: |
           max(baton_under_min_isr_partitions unless baton_under_min_isr_partitions <= baton_restart_accepted_under_min_isr_partitions)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
         for: 10m
         labels: {severity: warning}
@@ -192,7 +198,7 @@ groups:
       - alert: BatonBrokerRejectsState
         expr: |
           max(baton_untold_partitions)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
         for: 5m
         labels: {severity: warning}
@@ -203,7 +209,7 @@ groups:
       - alert: BatonBrokerStalled
         expr: |
           max(baton_broker_stalled_seconds)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
         labels: {severity: critical}
         annotations:
@@ -213,7 +219,7 @@ groups:
       - alert: BatonBrokerStillDrained
         expr: |
           max(baton_broker_drained_seconds)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 6 * 3600
         labels: {severity: warning}
         annotations:
@@ -232,8 +238,11 @@ groups:
 
       - alert: BatonAlarm
         expr: |
-          sum(increase(baton_alarms_total[1h]))
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name, kind)
+          sum(
+            increase(baton_alarms_total[1h]) > 0
+            or (baton_alarms_total > 0 unless baton_alarms_total == last_over_time(baton_alarms_total[7d] offset 1h))
+          )
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name, kind)
           > 0
         labels: {severity: warning}
         annotations:
@@ -243,7 +252,7 @@ groups:
       - alert: BatonNoWarmStandby
         expr: |
           max(baton_image_warm)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           == 0
         for: 15m
         labels: {severity: warning}
@@ -256,7 +265,7 @@ groups:
       - alert: BatonInvalidZnodes
         expr: |
           max(baton_bad_znodes)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
         for: 5m
         labels: {severity: warning}
@@ -290,7 +299,7 @@ groups:
           max(
             kafka_controller_kafkacontroller_topicstodeletecount > 0 and changes(kafka_controller_kafkacontroller_topicstodeletecount[5m]) == 0
           )
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -304,7 +313,7 @@ groups:
             baton_reassigning_partitions > 0 and changes(baton_reassigning_partitions[5m]) == 0
             unless baton_reassigning_partitions <= ignoring (step_state) baton_job_steps{step_state="running"}
           )
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -315,7 +324,7 @@ groups:
       - alert: BatonJobWaits
         expr: |
           max(baton_job_wait_seconds{kind!~"paused|slowed|stuck"})
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 3600
         labels: {severity: warning}
         annotations:
@@ -325,7 +334,7 @@ groups:
       - alert: BatonJobCopyStuck
         expr: |
           max(baton_job_stuck_copies)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
         for: 5m
         labels: {severity: warning}
@@ -336,7 +345,7 @@ groups:
       - alert: BatonJobWithoutBaton
         expr: |
           max(baton_job_throttles > 0 and ignoring (kind) baton_job_wait_seconds{kind="no-baton"})
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -346,7 +355,7 @@ groups:
       - alert: BatonBrokerRequestsDenied
         expr: |
           sum(increase(baton_denied_broker_requests_total[5m]))
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           > 0
         for: 5m
         labels: {severity: warning}
@@ -374,7 +383,7 @@ groups:
       - alert: BatonDiskNearlyFull
         expr: |
           max(baton_disk_used_bytes / baton_disk_size_bytes)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           >= 0.9
         for: 5m
         labels: {severity: warning}
@@ -385,7 +394,7 @@ groups:
       - alert: BatonDiskFillsUp
         expr: |
           min(baton_disk_full_seconds)
-          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
           < 48 * 3600
         for: 15m
         labels: {severity: warning}

@@ -330,3 +330,39 @@ tests:
           - {labels: '{alertname="BatonOfflinePartitions"}', value: 1}
           - {labels: '{alertname="BatonUnderMinISR"}', value: 1}
           - {labels: '{alertname="BatonBrokerOffline"}', value: 1}
+
+  - name: the Prometheus Operator gives brokers and Batons other containers, ports and services
+    interval: 1m
+    input_series:
+      - series: 'kafka_controller_kafkacontroller_activecontrollercount{pod="k0", container="kafka", endpoint="jmx", service="kafka"}'
+        values: '0x10 1x10'
+      - series: 'kafka_controller_kafkacontroller_activecontrollercount{pod="b0", container="baton", endpoint="metrics", service="baton"}'
+        values: '1x20'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="BatonSeveralActiveControllers"}', value: 1}
+
+  - name: a gap in the scrapes hides nothing new, and repeats nothing old
+    interval: 1m
+    input_series:
+      - {series: 'baton_lost_records_total{env="new"}', values: '0x70 _x90 36x100'}
+      - {series: 'baton_alarms_total{env="new"}', values: '5x70 _x90 1x100'}
+      - {series: 'baton_broker_false_alarms_total{env="new"}', values: '1x70 _x90 2x100'}
+      - {series: 'baton_lost_records_total{env="old"}', values: '36x70 _x90 36x100'}
+      - {series: 'baton_alarms_total{env="old"}', values: '5x70 _x90 5x100'}
+      - {series: 'baton_broker_false_alarms_total{env="old"}', values: '1x70 _x90 1x100'}
+    promql_expr_test:
+      - expr: count by (alertname, env) (ALERTS{alertstate="firing"})
+        eval_time: 170m
+        exp_samples:
+          - {labels: '{alertname="BatonRecordsLost", env="new"}', value: 1}
+          - {labels: '{alertname="BatonAlarm", env="new"}', value: 1}
+          - {labels: '{alertname="BatonBrokerFalseAlarm", env="new"}', value: 1}
+      - expr: count by (alertname, env) (ALERTS{alertstate="firing"})
+        eval_time: 230m
+        exp_samples: []
