@@ -135,3 +135,83 @@ func TestUncleanElectionByTheSettingIsCounted(t *testing.T) {
 		c.await("the metric", func() bool { return c.first.counter("baton_lost_records_total") == 5 })
 	})
 }
+
+// leadAlone lets broker 1 commit 9 records that the other two cannot fetch. Both Batons sample them.
+func (c powerFailure) leadAlone() {
+	c.t.Helper()
+	c.appendTo(1, kgo.LeaderAck(), 9)
+	c.awaitISR(1)
+	c.awaitSamples(c.first)
+	c.awaitSamples(c.second)
+}
+
+// afterUncleanRecovery runs a test as soon as broker 2 leads without those 9 records. The other brokers are offline.
+func afterUncleanRecovery(t *testing.T, f func(powerFailure)) {
+	inOutage(t, 3, []string{"unclean.recovery.strategy=longest"}, func(c powerFailure) {
+		c.shutDown(2, 3)
+		c.leadAlone()
+		c.shutDown(1)
+		c.awaitOutage()
+		c.powerOn(2)
+		c.awaitLeader(2)
+		f(c)
+	})
+}
+
+// The election, a sample and the old leader's log all show the same 9 records.
+func TestMetricCountsAnUncleanElectionOnce(t *testing.T) {
+	for name, meanwhile := range map[string]func(powerFailure){
+		"the new leader restarts before its first sample": func(c powerFailure) {
+			c.shutDown(2)
+			c.awaitOutage()
+			c.powerOn(2)
+		},
+		"the role moves before the old leader returns": powerFailure.killActive,
+	} {
+		t.Run(name, func(t *testing.T) {
+			afterUncleanRecovery(t, func(c powerFailure) {
+				meanwhile(c)
+				c.powerOn(3)
+				c.awaitISR(2)
+				time.Sleep(20 * time.Second)
+				c.powerOn(1)
+				c.awaitISR(3)
+				time.Sleep(20 * time.Second)
+				const lost = "baton_lost_records_total"
+				if first, second := c.first.counter(lost), c.second.counter(lost); first+second != 9 {
+					c.t.Errorf("the Batons count %v and %v records, want 9 in all", first, second)
+				}
+			})
+		})
+	}
+}
+
+// The partition has a leader again, but broker 1 still has the only copy of 9 records.
+func TestForgetPlanHasTheLossOfAnUncleanElection(t *testing.T) {
+	afterUncleanRecovery(t, func(c powerFailure) {
+		c.awaitReport(c.first, "t-0 has lost at least 9 records")
+		plan, err := c.first.ForgetPlan(c.t.Context(), 1)
+		c.must(err)
+		if len(plan.GivenUp) != 1 || plan.GivenUp[0].Records != 9 {
+			c.t.Errorf("the plan is %+v", *plan)
+		}
+	})
+}
+
+// Broker 1 has only lost its session. The candidate fetches the 9 records from it between the plan and the election.
+func TestRecordsThatACandidateHasFetchedAreNotLost(t *testing.T) {
+	inOutage(t, 3, nil, func(c powerFailure) {
+		c.net.Cut(brokerHost(1), brokerHost(2))
+		c.net.Cut(brokerHost(1), brokerHost(3))
+		c.leadAlone()
+		c.net.Cut(brokerHost(1), zooKeeper)
+		c.await("an offline partition", c.offline)
+		plan := c.longest()
+		c.net.Heal(brokerHost(1), brokerHost(int(plan.Leader)))
+		c.await("the copy on the candidate", func() bool { return c.brokers[plan.Leader].LogEnd(ofT) == 14 })
+		_, err := c.first.Elect(c.t.Context(), plan.Choice(), operator)
+		c.must(err)
+		time.Sleep(20 * time.Second)
+		c.awaitReport(c.first, "t-0 may have lost records")
+	})
+}
