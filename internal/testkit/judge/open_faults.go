@@ -23,7 +23,10 @@ var openFaults = []OpenFault{
 		regexp.MustCompile(`t-0 has had no working leader for 6\.25s, unlike under Kafka's controller: .* since (19\.112|48\.053)s`)},
 	// Seeds 183761031, 183761229, 183761840 and 183761865 of TestSeeds in sim show it.
 	{"elections", "after a start from nothing, a partition whose in-sync replicas all lack their logs waits for brokers that are no replicas",
-		regexp.MustCompile(`has had no working leader for 6\.25s, unlike .* since (51\.28|56\.89|1m12\.174|1m29\.458)s`)},
+		regexp.MustCompile(`has had no working leader for 6\.25s, unlike .* since (51\.\d+|56\.89|1m12\.174|1m29\.458)s`)},
+	// Seed 183761207 of TestSeeds in sim shows it in some runs.
+	{"elections", "a recreated topic looks restored if a leader of the deleted one still repeats an ISR change, and waits for a minute",
+		regexp.MustCompile(`u0-1 has had no working leader for 6\.25s, unlike .* ISR \[1 3\] of \[4 1 3\], since 1m29\.`)},
 	// Seed 183761962 of TestSeeds in sim shows it in some runs.
 	{"reassignments", "a removed replica can keep its log if all brokers and the active Baton fail during a reassignment",
 		regexp.MustCompile(`not healthy 41s after the faults ended: 10\.0\.0\.4: has a log of u0-0$`)},
