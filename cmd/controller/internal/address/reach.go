@@ -39,7 +39,9 @@ var errNoBaton = errors.New("a broker answers, or a Baton of release 0.6.0 or ol
 
 // visit is what one connection to a Baton has shown.
 type visit struct {
-	err error // if it is set, the other fields are not
+	err      error // if it is set, only onlyIPv6 may be, too
+	onlyIPv6 bool  // the name works over IPv6
+	ipv6     error // why the name does not work over IPv6, although it does over IPv4
 
 	metadata  *seed
 	id        int32
@@ -60,7 +62,7 @@ func (c *Cluster) CheckReach(ctx context.Context, batons []string) (check.Report
 	parallel.For(len(batons), reachedAtOnce, func(i int) {
 		ctx, cancel := context.WithTimeout(ctx, reachWait)
 		defer cancel()
-		findings[i] = c.Client.judgeWay(brokers, batons[i], func(addr string) visit { return c.Client.visit(ctx, addr) })
+		findings[i] = c.Client.judgeWay(brokers, batons[i], func(addr string) visit { return c.Client.visitEachFamily(ctx, addr) })
 	})
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return check.Report{}, ctx.Err()
@@ -177,7 +179,7 @@ var errOtherCluster = errors.New("a node of another cluster answers")
 func (c *Cluster) tryNode(ctx context.Context, addr string) error {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
-	nc, err := c.Client.open(ctx, addr, nil)
+	nc, err := c.Client.openAsJava(ctx, addr)
 	if err != nil {
 		return err
 	}

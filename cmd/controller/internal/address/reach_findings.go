@@ -33,8 +33,9 @@ func (c Client) judgeWay(brokers *seed, addr string, visitAt func(addr string) v
 		return failure(why, fix)
 	}
 	gives := fmt.Sprintf("Baton %d gives clients of listener %s the address %s", v.id, v.listener, v.publishes)
+	second := v
 	if v.publishes != addr {
-		second := visitAt(v.publishes)
+		second = visitAt(v.publishes)
 		switch why, fix := c.objection(brokers, second); {
 		case why != "" && fix != nameAddress:
 			return failure(gives+", and there: "+why, correctAddress+", or "+fix)
@@ -48,6 +49,11 @@ func (c Client) judgeWay(brokers *seed, addr string, visitAt func(addr string) v
 	if strings.HasSuffix(c.Protocol, config.SSL) && !c.settings.TLS.VerifyHost {
 		detail += "; this client does not verify the name in the certificate"
 	}
+	if second.ipv6 != nil {
+		why, fix := c.whyUnreached(second.ipv6)
+		return check.Finding{Level: check.Warn, Item: addr, Detail: detail + ", but not for a Java client that prefers IPv6: " + why,
+			Fix: "for IPv6, " + fix}
+	}
 	return check.Finding{Level: check.OK, Item: addr, Detail: detail}
 }
 
@@ -55,6 +61,9 @@ func (c Client) judgeWay(brokers *seed, addr string, visitAt func(addr string) v
 func (c Client) objection(brokers *seed, v visit) (why, fix string) {
 	agrees := func(b cluster.Broker) bool { return brokers.addressOf(b.ID) == b.Endpoints[0].Address() }
 	switch {
+	case v.onlyIPv6:
+		why, fix = c.whyUnreached(v.err)
+		return "it works over IPv6, but Java clients use only IPv4: " + why, fix
 	case v.err != nil:
 		return c.whyUnreached(v.err)
 	case v.metadata.isOtherCluster(brokers):
@@ -103,9 +112,12 @@ func (c Client) whyUnreached(err error) (why, fix string) {
 func reachReport(findings []check.Finding) check.Report {
 	r := check.Report{Findings: findings}
 	for _, f := range findings {
-		if f.Level == check.OK {
+		switch f.Level {
+		case check.OK:
 			r.OK++
-		} else {
+		case check.Warn:
+			r.Warnings++
+		default:
 			r.Failures++
 		}
 	}
