@@ -275,7 +275,7 @@ func (cs *ColdStart) AnswerCalls() {
 		if cs.IsStarting() { // the waits of one outage add up
 			until = min(until, cs.until)
 		}
-		cs.env.Restore.Proved(found.id, found.broker, until)
+		cs.env.Restore.Proved(found.id, found.broker, maps.Clone(cs.lacked), until)
 	}
 }
 

@@ -37,6 +37,8 @@ type Restore struct {
 	active  bool
 	proved  bool // this term has found the restore, so it has to create the znode
 	brokers map[int32]*listing
+	// lacked has the logs that each broker has only created with its first LeaderAndIsr, before this term found the restore.
+	lacked map[int32]*cluster.Slots
 	// missing has the partitions of which an in-sync replica has no log.
 	missing      map[partition.ID]bool
 	moved        cluster.Slots // the partitions whose leader has no log
@@ -103,13 +105,13 @@ func (re *Restore) Load(r *api.Restore) {
 
 // Proved begins a restore that no Baton had noticed, because a broker that is no replica has records that the replicas lack.
 // The channels are up already, so the caller says when the wait for brokers ends.
-func (re *Restore) Proved(id partition.ID, broker int32, waitUntil api.Millis) {
+func (re *Restore) Proved(id partition.ID, broker int32, lacked map[int32]*cluster.Slots, waitUntil api.Millis) {
 	if re.active {
 		return
 	}
 	re.env.Note(api.Note{Kind: api.NoteAlarm, Broker: broker, Text: fmt.Sprintf("ZooKeeper seems to have returned with older data: "+
 		"in-sync replicas of %v have no records, and broker %d, which is no replica, has some", id, broker)})
-	re.proved, re.waitUntil = true, max(waitUntil, re.env.Now+listWithin)
+	re.proved, re.lacked, re.waitUntil = true, lacked, max(waitUntil, re.env.Now+listWithin)
 	re.Load(&api.Restore{})
 }
 
