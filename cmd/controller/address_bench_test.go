@@ -33,7 +33,7 @@ func BenchmarkAddress100000(b *testing.B) {
 		}
 		return describing("min.insync.replicas", "2")(req, self)
 	})
-	zooKeeper := largeZooKeeper(b, topics, each, broker.Port)
+	zooKeeper := largeZooKeeper(b, topics, each, broker.Port, "2")
 	for _, line := range []string{"status", "topics --sort size"} {
 		b.Run(line, func(b *testing.B) {
 			for b.Loop() {

@@ -363,7 +363,8 @@ func scriptedBroker(t testing.TB, keys []kmsg.Key, answer func(req kmsg.Request,
 	t.Cleanup(func() { _ = l.Close() })
 	self, versions := l.Addr().(*net.TCPAddr), kmsg.ApiVersionsResponse{}
 	for _, k := range keys {
-		versions.ApiKeys = append(versions.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: k.Int16(), MaxVersion: 1})
+		highest := map[kmsg.Key]int16{kmsg.LeaderAndISR: 3, kmsg.UpdateMetadata: 5}[k] // the last ones without tagged fields
+		versions.ApiKeys = append(versions.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: k.Int16(), MaxVersion: max(highest, 1)})
 	}
 	serve := func(c net.Conn) {
 		defer c.Close() //nolint:errcheck // the client has left
@@ -375,7 +376,8 @@ func scriptedBroker(t testing.TB, keys []kmsg.Key, answer func(req kmsg.Request,
 			req := kmsg.RequestForKey(int16(binary.BigEndian.Uint16(frame)))
 			req.SetVersion(int16(binary.BigEndian.Uint16(frame[2:])))
 			var resp kmsg.Response = new(versions)
-			if list, ok := req.(*kmsg.ListOffsetsRequest); ok && list.ReadFrom(frame[10+binary.BigEndian.Uint16(frame[8:]):]) == nil {
+			read := req.Key() != kmsg.UpdateMetadata.Int16() && req.ReadFrom(frame[10+binary.BigEndian.Uint16(frame[8:]):]) == nil
+			if list, ok := req.(*kmsg.ListOffsetsRequest); ok && read {
 				resp = offsets(list, nil)
 			} else if req.Key() != kmsg.ApiVersions.Int16() {
 				resp = answer(req, self)

@@ -26,7 +26,7 @@ func BenchmarkPartitions100000(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer silent.Close() //nolint:errcheck // ends with the benchmark
-	zooKeeper := largeZooKeeper(b, benchsize.Of(2000), 50, silent.Addr().(*net.TCPAddr).Port)
+	zooKeeper := largeZooKeeper(b, benchsize.Of(2000), 50, silent.Addr().(*net.TCPAddr).Port, "2")
 	dir := b.TempDir()
 	socket := filepath.Join(dir, "b.sock")
 	ctx, cancel := context.WithCancel(b.Context())
@@ -57,7 +57,8 @@ func BenchmarkPartitions100000(b *testing.B) {
 }
 
 // largeZooKeeper starts a ZooKeeper with topics of each partitions, and with three brokers on a port. It returns its address.
-func largeZooKeeper(b *testing.B, topics, each, port int) string {
+// Every second partition has the ISR oddISR.
+func largeZooKeeper(b *testing.B, topics, each, port int, oddISR string) string {
 	b.Helper()
 	zooKeeper := testcluster.ZooKeeper(b, testcluster.AnyPort, zkserver.Options{TickTime: time.Second, MaxSession: time.Minute})
 	conn, _, err := zk.Connect([]string{zooKeeper}, time.Minute, zk.WithLogInfo(false))
@@ -84,7 +85,7 @@ func largeZooKeeper(b *testing.B, topics, each, port int) string {
 		for p := range each {
 			isr := "1,2,3"
 			if p%2 == 1 {
-				isr = "2"
+				isr = oddISR
 			}
 			assignment += fmt.Sprintf(`,"%d":[1,2,3]`, p)
 			states = append(states, fmt.Sprintf("%s/partitions/%d", path, p), "", fmt.Sprintf("%s/partitions/%d/state", path, p),

@@ -32,7 +32,7 @@ func BenchmarkWatching100000(b *testing.B) {
 		}
 		return describing("inter.broker.protocol.version", "3.9-IV0")(req, self)
 	})
-	zooKeeper := largeZooKeeper(b, topics, 5, broker.Port)
+	zooKeeper := largeZooKeeper(b, topics, 5, broker.Port, "2")
 	conn, _, err := zk.Connect([]string{zooKeeper}, time.Minute, zk.WithLogInfo(false))
 	if err != nil {
 		b.Fatal(err)
@@ -46,8 +46,8 @@ func BenchmarkWatching100000(b *testing.B) {
 	pids := map[string]int{}
 	for name, binary := range map[string]string{"this": os.Args[0], "other": os.Getenv("BATON_OTHER")} {
 		if binary != "" {
-			pids[name] = startWatcher(b, binary, zooKeeper, len(pids), "")
-			pids[name+"+backups"] = startWatcher(b, binary, zooKeeper, len(pids), b.TempDir())
+			pids[name] = startProcess(b, binary, zooKeeper, len(pids), "controller.mode=observe\nbackup.dir=")
+			pids[name+"+backups"] = startProcess(b, binary, zooKeeper, len(pids), "controller.mode=observe\nbackup.dir="+b.TempDir())
 		}
 	}
 	used := map[string]float64{}
@@ -73,13 +73,68 @@ func BenchmarkWatching100000(b *testing.B) {
 	}
 }
 
-// startWatcher starts the n-th Baton that only watches, and returns its process id.
-func startWatcher(b *testing.B, binary, zooKeeper string, n int, backups string) int {
+// BenchmarkIdle200Brokers measures the share of a core that an active Baton uses while nothing happens to 100,000 partitions.
+// BATON_OTHER names the binary of another Baton, which has a cluster of its own.
+func BenchmarkIdle200Brokers(b *testing.B) {
+	if _, err := os.Stat("/proc/self/stat"); err != nil {
+		tier.Unable(b, "only Linux shows the processor time of a running process")
+	}
+	keys := append([]kmsg.Key{kmsg.UpdateMetadata, kmsg.StopReplica}, zooKeeperBrokerKeys...)
+	broker := scriptedBroker(b, keys, func(req kmsg.Request, self *net.TCPAddr) kmsg.Response {
+		if states, ok := req.(*kmsg.LeaderAndISRRequest); ok {
+			resp := &kmsg.LeaderAndISRResponse{}
+			for _, t := range states.TopicStates {
+				for _, p := range t.PartitionStates {
+					resp.Partitions = append(resp.Partitions, kmsg.LeaderAndISRResponseTopicPartition{Topic: t.Topic, Partition: p.Partition})
+				}
+			}
+			return resp
+		}
+		if k := kmsg.Key(req.Key()); k != kmsg.Metadata && k != kmsg.DescribeConfigs {
+			return req.ResponseKind()
+		}
+		return describing("inter.broker.protocol.version", "2.7-IV2")(req, self) // so that no topic needs an id
+	})
+	phase, pids := time.Duration(benchsize.Of(60_000))*time.Millisecond, map[string]int{}
+	for name, binary := range map[string]string{"this": os.Args[0], "other": os.Getenv("BATON_OTHER")} {
+		if binary == "" {
+			continue
+		}
+		zooKeeper := largeZooKeeper(b, benchsize.Of(20_000), 5, broker.Port, "1,2,3")
+		conn, _, err := zk.Connect([]string{zooKeeper}, time.Minute, zk.WithLogInfo(false))
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.Cleanup(conn.Close)
+		registration, _, err := conn.Get("/brokers/ids/1")
+		for id := 4; id <= 200 && err == nil; id++ {
+			_, err = conn.Create(fmt.Sprint("/brokers/ids/", id), registration, zk.FlagEphemeral, zk.WorldACL(zk.PermAll))
+		}
+		if err != nil {
+			b.Fatal(err)
+		}
+		pids[name] = startProcess(b, binary, zooKeeper, len(pids), "controller.mode=active\nbackup.dir=")
+	}
+	time.Sleep(2 * phase)
+	for b.Loop() {
+		before := map[string]float64{}
+		for name, pid := range pids {
+			before[name] = processorSeconds(b, pid)
+		}
+		time.Sleep(phase)
+		for name, pid := range pids {
+			b.ReportMetric(100*(processorSeconds(b, pid)-before[name])/phase.Seconds(), name+"/%-of-a-core")
+		}
+	}
+}
+
+// startProcess starts the n-th Baton with some more settings, and returns its process id.
+func startProcess(b *testing.B, binary, zooKeeper string, n int, settings string) int {
 	dir := b.TempDir()
 	file := filepath.Join(dir, "baton.properties")
 	if err := os.WriteFile(file, fmt.Appendf(nil, "node.id=%d\nlisteners=PLAINTEXT://127.0.0.1:0\nadmin.listener=\nadmin.socket=\n"+
-		"controller.mode=observe\ninter.broker.protocol.version=3.9\nlog.level=error\nzookeeper.connect=%s\njournal.dir=%s\nbackup.dir=%s\n",
-		2000001+n, zooKeeper, filepath.Join(dir, "journal"), backups), 0o600); err != nil {
+		"inter.broker.protocol.version=3.9\nlog.level=error\nzookeeper.connect=%s\njournal.dir=%s\n%s\n",
+		2000001+n, zooKeeper, filepath.Join(dir, "journal"), settings), 0o600); err != nil {
 		b.Fatal(err)
 	}
 	cmd := exec.Command(binary, "run", "--config", file)
