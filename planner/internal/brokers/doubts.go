@@ -1,7 +1,6 @@
 package brokers
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -88,7 +87,6 @@ func (d *Doubts) remove(b *cluster.Broker, from *cluster.Slots) {
 		a.removals, a.hasReturned = append(a.removals, now), false
 		const text = "is silent or stalled, and writes wait for it. It leaves the ISRs in which it follows, if they have enough other replicas"
 		d.env.NoteBroker(b.ID, text)
-		d.env.DecisionRecord.AddDetail(b.ID, "", fmt.Sprintf("broker %d %s", b.ID, text))
 	}
 	a.provenAt = now
 	a.leaves.Clear()
