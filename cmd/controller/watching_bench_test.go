@@ -74,7 +74,7 @@ func BenchmarkWatching100000(b *testing.B) {
 }
 
 // BenchmarkIdle200Brokers measures the share of a core that an active Baton uses while nothing happens to 100,000 partitions.
-// BATON_OTHER names the binary of another Baton, which has a cluster of its own.
+// Another one has only three brokers. The difference is what the probes cost at most.
 func BenchmarkIdle200Brokers(b *testing.B) {
 	if _, err := os.Stat("/proc/self/stat"); err != nil {
 		tier.Unable(b, "only Linux shows the processor time of a running process")
@@ -96,10 +96,7 @@ func BenchmarkIdle200Brokers(b *testing.B) {
 		return describing("inter.broker.protocol.version", "2.7-IV2")(req, self) // so that no topic needs an id
 	})
 	phase, pids := time.Duration(benchsize.Of(60_000))*time.Millisecond, map[string]int{}
-	for name, binary := range map[string]string{"this": os.Args[0], "other": os.Getenv("BATON_OTHER")} {
-		if binary == "" {
-			continue
-		}
+	for _, brokers := range []int{200, 3} {
 		zooKeeper := largeZooKeeper(b, benchsize.Of(20_000), 5, broker.Port, "1,2,3")
 		conn, _, err := zk.Connect([]string{zooKeeper}, time.Minute, zk.WithLogInfo(false))
 		if err != nil {
@@ -107,13 +104,13 @@ func BenchmarkIdle200Brokers(b *testing.B) {
 		}
 		b.Cleanup(conn.Close)
 		registration, _, err := conn.Get("/brokers/ids/1")
-		for id := 4; id <= 200 && err == nil; id++ {
+		for id := 4; id <= brokers && err == nil; id++ {
 			_, err = conn.Create(fmt.Sprint("/brokers/ids/", id), registration, zk.FlagEphemeral, zk.WorldACL(zk.PermAll))
 		}
 		if err != nil {
 			b.Fatal(err)
 		}
-		pids[name] = startProcess(b, binary, zooKeeper, len(pids), "controller.mode=active\nbackup.dir=")
+		pids[fmt.Sprint(brokers, "-brokers")] = startProcess(b, os.Args[0], zooKeeper, len(pids), "controller.mode=active\nbackup.dir=")
 	}
 	time.Sleep(2 * phase)
 	for b.Loop() {
