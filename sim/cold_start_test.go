@@ -76,6 +76,8 @@ func TestAnOldLogHidesNoRestore(t *testing.T) {
 			s.brokers[1].Keep(id, old)
 			s.assign("[1,2,4]", "")
 		}, 1, 2, 3, 4)
+		s.awaitUnknown("t-0 on broker 3")
+		s.nextBaton()
 		if s.awaitUnknown("t-0 on broker 3"); s.hasLeader("t")() {
 			s.t.Fatalf("the state is %s", s.state("t", 0))
 		}

@@ -12,6 +12,7 @@ import (
 
 // RestoreProgress is how far active Batons have come since a restore; see planner.Restore.
 type RestoreProgress struct {
+	Proved  bool     `json:"proved,omitempty"`
 	Cleared []int32  `json:"cleared,omitempty"`
 	Late    []int32  `json:"late,omitempty"`
 	Orders  []string `json:"orders,omitempty"`
@@ -26,7 +27,7 @@ func (st *Store) loadRestore(ctx context.Context, c *planner.Claimed) error {
 		return err
 	}
 	if p := r.Progress; p != nil {
-		c.Restore = &planner.Restore{Begun: true, Brokers: r.Brokers, Cleared: p.Cleared, Late: p.Late, Orders: p.Orders}
+		c.Restore = &planner.Restore{Begun: true, Proved: p.Proved, Brokers: r.Brokers, Cleared: p.Cleared, Late: p.Late, Orders: p.Orders}
 	} else {
 		c.Restore = &planner.Restore{Brokers: r.Brokers}
 	}
@@ -65,6 +66,6 @@ func (c *commit) saveRestore(ctx context.Context, w planner.SaveRestore) (planne
 	case r == nil || w.Ended: // saveOwn refuses an unreadable znode
 		return c.saveOwn(ctx, pathRestored, nil)
 	}
-	r.Brokers, r.Progress = w.Brokers, &RestoreProgress{Cleared: w.Cleared, Late: w.Late, Orders: w.Orders}
+	r.Brokers, r.Progress = w.Brokers, &RestoreProgress{Proved: w.Proved, Cleared: w.Cleared, Late: w.Late, Orders: w.Orders}
 	return c.saveOwn(ctx, pathRestored, mustJSON(record[Restored]{1, *r}))
 }

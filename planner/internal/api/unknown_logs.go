@@ -10,6 +10,7 @@ import (
 type Restore struct {
 	// Begun: a Baton has recorded Orders, and dropped the other orders from the backup.
 	Begun   bool
+	Proved  bool     // no Baton had noticed it, and the brokers' logs have shown it
 	Brokers []int32  // the brokers that may have logs
 	Cleared []int32  // the brokers that have listed their logs, and have nothing unexpected
 	Late    []int32  // the brokers that elections no longer wait for

@@ -50,7 +50,7 @@ type diskList struct {
 	others           cluster.Slots // the partitions of which the broker has records, and is no replica
 }
 
-// proof is a broker with the records of a partition that would begin empty.
+// proof is a broker with records of a partition whose replicas lack them.
 type proof struct {
 	id     partition.ID
 	broker int32
@@ -275,7 +275,7 @@ func (cs *ColdStart) AnswerCalls() {
 		if cs.IsStarting() { // the waits of one outage add up
 			until = min(until, cs.until)
 		}
-		cs.env.Restore.Proved(found.id, found.broker, maps.Clone(cs.lacked), until)
+		cs.env.Restore.Proved(found.id, found.broker, until)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 // inSyncLogs is what the in-sync replicas of a partition have listed.
 type inSyncLogs struct {
+	empty      int     // how many have a log without records
 	unlisted   isr.Set // they are not forgotten, and no list under this claim says whether they have a log
 	anyLog     bool
 	anyRecords bool
@@ -28,10 +29,13 @@ func (re *Restore) inSyncLogsOf(id partition.ID, p *cluster.Partition) (in inSyn
 	for _, b := range p.State.ISR {
 		switch l := re.brokers[b]; {
 		case re.env.Image.Forgotten(b):
-		case re.env.Findings.Rejects(b, id), l != nil && re.lacked[b] != nil && re.lacked[b].Has(p.Slot()) && !l.withRecords.Has(p.Slot()):
+		case re.env.Findings.Rejects(b, id):
 			in.anyLacks = true
 		case l != nil && l.withLog.Has(p.Slot()):
 			in.anyLog, in.anyRecords = true, in.anyRecords || l.withRecords.Has(p.Slot())
+			if !l.withRecords.Has(p.Slot()) {
+				in.empty++
+			}
 		case l != nil && l.listed && !l.hasFailedDir && (l.lacks[id] || !p.IsVisibleOn(b)):
 			in.anyLacks = true
 		default: // a list from before the partition was held proves no absence, because the broker may have got a replica since
@@ -47,8 +51,9 @@ func (re *Restore) unknownMayBeNewer(id partition.ID, p *cluster.Partition) bool
 		return false
 	}
 	in := re.inSyncLogsOf(id, p)
+	hadNoLogs := re.proved && in.empty > 1 // the brokers were sent their partitions before their disks proved the restore
 	return !in.anyLog || in.anyLacks ||
-		!in.anyRecords && slices.ContainsFunc(re.env.Findings.logs[id.Topic][id.Number], joinsWithRecords)
+		(!in.anyRecords || hadNoLogs) && slices.ContainsFunc(re.env.Findings.logs[id.Topic][id.Number], joinsWithRecords)
 }
 
 // leadsWithoutUnknown reports whether a partition gets a leader after a restore, although it has an unknown log.

@@ -35,10 +35,8 @@ import (
 type Restore struct {
 	base
 	active  bool
-	proved  bool // this term has found the restore, so it has to create the znode
+	proved  bool // the brokers' disks have shown the restore, so its first Baton has to create the znode
 	brokers map[int32]*listing
-	// lacked has the logs that each broker has only created with its first LeaderAndIsr, before this term found the restore.
-	lacked map[int32]*cluster.Slots
 	// missing has the partitions of which an in-sync replica has no log.
 	missing      map[partition.ID]bool
 	moved        cluster.Slots // the partitions whose leader has no log
@@ -75,7 +73,7 @@ func (re *Restore) Load(r *api.Restore) {
 	if r == nil {
 		return
 	}
-	re.active, re.saved, re.waitedBefore = true, *r, len(r.Late) > 0
+	re.active, re.proved, re.saved, re.waitedBefore = true, r.Proved, *r, len(r.Late) > 0
 	for _, id := range slices.Concat(r.Brokers, re.env.Image.OfflineHosts()) {
 		if !re.env.Image.IsBaton(id) {
 			re.brokers[id] = &listing{cleared: slices.Contains(r.Cleared, id), late: slices.Contains(r.Late, id)}
@@ -105,14 +103,14 @@ func (re *Restore) Load(r *api.Restore) {
 
 // Proved begins a restore that no Baton had noticed, because a broker that is no replica has records that the replicas lack.
 // The channels are up already, so the caller says when the wait for brokers ends.
-func (re *Restore) Proved(id partition.ID, broker int32, lacked map[int32]*cluster.Slots, waitUntil api.Millis) {
+func (re *Restore) Proved(id partition.ID, broker int32, waitUntil api.Millis) {
 	if re.active {
 		return
 	}
 	re.env.Note(api.Note{Kind: api.NoteAlarm, Broker: broker, Text: fmt.Sprintf("ZooKeeper seems to have returned with older data: "+
 		"in-sync replicas of %v have no records, and broker %d, which is no replica, has some", id, broker)})
-	re.proved, re.lacked, re.waitUntil = true, lacked, max(waitUntil, re.env.Now+listWithin)
-	re.Load(&api.Restore{})
+	re.waitUntil = max(waitUntil, re.env.Now+listWithin)
+	re.Load(&api.Restore{Proved: true})
 }
 
 // BrokersChanged expects a list of logs from each registered broker, and gives each new registration its time for that. A broker that
@@ -364,7 +362,7 @@ func (re *Restore) save() {
 		return
 	}
 	w := api.SaveRestore{Restore: api.Restore{Begun: true, Brokers: ordered.Keys(re.brokers), Orders: ordered.Keys(re.env.Findings.oldOrders)}}
-	w.Creates = re.proved && !re.saved.Begun
+	w.Proved, w.Creates = re.proved, re.proved && !re.saved.Begun
 	w.Ended = re.waitOver && len(w.Orders)+len(re.env.Findings.logs) == 0 && !re.awaitsFirstLeader()
 	for _, id := range w.Brokers {
 		l := re.brokers[id]
