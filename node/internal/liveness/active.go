@@ -200,7 +200,7 @@ func (m *Monitor) setWatch(w *activeWatch) {
 func (m *Monitor) activeTarget(addr string, refusing chan struct{}) target {
 	return target{
 		pulse:    pulse{clientID: wire.StandbyClientID, pause: func() time.Duration { return heartbeatPause }},
-		listener: m.Env.Config().ControllerListener(), longestPause: longestBatonPause, afterRejection: time.Minute,
+		listener: m.Env.Config().ControllerListener(), longestPause: longestBatonPause, afterRejection: time.Minute, connectLimit: connectLimit,
 		noticed: func(f finding) {
 			if f.refused == refusals {
 				sleep.Wake(refusing)

@@ -31,7 +31,8 @@ const (
 // target is how a probe watches its process.
 type target struct {
 	pulse
-	listener string
+	listener     string
+	connectLimit time.Duration // how long its host may take to accept a connection; 0: loginLimit
 	// longestPause limits the pause between two attempts. afterRejection follows a rejected login, which the other side logs.
 	longestPause, afterRejection time.Duration
 	// noticed is called after each attempt to connect, and when a heartbeat has ended. It may be nil.
@@ -157,7 +158,7 @@ func (m *Monitor) keep(ctx context.Context, p *probe, t target) {
 	pauses := backoff.Doubling[time.Duration]{First: firstPause, Max: t.longestPause}
 	for failures := 0; ctx.Err() == nil; failures++ {
 		begun, before := time.Now(), p.look()
-		measuring, limit := before.silence.mayCount(begun, m.Env.Config().LossSilence), connectLimit
+		measuring, limit := before.silence.mayCount(begun, m.Env.Config().LossSilence), cmp.Or(t.connectLimit, loginLimit)
 		if measuring {
 			limit = silentAttempt
 		}
@@ -173,7 +174,7 @@ func (m *Monitor) keep(ctx context.Context, p *probe, t target) {
 			opened := time.Now()
 			end := beat.run(ctx, t.pulse)
 			note(func() { p.attempts.ended, p.attempts.silence = time.Now(), silenceAfter(end, time.Now()) })
-			if time.Since(opened) >= time.Second || beat.worked() && before.refused > 0 {
+			if time.Since(opened) >= time.Second || beat.worked() && before.ended.IsZero() {
 				failures, pause = -1, firstPause
 			}
 			select {

@@ -24,9 +24,10 @@ func (c Client) over(family string) Client {
 
 // lacksFamily reports whether a connection has failed because the name has no address of its family, or this host has none.
 func lacksFamily(err error) bool {
-	_, noName := errors.AsType[*net.DNSError](err)
+	name, inDNS := errors.AsType[*net.DNSError](err)
 	_, noAddress := errors.AsType[*net.AddrError](err)
-	return isNoConnection(err) && (noName || noAddress || errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT))
+	return isNoConnection(err) &&
+		(inDNS && name.IsNotFound || noAddress || errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT))
 }
 
 // openAsJava connects as a Java client does by default.
@@ -47,10 +48,16 @@ func (c Client) visitEachFamily(ctx context.Context, addr string) visit {
 	}
 	var second visit
 	var visiting sync.WaitGroup
-	visiting.Go(func() { second = c.over("tcp6").visit(ctx, addr) })
+	visiting.Go(func() {
+		ctx, cancel := partOf(ctx, 3) // a firewall that drops IPv6 must leave time for the Baton's second address
+		defer cancel()
+		second = c.over("tcp6").visit(ctx, addr)
+	})
 	v := c.over("tcp4").visit(ctx, addr)
-	switch visiting.Wait(); {
-	case lacksFamily(second.err), errors.Is(second.err, syscall.ENETUNREACH):
+	visiting.Wait()
+	_, unresolved := errors.AsType[*net.DNSError](second.err) // some name servers do not answer a question for IPv6
+	switch {
+	case unresolved, lacksFamily(second.err), errors.Is(second.err, syscall.ENETUNREACH):
 	case lacksFamily(v.err):
 		return second
 	case v.err != nil:
