@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,7 +14,11 @@ import (
 // partitions has partition numbers by topic.
 type partitions map[string][]int32
 
-// ledBy returns the partitions of some topics that a broker leads.
+// mostWritten limits the partitions of a topic that one leader gets writes for. A broker's work for a request with acks=all grows with the
+// square of its partitions, so a request for thousands would measure that.
+const mostWritten = 24
+
+// ledBy returns partitions of some topics that a broker leads, evenly spread up to the last one.
 func ledBy(ctx context.Context, b *kafka.Broker, topics []string) (partitions, error) {
 	req := &kmsg.MetadataRequest{Version: 7}
 	for _, topic := range topics {
@@ -30,6 +35,14 @@ func ledBy(ctx context.Context, b *kafka.Broker, topics []string) (partitions, e
 				led[*t.Topic] = append(led[*t.Topic], p.Partition)
 			}
 		}
+	}
+	for topic, all := range led {
+		slices.Sort(all)
+		n := min(len(all), mostWritten)
+		for i := range n {
+			all[i] = all[(i+1)*len(all)/n-1]
+		}
+		led[topic] = all[:n]
 	}
 	return led, nil
 }
