@@ -107,7 +107,7 @@ func TestChanges(t *testing.T) {
 	s.set(shop(nil, 2), "events")
 	b.wait("Broker 2 is offline for 9 min", "Do not stop it now", "60 partitions would reject writes", "orders-37: leader 3, because the preferred leader 2 is offline")
 	b.holds("the offline broker is the first row", `document.querySelector('#brokers tbody tr').innerText.trim().split(/\s+/).join(' ') ===
-		'2 kafka-2.example b 0 61 – – – – offline for 9 min'`)
+		'2 kafka-2.example b 0 61 – – offline for 9 min'`)
 	b.holds("hosts name a cluster without a name",
 		`clusterName({ ...report.value, clusterName: '' }) === 'Kafka on kafka-1.example and 2 more'`)
 	b.holds("the command that loses records is folded", "!document.body.innerText.includes('elect unclean')")
