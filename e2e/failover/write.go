@@ -14,8 +14,8 @@ import (
 // partitions has partition numbers by topic.
 type partitions map[string][]int32
 
-// mostWritten limits the partitions of a topic that one leader gets writes for. A broker's work for a request with acks=all grows with the
-// square of its partitions, so a request for thousands would measure that.
+// mostWritten limits the partitions of a topic that one leader gets writes for. Requests for thousands, repeated each second, can overload
+// brokers that share a few cores.
 const mostWritten = 24
 
 // ledBy returns partitions of some topics that a broker leads, evenly spread up to the last one.

@@ -97,8 +97,11 @@ func (m *Monitor) askBrokers(ctx context.Context, except int32) brokersSign {
 	}
 	online, answers, asked := m.Brokers.Registered(), make(chan answer, othersAsked), 0
 	for _, i := range rand.Perm(len(online)) {
+		if asked == othersAsked {
+			break
+		}
 		b := online[i]
-		if addr := m.addressOf(b); b.ID != except && addr != "" && asked < othersAsked {
+		if addr := m.addressOf(b); b.ID != except && addr != "" {
 			asked++
 			go func() { answers <- answer{b.ID, m.probePort(ctx, addr) == Answers} }()
 		}
