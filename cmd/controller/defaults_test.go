@@ -412,6 +412,8 @@ func TestADryRunListsWhatABackupTakesBack(t *testing.T) {
 	h.baton(restore+" --accept-data-loss").want(t, 0, "ZooKeeper is restored")
 	h.must(os.RemoveAll(filepath.Dir(backup)))
 	h.await(dryRun, changes[2], "Brokers cannot show settings", "topic orders: cleanup.policy=compact")
+	testcluster.Put(t, c.conn, "/brokers/ids/3", `{"version":1,"host":"127.0.0.1","port":1}`)
+	h.await(dryRun, changes[2], "brokers are registered in ZooKeeper")
 }
 
 func TestAFileForSecretsIsPrivate(t *testing.T) {

@@ -116,7 +116,7 @@ func (r *restoration) check(ctx context.Context) (running bool, err error) {
 // dryRun describes the file whatever ZooKeeper has.
 func (r *restoration) dryRun(ctx context.Context) error {
 	running, refusal := r.check(ctx)
-	r.out.TakenBack = r.findTakenBack(ctx)
+	r.out.TakenBack = r.findTakenBack(ctx, running || r.brokers != nil)
 	r.out.Plan, r.out.Done = r.plan(), "Nothing was changed."
 	if refusal != nil {
 		r.out.Refusal = refusal.Error()
@@ -138,7 +138,7 @@ func (r *restoration) run(ctx context.Context) error {
 		return err
 	}
 	if r.state != zkstore.RestoreFinished {
-		r.out.TakenBack = r.findTakenBack(ctx)
+		r.out.TakenBack = r.findTakenBack(ctx, r.brokers != nil)
 		r.out.Plan = r.plan()
 		if err := r.confirmPlan(r.out.Plan, r.out.TakenBack.DeletesRecords); err != nil {
 			return err

@@ -30,7 +30,8 @@ type takenBack struct {
 	Retentions []string `json:"retentions,omitempty"`
 }
 
-func (r *restoration) findTakenBack(ctx context.Context) *takenBack {
+// findTakenBack asks the brokers if some are running. Those may have registered in the empty ZooKeeper by now.
+func (r *restoration) findTakenBack(ctx context.Context, running bool) *takenBack {
 	ctx, cancel := r.withTimeout(ctx)
 	defer cancel()
 	t, topics := &takenBack{Changes: []string{}}, zkstore.Assignments(nil)
@@ -38,7 +39,7 @@ func (r *restoration) findTakenBack(ctx context.Context) *takenBack {
 	if now != nil {
 		topics, t.TopicsFrom, t.SettingsFrom = now.Assignments(), from, from
 	}
-	if from != fromZooKeeper && r.brokers != nil {
+	if from != fromZooKeeper && running {
 		if theirs, err := r.cluster.Assignments(ctx, r.source.Mark.ClusterID, r.brokerAddresses()); err == nil {
 			topics, t.TopicsFrom = theirs, "the topics that the brokers show"
 		} else {
