@@ -1,10 +1,12 @@
 package check
 
 import (
+	"slices"
 	"strings"
 
 	"baton/config"
 	"baton/internal/report/facts"
+	"baton/snapshot"
 )
 
 // settings looks at what follows from the brokers' settings.
@@ -27,11 +29,20 @@ func (e *evaluation) clusterWide() {
 	for _, d := range facts.Differences(cl) {
 		e.add(Warn, d.Key, d.Fix(), "%s", d.Text())
 	}
+	e.internalTopics(facts.InternalFactors(answers, len(e.Brokers)))
 	switch {
 	case cl.Denied && len(e.Config.Unstated()) == 0:
 		e.add(Warn, item, "keep Baton's files up to date, or let it read the settings", "%s", facts.FilesCount)
 	case len(answers) > 0 && !cl.Denied && len(cl.Differences) == 0:
 		e.add(OK, item, "", "Baton takes the cluster-wide settings from the brokers, which agree")
+	}
+}
+
+func (e *evaluation) internalTopics(factors map[string]int) {
+	for _, t := range snapshot.InternalTopics {
+		if n := len(e.Brokers); factors[t.Name] > 0 && !slices.Contains(e.Topics.Names, t.Name) {
+			e.add(Warn, t.FactorKey, t.Fix(n), "%s", t.Shortage(factors[t.Name], n))
+		}
 	}
 }
 

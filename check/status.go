@@ -9,6 +9,7 @@ import (
 	"baton/admin"
 	"baton/cluster"
 	"baton/config"
+	"baton/explain/problems"
 	"baton/internal/base/parallel"
 	"baton/internal/model/job"
 	"baton/internal/report/brokerview"
@@ -59,7 +60,11 @@ func (p Prober) addCluster(ctx context.Context, c *config.Config, r Reader, role
 	}
 	source.Logged = func() ([]string, bool) { return nil, false }
 	source.Brokers = func(ctx context.Context) (*brokerview.View, error) { return askRegistered(ctx, c, r) }
-	found, err := source.Collect(ctx, facts.Selection{Unhealthy: true, Wait: readWait})
+	known, err := storedFacts(ctx, c, r, role, st.ZooKeeper.Servers)
+	if err != nil {
+		return err
+	}
+	found, err := source.Collect(ctx, facts.Selection{Unhealthy: true, Keep: known.LostPartitions(), Wait: readWait})
 	if err != nil {
 		return err
 	}
@@ -71,8 +76,10 @@ func (p Prober) addCluster(ctx context.Context, c *config.Config, r Reader, role
 	published := func(string) string { return "" }
 	st.LimitedListeners = LimitedListeners(c, brokers, c.BrokerLogins, published)
 	st.ListenerAccess = ListenerAccess(c, brokers, c.BrokerLogins, published)
-	st.Verdict, err = verdict(ctx, c, r, role, &found, st.ZooKeeper.Servers)
-	return err
+	found.AddTo(&known)
+	known.Now = time.Now()
+	st.Verdict = new(problems.Judge(&known, 0))
+	return nil
 }
 
 // askSettings returns the answers of the registered brokers. An error of ZooKeeper is reported by the next read.

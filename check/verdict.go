@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"time"
 
 	"baton/admin"
 	"baton/config"
@@ -16,20 +15,17 @@ type RecordReader interface {
 	Records() *zkstore.Session
 }
 
-// verdict judges what was read from ZooKeeper without a running Baton.
-func verdict(ctx context.Context, c *config.Config, r Reader, role zkstore.RoleView, found *facts.Cluster,
-	servers []admin.ZooKeeperServer) (*problems.Report, error) {
+// storedFacts returns what a verdict without a Baton knows apart from the topics.
+func storedFacts(ctx context.Context, c *config.Config, r Reader, role zkstore.RoleView,
+	servers []admin.ZooKeeperServer) (problems.Facts, error) {
 	const stopped = "no Baton answers on this host"
 	var records *zkstore.Session
 	if more, ok := r.(RecordReader); ok {
 		records = more.Records()
 	}
 	f, err := facts.WithoutBaton(ctx, c, role, records, stopped)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		f.Control.Waits, f.Control.ZooKeeper = stopped, admin.Ensemble(servers)
 	}
-	f.Control.Waits, f.Control.ZooKeeper = stopped, admin.Ensemble(servers)
-	found.AddTo(&f)
-	f.Now = time.Now()
-	return new(problems.Judge(&f, 0)), nil
+	return f, err
 }

@@ -75,6 +75,9 @@ type Cluster struct {
 	// Denied: brokers were asked, and all have denied the request, so Baton's files count.
 	Denied      bool
 	Differences []Difference // sorted by key
+	// LongestTransaction is the highest transaction.max.timeout.ms, 0 unless each broker has shown it.
+	LongestTransaction time.Duration
+	NoACLs             bool // each broker has shown that it has no authorizer
 
 	entries map[string]Entry
 }
@@ -120,9 +123,21 @@ func (c *Config) Cluster(answers []Answer) *Cluster {
 		}
 		out.entries[s.key] = e
 	}
-	out.Values = merged.files
+	out.Values, out.LongestTransaction = merged.files, longestTransaction(answers)
+	out.NoACLs = shown && !slices.ContainsFunc(answers, func(a Answer) bool { return a.Values == nil || a.Values["authorizer.class.name"] != "" })
 	out.addDynamic(c, answers)
 	return out
+}
+
+func longestTransaction(answers []Answer) (longest time.Duration) {
+	for _, a := range answers {
+		ms, err := strconv.ParseInt(a.Values["transaction.max.timeout.ms"], 10, 32)
+		if err != nil {
+			return 0
+		}
+		longest = max(longest, time.Duration(ms)*time.Millisecond)
+	}
+	return longest
 }
 
 // answered returns the brokers by the values with which they behave, and the values that count while the cluster has no dynamic default.

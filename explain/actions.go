@@ -41,8 +41,8 @@ func actions(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition, e
 	if p.AwaitsLogs {
 		return []Action{{Do: "follow the verdict", Command: phrase.Command("status"), Then: "it names the logs or the missing brokers"}}, nil
 	}
-	if p.Refusal != "" && e.Served {
-		return []Action{{Do: "follow the verdict", Command: phrase.Command("status"), Then: "it has the steps for a leader that refuses"}}, nil
+	if (p.Refusal != "" || p.ConsumerRefusal != "" || p.HangingTransaction != nil) && e.Served {
+		return []Action{{Do: "follow the verdict", Command: phrase.Command("status"), Then: "it has the steps"}}, nil
 	}
 	if p.New || p.Unreadable != "" || t.Held != "" {
 		return []Action{}, nil // no action helps

@@ -72,6 +72,7 @@ const (
 	FailedDir = "log directory failed"
 	Gone      = "away"
 	Unread    = "registration unreadable"
+	Deleting  = "being deleted"
 )
 
 // Replica is a replica of the partition, or a member of the ISR that is not in the assignment any more.
@@ -175,7 +176,12 @@ func describe(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) 
 	if e.unfinished = p.UnfinishedCopies; len(p.Replicas) > 0 {
 		e.preferred = doc.BrokerState(p.Replicas[0])
 	}
-	e.UnderMinISR = doc.Health(t, p).UnderMinISR
+	if doc.Static.Assumed != "" && t.MinISR.From == snapshot.FromStatic {
+		e.MinISR.From, e.MinISR.Unreadable = snapshot.Unknown, doc.Static.Assumed
+	}
+	if e.UnderMinISR = doc.Health(t, p).UnderMinISR; t.Deleting {
+		e.ISR = []int32{}
+	}
 	for _, id := range replicas(p) {
 		e.Replicas = append(e.Replicas, replica(doc, p, id, t.Deleting))
 	}
@@ -190,7 +196,7 @@ func describe(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) 
 	e.Job, e.Doubts = jobStep(doc, t, p), doubts(doc, t, p)
 	e.Summary = e.summary(t, p)
 	if len(p.Leftovers) > 0 && doc.Health(t, p).Offline {
-		e.Summary += "; outside of its replicas, there is the log " + nameLogs(p.Leftovers)
+		e.Summary += "; outside of its replicas, there is the log " + NameLogs(p.Leftovers)
 	}
 	return e
 }
@@ -219,8 +225,10 @@ func replica(doc *snapshot.Document, p *snapshot.Partition, id int32, deleting b
 		r.Since = b.Since
 		r.State, r.Text = present(doc, p, b, r.InISR)
 	}
-	if r.State == Leads && deleting {
-		r.State = InSync
+	if deleting { // nothing updates the ISR any more
+		if r.InISR = false; r.Live() {
+			r.State, r.Text = Deleting, "its topic is being deleted"
+		}
 	}
 	return r
 }
@@ -333,6 +341,10 @@ func (e *Explanation) summary(t *snapshot.Topic, p *snapshot.Partition) string {
 	switch {
 	case p.Refusal != "" && e.Served:
 		return fmt.Sprintf("offline: broker %d should lead, but answers %s", p.Leader, p.Refusal)
+	case p.ConsumerRefusal != "" && e.Served:
+		return fmt.Sprintf("leader %d, but it answers %s to Java consumers", p.Leader, p.ConsumerRefusal)
+	case p.HangingTransaction != nil && e.Served:
+		return fmt.Sprintf("leader %d, but a transaction hangs at offset %d, and blocks read_committed", p.Leader, *p.HangingTransaction)
 	case p.Unreadable != "" && e.Served:
 		return fmt.Sprintf("leader %d; no other leader will be elected: the partition's state znode is invalid", p.Leader)
 	case p.Unreadable != "":

@@ -215,7 +215,7 @@ func TestPartition(t *testing.T) {
 		{name: "being deleted", change: func(d *snapshot.Document, p *snapshot.Partition) {
 			p.ISR = []int32{1}
 			d.Topics[0].Held, d.Topics[0].Marked, d.Topics[0].Deleting = "it is being deleted", true, true
-		}, summary: "no leader: it is being deleted", has: []string{"last 1: before the deletion", "1 in sync yes"}, not: []string{"preferred", "acks=all", "1 leader"}, actions: []string{}},
+		}, summary: "no leader: it is being deleted", has: []string{"last 1: before the deletion", "1 being deleted no"}, not: []string{"in sync", "preferred", "acks=all", "1 leader"}, actions: []string{}},
 		{name: "deletion waits", change: func(d *snapshot.Document, _ *snapshot.Partition) {
 			d.Topics[0].Held, d.Topics[0].Marked = "it is marked for deletion", true
 		}, summary: "leader 1; no other leader will be elected: it is marked for deletion", not: []string{"preferred"}, actions: []string{}},

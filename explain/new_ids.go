@@ -70,6 +70,16 @@ func FindNewIDs(doc *snapshot.Document, omitted map[int32]int) (out []NewID) {
 	return out
 }
 
+// GeneratedAfter returns the newest broker whose id was generated after that of an offline one, and that has a property.
+func GeneratedAfter(doc *snapshot.Document, old snapshot.Away, has func(id int32) bool) (id int32, found bool) {
+	for i, b := range doc.Brokers {
+		if old.ID > lastChosenID && b.ID > max(old.ID, id) && has(b.ID) && mayBeSame(doc, old, &doc.Brokers[i]) {
+			id, found = b.ID, true
+		}
+	}
+	return id, found
+}
+
 func replicasOn(doc *snapshot.Document, broker int32) (n int) {
 	for _, p := range doc.AllPartitions() {
 		if slices.Contains(p.Replicas, broker) {
@@ -96,6 +106,12 @@ func mayBeSame(doc *snapshot.Document, old snapshot.Away, b *snapshot.Broker) bo
 // Action gives the broker its old id. Kafka refuses to start if meta.properties has another one than its settings.
 func (n NewID) Action() Action {
 	then := "its logs are then replicas again, and no records are lost"
+	do := fmt.Sprintf("if broker %d has the disks of broker %d, stop it, set broker.id=%[2]d in its settings and in meta.properties of "+
+		"each log directory, and start it", n.New, n.Old)
+	if n.Logs == 0 {
+		do = fmt.Sprintf("stop broker %d, mount the disks of broker %d, set broker.id=%[2]d, and start it", n.New, n.Old)
+		then = "if these disks are intact, no records are lost. Do so before it gets replicas of its own"
+	}
 	if n.Truncates {
 		then = fmt.Sprintf("but copy its logs first: they delete the records that leaders lack which were elected without broker %d", n.Old)
 	}
@@ -103,7 +119,5 @@ func (n NewID) Action() Action {
 		then += fmt.Sprintf(". Move the %s of broker %d to other brokers before, because that id then stays offline",
 			phrase.Many(n.Replicas, "replica"), n.New)
 	}
-	return Action{Stops: &n.New, Then: then,
-		Do: fmt.Sprintf("if broker %d has the disks of broker %d, stop it, set broker.id=%[2]d in its settings and in meta.properties of "+
-			"each log directory, and start it", n.New, n.Old)}
+	return Action{Stops: &n.New, Do: do, Then: then}
 }

@@ -66,7 +66,7 @@ func (o *Outage) UseOtherLogs() []Action {
 	if len(o.logs) == 0 {
 		return nil
 	}
-	see := Action{Do: "see whether you need the records of " + nameLogs(o.logs) + ", and save a copy",
+	see := Action{Do: "see whether you need the records of " + NameLogs(o.logs) + ", and save a copy",
 		Then: "the assignment does not name such a log, so it is either from an earlier move or on a disk that has moved"}
 	if len(o.adoptable)+len(o.later) < len(o.logs) {
 		see.Then += ". A partition with an online replica gets that leader when its in-sync replicas are forgotten, and can adopt no log then"
@@ -84,7 +84,8 @@ func (o *Outage) UseOtherLogs() []Action {
 		Then:    "these brokers become replicas, and the best log leads. Records that only the old replicas have are lost"}}
 }
 
-func nameLogs(logs []snapshot.Leftover) string {
+// NameLogs names the first logs with their directories and brokers.
+func NameLogs(logs []snapshot.Leftover) string {
 	names := phrase.Each(logs[:min(len(logs), maxNamedLogs)], func(l snapshot.Leftover) string {
 		return fmt.Sprintf("%s/%s-%d on broker %d (%s)", l.Path, l.Topic, l.Partition, l.Broker, units.Size(l.Bytes))
 	})
@@ -147,7 +148,7 @@ func (o *Outage) reassignLost() (_ Action, ok bool) {
 	}
 	return Action{Do: "let " + phrase.Some(names, maxNamedLogs, len(names)) + " start empty on other brokers", Then: then + fewer, Loses: true,
 		Command: "echo " + phrase.Quote(`{"version":1,"partitions":`+string(list)+"}") + " > lost-partitions.json && " +
-			"kafka-reassign-partitions.sh --bootstrap-server " + phrase.Quote(bootstrapAddress(o.doc.Broker(moves[0].Replicas[0]))) +
+			"kafka-reassign-partitions.sh --bootstrap-server " + phrase.Quote(BootstrapAddress(o.doc.Broker(moves[0].Replicas[0]))) +
 			" --reassignment-json-file lost-partitions.json --additional --execute"}, true
 }
 
@@ -169,8 +170,8 @@ func (o *Outage) receivers(p *snapshot.Partition, turn int) []int32 {
 
 func factorOf(p *snapshot.Partition) int { return max(1, len(p.Replicas)-len(p.Removing)) }
 
-// bootstrapAddress prefers the listener that needs no client properties.
-func bootstrapAddress(b *snapshot.Broker) string {
+// BootstrapAddress prefers the listener that needs no client properties.
+func BootstrapAddress(b *snapshot.Broker) string {
 	if len(b.Endpoints) == 0 {
 		return "BROKER"
 	}

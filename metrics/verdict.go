@@ -19,6 +19,7 @@ type Verdict struct {
 	Drained                           map[int32]time.Duration // for how long each drained broker has been drained
 	Stalled                           map[int32]time.Duration // the same for stalled brokers
 	Answers                           map[int32]time.Duration // how long each broker takes to answer a heartbeat
+	Stops                             map[int32]int           // how often each broker has stopped that keeps doing so
 	Stopped                           int                     // partitions whose high watermark stands still
 	LostRecords                       int64
 	UnderMinISR                       *int          // by each topic's own min.insync.replicas; nil: unknown
@@ -32,7 +33,7 @@ type Verdict struct {
 type verdictMetrics struct {
 	now                               atomic.Pointer[Verdict]
 	level, info, kinds, lost, drained *prometheus.Desc
-	stalled, stopped, answers         *prometheus.Desc
+	stalled, stopped, answers, stops  *prometheus.Desc
 	restart                           restartMetrics
 }
 
@@ -52,13 +53,15 @@ func newVerdictMetrics(s *Set) *verdictMetrics {
 			"it has been silent. Absent like baton_verdict.", "broker"),
 		stopped: desc("baton_stopped_partitions", "Partitions whose high watermark has stood still below the log's end for 10 s."),
 		drained: desc("baton_broker_drained_seconds", "For how long a broker has been drained. Only the active Baton has it.", "broker"),
+		stops: desc("baton_broker_repeated_stops", "How often a broker has stopped in a row without `baton restart` or a drain. Absent "+
+			"below three crashes or four stops of any kind.", "broker"),
 		restart: newRestartMetrics(desc),
 	})
 }
 
 // Describe implements prometheus.Collector.
 func (m *verdictMetrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{m.level, m.info, m.kinds, m.lost, m.drained, m.stalled, m.stopped, m.answers} {
+	for _, d := range []*prometheus.Desc{m.level, m.info, m.kinds, m.lost, m.drained, m.stalled, m.stopped, m.answers, m.stops} {
 		out <- d
 	}
 	m.restart.describe(out)
@@ -88,6 +91,9 @@ func (m *verdictMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 	for id, takes := range v.Answers {
 		gauge(m.answers, takes.Seconds(), strconv.Itoa(int(id)))
+	}
+	for id, n := range v.Stops {
+		gauge(m.stops, float64(n), strconv.Itoa(int(id)))
 	}
 	for kind, impact := range v.Kinds {
 		gauge(m.kinds, 1, kind, impact)

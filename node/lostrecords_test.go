@@ -37,7 +37,7 @@ func TestLosses(t *testing.T) {
 			elections++
 			risked := &planner.ElectionLoss{ID: id, Unclean: true,
 				Election: loss.Election{LeaderEpoch: elections, Uncompared: []int32{1}, Doubt: true}}
-			a.parts.losses.Elected(&planner.Decision{ID: id, Asked: &planner.Asked{Who: "ann"}, Loss: risked}, nil)
+			a.parts.losses.Elected(&planner.Decision{ID: id, Asked: &planner.Asked{Who: "ann"}, Loss: risked}, nil, false)
 		}
 		compare := func(lost int64, intact bool) {
 			a.parts.losses.Compared(id, 1, &planner.Returned{Measured: true, Lost: lost, Intact: intact, SinceEpoch: epoch.Leader(elections)})

@@ -112,7 +112,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.load = load.New(load.Options{Env: env, Brokers: p.brokers, Dial: p.security.Dial, Busy: func() bool { return p.role.State().Busy() },
 		Listed: func(ctx context.Context) []cluster.Broker { return p.view.BrokersUnderKRaft(ctx) }, Day: new(timeline.Day)})
 	leaders := new(sample.Leaders)
-	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load, Leaders: leaders})
+	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load, Leaders: leaders, Hung: &leaders.Hung})
 	p.repair = repair.New(repair.Options{Env: env, Role: p.role, Journal: p.journal, Load: p.load, View: p.view})
 	p.liveness = liveness.New(liveness.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Online: p.view.OnlineBrokers, TryBroker: with.tryBroker,
@@ -131,7 +131,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		Brokers: p.brokers, Liveness: p.liveness, Samples: p.samples.Book, Disks: p.load, States: o.States, Notes: o.Notes,
 		Stalls: sample.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial), Leaders: leaders,
 		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged, ShuttingDown: p.crashes.ShuttingDown,
-		Day: p.load.Day}
+		StoppedInOrder: p.crashes.StoppedInOrder, Day: p.load.Day}
 	p.campaign = role.NewCampaign(role.Options{Env: env, Published: p.role, Alarms: p.alarms, Journal: p.journal, Batons: p.batons,
 		Brokers: p.brokers, Access: p.access, Liveness: p.liveness, Connect: connect, Duties: p.sessionDuties(), Memory: p.memory,
 		AwaitResignation: func(ctx context.Context, b cluster.Broker) error {

@@ -22,7 +22,7 @@
 // election that may have accepted a loss.
 //
 // The samples also show whether writes go on. Only if they may have stopped, followers are read, too (stalls.go). And they show
-// whether a leader leads at all. Only if it may not, it is asked again (leaders.go).
+// whether a leader leads at all. Only if it may not, it is asked again (leaders.go). Some rounds also ask as a consumer (consumers.go).
 //
 // A partition takes at most 256 bytes (mark), and its number is the index. The mark of an offline leader is kept until the partition has a
 // leader again.

@@ -154,7 +154,7 @@ func (s *Sampler) readAll(ctx context.Context, d *doubt, all batches, withHigh b
 				eachOffset(p.ends, func(i int, end int64) { take(b, logs[i], end, 0) })
 				continue
 			}
-			if p.listOffsets(ctx, s.o.Dial, b.addr, logs, consumer, &p.highs) != nil {
+			if p.listOffsets(ctx, s.o.Dial, b.addr, logs, asConsumer, &p.highs) != nil {
 				return
 			}
 			ends := map[int]int64{}

@@ -14,7 +14,7 @@ func TestLeaderIsUnconfirmedUntilItAnswersTheFirstRound(t *testing.T) {
 			w := newWorld(3)
 			w.topic("t", led(1, 7))
 			w.hangs["b1:9"], w.leaders = hangs, &Leaders{}
-			w.sampling(t, Settings{often, 1000, ""}, func(*Sampler) {
+			w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(*Sampler) {
 				w.leaders.AwaitFirstRound(t.Context())
 				found := w.leaders.Findings()
 				if got := found.Of(leaders.Named{ID: one, Leader: 1, Epoch: 7}); got.Unconfirmed != hangs {

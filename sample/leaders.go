@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/internal/base/sleep"
+	"baton/internal/connect/consumer"
 	"baton/internal/model/leaders"
 	"baton/isr"
 	"baton/partition"
@@ -32,6 +33,13 @@ type Leaders struct {
 	watch   *leaders.Watch
 	updated time.Time
 
+	// Hung is for all questions of this process.
+	Hung consumer.Hung
+
+	consumers      *leaders.Consumers
+	consumersAsked time.Time     // when a round has last begun to ask for all partitions as a consumer
+	longest        time.Duration // Settings.LongestTransaction at the last answer
+
 	askedAll bool      // a round has ended, and the samples have not paused for longer than wordLasts before the last one began
 	firstEnd time.Time // when askedAll has become true
 	sampler  *Sampler  // the one that has begun the last round; nil if it has paused or ended
@@ -48,7 +56,7 @@ func (x *Leaders) AskedAll() bool {
 // Settled is AskedAll, but false until the leaders that have refused in the first round can have refused twice.
 func (x *Leaders) Settled() (settled bool) {
 	x.with(func(w *leaders.Watch, now time.Time) {
-		settled = x.coversAll(now) && (!w.Open() || now.Sub(x.firstEnd) > leaders.Patience+2*askAgainEvery)
+		settled = x.coversAll(now) && (!w.Open() && !x.consumers.Open() || now.Sub(x.firstEnd) > leaders.Patience+2*askAgainEvery)
 	})
 	return settled
 }
@@ -66,7 +74,9 @@ func (x *Leaders) AwaitFirstRound(ctx context.Context) {
 // noteBegin is called when a sampler begins a round.
 func (x *Leaders) noteBegin(s *Sampler) {
 	x.with(func(_ *leaders.Watch, now time.Time) {
-		x.askedAll = x.coversAll(now)
+		if x.askedAll && !x.coversAll(now) {
+			x.askedAll, x.consumers = false, leaders.NewConsumers()
+		}
 		x.sampler = s
 	})
 }
@@ -93,17 +103,23 @@ func (s *Sampler) noteRound(ctx context.Context) {
 	if x == nil || x.AskedAll() {
 		return
 	}
-	for end := time.Now().Add(step); s.awaitsAnswers() && time.Now().Before(end) && sleep.For(ctx, answerPoll); {
+	for end := time.Now().Add(step); (s.awaitsAnswers() || s.awaitsConsumers()) && time.Now().Before(end) && sleep.For(ctx, answerPoll); {
 	}
 	x.with(func(w *leaders.Watch, now time.Time) {
 		w.Backdate()
+		x.consumers.Backdate()
 		x.askedAll, x.firstEnd = true, now
 	})
 }
 
 // Findings returns what speaks against leaders.
 func (x *Leaders) Findings() (found leaders.Findings) {
-	x.with(func(w *leaders.Watch, now time.Time) { found = w.Findings(now) })
+	x.with(func(w *leaders.Watch, now time.Time) {
+		if found = w.Findings(now); x.coversAll(now) {
+			x.consumers.AddTo(&found, x.longest, now)
+			found.Withheld = x.consumers.Withholds(consumersEvery, now)
+		}
+	})
 	return found
 }
 
@@ -115,7 +131,9 @@ func (x *Leaders) with(use func(w *leaders.Watch, now time.Time)) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	now := time.Now()
-	if x.watch == nil || x.watch.Open() && now.Sub(x.updated) > wordLasts {
+	if x.watch == nil {
+		x.watch, x.consumers = leaders.NewWatch(), leaders.NewConsumers()
+	} else if x.watch.Open() && now.Sub(x.updated) > wordLasts {
 		x.watch = leaders.NewWatch()
 	}
 	if !x.watch.Open() {
@@ -147,7 +165,9 @@ func (x *Leaders) noteAnswers(broker int32, logs []leader, answers []offset) {
 // noteLeaderless passes on that a partition has no leader to ask.
 func (x *Leaders) noteLeaderless(id partition.ID, created int64) {
 	x.with(func(w *leaders.Watch, now time.Time) {
-		w.Doubt(leaders.Named{ID: id, Created: created, Leader: isr.NoLeader}, now)
+		n := leaders.Named{ID: id, Created: created, Leader: isr.NoLeader}
+		w.Doubt(n, now)
+		x.consumers.Doubt(n, now)
 	})
 }
 
@@ -169,6 +189,7 @@ func (s *Sampler) watchLeaders(ctx context.Context) {
 	defer all.close()
 	for sleep.For(ctx, askAgainEvery) {
 		all.read(s.chooseDoubted(ctx), func(p *peer, b *batch) { s.askAgain(ctx, p, b) })
+		s.askConsumersAgain(ctx)
 	}
 }
 
@@ -190,21 +211,32 @@ func (s *Sampler) chooseDoubted(ctx context.Context) batches {
 					w.EndSilence(id)
 				}
 			}
-			for _, n := range w.Doubted(perRequest) {
-				created, partitions := from.Topic(n.ID.Topic)
-				if created != n.Created || int(n.ID.Number) >= partitions {
-					w.Forget(n.ID)
-					continue
-				}
-				p := from.State(n.ID.Topic, int(n.ID.Number))
-				if b := from.broker(p.State.Leader); b != nil && p.ID == n.ID && p.Exists && p.Bad == "" {
-					to := next.to(b, set.Listener)
-					to.logs = append(to.logs, leader{id: n.ID, created: created, broker: b.ID, epoch: int32(p.State.LeaderEpoch)})
-				}
-			}
+			next.addCurrent(from, w.Doubted(perRequest), set.Listener, w.Forget)
 		})
 	})
 	return next
+}
+
+// addCurrent adds the current leaders of some partitions. It calls deleted for those that do not exist any more.
+func (all batches) addCurrent(from source, some []leaders.Named, listener string, deleted func(partition.ID)) {
+	for _, n := range some {
+		created, partitions := from.Topic(n.ID.Topic)
+		if created != n.Created || int(n.ID.Number) >= partitions {
+			deleted(n.ID)
+			continue
+		}
+		p := from.State(n.ID.Topic, int(n.ID.Number))
+		if b := from.broker(p.State.Leader); b != nil && p.ID == n.ID && p.Exists && p.Bad == "" {
+			to := all.to(b, listener)
+			to.logs = append(to.logs,
+				leader{id: n.ID, created: created, topicID: from.TopicID(n.ID.Topic), broker: b.ID, epoch: int32(p.State.LeaderEpoch)})
+		}
+	}
+}
+
+// pause follows a failed request. A broker that refuses a login must not get an attempt each second.
+func pause(ctx context.Context, begun time.Time) {
+	sleep.For(ctx, time.Until(begun.Add(brokerTimeout)))
 }
 
 // askAgain asks a broker without leader epochs.
@@ -217,9 +249,9 @@ func (s *Sampler) askAgain(ctx context.Context, p *peer, b *batch) {
 	for i := range asked {
 		asked[i].epoch = anyEpoch
 	}
-	if err := p.listOffsets(limited, s.o.Dial, b.addr, asked, consumer, &p.highs); err != nil {
+	if err := p.listOffsets(limited, s.o.Dial, b.addr, asked, asConsumer, &p.highs); err != nil {
 		s.o.Leaders.noteFailure(ctx, b, begun, err)
-		sleep.For(ctx, time.Until(begun.Add(brokerTimeout))) // a broker that refuses a login must not get an attempt each second
+		pause(ctx, begun)
 		return
 	}
 	s.o.Leaders.noteAnswers(b.broker, b.logs, p.highs)

@@ -51,7 +51,7 @@ func TestARequestHasNothingOfTheOneBefore(t *testing.T) {
 	logs, _ := fullRequest()
 	var used, fresh offsetsRequest
 	used.fill(logs, debugging)
-	if a, b := used.fill(logs[45:55], consumer), fresh.fill(logs[45:55], consumer); !reflect.DeepEqual(a, b) || len(used.Topics) != 2 {
+	if a, b := used.fill(logs[45:55], asConsumer), fresh.fill(logs[45:55], asConsumer); !reflect.DeepEqual(a, b) || len(used.Topics) != 2 {
 		t.Errorf("%+v, want %+v", a, b)
 	}
 }

@@ -26,9 +26,9 @@ const (
 	// maxQueued limits the steps that wait for a broker.
 	maxQueued = 5
 
-	consumer  int32 = -1
-	debugging int32 = -2 // a replica id for reads up to the log's end
-	latest    int64 = -1
+	asConsumer int32 = -1
+	debugging  int32 = -2 // a replica id for reads up to the log's end
+	latest     int64 = -1
 
 	listOffsetsVersion int16 = 5 // since Kafka 2.3; the latest version that 2.4 has
 	epochEndVersion    int16 = 3 // since Kafka 2.3; earlier versions are only for brokers
@@ -152,7 +152,7 @@ func (s *Sampler) sampleLogs(ctx context.Context, p *peer, b *batch, logs []lead
 			return answered, err
 		}
 	}
-	if err := s.listOffsets(ctx, p, b, logs, consumer, &p.highs); err != nil {
+	if err := s.listOffsets(ctx, p, b, logs, asConsumer, &p.highs); err != nil {
 		return answered, err
 	}
 	s.book.take(logs, p.highs, when, (*mark).high)

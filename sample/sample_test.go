@@ -135,6 +135,10 @@ func (w *world) code(id partition.ID, current int32) int16 {
 
 func (w *world) answer(addr string, req kmsg.Request) kmsg.Response {
 	switch r := req.(type) {
+	case *kmsg.ApiVersionsRequest:
+		return &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: kmsg.Fetch.Int16(), MaxVersion: 12}}}
+	case *kmsg.FetchRequest:
+		return r.ResponseKind()
 	case *kmsg.ListOffsetsRequest:
 		resp := r.ResponseKind().(*kmsg.ListOffsetsResponse)
 		for _, t := range r.Topics {
@@ -218,7 +222,7 @@ func TestFencedLeaders(t *testing.T) {
 		w := newWorld(3)
 		w.topic("t", led(1, 7), led(1, 7))
 		w.told[one] = 9
-		w.sampling(t, Settings{often, 1000, ""}, func(*Sampler) {})
+		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(*Sampler) {})
 		if len(w.fenced) == 0 || w.fenced[0].Broker != 1 || !slices.Equal(w.fenced[0].Partitions, []planner.FencedLeader{{ID: one, Epoch: 7}}) {
 			t.Errorf("%+v", w.fenced)
 		}
@@ -235,7 +239,7 @@ func TestALostLeader(t *testing.T) {
 		w := newWorld(3)
 		w.topic("t", led(1, 7))
 		w.ends[one], w.spans[one] = 100, []recovery.Span{{Epoch: 7, Start: 90}, {Epoch: 4, Start: 50}, {Epoch: 3, Start: 20}, {Epoch: 0, Start: 0}}
-		w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
+		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			if got := s.Led("t")[0]; got != (Led{1, 100, 0}) {
 				t.Errorf("after the first round: %v", got)
 			}
@@ -280,7 +284,7 @@ func TestTheOnlyLeaderSoFar(t *testing.T) {
 		w := newWorld(2)
 		w.topic("t", led(1, 0))
 		w.ends[one], w.spans[one] = 6000, []recovery.Span{{Epoch: 0, Start: 0}}
-		w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
+		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			for range 3 {
 				time.Sleep(often)
 				synctest.Wait()
@@ -302,7 +306,7 @@ func TestHighWatermarkOfAnIdleLog(t *testing.T) {
 		w := newWorld(1)
 		w.topic("t", led(1, 7))
 		w.ends[one], w.spans[one] = 100, []recovery.Span{{Epoch: 7, Start: 0}}
-		w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
+		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			s.Moved(one, state(1, 7), state(1, 8))
 			w.topic("t", led(1, 8))
 			time.Sleep(often)
@@ -324,7 +328,7 @@ func TestALeaderThatLostItsRecords(t *testing.T) {
 		w.lost = func(id partition.ID, leader int32, offset, records int64) {
 			lost = append(lost, fmt.Sprintf("%v by %d: %d from %d on", id, leader, records, offset))
 		}
-		w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
+		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			if got := s.Committed(one); got == nil || got.End != 100 || got.Epoch != 7 {
 				t.Errorf("committed: %+v", got)
 			}
@@ -351,7 +355,7 @@ func TestTheLossOfAnUncleanElection(t *testing.T) {
 		w.topic("t", led(1, 7))
 		w.ends[one], w.spans[one] = 100, []recovery.Span{{Epoch: 7, Start: 0}}
 		w.lost = func(partition.ID, int32, int64, int64) { t.Error("an accepted loss is reported as if it was none") }
-		w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
+		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			from := state(-1, 8)
 			from.ISR = isr.Set{1}
 			s.Moved(one, state(1, 7), from)
@@ -373,7 +377,7 @@ func TestTheLossBeforeTheNewLeaderIsSampled(t *testing.T) {
 		w := newWorld(2)
 		w.topic("t", led(1, 7))
 		w.ends[one], w.spans[one] = 100, []recovery.Span{{Epoch: 7, Start: 0}}
-		w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
+		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			from := state(-1, 8)
 			from.ISR = isr.Set{1}
 			s.Moved(one, state(1, 7), from)
@@ -407,7 +411,7 @@ func TestTheLossOfAnIdleLeaderIsExact(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(3)
 			w.topic("t", led(1, 7))
-			w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
+			w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 				time.Sleep(2*often - time.Second)
 				w.set(func() { w.ends[one] = 5000 })
 				time.Sleep(time.Second + c.idle)
@@ -432,7 +436,7 @@ func TestATimeWithoutALeaderIsNotWatched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(3)
 		w.topic("t", led(1, 7))
-		w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
+		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			time.Sleep(2*often + time.Second)
 			s.Moved(one, state(1, 7), state(-1, 8))
 			w.topic("t", led(-1, 8))
@@ -456,7 +460,7 @@ func TestWhoseSampleItIs(t *testing.T) {
 		w := newWorld(3)
 		w.topic("t", led(1, 7), led(1, 7), led(1, 7), led(1, 7))
 		id := func(n int32) partition.ID { return partition.ID{Topic: "t", Number: n} }
-		w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
+		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			s.Moved(id(0), state(1, 7), state(1, 8)) // a follower failed
 			s.Moved(id(0), state(1, 8), state(1, 9))
 			s.Moved(id(0), state(1, 9), state(-1, 10))
@@ -495,7 +499,7 @@ func TestOneSampleSaysNothingOfThePace(t *testing.T) {
 		w.topic("t", led(1, 7), led(1, 7))
 		other := partition.ID{Topic: "t", Number: 1}
 		w.told[other] = 6
-		w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
+		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			s.Moved(one, state(1, 7), state(-1, 8))
 			s.Moved(other, state(1, 7), state(-1, 8))
 			if got := s.Lost(one); got == nil || got.Most != recovery.Unbounded {
@@ -524,7 +528,7 @@ func TestBoundedPace(t *testing.T) {
 		}
 		total := w.im.PartitionCount() // 1230
 		w.hangs["b3:9"] = true
-		w.sampling(t, Settings{often, 100, ""}, func(*Sampler) {
+		w.sampling(t, Settings{Interval: often, PerSecond: 100}, func(*Sampler) {
 			for range 20 {
 				before := w.sum()
 				time.Sleep(time.Second)
@@ -572,7 +576,7 @@ func TestConnectionsThatEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(3)
 		w.topic("t", led(1, 7))
-		w.sampling(t, Settings{often, 1000, ""}, func(*Sampler) {
+		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(*Sampler) {
 			w.set(func() { _ = w.conns[0].Close() })
 			time.Sleep(often + time.Second)
 			w.set(func() {
@@ -628,7 +632,7 @@ func TestSwitchedOffAndOn(t *testing.T) {
 		w := newWorld(1)
 		w.topic("t", led(1, 7))
 		var mu sync.Mutex
-		set := Settings{0, 1000, "IN"}
+		set := Settings{Interval: 0, PerSecond: 1000, Listener: "IN"}
 		s := New(Options{View: w.view, Dial: w.dial, Metrics: w, Busy: w.isBusy, Settings: func() Settings {
 			mu.Lock()
 			defer mu.Unlock()

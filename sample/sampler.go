@@ -11,6 +11,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/sleep"
+	"baton/internal/connect/consumer"
 	"baton/internal/model/leaders"
 	"baton/internal/model/stall"
 	"baton/isr"
@@ -24,6 +25,9 @@ type Settings struct {
 	Interval  time.Duration // the time between the starts of two rounds; 0 disables sampling
 	PerSecond int           // maximum number of partitions a second
 	Listener  string        // the listener of the brokers to connect to
+	// LongestTransaction is the brokers' transaction.max.timeout.ms, 0 if it is unknown.
+	LongestTransaction time.Duration
+	NoACLs             bool // it is known that no broker has an authorizer
 }
 
 // Metrics receives measurements. It must not block.
@@ -73,11 +77,19 @@ type Sampler struct {
 
 	wg    sync.WaitGroup // counts the goroutines that send requests
 	peers map[int32]*peer
+
+	asker     consumer.Asker
+	consumers map[int32]*consumerQueue
 }
 
 // New returns a Sampler. Run starts it.
 func New(o Options) *Sampler {
-	return &Sampler{o: o, book: cmp.Or(o.Book, NewBook()), peers: map[int32]*peer{}}
+	s := &Sampler{o: o, book: cmp.Or(o.Book, NewBook()), peers: map[int32]*peer{}, consumers: map[int32]*consumerQueue{},
+		asker: consumer.Asker{Dial: o.Dial, Timeout: brokerTimeout}}
+	if o.Leaders != nil {
+		s.asker.Hung = &o.Leaders.Hung
+	}
+	return s
 }
 
 const (
@@ -97,6 +109,7 @@ const (
 type leader struct {
 	id            partition.ID
 	created       int64 // the czxid of the topic's znode, which tells a recreated topic from the earlier one
+	topicID       cluster.TopicID
 	broker, epoch int32
 	before        int32 // the epoch whose end has to be read, if asks is true
 	asks          bool
@@ -188,6 +201,7 @@ func (s *Sampler) Run(ctx context.Context) {
 func (s *Sampler) rest() {
 	s.o.Leaders.notePause(s)
 	s.dropPeers(0)
+	s.asker.Close()
 	if s.o.Book == nil {
 		s.book.forget(0)
 	}
@@ -197,6 +211,7 @@ func (s *Sampler) rest() {
 func (s *Sampler) close() {
 	s.o.Leaders.notePause(s)
 	s.wg.Wait()
+	s.asker.Close()
 	for _, p := range s.peers {
 		p.close()
 	}
@@ -223,6 +238,9 @@ func (s *Sampler) goRound(ctx context.Context) bool {
 				return false
 			}
 		}
+		for _, b := range some {
+			s.askAsConsumer(ctx, b, r.consumers)
+		}
 		s.ask(ctx, some)
 		if len(r.topics) == 0 {
 			if s.o.Standby == nil {
@@ -241,6 +259,7 @@ func (s *Sampler) goRound(ctx context.Context) bool {
 func (s *Sampler) begin(from source, r *round) {
 	r.topics = from.TopicNames()
 	s.o.Leaders.noteBegin(s)
+	r.consumers = s.beginConsumers(from)
 	s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Prune(states{from}) })
 	s.o.Leaders.with(func(w *leaders.Watch, _ time.Time) {
 		w.DropDeleted(func(topic string) bool { _, partitions := from.Topic(topic); return partitions > 0 })
@@ -254,6 +273,8 @@ type round struct {
 	next   int
 	waited time.Duration // how long the round has waited for a busy controller, in total
 	oldest time.Duration // the age of the oldest sample among the round's partitions
+	// consumers: the leaders are also asked as a consumer.
+	consumers bool
 }
 
 // batches are the partitions of the next requests by broker.
@@ -273,10 +294,7 @@ func (all batches) to(b *cluster.Broker, listener string) *batch {
 	to := all[b.ID]
 	if to == nil {
 		to = spareBatches.Get().(*batch)
-		*to = batch{broker: b.ID, registration: b.Epoch, logs: to.logs[:0]}
-		if e, ok := b.Endpoint(listener); ok {
-			to.addr = e.Address()
-		}
+		*to = batch{broker: b.ID, registration: b.Epoch, addr: addressOf(b, listener), logs: to.logs[:0]}
 		all[b.ID] = to
 	}
 	return to
@@ -290,7 +308,7 @@ func (s *Sampler) choose(from source, r *round, out batches, limit int, listener
 	for ; limit > 0 && len(r.topics) > 0; limit-- {
 		created, partitions := from.Topic(r.topics[0])
 		if partitions > 0 {
-			t := s.book.see(r.topics[0], created, partitions, r.number)
+			t, topicID := s.book.see(r.topics[0], created, partitions, r.number), from.TopicID(r.topics[0])
 			for ; limit > 0 && r.next < partitions; limit, r.next = limit-1, r.next+1 {
 				p := from.State(r.topics[0], r.next)
 				m := t.find(p.ID.Number)
@@ -305,7 +323,7 @@ func (s *Sampler) choose(from source, r *round, out batches, limit int, listener
 					r.oldest = max(r.oldest, now-m.at)
 				}
 				if b := from.broker(p.State.Leader); b != nil {
-					l := leader{id: p.ID, created: created, broker: b.ID, epoch: int32(p.State.LeaderEpoch)}
+					l := leader{id: p.ID, created: created, topicID: topicID, broker: b.ID, epoch: int32(p.State.LeaderEpoch)}
 					l.before, l.asks = m.next(l.broker, l.epoch)
 					to := out.to(b, listener)
 					to.logs = append(to.logs, l)

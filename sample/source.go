@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/base/phrase"
 	"baton/partition"
 	"baton/planner"
 )
@@ -21,6 +22,8 @@ type Cache interface {
 	TopicNames() []string
 	// Topic returns the czxid of a topic's znode and its number of partitions, zeros if there is no such topic.
 	Topic(name string) (created int64, partitions int)
+	// TopicID returns the id of a topic that exists.
+	TopicID(name string) cluster.TopicID
 	// State returns the state of a topic's i-th partition.
 	State(topic string, i int) planner.StateRead
 }
@@ -30,6 +33,8 @@ type source interface {
 	Cache
 	// broker returns nil if the broker is offline.
 	broker(id int32) *cluster.Broker
+	// addresses returns those of all registered brokers, "" for one without the listener.
+	addresses(listener string) []string
 	// assigns reports whether a broker may be a replica of a topic's i-th partition.
 	assigns(topic string, i int, broker int32) bool
 }
@@ -54,6 +59,17 @@ func (x standbySource) broker(id int32) *cluster.Broker {
 	return nil
 }
 
+func (x standbySource) addresses(listener string) []string {
+	return phrase.Each(x.brokers, func(b cluster.Broker) string { return addressOf(&b, listener) })
+}
+
+func addressOf(b *cluster.Broker, listener string) string {
+	if e, ok := b.Endpoint(listener); ok {
+		return e.Address()
+	}
+	return ""
+}
+
 // assignments is a Cache that also knows the replicas, as that of package zkstore does.
 type assignments interface {
 	Replicas(topic string, i int) []int32
@@ -75,6 +91,13 @@ func (x termSource) Topic(name string) (created int64, partitions int) {
 		return t.Created, len(t.Partitions)
 	}
 	return 0, 0
+}
+
+// TopicID implements Cache.
+func (x termSource) TopicID(name string) cluster.TopicID { return x.image.Topic(name).ID }
+
+func (x termSource) addresses(listener string) []string {
+	return phrase.Each(x.image.Brokers(), func(b *cluster.Broker) string { return addressOf(b, listener) })
 }
 
 // State implements Cache.

@@ -204,7 +204,7 @@ func (s *Sampler) readReplicas(ctx context.Context, p *peer, b *batch) {
 	led := slices.DeleteFunc(slices.Clone(b.logs), func(l leader) bool { return l.broker != b.broker })
 	err := s.listOffsets(limited, p, b, b.logs, debugging, &p.ends)
 	if err == nil {
-		err = s.listOffsets(limited, p, b, led, consumer, &p.highs)
+		err = s.listOffsets(limited, p, b, led, asConsumer, &p.highs)
 	}
 	if err != nil {
 		hangs := time.Since(begun) >= brokerTimeout && x.accepts(ctx, b.addr)

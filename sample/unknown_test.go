@@ -24,7 +24,7 @@ func TestUnknownEpochEndIsNotOffsetZero(t *testing.T) {
 			w.lost = func(_ partition.ID, _ int32, offset, records int64) {
 				lost = append(lost, fmt.Sprintf("%d from %d on", records, offset))
 			}
-			w.sampling(t, Settings{often, 1000, ""}, func(s *Sampler) {
+			w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 				s.Moved(one, state(1, 7), state(1, 9))
 				w.set(func() { w.ends[one], w.spans[one] = c.end, nil })
 				w.topic("t", led(1, 9))

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"hash/crc32"
@@ -131,10 +132,14 @@ func writeOne(ctx context.Context, conn *wire.Conn, id partition.ID, acks int16)
 
 // tryWrite returns a *kerr.Error if the broker has answered with one.
 func tryWrite(ctx context.Context, conn *wire.Conn, id partition.ID, acks int16) error {
+	return writeBatch(ctx, conn, id, acks, kmsg.RecordBatch{ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1})
+}
+
+// writeBatch gives a batch one record, and writes it.
+func writeBatch(ctx context.Context, conn *wire.Conn, id partition.ID, acks int16, batch kmsg.RecordBatch) error {
 	const beforeLength, beforeAttributes = 12, 21
-	now := time.Now().UnixMilli()
-	batch := kmsg.RecordBatch{Magic: 2, FirstTimestamp: now, MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
-		NumRecords: 1, Records: (&kmsg.Record{Length: 6}).AppendTo(nil)}
+	batch.FirstTimestamp = cmp.Or(batch.FirstTimestamp, time.Now().UnixMilli())
+	batch.Magic, batch.MaxTimestamp, batch.NumRecords, batch.Records = 2, batch.FirstTimestamp, 1, (&kmsg.Record{Length: 6}).AppendTo(nil)
 	raw := batch.AppendTo(nil)
 	binary.BigEndian.PutUint32(raw[beforeLength-4:], uint32(len(raw)-beforeLength))
 	binary.BigEndian.PutUint32(raw[beforeAttributes-4:], crc32.Checksum(raw[beforeAttributes:], crc32.MakeTable(crc32.Castagnoli)))

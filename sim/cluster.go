@@ -115,6 +115,7 @@ func (w *world) install(m *machine) {
 		Leading: func(p partition.ID, epoch int32, has func(simbroker.Record) bool) { w.leads(m.id, p, epoch, has) },
 		Changed: func(c simbroker.Condition) { w.noteProcess(m.id, c) },
 		Delayed: func(takes time.Duration) { w.conditions.Delay(m.id, takes) }}
+	o.Configs = map[string]string{"offsets.topic.replication.factor": "1"} // the cluster may shrink, and has no groups
 	if w.secured != nil {
 		o.Logf = w.checkLogins
 	}

@@ -37,7 +37,8 @@ type firstStep struct {
 
 func firstSteps() []firstStep {
 	return slices.Concat(brokerSteps, stallSteps, slowSteps, roleSteps, outsideSteps, tokenSteps, loadSteps, accessSteps, gapSteps, jobSteps,
-		networkSteps, lostSteps, backupSteps, noticedSteps, restoreSteps, crashSteps, leaderSteps, adviceSteps, rollingSteps, settingsSteps)
+		networkSteps, lostSteps, backupSteps, noticedSteps, restoreSteps, crashSteps, leaderSteps, adviceSteps, rollingSteps, settingsSteps,
+		clientSteps)
 }
 
 // inRealTime has the kinds that need a real KDC. TestFirstStepsWithAKDC has them.

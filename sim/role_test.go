@@ -33,9 +33,10 @@ type cluster struct {
 	brokers   map[int32]*simbroker.Broker
 	nodes     int // number of Batons ever started
 	notes     func(epoch int32, n planner.Note)
-	noDNS     atomic.Bool // Batons cannot resolve any name
-	file      string      // more lines for the configuration file of each Baton
-	journaled bool        // Batons keep a journal
+	noDNS     atomic.Bool              // Batons cannot resolve any name
+	file      string                   // more lines for the configuration file of each Baton
+	equip     func(*simbroker.Options) // changes each broker that starts; may be nil
+	journaled bool                     // Batons keep a journal
 }
 
 // inCluster runs a test in fake time. elections: the brokers take part in controller elections, like real ones.
@@ -66,7 +67,9 @@ func (c *cluster) brokerOptions(id int32, session time.Duration) simbroker.Optio
 
 func (c *cluster) startBroker(id int32, elections bool, configs map[string]string) {
 	o := c.brokerOptions(id, 4*time.Second)
-	o.Configs = configs
+	if o.Configs = configs; c.equip != nil {
+		c.equip(&o)
+	}
 	if elections {
 		o.Election = func(simbroker.Elected) {}
 	}

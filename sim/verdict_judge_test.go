@@ -21,13 +21,13 @@ import (
 	"baton/wire"
 )
 
-// This judge compares the headline of each Baton with what a producer with acks=all gets:
+// This judge compares the headline of each Baton with what a producer with acks=all gets, and then a consumer (verdict_consumer_test.go):
 //
-//  1. If writes to a partition have failed for a minute and still fail, because its leader is missing or refuses or its ISR is too small,
-//     the headline is neither "All is well" nor "Needs attention".
-//  2. If all writes have worked for a minute, the headline is not "Clients get errors".
+//  1. If one of them has failed with a partition for a minute and still fails, for a reason other than a time-out, the headline is neither
+//     "All is well" nor "Needs attention".
+//  2. If both have worked with all partitions for a minute, the headline is not "Clients get errors".
 //
-// The producer writes to each partition just before and just after a verdict, and a rule applies only if it does so at both times.
+// They use each partition just before and just after a verdict, and a rule applies only if it does so at both times.
 
 const evidenceTime = time.Minute
 
@@ -35,10 +35,13 @@ const evidenceTime = time.Minute
 type writeResult string
 
 const (
-	writeWorks    writeResult = "all writes work"
-	leaderMissing writeResult = "its leader is missing"
-	leaderRefuses writeResult = "its leader refuses"
-	isrTooSmall   writeResult = "its ISR is too small"
+	writeWorks      writeResult = "all writes work"
+	leaderMissing   writeResult = "its leader is missing"
+	leaderRefuses   writeResult = "its leader refuses"
+	isrTooSmall     writeResult = "its ISR is too small"
+	consumerRefused writeResult = "its leader refuses consumers"
+	consumerBlocked writeResult = "a transaction hangs"
+	listenerLacks   writeResult = "its leader lacks the listener"
 	// otherFailure is a time-out, for example while a follower that has crashed is still in the ISR. No rule is about it.
 	otherFailure writeResult = "another failure"
 )
@@ -101,7 +104,7 @@ func (e experience) works(at time.Time) bool {
 func (e experience) contradiction(headline string, at time.Time) string {
 	headline, _, _ = strings.Cut(headline, " (") // a clause says what could not be asked
 	if ids := e.failing(at); len(ids) > 0 && (headline == "All is well" || headline == "Needs attention") {
-		return fmt.Sprintf("%q, although writes to %v have failed for %v, now because %s", headline, ids[0],
+		return fmt.Sprintf("%q, although clients of %v have failed for %v, now because %s", headline, ids[0],
 			at.Sub(e[ids[0]].since).Round(time.Second), e[ids[0]].last)
 	}
 	if e.works(at) && headline == "Clients get errors" {
@@ -127,6 +130,7 @@ type verdicts struct {
 	nodes func() []*node.Node // the running Batons
 	wrong map[string]bool     // the sources and headlines that the run has reported
 
+	coordinator
 	guard sync.Mutex
 	seen  experience
 }
@@ -159,6 +163,9 @@ func (v *verdicts) writeToAll(ctx context.Context) {
 	for _, p := range v.history.Partitions() {
 		wg.Go(func() {
 			r := v.write(ctx, p)
+			if r == writeWorks {
+				r = v.consume(ctx, p.ID)
+			}
 			v.guard.Lock()
 			defer v.guard.Unlock()
 			if r != v.seen[p.ID].last {

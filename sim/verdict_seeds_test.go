@@ -46,8 +46,22 @@ func TestVerdictSeeds(t *testing.T) {
 // Without a standby cache, a watching Baton takes no samples.
 func TestVerdictSeedsWithoutACache(t *testing.T) {
 	tier.Need(t, tier.CI)
-	run := func(cfg Config) Result { return runVerdictsWith(cfg, "standby.image=cold\n") }
+	run := func(cfg Config) Result {
+		return runVerdictsWith(cfg, "standby.image=cold\n", (*judged).faultsOfProducers)
+	}
 	family{run, tier.Pick(3, 20, 100), 2}.search(t).Expect(t, 100, comparisonOf(watchingSource, leaderRefuses))
+}
+
+// The faults of these seeds spare producers on the brokers' own listener.
+func TestVerdictSeedsOfConsumers(t *testing.T) {
+	var expected []string
+	for _, r := range []writeResult{writeWorks, consumerRefused, consumerBlocked, listenerLacks} {
+		expected = append(expected, comparisonOf(activeSource, r), comparisonOf(watchingSource, r))
+	}
+	run := func(cfg Config) Result {
+		return runVerdictsWith(cfg, "standby.image="+[]string{"warm", "warm", "cold"}[cfg.Seed%3]+"\n", (*judged).faultsOfConsumers)
+	}
+	family{run, tier.Pick(3, 100, 300), 8}.search(t).Expect(t, 100, expected...)
 }
 
 // In this seed, a restarted Baton gets the role some seconds after its start.
@@ -55,6 +69,19 @@ func TestLateClaimAwaitsTheLeaders(t *testing.T) { checkVerdictSeeds(t, 40382945
 
 // In these seeds, the watching Baton restarts while a leader refuses, or has crashed.
 func TestNewBatonAsksTheLeadersBeforeItsVerdict(t *testing.T) { checkVerdictSeeds(t, 75, 83) }
+
+// In this seed, a Baton claims the role while it makes a verdict.
+func TestAClaimingBatonAsksTheLeaders(t *testing.T) { checkVerdictSeeds(t, 183761016) }
+
+// In this seed, a leader that refuses loses its partition while a Baton without a cache waits to ask it again.
+func TestARefusalOutlastsItsLeader(t *testing.T) {
+	run := func(cfg Config) Result {
+		return runVerdictsWith(cfg, "standby.image=cold\n", (*judged).faultsOfProducers)
+	}
+	if r := runSeed(t, Config{Seed: 183761011}, run); r.Err != nil {
+		t.Error(r.Err)
+	}
+}
 
 func checkVerdictSeeds(t *testing.T, seeds ...uint64) {
 	t.Helper()
@@ -73,27 +100,33 @@ type judged struct {
 	judge   *verdicts
 	focus   partition.ID // the faults hit its replicas
 
+	kinds  events    // of faults
 	until  time.Time // when the faults end
 	faults sync.WaitGroup
 	hit    map[*machine]bool // the brokers that have a fault
 }
 
-func runVerdicts(cfg Config) Result { return runVerdictsWith(cfg, "standby.image=warm\n") }
+func runVerdicts(cfg Config) Result {
+	return runVerdictsWith(cfg, "standby.image=warm\n", (*judged).faultsOfProducers)
+}
 
-func runVerdictsWith(cfg Config, image string) Result {
+func runVerdictsWith(cfg Config, image string, faults func(*judged) events) Result {
+	v := &verdicts{wrong: map[string]bool{}, seen: experience{}}
 	rng := rand.New(rand.NewPCG(cfg.Seed, 61))
 	w := &world{cfg: cfg, rng: rng, variety: &variety{releases: []string{oneOf(rng, "3.9.1", "3.9.1", "3.3.2", "2.8.2", "2.4.1")}},
 		mix: mix{brokers: controllerBroker, batons: 1, minISR: 1 + rng.IntN(2)}}
 	w.layout = layout{timing: calmBrokers, waits: judge.Limits{Short: minWait, Long: longWait}, clients: noProducer,
 		created: map[partition.ID][]int32{{Topic: topicName}: {1, 2, 3}}, equip: func(o *simbroker.Options) {
+			o.Listeners = bothListeners(o.ID)
 			if reportSession(o); o.ID == controllerBroker {
-				o.Election = func(simbroker.Elected) {}
+				o.Election, o.Transactions = func(simbroker.Elected) {}, v.transactions
 			}
 		}}
 	w.timing.lag, w.timing.request = 3*w.timing.session, 8*time.Second
 	w.settings, w.imbalanceCheck = "leader.rebalance.settled.ms=0\n", oneOf(rng, 10, 300)
 	j := &judged{world: w, focus: partition.ID{Topic: oneOf(rng, topicName, pairTopic, singleTopic, singleTopic)}, hit: map[*machine]bool{}}
-	j.image, w.settings = image, w.settings+image
+	j.image = image + "verdict.ignored.listeners=" + clientListener + "\n" // the Batons do not publish it
+	w.settings += j.image
 	switch first := rng.Int32N(3); j.focus.Topic {
 	case pairTopic:
 		w.created[j.focus] = []int32{first + 1, (first+1)%3 + 1}
@@ -103,7 +136,7 @@ func runVerdictsWith(cfg Config, image string) Result {
 			w.settings += "log.comparison.wait.ms=0\n"
 		}
 	}
-	j.judge = &verdicts{world: w, nodes: j.nodes, wrong: map[string]bool{}, seen: experience{}}
+	v.world, v.nodes, j.judge, j.kinds = w, j.nodes, v, faults(j)
 	return w.run(j.schedule)
 }
 
@@ -125,6 +158,7 @@ func (j *judged) schedule(ctx context.Context) error {
 	}
 	j.replaceWatcher(ctx, nil)
 	j.wg.Go(func() { j.judge.run(ctx) })
+	j.wg.Go(func() { j.judge.transact(ctx, j.focus) })
 	time.Sleep(10*time.Second + upTo(j.rng, 10*time.Second))
 
 	j.until = time.Now().Add(80*time.Second + upTo(j.rng, 50*time.Second))
@@ -135,9 +169,8 @@ func (j *judged) schedule(ctx context.Context) error {
 		j.stopBaton(j.batons[0])
 		meanwhile = events{{1, nothing}, {1, j.replaceWatcher}, {2, func(context.Context, *rand.Rand) { j.restartBaton(j.batons[0]) }}}
 	}
-	faults := events{{2, j.stayOffline}, {2, j.crashLoop}, {1, j.crashWhileStarting}, {3, j.foreignLogs}, {1, j.startSlowly}, {1, j.failDir}}
 	for range 1 + j.rng.IntN(2) {
-		faults.draw(j.rng).happen(ctx, ownNumbers(j.rng))
+		j.kinds.draw(j.rng).happen(ctx, ownNumbers(j.rng))
 		time.Sleep(upTo(j.rng, 10*time.Second))
 	}
 	j.routine(ctx, time.Until(j.until), meanwhile)
@@ -153,6 +186,10 @@ func (j *judged) schedule(ctx context.Context) error {
 	time.Sleep(evidenceTime)
 	j.routine(ctx, 20*time.Second, events{{1, nothing}, {1, j.replaceWatcher}, {1, j.restartActive}, {2, j.shutDown}})
 	return j.broken()
+}
+
+func (j *judged) faultsOfProducers() events {
+	return events{{2, j.stayOffline}, {2, j.crashLoop}, {1, j.crashWhileStarting}, {3, j.foreignLogs}, {1, j.startSlowly}, {1, j.failDir}}
 }
 
 func nothing(context.Context, *rand.Rand) {}

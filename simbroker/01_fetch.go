@@ -49,6 +49,8 @@ func fetch(p *process, from *request, req *kmsg.FetchRequest, reply func(kmsg.Re
 	w.timer = p.after(time.Duration(req.MaxWaitMillis)*ms, func() { w.try(p, true) })
 }
 
+const readCommitted = 1 // an isolation level
+
 // fetchWait is a Fetch request that waits for more bytes.
 type fetchWait struct {
 	from     *request
@@ -162,7 +164,7 @@ func (p *process) fetchable(w *fetchWait, id partition.ID, topicID [16]byte, epo
 	switch {
 	case e != nil:
 		return nil, e
-	case w.req.Version >= 13 && r.log.topicID != topicID:
+	case w.req.Version >= 13 && r.log.topicID != topicID && (w.follower >= 0 || r.log.topicID != [16]byte{}):
 		return nil, kerr.InconsistentTopicID
 	case w.follower >= 0 && r.followers[w.follower] == nil && p.kafka >= v3_3:
 		return nil, kerr.NotLeaderForPartition // the follower is not in the assignment
@@ -189,7 +191,7 @@ func (p *process) fetchOne(w *fetchWait, id partition.ID, topicID [16]byte, fp *
 		pr.ErrorCode = kerr.OffsetOutOfRange.Code
 		return pr, true
 	}
-	pr.HighWatermark, pr.LastStableOffset, pr.LogStartOffset = r.high, r.high, r.log.start
+	pr.HighWatermark, pr.LastStableOffset, pr.LogStartOffset = r.high, r.stable(), r.log.start
 	if d != nil {
 		pr.DivergingEpoch = *d
 		return pr, true
@@ -203,6 +205,8 @@ func (p *process) fetchOne(w *fetchWait, id partition.ID, topicID [16]byte, fp *
 		urgent = f.sentHigh < r.high
 	case w.follower >= 0:
 		return pr, false // an old leader sends no records to a follower that is not in the assignment
+	case w.req.IsolationLevel == readCommitted:
+		upTo = r.stable()
 	case w.follower != futureReplica:
 		upTo = r.high
 	}

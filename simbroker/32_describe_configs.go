@@ -22,6 +22,7 @@ var defaultConfigs = map[string]string{
 	"offsets.topic.num.partitions":             "50",
 	"offsets.topic.replication.factor":         "3",
 	"offsets.topic.segment.bytes":              "104857600",
+	"transaction.max.timeout.ms":               "900000",
 	"transaction.state.log.min.isr":            "2",
 	"transaction.state.log.num.partitions":     "50",
 	"transaction.state.log.replication.factor": "3",

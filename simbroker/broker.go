@@ -69,6 +69,8 @@ type Options struct {
 	ConsumerByteRates map[string]int
 	// Allows is the authorizer; nil allows everything. It must not block.
 	Allows func(Access) bool
+	// Transactions returns what its transaction coordinator knows; nil: nothing. It must not block.
+	Transactions func() []Transaction
 
 	// Election makes the broker compete for /controller like a real one. It is called when the broker wins or loses the election, and
 	// must not block. The broker does no controller work.
@@ -374,6 +376,13 @@ func readDisk[T any](b *Broker, read func(*Disk) T) T {
 		}
 		p.wg.Wait() // the process has just ended
 	}
+}
+
+// SetListeners replaces the listeners for the next start. The broker must not run.
+func (b *Broker) SetListeners(all []Listener) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.opts.Listeners = all
 }
 
 // Disk returns the disk. Another Broker can start with it once this one has stopped.

@@ -18,7 +18,7 @@
 // Followers obey the throttles in ZooKeeper (throttle.go, config_changes.go). A log can stand for a large one, whose copy takes time and
 // space (old_records.go). The files of a deleted replica stay for a minute (space.go).
 //
-// Not supported, because no decision of a controller depends on them: groups, transactions, quotas for other requests than Fetch, leaders'
+// Not supported, because no decision of a controller depends on them: coordinators, quotas for other requests than Fetch, leaders'
 // throttles, fetch sessions, message formats before v2, moves between log directories, KRaft. Tests on real brokers cover compaction,
 // retention and remote storage. A search for an offset by timestamp finds the batch, not the exact record. Disk is in memory, but outlives
 // the broker's process.

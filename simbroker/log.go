@@ -16,10 +16,11 @@ type plog struct {
 	batches    []batch
 	epochs     []epochStart
 	producers  map[int64]*producerState
-	topicID    [16]byte // partition.metadata, 2.8+
-	flushed    int64    // a power loss removes the records from this offset on
-	checkpoint int64    // the high watermark on disk
-	missing    int64    // the bytes of old records that it still has to copy (old_records.go)
+	open       map[int64]openTransaction // by producer id
+	topicID    [16]byte                  // partition.metadata, 2.8+
+	flushed    int64                     // a power loss removes the records from this offset on
+	checkpoint int64                     // the high watermark on disk
+	missing    int64                     // the bytes of old records that it still has to copy (old_records.go)
 }
 
 // batch is one record batch. raw begins with the base offset.
@@ -116,7 +117,7 @@ func (l *plog) truncate(to int64) {
 	l.start = min(l.start, end)
 	l.dropEmptyEpochs()
 	l.flushed = min(l.flushed, end)
-	l.producers = nil
+	l.producers, l.open = nil, nil
 	for i := range l.batches {
 		l.storeProducer(&l.batches[i])
 	}

@@ -21,12 +21,12 @@ type sequenced struct {
 
 const producerBatches = 5
 
-// producer returns a batch's producer id, epoch and sequence numbers. ok is false if the producer is not idempotent.
+// producer returns a batch's producer id, epoch and sequence numbers. ok is false if the producer is not idempotent, and for a marker.
 func (b *batch) producer() (id int64, epoch int16, s sequenced, ok bool) {
 	id = int64(binary.BigEndian.Uint64(b.raw[atProducerID:]))
 	epoch = int16(binary.BigEndian.Uint16(b.raw[atProducer:]))
 	first := int32(binary.BigEndian.Uint32(b.raw[atSequence:]))
-	return id, epoch, sequenced{first, wrap(first, b.lastDelta()), b.base}, id >= 0
+	return id, epoch, sequenced{first, wrap(first, b.lastDelta()), b.base}, id >= 0 && first >= 0
 }
 
 // wrap adds to a sequence number. After the largest one they continue at 0.
@@ -35,6 +35,9 @@ func wrap(seq int32, n int64) int32 { return int32((int64(seq) + n) % (math.MaxI
 // storeProducer stores the producer state of a batch, on leaders and followers.
 func (l *plog) storeProducer(b *batch) {
 	id, epoch, s, ok := b.producer()
+	if id >= 0 {
+		l.storeTransaction(b, id)
+	}
 	if !ok {
 		return
 	}

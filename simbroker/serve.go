@@ -66,6 +66,7 @@ func apis() []api {
 		now(kmsg.DeleteRecords, 0, growth{v2_4: 1, v2_6: 2}, deleteRecords),
 		now(kmsg.InitProducerID, 0, growth{v2_4: 2, v2_5: 3, v2_7: 4, v3_8: 5}, initProducerID),
 		now(kmsg.OffsetForLeaderEpoch, 0, growth{v2_4: 3, v2_8: 4}, offsetForLeaderEpoch),
+		now(kmsg.WriteTxnMarkers, 0, growth{v2_4: 0, v2_8: 1}, writeTxnMarkers),
 		now(kmsg.DescribeConfigs, 0, growth{v2_4: 2, v2_6: 3, v2_8: 4}, describeConfigs),
 		now(kmsg.AlterReplicaLogDirs, 0, growth{v2_4: 1, v2_8: 2}, alterReplicaLogDirs),
 		now(kmsg.DescribeLogDirs, 0, growth{v2_4: 1, v2_6: 2, v3_2: 3, v3_3: 4}, describeLogDirs),
@@ -73,6 +74,9 @@ func apis() []api {
 		now(kmsg.ListPartitionReassignments, 0, growth{v2_4: 0}, listReassignments),
 		now(kmsg.AlterPartition, 0, alterVersions, alterPartition),
 		now(kmsg.DescribeCluster, 0, growth{v2_8: 0, v3_7: 1}, describeCluster),
+		now(kmsg.DescribeProducers, 0, growth{v2_8: 0}, describeProducers),
+		now(kmsg.DescribeTransactions, 0, growth{v3_0: 0}, describeTransactions),
+		now(kmsg.ListTransactions, 0, growth{v3_0: 0, v3_8: 1}, listTransactions),
 		now(kmsg.AllocateProducerIDs, 0, growth{v3_0: 0}, allocateProducerIDs),
 	}
 }

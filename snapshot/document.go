@@ -126,6 +126,8 @@ type Static struct {
 	OwnMinISR int32 `json:"ownMinIsr,omitempty"`
 	// The cluster-wide settings in which Baton does not behave like each broker.
 	Differences []SettingDifference `json:"differences,omitempty"`
+	// The replication factors with which brokers create __consumer_offsets and __transaction_state, by topic, if fewer are online.
+	InternalFactors map[string]int `json:"internalTopicFactors,omitempty"`
 	// A broker older than 3.7 is online, which rejects acks=all for a partition with fewer replicas than min.insync.replicas.
 	// Later releases then need all replicas.
 	StrictMinISR bool `json:"strictMinIsr,omitempty"`
@@ -152,16 +154,17 @@ type Defaults struct {
 
 // Broker is a registered broker.
 type Broker struct {
-	ID        int32     `json:"id"`                  // broker.id
-	Epoch     int64     `json:"epoch"`               // broker epoch: the czxid of its registration
-	Since     time.Time `json:"registered,omitzero"` // when it registered
-	Rack      *string   `json:"rack,omitempty"`      // broker.rack
-	Endpoints []string  `json:"endpoints"`           // NAME://host:port; host:port if only a bootstrap server has shown it
-	Leaving   bool      `json:"leaving,omitempty"`   // in a controlled shutdown
-	Suspected bool      `json:"suspected,omitempty"` // accepts no connections: its process has probably ended
-	Stalled   bool      `json:"stalled,omitempty"`   // replication with it makes no progress
-	Demoted   bool      `json:"demoted,omitempty"`   // gets no leaders, because Baton has replaced it when it was stalled
-	// Its registration has ended twice within ten minutes without a controlled shutdown, and it has not run for a minute since.
+	ID        int32     `json:"id"`                        // broker.id
+	Epoch     int64     `json:"epoch"`                     // broker epoch: the czxid of its registration
+	Since     time.Time `json:"registered,omitzero"`       // when it registered
+	Changed   time.Time `json:"listenersChanged,omitzero"` // when it has last changed its listeners without a restart
+	Rack      *string   `json:"rack,omitempty"`            // broker.rack
+	Endpoints []string  `json:"endpoints"`                 // NAME://host:port; host:port if only a bootstrap server has shown it
+	Leaving   bool      `json:"leaving,omitempty"`         // in a controlled shutdown
+	Suspected bool      `json:"suspected,omitempty"`       // accepts no connections: its process has probably ended
+	Stalled   bool      `json:"stalled,omitempty"`         // replication with it makes no progress
+	Demoted   bool      `json:"demoted,omitempty"`         // gets no leaders, because Baton has replaced it when it was stalled
+	// It keeps crashing or stopping, and has not run for a minute since the last time.
 	Crashing bool `json:"crashing,omitempty"`
 	// Why it does not count as working although it is registered, for example "does not answer Baton".
 	Unresponsive string `json:"unresponsive,omitempty"`
@@ -263,8 +266,12 @@ type Partition struct {
 	LostRecords bool `json:"lostRecords,omitempty"`
 	// It has had no working leader for 30 s, and the present one has not confirmed yet that it leads.
 	Unconfirmed bool `json:"leaderUnconfirmed,omitempty"`
-	// The error with which its leader has refused a consumer twice. The partition then counts as offline.
+	// The error with which its leader has twice refused a question that any client needs. The partition then counts as offline.
 	Refusal string `json:"leaderRefusal,omitempty"`
+	// The error with which its leader has twice refused a consumer that sends the leader epoch and the topic id. Producers work.
+	ConsumerRefusal string `json:"consumerRefusal,omitempty"`
+	// The first offset of a transaction that will not end by itself. Consumers with read_committed get no records from there on.
+	HangingTransaction *int64 `json:"hangingTransaction,omitempty"`
 	// It gets no leader, because ZooKeeper was restored and another broker may have its log. Only the active Baton knows that.
 	AwaitsLogs bool `json:"awaitsLogs,omitempty"`
 	// Committed is the high watermark in the state of an offline partition. A stored snapshot does not have it.

@@ -21,7 +21,8 @@ func (d *Document) Health(t *Topic, p *Partition) partition.Health {
 func (d *Document) InDoubt(p *Partition) bool {
 	fails := func(id int32) bool { return !d.BrokerState(id).May(brokerstate.Serve | brokerstate.BeTrusted) }
 	leader := d.Broker(p.Leader)
-	return d.Doubt != "" || p.Unconfirmed || leader != nil && leader.SilentLeader != "" || slices.ContainsFunc(p.ISR, fails)
+	return d.Doubt != "" || p.Unconfirmed || p.ConsumerRefusal != "" || leader != nil && leader.SilentLeader != "" ||
+		slices.ContainsFunc(p.ISR, fails)
 }
 
 // strictMinISR reports whether the leader of a partition is older than Kafka 3.7; see partition.NeededISR.

@@ -32,6 +32,7 @@ type Facts struct {
 	Defaults   Config
 	Unread     string
 	Registered map[int32]time.Time        // by broker
+	Changed    map[int32]time.Time        // see Broker
 	Written    map[partition.ID]time.Time // when states were written
 	Logs       map[partition.ID][]string
 	SettingsFacts
@@ -54,6 +55,7 @@ type SettingsFacts struct {
 	UncleanFromBrokers, MinISRFromBrokers bool   // otherwise from Baton's files
 	Assumed                               string // see Static
 	Differences                           []SettingDifference
+	InternalFactors                       map[string]int // see Static
 }
 
 // Config has the relevant settings of a configuration znode. nil: not set.
@@ -70,7 +72,7 @@ func Make(mem planner.Memory, f Facts) *Document {
 		Controller: Controller{ID: mem.ID, Name: f.Name, Epoch: int32(mem.Fence.Epoch), Since: f.Claimed.UTC(), Watching: f.Watching},
 		Static: Static{Unclean: mem.Settings.UncleanElection, MinISR: mem.Settings.MinISR, DeleteTopics: mem.Settings.DeleteTopics,
 			UncleanFixed: mem.Settings.UncleanFixed, MinISRFixed: mem.Settings.MinISRFixed, OwnMinISR: mem.Settings.OwnMinISR,
-			Assumed: f.Assumed, Differences: f.Differences,
+			Assumed: f.Assumed, Differences: f.Differences, InternalFactors: f.InternalFactors,
 			LeaderRecovery: mem.Settings.LeaderRecovery, StrictMinISR: f.StrictMinISR, ChecksTopicIDs: mem.Settings.ChecksTopicIDs()},
 		Defaults: Defaults{Unclean: mem.UncleanDynamic, MinISR: f.Defaults.MinISR, Unreadable: mem.DefaultsBad},
 		Unread:   f.Unread, Batons: mem.Image.Batons(), Unreadable: mem.Image.UnreadableBrokers(), Drained: mem.Image.DrainedBrokers(), Brokers: []Broker{}, Away: []Away{}, Topics: []Topic{},
@@ -85,7 +87,7 @@ func Make(mem planner.Memory, f Facts) *Document {
 		row.Suspected, row.LenientMinISR = mem.Image.Suspected(b.ID), f.StrictMinISR && slices.Contains(f.Lenient, b.ID)
 		state := mem.Image.BrokerState(b.ID)
 		row.Stalled, row.Demoted = state.Is(brokerstate.Stalled), state.Is(brokerstate.Demoted)
-		row.Throttles = f.BrokerThrottles[b.ID]
+		row.Throttles, row.Changed = f.BrokerThrottles[b.ID], f.Changed[b.ID].UTC()
 		if since := f.Registered[b.ID]; !since.IsZero() {
 			row.Since = since.UTC()
 		} else if m, ok := mem.Registered[b.ID]; ok {

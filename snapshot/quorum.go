@@ -4,7 +4,7 @@ package snapshot
 type Quorum struct {
 	// The controllers that vote. With `unknown`, the brokers whose process.roles has controller, or cannot be read.
 	Voters []int32 `json:"voters,omitempty"`
-	// The voters that have not fetched from the active controller for 5 s.
+	// The voters that have not caught up with the active controller for 5 s.
 	Offline []int32 `json:"offline,omitempty"`
 	// Why the quorum could not be read.
 	Unknown string `json:"unknown,omitempty"`

@@ -20,7 +20,7 @@ func (v *Verdict) addDoubtedLeaders(doc *snapshot.Document) {
 		}
 		// A broker that is not trusted has a reason of its own, and one that takes no new connections may still serve its clients.
 		silent := leader.SilentLeader != "" && leader.State().May(brokerstate.BeTrusted) && leader.NoNewConnection == ""
-		if (silent || p.Refusal != "") && !v.accepts(t.Name, p.Replicas) {
+		if (silent || p.Refusal != "" || p.ConsumerRefusal != "") && !v.accepts(t.Name, p.Replicas) {
 			reason.add(partition.ID{Topic: t.Name, Number: p.Number})
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // addQuorum refuses a stop that leaves too few KRaft controllers. No flag accepts that. A node can be a controller while its broker is
-// offline.
+// offline, but usually its controller has just stopped, too, or is about to.
 func (v *Verdict) addQuorum(doc *snapshot.Document) {
 	q := doc.Quorum
 	if q == nil || !slices.ContainsFunc(q.Voters, func(id int32) bool { return v.stops(id) && !slices.Contains(q.Offline, id) }) {
@@ -25,7 +25,7 @@ func (v *Verdict) addQuorum(doc *snapshot.Document) {
 	for _, id := range q.Voters {
 		switch {
 		case v.stops(id):
-		case slices.Contains(q.Offline, id) || !doc.Broker(id).State().May(brokerstate.BeTrusted):
+		case slices.Contains(q.Offline, id) || doc.OfflineBroker(id) != nil || !doc.Broker(id).State().May(brokerstate.BeTrusted):
 			failed = append(failed, id)
 		default:
 			left++

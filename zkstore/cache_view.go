@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"baton/cluster"
 	"baton/partition"
 	"baton/planner"
 )
@@ -35,6 +36,9 @@ func (c Cache) Topic(name string) (created int64, partitions int) {
 	}
 	return 0, 0
 }
+
+// TopicID returns the id of a topic that exists.
+func (c Cache) TopicID(name string) cluster.TopicID { return c.img.topics[name].read.ID }
 
 // State returns the state of a topic's i-th partition, without its age. i must be below the topic's number of partitions.
 func (c Cache) State(topic string, i int) planner.StateRead {

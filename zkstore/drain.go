@@ -47,8 +47,14 @@ func decodeDrained(data []byte) ([]planner.DrainedBroker, error) {
 	return slices.CompactFunc(out, func(a, b planner.DrainedBroker) bool { return a.ID == b.ID }), nil
 }
 
+// ReadDrained reads the drained brokers.
+func (s *Session) ReadDrained(ctx context.Context) ([]planner.DrainedBroker, error) {
+	brokers, _, err := readOwn(ctx, s, pathDrained, decodeDrained)
+	return brokers, err
+}
+
 func (st *Store) readDrained(ctx context.Context) ([]planner.DrainedBroker, error) {
-	brokers, _, err := readOwn(ctx, st.s, pathDrained, decodeDrained)
+	brokers, err := st.s.ReadDrained(ctx)
 	return brokers, st.alarmIfUnreadable(err)
 }
 

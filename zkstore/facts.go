@@ -26,6 +26,7 @@ type Facts struct {
 	Defaults   DecidingConfig
 	Topics     []DecidingConfig    // in the order of FactsWanted
 	Registered map[int32]time.Time // when brokers registered, by ZooKeeper's clock
+	Changed    map[int32]time.Time // when running brokers have last changed their listeners, if they have
 	States     []time.Time         // when state znodes were last written, in the order of FactsWanted; zero: no state exists
 
 	TopicCopies      []CopySettings              // in the order of FactsWanted
@@ -45,7 +46,7 @@ type DecidingConfig struct {
 // ReadFacts needs no claim and sets no watches. After an error, the result has what was read before it, in lists of the wanted lengths.
 func (s *Session) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error) {
 	out := Facts{Topics: make([]DecidingConfig, len(want.Topics)), States: make([]time.Time, len(want.States)), Registered: map[int32]time.Time{}}
-	out.TopicCopies = make([]CopySettings, len(want.Topics))
+	out.TopicCopies, out.Changed = make([]CopySettings, len(want.Topics)), map[int32]time.Time{}
 	defaults, err := s.readConfigFacts(ctx, pathBrokerDefaults, false)
 	if out.Defaults, out.DefaultThrottles = defaults.deciding, defaults.copies.Throttles; err != nil {
 		return out, fmt.Errorf("reading %s: %w", pathBrokerDefaults, err)
@@ -60,7 +61,9 @@ func (s *Session) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error
 			return out, fmt.Errorf("reading %s/%s: %w", pathBrokerIDs, name, err)
 		}
 		if id, ok := parseID(name); ok && n.Exists && n.Refused == nil { // readBrokers reports the others
-			out.Registered[id] = time.UnixMilli(n.Stat.Ctime)
+			if out.Registered[id] = time.UnixMilli(n.Stat.Ctime); n.Stat.Mzxid != n.Stat.Czxid {
+				out.Changed[id] = time.UnixMilli(n.Stat.Mtime)
+			}
 		}
 	}
 	// A quarter of the reads that a load may have in progress, to leave capacity for the controller's own reads.

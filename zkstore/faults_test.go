@@ -133,7 +133,7 @@ var readOperations = map[string]operation{
 	}},
 	"HighestMinISR": {result: "3", run: func(ctx context.Context, st *Store) (string, error) { return described(st.s.HighestMinISR(ctx)) }},
 	"ReadClusterID": {result: "abc", run: func(ctx context.Context, st *Store) (string, error) { return st.s.ReadClusterID(ctx) }},
-	"ReadHosts":     {result: "map[3:{h3 }]", run: func(ctx context.Context, st *Store) (string, error) { return described(st.s.ReadHosts(ctx)) }},
+	"ReadHosts":     {result: "map[3:{h3   []}]", run: func(ctx context.Context, st *Store) (string, error) { return described(st.s.ReadHosts(ctx)) }},
 	"ReadReturns": {result: "2", run: func(ctx context.Context, st *Store) (string, error) {
 		r, err := st.s.ReadReturns(ctx)
 		return text(r.Count), err

@@ -123,7 +123,7 @@ var ownZnodes = []OwnZnode{
 		Content: "the brokers that ran before a restore of ZooKeeper, until a Baton has seen them stop",
 		Effect:  "the verdict does not ask for the restart of these brokers"},
 	{Path: pathHosts, check: checkBy(decodeRecord[map[int32]Host]),
-		Content: "the last host and rack of each broker",
+		Content: "the last host, rack and address of each broker, and the listeners that it has had",
 		Effect:  "the hosts of offline brokers are forgotten when Baton restarts"},
 	{Path: pathCrashes, check: checkBy(decodeRecord[crashloop.Log]),
 		Content: "how the registrations of brokers have ended in the last hour, at most 1,000",

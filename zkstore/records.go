@@ -3,6 +3,7 @@ package zkstore
 import (
 	"bytes"
 	"context"
+	"slices"
 	"time"
 
 	"baton/internal/model/crashloop"
@@ -46,6 +47,17 @@ func (s *Session) ChangeLosses(ctx context.Context, change func(*Losses)) error 
 type Host struct {
 	Name string `json:"host"`
 	Rack string `json:"rack,omitempty"`
+	// Address is that of its inter-broker listener.
+	Address string `json:"address,omitempty"`
+	// Listeners are the sorted names of those that it has had, as long as any broker has them.
+	Listeners []string `json:"listeners,omitempty"`
+}
+
+// WithListeners returns the host with some more listeners, and without those that are not in use.
+func (h Host) WithListeners(more []string, inUse map[string]bool) Host {
+	all := slices.DeleteFunc(slices.Concat(h.Listeners, more), func(name string) bool { return !inUse[name] })
+	h.Listeners = slices.Compact(slices.Sorted(slices.Values(all)))
+	return h
 }
 
 // ReadHosts reads /baton/hosts: the hosts by broker id.
@@ -63,8 +75,14 @@ func (s *Session) AddHosts(ctx context.Context, registered map[int32]Host) error
 		if *hosts == nil || len(*hosts) > maxHosts {
 			*hosts = map[int32]Host{}
 		}
+		inUse := map[string]bool{}
+		for _, h := range registered {
+			for _, name := range h.Listeners {
+				inUse[name] = true
+			}
+		}
 		for id, h := range registered {
-			(*hosts)[id] = h
+			(*hosts)[id] = h.WithListeners((*hosts)[id].Listeners, inUse)
 		}
 	})
 }

@@ -16,14 +16,16 @@ func TestRecordFormats(t *testing.T) {
 		a.ChangeLosses(t.Context(), func(l *Losses) {
 			l.List = []Loss{{Topic: "ledger", When: at, Records: 50, Exact: true, Unclean: true, Who: "ann", Why: "disk"}}
 		}),
-		a.AddHosts(t.Context(), map[int32]Host{1: {"old", ""}, 2: {"kafka2", "b"}}), b.AddHosts(t.Context(), map[int32]Host{1: {"kafka1", ""}}),
+		a.AddHosts(t.Context(), map[int32]Host{1: {Name: "old", Listeners: []string{"GONE", "OUT"}}, 2: {Name: "kafka2", Rack: "b"}}),
+		b.AddHosts(t.Context(), map[int32]Host{1: {Name: "kafka1", Address: "kafka1:9"}, 3: {Name: "kafka3", Listeners: []string{"OUT"}}}),
 		a.PutReturns(t.Context(), Returns{2, at}), a.PutLogStarts(t.Context(), []LogStart{{"ledger", 7, 0, 2, 5}}),
 	); err != nil {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		PathLosses:    `{"version":1,"data":{"losses":[{"topic":"ledger","partition":0,"when":"2026-12-25T02:31:02Z","records":50,"exact":true,"unclean":true,"who":"ann","why":"disk"}]}}`,
-		pathHosts:     `{"version":1,"data":{"1":{"host":"kafka1"},"2":{"host":"kafka2","rack":"b"}}}`,
+		PathLosses: `{"version":1,"data":{"losses":[{"topic":"ledger","partition":0,"when":"2026-12-25T02:31:02Z","records":50,"exact":true,"unclean":true,"who":"ann","why":"disk"}]}}`,
+		pathHosts: `{"version":1,"data":{"1":{"host":"kafka1","address":"kafka1:9","listeners":["OUT"]},"2":{"host":"kafka2","rack":"b"},` +
+			`"3":{"host":"kafka3","listeners":["OUT"]}}}`,
 		pathLogStarts: `{"version":1,"data":[{"topic":"ledger","created":7,"partition":0,"broker":2,"offset":5}]}`,
 		pathReturns:   `{"version":1,"data":{"count":2,"last":"2026-12-25T02:31:02Z"}}`,
 	} {

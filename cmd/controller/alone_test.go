@@ -29,6 +29,10 @@ func TestKRaftQuorum(t *testing.T) {
 		ask("can-stop 3").want(t, 0, "can be stopped")
 	}
 
+	s := script{online: []int32{1, 2}, lastFetch: map[int32]int64{1: now, 2: now, 3: now}, // broker 3 has just stopped
+		topics: map[string][]scriptedPartition{"orders": {{1, []int32{1, 3}, []int32{1}}}}}
+	askingKRaft(t, s)("can-stop 2").want(t, 1, "their quorum needs 2", "that do not work: 3")
+
 	ask = withVoters(map[int32]int64{1: -1, 2: -1})
 	ask("status --exit-code").want(t, 0, "All is well (", "the KRaft quorum could not be read")
 	ask("can-stop 2").want(t, 1, "it is unknown whether the KRaft controllers would keep their quorum")

@@ -209,6 +209,9 @@ func replicaState(state string, hasLeader bool) string {
 // minISR is the setting, and the number of in-sync replicas that acks=all really needs if there are fewer replicas.
 func minISR(e *explain.Explanation) string {
 	text := fmt.Sprintf("%d (%s)", e.MinISR.Value, e.MinISR.From)
+	if e.MinISR.From == snapshot.Unknown {
+		return fmt.Sprintf("unknown, so %d is assumed", e.MinISR.Value)
+	}
 	if e.NeededISR < int(e.MinISR.Value) {
 		text += fmt.Sprintf("; acks=all needs only %d, because there are no more replicas", e.NeededISR)
 	}

@@ -79,12 +79,17 @@ func (a *app) readLoad(ctx context.Context, file string, limit int) (usage.Repor
 	return r, nil
 }
 
+// rateText returns how traffic is printed. It takes two measurements, and unknown is not 0.
+func rateText(known bool) func(int64) string {
+	if known {
+		return units.Rate
+	}
+	return func(int64) string { return "?" }
+}
+
 // loadReport prints the tables, and below them what they cannot show.
 func loadReport(w io.Writer, r *usage.Report, details bool) {
-	rate := units.Rate
-	if !r.Measured.After(r.Since) {
-		rate = func(int64) string { return "?" }
-	}
+	rate := rateText(r.Measured.After(r.Since))
 	columns(w, func(line func(...any)) {
 		line("BROKER", "RACK", "SIZE", "IN", "LEADERS' IN", "LEADERS", "REPLICAS")
 		for _, b := range r.Brokers {

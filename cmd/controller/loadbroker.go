@@ -30,12 +30,12 @@ func (a *app) printDirectories(ctx context.Context, w io.Writer, file string, br
 			if i > 0 {
 				_, _ = fmt.Fprintln(w)
 			}
-			directoryTable(w, dir)
+			directoryTable(w, dir, rateText(d.Load != nil && d.Load.Taken.After(d.Load.Since)))
 		}
 	})
 }
 
-func directoryTable(w io.Writer, dir usage.Directory) {
+func directoryTable(w io.Writer, dir usage.Directory, rate func(int64) string) {
 	if dir.Error != "" {
 		_, _ = fmt.Fprintf(w, "%s has failed (%s).\n", printable(dir.Path), printable(dir.Error))
 		return
@@ -48,7 +48,7 @@ func directoryTable(w io.Writer, dir usage.Directory) {
 		line("PARTITION", "SIZE", "IN")
 		for _, r := range dir.Replicas {
 			name := fmt.Sprintf("%s-%d%s", r.Topic, r.Partition, prefixed(", moving to ", r.MovesTo))
-			line(printable(name), units.Size(r.Bytes), units.Rate(r.BytesIn))
+			line(printable(name), units.Size(r.Bytes), rate(r.BytesIn))
 		}
 	})
 	andMore(w, dir.ReplicaCount-len(dir.Replicas), "--limit lists more")

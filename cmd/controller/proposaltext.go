@@ -18,13 +18,13 @@ const listedSteps = 10
 
 // proposalTable prints a proposal for a reader, and some lines after it.
 func proposalTable(w io.Writer, p *balance.Proposal, allSteps bool, end ...string) {
-	loadTable(w, p.Brokers)
+	loadTable(w, p.Brokers, rateText(p.ObservedSeconds > 0))
 	proposalSteps(w, p.Steps, allSteps)
 	_, _ = fmt.Fprintf(w, "\n%s\n", strings.Join(slices.Concat(p.Summary(), end), "\n"))
 }
 
 // loadTable prints each broker's loads before and after a proposal.
-func loadTable(w io.Writer, brokers []balance.Broker) {
+func loadTable(w io.Writer, brokers []balance.Broker, rate func(int64) string) {
 	var table strings.Builder
 	columns(&table, func(line func(...any)) {
 		line("BROKER", "RACK", "SIZE (FULLEST DISK)", "IN", "REPLICAS", "LEADERS", "LEADERS' IN", "")
@@ -37,10 +37,10 @@ func loadTable(w io.Writer, brokers []balance.Broker) {
 					}
 					return fmt.Sprintf("%s (%d%%)", units.Size(l.Bytes), l.FullestPercent)
 				}),
-				both(func(l balance.Loads) string { return units.Rate(l.BytesIn) }),
+				both(func(l balance.Loads) string { return rate(l.BytesIn) }),
 				both(func(l balance.Loads) string { return fmt.Sprint(l.Replicas) }),
 				both(func(l balance.Loads) string { return fmt.Sprint(l.Leaders) }),
-				both(func(l balance.Loads) string { return units.Rate(l.LeaderBytesIn) }),
+				both(func(l balance.Loads) string { return rate(l.LeaderBytesIn) }),
 				strings.TrimPrefix(b.State, "is "))
 		}
 	})

@@ -223,7 +223,7 @@ func (c *scriptedCluster) answer(req kmsg.Request, id int32) kmsg.Response {
 		}
 		for id, at := range voters {
 			p.CurrentVoters = append(p.CurrentVoters,
-				kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LastFetchTimestamp: at})
+				kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LastFetchTimestamp: at, LastCaughtUpTimestamp: at})
 		}
 		return &kmsg.DescribeQuorumResponse{
 			Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{p}}}}

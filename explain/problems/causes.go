@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/explain"
+	"baton/internal/base/ordered"
 	"baton/internal/base/phrase"
 	"baton/isr"
 	"baton/partition"
@@ -321,6 +322,9 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		if s.f.Control != nil && s.f.Control.Unasked != "" {
 			online = "All brokers with these replicas are registered. A broker that has crashed stays registered until its session expires."
 		}
+		if silent := slices.DeleteFunc(ordered.Keys(s.f.Answers), func(id int32) bool { return !s.f.Answers[id].Silent }); len(silent) > 0 {
+			online = upper(someBrokers(silent)) + verb(len(silent), " has", " have") + " just stopped answering Baton."
+		}
 		c.Details = append(c.Details, online, s.followers(ids[0]),
 			"Baton cannot tell how long that takes: it depends on how many records they lack, and on throttles.")
 		c.Steps = step("Wait until the replicas have caught up",
@@ -395,7 +399,7 @@ func (s *scan) silentBroker(c *Cause, id int32) {
 	if b.Why != "" {
 		c.Details = append(c.Details, lastError(b.Why))
 	}
-	c.Steps = step(s.f.checkConnection(id), restartIfHung(fmt.Sprint(id)), checkCommand)
+	c.Steps = append(step(s.f.checkConnection(id), "", checkCommand), s.restartIfHung(id))
 	c.restarts = true
 	if !b.StartsUntil.IsZero() {
 		c.Details = append(c.Details, "It has not answered since it registered, so it may still be starting. Baton keeps the role until "+
@@ -408,8 +412,9 @@ func (s *scan) silentBroker(c *Cause, id int32) {
 	}
 }
 
-func restartIfHung(broker string) string {
-	return "if Kafka hangs there, ask `baton can-stop " + broker + "`, and restart it"
+// restartIfHung is a step of its own, so that it says when `can-stop` refuses.
+func (s *scan) restartIfHung(id int32) explain.Action {
+	return stopping(id, explain.Action{Do: "If Kafka hangs there, restart " + s.place(id)})
 }
 
 func (s *scan) refusingBroker(c *Cause, id int32) {

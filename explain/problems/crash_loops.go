@@ -15,11 +15,12 @@ import (
 
 const brokerCrashes = "broker-crashes"
 
-// CrashLoop is a series of crashes of a broker.
+// CrashLoop is a series of crashes of a broker, of repeated stops, or of both. The one that it lacks is zero.
 type CrashLoop struct {
 	crashloop.Loop
-	Seen  time.Time // when this Baton has first seen its current registration; zero: it is offline
-	Older bool      // that registration has begun earlier
+	Repeated crashloop.Repetition
+	Seen     time.Time // when this Baton has first seen its current registration; zero: it is offline
+	Older    bool      // that registration has begun earlier
 }
 
 // crashing reports whether a broker is in a crash loop, and when that ends unless it crashes again. That is zero while it is offline.
@@ -42,7 +43,9 @@ func (f *Facts) withCrashLoops(known []Cause) []Cause {
 	for _, id := range slices.Sorted(maps.Keys(f.CrashLoops)) {
 		needed := f.Cluster.Broker(id) != nil || f.Cluster.BrokerState(id).May(brokerstate.Return) &&
 			slices.ContainsFunc(f.Cluster.OfflineBrokers(), func(a snapshot.Away) bool { return a.ID == id })
-		if until, is := f.crashing(id); is && needed {
+		if until, is := f.crashing(id); needed && f.CrashLoops[id].Repeated.Stops > 0 {
+			loops = append(loops, f.repeatedStops(id, until))
+		} else if needed && is {
 			loops = append(loops, f.crashLoop(id, until))
 		}
 	}
@@ -60,6 +63,22 @@ func (f *Facts) crashLoop(id int32, until time.Time) Cause {
 			"This warning ends when it has run for a minute. Until then, `can-stop` does not count on it."},
 		Steps: step("Read in the log of "+f.place(id)+" why it ends",
 			"if its process has kept running, look for long pauses, and check its connection to ZooKeeper", "")}
+}
+
+// repeatedStops outlasts the minute for which `can-stop` does not count on the broker, which ends at a time.
+func (f *Facts) repeatedStops(id int32, steady time.Time) Cause {
+	r, c := f.CrashLoops[id].Repeated, f.crashLoop(id, steady)
+	if c.Since = r.First; !steady.IsZero() && steady.Before(r.Until) {
+		c.Until = r.Until
+	}
+	how := "without a controlled shutdown"
+	if r.Crashes < r.Stops {
+		c.Title, how = fmt.Sprintf("Broker %d keeps stopping", id), "without `baton restart` or a drain"
+		c.Steps[0].Then = "if it shuts down in order, look for a supervisor that stops it, such as a failing liveness probe"
+	}
+	c.Details = []string{fmt.Sprintf("Its registration has ended %d times %s, last at %s.", r.Stops, how, clock(r.Last)),
+		"This warning ends when it has run for a minute, and has not stopped until " + clock(r.Until) + "."}
+	return c
 }
 
 // newRegistrations returns a note for a command without a Baton, which cannot tell a planned restart from a crash loop.

@@ -1,6 +1,8 @@
 package problems
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"baton/internal/capacity/autorepair"
@@ -35,6 +37,10 @@ type Facts struct {
 	// Healthy counts the partitions that Cluster leaves out, because nothing is wrong with them.
 	Healthy Healthy
 	Brokers map[int32]BrokerFacts
+	// Past has what earlier registrations of the brokers had; see Remember.
+	Past map[int32]PastRegistration
+	// IgnoredListeners is verdict.ignored.listeners.
+	IgnoredListeners []string
 	// Unknown has the logs that ZooKeeper does not account for. Only the active Baton knows them.
 	Unknown unknown.Status
 	// Removal has the details of Cluster.RemovedTopics.
@@ -99,6 +105,21 @@ type Facts struct {
 	ActiveVerdict *Report
 	// Before is the last verdict for which this Baton could see the cluster. It may be nil.
 	Before *Report
+}
+
+// PastRegistration is the last address of a broker on the inter-broker listener, and the names of the listeners that it has had.
+type PastRegistration struct {
+	Address   string
+	Listeners []string
+}
+
+// Remember adds what ZooKeeper or this process knows of a broker's past.
+func (f *Facts) Remember(broker int32, address string, listeners []string) {
+	if f.Past == nil {
+		f.Past = map[int32]PastRegistration{}
+	}
+	old := f.Past[broker]
+	f.Past[broker] = PastRegistration{cmp.Or(address, old.Address), slices.Concat(old.Listeners, listeners)}
 }
 
 // Tickets says why a Baton gets no Kerberos tickets.
@@ -247,6 +268,8 @@ type Loss struct {
 	Unclean   bool       `json:"unclean,omitempty"` // by an unclean election; otherwise the log of the elected replica had lost them
 	Who       string     `json:"who,omitempty"`     // the operator or client who requested the election
 	Why       string     `json:"why,omitempty"`
+	// Flushed: the broker of the short log had shut down in order, so no power failure explains the loss.
+	Flushed bool `json:"flushed,omitempty"`
 	// Election says which logs could show more about the loss. It is nil if the loss was found after the election.
 	Election *loss.Election `json:"election,omitempty"`
 }

@@ -63,7 +63,7 @@ func (s *scan) unknownLeaders() (out []Cause) {
 		case b.SilentLeader != "" && leads > 0:
 			c.Title = fmt.Sprintf("It is unknown whether broker %d leads its %s", b.ID, phrase.Many(leads, "partition"))
 			c.Details = []string{shorten("It was asked for their offsets, without success: "+b.SilentLeader, maxText) + "."}
-			c.Steps = step(s.f.checkConnection(b.ID), restartIfHung(fmt.Sprint(b.ID)), "")
+			c.Steps = append(step(s.f.checkConnection(b.ID), "", ""), s.restartIfHung(b.ID))
 		case len(names) > 0:
 			c.Examples = slices.Clone(names[:min(len(names), maxExamples)])
 			c.Title = fmt.Sprintf("It is unknown whether broker %d leads %s", b.ID, subject(len(names), names))

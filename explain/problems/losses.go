@@ -11,6 +11,7 @@ import (
 	"baton/internal/base/phrase"
 	"baton/internal/model/loss"
 	"baton/partition"
+	"baton/snapshot"
 )
 
 // ID returns the partition.
@@ -19,9 +20,10 @@ func (l Loss) ID() partition.ID { return partition.ID{Topic: l.Topic, Number: l.
 // String describes the loss in a sentence without a full stop.
 func (l Loss) String() string {
 	if resend, is := loss.Entry(l).Outage(); is {
-		return fmt.Sprintf("%v may have lost records in an outage that ended at %s: %s", l.ID(), explain.Stamp(l.When), sendAgain(resend))
+		return fmt.Sprintf("%v may have lost records in an outage that ended at %s: after a power failure, %s", l.ID(), explain.Stamp(l.When),
+			sendAgain(resend))
 	}
-	text := l.describe()
+	text := l.describe() + l.missing()
 	if l.Election != nil {
 		for _, a := range l.Election.Ahead {
 			n := int(a.Records)
@@ -30,6 +32,18 @@ func (l Loss) String() string {
 		}
 	}
 	return text
+}
+
+// missing continues the description with the offsets.
+func (l Loss) missing() string {
+	switch first, known := loss.Entry(l).First(); {
+	case !known:
+		return ""
+	case first == 0:
+		return "; all its records are missing"
+	default:
+		return fmt.Sprintf("; its records from offset %d on are missing", first)
+	}
 }
 
 func (l Loss) describe() string {
@@ -78,7 +92,8 @@ func sendAgain(resend time.Time) string {
 
 // addOutage adds the possible losses of an outage to the cause for all losses, as one line with the earliest time that is safe for each.
 // It returns what the owners of the data have to do, empty if there is no outage.
-func (c *Cause) addOutage(losses []Loss, more bool) string {
+// A time is named only if an unflushed tail explains the losses.
+func (c *Cause) addOutage(losses []Loss, more, isTail bool) string {
 	var resend time.Time
 	ids := map[partition.ID]bool{}
 	for _, l := range losses {
@@ -95,6 +110,11 @@ func (c *Cause) addOutage(losses []Loss, more bool) string {
 	which := phrase.Many(len(ids), "partition")
 	if more {
 		which = "at least " + which
+	}
+	if !isTail {
+		c.Details = append(c.Details, "A whole log is missing, or its broker had shut down in order, so this is unlike a power failure, and no "+
+			"time to send again from is known. No in-sync replica of "+which+" has kept running, and any of them may lack records.")
+		return ""
 	}
 	title := c.Title
 	if c.Title += ": " + sendAgain(resend); len(c.Title) >= maxSummary {
@@ -224,11 +244,19 @@ func (f *Facts) lostRecords() []Cause {
 			c.Title += ", and " + phrase.Many(len(ids)-n, "other") + " may have lost some"
 		}
 	}
-	task := c.addOutage(losses, f.MoreLosses)
+	ofWrongDisks := f.ofWrongDisks()
+	task := c.addOutage(losses, f.MoreLosses, len(ofWrongDisks) == 0)
+	if task == "" {
+		task = whatIsMissing(losses)
+	}
+	if f.Cluster != nil && f.Cluster.Topic(snapshot.TransactionsTopic.Name) != nil {
+		c.Details = append(c.Details, "A lost marker leaves its transaction open, which blocks consumers with read_committed. The verdict names "+
+			"such a partition when it has a proof, and `kafka-transactions.sh find-hanging` searches for them.")
+	}
 	c.Steps = step("Tell the owners of the data"+task+", then confirm the loss", "", phrase.Command("confirm-loss --all"))
 	if brokers := awaitedLogs(losses); len(brokers) > 0 {
 		detail, next := "A replica that returns deletes the records that its leader lacks.", "In any case,"
-		if task == "" {
+		if !slices.ContainsFunc(losses, Loss.isOutage) {
 			detail, next = "No log shows a loss. This ends by itself if "+brokerNames(brokers)+verb(len(brokers), " returns", " return")+
 				" while Baton is the controller, and the leaders have all records. "+detail, "Otherwise"
 		}
@@ -242,6 +270,7 @@ func (f *Facts) lostRecords() []Cause {
 	} else if len(ids) == 1 {
 		c.Steps[0].Command = phrase.Command("confirm-loss %s", phrase.Quote(c.Examples[0]))
 	}
+	f.addWaysBack(&c, ofWrongDisks)
 	return []Cause{c}
 }
 

@@ -44,6 +44,8 @@ type Load struct {
 	DrainedSince time.Time `json:"drainedSince,omitzero"` // absent: unknown
 	// Crashing: it keeps crashing, so `can-stop` does not count on it.
 	Crashing bool `json:"crashing,omitempty"`
+	// RepeatedStops is how often it has stopped in a row, if it keeps doing so.
+	RepeatedStops int `json:"repeatedStops,omitempty"`
 	// AnswerMS is how long it takes to answer a heartbeat, on average over 10 s, or for how long it has been Silent; absent: unknown.
 	AnswerMS *float64 `json:"answerMs,omitempty"`
 	Silent   bool     `json:"silent,omitempty"`
@@ -67,8 +69,12 @@ func (s *scan) findBrokers() {
 		facts := s.f.Brokers[id]
 		l := &Load{ID: id, Host: facts.Host, Rack: cmp.Or(b.Rack, facts.Rack), State: b.State, Leaders: b.Leaders + s.f.Healthy.Leaders[id], Replicas: b.Replicas + s.f.Healthy.Replicas[id]}
 		l.Drained, l.DrainedSince = b.Drained, facts.Drained
+		_, replaced := s.successorOf(id)
+		if replaced && s.restart.Restarts(id) { // it cannot return, so no wait for it is in time
+			s.restart.InTime = false
+		}
 		switch age := s.f.Now.Sub(b.Since); {
-		case b.State == Away && l.Replicas == 0 && (age > emptyFailed || b.ShutDown && age > emptyStopped || s.isForgotten(id)):
+		case b.State == Away && l.Replicas == 0 && (replaced || age > emptyFailed || b.ShutDown && age > emptyStopped || s.isForgotten(id)):
 			continue
 		case b.State == Away:
 			l.Since, l.Forgotten = b.Since, s.isForgotten(id)
@@ -103,6 +109,7 @@ func (s *scan) loads() []Load {
 	out := []Load{}
 	for _, id := range slices.Sorted(maps.Keys(s.load)) {
 		_, s.load[id].Crashing = s.f.crashing(id)
+		s.load[id].RepeatedStops = s.f.CrashLoops[id].Repeated.Stops
 		if a, known := s.f.Answers[id]; known {
 			s.load[id].AnswerMS, s.load[id].Silent = a.MS(), a.Silent
 			s.load[id].Slow = slices.ContainsFunc(s.f.Slow, func(b slow.Broker) bool { return b.ID == id })

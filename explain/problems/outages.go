@@ -1,11 +1,9 @@
 package problems
 
 import (
-	"fmt"
 	"slices"
 
 	"baton/explain"
-	"baton/internal/base/phrase"
 	"baton/snapshot"
 )
 
@@ -45,7 +43,7 @@ func (s *scan) stepsBeyond(t *snapshot.Topic, p *snapshot.Partition) (otherLogs,
 
 // findNewIDs keeps the brokers whose hosts and replicas agree with their logs. An ordinary broker can have such logs as leftovers.
 func (s *scan) findNewIDs() []explain.NewID {
-	return slices.DeleteFunc(explain.FindNewIDs(s.d, s.f.Healthy.Replicas), func(n explain.NewID) bool {
+	byLogs := slices.DeleteFunc(explain.FindNewIDs(s.d, s.f.Healthy.Replicas), func(n explain.NewID) bool {
 		was, is := s.f.Brokers[n.Old].Host, s.f.Brokers[n.New].Host
 		if was != "" && is != "" && was != is {
 			return true
@@ -53,16 +51,17 @@ func (s *scan) findNewIDs() []explain.NewID {
 		sharesHost := func(b snapshot.Broker) bool { return b.ID != n.New && s.f.Brokers[b.ID].Host == was }
 		return n.Replicas > 0 && (was == "" || slices.ContainsFunc(s.d.Brokers, sharesHost))
 	})
+	return append(byLogs, s.emptySuccessors(byLogs)...)
 }
 
 // addOldIDs makes it the first step to give brokers their old ids.
 func (s *scan) addOldIDs(c *Cause, o origin) {
 	var steps []explain.Action
 	for _, n := range s.newIDs {
-		if len(steps) < maxNames && (o.kind == brokersOffline && s.mayStart(n.Old) || o.kind == brokerForgotten && o.broker == n.Old) {
-			steps = append(steps, n.Action())
-			c.Details = append(c.Details, fmt.Sprintf("%s has %s of broker %d. It is probably that broker under a new id, as after a loss of "+
-				"meta.properties.", upper(s.place(n.New)), phrase.Many(n.Logs, "log"), n.Old))
+		// An operator who has forgotten the old broker has replaced it on purpose, unless partitions need its disk.
+		needed := o.kind == brokerForgotten && o.broker == n.Old && (n.Logs > 0 || c.Effects.Offline > 0)
+		if len(steps) < maxNames && (o.kind == brokersOffline && s.mayStart(n.Old) || needed) {
+			steps, c.Details = append(steps, n.Action()), append(c.Details, s.describeNewID(n))
 		}
 	}
 	if len(steps) > 0 {

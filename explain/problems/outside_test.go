@@ -92,7 +92,7 @@ func TestCausesOutsideOfKafka(t *testing.T) {
 		"this broker refuses new logins": {failing(Failure{Refused: true}, false, 1), "New connections may fail: Broker 1 refuses",
 			"open connection to it works", "login-refused", "could not reach broker 1 after its restart"},
 		"a broker with the same partitions hangs": {failing(Failure{}, true, 3), "Unknown: Broker 3 does not answer Baton.",
-			"restart it", "broker-silent", "also have a replica on broker 3, which does not answer Baton"},
+			"restart broker 3", "broker-silent", "also have a replica on broker 3, which does not answer Baton"},
 		"another one hangs": {failing(Failure{}, true, 4), "Needs attention: Broker 4 does not answer", "", "broker-silent", ""},
 		"a ZooKeeper server does not serve": {func(f *Facts) { f.Control.ZooKeeper[2] = ZooKeeperServer{Address: "zk3", NotServing: true} },
 			"Needs attention: 1 of 3 ZooKeeper servers runs, but serves no requests. Read the log of ZooKeeper on zk3.",

@@ -37,9 +37,9 @@ func (s *scan) stalledBroker(c *Cause, id int32) {
 	}
 	repair := explain.Action{Do: "Repair the disks or the network of " + s.place(id), Then: "that loses no records"}
 	if alone := s.onlyInSync(id); alone > 0 {
-		repair.Then = restartIfHung(fmt.Sprint(id)) + ". It is the only complete in-sync replica of " + phrase.Many(alone, "partition") +
+		repair.Then = "it is the only complete in-sync replica of " + phrase.Many(alone, "partition") +
 			", which no other broker can take over"
-		c.Steps = []explain.Action{repair}
+		c.Steps = []explain.Action{repair, s.restartIfHung(id)}
 		return
 	}
 	kill := explain.Action{Do: "Kill Kafka (kill -9) of " + s.place(id), Loses: b.MayAccept && leads > 0, Stops: &id,
@@ -95,7 +95,7 @@ func (s *scan) unexplainedStop(others []Cause) []Cause {
 		c.Details = []string{"No log grows there any more, although other leaders have records to copy."}
 	}
 	c.Steps = step("Check the disks of "+brokerNames(brokers)+", and the connections between brokers",
-		restartIfHung("ID"), "")
+		"if Kafka hangs there, ask `baton can-stop ID`, and restart it", "")
 	// A broker that has ended holds the high watermarks until its session expires, and has a better step. The samples show the stop
 	// for some seconds after that, when only the healthy leaders are left in it.
 	justLeft := func(a snapshot.Away) bool { return found.Stopped > 0 && s.f.Now.Sub(a.Since) < changePatience }

@@ -110,7 +110,8 @@ func Judge(f *Facts, limit int) Report {
 		r.Counted, r.Outdated = true, d.Doubt != ""
 		r.Brokers = s.loads()
 		r.addMoves(f)
-		causes = slices.Concat(causes, f.withCrashLoops(s.causes()), f.removedTopics(), f.keptRunning(), f.offlineVoters())
+		r.Notes = append(r.Notes, f.missingTransactionsTopic()...)
+		causes = slices.Concat(causes, f.withCrashLoops(s.causes()), s.clientCauses(), f.removedTopics(), f.keptRunning(), f.offlineVoters())
 	}
 	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.accessRisks(),
 		f.incompleteReplicas(), f.risks(causes), f.stoppedRestart(r.Restart), f.jobCauses(), f.leftThrottles(), f.unevenRacks(),
@@ -143,6 +144,8 @@ func (f *Facts) headline(impact Impact, causes []Cause) string {
 		return "Records may have been lost"
 	case impact == NoRepair && !slices.ContainsFunc(causes, stopsElections):
 		return "Leader elections may fail"
+	case impact == Limited && slices.ContainsFunc(causes, func(c Cause) bool { return c.Kind == internalTopic }):
+		return "Consumer groups cannot work"
 	}
 	return headlines[impact]
 }

@@ -352,3 +352,12 @@ func TestEventsOfAJob(t *testing.T) {
 		"steps of the job balance have ended: 2 partitions have a new leader",
 		"reassignments have ended: 1 partition has a new leader")
 }
+
+func TestDeletedTopicsWithShortNamesAreOneEvent(t *testing.T) {
+	for _, name := range []string{"t", "is", "topic", "e"} {
+		n := &Note{Partition: name + "--1", Text: "topic " + name + " is deleted"}
+		if got := noteShape(n); got != "topic * is deleted" {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}

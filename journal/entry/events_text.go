@@ -224,10 +224,18 @@ func noteShape(n *Note) string {
 	if n.Partition != "" {
 		text = strings.ReplaceAll(text, n.Partition, "*")
 		if topic := topicOf(n); topic != "" {
-			text = strings.ReplaceAll(text, topic, "*")
+			text = withoutWord(text, topic)
 		}
 	}
 	return shape(text)
+}
+
+// withoutWord replaces a topic's name where it stands alone. A short name is also a part of other words.
+func withoutWord(text, topic string) string {
+	if before, after, found := strings.Cut(text, "topic "+topic); found { // a topic may also be called "is" or "topic"
+		return before + "topic *" + after
+	}
+	return strings.ReplaceAll(text, topic, "*")
 }
 
 // topicOf returns the topic of a note. Notes about a topic have the partition -1.

@@ -184,6 +184,18 @@ groups:
             Other replicas have taken over its partitions. Check its listener, its limit of open files, and firewalls. `baton history --since 2h`
             shows when.
 
+      # This rule looks back, because such a broker works most of the time, and each Baton may miss a scrape.
+      - alert: BatonBrokerKeepsStopping
+        expr: |
+          max(max_over_time(baton_broker_repeated_stops[15m]))
+          without (instance, pod, container, endpoint, service, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.broker }} has stopped {{ $value }} times in a row."
+          description: >-
+            Neither `baton restart` nor a drain has announced that. Read in its log and in that of its supervisor why it ends.
+
       - alert: BatonUnderMinISR
         expr: |
           max(baton_under_min_isr_partitions unless baton_under_min_isr_partitions <= baton_restart_accepted_under_min_isr_partitions)

@@ -16,6 +16,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="BatonBrokerStillDrained", broker="2"}', value: 1}
 
+  - name: a broker fails every few minutes, and then works
+    interval: 1m
+    input_series:
+      - {series: 'baton_broker_repeated_stops{env="prod", instance="baton1", broker="2"}', values: '3 stale _x5 4 stale'}
+    promql_expr_test:
+      - expr: count by (alertname, broker) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="BatonBrokerKeepsStopping", broker="2"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: []
+
   - name: a broker is stalled
     interval: 1m
     input_series:

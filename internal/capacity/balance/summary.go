@@ -14,7 +14,11 @@ func (p *Proposal) Summary() []string {
 	if p.RackRepairs > 0 {
 		lines = append(lines, phrase.Many(p.RackRepairs, "partition")+" will be spread more evenly over the racks.")
 	}
-	lines = append(lines, "Traffic was observed for "+phrase.Duration(p.ObservedSeconds)+".")
+	if p.ObservedSeconds > 0 {
+		lines = append(lines, "Traffic was observed for "+phrase.Duration(p.ObservedSeconds)+".")
+	} else {
+		lines = append(lines, "Traffic is unknown, because the sizes were measured only once.")
+	}
 	for _, u := range p.Unsolved {
 		if !u.Minor {
 			lines = append(lines, "Not solved: "+u.Text)

@@ -1,8 +1,9 @@
-// Package crashloop decides whether a broker keeps crashing, from the ends of its registrations.
+// Package crashloop decides whether a broker keeps crashing or stopping, from the ends of its registrations.
 package crashloop
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 )
@@ -12,6 +13,9 @@ const (
 	Within = 10 * time.Minute
 	// Steady is how long a broker has to stay registered to end a loop.
 	Steady = time.Minute
+
+	// So many crashes, or so many stops of any kind, are repeated. Three stops can be three rolling restarts by another tool.
+	repeatedCrashes, repeatedStops = 3, 4
 
 	// A Log keeps at most maxEnds, each for keptFor.
 	maxEnds = 1000
@@ -29,6 +33,8 @@ type End struct {
 	Abrupt     bool `json:"abrupt,omitempty"`
 	// Lasted: the registration was at least as old as Steady.
 	Lasted bool `json:"lasted,omitempty"`
+	// Announced: `baton restart` has given the broker its command, or it was drained.
+	Announced bool `json:"announced,omitempty"`
 }
 
 // Log has the recent ends, oldest first, and one for each registration.
@@ -48,6 +54,7 @@ func (l Log) With(now time.Time, others ...End) (out Log) {
 		case known:
 			o := &out[i]
 			o.Controlled, o.Abrupt, o.Lasted = o.Controlled || e.Controlled, o.Abrupt || e.Abrupt, o.Lasted || e.Lasted
+			o.Announced = o.Announced || e.Announced
 		default:
 			e.At = e.At.UTC()
 			index[registration{e.Broker, e.Epoch}], out = len(out), append(out, e)
@@ -70,7 +77,7 @@ func (l Log) Loops() map[int32]Loop {
 		if e.Lasted {
 			delete(loops, e.Broker)
 		}
-		if !e.Abrupt || e.Controlled {
+		if !e.isCrash() {
 			continue
 		}
 		s := series[e.Broker]
@@ -83,4 +90,42 @@ func (l Log) Loops() map[int32]Loop {
 		}
 	}
 	return loops
+}
+
+func (e End) isCrash() bool { return e.Abrupt && !e.Controlled }
+
+// Repetition is a series of stops of one broker that nobody has announced, each in the time Within after the last one.
+type Repetition struct {
+	Stops, Crashes int // the crashes are among the stops
+	First, Last    time.Time
+	// Until is when it is over without another stop: after twice the longest time between two stops, and at least after Steady.
+	Until time.Time
+}
+
+// Repetitions returns the brokers that keep stopping, also if they work for minutes in between.
+func (l Log) Repetitions(now time.Time) map[int32]Repetition {
+	all := map[int32]Repetition{}
+	for _, e := range l {
+		if e.Announced && !e.isCrash() {
+			continue
+		}
+		r := all[e.Broker]
+		quiet := max(r.Until.Sub(r.Last), 2*e.At.Sub(r.Last))
+		if r.Stops == 0 || e.At.Sub(r.Last) > Within {
+			r, quiet = Repetition{First: e.At}, Steady
+		}
+		if r.Stops, r.Last, r.Until = r.Stops+1, e.At, e.At.Add(quiet); e.isCrash() {
+			r.Crashes++
+		}
+		all[e.Broker] = r
+	}
+	maps.DeleteFunc(all, func(_ int32, r Repetition) bool {
+		return r.Crashes < repeatedCrashes && r.Stops < repeatedStops || !now.Before(r.Until)
+	})
+	return all
+}
+
+// WasControlled reports whether a registration has ended in a controlled shutdown.
+func (l Log) WasControlled(broker int32, epoch int64) bool {
+	return slices.ContainsFunc(l, func(e End) bool { return e.Broker == broker && e.Epoch == epoch && e.Controlled })
 }

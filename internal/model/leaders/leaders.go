@@ -2,9 +2,10 @@
 // which broker should lead. That broker may not have been sent the state, or may reject it, for example because its log has another
 // topic id.
 //
-// The question is a consumer's ListOffsets without a leader epoch, which a broker refuses when it would refuse a producer. A single refusal
-// proves nothing, because each move of a leader causes some: the old leader has resigned, or the new one has not been sent the state yet.
-// So a leader refuses only if it has done so twice, Patience apart and in one leader epoch, and the source still names it afterwards.
+// There are two questions: a ListOffsets without a leader epoch, which a broker refuses when it would refuse a producer, and a consumer's
+// Fetch (consumers.go). A single refusal proves nothing, because each move of a leader causes some: the old leader has resigned, or the new
+// one has not been sent the state yet. So a leader refuses only if it has done so twice, Patience apart and in one leader epoch, and the
+// source still names it afterwards.
 //
 // A running Baton fills a Watch with its samples, and a single look at the cluster with a few requests of its own.
 package leaders
@@ -169,9 +170,15 @@ func (w *Watch) DropDeleted(exists func(topic string) bool) {
 // Findings is what speaks against leaders. The zero value has nothing.
 type Findings struct {
 	Silent       map[int32]Silence
-	DeniedTopics int // how many may not be asked for
-	objections   map[partition.ID]objection
+	DeniedTopics int  // how many may not be asked for
+	UnreadTopics int  // for how many a consumer's question is denied
+	Withheld     bool // a broker that runs gives no answer to that question
+
+	objections, ofConsumers objections
+	hanging                 map[partition.ID]transaction
 }
+
+type objections map[partition.ID]objection
 
 type objection struct {
 	Named
@@ -181,7 +188,7 @@ type objection struct {
 
 // Findings returns a copy of what has lasted long enough to count.
 func (w *Watch) Findings(now time.Time) Findings {
-	f := Findings{Silent: maps.Clone(w.silent), DeniedTopics: len(w.denied), objections: map[partition.ID]objection{}}
+	f := Findings{Silent: maps.Clone(w.silent), DeniedTopics: len(w.denied), objections: objections{}}
 	maps.DeleteFunc(f.Silent, func(_ int32, s Silence) bool { return !s.lasts })
 	for id, d := range w.doubts {
 		o := objection{Named: d.Named, long: now.Sub(d.since) >= LongOutage}
@@ -197,18 +204,43 @@ func (w *Watch) Findings(now time.Time) Findings {
 
 // Word is what is known of a leader. The zero value means that nothing speaks against it.
 type Word struct {
-	Refusal     string // Kafka's name of the error with which it refuses
-	Unconfirmed bool   // the partition has not worked for long, and this leader has not answered yet
+	Refusal         string // Kafka's name of the error with which it refuses all clients
+	ConsumerRefusal string // the same, if it serves producers
+	Unconfirmed     bool   // the partition has not worked for long, and this leader has not answered yet
+	// Hangs: a transaction that began at the offset Stable will not end by itself.
+	Hangs  bool
+	Stable int64
 }
 
 // Of judges the leader that the source names now.
-func (f *Findings) Of(n Named) Word {
-	switch o, ok := f.objections[n.ID]; {
-	case !ok || o.Created != n.Created:
-		return Word{}
-	case o.Named == n && o.refusal != 0:
-		return Word{Refusal: kerr.TypedErrorForCode(o.refusal).Message}
+func (f *Findings) Of(n Named) (w Word) {
+	refusal, long := f.objections.of(n)
+	ofConsumer, longForConsumers := f.ofConsumers.of(n)
+	if refusal == 0 && ofConsumer == kerr.UnknownTopicOrPartition.Code {
+		refusal = ofConsumer // ListOffsets does not look into the metadata cache, but Produce does
+	}
+	switch {
+	case refusal != 0:
+		return Word{Refusal: kerr.TypedErrorForCode(refusal).Message}
+	case ofConsumer != 0 && !long:
+		w.ConsumerRefusal = kerr.TypedErrorForCode(ofConsumer).Message
 	default:
-		return Word{Unconfirmed: o.long}
+		w.Unconfirmed = long || longForConsumers
+	}
+	if t, ok := f.hanging[n.ID]; ok && t.Created == n.Created {
+		w.Hangs, w.Stable = true, t.start
+	}
+	return w
+}
+
+// of returns the code with which a leader has refused twice, or else whether the partition has been in doubt for long.
+func (all objections) of(n Named) (refusal int16, long bool) {
+	switch o, ok := all[n.ID]; {
+	case !ok || o.Created != n.Created:
+		return 0, false
+	case o.Named == n && o.refusal != 0:
+		return o.refusal, false
+	default:
+		return 0, o.long
 	}
 }

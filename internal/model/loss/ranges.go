@@ -115,3 +115,8 @@ func (ed *editor) olderDiskLeads(e Entry) {
 		}
 	}
 }
+
+// First returns the offset from which records are certainly missing, if that is known.
+func (e Entry) First() (offset int64, known bool) {
+	return max(0, e.Range.from(e.Records)), e.Records > 0 && e.Range.End > 0
+}

@@ -43,7 +43,9 @@ type Entry struct {
 	Unclean   bool      `json:"unclean,omitempty"` // by an unclean election; otherwise no replica had the records any more
 	Who       string    `json:"who,omitempty"`
 	Why       string    `json:"why,omitempty"`
-	Election  *Election `json:"election,omitempty"` // nil for an outage or a loss found later; it is replaced, and never changed
+	// Flushed: the broker of the short log had shut down in order, so no power failure explains the loss.
+	Flushed  bool      `json:"flushed,omitempty"`
+	Election *Election `json:"election,omitempty"` // nil for an outage or a loss found later; it is replaced, and never changed
 }
 
 // ID returns the partition.

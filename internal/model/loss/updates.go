@@ -94,7 +94,7 @@ func (u Elected) apply(ed *editor) {
 		}
 		old.grow(e.Records, e.Range)
 		old.Exact, old.Unclean, old.Election = false, e.Unclean, e.Election
-		old.Who, old.Why = cmp.Or(e.Who, old.Who), cmp.Or(e.Why, old.Why)
+		old.Who, old.Why, old.Flushed = cmp.Or(e.Who, old.Who), cmp.Or(e.Why, old.Why), e.Flushed
 	case !e.onlyAwaitsComparison() || ed.uncompared < MaxUncompared:
 		ed.add(e)
 	default:

@@ -15,7 +15,7 @@ import (
 	"baton/snapshot"
 )
 
-// voterSilence is after how long without a fetch a KRaft controller counts as offline. One that works fetches twice a second.
+// voterSilence is after how long without having caught up a KRaft controller counts as offline. One that works does so twice a second.
 const voterSilence = 5 * time.Second
 
 type voter = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
@@ -71,7 +71,7 @@ func quorumOf(voters []voter) *snapshot.Quorum {
 		now = max(now, x.LastFetchTimestamp)
 	}
 	for _, x := range slices.SortedFunc(slices.Values(voters), func(a, b voter) int { return cmp.Compare(a.ReplicaID, b.ReplicaID) }) {
-		if q.Voters = append(q.Voters, x.ReplicaID); now-x.LastFetchTimestamp > voterSilence.Milliseconds() {
+		if q.Voters = append(q.Voters, x.ReplicaID); now-min(x.LastFetchTimestamp, x.LastCaughtUpTimestamp) > voterSilence.Milliseconds() {
 			q.Offline = append(q.Offline, x.ReplicaID)
 		}
 	}

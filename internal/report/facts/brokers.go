@@ -79,7 +79,7 @@ func (s Source) collectFromBrokers(ctx context.Context, sel Selection) (c Cluste
 	if f.Doubt, f.Unread = "", ""; f.Migration == "" && v.Migrating {
 		f.Migration = "brokers that use ZooKeeper take part in it"
 	}
-	found := directOf(v).ask(reading, &mem, v.Reread)
+	found := directOf(v).ask(reading, &mem, s.transactions, v.Reread)
 	if sel.Unhealthy && sel.Stopping == nil && !s.StrictMinISR { // monitoring must not make the brokers read all settings
 		filter := &healthFilter{replicas: 1, leaders: found}
 		for i := range mem.Topics {

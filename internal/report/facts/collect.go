@@ -32,10 +32,11 @@ type Selection struct {
 	// Quick is for a status, together with Unhealthy and Live. The event loop is asked once, and the configurations are read
 	// only if a count depends on them.
 	Quick     bool
-	Leaders   bool          // an operator reads the answer, so a watching Baton without samples takes the time to ask the leaders
-	AnyRole   bool          // the cluster is also copied while another Baton is active, although that knows more
-	Wait      time.Duration // how long ZooKeeper may take for the topics' configurations
-	NoSession string        // why ZooKeeper is not asked at all
+	Keep      map[partition.ID]bool // with Unhealthy, these are copied in any case
+	Leaders   bool                  // an operator reads the answer, so a watching Baton without samples takes the time to ask the leaders
+	AnyRole   bool                  // the cluster is also copied while another Baton is active, although that knows more
+	Wait      time.Duration         // how long ZooKeeper may take for the topics' configurations
+	NoSession string                // why ZooKeeper is not asked at all
 }
 
 // Collect copies the image of the active controller, or else what ZooKeeper or the brokers have, and adds what the image lacks.
@@ -48,7 +49,7 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	found := s.Sampled
 	if sel.Unhealthy {
 		filter = s.newHealthFilter(ctx, f.Doubt == "")
-		trim, filter.stopping, filter.leaders = filter.trim, sel.Stopping, found
+		trim, filter.stopping, filter.leaders, filter.keep = filter.trim, sel.Stopping, found, sel.Keep
 	}
 	var mem planner.Memory
 	start := time.Now()
@@ -67,7 +68,7 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	s.addOffline(&mem, f.Claimed)
 	f.Taken, f.Took = time.Now(), time.Since(start)
 	if s.Direct != nil { // before the filter, which has to keep a partition whose leader refuses
-		found = s.Direct.ask(ctx, &mem, s.ZooKeeper.ReadCluster)
+		found = s.Direct.ask(ctx, &mem, s.transactions, s.ZooKeeper.ReadCluster)
 		filter.leaders = found
 	}
 	if s.Term == nil {
@@ -246,7 +247,7 @@ func addFacts(ctx context.Context, s settingsReader, mem planner.Memory, f *snap
 	if err != nil {
 		return err
 	}
-	f.Registered, f.Assigned, f.Defaults = read.Registered, read.Assigned, snapshot.Config(read.Defaults)
+	f.Registered, f.Changed, f.Assigned, f.Defaults = read.Registered, read.Changed, read.Assigned, snapshot.Config(read.Defaults)
 	f.Config, f.Written = map[string]snapshot.Config{}, map[partition.ID]time.Time{}
 	for i, name := range want.Topics {
 		f.Config[name] = snapshot.Config(read.Topics[i])

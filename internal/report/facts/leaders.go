@@ -17,8 +17,10 @@ import (
 	"baton/internal/base/parallel"
 	"baton/internal/base/phrase"
 	"baton/internal/base/sleep"
+	"baton/internal/connect/consumer"
 	"baton/internal/model/leaders"
 	"baton/internal/report/brokerview"
+	"baton/isr"
 	"baton/partition"
 	"baton/planner"
 	"baton/snapshot"
@@ -44,6 +46,7 @@ type Direct struct {
 	Dial      func(ctx context.Context, addr string) (net.Conn, error)
 	Addresses map[int32]string // of the brokers that have answered before; the verdict names the others anyway
 	Listener  string           // without Addresses, each registered broker is asked on this listener
+	Hung      *consumer.Hung   // nil unless a running Baton asks
 	Timeout   time.Duration    // for a request; 0: leaderTimeout
 }
 
@@ -82,28 +85,41 @@ func named(t *planner.TopicMemory, p *cluster.Partition) leaders.Named {
 // inquiry is the questions of one look.
 type inquiry struct {
 	*Direct
-	image *cluster.Image
-	addrs map[int32]string
+	image  *cluster.Image
+	addrs  map[int32]string
+	reread func(context.Context, []string) (*planner.Claimed, error)
 
-	mu      sync.Mutex
-	watch   *leaders.Watch
-	refused time.Time // when a leader has last refused
+	asker   consumer.Asker
+	cluster consumer.Cluster
+
+	mu        sync.Mutex
+	watch     *leaders.Watch
+	consumers *leaders.Consumers
+	refused   time.Time // when a leader has last refused
 }
 
+// questions are partitions by their leaders, and grouped by topic.
+type questions map[int32][]consumer.Question
+
 // ask asks all leaders in mem, and those that refuse again. reread reads some topics from the same source as mem.
-func (d *Direct) ask(ctx context.Context, mem *planner.Memory,
+func (d *Direct) ask(ctx context.Context, mem *planner.Memory, in consumer.Cluster,
 	reread func(context.Context, []string) (*planner.Claimed, error)) leaders.Findings {
 	if end, ok := ctx.Deadline(); ok { // leaders that hang must leave time for the rest of the look
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(end)*2/3)
 		defer cancel()
 	}
-	q, open := &inquiry{Direct: d, image: mem.Image, addrs: d.addresses(mem.Image), watch: leaders.NewWatch()}, map[int32][]leaders.Named{}
+	q := &inquiry{Direct: d, image: mem.Image, addrs: d.addresses(mem.Image), reread: reread, watch: leaders.NewWatch(),
+		consumers: leaders.NewConsumers(), asker: consumer.Asker{Dial: d.Dial, Timeout: cmp.Or(d.Timeout, leaderTimeout), Hung: d.Hung}}
+	defer q.asker.Close()
+	in.Addresses = phrase.Each(mem.Image.Brokers(), func(b *cluster.Broker) string { return q.addrs[b.ID] })
+	q.cluster = in
+	open := questions{}
 	for i := range mem.Topics {
 		t := &mem.Topics[i]
 		for j := range t.Partitions {
 			if p := &t.Partitions[j]; p.Known && !t.Marked && !t.Deleting && q.addrs[p.State.Leader] != "" {
-				open[p.State.Leader] = append(open[p.State.Leader], named(t, p))
+				open[p.State.Leader] = append(open[p.State.Leader], consumer.Question{Named: named(t, p), TopicID: t.ID})
 			}
 		}
 	}
@@ -112,18 +128,25 @@ func (d *Direct) ask(ctx context.Context, mem *planner.Memory,
 	for _, after := range []time.Duration{usualMove, leaders.Patience} {
 		if len(open) > 0 {
 			sleep.For(ctx, time.Until(refused.Add(after))) // if ctx ends, the requests fail
-			open = q.withoutMoved(ctx, q.round(ctx, open), reread)
+			open = q.withoutMoved(ctx, q.round(ctx, open))
 		}
 	}
-	return q.watch.Findings(time.Now())
+	found := q.watch.Findings(time.Now())
+	q.consumers.AddTo(&found, in.Longest, time.Now())
+	found.Withheld = q.consumers.Withholds(0, time.Now())
+	return found
 }
 
-// round asks each broker for its partitions, and returns those that it has refused.
-func (q *inquiry) round(ctx context.Context, asked map[int32][]leaders.Named) map[int32][]leaders.Named {
-	brokers, refused := slices.Sorted(maps.Keys(asked)), map[int32][]leaders.Named{}
+// round asks each broker for its partitions, and returns those that are in doubt.
+func (q *inquiry) round(ctx context.Context, asked questions) questions {
+	brokers, open := slices.Sorted(maps.Keys(asked)), questions{}
 	parallel.For(len(brokers), leadersAtOnce, func(i int) {
 		id := brokers[i]
 		codes, err := q.askBroker(ctx, q.addrs[id], asked[id])
+		reads, withheld := []leaders.Read(nil), false
+		if err == nil { // a broker that hangs must not take the time-out twice
+			reads, withheld = q.askAsConsumer(ctx, id, asked[id])
+		}
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		now := time.Now()
@@ -131,27 +154,42 @@ func (q *inquiry) round(ctx context.Context, asked map[int32][]leaders.Named) ma
 			q.giveUp(id, asked[id], err)
 			return
 		}
+		q.consumers.Withheld(id, withheld, now)
+		for _, r := range reads {
+			q.consumers.Note(r, q.cluster.Longest, now)
+		}
 		for j, n := range asked[id] {
-			if q.watch.Answered(n, codes[j], now); q.watch.Doubts(n.ID) {
-				refused[id], q.refused = append(refused[id], n), now
+			if q.watch.Answered(n.Named, codes[j], now); q.watch.Doubts(n.ID) || q.consumers.Doubts(n.ID) {
+				open[id], q.refused = append(open[id], n), now
 			}
 		}
 	})
-	return refused
+	return open
 }
 
-func (q *inquiry) giveUp(broker int32, asked []leaders.Named, err error) {
+func (q *inquiry) askAsConsumer(ctx context.Context, broker int32, all []consumer.Question) (_ []leaders.Read, withheld bool) {
+	conn := q.asker.To(q.addrs[broker])
+	defer conn.Close()
+	reads, err := conn.Read(ctx, all, q.cluster)
+	return reads, consumer.Withheld(err)
+}
+
+func (q *inquiry) giveUp(broker int32, asked []consumer.Question, err error) {
 	if b := q.image.Broker(broker); b != nil {
 		q.watch.GiveUp(broker, b.Epoch, err.Error())
 	}
 	for _, n := range asked {
-		q.watch.Forget(n.ID)
+		q.forget(n.ID)
 	}
 }
 
-// withoutMoved drops the refusals of leaders that the source does not name any more.
-func (q *inquiry) withoutMoved(ctx context.Context, refused map[int32][]leaders.Named,
-	reread func(context.Context, []string) (*planner.Claimed, error)) map[int32][]leaders.Named {
+func (q *inquiry) forget(id partition.ID) {
+	q.watch.Forget(id)
+	q.consumers.Drop(id)
+}
+
+// withoutMoved drops the refusals of leaders that another one has replaced.
+func (q *inquiry) withoutMoved(ctx context.Context, refused questions) questions {
 	topics := map[string]bool{}
 	for _, all := range refused {
 		for _, n := range all {
@@ -161,7 +199,7 @@ func (q *inquiry) withoutMoved(ctx context.Context, refused map[int32][]leaders.
 	if len(topics) == 0 {
 		return nil
 	}
-	read, err := reread(ctx, slices.Sorted(maps.Keys(topics)))
+	read, err := q.reread(ctx, slices.Sorted(maps.Keys(topics)))
 	if err != nil {
 		for id, all := range refused {
 			q.giveUp(id, all, fmt.Errorf("it has refused, and it is unknown whether the leaders have moved: %w", err))
@@ -169,18 +207,19 @@ func (q *inquiry) withoutMoved(ctx context.Context, refused map[int32][]leaders.
 		return nil
 	}
 	mem, _ := planner.Watched(read)
-	current, left := map[leaders.Named]bool{}, map[int32][]leaders.Named{}
+	current, leaderless, left := map[leaders.Named]bool{}, map[partition.ID]bool{}, questions{}
 	for i := range mem.Topics {
 		for j, t := 0, &mem.Topics[i]; j < len(t.Partitions) && !t.Marked && !t.Deleting; j++ {
-			current[named(t, &t.Partitions[j])] = t.Partitions[j].Known
+			n := named(t, &t.Partitions[j])
+			current[n], leaderless[n.ID] = t.Partitions[j].Known, t.Partitions[j].Known && n.Leader == isr.NoLeader
 		}
 	}
 	for id, all := range refused {
 		for _, n := range all {
-			if current[n] {
+			if current[n.Named] || leaderless[n.ID] {
 				left[id] = append(left[id], n)
 			} else {
-				q.watch.Forget(n.ID)
+				q.forget(n.ID)
 			}
 		}
 	}
@@ -188,9 +227,9 @@ func (q *inquiry) withoutMoved(ctx context.Context, refused map[int32][]leaders.
 }
 
 // askBroker returns a broker's error code for each partition. They are grouped by topic.
-func (d *Direct) askBroker(ctx context.Context, addr string, all []leaders.Named) (codes []int16, err error) {
+func (d *Direct) askBroker(ctx context.Context, addr string, all []consumer.Question) (codes []int16, err error) {
 	var c *wire.Conn
-	ask := func(some []leaders.Named) (kmsg.Response, error) {
+	ask := func(some []consumer.Question) (kmsg.Response, error) {
 		ctx, cancel := context.WithTimeout(ctx, cmp.Or(d.Timeout, leaderTimeout))
 		defer cancel()
 		if c == nil {
@@ -223,8 +262,8 @@ func (d *Direct) askBroker(ctx context.Context, addr string, all []leaders.Named
 	return codes, nil
 }
 
-// offsetsRequest asks for the high watermarks as a consumer, whatever the leader epochs are.
-func offsetsRequest(some []leaders.Named) kmsg.Request {
+// offsetsRequest asks for the high watermarks whatever the leader epochs are.
+func offsetsRequest(some []consumer.Question) kmsg.Request {
 	req := &kmsg.ListOffsetsRequest{Version: listOffsetsVersion, ReplicaID: -1}
 	for i, n := range some {
 		if i == 0 || n.ID.Topic != some[i-1].ID.Topic {
@@ -237,7 +276,7 @@ func offsetsRequest(some []leaders.Named) kmsg.Request {
 }
 
 // appendCodes appends the codes in the order of the request. A broker answers for denied topics last.
-func appendCodes(codes []int16, some []leaders.Named, resp *kmsg.ListOffsetsResponse) ([]int16, error) {
+func appendCodes(codes []int16, some []consumer.Question, resp *kmsg.ListOffsetsResponse) ([]int16, error) {
 	got := make(map[partition.ID]int16, len(some))
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
@@ -256,8 +295,13 @@ func appendCodes(codes []int16, some []leaders.Named, resp *kmsg.ListOffsetsResp
 
 // addLeaders puts the findings into a document. unsampled is why no leader was asked, "" if they were.
 func addLeaders(d *snapshot.Document, found *leaders.Findings, unsampled string) {
-	if found.DeniedTopics > 0 {
+	switch {
+	case found.DeniedTopics > 0:
 		d.LeadersUnasked = "leaders of " + phrase.Many(found.DeniedTopics, "topic") + " not asked: no permission to describe"
+	case found.UnreadTopics > 0:
+		d.LeadersUnasked = phrase.Many(found.UnreadTopics, "topic") + " not tried as a consumer: no permission to read"
+	case found.Withheld:
+		d.LeadersUnasked = "some topics not tried as a consumer: a quota, or no answer"
 	}
 	d.LeadersUnasked = cmp.Or(unsampled, d.LeadersUnasked)
 	for id, s := range found.Silent {
@@ -268,7 +312,9 @@ func addLeaders(d *snapshot.Document, found *leaders.Findings, unsampled string)
 	for t, p := range d.AllPartitions() {
 		n := leaders.Named{ID: partition.ID{Topic: t.Name, Number: p.Number}, Created: t.Created, Leader: p.Leader, Epoch: p.LeaderEpoch}
 		if word := found.Of(n); word != (leaders.Word{}) && !t.Marked && !t.Deleting && d.LeaderOnline(p) {
-			p.Refusal, p.Unconfirmed = word.Refusal, word.Unconfirmed
+			if p.Refusal, p.ConsumerRefusal, p.Unconfirmed = word.Refusal, word.ConsumerRefusal, word.Unconfirmed; word.Hangs {
+				p.HangingTransaction = &word.Stable
+			}
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"baton/config"
+	"baton/internal/connect/consumer"
 	"baton/planner"
 	"baton/snapshot"
 	"baton/topicconfig"
@@ -34,9 +35,9 @@ func WithCluster(s planner.Settings, cl *config.Cluster) planner.Settings {
 // value decides about unclean elections: an answer that hid such an election would have an operator consent to less than the real harm.
 func (s *Source) Follow(answers []config.Answer, controller snapshot.Controller) {
 	cl := s.Config.Cluster(answers)
-	s.Settings = WithCluster(s.Settings, cl)
+	s.Settings, s.transactions = WithCluster(s.Settings, cl), consumer.Cluster{Longest: cl.LongestTransaction, NoACLs: cl.NoACLs}
 	s.settings = snapshot.SettingsFacts{UncleanFromBrokers: cl.FromBrokers(config.UncleanKey),
-		MinISRFromBrokers: cl.FromBrokers(config.MinISRKey), Differences: Differences(cl)}
+		MinISRFromBrokers: cl.FromBrokers(config.MinISRKey), Differences: Differences(cl), InternalFactors: InternalFactors(answers, len(answers))}
 	if !s.Config.States(config.MinISRKey) {
 		s.settings.Assumed = lacksMinISR(answers)
 	}
@@ -72,4 +73,21 @@ func Differences(cl *config.Cluster) (out []snapshot.SettingDifference) {
 		out = append(out, snapshot.SettingDifference(d))
 	}
 	return out
+}
+
+// InternalFactors returns the replication factors with which brokers create their internal topics, if they have shown them, and if
+// so many brokers are too few.
+func InternalFactors(answers []config.Answer, brokers int) map[string]int {
+	all := map[string]int{}
+	for _, t := range snapshot.InternalTopics {
+		var factors []int
+		for _, a := range answers {
+			factor, _ := strconv.Atoi(a.Values[t.FactorKey]) // 0 if it is hidden
+			factors = append(factors, factor)
+		}
+		if len(factors) > 0 && slices.Min(factors) > brokers { // any broker can create the topic
+			all[t.Name] = slices.Min(factors)
+		}
+	}
+	return all
 }

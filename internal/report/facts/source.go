@@ -10,6 +10,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/connect/consumer"
 	"baton/internal/model/job"
 	"baton/internal/model/leaders"
 	"baton/internal/report/brokerview"
@@ -31,16 +32,17 @@ var ErrNoSession = errors.New("not connected to ZooKeeper")
 
 // Source is where facts come from.
 type Source struct {
-	ZooKeeper ZooKeeper // nil: there is no session
-	Term      Term      // nil: this process is not the active controller
-	Role      zkstore.RoleView
-	ID        int32
-	Name      string
-	Config    *config.Config
-	Settings  planner.Settings // Follow adds the cluster-wide ones
-	settings  snapshot.SettingsFacts
-	Started   time.Time
-	ReadWait  time.Duration // how long ZooKeeper may take for all topics
+	ZooKeeper    ZooKeeper // nil: there is no session
+	Term         Term      // nil: this process is not the active controller
+	Role         zkstore.RoleView
+	ID           int32
+	Name         string
+	Config       *config.Config
+	Settings     planner.Settings // Follow adds the cluster-wide ones
+	settings     snapshot.SettingsFacts
+	transactions consumer.Cluster // without the addresses
+	Started      time.Time
+	ReadWait     time.Duration // how long ZooKeeper may take for all topics
 
 	// Brokers is the source instead of ZooKeeper while a KRaft controller has the role, or if NoZooKeeper says why.
 	Brokers     func(context.Context) (*brokerview.View, error)

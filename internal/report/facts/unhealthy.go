@@ -19,6 +19,7 @@ import (
 type healthFilter struct {
 	replicas int     // a partition with fewer may be under min ISR although all are in sync
 	stopping []int32 // see Selection
+	keep     map[partition.ID]bool
 	leaders  leaders.Findings
 	image    *cluster.Image
 	left     problems.Healthy
@@ -54,7 +55,7 @@ func (f *healthFilter) trim(im *cluster.Image, t *planner.TopicMemory) {
 		if t.Marked || t.Deleting || !p.Known || len(r) < f.replicas || p.State.Leader != r[0] || len(p.State.ISR) < len(r) ||
 			len(p.FailedDirBrokers()) > 0 || len(p.Gaps()) > 0 || p.Assignment.Reassigning() || f.leaders.Of(named(t, p)) != (leaders.Word{}) ||
 			slices.ContainsFunc(r, func(id int32) bool { return im.Broker(id) == nil || im.Suspected(id) }) ||
-			f.stopping != nil && f.mayChange(im, t, p) {
+			f.keep[partition.ID{Topic: t.Name, Number: p.Number}] || f.stopping != nil && f.mayChange(im, t, p) {
 			kept = append(kept, *p)
 			continue
 		}

@@ -30,7 +30,7 @@ func ForVerdict(c *config.Config, v zkstore.RoleView) problems.Facts {
 		}
 	}
 	f := problems.Facts{ClusterName: c.ClusterName, Brokers: map[int32]problems.BrokerFacts{}, Control: ctl}
-	f.PersistentRole = v.HasPersistentController()
+	f.PersistentRole, f.IgnoredListeners = v.HasPersistentController(), c.IgnoredListeners
 	for _, path := range slices.Sorted(maps.Keys(v.Bad)) {
 		f.BadZnodes = append(f.BadZnodes, problems.BadZnode{Path: path, Reason: v.Bad[path]})
 	}
@@ -87,6 +87,7 @@ func AddRecords(ctx context.Context, f *problems.Facts, zk recordReader, losses 
 	hosts, err := zk.ReadHosts(ctx)
 	for id, h := range hosts {
 		f.Brokers[id] = problems.BrokerFacts{Host: h.Name, Rack: h.Rack}
+		f.Remember(id, h.Address, h.Listeners)
 	}
 	return UnlessInvalid(f, err)
 }

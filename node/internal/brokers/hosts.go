@@ -2,11 +2,13 @@ package brokers
 
 import (
 	"context"
-	"maps"
+	"reflect"
 	"time"
 
 	"go.uber.org/zap"
 
+	"baton/cluster"
+	"baton/internal/base/phrase"
 	"baton/internal/base/sleep"
 	"baton/node/internal/session"
 	"baton/zkstore"
@@ -22,7 +24,6 @@ const saveHostsEvery = 5 * time.Second
 type Host struct {
 	zkstore.Host
 	Offline time.Time // since when the broker is offline; zero: it is registered
-	Address string    // of its last registration, on the inter-broker listener; "" if it had none
 }
 
 // Hosts returns the host of each broker that this process has seen.
@@ -31,9 +32,22 @@ func (r *Registry) Hosts() map[int32]Host {
 	defer r.mu.Unlock()
 	out := make(map[int32]Host, len(r.table.all))
 	for id, b := range r.table.all {
-		out[id] = Host{b.host, b.offline, Address(b.last, r.Env.Config().InterBrokerListener)}
+		out[id] = Host{b.host, b.offline}
 	}
 	return out
+}
+
+// noteListeners adds the listeners of the last registrations to the hosts. One that no broker has any more is forgotten.
+func (t *table) noteListeners() {
+	inUse := map[string]bool{}
+	for _, b := range t.all {
+		for _, e := range b.last.Endpoints {
+			inUse[e.Listener] = true
+		}
+	}
+	for _, b := range t.all {
+		b.host = b.host.WithListeners(phrase.Each(b.last.Endpoints, func(e cluster.Endpoint) string { return e.Listener }), inUse)
+	}
 }
 
 // LastAddress returns Host.Address of one broker.
@@ -56,7 +70,7 @@ func (r *Registry) KeepHosts(ctx context.Context, s session.Session, role sessio
 				now[id] = h.Host
 			}
 		}
-		if !storesHosts(role.Standing()) || !s.LeaseValid() || maps.Equal(now, saved) {
+		if !storesHosts(role.Standing()) || !s.LeaseValid() || reflect.DeepEqual(now, saved) {
 			continue
 		}
 		err := s.AddHosts(ctx, now)

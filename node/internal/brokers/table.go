@@ -100,8 +100,10 @@ func (t *table) update(registered []cluster.Broker, listener string, now time.Ti
 		e, _ := b.Endpoint(listener)
 		known := t.of(b.ID)
 		known.last = b
-		known.registration, known.offline, known.host = r, time.Time{}, zkstore.Host{Name: e.Host, Rack: b.Rack}
+		known.registration, known.offline = r, time.Time{}
+		known.host = zkstore.Host{Name: e.Host, Rack: b.Rack, Address: Address(b, listener), Listeners: known.host.Listeners}
 	}
+	t.noteListeners()
 	for id, b := range t.all {
 		if !online[id] && b.offline.IsZero() {
 			b.registration, b.offline, offline = nil, now, append(offline, id)

@@ -15,9 +15,13 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/explain/problems"
+	"baton/internal/base/ordered"
 	"baton/internal/model/crashloop"
+	"baton/internal/model/restart"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
+	"baton/planner"
 	"baton/whatif/observed"
 	"baton/zkstore"
 )
@@ -32,8 +36,9 @@ type Tracker struct {
 	mu         sync.Mutex
 	log        crashloop.Log
 	registered map[int32]registration
-	watched    bool // no change of /brokers/ids was missed since the last list
-	shared     bool // the last read of /baton/crashes has worked
+	lastEnded  map[int32]int64 // the broker epoch of each broker's previous registration, unless one may have been missed
+	watched    bool            // no change of /brokers/ids was missed since the last list
+	shared     bool            // the last read of /baton/crashes has worked
 	witness    witness
 }
 
@@ -65,7 +70,13 @@ func (t *Tracker) Listed(brokers []cluster.Broker) {
 	// Without a session, Baton gets no request for a shutdown, and an outage of ZooKeeper ends the registrations of healthy brokers.
 	knowsShutdowns := t.watched && (st.Active || t.shared && activeShares(st.View))
 	var ends []crashloop.End
+	if !t.watched {
+		t.lastEnded = map[int32]int64{}
+	}
 	for _, id := range slices.Sorted(maps.Keys(ended)) {
+		if t.watched {
+			t.lastEnded[id] = int64(ended[id].epoch)
+		}
 		e := ended[id].end(id, now)
 		e.Abrupt = knowsShutdowns
 		ends = append(ends, e)
@@ -115,22 +126,24 @@ func (t *Tracker) add(ends ...crashloop.End) {
 	}
 }
 
-// Loop is a crash loop that the current registration of the broker may have ended.
-type Loop struct {
-	crashloop.Loop
-	Seen  time.Time // when this Baton has first seen that registration; zero: there is none
-	Older bool      // it has begun before that
-}
-
-// Loops returns the loops by broker.
-func (t *Tracker) Loops() map[int32]Loop {
+// Loops returns the brokers that keep crashing or stopping.
+func (t *Tracker) Loops() map[int32]problems.CrashLoop {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	out := map[int32]Loop{}
-	for id, l := range t.log.With(time.Now()).Loops() {
-		out[id] = Loop{l, t.registered[id].seen, t.registered[id].older}
+	now := time.Now()
+	log, out := t.log.With(now), map[int32]problems.CrashLoop{}
+	loops, repetitions := log.Loops(), log.Repetitions(now)
+	for _, id := range slices.Concat(ordered.Keys(loops), ordered.Keys(repetitions)) {
+		out[id] = problems.CrashLoop{Loop: loops[id], Repeated: repetitions[id], Seen: t.registered[id].seen, Older: t.registered[id].older}
 	}
 	return out
+}
+
+// StoppedInOrder reports whether this Baton has seen the last stop of a broker, and that was a controlled shutdown.
+func (t *Tracker) StoppedInOrder(broker int32) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.log.WasControlled(broker, t.lastEnded[broker])
 }
 
 // retryAfter is the pause after a failed read or write.
@@ -159,12 +172,25 @@ func (t *Tracker) Share(ctx context.Context, s session.Session) {
 
 func (t *Tracker) exchange(ctx context.Context, s session.Records, writes bool) error {
 	stored, err := s.ReadCrashes(ctx)
+	// A znode that cannot be read announces nothing, and the verdict names it.
+	run, _ := s.ReadRestart(ctx)
+	drained, _ := s.ReadDrained(ctx)
 	t.mu.Lock()
 	t.log, t.shared = t.log.With(time.Now(), stored...), err == nil
+	for i := range t.log {
+		t.log[i].Announced = t.log[i].Announced || isAnnounced(t.log[i], run, drained)
+	}
 	known := t.log
 	t.mu.Unlock()
 	if err != nil || !writes || len(known) == 0 {
 		return err
 	}
 	return s.AddCrashes(ctx, known)
+}
+
+func isAnnounced(e crashloop.End, run restart.Record, drained []planner.DrainedBroker) bool {
+	if target := run.Target(e.Broker); target != nil && target.Phase != restart.Waiting && target.Epoch == e.Epoch {
+		return true
+	}
+	return slices.ContainsFunc(drained, func(d planner.DrainedBroker) bool { return d.ID == e.Broker && d.Since <= e.At.UnixMilli() })
 }

@@ -64,10 +64,11 @@ func NewLosses(log *zap.Logger, count func(records int64)) *Losses {
 func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
 
 // Elected records an election that has lost records, or may have. sampled is the last sample of the high watermark, or nil. For an unclean
-// election, it returns the high watermark that the new leader's first sample has to be compared with, nil if none is known.
-func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark) (unreached *recovery.HighWatermark) {
+// election, it returns the high watermark that the new leader's first sample has to be compared with, nil if none is known. inOrder says
+// that the new leader had shut down in order.
+func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark, inOrder bool) (unreached *recovery.HighWatermark) {
 	l := d.Loss.Entry()
-	l.When = now()
+	l.When, l.Flushed = now(), inOrder && l.Records > 0 && !l.Unclean
 	if l.Unclean {
 		unreached = election.Higher(d.Loss.Unreached, election.Higher(sampled, d.From.Committed))
 	}

@@ -23,7 +23,7 @@ func electFollower(id partition.ID, unreached *recovery.HighWatermark) *Losses {
 		Measured: []recovery.Candidate{{ID: 3, Log: &recovery.Log{End: 90}}}}
 	d.To.Leader, d.Loss.Doubt = 3, true
 	ls := NewLosses(zap.NewNop(), func(int64) {})
-	ls.Elected(d, &recovery.HighWatermark{End: 100})
+	ls.Elected(d, &recovery.HighWatermark{End: 100}, false)
 	return ls
 }
 
@@ -62,7 +62,7 @@ func TestChosenFollowerLosesNothingBeforeItsFirstSample(t *testing.T) {
 		Measured: []recovery.Candidate{{ID: 3, Log: &recovery.Log{End: 90}, Follows: true}}}
 	d.To.Leader, d.Loss.Doubt = 3, true
 	ls := NewLosses(zap.NewNop(), func(int64) {})
-	if got := ls.Elected(d, sampled); got != sampled {
+	if got := ls.Elected(d, sampled, false); got != sampled {
 		t.Errorf("the first sample is compared with %v", got)
 	}
 	expectLoss(t, ls, 0)
@@ -86,7 +86,7 @@ func TestLossCountsOnceOverAFailover(t *testing.T) {
 	first, next := NewLosses(zap.NewNop(), count), NewLosses(zap.NewNop(), count)
 	d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true, Records: 10, Range: loss.Range{End: 100}}}
 	d.Loss.Created, d.Loss.Uncompared = 5, []int32{1}
-	first.Elected(d, nil)
+	first.Elected(d, nil, false)
 	next.Compared(id, 1, &planner.Returned{Measured: true, Intact: true, Lost: 12, Range: loss.Range{End: 102}})
 	if err := errors.Join(first.save(t.Context(), z), next.save(t.Context(), z)); err != nil || total != 12 {
 		t.Errorf("%d records are counted, %v", total, err)

@@ -23,7 +23,7 @@ func (j Journal) ClientRequest(body planner.CallBody, reply planner.ReplyBody, b
 	var about news.About
 	var names, refused []string
 	add := func(name string, why *kerr.Error) {
-		if why != nil {
+		if why != nil && why != kerr.RequestTimedOut { // the work goes on after the client's time-out
 			refused = append(refused, fmt.Sprintf("%s: %s", name, why.Message))
 			return
 		}
@@ -63,7 +63,7 @@ func (j Journal) ClientRequest(body planner.CallBody, reply planner.ReplyBody, b
 		return // another kind of call, or one without effect: some clients repeat CreateTopics for an existing topic
 	}
 	if len(refused) > 0 && err == nil {
-		err = fmt.Errorf("refused: %s", Some(refused))
+		err = fmt.Errorf("accepted, but the rest of the request was refused: %s", Some(refused))
 	}
 	if client != "" {
 		client, about.ByClient = fmt.Sprintf("%s%q", entry.ClientWithID, client), true

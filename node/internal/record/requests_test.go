@@ -32,6 +32,7 @@ func TestClientRequestsAreRecorded(t *testing.T) {
 	for i := range maxRecorded + 3 {
 		many.Topics = append(many.Topics, planner.DeletedTopic{Name: fmt.Sprintf("t%02d", i)})
 	}
+	many.Topics[0].Err = kerr.RequestTimedOut // its deletion goes on, so it counts
 	id := partition.ID{Topic: "a", Number: 3}
 	for _, w := range []struct {
 		body  planner.CallBody
@@ -55,7 +56,8 @@ func TestClientRequestsAreRecorded(t *testing.T) {
 	cancel()
 	j.Run(ctx) // it writes the waiting entries and returns
 	text := took.ReplaceAllString(out.String(), "")
-	for _, want := range []string{`"who":"a client with id \"etl\"","text":"create topics a"`, `"error":"refused: b: TOPIC_ALREADY_EXISTS"`, `"text":"create partitions of a"`,
+	for _, want := range []string{`"who":"a client with id \"etl\"","text":"create topics a"`,
+		`"error":"accepted, but the rest of the request was refused: b: TOPIC_ALREADY_EXISTS"`, `"text":"create partitions of a"`,
 		`"who":"a client with id \"rack\"","text":"reassign a-3 to [2 1]"`, `"text":"reassign a-3 to its original replicas"`, `t19 and 3 more"`, `"text":"delete topics nothing"`, `"error":"no answer"`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%s is missing", want)

@@ -21,20 +21,19 @@ import (
 
 // Problems collects the facts, and returns the verdict on them.
 func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) problems.Report {
-	leadersUnasked := r.View.AwaitLeaders(ctx)
 	f := r.newFacts()
 	c, s := f.Control, r.Role.State().Session
 	c.Unasked, c.Lost, c.Backups = unasked, r.Memory.Lost(), r.Backups.Failing()
 	var servers sync.WaitGroup
 	servers.Go(func() { c.ZooKeeper = admin.Ensemble(r.Ensemble.Servers(ctx, s)) })
 	c.NoSession = r.readRecords(ctx, s, &f)
-	unhealthy := facts.Selection{Unhealthy: true, Live: true, Leaders: true, Wait: statusWait, NoSession: c.NoSession, AnyRole: true}
-	copied, err := r.View.Copy(ctx, unhealthy)
+	unhealthy := facts.Selection{Unhealthy: true, Live: true, Leaders: true, Wait: statusWait, NoSession: c.NoSession, AnyRole: true,
+		Keep: f.LostPartitions()}
+	copied, err := r.View.CopyForVerdict(ctx, unhealthy)
 	r.addOwnFacts(ctx, &f)
 	if err != nil {
 		f.NoCluster = err.Error()
 	} else {
-		copied.LeadersUnasked = cmp.Or(copied.LeadersUnasked, leadersUnasked)
 		copied.AddTo(&f)
 		f.Removal.Backup = r.Memory.BackupBefore(ctx, f.Removal.Since)
 		f.TopicsBackup = r.Memory.BackupBefore(ctx, f.TopicsInvalidSince())
@@ -138,6 +137,12 @@ func (r *Reporter) Publish(found *problems.Report) {
 	for id, a := range answers {
 		v.Answers[id] = a.Takes
 	}
+	v.Stops = map[int32]int{}
+	for _, b := range found.Brokers {
+		if b.RepeatedStops > 0 {
+			v.Stops[b.ID] = b.RepeatedStops
+		}
+	}
 	stalls := r.Stalls()
 	v.Stopped, v.Stalled = stalls.Stopped, map[int32]time.Duration{}
 	for _, b := range stalls.Stalled {
@@ -206,6 +211,7 @@ func (r *Reporter) newFacts() problems.Facts {
 func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	for id, b := range r.Brokers.Hosts() {
 		f.Brokers[id] = problems.BrokerFacts{Host: b.Name, Rack: b.Rack}
+		f.Remember(id, b.Address, b.Listeners)
 	}
 	for id, disks := range r.View.Load.WereFull() {
 		b := f.Brokers[id]
@@ -217,10 +223,7 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	r.Security.AddTokenFacts(f)
 	f.AutoRepair = r.Repair.Outlooks()
 	f.AccessRisks = r.Access.Risks(ctx)
-	f.Stalls, f.CrashLoops = r.Stalls(), map[int32]problems.CrashLoop{}
-	for id, l := range r.Crashes.Loops() {
-		f.CrashLoops[id] = problems.CrashLoop(l)
-	}
+	f.Stalls, f.CrashLoops = r.Stalls(), r.Crashes.Loops()
 	f.Answers, f.Slow = r.Liveness.AnswerTimes()
 	addFailures(f, found)
 	if !session.BatonIsActive(now.View) {

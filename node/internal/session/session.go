@@ -107,6 +107,7 @@ type Records interface {
 	ChangeLosses(ctx context.Context, change func(*zkstore.Losses)) error
 	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
 	AddHosts(ctx context.Context, registered map[int32]zkstore.Host) error
+	ReadDrained(ctx context.Context) ([]planner.DrainedBroker, error)
 	ReadCrashes(ctx context.Context) (crashloop.Log, error)
 	AddCrashes(ctx context.Context, ends crashloop.Log) error
 	ReadLogStarts(ctx context.Context) ([]zkstore.LogStart, error)

@@ -51,9 +51,9 @@ func samplerOptions(o *Options, share int) sample.Options {
 		Book: o.Samples, Stalls: o.Stalls, Leaders: o.Leaders,
 		Dial: o.Security.Dial(o.Env.Config().InterBrokerListener), Metrics: o.Env.Metrics.Samples(),
 		Settings: func() sample.Settings {
-			c := o.Env.Config()
+			c, theirs := o.Env.Config(), o.Brokers.Settings()
 			return sample.Settings{Interval: c.LeaderLogSampleInterval, PerSecond: c.LeaderLogSamplePartitions / share,
-				Listener: c.InterBrokerListener}
+				Listener: c.InterBrokerListener, LongestTransaction: theirs.LongestTransaction, NoACLs: theirs.NoACLs}
 		},
 	}
 }
@@ -122,7 +122,7 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 	}
 	var unreached *recovery.HighWatermark
 	if d := note.Decision; d != nil && d.Loss != nil {
-		unreached = o.Losses.Elected(d, o.term.Committed(note.Partition))
+		unreached = o.Losses.Elected(d, o.term.Committed(note.Partition), o.StoppedInOrder(d.To.Leader))
 		if l := d.Loss; l.Records > 0 && !l.Unclean {
 			o.term.announceShortLog(d.ID, d.To.Leader, l.End, l.Records)
 		} else if len(l.Uncompared) > 0 && !l.Unclean {

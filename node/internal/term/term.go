@@ -52,6 +52,8 @@ type Options struct {
 	Notes    func(epoch int32, n planner.Note) // may be nil
 	// HasConnection reports whether a leader has a connection to this Baton's endpoint.
 	HasConnection func(leader int32) bool
+	// StoppedInOrder reports whether the last stop of a broker was a controlled shutdown.
+	StoppedInOrder func(broker int32) bool
 	// BrokersChanged is called on the event loop when the image has other brokers.
 	BrokersChanged func()
 	// ShuttingDown is called when a broker has requested a controlled shutdown.

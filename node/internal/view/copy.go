@@ -62,13 +62,17 @@ func (vw *View) sessionLength(broker int32) time.Duration {
 
 // Copy copies the image of the active controller, or what ZooKeeper has while this Baton watches.
 func (vw *View) Copy(ctx context.Context, sel facts.Selection) (facts.Cluster, error) {
-	st := vw.Role.State()
+	return vw.copyAs(ctx, vw.Role.State(), sel)
+}
+
+func (vw *View) copyAs(ctx context.Context, st role.State, sel facts.Selection) (facts.Cluster, error) {
 	if st.Term == nil && session.BatonIsActive(st.View) && !sel.AnyRole {
 		return facts.Cluster{}, st.NotActive(vw.Env.ID())
 	}
 	sampled := vw.Leaders.Settled() // before source copies the findings
 	s := vw.source(st)
-	if sel.Leaders && st.Term == nil && !session.BatonIsActive(st.View) && vw.mayAskLeaders() && !(sampled && s.Cached) {
+	otherIsActive := session.BatonIsActive(st.View) && st.View.Controller.BrokerID != vw.Env.ID()
+	if sel.Leaders && st.Term == nil && !otherIsActive && vw.mayAskLeaders() && !(sampled && s.Cached) {
 		s.Direct = vw.direct()
 	}
 	return s.Collect(ctx, sel)

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 )
 
 // A Baton has the word of the leaders from its samples. While these do not cover each leader, a watching Baton asks as a command without
-// a Baton does: after its start, and whenever it has no standby cache. The active Baton waits for its first round instead, because it
+// a Baton does: after its start, during its claim, and whenever it has no standby cache. The active Baton waits for its first round instead, because it
 // does not copy the healthy partitions out of its event loop.
 
 // firstRoundWait is how long each verdict of the active Baton waits for the first answers of the leaders.
@@ -19,19 +20,22 @@ func (vw *View) mayAskLeaders() bool { return vw.Env.Config().LeaderLogSampleInt
 
 // direct has a short time-out, because the status and the metrics wait only 7 s for a verdict.
 func (vw *View) direct() *facts.Direct {
-	return &facts.Direct{Dial: vw.asker.Dial, Listener: vw.asker.Listener, Timeout: leaders.Patience}
+	return &facts.Direct{Dial: vw.asker.Dial, Listener: vw.asker.Listener, Timeout: leaders.Patience, Hung: vw.Hung}
 }
 
-// AwaitLeaders keeps a Baton that has just become active from saying that all is well before it has asked the leaders. It returns a
-// clause for the headline if it has waited in vain.
-func (vw *View) AwaitLeaders(ctx context.Context) (unasked string) {
-	if vw.Role.State().Term == nil || !vw.mayAskLeaders() {
-		return ""
+// CopyForVerdict is Copy, but keeps a Baton that has just become active from saying that all is well before it has asked the leaders.
+func (vw *View) CopyForVerdict(ctx context.Context, sel facts.Selection) (facts.Cluster, error) {
+	st := vw.Role.State()
+	if st.Term == nil || !vw.mayAskLeaders() {
+		return vw.copyAs(ctx, st, sel)
 	}
-	ctx, cancel := context.WithTimeout(ctx, firstRoundWait)
+	waiting, cancel := context.WithTimeout(ctx, firstRoundWait)
 	defer cancel()
-	if vw.Leaders.AwaitFirstRound(ctx); vw.Leaders.AskedAll() {
-		return ""
+	vw.Leaders.AwaitFirstRound(waiting)
+	asked := vw.Leaders.AskedAll()
+	c, err := vw.Copy(ctx, sel)
+	if err == nil && !asked {
+		c.LeadersUnasked = cmp.Or(c.LeadersUnasked, "some leaders not asked yet")
 	}
-	return "some leaders not asked yet"
+	return c, err
 }

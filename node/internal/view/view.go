@@ -16,6 +16,7 @@ import (
 	"baton/cluster"
 	"baton/explain/problems"
 	"baton/internal/base/cached"
+	"baton/internal/connect/consumer"
 	"baton/internal/model/job"
 	"baton/internal/model/leaders"
 	"baton/internal/report/brokerview"
@@ -35,6 +36,7 @@ type Options struct {
 	Brokers *brokers.Registry
 	Load    *load.Monitor
 	Leaders Leaders
+	Hung    *consumer.Hung
 }
 
 // Leaders is what the samples say of the leaders.

@@ -23,7 +23,8 @@ import (
 // controller may happen to be one that the brokers have. Then a replica shows it, by ignoring an epoch that it is sent for the first time.
 //
 // Brokers from 3.3 on also ignore a state whose znode has a lower version than they know, which cannot be asked for. So the version is
-// raised generously, and more if the leader still has an older epoch after it has accepted the new one.
+// raised generously, and more if the leader still has an older epoch after it has accepted the new one. That also happens without a
+// restore, if a tool has copied the znode, and then no Java consumer can read the partition.
 
 const (
 	// maxRaised is how often this controller raises the epoch of one partition because brokers are ahead. More attempts would mean that
@@ -166,10 +167,10 @@ func (ne *NewerEpochs) LeadersFenced(e api.LeadersFenced) {
 		p := ne.env.Image.Partition(f.ID)
 		// AllUpToDate leaves out a leader without a connection.
 		confirmed := ne.env.Outbox.UpToDate(e.Broker, p.Slot()) && ne.env.Outbox.AllUpToDate(p)
-		if f.Unknown && ne.raised[f.ID] == 0 || (f.Unknown || f.Follows) && !confirmed {
+		if (f.Unknown || f.Follows) && !confirmed {
 			continue // usually the new epoch is on its way
 		}
-		if f.Follows && !ne.contradictsStill(f) {
+		if (f.Follows || f.Unknown && ne.raised[f.ID] == 0) && !ne.contradictsStill(f) {
 			continue
 		}
 		ne.asked[f.ID] = struct{}{}

@@ -17,6 +17,8 @@ import (
 func (c *Cluster) Assignments(ctx context.Context, clusterID string, addrs []string) (zkstore.Assignments, error) {
 	if len(c.Bootstrap) > 0 {
 		addrs = c.Bootstrap
+	} else if len(addrs) == 0 {
+		return nil, errors.New("the backup names no broker: give one with --bootstrap-server")
 	}
 	s, err := c.Client.bootstrap(ctx, addrs)
 	if err != nil {
