@@ -124,7 +124,8 @@ func (c *Config) Cluster(answers []Answer) *Cluster {
 		out.entries[s.key] = e
 	}
 	out.Values, out.LongestTransaction = merged.files, longestTransaction(answers)
-	out.NoACLs = shown && !slices.ContainsFunc(answers, func(a Answer) bool { return a.Values == nil || a.Values["authorizer.class.name"] != "" })
+	mayHaveACLs := func(a Answer) bool { return a.Values == nil || a.Values["authorizer.class.name"] != "" }
+	out.NoACLs = shown && !slices.ContainsFunc(answers, mayHaveACLs)
 	out.addDynamic(c, answers)
 	return out
 }

@@ -229,7 +229,8 @@ func ownSpecs() []spec {
 		text("cluster.name", "", "Name of the cluster on the web page and in its title, also in UTF-8. Default: the hosts of the brokers.",
 			func(c *Config) *string { return &c.ClusterName }, label),
 		build("verdict.ignored.listeners", "", "Listeners of the brokers whose clients need no controller, comma-separated. The verdict "+
-			"does not warn if they cannot reach it, or if some brokers have never had them.", func(c *Config) *[]string { return &c.IgnoredListeners },
+			"does not warn if they cannot reach it, or if some brokers have never had them.",
+			func(c *Config) *[]string { return &c.IgnoredListeners },
 			func(v string) ([]string, error) { return items(strings.ToUpper(v), ","), nil },
 			func(names []string) string { return strings.Join(names, ",") }, reload),
 		text("instance.name", "", "Name of this Baton in /controller, log lines and command output, also in UTF-8. Default: the host name.",

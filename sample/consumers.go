@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/connect/consumer"
 	"baton/internal/model/leaders"
+	"baton/internal/report/consumer"
 	"baton/partition"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/internal/base/sleep"
-	"baton/internal/connect/consumer"
 	"baton/internal/model/leaders"
+	"baton/internal/report/consumer"
 	"baton/isr"
 	"baton/partition"
 )

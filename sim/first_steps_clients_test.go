@@ -150,6 +150,7 @@ func TestWhenAnOpenTransactionIsACause(t *testing.T) {
 		return []simbroker.Transaction{{TransactionalID: "job", ProducerID: 7, State: "Ongoing",
 			Topics: []kmsg.DescribeTransactionsResponseTransactionStateTopic{{Topic: topic, Partitions: []int32{0}}}}}
 	}
+	committing := []simbroker.Transaction{{TransactionalID: "j", ProducerID: 7, State: "PrepareCommit"}}
 	const soon, afterTheLimit = false, true
 	for name, c := range map[string]struct {
 		release string
@@ -159,7 +160,7 @@ func TestWhenAnOpenTransactionIsACause(t *testing.T) {
 		late    bool
 	}{
 		"it goes on, with old timestamps":   {"", ongoing("t"), false, 48 * time.Hour, afterTheLimit},
-		"its markers are on their way":      {"", []simbroker.Transaction{{TransactionalID: "j", ProducerID: 7, State: "PrepareCommit"}}, false, 0, true},
+		"its markers are on their way":      {"", committing, false, 0, true},
 		"the next one is elsewhere":         {"", ongoing("other"), false, 0, soon},
 		"no coordinator has an old one":     {"", nil, false, time.Hour, soon},
 		"ACLs hide its coordinator's entry": {"", ongoing("t"), true, time.Hour, afterTheLimit},

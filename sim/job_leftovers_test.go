@@ -16,6 +16,7 @@ func withLeftover(t *testing.T, otherID bool, run func(c advised, active *proces
 	t.Helper()
 	inCluster(t, func(c *cluster) { c.topic("t", 1, 1, 2, 3) }, false, func(in *cluster) {
 		c := advised{in, "brokers-offline"}
+		c.put("/brokers/topics/__consumer_offsets", `{"version":2,"partitions":{"0":[1]}}`) // two brokers could not create it
 		first, second := c.settled()
 		c.write()
 		c.must(second.stop())

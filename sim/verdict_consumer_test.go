@@ -39,7 +39,8 @@ func (w *world) askAsClient(ctx context.Context, addr string, req kmsg.Request) 
 }
 
 func (v *verdicts) consume(ctx context.Context, id partition.ID) writeResult {
-	byID, metadata := v.varies().protocol() >= "3.1", &kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{{Topic: &id.Topic}}}
+	byID := v.varies().protocol() >= "3.1"
+	metadata := &kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{{Topic: &id.Topic}}}
 	fetch := kmsg.NewPtrFetchRequest()
 	if fetch.Version, fetch.IsolationLevel = 11, 1; byID {
 		metadata.Version, fetch.Version = 12, 13

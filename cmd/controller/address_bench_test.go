@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,9 +28,15 @@ func BenchmarkAddress100000(b *testing.B) {
 		}
 		dir.Topics = append(dir.Topics, logs)
 	}
-	broker := scriptedBroker(b, zooKeeperBrokerKeys, func(req kmsg.Request, self *net.TCPAddr) kmsg.Response {
-		if req.Key() == kmsg.DescribeLogDirs.Int16() {
+	var fetched atomic.Int64
+	keys := append([]kmsg.Key{kmsg.ListOffsets, kmsg.Fetch}, zooKeeperBrokerKeys...)
+	broker := scriptedBroker(b, keys, func(req kmsg.Request, self *net.TCPAddr) kmsg.Response {
+		switch r := req.(type) {
+		case *kmsg.DescribeLogDirsRequest:
 			return &kmsg.DescribeLogDirsResponse{Dirs: []kmsg.DescribeLogDirsResponseDir{dir}}
+		case *kmsg.FetchRequest:
+			fetched.Add(1)
+			return emptyFetch(r)
 		}
 		return describing("min.insync.replicas", "2")(req, self)
 	})
@@ -41,7 +48,8 @@ func BenchmarkAddress100000(b *testing.B) {
 				cmd := exec.CommandContext(b.Context(), os.Args[0], append(strings.Fields(line), "--zookeeper", zooKeeper)...)
 				cmd.Env, cmd.Stdout, cmd.Stderr = []string{asController + "=1"}, &out, &out
 				peak, err := peakMemory(cmd)
-				if err != nil || !strings.Contains(out.String(), "3 of 3 brokers") || strings.Contains(out.String(), "warning:") {
+				complete := strings.Contains(out.String(), "3 of 3 brokers") && !strings.Contains(out.String(), "warning:")
+				if err != nil || !complete || fetched.Load() == 0 {
 					b.Fatalf("%v\n%s", err, &out)
 				}
 				b.ReportMetric(float64(peak)/1e6, "peak-MB")
@@ -49,6 +57,18 @@ func BenchmarkAddress100000(b *testing.B) {
 			}
 		})
 	}
+}
+
+func emptyFetch(req *kmsg.FetchRequest) kmsg.Response {
+	resp := &kmsg.FetchResponse{}
+	for _, t := range req.Topics {
+		out := kmsg.FetchResponseTopic{Topic: t.Topic, TopicID: t.TopicID}
+		for _, p := range t.Partitions {
+			out.Partitions = append(out.Partitions, kmsg.FetchResponseTopicPartition{Partition: p.Partition})
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp
 }
 
 // peakMemory runs a process, and returns its highest resident memory in bytes. The figure of wait4 would include the memory that this

@@ -363,7 +363,8 @@ func scriptedBroker(t testing.TB, keys []kmsg.Key, answer func(req kmsg.Request,
 	t.Cleanup(func() { _ = l.Close() })
 	self, versions := l.Addr().(*net.TCPAddr), kmsg.ApiVersionsResponse{}
 	for _, k := range keys {
-		highest := map[kmsg.Key]int16{kmsg.LeaderAndISR: 3, kmsg.UpdateMetadata: 5}[k] // the last ones without tagged fields
+		// The last versions without tagged fields.
+		highest := map[kmsg.Key]int16{kmsg.LeaderAndISR: 3, kmsg.UpdateMetadata: 5, kmsg.ListOffsets: 5, kmsg.Fetch: 11}[k]
 		versions.ApiKeys = append(versions.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: k.Int16(), MaxVersion: max(highest, 1)})
 	}
 	serve := func(c net.Conn) {

@@ -73,7 +73,8 @@ func (s *scan) refusedConsumers() (out []Cause) {
 
 func (s *scan) refusedConsumer(all []named, otherID bool) Cause {
 	c, first := unreadable(consumersRefused, "Java consumers", all), all[0]
-	name, why := shorten(first.name(), maxText), "it is in another leader epoch than the metadata has, because it has missed or ignored a state"
+	name := shorten(first.name(), maxText)
+	why := "it is in another leader epoch than the metadata has, because it has missed or ignored a state"
 	if first.ConsumerRefusal == kerr.UnknownServerError.Message {
 		c.Details = append(c.Details, fmt.Sprintf("Broker %d answers %s for %s.", first.Leader, first.ConsumerRefusal, name))
 		c.Steps = step("Read in the log of "+s.place(first.Leader)+" why it fails to read "+name, "", "")
@@ -122,7 +123,8 @@ func (s *scan) hangingTransactions() []Cause {
 			Then: "if it has, let that producer commit another transaction in this partition, which keeps the records"},
 		{Do: "Otherwise abort the transaction", Loses: true,
 			Command: fmt.Sprintf("%s abort %s --start-offset %d", tool, which, *first.HangingTransaction),
-			Then:    "an abort hides its records from these consumers, although they may have been committed. Save them with read_uncommitted first"}}
+			Then:    "an abort hides its records from these consumers, although they may have been committed. " +
+"Save them with read_uncommitted first"}}
 	return []Cause{c}
 }
 
@@ -202,7 +204,7 @@ func (s *scan) missingListener(listener string, lacking []int32) Cause {
 func (f *Facts) shortage(t snapshot.InternalTopic) string {
 	d := f.Cluster
 	// Offline brokers have a cause of their own, and a cluster without a topic has no clients yet.
-	brokers := len(d.Brokers) + len(d.Away)
+	brokers := len(d.Brokers) + len(d.Away) + len(d.Unreadable)
 	if d.Static.InternalFactors[t.Name] <= brokers || len(d.Brokers) == 0 || len(d.Topics) == 0 || d.Topic(t.Name) != nil ||
 		d.Only != nil || len(d.Missing) > 0 || d.BrokersOnly != "" && d.Static.Assumed != "" {
 		return ""

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"baton/config"
-	"baton/internal/connect/consumer"
+	"baton/internal/report/consumer"
 	"baton/planner"
 	"baton/snapshot"
 	"baton/topicconfig"
@@ -37,7 +37,8 @@ func (s *Source) Follow(answers []config.Answer, controller snapshot.Controller)
 	cl := s.Config.Cluster(answers)
 	s.Settings, s.transactions = WithCluster(s.Settings, cl), consumer.Cluster{Longest: cl.LongestTransaction, NoACLs: cl.NoACLs}
 	s.settings = snapshot.SettingsFacts{UncleanFromBrokers: cl.FromBrokers(config.UncleanKey),
-		MinISRFromBrokers: cl.FromBrokers(config.MinISRKey), Differences: Differences(cl), InternalFactors: InternalFactors(answers, len(answers))}
+		MinISRFromBrokers: cl.FromBrokers(config.MinISRKey), Differences: Differences(cl),
+InternalFactors: InternalFactors(answers, len(answers))}
 	if !s.Config.States(config.MinISRKey) {
 		s.settings.Assumed = lacksMinISR(answers)
 	}

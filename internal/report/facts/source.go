@@ -10,10 +10,10 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/connect/consumer"
 	"baton/internal/model/job"
 	"baton/internal/model/leaders"
 	"baton/internal/report/brokerview"
+	"baton/internal/report/consumer"
 	"baton/partition"
 	"baton/planner"
 	"baton/snapshot"

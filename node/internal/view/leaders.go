@@ -10,8 +10,8 @@ import (
 )
 
 // A Baton has the word of the leaders from its samples. While these do not cover each leader, a watching Baton asks as a command without
-// a Baton does: after its start, during its claim, and whenever it has no standby cache. The active Baton waits for its first round instead, because it
-// does not copy the healthy partitions out of its event loop.
+// a Baton does: after its start, during its claim, and whenever it has no standby cache. The active Baton waits for its first
+// round instead, because it does not copy the healthy partitions out of its event loop.
 
 // firstRoundWait is how long each verdict of the active Baton waits for the first answers of the leaders.
 const firstRoundWait = 2 * time.Second
