@@ -123,8 +123,8 @@ func (s *scan) hangingTransactions() []Cause {
 			Then: "if it has, let that producer commit another transaction in this partition, which keeps the records"},
 		{Do: "Otherwise abort the transaction", Loses: true,
 			Command: fmt.Sprintf("%s abort %s --start-offset %d", tool, which, *first.HangingTransaction),
-			Then:    "an abort hides its records from these consumers, although they may have been committed. " +
-"Save them with read_uncommitted first"}}
+			Then: "an abort hides its records from these consumers, although they may have been committed. " +
+				"Save them with read_uncommitted first"}}
 	return []Cause{c}
 }
 

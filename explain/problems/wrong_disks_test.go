@@ -17,7 +17,7 @@ func TestAdviceFollowsFromWhatIsMissing(t *testing.T) {
 	now := time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
 	outage := Loss(loss.Record{}.With(loss.Outage{Elected: partition.ID{Topic: "solo"}, Short: true}.At(now)).List[0])
 	whole := Loss{Topic: "solo", Records: 100, Range: loss.Range{End: 100}}
-tail := Loss{Topic: "solo", Records: 40, Range: loss.Range{End: 100}}
+	tail := Loss{Topic: "solo", Records: 40, Range: loss.Range{End: 100}}
 	older, young := tail, whole
 	older.Flushed, young.Partition = true, 1
 	for name, c := range map[string]struct {

@@ -128,7 +128,7 @@ func (c *Conn) withFreeLocks(ctx context.Context, all []question, live *coordina
 func (c *Conn) mayDescribeAnyID(ctx context.Context) bool {
 	resp, err := ask[*kmsg.DescribeTransactionsResponse](ctx, c, &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{unusedID}})
 	return err == nil && len(resp.TransactionStates) == 1 &&
-resp.TransactionStates[0].ErrorCode != kerr.TransactionalIDAuthorizationFailed.Code
+		resp.TransactionStates[0].ErrorCode != kerr.TransactionalIDAuthorizationFailed.Code
 }
 
 // describeProducers returns the transactions that hold the last stable offsets of some partitions.

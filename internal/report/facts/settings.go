@@ -38,7 +38,7 @@ func (s *Source) Follow(answers []config.Answer, controller snapshot.Controller)
 	s.Settings, s.transactions = WithCluster(s.Settings, cl), consumer.Cluster{Longest: cl.LongestTransaction, NoACLs: cl.NoACLs}
 	s.settings = snapshot.SettingsFacts{UncleanFromBrokers: cl.FromBrokers(config.UncleanKey),
 		MinISRFromBrokers: cl.FromBrokers(config.MinISRKey), Differences: Differences(cl),
-InternalFactors: InternalFactors(answers, len(answers))}
+		InternalFactors: InternalFactors(answers, len(answers))}
 	if !s.Config.States(config.MinISRKey) {
 		s.settings.Assumed = lacksMinISR(answers)
 	}
