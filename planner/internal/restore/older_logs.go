@@ -51,6 +51,9 @@ func (re *Restore) unknownMayBeNewer(id partition.ID, p *cluster.Partition) bool
 		return false
 	}
 	in := re.inSyncLogsOf(id, p)
+	if !re.waitOver { // after a failover the lists arrive one by one, and the first may be that of the old log
+		in.empty += len(in.unlisted)
+	}
 	hadNoLogs := re.proved && in.empty > 1 // the brokers were sent their partitions before their disks proved the restore
 	return !in.anyLog || in.anyLacks ||
 		(!in.anyRecords || hadNoLogs) && slices.ContainsFunc(re.env.Findings.logs[id.Topic][id.Number], joinsWithRecords)
