@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
@@ -82,6 +83,8 @@ func (s *Server) authorized(over transport, rt Route) http.Handler {
 		}
 		if r.Method == http.MethodPost {
 			r.Body = http.MaxBytesReader(w, r.Body, rt.maxBody)
+		} else if rt.Access == ForReaders {
+			w = timed{w, time.Now()}
 		}
 		rt.serve(s, w, r)
 	})

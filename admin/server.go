@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/explain/problems"
+	"baton/internal/base/boot"
 	"baton/internal/base/cached"
 	"baton/internal/base/version"
 	"baton/internal/capacity/balance"
@@ -88,11 +89,14 @@ func NewServer(node Node, opts Options) *Server {
 // Listen opens the configured addresses, so that an address in use is an error before anything else starts.
 func (s *Server) Listen() error {
 	if s.opts.Socket != "" {
-		l, err := listenSocket(s.opts.Socket)
-		if err != nil {
+		switch l, err := listenSocket(s.opts.Socket); {
+		case boot.NoDisk(err):
+			s.log.Error("cannot open the socket, so no command on this host reaches this Baton before its next start", zap.Error(err))
+		case err != nil:
 			return err
+		default:
+			s.listeners["unix"] = l
 		}
-		s.listeners["unix"] = l
 	}
 	if s.opts.Listener != "" {
 		l, err := net.Listen("tcp", s.opts.Listener)

@@ -114,8 +114,8 @@ func (l *loader) placeState() {
 	}
 }
 
-// MakeStateDir creates Baton's directory if a part uses it, closes it to other users, and notes ZooKeeper's address in it. A full
-// or read-only disk keeps Baton from starting only if its socket is there. The journal and the backups report it themselves.
+// MakeStateDir creates Baton's directory if a part uses it, closes it to other users, and notes ZooKeeper's address in it. If the
+// directory cannot be created, that is an error only if the socket is there. The journal and the backups report it themselves.
 func (c *Config) MakeStateDir() error {
 	if c.StateDir == "" {
 		return nil

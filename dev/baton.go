@@ -24,11 +24,12 @@ const firstBaton = 2000001
 
 // baton is a real node with its own network, so that it can be killed without closing its connections.
 type baton struct {
-	id     int32
-	life   int
-	page   string // host:port
-	node   *node.Node
-	cancel context.CancelFunc
+	id      int32
+	life    int
+	page    string // host:port
+	node    *node.Node
+	journal *journal.Journal // may be nil
+	cancel  context.CancelFunc
 }
 
 func (b *baton) host() string { return fmt.Sprintf("baton %d, life %d", b.id, b.life) }
@@ -76,7 +77,7 @@ func (w *World) startBaton(b *baton) error {
 	}
 	o := node.Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(), Network: w.net.Host(b.host()), Notes: w.elections.note}
 	if w.dir != "" {
-		o.Journal = journal.New(journal.Options{Dir: filepath.Join(w.dir, b.host()), MaxBytes: 16 << 20, Baton: b.id,
+		o.Journal = journal.New(journal.Options{Dir: filepath.Join(w.dir, fmt.Sprint("baton-", b.id)), MaxBytes: 16 << 20, Baton: b.id,
 			Log: zap.NewNop(), Metrics: set.Journal()})
 	}
 	n := node.New(cfg, o)
@@ -88,7 +89,7 @@ func (w *World) startBaton(b *baton) error {
 		}
 	}
 	go func() { _ = n.Run(ctx) }() // only a killed node returns an error
-	b.node, b.cancel = n, cancel
+	b.node, b.journal, b.cancel = n, o.Journal, cancel
 	return nil
 }
 
@@ -116,6 +117,7 @@ const anyPort = "127.0.0.1:0"
 // abandon is kill -9: it cuts the node off from the network. Its goroutines end later.
 func (b *baton) abandon(n *Net) {
 	if b.running() {
+		b.journal.Kill()
 		n.Down(b.host())
 		b.cancel()
 		b.node = nil

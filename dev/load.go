@@ -129,7 +129,7 @@ func (w *World) Produce() error {
 	for _, p := range w.history.Partitions() {
 		targets = append(targets, load.Target{Topic: p.ID.Topic, Partition: p.ID.Number})
 	}
-	p, err := load.Start(load.Options{Seeds: w.Seeds(), Targets: targets, Rate: w.o.Rate,
+	p, err := load.Start(load.Options{Seeds: w.Seeds(), Targets: targets, Rate: w.o.Rate, OutlastsLoss: true,
 		// A partition may be offline for any time, so the producer retries without a limit.
 		Client: append(w.clientOptions(adminUser), kgo.MetadataMaxAge(2*time.Second), kgo.RetryTimeout(24*time.Hour),
 			kgo.WithHooks(&w.acknowledged), kgo.MaxBufferedRecords(1_000_000),

@@ -32,6 +32,17 @@ func TestPowerFailure(t *testing.T) {
 	})
 }
 
+func TestTheProducerOutlastsAnUncleanElection(t *testing.T) {
+	inFakeTime(t, func(t *testing.T, network simbroker.Network) {
+		ctx := t.Context()
+		w, out := beginWith(t, Options{Topics: 1, Partitions: 2, Network: network})
+		defer func() { t.Log(out) }()
+		must(t, w.ShrinkToDead(ctx, ledger))
+		must(t, w.Obey(ctx, "elect unclean ledger-0"))
+		must(t, w.Progress(ctx, ledger))
+	})
+}
+
 // The demo says how many records Kafka's controller would lose. A Baton that elects by Kafka's rule loses exactly that many.
 func TestPowerFailureWithoutLogComparison(t *testing.T) {
 	inFakeTime(t, func(t *testing.T, network simbroker.Network) {

@@ -150,8 +150,8 @@ func (a asker) whenNot() ([]Action, error) {
 		}
 		out = append(out, Action{Do: "elect unclean, by their logs", Command: phrase.Command("elect unclean %s --candidate longest", Quote(a.e.id().String())),
 			Then: "shows the logs of the online replicas and, after confirmation, elects the one that loses the fewest records", Loses: true})
-	} else {
-		act.Command = ""
+	} else if act.Command = ""; !w.Led(a.e.id()) && len(a.e.ids((*Replica).Live)) == 0 { // there is no replica to elect
+		return out, nil
 	}
 	return append(out, act), nil
 }
@@ -214,7 +214,8 @@ func Forget(doc *snapshot.Document, broker int32) Action {
 		do = fmt.Sprintf("forget broker %d again, to accept elections that its earlier plan did not have", broker)
 	}
 	return Action{Do: do, Command: phrase.Command("forget-broker %d", broker), Loses: true,
-		Then: "then no election waits for it. This command first shows which records only this broker may have, and asks"}
+		Then: "then no election waits for it. This command first shows which records only this broker may have, and asks. " +
+			"If there are any, it needs --accept-data-loss"}
 }
 
 // ForgetAfterStart says what follows the start of a replica that is not in sync, if the in-sync one is forgotten.
@@ -325,13 +326,13 @@ func (a asker) whenLed() ([]Action, error) {
 		what string
 		do   func(*whatif.World) error
 	}{
-		{fmt.Sprintf("controlled shutdown of broker %d", leader), func(w *whatif.World) error {
+		{fmt.Sprintf("if broker %d shuts down", leader), func(w *whatif.World) error {
 			if err := w.ControlledShutdown(leader); err != nil {
 				return err
 			}
 			return w.Fail(leader)
 		}},
-		{fmt.Sprintf("failure of broker %d", leader), func(w *whatif.World) error { return w.Fail(leader) }},
+		{fmt.Sprintf("if broker %d fails", leader), func(w *whatif.World) error { return w.Fail(leader) }},
 	} {
 		w, then, err := a.try(stop.do)
 		if err != nil {

@@ -58,25 +58,25 @@ func TestPartition(t *testing.T) {
 		actions []string // "do: then", loses marked by !
 	}{
 		{name: "preferred", summary: "leader 1 is the preferred leader", has: []string{"2 in sync yes registered at 2024-05-06 07:09:09Z"},
-			actions: []string{"controlled shutdown of broker 1: leader 2, ISR [2 3]", "failure of broker 1: leader 2, ISR [2 3]"}},
+			actions: []string{"if broker 1 shuts down: leader 2, ISR [2 3]", "if broker 1 fails: leader 2, ISR [2 3]"}},
 		{name: "preferred could lead", change: func(_ *snapshot.Document, p *snapshot.Partition) { p.Leader = 3 },
 			summary: "leader 3; the preferred leader 1 is in sync and can be elected",
-			actions: []string{"elect preferred: leader 1, ISR [1 2 3]", "controlled shutdown of broker 3: leader 1", "failure of broker 3: leader 1"}},
+			actions: []string{"elect preferred: leader 1, ISR [1 2 3]", "if broker 3 shuts down: leader 1", "if broker 3 fails: leader 1"}},
 		{name: "preferred is drained", change: func(d *snapshot.Document, p *snapshot.Partition) { p.Leader, d.Drained = 2, []int32{1} },
-			summary: "leader 2, because the preferred leader 1 is drained", actions: []string{"elect preferred: no change: replica 1 is on a drained broker", "controlled shutdown of broker 2: leader 3", "failure of broker 2: leader 3"}},
+			summary: "leader 2, because the preferred leader 1 is drained", actions: []string{"elect preferred: no change: replica 1 is on a drained broker", "if broker 2 shuts down: leader 3", "if broker 2 fails: leader 3"}},
 		{name: "preferred is demoted", change: func(d *snapshot.Document, p *snapshot.Partition) { p.Leader, d.Brokers[0].Demoted = 2, true },
 			summary: "leader 2, because the preferred leader 1 was stalled",
-			actions: []string{"elect preferred: leader 1", "controlled shutdown", "failure"}},
+			actions: []string{"elect preferred: leader 1", "if broker 2 shuts down", "if broker 2 fails"}},
 		{name: "preferred has a gap", change: func(_ *snapshot.Document, p *snapshot.Partition) {
 			p.Leader, p.Gaps = 2, []partition.Gap{{Broker: 1, To: 30}}
 		}, summary: "leader 2, because the preferred leader 1 lacks its oldest records",
-			actions: []string{"elect preferred: no change: replica 1 is incomplete", "controlled shutdown", "failure"}},
+			actions: []string{"elect preferred: no change: replica 1 is incomplete", "if broker 2 shuts down", "if broker 2 fails"}},
 		{name: "preferred is behind", change: func(_ *snapshot.Document, p *snapshot.Partition) { p.Leader, p.ISR = 2, []int32{2, 3} },
 			summary: "leader 2, because the preferred leader 1 is not in the ISR", has: []string{"1 catching up no"},
-			actions: []string{"elect preferred: no change: replica 1 is not in the ISR", "controlled shutdown of broker 2: leader 3, ISR [3]; under min.insync.replicas",
-				"failure of broker 2: leader 3, ISR [3]; under min.insync.replicas", "replica 1 catches up: leader 2 adds it to the ISR"}},
+			actions: []string{"elect preferred: no change: replica 1 is not in the ISR", "if broker 2 shuts down: leader 3, ISR [3]; under min.insync.replicas",
+				"if broker 2 fails: leader 3, ISR [3]; under min.insync.replicas", "replica 1 catches up: leader 2 adds it to the ISR"}},
 		{name: "under min ISR", change: func(_ *snapshot.Document, p *snapshot.Partition) { p.ISR = []int32{1} },
-			summary: "the ISR [1] is smaller than min.insync.replicas (2), so writes with acks=all fail", actions: []string{"controlled shutdown of broker 1: no leader", "failure of broker 1: no leader", "replica 2, 3 catches up"}},
+			summary: "the ISR [1] is smaller than min.insync.replicas (2), so writes with acks=all fail", actions: []string{"if broker 1 shuts down: no leader", "if broker 1 fails: no leader", "replica 2, 3 catches up"}},
 		{name: "fewer replicas than min ISR", change: func(_ *snapshot.Document, p *snapshot.Partition) { p.Replicas, p.ISR = []int32{1}, []int32{1} },
 			summary: "leader 1 is the preferred leader", not: []string{"acks=all"}},
 		{name: "fewer replicas than min ISR, on brokers before 3.7", change: func(d *snapshot.Document, p *snapshot.Partition) {
@@ -104,7 +104,7 @@ func TestPartition(t *testing.T) {
 			leaderless(d).Replicas, d.Forgotten = []int32{1, 2}, []int32{1}
 			away(d, 2, at)
 		}, summary: "nor any other replica",
-			actions: []string{"wait for broker 2 (not in the ISR): no leader; where only the forgotten broker 1", "elect unclean: no leader"}},
+			actions: []string{"wait for broker 2 (not in the ISR): no leader; where only the forgotten broker 1"}},
 		{name: "the in-sync replica has lost its disk", change: func(d *snapshot.Document, _ *snapshot.Partition) { lostDisk(d, 1) },
 			summary: "offline: the in-sync replicas [1] have lost records", has: []string{"1 in sync before its restart yes"},
 			actions: []string{"bring back the old disk of broker 1 and restart the broker: its log is compared with the others",
@@ -146,7 +146,7 @@ func TestPartition(t *testing.T) {
 			away(d, 3, at)
 			d.Away[1].InOrder = true
 		}, summary: "no replica of the ISR [1] is online, nor any other replica", has: []string{"2 away no controlled shutdown at"},
-			actions: []string{"wait for broker 1: leader 1", "wait for broker 2 (not in the ISR): no leader", "wait for broker 3 (not in the ISR): no leader", "elect unclean: no leader"}},
+			actions: []string{"wait for broker 1: leader 1", "wait for broker 2 (not in the ISR): no leader", "wait for broker 3 (not in the ISR): no leader"}},
 		{name: "a suspect is the only one in sync", change: func(d *snapshot.Document, p *snapshot.Partition) { p.ISR, d.Brokers[0].Suspected = []int32{1}, true },
 			summary: "leader 1 accepts no connections, so its process has probably ended; no other in-sync replica is online, so the next leader is decided when its ZooKeeper session expires",
 			has:     []string{"1 suspected yes"}, actions: []string{"wait until the ZooKeeper session of broker 1 has expired: no leader"}},
@@ -179,7 +179,7 @@ func TestPartition(t *testing.T) {
 		{name: "a strategy would measure", change: func(d *snapshot.Document, p *snapshot.Partition) {
 			p.ISR = []int32{1}
 			d.Static.Recovery, d.Topics[0].Recovery = "longest", &snapshot.Setting[string]{Value: "longest", From: snapshot.FromStatic}
-		}, summary: "leader 1", actions: []string{"controlled shutdown of broker 1: offline until the logs of replicas 2, 3 are measured", "failure of broker 1: offline until the logs of replicas 2, 3 are measured", "replica 2, 3 catches up"}},
+		}, summary: "leader 1", actions: []string{"if broker 1 shuts down: offline until the logs of replicas 2, 3 are measured", "if broker 1 fails: offline until the logs of replicas 2, 3 are measured", "replica 2, 3 catches up"}},
 		{name: "nobody knows whether unclean is allowed", change: func(d *snapshot.Document, _ *snapshot.Partition) {
 			leaderless(d)
 			d.Topics[0].Unclean = snapshot.Setting[bool]{From: snapshot.Unknown, Unreadable: "no JSON"}

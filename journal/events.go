@@ -26,14 +26,14 @@ func (j *Journal) Events(ctx context.Context, f entry.Filter) (entry.EventList, 
 		return entry.EventList{}, ErrOff
 	}
 	files, err := j.d.newestFirst()
-	if err != nil {
+	if err != nil && j.Failure() == nil {
 		return entry.EventList{}, fmt.Errorf("journal.dir: %w", err)
 	}
 	if f.Limit <= 0 || f.Limit > entry.MaxEvents {
 		f.Limit = entry.MaxEvents
 	}
 	var all []entry.Entry
-	var read []entry.Answer
+	read := []entry.Answer{j.unwritten(f)}
 	var times []time.Time // of the events so far, newest first; a cause in two files counts twice
 	for _, file := range files {
 		last := f.Limit + spareEvents
@@ -52,7 +52,14 @@ func (j *Journal) Events(ctx context.Context, f entry.Filter) (entry.EventList, 
 		slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })
 	}
 	journals := entry.Merge(entry.Filter{}, read...)
-	return entry.EventList{Events: f.Cut(entry.Events(all)), Journals: journals.Journals, Unreached: []string{}, Missing: journals.Missing, Gone: []string{}}, nil
+	list := entry.EventList{Events: f.Cut(entry.Events(all)), Journals: journals.Journals, Unreached: []string{}, Missing: journals.Missing,
+		Gone: []string{}}
+	for _, e := range list.Events {
+		if e.Kind == string(entry.Dropped) {
+			list.Missing = append(list.Missing, e.Text)
+		}
+	}
+	return list, nil
 }
 
 // readFile returns the entries of a segment that match a filter, in a form for entry.Events.

@@ -12,9 +12,9 @@ package journal
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -50,12 +50,15 @@ type Journal struct {
 	q      *queue
 	now    func() time.Time
 
+	failure atomic.Pointer[Failure] // nil while writes succeed
+	killed  atomic.Bool
+
 	// Only the goroutine of Run uses these fields.
 	out     *appender
 	seq     uint64
-	buf     []byte // encoded records; reused, and empty between writes
-	failing bool
+	buf     []byte    // encoded records; reused, and empty between writes
 	missing int       // items that were not written, and that no Dropped entry counts yet
+	gapFrom time.Time // when the first of them was dropped
 	retry   time.Time // after an error: when to open the file again
 
 	mu      sync.Mutex
@@ -156,12 +159,20 @@ func (j *Journal) Run(ctx context.Context) {
 	flush := time.NewTimer(syncAfter)
 	flush.Stop()
 	defer flush.Stop()
+	alive := time.NewTicker(touchEvery)
+	defer alive.Stop()
+	j.tellOfLastLife()
+	defer j.endLife()
 	armed := false
 	for stopping := false; !stopping; {
 		select {
 		case <-ctx.Done():
 			stopping = true
 		case <-j.q.signal:
+		case <-alive.C:
+			if j.touch(); j.missing == 0 {
+				continue
+			}
 		case <-flush.C:
 			armed = false
 			j.flush()
@@ -220,17 +231,13 @@ const maxWrite = 1 << 20
 
 // write converts items to entries and writes them. It reports whether there are written records to sync.
 func (j *Journal) write(items []item, dropped int) bool {
-	if dropped > 0 {
-		j.o.Metrics.Dropped(dropped)
-		j.missing += dropped
-	}
-	if len(items) == 0 && j.missing == 0 || !j.ensureOpen(len(items)) {
+	j.countDropped(dropped)
+	if len(items) == 0 && j.missing == 0 || j.killed.Load() || !j.ensureOpen(len(items)) {
 		return false
 	}
-	if j.missing > 0 {
-		items = append([]item{{at: j.now(), what: entry.Entry{Kind: entry.Dropped, Count: j.missing,
-			Text: fmt.Sprintf("%d steps of the controller are missing here: the disk failed or was too slow", j.missing)}}}, items...)
-		j.missing = 0
+	gap := j.missing
+	if gap > 0 {
+		items = append([]item{{at: j.now(), what: entry.OfGap(gap, j.gapFrom, j.now())}}, items...)
 	}
 	w := batch{j: j, frames: j.buf, first: j.seq + 1, limit: maxWrite}
 	defer func() {
@@ -242,6 +249,7 @@ func (j *Journal) write(items []item, dropped int) bool {
 		w.limit = min(w.limit, int(j.out.segment))
 	}
 	for n, i := range items {
+		w.item = n
 		for _, e := range i.entries() {
 			e.At = i.at.UTC()
 			w.add(e)
@@ -252,10 +260,12 @@ func (j *Journal) write(items []item, dropped int) bool {
 		if w.err != nil {
 			j.seq = w.first - 1
 			j.fail(w.err)
-			j.countDropped(len(items) - n)
+			j.countDropped(len(items) - max(w.firstItem, min(gap, 1)))
 			return false
 		}
 	}
+	j.missing = 0
+	j.recovered()
 	return true
 }
 
@@ -265,7 +275,9 @@ type batch struct {
 	frames []byte
 	first  uint64
 	limit  int
-	err    error // the first error; nothing is written after it
+	// item is the index of the one that is being added, and firstItem that of the first one which may not be written.
+	item, firstItem int
+	err             error // the first error; nothing is written after it
 }
 
 func (w *batch) add(e entry.Entry) {
@@ -292,7 +304,7 @@ func (w *batch) put() {
 	}
 	if w.err = w.j.put(w.frames, w.first); w.err == nil {
 		w.j.o.Metrics.Written(int(w.j.seq - w.first + 1))
-		w.frames, w.first = w.frames[:0], w.j.seq+1
+		w.frames, w.first, w.firstItem = w.frames[:0], w.j.seq+1, w.item
 	}
 }
 
@@ -303,11 +315,6 @@ func (j *Journal) put(frames []byte, first uint64) error {
 	}
 	if err := j.out.write(frames, first, j.seq); err != nil {
 		return err
-	}
-	if j.failing {
-		j.failing = false
-		j.o.Metrics.Failing(false)
-		j.o.Log.Info("writing to the journal again")
 	}
 	j.mu.Lock()
 	close(j.changed)
@@ -345,9 +352,24 @@ func (j *Journal) ensureOpen(items int) bool {
 
 // countDropped counts items for the metric and for the next Dropped entry.
 func (j *Journal) countDropped(items int) {
+	if items == 0 {
+		return
+	}
+	if j.missing == 0 {
+		j.gapFrom = j.now()
+	}
 	j.missing += items
-	if items > 0 {
-		j.o.Metrics.Dropped(items)
+	j.o.Metrics.Dropped(items)
+	if j.Failure() != nil {
+		j.markGap()
+	}
+}
+
+func (j *Journal) recovered() {
+	if j.failure.Swap(nil) != nil {
+		j.o.Metrics.Failing(false)
+		j.o.Log.Info("writing to the journal again")
+		j.touch()
 	}
 }
 
@@ -358,8 +380,7 @@ func (j *Journal) fail(err error) {
 		j.out = nil
 	}
 	j.retry = j.now().Add(retryAfter)
-	if !j.failing {
-		j.failing = true
+	if j.failure.CompareAndSwap(nil, &Failure{Since: j.now(), Why: err.Error()}) {
 		j.o.Metrics.Failing(true)
 		j.o.Log.Error("cannot write the journal; the controller keeps working and will retry", zap.String("journal.dir", j.o.Dir), zap.Error(err))
 	}

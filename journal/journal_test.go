@@ -324,7 +324,7 @@ func TestADirectoryThatFails(t *testing.T) {
 	}
 	now = now.Add(2 * retryAfter)
 	step("f")
-	if got := all(t, j); len(got.Entries) != 4 || got.Entries[3].Text != "f" || len(got.Missing) != 0 {
+	if got := all(t, j); len(got.Entries) != 4 || got.Entries[3].Text != "f" || len(got.Missing) != 2 {
 		t.Errorf("%+v", got)
 	}
 }

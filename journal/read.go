@@ -53,13 +53,13 @@ func (j *Journal) Select(ctx context.Context, f entry.Filter) (entry.Answer, err
 		return entry.Answer{}, ErrOff
 	}
 	origins, err := j.d.currentOrigins()
-	if err != nil {
+	if err != nil && j.Failure() == nil {
 		return entry.Answer{}, fmt.Errorf("journal.dir: %w", err)
 	}
 	if f.Limit <= 0 || f.Limit > maxSelected {
 		f.Limit = maxSelected
 	}
-	var a entry.Answer
+	a := j.unwritten(f)
 	for _, o := range origins {
 		one, err := j.selectFrom(ctx, o, f)
 		if err != nil {
@@ -141,7 +141,7 @@ func (n *newest) each(f func([]byte)) {
 	}
 }
 
-// Copy is the copy of another Baton's journal on this disk. The latest entries may be missing.
+// Copy is the copy of another process's journal on this disk. The latest entries may be missing.
 type Copy struct {
 	a      *appender
 	synced time.Time
@@ -155,8 +155,8 @@ func (j *Journal) Copy(origin string) (*Copy, error) {
 		return nil, err
 	case j == nil || j.o.Sink != nil:
 		return nil, ErrOff
-	case o.Baton == j.o.Baton:
-		return nil, fmt.Errorf("%s is a journal of this Baton", origin)
+	case o == j.origin:
+		return nil, fmt.Errorf("%s is the journal of this process", origin)
 	}
 	if err := j.d.prepare(); err != nil {
 		return nil, err

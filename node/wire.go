@@ -110,13 +110,14 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.access = access.New(access.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Brokers: p.brokers,
 		Replace: p.config.CompareAndSwap})
 	p.load = load.New(load.Options{Env: env, Brokers: p.brokers, Dial: p.security.Dial, Busy: func() bool { return p.role.State().Busy() },
-		Listed: func(ctx context.Context) []cluster.Broker { return p.view.BrokersUnderKRaft(ctx) }, Day: new(timeline.Day)})
+		Listed: func(ctx context.Context) []cluster.Broker { return p.view.BrokersUnderKRaft(ctx) }, Day: new(timeline.Day),
+		Journal: p.journal})
 	leaders := new(sample.Leaders)
 	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load, Leaders: leaders, Hung: &leaders.Hung})
 	p.repair = repair.New(repair.Options{Env: env, Role: p.role, Journal: p.journal, Load: p.load, View: p.view})
 	p.liveness = liveness.New(liveness.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Online: p.view.OnlineBrokers, TryBroker: with.tryBroker,
-		BackupsFail: func() bool { return p.backups.Failing() != nil }, Limited: p.access.WarnedListeners})
+		BackupsFail: func() bool { return p.backups.Failing() != nil }, Journal: o.Journal, Limited: p.access.WarnedListeners})
 	p.history = history.New(history.Options{Env: env, Role: p.role, Journal: o.Journal, Batons: p.batons})
 	p.comparison = comparison.New(comparison.Options{Env: env, Role: p.role, Journal: o.Journal, TakeRefusals: p.liveness.TakeRefusals,
 		Observe: p.crashes.Observe, Brokers: p.brokers})
@@ -144,7 +145,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 // node adds what serves operators.
 func (p *parts) node(o Options) *Node {
 	reports := report.New(report.Options{Env: p.env, Role: p.role, Alarms: p.alarms, Losses: p.losses, Ensemble: p.ensemble, Memory: p.memory,
-		Batons: p.batons, Brokers: p.brokers, Access: p.access, Liveness: p.liveness, View: p.view, Comparison: p.comparison,
+		Journal: o.Journal, Batons: p.batons, Brokers: p.brokers, Access: p.access, Liveness: p.liveness, View: p.view, Comparison: p.comparison,
 		Backups: p.backups, Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim, Stalls: p.terms.Stalls.Findings,
 		Crashes: p.crashes, Barred: p.campaign.Barred})
 	return &Node{

@@ -143,6 +143,15 @@ var backupSteps = []firstStep{
 		c.must(os.Remove(blocker))
 		c.ends(active)
 	}},
+	{kind: "journal-fails", run: func(c advised) {
+		active, _ := c.settled()
+		c.journalDir = filepath.Join(c.t.TempDir(), "file", "journal")
+		c.must(os.WriteFile(filepath.Dir(c.journalDir), nil, 0o600))
+		c.start("node.id=2000009")
+		c.says(active, "journal.dir")
+		c.must(os.Remove(filepath.Dir(c.journalDir)))
+		c.ends(active)
+	}},
 }
 
 func TestThePageStaysAsTheBrokersHaveLeftIt(t *testing.T) {

@@ -26,17 +26,18 @@ import (
 
 // cluster has ZooKeeper, three brokers and Batons. It injects no faults by itself.
 type cluster struct {
-	t         *testing.T
-	net       *simbroker.Memory
-	server    *zkserver.Server
-	zk        *zk.Conn
-	brokers   map[int32]*simbroker.Broker
-	nodes     int // number of Batons ever started
-	notes     func(epoch int32, n planner.Note)
-	noDNS     atomic.Bool              // Batons cannot resolve any name
-	file      string                   // more lines for the configuration file of each Baton
-	equip     func(*simbroker.Options) // changes each broker that starts; may be nil
-	journaled bool                     // Batons keep a journal
+	t          *testing.T
+	net        *simbroker.Memory
+	server     *zkserver.Server
+	zk         *zk.Conn
+	brokers    map[int32]*simbroker.Broker
+	nodes      int // number of Batons ever started
+	notes      func(epoch int32, n planner.Note)
+	noDNS      atomic.Bool              // Batons cannot resolve any name
+	file       string                   // more lines for the configuration file of each Baton
+	equip      func(*simbroker.Options) // changes each broker that starts; may be nil
+	journaled  bool                     // Batons keep a journal
+	journalDir string                   // of the next Batons, unless journaled gives each its own
 }
 
 // inCluster runs a test in fake time. elections: the brokers take part in controller elections, like real ones.
@@ -124,7 +125,7 @@ func (c *cluster) start(settings ...string) *process {
 	cfg, err := load()
 	c.must(err)
 	o := batontest.Options{Options: node.Options{Network: resolving{c.net.Host(p.host), c}, Notes: c.notes, Load: load}}
-	if c.journaled {
+	if o.JournalDir = c.journalDir; c.journaled {
 		o.JournalDir = c.t.TempDir()
 	}
 	b := batontest.Start(c.t, cfg, o)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"baton/partition"
 	"baton/planner"
@@ -24,6 +25,8 @@ type Reach struct {
 	Expires int64 `json:"expires,omitempty"`
 	// BackupsFail: it has a backup.dir, and cannot save complete backups there.
 	BackupsFail bool `json:"backupsFail,omitempty"`
+	// JournalFails is since when it cannot write its journal, in Unix seconds; 0: it can, or has none.
+	JournalFails int64 `json:"journalFails,omitempty"`
 	// Limited has the first listeners with clients that cannot reach it, while it is active, without those that its verdict ignores.
 	Limited []LimitedListener `json:"limited,omitempty"`
 	// Question is set by an active Baton that has a problem. The others test their connections again, and copy it to Answer.
@@ -33,6 +36,14 @@ type Reach struct {
 	MovedFor *Replica `json:"movedFor,omitempty"`
 	// Starting are the brokers that have not answered since they registered, while elections need a comparison of logs.
 	Starting []int32 `json:"starting,omitempty"`
+}
+
+// JournalFailsSince returns zero unless a Baton has published that it cannot write its journal.
+func (m Member) JournalFailsSince() time.Time {
+	if m.Reach == nil || m.Reach.JournalFails == 0 {
+		return time.Time{}
+	}
+	return time.Unix(m.Reach.JournalFails, 0).UTC()
 }
 
 // LimitedListener is a listener of the brokers with clients that cannot reach the active Baton.

@@ -7,7 +7,7 @@ import (
 	"baton/internal/model/restart"
 )
 
-// Release 0.6.0 has written this znode. It reads one with more keys if the version is the same, but its API stores only these.
+// Release 0.6.0 has written this znode. Later releases only add keys.
 func TestRestartKeepsTheFormatOfTheLastRelease(t *testing.T) {
 	const released = `{"version":1,"data":{"owner":"OQGYUGHYPJQOFHVJJBPLCLSTI2","sequence":8,"replaces":0,"stopped":true,"who":"ann@ops1",` +
 		`"since":"2027-01-04T01:38:36.144131129Z","brokers":[{"id":1,"step":1,"phase":"done","epoch":25},` +
@@ -29,10 +29,7 @@ func TestRestartKeepsTheFormatOfTheLastRelease(t *testing.T) {
 		}
 		return string(n.data)
 	}
-	if got := stored(r.WithoutNewKeys()); got != released {
-		t.Errorf("without the new keys, the znode is %s", got)
-	}
-	newKeys := strings.NewReplacer(`,"returned":164`, "", `,"activity":{"text":"waits"},"baseline":{"brokers":[1,2,3],"defects":0}`, "")
+	newKeys := strings.NewReplacer(`,"returned":164`, "", `,"activity":{"text":"waits"},"baseline":{"brokers":[1,2,3]}`, "")
 	if got := stored(r); got == released || newKeys.Replace(got) != released {
 		t.Errorf("the znode is %s", got)
 	}

@@ -8,7 +8,7 @@ const diskLevel = d => !d ? -1 : d.totalBytes ? percent(d) : d.usedBytes / 1e15;
 const diskText = d => d.totalBytes ? Math.round(percent(d)) + ' %' : bytes(d.usedBytes);
 const disksOf = b => !isDown(b) && loadOf(b)?.disks || [];
 const fullestDisk = b => disksOf(b).filter(d => !d.error).sort((x, y) => diskLevel(y) - diskLevel(x))[0];
-const trafficOf = (b, key = 'bytesIn') => disksOf(b).length && load.value.measured !== load.value.since ? loadOf(b)[key] : -1;
+const trafficOf = b => disksOf(b).length && load.value.measured !== load.value.since ? loadOf(b).bytesIn : -1;
 const answerTime = b => b.answerMs >= 0 && !isDown(b) ? number(Math.max(1, Math.round(b.answerMs))) + ' ms' : undefined;
 
 // BROKER_STATES are in the order of urgency.
@@ -31,7 +31,7 @@ function drawFigures(r) {
     all > NAMED_OFFLINE && ` and ${number(all - NAMED_OFFLINE)} more`];
   const c = r.counts, down = r.brokers.filter(isDown), failed = down.filter(b => brokerState(b) !== 'restarting'), named = failed[0] ? failed : down;
   const offline = r.causes.flatMap(x => x.examples?.slice(0, x.effects?.offline ?? 0) ?? []);
-  const traffic = r.brokers.map(b => trafficOf(b, 'leaderBytesIn')).filter(n => n >= 0);
+  const l = !load.error && load.value, hasTraffic = l && l.measured !== l.since;
   const [fullest] = [...r.brokers].sort(BROKER_ORDERS.disk), disk = fullest && fullestDisk(fullest);
   draw('figures', r.counted && [
     figure('Brokers online', failed[0] && 'bad', `${r.brokers.length - down.length} of ${r.brokers.length}`,
@@ -41,8 +41,7 @@ function drawFigures(r) {
     figure('Under-replicated', c.underReplicated && 'warn', number(c.underReplicated),
       c.rejectWrites > 0 && el('span.bad', number(c.rejectWrites), c.rejectWrites > 1 ? ' reject' : ' rejects', ' acks=all')),
     figure('Partitions', '', number(c.partitions), 'in ' + count(c.topics, 'topic')),
-    figure('Traffic', '', traffic.length ? rate(traffic.reduce((a, b) => a + b)) : '?',
-      traffic.length > 0 && 'measured at ' + clock(load.value.measured)),
+    figure('Traffic', '', hasTraffic ? rate(l.lastBytesIn ?? 0) : '?', hasTraffic && 'measured at ' + clock(l.measured)),
     figure('Fullest disk', disk && lacksRoom(disk) && 'warn', disk ? diskText(disk) : '?', disk && 'on broker ' + fullest.id)]);
 }
 
@@ -83,9 +82,12 @@ function aboutBroker(b, r) {
 // The sentence below the table. Uneven load is never a problem of the verdict.
 function loadAdvice(r) {
   const l = !load.error && load.value;
-  if (!l || r.job || r.brokers.some(isDown)) return;
+  if (!l || load.isOld || r.job || r.brokers.some(isDown)) return;
   const unknown = l.brokers.find(b => b.unknown);
   if (unknown) return el('p.dim', `The load of broker ${unknown.id} is unknown: ${unknown.unknown}.`);
+  if (l.notPreferred) {
+    return el('div.advice', el('p', 'This command lets the preferred leaders lead:'), command('baton elect preferred --all-topic-partitions'));
+  }
   return l.uneven && el('div.advice', el('p', l.uneven, ' If you want to change that, this command proposes moves:'), command('baton balance'));
 }
 

@@ -8,8 +8,8 @@ const WARNING = 2, FAILURE = 3;
 const startOfDay = () => new Date(Math.floor(batonTime() / MINUTE / 60 - 24) * 60 * MINUTE).toISOString();
 const oldestOfNewest = () => Date.parse(events.value?.events[MAX_EVENTS - 1]?.time);
 const earlier = new Source(() => oldestOfNewest() > Date.parse(startOfDay()) && 'all',
-  () => get(`events?limit=${DAY_EVENTS}&important=true&since=${startOfDay()}&share=day`),
-  took => document.hidden ? Infinity : Math.max(oldestOfNewest() > Date.parse(earlier.value?.events[0]?.time) ? POLL : 5 * MINUTE, 200 * took));
+  get => get(`events?limit=${DAY_EVENTS}&important=true&since=${startOfDay()}&share=day`), work => document.hidden ? Infinity :
+    Math.max(oldestOfNewest() > Date.parse(earlier.value?.events[0]?.time) ? POLL : 5 * MINUTE, 200 * work));
 
 const eventKey = e => e.first + e.kind;
 const timeOf = e => Date.parse(e.time);
@@ -37,9 +37,15 @@ function eventRow(e) {
 function drawEvents() {
   const all = knownEvents(), newest = all.slice(0, NEWEST_EVENTS), since = batonTime() - DAY * MINUTE;
   const weight = e => newest.includes(e) ? 9 : timeOf(e) > since ? importance(e) : 0;
-  const kept = new Set(byImportance(all, weight).slice(0, view.allEvents ? MAX_EVENTS : FEW_EVENTS)), left = all.length - kept.size;
-  draw('events', all.length > 0 && [
+  const kept = new Set(), byKey = new Map(all.map(e => [eventKey(e), e]));
+  for (const e of byImportance(all, weight)) {
+    if (kept.size < (view.allEvents ? MAX_EVENTS : FEW_EVENTS)) kept.add(e).add(byKey.get(e.endedBy) ?? e);
+  }
+  const left = all.length - kept.size, missing = events.value?.missing ?? [];
+  markOld('events', events);
+  draw('events', all.length + missing.length > 0 && [
     title('What happened', el(events.error ? 'span.bad' : 'span.note', events.error ? 'newer events are missing' : 'UTC')),
+    missing.length > 0 && el('p.bad', 'Missing: ', missing[0], '.'),
     el('ul.events', all.filter(e => kept.has(e)).map(eventRow)),
     all.length > FEW_EVENTS && el('p.note', left > 0 && 'The newest and the most important events. ',
       el('button', { 'data-toggle': 'allEvents' }, view.allEvents ? 'fewer' : 'more'))]);

@@ -1,10 +1,11 @@
 // When the page asks and draws.
 
-let lastSummary;
-
 function update() {
   const r = report.value;
-  clusterState = r ? JSON.stringify([r.counts, r.brokers]) : '';
+  const withoutTimes = (key, value) => key === 'answerMs' ? undefined : value; // they differ in each answer
+  const before = clusterState;
+  clusterState = r ? JSON.stringify([r.counts, r.brokers, r.kinds, r.control?.active], withoutTimes) : '';
+  if (before && clusterState !== before) changedAt = Date.parse(r.taken);
   const ids = String(r?.brokers.filter(b => !isDown(b)).map(b => b.id));
   if (ids !== serving.ids || r?.job?.running) Object.assign(serving, { ids, since: Date.now() });
   chooseRange(r);
@@ -13,13 +14,10 @@ function update() {
   grid.poll();
   drawVerdict(r);
   if (document.hidden) return;
-  const summary = r && JSON.stringify([r.kinds, r.counts.brokers, r.control?.active]);
-  if (!events.busy) {
-    events.poll(summary !== lastSummary);
-    lastSummary = summary;
-  }
+  events.poll();
   if (r) [drawFigures, drawCauses, drawJob, drawWork, drawBrokers, drawBatons].forEach(part => part(r));
   [drawTopics, drawComparison, drawExplanation, drawEvents, drawTimeline, drawPreview, drawTopic].forEach(part => part());
+  showExplanation();
 }
 
 // What the reader does.
@@ -33,6 +31,7 @@ document.addEventListener('click', event => {
   if (data.sort) Object.assign(view, { sort: data.sort, reverse: data.sort === view.sort && !view.reverse });
   for (const key of ['rows', 'offset', 'minutes']) if (data[key]) view[key] = Number(data[key]);
   if (data.mark) view.mark = button.ariaPressed === 'true' ? null : Number(data.mark);
+  if (event.target.closest('a[href^="#"]')?.hash === location.hash) view.follows = true; // the address does not change
   if ('preview' in data) view.preview = data.preview;
   if (data.copy) {
     getSelection().selectAllChildren(button.previousSibling);
@@ -79,12 +78,12 @@ byId('ask').addEventListener('submit', event => {
 addEventListener('hashchange', () => {
   byId('name').value = explained();
   draw('explanation');
-  if (explained()) byId('ask').scrollIntoView({ block: 'center' });
+  view.follows = true;
   update();
 });
 
 document.addEventListener('visibilitychange', () => {
-  report.poll(!document.hidden);
+  if (!document.hidden) report.asked = 0;
   update();
 });
 

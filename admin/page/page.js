@@ -1,7 +1,7 @@
 'use strict';
 
 // Times in milliseconds.
-const POLL = 3000, POLL_SLOW = 60000, POLL_HIDDEN = 30000, LATE = 5000, LOST = 10000, TIMEOUT = 30000, MEASURING = 20000;
+const AGAIN = 900, POLL = 3000, POLL_SLOW = 60000, POLL_HIDDEN = 30000, LATE = 5000, LOST = 10000, TIMEOUT = 30000, MEASURING = 20000;
 const MAX_EVENTS = 50, MAX_DIFFERENCES = 10, BUSIEST = 5;
 const FORECAST_DAYS = 2, COPIES = 3, FIRST_STARTS = 3, FEW_TOPICS = 10, MAX_TOPICS = 1000;
 // The causes of the groups control and events. Baton fills them in.
@@ -22,7 +22,7 @@ function el(selector, ...content) {
 }
 
 // Baton's sentences have commands between backticks.
-const withCommands = c => c.split?.(/`(baton [^`]+)`/).map((part, i) => i % 2 ? el('code', part) : part).filter(Boolean) ?? [c];
+const withCommands = c => c.split?.(/`([a-z][^`]+)`/).map((part, i) => i % 2 ? el('code', part) : part).filter(Boolean) ?? [c];
 
 // patch changes only what differs, so that selected text, the focus and opened details stay.
 function patch(parent, wanted) {
@@ -53,6 +53,11 @@ function draw(id, ...content) {
   for (const e of part.querySelectorAll('[data-n]')) e.style.setProperty('--n', e.dataset.n); // the content policy forbids style attributes
 }
 
+function drawError(id, source, ...head) {
+  markOld(id, { isOld: false });
+  draw(id, head, el('p.bad', sentence(source.error.message)));
+}
+
 const number = n => n.toLocaleString('en-US');
 const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? '' : 's'}`;
 const sentence = text => text ? text[0].toUpperCase() + text.slice(1) + '. ' : '';
@@ -77,50 +82,72 @@ function duration(ms) {
 
 // Data. Each source asks for itself, so that a slow one delays no other.
 
-async function get(path) {
+// get adds the time that Baton has worked to that of a source.
+async function get(path, source) {
   const url = new URL('api/v1/' + path, location.origin + location.pathname); // fetch refuses an address with a password
   const response = await fetch(url, { cache: 'no-store', signal: AbortSignal.timeout(path.startsWith('problems') ? LOST : TIMEOUT) });
-  const invalid = response.status === 404 ? 'the active Baton has an older release, so use its own page' : 'invalid response, HTTP status ' + response.status;
+  source.work += Number(response.headers.get('Server-Timing')?.match(/dur=(\d+)/)?.[1] ?? 0);
+  const invalid = response.status === 404 ? 'the active Baton has an older release, so use its own page' :
+    'invalid response, HTTP status ' + response.status;
   const body = await response.text().then(text => JSON.parse(text)).catch(() => ({ error: invalid }));
   if (!response.ok || body.error) throw Object.assign(new Error(body.error), { status: response.status, kind: body.kind });
   return body;
 }
 
-// A Source has the answer to one question. It drops the answer as soon as the question changes.
+// A Source has the answer to one question. It drops the answer as soon as the question changes. If the answer follows the cluster's
+// state, a change of that state makes it old: the source then asks again at once, unless that would cost Baton a tenth of its time.
 class Source {
-  constructor(question, load, pause) { Object.assign(this, { question, load, pause, asked: 0, answered: 0, took: 0 }); }
+  constructor(question, load, pause, state = () => '') {
+    Object.assign(this, { question, load, pause, state, asked: 0, answered: 0, work: 0 });
+  }
 
-  poll(now) {
+  // Baton shares some answers for a few seconds, so a new one can still be from before the change.
+  get isOld() {
+    return !this.value || this.answeredIn !== this.state() || this.state() !== '' && Date.parse(this.value.taken) < changedAt;
+  }
+
+  poll() {
     const question = this.question();
     if (question !== this.current) Object.assign(this, { current: question, value: null, error: null, asked: 0 });
-    if (question && !this.busy && (now || Math.abs(Date.now() - this.asked) >= this.pause(this.took))) this.ask(question);
+    const soonest = Math.max(10 * this.work, this.askedIn === this.state() ? AGAIN : 0);
+    const pause = Math.min(this.pause(this.work), this.value && this.isOld && !this.error ? soonest : Infinity);
+    if (question && !this.busy && Math.abs(Date.now() - this.asked) >= pause) this.ask(question);
   }
 
   async ask(question) {
-    const begun = this.asked = Date.now();
-    this.busy = true;
-    const result = await this.load().then(value => ({ value, error: null, answered: Date.now() }), error => ({ error }));
-    Object.assign(this, { busy: false, took: Date.now() - begun }, question === this.current && result);
+    const state = this.state();
+    Object.assign(this, { asked: Date.now(), askedIn: state, busy: true, work: 0 });
+    const result = await this.load(path => get(path, this))
+      .then(value => ({ value, error: null, answered: Date.now(), answeredIn: state }), error => ({ error }));
+    if (result.error?.name === 'TimeoutError') this.work = TIMEOUT;
+    Object.assign(this, { busy: false }, question === this.current && result);
     update();
   }
 }
 
+// markOld greys a part that is from before the last change of the verdict, and says so.
+function markOld(id, source) {
+  byId(id).classList.toggle('old', source.isOld);
+  byId(id).ariaBusy = source.isOld;
+}
+
 const view = { broker: null, order: 'state', allBrokers: false, allEvents: false, copied: null, sort: 'state', reverse: false,
-  rows: FEW_TOPICS, topic: null, offset: 0, drawn: null, minutes: 0, step: 5, mark: null, pointer: null, preview: '' };
+  rows: FEW_TOPICS, topic: null, offset: 0, drawn: null, minutes: 0, step: 5, mark: null, pointer: null, preview: '', follows: true };
 
 // Questions that cost more in a large cluster are repeated less often, but at once when the cluster changes.
-const thrifty = took => Math.min(Math.max(POLL, 100 * took), 120000);
-let clusterState = '';
-const about = what => !document.hidden && what && what + ' ' + clusterState;
+const thrifty = work => Math.min(Math.max(POLL, 100 * work), 120000);
+let clusterState = '', changedAt = 0; // by Baton's clock
+const stateOfCluster = () => clusterState;
+const visible = question => !document.hidden && question;
 // Pages that see the same state share an answer.
-const share = () => 'share=' + [...clusterState + JSON.stringify([report.value?.kinds, report.value?.control?.active])]
-  .reduce((sum, c) => Math.imul(sum ^ c.charCodeAt(0), 16777619) >>> 0, 2166136261);
+const share = () => 'share=' + [...clusterState].reduce((sum, c) => Math.imul(sum ^ c.charCodeAt(0), 16777619) >>> 0, 2166136261);
 
 function explained() {
   try { return decodeURIComponent(location.hash.slice(1)); } catch { return location.hash.slice(1); }
 }
 
-async function explain(name) {
+async function explain(name, get) {
+  if (/^\.\.?\/?$/.test(name)) throw Object.assign(new Error(`there is no topic "${name}"`), { status: 404 });
   const [, topic, partition] = name.match(/^(.+)-(\d+)$/) ?? [];
   const whole = () => get(`${topicPath(name.replace(/\/$/, ''))}?offset=0&limit=${GRID_ROWS}&${share()}`);
   if (!topic) return whole();
@@ -130,18 +157,19 @@ async function explain(name) {
 const isDown = b => b.state === 'offline' || b.state === 'suspected';
 const selected = () => report.value?.brokers.find(b => b.id === view.broker);
 
-const report = new Source(() => 'all', () => get('problems?limit=0'), () => document.hidden ? POLL_HIDDEN : POLL);
-const events = new Source(() => 'all', () => get(`events?limit=${MAX_EVENTS}&${share()}`), thrifty);
-const explanation = new Source(() => about(explained()), () => explain(explained()), thrifty);
-const failure = new Source(() => about(selected() && !isDown(selected()) && 'broker ' + view.broker),
-  () => Promise.all([get(`can-stop/${view.broker}?${share()}`), get(`whatif?limit=0&fail=${view.broker}&${share()}`)]), thrifty);
+const report = new Source(() => 'all', get => get('problems?limit=0'), () => document.hidden ? POLL_HIDDEN : POLL);
+const events = new Source(() => 'all', get => get(`events?limit=${MAX_EVENTS}&${share()}`), thrifty, stateOfCluster);
+const explanation = new Source(() => visible(explained()), get => explain(explained(), get), thrifty, stateOfCluster);
+// An old answer must never say that a broker can be stopped, so the state is a part of the question.
+const failure = new Source(() => visible(selected() && !isDown(selected()) && view.broker + clusterState),
+  get => Promise.all([get(`can-stop/${view.broker}?${share()}`), get(`whatif?limit=0&fail=${view.broker}&${share()}`)]), thrifty);
 
-const comparison = new Source(() => !document.hidden && report.value?.controller.watching && 'all', () => get('compare'), () => POLL_SLOW);
+const comparison = new Source(() => visible(report.value?.controller.watching && 'all'), get => get('compare'), () => POLL_SLOW);
 
 // The load is asked for more often while it changes: Baton measures a broker some seconds after its start, and during a job.
 const serving = { ids: null, since: 0 };
-const load = new Source(() => !document.hidden && report.value && 'all', () => get('load?last=true&limit=' + BUSIEST),
-  took => Date.now() - serving.since < MEASURING ? thrifty(took) : Math.max(MEASURING, thrifty(3 * took)));
+const load = new Source(() => visible(report.value && 'all'), get => get('load?last=true&limit=' + BUSIEST),
+  work => Date.now() - serving.since < MEASURING ? thrifty(work) : Math.max(MEASURING, thrifty(3 * work)), stateOfCluster);
 const loadOf = b => load.error ? undefined : load.value?.brokers.find(row => row.id === b.id);
 
 // Baton searches and sorts, so the page costs the same with any number of topics.
@@ -150,8 +178,7 @@ function topicQuery() {
   return String(new URLSearchParams({ search: byId('search').value, ...order, last: true, limit: view.rows }));
 }
 
-const topics = new Source(() => !document.hidden && report.value && topicQuery() + report.value.counts.offline,
-  () => get('topics?' + topicQuery()), thrifty);
+const topics = new Source(() => visible(report.value && topicQuery()), get => get('topics?' + topicQuery()), thrifty, stateOfCluster);
 
 const opened = Date.now();
 const silence = () => Date.now() - (report.answered || opened);
@@ -339,8 +366,8 @@ const TOPIC_COLUMNS = { name: 'Topic', size: 'Size', traffic: 'Traffic', partiti
 
 function drawTopics() {
   const l = topics.value;
-  byId('topic-table').classList.toggle('dim', !l);
-  if (topics.error) return draw('topic-table', el('p.bad', sentence(topics.error.message)));
+  if (topics.error) return drawError('topic-table', topics);
+  markOld('topic-table', topics);
   if (!l) return; // the last answer stays, in grey, so that the page does not jump at each key
   const order = (view.sort === 'name') === view.reverse ? 'descending' : 'ascending';
   const row = t => {
@@ -377,13 +404,22 @@ function drawBatons({ control: c, kinds, counts }) {
 function drawExplanation() {
   const e = explanation.value, name = p => `${p.topic}-${p.partition}`;
   if (!explained()) return draw('explanation');
-  if (explanation.error) return draw('explanation', el('p.bad', sentence(explanation.error.message)));
-  byId('explanation').classList.toggle('dim', !e);
+  if (explanation.error) return drawError('explanation', explanation);
+  markOld('explanation', explanation);
   if (!e) return; // the last answer stays, in grey, so that what the reader has opened or selected does, too
   if (e.partitions) return draw('explanation', el('p', 'Select a partition in the grid of ', el('b', e.summary.name), '.'));
-  const state = r => r.state === 'away' ? 'offline' : r.state === 'catching up' && !e.served ? 'not in sync' : r.state;
+  const role = r => r.state === 'away' ? 'offline' : r.state === 'catching up' && !e.served ? 'not in sync' : r.state;
   draw('explanation', el('article', { 'data-key': name(e) }, el('p', el('b', name(e) + ': '), e.summary + '. ', sentence(e.job)),
-    el('ul', e.replicas.map(r => el('li', el('b', `Broker ${r.broker}, ${state(r)}: `), r.text)),
+    el('ul', e.replicas.map(r => el('li', el('b', `Broker ${r.broker}, ${role(r)}: `), r.text)),
       [...e.logs ?? [], ...e.doubts].map(text => el('li.dim', text))),
     e.actions.map(step)));
+}
+
+// showExplanation brings the reader to what a link has asked for, once it is drawn. A topic's grid does that by itself.
+function showExplanation() {
+  if (!view.follows || !(explanation.value || explanation.error) || !report.value) return;
+  view.follows = false;
+  if (explanation.value?.partitions) return;
+  byId('explanation').focus({ preventScroll: true });
+  byId('explain').scrollIntoView({ block: 'nearest' });
 }

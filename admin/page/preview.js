@@ -1,6 +1,6 @@
 // What repair or balance would propose. A search can take seconds, so the page asks only while a reader has it open.
 
-const preview = new Source(() => !document.hidden && view.preview, () => get('preview/' + view.preview), () => POLL);
+const preview = new Source(() => visible(view.preview), get => get('preview/' + view.preview), () => POLL);
 
 const previewButton = (name, text = 'What would it do?') => el('button', { 'data-key': name, 'data-preview': name }, text);
 

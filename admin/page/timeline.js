@@ -8,7 +8,7 @@ const FINGER = 44, LABEL = 55;
 const SHORT_SERIES = 300 * MINUTE;
 
 const seriesQuery = () => `timeline?minutes=${view.minutes}&step=${view.minutes === DAY ? view.step : 1}`;
-const series = new Source(() => !document.hidden && view.minutes && seriesQuery(), () => get(seriesQuery()), () => 15000);
+const series = new Source(() => visible(view.minutes && seriesQuery()), get => get(seriesQuery()), () => 15000);
 
 // chooseRange begins with the hour if a problem is that new.
 function chooseRange(r) {

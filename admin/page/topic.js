@@ -2,8 +2,8 @@
 
 const GRID_ROWS = 50, GRID_COLUMNS = 12;
 const topicPath = name => 'topics/' + encodeURIComponent(name);
-const grid = new Source(() => about(view.topic && `${view.topic} ${view.offset}`),
-  () => get(`${topicPath(view.topic)}?offset=${view.offset}&limit=${GRID_ROWS}&${share()}`), thrifty);
+const grid = new Source(() => visible(view.topic && `${view.topic} ${view.offset}`),
+  get => get(`${topicPath(view.topic)}?offset=${view.offset}&limit=${GRID_ROWS}&${share()}`), thrifty, stateOfCluster);
 
 // Each role has a sign of its own, so that colour is only a help.
 const ROLES = { leads: ['L', 'leader'], follows: ['●', 'in sync'], lags: ['!', 'out of sync'], lost: ['✕', 'offline'], joins: ['+', 'being added'] };
@@ -46,10 +46,11 @@ function gridTable(v, known) {
 function drawTopic() {
   const v = grid.value, part = byId('topic'), isNew = !view.drawn;
   if (!view.topic) return draw('topic');
-  if (grid.error) return draw('topic', title('Topic ' + view.topic), el('p.bad', sentence(grid.error.message)));
-  part.classList.toggle('old', !v);
+  if (grid.error) return drawError('topic', grid, title('Topic ' + view.topic));
+  markOld('topic', grid);
   if (!v || v === view.drawn || !report.value) return; // thousands of cells are only compared after an answer
   view.drawn = v;
+  const hadFocus = part.contains(document.activeElement);
   const t = v.summary, end = v.offset + v.partitions.length, settings = Object.entries(v.settings ?? {});
   const turn = (text, offset) => [' ', el('button', { 'data-key': text, 'data-offset': offset }, text)];
   draw('topic', title('Topic ' + t.name, el('a', { href: '#' }, 'close')), el('div',
@@ -62,4 +63,6 @@ function drawTopic() {
     el('p.note', `${number(Math.min(v.offset + 1, end))} to ${number(end)} of ${number(t.partitions)}, the unhealthy ones first, at ${clock(v.taken)} UTC.`,
       v.offset > 0 && turn('previous', Math.max(0, v.offset - GRID_ROWS)), end < t.partitions && turn('next', end))));
   if (isNew) part.scrollIntoView();
+  // The button for the next page is gone on the last one.
+  if ((hadFocus || isNew) && !part.contains(document.activeElement)) part.querySelector('.grid').focus({ preventScroll: true });
 }

@@ -245,6 +245,8 @@ func loadNotes(r *usage.Report) (notes []string) {
 		"No reassignment is running, so the throttles only slow replicas that catch up. "+
 			"`kafka-reassign-partitions --verify` or `kafka-configs --delete-config` removes them.")
 	add(r.Reassigning > 0, "Reassignments are running: %s.", phrase.Many(r.Reassigning, "partition"))
+	add(r.NotPreferred > 0, "Preferred leaders do not lead %s. `baton elect preferred --all-topic-partitions` changes that.",
+		phrase.Many(r.NotPreferred, "partition"))
 	add(r.Uneven != "", "%s `baton balance` proposes moves.", r.Uneven)
 	return notes
 }

@@ -25,10 +25,10 @@ import (
 // rollingRestart is one call of `restart`.
 type rollingRestart struct {
 	rolling.Options
-	a                                   *app
-	cmd                                 *cobra.Command
-	named                               []int32
-	byRack, dry, resume, retry, abandon bool
+	a                                         *app
+	cmd                                       *cobra.Command
+	named                                     []int32
+	byRack, dry, resume, retry, stop, abandon bool
 }
 
 func (a *app) restartCommand() *cobra.Command {
@@ -37,14 +37,14 @@ func (a *app) restartCommand() *cobra.Command {
 		Use: "restart [BROKER[,BROKER...]]", Short: "Restart brokers in turn, with a command of yours", Args: cobra.MaximumNArgs(1),
 		Long: "Restarts all brokers, or the named ones, one at a time. For each, it waits until `baton can-stop` agrees, drains the\n" +
 			"broker, and runs --command. The broker then has to register again, get its leaders, and stay in sync for --pause. The run\n" +
-			"stops if a restarted broker fails again. It waits while another broker has gone offline, or is offline and shares a\n" +
-			"partition, and ends only when the cluster is as healthy as before. Under Kafka's controller or from an address, there is\n" +
+			"stops if records are lost, or if a restarted broker fails again, lacks a listener or has an empty disk. It waits while the\n" +
+			"verdict has any other new cause that harms clients or redundancy. Under Kafka's controller or from an address, there is\n" +
 			"no drain. A broker that blocks the others comes first, and one that is the controller last.\n" +
 			"--dry-run prints the flags that the run needs. No flag ends the wait for a replica that can catch up.\n" +
 			"The command runs on this host, in /bin/sh, with {id}, {host} and {rack} replaced. It may return before the broker stops,\n" +
 			"and has no terminal to ask for a password. It outlives this process, and its output is kept in ~/.local/state/baton.\n" +
-			"ZooKeeper has the progress (/baton/restart), but not the command. After a failure or an interrupt, --resume continues and\n" +
-			"--abandon gives up; another run is refused until then. --timeout applies to each request.\n\n" + exitCodes,
+			"ZooKeeper has the progress (/baton/restart), but not the command. --stop stops a run from any host. After that or a\n" +
+			"failure, --resume continues and --abandon gives up; another run is refused until then. --timeout is for each request.\n\n" + exitCodes,
 		Example: "  baton restart --command 'ssh {host} sudo systemctl restart kafka' --dry-run\n" +
 			"  baton restart 3,4 --command 'kubectl delete pod kafka-{id}' --yes\n" +
 			"  baton restart --by-rack --command './upgrade {host}' --zookeeper zk1:2181/kafka\n" +
@@ -70,7 +70,11 @@ func (a *app) restartCommand() *cobra.Command {
 	f.BoolVar(&r.dry, "dry-run", false, "only print the plan")
 	f.BoolVar(&r.resume, "resume", false, "continue the unfinished rolling restart")
 	f.BoolVar(&r.retry, "retry", false, "with --resume, run the command again for a broker that it has not stopped")
-	f.BoolVar(&r.abandon, "abandon", false, "give up the unfinished rolling restart")
+	f.BoolVar(&r.stop, "stop", false, "stop the rolling restart before its next command, wherever it runs")
+	f.BoolVar(&r.abandon, "abandon", false, "stop the unfinished rolling restart, and give it up")
+	f.StringSliceVar(&r.MissingListeners, "accept-missing-listener", nil,
+		"accept that brokers return without these `listeners`; separated by commas")
+	f.BoolVar(&r.EmptyDisks, "accept-empty-disks", false, "accept that brokers return with empty disks, and copy their logs again")
 	acceptFlags(r.cmd, &r.Accept)
 	a.addressFlags(r.cmd)
 	a.sources[r.cmd] = batonOrChange
@@ -81,17 +85,17 @@ func (a *app) restartCommand() *cobra.Command {
 
 func (r *rollingRestart) readArguments(args []string) (err error) {
 	switch {
-	case r.resume && r.abandon:
-		return admin.Usage("set either --resume or --abandon")
+	case r.resume && r.abandon, r.stop && (r.resume || r.abandon):
+		return admin.Usage("set only one of --resume, --stop and --abandon")
 	case r.retry && !r.resume:
 		return admin.Usage("--retry needs --resume")
-	case strings.TrimSpace(r.Command.Template) == "" && !r.abandon:
+	case strings.TrimSpace(r.Command.Template) == "" && !r.ends():
 		return admin.Usage("missing --command, such as 'ssh {host} sudo systemctl restart kafka'")
 	case r.Wait <= 0 || r.StopWait <= 0:
 		return admin.Usage("--wait %v, --stop-wait %v: expected positive durations", r.Wait, r.StopWait)
 	case r.Pause < 0:
 		return admin.Usage("--pause %v: expected a duration of 0s or more", r.Pause)
-	case !r.abandon && r.Command.Check() != nil:
+	case !r.ends() && r.Command.Check() != nil:
 		return r.Command.Check()
 	case len(args) > 0:
 		r.named, err = brokerIDs(args[0])
@@ -99,13 +103,16 @@ func (r *rollingRestart) readArguments(args []string) (err error) {
 	return err
 }
 
+// ends reports whether this call ends a run, and restarts no broker.
+func (r *rollingRestart) ends() bool { return r.stop || r.abandon }
+
 func (r *rollingRestart) run(ctx context.Context) error {
 	record, err := r.lastRecord(ctx)
 	if err != nil {
 		return err
 	}
-	if r.abandon {
-		return r.giveUp(ctx, record)
+	if r.ends() {
+		return r.end(ctx, record)
 	}
 	d, err := r.a.readZnodes(ctx, "", nil)
 	if err != nil {
@@ -154,7 +161,7 @@ func (r *rollingRestart) run(ctx context.Context) error {
 // lastRecord returns an error unless the last run is in the state that the flags assume.
 func (r *rollingRestart) lastRecord(ctx context.Context) (restart.Record, error) {
 	last, err := r.Cluster.Record(ctx)
-	continues, remaining := r.resume || r.abandon, last.Remaining()
+	continues, remaining := r.resume || r.ends(), last.Remaining()
 	isOther := func(id int32) bool { return last.Target(id) == nil }
 	switch {
 	case err != nil || !continues && len(remaining) == 0:
@@ -162,33 +169,45 @@ func (r *rollingRestart) lastRecord(ctx context.Context) (restart.Record, error)
 	case len(remaining) == 0:
 		return last, admin.Refused("nothing was changed: no rolling restart is unfinished")
 	case !continues:
-		return last, admin.Refused("nothing was changed: %s has not finished %s.\nIf its process has ended, add --resume to continue it, "+
-			"or --abandon to give it up", rolling.Describe(last), brokerList(remaining))
+		return last, admin.Refused("nothing was changed: %s has not finished %s.\n`baton restart --stop` stops it. Once it has stopped, "+
+			"add --resume to continue it, or --abandon to give it up", rolling.Describe(last), brokerList(remaining))
 	case r.named != nil && (len(r.named) != len(last.Brokers) || slices.ContainsFunc(r.named, isOther)):
 		return last, admin.Usage("%s has other brokers: leave out the ids", rolling.Describe(last))
-	case r.dry:
+	case r.dry || r.ends():
 		return last, nil
 	}
 	return last, r.AwaitEnd(ctx, last)
 }
 
-func (r *rollingRestart) giveUp(ctx context.Context, record restart.Record) (err error) {
-	plan := fmt.Sprintf("Plan: give up %s, which has not finished %s.", printable(rolling.Describe(record)), brokerList(record.Remaining()))
+// end stops a run or gives it up. A stop does not ask, because it can be resumed.
+func (r *rollingRestart) end(ctx context.Context, record restart.Record) (err error) {
+	verb, done := "stop", "Done: the rolling restart starts no more commands. --resume continues it, and --abandon gives it up."
+	if r.abandon {
+		verb, done = "give up", "Done: the rolling restart is given up."
+	}
+	plan := fmt.Sprintf("Plan: %s %s, which has not finished %s.", verb, printable(rolling.Describe(record)), brokerList(record.Remaining()))
 	if ids := record.In(restart.Started, restart.Failed); len(ids) > 0 {
 		plan += fmt.Sprintf("\n      The command for %s has run. Make sure that no restart is still pending there.", brokerList(ids))
 	}
-	if r.dry {
+	switch {
+	case r.dry:
 		return r.a.print(record, func(w io.Writer) { _, _ = fmt.Fprintln(w, plan) })
-	}
-	if err := r.a.confirm(plan); err != nil {
-		return err
+	case r.abandon:
+		if err := r.a.confirm(plan); err != nil {
+			return err
+		}
+	case record.Stopped:
+		return r.done("Done: the rolling restart has stopped already.", time.Now())
 	}
 	begun := time.Now()
-	if record, err = r.Abandon(ctx, record); err != nil {
+	if record, err = r.Stop(ctx, record, r.a.who(), r.abandon); err != nil {
 		return err
 	}
+	if ids := record.Where(func(t restart.Target) bool { return record.CommandMayRun(t.ID) }); len(ids) > 0 {
+		r.a.stderrf("The command for %s has begun, and is not ended.", brokerList(ids))
+	}
 	r.warnOfDrains(record)
-	return r.done("Done: the rolling restart is given up.", begun)
+	return r.done(done, begun)
 }
 
 func (r *rollingRestart) finish(record restart.Record, begun time.Time, err error) error {

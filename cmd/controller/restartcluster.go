@@ -13,6 +13,7 @@ import (
 	"baton/cluster"
 	"baton/cmd/controller/internal/address"
 	"baton/cmd/controller/internal/rolling"
+	"baton/explain/problems"
 	"baton/internal/model/restart"
 	"baton/partition"
 	"baton/snapshot"
@@ -56,6 +57,15 @@ type restartByBaton struct {
 
 func (b restartByBaton) Look(ctx context.Context, stopping []int32) (*snapshot.Document, error) {
 	return callWithTimeout(ctx, b.a, func(ctx context.Context) (*snapshot.Document, error) { return b.cl.SnapshotFor(ctx, stopping) })
+}
+
+func (b restartByBaton) Verdict(ctx context.Context) (*problems.Report, error) {
+	v, err := b.cl.Problems(ctx, true)
+	return &v, err
+}
+
+func (b restartByBaton) ExpectRestart(ctx context.Context, _ []int32) {
+	_, _ = callWithTimeout(ctx, b.a, b.cl.MeasuredSnapshot) // the looks report a Baton that does not answer
 }
 
 func (b restartByBaton) Record(ctx context.Context) (restart.Record, error) {
@@ -110,6 +120,20 @@ func (c *restartFromAddress) Look(ctx context.Context, _ []int32) (*snapshot.Doc
 		})
 		return err
 	})
+}
+
+func (c *restartFromAddress) Verdict(ctx context.Context) (*problems.Report, error) {
+	return callWithTimeout(ctx, c.a, func(ctx context.Context) (*problems.Report, error) {
+		l, err := c.a.cluster.Read(ctx, nil, address.Stopping)
+		if err != nil {
+			return nil, err
+		}
+		return l.Status().Verdict, nil
+	})
+}
+
+func (c *restartFromAddress) ExpectRestart(ctx context.Context, ids []int32) {
+	c.a.cluster.ExpectRestart(ctx, ids)
 }
 
 func (c *restartFromAddress) inSession(ctx context.Context, do func(context.Context, *zkstore.Session) error) error {

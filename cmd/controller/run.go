@@ -92,7 +92,7 @@ func (a *app) run(ctx context.Context, forget string) error {
 	if cfg.ExposedSecrets != "" {
 		return errors.New(cfg.ExposedSecrets)
 	}
-	if err := cfg.MakeStateDir(); err != nil {
+	if err := cfg.MakeStateDir(); err != nil && !boot.NoDisk(err) {
 		return fmt.Errorf("cannot use Baton's directory: %w; set XDG_STATE_HOME, or admin.socket, journal.dir and backup.dir", err)
 	}
 	defer gcpace.Start(a.lookup)()
@@ -102,7 +102,9 @@ func (a *app) run(ctx context.Context, forget string) error {
 		logWarning(log, w)
 	}
 	states, err := statelog.Open(cfg.StateChangeLog)
-	if err != nil {
+	if boot.NoDisk(err) {
+		log.Error("cannot open state.change.log; SIGHUP tries again", zap.Error(err))
+	} else if err != nil {
 		return err
 	}
 	defer states.Close() //nolint:errcheck // Err has been logged

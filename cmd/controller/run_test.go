@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -212,6 +213,23 @@ func TestRunWithAnUnwritableJournal(t *testing.T) {
 	}
 	d := startDaemon(t, &fakeNode{}, "--config", configFile(t, "journal.dir="+filepath.Join(file, "journal")))
 	d.log.await(t, "cannot write the journal")
+	d.signals <- syscall.SIGTERM
+	if code := <-d.code; code != 0 {
+		t.Errorf("exit code %d", code)
+	}
+}
+
+func TestRunOnAReadOnlyDisk(t *testing.T) {
+	tier.Need(t, tier.CI)
+	dir := t.TempDir()
+	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "ro", "none", dir).CombinedOutput(); err != nil {
+		t.Skipf("only root can mount a read-only disk: %v: %s", err, out)
+	}
+	defer exec.Command("umount", dir).Run()
+	file := configFile(t, "journal.dir="+dir+"/journal", "backup.dir="+dir+"/backup", "state.change.log="+dir+"/log")
+	d := startDaemon(t, &fakeNode{}, "--config", file, "--set", "admin.socket="+dir+"/socket")
+	d.log.await(t, "cannot open the socket")
+	d.log.await(t, "starting")
 	d.signals <- syscall.SIGTERM
 	if code := <-d.code; code != 0 {
 		t.Errorf("exit code %d", code)

@@ -48,14 +48,16 @@ func (a *app) whyCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			x := admin.Why{Explanation: entry.Why(id, when, answer.Entries), Gone: answer.Gone, Unreached: answer.Unreached, Missing: answer.Missing}
+			found := entry.Why(id, when, answer.Entries)
+			answer.Missing = found.WithoutEarlierGaps(answer)
+			x := admin.Why{Explanation: found, Gone: answer.Gone, Unreached: answer.Unreached, Missing: answer.Missing}
 			if !when.IsZero() {
 				x.At = &when
 			}
 			if err := a.print(x, func(w io.Writer) { whyTable(w, x, answer, a.laterState(cmd.Context(), id, x)) }); err != nil {
 				return err
 			}
-			if x.Leader == nil && x.ISR == nil {
+			if x.Leader == nil && x.ISR == nil && len(answer.Missing) == 0 {
 				return fmt.Errorf("no decision about %v in the available journals", id)
 			}
 			return incompleteError(answer)
@@ -99,7 +101,11 @@ func whyTable(w io.Writer, x admin.Why, answer entry.Answer, later *snapshot.Par
 	if later != nil {
 		printLine("That state is outdated: the partition now has leader %s, ISR %s and leader epoch %d.",
 			leader(later.Leader), commaSeparated(later.ISR), later.LeaderEpoch)
-		printLine("No available journal has that decision. Kafka's controller may have made it.")
+		who := "Kafka's controller may have made it."
+		if len(answer.Missing) > 0 {
+			who = "It may be among the missing entries."
+		}
+		printLine("No available journal has that decision. %s", who)
 	}
 	if x.Others > 0 {
 		printLine("Since then, the state has been written %d times by others: by the partition leader (with inter.broker.protocol.version below 2.7-IV2) or by another controller.", x.Others)

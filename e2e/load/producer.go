@@ -41,6 +41,8 @@ const DefaultPace = 50 * time.Millisecond
 type Options struct {
 	Seeds   []string
 	Targets []Target
+	// OutlastsLoss: the producer goes on with a new epoch if a leader lacks its records, as after an unclean election.
+	OutlastsLoss bool
 	// Pace is how often messages are sent, 50 ms. A request costs a broker about the same whether it has one message or ten.
 	Pace time.Duration
 	Rate int // messages a second over all targets, 500
@@ -89,14 +91,16 @@ func Start(o Options) (*Producer, error) {
 		kgo.SeedBrokers(o.Seeds...),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RequiredAcks(kgo.AllISRAcks()),
-		kgo.StopProducerOnDataLossDetected(), // otherwise the client hides it from us
-		kgo.AlwaysRetryEOF(),                 // it takes a broker that stops just now for one that wants SASL
+		kgo.AlwaysRetryEOF(), // it takes a broker that stops just now for one that wants SASL
 		kgo.UnknownTopicRetries(-1),
 		kgo.ProduceRequestTimeout(10 * time.Second),
 		kgo.RetryTimeout(5 * time.Minute),
 		kgo.MetadataMinAge(100 * time.Millisecond),
 		kgo.MaxBufferedRecords(10_000),
 	}, o.Client...)
+	if !o.OutlastsLoss {
+		opts = append(opts, kgo.StopProducerOnDataLossDetected()) // otherwise the client hides it from us
+	}
 	client, err := kgo.NewClient(opts...)
 	if err != nil {
 		return nil, err

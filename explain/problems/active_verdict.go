@@ -21,6 +21,11 @@ func (r *Report) addActive(active *Report) {
 	if active == nil {
 		return
 	}
+	for _, b := range active.Brokers {
+		if i := slices.IndexFunc(r.Brokers, func(own Load) bool { return own.ID == b.ID }); i >= 0 && !b.Emptied.IsZero() {
+			r.Brokers[i].Emptied = b.Emptied
+		}
+	}
 	first, second := *active, *r
 	if compareImpacts(r.Impact, active.Impact) < 0 {
 		first, second = second, first

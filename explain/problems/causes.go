@@ -270,8 +270,18 @@ func (c *Cause) fewReplicas(o origin) {
 		"otherwise writes fail until the copies end", "")
 }
 
+func (s *scan) brokersOf(o origin) []int32 {
+	switch o.kind {
+	case brokersOffline:
+		return s.down
+	case brokerForgotten, logDirectory, brokerStalled, loginRefused, brokerSilent, leaderRefuses, replicaStuck:
+		return []int32{o.broker}
+	}
+	return nil
+}
+
 func (s *scan) cause(o origin, dm *damage) Cause {
-	c := Cause{Kind: o.kind, Impact: Unnoticed, Effects: dm.Effects, Since: dm.since, Details: []string{}}
+	c := Cause{Kind: o.kind, Impact: Unnoticed, Effects: dm.Effects, Since: dm.since, Brokers: s.brokersOf(o), Details: []string{}}
 	ids := slices.Concat(dm.examples[:]...)
 	for _, id := range ids[:min(len(ids), maxExamples)] {
 		c.Examples = append(c.Examples, id.String())

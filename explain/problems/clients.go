@@ -73,6 +73,11 @@ func (s *scan) refusedConsumers() (out []Cause) {
 
 func (s *scan) refusedConsumer(all []named, otherID bool) Cause {
 	c, first := unreadable(consumersRefused, "Java consumers", all), all[0]
+	for _, p := range all {
+		if !slices.Contains(c.Brokers, p.Leader) {
+			c.Brokers = append(c.Brokers, p.Leader)
+		}
+	}
 	name := shorten(first.name(), maxText)
 	why := "it is in another leader epoch than the metadata has, because it has missed or ignored a state"
 	if first.ConsumerRefusal == kerr.UnknownServerError.Message {
@@ -187,7 +192,7 @@ func (s *scan) missingListener(listener string, lacking []int32) Cause {
 	for _, id := range lacking {
 		leads += s.load[id].Leaders
 	}
-	c := Cause{Kind: listenerMissing, Impact: Unnoticed, restarts: true,
+	c := Cause{Kind: listenerMissing, Impact: Unnoticed, Brokers: lacking, Listener: listener, restarts: true,
 		Title:   upper(someBrokers(lacking)) + verb(len(lacking), " lacks", " lack") + " the listener " + name,
 		Details: []string{"Other brokers publish it. A client reaches a leader only on the listener by which it has connected."}}
 	if leads > 0 {

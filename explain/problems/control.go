@@ -251,7 +251,7 @@ func checkBaton(b *Baton, then string) []explain.Action {
 func (f *Facts) risks(found []Cause) (out []Cause) {
 	if c := f.Control; c != nil && c.NoSession == "" && !c.Starting {
 		outside := slices.ContainsFunc(found, isOutside)
-		out = append(c.failingBackups(), c.risks(f.Now, outside)...)
+		out = slices.Concat(c.failingBackups(), c.failingJournals(), c.risks(f.Now, outside))
 		if len(f.ConnectionDoubts) > 0 && !outside && !slices.ContainsFunc(found, func(c Cause) bool { return c.Kind == loginRefused }) {
 			out = append(out, Cause{Kind: "connection-test", Impact: Unnoticed, Title: "A connection test of " + c.self() + " fails",
 				Details: phrase.Each(some(f.ConnectionDoubts), sentence),

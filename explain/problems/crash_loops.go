@@ -58,7 +58,7 @@ func (f *Facts) withCrashLoops(known []Cause) []Cause {
 func (f *Facts) crashLoop(id int32, until time.Time) Cause {
 	l := f.CrashLoops[id]
 	return Cause{Kind: brokerCrashes, Impact: Unnoticed, Title: fmt.Sprintf("Broker %d keeps crashing", id), Since: l.First,
-		Until: until.UTC(), Details: []string{
+		Brokers: []int32{id}, Until: until.UTC(), Details: []string{
 			fmt.Sprintf("Its registration has ended %d times without a controlled shutdown, last at %s.", l.Crashes, clock(l.Last)),
 			"This warning ends when it has run for a minute. Until then, `can-stop` does not count on it."},
 		Steps: step("Read in the log of "+f.place(id)+" why it ends",

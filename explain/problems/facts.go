@@ -39,6 +39,8 @@ type Facts struct {
 	Brokers map[int32]BrokerFacts
 	// Past has what earlier registrations of the brokers had; see Remember.
 	Past map[int32]PastRegistration
+	// Emptied says when brokers have returned with an empty disk, unless they have registered again since.
+	Emptied map[int32]time.Time
 	// IgnoredListeners is verdict.ignored.listeners.
 	IgnoredListeners []string
 	// Unknown has the logs that ZooKeeper does not account for. Only the active Baton knows them.
@@ -245,6 +247,9 @@ type Baton struct {
 	Silent      bool      `json:"silent,omitempty"`            // and its host does not answer either, so the network may be the cause
 	Expires     time.Time `json:"certificateExpires,omitzero"` // the first of its certificates
 	BackupsFail bool      `json:"-"`
+	// JournalFails is since when it cannot write its journal. Only this Baton has JournalError.
+	JournalFails time.Time `json:"-"`
+	JournalError string    `json:"-"`
 }
 
 // ZooKeeperServer is a member of the ensemble.

@@ -82,8 +82,6 @@ func (s *scan) forgetStep(id int32, offlinePartitions bool) explain.Action {
 	a := explain.Forget(s.d, id)
 	if a.Do = upper(a.Do); !offlinePartitions && !s.replaceable[id] {
 		a.Then, a.Loses = "then topic deletions do not wait for it, and Baton stops asking you to start it", false
-	} else {
-		a.Then += ". If there are any, it needs --accept-data-loss"
 	}
 	return a
 }

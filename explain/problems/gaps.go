@@ -33,7 +33,7 @@ func (f *Facts) incompleteReplicas() (out []Cause) {
 	}
 	for _, b := range slices.Sorted(maps.Keys(names)) {
 		n := len(names[b])
-		c := Cause{Kind: "replica-incomplete", Impact: Unnoticed, Examples: phrase.Few(names[b], maxExamples), restarts: true,
+		c := Cause{Kind: replicaIncomplete, Impact: Unnoticed, Brokers: []int32{b}, Examples: phrase.Few(names[b], maxExamples), restarts: true,
 			Title:   fmt.Sprintf("Broker %d lacks the oldest records of %s", b, subject(n, names[b])),
 			Details: append(some(details[b]), "Such a replica is elected last. If it has to lead, the other replicas delete these records, too.")}
 		if n > maxDetails {

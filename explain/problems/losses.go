@@ -218,12 +218,21 @@ func (f *Facts) certainLoss() (records int64, exact bool) {
 	return records, exact && !f.MoreLosses
 }
 
+func (f *Facts) lastLoss() (last time.Time) {
+	for _, l := range f.Losses {
+		if l.When.After(last) {
+			last = l.When
+		}
+	}
+	return last
+}
+
 // lostRecords returns the cause for all losses that no operator has confirmed.
 func (f *Facts) lostRecords() []Cause {
 	if len(f.Losses) == 0 && !f.MoreLosses {
 		return nil
 	}
-	c := Cause{Kind: "records-lost", Impact: RecordsLost, Title: "Partitions may have lost records"}
+	c := Cause{Kind: recordsLost, Impact: RecordsLost, Title: "Partitions may have lost records"}
 	losses := slices.Clone(f.Losses) // the largest first, then the newest
 	slices.Reverse(losses)
 	slices.SortStableFunc(losses, func(a, b Loss) int { return cmp.Compare(b.Records, a.Records) })

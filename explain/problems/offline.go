@@ -51,6 +51,8 @@ type Load struct {
 	Silent   bool     `json:"silent,omitempty"`
 	// Slow: it has answered far more slowly than the other brokers for a minute.
 	Slow bool `json:"slow,omitempty"`
+	// Emptied is when it has returned with an empty disk; absent: it has not, or that is unknown.
+	Emptied time.Time `json:"emptied,omitzero"`
 }
 
 // Gain is what the start of a broker repairs, if those before it in the list run.
@@ -109,7 +111,7 @@ func (s *scan) loads() []Load {
 	out := []Load{}
 	for _, id := range slices.Sorted(maps.Keys(s.load)) {
 		_, s.load[id].Crashing = s.f.crashing(id)
-		s.load[id].RepeatedStops = s.f.CrashLoops[id].Repeated.Stops
+		s.load[id].RepeatedStops, s.load[id].Emptied = s.f.CrashLoops[id].Repeated.Stops, s.f.Emptied[id].UTC()
 		if a, known := s.f.Answers[id]; known {
 			s.load[id].AnswerMS, s.load[id].Silent = a.MS(), a.Silent
 			s.load[id].Slow = slices.ContainsFunc(s.f.Slow, func(b slow.Broker) bool { return b.ID == id })
@@ -220,6 +222,11 @@ func (s *scan) offlineBrokers(c *Cause) {
 		c.Title = fmt.Sprintf("Broker %d is offline", first.ID)
 	case n == len(s.load):
 		c.Title = fmt.Sprintf("All %d brokers are offline", n)
+		for _, l := range s.load { // that holds since the last one has failed
+			if l.Since.After(c.Since) {
+				c.Since = l.Since
+			}
+		}
 	case first.Rack != "" && !slices.ContainsFunc(s.loads(), func(l Load) bool { return s.isDown(l.ID) != (l.Rack == first.Rack) }):
 		c.Title = "Rack " + shorten(first.Rack, maxNamed) + " is offline"
 		c.Details = append(c.Details, fmt.Sprintf("All of its %d brokers are offline, and no other one: check the power and the network of the rack.", n))

@@ -56,6 +56,14 @@ func (s *scan) restartingBrokers(c *Cause) {
 	ids := s.restart.Step()
 	c.Title = upper(someBrokers(ids)) + verb(len(ids), " is", " are") + " being restarted"
 	c.Steps = []explain.Action{awaitRestart(ids...)}
+	if c.Since = s.restart.StepSince; !c.Since.IsZero() {
+		c.Steps[0].Then = "it has been restarting " + someBrokers(ids) + " since " + clock(c.Since) + ", and is in time"
+	}
+	if down := s.restart.down; len(down) > 0 {
+		c.Details = append(c.Details, fmt.Sprintf("A broker is late if it has not registered %.0f minutes after its stop.",
+			restart.RegistersWithin.Minutes()))
+		c.Steps = append(c.Steps, explain.Action{Do: "If that takes longer than usual, read the log of " + s.place(down[0])})
+	}
 	c.planned = !s.addWaitingWrites(c, s.restart.down) && !s.restart.unexpected
 	if c.planned && c.Impact == ClientErrors {
 		c.Details = append(c.Details, "The operator of the rolling restart, "+s.restart.Who+", has accepted that.")
@@ -64,6 +72,23 @@ func (s *scan) restartingBrokers(c *Cause) {
 
 func awaitRestart(ids ...int32) explain.Action {
 	return explain.Action{Do: "Wait for the rolling restart", Then: "it is restarting " + someBrokers(ids) + ", and is in time"}
+}
+
+// readLateLog puts a step before the start of a broker for which a run waits in vain.
+func (f *Facts) readLateLog(c *Cause) {
+	late := func(g Gain) bool { t := f.Restart.Target(g.Broker); return t != nil && t.Phase == restart.Started }
+	if !c.restarts || len(c.Start) == 0 || !late(c.Start[0]) || !f.Restart.Runs() || !f.Restart.Activity.Late {
+		return
+	}
+	since := ""
+	if at := f.Restart.Activity.Since; !at.IsZero() {
+		since = " since " + clock(at)
+	}
+	c.Steps = slices.Insert(c.Steps, 0,
+		explain.Action{Do: "Read in the log of " + f.place(c.Start[0].Broker) + " why it has not started",
+			Then: "the rolling restart has waited for it" + since + ", and goes on to the next broker once it is in sync"},
+		explain.Action{Do: "If the command of the rolling restart has done that, stop the run", Command: phrase.Command(restart.Stop),
+			Then: "it then touches no other broker"})
 }
 
 // lookForCommand puts a step before the start of a broker that the command of an interrupted run may still be restarting.

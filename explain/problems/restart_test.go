@@ -11,6 +11,7 @@ import (
 
 func TestTheVerdictDuringARollingRestart(t *testing.T) {
 	const wait, start = "Wait for the rolling restart", "Start broker 1"
+	const read = "Read in the log of broker 1 why it has not started"
 	const look = "Check whether the command of the rolling restart still runs for broker 1"
 	for name, c := range map[string]struct {
 		change   func(*Facts)
@@ -22,7 +23,7 @@ func TestTheVerdictDuringARollingRestart(t *testing.T) {
 		"no single one":   {func(f *Facts) { f.Restart.Activity.SingleReplica = false }, Critical, wait},
 		"another lags":    {func(f *Facts) { f.Cluster.Topics[0].Partitions[0].ISR = []int32{2} }, Critical, wait},
 		"another crashes": {func(f *Facts) { stop(f.Cluster, 3) }, Critical, "Start broker 3"},
-		"late":            {func(f *Facts) { f.Restart.Activity.Late = true }, Critical, start},
+		"late":            {func(f *Facts) { f.Restart.Activity.Late = true }, Critical, read},
 		"resumed, failed": {func(f *Facts) { f.Restart.Brokers[0].Inherited, f.Restart.Brokers[0].Returned = true, 7 }, Critical, start},
 		"stopped":         {func(f *Facts) { f.Restart.Stopped = true }, Critical, look},
 		"command ended":   {func(f *Facts) { f.Restart.Stopped, f.Restart.Brokers[0].Ended = true, true }, Critical, start},
@@ -45,7 +46,7 @@ func TestTheVerdictDuringARollingRestart(t *testing.T) {
 				t.Errorf("%s: %+v", name, r.Causes[0].Steps)
 			}
 			all := fmt.Sprint(r.Causes, r.Problems)
-			if c.step != start && c.step != look && (strings.Contains(all, start) || strings.Contains(all, "-broker 1")) {
+			if c.step != start && c.step != look && c.step != read && (strings.Contains(all, start) || strings.Contains(all, "-broker 1")) {
 				t.Errorf("%s: a step is against the run: %s", name, all)
 			}
 			if r.Planned && (r.Restart.AcceptedOffline != 1 || r.Restart.AcceptedUnderMinISR != 1) {

@@ -43,6 +43,7 @@ func (f *Facts) review(r *Report, causes []Cause) {
 			c.Steps[0].Then = "do not start or restart a broker before " + causes[noStart].noStartBefore
 		}
 		f.lookForCommand(c)
+		f.readLateLog(c)
 	}
 	for i := range r.Problems {
 		solved := Cause{Steps: f.fitSteps(r.Problems[i].Solutions)}

@@ -94,6 +94,7 @@ func (s *scan) unexplainedStop(others []Cause) []Cause {
 		c.Impact, c.Title = Unknown, "Writes may have stopped on "+brokerNames(brokers)
 		c.Details = []string{"No log grows there any more, although other leaders have records to copy."}
 	}
+	c.Brokers = brokers
 	c.Steps = step("Check the disks of "+brokerNames(brokers)+", and the connections between brokers",
 		"if Kafka hangs there, ask `baton can-stop ID`, and restart it", "")
 	// A broker that has ended holds the high watermarks until its session expires, and has a better step. The samples show the stop

@@ -59,6 +59,9 @@ type Cause struct {
 	Effects Effects   `json:"effects,omitzero"`
 	// Examples names at most 5 partitions, the worst first.
 	Examples []string `json:"examples,omitempty"`
+	// Brokers are those that it is about, if it is about some. Listener is the one that they lack.
+	Brokers  []int32 `json:"brokers,omitempty"`
+	Listener string  `json:"listener,omitempty"`
 	// Start has the offline brokers in the order in which they help most, at most 10.
 	Start []Gain `json:"start,omitempty"`
 	// Steps are what an operator can do, the best first.
@@ -110,7 +113,7 @@ func Judge(f *Facts, limit int) Report {
 		r.Counted, r.Outdated = true, d.Doubt != ""
 		r.Brokers = s.loads()
 		r.addMoves(f)
-		r.Notes = append(r.Notes, f.missingTransactionsTopic()...)
+		r.Notes = slices.Concat(r.Notes, f.emptiedDisks(), f.missingTransactionsTopic())
 		causes = slices.Concat(causes, f.withCrashLoops(s.causes()), s.clientCauses(), f.removedTopics(), f.keptRunning(), f.offlineVoters())
 	}
 	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.accessRisks(),
@@ -131,6 +134,7 @@ func Judge(f *Facts, limit int) Report {
 		r.Kinds[c.Kind] = c.Impact
 	}
 	r.Counts.LostRecords, _ = f.certainLoss()
+	r.LastLoss = f.lastLoss()
 	r.Causes = append([]Cause{}, causes[:min(len(causes), maxCauses)]...)
 	r.OmittedCauses = len(causes) - len(r.Causes)
 	r.addActive(f.ActiveVerdict)

@@ -133,6 +133,19 @@ func (f *Facts) mendMounts(losses []Loss, othersHaveLogs bool) (_ explain.Action
 		Command: phrase.Command("can-stop %s --accept-single-replica", list)}, true
 }
 
+// emptiedTime is how long the verdict mentions that a broker has returned with an empty disk.
+const emptiedTime = time.Hour
+
+// emptiedDisks is only a note, because an operator may have replaced the disk.
+func (f *Facts) emptiedDisks() (notes []string) {
+	for _, id := range ordered.Keys(f.Emptied) {
+		if at := f.Emptied[id]; f.Now.Sub(at) < emptiedTime {
+			notes = append(notes, fmt.Sprintf("Broker %d has returned with an empty disk at %s.", id, clock(at)))
+		}
+	}
+	return notes[:min(len(notes), maxDetails)]
+}
+
 // successorOf returns the registered broker that has the last address of an offline one. Kafka cannot start there while that one runs.
 func (s *scan) successorOf(old int32) (id int32, found bool) {
 	address := s.f.Past[old].Address

@@ -23,7 +23,7 @@ type Answer struct {
 	Journals []Holding `json:"journals"`
 	// Unreached names the Batons that could not be reached, and why.
 	Unreached []string `json:"unreached"`
-	// Missing describes gaps in the Journals.
+	// Missing describes gaps in the Journals, and entries that a Baton could not write or has not got back yet.
 	Missing []string `json:"missing"`
 	// Gone names the Batons that are not running, and up to which entry their journals are available.
 	Gone []string `json:"gone"`
@@ -35,6 +35,8 @@ type Holding struct {
 	Ranges  [][2]uint64 `json:"ranges"` // first and last numbers of entries, in order
 	LastAt  time.Time   `json:"lastAt"`
 	Damaged int         `json:"damaged,omitempty"` // records that could not be read
+	// Unwritten describes the newest entries if its Baton cannot write them.
+	Unwritten string `json:"unwritten,omitempty"`
 }
 
 // Saw adds the number of an available entry. Numbers must be added in ascending order.
@@ -69,6 +71,11 @@ func Merge(f Filter, answers ...Answer) Answer {
 		out.Journals = append(out.Journals, *h)
 		out.Missing = append(out.Missing, h.missing()...)
 	}
+	for i := range out.Entries {
+		if e := &out.Entries[i]; e.Kind == Dropped {
+			out.Missing = append(out.Missing, e.Text)
+		}
+	}
 	slices.Sort(out.Unreached)
 	return out
 }
@@ -92,7 +99,7 @@ func (f Filter) newest(all []Entry) []Entry {
 func (h *Holding) merge(o Holding) {
 	all := append(h.Ranges, o.Ranges...)
 	slices.SortFunc(all, func(a, b [2]uint64) int { return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(a[1], b[1])) })
-	var out [][2]uint64
+	out := [][2]uint64{}
 	for _, r := range all {
 		if n := len(out); n > 0 && r[0] <= out[n-1][1]+1 {
 			out[n-1][1] = max(out[n-1][1], r[1])
@@ -100,7 +107,7 @@ func (h *Holding) merge(o Holding) {
 		}
 		out = append(out, r)
 	}
-	h.Ranges = out
+	h.Ranges, h.Unwritten = out, cmp.Or(o.Unwritten, h.Unwritten)
 	if o.LastAt.After(h.LastAt) {
 		h.LastAt = o.LastAt
 	}
@@ -111,6 +118,9 @@ func (h *Holding) missing() []string {
 	var out []string
 	for i := 1; i < len(h.Ranges); i++ {
 		out = append(out, fmt.Sprintf("entries %d to %d of the journal %s", h.Ranges[i-1][1]+1, h.Ranges[i][0]-1, h.Origin))
+	}
+	if h.Unwritten != "" {
+		out = append(out, h.Unwritten)
 	}
 	return out
 }

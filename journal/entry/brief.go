@@ -12,6 +12,7 @@ func ParseBrief(text []byte) (Entry, error) {
 	_, kind, ok := head(text)
 	switch {
 	case !ok:
+	case kind == Decided && (bytes.Contains(text, []byte(`"measured":[`)) || bytes.Contains(text, []byte(`"lost":`))):
 	case kind == Decided:
 		if e, ok := briefDecisions(text); ok {
 			return e, nil

@@ -62,7 +62,7 @@ type Entry struct {
 	Delete     bool                  `json:"delete,omitempty"`  // StopReplica: the broker also deletes the logs
 	Code       int16                 `json:"code,omitempty"`    // Kafka's error code
 	Refused    map[string]int16      `json:"refused,omitempty"` // error codes of rejected partitions
-	MS         int64                 `json:"ms,omitempty"`      // duration of the request or command
+	MS         int64                 `json:"ms,omitempty"`      // duration of the request, the command or the gap
 
 	Notes []Note `json:"notes,omitempty"`
 	Text  string `json:"text,omitempty"`
@@ -94,6 +94,8 @@ type Decision struct {
 	Replicas  int    `json:"replicas"` // index in Entry.Considered
 	// Measured are the online replicas whose logs were compared to choose the leader.
 	Measured []Measured `json:"measured,omitempty"`
+	// Lost is how many acknowledged records the leader lacks at least; 0: it may lack some; absent: nothing points to a loss.
+	Lost *int64 `json:"lost,omitempty"`
 }
 
 // Measured is the log of an online replica when the leader was chosen. The last record's leader epoch is between EpochMin and EpochMax.

@@ -32,7 +32,12 @@ type Event struct {
 	Importance int `json:"importance,omitempty"`
 	// OfflineTopics names the topics whose partitions have lost their leader, at most five.
 	OfflineTopics string `json:"offlineTopics,omitempty"`
+	// EndedBy is the Key of the later event that ends the trouble which this one reports. A shortened list has both or neither.
+	EndedBy string `json:"endedBy,omitempty"`
 }
+
+// Key identifies an event: its first entry, followed by its kind.
+func (e *Event) Key() string { return e.First + e.Kind }
 
 // ClientWithID is the start of Entry.Who for the request of a Kafka client.
 const ClientWithID = "a client with id "
@@ -50,6 +55,7 @@ const (
 	EventRejected         = "rejected"   // rejected ISR changes
 	EventController       = "controller" // changes of the active controller
 	EventCommand          = "command"
+	EventOutage           = "outage" // partitions without a leader: the cause, the waits, the end and the cost
 )
 
 // An entry belongs to an earlier event with the same cause if it is at most eventGap later than the last one, and at most eventLength later than the
@@ -70,13 +76,14 @@ func newestEvents(entries []Entry, limit int) []Event {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, byTime)
 	g := grouper{open: map[string]*event{}, suspected: map[int32]*event{}, writes: map[string][]writeRef{},
-		latest: map[subject]int{}, stopping: map[int32]bool{}}
+		latest: map[subject]int{}, stopping: map[int32]bool{}, incidents: newIncidents()}
 	for i := range entries {
 		g.add(&entries[i])
 	}
+	g.finishOutages()
 	out := make([]Event, 0, len(g.all))
 	for _, e := range slices.Backward(g.all) {
-		if (e.rows > 0 || e.always) && !e.hidden && (limit <= 0 || len(out) < limit) {
+		if e.isShown() && (limit <= 0 || len(out) < limit) {
 			out = append(out, e.finish())
 		}
 	}
@@ -93,6 +100,7 @@ type grouper struct {
 	job       jobEvents
 	latest    map[subject]int // the position of the last event about each subject
 	stopping  map[int32]bool  // the last news of the broker is its controlled shutdown
+	incidents
 }
 
 // change is what a decision does to a partition.
@@ -127,7 +135,14 @@ type event struct {
 	repeats  int             // notes that differ from the first one only in names and numbers
 	always   bool            // show the event even without rows
 	hidden   bool            // another event says enough
+	sequel   []string        // sentences about what has followed
+	endedBy  *event          // the last event that reports a later state of what this one is about
+	failures []*failure      // the crashes that it reports
+	copies   *event          // in which a broker with an empty disk joins the ISRs
+	outage   *outageStory    // of which it is a part
 }
+
+func (e *event) isShown() bool { return (e.rows > 0 || e.always) && !e.hidden }
 
 // newPartitions is the partitions of a topic that were created.
 type newPartitions struct {
@@ -183,7 +198,9 @@ func (g *grouper) add(e *Entry) {
 		}
 		ev := g.event(e, key, EventController, eventGap)
 		ev.head, ev.always = e.Text, true
-		ev.rows++
+		if ev.rows++; e.about().What == news.Claim {
+			g.claimed(e, ev)
+		}
 	case Command:
 		text := fmt.Sprintf("%s by %s: %s", e.Text, e.Who, e.Result())
 		if e.Why != "" {
@@ -197,9 +214,8 @@ func (g *grouper) add(e *Entry) {
 		g.repeated(e, "command "+text, EventCommand, text, changed...).ByClient = e.about().ByClient
 		g.job.command(e)
 	case Dropped:
-		ev := g.event(e, "dropped", string(Dropped), eventGap)
-		ev.rows += e.Count
-		ev.head = number(ev.rows, "step", "steps") + " of the controller missing here: the disk failed or was too slow"
+		ev := g.event(e, e.id(), string(Dropped), eventGap)
+		ev.head, ev.rows, ev.always = e.Text, e.Count, true
 	default: // written by a later version
 		g.repeated(e, string(e.Kind)+" "+shape(e.Text), string(e.Kind), e.Text)
 	}
@@ -277,6 +293,7 @@ func (g *grouper) decided(e *Entry) {
 			if r.change == noLeader {
 				r.event.lostLeader(name)
 			}
+			g.followLeader(e, d, name, r.event)
 			if r.change == created {
 				g.markLatest(r.event, topicSubject(name))
 				r.event.created(name)
@@ -332,6 +349,9 @@ func (g *grouper) isrChanged(e *Entry, d *Decision, partition uint64) (out []wri
 			if !slices.Contains(without, id) {
 				ev := g.eventAbout(e, isrKey(e, verb, id), EventISR, eventGap, subject{kind: EventISR, name: partition, broker: id})
 				ev.verb, ev.brokers = verb, []int32{id}
+				if emptied := g.emptied[id]; emptied != nil && verb == joined {
+					emptied.copies = ev
+				}
 				out = append(out, writeRef{event: ev, change: c})
 			}
 		}
@@ -431,7 +451,10 @@ func (g *grouper) begin(e *Entry, ev *event, verb news.Kind, id int32) {
 	delete(g.open, isrKey(e, removed, id))
 	delete(g.suspected, id)
 	if verb == news.Offline || verb == news.RegisteredAgain {
-		g.ended(ev, id)
+		g.ended(e, ev, id)
+	}
+	if verb == news.Registered || verb == news.RegisteredAgain {
+		g.registered(e, id)
 	}
 	g.stopping[id] = verb == news.ShuttingDown
 	g.open[newsKey(verb, id)] = ev
@@ -514,6 +537,9 @@ func (g *grouper) noted(e *Entry, n *Note) {
 	if len(a.Brokers) > 0 {
 		broker = a.Brokers[0]
 	}
+	if g.noteOfIncident(e, n, a) {
+		return
+	}
 	switch planner.NoteKind(n.Kind) {
 	case "timed":
 	case planner.NoteBroker:
@@ -527,9 +553,10 @@ func (g *grouper) noted(e *Entry, n *Note) {
 		ev.Kind = EventBrokerSuspected
 		ev.head, ev.evidence = fmt.Sprintf("broker %d is suspected to have ended", broker), a.Evidence
 		g.suspected[broker] = ev
-		g.ended(ev, broker)
+		g.ended(e, ev, broker)
 	case planner.NoteSuspicionWithdrawn:
 		delete(g.suspected, broker)
+		delete(g.failed, broker)
 		g.noteOfBrokers(e, n.Text, a)
 	case planner.NoteSuspectReplaced:
 		if ev := g.suspected[broker]; ev != nil {
@@ -543,6 +570,7 @@ func (g *grouper) noted(e *Entry, n *Note) {
 		}
 	case news.Restart: // each Baton has recorded it
 		ev := g.event(e, n.Kind+a.Cause+n.Text, n.Kind, eventGap)
+		g.markLatest(ev, subject{kind: n.Kind})
 		ev.head, ev.rows = n.Text, ev.rows+1
 		ev.raise(importanceOfNote(n))
 	case planner.NoteJob:
@@ -551,7 +579,9 @@ func (g *grouper) noted(e *Entry, n *Note) {
 		g.rejected(e, a)
 	case LeaderLog:
 		if a.What == news.Loss { // the others are the lengths of logs, which `why` shows
-			g.repeated(e, "lost", n.Kind, n.Text).raise(outage)
+			ev := g.repeated(e, "lost", n.Kind, n.Text)
+			ev.raise(outage)
+			ev.outage = g.outageOf(e, n.Partition)
 		}
 	case planner.NoteElections:
 		if a.Cause != "" && a.Cause == g.job.cause { // only a note without failures has a cause
@@ -574,6 +604,9 @@ func (g *grouper) noted(e *Entry, n *Note) {
 		ev := g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text, subjectsOf(n)...)
 		ev.concerns(a)
 		ev.raise(importanceOfNote(n))
+		if kind := planner.NoteKind(n.Kind); kind == planner.NoteRescue || kind == planner.NoteShortLog {
+			ev.outage = g.outageOf(e, n.Partition)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package entry
 
 import (
+	"maps"
 	"slices"
 
 	"baton/internal/model/news"
@@ -21,10 +22,17 @@ const (
 func (e *event) raise(importance int) { e.Importance = max(e.Importance, importance) }
 
 // ended rates an event in which the process or the session of a broker has ended.
-func (g *grouper) ended(ev *event, id int32) {
+func (g *grouper) ended(e *Entry, ev *event, id int32) {
 	if !g.stopping[id] {
 		ev.raise(crash)
 	}
+	if f := g.failed[id]; f == nil || !f.back.IsZero() {
+		g.failed[id] = &failure{at: e.At, inOrder: g.stopping[id], event: ev}
+		if !g.stopping[id] {
+			ev.failures = append(ev.failures, g.failed[id])
+		}
+	}
+	delete(g.emptied, id)
 }
 
 // importanceOf rates what an event has done to partitions, and its kind.
@@ -74,8 +82,21 @@ func (f Filter) Cut(events []Event) []Event {
 		order[i] = i
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return events[b].Importance - events[a].Importance })
+	byKey, keep := make(map[string]int, len(events)), map[int]bool{}
+	for i := range events {
+		byKey[events[i].Key()] = i
+	}
+	for _, i := range order {
+		end, hasEnd := byKey[events[i].EndedBy]
+		if hasEnd && !keep[end] && len(keep)+2 <= f.Limit {
+			keep[end] = true
+		}
+		if len(keep) < f.Limit && (!hasEnd || keep[end]) {
+			keep[i] = true
+		}
+	}
 	kept := make([]Event, 0, f.Limit)
-	for _, i := range slices.Sorted(slices.Values(order[:f.Limit])) {
+	for _, i := range slices.Sorted(maps.Keys(keep)) {
 		kept = append(kept, events[i])
 	}
 	return kept

@@ -96,6 +96,10 @@ func (g *grouper) closeForDecisions(e *Entry) {
 
 func (g *grouper) markLatest(ev *event, about ...subject) {
 	for _, s := range about {
-		g.latest[s] = max(g.latest[s], ev.position)
+		at, known := g.latest[s]
+		if known && at < ev.position && s != liveBrokers && g.all[at].Kind != EventCommand {
+			g.all[at].endedBy = ev
+		}
+		g.latest[s] = max(at, ev.position)
 	}
 }

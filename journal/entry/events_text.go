@@ -64,10 +64,19 @@ func (e *event) finish() Event {
 		out.Text += ": " + effects
 	}
 	if e.evidence != "" {
-		out.Text += ". " + strings.ToUpper(e.evidence[:1]) + e.evidence[1:]
+		out.Text += ". " + upper(e.evidence)
 	}
 	if e.repeats > 0 {
 		out.Text += fmt.Sprintf(" (and %s more like this%s)", phrase.Thousands(e.repeats), lastAt)
+	}
+	for _, text := range e.laterNews() {
+		out.Text += ". " + text
+	}
+	if e.outage != nil && e.outage.event.isShown() { // that event is the one to keep
+		out.Importance, out.OfflineTopics = min(out.Importance, notable), ""
+	}
+	if out.Importance >= warning && e.endedBy != nil && e.endedBy.isShown() {
+		out.EndedBy = e.endedBy.Key()
 	}
 	if len(e.brokers) == 1 {
 		out.Broker = &e.brokers[0]

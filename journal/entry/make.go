@@ -2,8 +2,10 @@ package entry
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"baton/internal/model/news"
 	"baton/isr"
@@ -44,11 +46,14 @@ func OfDecisions(epoch int32, ds []*planner.Decision) []Entry {
 			key = replicasKey(key[:0], d.Replicas)
 			replicasEnd := len(key)
 			key = decisionKey(key, d)
-			if index, ok := seen[string(key)]; ok && len(d.Measured) == 0 {
+			if index, ok := seen[string(key)]; ok && len(d.Measured) == 0 && d.Loss == nil {
 				repeated.add(d.ID, d.Seq, index)
 				continue
 			}
-			if len(d.Measured) == 0 {
+			var lost *int64
+			if d.Loss != nil {
+				lost = new(d.Loss.Records)
+			} else if len(d.Measured) == 0 {
 				seen[string(key)] = len(e.Decisions)
 			}
 			list, ok := lists[string(key[:replicasEnd])]
@@ -58,7 +63,7 @@ func OfDecisions(epoch int32, ds []*planner.Decision) []Entry {
 				e.Considered = append(e.Considered, replicas(d.Replicas))
 			}
 			e.Decisions = append(e.Decisions, Decision{Partition: name(d.ID), Write: d.Seq, Strategy: string(d.Strategy), New: d.New,
-				From: state(d.From), To: state(d.To), Unclean: d.Unclean, Replicas: list, Measured: measured(d.Measured)})
+				From: state(d.From), To: state(d.To), Unclean: d.Unclean, Replicas: list, Measured: measured(d.Measured), Lost: lost})
 		}
 		e.Alike = repeated.finish()
 		out, ds = append(out, e), ds[rows:]
@@ -168,12 +173,26 @@ func OfAnswer(epoch int32, a planner.BrokerReplied, ms int64) Entry {
 	return e
 }
 
+// OfGap returns the entry for some steps that were not written between two times. 0 is an unknown number.
+func OfGap(steps int, from, until time.Time) Entry {
+	what := "steps"
+	if steps > 0 {
+		what = number(steps, "step", "steps")
+	}
+	return Entry{Kind: Dropped, Count: steps, MS: until.Sub(from).Milliseconds(),
+		Text: fmt.Sprintf("%s of the controller between %s and %s, which the journal lacks because the disk failed or was too slow", what,
+			from.UTC().Format(time.RFC3339), until.UTC().Format(time.RFC3339))}
+}
+
 // OfNote returns the note's line of the log. ok is false if other entries have the same information.
 func OfNote(n planner.Note) (note Note, ok bool) {
 	if n.Kind == planner.NoteElection || n.Kind == planner.NoteISRChange && n.Strategy != "" {
 		return note, false
 	}
 	note = Note{Kind: string(n.Kind), Text: n.Line(), About: n.About}
+	if r := n.Returned; n.Kind == planner.NoteReturned && r != nil && r.Lost > 0 {
+		note.About = &news.About{What: news.Loss, Count: int(r.Lost)}
+	}
 	if n.Partition.Topic != "" {
 		note.Partition = name(n.Partition)
 	}

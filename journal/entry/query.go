@@ -41,6 +41,8 @@ func (s *Selector) MayMatch(text []byte) bool {
 	switch {
 	case !ok: // written by another version
 		return true
+	case kind == Dropped: // only its duration says whether it began early enough
+		return !s.f.Compared && !at.Before(s.f.Since)
 	case (kind == Compared) != s.f.Compared, at.Before(s.f.Since), !s.f.Until.IsZero() && at.After(s.f.Until):
 		return false
 	case kind == Answered:
@@ -48,7 +50,7 @@ func (s *Selector) MayMatch(text []byte) bool {
 	case kind == Sent && !s.f.Tellings:
 		return false
 	}
-	return s.f.Topic == "" || kind != Role && kind != Command && kind != Dropped && mentions(text, kind, s.f.Topic, s.f.Partition)
+	return s.f.Topic == "" || kind != Role && kind != Command && mentions(text, kind, s.f.Topic, s.f.Partition)
 }
 
 // Independent reports whether Select needs no earlier entries to select a later one.
@@ -56,13 +58,17 @@ func (s *Selector) Independent() bool { return s.f.Topic == "" || !s.f.Tellings 
 
 // Select removes the parts of an entry that the filter does not select. ok is false if nothing is left.
 func (s *Selector) Select(e Entry) (_ Entry, ok bool) {
-	if (e.Kind == Compared) != s.f.Compared || e.At.Before(s.f.Since) || !s.f.Until.IsZero() && e.At.After(s.f.Until) {
+	from := e.At
+	if e.Kind == Dropped { // the gap may have had entries about any topic
+		from = e.At.Add(-time.Duration(e.MS) * time.Millisecond)
+	}
+	if (e.Kind == Compared) != s.f.Compared || e.At.Before(s.f.Since) || !s.f.Until.IsZero() && from.After(s.f.Until) {
 		return e, false
 	}
 	if !s.f.Tellings && (e.Kind == Sent || e.Kind == Answered) {
 		return e, false
 	}
-	if s.f.Topic == "" {
+	if s.f.Topic == "" || e.Kind == Dropped {
 		return e, true
 	}
 	key := [2]uint64{uint64(uint32(e.Epoch)), e.ID}

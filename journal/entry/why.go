@@ -108,6 +108,14 @@ func Why(id partition.ID, at time.Time, entries []Entry) Explanation {
 	return x
 }
 
+// WithoutEarlierGaps returns what an answer lacks, without the steps that were dropped before the leader was elected.
+func (x *Explanation) WithoutEarlierGaps(a Answer) []string {
+	return slices.DeleteFunc(slices.Clone(a.Missing), func(text string) bool {
+		return x.Leader != nil &&
+			slices.ContainsFunc(a.Entries, func(e Entry) bool { return e.Kind == Dropped && e.Text == text && e.At.Before(x.Leader.At) })
+	})
+}
+
 // logRemarks returns the notes about the replicas' logs between two times. A zero time is no limit.
 func logRemarks(p string, since, until time.Time, entries []Entry) (out []Remark) {
 	for _, e := range entries {

@@ -21,6 +21,11 @@ func NoAddress(err error) bool {
 	return errors.Is(err, syscall.EADDRNOTAVAIL) || errors.As(err, &dns)
 }
 
+// NoDisk reports whether a disk is full, read-only or broken. A restart does not repair that, and the controller needs no disk.
+func NoDisk(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EIO)
+}
+
 // NoFile reports whether a file does not exist.
 func NoFile(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 

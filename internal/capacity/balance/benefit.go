@@ -21,6 +21,8 @@ type Deviation struct {
 	Broker  int32
 	Load    string // its name, such as "traffic"
 	Percent int64  // negative below the share
+	// OfLeaders: the load is that of the partitions whose preferred leader the broker is.
+	OfLeaders bool
 }
 
 // DiskID names a disk by its first log directory.
@@ -66,7 +68,7 @@ func BenefitOf(d *snapshot.Document) (out Benefit) {
 			deviation := old.bands[l].deviation(old.load[l])
 			if evened = true; max(deviation, -deviation) > furthest {
 				furthest = max(deviation, -deviation)
-				out.Furthest = Deviation{b.id, loadNames[l], deviation / furthest * ((furthest + percent/2) / percent)}
+				out.Furthest = Deviation{b.id, loadNames[l], deviation / furthest * ((furthest + percent/2) / percent), l > replicaLoad}
 			}
 		}
 		if evened {

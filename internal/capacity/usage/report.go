@@ -22,6 +22,10 @@ type Report struct {
 	Brokers  []BrokerLoad `json:"brokers"`  // by id, with the offline ones that have replicas
 	// Why `baton balance` is worth running, as a sentence; absent if nothing says so.
 	Uneven string `json:"uneven,omitempty"`
+	// NotPreferred counts the partitions whose preferred leader is in sync and does not lead, if that hides how even the leaders would be.
+	NotPreferred int `json:"notPreferred,omitempty"`
+	// LastBytesIn is the traffic of all partitions between the last two measurements, whichever brokers lead them now.
+	LastBytesIn int64 `json:"lastBytesIn,omitempty"`
 	// The partitions with the most traffic, and then the largest ones, up to the limit.
 	Partitions     []PartitionLoad `json:"partitions"`
 	PartitionCount int             `json:"partitionCount"` // of the cluster
@@ -109,7 +113,7 @@ func Summarize(d *snapshot.Document, limit int) (Report, error) {
 	if j := d.OpenJob(); j != nil { // no other job can start
 		r.Job = j.Command
 	} else {
-		r.Uneven = whyUneven(d)
+		r.addUnevenness(d)
 	}
 	return r, nil
 }
@@ -173,6 +177,7 @@ func (r *Report) addPartitions(d *snapshot.Document, limit int) {
 		if p.Reassigning() && !p.Step.Runs() {
 			r.Reassigning++
 		}
+		r.LastBytesIn += p.LastBytesIn
 		r.Partitions = append(r.Partitions, PartitionLoad{Topic: t.Name, Partition: p.Number, Bytes: sizeOf(p), BytesIn: p.RecentBytesIn,
 			DayBytesIn: p.BytesIn, Leader: p.Leader, Replicas: p.Replicas})
 		if len(r.Partitions) > 4*limit {
@@ -210,9 +215,24 @@ func (r *Report) addThrottle(kind, name string, settings map[string]string, ofJo
 	}), ofJob})
 }
 
+// addUnevenness says nothing about leaders that do not lead now. `balance` counts the preferred ones.
+func (r *Report) addUnevenness(d *snapshot.Document) {
+	b := balance.BenefitOf(d)
+	if len(b.Filled) == 0 && len(b.Evened) > 0 && b.Furthest.OfLeaders {
+		for t, p := range d.AllPartitions() {
+			if d.Health(t, p).NotPreferred && slices.Contains(p.ISR, p.Replicas[0]) && !slices.Contains(d.Drained, p.Replicas[0]) {
+				r.NotPreferred++
+			}
+		}
+	}
+	if r.NotPreferred == 0 {
+		r.Uneven = whyUneven(b)
+	}
+}
+
 // whyUneven says what `balance` would improve, or returns "".
-func whyUneven(d *snapshot.Document) string {
-	switch b := balance.BenefitOf(d); {
+func whyUneven(b balance.Benefit) string {
+	switch {
 	case len(b.Filled) > 0:
 		return brokersAre(b.Filled) + " empty."
 	case len(b.Evened) > 0:

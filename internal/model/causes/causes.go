@@ -43,6 +43,7 @@ var All = []Row{
 	{"no-standby", Control, "No other Baton can take over."},
 	{"connection-test", Control, "A test of the active Baton's connections fails, without proof that it cannot work."},
 	{"backups-fail", Control, "A Baton cannot save backups in `backup.dir`, or they lack topics, settings, users or ACLs."},
+	{"journal-fails", Control, "A Baton cannot write its journal in `journal.dir`."},
 	{"certificate", Control, "The certificate of a Baton has less than 14 days left."},
 
 	{"brokers-offline", Brokers, "Brokers are offline, are shutting down or have probably ended, or no session holds their registrations."},

@@ -17,13 +17,21 @@ const SilentAfter = 30 * time.Second
 // Resume has the arguments that continue a run. Only its operator knows the command.
 const Resume = "restart --resume --command COMMAND"
 
+// Stop has the arguments that stop a run from any host.
+const Stop = "restart --stop"
+
+// RegistersWithin is how long after its stop a broker is in time without a new registration. That is enough for a reboot.
+const RegistersWithin = 5 * time.Minute
+
 // MaxText limits the characters of a text in the record.
 const MaxText = 400
 
 // Activity is what the process says of its work.
 type Activity struct {
 	Text string `json:"text,omitempty"` // what it does, or why it has stopped
-	Late bool   `json:"late,omitempty"` // the step has failed, or has taken longer than --wait and --pause together
+	// Late: the step has failed, its broker has not registered in time, or it has taken longer than --wait and --pause together.
+	Late  bool      `json:"late,omitempty"`
+	Since time.Time `json:"since,omitzero"` // when the commands of the step began, by the operator's clock
 	// The operator has accepted that partitions with one replica are offline.
 	SingleReplica bool `json:"acceptSingleReplica,omitempty"`
 	// The topics that may be unavailable, as names and patterns with commas between them.
@@ -44,6 +52,7 @@ type Progress struct {
 	State        State     `json:"state"`                  // running or stopped
 	Who          string    `json:"who"`                    // the operator
 	Since        time.Time `json:"since,omitzero"`         // when the run began
+	StepSince    time.Time `json:"stepSince,omitzero"`     // when the commands of its step began
 	Updated      time.Time `json:"updated,omitzero"`       // the last sign of life of its process
 	Done         []int32   `json:"done"`                   // the brokers that have restarted and proved themselves
 	Restarting   []int32   `json:"restarting"`             // those that have had their command
@@ -69,7 +78,8 @@ func (r Record) Progress(now time.Time) *Progress {
 	in := func(phases ...Phase) []int32 { return append([]int32{}, r.In(phases...)...) }
 	p := &Progress{State: Running, Who: shown(r.Who), Since: r.Since, Updated: now.Add(-r.Age).UTC().Round(time.Second), Done: in(Done),
 		Restarting: in(Started), Waiting: in(Waiting, Failed), Total: len(r.Brokers), InTime: !r.Activity.Late,
-		Activity: shown(r.Activity.Text), Inherited: r.Where(func(t Target) bool { return t.Phase == Started && t.Inherited })}
+		StepSince: r.Activity.Since, Activity: shown(r.Activity.Text),
+		Inherited: r.Where(func(t Target) bool { return t.Phase == Started && t.Inherited })}
 	p.Text = fmt.Sprintf("rolling restart by %s, %s done", p.Who, r.count())
 	if !r.Runs() {
 		p.State, p.InTime, p.Activity, p.ContinueWith = Stopped, false, r.whyStopped(), phrase.Program+" "+Resume

@@ -31,8 +31,22 @@ type Record struct {
 
 // Baseline is the health of the cluster when the run began. Without it, a resumed run would take the harm that has stopped it for normal.
 type Baseline struct {
-	Brokers []int32 `json:"brokers"` // the registered ones; empty: there is no baseline
-	Defects int     `json:"defects"` // offline partitions, replicas that were not in sync, and registered brokers that did not work
+	Brokers []int32 `json:"brokers"`        // the registered ones; empty: there is no baseline
+	Harm    *Harm   `json:"harm,omitempty"` // absent up to release 1.0.0
+}
+
+// Harm sums up the causes of a verdict that harm clients or redundancy.
+type Harm struct {
+	Causes      []string  `json:"causes,omitempty"`      // each is a kind, often with a broker
+	Failing     int       `json:"failing,omitempty"`     // partitions whose clients get errors
+	Degraded    int       `json:"degraded,omitempty"`    // those, and the under-replicated ones
+	LostRecords int64     `json:"lostRecords,omitempty"` // in losses that no operator has confirmed
+	LastLoss    time.Time `json:"lastLoss,omitzero"`
+}
+
+// LacksListener is the name in Harm.Causes for a broker without a listener.
+func LacksListener(id int32, listener string) string {
+	return fmt.Sprint("listener-missing ", id, " ", listener)
 }
 
 // Target is a broker that the run restarts.
@@ -48,6 +62,8 @@ type Target struct {
 	Inherited bool `json:"inherited,omitempty"`
 	// Ended is set once a process has seen the end of its command.
 	Ended bool `json:"ended,omitempty"`
+	// Emptied is set once a process has stopped because this broker has returned with an empty disk.
+	Emptied bool `json:"emptied,omitempty"`
 }
 
 // Phase is how far the restart of a broker has come.
@@ -119,18 +135,18 @@ func (r Record) Move(ids []int32, to Phase) {
 	}
 }
 
-// Clone returns an independent copy.
+// Clone returns an independent copy. Baseline.Harm is only ever replaced.
 func (r Record) Clone() Record {
 	r.Brokers, r.Baseline.Brokers = slices.Clone(r.Brokers), slices.Clone(r.Baseline.Brokers)
 	return r
 }
 
-// WithoutNewKeys returns a copy that a Baton of release 0.6.0 stores. Its API refuses keys that it does not know.
+// WithoutNewKeys returns a copy that a Baton of release 1.0.0 stores. Its API refuses keys that it does not know.
 func (r Record) WithoutNewKeys() Record {
 	r = r.Clone()
-	r.Activity, r.Baseline, r.PauseMS = Activity{}, Baseline{}, nil
-	for i, t := range r.Brokers {
-		r.Brokers[i] = Target{ID: t.ID, Step: t.Step, Phase: t.Phase, Epoch: t.Epoch, Drained: t.Drained}
+	r.Activity.Since, r.Baseline.Harm = time.Time{}, nil
+	for i := range r.Brokers {
+		r.Brokers[i].Emptied = false
 	}
 	return r
 }

@@ -46,6 +46,7 @@ func Baton(v zkstore.RoleView, m zkstore.Member, takenOver bool) problems.Baton 
 	}
 	if reach := m.Reach; reach != nil {
 		b.Brokers, b.CannotLead, b.BackupsFail = new(len(reach.Brokers)), reach.Unfit, reach.BackupsFail
+		b.JournalFails = m.JournalFailsSince()
 		if reach.Expires != 0 {
 			b.Expires = time.Unix(reach.Expires, 0).UTC()
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/base/sleep"
 	"baton/internal/capacity/usage"
 	"baton/partition"
 	"baton/wire"
@@ -45,6 +46,19 @@ func Ask(ctx context.Context, dial func(context.Context, string) (net.Conn, erro
 		a.Err = err.Error()
 	}
 	return a
+}
+
+// retryEvery is short, because a broker that has started with an empty disk can copy small logs within a second.
+const retryEvery = 50 * time.Millisecond
+
+// AskAtStart repeats Ask until a broker that is starting answers or denies it, or ctx ends. The pauses grow with the time, up to ten times.
+func AskAtStart(ctx context.Context, dial func(context.Context, string) (net.Conn, error), broker int32, addr string) usage.Answer {
+	for begun := time.Now(); ; {
+		a := Ask(ctx, dial, broker, addr)
+		if a.Err == "" || a.Err == usage.Denied || !sleep.For(ctx, min(max(retryEvery, time.Since(begun)/200), 10*retryEvery)) {
+			return a
+		}
+	}
 }
 
 func describeLogDirs(ctx context.Context, dial func(context.Context, string) (net.Conn, error),

@@ -13,13 +13,13 @@ import (
 	"baton/explain/problems"
 	"baton/internal/base/cached"
 	"baton/internal/base/sleep"
+	"baton/internal/model/news"
 	"baton/internal/report/backupdir"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -50,6 +50,8 @@ type Memory struct {
 	forget string
 	unused bool // the tree of the session has no topics, and no broker of a cluster
 	heard  bool // last is only the word of another Baton, and is not stored
+
+	toldOfLoss bool // the journal has the loss of the cluster, and not its end. Only Admit uses it
 }
 
 // NewMemory returns what an earlier process has stored. forget is the value of --forget-cluster.
@@ -156,6 +158,7 @@ func (m *Memory) Admit(ctx context.Context, s session.Session, waits func(why st
 		if err := s.AdvanceEpochAbove(ctx, last); err != nil {
 			return fmt.Errorf("ZooKeeper was restored, and Baton cannot advance the controller epoch: %w", err)
 		}
+		m.tellReturn("ZooKeeper was restored from a backup, so later changes of topics, settings and ACLs are gone")
 	default:
 		why, err := s.WhyBehind(ctx, last)
 		if err != nil {
@@ -167,9 +170,17 @@ func (m *Memory) Admit(ctx context.Context, s session.Session, waits func(why st
 			return err
 		}
 	}
+	if m.toldOfLoss {
+		m.tellReturn("ZooKeeper has a cluster again")
+	}
 	s.Track(now)
 	m.remember(s)
 	return nil
+}
+
+func (m *Memory) tellReturn(text string) {
+	m.toldOfLoss = false
+	m.journal.Tell(news.ZooKeeperData, text, news.About{What: news.Returned})
 }
 
 func (m *Memory) awaitCluster(ctx context.Context, s session.Session, waits func(string)) (zkstore.Mark, error) {
@@ -200,7 +211,10 @@ func (m *Memory) awaitCluster(ctx context.Context, s session.Session, waits func
 		if c := m.env.Config(); c.ZooKeeperLogin == nil && c.ZooKeeperTLS() == nil {
 			lost.ZooKeeper = c.Value("zookeeper.connect")
 		}
-		m.setLost(lost)
+		if m.setLost(lost); !m.toldOfLoss {
+			m.toldOfLoss = true
+			m.journal.Tell(news.ZooKeeperData, lost.Title()+": Baton writes nothing to it, so no leader can be elected", news.About{What: news.Lost})
+		}
 		waits(lost.Title())
 		m.tellOfLoss(ctx, s)
 		if !sleep.For(ctx, lookEvery) {
@@ -215,6 +229,6 @@ func (m *Memory) recordRestore(ctx context.Context, s session.Tree, last zkstore
 	}
 	const text = "ZooKeeper has returned with older data, so Baton has advanced the producer ids"
 	m.env.Log.Warn(text, zap.String("proof", why))
-	m.journal.Remark(string(planner.NoteAlarm), text+": "+why)
+	m.tellReturn(text + ": " + why)
 	return s.ReadMark(ctx)
 }

@@ -24,9 +24,11 @@ const copyAgain = 5 * time.Second
 
 // CopyJournals copies the journals of all other running Batons until ctx ends.
 func (h *History) CopyJournals(ctx context.Context) {
-	if _, err := h.Journal.Journals(); errors.Is(err, journal.ErrOff) {
+	local, err := h.Journal.Journals()
+	if errors.Is(err, journal.ErrOff) {
 		return
 	}
+	h.hasNewDisk.Store(!slices.ContainsFunc(local, func(i entry.Info) bool { return !i.Live }))
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	copying := map[int32]context.CancelFunc{}
@@ -95,6 +97,9 @@ func (h *History) keepCopying(ctx context.Context, m zkstore.Member, room int64)
 // the current one until the stream ends.
 func (h *History) copyFrom(ctx context.Context, p *admin.Peer, m zkstore.Member, room int64, onSuccess func()) error {
 	infos, err := p.Journals(ctx)
+	if err == nil {
+		err = h.recoverFrom(ctx, p, m, infos)
+	}
 	if err != nil {
 		return err
 	}
@@ -122,6 +127,10 @@ func (h *History) copyFrom(ctx context.Context, p *admin.Peer, m zkstore.Member,
 
 // copyOne appends the entries of a journal that the copy lacks. For a Baton's current journal, it returns when the stream ends.
 func (h *History) copyOne(ctx context.Context, p *admin.Peer, i entry.Info) error {
+	if _, isOpen := h.copies.LoadOrStore(i.Origin, true); isOpen {
+		return errors.New("it is being copied from another Baton")
+	}
+	defer h.copies.Delete(i.Origin)
 	c, err := h.Journal.Copy(i.Origin)
 	if err != nil {
 		return err

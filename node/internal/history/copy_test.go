@@ -146,3 +146,32 @@ func TestUncopiedJournals(t *testing.T) {
 		t.Errorf("after a copy: %q", got)
 	}
 }
+
+// Baton 2000001 returns with an empty disk. The other one has its earlier journal, and that of a Baton which no longer runs.
+func TestANewDiskGetsTheJournalsBack(t *testing.T) {
+	dir := t.TempDir()
+	for _, id := range []int32{2000001, 2000003} {
+		newBaton(t, id, dir).write(t, fmt.Sprint("of ", id))
+	}
+	time.Sleep(2 * time.Millisecond) // a journal is named after the millisecond of its start
+	other, returned := newBaton(t, 2000002, dir), newBaton(t, 2000001, t.TempDir())
+	host, _ := os.Hostname()
+	members := []zkstore.Member{{ID: 2000002, Host: host, Admin: other.serve(t), Reach: &zkstore.Reach{JournalFails: 1}}}
+	returned.process.Publish(session.Standing{Seen: true, View: zkstore.RoleView{Members: members}})
+	returned.history.hasNewDisk.Store(true)
+	list, err := returned.Events(t.Context(), entry.Filter{}, false)
+	if err != nil || len(list.Missing) != 2 || !strings.Contains(list.Missing[0], "earlier journals") {
+		t.Errorf("before it has asked: %+v, %v", list, err)
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	wg.Go(func() { returned.history.CopyJournals(ctx) })
+	for len(list.Missing) > 1 && ctx.Err() == nil {
+		list, err = returned.Events(ctx, entry.Filter{}, false)
+	}
+	if err != nil || len(list.Events) != 2 || !strings.Contains(fmt.Sprint(list.Missing), "cannot write its journal") {
+		t.Errorf("afterwards: %+v, %v", list, err)
+	}
+}

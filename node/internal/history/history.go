@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"baton/internal/base/parallel"
@@ -31,12 +32,19 @@ type Options struct {
 type History struct {
 	Options
 
-	mu      sync.Mutex
-	failing map[int32]string // why the journal of each Baton cannot be copied
+	hasNewDisk atomic.Bool // this process has found no journal at its start
+	recovering sync.Mutex  // held by recoverFrom
+	copies     sync.Map    // the names of the journals that are being copied
+
+	mu        sync.Mutex
+	recovered map[int32]bool   // the Batons from which recoverFrom has got all
+	failing   map[int32]string // why the journal of each Baton cannot be copied
 }
 
 // New returns a history. CopyJournals fills it with the other Batons' journals.
-func New(o Options) *History { return &History{Options: o, failing: map[int32]string{}} }
+func New(o Options) *History {
+	return &History{Options: o, failing: map[int32]string{}, recovered: map[int32]bool{}}
+}
 
 // others returns the other running Batons. known is false without a session.
 func (h *History) others() (others []zkstore.Member, known bool) {
@@ -77,11 +85,12 @@ func (h *History) Entries(ctx context.Context, f entry.Filter, local bool) (entr
 
 // Events sums up the journals. This Baton has copies of the other Batons' journals. If its own journal is off, it asks another Baton.
 func (h *History) Events(ctx context.Context, f entry.Filter, local bool) (entry.EventList, error) {
-	list, err := h.Journal.Events(ctx, f)
 	if local {
-		return list, err
+		return h.Journal.Events(ctx, f)
 	}
 	others, known := h.others()
+	unrecovered := h.awaitRecovery(ctx, others)
+	list, err := h.Journal.Events(ctx, f)
 	for _, m := range others {
 		if !errors.Is(err, journal.ErrOff) {
 			break
@@ -100,6 +109,13 @@ func (h *History) Events(ctx context.Context, f entry.Filter, local bool) (entry
 		return list, nil
 	}
 	list.Unreached = append(list.Unreached, h.uncopied(others)...)
+	list.Missing = append(list.Missing, unrecovered...)
+	for _, m := range others {
+		if since := m.JournalFailsSince(); !since.IsZero() && (f.Until.IsZero() || f.Until.After(since)) {
+			list.Missing = append(list.Missing, fmt.Sprintf("the entries of %s since %s, because it cannot write its journal", batons.Label(m),
+				since.UTC().Format(time.RFC3339)))
+		}
+	}
 	list.Gone = h.offlineJournals(list.Journals, others)
 	return list, nil
 }

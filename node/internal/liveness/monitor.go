@@ -17,6 +17,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/base/sleep"
+	"baton/journal"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
@@ -39,6 +40,8 @@ type Options struct {
 	Online func() []cluster.Broker
 	// BackupsFail is published with the results of the connection tests. It may be nil.
 	BackupsFail func() bool
+	// Journal may be nil. Its failure is published, too.
+	Journal *journal.Journal
 	// Limited is published with them while this Baton is active. It may be nil.
 	Limited func() []zkstore.LimitedListener
 	// TryBroker replaces the connection test of a broker. It may be nil.

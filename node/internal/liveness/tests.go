@@ -132,6 +132,9 @@ func (m *Monitor) TestConnections(ctx context.Context, s session.Session) {
 		}
 		if wasComplete = complete; complete && steady {
 			r.Expires, r.BackupsFail = m.Security.CertificatesExpire(), m.BackupsFail != nil && m.BackupsFail()
+			if failure := m.Journal.Failure(); failure != nil {
+				r.JournalFails = failure.Since.Unix()
+			}
 			if active && m.Limited != nil {
 				r.Limited = m.Limited()
 			}

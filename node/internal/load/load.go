@@ -5,6 +5,7 @@ package load
 import (
 	"context"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"baton/metrics"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
+	"baton/node/internal/record"
 	"baton/snapshot"
 )
 
@@ -50,7 +52,8 @@ type Options struct {
 	// Listed returns the brokers to ask instead of the registered ones, or nil. It may be nil itself.
 	Listed func(context.Context) []cluster.Broker
 	// Day gets the traffic of each round.
-	Day *timeline.Day
+	Day     *timeline.Day
+	Journal record.Journal
 }
 
 // Monitor is safe for concurrent use.
@@ -61,12 +64,13 @@ type Monitor struct {
 	// nextRound is closed at the end of the first round that has not begun yet.
 	nextRound atomic.Pointer[chan struct{}]
 	full      atomic.Pointer[fullDisks]
+	emptied   emptiedDisks
 	point     atomic.Pointer[timeline.Point] // of the last round; nil before the first
 }
 
 // New returns a monitor without a history. Run fills it.
 func New(o Options) *Monitor {
-	m := &Monitor{Options: o, refresh: make(chan struct{}, 1)}
+	m := &Monitor{Options: o, refresh: make(chan struct{}, 1), emptied: emptiedDisks{at: map[int32]time.Time{}}}
 	m.nextRound.Store(new(make(chan struct{})))
 	m.full.Store(&fullDisks{changed: make(chan struct{})})
 	return m
@@ -103,6 +107,9 @@ func (m *Monitor) Logged() (topics []string, measured bool) { return m.history.L
 
 // Run does the rounds until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { m.watchReturns(ctx) })
 	var s schedule
 	for ctx.Err() == nil {
 		changed, interval := m.Brokers.Changed(), m.Env.Config().LoadInterval

@@ -26,7 +26,9 @@ func (c *Commands) Elect(ctx context.Context, choice admin.Choice, req admin.Req
 	if choice.Unclean {
 		kind = "elect unclean"
 	}
-	defer recordResult(&err, func() { c.Journal.Command(fmt.Sprintf("%s: %d of %v", kind, choice.Leader, id), req, begun, err) })
+	defer recordResult(&err, func() {
+		c.Journal.Command(fmt.Sprintf("%s: broker %d for %v", kind, choice.Leader, id), req, begun, err)
+	})
 	t, err := c.active(ctx)
 	if err != nil {
 		return admin.Elected{}, err

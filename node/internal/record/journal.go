@@ -18,14 +18,17 @@ func (j Journal) RoleChange(epoch int32, format string, args ...any) {
 	j.Add(epoch, entry.Entry{Kind: entry.Role, Text: fmt.Sprintf(format, args...), About: &news.About{}})
 }
 
-// Claim is RoleChange for a claim of this Baton.
-func (j Journal) Claim(epoch int32, format string, args ...any) {
-	j.Add(epoch, entry.Entry{Kind: entry.Role, Text: fmt.Sprintf(format, args...), About: &news.About{What: news.Claim}})
+// Claim is RoleChange for a claim of this Baton. failed is the Baton that has left the role without a handover, or 0.
+func (j Journal) Claim(epoch, failed int32, format string, args ...any) {
+	j.Add(epoch, entry.Entry{Kind: entry.Role, Text: fmt.Sprintf(format, args...), About: &news.About{What: news.Claim, Baton: failed}})
 }
 
 // Remark adds a note that belongs to no term, and whose text `history` only shows.
-func (j Journal) Remark(kind, text string) {
-	j.Add(0, entry.Entry{Kind: entry.Noted, Notes: []entry.Note{{Kind: kind, Text: text, About: &news.About{}}}})
+func (j Journal) Remark(kind, text string) { j.Tell(kind, text, news.About{}) }
+
+// Tell is Remark with the meaning of the text.
+func (j Journal) Tell(kind, text string, about news.About) {
+	j.Add(0, entry.Entry{Kind: entry.Noted, Notes: []entry.Note{{Kind: kind, Text: text, About: &about}}})
 }
 
 // Command adds an operator's command and its result to the journal, unless it is going to be passed on or tried again.

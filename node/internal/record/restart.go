@@ -7,7 +7,6 @@ import (
 	"baton/internal/base/sleep"
 	"baton/internal/model/news"
 	"baton/internal/model/restart"
-	"baton/journal/entry"
 	"baton/node/internal/session"
 )
 
@@ -20,8 +19,7 @@ func (j Journal) FollowRestart(ctx context.Context, s session.Session) {
 	changed := func(r restart.Record) {
 		if last != nil {
 			for _, n := range r.NewsSince(*last) {
-				note := entry.Note{Kind: news.Restart, Text: n.Text, About: &news.About{What: n.What, Cause: r.Owner}}
-				j.Add(0, entry.Entry{Kind: entry.Noted, Notes: []entry.Note{note}})
+				j.Tell(news.Restart, n.Text, news.About{What: n.What, Cause: r.Owner})
 			}
 		}
 		last = &r

@@ -13,6 +13,7 @@ import (
 	"baton/internal/model/stall"
 	"baton/internal/report/facts"
 	"baton/internal/report/status"
+	"baton/journal"
 	"baton/node/internal/access"
 	"baton/node/internal/backups"
 	"baton/node/internal/batons"
@@ -34,6 +35,7 @@ import (
 
 // Options are what a Reporter reads.
 type Options struct {
+	Journal    *journal.Journal // nil: none is kept
 	Env        process.Env
 	Role       *role.Published
 	Alarms     *record.Alarms

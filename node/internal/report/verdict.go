@@ -12,6 +12,7 @@ import (
 	"baton/explain/problems"
 	"baton/internal/base/phrase"
 	"baton/internal/report/facts"
+	"baton/journal"
 	"baton/metrics"
 	"baton/node/internal/liveness"
 	"baton/node/internal/session"
@@ -192,7 +193,10 @@ func (r *Reporter) newFacts() problems.Facts {
 	}
 	for _, m := range r.Batons.All(time.Now()) {
 		b := facts.Baton(st.View, m.Member, st.TakenOver)
-		b.Offline = m.Offline
+		if b.Offline = m.Offline; m.ID == r.Env.ID() {
+			failure := cmp.Or(r.Journal.Failure(), &journal.Failure{})
+			b.JournalFails, b.JournalError = failure.Since.UTC(), failure.Why
+		}
 		switch {
 		case m.ID == r.Env.ID() && found.Transfer.Able:
 			b.CannotLead = "" // brokers that have ended are no problem of this Baton
@@ -218,6 +222,7 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 		b.WasFull = disks
 		f.Brokers[id] = b
 	}
+	f.Emptied = r.View.Load.Emptied()
 	now, found := r.Role.State(), r.Liveness.Findings()
 	f.Alarms, f.Tickets = r.Alarms.ForVerdict(now.Active), r.Security.Tickets()
 	r.Security.AddTokenFacts(f)

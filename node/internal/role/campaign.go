@@ -65,6 +65,7 @@ type Campaign struct {
 	predecessor int64   // the session of the previous process with this id, which did not respond
 	enrolled    bool    // this process has registered its id in some session
 
+	lastActive int32     // the other Baton that has had the role last; 0: another controller has
 	handedOver handover  // the last handover that this Baton has agreed to
 	barredAt   time.Time // since when the active controller has known of a barrier; zero: there is none
 	activeAt   time.Time // when this Baton was last the active controller
@@ -135,6 +136,11 @@ func (c *Campaign) act(ctx, inner context.Context, s session.Session) {
 	}
 	st := c.Published.State()
 	v, own := st.View, c.ownState(ctx, s, st)
+	if session.OtherBatonIsActive(v, own.id) && (v.Handover == nil || v.Handover.Consent != v.Epoch) {
+		c.lastActive = v.Controller.BrokerID
+	} else if v.Controller != nil {
+		c.lastActive = 0
+	}
 	todo, why := next(v, own)
 	if todo == idle {
 		c.reportUnwatched(st.viewErr)

@@ -120,6 +120,8 @@ func nextOfActive(v zkstore.RoleView, s ownState) (step, string) {
 	switch {
 	case v.EpochVersion < s.version:
 		return keep, "" // the view was read before the claim
+	case v.Controller == nil: // this view may be old, as after a long pause
+		return resign, "lost the controller role: its znode is gone"
 	case !s.ownsZnode(v):
 		return resign, "lost the controller role: " + session.Holder(v)
 	case s.whyNotLead[brokerSettings] != "" && !s.finishesElections:

@@ -46,7 +46,13 @@ func (c *Campaign) claim(ctx, inner context.Context, s session.Session, v zkstor
 		return
 	}
 	c.Env.Metrics.ClaimPhase(metrics.PhaseClaim, time.Since(start))
-	c.Journal.Claim(int32(fence.Epoch), "Baton %d (%s) claimed /controller: %s", id, c.Env.Config().InstanceName, why)
+	failed := c.lastActive
+	if c.lastActive = 0; toUs || v.Controller == nil && session.IsMember(v, failed) { // it has given up the role
+		failed = 0
+	} else if failed != 0 && v.Controller == nil {
+		why = fmt.Sprintf("the ZooKeeper session of Baton %d has ended without a handover", failed)
+	}
+	c.Journal.Claim(int32(fence.Epoch), failed, "Baton %d (%s) claimed /controller: %s", id, c.Env.Config().InstanceName, why)
 	log.Info("claimed /controller", zap.Stringer("fence", fence), zap.String("reason", why), zap.Duration("took", time.Since(start)))
 	c.Alarms.End(record.Abstained)
 	if toUs && v.Handover.Moves > 0 {

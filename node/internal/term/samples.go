@@ -111,7 +111,7 @@ func (t *Term) noteLoss(l sample.Loss, text string) {
 // journalLoss keeps a loss for `history`. A standby has no controller epoch, and passes 0.
 func (o *Options) journalLoss(in epoch.Controller, l sample.Loss, text string) {
 	o.Journal.Note(int32(in), planner.Note{Kind: entry.LeaderLog, Partition: l.Partition, Broker: l.Leader,
-		Text: fmt.Sprintf("%v: %s", l.Partition, text), About: &news.About{What: news.Loss}})
+		Text: fmt.Sprintf("%v: %s", l.Partition, text), About: &news.About{What: news.Loss, Count: int(l.Records)}})
 }
 
 // moved passes a state change to the sampler. If the partition is offline now, the last sample of its leader's log is written to the log

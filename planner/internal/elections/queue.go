@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/base/phrase"
 	"baton/internal/model/news"
 	"baton/partition"
 	"baton/planner/internal/api"
@@ -257,8 +258,8 @@ func (le *LeaderElections) noteResult(e *election) {
 		about.Cause = e.cause
 	}
 	le.env.Note(api.Note{Kind: api.NoteElections, Broker: -1, About: about,
-		Text: fmt.Sprintf("%s election (%s): %d partitions elected, %d not needed, %d failed",
-			kind, e.cause, e.elected, e.unneeded, e.failed)})
+		Text: fmt.Sprintf("%s election (%s): %s elected, %d not needed, %d failed",
+			kind, e.cause, phrase.Count(e.elected, "partition"), e.unneeded, e.failed)})
 }
 
 // The causes of requested elections, for messages and the journal. If the client or operator is known, " by " and its name follow.

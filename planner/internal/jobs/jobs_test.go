@@ -616,7 +616,7 @@ func TestJobWaitsForAnOfflineBroker(t *testing.T) {
 	if w.SetState(job.Running); len(w.M.Job().Waits) > 0 {
 		t.Errorf("after resume: %+v", w.M.Job().Waits)
 	}
-	w.ExpectNote(`job balance: after 481 s, this is over: broker 4 is offline`)
+	w.ExpectNote(`job balance: a wait has ended after 481 s. Its reason was: broker 4 is offline`)
 }
 
 func TestJobWaitsForMinISR(t *testing.T) {

@@ -84,7 +84,7 @@ func (js *Jobs) noteWaits() {
 		case w.round != r.round && now-w.seenAt >= settles:
 			delete(r.waits, kind)
 			if w.noted {
-				js.note("job %s: after %d s, this is over: %s", js.job.Command, (w.seenAt-w.since)/1000, w.cause)
+				js.note("job %s: a wait has ended after %d s. Its reason was: %s", js.job.Command, (w.seenAt-w.since)/1000, w.cause)
 			}
 		case w.round == r.round && !w.noted && now-w.since >= settles:
 			w.noted = true

@@ -48,6 +48,7 @@ type Cluster struct {
 	id       string // of the cluster; "" if it is not known
 	listener string // over which brokers have answered
 	history  *usage.History
+	restarts restarts
 	asker    *brokerview.Reader
 }
 

@@ -111,6 +111,7 @@ func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, p Purpose, r
 	}
 	asking.Wait()
 	l.facts.UnreachedBaton = unreached
+	c.followRestarts(l)
 	server, timeout := c.reader.Session()
 	l.status = status.WithoutBaton(server, timeout, servers)
 	c.complete(l)

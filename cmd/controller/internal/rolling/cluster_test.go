@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -12,7 +13,9 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/explain/problems"
 	"baton/internal/model/restart"
+	"baton/internal/model/stall"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -34,6 +37,8 @@ type fakeCluster struct {
 	controller int32 // 0: Baton
 	record     restart.Record
 	commands   []int32
+	losses     []problems.Loss
+	emptied    map[int32]time.Time
 	together   int // how many brokers may be out of sync at once
 	// change alters each document, under the lock.
 	change func(*snapshot.Document)
@@ -155,6 +160,21 @@ func (p process) request(do func() error) (err error) {
 func (p process) Look(context.Context, []int32) (*snapshot.Document, error) {
 	return p.document(), p.request(func() error { return nil })
 }
+
+func (p process) Verdict(context.Context) (*problems.Report, error) {
+	f := &problems.Facts{Now: time.Now(), Cluster: p.document()}
+	p.locked(func() {
+		f.Restart, f.Losses, f.Emptied = p.record.Clone(), slices.Clone(p.losses), maps.Clone(p.emptied)
+	})
+	for _, b := range f.Cluster.Brokers {
+		if b.Stalled {
+			f.Stalls.Stalled = append(f.Stalls.Stalled, stall.Broker{ID: b.ID})
+		}
+	}
+	return new(problems.Judge(f, 0)), p.request(func() error { return nil })
+}
+
+func (process) ExpectRestart(context.Context, []int32) {}
 
 func (p process) Record(context.Context) (r restart.Record, _ error) {
 	p.locked(func() { r = p.record.Clone() })

@@ -12,7 +12,7 @@ import (
 	"baton/whatif"
 )
 
-// This file says whether replicas, restarted brokers and the whole cluster work.
+// This file says whether replicas and restarted brokers work.
 
 // serving is what a run needs of a broker.
 const serving = brokerstate.Work | brokerstate.BeTrusted
@@ -80,57 +80,6 @@ func whyNotServing(d *snapshot.Document, ids, later []int32, accept whatif.Accep
 		if p.Refusal != "" && slices.Contains(ids, p.Leader) {
 			return fmt.Sprintf("broker %d refuses to lead %v; to accept this: %s", p.Leader, partition.ID{Topic: t.Name, Number: p.Number},
 				whatif.Accept{Offline: []string{t.Name}}.Flags())
-		}
-	}
-	return ""
-}
-
-// defect is a replica that is not in sync. Without a broker, it is a partition that is offline, and without a partition a broker that
-// is registered and does not work.
-type defect struct {
-	partition partition.ID
-	broker    int32
-}
-
-// defectsOf leaves out what the operator has accepted to stay.
-func defectsOf(d *snapshot.Document, accept whatif.Accept) (all []defect) {
-	for _, b := range d.Brokers {
-		if !b.State().May(serving) && !slices.Contains(accept.OfflineBrokers, b.ID) {
-			all = append(all, defect{broker: b.ID})
-		}
-	}
-	accepted, givenUp := topiclist.Of(accept.Offline...), func(id int32) bool { return isGivenUp(d, id, accept) }
-	for t, p := range d.AllPartitions() {
-		if t.Marked || t.Deleting || p.New {
-			continue
-		}
-		name := partition.ID{Topic: t.Name, Number: p.Number}
-		if d.Health(t, p).Offline && !slices.ContainsFunc(p.ISR, givenUp) {
-			all = append(all, defect{name, isr.NoLeader})
-		}
-		for _, id := range p.Replicas {
-			if lags(p, id) && d.Broker(id) != nil && (!accepted.Has(t.Name) || canCatchUp(d, p, id)) { // whyOthersFail has offline brokers
-				all = append(all, defect{name, id})
-			}
-		}
-	}
-	return all
-}
-
-// whyWorse names a defect that the cluster did not have when this process began, or any if there are more than when the run began. The
-// record has no room for their names.
-func whyWorse(before map[defect]bool, count int, d *snapshot.Document, accept whatif.Accept) string {
-	all := defectsOf(d, accept)
-	areMore := len(all) > count && !slices.ContainsFunc(all, func(x defect) bool { return !before[x] })
-	for _, x := range all {
-		switch {
-		case before[x] && !areMore:
-		case x.partition.Topic == "":
-			return whyNot(d, x.broker, serving)
-		case x.broker == isr.NoLeader:
-			return fmt.Sprintf("%v is offline", x.partition)
-		default:
-			return fmt.Sprintf("%v is not in sync on broker %d", x.partition, x.broker)
 		}
 	}
 	return ""

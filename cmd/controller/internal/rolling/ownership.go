@@ -3,6 +3,7 @@ package rolling
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -39,7 +40,7 @@ func (o *Options) AwaitEnd(ctx context.Context, r restart.Record) error {
 		case err != nil:
 			return err
 		case now.Sequence != r.Sequence:
-			return admin.Refused("nothing was changed: %s is still running", Describe(r))
+			return admin.Refused("nothing was changed: %s is still running. `%s` stops it", Describe(r), phrase.Command(restart.Stop))
 		}
 	}
 	return ctx.Err()
@@ -56,7 +57,8 @@ func (o *Options) KeepPause(r restart.Record) {
 func (o *Options) claim(ctx context.Context, record restart.Record) (*runner, error) {
 	r := &runner{Options: o, record: record.Clone()}
 	r.record.Owner, r.record.Replaces, r.record.Stopped = rand.Text(), record.Sequence, false
-	r.record.Activity = restart.Activity{SingleReplica: o.Accept.SingleReplica, Offline: strings.Join(o.Accept.Offline, ",")}
+	r.record.Activity = restart.Activity{Since: record.Activity.Since, SingleReplica: o.Accept.SingleReplica,
+		Offline: strings.Join(o.Accept.Offline, ",")}
 	if list := r.record.Activity.Offline; len(list) > maxAccepted {
 		r.record.Activity.Offline = list[:max(0, strings.LastIndex(list[:maxAccepted], ","))]
 	}
@@ -70,9 +72,66 @@ func (o *Options) claim(ctx context.Context, record restart.Record) (*runner, er
 	return r, nil
 }
 
+// maxClaims limits the attempts to take a run from a process that keeps writing.
+const maxClaims = 10
+
+// Stop takes a run from its process, wherever that runs. Since a process writes the record before each command, it starts no more.
+// With abandon, the run also ends without its remaining brokers.
+func (o *Options) Stop(ctx context.Context, seen restart.Record, who string, abandon bool) (restart.Record, error) {
+	r, err := o.takeOver(ctx, seen)
+	if err != nil {
+		return seen, err
+	}
+	if !seen.Stopped {
+		sleep.For(ctx, lookEvery) // the process may be sending a drain that it has just recorded
+	}
+	r.undoDrains(ctx)
+	r.record.Stopped, r.record.Activity.Text = true, phrase.Shorten(who+" has stopped it", restart.MaxText)
+	if abandon {
+		r.record.Move(r.record.Remaining(), restart.Abandoned)
+		r.record.Activity.Text = phrase.Shorten(who+" has given it up", restart.MaxText)
+	}
+	return r.record, r.save(ctx)
+}
+
+// takeOver claims the run that an operator has seen, however far it has come since.
+func (o *Options) takeOver(ctx context.Context, seen restart.Record) (r *runner, err error) {
+	for range maxClaims {
+		now, failed := o.Cluster.Record(ctx)
+		if failed != nil {
+			return nil, failed
+		}
+		if !now.Since.Equal(seen.Since) || len(now.Remaining()) == 0 {
+			return nil, admin.Refused("nothing was changed: %s has ended meanwhile", Describe(seen))
+		}
+		o.KeepPause(now)
+		if r, err = o.claim(ctx, now); !errors.Is(err, restart.ErrReplaced) {
+			break
+		}
+	}
+	return r, err
+}
+
+// yield ends a process whose run another one has taken. It waits for its commands, which in a container would end with it.
+func (r *runner) yield(ctx context.Context, cause error) error {
+	for id, ended := range r.running {
+		r.Report(fmt.Sprintf("another process has the run, so this one only waits for the end of the command for broker %d", id))
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		}
+	}
+	sleep.For(ctx, 2*lookEvery) // until Stop has written its reason
+	if now, err := r.Cluster.Record(ctx); err == nil && now.Stopped && now.Activity.Text != "" {
+		return fmt.Errorf("%w: %s", cause, phrase.Printable(phrase.Shorten(now.Activity.Text, restart.MaxText)))
+	}
+	return cause
+}
+
 func (r *runner) save(ctx context.Context) error {
 	r.record.Sequence++
-	r.record.Activity.Late = !r.due.IsZero() && !time.Now().Before(r.due)
+	r.record.Activity.Late = !r.due.IsZero() && !time.Now().Before(r.due) ||
+		!r.stopped.IsZero() && time.Since(r.stopped) >= restart.RegistersWithin
 	err := r.Cluster.Save(ctx, r.record.Clone())
 	if err == nil {
 		r.saved = time.Now()

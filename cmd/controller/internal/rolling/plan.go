@@ -1,6 +1,6 @@
 // Package rolling restarts the brokers of a cluster in turn, with a command of the operator. plan.go has the order, and forecast.go the
 // flags that it needs. obstacles.go, conditions.go and health.go say what a step waits for. All these are pure. runner.go and proof.go
-// carry the steps out, shell.go runs the commands, and ownership.go keeps a second process away.
+// carry the steps out, harm.go asks the verdict, shell.go runs the commands, and ownership.go keeps a second process away.
 package rolling
 
 import (
@@ -37,8 +37,12 @@ func Targets(d *snapshot.Document, named []int32, atOnce int) (all []restart.Tar
 // laggingFirst does not let the others wait for a replica that may only catch up after its broker's restart.
 func laggingFirst(d *snapshot.Document, all []restart.Target) []restart.Target {
 	rank := map[int32]int{}
-	for _, x := range defectsOf(d, whatif.Accept{}) {
-		rank[x.broker] = -1
+	for t, p := range d.AllPartitions() {
+		for _, id := range p.Replicas {
+			if !t.Marked && !t.Deleting && lags(p, id) || !d.BrokerState(id).May(serving) {
+				rank[id] = -1
+			}
+		}
 	}
 	slices.SortStableFunc(all, func(a, b restart.Target) int { return rank[a.ID] - rank[b.ID] })
 	return all

@@ -87,13 +87,13 @@ func (r *runner) whyOthersFail(d *snapshot.Document, step []int32) string {
 // finish ends the restart of some brokers. The last ones wait for the cluster, so that a run which fails here can be resumed.
 func (r *runner) finish(ctx context.Context, ids []int32, as restart.Phase) error {
 	if len(ids) == len(r.record.Remaining()) {
-		err := r.await(ctx, ids, func(d *snapshot.Document) (string, error) {
-			if why := cmp.Or(r.whyOthersFail(d, ids), whyWorse(r.defects, r.record.Baseline.Defects, d, r.Accept)); why != "" {
-				return "the cluster is not as healthy as before: " + why, nil
+		try := func(d *snapshot.Document) (string, error) {
+			if why := r.whyOthersFail(d, ids); why != "" {
+				return notAsHealthy + why, nil
 			}
-			return "", nil
-		})
-		if err != nil {
+			return r.whyHarmed(nil), nil
+		}
+		if err := r.repeat(ctx, func() (string, error) { return r.lookAndJudge(ctx, ids, try) }); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/explain/problems"
 	"baton/internal/base/phrase"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/restart"
@@ -22,6 +23,10 @@ import (
 type Cluster interface {
 	// Look may leave out the partitions that cannot change when some brokers stop.
 	Look(ctx context.Context, stopping []int32) (*snapshot.Document, error)
+	// Verdict has to be made after the call.
+	Verdict(context.Context) (*problems.Report, error)
+	// ExpectRestart makes later verdicts know what some brokers have on their disks now. Without that, they use an older measurement.
+	ExpectRestart(ctx context.Context, ids []int32)
 	Record(context.Context) (restart.Record, error)
 	// Save returns restart.ErrReplaced if another process has replaced this one.
 	Save(context.Context, restart.Record) error
@@ -31,9 +36,13 @@ type Cluster interface {
 
 // Options are what a run needs.
 type Options struct {
-	Cluster  Cluster
-	Command  Command
-	Accept   whatif.Accept
+	Cluster Cluster
+	Command Command
+	Accept  whatif.Accept
+	// MissingListeners and EmptyDisks are what the command may do to each broker.
+	MissingListeners []string
+	EmptyDisks       bool
+
 	Wait     time.Duration // the limit of each wait
 	StopWait time.Duration // how long a broker may go on running after its command has ended
 	Pause    time.Duration // how long a restarted broker has to serve before its step ends
@@ -62,7 +71,8 @@ type runner struct {
 	saved    time.Time
 	last     *snapshot.Document // the last look that was current
 	seen     []int32            // the brokers that have been registered during this run
-	defects  map[defect]bool    // that the cluster had when this process began
+	verdict  *problems.Report   // the last one; nil if that could not be made
+	judged   time.Time          // when it was asked for
 	returned map[int32]int64    // the broker epochs of the restarted brokers
 
 	// The rest is about this step.
@@ -70,6 +80,7 @@ type runner struct {
 	prefix  string               // of its reports
 	before  *snapshot.Document   // the look before its commands; nil until then
 	due     time.Time            // when it is late; zero before its commands
+	stopped time.Time            // since when one of its brokers has stopped, and not registered again; zero: none has
 	running map[int32]chan error // the commands that have not ended
 }
 
@@ -81,29 +92,17 @@ func (o *Options) Run(ctx context.Context, record restart.Record, p *Plan, d *sn
 		return restart.Record{}, err
 	}
 	r.plan, r.seen = p, slices.Concat(record.In(restart.Done), record.Remaining(), record.Baseline.Brokers, p.awaited)
-	r.defects, r.returned, r.running = map[defect]bool{}, map[int32]int64{}, map[int32]chan error{}
-	for _, x := range defectsOf(d, o.Accept) {
-		r.defects[x] = true
-	}
+	r.returned, r.running = map[int32]int64{}, map[int32]chan error{}
 	if len(record.Baseline.Brokers) == 0 {
-		r.record.Baseline = restart.Baseline{Brokers: registered(d), Defects: len(r.defects)}
+		r.record.Baseline = restart.Baseline{Brokers: registered(d)}
 	}
 	r.see(d)
 	err = r.restartAll(ctx)
+	if errors.Is(err, restart.ErrReplaced) {
+		return r.record, r.yield(ctx, err)
+	}
 	err = errors.Join(err, r.stop(ctx, err))
 	return r.record, err
-}
-
-// Abandon ends a run without its remaining brokers.
-func (o *Options) Abandon(ctx context.Context, record restart.Record) (restart.Record, error) {
-	r, err := o.claim(ctx, record)
-	if err != nil {
-		return record, err
-	}
-	r.undoDrains(ctx)
-	r.record.Move(r.record.Remaining(), restart.Abandoned)
-	r.record.Stopped = true
-	return r.record, r.save(ctx)
 }
 
 func (r *runner) restartAll(ctx context.Context) error {
@@ -140,7 +139,10 @@ func (r *runner) restartAll(ctx context.Context) error {
 
 func (r *runner) beginStep(ids []int32) {
 	moveForward(r.record, ids)
-	r.step, r.before, r.due, r.record.Activity.Text = ids, nil, time.Time{}, ""
+	r.step, r.before, r.due, r.stopped = ids, nil, time.Time{}, time.Time{}
+	if r.record.Activity.Text = ""; r.record.Target(ids[0]).Phase != restart.Started {
+		r.record.Activity.Since = time.Time{}
+	}
 	r.prefix = fmt.Sprintf("%d of %d  %s  ", len(r.record.In(restart.Done))+len(ids), len(r.record.Brokers), phrase.Brokers(ids))
 }
 
@@ -152,6 +154,7 @@ var errOtherStep = admin.Refused("another step comes first")
 
 func (r *runner) restartStep(ctx context.Context, ids []int32, start time.Time) error {
 	if r.record.Target(ids[0]).Phase != restart.Started {
+		r.Cluster.ExpectRestart(ctx, ids)
 		var lines []string
 		try := func(d *snapshot.Document) (why string, err error) {
 			if why, err = r.prepare(ctx, d, ids); why == "" && err == nil {
@@ -159,7 +162,7 @@ func (r *runner) restartStep(ctx context.Context, ids []int32, start time.Time) 
 			}
 			return why, err
 		}
-		if err := r.repeatFrom(ctx, start, func() (string, error) { return r.look(ctx, ids, try) }); err != nil {
+		if err := r.repeatFrom(ctx, start, func() (string, error) { return r.lookAndJudge(ctx, ids, try) }); err != nil {
 			return err
 		}
 		for i, id := range ids {
@@ -191,7 +194,7 @@ func (r *runner) prepare(ctx context.Context, d *snapshot.Document, ids []int32)
 		return "", errOtherStep
 	}
 	why, err = whyNotStop(d, ids, r.Accept.Known(d))
-	if why = cmp.Or(r.whyOthersFail(d, ids), why); why != "" {
+	if why = cmp.Or(r.whyOthersFail(d, ids), why, r.whyHarmed(r.toRepair(d, ids))); why != "" {
 		return "cannot stop yet: " + why, err
 	}
 	if err != nil || !drains(d) {
@@ -230,7 +233,7 @@ func (r *runner) markStarted(ctx context.Context, d *snapshot.Document, ids []in
 		t := r.record.Target(id)
 		t.Phase, t.Epoch, t.Inherited, t.Ended = restart.Started, d.Broker(id).Epoch, false, false
 	}
-	r.record.Activity.Text = phrase.Brokers(ids) + ": the command has begun"
+	r.record.Activity.Text, r.record.Activity.Since = phrase.Brokers(ids)+": the command has begun", begun.UTC().Truncate(time.Second)
 	err := cmp.Or(r.save(ctx), ctx.Err())
 	if err == nil && time.Since(begun) > maxMarkTime {
 		err = errors.New("ZooKeeper is slow")
@@ -313,12 +316,19 @@ func (r *runner) awaitService(ctx context.Context, ids []int32, before *snapshot
 	since := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return whyNotRegistered(before, *r.record.Target(id)) == "" })
 	var lastCount int
 	var changed time.Time
+	var judged bool
 	return r.await(ctx, ids, func(d *snapshot.Document) (string, error) {
 		if why := r.whyNotServing(d, ids); why != "" {
 			return why, nil
 		}
 		if why := whyNotProcessed(before, d, since); why != "" && time.Since(begun) < processedWait {
 			return why, nil
+		}
+		if !judged { // a broker that lacks a listener must not get its leaders
+			if err := r.judge(ctx); err != nil {
+				return "", err
+			}
+			judged = true
 		}
 		drained := r.record.Where(func(t restart.Target) bool { return t.Drained && t.Phase != restart.Abandoned })
 		if len(drained) > 0 && drains(d) {
@@ -353,9 +363,6 @@ func (r *runner) undrain(ctx context.Context, ids []int32) error {
 
 // stop also runs after an interrupt. It writes first, because a process that was replaced must not undo the drain of its successor.
 func (r *runner) stop(ctx context.Context, cause error) error {
-	if errors.Is(cause, restart.ErrReplaced) {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpWait)
 	defer cancel()
 	save := func() (string, error) {

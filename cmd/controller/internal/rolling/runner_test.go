@@ -220,7 +220,7 @@ func TestAResumedRunKeepsItsPause(t *testing.T) {
 		first := c.options("fails", never)
 		first.Pause = time.Hour
 		c.expectStop(c.runWith(c.t.Context(), first), "has failed")
-		for want, record := range map[time.Duration]restart.Record{time.Hour: c.record, time.Minute: c.record.WithoutNewKeys()} {
+		for want, record := range map[time.Duration]restart.Record{time.Hour: c.record, time.Minute: {}} {
 			o := Options{Pause: time.Minute}
 			if o.KeepPause(record); o.Pause != want {
 				t.Errorf("the pause is %v, want %v", o.Pause, want)

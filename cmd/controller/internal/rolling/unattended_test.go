@@ -104,7 +104,7 @@ func TestARestartedBrokerThatFailsStopsTheRun(t *testing.T) {
 }
 
 func TestDoneNeedsAClusterAsHealthyAsBefore(t *testing.T) {
-	for since, want := range map[int]string{0: "<nil>", 6: "not as healthy as before: u-0 is offline"} {
+	for since, want := range map[int]string{0: "<nil>", 6: "not as healthy as before: u-0 has no leader"} {
 		inCluster(t, func(c *fakeCluster) {
 			c.change = func(d *snapshot.Document) {
 				if p := c.addTopic(d, "u", 1, 1, 2, 3); len(c.commands) >= since {
@@ -174,7 +174,8 @@ func TestAnAcceptedTopicKeepsItsLastInSyncReplica(t *testing.T) {
 	}{
 		{1, nil, 1, "not in sync on broker 1 (pair-0)"},
 		{2, nil, 2, "not in sync"},
-		{1, []int32{1}, 2, "last in-sync replica, because the one on broker 1 does not work; to accept this: --accept-offline-broker 1"},
+		{1, []int32{1}, 1, "not as healthy as before: a log directory of broker 1 has failed"},
+		{0, []int32{1}, 2, "last in-sync replica, because the one on broker 1 does not work"},
 	} {
 		inCluster(t, func(c *fakeCluster) {
 			c.change = func(d *snapshot.Document) {

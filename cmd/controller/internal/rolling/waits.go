@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"baton/admin"
@@ -67,8 +68,13 @@ func (r *runner) await(ctx context.Context, ids []int32, try func(*snapshot.Docu
 	return r.repeat(ctx, func() (string, error) { return r.look(ctx, ids, try) })
 }
 
-// look calls try with the current cluster, unless that shows a reason to end the run.
+// look calls try with the current cluster, unless that or the verdict shows a reason to end the run.
 func (r *runner) look(ctx context.Context, ids []int32, try func(*snapshot.Document) (why string, _ error)) (string, error) {
+	if time.Since(r.judged) >= judgeEvery {
+		if err := r.judge(ctx); isFinal(err) {
+			return "", err
+		}
+	}
 	d, err := r.Cluster.Look(ctx, ids)
 	if err != nil {
 		return "", passing(err)
@@ -86,6 +92,20 @@ func (r *runner) look(ctx context.Context, ids []int32, try func(*snapshot.Docum
 	return try(d)
 }
 
+// lookAndJudge is look for a try that needs a new verdict. That comes first, so that the look is as recent as possible.
+func (r *runner) lookAndJudge(ctx context.Context, ids []int32, try func(*snapshot.Document) (string, error)) (string, error) {
+	failed := r.judge(ctx)
+	if isFinal(failed) {
+		return "", failed
+	}
+	return r.look(ctx, ids, func(d *snapshot.Document) (string, error) {
+		if failed != nil {
+			return "", failed
+		}
+		return try(d)
+	})
+}
+
 // say tells the operator and the readers of the record what the step does. The record must not get the command, which may have a secret.
 func (r *runner) say(text string) {
 	r.record.Activity.Text = phrase.Shorten(phrase.Brokers(r.step)+": "+text, restart.MaxText)
@@ -94,4 +114,13 @@ func (r *runner) say(text string) {
 
 func (r *runner) see(d *snapshot.Document) {
 	r.last, r.seen = d, append(r.seen, without(registered(d), r.seen)...)
+	isAway := func(id int32) bool {
+		t := *r.record.Target(id)
+		return t.Phase == restart.Started && hasStopped(d, id, t.Epoch) && whyNotRegistered(d, t) != ""
+	}
+	if !slices.ContainsFunc(r.step, isAway) {
+		r.stopped = time.Time{}
+	} else if r.stopped.IsZero() {
+		r.stopped = time.Now()
+	}
 }
