@@ -68,6 +68,8 @@ byId('timeline').addEventListener('keydown', event => {
   pointAt(view.pointer === null ? 1 : view.pointer + direction * step / length);
 });
 
+for (const type of ['wheel', 'pointerdown', 'keydown']) addEventListener(type, () => { view.follows = false; }, { passive: true });
+
 byId('search').addEventListener('input', update);
 
 byId('ask').addEventListener('submit', event => {

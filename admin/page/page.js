@@ -110,7 +110,7 @@ class Source {
     const question = this.question();
     if (question !== this.current) Object.assign(this, { current: question, value: null, error: null, asked: 0 });
     const soonest = Math.max(10 * this.work, this.askedIn === this.state() ? AGAIN : 0);
-    const pause = Math.min(this.pause(this.work), this.value && this.isOld && !this.error ? soonest : Infinity);
+    const pause = Math.min(this.pause(this.work), this.error ? Math.max(soonest, POLL) : this.value && this.isOld ? soonest : Infinity);
     if (question && !this.busy && Math.abs(Date.now() - this.asked) >= pause) this.ask(question);
   }
 
@@ -418,7 +418,7 @@ function drawExplanation() {
 // showExplanation brings the reader to what a link has asked for, once it is drawn. A topic's grid does that by itself.
 function showExplanation() {
   if (!view.follows || !(explanation.value || explanation.error) || !report.value) return;
-  view.follows = false;
+  view.follows = [topics, events, load, series].some(source => source.busy && !source.value); // these parts will push it down
   if (explanation.value?.partitions) return;
   byId('explanation').focus({ preventScroll: true });
   byId('explain').scrollIntoView({ block: 'nearest' });

@@ -104,7 +104,8 @@ func TestThePageShowsOneMoment(t *testing.T) {
 	b.devTools("Network.enable", map[string]any{}, nil)
 	b.devTools("Network.emulateNetworkConditions",
 		map[string]any{"offline": false, "latency": 300, "downloadThroughput": -1, "uploadThroughput": -1}, nil)
-	b.open(string(regexp.MustCompile(`http://\S+`).Find(text)))
+	url := string(regexp.MustCompile(`http://\S+`).Find(text))
+	b.open(url)
 	b.call(http.MethodPost, "/execute/sync", map[string]any{"script": watchPage, "args": []any{readPage}}, nil)
 	agrees("start", "No problems")
 	b.holds("the brokers are on the first screen", "document.querySelector('[data-broker=\"3\"]').getBoundingClientRect().bottom < 800")
@@ -123,7 +124,9 @@ func TestThePageShowsOneMoment(t *testing.T) {
 	}
 
 	b.resize(390)
-	b.run("location.hash = 'orders-1'; location.reload()", nil)
+	b.open("about:blank")
+	b.open(url + "#orders-1")
+	b.wait("Sizes count one replica", "What happened")
 	const isShown = "byId('explanation').innerText.includes('If broker') && document.activeElement === byId('explanation') && " +
 		"byId('explanation').getBoundingClientRect().top < innerHeight - 100"
 	b.holds("a link opens at its explanation, which has the focus", isShown)

@@ -94,7 +94,7 @@ func (g *grouper) followLeader(e *Entry, d *Decision, partition string, cause *e
 		o.open++
 		g.blame(o, e, d)
 	}
-	if cause.Kind != EventController { // the crash of a Baton is an incident of its own
+	if cause.Kind != EventController || cause.Importance < crash { // the crash of a Baton is an incident of its own
 		cause.outage = o
 	}
 	if !hasLeader {
