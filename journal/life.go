@@ -59,7 +59,7 @@ func (j *Journal) tellOfLastLife() {
 		j.AddAt(now, 0, entry.OfGap(0, info.ModTime(), now))
 	} else if info, err := os.Stat(j.lifeFile(running)); err == nil {
 		text := fmt.Sprintf("Baton %d has crashed or lost power, and has started again at %s", j.o.Baton, now.UTC().Format("15:04:05Z"))
-		note := entry.Note{Kind: news.BatonCrash, Text: text, About: &news.About{Baton: j.o.Baton}}
+		note := entry.Note{Kind: news.BatonCrash, Text: text, About: &news.About{Baton: j.o.Baton, MS: now.Sub(info.ModTime()).Milliseconds()}}
 		j.AddAt(info.ModTime(), 0, entry.Entry{Kind: entry.Noted, Notes: []entry.Note{note}})
 	}
 	j.touch()

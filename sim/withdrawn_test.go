@@ -170,8 +170,9 @@ func TestBrokersChangeTheirOwnPassword(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withLogins(t, x.mechanism, brokersFile, oldLogin, func(c *loginCluster) {
 				c.scramUser("kafka", "new")
-				for _, options := range x.files {
-					time.Sleep(2 * time.Minute) // operators take their time
+				for i, options := range x.files {
+					// Operators take their time. These restarts are crashes, and three in a row would be a cause.
+					time.Sleep([]time.Duration{2, 2, 10}[i] * time.Minute)
 					c.edit(brokersFile, options)
 					time.Sleep(time.Minute)
 					c.restart(1, 2)

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"baton/internal/base/phrase"
@@ -409,4 +410,14 @@ func (d *Document) PartitionCount() int {
 		n += len(d.Topics[i].Partitions)
 	}
 	return n
+}
+
+// Listeners returns the names in a broker's endpoints.
+func (b *Broker) Listeners() (names []string) {
+	for _, e := range b.Endpoints {
+		if name, _, ok := strings.Cut(e, "://"); ok {
+			names = append(names, name)
+		}
+	}
+	return names
 }

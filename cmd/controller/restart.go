@@ -74,7 +74,8 @@ func (a *app) restartCommand() *cobra.Command {
 	f.BoolVar(&r.abandon, "abandon", false, "stop the unfinished rolling restart, and give it up")
 	f.StringSliceVar(&r.MissingListeners, "accept-missing-listener", nil,
 		"accept that brokers return without these `listeners`; separated by commas")
-	f.BoolVar(&r.EmptyDisks, "accept-empty-disks", false, "accept that brokers return with empty disks, and copy their logs again")
+	f.StringSliceVar(&r.EmptyDisks, "accept-empty-disks", nil,
+		"accept that these `brokers` return with empty disks; ids separated by commas, or all")
 	acceptFlags(r.cmd, &r.Accept)
 	a.addressFlags(r.cmd)
 	a.sources[r.cmd] = batonOrChange

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"baton/admin"
@@ -28,7 +29,9 @@ func (a *app) restartCluster() (rolling.Cluster, error) {
 	cl, err := a.client() // only once: another Baton on this host may belong to another cluster
 	req := a.request()
 	req.Why = cmp.Or(req.Why, "rolling restart")
-	return restartByBaton{a, cl, req}, err
+	return restartByBaton{a, cl, req, sync.OnceFunc(func() {
+		a.warning("", "the Baton has an older release, so the run notices no empty disk, and after --resume no earlier harm")
+	})}, err
 }
 
 // restartShell makes a directory for the output of the commands. A host without one can still restart brokers.
@@ -50,9 +53,10 @@ func (a *app) restartShell() rolling.Shell {
 
 // restartByBaton implements rolling.Cluster with a running Baton in any role.
 type restartByBaton struct {
-	a   *app
-	cl  *admin.Client
-	req admin.Request
+	a         *app
+	cl        *admin.Client
+	req       admin.Request
+	warnOfAge func()
 }
 
 func (b restartByBaton) Look(ctx context.Context, stopping []int32) (*snapshot.Document, error) {
@@ -77,6 +81,7 @@ func (b restartByBaton) Save(ctx context.Context, r restart.Record) error {
 	defer cancel()
 	err := b.cl.SaveRestart(ctx, r)
 	if err != nil && admin.KindOf(err) == admin.KindUsage {
+		b.warnOfAge()
 		return b.cl.SaveRestart(ctx, r.WithoutNewKeys())
 	}
 	return err

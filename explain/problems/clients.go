@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -51,7 +50,7 @@ func (s *scan) where(is func(*snapshot.Partition) bool) (out []named) {
 
 // unreadable begins a cause for partitions that some consumers cannot read.
 func unreadable(kind, consumers string, all []named) Cause {
-	c := Cause{Kind: kind, Impact: ClientErrors, Examples: phrase.Each(all[:min(len(all), maxExamples)], named.name)}
+	c := Cause{Kind: kind, Impact: ClientErrors, Blocked: len(all), Examples: phrase.Each(all[:min(len(all), maxExamples)], named.name)}
 	if c.Title = consumers + " cannot read " + subject(len(all), c.Examples); len(all) > 1 || len(c.Examples[0]) > maxNamed {
 		c.Details = []string{shorten("Affected: "+phrase.Some(c.Examples, maxExamples, len(all)), maxText) + "."}
 	}
@@ -142,20 +141,11 @@ func (s *scan) lacksCoordinator() bool {
 	})
 }
 
-func listenersOf(b *snapshot.Broker) (names []string) {
-	for _, e := range b.Endpoints {
-		if name, _, ok := strings.Cut(e, "://"); ok {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // missingListeners finds the brokers that lack a listener of other brokers.
 func (s *scan) missingListeners() (out []Cause) {
 	having := map[string][]*snapshot.Broker{}
 	for i := range s.d.Brokers {
-		for _, name := range listenersOf(&s.d.Brokers[i]) {
+		for _, name := range s.d.Brokers[i].Listeners() {
 			having[name] = append(having[name], &s.d.Brokers[i])
 		}
 	}
@@ -192,7 +182,7 @@ func (s *scan) missingListener(listener string, lacking []int32) Cause {
 	for _, id := range lacking {
 		leads += s.load[id].Leaders
 	}
-	c := Cause{Kind: listenerMissing, Impact: Unnoticed, Brokers: lacking, Listener: listener, restarts: true,
+	c := Cause{Kind: listenerMissing, Impact: Unnoticed, Brokers: lacking, restarts: true,
 		Title:   upper(someBrokers(lacking)) + verb(len(lacking), " lacks", " lack") + " the listener " + name,
 		Details: []string{"Other brokers publish it. A client reaches a leader only on the listener by which it has connected."}}
 	if leads > 0 {

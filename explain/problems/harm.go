@@ -3,7 +3,7 @@ package problems
 import (
 	"fmt"
 	"slices"
-	"strings"
+	"time"
 
 	"baton/internal/base/topiclist"
 	"baton/internal/model/restart"
@@ -22,6 +22,7 @@ var harmful = []string{brokersOffline, logDirectory, brokerStalled, brokerSilent
 // lagging are the kinds among which a partition changes while the same replica is out of sync. Only their effects count.
 var lagging = []string{rollingRestart, catchingUp, replicaStuck}
 
+// isHarmful leaves out missing listeners, because a run that adds one for hours causes that. A run knows which ones a broker had.
 func isHarmful(kind string, impact Impact) bool {
 	return !slices.Contains(lagging, kind) && kind != listenerMissing && (impact == ClientErrors || slices.Contains(harmful, kind))
 }
@@ -33,17 +34,11 @@ func (c *Cause) isAbout(excused func(id int32) bool) bool {
 
 // harm sums up a cause. It names each broker, so that the same trouble on one more broker is new.
 func (c *Cause) harm(excused func(id int32) bool) (h restart.Harm) {
-	if c.Kind == listenerMissing {
-		for _, id := range c.Brokers {
-			h.Causes = append(h.Causes, restart.LacksListener(id, c.Listener))
-		}
-		return h
-	}
 	if c.isAbout(excused) {
 		return h
 	}
 	e := c.Effects
-	h.Failing = e.Offline + e.Unconfirmed + e.RejectWrites
+	h.Failing = e.Offline + e.Unconfirmed + e.RejectWrites + c.Blocked
 	h.Degraded = h.Failing + e.UnderReplicated
 	switch {
 	case !isHarmful(c.Kind, c.Impact):
@@ -61,7 +56,7 @@ func (c *Cause) harm(excused func(id int32) bool) (h restart.Harm) {
 func (r *Report) omittedHarm() (kinds []string) {
 	for kind, impact := range r.Kinds {
 		isShown := slices.ContainsFunc(r.Causes, func(c Cause) bool { return c.Kind == kind })
-		if !isShown && (isHarmful(kind, impact) || kind == listenerMissing) {
+		if !isShown && isHarmful(kind, impact) {
 			kinds = append(kinds, kind)
 		}
 	}
@@ -71,7 +66,10 @@ func (r *Report) omittedHarm() (kinds []string) {
 
 // Harm sums up the causes that harm clients or redundancy, without those of excused brokers.
 func (r *Report) Harm(excused func(id int32) bool) restart.Harm {
-	sum := restart.Harm{Causes: r.omittedHarm(), LostRecords: r.Counts.LostRecords, LastLoss: r.LastLoss}
+	sum := restart.Harm{Causes: r.omittedHarm(), LostRecords: r.Counts.LostRecords}
+	if len(r.LastLosses) > 0 {
+		sum.LastLoss = r.LastLosses[0].When
+	}
 	for i := range r.Causes {
 		h := r.Causes[i].harm(excused)
 		sum.Causes, sum.Failing, sum.Degraded = append(sum.Causes, h.Causes...), sum.Failing+h.Failing, sum.Degraded+h.Degraded
@@ -79,12 +77,12 @@ func (r *Report) Harm(excused func(id int32) bool) restart.Harm {
 	return sum
 }
 
-// NewHarm describes a cause that is new or has grown, "" if there is none. Losses and listeners have functions of their own.
+// NewHarm describes a cause that is new or has grown, "" if there is none.
 func (r *Report) NewHarm(before restart.Harm, excused func(id int32) bool) string {
 	now := r.Harm(excused)
 	isNew := func(name string) bool { return !slices.Contains(before.Causes, name) }
 	for _, c := range r.Causes {
-		if c.Kind != listenerMissing && slices.ContainsFunc(c.harm(excused).Causes, isNew) {
+		if slices.ContainsFunc(c.harm(excused).Causes, isNew) {
 			return lower(c.Title)
 		}
 	}
@@ -99,31 +97,36 @@ func (r *Report) NewHarm(before restart.Harm, excused func(id int32) bool) strin
 	return ""
 }
 
-// NewLoss describes the losses if one is new or has grown, "" otherwise. Those that are only possible may be accepted for their topics.
-func (r *Report) NewLoss(before restart.Harm, accepted topiclist.Set) string {
-	hasGrown := r.Counts.LostRecords > before.LostRecords
-	if !hasGrown && !r.LastLoss.After(before.LastLoss) {
-		return ""
-	}
-	i := slices.IndexFunc(r.Causes, func(c Cause) bool { return c.Kind == recordsLost })
-	if i < 0 {
-		return "records were lost"
-	}
-	isOther := func(partition string) bool {
-		return !accepted.Has(partition[:max(0, strings.LastIndex(partition, "-"))])
-	}
-	if c := r.Causes[i]; hasGrown || len(c.Examples) == 0 || slices.ContainsFunc(c.Examples, isOther) {
-		return lower(c.Title)
-	}
-	return ""
+// LastLoss is the time of a topic's newest loss.
+type LastLoss struct {
+	Topic string    `json:"topic"`
+	When  time.Time `json:"when"`
 }
 
-// LostListeners returns the listeners that a broker lacks, and did not lack before.
-func (r *Report) LostListeners(before restart.Harm, id int32) (names []string) {
-	for _, c := range r.Causes {
-		if c.Kind == listenerMissing && slices.Contains(c.Brokers, id) && !slices.Contains(before.Causes, restart.LacksListener(id, c.Listener)) {
-			names = append(names, c.Listener)
+const maxLastLosses = 10
+
+func (f *Facts) lastLosses() (out []LastLoss) {
+	seen := map[string]bool{}
+	for _, l := range slices.SortedStableFunc(slices.Values(f.Losses), func(a, b Loss) int { return b.When.Compare(a.When) }) {
+		if !seen[l.Topic] && len(out) < maxLastLosses {
+			seen[l.Topic], out = true, append(out, LastLoss{l.Topic, l.When})
 		}
 	}
-	return names
+	return out
+}
+
+// NewLoss describes the losses if one is new or has grown, "" otherwise. Those that are only possible may be accepted for their topics.
+func (r *Report) NewLoss(before restart.Harm, accepted topiclist.Set) string {
+	isNew := r.Counts.LostRecords > before.LostRecords
+	for i, l := range r.LastLosses {
+		isNew = isNew || l.When.After(before.LastLoss) && (!accepted.Has(l.Topic) || i+1 == maxLastLosses)
+	}
+	switch i := slices.IndexFunc(r.Causes, func(c Cause) bool { return c.Kind == recordsLost }); {
+	case !isNew:
+		return ""
+	case i < 0:
+		return "records were lost"
+	default:
+		return lower(r.Causes[i].Title)
+	}
 }

@@ -218,15 +218,6 @@ func (f *Facts) certainLoss() (records int64, exact bool) {
 	return records, exact && !f.MoreLosses
 }
 
-func (f *Facts) lastLoss() (last time.Time) {
-	for _, l := range f.Losses {
-		if l.When.After(last) {
-			last = l.When
-		}
-	}
-	return last
-}
-
 // lostRecords returns the cause for all losses that no operator has confirmed.
 func (f *Facts) lostRecords() []Cause {
 	if len(f.Losses) == 0 && !f.MoreLosses {

@@ -70,8 +70,8 @@ type Report struct {
 	Control       *Control          `json:"control,omitempty"`
 	Work          []string          `json:"workInProgress"` // some deletions, reassignments and waits
 	Job           *Job              `json:"job,omitempty"`  // absent: there is none, or it has ended
-	// LastLoss is the time of the newest loss that no operator has confirmed; absent: there is none.
-	LastLoss time.Time `json:"lastLoss,omitzero"`
+	// LastLosses has the newest loss that no operator has confirmed for at most 10 topics, the newest first.
+	LastLosses []LastLoss `json:"lastLosses,omitempty"`
 	// Restart is the unfinished rolling restart; absent: there is none.
 	Restart *restart.Progress `json:"restart,omitempty"`
 	// Planned: the only cause is a step of that restart which is in time, and does only accepted harm. That is never critical.

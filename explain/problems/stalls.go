@@ -83,7 +83,7 @@ func (s *scan) unexplainedStop(others []Cause) []Cause {
 		for _, id := range found.Examples[:min(len(found.Examples), maxExamples)] {
 			c.Examples = append(c.Examples, id.String())
 		}
-		c.Impact, c.Since = ClientErrors, found.Since.UTC()
+		c.Impact, c.Since, c.Blocked = ClientErrors, found.Since.UTC(), found.Stopped
 		c.Title = "Writes with acks=all have stopped in " + subject(found.Stopped, c.Examples)
 		c.Details = append(s.stoppedWrites(), "Nothing proves that a single broker is the cause.")
 	} else {

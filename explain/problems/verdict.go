@@ -59,9 +59,10 @@ type Cause struct {
 	Effects Effects   `json:"effects,omitzero"`
 	// Examples names at most 5 partitions, the worst first.
 	Examples []string `json:"examples,omitempty"`
-	// Brokers are those that it is about, if it is about some. Listener is the one that they lack.
-	Brokers  []int32 `json:"brokers,omitempty"`
-	Listener string  `json:"listener,omitempty"`
+	// Brokers are those that it is about, if it is about some.
+	Brokers []int32 `json:"brokers,omitempty"`
+	// Blocked counts the partitions that some clients cannot use, beside those of Effects.
+	Blocked int `json:"blocked,omitempty"`
 	// Start has the offline brokers in the order in which they help most, at most 10.
 	Start []Gain `json:"start,omitempty"`
 	// Steps are what an operator can do, the best first.
@@ -134,7 +135,7 @@ func Judge(f *Facts, limit int) Report {
 		r.Kinds[c.Kind] = c.Impact
 	}
 	r.Counts.LostRecords, _ = f.certainLoss()
-	r.LastLoss = f.lastLoss()
+	r.LastLosses = f.lastLosses()
 	r.Causes = append([]Cause{}, causes[:min(len(causes), maxCauses)]...)
 	r.OmittedCauses = len(causes) - len(r.Causes)
 	r.addActive(f.ActiveVerdict)

@@ -18,7 +18,8 @@ type incidents struct {
 	brokers    map[int32]bool     // all known ones; empty: the entries have no claim that names them
 	failed     map[int32]*failure // the last end of each broker
 	emptied    map[int32]*event   // the brokers that run with a disk that was empty
-	crashes    []batonCrash       // since the last claim
+	crashes    []batonCrash       // of the Batons that have not run again by the last claim, or have crashed since
+	claim      *Entry             // that one; nil: there is none
 	blind      *blindTime         // the last time without any Baton
 	zooKeeper  *event             // the last loss or restore
 	returned   bool               // that event has its end
@@ -41,8 +42,9 @@ type failure struct {
 func (f *failure) lasts() bool { return f.back.IsZero() }
 
 type batonCrash struct {
-	baton int32
-	event *event
+	baton   int32
+	event   *event
+	restart time.Time
 }
 
 // blindTime is from the crash of a Baton to its own claim after that.
@@ -66,15 +68,18 @@ func (g *grouper) claimed(e *Entry, ev *event) {
 	if failed != 0 {
 		ev.raise(crash)
 	}
+	wasActive := func(c batonCrash) bool { return g.claim == nil || isOf(g.claim, c.baton) }
+	noneRan := failed == 0 && slices.ContainsFunc(g.crashes, wasActive)
 	for _, c := range g.crashes {
 		switch {
 		case c.baton == failed && e.At.Sub(c.event.Time) <= eventGap:
 			c.event.hidden, ev.sequel = true, []string{c.event.head}
-		case failed == 0 && isOf(e, c.baton):
+		case noneRan && isOf(e, c.baton) && !c.restart.After(e.At) && e.At.Sub(c.restart) <= eventLength:
 			g.blind = &blindTime{from: g.crashes[len(g.crashes)-1].event.Time, until: e.At, crashes: g.crashes}
 		}
 	}
-	g.crashes = nil
+	// A standby may get the role in the last moment of its life, which is after its last sign of life.
+	g.crashes, g.claim = slices.DeleteFunc(slices.Clone(g.crashes), func(c batonCrash) bool { return !c.restart.After(e.At) }), e
 }
 
 // isOf reports whether a Baton has written an entry.
@@ -86,7 +91,7 @@ func (g *grouper) noteOfIncident(e *Entry, n *Note, a news.About) bool {
 	case kind == news.BatonCrash:
 		ev := g.event(e, e.id(), n.Kind, eventGap)
 		ev.head, ev.always, ev.Importance = n.Text, true, crash
-		g.crashes = append(g.crashes, batonCrash{a.Baton, ev})
+		g.crashes = append(g.crashes, batonCrash{a.Baton, ev, e.At.Add(time.Duration(a.MS) * time.Millisecond)})
 	case kind == news.ZooKeeperData:
 		g.noteOfZooKeeper(e, n, a)
 	case kind == news.EmptyDisk && len(a.Brokers) == 1:

@@ -20,20 +20,21 @@ import (
 const sessionsEnd = 30 * time.Second
 
 type outageStory struct {
-	event      *event
-	partitions map[string]*offlinePartition
-	topics     map[string][]*offlinePartition
-	begin      time.Time // zero: unknown
-	open       int       // of them, without a leader
-	lastLeader time.Time // when the last one got a leader
-	failed     map[int32]failure
-	blind      *blindTime // in which it has begun
-	unseen     bool       // it had begun before its first entry
-	waited     bool
-	awaited    []int32
-	emptied    []int32
-	saved      map[int32]int64 // by how many records the logs of each broker were shorter than those of the leaders
-	shortLog   bool            // a log has lost acknowledged records
+	event        *event
+	partitions   map[string]*offlinePartition
+	topics       map[string][]*offlinePartition
+	begin        time.Time // zero: unknown
+	open         int       // of them, without a leader
+	lastLeader   time.Time // when the last one got a leader
+	failed       map[int32]failure
+	blind        *blindTime // in which it has begun
+	unseen       bool       // it had begun before its first entry
+	endedByOther bool       // a partition has got a leader, and no entry says when
+	waited       bool
+	awaited      []int32
+	emptied      []int32
+	saved        map[int32]int64 // by how many records the logs of each broker were shorter than those of the leaders
+	shortLog     bool            // a log has lost acknowledged records
 }
 
 type offlinePartition struct {
@@ -94,7 +95,8 @@ func (g *grouper) followLeader(e *Entry, d *Decision, partition string, cause *e
 		o.open++
 		g.blame(o, e, d)
 	}
-	if cause.Kind != EventController || cause.Importance < crash { // the crash of a Baton is an incident of its own
+	isOwn := cause.Kind == EventController && cause.Importance >= crash // the crash of a Baton is an incident of its own
+	if !isOwn && (!wasOpen || d.From.Leader < 0) {
 		cause.outage = o
 	}
 	if !hasLeader {
@@ -102,6 +104,7 @@ func (g *grouper) followLeader(e *Entry, d *Decision, partition string, cause *e
 	}
 	p := o.partitions[partition]
 	o.close(e, p)
+	o.endedByOther = o.endedByOther || wasOpen && d.From.Leader >= 0
 	if d.Lost != nil || d.Strategy == unclean && len(d.Measured) == 0 {
 		p.mayHaveLost, p.lost = true, max(p.lost, *cmp.Or(d.Lost, new(int64)))
 	}
@@ -189,7 +192,7 @@ func (g *grouper) finishOutages() {
 			ev.sequel = append(ev.sequel, upper(brokerList(o.emptied))+" returned with an empty disk")
 		}
 		ev.sequel = slices.DeleteFunc(append(ev.sequel, o.wait(), o.end(), o.savings()), func(text string) bool { return text == "" })
-		if o.open == 0 && len(o.partitions) > 0 || cost != noLoss {
+		if o.open == 0 && len(o.partitions) > 0 && !o.endedByOther || cost != noLoss {
 			ev.sequel = append(ev.sequel, cost)
 		}
 	}
@@ -262,6 +265,8 @@ func (o *outageStory) end() string {
 		return "Baton has elected none since"
 	case o.open > 0:
 		return "Baton has elected none since for " + phrase.Thousands(o.open) + " of them"
+	case o.endedByOther:
+		return "Another controller has ended that, at an unknown time"
 	case o.begin.IsZero():
 		return "That ended at " + clockAfter(o.event.Time, o.lastLeader)
 	}

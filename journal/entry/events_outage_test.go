@@ -61,8 +61,10 @@ func TestAPowerFailureIsOneEvent(t *testing.T) {
 		},
 	} {
 		r, all := record(t), isr.Set{1, 2, 3}
-		r.tell(news.BatonCrash, "", "Baton 1 has crashed", news.About{Baton: 1})
-		r.after(2 * time.Minute)
+		r.tell(news.BatonCrash, "", "Baton 1 has crashed", news.About{Baton: 1, MS: 100_000})
+		r.after(time.Second)
+		r.claim(2) // in the last moment of its life
+		r.after(119 * time.Second)
 		r.claim(0)
 		offline := moved(1, isr.NoLeader, all, all)
 		offline.Trigger = &planner.Trigger{Event: "Claimed"}
@@ -88,12 +90,19 @@ func TestAnOutageEnds(t *testing.T) {
 		"That ended at 2023-11-15 00:13:20Z, after 2 hours. Records may have been lost in 2 partitions": func(r *recording) {
 			r.decide(2, "single", risky)
 		},
+		"Another controller has ended that, at an unknown time": func(r *recording) {
+			r.decide(2, "single", moved(2, 3, isr.Set{2, 3}, isr.Set{3}))
+		},
 		"That ended at 2023-11-15 00:14:20Z, after 2 hours. " + noLoss: func(r *recording) {
 			r.after(time.Minute)
 			r.tell(string(planner.NoteTopic), "single--1", "topic single no longer exists", news.About{What: news.Deleted})
 		},
 	} {
 		r := record(t)
+		r.after(-100 * time.Hour) // an old crash of this Baton explains nothing
+		r.tell(news.BatonCrash, "", "Baton 1 has crashed", news.About{Baton: 1, MS: 5000})
+		r.after(100 * time.Hour)
+		r.claim(0)
 		r.decide(2, "single", because("broker 2 is offline", moved(2, isr.NoLeader, isr.Set{2}, isr.Set{2})))
 		r.after(2 * time.Hour)
 		after(r)

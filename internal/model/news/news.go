@@ -36,7 +36,7 @@ type About struct {
 	// Notes equal the texts of the notes that belong to a decision, if there are several.
 	Notes    []string `json:"notes,omitempty"`
 	Evidence string   `json:"evidence,omitempty"` // why a broker is suspected
-	MS       int64    `json:"ms,omitempty"`       // until the partitions of a suspected broker had new leaders
+	MS       int64    `json:"ms,omitempty"`       // until the partitions of a suspected broker had new leaders, or a Baton ran
 	Error    string   `json:"error,omitempty"`    // of the first rejected ISR change
 	Count    int      `json:"count,omitempty"`    // of the rejected ISR changes, or of the lost records
 	Epoch    int64    `json:"epoch,omitempty"`    // of ZooKeeper's new leader, or of a broker with an empty disk

@@ -44,11 +44,6 @@ type Harm struct {
 	LastLoss    time.Time `json:"lastLoss,omitzero"`
 }
 
-// LacksListener is the name in Harm.Causes for a broker without a listener.
-func LacksListener(id int32, listener string) string {
-	return fmt.Sprint("listener-missing ", id, " ", listener)
-}
-
 // Target is a broker that the run restarts.
 type Target struct {
 	ID      int32 `json:"id"`                // broker.id
@@ -62,8 +57,10 @@ type Target struct {
 	Inherited bool `json:"inherited,omitempty"`
 	// Ended is set once a process has seen the end of its command.
 	Ended bool `json:"ended,omitempty"`
-	// Emptied is set once a process has stopped because this broker has returned with an empty disk.
-	Emptied bool `json:"emptied,omitempty"`
+	// Listeners are those that it had before its command.
+	Listeners []string `json:"listeners,omitempty"`
+	// Emptied is the broker epoch with which it has returned with an empty disk.
+	Emptied int64 `json:"emptied,omitempty"`
 }
 
 // Phase is how far the restart of a broker has come.
@@ -135,7 +132,7 @@ func (r Record) Move(ids []int32, to Phase) {
 	}
 }
 
-// Clone returns an independent copy. Baseline.Harm is only ever replaced.
+// Clone returns an independent copy. Baseline.Harm and the lists of listeners are only ever replaced.
 func (r Record) Clone() Record {
 	r.Brokers, r.Baseline.Brokers = slices.Clone(r.Brokers), slices.Clone(r.Baseline.Brokers)
 	return r
@@ -146,7 +143,7 @@ func (r Record) WithoutNewKeys() Record {
 	r = r.Clone()
 	r.Activity.Since, r.Baseline.Harm = time.Time{}, nil
 	for i := range r.Brokers {
-		r.Brokers[i].Emptied = false
+		r.Brokers[i].Listeners, r.Brokers[i].Emptied = nil, 0
 	}
 	return r
 }

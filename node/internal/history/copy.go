@@ -24,11 +24,10 @@ const copyAgain = 5 * time.Second
 
 // CopyJournals copies the journals of all other running Batons until ctx ends.
 func (h *History) CopyJournals(ctx context.Context) {
-	local, err := h.Journal.Journals()
-	if errors.Is(err, journal.ErrOff) {
+	if _, err := h.Journal.Journals(); errors.Is(err, journal.ErrOff) {
 		return
 	}
-	h.hasNewDisk.Store(!slices.ContainsFunc(local, func(i entry.Info) bool { return !i.Live }))
+	h.asksOthers.Store(true)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	copying := map[int32]context.CancelFunc{}
@@ -97,12 +96,10 @@ func (h *History) keepCopying(ctx context.Context, m zkstore.Member, room int64)
 // the current one until the stream ends.
 func (h *History) copyFrom(ctx context.Context, p *admin.Peer, m zkstore.Member, room int64, onSuccess func()) error {
 	infos, err := p.Journals(ctx)
-	if err == nil {
-		err = h.recoverFrom(ctx, p, m, infos)
-	}
 	if err != nil {
 		return err
 	}
+	h.recoverFrom(ctx, p, m, infos)
 	infos = slices.DeleteFunc(infos, func(i entry.Info) bool { return !strings.HasPrefix(i.Origin, fmt.Sprintf("%d-", m.ID)) })
 	for i := len(infos) - 1; i >= 0; i-- {
 		if room -= infos[i].Bytes; room < 0 && !infos[i].Live {

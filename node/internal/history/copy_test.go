@@ -158,7 +158,7 @@ func TestANewDiskGetsTheJournalsBack(t *testing.T) {
 	host, _ := os.Hostname()
 	members := []zkstore.Member{{ID: 2000002, Host: host, Admin: other.serve(t), Reach: &zkstore.Reach{JournalFails: 1}}}
 	returned.process.Publish(session.Standing{Seen: true, View: zkstore.RoleView{Members: members}})
-	returned.history.hasNewDisk.Store(true)
+	returned.history.asksOthers.Store(true)
 	list, err := returned.Events(t.Context(), entry.Filter{}, false)
 	if err != nil || len(list.Missing) != 2 || !strings.Contains(list.Missing[0], "earlier journals") {
 		t.Errorf("before it has asked: %+v, %v", list, err)

@@ -32,18 +32,18 @@ type Options struct {
 type History struct {
 	Options
 
-	hasNewDisk atomic.Bool // this process has found no journal at its start
-	recovering sync.Mutex  // held by recoverFrom
+	asksOthers atomic.Bool // CopyJournals runs
+	recovering sync.Mutex  // held by copyLacking
 	copies     sync.Map    // the names of the journals that are being copied
 
 	mu        sync.Mutex
-	recovered map[int32]bool   // the Batons from which recoverFrom has got all
+	recovered map[int32]error  // the result of recoverFrom for each Baton
 	failing   map[int32]string // why the journal of each Baton cannot be copied
 }
 
 // New returns a history. CopyJournals fills it with the other Batons' journals.
 func New(o Options) *History {
-	return &History{Options: o, failing: map[int32]string{}, recovered: map[int32]bool{}}
+	return &History{Options: o, failing: map[int32]string{}, recovered: map[int32]error{}}
 }
 
 // others returns the other running Batons. known is false without a session.

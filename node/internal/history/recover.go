@@ -19,34 +19,33 @@ import (
 // recoverWait is how long an answer waits for that.
 const recoverWait = 2 * time.Second
 
-// lacking returns the journals of a peer that this disk lacks and that no process writes any more, oldest first and as far as they fit
-// into room. One that is older than all local ones of its Baton was deleted here for its age.
+// lacking returns the journals of a peer that this disk lacks and that no process writes any more, oldest first. They only get the room
+// that is free, because this Baton may have deleted them for their age.
 func lacking(theirs, local []entry.Info, isWritten func(journal.Origin) bool, room int64) (out []entry.Info) {
-	last, oldest := map[string]uint64{}, map[int32]int64{}
-	for _, i := range slices.Backward(local) {
-		if o, err := journal.ParseOrigin(i.Origin); err == nil && !i.Live {
-			last[i.Origin], oldest[o.Baton] = i.Last, o.Start
-		}
+	last := map[string]uint64{}
+	for _, i := range local {
+		last[i.Origin], room = i.Last, room-i.Bytes
 	}
 	for _, i := range slices.Backward(theirs) {
-		o, err := journal.ParseOrigin(i.Origin)
-		if err != nil || isWritten(o) || o.Start < oldest[o.Baton] || last[i.Origin] >= i.Last {
-			continue
+		if o, err := journal.ParseOrigin(i.Origin); err == nil && !isWritten(o) && last[i.Origin] < i.Last && room > 0 {
+			out, room = append(out, i), room-i.Bytes
 		}
-		if room -= i.Bytes; room < 0 && len(out) > 0 {
-			break
-		}
-		out = append(out, i)
 	}
 	slices.Reverse(out)
 	return out
 }
 
-// recoverFrom asks each other Baton once.
-func (h *History) recoverFrom(ctx context.Context, p *admin.Peer, m zkstore.Member, theirs []entry.Info) error {
-	if h.hasRecovered(m.ID) {
-		return nil
+// recoverFrom asks each other Baton until that has succeeded once.
+func (h *History) recoverFrom(ctx context.Context, p *admin.Peer, m zkstore.Member, theirs []entry.Info) {
+	if tried, err := h.recovery(m.ID); !tried || err != nil {
+		err = h.copyLacking(ctx, p, m, theirs)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.recovered[m.ID] = err
 	}
+}
+
+func (h *History) copyLacking(ctx context.Context, p *admin.Peer, m zkstore.Member, theirs []entry.Info) error {
 	h.recovering.Lock()
 	defer h.recovering.Unlock()
 	local, err := h.Journal.Journals()
@@ -57,21 +56,19 @@ func (h *History) recoverFrom(ctx context.Context, p *admin.Peer, m zkstore.Memb
 	isWritten := func(o journal.Origin) bool {
 		return o == h.Journal.Origin() || o.Baton == m.ID || slices.ContainsFunc(others, func(m zkstore.Member) bool { return m.ID == o.Baton })
 	}
-	for _, i := range lacking(theirs, local, isWritten, h.Journal.Room()/2) {
+	for _, i := range lacking(theirs, local, isWritten, h.Journal.Room()) {
 		if err := h.copyOne(ctx, p, i); err != nil {
 			return fmt.Errorf("%s: %w", i.Origin, err)
 		}
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.recovered[m.ID] = true
 	return nil
 }
 
-func (h *History) hasRecovered(from int32) bool {
+func (h *History) recovery(from int32) (tried bool, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.recovered[from]
+	err, tried = h.recovered[from]
+	return tried, err
 }
 
 // awaitRecovery describes what a Baton with a new disk may still lack. uncopied names the Batons that it cannot ask.
@@ -80,12 +77,13 @@ func (h *History) awaitRecovery(ctx context.Context, others []zkstore.Member) (m
 	defer cancel()
 	for _, m := range others {
 		isOpen := func() bool {
-			return h.hasNewDisk.Load() && !h.hasRecovered(m.ID) && len(h.uncopied([]zkstore.Member{m})) == 0
+			tried, _ := h.recovery(m.ID)
+			return h.asksOthers.Load() && !tried && len(h.uncopied([]zkstore.Member{m})) == 0
 		}
 		for isOpen() && sleep.For(ctx, recoverWait/100) {
 		}
-		if isOpen() {
-			missing = append(missing, fmt.Sprintf("the earlier journals of Baton %d, which it is getting back from %s", h.Env.ID(), batons.Label(m)))
+		if _, err := h.recovery(m.ID); err != nil || isOpen() {
+			missing = append(missing, fmt.Sprintf("earlier journals, if %s has some that Baton %d has not got back yet", batons.Label(m), h.Env.ID()))
 		}
 	}
 	return missing

@@ -3,11 +3,11 @@ package rolling
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"baton/admin"
-	"baton/explain/problems"
 	"baton/internal/base/phrase"
 	"baton/internal/base/topiclist"
 	"baton/internal/model/restart"
@@ -23,11 +23,14 @@ const judgeEvery = 5 * time.Second
 
 const notAsHealthy = "the cluster is not as healthy as before: "
 
-// The flags that accept a harm on each broker of a run.
+// The flags that accept what the command does to a broker.
 const (
 	AcceptMissingListener = "--accept-missing-listener"
 	AcceptEmptyDisks      = "--accept-empty-disks"
 )
+
+// AllBrokers stands for each id in Options.EmptyDisks.
+const AllBrokers = "all"
 
 // judge asks for the verdict, and returns an error if that ends the run.
 func (r *runner) judge(ctx context.Context) error {
@@ -36,7 +39,7 @@ func (r *runner) judge(ctx context.Context) error {
 	if r.judged = time.Now(); err != nil {
 		return passing(err)
 	}
-	if !v.Sees() {
+	if !v.Sees() || v.Control != nil && v.Control.NoSession != "" { // ZooKeeper has the losses
 		return errors.New("the verdict does not know the cluster: " + v.Summary)
 	}
 	if r.verdict = v; r.record.Baseline.Harm == nil {
@@ -49,32 +52,31 @@ func (r *runner) judge(ctx context.Context) error {
 	}
 	before.LostRecords = v.Counts.LostRecords // an operator may have confirmed some
 	r.record.Baseline.Harm = &before
-	var failures []error
-	for i := range r.record.Brokers {
-		if t := &r.record.Brokers[i]; t.Returned != 0 {
-			failures = append(failures, r.checkDisks(t), r.checkListeners(t.ID))
+	for _, b := range v.Brokers {
+		if t := r.record.Target(b.ID); t != nil && t.Returned != 0 && !b.Emptied.IsZero() {
+			t.Emptied = t.Returned
 		}
 	}
-	return errors.Join(failures...)
+	return r.checkReturns()
 }
 
-// checkDisks stops one process for each broker, because the disk cannot be given back.
-func (r *runner) checkDisks(t *restart.Target) error {
-	isEmptied := slices.ContainsFunc(r.verdict.Brokers, func(b problems.Load) bool { return b.ID == t.ID && !b.Emptied.IsZero() })
-	if !isEmptied || t.Emptied || r.EmptyDisks {
-		return nil
-	}
-	t.Emptied = true
-	return admin.Refused("broker %d has returned with an empty disk. Check its mounts and your command before another broker gets it; "+
-		"to accept this: %s", t.ID, AcceptEmptyDisks)
-}
-
-func (r *runner) checkListeners(id int32) error {
-	for _, name := range r.verdict.LostListeners(*r.record.Baseline.Harm, id) {
-		if !slices.Contains(r.MissingListeners, name) {
-			name = phrase.Printable(name)
-			return admin.Refused("broker %d has returned without the listener %s, whose clients cannot reach it. Correct its settings, and "+
-				"restart it; to accept this: %s %s", id, name, AcceptMissingListener, phrase.Quote(name))
+// checkReturns ends the run if a restarted broker runs without its disk or one of its listeners.
+func (r *runner) checkReturns() error {
+	for _, t := range r.record.Brokers {
+		b := r.last.Broker(t.ID)
+		if b == nil || b.Epoch != t.Returned {
+			continue
+		}
+		if t.Emptied == b.Epoch && !slices.Contains(r.EmptyDisks, fmt.Sprint(t.ID)) && !slices.Contains(r.EmptyDisks, AllBrokers) {
+			return admin.Refused("broker %d has returned with an empty disk. Check its mounts and your command before another broker gets "+
+				"it; to accept this: %s %[1]d", t.ID, AcceptEmptyDisks)
+		}
+		for _, name := range t.Listeners {
+			if !slices.Contains(b.Listeners(), name) && !slices.Contains(r.MissingListeners, name) {
+				name = phrase.Printable(name)
+				return admin.Refused("broker %d has returned without the listener %s, whose clients cannot reach it. Correct its settings, "+
+					"and restart it; to accept this: %s %s", t.ID, name, AcceptMissingListener, phrase.Quote(name))
+			}
 		}
 	}
 	return nil

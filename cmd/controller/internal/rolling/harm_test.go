@@ -46,7 +46,15 @@ func TestAConsentCoversOnlyAPossibleLossOfItsTopics(t *testing.T) {
 	for loss, commands := range map[problems.Loss]int{{Topic: "t"}: 6, {Topic: "u"}: 1, {Topic: "t", Records: 1}: 1} {
 		inCluster(t, func(c *fakeCluster) {
 			loss.When = time.Now()
-			err := c.runAnd(whatif.Accept{PossibleLoss: []string{"t"}}, func(int, int32) { c.losses = []problems.Loss{loss} })
+			c.losses = []problems.Loss{{Topic: "old", When: time.Unix(1, 0)}}
+			err := c.runAnd(whatif.Accept{PossibleLoss: []string{"t"}}, func(n int, _ int32) {
+				for i := range int32(6) {
+					c.losses = append(c.losses, problems.Loss{Topic: "t", Partition: i, When: time.Now()})
+				}
+				if n == 1 {
+					c.losses = append(c.losses, loss)
+				}
+			})
 			if len(c.commands) != commands || (err == nil) != (commands == 6) {
 				t.Errorf("%v: %v after the commands for %v", loss, err, c.commands)
 			}
@@ -63,8 +71,11 @@ func TestAnEmptiedDiskStopsTheRun(t *testing.T) {
 			return c.execute(id, line)
 		}
 		c.expectCommands(c.runWith(c.t.Context(), o), "broker 1 has returned with an empty disk", 1)
-		c.expectCommands(c.runWith(c.t.Context(), o), "to accept this: --accept-empty-disks", 2)
-		o.EmptyDisks = true
+		delete(c.emptied, 1) // as from an address, whose next process has not seen it
+		c.expectCommands(c.runWith(c.t.Context(), o), "to accept this: --accept-empty-disks 1", 1)
+		o.EmptyDisks = []string{"1"}
+		c.expectCommands(c.runWith(c.t.Context(), o), "has returned with an empty disk", 2)
+		o.EmptyDisks = []string{AllBrokers}
 		c.expectDone(c.runWith(c.t.Context(), o))
 	})
 }
@@ -87,7 +98,7 @@ func (c *fakeCluster) listen(has func(id int32, restarted bool) bool) {
 
 func TestALostListenerStopsTheRunBeforeTheBrokerLeads(t *testing.T) {
 	inCluster(t, func(c *fakeCluster) {
-		c.listen(func(_ int32, restarted bool) bool { return !restarted })
+		c.listen(func(id int32, restarted bool) bool { return !restarted && id == 1 })
 		for range 2 {
 			c.expectStop(c.run("blocks"), "to accept this: --accept-missing-listener CLIENT", 1)
 		}
@@ -136,6 +147,17 @@ func TestNewHarmElsewhereHoldsTheNextCommand(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestHarmThatGrowsHoldsTheNextCommand(t *testing.T) {
+	inCluster(t, func(c *fakeCluster) {
+		c.change = func(d *snapshot.Document) {
+			for i := range 1 + min(len(c.commands), 1) {
+				d.Topics[0].Partitions[5-i].HangingTransaction = new(int64(7))
+			}
+		}
+		c.expectCommands(c.run("blocks"), "cannot read 2 partitions", 1)
+	})
 }
 
 // Another operator stops the run in each of its seconds.

@@ -1,6 +1,7 @@
 package rolling
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -54,10 +55,11 @@ func (o *Options) KeepPause(r restart.Record) {
 }
 
 // claim makes this process the owner of a record, which has the sequence that was last read.
-func (o *Options) claim(ctx context.Context, record restart.Record) (*runner, error) {
+// With a reason, it also stops the run.
+func (o *Options) claim(ctx context.Context, record restart.Record, stopReason string) (*runner, error) {
 	r := &runner{Options: o, record: record.Clone()}
-	r.record.Owner, r.record.Replaces, r.record.Stopped = rand.Text(), record.Sequence, false
-	r.record.Activity = restart.Activity{Since: record.Activity.Since, SingleReplica: o.Accept.SingleReplica,
+	r.record.Owner, r.record.Replaces, r.record.Stopped = rand.Text(), record.Sequence, stopReason != ""
+	r.record.Activity = restart.Activity{Text: stopReason, Since: record.Activity.Since, SingleReplica: o.Accept.SingleReplica,
 		Offline: strings.Join(o.Accept.Offline, ",")}
 	if list := r.record.Activity.Offline; len(list) > maxAccepted {
 		r.record.Activity.Offline = list[:max(0, strings.LastIndex(list[:maxAccepted], ","))]
@@ -67,7 +69,7 @@ func (o *Options) claim(ctx context.Context, record restart.Record) (*runner, er
 		r.record.Brokers[i].Inherited = t.Phase != restart.Waiting
 	}
 	if err := r.save(ctx); err != nil {
-		return nil, fmt.Errorf("no broker was restarted: %w", err)
+		return nil, err
 	}
 	return r, nil
 }
@@ -78,24 +80,28 @@ const maxClaims = 10
 // Stop takes a run from its process, wherever that runs. Since a process writes the record before each command, it starts no more.
 // With abandon, the run also ends without its remaining brokers.
 func (o *Options) Stop(ctx context.Context, seen restart.Record, who string, abandon bool) (restart.Record, error) {
-	r, err := o.takeOver(ctx, seen)
-	if err != nil {
+	reason := phrase.Shorten(who, restart.MaxText/2) + " has stopped it"
+	if seen.Stopped {
+		reason = cmp.Or(seen.Activity.Text, reason)
+	}
+	r, err := o.takeOver(ctx, seen, reason)
+	if err != nil && (!isFinal(err) || errors.Is(err, restart.ErrReplaced)) {
+		return seen, fmt.Errorf("the rolling restart may still run, so try again: %w", err)
+	} else if err != nil {
 		return seen, err
 	}
 	if !seen.Stopped {
 		sleep.For(ctx, lookEvery) // the process may be sending a drain that it has just recorded
 	}
 	r.undoDrains(ctx)
-	r.record.Stopped, r.record.Activity.Text = true, phrase.Shorten(who+" has stopped it", restart.MaxText)
 	if abandon {
 		r.record.Move(r.record.Remaining(), restart.Abandoned)
-		r.record.Activity.Text = phrase.Shorten(who+" has given it up", restart.MaxText)
 	}
 	return r.record, r.save(ctx)
 }
 
 // takeOver claims the run that an operator has seen, however far it has come since.
-func (o *Options) takeOver(ctx context.Context, seen restart.Record) (r *runner, err error) {
+func (o *Options) takeOver(ctx context.Context, seen restart.Record, reason string) (r *runner, err error) {
 	for range maxClaims {
 		now, failed := o.Cluster.Record(ctx)
 		if failed != nil {
@@ -105,7 +111,7 @@ func (o *Options) takeOver(ctx context.Context, seen restart.Record) (r *runner,
 			return nil, admin.Refused("nothing was changed: %s has ended meanwhile", Describe(seen))
 		}
 		o.KeepPause(now)
-		if r, err = o.claim(ctx, now); !errors.Is(err, restart.ErrReplaced) {
+		if r, err = o.claim(ctx, now, reason); !errors.Is(err, restart.ErrReplaced) {
 			break
 		}
 	}
@@ -121,7 +127,6 @@ func (r *runner) yield(ctx context.Context, cause error) error {
 		case <-ctx.Done():
 		}
 	}
-	sleep.For(ctx, 2*lookEvery) // until Stop has written its reason
 	if now, err := r.Cluster.Record(ctx); err == nil && now.Stopped && now.Activity.Text != "" {
 		return fmt.Errorf("%w: %s", cause, phrase.Printable(phrase.Shorten(now.Activity.Text, restart.MaxText)))
 	}

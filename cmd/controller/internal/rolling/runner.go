@@ -39,9 +39,9 @@ type Options struct {
 	Cluster Cluster
 	Command Command
 	Accept  whatif.Accept
-	// MissingListeners and EmptyDisks are what the command may do to each broker.
+	// The command may remove these listeners, and empty the disks of these brokers.
 	MissingListeners []string
-	EmptyDisks       bool
+	EmptyDisks       []string
 
 	Wait     time.Duration // the limit of each wait
 	StopWait time.Duration // how long a broker may go on running after its command has ended
@@ -87,9 +87,9 @@ type runner struct {
 // Run restarts the remaining brokers of a record by a plan that was made from d. It returns the record as it is at the end, which has no
 // owner if nothing has begun.
 func (o *Options) Run(ctx context.Context, record restart.Record, p *Plan, d *snapshot.Document) (restart.Record, error) {
-	r, err := o.claim(ctx, record)
+	r, err := o.claim(ctx, record, "")
 	if err != nil {
-		return restart.Record{}, err
+		return restart.Record{}, fmt.Errorf("no broker was restarted: %w", err)
 	}
 	r.plan, r.seen = p, slices.Concat(record.In(restart.Done), record.Remaining(), record.Baseline.Brokers, p.awaited)
 	r.returned, r.running = map[int32]int64{}, map[int32]chan error{}
@@ -232,6 +232,7 @@ func (r *runner) markStarted(ctx context.Context, d *snapshot.Document, ids []in
 	for _, id := range ids {
 		t := r.record.Target(id)
 		t.Phase, t.Epoch, t.Inherited, t.Ended = restart.Started, d.Broker(id).Epoch, false, false
+		t.Listeners = d.Broker(id).Listeners()
 	}
 	r.record.Activity.Text, r.record.Activity.Since = phrase.Brokers(ids)+": the command has begun", begun.UTC().Truncate(time.Second)
 	err := cmp.Or(r.save(ctx), ctx.Err())
