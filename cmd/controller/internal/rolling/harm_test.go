@@ -175,8 +175,10 @@ func TestAnyOperatorStopsARun(t *testing.T) {
 				}
 			})
 			err := c.run("blocks")
-			c.expectCommands(err, "bob has", len(before))
-			if !errors.Is(err, restart.ErrReplaced) || c.age(before[len(before)-1]) < startTime || (len(c.record.Remaining()) == 0) != abandon {
+			c.expectCommands(err, "bob has stopped it", len(before))
+			hasWaited := c.age(before[len(before)-1]) >= startTime
+			time.Sleep(2 * lookEvery) // until Stop has ended
+			if !errors.Is(err, restart.ErrReplaced) || !hasWaited || (len(c.record.Remaining()) == 0) != abandon {
 				t.Fatalf("after %d s: %v: %+v", seconds, err, c.record)
 			}
 			if !abandon {
