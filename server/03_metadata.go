@@ -33,15 +33,20 @@ func metadata(ctx context.Context, r *request, req *kmsg.MetadataRequest) (kmsg.
 	if rejectMetadata(req, resp) {
 		return resp, nil
 	}
-	b := metadataBuilder{ids: []int32{}, request: r, resp: resp}
+	b := metadataBuilder{request: r, resp: resp}
 	topics := req.Topics
 	if r.acls != nil {
 		b.describe = r.describer()
 		topics, b.denied = withoutDenied(topics, b.describe)
 	}
-	alone := false
-	err := r.view(ctx, func(v planner.View) {
+	alone, needs := false, 0
+	build := func(v planner.View) {
 		b.View = v
+		partitions := b.count(req, topics)
+		if needs = partitions * partitionBytes; needs > smallResponse*decodedSize && r.reserved.units == 0 {
+			return
+		}
+		needs, b.ids = 0, make([]int32, 0, min(partitions*idsOfPartition, idsAtOnce))
 		resp.Brokers = nodesOf(v, r.listener)
 		alone = len(resp.Brokers) > 0 && !slices.ContainsFunc(v.Image.Brokers(), func(b *cluster.Broker) bool { return b.ID != v.Self.ID })
 		if requestsAll(req) {
@@ -49,7 +54,14 @@ func metadata(ctx context.Context, r *request, req *kmsg.MetadataRequest) (kmsg.
 		} else {
 			b.topics(topics)
 		}
-	})
+	}
+	err := r.view(ctx, build)
+	if err == nil && needs > 0 {
+		if r.reserved.await(ctx, r.responses.awaited, needs, responseWait) != nil {
+			return nil, errForward
+		}
+		err = r.view(ctx, build)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -164,11 +176,37 @@ type metadataBuilder struct {
 	describe func(topic string) bool // nil without an authorizer
 	missing  []string                // requested topics that do not exist
 	denied   []kmsg.MetadataResponseTopic
-	ids      []int32 // one allocation for the copies of all id lists, because the event loop waits
+	ids      []int32 // room for the copies of many id lists, because the event loop waits
+}
+
+const (
+	partitionBytes = 250 // that a partition needs as a struct and as its encoding, about
+	idsOfPartition = 6   // usually
+	idsAtOnce      = 8 << 10
+)
+
+// count returns how many partitions a response has at most.
+func (b *metadataBuilder) count(req *kmsg.MetadataRequest, topics []kmsg.MetadataRequestTopic) (partitions int) {
+	if requestsAll(req) {
+		return b.Image.PartitionCount()
+	}
+	for _, want := range topics {
+		t := b.Image.TopicByID(want.TopicID)
+		if want.TopicID == [16]byte{} && want.Topic != nil {
+			t = b.Image.Topic(*want.Topic)
+		}
+		if t != nil {
+			partitions += len(t.Partitions)
+		}
+	}
+	return min(partitions, b.Image.PartitionCount())
 }
 
 // copyIDs returns a copy that the image does not share. It is never nil.
 func (b *metadataBuilder) copyIDs(ids []int32) []int32 {
+	if len(b.ids)+len(ids) > cap(b.ids) { // append would copy the earlier lists, whose partitions keep the old array
+		b.ids = make([]int32, 0, max(cap(b.ids), len(ids)))
+	}
 	at := len(b.ids)
 	b.ids = append(b.ids, ids...)
 	return slices.Clip(b.ids[at:])

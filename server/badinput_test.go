@@ -168,5 +168,8 @@ func TestLengthPrefixes(t *testing.T) {
 	binary.BigEndian.PutUint32(head, uint32(len(head)-4))
 	_, _ = p.nc.Write(head) // fails if the connection is closed already
 	p.expectClosed()
+	p = r.dial(t)
+	p.send(&kmsg.ElectLeadersRequest{Version: 1, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: make([]int32, many)}}})
+	p.expectClosed()
 	checkServes(t, r)
 }

@@ -115,6 +115,8 @@ type conn struct {
 	backend backend
 	// out is the buffer for responses. Between two requests it has at most maxIdleBuffer bytes.
 	out []byte
+	// reserved is empty between two requests.
+	reserved reservation
 }
 
 // run serves requests in their order until the connection ends.
@@ -245,6 +247,8 @@ func (c *conn) logEnd(ctx context.Context, err error) {
 		c.logClosed(c.client.nc, c.listener, "malformed", err, c.user()...)
 	case errors.Is(err, errUndecided):
 		c.logClosedWith(&c.doubtLog, c.client.nc, c.listener, "permission unknown", err)
+	case errors.Is(err, errNoResponseMemory):
+		c.logClosed(c.client.nc, c.listener, "slow peer", err, c.user()...)
 	case errors.Is(err, errBackend):
 		c.logClosed(c.client.nc, c.listener, "broker", err, c.user()...)
 	case errors.Is(err, context.DeadlineExceeded):
@@ -260,6 +264,7 @@ func (c *conn) logEnd(ctx context.Context, err error) {
 // serve answers one request, or forwards it to a broker.
 func (c *conn) serve(ctx context.Context, frame []byte) error {
 	start := time.Now()
+	defer c.reserved.shrink(0)
 	c.readFacts()
 	if c.login.session != nil {
 		if done, err := c.serveLogin(ctx, frame); done {
@@ -270,7 +275,7 @@ func (c *conn) serve(ctx context.Context, frame []byte) error {
 	if err != nil {
 		return err
 	}
-	h, resp, err := c.answer(ctx, who, frame)
+	h, resp, err := c.answer(ctx, who, frame, &c.reserved)
 	c.kind = c.kind.after(h, frame[h.body:])
 	if errors.Is(err, errForward) && !c.relayed {
 		if token, terr := tokenResponse(who, h, frame); token != nil || terr != nil {
@@ -279,6 +284,7 @@ func (c *conn) serve(ctx context.Context, frame []byte) error {
 	}
 	if errors.Is(err, errForward) {
 		proxied := true
+		c.reserved.shrink(0)
 		// A broker authorizes a request itself on a connection with the client's identity.
 		if who.acls == nil || c.relayed && isAboutTokens(h.key) || c.asks && forwardHandlers[h.key] != nil {
 			err = c.forward(ctx, h, frame)
@@ -294,12 +300,14 @@ func (c *conn) serve(ctx context.Context, frame []byte) error {
 		return err
 	}
 	c.out = wire.AppendResponse(c.out[:0], h.correlation, resp)
-	if err := c.write(c.out); err != nil {
+	c.versionsAnswered(resp)
+	pause := throttleTime(resp) // the last use of resp, which is several times as large as its encoding
+	if err := c.respond(h.key, c.out); err != nil {
 		return err
 	}
-	c.versionsAnswered(resp)
+	c.reserved.shrink(0)
 	c.cfg.Metrics.Request(h.key.Int16(), false, time.Since(start))
-	c.throttle(ctx, h.key, throttleTime(resp))
+	c.throttle(ctx, h.key, pause)
 	return nil
 }
 

@@ -37,7 +37,8 @@ type request struct {
 	*Server
 	header
 	access
-	frame []byte
+	frame    []byte
+	reserved *reservation // for its response
 }
 
 // handler answers a decoded request. errForward forwards it to a broker; any other error closes the connection.
@@ -105,7 +106,7 @@ var apiTable = map[kmsg.Key]*api{
 }
 
 // answer returns the response to one frame. If the error is errForward, the header is complete.
-func (s *Server) answer(ctx context.Context, who access, frame []byte) (header, kmsg.Response, error) {
+func (s *Server) answer(ctx context.Context, who access, frame []byte, reserved *reservation) (header, kmsg.Response, error) {
 	rh, body, err := wire.ParseRequestHeader(frame)
 	h := header{key: kmsg.Key(rh.Key), version: rh.Version, correlation: rh.CorrelationID, body: len(frame) - len(body)}
 	if rh.ClientID != nil {
@@ -134,7 +135,7 @@ func (s *Server) answer(ctx context.Context, who access, frame []byte) (header, 
 			return h, nil, err
 		}
 	}
-	r := &request{Server: s, header: h, access: who, frame: frame}
+	r := &request{Server: s, header: h, access: who, frame: frame, reserved: reserved}
 	resp, err := s.handle(ctx, a, active, r)
 	switch {
 	case errors.Is(err, errForward):
@@ -209,7 +210,9 @@ func decode(h header, body []byte, partly bool) (kmsg.Request, error) {
 // Handle answers one frame (without its length) like a connection, and returns the whole response frame. It is for
 // checkers and fuzz tests. A request that would be forwarded to a broker is an error here.
 func (s *Server) Handle(ctx context.Context, listener string, frame []byte) ([]byte, error) {
-	h, resp, err := s.answer(ctx, s.accessOf(s.senderOf(listener, nil)), frame)
+	var reserved reservation
+	defer reserved.shrink(0)
+	h, resp, err := s.answer(ctx, s.accessOf(s.senderOf(listener, nil)), frame, &reserved)
 	if err != nil {
 		return nil, err
 	}

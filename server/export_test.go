@@ -38,6 +38,20 @@ func (s *Server) Busy() bool {
 
 // HandleFrom is Handle without the encoding of the response, for a client with an address.
 func (s *Server) HandleFrom(ctx context.Context, listener string, from net.Addr, frame []byte) error {
-	_, _, err := s.answer(ctx, s.accessOf(s.senderOf(listener, from)), frame)
+	var reserved reservation
+	defer reserved.shrink(0)
+	_, _, err := s.answer(ctx, s.accessOf(s.senderOf(listener, from)), frame, &reserved)
 	return err
+}
+
+// LimitResponses replaces the budgets for responses, and returns a function that reports whether they have room for so many bytes.
+func (s *Server) LimitResponses(bytes int) (hasRoom func(int) bool) {
+	s.responses = responseMemory{newBudget(bytes), newBudget(bytes)}
+	return func(n int) bool {
+		ok := s.responses.awaited.units.TryAcquire(int64(n))
+		if ok {
+			s.responses.awaited.units.Release(int64(n))
+		}
+		return ok
+	}
 }

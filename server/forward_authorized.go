@@ -68,7 +68,7 @@ func (c *conn) forwardAuthorized(ctx context.Context, who access, h header, fram
 	if handle == nil {
 		return false, fmt.Errorf("%w: requests with API key %d are not forwarded on a cluster with an authorizer", errBackend, h.key)
 	}
-	f := &forwarding{request: &request{Server: c.Server, header: h, access: who, frame: frame}, conn: c}
+	f := &forwarding{request: &request{Server: c.Server, header: h, access: who, frame: frame, reserved: &c.reserved}, conn: c}
 	authorized, err := f.answer(ctx, handle)
 	switch {
 	case err != nil:
@@ -76,7 +76,7 @@ func (c *conn) forwardAuthorized(ctx context.Context, who access, h header, fram
 	case authorized != nil:
 		return true, c.exchange(ctx, h.correlation, authorized, canRetry(h, frame), f.copyUnlessDenied(ctx))
 	}
-	return f.proxied, c.write(c.out)
+	return f.proxied, c.respond(h.key, c.out)
 }
 
 // answer encodes the client's response into conn.out. If everything is authorized and the broker's response needs no
@@ -149,6 +149,11 @@ const decodedSize = 4
 // readResponse reads a response of n bytes after start, which has its size and correlation id. It returns it decoded and as a frame.
 // A denial in it is an error. The memory of all large responses together is limited: the others wait.
 func (f *forwarding) readResponse(ctx context.Context, version int16, start []byte, n int64) (kmsg.Response, []byte, error) {
+	if n > smallResponse && f.reserved.units == 0 { // twice, because its encoding grows in steps
+		if err := f.reserved.await(ctx, f.responses.awaited, 2*int(min(n, awaitedBytes)), f.cfg.CallTimeout); err != nil {
+			return nil, nil, err
+		}
+	}
 	// Memory is reserved once for each request: a second response would wait for the first one.
 	if n > int64(f.cfg.MaxFrame) || n > largeBody && f.release == nil {
 		release, err := f.reserveResponse(ctx, n)
@@ -209,6 +214,6 @@ func (f *forwarding) copyUnlessDenied(ctx context.Context) receiver {
 		if err != nil {
 			return false, err
 		}
-		return true, c.write(frame)
+		return true, c.respond(f.key, frame)
 	}
 }

@@ -84,7 +84,7 @@ func (c *conn) exchange(ctx context.Context, correlation int32, frame []byte, re
 			return nil
 		}
 		c.dropBackend()
-		if started || ctx.Err() != nil || (sent && !retry) || c.relayed {
+		if started || ctx.Err() != nil || errors.Is(err, errNoResponseMemory) || (sent && !retry) || c.relayed {
 			return fmt.Errorf("%w: broker %d: %w", errBackend, id, err)
 		}
 		avoid[id], last = true, err

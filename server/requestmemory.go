@@ -26,8 +26,10 @@ func newRequestMemory(maxFrame int) requestMemory {
 	return requestMemory{frames: newBudget(max(maxFrame, decodingSlots*hugeBody)), decoding: newBudget(decodingSlots)}
 }
 
+func isBrokerAPI(key kmsg.Key) bool { return slices.Contains(brokerAPIs, key) }
+
 func (s *Server) memoryFor(key kmsg.Key) requestMemory {
-	if slices.Contains(brokerAPIs, key) {
+	if isBrokerAPI(key) {
 		return s.brokerMemory
 	}
 	return s.clientMemory

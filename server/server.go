@@ -183,6 +183,7 @@ type Server struct {
 	brokerChecks chan struct{}
 	// Separate, so that large requests of brokers do not wait for those of clients.
 	brokerMemory, clientMemory requestMemory
+	responses                  responseMemory
 	forwardMemory              requestMemory // see forward_authorized.go
 	changeLog                  logLimiter
 	loginLog                   logLimiter
@@ -212,6 +213,7 @@ func New(cfg Config, c Controller, b Brokers) *Server {
 		cfg: cfg, ctl: c, brokers: b, log: cfg.Log,
 		apis: apiTable, conns: map[net.Conn]*client{}, fileLimits: readFileLimits(), brokerChecks: make(chan struct{}, maxBrokerChecks),
 		brokerMemory: newRequestMemory(cfg.MaxFrame), clientMemory: newRequestMemory(cfg.MaxFrame),
+		responses:     responseMemory{newBudget(awaitedBytes), newBudget(otherBytes)},
 		forwardMemory: newRequestMemory(cfg.MaxFrame), logins: map[string]*loginLimit{}, openings: map[string]*budget{},
 	}
 	for _, l := range cfg.Listeners {

@@ -14,7 +14,7 @@ func DecodeRequest(key, version int16, body []byte) (kmsg.Request, error) {
 	if !ok || !rng.Has(version) {
 		return nil, &UnsupportedError{Key: key, Version: version}
 	}
-	if err := checkLayout(requestLayout(key, version), Flexible(key, version), body); err != nil {
+	if err := checkLayout(requestLayout(key, version), key, version, body); err != nil {
 		return nil, &MalformedError{Key: key, Version: version, Cause: err}
 	}
 	if key == StopReplica && version == 4 {
@@ -47,7 +47,7 @@ func DecodeResponse(key, version int16, body []byte) (kmsg.Response, error) {
 		return nil, &UnsupportedError{Key: key, Version: version}
 	}
 	if l, ok := responseLayout(key, version); ok {
-		if err := checkLayout(l, Flexible(key, version), body); err != nil {
+		if err := checkLayout(l, key, version, body); err != nil {
 			return nil, &MalformedError{Key: key, Version: version, Cause: err}
 		}
 	}

@@ -37,7 +37,7 @@ func InspectRequest(key, version int16, body []byte) (kmsg.Request, error) {
 	if in.layouts == nil {
 		return r, nil
 	}
-	if err := checkLayout(layoutOf(version, in.layouts...), Flexible(key, version), body); err != nil {
+	if err := checkLayout(layoutOf(version, in.layouts...), key, version, body); err != nil {
 		return nil, &MalformedError{Key: key, Version: version, Cause: err}
 	}
 	if err := recoverPanic(r.ReadFrom, body); err != nil {

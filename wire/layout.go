@@ -25,9 +25,9 @@ import (
 // maxString is the longest string that Kafka accepts, even where the length field has more than two bytes.
 const maxString = 1<<15 - 1
 
-// maxElements limits the elements of all arrays in a message, except arrays of integers. An element of a few bytes
-// takes about a hundred when it is decoded. A leader of a million partitions sends that many, each with three
-// replicas.
+// maxElements limits the elements of all arrays in a message. An element of a few bytes takes about a hundred when it is decoded and
+// answered. Only the lists of replicas between brokers and the controller do not count: a leader of a million partitions sends that
+// many, each with three replicas.
 const maxElements = 4_000_000
 
 var (
@@ -122,8 +122,9 @@ func layoutOf(version int16, layouts ...string) string {
 }
 
 // checkLayout checks that body has the structure of layout. Like Kafka, it ignores additional bytes at the end.
-func checkLayout(layout string, flexible bool, body []byte) error {
-	w := layoutChecker{b: body, flexible: flexible}
+func checkLayout(layout string, key, version int16, body []byte) error {
+	w := layoutChecker{b: body, flexible: Flexible(key, version),
+		withoutNumbers: key == LeaderAndIsr || key == UpdateMetadata || key == AlterPartition}
 	w.fields(layout)
 	w.tags()
 	return w.err
@@ -131,10 +132,11 @@ func checkLayout(layout string, flexible bool, body []byte) error {
 
 // layoutChecker reads a body without decoding it. After an error it does not continue.
 type layoutChecker struct {
-	b             []byte
-	flexible      bool
-	arrayElements uint64
-	err           error
+	b              []byte
+	flexible       bool
+	withoutNumbers bool // arrays of integers do not count as elements
+	arrayElements  uint64
+	err            error
 }
 
 // fields skips the fields of one struct, without its tagged fields.
@@ -166,7 +168,7 @@ func (w *layoutChecker) array(element string, structs bool) {
 	if n > uint64(len(w.b)) {
 		w.fail(errCount)
 	}
-	if element != "4" {
+	if element != "4" || !w.withoutNumbers {
 		if w.arrayElements += n; w.arrayElements > maxElements {
 			w.fail(errMany)
 		}
