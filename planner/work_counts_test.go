@@ -29,6 +29,7 @@ var jobs = map[string]struct {
 	"deleting topics":                       {deleteMany, 300, 5},
 	"creating topics":                       {createMany, 300, 5},
 	"deleting thousands of topics":          {deleteMany, 3000, 4.4},
+	"deleting a large topic":                {deleteLarge, 5000, 4.4},
 	"creating thousands of topics":          {createMany, 3000, 4.4},
 	"removing thousands of replicas":        {reassignMany(1, 2), 5000, 4.4},
 	"moving thousands of replicas":          {reassignMany(1, 2, 4), 5000, 4.4},
@@ -159,8 +160,13 @@ func withTopics(t *testing.T, brokers, topics, partitions int) *bulkCluster {
 	return c
 }
 
-func deleteMany(t *testing.T, topics int) func() {
-	c := withTopics(t, 3, topics, 2)
+func deleteMany(t *testing.T, topics int) func() { return deleteAll(t, withTopics(t, 3, topics, 2)) }
+
+func deleteLarge(t *testing.T, partitions int) func() {
+	return deleteAll(t, withTopics(t, 3, 1, partitions))
+}
+
+func deleteAll(t *testing.T, c *bulkCluster) func() {
 	call := planner.DeleteTopics{Timeout: 60_000}
 	for _, name := range c.m.TopicNames() {
 		call.Topics = append(call.Topics, planner.TopicToDelete{Name: name})

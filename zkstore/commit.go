@@ -94,6 +94,7 @@ func (c *commit) plan(writes []planner.Write) []func(context.Context) error {
 		return &items[len(items)-1]
 	}
 	var tasks []func(context.Context) error
+	var guesses []guess
 	add := func(f func(context.Context) error) { tasks = append(tasks, f) }
 	for _, w := range writes {
 		switch b := w.Body.(type) {
@@ -102,7 +103,11 @@ func (c *commit) plan(writes []planner.Write) []func(context.Context) error {
 		case planner.CreateState:
 			creates = append(creates, item(w.Seq, b.ID, b.State))
 		default:
-			add(func(ctx context.Context) error { return c.writeAndReport(ctx, w) })
+			if g, ok := c.guessOf(w); ok {
+				guesses = append(guesses, g)
+			} else {
+				add(func(ctx context.Context) error { return c.writeAndReport(ctx, w) })
+			}
 		}
 	}
 	slices.SortStableFunc(creates, func(a, b *stateItem) int { return partition.Compare(a.id, b.id) })
@@ -112,7 +117,7 @@ func (c *commit) plan(writes []planner.Write) []func(context.Context) error {
 	for _, batch := range pack(creates, 2*c.s.cfg.MaxBatch, opsOfCreate) { // about as many states as are set at once
 		add(func(ctx context.Context) error { return c.createStates(ctx, batch) })
 	}
-	return tasks
+	return append(tasks, c.packGuesses(guesses)...)
 }
 
 // pack cuts items into batches of bounded operations and bytes; opsOf says how many
@@ -149,6 +154,7 @@ func opsOfCreate(before, it *stateItem) int {
 
 // writeAndReport applies a write that is not batched.
 func (c *commit) writeAndReport(ctx context.Context, w planner.Write) error {
+	defer c.st.ownChanges.note(w.Body)()
 	r, err := c.write(ctx, w.Body)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"sync"
 
 	"baton/jute"
 	"baton/planner"
@@ -76,8 +77,9 @@ type removal struct {
 	topic string
 	// paths have to be deleted, children before their parents. The marker is the last one, and only there if nothing else is left of the topic.
 	paths       []string
-	more        bool // the topic has more znodes than paths
-	topicExists bool // then the multi begins with a check of the topic's version
+	left        []string // the partitions for the next multis
+	more        bool     // the topic has more znodes than paths
+	topicExists bool     // then the multi begins with a check of the topic's version
 }
 
 // expandRounds limits how often the unexpected children of a znode are added to a multi.
@@ -88,7 +90,13 @@ const expandRounds = 20
 func (c *commit) deleteTopic(ctx context.Context, w planner.DeleteTopic) (planner.Result, error) {
 	c.st.parents.forget(w.Name)
 	r := removal{s: c.s, topic: w.Name}
-	err := r.choose(ctx)
+	var err error
+	if r.left = c.st.removals.take(w); len(r.left) > r.partitionsAtOnce() {
+		r.topicExists = true // otherwise the multi fails, and choose follows
+		r.takeNext()
+	} else {
+		err = r.choose(ctx)
+	}
 	for unknowns, expanded := 0, 0; err == nil && len(r.paths) > 0; {
 		var check []jute.MultiOp
 		if r.topicExists {
@@ -101,6 +109,7 @@ func (c *commit) deleteTopic(ctx context.Context, w planner.DeleteTopic) (planne
 		switch at := a.failed - len(check); {
 		case a.ok:
 			r.paths = nil
+			c.st.removals.keep(w, r.left)
 		case a.unknown && unknowns < maxAttempts:
 			unknowns++
 			err = r.choose(ctx)
@@ -128,24 +137,58 @@ func (r *removal) choose(ctx context.Context) error {
 	if r.topicExists, err = r.s.conn.Has(ctx, topicPath(r.topic)); err != nil {
 		return err
 	}
-	names, err := r.s.children(ctx, partitionsPath(r.topic))
-	if err != nil {
-		return err
+	if r.left, err = r.s.children(ctx, partitionsPath(r.topic)); err == nil {
+		r.takeNext()
 	}
-	each := max(1, r.s.cfg.MaxBatch/2-2) // two deletions each, and room for the last ones
-	r.more = len(names) > each
-	r.paths = nil
-	for _, name := range names[:min(each, len(names))] {
+	return err
+}
+
+// partitionsAtOnce allows two deletions for each, and leaves room for the last ones.
+func (r *removal) partitionsAtOnce() int { return max(1, r.s.cfg.MaxBatch/2-2) }
+
+func (r *removal) takeNext() {
+	n := min(r.partitionsAtOnce(), len(r.left))
+	r.paths, r.more = nil, len(r.left) > n
+	for _, name := range r.left[:n] {
 		partition := childPath(partitionsPath(r.topic), name)
 		if n, err := strconv.Atoi(name); err == nil && strconv.Itoa(n) == name {
 			r.paths = append(r.paths, partition+"/state")
 		}
 		r.paths = append(r.paths, partition)
 	}
-	if !r.more {
-		r.paths = append(r.paths, partitionsPath(r.topic), topicPath(r.topic), topicConfigPath(r.topic), markerPath(r.topic))
+	if r.left = r.left[n:]; !r.more {
+		r.paths = append(r.paths, lastOfTopic(r.topic)...)
 	}
-	return nil
+}
+
+// lastOfTopic returns the znodes that are deleted together, after those of the partitions.
+func lastOfTopic(topic string) []string {
+	return []string{partitionsPath(topic), topicPath(topic), topicConfigPath(topic), markerPath(topic)}
+}
+
+// removals has the partitions that the last write of a large topic's deletion has left, so that they are not listed for each multi. It is
+// only a hint: the last multi always follows a new list.
+type removals struct {
+	mu   sync.Mutex
+	of   planner.DeleteTopic
+	left []string
+}
+
+func (r *removals) keep(w planner.DeleteTopic, left []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(left) > 0 {
+		r.of, r.left = w, left
+	}
+}
+
+func (r *removals) take(w planner.DeleteTopic) (left []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.of == w {
+		left, r.left = r.left, nil
+	}
+	return left
 }
 
 // expand puts the children of a znode before it. It lists one level; the next attempt finds deeper levels in the same way.

@@ -2,9 +2,14 @@ package zkstore
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"baton/jute"
+	"baton/partition"
 	"baton/planner"
 )
 
@@ -180,4 +185,79 @@ func TestConfigurationOfADeletedTopicGoesWithItsMarker(t *testing.T) {
 			t.Errorf("%s is there: %v", path, !there)
 		}
 	}
+}
+
+func TestALargeTopicIsListedTwice(t *testing.T) {
+	tr, st := newTree(t, Config{MaxBatch: 10}, doomed(300)...)
+	lists := 0
+	tr.fail = func(_ jute.Op, path string) error {
+		if path == partitionsPath("t") {
+			lists++
+		}
+		return nil
+	}
+	if n := deleteAll(t, st, 0); n != 100 || lists != 2 || tr.nodes[topicPath("t")] != nil {
+		t.Errorf("%d multis and %d lists", n, lists)
+	}
+}
+
+func TestSmallTopicsShareAMulti(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*tree)
+		left   []string
+	}{
+		"as expected":           {change: func(*tree) {}},
+		"a state is missing":    {change: func(tr *tree) { delete(tr.nodes, statePath(partition.ID{Topic: "t3"})) }},
+		"a znode of a stranger": {change: func(tr *tree) { tr.put(topicPath("t3")+"/other", "") }},
+		"a topic has changed":   {change: func(tr *tree) { tr.put(topicPath("t3"), "{}") }, left: []string{"t3"}},
+	} {
+		var paths, left []string
+		var writes []planner.WriteBody
+		for i := range 10 {
+			topic := fmt.Sprint("t", i)
+			paths = append(paths, topicConfigPath(topic), markerPath(topic), statePath(partition.ID{Topic: topic}))
+			writes = append(writes, planner.DeleteTopic{Name: topic, Partitions: 1})
+		}
+		tr, st := newTree(t, Config{MaxBatch: 100}, paths...)
+		c.change(tr)
+		got, err := commitAll(t, st, writes...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, r := range got {
+			topic := fmt.Sprint("t", i)
+			exists := tr.nodes[topicPath(topic)] != nil
+			if exists {
+				left = append(left, topic)
+			}
+			if exists == (r.Outcome == planner.Applied) || exists != (tr.nodes[markerPath(topic)] != nil) {
+				t.Errorf("%s: %s exists: %t, with %+v", name, topic, exists, r)
+			}
+		}
+		if !slices.Equal(left, c.left) || name == "as expected" && len(tr.multis) != 1 {
+			t.Errorf("%s: %v are left after %d multis", name, left, len(tr.multis))
+		}
+	}
+}
+
+func TestALongListWaitsForBatonsOwnChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, st := newTree(t, Config{})
+		r := newRunner(st, func(planner.Event) {})
+		postpones := func(names int, after time.Duration, write planner.WriteBody) bool {
+			time.Sleep(time.Minute)
+			var p pace
+			p.read(names)
+			time.Sleep(after)
+			st.ownChanges.note(write)()
+			return r.postpones(&p, pathTopics)
+		}
+		if !postpones(10_000, time.Second, planner.DeleteTopic{}) {
+			t.Error("a long list is read after each of Baton's own changes")
+		}
+		if postpones(shortList, 0, planner.DeleteTopic{}) || postpones(10_000, 2*time.Second, planner.DeleteTopic{}) ||
+			postpones(10_000, 0, planner.SetState{}) {
+			t.Error("a list waits although it is short, has waited enough, or was changed by another client")
+		}
+	})
 }

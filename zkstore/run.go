@@ -70,9 +70,10 @@ type runner struct {
 	ticks   int             // a reconciliation begins with every multiple of reconcileSteps
 	// unwatched topics were read by multiRead, which sets no watches. Each is read again after the brokers have been sent it, and
 	// watched then.
-	unwatched []string
-	throttles throttleReads
-	jobHeads  chan znode // one slot: the newest head of the job that followJob has not taken
+	unwatched               []string
+	throttles               throttleReads
+	topicsPace, markersPace pace
+	jobHeads                chan znode // one slot: the newest head of the job that followJob has not taken
 }
 
 func newRunner(st *Store, sink func(planner.Event)) *runner {
@@ -166,10 +167,14 @@ func (r *runner) brokers(ctx context.Context) (changed bool, err error) {
 }
 
 func (r *runner) work(ctx context.Context) (changed bool, err error) {
+	if r.postpones(&r.markersPace, pathDeleteTopics) {
+		return false, nil
+	}
 	w, err := r.st.readWork(ctx)
 	if err != nil {
 		return false, err
 	}
+	r.markersPace.read(len(w.Deleting))
 	last := r.st.delivered.work
 	changed = !slices.Equal(w.Deleting, last.Deleting) ||
 		w.Reassigning.Exists != last.Reassigning.Exists || w.Reassigning.Zxid != last.Reassigning.Zxid || !slices.Equal(w.Bad, last.Bad)
@@ -196,11 +201,15 @@ func (r *runner) batons(ctx context.Context) (changed bool, err error) {
 
 // topicList finds new and missing topics. After a reconnect the others are read as well.
 func (r *runner) topicList(ctx context.Context) (changed bool, err error) {
+	if r.postpones(&r.topicsPace, pathTopics) {
+		return false, nil
+	}
 	all := r.reading.resync
 	names, err := r.st.s.conn.WatchList(ctx, pathTopics) // a long list, read after each new topic
 	if err != nil {
 		return false, err
 	}
+	r.topicsPace.read(len(names))
 	existing := make(map[string]bool, len(names))
 	for _, name := range names {
 		existing[name] = true

@@ -20,8 +20,10 @@ type Store struct {
 	fence epoch.Fence   // only Raise changes it, before Run and Commit
 	slots chan struct{} // one for each multi in progress
 
-	parents parents
-	log     writeLog
+	parents    parents
+	removals   removals
+	ownChanges ownChanges
+	log        writeLog
 
 	unsubscribe func()
 

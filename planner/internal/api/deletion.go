@@ -27,6 +27,8 @@ func (DropMarker) write() {}
 type DeleteTopic struct {
 	Name    string
 	Version int32
+	// Partitions is how many the topic has. It only helps to guess the znodes.
+	Partitions int
 }
 
 func (DeleteTopic) write() {}

@@ -11,7 +11,7 @@ type TopicDeletions struct {
 	toAdvance       map[string]struct{}     // deletions that are checked before the step ends
 	timed           map[string]struct{}     // deletions that are checked at the next tick, because they may wait for time to pass
 	recentlyDeleted map[string]deletedTopic // topics whose deletion has just finished, kept for a short time
-	cleaning        *deletion               // the deletion whose znodes are being deleted
+	cleaning        int                     // the size of the topics whose znodes are being deleted; see cleanAtOnce
 	line            []*deletion             // the deletions that wait for their turn to delete znodes, in order
 	change          Change                  // what the last write has changed; empty between steps
 }
@@ -60,8 +60,10 @@ func (td *TopicDeletions) Resume(name string) {
 
 func (td *TopicDeletions) Verify(v *kernel.Violations) {
 	v.Require(td.change == Change{}, "a change of a deletion was not handled")
-	v.Require(td.cleaning == nil || td.cleaning.write != 0, "znodes are being deleted without a write")
-	v.Require(td.cleaning != nil || len(td.line) == 0, "a deletion waits in line for no other")
+	for _, d := range td.deletions {
+		v.Require(d.turn == 0 || d.write != 0, "znodes are being deleted without a write")
+	}
+	v.Require(td.cleaning >= cleanAtOnce || len(td.line) == 0, "a deletion waits in line for no other")
 	for _, t := range td.env.Image.Topics() {
 		v.Require(td.Queued(t) == (t.Held == BeingDeleted || t.Held == MarkedForDeletion),
 			"the suspension of a topic does not match its deletion")

@@ -1,0 +1,81 @@
+package zkstore
+
+import (
+	"context"
+	"fmt"
+
+	"baton/jute"
+	"baton/partition"
+	"baton/planner"
+)
+
+// The deletion of ten thousand small topics has three writes for each. These nearly always succeed, and may be repeated. So many of them
+// share a multi, and only if that fails is each one made by itself, with all its cases.
+
+// guess is a write with the operations that make it if ZooKeeper is as the planner knows it.
+type guess struct {
+	planner.Write
+	ops   []jute.MultiOp
+	bytes int // at most
+}
+
+// guessOf returns false for a write that has to be made by itself.
+func (c *commit) guessOf(w planner.Write) (guess, bool) {
+	var topic string
+	var ops []jute.MultiOp
+	switch b := w.Body.(type) {
+	case planner.MarkTopic:
+		topic, ops = b.Topic, []jute.MultiOp{c.s.opCheck(topicPath(b.Topic), -1), c.s.opCreate(markerPath(b.Topic), nil, 0)}
+	case planner.ConfirmMarker:
+		topic, ops = b.Topic, []jute.MultiOp{c.s.opCheck(topicPath(b.Topic), -1), c.s.opCheck(markerPath(b.Topic), -1)}
+	case planner.DeleteTopic:
+		if b.Partitions == 0 || b.Partitions > c.s.cfg.MaxBatch/4 {
+			return guess{}, false
+		}
+		var paths []string
+		for n := range int32(b.Partitions) {
+			id := partition.ID{Topic: b.Name, Number: n}
+			paths = append(paths, statePath(id), partitionPath(id))
+		}
+		c.st.parents.forget(b.Name)
+		paths = append(paths, lastOfTopic(b.Name)...)
+		topic, ops = b.Name, append([]jute.MultiOp{c.s.opCheck(topicPath(b.Name), b.Version)}, c.s.opDeletes(paths)...)
+	default:
+		return guess{}, false
+	}
+	const ofOperation = 200 // with its path and its ACL, without the topic's name
+	return guess{w, ops, len(ops) * (len(topic) + ofOperation)}, true
+}
+
+// packGuesses returns a task for each multi.
+func (c *commit) packGuesses(all []guess) (tasks []func(context.Context) error) {
+	for len(all) > 0 {
+		n, ops, bytes := 1, len(all[0].ops), all[0].bytes
+		for ; n < len(all) && ops+len(all[n].ops) <= c.s.cfg.MaxBatch && bytes+all[n].bytes <= maxRequest; n++ {
+			ops, bytes = ops+len(all[n].ops), bytes+all[n].bytes
+		}
+		batch := all[:n]
+		tasks, all = append(tasks, func(ctx context.Context) error { return c.writeGuesses(ctx, batch) }), all[n:]
+	}
+	return tasks
+}
+
+func (c *commit) writeGuesses(ctx context.Context, batch []guess) error {
+	if len(batch) == 1 {
+		return c.writeAndReport(ctx, batch[0].Write)
+	}
+	var ops []jute.MultiOp
+	for _, g := range batch {
+		ops = append(ops, g.ops...)
+	}
+	defer c.st.ownChanges.note(batch[0].Body)()
+	a, err := c.attempt(ctx, fmt.Sprintf("%d writes of topic deletions", len(batch)), ops...)
+	if a.ok {
+		c.done(mapped(batch, func(g guess) planner.Result { return planner.Result{Seq: g.Seq, Outcome: planner.Applied} }))
+		return nil
+	}
+	for i := 0; i < len(batch) && err == nil; i++ {
+		err = c.writeAndReport(ctx, batch[i].Write)
+	}
+	return err
+}
