@@ -84,7 +84,9 @@ func (s *Server) authorized(over transport, rt Route) http.Handler {
 		if r.Method == http.MethodPost {
 			r.Body = http.MaxBytesReader(w, r.Body, rt.maxBody)
 		} else if rt.Access == ForReaders {
-			w = timed{w, time.Now()}
+			a := &answer{ResponseWriter: w, s: s, limited: over == overPlaintext || over == overTLS, begun: time.Now()}
+			defer a.sendStatus()
+			w = a
 		}
 		rt.serve(s, w, r)
 	})

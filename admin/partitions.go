@@ -12,7 +12,8 @@ import (
 	"baton/snapshot"
 )
 
-// PathPartitions lists the partitions in some states, with ?state=STATE (repeatable; all states if there is none) and &limit=N.
+// PathPartitions lists the partitions in some states, with ?state=STATE (repeatable; all states if there is none) and &limit=N
+// (1,000 by default; 0: all).
 const PathPartitions = "/api/v1/partitions"
 
 // partitionLister is a Node that lists partitions faster than with a complete snapshot.
@@ -49,6 +50,7 @@ func partitionQuery(q url.Values) (states []snapshot.PartitionState, limit int, 
 	if len(states) == 0 {
 		states = snapshot.AllPartitionStates
 	}
+	limit = maxLimit
 	if text := q.Get("limit"); text != "" {
 		if limit, err = strconv.Atoi(text); err != nil || limit < 0 {
 			return nil, 0, Usage("limit %q: expected a number, 0 for all partitions", text)

@@ -108,9 +108,9 @@ func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 		j.Publish(now)
 	}
 	if isStranger(r) && !s.isOpen() {
-		s.unnamedMetrics.ServeHTTP(w, r)
+		atOnce(s.unnamedMetrics, w, r)
 	} else {
-		s.metrics.ServeHTTP(w, r)
+		atOnce(s.metrics, w, r)
 	}
 }
 

@@ -113,10 +113,13 @@ func (s *Server) explainTopic(ctx context.Context, r *http.Request) ([]*explain.
 		if d.Topic(topic) == nil {
 			return nil, &whatif.UnknownTopicError{Topic: topic}
 		}
-		if list, err = explain.Topic(d, topic); r.URL.Query().Has("limit") {
-			list = list[:min(len(list), limit)]
+		switch t := d.Topic(topic); {
+		case r.URL.Query().Has("limit"):
+			t.Partitions = t.Partitions[:min(len(t.Partitions), limit)]
+		case len(t.Partitions) > maxLimit: // a list cannot say that it is cut
+			return nil, Usage("topic %s has more than %d partitions: set limit, or ask for single ones", topic, maxLimit)
 		}
-		return list, err
+		return explain.Topic(d, topic)
 	})
 }
 

@@ -86,9 +86,9 @@ func writeResult(w http.ResponseWriter, v any, err error) {
 func writeJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	e := json.NewEncoder(w)
-	e.SetIndent("", "  ")
-	_ = e.Encode(v) // an error means that the client has disconnected
+	if text, err := json.MarshalIndent(v, "", "  "); err == nil { // an Encoder would keep two copies while the client reads
+		_, _ = w.Write(append(text, '\n')) // an error means that the client has disconnected
+	}
 }
 
 // errorBody is the body of an error response.

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"go.uber.org/zap"
+	"golang.org/x/sync/semaphore"
 
 	"baton/explain/problems"
 	"baton/internal/base/boot"
@@ -40,9 +41,11 @@ type Server struct {
 	// running is the name of the running command. Only one runs at a time.
 	mu             sync.Mutex
 	running        string
-	metrics        http.Handler  // nil: there is no /metrics
-	unnamedMetrics http.Handler  // those for strangers
-	snapshotSlots  chan struct{} // limits concurrent snapshots
+	metrics        http.Handler        // nil: there is no /metrics
+	unnamedMetrics http.Handler        // those for strangers
+	snapshotSlots  chan struct{}       // limits concurrent snapshots
+	remoteSlots    chan struct{}       // limits those of them that a reader of the Listener can occupy
+	answerMemory   *semaphore.Weighted // see answer
 	// readSlots and streamSlots limit concurrent readers of the journals.
 	readSlots, streamSlots chan struct{}
 	forwardSlots           chan struct{} // limits concurrent requests to the active Baton
@@ -59,6 +62,9 @@ type Server struct {
 	listeners map[string]net.Listener
 }
 
+// maxScrapes limits how often the metrics are collected at the same time.
+const maxScrapes = 16
+
 // NewServer returns a Server. Listen opens its addresses.
 func NewServer(node Node, opts Options) *Server {
 	if opts.Log == nil {
@@ -71,13 +77,14 @@ func NewServer(node Node, opts Options) *Server {
 	s := &Server{stopping: stopping, stop: stop, opts: opts, node: node, log: opts.Log,
 		snapshotSlots: make(chan struct{}, 4), readSlots: make(chan struct{}, maxReading), streamSlots: make(chan struct{}, maxStreaming),
 		forwardSlots: make(chan struct{}, maxForwarding), listeners: map[string]net.Listener{},
+		remoteSlots: make(chan struct{}, 2), answerMemory: semaphore.NewWeighted(answerBudget),
 	}
 	s.reports, s.brokerLists, s.loads = shared(s, s.makeReport), shared(s, s.listBrokers), shared(s, inTurn(s, s.summarizeLoad))
 	s.topicLists = shared(s, inTurn(s, s.listTopics))
 	s.previews = map[string]*cached.Value[Preview]{
 		"repair": s.newPreview(balance.Options{Repair: true}), "balance": s.newPreview(balance.Options{})}
 	if opts.Gatherer != nil {
-		o := promhttp.HandlerOpts{ErrorLog: zap.NewStdLog(s.log)}
+		o := promhttp.HandlerOpts{ErrorLog: zap.NewStdLog(s.log), MaxRequestsInFlight: maxScrapes}
 		s.metrics, s.unnamedMetrics = promhttp.HandlerFor(opts.Gatherer, o), promhttp.HandlerFor(withoutNames(opts.Gatherer), o)
 	}
 	if n, ok := s.node.(Relay); ok {

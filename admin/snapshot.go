@@ -63,6 +63,14 @@ type document interface{ Encode(io.Writer) error }
 
 // writeLarge sends what read returns, for a few requests at a time. An error means that the client has disconnected during the response.
 func (s *Server) writeLarge(w http.ResponseWriter, r *http.Request, read func() (document, error)) error {
+	if over := transportOf(r); over == overPlaintext || over == overTLS {
+		select {
+		case s.remoteSlots <- struct{}{}:
+			defer func() { <-s.remoteSlots }()
+		case <-r.Context().Done():
+			return nil
+		}
+	}
 	select {
 	case s.snapshotSlots <- struct{}{}:
 		defer func() { <-s.snapshotSlots }()

@@ -166,3 +166,34 @@ func BenchmarkFullJournal(b *testing.B) {
 		})
 	}
 }
+
+func TestLongAnswersAreCutByRows(t *testing.T) {
+	const entries, each = 150, 500
+	f := fill(t, 1<<30)
+	start := time.Unix(1_700_000_000, 0)
+	f.open(Origin{7, 1})
+	for i := range entries {
+		e := entry.Entry{Kind: entry.Decided, Considered: make([][]entry.Replica, 1), Decisions: make([]entry.Decision, each)}
+		for n := range e.Decisions {
+			e.Decisions[n].Partition = fmt.Sprint("t-", n)
+		}
+		f.add(start.Add(time.Duration(i)*time.Second), e)
+	}
+	f.close()
+	seen := map[uint64]bool{}
+	for filter, more := (entry.Filter{}), true; more; {
+		a, err := f.j.Select(t.Context(), filter)
+		if err != nil || len(a.Entries) == 0 || len(a.Entries)*each > entry.MaxRows {
+			t.Fatalf("%d entries, %v", len(a.Entries), err)
+		}
+		for _, e := range a.Entries {
+			seen[e.Seq] = true
+		}
+		if more, filter.Until = !a.CutAt.IsZero(), a.CutAt; more != (len(a.Missing) > 0) {
+			t.Fatalf("cut at %v, missing %q", a.CutAt, a.Missing)
+		}
+	}
+	if len(seen) != entries {
+		t.Errorf("the answers have %d of %d entries", len(seen), entries)
+	}
+}

@@ -70,12 +70,12 @@ func (j *Journal) Select(ctx context.Context, f entry.Filter) (entry.Answer, err
 	return entry.Merge(f, a), nil
 }
 
-func (j *Journal) selectFrom(ctx context.Context, o Origin, f entry.Filter) (entry.Answer, error) {
+func (j *Journal) selectFrom(ctx context.Context, o Origin, f entry.Filter) (found entry.Answer, _ error) {
 	h := entry.Holding{Origin: o.String()}
 	s := f.Selector()
-	var found []entry.Entry
-	texts := newest{max: f.Limit} // entries that are parsed in the end, as most are replaced by newer ones
+	texts := newest{max: f.Limit, anySize: f.Compared} // entries that are parsed in the end, as most are replaced by newer ones
 	var last []byte
+	rows := 0
 	parse := func(text []byte) {
 		e, err := entry.Parse(text)
 		if err != nil { // perhaps written by a later version
@@ -84,10 +84,7 @@ func (j *Journal) selectFrom(ctx context.Context, o Origin, f entry.Filter) (ent
 		}
 		e.Origin = h.Origin
 		if e, ok := s.Select(e); ok {
-			found = append(found, e)
-		}
-		if len(found) > 2*f.Limit {
-			found = append(found[:0], found[len(found)-f.Limit:]...)
+			found.Entries, rows = append(found.Entries, e), rows+e.Rows()
 		}
 	}
 	damaged, err := j.d.read(o, 0, func(seq uint64, text, _ []byte) bool {
@@ -98,7 +95,10 @@ func (j *Journal) selectFrom(ctx context.Context, o Origin, f entry.Filter) (ent
 		case s.Independent():
 			texts.add(text)
 		default:
-			parse(text)
+			if parse(text); rows > entry.MaxRows {
+				found.FitRows()
+				rows = 0
+			}
 		}
 		return ctx.Err() == nil
 	})
@@ -108,36 +108,43 @@ func (j *Journal) selectFrom(ctx context.Context, o Origin, f entry.Filter) (ent
 	if err != nil {
 		return entry.Answer{}, fmt.Errorf("cannot read the journal: %w", err)
 	}
-	texts.each(parse)
+	if len(texts.texts) > 0 {
+		for i := len(texts.texts) - 1; i >= 0 && rows <= entry.MaxRows; i-- {
+			parse(texts.texts[i])
+		}
+		slices.Reverse(found.Entries)
+		found.Cut(texts.cutAt)
+	}
 	h.Damaged += damaged
 	if e, err := entry.Parse(last); err == nil {
 		h.LastAt = e.At
 	}
-	if len(h.Ranges) == 0 && h.Damaged == 0 {
-		return entry.Answer{}, nil
+	if len(h.Ranges) > 0 || h.Damaged > 0 {
+		found.Journals = []entry.Holding{h}
 	}
-	return entry.Answer{Entries: found, Journals: []entry.Holding{h}}, nil
+	return found, nil
 }
+
+// maxTexts limits the bytes in newest. That many have more than entry.MaxRows, unless they are requests for very many topics.
+const maxTexts = 16 << 20
 
 // newest keeps the last texts that were added.
 type newest struct {
-	max   int
-	texts [][]byte
-	next  int // the oldest one, if there are max
+	max     int
+	anySize bool
+	texts   [][]byte
+	bytes   int
+	cutAt   time.Time // of the last one that was removed for its size
 }
 
 func (n *newest) add(text []byte) {
-	if len(n.texts) < n.max {
-		n.texts = append(n.texts, slices.Clone(text))
-		return
-	}
-	n.texts[n.next] = append(n.texts[n.next][:0], text...)
-	n.next = (n.next + 1) % n.max
-}
-
-func (n *newest) each(f func([]byte)) {
-	for i := range n.texts {
-		f(n.texts[(n.next+i)%len(n.texts)])
+	n.texts, n.bytes = append(n.texts, slices.Clone(text)), n.bytes+len(text)
+	for len(n.texts) > n.max || n.bytes > maxTexts && len(n.texts) > 1 && !n.anySize {
+		if len(n.texts) <= n.max {
+			n.cutAt = entry.TimeOf(n.texts[0])
+		}
+		n.bytes -= len(n.texts[0])
+		n.texts[0], n.texts = nil, n.texts[1:]
 	}
 }
 

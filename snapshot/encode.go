@@ -126,12 +126,18 @@ func hasLongNumber(text []byte) bool {
 	return false
 }
 
+// maxText limits a document. That of a million partitions has less than half of it.
+const maxText = 1 << 30
+
 // readText reads to the end, unless the beginning shows that the text is no document: a wrong path can be that of a large log.
 func readText(r io.Reader) ([]byte, error) {
 	const beginning = 4096
 	text, err := io.ReadAll(io.LimitReader(r, beginning))
-	if first := bytes.TrimSpace(text); err != nil || len(text) < beginning || len(first) > 0 && first[0] != '{' {
+	if err != nil || len(text) < beginning || !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
 		return text, err
 	}
-	return io.ReadAll(io.MultiReader(bytes.NewReader(text), r))
+	if text, err = io.ReadAll(io.MultiReader(bytes.NewReader(text), io.LimitReader(r, maxText))); len(text) > maxText {
+		return nil, errors.New("it has more than 1 GiB")
+	}
+	return text, err
 }

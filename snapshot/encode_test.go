@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -113,5 +114,20 @@ func TestErrorsDoNotRepeatTheDocument(t *testing.T) {
 		if _, err := Decode(strings.NewReader("{" + text + "}")); err == nil || len(err.Error()) > 4000 || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("want a short error that ends with %s: %.200v", want, err)
 		}
+	}
+}
+
+// blanks never ends, and counts what was read.
+type blanks int
+
+func (b *blanks) Read(p []byte) (int, error) {
+	*b += blanks(copy(p, bytes.Repeat([]byte(" "), len(p))))
+	return len(p), nil
+}
+
+func TestEndlessBlanksAreRefused(t *testing.T) {
+	var read blanks
+	if _, err := Decode(&read); err == nil || read > 1<<20 {
+		t.Errorf("%v after %d bytes", err, read)
 	}
 }

@@ -135,7 +135,7 @@ func (a *app) confirmPlan(plan string, losesRecords bool) error {
 // askYes asks a question on the terminal, and returns an error unless the answer is yes.
 func (a *app) askYes(question string) error {
 	_, _ = fmt.Fprint(a.errs, a.text(question)+" [y/N] ")
-	answer, err := bufio.NewReader(a.in).ReadString('\n')
+	answer, err := bufio.NewReader(io.LimitReader(a.in, 1<<10)).ReadString('\n')
 	if err != nil && err != io.EOF {
 		return fmt.Errorf("cannot read the answer: %w", err)
 	}

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"baton/internal/base/phrase"
 )
 
 // Info describes a journal on this disk: that of this process, that of an earlier one, or a copy of another Baton's.
@@ -27,6 +29,8 @@ type Answer struct {
 	Missing []string `json:"missing"`
 	// Gone names the Batons that are not running, and up to which entry their journals are available.
 	Gone []string `json:"gone"`
+	// CutAt is the time of the newest entry for which the answer has no room; absent: there is none.
+	CutAt time.Time `json:"cutAt,omitzero"`
 }
 
 // Holding describes which entries of a journal are available.
@@ -56,6 +60,7 @@ func Merge(f Filter, answers ...Answer) Answer {
 		out.Entries = append(out.Entries, a.Entries...)
 		out.Unreached = append(out.Unreached, a.Unreached...)
 		out.Gone = append(out.Gone, a.Gone...)
+		out.Cut(a.CutAt)
 		for _, h := range a.Journals {
 			if byOrigin[h.Origin] == nil {
 				byOrigin[h.Origin] = &Holding{Origin: h.Origin}
@@ -66,6 +71,14 @@ func Merge(f Filter, answers ...Answer) Answer {
 	slices.SortStableFunc(out.Entries, byTime)
 	out.Entries = slices.CompactFunc(out.Entries, func(a, b Entry) bool { return a.Origin == b.Origin && a.Seq == b.Seq })
 	out.Entries = f.newest(out.Entries)
+	out.FitRows()
+	if isFull := f.Limit > 0 && len(out.Entries) == f.Limit; isFull && !out.Entries[0].At.Before(out.CutAt) {
+		out.CutAt = time.Time{} // the limit leaves those out anyway
+	} else if !out.CutAt.IsZero() {
+		out.Entries = slices.DeleteFunc(out.Entries, func(e Entry) bool { return e.At.Before(out.CutAt) })
+		out.Missing = append(out.Missing, fmt.Sprintf("entries up to %s, because an answer has at most %s rows. Ask for them with --until, "+
+			"or for one --topic", out.CutAt.UTC().Format(time.RFC3339Nano), phrase.Thousands(MaxRows)))
+	}
 	for _, origin := range slices.Sorted(maps.Keys(byOrigin)) {
 		h := byOrigin[origin]
 		out.Journals = append(out.Journals, *h)
@@ -78,6 +91,36 @@ func Merge(f Filter, answers ...Answer) Answer {
 	}
 	slices.Sort(out.Unreached)
 	return out
+}
+
+// MaxRows limits the partitions, notes and other rows in an answer. Each takes about 400 bytes as JSON.
+const MaxRows = 30_000
+
+// Rows returns how many rows an entry has.
+func (e *Entry) Rows() int {
+	return max(1, len(e.Decisions)+len(e.Outcomes)+len(e.Notes)+len(e.Partitions)/topicsInRow+len(e.Refused)/topicsInRow)
+}
+
+// topicsInRow is how many topics of a request take as much room as a decision.
+const topicsInRow = 8
+
+// Cut notes that an entry of some time is left out.
+func (a *Answer) Cut(at time.Time) {
+	if at.After(a.CutAt) {
+		a.CutAt = at
+	}
+}
+
+// FitRows leaves out the oldest entries beyond MaxRows, but never the newest one.
+func (a *Answer) FitRows() {
+	rows := 0
+	for i := len(a.Entries) - 1; i >= 0; i-- {
+		if rows += a.Entries[i].Rows(); rows > MaxRows && i+1 < len(a.Entries) {
+			a.Cut(a.Entries[i].At)
+			a.Entries = slices.Delete(a.Entries, 0, i+1)
+			return
+		}
+	}
 }
 
 func byTime(a, b Entry) int {

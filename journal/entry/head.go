@@ -67,3 +67,9 @@ func quoted(text []byte) []byte {
 	value, _, _ := bytes.Cut(text, []byte(`"`))
 	return value
 }
+
+// TimeOf returns the time of an entry on disk, zero if its text has another form.
+func TimeOf(text []byte) time.Time {
+	at, _, _ := head(text)
+	return at
+}
