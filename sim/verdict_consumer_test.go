@@ -64,6 +64,8 @@ func (v *verdicts) consume(ctx context.Context, id partition.ID) writeResult {
 	switch got := resp.(*kmsg.FetchResponse).Topics[0].Partitions[0]; {
 	case got.ErrorCode != 0:
 		return consumerRefused
+	case got.LastStableOffset < got.HighWatermark && v.hasLostMarker(id) && v.looksOrdinary():
+		return consumerWaits
 	case got.LastStableOffset < got.HighWatermark && v.hasLostMarker(id):
 		return consumerBlocked
 	}
@@ -75,6 +77,9 @@ type coordinator struct {
 	mu   sync.Mutex
 	all  []simbroker.Transaction // the producer id is the index
 	lost map[partition.ID]bool   // a marker is lost
+	// When it was lost, and how many transactions had begun by then.
+	lostAt time.Time
+	begun  int
 }
 
 func (c *coordinator) transactions() []simbroker.Transaction {
@@ -107,7 +112,16 @@ func (c *coordinator) finish(producer int64) {
 func (c *coordinator) setLost(id partition.ID, lost bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.lost = map[partition.ID]bool{id: lost}
+	c.lost, c.lostAt, c.begun = map[partition.ID]bool{id: lost}, time.Now(), len(c.all)
+}
+
+// looksOrdinary reports whether the marker was lost since Baton's last round of questions, or an earlier transaction still runs.
+func (c *coordinator) looksOrdinary() bool {
+	const round = 30 * time.Second
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	runs := func(t simbroker.Transaction) bool { return t.State == "Ongoing" }
+	return time.Since(c.lostAt) < round || slices.ContainsFunc(c.all[:c.begun], runs)
 }
 
 // transact keeps writing transactions of 30 s.

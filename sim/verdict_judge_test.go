@@ -42,6 +42,8 @@ const (
 	consumerRefused writeResult = "its leader refuses consumers"
 	consumerBlocked writeResult = "a transaction hangs"
 	listenerLacks   writeResult = "its leader lacks the listener"
+	// consumerWaits continues a failure. No verdict is judged meanwhile, because the open transaction cannot be told from an ordinary one.
+	consumerWaits writeResult = "a transaction is open"
 	// otherFailure is a time-out, for example while a follower that has crashed is still in the ISR. No rule is about it.
 	otherFailure writeResult = "another failure"
 )
@@ -82,7 +84,7 @@ type experience map[partition.ID]streak
 // failing returns the partitions to which rule 1 applies for a verdict of some time.
 func (e experience) failing(at time.Time) (ids []partition.ID) {
 	for id, s := range e {
-		if s.last.isNamedFailure() && at.Sub(s.since) >= evidenceTime {
+		if s.last.isNamedFailure() && s.last != consumerWaits && at.Sub(s.since) >= evidenceTime {
 			ids = append(ids, id)
 		}
 	}
@@ -248,6 +250,8 @@ func TestRulesForHeadlines(t *testing.T) {
 		"working for a minute":        {[]writeResult{writeWorks, writeWorks, writeWorks}, []string{clientErrors}},
 		"working for less":            {[]writeResult{leaderMissing, writeWorks, writeWorks}, nil},
 		"failing for changing causes": {[]writeResult{leaderMissing, leaderRefuses, isrTooSmall}, []string{well, attention}},
+		"a new transaction":           {[]writeResult{leaderMissing, leaderMissing, consumerWaits}, nil},
+		"an old transaction":          {[]writeResult{leaderMissing, consumerWaits, consumerBlocked}, []string{well, attention}},
 		"failing for less":            {[]writeResult{writeWorks, leaderRefuses, leaderRefuses}, nil},
 		"working again":               {[]writeResult{isrTooSmall, isrTooSmall, isrTooSmall, writeWorks}, nil},
 		"timing out":                  {[]writeResult{otherFailure, otherFailure, otherFailure}, nil},

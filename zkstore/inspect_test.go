@@ -196,3 +196,17 @@ func TestHostsAreLimited(t *testing.T) {
 		}
 	}
 }
+
+func TestReadClusterHasTheBrokersThatItsStatesName(t *testing.T) {
+	tr, st := newTree(t, Config{}, pathBrokerIDs, pathTopics)
+	var lists []string
+	tr.fail = func(_ jute.Op, path string) error {
+		if path == pathBrokerIDs || path == pathTopics {
+			lists = append(lists, path)
+		}
+		return nil
+	}
+	if _, err := st.s.ReadCluster(t.Context(), nil); err != nil || len(lists) < 2 || lists[len(lists)-1] != pathBrokerIDs {
+		t.Errorf("read in the order %v: %v", lists, err)
+	}
+}

@@ -15,12 +15,8 @@ const maxCacheLag = 10 * time.Second
 // ReadCluster reads what a claim would load, for questions of operators while another controller is active. only names the topics, nil
 // means all. Those come from the standby cache if there is one.
 func (s *Session) ReadCluster(ctx context.Context, only []string) (*planner.Claimed, error) {
-	st := s.unclaimed()
-	brokers, _, err := st.readBrokers(ctx)
-	if err != nil {
-		return nil, err
-	}
-	c := &planner.Claimed{Brokers: brokers.Brokers, BadBrokers: brokers.Bad, BadIDs: brokers.BadIDs}
+	st, c := s.unclaimed(), &planner.Claimed{}
+	var err error
 	if c.Batons, err = s.ReadBatons(ctx); err != nil {
 		return nil, err
 	}
@@ -48,6 +44,12 @@ func (s *Session) ReadCluster(ctx context.Context, only []string) (*planner.Clai
 	if c.Topics, c.States = read.Topics, read.States; err == nil && only == nil {
 		c.Removed, err = s.listRemoved(ctx, c.Topics)
 	}
+	if err != nil {
+		return nil, err
+	}
+	// States follow registrations. With an earlier list, a broker that has just returned would seem offline, and yet lead or be in sync.
+	brokers, _, err := st.readBrokers(ctx)
+	c.Brokers, c.BadBrokers, c.BadIDs = brokers.Brokers, brokers.Bad, brokers.BadIDs
 	return c, err
 }
 
