@@ -117,7 +117,7 @@ func (s *Server) explainTopic(ctx context.Context, r *http.Request) ([]*explain.
 		case r.URL.Query().Has("limit"):
 			t.Partitions = t.Partitions[:min(len(t.Partitions), limit)]
 		case len(t.Partitions) > maxLimit: // a list cannot say that it is cut
-			return nil, Usage("topic %s has more than %d partitions: set limit, or ask for single ones", topic, maxLimit)
+			return nil, Usage("topic %s has more than %d partitions: set limit for the first ones, or ask for single ones", topic, maxLimit)
 		}
 		return explain.Topic(d, topic)
 	})

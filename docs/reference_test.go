@@ -171,9 +171,9 @@ listeners have no effect.
 that much, and so have all clients. Such a request has to arrive at 256 KB/s or faster, and may name 4,000,000 topics, partitions and
 replicas.
 
-**Large responses.** Those above 32 KB share 96 MB, unless they are for brokers. Metadata waits up to 5 s for its part, and then a broker
-answers it. For another response without room, Baton closes the connection. It also does if a client reads less than 256 KB in 30 s. On
-~admin.listener~, large answers share 32 MB, and one without room gets status 503.
+**Large responses.** Those above 32 KB share 96 MB, unless they are for brokers. One counts with 16 MB at most. Metadata waits up to 5 s
+for its part, and then a broker answers it. For another response without room, Baton closes the connection. It also does if a client reads
+less than 256 KB in 30 s. On ~admin.listener~, large answers share 32 MB, and one without room gets status 503.
 
 **Memory.** Baton collects garbage more often as it grows, and at three quarters of the memory limit of its container or service. So set
 such a limit if memory is scarce. In the environment, ~GOGC~ replaces the first rule, and ~GOMEMLIMIT~ both.

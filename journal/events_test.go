@@ -168,7 +168,12 @@ func BenchmarkFullJournal(b *testing.B) {
 }
 
 func TestLongAnswersAreCutByRows(t *testing.T) {
-	const entries, each = 150, 500
+	readInParts(t, 150, 500)
+	readInParts(t, 31_000, 1)
+}
+
+func readInParts(t *testing.T, entries, each int) {
+	t.Helper()
 	f := fill(t, 1<<30)
 	start := time.Unix(1_700_000_000, 0)
 	f.open(Origin{7, 1})

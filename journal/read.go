@@ -44,8 +44,8 @@ func (j *Journal) Journals() ([]entry.Info, error) {
 	return out, nil
 }
 
-// maxSelected limits the entries in an answer. A filter can have a lower limit.
-const maxSelected = 20_000
+// maxSelected is one more entry than an answer has room for, so that it says if it is cut. A filter can have a lower limit.
+const maxSelected = entry.MaxRows + 1
 
 // Select returns the entries that match a filter, from all journals on this disk.
 func (j *Journal) Select(ctx context.Context, f entry.Filter) (entry.Answer, error) {
@@ -92,7 +92,7 @@ func (j *Journal) selectFrom(ctx context.Context, o Origin, f entry.Filter) (fou
 		last = append(last[:0], text...)
 		switch {
 		case !s.MayMatch(text):
-		case s.Independent():
+		case f.Topic == "": // the whole entry counts, and no earlier one
 			texts.add(text)
 		default:
 			if parse(text); rows > entry.MaxRows {

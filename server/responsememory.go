@@ -32,15 +32,18 @@ type reservation struct {
 	units int
 }
 
-// await replaces the reservation by one for n bytes, or for the whole budget if that is smaller.
+// shareOf returns what a response of n bytes takes from a budget. It is at most a quarter, so that one client cannot stop the others.
+func shareOf(b *budget, n int) int { return min(n, b.size/4) }
+
+// await replaces the reservation by one for n bytes.
 func (r *reservation) await(ctx context.Context, b *budget, n int, limit time.Duration) error {
 	r.shrink(0)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if err := b.units.Acquire(ctx, int64(min(n, b.size))); err != nil {
+	if err := b.units.Acquire(ctx, int64(shareOf(b, n))); err != nil {
 		return fmt.Errorf("%w: %w", errNoResponseMemory, err)
 	}
-	r.of, r.units = b, min(n, b.size)
+	r.of, r.units = b, shareOf(b, n)
 	return nil
 }
 
@@ -55,7 +58,7 @@ func (r *reservation) shrink(n int) {
 func (c *conn) respond(key kmsg.Key, response []byte) error {
 	r, other := &c.reserved, c.responses.other
 	r.shrink(cap(response))
-	if n := min(cap(response), other.size); r.units == 0 && len(response) > smallResponse && !isBrokerAPI(key) {
+	if n := shareOf(other, cap(response)); r.units == 0 && len(response) > smallResponse && !isBrokerAPI(key) {
 		if !other.units.TryAcquire(int64(n)) {
 			return errNoResponseMemory
 		}

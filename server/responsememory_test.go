@@ -12,7 +12,7 @@ import (
 )
 
 func TestSlowReadersShareABudget(t *testing.T) {
-	const partitions, budget = 400_000, 20 << 20 // the response has 13 MB, which is more than a socket takes
+	const partitions, budget = 400_000, 80 << 20 // the response has 13 MB, which is more than a socket takes
 	view := servertest.ViewFor(servertest.Full)
 	view.Image.PutTopic(servertest.Topic("large", servertest.TopicID(2000), partitions, []int32{1, 2}))
 	r := &testEndpoint{ctl: servertest.NewController(view)}
@@ -22,13 +22,16 @@ func TestSlowReadersShareABudget(t *testing.T) {
 	r.start(t)
 	all := &kmsg.MetadataRequest{Version: 1}
 
-	slow := r.dial(t)
-	slow.send(all)
-	if _, err := slow.br.Peek(1); err != nil {
-		t.Fatal(err)
-	}
-	if hasRoom(budget-10<<20) || !hasRoom(budget-18<<20) {
-		t.Error("a slow reader should hold about the bytes of its response")
+	var slow []*peer
+	for hasRoom(budget / 4) { // that much is needed while a response is made
+		p := r.dial(t)
+		p.send(all)
+		if _, err := p.br.Peek(1); err != nil {
+			t.Fatal(err)
+		}
+		if slow = append(slow, p); len(slow) > budget/(13<<20) {
+			t.Fatalf("%d slow readers have room", len(slow))
+		}
 	}
 	small := &kmsg.MetadataRequest{Version: 1, Topics: []kmsg.MetadataRequestTopic{{Topic: new("odd")}}}
 	if resp := ask[*kmsg.MetadataResponse](r.dial(t), small); len(resp.Topics) != 1 {
@@ -39,10 +42,13 @@ func TestSlowReadersShareABudget(t *testing.T) {
 	if n, _ := io.Copy(io.Discard, beyond.br); n > 0 {
 		t.Errorf("%d bytes were sent beyond the budget", n)
 	}
-	if _, err := wire.ReadFrame(slow.br, nil, wire.MaxFrame); err != nil {
-		t.Fatal(err)
+	for _, p := range slow {
+		if _, err := wire.ReadFrame(p.br, nil, wire.MaxFrame); err != nil {
+			t.Fatal(err)
+		}
+		p.ask(small)
 	}
-	if slow.ask(small); !hasRoom(budget) {
+	if !hasRoom(budget) {
 		t.Error("a response that was read still has a part of the budget")
 	}
 }

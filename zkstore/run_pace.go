@@ -11,7 +11,7 @@ import (
 
 // ZooKeeper sends all names of a list after each change. While Baton itself creates or deletes thousands of topics, that would be
 // quadratic, and tell it nothing. So a long list then gets a pause that grows with its length. Only what another client changes in it
-// meanwhile is noticed later.
+// meanwhile is noticed later, and so is /admin/reassign_partitions, which is read with the markers.
 
 const (
 	pauseForName = 200 * time.Microsecond

@@ -76,8 +76,8 @@ func Merge(f Filter, answers ...Answer) Answer {
 		out.CutAt = time.Time{} // the limit leaves those out anyway
 	} else if !out.CutAt.IsZero() {
 		out.Entries = slices.DeleteFunc(out.Entries, func(e Entry) bool { return e.At.Before(out.CutAt) })
-		out.Missing = append(out.Missing, fmt.Sprintf("entries up to %s, because an answer has at most %s rows. Ask for them with --until, "+
-			"or for one --topic", out.CutAt.UTC().Format(time.RFC3339Nano), phrase.Thousands(MaxRows)))
+		out.Missing = append(out.Missing, fmt.Sprintf("entries up to %s, because an answer has at most %s rows. Ask for them with --until",
+			out.CutAt.UTC().Format(time.RFC3339Nano), phrase.Thousands(MaxRows)))
 	}
 	for _, origin := range slices.Sorted(maps.Keys(byOrigin)) {
 		h := byOrigin[origin]

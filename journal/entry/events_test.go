@@ -242,7 +242,7 @@ func TestTextIsEnoughToSelect(t *testing.T) {
 					}
 					s := f.Selector()
 					_, want := s.Select(parsed)
-					if got := s.MayMatch(text); got != want && e.Kind != Dropped || !s.Independent() {
+					if got := s.MayMatch(text); got != want && e.Kind != Dropped {
 						t.Fatalf("%+v, partition %v: %v, want %v: %s", f, p, got, want, text)
 					}
 					if want {

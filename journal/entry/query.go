@@ -53,9 +53,6 @@ func (s *Selector) MayMatch(text []byte) bool {
 	return s.f.Topic == "" || kind != Role && kind != Command && mentions(text, kind, s.f.Topic, s.f.Partition)
 }
 
-// Independent reports whether Select needs no earlier entries to select a later one.
-func (s *Selector) Independent() bool { return s.f.Topic == "" || !s.f.Tellings }
-
 // Select removes the parts of an entry that the filter does not select. ok is false if nothing is left.
 func (s *Selector) Select(e Entry) (_ Entry, ok bool) {
 	from := e.At

@@ -83,7 +83,8 @@ func (h *History) awaitRecovery(ctx context.Context, others []zkstore.Member) (m
 		for isOpen() && sleep.For(ctx, recoverWait/100) {
 		}
 		if _, err := h.recovery(m.ID); err != nil || isOpen() {
-			missing = append(missing, fmt.Sprintf("earlier journals, if %s has some that Baton %d has not got back yet", batons.Label(m), h.Env.ID()))
+			missing = append(missing,
+				fmt.Sprintf("earlier journals, if %s has some that Baton %d has not got back yet", batons.Label(m), h.Env.ID()))
 		}
 	}
 	return missing
