@@ -17,6 +17,8 @@ const (
 	maxGrouped = 500_000
 	// spareEvents are read in addition to those that are wanted: the oldest ones may have begun in a file that was not read.
 	spareEvents = 10
+	// beforeOutage is how far back the cause of an outage is looked for.
+	beforeOutage = time.Hour
 )
 
 // Events combines the entries that match a filter, from all journals on this disk. The filter's limit applies to the events. The newest files are
@@ -52,7 +54,15 @@ func (j *Journal) Events(ctx context.Context, f entry.Filter) (entry.EventList, 
 		slices.SortFunc(times, func(a, b time.Time) int { return b.Compare(a) })
 	}
 	journals := entry.Merge(entry.Filter{}, read...)
-	list := entry.EventList{Events: f.Cut(entry.Events(all)), Journals: journals.Journals, Unreached: []string{}, Missing: journals.Missing,
+	events := f.Cut(entry.Events(all))
+	if since := firstOutage(events); f.Topic != "" && !since.IsZero() {
+		whole, err := j.Events(ctx, entry.Filter{Since: since.Add(-beforeOutage), Until: f.Until, Important: true})
+		if err != nil {
+			return entry.EventList{}, err
+		}
+		events = f.Cut(entry.EventsOfTopic(all, whole.Events))
+	}
+	list := entry.EventList{Events: events, Journals: journals.Journals, Unreached: []string{}, Missing: journals.Missing,
 		Gone: []string{}}
 	for _, e := range list.Events {
 		if e.Kind == string(entry.Dropped) {
@@ -60,6 +70,16 @@ func (j *Journal) Events(ctx context.Context, f entry.Filter) (entry.EventList, 
 		}
 	}
 	return list, nil
+}
+
+// firstOutage returns the time of the oldest outage among events, zero if there is none.
+func firstOutage(newestFirst []entry.Event) (at time.Time) {
+	for _, e := range newestFirst {
+		if e.Kind == entry.EventOutage {
+			at = e.Time
+		}
+	}
+	return at
 }
 
 // readFile returns the entries of a segment that match a filter, in a form for entry.Events.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -200,5 +202,30 @@ func readInParts(t *testing.T, entries, each int) {
 	}
 	if len(seen) != entries {
 		t.Errorf("the answers have %d of %d entries", len(seen), entries)
+	}
+}
+
+func TestAnOutageOfATopicBeginsWithTheFailure(t *testing.T) {
+	f := fill(t, 1<<20)
+	start := time.Unix(1_700_000_000, 0)
+	change := func(partition string, from, to int32, isr ...int32) []entry.Decision {
+		return []entry.Decision{{Partition: partition, From: entry.State{Leader: from, ISR: isr}, To: entry.State{Leader: to, ISR: isr[:1]}}}
+	}
+	f.open(Origin{7, 1})
+	for seconds, e := range []entry.Entry{
+		0:  {Kind: entry.Decided, Trigger: "BrokersChanged", Detail: "broker 3 is offline", Decisions: change("other-0", 1, 1, 1, 3)},
+		18: {Kind: entry.Decided, Trigger: "BrokersChanged", Detail: "broker 2 is offline", Decisions: change("pair-0", 2, -1, 2)},
+		24: {Kind: entry.Decided, Trigger: "BrokersChanged", Detail: "broker 2 registered", Decisions: change("pair-0", -1, 2, 2)},
+	} {
+		if e.Kind != "" {
+			f.add(start.Add(time.Duration(seconds)*time.Second), e)
+		}
+	}
+	f.close()
+	for _, topic := range []string{"", "pair"} {
+		l, err := f.j.Events(t.Context(), entry.Filter{Topic: topic})
+		if err != nil || !slices.ContainsFunc(l.Events, func(e entry.Event) bool { return strings.Contains(e.Text, "after 24 seconds") }) {
+			t.Errorf("topic %q: %+v, %v", topic, l.Events, err)
+		}
 	}
 }

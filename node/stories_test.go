@@ -270,7 +270,7 @@ func TestAnUncleanElection(t *testing.T) {
 		if s.must(err); len(out) != 1 || out[0].Error != "" || s.partition(a, "t", 0).Leader != 2 {
 			t.Errorf("%+v", out)
 		}
-		s.journals(a, "elect unclean: 3 of t-0", "confirm-loss for t-0", "elect preferred for 1 partition",
+		s.journals(a, "elect unclean: broker 3 for t-0", "confirm-loss for t-0", "elect preferred for 1 partition",
 			"elect chosen replicas for 1 partition", `!"error":"1 election failed"`)
 	})
 }

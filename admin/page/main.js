@@ -70,6 +70,8 @@ byId('timeline').addEventListener('keydown', event => {
 
 for (const type of ['wheel', 'pointerdown', 'keydown']) addEventListener(type, () => { view.follows = false; }, { passive: true });
 
+addEventListener('focusin', event => { view.follows &&= event.target.id === 'explanation'; });
+
 byId('search').addEventListener('input', update);
 
 byId('ask').addEventListener('submit', event => {

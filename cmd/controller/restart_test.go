@@ -49,7 +49,7 @@ func TestRestart(t *testing.T) {
 		s.eventually("command", func() error { _, err := os.Stat(held); return err })
 		run("--yes", "true").want(t, 3, "`baton restart --stop` stops it")
 		s.ask("restart --stop").want(t, 0, "starts no more commands")
-		(<-ended).want(t, 1, "has stopped it")
+		(<-ended).want(t, 1, "it was stopped by")
 		run("--yes --resume --stop-wait 1s", "exit 9").want(t, 1, "has not stopped broker 2")
 
 		asked := filepath.Join(s.dir, "asked")

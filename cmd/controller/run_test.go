@@ -223,7 +223,7 @@ func TestRunOnAReadOnlyDisk(t *testing.T) {
 	tier.Need(t, tier.CI)
 	dir := t.TempDir()
 	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "ro", "none", dir).CombinedOutput(); err != nil {
-		t.Skipf("only root can mount a read-only disk: %v: %s", err, out)
+		tier.Unable(t, "only root can mount a read-only disk: %v: %s", err, out)
 	}
 	defer exec.Command("umount", dir).Run()
 	file := configFile(t, "journal.dir="+dir+"/journal", "backup.dir="+dir+"/backup", "state.change.log="+dir+"/log")

@@ -195,7 +195,7 @@ func TestRestartAndCrashes(t *testing.T) {
 		s.restart(n, night.Add(-10*time.Minute))
 		s.crash(3, night.Add(-9*time.Minute-38*time.Second))
 		s.crash(2, night.Add(-9*time.Minute))
-		b.show(t, s, "The last hour", "Without a leader: ledger")
+		b.show(t, s, "The last hour", "1 partition of ledger had no leader")
 		b.holds("the offline topic is the first one", "document.querySelector('#topics tbody a').textContent === 'ledger'")
 		b.holds("the offline brokers are the first ones",
 			"[...document.querySelectorAll('.broker')].slice(0, 2).map(e => e.textContent).sort().join() === '2,3'")
@@ -206,7 +206,7 @@ func TestRestartAndCrashes(t *testing.T) {
 		b.click("[data-minutes='1440']")
 		b.wait("The last day")
 		b.holds("the mark begins with the crashes", `(document.querySelector('.marks .bad[aria-pressed=false]')?.click(),
-			/^02:04:31\s+✕ broker 3 is offline.*\s+02:05:09\s+✕ broker 2 is offline.*has none.*Without a leader: ledger/.test(
+			/^02:04:31\s+broker 3 is offline[^]*02:05:09\s+✕ brokers 2 and 3 failed.*ledger had no leader/.test(
 			document.querySelector('.marked')?.innerText))`)
 		b.run("document.querySelector('.plot').scrollIntoView({block: 'center'})", nil)
 		b.click(".plot")
@@ -225,6 +225,6 @@ func TestCrashBeforeALongRestart(t *testing.T) {
 	s.offline = nil
 	s.note(night.Add(-4*time.Hour), "broker 2 registered")
 	s.restart(100, night)
-	b.show(t, s, "✕ broker 2 is offline", "The least important events are left out")
+	b.show(t, s, "✕ broker 2 failed", "The least important events are left out")
 	b.holds("only the crash has a red mark", "document.querySelectorAll('.marks .bad').length === 1")
 }

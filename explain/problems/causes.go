@@ -229,6 +229,9 @@ func (s *scan) causes() (out []Cause) {
 	}
 	for _, b := range s.d.Brokers {
 		ids := s.f.Brokers[b.ID].Unconfirmed
+		if len(ids) == 0 && s.load[b.ID].State == Suspected { // it counts as offline
+			continue
+		}
 		if waited := s.silentFor(b.ID); s.isSilent(b.ID) || waited >= leaderPatience && len(ids) > 0 || s.isStalled(b.ID) {
 			s.damageOf(s.silence(b.ID)).setUnconfirmed(ids)
 		}

@@ -34,6 +34,10 @@ type Event struct {
 	OfflineTopics string `json:"offlineTopics,omitempty"`
 	// EndedBy is the Key of the later event that ends the trouble which this one reports. A shortened list has both or neither.
 	EndedBy string `json:"endedBy,omitempty"`
+
+	// What has failed in an outage, and when that has begun.
+	cause string
+	begin time.Time
 }
 
 // Key identifies an event: its first entry, followed by its kind.
@@ -71,8 +75,12 @@ const (
 // and their responses are ignored.
 func Events(entries []Entry) []Event { return newestEvents(entries, 0) }
 
+// EventsOfTopic is Events for entries that a topic has selected. These do not say what has failed in an outage, so it takes that from the
+// events of the whole cluster.
+func EventsOfTopic(entries []Entry, whole []Event) []Event { return newestEvents(entries, 0, whole...) }
+
 // newestEvents is Events up to a limit. Zero is no limit.
-func newestEvents(entries []Entry, limit int) []Event {
+func newestEvents(entries []Entry, limit int, whole ...Event) []Event {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, byTime)
 	g := grouper{open: map[string]*event{}, suspected: map[int32]*event{}, writes: map[string][]writeRef{},
@@ -80,7 +88,7 @@ func newestEvents(entries []Entry, limit int) []Event {
 	for i := range entries {
 		g.add(&entries[i])
 	}
-	g.finishOutages()
+	g.finishOutages(whole)
 	out := make([]Event, 0, len(g.all))
 	for _, e := range slices.Backward(g.all) {
 		if e.isShown() && (limit <= 0 || len(out) < limit) {

@@ -179,7 +179,7 @@ func (o *outageStory) dropTopic(e *Entry, topic string) {
 }
 
 // finishOutages gives the outages their texts.
-func (g *grouper) finishOutages() {
+func (g *grouper) finishOutages(whole []Event) {
 	for _, o := range g.outages {
 		ev, cost := o.event, o.cost()
 		isPlanned := len(o.failed) > 0 && !slices.ContainsFunc(slices.Collect(maps.Values(o.failed)), func(f failure) bool { return !f.inOrder })
@@ -187,7 +187,11 @@ func (g *grouper) finishOutages() {
 		if ev.hidden = isPlanned && !o.waited && cost == noLoss; ev.hidden { // an operator who stops the only replica expects that
 			continue
 		}
-		ev.head = o.cause(g.brokers) + ": " + o.effect()
+		ev.cause = o.cause(g.brokers)
+		if i := slices.IndexFunc(whole, ev.isWithin); i >= 0 {
+			ev.cause, o.begin = whole[i].cause, whole[i].begin
+		}
+		ev.head, ev.begin = ev.cause+": "+o.effect(), o.begin
 		if len(o.emptied) > 0 {
 			ev.sequel = append(ev.sequel, upper(brokerList(o.emptied))+" returned with an empty disk")
 		}
@@ -196,6 +200,10 @@ func (g *grouper) finishOutages() {
 			ev.sequel = append(ev.sequel, cost)
 		}
 	}
+}
+
+func (e *event) isWithin(other Event) bool {
+	return other.Kind == EventOutage && !e.Time.Before(other.Time) && !e.Time.After(other.Until)
 }
 
 func (o *outageStory) cause(known map[int32]bool) string {

@@ -11,6 +11,7 @@ import (
 
 	"baton/internal/base/phrase"
 	"baton/internal/capacity/balance"
+	"baton/internal/model/brokerstate"
 	"baton/snapshot"
 )
 
@@ -220,7 +221,7 @@ func (r *Report) addUnevenness(d *snapshot.Document) {
 	b := balance.BenefitOf(d)
 	if len(b.Filled) == 0 && len(b.Evened) > 0 && b.Furthest.OfLeaders {
 		for t, p := range d.AllPartitions() {
-			if d.Health(t, p).NotPreferred && slices.Contains(p.ISR, p.Replicas[0]) && !slices.Contains(d.Drained, p.Replicas[0]) {
+			if d.Health(t, p).NotPreferred && slices.Contains(p.ISR, p.Replicas[0]) && d.BrokerState(p.Replicas[0]).May(brokerstate.Lead) {
 				r.NotPreferred++
 			}
 		}

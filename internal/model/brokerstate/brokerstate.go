@@ -70,7 +70,7 @@ var table = [...]struct {
 	{Demoted, "was stalled", Lead | Grow | Start},
 	{BeingEmptied, "is being emptied", Keep},
 	{DiskFull, "has a nearly full disk", Grow},
-	{Crashing, "keeps crashing", Last},
+	{Crashing, "keeps crashing or stopping", Last},
 }
 
 // May reports whether a broker is good for a purpose.

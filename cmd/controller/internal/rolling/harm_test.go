@@ -175,7 +175,7 @@ func TestAnyOperatorStopsARun(t *testing.T) {
 				}
 			})
 			err := c.run("blocks")
-			c.expectCommands(err, "bob has stopped it", len(before))
+			c.expectCommands(err, "it was stopped by bob", len(before))
 			hasWaited := c.age(before[len(before)-1]) >= startTime
 			time.Sleep(2 * lookEvery) // until Stop has ended
 			if !errors.Is(err, restart.ErrReplaced) || !hasWaited || (len(c.record.Remaining()) == 0) != abandon {

@@ -80,7 +80,7 @@ const maxClaims = 10
 // Stop takes a run from its process, wherever that runs. Since a process writes the record before each command, it starts no more.
 // With abandon, the run also ends without its remaining brokers.
 func (o *Options) Stop(ctx context.Context, seen restart.Record, who string, abandon bool) (restart.Record, error) {
-	reason := phrase.Shorten(who, restart.MaxText/2) + " has stopped it"
+	reason := "it was stopped by " + phrase.Shorten(who, restart.MaxText/2)
 	if seen.Stopped {
 		reason = cmp.Or(seen.Activity.Text, reason)
 	}
@@ -123,15 +123,27 @@ func (r *runner) yield(ctx context.Context, cause error) error {
 	for id, ended := range r.running {
 		r.Report(fmt.Sprintf("another process has the run, so this one only waits for the end of the command for broker %d", id))
 		select {
-		case <-ended:
+		case err := <-ended:
+			if err != nil {
+				r.Report(fmt.Sprintf("the command for broker %d has failed: %v", id, err))
+			}
 		case <-ctx.Done():
 		}
 	}
 	if now, err := r.Cluster.Record(ctx); err == nil && now.Stopped && now.Activity.Text != "" {
-		return fmt.Errorf("%w: %s", cause, phrase.Printable(phrase.Shorten(now.Activity.Text, restart.MaxText)))
+		return stoppedByOther(phrase.Printable(phrase.Shorten(now.Activity.Text, restart.MaxText)))
 	}
 	return cause
 }
+
+// stoppedByOther is restart.ErrReplaced if the other process does not continue the run.
+type stoppedByOther string
+
+func (why stoppedByOther) Error() string {
+	return "this process has given up the rolling restart: " + string(why) + ". `baton status` shows how to go on"
+}
+
+func (stoppedByOther) Unwrap() error { return restart.ErrReplaced }
 
 func (r *runner) save(ctx context.Context) error {
 	r.record.Sequence++
