@@ -206,7 +206,7 @@ func TestRestartAndCrashes(t *testing.T) {
 		b.click("[data-minutes='1440']")
 		b.wait("The last day")
 		b.holds("the mark begins with the crashes", `(document.querySelector('.marks .bad[aria-pressed=false]')?.click(),
-			/^02:04:31\s+broker 3 is offline[^]*02:05:09\s+✕ brokers 2 and 3 failed.*ledger had no leader/.test(
+			/^02:05:09\s+✕ brokers 2 and 3 failed between 02:04:31Z.*ledger had no leader/.test(
 			document.querySelector('.marked')?.innerText))`)
 		b.run("document.querySelector('.plot').scrollIntoView({block: 'center'})", nil)
 		b.click(".plot")
