@@ -7,7 +7,7 @@ ifeq ($(shell GOTOOLCHAIN=local $(GO) list -m 2> /dev/null),baton)
 export GOTOOLCHAIN ?= local
 endif
 # The empty -gcflags keeps the build of the linter the same in make lint and make test-ci.
-LINT     := $(GO) run -gcflags=all= github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+LINT     := $(GO) run -gcflags=all= github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 VERSION  ?= $(shell cmd/controller/packaging/version.sh)
 LDFLAGS   = -X baton/internal/base/version.number=$(VERSION)
 # 1 lets make dist build with a Go that is older than the toolchain of go.mod, and lacks its security fixes.

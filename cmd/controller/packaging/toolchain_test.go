@@ -18,9 +18,9 @@ func TestPackagesNeedTheToolchainOfGoMod(t *testing.T) {
 		accepted         bool
 		want             string
 	}{
-		{"go1.26.8", "", false, "make dist GOTOOLCHAIN=auto"},
-		{"go1.26.8", "0", false, "make dist ALLOW_OLD_GO=1"},
-		{"go1.26.8", "1", true, "warning: go1.26.8 lacks"},
+		{"go1.27.1", "", false, "make dist GOTOOLCHAIN=auto"},
+		{"go1.27.1", "0", false, "make dist ALLOW_OLD_GO=1"},
+		{"go1.27.1", "1", true, "warning: go1.27.1 lacks"},
 		{goMod(t).Toolchain.Name, "", true, ""},
 		{"go1.100.0", "", true, ""},
 	} {

@@ -99,7 +99,7 @@ func Greet(name string) string { return "hello " + name }
 			t.Fatal(err)
 		}
 	}
-	write("go.mod", "module m\n\ngo 1.26\n")
+	write("go.mod", "module m\n\ngo 1.27\n")
 	write("low/low.go", low)
 	write("high/high_test.go", test("!low.Adult(18)"))
 	var out strings.Builder

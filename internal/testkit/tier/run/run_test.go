@@ -51,7 +51,7 @@ func newModule(t *testing.T, tests map[string]string) module {
 	source, err := os.ReadFile(filepath.Join("..", "tier.go"))
 	m.must(err)
 	makefile := fmt.Sprintf("%%:\n\t@echo make $@ $(BUGS) >> %[1]s/ran\n\t@test ! -e %[1]s/broken-$@\n\nMakefile: ;\n", m.notes)
-	files := map[string]string{"go.mod": "module baton\n\ngo 1.26\n", ".gitignore": "/.cache/\n",
+	files := map[string]string{"go.mod": "module baton\n\ngo 1.27\n", ".gitignore": "/.cache/\n",
 		"internal/testkit/tier/tier.go":   string(source),
 		"internal/testkit/seeds/seeds.go": "package seeds\nfunc Search() {}\n",
 		"Makefile":                        makefile}
