@@ -72,9 +72,12 @@ func TestSaramaAdmin(t *testing.T) {
 			if err != nil || len(meta) != 1 || len(meta[0].Partitions) != 2 || meta[0].Partitions[0].Leader != 1 {
 				t.Errorf("describe: %+v %v", meta, err)
 			}
-			results, err := admin.ElectLeaders(sarama.PreferredElection, map[string][]int32{"by-sarama": {0, 1}})
-			if err != nil || !errors.Is(results["by-sarama"][0].ErrorCode, sarama.KError(84)) || !errors.Is(results["by-sarama"][1].ErrorCode, sarama.ErrNoError) {
-				t.Errorf("elections: %+v %v", results, err)
+			if version.IsAtLeast(sarama.V2_2_0_0) { // sarama refuses the request for an older Kafka
+				results, err := admin.ElectLeaders(sarama.PreferredElection, map[string][]int32{"by-sarama": {0, 1}})
+				of := results["by-sarama"]
+				if err != nil || !errors.Is(of[0].ErrorCode, sarama.KError(84)) || !errors.Is(of[1].ErrorCode, sarama.ErrNoError) {
+					t.Errorf("elections: %+v %v", results, err)
+				}
 			}
 			if _, err := admin.ListConsumerGroups(); err != nil {
 				t.Errorf("list groups: %v", err)

@@ -278,7 +278,7 @@ func plainFlagError(err error) error {
 	if !ok {
 		return err
 	}
-	if errors.Is(err, strconv.ErrRange) {
+	if _, err := strconv.ParseInt(bad.GetValue(), 0, 32); errors.Is(err, strconv.ErrRange) && strings.Contains(expected, "number") {
 		expected += " up to 2147483647"
 	}
 	return fmt.Errorf("--%s %q: expected %s", bad.GetFlag().Name, bad.GetValue(), expected)

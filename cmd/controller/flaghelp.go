@@ -36,18 +36,23 @@ func explainFlags(root *cobra.Command) {
 	})
 }
 
+// plainValue hides that a flag needs no value, or the help would show "[=true|false]" behind each such flag.
+type plainValue struct{ pflag.Value }
+
 // flagSections lists a command's own flags, and then those for connections.
 func flagSections(c *cobra.Command) string {
-	all := c.LocalFlags()
-	if all.Lookup(clusterFlag) == nil {
-		return all.FlagUsagesWrapped(helpWidth)
-	}
-	var own, shared pflag.FlagSet
-	all.VisitAll(func(f *pflag.Flag) {
-		if !slices.Contains(connectionFlags, f.Name) {
+	var all, own, shared pflag.FlagSet
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if f = new(*f); f.Value.Type() == "bool" {
+			f.Value = plainValue{f.Value}
+		}
+		if all.AddFlag(f); !slices.Contains(connectionFlags, f.Name) {
 			own.AddFlag(f)
 		}
 	})
+	if all.Lookup(clusterFlag) == nil {
+		return all.FlagUsagesWrapped(helpWidth)
+	}
 	for _, name := range connectionFlags {
 		if f := all.Lookup(name); f != nil {
 			shared.AddFlag(f)

@@ -92,8 +92,8 @@ var expectations = []struct{ context, expected string }{
 	{"after object key:value pair", "a comma or }"},
 	{"after object key", "a colon"},
 	{"after array element", "a comma or ]"},
-	{"in string literal", "the closing double quote"},
 	{"escape", `an escape such as \\, \" or \u00e9`},
+	{"in string", "the closing double quote"},
 	{"numeric literal", "a digit"},
 	{"in literal", "true, false, null, or text in double quotes"},
 	{"exceeded max depth", "fewer nested lists and objects"},
@@ -104,12 +104,11 @@ func syntaxError(data []byte, err *json.SyntaxError) *Error {
 	if len(text) == 0 {
 		return &Error{Position: Position{1, 1}, Expected: "a JSON document", Found: "nothing"}
 	}
-	// At the end of the text, encoding/json reports a space that the text does not have.
-	at := max(int(err.Offset)-1, 0)
-	if strings.Contains(err.Error(), "unexpected end") || strings.HasPrefix(err.Error(), "invalid character ' '") && data[at] != ' ' {
+	if strings.Contains(err.Error(), "unexpected end") {
 		return &Error{Position: position(data, len(text)), Expected: "the rest of the JSON document", Found: "the end of the text"}
 	}
-	r, _ := utf8.DecodeRune(data[at:])
+	r, size := utf8.DecodeLastRune(data[:err.Offset])
+	at := int(err.Offset) - size
 	e := &Error{Position: position(data, at), Expected: "a value", Found: describe(r)}
 	before := bytes.TrimRight(data[:at], blanks)
 	switch {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto"
+	"crypto/sha1"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -204,15 +205,23 @@ func wrongPassword(s config.Store, trust bool) error {
 	return fmt.Errorf("wrong password, or the file is damaged; check %s", setting(s, name))
 }
 
+// withEmptyPassword gives a JKS store the digest for an empty password. Java checks no digest without a password, but the library does.
+func withEmptyPassword(store []byte) []byte {
+	content := store[:max(0, len(store)-sha1.Size)]
+	digest := sha1.Sum(slices.Concat([]byte("Mighty Aphrodite"), content)) // the format's fixed salt
+	return slices.Concat(content, digest[:])
+}
+
 func readJKS(data []byte, s config.Store, trust bool) (*keyStore, error) {
 	in, password := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases()), s.Password.Reveal()
+	if trust && password == "" {
+		data = withEmptyPassword(data)
+	}
 	if err := in.Load(bytes.NewReader(data), []byte(password)); err != nil {
-		if !strings.Contains(err.Error(), "invalid digest") {
-			return nil, fmt.Errorf("the JKS store is damaged: %w", err)
-		}
-		if !trust || password != "" { // like Java, which checks nothing without a password
+		if strings.Contains(err.Error(), "invalid digest") {
 			return nil, wrongPassword(s, trust)
 		}
+		return nil, fmt.Errorf("the JKS store is damaged: %w", err)
 	}
 	out := &keyStore{}
 	var unread error
