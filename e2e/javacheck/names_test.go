@@ -2,14 +2,17 @@ package javacheck_test
 
 import (
 	_ "embed"
+	"encoding/asn1"
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"baton/e2e/javaprog"
 	"baton/e2e/kafka"
@@ -120,7 +123,23 @@ func randomValue(r *rand.Rand) []byte {
 	return b
 }
 
-func randomSubject(r *rand.Rand) []byte {
+// randomAttributeValue leaves out, if asked to, what Java 25 decodes in another way than the Javas that Kafka 3.9 supports.
+func randomAttributeValue(r *rand.Rand, sameInEachJava bool) []byte {
+	tag, value := pick(r, stringTags), randomValue(r)
+	isASCII := !slices.ContainsFunc(value, func(b byte) bool { return b >= utf8.RuneSelf })
+	if sameInEachJava && (tag == asn1.TagBMPString || slices.Contains([]byte{19, 20, 22, 27}, tag) && !isASCII) {
+		tag = asn1.TagUTF8String
+	}
+	return der(tag, value...)
+}
+
+// decodesByType reports whether Java reads the bytes of a T61String as ISO 8859-1.
+func decodesByType(t *testing.T, java *javaprog.Program) bool {
+	commonName := append(der(6, 0x55, 4, 3), der(asn1.TagT61String, 0xe9)...)
+	return javaNames(t, ask(t, java, "subjects %x", der(0x30, der(0x31, der(0x30, commonName...)...)...)))[0].text == "CN=é"
+}
+
+func randomSubject(r *rand.Rand, sameInEachJava bool) []byte {
 	var subject []byte
 	for range r.IntN(5) {
 		var rdn []byte
@@ -129,7 +148,7 @@ func randomSubject(r *rand.Rand) []byte {
 			if err != nil {
 				panic(err)
 			}
-			rdn = append(rdn, der(0x30, append(der(6, oid...), der(pick(r, stringTags), randomValue(r)...)...)...)...)
+			rdn = append(rdn, der(0x30, append(der(6, oid...), randomAttributeValue(r, sameInEachJava)...)...)...)
 		}
 		subject = append(subject, der(0x31, rdn...)...)
 	}
@@ -140,11 +159,11 @@ func randomSubject(r *rand.Rand) []byte {
 func TestSubjects(t *testing.T) {
 	count, r := namesToCompare(t)
 	java := startNames(t)
-	invalid := 0
+	invalid, isNewJava := 0, decodesByType(t, java)
 	for done := 0; done < count; done += namesPerQuestion {
 		subjects, question := make([][]byte, namesPerQuestion), strings.Builder{}
 		for i := range subjects {
-			subjects[i] = randomSubject(r)
+			subjects[i] = randomSubject(r, isNewJava)
 			fmt.Fprintf(&question, " %x", subjects[i])
 		}
 		for i, want := range javaNames(t, ask(t, java, "subjects%s", question.String())) {

@@ -19,7 +19,8 @@ var keywords = map[string]string{
 	"0.9.2342.19200300.100.1.1": "UID", "0.9.2342.19200300.100.1.25": "DC",
 }
 
-// textTags are the string types whose bytes Java reads as UTF-8, whatever their encoding is. Other types are written as DER.
+// textTags are the string types whose bytes Java reads as UTF-8, whatever their encoding is. Other types are written as DER. Java 25
+// decodes them by their type, but Kafka 3.9 does not support it.
 var textTags = []int{asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagT61String, asn1.TagIA5String, asn1.TagGeneralString, asn1.TagBMPString}
 
 // DistinguishedName writes the subject of a certificate (x509.Certificate.RawSubject) as Java's X500Principal.getName() does.
