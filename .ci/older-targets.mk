@@ -33,7 +33,7 @@ e2e-older: tools
 	CI=true BATON_KAFKA=2.8.2 $(GO) test -vet=off -count=1 -timeout 30m -parallel 4 -v -run '^Test($(OLDER))$$' ./e2e/stories ./e2e/disks
 
 race-sim:
-	$(GO) test -vet=off -race -gcflags=github.com/go-zookeeper/zk=-race=false -count=1 -timeout $(or $(TIMEOUT),60m) ./sim
+	GOEXPERIMENT=nosizespecializedmalloc $(GO) test -vet=off -race -gcflags=github.com/go-zookeeper/zk=-race=false -count=1 -timeout $(or $(TIMEOUT),60m) ./sim
 
 crash:
 	BATON_SIM_SEEDS=300 $(LONG) -v -run '^Test(CrashPoints|Seeds|ACLs|LargeChanges|Budget)$$' ./sim

@@ -103,7 +103,9 @@ func compile(ctx context.Context, tree, name string, flags ...string) (string, e
 	tmp := filepath.Join(dir, name+"."+strconv.Itoa(os.Getpid()))
 	defer func() { _ = os.Remove(tmp) }()
 	cmd := exec.CommandContext(ctx, "go", append(append([]string{"build"}, flags...), "-o", tmp, "./cmd/controller")...)
-	cmd.Dir = tree
+	if cmd.Dir = tree; slices.Contains(flags, "-race") {
+		cmd.Env = append(os.Environ(), "GOEXPERIMENT=nosizespecializedmalloc") // as in internal/testkit/tier/run/steps.go
+	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build ./cmd/controller: %w\n%s", err, out)
 	}

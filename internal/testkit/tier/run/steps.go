@@ -54,6 +54,9 @@ type options struct {
 // not depend on that value (zkstore/internal/client/dial.go).
 var race = []string{"-race", "-gcflags=github.com/go-zookeeper/zk=-race=false"}
 
+// Otherwise that package would allocate memory in a way that the detector does not see, and each reuse of it would look like a race.
+const raceExperiment = "GOEXPERIMENT=nosizespecializedmalloc"
+
 // Three packages together run three clusters at most (kafka.Room).
 var clusters = []string{"-p=3", "-parallel=4"}
 
@@ -114,8 +117,8 @@ func allSteps(o options) []step {
 		{name: "compile", in: ci, make: "compile"},
 		{name: "stories", in: ci, size: ci, selects: inE2E, flags: clusters},
 		{name: "older-kafka", in: ci, size: ci, selects: marked(tier.OlderKafka), env: []string{"BATON_KAFKA=2.8.2"}, flags: clusters},
-		{name: "race", in: ci, size: ci, selects: withRace, flags: append([]string{"-p=3"}, race...)},
-		{name: "race-marked", in: ci, size: ci, selects: markedForRace, flags: race},
+		{name: "race", in: ci, size: ci, selects: withRace, env: []string{raceExperiment}, flags: append([]string{"-p=3"}, race...)},
+		{name: "race-marked", in: ci, size: ci, selects: markedForRace, env: []string{raceExperiment}, flags: race},
 		{name: "no-race", in: ci, size: ci, selects: withoutRace},
 		{name: "no-race-marked", in: ci, size: ci, selects: marked(tier.NoRace)},
 		{name: "benchmarks", in: ci, size: first, selects: outsideE2E, benchmarks: true},
@@ -133,8 +136,8 @@ func allSteps(o options) []step {
 		{name: "long-simulations", in: release, extra: true, soak: true, size: release, selects: inBackground, env: seeds},
 		{name: "long-tests", in: release, extra: true, soak: true, size: release, selects: withRealClock, env: seeds},
 		{name: "long-stories", in: release, extra: true, soak: true, size: release, selects: inE2E, env: seeds, flags: clusters},
-		{name: "more-race", in: release, extra: true, soak: true, size: ci, selects: partlyWithRace, env: []string{"BATON_SIM_SEEDS=25"},
-			flags: append([]string{"-p=1"}, race...)},
+		{name: "more-race", in: release, extra: true, soak: true, size: ci, selects: partlyWithRace,
+			env: []string{"BATON_SIM_SEEDS=25", raceExperiment}, flags: append([]string{"-p=1"}, race...)},
 		{name: "long-benchmarks", in: release, extra: true, soak: true, size: release, selects: everything, benchmarks: true,
 			flags: []string{"-p=1"}},
 	}
