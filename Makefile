@@ -56,7 +56,7 @@ PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 
 .PHONY: help build install dist release run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
 .PHONY: test-packages fuzz soak disks jobs week bench bench-brokers failover bugs mutants fingerprint docs screenshots record-brokers
-.PHONY: test-seeds power-failures after-test tools release-tools vet compile bench-go bench-e2e lint-workflow released-schemas
+.PHONY: costs test-seeds power-failures after-test tools release-tools vet compile bench-go bench-e2e lint-workflow released-schemas
 
 help:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' Makefile
@@ -175,6 +175,9 @@ bench: $(bench_first) $(if $(findstring -against,$(BENCH)),,bench-go) ## both co
 
 bench-brokers: tools ## how long producers wait on real brokers with 4,000 replicas each; BROKERS=-help lists the flags
 	@$(GO) run ./e2e/internal/realbrokers $(BROKERS)
+
+costs: ## processor time and memory of each command, path and request at two sizes; COSTS=-help lists the flags
+	@$(GO) run ./e2e/internal/costs $(COSTS)
 
 failover: tools ## how long writes wait after a broker fails, also under KRaft; FAILOVER='-kills 3 -settings 1' for less
 	@$(GO) run ./e2e/failover $(FAILOVER)

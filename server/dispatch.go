@@ -105,6 +105,15 @@ var apiTable = map[kmsg.Key]*api{
 	kmsg.AllocateProducerIDs:        {handle: typed(allocateProducerIDs), withError: typedError(newAllocateProducerIDs), standby: rejects, requires: acl.ClusterAction},
 }
 
+// Served returns the newest version of each API that Baton answers itself.
+func Served() map[kmsg.Key]int16 {
+	all := map[kmsg.Key]int16{}
+	for key, a := range apiTable {
+		all[key] = a.max
+	}
+	return all
+}
+
 // answer returns the response to one frame. If the error is errForward, the header is complete.
 func (s *Server) answer(ctx context.Context, who access, frame []byte, reserved *reservation) (header, kmsg.Response, error) {
 	rh, body, err := wire.ParseRequestHeader(frame)

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/internal/base/sleep"
 )
 
 // clientFlags adds the flags of all commands that connect to a running Baton.
@@ -147,3 +148,8 @@ func (a *app) askYes(question string) error {
 }
 
 func (a *app) progress(text string) { a.stderrf("  %s", text) }
+
+// restAfter pauses between two questions, for least or longer. An answer costs more in a large cluster, where the wait is longer, too.
+func restAfter(ctx context.Context, asked time.Time, least time.Duration) bool {
+	return sleep.For(ctx, min(max(least, 10*time.Since(asked)), longestRest))
+}

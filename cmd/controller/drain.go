@@ -14,7 +14,6 @@ import (
 	"baton/admin"
 	"baton/explain"
 	"baton/internal/base/phrase"
-	"baton/internal/base/sleep"
 	"baton/snapshot"
 	"baton/whatif"
 )
@@ -22,7 +21,7 @@ import (
 // defaultDrainPace is how many leaders leave a drained broker in a second. Clients need some milliseconds to find each new leader.
 const defaultDrainPace = 100
 
-// drainPoll is how often `drain` asks how many partitions a broker still leads.
+// drainPoll is how often at most `drain` asks how many partitions a broker still leads.
 const drainPoll = 500 * time.Millisecond
 
 func (a *app) drainCommand() *cobra.Command {
@@ -99,6 +98,7 @@ func (a *app) awaitDrained(ctx context.Context, cl *admin.Client, ids []int32, n
 		}
 	}
 	for { // also while the controller role moves to another Baton, which continues
+		asked := time.Now()
 		st, err := cl.ActiveStatus(ctx)
 		var rows []admin.DrainedBroker
 		switch {
@@ -128,7 +128,7 @@ func (a *app) awaitDrained(ctx context.Context, cl *admin.Client, ids []int32, n
 			}
 			report(moving, fmt.Sprintf("leaders that still move: %d", moving))
 		}
-		if !sleep.For(ctx, drainPoll) {
+		if !restAfter(ctx, asked, drainPoll) {
 			return nil, admin.Partly("the time-out has ended, and the drain continues: see `baton status`")
 		}
 	}

@@ -21,6 +21,11 @@ package main
 //	    leaders only
 //	  clients find a new leader the same                                       one broker's metadata names it; the mean of partitions and brokers
 //	controlled shutdown         ControlledShutdown 3 is sent                   it is answered with nothing left, and the others know
+//	create many topics, or      CreateTopics is sent                           it is answered, and all stubs know the leaders
+//	  a large one
+//	delete them                 DeleteTopics is sent                           it is answered, and ZooKeeper has none of them
+//	  new leaders know after    a stub's session is closed, after 10, 40 or    each new leader has its LeaderAndIsr; only under Baton
+//	    a crash                 70 % of that time
 //	all brokers restart         the last stub is registered again; all had     all replicas and all brokers' metadata know a leader of each
 //	                            crashed at once, and the controller had        partition
 //	                            processed that

@@ -53,6 +53,7 @@ func parse(args []string) (f flags, err error) {
 	chosen := set.String("scenarios", strings.Join(names, ","), usage)
 	set.IntVar(&f.runs, "runs", 3, "how often each controller plays, in turns")
 	set.IntVar(&f.options.repeat, "repeat", 1, "how often each scenario is played in a run: without filling ZooKeeper again")
+	set.IntVar(&f.options.newTopics, "topics", 10_000, "topics: how many small ones are created; the large one has twice as many partitions")
 	set.DurationVar(&f.options.idleTime, "idle", time.Minute, "memory: how long the idle Batons are measured")
 	set.Int("storm", 0, "has no effect: the scenarios that used it were removed")
 	set.IntVar(&f.options.zooKeepers, "zookeepers", 1, "servers of the ensemble, 1 or 3; 0: Baton's own zkserver, to try scenarios without Java. Only -alone")

@@ -25,6 +25,8 @@ type options struct {
 	zooKeepers int
 	scenarios  []string
 	repeat     int // how often each is played
+	// newTopics is how many small topics the scenario topics creates. Its large topic has twice as many partitions.
+	newTopics int
 	// idleTime is how long the scenario memory measures an idle Baton.
 	idleTime time.Duration
 	// alone leaves out the idle broker beside Baton: ZooKeeper is the only JVM.

@@ -25,6 +25,7 @@ var scenarios = []scenario{
 	{"warm", "the same by another Baton, which was standing by", (*rig).warmFailover},
 	{"lost", "a broker's session ends", (*rig).lost},
 	{"shutdown", "a broker asks to be shut down", (*rig).controlledShutdown},
+	{"topics", "many topics and a large one are created and deleted; under Baton also while a broker crashes", (*rig).topics},
 	{"restart", "all brokers restart: they crash, and start again when the controller has dealt with that", (*rig).clusterRestart},
 	{"outage", "ZooKeeper stops answering until all sessions have expired; no broker stops", (*rig).zooKeeperOutage},
 	{memoryScenario, "Baton's memory and processor time: idle, in three failovers, without a broker, with open pages", (*rig).memoryOfBaton},
@@ -86,7 +87,8 @@ const warmUpRounds = 2
 
 // limited bounds a scenario.
 func (r *rig) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, 5*time.Minute+2*r.idleTime+time.Duration(r.partitions)*10*time.Millisecond)
+	return context.WithTimeout(ctx, 5*time.Minute+2*r.idleTime+time.Duration(r.partitions)*10*time.Millisecond+
+		time.Duration(r.newTopics)*100*time.Millisecond)
 }
 
 func (r *rig) inOrder(i int) state { return r.layout.initial(i, r.begun) }

@@ -22,7 +22,7 @@ import (
 func TestBothArriveAtTheSame(t *testing.T) {
 	tier.Need(t, tier.Release, tier.Soak) // it tests a benchmark
 	kafka.RequireJava(t)
-	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "kafka,baton", "-idle", "5s")
+	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "kafka,baton", "-idle", "5s", "-topics", "100")
 	var tables, picture bytes.Buffer
 	if err := text(&tables, report(all)); err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func TestBothArriveAtTheSame(t *testing.T) {
 	for _, k := range rows(all) {
 		for _, n := range names(all) {
 			ofBaton := strings.HasPrefix(k.scenario, "failover, warm") || strings.Contains(k.scenario, "Baton's own") ||
-				strings.HasPrefix(k.scenario, memoryScenario)
+				strings.HasPrefix(k.scenario, memoryScenario) || strings.HasSuffix(k.scenario, electionDuring)
 			if _, _, ok := median(all, k, n, known); !ok && (n == "baton" || !ofBaton) {
 				t.Errorf("%s has no figure for %s", n, k.scenario)
 			}

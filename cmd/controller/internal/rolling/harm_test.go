@@ -165,8 +165,9 @@ func TestAnyOperatorStopsARun(t *testing.T) {
 	for seconds := 1; seconds < 70; seconds++ {
 		inCluster(t, func(c *fakeCluster) {
 			var before []int32
-			abandon := seconds%2 == 0
+			abandon, stopped := seconds%2 == 0, make(chan struct{})
 			time.AfterFunc(time.Duration(seconds)*time.Second+time.Millisecond, func() {
+				defer close(stopped)
 				o := c.options("", never)
 				seen, _ := o.Cluster.Record(c.t.Context())
 				c.locked(func() { before = slices.Clone(c.commands) })
@@ -177,7 +178,7 @@ func TestAnyOperatorStopsARun(t *testing.T) {
 			err := c.run("blocks")
 			c.expectCommands(err, "it was stopped by bob", len(before))
 			hasWaited := c.age(before[len(before)-1]) >= startTime
-			time.Sleep(2 * lookEvery) // until Stop has ended
+			<-stopped
 			if !errors.Is(err, restart.ErrReplaced) || !hasWaited || (len(c.record.Remaining()) == 0) != abandon {
 				t.Fatalf("after %d s: %v: %+v", seconds, err, c.record)
 			}

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/go-zookeeper/zk"
+
+	"baton/internal/base/phrase"
+)
+
+// shape is a kind of cluster.
+type shape struct {
+	name     string
+	perTopic func(partitions int) int
+	brokers  func(partitions int) int
+	offline  int32 // of the brokers; the last ones
+	journal  bool  // it is filled before the rows run
+}
+
+func always(n int) func(int) int { return func(int) int { return n } }
+
+var shapes = []shape{
+	{name: "many-topics", perTopic: always(2), brokers: always(6)},
+	{name: "large-topics", perTopic: func(n int) int { return n / 5 }, brokers: always(6)}, // a znode has room for few more
+	{name: "many-brokers", perTopic: always(20), brokers: func(n int) int { return max(6, n/500) }},
+	{name: "sick", perTopic: always(20), brokers: always(10), offline: 3},
+	{name: "full-journal", perTopic: always(20), brokers: always(6), journal: true},
+}
+
+type cluster struct {
+	shape
+	size   int
+	online int32 // the brokers from 1 on
+	topics []topic
+}
+
+type topic struct {
+	name       string
+	id         [16]byte
+	partitions []partition
+}
+
+type partition struct {
+	replicas, isr []int32
+	leader        int32
+	bytes         int64
+}
+
+// cluster makes one in which a tenth of the leaders are not the preferred ones.
+func (sh shape) cluster(size int, seed uint64) *cluster {
+	random, brokers, perTopic := rand.New(rand.NewPCG(seed, 0)), sh.brokers(size), sh.perTopic(size)
+	c := &cluster{shape: sh, size: size, online: int32(brokers) - sh.offline}
+	for n := range size / perTopic {
+		t := topic{name: fmt.Sprint("topic-", n, "x")} // a name that ends in a number could be taken for a partition
+		binary.BigEndian.PutUint64(t.id[:], uint64(n+1))
+		for range perTopic {
+			t.partitions = append(t.partitions, c.newPartition(random, brokers))
+		}
+		c.topics = append(c.topics, t)
+	}
+	return c
+}
+
+func (c *cluster) newPartition(random *rand.Rand, brokers int) partition {
+	p := partition{bytes: int64(random.ExpFloat64() * 1e7), leader: -1}
+	for _, i := range random.Perm(brokers)[:3] {
+		p.replicas = append(p.replicas, int32(i)+1)
+	}
+	switch p.isr = slices.DeleteFunc(slices.Clone(p.replicas), func(id int32) bool { return id > c.online }); {
+	case len(p.isr) == 0:
+		p.isr = p.replicas[:1]
+	case random.IntN(10) == 0:
+		p.leader = p.isr[len(p.isr)-1]
+	default:
+		p.leader = p.isr[0]
+	}
+	return p
+}
+
+// each calls f for all partitions.
+func (c *cluster) each(f func(t *topic, number int32, p *partition)) {
+	for i := range c.topics {
+		for n := range c.topics[i].partitions {
+			f(&c.topics[i], int32(n), &c.topics[i].partitions[n])
+		}
+	}
+}
+
+const clusterID = "Y29zdHMtb2YtZWFjaC1yb3c"
+
+// creations collects znodes for few multis.
+type creations []any
+
+func (all *creations) add(path, data string) {
+	*all = append(*all, &zk.CreateRequest{Path: path, Data: []byte(data), Acl: zk.WorldACL(zk.PermAll)})
+}
+
+func (all *creations) write(conn *zk.Conn) error {
+	for ops := range slices.Chunk(*all, 500) {
+		if _, err := conn.Multi(ops...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func createRoot(conn *zk.Conn) error {
+	var all creations
+	for _, path := range []string{"/brokers", "/brokers/ids", "/brokers/topics", "/config", "/config/topics", "/cluster"} {
+		all.add(path, "")
+	}
+	all.add("/cluster/id", fmt.Sprintf(`{"version":"1","id":%q}`, clusterID))
+	all.add("/controller_epoch", "1")
+	return all.write(conn)
+}
+
+func (c *cluster) createTopics(conn *zk.Conn) error {
+	var all creations
+	for _, t := range c.topics {
+		replicas, path := map[int][]int32{}, "/brokers/topics/"+t.name
+		for n, p := range t.partitions {
+			replicas[n] = p.replicas
+		}
+		assignment, err := json.Marshal(replicas)
+		if err != nil {
+			return err
+		}
+		all.add(path, fmt.Sprintf(`{"version":3,"topic_id":%q,"partitions":%s}`, base64.RawURLEncoding.EncodeToString(t.id[:]), assignment))
+		all.add(path+"/partitions", "")
+		all.add("/config/topics/"+t.name, `{"version":1,"config":{"retention.ms":"86400000"}}`)
+		for n, p := range t.partitions {
+			all.add(fmt.Sprint(path, "/partitions/", n), "")
+			all.add(fmt.Sprint(path, "/partitions/", n, "/state"),
+				fmt.Sprintf(`{"controller_epoch":1,"leader":%d,"version":1,"leader_epoch":0,"isr":[%s]}`, p.leader, phrase.IDs(p.isr)))
+		}
+	}
+	return all.write(conn)
+}
