@@ -160,11 +160,17 @@ func (c *commit) writeAndReport(ctx context.Context, w planner.Write) error {
 		return err
 	}
 	r.Seq = w.Seq
-	c.done([]planner.Result{r})
-	if topic, ok := w.Body.(planner.CreateTopic); ok && r.Outcome == planner.Applied {
-		c.st.topicCreated(topic.Name)
+	if c.done([]planner.Result{r}); r.Outcome == planner.Applied {
+		c.afterResult(w.Body)
 	}
 	return nil
+}
+
+// afterResult follows the result of a write that was applied.
+func (c *commit) afterResult(w planner.WriteBody) {
+	if topic, ok := w.(planner.CreateTopic); ok {
+		c.st.topicCreated(topic.Name)
+	}
 }
 
 // write returns the result of a write, without its Seq. As in all functions that it calls, an error ends the whole commit. A write that

@@ -1,6 +1,8 @@
 package zkstore
 
 import (
+	"fmt"
+	"maps"
 	"testing"
 
 	"baton/partition"
@@ -35,4 +37,37 @@ func TestPartitionsZnodeIsMadeOnce(t *testing.T) {
 		delete(tr.nodes, partitionsPath("t")+below)
 	}
 	commit("after it was removed by hand", 2, create(0))
+}
+
+func TestNewTopicsShareAMulti(t *testing.T) {
+	for name, c := range map[string]struct {
+		existing []string
+		lose     string
+		refused  int
+	}{
+		"as expected":       {},
+		"old settings":      {existing: []string{topicConfigPath("t3")}},
+		"one exists":        {existing: []string{topicPath("t3")}, refused: 1},
+		"the reply is lost": {lose: "after"},
+	} {
+		tr, st := newTree(t, Config{MaxBatch: 100}, pathTopics, topicConfigPath("other"))
+		for _, path := range c.existing {
+			tr.put(path, `{"version":1,"config":{}}`)
+		}
+		tr.lose = func(int) (how string) {
+			how, c.lose = c.lose, ""
+			return how
+		}
+		var writes []planner.WriteBody
+		for i := range byte(10) {
+			writes = append(writes, planner.CreateTopic{Name: fmt.Sprint("t", i), ID: [16]byte{15: i + 2},
+				Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}})
+		}
+		got, err := commitAll(t, st, writes...)
+		refused := maps.Clone(got)
+		maps.DeleteFunc(refused, func(_ uint64, r planner.Result) bool { return r.Outcome == planner.Applied })
+		if err != nil || len(refused) != c.refused || tr.nodes[topicPath("t9")] == nil || name == "as expected" && len(tr.multis) != 1 {
+			t.Errorf("%s: %d multis, refused %+v, %v", name, len(tr.multis), refused, err)
+		}
+	}
 }

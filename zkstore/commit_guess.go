@@ -9,8 +9,8 @@ import (
 	"baton/planner"
 )
 
-// The deletion of ten thousand small topics has three writes for each. These nearly always succeed, and may be repeated. So many of them
-// share a multi, and only if that fails is each one made by itself, with all its cases.
+// Ten thousand small topics need a write each to be created, and three to be deleted. These nearly always succeed, and may be repeated. So
+// many of them share a multi, and only if that fails is each one made by itself, with all its cases.
 
 // guess is a write with the operations that make it if ZooKeeper is as the planner knows it.
 type guess struct {
@@ -23,7 +23,15 @@ type guess struct {
 func (c *commit) guessOf(w planner.Write) (guess, bool) {
 	var topic string
 	var ops []jute.MultiOp
+	content := 0
 	switch b := w.Body.(type) {
+	case planner.CreateTopic:
+		if b.ID.IsZero() || b.KeepsConfig || len(b.Partitions) > c.s.cfg.MaxBatch { // only an id tells whose topic it is after a lost reply
+			return guess{}, false
+		}
+		data, config := encodeTopic(b.ID, b.Partitions, 0), encodeTopicConfig(b.Configs)
+		topic, content = b.Name, len(data)+len(config)
+		ops = []jute.MultiOp{c.s.opCreate(topicConfigPath(b.Name), config, 0), c.s.opCreate(topicPath(b.Name), data, 0)}
 	case planner.MarkTopic:
 		topic, ops = b.Topic, []jute.MultiOp{c.s.opCheck(topicPath(b.Topic), -1), c.s.opCreate(markerPath(b.Topic), nil, 0)}
 	case planner.ConfirmMarker:
@@ -44,7 +52,7 @@ func (c *commit) guessOf(w planner.Write) (guess, bool) {
 		return guess{}, false
 	}
 	const ofOperation = 200 // with its path and its ACL, without the topic's name
-	return guess{w, ops, len(ops) * (len(topic) + ofOperation)}, true
+	return guess{w, ops, content + len(ops)*(len(topic)+ofOperation)}, true
 }
 
 // packGuesses returns a task for each multi.
@@ -69,9 +77,12 @@ func (c *commit) writeGuesses(ctx context.Context, batch []guess) error {
 		ops = append(ops, g.ops...)
 	}
 	defer c.st.ownChanges.note(batch[0].Body)()
-	a, err := c.attempt(ctx, fmt.Sprintf("%d writes of topic deletions", len(batch)), ops...)
+	a, err := c.attempt(ctx, fmt.Sprintf("%d writes that create or delete topics", len(batch)), ops...)
 	if a.ok {
 		c.done(mapped(batch, func(g guess) planner.Result { return planner.Result{Seq: g.Seq, Outcome: planner.Applied} }))
+		for _, g := range batch {
+			c.afterResult(g.Body)
+		}
 		return nil
 	}
 	for i := 0; i < len(batch) && err == nil; i++ {
