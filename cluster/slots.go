@@ -66,14 +66,22 @@ func (s *Slots) RemoveAll(o *Slots) {
 }
 
 // RetainAll removes all slots that are not in o (intersection).
-func (s *Slots) RetainAll(o *Slots) {
+func (s *Slots) RetainAll(o *Slots) { s.RetainEither(o, o) }
+
+// RetainEither removes all slots that are in neither of two sets. Their size does not matter for the time.
+func (s *Slots) RetainEither(a, b *Slots) {
 	for w := range s.usedWords() {
-		if w >= len(o.words) {
-			s.set(w, 0)
-		} else if s.words[w]&^o.words[w] != 0 {
-			s.set(w, s.words[w]&o.words[w])
+		if kept := a.word(w) | b.word(w); s.words[w]&^kept != 0 {
+			s.set(w, s.words[w]&kept)
 		}
 	}
+}
+
+func (s *Slots) word(w int) uint64 {
+	if w < len(s.words) {
+		return s.words[w]
+	}
+	return 0
 }
 
 // Intersects reports whether the sets have a slot in common.
