@@ -24,8 +24,8 @@ package main
 //	create many topics, or      CreateTopics is sent                           it is answered, and all stubs know the leaders
 //	  a large one
 //	delete them                 DeleteTopics is sent                           it is answered, and ZooKeeper has none of them
-//	  new leaders know after    a stub's session is closed, after 10, 40 or    each new leader has its LeaderAndIsr; only under Baton
-//	    a crash                 70 % of that time
+//	  new leaders know after    a stub's session is closed, after 10 or 60 %   each new leader has its LeaderAndIsr; only under Baton
+//	    a crash                 of that time
 //	all brokers restart         the last stub is registered again; all had     all replicas and all brokers' metadata know a leader of each
 //	                            crashed at once, and the controller had        partition
 //	                            processed that

@@ -48,15 +48,32 @@ func (r *rig) createAndDelete(ctx context.Context, creation, deletion string, s 
 		return r.create(ctx, s, func(i int) []int32 { return rotated(r.layout.brokers[:factor], i) })
 	}
 	remove := func() error { return r.delete(ctx, s) }
-	for _, tenths := range []time.Duration{1, 4, 7} {
-		if err := r.crashDuring(ctx, creation, created*tenths/10, create); err != nil {
-			return err
+	for _, tenths := range []time.Duration{1, 6} {
+		err := r.withTopics(ctx, s, func() error { return r.crashDuring(ctx, creation, created*tenths/10, create) }, remove)
+		if err == nil {
+			err = r.withTopics(ctx, s, create, func() error { return r.crashDuring(ctx, deletion, deleted*tenths/10, remove) })
 		}
-		if err := r.crashDuring(ctx, deletion, deleted*tenths/10, remove); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// withTopics lets the stubs know some more topics from their creation to their deletion, during one of which a broker crashes.
+func (r *rig) withTopics(ctx context.Context, s span, create, remove func() error) error {
+	if err := r.clean(ctx); err != nil {
+		return err
+	}
+	before := r.layout.spans.Load()
+	r.layout.grow(s.kind, s.topics, s.per)
+	for _, step := range []func() error{create, remove} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	r.layout.spans.Store(before)
+	return r.rejoin(ctx, r.toLose())
 }
 
 func rotated(ids []int32, by int) []int32 { return slices.Concat(ids[by%len(ids):], ids[:by%len(ids)]) }
@@ -83,12 +100,11 @@ func (r *rig) timedWork(ctx context.Context, name string, s span, work func() er
 
 // crashDuring ends the session of a broker some time after work has begun.
 func (r *rig) crashDuring(ctx context.Context, name string, after time.Duration, work func() error) error {
-	if err := r.clean(ctx); err != nil {
-		return err
-	}
 	s, done := r.toLose(), make(chan error, 1)
-	_, goals := r.without(s.id)
-	known := goals[slices.IndexFunc(goals, func(g *goal) bool { return g.name == leadersKnow })]
+	known := &goal{name: leadersKnow, met: func(_ int, h *sentState) bool { return h.leader >= 0 && h.leader != s.id },
+		needs: func(id int32, i int) (bool, bool) {
+			return i < r.partitions && r.layout.first(i) == s.id && id == r.layout.replicas(i)[1], false
+		}}
 	r.dirty = true
 	_, crashed, err := r.timedFrom(ctx, []*stub{s}, func() (time.Time, error) {
 		go func() { done <- work() }()
@@ -101,7 +117,7 @@ func (r *rig) crashDuring(ctx context.Context, name string, after time.Duration,
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	r.report(result{Scenario: name + electionDuring, Seconds: known.last().Sub(crashed).Seconds()})
-	return r.rejoin(ctx, s)
+	return nil
 }
 
 const topicsTimeoutMs = 3_600_000

@@ -15,21 +15,24 @@ import (
 
 // shape is a kind of cluster.
 type shape struct {
-	name     string
-	perTopic func(partitions int) int
-	brokers  func(partitions int) int
-	offline  int32 // of the brokers; the last ones
-	journal  bool  // it is filled before the rows run
+	name string
+	// grow returns the figures of the cluster for 1 or growth. Only one of partitions and brokers grows, because each broker has to be sent
+	// each change.
+	grow    func(size, times int) (partitions, perTopic, brokers int)
+	offline int32 // of the brokers; the last ones
+	journal bool  // it is filled before the rows run
 }
 
-func always(n int) func(int) int { return func(int) int { return n } }
-
 var shapes = []shape{
-	{name: "many-topics", perTopic: always(2), brokers: always(6)},
-	{name: "large-topics", perTopic: func(n int) int { return n / 5 }, brokers: always(6)}, // a znode has room for few more
-	{name: "many-brokers", perTopic: always(20), brokers: func(n int) int { return max(6, n/500) }},
-	{name: "sick", perTopic: always(20), brokers: always(10), offline: 3},
-	{name: "full-journal", perTopic: always(20), brokers: always(6), journal: true},
+	{name: "many-topics", grow: moreTopics(2, 6)},
+	{name: "large-topics", grow: func(size, times int) (int, int, int) { return size * times, size * times / 5, 6 }}, // a znode has 1 MB
+	{name: "many-brokers", grow: func(size, times int) (int, int, int) { return size * growth, 20, 20 * times }},
+	{name: "sick", grow: moreTopics(20, 10), offline: 3},
+	{name: "full-journal", grow: moreTopics(20, 6), journal: true},
+}
+
+func moreTopics(perTopic, brokers int) func(size, times int) (int, int, int) {
+	return func(size, times int) (int, int, int) { return size * times, perTopic, brokers }
 }
 
 type cluster struct {
@@ -52,8 +55,9 @@ type partition struct {
 }
 
 // cluster makes one in which a tenth of the leaders are not the preferred ones.
-func (sh shape) cluster(size int, seed uint64) *cluster {
-	random, brokers, perTopic := rand.New(rand.NewPCG(seed, 0)), sh.brokers(size), sh.perTopic(size)
+func (sh shape) cluster(small, times int, seed uint64) *cluster {
+	random := rand.New(rand.NewPCG(seed, 0))
+	size, perTopic, brokers := sh.grow(small, times)
 	c := &cluster{shape: sh, size: size, online: int32(brokers) - sh.offline}
 	for n := range size / perTopic {
 		t := topic{name: fmt.Sprint("topic-", n, "x")} // a name that ends in a number could be taken for a partition

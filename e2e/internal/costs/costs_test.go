@@ -24,7 +24,7 @@ func TestEachRowRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := measure(t.Context(), o, shapes[0].cluster(200, o.seed), rows, nil)
+	all, err := measure(t.Context(), o, shapes[0].cluster(200, 1, o.seed), rows, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func main() {
 
 func parse(args []string) (options, error) {
 	o, set := options{shapes: regexp.MustCompile(""), rows: regexp.MustCompile("")}, flag.NewFlagSet("costs", flag.ContinueOnError)
-	set.IntVar(&o.partitions, "partitions", 100_000, "of the larger cluster; the other one has a tenth")
+	set.IntVar(&o.partitions, "partitions", 100_000, "of the larger cluster; the other one has a tenth of these, or of the brokers")
 	set.Uint64Var(&o.seed, "seed", rand.Uint64N(1_000_000), "for the replicas and the sizes of the logs")
 	set.TextVar(o.shapes, "shapes", o.shapes, "`pattern` for the clusters: many-topics, large-topics, many-brokers, sick, full-journal")
 	set.TextVar(o.rows, "rows", o.rows, "`pattern` for the rows; one that undoes another needs that one, too")
@@ -77,11 +77,11 @@ func measureAll(ctx context.Context, o options) (all []comparison, _ error) {
 		if !o.shapes.MatchString(sh.name) {
 			continue
 		}
-		small, err := measure(ctx, o, sh.cluster(o.partitions/growth, o.seed), rows, nil)
+		small, err := measure(ctx, o, sh.cluster(o.partitions/growth, 1, o.seed), rows, nil)
 		if err != nil {
 			return all, fmt.Errorf("%s: %w", sh.name, err)
 		}
-		large, err := measure(ctx, o, sh.cluster(o.partitions, o.seed), rows, small)
+		large, err := measure(ctx, o, sh.cluster(o.partitions/growth, growth, o.seed), rows, small)
 		for i := range large {
 			all = append(all, comparison{sh.name, small[i], large[i]})
 		}
@@ -94,7 +94,7 @@ func measureAll(ctx context.Context, o options) (all []comparison, _ error) {
 
 // measure starts a Baton on a cluster, and runs the rows in their order. small has the costs in the smaller cluster, unless this is that.
 func measure(ctx context.Context, o options, c *cluster, rows []row, small []cost) (all []cost, _ error) {
-	fmt.Fprintf(os.Stderr, "%s, %d partitions\n", c.name, c.size)
+	fmt.Fprintf(os.Stderr, "%s, %d partitions on %d brokers\n", c.name, c.size, c.online+c.offline)
 	env, err := kafka.NewRun("costs", func(string, ...any) {})
 	if err != nil {
 		return nil, err

@@ -138,7 +138,7 @@ func (s *site) profile(ctx context.Context, row string) (wait func()) {
 	if s.profiles == "" {
 		return func() {}
 	}
-	name := fmt.Sprintf("%s %d %s.pprof", s.name, s.size, strings.ReplaceAll(row, "/", " "))
+	name := fmt.Sprintf("%s %d %d %s.pprof", s.name, s.size, s.online, strings.ReplaceAll(row, "/", " "))
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		var data bytes.Buffer
