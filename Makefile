@@ -108,7 +108,7 @@ run: ## a cluster in one process, in which brokers and Batons fail; needs only G
 run-kerberos: ## the same with Kerberos, TLS and ACLs; needs MIT's KDC, which make tools installs
 	$(DEMO) --kerberos
 
-run-kafka: ## the same on real Kafka 3.9.1; needs Java 17 and Maven 3
+run-kafka: ## the same on real Kafka 3.9.1; needs Java and Maven
 	$(DEMO) --kafka 3.9.1
 
 clean: ## delete bin/ and dist/

@@ -118,7 +118,7 @@ func inBubble(t *testing.T, f func()) {
 	inFakeTime(t, func(*testing.T) { f() })
 }
 
-// inFakeTime uses one thread under the race detector. In Go 1.26, all timers of a bubble share one context of the detector, which can
+// inFakeTime uses one thread under the race detector. All timers of a bubble share one context of the detector, which can
 // crash when two threads run timers at once. It finds races with one thread, too.
 func inFakeTime(t *testing.T, f func(*testing.T)) {
 	t.Helper()

@@ -36,7 +36,7 @@ func (a *app) devCommand() *cobra.Command {
 			"keeps no data. The other commands work at its prompt, and in another terminal if no other Baton runs on the host.\n" +
 			"With --secure, it shows a cluster with TLS, logins and ACLs, and the client properties for Kafka's tools.\n" +
 			"--kerberos is the same with Kerberos instead of passwords; this needs MIT's KDC.\n" +
-			"With --kafka, it uses real brokers; this needs a clone of the repository, Java 17 and Maven.\n\n" +
+			"With --kafka, it uses real brokers; this needs a clone of the repository, Java and Maven.\n\n" +
 			"Exit codes: 0 every partition that can have a leader has one, and no acknowledged record was lost; 1 otherwise; 2 usage\n" +
 			"error.",
 		Example: "  baton dev\n  baton dev --script --brokers 5 --partitions 20\n  baton dev --secure\n  baton dev --kafka 3.9.1",

@@ -25,7 +25,11 @@ func Compile(ctx context.Context, version, classpath string, sources map[string]
 		return "", err
 	}
 	hash := sha256.New()
-	_, _ = io.WriteString(hash, version)
+	java, err := javaVersion() // an older one cannot load the classes
+	if err != nil {
+		return "", fmt.Errorf("java -version: %w", err)
+	}
+	_, _ = io.WriteString(hash, version+string(java))
 	names := slices.Sorted(maps.Keys(sources))
 	for _, name := range names {
 		_, _ = hash.Write(sources[name])

@@ -4,9 +4,13 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"time"
+
+	"golang.org/x/mod/semver"
 
 	"baton/internal/testkit/tier"
 )
@@ -100,6 +104,15 @@ func seedsFrom(seed, sequences uint64) []string {
 		fmt.Sprint("BATON_WALKS_SEED=", seed), fmt.Sprint("BATON_NAMES_SEED=", seed), fmt.Sprint("BATON_ACL_SEED=", seed)}
 }
 
+// javaFor puts Debian's Java 17 first in the PATH for a Kafka whose logins fail from Java 24 on, if it is installed.
+func javaFor(kafka string) (env []string) {
+	found, _ := filepath.Glob("/usr/lib/jvm/java-17-openjdk-*/bin") // the pattern is valid
+	if len(found) == 0 || semver.Compare("v"+kafka, "v3.9.1") >= 0 {
+		return nil
+	}
+	return []string{"PATH=" + found[0] + string(filepath.ListSeparator) + os.Getenv("PATH")}
+}
+
 // allSteps returns the steps of all tiers, in the order in which they run.
 func allSteps(o options) []step {
 	const first, ci, release = tier.First, tier.CI, tier.Release
@@ -143,7 +156,7 @@ func allSteps(o options) []step {
 	}
 	for _, version := range o.kafkas {
 		steps = append(steps, step{name: "matrix", variant: version, in: release, size: release, selects: marked(tier.EachKafka),
-			env: []string{"BATON_KAFKA=" + version}, flags: clusters})
+			env: append(javaFor(version), "BATON_KAFKA="+version), flags: clusters})
 	}
 	return append(steps,
 		step{name: "java-client", in: release, size: release, selects: marked(tier.NewestClient),
