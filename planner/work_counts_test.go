@@ -282,19 +282,3 @@ func (c *bulkCluster) allTo(replicas ...int32) (items []planner.Reassignment) {
 	})
 	return items
 }
-
-// The writes after the failure of a broker would wait behind them.
-func TestThousandsOfTopicsAreCreatedInPortions(t *testing.T) {
-	c := withTopics(t, 3, 1, 1)
-	call := planner.CreateTopics{Timeout: 60_000}
-	for i := range 3000 {
-		call.Topics = append(call.Topics, planner.NewTopic{Name: "new" + strconv.Itoa(i), Partitions: 1, Factor: 3})
-	}
-	most := 0
-	for c.call(call); len(c.writes) > 0; c.commit() {
-		most = max(most, len(c.writes))
-	}
-	if c.settle(); most > 600 || len(c.m.TopicNames()) != 3001 {
-		t.Errorf("%d writes at once, and %d topics in the end", most, len(c.m.TopicNames()))
-	}
-}

@@ -22,30 +22,6 @@ import (
 type TopicCreations struct {
 	base
 	creates []*createCall
-	line    []creation // validated, and not written yet
-	writing int        // topics
-}
-
-// creation is the write of a new topic, and what follows its result.
-type creation struct {
-	write api.CreateTopic
-	then  func(api.Result)
-}
-
-// createAtOnce limits the topics that are being written, so that the writes after the failure of a broker do not wait for thousands.
-const createAtOnce = 250
-
-// writeNext writes the first topics in line, as far as there is room.
-func (tc *TopicCreations) writeNext() {
-	for ; tc.writing < createAtOnce && len(tc.line) > 0; tc.writing++ {
-		c := tc.line[0]
-		tc.line[0], tc.line = creation{}, tc.line[1:]
-		tc.env.Write(c.write, func(r api.Result) {
-			tc.writing--
-			c.then(r)
-			tc.writeNext()
-		})
-	}
 }
 
 // createCall is a CreateTopics call that is not answered yet. It is answered when each topic either has failed, or is ready; see
@@ -116,9 +92,8 @@ func (tc *TopicCreations) create(call *createCall, i int, room int32, names *top
 	call.Pending[i] = true
 	tc.env.TopicWrites.StartCreating(t.Name)
 	names.add(t.Name)
-	tc.line = append(tc.line, creation{api.CreateTopic{Name: t.Name, ID: r.ID, Partitions: parts, Configs: t.Configs},
-		func(w api.Result) { tc.topicCreated(call, i, parts, w) }})
-	tc.writeNext()
+	tc.env.Write(api.CreateTopic{Name: t.Name, ID: r.ID, Partitions: parts, Configs: t.Configs},
+		func(w api.Result) { tc.topicCreated(call, i, parts, w) })
 	return r.Partitions
 }
 
