@@ -278,7 +278,11 @@ func plainFlagError(err error) error {
 	if !ok {
 		return err
 	}
-	if _, err := strconv.ParseInt(bad.GetValue(), 0, 32); errors.Is(err, strconv.ErrRange) && strings.Contains(expected, "number") {
+	isTooLarge := func(number string) bool {
+		_, err := strconv.ParseInt(number, 0, 32)
+		return errors.Is(err, strconv.ErrRange)
+	}
+	if strings.Contains(expected, "number") && slices.ContainsFunc(strings.Split(bad.GetValue(), ","), isTooLarge) {
 		expected += " up to 2147483647"
 	}
 	return fmt.Errorf("--%s %q: expected %s", bad.GetFlag().Name, bad.GetValue(), expected)

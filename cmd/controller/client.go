@@ -151,5 +151,9 @@ func (a *app) progress(text string) { a.stderrf("  %s", text) }
 
 // restAfter pauses between two questions, for least or longer. An answer costs more in a large cluster, where the wait is longer, too.
 func restAfter(ctx context.Context, asked time.Time, least time.Duration) bool {
-	return sleep.For(ctx, min(max(least, 10*time.Since(asked)), longestRest))
+	rest := min(10*time.Since(asked), longestRest)
+	if end, ok := ctx.Deadline(); ok {
+		rest = min(rest, time.Until(end)/2) // so that a last question precedes the time-out
+	}
+	return sleep.For(ctx, max(least, rest))
 }

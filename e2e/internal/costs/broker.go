@@ -223,7 +223,8 @@ func noRecords(t kmsg.FetchRequestTopic) kmsg.FetchResponseTopic {
 func emptyEpochs(t kmsg.OffsetForLeaderEpochRequestTopic) kmsg.OffsetForLeaderEpochResponseTopic {
 	out := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
 	for _, p := range t.Partitions {
-		out.Partitions = append(out.Partitions, kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, LeaderEpoch: p.LeaderEpoch})
+		out.Partitions = append(out.Partitions,
+			kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, LeaderEpoch: p.LeaderEpoch})
 	}
 	return out
 }

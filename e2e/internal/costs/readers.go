@@ -30,7 +30,7 @@ var readerRows = []row{
 	}},
 }
 
-// readNothing sends the questions in turns, each on a connection of its own. It waits until Baton has passed on those that it has no room for.
+// readNothing sends the questions in turns, each on a connection of its own. It waits until Baton has forwarded those without room.
 func (s *site) readNothing(ctx context.Context, addr string, questions ...[]byte) error {
 	for i := range s.readers {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)

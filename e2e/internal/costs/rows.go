@@ -42,17 +42,18 @@ var reading = []string{
 	"explain " + firstTopic, "explain " + firstTopic + "-1", "explain --offline", "history", "history --details --limit 30000 -o json",
 	"history --topic " + firstTopic, "partitions --limit 0", "snapshot", "status", "status --zookeeper ZOOKEEPER",
 	"status --bootstrap-server BROKER", "topics", "topics --sort size -o json", "whatif --fail 1,2", "why " + firstTopic + "-1", "can-stop 1",
-	"restart --dry-run --command true{id}", "balance --dry-run", "repair --dry-run", "empty-broker 1 --dry-run", "forget-broker {broker} --dry-run",
+	"restart --dry-run --command true{id}", "balance --dry-run", "repair --dry-run", "empty-broker 1 --dry-run",
+	"forget-broker {broker} --dry-run",
 	"replication-factor " + firstTopic + " 4 --dry-run", "backup backup", "restore backup --dry-run --zookeeper ZOOKEEPER/restored",
 	"config init --bootstrap-server BROKER", "config log-level info", "completion bash", "confirm-loss --all",
-	"elect unclean --offline --candidate longest --dry-run", "elect preferred --all-topic-partitions --dry-run", "adopt-logs --all",
-	"discard-logs --all",
+	"elect unclean --offline --candidate longest --dry-run", "elect preferred --all-topic-partitions --dry-run",
+	"adopt-logs --all", "discard-logs --all",
 }
 
 // changing has those of the other commands, in an order in which each has work to do.
 var changing = []string{
-	"drain 1 --per-second 1000", "undrain 1", "elect preferred --all-topic-partitions", "reassign plan --accept-racks", "job", "job pause",
-	"job resume", "job cancel", "job undo --dry-run", "handover", "handback --accept-data-loss", "takeover",
+	"drain 1 --per-second 1000", "undrain 1", "elect preferred --all-topic-partitions", "reassign plan --accept-racks", "job",
+	"job pause", "job resume", "job cancel", "job undo --dry-run", "handover", "handback --accept-data-loss", "takeover",
 }
 
 // queries has the paths whose usual answer is not their largest one.

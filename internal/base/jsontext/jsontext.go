@@ -92,7 +92,6 @@ var expectations = []struct{ context, expected string }{
 	{"after object key:value pair", "a comma or }"},
 	{"after object key", "a colon"},
 	{"after array element", "a comma or ]"},
-	{"escape", `an escape such as \\, \" or \u00e9`},
 	{"in string", "the closing double quote"},
 	{"numeric literal", "a digit"},
 	{"in literal", "true, false, null, or text in double quotes"},
@@ -119,6 +118,9 @@ func syntaxError(data []byte, err *json.SyntaxError) *Error {
 		}
 	case (r == ']' || r == '}') && bytes.HasSuffix(before, []byte(",")):
 		e.Position, e.Expected, e.Found = position(data, len(before)-1), "no comma before "+string(r), "one"
+	case strings.Contains(err.Error(), "escape"): // the offset is that of its end
+		e.Position = position(data, max(0, bytes.LastIndexByte(data[:at], '\\')))
+		e.Expected, e.Found = `an escape such as \\, \" or \u00e9`, "another one"
 	default:
 		for _, x := range expectations {
 			if strings.Contains(err.Error(), x.context) {

@@ -31,6 +31,7 @@ var mistakes = map[string]string{
 	"{\"name\": \"a\n}":                      "line 1, column 12: expected the closing double quote, found the end of the line",
 	"{\"items\": [\n":                        "line 1, column 12: expected the rest of the JSON document, found the end of the text",
 	`{"name": tr`:                            "line 1, column 12: expected the rest of the JSON document, found the end of the text",
+	`{"name": "C:\users"}`:                   `line 1, column 13: expected an escape such as \\, \" or \u00e9, found another one`,
 	"{}\n{}":                                 "line 2, column 1: expected the end of the text, found more than one JSON document",
 	" []":                                    "line 1, column 2: expected an object in { }, found a list",
 	"{\"items\":[{},\n{\"number\": \"1\"}]}": `line 2, column 12: expected a number without quotes for "number", found "1"`,

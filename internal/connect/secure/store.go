@@ -207,20 +207,25 @@ func wrongPassword(s config.Store, trust bool) error {
 
 // withEmptyPassword gives a JKS store the digest for an empty password. Java checks no digest without a password, but the library does.
 func withEmptyPassword(store []byte) []byte {
-	content := store[:max(0, len(store)-sha1.Size)]
+	content := store[:len(store)-sha1.Size]
 	digest := sha1.Sum(slices.Concat([]byte("Mighty Aphrodite"), content)) // the format's fixed salt
 	return slices.Concat(content, digest[:])
 }
 
+func isWrongDigest(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "invalid digest")
+}
+
 func readJKS(data []byte, s config.Store, trust bool) (*keyStore, error) {
 	in, password := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases()), s.Password.Reveal()
-	if trust && password == "" {
-		data = withEmptyPassword(data)
+	text := bytes.NewReader(data)
+	err := in.Load(text, []byte(password))
+	if isWrongDigest(err) && trust && password == "" {
+		err = in.Load(bytes.NewReader(withEmptyPassword(data[:len(data)-text.Len()])), nil)
 	}
-	if err := in.Load(bytes.NewReader(data), []byte(password)); err != nil {
-		if strings.Contains(err.Error(), "invalid digest") {
-			return nil, wrongPassword(s, trust)
-		}
+	if isWrongDigest(err) {
+		return nil, wrongPassword(s, trust)
+	} else if err != nil {
 		return nil, fmt.Errorf("the JKS store is damaged: %w", err)
 	}
 	out := &keyStore{}

@@ -236,3 +236,14 @@ func TestStart(t *testing.T) {
 		}
 	}
 }
+
+func TestBytesAfterAJKSStoreAreIgnored(t *testing.T) {
+	s := keytool("trust.jks", "")
+	data, err := os.ReadFile(s.Location)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := readJKS(append(data, '\n'), s, true); err != nil || len(got.trusted) != 1 {
+		t.Errorf("%+v, %v", got, err)
+	}
+}
