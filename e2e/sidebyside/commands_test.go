@@ -21,12 +21,8 @@ func TestCommandsInTheDocs(t *testing.T) {
 	}
 }
 
-// Scripts with the flags of removed scenarios keep working, and the name of such a scenario is answered with the present ones.
-func TestRemovedScenarios(t *testing.T) {
-	if _, err := parse(strings.Fields("-storm 200 -watcher old")); err != nil {
-		t.Error(err)
-	}
-	const want = `no scenario "rolling"; expected some of failover, warm, lost, shutdown, restart, outage, memory`
+func TestAnUnknownScenario(t *testing.T) {
+	const want = `no scenario "rolling"; expected some of failover, warm, lost, shutdown, topics, restart, outage, memory`
 	if _, err := parse(strings.Fields("-scenarios lost,rolling")); err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("the error is %v, expected: %s", err, want)
 	}

@@ -55,12 +55,10 @@ func parse(args []string) (f flags, err error) {
 	set.IntVar(&f.options.repeat, "repeat", 1, "how often each scenario is played in a run: without filling ZooKeeper again")
 	set.IntVar(&f.options.newTopics, "topics", 10_000, "topics: how many small ones are created; the large one has twice as many partitions")
 	set.DurationVar(&f.options.idleTime, "idle", time.Minute, "memory: how long the idle Batons are measured")
-	set.Int("storm", 0, "has no effect: the scenarios that used it were removed")
 	set.IntVar(&f.options.zooKeepers, "zookeepers", 1, "servers of the ensemble, 1 or 3; 0: Baton's own zkserver, to try scenarios without Java. Only -alone")
 	set.BoolVar(&f.options.alone, "alone", false, "Batons only, without the idle broker beside them: ZooKeeper is the only JVM. Implied by -against without -contenders")
 	other := set.String("against", "", "`path` of another Baton, which plays the same in turns; unless -contenders says otherwise, only the two Batons play")
 	own := set.String("baton", "", "`path` of this Baton; built from this checkout if not given. The same path as -against shows the noise of the machine")
-	set.String("watcher", "", "has no effect: the scenario that used it was removed")
 	set.StringVar(&f.options.second, "standby", "",
 		"`path` of another Baton that begins as the standby of the contender baton; the two change places in warm")
 	set.IntVar(&f.options.damaged, "damaged", 0, "restart: in every how many-th partition the preferred replica has lost its newest records; 0: none")
