@@ -147,6 +147,9 @@ func (b *broker) settings(r kmsg.DescribeConfigsRequestResource) kmsg.DescribeCo
 // metadata has the partitions as they began.
 func (b *broker) metadata(req *kmsg.MetadataRequest) kmsg.Response {
 	resp := &kmsg.MetadataResponse{ClusterID: new(clusterID), ControllerID: batonID}
+	if b.handedBack.Load() {
+		resp.ControllerID = 1
+	}
 	resp.Brokers = mapped(b.brokers, func(b *broker) kmsg.MetadataResponseBroker {
 		return kmsg.MetadataResponseBroker{NodeID: b.id, Host: b.addr.IP.String(), Port: int32(b.addr.Port)}
 	})

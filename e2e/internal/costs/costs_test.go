@@ -28,7 +28,8 @@ func TestEachRowRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"baton version", "baton job pause", "GET /api/v1/history", "DeleteTopics", "DescribeCluster empty"} {
+	for _, name := range []string{"baton version", "baton job pause", "baton handback --accept-data-loss",
+		"GET /api/v1/history", "DeleteTopics", "DescribeCluster empty"} {
 		if i := slices.IndexFunc(all, func(c cost) bool { return c.row == name }); i < 0 || all[i].refusal != "" || all[i].peak == 0 {
 			t.Errorf("%s has not run: %+v", name, all[max(i, 0)])
 		}

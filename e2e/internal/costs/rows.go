@@ -111,6 +111,8 @@ func commandRow(line string) row {
 				return err
 			}
 		case "handback":
+			s.handedBack.Store(true)
+			defer s.handedBack.Store(false)
 			go s.claimAsBroker(ctx)
 		}
 		return s.command(ctx, strings.Fields(s.fill(line)), c)

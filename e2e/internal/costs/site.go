@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-zookeeper/zk"
@@ -36,6 +37,7 @@ type site struct {
 	kafkaAddr, page string // Baton's two ports
 	kafkaPort       int
 	socket          *http.Client
+	handedBack      atomic.Bool // the brokers name broker 1 as the controller
 }
 
 func (s *site) file(name string) string { return filepath.Join(s.dir, name) }
