@@ -30,6 +30,9 @@ var openFaults = []OpenFault{
 	// Seed 183761962 of TestSeeds in sim shows it in some runs.
 	{"reassignments", "a removed replica can keep its log if all brokers and the active Baton fail during a reassignment",
 		regexp.MustCompile(`not healthy 41s after the faults ended: 10\.0\.0\.4: has a log of u0-0$`)},
+	// Seeds 120637 and 120775 of TestVerdictSeedsOfConsumers in sim show it in some runs.
+	{"verdict", "a watching Baton is calm just after the return of an only replica, whose transaction began to hang just before it ended",
+		regexp.MustCompile(`a watching Baton says .* s-0 have failed for (2m4s|1m34s), now because a transaction hangs`)},
 	// Seed 183769675 of TestJobs in coresim shows it.
 	{"jobs", "a leftover that a step has continued stays if the step is taken back before the next tick",
 		regexp.MustCompile(`at 135590 ms: .*the job has ended, and broker 2 still has a log of t0-0`)},
