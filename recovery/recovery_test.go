@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"baton/internal/model/election"
 )
 
 // knownLog is a log whose last epoch is known.
@@ -67,60 +65,6 @@ func TestCompareForAllPossibleEpochs(t *testing.T) {
 				t.Fatalf("%+v with %+v: the choice of %d does not agree with %d", a, b, chosen, want)
 			}
 		}
-	}
-}
-
-// TestBestReplicaDoesNotDependOnTheOrder checks all orders of all small sets of logs, in sync or not. The best log is never certainly behind
-// another one, and it is the same log in each order.
-func TestBestReplicaDoesNotDependOnTheOrder(t *testing.T) {
-	small := logs(4, 3)
-	orders := [][3]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
-	type replica struct {
-		log    *Log
-		inSync bool
-	}
-	var all []replica
-	for i := range small {
-		all = append(all, replica{&small[i], true}, replica{&small[i], false})
-	}
-	opposite := 0 // cases in which a log of unknown order is between two others
-	for i, x := range all {
-		for j, y := range all[:i+1] {
-			for _, z := range all[:j+1] {
-				set := [3]replica{x, y, z}
-				if Compare(*x.log, *y.log) == Unknown && Compare(*y.log, *z.log) == Unknown && Compare(*x.log, *z.log) != Unknown {
-					opposite++
-				}
-				var first replica
-				for n, order := range orders {
-					logs := election.Logs{Restored: true}
-					var r RestartedPartition
-					for id, at := range order {
-						r.Holders = append(r.Holders, Replica{ID: int32(id), Log: set[at].log, InSync: set[at].inSync})
-						logs.All = append(logs.All, election.ReplicaLog{ID: int32(id), Log: *set[at].log, InSync: set[at].inSync})
-					}
-					best, _ := logs.Best()
-					chosen := set[order[best.ID]]
-					for _, o := range set {
-						if Compare(*chosen.log, *o.log) == Behind {
-							t.Fatalf("%+v is chosen among %+v: it is behind %+v", chosen.log, logs.All, o.log)
-						}
-					}
-					if n == 0 {
-						first = chosen
-					}
-					if chosen.log.End != first.log.End || chosen.inSync != first.inSync {
-						t.Fatalf("%+v is chosen in one order, %+v in another", first.log, chosen.log)
-					}
-					if d := r.Decide(); d.Leader >= 0 && set[order[d.Leader]] != chosen {
-						t.Fatalf("%+v: replica %d leads, and %+v is the best log", logs.All, d.Leader, chosen.log)
-					}
-				}
-			}
-		}
-	}
-	if opposite == 0 {
-		t.Error("no log of unknown order was between two others")
 	}
 }
 

@@ -11,6 +11,9 @@ const NoEpoch int32 = -1
 // Epochs is a range of possible leader epochs, from Min to Max inclusive.
 type Epochs struct{ Min, Max int32 }
 
+// KnownEpoch returns the range with one epoch.
+func KnownEpoch(e int32) Epochs { return Epochs{Min: e, Max: e} }
+
 // Known reports whether the range has only one epoch.
 func (e Epochs) Known() bool { return e.Min == e.Max }
 

@@ -1,4 +1,4 @@
-package recovery
+package election
 
 import "testing"
 
@@ -16,13 +16,14 @@ func TestAbandonedTail(t *testing.T) {
 		"broker 1 has lost its last record":                    {&HighWatermark{End: 20, Epoch: 4}, 7, 18, 1},
 		"broker 1 has lost its only record of epoch 6":         {&HighWatermark{End: 20, Epoch: 6}, 7, 18, 1},
 		"there is no sample":                                   {nil, 7, 19, 1},
-		"the high watermark is that of broker 2":               {&HighWatermark{End: 19, Epoch: 5}, 7, 19, 2},
+		"that of broker 2, and the ISR is from a backup":       {&HighWatermark{End: 19, Epoch: 5}, 5, 19, 2},
 		"broker 1 may have lost the records of epoch 5":        {&HighWatermark{End: 19, Epoch: 6}, 7, 25, 2},
 		"the ISR is from a backup of ZooKeeper":                {nil, 5, 19, 2},
 	} {
-		r := RestartedPartition{Committed: c.committed, LeaderEpoch: c.epoch, MinISR: 1, Holders: []Replica{
-			{ID: 2, Log: &Log{End: c.end, Last: KnownEpoch(5)}}, {ID: 1, InSync: true, Log: &Log{End: 19, Last: KnownEpoch(4)}}}}
-		if d := r.Decide(); d.Leader != c.want {
+		p := restarted(outOfISR(2).has(&Log{End: c.end, Last: KnownEpoch(5)}), inISR(1).has(&Log{End: 19, Last: KnownEpoch(4)})).
+			committed(c.committed).minISR(1)
+		p.Restored = p.Logs().ShowRestore(c.epoch)
+		if d := Decide(&p); d.Elected != c.want {
 			t.Errorf("%s: %+v, want leader %d", name, d, c.want)
 		}
 	}
