@@ -29,12 +29,6 @@ const (
 	CancelJob JobAction = "cancel"
 )
 
-// OnlyWatches says why no job starts while a broker is the controller, and what to do.
-//
-// Deprecated: Baton prints this text with the name baton.
-const OnlyWatches = "a Baton that only watches runs no jobs. Run `controller takeover` first, or print the file for " +
-	"kafka-reassign-partitions with -o kafka"
-
 // JobHasEnded is the result of cancelling a job after its end.
 const JobHasEnded = "The job has ended, and every broker may get new partitions."
 

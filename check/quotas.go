@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/internal/base/phrase"
-	"baton/measure"
+	"baton/wire"
 	"baton/zkstore"
 )
 
@@ -40,7 +40,7 @@ func (f *Facts) quotaUser() string {
 func (f *Facts) readConsumerQuota(ctx context.Context, r Reader) {
 	if reader, ok := r.(QuotaReader); ok {
 		var err error
-		if f.ConsumerQuota.ConsumerQuota, err = reader.ConsumerQuota(ctx, f.quotaUser(), measure.ClientID); err != nil {
+		if f.ConsumerQuota.ConsumerQuota, err = reader.ConsumerQuota(ctx, f.quotaUser(), wire.ClientID); err != nil {
 			f.ConsumerQuota.Err = err.Error()
 		}
 	}
@@ -65,7 +65,7 @@ func (e *evaluation) consumerQuota() {
 		}
 		e.add(Warn, item, e.quotaOverride(), "brokers limit client id %s of user %s to %.0f bytes a second%s (%s): "+
 			"elections after a restart can wait for throttled measurements of logs",
-			measure.ClientID, e.quotaUser(), q.BytesPerSecond, shared, q.Path)
+			wire.ClientID, e.quotaUser(), q.BytesPerSecond, shared, q.Path)
 	}
 }
 
@@ -79,5 +79,5 @@ func (e *evaluation) quotaOverride() string {
 		}
 	}
 	return fmt.Sprintf("kafka-configs %s --alter --entity-type users --entity-name %s --entity-type clients --entity-name %s "+
-		"--add-config consumer_byte_rate=%d", target, phrase.Quote(e.quotaUser()), measure.ClientID, ampleQuota)
+		"--add-config consumer_byte_rate=%d", target, phrase.Quote(e.quotaUser()), wire.ClientID, ampleQuota)
 }

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/internal/model/election"
 	"baton/partition"
 	"baton/planner"
-	"baton/recovery"
 )
 
 func question1(token uint64) planner.Measure {
@@ -29,7 +29,7 @@ func TestMeasuringIsBounded(t *testing.T) {
 			if silent.Load() {
 				<-ctx.Done()
 			}
-			return []planner.MeasuredLog{{Broker: 1, ID: q.Asks[0].Logs[0].ID, Log: &recovery.Log{End: 7}}}
+			return []planner.MeasuredLog{{Broker: 1, ID: q.Asks[0].Logs[0].ID, Log: &election.Log{End: 7}}}
 		}
 		r.start(t)
 		var qs []planner.Measure

@@ -100,7 +100,7 @@ func (a asker) try(do func(*whatif.World) error) (*whatif.World, string, error) 
 
 // election simulates an election on demand, and returns the command for it.
 func (a asker) election(kind planner.ElectionType, name string) (*whatif.World, Action, error) {
-	act := Action{Command: phrase.Command("elect %s --topic %s --partition %d", name, Quote(a.e.Topic), a.e.Number)}
+	act := Action{Command: phrase.Command("elect %s --topic %s --partition %d", name, phrase.Quote(a.e.Topic), a.e.Number)}
 	act.Do = "elect " + name
 	w, then, err := a.try(func(w *whatif.World) error { return w.Elect(kind, a.e.id()) })
 	act.Then = then
@@ -148,8 +148,9 @@ func (a asker) whenNot() ([]Action, error) {
 		default:
 			act.Then += "; records that this replica has lost stay lost"
 		}
-		out = append(out, Action{Do: "elect unclean, by their logs", Command: phrase.Command("elect unclean %s --candidate longest", Quote(a.e.id().String())),
-			Then: "shows the logs of the online replicas and, after confirmation, elects the one that loses the fewest records", Loses: true})
+		out = append(out, Action{Do: "elect unclean, by their logs",
+			Command: phrase.Command("elect unclean %s --candidate longest", phrase.Quote(a.e.id().String())),
+			Then:    "shows the logs of the online replicas and, after confirmation, elects the one that loses the fewest records", Loses: true})
 	} else if act.Command = ""; !w.Led(a.e.id()) && len(a.e.ids((*Replica).Live)) == 0 { // there is no replica to elect
 		return out, nil
 	}

@@ -104,8 +104,3 @@ func (l LeaderAndISR) String() string {
 func (l LeaderAndISR) SameContent(o LeaderAndISR) bool {
 	return l.Leader == o.Leader && l.LeaderEpoch == o.LeaderEpoch && l.Recovery == o.Recovery && l.ISR.Equal(o.ISR)
 }
-
-// LeaderGone is the earlier name of LeaderDuringDelete.
-//
-// Deprecated: use LeaderDuringDelete.
-const LeaderGone = LeaderDuringDelete

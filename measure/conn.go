@@ -13,9 +13,6 @@ import (
 	"baton/wire"
 )
 
-// ClientID is the client id of all requests. Brokers choose the quota by it.
-const ClientID = wire.ClientID
-
 // The reasons have no figures that vary, so that an alarm that quotes them is not raised again and again.
 var (
 	errThrottled = errors.New("throttled by the broker's quota for clients")

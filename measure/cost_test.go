@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/recovery"
+	"baton/internal/model/election"
 )
 
 const usual = "0…10 epoch 7"
@@ -91,13 +91,13 @@ func TestEpochSearch(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(3, 4))
 	for range 20_000 {
 		// The first entry is after the log's start in some caches, and the last one has no records in some.
-		cache := recovery.History{{Epoch: rnd.Int32N(2) * rnd.Int32N(300), Offset: rnd.Int64N(2)}}
+		cache := election.History{{Epoch: rnd.Int32N(2) * rnd.Int32N(300), Offset: rnd.Int64N(2)}}
 		for range rnd.IntN(5) {
 			last := cache[len(cache)-1]
-			cache = append(cache, recovery.EpochEntry{Epoch: last.Epoch + 1 + rnd.Int32N(1<<rnd.IntN(8)), Offset: last.Offset + 1})
+			cache = append(cache, election.EpochEntry{Epoch: last.Epoch + 1 + rnd.Int32N(1<<rnd.IntN(8)), Offset: last.Offset + 1})
 		}
 		newest := cache[len(cache)-1]
-		r := row{Partition: Partition{Epoch: rnd.Int32N(2*newest.Epoch + 2)}, log: recovery.Log{End: max(newest.Offset+rnd.Int64N(2), 1)}}
+		r := row{Partition: Partition{Epoch: rnd.Int32N(2*newest.Epoch + 2)}, log: election.Log{End: max(newest.Offset+rnd.Int64N(2), 1)}}
 		first, want := int32(-1), int32(-1)
 		for _, e := range cache {
 			if e.Offset == 0 {
@@ -117,7 +117,7 @@ func TestEpochSearch(t *testing.T) {
 			r.takeEpochEnd(&a)
 		}
 		provable := want > 0 || want == 0 && first == 0
-		if provable != (r.needs == nothing) || provable && r.log.Last != recovery.KnownEpoch(want) {
+		if provable != (r.needs == nothing) || provable && r.log.Last != election.KnownEpoch(want) {
 			t.Fatalf("%v, end %d, epoch %d: found %v, need %d, want %d", cache, r.log.End, r.Epoch, r.log.Last, r.needs, want)
 		}
 	}
@@ -126,7 +126,7 @@ func TestEpochSearch(t *testing.T) {
 func TestBusyLogsNeedFewRequestsAfterManyEpochs(t *testing.T) {
 	for last := int32(997); last <= 1000; last++ {
 		b := &broker{held: []held{{end: 10, cache: cacheOf(0, 0, last, 4)}}}
-		if got := measureOne(b, 1000)[0]; got.Log == nil || got.Log.Last != recovery.KnownEpoch(last) || b.requests > 7 {
+		if got := measureOne(b, 1000)[0]; got.Log == nil || got.Log.Last != election.KnownEpoch(last) || b.requests > 7 {
 			t.Errorf("last epoch %d: %s with %d requests", last, text(got), b.requests)
 		}
 	}

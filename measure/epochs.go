@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/model/election"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // This file reads a replica's leader epoch cache, which has the first offset of each epoch. The broker answers from memory and sends no
@@ -42,7 +42,7 @@ type epochEnd struct {
 // cachedEnd returns where the epochs up to one end in a log. If known is false, only the batches can tell.
 func (c *conn) cachedEnd(id partition.ID, upTo int32) (e epochEnd, known bool, err error) {
 	if served, err := c.servesEpochs(); !served || upTo < 0 {
-		return epochEnd{epoch: recovery.NoEpoch}, served, err
+		return epochEnd{epoch: election.NoEpoch}, served, err
 	}
 	p, err := c.fetchOne(epochFetchVersion, endOfEpoch(id, upTo))
 	if err != nil {

@@ -5,20 +5,20 @@ import (
 	"slices"
 
 	"baton/internal/base/parallel"
+	"baton/internal/model/election"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // Asked is a measured log whose leader epochs are to be read.
 type Asked struct {
 	Addr string
 	ID   partition.ID
-	Log  recovery.Log
+	Log  election.Log
 }
 
 // Heard are the newest epochs of a log, or the reason why they are unknown.
 type Heard struct {
-	History recovery.History
+	History election.History
 	Silent  string // why History is incomplete; empty if it is complete or has Depth epochs
 }
 
@@ -59,7 +59,7 @@ func (m Measurer) Histories(ctx context.Context, asked []Asked) []Heard {
 }
 
 // newestEpochs searches from the newest epoch to the start of the log. After an error, it returns the epochs that it has found.
-func (c *conn) newestEpochs(a Asked) (found recovery.History, err error) {
+func (c *conn) newestEpochs(a Asked) (found election.History, err error) {
 	before := head{epoch: a.Log.Last.Max, next: a.Log.End} // what is known of its last batch
 	for older := true; older && len(found) < Depth; {
 		var first int64
@@ -67,7 +67,7 @@ func (c *conn) newestEpochs(a Asked) (found recovery.History, err error) {
 		if first, before, older, err = c.begins(a, epoch, end); err != nil || first == end {
 			break
 		}
-		found = append(found, recovery.EpochEntry{Epoch: epoch, Offset: first})
+		found = append(found, election.EpochEntry{Epoch: epoch, Offset: first})
 	}
 	slices.Reverse(found)
 	return found, err

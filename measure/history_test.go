@@ -11,15 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/model/election"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // kept is a log of batches, with gaps because of compaction.
 type kept struct {
 	batches []head
 	old     bool             // of a format without epochs
-	cache   recovery.History // nil on a broker before 2.7
+	cache   election.History // nil on a broker before 2.7
 	reads   int
 }
 
@@ -59,7 +59,7 @@ func whole(b head, old bool) []byte {
 	return append(raw, raw[:20]...)
 }
 
-func (k *kept) history(l recovery.Log) Heard {
+func (k *kept) history(l election.Log) Heard {
 	m := Measurer{Dial: answering(k.answer)}
 	return m.Histories(context.Background(), []Asked{{ID: partition.ID{Topic: "t"}, Log: l}})[0]
 }
@@ -69,7 +69,7 @@ func TestHistories(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for range 500 {
 		var k kept
-		var want recovery.History
+		var want election.History
 		start, at, epoch := rnd.Int64N(100), int64(0), int32(0)
 		at = start
 		for range 1 + rnd.IntN(60) {
@@ -81,13 +81,13 @@ func TestHistories(t *testing.T) {
 				at += rnd.Int64N(50) // a gap
 			}
 			if len(want) == 0 || want[len(want)-1].Epoch != epoch {
-				want = append(want, recovery.EpochEntry{Epoch: epoch, Offset: b.base})
+				want = append(want, election.EpochEntry{Epoch: epoch, Offset: b.base})
 			}
 			k.batches = append(k.batches, b)
 		}
 		last := k.batches[len(k.batches)-1]
-		l, newest := recovery.Log{Start: start, End: last.next, Last: recovery.KnownEpoch(last.epoch)}, want[max(0, len(want)-Depth):]
-		for _, k.cache = range []recovery.History{nil, want} {
+		l, newest := election.Log{Start: start, End: last.next, Last: election.KnownEpoch(last.epoch)}, want[max(0, len(want)-Depth):]
+		for _, k.cache = range []election.History{nil, want} {
 			k.reads = 0
 			if got := k.history(l); got.Silent != "" || !slices.Equal(got.History, newest) || k.cache != nil && k.reads > 0 {
 				t.Fatalf("found %v %s with %d batches read, want %v in %v", got.History, got.Silent, k.reads, newest, k.batches)
@@ -99,7 +99,7 @@ func TestHistories(t *testing.T) {
 // A follower that has copied a compacted log has no epoch for the offsets before its first batch.
 func TestHistoryEndsWithTheCache(t *testing.T) {
 	k := kept{batches: []head{{5, 100, 110}, {7, 110, 120}}, cache: cacheOf(5, 100, 7, 110)}
-	if got := k.history(recovery.Log{End: 120, Last: recovery.KnownEpoch(7)}); !slices.Equal(got.History, k.cache) {
+	if got := k.history(election.Log{End: 120, Last: election.KnownEpoch(7)}); !slices.Equal(got.History, k.cache) {
 		t.Error(got)
 	}
 }
@@ -109,18 +109,20 @@ func TestHistoryOfALargeLog(t *testing.T) {
 	for i := range int64(1000) {
 		k.batches = append(k.batches, head{4, 1_000_000_000 + 100*i, 1_000_000_100 + 100*i})
 	}
-	got := k.history(recovery.Log{End: 1_000_100_000, Last: recovery.KnownEpoch(4)})
-	if want := (recovery.History{{Epoch: 0}, {Epoch: 3, Offset: 400_000_000}, {Epoch: 4, Offset: 1_000_000_000}}); !slices.Equal(got.History, want) || k.reads > 100 {
+	got := k.history(election.Log{End: 1_000_100_000, Last: election.KnownEpoch(4)})
+	want := election.History{{Epoch: 0}, {Epoch: 3, Offset: 400_000_000}, {Epoch: 4, Offset: 1_000_000_000}}
+	if !slices.Equal(got.History, want) || k.reads > 100 {
 		t.Errorf("%v after %d reads", got, k.reads)
 	}
 }
 
 func TestHistoriesThatAreNotKnown(t *testing.T) {
 	old := kept{batches: []head{{0, 0, 10}}, old: true}
-	if got := old.history(recovery.Log{End: 10, Last: recovery.KnownEpoch(4)}); !strings.Contains(got.Silent, "without leader epochs") || len(got.History) > 0 {
+	if got := old.history(election.Log{End: 10, Last: election.KnownEpoch(4)}); !strings.Contains(got.Silent, "without leader epochs") ||
+		len(got.History) > 0 {
 		t.Error(got)
 	}
-	for _, l := range []recovery.Log{{End: 10, Last: recovery.Epochs{Min: 1, Max: 2}}, {Start: 5, End: 5, Last: recovery.KnownEpoch(2)}} {
+	for _, l := range []election.Log{{End: 10, Last: election.Epochs{Min: 1, Max: 2}}, {Start: 5, End: 5, Last: election.KnownEpoch(2)}} {
 		if got := old.history(l); got.Silent != "" || len(got.History) > 0 {
 			t.Error(got)
 		}
@@ -133,7 +135,7 @@ func TestHistoriesThatAreNotKnown(t *testing.T) {
 		resp.ErrorCode = kerr.UnknownServerError.Code
 		return resp
 	})
-	got := Measurer{Dial: refuses}.Histories(context.Background(), []Asked{{Log: recovery.Log{End: 10, Last: recovery.KnownEpoch(4)}}})
+	got := Measurer{Dial: refuses}.Histories(context.Background(), []Asked{{Log: election.Log{End: 10, Last: election.KnownEpoch(4)}}})
 	if !strings.HasPrefix(got[0].Silent, "Fetch: ") {
 		t.Error(got)
 	}

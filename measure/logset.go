@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/model/election"
 	"baton/partition"
-	"baton/recovery"
 )
 
 const (
@@ -45,7 +45,7 @@ type logSet struct {
 type row struct {
 	Partition
 	Measured // the result so far; its Log is set to log only if the measurement succeeds
-	log      recovery.Log
+	log      election.Log
 	needs    need
 	search   epochSearch
 	awaited  bool // the log is in the request whose response is being read
@@ -65,7 +65,7 @@ func newLogSet(logs []Partition) *logSet {
 func (s *logSet) measure(c *conn) []Measured {
 	err := s.fill(c)
 	s.findLeaders(c)
-	out, logs := make([]Measured, len(s.rows)), make([]recovery.Log, len(s.rows)) // a pointer to a row would keep all rows in memory
+	out, logs := make([]Measured, len(s.rows)), make([]election.Log, len(s.rows)) // a pointer to a row would keep all rows in memory
 	for i := range s.rows {
 		r := &s.rows[i]
 		switch out[i] = r.Measured; {
@@ -115,14 +115,14 @@ func (s *logSet) findLeaders(c *conn) {
 func (r *row) takeEnd(offset int64, epoch int32) {
 	r.log.End, r.WasSent, r.Sent, r.needs = offset, epoch >= 0, max(epoch, 0), logStart
 	if offset == 0 {
-		r.log.Last, r.needs = recovery.KnownEpoch(recovery.NoEpoch), nothing
+		r.log.Last, r.needs = election.KnownEpoch(election.NoEpoch), nothing
 	}
 }
 
 // takeStart stores the log's start. The epoch of the records there is the minimum for the last record's epoch.
 func (r *row) takeStart(offset int64, epoch int32) {
 	r.log.Start = offset
-	r.log.Last = recovery.Epochs{Min: min(max(epoch, recovery.NoEpoch), r.Epoch), Max: r.Epoch}
+	r.log.Last = election.Epochs{Min: min(max(epoch, election.NoEpoch), r.Epoch), Max: r.Epoch}
 	r.needs, r.search = cachedEpoch, newEpochSearch(epoch, r.Epoch)
 	if r.log.End <= r.log.Start { // all records are deleted
 		r.needs = sameEnd
@@ -144,7 +144,7 @@ func (r *row) endMoved(to int64) {
 }
 
 func (r *row) lastEpochIs(epoch int32) {
-	if r.log.Last = recovery.KnownEpoch(epoch); epoch > r.Epoch {
+	if r.log.Last = election.KnownEpoch(epoch); epoch > r.Epoch {
 		r.Newer = epoch
 		r.fail(fmt.Sprintf("its last record has leader epoch %d, but the epoch in ZooKeeper is %d", epoch, r.Epoch))
 	}

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"baton/internal/base/parallel"
+	"baton/internal/model/election"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // Wanted is the request for one broker.
@@ -38,7 +38,7 @@ type Partition struct {
 
 // Measured is a replica's log, or the reason why it is unknown.
 type Measured struct {
-	Log    *recovery.Log
+	Log    *election.Log
 	Silent string // why the log could not be measured; empty if Log is set
 	// WasSent: the broker has received a LeaderAndIsr for the partition since its start. Sent is the last leader epoch that it has received.
 	WasSent bool

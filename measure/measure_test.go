@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/model/election"
 	"baton/partition"
-	"baton/recovery"
 	"baton/wire/wiretest"
 )
 
@@ -26,7 +26,7 @@ type held struct {
 	start, end int64
 	first      int32            // epoch of the records at the start
 	last       []byte           // what a Fetch at the end reads
-	cache      recovery.History // the leader epoch cache
+	cache      election.History // the leader epoch cache
 	remote     bool             // the last batch is only in remote storage
 	code       int16
 	fetchCode  int16
@@ -159,8 +159,8 @@ func (b *broker) fetch(r *kmsg.FetchRequest) kmsg.Response {
 }
 
 // fromCache answers a Fetch beyond the log's end as Kafka's LeaderEpochFileCache.endOffsetFor does.
-func fromCache(a *kmsg.FetchResponseTopicPartition, cache recovery.History, end int64, asked int32) {
-	higher := slices.IndexFunc(cache, func(e recovery.EpochEntry) bool { return e.Epoch > asked })
+func fromCache(a *kmsg.FetchResponseTopicPartition, cache election.History, end int64, asked int32) {
+	higher := slices.IndexFunc(cache, func(e election.EpochEntry) bool { return e.Epoch > asked })
 	switch d := &a.DivergingEpoch; {
 	case len(cache) > 0 && cache[len(cache)-1].Epoch == asked:
 		d.Epoch, d.EndOffset = asked, end
@@ -174,9 +174,9 @@ func fromCache(a *kmsg.FetchResponseTopicPartition, cache recovery.History, end 
 }
 
 // cacheOf returns a leader epoch cache from pairs of an epoch and its first offset.
-func cacheOf(pairs ...int32) (cache recovery.History) {
+func cacheOf(pairs ...int32) (cache election.History) {
 	for pair := range slices.Chunk(pairs, 2) {
-		cache = append(cache, recovery.EpochEntry{Epoch: pair[0], Offset: int64(pair[1])})
+		cache = append(cache, election.EpochEntry{Epoch: pair[0], Offset: int64(pair[1])})
 	}
 	return cache
 }
@@ -316,7 +316,7 @@ func TestSilentBrokers(t *testing.T) {
 				t.Errorf("%s: %s, want %s", wanted[i].Addr, text, want)
 			}
 		}
-		if *got[1][0].Log != (recovery.Log{End: 10, Last: recovery.KnownEpoch(7)}) {
+		if *got[1][0].Log != (election.Log{End: 10, Last: election.KnownEpoch(7)}) {
 			t.Error(got[1][0].Log)
 		}
 	})

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/model/election"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // Against is the leader's log, with which another one is compared, and the current leader epoch.
@@ -158,7 +158,7 @@ func (c *conn) before(id partition.ID, start, end int64, upTo int32) (at int64, 
 	if e, known, err := c.cachedEnd(id, upTo); known || err != nil {
 		return min(max(e.end, start), end), e.epoch, err
 	}
-	newest = recovery.NoEpoch
+	newest = election.NoEpoch
 	for start < end {
 		mid := start + (end-start)/2
 		switch b, found, err := c.batch(id, mid); {

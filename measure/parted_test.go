@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/model/election"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // record has the leader epoch in which it was written, and a unique value.
@@ -60,10 +60,10 @@ func (r *replica) epochEnd(asked int32) (epoch int32, end int64) {
 	return r.records[at-1].epoch, int64(at)
 }
 
-func (r *replica) cache() (cache recovery.History) {
+func (r *replica) cache() (cache election.History) {
 	for at := r.start; at < len(r.records); at++ {
 		if at == r.start || r.records[at].epoch != r.records[at-1].epoch {
-			cache = append(cache, recovery.EpochEntry{Epoch: r.records[at].epoch, Offset: int64(at)})
+			cache = append(cache, election.EpochEntry{Epoch: r.records[at].epoch, Offset: int64(at)})
 		}
 	}
 	return cache

@@ -17,6 +17,7 @@ import (
 	"baton/config"
 	"baton/metrics"
 	"baton/node/internal/liveness"
+	"baton/node/internal/process"
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 )
@@ -43,7 +44,7 @@ func (a *actor) current() *term.Term { return a.parts.role.State().Current() }
 func (a *actor) why() string { return a.parts.role.State().Reason }
 
 // join starts the campaign of a node. At the test's end it is stopped.
-func (w *world) join(t *testing.T, id int32, mode Mode, settings ...string) *actor {
+func (w *world) join(t *testing.T, id int32, mode process.Mode, settings ...string) *actor {
 	t.Helper()
 	a := w.newActor(t, id, mode, settings...)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -69,7 +70,7 @@ func (n onlyZooKeeper) Dial(ctx context.Context, addr string) (net.Conn, error) 
 var forHours = fmt.Sprint("zookeeper.session.timeout.ms=", longSession.Milliseconds())
 
 // configOf returns the configuration of a node in the world.
-func configOf(t *testing.T, id int32, mode Mode, settings ...string) *config.Config {
+func configOf(t *testing.T, id int32, mode process.Mode, settings ...string) *config.Config {
 	t.Helper()
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s:2181\nzookeeper.session.timeout.ms=6000\nlisteners=PLAINTEXT://127.0.0.1:0\n"+
 		"controller.mode=%s\n%s\n", id, zooKeeperHost, mode, strings.Join(settings, "\n"))
@@ -82,7 +83,7 @@ func configOf(t *testing.T, id int32, mode Mode, settings ...string) *config.Con
 }
 
 // newActor returns a node that is not started.
-func (w *world) newActor(t *testing.T, id int32, mode Mode, settings ...string) *actor {
+func (w *world) newActor(t *testing.T, id int32, mode process.Mode, settings ...string) *actor {
 	t.Helper()
 	set, err := metrics.New(prometheus.NewRegistry(), nil, metrics.Build{})
 	if err != nil {

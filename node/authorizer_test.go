@@ -10,6 +10,7 @@ import (
 	"baton/admin"
 	"baton/check"
 	"baton/internal/auth/acl"
+	"baton/node/internal/process"
 	"baton/node/internal/role"
 )
 
@@ -51,7 +52,7 @@ var orders = acl.Resource{Type: acl.Topic, Name: "orders"}
 
 func TestWithoutAnAuthorizer(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		if !a.leads() || !a.closesConnections() {
 			t.Error("without brokers it has to claim, but cannot know whether they have an authorizer")
@@ -72,7 +73,8 @@ func TestKafkasAuthorizer(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.startTwo(authorizers("", kafkaAuthorizer))
 		w.putACL("orders", allowRead("User:alice"))
-		a := w.join(t, a1, Active, ownACLs, "super.users=User:admin", "controller.broker.principals=User:broker", check.FallbackKey+"=allow")
+		a := w.join(t, a1, process.Active, ownACLs, "super.users=User:admin", "controller.broker.principals=User:broker",
+			check.FallbackKey+"=allow")
 		expect := func(when, reader string) {
 			t.Helper()
 			for _, user := range []string{"User:alice", "User:bob", "User:admin", "User:broker"} {
@@ -116,7 +118,7 @@ func TestKafkasAuthorizer(t *testing.T) {
 func TestFallbackAllowWithoutAuthorizerSettings(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
-		a := w.join(t, a1, Active, check.FallbackKey+"=allow")
+		a := w.join(t, a1, process.Active, check.FallbackKey+"=allow")
 		time.Sleep(10 * time.Second)
 		if acls, err := a.parts.access.ACLs(); !a.leads() || acls != nil || err != nil {
 			t.Errorf("leads: %v, ACLs %v, %v", a.leads(), acls, err)
@@ -129,7 +131,7 @@ func TestNoClaimBeforeTheACLsAreRead(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
 		w.setACLsReadable(false)
-		a := w.join(t, a1, Standby, ownACLs)
+		a := w.join(t, a1, process.Standby, ownACLs)
 		time.Sleep(time.Minute)
 		const why = "cannot read the ACLs in ZooKeeper: list /kafka-acl/Topic: zk: not authenticated"
 		if w.claimed() != 0 || !a.closesConnections() || !strings.Contains(a.why(), why) {
@@ -157,12 +159,13 @@ func TestAnotherAuthorizer(t *testing.T) {
 	for _, class := range []string{"org.example.Own", ""} { // "": on one broker only
 		inWorld(t, 0, func(t *testing.T, w *world) {
 			w.startTwo(authorizers(class, "org.example.Own"))
-			a := w.join(t, a1, Active, own, "super.users=User:admin", "allow.everyone.if.no.acl.found=true")
+			a := w.join(t, a1, process.Active, own, "super.users=User:admin", "allow.everyone.if.no.acl.found=true")
 			time.Sleep(5 * time.Second)
 			if a.leads() || !a.closesConnections() {
 				t.Error("an operator has to accept it")
 			}
-			b := w.join(t, b2, Active, own, "super.users=User:admin", "controller.broker.principals=User:broker;User:*", check.FallbackKey+"=super.users",
+			b := w.join(t, b2, process.Active, own, "super.users=User:admin", "controller.broker.principals=User:broker;User:*",
+				check.FallbackKey+"=super.users",
 				"allow.everyone.if.no.acl.found=true")
 			time.Sleep(5 * time.Second)
 			if !b.leads() {
@@ -187,7 +190,7 @@ func TestAnotherAuthorizer(t *testing.T) {
 func TestAnAuthorizerThatBatonDoesNotKnow(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(5 * time.Second)
 		if a.leads() || !a.closesConnections() || !strings.Contains(a.why(), "set "+check.AuthorizerKey+" and super.users") {
 			t.Errorf("it leads, or the reason is unclear: %q", a.why())
@@ -202,7 +205,7 @@ func TestNoClaimWhileAllBrokersDenyTheirSettings(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		denied := map[int32]map[string]string{1: {"denied": ""}, 2: {"denied": ""}}
 		w.startTwo(denied)
-		a := w.join(t, a1, Active, ownACLs, forHours)
+		a := w.join(t, a1, process.Active, ownACLs, forHours)
 		time.Sleep(pastAllTimers)
 		ready, why := a.Ready()
 		for _, text := range []string{why, a.why(), fmt.Sprint(alarmTexts(a)), fmt.Sprint(a.Takeover(t.Context(), admin.Request{}, quiet))} {
@@ -234,7 +237,7 @@ func TestClaimsAlthoughBrokersDenyTheirSettings(t *testing.T) {
 	} {
 		inWorld(t, 1, func(t *testing.T, w *world) {
 			w.startTwo(configs)
-			a := w.join(t, a1, Active, settings)
+			a := w.join(t, a1, process.Active, settings)
 			time.Sleep(5*time.Second + role.ResignTime)
 			if !a.leads() {
 				t.Errorf("%s: %s", settings, a.why())
@@ -265,7 +268,7 @@ func TestUnreadableACLs(t *testing.T) {
 		w.startTwo(map[int32]map[string]string{1: allowing, 2: allowing})
 		w.putACL("orders", allowRead("User:alice"))
 		w.putACL("bad", `{"version":2}`)
-		a := w.join(t, a1, Active, ownACLs, "allow.everyone.if.no.acl.found=true")
+		a := w.join(t, a1, process.Active, ownACLs, "allow.everyone.if.no.acl.found=true")
 		time.Sleep(5 * time.Second)
 		if !a.allowed(t, "User:alice", acl.Read, orders) || a.allowed(t, "User:alice", acl.Read, acl.Resource{Type: acl.Topic, Name: "bad"}) {
 			t.Error("an unreadable znode denies its own topic, and no other")
@@ -292,7 +295,7 @@ func TestUnreadableACLs(t *testing.T) {
 func TestRequestsWaitForNewACLs(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
-		a := w.join(t, a1, Standby, ownACLs)
+		a := w.join(t, a1, process.Standby, ownACLs)
 		time.Sleep(5 * time.Second)
 		w.putACL("other", allowRead("User:bob")) // from now on, the directory of changes exists
 		synctest.Wait()

@@ -9,6 +9,7 @@ import (
 	"baton/admin"
 	"baton/check"
 	"baton/config"
+	"baton/node/internal/process"
 )
 
 // Baton cannot run an authorizer other than Kafka's own. It becomes the controller only if an operator accepts what that means.
@@ -24,7 +25,7 @@ func TestBrokersWithAnAuthorizer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 1, func(t *testing.T, w *world) {
 				w.startTwo(map[int32]map[string]string{1: {}, 2: c.configs})
-				a := w.join(t, a1, Active, check.AuthorizerKey+"="+class)
+				a := w.join(t, a1, process.Active, check.AuthorizerKey+"="+class)
 				time.Sleep(5 * time.Second)
 				for _, want := range []string{c.why, check.FallbackKey + "=super.users"} {
 					if !strings.Contains(a.why(), want) {
@@ -37,7 +38,7 @@ func TestBrokersWithAnAuthorizer(t *testing.T) {
 				if w.claimed() != 0 {
 					t.Error("it has claimed the role")
 				}
-				w.join(t, b2, Active, check.AuthorizerKey+"="+class, check.FallbackKey+"=super.users")
+				w.join(t, b2, process.Active, check.AuthorizerKey+"="+class, check.FallbackKey+"=super.users")
 				time.Sleep(5 * time.Second)
 				if !holds(w, b2) {
 					t.Error("the operator has allowed it")
@@ -50,7 +51,7 @@ func TestBrokersWithAnAuthorizer(t *testing.T) {
 // When the whole cluster starts, no broker has replied yet. Baton's own configuration then shows whether there is an authorizer.
 func TestAnAuthorizerInTheOwnConfiguration(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active, check.AuthorizerKey+"=org.example.Own")
+		a := w.join(t, a1, process.Active, check.AuthorizerKey+"=org.example.Own")
 		time.Sleep(time.Minute)
 		if w.claimed() != 0 || !strings.Contains(a.why(), "org.example.Own in Baton's own configuration") {
 			t.Errorf("%d claims, %q", w.claimed(), a.why())
@@ -62,7 +63,7 @@ func TestAnAuthorizerInTheOwnConfiguration(t *testing.T) {
 func TestAnAuthorizerThatIsLearnedLate(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.register(1) // which does not reply yet
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		if !a.leads() {
 			t.Fatal("it waits for a broker")
@@ -91,7 +92,7 @@ func TestAnAuthorizerThatIsLearnedLate(t *testing.T) {
 func TestABrokerRemovedDuringAMigration(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.startTwo(map[int32]map[string]string{1: {}, 2: {config.MigrationKey: "true"}})
-		a := w.join(t, a1, Standby, forHours)
+		a := w.join(t, a1, process.Standby, forHours)
 		time.Sleep(5 * time.Second)
 		w.unregister(2)
 		time.Sleep(29 * time.Minute)

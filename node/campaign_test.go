@@ -13,6 +13,7 @@ import (
 
 	"baton/admin"
 	"baton/controller"
+	"baton/node/internal/process"
 	"baton/planner"
 	"baton/zkstore"
 )
@@ -29,12 +30,12 @@ func holds(w *world, id int32) bool {
 func TestClaiming(t *testing.T) {
 	for name, c := range map[string]struct {
 		broker int32
-		mode   Mode
+		mode   process.Mode
 		claims int
 	}{
-		"a standby claims when there is no controller": {0, Standby, 1},
-		"a standby leaves a broker alone":              {1, Standby, 0},
-		"an active one takes over":                     {1, Active, 1},
+		"a standby claims when there is no controller": {0, process.Standby, 1},
+		"a standby leaves a broker alone":              {1, process.Standby, 0},
+		"an active one takes over":                     {1, process.Active, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, c.broker, func(t *testing.T, w *world) {
@@ -53,7 +54,7 @@ func TestClaiming(t *testing.T) {
 
 func TestTwoActiveOnesLeaveEachOtherAlone(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a, b := w.join(t, a1, Active), w.join(t, b2, Active)
+		a, b := w.join(t, a1, process.Active), w.join(t, b2, process.Active)
 		time.Sleep(time.Minute)
 		if w.claimed() != 1 || a.leads() == b.leads() {
 			t.Errorf("%d claims; %v, %v", w.claimed(), a.leads(), b.leads())
@@ -63,7 +64,7 @@ func TestTwoActiveOnesLeaveEachOtherAlone(t *testing.T) {
 
 func TestAnExpiredSessionMakesAStandby(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		first := a.current()
 		if first == nil {
@@ -93,7 +94,7 @@ func TestAnExpiredSessionMakesAStandby(t *testing.T) {
 // the event thread, so the broker is neither active nor does it resign.
 func TestASessionThatEndsWhileAWriteWaits(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		first := a.current()
 		answered := make(chan planner.ReplyBody, 1)
@@ -120,7 +121,7 @@ func TestASessionThatEndsWhileAWriteWaits(t *testing.T) {
 func TestNoGhostController(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		w.on(afterClaim, 1, func(context.Context) error { return zkstore.ErrTaken })
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(10 * time.Second)
 		if !a.leads() || !holds(w, a1) {
 			t.Errorf("it holds: %v, it leads: %v", holds(w, a1), a.leads())
@@ -133,7 +134,7 @@ func TestAHoldWrittenDuringAClaimIsObeyed(t *testing.T) {
 	for when, claims := range map[moment]int{beforeClaim: 0, afterClaim: 1} {
 		inWorld(t, 0, func(t *testing.T, w *world) {
 			w.once(when, func() { w.putHold("x") })
-			a := w.join(t, a1, Active)
+			a := w.join(t, a1, process.Active)
 			time.Sleep(5 * time.Second)
 			if w.claimed() != claims || w.now().Controller != nil || a.leads() {
 				t.Errorf("%d claims, want %d; %+v", w.claimed(), claims, w.now().Controller)
@@ -144,7 +145,7 @@ func TestAHoldWrittenDuringAClaimIsObeyed(t *testing.T) {
 
 func TestAClaimUnderWayDoesNotSurviveAHandback(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		answer := make(chan struct{})
 		w.once(beforeClaim, func() { <-answer })
@@ -163,7 +164,7 @@ func TestAClaimUnderWayDoesNotSurviveAHandback(t *testing.T) {
 
 func TestHandbackThenTakeover(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		go func() { time.Sleep(time.Second); w.brokerClaims(1) }()
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -179,7 +180,7 @@ func TestHandbackThenTakeover(t *testing.T) {
 		}
 		a.stop()
 		<-a.over
-		again := w.join(t, a1, Active) // a hold remains after restarts
+		again := w.join(t, a1, process.Active) // a hold remains after restarts
 		time.Sleep(5 * time.Second)
 		if !holds(w, 1) {
 			t.Fatal("the hold was not obeyed")
@@ -197,9 +198,9 @@ func TestHandbackThenTakeover(t *testing.T) {
 // The process that runs `takeover` becomes the controller, even if another active one waits for the end of the same hold.
 func TestTakeoverOverAHoldIsNotRaced(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
-		b := w.join(t, b2, Active)
+		b := w.join(t, b2, process.Active)
 		time.Sleep(time.Second)
 		go func() { time.Sleep(time.Second); w.brokerClaims(1) }()
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -220,7 +221,7 @@ func TestTakeoverOverAHoldIsNotRaced(t *testing.T) {
 // Deleting /controller failed. While the session exists, no other controller could claim.
 func TestAFailedReleaseIsTriedAgain(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		w.failing(beforeRelease, 3)
 		if _, err := a.Handback(context.Background(), admin.Request{Who: "x"}, quiet); !errors.Is(err, errTest) {
@@ -235,7 +236,7 @@ func TestAFailedReleaseIsTriedAgain(t *testing.T) {
 
 func TestASessionThatEndsDuringAHandback(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		w.setDown(true)
 		go func() { time.Sleep(time.Second); w.expire(a); w.setDown(false); w.brokerClaims(1) }()
@@ -254,7 +255,7 @@ func TestASessionThatEndsDuringAHandback(t *testing.T) {
 func TestFaultsBackOff(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.failing(beforeLoad, always)
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(10*time.Second + 50*time.Millisecond)
 		if n := w.claimed(); n < 3 || n > 6 { // after 0.5, 1, 2, 4 s
 			t.Errorf("%d claims in 10 s", n)
@@ -272,7 +273,7 @@ func TestFaultsBackOff(t *testing.T) {
 
 func TestReclaimBacksOffAndKeepsTheZnode(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		gaps, before := w.gapCount(), w.claimed()
 		a.session().endTerm <- controller.ErrReclaim
@@ -290,7 +291,7 @@ func TestReclaimBacksOffAndKeepsTheZnode(t *testing.T) {
 // Baton does not claim again if that would be unsafe. Then a broker must be able to claim.
 func TestARefusedReclaimGivesTheRoleUp(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		w.put("/baton/handover", "x")
 		time.Sleep(time.Second)
@@ -309,7 +310,7 @@ func TestARefusedReclaimGivesTheRoleUp(t *testing.T) {
 func TestZooKeeperAwayAndBack(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "snapshot")
 	inWorldWith(t, file, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		first := a.current()
 		w.must(w.server.Close())
@@ -337,7 +338,7 @@ func TestAStopEnds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 0, func(t *testing.T, w *world) {
-				a := w.join(t, a1, Standby)
+				a := w.join(t, a1, process.Standby)
 				time.Sleep(time.Second)
 				before(w)
 				begun := time.Now()
@@ -355,7 +356,7 @@ func TestAStopDoesNotWaitForAClaimOrALoad(t *testing.T) {
 	t.Run("claim", func(t *testing.T) {
 		inWorld(t, 0, func(t *testing.T, w *world) {
 			w.once(beforeClaim, func() { w.setDown(true) })
-			a := w.join(t, a1, Standby)
+			a := w.join(t, a1, process.Standby)
 			time.Sleep(time.Minute)
 			a.stop()
 			begun := time.Now()
@@ -368,7 +369,7 @@ func TestAStopDoesNotWaitForAClaimOrALoad(t *testing.T) {
 	t.Run("load", func(t *testing.T) {
 		inWorld(t, 0, func(t *testing.T, w *world) {
 			w.on(beforeLoad, always, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() })
-			a := w.join(t, a1, Standby)
+			a := w.join(t, a1, process.Standby)
 			time.Sleep(time.Minute)
 			a.stop()
 			begun := time.Now()
@@ -382,9 +383,9 @@ func TestAStopDoesNotWaitForAClaimOrALoad(t *testing.T) {
 
 func TestAPlannedStopHandsOverWithoutAGap(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
-		b := w.join(t, b2, Standby)
+		b := w.join(t, b2, process.Standby)
 		time.Sleep(time.Second)
 		first := a.current()
 		a.stop()
@@ -401,9 +402,9 @@ func TestAPlannedStopHandsOverWithoutAGap(t *testing.T) {
 
 func TestHandover(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
-		b := w.join(t, b2, Standby)
+		b := w.join(t, b2, process.Standby)
 		time.Sleep(time.Second)
 		if err := b.Handover(context.Background(), admin.AnyMember, admin.Request{}, quiet); err != nil { // requested by the successor
 			t.Fatal(err)
@@ -424,7 +425,7 @@ func TestHandover(t *testing.T) {
 
 func TestARequestAfterTheSuccessorsClaimIsRemoved(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		b := w.join(t, b2, Active)
+		b := w.join(t, b2, process.Active)
 		time.Sleep(time.Second)
 		campaign := b.parts.campaign
 		if err := campaign.HandOver(t.Context(), campaign.Published.State().Session, a1, b2); err != nil || w.now().Handover != nil {
@@ -435,7 +436,7 @@ func TestARequestAfterTheSuccessorsClaimIsRemoved(t *testing.T) {
 
 func TestAHandoverToAMemberThatNeverClaims(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		w.startIdleMember()
 		time.Sleep(time.Second)
@@ -453,7 +454,7 @@ func TestAHandoverToAMemberThatNeverClaims(t *testing.T) {
 
 func TestCommandsEndWithTheProcess(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		ended := make(chan error, 1)
 		go func() {
@@ -472,7 +473,7 @@ func TestARoleThatCannotBeReadIsReadAgain(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		w.put("/migration", "")
 		w.setReadable("/migration", false)
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(1500 * time.Millisecond)
 		if w.claimed() != 0 {
 			t.Error("claimed without knowing the role")
@@ -490,7 +491,7 @@ func TestARoleThatCannotBeReadIsReadAgain(t *testing.T) {
 
 func TestStatusOfAStuckLoop(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		free := make(chan struct{})
 		go func() { _ = a.current().View(context.Background(), func(planner.View) { <-free }) }()
@@ -514,7 +515,7 @@ func TestStatusOfAStuckLoop(t *testing.T) {
 // `baton handover` uses the status right after another Baton has started.
 func TestStatusKnowsABatonThatHasJustStarted(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		w.failing(beforeRoleView, always) // the watch has not reported it yet
 		w.startIdleMember()
@@ -526,7 +527,7 @@ func TestStatusKnowsABatonThatHasJustStarted(t *testing.T) {
 
 func TestTheDirectoryDoesNotQueueUpItsReaders(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		a.view.OnlineBrokers()
 		w.setDown(true)
@@ -549,7 +550,7 @@ func TestTheDirectoryDoesNotQueueUpItsReaders(t *testing.T) {
 // A client that sends a request just after the first brokers have registered must not receive an empty list.
 func TestTheDirectoryOfALeaderHasNewBrokersAtOnce(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		if e := a.view.Endpoints("PLAINTEXT"); len(e) > 0 {
 			t.Fatalf("%+v", e)
@@ -566,9 +567,9 @@ func TestTheDirectoryOfALeaderHasNewBrokersAtOnce(t *testing.T) {
 func TestTheRoleFollowsTheConnections(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.startTwo(map[int32]map[string]string{1: {}, 2: {}})
-		w.join(t, a1, Standby)
+		w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
-		w.join(t, b2, Standby)
+		w.join(t, b2, process.Standby)
 		time.Sleep(time.Minute)
 		holder, next := int32(a1), int32(b2)
 		for i, want := range []struct{ least, most time.Duration }{{0, 10 * time.Second}, {15 * time.Second, 25 * time.Second}, {30 * time.Second, 40 * time.Second}} {

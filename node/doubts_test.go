@@ -11,6 +11,7 @@ import (
 	"baton/check"
 	"baton/config"
 	"baton/internal/connect/secure/sasl"
+	"baton/node/internal/process"
 	"baton/wire"
 )
 
@@ -33,7 +34,7 @@ func (a *actor) denies(t *testing.T) bool {
 func TestAnotherAuthorizerDeniesNothing(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.startTwo(authorizers("org.example.Own", "org.example.Own"))
-		a := w.join(t, a1, Active, check.AuthorizerKey+"=org.example.Own", check.FallbackKey+"=super.users")
+		a := w.join(t, a1, process.Active, check.AuthorizerKey+"=org.example.Own", check.FallbackKey+"=super.users")
 		time.Sleep(5 * time.Second)
 		if !a.leads() || a.closesConnections() || a.denies(t) {
 			t.Errorf("it does not lead, or denies a client: %s", a.why())
@@ -45,7 +46,7 @@ func TestAnotherAuthorizerDeniesNothing(t *testing.T) {
 func TestOutdatedACLsDenyNothing(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
-		a := w.join(t, a1, Standby, ownACLs)
+		a := w.join(t, a1, process.Standby, ownACLs)
 		after := func(what string, denies bool, change func()) {
 			t.Helper()
 			change()
@@ -80,7 +81,7 @@ func TestLoginsThatBrokersMayAccept(t *testing.T) {
 	settings := []string{"listeners=PLAINTEXT://127.0.0.1:0,APPS://127.0.0.2:0", "sasl.enabled.mechanisms=PLAIN", login + ";",
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,APPS:SASL_PLAINTEXT"}
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby, settings...)
+		a := w.join(t, a1, process.Standby, settings...)
 		logins := a.parts.access.Logins()("APPS")
 		expect := func(when string, want map[string]bool) {
 			t.Helper()

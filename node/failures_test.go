@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/node/internal/process"
 	"baton/planner"
 	"baton/zkstore"
 )
@@ -17,7 +18,7 @@ import (
 // Only a term that has lasted for a minute makes earlier failures count no more.
 func TestAStableTermForgetsFailures(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		for _, c := range []struct{ lasts, pause time.Duration }{
 			{time.Second, 500 * time.Millisecond}, {50 * time.Second, time.Second}, {time.Second, 2 * time.Second}, {70 * time.Second, 500 * time.Millisecond},
 		} {
@@ -39,7 +40,7 @@ func TestAStableTermForgetsFailures(t *testing.T) {
 func TestAFailedClaimIsRepeatedAfterAPause(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.failing(beforeClaim, 4)
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		if time.Sleep(7 * time.Second); a.leads() || !strings.Contains(a.why(), "cannot claim /controller") {
 			t.Errorf("leads: %v, %q", a.leads(), a.why())
 		}
@@ -52,7 +53,7 @@ func TestAFailedClaimIsRepeatedAfterAPause(t *testing.T) {
 // A Baton whose term has failed leaves a broker alone until an operator runs `takeover`.
 func TestAFailedBatonLeavesTheRoleToABroker(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		a.session().endTerm <- errTest
 		synctest.Wait()
@@ -69,7 +70,7 @@ func TestAFailedBatonLeavesTheRoleToABroker(t *testing.T) {
 // A consent must not wait for the next process with the id of a Baton that has stopped.
 func TestAConsentToAnOfflineBatonIsWithdrawn(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		w.failing(beforeConsent, 1)
 		w.startIdleMember()
@@ -91,9 +92,10 @@ func TestAConsentToAnOfflineBatonIsWithdrawn(t *testing.T) {
 
 func TestReloadSaysWhatItHasApplied(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
-		a.files.Store(configOf(t, a1, Active, "log.level=error", "unclean.leader.election.enable=true", "zookeeper.session.timeout.ms=9000"))
+		a.files.Store(configOf(t, a1, process.Active, "log.level=error", "unclean.leader.election.enable=true",
+			"zookeeper.session.timeout.ms=9000"))
 		applied, restart, err := a.Reload(t.Context(), admin.Request{})
 		if err != nil || len(applied) != 2 || len(restart) == 0 || a.commands.Level.String() != "error" {
 			t.Errorf("applied %q, %q need a restart, level %v, %v", applied, restart, a.commands.Level, err)

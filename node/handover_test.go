@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/node/internal/process"
 )
 
 // A handover does not wait for a Baton that has stopped, even if that happens while the handover is written.
@@ -15,7 +16,7 @@ func TestAHandoverEndsWhenItsSuccessorStops(t *testing.T) {
 	for name, after := range map[string]time.Duration{"during the write": 0, "later": time.Second} {
 		for _, byOperator := range []bool{true, false} {
 			inWorld(t, 0, func(t *testing.T, w *world) {
-				a := w.join(t, a1, Active)
+				a := w.join(t, a1, process.Active)
 				time.Sleep(time.Second)
 				w.startIdleMember()
 				time.Sleep(time.Second)
@@ -46,9 +47,9 @@ func TestAHandoverEndsWhenItsSuccessorStops(t *testing.T) {
 // Only a Baton that has lost the role against its will lets a minute pass before it replaces another one.
 func TestAHandoverIsNoReplacement(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
-		b := w.join(t, b2, Standby)
+		b := w.join(t, b2, process.Standby)
 		time.Sleep(time.Second)
 		replaced := func(x *actor) bool { return !x.parts.role.State().ReplacedAt.IsZero() }
 		for _, to := range []int32{b2, a1} { // offered by the active Baton, and then requested by the standby
@@ -76,7 +77,7 @@ func TestAHandoverIsNoReplacement(t *testing.T) {
 func TestAnAbandonedHandbackChangesNothing(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.once(beforeClaim, func() { time.Sleep(3 * time.Second) })
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"baton/node/internal/process"
 )
 
 // A second process with the id of a running one reports that and does not claim, whatever its name is and which controller is active.
@@ -14,9 +16,9 @@ func TestASecondProcessWithTheSameID(t *testing.T) {
 	for name, broker := range map[string]int32{"the first one leads": 0, "a broker leads": 1} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, broker, func(t *testing.T, w *world) {
-				a := w.join(t, a1, Standby)
+				a := w.join(t, a1, process.Standby)
 				time.Sleep(time.Second)
-				b := w.join(t, a1, Active)
+				b := w.join(t, a1, process.Active)
 				time.Sleep(time.Minute)
 				if b.leads() || a.leads() != (broker == 0) || w.claimed() > 1 {
 					t.Errorf("a leads: %v, b leads: %v, %d claims", a.leads(), b.leads(), w.claimed())
@@ -38,10 +40,10 @@ func TestASecondProcessWithTheSameID(t *testing.T) {
 // A killed process is replaced before its session has expired. If it was only suspended, it does not claim any more.
 func TestAProcessThatDoesNotAnswerIsReplaced(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		resume := w.suspend(a)
-		b := w.join(t, a1, Standby)
+		b := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		if !b.leads() || w.gapCount() != 0 {
 			t.Fatalf("b leads: %v, %d gaps", b.leads(), w.gapCount())
@@ -57,7 +59,7 @@ func TestAProcessThatDoesNotAnswerIsReplaced(t *testing.T) {
 func TestTheIDOfABroker(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.register(a1)
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		<-a.over // it refuses to start
 		var wrong interface{ WrongConfiguration() bool }
 		if !errors.As(a.ended, &wrong) || w.claimed() != 0 {
@@ -65,7 +67,7 @@ func TestTheIDOfABroker(t *testing.T) {
 		}
 	})
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Second)
 		w.register(a1) // a broker was started with a Baton's id
 		time.Sleep(5 * time.Second)
@@ -89,7 +91,7 @@ func TestABatonThatCouldNotLead(t *testing.T) {
 		}
 		w.put("/brokers/topics/t", `{"version":1,"partitions":{"0":[1]}}`)
 		putState(math.MaxInt32)
-		a := w.join(t, a1, Active)
+		a := w.join(t, a1, process.Active)
 		time.Sleep(time.Minute / 2)
 		if w.claimed() != 0 || !strings.Contains(a.why(), "too close to the largest value") {
 			t.Errorf("%d claims, %q", w.claimed(), a.why())

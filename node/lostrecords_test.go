@@ -8,6 +8,7 @@ import (
 	"baton/admin"
 	"baton/epoch"
 	"baton/internal/model/loss"
+	"baton/node/internal/process"
 	"baton/partition"
 	"baton/planner"
 )
@@ -15,9 +16,9 @@ import (
 // A loss stays until an operator has confirmed at least its size, whichever Baton is asked.
 func TestLosses(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
-		b := w.join(t, b2, Standby)
+		b := w.join(t, b2, process.Standby)
 		id := partition.ID{Topic: "ledger"}
 		expect := func(when, want string) admin.Losses {
 			t.Helper()
@@ -79,7 +80,7 @@ func TestIncompleteLosses(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.must(w.store.EnsurePaths(t.Context()))
 		w.must(w.store.ChangeLosses(t.Context(), func(l *loss.Record) { l.Incomplete = true }))
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		for _, shown := range []bool{false, true} {
 			if err := a.ConfirmLosses(t.Context(), admin.Losses{Incomplete: shown}, admin.Request{}); err != nil {

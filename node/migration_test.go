@@ -8,6 +8,7 @@ import (
 
 	"baton/admin"
 	"baton/config"
+	"baton/node/internal/process"
 )
 
 // The settings of the brokers are known before Baton takes over from one of them.
@@ -24,7 +25,7 @@ func TestTakingTheRoleFromABroker(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 1, func(t *testing.T, w *world) {
 				w.startTwo(c.configs)
-				a := w.join(t, a1, Active)
+				a := w.join(t, a1, process.Active)
 				time.Sleep(5 * time.Second)
 				if (w.claimed() == 1) != (c.why == "") || !strings.Contains(a.why(), c.why) {
 					t.Errorf("%d claims, %q", w.claimed(), a.why())
@@ -48,7 +49,7 @@ func TestABrokerInMigrationMode(t *testing.T) {
 		}
 		w.register(1)
 		registers("false")
-		a, b := w.join(t, a1, Standby), w.join(t, b2, Active)
+		a, b := w.join(t, a1, process.Standby), w.join(t, b2, process.Active)
 		time.Sleep(time.Second)
 		if a.leads() == b.leads() {
 			t.Fatal("no Baton is active, or both are")

@@ -76,18 +76,6 @@ type Options struct {
 // Its Dial must return when its context ends.
 type Network = process.Network
 
-// Mode is controller.mode.
-type Mode = process.Mode
-
-const (
-	// Standby claims when there is no active controller. Between `takeover` and `handback`, it also takes the role back from a broker.
-	Standby = process.Standby
-	// Active also takes over from a broker, never from another Baton.
-	Active = process.Active
-	// Observe does not claim before an operator has run `takeover` in this cluster. Then it works as Standby.
-	Observe = process.Observe
-)
-
 // New returns a node. Run starts it.
 func New(cfg *config.Config, o Options) *Node { return wireParts(cfg, o, standIns{}).node(o) }
 

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/node/internal/process"
 )
 
 // A Baton in mode observe does not claim before an operator has run takeover on any Baton of the cluster. This remains after restarts.
 func TestObserve(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Observe)
+		a := w.join(t, a1, process.Observe)
 		w.remove("/controller") // the broker that is the controller restarts
 		time.Sleep(20 * time.Second)
 		if w.claimed() != 0 {
@@ -22,7 +23,7 @@ func TestObserve(t *testing.T) {
 			t.Error(why)
 		}
 		w.brokerClaims(2)
-		b := w.join(t, b2, Observe)
+		b := w.join(t, b2, process.Observe)
 		time.Sleep(time.Second)
 		if err := a.Takeover(t.Context(), admin.Request{Who: "ann"}, quiet); err != nil || !a.leads() {
 			t.Fatalf("takeover: %v", err)
@@ -38,7 +39,7 @@ func TestObserve(t *testing.T) {
 		}
 		b.stop()
 		<-b.over
-		c := w.join(t, a1, Observe)
+		c := w.join(t, a1, process.Observe)
 		time.Sleep(5 * time.Second)
 		if !c.leads() {
 			t.Error("a restarted one does not take part")
@@ -50,9 +51,9 @@ func TestObserve(t *testing.T) {
 // takeover.
 func TestHandoverToAnObserver(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
-		b := w.join(t, b2, Observe)
+		b := w.join(t, b2, process.Observe)
 		time.Sleep(time.Second)
 		for _, x := range []*actor{a, b} {
 			if err := x.Handover(t.Context(), b2, admin.Request{}, quiet); admin.KindOf(err) != admin.KindRefused {
@@ -75,7 +76,7 @@ func TestHandoverToAnObserver(t *testing.T) {
 // While ZooKeeper is offline, commands fail early, and /leader reports immediately that another controller may be active.
 func TestCommandsWithoutZooKeeper(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		if role, err := a.Role(); role != admin.RoleActive || err != nil {
 			t.Errorf("%s, %v", role, err)
@@ -99,7 +100,7 @@ func TestCommandsWithoutZooKeeper(t *testing.T) {
 // Meanwhile status and verdict say that a broker has the role.
 func TestTakeBack(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Observe)
+		a := w.join(t, a1, process.Observe)
 		after := func(d time.Duration, leads, replaced bool, when string) {
 			t.Helper()
 			time.Sleep(d)
@@ -112,7 +113,7 @@ func TestTakeBack(t *testing.T) {
 			a.stop()
 			<-a.over
 			w.brokerClaims(2)
-			a = w.join(t, a1, Observe)
+			a = w.join(t, a1, process.Observe)
 		}
 		takeover := func() {
 			if err := a.Takeover(t.Context(), admin.Request{Who: "ann"}, quiet); err != nil {
@@ -142,11 +143,11 @@ func TestTakeBack(t *testing.T) {
 // The other Batons learn of a mode that a reload has changed.
 func TestReloadedMode(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
-		b := w.join(t, b2, Observe)
+		b := w.join(t, b2, process.Observe)
 		time.Sleep(5 * time.Second)
-		b.files.Store(configOf(t, b2, Standby))
+		b.files.Store(configOf(t, b2, process.Standby))
 		if _, _, err := b.Reload(t.Context(), admin.Request{}); err != nil {
 			t.Fatal(err)
 		}

@@ -8,15 +8,16 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/node/internal/process"
 )
 
 // The active controller returns a snapshot even while ZooKeeper is offline, and reports what is missing. A standby returns the active
 // controller.
 func TestSnapshot(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(10 * time.Second)
-		b := w.join(t, b2, Standby)
+		b := w.join(t, b2, process.Standby)
 		time.Sleep(10 * time.Second)
 		d, err := a.Snapshot(t.Context(), nil)
 		if err != nil || d.Controller.ID != a1 || d.Controller.Epoch == 0 || d.ClusterID != "c" || d.Doubt != "" || d.Unread != "" || d.Only != nil {
@@ -38,7 +39,7 @@ func TestSnapshot(t *testing.T) {
 		w.setDown(false)
 	})
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(10 * time.Second)
 		if d, err := a.Snapshot(t.Context(), nil); err != nil || !d.Controller.Watching {
 			t.Errorf("while a broker is the active controller: %+v, %v", d, err)
@@ -49,9 +50,9 @@ func TestSnapshot(t *testing.T) {
 // A standby knows how to reach the active Baton, or which host to name instead.
 func TestActive(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(10 * time.Second)
-		b := w.join(t, b2, Standby)
+		b := w.join(t, b2, process.Standby)
 		time.Sleep(10 * time.Second)
 		if p, err := a.Active(true); p != nil || err != nil {
 			t.Errorf("the active one: %v, %v", p, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
+	"baton/node/internal/process"
 	"baton/planner"
 	"baton/topicconfig"
 )
@@ -17,7 +18,7 @@ import (
 func TestTermsDecideByTheBrokersProtocol(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.register(1)
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		decides := func() (s planner.Settings) {
 			if err := a.current().ViewMachine(t.Context(), func(m *planner.Machine) { s = m.Snapshot().Settings }); err != nil {
@@ -52,7 +53,7 @@ func TestViewsWhileLoading(t *testing.T) {
 		w.register(1)
 		loaded := make(chan struct{})
 		w.once(beforeLoad, func() { <-loaded })
-		a := w.join(t, a1, Standby)
+		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		begun, metadata := time.Now(), frameOf(t, kmsg.NewPtrMetadataRequest())
 		if _, _ = a.server.Handle(t.Context(), "PLAINTEXT", metadata); time.Since(begun) > 0 {

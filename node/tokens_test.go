@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"baton/node/internal/process"
 )
 
 func TestTokensAreLookedForAsOftenAsConfigured(t *testing.T) {
@@ -13,7 +15,7 @@ func TestTokensAreLookedForAsOftenAsConfigured(t *testing.T) {
 		repeats  int
 	}{{"", time.Hour, 1}, {"delegation.token.expiry.check.interval.ms=60000", time.Minute, 5}} {
 		inWorld(t, 0, func(t *testing.T, w *world) {
-			w.join(t, a1, Standby, c.setting, forHours)
+			w.join(t, a1, process.Standby, c.setting, forHours)
 			for want := 1; want <= c.repeats; want++ {
 				time.Sleep(c.interval - time.Second)
 				before := w.reached(beforeExpireTokens)

@@ -8,6 +8,7 @@ import (
 	"baton/check"
 	"baton/config"
 	"baton/internal/auth/acl"
+	"baton/node/internal/process"
 )
 
 var withApps = []string{"listeners=PLAINTEXT://127.0.0.1:0,APPS://127.0.0.2:0",
@@ -27,7 +28,7 @@ func TestUsersOfTheFilesApplyWhenABrokerRestarts(t *testing.T) {
 	}
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.configure(authorizers("x.A", "x.A"))
-		a := w.join(t, a1, Observe, files("old")...)
+		a := w.join(t, a1, process.Observe, files("old")...)
 		go a.parts.access.FollowFiles(t.Context())
 		expect := func(when string, want ...string) {
 			t.Helper()
@@ -38,7 +39,7 @@ func TestUsersOfTheFilesApplyWhenABrokerRestarts(t *testing.T) {
 		}
 		w.register(1, 2)
 		time.Sleep(5 * time.Second)
-		a.files.Store(configOf(t, a1, Observe, files("new")...))
+		a.files.Store(configOf(t, a1, process.Observe, files("new")...))
 		time.Sleep(time.Minute)
 		expect("before a restart", "old", "old-admin")
 		w.register(1)
@@ -52,7 +53,7 @@ func TestUsersOfTheFilesApplyWhenABrokerRestarts(t *testing.T) {
 
 func TestListenerThatTheBrokersHaveSecured(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Observe, withApps...)
+		a := w.join(t, a1, process.Observe, withApps...)
 		for _, c := range []struct {
 			protocol string
 			retired  []string

@@ -275,7 +275,6 @@ type (
 	DeleteTopic       = api.DeleteTopic
 	DeleteTopics      = api.DeleteTopics
 	TopicToDelete     = api.TopicToDelete
-	DoomedTopic       = api.DoomedTopic
 	DeleteTopicsReply = api.DeleteTopicsReply
 	DeletedTopic      = api.DeletedTopic
 	MarkTopic         = api.MarkTopic

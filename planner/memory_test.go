@@ -9,6 +9,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 	"baton/recovery"
@@ -171,7 +172,7 @@ func TestSnapshotHasUncleanRecoveries(t *testing.T) {
 		m.Stats().Rescues.Measuring != 1 {
 		t.Fatalf("%+v, %+v", measures, mem.Topics[0].Rescues)
 	}
-	log := &recovery.Log{End: 7, Last: recovery.KnownEpoch(0)}
+	log := &election.Log{End: 7, Last: election.KnownEpoch(0)}
 	m.Step(20, Measured{Token: measures[0].Token, Logs: []MeasuredLog{{Broker: 2, ID: id, Log: log}}})
 	m.Step(20, Measured{Token: measures[1].Token, Logs: []MeasuredLog{{Broker: 3, ID: id, Silent: "no answer"}}})
 	r := snapshot(m).Topics[0].Rescues[0]

@@ -102,8 +102,3 @@ func (l *Limiter) Charge(now, window int64, c Client, strict bool, partitions in
 	}
 	return b.waitMS(rate), true
 }
-
-// Of is the earlier name of NamedScope.
-//
-// Deprecated: use NamedScope.
-func Of(name string) Scope { return NamedScope(name) }

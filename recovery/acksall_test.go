@@ -1,10 +1,14 @@
 package recovery
 
-import "testing"
+import (
+	"testing"
+
+	"baton/internal/model/election"
+)
 
 func TestKeepsAcksAll(t *testing.T) {
 	replica := func(id int32, end int64) Candidate {
-		return Candidate{ID: id, Log: &Log{End: end, Last: KnownEpoch(1)}}
+		return Candidate{ID: id, Log: &election.Log{End: end, Last: election.KnownEpoch(1)}}
 	}
 	for name, c := range map[string]struct {
 		live   []Candidate // the first one is elected; replica 3 was in sync

@@ -1,3 +1,7 @@
+// Package recovery compares the logs of an offline partition's replicas. It decides which replica loses the fewest
+// records as leader, and estimates how many are lost. The caller measures the logs.
+//
+// The ranking of logs, and the rules of the election after an outage, are those of the controller: see internal/model/election.
 package recovery
 
 import (
@@ -16,10 +20,10 @@ type Candidate struct {
 	// Epoch is the broker epoch at the measurement. The log can differ after a restart.
 	Epoch epoch.Broker
 	// Log is nil if the replica could not be measured. Silent is the reason.
-	Log    *Log
+	Log    *election.Log
 	Silent string
 	// History is empty unless the last epochs of the candidates' logs differ.
-	History    History
+	History    election.History
 	Unread     string // why History could not be read
 	High       int64  // the replica's own high watermark
 	InSync     bool   // it is in the ISR, and that is not from a backup of ZooKeeper
@@ -32,7 +36,7 @@ type Candidate struct {
 // WithSample adds what follows from a high watermark that was read from a leader, which may be nil. A log that ends in that leader's epoch
 // is a part of its log. A replica with a higher high watermark has followed that leader, or a later one. And a record of a later leader
 // below the high watermark shows that an election has given up the sampled records. That loss is final, so the newer record prevails.
-func (c Candidate) WithSample(s *HighWatermark) Candidate {
+func (c Candidate) WithSample(s *election.HighWatermark) Candidate {
 	if s == nil || c.Log == nil {
 		return c
 	}
@@ -41,7 +45,7 @@ func (c Candidate) WithSample(s *HighWatermark) Candidate {
 			c.StaleBelow++ // the sampled leader had no older record above its high watermark, so it was a later one
 		}
 	}
-	if c.Log.Last == KnownEpoch(s.Epoch) {
+	if c.Log.Last == election.KnownEpoch(s.Epoch) {
 		c.SampledEnd = min(s.End, c.Log.End)
 	}
 	if at, found := c.firstRecordAfter(s.Epoch); found && at < s.End {
@@ -56,7 +60,7 @@ func (c Candidate) firstRecordAfter(leaderEpoch int32) (offset int64, found bool
 	if c.Log.IsEmpty() || c.Log.Last.Min <= leaderEpoch {
 		return 0, false
 	}
-	if i := slices.IndexFunc(c.History, func(e EpochEntry) bool { return e.Epoch > leaderEpoch }); i >= 0 {
+	if i := slices.IndexFunc(c.History, func(e election.EpochEntry) bool { return e.Epoch > leaderEpoch }); i >= 0 {
 		return c.History[i].Offset, true
 	}
 	return c.Log.End - 1, true
@@ -142,6 +146,22 @@ func Choose(live []Candidate, which Selection) Choice {
 	return out
 }
 
+// ChooseAutomatically is Choose by the longest log for an election that no operator has asked for. copyOf tells the unfinished copies.
+// One that was not measured is a doubt, like any such replica.
+func ChooseAutomatically(live []Candidate, copyOf func(int32) election.Copy) Choice {
+	isCopy := func(c Candidate) bool { return c.Log != nil && copyOf(c.ID) != election.NoCopy }
+	out := Choose(slices.DeleteFunc(slices.Clone(live), isCopy), Selection{By: Longest})
+	if len(out.Doubts) > 0 {
+		return out
+	}
+	logs := logsOf(live)
+	for i := range logs.All {
+		logs.All[i].Copy = copyOf(logs.All[i].ID)
+	}
+	best, _ := logs.Best()
+	return Choice{Leader: best.ID}
+}
+
 // longest returns the candidate with the best log, nil if no log was measured.
 func longest(live []Candidate) *Candidate {
 	best, _ := logsOf(live).Best()
@@ -162,9 +182,9 @@ func doubts(live []Candidate, chosen *Candidate) []string {
 			continue
 		}
 		switch logs.Order(chosen.ID, c.ID) {
-		case Behind:
+		case election.Behind:
 			out = append(out, fmt.Sprintf("%d has more: %s, and %d has %s", c.ID, describeLog(*c.Log), chosen.ID, describeLog(*chosen.Log)))
-		case Unknown:
+		case election.Unknown:
 			out = append(out, fmt.Sprintf("epoch unknown: %d may have more than %d (%s, and %s)", c.ID, chosen.ID, describeLog(*c.Log), describeLog(*chosen.Log)))
 		}
 	}
@@ -198,7 +218,7 @@ func DescribeLogs(live []Candidate) string {
 	return strings.Join(out, "; ")
 }
 
-func describeLog(l Log) string {
+func describeLog(l election.Log) string {
 	if l.End == l.Start && !l.Last.Known() {
 		return fmt.Sprintf("no records, offset %d", l.End)
 	}

@@ -1,10 +1,14 @@
 package recovery
 
-import "testing"
+import (
+	"testing"
+
+	"baton/internal/model/election"
+)
 
 func TestOperatorChoosesAReplicaByID(t *testing.T) {
 	live := []Candidate{{ID: 1, Log: log(3, 90)}, {ID: 0, Log: log(3, 80)},
-		{ID: 2, Log: &Log{Start: 7, End: 7, Last: Epochs{Min: 1, Max: 4}}}}
+		{ID: 2, Log: &election.Log{Start: 7, End: 7, Last: election.Epochs{Min: 1, Max: 4}}}}
 	which, err := ParseSelection("0")
 	if choice := Choose(live, which); err != nil || choice.Leader != 0 || len(choice.Doubts) == 0 {
 		t.Errorf("%+v, %v: want broker 0, with a doubt because broker 1 has more", choice, err)
@@ -38,17 +42,17 @@ func TestLossIsAtLeastWhatAnotherReplicaShows(t *testing.T) {
 
 func TestChooseAutomatically(t *testing.T) {
 	for name, c := range map[string]struct {
-		logs   [3]Log // the last one is the copy's
-		leader int32  // -1: there are doubts
+		logs   [3]election.Log // the last one is the copy's
+		leader int32           // -1: there are doubts
 	}{
-		"the copy has more":             {[3]Log{*log(3, 5), *log(3, 7), *log(4, 9)}, 2},
-		"the copy has as much":          {[3]Log{*log(3, 5), *log(3, 7), *log(3, 7)}, 1},
-		"the copy starts later":         {[3]Log{*log(3, 5), *log(3, 7), {Start: 2, End: 9, Last: KnownEpoch(3)}}, 1},
-		"the copy cannot be compared":   {[3]Log{*log(3, 5), *log(3, 7), {End: 9, Last: Epochs{Min: 1, Max: 4}}}, 1},
-		"the others cannot be compared": {[3]Log{*log(3, 5), {End: 7, Last: Epochs{Min: 1, Max: 4}}, *log(5, 9)}, -1},
+		"the copy has more":             {[3]election.Log{*log(3, 5), *log(3, 7), *log(4, 9)}, 2},
+		"the copy has as much":          {[3]election.Log{*log(3, 5), *log(3, 7), *log(3, 7)}, 1},
+		"the copy starts later":         {[3]election.Log{*log(3, 5), *log(3, 7), {Start: 2, End: 9, Last: election.KnownEpoch(3)}}, 1},
+		"the copy cannot be compared":   {[3]election.Log{*log(3, 5), *log(3, 7), {End: 9, Last: election.Epochs{Min: 1, Max: 4}}}, 1},
+		"the others cannot be compared": {[3]election.Log{*log(3, 5), {End: 7, Last: election.Epochs{Min: 1, Max: 4}}, *log(5, 9)}, -1},
 	} {
 		live := []Candidate{{ID: 0, Log: &c.logs[0]}, {ID: 1, Log: &c.logs[1]}, {ID: 2, Log: &c.logs[2]}}
-		got := ChooseAutomatically(live, func(id int32) Copy { return map[int32]Copy{2: NeverInSync}[id] })
+		got := ChooseAutomatically(live, func(id int32) election.Copy { return map[int32]election.Copy{2: election.NeverInSync}[id] })
 		if (len(got.Doubts) > 0) != (c.leader < 0) || c.leader >= 0 && got.Leader != c.leader {
 			t.Errorf("%s: %+v, expected leader %d", name, got, c.leader)
 		}
@@ -56,7 +60,9 @@ func TestChooseAutomatically(t *testing.T) {
 }
 
 func TestOfEqualLogsTheEarliestStartIsChosen(t *testing.T) {
-	from := func(start, end int64, epoch int32) *Log { return &Log{Start: start, End: end, Last: KnownEpoch(epoch)} }
+	from := func(start, end int64, epoch int32) *election.Log {
+		return &election.Log{Start: start, End: end, Last: election.KnownEpoch(epoch)}
+	}
 	live := []Candidate{{ID: 1, Log: from(80, 100, 3)}, {ID: 2, Log: from(0, 100, 3)}, {ID: 3, Log: from(0, 99, 3)}}
 	if c := Choose(live, Selection{By: Longest}); c.Leader != 2 || len(c.Doubts) > 0 {
 		t.Errorf("the longest log is %+v, want that of replica 2", c)

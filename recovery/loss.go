@@ -73,7 +73,7 @@ func EstimateLoss(c Candidate, live []Candidate, leader *Sample) Loss {
 	}
 	logs := logsWith(c, live)
 	for _, other := range live {
-		if other.Log == nil || other.ID == c.ID || logs.Order(c.ID, other.ID) != Behind {
+		if other.Log == nil || other.ID == c.ID || logs.Order(c.ID, other.ID) != election.Behind {
 			continue
 		}
 		missing := max(0, other.Log.End-c.Log.End)
@@ -93,13 +93,13 @@ func EstimateLoss(c Candidate, live []Candidate, leader *Sample) Loss {
 
 // CertainLoss returns how many committed records c lacks, at least: those below a sample of the high watermark, which may be nil, or below
 // the high watermark of a better log. The other offsets that EstimateLoss counts may never have been acknowledged.
-func CertainLoss(c Candidate, live []Candidate, sampled *HighWatermark) int64 {
+func CertainLoss(c Candidate, live []Candidate, sampled *election.HighWatermark) int64 {
 	if c.Log == nil {
 		return 0
 	}
 	lost, logs := c.Log.Lacks(sampled), logsWith(c, live)
 	for _, other := range live {
-		if other.Log == nil || other.ID == c.ID || other.Trust != election.Trusted || logs.Order(c.ID, other.ID) != Behind {
+		if other.Log == nil || other.ID == c.ID || other.Trust != election.Trusted || logs.Order(c.ID, other.ID) != election.Behind {
 			continue
 		}
 		shared := c.Log.End
@@ -116,7 +116,7 @@ func CertainLoss(c Candidate, live []Candidate, sampled *HighWatermark) int64 {
 // If the last epoch of c is in the leader's history, c has only records of the leader's log up to the end of that
 // epoch, because both got them from the leader of that epoch. Otherwise c may diverge anywhere between its log start
 // offset and the start of the leader's later epochs.
-func (s *Sample) divergesWithin(c Log) (lo, hi int64) {
+func (s *Sample) divergesWithin(c election.Log) (lo, hi int64) {
 	hi = c.End
 	if s.Most != Unbounded {
 		hi = min(hi, s.Most)
@@ -129,7 +129,7 @@ func (s *Sample) divergesWithin(c Log) (lo, hi int64) {
 			hi = min(hi, h.Start)
 		}
 	}
-	if len(s.History) == 0 && c.Last == KnownEpoch(s.Epoch) {
+	if len(s.History) == 0 && c.Last == election.KnownEpoch(s.Epoch) {
 		return hi, hi
 	}
 	return min(c.Start, hi), hi

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"baton/internal/model/election"
 )
 
 // knownLog is a log whose last epoch is known.
@@ -20,18 +22,18 @@ func (a knownLog) ahead(b knownLog) bool {
 }
 
 // possibleLogs returns a log for each epoch in the range of l.
-func possibleLogs(l Log) (out []knownLog) {
+func possibleLogs(l election.Log) (out []knownLog) {
 	for e := l.Last.Min; e <= l.Last.Max; e++ {
 		out = append(out, knownLog{e, l.End})
 	}
 	return out
 }
 
-func logs(epochs int32, ends int64) (out []Log) {
+func logs(epochs int32, ends int64) (out []election.Log) {
 	for lo := range epochs {
 		for hi := lo; hi < epochs; hi++ {
 			for end := range ends {
-				out = append(out, Log{End: end + 1, Last: Epochs{Min: lo, Max: hi}})
+				out = append(out, election.Log{End: end + 1, Last: election.Epochs{Min: lo, Max: hi}})
 			}
 		}
 	}
@@ -48,20 +50,20 @@ func TestCompareForAllPossibleEpochs(t *testing.T) {
 					ahead, behind = ahead || x.ahead(y), behind || y.ahead(x)
 				}
 			}
-			want := Unknown
+			want := election.Unknown
 			switch {
 			case ahead && !behind:
-				want = Ahead
+				want = election.Ahead
 			case behind && !ahead:
-				want = Behind
+				want = election.Behind
 			case !ahead && !behind && a.Last.Known() && b.Last.Known():
-				want = Equal
+				want = election.Equal
 			}
-			if got := Compare(a, b); got != want {
+			if got := election.Compare(a, b); got != want {
 				t.Fatalf("%+v with %+v: %d, want %d", a, b, got, want)
 			}
 			chosen := Choose([]Candidate{{ID: 0, Log: &a}, {ID: 1, Log: &b}}, Selection{By: Longest}).Leader
-			if want == Ahead && chosen != 0 || want == Behind && chosen != 1 {
+			if want == election.Ahead && chosen != 0 || want == election.Behind && chosen != 1 {
 				t.Fatalf("%+v with %+v: the choice of %d does not agree with %d", a, b, chosen, want)
 			}
 		}
@@ -70,7 +72,7 @@ func TestCompareForAllPossibleEpochs(t *testing.T) {
 
 // TestNoLogIsAheadOfCertainChoice checks all sets of three live replicas, some of them without a measured log.
 func TestNoLogIsAheadOfCertainChoice(t *testing.T) {
-	all := []*Log{nil}
+	all := []*election.Log{nil}
 	for _, l := range logs(3, 2) {
 		all = append(all, &l)
 	}
@@ -123,11 +125,13 @@ func checkChoice(t *testing.T, live []Candidate, w Selection, ch Choice) {
 	}
 }
 
-func log(epoch int32, end int64) *Log { return &Log{End: end, Last: KnownEpoch(epoch)} }
+func log(epoch int32, end int64) *election.Log {
+	return &election.Log{End: end, Last: election.KnownEpoch(epoch)}
+}
 
 func TestChoose(t *testing.T) {
 	longerButOlder := []Candidate{{ID: 1, Log: log(4, 2000)}, {ID: 2, Log: log(5, 900)}}
-	unknownEpoch := []Candidate{{ID: 1, Log: &Log{End: 2000, Last: Epochs{Min: 4, Max: 6}}}, {ID: 2, Log: log(5, 900)}}
+	unknownEpoch := []Candidate{{ID: 1, Log: &election.Log{End: 2000, Last: election.Epochs{Min: 4, Max: 6}}}, {ID: 2, Log: log(5, 900)}}
 	notMeasured := []Candidate{{ID: 1, Silent: "timed out"}, {ID: 2, Log: log(5, 900)}}
 	for _, c := range []struct {
 		name, which string
@@ -167,7 +171,9 @@ func TestChoose(t *testing.T) {
 // TestDivergesAt: two logs are the same up to the end of the newest epoch that both have, in the log with fewer
 // records of it.
 func TestDivergesAt(t *testing.T) {
-	c := func(end int64, h ...EpochEntry) Candidate { return Candidate{Log: &Log{End: end}, History: h} }
+	c := func(end int64, h ...election.EpochEntry) Candidate {
+		return Candidate{Log: &election.Log{End: end}, History: h}
+	}
 	for _, tc := range []struct {
 		name string
 		a, b Candidate
@@ -191,11 +197,11 @@ func TestDivergesAt(t *testing.T) {
 }
 
 func TestLoss(t *testing.T) {
-	c := Candidate{ID: 2, Log: &Log{Start: 100, End: 1000, Last: KnownEpoch(5)}}
-	longer := Candidate{ID: 3, Log: &Log{Start: 100, End: 1200, Last: KnownEpoch(5)}}
-	stale := Candidate{ID: 4, Log: &Log{End: 3000, Last: KnownEpoch(4)}}
-	wrong := Candidate{ID: 5, Log: &Log{End: 1300, Last: KnownEpoch(4)}, History: History{began(2, 0), began(4, 800)}}
-	right := Candidate{ID: 6, Log: &Log{End: 1000, Last: KnownEpoch(5)}, History: History{began(2, 0), began(4, 800), began(5, 930)}}
+	c := Candidate{ID: 2, Log: &election.Log{Start: 100, End: 1000, Last: election.KnownEpoch(5)}}
+	longer := Candidate{ID: 3, Log: &election.Log{Start: 100, End: 1200, Last: election.KnownEpoch(5)}}
+	stale := Candidate{ID: 4, Log: &election.Log{End: 3000, Last: election.KnownEpoch(4)}}
+	wrong := Candidate{ID: 5, Log: log(4, 1300), History: election.History{began(2, 0), began(4, 800)}}
+	right := Candidate{ID: 6, Log: log(5, 1000), History: election.History{began(2, 0), began(4, 800), began(5, 930)}}
 	kept := func(end int64, epoch int32) *Sample {
 		return &Sample{End: end, Most: end, Epoch: epoch, History: []Span{{epoch, Unbounded}}}
 	}
@@ -308,9 +314,9 @@ func TestLossIsWithinEstimate(t *testing.T) {
 			if id == leader {
 				continue
 			}
-			c := Candidate{ID: int32(id), Log: &Log{End: int64(len(l)), Last: KnownEpoch(NoEpoch)}}
+			c := Candidate{ID: int32(id), Log: &election.Log{End: int64(len(l)), Last: election.KnownEpoch(election.NoEpoch)}}
 			if len(l) > 0 {
-				c.Log.Last = KnownEpoch(l[len(l)-1].epoch)
+				c.Log.Last = election.KnownEpoch(l[len(l)-1].epoch)
 			}
 			got, real := EstimateLoss(c, nil, s), int64(len(whole)-commonLength(l, whole))
 			if real < got.Min || real > got.Max {
@@ -327,4 +333,6 @@ func TestLossIsWithinEstimate(t *testing.T) {
 	}
 }
 
-func began(epoch int32, at int64) EpochEntry { return EpochEntry{Epoch: epoch, Offset: at} }
+func began(epoch int32, at int64) election.EpochEntry {
+	return election.EpochEntry{Epoch: epoch, Offset: at}
+}

@@ -11,7 +11,6 @@ import (
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
-	"baton/recovery"
 )
 
 // A log that ends before a sampled high watermark has lost records, and the partition may then wait for an operator. That is wrong if an
@@ -100,7 +99,7 @@ type Loss struct {
 }
 
 // lossOf returns the records below a high watermark that a leader lacks, by its answer about the epochs before its own.
-func lossOf(l leader, c *recovery.HighWatermark, e epochEnd) Loss {
+func lossOf(l leader, c *election.HighWatermark, e epochEnd) Loss {
 	from := e.keptUpTo(c)
 	return Loss{Partition: l.id, Leader: l.broker, Offset: from, Records: max(0, c.End-from)}
 }

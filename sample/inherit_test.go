@@ -13,6 +13,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -234,7 +235,7 @@ func TestStoredHighWatermarkShowsALoss(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, offline := NewBook(), state(-1, 8)
-			if offline.Committed = (&recovery.HighWatermark{End: 100, Epoch: 7}); c.sampled > 0 {
+			if offline.Committed = (&election.HighWatermark{End: 100, Epoch: 7}); c.sampled > 0 {
 				b = sampledTerm(t, c.sampled).book
 			}
 			claim(b, created, offline).Moved(one, offline, state(1, 9))
@@ -254,7 +255,7 @@ func TestExpectedHighWatermarkShowsTheLossOfAnUncleanElection(t *testing.T) {
 			s, from := sampledTerm(t, 100), state(-1, 8)
 			from.ISR = isr.Set{1}
 			s.Moved(one, from, state(2, 9))
-			s.Expect(one, recovery.HighWatermark{End: 100, Epoch: 7})
+			s.Expect(one, election.HighWatermark{End: 100, Epoch: 7})
 			if got := s.book.began(leader{id: one, broker: 2, epoch: 9}, s.book.find(one), epochEnd{newest: 7, end: start}).Records; got != lost {
 				t.Errorf("the epoch begins at %d: %d records are lost, want %d", start, got, lost)
 			}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 	"baton/recovery"
@@ -33,7 +34,7 @@ type mark struct {
 	committed   int64
 	committedIn int32
 	committedAt time.Duration       // when the leader was asked for the high watermark in committed
-	newest      recovery.EpochEntry // see HighWatermark.Newest
+	newest      election.EpochEntry // see HighWatermark.Newest
 	// stored: committed is from the file of an earlier process.
 	stored bool
 	// reelected: the partition was offline after committed was read, and has got a leader since. That election may have accepted a loss.
@@ -53,22 +54,22 @@ func (m *mark) fresh() mark {
 }
 
 func (m *mark) dropCommitted() {
-	m.committed, m.committedIn, m.newest, m.stored, m.reelected, m.doubted = 0, 0, recovery.EpochEntry{}, false, false, false
+	m.committed, m.committedIn, m.newest, m.stored, m.reelected, m.doubted = 0, 0, election.EpochEntry{}, false, false, false
 }
 
 // highWatermark must only be called if committed is known.
-func (m *mark) highWatermark() *recovery.HighWatermark {
-	return &recovery.HighWatermark{End: m.committed - 1, Epoch: m.committedIn, Newest: m.newest}
+func (m *mark) highWatermark() *election.HighWatermark {
+	return &election.HighWatermark{End: m.committed - 1, Epoch: m.committedIn, Newest: m.newest}
 }
 
 // newestBelow returns the newest leader epoch that is known to have records below an offset, with its start. It is zero if none is.
-func (m *mark) newestBelow(offset int64) recovery.EpochEntry {
+func (m *mark) newestBelow(offset int64) election.EpochEntry {
 	for i, start := range m.starts[:m.n] {
 		if start != recovery.Unbounded && start < offset {
-			return recovery.EpochEntry{Epoch: m.epochs[i], Offset: start}
+			return election.EpochEntry{Epoch: m.epochs[i], Offset: start}
 		}
 	}
-	return recovery.EpochEntry{}
+	return election.EpochEntry{}
 }
 
 // marks of a topic, by partition number.
@@ -88,12 +89,12 @@ type Book struct {
 	brokers registrations
 	// expected has high watermarks until the new leader's log is checked against them: those of Sampler.Expect, and those from the states
 	// that elections have replaced, if they are above the samples. Such an election may not have been able to measure its leader's log.
-	expected map[partition.ID]recovery.HighWatermark
+	expected map[partition.ID]election.HighWatermark
 }
 
 // passed is the high watermark of a partition before an unclean election.
 type passed struct {
-	recovery.HighWatermark
+	election.HighWatermark
 	kept int64 // where the new leader's log ended at its election; Unbounded: not known yet
 }
 
@@ -103,7 +104,7 @@ const maxPassed = 10_000
 // NewBook returns a Book without samples.
 func NewBook() *Book {
 	return &Book{begun: time.Now().Add(-1), topics: map[string]*marks{}, passed: map[partition.ID]passed{}, brokers: registrations{},
-		expected: map[partition.ID]recovery.HighWatermark{}}
+		expected: map[partition.ID]election.HighWatermark{}}
 }
 
 func (b *Book) since(t time.Time) time.Duration { return t.Sub(b.begun) }
@@ -148,7 +149,7 @@ func (b *Book) forget(round uint64) {
 	defer b.mu.Unlock()
 	maps.DeleteFunc(b.topics, func(_ string, t *marks) bool { return t.round != round })
 	maps.DeleteFunc(b.passed, func(id partition.ID, _ passed) bool { return b.topics[id.Topic] == nil })
-	maps.DeleteFunc(b.expected, func(id partition.ID, _ recovery.HighWatermark) bool { return b.topics[id.Topic] == nil })
+	maps.DeleteFunc(b.expected, func(id partition.ID, _ election.HighWatermark) bool { return b.topics[id.Topic] == nil })
 }
 
 // next returns the leader epoch whose end has to be read next. ok is false if all are known. The start of an epoch is the end of the previous one.
@@ -229,7 +230,7 @@ type epochEnd struct {
 }
 
 // keptUpTo returns up to which offset the leader's log can have the records below a high watermark.
-func (e epochEnd) keptUpTo(c *recovery.HighWatermark) int64 {
+func (e epochEnd) keptUpTo(c *election.HighWatermark) int64 {
 	if e.unknown {
 		return e.end
 	}
@@ -286,7 +287,7 @@ func (b *Book) began(l leader, m *mark, e epochEnd) (lost Loss) {
 	}
 	sampled := lossOf(l, m.highWatermark(), e)
 	if sampled.Records > 0 {
-		m.committed, m.committedIn, m.newest = sampled.Offset+1, l.epoch, recovery.EpochEntry{}
+		m.committed, m.committedIn, m.newest = sampled.Offset+1, l.epoch, election.EpochEntry{}
 	}
 	if sampled.Records > lost.Records {
 		return sampled
@@ -310,7 +311,7 @@ func (b *Book) elected(id partition.ID, end int64) {
 
 // Committed is the last known high watermark of a partition.
 type Committed struct {
-	*recovery.HighWatermark               // nil if none is known
+	*election.HighWatermark               // nil if none is known
 	Age                     time.Duration // how long ago its leader was asked for it
 	Stored                  bool          // it is from the file of an earlier process, and has no Age
 }
@@ -329,7 +330,7 @@ func (b *Book) lastCommitted(id partition.ID) Committed {
 }
 
 // Committed returns the last high watermark of a partition that this process has sampled, nil if there is none.
-func (b *Book) Committed(id partition.ID) *recovery.HighWatermark {
+func (b *Book) Committed(id partition.ID) *election.HighWatermark {
 	if c := b.lastCommitted(id); !c.Stored {
 		return c.HighWatermark
 	}

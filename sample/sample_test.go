@@ -16,6 +16,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -292,7 +293,7 @@ func TestTheOnlyLeaderSoFar(t *testing.T) {
 			s.Moved(one, state(1, 0), state(1, 1))
 			time.Sleep(2 * time.Second)
 			s.Moved(one, state(1, 1), state(-1, 2))
-			follower := recovery.Candidate{ID: 2, Log: &recovery.Log{End: 5900, Last: recovery.KnownEpoch(0)}}
+			follower := recovery.Candidate{ID: 2, Log: &election.Log{End: 5900, Last: election.KnownEpoch(0)}}
 			if got := recovery.EstimateLoss(follower, nil, s.Lost(one)); got.Min != 100 || got.Max != 100 {
 				t.Errorf("loss %v, want 100; by %+v", got, s.Lost(one))
 			}

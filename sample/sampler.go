@@ -11,6 +11,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/sleep"
+	"baton/internal/model/election"
 	"baton/internal/model/leaders"
 	"baton/internal/model/stall"
 	"baton/internal/report/consumer"
@@ -119,7 +120,7 @@ type leader struct {
 func (s *Sampler) Lost(id partition.ID) *recovery.Sample { return s.book.of(id) }
 
 // Committed returns the last known high watermark of a partition, nil if there is none. It also works on a nil Sampler.
-func (s *Sampler) Committed(id partition.ID) *recovery.HighWatermark {
+func (s *Sampler) Committed(id partition.ID) *election.HighWatermark {
 	return s.LastCommitted(id).HighWatermark
 }
 
@@ -148,7 +149,7 @@ func (s *Sampler) Elected(id partition.ID, end int64) {
 
 // Expect has the log of a partition's new leader checked against a high watermark, also after an unclean election. Options.Lost gets what
 // it lacks. Call it after Moved.
-func (s *Sampler) Expect(id partition.ID, committed recovery.HighWatermark) {
+func (s *Sampler) Expect(id partition.ID, committed election.HighWatermark) {
 	s.book.mu.Lock()
 	defer s.book.mu.Unlock()
 	s.book.expected[id] = committed

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
-	"baton/recovery"
 )
 
 // If the Batons lose power with the brokers, all replicas may lack the same records, and only a sample from a file can prove that. The next
@@ -61,7 +61,7 @@ func (b *Book) Import(topics []StoredTopic, exported time.Time) {
 		for _, p := range t.Partitions {
 			if m := b.see(t.Name, t.Created, int(p.Number)+1, 0).find(p.Number); m != nil {
 				m.committed, m.committedIn, m.committedAt, m.stored = p.End+1, p.Epoch, b.since(exported), true
-				m.newest = recovery.EpochEntry{Epoch: p.NewestEpoch, Offset: p.NewestOffset}
+				m.newest = election.EpochEntry{Epoch: p.NewestEpoch, Offset: p.NewestOffset}
 				m.last.LeaderAndISR = isr.LeaderAndISR{Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.Version}
 			}
 		}

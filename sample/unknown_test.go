@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/internal/model/election"
 	"baton/partition"
 	"baton/recovery"
 )
@@ -30,12 +31,12 @@ func TestUnknownEpochEndIsNotOffsetZero(t *testing.T) {
 				w.topic("t", led(1, 9))
 				time.Sleep(3 * often)
 				synctest.Wait()
-				if got := s.Committed(one); got == nil || *got != (recovery.HighWatermark{End: c.end, Epoch: 9}) {
+				if got := s.Committed(one); got == nil || *got != (election.HighWatermark{End: c.end, Epoch: 9}) {
 					t.Errorf("end %d: the high watermark is %+v", c.end, got)
 				}
 				// A replica with all records, whose last one is of an older epoch, loses none.
 				s.Moved(one, state(1, 9), state(-1, 10))
-				whole := recovery.Candidate{ID: 2, Log: &recovery.Log{End: c.end, Last: recovery.KnownEpoch(7)}}
+				whole := recovery.Candidate{ID: 2, Log: &election.Log{End: c.end, Last: election.KnownEpoch(7)}}
 				if loss := recovery.EstimateLoss(whole, nil, s.Lost(one)); loss.Min != 0 {
 					t.Errorf("end %d: an election would lose %v", c.end, loss)
 				}

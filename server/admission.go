@@ -53,20 +53,6 @@ func (c *client) beginRequest(key kmsg.Key, fromBroker func(opened time.Time)) {
 
 func (c *client) endRequest() { c.busy.Store(false) }
 
-// HasBroker reports whether a broker has an open connection on which it has sent a request to the controller.
-//
-// Deprecated: Use HasLeader. One broker's connection says nothing about the others.
-func (s *Server) HasBroker() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, c := range s.conns {
-		if c != nil && c.isBroker.Load() {
-			return true
-		}
-	}
-	return false
-}
-
 // HasLeader reports whether a broker has an open connection on which it has sent AlterPartition.
 func (s *Server) HasLeader(broker int32) bool {
 	s.mu.Lock()

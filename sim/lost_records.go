@@ -27,8 +27,8 @@ type offlineTime struct {
 	earlier *offlineTime
 }
 
-// election is a write that has given a partition another leader.
-type election struct {
+// pastElection is a write that has given a partition another leader.
+type pastElection struct {
 	at      time.Time
 	was, is history.State
 }
@@ -38,7 +38,7 @@ func (r *records) onState(id partition.ID, s history.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if was := r.states[id]; s.Leader != history.NoLeader && s.Leader != was.Leader {
-		r.elections[id] = election{time.Now(), was, s}
+		r.elections[id] = pastElection{time.Now(), was, s}
 	}
 	r.states[id] = s
 	switch o, was := r.offline[id]; {
@@ -209,7 +209,7 @@ func (w *world) waitedFor(p history.Partition, o offlineTime, missing []simbroke
 	return waited
 }
 
-func (w *world) factsOf(id partition.ID, e election) judge.Election {
+func (w *world) factsOf(id partition.ID, e pastElection) judge.Election {
 	usable := slices.DeleteFunc(slices.Clone(e.was.ISR), func(b int32) bool {
 		return w.machine(b) == nil || !w.isPaused(b) && !w.machine(b).b.HasWorkingLog(id)
 	})
@@ -254,7 +254,7 @@ func (w *world) holders(p history.Partition, r simbroker.Record) []int32 {
 
 // beatsOrdinaryReplica reports whether a job's copy has won a comparison of logs with a replica that would have led without the job.
 // That replica's log may be the longer one, if it ends with records that were given up earlier.
-func (w *world) beatsOrdinaryReplica(p history.Partition, e election, missing []simbroker.Record) bool {
+func (w *world) beatsOrdinaryReplica(p history.Partition, e pastElection, missing []simbroker.Record) bool {
 	online := w.history.Brokers()
 	return slices.ContainsFunc(p.Replicas, func(b int32) bool {
 		_, ok := online[b]

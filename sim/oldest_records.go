@@ -104,7 +104,7 @@ func (o *oldestRecords) noteEnds(p history.Partition) {
 }
 
 // wasBehind reports whether a replica lacked newer records of the elected one. No controller knows whether these were acknowledged.
-func (o *oldestRecords) wasBehind(b, leader int32, id partition.ID, e election) bool {
+func (o *oldestRecords) wasBehind(b, leader int32, id partition.ID, e pastElection) bool {
 	own, elected := o.ends[replicaOn{id, b}], o.ends[replicaOn{id, leader}]
 	if elected.in != e.was.LeaderEpoch {
 		elected = logEnd{lastEpoch: -1}
@@ -140,7 +140,7 @@ func (o *oldestRecords) judgeElection(leader int32, id partition.ID, missing []s
 }
 
 // whyBetter returns why a replica with the oldest records should lead instead of one without them, "" if it need not.
-func (o *oldestRecords) whyBetter(complete, leader int32, p history.Partition, e election) string {
+func (o *oldestRecords) whyBetter(complete, leader int32, p history.Partition, e pastElection) string {
 	found, before := o.found[replicaOn{p.ID, leader}], e.at.Add(-stallIsForgotten)
 	startedSince := judge.Last(o.conditions.Left(leader, judge.Down)).After(e.at)
 	switch afterRestart := e.was.Leader == history.NoLeader || startedSince; {
@@ -163,7 +163,7 @@ func (o *oldestRecords) whyBetter(complete, leader int32, p history.Partition, e
 
 // seemsToHaveMissedDeletion reports whether a replica was outside of the ISR, and an in-sync replica and another one start at the same
 // later offset. No request to a broker tells that from a DeleteRecords request that the replica has missed.
-func (o *oldestRecords) seemsToHaveMissedDeletion(complete int32, p history.Partition, e election) bool {
+func (o *oldestRecords) seemsToHaveMissedDeletion(complete int32, p history.Partition, e pastElection) bool {
 	others := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int32) bool { return o.conditions.Is(b, judge.Unregistered) })
 	return !slices.Contains(e.was.ISR, complete) && slices.ContainsFunc(others, func(a int32) bool {
 		start := o.logStart(a, p.ID)

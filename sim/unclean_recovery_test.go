@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/model/election"
 	"baton/internal/testkit/tier"
 	"baton/measure"
 	"baton/partition"
-	"baton/recovery"
 	"baton/sim/history"
 )
 
@@ -116,11 +116,11 @@ func (w *recoveryWorld) runRecovery(ctx context.Context) error {
 	}
 	for _, p := range w.history.Partitions() {
 		a, b := logs[0][p.ID.Number], logs[1][p.ID.Number]
-		order := recovery.Compare(*a.Log, *b.Log)
-		if order != recovery.Equal {
+		order := election.Compare(*a.Log, *b.Log)
+		if order != election.Equal {
 			w.differ++
 		}
-		if behind := map[recovery.Order]int32{recovery.Ahead: back[1].b.ID(), recovery.Behind: back[0].b.ID()}[order]; p.State.Leader == behind {
+		if behind := map[election.Order]int32{election.Ahead: back[1].b.ID(), election.Behind: back[0].b.ID()}[order]; p.State.Leader == behind {
 			return fmt.Errorf("%v has leader %d, which has fewer records; broker %d has %+v, broker %d has %+v", p.ID, p.State.Leader, back[0].b.ID(), *a.Log, back[1].b.ID(), *b.Log)
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/model/election"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // TestLogsAfterARestart: after a restart a replica reports the remaining log, once a LeaderAndIsr has named the partition.
@@ -14,17 +14,17 @@ func TestLogsAfterARestart(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		damage func(*Disk)
-		want   recovery.Log
+		want   election.Log
 	}{
-		{"kill -9", func(*Disk) {}, recovery.Log{End: 5, Last: recovery.KnownEpoch(0)}},
-		{"power loss", func(d *Disk) { d.LoseTail(nil) }, recovery.Log{End: 3, Last: recovery.KnownEpoch(0)}},
-		{"replaced disk", func(d *Disk) { d.Replace() }, recovery.Log{Last: recovery.KnownEpoch(recovery.NoEpoch)}},
+		{"kill -9", func(*Disk) {}, election.Log{End: 5, Last: election.KnownEpoch(0)}},
+		{"power loss", func(d *Disk) { d.LoseTail(nil) }, election.Log{End: 3, Last: election.KnownEpoch(0)}},
+		{"replaced disk", func(d *Disk) { d.Replace() }, election.Log{Last: election.KnownEpoch(election.NoEpoch)}},
 		{"replaced directory", func(d *Disk) {
 			d.Replace(slices.IndexFunc(d.dirs, func(dir *logDir) bool { return len(dir.logs) > 0 }))
-		}, recovery.Log{Last: recovery.KnownEpoch(recovery.NoEpoch)}},
+		}, election.Log{Last: election.KnownEpoch(election.NoEpoch)}},
 		{"another directory replaced", func(d *Disk) {
 			d.Replace(slices.IndexFunc(d.dirs, func(dir *logDir) bool { return len(dir.logs) == 0 }))
-		}, recovery.Log{End: 5, Last: recovery.KnownEpoch(0)}},
+		}, election.Log{End: 5, Last: election.KnownEpoch(0)}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inWorld(t, func(w *world) {

@@ -9,9 +9,10 @@ import (
 
 	"baton/measure"
 	"baton/partition"
-	"baton/recovery"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"baton/internal/model/election"
 )
 
 // measureAll measures the logs of t-0 on all three brokers.
@@ -51,21 +52,24 @@ func TestMeasuredLogs(t *testing.T) {
 		if err := w.produce(last, 2); err != nil {
 			t.Fatal(err)
 		}
-		w.check("cut off", &recovery.Log{End: 9, Last: recovery.KnownEpoch(1)}, &recovery.Log{End: 7, Last: recovery.KnownEpoch(1)},
-			&recovery.Log{End: 4, Last: recovery.KnownEpoch(0)})
+		w.check("cut off", &election.Log{End: 9, Last: election.KnownEpoch(1)}, &election.Log{End: 7, Last: election.KnownEpoch(1)},
+			&election.Log{End: 4, Last: election.KnownEpoch(0)})
 		w.kill(1)
 		w.elect(-1, 1)
 		w.kill(2)
 		w.start(2)
-		w.check("the leader is offline, broker 2 restarted and got no LeaderAndIsr yet", nil, nil, &recovery.Log{End: 4, Last: recovery.KnownEpoch(0)})
+		w.check("the leader is offline, broker 2 restarted and got no LeaderAndIsr yet",
+			nil, nil, &election.Log{End: 4, Last: election.KnownEpoch(0)})
 		w.sendUpdateMetadata()
 		w.sendLeaderAndISR()
-		w.check("the brokers got LeaderAndIsr without a leader", nil, &recovery.Log{End: 7, Last: recovery.KnownEpoch(1)}, &recovery.Log{End: 4, Last: recovery.KnownEpoch(0)})
+		w.check("the brokers got LeaderAndIsr without a leader",
+			nil, &election.Log{End: 7, Last: election.KnownEpoch(1)}, &election.Log{End: 4, Last: election.KnownEpoch(0)})
 		w.start(1)
 		w.sendUpdateMetadata()
 		w.sendLeaderAndISR()
-		w.check("the leader restarted and got LeaderAndIsr without a leader", &recovery.Log{End: 9, Last: recovery.KnownEpoch(1)}, &recovery.Log{End: 7, Last: recovery.KnownEpoch(1)},
-			&recovery.Log{End: 4, Last: recovery.KnownEpoch(0)})
+		w.check("the leader restarted and got LeaderAndIsr without a leader",
+			&election.Log{End: 9, Last: election.KnownEpoch(1)}, &election.Log{End: 7, Last: election.KnownEpoch(1)},
+			&election.Log{End: 4, Last: election.KnownEpoch(0)})
 	})
 }
 
@@ -92,7 +96,7 @@ func TestOnlyAProcessThatWasSentALeaderAnswersWithAnEpoch(t *testing.T) {
 	})
 }
 
-func (w *world) check(when string, want ...*recovery.Log) {
+func (w *world) check(when string, want ...*election.Log) {
 	w.Helper()
 	synctest.Wait()
 	for i, got := range w.measureAll() {

@@ -10,11 +10,12 @@ import (
 
 	"baton/measure"
 	"baton/partition"
-	"baton/recovery"
 	"baton/wire"
 	"baton/wire/wiretest"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/internal/model/election"
 )
 
 // fillLarge gives broker 1 the topic "large". Each log is one batch of a size, with 10 records of leader epoch 3.
@@ -111,7 +112,7 @@ func TestLargeLastBatchesAreCheapToMeasure(t *testing.T) {
 				}
 			})}
 			for n, got := range m.Measure(w.Context(), []measure.Wanted{{Addr: "b1:9092", Logs: w.fillLarge(partitions, size)}})[0] {
-				if got.Log == nil || *got.Log != (recovery.Log{End: 10, Last: recovery.KnownEpoch(3)}) {
+				if got.Log == nil || *got.Log != (election.Log{End: 10, Last: election.KnownEpoch(3)}) {
 					t.Fatalf("Fetch v%d, log %d: %+v %s", newestFetch, n, got.Log, got.Silent)
 				}
 			}

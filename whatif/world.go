@@ -14,6 +14,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -225,7 +226,7 @@ func (w *World) measured(q planner.Measure) planner.Measured {
 	out := planner.Measured{Token: q.Token}
 	for id, brokers := range live {
 		if len(brokers) == 1 {
-			out.Logs = append(out.Logs, planner.MeasuredLog{Broker: brokers[0], ID: id, Log: &recovery.Log{}})
+			out.Logs = append(out.Logs, planner.MeasuredLog{Broker: brokers[0], ID: id, Log: &election.Log{}})
 			continue
 		}
 		w.unmeasured[id] = brokers

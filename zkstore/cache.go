@@ -91,11 +91,6 @@ type verification struct {
 	done   chan error
 }
 
-// Follow starts the standby cache.
-//
-// Deprecated: Use StartCache.
-func (s *Session) Follow(rate int) { s.StartCache(rate) }
-
 // StartCache starts to maintain an image for the next claim, unless there is one. rate limits how many znodes it reads per second.
 func (s *Session) StartCache(rate int) {
 	s.cacheMu.Lock()

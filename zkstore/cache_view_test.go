@@ -128,7 +128,7 @@ func TestCacheKeepsItsRate(t *testing.T) {
 	inFakeTime(t, func(t *testing.T) {
 		a, b := pair(t)
 		b.multiInBatches(t, b.topicOps("t", 2*readsOfBatch+1, 1))
-		a.Follow(readsOfBatch) //nolint:staticcheck // the released name has to work
+		a.StartCache(readsOfBatch)
 		time.Sleep(1900 * time.Millisecond)
 		if st := a.Image(); st.Warm || st.Dirty != 1 {
 			t.Errorf("after less than two seconds: %+v", st)

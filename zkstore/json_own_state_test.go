@@ -7,7 +7,6 @@ import (
 	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // Kafka's controller reads only "isr", which has neither the damaged replicas nor, after a loss on all of them, any other.
@@ -23,7 +22,7 @@ func TestStatesWithLostRecords(t *testing.T) {
 		head + `"isr":[2,3],"baton":{"high_watermark":9,"high_watermark_epoch":4,"newest_epoch":3,"newest_offset":5}}`: {LeaderAndISR: offline,
 			Committed: &election.HighWatermark{End: 9, Epoch: 4, Newest: election.EpochEntry{Epoch: 3, Offset: 5}}},
 		head + `"isr":[2,3],"baton":{"high_watermark":0,"high_watermark_epoch":4}}`: {LeaderAndISR: offline,
-			Committed: &recovery.HighWatermark{Epoch: 4}},
+			Committed: &election.HighWatermark{Epoch: 4}},
 	} {
 		if got := string(encodeState(state)); got != want {
 			t.Errorf("wrote %s, want %s", got, want)

@@ -34,11 +34,6 @@ type Refusal struct {
 // ProbeResult is the answer of a Baton: what happened when it connected to the broker.
 type ProbeResult string
 
-// Testimony is the answer of a Baton.
-//
-// Deprecated: Use ProbeResult.
-type Testimony = ProbeResult
-
 // The answers. Their texts are part of znode names.
 const (
 	Refused  ProbeResult = "refused"  // the broker's host refuses connections to its port
@@ -219,13 +214,6 @@ func (s *Session) keepQuestion(q *openQuestion) {
 	defer s.questions.mu.Unlock()
 	delete(s.questions.byPath, q.path)
 	close(q.removed)
-}
-
-// Testify answers the questions of other Batons.
-//
-// Deprecated: Use AnswerProbes.
-func (s *Session) Testify(baton int32, connect func(context.Context, Refusal) ProbeResult) {
-	s.AnswerProbes(baton, connect)
 }
 
 // AnswerProbes answers the questions of other Batons until the session ends. connect connects to the broker.

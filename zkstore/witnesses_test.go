@@ -90,8 +90,7 @@ func TestEachQuestionIsProbedOnce(t *testing.T) {
 		logged, logs := observer.New(zap.WarnLevel)
 		witness.log = zap.New(logged)
 		results := make(chan ProbeResult, 1)
-		//nolint:staticcheck // the released name has to work
-		go witness.Testify(2, func(context.Context, Refusal) ProbeResult { return <-results })
+		go witness.AnswerProbes(2, func(context.Context, Refusal) ProbeResult { return <-results })
 		for _, want := range []ProbeResult{Accepted, Refused} {
 			results <- want
 			got, err := asker.AskWitnesses(t.Context(), Refusal{Broker: 7, Asker: 1}, func(got map[int32]ProbeResult) bool { return len(got) > 0 })

@@ -17,10 +17,11 @@ import (
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"
-	"baton/recovery"
 	"baton/zkstore/internal/client"
 
 	"github.com/go-zookeeper/zk"
+
+	"baton/internal/model/election"
 )
 
 func eventually(t *testing.T, what string, ok func() bool) {
@@ -269,7 +270,7 @@ func TestEntriesAreWhatIsRead(t *testing.T) {
 		if state.Leader == isr.NoLeader && n%3 == 0 {
 			state.Damaged = &isr.Set{7}
 		} else if n%3 == 1 {
-			state = state.WithCommitted(&recovery.HighWatermark{End: 5})
+			state = state.WithCommitted(&election.HighWatermark{End: 5})
 		}
 		read, err := decodeState(encodeState(state), int32(state.PartitionEpoch)+1)
 		if err != nil {

@@ -18,6 +18,7 @@ import (
 	"baton/e2e/kafka"
 	"baton/internal/auth/acl"
 	"baton/internal/auth/principal"
+	"baton/internal/testkit/tier"
 )
 
 //go:embed Names.java
@@ -29,7 +30,7 @@ const namesPerQuestion = 2000
 func sizeAndSeed(t *testing.T, usual int, sizeKey, seedKey string) (int, uint64) {
 	t.Helper()
 	size, seed := usual, 1
-	if kafka.Soaking() {
+	if tier.Soaking() {
 		size = 1_000_000
 	}
 	for name, n := range map[string]*int{sizeKey: &size, seedKey: &seed} {

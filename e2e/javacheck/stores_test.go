@@ -104,7 +104,7 @@ func TestStores(t *testing.T) {
 	tier.Need(t, tier.Release)
 	m := newStoreMaker(t)
 	valid, different, count := 0, 0, 150
-	if kafka.Soaking() {
+	if tier.Soaking() {
 		count = 2000
 	}
 	for range count {

@@ -94,13 +94,6 @@ func start(ctx context.Context, version, main string, sources map[string][]byte)
 	}, nil
 }
 
-// Compile compiles sources.
-//
-// Deprecated: use kafka.Compile.
-func Compile(ctx context.Context, version, classpath string, sources map[string][]byte) (string, error) {
-	return kafka.Compile(ctx, version, classpath, sources)
-}
-
 // Ask puts a question of one line. The error is what follows FAIL, or that the program does not answer.
 func (p *Program) Ask(format string, args ...any) (string, error) {
 	p.mu.Lock()

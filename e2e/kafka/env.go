@@ -95,32 +95,18 @@ func (r *Run) Close() {
 	_ = os.RemoveAll(r.dir)
 }
 
-// InCI reports whether a missing tool is a failure rather than a reason to skip.
-func InCI() bool { return tier.InCI() }
-
 // Unavailable skips the test, or fails it in CI, where every tool is expected to be present.
 func Unavailable(t testing.TB, format string, args ...any) {
 	t.Helper()
 	tier.Missing(t, format, args...)
 }
 
-// Soaking reports whether stories repeat more and last longer, as they do in `make soak` and `make jobs`.
-func Soaking() bool { return tier.Soaking() }
-
 // Sized returns long during a soak, and otherwise short.
 func Sized[T any](short, long T) T {
-	if Soaking() {
+	if tier.Soaking() {
 		return long
 	}
 	return short
-}
-
-// SoakOnly leaves a test to `make test-release`.
-//
-// Deprecated: a test names its tier with tier.Need.
-func SoakOnly(t testing.TB) {
-	t.Helper()
-	tier.Need(t, tier.Release)
 }
 
 // RequireJava skips a test that cannot run here: Java or Maven is missing, or only the first tier runs. Then it waits

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/e2e/kafka"
 	"baton/internal/testkit/tier"
 	"baton/simbroker"
 )
@@ -117,7 +116,7 @@ func TestManyElections(t *testing.T) {
 	tier.Need(t, tier.CI)
 	t.Parallel()
 	n := admin.MaxElections + 100
-	if kafka.Soaking() {
+	if tier.Soaking() {
 		n = 5000
 	}
 	s := newSite(t, 3, 4*session)

@@ -26,17 +26,6 @@ type Site struct {
 	RoleMoves bool
 	// Every is the time between two looks at the cluster, which cost the brokers something. The default is 50 ms.
 	Every time.Duration
-	// Baton is the only Baton of the site.
-	//
-	// Deprecated: use Batons.
-	Baton *batonproc.Baton
-}
-
-func (s *Site) batons() []*batonproc.Baton {
-	if s.Baton != nil {
-		return append([]*batonproc.Baton{s.Baton}, s.Batons...)
-	}
-	return s.Batons
 }
 
 // settles bounds how long an operation may take to have had all its effects, a broker's start included.
@@ -182,7 +171,7 @@ func (s *Site) ask(ctx context.Context, o Op) (string, error) {
 }
 
 func (s *Site) addr(id int) string {
-	for _, b := range s.batons() {
+	for _, b := range s.Batons {
 		if id == b.ID() {
 			return b.Addr()
 		}
@@ -230,11 +219,11 @@ func (s *Site) controllerEpoch() (string, error) {
 
 // sameController fails if somebody else than Baton was the controller since the beginning. Kafka's own come and go.
 func (s *Site) sameController(holder int) error {
-	if len(s.batons()) == 0 || s.RoleMoves {
+	if len(s.Batons) == 0 || s.RoleMoves {
 		return nil
 	}
 	epoch, err := s.controllerEpoch()
-	if err == nil && (holder != s.batons()[0].ID() || epoch != s.epoch) {
+	if err == nil && (holder != s.Batons[0].ID() || epoch != s.epoch) {
 		err = fmt.Errorf("%w: %d is the controller, with epoch %s; it was Baton with %s", kafka.ErrHopeless, holder, epoch, s.epoch)
 	}
 	return err

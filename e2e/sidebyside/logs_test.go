@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/model/election"
 	"baton/measure"
 	"baton/partition"
-	"baton/recovery"
 	"baton/simbroker"
 	"baton/wire"
 )
@@ -71,7 +71,7 @@ func TestLogsAreMeasured(t *testing.T) {
 	got := ask()
 	silent(got, 2)
 	for _, m := range got[:2] {
-		if want := (recovery.Log{End: logEnd, Last: recovery.KnownEpoch(4)}); m.Log == nil || *m.Log != want {
+		if want := (election.Log{End: logEnd, Last: election.KnownEpoch(4)}); m.Log == nil || *m.Log != want {
 			t.Errorf("measured %+v %s, expected %+v", m.Log, m.Silent, want)
 		}
 	}

@@ -28,7 +28,7 @@ func TestEnsemble(t *testing.T) {
 	s.leads(e.active)
 	e.standby = s.baton(batonproc.Options{ID: secondID, Mode: batonproc.Standby, Sets: sets})
 	s.stands(e.standby)
-	if kafka.Soaking() {
+	if tier.Soaking() {
 		e.leaderAndBrokerKilled(s)
 	}
 	for _, misfortune := range []func(*story){e.leaderKilled, e.followerPaused, e.rollingRestart, e.noQuorum} {

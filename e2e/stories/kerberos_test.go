@@ -157,7 +157,7 @@ func (s *story) renewLogins(b *batonproc.Baton) error {
 	describe := kmsg.NewPtrDescribeConfigsRequest()
 	describe.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "of-java"}}
 	want := 2
-	if kafka.Soaking() {
+	if tier.Soaking() {
 		want = 6
 	}
 	for ; ; time.Sleep(50 * time.Millisecond) {

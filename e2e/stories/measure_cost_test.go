@@ -13,10 +13,10 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/model/election"
 	"baton/internal/testkit/tier"
 	"baton/measure"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // traffic counts the requests and the received bytes of a measurement.
@@ -57,7 +57,7 @@ func (s *story) measureOneRecord(broker int, topic string, partitions int32) (co
 		w.Logs = append(w.Logs, measure.Partition{ID: partition.ID{Topic: topic, Number: p}, Epoch: maxEpoch})
 	}
 	got := measure.Measurer{Dial: cost.dial}.Measure(s.ctx, []measure.Wanted{w})[0]
-	other := slices.IndexFunc(got, func(m measure.Measured) bool { return m.Log == nil || *m.Log != recovery.Log{End: 1} })
+	other := slices.IndexFunc(got, func(m measure.Measured) bool { return m.Log == nil || *m.Log != election.Log{End: 1} })
 	if other >= 0 {
 		s.Logf("%s-%d: %+v %s", topic, other, got[other].Log, got[other].Silent)
 	}

@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/kafka"
+	"baton/internal/model/election"
 	"baton/internal/testkit/tier"
 	"baton/measure"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // TestReplicasAreMeasuredAboveTheHighWatermark asks one real broker, whose role of controller is ours, for what its replicas have
@@ -276,9 +276,9 @@ func (m *measured) look(when string) {
 	m.history(when)
 	for p, got := range m.measure() {
 		w := logs[p]
-		want := recovery.Log{Start: w.start, End: w.end, Last: recovery.KnownEpoch(w.epoch)}
+		want := election.Log{Start: w.start, End: w.end, Last: election.KnownEpoch(w.epoch)}
 		if w.start == w.end && w.end > 0 && got.Log != nil {
-			want.Last = recovery.Epochs{Min: got.Log.Last.Min, Max: maxEpoch} // no record is left to say it
+			want.Last = election.Epochs{Min: got.Log.Last.Min, Max: maxEpoch} // no record is left to say it
 		}
 		if got.Log == nil || *got.Log != want {
 			m.Errorf("%s: %d (%s): measured %+v %s, want %+v", when, p, w.what, got.Log, got.Silent, want)
@@ -297,9 +297,9 @@ func (m *measured) knowsEpoch(when string, want bool) {
 // history reads where the three epochs of the first log begin.
 func (m *measured) history(when string) {
 	m.Helper()
-	asked := measure.Asked{Addr: m.b.Addr(), ID: partition.ID{Topic: "m"}, Log: recovery.Log{End: 11, Last: recovery.KnownEpoch(7)}}
+	asked := measure.Asked{Addr: m.b.Addr(), ID: partition.ID{Topic: "m"}, Log: election.Log{End: 11, Last: election.KnownEpoch(7)}}
 	got := measure.Measurer{Dial: dialTCP, Timeout: 20 * time.Second}.Histories(m.ctx, []measure.Asked{asked})[0]
-	if want := (recovery.History{{Epoch: 2}, {Epoch: 4, Offset: 5}, {Epoch: 7, Offset: 10}}); !slices.Equal(got.History, want) {
+	if want := (election.History{{Epoch: 2}, {Epoch: 4, Offset: 5}, {Epoch: 7, Offset: 10}}); !slices.Equal(got.History, want) {
 		m.Errorf("%s: epochs %v %s, want %v", when, got.History, got.Silent, want)
 	}
 }

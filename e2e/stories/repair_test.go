@@ -18,7 +18,7 @@ import (
 func TestRepairDuringBalance(t *testing.T) {
 	tier.Need(t, tier.Release, tier.EachKafka, tier.Jobs)
 	orders := filledTopic{"orders", inTurns(4, 3, 3), 30}
-	if kafka.Soaking() {
+	if tier.Soaking() {
 		orders.replicas = inTurns(12, 3, 3)
 	}
 	checkpoints := map[string]string{"replica.high.watermark.checkpoint.interval.ms": "500"}
@@ -30,7 +30,7 @@ func TestRepairDuringBalance(t *testing.T) {
 	s.addBroker()
 	s.startJob(b, units.MB, "balance")
 	s.copying(b, "orders")
-	if kafka.Soaking() {
+	if tier.Soaking() {
 		s.jobOf(b, "a complete copy", func(p *job.Progress) bool { return p.Done > 0 })
 	}
 	dir := s.cluster.Broker(2).DataDirs()[0]
@@ -55,7 +55,7 @@ func TestRepairDuringBalance(t *testing.T) {
 	}, "orders", "__consumer_offsets")
 	contains(t, s.cliOut(b, "job"), " balance --rate 1MB/s` does the rest")
 	contains(t, s.cliOut(b, "repair", "--yes"), "There is nothing to change.")
-	if kafka.Soaking() {
+	if tier.Soaking() {
 		s.startJob(b, 100*units.MB, "balance")
 		s.jobEnds(b, 0)
 	}

@@ -59,7 +59,7 @@ func TestSequences(t *testing.T) {
 // seeds are those of BATON_SEQUENCE_SEED, some and ranges of them as 7,21-60, else the first ones.
 func seeds(t *testing.T) (out []uint64) {
 	usual := "1-8"
-	if kafka.Soaking() {
+	if tier.Soaking() {
 		usual = "1-300"
 	}
 	asked := cmp.Or(os.Getenv("BATON_SEQUENCE_SEED"), usual)

@@ -64,7 +64,7 @@ func (s *story) produce(seeds []string, partitions int, topics ...string) {
 		targets = append(targets, load.Partitions(topic, partitions)...)
 	}
 	o := load.Options{Seeds: seeds, Client: kafka.ClientOptions(seeds...), Targets: targets}
-	if !kafka.Soaking() { // at the full pace, the requests of three stories keep two cores busy
+	if !tier.Soaking() { // at the full pace, the requests of three stories keep two cores busy
 		o.Pace = 200 * time.Millisecond
 	}
 	p, err := load.Start(o)
@@ -179,7 +179,7 @@ func (s *story) neverLeaderless(h *history.History) {
 
 // rounds is how often a story is repeated: n, or more in a soak.
 func rounds(n int) int {
-	if kafka.Soaking() {
+	if tier.Soaking() {
 		return 10 * n
 	}
 	return n

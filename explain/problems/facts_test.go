@@ -85,7 +85,7 @@ func TestFewerPartitionsWithRareStates(t *testing.T) {
 		d := disturb(r, random(r))
 		ids := []int32{int32(1 + r.IntN(5))}
 		all, err := whatif.Fail(d, ids, whatif.Options{})
-		some, err2 := WhatIf(d, ids, whatif.Options{})
+		some, err2 := whatif.Fail(d, ids, whatif.Options{})
 		same(t, seed, all, some, err, err2)
 	}
 }

@@ -11,11 +11,6 @@ import (
 
 // This file has the causes for clients that can use the brokers, but not the controller.
 
-// WithoutController says what it means for clients that they cannot reach the controller.
-//
-// Deprecated: it is complete only for Java clients. The details of the cause `listener` have the whole text.
-const WithoutController = "They can produce and consume, but cannot create, grow or delete topics, elect leaders or reassign partitions."
-
 // LimitedListener is a listener of the brokers with clients that cannot reach the controller if it is a Baton.
 type LimitedListener struct {
 	Name    string `json:"name"`

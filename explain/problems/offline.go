@@ -10,10 +10,10 @@ import (
 	"baton/explain"
 	"baton/internal/base/phrase"
 	"baton/internal/model/brokerstate"
+	"baton/internal/model/election"
 	"baton/internal/model/slow"
 	"baton/isr"
 	"baton/partition"
-	"baton/recovery"
 	"baton/snapshot"
 )
 
@@ -163,7 +163,8 @@ func (s *scan) mayHaveMore(p *snapshot.Partition, id int32) bool {
 		return false
 	}
 	since := s.load[id].Since
-	return slices.Contains(p.ISR, id) || p.LastLeader == nil || since.IsZero() || p.LastLeader.Lost.Sub(since) <= recovery.SameCauseMS*time.Millisecond
+	return slices.Contains(p.ISR, id) || p.LastLeader == nil || since.IsZero() ||
+		p.LastLeader.Lost.Sub(since) <= election.SameCauseMS*time.Millisecond
 }
 
 // startOrder returns the offline brokers, each time the one that repairs most.

@@ -139,7 +139,7 @@ func TestCausesOutsideOfKafka(t *testing.T) {
 			continue
 		}
 		Annotate(f)
-		v, err := CanStop(f.Cluster, []int32{1}, whatif.Accept{OfflineBrokers: []int32{2, 3}})
+		v, err := whatif.CanStopTogether(f.Cluster, []int32{1}, whatif.Accept{OfflineBrokers: []int32{2, 3}})
 		if err != nil || v.OK != (c.stop == "") || !v.OK && !strings.Contains(v.Reasons[0].Text, c.stop) {
 			t.Errorf("%s: can-stop says %+v, %v", name, v, err)
 		}

@@ -44,7 +44,7 @@ func Moves(d *snapshot.Document) bool {
 
 // RemoveThrottles returns the command that removes the throttles of a topic.
 func RemoveThrottles(topic string) string {
-	return "kafka-configs --bootstrap-server HOST:PORT --alter --entity-type topics --entity-name " + explain.Quote(topic) +
+	return "kafka-configs --bootstrap-server HOST:PORT --alter --entity-type topics --entity-name " + phrase.Quote(topic) +
 		" --delete-config leader.replication.throttled.replicas,follower.replication.throttled.replicas"
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -42,8 +43,8 @@ func TestAlike(t *testing.T) {
 		func(d *planner.Decision) { d.To.Recovery = isr.Recovering },
 		func(d *planner.Decision) { d.Replicas = d.Replicas[:2] },
 		func(d *planner.Decision) { d.Replicas = []partition.Considered{{ID: 1, InISR: true}, {ID: 2}, {ID: 3}} },
-		func(d *planner.Decision) { d.Measured = []recovery.Candidate{{ID: 2, Log: &recovery.Log{End: 5}}} },
-		func(d *planner.Decision) { d.Measured = []recovery.Candidate{{ID: 2, Log: &recovery.Log{End: 6}}} },
+		func(d *planner.Decision) { d.Measured = []recovery.Candidate{{ID: 2, Log: &election.Log{End: 5}}} },
+		func(d *planner.Decision) { d.Measured = []recovery.Candidate{{ID: 2, Log: &election.Log{End: 6}}} },
 	}
 	var ds []*planner.Decision
 	var ls []planner.DecisionResult

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/model/election"
 	"baton/internal/model/news"
 	"baton/isr"
 	"baton/planner"
@@ -72,7 +73,7 @@ func TestAPowerFailureIsOneEvent(t *testing.T) {
 		r.tell(string(planner.NoteRescue), "", "elections wait for offline brokers [1 2]", news.About{Brokers: []int32{1, 2}})
 		r.after(time.Minute)
 		elected := moved(isr.NoLeader, 1, all, isr.Set{1})
-		elected.Measured = []recovery.Candidate{{ID: 1, Log: &recovery.Log{End: 100}}, {ID: 3, Log: &recovery.Log{End: 25}}}
+		elected.Measured = []recovery.Candidate{{ID: 1, Log: &election.Log{End: 100}}, {ID: 3, Log: &election.Log{End: 25}}}
 		r.decide(13, "orders", elected)
 		after(r)
 		r.wantTop(begin + end)

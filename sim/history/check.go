@@ -114,7 +114,6 @@ func (h *History) checkState(x *zkserver.Txn, id partition.ID, s State) {
 	case s.Leader != was.Leader && s.LeaderEpoch == was.LeaderEpoch:
 		h.violate(x, judge.A, "%v: leader changed to %d from %d in leader epoch %d", id, s.Leader, was.Leader, s.LeaderEpoch)
 	}
-	h.followTails(id, was, s)
 	if s.Leader != NoLeader && s.Leader != was.Leader && !slices.Contains(was.ISR, s.Leader) && !h.unclean[id] && !h.restarted(was) &&
 		!exemption.RestoredState.If(was.restored) {
 		h.violate(x, judge.A, "%v: leader %d was not in the ISR %v", id, s.Leader, was.ISR)

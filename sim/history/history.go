@@ -77,7 +77,6 @@ type Broker struct {
 	Session int64
 	Version int32 // of the registration; increases when the broker rewrites it
 	Since   time.Time
-	First   bool // the broker has not registered before
 }
 
 // Role is the content of /controller and /controller_epoch.
@@ -133,7 +132,6 @@ type History struct {
 	states          map[partition.ID]State
 	replicas        map[partition.ID][]int32
 	brokers         map[int32]Broker
-	seen            map[int32]bool   // brokers that have ever registered
 	members         map[string]int64 // the sessions of the children of /baton/members, by path
 	role            Role
 	unclean         map[partition.ID]bool
@@ -141,10 +139,8 @@ type History struct {
 	fenced          bool
 	restoring       bool
 	wasRestored     bool
-	claims          map[int32]int64    // session of the claim, by controller epoch
-	ended           map[int64]bool     // expired sessions
-	tails           map[tail]time.Time // time of the loss
-	excused         map[partition.ID]bool
+	claims          map[int32]int64 // session of the claim, by controller epoch
+	ended           map[int64]bool  // expired sessions
 	violations      []string
 	writes          int
 	operations      operations
@@ -158,7 +154,7 @@ func New() *History {
 	return &History{questions: questions{},
 		changed: make(chan struct{}), states: map[partition.ID]State{}, replicas: map[partition.ID][]int32{},
 		brokers: map[int32]Broker{}, role: Role{Holder: NoLeader}, claims: map[int32]int64{}, ended: map[int64]bool{},
-		seen: map[int32]bool{}, tails: map[tail]time.Time{}, unclean: map[partition.ID]bool{}, excused: map[partition.ID]bool{},
+		unclean: map[partition.ID]bool{},
 		members: map[string]int64{}, operations: newOperations(), sentStates: newSentStates(), jobs: newJobs()}
 }
 
@@ -263,8 +259,7 @@ func (h *History) broker(x *zkserver.Txn, c *zkserver.Change, id int32, removed 
 		h.operations.unregistered(id)
 		*events = append(*events, Event{Kind: Unregistered, Broker: id})
 	case c.Op == jute.OpCreate:
-		h.brokers[id] = Broker{Epoch: x.Zxid, Session: c.Owner, Since: time.Now(), First: !h.seen[id]}
-		h.seen[id] = true
+		h.brokers[id] = Broker{Epoch: x.Zxid, Session: c.Owner, Since: time.Now()}
 		*events = append(*events, Event{Kind: Registered, Broker: id})
 	default:
 		b := h.brokers[id]

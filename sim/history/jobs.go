@@ -90,7 +90,6 @@ type jobs struct {
 	replaced  map[partition.ID][]replacedState
 	targets   map[partition.ID][][]int32 // those that jobs may have written
 	inherited map[partition.ID]*JobStep  // the steps of replaced jobs, while their reassignments run
-	offlineAt map[partition.ID]time.Time // when partitions were last without a leader that could answer
 	throttles throttles
 }
 
@@ -103,7 +102,7 @@ type replacedState struct {
 func newJobs() jobs {
 	return jobs{parts: map[string][]JobStep{}, batons: map[int64]bool{}, requested: map[partition.ID][][]int32{},
 		foreign: map[partition.ID]bool{}, inSync: map[replicaOf]time.Time{}, throttles: newThrottles(), inherited: map[partition.ID]*JobStep{},
-		replaced: map[partition.ID][]replacedState{}, offlineAt: map[partition.ID]time.Time{}, targets: map[partition.ID][][]int32{},
+		replaced: map[partition.ID][]replacedState{}, targets: map[partition.ID][][]int32{},
 		adopted: map[partition.ID][]int32{}, gaps: map[partition.ID][]int32{}}
 }
 
@@ -280,16 +279,6 @@ func (h *History) stepOf(id partition.ID) *JobStep {
 	return nil
 }
 
-// WasOffline reports whether a partition has had no leader at some time, and has got one again. With a Record, a leader that could
-// not answer when the replicas changed counts as none.
-//
-// Deprecated: No rule of jobs depends on that.
-func (h *History) WasOffline(id partition.ID) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return !h.jobs.offlineAt[id].IsZero()
-}
-
 // checkJobAssignment checks a partition after a write of its topic's znode. was and moved are its assignment before.
 func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int32, moved reassignment) {
 	now, m, j := h.replicas[id], h.operations.reassignments[id], h.jobs.job
@@ -298,9 +287,6 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	}
 	if slices.Equal(now, h.jobs.adopted[id]) {
 		return
-	}
-	if h.Record != nil && !h.couldAnswer(h.states[id].Leader) {
-		h.jobs.offlineAt[id] = time.Now()
 	}
 	target := without(now, m.removing)
 	asked := func(t []int32) bool { return slices.Equal(t, target) || t == nil && moved.runs() }
@@ -375,9 +361,6 @@ func (h *History) fitsRecentState(id partition.ID, check func(jobrules.State) er
 func (j *jobs) noteState(id partition.ID, was, now State) {
 	if !now.ByLeader && !was.ByLeader {
 		j.replaced[id] = nil
-	}
-	if was.Leader == NoLeader {
-		j.offlineAt[id] = time.Now()
 	}
 	if was.ISR != nil {
 		j.replaced[id] = append(j.replaced[id], replacedState{ruleState(was), time.Now()})

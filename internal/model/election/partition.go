@@ -46,6 +46,10 @@ type Millis = clock.Millis
 // Never is the end of a wait that has not begun, or that does not end.
 const Never Millis = math.MaxInt64
 
+// SameCauseMS is how long before its leader a replica may have gone offline from the same cause, such as a power loss. An election waits
+// for such a replica.
+const SameCauseMS = 60_000
+
 // Deadlines are the times from which a decision can change without any other event.
 type Deadlines struct {
 	ShortWait Millis // from then on, an online in-sync replica that shows no loss counts as having all committed records

@@ -1,5 +1,7 @@
 package election
 
+//tier:background The package has no goroutines and no clock.
+
 import (
 	"fmt"
 	"os"

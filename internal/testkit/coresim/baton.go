@@ -8,11 +8,11 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/model/election"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
-	"baton/recovery"
 )
 
 // baton is one process: a session, a machine, and a model of the shell around it.
@@ -38,7 +38,7 @@ type baton struct {
 	idle      bool            // the last step had no effects
 	evidence  map[bounce]evidence
 	// committed is the last high watermark that was seen of each partition.
-	committed map[partition.ID]recovery.HighWatermark
+	committed map[partition.ID]election.HighWatermark
 	sampledAt map[partition.ID]planner.Millis // when it was read
 	sampledIn map[partition.ID]*topicNode     // a topic of the same name has no sample
 	handovers handovers
@@ -53,7 +53,7 @@ type watcher struct{ busy, again bool }
 
 func (b *baton) boot() {
 	b.up, b.mach, b.session = true, planner.New(), b.s.zk.open()
-	b.committed, b.sampledAt = map[partition.ID]recovery.HighWatermark{}, map[partition.ID]planner.Millis{}
+	b.committed, b.sampledAt = map[partition.ID]election.HighWatermark{}, map[partition.ID]planner.Millis{}
 	b.sampledIn = map[partition.ID]*topicNode{}
 	b.drop()
 	b.campaign()

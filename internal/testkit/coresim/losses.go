@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"baton/internal/base/ordered"
+	"baton/internal/model/election"
 	"baton/internal/testkit/exemption"
 	"baton/isr"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // Brokers return with less than they had: a power loss takes the ends of their logs, or a disk is replaced. Only the last copy of an
@@ -120,7 +120,7 @@ func (b *baton) sample() {
 			continue
 		}
 		if h := proc.parts[id]; h != nil && h.leading && h.epoch == p.State.LeaderEpoch && h.high >= h.began {
-			b.committed[id], b.sampledAt[id] = recovery.HighWatermark{End: int64(h.high), Epoch: int32(h.epoch),
+			b.committed[id], b.sampledAt[id] = election.HighWatermark{End: int64(h.high), Epoch: int32(h.epoch),
 				Newest: newestEpoch(proc.b.logs[id].recs[:h.high])}, b.s.now
 			b.sampledIn[id] = b.s.zk.topics[id.Topic]
 		}
@@ -128,10 +128,10 @@ func (b *baton) sample() {
 }
 
 // newestEpoch returns the leader epoch of the last record, and where that begins. It is zero without records.
-func newestEpoch(recs []rec) recovery.EpochEntry {
+func newestEpoch(recs []rec) election.EpochEntry {
 	if len(recs) == 0 {
-		return recovery.EpochEntry{}
+		return election.EpochEntry{}
 	}
 	last := recs[len(recs)-1].epoch
-	return recovery.EpochEntry{Epoch: int32(last), Offset: int64(slices.IndexFunc(recs, func(r rec) bool { return r.epoch == last }))}
+	return election.EpochEntry{Epoch: int32(last), Offset: int64(slices.IndexFunc(recs, func(r rec) bool { return r.epoch == last }))}
 }

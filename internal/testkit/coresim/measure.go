@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/model/election"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/isr"
@@ -19,7 +20,7 @@ type evidence struct {
 	epoch   epoch.Broker
 	recs    []rec
 	high    int64
-	sample  *recovery.HighWatermark // the one that came with the answer
+	sample  *election.HighWatermark // the one that came with the answer
 	hasRun  bool                    // the answer has a leader epoch
 }
 
@@ -181,14 +182,14 @@ func (b *broker) measured(l planner.AskedLog) planner.MeasuredLog {
 		out.Silent = refusal
 		return out
 	}
-	log := recovery.Log{End: int64(len(b.logs[l.ID].recs)), Last: recovery.KnownEpoch(recovery.NoEpoch)}
+	log := election.Log{End: int64(len(b.logs[l.ID].recs)), Last: election.KnownEpoch(election.NoEpoch)}
 	if log.End > 0 {
-		log.Last = recovery.KnownEpoch(int32(b.logs[l.ID].recs[log.End-1].epoch))
+		log.Last = election.KnownEpoch(int32(b.logs[l.ID].recs[log.End-1].epoch))
 	}
 	out.Log, out.High, out.Silent = &log, int64(b.logs[l.ID].high), ""
 	for offset, r := range b.logs[l.ID].recs {
 		if l.Epochs && (offset == 0 || int32(r.epoch) != (*out.History)[len(*out.History)-1].Epoch) {
-			out.History = new(append(out.LeaderEpochs(), recovery.EpochEntry{Epoch: int32(r.epoch), Offset: int64(offset)}))
+			out.History = new(append(out.LeaderEpochs(), election.EpochEntry{Epoch: int32(r.epoch), Offset: int64(offset)}))
 		}
 	}
 	if h := b.proc.parts[l.ID]; h.epoch >= 0 {

@@ -11,7 +11,6 @@ import (
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
-	"baton/recovery"
 )
 
 // This file tells package judge what has become of each partition's records, what Baton could know of that, and what it has reported.
@@ -97,7 +96,7 @@ func (s *sim) isIn(log []rec, record int) bool {
 }
 
 // covers reports whether a high watermark proves that a record was committed.
-func (s *sim) covers(mark *recovery.HighWatermark, record int) bool {
+func (s *sim) covers(mark *election.HighWatermark, record int) bool {
 	w := s.written[record]
 	return mark != nil && w.offset < mark.End && int32(w.epoch) <= mark.Epoch
 }
@@ -118,7 +117,7 @@ func (s *sim) provesLoss(e evidence, st partition.State, record int) bool {
 }
 
 // ofThisEra returns a high watermark, or nil if an election has given up records since. A log may then lack what it has never had.
-func ofThisEra(mark *recovery.HighWatermark, st partition.State) *recovery.HighWatermark {
+func ofThisEra(mark *election.HighWatermark, st partition.State) *election.HighWatermark {
 	if mark == nil || election.Era(mark.Epoch) < election.Era(int32(st.LeaderEpoch)) {
 		return nil
 	}

@@ -148,18 +148,3 @@ func Last(times []time.Time) time.Time {
 	}
 	return times[len(times)-1]
 }
-
-// SilentSince returns since when a broker could not answer the active Baton at a time, or that time if it could.
-//
-// Deprecated: no judge asks this. Use CouldAnswer.
-func (r *Record) SilentSince(broker int32, at time.Time) time.Time {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	all := r.of(broker)
-	for i := len(all) - 1; i >= 0 && (all[i].at.After(at) || all[i].is&silent != 0); i-- {
-		if all[i].at.Before(at) {
-			at = all[i].at
-		}
-	}
-	return at
-}

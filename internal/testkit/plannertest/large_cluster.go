@@ -5,11 +5,11 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/internal/testkit/scenario"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
-	"baton/recovery"
 )
 
 // 2,000 topics of 50 partitions with three replicas each, on five brokers.
@@ -109,7 +109,7 @@ func (w *InstantCluster) take(p planner.Plan) {
 		for _, a := range q.Asks {
 			for _, l := range a.Logs { // all replicas have the same records
 				answer.Logs = append(answer.Logs,
-					planner.MeasuredLog{Broker: a.Broker.ID, ID: l.ID, High: 100, Log: &recovery.Log{End: 100, Last: recovery.KnownEpoch(1)}})
+					planner.MeasuredLog{Broker: a.Broker.ID, ID: l.ID, High: 100, Log: &election.Log{End: 100, Last: election.KnownEpoch(1)}})
 			}
 		}
 		w.Events = append(w.Events, answer)

@@ -3,6 +3,7 @@ package replication_test
 import (
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/internal/testkit/replication"
 	"baton/partition"
 	"baton/planner"
@@ -102,19 +103,19 @@ func (o *outcome) answer(v replication.View, plan planner.Plan, events []planner
 // records are all deleted.
 func measure(v replication.View, broker int32, withEpochs bool) planner.MeasuredLog {
 	r := v.Replicas()[broker]
-	log := recovery.Log{Start: int64(r.Start), End: int64(r.End), Last: recovery.KnownEpoch(recovery.NoEpoch)}
+	log := election.Log{Start: int64(r.Start), End: int64(r.End), Last: election.KnownEpoch(election.NoEpoch)}
 	out := planner.MeasuredLog{Broker: broker, ID: id, Log: &log}
 	if r.Start < r.End {
-		log.Last, out.High = recovery.KnownEpoch(int32(r.Epochs[r.End-1])), int64(r.HighWatermark)
+		log.Last, out.High = election.KnownEpoch(int32(r.Epochs[r.End-1])), int64(r.HighWatermark)
 	} else if r.End > 0 {
 		log.Last.Max = int32(v.LeaderEpoch)
 	}
 	if s := v.Sample; s.Taken {
-		out.Committed, out.CommittedAge = &recovery.HighWatermark{End: int64(s.End), Epoch: int32(s.Epoch)}, 30_000
+		out.Committed, out.CommittedAge = &election.HighWatermark{End: int64(s.End), Epoch: int32(s.Epoch)}, 30_000
 	}
 	for offset := r.Start; offset < r.End && withEpochs; offset++ {
 		if offset == r.Start || r.Epochs[offset] != r.Epochs[offset-1] {
-			out.History = new(append(out.LeaderEpochs(), recovery.EpochEntry{Epoch: int32(r.Epochs[offset]), Offset: int64(offset)}))
+			out.History = new(append(out.LeaderEpochs(), election.EpochEntry{Epoch: int32(r.Epochs[offset]), Offset: int64(offset)}))
 		}
 	}
 	return out

@@ -8,6 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/internal/model/loss"
 	"baton/isr"
 	"baton/partition"
@@ -361,7 +362,7 @@ func measured(w *World) {
 			}
 			if v, ok := strings.CutPrefix(x, "newest="); ok { // EPOCH@OFFSET of the high watermark, after committed=
 				e, offset, _ := strings.Cut(v, "@")
-				l.Committed.Newest = recovery.EpochEntry{Epoch: int32(w.parseNum(e)), Offset: w.parseNum(offset)}
+				l.Committed.Newest = election.EpochEntry{Epoch: int32(w.parseNum(e)), Offset: w.parseNum(offset)}
 				return true
 			}
 			if x == "leads" { // the broker says that it leads
@@ -379,7 +380,7 @@ func measured(w *World) {
 			if v, ok := strings.CutPrefix(x, "epochs="); ok { // EPOCH@OFFSET,EPOCH@OFFSET
 				for entry := range strings.SplitSeq(v, ",") {
 					e, offset, _ := strings.Cut(entry, "@")
-					l.History = new(append(l.LeaderEpochs(), recovery.EpochEntry{Epoch: int32(w.parseNum(e)), Offset: w.parseNum(offset)}))
+					l.History = new(append(l.LeaderEpochs(), election.EpochEntry{Epoch: int32(w.parseNum(e)), Offset: w.parseNum(offset)}))
 				}
 				return true
 			}
@@ -392,7 +393,7 @@ func measured(w *World) {
 				if of, age, known := strings.Cut(e, "/"); known {
 					e, l.CommittedAge = of, planner.Millis(w.parseNum(age))
 				}
-				l.Committed = &recovery.HighWatermark{End: w.parseNum(end), Epoch: int32(w.parseNum(e))}
+				l.Committed = &election.HighWatermark{End: w.parseNum(end), Epoch: int32(w.parseNum(e))}
 				return true
 			}
 			return false
@@ -405,8 +406,8 @@ func measured(w *World) {
 			if !vague || low == "" { // -1: the log has never had a record
 				low, high = f[3], f[3]
 			}
-			l.Log = &recovery.Log{Start: w.parseNum(start), End: w.parseNum(end),
-				Last: recovery.Epochs{Min: int32(w.parseNum(low)), Max: int32(w.parseNum(high))}}
+			l.Log = &election.Log{Start: w.parseNum(start), End: w.parseNum(end),
+				Last: election.Epochs{Min: int32(w.parseNum(low)), Max: int32(w.parseNum(high))}}
 			if len(f) > 4 {
 				l.Parted = w.parseNum(strings.TrimPrefix(f[4], "parted="))
 			}

@@ -3,10 +3,10 @@ package search
 import (
 	"reflect"
 
+	"baton/internal/model/election"
 	"baton/internal/model/stall"
 	"baton/partition"
 	"baton/planner"
-	"baton/recovery"
 )
 
 // term is the active Baton: the planner, and a model of the code around it. A failover drops all of it.
@@ -176,7 +176,7 @@ func (r *run) sample() {
 	}
 	r.readAt = r.now + sampleEvery
 	if l := r.leader(); l != nil {
-		r.sampled, r.sampledAt = &recovery.HighWatermark{End: int64(l.high), Epoch: int32(l.state.LeaderEpoch)}, r.now
+		r.sampled, r.sampledAt = &election.HighWatermark{End: int64(l.high), Epoch: int32(l.state.LeaderEpoch)}, r.now
 	}
 	r.later(r.readLogStarts)
 }

@@ -4,7 +4,7 @@ import (
 	"math/bits"
 
 	"baton/epoch"
-	"baton/recovery"
+	"baton/internal/model/election"
 )
 
 const (
@@ -60,10 +60,10 @@ func (l *log) follow(leader *log, upTo int) {
 	l.start = max(min(l.start, common), leader.start)
 }
 
-func (l *log) measure() *recovery.Log {
-	last := recovery.KnownEpoch(recovery.NoEpoch)
+func (l *log) measure() *election.Log {
+	last := election.KnownEpoch(election.NoEpoch)
 	if l.end > 0 {
-		last = recovery.KnownEpoch(int32(l.records[l.end-1].epoch))
+		last = election.KnownEpoch(int32(l.records[l.end-1].epoch))
 	}
-	return &recovery.Log{Start: int64(l.start), End: int64(l.end), Last: last}
+	return &election.Log{Start: int64(l.start), End: int64(l.end), Last: last}
 }

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
-	"baton/recovery"
 )
 
 // The times of a run, which are the defaults of Kafka and Baton where these have one.
@@ -63,7 +63,7 @@ type run struct {
 	timers    []timer
 	serial    uint64 // for calls and connections
 	enabled   bool   // the action has begun, and was not cancelled
-	sampled   *recovery.HighWatermark
+	sampled   *election.HighWatermark
 	sampledAt planner.Millis
 
 	schedule []event     // the faults that have yet to happen

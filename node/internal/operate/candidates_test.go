@@ -4,12 +4,14 @@ import (
 	"testing"
 
 	"baton/admin"
+	"baton/internal/model/election"
 	"baton/recovery"
 )
 
 // The loss has no maximum in JSON if none is known, and an election records the loss that the operator saw.
 func TestMeasuredLogWithoutSample(t *testing.T) {
-	live := []recovery.Candidate{{ID: 1, Log: &recovery.Log{End: 10, Last: recovery.KnownEpoch(2)}}, {ID: 2, Log: &recovery.Log{End: 25, Last: recovery.KnownEpoch(2)}}}
+	live := []recovery.Candidate{{ID: 1, Log: &election.Log{End: 10, Last: election.KnownEpoch(2)}},
+		{ID: 2, Log: &election.Log{End: 25, Last: election.KnownEpoch(2)}}}
 	l := measuredLog(live, live[0], nil, 2)
 	if l.LossMin == nil || *l.LossMin != 15 || l.LossMax != nil {
 		t.Fatalf("%+v", l)

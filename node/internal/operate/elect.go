@@ -9,6 +9,7 @@ import (
 
 	"baton/admin"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/node/internal/term"
 	"baton/partition"
 	"baton/planner"
@@ -90,7 +91,7 @@ func shown(c admin.Choice) (live []recovery.Candidate, loss recovery.Loss) {
 	for _, r := range c.Shown {
 		one := recovery.Candidate{ID: r.Broker, Epoch: epoch.Broker(r.Epoch), Silent: r.Silent}
 		if l := r.Log; l != nil {
-			one.Log = &recovery.Log{Start: l.Start, End: l.End, Last: recovery.Epochs{Min: l.EpochMin, Max: l.EpochMax}}
+			one.Log = &election.Log{Start: l.Start, End: l.End, Last: election.Epochs{Min: l.EpochMin, Max: l.EpochMax}}
 			one.Follows = l.Follows
 		}
 		if r.Broker == c.Leader {

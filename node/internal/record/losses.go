@@ -52,7 +52,7 @@ type Losses struct {
 // electionLoss is the loss by one election. With unreached, it has accepted the loss of the records below that.
 type electionLoss struct {
 	zkstore.Loss
-	unreached *recovery.HighWatermark
+	unreached *election.HighWatermark
 }
 
 // NewLosses returns a record without losses. Keep writes it.
@@ -66,7 +66,7 @@ func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
 // Elected records an election that has lost records, or may have. sampled is the last sample of the high watermark, or nil. For an unclean
 // election, it returns the high watermark that the new leader's first sample has to be compared with, nil if none is known. inOrder says
 // that the new leader had shut down in order.
-func (ls *Losses) Elected(d *planner.Decision, sampled *recovery.HighWatermark, inOrder bool) (unreached *recovery.HighWatermark) {
+func (ls *Losses) Elected(d *planner.Decision, sampled *election.HighWatermark, inOrder bool) (unreached *election.HighWatermark) {
 	l := d.Loss.Entry()
 	l.When, l.Flushed = now(), inOrder && l.Records > 0 && !l.Unclean
 	if l.Unclean {

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/internal/model/election"
 	"baton/internal/model/loss"
 	"baton/node/internal/session"
 	"baton/partition"
@@ -18,12 +19,12 @@ import (
 )
 
 // electFollower records the unclean election of a replica whose measured log has 90 of 100 committed records.
-func electFollower(id partition.ID, unreached *recovery.HighWatermark) *Losses {
+func electFollower(id partition.ID, unreached *election.HighWatermark) *Losses {
 	d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true, Unreached: unreached},
-		Measured: []recovery.Candidate{{ID: 3, Log: &recovery.Log{End: 90}}}}
+		Measured: []recovery.Candidate{{ID: 3, Log: &election.Log{End: 90}}}}
 	d.To.Leader, d.Loss.Doubt = 3, true
 	ls := NewLosses(zap.NewNop(), func(int64) {})
-	ls.Elected(d, &recovery.HighWatermark{End: 100}, false)
+	ls.Elected(d, &election.HighWatermark{End: 100}, false)
 	return ls
 }
 
@@ -39,7 +40,7 @@ func TestSampleGivesTheLossOfALogThatMayHaveGrown(t *testing.T) {
 	id := partition.ID{Topic: "t"}
 	expectLoss(t, electFollower(id, nil), 10)
 
-	ls := electFollower(id, &recovery.HighWatermark{End: 100})
+	ls := electFollower(id, &election.HighWatermark{End: 100})
 	expectLoss(t, ls, 0)
 	if more := ls.Measured(id, 94, 6); more != 0 {
 		t.Errorf("%d records of an accepted loss raise an alarm", more)
@@ -50,16 +51,16 @@ func TestSampleGivesTheLossOfALogThatMayHaveGrown(t *testing.T) {
 // The follower had fetched all records, so the first sample has found no loss.
 func TestLaterLossIsNotTakenForAnAcceptedOne(t *testing.T) {
 	id := partition.ID{Topic: "t"}
-	if more := electFollower(id, &recovery.HighWatermark{End: 100}).Measured(id, 120, 5); more != 5 {
+	if more := electFollower(id, &election.HighWatermark{End: 100}).Measured(id, 120, 5); more != 5 {
 		t.Errorf("%d records raise an alarm, expected 5", more)
 	}
 }
 
 // The old leader has kept running, and the chosen replica may have fetched the records since the operator has seen its log.
 func TestChosenFollowerLosesNothingBeforeItsFirstSample(t *testing.T) {
-	id, sampled := partition.ID{Topic: "t"}, &recovery.HighWatermark{End: 100}
+	id, sampled := partition.ID{Topic: "t"}, &election.HighWatermark{End: 100}
 	d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true},
-		Measured: []recovery.Candidate{{ID: 3, Log: &recovery.Log{End: 90}, Follows: true}}}
+		Measured: []recovery.Candidate{{ID: 3, Log: &election.Log{End: 90}, Follows: true}}}
 	d.To.Leader, d.Loss.Doubt = 3, true
 	ls := NewLosses(zap.NewNop(), func(int64) {})
 	if got := ls.Elected(d, sampled, false); got != sampled {

@@ -12,11 +12,11 @@ import (
 	"baton/cluster"
 	"baton/controller"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/node/internal/session"
 	"baton/partition"
 	"baton/planner"
-	"baton/recovery"
 	"baton/zkstore"
 )
 
@@ -94,7 +94,7 @@ func TestStatsBecomeMetrics(t *testing.T) {
 		o.Stats(st)
 		time.Sleep(time.Second)
 		o.Stats(st)
-		o.Measured(planner.Measure{}, []planner.MeasuredLog{{}, {Log: &recovery.Log{}}, {Log: &recovery.Log{}}}, time.Second)
+		o.Measured(planner.Measure{}, []planner.MeasuredLog{{}, {Log: &election.Log{}}, {Log: &election.Log{}}}, time.Second)
 		o.QueueSize(7)
 		o.Event("x", time.Second, time.Second)
 		o.Timed(epoch.Fence{}, controller.Phases{Trigger: "claim", Write: time.Second})

@@ -7,6 +7,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/base/phrase"
+	"baton/internal/model/election"
 	"baton/internal/model/news"
 	"baton/internal/model/stall"
 	"baton/isr"
@@ -71,7 +72,7 @@ func (t *Term) LostLeader(id partition.ID) *recovery.Sample {
 }
 
 // Committed returns the last sample of a partition's high watermark, nil if there is none.
-func (t *Term) Committed(id partition.ID) *recovery.HighWatermark { return t.samples.Committed(id) }
+func (t *Term) Committed(id partition.ID) *election.HighWatermark { return t.samples.Committed(id) }
 
 // lostRecords reports that the log of an elected leader ended before the high watermark. No other replica had the missing records.
 func (t *Term) lostRecords(id partition.ID, leader int32, offset, records int64) {
@@ -120,7 +121,7 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 	if d := note.Decision; d != nil && d.Outage != nil {
 		o.Losses.Outage(d.Outage)
 	}
-	var unreached *recovery.HighWatermark
+	var unreached *election.HighWatermark
 	if d := note.Decision; d != nil && d.Loss != nil {
 		unreached = o.Losses.Elected(d, o.term.Committed(note.Partition), o.StoppedInOrder(d.To.Leader))
 		if l := d.Loss; l.Records > 0 && !l.Unclean {

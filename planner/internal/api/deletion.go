@@ -48,11 +48,6 @@ type TopicToDelete struct {
 	ID   cluster.TopicID
 }
 
-// DoomedTopic is the old name of TopicToDelete.
-//
-// Deprecated: use TopicToDelete.
-type DoomedTopic = TopicToDelete
-
 // DeleteTopicsReply has one entry for each topic of the request, in the same order.
 type DeleteTopicsReply struct {
 	Topics   []DeletedTopic

@@ -3,9 +3,9 @@ package api
 import (
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/internal/model/loss"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // GapsRead has the replicas whose gaps are new, have changed or have ended, and those that were read for the first time.
@@ -46,7 +46,7 @@ func (Measured) event() {}
 type MeasuredLog struct {
 	Broker int32
 	ID     partition.ID
-	Log    *recovery.Log
+	Log    *election.Log
 	Silent string
 	// Parted is the diverging offset: up to it, the log has the same records as that of AskedLog.Leader.
 	Parted int64
@@ -61,7 +61,7 @@ type MeasuredLog struct {
 	High int64
 	// History has the newest leader epochs of the log, if AskedLog.Epochs has asked for them. If they cannot be read, Log is nil.
 	// It is a pointer so that results can be compared with ==, as released.
-	History *recovery.History
+	History *election.History
 	// GrownTo is the last end of a log that has grown during the measurement, as on a busy partition. Then Log is nil.
 	GrownTo int64
 	// Leads: the broker leads the partition in the epoch Sent. This is only asked if the log has grown, or if AskedLog.Epoch is
@@ -73,14 +73,14 @@ type MeasuredLog struct {
 	LeaderWasEmpty bool
 	// Committed is the last known high watermark of the partition, nil if none is known. CommittedAge is how long before the measurement its
 	// leader was asked for it, 0 if that is not known.
-	Committed    *recovery.HighWatermark
+	Committed    *election.HighWatermark
 	CommittedAge Millis
 	// Stored: Committed is from a file that an earlier process has written. It can prove a loss, but may be far below the last one.
 	Stored bool
 }
 
 // LeaderEpochs returns History, or nil if it was not read.
-func (l *MeasuredLog) LeaderEpochs() recovery.History {
+func (l *MeasuredLog) LeaderEpochs() election.History {
 	if l.History == nil {
 		return nil
 	}
@@ -120,7 +120,7 @@ type ElectionLoss struct {
 	Range        loss.Range
 	// Unreached is set instead if the leader may have fetched the records since it was measured. It is the high watermark that its log had
 	// not reached. The first sample after the election shows whether records below it are lost.
-	Unreached *recovery.HighWatermark
+	Unreached *election.HighWatermark
 }
 
 // Entry returns the loss as it is recorded.

@@ -8,6 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/internal/testkit/plannertest"
 	"baton/internal/testkit/scenario"
 	"baton/isr"
@@ -130,7 +131,7 @@ func offlinePartition(t *testing.T) *planner.Machine {
 // An operator who names the new leader has seen the log of each replica and the records that are lost. The decision records both.
 func TestDecisionsRecordTheMeasuredLogs(t *testing.T) {
 	c := planner.Candidate{ID: 3, PartitionEpoch: 3, Live: map[int32]epoch.Broker{3: 13}, Loss: recovery.Loss{Min: 5, Max: 9, Known: true},
-		Measured: []recovery.Candidate{{ID: 3, Log: &recovery.Log{End: 30, Last: recovery.KnownEpoch(1)}}}}
+		Measured: []recovery.Candidate{{ID: 3, Log: &election.Log{End: 30, Last: election.KnownEpoch(1)}}}}
 	d := only(t, offlinePartition(t).Step(50, planner.Call{Token: 2,
 		Body: planner.ElectLeaders{Type: planner.Unclean, Partitions: []partition.ID{{Topic: "t"}}, Timeout: 1000, Candidate: &c}}))
 	if d.To.Leader != 3 || recovery.DescribeLogs(d.Measured) != "3 has last epoch 1, end 30" ||

@@ -6,10 +6,10 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"
-	"baton/recovery"
 )
 
 // After a power failure of the whole cluster, some brokers may never return. A partition waits for such a broker only if its replica may
@@ -461,7 +461,7 @@ func (bh *History) Verify(v *Violations) {
 }
 
 // SameCause is how long before its leader a replica may have gone offline from the same cause, such as a power loss.
-const SameCause api.Millis = recovery.SameCauseMS
+const SameCause api.Millis = election.SameCauseMS
 
 // RecordRemovals replaces the replicas that brokers have yet to delete, and has them written with the next tick.
 func (bh *History) RecordRemovals(all []api.RemovedReplica) {

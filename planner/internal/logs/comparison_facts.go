@@ -10,7 +10,6 @@ import (
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
-	"baton/recovery"
 )
 
 // This file gathers what is known of a partition for election.Decide. Nothing in it changes the machine.
@@ -194,14 +193,14 @@ func (lc *LogComparisons) kafkasLeader(id partition.ID, p *cluster.Partition, in
 }
 
 // copyOf says whether a replica is among the unfinished copies, and what is known of its past.
-func copyOf(p *cluster.Partition, copies isr.Set, b int32) recovery.Copy {
+func copyOf(p *cluster.Partition, copies isr.Set, b int32) election.Copy {
 	switch {
 	case !copies.Has(b):
-		return recovery.NoCopy
+		return election.NoCopy
 	case slices.Contains(p.NeverInSync(), b):
-		return recovery.NeverInSync
+		return election.NeverInSync
 	}
-	return recovery.NotSeenInSync
+	return election.NotSeenInSync
 }
 
 // MayHaveMore reports whether a replica without a measured log may have acknowledged records that the online replicas have lost. An

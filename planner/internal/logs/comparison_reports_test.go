@@ -4,15 +4,16 @@ import (
 	"slices"
 	"testing"
 
+	"baton/internal/model/election"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 	"baton/recovery"
 )
 
 func TestDeferProof(t *testing.T) {
-	committed := &recovery.HighWatermark{End: 100, Epoch: 4}
+	committed := &election.HighWatermark{End: 100, Epoch: 4}
 	for _, follows := range []bool{false, true} {
-		measured := comparedLog{Candidate: recovery.Candidate{ID: 3, Log: &recovery.Log{End: 90}}, knowsLeader: follows}
+		measured := comparedLog{Candidate: recovery.Candidate{ID: 3, Log: &election.Log{End: 90}}, knowsLeader: follows}
 		w := comparisonWork{live: &liveLogs{logs: comparedLogs{measured}, highWatermarks: highWatermarks{committed: committed}}}
 		out := api.ElectionLoss{Records: 10, End: 90}
 		out.Uncompared = []int32{1}

@@ -1,4 +1,4 @@
-package explain
+package phrase
 
 import (
 	"os/exec"

@@ -1,6 +1,0 @@
-package admin
-
-// Earlier names of what this package exports.
-
-// Deprecated: use EpochEntry.
-type Began = EpochEntry
