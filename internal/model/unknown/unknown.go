@@ -104,12 +104,6 @@ type Status struct {
 	// Orders are the sorted topics whose deletion or reassignment from the backup waits for the logs of the brokers OrdersAwait.
 	Orders      []string
 	OrdersAwait []int32
-	// Deprecated: it is always empty, because the advice depends on whether a topic works.
-	Chosen map[string]bool
-	// Deprecated: it is always empty, because a partition whose state brokers contradict loses its leader.
-	Unled []partition.ID
-	// Deprecated: it is always empty.
-	MayHaveLed []int32
 }
 
 // Risk is what the adoption of a topic's unknown logs could cost.

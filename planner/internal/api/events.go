@@ -135,10 +135,6 @@ type Claimed struct {
 	Deleting    []string // children of /admin/delete_topics
 	Reassigning LegacyReassignments
 	Defaults    DefaultsChanged
-	// Deprecated: the machine ignores it.
-	Unbroken bool
-	// Deprecated: the machine ignores it.
-	Served map[int32]epoch.Broker
 
 	Removed []RemovedTopic  // children of /baton/removed
 	Drained []DrainedBroker // the content of /baton/drained
