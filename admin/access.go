@@ -159,7 +159,7 @@ func (s *Server) deniedOverTLS(r *http.Request, needed Access) error {
 		known     = s.opts.TLS.Principals()
 		anonymous = who == config.Anonymous // no certificate, so never a commander or another Baton
 		commander = known.commands(who)
-		reader    = known.lists(who) || known.readsIfOpen(who) && s.isOpen()
+		reader    = known.lists(who) || known.readsIfOpen(who) && s.node.IsOpen()
 		denied    error
 	)
 	switch {

@@ -40,27 +40,19 @@ type Finding struct {
 	Fix    string `json:"fix,omitempty"`
 }
 
-// checker is a Node that has a configuration.
+// checker is the part of a Node that has a configuration.
 type checker interface {
 	Settings() Settings
 	Check(context.Context) (Checked, error)
 }
 
 func (s *Server) settings(context.Context, *http.Request) (Settings, error) {
-	n, err := nodeAs[checker](s)
-	if err != nil {
-		return Settings{}, err
-	}
-	return n.Settings(), nil
+	return s.node.Settings(), nil
 }
 
 // check takes as long as its client waits, because each broker that hangs costs some seconds.
 func (s *Server) check(_ context.Context, r *http.Request) (Checked, error) {
-	n, err := nodeAs[checker](s)
-	if err != nil {
-		return Checked{}, err
-	}
-	c, err := n.Check(r.Context())
+	c, err := s.node.Check(r.Context())
 	c.Findings, c.NeedsReload, c.NeedsRestart = orEmpty(c.Findings), orEmpty(c.NeedsReload), orEmpty(c.NeedsRestart)
 	return c, err
 }

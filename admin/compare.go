@@ -12,22 +12,18 @@ import (
 // PathCompare has the comparison with Kafka's controller.
 const PathCompare = "/api/v1/compare"
 
-// Comparer is a Node that compares the decisions of Kafka's controller with its own.
+// Comparer is the part of a Node that compares the decisions of Kafka's controller with its own.
 type Comparer interface {
 	Compare(ctx context.Context, q compare.Query) (compare.Report, error)
 }
 
 func (s *Server) compare(ctx context.Context, r *http.Request) (compare.Report, error) {
-	n, err := nodeAs[Comparer](s)
-	if err != nil {
-		return compare.Report{}, err
-	}
 	query := r.URL.Query()
 	f, _, err := filterOf(url.Values{"since": query["since"]})
 	if err != nil {
 		return compare.Report{}, err
 	}
-	return n.Compare(ctx, compare.Query{Since: f.Since, All: query.Get("all") == "true"})
+	return s.node.Compare(ctx, compare.Query{Since: f.Since, All: query.Get("all") == "true"})
 }
 
 // Compare returns the comparison with Kafka's controller.

@@ -21,7 +21,7 @@ type Drain struct {
 	PerSecond int `json:"leadersPerSecond"`
 }
 
-// Drainer is a Node that drains brokers.
+// Drainer is the part of a Node that drains brokers.
 type Drainer interface {
 	// Drain records in ZooKeeper that brokers are drained, or no longer. It does not wait until their leaders have moved; Status shows that.
 	Drain(ctx context.Context, d Drain, req Request) error
@@ -42,16 +42,13 @@ type DrainedBroker struct {
 }
 
 func (s *Server) drain(ctx context.Context, b body, _ func(string)) (any, error) {
-	n, ok := s.node.(Drainer)
 	switch d := b.Drain; {
-	case !ok:
-		return nil, Refused("this Baton cannot drain brokers")
 	case d == nil || len(d.Brokers) == 0 || len(d.Brokers) > MaxDrainedAtOnce:
 		return nil, Usage("drain: expected the ids of 1 to %d brokers", MaxDrainedAtOnce)
 	case d.PerSecond < 0 || d.PerSecond > MaxDrainPerSecond:
 		return nil, Usage("leadersPerSecond %d: expected 1 to %d, or 0 to end the drain", d.PerSecond, MaxDrainPerSecond)
 	default:
-		return nil, n.Drain(ctx, *d, b.Request)
+		return nil, s.node.Drain(ctx, *d, b.Request)
 	}
 }
 

@@ -12,7 +12,7 @@ const (
 // MaxElections is how many partitions one of these commands may name.
 const MaxElections = 1000
 
-// BulkElector is a Node that elects leaders for many partitions at once. Results are in the order of the arguments.
+// BulkElector is the part of a Node that elects leaders for many partitions at once. Results are in the order of the arguments.
 type BulkElector interface {
 	// MeasureMany is Measure without the logs' leader epochs. Why a partition cannot get a leader is among its doubts.
 	MeasureMany(ctx context.Context, questions []Question) ([]Measurement, error)
@@ -30,14 +30,10 @@ type Outcome struct {
 // bulk returns the handler of a command for a list of partitions.
 func bulk(name string, do func(context.Context, BulkElector, body) (any, error)) passable {
 	return command(name, func(s *Server, ctx context.Context, b body, _ func(string)) (any, error) {
-		n, err := nodeAs[BulkElector](s)
-		if err != nil {
-			return nil, err
-		}
 		if count := len(b.Questions) + len(b.Choices); count == 0 || count > MaxElections {
 			return nil, Usage("the body names %d partitions: expected 1 to %d", count, MaxElections)
 		}
-		return do(ctx, n, b)
+		return do(ctx, s.node, b)
 	})
 }
 

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/explain/problems"
 	"baton/internal/model/restart"
 	"baton/internal/report/timeline"
 	"baton/journal/entry"
@@ -17,6 +19,8 @@ import (
 
 // fakeNode is a Node that does what its functions say.
 type fakeNode struct {
+	Node // nil: the methods that no test needs
+
 	stream   string // what StreamJournal writes; empty: the request, until it is cancelled
 	mu       sync.Mutex
 	st       Status
@@ -146,4 +150,53 @@ func (*fakeNode) SaveRestart(context.Context, restart.Record) error { return nil
 
 func (*fakeNode) Timeline(now time.Time, minutes, step int) timeline.Series {
 	return new(timeline.Day).Last(now, minutes, step)
+}
+
+func (*fakeNode) AnswerWith(Answerer)                                       {}
+func (*fakeNode) Active(bool) (*Peer, error)                                { return nil, nil }
+func (*fakeNode) Pass(context.Context, []byte, bool) (io.ReadCloser, error) { return nil, ErrNoRelay }
+func (*fakeNode) RecordUnanswered(string, Request, time.Time, error)        {}
+func (*fakeNode) IsOpen() bool                                              { return true }
+func (*fakeNode) PublicKey() string                                         { return "" }
+func (*fakeNode) Identity() Identity                                        { return Identity{} }
+func (*fakeNode) Busy() bool                                                { return false }
+func (*fakeNode) TakeTurn(context.Context) (func(), error)                  { return func() {}, nil }
+func (*fakeNode) MeasureLoad(context.Context)                               {}
+func (*fakeNode) Publish(*problems.Report)                                  {}
+
+func (f *fakeNode) Role() (string, error) { return f.st.Instance.Role, f.statErr }
+
+// AddCluster leaves the status as the test has set it.
+func (f *fakeNode) AddCluster(_ context.Context, st *Status) error {
+	*st = f.st
+	return nil
+}
+
+func (f *fakeNode) SnapshotFor(ctx context.Context, _ []int32) (*snapshot.Document, error) {
+	return f.Snapshot(ctx, nil)
+}
+
+func (f *fakeNode) Partitions(ctx context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
+	d, err := f.Snapshot(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	return d.ListPartitions(states, limit), nil
+}
+
+func (f *fakeNode) Problems(ctx context.Context, limit int, unasked string) problems.Report {
+	d, err := f.Snapshot(ctx, nil)
+	if err != nil {
+		return problems.Report{Impact: problems.Unknown, Summary: cmp.Or(unasked, err.Error())}
+	}
+	return problems.List(d, limit)
+}
+
+func (f *fakeNode) Events(ctx context.Context, filter entry.Filter, local bool) (entry.EventList, error) {
+	all := filter
+	all.Limit = 0
+	a, err := f.History(ctx, all, local)
+	list := entry.EventsOf(a, 0)
+	list.Events = filter.Cut(list.Events)
+	return list, err
 }

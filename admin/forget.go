@@ -19,7 +19,7 @@ type Forget struct {
 	Accepted []whatif.Stake `json:"acceptDataLoss,omitempty"`
 }
 
-// Forgetter is a Node that forgets brokers.
+// Forgetter is the part of a Node that forgets brokers.
 type Forgetter interface {
 	// ForgetPlan returns what ForgetBroker would do now. The error is of KindRefused if the broker is registered.
 	ForgetPlan(ctx context.Context, broker int32) (*whatif.ForgetPlan, error)
@@ -37,26 +37,18 @@ type ForgottenBroker struct {
 }
 
 func (s *Server) forgetPlan(ctx context.Context, r *http.Request) (*whatif.ForgetPlan, error) {
-	n, err := nodeAs[Forgetter](s)
-	if err != nil {
-		return nil, err
-	}
 	ids, err := brokerIDs(r.PathValue("broker"))
 	if err != nil || len(ids) != 1 {
 		return nil, Usage("%q: expected the id of one broker", r.PathValue("broker"))
 	}
-	return n.ForgetPlan(ctx, ids[0])
+	return s.node.ForgetPlan(ctx, ids[0])
 }
 
 func (s *Server) forgetBroker(ctx context.Context, b body, _ func(string)) (any, error) {
-	n, err := nodeAs[Forgetter](s)
-	if err != nil {
-		return nil, err
-	}
 	if b.Forget == nil || b.Forget.Broker == nil || *b.Forget.Broker < 0 {
 		return nil, Usage("forget.broker: expected the id of a broker")
 	}
-	return nil, n.ForgetBroker(ctx, *b.Forget.Broker, b.Forget.Accepted, b.Request)
+	return nil, s.node.ForgetBroker(ctx, *b.Forget.Broker, b.Forget.Accepted, b.Request)
 }
 
 // ForgetPlan returns what ForgetBroker would do now.

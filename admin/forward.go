@@ -13,7 +13,7 @@ import (
 	"baton/explain/problems"
 )
 
-// Forwarder is a Node that knows the other Batons.
+// Forwarder is the part of a Node that knows the other Batons.
 type Forwarder interface {
 	// Active returns how to reach the active Baton, nil if that is this one or none is. The error says which Baton on which host to ask instead. remote: the
 	// request came from another host without authentication, so it must not reach a Baton that listens on loopback only.

@@ -63,18 +63,22 @@ func TestForwardOnce(t *testing.T) {
 	defer sa.Close()
 	defer sb.Close()
 	a.to, b.to = peerOf(sb), peerOf(sa)
-	if code, body := get(t, localHandler(a, Options{}), PathProblems); code != http.StatusServiceUnavailable || !strings.Contains(body, "the active controller has changed") {
+	reader := NewServer(a, Options{}).Handler() // an operator's request would be repeated while the role moves
+	if code, body := get(t, reader, PathBrokers); code != http.StatusServiceUnavailable ||
+		!strings.Contains(body, "the active controller has changed") {
 		t.Errorf("%d %s", code, body)
 	}
 	if len(a.remotes) != 1 || len(b.remotes) != 1 {
 		t.Errorf("%d and %d requests", len(a.remotes), len(b.remotes))
 	}
 	sb.Close()
-	if code, body := get(t, localHandler(a, Options{}), PathProblems); code != http.StatusServiceUnavailable || !strings.Contains(body, "cannot connect to the active one") {
+	if code, body := get(t, reader, PathBrokers); code != http.StatusServiceUnavailable ||
+		!strings.Contains(body, "cannot connect to the active one") {
 		t.Errorf("the active Baton has ended: %d %s", code, body)
 	}
 	a.err = errors.New("connect to Baton 2000001 on host-a")
-	if code, body := get(t, localHandler(a, Options{}), PathProblems); code != http.StatusServiceUnavailable || !strings.Contains(body, "connect to Baton 2000001 on host-a") {
+	if code, body := get(t, reader, PathBrokers); code != http.StatusServiceUnavailable ||
+		!strings.Contains(body, "connect to Baton 2000001 on host-a") {
 		t.Errorf("not reachable: %d %s", code, body)
 	}
 }
@@ -87,7 +91,7 @@ func TestForwardTimeout(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	w := httptest.NewRecorder()
-	s.Handler().ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, PathProblems, nil))
+	s.Handler().ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, PathBrokers, nil))
 	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "timed out") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}

@@ -18,17 +18,8 @@ type Identity struct {
 	SessionID string `json:"sessionId,omitempty"` // hexadecimal; absent unless it is connected to ZooKeeper
 }
 
-// identifier is a Node that knows its cluster.
-type identifier interface {
-	Identity() Identity
-}
-
-func (s *Server) identity(w http.ResponseWriter, r *http.Request) {
-	if n, ok := s.node.(identifier); ok {
-		writeJSON(w, http.StatusOK, n.Identity())
-	} else {
-		http.NotFound(w, r)
-	}
+func (s *Server) identity(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusOK, s.node.Identity())
 }
 
 // Verified returns a client that sends no other request until verify has accepted the Baton's identity.

@@ -51,7 +51,7 @@ type JobChanged struct {
 	Done string   `json:"done"` // what has happened and what follows, in whole sentences
 }
 
-// JobKeeper is a Node that starts, shows and changes jobs. Only StartJob needs the active Baton.
+// JobKeeper is the part of a Node that starts, shows and changes jobs. Only StartJob needs the active Baton.
 type JobKeeper interface {
 	// Job returns nil if there has been no job. Only the active Baton knows why a job waits.
 	Job(ctx context.Context) (*job.Progress, error)
@@ -99,56 +99,37 @@ func CancelledWithoutBaton(h job.Head, throttles, running int) JobChanged {
 
 // job returns the progress as the active Baton sees it. If that cannot be asked, as during a failover, it is read from ZooKeeper.
 func (s *Server) job(ctx context.Context, r *http.Request) (*job.Progress, error) {
-	n, err := nodeAs[JobKeeper](s)
-	if err != nil {
-		return nil, err
-	}
 	p, other, unasked := fetchOther[*job.Progress](ctx, s, r, PathJob, activeStatusWait)
 	if other && (unasked == nil || isForwarded(r)) {
 		return p, unasked
 	}
-	if p, err = n.Job(ctx); other && p != nil && p.State != job.Ended && len(p.Waits) == 0 {
+	p, err := s.node.Job(ctx)
+	if other && p != nil && p.State != job.Ended && len(p.Waits) == 0 {
 		p.Waits = []job.Wait{{Kind: job.WaitNoBaton, Text: "it is unknown whether the job advances: " + unasked.Error()}}
 	}
 	return p, err
 }
 
 func (s *Server) jobSteps(ctx context.Context, _ *http.Request) ([]job.StepStatus, error) {
-	n, err := nodeAs[JobKeeper](s)
-	if err != nil {
-		return nil, err
-	}
-	steps, err := n.JobSteps(ctx)
+	steps, err := s.node.JobSteps(ctx)
 	return orEmpty(steps), err
 }
 
 func (s *Server) reassignments(ctx context.Context, _ *http.Request) ([]snapshot.Reassignment, error) {
-	n, err := nodeAs[JobKeeper](s)
-	if err != nil {
-		return nil, err
-	}
-	list, err := n.Reassignments(ctx)
+	list, err := s.node.Reassignments(ctx)
 	return orEmpty(list), err
 }
 
 func (s *Server) startJob(ctx context.Context, b body, _ func(string)) (any, error) {
-	n, err := nodeAs[JobKeeper](s)
-	if err != nil {
-		return nil, err
-	}
 	if b.Plan == nil {
 		return nil, Usage("plan: expected the steps of a job")
 	}
-	return n.StartJob(ctx, *b.Plan, b.Request)
+	return s.node.StartJob(ctx, *b.Plan, b.Request)
 }
 
 // changeJob returns the handler of an action.
 func changeJob(action JobAction) handler {
 	return urgentCommand("job "+string(action), func(s *Server, ctx context.Context, b body, _ func(string)) (any, error) {
-		n, err := nodeAs[JobKeeper](s)
-		if err != nil {
-			return nil, err
-		}
 		c := *cmp.Or(b.Change, &JobChange{})
 		if c.Rate < 0 || c.Rate > 0 && action != ResumeJob {
 			return nil, Usage("job.rate %d: expected a positive rate, and only for resume", c.Rate)
@@ -156,7 +137,7 @@ func changeJob(action JobAction) handler {
 		if c.FinishCopies && action != PauseJob {
 			return nil, Usage("job.finishCopies: expected it only for pause")
 		}
-		return n.ChangeJob(ctx, action, c, b.Request)
+		return s.node.ChangeJob(ctx, action, c, b.Request)
 	})
 }
 

@@ -26,8 +26,8 @@ type Journal interface {
 	StreamJournal(ctx context.Context, w io.Writer, flush func() error, origin string, from uint64) error
 }
 
-// EventReader is a Node that combines the entries of its journals to events. All Batons copy each other's journals, so only a Baton without one
-// asks another, unless local.
+// EventReader is the part of a Node that combines the entries of its journals to events. All Batons copy each other's journals,
+// so only a Baton without one asks another, unless local.
 type EventReader interface {
 	Events(ctx context.Context, f entry.Filter, local bool) (entry.EventList, error)
 }
@@ -83,7 +83,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 			select {
 			case s.readSlots <- struct{}{}:
 				defer func() { <-s.readSlots }()
-				return s.readEvents(ctx, f, local)
+				return s.node.Events(ctx, f, local)
 			default:
 				return entry.EventList{}, errTooManyReaders
 			}
@@ -105,18 +105,6 @@ func readJournals(w http.ResponseWriter, r *http.Request, read func(f entry.Filt
 	// A remote client can send requests to the other Batons itself.
 	found, err := read(f, local || isRemotePlaintext(r))
 	writeResult(w, found, err)
-}
-
-func (s *Server) readEvents(ctx context.Context, f entry.Filter, local bool) (entry.EventList, error) {
-	if n, ok := s.node.(EventReader); ok {
-		return n.Events(ctx, f, local)
-	}
-	all := f
-	all.Limit = 0
-	a, err := s.node.History(ctx, all, local)
-	list := entry.EventsOf(a, 0)
-	list.Events = f.Cut(list.Events)
-	return list, err
 }
 
 func (s *Server) journals(w http.ResponseWriter, _ *http.Request) {

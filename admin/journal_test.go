@@ -148,7 +148,7 @@ func TestStreamsEndWithTheServer(t *testing.T) {
 
 // slowJournals counts the reads of events, which last as long as they may.
 type slowJournals struct {
-	Node
+	fakeNode
 	running atomic.Int32
 }
 

@@ -20,7 +20,7 @@ type Losses struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 }
 
-// LossKeeper is a Node that keeps losses until an operator confirms them.
+// LossKeeper is the part of a Node that keeps losses until an operator confirms them.
 type LossKeeper interface {
 	Losses(ctx context.Context) (Losses, error)
 	// ConfirmLosses forgets the losses that an operator has seen, unless they have turned out to be larger.
@@ -28,22 +28,14 @@ type LossKeeper interface {
 }
 
 func (s *Server) losses(ctx context.Context, _ *http.Request) (Losses, error) {
-	n, err := nodeAs[LossKeeper](s)
-	if err != nil {
-		return Losses{}, err
-	}
-	return n.Losses(ctx)
+	return s.node.Losses(ctx)
 }
 
 func (s *Server) confirmLoss(ctx context.Context, b body, _ func(string)) (any, error) {
-	n, err := nodeAs[LossKeeper](s)
-	if err != nil {
-		return nil, err
-	}
 	if b.Confirm == nil {
 		return nil, Usage("confirm: expected losses as %s returns them", PathLosses)
 	}
-	return nil, n.ConfirmLosses(ctx, *b.Confirm, b.Request)
+	return nil, s.node.ConfirmLosses(ctx, *b.Confirm, b.Request)
 }
 
 // Losses returns the losses that no operator has confirmed.

@@ -27,21 +27,15 @@ type LostCluster struct {
 	Backups []problems.Backup `json:"backups,omitempty"`
 }
 
-// lossHearer is a Node that takes another Baton's word for a lost cluster, unless it remembers a cluster itself.
-type lossHearer interface {
-	HearOfLoss(LostCluster)
-}
-
 // hearOfLoss accepts any signer. Only a client that has read this Baton's key in ZooKeeper can sign for it.
 func (s *Server) hearOfLoss(w http.ResponseWriter, r *http.Request) {
 	var lost LostCluster
-	n, hears := s.node.(lossHearer)
-	if !hears || s.signerOf(r) == "" {
+	if s.signerOf(r) == "" {
 		writeError(w, http.StatusForbidden, Refused("%s is only for other Batons", PathLostCluster))
 	} else if err := json.NewDecoder(r.Body).Decode(&lost); err != nil {
 		writeError(w, http.StatusBadRequest, Usage("invalid request: %w", err))
 	} else {
-		n.HearOfLoss(lost)
+		s.node.HearOfLoss(lost)
 		writeJSON(w, http.StatusOK, struct{}{})
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"baton/admin"
+	"baton/admin/admintest"
 	"baton/internal/testkit/testcluster"
 	"baton/simbroker"
 )
@@ -219,7 +220,7 @@ func TestRealAnswersFitOpenAPI(t *testing.T) {
 // The clusters of tests are too small for numbers of 64 bits.
 func TestEachIntegerHasAFormat(t *testing.T) {
 	w := httptest.NewRecorder()
-	admin.NewServer(nil, admin.Options{}).Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, admin.PathOpenAPI, nil))
+	admin.NewServer(admintest.Node{}, admin.Options{}).Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, admin.PathOpenAPI, nil))
 	text := w.Body.String()
 	if all := strings.Count(text, `"type": "integer"`); all == 0 || all != strings.Count(text, `"format": "int`) {
 		t.Errorf("openapi.json has %d integers, and not as many formats", all)

@@ -16,11 +16,6 @@ import (
 // (1,000 by default; 0: all).
 const PathPartitions = "/api/v1/partitions"
 
-// partitionLister is a Node that lists partitions faster than with a complete snapshot.
-type partitionLister interface {
-	Partitions(ctx context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error)
-}
-
 func (s *Server) partitions(w http.ResponseWriter, r *http.Request) {
 	states, limit, err := partitionQuery(r.URL.Query())
 	if err != nil {
@@ -28,14 +23,7 @@ func (s *Server) partitions(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	_ = s.writeLarge(w, r, func() (document, error) { // an error means that the client has disconnected
-		if n, ok := s.node.(partitionLister); ok {
-			return n.Partitions(r.Context(), states, limit)
-		}
-		d, err := s.node.Snapshot(r.Context(), nil)
-		if err != nil {
-			return nil, err
-		}
-		return d.ListPartitions(states, limit), nil
+		return s.node.Partitions(r.Context(), states, limit)
 	})
 }
 

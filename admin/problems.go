@@ -8,10 +8,9 @@ import (
 	"time"
 
 	"baton/explain/problems"
-	"baton/snapshot"
 )
 
-// Judge is a Node that knows its own problems, too.
+// Judge is the part of a Node that knows its own problems, too.
 type Judge interface {
 	// Problems returns what is wrong, as far as this Baton knows. unasked is why another Baton, which is active, could not be asked.
 	Problems(ctx context.Context, limit int, unasked string) problems.Report
@@ -34,12 +33,9 @@ func (s *Server) problems(ctx context.Context, r *http.Request) (problems.Report
 	return s.report(ctx, r, limit, r.URL.Query().Get("fresh") == "true")
 }
 
-// activePeer is Forwarder.Active for any node.
+// activePeer returns how to reach the active Baton for a request; see Forwarder.Active.
 func (s *Server) activePeer(r *http.Request) (*Peer, error) {
-	if f, ok := s.node.(Forwarder); ok {
-		return f.Active(isRemotePlaintext(r))
-	}
-	return nil, nil // as documented there
+	return s.node.Active(isRemotePlaintext(r))
 }
 
 // report returns the report of the active Baton, or else that of this one: an operator needs it most when something is broken.
@@ -55,9 +51,6 @@ func (s *Server) report(ctx context.Context, r *http.Request, limit int, fresh b
 		return theirs, nil
 	case other && unasked == nil:
 		unasked = Unreachable("the active Baton has an older release")
-	}
-	if _, judges := s.node.(Judge); unasked != nil && !judges {
-		return problems.Report{}, unasked
 	}
 	if fresh {
 		s.reports.Outdate()
@@ -87,27 +80,22 @@ func (s *Server) ownReport(ctx context.Context, unasked error) (problems.Report,
 
 // makeReport computes the report that ownReport shares between requests.
 func (s *Server) makeReport(ctx context.Context) (problems.Report, error) {
-	if j, ok := s.node.(Judge); ok {
-		unasked, _ := s.unasked.Load().(string)
-		return j.Problems(ctx, maxLimit, unasked), nil
-	}
-	return withSnapshot(ctx, s, nil, func(d *snapshot.Document) (problems.Report, error) { return problems.List(d, maxLimit), nil })
+	unasked, _ := s.unasked.Load().(string)
+	return s.node.Problems(ctx, maxLimit, unasked), nil
 }
 
 // serveMetrics computes the verdict only when it is scraped, and not while another Baton is active.
 func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
-	if j, ok := s.node.(Judge); ok {
-		var now *problems.Report
-		if active, err := s.activePeer(r); active == nil && err == nil {
-			ctx, cancel := context.WithTimeout(r.Context(), verdictWait)
-			defer cancel()
-			if own, err := s.ownReport(ctx, nil); err == nil {
-				now = &own
-			}
+	var now *problems.Report
+	if active, err := s.activePeer(r); active == nil && err == nil {
+		ctx, cancel := context.WithTimeout(r.Context(), verdictWait)
+		defer cancel()
+		if own, err := s.ownReport(ctx, nil); err == nil {
+			now = &own
 		}
-		j.Publish(now)
 	}
-	if isStranger(r) && !s.isOpen() {
+	s.node.Publish(now)
+	if isStranger(r) && !s.node.IsOpen() {
 		atOnce(s.unnamedMetrics, w, r)
 	} else {
 		atOnce(s.metrics, w, r)

@@ -19,8 +19,6 @@ func (j judging) Problems(_ context.Context, _ int, unasked string) problems.Rep
 	return problems.Report{Impact: problems.Unknown, Summary: j.name + ": " + unasked, Control: &problems.Control{NoSession: j.noSession}}
 }
 
-func (judging) Publish(*problems.Report) {}
-
 func TestStandbyWithASessionKnowsBetter(t *testing.T) {
 	for _, c := range []struct{ active, standby, want string }{
 		{"", "", `"active: "`}, {"lost", "lost", `"active: "`}, {"lost", "", "standby: " + problems.ActiveNoSession},

@@ -12,7 +12,7 @@ import (
 	"baton/internal/base/sleep"
 )
 
-// guard is a Node that knows its brokers and the other Batons.
+// guard is the part of a Node that knows its brokers and the other Batons.
 type guard interface {
 	// IsOpen reports whether the brokers are known to demand no login, and to have no authorizer.
 	IsOpen() bool
@@ -29,11 +29,6 @@ var closedPage = Refused("this Baton needs a login, because the brokers demand o
 
 // openEvery is how often a stranger's running request tests whether the cluster is still open. The stream of a journal has no end.
 const openEvery = time.Second
-
-func (s *Server) isOpen() bool {
-	g, ok := s.node.(guard)
-	return !ok || g.IsOpen()
-}
 
 // isListed reports whether the client may read from any cluster without a password.
 func (s *Server) isListed(r *http.Request) bool {
@@ -66,11 +61,11 @@ func (s *Server) admitReader(w http.ResponseWriter, r *http.Request, rt Route) (
 	switch asksPassword := s.opts.Login != nil; {
 	case unrestricted && rt.Path == pathMetrics && (!asksPassword || !hasPassword):
 		return r.WithContext(context.WithValue(r.Context(), strangerKey{}, true)), func() {}
-	case unrestricted && s.isOpen():
+	case unrestricted && s.node.IsOpen():
 		ctx, cancel := context.WithCancel(r.Context())
 		go func() {
 			defer cancel()
-			for sleep.For(ctx, openEvery) && s.isOpen() {
+			for sleep.For(ctx, openEvery) && s.node.IsOpen() {
 			}
 		}()
 		return r.WithContext(ctx), cancel
@@ -99,7 +94,7 @@ func isStranger(r *http.Request) bool { return r.Context().Value(strangerKey{}) 
 
 // reasonFor returns the reason for the answer of a probe if the client may read it. A reason can name a topic or a user.
 func (s *Server) reasonFor(r *http.Request, why string) string {
-	if s.isListed(r) || s.readsIfOpen(r) && s.isOpen() {
+	if s.isListed(r) || s.readsIfOpen(r) && s.node.IsOpen() {
 		return why
 	}
 	return "`baton status` has the reason"

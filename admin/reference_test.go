@@ -327,7 +327,7 @@ func TestQueryErrors(t *testing.T) {
 	}
 	n.snapshot = nil
 	h = localHandler(n, Options{})
-	for _, path := range []string{PathProblems, PathBrokers, PathTopics,
+	for _, path := range []string{PathBrokers, PathTopics,
 		PathExplain + "/orders/0", PathCanStop + "/1", PathWhatIf + "?fail=1"} {
 		if code, body := get(t, h, path); code != http.StatusServiceUnavailable || !strings.Contains(body, "not active") {
 			t.Errorf("%s without the cluster state: %d %s", path, code, body)

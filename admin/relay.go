@@ -18,7 +18,7 @@ import (
 	"baton/internal/base/sleep"
 )
 
-// Relay is a Node that passes requests to the active Baton through ZooKeeper. It does not look into requests and responses.
+// Relay is the part of a Node that passes requests to the active Baton through ZooKeeper. It does not look into requests and responses.
 type Relay interface {
 	// Pass delivers a request at most once, and returns the response. An error that NotBegun has marked proves that the request was not
 	// carried out, unless it is repeatable: that is given up when the role moves.
@@ -59,8 +59,8 @@ type viaKey struct{}
 // relayFor returns the way through ZooKeeper for a request, or nil if it must not use that. Only a client that may send commands to this
 // Baton uses it: such a client could as well make this Baton the active one.
 func (s *Server) relayFor(r *http.Request) Relay {
-	if n, ok := s.node.(Relay); ok && !isForwarded(r) && s.mayCommand(r) {
-		return n
+	if !isForwarded(r) && s.mayCommand(r) {
+		return s.node
 	}
 	return nil
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 // relaying is a Node whose requests reach another one as if through ZooKeeper.
@@ -21,8 +20,7 @@ type relaying struct {
 	drained  []Request
 }
 
-func (n *relaying) AnswerWith(a Answerer)                              { n.answerer = a }
-func (n *relaying) RecordUnanswered(string, Request, time.Time, error) {}
+func (n *relaying) AnswerWith(a Answerer) { n.answerer = a }
 
 func (n *relaying) Pass(ctx context.Context, request []byte, _ bool) (io.ReadCloser, error) {
 	var response bytes.Buffer

@@ -12,18 +12,14 @@ import (
 // PathRestart has the record of the last rolling restart. A Baton only stores it, and restarts nothing.
 const PathRestart = "/api/v1/restart"
 
-// restartKeeper is a Node that keeps this record in ZooKeeper, in any role.
+// restartKeeper is the part of a Node that keeps this record in ZooKeeper, in any role.
 type restartKeeper interface {
 	Restart(context.Context) (restart.Record, error)
 	SaveRestart(context.Context, restart.Record) error
 }
 
 func (s *Server) restart(ctx context.Context, _ *http.Request) (restart.Record, error) {
-	n, err := nodeAs[restartKeeper](s)
-	if err != nil {
-		return restart.Record{}, err
-	}
-	r, err := n.Restart(ctx)
+	r, err := s.node.Restart(ctx)
 	r.Brokers = orEmpty(r.Brokers)
 	return r, err
 }
@@ -43,16 +39,13 @@ func (s *Server) saveRestart(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) storeRestart(ctx context.Context, r *restart.Record) error {
-	n, err := nodeAs[restartKeeper](s)
 	switch {
-	case err != nil:
-		return err
 	case r == nil:
 		return Usage("restart: expected a record as %s returns it", PathRestart)
 	case r.Check() != nil:
 		return Usage("restart: %w", r.Check())
 	}
-	return n.SaveRestart(ctx, *r)
+	return s.node.SaveRestart(ctx, *r)
 }
 
 // Restart returns the record of the last rolling restart.

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -54,7 +53,7 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 
 // roleIs responds with status 200 only in the given role, for load balancers.
 func (s *Server) roleIs(w http.ResponseWriter, r *http.Request, role string) {
-	current, err := s.role(r.Context())
+	current, err := s.node.Role()
 	switch {
 	case err != nil:
 		http.Error(w, s.reasonFor(r, err.Error()), http.StatusServiceUnavailable)
@@ -63,15 +62,6 @@ func (s *Server) roleIs(w http.ResponseWriter, r *http.Request, role string) {
 	default:
 		_, _ = fmt.Fprintln(w, current)
 	}
-}
-
-// role returns the node's role, without a request to ZooKeeper if possible, because load balancers wait only for a second or two.
-func (s *Server) role(ctx context.Context) (string, error) {
-	if n, ok := s.node.(roleKnower); ok {
-		return n.Role()
-	}
-	st, err := s.node.Status(ctx)
-	return st.Instance.Role, err
 }
 
 // writeResult sends what the node has returned, or its error.

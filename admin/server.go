@@ -87,9 +87,7 @@ func NewServer(node Node, opts Options) *Server {
 		o := promhttp.HandlerOpts{ErrorLog: zap.NewStdLog(s.log), MaxRequestsInFlight: maxScrapes}
 		s.metrics, s.unnamedMetrics = promhttp.HandlerFor(opts.Gatherer, o), promhttp.HandlerFor(withoutNames(opts.Gatherer), o)
 	}
-	if n, ok := s.node.(Relay); ok {
-		n.AnswerWith(s.answerPassed(s.handler(overZooKeeper)))
-	}
+	node.AnswerWith(s.answerPassed(s.handler(overZooKeeper)))
 	return s
 }
 

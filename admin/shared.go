@@ -27,29 +27,17 @@ func shared[T any](s *Server, compute func(context.Context) (T, error)) *cached.
 	return &cached.Value[T]{Read: compute, Timeout: queryTime, Life: s.stopping, ValidFor: validFor}
 }
 
-// turnGiver is a Node that has one turn for all work on large copies of the cluster which is repeated on a timer.
-type turnGiver interface {
-	TakeTurn(context.Context) (end func(), err error)
-}
-
 // inTurn lets the computations for pages run one at a time, because each has a copy of most of the cluster.
 func inTurn[T any](s *Server, compute func(context.Context) (T, error)) func(context.Context) (T, error) {
 	return func(ctx context.Context) (zero T, _ error) {
-		if n, ok := s.node.(turnGiver); ok {
-			end, err := n.TakeTurn(ctx)
-			if err != nil {
-				return zero, Unreachable("timed out waiting for other queries: %w", err)
-			}
-			defer end()
+		end, err := s.node.TakeTurn(ctx)
+		if err != nil {
+			return zero, Unreachable("timed out waiting for other queries: %w", err)
 		}
+		defer end()
 		s.givingWay(calmWait)()
 		return compute(ctx)
 	}
-}
-
-// changeMaker is a Node that knows whether it is making a large change, such as the elections after a failure.
-type changeMaker interface {
-	Busy() bool
 }
 
 const (
@@ -60,9 +48,8 @@ const (
 
 // givingWay returns a function that leaves the processor and the event loop to a large change, for a limited time in all its calls.
 func (s *Server) givingWay(left time.Duration) func() {
-	n, ok := s.node.(changeMaker)
 	return func() {
-		for ok && left > 0 && n.Busy() && sleep.For(s.stopping, calmEvery) {
+		for left > 0 && s.node.Busy() && sleep.For(s.stopping, calmEvery) {
 			left -= calmEvery
 		}
 	}
@@ -114,7 +101,7 @@ func sharedAnswer[T any](ctx context.Context, s *Server, r *http.Request, comput
 func simulation[T any](ctx context.Context, s *Server, r *http.Request, brokers []int32,
 	do func(*snapshot.Document) (T, error)) (T, error) {
 	compute := func(ctx context.Context) (T, error) {
-		return withCopy(ctx, s, func() (*snapshot.Document, error) { return s.snapshotFor(ctx, brokers) }, do)
+		return withCopy(ctx, s, func() (*snapshot.Document, error) { return s.node.SnapshotFor(ctx, brokers) }, do)
 	}
 	if isShared(r) {
 		compute = inTurn(s, compute)

@@ -13,7 +13,7 @@ import (
 // Only pages share an answer, and only while they see the same cluster: a script must never be told to stop a broker by an old answer.
 func TestPagesShareAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, runs := NewServer(nil, Options{}), 0
+		s, runs := NewServer(&fakeNode{}, Options{}), 0
 		run := func(context.Context) (int, error) { runs++; return runs, nil }
 		ask := func(uri string) int {
 			n, err := sharedAnswer(t.Context(), s, httptest.NewRequest(http.MethodGet, uri, nil), run)
@@ -38,7 +38,7 @@ func TestPagesShareAnswers(t *testing.T) {
 
 func TestAbandonedQueriesOfPagesAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, release := NewServer(nil, Options{}), make(chan struct{})
+		s, release := NewServer(&fakeNode{}, Options{}), make(chan struct{})
 		ask := func(text int) error {
 			ctx, leave := context.WithTimeout(t.Context(), time.Millisecond)
 			defer leave()

@@ -49,11 +49,10 @@ func (t signing) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // signerOf returns the public key that has signed a request for this process, "" if none has.
 func (s *Server) signerOf(r *http.Request) string {
-	g, ok := s.node.(guard)
 	signer, signed, _ := strings.Cut(r.Header.Get(signatureHeader), " ")
 	key, _ := keyEncoding.DecodeString(signer) // an invalid text fails the test below
 	signature, _ := keyEncoding.DecodeString(signed)
-	if !ok || len(key) != ed25519.PublicKeySize || !ed25519.Verify(key, signedText(r, g.PublicKey()), signature) {
+	if len(key) != ed25519.PublicKeySize || !ed25519.Verify(key, signedText(r, s.node.PublicKey()), signature) {
 		return ""
 	}
 	return signer
@@ -62,5 +61,5 @@ func (s *Server) signerOf(r *http.Request) string {
 // isFromBaton reports whether a running Baton of this cluster has sent a request.
 func (s *Server) isFromBaton(r *http.Request) bool {
 	signer := s.signerOf(r)
-	return signer != "" && s.node.(guard).IsBaton(r.Context(), signer)
+	return signer != "" && s.node.IsBaton(r.Context(), signer)
 }

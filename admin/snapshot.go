@@ -19,23 +19,6 @@ import (
 // snapshotWait is how long a client may take to read a snapshot.
 const snapshotWait = 2 * time.Minute
 
-// loadMeasurer is a Node that can ask the brokers for their sizes at once.
-type loadMeasurer interface {
-	MeasureLoad(ctx context.Context)
-}
-
-// partCopier is a Node that can leave the partitions out of a snapshot which cannot change when some brokers stop.
-type partCopier interface {
-	SnapshotFor(ctx context.Context, brokers []int32) (*snapshot.Document, error)
-}
-
-func (s *Server) snapshotFor(ctx context.Context, brokers []int32) (*snapshot.Document, error) {
-	if n, ok := s.node.(partCopier); ok {
-		return n.SnapshotFor(ctx, brokers)
-	}
-	return s.node.Snapshot(ctx, nil)
-}
-
 // snapshot returns the cluster state, with ?topic=NAME (repeatable) for these topics only, with ?stop=IDS for a simulation in which these
 // brokers stop, and with ?measure=true after a new measurement.
 func (s *Server) snapshot(w http.ResponseWriter, r *http.Request) {
@@ -47,10 +30,10 @@ func (s *Server) snapshot(w http.ResponseWriter, r *http.Request) {
 			writeError(w, http.StatusBadRequest, Usage("stop=%q: expected broker ids, comma-separated, and no topic", q.Get("stop")))
 			return
 		}
-		read = func() (document, error) { return s.snapshotFor(r.Context(), ids) }
+		read = func() (document, error) { return s.node.SnapshotFor(r.Context(), ids) }
 	}
-	if n, ok := s.node.(loadMeasurer); ok && q.Get("measure") == "true" {
-		n.MeasureLoad(r.Context())
+	if q.Get("measure") == "true" {
+		s.node.MeasureLoad(r.Context())
 	}
 	err := s.writeLarge(w, r, read)
 	if err != nil {

@@ -1,35 +1,11 @@
 package admin
 
 import (
-	"context"
 	"time"
 
 	"baton/explain/problems"
 	"baton/internal/model/job"
-	"baton/snapshot"
 )
-
-// Node is a running Baton. Its methods may be called from any goroutine. Cancelling ctx ends the wait for the result, but
-// does not stop an operation that has started.
-type Node interface {
-	Status(ctx context.Context) (Status, error)
-	// Snapshot returns the cluster state with the named topics, or with all topics if topics is nil. It fails while another Baton is active.
-	Snapshot(ctx context.Context, topics []string) (*snapshot.Document, error)
-	// Takeover removes /baton/hold and claims the controller role. It returns when this Baton is active and has loaded the cluster state.
-	Takeover(ctx context.Context, req Request, progress func(string)) error
-	// Handback returns the controller role to the brokers. The result names the broker that claimed it.
-	Handback(ctx context.Context, req Request, progress func(string)) (Handback, error)
-	// Handover moves the controller role to another Baton. With AnyMember, this can be any Baton that is ready.
-	Handover(ctx context.Context, to int32, req Request, progress func(string)) error
-	// Reload reads the configuration again. It returns the changed settings that it applied, and those that need a restart.
-	Reload(ctx context.Context, req Request) (applied, needsRestart []string, err error)
-	// Alive reports whether the event loop has made progress recently.
-	Alive() bool
-	// Ready reports whether this Baton is active and has loaded the cluster state, or could become active. Otherwise, the text is the reason.
-	Ready() (bool, string)
-	Journal
-	Elector
-}
 
 // AnyMember as the target of a handover means any other Baton.
 const AnyMember int32 = -1

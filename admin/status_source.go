@@ -8,7 +8,7 @@ import (
 	"baton/internal/base/phrase"
 )
 
-// ClusterReader is a Node that reads the cluster from ZooKeeper while it is not the active controller.
+// ClusterReader is the part of a Node that reads the cluster from ZooKeeper while it is not the active controller.
 type ClusterReader interface {
 	// AddCluster adds what ZooKeeper shows to a status of this Node, and sets its Source.
 	AddCluster(ctx context.Context, st *Status) error
@@ -27,8 +27,8 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	st, err := s.node.Status(r.Context())
-	if n, ok := s.node.(ClusterReader); ok && err == nil && st.Instance.Role != RoleActive {
-		st = s.withCluster(r, n, st)
+	if err == nil && st.Instance.Role != RoleActive {
+		st = s.withCluster(r, st)
 	}
 	writeResult(w, st, err)
 }
@@ -39,7 +39,7 @@ func (s *Server) ownStatus(w http.ResponseWriter, r *http.Request) {
 }
 
 // withCluster completes the status of a Baton that is not active.
-func (s *Server) withCluster(r *http.Request, n ClusterReader, st Status) Status {
+func (s *Server) withCluster(r *http.Request, st Status) Status {
 	active, other, err := fetchOther[Status](r.Context(), s, r, pathActiveStatus, activeStatusWait)
 	switch {
 	case !other:
@@ -51,7 +51,7 @@ func (s *Server) withCluster(r *http.Request, n ClusterReader, st Status) Status
 	default:
 		return seenFrom(st, active)
 	}
-	if err := n.AddCluster(r.Context(), &st); err != nil {
+	if err := s.node.AddCluster(r.Context(), &st); err != nil {
 		st.Source, st.SourceWhy = SourceUnknown, err.Error()
 	}
 	return st

@@ -13,19 +13,13 @@ import (
 // PathTimeline has the figures of the last day, or of the last ?minutes=N, with a point for each &step=MINUTES.
 const PathTimeline = "/api/v1/timeline"
 
-// dayKeeper is a Node with a timeline. Each Baton answers from its own, so it is there while no controller is.
-type dayKeeper interface {
-	Timeline(now time.Time, minutes, step int) timeline.Series
-}
-
 func (s *Server) timeline(_ context.Context, r *http.Request) (timeline.Series, error) {
-	n, err := nodeAs[dayKeeper](s)
 	minutes, badMinutes := numberOf(r.URL.Query(), "minutes", timeline.Minutes, 1, timeline.Minutes)
 	step, badStep := numberOf(r.URL.Query(), "step", 1, 1, timeline.Minutes)
-	if err = cmp.Or(err, badMinutes, badStep); err != nil {
+	if err := cmp.Or(badMinutes, badStep); err != nil {
 		return timeline.Series{}, err
 	}
-	return n.Timeline(time.Now(), minutes, step), nil
+	return s.node.Timeline(time.Now(), minutes, step), nil
 }
 
 // Timeline returns the peer's figures of the last minutes.

@@ -9,21 +9,17 @@ import (
 // PathUnknownLogs plans what happens to logs that ZooKeeper does not know, and carries out such a plan.
 const PathUnknownLogs = "/api/v1/unknown-logs"
 
-// LogResolver is a Node that adopts and discards unknown logs.
+// LogResolver is the part of a Node that adopts and discards unknown logs.
 type LogResolver interface {
 	// ResolveLogs returns the plan of a request. It carries that out if the request has its digest.
 	ResolveLogs(ctx context.Context, r unknown.Request, req Request) (unknown.Plan, error)
 }
 
 func (s *Server) resolveLogs(ctx context.Context, b body, _ func(string)) (any, error) {
-	n, err := nodeAs[LogResolver](s)
-	if err != nil {
-		return nil, err
-	}
 	if b.Logs == nil {
 		return nil, Usage("logs: expected an object with an action")
 	}
-	return n.ResolveLogs(ctx, *b.Logs, b.Request)
+	return s.node.ResolveLogs(ctx, *b.Logs, b.Request)
 }
 
 // ResolveLogs runs the command; see LogResolver.

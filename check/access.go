@@ -17,11 +17,6 @@ import (
 	"baton/wire"
 )
 
-// ACLReader is a Reader that can also read the ACLs of Kafka's own authorizer.
-type ACLReader interface {
-	ACLs(ctx context.Context) ([]acl.Znode, error)
-}
-
 // Access is what a broker's authorizer allows to Baton's connections.
 type Access struct {
 	Host          string // Baton's address, as ACLs have it; "" if it is unknown
@@ -137,11 +132,10 @@ func (a *Access) askSome(c *wire.Conn, topics []string) error {
 
 // readACLs reads the ACLs if Baton evaluates them.
 func (f *Facts) readACLs(ctx context.Context, r Reader) error {
-	reader, ok := r.(ACLReader)
-	if !ok || f.Config.AuthorizerKind() != config.KafkaACLs {
+	if f.Config.AuthorizerKind() != config.KafkaACLs {
 		return nil
 	}
-	znodes, err := reader.ACLs(ctx)
+	znodes, err := r.ACLs(ctx)
 	if err != nil {
 		return err
 	}

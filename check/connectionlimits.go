@@ -120,11 +120,6 @@ func (e *evaluation) connectionLimits() {
 	}
 }
 
-// ConnectionRateReader is a Reader that can also read the brokers' quotas for new connections.
-type ConnectionRateReader interface {
-	ConnectionRate(ctx context.Context, addr string) (zkstore.ConnectionRate, error)
-}
-
 // ConnectionRate is the quota that brokers apply to new connections from an address.
 type ConnectionRate struct {
 	zkstore.ConnectionRate
@@ -133,11 +128,10 @@ type ConnectionRate struct {
 
 // readConnectionRates reads the quotas of the addresses from which Baton relays logins. Its other connections are few and stay open.
 func (f *Facts) readConnectionRates(ctx context.Context, r Reader) {
-	reader, ok := r.(ConnectionRateReader)
 	f.ConnectionRates = map[netip.Addr]ConnectionRate{}
 	for _, relay := range f.Relays {
-		if _, known := f.ConnectionRates[relay.From]; ok && !known && relay.From.IsValid() {
-			rate, err := reader.ConnectionRate(ctx, acl.HostText(relay.From))
+		if _, known := f.ConnectionRates[relay.From]; !known && relay.From.IsValid() {
+			rate, err := r.ConnectionRate(ctx, acl.HostText(relay.From))
 			found := ConnectionRate{ConnectionRate: rate}
 			if err != nil {
 				found.Err = err.Error()

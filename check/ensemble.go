@@ -120,15 +120,13 @@ func (p Prober) Ensemble(ctx context.Context, addrs []string) []admin.ZooKeeperS
 // AskEnsemble is Prober.Ensemble for a command that has no running Baton. r is nil if there is no session.
 func AskEnsemble(ctx context.Context, c *config.Config, r Reader) []admin.ZooKeeperServer {
 	p := Prober{Timeout: ensembleWait}.secured(c)
-	members, _ := r.(EnsembleReader)
-	return p.Ensemble(ctx, Members(ctx, c.ZooKeeperServers, members))
+	return p.Ensemble(ctx, Members(ctx, c.ZooKeeperServers, r))
 }
 
 // otherMembers adds the members of the ensemble that zookeeper.connect does not name.
 func (p Prober) otherMembers(ctx context.Context, known []Server, r Reader) []Server {
-	members, _ := r.(EnsembleReader)
 	connect := phrase.Each(known, func(s Server) string { return s.Addr })
-	more := Members(ctx, connect, members)[len(known):]
+	more := Members(ctx, connect, r)[len(known):]
 	others := make([]Server, len(more))
 	parallel.For(len(more), maxParallel, func(i int) { others[i] = p.zooKeeper(ctx, more[i]) })
 	return append(known, others...)

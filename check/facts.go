@@ -46,12 +46,11 @@ type Facts struct {
 	BadACLs     []string // why znodes of ACLs cannot be used
 	UnknownACLs []string // entries of ACLs that match nothing
 	// BrokerHosts has the addresses of each broker, as ACLs have them.
-	BrokerHosts map[int32][]string
-	// ConsumerQuota is empty if the Reader is no QuotaReader.
+	BrokerHosts   map[int32][]string
 	ConsumerQuota ConsumerQuota
 	// LimitedHosts has the addresses of the host names in the brokers' max.connections.per.ip.overrides.
 	LimitedHosts map[string][]netip.Addr
-	// ConnectionRates has the brokers' quota for each address of this host; empty if the Reader is no ConnectionRateReader.
+	// ConnectionRates has the brokers' quota for each address of this host.
 	ConnectionRates map[netip.Addr]ConnectionRate
 	// Relays has a connection to each broker for each listener whose clients need one.
 	Relays []Relay

@@ -10,6 +10,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/auth/acl"
 	"baton/internal/auth/kerberos"
 	"baton/internal/auth/oauth"
 	"baton/internal/base/parallel"
@@ -30,6 +31,14 @@ type Reader interface {
 	Deletions(ctx context.Context) ([]string, error) // the markers in /admin/delete_topics
 	Brokers(ctx context.Context) ([]cluster.Broker, []planner.Bad, error)
 	Topics(ctx context.Context) ([]planner.TopicRead, []planner.StateRead, error)
+	EnsembleReader
+	// ACLs reads the ACLs of Kafka's own authorizer.
+	ACLs(ctx context.Context) ([]acl.Znode, error)
+	ConnectionRate(ctx context.Context, addr string) (zkstore.ConnectionRate, error)
+	ConsumerQuota(ctx context.Context, user, clientID string) (zkstore.ConsumerQuota, error)
+	Migration(ctx context.Context) (zkstore.MigrationFacts, error)
+	// Records returns the session, for the topics' configurations and for what Batons have recorded.
+	Records() *zkstore.Session
 	Close()
 }
 

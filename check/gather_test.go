@@ -18,6 +18,7 @@ import (
 	"baton/admin"
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/auth/acl"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -34,6 +35,7 @@ type fakeReader struct {
 	states  []planner.StateRead
 	err     error
 	closed  bool
+	records *zkstore.Session // see store
 }
 
 func (r *fakeReader) Session() (string, time.Duration)                   { return "zk1:2181", 6 * time.Second }
@@ -48,7 +50,19 @@ func (r *fakeReader) Brokers(context.Context) ([]cluster.Broker, []planner.Bad, 
 func (r *fakeReader) Topics(context.Context) ([]planner.TopicRead, []planner.StateRead, error) {
 	return r.topics, r.states, r.err
 }
-func (r *fakeReader) Close() { r.closed = true }
+func (*fakeReader) ReadEnsemble(context.Context) ([]string, int, error) { return nil, 0, nil }
+func (*fakeReader) ACLs(context.Context) ([]acl.Znode, error)           { return nil, nil }
+func (*fakeReader) Migration(context.Context) (zkstore.MigrationFacts, error) {
+	return zkstore.MigrationFacts{}, nil
+}
+func (*fakeReader) ConsumerQuota(context.Context, string, string) (zkstore.ConsumerQuota, error) {
+	return zkstore.ConsumerQuota{}, nil
+}
+func (*fakeReader) ConnectionRate(context.Context, string) (zkstore.ConnectionRate, error) {
+	return zkstore.ConnectionRate{}, nil
+}
+func (r *fakeReader) Records() *zkstore.Session { return r.records }
+func (r *fakeReader) Close()                    { r.closed = true }
 
 // serve accepts connections and gives each to f.
 func serve(t *testing.T, f func(net.Conn)) (host string, port int32, addr string) {
@@ -237,7 +251,10 @@ func TestReadStatus(t *testing.T) {
 		topics:  []planner.TopicRead{topicRead("a", []int32{1, 2}, []int32{1, 2})},
 		states:  []planner.StateRead{stateRead("a", 0, 1, 1, 2), stateRead("a", 1, isr.NoLeader, 1)},
 	}
-	st, err := (Prober{}).ReadStatus(t.Context(), parse(t, "min.insync.replicas=2"), r)
+	r.store(t)
+	c := parse(t, "min.insync.replicas=2", "leader.log.sample.interval.ms=0")
+	c.ZooKeeperServers = nil
+	st, err := (Prober{}).ReadStatus(t.Context(), c, r)
 	if err != nil {
 		t.Fatal(err)
 	}

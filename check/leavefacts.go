@@ -47,17 +47,10 @@ func (p Prober) GatherLeave(ctx context.Context, c *config.Config, connect Conne
 	return f
 }
 
-// migrationReader is implemented by readers that can read MigrationFacts.
-type migrationReader interface {
-	Migration(ctx context.Context) (zkstore.MigrationFacts, error)
-}
-
 // readLeave reads what only a migration needs.
 func (f *Facts) readLeave(ctx context.Context, r Reader, wait time.Duration) (err error) {
-	if m, ok := r.(migrationReader); ok {
-		if f.Leave.MigrationFacts, err = m.Migration(ctx); err != nil {
-			return err
-		}
+	if f.Leave.MigrationFacts, err = r.Migration(ctx); err != nil {
+		return err
 	}
 	if f.Role.Phase() == zkstore.Migrated {
 		f.Leave.Still, err = isStill(ctx, r, f.Role, wait)

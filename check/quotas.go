@@ -13,11 +13,6 @@ import (
 	"baton/zkstore"
 )
 
-// QuotaReader is a Reader that can also read the quotas of clients.
-type QuotaReader interface {
-	ConsumerQuota(ctx context.Context, user, clientID string) (zkstore.ConsumerQuota, error)
-}
-
 // ConsumerQuota is the quota that brokers apply when Baton measures logs.
 type ConsumerQuota struct {
 	zkstore.ConsumerQuota
@@ -38,11 +33,9 @@ func (f *Facts) quotaUser() string {
 }
 
 func (f *Facts) readConsumerQuota(ctx context.Context, r Reader) {
-	if reader, ok := r.(QuotaReader); ok {
-		var err error
-		if f.ConsumerQuota.ConsumerQuota, err = reader.ConsumerQuota(ctx, f.quotaUser(), wire.ClientID); err != nil {
-			f.ConsumerQuota.Err = err.Error()
-		}
+	var err error
+	if f.ConsumerQuota.ConsumerQuota, err = r.ConsumerQuota(ctx, f.quotaUser(), wire.ClientID); err != nil {
+		f.ConsumerQuota.Err = err.Error()
 	}
 }
 

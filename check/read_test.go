@@ -17,7 +17,7 @@ import (
 	"baton/zkstore"
 )
 
-// failingReader fails one of the reads, and has the optional ones.
+// failingReader fails one of the reads.
 type failingReader struct {
 	fakeReader
 	fails string
@@ -136,7 +136,8 @@ func TestKRaftControllersThatWriteNothing(t *testing.T) {
 
 // Without a running Baton, the status has what ZooKeeper shows.
 func TestStatusFromZooKeeper(t *testing.T) {
-	r, c := troubled(), parse(t)
+	r, c := troubled(), parse(t, "leader.log.sample.interval.ms=0")
+	r.store(t)
 	c.ZooKeeperServers = nil
 	st, err := (Prober{}).ReadStatus(t.Context(), c, r)
 	if err != nil {

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"cmp"
 	"context"
 	"net"
 	"time"
@@ -11,11 +10,9 @@ import (
 	"baton/config"
 	"baton/explain/problems"
 	"baton/internal/base/parallel"
-	"baton/internal/model/job"
 	"baton/internal/report/brokerview"
 	"baton/internal/report/facts"
 	"baton/internal/report/status"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -29,10 +26,7 @@ func (p Prober) ReadStatus(ctx context.Context, c *config.Config, r Reader) (adm
 	if err != nil {
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
-	takenOver := false
-	if more, ok := r.(RecordReader); ok {
-		takenOver, _ = more.Records().TakenOver(ctx) // the next read reports a lost connection
-	}
+	takenOver, _ := r.Records().TakenOver(ctx) // the next read reports a lost connection
 	status.AddRole(&st, role, takenOver)
 	if err := p.addCluster(ctx, c, r, role, &st); err != nil && facts.UnderKRaft(role) {
 		return st, err
@@ -46,17 +40,15 @@ func (p Prober) ReadStatus(ctx context.Context, c *config.Config, r Reader) (adm
 const readWait = time.Hour
 
 func (p Prober) addCluster(ctx context.Context, c *config.Config, r Reader, role zkstore.RoleView, st *admin.Status) error {
-	source := facts.Source{ZooKeeper: withoutRecords{r}, Role: role, ID: int32(c.NodeID), Started: time.Now(), ReadWait: readWait,
+	source := facts.Source{ZooKeeper: r.Records(), Role: role, ID: int32(c.NodeID), Started: time.Now(), ReadWait: readWait,
 		Config: c}
 	if !facts.UnderKRaft(role) { // otherwise the source asks them itself
 		source.Follow(p.askSettings(ctx, c, r), facts.Holder(role))
 	}
-	if more, ok := r.(RecordReader); ok {
-		if source.ZooKeeper = more.Records(); c.LeaderLogSampleInterval > 0 {
-			source.Direct = &facts.Direct{Dial: dialAsBaton(c), Listener: c.ControllerListener()}
-		} else {
-			source.Unasked = facts.SamplesOff
-		}
+	if c.LeaderLogSampleInterval > 0 {
+		source.Direct = &facts.Direct{Dial: dialAsBaton(c), Listener: c.ControllerListener()}
+	} else {
+		source.Unasked = facts.SamplesOff
 	}
 	source.Logged = func() ([]string, bool) { return nil, false }
 	source.Brokers = func(ctx context.Context) (*brokerview.View, error) { return askRegistered(ctx, c, r) }
@@ -117,43 +109,4 @@ func askRegistered(ctx context.Context, c *config.Config, r Reader) (*brokerview
 		}
 	}
 	return asker.Read(ctx, seeds, "")
-}
-
-// withoutRecords is the source of facts for a Reader that is no RecordReader. What such a Reader cannot read counts as absent.
-type withoutRecords struct{ Reader }
-
-func (r withoutRecords) ReadCluster(ctx context.Context, _ []string) (*planner.Claimed, error) {
-	var c planner.Claimed
-	var errs [4]error
-	c.Brokers, c.BadBrokers, errs[0] = r.Brokers(ctx)
-	c.Topics, c.States, errs[1] = r.Topics(ctx)
-	c.Deleting, errs[2] = r.Deletions(ctx)
-	c.Batons, errs[3] = r.Batons(ctx)
-	c.BadIDs = registered(nil, c.BadBrokers)
-	return &c, cmp.Or(errs[:]...)
-}
-
-func (withoutRecords) ReadFacts(_ context.Context, want zkstore.FactsWanted) (zkstore.Facts, error) {
-	return zkstore.Facts{Topics: make([]zkstore.DecidingConfig, len(want.Topics)), States: make([]time.Time, len(want.States))}, nil
-}
-
-func (r withoutRecords) ReadClusterID(ctx context.Context) (string, error) { return r.ClusterID(ctx) }
-
-func (withoutRecords) ReadHosts(context.Context) (map[int32]zkstore.Host, error) {
-	return map[int32]zkstore.Host{}, nil
-}
-
-func (withoutRecords) ReadRemoval(context.Context, []string) (zkstore.Removal, error) {
-	return zkstore.Removal{}, nil
-}
-
-func (withoutRecords) ReadInvalidTopic(context.Context, string) (zkstore.InvalidTopic, error) {
-	return zkstore.InvalidTopic{}, nil
-}
-
-func (withoutRecords) ReadJobHead(context.Context) (*job.Head, error) { return nil, nil }
-func (withoutRecords) ReadJob(context.Context) (*job.Job, error)      { return nil, nil }
-
-func (withoutRecords) ReadThrottled(context.Context, bool) (zkstore.Throttled, error) {
-	return zkstore.Throttled{}, nil
 }

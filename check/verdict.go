@@ -10,20 +10,11 @@ import (
 	"baton/zkstore"
 )
 
-// RecordReader is a Reader that also has the topics' configurations, and what Batons have recorded.
-type RecordReader interface {
-	Records() *zkstore.Session
-}
-
 // storedFacts returns what a verdict without a Baton knows apart from the topics.
 func storedFacts(ctx context.Context, c *config.Config, r Reader, role zkstore.RoleView,
 	servers []admin.ZooKeeperServer) (problems.Facts, error) {
 	const stopped = "no Baton answers on this host"
-	var records *zkstore.Session
-	if more, ok := r.(RecordReader); ok {
-		records = more.Records()
-	}
-	f, err := facts.WithoutBaton(ctx, c, role, records, stopped)
+	f, err := facts.WithoutBaton(ctx, c, role, r.Records(), stopped)
 	if err == nil {
 		f.Control.Waits, f.Control.ZooKeeper = stopped, admin.Ensemble(servers)
 	}

@@ -73,8 +73,8 @@ func (x *executor) carryOut(p planner.Plan) error {
 	if p.RereadBrokers {
 		x.term.store.RereadBrokers()
 	}
-	if a, ok := x.term.store.(Announcer); ok && len(p.Writes) > 0 {
-		a.Announce(len(p.Writes), p.Undecided)
+	if len(p.Writes) > 0 {
+		x.term.store.Announce(len(p.Writes), p.Undecided)
 	}
 	if len(p.Writes)+len(p.Reads) > 0 || p.Reclaim {
 		x.add(p)

@@ -89,7 +89,9 @@ func (f *fakeStore) VerifyFence(ctx context.Context) error {
 	return nil
 }
 
-// Raise implements Raiser.
+func (f *fakeStore) Announce(int, int) {}
+
+// Raise implements Store.
 func (f *fakeStore) Raise(_ context.Context, to epoch.Controller) (epoch.Fence, error) {
 	if f.raise != nil {
 		return f.raise(to)

@@ -27,13 +27,9 @@ func (t *Term) raise(ctx context.Context, loaded *planner.Claimed) error {
 	if top < t.Fence().Epoch {
 		return nil
 	}
-	store, ok := t.store.(Raiser)
-	if !ok {
-		return &ReclaimError{Above: top}
-	}
 	next := top + 1
 	t.raising.Store(int32(next))
-	fence, err := store.Raise(ctx, next)
+	fence, err := t.store.Raise(ctx, next)
 	if err != nil {
 		return fmt.Errorf("a partition state has controller epoch %d: %w", top, err)
 	}

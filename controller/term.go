@@ -28,17 +28,10 @@ type Store interface {
 	WatchTopicConfig(topic string)
 	RereadBrokers()
 	VerifyFence(ctx context.Context) error
-}
-
-// Raiser is a Store that can raise the controller epoch of the claim, before Run and Commit. With another Store, a term whose epoch is too low
-// ends with a ReclaimError, which has the epoch that the next claim has to exceed.
-type Raiser interface {
+	// Raise raises the controller epoch of the claim, before Run and Commit.
 	Raise(ctx context.Context, to epoch.Controller) (epoch.Fence, error)
-}
-
-// Announcer is a Store that tells standbys of a large change before its first write.
-type Announcer interface {
-	// Announce gets the number of writes that are about to be committed, and of the partitions that are still to be decided. It must not block.
+	// Announce tells standbys of a large change before its first write. It gets the number of writes that are about to be committed, and of
+	// the partitions that are still to be decided. It must not block.
 	Announce(writes, undecided int)
 }
 

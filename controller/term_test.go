@@ -341,28 +341,6 @@ func TestReclaim(t *testing.T) {
 	}
 }
 
-// For a Store without Raise, the next claim has to exceed the higher epoch.
-func TestStatesOfAHigherEpochWithoutRaise(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		r.Term = NewTerm(r.Fence(), struct{ Store }{r.store}, r.observer)
-		r.channels = &fakeChannels{t: t, gate: r.Open}
-		r.SetChannels(r.channels)
-		r.SetMeasurer(r.measurer)
-		r.store.load = func(context.Context) (*planner.Claimed, error) {
-			loaded := claimed()
-			future := state(1, 3, 0, 1, 2)
-			future.State.ControllerEpoch = 500
-			loaded.States = []planner.StateRead{future}
-			return loaded, nil
-		}
-		r.start(t)
-		if err := r.ended(); !errors.Is(err, ErrReclaim) || Above(err) != 500 || len(r.store.committed()) != 0 {
-			t.Errorf("Run returned %v", err)
-		}
-	})
-}
-
 // A migration to KRaft that was rolled back, or a restored ZooKeeper, leaves states of a higher controller epoch.
 func TestStatesOfAHigherEpoch(t *testing.T) {
 	for name, c := range map[string]struct {

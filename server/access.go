@@ -213,9 +213,7 @@ func (r *request) permitsCluster(o acl.Operation) bool {
 	if r.allowsCluster(o) {
 		return true
 	}
-	if m, ok := r.cfg.Metrics.(DenialMetrics); ok {
-		m.Denied(r.key.Int16())
-	}
+	r.cfg.Metrics.Denied(r.key.Int16())
 	r.denialLog.warn(r.log, "broker request denied", zap.String("api", r.key.Name()), zap.String("principal", r.principal),
 		zap.String("host", r.host), zap.String("listener", r.listener), zap.String("missing_acl", "ClusterAction on Cluster "+acl.ClusterName))
 	return false

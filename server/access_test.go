@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"baton/internal/auth/acl"
 	"baton/planner"
@@ -247,16 +246,13 @@ func TestSuperUserGetsAllResponses(t *testing.T) {
 	}
 }
 
-// deniedCounter implements server.DenialMetrics.
+// deniedCounter counts denied requests.
 type deniedCounter struct {
-	server.Metrics
+	server.NoMetrics
 	denied chan int16
 }
 
-func (c deniedCounter) Request(int16, bool, time.Duration) {}
-func (c deniedCounter) Dropped(string)                     {}
-func (c deniedCounter) Connections(int)                    {}
-func (c deniedCounter) Denied(key int16)                   { c.denied <- key }
+func (c deniedCounter) Denied(key int16) { c.denied <- key }
 
 // A broker without ClusterAction is a defect of the cluster, a client without permission is not.
 func TestDeniedBrokerIsLogged(t *testing.T) {

@@ -50,10 +50,10 @@ func (c *conn) asksBroker(acls *acl.ACLs, demoted bool) bool {
 func (c *conn) newQuestion(ctx context.Context) *question {
 	return &question{operations: map[acl.Resource]int32{}, ask: func(req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
 		resp, err := c.askOperations(ctx, req)
-		if m, ok := c.cfg.Metrics.(RelayMetrics); ok && err == nil {
-			m.BrokerAsked(c.listener, "answered")
-		} else if ok {
-			m.BrokerAsked(c.listener, "broken")
+		if err == nil {
+			c.cfg.Metrics.BrokerAsked(c.listener, "answered")
+		} else {
+			c.cfg.Metrics.BrokerAsked(c.listener, "broken")
 		}
 		return resp, err
 	}}

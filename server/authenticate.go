@@ -35,14 +35,6 @@ const (
 	loginMemory = 48 << 10
 )
 
-// AuthenticationMetrics can be implemented by Metrics. again tells that the client had already authenticated on the connection.
-type AuthenticationMetrics interface {
-	Authenticated(listener string, again bool)
-	AuthenticationFailed(listener string, again bool)
-	// SessionExpired is called for each connection that is closed because its session has ended.
-	SessionExpired(listener string)
-}
-
 // login is the authentication of a connection.
 type login struct {
 	session             *sasl.Session // nil: the listener has no SASL
@@ -170,15 +162,11 @@ func (c *conn) user() []zap.Field {
 }
 
 func (c *conn) countLogin(again bool) {
-	if m, ok := c.cfg.Metrics.(AuthenticationMetrics); ok {
-		m.Authenticated(c.listener, again)
-	}
+	c.cfg.Metrics.Authenticated(c.listener, again)
 }
 
 func (c *conn) countFailure(again bool) {
-	if m, ok := c.cfg.Metrics.(AuthenticationMetrics); ok {
-		m.AuthenticationFailed(c.listener, again)
-	}
+	c.cfg.Metrics.AuthenticationFailed(c.listener, again)
 }
 
 // serveLogin processes a frame of a client on a listener with SASL. done is false if it is another request, which the client is allowed
@@ -273,9 +261,7 @@ func (c *conn) logLoginEnd(err error) bool {
 	case errors.Is(err, sasl.ErrUnverified):
 		c.logFailure("credentials not verified", err)
 	case errors.Is(err, sasl.ErrExpired):
-		if m, ok := c.cfg.Metrics.(AuthenticationMetrics); ok {
-			m.SessionExpired(c.listener)
-		}
+		c.cfg.Metrics.SessionExpired(c.listener)
 		c.logFailure("session expired", err)
 	default:
 		return false

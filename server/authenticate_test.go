@@ -180,17 +180,13 @@ func franzClient(t *testing.T, addr, mechanism, user string) *kgo.Client {
 	return c
 }
 
-// loginCounter implements server.AuthenticationMetrics.
+// loginCounter counts logins.
 type loginCounter struct {
-	server.Metrics
+	server.NoMetrics
 	first, again, failed atomic.Int32
 }
 
-func (c *loginCounter) Request(int16, bool, time.Duration) {}
-func (c *loginCounter) Dropped(string)                     {}
-func (c *loginCounter) Connections(int)                    {}
-func (c *loginCounter) SessionExpired(string)              {}
-func (c *loginCounter) AuthenticationFailed(string, bool)  { c.failed.Add(1) }
+func (c *loginCounter) AuthenticationFailed(string, bool) { c.failed.Add(1) }
 
 func (c *loginCounter) Authenticated(_ string, again bool) {
 	if again {
@@ -290,15 +286,12 @@ func (p pipes) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1),
 
 // failureCount counts what an operator could take for a problem.
 type failureCount struct {
-	server.Metrics
+	server.NoMetrics
 	dropped, failed atomic.Int32
 }
 
-func (*failureCount) Connections(int)                     {}
 func (f *failureCount) Dropped(string)                    { f.dropped.Add(1) }
-func (*failureCount) Authenticated(string, bool)          {}
 func (f *failureCount) AuthenticationFailed(string, bool) { f.failed.Add(1) }
-func (*failureCount) SessionExpired(string)               {}
 
 // TestSilentPeerIsNoFailure: a peer that connects and sends nothing only wants to know whether the port is open.
 func TestSilentPeerIsNoFailure(t *testing.T) {

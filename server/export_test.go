@@ -55,3 +55,6 @@ func (s *Server) LimitResponses(bytes int) (hasRoom func(int) bool) {
 		return ok
 	}
 }
+
+// NoMetrics counts nothing. Fakes embed it.
+type NoMetrics = noMetrics

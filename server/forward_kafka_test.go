@@ -42,7 +42,7 @@ func TestForwardedResponsesAreThoseOfKafka(t *testing.T) {
 	r := &testEndpoint{ctl: servertest.NewController(servertest.ViewFor(servertest.Full))}
 	r.ctl.SetActive(false)
 	r.Server = server.New(server.Config{ID: servertest.BatonID, Listeners: []server.Listener{{Name: listener, Bind: "127.0.0.1:0"}},
-		ACLs: func() (*acl.ACLs, error) { return k.all, nil }, Principal: kafka.Principal, Metrics: panicMetrics{t}}, r.ctl, superUser)
+		ACLs: func() (*acl.ACLs, error) { return k.all, nil }, Principal: kafka.Principal, Metrics: panicMetrics{t: t}}, r.ctl, superUser)
 	r.start(t)
 	versions := map[int16][2]int16{}
 	for _, key := range forwardedKeys {

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"baton/internal/auth/acl"
 	"baton/server"
@@ -175,11 +174,11 @@ func (r *testEndpoint) checkForwarded(t *testing.T, all *acl.ACLs, p *peer, fram
 }
 
 // panicMetrics fails the test if a request causes a panic, which only closes the connection otherwise.
-type panicMetrics struct{ t testing.TB }
+type panicMetrics struct {
+	server.NoMetrics
+	t testing.TB
+}
 
-func (panicMetrics) Request(int16, bool, time.Duration) {}
-func (panicMetrics) Connections(int)                    {}
-func (panicMetrics) Throttled(int16)                    {}
 func (m panicMetrics) Dropped(reason string) {
 	if reason == "panic" {
 		m.t.Error("a request caused a panic")
@@ -190,7 +189,7 @@ func TestBrokersGetOnlyAuthorizedRequests(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	var all atomic.Pointer[acl.ACLs]
 	r := newTestEndpoint(t, 1, func(c *server.Config) {
-		c.ACLs, c.Metrics = func() (*acl.ACLs, error) { return all.Load(), nil }, panicMetrics{t}
+		c.ACLs, c.Metrics = func() (*acl.ACLs, error) { return all.Load(), nil }, panicMetrics{t: t}
 	})
 	r.setAllVersions()
 	r.brokers[0].Answer = answerAsBroker

@@ -46,7 +46,7 @@ func aclsOf(grants ...grant) *acl.ACLs {
 func newSecuredEndpoint(t *testing.T, grants ...grant) *testEndpoint {
 	all := aclsOf(grants...)
 	r := newTestEndpoint(t, 1, func(c *server.Config) {
-		c.ACLs, c.Metrics = func() (*acl.ACLs, error) { return all, nil }, panicMetrics{t}
+		c.ACLs, c.Metrics = func() (*acl.ACLs, error) { return all, nil }, panicMetrics{t: t}
 	})
 	r.setAllVersions()
 	r.brokers[0].Answer = answerAsBroker

@@ -47,18 +47,8 @@ var (
 	errBrokerSilent = errors.New("the broker has not answered in time")
 )
 
-// RelayMetrics can be implemented by Metrics.
-type RelayMetrics interface {
-	// LoginRelayed is called for each login that Baton passes on to a broker, or tries to. result is ok, failed, no_broker or broken.
-	LoginRelayed(listener, result string)
-	// BrokerAsked is called for each request about whose permissions a broker is asked. result is answered or broken.
-	BrokerAsked(listener, result string)
-}
-
 func (c *conn) countRelayed(result string) {
-	if m, ok := c.cfg.Metrics.(RelayMetrics); ok {
-		m.LoginRelayed(c.listener, result)
-	}
+	c.cfg.Metrics.LoginRelayed(c.listener, result)
 }
 
 // upstream implements sasl.Upstream with the backend of a connection.

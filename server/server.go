@@ -66,12 +66,17 @@ type Metrics interface {
 	Connections(delta int)
 	// Throttled is called for each request whose client exceeds its quota and is throttled.
 	Throttled(key int16)
-}
-
-// DenialMetrics can be implemented by Metrics.
-type DenialMetrics interface {
 	// Denied is called for each broker request that is rejected because its principal lacks ClusterAction.
 	Denied(key int16)
+	// Authenticated and AuthenticationFailed count logins. again tells that the client had already authenticated on the connection.
+	Authenticated(listener string, again bool)
+	AuthenticationFailed(listener string, again bool)
+	// SessionExpired is called for each connection that is closed because its session has ended.
+	SessionExpired(listener string)
+	// LoginRelayed is called for each login that Baton passes on to a broker, or tries to. result is ok, failed, no_broker or broken.
+	LoginRelayed(listener, result string)
+	// BrokerAsked is called for each request about whose permissions a broker is asked. result is answered or broken.
+	BrokerAsked(listener, result string)
 }
 
 // Listener is an address to listen on. Name is a listener name of the brokers.
@@ -314,6 +319,12 @@ func (noMetrics) Request(int16, bool, time.Duration) {}
 func (noMetrics) Dropped(string)                     {}
 func (noMetrics) Connections(int)                    {}
 func (noMetrics) Throttled(int16)                    {}
+func (noMetrics) Denied(int16)                       {}
+func (noMetrics) Authenticated(string, bool)         {}
+func (noMetrics) AuthenticationFailed(string, bool)  {}
+func (noMetrics) SessionExpired(string)              {}
+func (noMetrics) LoginRelayed(string, string)        {}
+func (noMetrics) BrokerAsked(string, string)         {}
 
 // Listen binds all listeners, or none if one fails that is not optional. Connections wait in the kernel until Serve.
 func (s *Server) Listen() error {

@@ -149,7 +149,8 @@ func (r sessionReader) ReadRole(ctx context.Context) (zkstore.RoleView, error) {
 func (r sessionReader) Brokers(ctx context.Context) ([]clusterimage.Broker, []planner.Bad, error) {
 	return r.s.ReadBrokers(ctx)
 }
-func (r sessionReader) Records() *zkstore.Session { return r.s }
+func (r sessionReader) ReadEnsemble(context.Context) ([]string, int, error) { return nil, 0, nil }
+func (r sessionReader) Records() *zkstore.Session                           { return r.s }
 
 // answerOf returns the parts of a status and its verdict that are about the cluster, without times.
 func answerOf(st admin.Status) string {

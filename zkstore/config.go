@@ -25,6 +25,7 @@ type Metrics interface {
 	Expired()
 	SyncConnected()
 	AuthFailed()
+	SaslAuthenticated()
 	// For the standby cache: a request for a number of znodes, a received frame, a discarded cache, and whether a claim used it.
 	ImageRequest(znodes int)
 	ImageReceived(bytes int, event bool)
@@ -136,6 +137,7 @@ func (noMetrics) Disconnected()                {}
 func (noMetrics) Expired()                     {}
 func (noMetrics) SyncConnected()               {}
 func (noMetrics) AuthFailed()                  {}
+func (noMetrics) SaslAuthenticated()           {}
 func (noMetrics) ImageRequest(int)             {}
 func (noMetrics) ImageReceived(int, bool)      {}
 func (noMetrics) ImageLost()                   {}

@@ -15,6 +15,8 @@ import (
 	"baton/admin"
 	"baton/explain/problems"
 	"baton/internal/model/published"
+	"baton/internal/testkit/testcluster"
+	"baton/zkserver"
 	"baton/zkstore"
 )
 
@@ -45,7 +47,13 @@ func TestStatus(t *testing.T) {
 func TestStatusWithoutABatonReadsZooKeeper(t *testing.T) {
 	file := configFile(t)
 	role := zkstore.RoleView{Controller: &zkstore.Registration{Owner: 1, BrokerID: 2}, Epoch: 14}
-	r := command(t, func(a *app) { a.connect = connectTo(fakeReader{role}, nil) }, "status", "--config", file)
+	address := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})
+	empty, err := zkstore.Connect(t.Context(), zkstore.Config{Servers: []string{address}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer empty.Close()
+	r := command(t, func(a *app) { a.connect = connectTo(fakeReader{role, empty}, nil) }, "status", "--config", file)
 	r.want(t, 0, "no running Baton answers", "reading the status from ZooKeeper")
 	golden(t, "status-zookeeper", r.out)
 	command(t, func(a *app) { a.connect = connectTo(nil, errors.New("no server")) }, "status", "--config", file).want(t, 5, "no server")
@@ -222,7 +230,7 @@ func TestCheck(t *testing.T) {
 	file := configFile(t)
 	role := zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 2, Owner: 1}, Epoch: 14}
 	with := func(role zkstore.RoleView) func(*app) {
-		return func(a *app) { a.connect = connectTo(fakeReader{role}, nil) }
+		return func(a *app) { a.connect = connectTo(fakeReader{role: role}, nil) }
 	}
 	r := command(t, with(role), "check", "--config", file)
 	r.want(t, 0)
@@ -238,7 +246,7 @@ func TestColours(t *testing.T) {
 	role := zkstore.RoleView{}
 	run := func(vars ...string) result {
 		return command(t, func(a *app) {
-			a.connect, a.color, a.environ = connectTo(fakeReader{role}, nil), true, append(a.environ, vars...)
+			a.connect, a.color, a.environ = connectTo(fakeReader{role: role}, nil), true, append(a.environ, vars...)
 		}, "check", "--config", configFile(t))
 	}
 	run().want(t, 0, "\x1b[33mWARN\x1b[0m")

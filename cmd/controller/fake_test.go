@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"flag"
 	"io"
@@ -15,10 +16,12 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/admin/admintest"
 	"baton/check"
 	"baton/cluster"
 	"baton/config"
 	"baton/explain/problems"
+	"baton/internal/auth/acl"
 	"baton/journal/entry"
 	"baton/planner"
 	"baton/snapshot"
@@ -31,6 +34,7 @@ func rewrite() bool { return flag.Lookup("rewrite").Value.String() == "true" }
 
 // fakeNode is a node that does nothing and remembers what it was asked.
 type fakeNode struct {
+	admintest.Node
 	compared []compare.Record
 
 	st       admin.Status
@@ -91,8 +95,50 @@ func (f *fakeNode) Alive() bool                   { return true }
 func (f *fakeNode) Ready() (bool, string)         { return true, "" }
 func (f *fakeNode) Run(ctx context.Context) error { return f.run(ctx) }
 
+func (f *fakeNode) Identity() admin.Identity { return admin.Identity{NodeID: f.st.Instance.ID} }
+
+func (f *fakeNode) Role() (string, error) { return f.st.Instance.Role, nil }
+
+// AddCluster leaves the status as the test has set it.
+func (f *fakeNode) AddCluster(_ context.Context, st *admin.Status) error {
+	*st = f.st
+	return nil
+}
+
+func (f *fakeNode) SnapshotFor(ctx context.Context, _ []int32) (*snapshot.Document, error) {
+	return f.Snapshot(ctx, nil)
+}
+
+func (f *fakeNode) Partitions(ctx context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
+	d, err := f.Snapshot(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	return d.ListPartitions(states, limit), nil
+}
+
+func (f *fakeNode) Problems(ctx context.Context, limit int, unasked string) problems.Report {
+	d, err := f.Snapshot(ctx, nil)
+	if err != nil {
+		return problems.Report{Impact: problems.Unknown, Summary: cmp.Or(unasked, err.Error())}
+	}
+	return problems.List(d, limit)
+}
+
+func (f *fakeNode) Events(ctx context.Context, filter entry.Filter, local bool) (entry.EventList, error) {
+	all := filter
+	all.Limit = 0
+	a, err := f.History(ctx, all, local)
+	list := entry.EventsOf(a, 0)
+	list.Events = filter.Cut(list.Events)
+	return list, err
+}
+
 // fakeReader is a ZooKeeper with one broker, which holds.
-type fakeReader struct{ role zkstore.RoleView }
+type fakeReader struct {
+	role    zkstore.RoleView
+	records *zkstore.Session // only a status needs it
+}
 
 func (fakeReader) Session() (string, time.Duration)                     { return "zk1:2181", 18 * time.Second }
 func (fakeReader) HasChroot(context.Context) (bool, error)              { return true, nil }
@@ -106,7 +152,19 @@ func (fakeReader) Brokers(context.Context) ([]cluster.Broker, []planner.Bad, err
 func (fakeReader) Topics(context.Context) ([]planner.TopicRead, []planner.StateRead, error) {
 	return nil, nil, nil
 }
-func (fakeReader) Close() {}
+func (fakeReader) ReadEnsemble(context.Context) ([]string, int, error) { return nil, 0, nil }
+func (fakeReader) ACLs(context.Context) ([]acl.Znode, error)           { return nil, nil }
+func (fakeReader) Migration(context.Context) (zkstore.MigrationFacts, error) {
+	return zkstore.MigrationFacts{}, nil
+}
+func (fakeReader) ConsumerQuota(context.Context, string, string) (zkstore.ConsumerQuota, error) {
+	return zkstore.ConsumerQuota{}, nil
+}
+func (fakeReader) ConnectionRate(context.Context, string) (zkstore.ConnectionRate, error) {
+	return zkstore.ConnectionRate{}, nil
+}
+func (r fakeReader) Records() *zkstore.Session { return r.records }
+func (fakeReader) Close()                      {}
 
 func connectTo(r check.Reader, err error) check.Connect {
 	return func(context.Context, *config.Config) (check.Reader, error) { return r, err }

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -107,7 +109,12 @@ func TestARegistrationProvesTheCluster(t *testing.T) {
 	address := freeAddress(t)
 	runAdmin(t, admin.NewServer(identified{n, admin.Identity{NodeID: 2000001, ZooKeeper: zooKeeper, SessionID: "0x77"}},
 		admin.Options{Listener: address, Level: zap.NewAtomicLevel()}))
-	for _, baton := range []string{"--socket=" + serve(t, n), "--address=http://" + address} {
+	released := http.NewServeMux() // release 1.0.0 has no such path
+	released.Handle(admin.PathIdentity, http.NotFoundHandler())
+	released.Handle("/", admin.NewServer(n, admin.Options{}).Handler())
+	old := httptest.NewServer(released)
+	defer old.Close()
+	for _, baton := range []string{"--address=" + old.URL, "--address=http://" + address} {
 		command(t, withConnections, "status", baton, "--set", "zookeeper.connect="+zooKeeper).want(t, 3, "it is not registered in ZooKeeper")
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"baton/admin"
 	"baton/check"
 	"baton/cluster"
 	"baton/config"
@@ -18,9 +17,6 @@ import (
 	"baton/planner"
 	"baton/zkstore"
 )
-
-// The admin server finds most abilities of a node by type assertions, which would fail silently.
-var _ admin.CompleteNode = (*batonnode.Node)(nil)
 
 // newRealNode creates the node for `run`.
 func newRealNode(p parts) (node, error) {
@@ -76,7 +72,6 @@ func (r reader) Batons(ctx context.Context) ([]int32, error)            { return
 func (r reader) Deletions(ctx context.Context) ([]string, error)        { return r.s.ReadDeletions(ctx) }
 func (r reader) Close()                                                 { r.s.Close() }
 
-// ReadEnsemble implements check.EnsembleReader.
 func (r reader) ReadEnsemble(ctx context.Context) ([]string, int, error) {
 	return r.s.ReadEnsemble(ctx)
 }
@@ -91,7 +86,6 @@ func (r reader) EndCancelledJob(ctx context.Context, id string) (zkstore.EndedJo
 	return r.s.EndCancelledJob(ctx, id)
 }
 
-// Records implements check.RecordReader.
 func (r reader) Records() *zkstore.Session { return r.s }
 
 func (r reader) Brokers(ctx context.Context) ([]cluster.Broker, []planner.Bad, error) {
@@ -106,12 +100,10 @@ func (r reader) Topics(ctx context.Context) ([]planner.TopicRead, []planner.Stat
 	return r.s.ReadTopics(ctx)
 }
 
-// ConsumerQuota implements check.QuotaReader.
 func (r reader) ConsumerQuota(ctx context.Context, user, clientID string) (zkstore.ConsumerQuota, error) {
 	return r.s.ReadConsumerQuota(ctx, user, clientID)
 }
 
-// ConnectionRate implements check.ConnectionRateReader.
 func (r reader) ConnectionRate(ctx context.Context, addr string) (zkstore.ConnectionRate, error) {
 	return r.s.ReadConnectionRate(ctx, addr)
 }

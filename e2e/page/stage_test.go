@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/admin/admintest"
 	"baton/explain/problems"
 	"baton/internal/base/units"
 	"baton/internal/model/job"
@@ -22,7 +23,7 @@ import (
 
 // stage is Baton's own HTTP server with an invented cluster, for states and delays that a test has to control.
 type stage struct {
-	admin.Node
+	admintest.Node
 	url string
 
 	mu     sync.Mutex
@@ -80,10 +81,12 @@ func (s *stage) Problems(_ context.Context, limit int, _ string) problems.Report
 	return problems.Judge(s.facts(), limit)
 }
 
-func (s *stage) Publish(*problems.Report) {}
-
 func (s *stage) Snapshot(context.Context, []string) (*snapshot.Document, error) {
 	return s.facts().Cluster, nil
+}
+
+func (s *stage) SnapshotFor(ctx context.Context, _ []int32) (*snapshot.Document, error) {
+	return s.Snapshot(ctx, nil)
 }
 
 func (s *stage) History(context.Context, entry.Filter, bool) (entry.Answer, error) {
@@ -96,6 +99,17 @@ func (s *stage) History(context.Context, entry.Filter, bool) (entry.Answer, erro
 		a.Entries = append(a.Entries, entry.Entry{At: b.Since, Seq: uint64(i), Kind: entry.Noted, Notes: []entry.Note{{Kind: "broker", Text: fmt.Sprintf("broker %d is offline", b.ID)}}})
 	}
 	return a, nil
+}
+
+func (s *stage) Events(ctx context.Context, f entry.Filter, local bool) (entry.EventList, error) {
+	a, err := s.History(ctx, f, local)
+	list := entry.EventsOf(a, 0)
+	list.Events = f.Cut(list.Events)
+	return list, err
+}
+
+func (s *stage) Partitions(_ context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
+	return s.facts().Cluster.ListPartitions(states, limit), nil
 }
 
 func (s *stage) Compare(_ context.Context, q compare.Query) (compare.Report, error) {

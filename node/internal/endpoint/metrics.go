@@ -26,29 +26,29 @@ func (e endpointMetrics) Dropped(reason string) { e.m.EndpointRequest("none", "d
 // Throttled implements server.Metrics.
 func (e endpointMetrics) Throttled(key int16) { e.m.Throttled(kmsg.NameForKey(key)) }
 
-// Denied implements server.DenialMetrics.
+// Denied implements server.Metrics.
 func (e endpointMetrics) Denied(key int16) { e.m.DeniedBrokerRequest(kmsg.NameForKey(key)) }
 
 // Connections implements server.Metrics.
 func (e endpointMetrics) Connections(delta int) { e.m.EndpointConnections(delta) }
 
-// Authenticated implements server.AuthenticationMetrics.
+// Authenticated implements server.Metrics.
 func (e endpointMetrics) Authenticated(listener string, again bool) {
 	e.m.ClientLogin(listener, loginResult(again, "ok", "again"))
 }
 
-// AuthenticationFailed implements server.AuthenticationMetrics.
+// AuthenticationFailed implements server.Metrics.
 func (e endpointMetrics) AuthenticationFailed(listener string, again bool) {
 	e.m.ClientLogin(listener, loginResult(again, "failed", "again_failed"))
 }
 
-// SessionExpired implements server.AuthenticationMetrics.
+// SessionExpired implements server.Metrics.
 func (e endpointMetrics) SessionExpired(listener string) { e.m.ClientLogin(listener, "expired") }
 
-// LoginRelayed implements server.RelayMetrics.
+// LoginRelayed implements server.Metrics.
 func (e endpointMetrics) LoginRelayed(listener, result string) { e.m.RelayedLogin(listener, result) }
 
-// BrokerAsked implements server.RelayMetrics.
+// BrokerAsked implements server.Metrics.
 func (e endpointMetrics) BrokerAsked(listener, result string) {
 	e.m.AuthorizerQuestion(listener, result)
 }

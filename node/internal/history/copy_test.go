@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/admin/admintest"
 	"baton/internal/base/sleep"
 	"baton/journal"
 	"baton/journal/entry"
@@ -26,7 +27,7 @@ import (
 
 // baton is the history of a Baton, and the part of its admin endpoints that serves the journal.
 type baton struct {
-	admin.Node
+	admintest.Node
 	history *History
 	process *processtest.Process
 	journal *journal.Journal

@@ -68,8 +68,6 @@ type Session interface {
 // Store is the cluster's data under one claim.
 type Store interface {
 	controller.Store
-	controller.Raiser
-	controller.Announcer
 	// LogWrites spares standbys the watch on partition states; see zkstore.Store.LogWrites.
 	LogWrites(onlyController bool)
 }

@@ -40,6 +40,7 @@ type Metrics interface {
 	Expired()
 	SyncConnected()
 	AuthFailed()
+	SaslAuthenticated()
 }
 
 // Chroot is the path below which a cluster has its znodes. It is empty, or has no trailing slash.

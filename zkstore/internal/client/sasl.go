@@ -110,15 +110,13 @@ func (l *Login) exchange(c net.Conn, xid int32, message []byte) ([]byte, error) 
 	return answer.Token, nil
 }
 
-// countLogin counts the result of a login as Kafka does. SaslAuthenticated is optional, because zkstore.Metrics was
-// released without it.
+// countLogin counts the result of a login as Kafka does.
 func (s *Session) countLogin(err error) {
-	m, ok := s.cfg.Metrics.(interface{ SaslAuthenticated() })
 	switch {
 	case isRejectedLogin(err):
 		s.cfg.Metrics.AuthFailed()
-	case err == nil && s.cfg.Login != nil && ok:
-		m.SaslAuthenticated()
+	case err == nil && s.cfg.Login != nil:
+		s.cfg.Metrics.SaslAuthenticated()
 	}
 }
 

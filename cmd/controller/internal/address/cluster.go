@@ -32,7 +32,7 @@ type Options struct {
 	Client    Client
 	// Config returns the result of config.LoadWithoutNode. A zooKeeper that is not empty replaces zookeeper.connect.
 	Config   func(zooKeeper string) (*config.Config, error)
-	Connect  check.Connect     // has to return a check.RecordReader
+	Connect  check.Connect
 	Progress func(text string) // is called with "" when a read has ended
 	Warn     func(text string)
 }
@@ -245,12 +245,7 @@ func (c *Cluster) openSession(ctx context.Context, n need) error {
 	case err != nil:
 		return c.readError(err)
 	}
-	records, ok := r.(check.RecordReader)
-	if !ok {
-		r.Close()
-		return errors.New("this connection to ZooKeeper cannot read the topics' configurations")
-	}
-	c.reader, c.session = r, records.Records()
+	c.reader, c.session = r, r.Records()
 	return nil
 }
 
