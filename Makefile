@@ -231,5 +231,3 @@ bench-go:
 
 bench-e2e: tools
 	BATON_SEED=1 $(LONG) -run '^$$' -bench . -benchtime 20x ./e2e/stories ./e2e/page
-
-include .ci/older-targets.mk

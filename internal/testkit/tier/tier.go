@@ -60,10 +60,6 @@ func Current() Tier {
 	}
 	name := os.Getenv("BATON_TIER")
 	if name == "" {
-		// These variables are deprecated names of the last tier.
-		if os.Getenv("BATON_SOAK") == "1" || os.Getenv("BATON_MATRIX") == "1" || os.Getenv("BATON_DISKS") != "" {
-			return Release
-		}
 		return CI
 	}
 	for t := range Release + 1 {
@@ -140,9 +136,7 @@ func FirstSeed() uint64 {
 func Limited() bool { return Has(Release) && os.Getenv("BATON_LIMITED") == "1" }
 
 // Soaking reports whether tests repeat more and last longer. They do while the last tier searches for new failures without a time limit.
-func Soaking() bool {
-	return Has(Release) && !Limited() && (FirstSeed() != 0 || os.Getenv("BATON_SOAK") == "1")
-}
+func Soaking() bool { return Has(Release) && !Limited() && FirstSeed() != 0 }
 
 // NewSeeds returns many in a search for new failures, and otherwise usual.
 func NewSeeds(usual, many int) int {

@@ -22,17 +22,14 @@ func TestEachTierContainsTheOneBefore(t *testing.T) {
 	short := flag.Lookup("test.short").Value
 	defer short.Set(short.String())
 	for _, c := range []struct {
-		short      bool
-		tier, soak string
-		want       Tier
+		short bool
+		tier  string
+		want  Tier
 	}{
-		{false, "", "", CI}, {true, "", "", First}, {true, "release", "", First}, {false, "first", "", First}, {false, "release", "", Release},
-		{false, "", "1", Release}, {false, "first", "1", First},
+		{false, "", CI}, {true, "", First}, {true, "release", First}, {false, "first", First}, {false, "release", Release},
 	} {
 		short.Set(fmt.Sprint(c.short))
-		for name, value := range map[string]string{"BATON_TIER": c.tier, "BATON_SOAK": c.soak, "BATON_MATRIX": "", "BATON_DISKS": ""} {
-			t.Setenv(name, value)
-		}
+		t.Setenv("BATON_TIER", c.tier)
 		if got := Pick(First, CI, Release); got != c.want {
 			t.Errorf("%+v: the tier is %v", c, got)
 		}

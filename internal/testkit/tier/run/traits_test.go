@@ -67,7 +67,7 @@ func TestStepsOfARelease(t *testing.T) {
 	}
 }
 
-// The Makefile, .ci/older-targets.mk and people choose steps by these names.
+// The Makefile and people choose steps by these names.
 func TestNamesOfSteps(t *testing.T) {
 	for name, want := range map[string]string{
 		"release": "[planted-bugs planted-bugs-by-seeds seeds release-simulations release-tests release-stories matrix-2.4.1 java-client " +
