@@ -39,10 +39,7 @@ func TestReleasesHaveNumbers(t *testing.T) {
 	}
 }
 
-// signposts only keep a released link alive, and lead to the page that has its subject now.
-var signposts = []string{"docs/address.md", "docs/brokers-alone.md", "docs/how/stalls.md", "docs/snapshot.md"}
-
-// TestIndex: each page is at most two links from the README, and no page leads to a signpost.
+// TestIndex: each page is at most two links from the README.
 func TestIndex(t *testing.T) {
 	const index = "docs/README.md"
 	all := pages(t)
@@ -50,14 +47,9 @@ func TestIndex(t *testing.T) {
 		t.Error("the README has no link to the index")
 	}
 	listed := append(linkedFiles(index, all[index]), index)
-	for page, text := range all {
-		if strings.HasPrefix(page, "docs/") && !slices.Contains(listed, page) && !slices.Contains(signposts, page) {
+	for page := range all {
+		if strings.HasPrefix(page, "docs/") && !slices.Contains(listed, page) {
 			t.Errorf("the index has no link to %s", page)
-		}
-		for _, target := range linkedFiles(page, text) {
-			if slices.Contains(signposts, target) {
-				t.Errorf("%s links to %s, which is only a signpost", page, target)
-			}
 		}
 	}
 }

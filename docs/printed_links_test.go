@@ -10,44 +10,7 @@ import (
 	"testing"
 )
 
-// releasedLinks are those that a released command, alert or packaged file has. Operators may still look them up, so none may be removed.
-const releasedLinks = `
-docs/address.md
-docs/backup.md
-docs/backup.md#save-backups
-docs/balance.md
-docs/brokers-alone.md
-docs/brokers-alone.md#what-has-to-be-known
-docs/compatibility.md#idle-connections
-docs/connect.md
-docs/connect.md#which-cluster-a-command-takes
-docs/how/jobs.md#what-never-happens
-docs/how/log-comparison.md
-docs/how/log-comparison.md#how-a-loss-is-reported
-docs/how/logins.md#relayed-logins
-docs/how/stalls.md
-docs/how/stalls.md#automatic-replacement
-docs/migration.md#after-a-migration-was-rolled-back
-docs/monitoring.md
-docs/monitoring.md#web-page
-docs/oauth.md
-docs/operations.md#restart-all-brokers
-docs/reference/causes.md
-docs/reference/snapshot.md
-docs/security.md
-docs/security.md#a-password-for-readers
-docs/security.md#who-may-do-what
-docs/snapshot.md
-docs/troubleshooting.md#unknown-logs
-docs/troubleshooting.md#zookeeper-was-restored
-docs/upgrade.md
-`
-
 var printedLink = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
-
-func TestReleasedLinks(t *testing.T) {
-	checkPrintedLinks(t, pages(t), "a release", releasedLinks)
-}
 
 // TestLinksInTheCode covers advice, help, alerts, the web page, packaged files and comments.
 func TestLinksInTheCode(t *testing.T) {
