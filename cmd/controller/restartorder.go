@@ -19,7 +19,6 @@ func (a *app) restartOrderCommand() *cobra.Command {
 	var ids bool
 	c := &cobra.Command{
 		Use: "restart-order", Short: "Suggest an order in which to restart the brokers", Args: cobra.NoArgs,
-		Hidden: true, // `restart --dry-run` prints an order, too
 		Long: "Suggests an order for a rolling restart, rack by rack, with the reason for each step. The rack that leads the fewest\n" +
 			"partitions is the first one. Brokers of a rack restart together if each partition keeps as many replicas as writes with\n" +
 			"acks=all need; --at-once limits their number. The order assumes that all replicas are in sync again before each step:\n" +

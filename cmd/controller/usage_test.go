@@ -62,9 +62,8 @@ func TestNounsOfOtherToolsGetAHint(t *testing.T) {
 	}
 }
 
-func TestRestartOrderIsUnlisted(t *testing.T) {
-	command(t, nil, "help").without(t, "restart-order").want(t, 0, "Recover:\n  forget-broker")
-	command(t, nil, "help", "restart-order").want(t, 0, "--at-once")
+func TestHelpListsRestartOrder(t *testing.T) {
+	command(t, nil, "help").want(t, 0, "\n  restart-order ")
 }
 
 func TestVersionFlag(t *testing.T) {
