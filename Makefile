@@ -86,9 +86,8 @@ test-ci: test ## before a review: also the linter, the race detector, more seeds
 
 ## Build and try
 
-build: ## bin/baton, a static binary, and the link bin/controller
+build: ## bin/baton, a static binary
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/baton ./cmd/controller
-	@ln -sf baton bin/controller
 
 install: build ## install Baton below PREFIX, /usr/local by default
 	@rm -rf bin/share && $(GO) test -vet=off -count=1 ./cmd/controller -run '^TestShare$$' -share '$(CURDIR)/bin/share' > bin/share.log \

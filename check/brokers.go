@@ -27,7 +27,7 @@ func (e *evaluation) registrations() {
 		e.add(Warn, "brokers", "start the brokers, then check again", "no broker is registered")
 	case e.Backup != "":
 		try := phrase.Command("restore %s --zookeeper %s --dry-run", phrase.Quote(e.Backup), phrase.Quote(e.Config.Value("zookeeper.connect")))
-		e.add(Warn, "brokers", "do not start or stop a broker yet; check the backup: "+phrase.ShownCommand(try),
+		e.add(Warn, "brokers", "do not start or stop a broker yet; check the backup: "+try,
 			"ZooKeeper has no topics and no brokers, but this Baton has a backup with topics, so ZooKeeper has probably lost its data")
 	default:
 		e.add(Warn, "brokers", "if brokers have run with it before, it has lost its data: see docs/backup.md before you start or stop one",

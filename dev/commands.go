@@ -152,7 +152,7 @@ func (w *World) runController(ctx context.Context, line string) error {
 	for i := range args {
 		args[i] = quoted.ReplaceAllString(args[i], "$1$2")
 	}
-	named := isController(args[0])
+	named := isProgram(args[0])
 	if named {
 		args = args[1:]
 	}
@@ -170,8 +170,8 @@ func (w *World) runController(ctx context.Context, line string) error {
 // runsCommands reports whether the commands of `baton` work in this process.
 func (w *World) runsCommands() bool { return w.o.Controller != nil && w.commands.listener != nil }
 
-// isController reports whether a word is a name of the program. Packages install it as baton.
-func isController(word string) bool { return filepath.Base(word) == "controller" || word == "baton" }
+// isProgram reports whether a word is the name of the program, or a path to it.
+func isProgram(word string) bool { return filepath.Base(word) == phrase.Program }
 
 // answers gives the next line of the prompt to a command that asks for confirmation.
 type answers struct {

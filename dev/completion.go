@@ -18,7 +18,7 @@ var promptWords = map[string][]string{
 
 // completions returns the words of the prompt, those that the program completes in a shell, and after a command the topics.
 func (w *World) completions(ctx context.Context, before []string, prefix string) []string {
-	if len(before) > 0 && isController(before[0]) {
+	if len(before) > 0 && isProgram(before[0]) {
 		before = before[1:]
 	}
 	words := slices.Clone(promptWords[strings.Join(before, " ")])

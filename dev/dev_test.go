@@ -24,7 +24,7 @@ func testPrompt(t *testing.T, network simbroker.Network) {
 	defer cancel()
 	var out bytes.Buffer
 	lines := "add\nadd broker\nexplain nothing-0\n" +
-		"load\nhandover\nkill 9\nfly\nelect\nelect preferred nothing\nelect unclean payments\nelect preferred payments\nelect unclean ledger-0\nshrink payments\nshrink ledger-0\nshow ledger\nkill baton\nstart baton\nstart baton\ncontroller status\nrestart 2\nrestart 3\nquit\n"
+		"load\nhandover\nkill 9\nfly\nelect\nelect preferred nothing\nelect unclean payments\nelect preferred payments\nelect unclean ledger-0\nshrink payments\nshrink ledger-0\nshow ledger\nkill baton\nstart baton\nstart baton\nbaton status\nrestart 2\nrestart 3\nquit\n"
 	err := Prompt(ctx, Options{Partitions: 2, Network: network}, NewScreen(&out, false), strings.NewReader(lines))
 	text := out.String()
 	t.Log(text)

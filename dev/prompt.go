@@ -91,7 +91,7 @@ func (w *World) Obey(ctx context.Context, line string) error {
 	if len(words) > 1 {
 		arg = words[1]
 	}
-	if isController(verb) {
+	if isProgram(verb) {
 		return w.runController(ctx, line)
 	}
 	if scene := w.scene(strings.ToLower(strings.Join(words, " "))); scene != nil {

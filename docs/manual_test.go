@@ -80,12 +80,12 @@ func linkedFiles(page, text string) (out []string) {
 	return out
 }
 
-// TestOneName: guides and alerts call the program baton. The reference shows JSON values, which keep the older name.
+// TestOneName: the manual and the alerts call the program baton.
 func TestOneName(t *testing.T) {
 	all := pages(t)
 	all["alerts.yml"] = alerts(t)
 	for page, text := range all {
-		if old := oldName.FindString(text); old != "" && !strings.HasPrefix(page, "docs/reference/") {
+		if old := oldName.FindString(text); old != "" {
 			t.Errorf("%s has %s`: write baton", page, old)
 		}
 	}

@@ -38,10 +38,10 @@ var adviceSteps = []firstStep{
 		s.forget(2)
 		steps := c.says(s.baton, "set broker.id=2").Steps
 		loses := slices.IndexFunc(steps, func(a explain.Action) bool { return a.Loses })
-		if steps[loses].Command != "controller adopt-logs single" || strings.Contains(fmt.Sprint(steps), "empty") {
+		if steps[loses].Command != "baton adopt-logs single" || strings.Contains(fmt.Sprint(steps), "empty") {
 			c.t.Fatalf("the first step with a price should be the adoption: %+v", steps)
 		}
-		s.advises("single", "controller adopt-logs single")
+		s.advises("single", "baton adopt-logs single")
 		s.resolve(unknown.Request{Action: unknown.Adopt, Topic: "single"})
 		s.expect("single", 0, "only copy")
 	}},
@@ -146,7 +146,7 @@ var adviceSteps = []firstStep{
 		c.says(s.baton, "--topic-id")
 		s.nextBaton()
 		time.Sleep(2 * time.Minute)
-		c.says(s.baton, "controller adopt-logs t")
+		c.says(s.baton, "baton adopt-logs t")
 		s.refuses(unknown.Request{Action: unknown.Adopt, Topic: "t"}, "t-0/partition.metadata")
 		s.resolve(unknown.Request{Action: unknown.Adopt, Topic: "t", TopicID: id, Settings: map[string]string{}})
 		c.ends(s.baton)

@@ -39,7 +39,7 @@ var brokerSteps = []firstStep{
 		p, _ := c.settled()
 		c.crash(2)
 		c.must(p.ForgetBroker(c.t.Context(), 2, nil, operator))
-		c.says(p, "controller repair")
+		c.says(p, "baton repair")
 		c.put("/admin/reassign_partitions", `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,3]}]}`)
 		c.ends(p)
 	}},
@@ -110,7 +110,7 @@ var brokerSteps = []firstStep{
 		valid := c.get(stateOfT)
 		c.put(stateOfT, "no JSON")
 		p, _ := c.startWithStandby()
-		c.says(p, "controller explain t-0")
+		c.says(p, "baton explain t-0")
 		d, err := p.Snapshot(c.t.Context(), []string{"t"})
 		c.must(err)
 		if e, err := explain.Partition(d, "t", 0); err != nil || !strings.Contains(fmt.Sprint(e.Doubts), stateOfT+" is invalid") {
@@ -151,7 +151,7 @@ var brokerSteps = []firstStep{
 		c.write()
 		c.crash(2)
 		c.run(1)
-		c.says(p, "controller confirm-loss t-0")
+		c.says(p, "baton confirm-loss t-0")
 		shown, err := p.Losses(c.t.Context())
 		c.must(err)
 		c.must(p.ConfirmLosses(c.t.Context(), shown, operator))
@@ -183,7 +183,7 @@ var brokerSteps = []firstStep{
 		decide(1, 16, "1")
 		time.Sleep(time.Second)
 		decide(1, 16, "1,2")
-		cause := c.says(p, "controller compare")
+		cause := c.says(p, "baton compare")
 		if r, err := p.Compare(c.t.Context(), compare.Query{}); err != nil || r.Risky != 1 || r.RiskyElections[0].Partition != "t-0" {
 			c.t.Errorf("%+v, %v", r, err)
 		}

@@ -24,7 +24,7 @@ var clientSteps = []firstStep{
 		c.must(p.stop())
 		c.put(stateOfT, `{"controller_epoch":1,"leader":1,"version":1,"leader_epoch":20,"isr":[1,2]}`)
 		p = c.start("controller.mode=standby", "node.id=2000002")
-		c.mustHave(c.says(p, "controller takeover"), problems.ClientErrors, "_LEADER_EPOCH for t-0")
+		c.mustHave(c.says(p, "baton takeover"), problems.ClientErrors, "_LEADER_EPOCH for t-0")
 		c.takeover(p)
 		c.ends(p)
 	}},

@@ -17,7 +17,7 @@ var jobSteps = []firstStep{
 		active, standby := c.copying()
 		c.refusesStop(active, 3, `reassigned by the job "reassign"`)
 		c.changeJob(standby, admin.PauseJob)
-		c.says(active, "controller job resume")
+		c.says(active, "baton job resume")
 		c.changeJob(standby, admin.ResumeJob)
 		c.ends(active)
 		c.finishes(active)
@@ -29,7 +29,7 @@ var jobSteps = []firstStep{
 		c.put("/baton/hold", `{"version":1,"who":"test"}`)
 		time.Sleep(30 * time.Second)
 		p := c.start()
-		c.says(p, "controller takeover")
+		c.says(p, "baton takeover")
 		if j, err := p.Job(c.t.Context()); err != nil || j.Running != 1 || j.Throttles != 2 {
 			c.t.Errorf("without an active Baton, the job should have a running step and two throttles: %+v, %v", j, err)
 		}

@@ -17,7 +17,7 @@ var leaderSteps = []firstStep{
 		p := c.start("controller.mode=observe")
 		c.put("/brokers/topics/t/partitions/0/state", `{"controller_epoch":1,"leader":2,"version":1,"leader_epoch":13,"isr":[1,2]}`)
 		cause := c.says(p, "state-change.log of broker 2")
-		if cause.Impact != problems.ClientErrors || cause.Steps[1].Command != "controller takeover" {
+		if cause.Impact != problems.ClientErrors || cause.Steps[1].Command != "baton takeover" {
 			c.t.Errorf("the cause is %+v", cause)
 		}
 		if l, err := p.Partitions(c.t.Context(), snapshot.PartitionStates, 0); err != nil || l.Counts[snapshot.Offline] != 1 {

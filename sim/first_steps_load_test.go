@@ -22,7 +22,7 @@ var loadSteps = []firstStep{
 		active, standby := c.settled("load.interval.ms=20000")
 		time.Sleep(time.Hour)
 		c.must(active.Handover(c.t.Context(), secondBaton, operator, func(string) {}))
-		c.says(standby, "controller repair") // it has measured for an hour as a standby
+		c.says(standby, "baton repair") // it has measured for an hour as a standby
 		c.runRepair(standby)
 	}},
 	{kind: "disk-full", run: func(c advised) {
@@ -33,7 +33,7 @@ var loadSteps = []firstStep{
 			})
 		}
 		active, _ := c.settled("load.interval.ms=20000")
-		c.says(active, "controller repair")
+		c.says(active, "baton repair")
 		c.runRepair(active)
 	}},
 }

@@ -107,15 +107,15 @@ var lostSteps = []firstStep{
 		time.Sleep(45 * time.Second)
 		c.crash(1, 2, 3)
 		v.restartWith(nil)
-		c.says(p, "controller restore")
+		c.says(p, "baton restore")
 		v.staysEmpty()
 		c.must(p.stop())
 		p = v.baton("controller.mode=observe")
-		command := c.says(p, "controller restore").Steps[0].Command
+		command := c.says(p, "baton restore").Steps[0].Command
 		v.staysEmpty()
 		file := v.restore(command)
 		c.ends(p)
-		advised{c.cluster, "no-controller"}.says(p, "controller takeover")
+		advised{c.cluster, "no-controller"}.says(p, "baton takeover")
 		c.takeover(p)
 		v.startBrokers()
 		time.Sleep(45 * time.Second)
@@ -179,8 +179,8 @@ func TestTakeoverOutlastsTheRestoreOfAnOlderBackup(t *testing.T) {
 		v.takeover(p)
 		v.crash(1, 2, 3)
 		v.restartWith(nil)
-		v.says(p, "controller restore")
-		v.restore("controller restore " + older)
+		v.says(p, "baton restore")
+		v.restore("baton restore " + older)
 		if !c.within(2*time.Minute, c.batonOwnsController) {
 			t.Error("Baton has not claimed the restored tree")
 		}

@@ -66,7 +66,7 @@ var networkSteps = []firstStep{
 		}
 		p, _ := c.startWithStandby()
 		time.Sleep(30 * time.Second)
-		c.says(p, "controller balance")
+		c.says(p, "baton balance")
 		c.put("/admin/reassign_partitions", `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,3]}]}`)
 		c.well(p)
 	}},

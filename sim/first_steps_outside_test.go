@@ -32,7 +32,7 @@ var roleSteps = []firstStep{
 	{kind: "no-controller", run: func(c advised) {
 		p := c.start("controller.mode=observe")
 		time.Sleep(5 * time.Second)
-		c.says(p, "controller takeover")
+		c.says(p, "baton takeover")
 		c.refusesStop(p, 3, "There is no active controller")
 		c.takeover(p)
 		c.ends(p)
@@ -42,7 +42,7 @@ var roleSteps = []firstStep{
 		c.put(stateOfT, c.get(stateOfT)) // after the brokers have registered
 		p := c.watcher()
 		c.crash(1)
-		c.says(p, "controller takeover")
+		c.says(p, "baton takeover")
 		if r, err := p.Compare(c.t.Context(), compare.Query{}); err != nil || r.Missing != 1 || r.Different != 1 || len(r.Longest) != 1 {
 			c.t.Errorf("%+v, %v", r, err)
 		}
@@ -58,7 +58,7 @@ var roleSteps = []firstStep{
 		c.put("/brokers/topics/u", `{"version":1,"partitions":{"0":[9,2]}}`)
 		time.Sleep(20 * time.Second)
 		c.awaitCause(p, false, 0)
-		c.says(p, "controller takeover")
+		c.says(p, "baton takeover")
 		c.takeover(p)
 		c.ends(p)
 		if !c.within(5*time.Second, c.hasLeader("u")) {
@@ -74,7 +74,7 @@ var roleSteps = []firstStep{
 			time.Sleep(time.Second)
 			p = c.start("controller.mode=observe")
 		}
-		c.says(p, "controller takeover")
+		c.says(p, "baton takeover")
 		c.takeover(p)
 		c.awaitCause(p, false, time.Second)
 	}},

@@ -60,7 +60,7 @@ var stallSteps = []firstStep{
 		c.must(p.stop())
 		p = c.baton()
 		time.Sleep(30 * time.Second)
-		if c.says(p, "controller undrain 3"); c.states()[2].Leader == 3 {
+		if c.says(p, "baton undrain 3"); c.states()[2].Leader == 3 {
 			c.t.Error("the next Baton has given the leadership back")
 		}
 		c.must(p.Drain(c.t.Context(), admin.Drain{Brokers: []int32{3}}, operator))
@@ -133,7 +133,7 @@ func TestAnEarlierDrainRemovesNoStalledBroker(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		offersDrain := func() bool {
 			cause, _ := c.awaitCause(p, true, 0)
-			return cause.Steps[len(cause.Steps)-1].Command == "controller drain 2"
+			return cause.Steps[len(cause.Steps)-1].Command == "baton drain 2"
 		}
 		if c.states()[1].Leader != 2 || !offersDrain() {
 			c.t.Fatalf("the states are %v; the verdict offers a drain: %t", c.states(), offersDrain())

@@ -96,7 +96,7 @@ func TestLeaderEpochsDoNotGoBackIfANewerBackupIsRestoredNext(t *testing.T) {
 			v.crash(1, 2, 3)
 			v.restartWith(nil)
 			time.Sleep(time.Minute)
-			v.restore("controller restore " + file)
+			v.restore("baton restore " + file)
 			time.Sleep(10 * time.Second)
 			v.startBrokers()
 			if !c.within(time.Minute, c.hasLeader("t")) || c.leaderEpoch("t") <= seen {

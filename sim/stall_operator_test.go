@@ -46,9 +46,9 @@ func (o *stallOperator) follow(ctx context.Context, a explain.Action) bool {
 			o.restart(ctx, m)
 			m.await(ctx, true)
 		}
-	case names(a.Command, "controller drain"):
+	case names(a.Command, "baton drain"):
 		possible, do = true, func(m *machine) { o.setDrained(ctx, m, true) }
-	case names(a.Command, "controller undrain"):
+	case names(a.Command, "baton undrain"):
 		do = func(m *machine) { o.repair(m); o.setDrained(ctx, m, false) }
 	case strings.HasPrefix(a.Do, "Wait "), strings.HasPrefix(a.Do, "Look again"), strings.HasPrefix(a.Do, "Check "):
 		return possible

@@ -44,7 +44,7 @@ func TestStartingBrokersDoNotGetTheRole(t *testing.T) {
 				c.startSlowly(3 * time.Minute)
 				time.Sleep(time.Minute)
 				verdict := fmt.Sprintf("%+v", c.first.Problems(context.Background(), 10, ""))
-				if !strings.Contains(verdict, "may still be starting") || !strings.Contains(verdict, "controller handback") {
+				if !strings.Contains(verdict, "may still be starting") || !strings.Contains(verdict, "baton handback") {
 					c.t.Errorf("the verdict does not explain the wait: %s", verdict)
 				}
 				meanwhile(c)

@@ -69,7 +69,7 @@ func TestUnknownLogBesideEmptyReplicasIsAwaited(t *testing.T) {
 		s.besideLeftover()
 		s.restore(func() {}, 1, 2, 3)
 		time.Sleep(12 * time.Minute)
-		if steps := s.stepsOf("unknown-logs"); s.hasLeader("t")() || steps[0].Command != "controller adopt-logs t" || steps[0].Loses {
+		if steps := s.stepsOf("unknown-logs"); s.hasLeader("t")() || steps[0].Command != "baton adopt-logs t" || steps[0].Loses {
 			s.t.Fatalf("the state is %s, and the steps are %v", s.state("t", 0), steps)
 		}
 		s.resolve(unknown.Request{Action: unknown.Adopt})
@@ -107,7 +107,7 @@ func TestLeftoverOfADeletedTopicDoesNotReplaceAWorkingOne(t *testing.T) {
 		s.produce("t", 0, "new")
 		for range 2 {
 			steps := s.stepsOf("unknown-logs")
-			if len(steps) != 3 || steps[0].Command != "" || steps[1].Command != "controller discard-logs t" || !steps[2].Loses {
+			if len(steps) != 3 || steps[0].Command != "" || steps[1].Command != "baton discard-logs t" || !steps[2].Loses {
 				s.t.Errorf("the adoption should come last, and be marked: %v", steps)
 			}
 			s.nextBaton()

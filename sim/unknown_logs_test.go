@@ -30,7 +30,7 @@ var restoreSteps = []firstStep{
 		c.write()
 		s.restore(func() { s.assign("[3]", "") }, 1, 2, 3)
 		s.awaitUnknown("t-0 on brokers 1 and 2")
-		c.says(s.baton, "controller adopt-logs t")
+		c.says(s.baton, "baton adopt-logs t")
 		s.resolve(unknown.Request{Action: unknown.Adopt, Topic: "t"})
 		c.ends(s.baton)
 		s.expect("t", 0, "record")

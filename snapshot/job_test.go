@@ -46,7 +46,7 @@ func TestProgressWithoutABaton(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	if text := d.ProgressOf(j, false).Waits[0].Text; !strings.Contains(text, "`baton takeover`") {
-		t.Errorf("JSON values keep the released name of the program, found %q", text)
+		t.Errorf("the wait does not name the command: %q", text)
 	}
 	if waits := d.ProgressOf(j, true).Waits; waits != nil {
 		t.Errorf("waits under a Baton: %v", waits)

@@ -207,7 +207,7 @@ const linkTo = (name, mark) => el('a', { href: '#' + encodeURIComponent(name) + 
 const batonLabel = b => `Baton ${b.id} (${b.name})`;
 const batonName = b => /^https?:\/\//.test(b.page) && !b.offlineSince ? el('a', { href: b.page }, batonLabel(b)) : el('b', batonLabel(b));
 
-// The values of the JSON key "command" begin with the program's older name.
+// An active Baton of release 1.0.0 calls the program controller in the values of the JSON key "command".
 function command(value, previews = true) {
   const text = value?.replace(/^controller /, 'baton ');
   const [, name] = previews && text?.match(/^baton (repair|balance)$/) || [];

@@ -114,7 +114,7 @@ func (a *app) showWhole(text string) { _, _ = fmt.Fprintln(a.errs, a.text(text))
 const exitCodes = `Exit codes: 0 success, 1 failure, 2 usage error, 3 refused as unsafe, 4 partly done, 5 ZooKeeper or Baton unreachable.`
 
 func (a *app) root() *cobra.Command {
-	a.name = cmp.Or(a.name, phrase.OlderProgram)
+	a.name = cmp.Or(a.name, "controller") // as go build calls it
 	a.sources = map[*cobra.Command]sourceRule{}
 	root := &cobra.Command{
 		Use:   a.name,

@@ -82,7 +82,7 @@ func (a *app) dev(ctx context.Context, f devFlags) error {
 		err = dev.Story(ctx, f.Options, screen)
 	}
 	if err != nil {
-		a.stderrf("controller: %v", err)
+		a.stderrf("%s: %v", a.name, err)
 		return exitError(1) // whatever the error is, the demo has failed
 	}
 	return nil

@@ -15,7 +15,7 @@ import (
 func calledAs(path string) string {
 	name := strings.TrimSuffix(filepath.Base(path), ".test")
 	if !regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`).MatchString(name) {
-		return phrase.OlderProgram // the name is a part of shell functions for completion
+		return phrase.Program // the name is a part of shell functions for completion
 	}
 	return name
 }

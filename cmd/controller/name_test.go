@@ -18,7 +18,7 @@ func asBaton(a *app) { a.name = "baton" }
 // TestNameOfTheCommand: errors and completion name the program as it was called, advice says baton, and what users wrote stays as it is.
 func TestNameOfTheCommand(t *testing.T) {
 	for path, want := range map[string]string{"/usr/bin/baton": "baton", "controller": "controller", "./controller.test": "controller",
-		"kafka-controller": "kafka-controller", "/opt/my baton": "controller", "": "controller"} {
+		"kafka-controller": "kafka-controller", "/opt/my baton": "baton", "": "baton"} {
 		if got := calledAs(path); got != want {
 			t.Errorf("%q is called %q, want %q", path, got, want)
 		}

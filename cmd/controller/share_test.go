@@ -30,24 +30,16 @@ func TestShare(t *testing.T) {
 		must(os.MkdirAll(filepath.Dir(file), 0o755))
 		return file
 	}
-	// Only `baton` has man pages. Completion also works for the other name.
-	for _, name := range []string{"baton", "controller"} {
-		root := (&app{name: name}).root()
-		root.DisableAutoGenTag = true // it has the date
-		for _, c := range root.Commands() {
-			c.Hidden = false // a command that the help does not list keeps its man page
-		}
-		must(root.GenBashCompletionFileV2(create("bash-completion", "completions", name), true))
-		must(root.GenZshCompletionFile(create("zsh", "site-functions", "_"+name)))
-		must(root.GenFishCompletionFile(create("fish", "vendor_completions.d", name+".fish"), true))
-		if name == "baton" {
-			man := filepath.Dir(create("man", "man1", "baton.1"))
-			must(doc.GenManTree(root, &doc.GenManHeader{Section: "1", Source: "Baton", Manual: "Baton"}, man)) // the date is $SOURCE_DATE_EPOCH
-		}
-	}
+	root := (&app{name: "baton"}).root()
+	root.DisableAutoGenTag = true // it has the date
+	must(root.GenBashCompletionFileV2(create("bash-completion", "completions", "baton"), true))
+	must(root.GenZshCompletionFile(create("zsh", "site-functions", "_baton")))
+	must(root.GenFishCompletionFile(create("fish", "vendor_completions.d", "baton.fish"), true))
+	man := filepath.Dir(create("man", "man1", "baton.1"))
+	must(doc.GenManTree(root, &doc.GenManHeader{Section: "1", Source: "Baton", Manual: "Baton"}, man)) // the date is $SOURCE_DATE_EPOCH
 	for path, want := range map[string]string{"man/man1/baton.1": "baton-takeover", "man/man1/baton-takeover.1": "baton check",
 		"man/man1/baton-restart-order.1":    "--at-once",
-		"bash-completion/completions/baton": "baton", "bash-completion/completions/controller": "__start_controller", "zsh/site-functions/_baton": "#compdef baton",
+		"bash-completion/completions/baton": "baton", "zsh/site-functions/_baton": "#compdef baton",
 		"fish/vendor_completions.d/baton.fish": "complete -c baton"} {
 		text, err := os.ReadFile(filepath.Join(dir, path))
 		if err != nil || !strings.Contains(strings.ReplaceAll(string(text), `\`, ""), want) {

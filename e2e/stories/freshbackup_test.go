@@ -174,7 +174,7 @@ func (s *freshBackup) restore(takeOver bool) {
 		s.awaitJSON(s.baton, "/api/v1/problems", "the advice to take over", func(body []byte) (bool, error) {
 			var r problems.Report
 			err := json.Unmarshal(body, &r)
-			return r.Step != nil && strings.HasPrefix(r.Step.Command, "controller takeover"), err
+			return r.Step != nil && strings.HasPrefix(r.Step.Command, "baton takeover"), err
 		})
 		s.cli(s.baton, 0, "takeover", "--yes")
 	}

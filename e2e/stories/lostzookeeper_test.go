@@ -200,9 +200,9 @@ func (s *disaster) obeyVerdict() {
 				return false, err
 			}
 			step, well = *r.Step, len(done) > 0 && r.Sees() && len(r.Kinds) == 1 && r.Kinds["no-standby"] != ""
-			understood := slices.ContainsFunc([]string{"controller takeover", "controller adopt-logs"},
+			understood := slices.ContainsFunc([]string{"baton takeover", "baton adopt-logs"},
 				func(command string) bool { return strings.HasPrefix(step.Command, command) }) ||
-				len(done) == 0 && strings.HasPrefix(step.Command, "controller restore")
+				len(done) == 0 && strings.HasPrefix(step.Command, "baton restore")
 			return well || understood && !done[step.Command] || s.startsBrokers(step), nil
 		})
 		s.Logf("the verdict says: %s; %s; %s", step.Do, step.Then, step.Command)

@@ -161,7 +161,7 @@ func TestUncleanElectionIsOffered(t *testing.T) {
 		stop(d, 1)
 		change(&d.Topics[0])
 		steps := Judge(&Facts{Now: d.Taken, Cluster: d}, 0).Causes[0].Steps
-		if last := steps[len(steps)-1]; (last.Loses && last.Command == "controller elect unclean t-0 --candidate longest") != (name == "") {
+		if last := steps[len(steps)-1]; (last.Loses && last.Command == "baton elect unclean t-0 --candidate longest") != (name == "") {
 			t.Errorf("%q: %+v", name, steps)
 		}
 	}

@@ -314,7 +314,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		s.silentBroker(&c, o.broker)
 	case replicasLost:
 		c.Details = append(c.Details, "The in-sync replicas have lost records, for example with a new disk. Other replicas may lack some, too.")
-		c.Steps = step("Bring back the old disks, if you can", "this command names their brokers", phrase.ExplainCommand(c.Examples[0]))
+		c.Steps = step("Bring back the old disks, if you can", "this command names their brokers", phrase.Explain(c.Examples[0]))
 		if awaited := slices.DeleteFunc(slices.Sorted(maps.Keys(dm.awaited)), s.isForgotten); len(awaited) > 0 {
 			c.Steps[0].Do = "Start " + brokerNames(awaited) + ", and bring back the old disks of the others if you can"
 		}
@@ -325,7 +325,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		if e, err := explain.Partition(s.d, ids[0].Topic, ids[0].Number); err == nil {
 			c.Details = append(c.Details, shorten(c.Examples[0]+": "+e.Summary+".", maxText))
 		}
-		c.Steps = step("See what the election waits for", "", phrase.ExplainCommand(c.Examples[0]))
+		c.Steps = step("See what the election waits for", "", phrase.Explain(c.Examples[0]))
 	case fewReplicas:
 		c.fewReplicas(o)
 	case replicaStuck:

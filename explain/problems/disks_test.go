@@ -26,7 +26,7 @@ func withDisks(used, growth []int64) *snapshot.Document {
 }
 
 func TestDisksThatFillUp(t *testing.T) {
-	const balance, list = "controller balance", "controller load --partitions"
+	const balance, list = "baton balance", "baton load --partitions"
 	for name, c := range map[string]struct {
 		used, growth     []int64
 		summary, command string
@@ -35,7 +35,7 @@ func TestDisksThatFillUp(t *testing.T) {
 		"full, and not rising": {[]int64{990, 100}, []int64{-1, 0}, "A disk of broker 1 is 99 % full.", balance},
 		"below 90 %":           {[]int64{899, 100}, []int64{0, 0}, "", ""},
 		"all are full": {[]int64{900, 960}, []int64{0, 0}, "2 disks are nearly full, one of broker 2 at 96 %.",
-			"controller load --broker 2"},
+			"baton load --broker 2"},
 		"room elsewhere":    {[]int64{100, 820}, []int64{10, 100}, "A disk of broker 2 is full in about 43 hours.", balance},
 		"no room elsewhere": {[]int64{800, 820}, []int64{10, 100}, "A disk of broker 2 is full in about 43 hours.", list},
 		"all of them":       {[]int64{900, 999}, []int64{100, 100}, "2 disks fill up, the first one of broker 2 within an hour.", list},
@@ -54,7 +54,7 @@ func TestNoBalanceIsAdvisedBesideAnEmptiedBroker(t *testing.T) {
 	d := withDisks([]int64{800, 0}, []int64{200, 0})
 	d.Topics[0].Partitions = d.Topics[0].Partitions[:10]
 	d.Job = &job.Progress{Head: job.Head{State: job.Ended, Leaving: []int32{2}, Result: &job.Result{}}}
-	if r := List(d, 0); r.Step == nil || r.Step.Command != "controller load --partitions" {
+	if r := List(d, 0); r.Step == nil || r.Step.Command != "baton load --partitions" {
 		t.Errorf("the first step is %+v", r.Step)
 	}
 }

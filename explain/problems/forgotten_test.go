@@ -13,8 +13,8 @@ import (
 
 // The second step for a broker that something waits for is to forget it. Afterwards no step is to start it.
 func TestStepsForABrokerThatDoesNotReturn(t *testing.T) {
-	const forget = "controller forget-broker 3"
-	const unclean = "controller elect unclean t-0 --candidate longest"
+	const forget = "baton forget-broker 3"
+	const unclean = "baton elect unclean t-0 --candidate longest"
 	compared := snapshot.Partition{Replicas: []int32{1, 2, 3}, Leader: -1, ISR: []int32{1, 2}, Rescue: &snapshot.Rescue{Comparing: true}}
 	deleted := topic("t", 1, led(1, []int32{1, 3}, 1, 3))
 	deleted.Deleting = true

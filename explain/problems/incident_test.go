@@ -58,7 +58,7 @@ func TestIncidentIsOneLine(t *testing.T) {
 			if got.Title != c.title || got.Steps[0].Do != c.step || !slices.Equal(got.Details, c.details) {
 				t.Errorf("got %q, %q, %q\nwant %q, %q, %q", got.Title, got.Steps[0].Do, got.Details, c.title, c.step, c.details)
 			}
-			if got.Steps[0].Command != "controller confirm-loss --all" || len(got.Examples) > maxExamples+1 {
+			if got.Steps[0].Command != "baton confirm-loss --all" || len(got.Examples) > maxExamples+1 {
 				t.Errorf("the command is %q, with %d examples", got.Steps[0].Command, len(got.Examples))
 			}
 		})

@@ -221,7 +221,7 @@ func (f *Facts) afterJob(next explain.Action) explain.Action {
 	if j == nil {
 		return next
 	}
-	then := "only one job runs at a time. " + next.Do + " afterwards, with `" + phrase.ShownCommand(next.Command) + "`"
+	then := "only one job runs at a time. " + next.Do + " afterwards, with `" + next.Command + "`"
 	switch {
 	case noBatonLeads(j):
 		return withoutBaton(then)[0]

@@ -49,21 +49,21 @@ func TestCausesOfAJob(t *testing.T) {
 		change     func(*Facts)
 		kind, step string
 	}{
-		{true, paused, jobPaused, "controller job resume"},
-		{false, paused, jobPaused, "controller takeover"},
-		{false, func(*Facts) {}, jobWaits, "controller takeover"},
+		{true, paused, jobPaused, "baton job resume"},
+		{false, paused, jobPaused, "baton takeover"},
+		{false, func(*Facts) {}, jobWaits, "baton takeover"},
 		{true, waits(job.WaitSpace), jobWaits, "Make room on broker 4 on kafka4"},
 		{true, waits(job.WaitTraffic), jobWaits, "resume --rate"},
-		{true, func(f *Facts) { waits(job.WaitReceiver)(f); f.Cluster.Drained = []int32{4} }, jobWaits, "controller undrain 4"},
+		{true, func(f *Facts) { waits(job.WaitReceiver)(f); f.Cluster.Drained = []int32{4} }, jobWaits, "baton undrain 4"},
 		{true, func(f *Facts) {
 			f.Cluster.Job.Waits, f.Cluster.Forgotten = []job.Wait{{Kind: job.WaitReceiver, NeedsOperator: true, Brokers: []int32{9}}}, []int32{9}
-		}, jobWaits, "controller job cancel"},
+		}, jobWaits, "baton job cancel"},
 		{true, func(f *Facts) { f.Cluster.Job.Waits = []job.Wait{{Kind: job.WaitReceiver, Brokers: []int32{9}}} }, jobWaits, "Start broker 9"},
 		{true, func(f *Facts) { waits(job.WaitStuck)(f); f.Cluster.Job.Copies[0].Stuck = true }, copyStuck, "broker 4 on kafka4, and its"},
 		{true, func(f *Facts) { waits(job.WaitUnreadable)(f); f.Invalid = []string{"/baton/jobs/1: no JSON"} }, jobUnreadable, "/baton/job"},
-		{true, waits(job.WaitStuck), jobWaits, "controller job"},
+		{true, waits(job.WaitStuck), jobWaits, "baton job"},
 		{true, func(f *Facts) { stop(f.Cluster, 3) }, brokersOffline, "Wait until the job has moved the replicas of broker 3"},
-		{true, func(f *Facts) { stop(f.Cluster, 3); f.Cluster.Forgotten = []int32{3} }, brokerForgotten, "controller job --watch"},
+		{true, func(f *Facts) { stop(f.Cluster, 3); f.Cluster.Forgotten = []int32{3} }, brokerForgotten, "baton job --watch"},
 	} {
 		f := withJob(c.batonLeads)
 		c.change(f)
@@ -101,7 +101,7 @@ func TestLeftThrottles(t *testing.T) {
 func TestJobThatCannotMeasureASilentBrokerNamesTheConnection(t *testing.T) {
 	f := withJob(true)
 	wait := job.Wait{Kind: job.WaitLoad, Brokers: []int32{3}, NeedsOperator: true}
-	if a := f.endWait(wait); a.Command != "controller load" {
+	if a := f.endWait(wait); a.Command != "baton load" {
 		t.Errorf("for a broker that answers: got %+v", a)
 	}
 	facts := f.Brokers[3]
@@ -130,13 +130,13 @@ func TestNoSecondJobIsAdvised(t *testing.T) {
 		stop(f.Cluster, 2)
 		f.Cluster.Forgotten, f.Cluster.Job.State, f.Cluster.Job.Waits = []int32{2}, c.state, []job.Wait{c.wait}
 		f.Remedy = &balance.Remedy{Missing: "no broker has room"}
-		if a := Judge(f, 0).Step; a.Command != "controller "+c.want {
+		if a := Judge(f, 0).Step; a.Command != "baton "+c.want {
 			t.Errorf("%+v: got %+v", c, a)
 		}
 	}
 	d := withDisks([]int64{990, 100}, []int64{0, 0})
 	d.Job = &job.Progress{Head: job.Head{State: job.Running}}
-	if a := List(d, 0).Step; a.Command == "controller balance" {
+	if a := List(d, 0).Step; a.Command == "baton balance" {
 		t.Errorf("for a full disk: got %+v", a)
 	}
 }

@@ -96,13 +96,13 @@ func TestList(t *testing.T) {
 	want := []string{
 		"ledger-0 has no leader. The only in-sync replica is on broker 2, which is offline. Other replicas are online, but lack records. | Start broker 2: loses nothing  | " +
 			"If broker 2 will not return, forget it: then no election waits for it. This command first shows which records only this broker " +
-			"may have, and asks. If there are any, it needs --accept-data-loss controller forget-broker 2 | " +
-			"Elect a replica that is not in sync: loses the records that only broker 2 has; the command first shows how many controller elect unclean ledger-0 --candidate longest",
+			"may have, and asks. If there are any, it needs --accept-data-loss baton forget-broker 2 | " +
+			"Elect a replica that is not in sync: loses the records that only broker 2 has; the command first shows how many baton elect unclean ledger-0 --candidate longest",
 		"audit-0 has no leader. The only replica is on broker 2, which is offline. | Start broker 2: loses nothing",
 		"2 partitions of orders reject writes with acks=all. Replicas are on broker 2, which is offline. | Start broker 2: writes with acks=all succeed again when it has caught up",
 		"payments-0 lacks in-sync replicas. Replicas are on broker 2, which is offline. | Start broker 2: all replicas are in sync again when it has caught up",
 		"orders-2 is not led by the preferred leader. The preferred leader is in sync, and has not been elected yet. | " +
-			"Elect the preferred leaders: leadership is balanced again controller elect preferred --all-topic-partitions",
+			"Elect the preferred leaders: leadership is balanced again baton elect preferred --all-topic-partitions",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("problems:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

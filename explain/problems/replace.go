@@ -62,7 +62,7 @@ func (s *scan) addLaterSteps(c *Cause, o origin, dm *damage) {
 	case len(c.Examples) == 0:
 		c.Steps = step("See the steps of the other causes", "they concern the same partitions", "")
 	default:
-		c.Steps = step("See what the partition waits for", "", phrase.ExplainCommand(c.Examples[0]))
+		c.Steps = step("See what the partition waits for", "", phrase.Explain(c.Examples[0]))
 	}
 	s.addOtherHardware(c, o)
 	if first, ok := s.notNeeded(c); ok {
@@ -170,7 +170,7 @@ func (s *scan) replaceSteps(condition string, ids ...int32) []explain.Action {
 		return s.f.releaseStep(condition)
 	case s.f.Remedy.Reassigned != "":
 		return step(upper(condition+"cancel the reassignment of "+s.f.Remedy.Reassigned+" with `kafka-reassign-partitions --cancel`"),
-			"it waits for an offline replica. Then `baton repair` can replace that replica", phrase.ExplainCommand(s.f.Remedy.Reassigned))
+			"it waits for an offline replica. Then `baton repair` can replace that replica", phrase.Explain(s.f.Remedy.Reassigned))
 	}
 	steps := step("Add a broker or a disk for the lost replicas", shorten(s.f.Remedy.Missing, maxText), repairCommand+" --dry-run")
 	switch r := s.f.Remedy; {

@@ -24,8 +24,8 @@ func TestRepairIsAdvisedAsFarAsItHelps(t *testing.T) {
 	d.Topics, d.Drained = []snapshot.Topic{topic("t", 1, led(1, []int32{1, 3}, 1, 3))}, []int32{2}
 	stop(d, 3)
 	for way, want := range map[balance.Way][]string{
-		balance.Directly:          {"Start broker 3", "on other brokers: controller repair"},
-		balance.WithWithheld:      {"Start broker 3", "controller undrain 2"},
+		balance.Directly:          {"Start broker 3", "on other brokers: baton repair"},
+		balance.WithWithheld:      {"Start broker 3", "baton undrain 2"},
 		balance.WithLessEvenRacks: {"Start broker 3", "Add a broker", lessEvenCommand},
 		balance.NoWay:             {"Start broker 3", "Add a broker"},
 	} {
@@ -33,7 +33,7 @@ func TestRepairIsAdvisedAsFarAsItHelps(t *testing.T) {
 		checkSteps(t, &Facts{Now: d.Taken, Cluster: d, Remedy: remedy}, want...)
 	}
 	d.Drained = []int32{3}
-	checkSteps(t, &Facts{Now: d.Taken, Cluster: d}, "Start broker 3", "controller forget-broker 3")
+	checkSteps(t, &Facts{Now: d.Taken, Cluster: d}, "Start broker 3", "baton forget-broker 3")
 }
 
 func TestAllHardwareIsTriedBeforeALoss(t *testing.T) {

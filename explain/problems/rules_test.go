@@ -81,9 +81,9 @@ func TestNoStopIsAdvisedThatRejectsWrites(t *testing.T) {
 		topic("orders", 2, led(1, []int32{1, 2, 3}, 1, 2, 3))}
 	failDir(&d.Topics[0].Partitions[0], 2)
 	f := &Facts{Now: d.Taken, Cluster: d}
-	checkSteps(t, f, "Stop broker 2 now", "controller repair", "remove it from log.dirs")
+	checkSteps(t, f, "Stop broker 2 now", "baton repair", "remove it from log.dirs")
 	stop(d, 1)
-	checkSteps(t, f, "Start broker 1", "controller repair", refused, refused)
+	checkSteps(t, f, "Start broker 1", "baton repair", refused, refused)
 	if details := fmt.Sprint(Judge(f, 0).Causes[0].Details); !strings.Contains(details, "Do not stop broker 2 yet: orders-0 ") {
 		t.Errorf("the harm is not named: %s", details)
 	}
@@ -142,9 +142,9 @@ func TestUnevenRacksAreNotWell(t *testing.T) {
 		change  func(*snapshot.Document)
 		command string
 	}{
-		"rack b is unused":  {func(*snapshot.Document) {}, "controller balance"},
-		"Baton watches":     {func(d *snapshot.Document) { d.Controller.Watching = true }, "controller balance -o kafka"},
-		"sizes are missing": {func(d *snapshot.Document) { d.Broker(2).LogDirs = nil }, "controller balance --dry-run"},
+		"rack b is unused":  {func(*snapshot.Document) {}, "baton balance"},
+		"Baton watches":     {func(d *snapshot.Document) { d.Controller.Watching = true }, "baton balance -o kafka"},
+		"sizes are missing": {func(d *snapshot.Document) { d.Broker(2).LogDirs = nil }, "baton balance --dry-run"},
 		"it is drained":     {func(d *snapshot.Document) { d.Drained = []int32{2} }, ""},
 		"it has no room":    {func(d *snapshot.Document) { d.Broker(2).LogDirs[0].UsableBytes = 20 * units.GB }, ""},
 		"it has no rack":    {func(d *snapshot.Document) { d.Broker(2).Rack = nil }, ""},
@@ -205,7 +205,7 @@ func TestNoRepairIsAdvisedBeforeItsProposal(t *testing.T) {
 	d := document(3)
 	d.Topics = []snapshot.Topic{topic("t", 1, led(1, []int32{1, 2}, 1, 2))}
 	stop(d, 2)
-	checkSteps(t, &Facts{Now: d.Taken, Cluster: d, Searching: true}, "Start broker 2", "controller repair --dry-run")
+	checkSteps(t, &Facts{Now: d.Taken, Cluster: d, Searching: true}, "Start broker 2", "baton repair --dry-run")
 }
 
 func TestStoppedWritesAreBlamedOnABrokerThatHasJustLeft(t *testing.T) {

@@ -80,7 +80,7 @@ func TestVerdicts(t *testing.T) {
 		{"an alarm", func(f *Facts) {
 			f.Alarms = []Alarm{{When: f.Now.Add(-2 * time.Hour), Text: "old"}, {When: f.Now, Text: "new"}}
 		}, "Needs attention: Alarm: new.", "new"},
-		{"a loss", func(f *Facts) { f.Losses = []Loss{{Topic: "ledger", Records: 50, Exact: true}} }, "Records were lost: ledger-0 has lost 50 records.", "controller confirm-loss ledger-0"},
+		{"a loss", func(f *Facts) { f.Losses = []Loss{{Topic: "ledger", Records: 50, Exact: true}} }, "Records were lost: ledger-0 has lost 50 records.", "baton confirm-loss ledger-0"},
 		{"two losses", func(f *Facts) { f.Losses = []Loss{{Topic: "ledger", Records: 50, Exact: true}, {Topic: "orders"}} },
 			"Records were lost: ledger-0 has lost at least 50 records, and 1 other may have lost some.", "--all"},
 		{"a request is on its way", silent(time.Second, partition.ID{Topic: "ledger"}), well, ""},
@@ -113,9 +113,9 @@ func TestVerdicts(t *testing.T) {
 				p.Leader, p.Rescue = -1, &snapshot.Rescue{Comparing: true, Until: f.Now.Add(time.Minute)}
 			}
 			stop(f.Cluster, 1)
-		}, "Clients get errors: Broker 1 is offline, and 2 partitions have no leader. Start broker 1 on kafka1. Then 2 partitions", "until 08:09:09 UTC|controller elect unclean --offline --candidate longest"},
+		}, "Clients get errors: Broker 1 is offline, and 2 partitions have no leader. Start broker 1 on kafka1. Then 2 partitions", "until 08:09:09 UTC|baton elect unclean --offline --candidate longest"},
 		{"a log directory", func(f *Facts) { p := ledger(f); p.ISR, p.FailedDirs, p.Offline = []int32{2}, []int32{3}, []int32{3} }, "Needs attention: A log directory of broker 3 has failed. Repair the disk of broker 3 on kafka3", ""},
-		{"a lost disk", func(f *Facts) { p := ledger(f); p.Leader, p.LostRecords = -1, true }, "Clients get errors: ledger-0 has no leader. Bring back the old disks", "controller elect unclean ledger-0"},
+		{"a lost disk", func(f *Facts) { p := ledger(f); p.Leader, p.LostRecords = -1, true }, "Clients get errors: ledger-0 has no leader. Bring back the old disks", "baton elect unclean ledger-0"},
 		{"a long name", func(f *Facts) { f.Cluster.Topics[0].Name, ledger(f).ISR = strings.Repeat("l", 249), []int32{2} }, "Needs attention: 1 partition is under-replicated. Wait", ""},
 		{"few replicas on an old broker", func(f *Facts) { f.Cluster.Static.StrictMinISR, f.Cluster.Topics[0].MinISR.Value = true, 3 }, "Clients get errors: ledger-0 rejects writes with acks=all. Add replicas", ""},
 		{"and on a new one", func(f *Facts) {

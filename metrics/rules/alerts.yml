@@ -18,20 +18,20 @@ groups:
         for: 1m
         labels: {severity: critical}
         # Each watching Baton has a verdict, and the words are those of the first one with this severity. A series with more labels than
-        # the others belongs to another cluster. The commands in the labels have the program's older name.
+        # the others belongs to another cluster.
         annotations: &verdict
           summary: >-
             {{ $cluster := "" }}{{ range $name, $text := $labels }}{{ $cluster = printf "%s%s=%q," $cluster $name $text }}{{ end -}}
             {{ $query := "baton_verdict_info{%s} and ignoring (verdict_impact, verdict_summary, verdict_advice) baton_verdict == %v" -}}
             {{ $info := "" }}{{ range printf $query $cluster $value | query | sortByLabel "instance" -}}
             {{ if or (not $info) (lt (len .Labels) (len $info)) }}{{ $info = .Labels }}{{ end }}{{ end -}}
-            {{ with $info }}{{ .verdict_summary | reReplaceAll "`(controller) " "`baton " }}{{ end }}
+            {{ with $info }}{{ .verdict_summary }}{{ end }}
           description: >-
             {{ $cluster := "" }}{{ range $name, $text := $labels }}{{ $cluster = printf "%s%s=%q," $cluster $name $text }}{{ end -}}
             {{ $query := "baton_verdict_info{%s} and ignoring (verdict_impact, verdict_summary, verdict_advice) baton_verdict == %v" -}}
             {{ $info := "" }}{{ range printf $query $cluster $value | query | sortByLabel "instance" -}}
             {{ if or (not $info) (lt (len .Labels) (len $info)) }}{{ $info = .Labels }}{{ end }}{{ end -}}
-            {{ with $info }}{{ .verdict_advice | reReplaceAll "`(controller) " "`baton " }} (from {{ .instance }}){{ end }}
+            {{ with $info }}{{ .verdict_advice }} (from {{ .instance }}){{ end }}
 
       # This rule and those for offline brokers and partitions leave out what a step of `baton restart` does with its operator's consent.
       - alert: BatonVerdictWarning

@@ -218,7 +218,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'baton_verdict{instance="baton1"}', values: '2x9 1x30'}
-      - series: 'baton_verdict_info{instance="baton1", verdict_summary="ledger-0 has no leader.", verdict_advice="`controller repair`"}'
+      - series: 'baton_verdict_info{instance="baton1", verdict_summary="ledger-0 has no leader.", verdict_advice="`baton repair`"}'
         values: '1x4 stale'
       - {series: 'baton_verdict_info{instance="baton1", verdict_summary="Broker 3 is offline.", verdict_advice="Start broker 3."}', values: '_x5 1x35'}
     alert_rule_test:

@@ -52,7 +52,6 @@ func buildImage(t *testing.T) *image {
 	dir, path := t.TempDir(), program(t, "buildah")
 	tree := filepath.Join(dir, "tree")
 	output(t, "env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-o", filepath.Join(tree, "bin", "baton"), "..")
-	must(t, os.Symlink("baton", filepath.Join(tree, "bin", "controller")))
 	output(t, "./image.sh", tree)
 	buildah := func(args ...string) string {
 		t.Helper()

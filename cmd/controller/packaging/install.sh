@@ -6,7 +6,6 @@ binary=$1 share=$2 to=$3$4 prefix=$4
 here=$(dirname "$0")
 mkdir -p "$to/bin" "$to/lib/systemd/system" "$to/share/doc/baton"
 install -m 755 "$binary" "$to/bin/baton"
-ln -sf baton "$to/bin/controller"
 cp -R "$share/." "$to/share"
 sed "s|/usr/bin/baton|$prefix/bin/baton|" "$here/baton.service" > "$to/lib/systemd/system/baton.service"
 install -m 644 "$here/baton.properties" "$here/kubernetes.yaml" "$here/../../../LICENSE" "$here/../../../metrics/rules/alerts.yml" "$here/../../../metrics/rules/dashboard.json" "$to/share/doc/baton"

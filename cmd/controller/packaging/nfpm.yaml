@@ -14,9 +14,6 @@ contents:
   - src: ${TREE}/bin/baton
     dst: /usr/bin/baton
     expand: true
-  - src: baton
-    dst: /usr/bin/controller
-    type: symlink
   - src: ${TREE}/share/
     dst: /usr/share
     type: tree

@@ -106,7 +106,6 @@ func TestDebian(t *testing.T) {
 	run := d.run
 	d.install(deb)
 	contains(t, run("baton", "--help"), "baton [command]")
-	contains(t, run("controller", "--help"), "controller [command]")
 	contains(t, run("id", "baton"), "(baton)")
 
 	contains(t, run("stat", "--format=%a %U:%G", "/etc/baton/baton.properties"), "640 root:baton")

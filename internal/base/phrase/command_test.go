@@ -3,7 +3,7 @@ package phrase
 import "testing"
 
 func TestCommandsForScriptsAndPeople(t *testing.T) {
-	if got := Command("drain %d", 2); got != "controller drain 2" {
+	if got := Command("drain %d", 2); got != "baton drain 2" {
 		t.Errorf("scripts get %q", got)
 	}
 	for value, want := range map[string]string{

@@ -123,7 +123,7 @@ func (r *Reporter) Publish(found *problems.Report) {
 	v := metrics.Verdict{Severity: string(found.Severity), Impact: string(found.Impact), Summary: found.Summary, Advice: found.Advice,
 		Kinds: map[string]string{}, LostRecords: found.Counts.LostRecords, Drained: map[int32]time.Duration{}}
 	if found.Step != nil && found.Step.Command != "" {
-		v.Advice += " `" + phrase.ShownCommand(found.Step.Command) + "`"
+		v.Advice += " `" + found.Step.Command + "`"
 	}
 	for kind, impact := range found.Kinds {
 		v.Kinds[kind] = string(impact)
