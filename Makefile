@@ -18,7 +18,7 @@ DESTDIR  ?=
 # The Kafkas of the matrix from the oldest one on, and its Java client, which is newer than every broker with ZooKeeper.
 KAFKAS   ?= 2.4.1 2.8.2 3.3.2 3.9.1 3.9.2
 JAVA_CLIENT ?= 4.1.1
-# The Baton that the rolling upgrade begins with: a tag or a commit. Empty is the last tag, or the oldest one that has to work.
+# The Baton that the rolling upgrade begins with: a tag or a commit. Empty is the last tag, or the commit of version.OldestPeer.
 OLD      ?= $(BATON_OLD)
 # Patterns for go test -run that replace the usual stories of make test-matrix and make jobs.
 STORIES  ?=

@@ -196,16 +196,9 @@ func (c *Client) History(ctx context.Context, f entry.Filter) (entry.Answer, err
 	return fetch[entry.Answer](ctx, c, PathHistory+"?"+historyValues(f, false).Encode())
 }
 
-// Events returns events from the journals of all Batons, newest first. An older Baton, which has no events, is asked for its entries.
+// Events returns events from the journals of all Batons, newest first.
 func (c *Client) Events(ctx context.Context, f entry.Filter) (entry.EventList, error) {
-	l, err := fetch[entry.EventList](ctx, c, PathEvents+"?"+historyValues(f, false).Encode())
-	if missing := (*statusError)(nil); errors.As(err, &missing) && missing.code == http.StatusNotFound {
-		limit := f.Limit
-		f.Limit = 0
-		a, err := c.History(ctx, f)
-		return entry.EventsOf(a, limit), err
-	}
-	return l, err
+	return fetch[entry.EventList](ctx, c, PathEvents+"?"+historyValues(f, false).Encode())
 }
 
 // responseError returns the error in a response whose status is not 200.

@@ -73,24 +73,6 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// A Baton of an earlier version has no events.
-func TestEventsOfAnEarlierVersion(t *testing.T) {
-	n := &fakeNode{answer: entry.Answer{Entries: []entry.Entry{{Origin: "7-1", Seq: 3, Kind: entry.Role, Text: "x"}}}}
-	h := localHandler(n, Options{})
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == PathEvents {
-			http.NotFound(w, r)
-			return
-		}
-		h.ServeHTTP(w, r)
-	}))
-	defer srv.Close()
-	c := &Client{http: srv.Client(), base: srv.URL}
-	if l, err := c.Events(t.Context(), entry.Filter{Limit: 3}); err != nil || len(l.Events) != 1 || l.Events[0].Text != "x" {
-		t.Errorf("%+v, %v", l, err)
-	}
-}
-
 func TestHistoryAskedWrongly(t *testing.T) {
 	n := &fakeNode{}
 	h := NewServer(n, Options{}).Handler()

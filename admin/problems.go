@@ -47,10 +47,8 @@ func (s *Server) report(ctx context.Context, r *http.Request, limit int, fresh b
 		return theirs, unasked
 	case other && unasked == nil && theirs.Control != nil && theirs.Control.NoSession != "":
 		return s.secondOpinion(ctx, theirs, limit), nil
-	case other && unasked == nil && theirs.Impact != "":
-		return theirs, nil
 	case other && unasked == nil:
-		unasked = Unreachable("the active Baton has an older release")
+		return theirs, nil
 	}
 	if fresh {
 		s.reports.Outdate()

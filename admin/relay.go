@@ -32,7 +32,7 @@ type Relay interface {
 // Answerer writes the response to a request that the Baton via has passed on. ctx ends when that Baton no longer waits.
 type Answerer func(ctx context.Context, via string, request []byte, w io.Writer, flush func() error)
 
-// ErrNoRelay is the error of Relay.Pass if no other Baton is active, or if that one has a release that takes no requests through ZooKeeper.
+// ErrNoRelay is the error of Relay.Pass if no other Baton is active, or if this one has no session.
 var ErrNoRelay = errors.New("no other Baton takes requests through ZooKeeper")
 
 // moveWait is how long a request waits for an active Baton. A failover can take a session timeout, which is 18 s by default.

@@ -297,20 +297,11 @@ func TestACallerThatGivesUp(t *testing.T) {
 	})
 }
 
-func TestAnActiveBatonOfAnOlderRelease(t *testing.T) {
-	inCluster(t, false, func(c *cluster, _, standby, _ *baton) {
-		c.put("/baton/members/2000001", `{"name":"n1","mode":"standby","host":"kafka1","answers":true}`)
+func TestHandoverNamesABatonThatIsTooOld(t *testing.T) {
+	inCluster(t, false, func(c *cluster, active, _, _ *baton) {
+		c.put("/baton/members/2000002", `{"name":"n2","version":"0.6.0","mode":"standby","host":"kafka2","answers":true}`)
 		time.Sleep(10 * time.Millisecond)
-		start := time.Now()
-		c.wantError(standby.client.Drain(c.Context(), admin.Drain{Brokers: []int32{1}}, ann), admin.KindUnreachable,
-			"connect to Baton 2000001 (n1) on kafka1")
-		_, err := standby.client.Handback(c.Context(), ann, nil)
-		c.wantError(err, admin.KindRefused, "run the command on that Baton")
-		_, err = standby.client.Snapshot(c.Context())
-		c.wantError(err, admin.KindUnreachable, "connect to Baton 2000001 (n1) on kafka1")
-		if took := time.Since(start); took > time.Second {
-			c.Errorf("the advice took %v", took)
-		}
+		c.wantError(active.client.Handover(c.Context(), 2000002, ann, nil), admin.KindRefused, "Baton 2000002 is older than 1.0.0")
 	})
 }
 

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"strings"
 
@@ -50,18 +49,14 @@ func (s *Server) storeRestart(ctx context.Context, r *restart.Record) error {
 
 // Restart returns the record of the last rolling restart.
 func (c *Client) Restart(ctx context.Context) (restart.Record, error) {
-	r, err := fetch[restart.Record](ctx, c, PathRestart)
-	if missing, ok := errors.AsType[*statusError](err); ok && missing.code == http.StatusNotFound {
-		err = Refused("the Baton at %s has an older release, which cannot record a rolling restart: upgrade it, or set --zookeeper", c)
-	}
-	return r, err
+	return fetch[restart.Record](ctx, c, PathRestart)
 }
 
 // SaveRestart replaces that record. It is refused if another process has written it meanwhile.
 func (c *Client) SaveRestart(ctx context.Context, r restart.Record) error {
 	err := c.command(ctx, PathRestart, body{Restart: &r}, nil, nil)
-	// The response has only the text of the error, and release 0.6.0 calls the command by another name in it.
-	if err != nil && strings.Contains(err.Error(), "has taken over the rolling restart") {
+	// The response has only the text of the error.
+	if err != nil && strings.Contains(err.Error(), restart.ErrReplaced.Error()) {
 		return Refused("%w", restart.ErrReplaced)
 	}
 	return err

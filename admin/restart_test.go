@@ -12,22 +12,21 @@ import (
 	"baton/internal/model/restart"
 )
 
-func TestAReplacedRestartIsRecognisedInEachRelease(t *testing.T) {
-	for _, text := range []string{restart.ErrReplaced.Error(), "another `controller restart` has taken over the rolling restart"} {
-		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.WriteHeader(http.StatusConflict)
-			fmt.Fprintf(w, `{"error": %q}`, text)
-		}))
-		socket := filepath.Join(t.TempDir(), "s")
-		_ = server.Listener.Close()
-		var err error
-		if server.Listener, err = net.Listen("unix", socket); err != nil {
-			t.Fatal(err)
-		}
-		server.Start()
-		t.Cleanup(server.Close)
-		if err := NewClient(socket).SaveRestart(t.Context(), restart.Record{}); !errors.Is(err, restart.ErrReplaced) {
-			t.Errorf("the response %q has become the error %v", text, err)
-		}
+func TestAReplacedRestartIsRecognised(t *testing.T) {
+	text := restart.ErrReplaced.Error()
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusConflict)
+		fmt.Fprintf(w, `{"error": %q}`, text)
+	}))
+	socket := filepath.Join(t.TempDir(), "s")
+	_ = server.Listener.Close()
+	var err error
+	if server.Listener, err = net.Listen("unix", socket); err != nil {
+		t.Fatal(err)
+	}
+	server.Start()
+	t.Cleanup(server.Close)
+	if err := NewClient(socket).SaveRestart(t.Context(), restart.Record{}); !errors.Is(err, restart.ErrReplaced) {
+		t.Errorf("the response %q has become the error %v", text, err)
 	}
 }

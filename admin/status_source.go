@@ -61,7 +61,6 @@ func (s *Server) withCluster(r *http.Request, st Status) Status {
 // including future ones, are the active Baton's.
 func seenFrom(standby, active Status) Status {
 	out := active
-	out.Source, out.SourceWhy = SourceActive, "" // older releases do not set it
 	out.Instance, out.ZooKeeper, out.Image = standby.Instance, standby.ZooKeeper, standby.Image
 	out.LimitedListeners, out.ListenerAccess, out.Alarms = standby.LimitedListeners, standby.ListenerAccess, standby.Alarms
 	for _, a := range active.Alarms {

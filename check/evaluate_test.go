@@ -114,9 +114,6 @@ func TestRulesOfTheRole(t *testing.T) {
 		"our id is in use elsewhere": {func(f *Facts) {
 			f.Role.Members = []zkstore.Member{{ID: 2000001, BatonInfo: zkstore.BatonInfo{Name: "one"}, Host: "h1", Endpoint: "10.0.0.6:9290"}}
 		}, []string{"fail node.id: 2000001 is in use by a running Baton (one on h1, pid 0)"}},
-		"our id is in use by an older release": {func(f *Facts) {
-			f.Role.Members = []zkstore.Member{{ID: 2000001, BatonInfo: zkstore.BatonInfo{Name: "one"}, Host: "h1", PID: 7}}
-		}, []string{"warn node.id: 2000001 is in use by a running Baton (one on h1, pid 7)"}},
 		"a broker's id among those of Batons": {func(f *Facts) { f.Batons = []int32{2}; f.Topics.OnBatons = map[int32][]string{2: {"a"}} },
 			[]string{"warn /baton/ids/2: 2 is the id of a broker"}},
 		"our id was a broker's before": {func(f *Facts) {

@@ -27,9 +27,6 @@ func (e *evaluation) identity() {
 			e.add(Warn, "running Baton", "run this command on its host, as a user who may use its admin.socket",
 				"only its files are checked, and it may still use older settings: %s", e.NotAsked)
 		}
-	case m.Name == e.Config.InstanceName && m.Endpoint == "": // an older release
-		e.add(Warn, item, "ignore this if that Baton has this configuration; otherwise, give each Baton its own id",
-			"%d is in use by a running Baton (%s on %s, pid %d): a second one with this id does not claim the role", id, m.Name, cmp.Or(m.Host, "unknown host"), m.PID)
 	default:
 		e.add(Fail, item, "give each Baton its own id", "%d is in use by a running Baton (%s on %s, pid %d): a second one with this id does not claim the role",
 			id, m.Name, cmp.Or(m.Host, "unknown host"), m.PID)

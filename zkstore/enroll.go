@@ -140,17 +140,6 @@ func (s *Session) ask(ctx context.Context, e Enrollment, n znode) error {
 		defer stop()
 		go func() { probed <- e.Probe(probing, owner) }()
 	}
-	if !owner.Answers {
-		// Older releases do not answer questions.
-		switch <-probed {
-		case Ended:
-			return s.createEphemeral(ctx, path, encodeMember(e.Member))
-		case Alive:
-			return s.inUse(e.ID, n, "accepts connections")
-		default:
-			return s.inUse(e.ID, n, "may be alive: its session has not expired yet")
-		}
-	}
 	wake, cancel := s.conn.WakeOn(path, false)
 	defer cancel()
 	if err := s.createEphemeral(ctx, path, encodeMember(e.Member)); err != nil {

@@ -67,7 +67,6 @@ func TestEnrollWhileTheOwnerLives(t *testing.T) {
 }
 
 func TestEnrollInPlaceOfAnother(t *testing.T) {
-	old := `{"name":"one","version":"65c4023","mode":"standby","host":"h1","pid":11}`
 	silent := `{"name":"one","version":"1","mode":"standby","host":"h1","pid":11,"answers":true}`
 	for name, c := range map[string]struct {
 		znode  string
@@ -75,14 +74,11 @@ func TestEnrollInPlaceOfAnother(t *testing.T) {
 		former bool
 		why    string // empty: it is replaced
 	}{
-		"killed":                          {znode: silent, probe: Ended},
-		"silent, and nothing is known":    {znode: silent, probe: Unknown},
-		"stopped, or without ZooKeeper":   {znode: silent, probe: Alive, why: "accepts connections, but does not answer"},
-		"an earlier session of ours":      {znode: silent, probe: Alive, former: true},
-		"of an older release, killed":     {znode: old, probe: Ended},
-		"of an older release, alive":      {znode: old, probe: Alive, why: "accepts connections"},
-		"of an older release, who knows?": {znode: old, probe: Unknown, why: "session has not expired"},
-		"garbage":                         {znode: "{", probe: Ended, why: "/baton/members/2000001: expected a JSON object"},
+		"killed":                        {znode: silent, probe: Ended},
+		"silent, and nothing is known":  {znode: silent, probe: Unknown},
+		"stopped, or without ZooKeeper": {znode: silent, probe: Alive, why: "accepts connections, but does not answer"},
+		"an earlier session of ours":    {znode: silent, probe: Alive, former: true},
+		"garbage":                       {znode: "{", probe: Ended, why: "/baton/members/2000001: expected a JSON object"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inFakeTimeIfShort(t, func(t *testing.T) {

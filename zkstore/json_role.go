@@ -80,9 +80,10 @@ type memberJSON struct {
 	Backup        MemberBackup `json:"backup,omitzero"`
 }
 
+// encodeMember always sets answers, requests and crashes. Release 1.0.0 takes a Baton without these keys for one that lacks the features.
 func encodeMember(m Member) []byte {
-	return mustJSON(memberJSON{m.BatonInfo, m.Mode, m.Host, m.PID, m.Admin, m.AdminProtocol, m.Endpoint, true, m.TakesRequests, m.Reach,
-		m.Socket, m.SharesCrashes, m.Listeners, m.PublicKey, m.Backup})
+	return mustJSON(memberJSON{m.BatonInfo, m.Mode, m.Host, m.PID, m.Admin, m.AdminProtocol, m.Endpoint, true, true, m.Reach,
+		m.Socket, true, m.Listeners, m.PublicKey, m.Backup})
 }
 
 func decodeMember(data []byte) (Member, error) {
@@ -101,9 +102,6 @@ func decodeMember(data []byte) (Member, error) {
 		PublicKey:     optional(d.lenient(), "publicKey", kindString, ""),
 		Backup:        backup,
 		Endpoint:      optional(d, "endpoint", kindString, ""),
-		Answers:       string(d.object["answers"]) == "true",
-		TakesRequests: string(d.object["requests"]) == "true",
-		SharesCrashes: string(d.object["crashes"]) == "true",
 		Reach:         reach,
 	})
 }

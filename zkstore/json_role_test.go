@@ -5,9 +5,18 @@ import (
 	"testing"
 )
 
-// Release 0.6.0 writes no addresses for clients, and ignores their key. A member takes part even if that key is invalid.
+// Release 1.0.0 reads these keys.
+func TestMemberAnnouncesItsFeatures(t *testing.T) {
+	for _, key := range []string{`"answers":true`, `"requests":true`, `"crashes":true`} {
+		if text := string(encodeMember(Member{})); !strings.Contains(text, key) {
+			t.Errorf("%s lacks %s", text, key)
+		}
+	}
+}
+
+// A member takes part even if its addresses for clients are absent or invalid.
 func TestMemberListeners(t *testing.T) {
-	m := Member{BatonInfo: BatonInfo{Name: "one", Version: "1"}, Mode: "standby", Answers: true, Listeners: "A://h:9290,B://[::1]:9291"}
+	m := Member{BatonInfo: BatonInfo{Name: "one", Version: "1"}, Mode: "standby", Listeners: "A://h:9290,B://[::1]:9291"}
 	if back, err := decodeMember(encodeMember(m)); err != nil || back != m {
 		t.Errorf("%+v, %v; want %+v", back, err, m)
 	}
@@ -19,9 +28,9 @@ func TestMemberListeners(t *testing.T) {
 	}
 }
 
-// A Baton without TLS writes what older releases write, and their znodes mean http.
+// A Baton without TLS writes no protocol, and that means http.
 func TestMemberAdminProtocol(t *testing.T) {
-	m := Member{BatonInfo: BatonInfo{Name: "one", Version: "1"}, Mode: "standby", Host: "h", PID: 3, Admin: "h:9190", Answers: true}
+	m := Member{BatonInfo: BatonInfo{Name: "one", Version: "1"}, Mode: "standby", Host: "h", PID: 3, Admin: "h:9190"}
 	if text := string(encodeMember(m)); strings.Contains(text, "adminProtocol") {
 		t.Error(text)
 	}

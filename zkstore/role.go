@@ -37,20 +37,14 @@ type Member struct {
 	PublicKey string
 	// Backup is its newest backup; the path is empty if it has none.
 	Backup MemberBackup
-	// Socket is the absolute path of its admin.socket; empty if there is none, and for older releases.
+	// Socket is the absolute path of its admin.socket; empty if there is none.
 	Socket string
 	// Endpoint is its address for brokers, host:port.
 	Endpoint string
-	// Listeners has the addresses that it gives to clients while it is active, as in advertised.listeners; empty for older releases.
+	// Listeners has the addresses that it gives to clients while it is active, as in advertised.listeners.
 	Listeners string
-	// Answers: it answers questions about its id. Releases that do not write the key "answers" do not.
-	Answers bool
-	// TakesRequests: it answers what other Batons pass on through /baton/requests. Releases that do not write the key "requests" do not.
-	TakesRequests bool
-	// SharesCrashes: while it is active, it records controlled shutdowns in /baton/crashes. Releases without the key "crashes" do not.
-	SharesCrashes bool
 
-	Reach *Reach // nil: unknown, also for older releases
+	Reach *Reach // nil: unknown
 	Owner int64  // session that owns the znode, as read
 }
 

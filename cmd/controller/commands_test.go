@@ -44,6 +44,12 @@ func TestStatus(t *testing.T) {
 		"has expired, at 2024-05-06 07:08:30Z at the latest", "Broker 2", "It keeps its partitions until its ZooKeeper session expires: no other Baton is running")
 }
 
+func TestStatusNamesABatonThatIsTooOld(t *testing.T) {
+	n := &fakeNode{st: sample()}
+	n.st.Members[1].Version = "0.6.0+900.gc0ffee00"
+	command(t, nil, "status", "--socket", serve(t, n)).without(t, "Baton 2000001 is older").want(t, 0, "Baton 2000002 is older than 1.0.0")
+}
+
 func TestStatusWithoutABatonReadsZooKeeper(t *testing.T) {
 	file := configFile(t)
 	role := zkstore.RoleView{Controller: &zkstore.Registration{Owner: 1, BrokerID: 2}, Epoch: 14}

@@ -63,7 +63,14 @@ func (f *fakeNode) Elect(_ context.Context, c admin.Choice, req admin.Request) (
 	return admin.Elected{Leader: c.Leader}, f.err
 }
 
-func (f *fakeNode) Status(context.Context) (admin.Status, error) { return f.st, nil }
+func (f *fakeNode) Status(context.Context) (admin.Status, error) {
+	st := f.st
+	if st.Instance.Role == admin.RoleActive {
+		st.Source = cmp.Or(st.Source, admin.SourceActive)
+	}
+	return st, nil
+}
+
 func (f *fakeNode) Snapshot(_ context.Context, topics []string) (*snapshot.Document, error) {
 	if f.snapshot == nil {
 		return nil, admin.Unreachable("this Baton is not the active controller; connect to Baton 2000002 (two) on h2")

@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/internal/base/jsontext"
 	"baton/internal/base/units"
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
@@ -26,7 +25,6 @@ type jobNode struct {
 	*fakeNode
 	cluster *snapshot.Document
 	later   *snapshot.Document // the cluster when a job starts, if it has changed
-	older   bool               // it does not know Plan.ReplacesJobID
 
 	mu      sync.Mutex
 	job     *job.Job
@@ -69,10 +67,6 @@ func (n *jobNode) Reassignments(context.Context) ([]snapshot.Reassignment, error
 }
 
 func (n *jobNode) StartJob(_ context.Context, plan balance.Plan, req admin.Request) (job.Head, error) {
-	if n.older && plan.ReplacesJobID != "" {
-		text, _ := json.Marshal(map[string]string{"replacesJobId": plan.ReplacesJobID})
-		return job.Head{}, admin.Usage("invalid request body: %w", jsontext.Strict(text, &struct{ Steps []job.Step }{}))
-	}
 	j, err := plan.Check(cmp.Or(n.later, n.snapshot(nil)))
 	if err != nil {
 		return job.Head{}, admin.Refused("%w", err)

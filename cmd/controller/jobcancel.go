@@ -130,7 +130,7 @@ func (a *app) awaitCancelled(ctx context.Context, h job.Head) (admin.JobChanged,
 			}
 			switch {
 			case err != nil:
-			case p == nil: // Baton 0.5.0 says so just after a claim
+			case p == nil: // no job is stored
 			case p.ID != h.ID:
 				h.State = job.Ended
 				return admin.JobChanged{Job: h, Done: "The job has ended, and another one has started."}, nil

@@ -32,21 +32,13 @@ func (a *app) repairCommand() *cobra.Command {
 // It returns no job if nothing is.
 func (a *app) replaceJob(ctx context.Context, p *balance.Proposal, seen *snapshot.Document, o balance.Options,
 	command string) (*job.Head, error) {
-	old := seen.Job
-	if old.OwnRates == nil { // only 0.3.0 reports none. It would also reject the plan, after the cancellation.
-		return nil, admin.Refused("nothing was changed: an older Baton runs %s, and may delete complete copies when it cancels it: "+
-			"make an upgraded Baton active with `baton handover`, or run `baton job cancel` first", old.Name())
-	}
 	plan, err := a.repairAgain(ctx, p, seen, o, command)
 	if plan == nil {
 		return nil, err
 	}
 	started, err := a.startJob(ctx, *plan)
-	if admin.KindOf(err) == admin.KindUsage && strings.Contains(err.Error(), "replacesJobId") { // 0.4.0 does not know that key
-		return a.cancelAndRepair(ctx, p, seen, o, command)
-	}
 	if err == nil && started.Replaces != "" {
-		a.progress(fmt.Sprintf("%s is replaced; %s", old.Name(), restOf(started.Replaces)))
+		a.progress(fmt.Sprintf("%s is replaced; %s", seen.Job.Name(), restOf(started.Replaces)))
 	}
 	return started, err
 }
@@ -72,34 +64,6 @@ func (a *app) repairAgain(ctx context.Context, p *balance.Proposal, seen *snapsh
 		return nil, nil
 	}
 	return new(p.Plan(d, o, command)), nil
-}
-
-// cancelAndRepair is replaceJob for an older Baton, which starts a job only when the last one has ended.
-func (a *app) cancelAndRepair(ctx context.Context, p *balance.Proposal, seen *snapshot.Document, o balance.Options,
-	command string) (started *job.Head, _ error) {
-	old, req := seen.Job, a.request()
-	req.Why = "a repair replaces it" + prefixed(": ", req.Why)
-	changed, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (admin.JobChanged, error) {
-		return cl.ChangeJob(ctx, admin.CancelJob, admin.JobChange{ID: old.ID}, req)
-	})
-	if err == nil {
-		_, err = a.awaitCancelled(ctx, changed.Job)
-	}
-	if err != nil {
-		return nil, err
-	}
-	replaces := balance.CommandToFinish(&old.Head)
-	a.progress(fmt.Sprintf("%s has ended; %s", old.Name(), restOf(replaces)))
-	plan, err := a.repairAgain(ctx, p, seen, o, command)
-	if plan != nil {
-		plan.Replaces, plan.ReplacesJobID = replaces, ""
-		started, err = a.startJob(ctx, *plan)
-	}
-	if err != nil {
-		return nil, admin.Partly("%s is cancelled, but the start of the repair has failed: %s", old.Name(),
-			strings.TrimPrefix(err.Error(), "nothing was changed: "))
-	}
-	return started, nil
 }
 
 // restOf says how to do the rest of a job that a repair has replaced.

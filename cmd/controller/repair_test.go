@@ -12,11 +12,6 @@ import (
 )
 
 func TestRepairReplacesAJob(t *testing.T) {
-	t.Run("in one transaction", func(t *testing.T) { testRepairReplacesAJob(t, false) })
-	t.Run("of an older Baton", func(t *testing.T) { testRepairReplacesAJob(t, true) })
-}
-
-func testRepairReplacesAJob(t *testing.T, older bool) {
 	const old = "balance --topics o*"
 	for _, c := range []struct {
 		input, line string
@@ -40,9 +35,8 @@ func testRepairReplacesAJob(t *testing.T, older bool) {
 			return &d
 		}
 		replaced := n.job
-		n.older = older
 		r := n.run(t, c.input, c.line)
-		if cancelled := replaced.State != job.Running; cancelled != (older && c.job != old) {
+		if replaced.State != job.Running {
 			t.Errorf("%s: the old job is %s", c.line, replaced.State)
 		}
 		now, _ := n.Job(t.Context())
@@ -52,17 +46,6 @@ func testRepairReplacesAJob(t *testing.T, older bool) {
 		if out := n.run(t, "", "job").out; strings.Contains(out, "balance --topics 'o*'` does the rest") == (c.job == old) {
 			t.Errorf("after %s: %s", c.line, out)
 		}
-	}
-}
-
-func TestRepairLeavesTheJobOfAnOlderBaton(t *testing.T) {
-	n := newJobNode()
-	n.cluster = balancetest.WithRacks(units.TB, "", "").Add("orders", units.GB, 0, []int32{1, 9}).Snapshot()
-	n.job = &job.Job{Head: job.Head{ID: "j0", Command: "balance", State: job.Running}}
-	n.cluster.Job = &job.Progress{Head: n.job.Head}
-	r := n.run(t, "", "repair --yes")
-	if now, _ := n.Job(t.Context()); r.code != 3 || !strings.Contains(r.errs, "an older Baton") || now.State != job.Running {
-		t.Errorf("got %+v, and the job %+v", r, now)
 	}
 }
 

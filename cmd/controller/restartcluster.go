@@ -80,7 +80,7 @@ func (b restartByBaton) Save(ctx context.Context, r restart.Record) error {
 	ctx, cancel := b.a.withTimeout(ctx)
 	defer cancel()
 	err := b.cl.SaveRestart(ctx, r)
-	if err != nil && admin.KindOf(err) == admin.KindUsage {
+	if err != nil && admin.KindOf(err) == admin.KindUsage { // release 1.0.0 rejects keys that it does not know
 		b.warnOfAge()
 		return b.cl.SaveRestart(ctx, r.WithoutNewKeys())
 	}

@@ -19,6 +19,7 @@ import (
 	"baton/explain"
 	"baton/explain/problems"
 	"baton/internal/base/phrase"
+	"baton/internal/base/version"
 )
 
 func (a *app) statusCommand() *cobra.Command {
@@ -111,7 +112,7 @@ func (a *app) statusWithVerdict(ctx context.Context, cl *admin.Client) (admin.St
 	switch asking.Wait(); {
 	case err == nil && noVerdict != nil:
 		a.stderrf("%s: cannot say what is wrong: %v", a.paint(yellow, "warning"), noVerdict)
-	case verdict.Headline != "": // older releases have none
+	case verdict.Headline != "":
 		st.Verdict = &verdict
 	}
 	return st, err
@@ -236,10 +237,8 @@ func workLines(line func(...any), st admin.Status) {
 	}
 }
 
-// fromActive reports whether a status has what only the active Baton knows. Older releases do not name the source.
-func fromActive(st admin.Status) bool {
-	return st.Source == admin.SourceActive || st.Source == "" && st.Instance.Role == admin.RoleActive
-}
+// fromActive reports whether a status has what only the active Baton knows.
+func fromActive(st admin.Status) bool { return st.Source == admin.SourceActive }
 
 // orUnknown returns a value, or "unknown" if the status says nothing about the cluster.
 func orUnknown(st admin.Status, value any) any {
@@ -290,6 +289,9 @@ func members(w io.Writer, st admin.Status) {
 	for _, m := range st.Members {
 		if m.CannotLead != "" {
 			_, _ = fmt.Fprintf(w, "Baton %d could not be the controller: %s\n", m.ID, m.CannotLead)
+		}
+		if version.TooOld(m.Version) {
+			_, _ = fmt.Fprintf(w, "Baton %d %s.\n", m.ID, version.UpgradeFirst)
 		}
 	}
 }

@@ -12,9 +12,8 @@ import (
 	"baton/e2e/kafka"
 )
 
-// eldest is the commit that a Baton of today still has to work beside: the first one that could lead a cluster. It moves
-// when an older build is given up, which is a decision and not a repair.
-const eldest = "2e276fe758854e12fd95057c77f26058dba87df5"
+// eldest is the commit of version.OldestPeer.
+const eldest = "d2f9104923b5627f07cd62c303ad4d8c255c4b8c"
 
 // BuildOld builds the Baton that an upgrade begins with, from the repository's history, and returns where it is and the
 // version that it says it is. BATON_OLD names its tag or commit; otherwise it is the last tag before this commit, and

@@ -120,19 +120,14 @@ func (s *story) electsDuringMove(b *batonproc.Baton) {
 	s.Logf("the leader of %s has changed, and the job has %+v", topic, s.moving(b))
 }
 
-// The first release with jobs becomes active during a move between disks, and leaves the job alone. This release continues it, through a
-// hand-back and a crash of the broker.
+// A move between disks continues through a hand-back and a crash of the broker.
 func TestDiskMovesUnderOtherControllers(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it builds an older Baton
+	tier.Need(t, tier.Release, tier.Jobs, tier.Soak)
 	orders := filledTopic{"orders", slices.Repeat([][]int32{{1, 2, 3}}, 4), 30}
 	s := beginFilled(t, kafka.Options{Version: "3.9.1", IBP: "3.9", LogDirs: 2}, orders)
-	binary, _, err := batonproc.BuildCommit(s.ctx, firstWithJobs)
-	s.must(err)
 	s.startClients(orders)
 	b, broker := s.baton(batonproc.Options{Sets: measuresOften()}), s.cluster.Broker(1)
 	s.leads(b)
-	old := s.baton(batonproc.Options{ID: secondID, Mode: batonproc.Standby, Binary: binary})
-	s.stands(old)
 	before, err := logsOn(broker)
 	s.must(err)
 	var moves []move
@@ -141,21 +136,6 @@ func TestDiskMovesUnderOtherControllers(t *testing.T) {
 		moves = append(moves, move{"orders", int32(n), replicas, []string{other, "any", "any"}})
 	}
 	s.startJob(b, units.MB, "reassign", s.fileOf(moves...))
-	s.moving(b)
-	s.must(b.Kill())
-	s.leads(old)
-	head := s.data("/baton/job")
-	s.awaitJSON(old, "/api/v1/status", "the report of the job's znode", func(body []byte) (bool, error) {
-		return strings.Contains(string(body), "a later release"), nil
-	})
-	s.must(b.Start())
-	s.stands(b)
-	if now := s.data("/baton/job"); now != head || !strings.Contains(now, `"running"`) {
-		t.Fatalf("the older Baton has changed the job from %s to %s", head, now)
-	}
-	s.must(old.Terminate(s.ctx))
-	s.leads(b)
-
 	s.moving(b)
 	t.Log(s.cliOut(b, "handback", "--yes"))
 	s.noThrottles()

@@ -225,38 +225,17 @@ func (s *story) jobIsCancelled(b *batonproc.Baton) {
 	s.noStrayLogs()
 }
 
-// beforeJobs is the last released Baton that knows no jobs.
-const beforeJobs = "6123294aa7865bcb9090bba2bd4bf250e972824a"
-
-// A controller that knows no jobs finishes the running steps, and leaves the rest: first an older Baton, then Kafka's own controller.
+// Kafka's own controller finishes the running steps of a job, and leaves the rest.
 func TestJobUnderOtherControllers(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it builds an older Baton
+	tier.Need(t, tier.Release, tier.Jobs, tier.Soak)
 	const rate = 2 * units.MB
 	orders := filledTopic{"orders", slices.Repeat([][]int32{{1, 2}}, 8), 20}
 	s := beginFilled(t, kafka.Options{}, orders)
-	binary, _, err := batonproc.BuildCommit(s.ctx, beforeJobs)
-	s.must(err)
 	s.startClients(orders)
 	b := s.baton(batonproc.Options{Sets: measuresOften()})
 	s.leads(b)
-	old := s.baton(batonproc.Options{ID: secondID, Mode: batonproc.Standby, Binary: binary})
-	s.stands(old)
 
-	before := s.placement()
 	s.startJob(b, rate, "reassign", s.fileOf(replacing(orders, 2, 3)...))
-	s.finishesRunningSteps(b, func() { s.leads(old) })
-	s.must(b.Start())
-	s.stands(b)
-	s.cli(old, 0, "handover", id(b.ID()), "--yes")
-	s.leads(b)
-	s.cliOut(b, "job", "resume", "--rate", "50MB/s")
-	s.jobEnds(b, 0)
-	if moved := s.placement().since(before); moved.on(3) != len(orders.replicas) || moved.on(2) > 0 {
-		t.Errorf("the job has made the moves %v", moved)
-	}
-	s.must(old.Terminate(s.ctx))
-
-	s.startJob(b, rate, "job", "undo")
 	s.finishesRunningSteps(b, func() { s.embedded() })
 	left := s.placement()
 	s.Logf("$ baton job cancel --config FILE\n%s", s.cliOut(b, "job", "cancel", "--yes"))

@@ -75,28 +75,12 @@ func TestJobOfAnOlderBaton(t *testing.T) {
 	s.neverLeaderless(s.finishJobs())
 }
 
-// lastWithWholeSteps is the last Baton that changes all replicas of a step in one reassignment.
-const lastWithWholeSteps = "9d7d9d70b444ded840d80a46f97e4cbe71bbed33"
-
-// That Baton and this one hand a step over to each other in the middle of its copies. The step changes two replicas.
-func TestStepOfTwoReplicasAcrossReleases(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it builds an older Baton
-	handStepsOver(t, lastWithWholeSteps)
-}
-
-// lastWithoutSpares is the last Baton that removes an in-sync replica beside a lost one.
-const lastWithoutSpares = "b74fcc542c2fb8583c9bae0aff890f0a475d7912"
-
+// This build finishes a job of the last release, and then the other way round. Each step changes two replicas.
 func TestJobAcrossTheLastRelease(t *testing.T) {
 	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it builds an older Baton
-	handStepsOver(t, lastWithoutSpares)
-}
-
-// handStepsOver has this release finish a job of an older one, and then the other way round.
-func handStepsOver(t *testing.T, commit string) {
 	orders := filledTopic{"orders", [][]int32{{1, 2}}, 60}
 	s := beginFilled(t, kafka.Options{Brokers: 4}, orders)
-	binary, _, err := batonproc.BuildCommit(s.ctx, commit)
+	binary, _, err := batonproc.BuildLastRelease(s.ctx)
 	s.must(err)
 	s.startClients(orders)
 	starts := s.baton(batonproc.Options{Binary: binary, Sets: measuresOften()})

@@ -168,10 +168,8 @@ func TestRollingUpgradeOfBaton(t *testing.T) {
 	s.must(s.cluster.Broker(2).Restart(s.ctx))
 	s.must(s.cluster.WaitISRFull(s.ctx, s.topics...))
 	s.neverLeaderless(s.finish())
-	if _, err := os.Stat(old.JournalDir()); err == nil { // the eldest build stores nothing
-		s.must(upgraded.Terminate(s.ctx))
-		s.opensDataOf(old)
-	}
+	s.must(upgraded.Terminate(s.ctx))
+	s.opensDataOf(old)
 }
 
 // opensDataOf replaces an old Baton by this build, which has to read its snapshot and its journal.

@@ -87,7 +87,7 @@ const notAsked = "it has not been asked yet"
 
 // ErrUnknown means that a snapshot has no load.
 var ErrUnknown = errors.New("the load is unknown: a Baton has it some seconds after its start, unless load.interval.ms is 0, " +
-	"no broker is online, or the active Baton has an older release")
+	"or no broker is online")
 
 // Summarize returns the report of a snapshot, with at most limit partitions.
 func Summarize(d *snapshot.Document, limit int) (Report, error) {

@@ -71,7 +71,7 @@ func (bs *Batons) Member() zkstore.Member {
 	c := bs.env.Config()
 	host, _ := os.Hostname()
 	m := zkstore.Member{ID: bs.env.ID(), BatonInfo: bs.Info(), Mode: string(c.Mode), Host: host, PID: os.Getpid(), Admin: bs.adminAt,
-		TakesRequests: true, SharesCrashes: true, PublicKey: bs.PublicKey()}
+		PublicKey: bs.PublicKey()}
 	bs.mu.Lock()
 	m.Backup = bs.backup
 	bs.mu.Unlock()

@@ -87,11 +87,7 @@ func (t *Tracker) Listed(brokers []cluster.Broker) {
 
 // activeShares reports whether the controller records the controlled shutdowns, so that each other end is a crash.
 func activeShares(v zkstore.RoleView) bool {
-	if !session.BatonIsActive(v) {
-		return false
-	}
-	m := session.Member(v, v.Controller.BrokerID)
-	return m != nil && m.SharesCrashes
+	return session.BatonIsActive(v) && session.IsMember(v, v.Controller.BrokerID)
 }
 
 // Unwatched reports that changes of the registrations may be missed until the next list.

@@ -12,22 +12,25 @@ import (
 // standby is the role of a Baton beside an active one.
 type standby struct {
 	session.Source
-	active zkstore.Member
+	underBaton bool
 }
 
 func (s standby) Standing() session.Standing {
-	holder := &zkstore.Registration{BrokerID: s.active.ID, Baton: &s.active.BatonInfo}
-	return session.Standing{Seen: true, View: zkstore.RoleView{Controller: holder, Members: []zkstore.Member{s.active}}}
+	v := zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 1}}
+	if s.underBaton {
+		v.Controller, v.Members = &zkstore.Registration{BrokerID: 2000001, Baton: &zkstore.BatonInfo{}}, []zkstore.Member{{ID: 2000001}}
+	}
+	return session.Standing{Seen: true, View: v}
 }
 
-func TestStandbyCountsCrashesOnlyIfTheActiveBatonRecordsShutdowns(t *testing.T) {
+func TestStandbyCountsCrashesOnlyIfABatonRecordsShutdowns(t *testing.T) {
 	for _, shares := range []bool{true, false} {
-		tracker := &Tracker{Role: standby{active: zkstore.Member{ID: 2000001, SharesCrashes: shares}}, shared: true}
+		tracker := &Tracker{Role: standby{underBaton: shares}, shared: true}
 		for e := range epoch.Broker(3) {
 			tracker.Listed([]cluster.Broker{{ID: 1, Epoch: e}})
 		}
 		if _, loops := tracker.Loops()[1]; loops != shares {
-			t.Errorf("the active Baton records shutdowns: %v, a crash loop: %v", shares, loops)
+			t.Errorf("a Baton is active: %v, a crash loop: %v", shares, loops)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package liveness
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"baton/internal/model/waits"
@@ -25,8 +24,6 @@ const (
 	brokersTry = waits.BrokersTryMS * time.Millisecond
 	// loginRetry is how long brokers may need to get a ticket or a token once that is possible again.
 	loginRetry = waits.LoginRetryMS * time.Millisecond
-	// unheardMark begins the Reach.Unfit of an earlier release that has moved the role for a replica. It has no Reach.MovedFor.
-	unheardMark = "brokers do not connect to it"
 )
 
 // stuckReplicas is what replicas that do not return to the ISR say about the role.
@@ -35,8 +32,7 @@ type stuckReplicas struct {
 	unheard string
 	replica zkstore.Replica
 
-	movedFor    *zkstore.Replica // nil: the role has not moved for a replica, or that one is in sync
-	movedBefore bool             // a Baton of an earlier release has moved the role for a replica
+	movedFor *zkstore.Replica // nil: the role has not moved for a replica, or that one is in sync
 
 	// away is why this Baton leaves the role to the brokers. It released it at a time, in a controller epoch.
 	away     string
@@ -46,7 +42,7 @@ type stuckReplicas struct {
 
 // tried reports whether the role has moved for a replica that could be in sync by now, and is not.
 func (s *stuckReplicas) tried(brokers map[int32]*brokerLink) bool {
-	return s.movedBefore || s.movedFor != nil && brokers[s.movedFor.Broker] != nil
+	return s.movedFor != nil && brokers[s.movedFor.Broker] != nil
 }
 
 // whyMove returns why the role should move because of a replica, "" if it should not.
@@ -57,7 +53,7 @@ func (s *stuckReplicas) whyMove(brokers map[int32]*brokerLink) string {
 	return s.unheard
 }
 
-// observe takes in who has the role, and what the other Batons have written.
+// observe takes in who has the role.
 func (s *stuckReplicas) observe(now time.Time, v zkstore.RoleView, active bool) {
 	if !active {
 		s.unheard = ""
@@ -65,9 +61,6 @@ func (s *stuckReplicas) observe(now time.Time, v zkstore.RoleView, active bool) 
 	if c := v.Controller; c != nil && c.Baton != nil && v.Epoch > s.epoch || now.Sub(s.released) >= awayTime {
 		s.away = ""
 	}
-	s.movedBefore = slices.ContainsFunc(v.Members, func(m zkstore.Member) bool {
-		return m.Reach != nil && strings.HasPrefix(m.Reach.Unfit, unheardMark)
-	})
 }
 
 // candidates returns the replicas for which the role has moved according to any Baton, the one that this Baton knows first.

@@ -148,10 +148,6 @@ func TestTransfer(t *testing.T) {
 		"it has moved for a broker that is offline": {both, both, long, func(own, _ *connections) {
 			own.stuck = stuckReplicas{unheard: "x", replica: zkstore.Replica{Broker: 1}, movedFor: &zkstore.Replica{Broker: 9}}
 		}, Transfer{To: 2}},
-		"an earlier release has moved it": {both, both, long, func(own, _ *connections) {
-			own.stuck = stuckReplicas{unheard: "x", replica: zkstore.Replica{Broker: 1}}
-			own.stuck.observe(now0, zkstore.RoleView{Members: []zkstore.Member{{Reach: &zkstore.Reach{Unfit: unheardMark + ": x"}}}}, true)
-		}, Transfer{}},
 		"it cannot connect to itself either": {both, both, long, func(own, other *connections) {
 			own.doubt, other.batons = "x", []int32{1}
 		}, Transfer{To: 2}},

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/internal/base/version"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )
@@ -33,12 +34,17 @@ func (c *Commands) Handover(ctx context.Context, to int32, req admin.Request, pr
 		return admin.Refused("%d holds the role already", to)
 	case to < 0 || !session.IsMember(v, to):
 		return admin.Refused("no other live Baton to hand over to (asked for %d)", to)
+	case version.TooOld(session.Member(v, to).Version):
+		return admin.Refused("Baton %d %s", to, version.UpgradeFirst)
 	case c.Campaign.OnlyWatches(ctx, s, *session.Member(v, to)):
 		return admin.Refused("Baton %d only watches (controller.mode=observe): "+
 			"run `baton takeover` on Baton %d, which keeps the role, and then hand over", to, holds)
 	}
 	if why := session.WhyUnfit(v, to); why != "" {
 		return admin.Refused("Baton %d could not work with the brokers: %s", to, why)
+	}
+	if version.TooOld(v.Controller.Baton.Version) { // no refusal, because the handover ends its term
+		progress(fmt.Sprintf("warning: Baton %d is older than %s, so the handover may fail", holds, version.OldestPeer))
 	}
 	c.Env.Log.Info("handover requested", zap.Int32("to", to), zap.String("who", req.Who), zap.String("why", req.Why))
 	progress(fmt.Sprintf("handing over from %d to %d", holds, to))

@@ -30,7 +30,7 @@ func (r *Relay) Pass(ctx context.Context, request []byte, repeatable bool) (_ io
 	switch {
 	case active == nil: // it has just ended
 		return nil, admin.NotBegun(admin.ErrNoRelay)
-	case st.Session == nil || !active.TakesRequests:
+	case st.Session == nil:
 		return nil, admin.ErrNoRelay
 	case !st.Session.LeaseValid():
 		return nil, admin.Unreachable("nothing was changed: ZooKeeper has not confirmed the session of this Baton recently")

@@ -113,8 +113,7 @@ func (s State) Postpone(id int32, err error) error {
 	switch v := s.View; {
 	case s.Session == nil || !s.Session.LeaseValid(): // the view is outdated, and nothing can be passed on
 	case session.OtherBatonIsActive(v, id):
-		m := session.Member(v, v.Controller.BrokerID)
-		expected = m == nil || m.TakesRequests
+		expected = true
 	case v.Controller == nil:
 		expected = v.Hold == nil && session.WhyUnsafe(v) == ""
 	default:
