@@ -36,7 +36,7 @@ func (e *SyntaxError) Error() string { return fmt.Sprintf("%s:%d: %s", e.File, e
 // ParseProperties reads Java .properties text as java.util.Properties.load(InputStream) does, which is how a broker
 // reads its server.properties: bytes are ISO-8859-1, '#' and '!' start comment lines, '=', ':' or white space ends
 // the key, '\' escapes (\t \n \r \f \uXXXX, any other character stands for itself) and joins lines. "${...}" stays
-// as it is: Kafka resolves it by config providers. Unlike Java, ParseProperties also reads files in UTF-16 or with a
+// as it is: Kafka resolves it by config providers. Unlike Java, ParseProperties also reads files that begin with a
 // byte-order mark, with the same result as for the same text in UTF-8. Two more differences from Java do not matter: half
 // of a surrogate pair becomes U+FFFD, and a last line of a single '\' does not define an empty key. Keys are returned in
 // order of first appearance; a later duplicate replaces value and line. name is used only in errors; the error is a
@@ -49,7 +49,10 @@ func ParseProperties(r io.Reader, name string) ([]Property, error) {
 	if len(data) > maxFileBytes {
 		return nil, fmt.Errorf("%s: not a properties file: larger than %d bytes", name, maxFileBytes)
 	}
-	return parseProperties(plaintext.Bytes(data), name, false)
+	if data, err = plaintext.File(name, data); err != nil {
+		return nil, err
+	}
+	return parseProperties(data, name, false)
 }
 
 // parseProperties parses the text of a properties file. utf8Text tells that it is in UTF-8, not in ISO-8859-1.

@@ -168,7 +168,10 @@ func readProperties(path string) ([]Property, error) {
 	if err != nil {
 		return nil, err
 	}
-	if data = plaintext.Bytes(data); !utf8.Valid(data) {
+	if data, err = plaintext.File(path, data); err != nil {
+		return nil, err
+	}
+	if !utf8.Valid(data) {
 		return nil, fmt.Errorf("%s is not in UTF-8", path)
 	}
 	return parseProperties(data, path, true)

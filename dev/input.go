@@ -46,13 +46,23 @@ func openInput(in io.Reader, out *Screen, complete completer) (_ input, end func
 	}
 }
 
+// decoded decodes a script in a file. With other input, the decoder would hold back a short first line until the next one arrives.
+func decoded(in io.Reader) io.Reader {
+	if f, ok := in.(*os.File); ok {
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+			return plaintext.NewReader(f)
+		}
+	}
+	return in
+}
+
 // plainInput reads one line ahead.
 func plainInput(in io.Reader, out *Screen) input {
 	lines := make(chan string)
 	go func() {
 		defer close(lines)
-		for s := bufio.NewScanner(plaintext.NewReader(in)); s.Scan(); {
-			lines <- s.Text()
+		for s := bufio.NewScanner(decoded(in)); s.Scan(); {
+			lines <- string(plaintext.Bytes(s.Bytes()))
 		}
 	}()
 	return func(ctx context.Context, prompt string) (string, error) {

@@ -143,7 +143,7 @@ only brokers need are ignored and named once. An unknown key causes a warning. `
 Most settings for TLS and SASL can have the prefix of a listener: ` + "`listener.name.internal.ssl.keystore.location`" + ` applies to the listener INTERNAL, and takes precedence over
 ` + "`ssl.keystore.location`" + `. Listener and mechanism are in lower case there. Baton reads the files of key stores and trust stores again when they change, without a reload.
 
-Settings that apply on reload take effect with ` + "`baton config reload`" + ` or SIGHUP. The file may have a byte-order mark, be in UTF-16, and have Windows or old Mac line ends.
+Settings that apply on reload take effect with ` + "`baton config reload`" + ` or SIGHUP. The file may be in UTF-8 or UTF-16 with a byte-order mark, and may have Windows or old Mac line ends.
 
 Secret values, such as passwords and ` + "`sasl.jaas.config`" + `, are never shown: output and logs have ` + "`[hidden]`" + ` instead. Set them only in the file, because other users can see the
 arguments of a process. Baton refuses them in ` + "`--set`" + ` and warns if every user can read the file.

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -54,7 +55,7 @@ func (d *Document) Encode(w io.Writer) error {
 func Decode(r io.Reader) (*Document, error) {
 	limited := &io.LimitedReader{R: r, N: maxBytes}
 	text, err := readText(jsontext.Proportionate[Document](plaintext.NewReader(limited)))
-	switch {
+	switch err = cmp.Or(plaintext.Check(text), err); {
 	case limited.N == 0:
 		return nil, fmt.Errorf("snapshot: larger than %d bytes", maxBytes)
 	case err != nil:

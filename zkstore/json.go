@@ -14,7 +14,7 @@ import (
 )
 
 // object is a JSON object. Only the keys that Baton uses are checked, strictly: a wrong type is an error, an unknown key is not.
-// Kafka does the same. It also reads UTF-16 and byte-order marks, which tools on Windows may write.
+// Kafka does the same. It also reads UTF-8 and UTF-16 with a byte-order mark, which tools on Windows may write.
 type object map[string]json.RawMessage
 
 // decoder reads the keys of an object. It keeps the first error, so that its caller checks it once, at the end. After an error, the values that

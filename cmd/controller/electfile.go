@@ -26,8 +26,11 @@ func parseElections(path string, data []byte, warn func(prefix, text string)) ([
 			Partition *int32 `json:"partition"`
 		} `json:"partitions"`
 	}
-	data = plaintext.Bytes(data)
-	err := jsontext.Unmarshal(data, &doc)
+	data, err := plaintext.File(path, data)
+	if err != nil {
+		return nil, err
+	}
+	err = jsontext.Unmarshal(data, &doc)
 	if e, ok := errors.AsType[*jsontext.Error](err); ok && e.Several {
 		warn(fmt.Sprintf("%s: %v: ", path, e.Position),
 			"the file has more than one JSON document; only the first counts, as for kafka-leader-election")

@@ -2,7 +2,7 @@ package main
 
 import (
 	"bytes"
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -14,10 +14,7 @@ import (
 func readText(r io.Reader, limit int64) ([]byte, error) {
 	const beginning = 4096
 	head, err := io.ReadAll(io.LimitReader(r, beginning))
-	switch {
-	case bytes.IndexByte(plaintext.Bytes(head), 0) >= 0:
-		return nil, errors.New("expected text, found binary data")
-	case err != nil || len(head) < beginning:
+	if err = cmp.Or(plaintext.Check(plaintext.Bytes(head)), err); err != nil || len(head) < beginning {
 		return head, err
 	}
 	return plaintext.ReadAtMost(io.MultiReader(bytes.NewReader(head), r), limit)

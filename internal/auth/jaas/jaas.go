@@ -6,7 +6,7 @@
 //	    password="…";
 //	};
 //
-// It accepts what Java's own parser accepts, and also files in UTF-16 or with a byte-order mark.
+// It accepts what Java's own parser accepts, and also files in UTF-8 or UTF-16 with a byte-order mark.
 package jaas
 
 import (
@@ -98,7 +98,10 @@ func Parse(r io.Reader, name string) ([]Context, error) {
 	if len(data) > maxBytes {
 		return nil, fmt.Errorf("%s: not a JAAS file: larger than %d bytes", name, maxBytes)
 	}
-	p := &parser{scanner: scanner{rest: []rune(string(plaintext.Bytes(data))), line: 1}, file: name}
+	if data, err = plaintext.File(name, data); err != nil {
+		return nil, err
+	}
+	p := &parser{scanner: scanner{rest: []rune(string(data)), line: 1}, file: name}
 	p.advance()
 	var out []Context
 	lines := map[string]int{} // by name

@@ -42,7 +42,7 @@ func TestParse(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"as it is": brokerFile, "CRLF": strings.ReplaceAll(brokerFile, "\n", "\r\n"), "CR": strings.ReplaceAll(brokerFile, "\n", "\r"),
-		"byte-order mark": "\ufeff" + brokerFile, "UTF-16 with a mark": wide("\ufeff"), "UTF-16": wide(""), "no newline at the end": strings.TrimSpace(brokerFile),
+		"byte-order mark": "\ufeff" + brokerFile, "UTF-16 with a mark": wide("\ufeff"), "no newline at the end": strings.TrimSpace(brokerFile),
 	} {
 		got, err := Parse(strings.NewReader(text), "jaas.conf")
 		if err != nil || !reflect.DeepEqual(got, want) {

@@ -90,9 +90,12 @@ func (p *profile) read(path string, above []string) error {
 	if p.count, p.bytes = p.count+1, p.bytes+len(data); p.count > maxProfileFiles || p.bytes > maxProfileBytes {
 		return fmt.Errorf("%s: expected at most %d included files with %d bytes together", path, maxProfileFiles, maxProfileBytes)
 	}
+	if data, err = plaintext.File(path, data); err != nil {
+		return err
+	}
 	f := profileFile{profile: p, paths: append(slices.Clip(above), path)}
 	number := 0
-	for line := range strings.Lines(string(plaintext.Bytes(data))) {
+	for line := range strings.Lines(string(data)) {
 		number++
 		if err := f.line(strings.TrimSpace(line)); err != nil {
 			return fmt.Errorf("%s:%d: %w", path, number, err)

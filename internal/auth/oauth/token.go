@@ -104,7 +104,11 @@ func (s *Settings) readFile(now time.Time) (*Token, *Error) {
 	if err != nil {
 		return nil, &Error{Text: "cannot read the token file: " + err.Error(), Fix: "correct " + URLKey + ", or let Baton's user read the file"}
 	}
-	t := s.parseToken(strings.TrimSpace(string(plaintext.Bytes(data))), now, 0)
+	text, err := plaintext.File(s.file, data)
+	if err != nil {
+		return nil, &Error{Text: "cannot read the token file " + err.Error(), Fix: "write only the access token into it, in UTF-8"}
+	}
+	t := s.parseToken(strings.TrimSpace(string(text)), now, 0)
 	if t == nil || len(data) > maxBytes {
 		return nil, &Error{Text: "the token file " + s.file + " has no token",
 			Fix: "write only the access token into it, on one line, without JSON, quotes or the word Bearer"}

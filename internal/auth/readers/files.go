@@ -38,7 +38,8 @@ func readText(path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot read %s: %w", path, err)
 	}
-	return string(plaintext.Bytes(data)), nil
+	text, err := plaintext.File(path, data)
+	return string(text), err
 }
 
 // ReadUsers reads a web configuration file of Prometheus' exporters, or a file of htpasswd.

@@ -45,12 +45,13 @@ func TestOtherBytes(t *testing.T) {
 	}
 }
 
-// A line typed in a terminal is passed on without waiting for the next one.
-func TestTerminal(t *testing.T) {
-	in, out := io.Pipe()
-	go func() { _, _ = out.Write([]byte("\n")) }()
-	b := make([]byte, 10)
-	if n, err := NewReader(in).Read(b); n != 1 || err != nil {
-		t.Errorf("%q, %v", b[:n], err)
+func TestAFileThatIsNoTextIsNamed(t *testing.T) {
+	for _, content := range []string{"\x7fELF\x02\x01\x01\x00", "a\x00=\x00b\x00", "\x00a\x00=\x00b"} {
+		if _, err := File("x.properties", []byte(content)); err == nil || !strings.HasPrefix(err.Error(), "x.properties: expected text") {
+			t.Errorf("%q: %v", content, err)
+		}
+	}
+	if text, err := File("x.properties", []byte("\xff\xfea\x00=\x00b\x00")); err != nil || string(text) != "a=b" {
+		t.Errorf("with a mark: %q, %v", text, err)
 	}
 }

@@ -53,9 +53,13 @@ type kafkaFileJSON struct {
 // ReadKafkaFile reads the input of `kafka-reassign-partitions --execute`, or the whole output of its --generate or --execute. Like Kafka's
 // tool, it ignores unknown keys. name is for errors, which are of the type *Error.
 func ReadKafkaFile(name string, data []byte) (*KafkaFile, error) {
-	f := &KafkaFile{name: name, text: plaintext.Bytes(data)}
+	text, err := plaintext.File(name, data)
+	if err != nil {
+		return nil, misuse("%v", err)
+	}
+	f := &KafkaFile{name: name, text: text}
 	var doc kafkaFileJSON
-	err := f.cutDocument()
+	err = f.cutDocument()
 	if err == nil {
 		err = jsontext.Unmarshal(f.text, &doc)
 	}

@@ -16,8 +16,6 @@ func Variants(text string) map[string][]byte {
 		"Windows line ends":           []byte(windows),
 		"UTF-16 LE (PowerShell)":      utf16Bytes("\ufeff"+windows, binary.LittleEndian),
 		"UTF-16 BE":                   utf16Bytes("\ufeff"+text, binary.BigEndian),
-		"UTF-16 LE without a mark":    utf16Bytes(text, binary.LittleEndian),
-		"UTF-16 BE without a mark":    utf16Bytes(text, binary.BigEndian),
 		"empty lines around it":       []byte("\n\n" + text + "\n\n\n"),
 		"empty lines behind the mark": []byte("\ufeff\r\n\r\n" + windows + "\r\n"),
 	}

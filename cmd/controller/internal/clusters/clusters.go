@@ -55,7 +55,11 @@ type File struct {
 // Parse reads the content of the file at a path.
 func Parse(path string, data []byte) (*File, error) {
 	f := &File{path: path}
-	text := strings.ReplaceAll(string(plaintext.Bytes(data)), "\u00a0", " ") // a web page indents with these
+	data, err := plaintext.File(path, data)
+	if err != nil {
+		return nil, err
+	}
+	text := strings.ReplaceAll(string(data), "\u00a0", " ") // a web page indents with these
 	root, more, err := yamltext.Parse(text)
 	switch {
 	case err != nil && strings.Contains(text, "\t"):
