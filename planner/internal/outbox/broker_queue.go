@@ -22,8 +22,8 @@ type brokerQueue struct {
 	resumed      cluster.Slots // replicas that were being added already when the queue was made; see MayHideLog
 	metadata     cluster.Slots // UpdateMetadata to send
 	stopReplica  cluster.Slots // StopReplica without delete
-	// deletions are partitions of topics that are deleted or being deleted. They leave its metadata before all else.
-	deletions         nameQueue[struct{}]
+	// deletions are numbers of Outbox.deleted, and no slots. These partitions leave its metadata before all else.
+	deletions         cluster.Slots
 	removals          nameQueue[*removal] // the replicas to stop and delete, except those in flight; see removals.go
 	removalsCheckedAt clock.Millis        // when dueRemovals last looked at them
 	cancellable       cluster.Slots       // the partitions that may have a removal that can be cancelled
@@ -138,7 +138,7 @@ type outstanding struct {
 	liveBrokers    map[int32]bool
 	// removals are the replicas of a StopReplica with delete. Such a request has no items.
 	removals  map[partition.ID]*removal
-	deletions map[partition.ID]bool // UpdateMetadata: the partitions that it deletes
+	deletions cluster.Slots // UpdateMetadata: the partitions that it deletes, by their numbers in Outbox.deleted
 }
 
 func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
@@ -148,13 +148,13 @@ func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
 	}
 }
 
-// sets returns the sets from which a forgotten partition has to be removed, because its slot is used again. Three sets may keep such a
+// appendSets appends the sets from which a forgotten partition has to be removed, because its slot is used again. Three sets may keep such a
 // slot: onlyFollowed is corrected when the slot is queued again, and inFlight.withoutLeader and inFlight.first count only for partitions
 // that are still in flight.
-func (q *brokerQueue) sets() []*cluster.Slots {
-	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.resumed, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata,
+func (q *brokerQueue) appendSets(all []*cluster.Slots) []*cluster.Slots {
+	all = append(all, &q.leaderAndISR, &q.isNew, &q.resumed, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata,
 		&q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored, &q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.stopped,
-		&q.changed, &q.elected, &q.overdueRest, &q.cancellable}
+		&q.changed, &q.elected, &q.overdueRest, &q.cancellable)
 	if q.inFlight != nil {
 		all = append(all, &q.inFlight.items, &q.inFlight.isNew, &q.inFlight.stops)
 	}
@@ -190,15 +190,21 @@ func (q *brokerQueue) dropLeaderAndISR(slot int32) {
 	q.elected.Remove(slot)
 }
 
-// forget drops the pending updates of a partition, but not its deletion from the metadata and from the disk. A broker must be sent these
-// before the name is used again.
-func (q *brokerQueue) forget(id partition.ID, slot int32) {
-	for _, set := range q.sets() {
-		set.Remove(slot)
+// forget drops the pending updates of a topic, but not its deletion from the metadata and from the disk. A broker must be sent these before
+// the name is used again. slots are those of the topic.
+func (q *brokerQueue) forget(t *cluster.Topic, slots *cluster.Slots) {
+	var room [32]*cluster.Slots
+	for _, set := range q.appendSets(room[:0]) {
+		if set.Len() > 0 {
+			set.RemoveAll(slots)
+		}
 	}
-	delete(q.delayed, id)
-	delete(q.alone, id)
-	delete(q.withheldReplicas, slot)
+	for i := 0; i < len(t.Partitions) && len(q.delayed)+len(q.alone)+len(q.withheldReplicas) > 0; i++ {
+		id := partition.ID{Topic: t.Name, Number: t.Partitions[i].Number}
+		delete(q.delayed, id)
+		delete(q.alone, id)
+		delete(q.withheldReplicas, t.Partitions[i].Slot())
+	}
 }
 
 // requeue makes the request in flight pending again. It was not answered, so it counts as not sent. Only what building the request
@@ -220,9 +226,7 @@ func (q *brokerQueue) requeue() {
 		q.stopReplica.AddAll(&q.inFlight.items)
 	}
 	q.requeueRemovals(0)
-	for id := range q.inFlight.deletions {
-		q.deletions.put(id, struct{}{})
-	}
+	q.deletions.AddAll(&q.inFlight.deletions)
 	q.inFlight, q.repeats = nil, true
 }
 

@@ -64,11 +64,11 @@ func (o *Outbox) Measurable(broker int32, slots *cluster.Slots) (out cluster.Slo
 // one in flight, and one of each kind that will follow.
 func (o *Outbox) Backlog(broker int32) (partitions, requests int) {
 	q := o.byBroker[broker]
-	partitions = max(q.leaderAndISR.Len(), q.metadata.Len(), q.removals.len(), q.deletions.len())
+	partitions = max(q.leaderAndISR.Len(), q.metadata.Len(), q.removals.len(), q.deletions.Len())
 	if q.inFlight != nil {
-		partitions = max(partitions, q.inFlight.items.Len(), len(q.inFlight.removals), len(q.inFlight.deletions))
+		partitions = max(partitions, q.inFlight.items.Len(), len(q.inFlight.removals), q.inFlight.deletions.Len())
 	}
-	metadata := q.metadata.Len() > 0 || q.deletions.len() > 0 || q.liveGeneration != o.liveGen
+	metadata := q.metadata.Len() > 0 || q.deletions.Len() > 0 || q.liveGeneration != o.liveGen
 	for _, due := range []bool{q.inFlight != nil, q.leaderAndISR.Len() > 0, metadata, q.stopReplica.Len() > 0, q.removals.len() > 0} {
 		if due {
 			requests++

@@ -9,13 +9,26 @@ import (
 // metadataOfDeleted builds an UpdateMetadata request after which the broker removes partitions from its metadata: they have the leader -2,
 // and otherwise their last state. It precedes all requests about a new topic of the same name.
 func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
+	body := o.deletionBodies.builtFor(&q.deletions, allPending)
+	if body == nil {
+		body = o.buildDeletions(&q.deletions)
+	}
 	r := o.updateMetadata(b, q, nil)
-	r.Body = 0
+	if body.seq == 0 {
+		body.seq = r.Seq
+	}
+	r.Topics, r.Body = body.topics, body.seq
 	q.takeTurn(deletionsTurn)
-	q.inFlight.deletions = map[partition.ID]bool{}
-	for _, id := range q.deletions.first(o.maxPartitions()) {
-		q.deletions.remove(id)
-		q.inFlight.deletions[id] = true
+	q.deletions.RemoveAll(&body.sent)
+	q.inFlight.deletions, q.inFlight.named = body.sent.Clone(), r.Topics
+	return r
+}
+
+// buildDeletions collects the first of some deleted partitions, and keeps them for other brokers.
+func (o *Outbox) buildDeletions(pending *cluster.Slots) *metadataBody {
+	body := &metadataBody{pending: pending.Clone(), kind: allPending}
+	var r Request
+	for n, id := range o.deleted.byName(pending) {
 		topic, state := o.image.Topic(id.Topic), PartitionState{Number: id.Number, Assignment: &partition.Assignment{}}
 		if p := o.image.Partition(id); p != nil {
 			state.State.ControllerEpoch, state.State.ISR, state.Assignment = p.State.ControllerEpoch, p.State.ISR, p.VisibleAssignment()
@@ -25,17 +38,37 @@ func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
 			topic = &cluster.Topic{Name: id.Topic}
 		}
 		r.add(topic, state)
+		if body.sent.Add(n); body.sent.Len() == o.maxPartitions() {
+			break
+		}
 	}
-	q.inFlight.named = r.Topics
-	return r
+	body.topics = r.Topics
+	o.deletionBodies.keep(body)
+	return body
+}
+
+// freeDeleted frees the numbers that no broker needs any more, and drops the bodies, which have numbers too.
+func (o *Outbox) freeDeleted() {
+	var needed cluster.Slots
+	for _, q := range o.byBroker {
+		if needed.AddAll(&q.deletions); q.inFlight != nil {
+			needed.AddAll(&q.inFlight.deletions)
+		}
+	}
+	o.deleted.retain(&needed)
+	o.deletionBodies.kept = nil
 }
 
 // deletesReusedName reports whether a broker has to be sent the deletion of a topic whose name a new topic has. No request may overtake
 // such a deletion, which would then remove the new topic from the broker's metadata.
 func (o *Outbox) deletesReusedName(q *brokerQueue) bool {
-	for id := range q.deletions.values {
-		if t := o.image.Topic(id.Topic); t != nil && !t.Deleting {
-			return true
+	last := ""
+	for n := range q.deletions.All() {
+		if name := o.deleted.ids[n].Topic; name != last {
+			if t := o.image.Topic(name); t != nil && !t.Deleting {
+				return true
+			}
+			last = name
 		}
 	}
 	return false
@@ -52,20 +85,21 @@ func topicsOf(named []TopicStates) []string {
 // DeletionDelivered reports whether all connected brokers have removed a topic's partitions from their metadata. Only the topic's own
 // partitions are looked up, because thousands of topics may be deleted at once.
 func (o *Outbox) DeletionDelivered(t *cluster.Topic) bool {
-	for _, q := range o.byBroker {
-		var sent map[partition.ID]bool
-		if q.inFlight != nil {
-			sent = q.inFlight.deletions
-		}
-		if !q.up || q.deletions.len()+len(sent) == 0 {
+	for i := len(t.Partitions) - 1; i >= 0; i-- { // the last one is sent last
+		n, known := o.deleted.numbers[partition.ID{Topic: t.Name, Number: t.Partitions[i].Number}]
+		if !known {
 			continue
 		}
-		for i := len(t.Partitions) - 1; i >= 0; i-- { // the last one is sent last
-			id := partition.ID{Topic: t.Name, Number: t.Partitions[i].Number}
-			if q.deletions.has(id) || sent[id] {
+		for _, q := range o.byBroker {
+			if q.up && q.lacksDeletion(n) {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// lacksDeletion reports whether the broker has yet to confirm the deletion with a number.
+func (q *brokerQueue) lacksDeletion(n int32) bool {
+	return q.deletions.Has(n) || q.inFlight != nil && q.inFlight.deletions.Has(n)
 }

@@ -47,10 +47,11 @@ func (o *Outbox) fitIntoRequest(slots []int32, q *brokerQueue) []int32 {
 // firstUpdateMetadata returns an UpdateMetadata with all partitions for a broker that may have just started. It drops the queued deletions
 // of partitions that exist again: they would follow this request, and remove the new partition.
 func (o *Outbox) firstUpdateMetadata(b *cluster.Broker, q *brokerQueue) Request {
-	for id := range q.deletions.values {
+	for n := range q.deletions.All() {
+		id := o.deleted.ids[n]
 		if t := o.image.Topic(id.Topic); t != nil && !t.Deleting && t.Partition(id.Number) != nil &&
 			q.metadata.Has(t.Partition(id.Number).Slot()) {
-			q.deletions.remove(id) // another topic of that name exists now
+			q.deletions.Remove(n) // another topic of that name exists now
 		}
 	}
 	r := o.updateMetadata(b, q, o.completeBody(q))

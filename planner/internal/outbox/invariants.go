@@ -27,13 +27,17 @@ func (o *Outbox) Verify() (err error) {
 		for id := range q.removals.values {
 			require(q.inFlight == nil || q.inFlight.removals[id] == nil, "a removal is both queued and in flight")
 		}
+		for n := range q.deletions.All() {
+			known, isKnown := o.deleted.numbers[o.deleted.ids[n]]
+			require(isKnown && known == n, "the number of a queued deletion was freed")
+		}
 		var withheld cluster.Slots
 		for slot, until := range q.withheldReplicas {
 			withheld.Add(slot)
 			require(until != 0 || !q.up, "a replica is withheld without a time limit")
 		}
 		require(q.unopened.SubsetOf(&withheld), "a log has to be opened that is not withheld")
-		sets = append(append(sets, &withheld), q.sets()...)
+		sets = q.appendSets(append(sets, &withheld))
 	}
 	for _, set := range sets {
 		require(set.Len() == 0 || o.image.HasSlots(set), "a partition is not in the image")

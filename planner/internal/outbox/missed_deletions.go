@@ -40,7 +40,7 @@ func (o *Outbox) keepMissedDeletions(broker int32, q *brokerQueue) {
 	q.requeue()
 	o.keepRejected(broker, q)
 	o.missedDeletions.confirmed[broker] = o.missedDeletions.last
-	for _, id := range append(ordered.KeysFunc(q.deletions.values, partition.Compare), q.toResend...) {
+	for _, id := range append(o.deleted.list(&q.deletions), q.toResend...) {
 		if t := o.image.Topic(id.Topic); t == nil || t.Deleting || t.Partition(id.Number) == nil {
 			o.missedDeletions.add(id)
 		}
@@ -49,8 +49,9 @@ func (o *Outbox) keepMissedDeletions(broker int32, q *brokerQueue) {
 
 // QueueDeletion has all brokers remove a partition from their metadata, offline ones when they register again.
 func (o *Outbox) QueueDeletion(id partition.ID) {
+	n := o.deleted.number(id)
 	for _, q := range o.byBroker {
-		q.deletions.put(id, struct{}{})
+		q.deletions.Add(n)
 	}
 	o.missedDeletions.add(id)
 	for broker, logs := range o.orphanedLogs {
@@ -62,7 +63,7 @@ func (o *Outbox) QueueDeletion(id partition.ID) {
 
 // QueueDeletionOn has one registered broker remove a partition from its metadata.
 func (o *Outbox) QueueDeletionOn(broker int32, id partition.ID) {
-	o.byBroker[broker].deletions.put(id, struct{}{})
+	o.byBroker[broker].deletions.Add(o.deleted.number(id))
 }
 
 // queueMissedDeletions queues the missed deletions of a broker that has registered again. If a partition exists again, the broker is sent
@@ -71,7 +72,7 @@ func (o *Outbox) queueMissedDeletions(broker int32, q *brokerQueue) {
 	confirmed := o.missedDeletions.confirmed[broker]
 	for id, n := range o.missedDeletions.numbers {
 		if n > confirmed && o.image.Partition(id) == nil {
-			q.deletions.put(id, struct{}{})
+			q.deletions.Add(o.deleted.number(id))
 		}
 	}
 	delete(o.missedDeletions.confirmed, broker)
@@ -114,5 +115,6 @@ func (o *Outbox) MissesDeletion(broker int32, id partition.ID) bool {
 	if q == nil {
 		return o.missedDeletions.numbers[id] > o.missedDeletions.confirmed[broker]
 	}
-	return q.deletions.has(id) || q.inFlight != nil && q.inFlight.deletions[id]
+	n, known := o.deleted.numbers[id]
+	return known && q.lacksDeletion(n)
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"baton/internal/base/ordered"
 	"baton/partition"
 )
 
@@ -20,7 +19,7 @@ func TestOfflineBrokersShareTheNewestDeletions(t *testing.T) {
 	w.o.QueueDeletion(partition.ID{Topic: "missed"})
 	for broker, want := range map[int32]string{1: "[missed-0 pending-0]", 3: "[confirmed-0 missed-0 pending-0]"} {
 		w.register(broker, 20)
-		if got := fmt.Sprint(ordered.KeysFunc(w.o.byBroker[broker].deletions.values, partition.Compare)); got != want {
+		if got := fmt.Sprint(w.o.deleted.list(&w.o.byBroker[broker].deletions)); got != want {
 			t.Errorf("broker %d is sent %s, want %s", broker, got, want)
 		}
 	}
@@ -30,7 +29,7 @@ func TestOfflineBrokersShareTheNewestDeletions(t *testing.T) {
 		w.o.QueueDeletion(partition.ID{Topic: "large", Number: n})
 	}
 	w.register(2, 30)
-	got := ordered.KeysFunc(w.o.byBroker[2].deletions.values, partition.Compare)
+	got := w.o.deleted.list(&w.o.byBroker[2].deletions)
 	if n := len(got); n < maxMissedDeletions || n > maxMissedDeletions*5/4 || int(got[0].Number) != deleted-n {
 		t.Errorf("%d deletions are kept, from %v on", n, got[0])
 	}

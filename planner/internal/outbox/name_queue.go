@@ -43,15 +43,10 @@ func (q *nameQueue[V]) remove(id partition.ID) {
 	}
 }
 
-// first returns the first n partitions by name, and leaves them in the queue.
-func (q *nameQueue[V]) first(n int) []partition.ID {
-	return q.firstWhere(n, func(partition.ID, V) bool { return true })
-}
-
 // firstWhere returns the first n partitions by name that are wanted, and leaves them in the queue. It looks at none after the last of
 // them. wanted must not change the queue.
 func (q *nameQueue[V]) firstWhere(n int, wanted func(partition.ID, V) bool) (ids []partition.ID) {
-	q.sortAdded()
+	q.sorted, q.added = mergeInto(q.sorted, q.added, partition.Compare), nil // a name that was removed and put again may be in both
 	seen, kept := 0, 0
 	for ; seen < len(q.sorted) && len(ids) < n; seen++ {
 		id := q.sorted[seen]
@@ -71,18 +66,17 @@ func (q *nameQueue[V]) firstWhere(n int, wanted func(partition.ID, V) bool) (ids
 	return ids
 }
 
-// sortAdded merges added into sorted, without duplicates. A name that was removed and put again may still be in sorted, and must not be
-// there twice, or a request would name it twice.
-func (q *nameQueue[V]) sortAdded() {
-	if len(q.added) == 0 {
-		return
+// mergeInto returns sorted together with added, without duplicates. It changes added.
+func mergeInto[T comparable](sorted, added []T, compare func(a, b T) int) []T {
+	if len(added) == 0 {
+		return sorted
 	}
-	slices.SortFunc(q.added, partition.Compare)
-	merged, rest := make([]partition.ID, 0, len(q.sorted)+len(q.added)), q.sorted
-	for _, id := range slices.Compact(q.added) {
-		if i, found := slices.BinarySearchFunc(rest, id, partition.Compare); !found {
-			merged, rest = append(append(merged, rest[:i]...), id), rest[i:]
+	slices.SortFunc(added, compare)
+	merged := make([]T, 0, len(sorted)+len(added))
+	for _, v := range slices.Compact(added) {
+		if i, found := slices.BinarySearchFunc(sorted, v, compare); !found {
+			merged, sorted = append(append(merged, sorted[:i]...), v), sorted[i:]
 		}
 	}
-	q.sorted, q.added = append(merged, rest...), nil
+	return append(merged, sorted...)
 }

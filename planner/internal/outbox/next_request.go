@@ -155,7 +155,7 @@ func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) 
 		return r, true
 	}
 	switch {
-	case q.deletions.len() > 0:
+	case q.deletions.Len() > 0:
 		return o.metadataOfDeleted(b, q), true
 	case q.justRegistered:
 		if r, ok := o.firstLeaderAndISR(b, q); ok {

@@ -36,18 +36,21 @@ type Outbox struct {
 	held, unwritten cluster.Slots // see held.go
 
 	// Requests share these.
-	live    liveList
-	liveGen uint64 // counts the changes of the list of live brokers
-	rows    sharedStates
-	bodies  sharedBodies
+	live           liveList
+	liveGen        uint64 // counts the changes of the list of live brokers
+	rows           sharedStates
+	bodies         sharedBodies
+	deleted        deletedPartitions
+	deletionBodies sharedBodies // their sets have the numbers of deleted
 
 	// These outlast the registration of a broker.
 	orphanOrders
 	missedDeletions missedDeletions
 	rejected        map[int32][]partition.ID // partitions that brokers rejected under their last registration
 
-	nextStuck clock.Millis // when to check next for followers that may not fetch
-	facts     []Fact       // those that the current call will return
+	nextStuck clock.Millis  // when to check next for followers that may not fetch
+	facts     []Fact        // those that the current call will return
+	forgotten cluster.Slots // the memory of Forget
 	building
 }
 
@@ -82,22 +85,29 @@ func (o *Outbox) Tick() []Fact {
 	o.resendOverwritten()
 	o.reportStuckFollowers()
 	o.freeSharedStates()
+	o.freeDeleted()
 	return o.takeFacts()
 }
 
-// Forget drops what is pending for a partition that is being deleted, or leaves the image. Its slot will be used again, so each set of
-// slots in the outbox has to lose it here.
-func (o *Outbox) Forget(id partition.ID, slot int32) {
-	for _, q := range o.byBroker {
-		q.forget(id, slot)
+// Forget drops what is pending for a topic that is being deleted, or leaves the image. Its slots will be used again, so each set of slots
+// in the outbox has to lose them here.
+func (o *Outbox) Forget(t *cluster.Topic) {
+	slots := &o.forgotten
+	for i := range t.Partitions {
+		slot := t.Partitions[i].Slot()
+		slots.Add(slot)
+		o.changedNow.Remove(slot)
+		o.elected.Remove(slot)
+		o.held.Remove(slot)
+		o.unwritten.Remove(slot)
+		o.epochs.remove(slot)
+		o.replaced.forget(slot)
+		o.leaderISRs.sent(slot)
 	}
-	o.changedNow.Remove(slot)
-	o.elected.Remove(slot)
-	o.held.Remove(slot)
-	o.unwritten.Remove(slot)
-	o.epochs.remove(slot)
-	o.replaced.forget(slot)
-	o.leaderISRs.sent(slot)
+	for _, q := range o.byBroker {
+		q.forget(t, slots)
+	}
+	slots.Clear()
 }
 
 // Everything is what a broker has to be sent after its registration. It is the same for all brokers that register in one step.
@@ -138,7 +148,7 @@ func (o *Outbox) Register(b cluster.Broker, all *Everything, deleted []int32) {
 	o.byBroker[b.ID] = q
 	o.queueMissedDeletions(b.ID, q)
 	for _, id := range all.deleting {
-		q.deletions.put(id, struct{}{}) // the same process may have registered again, and still has the partition in its metadata
+		q.deletions.Add(o.deleted.number(id)) // the same process may have registered again, and still has the partition in its metadata
 	}
 	q.metadata, q.leaderAndISR = all.withState.Clone(), o.image.HostedBy(b.ID).Clone()
 	q.leaderAndISR.RetainAll(&all.withState)
@@ -192,4 +202,4 @@ func (o *Outbox) unpark() {
 func (o *Outbox) LiveGeneration() uint64 { return o.liveGen }
 
 // DropBodies drops the contents of earlier UpdateMetadata requests, because they may be outdated.
-func (o *Outbox) DropBodies() { o.bodies.kept = nil }
+func (o *Outbox) DropBodies() { o.bodies.kept, o.deletionBodies.kept = nil, nil }

@@ -34,7 +34,7 @@ func (q *brokerQueue) takeTurn(t turn) { q.inFlight.turn, q.waitingSince[t] = t,
 // while a request of its kind is in flight. Parked partitions do not count. The time 0 means no wait.
 func (o *Outbox) timeTurns(q *brokerQueue) {
 	for t, pending := range [turns]bool{
-		deletionsTurn:    q.deletions.len() > 0,
+		deletionsTurn:    q.deletions.Len() > 0,
 		leaderAndISRTurn: q.leaderAndISR.Len() > 0 && !q.leaderAndISR.SubsetOf(&q.parked),
 		openLogsTurn:     q.unopened.Len() > 0 && !q.unopened.SubsetOf(&q.parkedLogs),
 		removalsTurn:     q.removals.len() > 0,
@@ -97,14 +97,14 @@ func (o *Outbox) isLeaderAndISRNext(b *cluster.Broker, q *brokerQueue) bool {
 			return t == leaderAndISRTurn
 		}
 	}
-	return q.deletions.len() == 0
+	return q.deletions.Len() == 0
 }
 
 // overdueRequest returns the function that builds a request of any kind but LeaderAndIsr, or nil if none can be sent. It leaves out the
 // partitions about which the broker has to be sent something else first.
 func (o *Outbox) overdueRequest(t turn, b *cluster.Broker, q *brokerQueue) func() Request {
 	switch {
-	case t == deletionsTurn && q.deletions.len() > 0:
+	case t == deletionsTurn && q.deletions.Len() > 0:
 		return func() Request { return o.metadataOfDeleted(b, q) }
 	case t == openLogsTurn:
 		if ids := o.logsToOpen(b.ID, q); len(ids) > 0 {

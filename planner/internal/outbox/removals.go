@@ -111,7 +111,7 @@ func (o *Outbox) removalWaits(broker int32, q *brokerQueue, id partition.ID, r *
 		return true
 	case r.cancellable() && o.progress.WritingTopics[id.Topic] != 0: // the write may assign the replica to the partition again
 		return true
-	case q.deletions.has(id): // as in Kafka's order, the broker first removes the partition from its metadata
+	case o.deleted.has(&q.deletions, id): // as in Kafka's order, the broker first removes the partition from its metadata
 		return true
 	}
 	// The broker is first sent the metadata without its replica, and a replaced leader its successor.

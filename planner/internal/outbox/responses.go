@@ -8,7 +8,6 @@ import (
 	"baton/epoch"
 	"baton/internal/base/backoff"
 	"baton/internal/base/clock"
-	"baton/internal/base/ordered"
 	"baton/partition"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,8 +37,8 @@ func (o *Outbox) Disconnect(broker int32, conn uint64) {
 		}
 		if q.inFlight != nil && q.inFlight.kind == UpdateMetadata {
 			q.resendAt, q.toResend = o.now+resendAfter, o.partitionIDs(q.inFlight)
-			if len(q.inFlight.deletions) > 0 {
-				q.toResend = ordered.KeysFunc(q.inFlight.deletions, partition.Compare)
+			if q.inFlight.deletions.Len() > 0 {
+				q.toResend = o.deleted.list(&q.inFlight.deletions)
 			}
 		}
 		o.delayAfterLostRequest(q)
@@ -70,7 +69,7 @@ func (o *Outbox) resendOverwritten() {
 		}
 		for _, id := range q.toResend {
 			if t := o.image.Topic(id.Topic); t == nil || t.Deleting || t.Partition(id.Number) == nil {
-				q.deletions.put(id, struct{}{})
+				q.deletions.Add(o.deleted.number(id))
 			} else if p := t.Partition(id.Number); p.Known { // a new topic of that name may have no state yet
 				q.metadata.Add(p.Slot())
 			}
@@ -109,7 +108,7 @@ func (o *Outbox) requestAccepted(e Response, q *brokerQueue) {
 		q.liveGeneration, q.liveBrokers, q.failures = out.liveGeneration, out.liveBrokers, 0
 		q.inMetadata.AddAll(&out.items)
 		q.knowsAll = q.knowsAll || out.allMetadata || !o.hasMetadata(q)
-		if len(out.deletions) > 0 {
+		if out.deletions.Len() > 0 {
 			o.report(DeletionsConfirmed{topicsOf(out.named)})
 		}
 	case StopReplica:
