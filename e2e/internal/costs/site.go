@@ -52,6 +52,9 @@ func newSite(ctx context.Context, env *kafka.Run, o options, c *cluster) (*site,
 		}
 	}
 	started, err := s.measure(ctx, row{"baton run", func(ctx context.Context, s *site, _ *cost) error { return s.awaitRole(ctx) }})
+	if err == nil {
+		started.processor, err = processorTime(s.baton.PID()) // the row has begun after the process
+	}
 	if err == nil && c.journal {
 		err = s.fillJournal(ctx)
 	}

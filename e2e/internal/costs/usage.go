@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,7 +14,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -28,7 +28,7 @@ func (s *site) measure(ctx context.Context, r row) (cost, error) {
 	defer cancel()
 	pid, c := s.baton.PID(), cost{row: r.name}
 	_ = s.get(ctx, "/debug/pprof/heap?gc=1", new(cost)) // so that no row pays for the garbage of others; it fails until Baton has started
-	defer s.profile(ctx, r.name)()
+	endProfile := s.profile(ctx, r.name)
 	before, err := processorTime(pid)
 	if err = errors.Join(err, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0)); err != nil { // it resets the peak
 		return c, err
@@ -38,7 +38,7 @@ func (s *site) measure(ctx context.Context, r row) (cost, error) {
 	}
 	after, err := processorTime(pid)
 	c.processor, c.peak = c.processor+after-before, peakOf(pid)
-	return c, err
+	return c, errors.Join(err, endProfile())
 }
 
 // measureAgain returns the lower processor time of two tries, because Baton's periodic work may have fallen into the first one.
@@ -133,21 +133,26 @@ func (s *site) send(ctx context.Context, method, path string, body io.Writer, c 
 	return err
 }
 
-// profile begins one of ten seconds, if it is wanted.
-func (s *site) profile(ctx context.Context, row string) (wait func()) {
+// profile begins one, if it is wanted. Baton ends it when the request's half of the connection is closed.
+func (s *site) profile(ctx context.Context, row string) (end func() error) {
+	nothing := func() error { return nil }
 	if s.profiles == "" {
-		return func() {}
+		return nothing
 	}
-	name := fmt.Sprintf("%s %d %d %s.pprof", s.name, s.size, s.online, strings.ReplaceAll(row, "/", " "))
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		var data bytes.Buffer
-		if s.send(ctx, http.MethodGet, "/debug/pprof/profile?seconds=10", &data, new(cost)) == nil { // not before Baton has started
-			if err := os.WriteFile(filepath.Join(s.profiles, name), data.Bytes(), 0o600); err != nil {
-				fmt.Fprintln(os.Stderr, "costs:", err)
-			}
+	conn, err := new(net.Dialer).DialContext(ctx, "unix", s.file("socket"))
+	if err != nil { // Baton has not started
+		return nothing
+	}
+	_, err = io.WriteString(conn, "GET /debug/pprof/profile?seconds=300 HTTP/1.0\r\n\r\n")
+	sleep.For(ctx, 100*time.Millisecond)
+	return func() error {
+		defer func() { _ = conn.Close() }()
+		if err := errors.Join(err, conn.(*net.UnixConn).CloseWrite()); err != nil {
+			return err
 		}
-	})
-	sleep.For(ctx, 200*time.Millisecond)
-	return wg.Wait
+		response, err := io.ReadAll(conn)
+		_, data, _ := bytes.Cut(response, []byte("\r\n\r\n"))
+		name := fmt.Sprintf("%s %d %d %s.pprof", s.name, s.size, s.online, strings.ReplaceAll(row, "/", " "))
+		return errors.Join(err, os.WriteFile(filepath.Join(s.profiles, name), data, 0o600))
+	}
 }
