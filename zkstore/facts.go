@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"baton/partition"
@@ -47,8 +48,8 @@ type DecidingConfig struct {
 func (s *Session) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error) {
 	out := Facts{Topics: make([]DecidingConfig, len(want.Topics)), States: make([]time.Time, len(want.States)), Registered: map[int32]time.Time{}}
 	out.TopicCopies, out.Changed = make([]CopySettings, len(want.Topics)), map[int32]time.Time{}
-	defaults, err := s.readConfigFacts(ctx, pathBrokerDefaults, false)
-	if out.Defaults, out.DefaultThrottles = defaults.deciding, defaults.copies.Throttles; err != nil {
+	defaults, err := client.OrRefused(s.conn.Read(ctx, pathBrokerDefaults))
+	if out.Defaults, out.DefaultThrottles = decidingConfig(defaults), decodeCopySettings(defaults.Data).Throttles; err != nil {
 		return out, fmt.Errorf("reading %s: %w", pathBrokerDefaults, err)
 	}
 	names, err := s.children(ctx, pathBrokerIDs)
@@ -66,19 +67,7 @@ func (s *Session) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error
 			}
 		}
 	}
-	// A quarter of the reads that a load may have in progress, to leave capacity for the controller's own reads.
-	width := max(1, s.cfg.reads()/4)
-	topics, err := parallel.Collect(ctx, width, mapped(want.Topics, topicConfigPath),
-		func(ctx context.Context, path string) (configFacts, error) {
-			return s.readConfigFacts(ctx, path, want.AllSettings)
-		})
-	for i, t := range topics {
-		out.Topics[i], out.TopicCopies[i] = t.deciding, t.copies
-		if want.AllSettings {
-			out.TopicSettings = append(out.TopicSettings, t.all)
-		}
-	}
-	if err != nil {
+	if err := s.readTopicConfigs(ctx, want, &out); err != nil {
 		return out, fmt.Errorf("reading topics' configurations: %w", err)
 	}
 	if want.BrokerThrottles {
@@ -86,6 +75,8 @@ func (s *Session) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error
 			return out, err
 		}
 	}
+	// A quarter of the reads that a load may have in progress, to leave capacity for the controller's own reads.
+	width := max(1, s.cfg.reads()/4)
 	if out.States, err = parallel.Collect(ctx, width, statePaths(want.States), s.readMtime); err != nil {
 		return out, fmt.Errorf("reading partitions' states: %w", err)
 	}
@@ -109,23 +100,34 @@ func (s *Session) readMtime(ctx context.Context, path string) (time.Time, error)
 	return time.UnixMilli(n.Stat.Mtime), nil
 }
 
-// configFacts is what Facts have of a configuration.
-type configFacts struct {
-	deciding DecidingConfig
-	copies   CopySettings
-	all      map[string]string
+// readTopicConfigs reads those of a large cluster over a side connection, where no election waits behind them.
+func (s *Session) readTopicConfigs(ctx context.Context, want FactsWanted, out *Facts) error {
+	if want.AllSettings {
+		out.TopicSettings = make([]map[string]string, len(want.Topics))
+	}
+	r := s.newBulkReader(readsOfBatch)
+	defer r.Close()
+	var decoded sync.Map // by content, because most topics have the same few settings
+	return r.Read(ctx, mapped(want.Topics, topicConfigPath), topicsOfBatch, func(i int, n znode) {
+		const usualBytes = 1 << 10
+		if n.Refused != nil || len(n.Data) > usualBytes {
+			out.Topics[i] = decidingConfig(n)
+		} else if known, ok := decoded.Load(string(n.Data)); ok {
+			out.Topics[i] = known.(DecidingConfig)
+		} else {
+			out.Topics[i] = decidingConfig(n)
+			decoded.Store(string(n.Data), out.Topics[i])
+		}
+		if out.TopicCopies[i] = decodeCopySettings(n.Data); want.AllSettings && n.Refused == nil {
+			out.TopicSettings[i] = decodeAllSettings(n.Data)
+		}
+	})
 }
 
-func (s *Session) readConfigFacts(ctx context.Context, path string, withAll bool) (configFacts, error) {
-	n, err := client.OrRefused(s.conn.Read(ctx, path))
+func decidingConfig(n znode) DecidingConfig {
 	unclean, badUnclean := content(n, decodeUnclean)
 	minISR, badMinISR := decodeMinISR(n.Data)
-	bad := strings.ReplaceAll(errorText(errors.Join(badUnclean, badMinISR)), "\n", "; ")
-	f := configFacts{deciding: DecidingConfig{unclean, minISR, bad}, copies: decodeCopySettings(n.Data)}
-	if withAll && n.Refused == nil {
-		f.all = decodeAllSettings(n.Data)
-	}
-	return f, err
+	return DecidingConfig{unclean, minISR, strings.ReplaceAll(errorText(errors.Join(badUnclean, badMinISR)), "\n", "; ")}
 }
 
 // decodeAllSettings returns nil for an invalid configuration.
