@@ -30,6 +30,9 @@ const (
 // error (epoch.ErrFenced, ErrSession or ctx's) means that some writes get no result. After epoch.ErrFenced without
 // planner.ErrUnanswered, these were not applied.
 func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([]planner.Result)) error {
+	if slices.ContainsFunc(writes, func(w planner.Write) bool { return w.Class == planner.Offline }) {
+		defer st.elections.begin()()
+	}
 	st.recordLosses(ctx, writes)
 	c := &commit{st: st, s: st.s, done: done, reads: st.s.newBulkReader(2)}
 	tasks := c.plan(writes)
@@ -37,25 +40,15 @@ func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([
 	defer cancel(nil)
 	defer c.reads.Close()
 	var wg sync.WaitGroup
-	for _, task := range tasks {
-		// The slots belong to the store, so that concurrent commits share the limit.
-		held := false
-		select {
-		case st.slots <- struct{}{}:
-			held = true
-		case <-ctx.Done():
-		case <-st.s.Done():
-			cancel(st.s.conn.Err())
-		}
-		if ctx.Err() != nil {
-			if held {
-				<-st.slots
-			}
+	for _, t := range tasks {
+		release, err := st.takeSlot(ctx, t)
+		if err != nil {
+			cancel(err)
 			break
 		}
 		wg.Go(func() {
-			defer func() { <-st.slots }()
-			if err := task(ctx); err != nil {
+			defer release()
+			if err := t.run(ctx); err != nil {
 				cancel(err)
 			}
 		})
@@ -82,8 +75,8 @@ type commit struct {
 	unanswered atomic.Bool
 }
 
-// plan groups the writes into tasks, each of which is one multi if all goes well.
-func (c *commit) plan(writes []planner.Write) []func(context.Context) error {
+// plan groups the writes into tasks. Those that yield come last.
+func (c *commit) plan(writes []planner.Write) []task {
 	sets, creates := make([]*stateItem, 0, len(writes)), []*stateItem(nil)
 	items := make([]stateItem, 0, len(writes)) // allocated once; tasks keep pointers to its elements
 	item := func(seq uint64, id partition.ID, state partition.State) *stateItem {
@@ -93,9 +86,15 @@ func (c *commit) plan(writes []planner.Write) []func(context.Context) error {
 		items = append(items, stateItem{seq: seq, id: id, state: state, parent: true})
 		return &items[len(items)-1]
 	}
-	var tasks []func(context.Context) error
+	var tasks, yielding []task
 	var guesses []guess
-	add := func(f func(context.Context) error) { tasks = append(tasks, f) }
+	add := func(topicOps int, run func(context.Context) error) {
+		if c.st.isMany(topicOps) {
+			yielding = append(yielding, task{run, true})
+		} else {
+			tasks = append(tasks, task{run, false})
+		}
+	}
 	for _, w := range writes {
 		switch b := w.Body.(type) {
 		case planner.SetState:
@@ -106,18 +105,22 @@ func (c *commit) plan(writes []planner.Write) []func(context.Context) error {
 			if g, ok := c.guessOf(w); ok {
 				guesses = append(guesses, g)
 			} else {
-				add(func(ctx context.Context) error { return c.writeAndReport(ctx, w) })
+				deletion, _ := b.(planner.DeleteTopic)
+				add(2*deletion.Partitions, func(ctx context.Context) error { return c.writeAndReport(ctx, w) })
 			}
 		}
 	}
 	slices.SortStableFunc(creates, func(a, b *stateItem) int { return partition.Compare(a.id, b.id) })
 	for _, batch := range pack(sets, c.s.cfg.MaxBatch, opsOfSet) {
-		add(func(ctx context.Context) error { return c.setStates(ctx, batch) })
+		add(0, func(ctx context.Context) error { return c.setStates(ctx, batch) })
 	}
 	for _, batch := range pack(creates, 2*c.s.cfg.MaxBatch, opsOfCreate) { // about as many states as are set at once
-		add(func(ctx context.Context) error { return c.createStates(ctx, batch) })
+		add(len(batch), func(ctx context.Context) error { return c.createStates(ctx, batch) })
 	}
-	return append(tasks, c.packGuesses(guesses)...)
+	for batch, ops := range c.packGuesses(guesses) {
+		add(ops, func(ctx context.Context) error { return c.writeGuesses(ctx, batch) })
+	}
+	return append(tasks, yielding...)
 }
 
 // pack cuts items into batches of bounded operations and bytes; opsOf says how many

@@ -3,6 +3,7 @@ package zkstore
 import (
 	"context"
 	"fmt"
+	"iter"
 
 	"baton/jute"
 	"baton/partition"
@@ -55,17 +56,20 @@ func (c *commit) guessOf(w planner.Write) (guess, bool) {
 	return guess{w, ops, content + len(ops)*(len(topic)+ofOperation)}, true
 }
 
-// packGuesses returns a task for each multi.
-func (c *commit) packGuesses(all []guess) (tasks []func(context.Context) error) {
-	for len(all) > 0 {
-		n, ops, bytes := 1, len(all[0].ops), all[0].bytes
-		for ; n < len(all) && ops+len(all[n].ops) <= c.s.cfg.MaxBatch && bytes+all[n].bytes <= maxRequest; n++ {
-			ops, bytes = ops+len(all[n].ops), bytes+all[n].bytes
+// packGuesses iterates over the writes of each multi, and the number of its operations.
+func (c *commit) packGuesses(all []guess) iter.Seq2[[]guess, int] {
+	return func(yield func([]guess, int) bool) {
+		for len(all) > 0 {
+			n, ops, bytes := 1, len(all[0].ops), all[0].bytes
+			for ; n < len(all) && ops+len(all[n].ops) <= c.s.cfg.MaxBatch && bytes+all[n].bytes <= maxRequest; n++ {
+				ops, bytes = ops+len(all[n].ops), bytes+all[n].bytes
+			}
+			if !yield(all[:n], ops) {
+				return
+			}
+			all = all[n:]
 		}
-		batch := all[:n]
-		tasks, all = append(tasks, func(ctx context.Context) error { return c.writeGuesses(ctx, batch) }), all[n:]
 	}
-	return tasks
 }
 
 func (c *commit) writeGuesses(ctx context.Context, batch []guess) error {

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"baton/cluster"
-	"baton/internal/base/ordered"
 	"baton/partition"
 	"baton/planner"
 	"baton/zkstore/internal/client"
@@ -45,7 +44,7 @@ func TestCreatedTopicIsRemovedByHand(t *testing.T) {
 			w := planner.Write{Seq: 1, Body: planner.CreateTopic{Name: "t", ID: cluster.TopicID{1}, Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}}}
 			err := st.Commit(t.Context(), []planner.Write{w}, func(rs []planner.Result) {
 				if c.listed {
-					r.topics["t"] = false
+					r.queueTopic("t", false)
 				}
 				delete(tr.nodes, topicPath("t"))
 				if c.readBefore {
@@ -84,16 +83,17 @@ func TestCreatedTopicsAreReadOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		d := st.takePending()
-		if names := ordered.Keys(d.created); len(names) != half || len(r.fresh(names)) != half {
-			t.Errorf("%d topics to read, %d by multiRead, want %d", len(names), len(r.fresh(names)), half)
-		}
+		unwatched := len(r.unwatched)
 		d.lists[slices.IndexFunc(st.lists, func(l watchedList) bool { return l.has(pathTopics) })] = true
 		if err := r.step(t.Context(), d); err != nil {
 			t.Fatal(err)
 		}
+		if len(d.created) != half || len(r.unwatched)-unwatched != half {
+			t.Errorf("%d topics to read, %d by multiRead, want %d", len(d.created), len(r.unwatched)-unwatched, half)
+		}
 	}
-	if len(seen) != len(writes) || len(r.topics) != 0 || len(tr.nodes) == 0 {
-		t.Errorf("%d topics delivered, %d are waiting", len(seen), len(r.topics))
+	if len(seen) != len(writes) || len(r.topics.polled) != 0 || len(tr.nodes) == 0 {
+		t.Errorf("%d topics delivered, %d are waiting", len(seen), len(r.topics.polled))
 	}
 	for name, n := range seen {
 		if n != 1 {

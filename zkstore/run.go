@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"baton/internal/base/ordered"
-	"baton/internal/model/job"
 	"baton/jute"
 	"baton/planner"
 	"baton/zkstore/internal/client"
@@ -17,7 +16,7 @@ import (
 
 const (
 	// topicSlice is how many topics are read before other pending reads: the loss of a broker must not wait for ten thousand topics.
-	topicSlice = 512
+	topicSlice = 128
 	// newSlice is the same for new topics, which are read by multiRead.
 	newSlice = 2048
 	// A full reconciliation takes reconcileEvery, in reconcileSteps steps.
@@ -43,7 +42,7 @@ func (st *Store) Run(ctx context.Context, sink func(planner.Event)) error {
 			r.watchTopics()
 			r.reconcile()
 		}
-		for due := !polled; due || len(r.topics)+len(r.configs)+len(r.quotas) > 0 || r.throttlesAreDue(); due = false {
+		for due := !polled; due || len(r.topics.polled)+len(r.configs)+len(r.quotas) > 0 || r.throttlesAreDue(); due = false {
 			if err := r.step(ctx, st.takePending()); err != nil {
 				return err
 			}
@@ -61,8 +60,8 @@ func (st *Store) Run(ctx context.Context, sink func(planner.Event)) error {
 type runner struct {
 	st      *Store
 	sink    func(planner.Event)
-	reading pendingReads    // the reads of the current step
-	topics  map[string]bool // waiting to be read; true: without an event, so a change means that the watch was lost
+	reading pendingReads // the reads of the current step
+	topics  topicQueue
 	configs map[string]need // topics whose configurations are waiting to be read
 	quotas  map[string]bool // entities whose quotas are waiting to be read
 	round   []string        // topics that the current reconciliation has not reached
@@ -77,8 +76,8 @@ type runner struct {
 }
 
 func newRunner(st *Store, sink func(planner.Event)) *runner {
-	return &runner{st: st, sink: sink, topics: map[string]bool{}, unwatched: ordered.Keys(st.delivered.topics), configs: map[string]need{},
-		quotas: map[string]bool{}, jobHeads: make(chan znode, 1)}
+	return &runner{st: st, sink: sink, topics: topicQueue{polled: map[string]bool{}}, unwatched: ordered.Keys(st.delivered.topics),
+		configs: map[string]need{}, quotas: map[string]bool{}, jobHeads: make(chan znode, 1)}
 }
 
 // step does the pending reads, the most urgent first.
@@ -94,7 +93,7 @@ func (r *runner) step(ctx context.Context, d pendingReads) error {
 	for name := range d.created {
 		if st.delivered.topics[name] == nil {
 			st.delivered.topics[name] = &deliveredTopic{} // by the result of the creation
-			r.topics[name] = false
+			r.queueTopic(name, false)
 		}
 	}
 	for i, l := range st.lists {
@@ -119,7 +118,7 @@ func (r *runner) step(ctx context.Context, d pendingReads) error {
 	}
 	for name := range d.topics {
 		if st.delivered.topics[name] != nil {
-			r.topics[name] = false
+			r.queueTopic(name, false)
 		}
 	}
 	if err := r.readTopics(ctx); err != nil {
@@ -138,6 +137,9 @@ func (r *runner) step(ctx context.Context, d pendingReads) error {
 // brokers delivers all registrations if one has changed or RereadBrokers was called. If a broker has registered with an id of /baton/ids, the corrected
 // ids are delivered first, so that the planner never takes that broker for a Baton.
 func (r *runner) brokers(ctx context.Context) (changed bool, err error) {
+	if !r.reading.polled {
+		defer r.st.elections.begin()()
+	}
 	asked := r.reading.rereadBrokers
 	if asked {
 		// Another process has seen a newer list than the connected server has.
@@ -199,35 +201,6 @@ func (r *runner) batons(ctx context.Context) (changed bool, err error) {
 	return changed, nil
 }
 
-// topicList finds new and missing topics. After a reconnect the others are read as well.
-func (r *runner) topicList(ctx context.Context) (changed bool, err error) {
-	if r.postpones(&r.topicsPace, pathTopics) {
-		return false, nil
-	}
-	all := r.reading.resync
-	names, err := r.st.s.conn.WatchList(ctx, pathTopics) // a long list, read after each new topic
-	if err != nil {
-		return false, err
-	}
-	r.topicsPace.read(len(names))
-	existing := make(map[string]bool, len(names))
-	for _, name := range names {
-		existing[name] = true
-		isNew := r.st.delivered.neverRead(name)
-		changed = changed || isNew
-		if _, waits := r.topics[name]; !waits && (all || isNew) {
-			r.topics[name] = all
-		}
-	}
-	for name := range r.st.delivered.topics {
-		if !existing[name] {
-			changed = true
-			r.topics[name] = false // the read shows whether it was deleted, or deleted and created again
-		}
-	}
-	return changed, nil
-}
-
 // unreported is called when a read found a change without an event. Either the event is about to arrive, or a reconnect has lost the
 // watch. So the watch is set again, and the data is read once more.
 func (r *runner) unreported(withChildren bool, paths ...string) {
@@ -235,71 +208,6 @@ func (r *runner) unreported(withChildren bool, paths ...string) {
 	for _, p := range paths {
 		r.st.event(client.Event{Type: jute.EventDataChanged, Path: p})
 	}
-}
-
-// readTopics reads some of the waiting topics.
-func (r *runner) readTopics(ctx context.Context) error {
-	if len(r.topics) == 0 {
-		return nil
-	}
-	names, read := ordered.Keys(r.topics), r.st.readTopics
-	if fresh := r.fresh(names); len(fresh) > 0 {
-		names, read = fresh, r.newTopics
-	} else {
-		names = names[:min(len(names), topicSlice)]
-	}
-	ev, err := read(ctx, names)
-	if err != nil {
-		return err
-	}
-	for _, t := range ev.Topics {
-		r.throttles.add(job.TopicEntity(t.Name)) // a topic is created without a notification
-		if r.topics[t.Name] {
-			r.unreported(false, topicPath(t.Name))
-		}
-	}
-	for _, name := range names {
-		delete(r.topics, name)
-	}
-	if len(ev.Topics)+len(ev.Gone) > 0 {
-		r.sink(ev)
-	}
-	return nil
-}
-
-// fresh returns the new topics among names if there are enough for multiRead.
-func (r *runner) fresh(names []string) []string {
-	var out []string
-	for _, name := range names {
-		if r.st.delivered.neverRead(name) && len(out) < newSlice {
-			out = append(out, name)
-		}
-	}
-	if len(out) < client.ManyReads {
-		return nil
-	}
-	return out
-}
-
-// newTopics reads many new topics by multiRead.
-func (r *runner) newTopics(ctx context.Context, names []string) (planner.TopicsChanged, error) {
-	ev, err := r.st.topicsAtOnce(ctx, names)
-	if err != nil {
-		return ev, err
-	}
-	r.unwatched = append(r.unwatched, names...)
-	// The topics may have been read from a server that is ahead of the connected one, whose older list would lack a recreated topic.
-	return ev, r.st.s.conn.CatchUp(ctx)
-}
-
-// watchTopics marks the topics without a watch for reading, which sets the watch.
-func (r *runner) watchTopics() {
-	for _, name := range r.unwatched {
-		if _, waits := r.topics[name]; !waits && r.st.delivered.topics[name] != nil {
-			r.topics[name] = false
-		}
-	}
-	r.unwatched = nil
 }
 
 // reconcile marks a part of the data for reading, in case a watch did not report a change.
@@ -317,9 +225,7 @@ func (r *runner) reconcile() {
 	r.ticks++
 	n := min(r.slice, len(r.round))
 	for _, name := range r.round[:n] {
-		if _, waits := r.topics[name]; !waits {
-			r.topics[name] = true
-		}
+		r.queueTopic(name, true)
 	}
 	r.round = r.round[n:]
 }

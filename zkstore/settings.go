@@ -2,8 +2,8 @@ package zkstore
 
 import (
 	"context"
+	"slices"
 
-	"baton/internal/base/ordered"
 	"baton/planner"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
@@ -89,8 +89,7 @@ func (r *runner) queueConfigs(needs map[string]need, all bool) {
 
 // readConfigs reads some of the waiting configurations.
 func (r *runner) readConfigs(ctx context.Context) error {
-	topics := ordered.Keys(r.configs)
-	topics = topics[:min(len(topics), settingsSlice)]
+	topics := someKeys(r.configs, settingsSlice)
 	reads, err := parallel.Collect(ctx, r.st.s.cfg.reads(), mapped(topics, topicConfigPath), r.st.s.readElectionConfig)
 	if err != nil {
 		return err
@@ -109,6 +108,18 @@ func (r *runner) readConfigs(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// someKeys returns at most n keys, sorted. It does not look at the others, because those of all topics may wait.
+func someKeys[V any](m map[string]V, n int) []string {
+	keys := make([]string, 0, min(len(m), n))
+	for key := range m {
+		if keys = append(keys, key); len(keys) == n {
+			break
+		}
+	}
+	slices.Sort(keys)
+	return keys
 }
 
 // preferred delivers /admin/preferred_replica_election once for each write.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"baton/cluster"
 	"baton/epoch"
@@ -19,10 +20,13 @@ type Store struct {
 	s     *Session
 	fence epoch.Fence   // only Raise changes it, before Run and Commit
 	slots chan struct{} // one for each multi in progress
+	// yieldingSlots has one for each task that yields, and is in progress or about to start.
+	yieldingSlots chan struct{}
 
 	parents    parents
 	removals   removals
 	ownChanges ownChanges
+	elections  elections
 	log        writeLog
 
 	unsubscribe func()
@@ -126,7 +130,7 @@ func (s *Session) Store(fence epoch.Fence) *Store {
 // unclaimed returns a Store for reads without a claim. It collects no events.
 func (s *Session) unclaimed() *Store {
 	st := &Store{s: s, log: writeLog{s: s}, slots: make(chan struct{}, s.cfg.InFlight), wake: make(chan struct{}, 1), lists: watchedLists()}
-	st.pending = st.newPendingReads()
+	st.pending, st.yieldingSlots = st.newPendingReads(), make(chan struct{}, max(1, s.cfg.InFlight/2))
 	st.delivered = delivered{topics: map[string]*deliveredTopic{}, configs: map[string]settingsStamp{}, quotas: map[string]quotaRead{},
 		badOwn: map[string][]planner.Bad{}}
 	return st
@@ -146,6 +150,8 @@ func (st *Store) event(ev client.Event) {
 	switch dir, name := parentOf(ev.Path), lastElement(ev.Path); {
 	case ev.Path == pathController, ev.Path == pathControllerEpoch:
 		d.role = true
+	case ev.Path == pathBrokerIDs:
+		st.elections.add(0, time.Now())
 	case ev.Path == pathDeleteTopics && ev.Type == jute.EventChildrenChanged:
 		d.markers = true
 	case dir == pathTopics:

@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"baton/cluster"
+	"baton/partition"
 	"baton/planner/internal/api"
 )
 
@@ -10,8 +11,11 @@ type writesInFlight struct {
 	slots   cluster.Slots
 	changes []*Change // the change that is being written for each slot, or nil
 	losses  int       // the number of changes of class Offline
-	leaders int       // the number of changes with another leader
+	leaders int       // the number of changes that replace a leader
 }
+
+// replacesLeader is false for a first state. Brokers must not wait for those of a large creation before they hear of an election.
+func (c *Change) replacesLeader() bool { return c.MovesLeader() && c.Strategy != partition.Initial }
 
 // of returns the change of a partition that is being written, nil if there is none.
 func (f *writesInFlight) of(p *cluster.Partition) *Change {
@@ -31,7 +35,7 @@ func (f *writesInFlight) add(c *Change) {
 	if c.Class() == api.Offline {
 		f.losses++
 	}
-	if c.MovesLeader() {
+	if c.replacesLeader() {
 		f.leaders++
 	}
 }
@@ -47,7 +51,7 @@ func (f *writesInFlight) remove(c *Change) bool {
 	if c.Class() == api.Offline {
 		f.losses--
 	}
-	if c.MovesLeader() {
+	if c.replacesLeader() {
 		f.leaders--
 	}
 	return true
