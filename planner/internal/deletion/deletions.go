@@ -8,7 +8,8 @@ type TopicDeletions struct {
 	deletes         []*deleteCall
 	deleting        map[string]bool         // topics with a deletion marker in ZooKeeper, as read last
 	deletions       map[string]*deletion    // the deletions that have started, by topic; see delete.go
-	toAdvance       map[string]struct{}     // deletions that are checked before the step ends
+	toAdvance       map[string]struct{}     // deletions that have to be checked
+	advancing       []string                // those that are checked before them, in order
 	timed           map[string]struct{}     // deletions that are checked at the next tick, because they may wait for time to pass
 	recentlyDeleted map[string]deletedTopic // topics whose deletion has just finished, kept for a short time
 	cleaning        int                     // the size of the topics whose znodes are being deleted; see cleanAtOnce
@@ -63,7 +64,7 @@ func (td *TopicDeletions) Verify(v *kernel.Violations) {
 	for _, d := range td.deletions {
 		v.Require(d.turn == 0 || d.write != 0, "znodes are being deleted without a write")
 	}
-	v.Require(td.cleaning >= cleanAtOnce || len(td.line) == 0, "a deletion waits in line for no other")
+	v.Require(td.cleaning >= cleanAtOnce || len(td.line) == 0 || len(td.advancing) > 0, "a deletion waits in line for no other")
 	for _, t := range td.env.Image.Topics() {
 		v.Require(td.Queued(t) == (t.Held == BeingDeleted || t.Held == MarkedForDeletion),
 			"the suspension of a topic does not match its deletion")
