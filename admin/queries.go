@@ -61,8 +61,7 @@ func withSnapshot[T any](ctx context.Context, s *Server, topics []string, do fun
 	return withCopy(ctx, s, func() (*snapshot.Document, error) { return s.node.Snapshot(ctx, topics) }, do)
 }
 
-func withCopy[T any](ctx context.Context, s *Server, read func() (*snapshot.Document, error),
-	do func(*snapshot.Document) (T, error)) (zero T, _ error) {
+func withCopy[D, T any](ctx context.Context, s *Server, read func() (D, error), do func(D) (T, error)) (zero T, _ error) {
 	select {
 	case s.snapshotSlots <- struct{}{}:
 		defer func() { <-s.snapshotSlots }()

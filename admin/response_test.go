@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"baton/snapshot"
 )
 
 // stalled is a reader that takes nothing until its channel is closed.
@@ -44,5 +46,23 @@ func TestSlowReadersShareABudget(t *testing.T) {
 	<-done
 	if code := status(true, 1<<20); code != 200 || slow.Body.Len() != answerBudget-smallAnswer {
 		t.Errorf("status %d after the slow reader has got %d bytes", code, slow.Body.Len())
+	}
+}
+
+// The snapshot is encoded before the first byte is sent, so readers that take nothing keep no copy of the cluster.
+func TestSlowReadersHoldNoCopy(t *testing.T) {
+	s := NewServer(exampleNode(), Options{})
+	slow, done := stalled{httptest.NewRecorder(), make(chan struct{}), make(chan struct{})}, make(chan struct{})
+	go func() {
+		defer close(done)
+		s.snapshot(slow, httptest.NewRequest(http.MethodGet, PathSnapshot, nil))
+	}()
+	if <-slow.begun; len(s.snapshotSlots) > 0 {
+		t.Error("the reader holds a copy")
+	}
+	close(slow.goOn)
+	<-done
+	if d, err := snapshot.Decode(slow.Body); err != nil || len(d.Topics) == 0 {
+		t.Errorf("it has read %+v: %v", d, err)
 	}
 }

@@ -1,7 +1,10 @@
 package admin
 
 import (
+	"bytes"
+	"compress/flate"
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -41,10 +44,11 @@ func (s *Server) snapshot(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// document is a response that is written line by line while its client reads it.
+// document is a response that is encoded line by line.
 type document interface{ Encode(io.Writer) error }
 
-// writeLarge sends what read returns, for a few requests at a time. An error means that the client has disconnected during the response.
+// writeLarge sends what read returns, to a few readers of the Listener at a time. An error means that the client has disconnected during
+// the response.
 func (s *Server) writeLarge(w http.ResponseWriter, r *http.Request, read func() (document, error)) error {
 	if over := transportOf(r); over == overPlaintext || over == overTLS {
 		select {
@@ -54,20 +58,22 @@ func (s *Server) writeLarge(w http.ResponseWriter, r *http.Request, read func() 
 			return nil
 		}
 	}
-	select {
-	case s.snapshotSlots <- struct{}{}:
-		defer func() { <-s.snapshotSlots }()
-	case <-r.Context().Done():
-		return nil
-	}
-	d, err := read()
+	text, err := withCopy(r.Context(), s, read, compress)
 	if err != nil {
 		writeError(w, http.StatusServiceUnavailable, err)
 		return nil
 	}
 	defer limitWriting(w)()
 	w.Header().Set("Content-Type", "application/json")
-	return d.Encode(w)
+	_, err = io.Copy(w, flate.NewReader(text))
+	return err
+}
+
+// compress returns all that a reader holds of a document while it reads. A copy of the cluster is many times larger.
+func compress(d document) (*bytes.Buffer, error) {
+	var text bytes.Buffer
+	w, _ := flate.NewWriter(&text, flate.BestSpeed) // the level is valid
+	return &text, errors.Join(d.Encode(w), w.Close())
 }
 
 // limitWriting gives a client snapshotWait to read a response, because other clients wait for it. Call the result afterwards.
