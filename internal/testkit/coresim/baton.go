@@ -3,6 +3,7 @@ package coresim
 import (
 	"cmp"
 	"maps"
+	"reflect"
 	"slices"
 
 	"baton/cluster"
@@ -42,6 +43,7 @@ type baton struct {
 	sampledAt map[partition.ID]planner.Millis // when it was read
 	sampledIn map[partition.ID]*topicNode     // a topic of the same name has no sample
 	handovers handovers
+	bodies    map[uint64]planner.Request // the first request of the term with each shared body
 	// followsJob is the id of the job for which it reads the throttles.
 	followsJob string
 	notifiedAt planner.Millis // when it gets the last change of a configuration
@@ -166,10 +168,11 @@ func (b *baton) step(ev planner.Event) {
 		b.read(r)
 	}
 	if c, ok := ev.(planner.Claimed); ok {
-		b.handovers = newHandovers(c)
+		b.handovers, b.bodies = newHandovers(c), map[uint64]planner.Request{}
 	}
 	b.checkSuccessors(plan.Requests)
 	for _, r := range plan.Requests {
+		b.checkBody(r)
 		b.send(r)
 	}
 	for _, q := range plan.Measures {
@@ -190,6 +193,17 @@ func (b *baton) step(ev planner.Event) {
 	if plan.Reclaim {
 		s.mark("reclaim")
 		b.reclaim()
+	}
+}
+
+// checkBody follows the channels, which send the bytes of the first request with a body for all later ones.
+func (b *baton) checkBody(r planner.Request) {
+	switch first, known := b.bodies[r.Body]; {
+	case r.Body == 0:
+	case !known:
+		b.bodies[r.Body] = r
+	case !reflect.DeepEqual(first.Topics, r.Topics) || !reflect.DeepEqual(first.Live, r.Live):
+		b.s.failf(judge.A, "request %d shares its body with request %d, which has another content", r.Seq, first.Seq)
 	}
 }
 

@@ -152,20 +152,25 @@ func (o *Outbox) offlineLists() func(*cluster.Partition) []int32 {
 // updateMetadata builds an UpdateMetadata request with the partitions in body, or with the live brokers only if body is nil. The partitions
 // move from the queue to the request in flight.
 func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadataBody) Request {
-	r := o.request(UpdateMetadata, b, q)
-	live := o.liveBrokers()
 	if body == nil {
-		body = &live.body
-	} else {
-		q.takeTurn(metadataTurn)
+		return o.metadataRequest(b, q, &o.liveBrokers().body)
 	}
+	r := o.metadataRequest(b, q, body)
+	q.takeTurn(metadataTurn)
+	q.metadata.RemoveAll(&body.sent)
+	q.overdueRest.RemoveAll(&body.sent)
+	q.inFlight.items = body.sent.Clone()
+	return r
+}
+
+// metadataRequest starts an UpdateMetadata request. A body gets the number of its first request, so no two bodies have the same.
+func (o *Outbox) metadataRequest(b *cluster.Broker, q *brokerQueue, body *metadataBody) Request {
+	r, live := o.request(UpdateMetadata, b, q), o.liveBrokers()
 	if body.seq == 0 {
 		body.seq = r.Seq
 	}
 	r.Topics, r.Live, r.Body = body.topics, live.brokers, body.seq
-	q.metadata.RemoveAll(&body.sent)
-	q.overdueRest.RemoveAll(&body.sent)
-	q.inFlight.items, q.inFlight.named = body.sent.Clone(), r.Topics
+	q.inFlight.named = r.Topics
 	q.inFlight.liveGeneration, q.inFlight.liveBrokers = o.liveGen, live.ids
 	// Until the broker responds, it certainly knows only the brokers that are in both lists. If the response is lost, it may have either list,
 	// and it ignores a leader that it does not know.

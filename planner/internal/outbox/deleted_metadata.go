@@ -13,14 +13,10 @@ func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
 	if body == nil {
 		body = o.buildDeletions(&q.deletions)
 	}
-	r := o.updateMetadata(b, q, nil)
-	if body.seq == 0 {
-		body.seq = r.Seq
-	}
-	r.Topics, r.Body = body.topics, body.seq
+	r := o.metadataRequest(b, q, body)
 	q.takeTurn(deletionsTurn)
 	q.deletions.RemoveAll(&body.sent)
-	q.inFlight.deletions, q.inFlight.named = body.sent.Clone(), r.Topics
+	q.inFlight.deletions = body.sent.Clone()
 	return r
 }
 

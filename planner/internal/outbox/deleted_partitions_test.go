@@ -42,3 +42,14 @@ func TestNumbersOfDeletionsAreUsedAgain(t *testing.T) {
 		t.Errorf("the numbers are those of %v", w.o.deleted.ids)
 	}
 }
+
+// The channels would send the bytes of one request for the other.
+func TestADeletionSharesNoBodyWithTheLiveBrokers(t *testing.T) {
+	w := newWorld(t)
+	w.o.LiveChanged()
+	w.o.QueueDeletionOn(1, partition.ID{Topic: "deleted"})
+	requests, _ := w.o.Next(Progress{Writing: &w.o.held, Pending: &w.o.held, LastSeq: w.seq})
+	if len(requests) < 2 || len(requests[0].Topics) != 1 || len(requests[1].Topics) != 0 || requests[0].Body == requests[1].Body {
+		t.Errorf("%+v", requests)
+	}
+}
