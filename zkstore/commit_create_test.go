@@ -71,3 +71,32 @@ func TestNewTopicsShareAMulti(t *testing.T) {
 		}
 	}
 }
+
+func TestAssignmentsShareAMulti(t *testing.T) {
+	for name, c := range map[string]struct {
+		version   int32 // that the planner knows of t3
+		lose      string
+		conflicts int
+	}{"as expected": {}, "one has changed": {version: 7, conflicts: 1}, "the reply is lost": {lose: "after"}} {
+		var paths []string
+		var writes []planner.WriteBody
+		for i := range 10 {
+			w := planner.SetTopic{Name: fmt.Sprint("t", i), ID: [16]byte{15: 9},
+				Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2}}}}}
+			if i == 3 {
+				w.Version = c.version
+			}
+			paths, writes = append(paths, topicPath(w.Name)), append(writes, w)
+		}
+		tr, st := newTree(t, Config{}, paths...)
+		tr.lose = func(int) (how string) {
+			how, c.lose = c.lose, ""
+			return how
+		}
+		got, err := commitAll(t, st, writes...)
+		maps.DeleteFunc(got, func(_ uint64, r planner.Result) bool { return r.Outcome == planner.Applied && r.Version == 1 })
+		if err != nil || len(got) != c.conflicts || tr.nodes[topicPath("t9")].stat.Version != 1 || name == "as expected" && len(tr.multis) != 1 {
+			t.Errorf("%s: %d multis, not applied %+v, %v", name, len(tr.multis), got, err)
+		}
+	}
+}

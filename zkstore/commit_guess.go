@@ -10,21 +10,22 @@ import (
 	"baton/planner"
 )
 
-// Ten thousand small topics need a write each to be created, and three to be deleted. These nearly always succeed, and may be repeated. So
-// many of them share a multi, and only if that fails is each one made by itself, with all its cases.
+// Ten thousand small topics need a write each to be created or changed, and three to be deleted. These nearly always succeed, and may be
+// repeated. So many of them share a multi, and only if that fails is each one made by itself, with all its cases.
 
 // guess is a write with the operations that make it if ZooKeeper is as the planner knows it.
 type guess struct {
 	planner.Write
-	ops   []jute.MultiOp
-	bytes int // at most
+	ops     []jute.MultiOp
+	bytes   int   // at most
+	version int32 // of its result
 }
 
 // guessOf returns false for a write that has to be made by itself.
 func (c *commit) guessOf(w planner.Write) (guess, bool) {
 	var topic string
 	var ops []jute.MultiOp
-	content := 0
+	content, version := 0, int32(0)
 	switch b := w.Body.(type) {
 	case planner.CreateTopic:
 		if b.ID.IsZero() || b.KeepsConfig || len(b.Partitions) > c.s.cfg.MaxBatch { // only an id tells whose topic it is after a lost reply
@@ -33,6 +34,12 @@ func (c *commit) guessOf(w planner.Write) (guess, bool) {
 		data, config := encodeTopic(b.ID, b.Partitions, 0), encodeTopicConfig(b.Configs)
 		topic, content = b.Name, len(data)+len(config)
 		ops = []jute.MultiOp{c.s.opCreate(topicConfigPath(b.Name), config, 0), c.s.opCreate(topicPath(b.Name), data, 0)}
+	case planner.SetTopic:
+		if len(b.Partitions) > c.s.cfg.MaxBatch {
+			return guess{}, false
+		}
+		data := encodeTopic(b.ID, b.Partitions, b.Wanted)
+		topic, content, version, ops = b.Name, len(data), b.Version+1, []jute.MultiOp{c.s.opSet(topicPath(b.Name), data, b.Version)}
 	case planner.MarkTopic:
 		topic, ops = b.Topic, []jute.MultiOp{c.s.opCheck(topicPath(b.Topic), -1), c.s.opCreate(markerPath(b.Topic), nil, 0)}
 	case planner.ConfirmMarker:
@@ -53,7 +60,7 @@ func (c *commit) guessOf(w planner.Write) (guess, bool) {
 		return guess{}, false
 	}
 	const ofOperation = 200 // with its path and its ACL, without the topic's name
-	return guess{w, ops, content + len(ops)*(len(topic)+ofOperation)}, true
+	return guess{w, ops, content + len(ops)*(len(topic)+ofOperation), version}, true
 }
 
 // packGuesses iterates over the writes of each multi, and the number of its operations.
@@ -81,9 +88,11 @@ func (c *commit) writeGuesses(ctx context.Context, batch []guess) error {
 		ops = append(ops, g.ops...)
 	}
 	defer c.st.ownChanges.note(batch[0].Body)()
-	a, err := c.attempt(ctx, fmt.Sprintf("%d writes that create or delete topics", len(batch)), ops...)
+	a, err := c.attempt(ctx, fmt.Sprintf("%d writes of topics", len(batch)), ops...)
 	if a.ok {
-		c.done(mapped(batch, func(g guess) planner.Result { return planner.Result{Seq: g.Seq, Outcome: planner.Applied} }))
+		c.done(mapped(batch, func(g guess) planner.Result {
+			return planner.Result{Seq: g.Seq, Outcome: planner.Applied, Version: g.version}
+		}))
 		for _, g := range batch {
 			c.afterResult(g.Body)
 		}
