@@ -61,7 +61,7 @@ func classOf(ev planner.Event) class {
 
 // committed returns the class for the results of writes.
 func committed(of planner.Class) class {
-	return [planner.Classes]class{planner.Bulk: bulk, planner.Offline: answers, planner.ISR: urgent}[of]
+	return [planner.Classes]class{planner.Bulk: bulk, planner.Topics: bulk, planner.Offline: answers, planner.ISR: urgent}[of]
 }
 
 // maxSkipped is how many entries of higher classes are taken before a waiting one.

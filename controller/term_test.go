@@ -530,6 +530,34 @@ func TestAHangingCommitDoesNotHoldUpOthers(t *testing.T) {
 	})
 }
 
+// The writes of many topics may pause in the store, and must not keep other bulk writes from starting.
+func TestTopicsHaveTheirOwnWriters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		hold, held := make(chan struct{}), make(chan struct{}, writers+1)
+		r.store.commit = func(_ context.Context, w []planner.Write, done func([]planner.Result)) error {
+			if _, deletes := w[0].Body.(planner.MarkTopic); deletes {
+				held <- struct{}{}
+				<-hold
+			}
+			done(applied(w))
+			return nil
+		}
+		r.start(t)
+		r.Term.Push(planner.SettingsChanged{Settings: planner.Settings{DeleteTopics: true}})
+		for range writers + 1 {
+			r.call(context.Background(), planner.DeleteTopics{Topics: []planner.TopicToDelete{{Name: "t"}}, Timeout: 1000})
+			synctest.Wait()
+		}
+		other := r.call(context.Background(), ids(1, 10))
+		if synctest.Wait(); len(held) != writers || other.times != 1 {
+			t.Errorf("beside %d commits of topics: %+v", len(held), other)
+		}
+		close(hold)
+		stop(r)
+	})
+}
+
 // While the maximum number of bulk writes is in progress, an ISR change is written and gets its reply.
 func TestAnISRChangeDoesNotWaitForStorms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

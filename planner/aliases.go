@@ -48,6 +48,7 @@ type (
 // The classes of writes, and their outcomes.
 const (
 	Bulk     = api.Bulk
+	Topics   = api.Topics
 	Offline  = api.Offline
 	ISR      = api.ISR
 	Classes  = api.Classes

@@ -25,12 +25,12 @@ const (
 	parentRounds = 5
 )
 
-// Commit applies writes, in any order and several at once. Each is conditional on the controller epoch of the claim. It calls done,
-// from any goroutine, with the results as they are known. A write whose outcome is unknown is read back over the same session. An
+// Commit applies writes of one class, in any order and several at once. Each is conditional on the controller epoch of the claim. It calls
+// done, from any goroutine, with the results as they are known. A write whose outcome is unknown is read back over the same session. An
 // error (epoch.ErrFenced, ErrSession or ctx's) means that some writes get no result. After epoch.ErrFenced without
 // planner.ErrUnanswered, these were not applied.
 func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([]planner.Result)) error {
-	if slices.ContainsFunc(writes, func(w planner.Write) bool { return w.Class == planner.Offline }) {
+	if len(writes) > 0 && writes[0].Class == planner.Offline {
 		defer st.elections.begin()()
 	}
 	st.recordLosses(ctx, writes)
@@ -75,7 +75,7 @@ type commit struct {
 	unanswered atomic.Bool
 }
 
-// plan groups the writes into tasks. Those that yield come last.
+// plan groups writes of one class into tasks.
 func (c *commit) plan(writes []planner.Write) []task {
 	sets, creates := make([]*stateItem, 0, len(writes)), []*stateItem(nil)
 	items := make([]stateItem, 0, len(writes)) // allocated once; tasks keep pointers to its elements
@@ -86,14 +86,10 @@ func (c *commit) plan(writes []planner.Write) []task {
 		items = append(items, stateItem{seq: seq, id: id, state: state, parent: true})
 		return &items[len(items)-1]
 	}
-	var tasks, yielding []task
+	var tasks []task
 	var guesses []guess
-	add := func(topicOps int, run func(context.Context) error) {
-		if c.st.isMany(topicOps) {
-			yielding = append(yielding, task{run, true})
-		} else {
-			tasks = append(tasks, task{run, false})
-		}
+	add := func(ops int, run func(context.Context) error) {
+		tasks = append(tasks, task{run, writes[0].Class == planner.Topics && c.st.isMany(ops)})
 	}
 	for _, w := range writes {
 		switch b := w.Body.(type) {
@@ -112,7 +108,7 @@ func (c *commit) plan(writes []planner.Write) []task {
 	}
 	slices.SortStableFunc(creates, func(a, b *stateItem) int { return partition.Compare(a.id, b.id) })
 	for _, batch := range pack(sets, c.s.cfg.MaxBatch, opsOfSet) {
-		add(0, func(ctx context.Context) error { return c.setStates(ctx, batch) })
+		add(len(batch), func(ctx context.Context) error { return c.setStates(ctx, batch) })
 	}
 	for _, batch := range pack(creates, 2*c.s.cfg.MaxBatch, opsOfCreate) { // about as many states as are set at once
 		add(len(batch), func(ctx context.Context) error { return c.createStates(ctx, batch) })
@@ -120,7 +116,7 @@ func (c *commit) plan(writes []planner.Write) []task {
 	for batch, ops := range c.packGuesses(guesses) {
 		add(ops, func(ctx context.Context) error { return c.writeGuesses(ctx, batch) })
 	}
-	return append(tasks, yielding...)
+	return tasks
 }
 
 // pack cuts items into batches of bounded operations and bytes; opsOf says how many

@@ -14,7 +14,8 @@ import (
 func markAll(topics int) (paths []string, writes []planner.Write) {
 	for n := range topics {
 		name := fmt.Sprint("t", n)
-		paths, writes = append(paths, topicPath(name)), append(writes, planner.Write{Seq: uint64(n), Body: planner.MarkTopic{Topic: name}})
+		paths = append(paths, topicPath(name))
+		writes = append(writes, planner.Write{Seq: uint64(n), Class: planner.Topics, Body: planner.MarkTopic{Topic: name}})
 	}
 	return append(paths, pathDeleteTopics), writes
 }

@@ -46,7 +46,7 @@ func (w *World) checkDecision(x planner.Write, decisions []*planner.Decision) {
 	}
 	want, known := map[partition.Strategy]planner.Class{
 		planner.ISRChange: planner.ISR, partition.Shrink: planner.Offline, partition.Leaderless: planner.Offline,
-		partition.ControlledShutdown: planner.Offline, partition.Initial: planner.Bulk, partition.PreferredElection: planner.Bulk,
+		partition.ControlledShutdown: planner.Offline, partition.Initial: planner.Topics, partition.PreferredElection: planner.Bulk,
 	}[d.Strategy]
 	if known && x.Class != want {
 		w.T.Errorf("%v: a write for %s has class %d, want %d", d.ID, d.Strategy, x.Class, want)

@@ -53,18 +53,20 @@ type Write struct {
 // Class is the priority of a write.
 type Class uint8
 
-// The classes, lowest priority first. A write waits behind those of later classes.
+// The classes. Each has its own writers, so that no write waits in line behind those of another class.
 const (
-	// Bulk: new topics, requested elections, reassignments and deletions. There may be very many at once.
+	// Bulk: requested elections, reassignments, and Baton's own znodes. There may be very many at once.
 	Bulk Class = iota
 	// Offline: a partition has lost its leader, or a member of its ISR.
 	Offline
 	// ISR: a leader waits for an ISR change.
 	ISR
+	// Topics: the znodes of topics are created or deleted. Many of these pause during an election.
+	Topics
 )
 
 // Classes is the number of classes.
-const Classes = 3
+const Classes = 4
 
 // WriteBody is one of SetState, CreateState, RestoreState, SaveRemovedTopic, SetTopic, CreateTopic, NextProducerIDs,
 // DeleteNotifications, SetLegacyReassignments, ConfirmMarker, MarkTopic, DropMarker,

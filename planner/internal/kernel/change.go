@@ -58,6 +58,8 @@ func (c *Change) Class() api.Class {
 	case partition.Shrink, partition.OfflineElection, partition.ControlledShutdown, partition.Unclean, partition.LogsCompared,
 		partition.Leaderless, partition.Refence, partition.Stalled, partition.Doubted:
 		return api.Offline
+	case partition.Initial:
+		return api.Topics
 	}
 	return api.Bulk
 }
