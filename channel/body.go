@@ -30,6 +30,8 @@ type bodyKey struct {
 type bodies struct {
 	mu sync.Mutex
 	m  map[bodyKey]weak.Pointer[body]
+	// sweepAt is the size at which the freed bodies leave m. There may be thousands of small ones between two collections.
+	sweepAt int
 }
 
 func (b *bodies) find(k bodyKey) *body {
@@ -38,7 +40,10 @@ func (b *bodies) find(k bodyKey) *body {
 	if shared := b.m[k].Value(); shared != nil {
 		return shared
 	}
-	maps.DeleteFunc(b.m, func(_ bodyKey, p weak.Pointer[body]) bool { return p.Value() == nil })
+	if len(b.m) >= b.sweepAt {
+		maps.DeleteFunc(b.m, func(_ bodyKey, p weak.Pointer[body]) bool { return p.Value() == nil })
+		b.sweepAt = 2 * len(b.m)
+	}
 	shared := new(body)
 	b.m[k] = weak.Make(shared)
 	return shared
