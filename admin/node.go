@@ -38,7 +38,7 @@ type Node interface {
 	MeasureLoad(ctx context.Context)
 	// Timeline returns this Baton's own figures, so they are available without a controller.
 	Timeline(now time.Time, minutes, step int) timeline.Series
-	// TakeTurn waits for the one turn of all work on large copies of the cluster which is repeated on a timer.
+	// TakeTurn waits for the one turn of all work on large copies of the cluster.
 	TakeTurn(context.Context) (end func(), err error)
 	// Busy reports whether a large change is running, such as the elections after a failure.
 	Busy() bool

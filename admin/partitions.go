@@ -22,7 +22,7 @@ func (s *Server) partitions(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusBadRequest, err)
 		return
 	}
-	_ = s.writeLarge(w, r, func() (document, error) { // an error means that the client has disconnected
+	_ = s.writeLarge(w, r, true, func() (document, error) { // an error means that the client has disconnected
 		return s.node.Partitions(r.Context(), states, limit)
 	})
 }

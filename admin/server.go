@@ -44,7 +44,7 @@ type Server struct {
 	metrics        http.Handler        // nil: there is no /metrics
 	unnamedMetrics http.Handler        // those for strangers
 	snapshotSlots  chan struct{}       // limits the copies of the cluster that readers cause
-	remoteSlots    chan struct{}       // limits the large responses on the Listener
+	remoteSlots    chan struct{}       // limits the large responses on the Listener, so that a copy is left for the socket
 	answerMemory   *semaphore.Weighted // see answer
 	// readSlots and streamSlots limit concurrent readers of the journals.
 	readSlots, streamSlots chan struct{}
@@ -75,7 +75,7 @@ func NewServer(node Node, opts Options) *Server {
 	}
 	stopping, stop := context.WithCancel(context.Background())
 	s := &Server{stopping: stopping, stop: stop, opts: opts, node: node, log: opts.Log,
-		snapshotSlots: make(chan struct{}, 2), readSlots: make(chan struct{}, maxReading), streamSlots: make(chan struct{}, maxStreaming),
+		snapshotSlots: make(chan struct{}, 3), readSlots: make(chan struct{}, maxReading), streamSlots: make(chan struct{}, maxStreaming),
 		forwardSlots: make(chan struct{}, maxForwarding), listeners: map[string]net.Listener{},
 		remoteSlots: make(chan struct{}, 2), answerMemory: semaphore.NewWeighted(answerBudget),
 	}

@@ -38,7 +38,7 @@ func (s *Server) snapshot(w http.ResponseWriter, r *http.Request) {
 	if q.Get("measure") == "true" {
 		s.node.MeasureLoad(r.Context())
 	}
-	err := s.writeLarge(w, r, read)
+	err := s.writeLarge(w, r, !q.Has("topic"), read)
 	if err != nil {
 		s.log.Info("the client disconnected before the end of a snapshot", zap.Error(err))
 	}
@@ -47,9 +47,12 @@ func (s *Server) snapshot(w http.ResponseWriter, r *http.Request) {
 // document is a response that is encoded line by line.
 type document interface{ Encode(io.Writer) error }
 
+// turnWait is how long a request for all topics waits until other work has given up its copy of the cluster. It then makes another one.
+const turnWait = 2 * time.Second
+
 // writeLarge sends what read returns, to a few readers of the Listener at a time. An error means that the client has disconnected during
 // the response.
-func (s *Server) writeLarge(w http.ResponseWriter, r *http.Request, read func() (document, error)) error {
+func (s *Server) writeLarge(w http.ResponseWriter, r *http.Request, allTopics bool, read func() (document, error)) error {
 	if over := transportOf(r); over == overPlaintext || over == overTLS {
 		select {
 		case s.remoteSlots <- struct{}{}:
@@ -58,8 +61,16 @@ func (s *Server) writeLarge(w http.ResponseWriter, r *http.Request, read func() 
 			return nil
 		}
 	}
+	endTurn := func() {}
+	if allTopics {
+		waiting, cancel := context.WithTimeout(r.Context(), turnWait)
+		defer cancel()
+		if end, err := s.node.TakeTurn(waiting); err == nil {
+			endTurn = end
+		}
+	}
 	text, err := withCopy(r.Context(), s, read, compress)
-	if err != nil {
+	if endTurn(); err != nil {
 		writeError(w, http.StatusServiceUnavailable, err)
 		return nil
 	}

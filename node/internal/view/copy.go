@@ -78,8 +78,8 @@ func (vw *View) copyAs(ctx context.Context, st role.State, sel facts.Selection) 
 	return s.Collect(ctx, sel)
 }
 
-// TakeTurn waits until no other repeated computation has a large copy of the cluster, so that pages and the search for remedies do not
-// need their memory at the same time. Commands take no turn. end may be called again, and is never nil.
+// TakeTurn waits until no other computation has a large copy of the cluster, so that pages, snapshots and the search for remedies do not
+// need their memory at the same time. end may be called again, and is never nil.
 func (vw *View) TakeTurn(ctx context.Context) (end func(), err error) {
 	select {
 	case vw.turn <- struct{}{}:
