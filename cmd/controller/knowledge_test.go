@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -16,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/internal/report/brokerview"
-	"baton/internal/testkit/benchsize"
 	"baton/internal/testkit/testcluster"
 	"baton/zkserver"
 	"baton/zkstore"
@@ -425,27 +423,5 @@ func TestRestoreUnderKafkasController(t *testing.T) {
 			t.Fatal(err)
 		}
 		await("All is well")
-	}
-}
-
-// BenchmarkBrokersAlone100000 is BenchmarkAddress100000 for `status` in a cluster without ZooKeeper.
-func BenchmarkBrokersAlone100000(b *testing.B) {
-	all := []int32{1, 2, 3}
-	s := script{online: all, kraft: all, controller: kraftID, topics: map[string][]scriptedPartition{}}
-	for n := range 5 * benchsize.Of(20_000) {
-		name, replicas := fmt.Sprintf("topic-%05d", n/5), []int32{all[n%3], all[(n+1)%3], all[(n+2)%3]}
-		s.topics[name] = append(s.topics[name], scriptedPartition{replicas[0], replicas, replicas})
-	}
-	seed := serveScript(b, s, "").listeners[1].Addr().String()
-	for b.Loop() {
-		var out strings.Builder
-		cmd := exec.CommandContext(b.Context(), os.Args[0], "status", "--exit-code", "--bootstrap-server", seed)
-		cmd.Env, cmd.Stdout, cmd.Stderr = []string{asController + "=1"}, &out, &out
-		peak, err := peakMemory(cmd)
-		if err != nil || !strings.Contains(out.String(), fmt.Sprint(5*len(s.topics), " partitions")) {
-			b.Fatalf("%v\n%s", err, &out)
-		}
-		b.ReportMetric(float64(peak)/1e6, "peak-MB")
-		b.ReportMetric((cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), "cpu-s")
 	}
 }

@@ -4,57 +4,16 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"net"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/testkit/benchsize"
 	"baton/internal/testkit/testcluster"
 	"baton/zkserver"
 )
-
-// BenchmarkPartitions100000 measures `baton partitions` on a cluster with 100,000 partitions in 2,000 topics. Half of them are not led by their
-// preferred leader and have fewer in-sync replicas than min.insync.replicas.
-func BenchmarkPartitions100000(b *testing.B) {
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // the brokers accept connections, and do not respond
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer silent.Close() //nolint:errcheck // ends with the benchmark
-	zooKeeper := largeZooKeeper(b, benchsize.Of(2000), 50, silent.Addr().(*net.TCPAddr).Port, "2")
-	dir := b.TempDir()
-	socket := filepath.Join(dir, "b.sock")
-	ctx, cancel := context.WithCancel(b.Context())
-	defer cancel()
-	run := func(args ...string) result { return commandIn(ctx, b, args...) }
-	done := make(chan result, 1)
-	go func() {
-		done <- run("run", "--set", "zookeeper.connect="+zooKeeper, "--set", "node.id=2000001", "--set", "listeners=PLAINTEXT://127.0.0.1:0",
-			"--set", "admin.socket="+socket, "--set", "admin.listener=", "--set", "auto.leader.rebalance.enable=false", "--config", "/dev/null")
-	}()
-	for end := time.Now().Add(time.Minute); run("partitions", "--socket", socket).code != 0; time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			b.Fatal(run("status", "--socket", socket))
-		}
-	}
-	for _, args := range [][]string{{"--limit", "50"}, {"--offline"}, {"--not-preferred"}, {"--limit", "0"}, {"-o", "json"}} {
-		b.Run(fmt.Sprint(args), func(b *testing.B) {
-			for b.Loop() {
-				if r := run(append([]string{"partitions", "--socket", socket}, args...)...); r.code != 0 {
-					b.Fatal(r.errs)
-				}
-			}
-		})
-	}
-	b.Log(run("partitions", "--socket", socket, "--limit", "3").out)
-	cancel()
-	<-done
-}
 
 // largeZooKeeper starts a ZooKeeper with topics of each partitions, and with three brokers on a port. It returns its address.
 // Every second partition has the ISR oddISR.

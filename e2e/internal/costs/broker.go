@@ -62,6 +62,9 @@ func (b *broker) serve(conn net.Conn) {
 		if err != nil {
 			return
 		}
+		if b.id == b.online && b.hangs.Load() {
+			continue
+		}
 		h, body, err := wire.ParseRequestHeader(frame)
 		req := kmsg.RequestForKey(h.Key)
 		if err != nil || req == nil {

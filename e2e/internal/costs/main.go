@@ -28,7 +28,7 @@ type options struct {
 	binary        string
 	profiles      string
 	readers, show int
-	verbose       bool
+	verbose, hung bool
 }
 
 func main() {
@@ -50,6 +50,7 @@ func parse(args []string) (options, error) {
 	set.StringVar(&o.profiles, "profiles", "", "`directory` for a CPU profile of Baton during each row")
 	set.IntVar(&o.readers, "readers", 2000, "how many slow readers come at once")
 	set.IntVar(&o.show, "show", 30, "how many rows are printed, besides those that miss a goal")
+	set.BoolVar(&o.hung, "hung", false, "after Baton's start, one broker keeps its session and answers nothing")
 	set.BoolVar(&o.verbose, "v", false, "print each row when it has run")
 	err := set.Parse(args)
 	return o, err

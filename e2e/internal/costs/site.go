@@ -37,6 +37,7 @@ type site struct {
 	kafkaAddr, page string // Baton's two ports
 	kafkaPort       int
 	socket          *http.Client
+	hangs           atomic.Bool // the last broker that is online
 	handedBack      atomic.Bool // the brokers name broker 1 as the controller
 }
 
@@ -58,6 +59,7 @@ func newSite(ctx context.Context, env *kafka.Run, o options, c *cluster) (*site,
 	if err == nil && c.journal {
 		err = s.fillJournal(ctx)
 	}
+	s.hangs.Store(o.hung)
 	return s, started, err
 }
 

@@ -36,6 +36,12 @@ func (s *site) measure(ctx context.Context, r row) (cost, error) {
 	if err := errors.Join(r.run(ctx, s, &c), s.awaitRest(ctx)); err != nil {
 		return c, err
 	}
+	if !r.repeatable() { // the znodes of a deleted topic stay for a moment, and a new topic is watched only after a second
+		sleep.For(ctx, 1200*time.Millisecond)
+		if err := s.awaitRest(ctx); err != nil {
+			return c, err
+		}
+	}
 	after, err := processorTime(pid)
 	c.processor, c.peak = c.processor+after-before, peakOf(pid)
 	return c, errors.Join(err, endProfile())
