@@ -78,19 +78,39 @@ func measureAll(ctx context.Context, o options) (all []comparison, _ error) {
 		if !o.shapes.MatchString(sh.name) {
 			continue
 		}
-		small, err := measure(ctx, o, sh.cluster(o.partitions/growth, 1, o.seed), rows, nil)
-		if err != nil {
-			return all, fmt.Errorf("%s: %w", sh.name, err)
-		}
-		large, err := measure(ctx, o, sh.cluster(o.partitions/growth, growth, o.seed), rows, small)
-		for i := range large {
-			all = append(all, comparison{sh.name, small[i], large[i]})
-		}
+		compared, err := compare(ctx, o, sh, rows)
+		all = append(all, compared...)
 		if err != nil {
 			return all, fmt.Errorf("%s: %w", sh.name, err)
 		}
 	}
 	return all, nil
+}
+
+// maxTries is how often a row may run in the larger cluster. Baton's periodic work and a collection of its garbage cost as much as many a
+// row, and fall into any.
+const maxTries = 3
+
+// compare runs the rows in both clusters of a shape. Those that change it need a new cluster for another try.
+func compare(ctx context.Context, o options, sh shape, rows []row) (all []comparison, _ error) {
+	small, err := measure(ctx, o, sh.cluster(o.partitions/growth, 1, o.seed), rows, nil)
+	if err != nil {
+		return nil, err
+	}
+	large, err := measure(ctx, o, sh.cluster(o.partitions/growth, growth, o.seed), rows, small)
+	byRow := map[string]int{}
+	for i := range large {
+		all, byRow[large[i].row] = append(all, comparison{sh.name, small[i], large[i]}), i
+	}
+	rows = slices.DeleteFunc(slices.Clone(rows), row.repeatable)
+	misses := func(r row) bool { return all[byRow[r.name]].ratio() > maxRatio }
+	for try := 1; err == nil && try < maxTries && slices.ContainsFunc(rows, misses); try++ {
+		large, err = measure(ctx, o, sh.cluster(o.partitions/growth, growth, o.seed), rows, nil)
+		for _, again := range large {
+			all[byRow[again.row]].large.addTry(again)
+		}
+	}
+	return all, err
 }
 
 // measure starts a Baton on a cluster, and runs the rows in their order. small has the costs in the smaller cluster, unless this is that.
@@ -109,8 +129,9 @@ func measure(ctx context.Context, o options, c *cluster, rows []row, small []cos
 	all = append(all, started)
 	for _, r := range rows {
 		used, err := s.measure(ctx, r)
-		if err == nil && small != nil && r.repeatable() && (comparison{small: small[len(all)], large: used}).ratio() > maxRatio {
-			used, err = s.measureAgain(ctx, r, used)
+		misses := func() bool { return small != nil && (comparison{small: small[len(all)], large: used}).ratio() > maxRatio }
+		for try := 1; err == nil && try < maxTries && r.repeatable() && misses(); try++ {
+			err = s.measureAgain(ctx, r, &used)
 		}
 		if err != nil {
 			env.Fail()

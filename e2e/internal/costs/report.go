@@ -27,6 +27,14 @@ type cost struct {
 	refusal     string // why Baton has not done it; empty if it has
 }
 
+// addTry keeps the lowest processor time of tries with the same outcome, and the highest peak of all.
+func (c *cost) addTry(again cost) {
+	if again.refusal == c.refusal {
+		c.processor = min(c.processor, again.processor)
+	}
+	c.peak = max(c.peak, again.peak)
+}
+
 type comparison struct {
 	shape        string
 	small, large cost

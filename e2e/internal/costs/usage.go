@@ -47,15 +47,12 @@ func (s *site) measure(ctx context.Context, r row) (cost, error) {
 	return c, errors.Join(err, endProfile())
 }
 
-// measureAgain returns the lower processor time of two tries, because Baton's periodic work may have fallen into the first one.
-func (s *site) measureAgain(ctx context.Context, r row, first cost) (cost, error) {
+func (s *site) measureAgain(ctx context.Context, r row, c *cost) error {
 	const sharedAnswersLast = 5 * time.Second
 	sleep.For(ctx, sharedAnswersLast)
-	second, err := s.measure(ctx, r)
-	if second.refusal == first.refusal {
-		first.processor = min(first.processor, second.processor)
-	}
-	return first, err
+	again, err := s.measure(ctx, r)
+	c.addTry(again)
+	return err
 }
 
 // awaitRest returns when Baton has hardly worked for a moment. Samples of the logs never stop.
