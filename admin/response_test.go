@@ -3,6 +3,7 @@ package admin
 import (
 	"net/http"
 	"net/http/httptest"
+	"sync"
 	"testing"
 
 	"baton/snapshot"
@@ -49,20 +50,28 @@ func TestSlowReadersShareABudget(t *testing.T) {
 	}
 }
 
-// The snapshot is encoded before the first byte is sent, so readers that take nothing keep no copy of the cluster.
+// A snapshot is encoded before its first byte is sent, so readers that take nothing keep no copy of the cluster, and delay no others.
 func TestSlowReadersHoldNoCopy(t *testing.T) {
 	s := NewServer(exampleNode(), Options{})
-	slow, done := stalled{httptest.NewRecorder(), make(chan struct{}), make(chan struct{})}, make(chan struct{})
-	go func() {
-		defer close(done)
-		s.snapshot(slow, httptest.NewRequest(http.MethodGet, PathSnapshot, nil))
-	}()
-	if <-slow.begun; len(s.snapshotSlots) > 0 {
-		t.Error("the reader holds a copy")
+	get := func(w http.ResponseWriter) {
+		s.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost"+PathSnapshot, nil))
 	}
-	close(slow.goOn)
-	<-done
-	if d, err := snapshot.Decode(slow.Body); err != nil || len(d.Topics) == 0 {
-		t.Errorf("it has read %+v: %v", d, err)
+	var readers sync.WaitGroup
+	var slow stalled
+	goOn := make(chan struct{})
+	for range maxLargeReaders {
+		w := stalled{httptest.NewRecorder(), make(chan struct{}), goOn}
+		readers.Go(func() { get(w) })
+		<-w.begun
+		slow = w
+	}
+	refused := httptest.NewRecorder()
+	if get(refused); len(s.snapshotSlots) > 0 || refused.Code != http.StatusServiceUnavailable {
+		t.Errorf("the readers hold %d copies, and one more gets status %d", len(s.snapshotSlots), refused.Code)
+	}
+	close(goOn)
+	readers.Wait()
+	if d, err := snapshot.Decode(slow.Body); err != nil || len(d.Topics) == 0 || s.largeReaders.Load() != 0 {
+		t.Errorf("the last one has read %+v: %v", d, err)
 	}
 }

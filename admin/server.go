@@ -44,7 +44,8 @@ type Server struct {
 	metrics        http.Handler        // nil: there is no /metrics
 	unnamedMetrics http.Handler        // those for strangers
 	snapshotSlots  chan struct{}       // limits the copies of the cluster that readers cause
-	remoteSlots    chan struct{}       // limits the large responses on the Listener, so that a copy is left for the socket
+	remoteSlots    chan struct{}       // limits the documents that are being made for the Listener, so that one is left for the socket
+	largeReaders   atomic.Int32        // see maxLargeReaders
 	answerMemory   *semaphore.Weighted // see answer
 	// readSlots and streamSlots limit concurrent readers of the journals.
 	readSlots, streamSlots chan struct{}

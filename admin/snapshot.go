@@ -40,7 +40,7 @@ func (s *Server) snapshot(w http.ResponseWriter, r *http.Request) {
 	}
 	err := s.writeLarge(w, r, !q.Has("topic"), read)
 	if err != nil {
-		s.log.Info("the client disconnected before the end of a snapshot", zap.Error(err))
+		s.log.Info("a client has not read the end of a snapshot", zap.Error(err))
 	}
 }
 
@@ -50,27 +50,22 @@ type document interface{ Encode(io.Writer) error }
 // turnWait is how long a request for all topics waits until other work has given up its copy of the cluster. It then makes another one.
 const turnWait = 2 * time.Second
 
-// writeLarge sends what read returns, to a few readers of the Listener at a time. An error means that the client has disconnected during
-// the response.
+// maxLargeReaders limits the readers of the Listener that wait for a document, or are being sent one.
+const maxLargeReaders = 16
+
+// writeLarge sends what read returns. An error means that the client has not read all of it.
 func (s *Server) writeLarge(w http.ResponseWriter, r *http.Request, allTopics bool, read func() (document, error)) error {
-	if over := transportOf(r); over == overPlaintext || over == overTLS {
-		select {
-		case s.remoteSlots <- struct{}{}:
-			defer func() { <-s.remoteSlots }()
-		case <-r.Context().Done():
+	over := transportOf(r)
+	remote := over == overPlaintext || over == overTLS
+	if remote {
+		defer s.largeReaders.Add(-1)
+		if s.largeReaders.Add(1) > maxLargeReaders {
+			writeError(w, http.StatusServiceUnavailable, errNoRoom)
 			return nil
 		}
 	}
-	endTurn := func() {}
-	if allTopics {
-		waiting, cancel := context.WithTimeout(r.Context(), turnWait)
-		defer cancel()
-		if end, err := s.node.TakeTurn(waiting); err == nil {
-			endTurn = end
-		}
-	}
-	text, err := withCopy(r.Context(), s, read, compress)
-	if endTurn(); err != nil {
+	text, err := s.compressed(r.Context(), remote, allTopics, read)
+	if err != nil {
 		writeError(w, http.StatusServiceUnavailable, err)
 		return nil
 	}
@@ -80,6 +75,26 @@ func (s *Server) writeLarge(w http.ResponseWriter, r *http.Request, allTopics bo
 	return err
 }
 
+// compressed waits until there is room for a copy of the cluster, and gives it up before the reader gets its first byte.
+func (s *Server) compressed(ctx context.Context, remote, allTopics bool, read func() (document, error)) (*bytes.Buffer, error) {
+	if remote {
+		select {
+		case s.remoteSlots <- struct{}{}:
+			defer func() { <-s.remoteSlots }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	if allTopics {
+		waiting, cancel := context.WithTimeout(ctx, turnWait)
+		defer cancel()
+		if end, err := s.node.TakeTurn(waiting); err == nil {
+			defer end()
+		}
+	}
+	return withCopy(ctx, s, read, compress)
+}
+
 // compress returns all that a reader holds of a document while it reads. A copy of the cluster is many times larger.
 func compress(d document) (*bytes.Buffer, error) {
 	var text bytes.Buffer
@@ -87,7 +102,7 @@ func compress(d document) (*bytes.Buffer, error) {
 	return &text, errors.Join(d.Encode(w), w.Close())
 }
 
-// limitWriting gives a client snapshotWait to read a response, because other clients wait for it. Call the result afterwards.
+// limitWriting gives a client snapshotWait to read a response, because only some clients can read at a time. Call the result afterwards.
 func limitWriting(w http.ResponseWriter) (end func()) {
 	conn := http.NewResponseController(w)
 	_ = conn.SetWriteDeadline(time.Now().Add(snapshotWait))

@@ -175,7 +175,7 @@ replicas.
 for its part, and then a broker answers it. For another response without room, Baton closes the connection. It also does if a client reads
 less than 256 KB in 30 s. On ~admin.listener~, large answers share 32 MB, and one without room gets status 503.
 
-**Snapshots and lists of partitions.** Two readers of ~admin.listener~ are sent one at a time, for at most two minutes, and others wait.
+**Snapshots and lists of partitions.** On ~admin.listener~, 16 clients can read one at a time, each for two minutes. Others get status 503.
 A request for all topics waits up to 2 s while Baton has another copy of the cluster.
 
 **Many topics.** While thousands of partitions are created or deleted, their writes to ZooKeeper pause for elections, for at most one second
