@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,9 +14,9 @@ import (
 
 // answer converts the body of a response into an event. A partition is missing if the response does not contain it, or if its error code is
 // ambiguous.
-func answer(r *planner.Request, version int16, body []byte) (planner.BrokerReplied, error) {
-	reply := planner.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind}
-	if r.Kind == planner.LeaderAndISR && version >= answersWithIDs {
+func answer(r *api.Request, version int16, body []byte) (api.BrokerReplied, error) {
+	reply := api.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind}
+	if r.Kind == api.LeaderAndISR && version >= answersWithIDs {
 		if refused, ok := parseSuccess(r, body); ok {
 			reply.Whole, reply.Partitions = true, refused
 			return reply, nil
@@ -51,18 +51,18 @@ func answer(r *planner.Request, version int16, body []byte) (planner.BrokerRepli
 	return reply, nil
 }
 
-func code(topic string, number int32, c int16) planner.PartitionCode {
-	return planner.PartitionCode{ID: partition.ID{Topic: topic, Number: number}, Code: c}
+func code(topic string, number int32, c int16) api.PartitionCode {
+	return api.PartitionCode{ID: partition.ID{Topic: topic, Number: number}, Code: c}
 }
 
 // codesByTopicID replaces the topic ids by the names in the request.
-func codesByTopicID(r *planner.Request, topics []kmsg.LeaderAndISRResponseTopic) []planner.PartitionCode {
+func codesByTopicID(r *api.Request, topics []kmsg.LeaderAndISRResponseTopic) []api.PartitionCode {
 	places := topicPlaces(r)
 	n := 0
 	for i := range topics {
 		n += len(topics[i].Partitions)
 	}
-	out := slices.Grow([]planner.PartitionCode(nil), n)
+	out := slices.Grow([]api.PartitionCode(nil), n)
 	for i := range topics {
 		t := &topics[i]
 		if cluster.TopicID(t.TopicID).IsZero() {
@@ -83,7 +83,7 @@ func codesByTopicID(r *planner.Request, topics []kmsg.LeaderAndISRResponseTopic)
 // codesWithoutID handles topics without an id. Brokers return all their partitions in one entry, in any order and without names: foo-0 and
 // bar-0 are both 0. If there are as many codes for a partition number as the request has partitions with it, and all codes are equal, the
 // code applies to each of them. Otherwise it is ambiguous.
-func codesWithoutID(r *planner.Request, answers []kmsg.LeaderAndISRResponseTopicPartition) []planner.PartitionCode {
+func codesWithoutID(r *api.Request, answers []kmsg.LeaderAndISRResponseTopicPartition) []api.PartitionCode {
 	type tally struct {
 		code  int16
 		n     int
@@ -108,7 +108,7 @@ func codesWithoutID(r *planner.Request, answers []kmsg.LeaderAndISRResponseTopic
 		}
 	}
 	each(func(_ string, n int32) { asked[n]++ })
-	var out []planner.PartitionCode
+	var out []api.PartitionCode
 	each(func(topic string, n int32) {
 		if t := got[n]; t.n == asked[n] && !t.mixed {
 			out = append(out, code(topic, n, t.code))

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // answersWithIDs is the first version of LeaderAndIsr whose responses have topic ids.
@@ -14,7 +14,7 @@ const answersWithIDs = 5
 // parseSuccess parses the usual response to a LeaderAndIsr without the message library, because a bulk change has tens of thousands of partitions.
 // Such a response has no top-level error, each partition of the request once, topic ids, and no tags. It returns the partitions with an error.
 // If ok is false, the message library has to parse the response.
-func parseSuccess(r *planner.Request, body []byte) (refused []planner.PartitionCode, ok bool) {
+func parseSuccess(r *api.Request, body []byte) (refused []api.PartitionCode, ok bool) {
 	in := reader{rest: body}
 	if code := in.take(2); code == nil || code[0]|code[1] != 0 {
 		return nil, false
@@ -63,7 +63,7 @@ func parseSuccess(r *planner.Request, body []byte) (refused []planner.PartitionC
 }
 
 // topicPlaces returns the indexes of a request's topics.
-func topicPlaces(r *planner.Request) map[cluster.TopicID]int {
+func topicPlaces(r *api.Request) map[cluster.TopicID]int {
 	places := make(map[cluster.TopicID]int, len(r.Topics))
 	for i := range r.Topics {
 		places[r.Topics[i].ID] = i
@@ -79,7 +79,7 @@ type awaitedPartitions struct {
 
 // begin starts a topic, whose partitions must be sorted by number, as those of a request are. It returns false if the range of the numbers
 // is too large, which does not happen with real topics.
-func (s *awaitedPartitions) begin(asked []*planner.PartitionState) bool {
+func (s *awaitedPartitions) begin(asked []*api.PartitionState) bool {
 	if len(asked) == 0 {
 		s.waits = s.waits[:0]
 		return true

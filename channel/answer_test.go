@@ -6,13 +6,13 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func codes(t *testing.T, r planner.Request, version int16, resp kmsg.Response) []planner.PartitionCode {
+func codes(t *testing.T, r api.Request, version int16, resp kmsg.Response) []api.PartitionCode {
 	t.Helper()
 	resp.SetVersion(version)
 	got, err := answer(&r, version, resp.AppendTo(nil))
@@ -25,16 +25,16 @@ func codes(t *testing.T, r planner.Request, version int16, resp kmsg.Response) [
 	return got.Partitions
 }
 
-func pc(topic string, n int32, c int16) planner.PartitionCode {
-	return planner.PartitionCode{ID: partition.ID{Topic: topic, Number: n}, Code: c}
+func pc(topic string, n int32, c int16) api.PartitionCode {
+	return api.PartitionCode{ID: partition.ID{Topic: topic, Number: n}, Code: c}
 }
 
 func TestAnswerByName(t *testing.T) {
 	resp := &kmsg.LeaderAndISRResponse{Partitions: []kmsg.LeaderAndISRResponseTopicPartition{
 		{Topic: "beta", Partition: 0, ErrorCode: 56}, {Topic: "alpha", Partition: 3, ErrorCode: 11},
 	}}
-	got := codes(t, goldenRequest(planner.LeaderAndISR, 4), 4, resp)
-	if want := []planner.PartitionCode{pc("beta", 0, 56), pc("alpha", 3, 11)}; !reflect.DeepEqual(got, want) {
+	got := codes(t, goldenRequest(api.LeaderAndISR, 4), 4, resp)
+	if want := []api.PartitionCode{pc("beta", 0, 56), pc("alpha", 3, 11)}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
 	}
 }
@@ -45,18 +45,18 @@ func TestAnswerByTopicID(t *testing.T) {
 		{TopicID: alphaID(), Partitions: []kmsg.LeaderAndISRResponseTopicPartition{{Partition: 3, ErrorCode: 103}}},
 		{TopicID: [16]byte{1}, Partitions: []kmsg.LeaderAndISRResponseTopicPartition{{Partition: 0}}},
 	}}
-	got := codes(t, goldenRequest(planner.LeaderAndISR, 7), 7, resp)
-	if want := []planner.PartitionCode{pc("beta", 0, 56), pc("alpha", 3, 103)}; !reflect.DeepEqual(got, want) {
+	got := codes(t, goldenRequest(api.LeaderAndISR, 7), 7, resp)
+	if want := []api.PartitionCode{pc("beta", 0, 56), pc("alpha", 3, 103)}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
 	}
 }
 
 // The response for two topics without ids has only partition numbers.
 func TestAnswerOfTopicsWithoutID(t *testing.T) {
-	r := planner.Request{Kind: planner.LeaderAndISR, Topics: []planner.TopicStates{
-		{Name: "a", Partitions: []*planner.PartitionState{{Number: 0}, {Number: 1}, {Number: 2}}},
-		{Name: "b", Partitions: []*planner.PartitionState{{Number: 0}, {Number: 2}, {Number: 3}}},
-		{Name: "c", ID: alphaID(), Partitions: []*planner.PartitionState{{Number: 0}}},
+	r := api.Request{Kind: api.LeaderAndISR, Topics: []api.TopicStates{
+		{Name: "a", Partitions: []*api.PartitionState{{Number: 0}, {Number: 1}, {Number: 2}}},
+		{Name: "b", Partitions: []*api.PartitionState{{Number: 0}, {Number: 2}, {Number: 3}}},
+		{Name: "c", ID: alphaID(), Partitions: []*api.PartitionState{{Number: 0}}},
 	}}
 	resp := &kmsg.LeaderAndISRResponse{Topics: []kmsg.LeaderAndISRResponseTopic{
 		{Partitions: []kmsg.LeaderAndISRResponseTopicPartition{
@@ -67,26 +67,26 @@ func TestAnswerOfTopicsWithoutID(t *testing.T) {
 		}},
 	}}
 	got := codes(t, r, 5, resp)
-	if want := []planner.PartitionCode{pc("a", 0, 0), pc("a", 1, 56), pc("b", 0, 0)}; !reflect.DeepEqual(got, want) {
+	if want := []api.PartitionCode{pc("a", 0, 0), pc("a", 1, 56), pc("b", 0, 0)}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
 	}
 	resp.Topics[0].Partitions = resp.Topics[0].Partitions[1:] // one result for two partitions 0
-	if got, want := codes(t, r, 5, resp), []planner.PartitionCode{pc("a", 1, 56)}; !reflect.DeepEqual(got, want) {
+	if got, want := codes(t, r, 5, resp), []api.PartitionCode{pc("a", 1, 56)}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
 	}
 }
 
 func TestTopLevelCodes(t *testing.T) {
-	for kind, resp := range map[planner.RequestKind]kmsg.Response{
-		planner.LeaderAndISR:   &kmsg.LeaderAndISRResponse{ErrorCode: 77},
-		planner.UpdateMetadata: &kmsg.UpdateMetadataResponse{ErrorCode: 77},
-		planner.StopReplica:    &kmsg.StopReplicaResponse{ErrorCode: 77},
+	for kind, resp := range map[api.RequestKind]kmsg.Response{
+		api.LeaderAndISR:   &kmsg.LeaderAndISRResponse{ErrorCode: 77},
+		api.UpdateMetadata: &kmsg.UpdateMetadataResponse{ErrorCode: 77},
+		api.StopReplica:    &kmsg.StopReplicaResponse{ErrorCode: 77},
 	} {
-		r := planner.Request{Kind: kind, Broker: 1, Conn: 2, Seq: 3}
+		r := api.Request{Kind: kind, Broker: 1, Conn: 2, Seq: 3}
 		for v := range int16(4) {
 			resp.SetVersion(v)
 			got, err := answer(&r, v, resp.AppendTo(nil))
-			if want := (planner.BrokerReplied{Broker: 1, Conn: 2, Seq: 3, Kind: kind, Code: 77}); err != nil || !reflect.DeepEqual(got, want) {
+			if want := (api.BrokerReplied{Broker: 1, Conn: 2, Seq: 3, Kind: kind, Code: 77}); err != nil || !reflect.DeepEqual(got, want) {
 				t.Errorf("%v v%d: %+v %v", kind, v, got, err)
 			}
 		}
@@ -95,13 +95,13 @@ func TestTopLevelCodes(t *testing.T) {
 
 // TestParseSuccess: parseSuccess returns the same as the message library, and leaves unusual responses to it.
 func TestParseSuccess(t *testing.T) {
-	asked := func(numbers ...int32) (out []*planner.PartitionState) {
+	asked := func(numbers ...int32) (out []*api.PartitionState) {
 		for _, n := range numbers {
-			out = append(out, &planner.PartitionState{Number: n})
+			out = append(out, &api.PartitionState{Number: n})
 		}
 		return out
 	}
-	r := planner.Request{Kind: planner.LeaderAndISR, Topics: []planner.TopicStates{
+	r := api.Request{Kind: api.LeaderAndISR, Topics: []api.TopicStates{
 		{Name: "a", ID: [16]byte{1}, Partitions: asked(0, 1, 2)}, {Name: "b", ID: [16]byte{2}, Partitions: asked(5, 300, 301)}, {Name: "c", ID: [16]byte{3}, Partitions: asked(7)}}}
 	topic := func(id byte, codes ...[2]int) kmsg.LeaderAndISRResponseTopic {
 		out := kmsg.LeaderAndISRResponseTopic{TopicID: [16]byte{id}}
@@ -140,7 +140,7 @@ func TestParseSuccess(t *testing.T) {
 			if whole != x.whole {
 				t.Errorf("%s, version %d: whole %v", name, version, whole)
 			}
-			want := slices.DeleteFunc(codesByTopicID(&r, resp.Topics), func(p planner.PartitionCode) bool { return p.Code == 0 })
+			want := slices.DeleteFunc(codesByTopicID(&r, resp.Topics), func(p api.PartitionCode) bool { return p.Code == 0 })
 			if whole && !slices.Equal(got, want) {
 				t.Errorf("%s, version %d: got %+v, want %+v", name, version, got, want)
 			}
@@ -158,7 +158,7 @@ func TestParseSuccess(t *testing.T) {
 
 func TestNumbersFarApart(t *testing.T) {
 	var n awaitedPartitions
-	if n.begin([]*planner.PartitionState{{Number: 0}, {Number: 1 << 30}}) {
+	if n.begin([]*api.PartitionState{{Number: 0}, {Number: 1 << 30}}) {
 		t.Error("a table of a billion numbers")
 	}
 	if !n.begin(nil) || n.first(0) {
@@ -168,13 +168,13 @@ func TestNumbersFarApart(t *testing.T) {
 
 // BenchmarkAnswer parses a response with 20,000 partitions.
 func BenchmarkAnswer(b *testing.B) {
-	r, resp := planner.Request{Kind: planner.LeaderAndISR}, &kmsg.LeaderAndISRResponse{Version: 7}
+	r, resp := api.Request{Kind: api.LeaderAndISR}, &kmsg.LeaderAndISRResponse{Version: 7}
 	for t := range 400 {
 		id := [16]byte{1, byte(t), byte(t >> 8)}
-		r.Topics = append(r.Topics, planner.TopicStates{Name: fmt.Sprintf("topic-%04d", t), ID: id})
+		r.Topics = append(r.Topics, api.TopicStates{Name: fmt.Sprintf("topic-%04d", t), ID: id})
 		topic := kmsg.LeaderAndISRResponseTopic{TopicID: id}
 		for n := range int32(50) {
-			r.Topics[t].Partitions = append(r.Topics[t].Partitions, &planner.PartitionState{Number: n})
+			r.Topics[t].Partitions = append(r.Topics[t].Partitions, &api.PartitionState{Number: n})
 			topic.Partitions = append(topic.Partitions, kmsg.LeaderAndISRResponseTopicPartition{Partition: n})
 		}
 		resp.Topics = append(resp.Topics, topic)

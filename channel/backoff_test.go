@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // After a working connection, the next attempt follows soon. If connections are lost immediately each time, the pauses grow.
@@ -13,25 +13,25 @@ func TestBackOffAfterAConnection(t *testing.T) {
 		h.broker.handle = hangUp
 		conn := h.up(10)
 		again := func() time.Duration { // from ChannelDown to the next ChannelUp
-			one[planner.ChannelDown](h)
+			one[api.ChannelDown](h)
 			start := time.Now()
 			for {
 				time.Sleep(time.Millisecond)
 				for _, e := range h.take() {
-					conn = e.(planner.ChannelUp).Conn
+					conn = e.(api.ChannelUp).Conn
 					return time.Since(start) / time.Millisecond
 				}
 			}
 		}
 		for _, base := range []time.Duration{100, 200, 400, 800, 1000} {
-			h.Send(request(planner.LeaderAndISR, conn, 1))
+			h.Send(request(api.LeaderAndISR, conn, 1))
 			if d := again(); d < base || d > base*6/5+1 {
 				t.Errorf("made again after %d ms, want %d", d, base)
 			}
 		}
 		h.broker.set(func() { h.broker.handle = ok })
-		h.Send(request(planner.LeaderAndISR, conn, 2))
-		one[planner.BrokerReplied](h)
+		h.Send(request(api.LeaderAndISR, conn, 2))
+		one[api.BrokerReplied](h)
 		h.broker.hangUp()
 		if d := again(); d > 121 {
 			t.Errorf("made again after %d ms", d)
@@ -48,7 +48,7 @@ func TestBackOffAfterAConnection(t *testing.T) {
 func TestClosedPort(t *testing.T) {
 	run(t, func(h *harness) {
 		h.broker.refuse = true
-		h.Apply([]planner.ChannelChange{{Broker: registered(10)}})
+		h.Apply([]api.ChannelChange{{Broker: registered(10)}})
 		time.Sleep(startTime + 5*time.Second)
 		h.none()
 		d := h.broker.dials
@@ -71,7 +71,7 @@ func TestClosedPort(t *testing.T) {
 func TestRejectedConnections(t *testing.T) {
 	run(t, func(h *harness) {
 		h.broker.versions = map[int16][2]int16{18: {0, 4}} // not a broker of a ZooKeeper cluster
-		h.Apply([]planner.ChannelChange{{Broker: registered(10)}})
+		h.Apply([]api.ChannelChange{{Broker: registered(10)}})
 		time.Sleep(5 * time.Second)
 		h.none()
 		d := h.broker.dials

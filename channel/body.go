@@ -7,7 +7,7 @@ import (
 	"sync"
 	"weak"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,7 +21,7 @@ type body struct {
 }
 
 type bodyKey struct {
-	body    uint64 // the value of planner.Request.Body, which names a shared body
+	body    uint64 // the value of api.Request.Body, which names a shared body
 	version int16
 }
 
@@ -51,7 +51,7 @@ func (b *bodies) find(k bodyKey) *body {
 
 // shared returns the bytes that a request has in common with all others of its Body. If several channels need them at the same time, one of them
 // encodes and the others wait.
-func (m *Manager) shared(r *planner.Request, version int16) []byte {
+func (m *Manager) shared(r *api.Request, version int16) []byte {
 	b := m.bodies.find(bodyKey{r.Body, version})
 	b.once.Do(func() {
 		e := m.encoders.Get().(*encoder)
@@ -80,7 +80,7 @@ func ownBytes(version int16) int {
 }
 
 // appendHead appends the first part of an UpdateMetadata's frame. tail is the rest.
-func appendHead(dst []byte, r *planner.Request, version int16, clientID *string, correlation int32, tail []byte) []byte {
+func appendHead(dst []byte, r *api.Request, version int16, clientID *string, correlation int32, tail []byte) []byte {
 	start := len(dst)
 	dst = wire.BeginFrame(dst)
 	dst = wire.AppendRequestHeader(dst, wire.RequestHeader{Key: wire.UpdateMetadata, Version: version, CorrelationID: correlation, ClientID: clientID})

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
+	"baton/controller/api"
 	"baton/epoch"
-	"baton/planner"
 )
 
 // For each broker and version, the head and the shared bytes are the same as a separately encoded frame.
@@ -20,7 +20,7 @@ func TestSharedBodiesMakeTheSameFrames(t *testing.T) {
 	for v := int16(0); v <= 8; v++ {
 		for i, live := range []int{3, 0} {
 			for b := range int32(3) {
-				r := goldenRequest(planner.UpdateMetadata, v)
+				r := goldenRequest(api.UpdateMetadata, v)
 				r.Body, r.Broker, r.BrokerEpoch = uint64(1+i), b, epoch.Broker(1<<40+int64(b))
 				r.ControllerEpoch += epoch.Controller(b)
 				if r.Live = r.Live[:live]; live == 0 {
@@ -43,7 +43,7 @@ func TestSharedBodiesMakeTheSameFrames(t *testing.T) {
 // Concurrent channels get the same slice, not only equal content.
 func TestBodyIsEncodedOnce(t *testing.T) {
 	m := NewManager(Config{}, nil)
-	r := large(planner.UpdateMetadata, 1000)
+	r := large(api.UpdateMetadata, 1000)
 	r.Body = 9
 	tails := make([][]byte, 8)
 	var wg sync.WaitGroup
@@ -65,12 +65,12 @@ func TestBodyIsEncodedOnce(t *testing.T) {
 func TestBodiesAreForgotten(t *testing.T) {
 	m := NewManager(Config{}, nil)
 	for n := range uint64(20) {
-		r := goldenRequest(planner.UpdateMetadata, 8)
+		r := goldenRequest(api.UpdateMetadata, 8)
 		r.Body = n + 1
 		m.shared(&r, 8)
 		runtime.GC()
 	}
-	m.shared(&planner.Request{Kind: planner.UpdateMetadata, Body: 100}, 8)
+	m.shared(&api.Request{Kind: api.UpdateMetadata, Body: 100}, 8)
 	if len(m.bodies.m) > 2 {
 		t.Errorf("%d bodies are remembered", len(m.bodies.m))
 	}
@@ -80,7 +80,7 @@ func TestSharedBodyArrivesWhole(t *testing.T) {
 	run(t, func(h *harness) {
 		conn := h.up(10)
 		for seq := range uint64(3) {
-			r := request(planner.UpdateMetadata, conn, seq+1)
+			r := request(api.UpdateMetadata, conn, seq+1)
 			if r.Body = seq; seq == 2 {
 				h.gate(false) // then not even the head is written
 			}
@@ -88,9 +88,9 @@ func TestSharedBodyArrivesWhole(t *testing.T) {
 			h.Send(r)
 			down := seq == 2
 			if down {
-				one[planner.ChannelDown](h)
+				one[api.ChannelDown](h)
 			} else {
-				one[planner.BrokerReplied](h)
+				one[api.BrokerReplied](h)
 			}
 			if (h.broker.bytes == before) != down {
 				t.Errorf("request %d: %d bytes", seq, h.broker.bytes-before)
@@ -107,7 +107,7 @@ func BenchmarkTellAll(b *testing.B) {
 	for _, brokers := range []int{5, 50} {
 		for _, shared := range []bool{false, true} {
 			b.Run(fmt.Sprintf("brokers=%d/shared=%v", brokers, shared), func(b *testing.B) {
-				r := large(planner.UpdateMetadata, 100_000)
+				r := large(api.UpdateMetadata, 100_000)
 				b.ReportAllocs()
 				for b.Loop() {
 					m := NewManager(Config{}, nil)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/sleep"
-	"baton/planner"
 
 	"go.uber.org/zap"
 )
@@ -44,7 +44,7 @@ func newChannel(m *Manager, b cluster.Broker) *channel {
 }
 
 // send passes the request to the connection for which it was made.
-func (c *channel) send(r planner.Request) {
+func (c *channel) send(r api.Request) {
 	s := c.current.Load()
 	if s == nil || s.conn != r.Conn {
 		return
@@ -113,7 +113,7 @@ func (c *channel) connect(addr string) (healthy bool, err error) {
 	c.stopWatch()
 	c.logConnected(addr, s)
 	c.m.cfg.Metrics.Connected(c.broker.ID, true)
-	c.m.sink(planner.ChannelUp{Broker: c.broker.ID, Epoch: c.broker.Epoch, Conn: s.conn, StrictMinISR: s.strictMinISR})
+	c.m.sink(api.ChannelUp{Broker: c.broker.ID, Epoch: c.broker.Epoch, Conn: s.conn, StrictMinISR: s.strictMinISR})
 
 	err = s.serve()
 
@@ -121,7 +121,7 @@ func (c *channel) connect(addr string) (healthy bool, err error) {
 	s.close()
 	c.m.cfg.Metrics.Connected(c.broker.ID, false)
 	if c.m.ctx.Err() == nil {
-		c.m.sink(planner.ChannelDown{Broker: c.broker.ID, Conn: s.conn, Reason: err.Error()})
+		c.m.sink(api.ChannelDown{Broker: c.broker.ID, Conn: s.conn, Reason: err.Error()})
 	}
 	c.stopWatch = c.watchLoss()
 	return s.answered || time.Since(start) > c.m.cfg.MaxBackoff, err

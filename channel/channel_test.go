@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,17 +17,17 @@ import (
 func TestRequestsGoOutAndAnswersComeBack(t *testing.T) {
 	run(t, func(h *harness) {
 		conn := h.up(10)
-		all := []planner.PartitionCode{
+		all := []api.PartitionCode{
 			{ID: partition.ID{Topic: "alpha", Number: 0}}, {ID: partition.ID{Topic: "alpha", Number: 3}}, {ID: partition.ID{Topic: "beta", Number: 0}},
 		}
-		for i, kind := range []planner.RequestKind{planner.LeaderAndISR, planner.UpdateMetadata, planner.StopReplica} {
+		for i, kind := range []api.RequestKind{api.LeaderAndISR, api.UpdateMetadata, api.StopReplica} {
 			seq := uint64(i + 1)
 			h.Send(request(kind, conn, seq))
-			want := planner.BrokerReplied{Broker: 1, Conn: conn, Seq: seq, Kind: kind}
-			if kind != planner.UpdateMetadata {
+			want := api.BrokerReplied{Broker: 1, Conn: conn, Seq: seq, Kind: kind}
+			if kind != api.UpdateMetadata {
 				want.Partitions = all
 			}
-			if got := one[planner.BrokerReplied](h); !reflect.DeepEqual(got, want) {
+			if got := one[api.BrokerReplied](h); !reflect.DeepEqual(got, want) {
 				t.Errorf("%v: %+v, want %+v", kind, got, want)
 			}
 		}
@@ -53,19 +53,19 @@ func TestOneRequestAtATime(t *testing.T) {
 			return ok(hd, r)
 		}
 		conn := h.up(10)
-		h.Send(request(planner.LeaderAndISR, conn, 1))
+		h.Send(request(api.LeaderAndISR, conn, 1))
 		synctest.Wait()
-		h.Send(request(planner.UpdateMetadata, conn, 2))
+		h.Send(request(api.UpdateMetadata, conn, 2))
 		h.none()
 		if n := len(h.broker.seen()); n != 1 {
 			t.Fatalf("%d requests are under way", n)
 		}
 		release <- struct{}{}
-		if got := one[planner.BrokerReplied](h); got.Seq != 1 {
+		if got := one[api.BrokerReplied](h); got.Seq != 1 {
 			t.Errorf("%+v", got)
 		}
 		release <- struct{}{}
-		if got := one[planner.BrokerReplied](h); got.Seq != 2 {
+		if got := one[api.BrokerReplied](h); got.Seq != 2 {
 			t.Errorf("%+v", got)
 		}
 	})
@@ -75,11 +75,11 @@ func TestTooManyRequestsEndTheConnection(t *testing.T) {
 	run(t, func(h *harness) {
 		h.broker.handle = silence
 		conn := h.up(10)
-		h.Send(request(planner.LeaderAndISR, conn, 1))
+		h.Send(request(api.LeaderAndISR, conn, 1))
 		synctest.Wait()
-		h.Send(request(planner.LeaderAndISR, conn, 2))
-		h.Send(request(planner.LeaderAndISR, conn, 3))
-		if got := one[planner.ChannelDown](h); got.Conn != conn || !strings.Contains(got.Reason, "in flight") {
+		h.Send(request(api.LeaderAndISR, conn, 2))
+		h.Send(request(api.LeaderAndISR, conn, 3))
+		if got := one[api.ChannelDown](h); got.Conn != conn || !strings.Contains(got.Reason, "in flight") {
 			t.Errorf("%+v", got)
 		}
 	})
@@ -93,9 +93,9 @@ func TestVersionsFollowTheBroker(t *testing.T) {
 		if !reflect.DeepEqual(learned, h.broker.versions) {
 			t.Errorf("learned %v", learned)
 		}
-		for _, kind := range []planner.RequestKind{planner.LeaderAndISR, planner.UpdateMetadata, planner.StopReplica} {
+		for _, kind := range []api.RequestKind{api.LeaderAndISR, api.UpdateMetadata, api.StopReplica} {
 			h.Send(request(kind, conn, 1))
-			one[planner.BrokerReplied](h)
+			one[api.BrokerReplied](h)
 		}
 		for i, want := range []int16{4, 6, 2} {
 			if got := h.broker.seen()[i].GetVersion(); got != want {
@@ -114,7 +114,7 @@ func TestVersionsFollowTheBroker(t *testing.T) {
 func TestKRaftBrokerIsNotTaken(t *testing.T) {
 	run(t, func(h *harness) {
 		h.broker.versions = map[int16][2]int16{18: {0, 4}, 3: {0, 12}}
-		h.Apply([]planner.ChannelChange{{Broker: registered(10)}})
+		h.Apply([]api.ChannelChange{{Broker: registered(10)}})
 		time.Sleep(10 * time.Second)
 		h.none()
 		// The pauses are 100, 200, 400, 800 ms, then one second, each plus at most 20 %.
@@ -123,7 +123,7 @@ func TestKRaftBrokerIsNotTaken(t *testing.T) {
 		}
 		h.broker.set(func() { h.broker.versions = zkVersions() })
 		time.Sleep(2 * time.Second)
-		one[planner.ChannelUp](h)
+		one[api.ChannelUp](h)
 	})
 }
 
@@ -131,18 +131,18 @@ func TestTimeoutEndsTheConnection(t *testing.T) {
 	run(t, func(h *harness) {
 		h.broker.handle = silence
 		conn := h.up(10)
-		h.Send(request(planner.LeaderAndISR, conn, 1))
+		h.Send(request(api.LeaderAndISR, conn, 1))
 		time.Sleep(30*time.Second - time.Millisecond)
 		h.none()
 		time.Sleep(2 * time.Millisecond)
-		if got := one[planner.ChannelDown](h); got.Conn != conn || got.Reason != errTimeout.Error() {
+		if got := one[api.ChannelDown](h); got.Conn != conn || got.Reason != errTimeout.Error() {
 			t.Errorf("%+v", got)
 		}
 		time.Sleep(time.Second)
-		if up := one[planner.ChannelUp](h); up.Conn == conn {
+		if up := one[api.ChannelUp](h); up.Conn == conn {
 			t.Error("the connection's number is used twice")
 		}
-		h.Send(request(planner.LeaderAndISR, conn, 2)) // for the old connection
+		h.Send(request(api.LeaderAndISR, conn, 2)) // for the old connection
 		time.Sleep(time.Second)
 		h.none()
 		if n := len(h.broker.seen()); n != 1 {
@@ -157,7 +157,7 @@ func TestStuckWrite(t *testing.T) {
 		h.broker.deaf = make(chan struct{})
 		h.t.Cleanup(func() { close(h.broker.deaf) })
 		conn := h.up(10)
-		h.Send(request(planner.LeaderAndISR, conn, 1))
+		h.Send(request(api.LeaderAndISR, conn, 1))
 		h.none()
 		return conn
 	}
@@ -165,7 +165,7 @@ func TestStuckWrite(t *testing.T) {
 		run(t, func(h *harness) {
 			conn := deaf(h)
 			time.Sleep(30*time.Second + time.Millisecond)
-			if got := one[planner.ChannelDown](h); got.Conn != conn || !strings.Contains(got.Reason, "timeout") {
+			if got := one[api.ChannelDown](h); got.Conn != conn || !strings.Contains(got.Reason, "timeout") {
 				t.Errorf("%+v", got)
 			}
 		})
@@ -184,9 +184,9 @@ func TestStuckWrite(t *testing.T) {
 	t.Run("ends with a replacement", func(t *testing.T) {
 		run(t, func(h *harness) {
 			conn := deaf(h)
-			h.Apply([]planner.ChannelChange{{Broker: registered(11)}})
+			h.Apply([]api.ChannelChange{{Broker: registered(11)}})
 			events := h.take()
-			if len(events) != 2 || events[0].(planner.ChannelDown).Conn != conn || events[1].(planner.ChannelUp).Epoch != 11 {
+			if len(events) != 2 || events[0].(api.ChannelDown).Conn != conn || events[1].(api.ChannelUp).Epoch != 11 {
 				t.Errorf("%+v", events)
 			}
 		})
@@ -198,8 +198,8 @@ func TestClosedGateLetsNoByteOut(t *testing.T) {
 		conn := h.up(10)
 		before := h.broker.bytes
 		h.gate(false)
-		h.Send(request(planner.UpdateMetadata, conn, 1))
-		if got := one[planner.ChannelDown](h); got.Conn != conn || got.Reason != errGate.Error() {
+		h.Send(request(api.UpdateMetadata, conn, 1))
+		if got := one[api.ChannelDown](h); got.Conn != conn || got.Reason != errGate.Error() {
 			t.Errorf("%+v", got)
 		}
 		time.Sleep(time.Minute)
@@ -209,7 +209,7 @@ func TestClosedGateLetsNoByteOut(t *testing.T) {
 		}
 		h.gate(true)
 		time.Sleep(200 * time.Millisecond)
-		one[planner.ChannelUp](h)
+		one[api.ChannelUp](h)
 	})
 }
 
@@ -217,7 +217,7 @@ func TestBrokersEndIsNoticedWhileIdle(t *testing.T) {
 	run(t, func(h *harness) {
 		conn := h.up(10)
 		h.broker.hangUp()
-		if got := one[planner.ChannelDown](h); got.Conn != conn || got.Reason == "" {
+		if got := one[api.ChannelDown](h); got.Conn != conn || got.Reason == "" {
 			t.Errorf("%+v", got)
 		}
 	})
@@ -242,8 +242,8 @@ func TestBadAnswersEndTheConnection(t *testing.T) {
 			run(t, func(h *harness) {
 				h.broker.handle = handle
 				conn := h.up(10)
-				h.Send(request(planner.LeaderAndISR, conn, 1))
-				if got := one[planner.ChannelDown](h); got.Conn != conn {
+				h.Send(request(api.LeaderAndISR, conn, 1))
+				if got := one[api.ChannelDown](h); got.Conn != conn {
 					t.Errorf("%+v", got)
 				}
 			})
@@ -257,7 +257,7 @@ func TestUnsolicitedFrameEndsTheConnection(t *testing.T) {
 		if err := wire.WriteFrame(h.broker.conns[0], []byte("hello there")); err != nil {
 			t.Fatal(err)
 		}
-		if got := one[planner.ChannelDown](h); got.Conn != conn || got.Reason != errUnsolicited.Error() {
+		if got := one[api.ChannelDown](h); got.Conn != conn || got.Reason != errUnsolicited.Error() {
 			t.Errorf("%+v", got)
 		}
 	})
@@ -269,7 +269,7 @@ func TestHugeAnswerIsRefused(t *testing.T) {
 		if _, err := h.broker.conns[0].Write([]byte{0x7f, 0, 0, 0}); err != nil {
 			t.Fatal(err)
 		}
-		if got := one[planner.ChannelDown](h); !strings.Contains(got.Reason, "invalid frame size") {
+		if got := one[api.ChannelDown](h); !strings.Contains(got.Reason, "invalid frame size") {
 			t.Errorf("%+v", got)
 		}
 	})
@@ -278,22 +278,22 @@ func TestHugeAnswerIsRefused(t *testing.T) {
 func TestReplacingAndClosing(t *testing.T) {
 	run(t, func(h *harness) {
 		conn := h.up(10)
-		h.Apply([]planner.ChannelChange{{Broker: registered(11)}})
+		h.Apply([]api.ChannelChange{{Broker: registered(11)}})
 		events := h.take()
 		if len(events) != 2 {
 			t.Fatalf("%+v", events)
 		}
-		down, up := events[0].(planner.ChannelDown), events[1].(planner.ChannelUp)
+		down, up := events[0].(api.ChannelDown), events[1].(api.ChannelUp)
 		if down.Conn != conn || up.Epoch != 11 || up.Conn == conn {
 			t.Errorf("%+v", events)
 		}
-		h.Send(request(planner.UpdateMetadata, up.Conn, 1))
-		one[planner.BrokerReplied](h)
-		h.Apply([]planner.ChannelChange{{Broker: registered(11), Close: true}, {Broker: broker(7, "", 0, "", 0), Close: true}})
-		if got := one[planner.ChannelDown](h); got.Conn != up.Conn {
+		h.Send(request(api.UpdateMetadata, up.Conn, 1))
+		one[api.BrokerReplied](h)
+		h.Apply([]api.ChannelChange{{Broker: registered(11), Close: true}, {Broker: broker(7, "", 0, "", 0), Close: true}})
+		if got := one[api.ChannelDown](h); got.Conn != up.Conn {
 			t.Errorf("%+v", got)
 		}
-		h.Send(request(planner.UpdateMetadata, up.Conn, 2))
+		h.Send(request(api.UpdateMetadata, up.Conn, 2))
 		time.Sleep(time.Minute)
 		h.none()
 		if n := len(h.broker.seen()); n != 1 {
@@ -306,14 +306,14 @@ func TestBrokerWithoutTheListenerHarmsNobody(t *testing.T) {
 	run(t, func(h *harness) {
 		bare := registered(10)
 		bare.ID, bare.Endpoints = 2, bare.Endpoints[:1]
-		h.Apply([]planner.ChannelChange{{Broker: bare}})
+		h.Apply([]api.ChannelChange{{Broker: bare}})
 		h.up(10)
 		time.Sleep(time.Minute)
 		h.none()
 		whole := registered(11)
 		whole.ID = 2
-		h.Apply([]planner.ChannelChange{{Broker: whole}})
-		if up := one[planner.ChannelUp](h); up.Broker != 2 {
+		h.Apply([]api.ChannelChange{{Broker: whole}})
+		if up := one[api.ChannelUp](h); up.Broker != 2 {
 			t.Errorf("%+v", up)
 		}
 	})
@@ -323,13 +323,13 @@ func TestNothingAfterClose(t *testing.T) {
 	run(t, func(h *harness) {
 		h.broker.handle = silence
 		conn := h.up(10)
-		h.Send(request(planner.LeaderAndISR, conn, 1))
+		h.Send(request(api.LeaderAndISR, conn, 1))
 		synctest.Wait()
 		h.Close()
 		synctest.Wait()
 		before := h.broker.bytes
-		h.Send(request(planner.LeaderAndISR, conn, 2))
-		h.Apply([]planner.ChannelChange{{Broker: registered(11)}})
+		h.Send(request(api.LeaderAndISR, conn, 2))
+		h.Apply([]api.ChannelChange{{Broker: registered(11)}})
 		h.Close()
 		time.Sleep(time.Minute)
 		h.none()
@@ -346,11 +346,11 @@ func TestCloseRaces(t *testing.T) {
 			conn := h.up(10)
 			go func() {
 				for seq := range uint64(20) {
-					h.Send(request(planner.LeaderAndISR, conn, seq))
+					h.Send(request(api.LeaderAndISR, conn, seq))
 				}
 			}()
 			go h.broker.hangUp()
-			go h.Apply([]planner.ChannelChange{{Broker: registered(11)}})
+			go h.Apply([]api.ChannelChange{{Broker: registered(11)}})
 			go h.gate(false)
 			h.Close()
 			h.take()

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/planner"
+	"baton/controller/api"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,7 +29,7 @@ type encoder struct {
 }
 
 // encode returns the complete frame, which is valid until the next call.
-func (e *encoder) encode(r *planner.Request, version int16, listener string, clientID *string, correlation int32) ([]byte, error) {
+func (e *encoder) encode(r *api.Request, version int16, listener string, clientID *string, correlation int32) ([]byte, error) {
 	if hasFastPath(r.Kind, version) {
 		return e.encodeFast(r, version, listener, clientID, correlation), nil
 	}
@@ -37,14 +37,14 @@ func (e *encoder) encode(r *planner.Request, version int16, listener string, cli
 }
 
 // encodeAny is encode for all versions.
-func (e *encoder) encodeAny(r *planner.Request, version int16, listener string, clientID *string, correlation int32) ([]byte, error) {
+func (e *encoder) encodeAny(r *api.Request, version int16, listener string, clientID *string, correlation int32) ([]byte, error) {
 	var m kmsg.Request
 	switch r.Kind {
-	case planner.LeaderAndISR:
+	case api.LeaderAndISR:
 		m = e.leaderAndISR(r, version, listener)
-	case planner.UpdateMetadata:
+	case api.UpdateMetadata:
 		m = e.updateMetadata(r, version)
-	case planner.StopReplica:
+	case api.StopReplica:
 		m = e.stopReplica(r, version)
 	default:
 		return nil, fmt.Errorf("unknown kind of request %d", r.Kind)
@@ -69,7 +69,7 @@ func (e *encoder) release() {
 }
 
 // count returns the number of partitions of a request.
-func count(r *planner.Request) int {
+func count(r *api.Request) int {
 	n := 0
 	for i := range r.Topics {
 		n += len(r.Topics[i].Partitions)
@@ -83,7 +83,7 @@ func emptied[T any](s []T, n int) []T { return slices.Grow(s[:0], n) }
 
 // leaderAndISR: not from a KRaft controller, type 0. Each partition has the controller epoch of its state, which may be lower than the one of
 // the request.
-func (e *encoder) leaderAndISR(r *planner.Request, version int16, listener string) kmsg.Request {
+func (e *encoder) leaderAndISR(r *api.Request, version int16, listener string) kmsg.Request {
 	m := &e.lisr
 	m.Version = version
 	m.ControllerID, m.ControllerEpoch, m.BrokerEpoch = r.ControllerID, int32(r.ControllerEpoch), int64(r.BrokerEpoch)
@@ -125,7 +125,7 @@ func (e *encoder) leaderAndISR(r *planner.Request, version int16, listener strin
 }
 
 // updateMetadata: the broker adds the partitions to its metadata cache, and replaces its list of live brokers.
-func (e *encoder) updateMetadata(r *planner.Request, version int16) kmsg.Request {
+func (e *encoder) updateMetadata(r *api.Request, version int16) kmsg.Request {
 	m := &e.um
 	m.Version = version
 	m.ControllerID, m.ControllerEpoch, m.BrokerEpoch = r.ControllerID, int32(r.ControllerEpoch), int64(r.BrokerEpoch)
@@ -185,7 +185,7 @@ func (e *encoder) liveBrokers(live []cluster.Broker) {
 }
 
 // stopReplica stops all replicas of a request. With Delete, brokers also delete their logs.
-func (e *encoder) stopReplica(r *planner.Request, version int16) kmsg.Request {
+func (e *encoder) stopReplica(r *api.Request, version int16) kmsg.Request {
 	m, n := &e.sr, count(r)
 	m.Version = version
 	m.ControllerID, m.ControllerEpoch, m.BrokerEpoch = r.ControllerID, int32(r.ControllerEpoch), int64(r.BrokerEpoch)

@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/wire"
 )
 
@@ -47,20 +47,20 @@ func state(controller epoch.Controller, leader int32, leaderEpoch epoch.Leader, 
 	}}
 }
 
-func goldenRequest(kind planner.RequestKind, version int16) planner.Request {
+func goldenRequest(kind api.RequestKind, version int16) api.Request {
 	recovering := state(9, -1, 6, 0, 2)
-	if version >= 6 && kind == planner.LeaderAndISR {
+	if version >= 6 && kind == api.LeaderAndISR {
 		recovering.Recovery = isr.Recovering
 	}
-	r := planner.Request{
+	r := api.Request{
 		Kind: kind, Broker: 1, BrokerEpoch: 4294967338, Conn: 1, Seq: 1, ControllerID: 2000001, ControllerEpoch: 9,
-		Topics: []planner.TopicStates{
-			{Name: "alpha", ID: alphaID(), Partitions: []*planner.PartitionState{
+		Topics: []api.TopicStates{
+			{Name: "alpha", ID: alphaID(), Partitions: []*api.PartitionState{
 				{Number: 0, State: state(8, 1, 5, 11, 1, 2), IsNew: true, Offline: []int32{3},
 					Assignment: &partition.Assignment{Replicas: []int32{1, 2, 3}, Adding: []int32{3}}},
 				{Number: 3, State: recovering, Assignment: &partition.Assignment{Replicas: []int32{2, 1}, Removing: []int32{1}}},
 			}},
-			{Name: "beta", Partitions: []*planner.PartitionState{
+			{Name: "beta", Partitions: []*api.PartitionState{
 				{Number: 0, State: state(9, 2, 0, 0, 2, 3, 1), IsNew: true, Assignment: &partition.Assignment{Replicas: []int32{2, 3, 1}}},
 			}},
 		},
@@ -70,7 +70,7 @@ func goldenRequest(kind planner.RequestKind, version int16) planner.Request {
 		},
 	}
 	r.Live[0].Rack, r.Live[0].HasRack = "r1", true
-	if kind == planner.UpdateMetadata {
+	if kind == api.UpdateMetadata {
 		self := broker(2000001, "baton", 9092, "baton", 9093)
 		self.HasRack = true // the empty string, which is not null
 		r.Live = append(r.Live, self)
@@ -87,8 +87,8 @@ func broker(id int32, host string, port int32, inner string, innerPort int32) cl
 
 func TestEncodingIsKafkasByteForByte(t *testing.T) {
 	want := golden(t)
-	ranges := map[planner.RequestKind][2]int16{
-		planner.LeaderAndISR: {0, 7}, planner.UpdateMetadata: {4, 8}, planner.StopReplica: {0, 3},
+	ranges := map[api.RequestKind][2]int16{
+		api.LeaderAndISR: {0, 7}, api.UpdateMetadata: {4, 8}, api.StopReplica: {0, 3},
 	}
 	var e encoder // reused, to find data that remains from an earlier request
 	id := "2000001"
@@ -107,7 +107,7 @@ func TestEncodingIsKafkasByteForByte(t *testing.T) {
 			}
 		}
 	}
-	r := planner.Request{Kind: planner.UpdateMetadata, BrokerEpoch: 4294967338, ControllerID: 2000001, ControllerEpoch: 9}
+	r := api.Request{Kind: api.UpdateMetadata, BrokerEpoch: 4294967338, ControllerID: 2000001, ControllerEpoch: 9}
 	frame, _ := e.encode(&r, 8, "INTERNAL", &id, 7)
 	if !bytes.Equal(frame[4:], want["UpdateMetadata.empty.v8"]) {
 		t.Errorf("empty UpdateMetadata: got %x", frame[4:])
@@ -117,18 +117,18 @@ func TestEncodingIsKafkasByteForByte(t *testing.T) {
 func TestStopReplicaAboveThreeIsNeverSent(t *testing.T) {
 	cfg := Config{Versions: newestVersions}
 	for _, c := range []struct {
-		kind      planner.RequestKind
+		kind      api.RequestKind
 		max, want int16
 	}{
-		{planner.StopReplica, 4, 3}, {planner.StopReplica, 2, 2},
-		{planner.LeaderAndISR, 7, 7}, {planner.LeaderAndISR, 4, 4}, {planner.UpdateMetadata, 6, 6},
+		{api.StopReplica, 4, 3}, {api.StopReplica, 2, 2},
+		{api.LeaderAndISR, 7, 7}, {api.LeaderAndISR, 4, 4}, {api.UpdateMetadata, 6, 6},
 	} {
 		if got := cfg.version(c.kind, c.max); got != c.want {
 			t.Errorf("%v against a maximum of %d: sent at v%d, want v%d", c.kind, c.max, got, c.want)
 		}
 	}
 	var e encoder
-	r := goldenRequest(planner.StopReplica, 4)
+	r := goldenRequest(api.StopReplica, 4)
 	if b, err := e.encode(&r, 4, "INTERNAL", new(string), 7); err == nil {
 		t.Errorf("StopReplica v4 was encoded: %x", b)
 	}
@@ -136,7 +136,7 @@ func TestStopReplicaAboveThreeIsNeverSent(t *testing.T) {
 
 func TestLeadersWithoutTheListenerAreLeftOut(t *testing.T) {
 	var e encoder
-	r := goldenRequest(planner.LeaderAndISR, 7)
+	r := goldenRequest(api.LeaderAndISR, 7)
 	r.Live[0].Endpoints = nil
 	frame, err := e.encode(&r, 7, "INTERNAL", new(string), 7)
 	if err != nil {
@@ -157,7 +157,7 @@ func TestLeadersWithoutTheListenerAreLeftOut(t *testing.T) {
 // An idle encoder stays in the pool. It must not keep the memory of an earlier image.
 func TestEncoderForgetsTheRequest(t *testing.T) {
 	var e encoder
-	for _, kind := range []planner.RequestKind{planner.LeaderAndISR, planner.UpdateMetadata, planner.StopReplica} {
+	for _, kind := range []api.RequestKind{api.LeaderAndISR, api.UpdateMetadata, api.StopReplica} {
 		r := goldenRequest(kind, 3)
 		if _, err := e.encode(&r, 3, "INTERNAL", new(string), 7); err != nil {
 			t.Fatal(err)
@@ -180,12 +180,12 @@ func TestEncoderForgetsTheRequest(t *testing.T) {
 	}
 }
 
-func large(kind planner.RequestKind, n int) planner.Request {
+func large(kind api.RequestKind, n int) api.Request {
 	r := goldenRequest(kind, 7)
 	one := *r.Topics[0].Partitions[0]
 	r.Topics = nil
 	for i := 0; i < n; i += 10 {
-		t := planner.TopicStates{Name: fmt.Sprintf("topic-%06d", i), ID: alphaID()}
+		t := api.TopicStates{Name: fmt.Sprintf("topic-%06d", i), ID: alphaID()}
 		for j := range 10 {
 			p := one
 			p.Number = int32(j)
@@ -197,7 +197,7 @@ func large(kind planner.RequestKind, n int) planner.Request {
 }
 
 // anyState fills a partition with random values.
-func anyState(r *rand.Rand) *planner.PartitionState {
+func anyState(r *rand.Rand) *api.PartitionState {
 	ids := func() []int32 {
 		if n := r.IntN(6); n > 0 {
 			out := make([]int32, n-1, n)
@@ -208,7 +208,7 @@ func anyState(r *rand.Rand) *planner.PartitionState {
 		}
 		return nil
 	}
-	p := &planner.PartitionState{Number: int32(r.Uint32()), IsNew: r.IntN(2) == 0, Offline: ids(),
+	p := &api.PartitionState{Number: int32(r.Uint32()), IsNew: r.IntN(2) == 0, Offline: ids(),
 		Assignment: &partition.Assignment{Replicas: ids(), Adding: ids(), Removing: ids()}}
 	p.State = state(epoch.Controller(r.Uint32()), int32(r.Uint32()), epoch.Leader(r.Uint32()), epoch.Partition(r.Uint32()), ids()...)
 	p.State.Recovery = isr.Recovery(r.IntN(2))
@@ -224,13 +224,13 @@ func TestFastPathEqualsTheLibrary(t *testing.T) {
 	m := NewManager(Config{ControllerID: 2000001}, nil)
 	var long, short encoder
 	for n := range 2000 {
-		kind := []planner.RequestKind{planner.LeaderAndISR, planner.UpdateMetadata}[n%2]
-		version := fastSince[kind] + int16(r.IntN(int([...]int16{planner.LeaderAndISR: 7, planner.UpdateMetadata: 8}[kind]-fastSince[kind])+1))
+		kind := []api.RequestKind{api.LeaderAndISR, api.UpdateMetadata}[n%2]
+		version := fastSince[kind] + int16(r.IntN(int([...]int16{api.LeaderAndISR: 7, api.UpdateMetadata: 8}[kind]-fastSince[kind])+1))
 		req := goldenRequest(kind, version)
 		req.Broker, req.BrokerEpoch, req.ControllerEpoch, req.Body = int32(n), epoch.Broker(r.Int64()), epoch.Controller(r.Uint32()), uint64(n+1)
 		req.Live, req.Topics = req.Live[:r.IntN(len(req.Live)+1)], req.Topics[:r.IntN(len(req.Topics)+1)]
 		for i := range r.IntN(4) {
-			topic := planner.TopicStates{Name: strings.Repeat("x", 1+i*(100+r.IntN(50))), ID: alphaID()}
+			topic := api.TopicStates{Name: strings.Repeat("x", 1+i*(100+r.IntN(50))), ID: alphaID()}
 			for range r.IntN(200) {
 				topic.Partitions = append(topic.Partitions, anyState(r))
 			}
@@ -243,7 +243,7 @@ func TestFastPathEqualsTheLibrary(t *testing.T) {
 		if got, err := short.encode(&req, version, "INTERNAL", &m.clientID, 7); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("%v v%d, %v:\n got %x\nwant %x", kind, version, err, got, want)
 		}
-		if kind == planner.UpdateMetadata {
+		if kind == api.UpdateMetadata {
 			tail := m.shared(&req, version)
 			if got := append(appendHead(nil, &req, version, &m.clientID, 7, tail), tail...); !bytes.Equal(got, want) {
 				t.Fatalf("shared, v%d:\n got %x\nwant %x", version, got, want)
@@ -253,11 +253,11 @@ func TestFastPathEqualsTheLibrary(t *testing.T) {
 }
 
 func BenchmarkEncode(b *testing.B) {
-	versions := [...]int16{planner.LeaderAndISR: 7, planner.UpdateMetadata: 8, planner.StopReplica: 3}
+	versions := [...]int16{api.LeaderAndISR: 7, api.UpdateMetadata: 8, api.StopReplica: 3}
 	for kind, v := range versions {
 		for _, n := range []int{1000, 100_000} {
-			b.Run(fmt.Sprintf("%v/%d", planner.RequestKind(kind), n), func(b *testing.B) {
-				r := large(planner.RequestKind(kind), n)
+			b.Run(fmt.Sprintf("%v/%d", api.RequestKind(kind), n), func(b *testing.B) {
+				r := large(api.RequestKind(kind), n)
 				var e encoder
 				id := "2000001"
 				b.ReportAllocs()

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
-	"baton/planner"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -168,7 +168,7 @@ type harness struct {
 	broker *fakeBroker
 
 	mu     sync.Mutex
-	events []planner.Event
+	events []api.Event
 	open   bool
 }
 
@@ -189,7 +189,7 @@ func run(t *testing.T, test func(h *harness), options ...func(*Config)) {
 		for _, o := range options {
 			o(&cfg)
 		}
-		h.Manager = NewManager(cfg, func(e planner.Event) {
+		h.Manager = NewManager(cfg, func(e api.Event) {
 			h.mu.Lock()
 			defer h.mu.Unlock()
 			h.events = append(h.events, e)
@@ -206,7 +206,7 @@ func (h *harness) gate(open bool) {
 }
 
 // take waits until all goroutines are idle, and returns the new events.
-func (h *harness) take() []planner.Event {
+func (h *harness) take() []api.Event {
 	synctest.Wait()
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -216,7 +216,7 @@ func (h *harness) take() []planner.Event {
 }
 
 // one is take for exactly one event of type E.
-func one[E planner.Event](h *harness) E {
+func one[E api.Event](h *harness) E {
 	h.t.Helper()
 	events := h.take()
 	if len(events) == 1 {
@@ -238,8 +238,8 @@ func (h *harness) none() {
 // up opens the channel and returns its connection.
 func (h *harness) up(e epoch.Broker) uint64 {
 	h.t.Helper()
-	h.Apply([]planner.ChannelChange{{Broker: registered(e)}})
-	up := one[planner.ChannelUp](h)
+	h.Apply([]api.ChannelChange{{Broker: registered(e)}})
+	up := one[api.ChannelUp](h)
 	if up.Broker != 1 || up.Epoch != e || up.Conn == 0 {
 		h.t.Fatalf("%+v", up)
 	}
@@ -252,7 +252,7 @@ func registered(e epoch.Broker) cluster.Broker {
 	return b
 }
 
-func request(kind planner.RequestKind, conn, seq uint64) planner.Request {
+func request(kind api.RequestKind, conn, seq uint64) api.Request {
 	r := goldenRequest(kind, 7)
 	r.Conn, r.Seq = conn, seq
 	return r

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,24 +12,24 @@ import (
 
 // fastSince are the first versions with topic ids and the compact encoding. Their partitions are encoded without the message library: a bulk
 // change has hundreds of thousands of them, and a struct for each one costs more than its bytes.
-var fastSince = [...]int16{planner.LeaderAndISR: 5, planner.UpdateMetadata: 7}
+var fastSince = [...]int16{api.LeaderAndISR: 5, api.UpdateMetadata: 7}
 
 // bytesPerPartition is the approximate size of a partition with three replicas, including its share of the topic. The buffer grows if necessary.
 const bytesPerPartition = 56
 
 // hasFastPath reports whether appendFast supports the request.
-func hasFastPath(kind planner.RequestKind, version int16) bool {
+func hasFastPath(kind api.RequestKind, version int16) bool {
 	return int(kind) < len(fastSince) && version >= fastSince[kind]
 }
 
 // appendFast appends a request without its header. The message library encodes the parts before and after the topics, from a request without
 // topics.
-func (e *encoder) appendFast(dst []byte, r *planner.Request, version int16, listener string) []byte {
+func (e *encoder) appendFast(dst []byte, r *api.Request, version int16, listener string) []byte {
 	bare := *r
 	bare.Topics = nil
 	var m kmsg.Request
 	var own int
-	if r.Kind == planner.LeaderAndISR {
+	if r.Kind == api.LeaderAndISR {
 		m, own = e.leaderAndISR(&bare, version, listener), leaderAndISROwn(version)
 	} else {
 		m, own = e.updateMetadata(&bare, version), ownBytes(version)
@@ -51,7 +51,7 @@ func leaderAndISROwn(version int16) int {
 	return 4 + 1 + 4 + 8 + 1
 }
 
-func appendTopics(dst []byte, r *planner.Request, version int16) []byte {
+func appendTopics(dst []byte, r *api.Request, version int16) []byte {
 	dst = appendLength(dst, len(r.Topics))
 	for i := range r.Topics {
 		t := &r.Topics[i]
@@ -59,7 +59,7 @@ func appendTopics(dst []byte, r *planner.Request, version int16) []byte {
 		dst = append(dst, t.ID[:]...)
 		dst = appendLength(dst, len(t.Partitions))
 		for j := range t.Partitions {
-			if p := t.Partitions[j]; r.Kind == planner.LeaderAndISR {
+			if p := t.Partitions[j]; r.Kind == api.LeaderAndISR {
 				dst = appendLeaderAndISR(dst, p, version)
 			} else {
 				dst = appendIDs(appendState(dst, p), p.Offline)
@@ -72,7 +72,7 @@ func appendTopics(dst []byte, r *planner.Request, version int16) []byte {
 }
 
 // appendState appends the first fields of a partition, which both requests have.
-func appendState(dst []byte, p *planner.PartitionState) []byte {
+func appendState(dst []byte, p *api.PartitionState) []byte {
 	dst = appendInt32(dst, p.Number)
 	dst = appendInt32(dst, int32(p.State.ControllerEpoch))
 	dst = appendInt32(dst, p.State.Leader)
@@ -82,7 +82,7 @@ func appendState(dst []byte, p *planner.PartitionState) []byte {
 	return appendIDs(dst, p.Assignment.Replicas)
 }
 
-func appendLeaderAndISR(dst []byte, p *planner.PartitionState, version int16) []byte {
+func appendLeaderAndISR(dst []byte, p *api.PartitionState, version int16) []byte {
 	dst = appendState(dst, p)
 	dst = appendIDs(dst, p.Assignment.Adding)
 	dst = appendIDs(dst, p.Assignment.Removing)
@@ -114,7 +114,7 @@ func appendLength(dst []byte, n int) []byte {
 }
 
 // encodeFast is encode for the requests that appendFast supports.
-func (e *encoder) encodeFast(r *planner.Request, version int16, listener string, clientID *string, correlation int32) []byte {
+func (e *encoder) encodeFast(r *api.Request, version int16, listener string, clientID *string, correlation int32) []byte {
 	dst := wire.BeginFrame(e.buf[:0])
 	dst = wire.AppendRequestHeader(dst, wire.RequestHeader{Key: apiKeys[r.Kind], Version: version, CorrelationID: correlation, ClientID: clientID})
 	e.buf = wire.EndFrame(e.appendFast(dst, r, version, listener), 0)

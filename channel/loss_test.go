@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/sleep"
-	"baton/planner"
 )
 
 // refusing makes a host refuse connections, as it does when the process has ended.
@@ -18,9 +18,9 @@ func refusing(h *harness) {
 
 func lostAfter(d time.Duration) func(*Config) {
 	return func(c *Config) {
-		c.AwaitLoss = func(ctx context.Context, _ cluster.Broker) planner.BrokerRefused {
+		c.AwaitLoss = func(ctx context.Context, _ cluster.Broker) api.BrokerRefused {
 			sleep.For(ctx, d)
-			return planner.BrokerRefused{Evidence: "evidence"}
+			return api.BrokerRefused{Evidence: "evidence"}
 		}
 	}
 }
@@ -31,11 +31,11 @@ func TestALossIsReportedOnlyWithoutAConnection(t *testing.T) {
 		time.Sleep(time.Minute)
 		h.none()
 		refusing(h)
-		one[planner.ChannelDown](h)
-		want := planner.BrokerRefused{Broker: 1, Epoch: 10, Served: true, Evidence: "evidence"}
+		one[api.ChannelDown](h)
+		want := api.BrokerRefused{Broker: 1, Epoch: 10, Served: true, Evidence: "evidence"}
 		for range 2 {
 			time.Sleep(1200 * time.Millisecond)
-			if got := one[planner.BrokerRefused](h); got != want {
+			if got := one[api.BrokerRefused](h); got != want {
 				t.Errorf("%+v, want %+v", got, want)
 			}
 		}
@@ -50,12 +50,12 @@ func TestALossIsReportedOnlyWithoutAConnection(t *testing.T) {
 func TestEvidenceDoesNotDelayConnections(t *testing.T) {
 	run(t, func(h *harness) {
 		h.broker.refuse = true
-		h.Apply([]planner.ChannelChange{{Broker: registered(10)}})
+		h.Apply([]api.ChannelChange{{Broker: registered(10)}})
 		time.Sleep(time.Second)
 		h.none()
 		h.broker.set(func() { h.broker.refuse = false })
 		time.Sleep(portPause * 6 / 5)
-		one[planner.ChannelUp](h)
+		one[api.ChannelUp](h)
 		time.Sleep(time.Minute)
 		h.none()
 	}, lostAfter(5*time.Second))

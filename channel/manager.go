@@ -27,7 +27,7 @@ import (
 	"weak"
 
 	"baton/cluster"
-	"baton/planner"
+	"baton/controller/api"
 	"baton/wire"
 
 	"go.uber.org/zap"
@@ -39,9 +39,9 @@ type Versions struct{ LeaderAndISR, UpdateMetadata, StopReplica int16 }
 // Metrics receives measurements. Its methods are called from several goroutines.
 type Metrics interface {
 	// RequestSent: a frame of that many bytes was written.
-	RequestSent(broker int32, kind planner.RequestKind, bytes int)
+	RequestSent(broker int32, kind api.RequestKind, bytes int)
 	// RoundTrip: the response arrived after d.
-	RoundTrip(broker int32, kind planner.RequestKind, d time.Duration)
+	RoundTrip(broker int32, kind api.RequestKind, d time.Duration)
 	// Connected: a channel was connected or disconnected.
 	Connected(broker int32, up bool)
 }
@@ -63,7 +63,7 @@ type Config struct {
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// AwaitLoss is called when a channel begins, and while it has no connection. It returns when the broker seems to have ended, with the
 	// evidence or with the guard that prevents the suspicion, or when its context ends. It may be nil.
-	AwaitLoss func(context.Context, cluster.Broker) planner.BrokerRefused
+	AwaitLoss func(context.Context, cluster.Broker) api.BrokerRefused
 	// OnVersions receives the API versions of a broker (api key → minimum, maximum) before the ChannelUp of that connection.
 	OnVersions func(broker int32, keys map[int16][2]int16)
 	Log        *zap.Logger
@@ -99,7 +99,7 @@ func (c Config) withDefaults() Config {
 }
 
 // version returns the request version for a broker with the given maximum.
-func (c *Config) version(kind planner.RequestKind, brokerMax int16) int16 {
+func (c *Config) version(kind api.RequestKind, brokerMax int16) int16 {
 	v := c.Versions()
 	configured := [...]int16{v.LeaderAndISR, v.UpdateMetadata, v.StopReplica}
 	return wire.SendVersion(apiKeys[kind], configured[kind], brokerMax)
@@ -109,7 +109,7 @@ func (c *Config) version(kind planner.RequestKind, brokerMax int16) int16 {
 type Manager struct {
 	cfg      Config
 	clientID string
-	sink     func(planner.Event)
+	sink     func(api.Event)
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	encoders sync.Pool // holds *encoder: the large buffers are shared, because few channels send at the same time
@@ -125,7 +125,7 @@ type Manager struct {
 
 // NewManager returns a Manager without channels. The sink receives ChannelUp, ChannelDown and BrokerReplied from several goroutines, in order
 // for each broker. It must not block, and must not call Close, which waits for it.
-func NewManager(cfg Config, sink func(planner.Event)) *Manager {
+func NewManager(cfg Config, sink func(api.Event)) *Manager {
 	m := &Manager{
 		cfg: cfg.withDefaults(), clientID: strconv.Itoa(int(cfg.ControllerID)),
 		sink: sink, channels: map[int32]*channel{}, bodies: bodies{m: map[bodyKey]weak.Pointer[body]{}},
@@ -137,7 +137,7 @@ func NewManager(cfg Config, sink func(planner.Event)) *Manager {
 
 // Apply opens, replaces and closes channels. It does not wait for the network. The connection of a closed channel may still be open when Apply
 // returns, but sends no more requests.
-func (m *Manager) Apply(changes []planner.ChannelChange) {
+func (m *Manager) Apply(changes []api.ChannelChange) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
@@ -166,7 +166,7 @@ func (m *Manager) Apply(changes []planner.ChannelChange) {
 //
 // The channel's goroutine encodes the request later, and compares the response with it. So the memory of the request must not be changed
 // after Send.
-func (m *Manager) Send(r planner.Request) {
+func (m *Manager) Send(r api.Request) {
 	m.mu.Lock()
 	c := m.channels[r.Broker]
 	m.mu.Unlock()
@@ -186,6 +186,6 @@ func (m *Manager) Close() {
 
 type noMetrics struct{}
 
-func (noMetrics) RequestSent(int32, planner.RequestKind, int)         {}
-func (noMetrics) RoundTrip(int32, planner.RequestKind, time.Duration) {}
-func (noMetrics) Connected(int32, bool)                               {}
+func (noMetrics) RequestSent(int32, api.RequestKind, int)         {}
+func (noMetrics) RoundTrip(int32, api.RequestKind, time.Duration) {}
+func (noMetrics) Connected(int32, bool)                           {}

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
@@ -68,10 +68,10 @@ func TestUnansweredRequestIsAWarning(t *testing.T) {
 	for _, stops := range []bool{true, false} {
 		logTest(t, func(h *harness, logs *observer.ObservedLogs) {
 			conn := h.up(10)
-			h.Send(request(planner.UpdateMetadata, conn, 1))
+			h.Send(request(api.UpdateMetadata, conn, 1))
 			h.take()
 			h.broker.set(func() { h.broker.handle, h.broker.refuse = hangUp, stops })
-			h.Send(request(planner.LeaderAndISR, conn, 2))
+			h.Send(request(api.LeaderAndISR, conn, 2))
 			time.Sleep(time.Second)
 			synctest.Wait()
 			if n := logs.FilterLevelExact(zap.WarnLevel).Len(); (n == 0) != stops || n > 1 {

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,7 +20,7 @@ import (
 
 // apiKeys are the API keys by kind of request.
 var apiKeys = [...]int16{
-	planner.LeaderAndISR: wire.LeaderAndIsr, planner.UpdateMetadata: wire.UpdateMetadata, planner.StopReplica: wire.StopReplica,
+	api.LeaderAndISR: wire.LeaderAndIsr, api.UpdateMetadata: wire.UpdateMetadata, api.StopReplica: wire.StopReplica,
 }
 
 var (
@@ -39,9 +39,9 @@ type session struct {
 	net  net.Conn
 	conn uint64 // the number by which events name this connection
 	// requests has one slot, because at most one request is in flight.
-	requests     chan planner.Request
+	requests     chan api.Request
 	versions     [len(apiKeys)]int16 // the broker's highest version, by kind of request
-	strictMinISR bool                // see planner.ChannelUp
+	strictMinISR bool                // see api.ChannelUp
 
 	frames  chan []byte // the responses that the reader has read; closed when it has ended and readErr is set
 	readErr error
@@ -59,7 +59,7 @@ type session struct {
 // newSession starts the reader of a connection. The caller must call close.
 func newSession(c *channel, nc net.Conn) *session {
 	s := &session{
-		c: c, net: nc, requests: make(chan planner.Request, 1),
+		c: c, net: nc, requests: make(chan api.Request, 1),
 		frames: make(chan []byte), done: make(chan struct{}), timer: time.NewTimer(0),
 	}
 	s.timer.Stop()
@@ -164,9 +164,9 @@ func (s *session) agree(keys map[int16][2]int16) error {
 		if !ok {
 			return errNotZK
 		}
-		v := s.c.m.cfg.version(planner.RequestKind(kind), rng[1])
+		v := s.c.m.cfg.version(api.RequestKind(kind), rng[1])
 		if v < rng[0] {
-			return fmt.Errorf("%v version %d is lower than the broker's minimum %d", planner.RequestKind(kind), v, rng[0])
+			return fmt.Errorf("%v version %d is lower than the broker's minimum %d", api.RequestKind(kind), v, rng[0])
 		}
 		s.versions[kind] = rng[1]
 	}
@@ -196,7 +196,7 @@ func (s *session) serve() error {
 }
 
 // request sends one request and reports the response.
-func (s *session) request(r *planner.Request) error {
+func (s *session) request(r *api.Request) error {
 	version := s.c.m.cfg.version(r.Kind, s.versions[r.Kind])
 	start := time.Now()
 	body, err := s.encodeAndSend(r, version)
@@ -214,10 +214,10 @@ func (s *session) request(r *planner.Request) error {
 }
 
 // encodeAndSend uses an encoder, or bytes that several channels share, only while they are written.
-func (s *session) encodeAndSend(r *planner.Request, version int16) ([]byte, error) {
+func (s *session) encodeAndSend(r *api.Request, version int16) ([]byte, error) {
 	m := s.c.m
 	s.correlation++
-	if r.Body != 0 && r.Kind == planner.UpdateMetadata {
+	if r.Body != 0 && r.Kind == api.UpdateMetadata {
 		tail := m.shared(r, version)
 		s.head = appendHead(s.head[:0], r, version, &m.clientID, s.correlation, tail)
 		return s.send(r, version, net.Buffers{s.head, tail}, func() {})
@@ -231,7 +231,7 @@ func (s *session) encodeAndSend(r *planner.Request, version int16) ([]byte, erro
 	return s.send(r, version, net.Buffers{frame}, func() { m.encoders.Put(e) })
 }
 
-func (s *session) send(r *planner.Request, version int16, frame net.Buffers, release func()) ([]byte, error) {
+func (s *session) send(r *api.Request, version int16, frame net.Buffers, release func()) ([]byte, error) {
 	size := 0
 	for _, part := range frame {
 		size += len(part)

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"testing"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // The default dialer with real sockets and real time, which differ from net.Pipe.
@@ -28,27 +28,27 @@ func TestOverTCP(t *testing.T) {
 			go f.serve(c)
 		}
 	}()
-	events := make(chan planner.Event, 100)
+	events := make(chan api.Event, 100)
 	m := NewManager(Config{
 		ControllerID: 2000001, Listener: "INTERNAL", InterBrokerListener: "INTERNAL", Backoff: 1,
 		Versions: newestVersions,
-	}, func(e planner.Event) { events <- e })
+	}, func(e api.Event) { events <- e })
 	b := registered(10)
 	b.Endpoints[1].Host, b.Endpoints[1].Port = "127.0.0.1", int32(l.Addr().(*net.TCPAddr).Port)
-	m.Apply([]planner.ChannelChange{{Broker: b}})
+	m.Apply([]api.ChannelChange{{Broker: b}})
 
-	up := (<-events).(planner.ChannelUp)
-	r := large(planner.LeaderAndISR, 10000) // far more than a socket's buffers hold
+	up := (<-events).(api.ChannelUp)
+	r := large(api.LeaderAndISR, 10000) // far more than a socket's buffers hold
 	r.Conn, r.Seq = up.Conn, 1
 	m.Send(r)
-	if got := (<-events).(planner.BrokerReplied); got.Seq != 1 || got.Conn != up.Conn || !got.Whole || len(got.Partitions) != 0 {
+	if got := (<-events).(api.BrokerReplied); got.Seq != 1 || got.Conn != up.Conn || !got.Whole || len(got.Partitions) != 0 {
 		t.Errorf("%+v", got)
 	}
 	f.hangUp()
-	if got := (<-events).(planner.ChannelDown); got.Conn != up.Conn {
+	if got := (<-events).(api.ChannelDown); got.Conn != up.Conn {
 		t.Errorf("%+v", got)
 	}
-	if again := (<-events).(planner.ChannelUp); again.Conn == up.Conn {
+	if again := (<-events).(api.ChannelUp); again.Conn == up.Conn {
 		t.Error("the connection's number is used twice")
 	}
 	m.Close()

@@ -11,8 +11,8 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/auth/acl"
-	"baton/planner"
 )
 
 // authorized answers the requests of Prober.access as a broker that allows only ClusterAction, and Read on topic a.
@@ -59,7 +59,7 @@ func (r aclReader) ACLs(context.Context) ([]acl.Znode, error) { return r.znodes,
 func TestAccess(t *testing.T) {
 	host, port, _ := serve(t, func(c net.Conn) { answerAs(c, kerr.ClusterAuthorizationFailed.Code) })
 	fake := &fakeReader{brokers: []cluster.Broker{{ID: 1, Endpoints: []cluster.Endpoint{{Listener: "INTERNAL", Host: host, Port: port}}}},
-		topics: []planner.TopicRead{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+		topics: []api.TopicRead{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
 	r := aclReader{fake, []acl.Znode{
 		{Pattern: acl.Pattern{Type: acl.Topic, PatternType: acl.Literal, Name: "a"},
 			Data: []byte(`{"version":1,"acls":[{"principal":"User:ANONYMOUS","permissionType":"Allow","operation":"Read","host":"127.0.0.1"}]}`)},

@@ -8,8 +8,8 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/epoch"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -140,7 +140,7 @@ func TestRulesOfTheRole(t *testing.T) {
 func TestRulesOfTheBrokers(t *testing.T) {
 	evaluateEach(t, map[string]spoiled{
 		"no brokers": {func(f *Facts) { f.Brokers = nil; f.Role.Controller = nil }, []string{"warn /controller: no active controller", "warn brokers: no broker"}},
-		"unreadable registration": {func(f *Facts) { f.BadBrokers = []planner.Bad{{Path: "/brokers/ids/3", Reason: "no JSON"}} },
+		"unreadable registration": {func(f *Facts) { f.BadBrokers = []api.Bad{{Path: "/brokers/ids/3", Reason: "no JSON"}} },
 			[]string{"fail /brokers/ids/3: no JSON"}},
 		"broker unreachable":      {func(f *Facts) { f.Brokers[0].Err = "timeout" }, []string{"fail broker 1: timeout"}},
 		"broker without listener": {func(f *Facts) { f.Brokers[0].Addr = "" }, []string{"fail broker 1: no endpoint on listener INTERNAL, only on INTERNAL, CLIENT"}},
@@ -203,7 +203,7 @@ func TestRulesOfTheBrokers(t *testing.T) {
 		"deletion":      {func(f *Facts) { f.Topics.Deleting = []string{"x"} }, nil},
 		"reassignment":  {func(f *Facts) { f.Topics.Reassigning = []string{"x"} }, nil},
 		"bad role":      {func(f *Facts) { f.Role.Bad = map[string]string{"/controller": "no JSON"} }, []string{"fail /controller: invalid content: no JSON"}},
-		"bad topics": {func(f *Facts) { f.Topics.Bad = []planner.Bad{{Path: "/brokers/topics/x", Reason: "version 9"}} },
+		"bad topics": {func(f *Facts) { f.Topics.Bad = []api.Bad{{Path: "/brokers/topics/x", Reason: "version 9"}} },
 			[]string{"warn unreadable topics: the next controller elects no leaders for them"}},
 	})
 }

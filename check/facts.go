@@ -7,9 +7,9 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/auth/acl"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -27,7 +27,7 @@ type Facts struct {
 	Role         zkstore.RoleView
 	Batons       []int32 // all ids that a Baton has or had
 	Brokers      []Broker
-	BadBrokers   []planner.Bad
+	BadBrokers   []api.Bad
 	Topics       Topics
 	Offline      Offline
 	Certificates []Certificate
@@ -122,7 +122,7 @@ type Range struct{ Min, Max int16 }
 type Topics struct {
 	Count, Partitions, Leaderless int
 	Names                         []string // sorted
-	Bad                           []planner.Bad
+	Bad                           []api.Bad
 	Deleting                      []string           // topics with a marker in /admin/delete_topics
 	Reassigning                   []string           // topics with adding or removing replicas
 	OnBatons                      map[int32][]string // by id: topics with replicas on an id of a Baton or on node.id

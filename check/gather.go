@@ -10,13 +10,13 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/internal/auth/kerberos"
 	"baton/internal/auth/oauth"
 	"baton/internal/base/parallel"
 	"baton/internal/report/backupdir"
 	"baton/isr"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -29,8 +29,8 @@ type Reader interface {
 	ReadRole(ctx context.Context) (zkstore.RoleView, error)
 	Batons(ctx context.Context) ([]int32, error)
 	Deletions(ctx context.Context) ([]string, error) // the markers in /admin/delete_topics
-	Brokers(ctx context.Context) ([]cluster.Broker, []planner.Bad, error)
-	Topics(ctx context.Context) ([]planner.TopicRead, []planner.StateRead, error)
+	Brokers(ctx context.Context) ([]cluster.Broker, []api.Bad, error)
+	Topics(ctx context.Context) ([]api.TopicRead, []api.StateRead, error)
 	EnsembleReader
 	// ACLs reads the ACLs of Kafka's own authorizer.
 	ACLs(ctx context.Context) ([]acl.Znode, error)
@@ -141,8 +141,8 @@ func (f *Facts) read(ctx context.Context, r Reader) {
 	f.Topics = summarize(topics, states, batons)
 	f.Topics.Deleting, err = r.Deletions(ctx)
 	failed("/admin/delete_topics", err)
-	f.Offline = offline(&planner.Claimed{ID: batons[0], Batons: batons, Brokers: brokers, BadIDs: registered(nil, bad), Topics: topics,
-		States: states, Deleting: f.Topics.Deleting, Settings: planner.Settings{DeleteTopics: true}})
+	f.Offline = offline(&api.Claimed{ID: batons[0], Batons: batons, Brokers: brokers, BadIDs: registered(nil, bad), Topics: topics,
+		States: states, Deleting: f.Topics.Deleting, Settings: api.Settings{DeleteTopics: true}})
 	failed("ACLs", f.readACLs(ctx, r))
 	f.readConsumerQuota(ctx, r)
 	if f.Leave != nil {
@@ -152,16 +152,16 @@ func (f *Facts) read(ctx context.Context, r Reader) {
 }
 
 // summarize counts the topics and lists those that need attention.
-func summarize(topics []planner.TopicRead, states []planner.StateRead, batons []int32) Topics {
+func summarize(topics []api.TopicRead, states []api.StateRead, batons []int32) Topics {
 	out := Topics{Count: len(topics), OnBatons: map[int32][]string{}, InSync: map[int32]string{}}
 	for _, t := range topics {
 		out.Names = append(out.Names, t.Name)
 		if t.Bad != "" {
-			out.Bad = append(out.Bad, planner.Bad{Path: "/brokers/topics/" + t.Name, Reason: t.Bad})
+			out.Bad = append(out.Bad, api.Bad{Path: "/brokers/topics/" + t.Name, Reason: t.Bad})
 			continue
 		}
 		out.Partitions += len(t.Partitions)
-		if slices.ContainsFunc(t.Partitions, func(p planner.PartitionRead) bool { return p.Assignment.Reassigning() }) {
+		if slices.ContainsFunc(t.Partitions, func(p api.PartitionRead) bool { return p.Assignment.Reassigning() }) {
 			out.Reassigning = append(out.Reassigning, t.Name)
 		}
 		on := map[int32]bool{}
@@ -185,12 +185,12 @@ func summarize(topics []planner.TopicRead, states []planner.StateRead, batons []
 		}
 		switch {
 		case s.Bad != "":
-			out.Bad = append(out.Bad, planner.Bad{Path: fmt.Sprintf("/brokers/topics/%s/partitions/%d/state", s.ID.Topic, s.ID.Number), Reason: s.Bad})
+			out.Bad = append(out.Bad, api.Bad{Path: fmt.Sprintf("/brokers/topics/%s/partitions/%d/state", s.ID.Topic, s.ID.Number), Reason: s.Bad})
 		case s.Exists && s.State.Leader == isr.NoLeader:
 			out.Leaderless++
 		}
 	}
-	slices.SortFunc(out.Bad, func(a, b planner.Bad) int { return strings.Compare(a.Path, b.Path) })
+	slices.SortFunc(out.Bad, func(a, b api.Bad) int { return strings.Compare(a.Path, b.Path) })
 	slices.Sort(out.Names)
 	slices.Sort(out.Reassigning)
 	return out

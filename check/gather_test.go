@@ -18,10 +18,10 @@ import (
 	"baton/admin"
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -31,8 +31,8 @@ type fakeReader struct {
 	batons  []int32
 	doomed  []string
 	brokers []cluster.Broker
-	topics  []planner.TopicRead
-	states  []planner.StateRead
+	topics  []api.TopicRead
+	states  []api.StateRead
 	err     error
 	closed  bool
 	records *zkstore.Session // see store
@@ -44,10 +44,10 @@ func (r *fakeReader) ClusterID(context.Context) (string, error)          { retur
 func (r *fakeReader) ReadRole(context.Context) (zkstore.RoleView, error) { return r.role, r.err }
 func (r *fakeReader) Batons(context.Context) ([]int32, error)            { return r.batons, r.err }
 func (r *fakeReader) Deletions(context.Context) ([]string, error)        { return r.doomed, r.err }
-func (r *fakeReader) Brokers(context.Context) ([]cluster.Broker, []planner.Bad, error) {
-	return r.brokers, []planner.Bad{{Path: "/brokers/ids/9", Reason: "no JSON"}}, r.err
+func (r *fakeReader) Brokers(context.Context) ([]cluster.Broker, []api.Bad, error) {
+	return r.brokers, []api.Bad{{Path: "/brokers/ids/9", Reason: "no JSON"}}, r.err
 }
-func (r *fakeReader) Topics(context.Context) ([]planner.TopicRead, []planner.StateRead, error) {
+func (r *fakeReader) Topics(context.Context) ([]api.TopicRead, []api.StateRead, error) {
 	return r.topics, r.states, r.err
 }
 func (*fakeReader) ReadEnsemble(context.Context) ([]string, int, error) { return nil, 0, nil }
@@ -212,16 +212,16 @@ func TestReadsThatFailAreFacts(t *testing.T) {
 	}
 }
 
-func topicRead(name string, replicas ...[]int32) planner.TopicRead {
-	t := planner.TopicRead{Name: name}
+func topicRead(name string, replicas ...[]int32) api.TopicRead {
+	t := api.TopicRead{Name: name}
 	for i, r := range replicas {
-		t.Partitions = append(t.Partitions, planner.PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: r}})
+		t.Partitions = append(t.Partitions, api.PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: r}})
 	}
 	return t
 }
 
-func stateRead(topic string, number, leader int32, set ...int32) planner.StateRead {
-	s := planner.StateRead{ID: partition.ID{Topic: topic, Number: number}, Exists: true}
+func stateRead(topic string, number, leader int32, set ...int32) api.StateRead {
+	s := api.StateRead{ID: partition.ID{Topic: topic, Number: number}, Exists: true}
 	s.State.Leader, s.State.ISR = leader, isr.Set(set)
 	return s
 }
@@ -231,13 +231,13 @@ func TestSum(t *testing.T) {
 	moving.Partitions[0].Assignment.Adding = []int32{2}
 	bad := stateRead("a", 1, 0)
 	bad.Bad = "cut short"
-	s := summarize([]planner.TopicRead{topicRead("a", []int32{1, 7}, []int32{7, 8}), moving, {Name: "z", Bad: "version 9"}},
-		[]planner.StateRead{stateRead("a", 0, isr.NoLeader, 1), bad, {ID: partition.ID{Topic: "moving"}}}, []int32{7, 8})
+	s := summarize([]api.TopicRead{topicRead("a", []int32{1, 7}, []int32{7, 8}), moving, {Name: "z", Bad: "version 9"}},
+		[]api.StateRead{stateRead("a", 0, isr.NoLeader, 1), bad, {ID: partition.ID{Topic: "moving"}}}, []int32{7, 8})
 	if s.Count != 3 || s.Partitions != 3 || s.Leaderless != 1 || !slices.Equal(s.Reassigning, []string{"moving"}) ||
 		!slices.Equal(s.OnBatons[7], []string{"a"}) || !slices.Equal(s.OnBatons[8], []string{"a"}) || len(s.OnBatons) != 2 {
 		t.Errorf("%+v", s)
 	}
-	want := []planner.Bad{{Path: "/brokers/topics/a/partitions/1/state", Reason: "cut short"}, {Path: "/brokers/topics/z", Reason: "version 9"}}
+	want := []api.Bad{{Path: "/brokers/topics/a/partitions/1/state", Reason: "cut short"}, {Path: "/brokers/topics/z", Reason: "version 9"}}
 	if !slices.Equal(s.Bad, want) {
 		t.Errorf("bad %+v", s.Bad)
 	}
@@ -248,8 +248,8 @@ func TestReadStatus(t *testing.T) {
 		role: zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 2000002, Baton: &zkstore.BatonInfo{Name: "two"}}, Epoch: 9,
 			Hold: &zkstore.Hold{Who: "ann"}, Members: []zkstore.Member{{ID: 2000002}}, Bad: map[string]string{"/migration": "no JSON"}},
 		brokers: []cluster.Broker{{ID: 1, Epoch: 33, Rack: "r", Endpoints: []cluster.Endpoint{{Listener: "INTERNAL", Host: "h", Port: 9}}}},
-		topics:  []planner.TopicRead{topicRead("a", []int32{1, 2}, []int32{1, 2})},
-		states:  []planner.StateRead{stateRead("a", 0, 1, 1, 2), stateRead("a", 1, isr.NoLeader, 1)},
+		topics:  []api.TopicRead{topicRead("a", []int32{1, 2}, []int32{1, 2})},
+		states:  []api.StateRead{stateRead("a", 0, 1, 1, 2), stateRead("a", 1, isr.NoLeader, 1)},
 	}
 	r.store(t)
 	c := parse(t, "min.insync.replicas=2", "leader.log.sample.interval.ms=0")

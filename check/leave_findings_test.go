@@ -6,9 +6,9 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/isr"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -31,7 +31,7 @@ func TestLeaveFindings(t *testing.T) {
 			}
 		}
 	}
-	hold, bad := &zkstore.Hold{Who: "ann"}, []planner.Bad{{Path: "/x", Reason: "no JSON"}}
+	hold, bad := &zkstore.Hold{Who: "ann"}, []api.Bad{{Path: "/x", Reason: "no JSON"}}
 	for name, c := range map[string]spoiled{
 		"ready":         {func(*Facts) {}, nil},
 		"no controller": {func(f *Facts) { f.Role.Controller = nil }, []string{"warn /controller: no controller at the moment"}},
@@ -157,8 +157,8 @@ func TestObstaclesInTopics(t *testing.T) {
 	orders := topicRead("orders", []int32{1, 4}, []int32{4, 1}, []int32{1})
 	orders.ID = cluster.TopicID{1}
 	var l LeaveFacts
-	l.findObstacles([]planner.TopicRead{topicRead("old", []int32{4}), orders, {Name: "invalid", Bad: "no JSON"}},
-		[]planner.StateRead{stateRead("orders", 0, 0, 0), stateRead("orders", 1, isr.NoLeader, 4), stateRead("old", 0, 4, 4)}, []int32{1})
+	l.findObstacles([]api.TopicRead{topicRead("old", []int32{4}), orders, {Name: "invalid", Bad: "no JSON"}},
+		[]api.StateRead{stateRead("orders", 0, 0, 0), stateRead("orders", 1, isr.NoLeader, 4), stateRead("old", 0, 4, 4)}, []int32{1})
 	if a := l.Absent[4]; len(l.Absent) != 1 || a.Partitions != 3 || !slices.Equal(a.Topics, []string{"old", "orders"}) {
 		t.Errorf("replicas on offline brokers: %+v", l.Absent)
 	}

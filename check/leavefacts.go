@@ -7,9 +7,9 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/base/sleep"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -68,7 +68,7 @@ func isStill(ctx context.Context, r Reader, before zkstore.RoleView, wait time.D
 }
 
 // findObstacles looks for what keeps KRaft controllers from loading the topics.
-func (l *LeaveFacts) findObstacles(topics []planner.TopicRead, states []planner.StateRead, registered []int32) {
+func (l *LeaveFacts) findObstacles(topics []api.TopicRead, states []api.StateRead, registered []int32) {
 	l.Absent, l.assigned = map[int32]Replicas{}, make(map[partition.ID][]int32, len(states))
 	for _, t := range topics {
 		if t.Bad != "" {

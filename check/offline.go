@@ -5,11 +5,11 @@ import (
 
 	"baton/admin"
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/internal/report/facts"
 	"baton/internal/report/status"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Offline has the offline brokers and partitions.
@@ -19,13 +19,13 @@ type Offline struct {
 }
 
 // offline returns the same brokers and partitions as a status.
-func offline(read *planner.Claimed) Offline {
+func offline(read *api.Claimed) Offline {
 	c := facts.Of(read)
 	return Offline{Brokers: status.OfflineBrokers(c.Away, c.Hosted()), Partitions: c.OfflinePartitions()}
 }
 
 // registered are the ids in /brokers/ids, whether their content can be read or not.
-func registered(brokers []cluster.Broker, bad []planner.Bad) (ids []int32) {
+func registered(brokers []cluster.Broker, bad []api.Bad) (ids []int32) {
 	for _, b := range brokers {
 		ids = append(ids, b.ID)
 	}

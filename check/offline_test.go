@@ -8,20 +8,20 @@ import (
 
 	"baton/admin"
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 func TestOffline(t *testing.T) {
 	bad := stateRead("a", 3, 0)
 	bad.Bad = "cut short"
-	got := offline(&planner.Claimed{ID: 9, Brokers: []cluster.Broker{{ID: 1}}, BadIDs: []int32{3}, Deleting: []string{"doomed"},
-		Topics: []planner.TopicRead{topicRead("b", []int32{2, 5}, []int32{1, 3}),
+	got := offline(&api.Claimed{ID: 9, Brokers: []cluster.Broker{{ID: 1}}, BadIDs: []int32{3}, Deleting: []string{"doomed"},
+		Topics: []api.TopicRead{topicRead("b", []int32{2, 5}, []int32{1, 3}),
 			topicRead("a", []int32{1, 2}, []int32{2, 1}, []int32{1, 9}, []int32{1}), topicRead("doomed", []int32{2})},
-		States: []planner.StateRead{stateRead("a", 0, 1, 1), stateRead("a", 1, 2, 2), stateRead("a", 2, isr.NoLeader, 1), bad,
+		States: []api.StateRead{stateRead("a", 0, 1, 1), stateRead("a", 1, 2, 2), stateRead("a", 2, isr.NoLeader, 1), bad,
 			stateRead("b", 0, 2, 2), stateRead("doomed", 0, isr.NoLeader, 2)},
-		Settings: planner.Settings{DeleteTopics: true}})
+		Settings: api.Settings{DeleteTopics: true}})
 	const want = "[{2 NEVER 4 false} {5 NEVER 1 false}] [a-1 a-2 a-3 b-0 b-1]"
 	if fmt.Sprint(got.Brokers, got.Partitions) != strings.ReplaceAll(want, "NEVER", fmt.Sprint(time.Time{})) {
 		t.Errorf("%v, want %s", got, want)

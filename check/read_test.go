@@ -12,8 +12,8 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/isr"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -45,11 +45,11 @@ func (r *failingReader) Deletions(context.Context) ([]string, error) {
 	return r.doomed, r.errorOf("/admin/delete_topics")
 }
 
-func (r *failingReader) Brokers(context.Context) ([]cluster.Broker, []planner.Bad, error) {
+func (r *failingReader) Brokers(context.Context) ([]cluster.Broker, []api.Bad, error) {
 	return r.brokers, nil, r.errorOf("/brokers/ids")
 }
 
-func (r *failingReader) Topics(context.Context) ([]planner.TopicRead, []planner.StateRead, error) {
+func (r *failingReader) Topics(context.Context) ([]api.TopicRead, []api.StateRead, error) {
 	return r.topics, r.states, r.errorOf("/brokers/topics")
 }
 
@@ -68,10 +68,10 @@ func troubled() *failingReader {
 		batons:  []int32{2000002},
 		doomed:  []string{"old"},
 		brokers: []cluster.Broker{{ID: 1}},
-		topics: []planner.TopicRead{
+		topics: []api.TopicRead{
 			{Name: "bad", Bad: "no JSON"}, topicRead("old", []int32{2}), topicRead("b", []int32{1, 2000002}, []int32{2}), topicRead("a", []int32{2}),
 		},
-		states: []planner.StateRead{
+		states: []api.StateRead{
 			stateRead("old", 0, isr.NoLeader, 2), stateRead("b", 0, 1, 1, 2000002), stateRead("b", 1, isr.NoLeader, 2), stateRead("a", 0, isr.NoLeader, 2),
 		},
 	}}

@@ -7,18 +7,18 @@ import (
 	"testing"
 
 	"baton/cluster"
-	"baton/planner"
+	"baton/controller/api"
 	"baton/zkstore"
 )
 
 // rolledBack is a ZooKeeper after a migration to KRaft was rolled back.
 type rolledBack struct {
 	fakeReader
-	badBrokers []planner.Bad
+	badBrokers []api.Bad
 	kraftRuns  bool // a KRaft controller writes /migration between any two reads
 }
 
-func (r *rolledBack) Brokers(context.Context) ([]cluster.Broker, []planner.Bad, error) {
+func (r *rolledBack) Brokers(context.Context) ([]cluster.Broker, []api.Bad, error) {
 	return r.brokers, r.badBrokers, r.err
 }
 
@@ -68,7 +68,7 @@ func TestPlanRollback(t *testing.T) {
 		"no controller epoch":           {change: func(r *rolledBack) { r.role.EpochVersion = -1 }, refused: "/controller_epoch does not exist"},
 		"an invalid /migration": {change: func(r *rolledBack) { r.role.Bad = map[string]string{"/migration": "no JSON"} },
 			refused: "/migration has invalid content"},
-		"an invalid registration": {change: func(r *rolledBack) { r.badBrokers = []planner.Bad{{Path: "/brokers/ids/3"}} },
+		"an invalid registration": {change: func(r *rolledBack) { r.badBrokers = []api.Bad{{Path: "/brokers/ids/3"}} },
 			refused: "/brokers/ids/3 has invalid content"},
 		"ZooKeeper fails": {change: func(r *rolledBack) { r.err = errors.New("no session") }, refused: "cannot read ZooKeeper"},
 	} {
@@ -76,7 +76,7 @@ func TestPlanRollback(t *testing.T) {
 			role: zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 3000, KRaftEpoch: 7}, Epoch: 5,
 				KRaft: &zkstore.Migration{ControllerID: 3000, ControllerEpoch: 7, Offset: 81}},
 			brokers: []cluster.Broker{{ID: 1}, {ID: 2}},
-			topics:  []planner.TopicRead{topicRead("a", []int32{1, 2})}, states: []planner.StateRead{stateRead("a", 0, 1, 1, 2)},
+			topics:  []api.TopicRead{topicRead("a", []int32{1, 2})}, states: []api.StateRead{stateRead("a", 0, 1, 1, 2)},
 		}}
 		c.change(r)
 		p, err := PlanRollback(t.Context(), r, c.offline, 0)

@@ -6,13 +6,13 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/planner"
+	"baton/controller/api"
 )
 
 func TestCopiedTreeFails(t *testing.T) {
 	e := &evaluation{Facts: &Facts{Config: &config.Config{},
 		Brokers: []Broker{{Broker: cluster.Broker{ID: 1, Persistent: true}, Err: "refused"}},
-		Topics:  Topics{Bad: []planner.Bad{{Path: "/brokers/topics/t"}, {Path: "/brokers/topics/u/partitions/0/state"}}}}}
+		Topics:  Topics{Bad: []api.Bad{{Path: "/brokers/topics/t"}, {Path: "/brokers/topics/u/partitions/0/state"}}}}}
 	e.registrations()
 	e.brokers()
 	e.unreadable()

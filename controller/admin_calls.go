@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // The end of a term leaves the outcome of a write in flight unknown. So before a planned end, the open calls of admin clients and operators
@@ -23,11 +23,11 @@ type adminCalls struct {
 }
 
 // servedToTheEnd reports whether a call is a broker's, or creates a topic as brokers do. It is safe to repeat these.
-func servedToTheEnd(body planner.CallBody) bool {
+func servedToTheEnd(body api.CallBody) bool {
 	switch b := body.(type) {
-	case planner.AlterPartition, planner.ControlledShutdown, planner.AllocateProducerIDs:
+	case api.AlterPartition, api.ControlledShutdown, api.AllocateProducerIDs:
 		return true
-	case planner.CreateTopics:
+	case api.CreateTopics:
 		return b.Automatic
 	}
 	return false
@@ -45,7 +45,7 @@ func (a *adminCalls) begin(ctx context.Context, ended <-chan struct{}) error {
 		select {
 		case <-resumed:
 		case <-ended:
-			return ErrNotActive
+			return api.ErrNotActive
 		case <-ctx.Done():
 			return ctx.Err()
 		}

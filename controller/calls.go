@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // Call passes a call to the machine and waits for the reply.
-func (t *Term) Call(ctx context.Context, body planner.CallBody) (planner.ReplyBody, error) {
+func (t *Term) Call(ctx context.Context, body api.CallBody) (api.ReplyBody, error) {
 	select {
 	case <-t.ready:
 	case <-t.done:
-		return nil, ErrNotActive
+		return nil, api.ErrNotActive
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -22,13 +22,13 @@ func (t *Term) Call(ctx context.Context, body planner.CallBody) (planner.ReplyBo
 		}
 		defer t.admin.end()
 	}
-	ch := make(chan planner.ReplyBody, 1)
+	ch := make(chan api.ReplyBody, 1)
 	t.mu.Lock()
 	t.token++
 	token := t.token
 	t.calls[token] = ch
 	t.mu.Unlock()
-	call := planner.Call{Token: token, Body: body}
+	call := api.Call{Token: token, Body: body}
 	if err := t.queue.add(entry{event: call, class: classOf(call)}); err != nil {
 		t.forget(token)
 		return nil, err
@@ -36,7 +36,7 @@ func (t *Term) Call(ctx context.Context, body planner.CallBody) (planner.ReplyBo
 	select {
 	case r, ok := <-ch:
 		if !ok {
-			return nil, ErrNotActive
+			return nil, api.ErrNotActive
 		}
 		return r, nil
 	case <-ctx.Done():
@@ -55,9 +55,9 @@ func (t *Term) forget(token uint64) {
 func (t *Term) endCalls(reason error) {
 	rest := t.queue.close()
 	unwritten := t.applyResults(rest, errors.Is(reason, errResigning)) && !t.exec.unanswered.Load()
-	t.exec.deliver(t.machine.Step(t.now(), planner.RoleLost{Reason: reason.Error(), Unwritten: unwritten}).Replies)
+	t.exec.deliver(t.machine.Step(t.now(), api.RoleLost{Reason: reason.Error(), Unwritten: unwritten}).Replies)
 	for _, e := range rest {
-		if c, ok := e.event.(planner.Call); ok {
+		if c, ok := e.event.(api.Call); ok {
 			t.exec.deliver(t.machine.Step(t.now(), c).Replies)
 		}
 	}
@@ -73,7 +73,7 @@ func (t *Term) endCalls(reason error) {
 // plans take effect. It reports whether the machine has all results.
 func (t *Term) applyResults(rest []entry, resigned bool) bool {
 	for _, e := range rest {
-		if _, ok := e.event.(planner.Committed); !ok {
+		if _, ok := e.event.(api.Committed); !ok {
 			continue
 		}
 		if resigned || !t.hasCalls() {

@@ -9,34 +9,34 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
-	"baton/planner"
 )
 
-func creation(names ...string) planner.CreateTopics {
-	call := planner.CreateTopics{Timeout: 30_000}
+func creation(names ...string) api.CreateTopics {
+	call := api.CreateTopics{Timeout: 30_000}
 	for _, name := range names {
-		call.Topics = append(call.Topics, planner.NewTopic{Name: name, Partitions: 1, Factor: 1})
+		call.Topics = append(call.Topics, api.NewTopic{Name: name, Partitions: 1, Factor: 1})
 	}
 	return call
 }
 
-var dropUser = planner.AlterScram{Deletions: []planner.ScramDeletion{{User: "u", Mechanism: 1}}}
+var dropUser = api.AlterScram{Deletions: []api.ScramDeletion{{User: "u", Mechanism: 1}}}
 
 // code returns the error code of a reply's first item.
 func (a *answer) code(t *testing.T) *kerr.Error {
 	t.Helper()
 	switch r := a.body.(type) {
-	case planner.CreateTopicsReply:
+	case api.CreateTopicsReply:
 		return r.Topics[0].Err
-	case planner.CreatePartitionsReply:
+	case api.CreatePartitionsReply:
 		return r.Topics[0].Err
-	case planner.DeleteTopicsReply:
+	case api.DeleteTopicsReply:
 		return r.Topics[0].Err
-	case planner.AlterScramReply:
+	case api.AlterScramReply:
 		return r.Users[0].Err
-	case planner.AlterReassignmentsReply:
+	case api.AlterReassignmentsReply:
 		if r.Err != nil {
 			return r.Err
 		}
@@ -47,11 +47,11 @@ func (a *answer) code(t *testing.T) *kerr.Error {
 }
 
 func TestNotControllerMeansThatNothingWasChanged(t *testing.T) {
-	calls := []planner.CallBody{
+	calls := []api.CallBody{
 		creation("n"), dropUser,
-		planner.CreatePartitions{Timeout: 30_000, Topics: []planner.CreatePartitionsTopic{{Name: "t", Count: 2}}},
-		planner.DeleteTopics{Timeout: 30_000, Topics: []planner.TopicToDelete{{Name: "t"}}},
-		planner.AlterReassignments{Timeout: 30_000, Items: []planner.Reassignment{{ID: partition.ID{Topic: "t"}, Replicas: []int32{2, 1}}}},
+		api.CreatePartitions{Timeout: 30_000, Topics: []api.CreatePartitionsTopic{{Name: "t", Count: 2}}},
+		api.DeleteTopics{Timeout: 30_000, Topics: []api.TopicToDelete{{Name: "t"}}},
+		api.AlterReassignments{Timeout: 30_000, Items: []api.Reassignment{{ID: partition.ID{Topic: "t"}, Replicas: []int32{2, 1}}}},
 	}
 	for name, c := range map[string]struct {
 		commit error
@@ -60,14 +60,14 @@ func TestNotControllerMeansThatNothingWasChanged(t *testing.T) {
 		"written at the last moment": {nil, nil},
 		"in flight":                  {context.Canceled, kerr.RequestTimedOut},
 		"fenced":                     {epoch.ErrFenced, kerr.NotController},
-		"fenced after a lost reply":  {errors.Join(epoch.ErrFenced, planner.ErrUnanswered), kerr.RequestTimedOut},
+		"fenced after a lost reply":  {errors.Join(epoch.ErrFenced, api.ErrUnanswered), kerr.RequestTimedOut},
 	} {
 		for _, call := range calls {
 			synctest.Test(t, func(t *testing.T) {
 				r, cluster := newRig(t), claimed()
 				cluster.Settings.DeleteTopics = true
-				r.store.load = func(context.Context) (*planner.Claimed, error) { return cluster, nil }
-				r.store.commit = func(ctx context.Context, writes []planner.Write, done func([]planner.Result)) error {
+				r.store.load = func(context.Context) (*api.Claimed, error) { return cluster, nil }
+				r.store.commit = func(ctx context.Context, writes []api.Write, done func([]api.Result)) error {
 					if <-ctx.Done(); c.commit == nil {
 						results := applied(writes)
 						results[0].Version = 1
@@ -91,14 +91,14 @@ func TestNotControllerMeansThatNothingWasChanged(t *testing.T) {
 func TestAPartlyWrittenCallNeverGetsNotController(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.store.commit = func(_ context.Context, writes []planner.Write, done func([]planner.Result)) error {
+		r.store.commit = func(_ context.Context, writes []api.Write, done func([]api.Result)) error {
 			done(applied(writes[:1]))
 			return epoch.ErrFenced
 		}
 		r.start(t)
 		a := r.call(t.Context(), creation("written", "fenced"))
 		r.ended()
-		if got := a.body.(planner.CreateTopicsReply).Topics; got[0].Err != nil || got[1].Err != kerr.RequestTimedOut {
+		if got := a.body.(api.CreateTopicsReply).Topics; got[0].Err != nil || got[1].Err != kerr.RequestTimedOut {
 			t.Errorf("%+v", got)
 		}
 	})
@@ -109,13 +109,13 @@ func TestOpenCallsEndBeforeAPlannedEnd(t *testing.T) {
 		then func(*rig)
 		want error
 	}{
-		"the term ends":       {stop, ErrNotActive},
+		"the term ends":       {stop, api.ErrNotActive},
 		"the handover fails":  {(*rig).ResumeCalls, nil},
 		"no successor claims": {func(*rig) { time.Sleep(time.Minute) }, nil},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t)
-			r.store.commit = func(ctx context.Context, writes []planner.Write, done func([]planner.Result)) error {
+			r.store.commit = func(ctx context.Context, writes []api.Write, done func([]api.Result)) error {
 				select {
 				case <-time.After(time.Second):
 					done(applied(writes))

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/sleep"
-	"baton/planner"
 )
 
 // writers is how many commits of one class run concurrently. A batch with a conflict must not delay the next ones.
@@ -26,8 +26,8 @@ type executor struct {
 
 	mu sync.Mutex
 	// waiting has what is not started yet, in the order of the plans, by the class of the writes. Reads have the class Offline.
-	waiting [planner.Classes]work
-	signals [planner.Classes]chan struct{}
+	waiting [api.Classes]work
+	signals [api.Classes]chan struct{}
 	// busy counts the work that takeWork has returned and that has not finished, at most writers for each class.
 	busy int
 	idle chan struct{} // closed when drained and no commit is in progress
@@ -44,7 +44,7 @@ func newExecutor(t *Term) *executor {
 }
 
 // carryOut starts the effects of a plan. It does not wait for I/O.
-func (x *executor) carryOut(p planner.Plan) error {
+func (x *executor) carryOut(p api.Plan) error {
 	if len(p.Decisions)+len(p.Learned) > 0 {
 		x.term.observer.Planned(x.term.Fence(), p.Decisions, p.Learned)
 	}
@@ -83,7 +83,7 @@ func (x *executor) carryOut(p planner.Plan) error {
 }
 
 // add queues the writes and reads of a plan, and wakes the goroutines of all classes.
-func (x *executor) add(p planner.Plan) {
+func (x *executor) add(p api.Plan) {
 	x.mu.Lock()
 	for rest := p.Writes; len(rest) > 0; {
 		class, n := rest[0].Class, 1
@@ -92,7 +92,7 @@ func (x *executor) add(p planner.Plan) {
 		}
 		x.waiting[class].writes, rest = append(x.waiting[class].writes, rest[:n]...), rest[n:]
 	}
-	reads := &x.waiting[planner.Offline]
+	reads := &x.waiting[api.Offline]
 	reads.reads = append(reads.reads, p.Reads...)
 	reads.verify = reads.verify || p.Reclaim
 	reads.above = max(reads.above, p.Above)
@@ -102,7 +102,7 @@ func (x *executor) add(p planner.Plan) {
 	}
 }
 
-func (x *executor) deliver(replies []planner.Reply) {
+func (x *executor) deliver(replies []api.Reply) {
 	t := x.term
 	for _, r := range replies {
 		t.mu.Lock()
@@ -121,7 +121,7 @@ func (x *executor) run(ctx context.Context) error {
 	defer cancel(nil)
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for c := range planner.Class(planner.Classes) {
+	for c := range api.Class(api.Classes) {
 		wg.Go(func() { x.runClass(ctx, c, cancel) })
 	}
 	<-ctx.Done()
@@ -129,7 +129,7 @@ func (x *executor) run(ctx context.Context) error {
 }
 
 // runClass starts the work of one class until ctx ends, and returns when all of it has ended. An error ends the term through cancel.
-func (x *executor) runClass(ctx context.Context, c planner.Class, cancel context.CancelCauseFunc) {
+func (x *executor) runClass(ctx context.Context, c api.Class, cancel context.CancelCauseFunc) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	slots := make(chan struct{}, writers)
@@ -160,13 +160,13 @@ func (x *executor) runClass(ctx context.Context, c planner.Class, cancel context
 }
 
 type work struct {
-	writes []planner.Write
-	reads  []planner.Read
+	writes []api.Write
+	reads  []api.Read
 	verify bool
 	above  epoch.Controller // if verify is set: the controller epoch that the next claim has to exceed
 }
 
-func (x *executor) takeWork(c planner.Class) (w work, ok bool) {
+func (x *executor) takeWork(c api.Class) (w work, ok bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	w, x.waiting[c] = x.waiting[c], work{}
@@ -211,11 +211,11 @@ func (x *executor) do(ctx context.Context, w work, outcomes class) error {
 		return reclaim(w.above)
 	}
 	if len(w.writes) > 0 {
-		err := t.store.Commit(ctx, w.writes, func(rs []planner.Result) {
-			_ = t.queue.add(entry{event: planner.Committed{Results: rs}, class: outcomes}) // the queue is closed after all commits
+		err := t.store.Commit(ctx, w.writes, func(rs []api.Result) {
+			_ = t.queue.add(entry{event: api.Committed{Results: rs}, class: outcomes}) // the queue is closed after all commits
 		})
 		if err != nil {
-			if !errors.Is(err, epoch.ErrFenced) || errors.Is(err, planner.ErrUnanswered) {
+			if !errors.Is(err, epoch.ErrFenced) || errors.Is(err, api.ErrUnanswered) {
 				x.unanswered.Store(true)
 			}
 			return fmt.Errorf("writing to ZooKeeper: %w", err)
@@ -230,7 +230,7 @@ func (x *executor) do(ctx context.Context, w work, outcomes class) error {
 }
 
 // read starts the watch of a topic's configuration, and queues the states that it reads as one Refreshed.
-func (x *executor) read(ctx context.Context, r planner.Read) error {
+func (x *executor) read(ctx context.Context, r api.Read) error {
 	t := x.term
 	if r.TopicConfig != "" {
 		t.store.WatchTopicConfig(r.TopicConfig)
@@ -241,7 +241,7 @@ func (x *executor) read(ctx context.Context, r planner.Read) error {
 	states, err := t.store.ReadStates(ctx, r.States)
 	switch {
 	case err == nil:
-		t.queue.push(planner.Refreshed{States: states})
+		t.queue.push(api.Refreshed{States: states})
 	case errors.Is(err, context.Canceled):
 	default:
 		return fmt.Errorf("reading partition states: %w", err)

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 const self = 2_000_001
@@ -21,26 +21,26 @@ const self = 2_000_001
 // fakeStore calls the functions of a test. Operations without one succeed immediately.
 type fakeStore struct {
 	raise  func(to epoch.Controller) (epoch.Fence, error)
-	load   func(context.Context) (*planner.Claimed, error)
-	commit func(context.Context, []planner.Write, func([]planner.Result)) error
+	load   func(context.Context) (*api.Claimed, error)
+	commit func(context.Context, []api.Write, func([]api.Result)) error
 	verify func(context.Context) error
-	watch  chan error          // ends Run
-	sink   func(planner.Event) // Run's; read it after synctest.Wait
+	watch  chan error      // ends Run
+	sink   func(api.Event) // Run's; read it after synctest.Wait
 
 	mu     sync.Mutex
-	writes []planner.Write
-	states func(ids []partition.ID) ([]planner.StateRead, error)
+	writes []api.Write
+	states func(ids []partition.ID) ([]api.StateRead, error)
 	reread int
 }
 
-func (f *fakeStore) Load(ctx context.Context) (*planner.Claimed, error) {
+func (f *fakeStore) Load(ctx context.Context) (*api.Claimed, error) {
 	if f.load != nil {
 		return f.load(ctx)
 	}
 	return claimed(), nil
 }
 
-func (f *fakeStore) Run(ctx context.Context, sink func(planner.Event)) error {
+func (f *fakeStore) Run(ctx context.Context, sink func(api.Event)) error {
 	f.sink = sink
 	select {
 	case err := <-f.watch:
@@ -50,7 +50,7 @@ func (f *fakeStore) Run(ctx context.Context, sink func(planner.Event)) error {
 	}
 }
 
-func (f *fakeStore) Commit(ctx context.Context, writes []planner.Write, done func([]planner.Result)) error {
+func (f *fakeStore) Commit(ctx context.Context, writes []api.Write, done func([]api.Result)) error {
 	f.mu.Lock()
 	f.writes = append(f.writes, writes...)
 	f.mu.Unlock()
@@ -61,20 +61,20 @@ func (f *fakeStore) Commit(ctx context.Context, writes []planner.Write, done fun
 	return nil
 }
 
-func (f *fakeStore) committed() []planner.Write {
+func (f *fakeStore) committed() []api.Write {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.writes
 }
 
-func (f *fakeStore) ReadStates(_ context.Context, ids []partition.ID) ([]planner.StateRead, error) {
+func (f *fakeStore) ReadStates(_ context.Context, ids []partition.ID) ([]api.StateRead, error) {
 	if f.states != nil {
 		return f.states(ids)
 	}
 	return nil, errors.New("not expected")
 }
 
-func (f *fakeStore) WatchTopicConfig(topic string) { f.sink(planner.TopicConfigRead{Topic: topic}) }
+func (f *fakeStore) WatchTopicConfig(topic string) { f.sink(api.TopicConfigRead{Topic: topic}) }
 
 func (f *fakeStore) RereadBrokers() {
 	f.mu.Lock()
@@ -100,14 +100,14 @@ func (f *fakeStore) Raise(_ context.Context, to epoch.Controller) (epoch.Fence, 
 }
 
 // applied returns the results of successful writes.
-func applied(writes []planner.Write) []planner.Result {
-	var out []planner.Result
+func applied(writes []api.Write) []api.Result {
+	var out []api.Result
 	for _, w := range writes {
-		r := planner.Result{Seq: w.Seq, Outcome: planner.Applied}
+		r := api.Result{Seq: w.Seq, Outcome: api.Applied}
 		switch b := w.Body.(type) {
-		case planner.SetState:
+		case api.SetState:
 			r.Version = int32(b.State.PartitionEpoch) + 1
-		case planner.NextProducerIDs:
+		case api.NextProducerIDs:
 			r.Start, r.Length = 7000, 1000
 		}
 		out = append(out, r)
@@ -121,12 +121,12 @@ type fakeChannels struct {
 	gate func() bool
 
 	mu      sync.Mutex
-	changes []planner.ChannelChange
-	sent    []planner.Request
+	changes []api.ChannelChange
+	sent    []api.Request
 	closed  int
 }
 
-func (f *fakeChannels) Apply(c []planner.ChannelChange) {
+func (f *fakeChannels) Apply(c []api.ChannelChange) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed > 0 {
@@ -135,7 +135,7 @@ func (f *fakeChannels) Apply(c []planner.ChannelChange) {
 	f.changes = append(f.changes, c...)
 }
 
-func (f *fakeChannels) Send(r planner.Request) {
+func (f *fakeChannels) Send(r api.Request) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed > 0 {
@@ -153,11 +153,11 @@ func (f *fakeChannels) Close() {
 	f.closed++
 }
 
-func (f *fakeChannels) last() planner.Request {
+func (f *fakeChannels) last() api.Request {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.sent) == 0 {
-		return planner.Request{}
+		return api.Request{}
 	}
 	return f.sent[len(f.sent)-1]
 }
@@ -165,18 +165,18 @@ func (f *fakeChannels) last() planner.Request {
 // fakeObserver counts the calls.
 type fakeObserver struct {
 	mu     sync.Mutex
-	notes  []planner.Note
+	notes  []api.Note
 	events map[string]int
 	stats  int
 
-	decided []*planner.Decision
-	learned []planner.DecisionResult
+	decided []*api.Decision
+	learned []api.DecisionResult
 
 	measured []measured
 	timed    []Phases
 }
 
-func (f *fakeObserver) Note(_ epoch.Fence, n planner.Note) {
+func (f *fakeObserver) Note(_ epoch.Fence, n api.Note) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.notes = append(f.notes, n)
@@ -191,16 +191,16 @@ func (f *fakeObserver) Event(name string, _, _ time.Duration) {
 	f.events[name]++
 }
 
-func (f *fakeObserver) QueueSize(int)                        {}
-func (f *fakeObserver) Sending(epoch.Fence, planner.Request) {}
+func (f *fakeObserver) QueueSize(int)                    {}
+func (f *fakeObserver) Sending(epoch.Fence, api.Request) {}
 
-func (f *fakeObserver) Planned(_ epoch.Fence, decided []*planner.Decision, learned []planner.DecisionResult) {
+func (f *fakeObserver) Planned(_ epoch.Fence, decided []*api.Decision, learned []api.DecisionResult) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.decided, f.learned = append(f.decided, decided...), append(f.learned, learned...)
 }
 
-func (f *fakeObserver) Answered(epoch.Fence, planner.BrokerReplied) {}
+func (f *fakeObserver) Answered(epoch.Fence, api.BrokerReplied) {}
 
 func (f *fakeObserver) Timed(_ epoch.Fence, p Phases) {
 	f.mu.Lock()
@@ -208,7 +208,7 @@ func (f *fakeObserver) Timed(_ epoch.Fence, p Phases) {
 	f.timed = append(f.timed, p)
 }
 
-func (f *fakeObserver) Stats(planner.Stats) {
+func (f *fakeObserver) Stats(api.Stats) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.stats++
@@ -220,7 +220,7 @@ func (f *fakeObserver) count(event string) int {
 	return f.events[event]
 }
 
-func (f *fakeObserver) Measured(q planner.Measure, logs []planner.MeasuredLog, _ time.Duration) {
+func (f *fakeObserver) Measured(q api.Measure, logs []api.MeasuredLog, _ time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.measured = append(f.measured, measured{q, logs})
@@ -228,8 +228,8 @@ func (f *fakeObserver) Measured(q planner.Measure, logs []planner.MeasuredLog, _
 
 // measured is one measurement that a fakeObserver has received.
 type measured struct {
-	planner.Measure
-	logs []planner.MeasuredLog
+	api.Measure
+	logs []api.MeasuredLog
 }
 
 func (f *fakeObserver) measurements() []measured {
@@ -240,7 +240,7 @@ func (f *fakeObserver) measurements() []measured {
 
 // fakeMeasurer calls the function of a test, and counts the concurrent measurements.
 type fakeMeasurer struct {
-	answer func(context.Context, planner.Measure) []planner.MeasuredLog
+	answer func(context.Context, api.Measure) []api.MeasuredLog
 
 	mu        sync.Mutex
 	now, most int
@@ -253,7 +253,7 @@ func (f *fakeMeasurer) underWay() (now, most int) {
 	return f.now, f.most
 }
 
-func (f *fakeMeasurer) Measure(ctx context.Context, q planner.Measure) []planner.MeasuredLog {
+func (f *fakeMeasurer) Measure(ctx context.Context, q api.Measure) []api.MeasuredLog {
 	f.mu.Lock()
 	f.now++
 	f.most = max(f.most, f.now)
@@ -267,18 +267,18 @@ func (f *fakeMeasurer) Measure(ctx context.Context, q planner.Measure) []planner
 }
 
 // claimed is a cluster of brokers 1 and 2 with the topic t. It has one partition, whose leader is broker 1.
-func claimed() *planner.Claimed {
-	return &planner.Claimed{
-		ID: self, Fence: epoch.Fence{Epoch: 5, Version: 5}, Settings: planner.Settings{RetryAfter: 500},
+func claimed() *api.Claimed {
+	return &api.Claimed{
+		ID: self, Fence: epoch.Fence{Epoch: 5, Version: 5}, Settings: api.Settings{RetryAfter: 500},
 		Brokers: []cluster.Broker{{ID: 1, Epoch: 10}, {ID: 2, Epoch: 11}},
-		Topics: []planner.TopicRead{{Name: "t", Partitions: []planner.PartitionRead{
+		Topics: []api.TopicRead{{Name: "t", Partitions: []api.PartitionRead{
 			{Number: 0, Assignment: partition.Assignment{Replicas: []int32{1, 2}}}}}},
-		States: []planner.StateRead{state(1, 3, 0, 1, 2)},
+		States: []api.StateRead{state(1, 3, 0, 1, 2)},
 	}
 }
 
-func state(leader int32, leaderEpoch epoch.Leader, version epoch.Partition, members ...int32) planner.StateRead {
-	return planner.StateRead{ID: partition.ID{Topic: "t"}, Exists: true, Zxid: 20, State: partition.State{ControllerEpoch: 4,
+func state(leader int32, leaderEpoch epoch.Leader, version epoch.Partition, members ...int32) api.StateRead {
+	return api.StateRead{ID: partition.ID{Topic: "t"}, Exists: true, Zxid: 20, State: partition.State{ControllerEpoch: 4,
 		LeaderAndISR: isr.LeaderAndISR{Leader: leader, LeaderEpoch: leaderEpoch, ISR: members, PartitionEpoch: version}}}
 }
 
@@ -304,7 +304,7 @@ func newRig(t *testing.T) *rig {
 // start runs the term. It is stopped at the end of the test, and synctest reports every goroutine that is left.
 func (r *rig) start(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
-	go func() { r.err = r.Run(ctx, func(*planner.Claimed) {}) }()
+	go func() { r.err = r.Run(ctx, func(*api.Claimed) {}) }()
 	t.Cleanup(cancel)
 	synctest.Wait()
 }
@@ -317,6 +317,6 @@ func (r *rig) ended() error {
 }
 
 func (r *rig) up(broker int32, e epoch.Broker, conn uint64) {
-	r.Push(planner.ChannelUp{Broker: broker, Epoch: e, Conn: conn})
+	r.Push(api.ChannelUp{Broker: broker, Epoch: e, Conn: conn})
 	synctest.Wait()
 }

@@ -3,13 +3,13 @@ package controller
 import (
 	"context"
 
+	"baton/controller/api"
 	"baton/internal/base/parallel"
-	"baton/planner"
 )
 
 // LogDirs sends a job's requests about log directories to brokers. It returns the event with the answer or the error, within a time limit.
 type LogDirs interface {
-	AskLogDirs(ctx context.Context, q planner.LogDirsRequest) planner.Event
+	AskLogDirs(ctx context.Context, q api.LogDirsRequest) api.Event
 }
 
 // logDirsAtOnce limits the concurrent requests, and with them the responses in memory.
@@ -20,18 +20,18 @@ const logDirsAtOnce = 8
 type askingLogDirs struct {
 	term    *Term
 	brokers LogDirs
-	waits   *parallel.Queue[planner.LogDirsRequest]
+	waits   *parallel.Queue[api.LogDirsRequest]
 }
 
 func newAskingLogDirs(t *Term) *askingLogDirs {
-	return &askingLogDirs{term: t, waits: parallel.NewQueue[planner.LogDirsRequest]()}
+	return &askingLogDirs{term: t, waits: parallel.NewQueue[api.LogDirsRequest]()}
 }
 
 // SetLogDirs sets what asks brokers about their log directories. Without it, no step of a job starts.
 func (t *Term) SetLogDirs(l LogDirs) { t.logDirs.brokers = l }
 
 // ask does not block.
-func (x *askingLogDirs) ask(qs []planner.LogDirsRequest) {
+func (x *askingLogDirs) ask(qs []api.LogDirsRequest) {
 	if x.brokers != nil {
 		x.waits.Add(qs...)
 	}
@@ -39,5 +39,5 @@ func (x *askingLogDirs) ask(qs []planner.LogDirsRequest) {
 
 // run returns when ctx and all requests have ended.
 func (x *askingLogDirs) run(ctx context.Context) {
-	x.waits.Run(ctx, logDirsAtOnce, func(q planner.LogDirsRequest) { x.term.queue.push(x.brokers.AskLogDirs(ctx, q)) })
+	x.waits.Run(ctx, logDirsAtOnce, func(q api.LogDirsRequest) { x.term.queue.push(x.brokers.AskLogDirs(ctx, q)) })
 }

@@ -7,19 +7,19 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // slowLogDirs answers each request after a second.
 type slowLogDirs struct{ asked atomic.Int32 }
 
-func (l *slowLogDirs) AskLogDirs(ctx context.Context, q planner.LogDirsRequest) planner.Event {
+func (l *slowLogDirs) AskLogDirs(ctx context.Context, q api.LogDirsRequest) api.Event {
 	l.asked.Add(1)
 	select {
 	case <-ctx.Done():
 	case <-time.After(time.Second):
 	}
-	return planner.LogDirsRead{Seq: q.Seq}
+	return api.LogDirsRead{Seq: q.Seq}
 }
 
 func TestLogDirRequestsAreBoundedAndEndWithTheTerm(t *testing.T) {
@@ -27,7 +27,7 @@ func TestLogDirRequestsAreBoundedAndEndWithTheTerm(t *testing.T) {
 		r, brokers := newRig(t), &slowLogDirs{}
 		r.SetLogDirs(brokers)
 		r.start(t)
-		if err := r.exec.carryOut(planner.Plan{LogDirs: make([]planner.LogDirsRequest, 3*logDirsAtOnce)}); err != nil {
+		if err := r.exec.carryOut(api.Plan{LogDirs: make([]api.LogDirsRequest, 3*logDirsAtOnce)}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(1500 * time.Millisecond)

@@ -4,13 +4,13 @@ import (
 	"context"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/parallel"
-	"baton/planner"
 )
 
 // Measurer reads the logs of replicas from brokers. When ctx ends, it returns what it has. Logs without a result count as not available.
 type Measurer interface {
-	Measure(ctx context.Context, q planner.Measure) []planner.MeasuredLog
+	Measure(ctx context.Context, q api.Measure) []api.MeasuredLog
 }
 
 // measuresAtOnce limits the concurrent measurements. The time-out of the others continues while they wait.
@@ -25,7 +25,7 @@ type measuring struct {
 }
 
 type question struct {
-	planner.Measure
+	api.Measure
 	until time.Time
 }
 
@@ -34,7 +34,7 @@ func newMeasuring(t *Term) *measuring {
 }
 
 // ask starts measurements. It does not block.
-func (x *measuring) ask(qs []planner.Measure) {
+func (x *measuring) ask(qs []api.Measure) {
 	for _, q := range qs {
 		x.waits.Add(question{q, time.Now().Add(time.Duration(q.Within) * time.Millisecond)})
 	}
@@ -50,10 +50,10 @@ func (x *measuring) measure(ctx context.Context, q question) {
 	ctx, cancel := context.WithDeadline(ctx, q.until)
 	defer cancel()
 	start := time.Now()
-	var logs []planner.MeasuredLog
+	var logs []api.MeasuredLog
 	if ctx.Err() == nil {
 		logs = x.term.measurer.Measure(ctx, q.Measure)
 	}
 	x.term.observer.Measured(q.Measure, logs, time.Since(start))
-	x.term.queue.push(planner.Measured{Token: q.Token, Logs: logs})
+	x.term.queue.push(api.Measured{Token: q.Token, Logs: logs})
 }

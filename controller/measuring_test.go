@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/election"
 	"baton/partition"
-	"baton/planner"
 )
 
-func question1(token uint64) planner.Measure {
-	return planner.Measure{Token: token, Within: 5000, Asks: []planner.Ask{{Broker: cluster.Broker{ID: 1, Epoch: 10},
-		Logs: []planner.AskedLog{{ID: partition.ID{Topic: "t"}, Epoch: 3}}}}}
+func question1(token uint64) api.Measure {
+	return api.Measure{Token: token, Within: 5000, Asks: []api.Ask{{Broker: cluster.Broker{ID: 1, Epoch: 10},
+		Logs: []api.AskedLog{{ID: partition.ID{Topic: "t"}, Epoch: 3}}}}}
 }
 
 // TestMeasuringIsBounded: a limited number of measurements is concurrent, the others wait. Those that have waited too long fail without a request. The
@@ -25,14 +25,14 @@ func TestMeasuringIsBounded(t *testing.T) {
 		r := newRig(t)
 		var silent atomic.Bool
 		silent.Store(true)
-		r.measurer.answer = func(ctx context.Context, q planner.Measure) []planner.MeasuredLog {
+		r.measurer.answer = func(ctx context.Context, q api.Measure) []api.MeasuredLog {
 			if silent.Load() {
 				<-ctx.Done()
 			}
-			return []planner.MeasuredLog{{Broker: 1, ID: q.Asks[0].Logs[0].ID, Log: &election.Log{End: 7}}}
+			return []api.MeasuredLog{{Broker: 1, ID: q.Asks[0].Logs[0].ID, Log: &election.Log{End: 7}}}
 		}
 		r.start(t)
-		var qs []planner.Measure
+		var qs []api.Measure
 		for n := range uint64(measuresAtOnce + 2) {
 			qs = append(qs, question1(n))
 		}
@@ -54,7 +54,7 @@ func TestMeasuringIsBounded(t *testing.T) {
 			}
 		}
 		silent.Store(false)
-		r.measuring.ask([]planner.Measure{question1(99)})
+		r.measuring.ask([]api.Measure{question1(99)})
 		synctest.Wait()
 		if got := r.observer.measurements()[len(qs)]; got.Token != 99 || len(got.logs) != 1 || got.logs[0].Log.End != 7 {
 			t.Errorf("%+v", got)
@@ -68,12 +68,12 @@ func TestMeasuringIsBounded(t *testing.T) {
 func TestMeasuringEndsWithTheTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.measurer.answer = func(ctx context.Context, _ planner.Measure) []planner.MeasuredLog {
+		r.measurer.answer = func(ctx context.Context, _ api.Measure) []api.MeasuredLog {
 			<-ctx.Done()
 			return nil
 		}
 		r.start(t)
-		r.measuring.ask([]planner.Measure{question1(1)})
+		r.measuring.ask([]api.Measure{question1(1)})
 		synctest.Wait()
 		begun := time.Now()
 		stop(r)
@@ -88,13 +88,13 @@ func TestMeasuringEndsWithTheTerm(t *testing.T) {
 func TestTermWaitsForMeasuring(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.measurer.answer = func(ctx context.Context, _ planner.Measure) []planner.MeasuredLog {
+		r.measurer.answer = func(ctx context.Context, _ api.Measure) []api.MeasuredLog {
 			<-ctx.Done()
 			time.Sleep(time.Second)
 			return nil
 		}
 		r.start(t)
-		r.measuring.ask([]planner.Measure{question1(1)})
+		r.measuring.ask([]api.Measure{question1(1)})
 		synctest.Wait()
 		stop(r)
 		_ = r.ended()

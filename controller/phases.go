@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // Phases are the durations of an operation's phases, each from the trigger to the end of the phase. 0 means that there was no such phase.
@@ -44,7 +44,7 @@ type phases struct {
 // sent is the request in flight to a broker.
 type sent struct {
 	seq  uint64
-	kind planner.RequestKind
+	kind api.RequestKind
 	at   time.Time
 }
 
@@ -69,21 +69,21 @@ func newPhases(began time.Time, observe func(Phases)) *phases {
 }
 
 // triggerOf returns which operation an event with its plan starts, "" if none.
-func triggerOf(ev planner.Event, p *planner.Plan) Trigger {
+func triggerOf(ev api.Event, p *api.Plan) Trigger {
 	switch ev := ev.(type) {
-	case planner.Claimed:
+	case api.Claimed:
 		return TriggerClaim
-	case planner.BrokersChanged:
-		if slices.ContainsFunc(p.Channels, func(c planner.ChannelChange) bool { return c.Close }) {
+	case api.BrokersChanged:
+		if slices.ContainsFunc(p.Channels, func(c api.ChannelChange) bool { return c.Close }) {
 			return TriggerBrokerLost
 		}
-	case planner.PreferredRequested:
+	case api.PreferredRequested:
 		return TriggerElections
-	case planner.Call:
+	case api.Call:
 		switch ev.Body.(type) {
-		case planner.ControlledShutdown:
+		case api.ControlledShutdown:
 			return TriggerShutdown
-		case planner.ElectLeaders:
+		case api.ElectLeaders:
 			return TriggerElections
 		}
 	}
@@ -91,9 +91,9 @@ func triggerOf(ev planner.Event, p *planner.Plan) Trigger {
 }
 
 // step processes an event that arrived at came, and its plan.
-func (p *phases) step(ev planner.Event, came, now time.Time, plan *planner.Plan) {
+func (p *phases) step(ev api.Event, came, now time.Time, plan *api.Plan) {
 	trigger := triggerOf(ev, plan)
-	_, call := ev.(planner.Call)
+	_, call := ev.(api.Call)
 	switch {
 	case trigger == TriggerClaim:
 		p.works = append(p.works, &timed{Phases: Phases{Trigger: trigger, Read: came.Sub(p.claim)}, begun: p.claim, written: now})
@@ -145,22 +145,22 @@ func (p *phases) underWay(after time.Time) bool {
 }
 
 // answered processes the replies of ZooKeeper and the brokers.
-func (p *phases) answered(ev planner.Event, now time.Time) {
+func (p *phases) answered(ev api.Event, now time.Time) {
 	switch ev := ev.(type) {
-	case planner.Committed:
+	case api.Committed:
 		for _, w := range p.works {
 			w.wrote(ev.Results, now)
 		}
-	case planner.ChannelDown:
+	case api.ChannelDown:
 		delete(p.busy, ev.Broker)
-	case planner.BrokerReplied:
+	case api.BrokerReplied:
 		r := p.busy[ev.Broker]
 		if r.seq != ev.Seq {
 			return
 		}
 		delete(p.busy, ev.Broker)
 		for _, w := range p.works {
-			if w.FirstTold == 0 && r.kind == planner.LeaderAndISR && !w.written.IsZero() && !r.at.Before(w.written) {
+			if w.FirstTold == 0 && r.kind == api.LeaderAndISR && !w.written.IsZero() && !r.at.Before(w.written) {
 				w.FirstTold = now.Sub(w.begun)
 			}
 		}
@@ -168,7 +168,7 @@ func (p *phases) answered(ev planner.Event, now time.Time) {
 }
 
 // decided adds the writes of a plan. The brokers to wait for are determined again after them.
-func (w *timed) decided(plan *planner.Plan, now time.Time) {
+func (w *timed) decided(plan *api.Plan, now time.Time) {
 	w.more = plan.Again
 	if w.Trigger == TriggerClaim && w.Decide == 0 {
 		w.Decide = now.Sub(w.begun)
@@ -187,7 +187,7 @@ func (w *timed) decided(plan *planner.Plan, now time.Time) {
 }
 
 // wrote counts the results that belong to the operation's writes.
-func (w *timed) wrote(results []planner.Result, now time.Time) {
+func (w *timed) wrote(results []api.Result, now time.Time) {
 	for _, r := range results {
 		for i := range w.open {
 			if s := &w.open[i]; r.Seq >= s.first && r.Seq <= s.last {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/sleep"
 	"baton/planner"
 )
@@ -19,7 +20,7 @@ var ErrBusy = errors.New("too many requests are waiting for the controller")
 
 // entry is one item for the event loop: an event or a view.
 type entry struct {
-	event planner.Event
+	event api.Event
 	view  func(*planner.Machine)
 	class class
 	since time.Time
@@ -42,26 +43,26 @@ const (
 )
 
 // classOf returns the class of an event without an explicit one.
-func classOf(ev planner.Event) class {
+func classOf(ev api.Event) class {
 	switch e := ev.(type) {
-	case planner.BatonsChanged, planner.BrokersChanged, planner.ISRChanged, planner.LogDirFailed, planner.RoleLost, planner.Claimed:
+	case api.BatonsChanged, api.BrokersChanged, api.ISRChanged, api.LogDirFailed, api.RoleLost, api.Claimed:
 		return urgent
-	case planner.Call:
+	case api.Call:
 		switch e.Body.(type) {
-		case planner.AlterPartition, planner.ControlledShutdown:
+		case api.AlterPartition, api.ControlledShutdown:
 			return urgent
 		}
-	case planner.BrokersStalled, planner.FollowersAwaited:
+	case api.BrokersStalled, api.FollowersAwaited:
 		return answers
-	case planner.ChannelUp, planner.ChannelDown, planner.BrokerRefused, planner.BrokerReplied, planner.Refreshed, planner.TopicConfigRead, planner.Measured, planner.LeadersFenced, planner.SettingsChanged, planner.Tick, planner.Continue:
+	case api.ChannelUp, api.ChannelDown, api.BrokerRefused, api.BrokerReplied, api.Refreshed, api.TopicConfigRead, api.Measured, api.LeadersFenced, api.SettingsChanged, api.Tick, api.Continue:
 		return answers
 	}
 	return bulk
 }
 
 // committed returns the class for the results of writes.
-func committed(of planner.Class) class {
-	return [planner.Classes]class{planner.Bulk: bulk, planner.Topics: bulk, planner.Offline: answers, planner.ISR: urgent}[of]
+func committed(of api.Class) class {
+	return [api.Classes]class{api.Bulk: bulk, api.Topics: bulk, api.Offline: answers, api.ISR: urgent}[of]
 }
 
 // maxSkipped is how many entries of higher classes are taken before a waiting one.
@@ -84,27 +85,27 @@ type queue struct {
 func newQueue() *queue { return &queue{signal: make(chan struct{}, 1)} }
 
 // push adds an event. After close it is dropped, because the term has ended.
-func (q *queue) push(ev planner.Event) { _ = q.add(entry{event: ev, class: classOf(ev)}) }
+func (q *queue) push(ev api.Event) { _ = q.add(entry{event: ev, class: classOf(ev)}) }
 
 // add rejects a call if too many are waiting, and all entries after close. It drops a Tick or Continue if one is waiting already.
 func (q *queue) add(e entry) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed {
-		return ErrNotActive
+		return api.ErrNotActive
 	}
 	switch e.event.(type) {
-	case planner.Call:
+	case api.Call:
 		if q.calls >= maxCalls {
 			return ErrBusy
 		}
 		q.calls++
-	case planner.Tick:
+	case api.Tick:
 		if q.ticked {
 			return nil
 		}
 		q.ticked = true
-	case planner.Continue:
+	case api.Continue:
 		if q.continued {
 			return nil
 		}
@@ -151,11 +152,11 @@ func (q *queue) take() (e entry, ok bool) {
 		q.waiting[next] = nil
 	}
 	switch e.event.(type) {
-	case planner.Call:
+	case api.Call:
 		q.calls--
-	case planner.Tick:
+	case api.Tick:
 		q.ticked = false
-	case planner.Continue:
+	case api.Continue:
 		q.continued = false
 	}
 	return e, true

@@ -6,26 +6,26 @@ import (
 	"strings"
 	"testing"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 func TestQueueKeepsOrderAndOneTick(t *testing.T) {
 	q := newQueue()
 	for range 100 { // as after a long step of the event loop
-		q.push(planner.Tick{})
+		q.push(api.Tick{})
 	}
-	q.push(planner.ChannelUp{Broker: 1})
-	q.push(planner.Tick{})
-	q.push(planner.Continue{})
-	q.push(planner.Continue{})
+	q.push(api.ChannelUp{Broker: 1})
+	q.push(api.Tick{})
+	q.push(api.Continue{})
+	q.push(api.Continue{})
 	got := takeAll(q)
 	if len(got) != 3 {
 		t.Fatalf("%d entries wait, want one tick, one event and one of going on", len(got))
 	}
-	if _, ok := got[0].event.(planner.Tick); !ok {
+	if _, ok := got[0].event.(api.Tick); !ok {
 		t.Errorf("first is %T", got[0].event)
 	}
-	q.push(planner.Tick{})
+	q.push(api.Tick{})
 	if n := len(takeAll(q)); n != 1 {
 		t.Errorf("after a take %d ticks wait, want 1", n)
 	}
@@ -34,24 +34,24 @@ func TestQueueKeepsOrderAndOneTick(t *testing.T) {
 func TestQueueBoundsCallsOnly(t *testing.T) {
 	q := newQueue()
 	for i := range maxCalls {
-		if err := q.add(entry{event: planner.Call{Token: uint64(i)}}); err != nil {
+		if err := q.add(entry{event: api.Call{Token: uint64(i)}}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := q.add(entry{event: planner.Call{}}); !errors.Is(err, ErrBusy) {
+	if err := q.add(entry{event: api.Call{}}); !errors.Is(err, ErrBusy) {
 		t.Errorf("one too many: %v", err)
 	}
-	q.push(planner.ChannelUp{}) // internal events are never rejected
+	q.push(api.ChannelUp{}) // internal events are never rejected
 	if n := len(takeAll(q)); n != maxCalls+1 {
 		t.Errorf("%d entries", n)
 	}
-	if err := q.add(entry{event: planner.Call{}}); err != nil {
+	if err := q.add(entry{event: api.Call{}}); err != nil {
 		t.Errorf("after a take: %v", err)
 	}
 	if rest := q.close(); len(rest) != 1 {
 		t.Errorf("close returned %d entries", len(rest))
 	}
-	if err := q.add(entry{event: planner.Call{}}); !errors.Is(err, ErrNotActive) {
+	if err := q.add(entry{event: api.Call{}}); !errors.Is(err, api.ErrNotActive) {
 		t.Errorf("after close: %v", err)
 	}
 }
@@ -70,22 +70,22 @@ func takeAll(q *queue) (all []entry) {
 func TestQueueClasses(t *testing.T) {
 	q := newQueue()
 	for i := range int32(3) {
-		q.push(planner.TopicsChanged{Gone: []string{"a"}})
-		_ = q.add(entry{event: planner.Committed{}, class: committed(planner.Offline)})
-		q.push(planner.BrokerReplied{Broker: i})
-		q.push(planner.ChannelDown{Broker: i})
-		_ = q.add(entry{event: planner.Committed{}, class: committed(planner.ISR)})
-		alter := planner.Call{Body: planner.AlterPartition{Broker: i}}
+		q.push(api.TopicsChanged{Gone: []string{"a"}})
+		_ = q.add(entry{event: api.Committed{}, class: committed(api.Offline)})
+		q.push(api.BrokerReplied{Broker: i})
+		q.push(api.ChannelDown{Broker: i})
+		_ = q.add(entry{event: api.Committed{}, class: committed(api.ISR)})
+		alter := api.Call{Body: api.AlterPartition{Broker: i}}
 		_ = q.add(entry{event: alter, class: classOf(alter)})
-		q.push(planner.BrokersChanged{})
+		q.push(api.BrokersChanged{})
 	}
 	var got []string
 	for _, e := range takeAll(q) {
-		name := planner.EventName(e.event)
+		name := api.EventName(e.event)
 		switch ev := e.event.(type) {
-		case planner.BrokerReplied:
+		case api.BrokerReplied:
 			name += fmt.Sprint(ev.Broker)
-		case planner.ChannelDown:
+		case api.ChannelDown:
 			name += fmt.Sprint(ev.Broker)
 		}
 		got = append(got, name)
@@ -101,13 +101,13 @@ func TestQueueClasses(t *testing.T) {
 // No entry waits for ever: it is taken after it was skipped maxSkipped times.
 func TestQueuePatience(t *testing.T) {
 	q := newQueue()
-	q.push(planner.TopicsChanged{})
-	q.push(planner.Tick{})
+	q.push(api.TopicsChanged{})
+	q.push(api.Tick{})
 	taken := map[string]int{}
 	for i := range 3 * maxSkipped {
-		q.push(planner.BrokersChanged{})
+		q.push(api.BrokersChanged{})
 		e, _ := q.take()
-		if name := planner.EventName(e.event); taken[name] == 0 && name != "BrokersChanged" {
+		if name := api.EventName(e.event); taken[name] == 0 && name != "BrokersChanged" {
 			taken[name] = i
 		}
 	}

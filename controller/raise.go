@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/planner"
 )
@@ -22,7 +23,7 @@ func (e *ReclaimError) Unwrap() error { return ErrReclaim }
 // raise sets the controller epoch above those of all loaded partition states. A higher epoch there does not prove that there is a newer
 // controller: KRaft writes its own epoch there, and /controller_epoch may have been deleted or restored. A newer controller has changed
 // /controller_epoch, and then the write fails.
-func (t *Term) raise(ctx context.Context, loaded *planner.Claimed) error {
+func (t *Term) raise(ctx context.Context, loaded *api.Claimed) error {
 	top := planner.HighestEpoch(loaded.States)
 	if top < t.Fence().Epoch {
 		return nil

@@ -3,7 +3,7 @@ package controller
 import (
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 const (
@@ -20,7 +20,7 @@ type statsRun struct {
 }
 
 // statsAfter follows an update. It is repeated at most every second. The role may depend on stuck replicas, so they are never idle.
-func statsAfter(start time.Time, took time.Duration, st *planner.Stats) statsRun {
+func statsAfter(start time.Time, took time.Duration, st *api.Stats) statsRun {
 	next := statsRun{due: start.Add(max(time.Second, statsShare*took))}
 	if len(st.Stuck) == 0 {
 		next.idleDue = start.Add(min(idleStatsShare*took, statsWait))
@@ -29,8 +29,8 @@ func statsAfter(start time.Time, took time.Duration, st *planner.Stats) statsRun
 }
 
 // stepped follows a step of the machine. What a tick changes either has a note, or leads to other events.
-func (r *statsRun) stepped(now time.Time, ev planner.Event, plan *planner.Plan) {
-	if _, tick := ev.(planner.Tick); tick && len(plan.Notes) == 0 {
+func (r *statsRun) stepped(now time.Time, ev api.Event, plan *api.Plan) {
+	if _, tick := ev.(api.Tick); tick && len(plan.Notes) == 0 {
 		return
 	}
 	if now.After(r.due) && !r.idleDue.IsZero() {

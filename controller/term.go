@@ -8,23 +8,21 @@ import (
 	"sync/atomic"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
 	"baton/planner"
 )
-
-// ErrNotActive answers calls to a process that is not the active controller.
-var ErrNotActive = planner.ErrNotActive
 
 // ErrReclaim ends a term because a broker or a partition state has a higher controller epoch.
 var ErrReclaim = errors.New("a broker knows a higher controller epoch; claiming again")
 
 // Store accesses ZooKeeper; zkstore.Store implements it.
 type Store interface {
-	Load(ctx context.Context) (*planner.Claimed, error)
-	Run(ctx context.Context, sink func(planner.Event)) error
-	Commit(ctx context.Context, writes []planner.Write, done func([]planner.Result)) error
-	ReadStates(ctx context.Context, ids []partition.ID) ([]planner.StateRead, error)
+	Load(ctx context.Context) (*api.Claimed, error)
+	Run(ctx context.Context, sink func(api.Event)) error
+	Commit(ctx context.Context, writes []api.Write, done func([]api.Result)) error
+	ReadStates(ctx context.Context, ids []partition.ID) ([]api.StateRead, error)
 	WatchTopicConfig(topic string)
 	RereadBrokers()
 	VerifyFence(ctx context.Context) error
@@ -37,24 +35,24 @@ type Store interface {
 
 // Channels sends requests to the brokers; channel.Manager implements it.
 type Channels interface {
-	Apply([]planner.ChannelChange)
-	Send(planner.Request)
+	Apply([]api.ChannelChange)
+	Send(api.Request)
 	Close()
 }
 
 // Observer receives what happens, for logs and metrics. It must not block.
 type Observer interface {
-	Note(fence epoch.Fence, n planner.Note)
+	Note(fence epoch.Fence, n api.Note)
 	// Planned receives decisions before they are written, and the results of earlier writes.
-	Planned(fence epoch.Fence, decided []*planner.Decision, learned []planner.DecisionResult)
+	Planned(fence epoch.Fence, decided []*api.Decision, learned []api.DecisionResult)
 	Event(name string, waited, took time.Duration)
 	QueueSize(n int)
-	Sending(fence epoch.Fence, r planner.Request)
-	Answered(fence epoch.Fence, a planner.BrokerReplied)
+	Sending(fence epoch.Fence, r api.Request)
+	Answered(fence epoch.Fence, a api.BrokerReplied)
 	// Measured receives a measurement and its result. It is called from any goroutine.
-	Measured(q planner.Measure, logs []planner.MeasuredLog, took time.Duration)
+	Measured(q api.Measure, logs []api.MeasuredLog, took time.Duration)
 	// Stats is called regularly while there are changes.
-	Stats(planner.Stats)
+	Stats(api.Stats)
 	// Timed receives the phases of an operation when it has finished.
 	Timed(fence epoch.Fence, p Phases)
 }
@@ -89,13 +87,13 @@ type Term struct {
 	token uint64
 	// calls has the calls without a reply, by token. Each channel has one slot, and gets one reply or is closed when its entry is removed, unless its
 	// caller has stopped waiting. So the event loop never blocks on it.
-	calls map[uint64]chan planner.ReplyBody
+	calls map[uint64]chan api.ReplyBody
 }
 
 // NewTerm returns a term. Call SetChannels, SetMeasurer and then Run.
 func NewTerm(fence epoch.Fence, store Store, observer Observer) *Term {
 	t := &Term{store: store, observer: observer, done: make(chan struct{}), started: time.Now(),
-		queue: newQueue(), machine: planner.New(), ready: make(chan struct{}), calls: map[uint64]chan planner.ReplyBody{}}
+		queue: newQueue(), machine: planner.New(), ready: make(chan struct{}), calls: map[uint64]chan api.ReplyBody{}}
 	t.fence.Store(&fence)
 	t.awaited = make(chan struct{}, 1)
 	t.stopping, t.stop = context.WithCancelCause(context.Background())
@@ -114,7 +112,7 @@ func (t *Term) SetChannels(c Channels) { t.channels = c }
 func (t *Term) SetMeasurer(m Measurer) { t.measurer = m }
 
 // Push adds an event to the queue.
-func (t *Term) Push(ev planner.Event) { t.queue.push(ev) }
+func (t *Term) Push(ev api.Event) { t.queue.push(ev) }
 
 // StartsAwaited gets a signal when planner.View.AwaitedStarts has new replicas.
 func (t *Term) StartsAwaited() <-chan struct{} { return t.awaited }
@@ -149,7 +147,7 @@ func (t *Term) Open() bool { return t.open.Load() }
 
 // Run loads the cluster and runs the event loop until the term ends. It returns the reason. After that, no more frames are written, and every
 // call has a reply.
-func (t *Term) Run(ctx context.Context, prepare func(*planner.Claimed)) error {
+func (t *Term) Run(ctx context.Context, prepare func(*api.Claimed)) error {
 	ctx, cancelCause := context.WithCancelCause(ctx)
 	// The gate closes as soon as the term ends, not when the event loop notices it.
 	cancel := func(cause error) {
@@ -197,7 +195,7 @@ func (t *Term) tick(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			t.queue.push(planner.Tick{})
+			t.queue.push(api.Tick{})
 		}
 	}
 }
@@ -225,7 +223,7 @@ func (t *Term) loop(ctx context.Context) error {
 	}
 }
 
-func (t *Term) now() planner.Millis { return planner.Millis(time.Since(t.started).Milliseconds()) }
+func (t *Term) now() api.Millis { return api.Millis(time.Since(t.started).Milliseconds()) }
 
 // handle runs a view, or steps the machine and starts the plan's effects. An error ends the term.
 func (t *Term) handle(e entry) error {
@@ -236,15 +234,15 @@ func (t *Term) handle(e entry) error {
 	}
 	plan := t.machine.Step(t.now(), e.event)
 	t.stats.stepped(start, e.event, &plan)
-	if a, ok := e.event.(planner.BrokerReplied); ok {
+	if a, ok := e.event.(api.BrokerReplied); ok {
 		t.observer.Answered(t.Fence(), a)
 	}
 	t.phases.step(e.event, e.since, time.Now(), &plan)
 	err := t.exec.carryOut(plan)
 	if plan.Again {
-		t.queue.push(planner.Continue{}) // after the events that have arrived since
+		t.queue.push(api.Continue{}) // after the events that have arrived since
 	}
-	t.observer.Event(planner.EventName(e.event), start.Sub(e.since), time.Since(start))
+	t.observer.Event(api.EventName(e.event), start.Sub(e.since), time.Since(start))
 	return err
 }
 
@@ -267,7 +265,7 @@ func (t *Term) ViewMachine(ctx context.Context, f func(*planner.Machine)) error 
 	select {
 	case <-t.ready:
 	case <-t.done:
-		return ErrNotActive
+		return api.ErrNotActive
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -279,7 +277,7 @@ func (t *Term) ViewMachine(ctx context.Context, f func(*planner.Machine)) error 
 		switch {
 		case !taken.CompareAndSwap(false, true):
 		case !m.Active():
-			result <- ErrNotActive
+			result <- api.ErrNotActive
 		default:
 			f(m)
 			result <- nil
@@ -292,7 +290,7 @@ func (t *Term) ViewMachine(ctx context.Context, f func(*planner.Machine)) error 
 	case err = <-result:
 		return err
 	case <-t.done:
-		err = ErrNotActive
+		err = api.ErrNotActive
 	case <-ctx.Done():
 		err = ctx.Err()
 	}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
@@ -23,12 +24,12 @@ func stop(r *rig) { r.Stop(context.Background(), errTest, false) }
 
 // call runs a call in the background. The reply can be read after synctest.Wait.
 type answer struct {
-	body  planner.ReplyBody
+	body  api.ReplyBody
 	err   error
 	times int
 }
 
-func (r *rig) call(ctx context.Context, body planner.CallBody) *answer {
+func (r *rig) call(ctx context.Context, body api.CallBody) *answer {
 	a := &answer{}
 	go func() {
 		a.body, a.err = r.Call(ctx, body)
@@ -37,27 +38,27 @@ func (r *rig) call(ctx context.Context, body planner.CallBody) *answer {
 	return a
 }
 
-func ids(broker int32, e epoch.Broker) planner.AllocateProducerIDs {
-	return planner.AllocateProducerIDs{Broker: broker, BrokerEpoch: e}
+func ids(broker int32, e epoch.Broker) api.AllocateProducerIDs {
+	return api.AllocateProducerIDs{Broker: broker, BrokerEpoch: e}
 }
 
 func TestLoadFailureEndsTheTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.store.load = func(context.Context) (*planner.Claimed, error) { return nil, epoch.ErrFenced }
+		r.store.load = func(context.Context) (*api.Claimed, error) { return nil, epoch.ErrFenced }
 		early := r.call(context.Background(), ids(1, 10))
 		synctest.Wait()
 		r.start(t)
 		if err := r.ended(); !errors.Is(err, epoch.ErrFenced) {
 			t.Errorf("Run returned %v", err)
 		}
-		if !errors.Is(early.err, ErrNotActive) || early.times != 1 {
+		if !errors.Is(early.err, api.ErrNotActive) || early.times != 1 {
 			t.Errorf("a call that waited for the load: %+v", early)
 		}
 		if r.channels.closed == 0 || r.Open() {
 			t.Error("the channels are not closed, or the gate is open")
 		}
-		if err := r.View(context.Background(), func(planner.View) {}); !errors.Is(err, ErrNotActive) {
+		if err := r.View(context.Background(), func(planner.View) {}); !errors.Is(err, api.ErrNotActive) {
 			t.Errorf("view: %v", err)
 		}
 	})
@@ -66,7 +67,7 @@ func TestLoadFailureEndsTheTerm(t *testing.T) {
 func TestStopWhileLoading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.store.load = func(ctx context.Context) (*planner.Claimed, error) {
+		r.store.load = func(ctx context.Context) (*api.Claimed, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}
@@ -82,7 +83,7 @@ func TestCallsBeforeTheLoadAreAnsweredAfterIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		loaded := make(chan struct{})
-		r.store.load = func(context.Context) (*planner.Claimed, error) { <-loaded; return claimed(), nil }
+		r.store.load = func(context.Context) (*api.Claimed, error) { <-loaded; return claimed(), nil }
 		early := r.call(context.Background(), ids(1, 10))
 		r.start(t)
 		if early.times != 0 {
@@ -90,7 +91,7 @@ func TestCallsBeforeTheLoadAreAnsweredAfterIt(t *testing.T) {
 		}
 		close(loaded)
 		synctest.Wait()
-		if b, ok := early.body.(planner.AllocateProducerIDsReply); !ok || b.Start != 7000 {
+		if b, ok := early.body.(api.AllocateProducerIDsReply); !ok || b.Start != 7000 {
 			t.Errorf("%+v", early)
 		}
 		stop(r)
@@ -101,7 +102,7 @@ func TestACallerMayGiveUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		hold := make(chan struct{})
-		r.store.commit = func(_ context.Context, w []planner.Write, done func([]planner.Result)) error {
+		r.store.commit = func(_ context.Context, w []api.Write, done func([]api.Result)) error {
 			<-hold
 			done(applied(w))
 			return nil
@@ -129,7 +130,7 @@ func TestACallerMayGiveUp(t *testing.T) {
 func TestEveryCallIsAnsweredAtTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.store.commit = func(ctx context.Context, _ []planner.Write, _ func([]planner.Result)) error {
+		r.store.commit = func(ctx context.Context, _ []api.Write, _ func([]api.Result)) error {
 			<-ctx.Done()
 			return context.Cause(ctx)
 		}
@@ -156,15 +157,15 @@ func TestEveryCallIsAnsweredAtTheEnd(t *testing.T) {
 			t.Errorf("Run returned %v", err)
 		}
 		for name, a := range map[string]*answer{"in the machine": inMachine, "in the queue": inQueue} {
-			b, ok := a.body.(planner.AllocateProducerIDsReply)
-			if a.times != 1 || (!errors.Is(a.err, ErrNotActive) && (!ok || b.Err != kerr.NotController)) {
+			b, ok := a.body.(api.AllocateProducerIDsReply)
+			if a.times != 1 || (!errors.Is(a.err, api.ErrNotActive) && (!ok || b.Err != kerr.NotController)) {
 				t.Errorf("a call %s: %+v", name, a)
 			}
 		}
-		if err := <-view; !errors.Is(err, ErrNotActive) {
+		if err := <-view; !errors.Is(err, api.ErrNotActive) {
 			t.Errorf("a view in the queue: %v", err)
 		}
-		if _, err := r.Call(context.Background(), ids(1, 10)); !errors.Is(err, ErrNotActive) {
+		if _, err := r.Call(context.Background(), ids(1, 10)); !errors.Is(err, api.ErrNotActive) {
 			t.Errorf("a call that came too late: %v", err)
 		}
 	})
@@ -174,7 +175,7 @@ func TestDrainFinishesWhatIsInFlightAndBeginsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		hold := make(chan struct{})
-		r.store.commit = func(_ context.Context, w []planner.Write, done func([]planner.Result)) error {
+		r.store.commit = func(_ context.Context, w []api.Write, done func([]api.Result)) error {
 			<-hold
 			done(applied(w))
 			return nil
@@ -199,7 +200,7 @@ func TestDrainFinishesWhatIsInFlightAndBeginsNothing(t *testing.T) {
 		if first.times != 1 || late.times != 1 {
 			t.Errorf("answers: %+v, %+v", first, late)
 		}
-		if b, ok := late.body.(planner.AllocateProducerIDsReply); late.err == nil && (!ok || b.Err == nil) {
+		if b, ok := late.body.(api.AllocateProducerIDsReply); late.err == nil && (!ok || b.Err == nil) {
 			t.Errorf("the late call got %+v", late)
 		}
 	})
@@ -208,7 +209,7 @@ func TestDrainFinishesWhatIsInFlightAndBeginsNothing(t *testing.T) {
 func TestDrainGivesUpWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.store.commit = func(ctx context.Context, _ []planner.Write, _ func([]planner.Result)) error {
+		r.store.commit = func(ctx context.Context, _ []api.Write, _ func([]api.Result)) error {
 			<-ctx.Done() // ZooKeeper is offline
 			return context.Cause(ctx)
 		}
@@ -229,9 +230,9 @@ func TestAConflictComesBackAndIsDecidedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		n := 0
-		r.store.commit = func(_ context.Context, w []planner.Write, done func([]planner.Result)) error {
+		r.store.commit = func(_ context.Context, w []api.Write, done func([]api.Result)) error {
 			if n++; n == 1 {
-				done([]planner.Result{{Seq: w[0].Seq, Outcome: planner.Conflict, Found: new(state(1, 3, 7, 1, 2))}})
+				done([]api.Result{{Seq: w[0].Seq, Outcome: api.Conflict, Found: new(state(1, 3, 7, 1, 2))}})
 				return nil
 			}
 			done(applied(w))
@@ -239,13 +240,13 @@ func TestAConflictComesBackAndIsDecidedAgain(t *testing.T) {
 		}
 		r.start(t)
 		brokers := claimed().Brokers
-		r.store.sink(planner.BrokersChanged{Brokers: brokers[1:]}) // broker 1 is offline
+		r.store.sink(api.BrokersChanged{Brokers: brokers[1:]}) // broker 1 is offline
 		synctest.Wait()
 		writes := r.store.committed()
 		if len(writes) != 2 {
 			t.Fatalf("writes: %+v", writes)
 		}
-		second := writes[1].Body.(planner.SetState).State
+		second := writes[1].Body.(api.SetState).State
 		if second.PartitionEpoch != 7 || second.Leader != 2 || !second.ISR.Equal(isr.Set{2}) {
 			t.Errorf("decided again: %v", second)
 		}
@@ -256,7 +257,7 @@ func TestAConflictComesBackAndIsDecidedAgain(t *testing.T) {
 func TestAFencedCommitEndsTheTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.store.commit = func(context.Context, []planner.Write, func([]planner.Result)) error { return epoch.ErrFenced }
+		r.store.commit = func(context.Context, []api.Write, func([]api.Result)) error { return epoch.ErrFenced }
 		r.start(t)
 		r.up(2, 11, 1)
 		a := r.call(context.Background(), ids(1, 10))
@@ -267,9 +268,9 @@ func TestAFencedCommitEndsTheTerm(t *testing.T) {
 			t.Errorf("%+v, gate open: %v", a, r.Open())
 		}
 		sent := len(r.channels.sent)
-		r.up(1, 10, 2)                   // the event of a channel that was just closing
-		r.Push(planner.Committed{})      // and of a write that was acknowledged after the end
-		r.Push(planner.BrokersChanged{}) //
+		r.up(1, 10, 2)               // the event of a channel that was just closing
+		r.Push(api.Committed{})      // and of a write that was acknowledged after the end
+		r.Push(api.BrokersChanged{}) //
 		if time.Sleep(time.Second); len(r.channels.sent) != sent {
 			t.Error("something was sent after the end")
 		}
@@ -280,22 +281,22 @@ func TestAFencedCommitEndsTheTerm(t *testing.T) {
 func TestAFencedWriteIsAnsweredAndEndsTheTerm(t *testing.T) {
 	id := partition.ID{Topic: "t"}
 	for name, c := range map[string]struct {
-		body planner.CallBody
+		body api.CallBody
 		want *kerr.Error
 	}{
-		"AlterPartition": {planner.AlterPartition{Version: 1, Broker: 1, BrokerEpoch: 10, Items: []planner.AlterItem{
+		"AlterPartition": {api.AlterPartition{Version: 1, Broker: 1, BrokerEpoch: 10, Items: []api.AlterItem{
 			{Topic: "t", Request: isr.AlterRequest{LeaderEpoch: 3, ISR: isr.Set{1}}}}}, kerr.NotController},
-		"ControlledShutdown":  {planner.ControlledShutdown{Broker: 1, BrokerEpoch: 10}, kerr.StaleControllerEpoch},
+		"ControlledShutdown":  {api.ControlledShutdown{Broker: 1, BrokerEpoch: 10}, kerr.StaleControllerEpoch},
 		"AllocateProducerIds": {ids(1, 10), kerr.NotController},
-		"CreateTopics":        {planner.CreateTopics{Timeout: 1000, Topics: []planner.NewTopic{{Name: "n", Partitions: 1, Factor: 1}}}, kerr.NotController},
-		"AlterPartitionReassignments": {planner.AlterReassignments{Timeout: 1000, Items: []planner.Reassignment{
+		"CreateTopics":        {api.CreateTopics{Timeout: 1000, Topics: []api.NewTopic{{Name: "n", Partitions: 1, Factor: 1}}}, kerr.NotController},
+		"AlterPartitionReassignments": {api.AlterReassignments{Timeout: 1000, Items: []api.Reassignment{
 			{ID: id, Replicas: []int32{2, 1}}}}, kerr.NotController},
-		"AlterUserScramCredentials": {planner.AlterScram{Deletions: []planner.ScramDeletion{{User: "u", Mechanism: 1}}}, kerr.NotController},
+		"AlterUserScramCredentials": {api.AlterScram{Deletions: []api.ScramDeletion{{User: "u", Mechanism: 1}}}, kerr.NotController},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t)
-				r.store.commit = func(context.Context, []planner.Write, func([]planner.Result)) error { return epoch.ErrFenced }
+				r.store.commit = func(context.Context, []api.Write, func([]api.Result)) error { return epoch.ErrFenced }
 				r.start(t)
 				a := r.call(context.Background(), c.body)
 				if err := r.ended(); !errors.Is(err, epoch.ErrFenced) {
@@ -332,7 +333,7 @@ func TestReclaim(t *testing.T) {
 				r.start(t)
 				r.up(1, 10, 1)
 				q := r.channels.last()
-				r.Push(planner.BrokerReplied{Broker: 1, Conn: 1, Seq: q.Seq, Kind: q.Kind, Code: kerr.StaleControllerEpoch.Code})
+				r.Push(api.BrokerReplied{Broker: 1, Conn: 1, Seq: q.Seq, Kind: q.Kind, Code: kerr.StaleControllerEpoch.Code})
 				if err := r.ended(); !errors.Is(err, c.want) {
 					t.Errorf("Run returned %v", err)
 				}
@@ -358,12 +359,12 @@ func TestStatesOfAHigherEpoch(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t)
 				r.store.raise = func(to epoch.Controller) (epoch.Fence, error) { return epoch.Fence{Epoch: to, Version: 6}, c.raise }
-				r.store.load = func(context.Context) (*planner.Claimed, error) {
+				r.store.load = func(context.Context) (*api.Claimed, error) {
 					loaded := claimed()
 					loaded.Fence = r.Fence()
 					future := state(1, 3, 0, 1, 2)
 					future.State.ControllerEpoch = c.epoch
-					loaded.States = []planner.StateRead{future}
+					loaded.States = []api.StateRead{future}
 					return loaded, nil
 				}
 				r.start(t)
@@ -389,7 +390,7 @@ func TestAStateOfAHigherEpochEndsTheTerm(t *testing.T) {
 		r.start(t)
 		future := state(1, 9, 0, 1, 2)
 		future.State.ControllerEpoch = 500
-		r.Push(planner.Refreshed{States: []planner.StateRead{future}})
+		r.Push(api.Refreshed{States: []api.StateRead{future}})
 		if err := r.ended(); !errors.Is(err, ErrReclaim) || Above(err) != 500 {
 			t.Errorf("Run returned %v", err)
 		}
@@ -402,7 +403,7 @@ func TestAStaleBrokerEpochReadsTheBrokersAgain(t *testing.T) {
 		r.start(t)
 		r.up(1, 10, 1)
 		q := r.channels.last()
-		r.Push(planner.BrokerReplied{Broker: 1, Conn: 1, Seq: q.Seq, Kind: q.Kind, Code: kerr.StaleBrokerEpoch.Code})
+		r.Push(api.BrokerReplied{Broker: 1, Conn: 1, Seq: q.Seq, Kind: q.Kind, Code: kerr.StaleBrokerEpoch.Code})
 		synctest.Wait()
 		if r.store.reread != 1 {
 			t.Errorf("asked %d times", r.store.reread)
@@ -414,15 +415,15 @@ func TestAStaleBrokerEpochReadsTheBrokersAgain(t *testing.T) {
 func TestReadsComeBackAsEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.store.states = func(ids []partition.ID) ([]planner.StateRead, error) {
-			return []planner.StateRead{state(1, 3, 9, 1)}, nil
+		r.store.states = func(ids []partition.ID) ([]api.StateRead, error) {
+			return []api.StateRead{state(1, 3, 9, 1)}, nil
 		}
 		r.start(t)
 		// The broker has version 9 and the image 0: read the state before the reply.
-		a := r.call(context.Background(), planner.AlterPartition{Broker: 1, BrokerEpoch: 10, Version: 1, Items: []planner.AlterItem{
+		a := r.call(context.Background(), api.AlterPartition{Broker: 1, BrokerEpoch: 10, Version: 1, Items: []api.AlterItem{
 			{Topic: "t", Request: isr.AlterRequest{LeaderEpoch: 3, PartitionEpoch: 9, ISR: isr.Set{1, 2}}}}})
 		synctest.Wait()
-		b, ok := a.body.(planner.AlterPartitionReply)
+		b, ok := a.body.(api.AlterPartitionReply)
 		if !ok || len(b.Items) != 1 || b.Items[0].Err != nil || b.Items[0].State.PartitionEpoch != 10 {
 			t.Errorf("%+v", a)
 		}
@@ -502,7 +503,7 @@ func TestAHangingCommitDoesNotHoldUpOthers(t *testing.T) {
 		r := newRig(t)
 		hold := make(chan struct{})
 		n := 0
-		r.store.commit = func(_ context.Context, w []planner.Write, done func([]planner.Result)) error {
+		r.store.commit = func(_ context.Context, w []api.Write, done func([]api.Result)) error {
 			r.store.mu.Lock()
 			n++
 			first := n == 1
@@ -535,8 +536,8 @@ func TestTopicsHaveTheirOwnWriters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		hold, held := make(chan struct{}), make(chan struct{}, writers+1)
-		r.store.commit = func(_ context.Context, w []planner.Write, done func([]planner.Result)) error {
-			if _, deletes := w[0].Body.(planner.MarkTopic); deletes {
+		r.store.commit = func(_ context.Context, w []api.Write, done func([]api.Result)) error {
+			if _, deletes := w[0].Body.(api.MarkTopic); deletes {
 				held <- struct{}{}
 				<-hold
 			}
@@ -544,9 +545,9 @@ func TestTopicsHaveTheirOwnWriters(t *testing.T) {
 			return nil
 		}
 		r.start(t)
-		r.Term.Push(planner.SettingsChanged{Settings: planner.Settings{DeleteTopics: true}})
+		r.Term.Push(api.SettingsChanged{Settings: api.Settings{DeleteTopics: true}})
 		for range writers + 1 {
-			r.call(context.Background(), planner.DeleteTopics{Topics: []planner.TopicToDelete{{Name: "t"}}, Timeout: 1000})
+			r.call(context.Background(), api.DeleteTopics{Topics: []api.TopicToDelete{{Name: "t"}}, Timeout: 1000})
 			synctest.Wait()
 		}
 		other := r.call(context.Background(), ids(1, 10))
@@ -563,8 +564,8 @@ func TestAnISRChangeDoesNotWaitForStorms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		hold := make(chan struct{})
-		r.store.commit = func(_ context.Context, w []planner.Write, done func([]planner.Result)) error {
-			if w[0].Class == planner.Bulk {
+		r.store.commit = func(_ context.Context, w []api.Write, done func([]api.Result)) error {
+			if w[0].Class == api.Bulk {
 				<-hold
 			}
 			done(applied(w))
@@ -576,10 +577,10 @@ func TestAnISRChangeDoesNotWaitForStorms(t *testing.T) {
 			bulk = append(bulk, r.call(context.Background(), ids(1, 10)))
 			synctest.Wait()
 		}
-		alter := r.call(context.Background(), planner.AlterPartition{Broker: 1, BrokerEpoch: 10, Items: []planner.AlterItem{{Topic: "t",
+		alter := r.call(context.Background(), api.AlterPartition{Broker: 1, BrokerEpoch: 10, Items: []api.AlterItem{{Topic: "t",
 			Request: isr.AlterRequest{LeaderEpoch: 3, ISR: isr.Set{1}}}}})
 		synctest.Wait()
-		if reply, ok := alter.body.(planner.AlterPartitionReply); !ok || reply.Err != nil || reply.Items[0].Err != nil {
+		if reply, ok := alter.body.(api.AlterPartitionReply); !ok || reply.Err != nil || reply.Items[0].Err != nil {
 			t.Errorf("alter %+v", alter)
 		}
 		for _, a := range bulk {
@@ -608,7 +609,7 @@ func TestRemember(t *testing.T) {
 			t.Errorf("%+v, %v", mem.Topics, err)
 		}
 		stop(r)
-		if _, _, err := r.Remember(context.Background(), nil); !errors.Is(err, ErrNotActive) {
+		if _, _, err := r.Remember(context.Background(), nil); !errors.Is(err, api.ErrNotActive) {
 			t.Errorf("after the end: %v", err)
 		}
 	})

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // maxPrinted is the number of elections per chapter that are printed one by one. The default cluster has fewer.
@@ -28,7 +28,7 @@ type elections struct {
 	unclean []partition.ID // their new leader was not in sync
 	sumsUp  bool
 	ended   bool
-	pending []planner.Note // not printed yet, if sumsUp
+	pending []api.Note // not printed yet, if sumsUp
 }
 
 // sumUpAfter is how long elections are collected at the prompt. Those of one failure follow each other within it.
@@ -63,7 +63,7 @@ func (e *elections) printPending() {
 	if e.pending = nil; e.ended {
 		return
 	}
-	var first []planner.Note
+	var first []api.Note
 	names := map[string][]string{}
 	for _, n := range pending {
 		why := reason(n)
@@ -93,16 +93,16 @@ func (e *elections) uncleanOnes() []partition.ID {
 }
 
 // note is node.Options.Notes.
-func (e *elections) note(_ int32, n planner.Note) {
+func (e *elections) note(_ int32, n api.Note) {
 	switch n.Kind {
-	case planner.NoteElection:
+	case api.NoteElection:
 		e.election(n)
-	case planner.NoteAlarm, planner.NoteBad:
+	case api.NoteAlarm, api.NoteBad:
 		e.out.Detail(red, "%s: %s", n.Kind, n.Text)
 	}
 }
 
-func (e *elections) election(n planner.Note) {
+func (e *elections) election(n api.Note) {
 	e.mu.Lock()
 	e.counts[n.Strategy]++
 	if n.To.Leader != isr.NoLeader && len(n.From.ISR) > 0 && !slices.Contains(n.From.ISR, n.To.Leader) {
@@ -127,7 +127,7 @@ func (e *elections) election(n planner.Note) {
 	}
 }
 
-func (e *elections) print(n planner.Note) {
+func (e *elections) print(n api.Note) {
 	leader := fmt.Sprintf("leader %d", n.To.Leader)
 	if n.To.Leader == isr.NoLeader {
 		leader = "no leader"
@@ -135,7 +135,7 @@ func (e *elections) print(n planner.Note) {
 	e.out.Detail(colorOf(n), "%v: %s, ISR %v, leader epoch %d: %s", n.Partition, leader, n.To.ISR, n.To.LeaderEpoch, reason(n))
 }
 
-func colorOf(n planner.Note) paint {
+func colorOf(n api.Note) paint {
 	switch {
 	case n.To.Leader == isr.NoLeader:
 		return red
@@ -158,7 +158,7 @@ func (e *elections) chapter() {
 }
 
 // reason describes an election.
-func reason(n planner.Note) string {
+func reason(n api.Note) string {
 	compared := n.Decision != nil && len(n.Decision.Measured) > 1
 	if compared && len(n.From.ISR) > 1 && n.To.Leader != isr.NoLeader && n.Strategy != partition.Unclean {
 		return fmt.Sprintf("the logs were compared, and broker %d leads, because no replica has a better one", n.To.Leader)

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 func TestEditor(t *testing.T) {
@@ -58,7 +58,7 @@ func TestElectionsAtThePromptAreSummedUp(t *testing.T) {
 		e := newElections(NewScreen(&screen, false))
 		e.sumUp()
 		for i := range int32(13) {
-			n := planner.Note{Kind: planner.NoteElection, Partition: partition.ID{Topic: "t", Number: i}, Strategy: partition.Shrink}
+			n := api.Note{Kind: api.NoteElection, Partition: partition.ID{Topic: "t", Number: i}, Strategy: partition.Shrink}
 			if n.From.Leader, n.To.Leader, n.To.ISR = 2, 1, (isr.Set{1}); i == 0 {
 				n.Strategy = partition.OfflineElection
 			}

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/snapshot"
 	"baton/whatif"
 )
@@ -99,7 +99,7 @@ func (a asker) try(do func(*whatif.World) error) (*whatif.World, string, error) 
 }
 
 // election simulates an election on demand, and returns the command for it.
-func (a asker) election(kind planner.ElectionType, name string) (*whatif.World, Action, error) {
+func (a asker) election(kind api.ElectionType, name string) (*whatif.World, Action, error) {
 	act := Action{Command: phrase.Command("elect %s --topic %s --partition %d", name, phrase.Quote(a.e.Topic), a.e.Number)}
 	act.Do = "elect " + name
 	w, then, err := a.try(func(w *whatif.World) error { return w.Elect(kind, a.e.id()) })
@@ -127,7 +127,7 @@ func (a asker) whenNot() ([]Action, error) {
 		_, then, err := a.try(func(w *whatif.World) error { return w.Fail(leader) })
 		return append(out, Action{Do: fmt.Sprintf("wait until the ZooKeeper session of broker %d has expired", leader), Then: then}), err
 	}
-	w, act, err := a.election(planner.Unclean, "unclean")
+	w, act, err := a.election(api.Unclean, "unclean")
 	if err != nil {
 		return nil, err
 	}
@@ -314,7 +314,7 @@ func (a asker) whenLed() ([]Action, error) {
 	out := []Action{}
 	leader := a.e.Leader
 	if a.e.Replicas[0].Broker != leader {
-		w, act, err := a.election(planner.Preferred, "preferred")
+		w, act, err := a.election(api.Preferred, "preferred")
 		if err != nil {
 			return nil, err
 		}

@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/benchsize"
 	"baton/isr"
 	"baton/journal/entry"
 	"baton/partition"
-	"baton/planner"
 )
 
 // filled is a directory with journals that were written at given times, without a running Journal.
@@ -122,23 +122,23 @@ func BenchmarkFullJournal(b *testing.B) {
 			at = at.Add(time.Hour)
 			broker := int32(round % 6)
 			detail := fmt.Sprintf("broker %d is offline", broker)
-			trigger := &planner.Trigger{Event: "BrokersChanged", Detail: detail}
-			var ds []*planner.Decision
-			var ls []planner.DecisionResult
-			states := planner.TopicStates{Name: "orders"}
+			trigger := &api.Trigger{Event: "BrokersChanged", Detail: detail}
+			var ds []*api.Decision
+			var ls []api.DecisionResult
+			states := api.TopicStates{Name: "orders"}
 			for n := range int32(benchsize.Of(50_000)) {
 				write++
-				d := &planner.Decision{Seq: write, ID: partition.ID{Topic: "orders", Number: 2 * n}, Trigger: trigger, Strategy: partition.OfflineElection,
+				d := &api.Decision{Seq: write, ID: partition.ID{Topic: "orders", Number: 2 * n}, Trigger: trigger, Strategy: partition.OfflineElection,
 					Replicas: []partition.Considered{{ID: broker, InISR: true}, {ID: random.Int32N(6), InISR: true}, {ID: random.Int32N(6), InISR: true}}}
 				d.From.Leader, d.From.ISR, d.From.PartitionEpoch = broker, isr.Set{broker, random.Int32N(6)}, epoch.Partition(random.Int32N(20))
 				d.To.Leader, d.To.ISR = random.Int32N(6), isr.Set{random.Int32N(6)}
-				ds, ls = append(ds, d), append(ls, planner.DecisionResult{Seq: write, ID: d.ID, Took: planner.Millis(random.Int32N(100))})
-				states.Partitions = append(states.Partitions, &planner.PartitionState{Number: d.ID.Number, Assignment: &partition.Assignment{}})
+				ds, ls = append(ds, d), append(ls, api.DecisionResult{Seq: write, ID: d.ID, Took: api.Millis(random.Int32N(100))})
+				states.Partitions = append(states.Partitions, &api.PartitionState{Number: d.ID.Number, Assignment: &partition.Assignment{}})
 			}
 			f.add(at, entry.OfDecisions(1, ds)...)
 			f.add(at, entry.OfOutcomes(1, ls)...)
 			for id := range int32(5) {
-				f.add(at, entry.OfRequest(1, planner.Request{Broker: id, Seq: write + uint64(id), Topics: []planner.TopicStates{states}}), entry.Entry{Kind: entry.Answered, Epoch: 1, Broker: id, ID: write + uint64(id)})
+				f.add(at, entry.OfRequest(1, api.Request{Broker: id, Seq: write + uint64(id), Topics: []api.TopicStates{states}}), entry.Entry{Kind: entry.Answered, Epoch: 1, Broker: id, ID: write + uint64(id)})
 			}
 			for n := range 2000 {
 				id := fmt.Sprintf("orders-%d", 2*n)

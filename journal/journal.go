@@ -19,8 +19,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/controller/api"
 	"baton/journal/entry"
-	"baton/planner"
 )
 
 // Metrics records the state of a journal. Its methods must not block.
@@ -75,7 +75,7 @@ func New(o Options) *Journal {
 }
 
 // Planned records decisions, and the results of earlier ones.
-func (j *Journal) Planned(epoch int32, decided []*planner.Decision, learned []planner.DecisionResult) {
+func (j *Journal) Planned(epoch int32, decided []*api.Decision, learned []api.DecisionResult) {
 	if j == nil {
 		return
 	}
@@ -88,7 +88,7 @@ func (j *Journal) Planned(epoch int32, decided []*planner.Decision, learned []pl
 }
 
 // Sending records a request to a broker.
-func (j *Journal) Sending(epoch int32, r planner.Request) {
+func (j *Journal) Sending(epoch int32, r api.Request) {
 	if j == nil {
 		return
 	}
@@ -107,7 +107,7 @@ func (j *Journal) Sending(epoch int32, r planner.Request) {
 }
 
 // Answered records a broker's response.
-func (j *Journal) Answered(epoch int32, a planner.BrokerReplied) {
+func (j *Journal) Answered(epoch int32, a api.BrokerReplied) {
 	if j == nil {
 		return
 	}
@@ -123,7 +123,7 @@ func (j *Journal) Answered(epoch int32, a planner.BrokerReplied) {
 }
 
 // Note records a line of the controller's log, unless other entries have the same information.
-func (j *Journal) Note(epoch int32, n planner.Note) {
+func (j *Journal) Note(epoch int32, n api.Note) {
 	if j == nil {
 		return
 	}

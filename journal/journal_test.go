@@ -18,10 +18,10 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"baton/controller/api"
 	"baton/isr"
 	"baton/journal/entry"
 	"baton/partition"
-	"baton/planner"
 )
 
 // counts is a Metrics for tests.
@@ -257,7 +257,7 @@ func TestWhatIsSaidIsRead(t *testing.T) {
 	dir := t.TempDir()
 	j, stop := begun(t, Options{Dir: dir, Baton: 7})
 	say(j, "one")
-	j.Planned(3, []*planner.Decision{{Seq: 9, ID: partition.ID{Topic: "t"}, Trigger: &planner.Trigger{Event: "Tick"}, Strategy: partition.Initial, New: true,
+	j.Planned(3, []*api.Decision{{Seq: 9, ID: partition.ID{Topic: "t"}, Trigger: &api.Trigger{Event: "Tick"}, Strategy: partition.Initial, New: true,
 		To: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: 1, ISR: isr.Set{1}}}}}, nil)
 	stop()
 	time.Sleep(2 * time.Millisecond) // the next journal has another name
@@ -359,9 +359,9 @@ func TestOverflow(t *testing.T) {
 	m := &counts{}
 	j := New(Options{Sink: &out, Log: zap.NewNop(), Metrics: m})
 	j.q.max = 10
-	ds := make([]*planner.Decision, 8)
+	ds := make([]*api.Decision, 8)
 	for i := range ds {
-		ds[i] = &planner.Decision{Seq: uint64(i), Trigger: &planner.Trigger{}}
+		ds[i] = &api.Decision{Seq: uint64(i), Trigger: &api.Trigger{}}
 	}
 	for range 5 {
 		j.Planned(1, ds, nil)
@@ -489,11 +489,11 @@ func TestTextsBeginWithTheirNumber(t *testing.T) {
 
 // What the loop pays for 100,000 decisions, and what the writer does afterwards.
 func BenchmarkDecisions100000(b *testing.B) {
-	trigger := &planner.Trigger{Event: "BrokersChanged", Detail: "broker 1 is offline"}
-	ds := make([]*planner.Decision, 100_000)
+	trigger := &api.Trigger{Event: "BrokersChanged", Detail: "broker 1 is offline"}
+	ds := make([]*api.Decision, 100_000)
 	for i := range ds {
 		s := partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: 1, LeaderEpoch: 3, ISR: isr.Set{1, 2, 3}, PartitionEpoch: 5}}
-		ds[i] = &planner.Decision{Seq: uint64(i), ID: partition.ID{Topic: "orders", Number: int32(i)}, Trigger: trigger, Strategy: partition.OfflineElection, From: s, To: s,
+		ds[i] = &api.Decision{Seq: uint64(i), ID: partition.ID{Topic: "orders", Number: int32(i)}, Trigger: trigger, Strategy: partition.OfflineElection, From: s, To: s,
 			Replicas: []partition.Considered{{ID: 1, InISR: true, Standing: partition.Offline, Verdict: partition.IsOffline}, {ID: 2, InISR: true}, {ID: 3, InISR: true, Verdict: partition.LessPreferred}}}
 	}
 	b.Run("loop", func(b *testing.B) {

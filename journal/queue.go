@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/sleep"
 	"baton/journal/entry"
-	"baton/planner"
 )
 
 // maxQueued limits the queue, in rows. A row is, for example, a partition in a decision or in a request to a broker.
@@ -16,13 +16,13 @@ const maxQueued = 500_000
 type item struct {
 	at    time.Time
 	epoch int32
-	what  any // []*planner.Decision, []planner.DecisionResult, planner.Request, response, entry.Note, entry.Entry
+	what  any // []*api.Decision, []api.DecisionResult, api.Request, response, entry.Note, entry.Entry
 	rows  int
 }
 
 // response is a broker's response, and the time since its request was sent.
 type response struct {
-	planner.BrokerReplied
+	api.BrokerReplied
 	took time.Duration
 }
 
@@ -75,11 +75,11 @@ func rowsOf(items []item) (rows int) {
 // entries converts an item to journal entries.
 func (i item) entries() []entry.Entry {
 	switch what := i.what.(type) {
-	case []*planner.Decision:
+	case []*api.Decision:
 		return entry.OfDecisions(i.epoch, what)
-	case []planner.DecisionResult:
+	case []api.DecisionResult:
 		return entry.OfOutcomes(i.epoch, what)
-	case planner.Request:
+	case api.Request:
 		return []entry.Entry{entry.OfRequest(i.epoch, what)}
 	case response:
 		return []entry.Entry{entry.OfAnswer(i.epoch, what.BrokerReplied, what.took.Milliseconds())}

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/testkit/bubble"
 	"baton/journal/entry"
-	"baton/planner"
 )
 
 type lockedBuffer struct {
@@ -51,7 +51,7 @@ func TestCopiesWaitForLargeChanges(t *testing.T) {
 		}
 		change := func(steps int) {
 			for range steps {
-				j.Planned(1, nil, make([]planner.DecisionResult, manyRows))
+				j.Planned(1, nil, make([]api.DecisionResult, manyRows))
 				time.Sleep(100 * time.Millisecond)
 			}
 		}

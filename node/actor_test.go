@@ -56,7 +56,7 @@ func (w *world) join(t *testing.T, id int32, mode process.Mode, settings ...stri
 
 // onlyZooKeeper is a network in which no broker answers, so a takeover from a registered broker waits for role.ResignTime. Brokers that
 // refused connections would be retried ten times a second.
-type onlyZooKeeper struct{ Network }
+type onlyZooKeeper struct{ process.Network }
 
 func (n onlyZooKeeper) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if strings.HasPrefix(addr, "broker-") {

@@ -13,6 +13,7 @@ import (
 
 	"baton/admin"
 	"baton/controller"
+	"baton/controller/api"
 	"baton/node/internal/process"
 	"baton/planner"
 	"baton/zkstore"
@@ -97,15 +98,15 @@ func TestASessionThatEndsWhileAWriteWaits(t *testing.T) {
 		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		first := a.current()
-		answered := make(chan planner.ReplyBody, 1)
+		answered := make(chan api.ReplyBody, 1)
 		w.suspend(a)
 		go func() {
-			b, _ := first.Call(context.Background(), planner.AlterScram{Deletions: []planner.ScramDeletion{{User: "u", Mechanism: 1}}})
+			b, _ := first.Call(context.Background(), api.AlterScram{Deletions: []api.ScramDeletion{{User: "u", Mechanism: 1}}})
 			answered <- b
 		}()
 		synctest.Wait()
 		w.expire(a)
-		if b, ok := (<-answered).(planner.AlterScramReply); !ok || b.Users[0].Err != kerr.RequestTimedOut {
+		if b, ok := (<-answered).(api.AlterScramReply); !ok || b.Users[0].Err != kerr.RequestTimedOut {
 			t.Errorf("answered %+v", b)
 		}
 		<-first.Done()

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/auth/acl"
 	"baton/node/internal/session"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -149,14 +149,14 @@ type hookedStore struct {
 	of *hookedSession
 }
 
-func (s hookedStore) Load(ctx context.Context) (*planner.Claimed, error) {
+func (s hookedStore) Load(ctx context.Context) (*api.Claimed, error) {
 	if err := s.of.hooks.run(ctx, beforeLoad); err != nil {
 		return nil, err
 	}
 	return s.Store.Load(ctx)
 }
 
-func (s hookedStore) Run(ctx context.Context, sink func(planner.Event)) error {
+func (s hookedStore) Run(ctx context.Context, sink func(api.Event)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make(chan error, 1)

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/loss"
 	"baton/node/internal/process"
 	"baton/partition"
-	"baton/planner"
 )
 
 // A loss stays until an operator has confirmed at least its size, whichever Baton is asked.
@@ -36,12 +36,12 @@ func TestLosses(t *testing.T) {
 		elections := int32(0)
 		elect := func() {
 			elections++
-			risked := &planner.ElectionLoss{ID: id, Unclean: true,
+			risked := &api.ElectionLoss{ID: id, Unclean: true,
 				Election: loss.Election{LeaderEpoch: elections, Uncompared: []int32{1}, Doubt: true}}
-			a.parts.losses.Elected(&planner.Decision{ID: id, Asked: &planner.Asked{Who: "ann"}, Loss: risked}, nil, false)
+			a.parts.losses.Elected(&api.Decision{ID: id, Asked: &api.Asked{Who: "ann"}, Loss: risked}, nil, false)
 		}
 		compare := func(lost int64, intact bool) {
-			a.parts.losses.Compared(id, 1, &planner.Returned{Measured: true, Lost: lost, Intact: intact, SinceEpoch: epoch.Leader(elections)})
+			a.parts.losses.Compared(id, 1, &api.Returned{Measured: true, Lost: lost, Intact: intact, SinceEpoch: epoch.Leader(elections)})
 		}
 		w.setDown(true)
 		elect()

@@ -10,6 +10,7 @@ import (
 	"baton/admin"
 	"baton/check"
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/base/boot"
 	"baton/internal/report/timeline"
 	"baton/journal"
@@ -24,7 +25,6 @@ import (
 	"baton/node/internal/role"
 	"baton/node/internal/security"
 	"baton/node/internal/view"
-	"baton/planner"
 	"baton/server"
 	"baton/statelog"
 )
@@ -61,9 +61,9 @@ type Options struct {
 	Check func(context.Context, *config.Config) check.Report
 	Level zap.AtomicLevel
 	// Network is TCP if not given.
-	Network Network
+	Network process.Network
 	// Notes receives the notes of a term with its controller epoch. It must not block.
-	Notes func(epoch int32, n planner.Note)
+	Notes func(epoch int32, n api.Note)
 	// Serving is called once, when brokers and clients can connect. It may be nil.
 	Serving func()
 	// MaxBatch is the number of states in one ZooKeeper transaction, 0: the default. With a low one, small clusters have large changes.
@@ -71,10 +71,6 @@ type Options struct {
 	// ForgetCluster is the id of a cluster. If ZooKeeper no longer has that one, the Node accepts a new cluster.
 	ForgetCluster string
 }
-
-// Network opens the listeners and connections of a node. Simulations use an implementation without sockets, or one that can be interrupted.
-// Its Dial must return when its context ends.
-type Network = process.Network
 
 // New returns a node. Run starts it.
 func New(cfg *config.Config, o Options) *Node { return wireParts(cfg, o, standIns{}).node(o) }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/node/internal/process"
 	"baton/planner"
 	"baton/topicconfig"
@@ -20,7 +21,7 @@ func TestTermsDecideByTheBrokersProtocol(t *testing.T) {
 		w.register(1)
 		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
-		decides := func() (s planner.Settings) {
+		decides := func() (s api.Settings) {
 			if err := a.current().ViewMachine(t.Context(), func(m *planner.Machine) { s = m.Snapshot().Settings }); err != nil {
 				t.Fatal(err)
 			}

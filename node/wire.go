@@ -82,7 +82,7 @@ const describeTimeout = 5 * time.Second
 func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p := &parts{config: new(atomic.Pointer[config.Config]), role: role.NewPublished(), journal: record.Journal{Journal: o.Journal}}
 	p.config.Store(cfg)
-	env := process.Env{Config: p.config.Load, Log: o.Log, Metrics: o.Metrics, Network: cmp.Or[Network](o.Network, process.TCP{}),
+	env := process.Env{Config: p.config.Load, Log: o.Log, Metrics: o.Metrics, Network: cmp.Or[process.Network](o.Network, process.TCP{}),
 		Stopped: p.role.Stopped()}
 	connect := func(ctx context.Context) (session.Session, error) {
 		s, err := p.connect(ctx, o.MaxBatch)

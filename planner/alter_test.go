@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/isr"
-	"baton/planner"
 )
 
-func manyUnknown(n int) planner.AlterPartition {
-	call := planner.AlterPartition{Version: 1, Broker: 1, BrokerEpoch: 10}
+func manyUnknown(n int) api.AlterPartition {
+	call := api.AlterPartition{Version: 1, Broker: 1, BrokerEpoch: 10}
 	for i := range n {
-		call.Items = append(call.Items, planner.AlterItem{Topic: "t", Number: int32(i + 1), Request: isr.AlterRequest{ISR: isr.Set{1}}})
+		call.Items = append(call.Items, api.AlterItem{Topic: "t", Number: int32(i + 1), Request: isr.AlterRequest{ISR: isr.Set{1}}})
 	}
 	return call
 }
@@ -22,16 +22,16 @@ func TestManyRejectedPartitionsAreOneNote(t *testing.T) {
 	w := newSmall(t)
 	call := manyUnknown(n)
 	call.Items[1].Request.ISR = make(isr.Set, 100_000)
-	p := w.m.Step(w.now, planner.Call{Token: 1, Body: call})
+	p := w.m.Step(w.now, api.Call{Token: 1, Body: call})
 	if len(p.Notes) != 1 || len(p.Notes[0].Text) > 20_000 || p.Notes[0].Refused["OPERATION_NOT_ATTEMPTED"] != n ||
 		!strings.HasSuffix(p.Notes[0].Text, "; and 9995 more") {
 		t.Errorf("%d notes, at first %.200v", len(p.Notes), p.Notes)
 	}
-	if r := p.Replies[0].Body.(planner.AlterPartitionReply); len(r.Items) != n {
+	if r := p.Replies[0].Body.(api.AlterPartitionReply); len(r.Items) != n {
 		t.Errorf("%d items in the reply", len(r.Items))
 	}
 	call = manyUnknown(n)
-	each := testing.AllocsPerRun(3, func() { w.m.Step(w.now, planner.Call{Token: 1, Body: call}) }) / n
+	each := testing.AllocsPerRun(3, func() { w.m.Step(w.now, api.Call{Token: 1, Body: call}) }) / n
 	if each > 3 {
 		t.Errorf("%.1f allocations for each partition", each)
 	}
@@ -42,6 +42,6 @@ func BenchmarkAlterPartitionOfManyUnknown(b *testing.B) {
 	call := manyUnknown(100_000)
 	b.ReportAllocs()
 	for b.Loop() {
-		w.m.Step(w.now, planner.Call{Token: 1, Body: call})
+		w.m.Step(w.now, api.Call{Token: 1, Body: call})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"testing"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/plannertest"
 	"baton/isr"
@@ -31,7 +32,7 @@ func BenchmarkBrokerLost100000(b *testing.B) {
 		w.Step(plannertest.LargeClaim())
 		w.Steps, w.Written = 0, 0
 		b.StartTimer()
-		w.Step(planner.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
+		w.Step(api.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
 		if w.Written != 60_000 {
 			b.Fatal(w.Written, "states were written")
 		}
@@ -48,15 +49,15 @@ func BenchmarkClusterRestarted100000(b *testing.B) {
 		w, c := &plannertest.InstantCluster{M: planner.New()}, plannertest.LargeClaim()
 		c.Settings.MinComparisonWait, c.Settings.LogComparisonWait = 60_000, 600_000 // the elections wait for the last broker
 		w.Step(c)
-		w.Step(planner.BrokersChanged{})
+		w.Step(api.BrokersChanged{})
 		restarted := plannertest.LargeBrokers(0)
 		for i := range restarted {
 			restarted[i].Epoch += 100
 		}
-		w.Step(planner.BrokersChanged{Brokers: restarted[:plannertest.BenchBrokers-1]})
+		w.Step(api.BrokersChanged{Brokers: restarted[:plannertest.BenchBrokers-1]})
 		w.Steps, w.Written = 0, 0
 		b.StartTimer()
-		w.Step(planner.BrokersChanged{Brokers: restarted})
+		w.Step(api.BrokersChanged{Brokers: restarted})
 		if st := w.M.Stats(); st.Offline > 0 || w.Written == 0 {
 			b.Fatal(st.Offline, "partitions are offline,", w.Written, "states were written")
 		}
@@ -70,7 +71,7 @@ func BenchmarkAlterPartition100000(b *testing.B) {
 	w := &plannertest.InstantCluster{M: planner.New()}
 	w.Step(plannertest.LargeClaim())
 	w.Now = 10_000 // no replica is unproven any more (unproven_replicas.go)
-	w.Step(planner.Tick{})
+	w.Step(api.Tick{})
 	full, short := isr.Set{1, 2, 3}, isr.Set{1, 2}
 	token, version := uint64(0), epoch.Partition(1)
 	for b.Loop() {
@@ -80,8 +81,8 @@ func BenchmarkAlterPartition100000(b *testing.B) {
 			set = full
 		}
 		w.Now++
-		w.Step(planner.Call{Token: token,
-			Body: planner.AlterPartition{Broker: 1, BrokerEpoch: 101, Items: []planner.AlterItem{{Topic: "base-00000",
+		w.Step(api.Call{Token: token,
+			Body: api.AlterPartition{Broker: 1, BrokerEpoch: 101, Items: []api.AlterItem{{Topic: "base-00000",
 				Request: isr.AlterRequest{LeaderEpoch: 1, PartitionEpoch: version - 1, ISR: set}}}}})
 	}
 	if w.Written != int(token) {
@@ -99,8 +100,8 @@ func BenchmarkShutdown100000(b *testing.B) {
 		w.Step(plannertest.LargeClaim())
 		w.Steps, w.Written, w.Replies = 0, 0, nil
 		b.StartTimer()
-		w.Step(planner.Call{Token: 1,
-			Body: planner.ControlledShutdown{Broker: plannertest.BenchBrokers, BrokerEpoch: 100 + plannertest.BenchBrokers}})
+		w.Step(api.Call{Token: 1,
+			Body: api.ControlledShutdown{Broker: plannertest.BenchBrokers, BrokerEpoch: 100 + plannertest.BenchBrokers}})
 		if w.Written != 60_000 || len(w.Replies) != 1 {
 			b.Fatal(w.Written, "states were written,", len(w.Replies), "replies")
 		}
@@ -125,7 +126,7 @@ func BenchmarkPreferred50000(b *testing.B) {
 		w.Step(c)
 		w.Steps, w.Written = 0, 0
 		b.StartTimer()
-		w.Step(planner.Call{Token: 1, Body: planner.ElectLeaders{Type: planner.Preferred, Partitions: ids, Timeout: 60_000}})
+		w.Step(api.Call{Token: 1, Body: api.ElectLeaders{Type: api.Preferred, Partitions: ids, Timeout: 60_000}})
 		if w.Written != 2*50_000 || len(w.Replies) != 1 {
 			b.Fatal(w.Written, "states were written,", len(w.Replies), "replies")
 		}
@@ -140,7 +141,7 @@ func BenchmarkMemoryAtRest100000(b *testing.B) {
 		w := &plannertest.InstantCluster{M: planner.New()}
 		w.Step(plannertest.LargeClaim())
 		w.Now = 10_000
-		w.Step(planner.Tick{})
+		w.Step(api.Tick{})
 		w.Events = nil
 		b.ReportMetric(float64(heap()-before)/(plannertest.BenchTopics*plannertest.BenchPartitions), "B/partition")
 		runtime.KeepAlive(w)
@@ -160,20 +161,20 @@ func BenchmarkStepWhileReplicasWait100000(b *testing.B) {
 	w, c := &plannertest.InstantCluster{M: planner.New()}, plannertest.LargeClaim()
 	c.Settings.LogComparisonWait, c.Settings.MeasureReturned = 600_000, 600_000
 	w.Step(c)
-	w.Step(planner.BrokersChanged{})
+	w.Step(api.BrokersChanged{})
 	restarted := plannertest.LargeBrokers(0)
 	for i := range restarted {
 		restarted[i].Epoch += 100
 	}
-	w.Step(planner.BrokersChanged{Brokers: restarted[:plannertest.BenchBrokers-1]})
+	w.Step(api.BrokersChanged{Brokers: restarted[:plannertest.BenchBrokers-1]})
 	w.Now += 600_000
-	w.Step(planner.Tick{})
+	w.Step(api.Tick{})
 	w.MeasuresNothing = true
-	w.Step(planner.BrokersChanged{Brokers: restarted})
+	w.Step(api.BrokersChanged{Brokers: restarted})
 	if st := w.M.Stats(); st.Offline > 0 || st.Brokers[plannertest.BenchBrokers].Untold < 10_000 {
 		b.Fatal(st.Offline, "partitions are offline,", st.Brokers[plannertest.BenchBrokers].Untold, "replicas wait")
 	}
 	for b.Loop() {
-		w.Step(planner.Continue{})
+		w.Step(api.Continue{})
 	}
 }

@@ -4,18 +4,18 @@ import (
 	"testing"
 
 	"baton/cluster"
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // confirmDeletions has all topics deleted, up to the step in which ZooKeeper has confirmed their markers.
 func (c *bulkCluster) confirmDeletions() {
-	call := planner.DeleteTopics{Timeout: 60_000}
+	call := api.DeleteTopics{Timeout: 60_000}
 	for _, name := range c.m.TopicNames() {
-		call.Topics = append(call.Topics, planner.TopicToDelete{Name: name})
+		call.Topics = append(call.Topics, api.TopicToDelete{Name: name})
 	}
 	c.call(call)
 	for c.commit(); c.again; {
-		c.step(planner.Continue{})
+		c.step(api.Continue{})
 	}
 	c.commit()
 }
@@ -50,14 +50,14 @@ func TestALargeTopicIsDeletedInSeveralSteps(t *testing.T) {
 	const partitions = 7000
 	c := withTopics(t, 3, 1, partitions)
 	c.confirmDeletions()
-	if c.step(planner.Continue{}); !c.again {
+	if c.step(api.Continue{}); !c.again {
 		t.Fatal("two steps have asked for all replicas")
 	}
 	c.register(3)
 	deleted := map[int32]int{}
 	for c.again || len(c.requests) > 0 {
 		if c.again {
-			c.step(planner.Continue{})
+			c.step(api.Continue{})
 			continue
 		}
 		if r := c.requests[0]; r.Delete && r.BrokerEpoch == c.epochs[r.Broker] {

@@ -6,18 +6,18 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/departed"
 	"baton/internal/testkit/plannertest"
 	"baton/internal/testkit/scenario"
-	"baton/planner"
 )
 
 // Each broker registers with a new id, leads a topic and leaves. Then the topic is removed. Broker 2 stays offline, and keeps its replica.
 func TestNothingGrowsWithDepartedBrokers(t *testing.T) {
 	w := plannertest.LargeTopic(t, 1, 1)
 	stays := *w.M.View().Image.Broker(1)
-	plannertest.AnswerAll(w, planner.ChannelUp{Broker: 1, Epoch: 11, Conn: 1})
+	plannertest.AnswerAll(w, api.ChannelUp{Broker: 1, Epoch: 11, Conn: 1})
 	var sizes [2]map[string]int
 	id := int32(100)
 	for i := range sizes {
@@ -25,16 +25,16 @@ func TestNothingGrowsWithDepartedBrokers(t *testing.T) {
 			id++
 			b := cluster.Broker{ID: id, Epoch: epoch.Broker(id)}
 			topic := scenario.Claimed(t, fmt.Sprintf("topic brief id=2 : %d,1 %[1]d 1,%d", id, id+10_000)).Topics
-			for _, ev := range []planner.Event{
-				planner.BrokersChanged{Brokers: []cluster.Broker{stays, b}},
-				planner.ChannelUp{Broker: id, Epoch: b.Epoch, Conn: 1},
-				planner.TopicsChanged{Topics: topic},
-				planner.Call{Token: uint64(id) << 32, Body: planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: id, PerSecond: 1}}}},
-				planner.Call{Token: uint64(id), Body: planner.ControlledShutdown{Broker: id, BrokerEpoch: b.Epoch}},
-				planner.BrokersChanged{Brokers: []cluster.Broker{stays}},
-				planner.ChannelDown{Broker: id, Conn: 1},
-				planner.TopicsChanged{Gone: []string{"brief"}},
-				planner.Tick{},
+			for _, ev := range []api.Event{
+				api.BrokersChanged{Brokers: []cluster.Broker{stays, b}},
+				api.ChannelUp{Broker: id, Epoch: b.Epoch, Conn: 1},
+				api.TopicsChanged{Topics: topic},
+				api.Call{Token: uint64(id) << 32, Body: api.ChangeDrained{Drain: []api.DrainedBroker{{ID: id, PerSecond: 1}}}},
+				api.Call{Token: uint64(id), Body: api.ControlledShutdown{Broker: id, BrokerEpoch: b.Epoch}},
+				api.BrokersChanged{Brokers: []cluster.Broker{stays}},
+				api.ChannelDown{Broker: id, Conn: 1},
+				api.TopicsChanged{Gone: []string{"brief"}},
+				api.Tick{},
 			} {
 				w.Now += 10_000
 				plannertest.AnswerAll(w, ev)

@@ -1,16 +1,16 @@
-// Package planner makes all decisions of the controller: [Machine.Step] takes one [Event] and returns a [Plan], which describes writes,
-// requests and replies as data. It does no I/O, reads no clock and starts no goroutine. The same events always give the same plans.
+// Package planner makes all decisions of the controller: [Machine.Step] takes one [api.Event] and returns an [api.Plan], which describes
+// writes, requests and replies as data. It does no I/O, reads no clock and starts no goroutine. The same events always give the same
+// plans.
 //
 // A change reaches ZooKeeper first, then the image, then the brokers. The writes of a Plan are made under the Fence. Their results arrive
-// as a [Committed] event, which changes the image. Brokers are sent the difference between the image and what they have acknowledged.
+// as an [api.Committed] event, which changes the image. Brokers are sent the difference between the image and what they have
+// acknowledged.
 //
 // # Messages
 //
-// A [Claimed] event activates a machine. Other events bring what ZooKeeper has, such as [BrokersChanged] and [TopicsChanged], what brokers
-// have answered, such as [BrokerReplied] and [Measured], and the time, [Tick]. A [Call] is a request of a broker, a client or an operator,
-// and gets exactly one [Reply]. These types are aliases. Their fields are documented where they are declared:
-//
-//	go doc baton/planner/internal/api Plan
+// Package api declares them. An [api.Claimed] event activates a machine. Other events bring what ZooKeeper has, such as
+// [api.BrokersChanged] and [api.TopicsChanged], what brokers have answered, such as [api.BrokerReplied] and [api.Measured], and the time,
+// [api.Tick]. An [api.Call] is a request of a broker, a client or an operator, and gets exactly one [api.Reply].
 //
 // # Layers
 //
@@ -30,6 +30,5 @@
 //	logs       elections by a comparison of logs, unclean recovery
 //	brokers    suspected, stalled, stopping and forgotten brokers
 //	kernel     the image, the plan, the scheduler, reads and writes in flight, and what the next Baton has to know
-//	api        the messages
 //	outbox     what each broker still has to be sent
 package planner

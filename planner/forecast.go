@@ -3,13 +3,6 @@ package planner
 import (
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
-)
-
-// See package api.
-type (
-	Forecast = api.Forecast
-	Prospect = api.Prospect
 )
 
 // AddForecasts asks the election about each offline partition in the copy of a topic that SnapshotTopics has just returned. It has to run

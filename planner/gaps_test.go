@@ -3,10 +3,10 @@ package planner_test
 import (
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/model/waits"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 // A cancelled job may leave a reassignment, too, and nothing tells it from that of another tool.
@@ -17,7 +17,7 @@ func TestNoReassignmentMovesALeaderToAGap(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := plannertest.GapWorld(t, 1, 2)
-			w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.ID("orders", 0), Replicas: []int32{2}}},
+			w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: plannertest.ID("orders", 0), Replicas: []int32{2}}},
 				Timeout: plannertest.Minute})
 			w.Wait(waits.StayingReplicasMS - plannertest.Second)
 			w.ExpectLedBy(1)
@@ -31,7 +31,7 @@ func TestNoReassignmentMovesALeaderToAGap(t *testing.T) {
 
 func TestReassignmentToAGapEndsWithTheOldReplicas(t *testing.T) {
 	w := plannertest.GapWorld(t, 1, 2, 3)
-	w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0, Replicas: []int32{2}}},
+	w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: plannertest.Orders0, Replicas: []int32{2}}},
 		Timeout: plannertest.Minute})
 	w.Wait(waits.StayingReplicasMS + 5*plannertest.Second)
 	w.ExpectLedBy(1)
@@ -41,7 +41,7 @@ func TestReassignmentToAGapEndsWithTheOldReplicas(t *testing.T) {
 func TestCancellationKeepsALeaderWithTheOnlyOldRecords(t *testing.T) {
 	w := plannertest.GapWorld(t, 1, 2)
 	reassign := func(replicas ...int32) {
-		w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0, Replicas: replicas}},
+		w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: plannertest.Orders0, Replicas: replicas}},
 			Timeout: plannertest.Minute})
 	}
 	reassign(4, 3)
@@ -84,10 +84,10 @@ func TestGapOfALeaderWithoutAConnectionIsNoLossYet(t *testing.T) {
 	w := plannertest.GapWorld(t, 1, 2)
 	connect := func() uint64 {
 		conn := uint64(w.Next())
-		w.Step(planner.ChannelUp{Broker: 2, Epoch: w.M.View().Image.Broker(2).Epoch, Conn: conn})
+		w.Step(api.ChannelUp{Broker: 2, Epoch: w.M.View().Image.Broker(2).Epoch, Conn: conn})
 		return conn
 	}
-	w.Step(planner.ChannelDown{Broker: 2, Conn: connect()})
+	w.Step(api.ChannelDown{Broker: 2, Conn: connect()})
 	w.StopBroker(1)
 	if w.ExpectLedBy(2); !w.Gaps().Has(2) {
 		t.Fatal("the gap has become a loss, although the replica may never lead")
@@ -100,7 +100,7 @@ func TestGapOfALeaderWithoutAConnectionIsNoLossYet(t *testing.T) {
 func TestDrainMovesNoLeaderToAGap(t *testing.T) {
 	w := plannertest.GapWorld(t, 1, 2, 3)
 	w.ReadGap(3, 30)
-	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 1, PerSecond: 100}}})
+	w.Call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: 1, PerSecond: 100}}})
 	w.Wait(5 * plannertest.Second)
 	if w.ExpectLedBy(1); w.M.Drained()[0].Movable != 0 {
 		t.Errorf("the drain does not end: %+v", w.M.Drained())
@@ -140,7 +140,7 @@ func TestJobTakesBackACopyWithAGap(t *testing.T) {
 // A partition with a gap is decided again when the job has been read. That is no reason to count the wait of its end from the claim.
 func TestStepWithAGapWaitsForItsThrottleLongAfterAClaim(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 4)
-	w.Settings = func(s *planner.Settings) { s.ReadLogStarts = true }
+	w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
 	w.Topic("orders", 1, 300*plannertest.MB, 1, 2, 3)
 	w.Start(w.Moves("orders", 1, 2, 4))
 	w.UntilCopying(1)

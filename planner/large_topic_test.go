@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/scenario"
 	"baton/isr"
@@ -44,37 +45,37 @@ func operate(t *testing.T, n int) (out costs) {
 		runtime.ReadMemStats(&after)
 		out.names, out.cost[name] = append(out.names, name), after.TotalAlloc-before.TotalAlloc
 	}
-	c.step(planner.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5}, Batons: []int32{scenario.Self},
-		Settings: planner.Settings{RetryAfter: 1000, ToldWait: 5000, DeleteTopics: true,
+	c.step(api.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5}, Batons: []int32{scenario.Self},
+		Settings: api.Settings{RetryAfter: 1000, ToldWait: 5000, DeleteTopics: true,
 			TopicIDs: true, QuotaWindow: 11_000, MinISR: 1}})
 	c.register(1, 2, 3, 4)
 	// placed returns the partitions on brokers 1 to 3, the first one's preferred leader being the given one.
-	placed := func(first int) (items []planner.Reassignment) {
+	placed := func(first int) (items []api.Reassignment) {
 		for i := range n {
 			at := int32((i + first) % 3)
-			items = append(items, planner.Reassignment{ID: partition.ID{Topic: "t", Number: int32(i)}, Replicas: []int32{at + 1, (at+1)%3 + 1}})
+			items = append(items, api.Reassignment{ID: partition.ID{Topic: "t", Number: int32(i)}, Replicas: []int32{at + 1, (at+1)%3 + 1}})
 		}
 		return items
 	}
 	do("create", func() {
-		c.call(planner.CreateTopics{Timeout: 30_000,
-			Topics: []planner.NewTopic{{Name: "t", Partitions: int32(n * 3 / 4), Factor: 2, ID: cluster.TopicID{9}}}})
+		c.call(api.CreateTopics{Timeout: 30_000,
+			Topics: []api.NewTopic{{Name: "t", Partitions: int32(n * 3 / 4), Factor: 2, ID: cluster.TopicID{9}}}})
 	})
 	do("add partitions", func() {
-		c.call(planner.CreatePartitions{Timeout: 30_000, Topics: []planner.CreatePartitionsTopic{{Name: "t", Count: int32(n)}}})
+		c.call(api.CreatePartitions{Timeout: 30_000, Topics: []api.CreatePartitionsTopic{{Name: "t", Count: int32(n)}}})
 	})
-	do("reassign", func() { c.call(planner.AlterReassignments{Timeout: 30_000, Items: placed(0)}) })
+	do("reassign", func() { c.call(api.AlterReassignments{Timeout: 30_000, Items: placed(0)}) })
 	do("reassign by znode", func() {
-		c.step(planner.WorkChanged{Reassigning: planner.LegacyReassignments{Exists: true, Version: 1, Zxid: 100, Items: placed(1)}})
+		c.step(api.WorkChanged{Reassigning: api.LegacyReassignments{Exists: true, Version: 1, Zxid: 100, Items: placed(1)}})
 	})
 	do("cancel", func() {
 		items := placed(2)
-		c.call(planner.AlterReassignments{Timeout: 30_000, Items: items})
+		c.call(api.AlterReassignments{Timeout: 30_000, Items: items})
 		c.commit()
 		for i := range items {
 			items[i].Replicas = nil
 		}
-		c.call(planner.AlterReassignments{Timeout: 30_000, Items: items})
+		c.call(api.AlterReassignments{Timeout: 30_000, Items: items})
 	})
 	before := placed(1)
 	for i, p := range c.m.View().Image.Topic("t").Partitions { // a cancellation may change the order
@@ -83,21 +84,21 @@ func operate(t *testing.T, n int) (out costs) {
 			t.Fatalf("partition %d is on %+v with ISR %v, want %v", i, p.Assignment, p.State.ISR, was)
 		}
 	}
-	do("controlled shutdown", func() { c.call(planner.ControlledShutdown{Broker: 1, BrokerEpoch: c.epochs[1]}) })
+	do("controlled shutdown", func() { c.call(api.ControlledShutdown{Broker: 1, BrokerEpoch: c.epochs[1]}) })
 	do("broker loss", func() { delete(c.epochs, 1); c.register() })
 	do("return", func() { c.register(1) })
-	do("elect", func() { c.call(planner.ElectLeaders{All: true, Timeout: 30_000}) })
-	do("drain", func() { c.call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 3, PerSecond: 10_000}}}) })
+	do("elect", func() { c.call(api.ElectLeaders{All: true, Timeout: 30_000}) })
+	do("drain", func() { c.call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: 3, PerSecond: 10_000}}}) })
 	do("read again", func() {
 		old := c.m.View().Image.Topic("t")
-		read := planner.TopicRead{Name: "t", ID: old.ID, Version: old.Version + 1, Zxid: 1 << 40, Created: old.Created}
+		read := api.TopicRead{Name: "t", ID: old.ID, Version: old.Version + 1, Zxid: 1 << 40, Created: old.Created}
 		for _, p := range old.Partitions {
-			read.Partitions = append(read.Partitions, planner.PartitionRead{Number: p.Number, Assignment: *p.Assignment})
+			read.Partitions = append(read.Partitions, api.PartitionRead{Number: p.Number, Assignment: *p.Assignment})
 		}
-		c.step(planner.TopicsChanged{Topics: []planner.TopicRead{read}})
+		c.step(api.TopicsChanged{Topics: []api.TopicRead{read}})
 	})
 	do("snapshot", func() { _, _ = c.m.SnapshotTopics([]string{"t"}, n) })
-	do("delete", func() { c.step(planner.WorkChanged{Deleting: []string{"t"}}) })
+	do("delete", func() { c.step(api.WorkChanged{Deleting: []string{"t"}}) })
 	if c.m.View().Image.Topic("t") != nil {
 		t.Error("the topic is not deleted")
 	}
@@ -108,12 +109,12 @@ func operate(t *testing.T, n int) (out costs) {
 type bulkCluster struct {
 	t        *testing.T
 	m        *planner.Machine
-	now      planner.Millis
+	now      api.Millis
 	epochs   map[int32]epoch.Broker // of the online brokers
 	newest   epoch.Broker
 	token    uint64
-	writes   []planner.Write
-	requests []planner.Request
+	writes   []api.Write
+	requests []api.Request
 	again    bool
 	// configs are the topics whose settings are being read, and configReads counts all such reads.
 	configs     []string
@@ -123,7 +124,7 @@ type bulkCluster struct {
 // batch is how many results arrive together.
 const batch = 50
 
-func (c *bulkCluster) step(ev planner.Event) {
+func (c *bulkCluster) step(ev api.Event) {
 	p := c.m.Step(c.now, ev)
 	if p.Resign != "" {
 		c.t.Fatal(p.Resign)
@@ -137,9 +138,9 @@ func (c *bulkCluster) step(ev planner.Event) {
 	}
 }
 
-func (c *bulkCluster) call(body planner.CallBody) {
+func (c *bulkCluster) call(body api.CallBody) {
 	c.token++
-	c.step(planner.Call{Token: c.token, Body: body})
+	c.step(api.Call{Token: c.token, Body: body})
 }
 
 // register starts brokers, and sends the list of all that are online.
@@ -148,34 +149,34 @@ func (c *bulkCluster) register(ids ...int32) {
 		c.newest++
 		c.epochs[id] = c.newest
 	}
-	var all planner.BrokersChanged
+	var all api.BrokersChanged
 	for _, id := range slices.Sorted(maps.Keys(c.epochs)) {
 		all.Brokers = append(all.Brokers, cluster.Broker{ID: id, Epoch: c.epochs[id]})
 	}
 	c.step(all)
 	for _, id := range ids {
-		c.step(planner.ChannelUp{Broker: id, Epoch: c.epochs[id], Conn: uint64(c.epochs[id])})
+		c.step(api.ChannelUp{Broker: id, Epoch: c.epochs[id], Conn: uint64(c.epochs[id])})
 	}
 }
 
 func (c *bulkCluster) commit() {
 	n := min(batch, len(c.writes))
-	results := make([]planner.Result, 0, n)
+	results := make([]api.Result, 0, n)
 	for _, w := range c.writes[:n] {
 		results = append(results, scenario.Applied(w))
 	}
 	c.writes = c.writes[n:]
-	c.step(planner.Committed{Results: results})
+	c.step(api.Committed{Results: results})
 }
 
 func (c *bulkCluster) answer() {
 	r := c.requests[0]
 	c.requests = c.requests[1:]
-	ev := planner.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind, Whole: r.Kind == planner.LeaderAndISR}
-	if r.Kind == planner.StopReplica {
+	ev := api.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind, Whole: r.Kind == api.LeaderAndISR}
+	if r.Kind == api.StopReplica {
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
-				ev.Partitions = append(ev.Partitions, planner.PartitionCode{ID: partition.ID{Topic: t.Name, Number: p.Number}})
+				ev.Partitions = append(ev.Partitions, api.PartitionCode{ID: partition.ID{Topic: t.Name, Number: p.Number}})
 			}
 		}
 	}
@@ -187,13 +188,13 @@ func (c *bulkCluster) drain() {
 	for {
 		switch {
 		case c.again:
-			c.step(planner.Continue{})
+			c.step(api.Continue{})
 		case len(c.writes) > 0:
 			c.commit()
 		case len(c.configs) > 0:
 			topic := c.configs[0]
 			c.configs = c.configs[1:]
-			c.step(planner.TopicConfigRead{Topic: topic})
+			c.step(api.TopicConfigRead{Topic: topic})
 		case len(c.requests) > 0:
 			c.answer()
 		default:
@@ -213,13 +214,13 @@ func (c *bulkCluster) settle() {
 			quiet++
 		}
 		c.now += 1000
-		c.step(planner.Tick{})
+		c.step(api.Tick{})
 	}
 }
 
 // catchUp has leaders request ISRs with all online replicas, and reports whether one had to.
 func (c *bulkCluster) catchUp() bool {
-	items := map[int32][]planner.AlterItem{}
+	items := map[int32][]api.AlterItem{}
 	c.m.View().Image.Each(func(t *cluster.Topic, p *cluster.Partition) {
 		if c.epochs[p.State.Leader] == 0 || !p.Known || t.Deleting {
 			return
@@ -231,13 +232,13 @@ func (c *bulkCluster) catchUp() bool {
 			}
 		}
 		if len(want) > len(p.State.ISR) {
-			items[p.State.Leader] = append(items[p.State.Leader], planner.AlterItem{Topic: t.Name, TopicID: t.ID, Number: p.Number,
+			items[p.State.Leader] = append(items[p.State.Leader], api.AlterItem{Topic: t.Name, TopicID: t.ID, Number: p.Number,
 				Request: isr.AlterRequest{LeaderEpoch: p.State.LeaderEpoch, PartitionEpoch: p.State.PartitionEpoch, ISR: want}})
 		}
 	})
 	for _, leader := range slices.Sorted(maps.Keys(items)) {
 		for part := range slices.Chunk(items[leader], batch) {
-			c.call(planner.AlterPartition{Broker: leader, BrokerEpoch: c.epochs[leader], Version: 3, Items: part})
+			c.call(api.AlterPartition{Broker: leader, BrokerEpoch: c.epochs[leader], Version: 3, Items: part})
 		}
 	}
 	return len(items) > 0

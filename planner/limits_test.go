@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/testkit/plannertest"
 	"baton/internal/testkit/scenario"
 	"baton/isr"
@@ -16,12 +17,12 @@ import (
 // A broker closes the connection if a request is above its limit, which Baton may not know. So the next request is half as large.
 func TestARequestThatClosesTheConnectionIsHalved(t *testing.T) {
 	w := plannertest.LargeTopic(t, 10_002, 1)
-	first := w.M.Step(0, planner.ChannelUp{Broker: 1, Epoch: 11, Conn: 1}).Requests[0]
-	large := w.M.Step(0, planner.BrokerReplied{Broker: 1, Conn: 1, Seq: first.Seq}).Requests[0]
-	w.M.Step(0, planner.ChannelDown{Broker: 1, Conn: 1})
+	first := w.M.Step(0, api.ChannelUp{Broker: 1, Epoch: 11, Conn: 1}).Requests[0]
+	large := w.M.Step(0, api.BrokerReplied{Broker: 1, Conn: 1, Seq: first.Seq}).Requests[0]
+	w.M.Step(0, api.ChannelDown{Broker: 1, Conn: 1})
 	sizes := []int{len(plannertest.Named(large))}
-	for _, p := range plannertest.AnswerAll(w, planner.ChannelUp{Broker: 1, Epoch: 11, Conn: 2}) {
-		if len(p.Requests) > 0 && p.Requests[0].Kind == planner.LeaderAndISR {
+	for _, p := range plannertest.AnswerAll(w, api.ChannelUp{Broker: 1, Epoch: 11, Conn: 2}) {
+		if len(p.Requests) > 0 && p.Requests[0].Kind == api.LeaderAndISR {
 			sizes = append(sizes, len(plannertest.Named(p.Requests[0])))
 		}
 	}
@@ -34,17 +35,17 @@ func TestARequestThatClosesTheConnectionIsHalved(t *testing.T) {
 func TestAlterPartitionByTopicID(t *testing.T) {
 	w := plannertest.LargeTopic(t, 2, 1)
 	shrink := isr.AlterRequest{LeaderEpoch: 4, PartitionEpoch: 7, ISR: isr.Set{1}}
-	items := []planner.AlterItem{{TopicID: cluster.TopicID{1}, Number: 1, Request: shrink}, {TopicID: cluster.TopicID{2}, Request: shrink}}
-	for _, items := range [][]planner.AlterItem{nil, items} {
-		var replies []planner.Reply
+	items := []api.AlterItem{{TopicID: cluster.TopicID{1}, Number: 1, Request: shrink}, {TopicID: cluster.TopicID{2}, Request: shrink}}
+	for _, items := range [][]api.AlterItem{nil, items} {
+		var replies []api.Reply
 		for _, p := range plannertest.AnswerAll(w,
-			planner.Call{Token: 1, Body: planner.AlterPartition{Broker: 1, BrokerEpoch: 11, Version: 2, Items: items}}) {
+			api.Call{Token: 1, Body: api.AlterPartition{Broker: 1, BrokerEpoch: 11, Version: 2, Items: items}}) {
 			replies = append(replies, p.Replies...)
 		}
 		if len(replies) != 1 {
 			t.Fatalf("%d items: %d replies", len(items), len(replies))
 		}
-		got := replies[0].Body.(planner.AlterPartitionReply).Items
+		got := replies[0].Body.(api.AlterPartitionReply).Items
 		if len(got) != len(items) ||
 			len(got) > 0 && (got[0].Err != nil || got[0].State.PartitionEpoch != 8 || got[1].Err != kerr.OperationNotAttempted) {
 			t.Errorf("%+v", got)
@@ -54,29 +55,29 @@ func TestAlterPartitionByTopicID(t *testing.T) {
 
 // Each kind of znode that cannot be parsed is in the status until it is read again.
 func TestInvalidZnodesAreInTheStatus(t *testing.T) {
-	afterWrite := func(w *scenario.World, ev planner.Event, bad []planner.Bad) planner.Event {
-		r := planner.Result{Seq: w.M.Step(0, ev).Writes[0].Seq, Bad: bad}
+	afterWrite := func(w *scenario.World, ev api.Event, bad []api.Bad) api.Event {
+		r := api.Result{Seq: w.M.Step(0, ev).Writes[0].Seq, Bad: bad}
 		if bad != nil {
-			r.Outcome = planner.Failed
+			r.Outcome = api.Failed
 		}
-		return planner.Committed{Results: []planner.Result{r}}
+		return api.Committed{Results: []api.Result{r}}
 	}
-	for name, event := range map[string]func(*scenario.World, []planner.Bad) planner.Event{
-		"ISR changes":     func(_ *scenario.World, bad []planner.Bad) planner.Event { return planner.ISRChanged{Bad: bad} },
-		"log directories": func(_ *scenario.World, bad []planner.Bad) planner.Event { return planner.LogDirFailed{Bad: bad} },
-		"quotas":          func(_ *scenario.World, bad []planner.Bad) planner.Event { return planner.QuotasChanged{Bad: bad} },
-		"brokers":         func(_ *scenario.World, bad []planner.Bad) planner.Event { return planner.BrokersChanged{Bad: bad} },
-		"producer ids": func(w *scenario.World, bad []planner.Bad) planner.Event {
-			return afterWrite(w, planner.Call{Token: 1, Body: planner.AllocateProducerIDs{Broker: 1, BrokerEpoch: 11}}, bad)
+	for name, event := range map[string]func(*scenario.World, []api.Bad) api.Event{
+		"ISR changes":     func(_ *scenario.World, bad []api.Bad) api.Event { return api.ISRChanged{Bad: bad} },
+		"log directories": func(_ *scenario.World, bad []api.Bad) api.Event { return api.LogDirFailed{Bad: bad} },
+		"quotas":          func(_ *scenario.World, bad []api.Bad) api.Event { return api.QuotasChanged{Bad: bad} },
+		"brokers":         func(_ *scenario.World, bad []api.Bad) api.Event { return api.BrokersChanged{Bad: bad} },
+		"producer ids": func(w *scenario.World, bad []api.Bad) api.Event {
+			return afterWrite(w, api.Call{Token: 1, Body: api.AllocateProducerIDs{Broker: 1, BrokerEpoch: 11}}, bad)
 		},
-		"features": func(w *scenario.World, bad []planner.Bad) planner.Event {
-			return afterWrite(w, planner.SettingsChanged{Settings: planner.Settings{FeatureVersion: 2 - int32(len(bad))}}, bad)
+		"features": func(w *scenario.World, bad []api.Bad) api.Event {
+			return afterWrite(w, api.SettingsChanged{Settings: api.Settings{FeatureVersion: 2 - int32(len(bad))}}, bad)
 		},
 	} {
 		w := plannertest.LargeTopic(t, 1, 1)
-		for _, bad := range [][]planner.Bad{{{Path: "/x", Reason: "garbage"}}, nil} {
+		for _, bad := range [][]api.Bad{{{Path: "/x", Reason: "garbage"}}, nil} {
 			notes := w.M.Step(0, event(w, bad)).Notes
-			failed := slices.ContainsFunc(notes, func(n planner.Note) bool { return n.Kind == planner.NoteWriteFailed })
+			failed := slices.ContainsFunc(notes, func(n api.Note) bool { return n.Kind == api.NoteWriteFailed })
 			if got := w.M.Stats().Bad; !slices.Equal(got, bad) || failed != (bad != nil && (name == "features" || name == "producer ids")) {
 				t.Errorf("%s: the status has %v, want %v; notes %+v", name, got, bad, notes)
 			}

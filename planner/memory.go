@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
@@ -17,16 +18,16 @@ import (
 type Memory struct {
 	ID       int32
 	Fence    epoch.Fence
-	Settings Settings
+	Settings api.Settings
 	// Image has no topics; they are in Topics.
 	Image          *cluster.Image
 	Topics         []TopicMemory // sorted by name
 	UncleanDynamic *bool         // the cluster's dynamic default, nil if not set
 	DefaultsBad    string        // why the cluster's dynamic defaults cannot be parsed, empty if they can
-	Now            Millis        // when the brokers were copied
+	Now            api.Millis    // when the brokers were copied
 	// Registered is when brokers registered that did so under this claim. Away has the brokers that went offline under it.
-	Registered map[int32]Millis
-	Away       []Away
+	Registered map[int32]api.Millis
+	Away       []api.Away
 	Live       LiveMark
 	// MayBeRestored: ZooKeeper was restored, or the open job may be from a backup.
 	MayBeRestored bool
@@ -46,12 +47,12 @@ type TopicMemory struct {
 	DeletedBy []int32
 	// DeletionWaitsFor is what delays the deletion, empty if nothing does.
 	DeletionWaitsFor string
-	Lost             []LostLeader // sorted by Number
-	Bad              string       // why its znode cannot be parsed; the topic is as it was before
+	Lost             []api.LostLeader // sorted by Number
+	Bad              string           // why its znode cannot be parsed; the topic is as it was before
 	// Rescues are the offline partitions that log comparison or unclean.recovery.strategy handles, sorted by Number.
-	Rescues []RescueMemory
+	Rescues []api.RescueMemory
 	// Forecasts are sorted by Number. Only AddForecasts sets them.
-	Forecasts []Forecast
+	Forecasts []api.Forecast
 	// AwaitsLogs are the sorted numbers of the partitions that get no leader after a restore of ZooKeeper.
 	AwaitsLogs []int32
 	// OtherTopicID has, by the number of a partition, the brokers that reject it because their log has another topic id.
@@ -130,7 +131,7 @@ func (m *Machine) SnapshotTopics(names []string, limit int) (topics []TopicMemor
 // Resume returns an active machine with the state in mem. The machine has decided every partition, and the plan is the result. It has no
 // pending updates, because it talks to no broker. It owns the image in mem from then on. Commands such as whatif use it, so its timers and
 // its comparison of logs are switched off.
-func Resume(mem Memory) (*Machine, Plan) {
+func Resume(mem Memory) (*Machine, api.Plan) {
 	m := New()
 	m.activate(cluster.Broker{ID: mem.ID}, mem.Fence, mem.Settings, mem.Image)
 	m.ctx.TopicConfigs.SetDynamic(mem.UncleanDynamic)
@@ -138,7 +139,7 @@ func Resume(mem Memory) (*Machine, Plan) {
 	m.leaderElections.RebalanceAt(math.MaxInt64)
 	m.logComparisons.Disable()
 	if mem.DefaultsBad != "" {
-		m.ctx.Unreadable[kernel.ScopeDefaults] = []Bad{{Path: kernel.ScopeDefaults, Reason: mem.DefaultsBad}}
+		m.ctx.Unreadable[kernel.ScopeDefaults] = []api.Bad{{Path: kernel.ScopeDefaults, Reason: mem.DefaultsBad}}
 	}
 	for _, t := range mem.Topics {
 		if t.Marked {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/isr"
@@ -17,19 +18,19 @@ import (
 
 // large returns an active machine with n partitions in topics of 100, with three replicas each on 12 brokers.
 func large(n int) *Machine {
-	c := Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5, Version: 4}, Batons: []int32{2000001}, Settings: Settings{MinISR: 1}}
+	c := api.Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5, Version: 4}, Batons: []int32{2000001}, Settings: api.Settings{MinISR: 1}}
 	for id := range int32(12) {
 		c.Brokers = append(c.Brokers, cluster.Broker{ID: id + 1, Epoch: epoch.Broker(id) + 11})
 	}
 	for i := range n {
 		if i%100 == 0 {
 			c.Topics = append(c.Topics,
-				TopicRead{Name: fmt.Sprintf("topic-%06d", i/100), ID: cluster.TopicID{1, byte(i), byte(i >> 8), byte(i >> 16)}})
+				api.TopicRead{Name: fmt.Sprintf("topic-%06d", i/100), ID: cluster.TopicID{1, byte(i), byte(i >> 8), byte(i >> 16)}})
 		}
 		t := &c.Topics[len(c.Topics)-1]
 		r := []int32{int32(i%12) + 1, int32((i+1)%12) + 1, int32((i+5)%12) + 1}
-		t.Partitions = append(t.Partitions, PartitionRead{Number: int32(i % 100), Assignment: partition.Assignment{Replicas: r}})
-		c.States = append(c.States, StateRead{ID: partition.ID{Topic: t.Name, Number: int32(i % 100)}, Exists: true, Zxid: 50,
+		t.Partitions = append(t.Partitions, api.PartitionRead{Number: int32(i % 100), Assignment: partition.Assignment{Replicas: r}})
+		c.States = append(c.States, api.StateRead{ID: partition.ID{Topic: t.Name, Number: int32(i % 100)}, Exists: true, Zxid: 50,
 			State: partition.State{ControllerEpoch: 4, LeaderAndISR: isr.LeaderAndISR{Leader: r[0], LeaderEpoch: 3, ISR: r}}})
 	}
 	m := New()
@@ -58,7 +59,7 @@ func TestSnapshotAndResume(t *testing.T) {
 		!slices.Equal(rest, []string{"topic-000002"}) {
 		t.Errorf("a batch of %d topics, rest %q", len(topics), rest)
 	}
-	without := func(ids ...int32) (e BrokersChanged) {
+	without := func(ids ...int32) (e api.BrokersChanged) {
 		for id := range int32(12) {
 			if !slices.Contains(ids, id+1) {
 				e.Brokers = append(e.Brokers, cluster.Broker{ID: id + 1, Epoch: epoch.Broker(id) + 11})
@@ -83,7 +84,7 @@ func TestSnapshotAndResume(t *testing.T) {
 	}
 }
 
-func bodies(p Plan) (out []WriteBody) {
+func bodies(p api.Plan) (out []api.WriteBody) {
 	for _, w := range p.Writes {
 		out = append(out, w.Body)
 	}
@@ -96,26 +97,26 @@ func TestRegistrationTimes(t *testing.T) {
 	m := New()
 	id := partition.ID{Topic: "t"}
 	b := func(id int32, e epoch.Broker) cluster.Broker { return cluster.Broker{ID: id, Epoch: e} }
-	m.Step(10, Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{b(1, 11), b(2, 12)},
-		Topics: []TopicRead{{Name: "t", ID: cluster.TopicID{1},
-			Partitions: []PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}}},
-		States: []StateRead{{ID: id, Exists: true, Zxid: 50,
+	m.Step(10, api.Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{b(1, 11), b(2, 12)},
+		Topics: []api.TopicRead{{Name: "t", ID: cluster.TopicID{1},
+			Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}}},
+		States: []api.StateRead{{ID: id, Exists: true, Zxid: 50,
 			State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: 1, ISR: isr.Set{1}}}}}})
 	if mem := snapshot(m); len(mem.Registered)+len(mem.Away)+len(mem.Topics[0].Lost) != 0 {
 		t.Errorf("the snapshot has events from before the claim: %+v", mem)
 	}
-	m.Step(20, Call{Token: 1, Body: ControlledShutdown{Broker: 2, BrokerEpoch: epoch.UnknownBroker}})
-	plan := m.Step(30, BrokersChanged{})
+	m.Step(20, api.Call{Token: 1, Body: api.ControlledShutdown{Broker: 2, BrokerEpoch: epoch.UnknownBroker}})
+	plan := m.Step(30, api.BrokersChanged{})
 	mem := snapshot(m)
-	if want := []Away{{Broker: 1, Epoch: 11, At: 30}, {Broker: 2, Epoch: 12, At: 30, Leaving: true}}; !slices.Equal(mem.Away, want) {
+	if want := []api.Away{{Broker: 1, Epoch: 11, At: 30}, {Broker: 2, Epoch: 12, At: 30, Leaving: true}}; !slices.Equal(mem.Away, want) {
 		t.Errorf("offline brokers %+v", mem.Away)
 	}
-	m.Step(40, Committed{Results: []Result{{Seq: plan.Writes[0].Seq, Version: 1}}})
-	if mem = snapshot(m); !slices.Equal(mem.Topics[0].Lost, []LostLeader{{Leader: 1, At: 40}}) {
+	m.Step(40, api.Committed{Results: []api.Result{{Seq: plan.Writes[0].Seq, Version: 1}}})
+	if mem = snapshot(m); !slices.Equal(mem.Topics[0].Lost, []api.LostLeader{{Leader: 1, At: 40}}) {
 		t.Errorf("lost leaders %+v", mem.Topics[0].Lost)
 	}
-	plan = m.Step(50, BrokersChanged{Brokers: []cluster.Broker{b(1, 21), b(2, 12)}})
-	m.Step(60, Committed{Results: []Result{{Seq: plan.Writes[0].Seq, Version: 2}}})
+	plan = m.Step(50, api.BrokersChanged{Brokers: []cluster.Broker{b(1, 21), b(2, 12)}})
+	m.Step(60, api.Committed{Results: []api.Result{{Seq: plan.Writes[0].Seq, Version: 2}}})
 	if mem = snapshot(m); len(mem.Away) != 0 || mem.Registered[1] != 50 || len(mem.Topics[0].Lost) != 0 || m.Verify() != nil {
 		t.Errorf("after their return: %+v, %v", mem, m.Verify())
 	}
@@ -154,18 +155,18 @@ func timed(f func()) float64 {
 func TestSnapshotHasUncleanRecoveries(t *testing.T) {
 	m := New()
 	id := partition.ID{Topic: "t"}
-	m.Step(10, Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}},
-		Settings: Settings{Recovery: recovery.Policy{Topics: []recovery.Rule{{Topic: "t", Strategy: recovery.TakeLongest}}}},
-		Topics: []TopicRead{{Name: "t", ID: cluster.TopicID{1},
-			Partitions: []PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2, 3}}}}}},
-		States: []StateRead{{ID: id, Exists: true, Zxid: 50,
+	m.Step(10, api.Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}},
+		Settings: api.Settings{Recovery: recovery.Policy{Topics: []recovery.Rule{{Topic: "t", Strategy: recovery.TakeLongest}}}},
+		Topics: []api.TopicRead{{Name: "t", ID: cluster.TopicID{1},
+			Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2, 3}}}}}},
+		States: []api.StateRead{{ID: id, Exists: true, Zxid: 50,
 			State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: isr.NoLeader, ISR: isr.Set{1}}}}}})
-	var measures []Measure
+	var measures []api.Measure
 	for b := int32(2); b <= 3; b++ { // a broker is asked when it has opened the log
-		for plan := m.Step(10, ChannelUp{Broker: b, Epoch: epoch.Broker(10 + b), Conn: 1}); len(plan.Requests) > 0; measures = append(measures,
+		for plan := m.Step(10, api.ChannelUp{Broker: b, Epoch: epoch.Broker(10 + b), Conn: 1}); len(plan.Requests) > 0; measures = append(measures,
 			plan.Measures...) {
 			r := plan.Requests[0]
-			plan = m.Step(10, BrokerReplied{Broker: b, Conn: 1, Seq: r.Seq, Kind: r.Kind, Whole: true})
+			plan = m.Step(10, api.BrokerReplied{Broker: b, Conn: 1, Seq: r.Seq, Kind: r.Kind, Whole: true})
 		}
 	}
 	if mem := snapshot(m); len(measures) != 2 || len(mem.Topics[0].Rescues) != 1 || mem.Topics[0].Rescues[0].Why != "" ||
@@ -173,14 +174,14 @@ func TestSnapshotHasUncleanRecoveries(t *testing.T) {
 		t.Fatalf("%+v, %+v", measures, mem.Topics[0].Rescues)
 	}
 	log := &election.Log{End: 7, Last: election.KnownEpoch(0)}
-	m.Step(20, Measured{Token: measures[0].Token, Logs: []MeasuredLog{{Broker: 2, ID: id, Log: log}}})
-	m.Step(20, Measured{Token: measures[1].Token, Logs: []MeasuredLog{{Broker: 3, ID: id, Silent: "no answer"}}})
+	m.Step(20, api.Measured{Token: measures[0].Token, Logs: []api.MeasuredLog{{Broker: 2, ID: id, Log: log}}})
+	m.Step(20, api.Measured{Token: measures[1].Token, Logs: []api.MeasuredLog{{Broker: 3, ID: id, Silent: "no answer"}}})
 	r := snapshot(m).Topics[0].Rescues[0]
 	if r.Why != "3 could not be measured: no answer" || r.At != 20 || len(r.Live) != 2 || *r.Live[0].Log != *log ||
 		r.Live[1].Silent != "no answer" {
 		t.Errorf("%+v", r)
 	}
-	if st := m.Stats().Rescues; st != (RecoveryStats{Doubtful: 1}) {
+	if st := m.Stats().Rescues; st != (api.RecoveryStats{Doubtful: 1}) {
 		t.Errorf("%+v", st)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/planner/internal/kernel"
 	"baton/planner/internal/topics"
 )
@@ -11,7 +12,7 @@ import (
 // applyReadState puts a state that was read from ZooKeeper into the image, and queues it for the brokers. Another writer has made it: an
 // old leader, another controller or an operator. A state that is unreadable, missing or older than the image's never replaces that one,
 // because brokers would ignore what follows from it. The partition gets an error instead, or its last state is written again.
-func (m *Machine) applyReadState(p *cluster.Partition, s StateRead) {
+func (m *Machine) applyReadState(p *cluster.Partition, s api.StateRead) {
 	path := kernel.StatePath(s.ID)
 	switch {
 	case s.Bad != "":
@@ -78,7 +79,7 @@ func (m *Machine) applyReadState(p *cluster.Partition, s StateRead) {
 	// The leader has changed the ISR itself. LeaderAndIsr is not needed: replicas ignore a leader epoch that they know.
 	m.ctx.Outbox.QueueMetadata(p)
 	if !from.ISR.Equal(p.State.ISR) {
-		m.ctx.Note(Note{Kind: NoteISRChange, Partition: s.ID, Broker: p.State.Leader, From: from, To: p.State,
+		m.ctx.Note(api.Note{Kind: api.NoteISRChange, Partition: s.ID, Broker: p.State.Leader, From: from, To: p.State,
 			Text: fmt.Sprintf("%v: ISR changed by its leader: %v", s.ID, p.State.LeaderAndISR)})
 	}
 }

@@ -1,9 +1,13 @@
 package planner
 
-import "reflect"
+import (
+	"reflect"
+
+	"baton/controller/api"
+)
 
 // settingsChanged applies new settings to what was decided by the old ones, or has waited for these.
-func (m *Machine) settingsChanged(s Settings) {
+func (m *Machine) settingsChanged(s api.Settings) {
 	before := m.ctx.Settings
 	m.begin(s)
 	m.ctx.BrokerSettings.Replaced()
@@ -28,9 +32,9 @@ func (m *Machine) settingsChanged(s Settings) {
 }
 
 // values returns settings without who has reported them, and when.
-func values(s Settings) Settings {
+func values(s api.Settings) api.Settings {
 	if s.Answers != nil {
-		s.Answers = &Answers{LowestMinISR: s.Answers.LowestMinISR}
+		s.Answers = &api.Answers{LowestMinISR: s.Answers.LowestMinISR}
 	}
 	return s
 }

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/planner/internal/kernel"
 )
 
@@ -33,7 +34,7 @@ func (m *Machine) decidePending() []kernel.PendingPartition {
 	if len(pending) > 0 {
 		m.ctx.Outbox.Changed() // brokers may be sent the states that waited for a decision
 	}
-	if _, claims := m.ctx.Event.(Claimed); !claims { // a claim decides few of the partitions that it looks at
+	if _, claims := m.ctx.Event.(api.Claimed); !claims { // a claim decides few of the partitions that it looks at
 		m.ctx.Plan.Decisions, m.ctx.Plan.Writes = slices.Grow(m.ctx.Plan.Decisions, len(pending)), slices.Grow(m.ctx.Plan.Writes, len(pending))
 	}
 	for _, d := range pending {

@@ -4,18 +4,18 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/stall"
 	"baton/internal/model/waits"
-	"baton/planner"
 )
 
 func (c *slowCluster) rebalance() {
-	settings := planner.Settings{RetryAfter: 1000, AutoRebalance: true, RebalanceEvery: 300_000, AskSuccessors: true}
-	c.after(0, planner.SettingsChanged{Settings: settings})
+	settings := api.Settings{RetryAfter: 1000, AutoRebalance: true, RebalanceEvery: 300_000, AskSuccessors: true}
+	c.after(0, api.SettingsChanged{Settings: settings})
 }
 
 func (c *slowCluster) drain(broker int32) {
-	c.after(0, planner.Call{Token: 2, Body: planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: broker, PerSecond: 10_000}}}})
+	c.after(0, api.Call{Token: 2, Body: api.ChangeDrained{Drain: []api.DrainedBroker{{ID: broker, PerSecond: 10_000}}}})
 }
 
 // movesToBroker3 would each give leaders to a broker 3 that has none.
@@ -24,7 +24,7 @@ var movesToBroker3 = map[string]func(*slowCluster){
 	"a drain":                   func(c *slowCluster) { c.drain(1) },
 	"a small election":          func(c *slowCluster) { c.elect(2) },
 	"a large election": func(c *slowCluster) {
-		c.after(0, planner.Call{Token: 1, Body: planner.ElectLeaders{All: true, Timeout: 60_000}})
+		c.after(0, api.Call{Token: 1, Body: api.ElectLeaders{All: true, Timeout: 60_000}})
 	},
 }
 
@@ -46,7 +46,7 @@ func TestLeadersMoveWhenTheSilentBrokerAnswers(t *testing.T) {
 		move(c)
 		c.run(10_000)
 		c.silent = 0
-		c.after(0, planner.ChannelUp{Broker: 3, Epoch: 103, Conn: 13})
+		c.after(0, api.ChannelUp{Broker: 3, Epoch: 103, Conn: 13})
 		if c.run(2000); c.led(3) == 0 {
 			t.Errorf("%s has not gone on", name)
 		}
@@ -94,13 +94,13 @@ func TestElectionsGoOnBesideASilentBroker(t *testing.T) {
 }
 
 func TestAStalledLeaderGetsASuccessorThatAnswers(t *testing.T) {
-	c := newSlowCluster(t, 0, func(claim *planner.Claimed) {
+	c := newSlowCluster(t, 0, func(claim *api.Claimed) {
 		claim.Settings.ReplaceStalled, claim.Settings.MaxSuspectsPercent = true, 50
 	})
 	c.silent = 3
 	for range 10 {
-		c.after(0, planner.TopicConfigRead{Topic: "busy"})
-		c.after(0, planner.BrokersStalled{Brokers: []stall.Broker{{ID: 1, Epoch: 101}}})
+		c.after(0, api.TopicConfigRead{Topic: "busy"})
+		c.after(0, api.BrokersStalled{Brokers: []stall.Broker{{ID: 1, Epoch: 101}}})
 		c.run(500)
 	}
 	if c.led(1) > 0 || c.led(3) != slowPartitions/3 {

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/waits"
 	"baton/internal/testkit/plannertest"
 	"baton/internal/testkit/tier"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // expectLeadersFirst checks that no follower was sent a new leader epoch before its leader had answered.
@@ -27,10 +27,10 @@ func (c *slowCluster) expectLeadersFirst(replaced int32) {
 func TestAfterACrashNewLeadersAndTheirMetadataGoFirst(t *testing.T) {
 	c := newSlowCluster(t, 0)
 	began := c.now
-	c.after(0, planner.BrokersChanged{Brokers: slowBrokers(1, 2)})
+	c.after(0, api.BrokersChanged{Brokers: slowBrokers(1, 2)})
 	c.run(10_000)
 	c.expectLeadersFirst(0)
-	var moved, all planner.Millis
+	var moved, all api.Millis
 	for n, d := range c.deliveries() {
 		all = max(all, d.last-began)
 		if n%3 == 2 {
@@ -47,7 +47,7 @@ func TestASlowBrokerCreatesLogsInNoMoreRequests(t *testing.T) {
 	for delay, want := range map[float64][]int{0: slices.Repeat([]int{25}, 12), 5000: {25, 25, 125, 125}} {
 		c := newSlowCluster(t, 0)
 		c.slowDown(2, delay, delay)
-		c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{slowTopic("new", 300)}})
+		c.after(0, api.TopicsChanged{Topics: []api.TopicRead{slowTopic("new", 300)}})
 		if c.run(30_000); !slices.Equal(c.sizes(2), want) {
 			t.Errorf("a delay of %v ms: the requests have %v logs, want %v", delay, c.sizes(2), want)
 		}
@@ -55,14 +55,14 @@ func TestASlowBrokerCreatesLogsInNoMoreRequests(t *testing.T) {
 }
 
 func TestACrashDoesNotWaitForACreation(t *testing.T) {
-	afterCrash := func(creates bool) planner.Millis {
+	afterCrash := func(creates bool) api.Millis {
 		c := newSlowCluster(t, 0)
 		if creates {
-			c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{slowTopic("new", 1000)}})
+			c.after(0, api.TopicsChanged{Topics: []api.TopicRead{slowTopic("new", 1000)}})
 		}
 		c.run(3000)
 		began := c.now
-		c.after(0, planner.BrokersChanged{Brokers: slowBrokers(1, 2)})
+		c.after(0, api.BrokersChanged{Brokers: slowBrokers(1, 2)})
 		c.run(30_000)
 		c.expectLeadersFirst(0)
 		return c.lastDelivery(began)
@@ -96,7 +96,7 @@ func TestPreferredLeadersReturnInPortions(t *testing.T) {
 		if automatic {
 			c.rebalance()
 		} else {
-			c.after(0, planner.Call{Token: 1, Body: planner.ElectLeaders{All: true, Timeout: 60_000}})
+			c.after(0, api.Call{Token: 1, Body: api.ElectLeaders{All: true, Timeout: 60_000}})
 		}
 		c.run(waits.PlannedChangesMS)
 		for n, d := range c.deliveries() {
@@ -114,12 +114,12 @@ func TestPreferredLeadersReturnInPortions(t *testing.T) {
 func TestPortionsEnd(t *testing.T) {
 	for name, tc := range map[string]struct {
 		trouble func(*slowCluster)
-		within  planner.Millis
+		within  api.Millis
 	}{
-		"the stopping broker is killed": {func(c *slowCluster) { c.after(0, planner.ChannelDown{Broker: 3, Conn: 3}) }, 700},
+		"the stopping broker is killed": {func(c *slowCluster) { c.after(0, api.ChannelDown{Broker: 3, Conn: 3}) }, 700},
 		"the stopping broker hangs":     {func(c *slowCluster) { c.silent = 3 }, 2*waits.SilentBrokerMS + 500},
 		"another broker hangs":          {func(c *slowCluster) { c.silent = 1 }, waits.SlowBrokerMS + 1000},
-		"another broker is offline":     {func(c *slowCluster) { c.after(0, planner.BrokersChanged{Brokers: slowBrokers(2, 3)}) }, 300},
+		"another broker is offline":     {func(c *slowCluster) { c.after(0, api.BrokersChanged{Brokers: slowBrokers(2, 3)}) }, 300},
 		"ZooKeeper is very slow":        {func(c *slowCluster) { c.commit = 2100 }, waits.PlannedChangesMS + 4*2100},
 		"all brokers are very slow":     {func(c *slowCluster) { c.factor = 25 }, waits.PlannedChangesMS + waits.SilentBrokerMS},
 	} {
@@ -148,11 +148,11 @@ func TestASlowBrokerGetsFewRequestsAfterACrash(t *testing.T) {
 		c := newSlowCluster(t, 0)
 		c.slowDown(2, delay[0], delay[1])
 		began := c.now
-		c.after(0, planner.BrokersChanged{Brokers: slowBrokers(1, 2)})
+		c.after(0, api.BrokersChanged{Brokers: slowBrokers(1, 2)})
 		c.run(30_000)
 		took := c.lastDelivery(began)
 		t.Logf("%v: %d ms, requests of %v and %v", delay, took, c.sizes(1), c.sizes(2))
-		if n := len(c.sizes(2)); n > min(3, len(c.sizes(1))) || took > planner.Millis(3000+4*delay[1]) {
+		if n := len(c.sizes(2)); n > min(3, len(c.sizes(1))) || took > api.Millis(3000+4*delay[1]) {
 			t.Errorf("%v: too many requests, or too late", delay)
 		}
 	}
@@ -167,7 +167,7 @@ func TestAShutdownBesideASlowBrokerLeavesNothingHalfMoved(t *testing.T) {
 		c.run(40_000)
 		outage := c.longestOutage(slowPartitions)
 		t.Logf("%v: answered after %d ms, a partition waits %d ms, requests of %v and %v", delay, c.replied-began, outage, c.sizes(1), c.sizes(2))
-		if c.replied == 0 || c.replied-began > waits.PlannedChangesMS+1500 || outage > planner.Millis(2500+3*delay[1]) {
+		if c.replied == 0 || c.replied-began > waits.PlannedChangesMS+1500 || outage > api.Millis(2500+3*delay[1]) {
 			t.Errorf("%v: too late", delay)
 		}
 		if len(c.sizes(2)) > len(c.sizes(1)) {
@@ -195,8 +195,8 @@ func TestADrainBesideASlowBrokerMovesALeaderWithinOneRequest(t *testing.T) {
 		if c.run(60_000); c.led(3) > 0 {
 			t.Fatalf("broker %d is slow, and broker 3 still leads %d partitions", slow, c.led(3))
 		}
-		stopped := map[int32]planner.Millis{}
-		c.eachState(planner.LeaderAndISR, func(r *sentRequest, p *planner.PartitionState) {
+		stopped := map[int32]api.Millis{}
+		c.eachState(api.LeaderAndISR, func(r *sentRequest, p *api.PartitionState) {
 			if r.Broker == 3 && stopped[p.Number] == 0 {
 				stopped[p.Number] = r.answeredAt
 			}
@@ -215,15 +215,15 @@ func (c *slowCluster) lag(delay float64, brokers ...int32) {
 	for _, b := range brokers {
 		c.delays[b] = func() float64 { return delay }
 	}
-	c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{slowTopic("first", 1)}})
+	c.after(0, api.TopicsChanged{Topics: []api.TopicRead{slowTopic("first", 1)}})
 }
 
 func TestTwoSlowBrokersThatSwapLeadersDoNotWaitForEachOther(t *testing.T) {
-	c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.Settings.AskSuccessors = false })
+	c := newSlowCluster(t, 0, func(claim *api.Claimed) { claim.Settings.AskSuccessors = false })
 	c.lag(2500, 1, 2)
 	c.run(20_000)
 	began := c.now
-	c.after(0, planner.Call{Token: 1, Body: planner.AlterReassignments{Timeout: 60_000, Items: []planner.Reassignment{
+	c.after(0, api.Call{Token: 1, Body: api.AlterReassignments{Timeout: 60_000, Items: []api.Reassignment{
 		{ID: partition.ID{Topic: "busy", Number: 0}, Replicas: []int32{2, 3}},
 		{ID: partition.ID{Topic: "busy", Number: 4}, Replicas: []int32{1, 3}},
 	}}})
@@ -237,14 +237,14 @@ func TestTwoSlowBrokersThatSwapLeadersDoNotWaitForEachOther(t *testing.T) {
 
 // Until it knows, the successor sends its clients to the broker that is offline.
 func TestASlowSuccessorLearnsOfACrashWhileItsPredecessorIsBusy(t *testing.T) {
-	for after := planner.Millis(5500); after < 20_000; after += 4000 {
-		c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.Brokers = slowBrokers(1, 2, 3, 4) })
+	for after := api.Millis(5500); after < 20_000; after += 4000 {
+		c := newSlowCluster(t, 0, func(claim *api.Claimed) { claim.Brokers = slowBrokers(1, 2, 3, 4) })
 		c.lag(5000, 2, 3)
 		c.run(30_000)
 		c.drain(3)
 		c.run(after)
 		free := c.now
-		c.after(0, planner.BrokersChanged{Brokers: slowBrokers(1, 2, 3)})
+		c.after(0, api.BrokersChanged{Brokers: slowBrokers(1, 2, 3)})
 		crashed := c.now
 		c.run(20_000)
 		for _, r := range c.sent {
@@ -254,7 +254,7 @@ func TestASlowSuccessorLearnsOfACrashWhileItsPredecessorIsBusy(t *testing.T) {
 			if r.at > free+waits.SilentBrokerMS+250 {
 				t.Fatalf("after a crash %d ms into the drain, broker 2 is sent nothing for %d ms", after, r.at-free)
 			}
-			if free = max(free, r.answeredAt); r.at >= crashed && r.Kind == planner.UpdateMetadata {
+			if free = max(free, r.answeredAt); r.at >= crashed && r.Kind == api.UpdateMetadata {
 				break
 			}
 		}
@@ -265,7 +265,7 @@ func TestASlowSuccessorLearnsOfACrashWhileItsPredecessorIsBusy(t *testing.T) {
 func TestAHungFormerLeaderDoesNotHoldUpTheLeaderAfterTheNext(t *testing.T) {
 	c := newSlowCluster(t, 0)
 	c.silent = 1
-	c.after(0, planner.Call{Token: 3, Body: planner.AlterReassignments{Timeout: 60_000, Items: []planner.Reassignment{
+	c.after(0, api.Call{Token: 3, Body: api.AlterReassignments{Timeout: 60_000, Items: []api.Reassignment{
 		{ID: partition.ID{Topic: "busy", Number: 0}, Replicas: []int32{2, 3, 1}}}}})
 	c.run(5000)
 	c.elect(0)
@@ -281,10 +281,10 @@ func TestAHungFormerLeaderDoesNotHoldUpTheLeaderAfterTheNext(t *testing.T) {
 func TestAHungBrokerDoesNotHoldUpALargeElectionOfOthers(t *testing.T) {
 	c := newSlowCluster(t, 3, withOldTopic)
 	c.silent = 3
-	c.after(0, planner.Call{Token: 1, Body: planner.ElectLeaders{All: true, Timeout: 10_000}})
+	c.after(0, api.Call{Token: 1, Body: api.ElectLeaders{All: true, Timeout: 10_000}})
 	c.run(11_000)
 	elected := 0
-	for _, r := range c.lastReply.(planner.ElectLeadersReply).Results {
+	for _, r := range c.lastReply.(api.ElectLeadersReply).Results {
 		if r.Err == nil {
 			elected++
 		}
@@ -298,10 +298,10 @@ func TestACreationBesideTwoHungBrokersSucceedsInTime(t *testing.T) {
 	c := newSlowCluster(t, 0)
 	c.slowDown(2, 1e6, 1e6)
 	c.silent = 3
-	topic := planner.NewTopic{Name: "new", Partitions: 12, Factor: 3}
-	c.after(0, planner.Call{Token: creationToken, Body: planner.CreateTopics{Timeout: 30_000, Topics: []planner.NewTopic{topic}}})
+	topic := api.NewTopic{Name: "new", Partitions: 12, Factor: 3}
+	c.after(0, api.Call{Token: creationToken, Body: api.CreateTopics{Timeout: 30_000, Topics: []api.NewTopic{topic}}})
 	c.run(16_000)
-	if reply, answered := c.lastReply.(planner.CreateTopicsReply); !answered || reply.Topics[0].Err != nil {
+	if reply, answered := c.lastReply.(api.CreateTopicsReply); !answered || reply.Topics[0].Err != nil {
 		t.Errorf("after half of its time-out, the call has the answer %+v", c.lastReply)
 	}
 }
@@ -310,10 +310,10 @@ func TestAShutdownIsNotHeldUpByOtherWork(t *testing.T) {
 	for name, work := range map[string]func(*slowCluster){
 		"a broker without replicas hangs": func(c *slowCluster) { c.silent = 4 },
 		"a large topic is being created": func(c *slowCluster) {
-			c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{slowTopic("new", 1000)}})
+			c.after(0, api.TopicsChanged{Topics: []api.TopicRead{slowTopic("new", 1000)}})
 		},
 	} {
-		c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.Brokers = slowBrokers(1, 2, 3, 4) })
+		c := newSlowCluster(t, 0, func(claim *api.Claimed) { claim.Brokers = slowBrokers(1, 2, 3, 4) })
 		work(c)
 		c.run(500)
 		c.shutDown(3)
@@ -325,9 +325,9 @@ func TestAShutdownIsNotHeldUpByOtherWork(t *testing.T) {
 
 func TestAFollowerThatIsStoppedLeavesTheISRAtOnce(t *testing.T) {
 	const n = slowPartitions - 3
-	c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.States[n].State.ISR = isr.Set{1, 2} })
+	c := newSlowCluster(t, 0, func(claim *api.Claimed) { claim.States[n].State.ISR = isr.Set{1, 2} })
 	began := c.now
-	c.after(0, planner.Call{Token: 7, Body: planner.AlterPartition{Broker: 1, BrokerEpoch: 101, Version: 1, Items: []planner.AlterItem{
+	c.after(0, api.Call{Token: 7, Body: api.AlterPartition{Broker: 1, BrokerEpoch: 101, Version: 1, Items: []api.AlterItem{
 		{Topic: "busy", Number: n, Request: isr.AlterRequest{LeaderEpoch: 1, PartitionEpoch: 1, ISR: isr.Set{1, 2, 3}}}}}})
 	c.shutDown(3)
 	c.run(10_000)
@@ -339,7 +339,7 @@ func TestAFollowerThatIsStoppedLeavesTheISRAtOnce(t *testing.T) {
 // The result of the election stops the follower, so its ISR must not wait for a portion.
 func TestAShutdownBeginsWhileAnElectionIsWritten(t *testing.T) {
 	const n = slowPartitions - 3
-	c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.States[n].State.Leader = 2 })
+	c := newSlowCluster(t, 0, func(claim *api.Claimed) { claim.States[n].State.Leader = 2 })
 	began := c.now
 	c.commit = 100
 	c.elect(n)
@@ -355,7 +355,7 @@ func TestASmallElectionDoesNotWaitForOtherWork(t *testing.T) {
 	tier.Need(t, tier.CI)
 	const n = slowPartitions - 1
 	for name, work := range map[string]func(*slowCluster){
-		"a deletion": func(c *slowCluster) { c.after(0, planner.WorkChanged{Deleting: []string{"old"}}) },
+		"a deletion": func(c *slowCluster) { c.after(0, api.WorkChanged{Deleting: []string{"old"}}) },
 		"a large election": func(c *slowCluster) {
 			var others []int32
 			for other := int32(2); other < n; other += 3 {
@@ -365,7 +365,7 @@ func TestASmallElectionDoesNotWaitForOtherWork(t *testing.T) {
 		},
 		"an election of more partitions than may be active": (*slowCluster).electOldTopic,
 	} {
-		for _, after := range []planner.Millis{50, 700, 1000, 1700} {
+		for _, after := range []api.Millis{50, 700, 1000, 1700} {
 			c := newSlowCluster(t, 3, withOldTopic)
 			work(c)
 			c.run(after)
@@ -387,7 +387,7 @@ func TestFollowersWaitWhileTheReplacedLeaderIsBusy(t *testing.T) {
 		topic.Partitions[i].Assignment.Replicas = []int32{3}
 	}
 	c.perLog = 60
-	c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{topic}})
+	c.after(0, api.TopicsChanged{Topics: []api.TopicRead{topic}})
 	c.run(50)
 	c.shutDown(3)
 	c.run(30_000)
@@ -397,9 +397,9 @@ func TestFollowersWaitWhileTheReplacedLeaderIsBusy(t *testing.T) {
 func TestNewLeadersStayUrgentAfterALostConnection(t *testing.T) {
 	c := newSlowCluster(t, 0)
 	began := c.now
-	c.after(0, planner.BrokersChanged{Brokers: slowBrokers(1, 2)})
-	c.after(250, planner.ChannelDown{Broker: 1, Conn: 1})
-	c.after(251, planner.ChannelUp{Broker: 1, Epoch: 101, Conn: 11})
+	c.after(0, api.BrokersChanged{Brokers: slowBrokers(1, 2)})
+	c.after(250, api.ChannelDown{Broker: 1, Conn: 1})
+	c.after(251, api.ChannelUp{Broker: 1, Epoch: 101, Conn: 11})
 	c.run(10_000)
 	for n, d := range c.deliveries() {
 		if took := d.to[d.leader].answeredAt - began; n%3 == 2 && took > 800 {
@@ -424,15 +424,15 @@ func TestAReplacedLeaderThatAnswersLearnsNoLaterThanItsSuccessor(t *testing.T) {
 }
 
 func TestATopicThatIsCreatedDuringAShutdownHasItsLogs(t *testing.T) {
-	onBroker4 := func(name string, partitions int) planner.TopicsChanged {
+	onBroker4 := func(name string, partitions int) api.TopicsChanged {
 		topic := slowTopic(name, int32(partitions))
 		for i := range topic.Partitions {
 			topic.Partitions[i].Assignment.Replicas = []int32{4}
 		}
-		return planner.TopicsChanged{Topics: []planner.TopicRead{topic}}
+		return api.TopicsChanged{Topics: []api.TopicRead{topic}}
 	}
 	for _, size := range []struct{ ahead, partitions int }{{0, 20}, {20, 1}, {500, 1}} {
-		c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.Brokers = slowBrokers(1, 2, 3, 4) })
+		c := newSlowCluster(t, 0, func(claim *api.Claimed) { claim.Brokers = slowBrokers(1, 2, 3, 4) })
 		c.after(0, onBroker4("first", 1)) // the first request to a broker has no limit
 		c.run(2000)
 		c.factor, c.sent = 2, nil
@@ -440,15 +440,15 @@ func TestATopicThatIsCreatedDuringAShutdownHasItsLogs(t *testing.T) {
 		if size.ahead > 0 {
 			c.after(50, onBroker4("ahead", size.ahead))
 		}
-		topic := planner.NewTopic{Name: "new", Partitions: -1, Factor: -1, Assignment: map[int32][]int32{}}
+		topic := api.NewTopic{Name: "new", Partitions: -1, Factor: -1, Assignment: map[int32][]int32{}}
 		for n := range int32(size.partitions) {
 			topic.Assignment[n] = []int32{4}
 		}
-		c.after(100, planner.Call{Token: creationToken, Body: planner.CreateTopics{Timeout: 60_000, Topics: []planner.NewTopic{topic}}})
+		c.after(100, api.Call{Token: creationToken, Body: api.CreateTopics{Timeout: 60_000, Topics: []api.NewTopic{topic}}})
 		c.run(60_000)
 		logs := 0
 		for _, r := range c.sent {
-			if r.Broker == 4 && r.Kind == planner.LeaderAndISR && r.answeredAt <= c.created {
+			if r.Broker == 4 && r.Kind == api.LeaderAndISR && r.answeredAt <= c.created {
 				logs += len(plannertest.Named(r.Request))
 			}
 		}
@@ -465,7 +465,7 @@ func TestASmallElectionDoesNotWaitForALargeOneOfTheSamePartition(t *testing.T) {
 		c.electOldTopic()
 		c.run(50)
 		id := partition.ID{Topic: "old", Number: n}
-		c.after(0, planner.Call{Token: 6, Body: planner.ElectLeaders{Timeout: 60_000, Partitions: []partition.ID{id}}})
+		c.after(0, api.Call{Token: 6, Body: api.ElectLeaders{Timeout: 60_000, Partitions: []partition.ID{id}}})
 		c.run(200)
 		if p := c.m.View().Image.Partition(id); p.State.Leader != p.Assignment.Replicas[0] {
 			t.Errorf("%v still has leader %d", id, p.State.Leader)
@@ -475,9 +475,9 @@ func TestASmallElectionDoesNotWaitForALargeOneOfTheSamePartition(t *testing.T) {
 
 // electOldTopic requests the preferred leaders of all partitions that withOldTopic adds.
 func (c *slowCluster) electOldTopic() {
-	call := planner.ElectLeaders{Timeout: 60_000}
+	call := api.ElectLeaders{Timeout: 60_000}
 	for n := range int32(oldPartitions) {
 		call.Partitions = append(call.Partitions, partition.ID{Topic: "old", Number: n})
 	}
-	c.after(0, planner.Call{Token: 5, Body: call})
+	c.after(0, api.Call{Token: 5, Body: call})
 }

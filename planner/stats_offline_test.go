@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
@@ -13,7 +14,7 @@ import (
 // Broker 4 is offline and hosts replicas. Only the partition with a live replica outside the ISR can be brought online by an unclean
 // election.
 func TestStatsOfOfflinePartitions(t *testing.T) {
-	c := Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5, Version: 4}, Topics: []TopicRead{{Name: "t"}},
+	c := api.Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5, Version: 4}, Topics: []api.TopicRead{{Name: "t"}},
 		Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: 12}}}
 	for i, replicas := range [][]int32{{4}, {4, 1}, {1, 2}} {
 		leader := replicas[0]
@@ -21,8 +22,8 @@ func TestStatsOfOfflinePartitions(t *testing.T) {
 			leader = isr.NoLeader
 		}
 		c.Topics[0].Partitions = append(c.Topics[0].Partitions,
-			PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: replicas}})
-		c.States = append(c.States, StateRead{ID: partition.ID{Topic: "t", Number: int32(i)}, Exists: true, Zxid: 50,
+			api.PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: replicas}})
+		c.States = append(c.States, api.StateRead{ID: partition.ID{Topic: "t", Number: int32(i)}, Exists: true, Zxid: 50,
 			State: partition.State{ControllerEpoch: 4, LeaderAndISR: isr.LeaderAndISR{Leader: leader, LeaderEpoch: 3, ISR: replicas[:1]}}})
 	}
 	m := New()

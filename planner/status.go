@@ -1,9 +1,12 @@
 package planner
 
-import "baton/internal/model/job"
+import (
+	"baton/controller/api"
+	"baton/internal/model/job"
+)
 
 // Drained returns the drained brokers, sorted by id.
-func (m *Machine) Drained() []DrainStatus { return m.drains.Status() }
+func (m *Machine) Drained() []api.DrainStatus { return m.drains.Status() }
 
 // StoredJob returns the job as it is in ZooKeeper, or nil. It never changes, so other goroutines may read it. It has no steps while they
 // are being read.
@@ -25,6 +28,6 @@ func (m *Machine) SkippedSteps() []int { return m.jobs.SkippedSteps() }
 func (m *Machine) HeldUpSteps() map[int]job.HeldUp { return m.jobs.HeldUpSteps() }
 
 // PlanToForget returns what ForgetBroker would do now, or why it would be refused.
-func (m *Machine) PlanToForget(broker int32) (plan ForgetPlan, refused string) {
+func (m *Machine) PlanToForget(broker int32) (plan api.ForgetPlan, refused string) {
 	return m.forgetCommands.Plan(broker)
 }

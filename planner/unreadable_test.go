@@ -4,14 +4,15 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/plannertest"
 	"baton/planner"
 )
 
-func notes(p planner.Plan) (texts []string) {
+func notes(p api.Plan) (texts []string) {
 	for _, n := range p.Notes {
-		if n.Kind == planner.NoteBad {
+		if n.Kind == api.NoteBad {
 			texts = append(texts, n.Text)
 		}
 	}
@@ -21,25 +22,25 @@ func notes(p planner.Plan) (texts []string) {
 // A znode that cannot be parsed is reported once, with its path, for as long as it cannot be.
 func TestUnreadable(t *testing.T) {
 	m := planner.New()
-	abc := planner.Bad{Path: "/brokers/ids/!abc", Reason: "no id"}
-	b77 := planner.Bad{Path: "/brokers/ids/77", Reason: "no JSON"}
+	abc := api.Bad{Path: "/brokers/ids/!abc", Reason: "no id"}
+	b77 := api.Bad{Path: "/brokers/ids/77", Reason: "no JSON"}
 	one := cluster.Broker{ID: 1, Epoch: 5}
 	p := m.Step(0,
-		planner.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 1, Version: 1}, Brokers: []cluster.Broker{one}, BadBrokers: []planner.Bad{abc}})
+		api.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 1, Version: 1}, Brokers: []cluster.Broker{one}, BadBrokers: []api.Bad{abc}})
 	plannertest.ExpectNotes(t, "notes at the claim", notes(p), "/brokers/ids/!abc: no id")
 	plannertest.ExpectNotes(t, "bad at the claim", plannertest.BadZnodes(m), abc.Path)
 
-	ev := planner.BrokersChanged{Brokers: []cluster.Broker{one}, Bad: []planner.Bad{abc, b77}, BadIDs: []int32{77}}
+	ev := api.BrokersChanged{Brokers: []cluster.Broker{one}, Bad: []api.Bad{abc, b77}, BadIDs: []int32{77}}
 	plannertest.ExpectNotes(t, "notes", notes(m.Step(1, ev)), "/brokers/ids/77: no JSON")
 	plannertest.ExpectNotes(t, "notes the second time", notes(m.Step(2, ev)))
 	plannertest.ExpectNotes(t, "bad", plannertest.BadZnodes(m), abc.Path, b77.Path)
-	m.Step(3, planner.BrokersChanged{Brokers: []cluster.Broker{one}})
+	m.Step(3, api.BrokersChanged{Brokers: []cluster.Broker{one}})
 	plannertest.ExpectNotes(t, "bad after the repair", plannertest.BadZnodes(m))
 
-	work := planner.Bad{Path: "/admin/reassign_partitions", Reason: "no JSON"}
-	m.Step(4, planner.WorkChanged{Bad: []planner.Bad{work}})
-	m.Step(5, planner.LogDirFailed{Bad: []planner.Bad{{Path: "/log_dir_event_notification/x", Reason: "no JSON"}}})
-	m.Step(6, planner.BatonsChanged{Bad: []planner.Bad{{Path: "/baton/ids/x", Reason: "no id"}}})
+	work := api.Bad{Path: "/admin/reassign_partitions", Reason: "no JSON"}
+	m.Step(4, api.WorkChanged{Bad: []api.Bad{work}})
+	m.Step(5, api.LogDirFailed{Bad: []api.Bad{{Path: "/log_dir_event_notification/x", Reason: "no JSON"}}})
+	m.Step(6, api.BatonsChanged{Bad: []api.Bad{{Path: "/baton/ids/x", Reason: "no id"}}})
 	plannertest.ExpectNotes(t, "bad elsewhere", plannertest.BadZnodes(m), work.Path, "/baton/ids/x", "/log_dir_event_notification/x")
 }
 
@@ -47,8 +48,8 @@ func TestUnreadable(t *testing.T) {
 func TestUnreadableBrokerIsKept(t *testing.T) {
 	m := planner.New()
 	one := cluster.Broker{ID: 1, Epoch: 5}
-	m.Step(0, planner.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 1, Version: 1}, Brokers: []cluster.Broker{one}})
-	p := m.Step(1, planner.BrokersChanged{Bad: []planner.Bad{{Path: "/brokers/ids/1", Reason: "no JSON"}}, BadIDs: []int32{1}})
+	m.Step(0, api.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 1, Version: 1}, Brokers: []cluster.Broker{one}})
+	p := m.Step(1, api.BrokersChanged{Bad: []api.Bad{{Path: "/brokers/ids/1", Reason: "no JSON"}}, BadIDs: []int32{1}})
 	if m.View().Image.Broker(1) == nil || len(p.Channels) > 0 {
 		t.Errorf("the broker was removed: %+v", p.Channels)
 	}
@@ -57,13 +58,13 @@ func TestUnreadableBrokerIsKept(t *testing.T) {
 // Topic settings are read again while they cannot be parsed.
 func TestUnreadableConfigIsReadAgain(t *testing.T) {
 	m := planner.New()
-	m.Step(0, planner.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 1, Version: 1}, Topics: []planner.TopicRead{{Name: "t"}}})
-	plannertest.ExpectNotes(t, "notes", notes(m.Step(1, planner.TopicConfigRead{Topic: "t", Bad: "no JSON"})), "/config/topics/t: no JSON")
-	p := m.Step(40_000, planner.Tick{})
+	m.Step(0, api.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 1, Version: 1}, Topics: []api.TopicRead{{Name: "t"}}})
+	plannertest.ExpectNotes(t, "notes", notes(m.Step(1, api.TopicConfigRead{Topic: "t", Bad: "no JSON"})), "/config/topics/t: no JSON")
+	p := m.Step(40_000, api.Tick{})
 	if len(p.Reads) != 1 || p.Reads[0].TopicConfig != "t" {
 		t.Fatalf("reads %+v", p.Reads)
 	}
-	plannertest.ExpectNotes(t, "notes again", notes(m.Step(40_001, planner.TopicConfigRead{Topic: "t", Bad: "no JSON"})))
-	m.Step(40_002, planner.TopicConfigRead{Topic: "t"})
+	plannertest.ExpectNotes(t, "notes again", notes(m.Step(40_001, api.TopicConfigRead{Topic: "t", Bad: "no JSON"})))
+	m.Step(40_002, api.TopicConfigRead{Topic: "t"})
 	plannertest.ExpectNotes(t, "bad after the repair", plannertest.BadZnodes(m))
 }

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/planner/internal/kernel"
 )
@@ -17,7 +18,7 @@ type View struct {
 }
 
 // AwaitedStarts returns the replicas that elections wait for. GapsRead ends these waits.
-func (v View) AwaitedStarts() []AwaitedStart {
+func (v View) AwaitedStarts() []api.AwaitedStart {
 	if v.starts == nil {
 		return nil
 	}

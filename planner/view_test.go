@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/planner"
 )
 
@@ -13,7 +14,7 @@ func TestViewHasTheRackThatBrokersAreSent(t *testing.T) {
 	if m.View().Self.HasRack {
 		t.Error("a machine that is not active has a rack")
 	}
-	m.Step(0, planner.Claimed{
+	m.Step(0, api.Claimed{
 		ID: 2000001, Self: cluster.Broker{ID: 2000001},
 		Brokers: []cluster.Broker{{ID: 1, Epoch: 10, Rack: "a", HasRack: true}, {ID: 2, Epoch: 11, Rack: "b", HasRack: true}},
 	})

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/scenario"
 	"baton/partition"
@@ -34,10 +35,10 @@ func TestWatched(t *testing.T) {
 
 // A claim has to exceed each controller epoch in a state, except one that no claim can exceed.
 func TestHighestEpoch(t *testing.T) {
-	var states []planner.StateRead
+	var states []api.StateRead
 	for _, c := range []struct{ add, want epoch.Controller }{{7, 7}, {3, 7}, {epoch.MaxController + 1, 7},
 		{epoch.MaxController, epoch.MaxController}} {
-		states = append(states, planner.StateRead{Exists: true, State: partition.State{ControllerEpoch: c.add}})
+		states = append(states, api.StateRead{Exists: true, State: partition.State{ControllerEpoch: c.add}})
 		if got := planner.HighestEpoch(states); got != c.want {
 			t.Errorf("with %d: %d, want %d", c.add, got, c.want)
 		}

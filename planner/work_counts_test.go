@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/plannertest"
 	"baton/internal/testkit/scenario"
@@ -123,7 +124,7 @@ func TestTopicSettingsAreReadOnce(t *testing.T) {
 		c.register(id)
 		for range 3 {
 			c.drain()
-			c.step(planner.Tick{})
+			c.step(api.Tick{})
 		}
 	}
 	if c.configReads != topics {
@@ -134,7 +135,7 @@ func TestTopicSettingsAreReadOnce(t *testing.T) {
 // withTopics returns a healthy cluster whose topics t0, t1 and so on have their replicas on brokers 1, 2 and 3.
 func withTopics(t *testing.T, brokers, topics, partitions int) *bulkCluster {
 	c := &bulkCluster{t: t, m: planner.New(), epochs: map[int32]epoch.Broker{}, newest: 1000}
-	claim := planner.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5}, Batons: []int32{scenario.Self}, Settings: planner.Settings{
+	claim := api.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5}, Batons: []int32{scenario.Self}, Settings: api.Settings{
 		RetryAfter: 1000, ToldWait: 5000, DeleteTopics: true, MinISR: 1, LogComparisonWait: 600_000, MinComparisonWait: 60_000}}
 	for id := int32(1); int(id) <= brokers; id++ {
 		c.epochs[id] = epoch.Broker(id)
@@ -143,18 +144,18 @@ func withTopics(t *testing.T, brokers, topics, partitions int) *bulkCluster {
 	replicas := []int32{1, 2, 3}
 	state := partition.State{ControllerEpoch: 4, LeaderAndISR: isr.LeaderAndISR{Leader: 1, LeaderEpoch: 1, ISR: replicas}}
 	for i := range topics {
-		topic := planner.TopicRead{Name: "t" + strconv.Itoa(i), Created: 10, Zxid: 10}
+		topic := api.TopicRead{Name: "t" + strconv.Itoa(i), Created: 10, Zxid: 10}
 		for n := int32(0); int(n) < partitions; n++ {
-			read := planner.PartitionRead{Number: n, Assignment: partition.Assignment{Replicas: replicas}}
+			read := api.PartitionRead{Number: n, Assignment: partition.Assignment{Replicas: replicas}}
 			id := partition.ID{Topic: topic.Name, Number: n}
 			topic.Partitions = append(topic.Partitions, read)
-			claim.States = append(claim.States, planner.StateRead{ID: id, Exists: true, Zxid: 1000, State: state})
+			claim.States = append(claim.States, api.StateRead{ID: id, Exists: true, Zxid: 1000, State: state})
 		}
 		claim.Topics = append(claim.Topics, topic)
 	}
 	c.step(claim)
 	for _, b := range claim.Brokers {
-		c.step(planner.ChannelUp{Broker: b.ID, Epoch: b.Epoch, Conn: 1})
+		c.step(api.ChannelUp{Broker: b.ID, Epoch: b.Epoch, Conn: 1})
 	}
 	c.drain()
 	return c
@@ -167,9 +168,9 @@ func deleteLarge(t *testing.T, partitions int) func() {
 }
 
 func deleteAll(t *testing.T, c *bulkCluster) func() {
-	call := planner.DeleteTopics{Timeout: 60_000}
+	call := api.DeleteTopics{Timeout: 60_000}
 	for _, name := range c.m.TopicNames() {
-		call.Topics = append(call.Topics, planner.TopicToDelete{Name: name})
+		call.Topics = append(call.Topics, api.TopicToDelete{Name: name})
 	}
 	return func() {
 		c.call(call)
@@ -181,9 +182,9 @@ func deleteAll(t *testing.T, c *bulkCluster) func() {
 
 func createMany(t *testing.T, topics int) func() {
 	c := withTopics(t, 3, 1, 1)
-	call := planner.CreateTopics{Timeout: 60_000}
+	call := api.CreateTopics{Timeout: 60_000}
 	for i := range topics {
-		call.Topics = append(call.Topics, planner.NewTopic{Name: "new" + strconv.Itoa(i), Partitions: 2, Factor: 3})
+		call.Topics = append(call.Topics, api.NewTopic{Name: "new" + strconv.Itoa(i), Partitions: 2, Factor: 3})
 	}
 	return func() {
 		c.call(call)
@@ -197,7 +198,7 @@ func createMany(t *testing.T, topics int) func() {
 func reassignMany(target ...int32) plannertest.Workload {
 	return func(t *testing.T, partitions int) func() {
 		c := withTopics(t, 4, partitions/10, 10)
-		call := planner.AlterReassignments{Timeout: 30_000, Items: c.allTo(target...)}
+		call := api.AlterReassignments{Timeout: 30_000, Items: c.allTo(target...)}
 		return func() {
 			c.call(call)
 			if c.settle(); c.m.View().Image.HostedBy(3).Len() > 0 {
@@ -211,7 +212,7 @@ func reassignMany(target ...int32) plannertest.Workload {
 func shutDownLeader(t *testing.T, partitions int) func() {
 	c := withTopics(t, 3, partitions/10, 10)
 	return func() {
-		c.call(planner.ControlledShutdown{Broker: 1, BrokerEpoch: c.epochs[1]})
+		c.call(api.ControlledShutdown{Broker: 1, BrokerEpoch: c.epochs[1]})
 		c.settle()
 		c.m.View().Image.Each(func(topic *cluster.Topic, p *cluster.Partition) {
 			if p.State.ISR.Has(1) {
@@ -226,7 +227,7 @@ func stepWithBrokers(t *testing.T, brokers int) func() {
 	c := withTopics(t, brokers, 1, 1)
 	return func() {
 		for range 100 {
-			c.step(planner.Continue{})
+			c.step(api.Continue{})
 		}
 	}
 }
@@ -238,12 +239,12 @@ func ticksAfter(wait func(*bulkCluster)) plannertest.Workload {
 		wait(c)
 		for range 3 { // until the work that has ended is dropped
 			c.drain()
-			c.step(planner.Tick{})
+			c.step(api.Tick{})
 		}
 		return func() {
 			for range 20 {
 				c.now += 100
-				c.step(planner.Tick{})
+				c.step(api.Tick{})
 				c.drain()
 			}
 		}
@@ -262,23 +263,23 @@ func restartTwoOfThree(c *bulkCluster) {
 func deleteWithOfflineBroker(c *bulkCluster) {
 	delete(c.epochs, 3)
 	c.register()
-	c.step(planner.WorkChanged{Deleting: c.m.TopicNames()})
+	c.step(api.WorkChanged{Deleting: c.m.TopicNames()})
 }
 
 func removeOfflineBroker(c *bulkCluster) {
 	delete(c.epochs, 3)
 	c.register()
-	c.call(planner.AlterReassignments{Timeout: 30_000, Items: c.allTo(1, 2)})
+	c.call(api.AlterReassignments{Timeout: 30_000, Items: c.allTo(1, 2)})
 }
 
 func reassignToOfflineBroker(c *bulkCluster) {
-	c.step(planner.WorkChanged{Reassigning: planner.LegacyReassignments{Exists: true, Version: 1, Zxid: 100, Items: c.allTo(1, 2, 4)}})
+	c.step(api.WorkChanged{Reassigning: api.LegacyReassignments{Exists: true, Version: 1, Zxid: 100, Items: c.allTo(1, 2, 4)}})
 }
 
 // allTo returns a reassignment of all partitions.
-func (c *bulkCluster) allTo(replicas ...int32) (items []planner.Reassignment) {
+func (c *bulkCluster) allTo(replicas ...int32) (items []api.Reassignment) {
 	c.m.View().Image.Each(func(t *cluster.Topic, p *cluster.Partition) {
-		items = append(items, planner.Reassignment{ID: partition.ID{Topic: t.Name, Number: p.Number}, Replicas: replicas})
+		items = append(items, api.Reassignment{ID: partition.ID{Topic: t.Name, Number: p.Number}, Replicas: replicas})
 	})
 	return items
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/base/sleep"
@@ -58,7 +59,7 @@ func (s *Sampler) watchDoubts(ctx context.Context) {
 			return d.brokers[id] != doubtful[id] || still[id] != doubtful[id]
 		})
 		if d.readAt, d.brokers, d.readings = time.Now(), doubtful, d.readings+1; len(awaited) > 0 {
-			s.o.Awaited(planner.FollowersAwaited{Waits: awaited, Doubtful: still})
+			s.o.Awaited(api.FollowersAwaited{Waits: awaited, Doubtful: still})
 		}
 	}
 }

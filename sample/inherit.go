@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // A log that ends before a sampled high watermark has lost records, and the partition may then wait for an operator. That is wrong if an
@@ -71,7 +71,7 @@ func (r registrations) mayAcceptLoss(from, to lastState) bool {
 }
 
 // inherit keeps what is still true of a mark, given a state that another controller may have written.
-func (b *Book) inherit(m *mark, read *planner.StateRead, now time.Duration) {
+func (b *Book) inherit(m *mark, read *api.StateRead, now time.Duration) {
 	if !read.Exists || read.Bad != "" {
 		*m = mark{leader: isr.NoLeader}
 		return
@@ -119,7 +119,7 @@ func (b *Book) checkDoubted(l leader, e epochEnd) (loss Loss) {
 }
 
 // Claimed keeps the samples that are still true in the cluster that a new term has loaded. Call it before the term decides anything.
-func (b *Book) Claimed(c *planner.Claimed) {
+func (b *Book) Claimed(c *api.Claimed) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.brokers.add(c.Brokers)

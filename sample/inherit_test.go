@@ -12,6 +12,7 @@ import (
 	"unsafe"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/isr"
@@ -92,9 +93,9 @@ func sampledTerm(t *testing.T, high int64) *Sampler {
 
 // claim returns the Sampler of the next term, which finds partition one in a state.
 func claim(b *Book, created int64, s partition.State) *Sampler {
-	b.Claimed(&planner.Claimed{
-		Topics: []planner.TopicRead{{Name: "other", Created: 1}, {Name: "t", Created: created}},
-		States: []planner.StateRead{{ID: partition.ID{Topic: "other"}, Exists: true}, {ID: one, Exists: true, State: s, Zxid: 200}},
+	b.Claimed(&api.Claimed{
+		Topics: []api.TopicRead{{Name: "other", Created: 1}, {Name: "t", Created: created}},
+		States: []api.StateRead{{ID: partition.ID{Topic: "other"}, Exists: true}, {ID: one, Exists: true, State: s, Zxid: 200}},
 	})
 	return New(Options{Book: b})
 }
@@ -213,13 +214,13 @@ func TestSizeOfAMark(t *testing.T) {
 
 // BenchmarkClaimed measures what the samples of 200,000 partitions add to a claim.
 func BenchmarkClaimed(b *testing.B) {
-	book, c := NewBook(), &planner.Claimed{}
+	book, c := NewBook(), &api.Claimed{}
 	for n := range 4000 {
 		name := fmt.Sprint("topic-", n)
 		book.see(name, created, 50, 1)
-		c.Topics = append(c.Topics, planner.TopicRead{Name: name, Created: created})
+		c.Topics = append(c.Topics, api.TopicRead{Name: name, Created: created})
 		for i := range int32(50) {
-			c.States = append(c.States, planner.StateRead{ID: partition.ID{Topic: name, Number: i}, Exists: true, State: state(1, 7)})
+			c.States = append(c.States, api.StateRead{ID: partition.ID{Topic: name, Number: i}, Exists: true, State: state(1, 7)})
 		}
 	}
 	for b.Loop() {

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/stall"
 	"baton/partition"
-	"baton/planner"
 	"baton/wire"
 )
 
@@ -276,15 +276,15 @@ func (a *asked) seek(topic string, number int32) bool {
 
 // reportFenced passes on the partitions for which the leader has another leader epoch than the controller.
 func (s *Sampler) reportFenced(logs []leader, answers []offset) {
-	var fenced []planner.FencedLeader
+	var fenced []api.FencedLeader
 	for _, o := range answers {
 		unknown, follows := o.code == kerr.UnknownLeaderEpoch.Code, o.code == kerr.NotLeaderForPartition.Code
 		if l := &logs[o.log]; unknown || follows || o.code == kerr.FencedLeaderEpoch.Code {
-			fenced = append(fenced, planner.FencedLeader{ID: l.id, Epoch: epoch.Leader(l.epoch), Unknown: unknown, Follows: follows})
+			fenced = append(fenced, api.FencedLeader{ID: l.id, Epoch: epoch.Leader(l.epoch), Unknown: unknown, Follows: follows})
 		}
 	}
 	if len(fenced) > 0 && s.o.Fenced != nil {
-		s.o.Fenced(planner.LeadersFenced{Broker: logs[0].broker, Partitions: fenced})
+		s.o.Fenced(api.LeadersFenced{Broker: logs[0].broker, Partitions: fenced})
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/isr"
@@ -26,7 +27,7 @@ import (
 
 // world is an image with fake brokers, which are the leaders in it.
 type world struct {
-	fenced []planner.LeadersFenced
+	fenced []api.LeadersFenced
 	mu     sync.Mutex
 	im     *cluster.Image
 	ends   map[partition.ID]int64
@@ -196,7 +197,7 @@ func (w *world) sampling(t *testing.T, set Settings, f func(s *Sampler)) {
 	t.Helper()
 	set.Listener = "IN"
 	s := New(Options{View: w.view, Settings: func() Settings { return set }, Dial: w.dial, Metrics: w, Busy: w.isBusy, Lost: w.lost,
-		Fenced: func(e planner.LeadersFenced) { w.set(func() { w.fenced = append(w.fenced, e) }) }, Leaders: w.leaders})
+		Fenced: func(e api.LeadersFenced) { w.set(func() { w.fenced = append(w.fenced, e) }) }, Leaders: w.leaders})
 	ctx, stop := context.WithCancel(t.Context())
 	over := make(chan struct{})
 	go func() { defer close(over); s.Run(ctx) }()
@@ -224,7 +225,7 @@ func TestFencedLeaders(t *testing.T) {
 		w.topic("t", led(1, 7), led(1, 7))
 		w.told[one] = 9
 		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(*Sampler) {})
-		if len(w.fenced) == 0 || w.fenced[0].Broker != 1 || !slices.Equal(w.fenced[0].Partitions, []planner.FencedLeader{{ID: one, Epoch: 7}}) {
+		if len(w.fenced) == 0 || w.fenced[0].Broker != 1 || !slices.Equal(w.fenced[0].Partitions, []api.FencedLeader{{ID: one, Epoch: 7}}) {
 			t.Errorf("%+v", w.fenced)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/sleep"
 	"baton/internal/model/election"
@@ -54,7 +55,7 @@ type Options struct {
 	// LostEarlier receives a loss by the election of another controller. Other Batons may find the same one. nil: not needed.
 	LostEarlier func(Loss)
 	// Fenced receives partitions for which their leader has another leader epoch than the controller. nil: not needed.
-	Fenced func(planner.LeadersFenced)
+	Fenced func(api.LeadersFenced)
 	// Book is where the samples are stored. nil: the Sampler has one of its own.
 	Book *Book
 	// Stalls gets the samples, and the readings of replicas that it needs. nil: not needed.
@@ -63,7 +64,7 @@ type Options struct {
 	Stalled func([]stall.Broker)
 	// Doubtful returns the brokers that owe an answer or are stalled, and Awaited receives those for which writes wait. nil: not needed.
 	Doubtful func() map[int32]epoch.Broker
-	Awaited  func(planner.FollowersAwaited)
+	Awaited  func(api.FollowersAwaited)
 	// Leaders gets what the leaders say of themselves. nil: not needed.
 	Leaders *Leaders
 	// Standby is used instead of View by a Baton that is not the active controller. nil: it is the active controller.
@@ -340,7 +341,7 @@ func (s *Sampler) choose(from source, r *round, out batches, limit int, listener
 }
 
 // look notes the state of a partition in its mark, and reports whether the partition has a leader.
-func (s *Sampler) look(m *mark, p *planner.StateRead, now time.Duration) bool {
+func (s *Sampler) look(m *mark, p *api.StateRead, now time.Duration) bool {
 	if s.o.Standby != nil {
 		s.book.inherit(m, p, now)
 	} else if p.Exists {

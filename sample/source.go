@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/partition"
 	"baton/planner"
@@ -25,7 +26,7 @@ type Cache interface {
 	// TopicID returns the id of a topic that exists.
 	TopicID(name string) cluster.TopicID
 	// State returns the state of a topic's i-th partition.
-	State(topic string, i int) planner.StateRead
+	State(topic string, i int) api.StateRead
 }
 
 // source is where a round finds the partitions and their leaders.
@@ -101,9 +102,9 @@ func (x termSource) addresses(listener string) []string {
 }
 
 // State implements Cache.
-func (x termSource) State(topic string, i int) planner.StateRead {
+func (x termSource) State(topic string, i int) api.StateRead {
 	p := &x.image.Topic(topic).Partitions[i]
-	return planner.StateRead{ID: partition.ID{Topic: topic, Number: p.Number}, Exists: p.Known, State: p.State, Zxid: p.Seen}
+	return api.StateRead{ID: partition.ID{Topic: topic, Number: p.Number}, Exists: p.Known, State: p.State, Zxid: p.Seen}
 }
 
 func (x termSource) broker(id int32) *cluster.Broker { return x.image.Broker(id) }

@@ -3,8 +3,8 @@ package server
 import (
 	"context"
 
+	"baton/controller/api"
 	"baton/epoch"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,11 +15,11 @@ import (
 // again.
 
 func controlledShutdown(ctx context.Context, r *request, req *kmsg.ControlledShutdownRequest) (kmsg.Response, error) {
-	call := planner.ControlledShutdown{Broker: req.BrokerID, BrokerEpoch: epoch.UnknownBroker}
+	call := api.ControlledShutdown{Broker: req.BrokerID, BrokerEpoch: epoch.UnknownBroker}
 	if req.Version >= 2 {
 		call.BrokerEpoch = epoch.Broker(req.BrokerEpoch)
 	}
-	reply, err := callAs[planner.ControlledShutdownReply](ctx, r, call)
+	reply, err := callAs[api.ControlledShutdownReply](ctx, r, call)
 	if err != nil {
 		return nil, err
 	}

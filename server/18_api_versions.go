@@ -45,7 +45,7 @@ func apiVersions(_ context.Context, r *request, req *kmsg.ApiVersionsRequest) (k
 	return resp, nil
 }
 
-func unsupportedAPIVersions(a *api) kmsg.Response {
+func unsupportedAPIVersions(a *ownAPI) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.ErrorCode = kerr.UnsupportedVersion.Code
 	resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: kmsg.ApiVersions.Int16(), MinVersion: a.min, MaxVersion: a.max}}

@@ -3,8 +3,8 @@ package server
 import (
 	"context"
 
+	"baton/controller/api"
 	"baton/internal/auth/acl"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,7 +28,7 @@ func createTopics(ctx context.Context, r *request, req *kmsg.CreateTopicsRequest
 	for _, t := range req.Topics {
 		count[t.Topic]++
 	}
-	call := planner.CreateTopics{Caller: r.caller(6), ValidateOnly: req.ValidateOnly, Automatic: r.isFromBroker(), Timeout: planner.Millis(req.TimeoutMillis)}
+	call := api.CreateTopics{Caller: r.caller(6), ValidateOnly: req.ValidateOnly, Automatic: r.isFromBroker(), Timeout: api.Millis(req.TimeoutMillis)}
 	var at []int
 	for i := range req.Topics {
 		t := &req.Topics[i]
@@ -53,7 +53,7 @@ func createTopics(ctx context.Context, r *request, req *kmsg.CreateTopicsRequest
 	if len(at) == 0 {
 		return resp, nil
 	}
-	reply, failed, err := callTimed[planner.CreateTopicsReply](ctx, r, call, call.Timeout)
+	reply, failed, err := callTimed[api.CreateTopicsReply](ctx, r, call, call.Timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -83,8 +83,8 @@ func createTopics(ctx context.Context, r *request, req *kmsg.CreateTopicsRequest
 	return resp, nil
 }
 
-func newTopicOf(t *kmsg.CreateTopicsRequestTopic) planner.NewTopic {
-	out := planner.NewTopic{Name: t.Topic, Partitions: t.NumPartitions, Factor: t.ReplicationFactor, ID: newTopicID(), Seed: newSeed()}
+func newTopicOf(t *kmsg.CreateTopicsRequestTopic) api.NewTopic {
+	out := api.NewTopic{Name: t.Topic, Partitions: t.NumPartitions, Factor: t.ReplicationFactor, ID: newTopicID(), Seed: newSeed()}
 	if len(t.ReplicaAssignment) > 0 {
 		out.Assignment = make(map[int32][]int32, len(t.ReplicaAssignment))
 		for _, a := range t.ReplicaAssignment {
@@ -92,7 +92,7 @@ func newTopicOf(t *kmsg.CreateTopicsRequestTopic) planner.NewTopic {
 		}
 	}
 	for _, c := range t.Configs {
-		out.Configs = append(out.Configs, planner.TopicConfig{Name: c.Name, Value: c.Value})
+		out.Configs = append(out.Configs, api.TopicConfig{Name: c.Name, Value: c.Value})
 	}
 	return out
 }

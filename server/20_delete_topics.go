@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 
+	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/planner"
 
@@ -21,12 +22,12 @@ import (
 //     permission does not get the topic's name either.
 
 func deleteTopics(ctx context.Context, r *request, req *kmsg.DeleteTopicsRequest) (kmsg.Response, error) {
-	call := planner.DeleteTopics{Caller: r.caller(5), Timeout: planner.Millis(req.TimeoutMillis)}
+	call := api.DeleteTopics{Caller: r.caller(5), Timeout: api.Millis(req.TimeoutMillis)}
 	for _, name := range req.TopicNames { // v0-5
-		call.Topics = append(call.Topics, planner.TopicToDelete{Name: name})
+		call.Topics = append(call.Topics, api.TopicToDelete{Name: name})
 	}
 	for _, t := range req.Topics {
-		want := planner.TopicToDelete{ID: t.TopicID}
+		want := api.TopicToDelete{ID: t.TopicID}
 		if t.Topic != nil {
 			want.Name = *t.Topic
 		}
@@ -58,7 +59,7 @@ func deleteTopics(ctx context.Context, r *request, req *kmsg.DeleteTopicsRequest
 	if len(call.Topics) == 0 {
 		return resp, nil
 	}
-	reply, failed, err := callTimed[planner.DeleteTopicsReply](ctx, r, call, call.Timeout)
+	reply, failed, err := callTimed[api.DeleteTopicsReply](ctx, r, call, call.Timeout)
 	switch {
 	case err != nil:
 		return nil, err
@@ -93,7 +94,7 @@ func deletionDisabled(version int16) *kerr.Error {
 
 // denyDeletions sets the results of the topics that the client may not delete, and of unknown ids. failed is an error for the whole
 // request.
-func (r *request) denyDeletions(ctx context.Context, topics []planner.TopicToDelete, results []kmsg.DeleteTopicsResponseTopic) (failed *kerr.Error, err error) {
+func (r *request) denyDeletions(ctx context.Context, topics []api.TopicToDelete, results []kmsg.DeleteTopicsResponseTopic) (failed *kerr.Error, err error) {
 	names := make([]string, len(topics))
 	byID := false
 	for i, t := range topics {

@@ -3,8 +3,8 @@ package server
 import (
 	"context"
 
+	"baton/controller/api"
 	"baton/internal/auth/acl"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,7 +19,7 @@ func createPartitions(ctx context.Context, r *request, req *kmsg.CreatePartition
 		count[t.Topic]++
 	}
 	resp := respond[*kmsg.CreatePartitionsResponse](req)
-	call := planner.CreatePartitions{Caller: r.caller(3), ValidateOnly: req.ValidateOnly, Timeout: planner.Millis(req.TimeoutMillis)}
+	call := api.CreatePartitions{Caller: r.caller(3), ValidateOnly: req.ValidateOnly, Timeout: api.Millis(req.TimeoutMillis)}
 	var at []int
 	var denied []kmsg.CreatePartitionsResponseTopic
 	for _, t := range req.Topics {
@@ -28,7 +28,7 @@ func createPartitions(ctx context.Context, r *request, req *kmsg.CreatePartition
 			denied = append(denied, createPartitionsResult(t.Topic, kerr.TopicAuthorizationFailed, "The topic authorization is failed."))
 		case n == 1:
 			at = append(at, len(resp.Topics))
-			want := planner.CreatePartitionsTopic{Name: t.Topic, Count: t.Count}
+			want := api.CreatePartitionsTopic{Name: t.Topic, Count: t.Count}
 			if t.Assignment != nil {
 				want.Assignments = [][]int32{}
 				for _, a := range t.Assignment {
@@ -46,7 +46,7 @@ func createPartitions(ctx context.Context, r *request, req *kmsg.CreatePartition
 	if len(at) == 0 {
 		return resp, nil
 	}
-	reply, failed, err := callTimed[planner.CreatePartitionsReply](ctx, r, call, call.Timeout)
+	reply, failed, err := callTimed[api.CreatePartitionsReply](ctx, r, call, call.Timeout)
 	switch {
 	case err != nil:
 		return nil, err

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strconv"
 
+	"baton/controller/api"
 	"baton/journal/entry"
 	"baton/partition"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,7 +20,7 @@ import (
 // no partitions.
 
 func electLeaders(ctx context.Context, r *request, req *kmsg.ElectLeadersRequest) (kmsg.Response, error) {
-	call := planner.ElectLeaders{Type: planner.ElectionType(req.ElectionType), All: req.Topics == nil, Timeout: planner.Millis(req.TimeoutMillis)}
+	call := api.ElectLeaders{Type: api.ElectionType(req.ElectionType), All: req.Topics == nil, Timeout: api.Millis(req.TimeoutMillis)}
 	switch {
 	case r.acls != nil:
 		call.Who = fmt.Sprintf("%s with client id %q", r.principal, r.clientID)
@@ -28,9 +28,9 @@ func electLeaders(ctx context.Context, r *request, req *kmsg.ElectLeadersRequest
 		call.Who = entry.ClientWithID + strconv.Quote(r.clientID)
 	}
 	if req.Version == 0 {
-		call.Type = planner.Preferred
+		call.Type = api.Preferred
 	}
-	if call.Type != planner.Preferred && call.Type != planner.Unclean {
+	if call.Type != api.Preferred && call.Type != api.Unclean {
 		return electLeadersError(r, req, kerr.UnknownServerError), nil // as a broker does
 	}
 	for _, t := range req.Topics {
@@ -38,7 +38,7 @@ func electLeaders(ctx context.Context, r *request, req *kmsg.ElectLeadersRequest
 			call.Partitions = append(call.Partitions, partition.ID{Topic: t.Topic, Number: n})
 		}
 	}
-	reply, failed, err := callTimed[planner.ElectLeadersReply](ctx, r, call, call.Timeout)
+	reply, failed, err := callTimed[api.ElectLeadersReply](ctx, r, call, call.Timeout)
 	switch {
 	case failed != nil, reply.Err == kerr.NotController:
 		return electLeadersError(r, req, cmp.Or(failed, reply.Err)), nil

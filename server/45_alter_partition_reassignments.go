@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,11 +19,11 @@ import (
 // partitions into a map.
 
 func alterReassignments(ctx context.Context, r *request, req *kmsg.AlterPartitionAssignmentsRequest) (kmsg.Response, error) {
-	call := planner.AlterReassignments{Timeout: planner.Millis(min(max(req.TimeoutMillis, 0), 600_000)), ClientID: r.clientID}
+	call := api.AlterReassignments{Timeout: api.Millis(min(max(req.TimeoutMillis, 0), 600_000)), ClientID: r.clientID}
 	at := map[partition.ID]int{}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			it := planner.Reassignment{ID: partition.ID{Topic: t.Topic, Number: p.Partition}, Replicas: p.Replicas}
+			it := api.Reassignment{ID: partition.ID{Topic: t.Topic, Number: p.Partition}, Replicas: p.Replicas}
 			if i, twice := at[it.ID]; twice {
 				call.Items[i] = it
 				continue
@@ -32,7 +32,7 @@ func alterReassignments(ctx context.Context, r *request, req *kmsg.AlterPartitio
 			call.Items = append(call.Items, it)
 		}
 	}
-	reply, failed, err := callTimed[planner.AlterReassignmentsReply](ctx, r, call, call.Timeout)
+	reply, failed, err := callTimed[api.AlterReassignmentsReply](ctx, r, call, call.Timeout)
 	switch {
 	case failed != nil:
 		return newAlterReassignments(req, failed, ""), nil

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/auth/acl"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,13 +14,13 @@ import (
 // AlterUserScramCredentials, v0: the response has one result for each user. Any broker can answer
 // DescribeUserScramCredentials.
 
-func scramCall(req *kmsg.AlterUserSCRAMCredentialsRequest) (call planner.AlterScram) {
+func scramCall(req *kmsg.AlterUserSCRAMCredentialsRequest) (call api.AlterScram) {
 	for _, d := range req.Deletions {
-		call.Deletions = append(call.Deletions, planner.ScramDeletion{User: d.Name, Mechanism: planner.ScramMechanism(d.Mechanism)})
+		call.Deletions = append(call.Deletions, api.ScramDeletion{User: d.Name, Mechanism: api.ScramMechanism(d.Mechanism)})
 	}
 	for _, u := range req.Upsertions {
-		call.Upsertions = append(call.Upsertions, planner.ScramUpsertion{
-			User: u.Name, Mechanism: planner.ScramMechanism(u.Mechanism), Iterations: u.Iterations, Salt: u.Salt, Salted: u.SaltedPassword})
+		call.Upsertions = append(call.Upsertions, api.ScramUpsertion{
+			User: u.Name, Mechanism: api.ScramMechanism(u.Mechanism), Iterations: u.Iterations, Salt: u.Salt, Salted: u.SaltedPassword})
 	}
 	return call
 }
@@ -30,7 +30,7 @@ func alterUserSCRAM(ctx context.Context, r *request, req *kmsg.AlterUserSCRAMCre
 	if !r.permitsCluster(acl.Alter) {
 		return alterUserSCRAMDenied(req, call), nil
 	}
-	reply, failed, err := callTimed[planner.AlterScramReply](ctx, r, call, 0)
+	reply, failed, err := callTimed[api.AlterScramReply](ctx, r, call, 0)
 	switch {
 	case err != nil:
 		return nil, err
@@ -49,7 +49,7 @@ func scramResult(user string, e *kerr.Error, message string) kmsg.AlterUserSCRAM
 }
 
 // alterUserSCRAMDenied returns the response of brokers, which has sorted users and no messages.
-func alterUserSCRAMDenied(req *kmsg.AlterUserSCRAMCredentialsRequest, call planner.AlterScram) kmsg.Response {
+func alterUserSCRAMDenied(req *kmsg.AlterUserSCRAMCredentialsRequest, call api.AlterScram) kmsg.Response {
 	resp := respond[*kmsg.AlterUserSCRAMCredentialsResponse](req)
 	for _, user := range slices.Sorted(slices.Values(call.Users())) {
 		resp.Results = append(resp.Results, kmsg.AlterUserSCRAMCredentialsResponseResult{User: user, ErrorCode: kerr.ClusterAuthorizationFailed.Code})

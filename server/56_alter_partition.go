@@ -3,9 +3,9 @@ package server
 import (
 	"context"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,13 +19,13 @@ import (
 
 func alterPartition(ctx context.Context, r *request, req *kmsg.AlterPartitionRequest) (kmsg.Response, error) {
 	r.noteLeader(r.connection, req.BrokerID)
-	call := planner.AlterPartition{Broker: req.BrokerID, BrokerEpoch: epoch.Broker(req.BrokerEpoch), Version: req.Version}
+	call := api.AlterPartition{Broker: req.BrokerID, BrokerEpoch: epoch.Broker(req.BrokerEpoch), Version: req.Version}
 	for _, t := range req.Topics {
 		for i := range t.Partitions {
 			call.Items = append(call.Items, alterItem(req.Version, &t, &t.Partitions[i]))
 		}
 	}
-	reply, err := callAs[planner.AlterPartitionReply](ctx, r, call)
+	reply, err := callAs[api.AlterPartitionReply](ctx, r, call)
 	if err != nil {
 		return nil, err
 	}
@@ -50,13 +50,13 @@ func alterPartition(ctx context.Context, r *request, req *kmsg.AlterPartitionReq
 	return resp, nil
 }
 
-func alterItem(version int16, t *kmsg.AlterPartitionRequestTopic, p *kmsg.AlterPartitionRequestTopicPartition) planner.AlterItem {
+func alterItem(version int16, t *kmsg.AlterPartitionRequestTopic, p *kmsg.AlterPartitionRequestTopicPartition) api.AlterItem {
 	members := make(isr.Set, 0, len(p.NewISR)+len(p.NewEpochISR))
 	members = append(members, p.NewISR...)
 	for _, m := range p.NewEpochISR {
 		members = append(members, m.BrokerID)
 	}
-	item := planner.AlterItem{Topic: t.Topic, TopicID: t.TopicID, Number: p.Partition, Request: isr.AlterRequest{
+	item := api.AlterItem{Topic: t.Topic, TopicID: t.TopicID, Number: p.Partition, Request: isr.AlterRequest{
 		LeaderEpoch: epoch.Leader(p.LeaderEpoch), PartitionEpoch: epoch.Partition(p.PartitionEpoch), ISR: members,
 	}}
 	if version >= 1 {
@@ -65,7 +65,7 @@ func alterItem(version int16, t *kmsg.AlterPartitionRequestTopic, p *kmsg.AlterP
 	return item
 }
 
-func alterPartitionResult(number int32, re planner.AlterItemReply) kmsg.AlterPartitionResponseTopicPartition {
+func alterPartitionResult(number int32, re api.AlterItemReply) kmsg.AlterPartitionResponseTopicPartition {
 	p := kmsg.AlterPartitionResponseTopicPartition{Partition: number, ErrorCode: codeOf(re.Err)}
 	if re.Err == nil {
 		p.LeaderID, p.LeaderEpoch = re.State.Leader, int32(re.State.LeaderEpoch)

@@ -3,8 +3,8 @@ package server
 import (
 	"context"
 
+	"baton/controller/api"
 	"baton/epoch"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,8 +14,8 @@ import (
 // this API. A broker that does not find it there does not ask again until it restarts.
 
 func allocateProducerIDs(ctx context.Context, r *request, req *kmsg.AllocateProducerIDsRequest) (kmsg.Response, error) {
-	call := planner.AllocateProducerIDs{Broker: req.BrokerID, BrokerEpoch: epoch.Broker(req.BrokerEpoch)}
-	reply, err := callAs[planner.AllocateProducerIDsReply](ctx, r, call)
+	call := api.AllocateProducerIDs{Broker: req.BrokerID, BrokerEpoch: epoch.Broker(req.BrokerEpoch)}
+	reply, err := callAs[api.AllocateProducerIDsReply](ctx, r, call)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/planner"
 	"baton/quota"
@@ -173,19 +174,19 @@ func TestPermissions(t *testing.T) {
 }
 
 // planned returns the topics that the planner was asked to change.
-func planned(calls []planner.CallBody) string {
+func planned(calls []api.CallBody) string {
 	var names []string
 	for _, call := range calls {
 		switch call := call.(type) {
-		case planner.CreateTopics:
+		case api.CreateTopics:
 			for _, t := range call.Topics {
 				names = append(names, t.Name)
 			}
-		case planner.DeleteTopics:
+		case api.DeleteTopics:
 			for _, t := range call.Topics {
 				names = append(names, t.Name+topicIDs[hex.EncodeToString(t.ID[:])])
 			}
-		case planner.CreatePartitions:
+		case api.CreatePartitions:
 			for _, t := range call.Topics {
 				names = append(names, t.Name)
 			}
@@ -299,7 +300,7 @@ func TestUnknownACLs(t *testing.T) {
 func TestElectionNamesUser(t *testing.T) {
 	r := newMultiUserEndpoint(t, nil)
 	r.as(t, "carol").ask(kmsg.NewPtrElectLeadersRequest())
-	if call, _ := r.ctl.Calls()[0].(planner.ElectLeaders); call.Who != `User:carol with client id "peer"` {
+	if call, _ := r.ctl.Calls()[0].(api.ElectLeaders); call.Who != `User:carol with client id "peer"` {
 		t.Errorf("requested by %s", call.Who)
 	}
 }
@@ -312,7 +313,7 @@ func TestClientIDIsNoPermission(t *testing.T) {
 		p.client = "1"
 		p.ask(createRequest(0, "a-of-"+user))
 		calls := r.ctl.Calls()
-		if call, _ := calls[len(calls)-1].(planner.CreateTopics); call.Automatic != want {
+		if call, _ := calls[len(calls)-1].(api.CreateTopics); call.Automatic != want {
 			t.Errorf("%s: %+v", user, call)
 		}
 	}
@@ -323,7 +324,7 @@ func TestQuotaOfUser(t *testing.T) {
 	for _, user := range []string{"alice", "CN=é *,O=a:b%2A"} {
 		r := newTestEndpoint(t, 1, func(c *server.Config) { c.Principal = func(string) string { return "User:" + user } })
 		r.dial(t).ask(createRequest(0, "a"))
-		if call, _ := r.ctl.Calls()[0].(planner.CreateTopics); call.Caller.Client != (quota.Client{User: user, ID: "peer"}) {
+		if call, _ := r.ctl.Calls()[0].(api.CreateTopics); call.Caller.Client != (quota.Client{User: user, ID: "peer"}) {
 			t.Errorf("%s: %+v", user, call.Caller)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/testkit/tier"
-	"baton/planner"
 	"baton/server"
 	"baton/server/servertest"
 	"baton/wire"
@@ -92,9 +92,9 @@ func TestBrokerListener(t *testing.T) {
 func TestLargeRequests(t *testing.T) {
 	const partitions = 160_000
 	r := newTestEndpoint(t, 0, nil)
-	r.ctl.Answer = func(_ context.Context, body planner.CallBody) (planner.ReplyBody, error) {
-		call, _ := body.(planner.AlterPartition)
-		return planner.AlterPartitionReply{Items: make([]planner.AlterItemReply, len(call.Items))}, nil
+	r.ctl.Answer = func(_ context.Context, body api.CallBody) (api.ReplyBody, error) {
+		call, _ := body.(api.AlterPartition)
+		return api.AlterPartitionReply{Items: make([]api.AlterItemReply, len(call.Items))}, nil
 	}
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.Version = 3
@@ -175,9 +175,9 @@ func TestBrokerConnectsAgainAndAgain(t *testing.T) {
 func TestHugeRequestsTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctl, proceed := servertest.NewController(servertest.ViewFor(servertest.Full)), make(chan struct{})
-		ctl.Answer = func(context.Context, planner.CallBody) (planner.ReplyBody, error) {
+		ctl.Answer = func(context.Context, api.CallBody) (api.ReplyBody, error) {
 			<-proceed
-			return planner.AlterPartitionReply{}, nil
+			return api.AlterPartitionReply{}, nil
 		}
 		s := server.New(server.Config{}, ctl, servertest.Brokers{})
 		req := &kmsg.AlterPartitionRequest{Topics: slices.Repeat([]kmsg.AlterPartitionRequestTopic{{Topic: strings.Repeat("t", 30_000)}}, 150)}

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/internal/connect/secure/sasl"
-	"baton/planner"
 	"baton/server"
 	"baton/server/servertest"
 
@@ -240,7 +240,7 @@ func TestRequestsOfAuthenticatedUsers(t *testing.T) {
 		}
 	}
 	calls := r.ctl.Calls()
-	if len(calls) != 1 || calls[0].(planner.CreateTopics).Caller.User != "admin" {
+	if len(calls) != 1 || calls[0].(api.CreateTopics).Caller.User != "admin" {
 		t.Errorf("%+v", calls)
 	}
 }

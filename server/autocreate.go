@@ -10,8 +10,8 @@ import (
 	"strconv"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/auth/acl"
-	"baton/planner"
 	"baton/topicconfig"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -30,7 +30,7 @@ func isInternal(name string) bool { return name == offsetsTopic || name == trans
 func (r *request) createMissingTopics(ctx context.Context, names []string, create bool) ([]int16, error) {
 	codes := make([]int16, len(names))
 	// Timeout 0: like brokers, do not wait for leaders.
-	call := planner.CreateTopics{Caller: r.caller(neverRefused), Automatic: true}
+	call := api.CreateTopics{Caller: r.caller(neverRefused), Automatic: true}
 	var at []int
 	for i, name := range names {
 		switch {
@@ -46,7 +46,7 @@ func (r *request) createMissingTopics(ctx context.Context, names []string, creat
 	if len(call.Topics) == 0 {
 		return codes, nil
 	}
-	reply, err := callAs[planner.CreateTopicsReply](ctx, r, call)
+	reply, err := callAs[api.CreateTopicsReply](ctx, r, call)
 	if errors.Is(err, errUndecided) {
 		return nil, err
 	}
@@ -80,10 +80,10 @@ func (r *request) isFromBroker() bool {
 }
 
 // newTopic returns the request for a topic that is created automatically, with the settings that a broker would use.
-func (r *request) newTopic(name string) planner.NewTopic {
-	t := planner.NewTopic{Name: name, Partitions: -1, Factor: -1}
+func (r *request) newTopic(name string) api.NewTopic {
+	t := api.NewTopic{Name: name, Partitions: -1, Factor: -1}
 	t.ID, t.Seed = newTopicID(), newSeed()
-	add := func(key, value string) { t.Configs = append(t.Configs, planner.TopicConfig{Name: key, Value: &value}) }
+	add := func(key, value string) { t.Configs = append(t.Configs, api.TopicConfig{Name: key, Value: &value}) }
 	switch name {
 	case offsetsTopic:
 		c := r.cfg.Offsets()

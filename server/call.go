@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -23,7 +23,7 @@ var errReply = errors.New("unexpected reply from the controller")
 // callTimed calls the controller with a request that has a timeout of its own. If this process is not the active
 // controller, or the timeout has passed, it returns the error code for every item of the request in failed. Normally
 // the planner answers REQUEST_TIMED_OUT at the client's timeout. The later limit here applies only during a takeover.
-func callTimed[T planner.ReplyBody](ctx context.Context, r *request, body planner.CallBody, timeout planner.Millis) (reply T, failed *kerr.Error, err error) {
+func callTimed[T api.ReplyBody](ctx context.Context, r *request, body api.CallBody, timeout api.Millis) (reply T, failed *kerr.Error, err error) {
 	reply, err = callWithin[T](ctx, r, body, r.cfg.CallTimeout+time.Duration(min(max(timeout, 0), 600_000))*time.Millisecond)
 	failed, err = errorCode(err)
 	return reply, failed, err
@@ -32,7 +32,7 @@ func callTimed[T planner.ReplyBody](ctx context.Context, r *request, body planne
 // errorCode returns the error code for an error of the controller, or the error itself if clients have no code for it.
 func errorCode(err error) (*kerr.Error, error) {
 	switch {
-	case errors.Is(err, ErrNotActive):
+	case errors.Is(err, api.ErrNotActive):
 		return kerr.NotController, nil
 	case errors.Is(err, context.DeadlineExceeded):
 		return kerr.RequestTimedOut, nil
@@ -41,11 +41,11 @@ func errorCode(err error) (*kerr.Error, error) {
 }
 
 // callAs calls the controller and waits no longer than its sender would.
-func callAs[T planner.ReplyBody](ctx context.Context, r *request, body planner.CallBody) (T, error) {
+func callAs[T api.ReplyBody](ctx context.Context, r *request, body api.CallBody) (T, error) {
 	return callWithin[T](ctx, r, body, r.cfg.CallTimeout)
 }
 
-func callWithin[T planner.ReplyBody](ctx context.Context, r *request, body planner.CallBody, limit time.Duration) (zero T, _ error) {
+func callWithin[T api.ReplyBody](ctx context.Context, r *request, body api.CallBody, limit time.Duration) (zero T, _ error) {
 	if r.undecided != nil { // the client gets no response, so it must not have changed anything
 		return zero, r.undecided
 	}

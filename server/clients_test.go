@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/server/servertest"
 
 	"github.com/IBM/sarama"
@@ -91,8 +91,8 @@ func TestSaramaAdmin(t *testing.T) {
 			if err := admin.CreateTopic("by-sarama", &sarama.TopicDetail{NumPartitions: 2, ReplicationFactor: 1}, true); err != nil {
 				t.Errorf("validate: %v", err)
 			}
-			if !slices.ContainsFunc(r.ctl.Calls(), func(b planner.CallBody) bool {
-				c, ok := b.(planner.CreateTopics)
+			if !slices.ContainsFunc(r.ctl.Calls(), func(b api.CallBody) bool {
+				c, ok := b.(api.CreateTopics)
 				return ok && c.Topics[0].Name == "by-sarama"
 			}) {
 				t.Error("the controller was not asked")

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/server"
 	"baton/server/servertest"
 
@@ -118,7 +118,7 @@ func metadataAll(version int16) *kmsg.MetadataRequest {
 func TestPanicInHandlerClosesConnection(t *testing.T) {
 	r := newTestEndpoint(t, 0, nil)
 	good := r.dial(t)
-	r.ctl.Answer = func(context.Context, planner.CallBody) (planner.ReplyBody, error) { panic("planted") }
+	r.ctl.Answer = func(context.Context, api.CallBody) (api.ReplyBody, error) { panic("planted") }
 	p := r.dial(t)
 	p.send(kmsg.NewPtrAlterPartitionRequest())
 	p.expectClosed()
@@ -133,7 +133,7 @@ func TestServeWaitsForRequests(t *testing.T) {
 		}
 	})
 	r, begun := newTestEndpoint(t, 0, nil), make(chan struct{})
-	r.ctl.Answer = func(ctx context.Context, _ planner.CallBody) (planner.ReplyBody, error) {
+	r.ctl.Answer = func(ctx context.Context, _ api.CallBody) (api.ReplyBody, error) {
 		close(begun)
 		<-ctx.Done()
 		time.Sleep(100 * time.Millisecond) // slow to end

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/wire"
 
@@ -44,8 +45,8 @@ type request struct {
 // handler answers a decoded request. errForward forwards it to a broker; any other error closes the connection.
 type handler func(ctx context.Context, r *request, req kmsg.Request) (kmsg.Response, error)
 
-// api is an API that Baton answers itself, at least for some requests. Its file describes it.
-type api struct {
+// ownAPI is an API that Baton answers itself, at least for some requests. Its file describes it.
+type ownAPI struct {
 	min, max int16
 	// handle answers a request. If it is nil, the response is that of withError, without an error.
 	handle handler
@@ -73,7 +74,7 @@ const (
 )
 
 // apiTable has the APIs that Baton answers itself.
-var apiTable = map[kmsg.Key]*api{
+var apiTable = map[kmsg.Key]*ownAPI{
 	kmsg.Metadata:           {max: 12, handle: typed(metadata), standby: forwards},
 	kmsg.LeaderAndISR:       {max: 7, withError: typedError(leaderAndISR), requires: acl.ClusterAction},
 	kmsg.StopReplica:        {max: 4, withError: typedError(stopReplica), requires: acl.ClusterAction},
@@ -179,7 +180,7 @@ func (s *Server) checkForward(h header) error {
 }
 
 // handle decodes a request and answers it. It occupies the memory for decoding until then.
-func (s *Server) handle(ctx context.Context, a *api, active bool, r *request) (kmsg.Response, error) {
+func (s *Server) handle(ctx context.Context, a *ownAPI, active bool, r *request) (kmsg.Response, error) {
 	body := r.frame[r.body:]
 	end, err := s.memoryFor(r.key).startDecoding(ctx, len(body), s.cfg.CallTimeout)
 	if err != nil {
@@ -197,7 +198,7 @@ func (s *Server) handle(ctx context.Context, a *api, active bool, r *request) (k
 	case a.handle == nil:
 		return a.withError(nil)(ctx, r, req)
 	case active || a.standby != rejects:
-		if resp, err := a.handle(ctx, r, req); a.standby != rejects || !errors.Is(err, ErrNotActive) {
+		if resp, err := a.handle(ctx, r, req); a.standby != rejects || !errors.Is(err, api.ErrNotActive) {
 			return resp, err
 		}
 	}
@@ -240,7 +241,7 @@ func typed[C any, R kmsg.Request](f func(context.Context, C, R) (kmsg.Response, 
 	}
 }
 
-// typedError is typed for api.withError.
+// typedError is typed for ownAPI.withError.
 func typedError[R kmsg.Request, T kmsg.Response](f func(*request, R, *kerr.Error) T) func(*kerr.Error) handler {
 	return func(e *kerr.Error) handler {
 		return typed(func(_ context.Context, r *request, req R) (kmsg.Response, error) { return f(r, req, e), nil })

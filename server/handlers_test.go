@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/partition"
 	"baton/planner"
 	"baton/server"
@@ -111,7 +112,7 @@ func TestMetadataCreatesTopics(t *testing.T) {
 	if got["fresh"] != 5 || got["not valid"] != 17 || got["__transaction_state"] != 5 {
 		t.Errorf("codes %v", got)
 	}
-	call, _ := r.ctl.Calls()[0].(planner.CreateTopics)
+	call, _ := r.ctl.Calls()[0].(api.CreateTopics)
 	if len(call.Topics) != 3 || call.Timeout != 0 || call.ValidateOnly {
 		t.Fatalf("call %+v", call)
 	}
@@ -148,8 +149,8 @@ func TestMetadataCreatesTopics(t *testing.T) {
 
 func TestMetadataCreationErrors(t *testing.T) {
 	r := newTestEndpoint(t, 1, nil)
-	r.ctl.Answer = func(_ context.Context, body planner.CallBody) (planner.ReplyBody, error) {
-		return planner.CreateTopicsReply{Topics: []planner.NewTopicReply{{Err: kerr.InvalidReplicationFactor}, {Err: kerr.TopicAlreadyExists}}}, nil
+	r.ctl.Answer = func(_ context.Context, body api.CallBody) (api.ReplyBody, error) {
+		return api.CreateTopicsReply{Topics: []api.NewTopicReply{{Err: kerr.InvalidReplicationFactor}, {Err: kerr.TopicAlreadyExists}}}, nil
 	}
 	got := codes(ask[*kmsg.MetadataResponse](r.dial(t), metadataFor(9, "a", "b", "c")))
 	if got["a"] != 38 || got["b"] != 5 || got["c"] != -1 {
@@ -210,7 +211,7 @@ func TestCreateTopicsMapsTheRequest(t *testing.T) {
 		{Topic: "b", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Partition: 0, Replicas: []int32{2, 1}}}},
 	}
 	got := ask[*kmsg.CreateTopicsResponse](r.dial(t), c).Topics
-	call, _ := r.ctl.Calls()[0].(planner.CreateTopics)
+	call, _ := r.ctl.Calls()[0].(api.CreateTopics)
 	if len(call.Topics) != 2 || call.Timeout != 1234 || !call.ValidateOnly || call.Topics[0].Configs[0].Value != nil || call.Topics[1].Assignment[0][0] != 2 {
 		t.Errorf("call %+v", call)
 	}
@@ -221,8 +222,8 @@ func TestCreateTopicsMapsTheRequest(t *testing.T) {
 
 func TestCreateTopicsTimeoutHasNoMessage(t *testing.T) {
 	r := newTestEndpoint(t, 1, nil)
-	r.ctl.Answer = func(context.Context, planner.CallBody) (planner.ReplyBody, error) {
-		return planner.CreateTopicsReply{Topics: []planner.NewTopicReply{{Name: "a", Err: kerr.RequestTimedOut}}}, nil
+	r.ctl.Answer = func(context.Context, api.CallBody) (api.ReplyBody, error) {
+		return api.CreateTopicsReply{Topics: []api.NewTopicReply{{Name: "a", Err: kerr.RequestTimedOut}}}, nil
 	}
 	if got := ask[*kmsg.CreateTopicsResponse](r.dial(t), createRequest(5, "a")).Topics[0]; got.ErrorCode != kerr.RequestTimedOut.Code || got.ErrorMessage != nil {
 		t.Errorf("%+v", got)
@@ -253,11 +254,11 @@ func TestAlterPartitionResponseMatchesRequest(t *testing.T) {
 // twice, the last entry applies.
 func TestAlterReassignmentsMapsTheRequest(t *testing.T) {
 	r := newTestEndpoint(t, 1, nil)
-	r.ctl.Answer = func(_ context.Context, body planner.CallBody) (planner.ReplyBody, error) {
-		b, _ := body.(planner.AlterReassignments)
-		re := planner.AlterReassignmentsReply{}
+	r.ctl.Answer = func(_ context.Context, body api.CallBody) (api.ReplyBody, error) {
+		b, _ := body.(api.AlterReassignments)
+		re := api.AlterReassignmentsReply{}
 		for _, it := range b.Items {
-			re.Items = append(re.Items, planner.AlterReassignmentsItem{ID: it.ID})
+			re.Items = append(re.Items, api.AlterReassignmentsItem{ID: it.ID})
 		}
 		re.Items[1].Err = kerr.NoReassignmentInProgress
 		return re, nil
@@ -271,7 +272,7 @@ func TestAlterReassignmentsMapsTheRequest(t *testing.T) {
 	}
 	p := r.dial(t)
 	got := ask[*kmsg.AlterPartitionAssignmentsResponse](p, req)
-	call, _ := r.ctl.Calls()[0].(planner.AlterReassignments)
+	call, _ := r.ctl.Calls()[0].(api.AlterReassignments)
 	if len(call.Items) != 3 || call.Timeout != 1234 || len(call.Items[0].Replicas) != 2 || call.Items[1].Replicas != nil || call.Items[2].Replicas == nil {
 		t.Errorf("call %+v", call)
 	}
@@ -316,7 +317,7 @@ func TestListReassignments(t *testing.T) {
 
 func TestCallTimeout(t *testing.T) {
 	r := newTestEndpoint(t, 1, func(c *server.Config) { c.CallTimeout = 30 * time.Millisecond })
-	r.ctl.Answer = func(ctx context.Context, _ planner.CallBody) (planner.ReplyBody, error) {
+	r.ctl.Answer = func(ctx context.Context, _ api.CallBody) (api.ReplyBody, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
@@ -332,11 +333,11 @@ func TestCallTimeout(t *testing.T) {
 
 func TestControlledShutdownRemainingPartitions(t *testing.T) {
 	r := newTestEndpoint(t, 1, nil)
-	r.ctl.Answer = func(_ context.Context, body planner.CallBody) (planner.ReplyBody, error) {
-		if b, _ := body.(planner.ControlledShutdown); b.BrokerEpoch != -1 {
-			return planner.ControlledShutdownReply{Err: kerr.NotController}, nil
+	r.ctl.Answer = func(_ context.Context, body api.CallBody) (api.ReplyBody, error) {
+		if b, _ := body.(api.ControlledShutdown); b.BrokerEpoch != -1 {
+			return api.ControlledShutdownReply{Err: kerr.NotController}, nil
 		}
-		return planner.ControlledShutdownReply{Remaining: []partition.ID{{Topic: "a", Number: 3}}}, nil
+		return api.ControlledShutdownReply{Remaining: []partition.ID{{Topic: "a", Number: 3}}}, nil
 	}
 	p := r.dial(t)
 	for version, code := range map[int16]int16{1: 0, 2: 11, 3: 11} { // v1 has no broker epoch
@@ -352,11 +353,11 @@ func TestControlledShutdownRemainingPartitions(t *testing.T) {
 func TestElectLeadersMapsTheRequest(t *testing.T) {
 	r := newTestEndpoint(t, 1, nil)
 	p := r.dial(t)
-	var call planner.ElectLeaders
-	r.ctl.Answer = func(_ context.Context, body planner.CallBody) (planner.ReplyBody, error) {
-		call, _ = body.(planner.ElectLeaders)
+	var call api.ElectLeaders
+	r.ctl.Answer = func(_ context.Context, body api.CallBody) (api.ReplyBody, error) {
+		call, _ = body.(api.ElectLeaders)
 		id := func(topic string, n int32) partition.ID { return partition.ID{Topic: topic, Number: n} }
-		return planner.ElectLeadersReply{Results: []planner.ElectionResult{
+		return api.ElectLeadersReply{Results: []api.ElectionResult{
 			{ID: id("a", 0)}, {ID: id("a", 3), Err: kerr.ElectionNotNeeded}, {ID: id("b", 1), Err: kerr.RequestTimedOut},
 			{ID: id("b", 2), Err: kerr.UnknownTopicOrPartition, Message: "The partition does not exist."}}}, nil
 	}
@@ -365,9 +366,9 @@ func TestElectLeadersMapsTheRequest(t *testing.T) {
 		req.Version, req.ElectionType, req.TimeoutMillis = version, 1, 1234
 		req.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "b", Partitions: []int32{1, 2}}, {Topic: "a", Partitions: []int32{3, 0}}}
 		got := ask[*kmsg.ElectLeadersResponse](p, req)
-		want := planner.Unclean
+		want := api.Unclean
 		if version == 0 {
-			want = planner.Preferred
+			want = api.Preferred
 		}
 		if call.Type != want || call.All || call.Timeout != 1234 || len(call.Partitions) != 4 || call.Partitions[0].String() != "b-1" {
 			t.Errorf("v%d: call %+v", version, call)
@@ -405,21 +406,21 @@ func TestElectLeadersErrors(t *testing.T) {
 		t.Error("the controller was called")
 	}
 	req.ElectionType = 0
-	r.ctl.Answer = func(context.Context, planner.CallBody) (planner.ReplyBody, error) {
-		return planner.ElectLeadersReply{Err: kerr.NotController}, nil
+	r.ctl.Answer = func(context.Context, api.CallBody) (api.ReplyBody, error) {
+		return api.ElectLeadersReply{Err: kerr.NotController}, nil
 	}
 	want(41)
-	r.ctl.Answer = func(ctx context.Context, _ planner.CallBody) (planner.ReplyBody, error) {
+	r.ctl.Answer = func(ctx context.Context, _ api.CallBody) (api.ReplyBody, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
 	want(7)
-	r.ctl.Answer = func(ctx context.Context, _ planner.CallBody) (planner.ReplyBody, error) {
+	r.ctl.Answer = func(ctx context.Context, _ api.CallBody) (api.ReplyBody, error) {
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		case <-time.After(60 * time.Millisecond): // longer than the timeout of other calls
-			return planner.ElectLeadersReply{Results: []planner.ElectionResult{{ID: partition.ID{Topic: "a", Number: 3}}}}, nil
+			return api.ElectLeadersReply{Results: []api.ElectionResult{{ID: partition.ID{Topic: "a", Number: 3}}}}, nil
 		}
 	}
 	req.TimeoutMillis = 60_000

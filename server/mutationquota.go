@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/sleep"
-	"baton/planner"
 	"baton/quota"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,9 +22,9 @@ const anonymous = "ANONYMOUS"
 
 // caller identifies the sender of a request. From version strictFrom on, the request is rejected if the client is
 // over its quota.
-func (r *request) caller(strictFrom int16) planner.Caller {
+func (r *request) caller(strictFrom int16) api.Caller {
 	_, user, _ := strings.Cut(r.principal, ":") // quotas are for names, whatever the type of the principal
-	return planner.Caller{Client: quota.Client{User: user, ID: r.clientID}, Strict: r.version >= strictFrom}
+	return api.Caller{Client: quota.Client{User: user, ID: r.clientID}, Strict: r.version >= strictFrom}
 }
 
 // neverRefused is a strictFrom for topics that are created automatically: they count towards the quota, but are

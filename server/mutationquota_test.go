@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/quota"
 	"baton/server"
 
@@ -14,8 +14,8 @@ import (
 )
 
 // caller is the identity of the peers in these tests.
-func caller(strict bool) planner.Caller {
-	return planner.Caller{Client: quota.Client{User: "ANONYMOUS", ID: "peer"}, Strict: strict}
+func caller(strict bool) api.Caller {
+	return api.Caller{Client: quota.Client{User: "ANONYMOUS", ID: "peer"}, Strict: strict}
 }
 
 // Each of the three APIs passes the caller on to the planner, with the version from which its requests can be
@@ -25,34 +25,34 @@ func TestMutationQuotas(t *testing.T) {
 	for _, c := range []struct {
 		req         kmsg.Request
 		strictFrom  int16
-		reply       func(*kerr.Error) planner.ReplyBody
-		callerOf    func(planner.CallBody) planner.Caller
+		reply       func(*kerr.Error) api.ReplyBody
+		callerOf    func(api.CallBody) api.Caller
 		read        func(kmsg.Response) (millis int32, code int16)
 		noFieldUpTo int16
 	}{
 		{&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "t"}}}, 6,
-			func(e *kerr.Error) planner.ReplyBody {
-				return planner.CreateTopicsReply{Throttle: 200, Topics: []planner.NewTopicReply{{Name: "t", Err: e}}}
+			func(e *kerr.Error) api.ReplyBody {
+				return api.CreateTopicsReply{Throttle: 200, Topics: []api.NewTopicReply{{Name: "t", Err: e}}}
 			},
-			func(b planner.CallBody) planner.Caller { return b.(planner.CreateTopics).Caller },
+			func(b api.CallBody) api.Caller { return b.(api.CreateTopics).Caller },
 			func(r kmsg.Response) (int32, int16) {
 				v := r.(*kmsg.CreateTopicsResponse)
 				return v.ThrottleMillis, v.Topics[0].ErrorCode
 			}, 1},
 		{&kmsg.DeleteTopicsRequest{TopicNames: []string{"t"}, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: ptr("t")}}}, 5,
-			func(e *kerr.Error) planner.ReplyBody {
-				return planner.DeleteTopicsReply{Throttle: 200, Topics: []planner.DeletedTopic{{Name: "t", Err: e}}}
+			func(e *kerr.Error) api.ReplyBody {
+				return api.DeleteTopicsReply{Throttle: 200, Topics: []api.DeletedTopic{{Name: "t", Err: e}}}
 			},
-			func(b planner.CallBody) planner.Caller { return b.(planner.DeleteTopics).Caller },
+			func(b api.CallBody) api.Caller { return b.(api.DeleteTopics).Caller },
 			func(r kmsg.Response) (int32, int16) {
 				v := r.(*kmsg.DeleteTopicsResponse)
 				return v.ThrottleMillis, v.Topics[0].ErrorCode
 			}, 0},
 		{&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "t", Count: 2}}}, 3,
-			func(e *kerr.Error) planner.ReplyBody {
-				return planner.CreatePartitionsReply{Throttle: 200, Topics: []planner.CreatePartitionsTopicResult{{Name: "t", Err: e}}}
+			func(e *kerr.Error) api.ReplyBody {
+				return api.CreatePartitionsReply{Throttle: 200, Topics: []api.CreatePartitionsTopicResult{{Name: "t", Err: e}}}
 			},
-			func(b planner.CallBody) planner.Caller { return b.(planner.CreatePartitions).Caller },
+			func(b api.CallBody) api.Caller { return b.(api.CreatePartitions).Caller },
 			func(r kmsg.Response) (int32, int16) {
 				v := r.(*kmsg.CreatePartitionsResponse)
 				return v.ThrottleMillis, v.Topics[0].ErrorCode
@@ -63,7 +63,7 @@ func TestMutationQuotas(t *testing.T) {
 		for _, version := range []int16{0, c.strictFrom - 1, c.strictFrom} {
 			c.req.SetVersion(version)
 			strict := version >= c.strictFrom
-			r.ctl.Answer = func(_ context.Context, body planner.CallBody) (planner.ReplyBody, error) {
+			r.ctl.Answer = func(_ context.Context, body api.CallBody) (api.ReplyBody, error) {
 				if got := c.callerOf(body); got != caller(strict) {
 					t.Errorf("key %d v%d: %+v", c.req.Key(), version, got)
 				}

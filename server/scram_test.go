@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"baton/planner"
+	"baton/controller/api"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,13 +13,13 @@ import (
 
 func TestAlterUserScramMapsTheRequest(t *testing.T) {
 	r := newTestEndpoint(t, 1, nil)
-	r.ctl.Answer = func(_ context.Context, body planner.CallBody) (planner.ReplyBody, error) {
-		want := planner.AlterScram{Deletions: []planner.ScramDeletion{{User: "a", Mechanism: 1}},
-			Upsertions: []planner.ScramUpsertion{{User: "b", Mechanism: 2, Iterations: 5000, Salt: []byte("s"), Salted: []byte("p")}}}
+	r.ctl.Answer = func(_ context.Context, body api.CallBody) (api.ReplyBody, error) {
+		want := api.AlterScram{Deletions: []api.ScramDeletion{{User: "a", Mechanism: 1}},
+			Upsertions: []api.ScramUpsertion{{User: "b", Mechanism: 2, Iterations: 5000, Salt: []byte("s"), Salted: []byte("p")}}}
 		if !reflect.DeepEqual(body, want) {
 			t.Errorf("call %+v", body)
 		}
-		return planner.AlterScramReply{Users: []planner.ScramUser{{User: "a", Err: kerr.ResourceNotFound, Message: "why"}, {User: "b"}}}, nil
+		return api.AlterScramReply{Users: []api.ScramUser{{User: "a", Err: kerr.ResourceNotFound, Message: "why"}, {User: "b"}}}, nil
 	}
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	req.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "a", Mechanism: 1}}

@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/internal/connect/secure/sasl"
 	"baton/planner"
@@ -33,14 +34,11 @@ import (
 	"go.uber.org/zap"
 )
 
-// ErrNotActive means that this process is not the active controller.
-var ErrNotActive = planner.ErrNotActive
-
 // Controller is the part of the controller that the endpoint uses.
 type Controller interface {
 	Active() bool
 	// Call passes a request to the planner and waits for its reply.
-	Call(ctx context.Context, body planner.CallBody) (planner.ReplyBody, error)
+	Call(ctx context.Context, body api.CallBody) (api.ReplyBody, error)
 	// View runs f on the event loop's goroutine. The loop waits for f, so f should only copy data.
 	View(ctx context.Context, f func(planner.View)) error
 }
@@ -177,8 +175,8 @@ type Server struct {
 	brokers        Brokers
 	log            *zap.Logger
 	logLimiter     logLimiter
-	denialLog      logLimiter        // separate, so that it is not suppressed by other warnings
-	apis           map[kmsg.Key]*api // apiTable, to which a handler cannot refer
+	denialLog      logLimiter           // separate, so that it is not suppressed by other warnings
+	apis           map[kmsg.Key]*ownAPI // apiTable, to which a handler cannot refer
 	brokerVersions supportedVersions
 	changing       atomic.Int32 // requests for the controller whose responses are not written yet
 	fileLimits     fileLimits

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/planner"
 	"baton/server/servertest"
 
@@ -16,12 +17,12 @@ import (
 func TestDeleteTopicsMapsTheRequest(t *testing.T) {
 	r := newTestEndpoint(t, 2, nil)
 	id := servertest.TopicID(0)
-	r.ctl.Answer = func(_ context.Context, body planner.CallBody) (planner.ReplyBody, error) {
-		want := planner.DeleteTopics{Caller: caller(true), Timeout: 1234, Topics: []planner.TopicToDelete{{Name: "a"}, {ID: id}, {ID: cluster.TopicID{9}}, {Name: "a"}}}
+	r.ctl.Answer = func(_ context.Context, body api.CallBody) (api.ReplyBody, error) {
+		want := api.DeleteTopics{Caller: caller(true), Timeout: 1234, Topics: []api.TopicToDelete{{Name: "a"}, {ID: id}, {ID: cluster.TopicID{9}}, {Name: "a"}}}
 		if !reflect.DeepEqual(body, want) {
 			t.Errorf("call %+v", body)
 		}
-		return planner.DeleteTopicsReply{Topics: []planner.DeletedTopic{{Name: "a"}, {Name: "topic-0", ID: id, Err: kerr.RequestTimedOut},
+		return api.DeleteTopicsReply{Topics: []api.DeletedTopic{{Name: "a"}, {Name: "topic-0", ID: id, Err: kerr.RequestTimedOut},
 			{ID: cluster.TopicID{9}, Err: kerr.UnknownTopicID}, {Name: "a"}}}, nil
 	}
 	req := kmsg.NewPtrDeleteTopicsRequest()
@@ -56,8 +57,8 @@ func TestDeleteTopicsRefusals(t *testing.T) {
 	if n := len(r.ctl.Calls()); n != 0 {
 		t.Errorf("%d calls", n)
 	}
-	r.ctl.Answer = func(context.Context, planner.CallBody) (planner.ReplyBody, error) {
-		return planner.DeleteTopicsReply{Topics: []planner.DeletedTopic{{Name: "a", Err: kerr.TopicDeletionDisabled}}}, nil
+	r.ctl.Answer = func(context.Context, api.CallBody) (api.ReplyBody, error) {
+		return api.DeleteTopicsReply{Topics: []api.DeletedTopic{{Name: "a", Err: kerr.TopicDeletionDisabled}}}, nil
 	}
 	for version, want := range map[int16]int16{0: 42, 2: 42, 3: 73, 5: 73, 6: 73} {
 		req := kmsg.NewPtrDeleteTopicsRequest()
@@ -77,13 +78,13 @@ func TestDeleteTopicsRefusals(t *testing.T) {
 
 func TestCreatePartitionsMapsTheRequest(t *testing.T) {
 	r := newTestEndpoint(t, 2, nil)
-	r.ctl.Answer = func(_ context.Context, body planner.CallBody) (planner.ReplyBody, error) {
-		want := planner.CreatePartitions{Caller: caller(true), Timeout: 1234, ValidateOnly: true, Topics: []planner.CreatePartitionsTopic{
+	r.ctl.Answer = func(_ context.Context, body api.CallBody) (api.ReplyBody, error) {
+		want := api.CreatePartitions{Caller: caller(true), Timeout: 1234, ValidateOnly: true, Topics: []api.CreatePartitionsTopic{
 			{Name: "a", Count: 4}, {Name: "b", Count: 5, Assignments: [][]int32{{2, 1}, {1}}}, {Name: "c", Count: 6, Assignments: [][]int32{}}}}
 		if !reflect.DeepEqual(body, want) {
 			t.Errorf("call %+v", body)
 		}
-		return planner.CreatePartitionsReply{Topics: []planner.CreatePartitionsTopicResult{{Name: "a"}, {Name: "b", Err: kerr.InvalidPartitions, Message: "why"},
+		return api.CreatePartitionsReply{Topics: []api.CreatePartitionsTopicResult{{Name: "a"}, {Name: "b", Err: kerr.InvalidPartitions, Message: "why"},
 			{Name: "c", Err: kerr.RequestTimedOut}}}, nil
 	}
 	req := kmsg.NewPtrCreatePartitionsRequest()

@@ -16,12 +16,12 @@ import (
 	"baton/check"
 	clusterimage "baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/docs"
 	"baton/internal/base/phrase"
 	"baton/internal/capacity/balance"
 	"baton/internal/capacity/usage"
 	"baton/internal/model/job"
-	"baton/planner"
 	"baton/simbroker"
 	"baton/whatif"
 	"baton/wire"
@@ -146,7 +146,7 @@ func (r sessionReader) Session() (string, time.Duration) { return zooKeeper, r.s
 func (r sessionReader) ReadRole(ctx context.Context) (zkstore.RoleView, error) {
 	return r.s.ReadRole(ctx)
 }
-func (r sessionReader) Brokers(ctx context.Context) ([]clusterimage.Broker, []planner.Bad, error) {
+func (r sessionReader) Brokers(ctx context.Context) ([]clusterimage.Broker, []api.Bad, error) {
 	return r.s.ReadBrokers(ctx)
 }
 func (r sessionReader) ReadEnsemble(context.Context) ([]string, int, error) { return nil, 0, nil }

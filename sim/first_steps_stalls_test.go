@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/explain/problems"
 	"baton/partition"
-	"baton/planner"
 	"baton/simbroker"
 	"baton/whatif"
 )
@@ -105,7 +105,7 @@ func TestDrainOfAStalledBroker(t *testing.T) {
 func TestAStalledBrokerLeavesEachISROnce(t *testing.T) {
 	inBusyCluster(t, busyOptions{}, func(c *busyCluster) {
 		var removals atomic.Int32
-		c.notes = func(_ int32, n planner.Note) {
+		c.notes = func(_ int32, n api.Note) {
 			if n.Strategy == partition.Stalled && removals.Add(1) > c.size {
 				panic("Baton removes the broker again and again") // no time passes in such a loop, so no time-out would end it
 			}

@@ -6,9 +6,9 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/testkit/judge"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Faults that look as if a broker had ended, although it is alive: a firewall refuses the connections of one or all Batons, or they are closed
@@ -143,11 +143,11 @@ func (w *world) crashProxy() {
 }
 
 // checkNote judges the note of a Baton. Nothing proves the end of a broker behind a proxy.
-func (w *world) checkNote(epoch int32, n planner.Note) {
+func (w *world) checkNote(epoch int32, n api.Note) {
 	if w.onNote != nil {
 		w.onNote(epoch, n)
 	}
-	if n.Kind == planner.NoteSuspected && n.Broker == w.misleading.proxied && n.Broker != 0 {
+	if n.Kind == api.NoteSuspected && n.Broker == w.misleading.proxied && n.Broker != 0 {
 		w.violate(judge.A, "broker %d is suspected, although it is behind a proxy", n.Broker)
 	}
 	if n.Strategy == partition.Doubted {

@@ -39,7 +39,7 @@ type traffic struct {
 	controlRequests, toBrokers                    atomic.Int64 // LeaderAndIsr, UpdateMetadata and StopReplica, and their bytes
 }
 
-// Dial implements node.Network.
+// Dial implements the Network of node.Options.
 func (n *processNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	n.gate.Wait(ctx.Done())
 	c, err := n.Network.Dial(ctx, addr)
@@ -49,7 +49,7 @@ func (n *processNetwork) Dial(ctx context.Context, addr string) (net.Conn, error
 	return &processConn{Conn: c, n: n, to: addr, done: make(chan struct{}), toBroker: !strings.HasPrefix(addr, zooKeeper)}, nil
 }
 
-// Listen implements node.Network.
+// Listen implements the Network of node.Options.
 func (n *processNetwork) Listen(addr string) (net.Listener, error) {
 	l, err := n.Network.Listen(addr)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 	"baton/simbroker"
 )
 
@@ -23,8 +23,8 @@ func TestRestarts(t *testing.T) {
 		}
 	}, false, func(c *cluster) {
 		var rejected atomic.Int64
-		c.notes = func(_ int32, n planner.Note) {
-			if n.Kind == planner.NoteRefused {
+		c.notes = func(_ int32, n api.Note) {
+			if n.Kind == api.NoteRefused {
 				rejected.Add(1)
 				t.Log(n.Text)
 			}

@@ -14,12 +14,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/testkit/batontest"
 	"baton/internal/testkit/testcluster"
 	"baton/internal/testkit/tier"
 	"baton/node"
 	"baton/partition"
-	"baton/planner"
 	"baton/simbroker"
 	"baton/zkserver"
 )
@@ -32,7 +32,7 @@ type cluster struct {
 	zk         *zk.Conn
 	brokers    map[int32]*simbroker.Broker
 	nodes      int // number of Batons ever started
-	notes      func(epoch int32, n planner.Note)
+	notes      func(epoch int32, n api.Note)
 	noDNS      atomic.Bool              // Batons cannot resolve any name
 	file       string                   // more lines for the configuration file of each Baton
 	equip      func(*simbroker.Options) // changes each broker that starts; may be nil

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/testkit/testcluster"
-	"baton/planner"
 	"baton/simbroker"
 )
 
@@ -39,8 +39,8 @@ func TestASilentBroker(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, noSetup, false, func(c *cluster) {
 				notes := make(chan string, 100)
-				c.notes = func(_ int32, n planner.Note) {
-					if n.Kind == planner.NoteSuspected || n.Kind == planner.NoteSuspicionPrevented {
+				c.notes = func(_ int32, n api.Note) {
+					if n.Kind == api.NoteSuspected || n.Kind == api.NoteSuspicionPrevented {
 						notes <- n.Text
 					}
 				}

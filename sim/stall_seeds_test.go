@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/explain/problems"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/internal/testkit/tier"
 	"baton/partition"
-	"baton/planner"
 	"baton/sim/history"
 	"baton/simbroker"
 )
@@ -168,11 +168,11 @@ func (s *stalling) repair(m *machine) {
 	}
 }
 
-func (s *stalling) checkNote(_ int32, n planner.Note) {
+func (s *stalling) checkNote(_ int32, n api.Note) {
 	s.mu.Lock()
 	sick := s.sick
 	s.mu.Unlock()
-	if n.Kind == planner.NoteBroker && strings.Contains(n.Text, "is stalled") && !slices.Contains(sick, n.Broker) {
+	if n.Kind == api.NoteBroker && strings.Contains(n.Text, "is stalled") && !slices.Contains(sick, n.Broker) {
 		s.violate(judge.C, "a healthy %s", n.Text)
 	}
 	removesHealthy := func(id int32) bool { return !n.To.ISR.Has(id) && !slices.Contains(sick, id) }

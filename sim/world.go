@@ -10,11 +10,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"baton/controller/api"
 	"baton/e2e/load"
 	"baton/internal/testkit/judge"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/sim/history"
 	"baton/simbroker"
 	"baton/zkserver"
@@ -84,9 +84,9 @@ type world struct {
 	jobs       *jobs    // nil: the run has no job
 	crashPoint *stepper // nil unless the run is one
 
-	onRecursiveWatch func(zkserver.Request) bool       // if set, ZooKeeper calls it for each recursive watch
-	onTxn            func(*zkserver.Txn)               // likewise for each transaction
-	onNote           func(epoch int32, n planner.Note) // if set, the Batons call it for each of their notes
+	onRecursiveWatch func(zkserver.Request) bool   // if set, ZooKeeper calls it for each recursive watch
+	onTxn            func(*zkserver.Txn)           // likewise for each transaction
+	onNote           func(epoch int32, n api.Note) // if set, the Batons call it for each of their notes
 
 	logs waitingLock // held to read or change the logs of brokers that may not run
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // Forecast is what the active Baton's election would decide about an offline partition.
@@ -31,7 +31,7 @@ type Prospect struct {
 	Awaited []int32 `json:"awaited,omitempty"`
 }
 
-func makeForecast(f planner.Forecast) *Forecast {
+func makeForecast(f api.Forecast) *Forecast {
 	out := &Forecast{Awaited: f.Awaited, Unclean: (*Prospect)(f.Unclean)}
 	for _, b := range slices.Sorted(maps.Keys(f.Returns)) {
 		out.Returns = append(out.Returns, Return{b, Prospect(f.Returns[b])})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/job"
@@ -81,7 +82,7 @@ func Make(mem planner.Memory, f Facts) *Document {
 	d.MayBeRestored = mem.MayBeRestored
 	d.ThrottlesApply = len(d.Throttles) > 0 && job.DefaultsApplyIn(mem.Settings.Inherited.Release)
 	d.Static.setPolicy(mem.Settings.Recovery)
-	at := func(m planner.Millis) time.Time { return f.Claimed.Add(time.Duration(m) * time.Millisecond).UTC() }
+	at := func(m api.Millis) time.Time { return f.Claimed.Add(time.Duration(m) * time.Millisecond).UTC() }
 	for _, b := range mem.Image.Brokers() {
 		row := makeBroker(b, mem.Image.ShuttingDown(b.ID))
 		row.Suspected, row.LenientMinISR = mem.Image.Suspected(b.ID), f.StrictMinISR && slices.Contains(f.Lenient, b.ID)
@@ -128,7 +129,7 @@ func endpointText(e cluster.Endpoint) string {
 	return e.Prefix() + host + ":" + strconv.Itoa(int(e.Port))
 }
 
-func makeOfflineBrokers(mem planner.Memory, withReplicas map[int32]bool, at func(planner.Millis) time.Time) []Away {
+func makeOfflineBrokers(mem planner.Memory, withReplicas map[int32]bool, at func(api.Millis) time.Time) []Away {
 	out := []Away{}
 	for _, a := range mem.Away {
 		out = append(out, Away{ID: a.Broker, Epoch: int64(a.Epoch), Since: at(a.At), InOrder: a.Leaving, Watched: a.Watched})
@@ -144,7 +145,7 @@ func makeOfflineBrokers(mem planner.Memory, withReplicas map[int32]bool, at func
 	return out
 }
 
-func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts, at func(planner.Millis) time.Time) Topic {
+func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts, at func(api.Millis) time.Time) Topic {
 	out := Topic{Name: t.Name, Created: t.Created, ZnodeVersion: t.Version, Held: t.Held, Marked: t.Marked, Deleting: t.Deleting,
 		DeletedBy: t.DeletedBy, DeletionWaitsFor: t.DeletionWaitsFor, Unreadable: t.Bad, Throttles: f.TopicThrottles[t.Name],
 		Settings:      f.Settings[t.Name],
@@ -181,7 +182,7 @@ func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts
 }
 
 // effective returns the effective settings of a topic with configuration c. As in the planner, unclean elections are not allowed if a configuration is invalid.
-func (d *Document) effective(c Config, s *planner.Settings, f *Facts) (unclean Setting[bool], minISR Setting[int32]) {
+func (d *Document) effective(c Config, s *api.Settings, f *Facts) (unclean Setting[bool], minISR Setting[int32]) {
 	if d.Unread != "" {
 		return Setting[bool]{From: Unknown, Unreadable: d.Unread}, Setting[int32]{Value: d.Static.MinISR, From: Unknown, Unreadable: d.Unread}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
@@ -39,7 +40,7 @@ func (d *Document) Memory() planner.Memory {
 	}
 	mem := planner.Memory{
 		ID: d.Controller.ID, Fence: epoch.Fence{Epoch: epoch.Controller(d.Controller.Epoch)}, Image: im,
-		Settings: planner.Settings{UncleanElection: d.Static.Unclean, MinISR: d.Static.MinISR, DeleteTopics: d.Static.DeleteTopics,
+		Settings: api.Settings{UncleanElection: d.Static.Unclean, MinISR: d.Static.MinISR, DeleteTopics: d.Static.DeleteTopics,
 			UncleanFixed: d.Static.UncleanFixed, MinISRFixed: d.Static.MinISRFixed, OwnMinISR: d.Static.OwnMinISR,
 			LeaderRecovery: d.Static.LeaderRecovery, Recovery: d.Static.policy()},
 		UncleanDynamic: d.Defaults.Unclean, DefaultsBad: d.Defaults.Unreadable,
@@ -68,10 +69,10 @@ func (t *Topic) memory(registrationCount int64) planner.TopicMemory {
 		one.SetFailedDirBrokers(p.FailedDirs)
 		out.Partitions = append(out.Partitions, one)
 		if p.Rescue != nil {
-			out.Rescues = append(out.Rescues, planner.RescueMemory{Number: p.Number, Comparing: p.Rescue.Comparing})
+			out.Rescues = append(out.Rescues, api.RescueMemory{Number: p.Number, Comparing: p.Rescue.Comparing})
 		}
 		if p.Forecast != nil {
-			out.Forecasts = append(out.Forecasts, planner.Forecast{Number: p.Number, Unclean: (*planner.Prospect)(p.Forecast.Unclean)})
+			out.Forecasts = append(out.Forecasts, api.Forecast{Number: p.Number, Unclean: (*api.Prospect)(p.Forecast.Unclean)})
 		}
 	}
 	return out
@@ -91,8 +92,8 @@ func (p *Partition) state() partition.State {
 }
 
 // ConfigRead is the result when a machine reads the topic's configuration.
-func (t *Topic) ConfigRead() planner.TopicConfigRead {
-	out := planner.TopicConfigRead{Topic: t.Name}
+func (t *Topic) ConfigRead() api.TopicConfigRead {
+	out := api.TopicConfigRead{Topic: t.Name}
 	if t.MinISR.From == FromTopic || t.MinISR.From == FromBrokers {
 		out.MinISR = &t.MinISR.Value
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/recovery"
 )
 
@@ -88,7 +88,7 @@ func (s *Static) strategy(topic string, topicUnset bool) *Setting[string] {
 	return &Setting[string]{Value: string(strategy), From: FromStatic}
 }
 
-func makeRecovery(r planner.RescueMemory, at func(planner.Millis) time.Time) *Rescue {
+func makeRecovery(r api.RescueMemory, at func(api.Millis) time.Time) *Rescue {
 	out := &Rescue{Why: r.Why, Comparing: r.Comparing, AfterLoss: r.AfterLoss, WithoutSample: r.WithoutSample,
 		MayLackRecords: r.MayLackRecords}
 	if r.Until > 0 {

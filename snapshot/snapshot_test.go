@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
@@ -33,10 +34,10 @@ func memory() planner.Memory {
 	}}
 	orders.Partitions[3].SetStateError("no JSON")
 	orders.Partitions[3].SetFailedDirBrokers([]int32{2})
-	return planner.Memory{ID: 2000001, Fence: epoch.Fence{Epoch: 5, Version: 9}, Image: im, Settings: planner.Settings{MinISR: 1, DeleteTopics: true},
+	return planner.Memory{ID: 2000001, Fence: epoch.Fence{Epoch: 5, Version: 9}, Image: im, Settings: api.Settings{MinISR: 1, DeleteTopics: true},
 		Topics: []planner.TopicMemory{{Topic: cluster.Topic{Name: "doomed", Held: "it is marked for deletion"}, Marked: true},
-			{Topic: orders, Lost: []planner.LostLeader{{Number: 1, Leader: 3, At: 2500}}}},
-		Away: []planner.Away{{Broker: 3, Epoch: 12, At: 2000, Leaving: true}}, Registered: map[int32]planner.Millis{2: 1000}}
+			{Topic: orders, Lost: []api.LostLeader{{Number: 1, Leader: 3, At: 2500}}}},
+		Away: []api.Away{{Broker: 3, Epoch: 12, At: 2000, Leaving: true}}, Registered: map[int32]api.Millis{2: 1000}}
 }
 
 func facts() Facts {

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Identity is the controller and its epoch, at the start of each line.
@@ -34,8 +34,8 @@ const (
 )
 
 // AppendNote appends the line for an election or ISR change to b, and nothing for other notes.
-func AppendNote(b []byte, i Identity, n *planner.Note) []byte {
-	if n.Kind != planner.NoteElection && n.Kind != planner.NoteISRChange {
+func AppendNote(b []byte, i Identity, n *api.Note) []byte {
+	if n.Kind != api.NoteElection && n.Kind != api.NoteISRChange {
 		return b
 	}
 	b = strconv.AppendInt(append(b, "[Controller id="...), int64(i.ID), 10)
@@ -55,7 +55,7 @@ func AppendNote(b []byte, i Identity, n *planner.Note) []byte {
 
 // states returns Kafka's names for the transition. Kafka marks a partition as offline before it elects another leader, so
 // an election after the loss of a leader always has "from OfflinePartition".
-func states(n *planner.Note) (from, to string) {
+func states(n *api.Note) (from, to string) {
 	from, to = onlinePartition, onlinePartition
 	switch {
 	case n.Strategy == partition.Initial:
@@ -92,18 +92,18 @@ func appendState(b []byte, l *isr.LeaderAndISR) []byte {
 }
 
 // Sending returns the line for a control request.
-func Sending(i Identity, r planner.Request) string {
+func Sending(i Identity, r api.Request) string {
 	leading, total := count(r)
 	switch r.Kind {
-	case planner.LeaderAndISR:
+	case api.LeaderAndISR:
 		return i.line("Sending LeaderAndIsr request to broker %d with %d become-leader and %d become-follower partitions", r.Broker, leading, total-leading)
-	case planner.UpdateMetadata:
+	case api.UpdateMetadata:
 		return i.line("Sending UpdateMetadata request to brokers Set(%d) for %d partitions", r.Broker, total)
 	}
 	return i.line("Sending stop replica request for %d replicas to broker %d", total, r.Broker)
 }
 
-func count(r planner.Request) (leading, total int) {
+func count(r api.Request) (leading, total int) {
 	for _, t := range r.Topics {
 		total += len(t.Partitions)
 		for _, p := range t.Partitions {
@@ -116,16 +116,16 @@ func count(r planner.Request) (leading, total int) {
 }
 
 // kafkaNames are the names of the requests in Kafka's ApiKeys.
-var kafkaNames = map[planner.RequestKind]string{
-	planner.LeaderAndISR: "LEADER_AND_ISR", planner.UpdateMetadata: "UPDATE_METADATA", planner.StopReplica: "STOP_REPLICA",
+var kafkaNames = map[api.RequestKind]string{
+	api.LeaderAndISR: "LEADER_AND_ISR", api.UpdateMetadata: "UPDATE_METADATA", api.StopReplica: "STOP_REPLICA",
 }
 
 // Answered returns the line for a broker's response, with the errors of a few partitions.
-func Answered(i Identity, kind planner.RequestKind, a planner.BrokerReplied) string {
+func Answered(i Identity, kind api.RequestKind, a api.BrokerReplied) string {
 	const maxNamed = 5
 	line := i.line("Received response error code %s for request %s with correlation id %d sent to broker %d",
 		errorName(a.Code), kafkaNames[kind], a.Seq, a.Broker)
-	failed := slices.DeleteFunc(slices.Clone(a.Partitions), func(p planner.PartitionCode) bool { return p.Code == 0 })
+	failed := slices.DeleteFunc(slices.Clone(a.Partitions), func(p api.PartitionCode) bool { return p.Code == 0 })
 	for k, p := range failed {
 		if k == maxNamed {
 			return line + fmt.Sprintf(", and %d more", len(failed)-maxNamed)

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 var us = Identity{ID: 2000001, Epoch: 7}
@@ -33,22 +33,22 @@ func TestNote(t *testing.T) {
 	recovering := state(3, 6, 3)
 	recovering.Recovery = isr.Recovering
 	for name, c := range map[string]struct {
-		note planner.Note
+		note api.Note
 		want string
 	}{
-		"first leader": {planner.Note{Kind: planner.NoteElection, Strategy: partition.Initial, To: state(1, 0, 1, 2)},
+		"first leader": {api.Note{Kind: api.NoteElection, Strategy: partition.Initial, To: state(1, 0, 1, 2)},
 			head + "from NewPartition to OnlinePartition with state LeaderAndIsr(leader=1, leaderEpoch=0, isr=List(1, 2), leaderRecoveryState=RECOVERED, partitionEpoch=12)"},
-		"leader died": {planner.Note{Kind: planner.NoteElection, Strategy: partition.OfflineElection, From: state(1, 4, 1, 2), To: state(2, 5, 2)},
+		"leader died": {api.Note{Kind: api.NoteElection, Strategy: partition.OfflineElection, From: state(1, 4, 1, 2), To: state(2, 5, 2)},
 			head + "from OfflinePartition to OnlinePartition with state LeaderAndIsr(leader=2, leaderEpoch=5, isr=List(2), leaderRecoveryState=RECOVERED, partitionEpoch=12)"},
-		"unclean": {planner.Note{Kind: planner.NoteElection, Strategy: partition.Unclean, From: state(-1, 5, 1), To: recovering},
+		"unclean": {api.Note{Kind: api.NoteElection, Strategy: partition.Unclean, From: state(-1, 5, 1), To: recovering},
 			head + "from OfflinePartition to OnlinePartition with state LeaderAndIsr(leader=3, leaderEpoch=6, isr=List(3), leaderRecoveryState=RECOVERING, partitionEpoch=12)"},
-		"nobody left": {planner.Note{Kind: planner.NoteElection, Strategy: partition.Leaderless, From: state(1, 4, 1), To: state(-1, 5, 1)},
+		"nobody left": {api.Note{Kind: api.NoteElection, Strategy: partition.Leaderless, From: state(1, 4, 1), To: state(-1, 5, 1)},
 			head + "state from OnlinePartition to OfflinePartition"},
-		"broker leaves": {planner.Note{Kind: planner.NoteElection, Strategy: partition.ControlledShutdown, From: state(1, 4, 1, 2), To: state(2, 5, 2)},
+		"broker leaves": {api.Note{Kind: api.NoteElection, Strategy: partition.ControlledShutdown, From: state(1, 4, 1, 2), To: state(2, 5, 2)},
 			head + "from OnlinePartition to OnlinePartition with state LeaderAndIsr(leader=2, leaderEpoch=5, isr=List(2), leaderRecoveryState=RECOVERED, partitionEpoch=12)"},
-		"ISR grows": {planner.Note{Kind: planner.NoteISRChange, From: state(1, 4, 1), To: state(1, 4, 1, 2)},
+		"ISR grows": {api.Note{Kind: api.NoteISRChange, From: state(1, 4, 1), To: state(1, 4, 1, 2)},
 			head + "from OnlinePartition to OnlinePartition with state LeaderAndIsr(leader=1, leaderEpoch=4, isr=List(1, 2), leaderRecoveryState=RECOVERED, partitionEpoch=12)"},
-		"no change of state": {planner.Note{Kind: planner.NoteAlarm, Text: "x"}, ""},
+		"no change of state": {api.Note{Kind: api.NoteAlarm, Text: "x"}, ""},
 	} {
 		c.note.Partition = id
 		if got := string(AppendNote([]byte("before "), us, &c.note)); got != "before "+c.want {
@@ -58,14 +58,14 @@ func TestNote(t *testing.T) {
 }
 
 func TestSending(t *testing.T) {
-	topics := []planner.TopicStates{{Name: "a", Partitions: []*planner.PartitionState{
+	topics := []api.TopicStates{{Name: "a", Partitions: []*api.PartitionState{
 		{Number: 0, State: state(2, 1, 2)}, {Number: 1, State: state(3, 1, 3, 2)}, {Number: 2, State: state(3, 1, 3, 2)}}}}
-	for kind, want := range map[planner.RequestKind]string{
-		planner.LeaderAndISR:   "Sending LeaderAndIsr request to broker 2 with 1 become-leader and 2 become-follower partitions",
-		planner.UpdateMetadata: "Sending UpdateMetadata request to brokers Set(2) for 3 partitions",
-		planner.StopReplica:    "Sending stop replica request for 3 replicas to broker 2",
+	for kind, want := range map[api.RequestKind]string{
+		api.LeaderAndISR:   "Sending LeaderAndIsr request to broker 2 with 1 become-leader and 2 become-follower partitions",
+		api.UpdateMetadata: "Sending UpdateMetadata request to brokers Set(2) for 3 partitions",
+		api.StopReplica:    "Sending stop replica request for 3 replicas to broker 2",
 	} {
-		got := Sending(us, planner.Request{Kind: kind, Broker: 2, Topics: topics})
+		got := Sending(us, api.Request{Kind: kind, Broker: 2, Topics: topics})
 		if want = "[Controller id=2000001 epoch=7] " + want; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -73,21 +73,21 @@ func TestSending(t *testing.T) {
 }
 
 func TestAnswered(t *testing.T) {
-	a := planner.BrokerReplied{Broker: 2, Seq: 9}
+	a := api.BrokerReplied{Broker: 2, Seq: 9}
 	const head = "[Controller id=2000001 epoch=7] Received response error code NONE for request LEADER_AND_ISR with correlation id 9 sent to broker 2"
-	if got := Answered(us, planner.LeaderAndISR, a); got != head {
+	if got := Answered(us, api.LeaderAndISR, a); got != head {
 		t.Errorf("got %q", got)
 	}
 	for i := range int32(7) {
-		a.Partitions = append(a.Partitions, planner.PartitionCode{ID: partition.ID{Topic: "a", Number: i}, Code: int16(i % 2 * 56)})
+		a.Partitions = append(a.Partitions, api.PartitionCode{ID: partition.ID{Topic: "a", Number: i}, Code: int16(i % 2 * 56)})
 	}
-	if got, want := Answered(us, planner.LeaderAndISR, a), head+", a-1: KAFKA_STORAGE_ERROR, a-3: KAFKA_STORAGE_ERROR, a-5: KAFKA_STORAGE_ERROR"; got != want {
+	if got, want := Answered(us, api.LeaderAndISR, a), head+", a-1: KAFKA_STORAGE_ERROR, a-3: KAFKA_STORAGE_ERROR, a-5: KAFKA_STORAGE_ERROR"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	for i := range int32(9) {
-		a.Partitions = append(a.Partitions, planner.PartitionCode{ID: partition.ID{Topic: "b", Number: i}, Code: 11})
+		a.Partitions = append(a.Partitions, api.PartitionCode{ID: partition.ID{Topic: "b", Number: i}, Code: 11})
 	}
-	if got := Answered(us, planner.LeaderAndISR, a); !strings.HasSuffix(got, "b-1: STALE_CONTROLLER_EPOCH, and 7 more") {
+	if got := Answered(us, api.LeaderAndISR, a); !strings.HasSuffix(got, "b-1: STALE_CONTROLLER_EPOCH, and 7 more") {
 		t.Errorf("got %q", got)
 	}
 }
@@ -108,18 +108,18 @@ func (*sink) Close() error { return nil }
 func TestWriterKeepsLog4jLayout(t *testing.T) {
 	var s sink
 	w := New(&s, func() time.Time { return time.Date(2024, 5, 6, 7, 8, 9, 12_000_000, time.UTC) })
-	w.Sending(us, planner.Request{Kind: planner.UpdateMetadata, Broker: 1})
+	w.Sending(us, api.Request{Kind: api.UpdateMetadata, Broker: 1})
 	want := "[2024-05-06 07:08:09,012] INFO [Controller id=2000001 epoch=7] Sending UpdateMetadata request to brokers Set(1) for 0 partitions (state.change.logger)\n"
 	if err := w.Err(); err != nil || s.String() != want { // which has waited for what was under way
 		t.Errorf("got %q, %v, want %q", s.String(), err, want)
 	}
 	s.err = errors.New("disk full")
-	w.Answered(us, planner.UpdateMetadata, planner.BrokerReplied{})
+	w.Answered(us, api.UpdateMetadata, api.BrokerReplied{})
 	if err := w.Err(); err == nil {
 		t.Error("no error")
 	}
 	s.err = nil
-	w.Note(us, planner.Note{Kind: planner.NoteElection})
+	w.Note(us, api.Note{Kind: api.NoteElection})
 	if err := w.Err(); err == nil || !strings.Contains(err.Error(), "disk full") {
 		t.Errorf("error %v", err)
 	}
@@ -131,9 +131,9 @@ func TestWriterThatIsOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, w := range []*Writer{w, nil} {
-		w.Note(us, planner.Note{Kind: planner.NoteElection})
-		w.Sending(us, planner.Request{})
-		w.Answered(us, planner.UpdateMetadata, planner.BrokerReplied{})
+		w.Note(us, api.Note{Kind: api.NoteElection})
+		w.Sending(us, api.Request{})
+		w.Answered(us, api.UpdateMetadata, api.BrokerReplied{})
 		if err := errors.Join(w.Err(), w.Reopen(), w.Close()); err != nil {
 			t.Error(err)
 		}
@@ -146,14 +146,14 @@ func TestReopenAfterRotation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Sending(us, planner.Request{Broker: 1})
+	w.Sending(us, api.Request{Broker: 1})
 	if err := os.Rename(path, path+".1"); err != nil {
 		t.Fatal(err)
 	}
 	if err := w.Reopen(); err != nil {
 		t.Fatal(err)
 	}
-	w.Sending(us, planner.Request{Broker: 2})
+	w.Sending(us, api.Request{Broker: 2})
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -185,7 +185,7 @@ func TestManyLinesOnASlowDisk(t *testing.T) {
 	go func() {
 		defer close(ended)
 		for n := range int32(lines) {
-			w.Note(us, planner.Note{Kind: planner.NoteISRChange, Partition: partition.ID{Topic: "t", Number: n}, To: state(1, 1, 1)})
+			w.Note(us, api.Note{Kind: api.NoteISRChange, Partition: partition.ID{Topic: "t", Number: n}, To: state(1, 1, 1)})
 			if n == 0 {
 				close(begun)
 			}
@@ -215,7 +215,7 @@ func TestManyLinesOnASlowDisk(t *testing.T) {
 
 // BenchmarkNote is one partition of a storm: with a file, and without one.
 func BenchmarkNote(b *testing.B) {
-	note := planner.Note{Kind: planner.NoteElection, Strategy: partition.OfflineElection, Partition: partition.ID{Topic: "orders", Number: 3},
+	note := api.Note{Kind: api.NoteElection, Strategy: partition.OfflineElection, Partition: partition.ID{Topic: "orders", Number: 3},
 		From: state(1, 4, 1, 2, 3), To: state(2, 5, 2, 3)}
 	file, err := Open(filepath.Join(b.TempDir(), "state-change.log"))
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // Writer appends lines to state.change.log in the layout of Kafka's log4j file. The zero value and nil write nothing. It is safe for
@@ -62,17 +62,17 @@ func (w *Writer) Reopen() error {
 }
 
 // Note writes a note's line, if it has one.
-func (w *Writer) Note(i Identity, n planner.Note) {
+func (w *Writer) Note(i Identity, n api.Note) {
 	w.write("INFO", func(b []byte) []byte { return AppendNote(b, i, &n) })
 }
 
 // Sending writes a control request's line.
-func (w *Writer) Sending(i Identity, r planner.Request) {
+func (w *Writer) Sending(i Identity, r api.Request) {
 	w.write("INFO", func(b []byte) []byte { return append(b, Sending(i, r)...) })
 }
 
 // Answered writes the line of a broker's response.
-func (w *Writer) Answered(i Identity, kind planner.RequestKind, a planner.BrokerReplied) {
+func (w *Writer) Answered(i Identity, kind api.RequestKind, a api.BrokerReplied) {
 	w.write("TRACE", func(b []byte) []byte { return append(b, Answered(i, kind, a)...) })
 }
 

@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/phrase"
 	"baton/internal/model/loss"
 	"baton/partition"
-	"baton/planner"
 )
 
 // ForgetPlan is what happens if an operator says that a broker will not return. The active Baton makes it, because it depends on when
@@ -85,7 +85,7 @@ func (s *Stake) ID() partition.ID { return partition.ID{Topic: s.Topic, Number: 
 func (s *Stake) Elects() bool { return s.Then == CleanElection || s.Then == BestReplica }
 
 // Forget describes the planner's plan.
-func Forget(p planner.ForgetPlan) *ForgetPlan {
+func Forget(p api.ForgetPlan) *ForgetPlan {
 	out := &ForgetPlan{Broker: p.Broker, Forgotten: p.Forgotten, Replicas: p.Replicas, AtStake: make([]Stake, len(p.Stakes)),
 		Deletions: append([]string{}, p.Deletions...), Reassignments: phrase.Each(p.Targets, partition.ID.String)}
 	for i, s := range p.Stakes {
@@ -96,7 +96,7 @@ func Forget(p planner.ForgetPlan) *ForgetPlan {
 	return out
 }
 
-func outcomeOf(s planner.PartitionAtRisk) Outcome {
+func outcomeOf(s api.PartitionAtRisk) Outcome {
 	switch {
 	case s.Led:
 		return KeepsLeader
@@ -104,21 +104,21 @@ func outcomeOf(s planner.PartitionAtRisk) Outcome {
 		return Waits
 	case len(s.Online) == 0:
 		return StaysOffline
-	case s.Risk == planner.LastRecords:
+	case s.Risk == api.LastRecords:
 		return CleanElection
 	}
 	return BestReplica
 }
 
-// Accepted returns the stakes of a plan for planner.ForgetBroker.
-func Accepted(stakes []Stake) ([]planner.PartitionAtRisk, error) {
-	out := make([]planner.PartitionAtRisk, len(stakes))
+// Accepted returns the stakes of a plan for api.ForgetBroker.
+func Accepted(stakes []Stake) ([]api.PartitionAtRisk, error) {
+	out := make([]api.PartitionAtRisk, len(stakes))
 	for i, s := range stakes {
-		risk, ok := planner.ParseRisk(s.Risk)
+		risk, ok := api.ParseRisk(s.Risk)
 		if !ok {
 			return nil, fmt.Errorf("%v: risk %q: expected the risk that the plan has for it", s.ID(), s.Risk)
 		}
-		out[i] = planner.PartitionAtRisk{Partition: s.ID(), LeaderEpoch: epoch.Leader(s.LeaderEpoch), Risk: risk, Lacks: s.Lacks,
+		out[i] = api.PartitionAtRisk{Partition: s.ID(), LeaderEpoch: epoch.Leader(s.LeaderEpoch), Risk: risk, Lacks: s.Lacks,
 			Online:       s.Online,
 			NewestBroker: epoch.Broker(s.NewestBroker)}
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 	"baton/snapshot"
 )
 
@@ -205,11 +205,11 @@ func TestWorld(t *testing.T) {
 		t.Errorf("after 4 is back: %+v, %v", w.Partition(id), err)
 	}
 	w = open()
-	if err := w.Elect(planner.Unclean, id); err != nil || w.Partition(id).State.Leader != 1 || w.Why(id) != partition.Unclean {
+	if err := w.Elect(api.Unclean, id); err != nil || w.Partition(id).State.Leader != 1 || w.Why(id) != partition.Unclean {
 		t.Errorf("after an unclean election: %+v, %v", w.Partition(id), err)
 	}
 	w = open()
-	if err := w.Elect(planner.Preferred, id); err != nil || w.Led(id) {
+	if err := w.Elect(api.Preferred, id); err != nil || w.Led(id) {
 		t.Errorf("after a preferred election: %+v, %v", w.Partition(id), err)
 	}
 	if d.Topics[0].Partitions[0].Leader != -1 {

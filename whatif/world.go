@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/isr"
@@ -35,7 +36,7 @@ type World struct {
 	doc          *snapshot.Document
 	opts         Options
 	m            *planner.Machine
-	settings     planner.Settings
+	settings     api.Settings
 	brokers      []cluster.Broker // registered brokers
 	unreadable   []int32
 	lastStrategy map[partition.ID]partition.Strategy // strategy of the last decision
@@ -45,7 +46,7 @@ type World struct {
 }
 
 // now is the machine's time. It does not advance, so there are no retries and no periodic work.
-const now planner.Millis = 1
+const now api.Millis = 1
 
 // Open resumes a machine from a document, and simulates what it would do without any event.
 func Open(doc *snapshot.Document, opts Options) (*World, error) {
@@ -62,7 +63,7 @@ func Open(doc *snapshot.Document, opts Options) (*World, error) {
 		w.brokers = append(w.brokers, *b)
 	}
 	w.settings = mem.Settings
-	var plan planner.Plan
+	var plan api.Plan
 	w.m, plan = planner.Resume(mem)
 	return w, w.apply(plan)
 }
@@ -76,7 +77,7 @@ func (w *World) Fail(ids ...int32) error {
 	}
 	if w.doc.Static.SwitchesUncleanOn(remains) {
 		w.settings.UncleanElection, w.settings.UncleanFixed = true, true
-		if err := w.step(planner.SettingsChanged{Settings: w.settings}); err != nil {
+		if err := w.step(api.SettingsChanged{Settings: w.settings}); err != nil {
 			return err
 		}
 	}
@@ -101,17 +102,17 @@ func (w *World) Return(ids ...int32) error {
 // ControlledShutdown starts the controlled shutdown of a broker, which stays registered.
 func (w *World) ControlledShutdown(id int32) error {
 	w.token++
-	return w.step(planner.Call{Token: w.token, Body: planner.ControlledShutdown{Broker: id, BrokerEpoch: epoch.UnknownBroker}})
+	return w.step(api.Call{Token: w.token, Body: api.ControlledShutdown{Broker: id, BrokerEpoch: epoch.UnknownBroker}})
 }
 
 // Elect runs an election on demand.
-func (w *World) Elect(kind planner.ElectionType, ids ...partition.ID) error {
+func (w *World) Elect(kind api.ElectionType, ids ...partition.ID) error {
 	w.token++
-	return w.step(planner.Call{Token: w.token, Body: planner.ElectLeaders{Type: kind, Partitions: ids}})
+	return w.step(api.Call{Token: w.token, Body: api.ElectLeaders{Type: kind, Partitions: ids}})
 }
 
-func (w *World) registered() planner.BrokersChanged {
-	return planner.BrokersChanged{Brokers: slices.Clone(w.brokers), BadIDs: w.unreadable}
+func (w *World) registered() api.BrokersChanged {
+	return api.BrokersChanged{Brokers: slices.Clone(w.brokers), BadIDs: w.unreadable}
 }
 
 // Partition returns the simulated partition, nil if it does not exist.
@@ -135,13 +136,13 @@ func (w *World) Led(id partition.ID) bool {
 // Why returns the strategy of the last decision about a partition, empty if there was none.
 func (w *World) Why(id partition.ID) partition.Strategy { return w.lastStrategy[id] }
 
-func (w *World) step(ev planner.Event) error { return w.apply(w.m.Step(now, ev)) }
+func (w *World) step(ev api.Event) error { return w.apply(w.m.Step(now, ev)) }
 
 // apply simulates the effects of a plan, and of the plans that follow from it.
-func (w *World) apply(plan planner.Plan) error {
+func (w *World) apply(plan api.Plan) error {
 	// Each partition needs only a few steps. A machine that needs more is in an endless loop.
 	limit := 1000 + 20*w.doc.PartitionCount()
-	var events []planner.Event
+	var events []api.Event
 	for n := 0; n < limit; n++ {
 		if plan.Resign != "" {
 			return fmt.Errorf("the controller would resign: %s", plan.Resign)
@@ -156,18 +157,18 @@ func (w *World) apply(plan planner.Plan) error {
 }
 
 // outcomes returns the events that the effects of a plan cause.
-func (w *World) outcomes(plan planner.Plan) (events []planner.Event) {
+func (w *World) outcomes(plan api.Plan) (events []api.Event) {
 	for _, n := range plan.Notes {
-		if n.Kind == planner.NoteElection {
+		if n.Kind == api.NoteElection {
 			w.lastStrategy[n.Partition] = n.Strategy
 		}
 	}
-	results := make([]planner.Result, 0, len(plan.Writes))
+	results := make([]api.Result, 0, len(plan.Writes))
 	for _, x := range plan.Writes {
 		results = append(results, applied(x))
 	}
 	if len(results) > 0 {
-		events = append(events, planner.Committed{Results: results})
+		events = append(events, api.Committed{Results: results})
 	}
 	for _, r := range plan.Reads {
 		if r.TopicConfig != "" {
@@ -181,29 +182,29 @@ func (w *World) outcomes(plan planner.Plan) (events []planner.Event) {
 		events = append(events, w.measured(q))
 	}
 	if plan.Again {
-		events = append(events, planner.Continue{})
+		events = append(events, api.Continue{})
 	}
 	return events
 }
 
 // applied returns the result of a write. Changes of states, assignments and demotions succeed. Others do not affect elections and fail.
-func applied(w planner.Write) planner.Result {
-	r := planner.Result{Seq: w.Seq}
+func applied(w api.Write) api.Result {
+	r := api.Result{Seq: w.Seq}
 	switch b := w.Body.(type) {
-	case planner.SetState:
+	case api.SetState:
 		r.Version = int32(b.State.PartitionEpoch) + 1
-	case planner.CreateState, planner.SaveDemoted:
-	case planner.RestoreState:
+	case api.CreateState, api.SaveDemoted:
+	case api.RestoreState:
 		r.Version = b.Least
-	case planner.SetTopic:
+	case api.SetTopic:
 		r.Version = b.Version + 1
 	default:
-		r.Outcome, r.Reason = planner.Failed, "not simulated"
+		r.Outcome, r.Reason = api.Failed, "not simulated"
 	}
 	return r
 }
 
-func (w *World) config(topic string) planner.TopicConfigRead {
+func (w *World) config(topic string) api.TopicConfigRead {
 	if t := w.doc.Topic(topic); t != nil && !w.opts.Unclean {
 		read := t.ConfigRead()
 		if t.Unclean.From == snapshot.FromBrokers && w.settings.UncleanElection != w.doc.Static.Unclean { // see Fail
@@ -211,22 +212,22 @@ func (w *World) config(topic string) planner.TopicConfigRead {
 		}
 		return read
 	}
-	return planner.TopicConfigRead{Topic: topic}
+	return api.TopicConfigRead{Topic: topic}
 }
 
 // measured returns the measurement of replicas' logs for partitions with one online replica: its log is the longest, whatever its length.
 // Partitions with several have no result, because the snapshot does not have their logs.
-func (w *World) measured(q planner.Measure) planner.Measured {
+func (w *World) measured(q api.Measure) api.Measured {
 	live := map[partition.ID][]int32{}
 	for _, a := range q.Asks {
 		for _, l := range a.Logs {
 			live[l.ID] = append(live[l.ID], a.Broker.ID)
 		}
 	}
-	out := planner.Measured{Token: q.Token}
+	out := api.Measured{Token: q.Token}
 	for id, brokers := range live {
 		if len(brokers) == 1 {
-			out.Logs = append(out.Logs, planner.MeasuredLog{Broker: brokers[0], ID: id, Log: &election.Log{}})
+			out.Logs = append(out.Logs, api.MeasuredLog{Broker: brokers[0], ID: id, Log: &election.Log{}})
 			continue
 		}
 		w.unmeasured[id] = brokers
@@ -243,10 +244,10 @@ func (w *World) Unmeasured(id partition.ID) []int32 {
 }
 
 // states returns the machine's own states, because nothing else writes to the simulated cluster.
-func (w *World) states(ids []partition.ID) planner.Refreshed {
-	var out planner.Refreshed
+func (w *World) states(ids []partition.ID) api.Refreshed {
+	var out api.Refreshed
 	for _, id := range ids {
-		r := planner.StateRead{ID: id}
+		r := api.StateRead{ID: id}
 		if p := w.Partition(id); p != nil && p.Known {
 			r.Exists, r.State, r.Bad = true, p.State, p.StateError()
 		}

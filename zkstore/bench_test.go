@@ -6,16 +6,16 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/benchsize"
 	"baton/partition"
-	"baton/planner"
 
 	"github.com/go-zookeeper/zk"
 )
 
 // manyStates makes n partitions' state znodes, of 50 partitions a topic as in e2e/sidebyside, under a claim.
-func manyStates(tb testing.TB, cfg Config, n int) (*Session, *Store, []planner.Write) {
+func manyStates(tb testing.TB, cfg Config, n int) (*Session, *Store, []api.Write) {
 	tb.Helper()
 	cfg.Dialer = dial
 	s, err := Connect(tb.Context(), cfg)
@@ -30,8 +30,8 @@ func manyStates(tb testing.TB, cfg Config, n int) (*Session, *Store, []planner.W
 		tb.Fatal(err)
 	}
 	st := s.Store(epoch.Fence{Epoch: 5, Version: 0})
-	writes := make([]planner.Write, n)
-	creates := make([]planner.Write, n)
+	writes := make([]api.Write, n)
+	creates := make([]api.Write, n)
 	for i := range n {
 		id := partition.ID{Topic: fmt.Sprintf("topic-%05d", i/50), Number: int32(i % 50)}
 		if i%50 == 0 {
@@ -39,13 +39,13 @@ func manyStates(tb testing.TB, cfg Config, n int) (*Session, *Store, []planner.W
 				tb.Fatal(err)
 			}
 		}
-		creates[i] = planner.Write{Seq: uint64(i), Body: planner.CreateState{ID: id, State: stateOf(1, 0, 1, 2, 3)}}
-		writes[i] = planner.Write{Seq: uint64(i), Body: planner.SetState{ID: id, State: stateOf(2, 0, 2, 3)}}
+		creates[i] = api.Write{Seq: uint64(i), Body: api.CreateState{ID: id, State: stateOf(1, 0, 1, 2, 3)}}
+		writes[i] = api.Write{Seq: uint64(i), Body: api.SetState{ID: id, State: stateOf(2, 0, 2, 3)}}
 	}
 	bad := 0
-	err = st.Commit(tb.Context(), creates, func(rs []planner.Result) {
+	err = st.Commit(tb.Context(), creates, func(rs []api.Result) {
 		for _, r := range rs {
-			if r.Outcome != planner.Applied {
+			if r.Outcome != api.Applied {
 				bad++
 			}
 		}
@@ -70,16 +70,16 @@ func BenchmarkCommit(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				for i := range writes {
-					w := writes[i].Body.(planner.SetState)
+					w := writes[i].Body.(api.SetState)
 					w.State.PartitionEpoch = epoch.Partition(version)
 					writes[i].Body = w
 				}
 				version++
 				begun := time.Now()
 				var once sync.Once
-				if err := st.Commit(b.Context(), writes, func(rs []planner.Result) {
+				if err := st.Commit(b.Context(), writes, func(rs []api.Result) {
 					once.Do(func() { first += time.Since(begun) })
-					if rs[0].Outcome != planner.Applied {
+					if rs[0].Outcome != api.Applied {
 						b.Error(rs[0])
 					}
 				}); err != nil {
@@ -102,12 +102,12 @@ func BenchmarkCreateStates(b *testing.B) {
 				b.StopTimer()
 				_, st, _ := manyStates(b, cfg, 1)
 				id := func(i int) partition.ID { return partition.ID{Topic: "topic-00000", Number: int32(i)} }
-				var creates []planner.Write
+				var creates []api.Write
 				for i := range 5000 {
-					creates = append(creates, planner.Write{Seq: uint64(i), Body: planner.CreateState{ID: id(i + 1), State: stateOf(1, 0, 1, 2, 3)}})
+					creates = append(creates, api.Write{Seq: uint64(i), Body: api.CreateState{ID: id(i + 1), State: stateOf(1, 0, 1, 2, 3)}})
 				}
 				b.StartTimer()
-				if err := st.Commit(b.Context(), creates, func([]planner.Result) {}); err != nil {
+				if err := st.Commit(b.Context(), creates, func([]api.Result) {}); err != nil {
 					b.Fatal(err)
 				}
 			}

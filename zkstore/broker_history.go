@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
-	"baton/planner"
 )
 
 type brokerHistoryJSON struct {
@@ -70,19 +70,19 @@ type gapJSON struct {
 }
 
 type comparedBrokerJSON struct {
-	ID           int32          `json:"id"`
-	Epoch        epoch.Broker   `json:"broker_epoch"`
-	Awaited      planner.Millis `json:"awaited_ms"`
-	Acknowledged planner.Millis `json:"acknowledged_ms"`
-	Known        planner.Millis `json:"known_ms"`
-	Failed       bool           `json:"failed,omitempty"`
-	HasRecords   bool           `json:"has_records,omitempty"`
+	ID           int32        `json:"id"`
+	Epoch        epoch.Broker `json:"broker_epoch"`
+	Awaited      api.Millis   `json:"awaited_ms"`
+	Acknowledged api.Millis   `json:"acknowledged_ms"`
+	Known        api.Millis   `json:"known_ms"`
+	Failed       bool         `json:"failed,omitempty"`
+	HasRecords   bool         `json:"has_records,omitempty"`
 }
 
 type interruptedWaitJSON struct {
-	ID    int32          `json:"id"`
-	Began planner.Millis `json:"began_ms"`
-	For   planner.Millis `json:"ms"`
+	ID    int32      `json:"id"`
+	Began api.Millis `json:"began_ms"`
+	For   api.Millis `json:"ms"`
 }
 
 type brokerSinceJSON struct {
@@ -90,8 +90,8 @@ type brokerSinceJSON struct {
 	MS int64 `json:"ms"`
 }
 
-func encodeBrokerHistory(h planner.BrokerHistory) []byte {
-	list := func(in []planner.BrokerSince) []brokerSinceJSON {
+func encodeBrokerHistory(h api.BrokerHistory) []byte {
+	list := func(in []api.BrokerSince) []brokerSinceJSON {
 		out := make([]brokerSinceJSON, 0, len(in))
 		for _, b := range in {
 			out = append(out, brokerSinceJSON{b.ID, int64(b.For)})
@@ -125,26 +125,26 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 }
 
 // decodeBrokerHistory decodes /baton/brokers. The caller sets the age.
-func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
+func decodeBrokerHistory(data []byte) (*api.BrokerHistory, error) {
 	var in brokerHistoryJSON
 	if err := decodeOwn(data, &in, &in.Version); err != nil {
 		return nil, err
 	}
-	out := &planner.BrokerHistory{ControllerEpoch: epoch.Controller(in.ControllerEpoch), Seen: planner.Millis(in.SeenMS), Unknown: in.Unknown}
-	out.LossFor, out.InDoubt, out.JobFromBackup = planner.Millis(in.LossMS), in.InDoubt, in.JobFromBackup
-	out.MinISR, out.MinISRFor, out.Uncompared = in.MinISR, planner.Millis(in.MinISRMS), in.Uncompared
-	out.ListsFor = planner.Millis(in.ListsMS)
+	out := &api.BrokerHistory{ControllerEpoch: epoch.Controller(in.ControllerEpoch), Seen: api.Millis(in.SeenMS), Unknown: in.Unknown}
+	out.LossFor, out.InDoubt, out.JobFromBackup = api.Millis(in.LossMS), in.InDoubt, in.JobFromBackup
+	out.MinISR, out.MinISRFor, out.Uncompared = in.MinISR, api.Millis(in.MinISRMS), in.Uncompared
+	out.ListsFor = api.Millis(in.ListsMS)
 	bad := in.SeenMS < 0 || in.ListsMS < 0 || in.LossMS < 0 || in.MinISR < 0 || in.MinISRMS < 0
 	for _, b := range in.Compared {
 		bad = bad || b.ID < 0 || min(b.Awaited, b.Acknowledged, b.Known) < -1
-		out.Compared = append(out.Compared, planner.ComparedBroker(b))
+		out.Compared = append(out.Compared, api.ComparedBroker(b))
 	}
 	for _, w := range in.Interrupted {
 		bad = bad || w.ID < 0 || w.For < 0 || w.Began < w.For
-		out.Interrupted = append(out.Interrupted, planner.InterruptedWait(w))
+		out.Interrupted = append(out.Interrupted, api.InterruptedWait(w))
 	}
 	for _, r := range in.Incomplete {
-		one := planner.IncompleteReplicas{ID: partition.ID{Topic: r.Topic, Number: r.Partition}, Created: r.Created, Copies: r.Copies}
+		one := api.IncompleteReplicas{ID: partition.ID{Topic: r.Topic, Number: r.Partition}, Created: r.Created, Copies: r.Copies}
 		one.NeverInSync, one.UpTo = r.NeverInSync, r.UpTo
 		for _, g := range r.Gaps {
 			bad = bad || g.Broker < 0 || g.From < 0 || g.To < g.From
@@ -155,16 +155,16 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 	for _, r := range in.Removed {
 		bad = bad || r.Broker < 0
 		id := partition.ID{Topic: r.Topic, Number: r.Partition}
-		out.Removed = append(out.Removed, planner.RemovedReplica{ID: id, Created: r.Created, Broker: r.Broker, InFailedDir: r.FailedDir})
+		out.Removed = append(out.Removed, api.RemovedReplica{ID: id, Created: r.Created, Broker: r.Broker, InFailedDir: r.FailedDir})
 	}
 	for _, d := range in.Deletions {
 		bad = bad || d.Broker < 0 || slices.ContainsFunc(d.Partitions, func(n int32) bool { return n < 0 })
-		out.Deletions = append(out.Deletions, planner.PendingDeletion(d))
+		out.Deletions = append(out.Deletions, api.PendingDeletion(d))
 	}
-	list := func(in []brokerSinceJSON) (out []planner.BrokerSince) {
+	list := func(in []brokerSinceJSON) (out []api.BrokerSince) {
 		for _, b := range in {
 			bad = bad || b.ID < 0 || b.MS < 0
-			out = append(out, planner.BrokerSince{ID: b.ID, For: planner.Millis(b.MS)})
+			out = append(out, api.BrokerSince{ID: b.ID, For: api.Millis(b.MS)})
 		}
 		return out
 	}
@@ -175,7 +175,7 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 }
 
 // readBrokerHistory returns nil if there is no history, or if it is unreadable.
-func (st *Store) readBrokerHistory(ctx context.Context) (*planner.BrokerHistory, error) {
+func (st *Store) readBrokerHistory(ctx context.Context) (*api.BrokerHistory, error) {
 	h, n, err := readOwn(ctx, st.s, pathBrokers, decodeBrokerHistory)
 	if h != nil {
 		h.Age = st.s.age(n.Stat.Mtime)

@@ -5,28 +5,28 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 func TestBrokerHistoryIsSaved(t *testing.T) {
-	first := planner.BrokerHistory{ControllerEpoch: 7, Seen: 5, Offline: []planner.BrokerSince{{ID: 3, For: 62_000}}, Registered: []planner.BrokerSince{{ID: 2}}, Unknown: []int32{9},
+	first := api.BrokerHistory{ControllerEpoch: 7, Seen: 5, Offline: []api.BrokerSince{{ID: 3, For: 62_000}}, Registered: []api.BrokerSince{{ID: 2}}, Unknown: []int32{9},
 		Uncompared: []int32{3}, ListsFor: 4}
 	first.LossFor = 500_000
-	first.Incomplete = []planner.IncompleteReplicas{{ID: partition.ID{Topic: "t", Number: 2}, Created: 1 << 40, Copies: []int32{4},
+	first.Incomplete = []api.IncompleteReplicas{{ID: partition.ID{Topic: "t", Number: 2}, Created: 1 << 40, Copies: []int32{4},
 		NeverInSync: []int32{4}, UpTo: 6,
 		Gaps: partition.Gaps{{Broker: 1, Epoch: 9, From: 3, To: 80, Compacted: true}}}}
-	first.Deletions = []planner.PendingDeletion{{Broker: 3, Topic: "u", Partitions: []int32{0, 2}, FailedIn: 1 << 40, Exclusive: true},
+	first.Deletions = []api.PendingDeletion{{Broker: 3, Topic: "u", Partitions: []int32{0, 2}, FailedIn: 1 << 40, Exclusive: true},
 		{Broker: 4, Topic: "u", Partitions: []int32{1}, Metadata: true}}
-	first.Removed = []planner.RemovedReplica{{ID: partition.ID{Topic: "t", Number: 1}, Created: 1 << 40, Broker: 3}}
-	first.Compared = []planner.ComparedBroker{{ID: 2, Epoch: 1 << 40, Awaited: 9, Acknowledged: 7, Known: -1, Failed: true, HasRecords: true}}
-	first.Interrupted = []planner.InterruptedWait{{ID: 2, Began: 90_000, For: 40_000}}
+	first.Removed = []api.RemovedReplica{{ID: partition.ID{Topic: "t", Number: 1}, Created: 1 << 40, Broker: 3}}
+	first.Compared = []api.ComparedBroker{{ID: 2, Epoch: 1 << 40, Awaited: 9, Acknowledged: 7, Known: -1, Failed: true, HasRecords: true}}
+	first.Interrupted = []api.InterruptedWait{{ID: 2, Began: 90_000, For: 40_000}}
 	for _, fate := range []string{"", "before", "after"} {
 		tr, st := newTree(t, Config{}, pathBatonIDs)
 		if have, err := st.readBrokerHistory(t.Context()); err != nil || have != nil {
 			t.Fatalf("read %+v before there is one, %v", have, err)
 		}
-		for _, want := range []planner.BrokerHistory{first, first, {ControllerEpoch: 8}} {
+		for _, want := range []api.BrokerHistory{first, first, {ControllerEpoch: 8}} {
 			lost := false
 			tr.lose = func(int) string {
 				if lost {
@@ -35,8 +35,8 @@ func TestBrokerHistoryIsSaved(t *testing.T) {
 				lost = true
 				return fate
 			}
-			got, err := commitAll(t, st, planner.SaveBrokerHistory{BrokerHistory: want})
-			if err != nil || got[0].Outcome != planner.Applied {
+			got, err := commitAll(t, st, api.SaveBrokerHistory{BrokerHistory: want})
+			if err != nil || got[0].Outcome != api.Applied {
 				t.Fatalf("reply lost %q: %+v, %v", fate, got, err)
 			}
 			tr.lose = func(int) string { return "" }
@@ -63,11 +63,11 @@ func TestUnreadableBrokerHistory(t *testing.T) {
 		if len(st.alarms) != 1 || !strings.HasPrefix(st.alarms[0], pathBrokers+": ") {
 			t.Errorf("%q: alarms %q", data, st.alarms)
 		}
-		if got, err := commitAll(t, st, planner.SaveBrokerHistory{}); err != nil || got[0].Outcome != planner.Failed || string(tr.nodes[pathBrokers].data) != data {
+		if got, err := commitAll(t, st, api.SaveBrokerHistory{}); err != nil || got[0].Outcome != api.Failed || string(tr.nodes[pathBrokers].data) != data {
 			t.Errorf("%q: %+v, %v, the znode is %q", data, got, err, tr.nodes[pathBrokers].data)
 		}
 		delete(tr.nodes, pathBrokers)
-		if got, err := commitAll(t, st, planner.SaveBrokerHistory{}); err != nil || got[0].Outcome != planner.Applied {
+		if got, err := commitAll(t, st, api.SaveBrokerHistory{}); err != nil || got[0].Outcome != api.Applied {
 			t.Errorf("%q deleted: %+v, %v", data, got, err)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 // image is a standby's copy of topics and partition states, with marks for what may be outdated. It does no I/O: events mark
@@ -41,7 +41,7 @@ type marks struct {
 const topicItself = -1
 
 type topicImage struct {
-	read   planner.TopicRead
+	read   api.TopicRead
 	states []stateImage // the state of each entry of read.Partitions
 	// started: a partition has had a state, so brokers may have logs. A removal by hand begins with the states.
 	started bool
@@ -214,7 +214,7 @@ func (m *image) mergeTopic(name string, n znode) {
 	t.states = make([]stateImage, len(t.read.Partitions))
 	m.topics[name] = t
 	m.partitions += len(t.states)
-	var had []planner.PartitionRead
+	var had []api.PartitionRead
 	if old != nil && old.read.Created == t.read.Created {
 		had, t.started = old.read.Partitions, old.started
 	}
@@ -248,7 +248,7 @@ func (t *topicImage) index(number int32) int {
 		return i
 	}
 	// The partition numbers have gaps.
-	return slices.IndexFunc(t.read.Partitions, func(p planner.PartitionRead) bool { return p.Number == number })
+	return slices.IndexFunc(t.read.Partitions, func(p api.PartitionRead) bool { return p.Number == number })
 }
 
 // setGoal is called when the server has reported all changes up to the claim. It marks everything that must be read for the
@@ -267,15 +267,15 @@ func (m *image) goalReached() bool {
 }
 
 // reads returns the topics as if they were read now.
-func (m *image) reads() []planner.TopicRead {
+func (m *image) reads() []api.TopicRead {
 	names := slices.Collect(maps.Keys(m.topics))
 	sortNames(names)
-	return mapped(names, func(name string) planner.TopicRead { return m.topics[name].read })
+	return mapped(names, func(name string) api.TopicRead { return m.topics[name].read })
 }
 
 // readStates returns states as if they were read at a time, in the order of ids.
-func (m *image) readStates(ids []partition.ID, now time.Time) []planner.StateRead {
-	out := make([]planner.StateRead, len(ids))
+func (m *image) readStates(ids []partition.ID, now time.Time) []api.StateRead {
+	out := make([]api.StateRead, len(ids))
 	var t *topicImage // topic of the previous id; ids are sorted by topic
 	for i, id := range ids {
 		out[i].ID = id
@@ -287,7 +287,7 @@ func (m *image) readStates(ids []partition.ID, now time.Time) []planner.StateRea
 		}
 		if k := t.index(id.Number); k >= 0 && (t.states[k].mzxid != 0 || t.states[k].bad != "") {
 			at := &t.states[k]
-			out[i] = planner.StateRead{ID: id, Exists: true, State: at.state, Zxid: at.mzxid, Bad: at.bad}
+			out[i] = api.StateRead{ID: id, Exists: true, State: at.state, Zxid: at.mzxid, Bad: at.bad}
 			if at.mzxid != 0 {
 				out[i].Age = stateAge(at.time, now)
 			}

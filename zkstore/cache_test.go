@@ -18,11 +18,11 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/benchsize"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkserver"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
@@ -89,7 +89,7 @@ func sameLoad(t *testing.T, s *Session, fence epoch.Fence) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []*planner.Claimed{got, want} {
+	for _, c := range []*api.Claimed{got, want} {
 		c.Registrations = nil // the second load finds what the first one has written
 		for i := range c.Topics {
 			c.Topics[i].FreshID = cluster.TopicID{}
@@ -338,9 +338,9 @@ func TestTopicThatTheImageLacks(t *testing.T) {
 		if c, err := st.Load(t.Context()); err != nil || len(c.Topics) != 0 {
 			t.Fatalf("%+v, %v", c, err)
 		}
-		var topics []planner.TopicRead
-		r := newRunner(st, func(ev planner.Event) {
-			if e, ok := ev.(planner.TopicsChanged); ok {
+		var topics []api.TopicRead
+		r := newRunner(st, func(ev api.Event) {
+			if e, ok := ev.(api.TopicsChanged); ok {
 				topics = append(topics, e.Topics...)
 			}
 		})

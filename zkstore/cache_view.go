@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Cache gives read access to the standby cache. It may be behind ZooKeeper, because only a claim verifies it.
@@ -41,10 +41,10 @@ func (c Cache) Topic(name string) (created int64, partitions int) {
 func (c Cache) TopicID(name string) cluster.TopicID { return c.img.topics[name].read.ID }
 
 // State returns the state of a topic's i-th partition, without its age. i must be below the topic's number of partitions.
-func (c Cache) State(topic string, i int) planner.StateRead {
+func (c Cache) State(topic string, i int) api.StateRead {
 	t := c.img.topics[topic]
 	at, id := &t.states[i], partition.ID{Topic: t.read.Name, Number: t.read.Partitions[i].Number}
-	return planner.StateRead{ID: id, Exists: at.mzxid != 0 || at.bad != "", State: at.state, Zxid: at.mzxid, Bad: at.bad}
+	return api.StateRead{ID: id, Exists: at.mzxid != 0 || at.bad != "", State: at.state, Zxid: at.mzxid, Bad: at.bad}
 }
 
 // Replicas returns the assignment of a topic's i-th partition. The caller must not change it.

@@ -9,11 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/whatif/observed"
 	"baton/zkserver"
 )
@@ -249,7 +249,7 @@ func TestAnnouncedChange(t *testing.T) {
 		if st.Announce(50, 950); !behind() {
 			t.Error("the standby does not pause")
 		}
-		if _, err := commitAll(t, st, planner.SetState{ID: pid(0), State: stateOf(2, 0, 2)}); err != nil {
+		if _, err := commitAll(t, st, api.SetState{ID: pid(0), State: stateOf(2, 0, 2)}); err != nil {
 			t.Fatal(err)
 		}
 		if time.Sleep(watchAgainAfter + 100*time.Millisecond); behind() {
@@ -271,7 +271,7 @@ func TestAnnouncedChange(t *testing.T) {
 			t.Errorf("standbys have had less than %v for the entries", entryAge)
 		}
 		time.Sleep(2 * time.Second)
-		if _, err := commitAll(t, st, planner.SetState{ID: pid(0), State: stateOf(2, 1, 2)}); err != nil || entries() != 0 ||
+		if _, err := commitAll(t, st, api.SetState{ID: pid(0), State: stateOf(2, 1, 2)}); err != nil || entries() != 0 ||
 			s.Image().Dirty > 1 {
 			t.Errorf("afterwards there are %d entries, and the cache is %+v: %v", entries(), s.Image(), err)
 		}

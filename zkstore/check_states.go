@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/sleep"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 
 	"go.uber.org/zap"
@@ -48,7 +48,7 @@ func (m *image) remainingCheck() stateCheck {
 // statesChanged has the planner read states again, as if their leaders had written them.
 func (r *runner) statesChanged(ids []partition.ID) {
 	slices.SortFunc(ids, partition.Compare)
-	r.sink(planner.ISRChanged{Partitions: ids, Bad: r.st.delivered.isrChanges.bad})
+	r.sink(api.ISRChanged{Partitions: ids, Bad: r.st.delivered.isrChanges.bad})
 }
 
 // checkStates has Run report the states that were different at the claim. It returns when all are read, or the claim has ended.

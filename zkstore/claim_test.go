@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/jute"
-	"baton/planner"
 )
 
 func TestAClaimFencesAfterTheResignation(t *testing.T) {
@@ -96,8 +96,8 @@ func TestAFencedCommitSaysWhetherAReplyWasLost(t *testing.T) {
 			if lost {
 				p.loseReply(14)
 			}
-			err := st.Commit(t.Context(), []planner.Write{{Body: planner.SaveBrokerHistory{}}}, func([]planner.Result) {})
-			if !errors.Is(err, epoch.ErrFenced) || errors.Is(err, planner.ErrUnanswered) != lost {
+			err := st.Commit(t.Context(), []api.Write{{Body: api.SaveBrokerHistory{}}}, func([]api.Result) {})
+			if !errors.Is(err, epoch.ErrFenced) || errors.Is(err, api.ErrUnanswered) != lost {
 				t.Errorf("lost: %v; %v", lost, err)
 			}
 		}

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -28,9 +28,9 @@ const (
 // Commit applies writes of one class, in any order and several at once. Each is conditional on the controller epoch of the claim. It calls
 // done, from any goroutine, with the results as they are known. A write whose outcome is unknown is read back over the same session. An
 // error (epoch.ErrFenced, ErrSession or ctx's) means that some writes get no result. After epoch.ErrFenced without
-// planner.ErrUnanswered, these were not applied.
-func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([]planner.Result)) error {
-	if len(writes) > 0 && writes[0].Class == planner.Offline {
+// api.ErrUnanswered, these were not applied.
+func (st *Store) Commit(ctx context.Context, writes []api.Write, done func([]api.Result)) error {
+	if len(writes) > 0 && writes[0].Class == api.Offline {
 		defer st.elections.begin()()
 	}
 	st.recordLosses(ctx, writes)
@@ -56,7 +56,7 @@ func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([
 	wg.Wait()
 	switch err := context.Cause(ctx); {
 	case err != nil && c.unanswered.Load():
-		return fmt.Errorf("committing: %w; %w", err, planner.ErrUnanswered)
+		return fmt.Errorf("committing: %w; %w", err, api.ErrUnanswered)
 	case err != nil:
 		return fmt.Errorf("committing: %w", err)
 	}
@@ -67,7 +67,7 @@ func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([
 type commit struct {
 	st   *Store
 	s    *Session
-	done func([]planner.Result) // gets at most one result for each write, and exactly one unless Commit returns an error
+	done func([]api.Result) // gets at most one result for each write, and exactly one unless Commit returns an error
 	// reads reads the znodes of batches with conflicts or unknown outcomes, over one connection for the whole commit. So a batch with conflicts costs
 	// one more multi, sync and read, however many conflicts it has.
 	reads *bulkReader
@@ -76,7 +76,7 @@ type commit struct {
 }
 
 // plan groups writes of one class into tasks.
-func (c *commit) plan(writes []planner.Write) []task {
+func (c *commit) plan(writes []api.Write) []task {
 	sets, creates := make([]*stateItem, 0, len(writes)), []*stateItem(nil)
 	items := make([]stateItem, 0, len(writes)) // allocated once; tasks keep pointers to its elements
 	item := func(seq uint64, id partition.ID, state partition.State) *stateItem {
@@ -89,19 +89,19 @@ func (c *commit) plan(writes []planner.Write) []task {
 	var tasks []task
 	var guesses []guess
 	add := func(ops int, run func(context.Context) error) {
-		tasks = append(tasks, task{run, writes[0].Class == planner.Topics && c.st.isMany(ops)})
+		tasks = append(tasks, task{run, writes[0].Class == api.Topics && c.st.isMany(ops)})
 	}
 	for _, w := range writes {
 		switch b := w.Body.(type) {
-		case planner.SetState:
+		case api.SetState:
 			sets = append(sets, item(w.Seq, b.ID, b.State))
-		case planner.CreateState:
+		case api.CreateState:
 			creates = append(creates, item(w.Seq, b.ID, b.State))
 		default:
 			if g, ok := c.guessOf(w); ok {
 				guesses = append(guesses, g)
 			} else {
-				deletion, _ := b.(planner.DeleteTopic)
+				deletion, _ := b.(api.DeleteTopic)
 				add(2*deletion.Partitions, func(ctx context.Context) error { return c.writeAndReport(ctx, w) })
 			}
 		}
@@ -152,92 +152,92 @@ func opsOfCreate(before, it *stateItem) int {
 }
 
 // writeAndReport applies a write that is not batched.
-func (c *commit) writeAndReport(ctx context.Context, w planner.Write) error {
+func (c *commit) writeAndReport(ctx context.Context, w api.Write) error {
 	defer c.st.ownChanges.note(w.Body)()
 	r, err := c.write(ctx, w.Body)
 	if err != nil {
 		return err
 	}
 	r.Seq = w.Seq
-	if c.done([]planner.Result{r}); r.Outcome == planner.Applied {
+	if c.done([]api.Result{r}); r.Outcome == api.Applied {
 		c.afterResult(w.Body)
 	}
 	return nil
 }
 
 // afterResult follows the result of a write that was applied.
-func (c *commit) afterResult(w planner.WriteBody) {
-	if topic, ok := w.(planner.CreateTopic); ok {
+func (c *commit) afterResult(w api.WriteBody) {
+	if topic, ok := w.(api.CreateTopic); ok {
 		c.st.topicCreated(topic.Name)
 	}
 }
 
 // write returns the result of a write, without its Seq. As in all functions that it calls, an error ends the whole commit. A write that
 // ZooKeeper refuses is no error, but has the outcome Failed.
-func (c *commit) write(ctx context.Context, body planner.WriteBody) (planner.Result, error) {
+func (c *commit) write(ctx context.Context, body api.WriteBody) (api.Result, error) {
 	switch w := body.(type) {
-	case planner.SaveRemovedTopic:
+	case api.SaveRemovedTopic:
 		return c.saveRemoved(ctx, w)
-	case planner.SaveRestore:
+	case api.SaveRestore:
 		return c.saveRestore(ctx, w)
-	case planner.SetTopicConfig:
+	case api.SetTopicConfig:
 		return c.setTopicConfig(ctx, w)
-	case planner.SaveDemoted:
+	case api.SaveDemoted:
 		return c.saveDemoted(ctx, w)
-	case planner.SaveDrained:
+	case api.SaveDrained:
 		return c.saveDrained(ctx, w)
-	case planner.SaveForgotten:
+	case api.SaveForgotten:
 		return c.saveForgotten(ctx, w)
-	case planner.SaveBrokerHistory:
+	case api.SaveBrokerHistory:
 		return c.saveOwn(ctx, pathBrokers, encodeBrokerHistory(w.BrokerHistory))
-	case planner.SaveRegistrations:
+	case api.SaveRegistrations:
 		return c.saveOwn(ctx, pathRegistrations, encodeRegistrations(w.Registrations))
-	case planner.RestoreState:
+	case api.RestoreState:
 		return c.rewriteState(ctx, w)
-	case planner.SetTopic:
+	case api.SetTopic:
 		return c.setTopic(ctx, w)
-	case planner.CreateTopic:
+	case api.CreateTopic:
 		return c.createTopic(ctx, w)
-	case planner.NextProducerIDs:
+	case api.NextProducerIDs:
 		return c.nextProducerIDs(ctx, w)
-	case planner.SetLegacyReassignments:
+	case api.SetLegacyReassignments:
 		return c.setReassign(ctx, w)
-	case planner.DeleteNotifications:
+	case api.DeleteNotifications:
 		return c.deleteAll(ctx, w.Paths)
-	case planner.ConfirmMarker:
+	case api.ConfirmMarker:
 		return c.marker(ctx, w.Topic, c.s.opCheck(markerPath(w.Topic), -1))
-	case planner.MarkTopic:
+	case api.MarkTopic:
 		return c.marker(ctx, w.Topic, c.s.opCreate(markerPath(w.Topic), nil, 0))
-	case planner.DropMarker:
+	case api.DropMarker:
 		return c.dropMarker(ctx, w)
-	case planner.DeleteTopic:
+	case api.DeleteTopic:
 		return c.deleteTopic(ctx, w)
-	case planner.EnableFeatures:
+	case api.EnableFeatures:
 		return c.enableFeatures(ctx, w)
-	case planner.AlterUser:
+	case api.AlterUser:
 		return c.alterUser(ctx, w)
-	case planner.SaveJob:
+	case api.SaveJob:
 		return c.saveJob(ctx, w)
-	case planner.SetThrottle:
+	case api.SetThrottle:
 		return c.setThrottle(ctx, w)
 	}
-	return planner.Result{}, fmt.Errorf("unknown write %T", body)
+	return api.Result{}, fmt.Errorf("unknown write %T", body)
 }
 
 // applied is the result of a write. version is that of the znode, where the planner needs it.
-func applied(version int32) planner.Result {
-	return planner.Result{Outcome: planner.Applied, Version: version}
+func applied(version int32) api.Result {
+	return api.Result{Outcome: api.Applied, Version: version}
 }
 
-func conflict(reason string) planner.Result {
-	return planner.Result{Outcome: planner.Conflict, Reason: reason}
+func conflict(reason string) api.Result {
+	return api.Result{Outcome: api.Conflict, Reason: reason}
 }
 
-func failed(path string, err error) planner.Result {
-	return planner.Result{Outcome: planner.Failed, Reason: path + ": " + err.Error(), Gone: errors.Is(err, errNoTopic)}
+func failed(path string, err error) api.Result {
+	return api.Result{Outcome: api.Failed, Reason: path + ": " + err.Error(), Gone: errors.Is(err, errNoTopic)}
 }
 
-func tooLarge(path string, size int) planner.Result {
+func tooLarge(path string, size int) api.Result {
 	return failed(path, fmt.Errorf("%w: %d bytes", errTooLarge, size))
 }
 
@@ -296,18 +296,18 @@ func (c *commit) transact(ctx context.Context, what string, ops []jute.MultiOp) 
 func (a attempt) conflicted() bool { return a.unknown || a.class.Changed() }
 
 // result returns success if the multi was applied, and errAgain if the znode has to be read again.
-func (a attempt) result(path string, success planner.Result) (planner.Result, error) {
+func (a attempt) result(path string, success api.Result) (api.Result, error) {
 	switch {
 	case a.ok:
 		return success, nil
 	case a.conflicted():
-		return planner.Result{}, errAgain
+		return api.Result{}, errAgain
 	}
 	return failed(path, a.err), nil
 }
 
 // repeat is the loop of writes that are not batched. It calls try again as long as that returns errAgain, but not for ever.
-func repeat(path string, try func() (planner.Result, error)) (planner.Result, error) {
+func repeat(path string, try func() (api.Result, error)) (api.Result, error) {
 	for range maxAttempts + 1 {
 		if r, err := try(); !errors.Is(err, errAgain) {
 			return r, err
@@ -317,13 +317,13 @@ func repeat(path string, try func() (planner.Result, error)) (planner.Result, er
 }
 
 // update is repeat for a write that depends on what a znode contains. It reads the znode before each call of change.
-func (c *commit) update(ctx context.Context, path string, change func(znode) (planner.Result, error)) (planner.Result, error) {
-	return repeat(path, func() (planner.Result, error) {
+func (c *commit) update(ctx context.Context, path string, change func(znode) (api.Result, error)) (api.Result, error) {
+	return repeat(path, func() (api.Result, error) {
 		switch n, err := client.OrRefused(c.s.conn.Read(ctx, path)); {
 		case err != nil:
-			return planner.Result{}, err
+			return api.Result{}, err
 		case n.Refused != nil:
-			return planner.Result{Outcome: planner.Failed, Reason: n.Refused.Error()}, nil
+			return api.Result{Outcome: api.Failed, Reason: n.Refused.Error()}, nil
 		default:
 			return change(n)
 		}
@@ -331,10 +331,10 @@ func (c *commit) update(ctx context.Context, path string, change func(znode) (pl
 }
 
 // send sends the operations of an update once. See attempt.result.
-func (c *commit) send(ctx context.Context, path string, success planner.Result, ops ...jute.MultiOp) (planner.Result, error) {
+func (c *commit) send(ctx context.Context, path string, success api.Result, ops ...jute.MultiOp) (api.Result, error) {
 	a, err := c.attempt(ctx, "writing "+path, ops...)
 	if err != nil {
-		return planner.Result{}, err
+		return api.Result{}, err
 	}
 	return a.result(path, success)
 }
@@ -342,12 +342,12 @@ func (c *commit) send(ctx context.Context, path string, success planner.Result, 
 // rewrite is repeat for an operation that the planner has decided on a version of a znode. If the znode has another one, isOurs decides whether
 // this write has made it. lost: the reply to an attempt was lost.
 func (c *commit) rewrite(ctx context.Context, path string, version int32, op jute.MultiOp,
-	isOurs func(n znode, lost bool) bool) (planner.Result, error) {
+	isOurs func(n znode, lost bool) bool) (api.Result, error) {
 	lost := false
-	return repeat(path, func() (planner.Result, error) {
+	return repeat(path, func() (api.Result, error) {
 		a, err := c.attempt(ctx, "rewriting "+path, op)
 		if err != nil {
-			return planner.Result{}, err
+			return api.Result{}, err
 		}
 		if !a.conflicted() {
 			return a.result(path, applied(version+1))
@@ -355,9 +355,9 @@ func (c *commit) rewrite(ctx context.Context, path string, version int32, op jut
 		lost = lost || a.unknown
 		switch n, err := c.s.conn.Read(ctx, path); {
 		case err != nil:
-			return planner.Result{}, err
+			return api.Result{}, err
 		case a.unknown && n.Exists && n.Stat.Version == version:
-			return planner.Result{}, errAgain // not applied
+			return api.Result{}, errAgain // not applied
 		case isOurs(n, lost):
 			return applied(version + 1), nil
 		}

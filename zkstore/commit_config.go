@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"baton/controller/api"
 	"baton/jute"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -31,9 +31,9 @@ func (key missingKeyError) Error() string { return "no " + string(key) }
 
 // changeConfig writes a configuration on condition of the version that it has read, so that all other keys stay. The same multi creates the
 // notification that makes brokers read it. The result has Written if the znode had to be changed.
-func (c *commit) changeConfig(ctx context.Context, w configChange) (planner.Result, error) {
+func (c *commit) changeConfig(ctx context.Context, w configChange) (api.Result, error) {
 	path, lost := childPath(pathConfig, w.entity), false
-	return c.update(ctx, path, func(n znode) (planner.Result, error) {
+	return c.update(ctx, path, func(n znode) (api.Result, error) {
 		config, err := decodeConfig(n.Data)
 		if err == nil {
 			config, err = w.edit(config, lost)
@@ -47,7 +47,7 @@ func (c *commit) changeConfig(ctx context.Context, w configChange) (planner.Resu
 		case err != nil:
 			return failed(path, err), nil
 		case config == nil:
-			return planner.Result{Outcome: planner.Applied, Written: lost}, nil
+			return api.Result{Outcome: api.Applied, Written: lost}, nil
 		case len(data) > maxZnode:
 			return tooLarge(path, len(data)), nil
 		}
@@ -63,18 +63,18 @@ func (c *commit) changeConfig(ctx context.Context, w configChange) (planner.Resu
 		a, err := c.attempt(ctx, "changing "+path, ops...)
 		switch lost = lost || a.unknown; {
 		case err != nil:
-			return planner.Result{}, err
+			return api.Result{}, err
 		case a.failed == 0 && a.class == client.Refused && ops[0].Op == jute.OpDelete:
 			w.deleteEmpty = false // it has children
-			return planner.Result{}, errAgain
+			return api.Result{}, errAgain
 		case a.failed == 2 && a.class == client.NoNode:
 			return failed(path, errNoTopic), nil
 		}
-		return a.result(path, planner.Result{Outcome: planner.Applied, Written: true})
+		return a.result(path, api.Result{Outcome: api.Applied, Written: true})
 	})
 }
 
-func (c *commit) setTopicConfig(ctx context.Context, w planner.SetTopicConfig) (planner.Result, error) {
+func (c *commit) setTopicConfig(ctx context.Context, w api.SetTopicConfig) (api.Result, error) {
 	replace := func(object, bool) (object, error) { return decodeConfig(encodeTopicConfig(w.Configs)) }
 	return c.changeConfig(ctx, configChange{entity: "topics/" + w.Topic, edit: replace})
 }

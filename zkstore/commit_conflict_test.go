@@ -5,38 +5,38 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/testkit/tier"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkserver"
 )
 
 // moveEveryFifth writes every fifth state as another client would.
-func moveEveryFifth(tb testing.TB, st *Store, writes []planner.Write) {
+func moveEveryFifth(tb testing.TB, st *Store, writes []api.Write) {
 	tb.Helper()
-	var theirs []planner.Write
+	var theirs []api.Write
 	for i := 3; i < len(writes); i += 5 {
-		w := writes[i].Body.(planner.SetState)
+		w := writes[i].Body.(api.SetState)
 		w.State.Leader, w.State.ISR = 3, []int32{3}
-		theirs = append(theirs, planner.Write{Seq: uint64(i), Body: w})
+		theirs = append(theirs, api.Write{Seq: uint64(i), Body: w})
 	}
-	if err := st.Commit(tb.Context(), theirs, func([]planner.Result) {}); err != nil {
+	if err := st.Commit(tb.Context(), theirs, func([]api.Result) {}); err != nil {
 		tb.Fatal(err)
 	}
 }
 
 // check commits writes of which every fifth conflicts, if it is one of the first ones. All others are written once and reported
 // once.
-func check(tb testing.TB, st *Store, writes []planner.Write, moved int) {
+func check(tb testing.TB, st *Store, writes []api.Write, moved int) {
 	tb.Helper()
-	got := &results{m: map[uint64]planner.Result{}}
+	got := &results{m: map[uint64]api.Result{}}
 	if err := st.Commit(tb.Context(), writes, got.done); err != nil {
 		tb.Fatal(err)
 	}
 	ids := make([]partition.ID, len(writes))
 	for i, w := range writes {
-		ids[i] = w.Body.(planner.SetState).ID
+		ids[i] = w.Body.(api.SetState).ID
 	}
 	there, err := st.ReadStates(tb.Context(), ids)
 	if err != nil {
@@ -45,9 +45,9 @@ func check(tb testing.TB, st *Store, writes []planner.Write, moved int) {
 	for i := range writes {
 		r, ok := got.m[uint64(i)]
 		conflict := i < moved && i%5 == 3
-		leader, outcome := int32(2), planner.Applied
+		leader, outcome := int32(2), api.Applied
 		if conflict {
-			leader, outcome = 3, planner.Conflict
+			leader, outcome = 3, api.Conflict
 		}
 		switch is := there[i].State; {
 		case !ok || r.Outcome != outcome || !conflict && r.Version != 1 || conflict && r.Found.State.Leader != leader:

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"sync"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/jute"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -42,7 +42,7 @@ func (c *commit) createStates(ctx context.Context, items []*stateItem) error {
 		case err != nil:
 			return err
 		case a.ok:
-			c.report(items, func(int) planner.Result { return applied(0) }) // a new znode's version
+			c.report(items, func(int) api.Result { return applied(0) }) // a new znode's version
 			return nil
 		case a.unknown:
 			unknowns++
@@ -174,12 +174,12 @@ func (p *parents) forget(topic string) {
 }
 
 // outcomeOfCreate: a state with the epoch of this claim was written by this claim. The outcome is not known if no state exists.
-func (c *commit) outcomeOfCreate(it *stateItem, found planner.StateRead) (r planner.Result, known bool) {
+func (c *commit) outcomeOfCreate(it *stateItem, found api.StateRead) (r api.Result, known bool) {
 	switch {
 	case !found.Exists:
 		return r, false
 	case found.Bad == "" && found.State.SameZnode(it.state) && (it.maybeCreated || found.State.ControllerEpoch == c.st.fence.Epoch):
 		return applied(int32(found.State.PartitionEpoch)), true
 	}
-	return planner.Result{Outcome: planner.Conflict, Found: &found, Reason: "found a state already"}, true
+	return api.Result{Outcome: api.Conflict, Found: &found, Reason: "found a state already"}, true
 }

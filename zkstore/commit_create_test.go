@@ -5,32 +5,32 @@ import (
 	"maps"
 	"testing"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 // TestPartitionsZnodeIsMadeOnce: the states of a new topic come in several commits, each of which takes one multi. The same holds
 // for a topic that was deleted and created again, and for one whose partitions znode another client has removed.
 func TestPartitionsZnodeIsMadeOnce(t *testing.T) {
 	tr, st := newTree(t, Config{}, topicPath("t"))
-	commit := func(what string, multis int, w planner.WriteBody) {
+	commit := func(what string, multis int, w api.WriteBody) {
 		t.Helper()
-		got := &results{m: map[uint64]planner.Result{}}
+		got := &results{m: map[uint64]api.Result{}}
 		before := len(tr.multis)
-		if err := st.Commit(t.Context(), []planner.Write{{Seq: 1, Body: w}}, got.done); err != nil {
+		if err := st.Commit(t.Context(), []api.Write{{Seq: 1, Body: w}}, got.done); err != nil {
 			t.Fatal(err)
 		}
-		if n := len(tr.multis) - before; multis > 0 && n != multis || got.m[1].Outcome != planner.Applied {
+		if n := len(tr.multis) - before; multis > 0 && n != multis || got.m[1].Outcome != api.Applied {
 			t.Errorf("%s: %d multis, want %d: %+v", what, n, multis, got.m[1])
 		}
 	}
-	create := func(number int32) planner.WriteBody {
-		return planner.CreateState{ID: partition.ID{Topic: "t", Number: number}, State: stateOf(1, 0, 1)}
+	create := func(number int32) api.WriteBody {
+		return api.CreateState{ID: partition.ID{Topic: "t", Number: number}, State: stateOf(1, 0, 1)}
 	}
 	for number := range int32(3) {
 		commit("one of a new topic", 1, create(number))
 	}
-	commit("the end", 0, planner.DeleteTopic{Name: "t", Version: tr.nodes[topicPath("t")].stat.Version})
+	commit("the end", 0, api.DeleteTopic{Name: "t", Version: tr.nodes[topicPath("t")].stat.Version})
 	tr.put(topicPath("t"), "")
 	commit("recreated", 1, create(0))
 	for _, below := range []string{"/0/state", "/0", ""} {
@@ -58,14 +58,14 @@ func TestNewTopicsShareAMulti(t *testing.T) {
 			how, c.lose = c.lose, ""
 			return how
 		}
-		var writes []planner.WriteBody
+		var writes []api.WriteBody
 		for i := range byte(10) {
-			writes = append(writes, planner.CreateTopic{Name: fmt.Sprint("t", i), ID: [16]byte{15: i + 2},
-				Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}})
+			writes = append(writes, api.CreateTopic{Name: fmt.Sprint("t", i), ID: [16]byte{15: i + 2},
+				Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}})
 		}
 		got, err := commitAll(t, st, writes...)
 		refused := maps.Clone(got)
-		maps.DeleteFunc(refused, func(_ uint64, r planner.Result) bool { return r.Outcome == planner.Applied })
+		maps.DeleteFunc(refused, func(_ uint64, r api.Result) bool { return r.Outcome == api.Applied })
 		if err != nil || len(refused) != c.refused || tr.nodes[topicPath("t9")] == nil || name == "as expected" && len(tr.multis) != 1 {
 			t.Errorf("%s: %d multis, refused %+v, %v", name, len(tr.multis), refused, err)
 		}
@@ -79,10 +79,10 @@ func TestAssignmentsShareAMulti(t *testing.T) {
 		conflicts int
 	}{"as expected": {}, "one has changed": {version: 7, conflicts: 1}, "the reply is lost": {lose: "after"}} {
 		var paths []string
-		var writes []planner.WriteBody
+		var writes []api.WriteBody
 		for i := range 10 {
-			w := planner.SetTopic{Name: fmt.Sprint("t", i), ID: [16]byte{15: 9},
-				Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2}}}}}
+			w := api.SetTopic{Name: fmt.Sprint("t", i), ID: [16]byte{15: 9},
+				Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2}}}}}
 			if i == 3 {
 				w.Version = c.version
 			}
@@ -94,7 +94,7 @@ func TestAssignmentsShareAMulti(t *testing.T) {
 			return how
 		}
 		got, err := commitAll(t, st, writes...)
-		maps.DeleteFunc(got, func(_ uint64, r planner.Result) bool { return r.Outcome == planner.Applied && r.Version == 1 })
+		maps.DeleteFunc(got, func(_ uint64, r api.Result) bool { return r.Outcome == api.Applied && r.Version == 1 })
 		if err != nil || len(got) != c.conflicts || tr.nodes[topicPath("t9")].stat.Version != 1 || name == "as expected" && len(tr.multis) != 1 {
 			t.Errorf("%s: %d multis, not applied %+v, %v", name, len(tr.multis), got, err)
 		}

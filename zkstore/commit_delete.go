@@ -7,19 +7,19 @@ import (
 	"strconv"
 	"sync"
 
+	"baton/controller/api"
 	"baton/jute"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
 func markerPath(topic string) string { return childPath(pathDeleteTopics, topic) }
 
 // marker checks or creates a topic's marker if the topic exists. That may be repeated: if the marker was created already, it has the same effect.
-func (c *commit) marker(ctx context.Context, topic string, op jute.MultiOp) (planner.Result, error) {
-	return repeat(markerPath(topic), func() (planner.Result, error) {
+func (c *commit) marker(ctx context.Context, topic string, op jute.MultiOp) (api.Result, error) {
+	return repeat(markerPath(topic), func() (api.Result, error) {
 		switch a, err := c.attempt(ctx, "marker of topic "+topic, c.s.opCheck(topicPath(topic), -1), op); {
 		case err != nil:
-			return planner.Result{}, err
+			return api.Result{}, err
 		case a.class == client.NodeExists:
 			return applied(0), nil
 		case a.class == client.NoNode:
@@ -33,13 +33,13 @@ func (c *commit) marker(ctx context.Context, topic string, op jute.MultiOp) (pla
 // dropMarker removes a marker unless the topic exists. No controller creates a topic while its marker exists, so a read before the
 // deletion is enough. Kafka's controller removes topic, configuration and marker one after the other. If it was stopped in between,
 // this deletes the rest: the next topic of that name would get the old configuration.
-func (c *commit) dropMarker(ctx context.Context, w planner.DropMarker) (planner.Result, error) {
+func (c *commit) dropMarker(ctx context.Context, w api.DropMarker) (api.Result, error) {
 	if w.Known {
 		return c.deleteAll(ctx, []string{markerPath(w.Topic)})
 	}
 	switch exists, err := c.s.conn.Has(ctx, topicPath(w.Topic)); {
 	case err != nil:
-		return planner.Result{}, err
+		return api.Result{}, err
 	case exists:
 		return conflict(topicPath(w.Topic) + " exists"), nil
 	}
@@ -47,13 +47,13 @@ func (c *commit) dropMarker(ctx context.Context, w planner.DropMarker) (planner.
 }
 
 // deleteAll deletes znodes in their order, whatever their versions are. One that does not exist counts as deleted.
-func (c *commit) deleteAll(ctx context.Context, paths []string) (planner.Result, error) {
+func (c *commit) deleteAll(ctx context.Context, paths []string) (api.Result, error) {
 	paths = slices.Clone(paths)
 	for unknowns := 0; len(paths) > 0; {
 		n := min(len(paths), c.s.cfg.MaxBatch)
 		switch a, err := c.attempt(ctx, "deleting notifications", c.s.opDeletes(paths[:n])...); {
 		case err != nil:
-			return planner.Result{}, err
+			return api.Result{}, err
 		case a.ok:
 			paths, unknowns = paths[n:], 0
 		case a.unknown && unknowns < maxAttempts: // deleting again finds out
@@ -87,7 +87,7 @@ const expandRounds = 20
 
 // deleteTopic deletes as many of a topic's znodes as one multi takes, children first. The last multi deletes the topic, its
 // configuration and its marker together, so that none of them is left without the others.
-func (c *commit) deleteTopic(ctx context.Context, w planner.DeleteTopic) (planner.Result, error) {
+func (c *commit) deleteTopic(ctx context.Context, w api.DeleteTopic) (api.Result, error) {
 	c.st.parents.forget(w.Name)
 	r := removal{s: c.s, topic: w.Name}
 	var err error
@@ -128,7 +128,7 @@ func (c *commit) deleteTopic(ctx context.Context, w planner.DeleteTopic) (planne
 			return failed(r.paths[max(at, 0)], a.err), nil
 		}
 	}
-	return planner.Result{Outcome: planner.Applied, More: r.more}, err
+	return api.Result{Outcome: api.Applied, More: r.more}, err
 }
 
 // choose selects the znodes of the next multi.
@@ -170,11 +170,11 @@ func lastOfTopic(topic string) []string {
 // only a hint: the last multi always follows a new list.
 type removals struct {
 	mu   sync.Mutex
-	of   planner.DeleteTopic
+	of   api.DeleteTopic
 	left []string
 }
 
-func (r *removals) keep(w planner.DeleteTopic, left []string) {
+func (r *removals) keep(w api.DeleteTopic, left []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(left) > 0 {
@@ -182,7 +182,7 @@ func (r *removals) keep(w planner.DeleteTopic, left []string) {
 	}
 }
 
-func (r *removals) take(w planner.DeleteTopic) (left []string) {
+func (r *removals) take(w api.DeleteTopic) (left []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.of == w {

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/controller/api"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 )
 
 // doomed creates a topic with n partitions, its configuration and its marker.
@@ -26,8 +26,8 @@ func doomed(n int) []string {
 func deleteAll(t *testing.T, st *Store, version int32) int {
 	t.Helper()
 	for n := 1; n < 1000; n++ {
-		got, err := commitAll(t, st, planner.DeleteTopic{Name: "t", Version: version})
-		if err != nil || got[0].Outcome != planner.Applied {
+		got, err := commitAll(t, st, api.DeleteTopic{Name: "t", Version: version})
+		if err != nil || got[0].Outcome != api.Applied {
 			t.Fatalf("slice %d: %+v, %v", n, got[0], err)
 		}
 		if !got[0].More {
@@ -67,7 +67,7 @@ func TestMarkerGoesLast(t *testing.T) {
 		if tr.nodes[markerPath("t")] == nil || tr.nodes[topicPath("t")] == nil || tr.nodes[topicConfigPath("t")] == nil {
 			t.Fatal("marker, topic or configuration went before the last slice")
 		}
-		got, err := commitAll(t, st, planner.DeleteTopic{Name: "t"})
+		got, err := commitAll(t, st, api.DeleteTopic{Name: "t"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -110,8 +110,8 @@ func TestTopicDeletionFindsWhatOthersLeft(t *testing.T) {
 func TestTopicOfAnotherVersionIsNotDeleted(t *testing.T) {
 	tr, st := newTree(t, Config{}, doomed(2)...)
 	tr.put(topicPath("t"), "somebody wrote")
-	got, err := commitAll(t, st, planner.DeleteTopic{Name: "t", Version: 0})
-	if err != nil || got[0].Outcome != planner.Conflict || tr.nodes[statePath(pid(0))] == nil {
+	got, err := commitAll(t, st, api.DeleteTopic{Name: "t", Version: 0})
+	if err != nil || got[0].Outcome != api.Conflict || tr.nodes[statePath(pid(0))] == nil {
 		t.Errorf("%+v, %v", got[0], err)
 	}
 }
@@ -142,7 +142,7 @@ func TestUnexpectedZnodesBelowATopicAreDeleted(t *testing.T) {
 func TestMarkers(t *testing.T) {
 	a, _ := pair(t)
 	st := a.Store(claim(t, a, 2_000_001))
-	one := func(body planner.WriteBody) planner.Outcome {
+	one := func(body api.WriteBody) api.Outcome {
 		t.Helper()
 		got, err := commitAll(t, st, body)
 		if err != nil {
@@ -150,34 +150,34 @@ func TestMarkers(t *testing.T) {
 		}
 		return got[0].Outcome
 	}
-	want := func(what string, got, want planner.Outcome) {
+	want := func(what string, got, want api.Outcome) {
 		t.Helper()
 		if got != want {
 			t.Errorf("%s: outcome %d, want %d", what, got, want)
 		}
 	}
-	want("mark without a topic", one(planner.MarkTopic{Topic: "t"}), planner.Conflict)
+	want("mark without a topic", one(api.MarkTopic{Topic: "t"}), api.Conflict)
 	write(t, a, topicPath("t"), "")
-	want("confirm without a marker", one(planner.ConfirmMarker{Topic: "t"}), planner.Conflict)
-	want("mark", one(planner.MarkTopic{Topic: "t"}), planner.Applied)
-	want("mark again", one(planner.MarkTopic{Topic: "t"}), planner.Applied)
-	want("confirm", one(planner.ConfirmMarker{Topic: "t"}), planner.Applied)
-	want("drop as unknown", one(planner.DropMarker{Topic: "t"}), planner.Conflict)
-	want("drop as known", one(planner.DropMarker{Topic: "t", Known: true}), planner.Applied)
-	want("drop again", one(planner.DropMarker{Topic: "t", Known: true}), planner.Applied)
-	want("confirm what was dropped", one(planner.ConfirmMarker{Topic: "t"}), planner.Conflict)
+	want("confirm without a marker", one(api.ConfirmMarker{Topic: "t"}), api.Conflict)
+	want("mark", one(api.MarkTopic{Topic: "t"}), api.Applied)
+	want("mark again", one(api.MarkTopic{Topic: "t"}), api.Applied)
+	want("confirm", one(api.ConfirmMarker{Topic: "t"}), api.Applied)
+	want("drop as unknown", one(api.DropMarker{Topic: "t"}), api.Conflict)
+	want("drop as known", one(api.DropMarker{Topic: "t", Known: true}), api.Applied)
+	want("drop again", one(api.DropMarker{Topic: "t", Known: true}), api.Applied)
+	want("confirm what was dropped", one(api.ConfirmMarker{Topic: "t"}), api.Conflict)
 	write(t, a, markerPath("t"), "")
 	erase(t, a, topicPath("t"))
-	want("confirm without the topic", one(planner.ConfirmMarker{Topic: "t"}), planner.Conflict)
-	want("drop of an unknown topic", one(planner.DropMarker{Topic: "t"}), planner.Applied)
+	want("confirm without the topic", one(api.ConfirmMarker{Topic: "t"}), api.Conflict)
+	want("drop of an unknown topic", one(api.DropMarker{Topic: "t"}), api.Applied)
 }
 
 // Kafka's controller was stopped between deleting a topic and its configuration. The next controller removes the configuration with
 // the marker, so that a later topic of that name does not get it.
 func TestConfigurationOfADeletedTopicGoesWithItsMarker(t *testing.T) {
 	tr, st := newTree(t, Config{}, topicConfigPath("t"), markerPath("t"), topicPath("u"), topicConfigPath("u"), markerPath("u"))
-	got, err := commitAll(t, st, planner.DropMarker{Topic: "t"}, planner.DropMarker{Topic: "u", Known: true})
-	if err != nil || got[0].Outcome != planner.Applied || got[1].Outcome != planner.Applied {
+	got, err := commitAll(t, st, api.DropMarker{Topic: "t"}, api.DropMarker{Topic: "u", Known: true})
+	if err != nil || got[0].Outcome != api.Applied || got[1].Outcome != api.Applied {
 		t.Fatalf("%+v, %v", got, err)
 	}
 	for path, there := range map[string]bool{topicConfigPath("t"): false, markerPath("t"): false, topicConfigPath("u"): true, markerPath("u"): false} {
@@ -212,11 +212,11 @@ func TestSmallTopicsShareAMulti(t *testing.T) {
 		"a topic has changed":   {change: func(tr *tree) { tr.put(topicPath("t3"), "{}") }, left: []string{"t3"}},
 	} {
 		var paths, left []string
-		var writes []planner.WriteBody
+		var writes []api.WriteBody
 		for i := range 10 {
 			topic := fmt.Sprint("t", i)
 			paths = append(paths, topicConfigPath(topic), markerPath(topic), statePath(partition.ID{Topic: topic}))
-			writes = append(writes, planner.DeleteTopic{Name: topic, Partitions: 1})
+			writes = append(writes, api.DeleteTopic{Name: topic, Partitions: 1})
 		}
 		tr, st := newTree(t, Config{MaxBatch: 100}, paths...)
 		c.change(tr)
@@ -230,7 +230,7 @@ func TestSmallTopicsShareAMulti(t *testing.T) {
 			if exists {
 				left = append(left, topic)
 			}
-			if exists == (r.Outcome == planner.Applied) || exists != (tr.nodes[markerPath(topic)] != nil) {
+			if exists == (r.Outcome == api.Applied) || exists != (tr.nodes[markerPath(topic)] != nil) {
 				t.Errorf("%s: %s exists: %t, with %+v", name, topic, exists, r)
 			}
 		}
@@ -243,8 +243,8 @@ func TestSmallTopicsShareAMulti(t *testing.T) {
 func TestALongListWaitsForBatonsOwnChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, st := newTree(t, Config{})
-		r := newRunner(st, func(planner.Event) {})
-		postpones := func(names int, after time.Duration, write planner.WriteBody) bool {
+		r := newRunner(st, func(api.Event) {})
+		postpones := func(names int, after time.Duration, write api.WriteBody) bool {
 			time.Sleep(time.Minute)
 			var p pace
 			p.read(names)
@@ -252,11 +252,11 @@ func TestALongListWaitsForBatonsOwnChanges(t *testing.T) {
 			st.ownChanges.note(write)()
 			return r.postpones(&p, pathTopics)
 		}
-		if !postpones(10_000, time.Second, planner.DeleteTopic{}) {
+		if !postpones(10_000, time.Second, api.DeleteTopic{}) {
 			t.Error("a long list is read after each of Baton's own changes")
 		}
-		if postpones(shortList, 0, planner.DeleteTopic{}) || postpones(10_000, 2*time.Second, planner.DeleteTopic{}) ||
-			postpones(10_000, 0, planner.SetState{}) {
+		if postpones(shortList, 0, api.DeleteTopic{}) || postpones(10_000, 2*time.Second, api.DeleteTopic{}) ||
+			postpones(10_000, 0, api.SetState{}) {
 			t.Error("a list waits although it is short, has waited enough, or was changed by another client")
 		}
 	})

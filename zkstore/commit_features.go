@@ -3,7 +3,7 @@ package zkstore
 import (
 	"context"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // featureJSON is /feature as brokers from 2.7 read it.
@@ -15,12 +15,12 @@ type featureJSON struct {
 
 // enableFeatures creates /feature, or rewrites it if it is disabled or has a lower version. It leaves a higher version, which all
 // brokers read as long as it has no features. It also leaves a znode that has features.
-func (c *commit) enableFeatures(ctx context.Context, w planner.EnableFeatures) (planner.Result, error) {
+func (c *commit) enableFeatures(ctx context.Context, w api.EnableFeatures) (api.Result, error) {
 	data := mustJSON(featureJSON{Version: w.Version, Status: 1})
-	return c.update(ctx, pathFeature, func(n znode) (planner.Result, error) {
+	return c.update(ctx, pathFeature, func(n znode) (api.Result, error) {
 		switch current, err := featuresCurrent(n.Data, w.Version); {
 		case n.Exists && err != nil:
-			return planner.Result{Outcome: planner.Failed, Reason: err.Error(), Bad: []planner.Bad{{Path: pathFeature, Reason: err.Error()}}}, nil
+			return api.Result{Outcome: api.Failed, Reason: err.Error(), Bad: []api.Bad{{Path: pathFeature, Reason: err.Error()}}}, nil
 		case current:
 			return applied(0), nil
 		}

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"iter"
 
+	"baton/controller/api"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Ten thousand small topics need a write each to be created or changed, and three to be deleted. These nearly always succeed, and may be
@@ -15,36 +15,36 @@ import (
 
 // guess is a write with the operations that make it if ZooKeeper is as the planner knows it.
 type guess struct {
-	planner.Write
+	api.Write
 	ops     []jute.MultiOp
 	bytes   int   // at most
 	version int32 // of its result
 }
 
 // guessOf returns false for a write that has to be made by itself.
-func (c *commit) guessOf(w planner.Write) (guess, bool) {
+func (c *commit) guessOf(w api.Write) (guess, bool) {
 	var topic string
 	var ops []jute.MultiOp
 	content, version := 0, int32(0)
 	switch b := w.Body.(type) {
-	case planner.CreateTopic:
+	case api.CreateTopic:
 		if b.ID.IsZero() || b.KeepsConfig || len(b.Partitions) > c.s.cfg.MaxBatch { // only an id tells whose topic it is after a lost reply
 			return guess{}, false
 		}
 		data, config := encodeTopic(b.ID, b.Partitions, 0), encodeTopicConfig(b.Configs)
 		topic, content = b.Name, len(data)+len(config)
 		ops = []jute.MultiOp{c.s.opCreate(topicConfigPath(b.Name), config, 0), c.s.opCreate(topicPath(b.Name), data, 0)}
-	case planner.SetTopic:
+	case api.SetTopic:
 		if len(b.Partitions) > c.s.cfg.MaxBatch {
 			return guess{}, false
 		}
 		data := encodeTopic(b.ID, b.Partitions, b.Wanted)
 		topic, content, version, ops = b.Name, len(data), b.Version+1, []jute.MultiOp{c.s.opSet(topicPath(b.Name), data, b.Version)}
-	case planner.MarkTopic:
+	case api.MarkTopic:
 		topic, ops = b.Topic, []jute.MultiOp{c.s.opCheck(topicPath(b.Topic), -1), c.s.opCreate(markerPath(b.Topic), nil, 0)}
-	case planner.ConfirmMarker:
+	case api.ConfirmMarker:
 		topic, ops = b.Topic, []jute.MultiOp{c.s.opCheck(topicPath(b.Topic), -1), c.s.opCheck(markerPath(b.Topic), -1)}
-	case planner.DeleteTopic:
+	case api.DeleteTopic:
 		if b.Partitions == 0 || b.Partitions > c.s.cfg.MaxBatch/4 {
 			return guess{}, false
 		}
@@ -90,8 +90,8 @@ func (c *commit) writeGuesses(ctx context.Context, batch []guess) error {
 	defer c.st.ownChanges.note(batch[0].Body)()
 	a, err := c.attempt(ctx, fmt.Sprintf("%d writes of topics", len(batch)), ops...)
 	if a.ok {
-		c.done(mapped(batch, func(g guess) planner.Result {
-			return planner.Result{Seq: g.Seq, Outcome: planner.Applied, Version: g.version}
+		c.done(mapped(batch, func(g guess) api.Result {
+			return api.Result{Seq: g.Seq, Outcome: api.Applied, Version: g.version}
 		}))
 		for _, g := range batch {
 			c.afterResult(g.Body)

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"context"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // setReassign removes completed reassignments from /admin/reassign_partitions, and deletes the znode when none is left. Kafka's
 // tools wait for that.
-func (c *commit) setReassign(ctx context.Context, w planner.SetLegacyReassignments) (planner.Result, error) {
+func (c *commit) setReassign(ctx context.Context, w api.SetLegacyReassignments) (api.Result, error) {
 	if len(w.Left) == 0 {
 		return c.rewrite(ctx, pathReassign, w.Version, c.s.opDelete(pathReassign, w.Version), func(n znode, lost bool) bool {
 			return lost && !n.Exists

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"baton/controller/api"
 	"baton/jute"
-	"baton/planner"
 )
 
 // setsOfRewrite is how often one multi writes a state znode to raise its version.
@@ -13,13 +13,13 @@ const setsOfRewrite = 500
 
 // rewriteState writes the state of a partition whose topic was removed from ZooKeeper and created again, as often as needed to give
 // the znode a version that brokers accept. If it is interrupted, the next attempt continues from the version that it finds.
-func (c *commit) rewriteState(ctx context.Context, w planner.RestoreState) (planner.Result, error) {
+func (c *commit) rewriteState(ctx context.Context, w api.RestoreState) (api.Result, error) {
 	path, data := statePath(w.ID), encodeState(w.State)
 	begun := false
 	for tries := 0; tries <= maxAttempts; tries++ {
 		nodes, err := c.reads.Znodes(ctx, []string{topicPath(w.ID.Topic), partitionsPath(w.ID.Topic), partitionPath(w.ID), path}, readsOfBatch)
 		if err != nil {
-			return planner.Result{}, fmt.Errorf("reading %s: %w", path, err)
+			return api.Result{}, fmt.Errorf("reading %s: %w", path, err)
 		}
 		if !nodes[0].Exists {
 			return failed(path, errNoTopic), nil
@@ -31,7 +31,7 @@ func (c *commit) rewriteState(ctx context.Context, w planner.RestoreState) (plan
 		case isOwnWrite && version >= w.Least:
 			return applied(version), nil
 		case !isOwnWrite && (found.Exists == w.New || found.Bad != "" || !w.New && found.State.PartitionEpoch != w.State.PartitionEpoch):
-			return planner.Result{Outcome: planner.Conflict, Found: &found, Reason: "found another version"}, nil
+			return api.Result{Outcome: api.Conflict, Found: &found, Reason: "found another version"}, nil
 		}
 		var ops []jute.MultiOp
 		if !found.Exists {
@@ -51,7 +51,7 @@ func (c *commit) rewriteState(ctx context.Context, w planner.RestoreState) (plan
 		a, err := c.attempt(ctx, "rewriting "+path, ops...)
 		switch {
 		case err != nil:
-			return planner.Result{}, err
+			return api.Result{}, err
 		case a.ok && version >= w.Least:
 			return applied(version), nil
 		case a.ok:

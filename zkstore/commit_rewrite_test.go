@@ -3,8 +3,8 @@ package zkstore
 import (
 	"testing"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 // TestARewrittenStateHasAVersionThatBrokersAccept: the state znode is created with its parents or overwritten, in as many multis as
@@ -20,38 +20,38 @@ func TestARewrittenStateHasAVersionThatBrokersAccept(t *testing.T) {
 		found   string // the state's content, if there is one
 		new     bool
 		least   int32
-		want    planner.Outcome
+		want    api.Outcome
 		version int32
 	}{
 		{what: "a topic without partitions", number: 0, new: true, least: 7, version: 7},
 		{what: "many versions", number: 1, new: true, least: 3*setsOfRewrite + 1, version: 3*setsOfRewrite + 1},
 		{what: "over an old copy", number: 2, found: string(encodeState(stateOf(2, 0, 2))), least: 9, version: 9},
-		{what: "an old copy that was not expected", number: 3, found: string(encodeState(stateOf(2, 0, 2))), new: true, least: 9, want: planner.Conflict},
-		{what: "nothing where an old copy was expected", number: 4, least: 9, want: planner.Conflict},
-		{what: "what cannot be read", number: 5, found: "garbage", new: true, least: 9, want: planner.Conflict},
+		{what: "an old copy that was not expected", number: 3, found: string(encodeState(stateOf(2, 0, 2))), new: true, least: 9, want: api.Conflict},
+		{what: "nothing where an old copy was expected", number: 4, least: 9, want: api.Conflict},
+		{what: "what cannot be read", number: 5, found: "garbage", new: true, least: 9, want: api.Conflict},
 	} {
 		id := partition.ID{Topic: "t", Number: p.number}
 		write(t, s, topicPath("t"), `{"version":1,"partitions":{"0":[1,2]}}`)
 		if p.found != "" {
 			write(t, s, statePath(id), p.found)
 		}
-		got, err := commitAll(t, st, planner.RestoreState{ID: id, State: state, New: p.new, Least: p.least})
+		got, err := commitAll(t, st, api.RestoreState{ID: id, State: state, New: p.new, Least: p.least})
 		if err != nil {
 			t.Fatal(err)
 		}
 		r := got[0]
-		if r.Outcome != p.want || r.Version != p.version || (r.Found == nil) != (p.want == planner.Applied) {
+		if r.Outcome != p.want || r.Version != p.version || (r.Found == nil) != (p.want == api.Applied) {
 			t.Errorf("%s: %+v", p.what, r)
 		}
-		if p.want != planner.Applied {
+		if p.want != api.Applied {
 			continue
 		}
 		if n, err := s.get(t.Context(), statePath(id)); err != nil || string(n.data) != string(encodeState(state)) || n.stat.Version != p.version {
 			t.Errorf("%s: found %s at version %d, %v", p.what, n.data, n.stat.Version, err)
 		}
 	}
-	got, err := commitAll(t, st, planner.RestoreState{ID: partition.ID{Topic: "gone"}, State: state, New: true, Least: 1})
-	if err != nil || !got[0].Gone || got[0].Outcome != planner.Failed {
+	got, err := commitAll(t, st, api.RestoreState{ID: partition.ID{Topic: "gone"}, State: state, New: true, Least: 1})
+	if err != nil || !got[0].Gone || got[0].Outcome != api.Failed {
 		t.Errorf("a topic that does not exist: %+v, %v", got, err)
 	}
 }
@@ -59,9 +59,9 @@ func TestARewrittenStateHasAVersionThatBrokersAccept(t *testing.T) {
 // TestATopicZnodeOfAnOldTool: whether a znode was written by a tool that knows reassignments.
 func TestATopicZnodeOfAnOldTool(t *testing.T) {
 	for data, want := range map[string]bool{
-		`{"version":1,"partitions":{"0":[1,2]}}`:                                                                               true,
-		`{"version":2,"partitions":{"0":[1,2]},"adding_replicas":{},"removing_replicas":{}}`:                                   false,
-		string(encodeTopic([16]byte{1}, []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}, 0)): false,
+		`{"version":1,"partitions":{"0":[1,2]}}`:                                                                           true,
+		`{"version":2,"partitions":{"0":[1,2]},"adding_replicas":{},"removing_replicas":{}}`:                               false,
+		string(encodeTopic([16]byte{1}, []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}, 0)): false,
 	} {
 		r := topicRead("t", znode{Data: []byte(data), Exists: true})
 		if r.Bad != "" || r.WithoutReassignments != want {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/isr"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -34,8 +34,8 @@ func (it *stateItem) size() int {
 }
 
 // report reports the results of a batch.
-func (c *commit) report(items []*stateItem, result func(i int) planner.Result) {
-	out := make([]planner.Result, len(items))
+func (c *commit) report(items []*stateItem, result func(i int) api.Result) {
+	out := make([]api.Result, len(items))
 	for i, it := range items {
 		out[i] = result(i)
 		out[i].Seq = it.seq
@@ -44,7 +44,7 @@ func (c *commit) report(items []*stateItem, result func(i int) planner.Result) {
 }
 
 func (c *commit) failItems(items []*stateItem, err error) {
-	c.report(items, func(i int) planner.Result { return failed(statePath(items[i].id), err) })
+	c.report(items, func(i int) api.Result { return failed(statePath(items[i].id), err) })
 }
 
 // setStates writes state znodes in one multi. After a version conflict it reads the whole batch at once, because others may have
@@ -69,7 +69,7 @@ func (c *commit) setStates(ctx context.Context, items []*stateItem) error {
 		case err != nil:
 			return err
 		case a.ok:
-			c.report(items, func(i int) planner.Result { return applied(a.results[i].Version) })
+			c.report(items, func(i int) api.Result { return applied(a.results[i].Version) })
 			return nil
 		case a.unknown:
 			unknowns++
@@ -105,7 +105,7 @@ func (s *Session) opsOfSets(items []*stateItem) []jute.MultiOp {
 
 // outcomeOfSet compares the znode with the state that was to be written. The same content one version later is this write, whose
 // answer was lost. The outcome is not known if the znode still has the expected version.
-func outcomeOfSet(it *stateItem, found planner.StateRead) (r planner.Result, known bool) {
+func outcomeOfSet(it *stateItem, found api.StateRead) (r api.Result, known bool) {
 	valid := found.Exists && found.Bad == "" // an unreadable znode has the zero value as its state, and is never overwritten
 	switch version := found.State.PartitionEpoch; {
 	case valid && version == it.state.PartitionEpoch:
@@ -113,17 +113,17 @@ func outcomeOfSet(it *stateItem, found planner.StateRead) (r planner.Result, kno
 	case valid && version == it.state.PartitionEpoch+1 && found.State.SameZnode(it.state):
 		return applied(int32(version)), true
 	}
-	return planner.Result{Outcome: planner.Conflict, Found: &found, Reason: "found another version"}, true
+	return api.Result{Outcome: api.Conflict, Found: &found, Reason: "found another version"}, true
 }
 
 // readBack reads all znodes of a batch, reports the results that are known, and returns the items that have to be sent again.
-func (c *commit) readBack(ctx context.Context, items []*stateItem, outcome func(*stateItem, planner.StateRead) (planner.Result, bool)) ([]*stateItem, error) {
+func (c *commit) readBack(ctx context.Context, items []*stateItem, outcome func(*stateItem, api.StateRead) (api.Result, bool)) ([]*stateItem, error) {
 	found, err := c.reads.states(ctx, mapped(items, func(it *stateItem) partition.ID { return it.id }))
 	if err != nil {
 		return nil, err
 	}
 	var rest []*stateItem
-	var out []planner.Result
+	var out []api.Result
 	for i, it := range items {
 		if r, known := outcome(it, found[i]); known {
 			r.Seq = it.seq

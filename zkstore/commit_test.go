@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 func stateOf(leader int32, version int32, set ...int32) partition.State {
@@ -26,10 +26,10 @@ func pid(n int) partition.ID { return partition.ID{Topic: "t", Number: int32(n)}
 // results collects what done is called with.
 type results struct {
 	mu sync.Mutex
-	m  map[uint64]planner.Result
+	m  map[uint64]api.Result
 }
 
-func (r *results) done(rs []planner.Result) {
+func (r *results) done(rs []api.Result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, x := range rs {
@@ -40,12 +40,12 @@ func (r *results) done(rs []planner.Result) {
 	}
 }
 
-func commitAll(t *testing.T, st *Store, writes ...planner.WriteBody) (map[uint64]planner.Result, error) {
+func commitAll(t *testing.T, st *Store, writes ...api.WriteBody) (map[uint64]api.Result, error) {
 	t.Helper()
-	r := &results{m: map[uint64]planner.Result{}}
-	var ws []planner.Write
+	r := &results{m: map[uint64]api.Result{}}
+	var ws []api.Write
 	for i, b := range writes {
-		ws = append(ws, planner.Write{Seq: uint64(i), Body: b})
+		ws = append(ws, api.Write{Seq: uint64(i), Body: b})
 	}
 	err := st.Commit(context.Background(), ws, r.done)
 	if err == nil && len(r.m) != len(writes) {
@@ -54,10 +54,10 @@ func commitAll(t *testing.T, st *Store, writes ...planner.WriteBody) (map[uint64
 	return r.m, err
 }
 
-func sets(n int) (paths []string, writes []planner.WriteBody) {
+func sets(n int) (paths []string, writes []api.WriteBody) {
 	for i := range n {
 		paths = append(paths, statePath(pid(i)))
-		writes = append(writes, planner.SetState{ID: pid(i), State: stateOf(1, 0, 1, 2)})
+		writes = append(writes, api.SetState{ID: pid(i), State: stateOf(1, 0, 1, 2)})
 	}
 	return paths, writes
 }
@@ -70,7 +70,7 @@ func TestSetStatesAreBatched(t *testing.T) {
 		t.Fatal(err)
 	}
 	for seq, r := range got {
-		if r.Outcome != planner.Applied || r.Version != 1 {
+		if r.Outcome != api.Applied || r.Version != 1 {
 			t.Errorf("write %d: %+v", seq, r)
 		}
 	}
@@ -87,7 +87,7 @@ func TestBatchesAreBoundedInBytes(t *testing.T) {
 	}
 	paths, writes := sets(20)
 	for i := range writes {
-		writes[i] = planner.SetState{ID: pid(i), State: stateOf(100000, 0, big...)}
+		writes[i] = api.SetState{ID: pid(i), State: stateOf(100000, 0, big...)}
 	}
 	tr, st := newTree(t, Config{}, paths...)
 	if _, err := commitAll(t, st, writes...); err != nil {
@@ -112,9 +112,9 @@ func TestConflictInTheMiddleIsTakenOut(t *testing.T) {
 		for i := range 30 {
 			r, moved := got[uint64(i)], i%2 == 1 && i/2 < conflicts
 			switch {
-			case moved && (r.Outcome != planner.Conflict || !r.Found.Exists || r.Found.State.Leader != 2 || r.Found.Zxid == 0):
+			case moved && (r.Outcome != api.Conflict || !r.Found.Exists || r.Found.State.Leader != 2 || r.Found.Zxid == 0):
 				t.Errorf("%d conflicts, write %d: %+v, want a conflict with what is there", conflicts, i, r)
-			case !moved && (r.Outcome != planner.Applied || r.Version != 1):
+			case !moved && (r.Outcome != api.Applied || r.Version != 1):
 				t.Errorf("%d conflicts, write %d: %+v, want applied", conflicts, i, r)
 			}
 		}
@@ -127,9 +127,9 @@ func TestConflictInTheMiddleIsTakenOut(t *testing.T) {
 func TestUnknownOutcomes(t *testing.T) {
 	for _, fate := range []string{"before", "after"} {
 		paths, writes := sets(3)
-		writes = append(writes, planner.CreateState{ID: partition.ID{Topic: "new", Number: 0}, State: stateOf(1, 0, 1)},
-			planner.CreateTopic{Name: "made", ID: cluster.TopicID{9}, Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}},
-			planner.DeleteNotifications{Paths: []string{pathLogDirEvents + "/a"}})
+		writes = append(writes, api.CreateState{ID: partition.ID{Topic: "new", Number: 0}, State: stateOf(1, 0, 1)},
+			api.CreateTopic{Name: "made", ID: cluster.TopicID{9}, Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}},
+			api.DeleteNotifications{Paths: []string{pathLogDirEvents + "/a"}})
 		tr, st := newTree(t, Config{InFlight: 1}, append(paths, topicPath("new"), pathTopicConfigs, pathLogDirEvents+"/a")...)
 		lost := map[int]bool{}
 		tr.lose = func(n int) string {
@@ -144,7 +144,7 @@ func TestUnknownOutcomes(t *testing.T) {
 			t.Fatal(err)
 		}
 		for seq, r := range got {
-			if r.Outcome != planner.Applied || (seq < 3 && r.Version != 1) {
+			if r.Outcome != api.Applied || (seq < 3 && r.Version != 1) {
 				t.Errorf("reply lost %s: write %d: %+v", fate, seq, r)
 			}
 		}
@@ -171,7 +171,7 @@ func TestUnknownOutcomeThenAnotherWriter(t *testing.T) {
 		return ""
 	}
 	got, err := commitAll(t, st, writes...)
-	if err != nil || got[0].Outcome != planner.Conflict || got[1].Outcome != planner.Applied {
+	if err != nil || got[0].Outcome != api.Conflict || got[1].Outcome != api.Applied {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -200,7 +200,7 @@ func TestBrokenStateIsNotOverwritten(t *testing.T) {
 	tr, st := newTree(t, Config{}, paths...)
 	tr.put(paths[0], "garbage")
 	got, err := commitAll(t, st, writes...)
-	if err != nil || got[0].Outcome != planner.Conflict || got[0].Found.Bad == "" || got[1].Outcome != planner.Applied {
+	if err != nil || got[0].Outcome != api.Conflict || got[0].Found.Bad == "" || got[1].Outcome != api.Applied {
 		t.Errorf("%+v, %v", got, err)
 	}
 	if string(tr.nodes[paths[0]].data) != "garbage" {
@@ -213,15 +213,15 @@ func TestCreateStates(t *testing.T) {
 	u := func(n int32) partition.ID { return partition.ID{Topic: "u", Number: n} }
 	tr, st := newTree(t, Config{}, topicPath("t"), partitionPath(u(1)), statePath(u(2)))
 	tr.put(statePath(u(2)), string(encodeState(partition.State{ControllerEpoch: 3, LeaderAndISR: stateOf(9, 0, 9).LeaderAndISR})))
-	var writes []planner.WriteBody
+	var writes []api.WriteBody
 	for _, id := range []partition.ID{pid(0), pid(1), u(0), u(1), u(2), {Topic: "gone"}} {
-		writes = append(writes, planner.CreateState{ID: id, State: stateOf(1, 0, 1, 2)})
+		writes = append(writes, api.CreateState{ID: id, State: stateOf(1, 0, 1, 2)})
 	}
 	got, err := commitAll(t, st, writes...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []planner.Outcome{planner.Applied, planner.Applied, planner.Applied, planner.Applied, planner.Conflict, planner.Failed}
+	want := []api.Outcome{api.Applied, api.Applied, api.Applied, api.Applied, api.Conflict, api.Failed}
 	for i, w := range want {
 		if got[uint64(i)].Outcome != w {
 			t.Errorf("write %d: %+v, want outcome %d", i, got[uint64(i)], w)
@@ -237,16 +237,16 @@ func TestCreateStates(t *testing.T) {
 
 func TestCreateManyStatesOfOneTopic(t *testing.T) {
 	tr, st := newTree(t, Config{MaxBatch: 100}, topicPath("t"))
-	var writes []planner.WriteBody
+	var writes []api.WriteBody
 	for i := range 300 {
-		writes = append(writes, planner.CreateState{ID: pid(i), State: stateOf(1, 0, 1)})
+		writes = append(writes, api.CreateState{ID: pid(i), State: stateOf(1, 0, 1)})
 	}
 	got, err := commitAll(t, st, writes...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for seq, r := range got {
-		if r.Outcome != planner.Applied {
+		if r.Outcome != api.Applied {
 			t.Errorf("write %d: %+v", seq, r)
 		}
 	}
@@ -257,19 +257,19 @@ func TestCreateManyStatesOfOneTopic(t *testing.T) {
 
 func TestTopicsAndProducerIDs(t *testing.T) {
 	tr, st := newTree(t, Config{InFlight: 1}, topicPath("old"), pathTopicConfigs+"/made", pathProducerIDs, pathLogDirEvents)
-	parts := []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2}, Adding: []int32{2}}}}
+	parts := []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2}, Adding: []int32{2}}}}
 	got, err := commitAll(t, st,
-		planner.CreateTopic{Name: "made", ID: cluster.TopicID{1}, Partitions: parts},
-		planner.CreateTopic{Name: "old", ID: cluster.TopicID{2}, Partitions: parts},
-		planner.SetTopic{Name: "old", Version: 0, ID: cluster.TopicID{3}, Partitions: parts},
-		planner.SetTopic{Name: "absent", Version: 0, Partitions: parts},
-		planner.NextProducerIDs{Broker: 4},
-		planner.NextProducerIDs{Broker: 4},
-		planner.DeleteNotifications{Paths: []string{pathLogDirEvents + "/no"}})
+		api.CreateTopic{Name: "made", ID: cluster.TopicID{1}, Partitions: parts},
+		api.CreateTopic{Name: "old", ID: cluster.TopicID{2}, Partitions: parts},
+		api.SetTopic{Name: "old", Version: 0, ID: cluster.TopicID{3}, Partitions: parts},
+		api.SetTopic{Name: "absent", Version: 0, Partitions: parts},
+		api.NextProducerIDs{Broker: 4},
+		api.NextProducerIDs{Broker: 4},
+		api.DeleteNotifications{Paths: []string{pathLogDirEvents + "/no"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []planner.Outcome{planner.Applied, planner.Conflict, planner.Applied, planner.Conflict, planner.Applied, planner.Applied, planner.Applied}
+	want := []api.Outcome{api.Applied, api.Conflict, api.Applied, api.Conflict, api.Applied, api.Applied, api.Applied}
 	for i, w := range want {
 		if got[uint64(i)].Outcome != w {
 			t.Errorf("write %d: %+v, want outcome %d", i, got[uint64(i)], w)
@@ -283,8 +283,8 @@ func TestTopicsAndProducerIDs(t *testing.T) {
 		t.Errorf("%v %v %v", id, back, err)
 	}
 	tr.put(pathProducerIDs, "{}")
-	got, err = commitAll(t, st, planner.NextProducerIDs{Broker: 4})
-	if err != nil || got[0].Outcome != planner.Failed || string(tr.nodes[pathProducerIDs].data) != "{}" {
+	got, err = commitAll(t, st, api.NextProducerIDs{Broker: 4})
+	if err != nil || got[0].Outcome != api.Failed || string(tr.nodes[pathProducerIDs].data) != "{}" {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -299,7 +299,7 @@ func TestStatesHaveAnAge(t *testing.T) {
 	if err != nil || read[0].Age < 60_000 || read[1].Exists || read[1].Age != 0 {
 		t.Errorf("%+v, %v", read, err)
 	}
-	moved := func(n int) planner.WriteBody { return planner.SetState{ID: pid(n), State: stateOf(1, 7, 1, 2)} }
+	moved := func(n int) api.WriteBody { return api.SetState{ID: pid(n), State: stateOf(1, 7, 1, 2)} }
 	got, err := commitAll(t, st, moved(0), moved(1))
 	if err != nil || got[0].Found.Age < 60_000 || got[1].Found.Age < 60_000 {
 		t.Errorf("%+v, %v", got, err)

@@ -6,13 +6,13 @@ import (
 	"reflect"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/jute"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
 // setTopic rewrites a topic's znode if it has the expected version.
-func (c *commit) setTopic(ctx context.Context, w planner.SetTopic) (planner.Result, error) {
+func (c *commit) setTopic(ctx context.Context, w api.SetTopic) (api.Result, error) {
 	path, data := topicPath(w.Name), encodeTopic(w.ID, w.Partitions, w.Wanted)
 	if len(data) > maxZnode {
 		return tooLarge(path, len(data)), nil
@@ -23,7 +23,7 @@ func (c *commit) setTopic(ctx context.Context, w planner.SetTopic) (planner.Resu
 }
 
 // sameTopic reports whether a znode's content is what was to be written.
-func sameTopic(data []byte, id cluster.TopicID, parts []planner.PartitionRead) bool {
+func sameTopic(data []byte, id cluster.TopicID, parts []api.PartitionRead) bool {
 	foundID, found, err := decodeTopic(data)
 	if err != nil {
 		return false
@@ -36,7 +36,7 @@ var errNoSettings = errors.New("the settings were removed, too, and the default 
 	"Give them with --topic-config KEY=VALUE, or accept the defaults with --default-config")
 
 // createTopic creates a topic and its configuration in one multi. It replaces a configuration that exists already, as a broker does.
-func (c *commit) createTopic(ctx context.Context, w planner.CreateTopic) (planner.Result, error) {
+func (c *commit) createTopic(ctx context.Context, w api.CreateTopic) (api.Result, error) {
 	path, data := topicPath(w.Name), encodeTopic(w.ID, w.Partitions, 0)
 	configPath, config := topicConfigPath(w.Name), encodeTopicConfig(w.Configs)
 	if len(data)+len(config) > maxZnode {
@@ -47,10 +47,10 @@ func (c *commit) createTopic(ctx context.Context, w planner.CreateTopic) (planne
 	if w.KeepsConfig { // a broker that has restarted without the topic has loaded its logs with the default settings
 		putConfig, notify = c.s.opCheck(configPath, -1), []jute.MultiOp{c.s.opNotify("topics/" + w.Name)}
 	}
-	return repeat(path, func() (planner.Result, error) {
+	return repeat(path, func() (api.Result, error) {
 		switch a, err := c.attempt(ctx, "creating "+path, append([]jute.MultiOp{putConfig, c.s.opCreate(path, data, 0)}, notify...)...); {
 		case err != nil:
-			return planner.Result{}, err
+			return api.Result{}, err
 		case a.ok:
 			return applied(0), nil
 		case a.failed == 0 && a.class == client.NodeExists:
@@ -58,14 +58,14 @@ func (c *commit) createTopic(ctx context.Context, w planner.CreateTopic) (planne
 			return c.mayReplaceConfig(ctx, configPath)
 		case a.failed == 0 && a.class == client.NoNode && putConfig.Op == jute.OpSetData:
 			putConfig = c.s.opCreate(configPath, config, 0)
-			return planner.Result{}, errAgain
+			return api.Result{}, errAgain
 		case a.failed == 0 && a.class == client.NoNode && w.KeepsConfig:
 			return failed(configPath, errNoSettings), nil
 		case a.failed == 1 && a.class == client.NoNode: // an operator has removed all topics with their parent
 			if err := c.s.ensure(ctx, c.s.abs(pathTopics)); err != nil {
 				return failed(pathTopics, err), nil
 			}
-			return planner.Result{}, errAgain
+			return api.Result{}, errAgain
 		case a.unknown:
 			lost = true
 		case a.class != client.NodeExists:
@@ -73,9 +73,9 @@ func (c *commit) createTopic(ctx context.Context, w planner.CreateTopic) (planne
 		}
 		switch n, err := c.s.conn.Read(ctx, path); {
 		case err != nil:
-			return planner.Result{}, err
+			return api.Result{}, err
 		case !n.Exists:
-			return planner.Result{}, errAgain // not applied, or deleted again
+			return api.Result{}, errAgain // not applied, or deleted again
 		case createdBy(w, n.Data, lost):
 			return applied(n.Stat.Version), nil
 		}
@@ -84,20 +84,20 @@ func (c *commit) createTopic(ctx context.Context, w planner.CreateTopic) (planne
 }
 
 // mayReplaceConfig returns errAgain if a configuration may be replaced. An unreadable one is never overwritten, so the write fails.
-func (c *commit) mayReplaceConfig(ctx context.Context, path string) (planner.Result, error) {
+func (c *commit) mayReplaceConfig(ctx context.Context, path string) (api.Result, error) {
 	n, err := client.OrRefused(c.s.conn.Read(ctx, path))
 	if err != nil {
-		return planner.Result{}, err
+		return api.Result{}, err
 	}
 	if _, err := content(n, decodeConfig); err != nil {
 		return failed(path, err), nil
 	}
-	return planner.Result{}, errAgain
+	return api.Result{}, errAgain
 }
 
 // createdBy reports whether this write created the topic. Its random topic id proves it. Without a topic id, equal content proves it
 // only if the reply to an attempt was lost.
-func createdBy(w planner.CreateTopic, data []byte, lost bool) bool {
+func createdBy(w api.CreateTopic, data []byte, lost bool) bool {
 	if w.ID.IsZero() {
 		return lost && sameTopic(data, w.ID, w.Partitions)
 	}
@@ -107,18 +107,18 @@ func createdBy(w planner.CreateTopic, data []byte, lost bool) bool {
 
 // nextProducerIDs reserves the block after the stored one. If an answer is lost, a block stays unused, which is harmless; reserving
 // one twice is not.
-func (c *commit) nextProducerIDs(ctx context.Context, w planner.NextProducerIDs) (planner.Result, error) {
-	return c.update(ctx, pathProducerIDs, func(n znode) (planner.Result, error) {
+func (c *commit) nextProducerIDs(ctx context.Context, w api.NextProducerIDs) (api.Result, error) {
+	return c.update(ctx, pathProducerIDs, func(n znode) (api.Result, error) {
 		start, err := nextBlock(n.Data, n.Stat.Version)
 		if err != nil {
 			r := failed(pathProducerIDs, err)
-			r.Bad = []planner.Bad{{Path: pathProducerIDs, Reason: err.Error()}}
+			r.Bad = []api.Bad{{Path: pathProducerIDs, Reason: err.Error()}}
 			return r, nil
 		}
 		if w.AboveClock {
 			start = max(start, producerIDFloor())
 		}
-		block := planner.Result{Outcome: planner.Applied, Start: start, Length: blockSize}
+		block := api.Result{Outcome: api.Applied, Start: start, Length: blockSize}
 		return c.send(ctx, pathProducerIDs, block, c.s.opPut(pathProducerIDs, n, encodeBlock(w.Broker, start)))
 	})
 }

@@ -7,11 +7,11 @@ import (
 	"net/url"
 	"strings"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // alterUser changes keys of a user's configuration. It deletes an empty configuration, as Kafka does.
-func (c *commit) alterUser(ctx context.Context, w planner.AlterUser) (planner.Result, error) {
+func (c *commit) alterUser(ctx context.Context, w api.AlterUser) (api.Result, error) {
 	return c.changeConfig(ctx, configChange{entity: "users/" + sanitized(w.User), deleteEmpty: true,
 		edit: func(config object, lost bool) (object, error) {
 			if lost && isAltered(config, w) {
@@ -26,7 +26,7 @@ func (c *commit) alterUser(ctx context.Context, w planner.AlterUser) (planner.Re
 }
 
 // altered returns the changed configuration, or a key that it should have and does not.
-func altered(config object, w planner.AlterUser) (next object, missing string) {
+func altered(config object, w api.AlterUser) (next object, missing string) {
 	next = object{}
 	maps.Copy(next, config)
 	for _, k := range w.Remove {
@@ -42,7 +42,7 @@ func altered(config object, w planner.AlterUser) (next object, missing string) {
 }
 
 // isAltered reports whether a configuration has the changes already.
-func isAltered(config object, w planner.AlterUser) bool {
+func isAltered(config object, w api.AlterUser) bool {
 	for _, k := range w.Remove {
 		if _, ok := config[k]; ok {
 			return false

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 const alicePath = pathConfig + "/users/alice"
@@ -19,8 +19,8 @@ func (t *tree) notified() (out []string) {
 	return out
 }
 
-func alterAlice(remove []string, set map[string]string) planner.AlterUser {
-	return planner.AlterUser{User: "alice", Remove: remove, Set: set}
+func alterAlice(remove []string, set map[string]string) api.AlterUser {
+	return api.AlterUser{User: "alice", Remove: remove, Set: set}
 }
 
 func TestUsersConfigurationIsChangedAndTold(t *testing.T) {
@@ -28,19 +28,19 @@ func TestUsersConfigurationIsChangedAndTold(t *testing.T) {
 	sha256, sha512 := []string{"SCRAM-SHA-256"}, map[string]string{"SCRAM-SHA-512": "new"}
 	for name, tt := range map[string]struct {
 		before, client string
-		write          planner.AlterUser
-		outcome        planner.Outcome
+		write          api.AlterUser
+		outcome        api.Outcome
 		after          string // "" : no znode
 	}{
-		"first":                  {"", "", alterAlice(nil, sha512), planner.Applied, `{"version":1,"config":{"SCRAM-SHA-512":"new"}}`},
-		"other keys stay":        {`{"version":1,"config":{"x":"1","SCRAM-SHA-256":"a"}}`, "", alterAlice(sha256, sha512), planner.Applied, `{"version":1,"config":{"SCRAM-SHA-512":"new","x":"1"}}`},
-		"replaced":               {`{"version":1,"config":{"SCRAM-SHA-512":"old"}}`, "", alterAlice(nil, sha512), planner.Applied, `{"version":1,"config":{"SCRAM-SHA-512":"new"}}`},
-		"last":                   {`{"version":1,"config":{"SCRAM-SHA-256":"a"}}`, "", alterAlice(sha256, nil), planner.Applied, ""},
-		"last, with clients":     {`{"version":1,"config":{"SCRAM-SHA-256":"a"}}`, "/clients", alterAlice(sha256, nil), planner.Applied, `{"version":1,"config":{}}`},
-		"no such credential":     {`{"version":1,"config":{"x":"1"}}`, "", alterAlice(sha256, sha512), planner.Conflict, `{"version":1,"config":{"x":"1"}}`},
-		"no such user":           {"", "", alterAlice(sha256, nil), planner.Conflict, ""},
-		"garbage is not touched": {`{"version":1,"config":7}`, "", alterAlice(nil, sha512), planner.Failed, `{"version":1,"config":7}`},
-		"too large":              {"", "", alterAlice(nil, map[string]string{"SCRAM-SHA-512": strings.Repeat("x", maxZnode)}), planner.Failed, ""},
+		"first":                  {"", "", alterAlice(nil, sha512), api.Applied, `{"version":1,"config":{"SCRAM-SHA-512":"new"}}`},
+		"other keys stay":        {`{"version":1,"config":{"x":"1","SCRAM-SHA-256":"a"}}`, "", alterAlice(sha256, sha512), api.Applied, `{"version":1,"config":{"SCRAM-SHA-512":"new","x":"1"}}`},
+		"replaced":               {`{"version":1,"config":{"SCRAM-SHA-512":"old"}}`, "", alterAlice(nil, sha512), api.Applied, `{"version":1,"config":{"SCRAM-SHA-512":"new"}}`},
+		"last":                   {`{"version":1,"config":{"SCRAM-SHA-256":"a"}}`, "", alterAlice(sha256, nil), api.Applied, ""},
+		"last, with clients":     {`{"version":1,"config":{"SCRAM-SHA-256":"a"}}`, "/clients", alterAlice(sha256, nil), api.Applied, `{"version":1,"config":{}}`},
+		"no such credential":     {`{"version":1,"config":{"x":"1"}}`, "", alterAlice(sha256, sha512), api.Conflict, `{"version":1,"config":{"x":"1"}}`},
+		"no such user":           {"", "", alterAlice(sha256, nil), api.Conflict, ""},
+		"garbage is not touched": {`{"version":1,"config":7}`, "", alterAlice(nil, sha512), api.Failed, `{"version":1,"config":7}`},
+		"too large":              {"", "", alterAlice(nil, map[string]string{"SCRAM-SHA-512": strings.Repeat("x", maxZnode)}), api.Failed, ""},
 	} {
 		for _, fate := range []string{"", "before", "after"} {
 			tr, st := newTree(t, Config{}, pathConfigChanges, pathConfig+"/users")
@@ -67,7 +67,7 @@ func TestUsersConfigurationIsChangedAndTold(t *testing.T) {
 			if after != tt.after {
 				t.Errorf("%s, reply lost %q: found %s, want %s", name, fate, after, tt.after)
 			}
-			if n := tr.notified(); (tt.outcome == planner.Applied) != (len(n) == 1 && n[0] == notification) || len(n) > 1 {
+			if n := tr.notified(); (tt.outcome == api.Applied) != (len(n) == 1 && n[0] == notification) || len(n) > 1 {
 				t.Errorf("%s, reply lost %q: notification %q", name, fate, n)
 			}
 		}

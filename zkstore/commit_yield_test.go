@@ -6,16 +6,16 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/controller/api"
 	"baton/jute"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
-func markAll(topics int) (paths []string, writes []planner.Write) {
+func markAll(topics int) (paths []string, writes []api.Write) {
 	for n := range topics {
 		name := fmt.Sprint("t", n)
 		paths = append(paths, topicPath(name))
-		writes = append(writes, planner.Write{Seq: uint64(n), Class: planner.Topics, Body: planner.MarkTopic{Topic: name}})
+		writes = append(writes, api.Write{Seq: uint64(n), Class: api.Topics, Body: api.MarkTopic{Topic: name}})
 	}
 	return append(paths, pathDeleteTopics), writes
 }
@@ -35,7 +35,7 @@ func TestManyTopicsYieldToElections(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			paths, writes := markAll(c.topics)
 			_, st := newTree(t, Config{}, paths...)
-			got, began := &results{m: map[uint64]planner.Result{}}, time.Now()
+			got, began := &results{m: map[uint64]api.Result{}}, time.Now()
 			c.before(st)
 			if err := st.Commit(t.Context(), writes, got.done); err != nil || len(got.m) != c.topics || time.Since(began) != c.waits {
 				t.Errorf("%s: %d results after %v, want %d after %v: %v", name, len(got.m), time.Since(began), c.topics, c.waits, err)
@@ -49,11 +49,11 @@ func TestAnElectionPassesTopicsThatYield(t *testing.T) {
 		paths, marks := markAll(500)
 		states, bodies := sets(1)
 		_, st := newTree(t, Config{InFlight: 1}, append(paths, states...)...)
-		marked, elected := &results{m: map[uint64]planner.Result{}}, &results{m: map[uint64]planner.Result{}}
+		marked, elected := &results{m: map[uint64]api.Result{}}, &results{m: map[uint64]api.Result{}}
 		end, done := st.elections.begin(), make(chan error)
 		go func() { done <- st.Commit(t.Context(), marks, marked.done) }()
 		synctest.Wait()
-		err := st.Commit(t.Context(), []planner.Write{{Body: bodies[0], Class: planner.Offline}}, elected.done)
+		err := st.Commit(t.Context(), []api.Write{{Body: bodies[0], Class: api.Offline}}, elected.done)
 		if synctest.Wait(); err != nil || len(elected.m) != 1 || len(marked.m) != 0 {
 			t.Errorf("%d states and %d markers are written: %v", len(elected.m), len(marked.m), err)
 		}

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -29,8 +29,8 @@ func TestCreatedTopicIsRemovedByHand(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			tr, st := newTree(t, Config{}, pathTopicConfigs, pathTopics)
 			var order []string
-			r := newRunner(st, func(ev planner.Event) {
-				e := ev.(planner.TopicsChanged)
+			r := newRunner(st, func(ev api.Event) {
+				e := ev.(api.TopicsChanged)
 				order = append(order, fmt.Sprintf("topics %d, gone %v", len(e.Topics), e.Gone))
 			})
 			step := func(list bool) {
@@ -41,8 +41,8 @@ func TestCreatedTopicIsRemovedByHand(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			w := planner.Write{Seq: 1, Body: planner.CreateTopic{Name: "t", ID: cluster.TopicID{1}, Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}}}
-			err := st.Commit(t.Context(), []planner.Write{w}, func(rs []planner.Result) {
+			w := api.Write{Seq: 1, Body: api.CreateTopic{Name: "t", ID: cluster.TopicID{1}, Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}}}
+			err := st.Commit(t.Context(), []api.Write{w}, func(rs []api.Result) {
 				if c.listed {
 					r.queueTopic("t", false)
 				}
@@ -50,7 +50,7 @@ func TestCreatedTopicIsRemovedByHand(t *testing.T) {
 				if c.readBefore {
 					step(!c.listed)
 				}
-				order = append(order, fmt.Sprint("result ", rs[0].Outcome == planner.Applied))
+				order = append(order, fmt.Sprint("result ", rs[0].Outcome == api.Applied))
 			})
 			if err != nil {
 				t.Fatal(err)
@@ -67,18 +67,18 @@ func TestCreatedTopicIsRemovedByHand(t *testing.T) {
 // Many topics that Commit has created are read like other new topics: by multiRead, and each once.
 func TestCreatedTopicsAreReadOnce(t *testing.T) {
 	tr, st := newTree(t, Config{}, pathTopicConfigs, pathTopics)
-	var writes []planner.WriteBody
+	var writes []api.WriteBody
 	for i := range 2 * client.ManyReads {
-		writes = append(writes, planner.CreateTopic{Name: fmt.Sprint("t", i), ID: cluster.TopicID{byte(i)}, Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}})
+		writes = append(writes, api.CreateTopic{Name: fmt.Sprint("t", i), ID: cluster.TopicID{byte(i)}, Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}})
 	}
 	seen := map[string]int{}
-	r := newRunner(st, func(ev planner.Event) {
-		for _, topic := range ev.(planner.TopicsChanged).Topics {
+	r := newRunner(st, func(ev api.Event) {
+		for _, topic := range ev.(api.TopicsChanged).Topics {
 			seen[topic.Name]++
 		}
 	})
 	half := len(writes) / 2
-	for _, part := range [][]planner.WriteBody{writes[:half], writes[half:]} {
+	for _, part := range [][]api.WriteBody{writes[:half], writes[half:]} {
 		if _, err := commitAll(t, st, part...); err != nil {
 			t.Fatal(err)
 		}

@@ -3,8 +3,8 @@ package zkstore
 import (
 	"context"
 
+	"baton/controller/api"
 	"baton/epoch"
-	"baton/planner"
 )
 
 type demotedJSON struct {
@@ -17,24 +17,24 @@ type demotedBrokerJSON struct {
 	Epoch epoch.Broker `json:"broker_epoch"`
 }
 
-func decodeDemoted(data []byte) (out []planner.DemotedBroker, _ error) {
+func decodeDemoted(data []byte) (out []api.DemotedBroker, _ error) {
 	var in demotedJSON
 	if err := decodeOwn(data, &in, &in.Version); err != nil {
 		return nil, err
 	}
 	for _, b := range in.Brokers {
-		out = append(out, planner.DemotedBroker(b))
+		out = append(out, api.DemotedBroker(b))
 	}
 	return out, nil
 }
 
-func (st *Store) readDemoted(ctx context.Context) ([]planner.DemotedBroker, error) {
+func (st *Store) readDemoted(ctx context.Context) ([]api.DemotedBroker, error) {
 	brokers, _, err := readOwn(ctx, st.s, pathDemoted, decodeDemoted)
 	return brokers, st.alarmIfUnreadable(err)
 }
 
 // saveDemoted writes the demoted brokers, or deletes the znode if there are none.
-func (c *commit) saveDemoted(ctx context.Context, w planner.SaveDemoted) (planner.Result, error) {
+func (c *commit) saveDemoted(ctx context.Context, w api.SaveDemoted) (api.Result, error) {
 	if len(w.Brokers) == 0 {
 		return c.saveOwn(ctx, pathDemoted, nil)
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 type drainedJSON struct {
@@ -23,7 +23,7 @@ type drainedBrokerJSON struct {
 	PerSecond int       `json:"leaders_per_second"`
 }
 
-func encodeDrained(brokers []planner.DrainedBroker) []byte {
+func encodeDrained(brokers []api.DrainedBroker) []byte {
 	out := drainedJSON{Version: 1}
 	for _, b := range brokers {
 		out.Brokers = append(out.Brokers, drainedBrokerJSON{b.ID, b.Who, b.Why, time.UnixMilli(b.Since).UTC(), b.PerSecond})
@@ -31,35 +31,35 @@ func encodeDrained(brokers []planner.DrainedBroker) []byte {
 	return mustJSON(out)
 }
 
-func decodeDrained(data []byte) ([]planner.DrainedBroker, error) {
+func decodeDrained(data []byte) ([]api.DrainedBroker, error) {
 	var in drainedJSON
 	if err := decodeOwn(data, &in, &in.Version); err != nil {
 		return nil, err
 	}
-	var out []planner.DrainedBroker
+	var out []api.DrainedBroker
 	for _, b := range in.Brokers {
 		if b.ID < 0 || b.PerSecond < 1 {
 			return nil, fmt.Errorf("expected a broker id and a positive leaders_per_second, found %d and %d", b.ID, b.PerSecond)
 		}
-		out = append(out, planner.DrainedBroker{ID: b.ID, Who: b.Who, Why: b.Why, Since: b.Since.UnixMilli(), PerSecond: b.PerSecond})
+		out = append(out, api.DrainedBroker{ID: b.ID, Who: b.Who, Why: b.Why, Since: b.Since.UnixMilli(), PerSecond: b.PerSecond})
 	}
-	slices.SortFunc(out, func(a, b planner.DrainedBroker) int { return cmp.Compare(a.ID, b.ID) })
-	return slices.CompactFunc(out, func(a, b planner.DrainedBroker) bool { return a.ID == b.ID }), nil
+	slices.SortFunc(out, func(a, b api.DrainedBroker) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.CompactFunc(out, func(a, b api.DrainedBroker) bool { return a.ID == b.ID }), nil
 }
 
 // ReadDrained reads the drained brokers.
-func (s *Session) ReadDrained(ctx context.Context) ([]planner.DrainedBroker, error) {
+func (s *Session) ReadDrained(ctx context.Context) ([]api.DrainedBroker, error) {
 	brokers, _, err := readOwn(ctx, s, pathDrained, decodeDrained)
 	return brokers, err
 }
 
-func (st *Store) readDrained(ctx context.Context) ([]planner.DrainedBroker, error) {
+func (st *Store) readDrained(ctx context.Context) ([]api.DrainedBroker, error) {
 	brokers, err := st.s.ReadDrained(ctx)
 	return brokers, st.alarmIfUnreadable(err)
 }
 
 // saveDrained writes the drained brokers, or deletes the znode if there are none.
-func (c *commit) saveDrained(ctx context.Context, w planner.SaveDrained) (planner.Result, error) {
+func (c *commit) saveDrained(ctx context.Context, w api.SaveDrained) (api.Result, error) {
 	if len(w.Brokers) == 0 {
 		return c.saveOwn(ctx, pathDrained, nil)
 	}

@@ -5,15 +5,15 @@ import (
 	"strings"
 	"testing"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 func TestDrainedAreSaved(t *testing.T) {
-	three := planner.DrainedBroker{ID: 3, Who: "ann@host", Why: "a \"new\" disk", Since: 1798070400123, PerSecond: 100}
-	four := planner.DrainedBroker{ID: 4, Since: 1798070400000, PerSecond: 1}
+	three := api.DrainedBroker{ID: 3, Who: "ann@host", Why: "a \"new\" disk", Since: 1798070400123, PerSecond: 100}
+	four := api.DrainedBroker{ID: 4, Since: 1798070400000, PerSecond: 1}
 	for _, fate := range []string{"", "before", "after"} {
 		tr, st := newTree(t, Config{}, pathBatonIDs)
-		for _, want := range [][]planner.DrainedBroker{{three}, {three, four}, {three, four}, {four}, nil, nil, {three}} {
+		for _, want := range [][]api.DrainedBroker{{three}, {three, four}, {three, four}, {four}, nil, nil, {three}} {
 			lost := false
 			tr.lose = func(int) string {
 				if lost {
@@ -22,8 +22,8 @@ func TestDrainedAreSaved(t *testing.T) {
 				lost = true
 				return fate
 			}
-			got, err := commitAll(t, st, planner.SaveDrained{Brokers: want})
-			if err != nil || got[0].Outcome != planner.Applied {
+			got, err := commitAll(t, st, api.SaveDrained{Brokers: want})
+			if err != nil || got[0].Outcome != api.Applied {
 				t.Fatalf("reply lost %q: %+v, %v", fate, got, err)
 			}
 			tr.lose = func(int) string { return "" }
@@ -48,15 +48,15 @@ func TestUnreadableDrained(t *testing.T) {
 		if len(st.alarms) != 1 || !strings.HasPrefix(st.alarms[0], pathDrained+": ") {
 			t.Errorf("%q: alarms %q", data, st.alarms)
 		}
-		four := []planner.DrainedBroker{{ID: 4, PerSecond: 1}}
-		for _, brokers := range [][]planner.DrainedBroker{four, nil} {
-			got, err := commitAll(t, st, planner.SaveDrained{Brokers: brokers})
-			if err != nil || got[0].Outcome != planner.Failed || got[0].Reason != st.alarms[0] || string(tr.nodes[pathDrained].data) != data {
+		four := []api.DrainedBroker{{ID: 4, PerSecond: 1}}
+		for _, brokers := range [][]api.DrainedBroker{four, nil} {
+			got, err := commitAll(t, st, api.SaveDrained{Brokers: brokers})
+			if err != nil || got[0].Outcome != api.Failed || got[0].Reason != st.alarms[0] || string(tr.nodes[pathDrained].data) != data {
 				t.Errorf("%q: saving %v: %+v, %v", data, brokers, got, err)
 			}
 		}
 		delete(tr.nodes, pathDrained)
-		if got, err := commitAll(t, st, planner.SaveDrained{Brokers: four}); err != nil || got[0].Outcome != planner.Applied {
+		if got, err := commitAll(t, st, api.SaveDrained{Brokers: four}); err != nil || got[0].Outcome != api.Applied {
 			t.Errorf("%q: %+v, %v", data, got, err)
 		}
 		if have, err := st.readDrained(t.Context()); err != nil || !reflect.DeepEqual(have, four) {

@@ -6,9 +6,9 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/controller/api"
 	"baton/internal/model/loss"
 	"baton/partition"
-	"baton/planner"
 )
 
 // An election that loses records, or may, is recorded in /baton/losses before its state is written. Otherwise a Baton that ends between
@@ -18,7 +18,7 @@ import (
 const recordWait = 5 * time.Second
 
 // recordLosses records the elections among some writes. After a failure, the active Baton tries again when it has their results.
-func (st *Store) recordLosses(ctx context.Context, writes []planner.Write) {
+func (st *Store) recordLosses(ctx context.Context, writes []api.Write) {
 	var elections []loss.Update
 	now := time.Now().UTC().Truncate(time.Millisecond)
 	for _, w := range writes {
@@ -36,13 +36,13 @@ func (st *Store) recordLosses(ctx context.Context, writes []planner.Write) {
 	}
 	limited, cancel := context.WithTimeout(ctx, recordWait)
 	defer cancel()
-	if err := st.s.ChangeLosses(limited, func(l *Losses) { *l = l.With(elections...) }); err != nil && ctx.Err() == nil {
+	if err := st.s.ChangeLosses(limited, func(l *loss.Record) { *l = l.With(elections...) }); err != nil && ctx.Err() == nil {
 		st.s.log.Warn("cannot record the possible losses of elections before their states are written", zap.Error(err))
 	}
 }
 
 // loadLosses adds what earlier elections have left open or given up. An unreadable record is reported with Baton's other znodes.
-func (st *Store) loadLosses(ctx context.Context, c *planner.Claimed) error {
+func (st *Store) loadLosses(ctx context.Context, c *api.Claimed) error {
 	stored, err := st.s.ReadLosses(ctx)
 	if _, unreadable := BadZnode(err); unreadable || err == nil && len(stored.List)+len(stored.Unlisted) == 0 {
 		return nil
@@ -53,7 +53,7 @@ func (st *Store) loadLosses(ctx context.Context, c *planner.Claimed) error {
 	isCurrent := currentStates(c, stored)
 	made := stored.WithoutUnmade(isCurrent)
 	if len(made.List) < len(stored.List) {
-		if err := st.s.ChangeLosses(ctx, func(l *Losses) { *l = l.WithoutUnmade(isCurrent) }); err != nil {
+		if err := st.s.ChangeLosses(ctx, func(l *loss.Record) { *l = l.WithoutUnmade(isCurrent) }); err != nil {
 			st.s.log.Warn("cannot remove the possible losses of elections that were not written", zap.Error(err))
 		}
 	}
@@ -62,7 +62,7 @@ func (st *Store) loadLosses(ctx context.Context, c *planner.Claimed) error {
 }
 
 // currentStates returns a function that reports whether a recorded partition still has the state that an election was to replace.
-func currentStates(c *planner.Claimed, stored Losses) func(partition.ID, loss.Election) bool {
+func currentStates(c *api.Claimed, stored loss.Record) func(partition.ID, loss.Election) bool {
 	created, epochs := map[string]int64{}, map[partition.ID]int32{}
 	for _, e := range stored.List {
 		created[e.Topic], epochs[e.ID()] = 0, -1

@@ -7,9 +7,9 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"baton/controller/api"
 	"baton/internal/model/loss"
 	"baton/jute"
-	"baton/planner"
 )
 
 // electWithLoss commits an election of broker 1 in t-0 that has not waited for broker 3, and checks that its state is written.
@@ -18,10 +18,10 @@ func electWithLoss(t *testing.T, tr *tree, st *Store) loss.Election {
 	election := loss.Election{Created: tr.nodes[topicPath("t")].stat.Czxid, LeaderEpoch: 1, Uncompared: []int32{3}, Vouched: 20}
 	state := stateOf(1, 0, 1)
 	state.LeaderEpoch++
-	w := planner.Write{Body: planner.SetState{ID: pid(0), State: state},
-		Loss: &planner.ElectionLoss{ID: pid(0), Election: election, Records: 4}}
-	r := &results{m: map[uint64]planner.Result{}}
-	if err := st.Commit(t.Context(), []planner.Write{w}, r.done); err != nil || len(r.m) != 1 || r.m[0].Outcome != planner.Applied {
+	w := api.Write{Body: api.SetState{ID: pid(0), State: state},
+		Loss: &api.ElectionLoss{ID: pid(0), Election: election, Records: 4}}
+	r := &results{m: map[uint64]api.Result{}}
+	if err := st.Commit(t.Context(), []api.Write{w}, r.done); err != nil || len(r.m) != 1 || r.m[0].Outcome != api.Applied {
 		t.Fatalf("the election: %+v, %v", r.m, err)
 	}
 	if n, err := st.s.get(t.Context(), statePath(pid(0))); err != nil || string(n.data) != string(encodeState(state)) {
@@ -46,7 +46,7 @@ func TestLossIsRecordedBeforeTheState(t *testing.T) {
 				now := time.Now().UTC()
 				election := electWithLoss(t, tr, st)
 				election.Proposed, election.Doubt, election.Unmeasured = true, true, election.Uncompared
-				want := Losses{List: []Loss{{Topic: "t", When: now, Election: &election}}}
+				want := loss.Record{List: []loss.Entry{{Topic: "t", When: now, Election: &election}}}
 				if got, err := st.s.ReadLosses(t.Context()); err != nil || !reflect.DeepEqual(got, want) {
 					t.Fatalf("got %s, %v; want %s", mustJSON(got), err, mustJSON(want))
 				}
@@ -66,7 +66,7 @@ func TestOrdinaryElectionDoesNotReadTheLosses(t *testing.T) {
 		}
 		return nil
 	}
-	if _, err := commitAll(t, st, planner.SetState{ID: pid(0), State: stateOf(1, 0, 1)}); err != nil || len(tr.multis) != 1 {
+	if _, err := commitAll(t, st, api.SetState{ID: pid(0), State: stateOf(1, 0, 1)}); err != nil || len(tr.multis) != 1 {
 		t.Errorf("%d writes, %v", len(tr.multis), err)
 	}
 }
@@ -146,7 +146,7 @@ func TestClaimContinuesRecordedElections(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				want := []planner.PassedOverReplica{{ID: pid(0), Broker: 3, Election: election}}[:c.passedOver]
+				want := []api.PassedOverReplica{{ID: pid(0), Broker: 3, Election: election}}[:c.passedOver]
 				if got := claimed.PassedOver; len(got) != len(want) || len(got) > 0 && !reflect.DeepEqual(got, want) {
 					t.Errorf("passed over: %+v, want %+v", got, want)
 				}

@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/model/crashloop"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 
 	"github.com/go-zookeeper/zk"
@@ -51,8 +51,8 @@ func smallCluster(t *testing.T) (*tree, *Store) {
 		{pathClusterID, `{"version":"1","id":"abc"}`},
 		{pathFeature, `{"version":1,"status":1,"features":{}}`},
 		{pathHandover, string(mustJSON(Handover{From: 2000001, To: 2000002}))},
-		{pathDrained, string(encodeDrained([]planner.DrainedBroker{{ID: 3, PerSecond: 1}}))},
-		{pathBrokers, string(encodeBrokerHistory(planner.BrokerHistory{ControllerEpoch: 4}))},
+		{pathDrained, string(encodeDrained([]api.DrainedBroker{{ID: 3, PerSecond: 1}}))},
+		{pathBrokers, string(encodeBrokerHistory(api.BrokerHistory{ControllerEpoch: 4}))},
 		{pathHosts, `{"version":1,"data":{"3":{"host":"h3"}}}`},
 		{pathReturns, `{"version":1,"data":{"count":2}}`},
 		{PathLosses, `{"version":2}`},
@@ -70,11 +70,11 @@ type operation struct {
 
 func text(values ...any) string { return strings.TrimSpace(fmt.Sprintln(values...)) }
 
-func pathsOf(bad []planner.Bad) []string {
-	return mapped(bad, func(b planner.Bad) string { return b.Path })
+func pathsOf(bad []api.Bad) []string {
+	return mapped(bad, func(b api.Bad) string { return b.Path })
 }
 
-func describeClaimed(c *planner.Claimed, err error) (string, error) {
+func describeClaimed(c *api.Claimed, err error) (string, error) {
 	if err != nil {
 		return "", err
 	}
@@ -101,7 +101,7 @@ var readOperations = map[string]operation{
 		"LogDirFailed ISRChanged BatonsChanged TopicsChanged QuotasChanged",
 		run: func(ctx context.Context, st *Store) (string, error) {
 			var kinds []string
-			r := newRunner(st, func(ev planner.Event) { kinds = append(kinds, reflect.TypeOf(ev).Name()) })
+			r := newRunner(st, func(ev api.Event) { kinds = append(kinds, reflect.TypeOf(ev).Name()) })
 			st.event(client.Event{Type: client.Reconnected})
 			st.RereadBrokers()
 			st.WatchTopicConfig("t")
@@ -157,18 +157,18 @@ func doing(changes string, run func(context.Context, *Store) error) operation {
 }
 
 // committing is a write of the planner. Its result is "applied" with the version, or "conflict".
-func committing(w planner.WriteBody, result, changes string) operation {
+func committing(w api.WriteBody, result, changes string) operation {
 	return operation{result: result, changes: changes, run: func(ctx context.Context, st *Store) (got string, err error) {
-		err = st.Commit(ctx, []planner.Write{{Body: w}}, func(rs []planner.Result) {
-			got += map[planner.Outcome]string{planner.Applied: text("applied", rs[0].Version), planner.Conflict: "conflict",
-				planner.Failed: rs[0].Reason}[rs[0].Outcome]
+		err = st.Commit(ctx, []api.Write{{Body: w}}, func(rs []api.Result) {
+			got += map[api.Outcome]string{api.Applied: text("applied", rs[0].Version), api.Conflict: "conflict",
+				api.Failed: rs[0].Reason}[rs[0].Outcome]
 		})
 		return got, err
 	}}
 }
 
-func oneReplica(broker int32) []planner.PartitionRead {
-	return []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{broker}}}}
+func oneReplica(broker int32) []api.PartitionRead {
+	return []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{broker}}}}
 }
 
 const stateOfT0, stateOfT1 = "/brokers/topics/t/partitions/0/state", "/brokers/topics/t/partitions/1/state"
@@ -217,35 +217,35 @@ var writeOperations = map[string]operation{
 		func(ctx context.Context, st *Store) error { return st.s.AddHosts(ctx, map[int32]Host{3: {Name: "h3"}}) }),
 	"a new id": doing("+/baton/ids/2000002", func(ctx context.Context, st *Store) error { return st.s.reviewIDs(ctx, &Member{ID: 2000002}) }),
 
-	"SetState":                  committing(planner.SetState{ID: pid(0), State: stateOf(1, 0, 1)}, "applied 1", "~"+stateOfT0),
-	"SetState, a wrong version": committing(planner.SetState{ID: pid(0), State: stateOf(3, 5, 3)}, "conflict", ""),
-	"SetState, no znode":        committing(planner.SetState{ID: pid(1), State: stateOf(1, 0, 1)}, "conflict", ""),
-	"CreateState": committing(planner.CreateState{ID: pid(1), State: stateOf(1, 0, 1)}, "applied 0",
+	"SetState":                  committing(api.SetState{ID: pid(0), State: stateOf(1, 0, 1)}, "applied 1", "~"+stateOfT0),
+	"SetState, a wrong version": committing(api.SetState{ID: pid(0), State: stateOf(3, 5, 3)}, "conflict", ""),
+	"SetState, no znode":        committing(api.SetState{ID: pid(1), State: stateOf(1, 0, 1)}, "conflict", ""),
+	"CreateState": committing(api.CreateState{ID: pid(1), State: stateOf(1, 0, 1)}, "applied 0",
 		"+"+parentOf(stateOfT1)+" +"+stateOfT1),
-	"CreateState, it exists": committing(planner.CreateState{ID: pid(0), State: stateOf(1, 0, 1)}, "conflict", ""),
-	"RestoreState":           committing(planner.RestoreState{ID: pid(0), State: stateOf(1, 0, 1), Least: 1}, "applied 1", "~"+stateOfT0),
-	"RestoreState, a new one": committing(planner.RestoreState{ID: pid(1), State: stateOf(1, 0, 1), New: true, Least: 3}, "applied 3",
+	"CreateState, it exists": committing(api.CreateState{ID: pid(0), State: stateOf(1, 0, 1)}, "conflict", ""),
+	"RestoreState":           committing(api.RestoreState{ID: pid(0), State: stateOf(1, 0, 1), Least: 1}, "applied 1", "~"+stateOfT0),
+	"RestoreState, a new one": committing(api.RestoreState{ID: pid(1), State: stateOf(1, 0, 1), New: true, Least: 3}, "applied 3",
 		"+"+parentOf(stateOfT1)+" +"+stateOfT1),
-	"RestoreState, a wrong version": committing(planner.RestoreState{ID: pid(0), State: stateOf(3, 2, 3), Least: 9}, "conflict", ""),
-	"SetTopic": committing(planner.SetTopic{Name: "t", Version: 1, Partitions: oneReplica(1)}, "applied 2",
+	"RestoreState, a wrong version": committing(api.RestoreState{ID: pid(0), State: stateOf(3, 2, 3), Least: 9}, "conflict", ""),
+	"SetTopic": committing(api.SetTopic{Name: "t", Version: 1, Partitions: oneReplica(1)}, "applied 2",
 		"~/brokers/topics/t"),
-	"SetTopic, a wrong version": committing(planner.SetTopic{Name: "t", Partitions: oneReplica(1)}, "conflict", ""),
-	"CreateTopic": committing(planner.CreateTopic{Name: "u", ID: cluster.TopicID{1}, Partitions: oneReplica(1)}, "applied 0",
+	"SetTopic, a wrong version": committing(api.SetTopic{Name: "t", Partitions: oneReplica(1)}, "conflict", ""),
+	"CreateTopic": committing(api.CreateTopic{Name: "u", ID: cluster.TopicID{1}, Partitions: oneReplica(1)}, "applied 0",
 		"+/brokers/topics/u +/config/topics/u"),
-	"CreateTopic without an id": committing(planner.CreateTopic{Name: "u", Partitions: oneReplica(1)}, "applied 0",
+	"CreateTopic without an id": committing(api.CreateTopic{Name: "u", Partitions: oneReplica(1)}, "applied 0",
 		"+/brokers/topics/u +/config/topics/u"),
-	"CreateTopic, it exists": committing(planner.CreateTopic{Name: "t", Partitions: oneReplica(1)}, "conflict", ""),
-	"DeleteTopic": committing(planner.DeleteTopic{Name: "t", Version: 1}, "applied 0", "-/admin/delete_topics/t -/brokers/topics/t "+
+	"CreateTopic, it exists": committing(api.CreateTopic{Name: "t", Partitions: oneReplica(1)}, "conflict", ""),
+	"DeleteTopic": committing(api.DeleteTopic{Name: "t", Version: 1}, "applied 0", "-/admin/delete_topics/t -/brokers/topics/t "+
 		"-/brokers/topics/t/partitions -"+parentOf(stateOfT0)+" -"+stateOfT0+" -/config/topics/t"),
-	"DropMarker":          committing(planner.DropMarker{Topic: "t"}, "conflict", ""),
-	"ConfirmMarker":       committing(planner.ConfirmMarker{Topic: "t"}, "applied 0", ""),
-	"DeleteNotifications": committing(planner.DeleteNotifications{Paths: []string{"/none", pathPreferred}}, "applied 0", "-"+pathPreferred),
-	"fewer reassignments": committing(planner.SetLegacyReassignments{Left: []planner.Reassignment{{ID: pid(0)}}}, "applied 1",
+	"DropMarker":          committing(api.DropMarker{Topic: "t"}, "conflict", ""),
+	"ConfirmMarker":       committing(api.ConfirmMarker{Topic: "t"}, "applied 0", ""),
+	"DeleteNotifications": committing(api.DeleteNotifications{Paths: []string{"/none", pathPreferred}}, "applied 0", "-"+pathPreferred),
+	"fewer reassignments": committing(api.SetLegacyReassignments{Left: []api.Reassignment{{ID: pid(0)}}}, "applied 1",
 		"~"+pathReassign),
-	"no reassignments": committing(planner.SetLegacyReassignments{}, "applied 1", "-"+pathReassign),
-	"EnableFeatures":   committing(planner.EnableFeatures{Version: 2}, "applied 0", "~/feature"),
-	"SaveDemoted":      committing(planner.SaveDemoted{Brokers: []planner.DemotedBroker{{ID: 3, Epoch: 1}}}, "applied 0", "+/baton/demoted"),
-	"SaveDrained":      committing(planner.SaveDrained{}, "applied 0", "-/baton/drained"),
+	"no reassignments": committing(api.SetLegacyReassignments{}, "applied 1", "-"+pathReassign),
+	"EnableFeatures":   committing(api.EnableFeatures{Version: 2}, "applied 0", "~/feature"),
+	"SaveDemoted":      committing(api.SaveDemoted{Brokers: []api.DemotedBroker{{ID: 3, Epoch: 1}}}, "applied 0", "+/baton/demoted"),
+	"SaveDrained":      committing(api.SaveDrained{}, "applied 0", "-/baton/drained"),
 }
 
 func (t *tree) stats() map[string]zk.Stat {
@@ -371,10 +371,10 @@ func TestWritesThatKeepFailing(t *testing.T) {
 // A server with a small jute.maxbuffer drops the connection for a large batch. The batch is halved until it passes.
 func TestBatchesThatLoseTheConnectionAreHalved(t *testing.T) {
 	paths, setting := sets(8)
-	creating := mapped(setting, func(w planner.WriteBody) planner.WriteBody { return planner.CreateState(w.(planner.SetState)) })
+	creating := mapped(setting, func(w api.WriteBody) api.WriteBody { return api.CreateState(w.(api.SetState)) })
 	for name, c := range map[string]struct {
 		paths  []string
-		writes []planner.WriteBody
+		writes []api.WriteBody
 		limit  int
 		first  []int // the sizes of the first multis
 	}{
@@ -385,7 +385,7 @@ func TestBatchesThatLoseTheConnectionAreHalved(t *testing.T) {
 		tr.lose = func(n int) string { return map[bool]string{true: "before"}[tr.multis[n-1] > c.limit] }
 		got, err := commitAll(t, st, c.writes...)
 		for _, r := range got {
-			if r.Outcome != planner.Applied {
+			if r.Outcome != api.Applied {
 				t.Errorf("%s: %+v", name, r)
 			}
 		}
@@ -401,12 +401,12 @@ func TestOneRefusedStateInABatch(t *testing.T) {
 	u := func(n int32) partition.ID { return partition.ID{Topic: "u", Number: n} }
 	tr.unwritable = map[string]error{statePath(pid(1)): zk.ErrNoAuth, partitionsPath("u"): zk.ErrNoAuth}
 	ids := []partition.ID{pid(0), pid(1), pid(2), u(0), u(1)}
-	got, err := commitAll(t, st, mapped(ids, func(id partition.ID) planner.WriteBody {
-		return planner.CreateState{ID: id, State: stateOf(1, 0, 1)}
+	got, err := commitAll(t, st, mapped(ids, func(id partition.ID) api.WriteBody {
+		return api.CreateState{ID: id, State: stateOf(1, 0, 1)}
 	})...)
 	for i, want := range []bool{true, false, true, false, false} {
 		r := got[uint64(i)]
-		if err != nil || (r.Outcome == planner.Applied) != want || (tr.nodes[statePath(ids[i])] != nil) != want || r.Gone {
+		if err != nil || (r.Outcome == api.Applied) != want || (tr.nodes[statePath(ids[i])] != nil) != want || r.Gone {
 			t.Errorf("%v: %+v, %v", ids[i], r, err)
 		}
 	}
@@ -419,7 +419,7 @@ func TestCancelledCommit(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 20 {
-		if err := st.Commit(ctx, []planner.Write{{Body: writes[0]}}, nil); !errors.Is(err, context.Canceled) || len(st.slots) > 0 {
+		if err := st.Commit(ctx, []api.Write{{Body: writes[0]}}, nil); !errors.Is(err, context.Canceled) || len(st.slots) > 0 {
 			t.Fatalf("%v, and %d slots are in use", err, len(st.slots))
 		}
 	}
@@ -427,9 +427,9 @@ func TestCancelledCommit(t *testing.T) {
 
 func TestWhatIsTooLargeIsNotSent(t *testing.T) {
 	large := strings.Repeat("x", maxZnode)
-	for _, w := range []planner.WriteBody{
-		planner.CreateTopic{Name: "u", Partitions: oneReplica(1), Configs: []planner.TopicConfig{{Name: "x", Value: &large}}},
-		planner.SaveDrained{Brokers: []planner.DrainedBroker{{Why: large}}},
+	for _, w := range []api.WriteBody{
+		api.CreateTopic{Name: "u", Partitions: oneReplica(1), Configs: []api.TopicConfig{{Name: "x", Value: &large}}},
+		api.SaveDrained{Brokers: []api.DrainedBroker{{Why: large}}},
 	} {
 		tr, st := smallCluster(t)
 		if got, err := commitAll(t, st, w); err != nil || !strings.Contains(got[0].Reason, "too large for a znode") || len(tr.multis) > 0 {
@@ -442,8 +442,8 @@ func TestWhatIsTooLargeIsNotSent(t *testing.T) {
 func TestEqualTopicOfABroker(t *testing.T) {
 	tr, st := smallCluster(t)
 	tr.put(topicPath("u"), topicText("1"))
-	if got, err := commitAll(t, st, planner.CreateTopic{Name: "u", Partitions: oneReplica(1)}); err != nil ||
-		got[0].Outcome != planner.Conflict {
+	if got, err := commitAll(t, st, api.CreateTopic{Name: "u", Partitions: oneReplica(1)}); err != nil ||
+		got[0].Outcome != api.Conflict {
 		t.Errorf("%+v, %v", got[0], err)
 	}
 }
@@ -459,9 +459,9 @@ func TestNewTopicReplacesAnOldConfiguration(t *testing.T) {
 			}
 			return ""
 		}
-		got, err := commitAll(t, st, planner.CreateTopic{Name: "u", Partitions: oneReplica(1),
-			Configs: []planner.TopicConfig{{Name: "new", Value: new("2")}, {Name: "null"}}})
-		if err != nil || got[0].Outcome != planner.Applied || string(tr.nodes[topicConfigPath("u")].data) != configJSON(`"new":"2"`) {
+		got, err := commitAll(t, st, api.CreateTopic{Name: "u", Partitions: oneReplica(1),
+			Configs: []api.TopicConfig{{Name: "new", Value: new("2")}, {Name: "null"}}})
+		if err != nil || got[0].Outcome != api.Applied || string(tr.nodes[topicConfigPath("u")].data) != configJSON(`"new":"2"`) {
 			t.Errorf("deleted %t: %+v, %v", deleted, got[0], err)
 		}
 	}
@@ -516,13 +516,13 @@ func TestEqualContentWithoutALostReply(t *testing.T) {
 	earlier.ControllerEpoch--
 	for _, c := range []struct {
 		path, data string
-		write      planner.WriteBody
+		write      api.WriteBody
 		want       string
 	}{
-		{stateOfT0, string(encodeState(stateOf(3, 0, 3))), planner.CreateState{ID: pid(0), State: stateOf(3, 0, 3)}, "applied 1"},
-		{stateOfT0, string(encodeState(earlier)), planner.CreateState{ID: pid(0), State: earlier}, "conflict"},
-		{stateOfT0, string(encodeState(earlier)), planner.RestoreState{ID: pid(0), State: earlier}, "conflict"},
-		{pathReassign, string(encodeReassign([]planner.Reassignment{{}})), planner.SetLegacyReassignments{Left: []planner.Reassignment{{}}},
+		{stateOfT0, string(encodeState(stateOf(3, 0, 3))), api.CreateState{ID: pid(0), State: stateOf(3, 0, 3)}, "applied 1"},
+		{stateOfT0, string(encodeState(earlier)), api.CreateState{ID: pid(0), State: earlier}, "conflict"},
+		{stateOfT0, string(encodeState(earlier)), api.RestoreState{ID: pid(0), State: earlier}, "conflict"},
+		{pathReassign, string(encodeReassign([]api.Reassignment{{}})), api.SetLegacyReassignments{Left: []api.Reassignment{{}}},
 			"conflict"},
 	} {
 		tr, st := smallCluster(t)
@@ -538,7 +538,7 @@ func TestLongRestore(t *testing.T) {
 	const least = (maxAttempts + 2) * setsOfRewrite
 	tr, st := smallCluster(t)
 	tr.lose = func(n int) string { return map[int]string{2: "before", 4: "after"}[n] }
-	got, err := committing(planner.RestoreState{ID: pid(0), State: stateOf(1, 0, 1), Least: least}, "", "").run(t.Context(), st)
+	got, err := committing(api.RestoreState{ID: pid(0), State: stateOf(1, 0, 1), Least: least}, "", "").run(t.Context(), st)
 	if got != text("applied", least) || err != nil || len(tr.multis) != maxAttempts+3 {
 		t.Errorf("%q after %d multis, %v", got, len(tr.multis), err)
 	}
@@ -547,9 +547,9 @@ func TestLongRestore(t *testing.T) {
 // The states of new topics are created topic by topic, in as few multis as their number allows.
 func TestNewStatesAreGroupedByTopic(t *testing.T) {
 	tr, st := newTree(t, Config{MaxBatch: 5, InFlight: 1}, topicPath("a"), topicPath("b"), topicPath("c"), topicPath("d"))
-	var writes []planner.WriteBody
+	var writes []api.WriteBody
 	for i := range 8 {
-		writes = append(writes, planner.CreateState{ID: partition.ID{Topic: "abcd"[i%4:][:1], Number: int32(i / 4)}, State: stateOf(1, 0, 1)})
+		writes = append(writes, api.CreateState{ID: partition.ID{Topic: "abcd"[i%4:][:1], Number: int32(i / 4)}, State: stateOf(1, 0, 1)})
 	}
 	if _, err := commitAll(t, st, writes...); err != nil || !slices.Equal(tr.multis, []int{11, 11}) {
 		t.Errorf("multis of %v operations, %v", tr.multis, err)

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
-	"baton/planner"
 )
 
 // forgottenJSON is /baton/forgotten/<id>.
@@ -48,7 +48,7 @@ type stakeJSON struct {
 }
 
 // encodeForgotten leaves out topics until the record fits into a znode, and returns how many.
-func encodeForgotten(b planner.ForgottenBroker) (data []byte, leftOut int) {
+func encodeForgotten(b api.ForgottenBroker) (data []byte, leftOut int) {
 	out := forgottenJSON{Version: 1, Who: b.Who, Why: b.Why, Since: time.UnixMilli(b.Since).UTC(), ControllerEpoch: b.ControllerEpoch,
 		Returned: b.Returned, Topics: forgottenTopics(b)}
 	all := len(out.Topics)
@@ -59,13 +59,13 @@ func encodeForgotten(b planner.ForgottenBroker) (data []byte, leftOut int) {
 }
 
 // forgottenTopics groups logs and stakes by topic. The topics with stakes come first.
-func forgottenTopics(b planner.ForgottenBroker) (out []forgottenTopicJSON) {
+func forgottenTopics(b api.ForgottenBroker) (out []forgottenTopicJSON) {
 	type key struct {
 		name string
-		of   planner.TopicIdentity
+		of   api.TopicIdentity
 	}
 	positions := map[key]int{}
-	topic := func(name string, of planner.TopicIdentity) *forgottenTopicJSON {
+	topic := func(name string, of api.TopicIdentity) *forgottenTopicJSON {
 		i, known := positions[key{name, of}]
 		if !known {
 			t := forgottenTopicJSON{Name: name, Czxid: of.Created, LastRecords: map[int32]epoch.Leader{}, AtStake: map[int32]stakeJSON{}}
@@ -78,7 +78,7 @@ func forgottenTopics(b planner.ForgottenBroker) (out []forgottenTopicJSON) {
 		return &out[i]
 	}
 	for _, s := range b.Stakes {
-		if t := topic(s.Partition.Topic, s.Of); s.Risk == planner.LastRecords {
+		if t := topic(s.Partition.Topic, s.Of); s.Risk == api.LastRecords {
 			t.LastRecords[s.Partition.Number] = s.LeaderEpoch
 		} else {
 			t.AtStake[s.Partition.Number] = stakeJSON{s.LeaderEpoch, s.Risk.String(), s.Online, s.NewestBroker}
@@ -98,25 +98,25 @@ func forgottenTopics(b planner.ForgottenBroker) (out []forgottenTopicJSON) {
 }
 
 // decodeForgotten returns nil for no znode. The broker's id is the name of the znode.
-func decodeForgotten(data []byte) (*planner.ForgottenBroker, error) {
+func decodeForgotten(data []byte) (*api.ForgottenBroker, error) {
 	var in forgottenJSON
 	if err := decodeOwn(data, &in, &in.Version); err != nil {
 		return nil, err
 	}
-	out := &planner.ForgottenBroker{Who: in.Who, Why: in.Why, Since: in.Since.UnixMilli(), ControllerEpoch: in.ControllerEpoch,
+	out := &api.ForgottenBroker{Who: in.Who, Why: in.Why, Since: in.Since.UnixMilli(), ControllerEpoch: in.ControllerEpoch,
 		Returned: in.Returned}
 	for _, t := range in.Topics {
 		if err := t.addTo(out); err != nil {
 			return nil, fmt.Errorf("topic %s: %w", excerpt([]byte(t.Name)), err)
 		}
 	}
-	slices.SortFunc(out.Logs, func(a, b planner.HostedLog) int { return partition.Compare(a.Partition, b.Partition) })
-	slices.SortFunc(out.Stakes, func(a, b planner.PartitionAtRisk) int { return partition.Compare(a.Partition, b.Partition) })
+	slices.SortFunc(out.Logs, func(a, b api.HostedLog) int { return partition.Compare(a.Partition, b.Partition) })
+	slices.SortFunc(out.Stakes, func(a, b api.PartitionAtRisk) int { return partition.Compare(a.Partition, b.Partition) })
 	return out, nil
 }
 
-func (t *forgottenTopicJSON) addTo(b *planner.ForgottenBroker) (err error) {
-	of := planner.TopicIdentity{Created: t.Czxid}
+func (t *forgottenTopicJSON) addTo(b *api.ForgottenBroker) (err error) {
+	of := api.TopicIdentity{Created: t.Czxid}
 	if t.ID != "" {
 		if of.ID, err = parseTopicID(t.ID); err != nil {
 			return err
@@ -127,27 +127,27 @@ func (t *forgottenTopicJSON) addTo(b *planner.ForgottenBroker) (err error) {
 	}
 	id := func(n int32) partition.ID { return partition.ID{Topic: t.Name, Number: n} }
 	for _, n := range t.Logs {
-		b.Logs = append(b.Logs, planner.HostedLog{Partition: id(n), Of: of, MayBeReplaced: slices.Contains(t.MayBeReplaced, n),
+		b.Logs = append(b.Logs, api.HostedLog{Partition: id(n), Of: of, MayBeReplaced: slices.Contains(t.MayBeReplaced, n),
 			MayBeOlder: slices.Contains(t.MayBeOlder, n)})
 	}
 	for n, e := range t.LastRecords {
-		b.Stakes = append(b.Stakes, planner.PartitionAtRisk{Partition: id(n), Of: of, LeaderEpoch: e, Risk: planner.LastRecords})
+		b.Stakes = append(b.Stakes, api.PartitionAtRisk{Partition: id(n), Of: of, LeaderEpoch: e, Risk: api.LastRecords})
 	}
 	for _, n := range slices.Sorted(maps.Keys(t.AtStake)) {
 		s := t.AtStake[n]
-		risk, ok := planner.ParseRisk(s.Risk)
+		risk, ok := api.ParseRisk(s.Risk)
 		if !ok {
-			return fmt.Errorf("partition %d: expected a risk such as %v, found %s", n, planner.OnlyInSync, excerpt([]byte(s.Risk)))
+			return fmt.Errorf("partition %d: expected a risk such as %v, found %s", n, api.OnlyInSync, excerpt([]byte(s.Risk)))
 		}
 		b.Stakes = append(b.Stakes,
-			planner.PartitionAtRisk{Partition: id(n), Of: of, LeaderEpoch: s.LeaderEpoch, Risk: risk, Online: s.Online,
+			api.PartitionAtRisk{Partition: id(n), Of: of, LeaderEpoch: s.LeaderEpoch, Risk: risk, Online: s.Online,
 				NewestBroker: s.NewestBroker})
 	}
 	return nil
 }
 
 // readForgotten reads the records of forgotten brokers, sorted by id. A broker whose record is unreadable is an ordinary one.
-func (st *Store) readForgotten(ctx context.Context) (out []planner.ForgottenBroker, _ error) {
+func (st *Store) readForgotten(ctx context.Context) (out []api.ForgottenBroker, _ error) {
 	names, err := st.s.listOwn(ctx, pathForgotten)
 	if err != nil {
 		return nil, st.alarmIfUnreadable(err)
@@ -167,18 +167,18 @@ func (st *Store) readForgotten(ctx context.Context) (out []planner.ForgottenBrok
 			out = append(out, *b)
 		}
 	}
-	slices.SortFunc(out, func(a, b planner.ForgottenBroker) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(out, func(a, b api.ForgottenBroker) int { return cmp.Compare(a.ID, b.ID) })
 	return out, nil
 }
 
-func (c *commit) saveForgotten(ctx context.Context, w planner.SaveForgotten) (planner.Result, error) {
+func (c *commit) saveForgotten(ctx context.Context, w api.SaveForgotten) (api.Result, error) {
 	path := childPath(pathForgotten, strconv.Itoa(int(w.ID)))
 	if w.Done() {
 		return c.saveOwn(ctx, path, nil)
 	}
 	data, leftOut := encodeForgotten(w.ForgottenBroker)
 	r, err := c.saveOwn(ctx, path, data)
-	if r.Outcome == planner.Applied && leftOut > 0 {
+	if r.Outcome == api.Applied && leftOut > 0 {
 		r.Reason = fmt.Sprintf("%s has no room for %d of its topics", path, leftOut)
 	}
 	return r, err

@@ -6,19 +6,19 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 func TestForgottenBrokerIsReadAsWritten(t *testing.T) {
-	old, recreated := planner.TopicIdentity{ID: freshTopicID(), Created: 7}, planner.TopicIdentity{Created: 9}
+	old, recreated := api.TopicIdentity{ID: freshTopicID(), Created: 7}, api.TopicIdentity{Created: 9}
 	id := func(topic string, n int32) partition.ID { return partition.ID{Topic: topic, Number: n} }
-	want := planner.ForgottenBroker{Who: "ann", Why: "burnt", Since: 1_700_000_000_123, ControllerEpoch: 5, Returned: true,
-		Logs: []planner.HostedLog{{Partition: id("a", 0), Of: recreated}, {Partition: id("t", 0), Of: old},
+	want := api.ForgottenBroker{Who: "ann", Why: "burnt", Since: 1_700_000_000_123, ControllerEpoch: 5, Returned: true,
+		Logs: []api.HostedLog{{Partition: id("a", 0), Of: recreated}, {Partition: id("t", 0), Of: old},
 			{Partition: id("t", 1), Of: old, MayBeReplaced: true, MayBeOlder: true}},
-		Stakes: []planner.PartitionAtRisk{
-			{Partition: id("t", 0), Of: recreated, LeaderEpoch: 4, Risk: planner.OnlyInSync, Online: []int32{1, 2}, NewestBroker: 31},
-			{Partition: id("t", 1), Of: old, LeaderEpoch: -1, Risk: planner.LastRecords},
+		Stakes: []api.PartitionAtRisk{
+			{Partition: id("t", 0), Of: recreated, LeaderEpoch: 4, Risk: api.OnlyInSync, Online: []int32{1, 2}, NewestBroker: 31},
+			{Partition: id("t", 1), Of: old, LeaderEpoch: -1, Risk: api.LastRecords},
 		}}
 	data, leftOut := encodeForgotten(want)
 	if got, err := decodeForgotten(data); err != nil || leftOut > 0 || !reflect.DeepEqual(*got, want) {
@@ -36,9 +36,9 @@ func TestForgottenBrokerIsReadAsWritten(t *testing.T) {
 
 // A broker with very many topics can be forgotten too. What elections depend on is left out last.
 func TestForgottenBrokerWithTooManyTopics(t *testing.T) {
-	b := planner.ForgottenBroker{Stakes: []planner.PartitionAtRisk{{Partition: partition.ID{Topic: "z"}, Risk: planner.OnlyInSync}}}
+	b := api.ForgottenBroker{Stakes: []api.PartitionAtRisk{{Partition: partition.ID{Topic: "z"}, Risk: api.OnlyInSync}}}
 	for i := range 5_000 {
-		b.Logs = append(b.Logs, planner.HostedLog{Partition: partition.ID{Topic: fmt.Sprintf("%0240d", i)}})
+		b.Logs = append(b.Logs, api.HostedLog{Partition: partition.ID{Topic: fmt.Sprintf("%0240d", i)}})
 	}
 	data, leftOut := encodeForgotten(b)
 	got, err := decodeForgotten(data)

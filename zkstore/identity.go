@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 
 	"go.uber.org/zap"
@@ -166,22 +166,22 @@ func (s *Session) findBrokers(ctx context.Context, entries []batonID) (map[int32
 }
 
 // topicsWithReplicas returns the topics that have replicas on one of the ids.
-func (s *Session) topicsWithReplicas(ctx context.Context, ids []batonID) ([]*planner.TopicRead, error) {
+func (s *Session) topicsWithReplicas(ctx context.Context, ids []batonID) ([]*api.TopicRead, error) {
 	names, err := s.children(ctx, pathTopics)
 	if err != nil {
 		return nil, err
 	}
-	topics := make([]*planner.TopicRead, len(names))
+	topics := make([]*api.TopicRead, len(names))
 	err = s.conn.ReadMany(ctx, mapped(names, topicPath), topicsOfBatch, func(i int, n znode) {
 		t := topicRead(names[i], n).TopicRead
 		if topics[i] = nil; slices.ContainsFunc(ids, func(e batonID) bool { return len(replicasOn(&t, e.id)) > 0 }) {
 			topics[i] = &t
 		}
 	})
-	return slices.DeleteFunc(topics, func(t *planner.TopicRead) bool { return t == nil }), err
+	return slices.DeleteFunc(topics, func(t *api.TopicRead) bool { return t == nil }), err
 }
 
-func replicasOn(t *planner.TopicRead, broker int32) (ids []partition.ID) {
+func replicasOn(t *api.TopicRead, broker int32) (ids []partition.ID) {
 	for _, p := range t.Partitions {
 		if slices.Contains(p.Assignment.Replicas, broker) {
 			ids = append(ids, partition.ID{Topic: t.Name, Number: p.Number})
@@ -191,7 +191,7 @@ func replicasOn(t *planner.TopicRead, broker int32) (ids []partition.ID) {
 }
 
 // whyBroker returns why an id must belong to a broker, or an empty string. topics include all that have replicas on it.
-func (s *Session) whyBroker(ctx context.Context, e batonID, topics []*planner.TopicRead) (string, error) {
+func (s *Session) whyBroker(ctx context.Context, e batonID, topics []*api.TopicRead) (string, error) {
 	var earlier []string
 	var ids []partition.ID
 	for _, t := range topics {

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/plaintext"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -18,13 +18,13 @@ import (
 const pathClusterID = "/cluster/id"
 
 // ReadBrokers reads all registrations. It returns the unreadable ones separately.
-func (s *Session) ReadBrokers(ctx context.Context) ([]cluster.Broker, []planner.Bad, error) {
+func (s *Session) ReadBrokers(ctx context.Context) ([]cluster.Broker, []api.Bad, error) {
 	b, _, err := s.unclaimed().readBrokers(ctx)
 	return b.Brokers, b.Bad, err
 }
 
 // ReadTopics reads all topics and the states of their partitions.
-func (s *Session) ReadTopics(ctx context.Context) ([]planner.TopicRead, []planner.StateRead, error) {
+func (s *Session) ReadTopics(ctx context.Context) ([]api.TopicRead, []api.StateRead, error) {
 	names, err := s.children(ctx, pathTopics)
 	if err != nil {
 		return nil, nil, err

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // encodeConfig encodes the content of a znode below /config.
@@ -16,7 +16,7 @@ func encodeConfig(config object) []byte {
 	}{1, config})
 }
 
-func encodeTopicConfig(configs []planner.TopicConfig) []byte {
+func encodeTopicConfig(configs []api.TopicConfig) []byte {
 	config := object{}
 	for _, c := range configs {
 		if c.Value != nil {

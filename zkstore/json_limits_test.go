@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/isr"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/quota"
 )
 
@@ -88,7 +88,7 @@ func TestTopicIDsAreRandomUUIDs(t *testing.T) {
 }
 
 func TestDrainedAreSortedAndDistinct(t *testing.T) {
-	got, err := decodeDrained(encodeDrained([]planner.DrainedBroker{{ID: 2, PerSecond: 1}, {ID: 1, PerSecond: 1}, {ID: 2, PerSecond: 1}}))
+	got, err := decodeDrained(encodeDrained([]api.DrainedBroker{{ID: 2, PerSecond: 1}, {ID: 1, PerSecond: 1}, {ID: 2, PerSecond: 1}}))
 	if err != nil || len(got) != 2 || got[0].ID != 1 {
 		t.Errorf("%+v, %v", got, err)
 	}

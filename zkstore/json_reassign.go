@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/partition"
-	"baton/planner"
 )
 
 // decodeReassign decodes /admin/reassign_partitions. Kafka treats the znode as empty if it has an unknown key; here that is an error
@@ -15,14 +15,14 @@ import (
 //
 // invalid has the errors of single entries. The other entries are reassigned. If a partition has two entries the last one counts, as
 // in Kafka.
-func decodeReassign(data []byte) (items []planner.Reassignment, invalid []string, err error) {
+func decodeReassign(data []byte) (items []api.Reassignment, invalid []string, err error) {
 	d := versioned(data, 1, 1)
 	d.onlyKeys("version", "partitions")
 	list := required[[]json.RawMessage](d, "partitions", "a list")
 	if d.err != nil {
 		return nil, nil, d.err
 	}
-	out := make([]planner.Reassignment, 0, len(list))
+	out := make([]api.Reassignment, 0, len(list))
 	seen := map[partition.ID]int{}
 	for _, raw := range list {
 		r, err := decodeReassignment(raw)
@@ -43,12 +43,12 @@ func decodeReassign(data []byte) (items []planner.Reassignment, invalid []string
 	return out, invalid, nil
 }
 
-func decodeReassignment(raw json.RawMessage) (planner.Reassignment, error) {
+func decodeReassignment(raw json.RawMessage) (api.Reassignment, error) {
 	d := newDecoder(raw)
 	d.onlyKeys("topic", "partition", "replicas")
 	id := d.partition()
 	replicas := d.ids(required[json.RawMessage](d, "replicas", kindInts), fmt.Sprintf("replicas of %v", id))
-	return decoded(d, planner.Reassignment{ID: id, Replicas: replicas})
+	return decoded(d, api.Reassignment{ID: id, Replicas: replicas})
 }
 
 func (d *decoder) onlyKeys(known ...string) {
@@ -59,7 +59,7 @@ func (d *decoder) onlyKeys(known ...string) {
 	}
 }
 
-func encodeReassign(left []planner.Reassignment) []byte {
+func encodeReassign(left []api.Reassignment) []byte {
 	type entry struct {
 		Topic     string  `json:"topic"`
 		Partition int32   `json:"partition"`

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/isr"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 )
 
 func TestDecodeState(t *testing.T) {
@@ -86,7 +86,7 @@ func TestDecodeTopic(t *testing.T) {
 		checkBad(t, c.data, err, c.bad)
 	}
 	id := freshTopicID()
-	parts := []planner.PartitionRead{
+	parts := []api.PartitionRead{
 		{Number: 0, Assignment: partition.Assignment{Replicas: []int32{3, 1}, Adding: []int32{3}, Removing: []int32{1}}},
 		{Number: 10, Assignment: partition.Assignment{Replicas: []int32{2}}},
 	}
@@ -254,14 +254,14 @@ func TestParseTopicFast(t *testing.T) {
 }
 
 func BenchmarkDecodeTopic(b *testing.B) {
-	parts := make([]planner.PartitionRead, 50)
+	parts := make([]api.PartitionRead, 50)
 	for i := range parts {
-		parts[i] = planner.PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: []int32{1, 2, 3}}}
+		parts[i] = api.PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: []int32{1, 2, 3}}}
 	}
 	data := encodeTopic(freshTopicID(), parts, 0)
 	for _, way := range []struct {
 		name string
-		f    func([]byte) (cluster.TopicID, []planner.PartitionRead, error)
+		f    func([]byte) (cluster.TopicID, []api.PartitionRead, error)
 	}{{"fast", decodeTopic}, {"any", parseTopic}} {
 		b.Run(way.name, func(b *testing.B) {
 			b.ReportAllocs()

@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/partition"
-	"baton/planner"
 )
 
 type topicJSON struct {
@@ -28,7 +28,7 @@ type topicJSON struct {
 }
 
 // encodeTopic encodes version 3. Brokers that only know version 2 can read it, too.
-func encodeTopic(id cluster.TopicID, parts []planner.PartitionRead, wanted int) []byte {
+func encodeTopic(id cluster.TopicID, parts []api.PartitionRead, wanted int) []byte {
 	t := topicJSON{Version: 3, Wanted: wanted, Partitions: map[string][]int32{}, Adding: map[string][]int32{}, Removing: map[string][]int32{}}
 	if !id.IsZero() {
 		t.TopicID = id.String()
@@ -47,7 +47,7 @@ func encodeTopic(id cluster.TopicID, parts []planner.PartitionRead, wanted int) 
 }
 
 // decodeTopic decodes an assignment. It has a fast path for the format that Kafka and Baton write.
-func decodeTopic(data []byte) (id cluster.TopicID, parts []planner.PartitionRead, err error) {
+func decodeTopic(data []byte) (id cluster.TopicID, parts []api.PartitionRead, err error) {
 	if id, parts, ok := parseTopicFast(data); ok {
 		return id, parts, nil
 	}
@@ -55,7 +55,7 @@ func decodeTopic(data []byte) (id cluster.TopicID, parts []planner.PartitionRead
 }
 
 // parseTopic decodes an assignment in any layout, and says what is wrong with an invalid one.
-func parseTopic(data []byte) (id cluster.TopicID, parts []planner.PartitionRead, err error) {
+func parseTopic(data []byte) (id cluster.TopicID, parts []api.PartitionRead, err error) {
 	d := versioned(data, 1, 3)
 	if text, ok := field[string](d, "topic_id", kindString); ok {
 		id, err = parseTopicID(text)
@@ -63,18 +63,18 @@ func parseTopic(data []byte) (id cluster.TopicID, parts []planner.PartitionRead,
 	}
 	replicas := required[object](d, "partitions", kindObject)
 	adding, removing := replicaLists(d, "adding_replicas"), replicaLists(d, "removing_replicas")
-	parts = make([]planner.PartitionRead, 0, len(replicas))
+	parts = make([]api.PartitionRead, 0, len(replicas))
 	for key, raw := range replicas {
 		n, list := d.partitionNumber("partitions", key), d.ids(raw, "partition "+key)
 		d.expect(len(list) > 0, "replicas of partition %s, found an empty list", key)
-		parts = append(parts, planner.PartitionRead{Number: n, Assignment: partition.Assignment{Replicas: list, Adding: adding[n], Removing: removing[n]}})
+		parts = append(parts, api.PartitionRead{Number: n, Assignment: partition.Assignment{Replicas: list, Adding: adding[n], Removing: removing[n]}})
 	}
 	slices.SortFunc(parts, byNumber)
 	parts, err = decoded(d, parts)
 	return id, parts, err
 }
 
-func byNumber(a, b planner.PartitionRead) int { return cmp.Compare(a.Number, b.Number) }
+func byNumber(a, b api.PartitionRead) int { return cmp.Compare(a.Number, b.Number) }
 
 // replicaLists decodes the lists of a key by partition, without the empty ones.
 func replicaLists(d *decoder, key string) map[int32][]int32 {

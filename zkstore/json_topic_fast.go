@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 // parseTopicFast parses the format of encodeTopic and Kafka: no white space, keys in any order. If it returns false, decodeTopic's
 // slow path decides, which takes ten times as long.
-func parseTopicFast(data []byte) (id cluster.TopicID, parts []planner.PartitionRead, ok bool) {
+func parseTopicFast(data []byte) (id cluster.TopicID, parts []api.PartitionRead, ok bool) {
 	in := scan{data}
 	var adding, removing map[int32][]int32
 	var seen [6]bool
@@ -87,14 +87,14 @@ func (s *scan) quoted() []byte {
 }
 
 // assignments parses {"0":[1,2],…}. The lists share one allocation.
-func (s *scan) assignments() []planner.PartitionRead {
+func (s *scan) assignments() []api.PartitionRead {
 	end := max(0, bytes.IndexByte(s.rest, '}'))
-	parts := make([]planner.PartitionRead, 0, bytes.Count(s.rest[:end], []byte{'['}))
+	parts := make([]api.PartitionRead, 0, bytes.Count(s.rest[:end], []byte{'['}))
 	ids := make([]int32, 0, bytes.Count(s.rest[:end], []byte{','})+1)
 	s.lists(func(n int32) bool {
 		from := len(ids)
 		ids = s.ids(ids)
-		parts = append(parts, planner.PartitionRead{Number: n, Assignment: partition.Assignment{Replicas: ids[from:len(ids):len(ids)]}})
+		parts = append(parts, api.PartitionRead{Number: n, Assignment: partition.Assignment{Replicas: ids[from:len(ids):len(ids)]}})
 		return len(ids) > from
 	})
 	return parts

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/controller/api"
 	"baton/e2e/kafka"
 	"baton/partition"
-	"baton/planner"
 )
 
 // TestACLsAreThoseOfKafka compares the ACLs of what Baton and a broker create in a ZooKeeper that requires a login. Then the broker becomes the
@@ -43,13 +43,13 @@ func TestACLsAreThoseOfKafka(t *testing.T) {
 	fence := claim(t, s, 2000001)
 	st := s.Store(fence)
 	defer st.unsubscribe()
-	for _, w := range []planner.WriteBody{
-		planner.CreateTopic{Name: "ours", Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}},
-			Configs: []planner.TopicConfig{{Name: "retention.ms", Value: new("1000000")}}},
-		planner.CreateState{ID: partition.ID{Topic: "ours"}, State: stateOf(1, 0, 1)},
-		planner.AlterUser{User: "ours", Set: map[string]string{"SCRAM-SHA-256": "x"}},
+	for _, w := range []api.WriteBody{
+		api.CreateTopic{Name: "ours", Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}},
+			Configs: []api.TopicConfig{{Name: "retention.ms", Value: new("1000000")}}},
+		api.CreateState{ID: partition.ID{Topic: "ours"}, State: stateOf(1, 0, 1)},
+		api.AlterUser{User: "ours", Set: map[string]string{"SCRAM-SHA-256": "x"}},
 	} {
-		if got, err := commitAll(t, st, w); err != nil || got[0].Outcome != planner.Applied {
+		if got, err := commitAll(t, st, w); err != nil || got[0].Outcome != api.Applied {
 			t.Fatalf("%T: %+v, %v", w, got[0], err)
 		}
 	}

@@ -17,10 +17,10 @@ func TestRepairOfALargeIncidentLeavesRoom(t *testing.T) {
 			Election: &loss.Election{Created: 7, LeaderEpoch: 4, Uncompared: []int32{3}}})
 		repairs = append(repairs, loss.Compared{ID: pid(n), Broker: 3, SinceEpoch: 4, When: at.Add(time.Hour)})
 	}
-	proven := loss.Found{Entry: Loss{Topic: "a-topic-with-a-name-that-is-as-long-as-those-of-many-applications-and-of-their-changelogs",
+	proven := loss.Found{Entry: loss.Entry{Topic: "a-topic-with-a-name-that-is-as-long-as-those-of-many-applications-and-of-their-changelogs",
 		When: at.Add(2 * time.Hour), Records: 40}}
 	for _, updates := range [][]loss.Update{elections, repairs, {loss.AllCompared{Broker: 3}, proven}} {
-		if err := st.s.ChangeLosses(t.Context(), func(l *Losses) { *l = l.With(updates...) }); err != nil {
+		if err := st.s.ChangeLosses(t.Context(), func(l *loss.Record) { *l = l.With(updates...) }); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
 
@@ -31,12 +31,12 @@ func sortNames(names []string) {
 // Load reads the whole cluster under the claim. The claim was written on this session, so the connected server is not behind it.
 // Topics are read without watches. Run reads them again when the brokers have been sent their states, sets the watches and delivers
 // what has changed. After an error the Store cannot be used.
-func (st *Store) Load(ctx context.Context) (*planner.Claimed, error) {
-	fail := func(err error) (*planner.Claimed, error) {
+func (st *Store) Load(ctx context.Context) (*api.Claimed, error) {
+	fail := func(err error) (*api.Claimed, error) {
 		st.unsubscribe()
 		return nil, fmt.Errorf("loading the cluster: %w", err)
 	}
-	c := &planner.Claimed{Fence: st.fence}
+	c := &api.Claimed{Fence: st.fence}
 	if err := st.checkRole(ctx, st.s.conn.Watch); err != nil {
 		return fail(err)
 	}
@@ -113,11 +113,11 @@ func (st *Store) Load(ctx context.Context) (*planner.Claimed, error) {
 }
 
 // loadTopics returns the topics and states of the standby cache if it can be verified, and reads them otherwise.
-func (st *Store) loadTopics(ctx context.Context) (planner.TopicsChanged, error) {
+func (st *Store) loadTopics(ctx context.Context) (api.TopicsChanged, error) {
 	// This sets the watch before the cache is verified, so later changes are reported.
 	names, err := st.s.conn.WatchList(ctx, pathTopics)
 	if err != nil {
-		return planner.TopicsChanged{}, err
+		return api.TopicsChanged{}, err
 	}
 	begun := time.Now()
 	img, why := st.s.takeImage(ctx, st.s.claimed.Load())
@@ -131,14 +131,14 @@ func (st *Store) loadTopics(ctx context.Context) (planner.TopicsChanged, error) 
 	st.check = img.remainingCheck()
 	st.request(func(*pendingReads) { st.markLists(pathTopics) }) // topics may have been created or deleted since the verification
 	// The cache does not know which topics have children: its watch does not report them.
-	topics := mapped(img.reads(), func(t planner.TopicRead) foundTopic { return foundTopic{TopicRead: t, exists: true} })
-	return st.compare(ctx, topics, func(_ context.Context, ids []partition.ID) ([]planner.StateRead, error) {
+	topics := mapped(img.reads(), func(t api.TopicRead) foundTopic { return foundTopic{TopicRead: t, exists: true} })
+	return st.compare(ctx, topics, func(_ context.Context, ids []partition.ID) ([]api.StateRead, error) {
 		return img.readStates(ids, st.s.conn.Now()), nil
 	})
 }
 
 // topicsAtOnce is readTopics for many topics. It uses multiRead and sets no watches.
-func (st *Store) topicsAtOnce(ctx context.Context, names []string) (planner.TopicsChanged, error) {
+func (st *Store) topicsAtOnce(ctx context.Context, names []string) (api.TopicsChanged, error) {
 	sortNames(names)
 	r := st.s.newBulkReader(client.ManyReads)
 	defer r.Close()
@@ -151,25 +151,25 @@ func (st *Store) topicsAtOnce(ctx context.Context, names []string) (planner.Topi
 		})
 	}
 	if err != nil {
-		return planner.TopicsChanged{}, fmt.Errorf("reading topics: %w", err)
+		return api.TopicsChanged{}, fmt.Errorf("reading topics: %w", err)
 	}
 	return st.compare(ctx, topics, r.states)
 }
 
 // readTopics reads and watches topics. It returns those that have changed since they were delivered, with the states of their new
 // partitions.
-func (st *Store) readTopics(ctx context.Context, names []string) (planner.TopicsChanged, error) {
+func (st *Store) readTopics(ctx context.Context, names []string) (api.TopicsChanged, error) {
 	sortNames(names)
 	topics, err := parallel.Collect(ctx, st.s.cfg.reads(), names, func(ctx context.Context, name string) (foundTopic, error) {
 		n, err := client.OrRefused(st.s.conn.WatchExisting(ctx, topicPath(name)))
 		if !st.delivered.neverRead(name) && st.delivered.topics[name].stamp == stampOf(n) {
 			// The reconciliation reads each topic once a minute, and compare ignores the content of a version that was delivered.
-			return foundTopic{TopicRead: planner.TopicRead{Name: name, Created: n.Stat.Czxid, Zxid: n.Stat.Mzxid}, exists: true}, err
+			return foundTopic{TopicRead: api.TopicRead{Name: name, Created: n.Stat.Czxid, Zxid: n.Stat.Mzxid}, exists: true}, err
 		}
 		return topicRead(name, n), err
 	})
 	if err != nil {
-		return planner.TopicsChanged{}, err
+		return api.TopicsChanged{}, err
 	}
 	return st.compare(ctx, topics, st.ReadStates)
 }
@@ -185,7 +185,7 @@ func (st *Store) readTopics(ctx context.Context, names []string) (planner.Topics
 //     even if the topic was recreated meanwhile.
 //   - The deletion of a topic is delivered once, and only if the topic was. Its configuration is not followed any more.
 //   - After an error nothing is recorded, so the next read delivers the same.
-func (st *Store) compare(ctx context.Context, topics []foundTopic, states func(context.Context, []partition.ID) ([]planner.StateRead, error)) (out planner.TopicsChanged, err error) {
+func (st *Store) compare(ctx context.Context, topics []foundTopic, states func(context.Context, []partition.ID) ([]api.StateRead, error)) (out api.TopicsChanged, err error) {
 	partitions := 0
 	for _, t := range topics {
 		partitions += len(t.Partitions)
@@ -211,7 +211,7 @@ func (st *Store) compare(ctx context.Context, topics []foundTopic, states func(c
 	if err != nil {
 		return out, err
 	}
-	out.States = slices.DeleteFunc(found, func(s planner.StateRead) bool { return !s.Exists })
+	out.States = slices.DeleteFunc(found, func(s api.StateRead) bool { return !s.Exists })
 	for _, t := range topics {
 		if !t.exists {
 			delete(st.delivered.topics, t.Name)
@@ -225,7 +225,7 @@ func (st *Store) compare(ctx context.Context, topics []foundTopic, states func(c
 }
 
 // recordTopic records a delivery. A recreated topic has none of the earlier partitions.
-func (d *delivered) recordTopic(t planner.TopicRead) {
+func (d *delivered) recordTopic(t api.TopicRead) {
 	last := d.topics[t.Name]
 	if last == nil || last.czxid != t.Created && t.Bad == "" {
 		last = &deliveredTopic{}

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -105,15 +105,15 @@ func (v topicVersion) putInto(tr *tree) {
 	if v.childless {
 		n.stat.NumChildren = 0
 	}
-	var parts []planner.PartitionRead
+	var parts []api.PartitionRead
 	for i := range v.partitions {
-		parts = append(parts, planner.PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: []int32{3}}})
+		parts = append(parts, api.PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: []int32{3}}})
 		n.data = encodeTopic(cluster.TopicID{1}, parts, 0)
 	}
 	tr.nodes[topicPath("t")] = n
 }
 
-func describeDelivery(ev planner.TopicsChanged, err error) string {
+func describeDelivery(ev api.TopicsChanged, err error) string {
 	var states []int32
 	for _, s := range ev.States {
 		states = append(states, s.ID.Number)

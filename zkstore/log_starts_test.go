@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
-	"baton/planner"
 )
 
 func TestOwnThrottlesAreNoChangeOfSettings(t *testing.T) {
@@ -21,7 +21,7 @@ func TestOwnThrottlesAreNoChangeOfSettings(t *testing.T) {
 		own := []job.Replica{{Broker: 3}}
 		throttle := func() {
 			for _, w := range []job.Throttle{{Broker: 3, Rate: 5}, {Topic: "t", Own: own, Listed: own}, {Broker: 3}, {Topic: "t", Own: own}} {
-				if r := commitOne(t, f, planner.SetThrottle{Throttle: w}); !r.Written {
+				if r := commitOne(t, f, api.SetThrottle{Throttle: w}); !r.Written {
 					t.Fatalf("%+v: %+v", w, r)
 				}
 			}

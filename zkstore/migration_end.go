@@ -8,12 +8,12 @@ import (
 	"strconv"
 	"strings"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/base/sensitive"
 	"baton/internal/model/job"
 	"baton/jute"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
 )
@@ -21,7 +21,7 @@ import (
 // MigrationFacts matter only for a migration to KRaft.
 type MigrationFacts struct {
 	// BadQuotas are quotas that are not numbers. A KRaft controller stops at the first one.
-	BadQuotas []planner.Bad
+	BadQuotas []api.Bad
 	// Requests are znodes with requests that only ZooKeeper-based controllers read.
 	Requests []string
 	// Passwords are znodes of brokers' dynamic settings with encrypted passwords.
@@ -68,7 +68,7 @@ func (s *Session) ReadMigrationFacts(ctx context.Context) (out MigrationFacts, e
 		return out, err
 	}
 	bad := func(path, reason string) {
-		out.BadQuotas = append(out.BadQuotas, planner.Bad{Path: path, Reason: reason})
+		out.BadQuotas = append(out.BadQuotas, api.Bad{Path: path, Reason: reason})
 	}
 	err = s.eachConfig(ctx, []string{pathUserConfigs, pathClientConfigs, pathIPConfigs}, func(path string, config object) {
 		for _, key := range ordered.Keys(config) {

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkserver"
 )
 
@@ -31,7 +31,7 @@ func TestManyNewTopics(t *testing.T) {
 		}
 		b.multiInBatches(t, ops)
 		seen := map[string]int{}
-		until(t, f, "the new topics", func(e planner.TopicsChanged) bool {
+		until(t, f, "the new topics", func(e api.TopicsChanged) bool {
 			for _, topic := range e.Topics {
 				seen[topic.Name] += len(topic.Partitions)
 			}
@@ -50,9 +50,9 @@ func TestManyNewTopics(t *testing.T) {
 
 		time.Sleep(2 * reconcileEvery / reconcileSteps) // the watches are set by then
 		write(t, b, topicPath("new7"), topicText("1,2,3", "2,3,1", "3,1,2"))
-		until(t, f, "a third partition", func(e planner.TopicsChanged) bool { return len(e.Topics) == 1 && len(e.Topics[0].Partitions) == 3 })
+		until(t, f, "a third partition", func(e api.TopicsChanged) bool { return len(e.Topics) == 1 && len(e.Topics[0].Partitions) == 3 })
 		erase(t, b, topicPath("new8"))
-		until(t, f, "the end of one", func(e planner.TopicsChanged) bool { return len(e.Gone) == 1 && e.Gone[0] == "new8" })
+		until(t, f, "the end of one", func(e api.TopicsChanged) bool { return len(e.Gone) == 1 && e.Gone[0] == "new8" })
 	})
 }
 
@@ -65,9 +65,9 @@ func TestNewTopicsHaveNoStates(t *testing.T) {
 		topics = append(topics, topicRead(fmt.Sprint("t", i), n))
 	}
 	var asked []partition.ID
-	out, err := st.compare(t.Context(), topics, func(_ context.Context, ids []partition.ID) ([]planner.StateRead, error) {
+	out, err := st.compare(t.Context(), topics, func(_ context.Context, ids []partition.ID) ([]api.StateRead, error) {
 		asked = ids
-		return make([]planner.StateRead, len(ids)), nil
+		return make([]api.StateRead, len(ids)), nil
 	})
 	if err != nil || len(out.Topics) != 4 || !slices.Equal(asked, []partition.ID{{Topic: "t1", Number: 0}, {Topic: "t1", Number: 1}, {Topic: "t3", Number: 0}, {Topic: "t3", Number: 1}}) {
 		t.Errorf("%d topics, states asked for: %v, %v", len(out.Topics), asked, err)

@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"baton/controller/api"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -17,7 +17,7 @@ const notificationSlice = 512
 // notifications is what was delivered of a directory in which brokers create znodes for the controller, which deletes them.
 type notifications struct {
 	delivered map[string]bool // by name; all were in the last list of the directory
-	bad       []planner.Bad   // the unreadable ones of the last read; none of them is in delivered
+	bad       []api.Bad       // the unreadable ones of the last read; none of them is in delivered
 }
 
 // readNotifications passes each readable notification to decode, once, and returns their paths. An unreadable one stays in ZooKeeper and is
@@ -52,7 +52,7 @@ func (r *runner) readNotifications(ctx context.Context, dir string, last *notifi
 			err = decode(n.Data)
 		}
 		if err != nil {
-			next.bad = append(next.bad, planner.Bad{Path: unread[i], Reason: err.Error()})
+			next.bad = append(next.bad, api.Bad{Path: unread[i], Reason: err.Error()})
 			continue
 		}
 		next.delivered[lastElement(unread[i])] = true
@@ -75,7 +75,7 @@ func (r *runner) logDirs(ctx context.Context) (changed bool, err error) {
 		return err
 	})
 	if changed {
-		r.sink(planner.LogDirFailed{Paths: paths, Brokers: brokers, Bad: last.bad})
+		r.sink(api.LogDirFailed{Paths: paths, Brokers: brokers, Bad: last.bad})
 	}
 	return changed, err
 }
@@ -91,7 +91,7 @@ func (r *runner) isrChanges(ctx context.Context) (changed bool, err error) {
 	})
 	if changed {
 		slices.SortFunc(all, partition.Compare)
-		r.sink(planner.ISRChanged{Paths: paths, Partitions: slices.Compact(all), Bad: last.bad})
+		r.sink(api.ISRChanged{Paths: paths, Partitions: slices.Compact(all), Bad: last.bad})
 	}
 	return changed, err
 }

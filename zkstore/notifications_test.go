@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 // KAFKA-6469: a backlog of notifications of any length is read in parts, between other reads, and removed.
@@ -19,7 +19,7 @@ func TestISRChangeBacklog(t *testing.T) {
 	f := follow(t, a, claim(t, a, 2000001))
 	seen := map[partition.ID]bool{}
 	for n := 0; n < total-1; {
-		e := until(t, f, "a slice", func(e planner.ISRChanged) bool { return len(e.Paths) > 0 })
+		e := until(t, f, "a slice", func(e api.ISRChanged) bool { return len(e.Paths) > 0 })
 		if len(e.Paths) > notificationSlice+1 || len(e.Bad) != 1 {
 			t.Fatalf("%d notifications at once, bad: %v", len(e.Paths), e.Bad)
 		}
@@ -29,7 +29,7 @@ func TestISRChangeBacklog(t *testing.T) {
 		for _, id := range e.Partitions {
 			seen[id] = true
 		}
-		if got, err := commitAll(t, f.Store, planner.DeleteNotifications{Paths: e.Paths}); err != nil || got[0].Outcome != planner.Applied {
+		if got, err := commitAll(t, f.Store, api.DeleteNotifications{Paths: e.Paths}); err != nil || got[0].Outcome != api.Applied {
 			t.Fatalf("%+v, %v", got, err)
 		}
 	}

@@ -7,8 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"baton/controller/api"
 	"baton/internal/model/crashloop"
-	"baton/planner"
+	"baton/internal/model/loss"
 	"baton/zkstore/internal/client"
 )
 
@@ -113,7 +114,7 @@ var ownZnodes = []OwnZnode{
 	{Path: pathRestored, check: checkBy(decodeRecord[Restored]),
 		Content: "that ZooKeeper was restored, until the logs that it no longer knows are dealt with",
 		Effect:  "Baton assumes that ZooKeeper was restored"},
-	{Path: PathLosses, check: checkBy(decodeRecord[Losses]),
+	{Path: PathLosses, check: checkBy(decodeRecord[loss.Record]),
 		Content: "the losses of records that no operator has confirmed, and the last elections among restarted replicas",
 		Effect:  "`confirm-loss` fails, and new losses are forgotten when Baton restarts"},
 	{Path: pathLastRestore, check: checkBy(decodeRecord[lastRestore]),
@@ -191,11 +192,11 @@ func (e *unreadableError) reason() string {
 }
 
 // BadZnode returns the znode that an error calls unreadable, if there is one.
-func BadZnode(err error) (planner.Bad, bool) {
+func BadZnode(err error) (api.Bad, bool) {
 	if e, ok := errors.AsType[*unreadableError](err); ok {
-		return planner.Bad{Path: e.path, Reason: e.reason()}, true
+		return api.Bad{Path: e.path, Reason: e.reason()}, true
 	}
-	return planner.Bad{}, false
+	return api.Bad{}, false
 }
 
 // checkOwn returns an *unreadableError if a znode is unreadable. Every write of a znode with content is preceded by it.
@@ -240,18 +241,18 @@ func (st *Store) alarmIfUnreadable(err error) error {
 }
 
 // saveOwn writes a znode under the claim, and creates its directory if that is missing. Without data, it deletes the znode.
-func (c *commit) saveOwn(ctx context.Context, path string, data []byte) (planner.Result, error) {
+func (c *commit) saveOwn(ctx context.Context, path string, data []byte) (api.Result, error) {
 	if len(data) > maxZnode {
 		return tooLarge(path, len(data)), nil
 	}
-	return repeat(path, func() (planner.Result, error) {
+	return repeat(path, func() (api.Result, error) {
 		n, err := client.OrRefused(c.s.conn.Read(ctx, path))
 		if err != nil {
-			return planner.Result{}, err
+			return api.Result{}, err
 		}
 		switch err := checkOwn(path, n); {
 		case err != nil:
-			return planner.Result{Outcome: planner.Failed, Reason: err.Error()}, nil
+			return api.Result{Outcome: api.Failed, Reason: err.Error()}, nil
 		case data == nil && !n.Exists:
 			return applied(0), nil
 		case data == nil:
@@ -259,7 +260,7 @@ func (c *commit) saveOwn(ctx context.Context, path string, data []byte) (planner
 		case !n.Exists && ownZnode(path).Directory:
 			switch exists, err := c.s.conn.Has(ctx, parentOf(path)); {
 			case client.Unless(client.Refused, err) != nil:
-				return planner.Result{}, err
+				return api.Result{}, err
 			case err == nil && !exists:
 				return c.send(ctx, path, applied(0), c.s.opCreate(parentOf(path), nil, 0), c.s.opCreate(path, data, 0))
 			}

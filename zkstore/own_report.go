@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
 )
@@ -14,15 +14,15 @@ import (
 
 // ReadBadOwnZnodes returns the unreadable znodes below /baton that are not about the role, each with its effect. It needs no claim and
 // sets no watches.
-func (s *Session) ReadBadOwnZnodes(ctx context.Context) ([]planner.Bad, error) {
-	found, err := parallel.Collect(ctx, len(ownZnodes), ownZnodes, func(ctx context.Context, z OwnZnode) ([]planner.Bad, error) {
+func (s *Session) ReadBadOwnZnodes(ctx context.Context) ([]api.Bad, error) {
+	found, err := parallel.Collect(ctx, len(ownZnodes), ownZnodes, func(ctx context.Context, z OwnZnode) ([]api.Bad, error) {
 		return s.findUnreadable(ctx, z, s.conn.Read)
 	})
 	return slices.Concat(found...), err
 }
 
 // findUnreadable returns the unreadable znodes of one row. get reads a znode that is not in a directory.
-func (s *Session) findUnreadable(ctx context.Context, z OwnZnode, get getter) ([]planner.Bad, error) {
+func (s *Session) findUnreadable(ctx context.Context, z OwnZnode, get getter) ([]api.Bad, error) {
 	switch {
 	case z.Role:
 		return nil, nil
@@ -43,10 +43,10 @@ func (s *Session) findUnreadable(ctx context.Context, z OwnZnode, get getter) ([
 }
 
 // badZnodes converts the errors about unreadable znodes. It skips nil.
-func badZnodes(errs ...error) (bad []planner.Bad) {
+func badZnodes(errs ...error) (bad []api.Bad) {
 	for _, err := range errs {
 		if e, ok := errors.AsType[*unreadableError](err); ok {
-			bad = append(bad, planner.Bad{Path: e.path, Reason: e.reason()})
+			bad = append(bad, api.Bad{Path: e.path, Reason: e.reason()})
 		}
 	}
 	return bad

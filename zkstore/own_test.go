@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/crashloop"
+	"baton/internal/model/loss"
 	"baton/internal/model/restart"
 	"baton/jute"
 	"baton/planner"
@@ -27,14 +29,14 @@ type ownUse struct {
 }
 
 // saving is ownUse.write for the writes of the planner.
-func saving(writes ...planner.WriteBody) func(*testing.T, *Session, *Store) []error {
+func saving(writes ...api.WriteBody) func(*testing.T, *Session, *Store) []error {
 	return func(t *testing.T, _ *Session, st *Store) (errs []error) {
 		for _, w := range writes {
 			got, err := commitAll(t, st, w)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got[0].Outcome == planner.Failed {
+			if got[0].Outcome == api.Failed {
 				err = errors.New(got[0].Reason)
 			}
 			errs = append(errs, err)
@@ -73,20 +75,20 @@ var ownUses = map[string]ownUse{
 	pathInterrupted: {"", func(t *testing.T, s *Session, st *Store) []error {
 		return []error{s.AddInterruption(t.Context(), cluster.Broker{ID: 1}, st.fence, nil), s.DropInterruption(t.Context(), 1)}
 	}},
-	pathDemoted: {"", saving(planner.SaveDemoted{Brokers: []planner.DemotedBroker{{ID: 4, Epoch: 1}}}, planner.SaveDemoted{})},
-	pathDrained: {"", saving(planner.SaveDrained{Brokers: []planner.DrainedBroker{{ID: 4, PerSecond: 1}}}, planner.SaveDrained{})},
-	pathForgotten: {"/3", saving(planner.SaveForgotten{ForgottenBroker: planner.ForgottenBroker{ID: 3}},
-		planner.SaveForgotten{ForgottenBroker: planner.ForgottenBroker{ID: 3, Returned: true}})},
-	pathBrokers:       {"", saving(planner.SaveBrokerHistory{})},
-	pathRegistrations: {"", saving(planner.SaveRegistrations{})},
-	pathRemoved: {"/orders", saving(planner.SaveRemovedTopic{RemovedTopic: planner.RemovedTopic{Name: "orders", SupersededBy: freshTopicID()}},
-		planner.SaveRemovedTopic{RemovedTopic: planner.RemovedTopic{Name: "orders"}})},
+	pathDemoted: {"", saving(api.SaveDemoted{Brokers: []api.DemotedBroker{{ID: 4, Epoch: 1}}}, api.SaveDemoted{})},
+	pathDrained: {"", saving(api.SaveDrained{Brokers: []api.DrainedBroker{{ID: 4, PerSecond: 1}}}, api.SaveDrained{})},
+	pathForgotten: {"/3", saving(api.SaveForgotten{ForgottenBroker: api.ForgottenBroker{ID: 3}},
+		api.SaveForgotten{ForgottenBroker: api.ForgottenBroker{ID: 3, Returned: true}})},
+	pathBrokers:       {"", saving(api.SaveBrokerHistory{})},
+	pathRegistrations: {"", saving(api.SaveRegistrations{})},
+	pathRemoved: {"/orders", saving(api.SaveRemovedTopic{RemovedTopic: api.RemovedTopic{Name: "orders", SupersededBy: freshTopicID()}},
+		api.SaveRemovedTopic{RemovedTopic: api.RemovedTopic{Name: "orders"}})},
 	pathRestored: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		_, err := s.ReadRestored(t.Context())
 		return []error{err}
 	}},
 	PathLosses: {"", func(t *testing.T, s *Session, _ *Store) []error {
-		return []error{s.ChangeLosses(t.Context(), func(l *Losses) { l.Incomplete = true })}
+		return []error{s.ChangeLosses(t.Context(), func(l *loss.Record) { l.Incomplete = true })}
 	}},
 	pathJob: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		_, err := s.ChangeJob(t.Context(), pauseJob)
@@ -164,11 +166,11 @@ func TestUnreadableOwnZnodes(t *testing.T) {
 // forbids claiming.
 func checkReported(t *testing.T, f *following, z OwnZnode, path, cause string) {
 	t.Helper()
-	names := func(bad []planner.Bad) bool {
+	names := func(bad []api.Bad) bool {
 		return len(bad) == 1 && bad[0].Path == path && strings.Contains(bad[0].Reason, cause) && strings.HasSuffix(bad[0].Reason, z.Effect)
 	}
 	v, err := f.s.ReadRole(t.Context())
-	if err != nil || names([]planner.Bad{{Path: path, Reason: v.Bad[path]}}) != z.Role || !z.Role && len(v.Bad) > 0 {
+	if err != nil || names([]api.Bad{{Path: path, Reason: v.Bad[path]}}) != z.Role || !z.Role && len(v.Bad) > 0 {
 		t.Errorf("the role has %q, %v", v.Bad, err)
 	}
 	c, err := f.s.ReadCluster(t.Context(), nil)
@@ -179,7 +181,7 @@ func checkReported(t *testing.T, f *following, z OwnZnode, path, cause string) {
 		t.Errorf("a standby reports %q", bad)
 	}
 	if !z.Role {
-		until(t, f, "the report of the active Baton", func(e planner.BatonsChanged) bool { return names(e.Bad) })
+		until(t, f, "the report of the active Baton", func(e api.BatonsChanged) bool { return names(e.Bad) })
 	}
 }
 
@@ -203,8 +205,8 @@ func TestOwnZnodesAreWatched(t *testing.T) {
 	f := follow(t, a, claim(t, a, 2000001))
 	expect := func(paths ...string) {
 		t.Helper()
-		until(t, f, "the report of "+strings.Join(paths, " and "), func(e planner.BatonsChanged) bool {
-			return slices.Equal(e.IDs, []int32{2000001}) && slices.Equal(mapped(e.Bad, func(b planner.Bad) string { return b.Path }), paths)
+		until(t, f, "the report of "+strings.Join(paths, " and "), func(e api.BatonsChanged) bool {
+			return slices.Equal(e.IDs, []int32{2000001}) && slices.Equal(mapped(e.Bad, func(b api.Bad) string { return b.Path }), paths)
 		})
 	}
 	write(t, b, pathDrained, "{")

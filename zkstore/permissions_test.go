@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/auth/kerberos"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkserver"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/zktest"
@@ -115,21 +115,21 @@ func TestBrokersOwnWhatBatonCreates(t *testing.T) {
 	s := open(t, cfg)
 	fence := claim(t, s, 2000001)
 	st := s.Store(fence)
-	topic := func(name string) planner.WriteBody {
-		return planner.CreateTopic{Name: name, Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}},
-			Configs: []planner.TopicConfig{{Name: "retention.ms", Value: new("1")}}}
+	topic := func(name string) api.WriteBody {
+		return api.CreateTopic{Name: name, Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}},
+			Configs: []api.TopicConfig{{Name: "retention.ms", Value: new("1")}}}
 	}
 	id := partition.ID{Topic: "t"}
-	for _, w := range []planner.WriteBody{
-		topic("t"), topic("deleted"), planner.CreateState{ID: id, State: stateOf(1, 0, 1)}, planner.SetState{ID: id, State: stateOf(1, 0, 1)},
-		planner.AlterUser{User: "alice", Set: map[string]string{"SCRAM-SHA-512": "x"}}, planner.NextProducerIDs{Broker: 1}, planner.EnableFeatures{},
-		planner.MarkTopic{Topic: "deleted"},
+	for _, w := range []api.WriteBody{
+		topic("t"), topic("deleted"), api.CreateState{ID: id, State: stateOf(1, 0, 1)}, api.SetState{ID: id, State: stateOf(1, 0, 1)},
+		api.AlterUser{User: "alice", Set: map[string]string{"SCRAM-SHA-512": "x"}}, api.NextProducerIDs{Broker: 1}, api.EnableFeatures{},
+		api.MarkTopic{Topic: "deleted"},
 	} {
-		if got, err := commitAll(t, st, w); err != nil || got[0].Outcome != planner.Applied {
+		if got, err := commitAll(t, st, w); err != nil || got[0].Outcome != api.Applied {
 			t.Fatalf("%T: %+v, %v", w, got[0], err)
 		}
 	}
-	if got, err := commitAll(t, st, planner.DeleteTopic{Name: "deleted"}); err != nil || got[0].Outcome != planner.Applied {
+	if got, err := commitAll(t, st, api.DeleteTopic{Name: "deleted"}); err != nil || got[0].Outcome != api.Applied {
 		t.Errorf("deleting a topic: %+v, %v", got[0], err)
 	}
 	if err := s.PutHold(t.Context(), Hold{Who: "a test"}); err != nil {

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/sleep"
 	"baton/partition"
-	"baton/planner"
 )
 
 // ElectPreferred asks the active controller, a broker or a Baton, for preferred elections by /admin/preferred_replica_election. It returns the states of the
 // partitions when that controller has finished.
-func (s *Session) ElectPreferred(ctx context.Context, ids []partition.ID) ([]planner.StateRead, error) {
+func (s *Session) ElectPreferred(ctx context.Context, ids []partition.ID) ([]api.StateRead, error) {
 	items := make([]map[string]any, len(ids))
 	for i, id := range ids {
 		items[i] = map[string]any{"topic": id.Topic, "partition": id.Number}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
-	"baton/planner"
 	"baton/quota"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
@@ -56,7 +56,7 @@ func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
 		r.quotas[""] = true // delivers the unreadable notifications even if no quota has changed
 	}
 	if r.throttles.followed && len(seen) != len(last.changes) {
-		r.sink(planner.NotificationsCounted{Count: len(seen)})
+		r.sink(api.NotificationsCounted{Count: len(seen)})
 	}
 	last.changes = seen
 	return changed, nil
@@ -69,7 +69,7 @@ func (r *runner) readChanges(ctx context.Context, names []string, seen map[strin
 	if err != nil {
 		return err
 	}
-	var others planner.ConfigsChanged
+	var others api.ConfigsChanged
 	for i, n := range nodes {
 		entity, err := content(n, decodeConfigChange)
 		seen[names[i]] = errorText(err)
@@ -86,10 +86,10 @@ func (r *runner) readChanges(ctx context.Context, names []string, seen map[strin
 	return nil
 }
 
-func badChanges(changes map[string]string) (out []planner.Bad) {
+func badChanges(changes map[string]string) (out []api.Bad) {
 	for _, name := range ordered.Keys(changes) {
 		if changes[name] != "" {
-			out = append(out, planner.Bad{Path: childPath(pathConfigChanges, name), Reason: changes[name]})
+			out = append(out, api.Bad{Path: childPath(pathConfigChanges, name), Reason: changes[name]})
 		}
 	}
 	return out
@@ -114,7 +114,7 @@ func (r *runner) readQuotas(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var ev planner.QuotasChanged
+	var ev api.QuotasChanged
 	last := &r.st.delivered
 	deliver := r.quotas[""]
 	for i, path := range paths {
@@ -130,7 +130,7 @@ func (r *runner) readQuotas(ctx context.Context) error {
 		if now.bad == "" {
 			// An entity with an invalid path is always unreadable, so this one has a valid path.
 			if entity, err := quotaEntity(path); err == nil && (old.limited != now.limited || old.rate != now.rate) {
-				read := planner.QuotaRead{Entity: entity}
+				read := api.QuotaRead{Entity: entity}
 				if now.limited {
 					read.Rate = &now.rate
 				}
@@ -149,7 +149,7 @@ func (r *runner) readQuotas(ctx context.Context) error {
 	ev.Bad = badChanges(last.changes)
 	for _, path := range ordered.Keys(last.quotas) {
 		if bad := last.quotas[path].bad; bad != "" {
-			ev.Bad = append(ev.Bad, planner.Bad{Path: path, Reason: bad})
+			ev.Bad = append(ev.Bad, api.Bad{Path: path, Reason: bad})
 		}
 	}
 	r.sink(ev)

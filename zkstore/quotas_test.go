@@ -7,7 +7,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/quota"
 )
 
@@ -40,7 +40,7 @@ func TestQuotasAreFollowed(t *testing.T) {
 	got := map[quota.Entity]float64{}
 	has := func(want map[quota.Entity]float64, bad ...string) {
 		t.Helper()
-		until(t, f, fmt.Sprint(want, bad), func(e planner.QuotasChanged) bool {
+		until(t, f, fmt.Sprint(want, bad), func(e api.QuotasChanged) bool {
 			for _, r := range e.Read {
 				if delete(got, r.Entity); r.Rate != nil {
 					got[r.Entity] = *r.Rate
@@ -92,7 +92,7 @@ func TestQuotasThatMayNotBeRead(t *testing.T) {
 	}
 	f := follow(t, a, claim(t, a, 2000001))
 	var read bool
-	until(t, f, "the client's quota and the users' directory", func(e planner.QuotasChanged) bool {
+	until(t, f, "the client's quota and the users' directory", func(e api.QuotasChanged) bool {
 		read = read || len(e.Read) == 1
 		return read && len(e.Bad) == 1 && e.Bad[0].Path == pathUserConfigs
 	})

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Reach says how well a Baton can work with the brokers. Each Baton tests it and writes it into its member znode, so that the active one knows
@@ -68,7 +68,7 @@ func (s *Session) OutOfSync(ctx context.Context, r Replica) (bool, error) {
 	}
 	_, parts, badTopic := decodeTopic(both[0].Data)
 	state, badState := decodeState(both[1].Data, 0)
-	return badTopic == nil && badState == nil && !state.ISR.Has(r.Broker) && slices.ContainsFunc(parts, func(p planner.PartitionRead) bool {
+	return badTopic == nil && badState == nil && !state.ISR.Has(r.Broker) && slices.ContainsFunc(parts, func(p api.PartitionRead) bool {
 		return p.Number == r.Partition && slices.Contains(p.Assignment.Replicas, r.Broker)
 	}), nil
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 // maxCacheLag is how far the standby cache may be behind for ReadCluster.
@@ -14,8 +14,8 @@ const maxCacheLag = 10 * time.Second
 
 // ReadCluster reads what a claim would load, for questions of operators while another controller is active. only names the topics, nil
 // means all. Those come from the standby cache if there is one.
-func (s *Session) ReadCluster(ctx context.Context, only []string) (*planner.Claimed, error) {
-	st, c := s.unclaimed(), &planner.Claimed{}
+func (s *Session) ReadCluster(ctx context.Context, only []string) (*api.Claimed, error) {
+	st, c := s.unclaimed(), &api.Claimed{}
 	var err error
 	if c.Batons, err = s.ReadBatons(ctx); err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (s *Session) ReadCluster(ctx context.Context, only []string) (*planner.Clai
 
 // readAllTopics returns topics and states without a claim. They come from the standby cache if that is complete and at most maxLag behind.
 // only names the topics, which are then read from ZooKeeper; nil means all.
-func (s *Session) readAllTopics(ctx context.Context, only []string, maxLag time.Duration) (out planner.TopicsChanged, err error) {
+func (s *Session) readAllTopics(ctx context.Context, only []string, maxLag time.Duration) (out api.TopicsChanged, err error) {
 	cached := false
 	s.withCache(func(f *standbyCache) {
 		if cached = only == nil && f.img.complete && (f.img.upToDate() || time.Since(f.currentAt) <= maxLag); cached {
@@ -73,14 +73,14 @@ func (s *Session) readAllTopics(ctx context.Context, only []string, maxLag time.
 }
 
 // copy returns all topics and states.
-func (m *image) copy() planner.TopicsChanged {
+func (m *image) copy() api.TopicsChanged {
 	topics, ids := m.reads(), make([]partition.ID, 0, m.partitions)
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			ids = append(ids, partition.ID{Topic: t.Name, Number: p.Number})
 		}
 	}
-	return planner.TopicsChanged{Topics: topics, States: m.readStates(ids, time.Now())}
+	return api.TopicsChanged{Topics: topics, States: m.readStates(ids, time.Now())}
 }
 
 // HighestMinISR returns the highest min.insync.replicas of the topics and of the cluster's dynamic default, 0 if none is set.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -30,15 +30,15 @@ func (s *Session) newBulkReader(least int) *bulkReader {
 }
 
 // ReadStates reads state znodes; the result has the order of ids.
-func (st *Store) ReadStates(ctx context.Context, ids []partition.ID) ([]planner.StateRead, error) {
+func (st *Store) ReadStates(ctx context.Context, ids []partition.ID) ([]api.StateRead, error) {
 	r := st.s.newBulkReader(client.ManyReads)
 	defer r.Close()
 	return r.states(ctx, ids)
 }
 
 // states reads state znodes; the result has the order of ids.
-func (r *bulkReader) states(ctx context.Context, ids []partition.ID) ([]planner.StateRead, error) {
-	out, written := make([]planner.StateRead, len(ids)), make([]int64, len(ids))
+func (r *bulkReader) states(ctx context.Context, ids []partition.ID) ([]api.StateRead, error) {
+	out, written := make([]api.StateRead, len(ids)), make([]int64, len(ids))
 	var cache stateCache
 	err := r.Read(ctx, statePaths(ids), readsOfBatch, func(i int, n znode) { out[i], written[i] = stateRead(ids[i], n, &cache), n.Stat.Mtime })
 	if err != nil {
@@ -54,15 +54,15 @@ func (r *bulkReader) states(ctx context.Context, ids []partition.ID) ([]planner.
 }
 
 // stateRead decodes a state znode. The caller sets the age.
-func stateRead(id partition.ID, n znode, cache *stateCache) planner.StateRead {
+func stateRead(id partition.ID, n znode, cache *stateCache) api.StateRead {
 	state, err := content(n, func(data []byte) (partition.State, error) { return cache.state(data, n.Stat.Version) })
-	return planner.StateRead{ID: id, Exists: n.Exists, State: state, Zxid: n.Stat.Mzxid, Bad: errorText(err)}
+	return api.StateRead{ID: id, Exists: n.Exists, State: state, Zxid: n.Stat.Mzxid, Bad: errorText(err)}
 }
 
 // age returns how long ago a znode was written.
-func (s *Session) age(mtime int64) planner.Millis { return stateAge(mtime, s.conn.Now()) }
+func (s *Session) age(mtime int64) api.Millis { return stateAge(mtime, s.conn.Now()) }
 
 // stateAge is age for a given time of the server. A time in the future is from a clock that ran ahead, and counts as now.
-func stateAge(mtime int64, now time.Time) planner.Millis {
-	return planner.Millis(max(0, now.Sub(time.UnixMilli(mtime)).Milliseconds()))
+func stateAge(mtime int64, now time.Time) api.Millis {
+	return api.Millis(max(0, now.Sub(time.UnixMilli(mtime)).Milliseconds()))
 }

@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 func TestDecodeReassign(t *testing.T) {
 	got, invalid, err := decodeReassign([]byte(`{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,2]},{"topic":"t","partition":1,"replicas":[3]}]}`))
-	want := []planner.Reassignment{{ID: partition.ID{Topic: "t"}, Replicas: []int32{1, 2}}, {ID: partition.ID{Topic: "t", Number: 1}, Replicas: []int32{3}}}
+	want := []api.Reassignment{{ID: partition.ID{Topic: "t"}, Replicas: []int32{1, 2}}, {ID: partition.ID{Topic: "t", Number: 1}, Replicas: []int32{3}}}
 	if err != nil || len(invalid) > 0 || !reflect.DeepEqual(got, want) {
 		t.Errorf("%v, %v", got, err)
 	}
@@ -32,7 +32,7 @@ func TestDecodeReassign(t *testing.T) {
 
 // An invalid entry is reported, and the others are reassigned.
 func TestOneInvalidReassignmentBlocksNoOther(t *testing.T) {
-	good := planner.Reassignment{ID: partition.ID{Topic: "good"}, Replicas: []int32{3, 1}}
+	good := api.Reassignment{ID: partition.ID{Topic: "good"}, Replicas: []int32{3, 1}}
 	for data, part := range map[string]string{
 		`{"version":1,"partitions":[7]}`:                                                                                     "a JSON object",
 		`{"version":1,"partitions":[{}]}`:                                                                                    `"topic"`,
@@ -54,9 +54,9 @@ func TestOneInvalidReassignmentBlocksNoOther(t *testing.T) {
 // Completed entries are removed only if the znode has not changed since it was read. An empty znode is deleted. After a lost answer
 // the znode is read.
 func TestLegacyReassignmentsShrink(t *testing.T) {
-	left := []planner.Reassignment{{ID: partition.ID{Topic: "t", Number: 1}, Replicas: []int32{3}}}
+	left := []api.Reassignment{{ID: partition.ID{Topic: "t", Number: 1}, Replicas: []int32{3}}}
 	tr, st := newTree(t, Config{InFlight: 1}, pathReassign)
-	commit := func(w planner.SetLegacyReassignments) planner.Result {
+	commit := func(w api.SetLegacyReassignments) api.Result {
 		t.Helper()
 		got, err := commitAll(t, st, w)
 		if err != nil {
@@ -64,20 +64,20 @@ func TestLegacyReassignmentsShrink(t *testing.T) {
 		}
 		return got[0]
 	}
-	if r := commit(planner.SetLegacyReassignments{Version: 7, Left: left}); r.Outcome != planner.Conflict {
+	if r := commit(api.SetLegacyReassignments{Version: 7, Left: left}); r.Outcome != api.Conflict {
 		t.Errorf("another version: %+v", r)
 	}
-	if r := commit(planner.SetLegacyReassignments{Left: left}); r.Outcome != planner.Applied || r.Version != 1 {
+	if r := commit(api.SetLegacyReassignments{Left: left}); r.Outcome != api.Applied || r.Version != 1 {
 		t.Errorf("%+v", r)
 	}
 	if back, _, err := decodeReassign(tr.nodes[pathReassign].data); err != nil || !reflect.DeepEqual(back, left) {
 		t.Errorf("%v, %v", back, err)
 	}
 	tr.lose = func(int) string { tr.lose = nil; return "after" }
-	if r := commit(planner.SetLegacyReassignments{Version: 1}); r.Outcome != planner.Applied || tr.nodes[pathReassign] != nil {
+	if r := commit(api.SetLegacyReassignments{Version: 1}); r.Outcome != api.Applied || tr.nodes[pathReassign] != nil {
 		t.Errorf("empty: %+v, %v", r, tr.nodes[pathReassign])
 	}
-	if r := commit(planner.SetLegacyReassignments{Version: 1}); r.Outcome != planner.Conflict {
+	if r := commit(api.SetLegacyReassignments{Version: 1}); r.Outcome != api.Conflict {
 		t.Errorf("gone: %+v", r)
 	}
 }

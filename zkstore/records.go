@@ -14,21 +14,15 @@ import (
 // them, so their writes do not check the controller epoch: a Baton that has just lost the role still records what its last elections
 // have cost.
 
-// Losses is the content of /baton/losses.
-type Losses = loss.Record
-
-// Loss is one loss of a partition's records. Topic, Partition and When identify it.
-type Loss = loss.Entry
-
 // ReadLosses reads /baton/losses.
-func (s *Session) ReadLosses(ctx context.Context) (Losses, error) {
-	l, _, err := readOwn(ctx, s, PathLosses, decodeRecord[Losses])
+func (s *Session) ReadLosses(ctx context.Context) (loss.Record, error) {
+	l, _, err := readOwn(ctx, s, PathLosses, decodeRecord[loss.Record])
 	return l, err
 }
 
 // ChangeLosses changes /baton/losses; see changeRecord. The last losses of the list are left out if it is too long.
-func (s *Session) ChangeLosses(ctx context.Context, change func(*Losses)) error {
-	return changeRecord(ctx, s, PathLosses, func(l *Losses) {
+func (s *Session) ChangeLosses(ctx context.Context, change func(*loss.Record)) error {
+	return changeRecord(ctx, s, PathLosses, func(l *loss.Record) {
 		change(l)
 		for len(l.Restarts) > 1 && len(mustJSON(l.Restarts)) > maxZnode/4 { // very long topic names must not displace the losses
 			l.Restarts = l.Restarts[1:]

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"baton/internal/model/loss"
 )
 
 // The formats are released: later releases have to read them.
@@ -13,8 +15,8 @@ func TestRecordFormats(t *testing.T) {
 	a, b := pair(t)
 	at := time.Date(2026, 12, 25, 2, 31, 2, 0, time.UTC)
 	if err := errors.Join(
-		a.ChangeLosses(t.Context(), func(l *Losses) {
-			l.List = []Loss{{Topic: "ledger", When: at, Records: 50, Exact: true, Unclean: true, Who: "ann", Why: "disk"}}
+		a.ChangeLosses(t.Context(), func(l *loss.Record) {
+			l.List = []loss.Entry{{Topic: "ledger", When: at, Records: 50, Exact: true, Unclean: true, Who: "ann", Why: "disk"}}
 		}),
 		a.AddHosts(t.Context(), map[int32]Host{1: {Name: "old", Listeners: []string{"GONE", "OUT"}}, 2: {Name: "kafka2", Rack: "b"}}),
 		b.AddHosts(t.Context(), map[int32]Host{1: {Name: "kafka1", Address: "kafka1:9"}, 3: {Name: "kafka3", Listeners: []string{"OUT"}}}),
@@ -38,9 +40,9 @@ func TestRecordFormats(t *testing.T) {
 func TestChangeLosses(t *testing.T) {
 	a, b := pair(t)
 	add := func(s *Session, n int) error {
-		return s.ChangeLosses(t.Context(), func(l *Losses) {
+		return s.ChangeLosses(t.Context(), func(l *loss.Record) {
 			for range n {
-				l.List = append(l.List, Loss{Topic: strings.Repeat("t", 249)})
+				l.List = append(l.List, loss.Entry{Topic: strings.Repeat("t", 249)})
 			}
 		})
 	}

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
-	"baton/planner"
 )
 
 // Brokers can read Baton's registration in /brokers/ids, and Batons do not treat it as a broker. Creating it requires a valid claim.
@@ -41,7 +41,7 @@ func TestRegisterAsBroker(t *testing.T) {
 		t.Errorf("%s is read as %+v, %v", n.data, got, err)
 	}
 	f.RereadBrokers()
-	until(t, f, "the broker without us", func(e planner.BrokersChanged) bool {
+	until(t, f, "the broker without us", func(e api.BrokersChanged) bool {
 		return len(e.Brokers) == 1 && e.Brokers[0].ID == 1 && len(e.Bad) == 0
 	})
 	if list, _, err := b.ReadBrokers(t.Context()); err != nil || len(list) != 1 {

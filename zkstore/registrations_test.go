@@ -3,9 +3,9 @@ package zkstore
 import (
 	"testing"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
-	"baton/planner"
 )
 
 func TestALoadRenewsTheRegistrations(t *testing.T) {
@@ -20,12 +20,12 @@ func TestALoadRenewsTheRegistrations(t *testing.T) {
 	}
 	expect(`{"version":1,"controller_epoch":1,"broker_epochs":{}}`)
 
-	saved := planner.Registrations{ControllerEpoch: fence.Epoch, Brokers: map[int32]epoch.Broker{3: 70}}
-	if _, err := commitAll(t, st, planner.SaveRegistrations{Registrations: saved}); err != nil {
+	saved := api.Registrations{ControllerEpoch: fence.Epoch, Brokers: map[int32]epoch.Broker{3: 70}}
+	if _, err := commitAll(t, st, api.SaveRegistrations{Registrations: saved}); err != nil {
 		t.Fatal(err)
 	}
 	expect(`{"version":1,"controller_epoch":1,"broker_epochs":{"3":70}}`)
-	if found, err := st.renewRegistrations(t.Context(), &planner.Claimed{Fence: fence}); err != nil || found.Brokers[3] != 70 {
+	if found, err := st.renewRegistrations(t.Context(), &api.Claimed{Fence: fence}); err != nil || found.Brokers[3] != 70 {
 		t.Errorf("the next claim finds %v: %v", found, err)
 	}
 }
@@ -33,7 +33,7 @@ func TestALoadRenewsTheRegistrations(t *testing.T) {
 func TestTheRegistrationsCoverARaisedControllerEpoch(t *testing.T) {
 	a, b := pair(t)
 	fence := claim(t, a, 2000001)
-	loaded := &planner.Claimed{Fence: fence, States: []planner.StateRead{{Exists: true, State: partition.State{ControllerEpoch: 40}}}}
+	loaded := &api.Claimed{Fence: fence, States: []api.StateRead{{Exists: true, State: partition.State{ControllerEpoch: 40}}}}
 	if _, err := follow(t, a, fence).renewRegistrations(t.Context(), loaded); err != nil {
 		t.Fatal(err)
 	}

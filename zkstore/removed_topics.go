@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -33,7 +33,7 @@ type removedPartitionJSON struct {
 }
 
 // encodeRemoved writes states in the format of their own znodes.
-func encodeRemoved(t planner.RemovedTopic) []byte {
+func encodeRemoved(t api.RemovedTopic) []byte {
 	out := removedJSON{Version: 1, Partitions: map[string]removedPartitionJSON{}}
 	if !t.ID.IsZero() {
 		out.TopicID = t.ID.String()
@@ -53,8 +53,8 @@ func encodeRemoved(t planner.RemovedTopic) []byte {
 
 // decodeRemoved decodes a child of /baton/removed. A topic that another one has superseded has no partitions.
 // The caller sets Name and Zxid.
-func decodeRemoved(data []byte) (planner.RemovedTopic, error) {
-	var out planner.RemovedTopic
+func decodeRemoved(data []byte) (api.RemovedTopic, error) {
+	var out api.RemovedTopic
 	var in removedJSON
 	err := decodeOwn(data, &in, &in.Version)
 	if err == nil && in.TopicID != "" {
@@ -73,7 +73,7 @@ func decodeRemoved(data []byte) (planner.RemovedTopic, error) {
 		if !ok || len(j.Replicas) == 0 {
 			return out, fmt.Errorf("expected a partition number with its replicas, found %s", excerpt([]byte(key)))
 		}
-		p := planner.RemovedPartition{Lapsed: j.Restarted, Removed: j.Removed}
+		p := api.RemovedPartition{Lapsed: j.Restarted, Removed: j.Removed}
 		p.Number, p.Assignment = number, partition.Assignment{Replicas: j.Replicas, Adding: j.Adding, Removing: j.Removing}
 		if j.State != nil {
 			state, err := cache.state(j.State, j.Version)
@@ -84,18 +84,18 @@ func decodeRemoved(data []byte) (planner.RemovedTopic, error) {
 		}
 		out.Partitions = append(out.Partitions, p)
 	}
-	slices.SortFunc(out.Partitions, func(a, b planner.RemovedPartition) int { return int(a.Number - b.Number) })
+	slices.SortFunc(out.Partitions, func(a, b api.RemovedPartition) int { return int(a.Number - b.Number) })
 	return out, nil
 }
 
 // readRemoved reads what earlier controllers have saved of removed topics, without the unreadable znodes.
-func (st *Store) readRemoved(ctx context.Context) ([]planner.RemovedTopic, error) {
+func (st *Store) readRemoved(ctx context.Context) ([]api.RemovedTopic, error) {
 	names, err := st.s.listOwn(ctx, pathRemoved)
 	if err != nil {
 		return nil, st.alarmIfUnreadable(err)
 	}
 	paths := childPaths(pathRemoved, names)
-	topics, errs := make([]planner.RemovedTopic, len(names)), make([]error, len(names))
+	topics, errs := make([]api.RemovedTopic, len(names)), make([]error, len(names))
 	err = st.s.conn.ReadMany(ctx, paths, topicsOfBatch, func(i int, n znode) {
 		topics[i], errs[i] = decodeOwnZnode(paths[i], n, decodeRemoved)
 		topics[i].Name, topics[i].Zxid = names[i], n.Stat.Mzxid
@@ -103,7 +103,7 @@ func (st *Store) readRemoved(ctx context.Context) ([]planner.RemovedTopic, error
 	if err != nil {
 		return nil, err
 	}
-	var out []planner.RemovedTopic
+	var out []api.RemovedTopic
 	for i, t := range topics {
 		if errs[i] != nil {
 			st.alarms = append(st.alarms, errs[i].Error())
@@ -115,7 +115,7 @@ func (st *Store) readRemoved(ctx context.Context) ([]planner.RemovedTopic, error
 }
 
 // listRemoved returns the names, and nothing else, of the removed topics that do not exist again.
-func (s *Session) listRemoved(ctx context.Context, existing []planner.TopicRead) ([]planner.RemovedTopic, error) {
+func (s *Session) listRemoved(ctx context.Context, existing []api.TopicRead) ([]api.RemovedTopic, error) {
 	names, err := s.children(ctx, pathRemoved)
 	if len(names) == 0 {
 		return nil, client.Unless(client.Refused, err) // ReadBadOwnZnodes reports that
@@ -125,7 +125,7 @@ func (s *Session) listRemoved(ctx context.Context, existing []planner.TopicRead)
 		exists[t.Name] = true
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return exists[name] })
-	return mapped(names, func(name string) planner.RemovedTopic { return planner.RemovedTopic{Name: name} }), nil
+	return mapped(names, func(name string) api.RemovedTopic { return api.RemovedTopic{Name: name} }), nil
 }
 
 // Removal is what decides how removed topics can return.
@@ -145,7 +145,7 @@ func (s *Session) ReadRemoval(ctx context.Context, topics []string) (r Removal, 
 		if !read[i].Exists {
 			r.WithoutSettings = append(r.WithoutSettings, name)
 		}
-		hasState := func(p planner.RemovedPartition) bool { return p.State != nil }
+		hasState := func(p api.RemovedPartition) bool { return p.State != nil }
 		if t, err := decodeRemoved(read[len(topics)+i].Data); err == nil && t.ID.IsZero() && !slices.ContainsFunc(t.Partitions, hasState) {
 			r.WithoutID = append(r.WithoutID, name)
 		}
@@ -158,7 +158,7 @@ func (s *Session) ReadRemoval(ctx context.Context, topics []string) (r Removal, 
 }
 
 // saveRemoved saves what the next controller needs of a removed topic, or deletes it.
-func (c *commit) saveRemoved(ctx context.Context, w planner.SaveRemovedTopic) (planner.Result, error) {
+func (c *commit) saveRemoved(ctx context.Context, w api.SaveRemovedTopic) (api.Result, error) {
 	path := childPath(pathRemoved, w.Name)
 	if len(w.Partitions) == 0 && w.SupersededBy.IsZero() {
 		return c.saveOwn(ctx, path, nil)

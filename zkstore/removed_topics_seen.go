@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/jute"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -32,7 +32,7 @@ func (h *markerHistory) saw(topic string) {
 
 // endedTopic is a topic whose znode has disappeared.
 type endedTopic struct {
-	planner.TopicRead
+	api.TopicRead
 	byHand bool // and brokers may have its logs
 }
 
@@ -112,9 +112,9 @@ const maxSeenPartitions = 5000
 
 // recordEnd replaces or deletes the record of an earlier topic of that name. A newer one is from the active Baton, which knows the states.
 func (s *Session) recordEnd(ctx context.Context, t *endedTopic) error {
-	path, record := childPath(pathRemoved, t.Name), planner.RemovedTopic{ID: t.ID}
+	path, record := childPath(pathRemoved, t.Name), api.RemovedTopic{ID: t.ID}
 	for _, p := range t.Partitions[:min(len(t.Partitions), maxSeenPartitions)] {
-		record.Partitions = append(record.Partitions, planner.RemovedPartition{PartitionRead: p})
+		record.Partitions = append(record.Partitions, api.RemovedPartition{PartitionRead: p})
 	}
 	if t.Bad != "" && t.byHand { // the assignment is unknown, so any broker may have logs
 		hosts, err := s.ReadHosts(ctx)
@@ -123,7 +123,7 @@ func (s *Session) recordEnd(ctx context.Context, t *endedTopic) error {
 		} else if err != nil {
 			return err
 		}
-		record.Partitions = make([]planner.RemovedPartition, 1)
+		record.Partitions = make([]api.RemovedPartition, 1)
 		record.Partitions[0].Assignment.Replicas = ordered.Keys(hosts)
 	}
 	return s.transactUntilDone(ctx, "recording the end of topic "+t.Name, func() ([]jute.MultiOp, error) {

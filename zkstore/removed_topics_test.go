@@ -7,31 +7,31 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // The next controller loads what was saved of removed topics, until it is deleted.
 func TestRemovedTopicsAreSaved(t *testing.T) {
 	state := stateOf(1, 17, 1, 2)
-	removed := planner.RemovedTopic{Name: "a", ID: cluster.TopicID{1}, Partitions: make([]planner.RemovedPartition, 12)}
+	removed := api.RemovedTopic{Name: "a", ID: cluster.TopicID{1}, Partitions: make([]api.RemovedPartition, 12)}
 	for i := range removed.Partitions {
 		removed.Partitions[i].Number, removed.Partitions[i].Assignment.Replicas = int32(i), []int32{1, 2, 3}
 	}
 	p := &removed.Partitions[2]
 	p.State, p.Lapsed, p.Removed, p.Assignment.Adding, p.Assignment.Removing = &state, []int32{2}, []int32{4}, []int32{3}, []int32{1}
-	withoutID := planner.RemovedTopic{Name: "b", Partitions: removed.Partitions[:1]}
-	superseded := planner.RemovedTopic{Name: "c", ID: cluster.TopicID{2}, SupersededBy: cluster.TopicID{3}}
+	withoutID := api.RemovedTopic{Name: "b", Partitions: removed.Partitions[:1]}
+	superseded := api.RemovedTopic{Name: "c", ID: cluster.TopicID{2}, SupersededBy: cluster.TopicID{3}}
 	tr, st := smallCluster(t)
 	for _, step := range []struct {
-		save planner.RemovedTopic
-		want []planner.RemovedTopic
+		save api.RemovedTopic
+		want []api.RemovedTopic
 	}{
-		{removed, []planner.RemovedTopic{removed}},
-		{withoutID, []planner.RemovedTopic{removed, withoutID}},
-		{superseded, []planner.RemovedTopic{removed, withoutID, superseded}},
-		{planner.RemovedTopic{Name: "a"}, []planner.RemovedTopic{withoutID, superseded}},
+		{removed, []api.RemovedTopic{removed}},
+		{withoutID, []api.RemovedTopic{removed, withoutID}},
+		{superseded, []api.RemovedTopic{removed, withoutID, superseded}},
+		{api.RemovedTopic{Name: "a"}, []api.RemovedTopic{withoutID, superseded}},
 	} {
-		if got, err := commitAll(t, st, planner.SaveRemovedTopic{RemovedTopic: step.save}); err != nil || got[0].Outcome != planner.Applied {
+		if got, err := commitAll(t, st, api.SaveRemovedTopic{RemovedTopic: step.save}); err != nil || got[0].Outcome != api.Applied {
 			t.Fatalf("%+v, %v", got, err)
 		}
 		for i := range step.want {

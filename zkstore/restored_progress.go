@@ -5,12 +5,12 @@ import (
 	"errors"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/job"
-	"baton/planner"
 )
 
-// RestoreProgress is how far active Batons have come since a restore; see planner.Restore.
+// RestoreProgress is how far active Batons have come since a restore; see api.Restore.
 type RestoreProgress struct {
 	Proved  bool     `json:"proved,omitempty"`
 	Cleared []int32  `json:"cleared,omitempty"`
@@ -19,7 +19,7 @@ type RestoreProgress struct {
 }
 
 // loadRestore adds /baton/restored to a claim. An unreadable one counts as a new restore.
-func (st *Store) loadRestore(ctx context.Context, c *planner.Claimed) error {
+func (st *Store) loadRestore(ctx context.Context, c *api.Claimed) error {
 	r, err := st.s.ReadRestored(ctx)
 	if errors.Is(err, ErrInvalid) {
 		r, c.Alarms = &Restored{}, append(c.Alarms, err.Error())
@@ -27,9 +27,9 @@ func (st *Store) loadRestore(ctx context.Context, c *planner.Claimed) error {
 		return err
 	}
 	if p := r.Progress; p != nil {
-		c.Restore = &planner.Restore{Begun: true, Proved: p.Proved, Brokers: r.Brokers, Cleared: p.Cleared, Late: p.Late, Orders: p.Orders}
+		c.Restore = &api.Restore{Begun: true, Proved: p.Proved, Brokers: r.Brokers, Cleared: p.Cleared, Late: p.Late, Orders: p.Orders}
 	} else {
-		c.Restore = &planner.Restore{Brokers: r.Brokers}
+		c.Restore = &api.Restore{Brokers: r.Brokers}
 	}
 	c.JobOpen, err = st.s.pauseOldJob(ctx, st.fence, !c.Restore.Begun)
 	return err
@@ -53,14 +53,14 @@ func (s *Session) pauseOldJob(ctx context.Context, fence epoch.Fence, isNew bool
 }
 
 // saveRestore cannot overwrite the marker of another restore, because that one raises the controller epoch.
-func (c *commit) saveRestore(ctx context.Context, w planner.SaveRestore) (planner.Result, error) {
+func (c *commit) saveRestore(ctx context.Context, w api.SaveRestore) (api.Result, error) {
 	r, err := c.s.ReadRestored(ctx)
 	switch {
 	case err != nil && !errors.Is(err, ErrInvalid):
-		return planner.Result{}, err
+		return api.Result{}, err
 	case r == nil && err == nil && w.Creates && !w.Ended:
 		if _, err := c.s.pauseOldJob(ctx, c.st.fence, true); err != nil {
-			return planner.Result{}, err
+			return api.Result{}, err
 		}
 		r = &Restored{When: time.Now().UTC()}
 	case r == nil || w.Ended: // saveOwn refuses an unreadable znode

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/jute"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -26,7 +26,7 @@ const (
 
 // Run delivers all changes after Load. It returns when the claim has ended (epoch.ErrFenced, ErrRoleLost, ErrSession) or ctx is
 // done. It calls sink from two goroutines, because the job is read beside the rest.
-func (st *Store) Run(ctx context.Context, sink func(planner.Event)) error {
+func (st *Store) Run(ctx context.Context, sink func(api.Event)) error {
 	defer st.unsubscribe()
 	var checking sync.WaitGroup
 	defer checking.Wait()
@@ -59,7 +59,7 @@ func (st *Store) Run(ctx context.Context, sink func(planner.Event)) error {
 // wait while one of them has entries.
 type runner struct {
 	st      *Store
-	sink    func(planner.Event)
+	sink    func(api.Event)
 	reading pendingReads // the reads of the current step
 	topics  topicQueue
 	configs map[string]need // topics whose configurations are waiting to be read
@@ -75,7 +75,7 @@ type runner struct {
 	jobHeads                chan znode // one slot: the newest head of the job that followJob has not taken
 }
 
-func newRunner(st *Store, sink func(planner.Event)) *runner {
+func newRunner(st *Store, sink func(api.Event)) *runner {
 	return &runner{st: st, sink: sink, topics: topicQueue{polled: map[string]bool{}}, unwatched: ordered.Keys(st.delivered.topics),
 		configs: map[string]need{}, quotas: map[string]bool{}, jobHeads: make(chan znode, 1)}
 }

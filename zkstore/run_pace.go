@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"baton/controller/api"
 	"baton/jute"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -24,10 +24,10 @@ const (
 type ownChanges struct{ last atomic.Pointer[time.Time] }
 
 // note is called before a write, and its result after it.
-func (o *ownChanges) note(w planner.WriteBody) (after func()) {
+func (o *ownChanges) note(w api.WriteBody) (after func()) {
 	now := func() { o.last.Store(new(time.Now())) }
 	switch w.(type) {
-	case planner.CreateTopic, planner.DeleteTopic, planner.MarkTopic, planner.ConfirmMarker:
+	case api.CreateTopic, api.DeleteTopic, api.MarkTopic, api.ConfirmMarker:
 		now()
 		return now
 	}

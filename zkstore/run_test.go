@@ -12,24 +12,24 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/jute"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 
 	"github.com/go-zookeeper/zk"
 )
 
 // drainEvents returns the events that were delivered so far. It is for tests in fake time.
-func (f *following) drainEvents() (events []planner.Event) {
+func (f *following) drainEvents() (events []api.Event) {
 	for synctest.Wait(); len(f.events) > 0; {
 		events = append(events, <-f.events)
 	}
 	return events
 }
 
-func kindsOf(events []planner.Event) string {
-	return strings.Join(mapped(events, func(ev planner.Event) string { return reflect.TypeOf(ev).Name() }), " ")
+func kindsOf(events []api.Event) string {
+	return strings.Join(mapped(events, func(ev api.Event) string { return reflect.TypeOf(ev).Name() }), " ")
 }
 
 // If a watch is lost, Run finds the change within a minute, delivers it once, and sets the watch again. Without a change, it delivers
@@ -62,14 +62,14 @@ func TestChangesWithoutAnEvent(t *testing.T) {
 			f.WatchTopicConfig("t")
 			time.Sleep(5 * time.Second)
 			const first = "PreferredRequested LogDirFailed ISRChanged BatonsChanged"
-			isJob := func(ev planner.Event) bool { return ev == planner.Event(planner.JobChanged{}) } // it comes from another goroutine
+			isJob := func(ev api.Event) bool { return ev == api.Event(api.JobChanged{}) } // it comes from another goroutine
 			if got := kindsOf(slices.DeleteFunc(f.drainEvents(), isJob)); !strings.HasPrefix(got, first) || strings.Count(got, " ") != 5 {
 				t.Fatalf("after the load: %s", got)
 			}
 			tr.put(c.path, c.data)
 			tr.change(func() { clear(tr.watches) })
 			time.Sleep(reconcileEvery)
-			isThrottles := func(ev planner.Event) bool { _, ok := ev.(planner.ThrottlesRead); return ok } // they are read beside the job
+			isThrottles := func(ev api.Event) bool { _, ok := ev.(api.ThrottlesRead); return ok } // they are read beside the job
 			if got := kindsOf(slices.DeleteFunc(f.drainEvents(), isThrottles)); got != c.want {
 				t.Errorf("%s: delivered %q, want %q", c.path, got, c.want)
 			}
@@ -141,8 +141,8 @@ func TestElectionsDoNotWaitForOtherLists(t *testing.T) {
 		tr.put(path, data)
 		st.event(client.Event{Type: jute.EventDataChanged, Path: path})
 	}
-	var events []planner.Event
-	r := newRunner(st, func(ev planner.Event) {
+	var events []api.Event
+	r := newRunner(st, func(ev api.Event) {
 		if events = append(events, ev); len(events) == 1 {
 			st.WatchTopicConfig("t")
 			change(pathBrokerIDs+"/2", brokerJSON)
@@ -193,7 +193,7 @@ func TestReconciliationIsSpread(t *testing.T) {
 			tr.put(topicPath(fmt.Sprint("u", i)), topicText("2"))
 		}
 		time.Sleep(reconcileEvery)
-		sizes := mapped(f.drainEvents(), func(ev planner.Event) int { return len(ev.(planner.TopicsChanged).Topics) })
+		sizes := mapped(f.drainEvents(), func(ev api.Event) int { return len(ev.(api.TopicsChanged).Topics) })
 		sum := 0
 		for _, n := range sizes {
 			sum += n
@@ -225,7 +225,7 @@ func TestBrokerWithTheIDOfABaton(t *testing.T) {
 		tr.put(registration, brokerJSON)
 		f.event(client.Event{Type: jute.EventChildrenChanged, Path: pathBrokerIDs})
 		events := f.drainEvents()
-		if kindsOf(events) != "BatonsChanged BrokersChanged" || len(events[0].(planner.BatonsChanged).IDs) != 1 || tr.nodes[id] != nil {
+		if kindsOf(events) != "BatonsChanged BrokersChanged" || len(events[0].(api.BatonsChanged).IDs) != 1 || tr.nodes[id] != nil {
 			t.Errorf("during a claim: %+v", events)
 		}
 
@@ -310,7 +310,7 @@ func TestBacklogNeedsNoEvents(t *testing.T) {
 		}
 		var got []string
 		for _, ev := range follow(t, st.s, st.fence).drainEvents() {
-			if e, ok := ev.(planner.LogDirFailed); ok {
+			if e, ok := ev.(api.LogDirFailed); ok {
 				got = append(got, text(len(e.Paths), e.Brokers))
 			}
 		}
@@ -338,7 +338,7 @@ func TestRemovalOfAnUnreadableQuota(t *testing.T) {
 			f.event(client.Event{Type: jute.EventChildrenChanged, Path: pathConfigChanges})
 			var got string
 			for _, ev := range f.drainEvents() {
-				got += text(len(ev.(planner.QuotasChanged).Read), pathsOf(ev.(planner.QuotasChanged).Bad))
+				got += text(len(ev.(api.QuotasChanged).Read), pathsOf(ev.(api.QuotasChanged).Bad))
 			}
 			if got != step.want {
 				t.Errorf("step %d: %q, want %q", i, got, step.want)

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -98,7 +98,7 @@ func (r *runner) topicList(ctx context.Context) (changed bool, err error) {
 }
 
 // newTopics reads many new topics by multiRead.
-func (r *runner) newTopics(ctx context.Context, names []string) (planner.TopicsChanged, error) {
+func (r *runner) newTopics(ctx context.Context, names []string) (api.TopicsChanged, error) {
 	ev, err := r.st.topicsAtOnce(ctx, names)
 	if err != nil {
 		return ev, err

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 type counts struct {
@@ -104,7 +104,7 @@ func TestExpiry(t *testing.T) {
 		if err := within(t, "the end of Run", f.ended); !errors.Is(err, ErrSession) {
 			t.Errorf("Run: %v", err)
 		}
-		if _, err := commitAll(t, f.Store, planner.NextProducerIDs{}); !errors.Is(err, ErrSession) {
+		if _, err := commitAll(t, f.Store, api.NextProducerIDs{}); !errors.Is(err, ErrSession) {
 			t.Errorf("Commit: %v", err)
 		}
 		if _, err := s.Claim(t.Context(), Claim{ID: 1}); !errors.Is(err, ErrSession) {

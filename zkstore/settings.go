@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
 )
@@ -35,7 +35,7 @@ func (st *Store) WatchTopicConfig(topic string) {
 
 // electionConfig is the part of a configuration that elections need, and the version that it was read from.
 type electionConfig struct {
-	planner.DefaultsChanged
+	api.DefaultsChanged
 	found settingsStamp
 }
 
@@ -43,7 +43,7 @@ type electionConfig struct {
 func (s *Session) readElectionConfig(ctx context.Context, path string) (electionConfig, error) {
 	n, err := client.OrRefused(s.conn.Watch(ctx, path))
 	unclean, bad := content(n, decodeUnclean)
-	c := planner.DefaultsChanged{Unclean: unclean, Bad: errorText(bad)}
+	c := api.DefaultsChanged{Unclean: unclean, Bad: errorText(bad)}
 	if c.MinISR, bad = decodeMinISR(n.Data); bad != nil {
 		c.MinISR = new(int32)
 	}
@@ -53,7 +53,7 @@ func (s *Session) readElectionConfig(ctx context.Context, path string) (election
 	return electionConfig{c, settingsStamp{stampOf(n), c.Bad}}, err
 }
 
-func (st *Store) readDefaults(ctx context.Context) (planner.DefaultsChanged, settingsStamp, error) {
+func (st *Store) readDefaults(ctx context.Context) (api.DefaultsChanged, settingsStamp, error) {
 	c, err := st.s.readElectionConfig(ctx, pathBrokerDefaults)
 	return c.DefaultsChanged, c.found, err
 }
@@ -104,7 +104,7 @@ func (r *runner) readConfigs(ctx context.Context) error {
 			r.unreported(false, topicConfigPath(topic))
 		}
 		if changed || why == needRequested {
-			r.sink(planner.TopicConfigRead{Topic: topic, Unclean: c.Unclean, MinISR: c.MinISR, Age: c.Age, Bad: c.Bad})
+			r.sink(api.TopicConfigRead{Topic: topic, Unclean: c.Unclean, MinISR: c.MinISR, Age: c.Age, Bad: c.Bad})
 		}
 	}
 	return nil
@@ -131,6 +131,6 @@ func (r *runner) preferred(ctx context.Context) (changed bool, err error) {
 		return false, err
 	}
 	r.st.delivered.preferred = found
-	r.sink(planner.PreferredRequested{Exists: n.Exists, Partitions: ids, Bad: found.bad})
+	r.sink(api.PreferredRequested{Exists: n.Exists, Partitions: ids, Bad: found.bad})
 	return true, nil
 }

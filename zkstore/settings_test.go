@@ -7,8 +7,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 func uncleanJSON(v string) string {
@@ -26,16 +26,16 @@ func TestSettingsAreFollowed(t *testing.T) {
 		t.Fatalf("%+v", f.loaded.Defaults)
 	}
 	write(t, b, pathBrokerDefaults, uncleanJSON("false"))
-	until(t, f, "another default", func(e planner.DefaultsChanged) bool { return e.Unclean != nil && !*e.Unclean })
+	until(t, f, "another default", func(e api.DefaultsChanged) bool { return e.Unclean != nil && !*e.Unclean })
 	write(t, b, pathBrokerDefaults, "{")
-	until(t, f, "it spoilt", func(e planner.DefaultsChanged) bool { return e.Unclean == nil && e.Bad != "" })
+	until(t, f, "it spoilt", func(e api.DefaultsChanged) bool { return e.Unclean == nil && e.Bad != "" })
 	erase(t, b, pathBrokerDefaults)
-	until(t, f, "none", func(e planner.DefaultsChanged) bool { return e.Unclean == nil && e.Bad == "" })
+	until(t, f, "none", func(e api.DefaultsChanged) bool { return e.Unclean == nil && e.Bad == "" })
 	write(t, b, pathBrokerDefaults, uncleanJSON("true"))
-	until(t, f, "one again", func(e planner.DefaultsChanged) bool { return e.Unclean != nil && *e.Unclean })
+	until(t, f, "one again", func(e api.DefaultsChanged) bool { return e.Unclean != nil && *e.Unclean })
 
-	of := func(unclean, bad bool) func(planner.TopicConfigRead) bool {
-		return func(e planner.TopicConfigRead) bool {
+	of := func(unclean, bad bool) func(api.TopicConfigRead) bool {
+		return func(e api.TopicConfigRead) bool {
 			if e.Topic != "t" {
 				t.Errorf("%+v was not asked for", e)
 			}
@@ -71,7 +71,7 @@ func TestSettingsAfterAReconnect(t *testing.T) {
 		write(t, b, topicConfigPath("t"), uncleanJSON("false"))
 		f := follow(t, a, claim(t, a, 2000001))
 		f.WatchTopicConfig("t")
-		until(t, f, "the configuration", func(e planner.TopicConfigRead) bool { return e.Unclean != nil && !*e.Unclean })
+		until(t, f, "the configuration", func(e api.TopicConfigRead) bool { return e.Unclean != nil && !*e.Unclean })
 		p.cut(true)
 		write(t, b, topicConfigPath("t"), uncleanJSON("true"))
 		write(t, b, pathBrokerDefaults, uncleanJSON("true"))
@@ -80,11 +80,11 @@ func TestSettingsAfterAReconnect(t *testing.T) {
 		var config, defaults, preferred bool
 		for !config || !defaults || !preferred {
 			switch e := within(t, "all three", f.events).(type) {
-			case planner.TopicConfigRead:
+			case api.TopicConfigRead:
 				config = config || *e.Unclean
-			case planner.DefaultsChanged:
+			case api.DefaultsChanged:
 				defaults = true
-			case planner.PreferredRequested:
+			case api.PreferredRequested:
 				preferred = true
 			}
 		}
@@ -96,8 +96,8 @@ func TestPreferredRequests(t *testing.T) {
 	a, b := pair(t)
 	write(t, b, pathPreferred, `{"version":1,"partitions":[{"topic":"t","partition":1},{"topic":"t","partition":0}]}`)
 	f := follow(t, a, claim(t, a, 2000001))
-	want := func(n int, bad bool) func(planner.PreferredRequested) bool {
-		return func(e planner.PreferredRequested) bool {
+	want := func(n int, bad bool) func(api.PreferredRequested) bool {
+		return func(e api.PreferredRequested) bool {
 			return e.Exists && len(e.Partitions) == n && (e.Bad != "") == bad
 		}
 	}
@@ -105,10 +105,10 @@ func TestPreferredRequests(t *testing.T) {
 	if e.Partitions[0] != (partition.ID{Topic: "t", Number: 1}) {
 		t.Errorf("%+v", e)
 	}
-	if got, err := commitAll(t, f.Store, planner.DeleteNotifications{Paths: []string{pathPreferred}}); err != nil || got[0].Outcome != planner.Applied {
+	if got, err := commitAll(t, f.Store, api.DeleteNotifications{Paths: []string{pathPreferred}}); err != nil || got[0].Outcome != api.Applied {
 		t.Errorf("%+v, %v", got, err)
 	}
-	until(t, f, "its deletion", func(e planner.PreferredRequested) bool { return !e.Exists && e.Bad == "" })
+	until(t, f, "its deletion", func(e api.PreferredRequested) bool { return !e.Exists && e.Bad == "" })
 	for _, bad := range []string{"", "{", `{"version":2,"partitions":[]}`, `{"version":1}`, `{"version":1,"partitions":[{"topic":"t"}]}`, `{"version":1,"partitions":[7]}`} {
 		write(t, b, pathPreferred, bad)
 		until(t, f, "a bad one", want(0, true))

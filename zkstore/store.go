@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -68,9 +68,9 @@ type delivered struct {
 	brokers map[string]stamp // by the znode's name, unreadable ones included
 	// topics has the topics that the planner knows, from a delivery or from the result of a creation. See compare.
 	topics  map[string]*deliveredTopic
-	work    planner.WorkChanged
-	batons  planner.BatonsChanged
-	badOwn  map[string][]planner.Bad // the unreadable znodes below /baton, by the path of their row in ownZnodes
+	work    api.WorkChanged
+	batons  api.BatonsChanged
+	badOwn  map[string][]api.Bad     // the unreadable znodes below /baton, by the path of their row in ownZnodes
 	configs map[string]settingsStamp // the configurations that WatchTopicConfig was called for
 
 	job                 *settingsStamp // nil before the first read
@@ -132,7 +132,7 @@ func (s *Session) unclaimed() *Store {
 	st := &Store{s: s, log: writeLog{s: s}, slots: make(chan struct{}, s.cfg.InFlight), wake: make(chan struct{}, 1), lists: watchedLists()}
 	st.pending, st.yieldingSlots = st.newPendingReads(), make(chan struct{}, max(1, s.cfg.InFlight/2))
 	st.delivered = delivered{topics: map[string]*deliveredTopic{}, configs: map[string]settingsStamp{}, quotas: map[string]quotaRead{},
-		badOwn: map[string][]planner.Bad{}}
+		badOwn: map[string][]api.Bad{}}
 	return st
 }
 
@@ -241,14 +241,14 @@ func (st *Store) checkRole(ctx context.Context, get getter) error {
 
 // foundTopic is a topic as it was read.
 type foundTopic struct {
-	planner.TopicRead
+	api.TopicRead
 	exists    bool
 	childless bool // it is known to have no states yet
 }
 
 // topicRead decodes a topic's znode. The result does not refer to its data.
 func topicRead(name string, n znode) foundTopic {
-	t := planner.TopicRead{Name: name, FreshID: freshTopicID(), Version: n.Stat.Version, Created: n.Stat.Czxid, Zxid: n.Stat.Mzxid,
+	t := api.TopicRead{Name: name, FreshID: freshTopicID(), Version: n.Stat.Version, Created: n.Stat.Czxid, Zxid: n.Stat.Mzxid,
 		Bad: errorText(n.Refused)}
 	if n.Exists && n.Refused == nil {
 		var err error
@@ -261,8 +261,8 @@ func topicRead(name string, n znode) foundTopic {
 }
 
 // readBrokers reads all registrations, and returns their stamps by the znodes' names.
-func (st *Store) readBrokers(ctx context.Context) (planner.BrokersChanged, map[string]stamp, error) {
-	var out planner.BrokersChanged
+func (st *Store) readBrokers(ctx context.Context) (api.BrokersChanged, map[string]stamp, error) {
+	var out api.BrokersChanged
 	names, err := st.s.childrenW(ctx, pathBrokerIDs)
 	if err != nil {
 		return out, nil, err
@@ -283,7 +283,7 @@ func (st *Store) readBrokers(ctx context.Context) (planner.BrokersChanged, map[s
 			err = fmt.Errorf("expected a broker id as the znode's name, found %s", excerpt([]byte(names[i])))
 		}
 		if err != nil {
-			out.Bad = append(out.Bad, planner.Bad{Path: childPath(pathBrokerIDs, names[i]), Reason: err.Error()})
+			out.Bad = append(out.Bad, api.Bad{Path: childPath(pathBrokerIDs, names[i]), Reason: err.Error()})
 			if !numeric {
 				continue
 			}
@@ -307,7 +307,7 @@ func (st *Store) readBrokers(ctx context.Context) (planner.BrokersChanged, map[s
 }
 
 // readWork reads the topic deletions and reassignments requested under /admin.
-func (st *Store) readWork(ctx context.Context) (w planner.WorkChanged, err error) {
+func (st *Store) readWork(ctx context.Context) (w api.WorkChanged, err error) {
 	if w.Deleting, err = st.s.childrenW(ctx, pathDeleteTopics); err != nil {
 		return w, err
 	}
@@ -315,37 +315,37 @@ func (st *Store) readWork(ctx context.Context) (w planner.WorkChanged, err error
 	if err != nil {
 		return w, err
 	}
-	w.Reassigning, err = content(n, func(data []byte) (planner.LegacyReassignments, error) {
+	w.Reassigning, err = content(n, func(data []byte) (api.LegacyReassignments, error) {
 		items, invalid, err := decodeReassign(data)
-		return planner.LegacyReassignments{Exists: true, Version: n.Stat.Version, Zxid: n.Stat.Mzxid, Items: items, Invalid: invalid}, err
+		return api.LegacyReassignments{Exists: true, Version: n.Stat.Version, Zxid: n.Stat.Mzxid, Items: items, Invalid: invalid}, err
 	})
 	if err != nil {
 		// The znode is left as it is, and the reassignments that it named before continue. Unlike Kafka's controller, Baton notices when it
 		// is corrected later.
-		w.Bad, w.Reassigning = []planner.Bad{{Path: pathReassign, Reason: err.Error()}}, st.delivered.work.Reassigning
+		w.Bad, w.Reassigning = []api.Bad{{Path: pathReassign, Reason: err.Error()}}, st.delivered.work.Reassigning
 	}
 	return w, nil
 }
 
 // readBatons reads all ids that Batons have ever had, without those that belong to brokers.
-func (st *Store) readBatons(ctx context.Context) (planner.BatonsChanged, error) {
+func (st *Store) readBatons(ctx context.Context) (api.BatonsChanged, error) {
 	names, err := st.s.childrenW(ctx, pathBatonIDs)
 	if err != nil {
-		return planner.BatonsChanged{}, err
+		return api.BatonsChanged{}, err
 	}
 	ids, bad := parseBatonIDs(names)
 	ids, err = st.s.keepBatons(ctx, ids)
-	return planner.BatonsChanged{IDs: ids, Bad: bad}, err
+	return api.BatonsChanged{IDs: ids, Bad: bad}, err
 }
 
 // parseBatonIDs parses the children of /baton/ids.
-func parseBatonIDs(names []string) (ids []int32, bad []planner.Bad) {
+func parseBatonIDs(names []string) (ids []int32, bad []api.Bad) {
 	ids = make([]int32, 0, len(names))
 	for _, name := range names {
 		if id, ok := parseID(name); ok {
 			ids = append(ids, id)
 		} else {
-			bad = append(bad, planner.Bad{Path: childPath(pathBatonIDs, name), Reason: notABatonID(name)})
+			bad = append(bad, api.Bad{Path: childPath(pathBatonIDs, name), Reason: notABatonID(name)})
 		}
 	}
 	return ids, bad

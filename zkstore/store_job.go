@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/sleep"
 	"baton/internal/model/job"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 )
 
@@ -21,7 +21,7 @@ const (
 
 // hasOpenJob reports whether a job may have started a reassignment of these topics. It reads nothing unless there is one.
 // followJob reports an unreadable head.
-func (st *Store) hasOpenJob(ctx context.Context, topics []planner.TopicRead) (bool, error) {
+func (st *Store) hasOpenJob(ctx context.Context, topics []api.TopicRead) (bool, error) {
 	for i := range topics {
 		for j := range topics[i].Partitions {
 			if !topics[i].Partitions[j].Assignment.Reassigning() {
@@ -62,10 +62,10 @@ func (d *delivered) hasJob() bool { return d.job != nil && *d.job != settingsSta
 
 // followJob delivers the job with each head that Run has read, until ctx ends. It has its own goroutine, because reading the steps of a
 // large job takes longer than the loss of a broker may wait. The head is delivered at once, and again with the steps.
-func (st *Store) followJob(ctx context.Context, heads <-chan znode, sink func(planner.Event)) {
+func (st *Store) followJob(ctx context.Context, heads <-chan znode, sink func(api.Event)) {
 	var (
 		known     *job.Job // the last job whose steps were read
-		last      planner.JobChanged
+		last      api.JobChanged
 		readSteps <-chan time.Time
 		notBefore = time.Now().Add(stepsAfter)
 	)
@@ -75,7 +75,7 @@ func (st *Store) followJob(ctx context.Context, heads <-chan znode, sink func(pl
 			return
 		case n := <-heads:
 			h, err := decodeOwnZnode(pathJob, n, decodeJobHead)
-			last, readSteps = planner.JobChanged{Version: n.Stat.Version, Bad: badJob(err)}, nil
+			last, readSteps = api.JobChanged{Version: n.Stat.Version, Bad: badJob(err)}, nil
 			if h != nil {
 				last.Job = &job.Job{Head: *h}
 			}
@@ -92,7 +92,7 @@ func (st *Store) followJob(ctx context.Context, heads <-chan znode, sink func(pl
 			steps, err := st.s.readJobSteps(ctx, last.Job.Head)
 			if readSteps = nil; err == nil {
 				known = &job.Job{Head: last.Job.Head, Steps: steps}
-				last = planner.JobChanged{Job: known, Version: last.Version}
+				last = api.JobChanged{Job: known, Version: last.Version}
 				break
 			}
 			if readSteps = time.After(stepsRetry); !errors.Is(err, ErrInvalid) {
@@ -109,23 +109,23 @@ func (st *Store) followJob(ctx context.Context, heads <-chan znode, sink func(pl
 	}
 }
 
-func badJob(err error) planner.Bad {
+func badJob(err error) api.Bad {
 	if bad := badZnodes(err); len(bad) > 0 {
 		return bad[0]
 	}
-	return planner.Bad{}
+	return api.Bad{}
 }
 
 // saveJob writes the head of the job, unless it has changed since the planner got it.
-func (c *commit) saveJob(ctx context.Context, w planner.SaveJob) (planner.Result, error) {
+func (c *commit) saveJob(ctx context.Context, w api.SaveJob) (api.Result, error) {
 	if w.Head.Result != nil && w.Head.Result.Ended == 0 {
 		result := *w.Head.Result
 		result.Ended, w.Head.Result = time.Now().UnixMilli(), &result
 	}
-	return c.update(ctx, pathJob, func(n znode) (planner.Result, error) {
+	return c.update(ctx, pathJob, func(n znode) (api.Result, error) {
 		switch h, err := decodeOwnZnode(pathJob, n, decodeJobHead); {
 		case err != nil:
-			return planner.Result{Outcome: planner.Failed, Reason: err.Error()}, nil
+			return api.Result{Outcome: api.Failed, Reason: err.Error()}, nil
 		case h == nil || h.ID != w.Head.ID || n.Stat.Version != w.Version: // also after a lost reply; the watch delivers the result
 			return conflict(pathJob + ": found another version"), nil
 		}

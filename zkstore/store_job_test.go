@@ -6,21 +6,21 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
-	"baton/planner"
 )
 
-func nextJob(t *testing.T, f *following) planner.JobChanged {
+func nextJob(t *testing.T, f *following) api.JobChanged {
 	t.Helper()
-	return until(t, f, "the job", func(planner.JobChanged) bool { return true })
+	return until(t, f, "the job", func(api.JobChanged) bool { return true })
 }
 
-func jobWithSteps(t *testing.T, f *following, id string) planner.JobChanged {
+func jobWithSteps(t *testing.T, f *following, id string) api.JobChanged {
 	t.Helper()
-	return until(t, f, "the steps", func(e planner.JobChanged) bool { return e.Job != nil && e.Job.ID == id && e.Job.Steps != nil })
+	return until(t, f, "the steps", func(e api.JobChanged) bool { return e.Job != nil && e.Job.ID == id && e.Job.Steps != nil })
 }
 
-func commitOne(t *testing.T, f *following, w planner.WriteBody) planner.Result {
+func commitOne(t *testing.T, f *following, w api.WriteBody) api.Result {
 	t.Helper()
 	got, err := commitAll(t, f.Store, w)
 	if err != nil {
@@ -33,7 +33,7 @@ func TestTermFollowsAndEndsAJob(t *testing.T) {
 	inFakeTimeIfShort(t, func(t *testing.T) {
 		a, b := pair(t)
 		f := follow(t, a, claim(t, a, 2000001))
-		if e := nextJob(t, f); e != (planner.JobChanged{}) {
+		if e := nextJob(t, f); e != (api.JobChanged{}) {
 			t.Errorf("without a job: %+v", e)
 		}
 		startJob(t, b, jobOf("a", 3))
@@ -47,17 +47,17 @@ func TestTermFollowsAndEndsAJob(t *testing.T) {
 		}
 
 		// Its own notifications show that it sees those of brokers and tools.
-		if r := commitOne(t, f, planner.SetThrottle{Throttle: job.Throttle{Broker: 3, Rate: 5}}); !r.Written {
+		if r := commitOne(t, f, api.SetThrottle{Throttle: job.Throttle{Broker: 3, Rate: 5}}); !r.Written {
 			t.Errorf("%+v", r)
 		}
-		until(t, f, "the notification", func(e planner.ConfigsChanged) bool { return slices.Equal(e.Entities, []string{"brokers/3"}) })
+		until(t, f, "the notification", func(e api.ConfigsChanged) bool { return slices.Equal(e.Entities, []string{"brokers/3"}) })
 
 		ended := first.Job.Head
 		ended.State, ended.Result = job.Ended, &job.Result{Done: 3}
-		if r := commitOne(t, f, planner.SaveJob{Head: ended, Version: first.Version}); r.Outcome != planner.Conflict {
+		if r := commitOne(t, f, api.SaveJob{Head: ended, Version: first.Version}); r.Outcome != api.Conflict {
 			t.Errorf("a write over the operator's: %+v", r)
 		}
-		if r := commitOne(t, f, planner.SaveJob{Head: ended, Version: paused.Version}); r.Outcome != planner.Applied {
+		if r := commitOne(t, f, api.SaveJob{Head: ended, Version: paused.Version}); r.Outcome != api.Applied {
 			t.Errorf("%+v", r)
 		}
 		if e := nextJob(t, f); e.Job.State != job.Ended || e.Job.Result.Ended == 0 || ended.Result.Ended != 0 {
@@ -94,12 +94,12 @@ func TestUnreadableJobStopsNoClaimAndIsNotOverwritten(t *testing.T) {
 		steps, _ := b.get(t.Context(), part)
 		write(t, b, part, later)
 		f := follow(t, a, claim(t, a, 2000001))
-		e := until(t, f, "the report", func(e planner.JobChanged) bool { return e.BadSteps })
+		e := until(t, f, "the report", func(e api.JobChanged) bool { return e.BadSteps })
 		if e.Bad.Path != part || e.Job.Steps != nil {
 			t.Errorf("%+v", e)
 		}
 		write(t, b, part, string(steps.data))
-		if e = jobWithSteps(t, f, "a"); e.Bad != (planner.Bad{}) {
+		if e = jobWithSteps(t, f, "a"); e.Bad != (api.Bad{}) {
 			t.Errorf("after the repair: %+v", e)
 		}
 
@@ -107,8 +107,8 @@ func TestUnreadableJobStopsNoClaimAndIsNotOverwritten(t *testing.T) {
 		if e = nextJob(t, f); e.Job != nil || e.Bad.Path != pathJob || !strings.Contains(e.Bad.Reason, "version") {
 			t.Errorf("%+v", e)
 		}
-		r := commitOne(t, f, planner.SaveJob{Head: j.Head, Version: e.Version})
-		if n, _ := b.get(t.Context(), pathJob); r.Outcome != planner.Failed || string(n.data) != later {
+		r := commitOne(t, f, api.SaveJob{Head: j.Head, Version: e.Version})
+		if n, _ := b.get(t.Context(), pathJob); r.Outcome != api.Failed || string(n.data) != later {
 			t.Errorf("%+v, found %s", r, n.data)
 		}
 	})

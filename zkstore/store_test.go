@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
-	"baton/planner"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -19,9 +19,9 @@ const brokerJSON = `{"version":5,"listener_security_protocol_map":{"PLAINTEXT":"
 
 func putTopic(t *testing.T, s *Session, name string, parts int) {
 	t.Helper()
-	var list []planner.PartitionRead
+	var list []api.PartitionRead
 	for i := range parts {
-		list = append(list, planner.PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: []int32{1, 2}}})
+		list = append(list, api.PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: []int32{1, 2}}})
 	}
 	write(t, s, topicPath(name), string(encodeTopic(freshTopicID(), list, 0)))
 }
@@ -34,14 +34,14 @@ func putState(t *testing.T, s *Session, id partition.ID) {
 // following is a store after Load, with Run in progress.
 type following struct {
 	*Store
-	loaded *planner.Claimed
-	events chan planner.Event
+	loaded *api.Claimed
+	events chan api.Event
 	ended  chan error
 }
 
 func follow(t *testing.T, s *Session, fence epoch.Fence) *following {
 	t.Helper()
-	f := &following{Store: s.Store(fence), events: make(chan planner.Event, 10000), ended: make(chan error, 1)}
+	f := &following{Store: s.Store(fence), events: make(chan api.Event, 10000), ended: make(chan error, 1)}
 	var err error
 	if f.loaded, err = f.Load(t.Context()); err != nil {
 		t.Fatal(err)
@@ -50,14 +50,14 @@ func follow(t *testing.T, s *Session, fence epoch.Fence) *following {
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		f.ended <- f.Run(ctx, func(ev planner.Event) { f.events <- ev })
+		f.ended <- f.Run(ctx, func(ev api.Event) { f.events <- ev })
 	}()
 	t.Cleanup(func() { cancel(); <-stopped })
 	return f
 }
 
 // until waits for an event that ok accepts.
-func until[E planner.Event](t *testing.T, f *following, what string, ok func(E) bool) E {
+func until[E api.Event](t *testing.T, f *following, what string, ok func(E) bool) E {
 	t.Helper()
 	for {
 		if ev, is := within(t, what, f.events).(E); is && ok(ev) {
@@ -87,38 +87,38 @@ func TestLoadAndRun(t *testing.T) {
 		}
 
 		ephemeral(t, b, pathBrokerIDs+"/3", brokerJSON)
-		until(t, f, "broker 3", func(e planner.BrokersChanged) bool {
+		until(t, f, "broker 3", func(e api.BrokersChanged) bool {
 			return len(e.Brokers) == 2 && len(e.Bad) == 2 && len(e.BadIDs) == 1
 		})
 		erase(t, b, pathBrokerIDs+"/1")
 		ephemeral(t, b, pathBrokerIDs+"/1", brokerJSON)
-		until(t, f, "a bounce", func(e planner.BrokersChanged) bool {
+		until(t, f, "a bounce", func(e api.BrokersChanged) bool {
 			return len(e.Brokers) == 2 && e.Brokers[0].Epoch > c.Brokers[0].Epoch
 		})
 		f.RereadBrokers()
-		until(t, f, "the brokers asked for", func(e planner.BrokersChanged) bool { return len(e.Brokers) == 2 })
+		until(t, f, "the brokers asked for", func(e api.BrokersChanged) bool { return len(e.Brokers) == 2 })
 
 		putTopic(t, b, "u", 1)
-		until(t, f, "a new topic", func(e planner.TopicsChanged) bool {
+		until(t, f, "a new topic", func(e api.TopicsChanged) bool {
 			return len(e.Topics) == 1 && e.Topics[0].Name == "u" && len(e.States) == 0
 		})
 		putState(t, b, pid(2))
 		putTopic(t, b, "t", 4)
-		until(t, f, "more partitions", func(e planner.TopicsChanged) bool {
+		until(t, f, "more partitions", func(e api.TopicsChanged) bool {
 			return len(e.Topics) == 1 && len(e.Topics[0].Partitions) == 4 && len(e.States) == 1 && e.States[0].ID == pid(2)
 		})
 		erase(t, b, topicPath("u"))
-		until(t, f, "a deleted topic", func(e planner.TopicsChanged) bool { return len(e.Gone) == 1 && e.Gone[0] == "u" })
+		until(t, f, "a deleted topic", func(e api.TopicsChanged) bool { return len(e.Gone) == 1 && e.Gone[0] == "u" })
 
 		erase(t, b, pathDeleteTopics+"/d")
-		until(t, f, "the end of a deletion", func(e planner.WorkChanged) bool { return len(e.Deleting) == 0 })
+		until(t, f, "the end of a deletion", func(e api.WorkChanged) bool { return len(e.Deleting) == 0 })
 		write(t, b, pathReassign, `{"version":1,"partitions":[{"topic":"y","partition":0,"replicas":[1]}]}`)
-		until(t, f, "a reassignment", func(e planner.WorkChanged) bool { return len(e.Reassigning.Items) == 1 })
+		until(t, f, "a reassignment", func(e api.WorkChanged) bool { return len(e.Reassigning.Items) == 1 })
 		write(t, b, pathBatonIDs+"/2000002", "")
-		until(t, f, "a Baton", func(e planner.BatonsChanged) bool { return len(e.IDs) == 2 })
+		until(t, f, "a Baton", func(e api.BatonsChanged) bool { return len(e.IDs) == 2 })
 		write(t, b, pathLogDirEvents+"/log_dir_event_0000000001", `{"version":1,"broker":3,"event":1}`)
-		e := until(t, f, "a failed directory", func(e planner.LogDirFailed) bool { return len(e.Brokers) == 1 && e.Brokers[0] == 3 })
-		if got, err := commitAll(t, f.Store, planner.DeleteNotifications{Paths: e.Paths}); err != nil || got[0].Outcome != planner.Applied {
+		e := until(t, f, "a failed directory", func(e api.LogDirFailed) bool { return len(e.Brokers) == 1 && e.Brokers[0] == 3 })
+		if got, err := commitAll(t, f.Store, api.DeleteNotifications{Paths: e.Paths}); err != nil || got[0].Outcome != api.Applied {
 			t.Errorf("%+v, %v", got, err)
 		}
 
@@ -126,7 +126,7 @@ func TestLoadAndRun(t *testing.T) {
 		if err := within(t, "the end of the role", f.ended); !errors.Is(err, epoch.ErrFenced) && !errors.Is(err, ErrRoleLost) {
 			t.Errorf("Run ended with %v", err)
 		}
-		if _, err := commitAll(t, f.Store, planner.NextProducerIDs{Broker: 1}); !errors.Is(err, epoch.ErrFenced) {
+		if _, err := commitAll(t, f.Store, api.NextProducerIDs{Broker: 1}); !errors.Is(err, epoch.ErrFenced) {
 			t.Errorf("commit under the old fence: %v", err)
 		}
 	})
@@ -139,7 +139,7 @@ func TestRecreatedTopic(t *testing.T) {
 	putTopic(t, b, "t", 1)
 	putState(t, b, pid(0))
 	st := a.Store(claim(t, a, 2_000_001))
-	look := func() planner.TopicsChanged {
+	look := func() api.TopicsChanged {
 		t.Helper()
 		ev, err := st.readTopics(t.Context(), []string{"t"})
 		if err != nil {
@@ -185,18 +185,18 @@ func TestCommitOnServer(t *testing.T) {
 	write(t, b, partitionPath(pid(4)), "")
 	st := a.Store(claim(t, a, 2000001))
 	st.fence.Epoch = 5 // what stateOf writes
-	var writes []planner.WriteBody
+	var writes []api.WriteBody
 	for i := range 10 {
-		writes = append(writes, planner.CreateState{ID: pid(i), State: stateOf(2, 0, 2)})
+		writes = append(writes, api.CreateState{ID: pid(i), State: stateOf(2, 0, 2)})
 	}
 	got, err := commitAll(t, st, writes...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range 10 {
-		want := planner.Applied
+		want := api.Applied
 		if i == 3 {
-			want = planner.Conflict
+			want = api.Conflict
 		}
 		if got[uint64(i)].Outcome != want {
 			t.Errorf("create %d: %+v", i, got[uint64(i)])
@@ -204,26 +204,26 @@ func TestCommitOnServer(t *testing.T) {
 	}
 	putState(t, b, pid(7)) // moves it to version 1
 	for i := range writes {
-		writes[i] = planner.SetState{ID: pid(i), State: stateOf(1, 0, 1)}
+		writes[i] = api.SetState{ID: pid(i), State: stateOf(1, 0, 1)}
 	}
 	if got, err = commitAll(t, st, writes...); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 10 {
-		r, want := got[uint64(i)], planner.Applied
+		r, want := got[uint64(i)], api.Applied
 		if i == 7 {
-			want = planner.Conflict
+			want = api.Conflict
 		}
-		if r.Outcome != want || (want == planner.Applied && r.Version != 1) {
+		if r.Outcome != want || (want == api.Applied && r.Version != 1) {
 			t.Errorf("set %d: %+v", i, r)
 		}
 	}
 	if f := got[7].Found; f.State.PartitionEpoch != 1 || f.Zxid == 0 {
 		t.Errorf("found %+v", f)
 	}
-	got, err = commitAll(t, st, planner.CreateTopic{Name: "new", ID: freshTopicID(), Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}},
-		planner.CreateTopic{Name: "t", ID: freshTopicID()}, planner.NextProducerIDs{Broker: 1}, planner.NextProducerIDs{Broker: 1})
-	if err != nil || got[0].Outcome != planner.Applied || got[1].Outcome != planner.Conflict || got[2].Start+got[3].Start != 1000 {
+	got, err = commitAll(t, st, api.CreateTopic{Name: "new", ID: freshTopicID(), Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}},
+		api.CreateTopic{Name: "t", ID: freshTopicID()}, api.NextProducerIDs{Broker: 1}, api.NextProducerIDs{Broker: 1})
+	if err != nil || got[0].Outcome != api.Applied || got[1].Outcome != api.Conflict || got[2].Start+got[3].Start != 1000 {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -236,12 +236,12 @@ func TestCommitWithLostReply(t *testing.T) {
 		putTopic(t, s, "t", 3)
 		st := s.Store(claim(t, s, 2000001))
 		for _, kind := range []string{"create", "set"} {
-			var writes []planner.WriteBody
+			var writes []api.WriteBody
 			for i := range 3 {
 				if kind == "create" {
-					writes = append(writes, planner.CreateState{ID: pid(i), State: stateOf(1, 0, 1, 2)})
+					writes = append(writes, api.CreateState{ID: pid(i), State: stateOf(1, 0, 1, 2)})
 				} else {
-					writes = append(writes, planner.SetState{ID: pid(i), State: stateOf(2, 0, 2)})
+					writes = append(writes, api.SetState{ID: pid(i), State: stateOf(2, 0, 2)})
 				}
 			}
 			id := s.ID()
@@ -252,7 +252,7 @@ func TestCommitWithLostReply(t *testing.T) {
 			}
 			within(t, "the loss of the reply", p.lost)
 			for i := range 3 {
-				if r := got[uint64(i)]; r.Outcome != planner.Applied || (kind == "set" && r.Version != 1) {
+				if r := got[uint64(i)]; r.Outcome != api.Applied || (kind == "set" && r.Version != 1) {
 					t.Errorf("%s %d: %+v", kind, i, r)
 				}
 			}
@@ -287,9 +287,9 @@ func TestNothingIsLostOverAReconnect(t *testing.T) {
 			brokers, gone, fresh, grown := false, false, false, map[string]bool{}
 			for !brokers || !gone || !fresh || len(grown) < n-1-round {
 				switch e := within(t, "the changes during the disconnect", f.events).(type) {
-				case planner.BrokersChanged:
+				case api.BrokersChanged:
 					brokers = len(e.Brokers) == round+1
-				case planner.TopicsChanged:
+				case api.TopicsChanged:
 					gone = gone || len(e.Gone) > 0
 					for _, x := range e.Topics {
 						fresh = fresh || x.Name == fmt.Sprintf("new%d", round)
@@ -302,7 +302,7 @@ func TestNothingIsLostOverAReconnect(t *testing.T) {
 		}
 		// The watches are set again.
 		putTopic(t, b, "t50", 9)
-		until(t, f, "a change after it", func(e planner.TopicsChanged) bool { return len(e.Topics) == 1 && len(e.Topics[0].Partitions) == 9 })
+		until(t, f, "a change after it", func(e api.TopicsChanged) bool { return len(e.Topics) == 1 && len(e.Topics[0].Partitions) == 9 })
 	})
 }
 
@@ -322,8 +322,8 @@ func TestNoAuth(t *testing.T) {
 	}
 	_, writes := sets(3)
 	got, err := commitAll(t, f.Store, writes...)
-	if err != nil || got[0].Outcome != planner.Applied || got[2].Outcome != planner.Applied ||
-		got[1].Outcome != planner.Failed || !strings.Contains(got[1].Reason, statePath(pid(1))) {
+	if err != nil || got[0].Outcome != api.Applied || got[2].Outcome != api.Applied ||
+		got[1].Outcome != api.Failed || !strings.Contains(got[1].Reason, statePath(pid(1))) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -345,16 +345,16 @@ func TestLargeTopic(t *testing.T) {
 	if r.Bad != "" || len(r.Partitions) != n {
 		t.Fatal(len(r.Partitions), r.Bad)
 	}
-	got, err := commitAll(t, st, planner.SetTopic{Name: "big", Version: r.Version, ID: r.ID, Partitions: r.Partitions})
-	if err != nil || got[0].Outcome != planner.Applied {
+	got, err := commitAll(t, st, api.SetTopic{Name: "big", Version: r.Version, ID: r.ID, Partitions: r.Partitions})
+	if err != nil || got[0].Outcome != api.Applied {
 		t.Errorf("%+v, %v", got, err)
 	}
 	more := append(r.Partitions, r.Partitions...)
 	for i := range more {
 		more[i].Number = int32(i + 100000)
 	}
-	got, err = commitAll(t, st, planner.SetTopic{Name: "big", Version: r.Version + 1, ID: r.ID, Partitions: more})
-	if err != nil || got[0].Outcome != planner.Failed {
+	got, err = commitAll(t, st, api.SetTopic{Name: "big", Version: r.Version + 1, ID: r.ID, Partitions: more})
+	if err != nil || got[0].Outcome != api.Failed {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -374,18 +374,18 @@ func BenchmarkLoad(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	var topics, states []planner.Write
+	var topics, states []api.Write
 	for i := range 1000 {
 		name := fmt.Sprintf("t%d", i)
-		w := planner.CreateTopic{Name: name, ID: freshTopicID()}
+		w := api.CreateTopic{Name: name, ID: freshTopicID()}
 		for p := range 20 {
-			w.Partitions = append(w.Partitions, planner.PartitionRead{Number: int32(p), Assignment: partition.Assignment{Replicas: []int32{1, 2, 3}}})
-			states = append(states, planner.Write{Body: planner.CreateState{ID: partition.ID{Topic: name, Number: int32(p)}, State: stateOf(1, 0, 1, 2, 3)}})
+			w.Partitions = append(w.Partitions, api.PartitionRead{Number: int32(p), Assignment: partition.Assignment{Replicas: []int32{1, 2, 3}}})
+			states = append(states, api.Write{Body: api.CreateState{ID: partition.ID{Topic: name, Number: int32(p)}, State: stateOf(1, 0, 1, 2, 3)}})
 		}
-		topics = append(topics, planner.Write{Body: w})
+		topics = append(topics, api.Write{Body: w})
 	}
-	for _, ws := range [][]planner.Write{topics, states} {
-		if err := s.Store(fence).Commit(b.Context(), ws, func([]planner.Result) {}); err != nil {
+	for _, ws := range [][]api.Write{topics, states} {
+		if err := s.Store(fence).Commit(b.Context(), ws, func([]api.Result) {}); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -396,12 +396,12 @@ func BenchmarkLoad(b *testing.B) {
 		}
 	}
 	b.ReportMetric(20000*float64(b.N)/b.Elapsed().Seconds(), "states/s")
-	var sets []planner.Write
+	var sets []api.Write
 	for _, w := range states {
-		sets = append(sets, planner.Write{Body: planner.SetState(w.Body.(planner.CreateState))})
+		sets = append(sets, api.Write{Body: api.SetState(w.Body.(api.CreateState))})
 	}
 	begun := time.Now()
-	if err := s.Store(fence).Commit(b.Context(), sets, func([]planner.Result) {}); err != nil {
+	if err := s.Store(fence).Commit(b.Context(), sets, func([]api.Result) {}); err != nil {
 		b.Fatal(err)
 	}
 	b.ReportMetric(20000/time.Since(begun).Seconds(), "sets/s")

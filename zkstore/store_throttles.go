@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/zkstore/internal/client"
 )
 
@@ -30,8 +30,8 @@ func (r *runner) followThrottles(head znode, inherits bool) {
 	h, err := decodeOwnZnode(pathJob, head, decodeJobHead)
 	if open := h != nil && h.NeedsController(); err == nil && open != r.throttles.followed {
 		r.throttles = throttleReads{followed: open, unlisted: open, inherits: inherits, queued: map[string]bool{}}
-		r.sink(planner.ThrottlesRead{Reset: true, More: open})
-		r.sink(planner.NotificationsCounted{Count: len(r.st.delivered.changes)})
+		r.sink(api.ThrottlesRead{Reset: true, More: open})
+		r.sink(api.NotificationsCounted{Count: len(r.st.delivered.changes)})
 	}
 }
 
@@ -65,7 +65,7 @@ func (r *runner) readThrottles(ctx context.Context) error {
 		return err
 	}
 	t.queue, t.unread = t.queue[len(entities):], max(t.unread-len(entities), 0)
-	ev := planner.ThrottlesRead{Settings: make(map[string]map[string]string, len(entities)), More: t.unread > 0}
+	ev := api.ThrottlesRead{Settings: make(map[string]map[string]string, len(entities)), More: t.unread > 0}
 	for i, entity := range entities {
 		delete(t.queued, entity)
 		ev.Settings[entity] = decodeCopySettings(nodes[i].Data).Throttles

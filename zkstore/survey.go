@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Survey reads what a claim would load, without a claim, and returns an error if the cluster could not be led. It uses the standby
@@ -44,7 +44,7 @@ func (s *Session) SurveyOutage(ctx context.Context) (bool, error) {
 }
 
 // hasOutage looks for a partition of which no in-sync replica has been registered since its state was written.
-func hasOutage(brokers []cluster.Broker, read planner.TopicsChanged, deleting []string) bool {
+func hasOutage(brokers []cluster.Broker, read api.TopicsChanged, deleting []string) bool {
 	since := map[int32]int64{}
 	for _, b := range brokers {
 		since[b.ID] = int64(b.Epoch)
@@ -56,8 +56,8 @@ func hasOutage(brokers []cluster.Broker, read planner.TopicsChanged, deleting []
 			failed[r.ID] = true
 		}
 	}
-	return slices.ContainsFunc(read.Topics, func(t planner.TopicRead) bool {
-		return slices.ContainsFunc(t.Partitions, func(p planner.PartitionRead) bool {
+	return slices.ContainsFunc(read.Topics, func(t api.TopicRead) bool {
+		return slices.ContainsFunc(t.Partitions, func(p api.PartitionRead) bool {
 			return len(p.Assignment.Replicas) > 1 && failed[partition.ID{Topic: t.Name, Number: p.Number}]
 		}) && !slices.Contains(deleting, t.Name)
 	})

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"maps"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
 )
@@ -38,12 +38,12 @@ func throttleChange(t *job.Throttle) configChange {
 }
 
 // setThrottle compares a configuration with a job's throttle, and writes it if they differ.
-func (c *commit) setThrottle(ctx context.Context, w planner.SetThrottle) (planner.Result, error) {
+func (c *commit) setThrottle(ctx context.Context, w api.SetThrottle) (api.Result, error) {
 	r, err := c.changeConfig(ctx, throttleChange(&w.Throttle))
-	if err != nil || !w.Notify || r.Written || r.Outcome != planner.Applied {
+	if err != nil || !w.Notify || r.Written || r.Outcome != api.Applied {
 		return r, err
 	}
-	return repeat(pathConfigChanges, func() (planner.Result, error) { return c.send(ctx, pathConfigChanges, r, c.s.opNotify(w.Entity())) })
+	return repeat(pathConfigChanges, func() (api.Result, error) { return c.send(ctx, pathConfigChanges, r, c.s.opNotify(w.Entity())) })
 }
 
 // RemoveThrottles removes all throttles of a job without a claim, for when no Baton is active. It returns the number of configurations that

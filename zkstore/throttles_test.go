@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
-	"baton/planner"
 )
 
 func TestThrottleChangesOnlyTheJobsPart(t *testing.T) {
@@ -21,20 +21,20 @@ func TestThrottleChangesOnlyTheJobsPart(t *testing.T) {
 	for name, c := range map[string]struct {
 		path, before, after string // "": no znode
 		throttle            job.Throttle
-		outcome             planner.Outcome
+		outcome             api.Outcome
 		deleted             bool // the topic
 	}{
-		"a first rate":        {broker, "", config(rate + `"5"`), job.Throttle{Broker: 3, Rate: 5}, planner.Applied, false},
-		"passwords stay":      {broker, config(rate+`"5"`, secret), config(secret), job.Throttle{Broker: 3}, planner.Applied, false},
-		"no rate to remove":   {broker, "", "", job.Throttle{Broker: 3}, planner.Applied, false},
-		"other entries stay":  {topic, config(list + `"0:3,7:1"`), config(list + `"7:1,1:3"`), lists, planner.Applied, false},
-		"the last entry":      {topic, config(list+`"1:3"`, `"x":"y"`), config(`"x":"y"`), unlists, planner.Applied, false},
-		"it is right":         {topic, config(list + `"1:3"`), config(list + `"1:3"`), lists, planner.Applied, false},
-		"no configuration":    {topic, "", config(list + `"1:3"`), lists, planner.Applied, false},
-		"a deleted topic":     {topic, "", "", lists, planner.Failed, true},
-		"invalid":             {topic, "{", "{", lists, planner.Failed, false},
-		"invalid, and clean":  {topic, "{", "{", unlists, planner.Applied, false},
-		"invalid, and listed": {topic, config(list + "3"), config(list + "3"), unlists, planner.Failed, false},
+		"a first rate":        {broker, "", config(rate + `"5"`), job.Throttle{Broker: 3, Rate: 5}, api.Applied, false},
+		"passwords stay":      {broker, config(rate+`"5"`, secret), config(secret), job.Throttle{Broker: 3}, api.Applied, false},
+		"no rate to remove":   {broker, "", "", job.Throttle{Broker: 3}, api.Applied, false},
+		"other entries stay":  {topic, config(list + `"0:3,7:1"`), config(list + `"7:1,1:3"`), lists, api.Applied, false},
+		"the last entry":      {topic, config(list+`"1:3"`, `"x":"y"`), config(`"x":"y"`), unlists, api.Applied, false},
+		"it is right":         {topic, config(list + `"1:3"`), config(list + `"1:3"`), lists, api.Applied, false},
+		"no configuration":    {topic, "", config(list + `"1:3"`), lists, api.Applied, false},
+		"a deleted topic":     {topic, "", "", lists, api.Failed, true},
+		"invalid":             {topic, "{", "{", lists, api.Failed, false},
+		"invalid, and clean":  {topic, "{", "{", unlists, api.Applied, false},
+		"invalid, and listed": {topic, config(list + "3"), config(list + "3"), unlists, api.Failed, false},
 	} {
 		for _, fate := range []string{"", "before", "after"} {
 			tr, st := newTree(t, Config{}, pathConfigChanges, pathConfig+"/brokers", pathTopicConfigs, pathTopics)
@@ -45,7 +45,7 @@ func TestThrottleChangesOnlyTheJobsPart(t *testing.T) {
 				tr.put(c.path, c.before)
 			}
 			tr.lose = func(n int) string { return map[int]string{1: fate}[n] }
-			got, err := commitAll(t, st, planner.SetThrottle{Throttle: c.throttle})
+			got, err := commitAll(t, st, api.SetThrottle{Throttle: c.throttle})
 			after, changed := "", c.before != c.after
 			if n := tr.nodes[c.path]; n != nil {
 				after = string(n.data)
@@ -66,8 +66,8 @@ func TestThrottleChangesOnlyTheJobsPart(t *testing.T) {
 
 func TestBrokersAreNotifiedOfADeletedTopicsThrottle(t *testing.T) {
 	tr, st := newTree(t, Config{}, pathConfigChanges, pathTopicConfigs)
-	got, err := commitAll(t, st, planner.SetThrottle{Throttle: job.Throttle{Topic: "t"}, Notify: true})
-	if err != nil || got[0].Outcome != planner.Applied || len(tr.notified()) != 1 || tr.nodes[topicConfigPath("t")] != nil {
+	got, err := commitAll(t, st, api.SetThrottle{Throttle: job.Throttle{Topic: "t"}, Notify: true})
+	if err != nil || got[0].Outcome != api.Applied || len(tr.notified()) != 1 || tr.nodes[topicConfigPath("t")] != nil {
 		t.Errorf("%+v, %v, notifications %q", got[0], err, tr.notified())
 	}
 }
@@ -115,15 +115,15 @@ func TestThrottlesAreFollowedDuringAJob(t *testing.T) {
 		f := follow(t, a, claim(t, a, 2000001))
 		read := func(entries string) {
 			t.Helper()
-			until(t, f, entries, func(e planner.ThrottlesRead) bool {
+			until(t, f, entries, func(e api.ThrottlesRead) bool {
 				return !e.More && e.Settings["topics/other"][job.ReplicasKey] == entries
 			})
 		}
 		startJob(t, b, jobOf("a", 3))
-		until(t, f, "the beginning", func(e planner.ThrottlesRead) bool { return e.Reset && e.More })
+		until(t, f, "the beginning", func(e api.ThrottlesRead) bool { return e.Reset && e.More })
 		read("*")
 		write(t, b, pathConfigChanges+"/config_change_1", `{"version":2,"entity_path":"topics/../no/path/"}`)
-		until(t, f, "the count", func(e planner.NotificationsCounted) bool { return e.Count == 1 })
+		until(t, f, "the count", func(e api.NotificationsCounted) bool { return e.Count == 1 })
 		list("0:3")
 		write(t, b, pathConfigChanges+"/config_change_2", `{"version":2,"entity_path":"topics/other"}`)
 		read("0:3")

@@ -11,12 +11,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/tier"
 	"baton/isr"
 	"baton/jute"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore/internal/client"
 
 	"github.com/go-zookeeper/zk"
@@ -56,14 +56,14 @@ func newChanging(t *testing.T) *changing {
 // change writes all states, but those of the last topic.
 func (c *changing) change(t *testing.T) {
 	t.Helper()
-	var writes []planner.WriteBody
+	var writes []api.WriteBody
 	for n := range 59 * 50 {
-		writes = append(writes, planner.SetState{ID: partition.ID{Topic: "t" + strconv.Itoa(n/50), Number: int32(n % 50)}, State: stateOf(2, c.version, 2, 3+int32(n%2))})
+		writes = append(writes, api.SetState{ID: partition.ID{Topic: "t" + strconv.Itoa(n/50), Number: int32(n % 50)}, State: stateOf(2, c.version, 2, 3+int32(n%2))})
 	}
 	c.version++
 	results, err := commitAll(t, c.store, writes...)
 	for _, r := range results {
-		if r.Outcome != planner.Applied {
+		if r.Outcome != api.Applied {
 			t.Fatalf("%+v", r)
 		}
 	}
@@ -171,13 +171,13 @@ func TestClaimFindsAStateThatWasChangedByHandInAPause(t *testing.T) {
 		c.pause(t)
 		write(t, c.active, statePath(byHand), stateText(4711))
 		f := follow(t, c.standby, claim(t, c.standby, 2000002))
-		if slices.ContainsFunc(f.loaded.States, func(s planner.StateRead) bool { return s.State.LeaderEpoch == 4711 }) {
+		if slices.ContainsFunc(f.loaded.States, func(s api.StateRead) bool { return s.State.LeaderEpoch == 4711 }) {
 			if !hasFakeTime(t) {
 				tier.Unable(t, "the machine is too slow to verify the cache within %v", verifyWithin)
 			}
 			t.Fatal("the claim has not used the cache")
 		}
-		ev := until(t, f, "the state", func(planner.ISRChanged) bool { return true })
+		ev := until(t, f, "the state", func(api.ISRChanged) bool { return true })
 		if !slices.Equal(ev.Partitions, []partition.ID{byHand}) {
 			t.Errorf("%+v", ev)
 		}
@@ -206,7 +206,7 @@ func TestRegistrationsAfterAPause(t *testing.T) {
 func TestWhenEntriesExist(t *testing.T) {
 	inFakeTimeIfShort(t, func(t *testing.T) {
 		c := newChanging(t)
-		if _, err := commitAll(t, c.store, planner.SetState{ID: byHand, State: stateOf(2, 0, 2)}); err != nil || len(c.entries(t)) > 0 {
+		if _, err := commitAll(t, c.store, api.SetState{ID: byHand, State: stateOf(2, 0, 2)}); err != nil || len(c.entries(t)) > 0 {
 			t.Fatalf("after one state: %v, %v", c.entries(t), err)
 		}
 		c.store.LogWrites(false)

@@ -6,11 +6,11 @@ import (
 	"io"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/snapshot"
 	"baton/whatif"
 )
@@ -110,7 +110,7 @@ func (a *app) uncleanAnswers(ctx context.Context, offline []partitionInfo) map[p
 // uncleanAnswersIn makes the elections on a copy of the cluster.
 func uncleanAnswersIn(d *snapshot.Document, ids []partition.ID) map[partition.ID]answer {
 	w, err := whatif.Open(d, whatif.Options{})
-	if err != nil || w.Elect(planner.Unclean, ids...) != nil {
+	if err != nil || w.Elect(api.Unclean, ids...) != nil {
 		return nil
 	}
 	out := map[partition.ID]answer{}

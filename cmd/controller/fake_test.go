@@ -20,10 +20,10 @@ import (
 	"baton/check"
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/explain/problems"
 	"baton/internal/auth/acl"
 	"baton/journal/entry"
-	"baton/planner"
 	"baton/snapshot"
 	"baton/whatif/compare"
 	"baton/zkstore"
@@ -153,10 +153,10 @@ func (fakeReader) ClusterID(context.Context) (string, error)            { return
 func (r fakeReader) ReadRole(context.Context) (zkstore.RoleView, error) { return r.role, nil }
 func (fakeReader) Batons(context.Context) ([]int32, error)              { return nil, nil }
 func (fakeReader) Deletions(context.Context) ([]string, error)          { return nil, nil }
-func (fakeReader) Brokers(context.Context) ([]cluster.Broker, []planner.Bad, error) {
+func (fakeReader) Brokers(context.Context) ([]cluster.Broker, []api.Bad, error) {
 	return nil, nil, nil
 }
-func (fakeReader) Topics(context.Context) ([]planner.TopicRead, []planner.StateRead, error) {
+func (fakeReader) Topics(context.Context) ([]api.TopicRead, []api.StateRead, error) {
 	return nil, nil, nil
 }
 func (fakeReader) ReadEnsemble(context.Context) ([]string, int, error) { return nil, 0, nil }

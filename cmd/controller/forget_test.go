@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/internal/model/loss"
 	"baton/partition"
-	"baton/planner"
 	"baton/snapshot"
 	"baton/whatif"
 )
@@ -18,17 +18,17 @@ import (
 // The plan groups the partitions by what is at stake and by what becomes of them, the worst first. TestEveryVerb runs the command.
 func TestForgetPlanText(t *testing.T) {
 	id := func(topic string, n int32) partition.ID { return partition.ID{Topic: topic, Number: n} }
-	p := planner.ForgetPlan{Broker: 3, Replicas: 14, Deletions: []string{"old"}, Targets: []partition.ID{id("moved", 0)}}
-	p.Stakes = []planner.PartitionAtRisk{
-		{Partition: id("cut", 0), Risk: planner.MissingRecords, Lacks: 1200, Online: []int32{1}},
-		{Partition: id("cut", 1), Risk: planner.MissingRecords, Lacks: 34, Online: []int32{1}},
-		{Partition: id("ledger", 0), Risk: planner.OnlyInSync, Online: []int32{1}},
-		{Partition: id("led", 0), Risk: planner.LastRecords, Online: []int32{1}, Led: true},
-		{Partition: id("pair", 0), Risk: planner.LastRecords, WaitsFor: []int32{4}},
-		{Partition: id("single", 0), Risk: planner.OnlyReplica},
+	p := api.ForgetPlan{Broker: 3, Replicas: 14, Deletions: []string{"old"}, Targets: []partition.ID{id("moved", 0)}}
+	p.Stakes = []api.PartitionAtRisk{
+		{Partition: id("cut", 0), Risk: api.MissingRecords, Lacks: 1200, Online: []int32{1}},
+		{Partition: id("cut", 1), Risk: api.MissingRecords, Lacks: 34, Online: []int32{1}},
+		{Partition: id("ledger", 0), Risk: api.OnlyInSync, Online: []int32{1}},
+		{Partition: id("led", 0), Risk: api.LastRecords, Online: []int32{1}, Led: true},
+		{Partition: id("pair", 0), Risk: api.LastRecords, WaitsFor: []int32{4}},
+		{Partition: id("single", 0), Risk: api.OnlyReplica},
 	}
 	for n := range int32(7) {
-		p.Stakes = append(p.Stakes, planner.PartitionAtRisk{Partition: id("t", n), Risk: planner.LastRecords, Online: []int32{1, 2}})
+		p.Stakes = append(p.Stakes, api.PartitionAtRisk{Partition: id("t", n), Risk: api.LastRecords, Online: []int32{1, 2}})
 	}
 	want := `Plan: forget broker 3. Elections and topic deletions stop waiting for it.
 Only this broker may have some acknowledged records of 13 partitions:
@@ -57,13 +57,13 @@ It stays a replica of 14 partitions.`
 	if got := forgetText(whatif.Forget(p)); got != want {
 		t.Errorf("the plan is:\n%s", got)
 	}
-	if text, err := json.Marshal(whatif.Forget(planner.ForgetPlan{Broker: 3})); err != nil || strings.Contains(string(text), "null") {
+	if text, err := json.Marshal(whatif.Forget(api.ForgetPlan{Broker: 3})); err != nil || strings.Contains(string(text), "null") {
 		t.Errorf("a plan without anything at stake has empty lists in JSON: %s, %v", text, err)
 	}
 }
 
 func (n *fakeNode) ForgetPlan(_ context.Context, broker int32) (*whatif.ForgetPlan, error) {
-	return whatif.Forget(planner.ForgetPlan{Broker: broker}), nil
+	return whatif.Forget(api.ForgetPlan{Broker: broker}), nil
 }
 
 func (n *fakeNode) ForgetBroker(context.Context, int32, []whatif.Stake, admin.Request) error {
@@ -77,12 +77,12 @@ type worseningNode struct {
 }
 
 func (n *worseningNode) ForgetPlan(_ context.Context, broker int32) (*whatif.ForgetPlan, error) {
-	stakes := []planner.PartitionAtRisk{{Partition: partition.ID{Topic: "cut"}, Risk: planner.MissingRecords, Online: []int32{1}}}
+	stakes := []api.PartitionAtRisk{{Partition: partition.ID{Topic: "cut"}, Risk: api.MissingRecords, Online: []int32{1}}}
 	if !n.forgotten.Load() {
-		stakes[0].Risk = planner.LastRecords
-		stakes = append(stakes, planner.PartitionAtRisk{Partition: partition.ID{Topic: "t"}, Risk: planner.LastRecords, Online: []int32{1}})
+		stakes[0].Risk = api.LastRecords
+		stakes = append(stakes, api.PartitionAtRisk{Partition: partition.ID{Topic: "t"}, Risk: api.LastRecords, Online: []int32{1}})
 	}
-	return whatif.Forget(planner.ForgetPlan{Broker: broker, Stakes: stakes}), nil
+	return whatif.Forget(api.ForgetPlan{Broker: broker, Stakes: stakes}), nil
 }
 
 func (n *worseningNode) ForgetBroker(context.Context, int32, []whatif.Stake, admin.Request) error {
@@ -101,9 +101,9 @@ func TestForgetIsPartlyDone(t *testing.T) {
 }
 
 func TestForgetNamesTheNextStepsInOrder(t *testing.T) {
-	r := forgetResult{Plan: whatif.Forget(planner.ForgetPlan{Broker: 5, Replicas: 2, Stakes: []planner.PartitionAtRisk{
-		{Partition: partition.ID{Topic: "a"}, Risk: planner.OnlyInSync, Online: []int32{1}, WaitsFor: []int32{6}},
-		{Partition: partition.ID{Topic: "b"}, Risk: planner.OnlyInSync},
+	r := forgetResult{Plan: whatif.Forget(api.ForgetPlan{Broker: 5, Replicas: 2, Stakes: []api.PartitionAtRisk{
+		{Partition: partition.ID{Topic: "a"}, Risk: api.OnlyInSync, Online: []int32{1}, WaitsFor: []int32{6}},
+		{Partition: partition.ID{Topic: "b"}, Risk: api.OnlyInSync},
 	}})}
 	want := "Broker 5 is forgotten.\nStill offline: 1 partition (a-0).\n  Start broker 6, for which the election waits.\n" +
 		"Still offline: 1 partition (b-0).\n" +
@@ -121,8 +121,8 @@ func TestForgetNamesTheLogsOfOtherBrokers(t *testing.T) {
 	d := &snapshot.Document{Brokers: []snapshot.Broker{{ID: 1004}}, Away: []snapshot.Away{{ID: 2}}, Topics: []snapshot.Topic{{Name: "single",
 		Partitions: []snapshot.Partition{{Replicas: []int32{2}, ISR: []int32{2}, Leader: -1,
 			Leftovers: []snapshot.Leftover{{Broker: 1004, Topic: "single", Path: "/data", Bytes: 100}}}}}}}
-	plan := whatif.Forget(planner.ForgetPlan{Broker: 2,
-		Stakes: []planner.PartitionAtRisk{{Partition: partition.ID{Topic: "single"}, Risk: planner.OnlyReplica}}})
+	plan := whatif.Forget(api.ForgetPlan{Broker: 2,
+		Stakes: []api.PartitionAtRisk{{Partition: partition.ID{Topic: "single"}, Risk: api.OnlyReplica}}})
 	text := forgetPlan{plan, append(oldID(d, 2), outageOf(d, plan.AtStake).UseOtherLogs()...)}.text()
 	if !strings.Contains(text, "set broker.id=2") || !strings.Contains(text, "/data/single-0 on broker 1004") {
 		t.Errorf("the plan is:\n%s", text)
@@ -130,7 +130,7 @@ func TestForgetNamesTheLogsOfOtherBrokers(t *testing.T) {
 }
 
 func TestForgetPlanCountsWhatElectionsHaveGivenUp(t *testing.T) {
-	p := whatif.Forget(planner.ForgetPlan{Broker: 3})
+	p := whatif.Forget(api.ForgetPlan{Broker: 3})
 	without := func(broker int32) *loss.Election { return &loss.Election{Uncompared: []int32{broker}} }
 	p.AddLosses([]loss.Entry{{Topic: "t", Records: 40, Election: without(3)}, {Topic: "u", Records: 5, Election: without(2)}})
 	if text := forgetText(p); !strings.Contains(text, "1 partition (t-0). Its disks may be the last copy of at least 40 records.") ||

@@ -159,7 +159,7 @@ func TestCauseOfANewPartition(t *testing.T) {
 // Any event can end the wait of a decision, and the name of its type says nothing to an operator.
 func TestEachEventHasACauseInWords(t *testing.T) {
 	withDetail := []string{"Claimed", "TopicsChanged", "TopicConfigRead", "DefaultsChanged", "BrokerReplied", "Call"}
-	files, _ := filepath.Glob("../../planner/internal/api/*.go")
+	files, _ := filepath.Glob("../../controller/api/*.go")
 	events := 0
 	for _, file := range files {
 		source, err := os.ReadFile(file)

@@ -8,13 +8,13 @@ import (
 	"baton/check"
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/internal/auth/kerberos"
 	"baton/internal/connect/secure"
 	"baton/internal/connect/zksettings"
 	"baton/internal/model/job"
 	batonnode "baton/node"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -88,7 +88,7 @@ func (r reader) EndCancelledJob(ctx context.Context, id string) (zkstore.EndedJo
 
 func (r reader) Records() *zkstore.Session { return r.s }
 
-func (r reader) Brokers(ctx context.Context) ([]cluster.Broker, []planner.Bad, error) {
+func (r reader) Brokers(ctx context.Context) ([]cluster.Broker, []api.Bad, error) {
 	return r.s.ReadBrokers(ctx)
 }
 
@@ -96,7 +96,7 @@ func (r reader) Migration(ctx context.Context) (zkstore.MigrationFacts, error) {
 	return r.s.ReadMigrationFacts(ctx)
 }
 
-func (r reader) Topics(ctx context.Context) ([]planner.TopicRead, []planner.StateRead, error) {
+func (r reader) Topics(ctx context.Context) ([]api.TopicRead, []api.StateRead, error) {
 	return r.s.ReadTopics(ctx)
 }
 

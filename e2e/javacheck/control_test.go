@@ -9,11 +9,11 @@ import (
 
 	"baton/channel"
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/e2e/javacheck"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/wire"
 )
 
@@ -21,10 +21,10 @@ import (
 var controlShapes = []javacheck.Shape{javacheck.Full, javacheck.Empty, javacheck.Nulls, javacheck.Long}
 
 // controlVersions is what channel sends: StopReplica's v4 never, see wire.SendVersion.
-var controlVersions = map[planner.RequestKind]struct{ key, max int16 }{
-	planner.LeaderAndISR:   {wire.LeaderAndIsr, 7},
-	planner.UpdateMetadata: {wire.UpdateMetadata, 8},
-	planner.StopReplica:    {wire.StopReplica, 3},
+var controlVersions = map[api.RequestKind]struct{ key, max int16 }{
+	api.LeaderAndISR:   {wire.LeaderAndIsr, 7},
+	api.UpdateMetadata: {wire.UpdateMetadata, 8},
+	api.StopReplica:    {wire.StopReplica, 3},
 }
 
 // Kafka's classes read out of the control requests what was meant, at every version.
@@ -42,7 +42,7 @@ func TestControlRequestsSayInJavaWhatWasMeant(t *testing.T) {
 	}
 }
 
-func checkControl(c *javacheck.Checker, r *planner.Request, key, version int16) error {
+func checkControl(c *javacheck.Checker, r *api.Request, key, version int16) error {
 	frame, err := channel.Encode(r, version, "INTERNAL", "2000001", javacheck.Correlation)
 	if err == nil {
 		err = c.Frame(javacheck.Request, key, version, frame[4:])
@@ -86,9 +86,9 @@ func normal(v map[string]any) (map[string]any, error) {
 }
 
 // controlRequest is a request in one of the shapes. Nothing is null in these requests but a rack and a list.
-func controlRequest(kind planner.RequestKind, shape javacheck.Shape) planner.Request {
-	r := planner.Request{Kind: kind, Broker: 1, BrokerEpoch: 4294967338, ControllerID: 2000001, ControllerEpoch: 9}
-	r.Delete = kind == planner.StopReplica && shape != javacheck.Nulls
+func controlRequest(kind api.RequestKind, shape javacheck.Shape) api.Request {
+	r := api.Request{Kind: kind, Broker: 1, BrokerEpoch: 4294967338, ControllerID: 2000001, ControllerEpoch: 9}
+	r.Delete = kind == api.StopReplica && shape != javacheck.Nulls
 	if shape == javacheck.Empty {
 		return r
 	}
@@ -113,7 +113,7 @@ func controlRequest(kind planner.RequestKind, shape javacheck.Shape) planner.Req
 		if shape == javacheck.Long {
 			name += strings.Repeat("x", 230)
 		}
-		t := planner.TopicStates{Name: name, ID: cluster.TopicID{1, 15: byte(i + 1)}}
+		t := api.TopicStates{Name: name, ID: cluster.TopicID{1, 15: byte(i + 1)}}
 		for n := range 2 {
 			t.Partitions = append(t.Partitions, controlPartition(int32(n), shape, all))
 		}
@@ -123,8 +123,8 @@ func controlRequest(kind planner.RequestKind, shape javacheck.Shape) planner.Req
 	return r
 }
 
-func controlPartition(n int32, shape javacheck.Shape, all []int32) *planner.PartitionState {
-	p := &planner.PartitionState{Number: n, IsNew: n == 0, State: partition.State{
+func controlPartition(n int32, shape javacheck.Shape, all []int32) *api.PartitionState {
+	p := &api.PartitionState{Number: n, IsNew: n == 0, State: partition.State{
 		ControllerEpoch: epoch.Controller(7 + n),
 		LeaderAndISR:    isr.LeaderAndISR{Leader: n + 1, LeaderEpoch: 5, PartitionEpoch: 11, ISR: all},
 	}}

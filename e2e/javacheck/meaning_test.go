@@ -3,7 +3,7 @@ package javacheck_test
 import (
 	"encoding/base64"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // fields is a message as Kafka's JSON converters name it.
@@ -28,26 +28,26 @@ func list[T any](in []T) []T { return append([]T{}, in...) }
 
 // meaning is what a request has to say in a version, written down from Kafka's message definitions and not from our
 // encoder.
-func meaning(r *planner.Request, version int16) map[string]any {
+func meaning(r *api.Request, version int16) map[string]any {
 	f := fields{"controllerId": r.ControllerID, "controllerEpoch": r.ControllerEpoch}
 	switch r.Kind {
-	case planner.LeaderAndISR:
+	case api.LeaderAndISR:
 		f.from(2, version, "brokerEpoch", r.BrokerEpoch)
 		f.from(5, version, "type", 0)
 		f.from(7, version, "isKRaftController", false)
-		states(f, r, version, 1, 5, func(p *planner.PartitionState) fields { return leadership(p, version) })
+		states(f, r, version, 1, 5, func(p *api.PartitionState) fields { return leadership(p, version) })
 		leaders := []fields{}
 		for i := range r.Live {
 			ep, _ := r.Live[i].Endpoint("INTERNAL")
 			leaders = append(leaders, fields{"brokerId": r.Live[i].ID, "hostName": ep.Host, "port": ep.Port})
 		}
 		f["liveLeaders"] = leaders
-	case planner.UpdateMetadata:
+	case api.UpdateMetadata:
 		f.from(5, version, "brokerEpoch", r.BrokerEpoch)
 		f.from(8, version, "isKRaftController", false)
-		states(f, r, version, 4, 7, func(p *planner.PartitionState) fields { return cached(p, version) })
+		states(f, r, version, 4, 7, func(p *api.PartitionState) fields { return cached(p, version) })
 		f["liveBrokers"] = liveBrokers(r, version)
-	case planner.StopReplica:
+	case api.StopReplica:
 		f.from(1, version, "brokerEpoch", r.BrokerEpoch)
 		f.until(2, version, "deletePartitions", r.Delete)
 		stops(f, r, version)
@@ -56,7 +56,7 @@ func meaning(r *planner.Request, version int16) map[string]any {
 }
 
 // states sets the partitions' states: a flat list up to a version, by topic after it, with topic ids since another.
-func states(f fields, r *planner.Request, version, flat, ids int16, one func(*planner.PartitionState) fields) {
+func states(f fields, r *api.Request, version, flat, ids int16, one func(*api.PartitionState) fields) {
 	all, topics := []fields{}, []fields{}
 	for _, t := range r.Topics {
 		parts := []fields{}
@@ -74,7 +74,7 @@ func states(f fields, r *planner.Request, version, flat, ids int16, one func(*pl
 	f.from(flat+1, version, "topicStates", topics)
 }
 
-func leadership(p *planner.PartitionState, version int16) fields {
+func leadership(p *api.PartitionState, version int16) fields {
 	f := fields{
 		"partitionIndex": p.Number, "controllerEpoch": p.State.ControllerEpoch, "leader": p.State.Leader,
 		"leaderEpoch": p.State.LeaderEpoch, "isr": list(p.State.ISR), "partitionEpoch": p.State.PartitionEpoch,
@@ -87,7 +87,7 @@ func leadership(p *planner.PartitionState, version int16) fields {
 	return f
 }
 
-func cached(p *planner.PartitionState, version int16) fields {
+func cached(p *api.PartitionState, version int16) fields {
 	f := fields{
 		"partitionIndex": p.Number, "controllerEpoch": p.State.ControllerEpoch, "leader": p.State.Leader,
 		"leaderEpoch": p.State.LeaderEpoch, "isr": list(p.State.ISR), "zkVersion": p.State.PartitionEpoch,
@@ -97,7 +97,7 @@ func cached(p *planner.PartitionState, version int16) fields {
 	return f
 }
 
-func liveBrokers(r *planner.Request, version int16) []fields {
+func liveBrokers(r *api.Request, version int16) []fields {
 	out := []fields{}
 	for _, b := range r.Live {
 		f := fields{"id": b.ID}
@@ -120,7 +120,7 @@ func liveBrokers(r *planner.Request, version int16) []fields {
 	return out
 }
 
-func stops(f fields, r *planner.Request, version int16) {
+func stops(f fields, r *api.Request, version int16) {
 	flat, topics, topicStates := []fields{}, []fields{}, []fields{}
 	for _, t := range r.Topics {
 		numbers, parts := []int32{}, []fields{}

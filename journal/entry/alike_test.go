@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/recovery"
 )
 
@@ -29,32 +29,32 @@ func written(t *testing.T, es []Entry) []Entry {
 
 // TestAlike: of rows of which any part differs each says its own, whichever are alike.
 func TestAlike(t *testing.T) {
-	trigger := &planner.Trigger{Event: "BrokersChanged"}
-	change := []func(d *planner.Decision){
-		func(*planner.Decision) {},
-		func(d *planner.Decision) { d.New = true },
-		func(d *planner.Decision) { d.Strategy = partition.Unclean },
-		func(d *planner.Decision) { d.Unclean = "asked for" },
-		func(d *planner.Decision) { d.From.Leader = 9 },
-		func(d *planner.Decision) { d.From.PartitionEpoch = 9 },
-		func(d *planner.Decision) { d.To.LeaderEpoch = 9 },
-		func(d *planner.Decision) { d.To.ISR = isr.Set{3, 2} },
-		func(d *planner.Decision) { d.To.ISR = isr.Set{2} },
-		func(d *planner.Decision) { d.To.Recovery = isr.Recovering },
-		func(d *planner.Decision) { d.Replicas = d.Replicas[:2] },
-		func(d *planner.Decision) { d.Replicas = []partition.Considered{{ID: 1, InISR: true}, {ID: 2}, {ID: 3}} },
-		func(d *planner.Decision) { d.Measured = []recovery.Candidate{{ID: 2, Log: &election.Log{End: 5}}} },
-		func(d *planner.Decision) { d.Measured = []recovery.Candidate{{ID: 2, Log: &election.Log{End: 6}}} },
+	trigger := &api.Trigger{Event: "BrokersChanged"}
+	change := []func(d *api.Decision){
+		func(*api.Decision) {},
+		func(d *api.Decision) { d.New = true },
+		func(d *api.Decision) { d.Strategy = partition.Unclean },
+		func(d *api.Decision) { d.Unclean = "asked for" },
+		func(d *api.Decision) { d.From.Leader = 9 },
+		func(d *api.Decision) { d.From.PartitionEpoch = 9 },
+		func(d *api.Decision) { d.To.LeaderEpoch = 9 },
+		func(d *api.Decision) { d.To.ISR = isr.Set{3, 2} },
+		func(d *api.Decision) { d.To.ISR = isr.Set{2} },
+		func(d *api.Decision) { d.To.Recovery = isr.Recovering },
+		func(d *api.Decision) { d.Replicas = d.Replicas[:2] },
+		func(d *api.Decision) { d.Replicas = []partition.Considered{{ID: 1, InISR: true}, {ID: 2}, {ID: 3}} },
+		func(d *api.Decision) { d.Measured = []recovery.Candidate{{ID: 2, Log: &election.Log{End: 5}}} },
+		func(d *api.Decision) { d.Measured = []recovery.Candidate{{ID: 2, Log: &election.Log{End: 6}}} },
 	}
-	var ds []*planner.Decision
-	var ls []planner.DecisionResult
+	var ds []*api.Decision
+	var ls []api.DecisionResult
 	for i := range 5 * len(change) {
-		d := &planner.Decision{ID: partition.ID{Topic: fmt.Sprintf("orders-%d", i/20), Number: int32(i)}, Seq: uint64(100 + i + i/7*i), Strategy: partition.OfflineElection, Trigger: trigger,
+		d := &api.Decision{ID: partition.ID{Topic: fmt.Sprintf("orders-%d", i/20), Number: int32(i)}, Seq: uint64(100 + i + i/7*i), Strategy: partition.OfflineElection, Trigger: trigger,
 			Replicas: []partition.Considered{{ID: 1}, {ID: 2, InISR: true}, {ID: 3, InISR: true}}}
 		d.From.Leader, d.From.ISR, d.To.Leader, d.To.ISR = 1, isr.Set{1, 2, 3}, 2, isr.Set{2, 3}
 		change[i%len(change)](d)
 		ds = append(ds, d)
-		ls = append(ls, planner.DecisionResult{ID: d.ID, Seq: d.Seq, What: planner.Outcome(i % 3), Version: int32(i % 2), Took: planner.Millis(i % 5), Reason: strings.Repeat("x", i%4)})
+		ls = append(ls, api.DecisionResult{ID: d.ID, Seq: d.Seq, What: api.Outcome(i % 3), Version: int32(i % 2), Took: api.Millis(i % 5), Reason: strings.Repeat("x", i%4)})
 	}
 	made, learned := OfDecisions(7, ds), OfOutcomes(7, ls)
 	if len(made) != 1 || len(made[0].Decisions) != len(ds)-4*(len(change)-2) || len(made[0].Alike) != 4 || len(learned[0].Outcomes) != 60 {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // Append appends an entry's JSON to b. It panics on years outside 0 to 9999, which times in JSON cannot have and the journal's clock never returns.
@@ -37,7 +37,7 @@ func appendJSON(b []byte, v any) []byte {
 }
 
 // appendRanges appends the numbers of sorted partitions in the form of Entry.Partitions.
-func appendRanges(b []byte, ps []*planner.PartitionState) []byte {
+func appendRanges(b []byte, ps []*api.PartitionState) []byte {
 	for i := 0; i < len(ps); {
 		j := i
 		for j+1 < len(ps) && ps[j+1].Number == ps[j].Number+1 {

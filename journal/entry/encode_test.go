@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 var texts = []string{"", "", "orders-7", "élan", "a \"b\" \\ c\n\t\x00\x7f", "<&>", "\u2028\u2029", "\xff\xfe", "plain text", "emoji 🙂", "/slash'"}
@@ -104,8 +104,8 @@ func TestAppendEveryField(t *testing.T) {
 // TestAppendRequest: the topics of a request are read back, whatever their names are.
 func TestAppendRequest(t *testing.T) {
 	for _, name := range texts {
-		states := []*planner.PartitionState{{Number: 0}, {Number: 1}, {Number: 7}}
-		e := OfRequest(7, planner.Request{Broker: 1, Topics: []planner.TopicStates{{Name: name, Partitions: states}, {Name: "u", Partitions: states[2:]}}})
+		states := []*api.PartitionState{{Number: 0}, {Number: 1}, {Number: 7}}
+		e := OfRequest(7, api.Request{Broker: 1, Topics: []api.TopicStates{{Name: name, Partitions: states}, {Name: "u", Partitions: states[2:]}}})
 		var got Entry
 		err := json.Unmarshal(e.Append(nil), &got)
 		if want := map[string]string{string([]rune(name)): "0-1,7", "u": "7"}; err != nil || got.Broker != 1 || !reflect.DeepEqual(got.Partitions, want) {
@@ -115,15 +115,15 @@ func TestAppendRequest(t *testing.T) {
 }
 
 // storm is what a step of a lost broker decides, and what comes of it.
-func storm(n int) (ds []*planner.Decision, ls []planner.DecisionResult) {
-	lost := &planner.Trigger{Event: "BrokersChanged", Detail: "gone: 1"}
+func storm(n int) (ds []*api.Decision, ls []api.DecisionResult) {
+	lost := &api.Trigger{Event: "BrokersChanged", Detail: "gone: 1"}
 	for i := range n {
 		id := partition.ID{Topic: fmt.Sprintf("topic-%04d", i/50), Number: int32(i % 50)}
-		d := &planner.Decision{ID: id, Seq: uint64(1_000_000 + i), Strategy: partition.OfflineElection, Trigger: lost,
+		d := &api.Decision{ID: id, Seq: uint64(1_000_000 + i), Strategy: partition.OfflineElection, Trigger: lost,
 			Replicas: []partition.Considered{{ID: 1}, {ID: 2, InISR: true}, {ID: 3, InISR: true}}}
 		d.From.Leader, d.From.ISR, d.To.Leader, d.To.ISR = 1, []int32{1, 2, 3}, 2, []int32{2, 3}
 		ds = append(ds, d)
-		ls = append(ls, planner.DecisionResult{ID: id, Seq: d.Seq, Version: 12, Took: 20})
+		ls = append(ls, api.DecisionResult{ID: id, Seq: d.Seq, Version: 12, Took: 20})
 	}
 	return ds, ls
 }
@@ -144,11 +144,11 @@ func BenchmarkEntries(b *testing.B) {
 
 // BenchmarkTold is the journal's part of a request with 20,000 partitions.
 func BenchmarkTold(b *testing.B) {
-	r := planner.Request{Kind: planner.LeaderAndISR, Broker: 1, Seq: 5}
+	r := api.Request{Kind: api.LeaderAndISR, Broker: 1, Seq: 5}
 	for t := range 400 {
-		r.Topics = append(r.Topics, planner.TopicStates{Name: fmt.Sprintf("topic-%04d", t), Partitions: make([]*planner.PartitionState, 50)})
+		r.Topics = append(r.Topics, api.TopicStates{Name: fmt.Sprintf("topic-%04d", t), Partitions: make([]*api.PartitionState, 50)})
 		for i := range r.Topics[t].Partitions {
-			r.Topics[t].Partitions[i] = &planner.PartitionState{Number: int32(i + i/20)}
+			r.Topics[t].Partitions[i] = &api.PartitionState{Number: int32(i + i/20)}
 		}
 	}
 	var buf []byte

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/news"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Kind is the type of an Entry. Each kind uses some of the Entry's fields.
@@ -54,15 +54,15 @@ type Entry struct {
 	Alike      []Alike     `json:"alike,omitempty"` // only on disk: more Decisions or Outcomes, in a short form
 
 	// Sent and Answered: Request is Kafka's name of the request. The response has the same ID as the request.
-	Broker     int32                 `json:"broker,omitempty"`
-	Request    string                `json:"request,omitempty"`
-	ID         uint64                `json:"id,omitempty"`
-	Partitions map[string]string     `json:"partitions,omitempty"` // by topic, such as 0-3,7
-	topics     []planner.TopicStates // Append writes Partitions from it
-	Delete     bool                  `json:"delete,omitempty"`  // StopReplica: the broker also deletes the logs
-	Code       int16                 `json:"code,omitempty"`    // Kafka's error code
-	Refused    map[string]int16      `json:"refused,omitempty"` // error codes of rejected partitions
-	MS         int64                 `json:"ms,omitempty"`      // duration of the request, the command or the gap
+	Broker     int32             `json:"broker,omitempty"`
+	Request    string            `json:"request,omitempty"`
+	ID         uint64            `json:"id,omitempty"`
+	Partitions map[string]string `json:"partitions,omitempty"` // by topic, such as 0-3,7
+	topics     []api.TopicStates // Append writes Partitions from it
+	Delete     bool              `json:"delete,omitempty"`  // StopReplica: the broker also deletes the logs
+	Code       int16             `json:"code,omitempty"`    // Kafka's error code
+	Refused    map[string]int16  `json:"refused,omitempty"` // error codes of rejected partitions
+	MS         int64             `json:"ms,omitempty"`      // duration of the request, the command or the gap
 
 	Notes []Note `json:"notes,omitempty"`
 	Text  string `json:"text,omitempty"`

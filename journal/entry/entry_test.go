@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 func TestParseID(t *testing.T) {
@@ -31,10 +31,10 @@ func TestParseID(t *testing.T) {
 // Ranges have what they were made of, for every set of up to ten numbers.
 func TestRanges(t *testing.T) {
 	for set := range 1 << 10 {
-		var ps []*planner.PartitionState
+		var ps []*api.PartitionState
 		for n := range int32(10) {
 			if set>>n&1 == 1 {
-				ps = append(ps, &planner.PartitionState{Number: n, Assignment: &partition.Assignment{}})
+				ps = append(ps, &api.PartitionState{Number: n, Assignment: &partition.Assignment{}})
 			}
 		}
 		text := string(appendRanges(nil, ps))
@@ -240,16 +240,16 @@ func TestMerge(t *testing.T) {
 
 // What the controller decided is in the entries, with lists of replicas that are alike once.
 func TestMake(t *testing.T) {
-	trigger, other := &planner.Trigger{Event: "BrokersChanged", Detail: "broker 1 is offline"}, &planner.Trigger{Event: "Tick"}
-	asked := &planner.Asked{Cause: "asked", Who: "kim", Why: "because"}
-	var ds []*planner.Decision
+	trigger, other := &api.Trigger{Event: "BrokersChanged", Detail: "broker 1 is offline"}, &api.Trigger{Event: "Tick"}
+	asked := &api.Asked{Cause: "asked", Who: "kim", Why: "because"}
+	var ds []*api.Decision
 	for i := range 3 * maxRows / 2 {
-		ds = append(ds, &planner.Decision{Seq: uint64(i), ID: partition.ID{Topic: "t", Number: int32(i)}, Trigger: trigger, Strategy: partition.OfflineElection,
+		ds = append(ds, &api.Decision{Seq: uint64(i), ID: partition.ID{Topic: "t", Number: int32(i)}, Trigger: trigger, Strategy: partition.OfflineElection,
 			From:     partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: 1, ISR: isr.Set{1, 2}, PartitionEpoch: 3}},
 			To:       partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: 2, LeaderEpoch: 1, ISR: isr.Set{2}, PartitionEpoch: 3}},
 			Replicas: []partition.Considered{{ID: 1, InISR: true, Standing: partition.Offline, Verdict: partition.IsOffline}, {ID: 2 + int32(i%2), InISR: true}}})
 	}
-	ds = append(ds, &planner.Decision{Trigger: other, Asked: asked, Strategy: planner.ISRChange})
+	ds = append(ds, &api.Decision{Trigger: other, Asked: asked, Strategy: api.ISRChange})
 	es := written(t, OfDecisions(4, ds))
 	if len(es) != 3 || len(es[0].Decisions) != maxRows || len(es[0].Considered) != 2 || es[0].Detail != "broker 1 is offline" || es[2].Who != "kim" || es[2].Why != "because" {
 		t.Fatalf("%d entries, first with %d lists of replicas", len(es), len(es[0].Considered))
@@ -266,19 +266,19 @@ func TestMake(t *testing.T) {
 		`"to":{"leader":2,"leaderEpoch":1,"isr":[2],"version":3},"replicas":1}`; err != nil || string(text) != want {
 		t.Errorf("%s, %v", text, err)
 	}
-	r := written(t, []Entry{OfRequest(4, planner.Request{Kind: planner.StopReplica, Broker: 3, Seq: 8, Delete: true, Topics: []planner.TopicStates{{Name: "t",
-		Partitions: []*planner.PartitionState{{Number: 0}, {Number: 1}, {Number: 5}}}}})})[0]
+	r := written(t, []Entry{OfRequest(4, api.Request{Kind: api.StopReplica, Broker: 3, Seq: 8, Delete: true, Topics: []api.TopicStates{{Name: "t",
+		Partitions: []*api.PartitionState{{Number: 0}, {Number: 1}, {Number: 5}}}}})})[0]
 	if r.Request != "StopReplica" || r.Partitions["t"] != "0-1,5" || !r.Delete || r.ID != 8 {
 		t.Errorf("%+v", r)
 	}
-	a := OfAnswer(4, planner.BrokerReplied{Broker: 3, Seq: 8, Partitions: []planner.PartitionCode{{ID: partition.ID{Topic: "t"}}, {ID: partition.ID{Topic: "t", Number: 5}, Code: 56}}}, 12)
+	a := OfAnswer(4, api.BrokerReplied{Broker: 3, Seq: 8, Partitions: []api.PartitionCode{{ID: partition.ID{Topic: "t"}}, {ID: partition.ID{Topic: "t", Number: 5}, Code: 56}}}, 12)
 	if len(a.Refused) != 1 || a.Refused["t-5"] != 56 || a.MS != 12 {
 		t.Errorf("%+v", a)
 	}
-	if _, ok := OfNote(planner.Note{Kind: planner.NoteElection}); ok {
+	if _, ok := OfNote(api.Note{Kind: api.NoteElection}); ok {
 		t.Error("an election is on record twice")
 	}
-	os := written(t, OfOutcomes(4, []planner.DecisionResult{{Seq: 1, What: planner.Conflict, Version: 9}, {Seq: 2, What: planner.Failed, Reason: "no"}}))
+	os := written(t, OfOutcomes(4, []api.DecisionResult{{Seq: 1, What: api.Conflict, Version: 9}, {Seq: 2, What: api.Failed, Reason: "no"}}))
 	if os[0].Outcomes[0].Result != Conflict || os[0].Outcomes[1].Reason != "no" {
 		t.Errorf("%+v", os)
 	}

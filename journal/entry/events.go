@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/news"
-	"baton/planner"
 )
 
 // Event combines the entries with the same cause, for example all elections because a broker is offline.
@@ -548,25 +548,25 @@ func (g *grouper) noted(e *Entry, n *Note) {
 	if g.noteOfIncident(e, n, a) {
 		return
 	}
-	switch planner.NoteKind(n.Kind) {
+	switch api.NoteKind(n.Kind) {
 	case "timed":
-	case planner.NoteBroker:
+	case api.NoteBroker:
 		if a.What != news.Claim {
 			g.noteOfBrokers(e, n.Text, a)
 		} else if ev := g.open[claimKey(e)]; ev == nil || ev.rows == 0 {
 			g.event(e, claimKey(e), EventController, eventGap).head = n.Text
 		}
-	case planner.NoteSuspected:
+	case api.NoteSuspected:
 		ev := g.noteOfBrokers(e, a.Cause, a)
 		ev.Kind = EventBrokerSuspected
 		ev.head, ev.evidence = fmt.Sprintf("broker %d is suspected to have ended", broker), a.Evidence
 		g.suspected[broker] = ev
 		g.ended(e, ev, broker)
-	case planner.NoteSuspicionWithdrawn:
+	case api.NoteSuspicionWithdrawn:
 		delete(g.suspected, broker)
 		delete(g.failed, broker)
 		g.noteOfBrokers(e, n.Text, a)
-	case planner.NoteSuspectReplaced:
+	case api.NoteSuspectReplaced:
 		if ev := g.suspected[broker]; ev != nil {
 			ev.took = fmt.Sprintf("%d ms", a.MS)
 		}
@@ -581,9 +581,9 @@ func (g *grouper) noted(e *Entry, n *Note) {
 		g.markLatest(ev, subject{kind: n.Kind})
 		ev.head, ev.rows = n.Text, ev.rows+1
 		ev.raise(importanceOfNote(n))
-	case planner.NoteJob:
+	case api.NoteJob:
 		g.noteOfJob(e, n, a)
-	case planner.NoteRefused:
+	case api.NoteRefused:
 		g.rejected(e, a)
 	case LeaderLog:
 		if a.What == news.Loss { // the others are the lengths of logs, which `why` shows
@@ -591,7 +591,7 @@ func (g *grouper) noted(e *Entry, n *Note) {
 			ev.raise(outage)
 			ev.outage = g.outageOf(e, n.Partition)
 		}
-	case planner.NoteElections:
+	case api.NoteElections:
 		if a.Cause != "" && a.Cause == g.job.cause { // only a note without failures has a cause
 			break
 		}
@@ -599,20 +599,20 @@ func (g *grouper) noted(e *Entry, n *Note) {
 			succeeded := a.Cause != "" // such a line must not stand for later elections that have failed
 			g.repeated(e, fmt.Sprint(n.Kind, shape(n.Text), succeeded), EventElection, n.Text)
 		}
-	case planner.NoteTopic:
+	case api.NoteTopic:
 		if a.What != news.Partitions {
 			g.repeated(e, n.Kind+noteShape(n), EventTopic, n.Text, subjectsOf(n)...).concerns(a)
 		} else if ev := g.open["created"]; ev == nil || e.At.Sub(ev.Until) > burstGap || ev.topics[topicOf(n)] == nil {
 			g.closeOutdated(n.Kind+noteShape(n), subjectsOf(n)...) // this note agrees with the creation, so it does not outdate that event
 			g.repeated(e, n.Kind+noteShape(n), EventTopic, n.Text).concerns(a)
 		}
-	case planner.NoteISRChange, planner.NoteReturned, planner.NoteDirectory, planner.NoteWriteFailed: // the broker is not their subject
+	case api.NoteISRChange, api.NoteReturned, api.NoteDirectory, api.NoteWriteFailed: // the broker is not their subject
 		g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text, subjectsOf(n)...).raise(importanceOfNote(n))
 	default:
 		ev := g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text, subjectsOf(n)...)
 		ev.concerns(a)
 		ev.raise(importanceOfNote(n))
-		if kind := planner.NoteKind(n.Kind); kind == planner.NoteRescue || kind == planner.NoteShortLog {
+		if kind := api.NoteKind(n.Kind); kind == api.NoteRescue || kind == api.NoteShortLog {
 			ev.outage = g.outageOf(e, n.Partition)
 		}
 	}

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/model/news"
-	"baton/planner"
 )
 
 // A rolling restart makes a dozen events for each broker. A list that has to be short must not show them instead of a crash.
@@ -44,7 +44,7 @@ func (e *event) importanceOf(waves []wave) int {
 		return outage
 	case offline, e.verb == removed, e.Kind == EventBroker && count(waves, smallerISR) > 0, e.Kind == string(Dropped):
 		return warning
-	case count(waves, leaderAgain) > 0, e.Kind == EventController, e.Kind == ZooKeeper, e.Kind == string(planner.NoteJob):
+	case count(waves, leaderAgain) > 0, e.Kind == EventController, e.Kind == ZooKeeper, e.Kind == string(api.NoteJob):
 		return notable
 	}
 	return routine
@@ -52,10 +52,10 @@ func (e *event) importanceOf(waves []wave) int {
 
 // importanceOfNote rates a note that is an event by itself.
 func importanceOfNote(n *Note) int {
-	switch planner.NoteKind(n.Kind) {
-	case planner.NoteShortLog, planner.NoteGapLost:
+	switch api.NoteKind(n.Kind) {
+	case api.NoteShortLog, api.NoteGapLost:
 		return outage
-	case planner.NoteAlarm, planner.NoteBad, planner.NoteDirectory, planner.NoteWriteFailed, planner.NoteReturned, planner.NoteRescue:
+	case api.NoteAlarm, api.NoteBad, api.NoteDirectory, api.NoteWriteFailed, api.NoteReturned, api.NoteRescue:
 		return warning
 	case news.Restart:
 		what := n.about().What

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/news"
 	"baton/isr"
-	"baton/planner"
 )
 
 func TestACrashIsMoreImportantThanARestart(t *testing.T) {
@@ -17,7 +17,7 @@ func TestACrashIsMoreImportantThanARestart(t *testing.T) {
 		if offlineTopic != "" {
 			r.decide(2, offlineTopic, because(text, moved(2, isr.NoLeader, isr.Set{2}, isr.Set{2})))
 		}
-		r.note(planner.NoteBroker, "", "%s", text)
+		r.note(api.NoteBroker, "", "%s", text)
 		r.after(time.Minute)
 	}
 	run := func(what news.Kind, text string) {

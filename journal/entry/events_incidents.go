@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/news"
-	"baton/planner"
 )
 
 // An incident is one event, from its beginning to its end. This file has those of a single broker, a Baton and ZooKeeper, and
@@ -87,7 +87,7 @@ func isOf(e *Entry, baton int32) bool { return strings.HasPrefix(e.Origin, fmt.S
 
 // noteOfIncident adds a note to the incidents, and reports whether it needs no other event.
 func (g *grouper) noteOfIncident(e *Entry, n *Note, a news.About) bool {
-	switch kind := planner.NoteKind(n.Kind); {
+	switch kind := api.NoteKind(n.Kind); {
 	case kind == news.BatonCrash:
 		ev := g.event(e, e.id(), n.Kind, eventGap)
 		ev.head, ev.always, ev.Importance = n.Text, true, crash
@@ -101,10 +101,10 @@ func (g *grouper) noteOfIncident(e *Entry, n *Note, a news.About) bool {
 		if o := g.currentOutage(e); o != nil && !slices.Contains(o.emptied, a.Brokers[0]) {
 			o.emptied = append(o.emptied, a.Brokers[0])
 		}
-	case kind == planner.NoteRescue && n.Partition == "":
+	case kind == api.NoteRescue && n.Partition == "":
 		o := g.joinOutage(e, true)
 		o.waited, o.awaited = true, append(o.awaited, a.Brokers...)
-	case kind == planner.NoteBroker && a.What == news.Claim:
+	case kind == api.NoteBroker && a.What == news.Claim:
 		clear(g.brokers)
 		for _, id := range a.Brokers {
 			g.brokers[id] = true
@@ -135,7 +135,7 @@ func (e *event) laterNews() []string {
 	switch {
 	case e.copies != nil:
 		return []string{"It has copied its logs again, the last one so far at " + clockAfter(e.Time, e.copies.Until)}
-	case e.Kind == string(planner.NoteRescue) && e.outage != nil && e.outage.open == 0:
+	case e.Kind == string(api.NoteRescue) && e.outage != nil && e.outage.open == 0:
 		return []string{"The wait ended at " + clockAfter(e.Time, e.outage.lastLeader)}
 	case len(e.failures) > 0 && e.Kind == EventBrokerOffline && !slices.ContainsFunc(e.failures, (*failure).lasts):
 		who, last := "It", slices.MaxFunc(e.failures, func(a, b *failure) int { return a.back.Compare(b.back) })

@@ -5,21 +5,21 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/news"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // A job leaves its start, its waits and its end in the history, and whatever was not its own work.
 func TestAJobIsThreeEvents(t *testing.T) {
 	const cause = "job repair"
 	note := func(text string, a news.About) Entry {
-		return Entry{Kind: Noted, Notes: []Note{{Kind: string(planner.NoteJob), Text: text, About: &a}}}
+		return Entry{Kind: Noted, Notes: []Note{{Kind: string(api.NoteJob), Text: text, About: &a}}}
 	}
-	as := func(s partition.Strategy, cause string, d planner.Decision) planner.Decision {
+	as := func(s partition.Strategy, cause string, d api.Decision) api.Decision {
 		if d.Strategy = s; cause != "" {
-			d.Asked = &planner.Asked{Cause: cause, Who: "ann", ByJob: true}
+			d.Asked = &api.Asked{Cause: cause, Who: "ann", ByJob: true}
 		}
 		return d
 	}
@@ -37,7 +37,7 @@ func TestAJobIsThreeEvents(t *testing.T) {
 		r.decide(2, "orders", join)
 		r.decide(2, "orders", as(partition.Reassign, cause, moved(1, 1, isr.Set{1, 4}, isr.Set{1, 4})))
 		r.decide(2, "orders", as(partition.PreferredElection, cause, moved(1, 4, isr.Set{1, 4}, isr.Set{1, 4})))
-		r.add(Entry{Kind: Noted, Notes: []Note{{Kind: string(planner.NoteElections), Text: "elected",
+		r.add(Entry{Kind: Noted, Notes: []Note{{Kind: string(api.NoteElections), Text: "elected",
 			About: &news.About{Cause: cause}}}})
 		r.decide(1, "orders", as(isrChange, "", moved(4, 4, isr.Set{1, 4}, isr.Set{1, 4, 3})))
 		r.add(note("job repair has ended", news.About{What: news.JobEnded}))
@@ -53,7 +53,7 @@ func TestAStepEndsWhenItEnds(t *testing.T) {
 	r := record(t)
 	begun, ended := moved(1, 1, isr.Set{1}, isr.Set{1}), moved(1, 5, isr.Set{1, 5}, isr.Set{5})
 	begun.Strategy, ended.Strategy = partition.Reassign, partition.Reassign
-	begun.Asked = &planner.Asked{Cause: "job repair", ByJob: true}
+	begun.Asked = &api.Asked{Cause: "job repair", ByJob: true}
 	ended.Asked = begun.Asked
 	r.decide(1, "orders", begun)
 	r.after(29 * time.Second)

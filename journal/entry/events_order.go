@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // An event stands at the time of its first entry. So an entry joins an earlier event only if no later event has the same subject.
@@ -33,19 +33,19 @@ func topicSubject(partition string) subject {
 }
 
 // stateless are the kinds of notes that report an attempt or its result. Retries make them alternate, and none ends another one.
-var stateless = []planner.NoteKind{planner.NoteTold, planner.NoteConflict, planner.NoteWriteFailed, planner.NoteNoElection,
-	planner.NoteReturned, planner.NoteBad}
+var stateless = []api.NoteKind{api.NoteTold, api.NoteConflict, api.NoteWriteFailed, api.NoteNoElection,
+	api.NoteReturned, api.NoteBad}
 
 // subjectsOf returns what a note reports the state of.
 func subjectsOf(n *Note) []subject {
-	switch kind, brokers := planner.NoteKind(n.Kind), n.about().Brokers; {
+	switch kind, brokers := api.NoteKind(n.Kind), n.about().Brokers; {
 	case slices.Contains(stateless, kind):
 		return nil
-	case kind == planner.NoteTopic && n.Partition != "":
+	case kind == api.NoteTopic && n.Partition != "":
 		return []subject{topicSubject(n.Partition)}
 	case n.Partition != "":
 		return []subject{{kind: n.Kind, name: maphash.String(nameSeed, n.Partition)}}
-	case len(brokers) > 0 && kind != planner.NoteJob:
+	case len(brokers) > 0 && kind != api.NoteJob:
 		return brokerSubjects(brokers)
 	}
 	return []subject{{kind: n.Kind}}

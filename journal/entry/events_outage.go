@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/internal/model/news"
-	"baton/planner"
 )
 
 // An outage lasts from the first partition without a leader until the last one has a leader again. Its event says what has failed and
@@ -159,7 +159,7 @@ func (g *grouper) noteOfOutage(e *Entry, n *Note, a news.About) {
 		return
 	}
 	o := g.outageOf(e, n.Partition)
-	if planner.NoteKind(n.Kind) == planner.NoteShortLog {
+	if api.NoteKind(n.Kind) == api.NoteShortLog {
 		if o == nil {
 			o = g.joinOutage(e, true)
 		}

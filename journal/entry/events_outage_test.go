@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/election"
 	"baton/internal/model/news"
 	"baton/isr"
-	"baton/planner"
 	"baton/recovery"
 )
 
@@ -19,7 +19,7 @@ func (r *recording) tell(kind, partition, text string, a news.About) {
 
 func (r *recording) claim(failed int32) {
 	r.add(Entry{Kind: Role, Text: "Baton 1 claimed /controller", About: &news.About{What: news.Claim, Baton: failed}})
-	r.tell(string(planner.NoteBroker), "", "claimed the controller role", news.About{What: news.Claim, Brokers: []int32{1, 2, 3}})
+	r.tell(string(api.NoteBroker), "", "claimed the controller role", news.About{What: news.Claim, Brokers: []int32{1, 2, 3}})
 }
 
 // wantTop checks the most important event, as a short list has it, in each form of the entries.
@@ -52,12 +52,12 @@ func TestAPowerFailureIsOneEvent(t *testing.T) {
 	for end, after := range map[string]func(*recording){
 		noLoss: func(*recording) {},
 		"No loss is proven, but the newest records may be lost if no replica had flushed them": func(r *recording) {
-			r.note(planner.NoteShortLog, "orders-1", "orders-1: a log has lost records")
+			r.note(api.NoteShortLog, "orders-1", "orders-1: a log has lost records")
 		},
 		"At least 47 acknowledged records were lost, in 2 partitions": func(r *recording) {
 			r.after(time.Minute)
 			r.tell(LeaderLog, "orders-1", "records are lost", news.About{What: news.Loss, Count: 40})
-			r.tell(string(planner.NoteReturned), "orders-1", "the same records", news.About{What: news.Loss, Count: 40})
+			r.tell(string(api.NoteReturned), "orders-1", "the same records", news.About{What: news.Loss, Count: 40})
 			r.tell(LeaderLog, "orders-2", "records are lost", news.About{What: news.Loss, Count: 7})
 		},
 	} {
@@ -68,9 +68,9 @@ func TestAPowerFailureIsOneEvent(t *testing.T) {
 		r.after(119 * time.Second)
 		r.claim(0)
 		offline := moved(1, isr.NoLeader, all, all)
-		offline.Trigger = &planner.Trigger{Event: "Claimed"}
+		offline.Trigger = &api.Trigger{Event: "Claimed"}
 		r.decide(13, "orders", offline)
-		r.tell(string(planner.NoteRescue), "", "elections wait for offline brokers [1 2]", news.About{Brokers: []int32{1, 2}})
+		r.tell(string(api.NoteRescue), "", "elections wait for offline brokers [1 2]", news.About{Brokers: []int32{1, 2}})
 		r.after(time.Minute)
 		elected := moved(isr.NoLeader, 1, all, isr.Set{1})
 		elected.Measured = []recovery.Candidate{{ID: 1, Log: &election.Log{End: 100}}, {ID: 3, Log: &election.Log{End: 25}}}
@@ -84,7 +84,7 @@ func TestAnOutageEnds(t *testing.T) {
 	const begin = "broker 2 failed at 22:13:20Z: 2 partitions of single had no leader. "
 	led := moved(isr.NoLeader, 2, isr.Set{2}, isr.Set{2})
 	risky := led
-	risky.Loss = &planner.ElectionLoss{}
+	risky.Loss = &api.ElectionLoss{}
 	for end, after := range map[string]func(*recording){
 		"Baton has elected none since for 1 of them":                   func(r *recording) { r.decide(1, "single", led) },
 		"That ended at 2023-11-15 00:13:20Z, after 2 hours. " + noLoss: func(r *recording) { r.decide(2, "single", led) },
@@ -96,7 +96,7 @@ func TestAnOutageEnds(t *testing.T) {
 		},
 		"That ended at 2023-11-15 00:14:20Z, after 2 hours. " + noLoss: func(r *recording) {
 			r.after(time.Minute)
-			r.tell(string(planner.NoteTopic), "single--1", "topic single no longer exists", news.About{What: news.Deleted})
+			r.tell(string(api.NoteTopic), "single--1", "topic single no longer exists", news.About{What: news.Deleted})
 		},
 	} {
 		r := record(t)
@@ -123,7 +123,7 @@ func TestOtherIncidentsAreOneEvent(t *testing.T) {
 	}
 	r.after(time.Minute)
 	join := moved(1, 1, isr.Set{1}, isr.Set{1, 3})
-	join.Strategy = planner.ISRChange
+	join.Strategy = api.ISRChange
 	r.decide(2, "orders", join)
 	r.tell(news.BatonCrash, "", "Baton 2 has crashed", news.About{Baton: 2})
 	r.after(time.Second)

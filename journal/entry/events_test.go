@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // recording is a journal whose entries come from the types of package planner.
@@ -36,16 +36,16 @@ func (r *recording) add(es ...Entry) {
 
 func (r *recording) after(d time.Duration) { r.at = r.at.Add(d) }
 
-func (r *recording) note(kind planner.NoteKind, id, format string, args ...any) {
+func (r *recording) note(kind api.NoteKind, id, format string, args ...any) {
 	r.add(Entry{Kind: Noted, Notes: []Note{{Kind: string(kind), Partition: id, Text: fmt.Sprintf(format, args...)}}})
 }
 
 // decide records n decisions, and returns the number of the first write.
-func (r *recording) decide(n int, topic string, d planner.Decision) uint64 {
+func (r *recording) decide(n int, topic string, d api.Decision) uint64 {
 	first := r.write + 1
-	var ds []*planner.Decision
+	var ds []*api.Decision
 	if d.Trigger == nil {
-		d.Trigger = &planner.Trigger{Event: "Committed"}
+		d.Trigger = &api.Trigger{Event: "Committed"}
 	}
 	for i := range n {
 		one := d
@@ -57,14 +57,14 @@ func (r *recording) decide(n int, topic string, d planner.Decision) uint64 {
 	return first
 }
 
-func moved(from, to int32, before, after isr.Set) (d planner.Decision) {
+func moved(from, to int32, before, after isr.Set) (d api.Decision) {
 	d.Strategy = partition.OfflineElection
 	d.From.Leader, d.From.ISR, d.To.Leader, d.To.ISR = from, before, to, after
 	return d
 }
 
-func because(detail string, d planner.Decision) planner.Decision {
-	d.Trigger = &planner.Trigger{Event: "BrokersChanged", Detail: detail}
+func because(detail string, d api.Decision) api.Decision {
+	d.Trigger = &api.Trigger{Event: "BrokersChanged", Detail: detail}
 	return d
 }
 
@@ -95,18 +95,18 @@ func (r *recording) want(want ...string) {
 func TestOneCauseIsOneEvent(t *testing.T) {
 	r := record(t)
 	r.add(Entry{Kind: Role, Text: "Baton 1 (one) claimed /controller: no active controller"})
-	r.note(planner.NoteBroker, "", "claimed the controller role, epoch 4 (version 1): 4 brokers, 3 topics, 6000 partitions")
+	r.note(api.NoteBroker, "", "claimed the controller role, epoch 4 (version 1): 4 brokers, 3 topics, 6000 partitions")
 	r.after(time.Hour)
 	offline := "broker 2 is offline"
 	r.decide(1397, "orders", because(offline, moved(2, 3, isr.Set{2, 3}, isr.Set{3})))
 	r.decide(2, "single", because(offline, moved(2, isr.NoLeader, isr.Set{2}, isr.Set{2})))
 	conflict := r.decide(3, "late", because(offline, moved(3, 3, isr.Set{3, 2}, isr.Set{3})))
-	r.note(planner.NoteBroker, "", "%s", offline)
+	r.note(api.NoteBroker, "", "%s", offline)
 	r.note("leader-log", "single-0", "single-0: the log of the former leader 2 ended at 0 (its log 4.1 s before)")
 	r.note("timed", "", "broker_lost: 91 writes")
 	r.after(time.Second)
-	r.add(OfOutcomes(4, []planner.DecisionResult{{Seq: 1}, {Seq: conflict, What: planner.Conflict},
-		{Seq: conflict + 1, What: planner.Conflict}})...)
+	r.add(OfOutcomes(4, []api.DecisionResult{{Seq: 1}, {Seq: conflict, What: api.Conflict},
+		{Seq: conflict + 1, What: api.Conflict}})...)
 	r.decide(2, "late", because(offline, moved(3, 3, isr.Set{3, 2}, isr.Set{3}))) // decided again
 	r.want("Baton 1 (one) claimed /controller: no active controller",
 		"broker 2 is offline: 1,397 partitions have a new leader, 2 have none, 3 have a smaller ISR",
@@ -123,17 +123,17 @@ func TestBurstIsOneEvent(t *testing.T) {
 	for _, id := range []int32{3, 1, 2} {
 		text := fmt.Sprintf("broker %d is offline", id)
 		r.decide(10, fmt.Sprint("t", id), because(text, moved(id, 4, isr.Set{id, 4}, isr.Set{4})))
-		r.note(planner.NoteBroker, "", "%s", text)
+		r.note(api.NoteBroker, "", "%s", text)
 		r.after(2 * time.Second)
 	}
 	both := "broker 1 registered, broker 3 registered"
 	r.decide(1, "u", because(both, moved(isr.NoLeader, 1, isr.Set{1}, isr.Set{1})))
-	r.note(planner.NoteBroker, "", "broker 1 registered")
-	r.note(planner.NoteBroker, "", "broker 3 registered")
+	r.note(api.NoteBroker, "", "broker 1 registered")
+	r.note(api.NoteBroker, "", "broker 3 registered")
 	r.after(time.Second)
-	r.note(planner.NoteBroker, "", "broker 1 is offline") // again
+	r.note(api.NoteBroker, "", "broker 1 is offline") // again
 	r.after(time.Hour)
-	r.note(planner.NoteBroker, "", "broker 2 registered again: broker epoch 5 -> 9")
+	r.note(api.NoteBroker, "", "broker 2 registered again: broker epoch 5 -> 9")
 	r.want("brokers 1, 2 and 3 are offline: 30 partitions have a new leader. The last one registered again at 23:13:27Z",
 		"brokers 1 and 3 registered: 1 partition has a leader again", "broker 1 is offline", "broker 2 registered again")
 }
@@ -142,19 +142,19 @@ func TestRejectionsAreOneEvent(t *testing.T) {
 	r := record(t)
 	const reason = "INELIGIBLE_REPLICA: The new ISR contains at least one ineligible replica."
 	for i := range 50 {
-		r.note(planner.NoteRefused, "orders-0", "orders-%d: rejected ISR [3 4 2] from broker %d (leader epoch 1, version 1): %s; orders-9: rejected ISR [3 4 2] from broker 3 (leader epoch 1, version 1): %s; and 8 more", i, 3+i%2, reason, reason)
+		r.note(api.NoteRefused, "orders-0", "orders-%d: rejected ISR [3 4 2] from broker %d (leader epoch 1, version 1): %s; orders-9: rejected ISR [3 4 2] from broker 3 (leader epoch 1, version 1): %s; and 8 more", i, 3+i%2, reason, reason)
 		r.after(20 * time.Millisecond)
 	}
 	grown := moved(3, 3, isr.Set{3, 4}, isr.Set{3, 4, 2})
-	grown.Strategy, grown.Asked = planner.ISRChange, &planner.Asked{Cause: "AlterPartition of broker 3"}
+	grown.Strategy, grown.Asked = api.ISRChange, &api.Asked{Cause: "AlterPartition of broker 3"}
 	r.decide(40, "orders", grown)
-	grown.Asked = &planner.Asked{Cause: "AlterPartition of broker 4"}
+	grown.Asked = &api.Asked{Cause: "AlterPartition of broker 4"}
 	r.decide(1, "payments", grown)
 	shrunk := moved(3, 3, isr.Set{3, 4, 2}, isr.Set{3, 4})
-	shrunk.Strategy = planner.ISRChange
+	shrunk.Strategy = api.ISRChange
 	r.decide(1, "payments", shrunk)
 	for i := range 30 {
-		r.note(planner.NoteNoElection, fmt.Sprintf("orders-%d", i), "orders-%d: election failed (test): no replica is online", i)
+		r.note(api.NoteNoElection, fmt.Sprintf("orders-%d", i), "orders-%d: election failed (test): no replica is online", i)
 	}
 	r.want("500 ISR changes of brokers 3 and 4 rejected: INELIGIBLE_REPLICA", "broker 2 joined the ISR of 41 partitions",
 		"broker 2 left the ISR of 1 partition, at the request of their leaders", "orders-0: election failed (test): no replica is online (and 29 more like this)")
@@ -164,23 +164,23 @@ func TestElectionsWithOtherResultsAreOtherEvents(t *testing.T) {
 	r := record(t)
 	const text = "preferred election (test): 0 partitions elected, 5 not needed, "
 	for _, failed := range []int{0, 79, 79} {
-		r.note(planner.NoteElections, "orders-0", text+"%d failed", failed)
+		r.note(api.NoteElections, "orders-0", text+"%d failed", failed)
 	}
 	r.want(text+"0 failed", text+"79 failed (and 1 more like this)")
 }
 
 func TestOtherEvents(t *testing.T) {
 	r := record(t)
-	fresh := planner.Decision{New: true, Strategy: partition.Initial}
+	fresh := api.Decision{New: true, Strategy: partition.Initial}
 	r.decide(1200, "orders", fresh)
-	r.note(planner.NoteTopic, "orders--1", "topic orders has 1200 partitions")
+	r.note(api.NoteTopic, "orders--1", "topic orders has 1200 partitions")
 	r.after(time.Minute)
 	r.decide(2, "a", fresh)
 	r.decide(2, "b", fresh)
 	r.after(time.Minute)
 	r.add(Entry{Kind: Command, Text: "handover to 2", Who: "ann@h1", Why: "maintenance", Error: "no such Baton"})
 	preferred := moved(1, 2, isr.Set{1, 2}, isr.Set{1, 2})
-	preferred.Asked = &planner.Asked{Cause: "preferred election", Who: "ann@h1", Why: "after the repair"}
+	preferred.Asked = &api.Asked{Cause: "preferred election", Who: "ann@h1", Why: "after the repair"}
 	r.decide(5, "orders", preferred)
 	unclean := because("broker 7 registered", moved(isr.NoLeader, 7, isr.Set{8}, isr.Set{7}))
 	unclean.Strategy = partition.Unclean
@@ -189,9 +189,9 @@ func TestOtherEvents(t *testing.T) {
 	r.after(time.Minute)
 	suspected := "broker 3 is suspected to have ended: it closed its connection, and refuses new ones"
 	r.decide(3, "orders", because(suspected, moved(3, 1, isr.Set{1, 3}, isr.Set{1})))
-	r.note(planner.NoteSuspected, "", "%s. Other in-sync replicas take over its partitions", suspected)
-	r.note(planner.NoteSuspectReplaced, "", "65 ms after broker 3 closed its connection, the new leaders of its partitions have confirmed their leadership (partitions: 3)")
-	r.note(planner.NoteSuspicionWithdrawn, "", "broker 3 accepts connections again")
+	r.note(api.NoteSuspected, "", "%s. Other in-sync replicas take over its partitions", suspected)
+	r.note(api.NoteSuspectReplaced, "", "65 ms after broker 3 closed its connection, the new leaders of its partitions have confirmed their leadership (partitions: 3)")
+	r.note(api.NoteSuspicionWithdrawn, "", "broker 3 accepts connections again")
 	r.add(Entry{Kind: Dropped, Count: 1200, Text: "1200 steps of the controller are missing here"},
 		Entry{Kind: "news", Text: "of a later version"})
 	r.want("topic orders was created with 1,200 partitions", "2 topics were created with 4 partitions: a and b",
@@ -208,7 +208,7 @@ func TestElectionInTheEnsembleIsOneEvent(t *testing.T) {
 	r.after(time.Second)
 	r.note(ZooKeeper, "", "ZooKeeper has elected a new leader, zk2:2181: epoch 5 -> 6")
 	r.after(time.Second)
-	r.note(planner.NoteBroker, "", "broker 1 is offline")
+	r.note(api.NoteBroker, "", "broker 1 is offline")
 	r.note(ZooKeeper, "", "ZooKeeper has elected a new leader: epoch 6 -> 7")
 	r.want("ZooKeeper has elected a new leader, zk2:2181: epoch 5 -> 6", "broker 1 is offline", "ZooKeeper has elected a new leader: epoch 6 -> 7")
 }
@@ -219,8 +219,8 @@ func TestTextIsEnoughToSelect(t *testing.T) {
 	for i, topic := range []string{"a", "a-1", "b", "text"} {
 		r.after(time.Second)
 		r.decide(12, topic, because("broker 1 is offline", moved(1, 2, isr.Set{1, 2}, isr.Set{2})))
-		r.add(OfOutcomes(4, []planner.DecisionResult{{Seq: 1, ID: partition.ID{Topic: topic, Number: 5}}, {Seq: 2, ID: partition.ID{Topic: topic, Number: 15}}})...)
-		r.note(planner.NoteConflict, fmt.Sprintf("%s-%d", topic, i), "x")
+		r.add(OfOutcomes(4, []api.DecisionResult{{Seq: 1, ID: partition.ID{Topic: topic, Number: 5}}, {Seq: 2, ID: partition.ID{Topic: topic, Number: 15}}})...)
+		r.note(api.NoteConflict, fmt.Sprintf("%s-%d", topic, i), "x")
 	}
 	r.add(Entry{Kind: Role, Text: "a-1"}, Entry{Kind: Command, Text: "a"}, Entry{Kind: Dropped}, Entry{Kind: Sent, Partitions: map[string]string{"a": "0-4", "b": "7"}})
 	partitions := []*int32{nil}
@@ -270,7 +270,7 @@ func TestUncleanElectionOfTheLeader(t *testing.T) {
 func TestEventsCountPartitions(t *testing.T) {
 	r := record(t)
 	join := moved(1, 1, isr.Set{1}, isr.Set{1, 3})
-	join.Strategy = planner.ISRChange
+	join.Strategy = api.ISRChange
 	r.decide(43, "orders", join)
 	r.after(time.Second)
 	r.decide(8, "orders", because("broker 2 is offline", moved(2, 3, isr.Set{2, 3}, isr.Set{3})))
@@ -294,7 +294,7 @@ func TestLaterChangesHaveTheirTime(t *testing.T) {
 	r := record(t)
 	led := because("broker 1 registered", moved(isr.NoLeader, 1, isr.Set{1, 4}, isr.Set{1}))
 	join := moved(1, 1, isr.Set{1}, isr.Set{1, 3})
-	join.Strategy = planner.ISRChange
+	join.Strategy = api.ISRChange
 	r.decide(18, "early", led)
 	r.decide(2, "early", join)
 	r.after(59 * time.Second)
@@ -313,16 +313,16 @@ func TestACrashIsOneEvent(t *testing.T) {
 	r := record(t)
 	suspected := "broker 3 is suspected to have ended: it closed its connection, and refuses new ones"
 	r.decide(3, "orders", because(suspected, moved(3, 1, isr.Set{1, 3}, isr.Set{1})))
-	r.note(planner.NoteSuspected, "", "%s. Other in-sync replicas take over its partitions", suspected)
+	r.note(api.NoteSuspected, "", "%s. Other in-sync replicas take over its partitions", suspected)
 	r.decide(2, "later", because(suspected, moved(1, 1, isr.Set{1, 3}, isr.Set{1})))
-	r.note(planner.NoteSuspectReplaced, "", "65 ms after broker 3 closed its connection, the new leaders have confirmed their leadership")
+	r.note(api.NoteSuspectReplaced, "", "65 ms after broker 3 closed its connection, the new leaders have confirmed their leadership")
 	r.after(18 * time.Second)
 	r.decide(1, "single", because("broker 3 is offline", moved(3, isr.NoLeader, isr.Set{3}, isr.Set{3})))
-	r.note(planner.NoteBroker, "", "broker 3 is offline")
+	r.note(api.NoteBroker, "", "broker 3 is offline")
 	r.after(time.Second)
-	r.note(planner.NoteBroker, "", "broker 3 registered")
-	r.note(planner.NoteSuspected, "", "%s. Other in-sync replicas take over its partitions", suspected)
-	r.note(planner.NoteBroker, "", "broker 3 is offline")
+	r.note(api.NoteBroker, "", "broker 3 registered")
+	r.note(api.NoteSuspected, "", "%s. Other in-sync replicas take over its partitions", suspected)
+	r.note(api.NoteBroker, "", "broker 3 is offline")
 	r.want("broker 3 is offline: 3 partitions have a new leader, 2 have a smaller ISR, after 65 ms; 1 partition has no leader at 22:13:38Z. "+
 		"It registered again at 22:13:39Z", "broker 3 failed at 22:13:20Z: 1 partition of single had no leader. Baton has elected none since",
 		"broker 3 registered", "broker 3 is offline")
@@ -334,7 +334,7 @@ func TestOnlyWhatHasEndedIsDone(t *testing.T) {
 		r.add(Entry{Kind: Command, Text: text, Who: "ann"})
 	}
 	waited := moved(isr.NoLeader, 1, isr.Set{1}, isr.Set{1})
-	waited.Trigger = &planner.Trigger{Event: "TopicConfigRead", Detail: "the configuration of ledger was read"}
+	waited.Trigger = &api.Trigger{Event: "TopicConfigRead", Detail: "the configuration of ledger was read"}
 	r.decide(4, "ledger", waited)
 	ended := moved(1, 5, isr.Set{1, 5, 4, 3}, isr.Set{5, 4, 3})
 	ended.Strategy = partition.Reassign
@@ -347,9 +347,9 @@ func TestOnlyWhatHasEndedIsDone(t *testing.T) {
 func TestEventsOfAJob(t *testing.T) {
 	r := record(t)
 	r.add(Entry{Kind: Command, Text: "balance, a job of 2 steps", Who: "ann"})
-	r.note(planner.NoteJob, "", "the job waits, because broker 7 is offline")
+	r.note(api.NoteJob, "", "the job waits, because broker 7 is offline")
 	ended := moved(1, 5, isr.Set{1, 5}, isr.Set{5})
-	ended.Strategy, ended.Asked = partition.Reassign, &planner.Asked{Cause: "job balance", Who: "ann"}
+	ended.Strategy, ended.Asked = partition.Reassign, &api.Asked{Cause: "job balance", Who: "ann"}
 	r.decide(2, "orders", ended)
 	ended.Asked = nil
 	r.decide(1, "archive", ended)

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/news"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/recovery"
 )
 
@@ -22,7 +22,7 @@ const (
 )
 
 // OfDecisions returns entries for the decisions of one step. Decisions in the same entry have the same trigger and request.
-func OfDecisions(epoch int32, ds []*planner.Decision) []Entry {
+func OfDecisions(epoch int32, ds []*api.Decision) []Entry {
 	var out []Entry
 	lists, seen := map[string]int{}, map[string]int{}
 	var key []byte
@@ -81,7 +81,7 @@ func replicasKey(key []byte, all []partition.Considered) []byte {
 }
 
 // decisionKey appends the content of a decision to key, except its replicas and the measured logs.
-func decisionKey(key []byte, d *planner.Decision) []byte {
+func decisionKey(key []byte, d *api.Decision) []byte {
 	key = append(key, boolByte(d.New))
 	for _, s := range [...]*partition.State{&d.From, &d.To} {
 		key = binary.LittleEndian.AppendUint32(key, uint32(s.Leader))
@@ -131,11 +131,11 @@ func state(s partition.State) State {
 func name(id partition.ID) string { return id.Topic + "-" + strconv.Itoa(int(id.Number)) }
 
 // OfOutcomes returns entries for the results of writes.
-func OfOutcomes(epoch int32, ls []planner.DecisionResult) []Entry {
+func OfOutcomes(epoch int32, ls []api.DecisionResult) []Entry {
 	var out []Entry
 	for part := range slices.Chunk(ls, maxRows) {
 		e := Entry{Kind: Learned, Epoch: epoch}
-		seen := map[planner.DecisionResult]int{}
+		seen := map[api.DecisionResult]int{}
 		var repeated alikeBuilder
 		for _, l := range part {
 			id, seq := l.ID, l.Seq
@@ -155,12 +155,12 @@ func OfOutcomes(epoch int32, ls []planner.DecisionResult) []Entry {
 }
 
 // OfRequest returns the entry for a request to a broker. Its Partitions are empty until Append has encoded them and Parse reads them.
-func OfRequest(epoch int32, r planner.Request) Entry {
+func OfRequest(epoch int32, r api.Request) Entry {
 	return Entry{Kind: Sent, Epoch: epoch, Broker: r.Broker, Request: r.Kind.String(), ID: r.Seq, Delete: r.Delete, topics: r.Topics}
 }
 
 // OfAnswer returns the entry for a broker's response, which came ms milliseconds after the request.
-func OfAnswer(epoch int32, a planner.BrokerReplied, ms int64) Entry {
+func OfAnswer(epoch int32, a api.BrokerReplied, ms int64) Entry {
 	e := Entry{Kind: Answered, Epoch: epoch, Broker: a.Broker, Request: a.Kind.String(), ID: a.Seq, Code: a.Code, MS: ms}
 	for _, p := range a.Partitions {
 		if p.Code != 0 && len(e.Refused) < maxRefused {
@@ -185,12 +185,12 @@ func OfGap(steps int, from, until time.Time) Entry {
 }
 
 // OfNote returns the note's line of the log. ok is false if other entries have the same information.
-func OfNote(n planner.Note) (note Note, ok bool) {
-	if n.Kind == planner.NoteElection || n.Kind == planner.NoteISRChange && n.Strategy != "" {
+func OfNote(n api.Note) (note Note, ok bool) {
+	if n.Kind == api.NoteElection || n.Kind == api.NoteISRChange && n.Strategy != "" {
 		return note, false
 	}
 	note = Note{Kind: string(n.Kind), Text: n.Line(), About: n.About}
-	if r := n.Returned; n.Kind == planner.NoteReturned && r != nil && r.Lost > 0 {
+	if r := n.Returned; n.Kind == api.NoteReturned && r != nil && r.Lost > 0 {
 		note.About = &news.About{What: news.Loss, Count: int(r.Lost)}
 	}
 	if n.Partition.Topic != "" {

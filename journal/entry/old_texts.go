@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
+	"baton/controller/api"
 	"baton/internal/model/news"
-	"baton/planner"
 )
 
 // Journals of earlier releases have no About. This file finds it in the sentences that those releases wrote, so it never changes.
@@ -35,30 +35,30 @@ func (n *Note) about() news.About {
 	}
 	text := n.Text
 	a := news.About{Brokers: oldBroker(text)}
-	switch kind := planner.NoteKind(n.Kind); {
-	case kind == planner.NoteBroker && strings.HasPrefix(text, "claimed the controller role"):
+	switch kind := api.NoteKind(n.Kind); {
+	case kind == api.NoteBroker && strings.HasPrefix(text, "claimed the controller role"):
 		a.What = news.Claim
-	case kind == planner.NoteBroker:
+	case kind == api.NoteBroker:
 		return oldBrokerNews(text)
-	case kind == planner.NoteSuspected:
+	case kind == api.NoteSuspected:
 		a.Cause, _, _ = strings.Cut(text, ". Other in-sync replicas")
 		_, a.Evidence, _ = strings.Cut(a.Cause, ": ")
-	case kind == planner.NoteSuspectReplaced:
+	case kind == api.NoteSuspectReplaced:
 		took, rest, _ := strings.Cut(text, " ms after ")
 		a.MS, _ = strconv.ParseInt(took, 10, 64)
 		a.Brokers = oldBroker(rest)
 	case kind == ZooKeeper:
 		a.Epoch, _ = strconv.ParseInt(text[strings.LastIndexByte(text, ' ')+1:], 10, 64)
-	case kind == planner.NoteRefused:
+	case kind == api.NoteRefused:
 		return oldRejections(text)
 	case kind == LeaderLog && strings.Contains(text, "records are lost"):
 		a.What = news.Loss
-	case kind == planner.NoteElections && strings.HasSuffix(text, ", 0 failed"):
+	case kind == api.NoteElections && strings.HasSuffix(text, ", 0 failed"):
 		_, rest, _ := strings.Cut(text, "(")
 		a.Cause = rest[:max(strings.LastIndex(rest, "): "), 0)]
-	case kind == planner.NoteElections && !strings.HasSuffix(text, " failed"):
+	case kind == api.NoteElections && !strings.HasSuffix(text, " failed"):
 		a.Cause, _, _ = strings.Cut(text, ":")
-	case kind == planner.NoteTopic && strings.Contains(text, " has "):
+	case kind == api.NoteTopic && strings.Contains(text, " has "):
 		a.What = news.Partitions
 	}
 	return a

@@ -7,10 +7,10 @@ import (
 	"sync"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
-	"baton/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -20,9 +20,9 @@ type Controller struct {
 	mu     sync.Mutex
 	active bool
 	view   planner.View
-	calls  []planner.CallBody
+	calls  []api.CallBody
 	// Answer, if set before use, replaces the answers to calls.
-	Answer func(context.Context, planner.CallBody) (planner.ReplyBody, error)
+	Answer func(context.Context, api.CallBody) (api.ReplyBody, error)
 }
 
 // NewController returns an active controller with a view.
@@ -50,10 +50,10 @@ func (c *Controller) Active() bool {
 }
 
 // Calls returns all calls so far.
-func (c *Controller) Calls() []planner.CallBody {
+func (c *Controller) Calls() []api.CallBody {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return append([]planner.CallBody(nil), c.calls...)
+	return append([]api.CallBody(nil), c.calls...)
 }
 
 // View implements server.Controller.
@@ -61,19 +61,19 @@ func (c *Controller) View(_ context.Context, f func(planner.View)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.active {
-		return server.ErrNotActive
+		return api.ErrNotActive
 	}
 	f(c.view)
 	return nil
 }
 
 // Call implements server.Controller.
-func (c *Controller) Call(ctx context.Context, body planner.CallBody) (planner.ReplyBody, error) {
+func (c *Controller) Call(ctx context.Context, body api.CallBody) (api.ReplyBody, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.calls = append(c.calls, body)
 	if !c.active {
-		return nil, server.ErrNotActive
+		return nil, api.ErrNotActive
 	}
 	if answer := c.Answer; answer != nil {
 		c.mu.Unlock() // Answer may block
@@ -81,38 +81,38 @@ func (c *Controller) Call(ctx context.Context, body planner.CallBody) (planner.R
 		return answer(ctx, body)
 	}
 	switch b := body.(type) {
-	case planner.CreateTopics:
+	case api.CreateTopics:
 		return c.create(b), nil
-	case planner.DeleteTopics:
+	case api.DeleteTopics:
 		return c.remove(b), nil
-	case planner.CreatePartitions:
+	case api.CreatePartitions:
 		return c.grow(b), nil
-	case planner.AlterPartition:
+	case api.AlterPartition:
 		return accept(b), nil
-	case planner.ElectLeaders:
+	case api.ElectLeaders:
 		return c.elect(b), nil
-	case planner.AlterReassignments:
-		re := planner.AlterReassignmentsReply{}
+	case api.AlterReassignments:
+		re := api.AlterReassignmentsReply{}
 		for _, i := range b.Items {
-			re.Items = append(re.Items, planner.AlterReassignmentsItem{ID: i.ID})
+			re.Items = append(re.Items, api.AlterReassignmentsItem{ID: i.ID})
 		}
 		return re, nil
-	case planner.AlterScram:
-		re := planner.AlterScramReply{}
+	case api.AlterScram:
+		re := api.AlterScramReply{}
 		for _, user := range b.Users() {
-			re.Users = append(re.Users, planner.ScramUser{User: user})
+			re.Users = append(re.Users, api.ScramUser{User: user})
 		}
 		return re, nil
-	case planner.ControlledShutdown:
-		return planner.ControlledShutdownReply{Remaining: ledBy(c.view.Image, b.Broker)}, nil
+	case api.ControlledShutdown:
+		return api.ControlledShutdownReply{Remaining: ledBy(c.view.Image, b.Broker)}, nil
 	default:
-		return planner.AllocateProducerIDsReply{Start: 5000, Length: 1000}, nil
+		return api.AllocateProducerIDsReply{Start: 5000, Length: 1000}, nil
 	}
 }
 
 // create adds the topics to the image. The first brokers have their replicas.
-func (c *Controller) create(b planner.CreateTopics) planner.CreateTopicsReply {
-	var re planner.CreateTopicsReply
+func (c *Controller) create(b api.CreateTopics) api.CreateTopicsReply {
+	var re api.CreateTopicsReply
 	brokers := c.view.Image.Brokers()
 	for _, t := range b.Topics {
 		n, factor := max(t.Partitions, 1), max(int(t.Factor), 1)
@@ -123,22 +123,22 @@ func (c *Controller) create(b planner.CreateTopics) planner.CreateTopicsReply {
 		if !b.ValidateOnly {
 			c.view.Image.PutTopic(Topic(t.Name, t.ID, int(n), replicas))
 		}
-		re.Topics = append(re.Topics, planner.NewTopicReply{Name: t.Name, ID: t.ID, Partitions: n, Factor: int16(factor)})
+		re.Topics = append(re.Topics, api.NewTopicReply{Name: t.Name, ID: t.ID, Partitions: n, Factor: int16(factor)})
 	}
 	return re
 }
 
 // elect answers ELECTION_NOT_NEEDED for the first partition of each topic and success for the others.
-func (c *Controller) elect(b planner.ElectLeaders) planner.ElectLeadersReply {
+func (c *Controller) elect(b api.ElectLeaders) api.ElectLeadersReply {
 	ids := b.Partitions
 	if b.All {
 		c.view.Image.Each(func(t *cluster.Topic, p *cluster.Partition) {
 			ids = append(ids, partition.ID{Topic: t.Name, Number: p.Number})
 		})
 	}
-	re := planner.ElectLeadersReply{Results: []planner.ElectionResult{}}
+	re := api.ElectLeadersReply{Results: []api.ElectionResult{}}
 	for _, id := range ids {
-		r := planner.ElectionResult{ID: id}
+		r := api.ElectionResult{ID: id}
 		if id.Number == 0 {
 			r.Err = kerr.ElectionNotNeeded
 		}
@@ -148,10 +148,10 @@ func (c *Controller) elect(b planner.ElectLeaders) planner.ElectLeadersReply {
 }
 
 // remove removes existing topics from the image.
-func (c *Controller) remove(b planner.DeleteTopics) planner.DeleteTopicsReply {
-	var re planner.DeleteTopicsReply
+func (c *Controller) remove(b api.DeleteTopics) api.DeleteTopicsReply {
+	var re api.DeleteTopicsReply
 	for _, t := range b.Topics {
-		out := planner.DeletedTopic{Name: t.Name, ID: t.ID}
+		out := api.DeletedTopic{Name: t.Name, ID: t.ID}
 		switch found := c.view.Image.TopicByID(t.ID); {
 		case t.ID.IsZero() && c.view.Image.Topic(t.Name) == nil:
 			out.Err = kerr.UnknownTopicOrPartition
@@ -169,10 +169,10 @@ func (c *Controller) remove(b planner.DeleteTopics) planner.DeleteTopicsReply {
 }
 
 // grow rejects unknown topics.
-func (c *Controller) grow(b planner.CreatePartitions) planner.CreatePartitionsReply {
-	var re planner.CreatePartitionsReply
+func (c *Controller) grow(b api.CreatePartitions) api.CreatePartitionsReply {
+	var re api.CreatePartitionsReply
 	for _, t := range b.Topics {
-		out := planner.CreatePartitionsTopicResult{Name: t.Name}
+		out := api.CreatePartitionsTopicResult{Name: t.Name}
 		if c.view.Image.Topic(t.Name) == nil {
 			out.Err, out.Message = kerr.UnknownTopicOrPartition, "The topic does not exist."
 		}
@@ -181,10 +181,10 @@ func (c *Controller) grow(b planner.CreatePartitions) planner.CreatePartitionsRe
 	return re
 }
 
-func accept(b planner.AlterPartition) planner.AlterPartitionReply {
-	re := planner.AlterPartitionReply{Items: []planner.AlterItemReply{}}
+func accept(b api.AlterPartition) api.AlterPartitionReply {
+	re := api.AlterPartitionReply{Items: []api.AlterItemReply{}}
 	for _, i := range b.Items {
-		re.Items = append(re.Items, planner.AlterItemReply{Topic: i.Topic, TopicID: i.TopicID, Number: i.Number, State: isr.LeaderAndISR{
+		re.Items = append(re.Items, api.AlterItemReply{Topic: i.Topic, TopicID: i.TopicID, Number: i.Number, State: isr.LeaderAndISR{
 			Leader: b.Broker, LeaderEpoch: i.Request.LeaderEpoch, ISR: i.Request.ISR,
 			Recovery: i.Request.Recovery, PartitionEpoch: i.Request.PartitionEpoch + 1,
 		}})

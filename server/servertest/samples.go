@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/partition"
 	"baton/planner"
@@ -257,67 +258,67 @@ func TopicName(i int, shape Shape) string {
 func TopicID(i int) cluster.TopicID { return cluster.TopicID{15: 1, 1: byte(i), 2: byte(i >> 8)} }
 
 // errorReply answers every call with an error for each item.
-func errorReply(_ context.Context, body planner.CallBody) (planner.ReplyBody, error) {
+func errorReply(_ context.Context, body api.CallBody) (api.ReplyBody, error) {
 	switch b := body.(type) {
-	case planner.CreateTopics:
-		re := planner.CreateTopicsReply{}
+	case api.CreateTopics:
+		re := api.CreateTopicsReply{}
 		for _, t := range b.Topics {
-			re.Topics = append(re.Topics, planner.NewTopicReply{Name: t.Name, Err: kerr.InvalidReplicationFactor, Message: "too few brokers"})
+			re.Topics = append(re.Topics, api.NewTopicReply{Name: t.Name, Err: kerr.InvalidReplicationFactor, Message: "too few brokers"})
 		}
 		return re, nil
-	case planner.DeleteTopics:
-		re := planner.DeleteTopicsReply{}
+	case api.DeleteTopics:
+		re := api.DeleteTopicsReply{}
 		for _, t := range b.Topics {
-			re.Topics = append(re.Topics, planner.DeletedTopic{Name: t.Name, ID: t.ID, Err: kerr.TopicDeletionDisabled})
+			re.Topics = append(re.Topics, api.DeletedTopic{Name: t.Name, ID: t.ID, Err: kerr.TopicDeletionDisabled})
 		}
 		return re, nil
-	case planner.CreatePartitions:
-		re := planner.CreatePartitionsReply{}
+	case api.CreatePartitions:
+		re := api.CreatePartitionsReply{}
 		for _, t := range b.Topics {
-			re.Topics = append(re.Topics, planner.CreatePartitionsTopicResult{Name: t.Name, Err: kerr.InvalidPartitions, Message: "Topic already has 9 partitions."})
+			re.Topics = append(re.Topics, api.CreatePartitionsTopicResult{Name: t.Name, Err: kerr.InvalidPartitions, Message: "Topic already has 9 partitions."})
 		}
 		return re, nil
-	case planner.AlterScram:
-		re := planner.AlterScramReply{}
+	case api.AlterScram:
+		re := api.AlterScramReply{}
 		for _, user := range b.Users() {
-			re.Users = append(re.Users, planner.ScramUser{User: user, Err: kerr.UnacceptableCredential, Message: "Too few iterations"})
+			re.Users = append(re.Users, api.ScramUser{User: user, Err: kerr.UnacceptableCredential, Message: "Too few iterations"})
 		}
 		return re, nil
-	case planner.AlterPartition:
-		re := planner.AlterPartitionReply{}
+	case api.AlterPartition:
+		re := api.AlterPartitionReply{}
 		for _, i := range b.Items {
-			re.Items = append(re.Items, planner.AlterItemReply{Topic: i.Topic, TopicID: i.TopicID, Number: i.Number, Err: kerr.FencedLeaderEpoch})
+			re.Items = append(re.Items, api.AlterItemReply{Topic: i.Topic, TopicID: i.TopicID, Number: i.Number, Err: kerr.FencedLeaderEpoch})
 		}
 		if len(re.Items) == 0 {
 			re.Err = kerr.StaleBrokerEpoch
 		}
 		return re, nil
-	case planner.ElectLeaders:
-		re := planner.ElectLeadersReply{Results: []planner.ElectionResult{}}
+	case api.ElectLeaders:
+		re := api.ElectLeadersReply{Results: []api.ElectionResult{}}
 		for i, id := range b.Partitions {
-			result := planner.ElectionResult{ID: id, Err: kerr.RequestTimedOut}
+			result := api.ElectionResult{ID: id, Err: kerr.RequestTimedOut}
 			if i%2 == 0 {
 				result.Err, result.Message = kerr.PreferredLeaderNotAvailable, "The preferred leader is offline."
 			}
 			re.Results = append(re.Results, result)
 		}
 		return re, nil
-	case planner.AlterReassignments:
-		re := planner.AlterReassignmentsReply{}
+	case api.AlterReassignments:
+		re := api.AlterReassignmentsReply{}
 		for i, it := range b.Items {
 			if i%2 == 1 {
-				re.Items = append(re.Items, planner.AlterReassignmentsItem{ID: it.ID, Err: kerr.NoReassignmentInProgress})
+				re.Items = append(re.Items, api.AlterReassignmentsItem{ID: it.ID, Err: kerr.NoReassignmentInProgress})
 				continue
 			}
-			re.Items = append(re.Items, planner.AlterReassignmentsItem{ID: it.ID, Err: kerr.InvalidReplicaAssignment, Message: "not alive"})
+			re.Items = append(re.Items, api.AlterReassignmentsItem{ID: it.ID, Err: kerr.InvalidReplicaAssignment, Message: "not alive"})
 		}
 		if len(re.Items) == 0 {
 			re.Err = kerr.NotController
 		}
 		return re, nil
-	case planner.ControlledShutdown:
-		return planner.ControlledShutdownReply{Err: kerr.StaleBrokerEpoch, Remaining: []partition.ID{}}, nil
+	case api.ControlledShutdown:
+		return api.ControlledShutdownReply{Err: kerr.StaleBrokerEpoch, Remaining: []partition.ID{}}, nil
 	default:
-		return planner.AllocateProducerIDsReply{Err: kerr.BrokerIDNotRegistered}, nil
+		return api.AllocateProducerIDsReply{Err: kerr.BrokerIDNotRegistered}, nil
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/whatif/observed"
 )
 
@@ -190,13 +190,13 @@ func (d *decision) states() (out []situation) {
 	if joined := union(d.before.ISR, d.after.ISR); d.unseen && !d.isNew && d.before.Leader != isr.NoLeader && len(joined) > len(d.before.ISR) {
 		isrs = append(isrs, joined) // the leader has added replicas first, as at the end of a reassignment
 	}
-	var requested *planner.ElectionType
+	var requested *api.ElectionType
 	switch next := d.after.Leader; {
 	case d.isNew, next == d.before.Leader, next == isr.NoLeader:
 	case isrs[len(isrs)-1].Has(next):
-		requested = new(planner.Preferred)
+		requested = new(api.Preferred)
 	default:
-		requested = new(planner.Unclean)
+		requested = new(api.Unclean)
 	}
 	for _, a := range d.assignments {
 		for _, members := range isrs {

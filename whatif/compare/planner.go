@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -32,7 +33,7 @@ type situation struct {
 	standings  []standing
 	unclean    bool // unclean elections are allowed
 	// requested is the election that operators request if the planner has no reason of its own to change the partition. nil: none.
-	requested *planner.ElectionType
+	requested *api.ElectionType
 }
 
 // answer is what Baton decides.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"net"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // Reread returns what Cluster would return for some topics now. It asks only the broker that has sent them, and leaves the view as it is.
-func (v *View) Reread(ctx context.Context, only []string) (*planner.Claimed, error) {
+func (v *View) Reread(ctx context.Context, only []string) (*api.Claimed, error) {
 	again := *v
 	again.Unknown = nil
 	if err := again.readTopics(ctx); err != nil {

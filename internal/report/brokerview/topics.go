@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/phrase"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/snapshot"
 )
 
@@ -73,8 +73,8 @@ func (v *View) dropFenced() {
 }
 
 // Cluster returns some topics, or all if only is nil, in the form in which ZooKeeper's are read.
-func (v *View) Cluster(only []string) *planner.Claimed {
-	out := &planner.Claimed{Batons: v.batons}
+func (v *View) Cluster(only []string) *api.Claimed {
+	out := &api.Claimed{Batons: v.batons}
 	for i := range v.Brokers {
 		out.Brokers = append(out.Brokers, v.Brokers[i].Broker)
 	}
@@ -88,7 +88,7 @@ func (v *View) Cluster(only []string) *planner.Claimed {
 		if only != nil && !slices.Contains(only, text(t.Topic)) {
 			continue
 		}
-		read := planner.TopicRead{Name: text(t.Topic), ID: t.TopicID, Partitions: make([]planner.PartitionRead, len(t.Partitions))}
+		read := api.TopicRead{Name: text(t.Topic), ID: t.TopicID, Partitions: make([]api.PartitionRead, len(t.Partitions))}
 		for i, p := range t.Partitions {
 			id, a := partition.ID{Topic: read.Name, Number: p.Partition}, &read.Partitions[i].Assignment
 			read.Partitions[i].Number, a.Replicas = p.Partition, p.Replicas
@@ -96,7 +96,7 @@ func (v *View) Cluster(only []string) *planner.Claimed {
 				a.Adding, a.Removing = m.AddingReplicas, m.RemovingReplicas
 			}
 			state := isr.LeaderAndISR{Leader: max(p.Leader, isr.NoLeader), LeaderEpoch: epoch.Leader(max(p.LeaderEpoch, 0)), ISR: p.ISR}
-			out.States = append(out.States, planner.StateRead{ID: id, Exists: true, State: partition.State{LeaderAndISR: state}})
+			out.States = append(out.States, api.StateRead{ID: id, Exists: true, State: partition.State{LeaderAndISR: state}})
 		}
 		out.Topics = append(out.Topics, read)
 	}

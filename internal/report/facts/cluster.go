@@ -4,11 +4,11 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/explain/problems"
 	"baton/internal/model/job"
 	"baton/internal/report/brokerview"
 	"baton/partition"
-	"baton/planner"
 	"baton/snapshot"
 	"baton/zkstore"
 )
@@ -33,9 +33,9 @@ type Cluster struct {
 
 // Records are what ZooKeeper has besides the cluster. They are complete only in a copy of all topics. Cluster.Hosted has their counts.
 type Records struct {
-	Bad     []planner.Bad // the invalid znodes
-	Drains  []planner.DrainStatus
-	Forgets []planner.ForgottenStatus
+	Bad     []api.Bad // the invalid znodes
+	Drains  []api.DrainStatus
+	Forgets []api.ForgottenStatus
 	removed []string // for Document.RemovedTopics
 }
 

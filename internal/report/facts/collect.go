@@ -9,6 +9,7 @@ import (
 	"baton/admin"
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/phrase"
 	"baton/internal/base/sensitive"
@@ -108,7 +109,7 @@ func (s *Source) newFacts(sel Selection) snapshot.Facts {
 }
 
 // asWatched adds what a claim would have added to a cluster that was only read.
-func (s *Source) asWatched(read *planner.Claimed) *planner.Claimed {
+func (s *Source) asWatched(read *api.Claimed) *api.Claimed {
 	read.ID, read.Fence, read.Settings = s.ID, epoch.Fence{Epoch: epoch.Controller(s.Role.Epoch)}, s.Settings
 	if !s.batonIsActive() {
 		read.Settings.Recovery = recovery.Policy{} // Kafka's controller has no such strategies
@@ -137,7 +138,7 @@ func (s *Source) Read(ctx context.Context, only []string) (planner.Memory, Recor
 	}
 	for _, b := range read.Drained {
 		mem.Image.SetDrained(b.ID, s.batonIsActive() || s.Role.Controller == nil) // Kafka's controller ignores a drain
-		out.Drains = append(out.Drains, planner.DrainStatus{DrainedBroker: b})
+		out.Drains = append(out.Drains, api.DrainStatus{DrainedBroker: b})
 	}
 	for _, b := range read.Demoted {
 		if s.batonIsActive() || s.Role.Controller == nil {
@@ -146,7 +147,7 @@ func (s *Source) Read(ctx context.Context, only []string) (planner.Memory, Recor
 	}
 	for _, b := range read.Forgotten {
 		if mem.Image.Forgotten(b.ID) {
-			out.Forgets = append(out.Forgets, planner.ForgottenStatus{ID: b.ID, Who: b.Who, Why: b.Why, Since: b.Since})
+			out.Forgets = append(out.Forgets, api.ForgottenStatus{ID: b.ID, Who: b.Who, Why: b.Why, Since: b.Since})
 		}
 	}
 	return mem, out, nil
@@ -163,7 +164,7 @@ func (s *Source) readRemoval(ctx context.Context, topics []string) (r zkstore.Re
 }
 
 // Of returns what needs attention in topics and states that were read already. It has no settings and no records.
-func Of(read *planner.Claimed) Cluster {
+func Of(read *api.Claimed) Cluster {
 	mem, _ := planner.Watched(read)
 	filter := healthFilter{replicas: 1}
 	for i := range mem.Topics {
@@ -176,8 +177,8 @@ func Of(read *planner.Claimed) Cluster {
 func (s *Source) addOffline(mem *planner.Memory, began time.Time) {
 	for id, b := range s.Seen {
 		if !b.Offline.IsZero() && mem.Image.Broker(id) == nil && !slices.Contains(mem.Image.UnreadableBrokers(), id) &&
-			!slices.ContainsFunc(mem.Away, func(a planner.Away) bool { return a.Broker == id }) {
-			mem.Away = append(mem.Away, planner.Away{Broker: id, At: planner.Millis(b.Offline.Sub(began).Milliseconds()), Watched: true})
+			!slices.ContainsFunc(mem.Away, func(a api.Away) bool { return a.Broker == id }) {
+			mem.Away = append(mem.Away, api.Away{Broker: id, At: api.Millis(b.Offline.Sub(began).Milliseconds()), Watched: true})
 		}
 	}
 }

@@ -5,12 +5,12 @@ import (
 	"strings"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/explain/problems"
-	"baton/planner"
 )
 
 // readInvalidTopics looks at the first topics whose znodes are invalid. The verdict also has a step without that.
-func (s *Source) readInvalidTopics(ctx context.Context, bad []planner.Bad) map[string]problems.InvalidTopic {
+func (s *Source) readInvalidTopics(ctx context.Context, bad []api.Bad) map[string]problems.InvalidTopic {
 	if s.ZooKeeper == nil || len(bad) == 0 {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/parallel"
 	"baton/internal/base/phrase"
 	"baton/internal/base/sleep"
@@ -87,7 +88,7 @@ type inquiry struct {
 	*Direct
 	image  *cluster.Image
 	addrs  map[int32]string
-	reread func(context.Context, []string) (*planner.Claimed, error)
+	reread func(context.Context, []string) (*api.Claimed, error)
 
 	asker   consumer.Asker
 	cluster consumer.Cluster
@@ -103,7 +104,7 @@ type questions map[int32][]consumer.Question
 
 // ask asks all leaders in mem, and those that refuse again. reread reads some topics from the same source as mem.
 func (d *Direct) ask(ctx context.Context, mem *planner.Memory, in consumer.Cluster,
-	reread func(context.Context, []string) (*planner.Claimed, error)) leaders.Findings {
+	reread func(context.Context, []string) (*api.Claimed, error)) leaders.Findings {
 	if end, ok := ctx.Deadline(); ok { // leaders that hang must leave time for the rest of the look
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(end)*2/3)

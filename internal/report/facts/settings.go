@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/report/consumer"
-	"baton/planner"
 	"baton/snapshot"
 	"baton/topicconfig"
 )
@@ -18,13 +18,13 @@ import (
 const FilesCount = "the brokers deny Baton DescribeConfigs, so it takes the cluster-wide settings from its files, and misses their changes"
 
 // WithCluster returns the planner's settings with the cluster-wide ones.
-func WithCluster(s planner.Settings, cl *config.Cluster) planner.Settings {
+func WithCluster(s api.Settings, cl *config.Cluster) api.Settings {
 	s.UncleanElection, s.UncleanFixed = cl.UncleanLeaderElection, cl.UncleanFixed
 	s.MinISR, s.MinISRFixed, s.OwnMinISR = int32(cl.MinInsyncReplicas), cl.MinISRFixed, int32(cl.OwnMinISR)
 	s.Partitions, s.Factor, s.DeleteTopics = int32(cl.NumPartitions), int16(cl.DefaultReplicationFactor), cl.DeleteTopic
-	s.QuotaWindow = planner.Millis(cl.QuotaWindows) * planner.Millis(cl.QuotaWindowSize.Milliseconds())
+	s.QuotaWindow = api.Millis(cl.QuotaWindows) * api.Millis(cl.QuotaWindowSize.Milliseconds())
 	s.AutoRebalance, s.RebalancePercent = cl.AutoLeaderRebalance, cl.ImbalancePercentage
-	s.RebalanceEvery = planner.Millis(cl.ImbalanceCheckInterval.Milliseconds())
+	s.RebalanceEvery = api.Millis(cl.ImbalanceCheckInterval.Milliseconds())
 	inherited := topicconfig.InheritFrom(cl.Value)
 	inherited.Release = s.Inherited.Release
 	s.Inherited = inherited

@@ -10,6 +10,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/model/leaders"
 	"baton/internal/report/brokerview"
@@ -38,7 +39,7 @@ type Source struct {
 	ID           int32
 	Name         string
 	Config       *config.Config
-	Settings     planner.Settings // Follow adds the cluster-wide ones
+	Settings     api.Settings // Follow adds the cluster-wide ones
 	settings     snapshot.SettingsFacts
 	transactions consumer.Cluster // without the addresses
 	Started      time.Time
@@ -64,7 +65,7 @@ type Source struct {
 	// SessionLength returns how long a broker stays registered after its end at most, 0 if that is unknown. It is needed with a Term.
 	SessionLength func(broker int32) time.Duration
 	AddLoad       func(d *snapshot.Document, complete bool)
-	OnInvalid     func([]planner.Bad)      // is called after each read of all topics from ZooKeeper
+	OnInvalid     func([]api.Bad)          // is called after each read of all topics from ZooKeeper
 	LastJob       *atomic.Pointer[job.Job] // keeps the job from one read to the next
 }
 
@@ -76,7 +77,7 @@ type SeenBroker struct {
 
 // ZooKeeper is a session, which may have a standby cache.
 type ZooKeeper interface {
-	ReadCluster(ctx context.Context, only []string) (*planner.Claimed, error)
+	ReadCluster(ctx context.Context, only []string) (*api.Claimed, error)
 	settingsReader
 	ReadRole(ctx context.Context) (zkstore.RoleView, error)
 	ReadRemoval(ctx context.Context, topics []string) (zkstore.Removal, error)

@@ -9,7 +9,7 @@ import (
 
 	"baton/admin"
 	"baton/cluster"
-	"baton/controller"
+	"baton/controller/api"
 	"baton/partition"
 	"baton/planner"
 	"baton/snapshot"
@@ -17,14 +17,14 @@ import (
 
 // Live is what only the active Baton knows.
 type Live struct {
-	planner.Stats
+	api.Stats
 	At    time.Time
 	Links map[int32]Link // of the registered brokers
 }
 
 // Link is how a broker responds to the active Baton. Times are zero if they do not apply or are unknown.
 type Link struct {
-	planner.BrokerStats
+	api.BrokerStats
 	SuspectedSince, RefusesSince, SessionEnds time.Time
 	// PendingSince is since when it has confirmed nothing although partitions are pending. It should lead those in Unconfirmed.
 	PendingSince time.Time
@@ -70,7 +70,7 @@ func (s *Source) copyTerm(ctx context.Context, sel Selection, c *Cluster, f *sna
 // termError explains why the event loop could not be asked.
 func (s *Source) termError(err error) error {
 	switch {
-	case errors.Is(err, controller.ErrNotActive):
+	case errors.Is(err, api.ErrNotActive):
 		return admin.NotBegun(admin.Unreachable("this Baton has just lost the controller role; try again"))
 	case err != nil:
 		return admin.Unreachable("the controller's event loop does not respond (last progress %s ago): %w",
@@ -93,9 +93,9 @@ func (s *Source) addMachine(c *Cluster, m *planner.Machine, live bool) {
 	}
 }
 
-func (s *Source) link(m *planner.Machine, id int32, b planner.BrokerStats) Link {
+func (s *Source) link(m *planner.Machine, id int32, b api.BrokerStats) Link {
 	l := Link{BrokerStats: b}
-	at := func(ms planner.Millis) time.Time {
+	at := func(ms api.Millis) time.Time {
 		return s.Term.Began().Add(time.Duration(ms) * time.Millisecond).UTC()
 	}
 	if b.Suspicion != nil {

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/internal/base/phrase"
-	"baton/planner"
 )
 
 // Work describes the deletions, waits, reassignments and moves between disks in progress, without the job.
@@ -64,7 +64,7 @@ func (c *Cluster) elections() (out []string) {
 const maxRejectedShown = 20
 
 // rejectedTexts describes the partitions for which brokers reject every LeaderAndIsr.
-func rejectedTexts(all []planner.Rejected) (out []string) {
+func rejectedTexts(all []api.Rejected) (out []string) {
 	for _, r := range all[:min(len(all), maxRejectedShown)] {
 		out = append(out, fmt.Sprintf("broker %d rejects LeaderAndIsr for %v (%s) and does not host this replica: see the broker's log",
 			r.Broker, r.Partition, r.Error))

@@ -5,13 +5,13 @@ import (
 	"strings"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/internal/base/phrase"
-	"baton/planner"
 	"baton/snapshot"
 )
 
 // deletions lists the topic deletions in progress, at most admin.MaxNamed.
-func deletions(st *planner.Stats) (out []admin.Operation) {
+func deletions(st *api.Stats) (out []admin.Operation) {
 	for _, d := range st.Deletions[:min(len(st.Deletions), admin.MaxNamed)] {
 		out = append(out, admin.Operation{Kind: admin.TopicDeletion, Topic: d.Topic, Done: d.Deleted, Of: d.Replicas, WaitsFor: d.WaitsFor})
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/planner"
+	"baton/controller/api"
 	"baton/snapshot"
 )
 
@@ -27,7 +27,7 @@ func TestLongListsAreCut(t *testing.T) {
 	if short, long := idList(make([]int32, 10)), idList(make([]int32, 12)); strings.Contains(short, "more") || long != short+", 2 more" {
 		t.Errorf("%q, %q", short, long)
 	}
-	got := deletions(&planner.Stats{Deletions: make([]planner.DeletionProgress, admin.MaxNamed+1)})
+	got := deletions(&api.Stats{Deletions: make([]api.DeletionProgress, admin.MaxNamed+1)})
 	if got = withReassignments(got, make([]snapshot.Reassignment, 1)); len(got) != admin.MaxNamed {
 		t.Errorf("%d operations", len(got))
 	}

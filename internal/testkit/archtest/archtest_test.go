@@ -44,12 +44,14 @@ func rules() []rule {
 		"baton/config":               "the core is given Settings",
 		"baton/metrics":              "the core returns Notes, the shell counts them",
 		"baton/controller":           "the core knows nothing of the shell",
+		"baton/controller/api":       "",
 	}}}
 	for _, s := range shell {
 		rs[0].banned["baton/"+s] = "the core knows nothing of the shell"
 		r := rule{[]string{s}, map[string]string{
-			"baton/controller": "controller uses the shell packages, not the other way round",
-			"baton/metrics":    "shell packages take a small interface of their own, so that tests need no registry",
+			"baton/controller":     "controller uses the shell packages, not the other way round",
+			"baton/controller/api": "",
+			"baton/metrics":        "shell packages take a small interface of their own, so that tests need no registry",
 		}}
 		for _, other := range shell {
 			if other != s {
@@ -84,7 +86,8 @@ func asking() rule {
 	const io = "an answer is a function of a snapshot"
 	r := rule{[]string{"snapshot", "whatif", "explain", "internal/capacity"},
 		map[string]string{"net/http": io, "os": io, "syscall": io, "context": io, "sync": io,
-			"math/rand": io, "log": io, "go.uber.org/zap": io, "baton/config": io, "baton/metrics": io, "baton/controller": io, "baton/node": io}}
+			"math/rand": io, "log": io, "go.uber.org/zap": io, "baton/config": io, "baton/metrics": io, "baton/controller": io, "baton/node": io,
+			"baton/controller/api": ""}}
 	for _, s := range shell {
 		r.banned["baton/"+s] = io
 	}
@@ -200,11 +203,13 @@ func simulated() rule {
 func records() []rule {
 	const why = "what is made of entries is a function of them"
 	pure := rule{[]string{"journal/entry"}, map[string]string{"net": why, "os": why, "io": why, "sync": why, "context": why, "go.uber.org/zap": why}}
+	pure.banned["baton/controller/api"] = ""
 	keeper := rule{[]string{"journal"}, map[string]string{"baton/metrics": "shell packages take a small interface of their own, so that tests need no registry"}}
 	for _, s := range append([]string{"controller", "node", "config"}, shell...) {
 		pure.banned["baton/"+s] = why
 		keeper.banned["baton/"+s] = "shell packages do not know each other; they meet in node"
 	}
+	keeper.banned["baton/controller/api"] = ""
 	return []rule{pure, keeper}
 }
 

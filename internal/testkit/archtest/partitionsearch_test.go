@@ -8,7 +8,7 @@ import (
 )
 
 // linearSearch finds a partition by its number in a list, from the beginning.
-var linearSearch = regexp.MustCompile(`slices\.(Index|Contains)Func\([^\n]*func\(\w+ (planner\.Reassignment\) bool \{ return \w+\.ID|[\w.]+\) bool \{ return \w+\.Number) == `)
+var linearSearch = regexp.MustCompile(`slices\.(Index|Contains)Func\([^\n]*func\(\w+ (api\.Reassignment\) bool \{ return \w+\.ID|[\w.]+\) bool \{ return \w+\.Number) == `)
 
 // The controller looks up partitions by number with cluster.Topic.Partition, kernel.IndexOf or a map. If an operation on a topic searched
 // the list for each of its partitions, its cost would grow with the square of their number.

@@ -17,7 +17,7 @@ import (
 
 // plannerLayers are the packages in planner/internal. Each one may import only those after it.
 var plannerLayers = []string{"clients", "insync", "forget", "restore", "topics",
-	"jobs", "elections", "reassign", "deletion", "logs", "brokers", "kernel", "api", "outbox"}
+	"jobs", "elections", "reassign", "deletion", "logs", "brokers", "kernel", "outbox"}
 
 func plannerRules() (rs []rule) {
 	for i, layer := range plannerLayers {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/model/election"
@@ -40,14 +41,14 @@ type baton struct {
 	evidence  map[bounce]evidence
 	// committed is the last high watermark that was seen of each partition.
 	committed map[partition.ID]election.HighWatermark
-	sampledAt map[partition.ID]planner.Millis // when it was read
-	sampledIn map[partition.ID]*topicNode     // a topic of the same name has no sample
+	sampledAt map[partition.ID]api.Millis // when it was read
+	sampledIn map[partition.ID]*topicNode // a topic of the same name has no sample
 	handovers handovers
-	bodies    map[uint64]planner.Request // the first request of the term with each shared body
+	bodies    map[uint64]api.Request // the first request of the term with each shared body
 	// followsJob is the id of the job for which it reads the throttles.
 	followsJob string
-	notifiedAt planner.Millis // when it gets the last change of a configuration
-	sawStalls  bool           // its last report has had a stalled broker
+	notifiedAt api.Millis // when it gets the last change of a configuration
+	sawStalls  bool       // its last report has had a stalled broker
 }
 
 // watcher keeps at most one reader under way; news during a read starts another one.
@@ -55,7 +56,7 @@ type watcher struct{ busy, again bool }
 
 func (b *baton) boot() {
 	b.up, b.mach, b.session = true, planner.New(), b.s.zk.open()
-	b.committed, b.sampledAt = map[partition.ID]election.HighWatermark{}, map[partition.ID]planner.Millis{}
+	b.committed, b.sampledAt = map[partition.ID]election.HighWatermark{}, map[partition.ID]api.Millis{}
 	b.sampledIn = map[partition.ID]*topicNode{}
 	b.drop()
 	b.campaign()
@@ -66,7 +67,7 @@ func (b *baton) tick() {
 	life := b.life
 	b.s.after(500, func() {
 		if b.up && b.life == life {
-			b.step(planner.Tick{})
+			b.step(api.Tick{})
 			if b.leading {
 				b.sample()
 				b.reportFenced()
@@ -98,7 +99,7 @@ func (b *baton) crash() {
 }
 
 // sessionEnds: the ensemble expires the session; the process hears of it later, as a zombie.
-func (b *baton) sessionEnds(heardAfter planner.Millis) {
+func (b *baton) sessionEnds(heardAfter api.Millis) {
 	s, life, session := b.s, b.life, b.session
 	s.trace("baton %d: session expires, it hears of it in %d ms", b.id, heardAfter)
 	s.zk.expire(session)
@@ -111,7 +112,7 @@ func (b *baton) sessionEnds(heardAfter planner.Millis) {
 }
 
 // step runs the machine and carries out its plan.
-func (b *baton) step(ev planner.Event) {
+func (b *baton) step(ev api.Event) {
 	s := b.s
 	if s.tracing {
 		s.trace("baton %d <- %s", b.id, describeEvent(ev))
@@ -122,7 +123,7 @@ func (b *baton) step(ev planner.Event) {
 	before := b.incarnations()
 	plan := b.mach.Step(s.now, ev)
 	if err := b.mach.Verify(); err != nil {
-		s.failf(judge.A, "baton %d, after %s: %v", b.id, planner.EventName(ev), err)
+		s.failf(judge.A, "baton %d, after %s: %v", b.id, api.EventName(ev), err)
 	}
 	b.noteBounces(ev, before)
 	b.recordNotes(plan.Notes)
@@ -134,12 +135,12 @@ func (b *baton) step(ev planner.Event) {
 	b.checkGapsAvoided(plan.Decisions)
 	image := b.mach.View().Image
 	maps.DeleteFunc(b.writing, func(id partition.ID, _ uint64) bool { return image.Partition(id) == nil }) // as the machine does
-	writes := slices.DeleteFunc(slices.Clone(plan.Writes), func(w planner.Write) bool {
-		_, late := w.Body.(planner.SaveBrokerHistory) // it follows a minute after the last change
+	writes := slices.DeleteFunc(slices.Clone(plan.Writes), func(w api.Write) bool {
+		_, late := w.Body.(api.SaveBrokerHistory) // it follows a minute after the last change
 		return late
 	})
 	b.idle = len(writes)+len(plan.Reads)+len(plan.Requests)+len(plan.Measures)+len(plan.Replies)+len(plan.Channels) == 0
-	slices.SortFunc(plan.Replies, func(a, b planner.Reply) int { return cmp.Compare(a.Token, b.Token) }) // their order has no meaning
+	slices.SortFunc(plan.Replies, func(a, b api.Reply) int { return cmp.Compare(a.Token, b.Token) }) // their order has no meaning
 	if s.actions != nil {
 		s.actions.plan(s.now, b.id, plan)
 		s.reports.report(b.mach, ev, plan)
@@ -167,8 +168,8 @@ func (b *baton) step(ev planner.Event) {
 	for _, r := range plan.Reads {
 		b.read(r)
 	}
-	if c, ok := ev.(planner.Claimed); ok {
-		b.handovers, b.bodies = newHandovers(c), map[uint64]planner.Request{}
+	if c, ok := ev.(api.Claimed); ok {
+		b.handovers, b.bodies = newHandovers(c), map[uint64]api.Request{}
 	}
 	b.checkSuccessors(plan.Requests)
 	for _, r := range plan.Requests {
@@ -185,7 +186,7 @@ func (b *baton) step(ev planner.Event) {
 		b.later(b.readAwaitedStarts)
 	}
 	if plan.Again {
-		b.later(func() { b.step(planner.Continue{}) })
+		b.later(func() { b.step(api.Continue{}) })
 	}
 	if plan.RereadBrokers {
 		b.kickBrokers()
@@ -197,7 +198,7 @@ func (b *baton) step(ev planner.Event) {
 }
 
 // checkBody follows the channels, which send the bytes of the first request with a body for all later ones.
-func (b *baton) checkBody(r planner.Request) {
+func (b *baton) checkBody(r api.Request) {
 	switch first, known := b.bodies[r.Body]; {
 	case r.Body == 0:
 	case !known:
@@ -218,8 +219,8 @@ func (b *baton) incarnations() map[int32]epoch.Broker {
 
 // noteBounces remembers members that restarted before this machine's eyes: none may be
 // in an ISR that it decides from now on, unless alone or with nobody left to lead.
-func (b *baton) noteBounces(ev planner.Event, before map[int32]epoch.Broker) {
-	if _, ok := ev.(planner.BrokersChanged); !ok || !b.mach.Active() {
+func (b *baton) noteBounces(ev api.Event, before map[int32]epoch.Broker) {
+	if _, ok := ev.(api.BrokersChanged); !ok || !b.mach.Active() {
 		return
 	}
 	im := b.mach.View().Image
@@ -238,7 +239,7 @@ func (b *baton) noteBounces(ev planner.Event, before map[int32]epoch.Broker) {
 }
 
 // checkBounced judges a decision against the restarts seen before it.
-func (b *baton) checkBounced(st planner.SetState) {
+func (b *baton) checkBounced(st api.SetState) {
 	for _, m := range b.s.zk.hosts(st.ID) {
 		key := bounce{st.ID, m}
 		if b.bounced[key] && st.State.Leader != isr.NoLeader && st.State.ISR.Has(m) && len(st.State.ISR) > 1 && !b.mayStayInSync(st, m) {
@@ -250,7 +251,7 @@ func (b *baton) checkBounced(st planner.SetState) {
 
 // mayStayInSync reports whether a replica was measured under its current registration, and had the same records as the new leader. If
 // it has only lost its session, it may have been measured before the last records arrived, but it has all acknowledged ones.
-func (b *baton) mayStayInSync(st planner.SetState, member int32) bool {
+func (b *baton) mayStayInSync(st api.SetState, member int32) bool {
 	e, measured := b.evidence[bounce{st.ID, member}]
 	registered := b.mach.View().Image.Broker(member)
 	return measured && registered != nil && e.epoch == registered.Epoch &&
@@ -278,7 +279,7 @@ func (b *baton) lose(reason string) {
 	s.zk.release(b.session, b.fence.Version)
 	if b.leading {
 		b.leading = false
-		b.step(planner.RoleLost{Reason: reason})
+		b.step(api.RoleLost{Reason: reason})
 	}
 	b.loading = false
 }
@@ -339,12 +340,12 @@ func (b *baton) campaign() {
 // load reads everything under the claim, not at one moment, and starts the role.
 func (b *baton) load() {
 	s, z := b.s, b.s.zk
-	c := planner.Claimed{
+	c := api.Claimed{
 		ID: b.id, Fence: b.fence, Settings: s.p.settings,
 		Self: cluster.Broker{ID: b.id}, Batons: s.batonIDs(), Deleting: ordered.Keys(z.deleting), Reassigning: z.readLegacy(),
 	}
 	b.brokers.busy, b.topics.busy = true, true
-	b.listBrokers(func(good []cluster.Broker, bad []planner.Bad, badIDs []int32) {
+	b.listBrokers(func(good []cluster.Broker, bad []api.Bad, badIDs []int32) {
 		c.Brokers, c.BadBrokers, c.BadIDs = good, bad, badIDs
 		b.later(func() {
 			for _, name := range ordered.Keys(z.topics) {
@@ -396,10 +397,10 @@ func (b *baton) later(do func()) {
 }
 
 // listBrokers reads the list, then each registration; brokers restart in between.
-func (b *baton) listBrokers(then func([]cluster.Broker, []planner.Bad, []int32)) {
+func (b *baton) listBrokers(then func([]cluster.Broker, []api.Bad, []int32)) {
 	ids := ordered.Keys(b.s.zk.brokers)
 	var good []cluster.Broker
-	var bad []planner.Bad
+	var bad []api.Bad
 	var badIDs []int32
 	var next func(i int)
 	next = func(i int) {
@@ -414,7 +415,7 @@ func (b *baton) listBrokers(then func([]cluster.Broker, []planner.Bad, []int32))
 		}
 		b.later(func() {
 			if n := b.s.zk.brokers[ids[i]]; n != nil && n.bad {
-				bad, badIDs = append(bad, planner.Bad{Path: "/brokers/ids", Reason: "garbage"}), append(badIDs, ids[i])
+				bad, badIDs = append(bad, api.Bad{Path: "/brokers/ids", Reason: "garbage"}), append(badIDs, ids[i])
 			} else if n != nil {
 				good = append(good, cluster.Broker{ID: ids[i], Epoch: epoch.Broker(n.czxid), Endpoints: []cluster.Endpoint{{Listener: "A", Port: n.port}}})
 			}
@@ -430,12 +431,12 @@ func (b *baton) kickBrokers() {
 		return
 	}
 	b.brokers = watcher{busy: true}
-	b.listBrokers(func(good []cluster.Broker, bad []planner.Bad, ids []int32) {
+	b.listBrokers(func(good []cluster.Broker, bad []api.Bad, ids []int32) {
 		b.brokers.busy = false
 		if b.s.bugs.HideBounce {
 			b.hideBounces(good)
 		}
-		b.step(planner.BrokersChanged{Brokers: good, Bad: bad, BadIDs: ids})
+		b.step(api.BrokersChanged{Brokers: good, Bad: bad, BadIDs: ids})
 		if b.leading && b.brokers.again {
 			b.kickBrokers()
 		}
@@ -458,7 +459,7 @@ func (b *baton) kickTopics() {
 	}
 	b.topics = watcher{busy: true}
 	b.later(func() {
-		var ev planner.TopicsChanged
+		var ev api.TopicsChanged
 		for _, name := range ordered.Keys(b.s.zk.topics) {
 			t, states := b.s.zk.topicRead(name)
 			ev.Topics, ev.States = append(ev.Topics, t), append(ev.States, states...)

@@ -3,12 +3,12 @@ package coresim
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // broker is a machine with its disk; its process comes and goes.
@@ -19,16 +19,16 @@ type broker struct {
 	proc         *process
 	session      int64
 	logs         map[partition.ID]*plog
-	version      int16                           // of AlterPartition
-	old          bool                            // writes the ISR itself
-	loss         damageKind                      // until it registers again
-	failed       map[partition.ID]bool           // the replicas in a failed directory, until it registers again
-	repairedAt   map[partition.ID]planner.Millis // when it has last registered after such a failure
-	unseenRepair map[partition.ID]bool           // Baton had not read that registration at its last decision
-	staysOffline bool                            // during an outage, or until the jobs have ended
+	version      int16                       // of AlterPartition
+	old          bool                        // writes the ISR itself
+	loss         damageKind                  // until it registers again
+	failed       map[partition.ID]bool       // the replicas in a failed directory, until it registers again
+	repairedAt   map[partition.ID]api.Millis // when it has last registered after such a failure
+	unseenRepair map[partition.ID]bool       // Baton had not read that registration at its last decision
+	staysOffline bool                        // during an outage, or until the jobs have ended
 	disks        disks
-	refusesUntil planner.Millis // a firewall rejects the Batons until then
-	hidesStarts  bool           // the Batons may not read where its logs begin
+	refusesUntil api.Millis // a firewall rejects the Batons until then
+	hidesStarts  bool       // the Batons may not read where its logs begin
 }
 
 // process is one life of a broker. All of its memory ends with it, its disk does not.
@@ -39,8 +39,8 @@ type process struct {
 	maxEpoch   epoch.Controller
 	controller int32
 	live       []int32
-	cache      map[partition.ID]*planner.PartitionState
-	topicIDs   map[string]planner.TopicStates
+	cache      map[partition.ID]*api.PartitionState
+	topicIDs   map[string]api.TopicStates
 	parts      map[partition.ID]*hosted
 	asking     bool // one AlterPartition at a time
 	changed    []partition.ID
@@ -49,7 +49,7 @@ type process struct {
 	unable     unable
 	stall      stalled
 
-	checkpointAt planner.Millis // when it writes the high watermarks next
+	checkpointAt api.Millis // when it writes the high watermarks next
 }
 
 // hosted is what a process remembers of one replica.
@@ -67,9 +67,9 @@ type hosted struct {
 	following bool
 	truncated bool
 	offline   bool // on a failed directory
-	since     planner.Millis
-	ends      map[int32]int            // log end of followers, as their fetches said
-	fetched   map[int32]planner.Millis // when
+	since     api.Millis
+	ends      map[int32]int        // log end of followers, as their fetches said
+	fetched   map[int32]api.Millis // when
 	high      int
 	began     int // where the log ended when this leader began
 }
@@ -83,8 +83,8 @@ func (b *broker) boot() {
 		return
 	}
 	p := &process{
-		b: b, alive: true, controller: -1, cache: map[partition.ID]*planner.PartitionState{},
-		topicIDs: map[string]planner.TopicStates{}, parts: map[partition.ID]*hosted{},
+		b: b, alive: true, controller: -1, cache: map[partition.ID]*api.PartitionState{},
+		topicIDs: map[string]api.TopicStates{}, parts: map[partition.ID]*hosted{},
 	}
 	p.unable = s.unableNow(b.id)
 	b.proc = p
@@ -177,9 +177,9 @@ func (b *broker) failDir() {
 }
 
 // handle is 10.1: the checks of a whole request.
-func (p *process) handle(r planner.Request) planner.BrokerReplied {
+func (p *process) handle(r api.Request) api.BrokerReplied {
 	s := p.b.s
-	reply := planner.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq}
+	reply := api.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq}
 	switch {
 	case r.BrokerEpoch != epoch.UnknownBroker && r.BrokerEpoch < p.epoch:
 		reply.Code = 77
@@ -190,7 +190,7 @@ func (p *process) handle(r planner.Request) planner.BrokerReplied {
 	default:
 		p.maxEpoch = r.ControllerEpoch
 		switch r.Kind {
-		case planner.LeaderAndISR:
+		case api.LeaderAndISR:
 			if p.rejects(r) {
 				s.conditions.Drop(r.Broker)
 				reply.Code = -1
@@ -198,25 +198,25 @@ func (p *process) handle(r planner.Request) planner.BrokerReplied {
 			}
 			reply.Partitions = p.leaderAndISR(r)
 			if reply.Whole = r.Seq%2 == 0; reply.Whole { // as the channel has it where it may
-				reply.Partitions = slices.DeleteFunc(reply.Partitions, func(p planner.PartitionCode) bool { return p.Code == 0 })
+				reply.Partitions = slices.DeleteFunc(reply.Partitions, func(p api.PartitionCode) bool { return p.Code == 0 })
 			}
-		case planner.UpdateMetadata:
+		case api.UpdateMetadata:
 			p.updateMetadata(r)
-		case planner.StopReplica:
+		case api.StopReplica:
 			reply.Partitions = p.stopReplica(r)
 		}
 	}
 	return reply
 }
 
-func (p *process) updateMetadata(r planner.Request) {
+func (p *process) updateMetadata(r api.Request) {
 	p.controller = r.ControllerID
 	p.live = p.live[:0]
 	for _, l := range r.Live {
 		p.live = append(p.live, l.ID)
 	}
 	for _, t := range r.Topics {
-		p.topicIDs[t.Name] = planner.TopicStates{Name: t.Name, ID: t.ID}
+		p.topicIDs[t.Name] = api.TopicStates{Name: t.Name, ID: t.ID}
 		for _, ps := range t.Partitions {
 			id := partition.ID{Topic: t.Name, Number: ps.Number}
 			if ps.State.Leader == isr.LeaderDuringDelete {
@@ -229,18 +229,18 @@ func (p *process) updateMetadata(r planner.Request) {
 }
 
 // leaderAndISR is 10.2 for 3.3 and later.
-func (p *process) leaderAndISR(r planner.Request) []planner.PartitionCode {
-	var out []planner.PartitionCode
+func (p *process) leaderAndISR(r api.Request) []api.PartitionCode {
+	var out []api.PartitionCode
 	for _, t := range r.Topics {
 		for _, ps := range t.Partitions {
 			id := partition.ID{Topic: t.Name, Number: ps.Number}
-			out = append(out, planner.PartitionCode{ID: id, Code: p.take(id, ps)})
+			out = append(out, api.PartitionCode{ID: id, Code: p.take(id, ps)})
 		}
 	}
 	return out
 }
 
-func (p *process) take(id partition.ID, ps *planner.PartitionState) int16 {
+func (p *process) take(id partition.ID, ps *api.PartitionState) int16 {
 	s, me, h := p.b.s, p.b.id, p.parts[id]
 	s.received[bounce{id, me}] = max(s.received[bounce{id, me}], ps.State.LeaderEpoch)
 	if h == nil {
@@ -274,7 +274,7 @@ func (p *process) take(id partition.ID, ps *planner.PartitionState) int16 {
 	switch {
 	case ps.State.Leader == me:
 		h.leader, h.isr, h.leading, h.following, h.since = me, ps.State.ISR, true, false, s.now
-		h.ends, h.fetched, h.high, h.began = map[int32]int{}, map[int32]planner.Millis{}, 0, len(p.b.logs[id].recs)
+		h.ends, h.fetched, h.high, h.began = map[int32]int{}, map[int32]api.Millis{}, 0, len(p.b.logs[id].recs)
 		p.b.logs[id].missing = 0 // after an unclean election, the partition is what this replica has
 		s.led[id] = max(s.led[id], h.epoch)
 		s.checkNewLeader(p.b, id, h.epoch)
@@ -305,11 +305,11 @@ func (p *process) open(id partition.ID) {
 // needsNewerEpoch reports whether the broker is one of 2.6 to 3.4.0, which reject a StopReplica with the leader epoch that they have.
 func (b *broker) needsNewerEpoch() bool { return (b.s.seed+uint64(b.id))%2 == 0 }
 
-func (p *process) stopReplica(r planner.Request) []planner.PartitionCode {
-	var out []planner.PartitionCode
+func (p *process) stopReplica(r api.Request) []api.PartitionCode {
+	var out []api.PartitionCode
 	for _, t := range r.Topics {
 		for _, ps := range t.Partitions {
-			c := planner.PartitionCode{ID: partition.ID{Topic: t.Name, Number: ps.Number}}
+			c := api.PartitionCode{ID: partition.ID{Topic: t.Name, Number: ps.Number}}
 			if h := p.parts[c.ID]; h != nil {
 				switch {
 				case h.offline:

@@ -1,22 +1,22 @@
 package coresim
 
 import (
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/judge"
-	"baton/planner"
 )
 
 // openCall is a request to a Baton that must get exactly one answer.
 type openCall struct {
 	baton  *baton
-	since  planner.Millis
-	answer func(planner.ReplyBody) // nil: connection lost
+	since  api.Millis
+	answer func(api.ReplyBody) // nil: connection lost
 }
 
 // call sends a broker's request to the controller it knows of.
-func (s *sim) call(p *process, body planner.CallBody, answer func(planner.ReplyBody)) {
+func (s *sim) call(p *process, body api.CallBody, answer func(api.ReplyBody)) {
 	target := p.controller
-	once := func(r planner.ReplyBody) { s.after(s.p.net(s), func() { answer(r) }) }
+	once := func(r api.ReplyBody) { s.after(s.p.net(s), func() { answer(r) }) }
 	s.after(s.p.net(s), func() {
 		for _, b := range s.batons {
 			if b.id == target && b.up && p.alive {
@@ -28,14 +28,14 @@ func (s *sim) call(p *process, body planner.CallBody, answer func(planner.ReplyB
 	})
 }
 
-func (s *sim) callBaton(b *baton, body planner.CallBody, answer func(planner.ReplyBody)) {
+func (s *sim) callBaton(b *baton, body api.CallBody, answer func(api.ReplyBody)) {
 	s.token++
 	s.calls[s.token] = &openCall{b, s.now, answer}
-	b.step(planner.Call{Token: s.token, Body: body})
+	b.step(api.Call{Token: s.token, Body: body})
 }
 
 // deliver takes a reply to its caller; now and then it gets lost on the way.
-func (s *sim) deliver(b *baton, r planner.Reply) {
+func (s *sim) deliver(b *baton, r api.Reply) {
 	c := s.calls[r.Token]
 	if c == nil || c.baton != b {
 		s.failf(judge.C, "baton %d answers call %d, which is not open", b.id, r.Token)
@@ -62,15 +62,15 @@ func (b *broker) shutdown(attempts int) {
 	}
 	p.leaving = true
 	s.conditions.Set(b.id, judge.Stopping, judge.Stopping)
-	body := planner.ControlledShutdown{Broker: b.id, BrokerEpoch: p.epoch}
+	body := api.ControlledShutdown{Broker: b.id, BrokerEpoch: p.epoch}
 	if s.r.chance(20) {
 		body.BrokerEpoch = epoch.UnknownBroker
 	}
-	s.call(p, body, func(r planner.ReplyBody) {
+	s.call(p, body, func(r api.ReplyBody) {
 		if !p.alive {
 			return
 		}
-		answer, ok := r.(planner.ControlledShutdownReply)
+		answer, ok := r.(api.ControlledShutdownReply)
 		if ok && answer.Err == nil && len(answer.Remaining) == 0 {
 			s.mark("controlled-shutdown")
 			s.checkLeft(p)
@@ -96,7 +96,7 @@ func (s *sim) clientCall() {
 	if s.r.chance(50) {
 		br := pick(&s.r, s.brokers)
 		if p := br.proc; p != nil {
-			s.callBaton(b, planner.AllocateProducerIDs{Broker: br.id, BrokerEpoch: p.epoch}, s.checkBlock)
+			s.callBaton(b, api.AllocateProducerIDs{Broker: br.id, BrokerEpoch: p.epoch}, s.checkBlock)
 		}
 		return
 	}
@@ -105,10 +105,10 @@ func (s *sim) clientCall() {
 		return
 	}
 	name := pick(&s.r, []string{"new-a", "new-b", "new-c", "del-a", "del-b"})
-	t := planner.NewTopic{Name: name, Partitions: int32(1 + s.r.n(2)), Factor: int16(1 + s.r.n(3)), ID: s.freshID(), Seed: s.r.next()}
-	body := planner.CreateTopics{Topics: []planner.NewTopic{t}, Timeout: s.r.between(0, 3000), ValidateOnly: s.r.chance(10)}
-	s.callBaton(b, body, func(r planner.ReplyBody) {
-		if a, ok := r.(planner.CreateTopicsReply); ok && a.Topics[0].Err == nil {
+	t := api.NewTopic{Name: name, Partitions: int32(1 + s.r.n(2)), Factor: int16(1 + s.r.n(3)), ID: s.freshID(), Seed: s.r.next()}
+	body := api.CreateTopics{Topics: []api.NewTopic{t}, Timeout: s.r.between(0, 3000), ValidateOnly: s.r.chance(10)}
+	s.callBaton(b, body, func(r api.ReplyBody) {
+		if a, ok := r.(api.CreateTopicsReply); ok && a.Topics[0].Err == nil {
 			s.mark("created")
 			if !body.ValidateOnly {
 				s.checkCreated(name)

@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // checkClaim: epochs only grow, which the model ensures; a claim must leave one holder.
@@ -86,7 +86,7 @@ func (s *sim) was(id partition.ID) partition.State {
 }
 
 // checkRequest: what brokers are told is what ZooKeeper has acknowledged.
-func (s *sim) checkRequest(b *baton, r planner.Request) {
+func (s *sim) checkRequest(b *baton, r api.Request) {
 	if r.Delete {
 		s.checkRemoval(b, r)
 		return
@@ -98,7 +98,7 @@ func (s *sim) checkRequest(b *baton, r planner.Request) {
 				s.checkGone(b, id)
 				continue
 			}
-			unfenced := r.Kind == planner.StopReplica && p.State.LeaderEpoch == epoch.UnknownLeader
+			unfenced := r.Kind == api.StopReplica && p.State.LeaderEpoch == epoch.UnknownLeader
 			if unfenced && !b.mach.View().Image.ShuttingDown(r.Broker) {
 				s.failf(judge.A, "baton %d stops %v on %d without a leader epoch, although it is not shutting down", b.id, id, r.Broker)
 			}
@@ -109,19 +109,19 @@ func (s *sim) checkRequest(b *baton, r planner.Request) {
 			default:
 				s.failf(judge.A, "baton %d tells %d of %v: %v, which ZooKeeper never had", b.id, r.Broker, id, p.State)
 			}
-			if r.Kind != planner.UpdateMetadata && !slices.Contains(p.Assignment.Replicas, r.Broker) {
+			if r.Kind != api.UpdateMetadata && !slices.Contains(p.Assignment.Replicas, r.Broker) {
 				s.failf(judge.C, "baton %d names %v to %d, which is no replica", b.id, id, r.Broker)
 			}
 		}
 	}
-	if r.Kind == planner.UpdateMetadata && !slices.ContainsFunc(r.Live, func(l cluster.Broker) bool { return l.ID == b.id }) {
+	if r.Kind == api.UpdateMetadata && !slices.ContainsFunc(r.Live, func(l cluster.Broker) bool { return l.ID == b.id }) {
 		s.failf(judge.C, "baton %d is missing in the live list for %d", b.id, r.Broker)
 	}
 }
 
 // opens: what names no leader although there is one only has a log opened; the rest is as ZooKeeper had it.
-func (s *sim) opens(r planner.Request, id partition.ID, told partition.State) bool {
-	if r.Kind != planner.LeaderAndISR || told.Leader != isr.NoLeader {
+func (s *sim) opens(r api.Request, id partition.ID, told partition.State) bool {
+	if r.Kind != api.LeaderAndISR || told.Leader != isr.NoLeader {
 		return false
 	}
 	s.mark("log-opened")
@@ -133,9 +133,9 @@ func (s *sim) opens(r planner.Request, id partition.ID, told partition.State) bo
 
 // repeatsRemovedState reports whether a request has the last state of a znode that was removed by hand. Its version is -1 until it is
 // written again. Brokers use the version only in a LeaderAndIsr that names a leader.
-func (s *sim) repeatsRemovedState(r planner.Request, id partition.ID, told partition.State) bool {
-	opens := r.Kind == planner.LeaderAndISR && told.Leader == isr.NoLeader
-	if r.Kind == planner.LeaderAndISR && !opens || told.PartitionEpoch != -1 {
+func (s *sim) repeatsRemovedState(r api.Request, id partition.ID, told partition.State) bool {
+	opens := r.Kind == api.LeaderAndISR && told.Leader == isr.NoLeader
+	if r.Kind == api.LeaderAndISR && !opens || told.PartitionEpoch != -1 {
 		return false
 	}
 	return slices.ContainsFunc(s.zk.graves[id], func(n *stateNode) bool {
@@ -149,7 +149,7 @@ func (s *sim) repeatsRemovedState(r planner.Request, id partition.ID, told parti
 // checkRemoval: a log is only deleted where its partition has no replica any more, or where
 // its topic's deletion was confirmed. A Baton that has lost the role may not know what has
 // come after it; brokers refuse it. A log of a topic that was deleted may go when there is another of that name.
-func (s *sim) checkRemoval(b *baton, r planner.Request) {
+func (s *sim) checkRemoval(b *baton, r api.Request) {
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
 			id := partition.ID{Topic: t.Name, Number: p.Number}
@@ -202,8 +202,8 @@ func (s *sim) checkLeft(p *process) {
 	}
 }
 
-func (s *sim) checkBlock(r planner.ReplyBody) {
-	if a, ok := r.(planner.AllocateProducerIDsReply); ok && a.Err == nil && (a.Length != 1000 || a.Start%1000 != 0) {
+func (s *sim) checkBlock(r api.ReplyBody) {
+	if a, ok := r.(api.AllocateProducerIDsReply); ok && a.Err == nil && (a.Length != 1000 || a.Start%1000 != 0) {
 		s.failf(judge.A, "producer id block %d+%d", a.Start, a.Length)
 	}
 }

@@ -4,43 +4,43 @@ import (
 	"slices"
 	"strings"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/judge"
 	"baton/partition"
-	"baton/planner"
 )
 
 // comesBack: topics of these names are created again and again, and go only by deletion.
 func comesBack(name string) bool { return strings.HasPrefix(name, "del-") }
 
 // commitDeletion applies a write of a deletion under the fence.
-func (z *zookeeper) commitDeletion(r planner.Result, w planner.WriteBody) planner.Result {
-	conflict := func(why string) planner.Result {
-		r.Outcome, r.Reason = planner.Conflict, why
+func (z *zookeeper) commitDeletion(r api.Result, w api.WriteBody) api.Result {
+	conflict := func(why string) api.Result {
+		r.Outcome, r.Reason = api.Conflict, why
 		return r
 	}
 	switch b := w.(type) {
-	case planner.ConfirmMarker:
+	case api.ConfirmMarker:
 		if z.topics[b.Topic] == nil || !z.deleting[b.Topic] {
 			z.s.mark("marker-refuted")
 			return conflict("no marker")
 		}
 		z.doomed[b.Topic] = true
-	case planner.MarkTopic:
+	case api.MarkTopic:
 		if z.topics[b.Topic] == nil {
 			return conflict("no topic")
 		}
 		z.tick()
 		z.deleting[b.Topic] = true
 		z.s.watchWork()
-	case planner.DropMarker:
+	case api.DropMarker:
 		if z.topics[b.Topic] != nil && !b.Known {
 			return conflict("the topic exists")
 		}
 		z.tick()
 		delete(z.deleting, b.Topic)
 		z.s.watchWork()
-	case planner.DeleteTopic:
+	case api.DeleteTopic:
 		return z.deleteSlice(r, b)
 	}
 	return r
@@ -48,14 +48,14 @@ func (z *zookeeper) commitDeletion(r planner.Result, w planner.WriteBody) planne
 
 // deleteSlice removes one state at a time, so that roles change in the middle; the rest in
 // the end.
-func (z *zookeeper) deleteSlice(r planner.Result, b planner.DeleteTopic) planner.Result {
+func (z *zookeeper) deleteSlice(r api.Result, b api.DeleteTopic) api.Result {
 	t := z.topics[b.Name]
 	switch {
 	case t == nil:
 		delete(z.deleting, b.Name)
 		return r
 	case t.version != b.Version:
-		r.Outcome, r.Reason = planner.Conflict, "version"
+		r.Outcome, r.Reason = api.Conflict, "version"
 		return r
 	}
 	z.tick()
@@ -104,9 +104,9 @@ func (s *sim) marker() {
 	case s.zk.deleting[name] && !s.zk.doomed[name] && s.r.chance(50):
 		delete(s.zk.deleting, name)
 	case b.up && s.r.chance(50):
-		body := planner.DeleteTopics{Topics: []planner.TopicToDelete{{Name: name}}, Timeout: s.r.between(0, 5000)}
-		s.callBaton(b, body, func(r planner.ReplyBody) {
-			if a, ok := r.(planner.DeleteTopicsReply); ok && a.Topics[0].Err == nil {
+		body := api.DeleteTopics{Topics: []api.TopicToDelete{{Name: name}}, Timeout: s.r.between(0, 5000)}
+		s.callBaton(b, body, func(r api.ReplyBody) {
+			if a, ok := r.(api.DeleteTopicsReply); ok && a.Topics[0].Err == nil {
 				s.mark("deletion-answered")
 			}
 		})
@@ -148,9 +148,9 @@ func (s *sim) grow() {
 	if !b.up || n > 4 {
 		return
 	}
-	body := planner.CreatePartitions{Topics: []planner.CreatePartitionsTopic{{Name: name, Count: int32(n + 1)}}, Timeout: s.r.between(0, 3000)}
-	s.callBaton(b, body, func(r planner.ReplyBody) {
-		if a, ok := r.(planner.CreatePartitionsReply); ok && a.Topics[0].Err == nil {
+	body := api.CreatePartitions{Topics: []api.CreatePartitionsTopic{{Name: name, Count: int32(n + 1)}}, Timeout: s.r.between(0, 3000)}
+	s.callBaton(b, body, func(r api.ReplyBody) {
+		if a, ok := r.(api.CreatePartitionsReply); ok && a.Topics[0].Err == nil {
 			s.mark("grown")
 		}
 	})

@@ -1,10 +1,10 @@
 package coresim
 
 import (
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/judge"
 	"baton/partition"
-	"baton/planner"
 )
 
 // A follower for which writes wait leaves its ISRs. That has to be safe whatever the broker does, so some of the proofs here are wrong.
@@ -17,7 +17,7 @@ func (b *baton) reportDoubts() {
 	if !s.doubts {
 		return
 	}
-	ev := planner.FollowersAwaited{Waits: map[int32][]partition.ID{}, Doubtful: map[int32]epoch.Broker{}}
+	ev := api.FollowersAwaited{Waits: map[int32][]partition.ID{}, Doubtful: map[int32]epoch.Broker{}}
 	for _, known := range b.mach.View().Image.Brokers() {
 		p := s.broker(known.ID).proc
 		if p == nil || p.isStalled() || !s.healed && s.r.chance(3) {
@@ -32,7 +32,7 @@ func (b *baton) reportDoubts() {
 }
 
 // checkDoubtedLeft judges the removal of a doubtful follower: the leader stays, with another replica and with min.insync.replicas.
-func (b *baton) checkDoubtedLeft(decisions []*planner.Decision) {
+func (b *baton) checkDoubtedLeft(decisions []*api.Decision) {
 	s := b.s
 	for _, d := range decisions {
 		if d.Strategy != partition.Doubted {

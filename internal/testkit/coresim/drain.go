@@ -3,11 +3,11 @@ package coresim
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // withDrains has an operator drain brokers among the other faults.
@@ -16,22 +16,22 @@ func (s *sim) withDrains() { s.addFaults((*sim).changeDrained) }
 // changeDrained has an operator drain a broker, or use it again.
 func (s *sim) changeDrained() {
 	id := pick(&s.r, s.brokers).id
-	body := planner.ChangeDrained{Undrain: []int32{id}}
+	body := api.ChangeDrained{Undrain: []int32{id}}
 	if s.r.chance(60) {
 		body = s.drainOf(id)
 	}
 	s.sendDrain(body)
 }
 
-func (s *sim) drainOf(id int32) planner.ChangeDrained {
-	return planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: id, Who: "ann", Since: int64(s.now), PerSecond: 1 + s.r.n(5)}}}
+func (s *sim) drainOf(id int32) api.ChangeDrained {
+	return api.ChangeDrained{Drain: []api.DrainedBroker{{ID: id, Who: "ann", Since: int64(s.now), PerSecond: 1 + s.r.n(5)}}}
 }
 
-func (s *sim) sendDrain(body planner.ChangeDrained) {
+func (s *sim) sendDrain(body api.ChangeDrained) {
 	for _, b := range s.batons {
 		if b.up && b.leading {
-			s.callBaton(b, body, func(r planner.ReplyBody) {
-				if a, ok := r.(planner.ChangeDrainedReply); ok && a.Err == nil {
+			s.callBaton(b, body, func(r api.ReplyBody) {
+				if a, ok := r.(api.ChangeDrainedReply); ok && a.Err == nil {
 					s.mark("drained")
 				}
 			})
@@ -60,5 +60,5 @@ func (s *sim) checkDrained() {
 }
 
 func (s *sim) isDrained(id int32) bool {
-	return slices.ContainsFunc(s.zk.drained, func(b planner.DrainedBroker) bool { return b.ID == id })
+	return slices.ContainsFunc(s.zk.drained, func(b api.DrainedBroker) bool { return b.ID == id })
 }

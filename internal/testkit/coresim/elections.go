@@ -3,12 +3,12 @@ package coresim
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/recovery"
 )
 
@@ -16,9 +16,9 @@ const preferredPath = "/admin/preferred_replica_election"
 
 // electLeaders asks a Baton for elections, of some partitions or of all.
 func (s *sim) electLeaders(b *baton) {
-	body := planner.ElectLeaders{All: s.r.chance(30), Timeout: s.r.between(0, 3000)}
+	body := api.ElectLeaders{All: s.r.chance(30), Timeout: s.r.between(0, 3000)}
 	if s.r.chance(30) {
-		body.Type = planner.Unclean
+		body.Type = api.Unclean
 	}
 	ids := ordered.KeysFunc(s.zk.states, partition.Compare)
 	if !body.All {
@@ -27,13 +27,13 @@ func (s *sim) electLeaders(b *baton) {
 		}
 		ids = body.Partitions
 	}
-	if body.Type == planner.Unclean {
+	if body.Type == api.Unclean {
 		for _, id := range ids {
 			s.accepted[id] = s.now + 35_000 // a call's elections go on for 30 s
 		}
 	}
-	s.callBaton(b, body, func(r planner.ReplyBody) {
-		a, ok := r.(planner.ElectLeadersReply)
+	s.callBaton(b, body, func(r api.ReplyBody) {
+		a, ok := r.(api.ElectLeadersReply)
 		if !ok || a.Err != nil {
 			return
 		}
@@ -65,7 +65,7 @@ func (s *sim) nameLeader(b *baton, r *rng) {
 		if p == nil || !p.Known || p.State.Leader != isr.NoLeader {
 			continue
 		}
-		c := &planner.Candidate{ID: isr.NoLeader, PartitionEpoch: p.State.PartitionEpoch, Live: map[int32]epoch.Broker{}}
+		c := &api.Candidate{ID: isr.NoLeader, PartitionEpoch: p.State.PartitionEpoch, Live: map[int32]epoch.Broker{}}
 		for _, l := range p.VisibleAssignment().Replicas {
 			if im.EligibleForISR(p, l) {
 				c.ID, c.Live[l] = l, im.Broker(l).Epoch
@@ -80,14 +80,14 @@ func (s *sim) nameLeader(b *baton, r *rng) {
 }
 
 // elect is judged by what the state was: of the version that was named it becomes one that the named replica leads, or nothing.
-func (s *sim) elect(b *baton, id partition.ID, c *planner.Candidate) {
+func (s *sim) elect(b *baton, id partition.ID, c *api.Candidate) {
 	if !b.up {
 		return
 	}
 	s.accepted[id] = s.now + 35_000
-	body := planner.ElectLeaders{Type: planner.Unclean, Partitions: []partition.ID{id}, Candidate: c, Timeout: 2000}
-	s.callBaton(b, body, func(r planner.ReplyBody) {
-		a, ok := r.(planner.ElectLeadersReply)
+	body := api.ElectLeaders{Type: api.Unclean, Partitions: []partition.ID{id}, Candidate: c, Timeout: 2000}
+	s.callBaton(b, body, func(r api.ReplyBody) {
+		a, ok := r.(api.ElectLeadersReply)
 		if !ok || a.Err != nil || len(a.Results) != 1 {
 			return
 		}
@@ -114,7 +114,7 @@ func (s *sim) preferredZnode() {
 		return
 	}
 	s.zk.tick()
-	s.zk.preferred = &planner.PreferredRequested{Exists: true}
+	s.zk.preferred = &api.PreferredRequested{Exists: true}
 	if s.r.chance(20) {
 		s.zk.preferred.Bad = "garbage"
 		s.after(s.r.between(100, 3000), func() { // somebody takes it away
@@ -140,7 +140,7 @@ func (b *baton) reportPreferred() {
 		case b.s.zk.preferred != nil:
 			b.step(*b.s.zk.preferred)
 		default:
-			b.step(planner.PreferredRequested{})
+			b.step(api.PreferredRequested{})
 		}
 	})
 }
@@ -191,7 +191,7 @@ func (b *baton) notifyConfig(do func()) {
 
 func (b *baton) reportDefaults() {
 	if !b.loading { // else it reads them later
-		b.step(planner.DefaultsChanged{Unclean: b.s.zk.defaultUnclean})
+		b.step(api.DefaultsChanged{Unclean: b.s.zk.defaultUnclean})
 	}
 }
 
@@ -235,8 +235,8 @@ func (z *zookeeper) noteChange(was map[string]permission) {
 	}
 }
 
-func (z *zookeeper) topicConfig(topic string) planner.TopicConfigRead {
-	ev := planner.TopicConfigRead{Topic: topic}
+func (z *zookeeper) topicConfig(topic string) api.TopicConfigRead {
+	ev := api.TopicConfigRead{Topic: topic}
 	if v, ok := z.unclean[topic]; ok {
 		ev.Unclean = &v
 	}

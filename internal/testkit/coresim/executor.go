@@ -4,17 +4,17 @@ import (
 	"maps"
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // write takes one write to ZooKeeper. What may happen to it: it is applied and
 // answered, late or in another order than others; applied and the answer lost, so that
 // the outcome is read back; lost before; refused because the role is lost.
-func (b *baton) write(w planner.Write) {
+func (b *baton) write(w api.Write) {
 	s, life, gen := b.s, b.life, b.gen
 	id, isState := stateOf(w)
 	if isState {
@@ -23,10 +23,10 @@ func (b *baton) write(w planner.Write) {
 		}
 		b.writing[id], s.decidedAt[id] = w.Seq, s.now
 		b.noteUnseenRepairs(id)
-		if _, ok := w.Body.(planner.RestoreState); ok {
+		if _, ok := w.Body.(api.RestoreState); ok {
 			b.restoring[w.Seq] = true
 		}
-		if st, ok := w.Body.(planner.SetState); ok {
+		if st, ok := w.Body.(api.SetState); ok {
 			b.checkBounced(st)
 			s.checkRescue(b, st)
 			if leader := st.State.Leader; leader != isr.NoLeader {
@@ -42,34 +42,34 @@ func (b *baton) write(w planner.Write) {
 	if s.bugs.TellEarly {
 		b.tellEarly(w)
 	}
-	if st, ok := w.Body.(planner.SetTopic); ok {
+	if st, ok := w.Body.(api.SetTopic); ok {
 		if s.jobs != nil {
 			s.jobs.checkAssignments(b, st)
 		}
 		s.checkEnd(b, st)
 	}
 	session, fence := b.session, b.fence
-	done := func(r planner.Result) {
+	done := func(r api.Result) {
 		if b.life != life {
 			return
 		}
 		if b.gen == gen && isState && b.writing[id] == w.Seq {
 			delete(b.writing, id)
 		}
-		b.step(planner.Committed{Results: []planner.Result{r}})
+		b.step(api.Committed{Results: []api.Result{r}})
 	}
 	fate := s.r.n(100)
 	s.after(s.p.zk(s), func() {
 		if fate < s.p.lostWrites && !s.healed {
-			s.after(s.p.zk(s), func() { done(planner.Result{Seq: w.Seq, Outcome: planner.Failed, Reason: "never sent"}) })
+			s.after(s.p.zk(s), func() { done(api.Result{Seq: w.Seq, Outcome: api.Failed, Reason: "never sent"}) })
 			return
 		}
 		r, fenced := s.zk.commit(session, fence, w)
 		s.trace("zk: write %d of baton %d: outcome %d fenced %v", w.Seq, b.id, r.Outcome, fenced)
-		switch st, ok := w.Body.(planner.SetState); {
-		case r.Outcome == planner.Conflict:
+		switch st, ok := w.Body.(api.SetState); {
+		case r.Outcome == api.Conflict:
 			s.mark("conflict")
-		case r.Outcome == planner.Applied && ok: // decided before a restart that was seen meanwhile
+		case r.Outcome == api.Applied && ok: // decided before a restart that was seen meanwhile
 			for _, m := range s.zk.hosts(id) {
 				if !st.State.ISR.Has(m) {
 					delete(b.bounced, bounce{id, m})
@@ -87,7 +87,7 @@ func (b *baton) write(w planner.Write) {
 			case fate < s.p.lostWrites+s.p.lostAcks && !s.healed && isState:
 				s.mark("ack-lost")
 				if s.bugs.ForgetLost {
-					done(planner.Result{Seq: w.Seq, Outcome: planner.Failed, Reason: "connection lost"})
+					done(api.Result{Seq: w.Seq, Outcome: api.Failed, Reason: "connection lost"})
 					return
 				}
 				s.after(s.p.zk(s), func() { done(b.resolve(w)) })
@@ -106,18 +106,18 @@ func (b *baton) renew(session int64) {
 }
 
 // resolve reads back; now and then what we wrote ourselves comes back as a conflict.
-func (b *baton) resolve(w planner.Write) planner.Result {
+func (b *baton) resolve(w api.Write) api.Result {
 	r := b.s.zk.resolve(w)
-	if id, ok := stateOf(w); ok && r.Outcome == planner.Applied && b.s.r.chance(30) {
-		r.Outcome, r.Found, r.Version = planner.Conflict, new(b.s.zk.read(id)), 0
+	if id, ok := stateOf(w); ok && r.Outcome == api.Applied && b.s.r.chance(30) {
+		r.Outcome, r.Found, r.Version = api.Conflict, new(b.s.zk.read(id)), 0
 		b.s.mark("own-write-as-conflict")
 	}
 	return r
 }
 
 // breakWrite plants the bug of a leader from outside the ISR.
-func (s *sim) breakWrite(w *planner.Write) {
-	if b, ok := w.Body.(planner.SetState); ok && s.bugs.LeaderOutside && len(b.State.ISR) > 0 {
+func (s *sim) breakWrite(w *api.Write) {
+	if b, ok := w.Body.(api.SetState); ok && s.bugs.LeaderOutside && len(b.State.ISR) > 0 {
 		for _, r := range s.zk.replicas(b.ID) {
 			if !b.State.ISR.Has(r) {
 				b.State.Leader = r
@@ -129,8 +129,8 @@ func (s *sim) breakWrite(w *planner.Write) {
 }
 
 // tellEarly plants the bug of telling what was only just attempted.
-func (b *baton) tellEarly(w planner.Write) {
-	st, ok := w.Body.(planner.SetState)
+func (b *baton) tellEarly(w api.Write) {
+	st, ok := w.Body.(api.SetState)
 	if !ok {
 		return
 	}
@@ -138,9 +138,9 @@ func (b *baton) tellEarly(w planner.Write) {
 	next.PartitionEpoch++
 	for _, r := range b.s.zk.replicas(st.ID) {
 		if ch := b.chans[r]; ch != nil && ch.up {
-			b.send(planner.Request{
-				Kind: planner.LeaderAndISR, Broker: r, BrokerEpoch: ch.epoch, Conn: ch.conn, ControllerID: b.id, ControllerEpoch: b.fence.Epoch,
-				Topics: []planner.TopicStates{{Name: st.ID.Topic, Partitions: []*planner.PartitionState{{
+			b.send(api.Request{
+				Kind: api.LeaderAndISR, Broker: r, BrokerEpoch: ch.epoch, Conn: ch.conn, ControllerID: b.id, ControllerEpoch: b.fence.Epoch,
+				Topics: []api.TopicStates{{Name: st.ID.Topic, Partitions: []*api.PartitionState{{
 					Number: st.ID.Number, State: next, Assignment: &partition.Assignment{Replicas: b.s.zk.replicas(st.ID)},
 				}}}},
 			})
@@ -148,13 +148,13 @@ func (b *baton) tellEarly(w planner.Write) {
 	}
 }
 
-func stateOf(w planner.Write) (partition.ID, bool) {
+func stateOf(w api.Write) (partition.ID, bool) {
 	switch b := w.Body.(type) {
-	case planner.SetState:
+	case api.SetState:
 		return b.ID, true
-	case planner.CreateState:
+	case api.CreateState:
 		return b.ID, true
-	case planner.RestoreState:
+	case api.RestoreState:
 		return b.ID, true
 	}
 	return partition.ID{}, false
@@ -183,7 +183,7 @@ func (z *zookeeper) hosts(id partition.ID) []int32 {
 	return out
 }
 
-func (b *baton) read(r planner.Read) {
+func (b *baton) read(r api.Read) {
 	s := b.s
 	b.later(func() {
 		if r.TopicConfig != "" {
@@ -191,7 +191,7 @@ func (b *baton) read(r planner.Read) {
 			b.step(s.zk.topicConfig(r.TopicConfig)) // zkstore delivers in the order of its reads
 			return
 		}
-		var ev planner.Refreshed
+		var ev api.Refreshed
 		for _, id := range r.States {
 			ev.States = append(ev.States, s.zk.read(id))
 		}
@@ -211,12 +211,12 @@ type channel struct {
 	closed bool
 }
 
-func (b *baton) channel(c planner.ChannelChange) {
+func (b *baton) channel(c api.ChannelChange) {
 	if old := b.chans[c.Broker.ID]; old != nil {
 		old.closed = true
 		delete(b.chans, c.Broker.ID)
 		if old.up && !c.Close {
-			b.later(func() { b.step(planner.ChannelDown{Broker: old.broker, Conn: old.conn, Reason: "replaced"}) })
+			b.later(func() { b.step(api.ChannelDown{Broker: old.broker, Conn: old.conn, Reason: "replaced"}) })
 		}
 	}
 	if !c.Close {
@@ -241,7 +241,7 @@ func (ch *channel) connect() {
 		}
 		s.conns++
 		ch.conn, ch.proc, ch.up = s.conns, p, true
-		ch.b.step(planner.ChannelUp{Broker: ch.broker, Epoch: ch.epoch, Conn: ch.conn})
+		ch.b.step(api.ChannelUp{Broker: ch.broker, Epoch: ch.epoch, Conn: ch.conn})
 	})
 }
 
@@ -255,7 +255,7 @@ func (ch *channel) cut(reason string) {
 	ch.up = false
 	s.after(s.p.net(s), func() {
 		if !ch.closed {
-			ch.b.step(planner.ChannelDown{Broker: ch.broker, Conn: conn, Reason: reason})
+			ch.b.step(api.ChannelDown{Broker: ch.broker, Conn: conn, Reason: reason})
 			ch.connect()
 		}
 	})
@@ -264,11 +264,11 @@ func (ch *channel) cut(reason string) {
 // heldFrame is a request that a proxy or a buffer kept while its sender lost the role.
 type heldFrame struct {
 	broker int32
-	r      planner.Request
+	r      api.Request
 }
 
 // send hands a request to the network.
-func (b *baton) send(r planner.Request) {
+func (b *baton) send(r api.Request) {
 	s, ch := b.s, b.chans[r.Broker]
 	s.checkRequest(b, r)
 	if ch == nil || !ch.up || ch.conn != r.Conn {
@@ -292,7 +292,7 @@ func (b *baton) send(r planner.Request) {
 		case fate < s.p.frameLost:
 			s.trace("net: %v to %d lost", r.Kind, r.Broker)
 			if blind {
-				b.step(planner.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Partitions: allFine(r)})
+				b.step(api.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Partitions: allFine(r)})
 				return
 			}
 			ch.cut("lost before")
@@ -316,11 +316,11 @@ func (b *baton) send(r planner.Request) {
 	})
 }
 
-func allFine(r planner.Request) []planner.PartitionCode {
-	var out []planner.PartitionCode
+func allFine(r api.Request) []api.PartitionCode {
+	var out []api.PartitionCode
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
-			out = append(out, planner.PartitionCode{ID: partition.ID{Topic: t.Name, Number: p.Number}})
+			out = append(out, api.PartitionCode{ID: partition.ID{Topic: t.Name, Number: p.Number}})
 		}
 	}
 	return out

@@ -1,10 +1,10 @@
 package coresim
 
 import (
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/partition"
-	"baton/planner"
 )
 
 const healTime = 75_000
@@ -12,9 +12,9 @@ const healTime = 75_000
 // params are chosen by the seed: most runs have only some kinds of faults, so that
 // each can do its harm undisturbed (swarm testing).
 type params struct {
-	settings   planner.Settings
-	chaos      planner.Millis
-	session    planner.Millis
+	settings   api.Settings
+	chaos      api.Millis
+	session    api.Millis
 	slowZK     int // percent of slow round trips
 	slowNet    int
 	lostWrites int
@@ -26,7 +26,7 @@ type params struct {
 	fetchFails int
 	onlyClean  bool // no topic allows unclean elections from the start
 	dirtyLogs  bool // brokers lose records
-	pace       planner.Millis
+	pace       api.Millis
 	kinds      []func(*sim)
 	brokers    int
 	batons     int
@@ -49,7 +49,7 @@ func chooseParams(r *rng) params {
 		callLost: some(r, 20), fetchFails: some(r, 40), pace: r.between(100, 1500),
 		brokers: 3 + r.n(2), batons: 1 + r.n(3), partitions: 1 + r.n(3),
 	}
-	p.settings = planner.Settings{
+	p.settings = api.Settings{
 		UncleanElection: r.chance(15), Partitions: 1, Factor: 2, TopicIDs: r.chance(80), LeaderRecovery: r.chance(70),
 		MaxPerRequest: some(r, 3), MaxDecided: some(r, 3), MaxUnderWay: some(r, 3), RetryAfter: 200, ToldWait: 500, DeleteTopics: true, MeasureReturned: 1000,
 		AutoRebalance: r.chance(50), RebalanceEvery: r.between(1000, 8000), RebalancePercent: 10 * r.n(4), AskSuccessors: true,
@@ -74,7 +74,7 @@ func chooseParams(r *rng) params {
 	return p
 }
 
-func (p *params) zk(s *sim) planner.Millis {
+func (p *params) zk(s *sim) api.Millis {
 	if s.zk.pausedTo > s.now {
 		return s.zk.pausedTo - s.now + s.r.between(1, 50)
 	}
@@ -84,7 +84,7 @@ func (p *params) zk(s *sim) planner.Millis {
 	return s.r.between(1, 8)
 }
 
-func (p *params) net(s *sim) planner.Millis {
+func (p *params) net(s *sim) api.Millis {
 	if !s.healed && s.r.chance(p.slowNet) {
 		return s.r.between(50, 600)
 	}
@@ -171,7 +171,7 @@ func (s *sim) bounceBroker() {
 }
 
 // die is kill -9 and a return.
-func (b *broker) die(back planner.Millis) {
+func (b *broker) die(back api.Millis) {
 	if b.proc == nil {
 		return
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"baton/controller/api"
 	"baton/partition"
 	"baton/planner"
 )
@@ -106,7 +107,7 @@ const (
 	partLogDirs
 )
 
-func (f *fingerprint) plan(now planner.Millis, baton int32, p planner.Plan) {
+func (f *fingerprint) plan(now api.Millis, baton int32, p api.Plan) {
 	f.number(uint64(now))
 	f.number(uint64(baton))
 	for _, w := range p.Writes {
@@ -148,9 +149,9 @@ func (f *fingerprint) plan(now planner.Millis, baton int32, p planner.Plan) {
 }
 
 // report hashes what a step has reported. After a tick it also hashes what the machine answers to questions, which takes too long for each step.
-func (f *fingerprint) report(m *planner.Machine, ev planner.Event, p planner.Plan) {
+func (f *fingerprint) report(m *planner.Machine, ev api.Event, p api.Plan) {
 	all := []any{p.Notes, p.Decisions, p.Learned, p.Replies, p.Resign, p.Undecided}
-	if _, tick := ev.(planner.Tick); tick && m.Active() {
+	if _, tick := ev.(api.Tick); tick && m.Active() {
 		mem, names := m.Snapshot(), m.TopicNames()
 		slices.Sort(names)
 		mem.Topics, _ = m.SnapshotTopics(names, math.MaxInt)
@@ -159,7 +160,7 @@ func (f *fingerprint) report(m *planner.Machine, ev planner.Event, p planner.Pla
 			all = append(all, m.UnconfirmedLeaders(b.ID))
 		}
 	}
-	if c, ok := ev.(planner.Claimed); ok { // what a standby would show of the same znodes, and what `whatif` would begin with
+	if c, ok := ev.(api.Claimed); ok { // what a standby would show of the same znodes, and what `whatif` would begin with
 		mem, bad := planner.Watched(&c)
 		f.value(reflect.ValueOf([]any{mem, bad}), true)
 		_, first := planner.Resume(mem)
@@ -169,7 +170,7 @@ func (f *fingerprint) report(m *planner.Machine, ev planner.Event, p planner.Pla
 }
 
 // request hashes a control request without the fields that its kind does not have.
-func (f *fingerprint) request(r planner.Request) {
+func (f *fingerprint) request(r api.Request) {
 	f.number(uint64(r.Kind))
 	for _, n := range []uint64{uint64(r.Broker), uint64(r.BrokerEpoch), r.Conn, uint64(r.ControllerID), uint64(r.ControllerEpoch)} {
 		f.number(n)
@@ -179,8 +180,8 @@ func (f *fingerprint) request(r planner.Request) {
 		f.value(reflect.ValueOf(t.ID), true)
 		for _, p := range t.Partitions {
 			row := *p
-			row.IsNew = row.IsNew && r.Kind == planner.LeaderAndISR
-			if r.Kind != planner.UpdateMetadata {
+			row.IsNew = row.IsNew && r.Kind == api.LeaderAndISR
+			if r.Kind != api.UpdateMetadata {
 				row.Offline = nil
 			}
 			f.value(reflect.ValueOf(row), true)
@@ -191,51 +192,51 @@ func (f *fingerprint) request(r planner.Request) {
 }
 
 // writeKind numbers the kinds of writes. The numbers never change: a new kind gets the next one.
-func writeKind(body planner.WriteBody) uint64 {
+func writeKind(body api.WriteBody) uint64 {
 	switch body.(type) {
-	case planner.SetState:
+	case api.SetState:
 		return 1
-	case planner.CreateState:
+	case api.CreateState:
 		return 2
-	case planner.RestoreState:
+	case api.RestoreState:
 		return 3
-	case planner.SaveRemovedTopic:
+	case api.SaveRemovedTopic:
 		return 4
-	case planner.SetTopic:
+	case api.SetTopic:
 		return 5
-	case planner.CreateTopic:
+	case api.CreateTopic:
 		return 6
-	case planner.NextProducerIDs:
+	case api.NextProducerIDs:
 		return 7
-	case planner.DeleteNotifications:
+	case api.DeleteNotifications:
 		return 8
-	case planner.SetLegacyReassignments:
+	case api.SetLegacyReassignments:
 		return 9
-	case planner.ConfirmMarker:
+	case api.ConfirmMarker:
 		return 10
-	case planner.MarkTopic:
+	case api.MarkTopic:
 		return 11
-	case planner.DropMarker:
+	case api.DropMarker:
 		return 12
-	case planner.DeleteTopic:
+	case api.DeleteTopic:
 		return 13
-	case planner.AlterUser:
+	case api.AlterUser:
 		return 14
-	case planner.EnableFeatures:
+	case api.EnableFeatures:
 		return 15
-	case planner.SaveDrained:
+	case api.SaveDrained:
 		return 16
-	case planner.SaveBrokerHistory:
+	case api.SaveBrokerHistory:
 		return 17
-	case planner.SaveForgotten:
+	case api.SaveForgotten:
 		return 18
-	case planner.SaveJob:
+	case api.SaveJob:
 		return 19
-	case planner.SetThrottle:
+	case api.SetThrottle:
 		return 20
-	case planner.SaveDemoted:
+	case api.SaveDemoted:
 		return 21
-	case planner.SaveRegistrations:
+	case api.SaveRegistrations:
 		return 22
 	}
 	panic(fmt.Sprintf("no number for writes of type %T", body))

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -19,11 +19,11 @@ import (
 
 // forgetting is what the operator has accepted.
 type forgetting struct {
-	sent      map[int32]int                            // commands without an answer, by broker
-	announced map[partition.ID]planner.PartitionAtRisk // until the partition gets a leader
-	under     map[int32]int32                          // the controller epoch in which a broker was forgotten
-	inherited map[int32]map[partition.ID]int32         // that of an earlier time, for the logs that have stayed in its record since
-	named     map[partition.ID]isr.Set                 // the brokers whose plans have announced a partition, until they are in sync again
+	sent      map[int32]int                        // commands without an answer, by broker
+	announced map[partition.ID]api.PartitionAtRisk // until the partition gets a leader
+	under     map[int32]int32                      // the controller epoch in which a broker was forgotten
+	inherited map[int32]map[partition.ID]int32     // that of an earlier time, for the logs that have stayed in its record since
+	named     map[partition.ID]isr.Set             // the brokers whose plans have announced a partition, until they are in sync again
 }
 
 // burn ends a broker for a long time, and often all others for a short one. The operator loses patience, and may try again.
@@ -49,9 +49,9 @@ func (s *sim) burn() {
 // cascade ends all brokers one after the other, so that their logs differ. They return in any order, while the operator forgets some.
 func (s *sim) cascade() {
 	apart := s.r.between(500, 2_500)
-	end := apart*planner.Millis(len(s.brokers)-1) + s.p.session
+	end := apart*api.Millis(len(s.brokers)-1) + s.p.session
 	for i, n := range s.r.shuffled(len(s.brokers)) {
-		b, at, back := s.brokers[n], apart*planner.Millis(i), end+s.r.between(0, 5_000)
+		b, at, back := s.brokers[n], apart*api.Millis(i), end+s.r.between(0, 5_000)
 		s.after(at, func() { b.die(back - at) })
 		if s.r.chance(50) {
 			s.after(back-s.r.between(0, 2_000), func() { s.forget(b.id) })
@@ -82,9 +82,9 @@ func (s *sim) forget(broker int32) {
 			}
 		}
 		s.forgetting.sent[broker]++
-		s.callBaton(b, planner.ForgetBroker{ID: broker, Who: "ann", Accepted: plan.Stakes}, func(r planner.ReplyBody) {
+		s.callBaton(b, api.ForgetBroker{ID: broker, Who: "ann", Accepted: plan.Stakes}, func(r api.ReplyBody) {
 			s.forgetting.sent[broker]--
-			if a, ok := r.(planner.ForgetBrokerReply); ok && a.Err == kerr.InvalidUpdateVersion { //nolint:errorlint // the planner's value
+			if a, ok := r.(api.ForgetBrokerReply); ok && a.Err == kerr.InvalidUpdateVersion { //nolint:errorlint // the planner's value
 				s.mark("forget-outdated")
 			}
 		})
@@ -98,7 +98,7 @@ func (s *sim) leadingBaton() *baton {
 	return nil
 }
 
-func (z *zookeeper) saveForgotten(w planner.SaveForgotten) {
+func (z *zookeeper) saveForgotten(w api.SaveForgotten) {
 	if was, ok := z.forgotten[w.ID]; !w.Returned && (!ok || was.Returned) {
 		z.s.mark("forgotten")
 		z.s.forgetting.begin(was, w.ForgottenBroker, z.epoch)
@@ -113,10 +113,10 @@ func (z *zookeeper) saveForgotten(w planner.SaveForgotten) {
 const returnedSince = -1
 
 // begin notes that a broker is forgotten in a controller epoch. was is what is left of its last record.
-func (f *forgetting) begin(was, is planner.ForgottenBroker, controllerEpoch int32) {
+func (f *forgetting) begin(was, is api.ForgottenBroker, controllerEpoch int32) {
 	kept := map[partition.ID]int32{}
 	for _, l := range was.Logs {
-		switch i := slices.IndexFunc(is.Logs, func(o planner.HostedLog) bool { return o.Partition == l.Partition }); {
+		switch i := slices.IndexFunc(is.Logs, func(o api.HostedLog) bool { return o.Partition == l.Partition }); {
 		case i < 0:
 		case is.Logs[i].Of == l.Of && was.Returned:
 			kept[l.Partition] = returnedSince
@@ -160,11 +160,11 @@ func (s *sim) acceptAnnounced(id partition.ID, prev, next partition.State) (uncl
 	if !s.hasAll(next.Leader, id) {
 		s.mark("lost-" + stake.Risk.String())
 	}
-	return stake.Risk > planner.LastRecords && len(stake.Online) > 0
+	return stake.Risk > api.LastRecords && len(stake.Online) > 0
 }
 
 func (s *sim) isOnRecord(broker int32, id partition.ID) bool {
-	return slices.ContainsFunc(s.zk.forgotten[broker].Logs, func(l planner.HostedLog) bool { return l.Partition == id })
+	return slices.ContainsFunc(s.zk.forgotten[broker].Logs, func(l api.HostedLog) bool { return l.Partition == id })
 }
 
 // mayCopyAgain reports whether a Baton may take a replica's log for that of an earlier topic, because it cannot know what its
@@ -178,7 +178,7 @@ func (s *sim) mayCopyAgain(broker int32, id partition.ID) bool {
 // leavesLog reports whether the deletion of a topic may leave a log on a broker: ZooKeeper says that it has to be deleted later,
 // or no controller can know of it.
 func (s *sim) leavesLog(broker int32, id partition.ID) bool {
-	isOrder := func(d planner.PendingDeletion) bool {
+	isOrder := func(d api.PendingDeletion) bool {
 		return d.Broker == broker && d.Topic == id.Topic && !d.Metadata && slices.Contains(d.Partitions, id.Number)
 	}
 	switch {
@@ -229,9 +229,9 @@ func (s *sim) checkForgotten() {
 			return n != nil && n.state.Leader == isr.NoLeader
 		}
 		awaitsLeader := len(record.Logs) > 0 ||
-			slices.ContainsFunc(record.Stakes, func(r planner.PartitionAtRisk) bool { return isOffline(r.Partition) })
+			slices.ContainsFunc(record.Stakes, func(r api.PartitionAtRisk) bool { return isOffline(r.Partition) })
 		if !record.Returned || !awaitsLeader ||
-			slices.ContainsFunc(record.Logs, func(l planner.HostedLog) bool { return !isOffline(l.Partition) }) {
+			slices.ContainsFunc(record.Logs, func(l api.HostedLog) bool { return !isOffline(l.Partition) }) {
 			s.failf(judge.C, "broker %d has returned, and ZooKeeper still has %+v", id, record)
 		}
 	}

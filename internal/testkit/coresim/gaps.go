@@ -3,11 +3,11 @@ package coresim
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/judge"
 	"baton/partition"
-	"baton/planner"
 )
 
 // In a run with gaps, brokers return without their oldest segments, and stay in sync. The Batons read where the logs begin, unless a
@@ -60,10 +60,10 @@ func (b *baton) watchStarts() {
 	if b.readAwaitedStarts(); s.r.chance(85) {
 		return
 	}
-	var all []planner.AwaitedStart
+	var all []api.AwaitedStart
 	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 		for _, br := range s.brokers {
-			all = append(all, planner.AwaitedStart{ID: id, Broker: br.id})
+			all = append(all, api.AwaitedStart{ID: id, Broker: br.id})
 		}
 	}
 	b.readStarts(all)
@@ -78,15 +78,15 @@ func (b *baton) readAwaitedStarts() {
 }
 
 // readStarts compares replicas with their leaders, and reports the news a little later.
-func (b *baton) readStarts(replicas []planner.AwaitedStart) {
-	var ev planner.GapsRead
+func (b *baton) readStarts(replicas []api.AwaitedStart) {
+	var ev api.GapsRead
 	view := b.mach.View()
 	for _, r := range replicas {
 		p := view.Image.Partition(r.ID)
 		if p == nil || !p.Known {
 			continue
 		}
-		read := planner.GapRead{ID: r.ID, Created: view.Image.Topic(r.ID.Topic).Created, Broker: r.Broker, Was: p.Gaps().Of(r.Broker)}
+		read := api.GapRead{ID: r.ID, Created: view.Image.Topic(r.ID.Topic).Created, Broker: r.Broker, Was: p.Gaps().Of(r.Broker)}
 		if slices.Contains(p.Assignment.Replicas, r.Broker) && !b.compareStart(&read, p.State.Leader) {
 			continue
 		}
@@ -100,7 +100,7 @@ func (b *baton) readStarts(replicas []planner.AwaitedStart) {
 }
 
 // compareStart completes a read, and reports whether both brokers have answered. A leader has only its known gap to be compared with.
-func (b *baton) compareStart(read *planner.GapRead, leader int32) bool {
+func (b *baton) compareStart(read *api.GapRead, leader int32) bool {
 	mine, registration := b.startOf(read.Broker, read.ID)
 	theirs, leaderAnswers := b.startOf(leader, read.ID)
 	if registration == 0 || leaderAnswers == 0 {
@@ -129,7 +129,7 @@ func (b *baton) startOf(broker int32, id partition.ID) (int64, epoch.Broker) {
 }
 
 // checkGapsAvoided: no leader moves by Baton's choice to a replica that is known to lack records, or whose start has not been read.
-func (b *baton) checkGapsAvoided(decisions []*planner.Decision) {
+func (b *baton) checkGapsAvoided(decisions []*api.Decision) {
 	view := b.mach.View()
 	for _, d := range decisions {
 		byChoice := d.Strategy == partition.PreferredElection || d.Strategy == partition.Drained || d.Strategy == partition.Stalled
@@ -143,9 +143,9 @@ func (b *baton) checkGapsAvoided(decisions []*planner.Decision) {
 	}
 }
 
-func (s *sim) markGaps(notes []planner.Note) {
+func (s *sim) markGaps(notes []api.Note) {
 	for _, n := range notes {
-		if n.Kind == planner.NoteGap || n.Kind == planner.NoteGapLost {
+		if n.Kind == api.NoteGap || n.Kind == api.NoteGapLost {
 			s.mark(string(n.Kind))
 		}
 	}

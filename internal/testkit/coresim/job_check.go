@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
 	"baton/internal/model/waits"
@@ -13,16 +14,15 @@ import (
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // This file applies the invariants of package jobrules. It uses the types of package job only as data.
 
 const (
 	// patience is longer than a job waits for an offline receiver.
-	patience planner.Millis = 16 * 60_000
+	patience api.Millis = 16 * 60_000
 	// longestJob is more than all copies need at the lowest rate.
-	longestJob planner.Millis = 60 * 60_000
+	longestJob api.Millis = 60 * 60_000
 )
 
 // steps yields the reassignments of the last job, also inherited ones, whose topics still exist, and are not marked for deletion.
@@ -61,7 +61,7 @@ func ruleState(s partition.State) jobrules.State {
 }
 
 // checkAssignments judges a write of a topic's znode when it is decided.
-func (j *jobs) checkAssignments(b *baton, w planner.SetTopic) {
+func (j *jobs) checkAssignments(b *baton, w api.SetTopic) {
 	if t := j.zk.topics[w.Name]; t == nil || t.version != w.Version || int32(b.fence.Epoch) != j.zk.epoch {
 		return // it will not be applied
 	}
@@ -99,7 +99,7 @@ func (j *jobs) checkAssignments(b *baton, w planner.SetTopic) {
 }
 
 // checkFactors judges all partitions of a write, whichever tool has begun their reassignments.
-func (j *jobs) checkFactors(b *baton, w planner.SetTopic) {
+func (j *jobs) checkFactors(b *baton, w api.SetTopic) {
 	for _, p := range w.Partitions[:min(len(w.Partitions), len(j.zk.topics[w.Name].parts))] {
 		id := partition.ID{Topic: w.Name, Number: p.Number}
 		c := jobrules.Change{From: j.assignmentOf(id), To: jobrules.Assignment(p.Assignment)}
@@ -113,14 +113,14 @@ func (j *jobs) checkFactors(b *baton, w planner.SetTopic) {
 }
 
 // noteRequest is called when another tool asks for a reassignment, or for a cancellation. j may be nil.
-func (j *jobs) noteRequest(r planner.Reassignment) {
+func (j *jobs) noteRequest(r api.Reassignment) {
 	if j != nil {
 		j.requested[r.ID] = append(j.requested[r.ID], r.Replicas)
 	}
 }
 
 // noteEndsWithoutDead accepts that another tool's reassignment ends without a dead broker of its target, and keeps old replicas for it.
-func (j *jobs) noteEndsWithoutDead(w planner.SetTopic) {
+func (j *jobs) noteEndsWithoutDead(w api.SetTopic) {
 	for _, p := range w.Partitions[:min(len(w.Partitions), len(j.zk.topics[w.Name].parts))] {
 		id := partition.ID{Topic: w.Name, Number: p.Number}
 		from, to := j.assignmentOf(id), jobrules.Assignment(p.Assignment)
@@ -286,7 +286,7 @@ func (j *jobs) watch() {
 
 // awaitsReturnedBroker reports whether a step may keep its old replica, because a broker of its target has just registered again. During
 // the faults, Baton may have learnt that late, and an unreadable registration may have hidden a restart.
-func (j *jobs) awaitsReturnedBroker(watchedSince planner.Millis) bool {
+func (j *jobs) awaitsReturnedBroker(watchedSince api.Millis) bool {
 	hasReturned := func(b int32) bool {
 		n := j.zk.brokers[b]
 		return n != nil && max(n.at, n.mendedAt) > stageSet && j.now-max(n.at, watchedSince) < waits.SteadyMS+5_000
@@ -300,7 +300,7 @@ func (j *jobs) awaitsReturnedBroker(watchedSince planner.Millis) bool {
 }
 
 // checkFullDisks checks that no copy goes on to a disk that has been more than 90 % full for some time.
-func (j *jobs) checkFullDisks(watchedSince planner.Millis) {
+func (j *jobs) checkFullDisks(watchedSince api.Millis) {
 	for id, step := range j.steps {
 		for _, receiver := range step.Receivers() {
 			d := j.broker(receiver).disks

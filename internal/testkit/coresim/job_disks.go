@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/units"
 	"baton/internal/model/job"
 	"baton/partition"
-	"baton/planner"
 )
 
 // In a run with jobs, a broker has two disks, and a partition has old segments that a new replica copies before its records.
@@ -25,7 +25,7 @@ var logDirs = []string{"/a", "/b"}
 type disks struct {
 	dead     string // the directory that has failed, also after a restart
 	full     bool   // other files fill them
-	filledAt planner.Millis
+	filledAt api.Millis
 	chosen   map[partition.ID]string // by AlterReplicaLogDirs
 }
 
@@ -111,24 +111,24 @@ func (p *process) lacksDisk(id partition.ID, h *hosted, isNew bool) bool {
 }
 
 // askLogDirs takes DescribeLogDirs or AlterReplicaLogDirs to a broker, and its answer back.
-func (b *baton) askLogDirs(q planner.LogDirsRequest) {
+func (b *baton) askLogDirs(q api.LogDirsRequest) {
 	s, gen, to := b.s, b.gen, b.s.broker(q.Broker.ID)
 	s.after(s.p.net(s), func() {
-		var answer planner.Event
+		var answer api.Event
 		switch lost := to.proc == nil || !s.healed && s.r.n(1000) < s.p.replyLost; {
 		case q.Dir == "" && lost:
-			answer = planner.LogDirsRead{Broker: to.id, Seq: q.Seq, Err: "it has not responded"}
+			answer = api.LogDirsRead{Broker: to.id, Seq: q.Seq, Err: "it has not responded"}
 		case q.Dir == "":
-			answer = planner.LogDirsRead{Broker: to.id, Seq: q.Seq, Load: to.describeLogDirs()}
+			answer = api.LogDirsRead{Broker: to.id, Seq: q.Seq, Load: to.describeLogDirs()}
 		case lost || q.Dir == to.disks.dead:
-			answer = planner.DirChosen{Broker: to.id, ID: q.ID, Dir: q.Dir, Err: "the request has failed"}
+			answer = api.DirChosen{Broker: to.id, ID: q.ID, Dir: q.Dir, Err: "the request has failed"}
 		case s.jobs.moves && to.startMove(q.ID, q.Dir):
-			answer = planner.DirChosen{Broker: to.id, ID: q.ID, Dir: q.Dir}
+			answer = api.DirChosen{Broker: to.id, ID: q.ID, Dir: q.Dir}
 		default:
 			if to.disks.chosen == nil {
 				to.disks.chosen = map[partition.ID]string{}
 			}
-			to.disks.chosen[q.ID], answer = q.Dir, planner.DirChosen{Broker: to.id, ID: q.ID, Dir: q.Dir}
+			to.disks.chosen[q.ID], answer = q.Dir, api.DirChosen{Broker: to.id, ID: q.ID, Dir: q.Dir}
 		}
 		s.after(s.p.net(s), func() {
 			if b.gen == gen {

@@ -3,12 +3,12 @@ package coresim
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/jobrules"
 	"baton/internal/testkit/judge"
 	"baton/partition"
-	"baton/planner"
 )
 
 // A controller can end after it has removed a replica, and before it has deleted the log or stored that order. Baton deletes no log
@@ -30,7 +30,7 @@ func (j *jobs) noteOrphans() {
 			t := j.zk.topics[id.Topic]
 			isAssigned := t != nil && int(id.Number) < len(t.parts) && slices.Contains(t.parts[id.Number].Replicas, b.id)
 			isStored := j.zk.history != nil &&
-				slices.ContainsFunc(j.zk.history.Removed, func(r planner.RemovedReplica) bool { return r.ID == id && r.Broker == b.id })
+				slices.ContainsFunc(j.zk.history.Removed, func(r api.RemovedReplica) bool { return r.ID == id && r.Broker == b.id })
 			j.orphans[replicaLog{id, b.id}] = !isAssigned && !isStored
 		}
 	}

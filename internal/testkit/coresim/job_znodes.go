@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/judge"
 	"baton/partition"
-	"baton/planner"
 )
 
 // jobZnodes is /baton/job with its steps, and the followers' throttles below /config.
@@ -37,7 +37,7 @@ func (b *baton) reportJob() {
 				return
 			}
 			b.followThrottles()
-			b.step(planner.JobChanged{Job: z.job, Version: z.jobVersion})
+			b.step(api.JobChanged{Job: z.job, Version: z.jobVersion})
 		})
 	}
 }
@@ -50,13 +50,13 @@ func (b *baton) followThrottles() {
 	}
 	if id != b.followsJob {
 		b.followsJob = id
-		b.step(planner.ThrottlesRead{Reset: true, More: id != ""})
+		b.step(api.ThrottlesRead{Reset: true, More: id != ""})
 		b.later(b.reportThrottles)
 	}
 }
 
 func (b *baton) reportThrottles() {
-	ev := planner.ThrottlesRead{Settings: map[string]map[string]string{}}
+	ev := api.ThrottlesRead{Settings: map[string]map[string]string{}}
 	for id, value := range b.s.zk.throttles {
 		entity, key := settingOf(id)
 		switch settings := ev.Settings[entity]; {
@@ -84,9 +84,9 @@ func settingOf(id string) (entity, key string) {
 	return id, job.RateKey
 }
 
-func (z *zookeeper) saveJob(r planner.Result, w planner.SaveJob) planner.Result {
+func (z *zookeeper) saveJob(r api.Result, w api.SaveJob) api.Result {
 	if w.Version != z.jobVersion {
-		r.Outcome = planner.Conflict
+		r.Outcome = api.Conflict
 		return r
 	}
 	if z.hasOpenJob() && w.Head.State == job.Ended {
@@ -100,12 +100,12 @@ func (z *zookeeper) saveJob(r planner.Result, w planner.SaveJob) planner.Result 
 	return r
 }
 
-func (z *zookeeper) setThrottle(r planner.Result, w planner.SetThrottle) planner.Result {
+func (z *zookeeper) setThrottle(r api.Result, w api.SetThrottle) api.Result {
 	entity := w.ID()
 	switch next := w.Apply(z.throttles[entity]); {
 	case next == z.throttles[entity]:
 	case w.Topic != "" && z.topics[w.Topic] == nil:
-		r.Outcome, r.Reason, r.Gone = planner.Failed, "no such topic", true
+		r.Outcome, r.Reason, r.Gone = api.Failed, "no such topic", true
 	case z.throttles[entity] == otherRate:
 		z.s.failf(judge.C, "a Baton changes the rate that another tool has set for %s", entity)
 	default:
@@ -122,7 +122,7 @@ func (z *zookeeper) putThrottle(id, value string) {
 	entity, _ := settingOf(id)
 	z.s.watchers(func(b *baton) {
 		b.later(func() {
-			b.step(planner.ConfigsChanged{Entities: []string{entity}})
+			b.step(api.ConfigsChanged{Entities: []string{entity}})
 			b.later(b.reportThrottles)
 		})
 	})

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strconv"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/base/units"
 	"baton/internal/model/job"
 	"baton/partition"
-	"baton/planner"
 )
 
 // A run with jobs has three phases. In the first one, an operator starts and changes jobs among all other faults. In the second one, the
@@ -192,8 +192,8 @@ func (j *jobs) leaveOldLogs() {
 	j.runUntil(j.now + 2_000)
 	if b := j.leadingBaton(); b != nil && z.topics[jobTopic] == nil {
 		maps.DeleteFunc(j.ends, func(id partition.ID, _ [][]int32) bool { return id.Topic == jobTopic })
-		t := planner.NewTopic{Name: jobTopic, Partitions: 3, Factor: 2, ID: j.freshID(), Seed: j.r.next()}
-		j.callBaton(b, planner.CreateTopics{Topics: []planner.NewTopic{t}}, func(planner.ReplyBody) {})
+		t := api.NewTopic{Name: jobTopic, Partitions: 3, Factor: 2, ID: j.freshID(), Seed: j.r.next()}
+		j.callBaton(b, api.CreateTopics{Topics: []api.NewTopic{t}}, func(api.ReplyBody) {})
 	}
 	j.runUntil(j.now + 1_000)
 	j.crashBatons()

@@ -3,16 +3,16 @@ package coresim
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // This file applies the bound of class B to each partition, during the whole run.
 
-const lookEvery planner.Millis = 1_000
+const lookEvery api.Millis = 1_000
 
 func (s *sim) watchLeaderless() {
 	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
@@ -29,7 +29,7 @@ func (s *sim) watchLeaderless() {
 	s.after(lookEvery, s.watchLeaderless)
 }
 
-func (s *sim) leaderlessBound() planner.Millis {
+func (s *sim) leaderlessBound() api.Millis {
 	return millisOf(judge.Bound(durationOf(s.p.settings.LogComparisonWait)))
 }
 

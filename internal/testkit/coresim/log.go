@@ -3,12 +3,12 @@ package coresim
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/exemption"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // plog is one replica's log.
@@ -25,7 +25,7 @@ type plog struct {
 }
 
 // checkpointEvery is replica.high.watermark.checkpoint.interval.ms.
-const checkpointEvery planner.Millis = 5_000
+const checkpointEvery api.Millis = 5_000
 
 // truncate cuts a log off at an offset.
 func (l *plog) truncate(end int) {
@@ -195,7 +195,7 @@ func (p *process) askISR() {
 	if p.asking {
 		return
 	}
-	call := planner.AlterPartition{Broker: p.b.id, BrokerEpoch: p.epoch, Version: p.b.version}
+	call := api.AlterPartition{Broker: p.b.id, BrokerEpoch: p.epoch, Version: p.b.version}
 	for _, id := range ordered.KeysFunc(p.parts, partition.Compare) {
 		h := p.parts[id]
 		if !h.leading || h.frozen {
@@ -207,7 +207,7 @@ func (p *process) askISR() {
 		if h.pending == nil {
 			continue
 		}
-		call.Items = append(call.Items, planner.AlterItem{
+		call.Items = append(call.Items, api.AlterItem{
 			Topic: id.Topic, TopicID: p.topicIDs[id.Topic].ID, Number: id.Number,
 			Request: isr.AlterRequest{LeaderEpoch: h.epoch, PartitionEpoch: h.version, ISR: slices.Clone(h.pending)},
 		})
@@ -216,9 +216,9 @@ func (p *process) askISR() {
 		return
 	}
 	p.asking = true
-	p.b.s.call(p, call, func(body planner.ReplyBody) {
+	p.b.s.call(p, call, func(body api.ReplyBody) {
 		p.asking = false
-		if r, ok := body.(planner.AlterPartitionReply); ok && p.alive && r.Err == nil {
+		if r, ok := body.(api.AlterPartitionReply); ok && p.alive && r.Err == nil {
 			for i, it := range r.Items {
 				p.altered(partition.ID{Topic: call.Items[i].Topic, Number: it.Number}, call.Items[i].Request, it)
 			}
@@ -227,7 +227,7 @@ func (p *process) askISR() {
 }
 
 // altered is 08.3's table for 3.3 and later, and for 2.7 to 3.1.
-func (p *process) altered(id partition.ID, asked isr.AlterRequest, it planner.AlterItemReply) {
+func (p *process) altered(id partition.ID, asked isr.AlterRequest, it api.AlterItemReply) {
 	h := p.parts[id]
 	if h == nil || !h.leading || h.epoch != asked.LeaderEpoch {
 		return

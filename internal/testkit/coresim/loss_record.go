@@ -1,9 +1,9 @@
 package coresim
 
 import (
+	"baton/controller/api"
 	"baton/internal/model/loss"
 	"baton/partition"
-	"baton/planner"
 )
 
 // This file keeps /baton/losses as zkstore and node do. No operator confirms a loss, and no sampler finds one after its election.
@@ -15,7 +15,7 @@ func (z *zookeeper) changeLosses(u loss.Update) {
 }
 
 // entryOf returns what is recorded of an election now.
-func (z *zookeeper) entryOf(l *planner.ElectionLoss) loss.Entry {
+func (z *zookeeper) entryOf(l *api.ElectionLoss) loss.Entry {
 	e := l.Entry()
 	e.When = timeOf(z.s.now)
 	z.s.mark("loss-recorded")
@@ -30,7 +30,7 @@ func (z *zookeeper) recordOutage(o *loss.Outage) {
 }
 
 // recordNotes records what a step has found out about earlier elections.
-func (b *baton) recordNotes(notes []planner.Note) {
+func (b *baton) recordNotes(notes []api.Note) {
 	s, z := b.s, b.s.zk
 	if !z.sessions[b.session] {
 		return
@@ -42,11 +42,11 @@ func (b *baton) recordNotes(notes []planner.Note) {
 		switch {
 		case n.Decision != nil && n.Decision.Loss != nil:
 			z.changeLosses(loss.Elected(z.entryOf(n.Decision.Loss)))
-		case n.Kind == planner.NoteUnmade:
+		case n.Kind == api.NoteUnmade:
 			z.changeLosses(loss.Unmade{ID: n.Partition, LeaderEpoch: int32(n.Returned.SinceEpoch)})
-		case n.Kind == planner.NoteAllCompared:
+		case n.Kind == api.NoteAllCompared:
 			z.changeLosses(loss.AllCompared{Broker: n.Broker})
-		case n.Kind == planner.NoteReturned:
+		case n.Kind == api.NoteReturned:
 			u := n.Returned.Compared(n.Partition, n.Broker)
 			u.When = timeOf(s.now)
 			z.changeLosses(u)
@@ -56,7 +56,7 @@ func (b *baton) recordNotes(notes []planner.Note) {
 }
 
 // loadLosses removes the elections that were never written, and tells a claim which logs have yet to be compared.
-func (b *baton) loadLosses(c *planner.Claimed) {
+func (b *baton) loadLosses(c *api.Claimed) {
 	z := b.s.zk
 	made := z.losses.WithoutUnmade(func(id partition.ID, e loss.Election) bool {
 		t, n := z.topics[id.Topic], z.states[id]

@@ -3,6 +3,7 @@ package coresim
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/model/election"
@@ -10,7 +11,6 @@ import (
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/recovery"
 )
 
@@ -81,7 +81,7 @@ func (s *sim) recovers(topic string) recovery.Strategy {
 
 // measure asks brokers for their logs as a Baton does: a process answers for a replica that it was told of since its start.
 // Now and then no answer comes at all.
-func (b *baton) measure(q planner.Measure) {
+func (b *baton) measure(q api.Measure) {
 	s := b.s
 	if !s.healed && s.r.n(1000) < s.p.replyLost {
 		s.mark("measurement-lost")
@@ -102,7 +102,7 @@ func (b *baton) measure(q planner.Measure) {
 	found := map[bounce]evidence{}
 	gen := b.gen
 	s.after(s.p.net(s)+s.restore.measuresFor(), func() {
-		ev := planner.Measured{Token: q.Token}
+		ev := api.Measured{Token: q.Token}
 		for _, a := range q.Asks {
 			for _, l := range a.Logs {
 				got := s.broker(a.Broker.ID).measured(l)
@@ -138,14 +138,14 @@ func (b *baton) measure(q planner.Measure) {
 }
 
 // noteMeasurement records whether the last measurement of some logs was lost.
-func (s *sim) noteMeasurement(a planner.Ask, lost bool) {
+func (s *sim) noteMeasurement(a api.Ask, lost bool) {
 	for _, l := range a.Logs {
 		s.excuses.unmeasured[bounce{l.ID, a.Broker.ID}] = lost
 	}
 }
 
 // compared adds where a log parts from that of its leader, of a process that must not have been told to follow yet.
-func (s *sim) compared(got planner.MeasuredLog, l planner.AskedLog) planner.MeasuredLog {
+func (s *sim) compared(got api.MeasuredLog, l api.AskedLog) api.MeasuredLog {
 	if l.Leader == nil || got.Log == nil {
 		return got
 	}
@@ -169,8 +169,8 @@ func (s *sim) compared(got planner.MeasuredLog, l planner.AskedLog) planner.Meas
 }
 
 // measured is what one replica has.
-func (b *broker) measured(l planner.AskedLog) planner.MeasuredLog {
-	out := planner.MeasuredLog{Broker: b.id, ID: l.ID, Silent: "it has not opened the log"}
+func (b *broker) measured(l api.AskedLog) api.MeasuredLog {
+	out := api.MeasuredLog{Broker: b.id, ID: l.ID, Silent: "it has not opened the log"}
 	if b.proc == nil {
 		out.Silent = "nobody is there"
 		return out
@@ -201,7 +201,7 @@ func (b *broker) measured(l planner.AskedLog) planner.MeasuredLog {
 // checkRescue judges a leader from outside the ISR that nobody but a strategy has asked for: all that are live were measured, as
 // what they are, and none of them has an acknowledged record that the leader lacks. If an in-sync replica is online and no suspect,
 // Kafka's controller would have elected at once, so only such replicas have to be measured.
-func (s *sim) checkRescue(b *baton, st planner.SetState) {
+func (s *sim) checkRescue(b *baton, st api.SetState) {
 	im := b.mach.View().Image
 	id, p := st.ID, im.Partition(st.ID)
 	if p == nil || !p.Known || st.State.Leader == isr.NoLeader || p.State.ISR.Has(st.State.Leader) {

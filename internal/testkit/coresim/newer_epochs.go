@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Some runs end with ZooKeeper being restored from a backup while the brokers go on running. They know newer leader epochs than the states
@@ -26,7 +26,7 @@ type restore struct {
 }
 
 // growthWait is how long a measurement after the restore takes.
-const growthWait planner.Millis = 1_000
+const growthWait api.Millis = 1_000
 
 // withRestore also has the Batons report the leaders that reject their epoch, during the whole run.
 func (s *sim) withRestore() { s.restore = &restore{quick: s.seed%4 == 0} }
@@ -107,7 +107,7 @@ func (s *sim) moveLeadersAround() {
 	var drained []int32
 	for range 1 + s.r.n(4) {
 		leader := s.restore.backup[pick(&s.r, ordered.KeysFunc(s.restore.backup, partition.Compare))].state.Leader
-		s.sendDrain(planner.ChangeDrained{Undrain: drained})
+		s.sendDrain(api.ChangeDrained{Undrain: drained})
 		s.runUntil(s.now + 500)
 		s.sendDrain(s.drainOf(leader))
 		s.runUntil(s.now + 2_000)
@@ -128,7 +128,7 @@ func (r *restore) holdsBack(broker int32, id partition.ID) bool {
 
 func (r *restore) acceptsLowerVersion() bool { return r != nil && r.anyVersion }
 
-func (r *restore) measuresFor() planner.Millis {
+func (r *restore) measuresFor() api.Millis {
 	if r == nil || !r.restored || r.quick {
 		return 0
 	}
@@ -143,14 +143,14 @@ func (b *baton) reportFenced() {
 	}
 	im, ids := b.mach.View().Image, ordered.KeysFunc(s.zk.states, partition.Compare)
 	for _, br := range s.brokers {
-		ev := planner.LeadersFenced{Broker: br.id}
+		ev := api.LeadersFenced{Broker: br.id}
 		for _, id := range ids {
 			p := im.Partition(id)
 			if p == nil || !p.Known || p.State.Leader != br.id || br.proc == nil || br.proc.parts[id] == nil {
 				continue
 			}
 			if h, e := br.proc.parts[id], p.State.LeaderEpoch; !h.offline && (h.epoch != e || !h.leading) {
-				ev.Partitions = append(ev.Partitions, planner.FencedLeader{ID: id, Epoch: e, Unknown: h.epoch < e, Follows: h.epoch == e})
+				ev.Partitions = append(ev.Partitions, api.FencedLeader{ID: id, Epoch: e, Unknown: h.epoch < e, Follows: h.epoch == e})
 			}
 		}
 		if len(ev.Partitions) > 0 {
@@ -160,7 +160,7 @@ func (b *baton) reportFenced() {
 }
 
 // measuredAfterRestore completes a measurement. A log has no result if its records are newer than the question, or if it grows.
-func (b *broker) measuredAfterRestore(out planner.MeasuredLog, l planner.AskedLog) planner.MeasuredLog {
+func (b *broker) measuredAfterRestore(out api.MeasuredLog, l api.AskedLog) api.MeasuredLog {
 	r, h, recs := b.s.restore, b.proc.parts[l.ID], b.logs[l.ID].recs
 	if r == nil || !r.restored || len(recs) == 0 {
 		return out

@@ -3,12 +3,12 @@ package coresim
 import (
 	"fmt"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Leaders below inter-broker protocol 2.7-IV2 write the ISR to ZooKeeper themselves, on
@@ -103,7 +103,7 @@ func (b *baton) kickISR() {
 		if b.loading || b.s.bugs.DeafToISR {
 			return // read when the load is done
 		}
-		var ev planner.ISRChanged
+		var ev api.ISRChanged
 		for _, n := range b.s.zk.isrs {
 			ev.Paths, ev.Partitions = append(ev.Paths, n.path), append(ev.Partitions, n.ids...)
 		}

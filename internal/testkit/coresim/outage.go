@@ -4,13 +4,13 @@ import (
 	"slices"
 	"strings"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/model/waits"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/recovery"
 )
 
@@ -19,25 +19,25 @@ import (
 
 // outage is how all brokers stop and start again. Broker ids are 0 where there is none.
 type outage struct {
-	clean        bool           // they shut down one after the other, instead of crashing together
-	late         int32          // this broker starts after lateBy
-	lateBy       planner.Millis // after the others
-	shortened    bool           // the others have lost a record that the late broker has, and the active Baton has sampled
-	emptied      bool           // they have lost their disks instead, and only the states have samples
-	slow         []int32        // these brokers need slowBy for their first LeaderAndIsr
-	slowBy       planner.Millis
-	unmeasurable []int32          // these brokers refuse to have their logs read
-	failovers    []planner.Millis // after the brokers have started
-	newBatons    bool             // all Batons crash after the brokers, so only the states have samples
-	powerless    bool             // all Batons crash with the brokers, so nothing has samples
-	olderDisks   bool             // the shortened logs are longer instead, with uncommitted records of an earlier leader epoch
-	brokerElects planner.Millis   // so long after the start, a broker is the controller for a moment, and elects as Kafka does
-	crashing     int32            // this broker keeps crashing until the late one starts, so only the bound of class B limits the waits
-	crashEvery   planner.Millis
-	short, long  planner.Millis // log.comparison.min.wait.ms and log.comparison.wait.ms
+	clean        bool       // they shut down one after the other, instead of crashing together
+	late         int32      // this broker starts after lateBy
+	lateBy       api.Millis // after the others
+	shortened    bool       // the others have lost a record that the late broker has, and the active Baton has sampled
+	emptied      bool       // they have lost their disks instead, and only the states have samples
+	slow         []int32    // these brokers need slowBy for their first LeaderAndIsr
+	slowBy       api.Millis
+	unmeasurable []int32      // these brokers refuse to have their logs read
+	failovers    []api.Millis // after the brokers have started
+	newBatons    bool         // all Batons crash after the brokers, so only the states have samples
+	powerless    bool         // all Batons crash with the brokers, so nothing has samples
+	olderDisks   bool         // the shortened logs are longer instead, with uncommitted records of an earlier leader epoch
+	brokerElects api.Millis   // so long after the start, a broker is the controller for a moment, and elects as Kafka does
+	crashing     int32        // this broker keeps crashing until the late one starts, so only the bound of class B limits the waits
+	crashEvery   api.Millis
+	short, long  api.Millis // log.comparison.min.wait.ms and log.comparison.wait.ms
 
-	startedAt    planner.Millis
-	acknowledged map[bounce]planner.Millis
+	startedAt    api.Millis
+	acknowledged map[bounce]api.Millis
 	offline      map[partition.ID]partition.State
 	cut          bool                   // a log was shortened
 	shown        map[partition.ID][]int // the records that Kafka's election has lost below the late broker's own high watermark
@@ -48,8 +48,8 @@ const (
 	// outageEvery: one of this many runs has an outage.
 	outageEvery = 5
 	// outageSlack is what requests, writes and the checks of processes may add to a wait.
-	outageSlack planner.Millis = 4_000
-	watchEvery  planner.Millis = 250
+	outageSlack api.Millis = 4_000
+	watchEvery  api.Millis = 250
 	// refusal is why the logs of some brokers cannot be measured.
 	refusal = "TOPIC_AUTHORIZATION_FAILED"
 )
@@ -60,7 +60,7 @@ func (s *sim) chooseOutage() *outage {
 	if r.n(outageEvery) > 0 {
 		return nil
 	}
-	o := &outage{clean: r.chance(30), short: pick(&r, []planner.Millis{20_000, 60_000}), long: 130_000}
+	o := &outage{clean: r.chance(30), short: pick(&r, []api.Millis{20_000, 60_000}), long: 130_000}
 	if r.chance(70) {
 		o.late, o.lateBy = pick(&r, s.brokers).id, r.between(5_000, 160_000)
 	}
@@ -98,10 +98,10 @@ func (s *sim) chooseOutage() *outage {
 func (s *sim) runOutage(o *outage) {
 	s.trace("outage: %+v", *o)
 	s.mark("outage")
-	o.acknowledged, o.done = map[bounce]planner.Millis{}, map[partition.ID]bool{}
+	o.acknowledged, o.done = map[bounce]api.Millis{}, map[partition.ID]bool{}
 	o.offline, o.shown = map[partition.ID]partition.State{}, map[partition.ID][]int{}
 	s.p.settings.MinComparisonWait, s.p.settings.LogComparisonWait = o.short, o.long
-	s.watchers(func(b *baton) { b.step(planner.SettingsChanged{Settings: s.p.settings}) })
+	s.watchers(func(b *baton) { b.step(api.SettingsChanged{Settings: s.p.settings}) })
 	for _, b := range s.brokers {
 		if o.clean {
 			b.shutdown(3)
@@ -155,13 +155,13 @@ func (s *sim) runOutage(o *outage) {
 }
 
 // markAlarms counts the alarms at the end of a wait. That about logs which cannot be measured needs the brokers' reason.
-func (s *sim) markAlarms(notes []planner.Note) {
+func (s *sim) markAlarms(notes []api.Note) {
 	for _, n := range notes {
 		switch {
-		case n.Kind != planner.NoteAlarm:
-		case n.GaveUp == planner.GaveUpMeasuring && strings.Contains(n.Text, refusal):
+		case n.Kind != api.NoteAlarm:
+		case n.GaveUp == api.GaveUpMeasuring && strings.Contains(n.Text, refusal):
 			s.mark("alarm-unmeasured")
-		case n.GaveUp == planner.GaveUpWaiting:
+		case n.GaveUp == api.GaveUpWaiting:
 			s.mark("alarm-stopped-waiting")
 		}
 	}
@@ -193,8 +193,8 @@ func (s *sim) waitsForNobody(id partition.ID) bool {
 }
 
 // startsIn returns how long a broker needs before it processes a request.
-func (s *sim) startsIn(r planner.Request) planner.Millis {
-	if o := s.outage; o != nil && o.startedAt > 0 && r.Kind == planner.LeaderAndISR && slices.Contains(o.slow, r.Broker) {
+func (s *sim) startsIn(r api.Request) api.Millis {
+	if o := s.outage; o != nil && o.startedAt > 0 && r.Kind == api.LeaderAndISR && slices.Contains(o.slow, r.Broker) {
 		return max(0, o.startedAt+o.slowBy-s.now)
 	}
 	return 0
@@ -245,9 +245,9 @@ func (s *sim) hasOnlyEmptyDisks(id partition.ID, st partition.State) bool {
 func (s *sim) hasFailed(b *baton) bool { return s.zk.holder.id == b.id && !b.leading }
 
 // waitOf returns between which times a partition has to get its leader. begun is false until an in-sync replica is acknowledged.
-func (s *sim) waitOf(id partition.ID, st partition.State) (earliest, latest planner.Millis, begun bool) {
+func (s *sim) waitOf(id partition.ID, st partition.State) (earliest, latest api.Millis, begun bool) {
 	o := s.outage
-	first, known, lastBlind := s.now, s.now, planner.Millis(0)
+	first, known, lastBlind := s.now, s.now, api.Millis(0)
 	absent, starting, blind, measured := false, false, false, false
 	for _, b := range s.zk.replicas(id) {
 		at, acknowledged := o.acknowledged[bounce{id, b}]

@@ -4,15 +4,15 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
-	"baton/planner"
 )
 
 // TestOutages runs chosen outages, each with several seeds. The simulation checks that no wait is too long or too short, and that no
 // acknowledged record is lost unless a wait has ended.
 func TestOutages(t *testing.T) {
 	t.Parallel()
-	all, failover := []int32{1, 2, 3, 4}, []planner.Millis{30_000, 50_000}
+	all, failover := []int32{1, 2, 3, 4}, []api.Millis{30_000, 50_000}
 	for name, c := range map[string]struct {
 		outage
 		mark string // has to occur in one of the runs

@@ -3,31 +3,31 @@ package coresim
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // legacyNode is /admin/reassign_partitions.
 type legacyNode struct {
 	version int32
 	mzxid   int64
-	items   []planner.Reassignment
+	items   []api.Reassignment
 }
 
-func (z *zookeeper) readLegacy() planner.LegacyReassignments {
+func (z *zookeeper) readLegacy() api.LegacyReassignments {
 	n := z.legacy
 	if n == nil {
-		return planner.LegacyReassignments{}
+		return api.LegacyReassignments{}
 	}
-	return planner.LegacyReassignments{Exists: true, Version: n.version, Zxid: n.mzxid, Items: slices.Clone(n.items)}
+	return api.LegacyReassignments{Exists: true, Version: n.version, Zxid: n.mzxid, Items: slices.Clone(n.items)}
 }
 
 // shrinkLegacy is a Baton's write of the znode.
-func (z *zookeeper) shrinkLegacy(w planner.SetLegacyReassignments) (version int32, ok bool) {
+func (z *zookeeper) shrinkLegacy(w api.SetLegacyReassignments) (version int32, ok bool) {
 	if z.legacy == nil || z.legacy.version != w.Version {
 		return 0, false
 	}
@@ -83,7 +83,7 @@ func (s *sim) reassignCall() {
 	if !b.up {
 		return
 	}
-	body := planner.AlterReassignments{Timeout: s.r.between(0, 5000)}
+	body := api.AlterReassignments{Timeout: s.r.between(0, 5000)}
 	seen := map[partition.ID]bool{}
 	for range 1 + s.r.n(3) {
 		id, a := s.somePartition()
@@ -91,7 +91,7 @@ func (s *sim) reassignCall() {
 			continue
 		}
 		seen[id] = true
-		it := planner.Reassignment{ID: id}
+		it := api.Reassignment{ID: id}
 		if s.r.chance(75) {
 			it.Replicas = s.someTarget()
 			s.asked(id, it.Replicas)
@@ -101,8 +101,8 @@ func (s *sim) reassignCall() {
 		s.jobs.noteRequest(it)
 		body.Items = append(body.Items, it)
 	}
-	s.callBaton(b, body, func(r planner.ReplyBody) {
-		a, ok := r.(planner.AlterReassignmentsReply)
+	s.callBaton(b, body, func(r api.ReplyBody) {
+		a, ok := r.(api.AlterReassignmentsReply)
 		if !ok || a.Err != nil {
 			return
 		}
@@ -128,11 +128,11 @@ func (s *sim) reassignLegacy() {
 	}
 	n := &legacyNode{mzxid: s.zk.tick()}
 	id, _ := s.somePartition()
-	n.items = append(n.items, planner.Reassignment{ID: id, Replicas: s.someTarget()})
+	n.items = append(n.items, api.Reassignment{ID: id, Replicas: s.someTarget()})
 	s.asked(id, n.items[0].Replicas)
 	s.jobs.noteRequest(n.items[0])
 	if s.r.chance(20) {
-		n.items = append(n.items, planner.Reassignment{ID: partition.ID{Topic: "unknown"}, Replicas: []int32{1}})
+		n.items = append(n.items, api.Reassignment{ID: partition.ID{Topic: "unknown"}, Replicas: []int32{1}})
 	}
 	s.zk.legacy = n
 	s.trace("zk: /admin/reassign_partitions %v", n.items)
@@ -226,7 +226,7 @@ func (s *sim) rivalReassigns(f epoch.Fence) {
 
 // checkEnd judges a rewrite that ends reassignments: the target is the ISR, and brokers
 // that the Baton knows to be alive have no log of it any more.
-func (s *sim) checkEnd(b *baton, w planner.SetTopic) {
+func (s *sim) checkEnd(b *baton, w api.SetTopic) {
 	t := s.zk.topics[w.Name]
 	im := b.mach.View().Image
 	if t == nil || t.version != w.Version || int32(b.fence.Epoch) != s.zk.epoch {
@@ -262,7 +262,7 @@ func (s *sim) checkEnd(b *baton, w planner.SetTopic) {
 // checkEnds: nothing is being reassigned any more, and every partition of the first topics
 // has replicas that somebody asked for.
 func (s *sim) checkEnds() {
-	if s.zk.legacy != nil && !slices.ContainsFunc(s.zk.legacy.items, func(r planner.Reassignment) bool { return s.mayRefuse(r.ID) }) {
+	if s.zk.legacy != nil && !slices.ContainsFunc(s.zk.legacy.items, func(r api.Reassignment) bool { return s.mayRefuse(r.ID) }) {
 		s.failf(judge.B, "/admin/reassign_partitions is still there: %v", s.zk.legacy.items)
 	}
 	for _, name := range ordered.Keys(s.zk.topics) {

@@ -1,16 +1,16 @@
 package coresim
 
 import (
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/judge"
-	"baton/planner"
 )
 
 // renewRegistrations does what zkstore does with /baton/registrations at a claim.
-func (b *baton) renewRegistrations(c *planner.Claimed) {
+func (b *baton) renewRegistrations(c *api.Claimed) {
 	z := b.s.zk
 	c.Registrations = new(z.registrations)
-	z.commit(b.session, b.fence, planner.Write{Body: planner.SaveRegistrations{Registrations: z.registrations.AfterClaim(c)}})
+	z.commit(b.session, b.fence, api.Write{Body: api.SaveRegistrations{Registrations: z.registrations.AfterClaim(c)}})
 }
 
 // checkRegistrations requires that a quiet cluster has all registrations listed. Otherwise each failover would replace healthy leaders.

@@ -3,6 +3,7 @@ package coresim
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/model/election"
@@ -10,7 +11,6 @@ import (
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // This file tells package judge what has become of each partition's records, what Baton could know of that, and what it has reported.
@@ -32,7 +32,7 @@ type lossEvidence struct {
 }
 
 // period is the time from the loss of a leader until an election or a measurement.
-type period struct{ from, until planner.Millis }
+type period struct{ from, until api.Millis }
 
 func (p period) overlaps(other period) bool { return p.from < other.until && other.from < p.until }
 

@@ -1,6 +1,6 @@
 package coresim
 
-import "baton/planner"
+import "baton/controller/api"
 
 // rng is splitmix64: the same on every machine and Go version.
 type rng struct{ state uint64 }
@@ -17,7 +17,7 @@ func (r *rng) next() uint64 {
 func (r *rng) n(n int) int { return int(r.next() % uint64(n)) }
 
 // between returns lo … hi.
-func (r *rng) between(lo, hi int) planner.Millis { return planner.Millis(lo + r.n(hi-lo+1)) }
+func (r *rng) between(lo, hi int) api.Millis { return api.Millis(lo + r.n(hi-lo+1)) }
 
 // chance is true in percent of cases.
 func (r *rng) chance(percent int) bool { return r.n(100) < percent }

@@ -5,14 +5,14 @@ package coresim
 import (
 	"reflect"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
-	"baton/planner"
 )
 
 // withSettings lets the brokers' settings change, and the Batons wait for the answer of each registration.
 func (s *sim) withSettings() {
-	s.p.settings.Answers = &planner.Answers{LowestMinISR: s.p.settings.MinISR}
+	s.p.settings.Answers = &api.Answers{LowestMinISR: s.p.settings.MinISR}
 	s.addFaults((*sim).changeSettings, (*sim).bounceBroker)
 	s.reportSettings(map[*baton]toldSettings{})
 }
@@ -20,7 +20,7 @@ func (s *sim) withSettings() {
 // toldSettings is what a Baton has been told last, and in which of its terms.
 type toldSettings struct {
 	fence    epoch.Fence
-	settings planner.Settings
+	settings api.Settings
 }
 
 func (s *sim) changeSettings() {
@@ -37,7 +37,7 @@ func (s *sim) changeSettings() {
 func (s *sim) reportSettings(told map[*baton]toldSettings) {
 	s.after(s.r.between(20, 600), func() {
 		before := s.p.settings.Answers
-		next := &planner.Answers{Epochs: map[int32]epoch.Broker{}, LowestMinISR: before.LowestMinISR}
+		next := &api.Answers{Epochs: map[int32]epoch.Broker{}, LowestMinISR: before.LowestMinISR}
 		for _, id := range ordered.Keys(s.zk.brokers) {
 			if e := epoch.Broker(s.zk.brokers[id].czxid); before.Epochs[id] == e || s.healed || s.r.chance(70) {
 				next.Epochs[id] = e
@@ -49,7 +49,7 @@ func (s *sim) reportSettings(told map[*baton]toldSettings) {
 		s.watchers(func(b *baton) {
 			if now := (toldSettings{b.fence, s.p.settings}); b.leading && !reflect.DeepEqual(told[b], now) {
 				told[b] = now
-				b.step(planner.SettingsChanged{Settings: now.settings})
+				b.step(api.SettingsChanged{Settings: now.settings})
 			}
 		})
 		s.reportSettings(told)

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Bugs plants a bug in the executor or in what the machine is shown, to prove that the
@@ -49,7 +49,7 @@ type Result struct {
 type sim struct {
 	seed       uint64
 	r          rng
-	now        planner.Millis
+	now        api.Millis
 	seq        uint64
 	q          queue
 	p          params
@@ -63,9 +63,9 @@ type sim struct {
 	conditions *judge.Record
 	steps      int
 	healed     bool
-	outage     *outage        // at the end of the run, nil if it has none
-	jobs       *jobs          // nil if the run has none
-	claimedAt  planner.Millis // when the last claim was complete
+	outage     *outage    // at the end of the run, nil if it has none
+	jobs       *jobs      // nil if the run has none
+	claimedAt  api.Millis // when the last claim was complete
 
 	// situations are the parts of the world that only some runs have. Each is called when the parameters have been chosen.
 	situations  []func(*sim)
@@ -81,13 +81,13 @@ type sim struct {
 	held      []heldFrame
 	acked     map[partition.ID][]int
 	excuses   excuses
-	decidedAt map[partition.ID]planner.Millis // when a Baton has last sent a state to ZooKeeper
+	decidedAt map[partition.ID]api.Millis // when a Baton has last sent a state to ZooKeeper
 	// choseComplete: the leader of that state had all needed records then. It can lose some before ZooKeeper gets the write.
 	choseComplete map[bounce]bool
 	received      map[bounce]epoch.Leader       // the newest leader epoch that each replica has got in a LeaderAndIsr
 	led           map[partition.ID]epoch.Leader // the newest leader epoch in which a broker has begun to lead
 	// accepted: partitions for which somebody has asked for an unclean election, until when.
-	accepted map[partition.ID]planner.Millis
+	accepted map[partition.ID]api.Millis
 	lost     map[bounce][]rec // the records that replicas have lost
 	record   int
 	written  map[int]*written // by record
@@ -132,21 +132,21 @@ func (s *sim) addFaults(kinds ...func(*sim)) {
 
 func newSim(seed uint64, bugs Bugs, trace bool) *sim {
 	s := &sim{
-		decidedAt: map[partition.ID]planner.Millis{}, choseComplete: map[bounce]bool{},
+		decidedAt: map[partition.ID]api.Millis{}, choseComplete: map[bounce]bool{},
 		seed: seed, r: rng{seed * 0x2545f4914f6cdd1d}, bugs: bugs, tracing: trace, hash: fnv.New64a(),
 		calls: map[uint64]*openCall{}, acked: map[partition.ID][]int{}, excuses: newExcuses(), received: map[bounce]epoch.Leader{},
 		led: map[partition.ID]epoch.Leader{}, said: map[string]bool{}, written: map[int]*written{},
-		accepted: map[partition.ID]planner.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce][]rec{},
-		forgetting: forgetting{map[int32]int{}, map[partition.ID]planner.PartitionAtRisk{}, map[int32]int32{},
+		accepted: map[partition.ID]api.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce][]rec{},
+		forgetting: forgetting{map[int32]int{}, map[partition.ID]api.PartitionAtRisk{}, map[int32]int32{},
 			map[int32]map[partition.ID]int32{}, map[partition.ID]isr.Set{}},
 	}
 	s.conditions = judge.NewRecord(func() time.Time { return timeOf(s.now) })
 	return s
 }
 
-func timeOf(t planner.Millis) time.Time         { return time.UnixMilli(int64(t)) }
-func durationOf(d planner.Millis) time.Duration { return time.Duration(d) * time.Millisecond }
-func millisOf(d time.Duration) planner.Millis   { return planner.Millis(d.Milliseconds()) }
+func timeOf(t api.Millis) time.Time         { return time.UnixMilli(int64(t)) }
+func durationOf(d api.Millis) time.Duration { return time.Duration(d) * time.Millisecond }
+func millisOf(d time.Duration) api.Millis   { return api.Millis(d.Milliseconds()) }
 
 func (s *sim) run(kinds []func(*sim)) Result {
 	s.zk = newZooKeeper(s)
@@ -199,7 +199,7 @@ func (s *sim) run(kinds []func(*sim)) Result {
 }
 
 // runUntil executes what is due, in order of time and then of planning.
-func (s *sim) runUntil(end planner.Millis) {
+func (s *sim) runUntil(end api.Millis) {
 	for !s.ended && len(s.q) > 0 && s.q[0].at <= end {
 		it := heap.Pop(&s.q).(item)
 		s.now = it.at
@@ -210,7 +210,7 @@ func (s *sim) runUntil(end planner.Millis) {
 }
 
 // after plans something.
-func (s *sim) after(d planner.Millis, do func()) {
+func (s *sim) after(d api.Millis, do func()) {
 	s.seq++
 	heap.Push(&s.q, item{s.now + d, s.seq, do})
 }
@@ -262,7 +262,7 @@ func (s *sim) freshID() cluster.TopicID {
 }
 
 type item struct {
-	at  planner.Millis
+	at  api.Millis
 	seq uint64
 	do  func()
 }

@@ -3,10 +3,10 @@ package coresim
 import (
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/stall"
 	"baton/internal/testkit/judge"
 	"baton/partition"
-	"baton/planner"
 )
 
 // A stalled broker keeps its session and answers the controller, but it neither fetches nor serves a fetch. So as a leader it asks to
@@ -14,12 +14,12 @@ import (
 
 // stalled is when a process replicates nothing.
 type stalled struct {
-	since, until planner.Millis
+	since, until api.Millis
 	accepts      bool // it still appends records
 }
 
 // stallProof is how long the proof of a stall takes. That is less than a leader waits for a follower.
-const stallProof planner.Millis = 1_000
+const stallProof api.Millis = 1_000
 
 func (s *sim) withStalls() {
 	s.stalls = true
@@ -47,7 +47,7 @@ func (b *baton) reportStalls() {
 	if !s.stalls {
 		return
 	}
-	var ev planner.BrokersStalled
+	var ev api.BrokersStalled
 	for _, br := range s.brokers {
 		if p := br.proc; p != nil && p.isStalled() && s.now-p.stall.since >= stallProof {
 			ev.Brokers = append(ev.Brokers,
@@ -60,7 +60,7 @@ func (b *baton) reportStalls() {
 	b.sawStalls = len(ev.Brokers) > 0
 }
 
-func (z *zookeeper) saveDemoted(r planner.Result, w planner.SaveDemoted) planner.Result {
+func (z *zookeeper) saveDemoted(r api.Result, w api.SaveDemoted) api.Result {
 	if len(w.Brokers) > len(z.demoted) {
 		z.s.mark("demoted")
 	} else {
@@ -72,7 +72,7 @@ func (z *zookeeper) saveDemoted(r planner.Result, w planner.SaveDemoted) planner
 }
 
 // checkStalledLeft judges the removal of a stalled broker: it leaves a leader, and no ISR below min.insync.replicas.
-func (b *baton) checkStalledLeft(decisions []*planner.Decision) {
+func (b *baton) checkStalledLeft(decisions []*api.Decision) {
 	s := b.s
 	for _, d := range decisions {
 		if d.Strategy != partition.Stalled {
@@ -98,7 +98,7 @@ func (s *sim) endStalls() {
 		}
 	}
 	s.after(20_000, func() {
-		var body planner.ChangeDrained
+		var body api.ChangeDrained
 		for _, d := range s.zk.demoted {
 			body.Undrain = append(body.Undrain, d.ID)
 		}

@@ -3,17 +3,17 @@ package coresim
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // successorWait is how long a new leader waits for its predecessor at least.
-const successorWait planner.Millis = 200
+const successorWait api.Millis = 200
 
 // handovers is what a Baton has to know for the order in which it tells old and new leaders.
 type handovers struct {
@@ -33,7 +33,7 @@ func (s sentEpoch) ends(conn uint64, led epoch.Leader) bool {
 	return s.conn == conn && s.epoch > led && !s.leads
 }
 
-func newHandovers(c planner.Claimed) handovers {
+func newHandovers(c api.Claimed) handovers {
 	h := handovers{atClaim: map[int32]epoch.Broker{}, leaders: map[bounce]epoch.Broker{}, told: map[bounce]sentEpoch{}}
 	for _, b := range c.Brokers {
 		h.atClaim[b.ID] = b.Epoch
@@ -43,14 +43,14 @@ func newHandovers(c planner.Claimed) handovers {
 
 // checkSuccessors: a leader that is online is told of its successor no later than the successor, unless it does not answer. Until then it would go on
 // acknowledging records with acks=1 that it truncates afterwards.
-func (b *baton) checkSuccessors(requests []planner.Request) {
+func (b *baton) checkSuccessors(requests []api.Request) {
 	type news struct {
 		id partition.ID
-		ps *planner.PartitionState
+		ps *api.PartitionState
 	}
 	var begin []news
 	for _, r := range requests {
-		if r.Kind != planner.LeaderAndISR {
+		if r.Kind != api.LeaderAndISR {
 			continue
 		}
 		for _, t := range r.Topics {
@@ -78,7 +78,7 @@ func (b *baton) checkSuccessors(requests []planner.Request) {
 }
 
 // predecessor returns a broker that leads a partition in an older epoch and was not told that this has ended, or -1.
-func (b *baton) predecessor(id partition.ID, ps *planner.PartitionState) int32 {
+func (b *baton) predecessor(id partition.ID, ps *api.PartitionState) int32 {
 	n := b.s.zk.states[id]
 	if n == nil || ps.State.ControllerEpoch != b.fence.Epoch || b.s.now-n.at >= successorWait {
 		return -1

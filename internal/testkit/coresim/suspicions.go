@@ -1,11 +1,11 @@
 package coresim
 
 import (
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/model/brokerstate"
 	"baton/internal/testkit/judge"
 	"baton/partition"
-	"baton/planner"
 )
 
 // In a run with suspicions, a Baton's channel reports a broker that refuses connections. Mostly its process has ended, and its session
@@ -37,7 +37,7 @@ func (b *broker) refusesBatons() bool { return b.s.now < b.refusesUntil }
 // toggleSuspicions reloads broker.loss.witnesses, which is mostly not 0.
 func (s *sim) toggleSuspicions() {
 	s.p.settings.SuspectNone = s.r.chance(25)
-	s.watchers(func(b *baton) { b.step(planner.SettingsChanged{Settings: s.p.settings}) })
+	s.watchers(func(b *baton) { b.step(api.SettingsChanged{Settings: s.p.settings}) })
 }
 
 // refused reports an attempt to connect that has failed. Now and then no other Baton confirms it.
@@ -46,19 +46,19 @@ func (ch *channel) refused() {
 	if !s.suspects {
 		return
 	}
-	ev := planner.BrokerRefused{Broker: ch.broker, Epoch: ch.epoch, Served: ch.conn != 0, Silent: s.r.chance(20), Evidence: "refuses us"}
+	ev := api.BrokerRefused{Broker: ch.broker, Epoch: ch.epoch, Served: ch.conn != 0, Silent: s.r.chance(20), Evidence: "refuses us"}
 	if s.r.chance(30) {
-		ev.GuardName, ev.Guard = planner.GuardUnconfirmed, "no other Baton has confirmed it"
+		ev.GuardName, ev.Guard = api.GuardUnconfirmed, "no other Baton has confirmed it"
 	}
 	ch.b.step(ev)
 }
 
-func (s *sim) markSuspicions(notes []planner.Note) {
+func (s *sim) markSuspicions(notes []api.Note) {
 	for _, n := range notes {
 		switch n.Kind {
-		case planner.NoteSuspected, planner.NoteSuspicionWithdrawn, planner.NoteSuspectReplaced:
+		case api.NoteSuspected, api.NoteSuspicionWithdrawn, api.NoteSuspectReplaced:
 			s.mark(string(n.Kind))
-		case planner.NoteSuspicionPrevented:
+		case api.NoteSuspicionPrevented:
 			s.mark("guard-" + n.Reason)
 		default:
 		}

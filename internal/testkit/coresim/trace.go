@@ -5,31 +5,31 @@ import (
 	"fmt"
 	"strings"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // describeEvent is one line about an event.
-func describeEvent(ev planner.Event) string {
+func describeEvent(ev api.Event) string {
 	switch e := ev.(type) {
-	case planner.Claimed:
+	case api.Claimed:
 		return fmt.Sprintf("claimed %v, brokers %s, %d topics, %d states", e.Fence, brokerList(e.Brokers), len(e.Topics), len(e.States))
-	case planner.BrokersChanged:
+	case api.BrokersChanged:
 		return fmt.Sprintf("brokers %s bad %v", brokerList(e.Brokers), e.BadIDs)
-	case planner.TopicsChanged:
+	case api.TopicsChanged:
 		return fmt.Sprintf("topics: %d, states: %d, gone: %v", len(e.Topics), len(e.States), e.Gone)
-	case planner.Committed:
+	case api.Committed:
 		r, found := e.Results[0], ""
 		if r.Found != nil {
 			found = fmt.Sprint(" found ", r.Found.State)
 		}
 		return fmt.Sprintf("write %d: outcome %d version %d%s %s", r.Seq, r.Outcome, r.Version, found, r.Reason)
-	case planner.Refreshed:
+	case api.Refreshed:
 		return fmt.Sprintf("refreshed %s", show(e.States))
-	case planner.BrokerReplied:
+	case api.BrokerReplied:
 		return fmt.Sprintf("broker %d answers %d: code %d %v", e.Broker, e.Seq, e.Code, e.Partitions)
-	case planner.LogDirsRead:
+	case api.LogDirsRead:
 		return fmt.Sprintf("log directories of %d: %v %s", e.Broker, e.Load, e.Err)
-	case planner.Call:
+	case api.Call:
 		return fmt.Sprintf("call %d: %s", e.Token, show(e.Body))
 	}
 	return show(ev)
@@ -46,7 +46,7 @@ func show(v any) string {
 
 func brokerList[B any](list []B) string { return fmt.Sprintf("%v", list) }
 
-func (s *sim) tracePlan(b *baton, p planner.Plan) {
+func (s *sim) tracePlan(b *baton, p api.Plan) {
 	for _, w := range p.Writes {
 		s.trace("baton %d   write %d: %s", b.id, w.Seq, show(w.Body))
 	}
@@ -73,7 +73,7 @@ func (s *sim) tracePlan(b *baton, p planner.Plan) {
 		s.trace("baton %d   reply %d: %s", b.id, r.Token, show(r.Body))
 	}
 	for _, n := range p.Notes {
-		if n.Kind == planner.NoteJob || n.Kind == planner.NoteReturned {
+		if n.Kind == api.NoteJob || n.Kind == api.NoteReturned {
 			s.trace("baton %d   note: %s", b.id, n.Text)
 		}
 	}

@@ -1,14 +1,14 @@
 package coresim
 
 import (
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // unable is for how long a process cannot create some logs, as one that has no memory maps left.
 type unable struct {
-	until planner.Millis
+	until api.Millis
 	which uint64
 }
 
@@ -32,7 +32,7 @@ func (p *process) cannotCreate(id partition.ID) bool {
 
 // rejects processes a LeaderAndIsr in which a log cannot be created, leaders first. The leader epochs before that partition are stored, and
 // nobody follows; the whole request is rejected.
-func (p *process) rejects(r planner.Request) bool {
+func (p *process) rejects(r api.Request) bool {
 	rejected := false
 	for _, t := range r.Topics {
 		for _, ps := range t.Partitions {

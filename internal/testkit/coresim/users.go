@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/testkit/judge"
-	"baton/planner"
 )
 
 // In a run with users, clients set and remove SCRAM credentials. Each user of a request gets one result, and nothing invalid is stored.
@@ -21,28 +21,28 @@ func (s *sim) alterScram() {
 	if !b.up {
 		return
 	}
-	var body planner.AlterScram
+	var body api.AlterScram
 	for range 1 + s.r.n(3) {
-		user, mechanism := pick(&s.r, []string{"ann", "ann", "bob", "bob", ""}), pick(&s.r, []planner.ScramMechanism{1, 1, 2, 2, 3})
+		user, mechanism := pick(&s.r, []string{"ann", "ann", "bob", "bob", ""}), pick(&s.r, []api.ScramMechanism{1, 1, 2, 2, 3})
 		if s.r.chance(30) {
-			body.Deletions = append(body.Deletions, planner.ScramDeletion{User: user, Mechanism: mechanism})
+			body.Deletions = append(body.Deletions, api.ScramDeletion{User: user, Mechanism: mechanism})
 			continue
 		}
 		id := s.freshID()
-		body.Upsertions = append(body.Upsertions, planner.ScramUpsertion{User: user, Mechanism: mechanism,
+		body.Upsertions = append(body.Upsertions, api.ScramUpsertion{User: user, Mechanism: mechanism,
 			Iterations: pick(&s.r, []int32{4096, 4096, 8192, 16384, 1, 20_000}), Salt: id[:8], Salted: id[8:]})
 	}
-	s.callBaton(b, body, func(r planner.ReplyBody) { s.checkScram(body, r) })
+	s.callBaton(b, body, func(r api.ReplyBody) { s.checkScram(body, r) })
 }
 
-func (s *sim) checkScram(body planner.AlterScram, r planner.ReplyBody) {
-	reply, ok := r.(planner.AlterScramReply)
-	if ok && !slices.EqualFunc(reply.Users, body.Users(), func(u planner.ScramUser, name string) bool { return u.User == name }) {
+func (s *sim) checkScram(body api.AlterScram, r api.ReplyBody) {
+	reply, ok := r.(api.AlterScramReply)
+	if ok && !slices.EqualFunc(reply.Users, body.Users(), func(u api.ScramUser, name string) bool { return u.User == name }) {
 		s.failf(judge.C, "the users %q are answered with %+v", body.Users(), reply.Users)
 	}
 }
 
-func (z *zookeeper) alterUser(r planner.Result, w planner.AlterUser) planner.Result {
+func (z *zookeeper) alterUser(r api.Result, w api.AlterUser) api.Result {
 	if _, invalid := w.Set[""]; invalid || w.User == "" || slices.Contains(w.Remove, "") {
 		z.s.failf(judge.A, "a Baton writes an invalid credential: %+v", w)
 	}
@@ -51,7 +51,7 @@ func (z *zookeeper) alterUser(r planner.Result, w planner.AlterUser) planner.Res
 	for _, key := range w.Remove {
 		if config[key] == "" {
 			z.s.mark("credential-missing")
-			r.Outcome = planner.Conflict
+			r.Outcome = api.Conflict
 			return r
 		}
 		delete(config, key)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
@@ -20,7 +21,7 @@ const (
 func (s *sim) start() {
 	for i := range s.p.brokers {
 		b := &broker{s: s, id: int32(i + 1), port: int32(9001 + i), logs: map[partition.ID]*plog{}, version: int16(s.r.n(4)),
-			repairedAt: map[partition.ID]planner.Millis{}, unseenRepair: map[partition.ID]bool{}}
+			repairedAt: map[partition.ID]api.Millis{}, unseenRepair: map[partition.ID]bool{}}
 		if !s.p.settings.TopicIDs {
 			b.version %= 2
 		}
@@ -149,7 +150,7 @@ func (s *sim) watchWork() {
 				b.later(report)
 				return
 			}
-			b.step(planner.WorkChanged{Deleting: ordered.Keys(s.zk.deleting), Reassigning: s.zk.readLegacy()})
+			b.step(api.WorkChanged{Deleting: ordered.Keys(s.zk.deleting), Reassigning: s.zk.readLegacy()})
 		}
 		b.later(report)
 	})
@@ -161,7 +162,7 @@ func (z *zookeeper) notify(broker int32) {
 	z.dirs = append(z.dirs, notification{fmt.Sprintf("/log_dir_event_notification/%d", z.notified), broker})
 	z.s.watchers(func(b *baton) {
 		b.later(func() {
-			var ev planner.LogDirFailed
+			var ev api.LogDirFailed
 			for _, n := range z.dirs {
 				ev.Brokers, ev.Paths = append(ev.Brokers, n.broker), append(ev.Paths, n.path)
 			}

@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/model/loss"
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // zookeeper is the model of the ensemble: linearizable, with versions, zxids,
@@ -22,7 +22,7 @@ type zookeeper struct {
 	holder    *holderNode
 	epoch     int32
 	epochVer  int32
-	claimedAt planner.Millis
+	claimedAt api.Millis
 	brokers   map[int32]*brokerNode
 	topics    map[string]*topicNode
 	states    map[partition.ID]*stateNode
@@ -34,20 +34,20 @@ type zookeeper struct {
 	// defaultUnclean is the cluster's dynamic default; revoked are topics whose permission has
 	// just ended, until when decisions made before may come in.
 	defaultUnclean *bool
-	revoked        map[string]planner.Millis
-	preferred      *planner.PreferredRequested
-	drained        []planner.DrainedBroker
-	demoted        []planner.DemotedBroker
-	registrations  planner.Registrations
+	revoked        map[string]api.Millis
+	preferred      *api.PreferredRequested
+	drained        []api.DrainedBroker
+	demoted        []api.DemotedBroker
+	registrations  api.Registrations
 	users          map[string]map[string]string
-	forgotten      map[int32]planner.ForgottenBroker
-	history        *planner.BrokerHistory
-	historyAt      planner.Millis // when it was written
+	forgotten      map[int32]api.ForgottenBroker
+	history        *api.BrokerHistory
+	historyAt      api.Millis // when it was written
 	losses         loss.Record
 	dirs           []notification
 	notified       int
 	block          int64
-	pausedTo       planner.Millis // the quorum is gone until then
+	pausedTo       api.Millis // the quorum is gone until then
 	legacy         *legacyNode
 	isrs           []isrNotification
 	jobZnodes
@@ -62,13 +62,13 @@ type holderNode struct {
 
 type brokerNode struct {
 	czxid int64
-	at    planner.Millis
+	at    api.Millis
 	owner int64
 	port  int32
 	bad   bool
 	// listedAt is the zxid at which the first list of brokers with this registration has reached a Baton, 0 before.
 	listedAt int64
-	mendedAt planner.Millis // when it last became readable again
+	mendedAt api.Millis // when it last became readable again
 }
 
 type topicNode struct {
@@ -90,9 +90,9 @@ type stateNode struct {
 	bad     string
 	history map[int32]partition.State
 	zxids   map[int32]int64 // of the versions in history
-	at      planner.Millis  // when it was written
+	at      api.Millis      // when it was written
 
-	ledAt      planner.Millis // when it last had a leader
+	ledAt      api.Millis // when it last had a leader
 	leaderless judge.Leaderless
 }
 
@@ -103,9 +103,9 @@ type notification struct {
 
 func newZooKeeper(s *sim) *zookeeper {
 	return &zookeeper{
-		forgotten: map[int32]planner.ForgottenBroker{},
+		forgotten: map[int32]api.ForgottenBroker{},
 		s:         s, zxid: 100, sessions: map[int64]bool{}, brokers: map[int32]*brokerNode{}, topics: map[string]*topicNode{},
-		states: map[partition.ID]*stateNode{}, graves: map[partition.ID][]*stateNode{}, unclean: map[string]bool{}, revoked: map[string]planner.Millis{},
+		states: map[partition.ID]*stateNode{}, graves: map[partition.ID][]*stateNode{}, unclean: map[string]bool{}, revoked: map[string]api.Millis{},
 		deleting: map[string]bool{}, doomed: map[string]bool{}, removed: map[string]bool{},
 	}
 }
@@ -198,17 +198,17 @@ func (z *zookeeper) release(session int64, version int32) {
 	}
 }
 
-func (z *zookeeper) read(id partition.ID) planner.StateRead {
+func (z *zookeeper) read(id partition.ID) api.StateRead {
 	n := z.states[id]
 	if n == nil {
-		return planner.StateRead{ID: id}
+		return api.StateRead{ID: id}
 	}
 	if n.bad != "" {
-		return planner.StateRead{ID: id, Exists: true, Bad: n.bad, Zxid: n.mzxid}
+		return api.StateRead{ID: id, Exists: true, Bad: n.bad, Zxid: n.mzxid}
 	}
 	st := n.state
 	st.PartitionEpoch = epoch.Partition(n.version)
-	return planner.StateRead{ID: id, Exists: true, State: st, Zxid: n.mzxid, Age: z.s.now - n.at}
+	return api.StateRead{ID: id, Exists: true, State: st, Zxid: n.mzxid, Age: z.s.now - n.at}
 }
 
 // put stores a state; ver is the version it gets.
@@ -230,7 +230,7 @@ func (z *zookeeper) put(id partition.ID, st partition.State) int32 {
 
 // commit applies one write of a Baton. fenced means that nothing was done because the
 // session is gone or /controller_epoch has moved.
-func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r planner.Result, fenced bool) {
+func (z *zookeeper) commit(session int64, fence epoch.Fence, w api.Write) (r api.Result, fenced bool) {
 	r.Seq = w.Seq
 	if !z.s.bugs.Unfenced && (!z.sessions[session] || z.epochVer != fence.Version) {
 		return r, true
@@ -240,34 +240,34 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 		z.changeLosses(loss.Proposed(z.entryOf(w.Loss)))
 	}
 	switch b := w.Body.(type) {
-	case planner.SetState:
+	case api.SetState:
 		n := z.states[b.ID]
 		if n == nil || n.version != int32(b.State.PartitionEpoch) {
-			r.Outcome, r.Found = planner.Conflict, new(z.read(b.ID))
+			r.Outcome, r.Found = api.Conflict, new(z.read(b.ID))
 			return r, false
 		}
 		z.s.checkWrite(fence, b.ID, n.state, b.State)
 		r.Version = z.put(b.ID, b.State)
 		z.s.checkDamageClaim(b.ID.String(), b.State.Damaged != nil || b.State.LostRecords)
-	case planner.CreateState:
+	case api.CreateState:
 		if z.topics[b.ID.Topic] == nil {
-			r.Outcome, r.Reason, r.Gone = planner.Failed, "no such topic", true
+			r.Outcome, r.Reason, r.Gone = api.Failed, "no such topic", true
 			return r, false
 		}
 		if z.states[b.ID] != nil {
-			r.Outcome, r.Found = planner.Conflict, new(z.read(b.ID))
+			r.Outcome, r.Found = api.Conflict, new(z.read(b.ID))
 			return r, false
 		}
 		z.s.checkCreate(fence, b.ID, b.State)
 		r.Version = z.put(b.ID, b.State)
-	case planner.RestoreState:
+	case api.RestoreState:
 		n := z.states[b.ID]
 		switch {
 		case z.topics[b.ID.Topic] == nil:
-			r.Outcome, r.Reason, r.Gone = planner.Failed, "no such topic", true
+			r.Outcome, r.Reason, r.Gone = api.Failed, "no such topic", true
 			return r, false
 		case b.New != (n == nil) || n != nil && n.version != int32(b.State.PartitionEpoch):
-			r.Outcome, r.Found = planner.Conflict, new(z.read(b.ID))
+			r.Outcome, r.Found = api.Conflict, new(z.read(b.ID))
 			return r, false
 		}
 		z.s.checkState(fence, b.ID, b.State)
@@ -278,11 +278,11 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 		for r.Version = z.put(b.ID, b.State); r.Version < b.Least; {
 			r.Version = z.put(b.ID, b.State)
 		}
-	case planner.SetTopic:
+	case api.SetTopic:
 		n := z.topics[b.Name]
 		if n == nil || n.version != b.Version {
 			z.s.mark("topic-conflict")
-			r.Outcome, r.Reason = planner.Conflict, "version"
+			r.Outcome, r.Reason = api.Conflict, "version"
 			return r, false
 		}
 		n.version++
@@ -300,48 +300,48 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 		n.id, n.parts, n.wanted = b.ID, assignments(b.Partitions), b.Wanted
 		r.Version, n.mzxid = n.version, z.tick()
 		z.s.watchTopics()
-	case planner.CreateTopic:
+	case api.CreateTopic:
 		if z.topics[b.Name] != nil || z.buried(b.Name) {
-			r.Outcome = planner.Conflict
+			r.Outcome = api.Conflict
 			return r, false
 		}
 		z.topics[b.Name] = &topicNode{czxid: z.tick(), id: b.ID, parts: assignments(b.Partitions)}
 		z.s.watchTopics()
-	case planner.SaveDrained:
+	case api.SaveDrained:
 		z.drained = b.Brokers
 		z.tick()
-	case planner.AlterUser:
+	case api.AlterUser:
 		return z.alterUser(r, b), false
-	case planner.SaveDemoted:
+	case api.SaveDemoted:
 		return z.saveDemoted(r, b), false
-	case planner.SaveForgotten:
+	case api.SaveForgotten:
 		z.saveForgotten(b)
 		z.tick()
-	case planner.SaveBrokerHistory:
+	case api.SaveBrokerHistory:
 		z.history, z.historyAt = &b.BrokerHistory, z.s.now
 		z.tick()
 		z.s.checkDamageClaim("the cluster", b.LossFor > 0)
-	case planner.SaveRestore:
+	case api.SaveRestore:
 		z.s.endWithProvedRestore()
-	case planner.SaveRegistrations:
+	case api.SaveRegistrations:
 		z.registrations = b.Registrations
 		z.tick()
-	case planner.SaveJob:
+	case api.SaveJob:
 		return z.saveJob(r, b), false
-	case planner.SetThrottle:
+	case api.SetThrottle:
 		return z.setThrottle(r, b), false
-	case planner.NextProducerIDs:
+	case api.NextProducerIDs:
 		r.Start, r.Length = z.block, 1000
 		z.block += 1000
 		z.tick()
-	case planner.SetLegacyReassignments:
+	case api.SetLegacyReassignments:
 		var ok bool
 		if r.Version, ok = z.shrinkLegacy(b); !ok {
-			r.Outcome = planner.Conflict
+			r.Outcome = api.Conflict
 		}
-	case planner.ConfirmMarker, planner.MarkTopic, planner.DropMarker, planner.DeleteTopic:
+	case api.ConfirmMarker, api.MarkTopic, api.DropMarker, api.DeleteTopic:
 		return z.commitDeletion(r, b), false
-	case planner.DeleteNotifications:
+	case api.DeleteNotifications:
 		if slices.Contains(b.Paths, preferredPath) {
 			z.preferred = nil
 			z.s.mark("preferred-znode")
@@ -355,52 +355,52 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 }
 
 // resolve reads back what became of a write whose answer was lost, as zkstore does.
-func (z *zookeeper) resolve(w planner.Write) planner.Result {
-	r := planner.Result{Seq: w.Seq}
+func (z *zookeeper) resolve(w api.Write) api.Result {
+	r := api.Result{Seq: w.Seq}
 	switch b := w.Body.(type) {
-	case planner.SetState:
+	case api.SetState:
 		return z.resolveState(r, b.ID, b.State, int32(b.State.PartitionEpoch))
-	case planner.CreateState:
+	case api.CreateState:
 		return z.resolveState(r, b.ID, b.State, -1)
-	case planner.RestoreState:
+	case api.RestoreState:
 		if n := z.states[b.ID]; n != nil && n.version >= b.Least && n.bad == "" && n.state.SameContent(b.State.LeaderAndISR) {
 			r.Version = n.version
 			return r
 		}
 		return z.resolveState(r, b.ID, b.State, int32(b.State.PartitionEpoch))
-	case planner.SetTopic:
+	case api.SetTopic:
 		if n := z.topics[b.Name]; n == nil || n.version != b.Version+1 || n.id != b.ID || !slices.EqualFunc(n.parts, assignments(b.Partitions), func(a, b partition.Assignment) bool { return a.Equal(&b) }) {
-			r.Outcome, r.Reason = planner.Conflict, "version"
+			r.Outcome, r.Reason = api.Conflict, "version"
 		} else {
 			r.Version = n.version
 		}
-	case planner.CreateTopic:
+	case api.CreateTopic:
 		if n := z.topics[b.Name]; n == nil || n.id != b.ID {
-			r.Outcome = planner.Conflict
+			r.Outcome = api.Conflict
 		} else {
 			r.Version = n.version
 		}
-	case planner.SaveDrained:
+	case api.SaveDrained:
 		z.drained = b.Brokers // zkstore writes it again if it is not there
-	case planner.SaveForgotten:
+	case api.SaveForgotten:
 		z.saveForgotten(b)
-	case planner.SaveBrokerHistory:
+	case api.SaveBrokerHistory:
 		z.history, z.historyAt = &b.BrokerHistory, z.s.now
 	default:
-		r.Outcome, r.Reason = planner.Failed, "connection lost"
+		r.Outcome, r.Reason = api.Failed, "connection lost"
 	}
 	return r
 }
 
-func (z *zookeeper) resolveState(r planner.Result, id partition.ID, want partition.State, before int32) planner.Result {
+func (z *zookeeper) resolveState(r api.Result, id partition.ID, want partition.State, before int32) api.Result {
 	n := z.states[id]
 	switch {
 	case n == nil && before < 0 || n != nil && n.bad == "" && n.version == before:
-		r.Outcome, r.Reason = planner.Failed, "connection lost, not applied"
+		r.Outcome, r.Reason = api.Failed, "connection lost, not applied"
 	case n != nil && n.bad == "" && n.version == before+1 && n.state.SameContent(want.LeaderAndISR) && n.state.ControllerEpoch == want.ControllerEpoch:
 		r.Version = n.version
 	default:
-		r.Outcome, r.Found = planner.Conflict, new(z.read(id))
+		r.Outcome, r.Found = api.Conflict, new(z.read(id))
 	}
 	return r
 }
@@ -432,7 +432,7 @@ func (z *zookeeper) buried(name string) bool {
 	return z.removed[name]
 }
 
-func assignments(parts []planner.PartitionRead) []partition.Assignment {
+func assignments(parts []api.PartitionRead) []partition.Assignment {
 	out := make([]partition.Assignment, len(parts))
 	for i, p := range parts {
 		out[i] = cloned(p.Assignment)
@@ -445,13 +445,13 @@ func cloned(a partition.Assignment) partition.Assignment {
 }
 
 // topicRead returns a topic znode and the states that exist under it.
-func (z *zookeeper) topicRead(name string) (planner.TopicRead, []planner.StateRead) {
+func (z *zookeeper) topicRead(name string) (api.TopicRead, []api.StateRead) {
 	n := z.topics[name]
-	t := planner.TopicRead{Name: name, Version: n.version, Created: n.czxid, Zxid: max(n.czxid, n.mzxid), ID: n.id, FreshID: z.s.freshID(), Wanted: n.wanted}
-	var states []planner.StateRead
+	t := api.TopicRead{Name: name, Version: n.version, Created: n.czxid, Zxid: max(n.czxid, n.mzxid), ID: n.id, FreshID: z.s.freshID(), Wanted: n.wanted}
+	var states []api.StateRead
 	for i, l := range n.parts {
 		num := int32(i)
-		t.Partitions = append(t.Partitions, planner.PartitionRead{Number: num, Assignment: cloned(l)})
+		t.Partitions = append(t.Partitions, api.PartitionRead{Number: num, Assignment: cloned(l)})
 		if sr := z.read(partition.ID{Topic: name, Number: num}); sr.Exists {
 			states = append(states, sr)
 		}

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/model/stall"
 	"baton/partition"
-	"baton/planner"
 )
 
 // GapWorld has orders-0 on some replicas, of which the one on broker 2 lacks its oldest records.
@@ -23,7 +23,7 @@ func GapWorld(t *testing.T, replicas ...int32) *JobWorld {
 func (w *JobWorld) Gaps() partition.Gaps { return w.M.View().Image.Partition(ID("orders", 0)).Gaps() }
 
 func (w *JobWorld) ReadGap(broker int32, start int64) {
-	w.Step(planner.GapsRead{Replicas: []planner.GapRead{{ID: ID("orders", 0), Created: w.Topics["orders"].Created, Broker: broker,
+	w.Step(api.GapsRead{Replicas: []api.GapRead{{ID: ID("orders", 0), Created: w.Topics["orders"].Created, Broker: broker,
 		Was: w.Gaps().Of(broker), Is: partition.Gap{Broker: broker, Epoch: w.Brokers[broker].Epoch, To: start}}}})
 }
 
@@ -68,13 +68,13 @@ var Orders0 = ID("orders", 0)
 
 func (w *JobWorld) UntilIdle() { w.Until("idle", func() bool { return w.M.Job().Idle() }) }
 
-func (w *JobWorld) Elect(kind planner.ElectionType) {
-	w.Call(planner.ElectLeaders{Type: kind, Partitions: []partition.ID{ID("orders", 0)}, Timeout: Minute})
+func (w *JobWorld) Elect(kind api.ElectionType) {
+	w.Call(api.ElectLeaders{Type: kind, Partitions: []partition.ID{ID("orders", 0)}, Timeout: Minute})
 }
 
 func (w *JobWorld) SetMinISR(n int32) {
 	w.MinISR = n
-	w.Step(planner.TopicConfigRead{Topic: "orders", MinISR: &n})
+	w.Step(api.TopicConfigRead{Topic: "orders", MinISR: &n})
 }
 
 func (w *JobWorld) ExpectNoCopy() {
@@ -84,22 +84,22 @@ func (w *JobWorld) ExpectNoCopy() {
 }
 
 // Silent lets time pass, in which a broker answers no question about the start of a log.
-func (w *JobWorld) Silent(broker int32, d planner.Millis) {
-	w.Wait(d, func() { w.Step(planner.GapsRead{Silent: []int32{broker}}) })
+func (w *JobWorld) Silent(broker int32, d api.Millis) {
+	w.Wait(d, func() { w.Step(api.GapsRead{Silent: []int32{broker}}) })
 }
 
 func (w *JobWorld) Drain(broker int32) {
-	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: broker, PerSecond: 100}}})
+	w.Call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: broker, PerSecond: 100}}})
 }
 
 func (w *JobWorld) UntilAwaited(broker int32) {
 	w.Until("an election waits", func() bool {
-		return slices.Contains(w.M.View().AwaitedStarts(), planner.AwaitedStart{ID: ID("orders", 0), Broker: broker})
+		return slices.Contains(w.M.View().AwaitedStarts(), api.AwaitedStart{ID: ID("orders", 0), Broker: broker})
 	})
 }
 
-func (w *JobWorld) Create(t planner.NewTopic) {
-	w.Call(planner.CreateTopics{Topics: []planner.NewTopic{t}})
+func (w *JobWorld) Create(t api.NewTopic) {
+	w.Call(api.CreateTopics{Topics: []api.NewTopic{t}})
 }
 
 // Share counts the partitions with a replica on a broker, and those whose preferred leader it is.
@@ -116,15 +116,15 @@ func (w *JobWorld) Share(broker int32) (replicas, leaders int) {
 	return replicas, leaders
 }
 
-func (w *JobWorld) StallOf(broker int32) planner.Event {
-	return planner.BrokersStalled{Brokers: []stall.Broker{{ID: broker, Epoch: w.Brokers[broker].Epoch}}}
+func (w *JobWorld) StallOf(broker int32) api.Event {
+	return api.BrokersStalled{Brokers: []stall.Broker{{ID: broker, Epoch: w.Brokers[broker].Epoch}}}
 }
 
 // StartAsOneReassignment starts a job whose steps run as earlier releases start them, with all their copies at once.
 func (w *JobWorld) StartAsOneReassignment(steps []job.Step) {
 	w.Claim()
 	for _, s := range steps {
-		w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: s.ID(), Replicas: s.After}}})
+		w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: s.ID(), Replicas: s.After}}})
 	}
 	w.Start(steps)
 	w.Claim()
@@ -134,9 +134,9 @@ func (w *JobWorld) StartAsOneReassignment(steps []job.Step) {
 func (w *JobWorld) Replace(steps []job.Step) {
 	w.t.Helper()
 	w.Replies = nil
-	w.Call(planner.HoldJob{})
+	w.Call(api.HoldJob{})
 	w.Until("the job is held", func() bool { return len(w.Replies) > 0 && isHoldReply(w.Replies[len(w.Replies)-1]) })
-	held, _ := w.Replies[len(w.Replies)-1].(planner.HoldJobReply)
+	held, _ := w.Replies[len(w.Replies)-1].(api.HoldJobReply)
 	if held.Err != nil {
 		w.t.Fatal(held.Message)
 	}
@@ -144,15 +144,15 @@ func (w *JobWorld) Replace(steps []job.Step) {
 	last := w.Job.Head
 	w.Job, w.Version = &job.Job{Steps: steps, Head: job.Head{ID: last.ID + "r", Command: "repair", Steps: len(steps), Rate: last.Rate,
 		Replaces: last.Command, Inherited: held.Inherited, OwnRates: last.OwnRates, State: job.Running}}, w.Version+1
-	w.Step(planner.JobChanged{Job: &job.Job{Head: w.Job.Head}, Version: w.Version})
+	w.Step(api.JobChanged{Job: &job.Job{Head: w.Job.Head}, Version: w.Version})
 }
 
 // ReadSteps delivers the steps of a job after Replace.
 func (w *JobWorld) ReadSteps() {
-	w.readingThrottles(func() { w.Step(planner.JobChanged{Job: w.Job, Version: w.Version}) })
+	w.readingThrottles(func() { w.Step(api.JobChanged{Job: w.Job, Version: w.Version}) })
 }
 
-func isHoldReply(body planner.ReplyBody) bool {
-	_, ok := body.(planner.HoldJobReply)
+func isHoldReply(body api.ReplyBody) bool {
+	_, ok := body.(api.HoldJobReply)
 	return ok
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/job"
 	"baton/internal/testkit/scenario"
@@ -24,7 +25,7 @@ import (
 
 const (
 	MB      = 1_000_000
-	Second  = planner.Millis(1000)
+	Second  = api.Millis(1000)
 	Minute  = 60 * Second
 	JobTick = Second / 4
 )
@@ -34,14 +35,14 @@ const (
 type JobWorld struct {
 	t      testing.TB
 	M      *planner.Machine
-	Now    planner.Millis
-	Events []planner.Event
+	Now    api.Millis
+	Events []api.Event
 	zxid   int64
 	Fence  epoch.Fence
 	token  uint64
 
-	Topics  map[string]*planner.TopicRead
-	States  map[partition.ID]*planner.StateRead
+	Topics  map[string]*api.TopicRead
+	States  map[partition.ID]*api.StateRead
 	Configs map[string]string // the value of the throttle's key, by the throttle's ID
 	MinISR  int32
 	Job     *job.Job
@@ -49,23 +50,23 @@ type JobWorld struct {
 	Brokers map[int32]*JobBroker
 	Sizes   map[partition.ID]int64
 	Traffic map[partition.ID]int64
-	Demoted []planner.DemotedBroker
-	History *planner.BrokerHistory
+	Demoted []api.DemotedBroker
+	History *api.BrokerHistory
 
-	Settings func(*planner.Settings) // changes those of each claim; may be nil
+	Settings func(*api.Settings) // changes those of each claim; may be nil
 
 	DefaultMinISR int32 // of the brokers; each topic overrides it with MinISR
 
-	OldLeaders bool                              // they write ISRs themselves
-	Rebalances bool                              // auto.leader.rebalance.enable
-	Refuses    string                            // an entity whose configuration cannot be written, or /baton/brokers
-	ChangedAt  map[string]planner.Millis         // when each entry was last added or removed, by topic and entry
-	EpochsAt   map[partition.ID][]planner.Millis // when each leader epoch began
-	Notified   int                               // the job's notifications
+	OldLeaders bool                          // they write ISRs themselves
+	Rebalances bool                          // auto.leader.rebalance.enable
+	Refuses    string                        // an entity whose configuration cannot be written, or /baton/brokers
+	ChangedAt  map[string]api.Millis         // when each entry was last added or removed, by topic and entry
+	EpochsAt   map[partition.ID][]api.Millis // when each leader epoch began
+	Notified   int                           // the job's notifications
 	Notes      []string
-	Decisions  []*planner.Decision
-	Writes     []planner.WriteBody
-	Replies    []planner.ReplyBody
+	Decisions  []*api.Decision
+	Writes     []api.WriteBody
+	Replies    []api.ReplyBody
 	Leadership []string // the entries of LeaderAndIsr requests
 }
 
@@ -92,14 +93,14 @@ type JobBroker struct {
 
 type deletedLog struct {
 	job.Log
-	until planner.Millis
+	until api.Millis
 }
 
 // NewJobWorld has the brokers 1 to n, each with one disk of 100 GB.
 func NewJobWorld(t testing.TB, n int32) *JobWorld {
-	w := &JobWorld{t: t, Topics: map[string]*planner.TopicRead{}, States: map[partition.ID]*planner.StateRead{}, MinISR: 1,
+	w := &JobWorld{t: t, Topics: map[string]*api.TopicRead{}, States: map[partition.ID]*api.StateRead{}, MinISR: 1,
 		Configs: map[string]string{}, Brokers: map[int32]*JobBroker{}, Sizes: map[partition.ID]int64{}, Traffic: map[partition.ID]int64{},
-		ChangedAt: map[string]planner.Millis{}, EpochsAt: map[partition.ID][]planner.Millis{}}
+		ChangedAt: map[string]api.Millis{}, EpochsAt: map[partition.ID][]api.Millis{}}
 	for id := int32(1); id <= n; id++ {
 		w.Brokers[id] = &JobBroker{Epoch: epoch.Broker(w.Next()), Logs: map[partition.ID]*job.Log{}, chosen: map[partition.ID]string{}}
 		w.SetDisks(id, 100_000*MB)
@@ -123,13 +124,13 @@ func ID(topic string, n int) partition.ID { return partition.ID{Topic: topic, Nu
 // Topic creates a topic whose partitions all have one size and the same replicas.
 func (w *JobWorld) Topic(name string, partitions int, size int64, replicas ...int32) {
 	created := w.Next()
-	topic := &planner.TopicRead{Name: name, Created: created, Zxid: created}
-	var states []planner.StateRead
+	topic := &api.TopicRead{Name: name, Created: created, Zxid: created}
+	var states []api.StateRead
 	for n := range partitions {
 		id := ID(name, n)
-		topic.Partitions = append(topic.Partitions, planner.PartitionRead{Number: id.Number,
+		topic.Partitions = append(topic.Partitions, api.PartitionRead{Number: id.Number,
 			Assignment: partition.Assignment{Replicas: replicas}})
-		w.States[id] = &planner.StateRead{ID: id, Exists: true, Zxid: w.Next(),
+		w.States[id] = &api.StateRead{ID: id, Exists: true, Zxid: w.Next(),
 			State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: replicas[0], ISR: replicas}}}
 		w.Sizes[id], states = size, append(states, *w.States[id])
 		for _, b := range replicas {
@@ -137,15 +138,15 @@ func (w *JobWorld) Topic(name string, partitions int, size int64, replicas ...in
 		}
 	}
 	if w.Topics[name] = topic; w.M != nil {
-		w.Step(planner.TopicsChanged{Topics: []planner.TopicRead{*topic}, States: states})
+		w.Step(api.TopicsChanged{Topics: []api.TopicRead{*topic}, States: states})
 	}
 }
 
 func (w *JobWorld) DeleteTopic(name string) {
-	if w.Step(planner.WorkChanged{Deleting: []string{name}}); w.Topics[name] != nil {
+	if w.Step(api.WorkChanged{Deleting: []string{name}}); w.Topics[name] != nil {
 		w.t.Fatalf("topic %s is not deleted", name)
 	}
-	w.Step(planner.WorkChanged{})
+	w.Step(api.WorkChanged{})
 }
 
 func (w *JobWorld) Assignment(id partition.ID) *partition.Assignment {
@@ -173,13 +174,13 @@ func (w *JobWorld) Registered() (out []cluster.Broker) {
 // Claim starts another Baton.
 func (w *JobWorld) Claim() {
 	w.ClaimBeforeTheJobIsRead()
-	w.readingThrottles(func() { w.Step(planner.JobChanged{Job: w.Job, Version: w.Version}) })
+	w.readingThrottles(func() { w.Step(api.JobChanged{Job: w.Job, Version: w.Version}) })
 }
 
 func (w *JobWorld) ClaimBeforeTheJobIsRead() {
 	w.Fence.Epoch++
-	c := planner.Claimed{ID: scenario.Self, Fence: w.Fence, Brokers: w.Registered(),
-		Settings: planner.Settings{RetryAfter: 1000, MinISR: max(w.DefaultMinISR, 1), ToldWait: 1000, DeleteTopics: true}}
+	c := api.Claimed{ID: scenario.Self, Fence: w.Fence, Brokers: w.Registered(),
+		Settings: api.Settings{RetryAfter: 1000, MinISR: max(w.DefaultMinISR, 1), ToldWait: 1000, DeleteTopics: true}}
 	for _, name := range slices.Sorted(maps.Keys(w.Topics)) {
 		c.Topics = append(c.Topics, *w.Topics[name])
 	}
@@ -213,7 +214,7 @@ func (w *JobWorld) Change(f func(*job.Head)) {
 	next := *w.Job
 	f(&next.Head)
 	w.Job, w.Version = &next, w.Version+1
-	w.Step(planner.JobChanged{Job: w.Job, Version: w.Version})
+	w.Step(api.JobChanged{Job: w.Job, Version: w.Version})
 }
 
 func (w *JobWorld) SetState(s job.State) {
@@ -222,23 +223,23 @@ func (w *JobWorld) SetState(s job.State) {
 
 func (w *JobWorld) StopBroker(id int32) {
 	w.Brokers[id].Epoch = 0
-	w.Step(planner.BrokersChanged{Brokers: w.Registered()})
+	w.Step(api.BrokersChanged{Brokers: w.Registered()})
 }
 
 func (w *JobWorld) StartBroker(id int32) {
 	w.Brokers[id].Epoch = epoch.Broker(w.Next())
-	w.Step(planner.BrokersChanged{Brokers: w.Registered()})
+	w.Step(api.BrokersChanged{Brokers: w.Registered()})
 }
 
-func (w *JobWorld) Call(body planner.CallBody) {
+func (w *JobWorld) Call(body api.CallBody) {
 	w.token++
-	w.Step(planner.Call{Token: w.token, Body: body})
+	w.Step(api.Call{Token: w.token, Body: body})
 }
 
 // SetISR is a request of the partition's leader.
 func (w *JobWorld) SetISR(id partition.ID, members ...int32) {
 	s := w.States[id].State
-	w.Call(planner.AlterPartition{Broker: s.Leader, BrokerEpoch: w.Brokers[s.Leader].Epoch, Items: []planner.AlterItem{{Topic: id.Topic,
+	w.Call(api.AlterPartition{Broker: s.Leader, BrokerEpoch: w.Brokers[s.Leader].Epoch, Items: []api.AlterItem{{Topic: id.Topic,
 		Number: id.Number, Request: isr.AlterRequest{LeaderEpoch: s.LeaderEpoch, PartitionEpoch: s.PartitionEpoch, ISR: members}}}})
 }
 
@@ -249,12 +250,12 @@ func (w *JobWorld) SetConfig(entity, value string) {
 	}
 	if w.M != nil {
 		w.Events = append(w.Events, w.throttlesOf(entity))
-		w.Step(planner.ConfigsChanged{Entities: []string{entity}})
+		w.Step(api.ConfigsChanged{Entities: []string{entity}})
 	}
 }
 
-func (w *JobWorld) throttlesOf(entities ...string) planner.ThrottlesRead {
-	read := planner.ThrottlesRead{Settings: map[string]map[string]string{}}
+func (w *JobWorld) throttlesOf(entities ...string) api.ThrottlesRead {
+	read := api.ThrottlesRead{Settings: map[string]map[string]string{}}
 	for _, entity := range entities {
 		entity = strings.TrimSuffix(entity, job.MovesID(""))
 		key := job.RateKey
@@ -269,12 +270,12 @@ func (w *JobWorld) throttlesOf(entities ...string) planner.ThrottlesRead {
 
 // readingThrottles delivers a job while the throttles are being read.
 func (w *JobWorld) readingThrottles(deliver func()) {
-	w.Step(planner.ThrottlesRead{Reset: true, More: true})
+	w.Step(api.ThrottlesRead{Reset: true, More: true})
 	deliver()
 	w.Step(w.throttlesOf(slices.Collect(maps.Keys(w.Configs))...))
 }
 
-func (w *JobWorld) Step(ev planner.Event) {
+func (w *JobWorld) Step(ev api.Event) {
 	w.t.Helper()
 	for w.Events = append(w.Events, ev); len(w.Events) > 0; w.Events = w.Events[1:] {
 		w.Take(w.M.Step(w.Now, w.Events[0]))
@@ -284,7 +285,7 @@ func (w *JobWorld) Step(ev planner.Event) {
 	}
 }
 
-func (w *JobWorld) Take(p planner.Plan) {
+func (w *JobWorld) Take(p api.Plan) {
 	if p.Resign != "" {
 		w.t.Fatal(p.Resign)
 	}
@@ -293,27 +294,27 @@ func (w *JobWorld) Take(p planner.Plan) {
 		w.Replies = append(w.Replies, r.Body)
 	}
 	for _, n := range p.Notes {
-		if n.Kind == planner.NoteJob || n.Kind == planner.NoteGapLost {
+		if n.Kind == api.NoteJob || n.Kind == api.NoteGapLost {
 			w.Notes = append(w.Notes, n.Text)
 		}
 	}
 	for _, c := range p.Channels {
 		if !c.Close {
-			w.Events = append(w.Events, planner.ChannelUp{Broker: c.Broker.ID, Epoch: c.Broker.Epoch, Conn: uint64(w.Next())})
+			w.Events = append(w.Events, api.ChannelUp{Broker: c.Broker.ID, Epoch: c.Broker.Epoch, Conn: uint64(w.Next())})
 		}
 	}
 	for _, x := range p.Writes {
 		w.Writes = append(w.Writes, x.Body)
 		r := w.apply(x.Body)
 		r.Seq = x.Seq
-		w.Events = append(w.Events, planner.Committed{Results: []planner.Result{r}})
+		w.Events = append(w.Events, api.Committed{Results: []api.Result{r}})
 	}
 	for _, r := range p.Reads {
 		if r.TopicConfig != "" {
-			w.Events = append(w.Events, planner.TopicConfigRead{Topic: r.TopicConfig, MinISR: &w.MinISR})
+			w.Events = append(w.Events, api.TopicConfigRead{Topic: r.TopicConfig, MinISR: &w.MinISR})
 		}
 		for _, id := range r.States {
-			w.Events = append(w.Events, planner.Refreshed{States: []planner.StateRead{*cmp.Or(w.States[id], &planner.StateRead{ID: id})}})
+			w.Events = append(w.Events, api.Refreshed{States: []api.StateRead{*cmp.Or(w.States[id], &api.StateRead{ID: id})}})
 		}
 	}
 	for _, r := range p.Requests {
@@ -322,66 +323,66 @@ func (w *JobWorld) Take(p planner.Plan) {
 		}
 	}
 	for _, q := range p.Measures {
-		w.Events = append(w.Events, planner.Measured{Token: q.Token})
+		w.Events = append(w.Events, api.Measured{Token: q.Token})
 	}
 	for _, q := range p.LogDirs {
 		w.Events = append(w.Events, w.logDirs(q))
 	}
 	if p.Again {
-		w.Events = append(w.Events, planner.Continue{})
+		w.Events = append(w.Events, api.Continue{})
 	}
 }
 
-func (w *JobWorld) apply(body planner.WriteBody) planner.Result {
+func (w *JobWorld) apply(body api.WriteBody) api.Result {
 	switch b := body.(type) {
-	case planner.SetState:
+	case api.SetState:
 		s := w.States[b.ID]
 		if b.State.LeaderEpoch != s.State.LeaderEpoch {
 			w.EpochsAt[b.ID] = append(w.EpochsAt[b.ID], w.Now)
 		}
 		s.State, s.Zxid = b.State, w.Next()
 		s.State.PartitionEpoch++
-		return planner.Result{Version: int32(s.State.PartitionEpoch)}
-	case planner.CreateState:
-		w.States[b.ID] = &planner.StateRead{ID: b.ID, Exists: true, State: b.State, Zxid: w.Next()}
-	case planner.CreateTopic:
-		w.Topics[b.Name] = &planner.TopicRead{Name: b.Name, Created: w.Next(), Partitions: b.Partitions}
-	case planner.SetTopic:
+		return api.Result{Version: int32(s.State.PartitionEpoch)}
+	case api.CreateState:
+		w.States[b.ID] = &api.StateRead{ID: b.ID, Exists: true, State: b.State, Zxid: w.Next()}
+	case api.CreateTopic:
+		w.Topics[b.Name] = &api.TopicRead{Name: b.Name, Created: w.Next(), Partitions: b.Partitions}
+	case api.SetTopic:
 		t := w.Topics[b.Name]
 		t.Partitions, t.Wanted, t.Version, t.Zxid = b.Partitions, b.Wanted, t.Version+1, w.Next()
-		return planner.Result{Version: t.Version}
-	case planner.DeleteTopic:
-		maps.DeleteFunc(w.States, func(id partition.ID, _ *planner.StateRead) bool { return id.Topic == b.Name })
+		return api.Result{Version: t.Version}
+	case api.DeleteTopic:
+		maps.DeleteFunc(w.States, func(id partition.ID, _ *api.StateRead) bool { return id.Topic == b.Name })
 		delete(w.Topics, b.Name)
 		delete(w.Configs, "topics/"+b.Name)
-	case planner.SaveBrokerHistory:
+	case api.SaveBrokerHistory:
 		if w.Refuses == "/baton/brokers" {
-			return planner.Result{Outcome: planner.Failed, Reason: "not authorized"}
+			return api.Result{Outcome: api.Failed, Reason: "not authorized"}
 		}
 		w.History = &b.BrokerHistory
-	case planner.SaveJob:
+	case api.SaveJob:
 		if b.Version != w.Version {
-			return planner.Result{Outcome: planner.Conflict}
+			return api.Result{Outcome: api.Conflict}
 		}
 		w.Job, w.Version = &job.Job{Head: b.Head, Steps: w.Job.Steps}, w.Version+1
-		w.Events = append(w.Events, planner.JobChanged{Job: w.Job, Version: w.Version})
-	case planner.SetThrottle:
+		w.Events = append(w.Events, api.JobChanged{Job: w.Job, Version: w.Version})
+	case api.SetThrottle:
 		return w.applyThrottle(b)
 	}
-	return planner.Result{}
+	return api.Result{}
 }
 
-func (w *JobWorld) applyThrottle(b planner.SetThrottle) planner.Result {
+func (w *JobWorld) applyThrottle(b api.SetThrottle) api.Result {
 	entity := b.ID()
 	last := w.Configs[entity]
 	next := b.Apply(last)
 	switch {
 	case next == last:
-		return planner.Result{}
+		return api.Result{}
 	case entity == w.Refuses:
-		return planner.Result{Outcome: planner.Failed, Reason: "/config/" + entity + ": not authorized"}
+		return api.Result{Outcome: api.Failed, Reason: "/config/" + entity + ": not authorized"}
 	case b.Topic != "" && w.Topics[b.Topic] == nil:
-		return planner.Result{Outcome: planner.Failed, Gone: true}
+		return api.Result{Outcome: api.Failed, Gone: true}
 	}
 	recorded := map[bool]job.Rates{false: w.Job.OwnRates, true: w.Job.OwnMoveRates}[b.Moves]
 	if b.Rate > 0 && !recorded.Cover(b.Broker, b.Rate) {
@@ -395,9 +396,9 @@ func (w *JobWorld) applyThrottle(b planner.SetThrottle) planner.Result {
 	if w.Configs[entity] = next; next == "" {
 		delete(w.Configs, entity)
 	}
-	w.Events = append(w.Events, planner.ConfigsChanged{Entities: []string{entity}}, w.throttlesOf(entity))
+	w.Events = append(w.Events, api.ConfigsChanged{Entities: []string{entity}}, w.throttlesOf(entity))
 	w.Notified++
-	return planner.Result{Written: true}
+	return api.Result{Written: true}
 }
 
 func hasEntry(list string, r job.Replica) bool {
@@ -413,27 +414,27 @@ func (w *JobWorld) Rate(broker int32) int64 {
 	return rate
 }
 
-func (w *JobWorld) serve(r planner.Request) planner.Event {
-	b, reply := w.Brokers[r.Broker], planner.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind, Whole: true}
+func (w *JobWorld) serve(r api.Request) api.Event {
+	b, reply := w.Brokers[r.Broker], api.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind, Whole: true}
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
 			id := partition.ID{Topic: t.Name, Number: p.Number}
-			if r.Kind == planner.LeaderAndISR {
+			if r.Kind == api.LeaderAndISR {
 				w.Leadership = append(w.Leadership, fmt.Sprintf("to %d: leader %d, epoch %d", r.Broker, p.State.Leader, p.State.LeaderEpoch))
 			}
 			switch l := b.Logs[id]; {
-			case b.Failed && r.Kind != planner.UpdateMetadata:
+			case b.Failed && r.Kind != api.UpdateMetadata:
 				reply.Whole = false
-				reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id, Code: kerr.KafkaStorageError.Code})
-			case r.Kind == planner.LeaderAndISR && l != nil && l == b.OtherID:
-				reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id, Code: kerr.InconsistentTopicID.Code})
-			case r.Kind == planner.LeaderAndISR && l == nil:
+				reply.Partitions = append(reply.Partitions, api.PartitionCode{ID: id, Code: kerr.KafkaStorageError.Code})
+			case r.Kind == api.LeaderAndISR && l != nil && l == b.OtherID:
+				reply.Partitions = append(reply.Partitions, api.PartitionCode{ID: id, Code: kerr.InconsistentTopicID.Code})
+			case r.Kind == api.LeaderAndISR && l == nil:
 				b.Logs[id] = &job.Log{Dir: cmp.Or(b.chosen[id], "/0")}
 				delete(b.chosen, id)
-			case r.Kind == planner.StopReplica && b.Fences && p.State.LeaderEpoch >= 0:
-				reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id, Code: 74}) // FENCED_LEADER_EPOCH
-			case r.Kind == planner.StopReplica:
-				if reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id}); l != nil && r.Delete && !b.Blind {
+			case r.Kind == api.StopReplica && b.Fences && p.State.LeaderEpoch >= 0:
+				reply.Partitions = append(reply.Partitions, api.PartitionCode{ID: id, Code: 74}) // FENCED_LEADER_EPOCH
+			case r.Kind == api.StopReplica:
+				if reply.Partitions = append(reply.Partitions, api.PartitionCode{ID: id}); l != nil && r.Delete && !b.Blind {
 					b.deleted = append(b.deleted, deletedLog{*l, w.Now + Minute})
 					delete(b.Logs, id)
 				}
@@ -460,24 +461,24 @@ func (w *JobWorld) Used(broker int32, disk int, withDeleted bool) int64 {
 	return n
 }
 
-func (w *JobWorld) logDirs(q planner.LogDirsRequest) planner.Event {
+func (w *JobWorld) logDirs(q api.LogDirsRequest) api.Event {
 	b := w.Brokers[q.Broker.ID]
 	switch {
 	case q.Dir != "" && b.Logs[q.ID] != nil && (!b.Moves || b.Logs[q.ID].Future):
 		w.t.Fatalf("AlterReplicaLogDirs starts a move of %v on broker %d", q.ID, q.Broker.ID)
 	case q.Dir != "" && b.Denies:
-		return planner.DirChosen{Broker: q.Broker.ID, ID: q.ID, Dir: q.Dir, Err: "it does not allow Baton Alter on the cluster"}
+		return api.DirChosen{Broker: q.Broker.ID, ID: q.ID, Dir: q.Dir, Err: "it does not allow Baton Alter on the cluster"}
 	case q.Dir != "":
 		if l := b.Logs[q.ID]; l != nil {
 			l.Future, l.FutureDir = true, q.Dir
 		} else {
 			b.chosen[q.ID] = q.Dir
 		}
-		return planner.DirChosen{Broker: q.Broker.ID, ID: q.ID, Dir: q.Dir}
+		return api.DirChosen{Broker: q.Broker.ID, ID: q.ID, Dir: q.Dir}
 	case b.Silent:
-		return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Err: "it has not responded"}
+		return api.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Err: "it has not responded"}
 	case b.Blind:
-		return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Load: &job.Load{HasFailedDir: true}}
+		return api.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Load: &job.Load{HasFailedDir: true}}
 	}
 	load := &job.Load{Logs: map[partition.ID]job.Log{}, ReportsFree: !b.Old, MovesLogs: b.Moves, HasFailedDir: b.Damaged}
 	for i, d := range b.Disks {
@@ -489,7 +490,7 @@ func (w *JobWorld) logDirs(q planner.LogDirsRequest) planner.Event {
 		load.Logs[id] = job.Log{Dir: l.Dir, Size: l.Size, Future: l.Future, FutureDir: l.FutureDir, FutureSize: l.FutureSize,
 			Traffic: w.Traffic[id], Largest: w.Sizes[id]}
 	}
-	return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Load: load}
+	return api.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Load: load}
 }
 
 // Behind returns the partitions that an online broker has to copy, or to catch up with.
@@ -529,10 +530,10 @@ func (w *JobWorld) Tick() {
 			}
 		}
 	}
-	w.Step(planner.Tick{})
+	w.Step(api.Tick{})
 }
 
-func (w *JobWorld) Wait(d planner.Millis, always ...func()) {
+func (w *JobWorld) Wait(d api.Millis, always ...func()) {
 	w.t.Helper()
 	for end := w.Now + d; w.Now < end; {
 		w.Tick()
@@ -543,7 +544,7 @@ func (w *JobWorld) Wait(d planner.Millis, always ...func()) {
 }
 
 // Until returns how long it took.
-func (w *JobWorld) Until(what string, done func() bool, always ...func()) planner.Millis {
+func (w *JobWorld) Until(what string, done func() bool, always ...func()) api.Millis {
 	w.t.Helper()
 	begun := w.Now
 	for !done() {

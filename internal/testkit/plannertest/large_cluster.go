@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/internal/testkit/scenario"
@@ -29,18 +30,18 @@ func LargeBrokers(absent int32) (out []cluster.Broker) {
 	return out
 }
 
-func LargeClaim() planner.Claimed {
-	c := planner.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5, Version: 5}, Batons: []int32{scenario.Self},
-		Settings: planner.Settings{RetryAfter: 1000}, Brokers: LargeBrokers(0)}
+func LargeClaim() api.Claimed {
+	c := api.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5, Version: 5}, Batons: []int32{scenario.Self},
+		Settings: api.Settings{RetryAfter: 1000}, Brokers: LargeBrokers(0)}
 	n := 0
 	for t := range BenchTopics {
-		topic := planner.TopicRead{Name: fmt.Sprintf("base-%05d", t), ID: cluster.TopicID{1, byte(t >> 8), byte(t)}}
+		topic := api.TopicRead{Name: fmt.Sprintf("base-%05d", t), ID: cluster.TopicID{1, byte(t >> 8), byte(t)}}
 		for i := range int32(BenchPartitions) {
 			r := []int32{int32(n%BenchBrokers) + 1, int32((n+1)%BenchBrokers) + 1, int32((n+2)%BenchBrokers) + 1}
 			n++
-			topic.Partitions = append(topic.Partitions, planner.PartitionRead{Number: i, Assignment: partition.Assignment{Replicas: r}})
+			topic.Partitions = append(topic.Partitions, api.PartitionRead{Number: i, Assignment: partition.Assignment{Replicas: r}})
 			c.States = append(c.States,
-				planner.StateRead{ID: partition.ID{Topic: topic.Name, Number: i}, Exists: true, Zxid: 1000, State: partition.State{
+				api.StateRead{ID: partition.ID{Topic: topic.Name, Number: i}, Exists: true, Zxid: 1000, State: partition.State{
 					ControllerEpoch: 4, LeaderAndISR: isr.LeaderAndISR{Leader: r[0], LeaderEpoch: 1, ISR: r, PartitionEpoch: 1}}})
 		}
 		c.Topics = append(c.Topics, topic)
@@ -52,14 +53,14 @@ func LargeClaim() planner.Claimed {
 // succeed.
 type InstantCluster struct {
 	M               *planner.Machine
-	Now             planner.Millis
-	Events          []planner.Event
+	Now             api.Millis
+	Events          []api.Event
 	Steps, Written  int
-	Replies         []planner.Reply
+	Replies         []api.Reply
 	MeasuresNothing bool
 }
 
-func (w *InstantCluster) Step(ev planner.Event) {
+func (w *InstantCluster) Step(ev api.Event) {
 	w.Events = append(w.Events, ev)
 	for len(w.Events) > 0 {
 		ev := w.Events[0]
@@ -69,52 +70,52 @@ func (w *InstantCluster) Step(ev planner.Event) {
 	}
 }
 
-func (w *InstantCluster) take(p planner.Plan) {
+func (w *InstantCluster) take(p api.Plan) {
 	for _, c := range p.Channels {
 		if !c.Close {
-			w.Events = append(w.Events, planner.ChannelUp{Broker: c.Broker.ID, Epoch: c.Broker.Epoch, Conn: uint64(c.Broker.ID)})
+			w.Events = append(w.Events, api.ChannelUp{Broker: c.Broker.ID, Epoch: c.Broker.Epoch, Conn: uint64(c.Broker.ID)})
 		}
 	}
 	w.Replies = append(w.Replies, p.Replies...)
-	var results []planner.Result
+	var results []api.Result
 	for _, write := range p.Writes {
 		w.Written++
 		version := int32(0)
-		if s, ok := write.Body.(planner.SetState); ok {
+		if s, ok := write.Body.(api.SetState); ok {
 			version = int32(s.State.PartitionEpoch) + 1
 		}
-		results = append(results, planner.Result{Seq: write.Seq, Outcome: planner.Applied, Version: version})
+		results = append(results, api.Result{Seq: write.Seq, Outcome: api.Applied, Version: version})
 		if len(results) == BenchBatch {
-			w.Events, results = append(w.Events, planner.Committed{Results: results}), nil
+			w.Events, results = append(w.Events, api.Committed{Results: results}), nil
 		}
 	}
 	if len(results) > 0 {
-		w.Events = append(w.Events, planner.Committed{Results: results})
+		w.Events = append(w.Events, api.Committed{Results: results})
 	}
 	for _, r := range p.Requests {
-		reply := planner.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind}
-		reply.Whole = r.Kind == planner.LeaderAndISR
+		reply := api.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind}
+		reply.Whole = r.Kind == api.LeaderAndISR
 		w.Events = append(w.Events, reply)
 	}
 	for _, r := range p.Reads {
 		if r.TopicConfig != "" {
-			w.Events = append(w.Events, planner.TopicConfigRead{Topic: r.TopicConfig})
+			w.Events = append(w.Events, api.TopicConfigRead{Topic: r.TopicConfig})
 		}
 	}
 	if w.MeasuresNothing {
 		p.Measures = nil
 	}
 	for _, q := range p.Measures {
-		answer := planner.Measured{Token: q.Token}
+		answer := api.Measured{Token: q.Token}
 		for _, a := range q.Asks {
 			for _, l := range a.Logs { // all replicas have the same records
 				answer.Logs = append(answer.Logs,
-					planner.MeasuredLog{Broker: a.Broker.ID, ID: l.ID, High: 100, Log: &election.Log{End: 100, Last: election.KnownEpoch(1)}})
+					api.MeasuredLog{Broker: a.Broker.ID, ID: l.ID, High: 100, Log: &election.Log{End: 100, Last: election.KnownEpoch(1)}})
 			}
 		}
 		w.Events = append(w.Events, answer)
 	}
 	if p.Again {
-		w.Events = append(w.Events, planner.Continue{})
+		w.Events = append(w.Events, api.Continue{})
 	}
 }

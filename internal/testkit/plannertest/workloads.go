@@ -3,8 +3,8 @@ package plannertest
 import (
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
-	"baton/planner"
 )
 
 // TicksOfAJob counts ticks, and questions for the progress, while a job with one step for each partition waits for a receiver with a disk
@@ -25,7 +25,7 @@ func TicksOfAJob(disk int64) Workload {
 		return func() {
 			for range 20 {
 				w.Now += 100
-				w.M.Step(w.Now, planner.Tick{})
+				w.M.Step(w.Now, api.Tick{})
 				w.M.Job()
 			}
 		}

@@ -2,6 +2,7 @@ package replication_test
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/internal/testkit/replication"
@@ -17,7 +18,7 @@ type outcome struct {
 	leader     int  // an index of the view's replicas; -1: the partition waits for an operator
 	seesLoss   bool // it takes it as proven that an in-sync replica has lost records
 	asksEpochs bool // it has asked a broker where the leader epochs of its log begin
-	report     *planner.ElectionLoss
+	report     *api.ElectionLoss
 }
 
 func hasInSyncOnline(v replication.View) bool {
@@ -30,13 +31,13 @@ func hasInSyncOnline(v replication.View) bool {
 }
 
 // claimed returns a cluster with the partition of a view. If no in-sync replica is online, its topic has the strategy longest.
-func claimed(v replication.View, minISR int8) planner.Claimed {
-	c := planner.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 2}, Settings: planner.Settings{MinISR: int32(minISR), RetryAfter: 500,
+func claimed(v replication.View, minISR int8) api.Claimed {
+	c := api.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 2}, Settings: api.Settings{MinISR: int32(minISR), RetryAfter: 500,
 		LogComparisonWait: 600_000, MinComparisonWait: 60_000}}
 	if !hasInSyncOnline(v) {
 		c.Settings.Recovery.Default = recovery.TakeLongest
 	}
-	state, assignment := planner.StateRead{ID: id, Exists: true, Zxid: 10}, partition.Assignment{}
+	state, assignment := api.StateRead{ID: id, Exists: true, Zxid: 10}, partition.Assignment{}
 	state.State.Leader, state.State.LeaderEpoch = -1, epoch.Leader(v.LeaderEpoch)
 	for i, r := range v.Replicas() {
 		broker := int32(i)
@@ -47,16 +48,16 @@ func claimed(v replication.View, minISR int8) planner.Claimed {
 			c.Brokers = append(c.Brokers, cluster.Broker{ID: broker, Epoch: epoch.Broker(20 + i)})
 		}
 	}
-	c.States = []planner.StateRead{state}
-	c.Topics = []planner.TopicRead{{Name: id.Topic, Partitions: []planner.PartitionRead{{Assignment: assignment}}}}
+	c.States = []api.StateRead{state}
+	c.Topics = []api.TopicRead{{Name: id.Topic, Partitions: []api.PartitionRead{{Assignment: assignment}}}}
 	return c
 }
 
 // decide lets a Baton claim that cluster, and lets all its waits end.
 func decide(m *planner.Machine, v replication.View, minISR int8) outcome {
-	out, events := outcome{leader: -1}, []planner.Event{claimed(v, minISR)}
-	for _, now := range []planner.Millis{0, 5_000, 70_000, 700_000, 1_400_000} {
-		for events = append(events, planner.Tick{}); len(events) > 0 && out.leader < 0; events = events[1:] {
+	out, events := outcome{leader: -1}, []api.Event{claimed(v, minISR)}
+	for _, now := range []api.Millis{0, 5_000, 70_000, 700_000, 1_400_000} {
+		for events = append(events, api.Tick{}); len(events) > 0 && out.leader < 0; events = events[1:] {
 			events = out.answer(v, m.Step(now, events[0]), events)
 		}
 	}
@@ -64,29 +65,29 @@ func decide(m *planner.Machine, v replication.View, minISR int8) outcome {
 }
 
 // answer appends what ZooKeeper and the brokers answer to a plan.
-func (o *outcome) answer(v replication.View, plan planner.Plan, events []planner.Event) []planner.Event {
+func (o *outcome) answer(v replication.View, plan api.Plan, events []api.Event) []api.Event {
 	for _, c := range plan.Channels {
-		events = append(events, planner.ChannelUp{Broker: c.Broker.ID, Epoch: c.Broker.Epoch, Conn: uint64(c.Broker.Epoch)})
+		events = append(events, api.ChannelUp{Broker: c.Broker.ID, Epoch: c.Broker.Epoch, Conn: uint64(c.Broker.Epoch)})
 	}
 	for _, w := range plan.Writes {
-		result := planner.Result{Seq: w.Seq}
+		result := api.Result{Seq: w.Seq}
 		switch body := w.Body.(type) {
-		case planner.SetState:
+		case api.SetState:
 			o.leader, result.Version = int(body.State.Leader), int32(body.State.PartitionEpoch)+1
 			o.report = w.Loss
-		case planner.SaveBrokerHistory:
+		case api.SaveBrokerHistory:
 			o.seesLoss = o.seesLoss || body.LossFor > 0
 		}
-		events = append(events, planner.Committed{Results: []planner.Result{result}})
+		events = append(events, api.Committed{Results: []api.Result{result}})
 	}
 	for range plan.Reads {
-		events = append(events, planner.TopicConfigRead{Topic: id.Topic, Age: 86_400_000})
+		events = append(events, api.TopicConfigRead{Topic: id.Topic, Age: 86_400_000})
 	}
 	for _, r := range plan.Requests {
-		events = append(events, planner.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind, Whole: true})
+		events = append(events, api.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind, Whole: true})
 	}
 	for _, m := range plan.Measures {
-		measured := planner.Measured{Token: m.Token}
+		measured := api.Measured{Token: m.Token}
 		for _, ask := range m.Asks {
 			o.asksEpochs = o.asksEpochs || ask.Logs[0].Epochs
 			measured.Logs = append(measured.Logs, measure(v, ask.Broker.ID, ask.Logs[0].Epochs))
@@ -94,17 +95,17 @@ func (o *outcome) answer(v replication.View, plan planner.Plan, events []planner
 		events = append(events, measured)
 	}
 	if plan.Again {
-		events = append(events, planner.Continue{})
+		events = append(events, api.Continue{})
 	}
 	return events
 }
 
 // measure returns what a broker that has restarted says of its log. It says neither the last epoch nor the high watermark of a log whose
 // records are all deleted.
-func measure(v replication.View, broker int32, withEpochs bool) planner.MeasuredLog {
+func measure(v replication.View, broker int32, withEpochs bool) api.MeasuredLog {
 	r := v.Replicas()[broker]
 	log := election.Log{Start: int64(r.Start), End: int64(r.End), Last: election.KnownEpoch(election.NoEpoch)}
-	out := planner.MeasuredLog{Broker: broker, ID: id, Log: &log}
+	out := api.MeasuredLog{Broker: broker, ID: id, Log: &log}
 	if r.Start < r.End {
 		log.Last, out.High = election.KnownEpoch(int32(r.Epochs[r.End-1])), int64(r.HighWatermark)
 	} else if r.End > 0 {

@@ -3,13 +3,13 @@ package scenario
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // checkPlan checks, in every step of every scenario, the parts of a plan that the scenarios do not print.
-func (w *World) checkPlan(ev planner.Event, p planner.Plan) {
+func (w *World) checkPlan(ev api.Event, p api.Plan) {
 	for _, x := range p.Writes {
 		w.checkDecision(x, p.Decisions)
 	}
@@ -22,21 +22,21 @@ func (w *World) checkPlan(ev planner.Event, p planner.Plan) {
 		}
 	}
 	for _, l := range p.Learned {
-		noted := slices.ContainsFunc(p.Notes, func(n planner.Note) bool { return n.Decision != nil && n.Decision.Seq == l.Seq })
-		if noted != (l.What == planner.Applied) {
+		noted := slices.ContainsFunc(p.Notes, func(n api.Note) bool { return n.Decision != nil && n.Decision.Seq == l.Seq })
+		if noted != (l.What == api.Applied) {
 			w.T.Errorf("the write of %v has the result %v after %T, but its note exists: %v", l.ID, l.What, ev, noted)
 		}
 	}
 }
 
 // checkDecision checks that the journal can say why a state is written, and that urgent writes overtake the others.
-func (w *World) checkDecision(x planner.Write, decisions []*planner.Decision) {
+func (w *World) checkDecision(x api.Write, decisions []*api.Decision) {
 	switch x.Body.(type) {
-	case planner.SetState, planner.CreateState:
+	case api.SetState, api.CreateState:
 	default:
 		return
 	}
-	i := slices.IndexFunc(decisions, func(d *planner.Decision) bool { return d.Seq == x.Seq })
+	i := slices.IndexFunc(decisions, func(d *api.Decision) bool { return d.Seq == x.Seq })
 	if i < 0 {
 		w.T.Fatalf("no decision explains the write %s", showWrite(x.Body))
 	}
@@ -44,9 +44,9 @@ func (w *World) checkDecision(x planner.Write, decisions []*planner.Decision) {
 	if d.Trigger == nil || len(d.Replicas) == 0 && d.Strategy != partition.Refence {
 		w.T.Errorf("%v: the decision lacks its trigger or the replicas that were considered: %+v", d.ID, d)
 	}
-	want, known := map[partition.Strategy]planner.Class{
-		planner.ISRChange: planner.ISR, partition.Shrink: planner.Offline, partition.Leaderless: planner.Offline,
-		partition.ControlledShutdown: planner.Offline, partition.Initial: planner.Topics, partition.PreferredElection: planner.Bulk,
+	want, known := map[partition.Strategy]api.Class{
+		api.ISRChange: api.ISR, partition.Shrink: api.Offline, partition.Leaderless: api.Offline,
+		partition.ControlledShutdown: api.Offline, partition.Initial: api.Topics, partition.PreferredElection: api.Bulk,
 	}[d.Strategy]
 	if known && x.Class != want {
 		w.T.Errorf("%v: a write for %s has class %d, want %d", d.ID, d.Strategy, x.Class, want)
@@ -54,7 +54,7 @@ func (w *World) checkDecision(x planner.Write, decisions []*planner.Decision) {
 }
 
 // checkRequest checks that a request is sorted, and that a LeaderAndIsr has the addresses of exactly the leaders that it names.
-func (w *World) checkRequest(r planner.Request) {
+func (w *World) checkRequest(r api.Request) {
 	var ids []partition.ID
 	var leaders, live []int32
 	for _, t := range r.Topics {
@@ -72,7 +72,7 @@ func (w *World) checkRequest(r planner.Request) {
 		live = append(live, b.ID)
 	}
 	slices.Sort(leaders)
-	if leaders = slices.Compact(leaders); r.Kind == planner.LeaderAndISR && !slices.Equal(leaders, live) {
+	if leaders = slices.Compact(leaders); r.Kind == api.LeaderAndISR && !slices.Equal(leaders, live) {
 		w.T.Errorf("LeaderAndIsr to %d names the leaders %v, and has the addresses of %v", r.Broker, leaders, live)
 	}
 	if r.Seq <= w.lastRequest {

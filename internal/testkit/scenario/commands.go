@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/internal/model/loss"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/quota"
 	"baton/recovery"
 )
@@ -34,17 +34,17 @@ func init() {
 		// failover, with the arguments and the input of claim: another Baton becomes active, and also reads what this one has saved
 		"failover": failover,
 		// settings, with the arguments of claim: the settings change
-		"settings": func(w *World) { w.Step(planner.SettingsChanged{Settings: w.settings()}) },
+		"settings": func(w *World) { w.Step(api.SettingsChanged{Settings: w.settings()}) },
 		// brokers, topics, refresh: the input was read from ZooKeeper
 		"brokers": func(w *World) {
 			in := w.parse()
-			w.Step(planner.BrokersChanged{Brokers: in.brokers, Bad: in.badBrokers, BadIDs: in.badIDs})
+			w.Step(api.BrokersChanged{Brokers: in.brokers, Bad: in.badBrokers, BadIDs: in.badIDs})
 		},
 		"topics": func(w *World) {
 			in := w.parse()
-			w.Step(planner.TopicsChanged{Topics: in.topics, States: in.states, Gone: w.args.rest()})
+			w.Step(api.TopicsChanged{Topics: in.topics, States: in.states, Gone: w.args.rest()})
 		},
-		"refresh": func(w *World) { w.reads = nil; w.Step(planner.Refreshed{States: w.parse().states}) },
+		"refresh": func(w *World) { w.reads = nil; w.Step(api.Refreshed{States: w.parse().states}) },
 		// default [unclean=true] [dynamic-min-isr=N] [bad]: the cluster-wide dynamic default
 		"default": func(w *World) { w.Step(w.defaults("unclean", w.args.has("bad"))) },
 		// elect preferred|unclean [all] [timeout=MS] [t-0 …]: ElectLeaders. candidate=ID version=N [live=2@12,3@13] names the new
@@ -52,7 +52,7 @@ func init() {
 		"elect": elect,
 		// preferred-znode [t-0 …] [bad] [absent]: /admin/preferred_replica_election
 		"preferred-znode": func(w *World) {
-			ev := planner.PreferredRequested{Exists: !w.args.has("absent")}
+			ev := api.PreferredRequested{Exists: !w.args.has("absent")}
 			if w.args.has("bad") {
 				ev.Bad = "garbage"
 			}
@@ -60,18 +60,18 @@ func init() {
 			w.Step(ev)
 		},
 		// continue: the machine continues with deferred work
-		"continue": func(w *World) { w.Step(planner.Continue{}) },
+		"continue": func(w *World) { w.Step(api.Continue{}) },
 		// config TOPIC [unclean=true] [min-isr=N] [age=MS]
 		"config": config,
 		// work [TOPIC …]: deletion markers; input: the legacy reassignments
 		"work": func(w *World) {
-			w.Step(planner.WorkChanged{Deleting: w.args.rest(), Reassigning: w.parse().legacy})
+			w.Step(api.WorkChanged{Deleting: w.args.rest(), Reassigning: w.parse().legacy})
 		},
 		// directories BROKER …: log directory notifications
-		"directories": func(w *World) { w.Step(planner.LogDirFailed{Brokers: w.ids(), Paths: []string{"/n/1"}}) },
+		"directories": func(w *World) { w.Step(api.LogDirFailed{Brokers: w.ids(), Paths: []string{"/n/1"}}) },
 		// isr-changes PARTITION …: notifications of leaders that write the ISR to ZooKeeper themselves
 		"isr-changes": func(w *World) {
-			ev := planner.ISRChanged{Paths: []string{"/isr_change_notification/isr_change_1"}}
+			ev := api.ISRChanged{Paths: []string{"/isr_change_notification/isr_change_1"}}
 			for _, name := range w.args.rest() {
 				ev.Partitions = append(ev.Partitions, w.parseID(name))
 			}
@@ -83,25 +83,25 @@ func init() {
 		"disconnect": func(w *World) {
 			for _, b := range w.ids() {
 				delete(w.inFlight, b)
-				w.Step(planner.ChannelDown{Broker: b, Conn: uint64(b)*1000 + w.conns(b)})
+				w.Step(api.ChannelDown{Broker: b, Conn: uint64(b)*1000 + w.conns(b)})
 			}
 		},
 		// refused BROKER [unserved] [guard=TEXT]: the broker refuses connections
 		"refused": func(w *World) {
 			served, guard := !w.args.has("unserved"), w.args.text("guard", "")
 			for _, b := range w.ids() {
-				w.Step(planner.BrokerRefused{Broker: b, Epoch: w.chans[b], Served: served, Evidence: "refuses connections", Guard: guard})
+				w.Step(api.BrokerRefused{Broker: b, Epoch: w.chans[b], Served: served, Evidence: "refuses connections", Guard: guard})
 			}
 		},
 		// fenced BROKER [follows|unknown] t-0=EPOCH …: the broker knows a newer leader epoch of partitions that it should lead, the same one
 		// with another leader, or an older one
 		"fenced": func(w *World) {
-			var ev planner.LeadersFenced
+			var ev api.LeadersFenced
 			follows, unknown := w.args.has("follows"), w.args.has("unknown")
 			for _, a := range w.args.rest() {
 				if name, v, ok := strings.Cut(a, "="); ok {
 					ev.Partitions = append(ev.Partitions,
-						planner.FencedLeader{ID: w.parseID(name), Epoch: epoch.Leader(w.parseNum(v)), Follows: follows, Unknown: unknown})
+						api.FencedLeader{ID: w.parseID(name), Epoch: epoch.Leader(w.parseNum(v)), Follows: follows, Unknown: unknown})
 				} else {
 					ev.Broker = int32(w.parseNum(a))
 				}
@@ -117,9 +117,9 @@ func init() {
 		// conflict NAME, fail NAME [gone]: other results of a write. For a conflict, the input is the state in ZooKeeper.
 		"conflict": conflict,
 		"fail": func(w *World) {
-			r := planner.Result{Outcome: planner.Failed, Reason: "not sent", Gone: w.args.has("gone")}
+			r := api.Result{Outcome: api.Failed, Reason: "not sent", Gone: w.args.has("gone")}
 			r.Seq = w.takeWrite(w.args.rest()[0]).Seq
-			w.Step(planner.Committed{Results: []planner.Result{r}})
+			w.Step(api.Committed{Results: []api.Result{r}})
 		},
 		// measured: the oldest measurement returns. The input has a line for each log: BROKER t-0 START..END EPOCH [parted=OFFSET]
 		// [sent=EPOCH] [committed=OFFSET/EPOCH[/AGE] [newest=EPOCH@OFFSET] [stored]], or BROKER t-0 silent REASON. An epoch that is not known
@@ -134,12 +134,12 @@ func init() {
 		// shutdown BROKER@EPOCH
 		"shutdown": func(w *World) {
 			b := w.parseBroker(w.args.rest()[0])
-			w.call(planner.ControlledShutdown{Broker: b.ID, BrokerEpoch: b.Epoch})
+			w.call(api.ControlledShutdown{Broker: b.ID, BrokerEpoch: b.Epoch})
 		},
 		// producer-ids BROKER@EPOCH
 		"producer-ids": func(w *World) {
 			b := w.parseBroker(w.args.rest()[0])
-			w.call(planner.AllocateProducerIDs{Broker: b.ID, BrokerEpoch: b.Epoch})
+			w.call(api.AllocateProducerIDs{Broker: b.ID, BrokerEpoch: b.Epoch})
 		},
 		"create": create,
 		// reassign t-0=1,2 t-1=cancel … [timeout=MS]
@@ -173,44 +173,44 @@ func init() {
 		// more TOPIC: some of the topic's znodes are deleted, others remain
 		"more": func(w *World) {
 			x := w.takeWrite("znodes-" + w.args.rest()[0])
-			w.Step(planner.Committed{Results: []planner.Result{{Seq: x.Seq, More: true}}})
+			w.Step(api.Committed{Results: []api.Result{{Seq: x.Seq, More: true}}})
 		},
 		// tick [after=MS]
-		"tick": func(w *World) { w.Step(planner.Tick{}) },
+		"tick": func(w *World) { w.Step(api.Tick{}) },
 		"role-lost": func(w *World) {
-			w.Step(planner.RoleLost{Reason: strings.Join(w.args.rest(), " ")})
-			w.writes, w.inFlight = nil, map[int32]planner.Request{}
+			w.Step(api.RoleLost{Reason: strings.Join(w.args.rest(), " ")})
+			w.writes, w.inFlight = nil, map[int32]api.Request{}
 		},
 		// drain BROKER … [pace=N], undrain BROKER …: an operator drains brokers, or ends that
 		"drain": func(w *World) {
-			pace, body := int(w.num("pace", 100)), planner.ChangeDrained{}
+			pace, body := int(w.num("pace", 100)), api.ChangeDrained{}
 			for _, id := range w.ids() {
-				body.Drain = append(body.Drain, planner.DrainedBroker{ID: id, Who: "ann", PerSecond: pace})
+				body.Drain = append(body.Drain, api.DrainedBroker{ID: id, Who: "ann", PerSecond: pace})
 			}
 			w.call(body)
 		},
-		"undrain": func(w *World) { w.call(planner.ChangeDrained{Undrain: w.ids()}) },
+		"undrain": func(w *World) { w.call(api.ChangeDrained{Undrain: w.ids()}) },
 		// forget-plan BROKER: an operator reads the plan. forget BROKER: the operator sends the command, with the stakes of the last plan.
 		"forget-plan": forgetPlan,
-		"forget":      func(w *World) { w.call(planner.ForgetBroker{ID: w.ids()[0], Who: "ann", Accepted: w.plan.Stakes}) },
+		"forget":      func(w *World) { w.call(api.ForgetBroker{ID: w.ids()[0], Who: "ann", Accepted: w.plan.Stakes}) },
 		// image: all partitions in the machine's image
 		"image": image,
 	}
 }
 
-func (w *World) settings() planner.Settings {
-	set := planner.Settings{
+func (w *World) settings() api.Settings {
+	set := api.Settings{
 		UncleanElection: w.args.has("unclean"), TopicIDs: !w.args.has("no-ids"), LeaderRecovery: !w.args.has("no-recovery"),
 		LeadersWriteISR: w.args.has("leaders-write-isr"), ReusesOldLogs: w.args.has("reuses-old-logs"),
 		Partitions: 1, Factor: 2, RetryAfter: 1000, ToldWait: 5000, MaxSuspectsPercent: 50, DistrustFor: 60_000,
 		SuspectNone: w.args.has("suspect-none"), DeleteTopics: !w.args.has("no-delete"), QuotaWindow: 11_000,
 		AutoRebalance: w.args.has("rebalance"), RebalancePercent: int(w.num("rebalance", 0)),
-		RebalanceEvery:  planner.Millis(w.num("every", 60000)),
-		MeasureReturned: planner.Millis(w.num("measure-returned", 0)), LogComparisonWait: planner.Millis(w.num("log-wait", 600_000)),
+		RebalanceEvery:  api.Millis(w.num("every", 60000)),
+		MeasureReturned: api.Millis(w.num("measure-returned", 0)), LogComparisonWait: api.Millis(w.num("log-wait", 600_000)),
 		NoSamples:          !w.args.has("samples"),
 		MinISR:             int32(w.num("min-isr", 1)),
-		MinComparisonWait:  planner.Millis(w.num("min-log-wait", 0)),
-		RebalancePerSecond: int(w.num("per-second", 0)), SettledAfter: planner.Millis(w.num("settled", 0)),
+		MinComparisonWait:  api.Millis(w.num("min-log-wait", 0)),
+		RebalancePerSecond: int(w.num("per-second", 0)), SettledAfter: api.Millis(w.num("settled", 0)),
 		MaxUnderWay: int(w.num("in-flight", 0)),
 		Recovery:    recovery.Policy{Default: recovery.Strategy(w.args.text("recovery", "")), WaitMS: w.num("recovery-wait", 0)},
 	}
@@ -222,26 +222,26 @@ func (w *World) settings() planner.Settings {
 	return set
 }
 
-func (w *World) claimed() planner.Claimed {
+func (w *World) claimed() api.Claimed {
 	set := w.settings()
 	e := int32(w.num("epoch", 5))
 	in := w.parse()
-	c := planner.Claimed{
+	c := api.Claimed{
 		ID: Self, Fence: epoch.Fence{Epoch: epoch.Controller(e), Version: e}, Settings: set, Brokers: in.brokers, BadBrokers: in.badBrokers,
 		BadIDs: in.badIDs,
 		Topics: in.topics, States: in.states, Batons: []int32{Self}, Defaults: w.defaults("default", false), Reassigning: in.legacy,
 		History: in.history,
 	}
 	if by := w.num("registrations-by", 0); by > 0 { // the controller epoch of a /baton/registrations that lists no broker
-		c.Registrations = &planner.Registrations{ControllerEpoch: epoch.Controller(by)}
+		c.Registrations = &api.Registrations{ControllerEpoch: epoch.Controller(by)}
 	}
 	if b := w.num("unlisted", -1); b >= 0 {
-		c.PassedOver = []planner.PassedOverReplica{{Broker: int32(b)}}
+		c.PassedOver = []api.PassedOverReplica{{Broker: int32(b)}}
 	}
 	if b := w.num("passed-over", -1); b >= 0 { // in each partition, by the election before its state, an hour ago
 		for _, s := range in.states {
-			t := in.topics[slices.IndexFunc(in.topics, func(t planner.TopicRead) bool { return t.Name == s.ID.Topic })]
-			c.PassedOver = append(c.PassedOver, planner.PassedOverReplica{ID: s.ID, Broker: int32(b), AgeMS: 3_600_000,
+			t := in.topics[slices.IndexFunc(in.topics, func(t api.TopicRead) bool { return t.Name == s.ID.Topic })]
+			c.PassedOver = append(c.PassedOver, api.PassedOverReplica{ID: s.ID, Broker: int32(b), AgeMS: 3_600_000,
 				Election: loss.Election{Created: t.Created, LeaderEpoch: int32(s.State.LeaderEpoch) - 1}})
 		}
 	}
@@ -252,7 +252,7 @@ func (w *World) claimed() planner.Claimed {
 }
 
 func config(w *World) {
-	ev := planner.TopicConfigRead{}
+	ev := api.TopicConfigRead{}
 	if v := w.args.text("unclean", ""); v != "" {
 		b := v == "true"
 		ev.Unclean = &b
@@ -264,14 +264,14 @@ func config(w *World) {
 		v := int32(n)
 		ev.MinISR = &v
 	}
-	ev.Age = planner.Millis(w.num("age", 3_600_000))
+	ev.Age = api.Millis(w.num("age", 3_600_000))
 	ev.Topic = w.args.rest()[0]
 	w.reads = nil
 	w.Step(ev)
 }
 
-func (w *World) defaults(key string, bad bool) planner.DefaultsChanged {
-	var ev planner.DefaultsChanged
+func (w *World) defaults(key string, bad bool) api.DefaultsChanged {
+	var ev api.DefaultsChanged
 	if v := w.args.text(key, ""); v != "" {
 		on := v == "true"
 		ev.Unclean = &on
@@ -286,14 +286,14 @@ func (w *World) defaults(key string, bad bool) planner.DefaultsChanged {
 }
 
 func elect(w *World) {
-	body := planner.ElectLeaders{All: w.args.has("all"), Timeout: planner.Millis(w.num("timeout", 30000))}
+	body := api.ElectLeaders{All: w.args.has("all"), Timeout: api.Millis(w.num("timeout", 30000))}
 	if w.args.has("unclean") {
-		body.Type = planner.Unclean
+		body.Type = api.Unclean
 	} else if !w.args.has("preferred") {
 		w.T.Fatal("elect needs preferred or unclean")
 	}
 	if id := w.num("candidate", -1); id >= 0 {
-		body.Candidate = &planner.Candidate{ID: int32(id), PartitionEpoch: epoch.Partition(w.num("version", 0)), Live: map[int32]epoch.Broker{}}
+		body.Candidate = &api.Candidate{ID: int32(id), PartitionEpoch: epoch.Partition(w.num("version", 0)), Live: map[int32]epoch.Broker{}}
 		for s := range strings.SplitSeq(w.args.text("live", ""), ",") {
 			if s != "" {
 				b := w.parseBroker(s)
@@ -325,17 +325,17 @@ func connect(w *World) {
 	}
 	for _, b := range ids {
 		delete(w.inFlight, b)
-		w.Step(planner.ChannelUp{Broker: b, Epoch: w.chans[b], Conn: uint64(b)*1000 + w.conns(b)})
+		w.Step(api.ChannelUp{Broker: b, Epoch: w.chans[b], Conn: uint64(b)*1000 + w.conns(b)})
 	}
 }
 
 func conflict(w *World) {
-	r := planner.Result{Outcome: planner.Conflict, Found: &planner.StateRead{}}
+	r := api.Result{Outcome: api.Conflict, Found: &api.StateRead{}}
 	r.Seq = w.takeWrite(w.args.rest()[0]).Seq
 	if in := w.parse(); len(in.states) > 0 {
 		r.Found = &in.states[0]
 	}
-	w.Step(planner.Committed{Results: []planner.Result{r}})
+	w.Step(api.Committed{Results: []api.Result{r}})
 }
 
 // measured answers the oldest measurement, and for the logs of other brokers the oldest one that has asked them.
@@ -343,10 +343,10 @@ func measured(w *World) {
 	if len(w.measures) == 0 {
 		w.T.Fatal("no measurement is in flight")
 	}
-	var logs []planner.MeasuredLog
+	var logs []api.MeasuredLog
 	for _, line := range w.input {
 		f := strings.Fields(line)
-		l := planner.MeasuredLog{Broker: int32(w.parseNum(f[0])), ID: w.parseID(f[1])}
+		l := api.MeasuredLog{Broker: int32(w.parseNum(f[0])), ID: w.parseID(f[1])}
 		f = slices.DeleteFunc(f, func(x string) bool {
 			if v, ok := strings.CutPrefix(x, "sent="); ok { // the last leader epoch that the broker was sent
 				l.WasSent, l.Sent = true, epoch.Leader(w.parseNum(v))
@@ -391,7 +391,7 @@ func measured(w *World) {
 			if v, ok := strings.CutPrefix(x, "committed="); ok { // OFFSET/EPOCH, or OFFSET/EPOCH/AGE
 				end, e, _ := strings.Cut(v, "/")
 				if of, age, known := strings.Cut(e, "/"); known {
-					e, l.CommittedAge = of, planner.Millis(w.parseNum(age))
+					e, l.CommittedAge = of, api.Millis(w.parseNum(age))
 				}
 				l.Committed = &election.HighWatermark{End: w.parseNum(end), Epoch: int32(w.parseNum(e))}
 				return true
@@ -415,16 +415,16 @@ func measured(w *World) {
 		logs = append(logs, l)
 	}
 	w.input = nil
-	for i := 0; i >= 0; i = slices.IndexFunc(w.measures, func(q planner.Measure) bool { return len(logs) > 0 && asks(q, logs[0].Broker) }) {
+	for i := 0; i >= 0; i = slices.IndexFunc(w.measures, func(q api.Measure) bool { return len(logs) > 0 && asks(q, logs[0].Broker) }) {
 		q := w.measures[i]
 		w.measures = slices.Delete(w.measures, i, i+1)
-		w.Step(planner.Measured{Token: q.Token, Logs: slices.Clone(logs)})
-		logs = slices.DeleteFunc(logs, func(l planner.MeasuredLog) bool { return asks(q, l.Broker) })
+		w.Step(api.Measured{Token: q.Token, Logs: slices.Clone(logs)})
+		logs = slices.DeleteFunc(logs, func(l api.MeasuredLog) bool { return asks(q, l.Broker) })
 	}
 }
 
-func asks(q planner.Measure, broker int32) bool {
-	return slices.ContainsFunc(q.Asks, func(a planner.Ask) bool { return a.Broker.ID == broker })
+func asks(q api.Measure, broker int32) bool {
+	return slices.ContainsFunc(q.Asks, func(a api.Ask) bool { return a.Broker.ID == broker })
 }
 
 func answer(w *World) {
@@ -452,16 +452,16 @@ func (w *World) reply(b int32, code int16, codes map[string]int16) {
 		w.T.Fatalf("broker %d has no request in flight", b)
 	}
 	delete(w.inFlight, b)
-	ev := planner.BrokerReplied{Broker: b, Conn: r.Conn, Seq: r.Seq, Code: code}
+	ev := api.BrokerReplied{Broker: b, Conn: r.Conn, Seq: r.Seq, Code: code}
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
 			id := partition.ID{Topic: t.Name, Number: p.Number}
-			ev.Partitions = append(ev.Partitions, planner.PartitionCode{ID: id, Code: codes[id.String()]})
+			ev.Partitions = append(ev.Partitions, api.PartitionCode{ID: id, Code: codes[id.String()]})
 			delete(codes, id.String())
 		}
 	}
-	if ev.Whole = w.errorsOnly && r.Kind == planner.LeaderAndISR; ev.Whole {
-		ev.Partitions = slices.DeleteFunc(ev.Partitions, func(p planner.PartitionCode) bool { return p.Code == 0 })
+	if ev.Whole = w.errorsOnly && r.Kind == api.LeaderAndISR; ev.Whole {
+		ev.Partitions = slices.DeleteFunc(ev.Partitions, func(p api.PartitionCode) bool { return p.Code == 0 })
 	}
 	w.Step(ev)
 }
@@ -502,19 +502,19 @@ func alter(w *World) {
 	if w.args.has("recovering") {
 		req.Recovery = isr.Recovering
 	}
-	api := int16(w.num("api", 3))
+	version := int16(w.num("api", 3))
 	rest := w.args.rest()
 	b, id := w.parseBroker(rest[0]), w.parseID(rest[1])
-	it := planner.AlterItem{Topic: id.Topic, Number: id.Number, Request: req}
+	it := api.AlterItem{Topic: id.Topic, Number: id.Number, Request: req}
 	if t := w.M.View().Image.Topic(id.Topic); t != nil {
 		it.TopicID = t.ID
 	}
-	w.call(planner.AlterPartition{Broker: b.ID, BrokerEpoch: b.Epoch, Version: api, Items: []planner.AlterItem{it}})
+	w.call(api.AlterPartition{Broker: b.ID, BrokerEpoch: b.Epoch, Version: version, Items: []api.AlterItem{it}})
 }
 
 // create NAME … [partitions=N] [factor=N] [timeout=MS] [id=N] [validate] [automatic] [on=1,2;2,3] [config=KEY:VALUE|KEY]
 func create(w *World) {
-	t := planner.NewTopic{
+	t := api.NewTopic{
 		Partitions: int32(w.num("partitions", -1)), Factor: int16(w.num("factor", -1)), ID: cluster.TopicID{byte(w.num("id", 9))},
 	}
 	if on := w.args.text("on", ""); on != "" {
@@ -524,11 +524,11 @@ func create(w *World) {
 		}
 	}
 	if key, value, ok := strings.Cut(w.args.text("config", ""), ":"); ok {
-		t.Configs = []planner.TopicConfig{{Name: key, Value: &value}}
+		t.Configs = []api.TopicConfig{{Name: key, Value: &value}}
 	} else if key != "" {
-		t.Configs = []planner.TopicConfig{{Name: key}}
+		t.Configs = []api.TopicConfig{{Name: key}}
 	}
-	body := planner.CreateTopics{Caller: w.caller(), Timeout: planner.Millis(w.num("timeout", 30000)), ValidateOnly: w.args.has("validate")}
+	body := api.CreateTopics{Caller: w.caller(), Timeout: api.Millis(w.num("timeout", 30000)), ValidateOnly: w.args.has("validate")}
 	body.Automatic = w.args.has("automatic")
 	for _, name := range w.args.rest() {
 		t.Name = name
@@ -540,10 +540,10 @@ func create(w *World) {
 
 // reassign t-0=1,2 t-1=cancel …
 func reassign(w *World) {
-	body := planner.AlterReassignments{Timeout: planner.Millis(w.num("timeout", 30000))}
+	body := api.AlterReassignments{Timeout: api.Millis(w.num("timeout", 30000))}
 	for _, a := range w.args.rest() {
 		name, v, _ := strings.Cut(a, "=")
-		r := planner.Reassignment{ID: w.parseID(name)}
+		r := api.Reassignment{ID: w.parseID(name)}
 		if v != "cancel" {
 			r.Replicas = append([]int32{}, w.list(v)...)
 		}
@@ -553,11 +553,11 @@ func reassign(w *World) {
 }
 
 func deleteTopics(w *World) {
-	body := planner.DeleteTopics{Caller: w.caller(), Timeout: planner.Millis(w.num("timeout", 30000))}
+	body := api.DeleteTopics{Caller: w.caller(), Timeout: api.Millis(w.num("timeout", 30000))}
 	for _, name := range w.args.rest() {
-		t := planner.TopicToDelete{Name: name}
+		t := api.TopicToDelete{Name: name}
 		if id, ok := strings.CutPrefix(name, "id="); ok {
-			t = planner.TopicToDelete{ID: cluster.TopicID{byte(w.parseNum(id))}}
+			t = api.TopicToDelete{ID: cluster.TopicID{byte(w.parseNum(id))}}
 		}
 		body.Topics = append(body.Topics, t)
 	}
@@ -565,25 +565,25 @@ func deleteTopics(w *World) {
 }
 
 func createPartitions(w *World) {
-	body := planner.CreatePartitions{Caller: w.caller(), Timeout: planner.Millis(w.num("timeout", 30000)),
+	body := api.CreatePartitions{Caller: w.caller(), Timeout: api.Millis(w.num("timeout", 30000)),
 		ValidateOnly: w.args.has("validate")}
 	rest := w.args.rest()
-	t := planner.CreatePartitionsTopic{Name: rest[0], Count: int32(w.parseNum(rest[1]))}
+	t := api.CreatePartitionsTopic{Name: rest[0], Count: int32(w.parseNum(rest[1]))}
 	if len(rest) > 2 {
 		t.Assignments = [][]int32{}
 		for l := range strings.SplitSeq(rest[2], ";") {
 			t.Assignments = append(t.Assignments, w.list(strings.Trim(l, "-")))
 		}
 	}
-	body.Topics = []planner.CreatePartitionsTopic{t}
+	body.Topics = []api.CreatePartitionsTopic{t}
 	w.call(body)
 }
 
 func quotas(w *World) {
-	var ev planner.QuotasChanged
+	var ev api.QuotasChanged
 	for _, a := range w.args.rest() {
 		name, v, _ := strings.Cut(a, "=")
-		r := planner.QuotaRead{Entity: quota.Entity{Client: quota.NamedScope(name)}}
+		r := api.QuotaRead{Entity: quota.Entity{Client: quota.NamedScope(name)}}
 		if v != "none" {
 			rate := float64(w.parseNum(v))
 			r.Rate = &rate
@@ -594,13 +594,13 @@ func quotas(w *World) {
 }
 
 // caller parses by=CLIENT [strict].
-func (w *World) caller() planner.Caller {
-	return planner.Caller{Client: quota.Client{User: "ANONYMOUS", ID: w.args.text("by", "")}, Strict: w.args.has("strict")}
+func (w *World) caller() api.Caller {
+	return api.Caller{Client: quota.Client{User: "ANONYMOUS", ID: w.args.text("by", "")}, Strict: w.args.has("strict")}
 }
 
-func (w *World) call(body planner.CallBody) {
+func (w *World) call(body api.CallBody) {
 	w.Token++
-	w.Step(planner.Call{Token: w.Token, Body: body})
+	w.Step(api.Call{Token: w.Token, Body: body})
 }
 
 func image(w *World) {

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/tier"
-	"baton/planner"
 
 	"github.com/cockroachdb/datadriven"
 )
@@ -55,12 +55,12 @@ func (w *World) deleteEverything() (problems []string) {
 	for round := range 6 { // a topic that is being created is deleted in the next round; together they outlast every pause
 		marked := slices.Sorted(slices.Values(w.M.TopicNames()))
 		names = append(names, marked...)
-		w.Step(planner.WorkChanged{Deleting: marked})
+		w.Step(api.WorkChanged{Deleting: marked})
 		if w.finishWork(); round == 1 {
 			w.registerAll()
 		}
 		w.Now += 200_000
-		w.Step(planner.Tick{})
+		w.Step(api.Tick{})
 	}
 	w.finishWork()
 	if left := w.M.TopicNames(); len(left) > 0 {
@@ -90,10 +90,10 @@ func (w *World) registerAll() {
 			all = append(all, cluster.Broker{ID: id, Epoch: 900 + epoch.Broker(id)})
 		}
 	}
-	w.Step(planner.BrokersChanged{Brokers: all})
+	w.Step(api.BrokersChanged{Brokers: all})
 	for _, b := range all {
 		delete(w.inFlight, b.ID)
-		w.Step(planner.ChannelUp{Broker: b.ID, Epoch: b.Epoch, Conn: 1_000_000 + uint64(b.ID)})
+		w.Step(api.ChannelUp{Broker: b.ID, Epoch: b.Epoch, Conn: 1_000_000 + uint64(b.ID)})
 	}
 }
 
@@ -117,13 +117,13 @@ func (w *World) finishWork() {
 }
 
 // readResult returns what a read finds if ZooKeeper has the same as the image.
-func (w *World) readResult(r planner.Read) planner.Event {
+func (w *World) readResult(r api.Read) api.Event {
 	if r.TopicConfig != "" {
-		return planner.TopicConfigRead{Topic: r.TopicConfig}
+		return api.TopicConfigRead{Topic: r.TopicConfig}
 	}
-	var ev planner.Refreshed
+	var ev api.Refreshed
 	for _, id := range r.States {
-		s := planner.StateRead{ID: id, Zxid: 50}
+		s := api.StateRead{ID: id, Zxid: 50}
 		if p := w.M.View().Image.Partition(id); p != nil {
 			s.Exists, s.State = p.Known, p.State
 		}

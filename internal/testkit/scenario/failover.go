@@ -4,30 +4,31 @@ import (
 	"maps"
 	"slices"
 
+	"baton/controller/api"
 	"baton/planner"
 )
 
 // saved is what the active Baton has stored in ZooKeeper for the next one.
 type saved struct {
-	history   *planner.BrokerHistory
-	historyAt planner.Millis
-	removed   map[string]planner.RemovedTopic
-	forgotten []planner.ForgottenBroker
+	history   *api.BrokerHistory
+	historyAt api.Millis
+	removed   map[string]api.RemovedTopic
+	forgotten []api.ForgottenBroker
 }
 
 // commit returns the result of a successful write, and keeps what the next Baton would read of it.
-func (w *World) commit(x planner.Write) planner.Committed {
+func (w *World) commit(x api.Write) api.Committed {
 	switch b := x.Body.(type) {
-	case planner.SaveBrokerHistory:
+	case api.SaveBrokerHistory:
 		w.saved.history, w.saved.historyAt = &b.BrokerHistory, w.Now
-	case planner.SaveForgotten:
-		w.saved.forgotten = slices.DeleteFunc(w.saved.forgotten, func(o planner.ForgottenBroker) bool { return o.ID == b.ID })
+	case api.SaveForgotten:
+		w.saved.forgotten = slices.DeleteFunc(w.saved.forgotten, func(o api.ForgottenBroker) bool { return o.ID == b.ID })
 		if !b.Done() {
 			w.saved.forgotten = append(w.saved.forgotten, b.ForgottenBroker)
 		}
-	case planner.SaveRemovedTopic:
+	case api.SaveRemovedTopic:
 		if w.saved.removed == nil {
-			w.saved.removed = map[string]planner.RemovedTopic{}
+			w.saved.removed = map[string]api.RemovedTopic{}
 		}
 		b.Zxid = 60 // after the states, whose default is 50
 		w.saved.removed[b.Name] = b.RemovedTopic
@@ -35,7 +36,7 @@ func (w *World) commit(x planner.Write) planner.Committed {
 			delete(w.saved.removed, b.Name)
 		}
 	}
-	return planner.Committed{Results: []planner.Result{Applied(x)}}
+	return api.Committed{Results: []api.Result{Applied(x)}}
 }
 
 func failover(w *World) {

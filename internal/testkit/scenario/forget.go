@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"baton/controller/api"
 	"baton/internal/base/phrase"
-	"baton/planner"
 )
 
 func forgetPlan(w *World) {
@@ -21,11 +21,11 @@ func forgetPlan(w *World) {
 	}
 }
 
-func showForgotten(b planner.SaveForgotten) string {
+func showForgotten(b api.SaveForgotten) string {
 	if b.Done() {
 		return fmt.Sprintf("forgotten-%d: deleted", b.ID)
 	}
-	logs := phrase.Each(b.Logs, func(l planner.HostedLog) string {
+	logs := phrase.Each(b.Logs, func(l api.HostedLog) string {
 		if l.MayBeReplaced {
 			return l.Partition.String() + "?"
 		}
@@ -34,7 +34,7 @@ func showForgotten(b planner.SaveForgotten) string {
 		}
 		return l.Partition.String()
 	})
-	stakes := phrase.Each(b.Stakes, func(s planner.PartitionAtRisk) string {
+	stakes := phrase.Each(b.Stakes, func(s api.PartitionAtRisk) string {
 		return fmt.Sprintf("%v@%d %v", s.Partition, s.LeaderEpoch, s.Risk)
 	})
 	return fmt.Sprintf("forgotten-%d: by %d, returned %t, logs %v, stakes [%s]",

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // health prints what the status, the verdict and the metrics say about partitions and brokers.
@@ -24,7 +24,7 @@ func health(w *World) {
 			w.printf("leader %d is not heard: %s", id, why)
 		}
 	}
-	if st.Rescues != (planner.RecoveryStats{}) {
+	if st.Rescues != (api.RecoveryStats{}) {
 		w.printf("recoveries %+v; %d wait for brokers %v for %d ms; lost records: %v",
 			st.Rescues, st.Awaiting, st.AwaitedBrokers, st.AwaitedFor, st.LostRecords)
 	}

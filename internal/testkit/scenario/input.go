@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 
 	"github.com/cockroachdb/datadriven"
 )
@@ -16,12 +16,12 @@ import (
 // given is the parsed input of a command.
 type given struct {
 	brokers    []cluster.Broker
-	badBrokers []planner.Bad
+	badBrokers []api.Bad
 	badIDs     []int32
-	topics     []planner.TopicRead
-	states     []planner.StateRead
-	legacy     planner.LegacyReassignments
-	history    *planner.BrokerHistory
+	topics     []api.TopicRead
+	states     []api.StateRead
+	legacy     api.LegacyReassignments
+	history    *api.BrokerHistory
 }
 
 func (w *World) parse() given {
@@ -34,12 +34,12 @@ func (w *World) parse() given {
 				in.brokers = append(in.brokers, w.parseBroker(b))
 			}
 		case "bad-broker":
-			in.badBrokers = append(in.badBrokers, planner.Bad{Path: "/brokers/ids/" + f[1], Reason: strings.Join(f[2:], " ")})
+			in.badBrokers = append(in.badBrokers, api.Bad{Path: "/brokers/ids/" + f[1], Reason: strings.Join(f[2:], " ")})
 			in.badIDs = append(in.badIDs, int32(w.parseNum(f[1])))
 		case "topic":
 			in.topics = append(in.topics, w.parseTopic(f[1:]))
 		case "bad-topic":
-			in.topics = append(in.topics, planner.TopicRead{Name: f[1], Bad: strings.Join(f[2:], " ")})
+			in.topics = append(in.topics, api.TopicRead{Name: f[1], Bad: strings.Join(f[2:], " ")})
 		case "state":
 			in.states = append(in.states, w.parseState(f[1:]))
 		case "legacy":
@@ -75,8 +75,8 @@ func (w *World) parseID(s string) partition.ID {
 }
 
 // parseTopic parses NAME [id=N] [version=N] [zxid=N] [created=N] [wanted=N] [without-reassignments] : 1,2,3 2,3,1
-func (w *World) parseTopic(f []string) planner.TopicRead {
-	t := planner.TopicRead{Name: f[0], FreshID: cluster.TopicID{99}}
+func (w *World) parseTopic(f []string) api.TopicRead {
+	t := api.TopicRead{Name: f[0], FreshID: cluster.TopicID{99}}
 	lists := false
 	for _, x := range f[1:] {
 		key, v, _ := strings.Cut(x, "=")
@@ -85,7 +85,7 @@ func (w *World) parseTopic(f []string) planner.TopicRead {
 			lists = true
 		case lists:
 			n := int32(len(t.Partitions))
-			t.Partitions = append(t.Partitions, planner.PartitionRead{Number: n, Assignment: w.parseAssignment(x)})
+			t.Partitions = append(t.Partitions, api.PartitionRead{Number: n, Assignment: w.parseAssignment(x)})
 		case key == "id":
 			t.ID = cluster.TopicID{byte(w.parseNum(v))}
 		case key == "version":
@@ -113,8 +113,8 @@ func (w *World) parseAssignment(s string) partition.Assignment {
 }
 
 // parseLegacy parses version=N zxid=N : t-0=1,2 … invalid=REASON
-func (w *World) parseLegacy(f []string) planner.LegacyReassignments {
-	r := planner.LegacyReassignments{Exists: true}
+func (w *World) parseLegacy(f []string) api.LegacyReassignments {
+	r := api.LegacyReassignments{Exists: true}
 	entries := false
 	for _, x := range f {
 		key, v, _ := strings.Cut(x, "=")
@@ -124,7 +124,7 @@ func (w *World) parseLegacy(f []string) planner.LegacyReassignments {
 		case x == ":":
 			entries = true
 		case entries:
-			r.Items = append(r.Items, planner.Reassignment{ID: w.parseID(key), Replicas: w.list(v)})
+			r.Items = append(r.Items, api.Reassignment{ID: w.parseID(key), Replicas: w.list(v)})
 		case key == "version":
 			r.Version = int32(w.parseNum(v))
 		case key == "zxid":
@@ -137,8 +137,8 @@ func (w *World) parseLegacy(f []string) planner.LegacyReassignments {
 }
 
 // parseState parses t-0 leader=1 epoch=0 isr=1,2 version=0 [by=4] [zxid=N], t-0 absent, or t-0 bad REASON.
-func (w *World) parseState(f []string) planner.StateRead {
-	s := planner.StateRead{ID: w.parseID(f[0]), Exists: true, Zxid: 50}
+func (w *World) parseState(f []string) api.StateRead {
+	s := api.StateRead{ID: w.parseID(f[0]), Exists: true, Zxid: 50}
 	s.State.ControllerEpoch = 4
 	for i, x := range f[1:] {
 		key, v, _ := strings.Cut(x, "=")
@@ -167,7 +167,7 @@ func (w *World) parseState(f []string) planner.StateRead {
 		case "zxid":
 			s.Zxid = w.parseNum(v)
 		case "age":
-			s.Age = planner.Millis(w.parseNum(v))
+			s.Age = api.Millis(w.parseNum(v))
 		default:
 			w.T.Fatalf("state: %q", x)
 		}
@@ -177,8 +177,8 @@ func (w *World) parseState(f []string) planner.StateRead {
 
 // parseHistory parses [by=4] [age=MS] [seen=MS] offline=ID/MS registered=ID/MS copy=PARTITION/ID/VERSION. That copy was
 // never in sync up to that version of the state.
-func (w *World) parseHistory(f []string) *planner.BrokerHistory {
-	h := &planner.BrokerHistory{ControllerEpoch: 4}
+func (w *World) parseHistory(f []string) *api.BrokerHistory {
+	h := &api.BrokerHistory{ControllerEpoch: 4}
 	for _, x := range f {
 		key, v, _ := strings.Cut(x, "=")
 		id, ms, _ := strings.Cut(v, "/")
@@ -186,18 +186,18 @@ func (w *World) parseHistory(f []string) *planner.BrokerHistory {
 		case "by":
 			h.ControllerEpoch = epoch.Controller(w.parseNum(v))
 		case "age":
-			h.Age = planner.Millis(w.parseNum(v))
+			h.Age = api.Millis(w.parseNum(v))
 		case "seen":
-			h.Seen = planner.Millis(w.parseNum(v))
+			h.Seen = api.Millis(w.parseNum(v))
 		case "offline":
-			h.Offline = append(h.Offline, planner.BrokerSince{ID: int32(w.parseNum(id)), For: planner.Millis(w.parseNum(ms))})
+			h.Offline = append(h.Offline, api.BrokerSince{ID: int32(w.parseNum(id)), For: api.Millis(w.parseNum(ms))})
 		case "copy":
 			broker, version, _ := strings.Cut(ms, "/")
 			copies := []int32{int32(w.parseNum(broker))}
-			h.Incomplete = append(h.Incomplete, planner.IncompleteReplicas{ID: w.parseID(id), Copies: copies, NeverInSync: copies,
+			h.Incomplete = append(h.Incomplete, api.IncompleteReplicas{ID: w.parseID(id), Copies: copies, NeverInSync: copies,
 				UpTo: epoch.Partition(w.parseNum(version))})
 		case "registered":
-			h.Registered = append(h.Registered, planner.BrokerSince{ID: int32(w.parseNum(id)), For: planner.Millis(w.parseNum(ms))})
+			h.Registered = append(h.Registered, api.BrokerSince{ID: int32(w.parseNum(id)), For: api.Millis(w.parseNum(ms))})
 		default:
 			w.T.Fatalf("history: %q", x)
 		}
@@ -206,7 +206,7 @@ func (w *World) parseHistory(f []string) *planner.BrokerHistory {
 }
 
 // Claimed returns what a claim reads of a cluster, which is given in the form of the scenario files.
-func Claimed(t *testing.T, lines ...string) planner.Claimed {
+func Claimed(t *testing.T, lines ...string) api.Claimed {
 	w := &World{T: t, input: lines, args: &arguments{&datadriven.TestData{}, map[string]bool{}}}
 	return w.claimed()
 }

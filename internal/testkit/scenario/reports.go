@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/loss"
-	"baton/planner"
 	"baton/recovery"
 )
 
@@ -25,9 +25,9 @@ func init() {
 		"snapshot": snapshot,
 		// silent BROKER [unconfirmed]: the broker has closed its connection and does not answer. With unconfirmed, no other Baton says so.
 		"silent": func(w *World) {
-			ev := planner.BrokerRefused{Served: true, Silent: true, Evidence: "does not answer"}
+			ev := api.BrokerRefused{Served: true, Silent: true, Evidence: "does not answer"}
 			if w.args.has("unconfirmed") {
-				ev.Guard, ev.GuardName = "no other Baton confirms it", planner.GuardUnconfirmed
+				ev.Guard, ev.GuardName = "no other Baton confirms it", api.GuardUnconfirmed
 			}
 			ev.Broker = w.ids()[0]
 			ev.Epoch = w.chans[ev.Broker]
@@ -36,16 +36,16 @@ func init() {
 		// lags BROKER t-0 epoch=N: the broker has an older leader epoch than N of a partition that it should lead
 		"lags": func(w *World) {
 			e, rest := epoch.Leader(w.num("epoch", 0)), w.args.rest()
-			lagging := []planner.FencedLeader{{ID: w.parseID(rest[1]), Epoch: e, Unknown: true}}
-			w.Step(planner.LeadersFenced{Broker: w.list(rest[0])[0], Partitions: lagging})
+			lagging := []api.FencedLeader{{ID: w.parseID(rest[1]), Epoch: e, Unknown: true}}
+			w.Step(api.LeadersFenced{Broker: w.list(rest[0])[0], Partitions: lagging})
 		},
 	})
 }
 
 // printJournal prints the notes that step leaves out, and the reasons for decisions.
-func (w *World) printJournal(p planner.Plan) {
+func (w *World) printJournal(p api.Plan) {
 	for _, n := range p.Notes {
-		if n.Kind == planner.NoteElection || n.Kind == planner.NoteISRChange || n.Kind == planner.NoteBroker {
+		if n.Kind == api.NoteElection || n.Kind == api.NoteISRChange || n.Kind == api.NoteBroker {
 			w.printf("note %s: %s", n.Kind, n.Line())
 		}
 	}
@@ -98,7 +98,7 @@ func snapshot(w *World) {
 var noon = time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
 
 // recordOutages does what a Baton does with the outages in a plan.
-func (w *World) recordOutages(p planner.Plan) {
+func (w *World) recordOutages(p api.Plan) {
 	record := func(o *loss.Outage) {
 		if o != nil {
 			w.outages = w.outages.With(o.At(noon.Add(time.Duration(w.Now) * time.Millisecond)))

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/loss"
 	"baton/internal/testkit/tier"
@@ -48,21 +49,21 @@ func runScenarios(t *testing.T, errorsOnly bool) {
 type World struct {
 	T        *testing.T
 	M        *planner.Machine
-	Now      planner.Millis
+	Now      api.Millis
 	conn     uint64
 	Token    uint64
-	writes   []planner.Write
-	reads    []planner.Read
-	measures []planner.Measure
+	writes   []api.Write
+	reads    []api.Read
+	measures []api.Measure
 	chans    map[int32]epoch.Broker // open channels
-	inFlight map[int32]planner.Request
+	inFlight map[int32]api.Request
 	out      strings.Builder
 	outages  loss.Record
 	args     *arguments
 	input    []string
 	saved    saved
-	plan     planner.ForgetPlan // the last one that the operator has seen
-	replied  []uint64           // the tokens of calls
+	plan     api.ForgetPlan // the last one that the operator has seen
+	replied  []uint64       // the tokens of calls
 
 	lastRequest uint64 // its Seq
 	errorsOnly  bool   // responses to LeaderAndIsr name only the partitions with an error
@@ -70,7 +71,7 @@ type World struct {
 }
 
 func NewWorld(errorsOnly bool) *World {
-	return &World{M: planner.New(), chans: map[int32]epoch.Broker{}, inFlight: map[int32]planner.Request{}, errorsOnly: errorsOnly}
+	return &World{M: planner.New(), chans: map[int32]epoch.Broker{}, inFlight: map[int32]api.Request{}, errorsOnly: errorsOnly}
 }
 
 // arguments rejects arguments that a command does not use. Otherwise a scenario with a misspelt argument would test something else.
@@ -123,7 +124,7 @@ func (w *World) run(t *testing.T, d *datadriven.TestData) string {
 	if d.Input != "" {
 		w.input = strings.Split(strings.TrimSpace(d.Input), "\n")
 	}
-	w.Now += planner.Millis(w.num("after", 0))
+	w.Now += api.Millis(w.num("after", 0))
 	do, ok := commands[d.Cmd]
 	if !ok {
 		d.Fatalf(t, "unknown command %q", d.Cmd)
@@ -146,7 +147,7 @@ func (w *World) run(t *testing.T, d *datadriven.TestData) string {
 func (w *World) printf(format string, args ...any) { fmt.Fprintf(&w.out, format+"\n", args...) }
 
 // Step passes an event to the machine and prints its plan.
-func (w *World) Step(ev planner.Event) {
+func (w *World) Step(ev api.Event) {
 	p := w.M.Step(w.Now, ev)
 	if err := w.M.Verify(); err != nil {
 		w.printf("broken invariant: %v", err)
@@ -157,8 +158,8 @@ func (w *World) Step(ev planner.Event) {
 	}
 	for _, n := range p.Notes {
 		switch n.Kind {
-		case planner.NoteElection, planner.NoteISRChange, planner.NoteBroker: // the writes show this
-		case planner.NoteShortLog: // the command losses shows this
+		case api.NoteElection, api.NoteISRChange, api.NoteBroker: // the writes show this
+		case api.NoteShortLog: // the command losses shows this
 		default:
 			w.printf("note %s: %s", n.Kind, n.Text)
 		}
@@ -221,46 +222,46 @@ func (w *World) Step(ev planner.Event) {
 }
 
 // Target is the name of a write in a scenario, for example the partition or the topic.
-func Target(b planner.WriteBody) string {
+func Target(b api.WriteBody) string {
 	switch b := b.(type) {
-	case planner.SetState:
+	case api.SetState:
 		return b.ID.String()
-	case planner.CreateState:
+	case api.CreateState:
 		return b.ID.String()
-	case planner.RestoreState:
+	case api.RestoreState:
 		return b.ID.String()
-	case planner.SaveRemovedTopic:
+	case api.SaveRemovedTopic:
 		return "removed-" + b.Name
-	case planner.SaveDrained:
+	case api.SaveDrained:
 		return "drained"
-	case planner.SaveRegistrations:
+	case api.SaveRegistrations:
 		return "registrations"
-	case planner.SaveForgotten:
+	case api.SaveForgotten:
 		return fmt.Sprint("forgotten-", b.ID)
-	case planner.SaveBrokerHistory:
+	case api.SaveBrokerHistory:
 		return "broker-history"
-	case planner.SetTopic:
+	case api.SetTopic:
 		return b.Name
-	case planner.CreateTopic:
+	case api.CreateTopic:
 		return b.Name
-	case planner.NextProducerIDs:
+	case api.NextProducerIDs:
 		return "producer-ids"
-	case planner.SetLegacyReassignments:
+	case api.SetLegacyReassignments:
 		return "legacy"
-	case planner.MarkTopic:
+	case api.MarkTopic:
 		return "mark-" + b.Topic
-	case planner.ConfirmMarker:
+	case api.ConfirmMarker:
 		return "marker-" + b.Topic
-	case planner.DropMarker:
+	case api.DropMarker:
 		return "drop-" + b.Topic
-	case planner.DeleteTopic:
+	case api.DeleteTopic:
 		return "znodes-" + b.Name
 	}
 	return "notifications"
 }
 
-func (w *World) takeWrite(name string) planner.Write {
-	i := slices.IndexFunc(w.writes, func(x planner.Write) bool { return Target(x.Body) == name })
+func (w *World) takeWrite(name string) api.Write {
+	i := slices.IndexFunc(w.writes, func(x api.Write) bool { return Target(x.Body) == name })
 	if i < 0 {
 		w.T.Fatalf("no write of %s is in flight", name)
 	}
@@ -270,30 +271,30 @@ func (w *World) takeWrite(name string) planner.Write {
 }
 
 // Applied returns the result of a successful write.
-func Applied(x planner.Write) planner.Result {
-	r := planner.Result{Seq: x.Seq}
+func Applied(x api.Write) api.Result {
+	r := api.Result{Seq: x.Seq}
 	switch b := x.Body.(type) {
-	case planner.SetState:
+	case api.SetState:
 		r.Version = int32(b.State.PartitionEpoch) + 1
-	case planner.RestoreState:
+	case api.RestoreState:
 		r.Version = b.Least
-	case planner.SetTopic:
+	case api.SetTopic:
 		r.Version = b.Version + 1
-	case planner.SetLegacyReassignments:
+	case api.SetLegacyReassignments:
 		r.Version = b.Version + 1
-	case planner.NextProducerIDs:
+	case api.NextProducerIDs:
 		r.Start, r.Length = 4000, 1000
 	}
 	return r
 }
 
-func showWrite(b planner.WriteBody) string {
+func showWrite(b api.WriteBody) string {
 	switch b := b.(type) {
-	case planner.SetState:
+	case api.SetState:
 		return fmt.Sprintf("%v: %s, by %d, over version %d", b.ID, showState(b.State, false), b.State.ControllerEpoch, b.State.PartitionEpoch)
-	case planner.CreateState:
+	case api.CreateState:
 		return fmt.Sprintf("%v: %s, by %d, new", b.ID, showState(b.State, false), b.State.ControllerEpoch)
-	case planner.SaveRemovedTopic:
+	case api.SaveRemovedTopic:
 		switch {
 		case !b.SupersededBy.IsZero():
 			return fmt.Sprintf("removed-%s: superseded by id %d", b.Name, b.SupersededBy[0])
@@ -301,45 +302,45 @@ func showWrite(b planner.WriteBody) string {
 			return fmt.Sprintf("removed-%s: nothing to keep", b.Name)
 		}
 		return fmt.Sprintf("removed-%s: id %d, %d partitions", b.Name, b.ID[0], len(b.Partitions))
-	case planner.RestoreState:
+	case api.RestoreState:
 		over := "new"
 		if !b.New {
 			over = fmt.Sprintf("over version %d", b.State.PartitionEpoch)
 		}
 		return fmt.Sprintf("%v: %s, by %d, %s, until its version is %d", b.ID, showState(b.State, false), b.State.ControllerEpoch, over, b.Least)
-	case planner.SaveDrained:
+	case api.SaveDrained:
 		return fmt.Sprintf("drained: %v", b.Brokers)
-	case planner.SaveRegistrations:
+	case api.SaveRegistrations:
 		return fmt.Sprintf("registrations: %v", b.Brokers)
-	case planner.SaveForgotten:
+	case api.SaveForgotten:
 		return showForgotten(b)
-	case planner.SaveBrokerHistory:
+	case api.SaveBrokerHistory:
 		return "broker-history: " + showHistory(b.BrokerHistory)
-	case planner.SetTopic:
+	case api.SetTopic:
 		wanted := ""
 		if b.Wanted > 0 {
 			wanted = fmt.Sprintf(", %d replicas wanted", b.Wanted)
 		}
 		return fmt.Sprintf("topic %s: id %d, %s, over version %d%s", b.Name, b.ID[0], showLists(b.Partitions), b.Version, wanted)
-	case planner.CreateTopic:
+	case api.CreateTopic:
 		return fmt.Sprintf("topic %s: id %d, %s, new, %d configs", b.Name, b.ID[0], showLists(b.Partitions), len(b.Configs))
-	case planner.NextProducerIDs:
+	case api.NextProducerIDs:
 		return fmt.Sprintf("producer-ids: the next block, for %d", b.Broker)
-	case planner.SetLegacyReassignments:
+	case api.SetLegacyReassignments:
 		return fmt.Sprintf("legacy: remaining %v, over version %d", b.Left, b.Version)
-	case planner.MarkTopic:
+	case api.MarkTopic:
 		return "mark-" + b.Topic
-	case planner.ConfirmMarker:
+	case api.ConfirmMarker:
 		return fmt.Sprintf("marker-%s: do the marker and the topic exist?", b.Topic)
-	case planner.DropMarker:
+	case api.DropMarker:
 		return fmt.Sprintf("drop-%s: delete the marker, topic known: %v", b.Topic, b.Known)
-	case planner.DeleteTopic:
+	case api.DeleteTopic:
 		return fmt.Sprintf("znodes-%s: delete some of the topic's znodes, at version %d", b.Name, b.Version)
 	}
 	return fmt.Sprintf("notifications: %+v", b)
 }
 
-func showHistory(h planner.BrokerHistory) string {
+func showHistory(h api.BrokerHistory) string {
 	out := []string{fmt.Sprintf("by %d, seen %d ms ago", h.ControllerEpoch, h.Seen)}
 	for _, b := range h.Offline {
 		out = append(out, fmt.Sprintf("%d offline for %d ms", b.ID, b.For))
@@ -383,7 +384,7 @@ func showHistory(h planner.BrokerHistory) string {
 	return strings.Join(out, ", ")
 }
 
-func showAsks(asks []planner.Ask) string {
+func showAsks(asks []api.Ask) string {
 	var out []string
 	for _, a := range asks {
 		var logs []string
@@ -402,7 +403,7 @@ func showAsks(asks []planner.Ask) string {
 	return strings.Join(out, "; ")
 }
 
-func showLists(parts []planner.PartitionRead) string {
+func showLists(parts []api.PartitionRead) string {
 	var out []string
 	for _, p := range parts {
 		out = append(out, fmt.Sprintf("%d on %s", p.Number, showAssignment(&p.Assignment)))
@@ -421,7 +422,7 @@ func showAssignment(a *partition.Assignment) string {
 	return text
 }
 
-func showLoss(l *planner.ElectionLoss) string {
+func showLoss(l *api.ElectionLoss) string {
 	if l == nil {
 		return ""
 	}
@@ -455,12 +456,12 @@ func showState(s partition.State, version bool) string {
 	return text
 }
 
-func showRequest(r planner.Request) string {
+func showRequest(r api.Request) string {
 	text := r.Kind.String()
 	if r.Delete {
 		text += " with delete"
 	}
-	if r.Kind == planner.UpdateMetadata {
+	if r.Kind == api.UpdateMetadata {
 		var ids []string
 		for _, l := range r.Live {
 			if l.ID == Self {
@@ -482,13 +483,13 @@ func showRequest(r planner.Request) string {
 				continue
 			}
 			text += fmt.Sprintf("\n    %s-%d: %s", t.Name, p.Number, showState(p.State, true))
-			if p.IsNew && r.Kind == planner.LeaderAndISR {
+			if p.IsNew && r.Kind == api.LeaderAndISR {
 				text += " new"
 			}
 			if p.Assignment.Reassigning() {
 				text += " on " + showAssignment(p.Assignment)
 			}
-			if len(p.Offline) > 0 && r.Kind == planner.UpdateMetadata {
+			if len(p.Offline) > 0 && r.Kind == api.UpdateMetadata {
 				text += fmt.Sprintf(" offline %v", p.Offline)
 			}
 		}
@@ -496,10 +497,10 @@ func showRequest(r planner.Request) string {
 	return text
 }
 
-func showReply(b planner.ReplyBody) string {
+func showReply(b api.ReplyBody) string {
 	out := showTopics(b)
 	switch r := b.(type) {
-	case planner.AlterPartitionReply:
+	case api.AlterPartitionReply:
 		if r.Err != nil {
 			return r.Err.Message
 		}
@@ -510,27 +511,27 @@ func showReply(b planner.ReplyBody) string {
 				out = append(out, fmt.Sprintf("%s-%d %s", it.Topic, it.Number, it.State))
 			}
 		}
-	case planner.ChangeDrainedReply:
+	case api.ChangeDrainedReply:
 		if r.Err != nil {
 			return r.Err.Message + ": " + r.Message
 		}
 		return "done"
-	case planner.ForgetBrokerReply:
+	case api.ForgetBrokerReply:
 		if r.Err != nil {
 			return r.Err.Message + ": " + r.Message
 		}
 		return "done"
-	case planner.ControlledShutdownReply:
+	case api.ControlledShutdownReply:
 		if r.Err != nil {
 			return r.Err.Message
 		}
 		return fmt.Sprintf("remaining %v", r.Remaining)
-	case planner.AllocateProducerIDsReply:
+	case api.AllocateProducerIDsReply:
 		if r.Err != nil {
 			return r.Err.Message
 		}
 		return fmt.Sprintf("%d ids from %d", r.Length, r.Start)
-	case planner.ElectLeadersReply:
+	case api.ElectLeadersReply:
 		if r.Err != nil {
 			return r.Err.Message
 		}
@@ -547,7 +548,7 @@ func showReply(b planner.ReplyBody) string {
 		if len(out) == 0 {
 			return "nothing"
 		}
-	case planner.CreateTopicsReply:
+	case api.CreateTopicsReply:
 		for _, t := range r.Topics {
 			if t.Err != nil {
 				out = append(out, fmt.Sprintf("%s %s: %s", t.Name, t.Err.Message, t.Message))
@@ -557,7 +558,7 @@ func showReply(b planner.ReplyBody) string {
 		}
 		out = append(out, throttle(r.Throttle)...)
 	}
-	if r, ok := b.(planner.AlterReassignmentsReply); ok {
+	if r, ok := b.(api.AlterReassignmentsReply); ok {
 		if r.Err != nil {
 			return r.Err.Message
 		}
@@ -573,9 +574,9 @@ func showReply(b planner.ReplyBody) string {
 	return strings.Join(out, "; ")
 }
 
-func showTopics(b planner.ReplyBody) (out []string) {
+func showTopics(b api.ReplyBody) (out []string) {
 	switch r := b.(type) {
-	case planner.DeleteTopicsReply:
+	case api.DeleteTopicsReply:
 		for _, t := range r.Topics {
 			text := fmt.Sprintf("%q deleted", t.Name)
 			if t.Err != nil {
@@ -584,7 +585,7 @@ func showTopics(b planner.ReplyBody) (out []string) {
 			out = append(out, text)
 		}
 		out = append(out, throttle(r.Throttle)...)
-	case planner.CreatePartitionsReply:
+	case api.CreatePartitionsReply:
 		for _, t := range r.Topics {
 			text := t.Name + ": partitions added"
 			if t.Err != nil {
@@ -597,7 +598,7 @@ func showTopics(b planner.ReplyBody) (out []string) {
 	return out
 }
 
-func throttle(wait planner.Millis) []string {
+func throttle(wait api.Millis) []string {
 	if wait == 0 {
 		return nil
 	}

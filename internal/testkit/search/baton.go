@@ -3,6 +3,7 @@ package search
 import (
 	"reflect"
 
+	"baton/controller/api"
 	"baton/internal/model/election"
 	"baton/internal/model/stall"
 	"baton/partition"
@@ -13,15 +14,15 @@ import (
 type term struct {
 	machine   *planner.Machine
 	queue     []func() // the writes, requests and answers on their way, which are delivered in this order
-	calls     map[uint64]func(planner.ReplyBody)
+	calls     map[uint64]func(api.ReplyBody)
 	conns     [maxBrokers + 1]uint64
-	claimedAt planner.Millis
-	readAt    planner.Millis // when the logs are sampled next
+	claimedAt api.Millis
+	readAt    api.Millis // when the logs are sampled next
 }
 
 // claim starts a term. A Baton that takes over has the samples that it took as a standby.
 func (r *run) claim() {
-	r.term = term{machine: planner.New(), calls: map[uint64]func(planner.ReplyBody){}, claimedAt: r.now, readAt: r.now + sampleEvery}
+	r.term = term{machine: planner.New(), calls: map[uint64]func(api.ReplyBody){}, claimedAt: r.now, readAt: r.now + sampleEvery}
 	for i := range r.brokers {
 		r.brokers[i].asking, r.brokers[i].backlog = false, nil
 	}
@@ -31,15 +32,15 @@ func (r *run) claim() {
 		r.claims(&claimed)
 	}
 	r.step(claimed)
-	r.send(planner.JobChanged{Job: r.zk.job, Version: r.zk.jobVersion})
+	r.send(api.JobChanged{Job: r.zk.job, Version: r.zk.jobVersion})
 }
 
 func (r *run) later(do func()) { r.queue = append(r.queue, do) }
 
-func (r *run) send(e planner.Event) { r.later(func() { r.step(e) }) }
+func (r *run) send(e api.Event) { r.later(func() { r.step(e) }) }
 
 // sendAfter sends an event later, unless the term has ended by then.
-func (r *run) sendAfter(d planner.Millis, e planner.Event) {
+func (r *run) sendAfter(d api.Millis, e api.Event) {
 	machine := r.machine
 	r.after(d, func() {
 		if r.machine == machine {
@@ -48,14 +49,14 @@ func (r *run) sendAfter(d planner.Millis, e planner.Event) {
 	})
 }
 
-func (r *run) call(body planner.CallBody, answer func(planner.ReplyBody)) {
+func (r *run) call(body api.CallBody, answer func(api.ReplyBody)) {
 	r.serial++
 	r.calls[r.serial] = answer
-	r.send(planner.Call{Token: r.serial, Body: body})
+	r.send(api.Call{Token: r.serial, Body: body})
 }
 
 // step gives the planner an event, and puts its plan on the way.
-func (r *run) step(e planner.Event) {
+func (r *run) step(e api.Event) {
 	plan := r.machine.Step(r.now, e)
 	if plan.Resign != "" {
 		panic("Baton resigns: " + plan.Resign)
@@ -76,9 +77,9 @@ func (r *run) step(e planner.Event) {
 	}
 	for _, read := range plan.Reads {
 		if read.TopicConfig != "" {
-			r.send(planner.TopicConfigRead{Topic: read.TopicConfig, Age: r.now})
+			r.send(api.TopicConfigRead{Topic: read.TopicConfig, Age: r.now})
 		} else {
-			r.later(func() { r.step(planner.Refreshed{States: []planner.StateRead{r.readState()}}) })
+			r.later(func() { r.step(api.Refreshed{States: []api.StateRead{r.readState()}}) })
 		}
 	}
 	for i := range plan.Requests {
@@ -95,35 +96,35 @@ func (r *run) step(e planner.Event) {
 		r.calls[reply.Token](reply.Body)
 	}
 	if plan.Again {
-		r.send(planner.Continue{})
+		r.send(api.Continue{})
 	}
 }
 
-func (r *run) connect(c planner.ChannelChange) {
+func (r *run) connect(c api.ChannelChange) {
 	if r.conns[c.Broker.ID] = 0; c.Close {
 		return
 	}
 	r.reach(c.Broker.ID, c.Broker.Epoch, func(b *broker) {
 		r.serial++
 		r.conns[b.id] = r.serial
-		r.step(planner.ChannelUp{Broker: b.id, Epoch: b.epoch, Conn: r.serial})
+		r.step(api.ChannelUp{Broker: b.id, Epoch: b.epoch, Conn: r.serial})
 	})
 }
 
-func (r *run) describeLogDirs(q planner.LogDirsRequest) {
+func (r *run) describeLogDirs(q api.LogDirsRequest) {
 	if b := &r.brokers[q.Broker.ID]; b.status == working {
-		r.send(planner.LogDirsRead{Broker: b.id, Seq: q.Seq, Load: b.logDirs()})
+		r.send(api.LogDirsRead{Broker: b.id, Seq: q.Seq, Load: b.logDirs()})
 	} else {
-		r.sendAfter(requestTimeout, planner.LogDirsRead{Broker: b.id, Seq: q.Seq, Err: "timed out"})
+		r.sendAfter(requestTimeout, api.LogDirsRead{Broker: b.id, Seq: q.Seq, Err: "timed out"})
 	}
 }
 
 // measure answers when all brokers have, or when the time is over.
-func (r *run) measure(q planner.Measure) {
-	answer, silent := planner.Measured{Token: q.Token}, false
+func (r *run) measure(q api.Measure) {
+	answer, silent := api.Measured{Token: q.Token}, false
 	for _, a := range q.Asks {
 		b := &r.brokers[a.Broker.ID]
-		got := planner.MeasuredLog{Broker: b.id, ID: id, Committed: r.sampled, CommittedAge: r.now - r.sampledAt}
+		got := api.MeasuredLog{Broker: b.id, ID: id, Committed: r.sampled, CommittedAge: r.now - r.sampledAt}
 		switch leader := a.Logs[0].Leader; {
 		case b.status != working || leader != nil && r.brokers[leader.ID].status != working:
 			got.Silent, silent = "timed out", true
@@ -147,7 +148,7 @@ func (r *run) measure(q planner.Measure) {
 // proveStall comes before each tick, because a proof is repeated more often than it expires.
 func (r *run) proveStall() {
 	if b := &r.brokers[r.stalled]; b.status == stalled && r.now >= max(r.begunAt, r.claimedAt)+sessionTimeout {
-		r.send(planner.BrokersStalled{Brokers: []stall.Broker{{ID: b.id, Epoch: b.epoch}}})
+		r.send(api.BrokersStalled{Brokers: []stall.Broker{{ID: b.id, Epoch: b.epoch}}})
 	}
 }
 
@@ -162,7 +163,7 @@ func (r *run) reportSilence() {
 	if len(silent) == 0 {
 		return
 	}
-	var read planner.GapsRead
+	var read api.GapsRead
 	if f := reflect.ValueOf(&read).Elem().FieldByName("Silent"); f.IsValid() { // older planners do not have it
 		f.Set(reflect.ValueOf(silent))
 		r.step(read)
@@ -184,7 +185,7 @@ func (r *run) sample() {
 // readLogStarts compares the replicas with the leader. The real code does so sooner if an election waits for it, which is not relied on.
 func (r *run) readLogStarts() {
 	p := r.machine.View().Image.Partition(id)
-	var read planner.GapsRead
+	var read api.GapsRead
 	for _, replica := range p.Assignment.Replicas {
 		b, was := &r.brokers[replica], p.Gaps().Of(replica)
 		if p.State.Leader < 0 || b.status != working || !b.opened || r.brokers[p.State.Leader].status != working {
@@ -201,7 +202,7 @@ func (r *run) readLogStarts() {
 		case b.log.start > from:
 			is = partition.Gap{Broker: replica, Epoch: b.epoch, From: int64(from), To: int64(b.log.start)}
 		}
-		read.Replicas = append(read.Replicas, planner.GapRead{ID: id, Created: topicCreated, Broker: replica, Was: was, Is: is})
+		read.Replicas = append(read.Replicas, api.GapRead{ID: id, Created: topicCreated, Broker: replica, Was: was, Is: is})
 		if is != was {
 			r.say("Baton reads that the log of broker %d begins at offset %d", replica, b.log.start)
 		}

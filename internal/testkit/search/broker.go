@@ -3,11 +3,11 @@ package search
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/job"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -31,9 +31,9 @@ type broker struct {
 	epoch    epoch.Broker // 0 if it is not registered
 	hasLog   bool
 	log      log
-	copyLeft planner.Millis // how long it has to fetch until it has caught up
-	failure  kind           // the last one
-	failedAt planner.Millis
+	copyLeft api.Millis // how long it has to fetch until it has caught up
+	failure  kind       // the last one
+	failedAt api.Millis
 	process
 }
 
@@ -49,8 +49,8 @@ type process struct {
 	// The other fields are those of a leader.
 	high      int
 	ends      [maxBrokers + 1]int // where the logs of its followers end
-	caughtUp  [maxBrokers + 1]planner.Millis
-	fetchedAt [maxBrokers + 1]planner.Millis
+	caughtUp  [maxBrokers + 1]api.Millis
+	fetchedAt [maxBrokers + 1]api.Millis
 	proposed  isr.Set // the ISR that it has asked for; new members already count for the high watermark
 	asking    bool
 }
@@ -76,21 +76,21 @@ func (r *run) reach(broker int32, e epoch.Broker, handle func(*broker)) {
 	})
 }
 
-func (r *run) serve(b *broker, q *planner.Request) {
-	reply := planner.BrokerReplied{Broker: b.id, Conn: q.Conn, Seq: q.Seq, Kind: q.Kind}
+func (r *run) serve(b *broker, q *api.Request) {
+	reply := api.BrokerReplied{Broker: b.id, Conn: q.Conn, Seq: q.Seq, Kind: q.Kind}
 	for _, t := range q.Topics {
 		switch q.Kind {
-		case planner.LeaderAndISR:
-			reply.Partitions = []planner.PartitionCode{{ID: id, Code: r.leaderAndISR(b, t.Partitions[0])}}
-		case planner.StopReplica:
-			reply.Partitions = []planner.PartitionCode{{ID: id, Code: r.stopReplica(b, t.Partitions[0], q.Delete)}}
-		case planner.UpdateMetadata:
+		case api.LeaderAndISR:
+			reply.Partitions = []api.PartitionCode{{ID: id, Code: r.leaderAndISR(b, t.Partitions[0])}}
+		case api.StopReplica:
+			reply.Partitions = []api.PartitionCode{{ID: id, Code: r.stopReplica(b, t.Partitions[0], q.Delete)}}
+		case api.UpdateMetadata:
 		}
 	}
 	r.send(reply)
 }
 
-func (r *run) leaderAndISR(b *broker, p *planner.PartitionState) (code int16) {
+func (r *run) leaderAndISR(b *broker, p *api.PartitionState) (code int16) {
 	switch {
 	case b.sent && p.State.LeaderEpoch <= b.state.LeaderEpoch:
 		return kerr.StaleControllerEpoch.Code
@@ -118,7 +118,7 @@ func (r *run) accept(b *broker, state isr.LeaderAndISR, replicas isr.Set) {
 	}
 }
 
-func (r *run) stopReplica(b *broker, p *planner.PartitionState, deletes bool) (code int16) {
+func (r *run) stopReplica(b *broker, p *api.PartitionState, deletes bool) (code int16) {
 	if b.sent && p.State.LeaderEpoch >= 0 && p.State.LeaderEpoch < b.state.LeaderEpoch {
 		return kerr.FencedLeaderEpoch.Code
 	}

@@ -4,9 +4,9 @@ import (
 	"reflect"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/isr"
-	"baton/planner"
 )
 
 // Action is something that Baton starts.
@@ -59,7 +59,7 @@ func (c *Case) firstLayout() layout {
 }
 
 // copyTime returns how long a replica needs to catch up. Two copies of a step end at different times.
-func (c *Case) copyTime(b int32) planner.Millis {
+func (c *Case) copyTime(b int32) api.Millis {
 	if b == c.Lagging || slices.Index(c.added(), b) > 0 {
 		return slowCopy
 	}
@@ -67,8 +67,8 @@ func (c *Case) copyTime(b int32) planner.Millis {
 }
 
 // settings returns Baton's defaults, with the automatic elections that are the action of the case if they are enabled.
-func (c *Case) settings(enabled bool) planner.Settings {
-	s := planner.Settings{
+func (c *Case) settings(enabled bool) api.Settings {
+	s := api.Settings{
 		UncleanElection: c.Unclean, MinISR: max(1, c.MinISR), TopicIDs: true, RetryAfter: 500, ToldWait: 3_000,
 		LogComparisonWait: longWait, MinComparisonWait: shortWait, MeasureReturned: 10_000, MaxSuspectsPercent: 50,
 		AutoRebalance: enabled && c.Action == PreferredElection, RebalanceEvery: 30_000, RebalancePercent: 10,
@@ -105,9 +105,9 @@ func (r *run) begin() {
 	case Step, Repair:
 		r.putJob(r.job())
 	case Drain:
-		r.call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: r.Leader, PerSecond: 100}}}, func(planner.ReplyBody) {})
+		r.call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: r.Leader, PerSecond: 100}}}, func(api.ReplyBody) {})
 	case PreferredElection, ReplaceStalled:
-		r.send(planner.SettingsChanged{Settings: r.settings(true)})
+		r.send(api.SettingsChanged{Settings: r.settings(true)})
 	case nothing:
 	}
 }
@@ -121,9 +121,9 @@ func (r *run) cancel() {
 		next.Cancel(job.Change{})
 		r.putJob(&next)
 	case Drain:
-		r.call(planner.ChangeDrained{Undrain: []int32{r.Leader}}, func(planner.ReplyBody) {})
+		r.call(api.ChangeDrained{Undrain: []int32{r.Leader}}, func(api.ReplyBody) {})
 	case PreferredElection, ReplaceStalled:
-		r.send(planner.SettingsChanged{Settings: r.settings(false)})
+		r.send(api.SettingsChanged{Settings: r.settings(false)})
 	case nothing:
 	}
 }

@@ -3,7 +3,7 @@ package search
 import (
 	"fmt"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // MaxFaults is the most faults in a schedule.
@@ -22,9 +22,9 @@ const (
 )
 
 const (
-	hangsFor    planner.Millis = 50_000
-	powerOffFor planner.Millis = 20_000
-	killedFor   planner.Millis = 45_000
+	hangsFor    api.Millis = 50_000
+	powerOffFor api.Millis = 20_000
+	killedFor   api.Millis = 45_000
 )
 
 type fault struct {
@@ -124,7 +124,7 @@ func (r *run) hang(b *broker) {
 }
 
 // end ends the process of a broker, and later its session.
-func (r *run) end(b *broker, s status, expiry planner.Millis) {
+func (r *run) end(b *broker, s status, expiry api.Millis) {
 	b.status, b.process = s, process{}
 	expire := func() {
 		r.say("the session of broker %d ends", b.id)
@@ -135,7 +135,7 @@ func (r *run) end(b *broker, s status, expiry planner.Millis) {
 		return
 	}
 	if conn := r.conns[b.id]; conn != 0 {
-		r.send(planner.ChannelDown{Broker: b.id, Conn: conn, Reason: "connection reset"})
+		r.send(api.ChannelDown{Broker: b.id, Conn: conn, Reason: "connection reset"})
 	}
 	expire()
 }

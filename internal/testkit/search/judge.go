@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"baton/controller/api"
 	"baton/isr"
-	"baton/planner"
 )
 
 // Harm is why a schedule fails.
@@ -23,13 +23,13 @@ const (
 type evidence struct {
 	produced     int
 	acknowledged recordSet
-	unwritten    []planner.Millis          // the faults before which the producer has paused
+	unwritten    []api.Millis              // the faults before which the producer has paused
 	left         [maxBrokers + 1]recordSet // what each log had just after the last fault
-	failedAt     planner.Millis            // when the last broker failed
+	failedAt     api.Millis                // when the last broker failed
 	// joinedAt is when each replica was first in sync, and movedAt when the new replicas had taken the place of the old ones in the ISR.
 	// They are 0 until then.
-	joinedAt    [maxBrokers + 1]planner.Millis
-	movedAt     planner.Millis
+	joinedAt    [maxBrokers + 1]api.Millis
+	movedAt     api.Millis
 	places      [maxBrokers + 1]place // by new replica; a step of several replicas exchanges them one by one
 	movedLeader bool                  // a leader was replaced by choice after the first failure of a broker
 	cause       string                // see causes.go
@@ -39,7 +39,7 @@ type evidence struct {
 // place is the old replica that a new one replaces, and when it has taken its place in the ISR; 0 until then.
 type place struct {
 	of int32
-	at planner.Millis
+	at api.Millis
 }
 
 // notePlaces follows the single changes of a step.
@@ -55,7 +55,7 @@ func (r *run) notePlaces() {
 }
 
 // leftAt returns when an old replica had been replaced in the ISR, or 0.
-func (r *run) leftAt(old int32) planner.Millis {
+func (r *run) leftAt(old int32) api.Millis {
 	for _, p := range r.places {
 		if p.of == old && p.at > 0 {
 			return p.at
@@ -116,8 +116,8 @@ func (r *run) reached(l layout) bool {
 }
 
 // reachedAt returns when that was, or 0.
-func (r *run) reachedAt(l layout) planner.Millis {
-	var times []planner.Millis
+func (r *run) reachedAt(l layout) api.Millis {
+	var times []api.Millis
 	for _, b := range l.isr {
 		times = append(times, r.joinedAt[b])
 	}
@@ -164,8 +164,8 @@ func (r *run) outcome() outcome {
 }
 
 func (r *run) mustNotLead(b int32) bool {
-	return slices.ContainsFunc(r.zk.drained, func(d planner.DrainedBroker) bool { return d.ID == b }) ||
-		slices.ContainsFunc(r.zk.demoted, func(d planner.DemotedBroker) bool { return d.ID == b && d.Epoch == r.brokers[b].epoch })
+	return slices.ContainsFunc(r.zk.drained, func(d api.DrainedBroker) bool { return d.ID == b }) ||
+		slices.ContainsFunc(r.zk.demoted, func(d api.DemotedBroker) bool { return d.ID == b && d.Epoch == r.brokers[b].epoch })
 }
 
 // ideal is an outcome that none is better than.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/testkit/tier"
-	"baton/planner"
 )
 
 // A failover changes no outcome of an outage. These tests play an outage without one, and then with one at each of its points.
@@ -139,7 +139,7 @@ func judgeReports(r *outageRun) string {
 }
 
 func judgeFailover(with, without *outageRun) string {
-	const slack planner.Millis = 20_000 // for a tick, and for a measurement that times out
+	const slack api.Millis = 20_000 // for a tick, and for a measurement that times out
 	provenWithout := len(without.losses.List) > 0 && without.losses.List[0].Records > 0
 	hasLeader := without.ledAt > 0 && without.brokers[without.first].status == working
 	switch {

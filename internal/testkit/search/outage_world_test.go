@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/internal/model/loss"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // This file plays an outage of all replicas of a partition, with the record of losses that Baton keeps in ZooKeeper.
@@ -32,7 +32,7 @@ type outage struct {
 	darkFor    int  // how long the power is off
 	// calmFrom is when the wait ends without a failover, 0 if it does not. No broker fails after that: it would hit a partition that works in
 	// one run, and one that still waits in another.
-	calmFrom planner.Millis
+	calmFrom api.Millis
 }
 
 // change is a failover. A standby has the samples of its predecessor, and a process that has just started has none.
@@ -45,12 +45,12 @@ type change struct {
 type outageRun struct {
 	*run
 	losses  loss.Record
-	onDisks recordSet      // the acknowledged records that some disk has kept
-	givenUp recordSet      // those that an elected leader has lacked
-	offline bool           // the state has had no leader
-	ledAt   planner.Millis // when the partition first had a leader again; 0: it has not
-	first   int32          // that leader
-	points  []change       // at which the run could have had a failover
+	onDisks recordSet  // the acknowledged records that some disk has kept
+	givenUp recordSet  // those that an elected leader has lacked
+	offline bool       // the state has had no leader
+	ledAt   api.Millis // when the partition first had a leader again; 0: it has not
+	first   int32      // that leader
+	points  []change   // at which the run could have had a failover
 	// outages is the part of the record that is about outages. It is apart, so that it hides no missing report of an election.
 	outages     loss.Record
 	sawShortLog bool // /baton/brokers has said so
@@ -59,14 +59,14 @@ type outageRun struct {
 const (
 	powerFailsAt = firstClaim + 200_000
 	// outageTick is short enough that no broker returns between the end of a wait and the next tick.
-	outageTick planner.Millis = 5_000
+	outageTick api.Millis = 5_000
 )
 
 const outageEnds = 2_400 // seconds after the power is back
 
-func seconds(n int) planner.Millis { return planner.Millis(n) * 1000 }
+func seconds(n int) api.Millis { return api.Millis(n) * 1000 }
 
-func clock(at planner.Millis) time.Time { return time.UnixMilli(int64(at)) }
+func clock(at api.Millis) time.Time { return time.UnixMilli(int64(at)) }
 
 func (o outage) start(traced bool) *outageRun {
 	c := &Case{Leader: 1, MinISR: o.minISR, Unclean: o.unclean}
@@ -77,7 +77,7 @@ func (o outage) start(traced bool) *outageRun {
 	if r.claims, r.plans, r.begunAt = r.load, r.record, powerFailsAt; traced {
 		r.trace = new([]string)
 	}
-	at := func(when planner.Millis, do func()) { r.after(when-r.now, do) }
+	at := func(when api.Millis, do func()) { r.after(when-r.now, do) }
 	for _, before := range []int{150, 60, o.lastWrite} {
 		at(powerFailsAt-seconds(before), func() { r.eachLeader(r.produce) })
 	}
@@ -115,13 +115,13 @@ func (r *outageRun) failOver(samples bool) {
 }
 
 // load is what package zkstore does with the record of losses at a claim.
-func (r *outageRun) load(c *planner.Claimed) {
+func (r *outageRun) load(c *api.Claimed) {
 	r.losses = r.losses.WithoutUnmade(func(_ partition.ID, e loss.Election) bool { return e.LeaderEpoch == int32(r.zk.state.LeaderEpoch) })
 	c.PassedOver = r.losses.PassedOver(clock(r.now))
 }
 
 // record puts the writes of the record on their way, so a failover can come before and after each of them.
-func (r *outageRun) record(plan *planner.Plan) {
+func (r *outageRun) record(plan *api.Plan) {
 	write := func(u loss.Update) {
 		r.later(func() { r.losses = r.losses.With(u); r.note("losses: %s", describe(r.losses)) })
 	}
@@ -131,7 +131,7 @@ func (r *outageRun) record(plan *planner.Plan) {
 		}
 	}
 	for _, w := range plan.Writes {
-		if h, ok := w.Body.(planner.SaveBrokerHistory); ok && h.LossFor > 0 {
+		if h, ok := w.Body.(api.SaveBrokerHistory); ok && h.LossFor > 0 {
 			r.later(func() { r.sawShortLog = true })
 		}
 		writeOutage(w.Outage)
@@ -142,7 +142,7 @@ func (r *outageRun) record(plan *planner.Plan) {
 		}
 	}
 	for _, n := range plan.Notes {
-		if writeOutage(n.Outage); n.Kind == planner.NoteReturned {
+		if writeOutage(n.Outage); n.Kind == api.NoteReturned {
 			write(n.Returned.Compared(n.Partition, n.Broker))
 		} else if d := n.Decision; d != nil && d.Loss != nil {
 			e := d.Loss.Entry()
@@ -199,7 +199,7 @@ func (r *outageRun) notePoint(deliveries int) {
 	r.points = append(r.points, change{point{r.now, deliveries}, true}, change{point{r.now, deliveries}, false})
 }
 
-func (r *outageRun) nextOutageTick(end planner.Millis, changes []change) planner.Millis {
+func (r *outageRun) nextOutageTick(end api.Millis, changes []change) api.Millis {
 	next := r.now + tick
 	if idle := r.now - r.changedAt; idle >= outageTick && r.zk.state.Leader == isr.NoLeader || r.now < powerFailsAt {
 		next = (r.now/outageTick + 1) * outageTick

@@ -3,8 +3,8 @@ package search
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/isr"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -95,9 +95,9 @@ func (r *run) proposeISR(l *broker) {
 	l.asking = true
 	asked := isr.AlterRequest{LeaderEpoch: l.state.LeaderEpoch, PartitionEpoch: l.state.PartitionEpoch, ISR: slices.Clone(l.proposed)}
 	e := l.epoch
-	r.call(planner.AlterPartition{Broker: l.id, BrokerEpoch: e, Version: 2, Items: []planner.AlterItem{{TopicID: topicID, Request: asked}}},
-		func(body planner.ReplyBody) {
-			r.reach(l.id, e, func(l *broker) { l.altered(asked, body.(planner.AlterPartitionReply)) })
+	r.call(api.AlterPartition{Broker: l.id, BrokerEpoch: e, Version: 2, Items: []api.AlterItem{{TopicID: topicID, Request: asked}}},
+		func(body api.ReplyBody) {
+			r.reach(l.id, e, func(l *broker) { l.altered(asked, body.(api.AlterPartitionReply)) })
 		})
 }
 
@@ -115,7 +115,7 @@ func (r *run) wantedISR(l *broker) isr.Set {
 	return nil
 }
 
-func (b *broker) altered(asked isr.AlterRequest, reply planner.AlterPartitionReply) {
+func (b *broker) altered(asked isr.AlterRequest, reply api.AlterPartitionReply) {
 	if b.asking = false; reply.Err != nil || asked.LeaderEpoch != b.state.LeaderEpoch {
 		return
 	}

@@ -4,27 +4,27 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // The times of a run, which are the defaults of Kafka and Baton where these have one.
 const (
-	tick           planner.Millis = 500
-	sampleEvery    planner.Millis = 5_000
-	requestTimeout planner.Millis = 10_000
-	sessionTimeout planner.Millis = 18_000
-	lagLimit       planner.Millis = 30_000
-	shortWait      planner.Millis = 60_000
-	longWait       planner.Millis = 600_000
-	stepWait       planner.Millis = 900_000 // for an offline receiver; no wait is longer
-	fastCopy       planner.Millis = 3_000
-	slowCopy       planner.Millis = 40_000
+	tick           api.Millis = 500
+	sampleEvery    api.Millis = 5_000
+	requestTimeout api.Millis = 10_000
+	sessionTimeout api.Millis = 18_000
+	lagLimit       api.Millis = 30_000
+	shortWait      api.Millis = 60_000
+	longWait       api.Millis = 600_000
+	stepWait       api.Millis = 900_000 // for an offline receiver; no wait is longer
+	fastCopy       api.Millis = 3_000
+	slowCopy       api.Millis = 40_000
 	// firstClaim is the time at which a run starts. Nothing has changed for that long.
-	firstClaim planner.Millis = 3_600_000
+	firstClaim api.Millis = 3_600_000
 	// lastMoment ends a run that does not come to rest.
 	lastMoment = firstClaim + 10*stepWait
 )
@@ -34,7 +34,7 @@ const maxDeliveries = 2_000
 
 // point is a place for a fault. Only ticks take time, so a moment has many points: one before each delivery, and one after the last.
 type point struct {
-	at         planner.Millis
+	at         api.Millis
 	deliveries int
 }
 
@@ -46,7 +46,7 @@ type event struct {
 }
 
 type timer struct {
-	at planner.Millis
+	at api.Millis
 	do func()
 }
 
@@ -57,20 +57,20 @@ type run struct {
 	zk      zookeeper
 	brokers [maxBrokers + 1]broker // by id
 
-	now       planner.Millis
-	begunAt   planner.Millis // 0 before the action
-	changedAt planner.Millis
+	now       api.Millis
+	begunAt   api.Millis // 0 before the action
+	changedAt api.Millis
 	timers    []timer
 	serial    uint64 // for calls and connections
 	enabled   bool   // the action has begun, and was not cancelled
 	sampled   *election.HighWatermark
-	sampledAt planner.Millis
+	sampledAt api.Millis
 
 	schedule []event     // the faults that have yet to happen
 	visit    func(point) // if set, it is called at each point after the last fault
 	// If these are set, they see what a Baton reads at its claim, and each plan before any part of it is on its way.
-	claims func(*planner.Claimed)
-	plans  func(*planner.Plan)
+	claims func(*api.Claimed)
+	plans  func(*api.Plan)
 	trace  *[]string
 	evidence
 }
@@ -120,7 +120,7 @@ func (r *run) note(format string, args ...any) {
 }
 
 // after calls do later. There is a tick at that time.
-func (r *run) after(d planner.Millis, do func()) { r.timers = append(r.timers, timer{r.now + d, do}) }
+func (r *run) after(d api.Millis, do func()) { r.timers = append(r.timers, timer{r.now + d, do}) }
 
 // leader returns the leader that ZooKeeper names if it works and knows that it leads, and otherwise nil.
 func (r *run) leader() *broker {
@@ -169,7 +169,7 @@ func (r *run) atRest() bool {
 }
 
 // nextTick leaves out more and more ticks while nothing changes, but none in the first seconds, and none of a timer or a fault.
-func (r *run) nextTick() planner.Millis {
+func (r *run) nextTick() api.Millis {
 	idle := r.now - r.changedAt
 	next := r.now + max(tick, idle/tick*tick*2/3)
 	if idle < sampleEvery {
@@ -191,7 +191,7 @@ func (r *run) nextTick() planner.Millis {
 	return next
 }
 
-func (r *run) advanceTo(now planner.Millis) {
+func (r *run) advanceTo(now api.Millis) {
 	r.now = now
 	r.reportSilence()
 	r.eachLeader(r.replicate)
@@ -204,7 +204,7 @@ func (r *run) advanceTo(now planner.Millis) {
 		}
 	}
 	r.proveStall()
-	r.send(planner.Tick{})
+	r.send(api.Tick{})
 	r.later(func() { r.eachLeader(r.proposeISR) })
 	r.sample()
 }

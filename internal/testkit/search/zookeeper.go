@@ -5,12 +5,12 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/job"
 	"baton/internal/testkit/jobrules"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 const topicCreated = 100
@@ -30,22 +30,22 @@ type zookeeper struct {
 	topicZxid    int64
 	state        partition.State
 	stateZxid    int64
-	stateAt      planner.Millis
+	stateAt      api.Millis
 	job          *job.Job // it is replaced, and never changed
 	jobVersion   int32
 	throttles    map[string]string
-	drained      []planner.DrainedBroker
-	demoted      []planner.DemotedBroker
-	history      *planner.BrokerHistory
-	historyAt    planner.Millis
+	drained      []api.DrainedBroker
+	demoted      []api.DemotedBroker
+	history      *api.BrokerHistory
+	historyAt    api.Millis
 }
 
 func (z *zookeeper) hasOpenJob() bool { return z.job != nil && z.job.NeedsController() }
 
-func (r *run) readState() planner.StateRead {
+func (r *run) readState() api.StateRead {
 	s := r.zk.state
 	s.ISR = slices.Clone(s.ISR)
-	return planner.StateRead{ID: id, Exists: true, State: s, Zxid: r.zk.stateZxid, Age: r.now - r.zk.stateAt}
+	return api.StateRead{ID: id, Exists: true, State: s, Zxid: r.zk.stateZxid, Age: r.now - r.zk.stateAt}
 }
 
 func (r *run) readBrokers() (out []cluster.Broker) {
@@ -58,12 +58,12 @@ func (r *run) readBrokers() (out []cluster.Broker) {
 }
 
 // readCluster returns what a Baton reads after its claim.
-func (r *run) readCluster() planner.Claimed {
+func (r *run) readCluster() api.Claimed {
 	z := &r.zk
-	c := planner.Claimed{ID: 2_000_000 + int32(z.controller), Fence: epoch.Fence{Epoch: z.controller}, Settings: r.settings(r.enabled),
-		Brokers: r.readBrokers(), States: []planner.StateRead{r.readState()}, Drained: z.drained, Demoted: z.demoted,
-		Topics: []planner.TopicRead{{Name: id.Topic, ID: topicID, Created: topicCreated, Zxid: z.topicZxid, Version: z.topicVersion,
-			Partitions: []planner.PartitionRead{{Assignment: z.assignment}}}},
+	c := api.Claimed{ID: 2_000_000 + int32(z.controller), Fence: epoch.Fence{Epoch: z.controller}, Settings: r.settings(r.enabled),
+		Brokers: r.readBrokers(), States: []api.StateRead{r.readState()}, Drained: z.drained, Demoted: z.demoted,
+		Topics: []api.TopicRead{{Name: id.Topic, ID: topicID, Created: topicCreated, Zxid: z.topicZxid, Version: z.topicVersion,
+			Partitions: []api.PartitionRead{{Assignment: z.assignment}}}},
 		JobThrottles: z.hasOpenJob() && z.assignment.Reassigning()}
 	if z.history != nil {
 		c.History = new(*z.history)
@@ -78,22 +78,22 @@ func (r *run) setRegistered(b *broker, registered bool) {
 	if b.epoch = 0; registered {
 		b.epoch = epoch.Broker(r.zk.zxid)
 	}
-	r.later(func() { r.step(planner.BrokersChanged{Brokers: r.readBrokers()}) })
+	r.later(func() { r.step(api.BrokersChanged{Brokers: r.readBrokers()}) })
 }
 
 func (r *run) putJob(j *job.Job) {
 	r.zk.job = j
 	r.zk.jobVersion++
-	r.send(planner.JobChanged{Job: j, Version: r.zk.jobVersion})
+	r.send(api.JobChanged{Job: j, Version: r.zk.jobVersion})
 }
 
 // write applies a write. Only the job can conflict, because nothing else has a second writer.
-func (r *run) write(w planner.Write) {
-	z, result := &r.zk, &planner.Result{Seq: w.Seq}
-	r.later(func() { r.step(planner.Committed{Results: []planner.Result{*result}}) })
+func (r *run) write(w api.Write) {
+	z, result := &r.zk, &api.Result{Seq: w.Seq}
+	r.later(func() { r.step(api.Committed{Results: []api.Result{*result}}) })
 	z.zxid++
 	switch b := w.Body.(type) {
-	case planner.SetState:
+	case api.SetState:
 		if b.State.PartitionEpoch != z.state.PartitionEpoch {
 			panic("a state is written with an outdated version")
 		}
@@ -104,35 +104,35 @@ func (r *run) write(w planner.Write) {
 		result.Version = int32(z.state.PartitionEpoch)
 		r.say("state: %v", z.state.LeaderAndISR)
 		r.noteLayout()
-	case planner.SetTopic:
+	case api.SetTopic:
 		r.checkChange(b.Partitions[0].Assignment)
 		z.assignment, z.topicZxid, z.topicVersion = b.Partitions[0].Assignment, z.zxid, z.topicVersion+1
 		result.Version = z.topicVersion
 		r.say("assignment: %+v", z.assignment)
 		r.noteLayout()
-	case planner.SaveJob:
+	case api.SaveJob:
 		if b.Version != z.jobVersion {
-			result.Outcome = planner.Conflict
+			result.Outcome = api.Conflict
 			return
 		}
 		r.putJob(&job.Job{Head: b.Head, Steps: z.job.Steps})
 		result.Version = z.jobVersion
 		r.say("job: %v", z.job.State)
-	case planner.SetThrottle:
+	case api.SetThrottle:
 		if next := b.Apply(z.throttles[b.Entity()]); next != z.throttles[b.Entity()] {
 			z.throttles[b.Entity()], result.Written = next, true
-			r.send(planner.ConfigsChanged{Entities: []string{b.Entity()}})
+			r.send(api.ConfigsChanged{Entities: []string{b.Entity()}})
 			r.say("a throttle changes")
 		}
-	case planner.SaveDrained:
+	case api.SaveDrained:
 		z.drained = b.Brokers
 		r.say("drained: %v", z.drained)
-	case planner.SaveDemoted:
+	case api.SaveDemoted:
 		z.demoted = b.Brokers
 		r.say("demoted: %v", z.demoted)
-	case planner.SaveBrokerHistory:
+	case api.SaveBrokerHistory:
 		z.history, z.historyAt = &b.BrokerHistory, r.now
-	case planner.NextProducerIDs: // the jump after a start from nothing; no producer here has an id
+	case api.NextProducerIDs: // the jump after a start from nothing; no producer here has an id
 	default:
 		panic(fmt.Sprintf("the search does not know the write %T", b))
 	}

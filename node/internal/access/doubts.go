@@ -7,6 +7,7 @@ import (
 
 	"baton/config"
 	"baton/internal/connect/secure/sasl"
+	"baton/internal/report/facts"
 	"baton/node/internal/brokers"
 	"baton/node/internal/session"
 )
@@ -66,7 +67,7 @@ type credentials struct{ role session.Source }
 func (c credentials) Scram(ctx context.Context, mechanism, user string) (string, error) {
 	s := c.role.Standing().Session
 	if s == nil {
-		return "", fmt.Errorf("%w, which has the users' credentials", session.ErrNone)
+		return "", fmt.Errorf("%w, which has the users' credentials", facts.ErrNoSession)
 	}
 	return s.Scram(ctx, mechanism, user)
 }

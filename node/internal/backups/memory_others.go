@@ -15,6 +15,7 @@ import (
 	"baton/explain/problems"
 	"baton/internal/base/phrase"
 	"baton/internal/base/sleep"
+	"baton/internal/report/facts"
 	"baton/node/internal/batons"
 	"baton/node/internal/session"
 	"baton/zkstore"
@@ -78,7 +79,7 @@ func (m *Memory) tellOfLoss(ctx context.Context, s session.Session) {
 	if lost.ID == "" || lost.FoundTopics > 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, session.Patience)
+	ctx, cancel := context.WithTimeout(ctx, facts.Patience)
 	defer cancel()
 	news := admin.LostCluster{ID: last.ClusterID, Seen: last.Seen, Restored: last.Restored, Topics: last.Topics, Brokers: last.Brokers}
 	for _, b := range lost.Backups {

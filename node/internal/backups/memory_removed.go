@@ -7,8 +7,8 @@ import (
 
 	"baton/internal/base/cached"
 	"baton/internal/report/backupdir"
+	"baton/internal/report/facts"
 	"baton/node/internal/process"
-	"baton/node/internal/session"
 )
 
 // listingAge is how often a verdict lists backup.dir at most.
@@ -16,7 +16,7 @@ const listingAge = 30 * time.Second
 
 // newListing keeps a disk that hangs from delaying the verdict.
 func newListing(env process.Env) *cached.Value[backupdir.Listing] {
-	return &cached.Value[backupdir.Listing]{Timeout: session.Patience, ValidFor: cached.For(listingAge), RetryAfter: listingAge,
+	return &cached.Value[backupdir.Listing]{Timeout: facts.Patience, ValidFor: cached.For(listingAge), RetryAfter: listingAge,
 		Read: func(context.Context) (backupdir.Listing, error) { return backupdir.List(env.Config().BackupDir) }}
 }
 
@@ -25,7 +25,7 @@ func (m *Memory) BackupBefore(ctx context.Context, t time.Time) string {
 	if t.IsZero() || m.env.Config().BackupDir == "" {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, session.Patience)
+	ctx, cancel := context.WithTimeout(ctx, facts.Patience)
 	defer cancel()
 	l, _ := m.listing.Get(ctx) // the verdict has another cause for a directory that cannot be used
 	for _, f := range slices.Backward(l.Saved) {

@@ -2,9 +2,9 @@ package brokers
 
 import (
 	"baton/config"
+	"baton/controller/api"
 	"baton/internal/model/waits"
 	"baton/internal/report/facts"
-	"baton/planner"
 	"baton/recovery"
 	"baton/topicconfig"
 )
@@ -21,11 +21,11 @@ const bytesOfPartition = 2 << 10
 func perRequest(maxBytes int) int { return max(1, min(maxPerRequest, maxBytes/bytesOfPartition)) }
 
 // ForPlanner returns the planner's settings for some protocol versions.
-func (s *Settings) ForPlanner(p Protocols) planner.Settings {
+func (s *Settings) ForPlanner(p Protocols) api.Settings {
 	c, protocol := s.Config, p.Cluster
 	release, _ := topicconfig.ReleaseOf(p.Brokers.String()) // the text of a protocol version is valid
-	return facts.WithCluster(planner.Settings{
-		Answers:         &planner.Answers{Epochs: s.answered, LowestMinISR: int32(s.lowestMinISR)},
+	return facts.WithCluster(api.Settings{
+		Answers:         &api.Answers{Epochs: s.answered, LowestMinISR: int32(s.lowestMinISR)},
 		Inherited:       topicconfig.Inherited{Release: release},
 		TopicIDs:        protocol.TopicIDs(),
 		ReusesOldLogs:   protocol.ReusesOldLogs(),
@@ -37,16 +37,16 @@ func (s *Settings) ForPlanner(p Protocols) planner.Settings {
 		RetryAfter:      500,
 		ToldWait:        waits.AnswerMS,
 
-		Recovery: recoveryPolicy(c), MeasureReturned: planner.Millis(c.ReturnedLogTimeout.Milliseconds()),
-		LogComparisonWait:  planner.Millis(c.LogComparisonWait.Milliseconds()),
-		MinComparisonWait:  planner.Millis(c.MinComparisonWait.Milliseconds()),
+		Recovery: recoveryPolicy(c), MeasureReturned: api.Millis(c.ReturnedLogTimeout.Milliseconds()),
+		LogComparisonWait:  api.Millis(c.LogComparisonWait.Milliseconds()),
+		MinComparisonWait:  api.Millis(c.MinComparisonWait.Milliseconds()),
 		MaxSuspectsPercent: c.LossMaxSuspects, SuspectNone: c.LossWitnesses == 0, ReplaceStalled: c.ReplaceStalled,
-		DistrustFor:        planner.Millis(c.LossDistrust.Milliseconds()),
+		DistrustFor:        api.Millis(c.LossDistrust.Milliseconds()),
 		RebalancePerSecond: c.RebalancePerSecond,
 		ReadLogStarts:      c.LeaderLogSampleInterval > 0,
 		NoSamples:          c.LeaderLogSampleInterval == 0,
 		AskSuccessors:      true,
-		SettledAfter:       planner.Millis(c.SettledAfter(s.Cluster).Milliseconds()),
+		SettledAfter:       api.Millis(c.SettledAfter(s.Cluster).Milliseconds()),
 	}, s.Cluster)
 }
 

@@ -6,9 +6,9 @@ import (
 
 	"baton/channel"
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Requests stay below socket.request.max.bytes, for Kafka's default and for lower values.
@@ -19,11 +19,11 @@ func TestPerRequest(t *testing.T) {
 		}
 	}
 	replicas := make([]int32, 150)
-	p := &planner.PartitionState{State: partition.State{LeaderAndISR: isr.LeaderAndISR{ISR: replicas}}, Assignment: &partition.Assignment{Replicas: replicas}}
-	for _, kind := range []planner.RequestKind{planner.LeaderAndISR, planner.UpdateMetadata} {
-		r := planner.Request{Kind: kind}
+	p := &api.PartitionState{State: partition.State{LeaderAndISR: isr.LeaderAndISR{ISR: replicas}}, Assignment: &partition.Assignment{Replicas: replicas}}
+	for _, kind := range []api.RequestKind{api.LeaderAndISR, api.UpdateMetadata} {
+		r := api.Request{Kind: kind}
 		for range 100 {
-			r.Topics = append(r.Topics, planner.TopicStates{Name: strings.Repeat("x", 249), ID: cluster.TopicID{1}, Partitions: []*planner.PartitionState{p}})
+			r.Topics = append(r.Topics, api.TopicStates{Name: strings.Repeat("x", 249), ID: cluster.TopicID{1}, Partitions: []*api.PartitionState{p}})
 		}
 		frame, err := channel.Encode(&r, 7, "", "1", 1)
 		if err != nil {

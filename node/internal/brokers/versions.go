@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/planner"
+	"baton/controller/api"
 	"baton/wire"
 )
 
@@ -33,7 +33,7 @@ func (r *Registry) StrictMinISR() (strict bool, lenient []int32) {
 }
 
 // UnderMinISR returns how many partitions reject acks=all, by the default of min.insync.replicas.
-func (r *Registry) UnderMinISR(st planner.Stats) int {
+func (r *Registry) UnderMinISR(st api.Stats) int {
 	if strict, _ := r.StrictMinISR(); strict {
 		return st.UnderMinISR + st.FewReplicas
 	}

@@ -12,10 +12,10 @@ import (
 
 	"baton/check"
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -121,14 +121,14 @@ func TestWhenSettingsAreAskedForAgain(t *testing.T) {
 		expect("the next session", time.Minute, 2)
 		if keys, _ := w.versions.Load(int32(2)); keys != 1 || w.Settings().DeleteTopic || w.Registered()[0].ID != 1 ||
 			w.SessionTimeout(1) != 9*time.Second || w.SessionTimeout(3) != 0 || w.LongestSessionTimeout() != 9*time.Second ||
-			w.UnderMinISR(planner.Stats{UnderMinISR: 3, FewReplicas: 2}) != 5 || len(w.Alarms.List()) > 0 {
+			w.UnderMinISR(api.Stats{UnderMinISR: 3, FewReplicas: 2}) != 5 || len(w.Alarms.List()) > 0 {
 			t.Errorf("versions %v, time-out %v, %+v", keys, w.SessionTimeout(1), w.Alarms.List())
 		}
 		w.reply.Store(&check.Broker{Err: "connection refused"})
 		w.register(3)
 		w.register()
 		expect("the registration has ended", time.Minute, 2)
-		if keys, _ := w.versions.Load(int32(2)); keys != 0 || w.UnderMinISR(planner.Stats{UnderMinISR: 3, FewReplicas: 2}) != 3 {
+		if keys, _ := w.versions.Load(int32(2)); keys != 0 || w.UnderMinISR(api.Stats{UnderMinISR: 3, FewReplicas: 2}) != 3 {
 			t.Error("the versions of an offline broker count")
 		}
 	})

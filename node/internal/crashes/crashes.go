@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/explain/problems"
 	"baton/internal/base/ordered"
@@ -21,7 +22,6 @@ import (
 	"baton/internal/model/restart"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
-	"baton/planner"
 	"baton/whatif/observed"
 	"baton/zkstore"
 )
@@ -184,9 +184,9 @@ func (t *Tracker) exchange(ctx context.Context, s session.Records, writes bool) 
 	return s.AddCrashes(ctx, known)
 }
 
-func isAnnounced(e crashloop.End, run restart.Record, drained []planner.DrainedBroker) bool {
+func isAnnounced(e crashloop.End, run restart.Record, drained []api.DrainedBroker) bool {
 	if target := run.Target(e.Broker); target != nil && target.Phase != restart.Waiting && target.Epoch == e.Epoch {
 		return true
 	}
-	return slices.ContainsFunc(drained, func(d planner.DrainedBroker) bool { return d.ID == e.Broker && d.Since <= e.At.UnixMilli() })
+	return slices.ContainsFunc(drained, func(d api.DrainedBroker) bool { return d.ID == e.Broker && d.Since <= e.At.UnixMilli() })
 }

@@ -9,6 +9,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/controller/api"
 	"baton/node/internal/access"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
@@ -119,23 +120,23 @@ type currentTerm struct {
 func (e currentTerm) Active() bool { return e.role.State().Current() != nil }
 
 // Call implements server.Controller.
-func (e currentTerm) Call(ctx context.Context, body planner.CallBody) (planner.ReplyBody, error) {
+func (e currentTerm) Call(ctx context.Context, body api.CallBody) (api.ReplyBody, error) {
 	t := e.role.State().Current()
 	if t == nil {
-		return nil, planner.ErrNotActive
+		return nil, api.ErrNotActive
 	}
 	switch body.(type) {
-	case planner.CreateTopics, planner.CreatePartitions:
+	case api.CreateTopics, api.CreatePartitions:
 		if e.brokers.HasPolicy() { // the role is about to go to a broker, which enforces it
-			return nil, planner.ErrNotActive
+			return nil, api.ErrNotActive
 		}
 		t.FollowSettings()
-	case planner.DeleteTopics:
+	case api.DeleteTopics:
 		t.FollowSettings()
 	}
 	begun := time.Now()
 	r, err := t.Call(ctx, body)
-	if !errors.Is(err, planner.ErrNotActive) {
+	if !errors.Is(err, api.ErrNotActive) {
 		e.journal.ClientRequest(body, r, begun, err)
 	}
 	return r, err
@@ -145,7 +146,7 @@ func (e currentTerm) Call(ctx context.Context, body planner.CallBody) (planner.R
 func (e currentTerm) View(ctx context.Context, f func(planner.View)) error {
 	t := e.role.State().Current()
 	if t == nil || !t.Loaded() {
-		return planner.ErrNotActive // until the cluster is loaded, the endpoint forwards the request to a broker
+		return api.ErrNotActive // until the cluster is loaded, the endpoint forwards the request to a broker
 	}
 	return t.View(ctx, f)
 }

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/loopback"
 	"baton/internal/base/phrase"
 	"baton/internal/base/refusal"
 	"baton/internal/base/sleep"
 	"baton/node/internal/brokers"
 	"baton/node/internal/session"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -35,7 +35,7 @@ const (
 
 // AwaitLoss returns when the host of a broker refuses connections, or has closed the heartbeat and is silent. The result has the proof
 // that the broker has ended, or the guard that prevents the suspicion. It means nothing if ctx has ended.
-func (m *Monitor) AwaitLoss(ctx context.Context, s session.Questions, b cluster.Broker) planner.BrokerRefused {
+func (m *Monitor) AwaitLoss(ctx context.Context, s session.Questions, b cluster.Broker) api.BrokerRefused {
 	m.followAddress(b)
 	for begun := time.Now(); ctx.Err() == nil; {
 		registered, p := m.Changed(), m.probeOf(b)
@@ -55,7 +55,7 @@ func (m *Monitor) AwaitLoss(ctx context.Context, s session.Questions, b cluster.
 		case <-changed:
 		}
 	}
-	return planner.BrokerRefused{}
+	return api.BrokerRefused{}
 }
 
 // isSilent reports whether a broker has closed the heartbeat connection, and has been silent since for broker.loss.silence.ms.
@@ -64,7 +64,7 @@ func (m *Monitor) isSilent(b cluster.Broker) bool {
 }
 
 // confirmCrash collects the evidence that the judgement asks for. attempts is what new connections have shown: Refused or Silent.
-func (m *Monitor) confirmCrash(ctx context.Context, s session.Questions, b cluster.Broker, attempts Sign) planner.BrokerRefused {
+func (m *Monitor) confirmCrash(ctx context.Context, s session.Questions, b cluster.Broker, attempts Sign) api.BrokerRefused {
 	e := &evidence{of: lostBroker, new: attempts, silenceLasts: attempts == Silent, limits: limitsOf(m.Env.Config()),
 		proxied: m.probeOf(b).look().proxied && !m.Env.Config().LossNoProxy, batons: len(m.Role.Standing().Others(m.Env.ID()))}
 	for {
@@ -80,9 +80,9 @@ func (m *Monitor) confirmCrash(ctx context.Context, s session.Questions, b clust
 			e.witnesses = m.askWitnesses(ctx, s, b, e)
 			e.silenceLasts = m.isSilent(b)
 		case ended:
-			return planner.BrokerRefused{Silent: attempts == Silent, Evidence: e.proof()}
+			return api.BrokerRefused{Silent: attempts == Silent, Evidence: e.proof()}
 		case alive, unknown:
-			return planner.BrokerRefused{Silent: attempts == Silent, GuardName: r.guard, Guard: r.reason(e)}
+			return api.BrokerRefused{Silent: attempts == Silent, GuardName: r.guard, Guard: r.reason(e)}
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/node/internal/session"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -139,7 +139,7 @@ func TestACrashIsNoProofWhileThisBatonMayBeCutOff(t *testing.T) {
 			time.Sleep(time.Minute)
 			h.become(killed)
 			got := a.AwaitLoss(t.Context(), witnessed{}, lost)
-			if got.GuardName != planner.GuardDisconnected || !strings.HasPrefix(got.Guard, want) {
+			if got.GuardName != api.GuardDisconnected || !strings.HasPrefix(got.Guard, want) {
 				t.Errorf("%+v, want %q", got, want)
 			}
 		})

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"baton/planner"
+	"baton/controller/api"
 	"baton/zkstore"
 )
 
@@ -29,7 +29,7 @@ type rule struct {
 	name    string
 	applies func(e *evidence) bool
 	outcome outcome
-	guard   planner.Guard          // for a lost broker: the label of the suspicion that this case prevents
+	guard   api.Guard              // for a lost broker: the label of the suspicion that this case prevents
 	detail  func(*evidence) string // follows the name; it may be nil
 }
 
@@ -39,40 +39,40 @@ func always(*evidence) bool { return true }
 var rules = []rule{
 	{of: lostBroker, name: "other brokers have not been tried", outcome: askBrokers,
 		applies: func(e *evidence) bool { return !e.brokers.asked }},
-	{of: lostBroker, name: "no other broker is online that could show whether this Baton is cut off", guard: planner.GuardDisconnected,
+	{of: lostBroker, name: "no other broker is online that could show whether this Baton is cut off", guard: api.GuardDisconnected,
 		applies: func(e *evidence) bool { return e.brokers.none }},
-	{of: lostBroker, name: "most other brokers accept no connection of this Baton either", guard: planner.GuardDisconnected,
+	{of: lostBroker, name: "most other brokers accept no connection of this Baton either", guard: api.GuardDisconnected,
 		applies: func(e *evidence) bool { return !e.brokers.most }},
 	{of: lostBroker, name: "the open connection has not been tried", outcome: askOpen,
 		applies: func(e *evidence) bool { return e.open == Unchecked }},
-	{of: lostBroker, name: "it still answers on an open connection of this Baton", outcome: alive, guard: planner.GuardReachable,
+	{of: lostBroker, name: "it still answers on an open connection of this Baton", outcome: alive, guard: api.GuardReachable,
 		applies: func(e *evidence) bool { return e.open == Answers }},
-	{of: lostBroker, guard: planner.GuardUnconfirmed,
+	{of: lostBroker, guard: api.GuardUnconfirmed,
 		name:    "it has not accepted a connection of this Baton since it registered, so it may be starting",
 		applies: func(e *evidence) bool { return e.open == NeverOpen }},
 	// Only the broker's own socket proves its end. Other Batons may be behind the same firewall or proxy, so they cannot replace that proof.
-	{of: lostBroker, name: "it has not closed its connections in order, so a firewall may be the cause", guard: planner.GuardUnconfirmed,
+	{of: lostBroker, name: "it has not closed its connections in order, so a firewall may be the cause", guard: api.GuardUnconfirmed,
 		applies: func(e *evidence) bool { return e.open != Closed }},
-	{of: lostBroker, guard: planner.GuardUnconfirmed,
+	{of: lostBroker, guard: api.GuardUnconfirmed,
 		name:    "its port may be that of a proxy, whose end says nothing about the broker (broker.loss.no.proxy)",
 		applies: func(e *evidence) bool { return e.proxied }},
 	{of: lostBroker, name: "other Batons have not been asked", outcome: askWitnesses,
 		applies: func(e *evidence) bool { return e.batons > 0 && !e.witnesses.asked }},
-	{of: lostBroker, name: "other Batons cannot be asked", guard: planner.GuardUnconfirmed,
+	{of: lostBroker, name: "other Batons cannot be asked", guard: api.GuardUnconfirmed,
 		applies: func(e *evidence) bool { return e.witnesses.err != nil && e.othersNeeded() > 0 },
 		detail:  func(e *evidence) string { return ": " + e.witnesses.err.Error() }},
-	{of: lostBroker, name: "its silence has ended while other Batons were asked", guard: planner.GuardUnconfirmed,
+	{of: lostBroker, name: "its silence has ended while other Batons were asked", guard: api.GuardUnconfirmed,
 		applies: func(e *evidence) bool { return e.new == Silent && !e.silenceLasts }},
-	{of: lostBroker, name: "it accepts connections of Baton", outcome: alive, guard: planner.GuardReachable,
+	{of: lostBroker, name: "it accepts connections of Baton", outcome: alive, guard: api.GuardReachable,
 		applies: func(e *evidence) bool { return len(e.witnesses.saying(zkstore.Accepted)) > 0 },
 		detail:  func(e *evidence) string { return " " + strings.Join(e.witnesses.saying(zkstore.Accepted), ", ") }},
 	{of: lostBroker, name: "enough witnesses agree", outcome: ended,
 		applies: func(e *evidence) bool { return e.agreeing() >= e.othersNeeded() }},
-	{of: lostBroker, name: "no other Baton is running that could confirm it", guard: planner.GuardSingleBaton,
+	{of: lostBroker, name: "no other Baton is running that could confirm it", guard: api.GuardSingleBaton,
 		applies: func(e *evidence) bool { return e.batons == 0 }},
-	{of: lostBroker, name: "too few other Batons have confirmed it", guard: planner.GuardUnconfirmed,
+	{of: lostBroker, name: "too few other Batons have confirmed it", guard: api.GuardUnconfirmed,
 		applies: func(e *evidence) bool { return e.new == Silent }},
-	{of: lostBroker, name: "no other Baton has confirmed it", guard: planner.GuardUnconfirmed, applies: always},
+	{of: lostBroker, name: "no other Baton has confirmed it", guard: api.GuardUnconfirmed, applies: always},
 
 	// A mistake about the active Baton only moves the role, because the controller epoch fences it.
 	{of: activeBaton, name: "it answers heartbeats", outcome: alive,

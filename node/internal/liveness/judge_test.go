@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/node/internal/session"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -34,13 +34,13 @@ func TestEachRuleHasAnExample(t *testing.T) {
 		return evidence{of: activeBaton, open: Silent, quiet: silentAfter, witnesses: w}
 	}
 	itself := witnessesSign{asked: true, itself: true}
-	const cutOff, reachable, unconfirmed = planner.GuardDisconnected, planner.GuardReachable, planner.GuardUnconfirmed
+	const cutOff, reachable, unconfirmed = api.GuardDisconnected, api.GuardReachable, api.GuardUnconfirmed
 	reached := map[*rule]bool{}
 	for name, c := range map[string]struct {
 		evidence evidence
 		rule     string // a part of its name
 		outcome  outcome
-		guard    planner.Guard
+		guard    api.Guard
 	}{
 		"a broker has just refused":          {evidence{new: Refused}, "other brokers have not", askBrokers, ""},
 		"the only broker refuses":            {evidence{brokers: brokersSign{asked: true, none: true}}, "no other broker", unknown, cutOff},
@@ -55,7 +55,7 @@ func TestEachRuleHasAnExample(t *testing.T) {
 		"one witness is enough, without ZooKeeper": {evidence{new: Refused, brokers: most, open: Closed, batons: 1, witnesses: failed,
 			limits: limits{witnesses: 1}}, "enough witnesses", ended, ""},
 		"one witness is not enough for a silence": {evidence{new: Silent, open: Closed, silenceLasts: true, brokers: most,
-			limits: limits{witnesses: 1}}, "no other Baton is running", unknown, planner.GuardSingleBaton},
+			limits: limits{witnesses: 1}}, "no other Baton is running", unknown, api.GuardSingleBaton},
 		"a silent broker has returned":     {silent(false, said(zkstore.Vanished)), "silence has ended", unknown, unconfirmed},
 		"another Baton reaches the broker": {refusing(Closed, 1, said(zkstore.Accepted)), "accepts connections of", alive, reachable},
 		"another Baton is refused, too":    {refusing(Closed, 1, said(zkstore.Refused)), "enough witnesses", ended, ""},

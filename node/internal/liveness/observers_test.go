@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/auth/kerberos"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -472,8 +472,8 @@ func TestAStuckReplicaMovesTheRoleOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, replica := newRig(t, nil), zkstore.Replica{Topic: "t", Partition: 3, Broker: 2}
 		a.links = found([]int{works, works}, time.Minute)
-		stuck := []planner.StuckReplica{{Partition: partition.ID{Topic: "t", Number: 3}, Follower: 2, Leader: 1}}
-		stats := planner.Stats{Stuck: stuck, Unreported: stuck, Unheard: map[int32]string{1: "broker 1 reports nothing"}}
+		stuck := []api.StuckReplica{{Partition: partition.ID{Topic: "t", Number: 3}, Follower: 2, Leader: 1}}
+		stats := api.Stats{Stuck: stuck, Unreported: stuck, Unheard: map[int32]string{1: "broker 1 reports nothing"}}
 		s := &member{outOfSync: map[zkstore.Replica]error{replica: nil}}
 		transfer := func(connected bool) Transfer {
 			a.LeadersNotReporting(stats, func(int32) bool { return connected })

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"baton/controller/api"
 	"baton/node/internal/session"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -51,17 +51,17 @@ func TestSilenceNeedsAgreement(t *testing.T) {
 	for name, c := range map[string]struct {
 		answers answers
 		needed  int
-		guard   planner.Guard
+		guard   api.Guard
 		text    string
 	}{
 		"another Baton has seen the same": {answers{2: zkstore.Vanished}, 1, "", "has done the same to Baton 2"},
 		"another Baton is refused":        {answers{2: zkstore.Refused}, 1, "", "refuses those of Baton 2"},
 		"one of two agrees":               {answers{2: zkstore.Silent, 3: zkstore.Vanished}, 1, "", "Baton 3"},
-		"two have to agree":               {answers{2: zkstore.Silent, 3: zkstore.Vanished}, 2, planner.GuardUnconfirmed, "too few"},
-		"no Baton answers":                {nil, 1, planner.GuardUnconfirmed, "too few"},
-		"cut off, or an earlier release":  {answers{2: zkstore.Silent}, 1, planner.GuardUnconfirmed, "too few"},
-		"an unknown answer":               {answers{2: "other"}, 1, planner.GuardUnconfirmed, "too few"},
-		"one of two reaches the broker":   {answers{2: zkstore.Vanished, 3: zkstore.Accepted}, 1, planner.GuardReachable, "Baton 3"},
+		"two have to agree":               {answers{2: zkstore.Silent, 3: zkstore.Vanished}, 2, api.GuardUnconfirmed, "too few"},
+		"no Baton answers":                {nil, 1, api.GuardUnconfirmed, "too few"},
+		"cut off, or an earlier release":  {answers{2: zkstore.Silent}, 1, api.GuardUnconfirmed, "too few"},
+		"an unknown answer":               {answers{2: "other"}, 1, api.GuardUnconfirmed, "too few"},
+		"one of two reaches the broker":   {answers{2: zkstore.Vanished, 3: zkstore.Accepted}, 1, api.GuardReachable, "Baton 3"},
 	} {
 		e := &evidence{new: Silent, open: Closed, silenceLasts: true, brokers: brokersSign{asked: true, most: true}, batons: 2,
 			witnesses: witnessesSign{asked: true, answers: c.answers}, limits: limits{witnesses: c.needed + 1}}

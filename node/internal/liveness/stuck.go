@@ -5,11 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/waits"
+	"baton/internal/report/facts"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -96,7 +97,7 @@ func (m *Monitor) followMovedFor(ctx context.Context, s session.Session) {
 	m.mu.Lock()
 	before, candidates := stuck.movedFor, stuck.candidates(members)
 	m.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, session.Patience)
+	ctx, cancel := context.WithTimeout(ctx, facts.Patience)
 	defer cancel()
 	var found *zkstore.Replica
 	for _, r := range candidates {
@@ -154,7 +155,7 @@ func (c *connections) cannotConnect(now time.Time, leader int32) bool {
 
 // LeadersNotReporting records whether a leader that reports no ISR changes has no connection to this Baton either. The connections of other
 // brokers prove nothing: a new firewall rule leaves open ones alone.
-func (m *Monitor) LeadersNotReporting(st planner.Stats, hasConnection func(leader int32) bool) {
+func (m *Monitor) LeadersNotReporting(st api.Stats, hasConnection func(leader int32) bool) {
 	now, noLogins := time.Now(), m.Security.NoKDC() || m.Security.NoTokenEndpoint()
 	leaders := map[int32]bool{}
 	for _, s := range st.Unreported {
@@ -171,12 +172,12 @@ func (m *Monitor) LeadersNotReporting(st planner.Stats, hasConnection func(leade
 		l.logins.observe(now, noLogins, unreported && !connected)
 	}
 	why, replica := "", zkstore.Replica{}
-	i := slices.IndexFunc(st.Unreported, func(s planner.StuckReplica) bool { return m.links.cannotConnect(now, s.Leader) })
+	i := slices.IndexFunc(st.Unreported, func(s api.StuckReplica) bool { return m.links.cannotConnect(now, s.Leader) })
 	if i >= 0 {
 		s := st.Unreported[i]
 		why, replica = st.Unheard[s.Leader], zkstore.Replica{Topic: s.Partition.Topic, Partition: s.Partition.Number, Broker: s.Follower}
 	}
-	if r := stuck.movedFor; r != nil && slices.ContainsFunc(st.Stuck, func(s planner.StuckReplica) bool {
+	if r := stuck.movedFor; r != nil && slices.ContainsFunc(st.Stuck, func(s api.StuckReplica) bool {
 		return s.Partition == partition.ID{Topic: r.Topic, Number: r.Partition}
 	}) {
 		m.Alarms.End(record.Received) // this Baton is not better connected than the one before

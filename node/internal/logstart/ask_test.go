@@ -5,14 +5,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Old brokers answer in the order of a hash table.
 func TestOffsetsInAnotherOrder(t *testing.T) {
 	of := func(topic string, n int32) *replica {
-		return &replica{GapRead: planner.GapRead{ID: partition.ID{Topic: topic, Number: n}}}
+		return &replica{GapRead: api.GapRead{ID: partition.ID{Topic: topic, Number: n}}}
 	}
 	all := []*replica{of("a", 2), of("a", 2), of("a", 10), of("b", 0), of("b", 1), of("c", 0)}
 	type answers = []kmsg.ListOffsetsResponseTopicPartition

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/sleep"
 	"baton/partition"
@@ -50,7 +51,7 @@ func (w *watch) compareAwaited(ctx context.Context) bool {
 	defer w.openPeers()()
 	w.addPeers(registered)
 	w.compare(ctx, all)
-	var read []planner.GapRead
+	var read []api.GapRead
 	for i := range all {
 		if all[i].isNews() {
 			read = append(read, all[i].GapRead)
@@ -63,7 +64,7 @@ func (w *watch) compareAwaited(ctx context.Context) bool {
 		}
 	}
 	if len(read)+len(silent) > 0 {
-		w.Found(planner.GapsRead{Replicas: read, Silent: silent})
+		w.Found(api.GapsRead{Replicas: read, Silent: silent})
 	}
 	return len(read) == awaited
 }

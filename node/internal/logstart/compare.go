@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/parallel"
 	"baton/partition"
-	"baton/planner"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 
 // replica is one comparison with a leader. Is stays equal to Was unless the answers prove something else.
 type replica struct {
-	planner.GapRead
+	api.GapRead
 	epoch     epoch.Broker
 	leader    int32
 	start     int64

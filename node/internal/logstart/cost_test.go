@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/tier"
 	"baton/isr"
@@ -82,7 +83,7 @@ func (f *flowing) view(ctx context.Context, use func(planner.View)) error {
 	return ctx.Err()
 }
 
-func (f *flowing) found(e planner.GapsRead) {
+func (f *flowing) found(e api.GapsRead) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range e.Replicas {

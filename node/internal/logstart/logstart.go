@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/sleep"
 	"baton/node/internal/brokers"
@@ -39,7 +40,7 @@ type Options struct {
 	View     func(context.Context, func(planner.View)) error
 	Settings func() sample.Settings
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
-	Found    func(planner.GapsRead)
+	Found    func(api.GapsRead)
 	Memory   *Memory // the same for Run and RunAwaited
 }
 
@@ -128,7 +129,7 @@ func (w *watch) round(ctx context.Context, full, anyNew bool) (compared int) {
 	}
 	slices.Sort(c.topics)
 	defer w.openPeers()()
-	var changed []planner.GapRead // after a claim or a restart it has all replicas, so it grows only once
+	var changed []api.GapRead // after a claim or a restart it has all replicas, so it grows only once
 	for len(c.topics) > 0 {
 		if w.View(ctx, c.advance) != nil {
 			return compared
@@ -149,7 +150,7 @@ func (w *watch) round(ctx context.Context, full, anyNew bool) (compared int) {
 			}
 		}
 		if compared += len(c.replicas); len(changed) > 0 {
-			w.Found(planner.GapsRead{Replicas: slices.Clone(changed)})
+			w.Found(api.GapsRead{Replicas: slices.Clone(changed)})
 		}
 	}
 	if w.withGaps = c.withGaps; full {
@@ -224,8 +225,8 @@ func (c *cursor) choose(v planner.View, t *cluster.Topic, p *cluster.Partition) 
 	}
 }
 
-func newRead(t *cluster.Topic, p *cluster.Partition, b int32) planner.GapRead {
-	return planner.GapRead{ID: partition.ID{Topic: t.Name, Number: p.Number}, Created: t.Created, Broker: b, Was: p.Gaps().Of(b)}
+func newRead(t *cluster.Topic, p *cluster.Partition, b int32) api.GapRead {
+	return api.GapRead{ID: partition.ID{Topic: t.Name, Number: p.Number}, Created: t.Created, Broker: b, Was: p.Gaps().Of(b)}
 }
 
 // newReplica begins the comparison of a replica on a registered broker.

@@ -14,8 +14,9 @@ import (
 	"baton/admin"
 	"baton/check"
 	"baton/config"
-	"baton/controller"
+	"baton/controller/api"
 	"baton/internal/base/loopback"
+	"baton/internal/report/facts"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/liveness"
@@ -72,7 +73,7 @@ func (c *Commands) ready(ctx context.Context) (session.Session, zkstore.RoleView
 	st := c.Role.State()
 	s := st.Session
 	if s == nil {
-		return nil, zkstore.RoleView{}, admin.Unreachable("%s: %s", session.ErrNone, st.Reason)
+		return nil, zkstore.RoleView{}, admin.Unreachable("%s: %s", facts.ErrNoSession, st.Reason)
 	}
 	// The command fails early if ZooKeeper does not respond.
 	try, cancel := context.WithTimeout(ctx, zooKeeperWait)
@@ -107,7 +108,7 @@ func (c *Commands) active(ctx context.Context) (*term.Term, error) {
 	ctx, cancel := context.WithTimeout(ctx, loopWait)
 	defer cancel()
 	switch err := t.View(ctx, func(planner.View) {}); {
-	case errors.Is(err, controller.ErrNotActive):
+	case errors.Is(err, api.ErrNotActive):
 		return nil, admin.NotBegun(admin.Unreachable("this Baton has just lost the controller role"))
 	case err != nil:
 		return nil, admin.Unreachable("nothing was changed: the controller is loading the cluster, or does not respond: %w", err)

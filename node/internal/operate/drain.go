@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/internal/model/news"
-	"baton/planner"
 )
 
 // drainWait is how long ZooKeeper may take to record a change of the drained brokers.
@@ -21,14 +21,14 @@ const drainWait = 20 * time.Second
 func (c *Commands) Drain(ctx context.Context, d admin.Drain, req admin.Request) (err error) {
 	begun := time.Now()
 	ids := strings.ReplaceAll(phrase.IDs(d.Brokers), " ", "")
-	what, call := "undrain "+ids, planner.ChangeDrained{Undrain: d.Brokers}
+	what, call := "undrain "+ids, api.ChangeDrained{Undrain: d.Brokers}
 	var about news.About
 	if d.PerSecond != 0 {
 		about.What = news.Started
 		what, call.Undrain = fmt.Sprintf("drain %s, %d leaders a second", ids, d.PerSecond), nil
 		for _, id := range d.Brokers {
 			call.Drain = append(call.Drain,
-				planner.DrainedBroker{ID: id, Who: req.Who, Why: req.Why, Since: begun.UnixMilli(), PerSecond: d.PerSecond})
+				api.DrainedBroker{ID: id, Who: req.Who, Why: req.Why, Since: begun.UnixMilli(), PerSecond: d.PerSecond})
 		}
 	}
 	defer recordResult(&err, func() { c.Journal.CommandAbout(what, about, req, begun, err) })
@@ -42,7 +42,7 @@ func (c *Commands) Drain(ctx context.Context, d admin.Drain, req admin.Request) 
 	if err != nil {
 		return admin.Unreachable("the outcome is unknown, see `baton status`: %w", err)
 	}
-	switch r, ok := answer.(planner.ChangeDrainedReply); {
+	switch r, ok := answer.(api.ChangeDrainedReply); {
 	case !ok:
 		return fmt.Errorf("unexpected reply type %T", answer)
 	case r.Err == kerr.BrokerNotAvailable: // the planner returns these values

@@ -8,11 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/node/internal/term"
 	"baton/partition"
-	"baton/planner"
 	"baton/recovery"
 )
 
@@ -51,11 +51,11 @@ func (c *Commands) Elect(ctx context.Context, choice admin.Choice, req admin.Req
 }
 
 // chosen returns the call that elects a given replica.
-func chosen(c admin.Choice) planner.ElectLeaders {
-	call := planner.ElectLeaders{Type: planner.Preferred, Partitions: []partition.ID{{Topic: c.Topic, Number: c.Partition}},
-		Candidate: &planner.Candidate{ID: c.Leader, PartitionEpoch: epoch.Partition(c.PartitionEpoch), Live: map[int32]epoch.Broker{}}}
+func chosen(c admin.Choice) api.ElectLeaders {
+	call := api.ElectLeaders{Type: api.Preferred, Partitions: []partition.ID{{Topic: c.Topic, Number: c.Partition}},
+		Candidate: &api.Candidate{ID: c.Leader, PartitionEpoch: epoch.Partition(c.PartitionEpoch), Live: map[int32]epoch.Broker{}}}
 	if c.Unclean {
-		call.Type = planner.Unclean
+		call.Type = api.Unclean
 	}
 	for b, e := range c.Live {
 		call.Candidate.Live[b] = epoch.Broker(e)
@@ -65,15 +65,15 @@ func chosen(c admin.Choice) planner.ElectLeaders {
 }
 
 // elect runs an operator's elections. Without an error, there is at least one result.
-func elect(ctx context.Context, t *term.Term, call planner.ElectLeaders, req admin.Request) ([]planner.ElectionResult, error) {
-	call.Timeout, call.Who, call.Why = planner.Millis(electWait.Milliseconds()), req.Who, req.Why
+func elect(ctx context.Context, t *term.Term, call api.ElectLeaders, req admin.Request) ([]api.ElectionResult, error) {
+	call.Timeout, call.Who, call.Why = api.Millis(electWait.Milliseconds()), req.Who, req.Why
 	ctx, cancel := context.WithTimeout(ctx, electWait+5*time.Second)
 	defer cancel()
 	answer, err := t.Call(ctx, call)
 	if err != nil {
 		return nil, admin.Unreachable("the outcome is unknown, see `baton explain`: %w", err)
 	}
-	reply, ok := answer.(planner.ElectLeadersReply)
+	reply, ok := answer.(api.ElectLeadersReply)
 	switch {
 	case !ok || reply.Err == nil && len(reply.Results) == 0:
 		return nil, fmt.Errorf("unexpected reply type %T", answer)

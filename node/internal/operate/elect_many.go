@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/internal/base/parallel"
 	"baton/internal/base/phrase"
 	"baton/internal/report/facts"
 	"baton/node/internal/session"
 	"baton/partition"
-	"baton/planner"
 )
 
 // electionsAtOnce leaves room in the controller's queue for the calls of brokers.
@@ -40,7 +40,7 @@ func (c *Commands) ElectMany(ctx context.Context, choices []admin.Choice, req ad
 	return out, nil
 }
 
-func outcome(r planner.ElectionResult) admin.Outcome {
+func outcome(r api.ElectionResult) admin.Outcome {
 	if r.Err == nil {
 		return admin.Outcome{}
 	}
@@ -65,13 +65,13 @@ func (c *Commands) ElectPreferred(ctx context.Context, partitions []admin.Questi
 	begun := time.Now()
 	defer recordResult(&err, func() { c.recordElections("elect preferred", len(partitions), out, req, begun, err) })
 	ids, topics := named(partitions)
-	var results []planner.ElectionResult
+	var results []api.ElectionResult
 	if c.Role.State().Current() == nil {
 		results, err = c.requestPreferred(ctx, ids, topics)
 	} else if t, inactive := c.active(ctx); inactive != nil {
 		err = inactive
 	} else {
-		results, err = elect(ctx, t, planner.ElectLeaders{Type: planner.Preferred, Partitions: ids}, req)
+		results, err = elect(ctx, t, api.ElectLeaders{Type: api.Preferred, Partitions: ids}, req)
 	}
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (c *Commands) ElectPreferred(ctx context.Context, partitions []admin.Questi
 }
 
 // requestPreferred asks another controller through ZooKeeper, which needs no login at the brokers and no permission there.
-func (c *Commands) requestPreferred(ctx context.Context, ids []partition.ID, topics []string) (out []planner.ElectionResult, _ error) {
+func (c *Commands) requestPreferred(ctx context.Context, ids []partition.ID, topics []string) (out []api.ElectionResult, _ error) {
 	s, v, err := c.ready(ctx)
 	if err != nil {
 		return nil, err
@@ -107,9 +107,9 @@ func (c *Commands) requestPreferred(ctx context.Context, ids []partition.ID, top
 	for _, id := range ids {
 		switch t := before.Topic(id.Topic); {
 		case t == nil || t.Partition(id.Number) == nil || len(t.Partition(id.Number).Replicas) == 0:
-			out = append(out, planner.ElectionResult{ID: id, Err: kerr.UnknownTopicOrPartition})
+			out = append(out, api.ElectionResult{ID: id, Err: kerr.UnknownTopicOrPartition})
 		case t.Partition(id.Number).Leader == t.Partition(id.Number).Replicas[0]:
-			out = append(out, planner.ElectionResult{ID: id, Err: kerr.ElectionNotNeeded})
+			out = append(out, api.ElectionResult{ID: id, Err: kerr.ElectionNotNeeded})
 		default:
 			due = append(due, id)
 		}
@@ -124,7 +124,7 @@ func (c *Commands) requestPreferred(ctx context.Context, ids []partition.ID, top
 		return nil, admin.Unreachable("the outcome is unknown, see `baton partitions`: %w", err)
 	}
 	for _, now := range states {
-		r := planner.ElectionResult{ID: now.ID}
+		r := api.ElectionResult{ID: now.ID}
 		if preferred := before.Topic(r.ID.Topic).Partition(r.ID.Number).Replicas[0]; !now.Exists || now.State.Leader != preferred {
 			r.Err = kerr.PreferredLeaderNotAvailable
 			r.Message = fmt.Sprintf("%s has not elected broker %d; ISR %v", session.Holder(v), preferred, []int32(now.State.ISR))

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/internal/model/loss"
 	"baton/planner"
@@ -25,7 +26,7 @@ func (c *Commands) ForgetPlan(ctx context.Context, broker int32) (*whatif.Forget
 	if err != nil {
 		return nil, err
 	}
-	var plan planner.ForgetPlan
+	var plan api.ForgetPlan
 	var refused string
 	err = t.ViewMachine(ctx, func(m *planner.Machine) { plan, refused = m.PlanToForget(broker) })
 	switch {
@@ -75,7 +76,7 @@ func (c *Commands) ForgetBroker(ctx context.Context, broker int32, accepted []wh
 		what += ", accepting a loss of records in " + phrase.Many(len(accepted), "partition")
 	}
 	defer recordResult(&err, func() { c.Journal.Command(what, req, begun, err) })
-	call := planner.ForgetBroker{ID: broker, Who: req.Who, Why: req.Why, Since: begun.UnixMilli()}
+	call := api.ForgetBroker{ID: broker, Who: req.Who, Why: req.Why, Since: begun.UnixMilli()}
 	if call.Accepted, err = whatif.Accepted(accepted); err != nil {
 		return admin.Usage("%w", err)
 	}
@@ -92,7 +93,7 @@ func (c *Commands) ForgetBroker(ctx context.Context, broker int32, accepted []wh
 	if err != nil {
 		return admin.Unreachable("the outcome is unknown, see `baton status`: %w", err)
 	}
-	switch r, ok := answer.(planner.ForgetBrokerReply); {
+	switch r, ok := answer.(api.ForgetBrokerReply); {
 	case !ok:
 		return fmt.Errorf("unexpected reply type %T", answer)
 	case r.Err == nil:

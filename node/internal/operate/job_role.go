@@ -10,6 +10,7 @@ import (
 	"baton/internal/base/phrase"
 	"baton/internal/base/sleep"
 	"baton/internal/model/job"
+	"baton/internal/report/facts"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )
@@ -70,7 +71,7 @@ func describeRest(p *job.Progress) string {
 
 // reportJob tells the operator of a takeover what becomes of a job that has not ended.
 func (c *Commands) reportJob(ctx context.Context, s session.Session, progress func(string)) {
-	ctx, cancel := context.WithTimeout(ctx, session.Patience)
+	ctx, cancel := context.WithTimeout(ctx, facts.Patience)
 	defer cancel()
 	switch h, _ := s.ReadJobHead(ctx); { // the verdict reports an unreadable job
 	case h == nil || h.State == job.Ended:

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/internal/model/unknown"
-	"baton/planner"
 )
 
 // ResolveLogs plans to adopt or discard unknown logs, and does so if the plan is the approved one.
@@ -30,11 +30,11 @@ func (c *Commands) ResolveLogs(ctx context.Context, r unknown.Request, req admin
 	if err != nil {
 		return none, err
 	}
-	answer, err := t.Call(ctx, planner.ResolveLogs{Request: r})
+	answer, err := t.Call(ctx, api.ResolveLogs{Request: r})
 	if err != nil {
 		return none, admin.Unreachable("the outcome is unknown, see `baton status`: %w", err)
 	}
-	switch reply, ok := answer.(planner.ResolveLogsReply); {
+	switch reply, ok := answer.(api.ResolveLogsReply); {
 	case !ok:
 		return none, fmt.Errorf("unexpected reply type %T", answer)
 	case reply.Err == nil:

@@ -10,10 +10,10 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/explain/problems"
 	"baton/node/internal/process"
 	"baton/partition"
-	"baton/planner"
 )
 
 // maxAlarms is how many different alarms `baton status` shows.
@@ -27,8 +27,8 @@ type Alarm struct {
 	Failure string
 	// Offline is the partition whose lack of a leader the alarm is about. The alarm ends with that. It is nil for other alarms.
 	Offline *partition.ID
-	// Kind is the label in baton_alarms_total. The default is planner.NoteAlarm.
-	Kind planner.NoteKind
+	// Kind is the label in baton_alarms_total. The default is api.NoteAlarm.
+	Kind api.NoteKind
 	// Message and Fields are the line in the log. By default, that has the kind and the text.
 	Message string
 	Fields  []zap.Field
@@ -52,12 +52,12 @@ const (
 )
 
 // OfNote returns the alarm for a note of the planner.
-func OfNote(n planner.Note) Alarm {
+func OfNote(n api.Note) Alarm {
 	a := Alarm{Text: n.Text, Kind: n.Kind}
 	if n.Offline {
 		a.Offline = &n.Partition
 	}
-	if n.Kind == planner.NoteBad || n.Stuck || n.Removed || n.GaveUp == planner.GaveUpWaiting {
+	if n.Kind == api.NoteBad || n.Stuck || n.Removed || n.GaveUp == api.GaveUpWaiting {
 		a.Cause = Reported
 	}
 	if n.OtherID {
@@ -87,7 +87,7 @@ func NewAlarms(env process.Env) *Alarms { return &Alarms{env: env} }
 // Raise logs an alarm, counts it in baton_alarms_total, and keeps it for the status. There is no other way to raise one. An alarm that
 // repeats is kept once, with its count.
 func (as *Alarms) Raise(a Alarm) {
-	kind := string(cmp.Or(a.Kind, planner.NoteAlarm))
+	kind := string(cmp.Or(a.Kind, api.NoteAlarm))
 	as.env.Metrics.Alarm(kind)
 	if a.Message == "" {
 		a.Message, a.Fields = kind, []zap.Field{zap.String("text", a.Text)}

@@ -9,18 +9,18 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/node/internal/process/processtest"
 	"baton/partition"
-	"baton/planner"
 )
 
 // An alarm about an offline partition is removed when the partition has a leader. Other alarms of the partition are kept.
 func TestAlarmsOfOfflinePartitionsEnd(t *testing.T) {
 	a := NewAlarms(processtest.New(t).Env)
 	id, other := partition.ID{Topic: "t"}, partition.ID{Topic: "t", Number: 1}
-	a.Raise(OfNote(planner.Note{Text: "t-0 has no leader", Partition: id, Offline: true}))
-	a.Raise(OfNote(planner.Note{Text: "t-1 has no leader", Partition: other, Offline: true}))
-	a.Raise(OfNote(planner.Note{Text: "t-0 has lost records", Partition: id}))
+	a.Raise(OfNote(api.Note{Text: "t-0 has no leader", Partition: id, Offline: true}))
+	a.Raise(OfNote(api.Note{Text: "t-1 has no leader", Partition: other, Offline: true}))
+	a.Raise(OfNote(api.Note{Text: "t-0 has lost records", Partition: id}))
 	a.EndOffline(func(p partition.ID) bool { return p == id })
 	var left []string
 	for _, one := range a.List() {
@@ -40,9 +40,9 @@ func TestEveryAlarmIsCountedAndLogged(t *testing.T) {
 			t.Errorf("cause %d: %v counted, %d logged, %+v", cause, p.Metric("baton_alarms_total"), p.Logged("the text"), a.List())
 		}
 	}
-	a.Raise(OfNote(planner.Note{Kind: planner.NoteBad}))
+	a.Raise(OfNote(api.Note{Kind: api.NoteBad}))
 	a.Raise(Alarm{Message: "its own line"})
-	if p.Metric("baton_alarms_total", string(planner.NoteBad)) != 1 || p.Logged("its own line") != 1 {
+	if p.Metric("baton_alarms_total", string(api.NoteBad)) != 1 || p.Logged("its own line") != 1 {
 		t.Error("the kind or the message is ignored")
 	}
 }
@@ -76,8 +76,8 @@ func TestAlarmsInTheVerdict(t *testing.T) {
 	a := NewAlarms(processtest.New(t).Env)
 	for _, one := range []Alarm{{Text: "lasting"}, {Text: "denied", Cause: Denied}, {Text: "keytab", Cause: Kerberos}, {Text: "kdc", Cause: Kerberos},
 		{Text: "received", Cause: Received}, {Text: "refused", Cause: Refused}, {Text: "abstained", Cause: Abstained},
-		{Text: "connections", Cause: Connections}, OfNote(planner.Note{Text: "offline", Offline: true}),
-		OfNote(planner.Note{Text: "stuck", Stuck: true}), OfNote(planner.Note{Text: "bad", Kind: planner.NoteBad})} {
+		{Text: "connections", Cause: Connections}, OfNote(api.Note{Text: "offline", Offline: true}),
+		OfNote(api.Note{Text: "stuck", Stuck: true}), OfNote(api.Note{Text: "bad", Kind: api.NoteBad})} {
 		a.Raise(one)
 	}
 	a.End(Kerberos, "keytab")

@@ -10,15 +10,15 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/explain/problems"
 	"baton/internal/base/sleep"
 	"baton/internal/model/election"
 	"baton/internal/model/loss"
+	"baton/internal/report/facts"
 	"baton/node/internal/session"
 	"baton/partition"
-	"baton/planner"
 	"baton/recovery"
-	"baton/zkstore"
 )
 
 const (
@@ -44,14 +44,14 @@ type Losses struct {
 	// unsaved are the updates that the znode may not have, oldest first. Only save removes some, from the start, after ZooKeeper has
 	// acknowledged them. So each loss is in the znode or here, up to maxUnsaved.
 	unsaved []loss.Update
-	stored  zkstore.Losses // the znode, as it was last read or written
+	stored  loss.Record // the znode, as it was last read or written
 	// latest is the loss by each partition's last election. What is found later belongs to it, unless it has other offsets.
 	latest map[partition.ID]electionLoss
 }
 
 // electionLoss is the loss by one election. With unreached, it has accepted the loss of the records below that.
 type electionLoss struct {
-	zkstore.Loss
+	loss.Entry
 	unreached *election.HighWatermark
 }
 
@@ -66,7 +66,7 @@ func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
 // Elected records an election that has lost records, or may have. sampled is the last sample of the high watermark, or nil. For an unclean
 // election, it returns the high watermark that the new leader's first sample has to be compared with, nil if none is known. inOrder says
 // that the new leader had shut down in order.
-func (ls *Losses) Elected(d *planner.Decision, sampled *election.HighWatermark, inOrder bool) (unreached *election.HighWatermark) {
+func (ls *Losses) Elected(d *api.Decision, sampled *election.HighWatermark, inOrder bool) (unreached *election.HighWatermark) {
 	l := d.Loss.Entry()
 	l.When, l.Flushed = now(), inOrder && l.Records > 0 && !l.Unclean
 	if l.Unclean {
@@ -102,7 +102,7 @@ func (ls *Losses) Outage(o *loss.Outage) {
 
 // Abandoned records the elections that Kafka's controller is about to make without waiting. They are written at once, so that a Baton
 // which gets the role instead finds them, and removes them.
-func (ls *Losses) Abandoned(ctx context.Context, s session.Records, elections []planner.ElectionLoss) error {
+func (ls *Losses) Abandoned(ctx context.Context, s session.Records, elections []api.ElectionLoss) error {
 	ls.mu.Lock()
 	for i := range elections {
 		l := elections[i].Entry()
@@ -121,7 +121,7 @@ func (ls *Losses) Unmade(id partition.ID, leaderEpoch int32) {
 }
 
 // Compared records what the log of a replica has shown that an election had passed over.
-func (ls *Losses) Compared(id partition.ID, broker int32, r *planner.Returned) {
+func (ls *Losses) Compared(id partition.ID, broker int32, r *api.Returned) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	l, known := ls.latestAbout(id, r.Range, r.Lost)
@@ -141,7 +141,7 @@ func (ls *Losses) latestAbout(id partition.ID, r loss.Range, records int64) (_ e
 	if l, ok := ls.latest[id]; ok && !l.IsApartFrom(r, records) {
 		return l, true
 	}
-	return electionLoss{Loss: loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}}, false
+	return electionLoss{Entry: loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}}, false
 }
 
 // AllCompared records that no log of a broker awaits a comparison any more.
@@ -164,9 +164,9 @@ func (ls *Losses) Measured(id partition.ID, offset, records int64) (more int64) 
 	}
 	if more = max(0, records-l.Records); more > 0 {
 		if l.Records, l.Range = records, r; known {
-			ls.latest[id] = electionLoss{Loss: l.Loss}
+			ls.latest[id] = electionLoss{Entry: l.Entry}
 		}
-		ls.add(loss.Found{Entry: l.Loss})
+		ls.add(loss.Found{Entry: l.Entry})
 	}
 	if isAccepted {
 		return 0
@@ -189,7 +189,7 @@ func (ls *Losses) Inherited(id partition.ID, offset, records int64, after time.T
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if _, known := ls.latest[id]; !known && len(ls.latest) < maxUnsaved {
-		ls.latest[id] = electionLoss{Loss: e}
+		ls.latest[id] = electionLoss{Entry: e}
 	}
 }
 
@@ -231,8 +231,8 @@ func (ls *Losses) save(ctx context.Context, s session.Records) error {
 	if len(updates) == 0 {
 		return nil
 	}
-	var written *zkstore.Losses
-	err := s.ChangeLosses(ctx, func(l *zkstore.Losses) {
+	var written *loss.Record
+	err := s.ChangeLosses(ctx, func(l *loss.Record) {
 		before, _ := loss.Certain(l.List)
 		*l, written = l.With(updates...), l
 		after, _ := loss.Certain(l.List)
@@ -255,7 +255,7 @@ func (ls *Losses) Read(ctx context.Context, s session.Records) (out admin.Losses
 	updates, stored := ls.unsaved, ls.stored // before the read, which a write may overtake
 	ls.mu.Unlock()
 	if s == nil {
-		err = session.ErrNone
+		err = facts.ErrNoSession
 	} else if read, failed := s.ReadLosses(ctx); failed != nil {
 		err = failed
 	} else {
@@ -300,6 +300,6 @@ func (ls *Losses) Confirm(ctx context.Context, s session.Records, shown admin.Lo
 	if err := ls.save(ctx, s); err != nil {
 		return 0, err
 	}
-	err := s.ChangeLosses(ctx, func(stored *zkstore.Losses) { *stored, larger = stored.Confirmed(seen) })
+	err := s.ChangeLosses(ctx, func(stored *loss.Record) { *stored, larger = stored.Confirmed(seen) })
 	return larger, err
 }

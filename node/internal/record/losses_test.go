@@ -9,18 +9,17 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/controller/api"
 	"baton/internal/model/election"
 	"baton/internal/model/loss"
 	"baton/node/internal/session"
 	"baton/partition"
-	"baton/planner"
 	"baton/recovery"
-	"baton/zkstore"
 )
 
 // electFollower records the unclean election of a replica whose measured log has 90 of 100 committed records.
 func electFollower(id partition.ID, unreached *election.HighWatermark) *Losses {
-	d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true, Unreached: unreached},
+	d := &api.Decision{ID: id, Loss: &api.ElectionLoss{ID: id, Unclean: true, Unreached: unreached},
 		Measured: []recovery.Candidate{{ID: 3, Log: &election.Log{End: 90}}}}
 	d.To.Leader, d.Loss.Doubt = 3, true
 	ls := NewLosses(zap.NewNop(), func(int64) {})
@@ -59,7 +58,7 @@ func TestLaterLossIsNotTakenForAnAcceptedOne(t *testing.T) {
 // The old leader has kept running, and the chosen replica may have fetched the records since the operator has seen its log.
 func TestChosenFollowerLosesNothingBeforeItsFirstSample(t *testing.T) {
 	id, sampled := partition.ID{Topic: "t"}, &election.HighWatermark{End: 100}
-	d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true},
+	d := &api.Decision{ID: id, Loss: &api.ElectionLoss{ID: id, Unclean: true},
 		Measured: []recovery.Candidate{{ID: 3, Log: &election.Log{End: 90}, Follows: true}}}
 	d.To.Leader, d.Loss.Doubt = 3, true
 	ls := NewLosses(zap.NewNop(), func(int64) {})
@@ -72,11 +71,11 @@ func TestChosenFollowerLosesNothingBeforeItsFirstSample(t *testing.T) {
 // znode is /baton/losses.
 type znode struct {
 	session.Records
-	zkstore.Losses
+	loss.Record
 }
 
-func (z *znode) ChangeLosses(_ context.Context, change func(*zkstore.Losses)) error {
-	change(&z.Losses)
+func (z *znode) ChangeLosses(_ context.Context, change func(*loss.Record)) error {
+	change(&z.Record)
 	return nil
 }
 
@@ -85,10 +84,10 @@ func TestLossCountsOnceOverAFailover(t *testing.T) {
 	id, z, total := partition.ID{Topic: "t"}, &znode{}, int64(0)
 	count := func(records int64) { total += records }
 	first, next := NewLosses(zap.NewNop(), count), NewLosses(zap.NewNop(), count)
-	d := &planner.Decision{ID: id, Loss: &planner.ElectionLoss{ID: id, Unclean: true, Records: 10, Range: loss.Range{End: 100}}}
+	d := &api.Decision{ID: id, Loss: &api.ElectionLoss{ID: id, Unclean: true, Records: 10, Range: loss.Range{End: 100}}}
 	d.Loss.Created, d.Loss.Uncompared = 5, []int32{1}
 	first.Elected(d, nil, false)
-	next.Compared(id, 1, &planner.Returned{Measured: true, Intact: true, Lost: 12, Range: loss.Range{End: 102}})
+	next.Compared(id, 1, &api.Returned{Measured: true, Intact: true, Lost: 12, Range: loss.Range{End: 102}})
 	if err := errors.Join(first.save(t.Context(), z), next.save(t.Context(), z)); err != nil || total != 12 {
 		t.Errorf("%d records are counted, %v", total, err)
 	}
@@ -101,7 +100,7 @@ func TestConfirmedLossOfAnotherControllerCountsOnce(t *testing.T) {
 	ls.Inherited(id, 400, 30, time.Time{})
 	shown, _ := ls.Read(t.Context(), nil)
 	_, confirmErr := ls.Confirm(t.Context(), z, shown)
-	ls.Compared(id, 2, &planner.Returned{Measured: true, Intact: true, Lost: 30, Range: loss.Range{End: 430}})
+	ls.Compared(id, 2, &api.Returned{Measured: true, Intact: true, Lost: 30, Range: loss.Range{End: 430}})
 	if err := errors.Join(confirmErr, ls.save(t.Context(), z)); err != nil || total != 30 {
 		t.Errorf("%d records are counted, %v", total, err)
 	}
@@ -113,7 +112,7 @@ func TestLossDoesNotHideASmallerOneOfOtherRecords(t *testing.T) {
 	for name, find := range map[string]func(*Losses){
 		"a sample shows it": func(ls *Losses) { ls.Measured(id, 900, 5) },
 		"a replica shows it": func(ls *Losses) {
-			ls.Compared(id, 2, &planner.Returned{Measured: true, Intact: true, Lost: 5, Range: loss.Range{End: 905}})
+			ls.Compared(id, 2, &api.Returned{Measured: true, Intact: true, Lost: 5, Range: loss.Range{End: 905}})
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {

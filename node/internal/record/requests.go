@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/controller/api"
 	"baton/internal/model/news"
 	"baton/journal/entry"
-	"baton/planner"
 )
 
 // maxRecorded limits the topics or partitions in one journal entry.
@@ -18,7 +18,7 @@ const maxRecorded = 20
 
 // ClientRequest journals a client's request to create, extend, delete or reassign topics, with its client id. The resulting
 // changes of partitions have their own entries.
-func (j Journal) ClientRequest(body planner.CallBody, reply planner.ReplyBody, begun time.Time, err error) {
+func (j Journal) ClientRequest(body api.CallBody, reply api.ReplyBody, begun time.Time, err error) {
 	var what, client string
 	var about news.About
 	var names, refused []string
@@ -30,30 +30,30 @@ func (j Journal) ClientRequest(body planner.CallBody, reply planner.ReplyBody, b
 		names = append(names, name)
 	}
 	switch b := body.(type) {
-	case planner.CreateTopics:
+	case api.CreateTopics:
 		what, client = "create topics", b.Caller.ID
-		if r, ok := reply.(planner.CreateTopicsReply); ok && !b.ValidateOnly {
+		if r, ok := reply.(api.CreateTopicsReply); ok && !b.ValidateOnly {
 			for _, t := range r.Topics {
 				add(t.Name, t.Err)
 			}
 		}
-	case planner.DeleteTopics:
+	case api.DeleteTopics:
 		what, client, about.What = "delete topics", b.Caller.ID, news.Started
-		if r, ok := reply.(planner.DeleteTopicsReply); ok {
+		if r, ok := reply.(api.DeleteTopicsReply); ok {
 			for _, t := range r.Topics {
 				add(t.Name, t.Err)
 			}
 		}
-	case planner.CreatePartitions:
+	case api.CreatePartitions:
 		what, client = "create partitions of", b.Caller.ID
-		if r, ok := reply.(planner.CreatePartitionsReply); ok && !b.ValidateOnly {
+		if r, ok := reply.(api.CreatePartitionsReply); ok && !b.ValidateOnly {
 			for _, t := range r.Topics {
 				add(t.Name, t.Err)
 			}
 		}
-	case planner.AlterReassignments:
+	case api.AlterReassignments:
 		what, client, about.What = "reassign", b.ClientID, news.Started
-		if r, ok := reply.(planner.AlterReassignmentsReply); ok {
+		if r, ok := reply.(api.AlterReassignmentsReply); ok {
 			for i, p := range r.Items { // they have the order of the request
 				add(target(b.Items[i]), p.Err)
 			}
@@ -72,7 +72,7 @@ func (j Journal) ClientRequest(body planner.CallBody, reply planner.ReplyBody, b
 }
 
 // target describes the target of a partition's reassignment.
-func target(r planner.Reassignment) string {
+func target(r api.Reassignment) string {
 	if r.Replicas == nil {
 		return fmt.Sprintf("%v to its original replicas", r.ID)
 	}

@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"baton/controller/api"
 	"baton/journal"
 	"baton/node/internal/process/processtest"
 	"baton/partition"
-	"baton/planner"
 	"baton/quota"
 )
 
@@ -27,28 +27,28 @@ var took = regexp.MustCompile(`"ms":\d+,`)
 func TestClientRequestsAreRecorded(t *testing.T) {
 	var out bytes.Buffer
 	j := Journal{journal.New(journal.Options{Baton: 7, Log: zap.NewNop(), Metrics: processtest.New(t).Metrics.Journal(), Sink: &out})}
-	caller := planner.Caller{Client: quota.Client{ID: "etl"}}
-	var many planner.DeleteTopicsReply
+	caller := api.Caller{Client: quota.Client{ID: "etl"}}
+	var many api.DeleteTopicsReply
 	for i := range maxRecorded + 3 {
-		many.Topics = append(many.Topics, planner.DeletedTopic{Name: fmt.Sprintf("t%02d", i)})
+		many.Topics = append(many.Topics, api.DeletedTopic{Name: fmt.Sprintf("t%02d", i)})
 	}
 	many.Topics[0].Err = kerr.RequestTimedOut // its deletion goes on, so it counts
 	id := partition.ID{Topic: "a", Number: 3}
 	for _, w := range []struct {
-		body  planner.CallBody
-		reply planner.ReplyBody
+		body  api.CallBody
+		reply api.ReplyBody
 		err   error
 	}{
-		{planner.CreateTopics{Caller: caller}, planner.CreateTopicsReply{Topics: []planner.NewTopicReply{{Name: "a"}, {Name: "b", Err: kerr.TopicAlreadyExists}}}, nil},
-		{planner.CreateTopics{Caller: caller, ValidateOnly: true}, planner.CreateTopicsReply{Topics: []planner.NewTopicReply{{Name: "only-looked"}}}, nil},
-		{planner.CreateTopics{Caller: caller}, planner.CreateTopicsReply{Topics: []planner.NewTopicReply{{Name: "only-refused", Err: kerr.TopicAlreadyExists}}}, nil},
-		{planner.CreatePartitions{Caller: caller}, planner.CreatePartitionsReply{Topics: []planner.CreatePartitionsTopicResult{{Name: "a"}}}, nil},
-		{planner.AlterReassignments{Items: []planner.Reassignment{{ID: id, Replicas: []int32{2, 1}}}, ClientID: "rack"},
-			planner.AlterReassignmentsReply{Items: []planner.AlterReassignmentsItem{{ID: id}}}, nil},
-		{planner.AlterReassignments{Items: []planner.Reassignment{{ID: id}}}, planner.AlterReassignmentsReply{Items: []planner.AlterReassignmentsItem{{ID: id}}}, nil},
-		{planner.DeleteTopics{Caller: caller}, many, nil},
-		{planner.DeleteTopics{Caller: caller}, nil, errors.New("no answer")},
-		{planner.AllocateProducerIDs{}, planner.AllocateProducerIDsReply{}, nil},
+		{api.CreateTopics{Caller: caller}, api.CreateTopicsReply{Topics: []api.NewTopicReply{{Name: "a"}, {Name: "b", Err: kerr.TopicAlreadyExists}}}, nil},
+		{api.CreateTopics{Caller: caller, ValidateOnly: true}, api.CreateTopicsReply{Topics: []api.NewTopicReply{{Name: "only-looked"}}}, nil},
+		{api.CreateTopics{Caller: caller}, api.CreateTopicsReply{Topics: []api.NewTopicReply{{Name: "only-refused", Err: kerr.TopicAlreadyExists}}}, nil},
+		{api.CreatePartitions{Caller: caller}, api.CreatePartitionsReply{Topics: []api.CreatePartitionsTopicResult{{Name: "a"}}}, nil},
+		{api.AlterReassignments{Items: []api.Reassignment{{ID: id, Replicas: []int32{2, 1}}}, ClientID: "rack"},
+			api.AlterReassignmentsReply{Items: []api.AlterReassignmentsItem{{ID: id}}}, nil},
+		{api.AlterReassignments{Items: []api.Reassignment{{ID: id}}}, api.AlterReassignmentsReply{Items: []api.AlterReassignmentsItem{{ID: id}}}, nil},
+		{api.DeleteTopics{Caller: caller}, many, nil},
+		{api.DeleteTopics{Caller: caller}, nil, errors.New("no answer")},
+		{api.AllocateProducerIDs{}, api.AllocateProducerIDsReply{}, nil},
 	} {
 		j.ClientRequest(w.body, w.reply, time.Now(), w.err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/controller/api"
 	"baton/internal/base/sleep"
 	"baton/internal/capacity/autorepair"
 	"baton/internal/capacity/balance"
@@ -24,7 +25,6 @@ import (
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/node/internal/view"
-	"baton/planner"
 	"baton/snapshot"
 	"baton/zkstore"
 )
@@ -216,5 +216,5 @@ func (c *claim) publish(outlooks []autorepair.Outlook) {
 
 func (c *claim) note(text string) {
 	c.Env.Log.Info("automatic repair", zap.String("outlook", text))
-	c.Journal.Remark(string(planner.NoteJob), text)
+	c.Journal.Remark(string(api.NoteJob), text)
 }

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/node/internal/view"
-	"baton/planner"
 	"baton/snapshot"
 )
 
@@ -49,8 +49,8 @@ func Replace(ctx context.Context, t *term.Term, jobs session.Jobs, vw *view.View
 
 // hold keeps the open job from starting anything, and returns what it has begun.
 func hold(ctx context.Context, t *term.Term) (*job.Inherited, []job.StepStatus, error) {
-	answer, err := t.Call(ctx, planner.HoldJob{})
-	switch r, ok := answer.(planner.HoldJobReply); {
+	answer, err := t.Call(ctx, api.HoldJob{})
+	switch r, ok := answer.(api.HoldJobReply); {
 	case err != nil:
 		return nil, nil, err
 	case !ok:

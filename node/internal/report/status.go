@@ -92,7 +92,7 @@ func (r *Reporter) Ready() (bool, string) {
 func (r *Reporter) whyNotReady(st role.State) string {
 	switch {
 	case st.Session == nil:
-		return cmp.Or(st.Reason, session.ErrNone.Error())
+		return cmp.Or(st.Reason, facts.ErrNoSession.Error())
 	case !st.Session.LeaseValid():
 		return "ZooKeeper has not confirmed the session recently"
 	case !st.Active && !st.Seen:

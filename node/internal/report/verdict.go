@@ -161,7 +161,7 @@ func (r *Reporter) Publish(found *problems.Report) {
 
 // readRecords adds the losses and the hosts from ZooKeeper. It returns why ZooKeeper cannot be used, "" if it can.
 func (r *Reporter) readRecords(ctx context.Context, s session.Session, f *problems.Facts) (noSession string) {
-	ctx, cancel := context.WithTimeout(ctx, session.Patience)
+	ctx, cancel := context.WithTimeout(ctx, facts.Patience)
 	defer cancel()
 	switch {
 	case s == nil:
@@ -172,7 +172,7 @@ func (r *Reporter) readRecords(ctx context.Context, s session.Session, f *proble
 		s, noSession = nil, view.UnconfirmedSession
 	}
 	if err := facts.AddRecords(ctx, f, s, func() (admin.Losses, error) { return r.Losses.Read(ctx, s) }); err != nil {
-		return cmp.Or(noSession, fmt.Sprintf("ZooKeeper has not answered within %v", session.Patience))
+		return cmp.Or(noSession, fmt.Sprintf("ZooKeeper has not answered within %v", facts.Patience))
 	}
 	return noSession
 }

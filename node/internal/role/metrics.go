@@ -6,11 +6,11 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/controller/api"
 	"baton/metrics"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -53,7 +53,7 @@ func (c *Campaign) reportBad(v zkstore.RoleView, active bool) {
 	paths := slices.Sorted(maps.Keys(v.Bad))
 	for _, path := range paths {
 		if why := v.Bad[path]; active && c.logged.bad[path] != why {
-			c.Alarms.Raise(record.Alarm{Text: path + ": " + why, Cause: record.Reported, Kind: planner.NoteBad})
+			c.Alarms.Raise(record.Alarm{Text: path + ": " + why, Cause: record.Reported, Kind: api.NoteBad})
 		}
 	}
 	c.logged.bad = v.Bad

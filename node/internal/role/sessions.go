@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/internal/base/sleep"
+	"baton/internal/report/facts"
 	"baton/node/internal/batons"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
@@ -67,7 +68,7 @@ func (c *Campaign) runSession(ctx context.Context) error {
 	cancel()
 	running.Wait()
 	c.Published.update(func(st *State) {
-		st.Session, st.Seen, st.View, st.viewErr, st.Reason = nil, false, zkstore.RoleView{}, nil, session.ErrNone.Error()
+		st.Session, st.Seen, st.View, st.viewErr, st.Reason = nil, false, zkstore.RoleView{}, nil, facts.ErrNoSession.Error()
 	})
 	return err
 }

@@ -8,15 +8,16 @@ import (
 	"baton/check"
 	"baton/cluster"
 	"baton/controller"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/auth/acl"
 	"baton/internal/connect/secure/sasl"
 	"baton/internal/model/crashloop"
 	"baton/internal/model/job"
+	"baton/internal/model/loss"
 	"baton/internal/model/restart"
 	"baton/internal/report/facts"
 	"baton/partition"
-	"baton/planner"
 	"baton/whatif/observed"
 	"baton/zkstore"
 )
@@ -53,12 +54,12 @@ type Session interface {
 	Image() zkstore.ImageStatus
 	ViewCache(use func(zkstore.Cache)) bool
 	TakeChanges() []observed.Change
-	ReadBrokers(ctx context.Context) ([]cluster.Broker, []planner.Bad, error)
+	ReadBrokers(ctx context.Context) ([]cluster.Broker, []api.Bad, error)
 	HighestMinISR(ctx context.Context) (int32, error)
-	ElectPreferred(ctx context.Context, ids []partition.ID) ([]planner.StateRead, error)
+	ElectPreferred(ctx context.Context, ids []partition.ID) ([]api.StateRead, error)
 	ReadFeatures(ctx context.Context) (version int32, enabled bool, err error)
 	ExpireTokens(ctx context.Context, fence epoch.Fence, now time.Time) (int, error)
-	ReadBadOwnZnodes(ctx context.Context) ([]planner.Bad, error)
+	ReadBadOwnZnodes(ctx context.Context) ([]api.Bad, error)
 	SettingsChanged(ctx context.Context, logs []zkstore.LogStart) ([]time.Time, error)
 	OutOfSync(ctx context.Context, r zkstore.Replica) (bool, error)
 	// Store gives access to the cluster's data under a claim.
@@ -101,11 +102,11 @@ type Records interface {
 	ReadRestart(ctx context.Context) (restart.Record, error)
 	SaveRestart(ctx context.Context, r restart.Record) error
 	WatchRestart(ctx context.Context, changed func(restart.Record)) error
-	ReadLosses(ctx context.Context) (zkstore.Losses, error)
-	ChangeLosses(ctx context.Context, change func(*zkstore.Losses)) error
+	ReadLosses(ctx context.Context) (loss.Record, error)
+	ChangeLosses(ctx context.Context, change func(*loss.Record)) error
 	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
 	AddHosts(ctx context.Context, registered map[int32]zkstore.Host) error
-	ReadDrained(ctx context.Context) ([]planner.DrainedBroker, error)
+	ReadDrained(ctx context.Context) ([]api.DrainedBroker, error)
 	ReadCrashes(ctx context.Context) (crashloop.Log, error)
 	AddCrashes(ctx context.Context, ends crashloop.Log) error
 	ReadLogStarts(ctx context.Context) ([]zkstore.LogStart, error)
@@ -169,9 +170,3 @@ type ZooKeeper struct{ *zkstore.Session }
 
 // Store implements Session.
 func (s ZooKeeper) Store(fence epoch.Fence) Store { return s.Session.Store(fence) }
-
-// ErrNone means that the process has no session at the moment.
-var ErrNone = facts.ErrNoSession
-
-// Patience is how long ZooKeeper may take for a read that nobody can wait for, such as one for a report.
-const Patience = facts.Patience

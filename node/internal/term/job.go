@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/partition"
 	"baton/planner"
@@ -38,7 +39,7 @@ func (t *Term) followFullDisks(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		var e planner.DisksMeasured
+		var e api.DisksMeasured
 		e.Full, next = t.with.Disks.FullDisks()
 		t.Push(e)
 	}
@@ -47,14 +48,14 @@ func (t *Term) followFullDisks(ctx context.Context) {
 // logDirs sends the requests of a job.
 type logDirs struct{ term *Term }
 
-func (l logDirs) AskLogDirs(ctx context.Context, q planner.LogDirsRequest) planner.Event {
+func (l logDirs) AskLogDirs(ctx context.Context, q api.LogDirsRequest) api.Event {
 	disks := l.term.with.Disks
 	if q.Dir != "" {
 		err := disks.ChooseDir(ctx, q.Broker, q.ID, q.Dir, l.term.MayAct)
-		return planner.DirChosen{Broker: q.Broker.ID, ID: q.ID, Dir: q.Dir, Err: errorText(err)}
+		return api.DirChosen{Broker: q.Broker.ID, ID: q.ID, Dir: q.Dir, Err: errorText(err)}
 	}
 	load, err := disks.Describe(ctx, q.Broker)
-	return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Load: load, Err: errorText(err)}
+	return api.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Load: load, Err: errorText(err)}
 }
 
 func errorText(err error) string {

@@ -7,8 +7,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/controller/api"
 	"baton/node/internal/logstart"
-	"baton/planner"
 	"baton/sample"
 )
 
@@ -22,12 +22,12 @@ func (t *Term) compareAwaitedStarts(ctx context.Context) {
 
 func (t *Term) logStartOptions() logstart.Options {
 	o := samplerOptions(t.with, 1)
-	return logstart.Options{View: t.View, Settings: o.Settings, Dial: o.Dial, Found: func(e planner.GapsRead) { t.Push(e) },
+	return logstart.Options{View: t.View, Settings: o.Settings, Dial: o.Dial, Found: func(e api.GapsRead) { t.Push(e) },
 		Memory: t.logStarts}
 }
 
 // lostOldest reports that such a replica has become the leader.
-func (t *Term) lostOldest(n *planner.Note) {
+func (t *Term) lostOldest(n *api.Note) {
 	text := strings.TrimPrefix(n.Text, n.Partition.String()+": ")
 	if n.Gap.Possible {
 		t.with.Losses.Found(n.Partition, 0, 0, time.Now())

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/measure"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/security"
 	"baton/partition"
-	"baton/planner"
 	"baton/sample"
 )
 
@@ -30,10 +30,10 @@ func LogReader(env process.Env, s *security.Security) measure.Measurer {
 }
 
 // Measure reads what the machine has to know about the logs of replicas.
-func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.MeasuredLog {
+func (x measurer) Measure(ctx context.Context, q api.Measure) []api.MeasuredLog {
 	var wanted []measure.Wanted
 	withEpochs := map[partition.ID]bool{}
-	var out []planner.MeasuredLog
+	var out []api.MeasuredLog
 	reader := LogReader(x.with.Env, x.with.Security)
 	listener := x.with.Env.Config().InterBrokerListener
 	for _, a := range q.Asks {
@@ -55,7 +55,7 @@ func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.Meas
 		for i, got := range reader.Parted(ctx, compared, with) {
 			id := compared.Logs[i].ID
 			x.samples.Elected(id, got.Elected)
-			out = append(out, planner.MeasuredLog{Broker: w.Broker, ID: id, Log: got.Log, Silent: got.Silent, Parted: got.At,
+			out = append(out, api.MeasuredLog{Broker: w.Broker, ID: id, Log: got.Log, Silent: got.Silent, Parted: got.At,
 				WasSent: got.WasSent, High: got.High, LeastLost: x.samples.LeastLost(id), LeaderWasEmpty: got.Elected == 0})
 		}
 	}
@@ -68,9 +68,9 @@ func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.Meas
 				histories, places = append(histories, measure.Asked{Addr: wanted[i].Addr, ID: id, Log: *got.Log}), append(places, len(out))
 			}
 			committed := x.samples.LastCommitted(wanted[i].Logs[j].ID)
-			out = append(out, planner.MeasuredLog{Broker: wanted[i].Broker, ID: wanted[i].Logs[j].ID, Log: got.Log, Silent: got.Silent,
+			out = append(out, api.MeasuredLog{Broker: wanted[i].Broker, ID: wanted[i].Logs[j].ID, Log: got.Log, Silent: got.Silent,
 				WasSent: got.WasSent, Sent: epoch.Leader(got.Sent), Newer: epoch.Leader(got.Newer), High: got.High, GrownTo: got.GrownTo,
-				Leads: got.Leads, Committed: committed.HighWatermark, CommittedAge: planner.Millis(committed.Age.Milliseconds()) + 1,
+				Leads: got.Leads, Committed: committed.HighWatermark, CommittedAge: api.Millis(committed.Age.Milliseconds()) + 1,
 				Stored: committed.Stored})
 		}
 	}

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"time"
 
+	"baton/controller/api"
 	"baton/internal/report/timeline"
 	"baton/metrics"
-	"baton/planner"
 )
 
 // Measured implements controller.Observer.
-func (o *observer) Measured(_ planner.Measure, logs []planner.MeasuredLog, took time.Duration) {
+func (o *observer) Measured(_ api.Measure, logs []api.MeasuredLog, took time.Duration) {
 	silent := 0
 	for _, l := range logs {
 		if l.Log == nil {
@@ -21,7 +21,7 @@ func (o *observer) Measured(_ planner.Measure, logs []planner.MeasuredLog, took 
 }
 
 // Stats implements controller.Observer.
-func (o *observer) Stats(st planner.Stats) {
+func (o *observer) Stats(st api.Stats) {
 	m := o.Env.Metrics
 	m.SetCounts(metrics.Counts{Topics: st.Topics, Partitions: st.Led, Offline: st.Offline, PreferredImbalance: st.Imbalanced,
 		Brokers: len(st.Brokers), UnderMinISR: o.Brokers.UnderMinISR(st), UnderReplicated: st.UnderReplicated,
@@ -53,7 +53,7 @@ func (o *observer) Stats(st planner.Stats) {
 	}
 }
 
-func rejections(all []planner.Rejected) []metrics.Rejection {
+func rejections(all []api.Rejected) []metrics.Rejection {
 	out := make([]metrics.Rejection, len(all))
 	for i, r := range all {
 		out[i] = metrics.Rejection{Broker: r.Broker, Partition: r.Partition.String()}
@@ -63,27 +63,27 @@ func rejections(all []planner.Rejected) []metrics.Rejection {
 
 // kafkaStates are the states of Kafka's ControllerState gauge and timers by the names of our events; others are Idle.
 var kafkaStates = func() map[string]int {
-	events := map[int][]planner.Event{
-		metrics.StateControllerChange: {planner.Claimed{}, planner.RoleLost{}},
-		metrics.StateBrokerChange:     {planner.BrokersChanged{}},
-		metrics.StateTopicChange: {planner.TopicsChanged{},
-			planner.Call{Body: planner.CreateTopics{}}, planner.Call{Body: planner.CreatePartitions{}}},
-		metrics.StateTopicDeletion:              {planner.WorkChanged{}, planner.Call{Body: planner.DeleteTopics{}}},
-		metrics.StateAlterPartitionReassignment: {planner.Call{Body: planner.AlterReassignments{}}},
-		metrics.StateAutoLeaderBalance:          {planner.Continue{}}, // nearly always: the auto rebalance elects in slices
-		metrics.StateManualLeaderBalance: {planner.PreferredRequested{},
-			planner.Call{Body: planner.ElectLeaders{}}, planner.Measured{}},
-		metrics.StateControlledShutdown:           {planner.Call{Body: planner.ControlledShutdown{}}},
-		metrics.StateISRChange:                    {planner.ISRChanged{}, planner.Call{Body: planner.AlterPartition{}}},
-		metrics.StateLeaderAndISRResponseReceived: {planner.BrokerReplied{}},
-		metrics.StateLogDirChange:                 {planner.LogDirFailed{}},
-		metrics.StateUncleanLeaderElectionEnable:  {planner.DefaultsChanged{}},
-		metrics.StateTopicUncleanElectionEnable:   {planner.TopicConfigRead{}, planner.QuotasChanged{}},
+	events := map[int][]api.Event{
+		metrics.StateControllerChange: {api.Claimed{}, api.RoleLost{}},
+		metrics.StateBrokerChange:     {api.BrokersChanged{}},
+		metrics.StateTopicChange: {api.TopicsChanged{},
+			api.Call{Body: api.CreateTopics{}}, api.Call{Body: api.CreatePartitions{}}},
+		metrics.StateTopicDeletion:              {api.WorkChanged{}, api.Call{Body: api.DeleteTopics{}}},
+		metrics.StateAlterPartitionReassignment: {api.Call{Body: api.AlterReassignments{}}},
+		metrics.StateAutoLeaderBalance:          {api.Continue{}}, // nearly always: the auto rebalance elects in slices
+		metrics.StateManualLeaderBalance: {api.PreferredRequested{},
+			api.Call{Body: api.ElectLeaders{}}, api.Measured{}},
+		metrics.StateControlledShutdown:           {api.Call{Body: api.ControlledShutdown{}}},
+		metrics.StateISRChange:                    {api.ISRChanged{}, api.Call{Body: api.AlterPartition{}}},
+		metrics.StateLeaderAndISRResponseReceived: {api.BrokerReplied{}},
+		metrics.StateLogDirChange:                 {api.LogDirFailed{}},
+		metrics.StateUncleanLeaderElectionEnable:  {api.DefaultsChanged{}},
+		metrics.StateTopicUncleanElectionEnable:   {api.TopicConfigRead{}, api.QuotasChanged{}},
 	}
 	out := map[string]int{}
 	for state, of := range events {
 		for _, ev := range of {
-			out[planner.EventName(ev)] = state
+			out[api.EventName(ev)] = state
 		}
 	}
 	return out
@@ -93,10 +93,10 @@ var kafkaStates = func() map[string]int {
 type channelMetrics struct{ with *Options }
 
 // RequestSent implements channel.Metrics.
-func (c channelMetrics) RequestSent(int32, planner.RequestKind, int) {}
+func (c channelMetrics) RequestSent(int32, api.RequestKind, int) {}
 
 // RoundTrip implements channel.Metrics.
-func (c channelMetrics) RoundTrip(broker int32, kind planner.RequestKind, d time.Duration) {
+func (c channelMetrics) RoundTrip(broker int32, kind api.RequestKind, d time.Duration) {
 	c.with.Env.Metrics.RequestDone(kind.String(), broker, d)
 }
 

@@ -11,40 +11,40 @@ import (
 
 	"baton/cluster"
 	"baton/controller"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/isr"
 	"baton/node/internal/session"
 	"baton/partition"
-	"baton/planner"
 	"baton/zkstore"
 )
 
 // Each note of the planner is in the log, and counts in its metric.
 func TestNotesAreLoggedAndCounted(t *testing.T) {
 	for name, c := range map[string]struct {
-		note   planner.Note
+		note   api.Note
 		logged string
 		counts map[string]float64
 	}{
-		"an alarm":         {planner.Note{Kind: planner.NoteAlarm}, "the text", map[string]float64{"alarms_total": 1}},
-		"an invalid znode": {planner.Note{Kind: planner.NoteBad}, "the text", map[string]float64{"alarms_total": 1}},
-		"a conflict":       {planner.Note{Kind: planner.NoteConflict}, "recomputing", map[string]float64{"conflicts_total": 1}},
-		"a failed write":   {planner.Note{Kind: planner.NoteWriteFailed}, "the text", map[string]float64{"alarms_total": 0}},
-		"a new topic":      {planner.Note{Kind: planner.NoteTopic}, "the text", nil},
-		"a refused ISR":    {planner.Note{Kind: planner.NoteRefused, Refused: map[string]int{"X": 3}}, "", map[string]float64{"refused_isr_changes_total": 3}},
-		"a clean election": {planner.Note{Kind: planner.NoteElection, Strategy: "preferred"}, "", map[string]float64{"elections_total": 1}},
-		"an unclean one":   {planner.Note{Kind: planner.NoteElection, Strategy: partition.Unclean}, "leader changed", nil},
-		"no leader":        {planner.Note{Kind: planner.NoteElection, Strategy: partition.Leaderless}, "leader changed", nil},
-		"a returned log":   {planner.Note{Kind: planner.NoteReturned, Returned: &planner.Returned{Measured: true, Lost: 4}}, "online again", map[string]float64{"returned_logs_total": 1}},
-		"a suspicion":      {planner.Note{Kind: planner.NoteSuspected}, "the text", map[string]float64{"broker_suspicions_total": 1, "broker_silence_suspicions_total": 0}},
-		"a silence":        {planner.Note{Kind: planner.NoteSuspected, Reason: planner.ReasonSilence}, "the text", map[string]float64{"broker_silence_suspicions_total": 1}},
-		"a false alarm":    {planner.Note{Kind: planner.NoteSuspicionWithdrawn}, "the text", map[string]float64{"broker_false_alarms_total": 1}},
-		"switched off":     {planner.Note{Kind: planner.NoteSuspicionWithdrawn, Reason: "x"}, "the text", map[string]float64{"broker_false_alarms_total": 0}},
+		"an alarm":         {api.Note{Kind: api.NoteAlarm}, "the text", map[string]float64{"alarms_total": 1}},
+		"an invalid znode": {api.Note{Kind: api.NoteBad}, "the text", map[string]float64{"alarms_total": 1}},
+		"a conflict":       {api.Note{Kind: api.NoteConflict}, "recomputing", map[string]float64{"conflicts_total": 1}},
+		"a failed write":   {api.Note{Kind: api.NoteWriteFailed}, "the text", map[string]float64{"alarms_total": 0}},
+		"a new topic":      {api.Note{Kind: api.NoteTopic}, "the text", nil},
+		"a refused ISR":    {api.Note{Kind: api.NoteRefused, Refused: map[string]int{"X": 3}}, "", map[string]float64{"refused_isr_changes_total": 3}},
+		"a clean election": {api.Note{Kind: api.NoteElection, Strategy: "preferred"}, "", map[string]float64{"elections_total": 1}},
+		"an unclean one":   {api.Note{Kind: api.NoteElection, Strategy: partition.Unclean}, "leader changed", nil},
+		"no leader":        {api.Note{Kind: api.NoteElection, Strategy: partition.Leaderless}, "leader changed", nil},
+		"a returned log":   {api.Note{Kind: api.NoteReturned, Returned: &api.Returned{Measured: true, Lost: 4}}, "online again", map[string]float64{"returned_logs_total": 1}},
+		"a suspicion":      {api.Note{Kind: api.NoteSuspected}, "the text", map[string]float64{"broker_suspicions_total": 1, "broker_silence_suspicions_total": 0}},
+		"a silence":        {api.Note{Kind: api.NoteSuspected, Reason: api.ReasonSilence}, "the text", map[string]float64{"broker_silence_suspicions_total": 1}},
+		"a false alarm":    {api.Note{Kind: api.NoteSuspicionWithdrawn}, "the text", map[string]float64{"broker_false_alarms_total": 1}},
+		"switched off":     {api.Note{Kind: api.NoteSuspicionWithdrawn, Reason: "x"}, "the text", map[string]float64{"broker_false_alarms_total": 0}},
 	} {
 		o, p := observing(t)
 		passed := 0
-		o.Notes, c.note.Text = func(int32, planner.Note) { passed++ }, "the text"
+		o.Notes, c.note.Text = func(int32, api.Note) { passed++ }, "the text"
 		if o.Note(epoch.Fence{}, c.note); passed != 1 || p.Logged(c.logged) != min(len(c.logged), 1) {
 			t.Errorf("%s: passed on %d times, logged %d times", name, passed, p.Logged(c.logged))
 		}
@@ -59,17 +59,17 @@ func TestNotesAreLoggedAndCounted(t *testing.T) {
 func TestAlarmsEndWithTheirCause(t *testing.T) {
 	o, _ := observing(t)
 	for _, topic := range []string{"elected", "deleted", "offline"} {
-		o.Note(epoch.Fence{}, planner.Note{Kind: planner.NoteAlarm, Text: topic, Partition: partition.ID{Topic: topic}, Offline: true})
+		o.Note(epoch.Fence{}, api.Note{Kind: api.NoteAlarm, Text: topic, Partition: partition.ID{Topic: topic}, Offline: true})
 	}
 	var none partition.State
 	none.Leader = isr.NoLeader
-	o.Note(epoch.Fence{}, planner.Note{Kind: planner.NoteElection, Partition: partition.ID{Topic: "elected"}})
-	o.Note(epoch.Fence{}, planner.Note{Kind: planner.NoteElection, Partition: partition.ID{Topic: "offline"}, To: none})
-	o.Note(epoch.Fence{}, planner.Note{Kind: planner.NoteTopic, Partition: partition.ID{Topic: "offline"}})
-	o.Note(epoch.Fence{}, planner.Note{Kind: planner.NoteTopic, Partition: partition.ID{Topic: "deleted"}, Deleted: true})
-	denied := planner.BrokerReplied{Broker: 1, Code: kerr.ClusterAuthorizationFailed.Code}
-	o.Stats(planner.Stats{Brokers: map[int32]planner.BrokerStats{1: {}}})
-	for cause, end := range map[string]func(){"the broker is offline": func() { o.Stats(planner.Stats{}) }, "the term is over": o.close} {
+	o.Note(epoch.Fence{}, api.Note{Kind: api.NoteElection, Partition: partition.ID{Topic: "elected"}})
+	o.Note(epoch.Fence{}, api.Note{Kind: api.NoteElection, Partition: partition.ID{Topic: "offline"}, To: none})
+	o.Note(epoch.Fence{}, api.Note{Kind: api.NoteTopic, Partition: partition.ID{Topic: "offline"}})
+	o.Note(epoch.Fence{}, api.Note{Kind: api.NoteTopic, Partition: partition.ID{Topic: "deleted"}, Deleted: true})
+	denied := api.BrokerReplied{Broker: 1, Code: kerr.ClusterAuthorizationFailed.Code}
+	o.Stats(api.Stats{Brokers: map[int32]api.BrokerStats{1: {}}})
+	for cause, end := range map[string]func(){"the broker is offline": func() { o.Stats(api.Stats{}) }, "the term is over": o.close} {
 		o.denying, o.brokers[1] = map[int32]bool{}, true
 		o.Answered(epoch.Fence{}, denied)
 		if end(); len(o.Alarms.List()) != 1 || countAlarms(o, "offline") != 1 {
@@ -89,12 +89,12 @@ func TestStatsBecomeMetrics(t *testing.T) {
 				}
 			}
 		}
-		st, begun := planner.Stats{Brokers: map[int32]planner.BrokerStats{1: {Untold: 5, Requests: 2}, 2: {}}, Bad: []planner.Bad{{Path: "/x"}},
-			Rejected: []planner.Rejected{{Broker: 1}}}, time.Now()
+		st, begun := api.Stats{Brokers: map[int32]api.BrokerStats{1: {Untold: 5, Requests: 2}, 2: {}}, Bad: []api.Bad{{Path: "/x"}},
+			Rejected: []api.Rejected{{Broker: 1}}}, time.Now()
 		o.Stats(st)
 		time.Sleep(time.Second)
 		o.Stats(st)
-		o.Measured(planner.Measure{}, []planner.MeasuredLog{{}, {Log: &election.Log{}}, {Log: &election.Log{}}}, time.Second)
+		o.Measured(api.Measure{}, []api.MeasuredLog{{}, {Log: &election.Log{}}, {Log: &election.Log{}}}, time.Second)
 		o.QueueSize(7)
 		o.Event("x", time.Second, time.Second)
 		o.Timed(epoch.Fence{}, controller.Phases{Trigger: "claim", Write: time.Second})
@@ -104,12 +104,12 @@ func TestStatsBecomeMetrics(t *testing.T) {
 		if p.Metric("baton_measured_logs_total", "silent") != 1 || p.Logged("write:1s") != 1 || p.Logged("decide") != 0 {
 			t.Error("the silent log is not counted, or the phases are not logged")
 		}
-		o.Answered(epoch.Fence{}, planner.BrokerReplied{Broker: 1, Code: kerr.StaleBrokerEpoch.Code})
+		o.Answered(epoch.Fence{}, api.BrokerReplied{Broker: 1, Code: kerr.StaleBrokerEpoch.Code})
 		_, idle := o.term.PendingSince(2)
 		if since, pending := o.term.PendingSince(1); !pending || !since.Equal(begun) || idle {
 			t.Errorf("broker 1 has pending partitions since %v", since)
 		}
-		o.Answered(epoch.Fence{}, planner.BrokerReplied{Broker: 1})
+		o.Answered(epoch.Fence{}, api.BrokerReplied{Broker: 1})
 		if _, pending := o.term.PendingSince(1); pending {
 			t.Error("a broker that accepts requests counts as silent")
 		}
@@ -123,7 +123,7 @@ func TestBulkChangesPauseTheSampler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, _ := observing(t)
 		send := func(n int) {
-			o.Sending(epoch.Fence{}, planner.Request{Broker: 1, BrokerEpoch: 9, Topics: []planner.TopicStates{{Partitions: make([]*planner.PartitionState, n)}}})
+			o.Sending(epoch.Fence{}, api.Request{Broker: 1, BrokerEpoch: 9, Topics: []api.TopicStates{{Partitions: make([]*api.PartitionState, n)}}})
 		}
 		for name, c := range map[string]struct {
 			event func()
@@ -204,7 +204,7 @@ func TestTokensAreTriedAgainSoon(t *testing.T) {
 func TestMissingListenersAreLoggedOnce(t *testing.T) {
 	o, p := observing(t)
 	both := cluster.Broker{Endpoints: []cluster.Endpoint{{Listener: "INTERNAL"}, {Listener: "EXTERNAL"}}}
-	o.term.warnListeners(&planner.Claimed{Brokers: []cluster.Broker{both, both}, Self: cluster.Broker{Endpoints: both.Endpoints[:1]}})
+	o.term.warnListeners(&api.Claimed{Brokers: []cluster.Broker{both, both}, Self: cluster.Broker{Endpoints: both.Endpoints[:1]}})
 	if p.Logged("EXTERNAL") != 1 || p.Logged("INTERNAL") != 0 {
 		t.Errorf("%d lines", p.Logged(""))
 	}

@@ -11,12 +11,12 @@ import (
 	"go.uber.org/zap"
 
 	"baton/controller"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/phrase"
 	"baton/internal/model/news"
 	"baton/node/internal/record"
 	"baton/partition"
-	"baton/planner"
 	"baton/statelog"
 )
 
@@ -69,7 +69,7 @@ func (o *observer) close() {
 }
 
 // forget removes the metric series of brokers that are not in now.
-func (o *observer) forget(now map[int32]planner.BrokerStats) {
+func (o *observer) forget(now map[int32]api.BrokerStats) {
 	for id := range o.brokers {
 		if _, ok := now[id]; !ok {
 			o.Env.Metrics.ForgetBroker(id)
@@ -85,7 +85,7 @@ func (o *observer) identity(f epoch.Fence) statelog.Identity {
 }
 
 // Note implements controller.Observer.
-func (o *observer) Note(f epoch.Fence, n planner.Note) {
+func (o *observer) Note(f epoch.Fence, n api.Note) {
 	log, m := o.Env.Log, o.Env.Metrics
 	o.States.Note(o.identity(f), n)
 	if o.Notes != nil {
@@ -93,7 +93,7 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 	}
 	o.Journal.Note(int32(f.Epoch), n)
 	switch n.Kind {
-	case planner.NoteElection:
+	case api.NoteElection:
 		m.Election(string(n.Strategy))
 		level := zap.DebugLevel
 		if n.Strategy == partition.Unclean {
@@ -106,44 +106,44 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 			line.Write(zap.String("change", n.Line()))
 		}
 		o.moved(f, n)
-	case planner.NoteNoElection:
+	case api.NoteNoElection:
 		log.Debug("no partition leader elected", zap.String("change", n.Text))
-	case planner.NoteISRChange:
+	case api.NoteISRChange:
 		if line := log.Check(zap.DebugLevel, "ISR changed"); line != nil {
 			line.Write(zap.String("change", n.Line()))
 		}
-	case planner.NoteRefused:
+	case api.NoteRefused:
 		for reason, count := range n.Refused {
 			m.RefusedISRChanges(reason, count)
 		}
 		log.Debug("ISR change rejected", zap.String("request", n.Text))
-	case planner.NoteConflict:
+	case api.NoteConflict:
 		m.Conflict()
 		log.Info("partition state changed in ZooKeeper, recomputing", zap.String("conflict", n.Text))
-	case planner.NoteAlarm, planner.NoteBad:
+	case api.NoteAlarm, api.NoteBad:
 		o.Alarms.Raise(record.OfNote(n))
-	case planner.NoteReturned:
+	case api.NoteReturned:
 		m.ReturnedLog(n.Returned.Measured)
 		o.Losses.Compared(n.Partition, n.Broker, n.Returned)
 		log.Warn("replica is online again", zap.String("text", n.Text))
 		o.term.logNote(n.Partition, logNoteNow(n.Returned.Text))
-	case planner.NoteShortLog:
+	case api.NoteShortLog:
 		o.Losses.Outage(n.Outage)
 		log.Warn("records may be lost", zap.String("text", n.Text))
-	case planner.NoteUnmade:
+	case api.NoteUnmade:
 		o.Losses.Unmade(n.Partition, int32(n.Returned.SinceEpoch))
-	case planner.NoteAllCompared:
+	case api.NoteAllCompared:
 		o.Losses.AllCompared(n.Broker)
-	case planner.NoteSuspected, planner.NoteSuspicionWithdrawn, planner.NoteSuspicionPrevented, planner.NoteSuspectReplaced:
+	case api.NoteSuspected, api.NoteSuspicionWithdrawn, api.NoteSuspicionPrevented, api.NoteSuspectReplaced:
 		o.suspicion(n)
-	case planner.NoteGapLost:
+	case api.NoteGapLost:
 		o.term.lostOldest(&n)
-	case planner.NoteJob:
+	case api.NoteJob:
 		log.Info("job", zap.String("text", n.Text))
 		if n.Partition.Topic == "" {
 			o.Disks.Refresh() // the next proposal needs the sizes of the new replicas
 		}
-	case planner.NoteWriteFailed, planner.NoteTold, planner.NoteDirectory, planner.NoteRescue:
+	case api.NoteWriteFailed, api.NoteTold, api.NoteDirectory, api.NoteRescue:
 		log.Warn(string(n.Kind), zap.String("text", n.Text))
 	default:
 		if n.OtherID {
@@ -160,19 +160,19 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 }
 
 // suspicion logs and counts a note about a suspicion.
-func (o *observer) suspicion(n planner.Note) {
+func (o *observer) suspicion(n api.Note) {
 	m, level := o.Env.Metrics, zap.WarnLevel
 	switch n.Kind {
-	case planner.NoteSuspected:
+	case api.NoteSuspected:
 		m.Suspected(n.Broker)
-		if n.Reason == planner.ReasonSilence {
+		if n.Reason == api.ReasonSilence {
 			m.SuspectedForSilence(n.Broker)
 		}
-	case planner.NoteSuspicionWithdrawn:
+	case api.NoteSuspicionWithdrawn:
 		if n.Reason == "" { // otherwise the detection was switched off
 			m.FalseAlarm(n.Broker)
 		}
-	case planner.NoteSuspicionPrevented:
+	case api.NoteSuspicionPrevented:
 		m.SuspicionPrevented(n.Broker, n.Reason)
 	default:
 		m.SuspectReplaced(time.Duration(n.Took) * time.Millisecond)
@@ -182,7 +182,7 @@ func (o *observer) suspicion(n planner.Note) {
 }
 
 // Names of events after which brokers are sent many partitions.
-var claimed, brokersChanged = planner.EventName(planner.Claimed{}), planner.EventName(planner.BrokersChanged{})
+var claimed, brokersChanged = api.EventName(api.Claimed{}), api.EventName(api.BrokersChanged{})
 
 // Event implements controller.Observer.
 func (o *observer) Event(name string, waited, took time.Duration) {
@@ -199,7 +199,7 @@ func (o *observer) Event(name string, waited, took time.Duration) {
 func (o *observer) QueueSize(n int) { o.Env.Metrics.EventQueueSize(n) }
 
 // Sending implements controller.Observer.
-func (o *observer) Sending(f epoch.Fence, r planner.Request) {
+func (o *observer) Sending(f epoch.Fence, r api.Request) {
 	partitions := 0
 	for i := range r.Topics {
 		partitions += len(r.Topics[i].Partitions)
@@ -213,7 +213,7 @@ func (o *observer) Sending(f epoch.Fence, r planner.Request) {
 }
 
 // Answered implements controller.Observer.
-func (o *observer) Answered(f epoch.Fence, a planner.BrokerReplied) {
+func (o *observer) Answered(f epoch.Fence, a api.BrokerReplied) {
 	o.States.Answered(o.identity(f), a.Kind, a)
 	o.Journal.Answered(int32(f.Epoch), a)
 	if a.Code == 0 {
@@ -256,7 +256,7 @@ func (o *observer) accepted(broker int32) {
 }
 
 // Planned implements controller.Observer.
-func (o *observer) Planned(f epoch.Fence, decided []*planner.Decision, learned []planner.DecisionResult) {
+func (o *observer) Planned(f epoch.Fence, decided []*api.Decision, learned []api.DecisionResult) {
 	o.Journal.Planned(int32(f.Epoch), decided, learned)
 }
 
@@ -276,5 +276,5 @@ func (o *observer) Timed(f epoch.Fence, p controller.Phases) {
 		text = append(text, fmt.Sprintf("%s %v", ph.name, ph.took.Round(100*time.Microsecond)))
 	}
 	o.Env.Log.Info("operation finished", fields...)
-	o.Journal.Note(int32(f.Epoch), planner.Note{Kind: "timed", Text: strings.Join(text, ", ")})
+	o.Journal.Note(int32(f.Epoch), api.Note{Kind: "timed", Text: strings.Join(text, ", ")})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/node/internal/brokers"
@@ -55,9 +56,9 @@ func TestKafkaStates(t *testing.T) {
 func TestMetricsOfOfflineBrokersAreRemoved(t *testing.T) {
 	o, p := observing(t)
 	series := func() int { return len(p.Series("", "71")) + len(p.Series("", "72")) }
-	o.Stats(planner.Stats{Brokers: map[int32]planner.BrokerStats{71: {}, 72: {}}})
+	o.Stats(api.Stats{Brokers: map[int32]api.BrokerStats{71: {}, 72: {}}})
 	both := series()
-	o.Stats(planner.Stats{Brokers: map[int32]planner.BrokerStats{71: {}}})
+	o.Stats(api.Stats{Brokers: map[int32]api.BrokerStats{71: {}}})
 	one := series()
 	o.close()
 	if both == 0 || one*2 != both || series() != 0 {
@@ -69,7 +70,7 @@ func TestMetricsOfOfflineBrokersAreRemoved(t *testing.T) {
 func TestDeniedControllerRequests(t *testing.T) {
 	o, _ := observing(t, "controller.principal.map=PLAINTEXT/*=User:kafka")
 	answer := func(broker int32, err *kerr.Error) {
-		reply := planner.BrokerReplied{Broker: broker}
+		reply := api.BrokerReplied{Broker: broker}
 		if err != nil {
 			reply.Code = err.Code
 		}
@@ -106,7 +107,7 @@ func TestOutdatedLogNotes(t *testing.T) {
 		if online {
 			mem.Image.PutBroker(cluster.Broker{ID: 2, Epoch: registration})
 		} else {
-			mem.Away = []planner.Away{{Broker: 2, Epoch: registration}}
+			mem.Away = []api.Away{{Broker: 2, Epoch: registration}}
 		}
 		return x.LogNotes(&mem)[id]
 	}
@@ -135,16 +136,16 @@ func TestOutdatedLogNotes(t *testing.T) {
 		return partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: leader, LeaderEpoch: e, ISR: isr.Set{1}}}
 	}
 	x.logNote(id, logNoteNow("5 records are lost"))
-	o.moved(epoch.Fence{}, planner.Note{Partition: id, From: state(isr.NoLeader, 4), To: state(1, 5)})
+	o.moved(epoch.Fence{}, api.Note{Partition: id, From: state(isr.NoLeader, 4), To: state(1, 5)})
 	if got := shown(1, true, 12); len(got) != 1 || !strings.HasSuffix(got[0], "Z: 5 records are lost") {
 		t.Errorf("after the election of 1: %q", got)
 	}
-	o.moved(epoch.Fence{}, planner.Note{Partition: id, From: state(1, 5), To: state(isr.NoLeader, 6)})
+	o.moved(epoch.Fence{}, api.Note{Partition: id, From: state(1, 5), To: state(isr.NoLeader, 6)})
 	if got := shown(isr.NoLeader, true, 12); len(got) > 0 {
 		t.Errorf("of an earlier failure: %q", got)
 	}
 	x.logNote(id, logNoteNow("5 records are lost"))
-	o.moved(epoch.Fence{}, planner.Note{Partition: id, To: state(1, 0)})
+	o.moved(epoch.Fence{}, api.Note{Partition: id, To: state(1, 0)})
 	if got := shown(1, true, 12); len(got) > 0 {
 		t.Errorf("of a deleted topic of the same name: %q", got)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/phrase"
 	"baton/internal/model/election"
@@ -14,7 +15,6 @@ import (
 	"baton/journal/entry"
 	"baton/node/internal/record"
 	"baton/partition"
-	"baton/planner"
 	"baton/recovery"
 	"baton/sample"
 )
@@ -27,9 +27,9 @@ func (t *Term) newSampler() *sample.Sampler {
 		t.with.Losses.Inherited(l.Partition, l.Offset, l.Records, l.After)
 		t.noteLoss(l, t.with.announceEarlierLoss(l))
 	}
-	options.Fenced = func(e planner.LeadersFenced) { t.Push(e) }
-	options.Stalled = func(all []stall.Broker) { t.Push(planner.BrokersStalled{Brokers: all}) }
-	options.Doubtful, options.Awaited = t.doubtful, func(e planner.FollowersAwaited) { t.Push(e) }
+	options.Fenced = func(e api.LeadersFenced) { t.Push(e) }
+	options.Stalled = func(all []stall.Broker) { t.Push(api.BrokersStalled{Brokers: all}) }
+	options.Doubtful, options.Awaited = t.doubtful, func(e api.FollowersAwaited) { t.Push(e) }
 	return sample.New(options)
 }
 
@@ -111,13 +111,13 @@ func (t *Term) noteLoss(l sample.Loss, text string) {
 
 // journalLoss keeps a loss for `history`. A standby has no controller epoch, and passes 0.
 func (o *Options) journalLoss(in epoch.Controller, l sample.Loss, text string) {
-	o.Journal.Note(int32(in), planner.Note{Kind: entry.LeaderLog, Partition: l.Partition, Broker: l.Leader,
+	o.Journal.Note(int32(in), api.Note{Kind: entry.LeaderLog, Partition: l.Partition, Broker: l.Leader,
 		Text: fmt.Sprintf("%v: %s", l.Partition, text), About: &news.About{What: news.Loss, Count: int(l.Records)}})
 }
 
 // moved passes a state change to the sampler. If the partition is offline now, the last sample of its leader's log is written to the log
 // and the journal, so that it is available after this process has ended.
-func (o *observer) moved(f epoch.Fence, note planner.Note) {
+func (o *observer) moved(f epoch.Fence, note api.Note) {
 	if d := note.Decision; d != nil && d.Outage != nil {
 		o.Losses.Outage(d.Outage)
 	}
@@ -154,6 +154,6 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 	o.term.logNote(note.Partition, logNote{text, note.From.Leader, o.Brokers.LastServed(note.From.Leader)})
 	text = note.Partition.String() + ": " + text
 	o.Env.Log.Log(o.offline.level(o.Env.Log), "partition is offline", zap.String("text", text))
-	o.Journal.Note(int32(f.Epoch), planner.Note{Kind: entry.LeaderLog, Partition: note.Partition, Broker: note.From.Leader, Text: text,
+	o.Journal.Note(int32(f.Epoch), api.Note{Kind: entry.LeaderLog, Partition: note.Partition, Broker: note.From.Leader, Text: text,
 		About: &news.About{}})
 }

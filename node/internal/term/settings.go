@@ -3,8 +3,8 @@ package term
 import (
 	"context"
 
+	"baton/controller/api"
 	"baton/node/internal/brokers"
-	"baton/planner"
 )
 
 // basis is what the planner's settings are made of.
@@ -14,10 +14,10 @@ type basis struct {
 }
 
 // newSettings returns the planner's settings if they have changed, and stores that the term has them. The caller holds settingsMu.
-func (t *Term) newSettings() (_ planner.Settings, changed bool) {
+func (t *Term) newSettings() (_ api.Settings, changed bool) {
 	now := basis{t.with.Brokers.Settings(), t.with.Brokers.Protocols()}
 	if now == t.decidesBy {
-		return planner.Settings{}, false
+		return api.Settings{}, false
 	}
 	t.decidesBy = now
 	t.store.LogWrites(now.protocols.Cluster.AlterPartition())
@@ -25,7 +25,7 @@ func (t *Term) newSettings() (_ planner.Settings, changed bool) {
 }
 
 // firstSettings returns the settings for the loaded cluster.
-func (t *Term) firstSettings() planner.Settings {
+func (t *Term) firstSettings() api.Settings {
 	t.settingsMu.Lock()
 	defer t.settingsMu.Unlock()
 	s, _ := t.newSettings()
@@ -40,7 +40,7 @@ func (t *Term) FollowSettings() {
 		return
 	}
 	if s, changed := t.newSettings(); changed {
-		t.Push(planner.SettingsChanged{Settings: s})
+		t.Push(api.SettingsChanged{Settings: s})
 	}
 }
 

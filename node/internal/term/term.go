@@ -14,6 +14,7 @@ import (
 	"baton/channel"
 	"baton/cluster"
 	"baton/controller"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/waits"
 	"baton/internal/report/timeline"
@@ -48,8 +49,8 @@ type Options struct {
 	Leaders  *sample.Leaders
 	Disks    Disks
 	Day      *timeline.Day
-	States   *statelog.Writer                  // nil: there is no state-change log
-	Notes    func(epoch int32, n planner.Note) // may be nil
+	States   *statelog.Writer              // nil: there is no state-change log
+	Notes    func(epoch int32, n api.Note) // may be nil
 	// HasConnection reports whether a leader has a connection to this Baton's endpoint.
 	HasConnection func(leader int32) bool
 	// StoppedInOrder reports whether the last stop of a broker was a controlled shutdown.
@@ -151,7 +152,7 @@ func (t *Term) recordAbandonedWaits() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), recordTime)
 	defer cancel()
-	var elections []planner.ElectionLoss
+	var elections []api.ElectionLoss
 	if t.ViewMachine(ctx, func(m *planner.Machine) { elections = m.AbandonedWaits() }) != nil || len(elections) == 0 {
 		return
 	}
@@ -221,7 +222,7 @@ func (t *Term) channelConfig() channel.Config {
 			t.registration.sawVersions(broker, keys)
 		},
 		Dial: o.Security.Dial(c.ControllerListener()),
-		AwaitLoss: func(ctx context.Context, b cluster.Broker) planner.BrokerRefused {
+		AwaitLoss: func(ctx context.Context, b cluster.Broker) api.BrokerRefused {
 			return o.Liveness.AwaitLoss(ctx, t.claim.Session, b)
 		},
 		Log: o.Env.Log.Named("channel"), Metrics: channelMetrics{o},
@@ -229,7 +230,7 @@ func (t *Term) channelConfig() channel.Config {
 }
 
 // prepare adds the data of this process to the loaded cluster.
-func (t *Term) prepare(loaded *planner.Claimed) {
+func (t *Term) prepare(loaded *api.Claimed) {
 	o := t.with
 	o.Env.Metrics.Claimed(int32(loaded.Fence.Epoch)) // loading may have raised it
 	loaded.ID, loaded.Settings, loaded.Self = o.Env.ID(), t.firstSettings(), o.Batons.AsBroker()
@@ -241,7 +242,7 @@ func (t *Term) prepare(loaded *planner.Claimed) {
 }
 
 // warnListeners logs the brokers' listeners that Baton does not have. Clients that use them cannot connect to the controller.
-func (t *Term) warnListeners(loaded *planner.Claimed) {
+func (t *Term) warnListeners(loaded *api.Claimed) {
 	missing := map[string]bool{}
 	for _, b := range loaded.Brokers {
 		for _, e := range b.Endpoints {

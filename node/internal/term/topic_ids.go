@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/node/internal/brokers"
-	"baton/planner"
 	"baton/wire"
 )
 
@@ -25,9 +25,9 @@ const (
 
 // keepTopicIDs restores the ids of topics that have none in ZooKeeper, because a tool older than Kafka 2.8 has rewritten their znodes while
 // no Baton was active. Brokers have the ids in their metadata and in their log directories, and reject other ids.
-func (t *Term) keepTopicIDs(loaded *planner.Claimed) {
+func (t *Term) keepTopicIDs(loaded *api.Claimed) {
 	log := t.with.Env.Log
-	missing := map[string]*planner.TopicRead{}
+	missing := map[string]*api.TopicRead{}
 	for i := range loaded.Topics {
 		if topic := &loaded.Topics[i]; loaded.Settings.TopicIDs && topic.ID.IsZero() && topic.Bad == "" && len(missing) < topicIDsAsked {
 			missing[topic.Name] = topic

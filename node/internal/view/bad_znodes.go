@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"baton/controller/api"
 	"baton/metrics"
 	"baton/node/internal/session"
-	"baton/planner"
 )
 
 // badZnodesAge is how often a standby looks for invalid znodes at most, however often its metrics are scraped.
@@ -33,7 +33,7 @@ func (vw *View) readBadZnodes(ctx context.Context, s session.Session) (none stru
 	return none, err
 }
 
-func (vw *View) publishBad(bad []planner.Bad) {
+func (vw *View) publishBad(bad []api.Bad) {
 	paths := make([]string, len(bad))
 	for i, b := range bad {
 		paths[i] = b.Path

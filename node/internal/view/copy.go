@@ -106,7 +106,7 @@ func (vw *View) Partitions(ctx context.Context, states []snapshot.PartitionState
 
 // Reassignments returns the reassignments that other tools have started, by topic.
 func (vw *View) Reassignments(ctx context.Context) ([]snapshot.Reassignment, error) {
-	c, err := vw.Copy(ctx, facts.Selection{Unhealthy: true, AnyRole: true, Wait: session.Patience})
+	c, err := vw.Copy(ctx, facts.Selection{Unhealthy: true, AnyRole: true, Wait: facts.Patience})
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"baton/explain/problems"
+	"baton/internal/report/facts"
 	"baton/node/internal/session"
 	"baton/snapshot"
 )
@@ -18,7 +19,7 @@ func (vw *View) LeftThrottles(ctx context.Context, d *snapshot.Document) problem
 		vw.throttles.Outdate() // the throttles of these moves must not be reported after their end
 		return problems.Throttles{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, session.Patience)
+	ctx, cancel := context.WithTimeout(ctx, facts.Patience)
 	defer cancel()
 	found, _ := vw.throttles.Get(ctx) // the verdict has other causes for a ZooKeeper that does not answer
 	return found

@@ -20,6 +20,7 @@ import (
 	"baton/internal/model/leaders"
 	"baton/internal/report/brokerview"
 	"baton/internal/report/consumer"
+	"baton/internal/report/facts"
 	"baton/node/internal/brokers"
 	"baton/node/internal/load"
 	"baton/node/internal/process"
@@ -104,7 +105,7 @@ func fromSession[T any](vw *View, valid time.Duration, read func(context.Context
 			if s := vw.Role.State().Session; s != nil {
 				return read(ctx, s)
 			}
-			return none, session.ErrNone
+			return none, facts.ErrNoSession
 		}}
 }
 

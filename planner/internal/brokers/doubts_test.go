@@ -4,14 +4,14 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/plannertest"
 	"baton/partition"
-	"baton/planner"
 )
 
 func doubt(w *plannertest.JobWorld, awaited []int32, doubtful ...int32) {
-	e := planner.FollowersAwaited{Waits: map[int32][]partition.ID{}, Doubtful: map[int32]epoch.Broker{}}
+	e := api.FollowersAwaited{Waits: map[int32][]partition.ID{}, Doubtful: map[int32]epoch.Broker{}}
 	for _, id := range awaited {
 		e.Waits[id] = []partition.ID{plannertest.Orders0}
 	}
@@ -61,7 +61,7 @@ func TestAProofAboutAnEarlierRegistrationRemovesNoFollower(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.Topic("orders", 1, plannertest.MB, 1, 2, 3)
 	w.Claim()
-	w.Step(planner.FollowersAwaited{Waits: map[int32][]partition.ID{3: {plannertest.Orders0}},
+	w.Step(api.FollowersAwaited{Waits: map[int32][]partition.ID{3: {plannertest.Orders0}},
 		Doubtful: map[int32]epoch.Broker{3: w.Brokers[3].Epoch - 1}})
 	if got := w.States[plannertest.Orders0].State; len(got.ISR) != 3 {
 		t.Errorf("the state is %v", got)

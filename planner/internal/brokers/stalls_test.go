@@ -5,24 +5,24 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/stall"
 	"baton/internal/testkit/plannertest"
 	"baton/internal/testkit/scenario"
 	"baton/partition"
-	"baton/planner"
 )
 
 func TestOnlyAnElectionOfNamedPartitionsEndsADemotion(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.Topic("orders", 1, plannertest.MB, 1, 2)
 	w.States[plannertest.Orders0].State.Leader = 2
-	w.Demoted, w.Rebalances = []planner.DemotedBroker{{ID: 1, Epoch: w.Brokers[1].Epoch}}, true
+	w.Demoted, w.Rebalances = []api.DemotedBroker{{ID: 1, Epoch: w.Brokers[1].Epoch}}, true
 	w.Claim()
-	w.Call(planner.ElectLeaders{Type: planner.Preferred, All: true, Timeout: plannertest.Second})
+	w.Call(api.ElectLeaders{Type: api.Preferred, All: true, Timeout: plannertest.Second})
 	if w.Wait(plannertest.Minute); w.States[plannertest.Orders0].State.Leader != 2 {
 		t.Fatal("the demoted broker leads")
 	}
-	w.Call(planner.ElectLeaders{Type: planner.Preferred, Partitions: []partition.ID{plannertest.Orders0}, Timeout: plannertest.Second})
+	w.Call(api.ElectLeaders{Type: api.Preferred, Partitions: []partition.ID{plannertest.Orders0}, Timeout: plannertest.Second})
 	if w.States[plannertest.Orders0].State.Leader != 1 {
 		t.Error("the election has not given the leadership back")
 	}
@@ -41,7 +41,7 @@ func TestStalledLeaderIsReplacedInAMinimalISR(t *testing.T) {
 		}
 	}
 	// The drain alone would move no leader to broker 2.
-	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 1, Who: "ann", PerSecond: 1}, {ID: 2, PerSecond: 1}}})
+	w.Call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: 1, Who: "ann", PerSecond: 1}, {ID: 2, PerSecond: 1}}})
 	w.Step(w.StallOf(1))
 	expect(2, 1, 2)
 	if d := w.Decisions[len(w.Decisions)-1]; d.Strategy != partition.Stalled || d.Asked.Who != "ann" {
@@ -53,7 +53,7 @@ func TestStalledLeaderIsReplacedInAMinimalISR(t *testing.T) {
 
 func TestStalledLeaderIsNotReplacedByAGap(t *testing.T) {
 	w := plannertest.GapWorld(t, 1, 2)
-	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 1, PerSecond: 100}}})
+	w.Call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: 1, PerSecond: 100}}})
 	w.Step(w.StallOf(1))
 	w.ExpectLedBy(1)
 	w.ReadGap(2, 0)
@@ -65,7 +65,7 @@ func TestStalledFollowerLeadsIfItsRemovalWasNeverSent(t *testing.T) {
 	w := scenario.NewWorld(false)
 	w.Play(t, "claim min-log-wait=60000\nbroker 1@11 2@12\ntopic t id=1 : 1,2\nstate t-0 leader=1 epoch=4 isr=1,2 version=7",
 		"connect", "settle", "drain 2", "settle", "disconnect 1")
-	w.Step(planner.BrokersStalled{Brokers: []stall.Broker{{ID: 2, Epoch: 12}}})
+	w.Step(api.BrokersStalled{Brokers: []stall.Broker{{ID: 2, Epoch: 12}}})
 	if got := w.Play(t, "config t", "settle", "image"); !strings.Contains(got, "leader 1 epoch 5 isr [1]") {
 		t.Fatalf("the stalled follower has not left the ISR: %s", got)
 	}
@@ -93,7 +93,7 @@ func TestStalledBrokerLeavesAnISRThatItsCopyJoinsLater(t *testing.T) {
 	w.Claim()
 	w.Start(w.Moves("orders", 2, 3, 1))
 	w.Until("the copy starts", func() bool { return w.Assignment(id).Reassigning() })
-	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 1, PerSecond: 1}}})
+	w.Call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: 1, PerSecond: 1}}})
 	w.Step(w.StallOf(1))
 	w.Step(w.StallOf(1))
 	w.SetISR(id, 2, 3, 1)
@@ -107,8 +107,8 @@ func TestRecoveredFollowerReplacesAStalledLeader(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 4)
 	w.Topic("orders", 1, plannertest.MB, 1, 2)
 	w.Claim()
-	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 1, PerSecond: 1}, {ID: 2, PerSecond: 1}}})
-	w.Step(planner.BrokersStalled{Brokers: []stall.Broker{{ID: 1, Epoch: w.Brokers[1].Epoch}, {ID: 2, Epoch: w.Brokers[2].Epoch}}})
+	w.Call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: 1, PerSecond: 1}, {ID: 2, PerSecond: 1}}})
+	w.Step(api.BrokersStalled{Brokers: []stall.Broker{{ID: 1, Epoch: w.Brokers[1].Epoch}, {ID: 2, Epoch: w.Brokers[2].Epoch}}})
 	w.Wait(plannertest.Second)
 	w.ExpectLedBy(1)
 	w.Step(w.StallOf(1))

@@ -1,7 +1,7 @@
 package clients
 
 import (
-	"baton/planner/internal/api"
+	"baton/controller/api"
 	"baton/planner/internal/kernel"
 
 	"github.com/twmb/franz-go/pkg/kerr"

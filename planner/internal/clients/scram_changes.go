@@ -9,7 +9,7 @@ import (
 	"hash"
 	"slices"
 
-	"baton/planner/internal/api"
+	"baton/controller/api"
 	"baton/planner/internal/kernel"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"baton/planner/internal/api"
+	"baton/controller/api"
 	"baton/planner/internal/kernel"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -3,7 +3,7 @@ package deletion
 import (
 	"slices"
 
-	"baton/planner/internal/api"
+	"baton/controller/api"
 	"baton/planner/internal/kernel"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -3,11 +3,11 @@ package deletion_test
 import (
 	"testing"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/partition"
-	"baton/planner"
 	"baton/planner/internal/kernel"
 )
 
@@ -18,10 +18,10 @@ func createdAgain(t *testing.T, replicas ...int32) (_ *plannertest.JobWorld, old
 	w.Claim()
 	w.Brokers[2].Failed, w.Brokers[2].Frozen = true, true
 	w.DeleteTopic("orders")
-	later := planner.TopicRead{Name: "orders", Created: w.Next(), Zxid: w.Next(),
-		Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: replicas}}}}
+	later := api.TopicRead{Name: "orders", Created: w.Next(), Zxid: w.Next(),
+		Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: replicas}}}}
 	w.Topics["orders"] = &later
-	w.Step(planner.TopicsChanged{Topics: []planner.TopicRead{later}, States: []planner.StateRead{{ID: plannertest.Orders0}}})
+	w.Step(api.TopicsChanged{Topics: []api.TopicRead{later}, States: []api.StateRead{{ID: plannertest.Orders0}}})
 	w.Wait(10 * plannertest.Second)
 	w.StopBroker(2)
 	w.Brokers[2].Failed = false
@@ -86,7 +86,7 @@ func TestLaterLogWaitsWhileAClaimWouldTrustTheStoredDeletion(t *testing.T) {
 	w, old := createdAgain(t, 1, 2)
 	w.Refuses = "/baton/brokers"
 	w.StartBroker(2)
-	if untilReplaced(w, old); !kernel.MayBeFromBackup(&planner.BrokerHistory{Age: w.Now - plannertest.Minute}) {
+	if untilReplaced(w, old); !kernel.MayBeFromBackup(&api.BrokerHistory{Age: w.Now - plannertest.Minute}) {
 		t.Errorf("broker 2 has the later log after %d ms", w.Now)
 	}
 }
@@ -96,7 +96,7 @@ func TestDeletionWaitsAMinuteForItsOrderToBeStored(t *testing.T) {
 	w.Topic("orders", 1, plannertest.MB, 1, 2)
 	w.Claim()
 	w.Brokers[2].Failed, w.Refuses = true, "/baton/brokers"
-	w.Step(planner.WorkChanged{Deleting: []string{"orders"}})
+	w.Step(api.WorkChanged{Deleting: []string{"orders"}})
 	if took := w.Until("the deletion", func() bool { return w.Topics["orders"] == nil }); took/plannertest.Minute != 1 {
 		t.Errorf("the znodes were deleted after %d ms", took)
 	}

@@ -2,8 +2,8 @@ package deletion
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
-	"baton/planner/internal/api"
 )
 
 // progress returns how many replicas are deleted. t is nil if the topic's znode is invalid.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/scenario"
 	"baton/isr"
@@ -17,30 +18,30 @@ import (
 type large struct {
 	t           testing.TB
 	m           *planner.Machine
-	now         planner.Millis
-	writes      []planner.Write // in flight
-	maxInFlight int             // maximum number of writes in flight
+	now         api.Millis
+	writes      []api.Write // in flight
+	maxInFlight int         // maximum number of writes in flight
 	again       bool
-	replies     []planner.Reply
+	replies     []api.Reply
 	steps       int
 	elected     int
 }
 
 func newLarge(t testing.TB, topics, parts int) *large {
 	l := &large{t: t, m: planner.New()}
-	c := planner.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5, Version: 5}, Batons: []int32{scenario.Self},
-		Settings: planner.Settings{
+	c := api.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5, Version: 5}, Batons: []int32{scenario.Self},
+		Settings: api.Settings{
 			TopicIDs: true, RetryAfter: 1000, ToldWait: 5000, AutoRebalance: true, RebalancePercent: 10, RebalanceEvery: 300_000}}
 	for b := int32(1); b <= 3; b++ {
 		c.Brokers = append(c.Brokers, cluster.Broker{ID: b, Epoch: epoch.Broker(10 + b)})
 	}
 	add := func(name string, n int, replicas []int32, leader int32) {
-		topic := planner.TopicRead{Name: name, ID: cluster.TopicID{byte(len(c.Topics)), byte(len(c.Topics) >> 8), 1}}
+		topic := api.TopicRead{Name: name, ID: cluster.TopicID{byte(len(c.Topics)), byte(len(c.Topics) >> 8), 1}}
 		for i := range n {
 			id := partition.ID{Topic: name, Number: int32(i)}
 			topic.Partitions = append(topic.Partitions,
-				planner.PartitionRead{Number: id.Number, Assignment: partition.Assignment{Replicas: replicas}})
-			c.States = append(c.States, planner.StateRead{ID: id, Exists: true, Zxid: 50, State: partition.State{ControllerEpoch: 4,
+				api.PartitionRead{Number: id.Number, Assignment: partition.Assignment{Replicas: replicas}})
+			c.States = append(c.States, api.StateRead{ID: id, Exists: true, Zxid: 50, State: partition.State{ControllerEpoch: 4,
 				LeaderAndISR: isr.LeaderAndISR{Leader: leader, LeaderEpoch: 1, ISR: replicas, PartitionEpoch: 1}}})
 		}
 		c.Topics = append(c.Topics, topic)
@@ -53,7 +54,7 @@ func newLarge(t testing.TB, topics, parts int) *large {
 	return l
 }
 
-func (l *large) step(ev planner.Event) {
+func (l *large) step(ev api.Event) {
 	p := l.m.Step(l.now, ev)
 	if p.Resign != "" {
 		l.t.Fatal(p.Resign)
@@ -73,19 +74,19 @@ func (l *large) step(ev planner.Event) {
 // commit applies up to n of the writes under way, as one multi does.
 func (l *large) commit(n int) {
 	n = min(n, len(l.writes))
-	var rs []planner.Result
+	var rs []api.Result
 	for _, w := range l.writes[:n] {
 		rs = append(rs, scenario.Applied(w))
 	}
 	l.writes = l.writes[n:]
-	l.step(planner.Committed{Results: rs})
+	l.step(api.Committed{Results: rs})
 }
 
 // run executes the plans until nothing is left to do.
 func (l *large) run() {
 	for l.again || len(l.writes) > 0 {
 		if l.again {
-			l.step(planner.Continue{})
+			l.step(api.Continue{})
 		}
 		if len(l.writes) > 0 {
 			l.commit(200)
@@ -97,13 +98,13 @@ func (l *large) run() {
 // wait for all of them.
 func TestElectionsRunInBatches(t *testing.T) {
 	l := newLarge(t, 500, 40)
-	l.step(planner.Call{Token: 1, Body: planner.ElectLeaders{All: true, Timeout: 60_000}})
+	l.step(api.Call{Token: 1, Body: api.ElectLeaders{All: true, Timeout: 60_000}})
 	l.commit(200)
 	if len(l.writes) == 0 || l.maxInFlight > 2_000 {
 		t.Fatalf("%d writes in flight, %d at once", len(l.writes), l.maxInFlight)
 	}
 	before := len(l.writes)
-	l.step(planner.BrokersChanged{Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: 12}}})
+	l.step(api.BrokersChanged{Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: 12}}})
 	if got := len(l.writes) - before; got != 1 || scenario.Target(l.writes[before].Body) != "own-0" {
 		t.Fatalf("%d writes after a broker failure", got)
 	}
@@ -111,7 +112,7 @@ func TestElectionsRunInBatches(t *testing.T) {
 	if l.maxInFlight > 2_001 || l.elected != 20_000 || len(l.replies) != 1 {
 		t.Fatalf("%d at once, %d elected, %d replies", l.maxInFlight, l.elected, len(l.replies))
 	}
-	r, _ := l.replies[0].Body.(planner.ElectLeadersReply)
+	r, _ := l.replies[0].Body.(api.ElectLeadersReply)
 	if len(r.Results) != 20_000 { // own-0 has its preferred leader
 		t.Errorf("%d results", len(r.Results))
 	}
@@ -120,15 +121,15 @@ func TestElectionsRunInBatches(t *testing.T) {
 // TestElectionsWithoutALeader: if no partition can be elected, the reply does not wait for a time-out.
 func TestElectionsWithoutALeader(t *testing.T) {
 	l := newLarge(t, 100, 40)
-	l.step(planner.BrokersChanged{Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}}})
+	l.step(api.BrokersChanged{Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}}})
 	l.run()
 	l.elected = 0
-	l.step(planner.Call{Token: 1, Body: planner.ElectLeaders{All: true, Timeout: 60_000}})
+	l.step(api.Call{Token: 1, Body: api.ElectLeaders{All: true, Timeout: 60_000}})
 	l.run()
 	if len(l.replies) != 1 || l.elected != 0 {
 		t.Fatalf("%d replies, %d elected", len(l.replies), l.elected)
 	}
-	r, _ := l.replies[0].Body.(planner.ElectLeadersReply)
+	r, _ := l.replies[0].Body.(api.ElectLeadersReply)
 	if len(r.Results) != 4_000 || r.Results[7].Err == nil {
 		t.Errorf("%d results", len(r.Results))
 	}
@@ -138,7 +139,7 @@ func TestElectionsWithoutALeader(t *testing.T) {
 func TestRebalanceChecksPartitionsInBatches(t *testing.T) {
 	l := newLarge(t, 300, 40)
 	l.now = 5000
-	l.step(planner.Tick{})
+	l.step(api.Tick{})
 	if !l.again || len(l.writes) > 0 {
 		t.Fatalf("again %v, %d writes in the first step", l.again, len(l.writes))
 	}
@@ -147,12 +148,12 @@ func TestRebalanceChecksPartitionsInBatches(t *testing.T) {
 		t.Errorf("%d elected, %d at once", l.elected, l.maxInFlight)
 	}
 	l.now += 299_999
-	l.step(planner.Tick{})
+	l.step(api.Tick{})
 	if l.again {
 		t.Error("the next check started too early")
 	}
 	l.now++
-	l.step(planner.Tick{})
+	l.step(api.Tick{})
 	if !l.again {
 		t.Error("the next check did not start")
 	}
@@ -165,7 +166,7 @@ func BenchmarkRebalance(b *testing.B) {
 		l := newLarge(b, 1000, 50)
 		b.StartTimer()
 		l.now = 5000
-		l.step(planner.Tick{})
+		l.step(api.Tick{})
 		l.run()
 		if l.elected != 50_000 {
 			b.Fatal(l.elected)

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/internal/model/news"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // A broker that has just started is slow: its caches are empty, and it still copies what it has missed. If it led all its partitions at

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/brokerstate"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 
 	"github.com/twmb/franz-go/pkg/kerr"

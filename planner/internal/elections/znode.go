@@ -3,7 +3,7 @@ package elections
 import (
 	"slices"
 
-	"baton/planner/internal/api"
+	"baton/controller/api"
 	"baton/planner/internal/kernel"
 )
 

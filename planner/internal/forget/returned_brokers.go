@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/internal/model/loss"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/brokers"
 	"baton/planner/internal/deletion"
 	"baton/planner/internal/logs"

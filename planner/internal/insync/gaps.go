@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/news"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // The image has the replicas that lack their oldest records; see partition.Gap. Each term begins with those that the previous one has

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/backoff"
 	"baton/internal/base/ordered"
@@ -13,7 +14,6 @@ import (
 	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 	"baton/planner/internal/restore"
 )

@@ -4,11 +4,11 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/backoff"
 	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // AlterPartition in ZooKeeper clusters does not say which broker epoch of a follower the leader means: before v3 there is no field, and in

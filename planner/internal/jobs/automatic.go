@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/model/waits"
-	"baton/planner/internal/api"
 )
 
 // An automatic repair runs like any other job. But no operator has approved its steps, so those that have lost their reason are skipped.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 // automaticWorld replaces broker 3 by broker 4 in ten partitions. Four copies run.
@@ -79,7 +79,7 @@ func TestAutomaticRepairIsHeldUpByItsReceiver(t *testing.T) {
 
 func TestAutomaticRepairRespectsACancellationWithKafkasTool(t *testing.T) {
 	w := automaticWorld(t)
-	w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: w.Copying()[0]}}})
+	w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: w.Copying()[0]}}})
 	if w.Finish(nil); !slices.Equal(w.M.Job().Declined, []job.Failure{{Broker: 3}}) {
 		t.Errorf("the repair would begin again: %+v", w.M.Job().Head)
 	}
@@ -87,7 +87,7 @@ func TestAutomaticRepairRespectsACancellationWithKafkasTool(t *testing.T) {
 
 func TestACancellationWithKafkasToolOutlastsAFailover(t *testing.T) {
 	w := automaticWorld(t)
-	w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: w.Copying()[0]}}})
+	w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: w.Copying()[0]}}})
 	w.Wait(3 * plannertest.Second)
 	w.Claim()
 	if w.ExpectDone(w.Finish(nil), 3, 7); len(w.M.Job().Declined) != 1 {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 // targetsOf returns a check that notes each target of orders-0, and demands that it has one copy at a time.
@@ -139,7 +139,7 @@ func TestHandBackDropsACompleteCopyThatIsSilent(t *testing.T) {
 // After a failover, the start of the log on the silent broker cannot be read. It does not matter for the way back.
 func TestCancelDoesNotWaitForTheLogOfASilentSuccessor(t *testing.T) {
 	w := oneCopy(t, 50*plannertest.MB, 3, 2)
-	w.Settings = func(s *planner.Settings) { s.ReadLogStarts = true }
+	w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
 	w.UntilInSync(plannertest.Orders0, 3)
 	w.Brokers[3].Hangs = true
 	w.Claim()
@@ -204,7 +204,7 @@ func TestCancellationWithKafkasToolIsNoticedInAnyOrder(t *testing.T) {
 	w.StopBroker(2)
 	w.Start(w.Moves("orders", 1, 4, 3), func(h *job.Head) { h.Offline, h.Failures = []int32{2}, []job.Failure{{Broker: 2}} })
 	w.UntilCopying(1)
-	w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0}}})
+	w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: plannertest.Orders0}}})
 	if w.Finish(nil); len(w.M.Job().Declined) != 1 {
 		t.Errorf("the repair would begin again: %+v", w.M.Job().Head)
 	}

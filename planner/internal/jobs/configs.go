@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
-	"baton/planner/internal/api"
 )
 
 // This file follows the throttle settings of the whole cluster while a job is open, and finds those of other tools that are in the job's

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/phrase"
 	"baton/internal/base/units"
 	"baton/internal/model/job"
 	"baton/isr"
-	"baton/planner/internal/api"
 )
 
 // This file measures the copies of running changes, and reports those that do not advance; moves.go does that for moves between disks. Of a

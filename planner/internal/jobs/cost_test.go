@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/planner"
@@ -25,7 +26,7 @@ func BenchmarkJobOf100000Steps(b *testing.B) {
 			})
 		}
 		b.StartTimer()
-		w.M.Step(0, planner.JobChanged{Job: j})
+		w.M.Step(0, api.JobChanged{Job: j})
 	}
 }
 
@@ -47,12 +48,12 @@ func blockedJob(t testing.TB, steps int, dead ...int32) (tick func()) {
 	}
 	w.Start(all, func(h *job.Head) { h.Offline = dead })
 	for range 4 {
-		w.Step(planner.Tick{})
+		w.Step(api.Tick{})
 	}
 	if p := w.M.Job(); p.Waiting != steps || w.WaitOf(job.WaitSpace) == nil {
 		t.Fatalf("the steps are not blocked: %+v", p)
 	}
-	return func() { w.M.Step(w.Now, planner.Tick{}) }
+	return func() { w.M.Step(w.Now, api.Tick{}) }
 }
 
 // Each step that a tick tries costs several allocations.

@@ -3,11 +3,11 @@ package jobs
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 const (

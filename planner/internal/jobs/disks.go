@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/base/units"
 	"baton/internal/model/job"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // This file decides whether a copy fits, by what brokers have answered (disk_reports.go). An answer is always somewhat old, so reservedOn

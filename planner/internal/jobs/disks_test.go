@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 func TestJobLeavesRoomForReplicasThatCatchUp(t *testing.T) {
@@ -28,7 +28,7 @@ func TestJobChecksTheSpaceAgainAfterADiskHasFailed(t *testing.T) {
 	w.Start(w.Moves("orders", 1, 3))
 	w.Until("the throttle is set", func() bool { return w.Listed(plannertest.Orders0, 3) })
 	w.SetDisks(3, 310*plannertest.MB)
-	w.Step(planner.LogDirFailed{Brokers: []int32{3}})
+	w.Step(api.LogDirFailed{Brokers: []int32{3}})
 	w.Until("the step waits for space", func() bool { return w.WaitOf(job.WaitSpace) != nil },
 		func() { w.ExpectReplicas(plannertest.Orders0, 1, 2) })
 }
@@ -42,7 +42,7 @@ func TestJobChoosesTheLastWorkingDirectory(t *testing.T) {
 	w.Until("the throttle is set", func() bool { return w.Listed(plannertest.Orders0, 3) })
 	w.SetDisks(3, 1000*plannertest.MB)
 	w.Brokers[3].Damaged = true
-	w.Step(planner.LogDirFailed{Brokers: []int32{3}})
+	w.Step(api.LogDirFailed{Brokers: []int32{3}})
 	w.UntilCopying(1)
 	if dir := w.Brokers[3].Logs[plannertest.Orders0].Dir; dir != "/0" {
 		t.Errorf("the copy is in the failed directory %s", dir)
@@ -64,7 +64,7 @@ func TestStepThatWaitsForAFailedDirectoryNeedsAnOperatorAtOnce(t *testing.T) {
 	w.Start(w.Moves("orders", 3, 2))
 	w.UntilCopying(1)
 	w.Brokers[2].Failed, w.Brokers[2].Frozen = true, true
-	w.Step(planner.LogDirFailed{Brokers: []int32{2}})
+	w.Step(api.LogDirFailed{Brokers: []int32{2}})
 	if wait := w.UntilWait(job.WaitPartition, "broker 2 has its replica in a failed log directory"); !wait.NeedsOperator {
 		t.Errorf("the verdict would not show %+v", wait)
 	}
@@ -114,7 +114,7 @@ func TestJobCountsTheLogOfATopicThatIsBeingDeleted(t *testing.T) {
 	w.Start(w.Moves("in", 1, 2), func(h *job.Head) { h.Rate, h.Offline = 100*plannertest.MB, []int32{4} })
 	w.StopBroker(4)
 	w.Wait(20 * plannertest.Second)
-	w.Step(planner.WorkChanged{Deleting: []string{"out"}})
+	w.Step(api.WorkChanged{Deleting: []string{"out"}})
 	w.SetState(job.Running)
 	w.ExpectDone(w.Finish(nil, w.Below(2, 85)), 1, 0)
 }

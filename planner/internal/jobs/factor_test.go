@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 // Partitions are added to a topic whose steps still wait.
@@ -30,8 +30,8 @@ func TestPartitionsThatAreAddedDuringANewFactor(t *testing.T) {
 			if c.offline {
 				w.StopBroker(3)
 			}
-			w.Call(planner.CreatePartitions{Timeout: plannertest.Minute,
-				Topics: []planner.CreatePartitionsTopic{{Name: "orders", Count: 2, Assignments: c.assignments}}})
+			w.Call(api.CreatePartitions{Timeout: plannertest.Minute,
+				Topics: []api.CreatePartitionsTopic{{Name: "orders", Count: 2, Assignments: c.assignments}}})
 			if c.offline {
 				w.StartBroker(3)
 			}

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/partition"
-	"baton/planner"
 )
 
 // These tests have brokers and disks that fail during a job, and stay dead.
@@ -108,8 +108,8 @@ func TestJobCancelKeepsTheLastPartialCopy(t *testing.T) {
 
 func TestJobCancelLeavesAStepThatAnotherToolWantsToo(t *testing.T) {
 	w := oneCopy(t, 500*plannertest.MB, 1, 3)
-	w.Step(planner.WorkChanged{Reassigning: planner.LegacyReassignments{Exists: true, Zxid: w.Next(),
-		Items: []planner.Reassignment{{ID: plannertest.Orders0, Replicas: []int32{1, 3}}}}})
+	w.Step(api.WorkChanged{Reassigning: api.LegacyReassignments{Exists: true, Zxid: w.Next(),
+		Items: []api.Reassignment{{ID: plannertest.Orders0, Replicas: []int32{1, 3}}}}})
 	w.StopBroker(3)
 	w.Cancel()
 	w.ExpectDone(w.Job.Result, 0, 1)
@@ -133,7 +133,7 @@ func TestJobEndReadsTheISROfOldLeaders(t *testing.T) {
 
 func TestJobKeepsAGoodReplicaWhileAnotherIsDead(t *testing.T) {
 	for name, then := range map[string]func(*plannertest.JobWorld){
-		"it is forgotten": func(w *plannertest.JobWorld) { w.Call(planner.ForgetBroker{ID: 2}) },
+		"it is forgotten": func(w *plannertest.JobWorld) { w.Call(api.ForgetBroker{ID: 2}) },
 		"it stays dead":   func(w *plannertest.JobWorld) { w.Wait(13 * plannertest.Minute) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -191,7 +191,7 @@ func TestJobPauseAlsoSlowsARepair(t *testing.T) {
 func TestJobNoticesAFailedDisk(t *testing.T) {
 	w := oneCopy(t, 500*plannertest.MB, 1, 3)
 	w.Brokers[3].Failed, w.Brokers[3].Frozen = true, true
-	w.Step(planner.LogDirFailed{Brokers: []int32{3}})
+	w.Step(api.LogDirFailed{Brokers: []int32{3}})
 	w.Wait(20 * plannertest.Second)
 	w.ExpectReplicas(plannertest.Orders0, 1, 2)
 	w.ExpectHalt(job.WaitReceiver, "broker 3 has a log of it in a failed log directory")
@@ -221,7 +221,7 @@ func TestJobNoticesARaisedMinISR(t *testing.T) {
 	w.UntilCopying(4)
 	set := func(n int32) {
 		w.MinISR = n
-		w.Step(planner.TopicConfigRead{Topic: "orders", MinISR: &n})
+		w.Step(api.TopicConfigRead{Topic: "orders", MinISR: &n})
 	}
 	set(2)
 	w.Wait(3 * plannertest.Minute)

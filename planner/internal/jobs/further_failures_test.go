@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 // These tests have a further failure during a step that is in trouble already, or is about to end.
@@ -14,7 +14,7 @@ import (
 func TestJobRepairOutlastsARestartBesideAForgottenReceiver(t *testing.T) {
 	w := repairWorld(t, 6, []int32{2, 3}, 1, 4, 5)
 	w.StopBroker(5)
-	w.Call(planner.ForgetBroker{ID: 5})
+	w.Call(api.ForgetBroker{ID: 5})
 	w.StopBroker(4)
 	w.Wait(20 * plannertest.Second)
 	w.StartBroker(4)
@@ -108,7 +108,7 @@ func TestPlanToForgetLeavesRunningStepsToTheJob(t *testing.T) {
 		if plan, refused := w.M.PlanToForget(broker); refused != "" || plan.Replicas != 1 || len(plan.Targets) > 0 {
 			t.Errorf("broker %d: got %+v, %q", broker, plan, refused)
 		}
-		w.Call(planner.ForgetBroker{ID: broker})
+		w.Call(api.ForgetBroker{ID: broker})
 		if broker == 2 {
 			w.UntilWait(job.WaitPartition, "`baton repair` replaces it")
 		} else {

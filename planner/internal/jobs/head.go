@@ -1,8 +1,8 @@
 package jobs
 
 import (
+	"baton/controller/api"
 	"baton/internal/model/job"
-	"baton/planner/internal/api"
 )
 
 // headWriter writes the head of the job to /baton/job, one write at a time. Operators change the head too, so each write demands the

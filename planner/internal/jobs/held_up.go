@@ -3,9 +3,9 @@ package jobs
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/job"
-	"baton/planner/internal/api"
 )
 
 // This file says which steps do not advance. Automatic repair proposes others in their place, and proposals for a repair avoid their

@@ -3,8 +3,8 @@ package jobs
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
-	"baton/planner/internal/api"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 // Broker 2 dies while three copies of a balance run. The repair needs the first one, has another receiver for the second partition, and
@@ -48,7 +48,7 @@ func TestHeldJobGoesOnIfNoRepairFollows(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.Topic("orders", 1, 50*plannertest.MB, 1, 2)
 	w.Start(w.Moves("orders", 1, 3))
-	w.Call(planner.HoldJob{})
+	w.Call(api.HoldJob{})
 	w.Wait(29*plannertest.Second, w.ExpectNoCopy)
 	w.ExpectDone(w.Finish(nil), 1, 0)
 }
@@ -62,7 +62,7 @@ func TestCancellationOfAnInheritedCopyIsRespected(t *testing.T) {
 	w.StopBroker(2)
 	w.Replace(repair)
 	w.ReadSteps()
-	w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0}}})
+	w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: plannertest.Orders0}}})
 	w.ExpectDone(w.Finish(nil), 0, 1)
 }
 

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/internal/testkit/tier"
 	"baton/partition"
-	"baton/planner"
 )
 
 // oneCopy returns a world in which orders-0 is being copied from the brokers 1 and 2 to broker 3.
@@ -47,8 +47,8 @@ func TestJobMovesReplicasAndLeaders(t *testing.T) {
 		t.Errorf("after %d ms: %+v", w.Now, p)
 	}
 	for _, d := range w.Decisions {
-		if d.Strategy != planner.ISRChange &&
-			(d.Asked == nil || *d.Asked != planner.Asked{Cause: "job balance", Who: "ann", Why: "new broker", ByJob: true}) {
+		if d.Strategy != api.ISRChange &&
+			(d.Asked == nil || *d.Asked != api.Asked{Cause: "job balance", Who: "ann", Why: "new broker", ByJob: true}) {
 			t.Errorf("%v, %s: asked by %+v", d.ID, d.Strategy, d.Asked)
 		}
 	}
@@ -85,7 +85,7 @@ func TestJobEndWaitsForTheRebalanceAndAClaim(t *testing.T) {
 			if w.Until("in sync", func() bool { return w.States[plannertest.Orders0].State.ISR.Has(3) }); claims {
 				w.ClaimBeforeTheJobIsRead()
 				w.Wait(plannertest.Second)
-				w.Step(planner.JobChanged{Job: w.Job, Version: w.Version})
+				w.Step(api.JobChanged{Job: w.Job, Version: w.Version})
 			}
 			w.Finish(nil)
 			if epochs, removed := w.EpochsAt[plannertest.Orders0], w.ChangedAt["orders 0:3"]; epochs[1]-removed < 2*plannertest.Second {
@@ -129,10 +129,10 @@ func TestJobEndNeverDelaysElections(t *testing.T) {
 		"the leader fails": {func(w *plannertest.JobWorld) { w.StopBroker(1) }, 3, 1},
 		"a follower fails": {func(w *plannertest.JobWorld) { w.StopBroker(2) }, 1, 2},
 		"a shutdown": {func(w *plannertest.JobWorld) {
-			w.Call(planner.ControlledShutdown{Broker: 1, BrokerEpoch: w.Brokers[1].Epoch})
+			w.Call(api.ControlledShutdown{Broker: 1, BrokerEpoch: w.Brokers[1].Epoch})
 		}, 3, 1},
 		"a request": {func(w *plannertest.JobWorld) {
-			w.Call(planner.ElectLeaders{Type: planner.Preferred, All: true, Timeout: plannertest.Minute})
+			w.Call(api.ElectLeaders{Type: api.Preferred, All: true, Timeout: plannertest.Minute})
 		}, 3, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -221,7 +221,7 @@ func TestJobRemovesThrottlesThatItsPredecessorLeft(t *testing.T) {
 
 func TestJobWhoseZnodeIsDeletedLeavesNoThrottle(t *testing.T) {
 	w := oneCopy(t, 500*plannertest.MB, 1, 3)
-	w.Step(planner.JobChanged{})
+	w.Step(api.JobChanged{})
 	if w.Wait(10 * plannertest.Second); len(w.Configs) > 0 || w.M.Job() != nil {
 		t.Errorf("%v, %+v", w.Configs, w.M.Job())
 	}
@@ -233,7 +233,7 @@ func TestJobUnreadable(t *testing.T) {
 	w.Topic("orders", 6, 20*plannertest.MB, 1, 2)
 	w.Start(w.Moves("orders", 1, 3))
 	w.UntilCopying(4)
-	w.Step(planner.JobChanged{Bad: planner.Bad{Path: "/baton/job", Reason: "expected version 1"}})
+	w.Step(api.JobChanged{Bad: api.Bad{Path: "/baton/job", Reason: "expected version 1"}})
 	w.Wait(3 * plannertest.Minute)
 	if x := w.UntilWait(job.WaitUnreadable, "/baton/job is unreadable"); !x.NeedsOperator || w.M.Job().Done != 4 || len(w.Configs) > 0 {
 		t.Errorf("%+v, %v", w.M.Job(), w.Configs)
@@ -242,11 +242,11 @@ func TestJobUnreadable(t *testing.T) {
 	w.ExpectDone(w.Finish(nil), 6, 0)
 
 	head := &job.Job{Head: job.Head{ID: "next", Steps: 3, State: job.Running, Rate: plannertest.MB}}
-	if w.Step(planner.JobChanged{Job: head}); w.WaitOf(job.WaitLoading) == nil || w.M.Job().Idle() {
+	if w.Step(api.JobChanged{Job: head}); w.WaitOf(job.WaitLoading) == nil || w.M.Job().Idle() {
 		t.Errorf("before the steps are read: %+v", w.M.Job())
 	}
-	bad := planner.Bad{Path: "/baton/jobs/next/0000", Reason: "expected version 1"}
-	if w.Step(planner.JobChanged{Job: head, Bad: bad, BadSteps: true}); !slices.Contains(w.M.Stats().Bad, bad) {
+	bad := api.Bad{Path: "/baton/jobs/next/0000", Reason: "expected version 1"}
+	if w.Step(api.JobChanged{Job: head, Bad: bad, BadSteps: true}); !slices.Contains(w.M.Stats().Bad, bad) {
 		t.Errorf("%v", w.M.Stats().Bad)
 	}
 	if w.UntilWait(job.WaitUnreadable, bad.Path); w.M.StoredJob().State != job.Running {
@@ -262,7 +262,7 @@ func TestJobWhoseNumberOfStepsIsChangedByHand(t *testing.T) {
 		w.UntilCopying(4)
 		damaged := &job.Job{Head: w.Job.Head}
 		damaged.Head.Steps = steps
-		w.Step(planner.JobChanged{Job: damaged, Version: w.Version})
+		w.Step(api.JobChanged{Job: damaged, Version: w.Version})
 		w.ExpectDone(w.Finish(nil), 6, 0)
 	}
 }
@@ -281,7 +281,7 @@ func TestJobSkipsDeletedTopics(t *testing.T) {
 	w.ExpectReplicas(plannertest.ID("again", 0), 1, 2)
 	w.ExpectNote("deleted-0: job balance: the step is skipped, because its topic was deleted")
 	w.ExpectNote("again-1: job balance: the step is skipped, because its topic was deleted and created again")
-	if !slices.ContainsFunc(w.Writes, func(b planner.WriteBody) bool { x, ok := b.(planner.SetThrottle); return ok && x.Notify }) {
+	if !slices.ContainsFunc(w.Writes, func(b api.WriteBody) bool { x, ok := b.(api.SetThrottle); return ok && x.Notify }) {
 		t.Error("the brokers keep the list of the deleted topic")
 	}
 }
@@ -293,7 +293,7 @@ func TestJobLeavesOtherReassignmentsAlone(t *testing.T) {
 	w.Start(w.Moves("orders", 1, 3))
 	w.Until("throttles", func() bool { return w.Listed(plannertest.Orders0, 3) })
 	reassign := func(n int, to ...int32) {
-		w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.ID("orders", n), Replicas: to}}})
+		w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: plannertest.ID("orders", n), Replicas: to}}})
 	}
 	reassign(0, 1, 4) // its throttle is written, and it is about to start
 	reassign(5, 1, 4) // it waits
@@ -317,9 +317,9 @@ func TestJobRequestNeverReplacesAnother(t *testing.T) {
 	w.Topic("orders", 2, 0, 1, 2)
 	w.Brokers[4].Frozen = true
 	w.Start(w.Moves("orders", 1, 3)[:1])
-	request := func(token uint64, n int) planner.Plan {
-		return w.M.Step(w.Now, planner.Call{Token: token, Body: planner.AlterReassignments{Timeout: plannertest.Minute,
-			Items: []planner.Reassignment{{ID: plannertest.ID("orders", n), Replicas: []int32{1, 4}}}}})
+	request := func(token uint64, n int) api.Plan {
+		return w.M.Step(w.Now, api.Call{Token: token, Body: api.AlterReassignments{Timeout: plannertest.Minute,
+			Items: []api.Reassignment{{ID: plannertest.ID("orders", n), Replicas: []int32{1, 4}}}}})
 	}
 	held := request(101, 1)
 	w.Take(request(102, 0))
@@ -429,14 +429,14 @@ func TestJobStepsThatCannotStartDoNotHoldUpOthers(t *testing.T) {
 
 func TestJobStartConditions(t *testing.T) {
 	drain := func(w *plannertest.JobWorld) {
-		w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 3, PerSecond: 1}}})
+		w.Call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: 3, PerSecond: 1}}})
 	}
 	for name, c := range map[string]struct {
 		begin, end func(*plannertest.JobWorld)
 		kind       job.WaitKind
 		text       string
 	}{
-		"drained": {drain, func(w *plannertest.JobWorld) { w.Call(planner.ChangeDrained{Undrain: []int32{3}}) }, job.WaitReceiver,
+		"drained": {drain, func(w *plannertest.JobWorld) { w.Call(api.ChangeDrained{Undrain: []int32{3}}) }, job.WaitReceiver,
 			"broker 3 is drained"},
 		"offline": {func(w *plannertest.JobWorld) { w.StopBroker(3) }, func(w *plannertest.JobWorld) { w.StartBroker(3) }, job.WaitReceiver,
 			"broker 3 is offline"},
@@ -649,7 +649,7 @@ func TestJobSlowsDown(t *testing.T) {
 	w.UntilCopying(1)
 	for _, c := range []struct {
 		shrinks int
-		after   planner.Millis
+		after   api.Millis
 		rate    int64
 	}{{2, 15 * plannertest.Second, 5 * plannertest.MB}, {1, 115 * plannertest.Second, 2.5 * plannertest.MB}, {0, 10 * plannertest.Second,
 		5 * plannertest.MB}, {0, 2 * plannertest.Minute, 10 * plannertest.MB}} {
@@ -675,7 +675,7 @@ func TestJobTimeLeftFollowsTheRealSpeed(t *testing.T) {
 	w.Wait(5 * plannertest.Minute)
 	w.SetState(job.Running)
 	w.Wait(10 * plannertest.Second)
-	said, from := planner.Millis(*w.M.Job().SecondsLeft)*plannertest.Second, w.Now
+	said, from := api.Millis(*w.M.Job().SecondsLeft)*plannertest.Second, w.Now
 	if w.Finish(nil); w.Now-from < said*9/10 || w.Now-from > said*11/10 {
 		t.Errorf("the job has said that %d ms are left, and has taken %d", said, w.Now-from)
 	}
@@ -774,7 +774,7 @@ func TestJobReplacesADeadBroker(t *testing.T) {
 
 func TestJobReportsAnElectionThatFails(t *testing.T) {
 	w := oneCopy(t, 50*plannertest.MB, 3, 1)
-	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 3, PerSecond: 1}}})
+	w.Call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: 3, PerSecond: 1}}})
 	w.ExpectDone(w.Finish(nil), 1, 0)
 	if r := w.M.Job().Remarks; len(r) != 1 || r[0].Text != "the step is done, but its preferred leader is not elected: broker 3 is drained" {
 		t.Errorf("%+v", r)
@@ -813,8 +813,8 @@ func TestJobKeepsNewPartitionsOffLeavingBrokers(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.Topic("orders", 1, 50*plannertest.MB, 1, 2)
 	uses := func(name string, factor int16) bool {
-		w.Call(planner.CreateTopics{Topics: []planner.NewTopic{{Name: name, Partitions: 3, Factor: factor}}})
-		return slices.ContainsFunc(w.Topics[name].Partitions, func(p planner.PartitionRead) bool {
+		w.Call(api.CreateTopics{Topics: []api.NewTopic{{Name: name, Partitions: 3, Factor: factor}}})
+		return slices.ContainsFunc(w.Topics[name].Partitions, func(p api.PartitionRead) bool {
 			return slices.Contains(p.Assignment.Replicas, 2)
 		})
 	}
@@ -873,7 +873,7 @@ func randomJob(t *testing.T, r *rand.Rand) {
 			w.Claim()
 		case 2, 3:
 			w.StopBroker(b)
-			w.Wait(planner.Millis(r.IntN(20))*plannertest.JobTick, valid)
+			w.Wait(api.Millis(r.IntN(20))*plannertest.JobTick, valid)
 			w.StartBroker(b)
 			w.Until("in sync", func() bool { return len(w.Behind(b)) == 0 || len(w.Copying()) > 0 })
 		case 4:
@@ -883,7 +883,7 @@ func randomJob(t *testing.T, r *rand.Rand) {
 		default:
 			w.SetState(job.Running)
 		}
-		w.Wait(planner.Millis(r.IntN(20))*plannertest.JobTick, valid)
+		w.Wait(api.Millis(r.IntN(20))*plannertest.JobTick, valid)
 	}
 	if w.Job.State == job.Paused {
 		w.SetState(job.Running)

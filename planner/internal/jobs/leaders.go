@@ -4,11 +4,11 @@ import (
 	"fmt"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/rate"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/job"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // This file elects the preferred leaders of finished steps, in each round after the starts. The job does not end while elections are

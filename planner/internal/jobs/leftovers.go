@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
 	"baton/internal/model/waits"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/reassign"
 )
 

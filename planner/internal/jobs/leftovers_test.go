@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/model/unknown"
 	"baton/internal/testkit/plannertest"
 	"baton/partition"
-	"baton/planner"
 )
 
 // replacedInFailedDir returns a world in which a repair has replaced the replica in the failed directory of broker 2.
@@ -17,7 +17,7 @@ func replacedInFailedDir(t *testing.T) *plannertest.JobWorld {
 	w.Topic("orders", 1, 50*plannertest.MB, 1, 2)
 	w.Claim()
 	w.Brokers[2].Failed = true
-	w.Step(planner.LogDirFailed{Brokers: []int32{2}})
+	w.Step(api.LogDirFailed{Brokers: []int32{2}})
 	w.Start(w.Moves("orders", 1, 3))
 	if w.ExpectDone(w.Finish(nil), 1, 0); w.Now > 30*plannertest.Second || len(w.Brokers[2].Logs) != 1 {
 		t.Fatalf("after %d ms, broker 2 has %v", w.Now, w.Brokers[2].Logs)
@@ -27,7 +27,7 @@ func replacedInFailedDir(t *testing.T) *plannertest.JobWorld {
 }
 
 // claimAfter starts a Baton that finds /baton/brokers at an age.
-func claimAfter(w *plannertest.JobWorld, age planner.Millis) {
+func claimAfter(w *plannertest.JobWorld, age api.Millis) {
 	h := *w.History
 	h.Age, w.History = age, &h
 	w.Claim()
@@ -168,7 +168,7 @@ func TestHistoryStaysFreshOnlyWhileALogDependsOnIt(t *testing.T) {
 		w.Wait(5 * plannertest.Minute)
 		w.Writes = nil
 		w.Wait(10 * plannertest.Minute)
-		return len(slices.DeleteFunc(w.Writes, func(b planner.WriteBody) bool { _, is := b.(planner.SaveBrokerHistory); return !is }))
+		return len(slices.DeleteFunc(w.Writes, func(b api.WriteBody) bool { _, is := b.(api.SaveBrokerHistory); return !is }))
 	}
 	w := replacedInFailedDir(t)
 	if n := writes(w); n != 5 {
@@ -200,10 +200,10 @@ func TestRemovalFromAnOfflineBrokerOutlastsAFailover(t *testing.T) {
 func discardLogs(w *plannertest.JobWorld) {
 	r := unknown.Request{Action: unknown.Discard}
 	for range 2 {
-		w.Call(planner.ResolveLogs{Request: r})
+		w.Call(api.ResolveLogs{Request: r})
 		w.Wait(5 * plannertest.Second)
 		for _, body := range w.Replies {
-			if reply, ok := body.(planner.ResolveLogsReply); ok {
+			if reply, ok := body.(api.ResolveLogsReply); ok {
 				r.Approved = reply.Plan.Digest
 			}
 		}

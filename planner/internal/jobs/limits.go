@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/units"
 	"baton/internal/model/job"
-	"baton/planner/internal/api"
 )
 
 // This file limits how many steps run at a time, and keeps the starts of small copies to the rate. Each round counts the active steps again

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/base/units"
 	"baton/internal/model/job"
-	"baton/planner/internal/api"
 )
 
 // This file has what is special about a step that moves a replica between the disks of its broker. ZooKeeper does not show such a move, so

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 var moveRate = job.MovesID("brokers/1")
@@ -105,8 +105,8 @@ func TestJobMoveOnADeadBroker(t *testing.T) {
 func TestNewPartitionsAvoidAFullDisk(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.Claim()
-	w.Step(planner.DisksMeasured{Full: []int32{2}})
-	w.Call(planner.CreateTopics{Topics: []planner.NewTopic{{Name: "two", Partitions: 3, Factor: 2}, {Name: "all", Partitions: 3, Factor: 3}}})
+	w.Step(api.DisksMeasured{Full: []int32{2}})
+	w.Call(api.CreateTopics{Topics: []api.NewTopic{{Name: "two", Partitions: 3, Factor: 2}, {Name: "all", Partitions: 3, Factor: 3}}})
 	for n := range 3 {
 		if slices.Contains(w.Assignment(plannertest.ID("two", n)).Replicas, 2) || len(w.Assignment(plannertest.ID("all", n)).Replicas) != 3 {
 			t.Fatalf("%+v, %+v", w.Topics["two"], w.Topics["all"])
@@ -155,7 +155,7 @@ func TestMoveDelaysNoReassignmentToAReturnedBroker(t *testing.T) {
 	w.Start(steps)
 	w.Wait(plannertest.Second)
 	crash(w, 2, func() {})
-	w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0, Replicas: []int32{2}}}})
+	w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: plannertest.Orders0, Replicas: []int32{2}}}})
 	w.Wait(10 * plannertest.Second)
 	w.ExpectReplicas(plannertest.Orders0, 2)
 }

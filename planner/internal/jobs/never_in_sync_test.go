@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 // A job copies orders-0 from broker 1 to brokers 3 and 4. The power fails, and broker 3 does not return.
@@ -29,7 +29,7 @@ func TestOnlyACopyThatMayHaveBeenInSyncIsAwaited(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := plannertest.NewJobWorld(t, 4)
-			w.Settings = func(s *planner.Settings) {
+			w.Settings = func(s *api.Settings) {
 				s.LogComparisonWait, s.MinComparisonWait = 10*plannertest.Minute, plannertest.Minute
 			}
 			w.Topic("orders", 1, 20_000*plannertest.MB, 1)

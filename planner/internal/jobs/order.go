@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
-	"baton/planner/internal/api"
 )
 
 // This file decides which waiting steps a round tries, and in which order. orderSteps runs early in the round. startSteps later takes the

@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/base/phrase"
 	"baton/internal/base/units"
 	"baton/internal/model/job"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // This file slows a job down when the cluster has trouble. setPace runs in each round, before any step advances or starts. While it sets

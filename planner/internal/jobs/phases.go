@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
-	"baton/planner/internal/api"
 )
 
 // phase is how far an active step is. ZooKeeper does not have it: after a claim, a step that is found running begins in that phase. It

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // This file keeps the state of each step. loadSteps takes it from the image once. After that, TopicChanged marks topics, and refreshSteps

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/model/waits"
-	"baton/planner/internal/api"
 )
 
 // This file says which steps get a throttle, when it is in force, and what a job does beside the throttles of other tools.

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
-	"baton/planner/internal/api"
 )
 
 // This file writes the throttles that the active steps need, and removes them. throttle_rules.go says which steps get one. Near the end of

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 // sixCopies returns a world in which four of six partitions are being copied to broker 3, which also has a replica of payments.
@@ -144,7 +144,7 @@ func TestJobWaitsGrowWithTheNotifications(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.Topic("orders", 1, 100*plannertest.MB, 1, 2)
 	w.Claim()
-	w.Step(planner.NotificationsCounted{Count: 7_500})
+	w.Step(api.NotificationsCounted{Count: 7_500})
 	w.Start(w.Moves("orders", 1, 3))
 	if w.UntilCopying(1); !w.Listed(plannertest.Orders0, 3) || w.Now-w.ChangedAt["orders 0:3"] < 30*plannertest.Second {
 		t.Errorf("the copy starts at %d, and was listed at %v", w.Now, w.ChangedAt)
@@ -199,7 +199,7 @@ func TestCopyDoesNotStartWhileItsThrottleIsBeingRemoved(t *testing.T) {
 	w.Until("throttled", func() bool { return w.Rate(3) > 0 })
 	w.SetState(job.Paused)
 	w.Now += 2 * plannertest.Second
-	removal := w.M.Step(w.Now, planner.Tick{})
+	removal := w.M.Step(w.Now, api.Tick{})
 	w.SetState(job.Running)
 	if w.Wait(2 * plannertest.Second); len(removal.Writes) == 0 || len(w.Copying()) > 0 {
 		t.Fatalf("%v are copied during the writes %+v", w.Copying(), removal.Writes)

@@ -3,17 +3,17 @@ package jobs_test
 import (
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/isr"
-	"baton/planner"
 	"baton/recovery"
 )
 
 // uncleanWorld copies orders-0 from broker 1 to the brokers that a step adds. Broker 2 is offline, and unclean elections are allowed.
 func uncleanWorld(t *testing.T, after ...int32) *plannertest.JobWorld {
 	w := plannertest.NewJobWorld(t, 4)
-	w.Settings = func(s *planner.Settings) { s.Recovery.Default = recovery.TakeFirst }
+	w.Settings = func(s *api.Settings) { s.Recovery.Default = recovery.TakeFirst }
 	w.Topic("orders", 1, 20_000*plannertest.MB, 1, 2)
 	w.Claim()
 	w.StopBroker(2)
@@ -55,14 +55,14 @@ func TestOldReplicaIsElectedBeforeAnUnfinishedCopy(t *testing.T) {
 func TestOperatorElectsAnUnfinishedCopy(t *testing.T) {
 	w := uncleanWorld(t, 1, 3)
 	w.StopBroker(1)
-	w.Elect(planner.Unclean)
+	w.Elect(api.Unclean)
 	w.ExpectLedBy(3)
 }
 
 func TestCopyThatWasInSyncIsElectedUncleanly(t *testing.T) {
 	for _, failover := range []bool{false, true} {
 		w := plannertest.NewJobWorld(t, 4)
-		w.Settings = func(s *planner.Settings) { s.Recovery.Default = recovery.TakeFirst }
+		w.Settings = func(s *api.Settings) { s.Recovery.Default = recovery.TakeFirst }
 		w.Topic("orders", 1, 20_000*plannertest.MB, 1)
 		w.StartAsOneReassignment(w.Moves("orders", 1, 4, 3))
 		w.SetISR(plannertest.ID("orders", 0), 1, 3)

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/partition"
-	"baton/planner"
 )
 
 // withLeftover returns a world with topic ids, in which broker 3 has a leftover of orders-0 in its second directory.
@@ -17,7 +17,7 @@ func withLeftover(t *testing.T, partitions int) (*plannertest.JobWorld, *job.Log
 	w := plannertest.NewJobWorld(t, 4)
 	w.SetDisks(3, 10_000*plannertest.MB, 10_000*plannertest.MB)
 	w.Topic("orders", partitions, 500*plannertest.MB, 1, 2)
-	w.Topics["orders"].ID, w.Settings = cluster.TopicID{1}, func(s *planner.Settings) { s.TopicIDs = true }
+	w.Topics["orders"].ID, w.Settings = cluster.TopicID{1}, func(s *api.Settings) { s.TopicIDs = true }
 	leftover := &job.Log{Dir: "/1", Size: 100 * plannertest.MB}
 	w.Brokers[3].Logs[plannertest.Orders0] = leftover
 	return w, leftover
@@ -60,7 +60,7 @@ func TestLeftoverCountsAsPartOfItsCopy(t *testing.T) {
 func TestStepWaitsForALeftoverThatItMayNotContinue(t *testing.T) {
 	for why, change := range map[string]func(*plannertest.JobWorld, []job.Step){
 		"below inter-broker protocol 3.0": func(w *plannertest.JobWorld, _ []job.Step) {
-			w.Settings = func(s *planner.Settings) { s.TopicIDs, s.ReusesOldLogs = true, true }
+			w.Settings = func(s *api.Settings) { s.TopicIDs, s.ReusesOldLogs = true, true }
 		},
 		"another log directory": func(_ *plannertest.JobWorld, steps []job.Step) { steps[0].LogDirs = []string{"any", "/0"} },
 		"another topic id": func(w *plannertest.JobWorld, _ []job.Step) {
@@ -129,7 +129,7 @@ func TestCancellationDeletesALeftoverOnlyIfItsBrokerHasAcceptedIt(t *testing.T) 
 
 // Each moment of a failover is tried, from the start of the job until the rejected copy has been taken back.
 func TestRejectedLeftoverOutlastsAFailoverAndARestart(t *testing.T) {
-	for after := planner.Millis(0); after < 6*plannertest.Second; after += plannertest.JobTick {
+	for after := api.Millis(0); after < 6*plannertest.Second; after += plannertest.JobTick {
 		w, leftover := withLeftover(t, 1)
 		w.Brokers[3].OtherID = leftover
 		w.Start(w.Moves("orders", 1, 3))

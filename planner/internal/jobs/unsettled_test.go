@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/partition"
-	"baton/planner"
 )
 
 // The leader has restarted and may have lost records, and the only other in-sync replica has gone offline.
@@ -18,10 +18,10 @@ func TestJobEndsNoStepBeforeADueElection(t *testing.T) {
 	w.Brokers[4].Frozen = true
 	w.Start(w.Moves("orders", 1, 3, 4))
 	w.UntilInSync(plannertest.Orders0, 3)
-	w.Step(planner.SettingsChanged{Settings: planner.Settings{RetryAfter: plannertest.Second, LogComparisonWait: plannertest.Minute,
+	w.Step(api.SettingsChanged{Settings: api.Settings{RetryAfter: plannertest.Second, LogComparisonWait: plannertest.Minute,
 		MinComparisonWait: plannertest.Minute}})
 	w.Brokers[1].Epoch, w.Brokers[3].Epoch = epoch.Broker(w.Next()), 0
-	w.Events = append(w.Events, planner.BrokersChanged{Brokers: w.Registered()}) // the cancellation overtakes what follows from it
+	w.Events = append(w.Events, api.BrokersChanged{Brokers: w.Registered()}) // the cancellation overtakes what follows from it
 	w.Cancel()
 	if a := w.Assignment(plannertest.Orders0); !slices.Contains(a.Replicas, 3) {
 		t.Errorf("the in-sync replica 3 was dropped: %+v in %v", *a, w.States[plannertest.Orders0].State)

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
-	"baton/planner/internal/api"
 )
 
 // This file collects why a job waits. A report stops nothing: the caller does that, and has to report again in each round. Yet others

@@ -3,9 +3,9 @@ package jobs_test
 import (
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 const stopsWrites = "so a copy would stop its writes; lower that setting of topic orders to "
@@ -35,8 +35,8 @@ func TestJobTakesBackACopyThatStopsWrites(t *testing.T) {
 		"the topic's setting": func(w *plannertest.JobWorld) { w.SetMinISR(3) },
 		"during a failover":   func(w *plannertest.JobWorld) { w.MinISR = 3; w.Claim() },
 		"the default": func(w *plannertest.JobWorld) {
-			w.Step(planner.TopicConfigRead{Topic: "orders"})
-			w.Step(planner.DefaultsChanged{MinISR: new(int32(3))})
+			w.Step(api.TopicConfigRead{Topic: "orders"})
+			w.Step(api.DefaultsChanged{MinISR: new(int32(3))})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -59,7 +59,7 @@ func TestJobCopiesIfWritesMayStopOrHaveStopped(t *testing.T) {
 		w.Topic("orders", 1, 100*plannertest.MB, 1)
 		w.MinISR = 2
 		w.Claim()
-		w.Step(planner.ChannelUp{Broker: 1, Epoch: w.Brokers[1].Epoch, Conn: uint64(w.Next()), StrictMinISR: oldLeader})
+		w.Step(api.ChannelUp{Broker: 1, Epoch: w.Brokers[1].Epoch, Conn: uint64(w.Next()), StrictMinISR: oldLeader})
 		steps := w.Moves("orders", 2)
 		steps[0].AcceptWriteStop = !oldLeader
 		w.Start(steps)

@@ -5,8 +5,8 @@ package kernel
 // it switched off is enough to forbid it.
 
 import (
+	"baton/controller/api"
 	"baton/internal/model/waits"
-	"baton/planner/internal/api"
 )
 
 // BrokerSettings knows whether the cluster-wide settings are those of the registered brokers.

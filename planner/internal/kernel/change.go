@@ -4,10 +4,10 @@ import (
 	"fmt"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // Change is a partition state that is being written, with the decision for the journal.

@@ -7,8 +7,8 @@ package kernel
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
-	"baton/planner/internal/api"
 	"baton/planner/internal/outbox"
 )
 

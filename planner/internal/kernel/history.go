@@ -4,12 +4,12 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // After a power failure of the whole cluster, some brokers may never return. A partition waits for such a broker only if its replica may

@@ -1,6 +1,6 @@
 package kernel
 
-import "baton/planner/internal/api"
+import "baton/controller/api"
 
 // Three records in ZooKeeper make Baton delete a log that no assignment names: an unconfirmed deletion, the logs of a forgotten broker, and
 // the steps of an open job. Each is true when it is written. But after ZooKeeper was restored from a backup, the partition may have moved

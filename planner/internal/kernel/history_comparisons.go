@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/isr"
-	"baton/planner/internal/api"
 )
 
 // A failover must neither begin the waits of log comparisons again nor cut them short. So while partitions wait, /baton/brokers also has

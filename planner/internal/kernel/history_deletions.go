@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/model/waits"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // A topic's znodes are deleted although some brokers may not have carried out its deletion. So /baton/brokers has what the outbox still has

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // An election after a failure waits for nothing, not even right after a claim. So /baton/brokers also has the replicas that it

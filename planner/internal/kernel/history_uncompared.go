@@ -1,8 +1,8 @@
 package kernel
 
 import (
+	"baton/controller/api"
 	"baton/isr"
-	"baton/planner/internal/api"
 )
 
 // Kafka's controller compares no logs, and records no election. So a broker that is offline at the next claim may have the only copy of

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
-	"baton/planner/internal/api"
 )
 
 // If each return of a crashing broker began the wait of its partitions anew, they would never get a leader. So the times add up in which an

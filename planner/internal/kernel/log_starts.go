@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // A replica without a known gap is not known to be complete: a new active Baton has read no log, and a broker that has registered again may

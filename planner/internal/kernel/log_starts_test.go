@@ -3,15 +3,15 @@ package kernel_test
 import (
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/job"
 	"baton/internal/model/waits"
 	"baton/internal/testkit/plannertest"
-	"baton/planner"
 )
 
 func TestDrainedPartitionKeepsItsTurnWhileAStartIsRead(t *testing.T) {
 	w := unreadWorld(t, 1)
-	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 1, PerSecond: 1}}})
+	w.Call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: 1, PerSecond: 1}}})
 	w.UntilAwaited(2)
 	w.ReadGap(2, 0)
 	w.ExpectLedBy(2)
@@ -22,7 +22,7 @@ func TestUnreadStartLeavesNoStepToKafkasController(t *testing.T) {
 	for name, after := range map[string][]int32{"the target is in sync": {3}, "one copy is complete": {3, 4}} {
 		t.Run(name, func(t *testing.T) {
 			w := plannertest.NewJobWorld(t, 4)
-			w.Settings = func(s *planner.Settings) { s.ReadLogStarts = true }
+			w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
 			w.Topic("orders", 1, 20_000*plannertest.MB, 1)
 			w.Start(w.Moves("orders", after...))
 			w.Until("the copies start", func() bool { return w.Assignment(plannertest.ID("orders", 0)).Reassigning() })
@@ -47,7 +47,7 @@ func TestRecordedGapsEndIfNoLogIsCompared(t *testing.T) {
 
 func TestOverdueStartReleasesNoOtherPartition(t *testing.T) {
 	w := unreadWorld(t, 2)
-	w.Elect(planner.Preferred)
+	w.Elect(api.Preferred)
 	w.Wait(waits.LogStartMS - plannertest.Second/2)
 	w.Drain(1)
 	w.Until("the first wait ends", func() bool { return w.States[plannertest.ID("orders", 0)].State.Leader == 2 })
@@ -98,7 +98,7 @@ func TestSilenceRestartsTheWaitForAStart(t *testing.T) {
 		}, 2},
 		"it never answers": {func(w *plannertest.JobWorld) { w.Silent(1, waits.SilentLogStartMS+3*plannertest.Second) }, 2},
 		"the leader is stalled": {func(w *plannertest.JobWorld) {
-			w.Wait(waits.LogStartMS+plannertest.Second, func() { w.Step(w.StallOf(1)); w.Step(planner.GapsRead{Silent: []int32{1}}) })
+			w.Wait(waits.LogStartMS+plannertest.Second, func() { w.Step(w.StallOf(1)); w.Step(api.GapsRead{Silent: []int32{1}}) })
 		}, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -124,7 +124,7 @@ func TestSilenceDelaysNoHandBack(t *testing.T) {
 // unreadWorld has orders on the brokers 2 and 1. Broker 1 leads, and Baton has not read where the logs start.
 func unreadWorld(t *testing.T, partitions int) *plannertest.JobWorld {
 	w := plannertest.NewJobWorld(t, 3)
-	w.Settings = func(s *planner.Settings) { s.ReadLogStarts = true }
+	w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
 	w.Topic("orders", partitions, plannertest.MB, 2, 1)
 	for _, s := range w.States {
 		s.State.Leader = 1
@@ -136,7 +136,7 @@ func unreadWorld(t *testing.T, partitions int) *plannertest.JobWorld {
 // byChoice are the ways in which Baton moves the leadership of unreadWorld to broker 2.
 var byChoice = map[string]func(*plannertest.JobWorld){
 	"auto leader rebalance": func(w *plannertest.JobWorld) { w.Rebalances = true; w.Claim() },
-	"preferred election":    func(w *plannertest.JobWorld) { w.Elect(planner.Preferred) },
+	"preferred election":    func(w *plannertest.JobWorld) { w.Elect(api.Preferred) },
 	"drain":                 func(w *plannertest.JobWorld) { w.Drain(1) },
 	"stalled leader":        func(w *plannertest.JobWorld) { w.Drain(1); w.Step(w.StallOf(1)) },
 	"step":                  func(w *plannertest.JobWorld) { w.Start(w.Moves("orders", 2)) },
@@ -182,7 +182,7 @@ func TestStartOfAnEarlierRegistrationEndsNoWait(t *testing.T) {
 	w := unreadWorld(t, 1)
 	earlier := w.Brokers[2].Epoch
 	byChoice["restart, and a drain"](w)
-	w.Step(planner.GapsRead{Replicas: []planner.GapRead{{ID: plannertest.ID("orders", 0), Created: w.Topics["orders"].Created, Broker: 2,
+	w.Step(api.GapsRead{Replicas: []api.GapRead{{ID: plannertest.ID("orders", 0), Created: w.Topics["orders"].Created, Broker: 2,
 		BrokerEpoch: earlier}}})
 	w.Wait(plannertest.Second)
 	w.ExpectLedBy(1)
@@ -190,7 +190,7 @@ func TestStartOfAnEarlierRegistrationEndsNoWait(t *testing.T) {
 
 func TestBrokerGetsTheWholeWaitOnlyOnce(t *testing.T) {
 	w := unreadWorld(t, 2)
-	w.Elect(planner.Preferred)
+	w.Elect(api.Preferred)
 	w.Wait(waits.LogStartMS + plannertest.Second)
 	w.Drain(1)
 	w.Wait(waits.NextLogStartMS + plannertest.Second)
@@ -202,7 +202,7 @@ func TestBrokerGetsTheWholeWaitOnlyOnce(t *testing.T) {
 // One of two copies of an earlier release has become the leader while the old replicas restarted without their oldest records.
 func TestCancelledStepKeepsALeaderWhoseSuccessorIsUnread(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 4)
-	w.Settings = func(s *planner.Settings) { s.ReadLogStarts = true }
+	w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
 	w.Topic("orders", 1, 20_000*plannertest.MB, 2, 4)
 	w.StartAsOneReassignment(w.Moves("orders", 1, 3))
 	w.SetISR(plannertest.ID("orders", 0), 2, 4, 1)
@@ -221,7 +221,7 @@ func TestCancelledStepKeepsALeaderWhoseSuccessorIsUnread(t *testing.T) {
 
 func TestNextBatonKnowsTheGaps(t *testing.T) {
 	w := plannertest.GapWorld(t, 1, 2, 3)
-	w.Settings = func(s *planner.Settings) { s.ReadLogStarts = true }
+	w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
 	w.Wait(plannertest.Second)
 	w.Claim()
 	w.StopBroker(1)
@@ -235,7 +235,7 @@ func TestNextBatonKnowsTheGaps(t *testing.T) {
 
 func TestGapsOfAnotherControllersTimeAreReadAgain(t *testing.T) {
 	w := plannertest.GapWorld(t, 1, 2)
-	w.Settings = func(s *planner.Settings) { s.ReadLogStarts = true }
+	w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
 	w.Wait(plannertest.Second)
 	w.Fence.Epoch++
 	if w.Claim(); !w.Gaps().Of(2).Possible {

@@ -1,7 +1,7 @@
 package kernel
 
 import (
-	"baton/planner/internal/api"
+	"baton/controller/api"
 	"baton/quota"
 
 	"github.com/twmb/franz-go/pkg/kerr"

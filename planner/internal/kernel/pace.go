@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // A partition accepts no write with acks=all from when the first of its replicas has a new leader epoch until the last one has it. With

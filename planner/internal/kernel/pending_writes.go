@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"baton/planner/internal/api"
+	"baton/controller/api"
 )
 
 // PendingWrite is a write without a result. One that changes the image has change or topic.

@@ -3,6 +3,7 @@ package kernel_test
 import (
 	"testing"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/plannertest"
 	"baton/isr"
@@ -14,10 +15,10 @@ import (
 type bulk struct {
 	t              *testing.T
 	m              *planner.Machine
-	now            planner.Millis
-	writes         []planner.Write // in flight
+	now            api.Millis
+	writes         []api.Write // in flight
 	written        int
-	requests       []planner.Request
+	requests       []api.Request
 	again          bool
 	decided, steps int
 }
@@ -29,7 +30,7 @@ func newBulk(t *testing.T) *bulk {
 	return &bulk{t: t, m: w.M, now: 1000}
 }
 
-func (s *bulk) step(ev planner.Event) {
+func (s *bulk) step(ev api.Event) {
 	p := s.m.Step(s.now, ev)
 	s.steps++
 	s.decided += len(p.Writes)
@@ -38,27 +39,27 @@ func (s *bulk) step(ev planner.Event) {
 
 // commit applies the oldest n writes.
 func (s *bulk) commit(n int) {
-	var results []planner.Result
+	var results []api.Result
 	for _, w := range s.writes[:n] {
 		results = append(results,
-			planner.Result{Seq: w.Seq, Outcome: planner.Applied, Version: int32(w.Body.(planner.SetState).State.PartitionEpoch) + 1})
+			api.Result{Seq: w.Seq, Outcome: api.Applied, Version: int32(w.Body.(api.SetState).State.PartitionEpoch) + 1})
 	}
 	s.writes, s.written = s.writes[n:], s.written+n
-	s.step(planner.Committed{Results: results})
+	s.step(api.Committed{Results: results})
 }
 
 // TestNewLeadersAreSentAfterTheFirstResult: a broker that leads 20,000 partitions fails. As soon as ZooKeeper has acknowledged the first
 // new leaders, brokers are sent these, while other partitions are still pending.
 func TestNewLeadersAreSentAfterTheFirstResult(t *testing.T) {
 	s := newBulk(t)
-	s.step(planner.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
+	s.step(api.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
 	if len(s.writes) == 0 {
 		t.Fatal("no write after the broker failure")
 	}
 	s.commit(32)
 	leaders := 0
 	for _, r := range s.requests {
-		if r.Kind != planner.LeaderAndISR {
+		if r.Kind != api.LeaderAndISR {
 			continue // to a broker without a replica of these partitions
 		}
 		for _, topic := range r.Topics {
@@ -77,9 +78,9 @@ func TestNewLeadersAreSentAfterTheFirstResult(t *testing.T) {
 // TestNewLeadersAreSentTogether: after a broker was sent the first new leaders, it is sent the next ones a little later in one request.
 func TestNewLeadersAreSentTogether(t *testing.T) {
 	s := newBulk(t)
-	s.step(planner.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
+	s.step(api.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
 	for s.again {
-		s.step(planner.Continue{})
+		s.step(api.Continue{})
 	}
 	s.commit(32)
 	first := s.answerAll()
@@ -96,7 +97,7 @@ func TestNewLeadersAreSentTogether(t *testing.T) {
 		for _, topic := range r.Topics {
 			n += len(topic.Partitions)
 		}
-		if r.Kind != planner.LeaderAndISR || n != 64 {
+		if r.Kind != api.LeaderAndISR || n != 64 {
 			t.Errorf("broker %d was sent %v with %d partitions, want 64", r.Broker, r.Kind, n)
 		}
 	}
@@ -113,7 +114,7 @@ func (s *bulk) answerAll() (n int) {
 		for _, r := range all {
 			n++
 			requests := s.requests
-			s.step(planner.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind, Whole: true})
+			s.step(api.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind, Whole: true})
 			s.requests = append(requests, s.requests...)
 		}
 	}
@@ -125,9 +126,9 @@ func (s *bulk) answerAll() (n int) {
 func TestWritesInFlightAreLimited(t *testing.T) {
 	const bound = 1_250
 	s := newBulk(t)
-	s.step(planner.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
+	s.step(api.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
 	for s.again {
-		s.step(planner.Continue{})
+		s.step(api.Continue{})
 	}
 	if len(s.writes) != bound || s.steps > 5 {
 		t.Fatalf("%d writes in flight after %d steps", len(s.writes), s.steps)
@@ -135,20 +136,20 @@ func TestWritesInFlightAreLimited(t *testing.T) {
 	// An ISR change of an unrelated partition is written at once. A pending partition is decided first.
 	full := plannertest.LargeClaim().States
 	free := full[0] // on brokers 1, 2 and 3
-	s.step(planner.Call{Token: 1, Body: planner.AlterPartition{Broker: 1, BrokerEpoch: 101, Items: []planner.AlterItem{{Topic: free.ID.Topic,
+	s.step(api.Call{Token: 1, Body: api.AlterPartition{Broker: 1, BrokerEpoch: 101, Items: []api.AlterItem{{Topic: free.ID.Topic,
 		Request: isr.AlterRequest{LeaderEpoch: 1, PartitionEpoch: 1, ISR: isr.Set{1, 2}}}}}})
-	if n := len(s.writes); n != bound+1 || s.writes[n-1].Class != planner.ISR {
+	if n := len(s.writes); n != bound+1 || s.writes[n-1].Class != api.ISR {
 		t.Fatalf("%d writes after an ISR change", n)
 	}
 	isrSeq := s.writes[bound].Seq
 	s.writes = s.writes[:bound]
-	s.step(planner.Committed{Results: []planner.Result{{Seq: isrSeq, Outcome: planner.Applied, Version: 2}}})
+	s.step(api.Committed{Results: []api.Result{{Seq: isrSeq, Outcome: api.Applied, Version: 2}}})
 	most := 0
 	for len(s.writes) > 0 {
 		most = max(most, len(s.writes))
 		s.commit(min(250, len(s.writes)))
 		for s.again {
-			s.step(planner.Continue{})
+			s.step(api.Continue{})
 		}
 	}
 	if s.written != 60_000 || most > bound {
@@ -167,20 +168,20 @@ func TestABrokerFailureDoesNotWaitForElections(t *testing.T) {
 	}
 	w.Step(c)
 	s := &bulk{t: t, m: w.M, now: 1000}
-	s.step(planner.Call{Token: 1, Body: planner.ElectLeaders{All: true, Timeout: 60_000}})
+	s.step(api.Call{Token: 1, Body: api.ElectLeaders{All: true, Timeout: 60_000}})
 	for s.again && len(s.writes) < 50 {
-		s.step(planner.Continue{})
+		s.step(api.Continue{})
 	}
 	if len(s.writes) != 50 {
 		t.Fatalf("%d elections in flight", len(s.writes))
 	}
 	s.writes = nil // these writes get no result
-	s.step(planner.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
+	s.step(api.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
 	if len(s.writes) == 0 {
 		t.Fatal("no write after the broker failure")
 	}
 	for _, w := range s.writes {
-		b := w.Body.(planner.SetState)
+		b := w.Body.(api.SetState)
 		if was := c.States[index(b.ID)].State; was.Leader != plannertest.BenchBrokers || epoch.Partition(1) != b.State.PartitionEpoch {
 			t.Fatalf("wrote %v, whose leader was %d", b.ID, was.Leader)
 		}

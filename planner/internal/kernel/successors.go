@@ -2,9 +2,9 @@ package kernel
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/waits"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // A broker that hangs, or whose host has died, stays registered and in sync for a while. A partition that works would stop if that broker

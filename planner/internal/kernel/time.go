@@ -3,7 +3,7 @@ package kernel
 import (
 	"math"
 
-	"baton/planner/internal/api"
+	"baton/controller/api"
 )
 
 // SecondsOf converts a time of the machine to the seconds of Partition.ISRSince.

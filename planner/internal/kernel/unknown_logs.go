@@ -2,8 +2,8 @@ package kernel
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // UnknownLogs answers what all areas have to respect about logs that ZooKeeper does not account for. Package restore implements it. Each

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // These are the scopes of znodes that cannot be parsed. Each scope is reported as a whole. Topics and partition states are kept with the

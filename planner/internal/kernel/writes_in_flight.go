@@ -2,8 +2,8 @@ package kernel
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // writesInFlight are the partition states that are being written, at most one for each partition.

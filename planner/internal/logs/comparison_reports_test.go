@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/model/election"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 	"baton/recovery"
 )

@@ -2,11 +2,11 @@ package logs
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 )
 

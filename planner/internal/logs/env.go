@@ -7,8 +7,8 @@ package logs
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/brokers"
 	"baton/planner/internal/kernel"
 )

@@ -4,10 +4,10 @@ import (
 	"fmt"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/loss"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 )
 

@@ -3,6 +3,7 @@ package logs_test
 import (
 	"testing"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/scenario"
 	"baton/isr"
@@ -13,16 +14,16 @@ import (
 type brokerEpochs = map[int32]epoch.Broker
 
 // claimWith returns a claim that finds t-0 led by broker 1, in a state of controller epoch 4 that is newer than all registrations.
-func claimWith(t *testing.T, record *planner.Registrations) planner.Claimed {
+func claimWith(t *testing.T, record *api.Registrations) api.Claimed {
 	c := scenario.Claimed(t, "broker 1@11 2@12 3@13", "topic t id=1 : 1,2,3")
 	state := partition.State{ControllerEpoch: 4, LeaderAndISR: isr.LeaderAndISR{Leader: 1, LeaderEpoch: 4, ISR: isr.Set{1, 2, 3}}}
-	c.States = []planner.StateRead{{ID: partition.ID{Topic: "t"}, Exists: true, State: state, Zxid: 50}}
+	c.States = []api.StateRead{{ID: partition.ID{Topic: "t"}, Exists: true, State: state, Zxid: 50}}
 	c.Fence.Epoch, c.Registrations = 5, record
 	return c
 }
 
 // writeOf returns the write of a plan that has the type T, nil if there is none.
-func writeOf[T planner.WriteBody](p planner.Plan) *T {
+func writeOf[T api.WriteBody](p api.Plan) *T {
 	for _, w := range p.Writes {
 		if body, ok := w.Body.(T); ok {
 			return &body
@@ -31,8 +32,8 @@ func writeOf[T planner.WriteBody](p planner.Plan) *T {
 	return nil
 }
 
-func applyWrites(m *planner.Machine, p planner.Plan) planner.Plan {
-	var done planner.Committed
+func applyWrites(m *planner.Machine, p api.Plan) api.Plan {
+	var done api.Committed
 	for _, w := range p.Writes {
 		done.Results = append(done.Results, scenario.Applied(w))
 	}
@@ -41,19 +42,19 @@ func applyWrites(m *planner.Machine, p planner.Plan) planner.Plan {
 
 func TestAClaimFindsARestartThatAStateHides(t *testing.T) {
 	for name, c := range map[string]struct {
-		record    planner.Registrations
+		record    api.Registrations
 		restarted bool
 	}{
-		"the registration is listed":         {planner.Registrations{ControllerEpoch: 4, Brokers: brokerEpochs{1: 11, 2: 12, 3: 13}}, false},
-		"an earlier registration is listed":  {planner.Registrations{ControllerEpoch: 4, Brokers: brokerEpochs{1: 5, 2: 12, 3: 13}}, true},
-		"the broker is not listed":           {planner.Registrations{ControllerEpoch: 4, Brokers: brokerEpochs{2: 12, 3: 13}}, true},
-		"a later controller wrote the state": {planner.Registrations{ControllerEpoch: 3, Brokers: brokerEpochs{1: 5}}, false},
-		"there is no record":                 {planner.Registrations{}, false},
+		"the registration is listed":         {api.Registrations{ControllerEpoch: 4, Brokers: brokerEpochs{1: 11, 2: 12, 3: 13}}, false},
+		"an earlier registration is listed":  {api.Registrations{ControllerEpoch: 4, Brokers: brokerEpochs{1: 5, 2: 12, 3: 13}}, true},
+		"the broker is not listed":           {api.Registrations{ControllerEpoch: 4, Brokers: brokerEpochs{2: 12, 3: 13}}, true},
+		"a later controller wrote the state": {api.Registrations{ControllerEpoch: 3, Brokers: brokerEpochs{1: 5}}, false},
+		"there is no record":                 {api.Registrations{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			claim := claimWith(t, &c.record)
 			for failovers := range 3 { // each Baton is replaced before it has written a state
-				got := writeOf[planner.SetState](planner.New().Step(0, claim))
+				got := writeOf[api.SetState](planner.New().Step(0, claim))
 				if (got != nil) != c.restarted || got != nil && !got.State.ISR.Equal(isr.Set{2, 3}) {
 					t.Fatalf("after %d more failovers, the claim writes %v", failovers, got)
 				}
@@ -65,33 +66,33 @@ func TestAClaimFindsARestartThatAStateHides(t *testing.T) {
 }
 
 func TestARegistrationIsListedWhenNoStateHidesIt(t *testing.T) {
-	m, claim := planner.New(), claimWith(t, &planner.Registrations{})
+	m, claim := planner.New(), claimWith(t, &api.Registrations{})
 	m.Step(0, claim)
-	election := m.Step(0, planner.BrokersChanged{Brokers: claim.Brokers[1:]})
-	if got := writeOf[planner.SetState](election); got == nil || got.State.Leader != 2 {
+	election := m.Step(0, api.BrokersChanged{Brokers: claim.Brokers[1:]})
+	if got := writeOf[api.SetState](election); got == nil || got.State.Leader != 2 {
 		t.Fatalf("the election writes %v", got)
 	}
 
-	restart := m.Step(0, planner.BrokersChanged{Brokers: scenario.Claimed(t, "broker 2@60 3@13").Brokers})
+	restart := m.Step(0, api.BrokersChanged{Brokers: scenario.Claimed(t, "broker 2@60 3@13").Brokers})
 	correction := applyWrites(m, election)
-	for _, p := range []planner.Plan{restart, correction} {
-		if got := writeOf[planner.SaveRegistrations](p); got != nil {
+	for _, p := range []api.Plan{restart, correction} {
+		if got := writeOf[api.SaveRegistrations](p); got != nil {
 			t.Fatalf("%v is written while the state of the election hides the restart of broker 2", got)
 		}
 	}
 
 	save := applyWrites(m, correction)
-	if got := writeOf[planner.SaveRegistrations](save); got == nil || got.Brokers[2] != 60 || got.Brokers[3] != 13 {
+	if got := writeOf[api.SaveRegistrations](save); got == nil || got.Brokers[2] != 60 || got.Brokers[3] != 13 {
 		t.Fatalf("after broker 2 has left the ISR, the record is %v", got)
 	}
-	refused := m.Step(0, planner.Committed{Results: []planner.Result{{Seq: save.Writes[0].Seq, Outcome: planner.Failed}}})
-	if writeOf[planner.SaveRegistrations](refused) != nil || writeOf[planner.SaveRegistrations](m.Step(5000, planner.Tick{})) == nil {
+	refused := m.Step(0, api.Committed{Results: []api.Result{{Seq: save.Writes[0].Seq, Outcome: api.Failed}}})
+	if writeOf[api.SaveRegistrations](refused) != nil || writeOf[api.SaveRegistrations](m.Step(5000, api.Tick{})) == nil {
 		t.Error("a failed write has to be repeated after a pause")
 	}
 }
 
 func TestAnUnreadableRegistrationStaysListed(t *testing.T) {
-	claim := claimWith(t, &planner.Registrations{ControllerEpoch: 4, Brokers: brokerEpochs{1: 11, 2: 12, 3: 13}})
+	claim := claimWith(t, &api.Registrations{ControllerEpoch: 4, Brokers: brokerEpochs{1: 11, 2: 12, 3: 13}})
 	claim.Brokers, claim.BadIDs = claim.Brokers[1:], []int32{1}
 	if got := claim.Registrations.AfterClaim(&claim); got.Brokers[1] != 11 {
 		t.Errorf("the record is %v", got)
@@ -101,24 +102,24 @@ func TestAnUnreadableRegistrationStaysListed(t *testing.T) {
 // While a registration is not listed, each failover removes that broker from the ISRs of all partitions.
 func TestAStateThatCannotBeRewrittenDelaysARegistrationOnlyIfItIsNewer(t *testing.T) {
 	for zxid, listed := range map[int64]bool{55: true, 65: false} {
-		m, claim := planner.New(), claimWith(t, &planner.Registrations{})
+		m, claim := planner.New(), claimWith(t, &api.Registrations{})
 		m.Step(0, claim)
-		shrink := m.Step(0, planner.BrokersChanged{Brokers: claim.Brokers[:2]})
+		shrink := m.Step(0, api.BrokersChanged{Brokers: claim.Brokers[:2]})
 		applyWrites(m, shrink)
-		stored := planner.StateRead{ID: claim.States[0].ID, Exists: true, State: writeOf[planner.SetState](shrink).State, Zxid: zxid}
+		stored := api.StateRead{ID: claim.States[0].ID, Exists: true, State: writeOf[api.SetState](shrink).State, Zxid: zxid}
 		stored.State.PartitionEpoch++
 
-		var got *planner.SaveRegistrations
-		events := []planner.Event{planner.BrokersChanged{Brokers: scenario.Claimed(t, "broker 1@11 2@60").Brokers}}
-		for now := planner.Millis(0); now < 120_000 && got == nil; now += 1000 {
-			for events = append(events, planner.Tick{}); len(events) > 0 && got == nil; events = events[1:] {
+		var got *api.SaveRegistrations
+		events := []api.Event{api.BrokersChanged{Brokers: scenario.Claimed(t, "broker 1@11 2@60").Brokers}}
+		for now := api.Millis(0); now < 120_000 && got == nil; now += 1000 {
+			for events = append(events, api.Tick{}); len(events) > 0 && got == nil; events = events[1:] {
 				p := m.Step(now, events[0])
-				got = writeOf[planner.SaveRegistrations](p)
+				got = writeOf[api.SaveRegistrations](p)
 				for _, w := range p.Writes {
-					events = append(events, planner.Committed{Results: []planner.Result{{Seq: w.Seq, Outcome: planner.Failed}}})
+					events = append(events, api.Committed{Results: []api.Result{{Seq: w.Seq, Outcome: api.Failed}}})
 				}
 				if len(p.Reads) > 0 && len(p.Reads[0].States) > 0 {
-					events = append(events, planner.Refreshed{States: []planner.StateRead{stored}})
+					events = append(events, api.Refreshed{States: []api.StateRead{stored}})
 				}
 			}
 		}

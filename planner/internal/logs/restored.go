@@ -2,9 +2,9 @@ package logs
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // After ZooKeeper was restored from a backup, the ISR of an offline partition says nothing about who has its records. Any replica may have

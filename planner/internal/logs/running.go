@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/election"
-	"baton/planner/internal/api"
 )
 
 // An ISR proves nothing about a replica whose process has ended since it was in sync. A process that has just started knows no leader

@@ -4,6 +4,7 @@ import (
 	pq "container/heap"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/testkit/plannertest"
 	"baton/partition"
 	"baton/planner"
@@ -24,13 +25,13 @@ type timedWorld struct {
 
 type sentRequest struct {
 	at float64
-	planner.Request
+	api.Request
 }
 
 type timedEvent struct {
 	at    float64
 	seq   int
-	event planner.Event
+	event api.Event
 }
 
 type timedEvents []timedEvent
@@ -48,7 +49,7 @@ func (e *timedEvents) Pop() any {
 	return x
 }
 
-func (w *timedWorld) add(after float64, ev planner.Event) {
+func (w *timedWorld) add(after float64, ev api.Event) {
 	w.seq++
 	pq.Push(&w.events, timedEvent{w.now + after, w.seq, ev})
 }
@@ -58,31 +59,31 @@ func (w *timedWorld) run(until float64) {
 	for w.events.Len() > 0 && w.events[0].at <= until {
 		e := pq.Pop(&w.events).(timedEvent)
 		w.now = e.at
-		w.take(w.m.Step(planner.Millis(w.now), e.event))
-		if _, ok := e.event.(planner.Tick); ok {
+		w.take(w.m.Step(api.Millis(w.now), e.event))
+		if _, ok := e.event.(api.Tick); ok {
 			w.add(250, e.event)
 		}
 	}
 	w.now = until
 }
 
-func (w *timedWorld) take(p planner.Plan) {
-	var results []planner.Result
+func (w *timedWorld) take(p api.Plan) {
+	var results []api.Result
 	for i, write := range p.Writes {
-		version := int32(write.Body.(planner.SetState).State.PartitionEpoch) + 1
-		results = append(results, planner.Result{Seq: write.Seq, Outcome: planner.Applied, Version: version})
+		version := int32(write.Body.(api.SetState).State.PartitionEpoch) + 1
+		results = append(results, api.Result{Seq: write.Seq, Outcome: api.Applied, Version: version})
 		w.writesDone = max(w.writesDone, w.now) + 1000/w.perSecond
 		if len(results) == plannertest.BenchBatch || i == len(p.Writes)-1 {
-			w.add(w.writesDone-w.now, planner.Committed{Results: results})
+			w.add(w.writesDone-w.now, api.Committed{Results: results})
 			results = nil
 		}
 	}
 	for _, r := range p.Requests {
 		w.sent = append(w.sent, sentRequest{w.now, r})
-		w.add(w.roundTrip, planner.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind, Whole: r.Kind == planner.LeaderAndISR})
+		w.add(w.roundTrip, api.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind, Whole: r.Kind == api.LeaderAndISR})
 	}
 	if p.Again {
-		w.add(1, planner.Continue{})
+		w.add(1, api.Continue{})
 	}
 }
 
@@ -109,10 +110,10 @@ func TestClientsLearnNewLeadersFirst(t *testing.T) {
 			i := &plannertest.InstantCluster{M: planner.New()}
 			i.Step(claimed)
 			w := &timedWorld{m: i.M, now: 20_000, perSecond: c.perSecond, roundTrip: 2}
-			w.add(0, planner.Tick{})
+			w.add(0, api.Tick{})
 			w.run(lostAt)
 			w.sent = nil
-			w.add(0, planner.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
+			w.add(0, api.BrokersChanged{Brokers: plannertest.LargeBrokers(plannertest.BenchBrokers)})
 			w.run(60_000)
 			leadersKnow, clientsKnow, requests := w.newLeaders(plannertest.BenchBrokers)
 			for broker, sizes := range requests {
@@ -141,18 +142,18 @@ func (w *timedWorld) newLeaders(was int32) (leadersKnow, clientsKnow float64, re
 				if p.Assignment.Replicas[0] != was {
 					continue
 				}
-				if r.Kind == planner.LeaderAndISR && p.State.Leader == r.Broker {
+				if r.Kind == api.LeaderAndISR && p.State.Leader == r.Broker {
 					leadersKnow = r.at
 				}
 				if known[r.Broker] == nil {
 					known[r.Broker] = map[partition.ID]bool{}
 				}
-				if r.Kind == planner.UpdateMetadata && p.State.Leader != was && !known[r.Broker][id] {
+				if r.Kind == api.UpdateMetadata && p.State.Leader != was && !known[r.Broker][id] {
 					known[r.Broker][id], clientsKnow = true, r.at
 				}
 			}
 		}
-		if r.Kind == planner.UpdateMetadata && n > 0 {
+		if r.Kind == api.UpdateMetadata && n > 0 {
 			requests[r.Broker] = append(requests[r.Broker], n)
 		}
 	}

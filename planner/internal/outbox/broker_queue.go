@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/clock"
 	"baton/partition"
@@ -123,17 +124,17 @@ type wait struct {
 type outstanding struct {
 	seq            uint64
 	sentAt         clock.Millis
-	kind           RequestKind
+	kind           api.RequestKind
 	turn           turn
 	items          cluster.Slots
 	isNew          cluster.Slots
-	stops          cluster.Slots // LeaderAndIsr: the items that the broker may lead, and should stop leading
-	first          cluster.Slots // LeaderAndIsr: the items whose leader epoch no request has had before
-	named          []TopicStates // LeaderAndIsr, UpdateMetadata: all partitions in the request, also those forgotten since
-	opensLogs      bool          // LeaderAndIsr: it only opens logs
-	part           []int32       // LeaderAndIsr: the part of a rejected request that it repeats
-	withoutLeader  cluster.Slots // LeaderAndIsr: the items that are sent without a leader, although they have one
-	allMetadata    bool          // UpdateMetadata: no other metadata was pending
+	stops          cluster.Slots     // LeaderAndIsr: the items that the broker may lead, and should stop leading
+	first          cluster.Slots     // LeaderAndIsr: the items whose leader epoch no request has had before
+	named          []api.TopicStates // LeaderAndIsr, UpdateMetadata: all partitions in the request, also those forgotten since
+	opensLogs      bool              // LeaderAndIsr: it only opens logs
+	part           []int32           // LeaderAndIsr: the part of a rejected request that it repeats
+	withoutLeader  cluster.Slots     // LeaderAndIsr: the items that are sent without a leader, although they have one
+	allMetadata    bool              // UpdateMetadata: no other metadata was pending
 	liveGeneration uint64
 	liveBrokers    map[int32]bool
 	// removals are the replicas of a StopReplica with delete. Such a request has no items.
@@ -214,15 +215,15 @@ func (q *brokerQueue) requeue() {
 		return
 	}
 	switch q.inFlight.kind {
-	case LeaderAndISR:
+	case api.LeaderAndISR:
 		q.leaderAndISR.AddAll(&q.inFlight.items)
 		q.isNew.AddAll(&q.inFlight.isNew)
 		if len(q.inFlight.part) > 0 {
 			q.parts = append(q.parts, q.inFlight.part)
 		}
-	case UpdateMetadata:
+	case api.UpdateMetadata:
 		q.metadata.AddAll(&q.inFlight.items)
-	case StopReplica:
+	case api.StopReplica:
 		q.stopReplica.AddAll(&q.inFlight.items)
 	}
 	q.requeueRemovals(0)
@@ -237,5 +238,5 @@ func (q *brokerQueue) isUpToDate(slot int32) bool {
 
 // lacksLeaderAndISR reports whether the broker has not confirmed the newest LeaderAndIsr of a partition.
 func (q *brokerQueue) lacksLeaderAndISR(slot int32) bool {
-	return q.leaderAndISR.Has(slot) || q.inFlight != nil && q.inFlight.kind == LeaderAndISR && q.inFlight.items.Has(slot)
+	return q.leaderAndISR.Has(slot) || q.inFlight != nil && q.inFlight.kind == api.LeaderAndISR && q.inFlight.items.Has(slot)
 }

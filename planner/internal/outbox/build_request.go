@@ -5,20 +5,21 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
 )
 
 // request starts a request, which is in flight from now on.
-func (o *Outbox) request(kind RequestKind, b *cluster.Broker, q *brokerQueue) Request {
+func (o *Outbox) request(kind api.RequestKind, b *cluster.Broker, q *brokerQueue) api.Request {
 	o.seq++
 	q.inFlight = &outstanding{seq: o.seq, kind: kind, sentAt: o.now}
-	return Request{Kind: kind, Broker: b.ID, BrokerEpoch: b.Epoch, Conn: q.conn, Seq: o.seq, ControllerID: o.self.ID,
+	return api.Request{Kind: kind, Broker: b.ID, BrokerEpoch: b.Epoch, Conn: q.conn, Seq: o.seq, ControllerID: o.self.ID,
 		ControllerEpoch: o.controllerEpoch}
 }
 
 // leaderAndISR builds a LeaderAndIsr for queued partitions, which have to be sorted by name.
-func (o *Outbox) leaderAndISR(b *cluster.Broker, q *brokerQueue, due []int32) Request {
+func (o *Outbox) leaderAndISR(b *cluster.Broker, q *brokerQueue, due []int32) api.Request {
 	return o.leaderAndISRWithout(b, q, due, &cluster.Slots{})
 }
 
@@ -28,15 +29,15 @@ func (o *Outbox) leaderAndISR(b *cluster.Broker, q *brokerQueue, due []int32) Re
 //
 // A broker counts as a leader that knows its ISR from now on, and not from its response, because it may act on a request whose response is
 // lost.
-func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []int32, withoutLeader *cluster.Slots) Request {
-	r := o.request(LeaderAndISR, b, q)
+func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []int32, withoutLeader *cluster.Slots) api.Request {
+	r := o.request(api.LeaderAndISR, b, q)
 	q.waitsForLeadersSince = 0
 	q.leaderAndISRSentAt = max(o.now, 1)
 	q.takeTurn(leaderAndISRTurn)
 	var leaders []int32
 	var notCurrent cluster.Slots // they remain queued
 	offline := o.offlineLists()
-	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *PartitionState {
+	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *api.PartitionState {
 		q.inFlight.items.Add(slot)
 		if len(o.orphanedLogs) > 0 {
 			o.sendOverOrphan(b.ID, q, slot)
@@ -69,7 +70,7 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 		if !p.IsVisibleOn(b.ID) {
 			return stateForRemoved(b.ID, p)
 		}
-		return o.rows.of(LeaderAndISR, slot, p, q.isNew.Has(slot), offline)
+		return o.rows.of(api.LeaderAndISR, slot, p, q.isNew.Has(slot), offline)
 	})
 	q.inFlight.named, q.inFlight.isNew = r.Topics, q.isNew.Clone()
 	q.inFlight.isNew.RetainAll(&q.inFlight.items)
@@ -125,9 +126,9 @@ func (o *Outbox) buildBody(pending *cluster.Slots, kind bodyKind, slots []int32)
 	b := &metadataBody{pending: pending.Clone(), kind: kind}
 	slots = slices.DeleteFunc(slots, o.unwritten.Has)
 	offline := o.offlineLists()
-	b.topics = o.topicStates(slots, func(slot int32, p *cluster.Partition) *PartitionState {
+	b.topics = o.topicStates(slots, func(slot int32, p *cluster.Partition) *api.PartitionState {
 		b.sent.Add(slot)
-		return o.rows.of(UpdateMetadata, slot, p, false, offline)
+		return o.rows.of(api.UpdateMetadata, slot, p, false, offline)
 	})
 	o.bodies.keep(b)
 	return b
@@ -151,7 +152,7 @@ func (o *Outbox) offlineLists() func(*cluster.Partition) []int32 {
 
 // updateMetadata builds an UpdateMetadata request with the partitions in body, or with the live brokers only if body is nil. The partitions
 // move from the queue to the request in flight.
-func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadataBody) Request {
+func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadataBody) api.Request {
 	if body == nil {
 		return o.metadataRequest(b, q, &o.liveBrokers().body)
 	}
@@ -164,8 +165,8 @@ func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadat
 }
 
 // metadataRequest starts an UpdateMetadata request. A body gets the number of its first request, so no two bodies have the same.
-func (o *Outbox) metadataRequest(b *cluster.Broker, q *brokerQueue, body *metadataBody) Request {
-	r, live := o.request(UpdateMetadata, b, q), o.liveBrokers()
+func (o *Outbox) metadataRequest(b *cluster.Broker, q *brokerQueue, body *metadataBody) api.Request {
+	r, live := o.request(api.UpdateMetadata, b, q), o.liveBrokers()
 	if body.seq == 0 {
 		body.seq = r.Seq
 	}
@@ -215,7 +216,7 @@ func (o *Outbox) liveBrokers() *liveList {
 
 // topicStates returns the entries of a request for partitions that are sorted by topic. They share one allocation. state is called exactly
 // once for each partition, in order, because callers note in it what they send.
-func (o *Outbox) topicStates(slots []int32, state func(slot int32, p *cluster.Partition) *PartitionState) []TopicStates {
+func (o *Outbox) topicStates(slots []int32, state func(slot int32, p *cluster.Partition) *api.PartitionState) []api.TopicStates {
 	var last *cluster.Topic
 	topics := 0
 	for _, slot := range slots {
@@ -223,12 +224,12 @@ func (o *Outbox) topicStates(slots []int32, state func(slot int32, p *cluster.Pa
 			topics, last = topics+1, t
 		}
 	}
-	out, all, first := make([]TopicStates, 0, topics), make([]*PartitionState, 0, len(slots)), 0
+	out, all, first := make([]api.TopicStates, 0, topics), make([]*api.PartitionState, 0, len(slots)), 0
 	last = nil
 	for _, slot := range slots {
 		t, p := o.image.At(slot)
 		if t != last {
-			out, first, last = append(out, TopicStates{Name: t.Name, ID: t.ID}), len(all), t
+			out, first, last = append(out, api.TopicStates{Name: t.Name, ID: t.ID}), len(all), t
 		}
 		all = append(all, state(slot, p))
 		out[len(out)-1].Partitions = all[first:len(all):len(all)]
@@ -237,7 +238,7 @@ func (o *Outbox) topicStates(slots []int32, state func(slot int32, p *cluster.Pa
 }
 
 // partitionsOf iterates over the partitions in a request.
-func partitionsOf(topics []TopicStates) iter.Seq[partition.ID] {
+func partitionsOf(topics []api.TopicStates) iter.Seq[partition.ID] {
 	return func(yield func(partition.ID) bool) {
 		for _, t := range topics {
 			for i := range t.Partitions {
@@ -265,8 +266,8 @@ func (o *Outbox) Self() cluster.Broker {
 
 // stopReplica builds a StopReplica without delete. Its partitions move from the queue to the request in flight: stopReplicaReplied returns
 // those that the broker did not stop, and requeue all of them if the request is lost or rejected. Those in except remain queued.
-func (o *Outbox) stopReplica(b *cluster.Broker, q *brokerQueue, except *cluster.Slots) Request {
-	r := o.request(StopReplica, b, q)
+func (o *Outbox) stopReplica(b *cluster.Broker, q *brokerQueue, except *cluster.Slots) api.Request {
+	r := o.request(api.StopReplica, b, q)
 	q.takeTurn(stopReplicaTurn)
 	most := o.stopReplicaLimit(q)
 	due := make([]int32, 0, min(q.stopReplica.Len(), most))
@@ -283,21 +284,21 @@ func (o *Outbox) stopReplica(b *cluster.Broker, q *brokerQueue, except *cluster.
 	}
 	o.image.SortByName(due)
 	offline := o.offlineLists()
-	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *PartitionState {
+	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *api.PartitionState {
 		if q.stopsWithoutEpoch {
-			row := &PartitionState{Number: p.Number, State: p.State, Assignment: p.VisibleAssignment()}
+			row := &api.PartitionState{Number: p.Number, State: p.State, Assignment: p.VisibleAssignment()}
 			row.State.LeaderEpoch = epoch.UnknownLeader
 			return row
 		}
-		return o.rows.of(StopReplica, slot, p, false, offline)
+		return o.rows.of(api.StopReplica, slot, p, false, offline)
 	})
 	return r
 }
 
-// add appends a partition. The caller adds partitions in order, so those of a topic follow each other.
-func (r *Request) add(t *cluster.Topic, p PartitionState) {
+// addPartition appends a partition. The caller adds partitions in order, so those of a topic follow each other.
+func addPartition(r *api.Request, t *cluster.Topic, p api.PartitionState) {
 	if n := len(r.Topics); n == 0 || r.Topics[n-1].Name != t.Name {
-		r.Topics = append(r.Topics, TopicStates{Name: t.Name, ID: t.ID})
+		r.Topics = append(r.Topics, api.TopicStates{Name: t.Name, ID: t.ID})
 	}
 	last := &r.Topics[len(r.Topics)-1]
 	last.Partitions = append(last.Partitions, &p)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/clock"
 )
 
@@ -121,7 +122,7 @@ func (o *Outbox) KnownToAll(slots *cluster.Slots) bool {
 func (o *Outbox) LacksAny(broker int32, slots *cluster.Slots) bool {
 	q := o.byBroker[broker]
 	return q.metadata.Intersects(slots) || q.leaderAndISR.Intersects(slots) ||
-		q.inFlight != nil && q.inFlight.kind != StopReplica && q.inFlight.items.Intersects(slots)
+		q.inFlight != nil && q.inFlight.kind != api.StopReplica && q.inFlight.items.Intersects(slots)
 }
 
 // Serves reports whether a broker answers, has its log of a partition open, and has not been told to stop it for its shutdown.

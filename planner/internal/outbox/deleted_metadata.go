@@ -2,13 +2,14 @@ package outbox
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
 )
 
 // metadataOfDeleted builds an UpdateMetadata request after which the broker removes partitions from its metadata: they have the leader -2,
 // and otherwise their last state. It precedes all requests about a new topic of the same name.
-func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
+func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) api.Request {
 	body := o.deletionBodies.builtFor(&q.deletions, allPending)
 	if body == nil {
 		body = o.buildDeletions(&q.deletions)
@@ -23,9 +24,9 @@ func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
 // buildDeletions collects the first of some deleted partitions, and keeps them for other brokers.
 func (o *Outbox) buildDeletions(pending *cluster.Slots) *metadataBody {
 	body := &metadataBody{pending: pending.Clone(), kind: allPending}
-	var r Request
+	var r api.Request
 	for n, id := range o.deleted.byName(pending) {
-		topic, state := o.image.Topic(id.Topic), PartitionState{Number: id.Number, Assignment: &partition.Assignment{}}
+		topic, state := o.image.Topic(id.Topic), api.PartitionState{Number: id.Number, Assignment: &partition.Assignment{}}
 		if p := o.image.Partition(id); p != nil {
 			state.State.ControllerEpoch, state.State.ISR, state.Assignment = p.State.ControllerEpoch, p.State.ISR, p.VisibleAssignment()
 		}
@@ -33,7 +34,7 @@ func (o *Outbox) buildDeletions(pending *cluster.Slots) *metadataBody {
 		if topic == nil {
 			topic = &cluster.Topic{Name: id.Topic}
 		}
-		r.add(topic, state)
+		addPartition(&r, topic, state)
 		if body.sent.Add(n); body.sent.Len() == o.maxPartitions() {
 			break
 		}
@@ -70,7 +71,7 @@ func (o *Outbox) deletesReusedName(q *brokerQueue) bool {
 	return false
 }
 
-func topicsOf(named []TopicStates) []string {
+func topicsOf(named []api.TopicStates) []string {
 	names := make([]string, len(named))
 	for i := range named {
 		names[i] = named[i].Name

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
 
@@ -46,7 +47,7 @@ func (o *Outbox) fitIntoRequest(slots []int32, q *brokerQueue) []int32 {
 
 // firstUpdateMetadata returns an UpdateMetadata with all partitions for a broker that may have just started. It drops the queued deletions
 // of partitions that exist again: they would follow this request, and remove the new partition.
-func (o *Outbox) firstUpdateMetadata(b *cluster.Broker, q *brokerQueue) Request {
+func (o *Outbox) firstUpdateMetadata(b *cluster.Broker, q *brokerQueue) api.Request {
 	for n := range q.deletions.All() {
 		id := o.deleted.ids[n]
 		if t := o.image.Topic(id.Topic); t != nil && !t.Deleting && t.Partition(id.Number) != nil &&
@@ -73,7 +74,7 @@ func (o *Outbox) completeBody(q *brokerQueue) *metadataBody {
 // also leaves out those whose logs must not be opened yet, such as one with a pending removal, and those that the broker has rejected. It
 // reports false if none is left. A replica whose leader cannot be sent yet is named without one, because a broker that has just started
 // keeps only the high watermarks of the replicas in this request.
-func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (api.Request, bool) {
 	var slots []int32
 	var withoutLeader cluster.Slots
 	for slot := range q.leaderAndISR.All() {
@@ -99,7 +100,7 @@ func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, 
 		slots = append(slots, slot)
 	}
 	if len(slots) == 0 {
-		return Request{}, false
+		return api.Request{}, false
 	}
 	o.image.SortByName(slots)
 	return o.leaderAndISRWithout(b, q, o.fitIntoRequest(slots, q), &withoutLeader), true
@@ -123,8 +124,8 @@ func (o *Outbox) removeOpenedOnly(q *brokerQueue, out *outstanding, accepted *cl
 }
 
 // leaderlessState returns the state of a partition without its leader, so that the broker only opens the log.
-func leaderlessState(p *cluster.Partition, isNew bool) *PartitionState {
-	row := &PartitionState{Number: p.Number, State: p.State, Assignment: p.VisibleAssignment(), IsNew: isNew}
+func leaderlessState(p *cluster.Partition, isNew bool) *api.PartitionState {
+	row := &api.PartitionState{Number: p.Number, State: p.State, Assignment: p.VisibleAssignment(), IsNew: isNew}
 	row.State.Leader = isr.NoLeader
 	return row
 }

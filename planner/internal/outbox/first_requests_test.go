@@ -3,11 +3,11 @@ package outbox_test
 import (
 	"testing"
 
-	"baton/planner"
+	"baton/controller/api"
 )
 
 // partitionsIn returns the number of partitions in a request.
-func partitionsIn(r planner.Request) (n int) {
+func partitionsIn(r api.Request) (n int) {
 	for _, t := range r.Topics {
 		n += len(t.Partitions)
 	}
@@ -19,15 +19,15 @@ func partitionsIn(r planner.Request) (n int) {
 func TestARegisteredBrokerIsSentEverythingFirst(t *testing.T) {
 	w := newLogWorld(t, nil)
 	w.pass(1_000)
-	var sent []planner.Request
-	w.onRequest = func(r planner.Request) {
+	var sent []api.Request
+	w.onRequest = func(r api.Request) {
 		if r.Broker == 2 {
 			sent = append(sent, r)
 		}
 	}
 	w.hold = true // no write gets a result
 	w.restartBroker2(90)
-	if len(sent) < 2 || sent[0].Kind != planner.UpdateMetadata || sent[1].Kind != planner.LeaderAndISR {
+	if len(sent) < 2 || sent[0].Kind != api.UpdateMetadata || sent[1].Kind != api.LeaderAndISR {
 		t.Fatalf("%d requests", len(sent))
 	}
 	const all = 3 * logTopics
@@ -46,14 +46,14 @@ func TestARegisteredBrokerIsSentEverythingFirst(t *testing.T) {
 // If one request cannot name all partitions, all metadata is sent before the first LeaderAndIsr.
 func TestARegisteredBrokerIsSentNoMoreThanItAccepts(t *testing.T) {
 	w := newLogWorld(t, nil)
-	w.step(planner.SettingsChanged{Settings: planner.Settings{RetryAfter: 500, MaxRequestBytes: 70_000}})
+	w.step(api.SettingsChanged{Settings: api.Settings{RetryAfter: 500, MaxRequestBytes: 70_000}})
 	w.pass(1_000)
 	named, first := 0, 0
-	w.onRequest = func(r planner.Request) {
+	w.onRequest = func(r api.Request) {
 		if r.Broker != 2 || first > 0 {
 			return
 		}
-		if n := partitionsIn(r); r.Kind == planner.LeaderAndISR {
+		if n := partitionsIn(r); r.Kind == api.LeaderAndISR {
 			first = n
 		} else {
 			named += n

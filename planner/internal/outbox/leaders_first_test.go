@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // In each election the leader answers before a follower is sent the new leader epoch. This costs at most one more request per broker.
@@ -16,9 +16,9 @@ func TestLeadersAreSentElectionsFirst(t *testing.T) {
 	w.pass(1_000)
 	answered := map[partition.ID]epoch.Leader{}
 	requests := map[int32]int{}
-	w.onRequest = func(r planner.Request) {
+	w.onRequest = func(r api.Request) {
 		requests[r.Broker]++
-		if r.Kind != planner.LeaderAndISR {
+		if r.Kind != api.LeaderAndISR {
 			return
 		}
 		for _, topic := range r.Topics {
@@ -32,7 +32,7 @@ func TestLeadersAreSentElectionsFirst(t *testing.T) {
 			}
 		}
 	}
-	w.step(planner.BrokersChanged{Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}}}) // 1 goes offline
+	w.step(api.BrokersChanged{Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}}}) // 1 goes offline
 	w.pass(1_000)
 	w.check()
 	// Without this order there are three requests: the live brokers, a LeaderAndIsr and an UpdateMetadata.
@@ -48,7 +48,7 @@ func TestAnUnresponsiveLeaderDelaysNoFollower(t *testing.T) {
 	w := newLogWorld(t, nil)
 	w.pass(1_000)
 	w.silent = 2
-	w.step(planner.BrokersChanged{Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}}})
+	w.step(api.BrokersChanged{Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}}})
 	w.pass(2_500)
 	w.m.View().Image.Each(func(topic *cluster.Topic, p *cluster.Partition) {
 		id := partition.ID{Topic: topic.Name, Number: p.Number}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/clock"
 	"baton/internal/model/waits"
 )
@@ -28,18 +29,18 @@ func (o *Outbox) delaysMetadata(q *brokerQueue) bool {
 // newLeaders returns an UpdateMetadata with new leaders only, if it is time for one. Clients need these to continue, while the rest of the
 // metadata can go on waiting. While more leaders are being elected, such requests are newLeadersInterval apart, because each one makes the
 // broker copy its whole metadata.
-func (o *Outbox) newLeaders(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+func (o *Outbox) newLeaders(b *cluster.Broker, q *brokerQueue) (api.Request, bool) {
 	since := q.waitingSince[metadataTurn]
 	waits := o.progress.ElectsLeaders && o.now-max(since, q.newLeadersSentAt) < newLeadersInterval
 	if since == 0 || waits || !o.elected.Intersects(&q.metadata) {
-		return Request{}, false
+		return api.Request{}, false
 	}
 	if o.hasLastLeaders(q) {
-		return Request{}, false // the last ones follow their LeaderAndIsr in one request
+		return api.Request{}, false // the last ones follow their LeaderAndIsr in one request
 	}
 	body := o.earlyMetadata(q, &o.elected)
 	if body == nil {
-		return Request{}, false
+		return api.Request{}, false
 	}
 	q.newLeadersSentAt = o.now
 	return o.partOfMetadata(b, q, body, true), true
@@ -62,7 +63,7 @@ func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
 // later. One LeaderAndIsr with new leaders may go before each part: the metadata is of no use to producers until the replicas have the
 // state, and a slow broker would need its whole delay for it. It returns the function that builds the request, or nil if none can be sent.
 // Callers may only be asking, so nothing but that function may take partitions from the queue.
-func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() Request {
+func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() api.Request {
 	rest, pending := &q.overdueRest, &q.overdueRest
 	if rest.Len() == 0 {
 		pending = &q.metadata
@@ -75,7 +76,7 @@ func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() Reque
 		rest.Clear()
 		return nil // all of it is being decided
 	}
-	return func() Request {
+	return func() api.Request {
 		if !q.leadersWentFirst {
 			if due := o.sendableElections(b.ID, q); len(due) > 0 {
 				q.leadersWentFirst = true
@@ -94,7 +95,7 @@ func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() Reque
 
 // partOfMetadata builds an UpdateMetadata. If more partitions follow, they keep the time since which they have waited, so that each part
 // does not delay the next one by a whole interval.
-func (o *Outbox) partOfMetadata(b *cluster.Broker, q *brokerQueue, body *metadataBody, more bool) Request {
+func (o *Outbox) partOfMetadata(b *cluster.Broker, q *brokerQueue, body *metadataBody, more bool) api.Request {
 	since := q.waitingSince[metadataTurn]
 	r := o.updateMetadata(b, q, body)
 	if more {

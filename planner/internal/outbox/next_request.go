@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/clock"
 	"baton/isr"
 	"baton/partition"
@@ -29,7 +30,7 @@ type building struct {
 	undecided *cluster.Slots // the partitions that no request contains, because their states may be about to change
 	together  cluster.Slots  // the partitions whose replaced and new leaders are both sent their requests in this step
 	seq       uint64         // of the last request
-	requests  []Request
+	requests  []api.Request
 
 	both     cluster.Slots // the memory of undecided, if that is more than the writes in flight
 	skipped  cluster.Slots // the memory for undecided together with a broker's parked partitions
@@ -57,7 +58,7 @@ const manyPartitions = 250
 // The order matters. First the queues get the changes of the step, and expired waits end, so that the requests see both. Replaced leaders
 // and their successors are served before all other brokers, because they need two connections that are free at once. The timers come last,
 // because they time what is still queued.
-func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
+func (o *Outbox) Next(pr Progress) ([]api.Request, []Fact) {
 	o.progress, o.seq, o.requests = pr, pr.LastSeq, nil
 	o.Flush()
 	o.ageEpochs()
@@ -142,14 +143,14 @@ func (o *Outbox) anyBacklog() bool {
 // overdue requests (overdue.go); deletions; LeaderAndIsr; LeaderAndIsr that only opens logs; StopReplica with delete, where the metadata
 // was sent; UpdateMetadata; StopReplica; a probe. A follower ignores a leader that is not in its list of live brokers and still reports
 // success, so it would count as informed.
-func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (api.Request, bool) {
 	switch {
 	case q.justRegistered && (q.liveGeneration == 0 || !q.knowsAll && o.hasMetadata(q)):
 		return o.firstUpdateMetadata(b, q), true
 	case q.liveGeneration == 0:
 		return o.updateMetadata(b, q, nil), true
 	case o.now < q.listsUntil, o.staysFree(b.ID, q):
-		return Request{}, false
+		return api.Request{}, false
 	}
 	if r, ok := o.nextOverdue(b, q); ok {
 		return r, true
@@ -167,7 +168,7 @@ func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) 
 
 // betweenRejected lets the parts of rejected requests take turns with the requests of next, so that neither can keep the other waiting.
 func (o *Outbox) betweenRejected(b *cluster.Broker, q *brokerQueue,
-	next func(*cluster.Broker, *brokerQueue) (Request, bool)) (Request, bool) {
+	next func(*cluster.Broker, *brokerQueue) (api.Request, bool)) (api.Request, bool) {
 	if !q.lastWasPart {
 		if r, ok := o.nextRejectedPart(b, q); ok {
 			q.lastWasPart = true
@@ -184,7 +185,7 @@ func (o *Outbox) betweenRejected(b *cluster.Broker, q *brokerQueue,
 // nextUnrejected chooses a request in the usual order of nextRequest, from LeaderAndIsr on, without the partitions that the broker has
 // rejected. Metadata with new leaders may go first (metadata_pace.go). logsToOpen and dueRemovals have to run before sendableLeaderAndISR,
 // because they end the withholdings and drop the removals that would keep a partition from being sent.
-func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (api.Request, bool) {
 	if r, ok := o.newLeaders(b, q); ok {
 		return r, true
 	}
@@ -192,7 +193,7 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		return o.updateMetadata(b, q, o.nextMetadata(&q.metadata, true)), true
 	}
 	if o.delaysRequest(q) {
-		return Request{}, false
+		return api.Request{}, false
 	}
 	opens, removals := o.logsToOpen(b.ID, q), o.dueRemovals(b.ID, q)
 	due, unknownLeader, awaitsLeaders := o.sendableLeaderAndISR(b.ID, q)
@@ -208,7 +209,7 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		return o.deleteReplicas(b, q, removals), true
 	case !o.stopsFirst(q) && (o.hasMetadata(q) || q.liveGeneration != o.liveGen):
 		if o.delaysMetadata(q) && (o.bulk() || q.metadata.Len() > manyPartitions && q.metadata.Intersects(o.progress.Writing)) {
-			return Request{}, false
+			return api.Request{}, false
 		}
 		body, more := o.metadataOf(q, &q.metadata)
 		if body.sent.Len() == 0 && o.hasMetadata(q) {
@@ -224,7 +225,7 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 	if q.needsProbe() {
 		return o.updateMetadata(b, q, nil), true
 	}
-	return Request{}, false
+	return api.Request{}, false
 }
 
 // stopsFirst reports whether a broker that shuts down is sent StopReplica now, while the ISRs without it are being written. A leader that

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/clock"
 	"baton/partition"
 )
@@ -72,7 +73,7 @@ func (o *Outbox) overdueTurns(q *brokerQueue) (overdue []turn) {
 
 // nextOverdue returns the first overdue request that can be sent. A broker that has just started still gets its first LeaderAndIsr before
 // any other request about replicas, or it would lose its high watermarks (first_requests.go).
-func (o *Outbox) nextOverdue(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+func (o *Outbox) nextOverdue(b *cluster.Broker, q *brokerQueue) (api.Request, bool) {
 	for _, t := range o.overdueTurns(q) {
 		if q.justRegistered && t != deletionsTurn && t != metadataTurn { // it precedes all other requests about replicas
 			if r, ok := o.firstLeaderAndISR(b, q); ok {
@@ -87,7 +88,7 @@ func (o *Outbox) nextOverdue(b *cluster.Broker, q *brokerQueue) (Request, bool) 
 			return build(), true
 		}
 	}
-	return Request{}, false
+	return api.Request{}, false
 }
 
 // isLeaderAndISRNext reports whether neither an overdue request nor a deletion goes before a broker's next LeaderAndIsr.
@@ -102,38 +103,38 @@ func (o *Outbox) isLeaderAndISRNext(b *cluster.Broker, q *brokerQueue) bool {
 
 // overdueRequest returns the function that builds a request of any kind but LeaderAndIsr, or nil if none can be sent. It leaves out the
 // partitions about which the broker has to be sent something else first.
-func (o *Outbox) overdueRequest(t turn, b *cluster.Broker, q *brokerQueue) func() Request {
+func (o *Outbox) overdueRequest(t turn, b *cluster.Broker, q *brokerQueue) func() api.Request {
 	switch {
 	case t == deletionsTurn && q.deletions.Len() > 0:
-		return func() Request { return o.metadataOfDeleted(b, q) }
+		return func() api.Request { return o.metadataOfDeleted(b, q) }
 	case t == openLogsTurn:
 		if ids := o.logsToOpen(b.ID, q); len(ids) > 0 {
-			return func() Request { return o.openLogs(b, q, ids) }
+			return func() api.Request { return o.openLogs(b, q, ids) }
 		}
 	case t == removalsTurn:
 		if ids := o.removalsBeforeLeaderAndISR(b.ID, q); len(ids) > 0 {
-			return func() Request { return o.deleteReplicas(b, q, ids) }
+			return func() api.Request { return o.deleteReplicas(b, q, ids) }
 		}
 	case t == metadataTurn:
 		return o.overdueMetadata(b, q)
 	case t == stopReplicaTurn && o.now >= q.retryStopAt && !q.stopReplica.Intersects(&o.unwritten):
 		o.dropStopReplicas(b.ID, q)
 		if !q.stopReplica.SubsetOf(&q.leaderAndISR) { // a later LeaderAndIsr would start the follower again
-			return func() Request { return o.stopReplica(b, q, &q.leaderAndISR) }
+			return func() api.Request { return o.stopReplica(b, q, &q.leaderAndISR) }
 		}
 	}
 	return nil
 }
 
 // nextLeaderAndISR returns the LeaderAndIsr that can be sent now, or the list of live brokers if that has to precede it.
-func (o *Outbox) nextLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+func (o *Outbox) nextLeaderAndISR(b *cluster.Broker, q *brokerQueue) (api.Request, bool) {
 	switch due, unknownLeader, _ := o.sendableLeaderAndISR(b.ID, q); {
 	case unknownLeader:
 		return o.updateMetadata(b, q, nil), true
 	case len(due) > 0:
 		return o.leaderAndISR(b, q, due), true
 	}
-	return Request{}, false
+	return api.Request{}, false
 }
 
 // removalsBeforeLeaderAndISR returns the due removals, except those of a replaced leader that has to be sent its successor.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/clock"
 	"baton/internal/base/ordered"
 	"baton/isr"
@@ -234,16 +235,16 @@ func (o *Outbox) nextPart(broker int32, q *brokerQueue) (due []int32, unknownLea
 
 // nextRejectedPart returns the next request for partitions that a broker has rejected together with others. If the broker does not know one
 // of their leaders yet, it is first sent the live brokers, because it would ignore that leader.
-func (o *Outbox) nextRejectedPart(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+func (o *Outbox) nextRejectedPart(b *cluster.Broker, q *brokerQueue) (api.Request, bool) {
 	if q.isolated.Len() == 0 {
-		return Request{}, false
+		return api.Request{}, false
 	}
 	due, unknownLeader := o.nextPart(b.ID, q)
 	switch {
 	case unknownLeader:
 		return o.updateMetadata(b, q, nil), true
 	case len(due) == 0:
-		return Request{}, false
+		return api.Request{}, false
 	}
 	r := o.leaderAndISR(b, q, due)
 	q.inFlight.part = due
@@ -315,22 +316,15 @@ func (o *Outbox) stopReplicaLimit(q *brokerQueue) int {
 	return o.maxPartitions()
 }
 
-// Rejected is a partition for which a broker rejects each LeaderAndIsr.
-type Rejected struct {
-	Broker    int32
-	Partition partition.ID
-	Error     string
-}
-
 // Rejected returns the partitions for which a broker rejects each LeaderAndIsr, for the status and the metrics.
-func (o *Outbox) Rejected() (out []Rejected) {
+func (o *Outbox) Rejected() (out []api.Rejected) {
 	for _, b := range o.image.Brokers() {
 		q := o.byBroker[b.ID]
 		if q == nil {
 			continue
 		}
 		for _, id := range ordered.KeysFunc(q.alone, partition.Compare) {
-			out = append(out, Rejected{Broker: b.ID, Partition: id, Error: kerr.TypedErrorForCode(q.alone[id]).Message})
+			out = append(out, api.Rejected{Broker: b.ID, Partition: id, Error: kerr.TypedErrorForCode(q.alone[id]).Message})
 		}
 	}
 	return slices.Clip(out)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/testkit/scenario"
 	"baton/isr"
@@ -26,7 +27,7 @@ type logBroker struct {
 	requests [][]partition.ID              // LeaderAndIsr
 }
 
-func (b *logBroker) leaderAndISR(r planner.Request, a *planner.BrokerReplied) {
+func (b *logBroker) leaderAndISR(r api.Request, a *api.BrokerReplied) {
 	var named []partition.ID
 	done := map[partition.ID]epoch.Leader{}
 	for _, leads := range []bool{true, false} {
@@ -38,7 +39,7 @@ func (b *logBroker) leaderAndISR(r planner.Request, a *planner.BrokerReplied) {
 				}
 				named = append(named, id)
 				if known, ok := b.epochs[id]; ok && p.State.LeaderEpoch <= known {
-					a.Partitions = append(a.Partitions, planner.PartitionCode{ID: id, Code: kerr.StaleControllerEpoch.Code})
+					a.Partitions = append(a.Partitions, api.PartitionCode{ID: id, Code: kerr.StaleControllerEpoch.Code})
 					continue
 				}
 				if b.bad != nil && b.bad(id) {
@@ -47,7 +48,7 @@ func (b *logBroker) leaderAndISR(r planner.Request, a *planner.BrokerReplied) {
 				if a.Code != 0 {
 					continue
 				}
-				a.Partitions = append(a.Partitions, planner.PartitionCode{ID: id})
+				a.Partitions = append(a.Partitions, api.PartitionCode{ID: id})
 				if p.State.Leader == isr.NoLeader {
 					continue
 				}
@@ -72,37 +73,37 @@ func (b *logBroker) leaderAndISR(r planner.Request, a *planner.BrokerReplied) {
 type logWorld struct {
 	t         *testing.T
 	m         *planner.Machine
-	now       planner.Millis
-	events    []planner.Event
+	now       api.Millis
+	events    []api.Event
 	brokers   map[int32]*logBroker
-	notes     []planner.Note
+	notes     []api.Note
 	sent      int
 	badStop   partition.ID // broker 2 rejects each StopReplica that names it
-	onRequest func(planner.Request)
-	onStep    func([]planner.Request) // the requests of one step, before they are answered
-	silent    int32                   // the broker that does not answer
-	denies    int32                   // the broker whose ACLs do not allow the controller's requests
-	hold      bool                    // writes get no result until release
-	held      []planner.Event
+	onRequest func(api.Request)
+	onStep    func([]api.Request) // the requests of one step, before they are answered
+	silent    int32               // the broker that does not answer
+	denies    int32               // the broker whose ACLs do not allow the controller's requests
+	hold      bool                // writes get no result until release
+	held      []api.Event
 }
 
 const logTopics = 60
 
 func newLogWorld(t *testing.T, bad func(partition.ID) bool) *logWorld {
 	w := &logWorld{t: t, m: planner.New(), brokers: map[int32]*logBroker{}}
-	claimed := planner.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5, Version: 5},
-		Settings: planner.Settings{RetryAfter: 500, DeleteTopics: true}}
+	claimed := api.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5, Version: 5},
+		Settings: api.Settings{RetryAfter: 500, DeleteTopics: true}}
 	for id := int32(1); id <= 3; id++ {
 		w.brokers[id] = &logBroker{id: id, epochs: map[partition.ID]epoch.Leader{}, active: map[partition.ID]epoch.Leader{}}
 		claimed.Brokers = append(claimed.Brokers, cluster.Broker{ID: id, Epoch: epoch.Broker(10 + id)})
 	}
 	w.brokers[2].bad = bad
 	for n := range int32(logTopics) {
-		topic := planner.TopicRead{Name: fmt.Sprintf("t%02d", n)}
+		topic := api.TopicRead{Name: fmt.Sprintf("t%02d", n)}
 		for i := range int32(3) {
 			replicas := []int32{(n+i)%3 + 1, (n+i+1)%3 + 1, (n+i+2)%3 + 1}
-			topic.Partitions = append(topic.Partitions, planner.PartitionRead{Number: i, Assignment: partition.Assignment{Replicas: replicas}})
-			claimed.States = append(claimed.States, planner.StateRead{ID: partition.ID{Topic: topic.Name, Number: i}, Exists: true, Zxid: 50,
+			topic.Partitions = append(topic.Partitions, api.PartitionRead{Number: i, Assignment: partition.Assignment{Replicas: replicas}})
+			claimed.States = append(claimed.States, api.StateRead{ID: partition.ID{Topic: topic.Name, Number: i}, Exists: true, Zxid: 50,
 				State: partition.State{ControllerEpoch: 4, LeaderAndISR: isr.LeaderAndISR{Leader: replicas[0], LeaderEpoch: 3, ISR: replicas}}})
 		}
 		claimed.Topics = append(claimed.Topics, topic)
@@ -111,7 +112,7 @@ func newLogWorld(t *testing.T, bad func(partition.ID) bool) *logWorld {
 	return w
 }
 
-func (w *logWorld) step(ev planner.Event) {
+func (w *logWorld) step(ev api.Event) {
 	w.events = append(w.events, ev)
 	for len(w.events) > 0 {
 		ev := w.events[0]
@@ -120,15 +121,15 @@ func (w *logWorld) step(ev planner.Event) {
 		w.notes = append(w.notes, p.Notes...)
 		for _, c := range p.Channels {
 			if !c.Close {
-				w.events = append(w.events, planner.ChannelUp{Broker: c.Broker.ID, Epoch: c.Broker.Epoch, Conn: uint64(c.Broker.Epoch)})
+				w.events = append(w.events, api.ChannelUp{Broker: c.Broker.ID, Epoch: c.Broker.Epoch, Conn: uint64(c.Broker.Epoch)})
 			}
 		}
 		for _, x := range p.Writes {
-			r := planner.Result{Seq: x.Seq, Outcome: planner.Applied}
-			if s, ok := x.Body.(planner.SetState); ok {
+			r := api.Result{Seq: x.Seq, Outcome: api.Applied}
+			if s, ok := x.Body.(api.SetState); ok {
 				r.Version = int32(s.State.PartitionEpoch) + 1
 			}
-			if ev := (planner.Committed{Results: []planner.Result{r}}); w.hold {
+			if ev := (api.Committed{Results: []api.Result{r}}); w.hold {
 				w.held = append(w.held, ev)
 			} else {
 				w.events = append(w.events, ev)
@@ -145,31 +146,31 @@ func (w *logWorld) step(ev planner.Event) {
 			if r.Broker == w.silent {
 				continue
 			}
-			a := planner.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind}
+			a := api.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind}
 			if r.Broker == w.denies {
 				a.Code = kerr.ClusterAuthorizationFailed.Code
 				w.events = append(w.events, a)
 				continue
 			}
-			if r.Kind == planner.LeaderAndISR {
+			if r.Kind == api.LeaderAndISR {
 				w.brokers[r.Broker].leaderAndISR(r, &a)
 			}
-			if r.Kind == planner.StopReplica {
+			if r.Kind == api.StopReplica {
 				w.stopReplica(r, &a)
 			}
 			w.events = append(w.events, a)
 		}
 		if p.Again {
-			w.events = append(w.events, planner.Continue{})
+			w.events = append(w.events, api.Continue{})
 		}
 	}
 }
 
-func (w *logWorld) stopReplica(r planner.Request, a *planner.BrokerReplied) {
+func (w *logWorld) stopReplica(r api.Request, a *api.BrokerReplied) {
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
 			id := partition.ID{Topic: t.Name, Number: p.Number}
-			a.Partitions = append(a.Partitions, planner.PartitionCode{ID: id})
+			a.Partitions = append(a.Partitions, api.PartitionCode{ID: id})
 			if r.Broker == 2 && id == w.badStop {
 				a.Code = kerr.UnknownServerError.Code
 			}
@@ -186,10 +187,10 @@ func (w *logWorld) release() {
 	}
 }
 
-func (w *logWorld) pass(ms planner.Millis) {
+func (w *logWorld) pass(ms api.Millis) {
 	for range ms / 250 {
 		w.now += 250
-		w.step(planner.Tick{})
+		w.step(api.Tick{})
 	}
 }
 
@@ -229,10 +230,10 @@ func (w *logWorld) check(bad ...partition.ID) {
 }
 
 func (w *logWorld) restartBroker2(e epoch.Broker) {
-	w.step(planner.BrokersChanged{Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 3, Epoch: 13}}})
+	w.step(api.BrokersChanged{Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 3, Epoch: 13}}})
 	b := w.brokers[2]
 	b.epochs, b.active, b.requests = map[partition.ID]epoch.Leader{}, map[partition.ID]epoch.Leader{}, nil
-	w.step(planner.BrokersChanged{Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: e}, {ID: 3, Epoch: 13}}})
+	w.step(api.BrokersChanged{Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: e}, {ID: 3, Epoch: 13}}})
 }
 
 // A partition that a broker cannot create delays neither the partitions in the same request nor later elections.
@@ -244,7 +245,7 @@ func TestARejectedPartitionBlocksNoOther(t *testing.T) {
 	w.check(bad)
 	alarms := 0
 	for _, n := range w.notes {
-		if n.Kind == planner.NoteAlarm && n.Broker == 2 && n.Partition == bad {
+		if n.Kind == api.NoteAlarm && n.Broker == 2 && n.Partition == bad {
 			alarms++
 		}
 	}
@@ -252,7 +253,7 @@ func TestARejectedPartitionBlocksNoOther(t *testing.T) {
 		t.Errorf("%d alarms name the partition", alarms)
 	}
 
-	w.step(planner.BrokersChanged{Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}}}) // 1 goes offline
+	w.step(api.BrokersChanged{Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}}}) // 1 goes offline
 	w.pass(1_000)
 	w.check(bad)
 
@@ -321,7 +322,7 @@ func TestARejectedRemovalBlocksNoOther(t *testing.T) {
 	for n := range 10 {
 		names = append(names, fmt.Sprintf("t%02d", n))
 	}
-	w.step(planner.WorkChanged{Deleting: names})
+	w.step(api.WorkChanged{Deleting: names})
 	w.pass(5_000)
 	for _, name := range names {
 		if exists := w.m.View().Image.Topic(name) != nil; exists != (name == "t05") {
@@ -339,7 +340,7 @@ func TestARejectedRemovalBlocksNoOther(t *testing.T) {
 func TestDeniedRequestsStayPending(t *testing.T) {
 	w := newLogWorld(t, nil)
 	w.denies = 2
-	w.step(planner.BrokersChanged{Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: 22}, {ID: 3, Epoch: 13}}})
+	w.step(api.BrokersChanged{Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: 22}, {ID: 3, Epoch: 13}}})
 	w.brokers[2].active = map[partition.ID]epoch.Leader{}
 	w.pass(10_000)
 	before := w.sent

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/clock"
 	"baton/internal/base/ordered"
@@ -120,8 +121,8 @@ func (o *Outbox) removalWaits(broker int32, q *brokerQueue, id partition.ID, r *
 }
 
 // deleteReplicas returns a StopReplica for removals only: up to v2 the delete flag holds for the whole request.
-func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partition.ID) Request {
-	r := o.request(StopReplica, b, q)
+func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partition.ID) api.Request {
+	r := o.request(api.StopReplica, b, q)
 	r.Delete = true
 	q.takeTurn(removalsTurn)
 	q.inFlight.removals = make(map[partition.ID]*removal, len(ids))
@@ -136,7 +137,7 @@ func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partiti
 		if topic == nil {
 			topic = &cluster.Topic{Name: id.Topic} // its znodes were deleted before the broker was sent the request
 		}
-		r.add(topic, PartitionState{Number: id.Number, Assignment: &partition.Assignment{},
+		addPartition(&r, topic, api.PartitionState{Number: id.Number, Assignment: &partition.Assignment{},
 			State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: isr.NoLeader, LeaderEpoch: x.epoch}}})
 	}
 	return r
@@ -154,7 +155,7 @@ func (q *brokerQueue) requeueRemovals(notBefore clock.Millis) {
 // removal with epoch.LeaderDuringDelete, or a LeaderAndIsr after the replica was removed. So removals are sent only when the broker must
 // have processed the lost request. Then a successful response means that no log is left.
 func (o *Outbox) delayAfterLostRequest(q *brokerQueue) {
-	if q.inFlight != nil && q.inFlight.kind == LeaderAndISR {
+	if q.inFlight != nil && q.inFlight.kind == api.LeaderAndISR {
 		for id := range partitionsOf(q.inFlight.named) {
 			q.lateLeaderAndISR[id] = o.now + resendAfter
 		}

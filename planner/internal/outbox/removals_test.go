@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/clock"
 	"baton/isr"
@@ -90,7 +91,7 @@ func TestDeleteReplicaIsSentAgainUntilAnswered(t *testing.T) {
 		w.after(60_000)
 		w.connect(2, 3)
 		for w.inFlight(2) != "nothing" {
-			if w.last[2].Kind == StopReplica {
+			if w.last[2].Kind == api.StopReplica {
 				w.Fatal(w.inFlight(2))
 			}
 			w.answer(2)
@@ -113,7 +114,7 @@ func TestDeleteReplicaComesBeforeTheNextTopicOfThatName(t *testing.T) {
 		w.answer(1)
 	}
 	for w.inFlight(2) != "nothing" {
-		if w.last[2].Kind != UpdateMetadata {
+		if w.last[2].Kind != api.UpdateMetadata {
 			t.Fatal(w.inFlight(2))
 		}
 		w.answer(2)
@@ -193,10 +194,10 @@ func TestFormerLeaderWithAnotherTopicIDIsNotAskedInALoop(t *testing.T) {
 		switch kind := w.last[1].Kind; {
 		case n > 10:
 			t.Fatalf("broker 1 is still sent %s, after %d deletions", w.inFlight(1), deletions)
-		case kind == LeaderAndISR:
+		case kind == api.LeaderAndISR:
 			order()
 			w.answer(1, kerr.InconsistentTopicID.Code)
-		case kind == StopReplica:
+		case kind == api.StopReplica:
 			deletions++
 			w.answer(1, kerr.KafkaStorageError.Code)
 		default:

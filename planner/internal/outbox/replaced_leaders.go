@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
 
@@ -259,7 +260,7 @@ func (o *Outbox) predecessorMayLead(p *cluster.Partition) bool {
 
 // stateForRemoved returns the state for a replaced leader that is not a replica any more. A broker ignores partitions whose replicas do not
 // include it, and would go on leading until it has deleted its replica.
-func stateForRemoved(broker int32, p *cluster.Partition) *PartitionState {
-	return &PartitionState{Number: p.Number, State: p.State,
+func stateForRemoved(broker int32, p *cluster.Partition) *api.PartitionState {
+	return &api.PartitionState{Number: p.Number, State: p.State,
 		Assignment: &partition.Assignment{Replicas: append(slices.Clone(p.VisibleAssignment().Replicas), broker)}}
 }

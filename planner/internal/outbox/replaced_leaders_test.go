@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner"
 )
 
 // leadershipCheck reports new leaders that are sent their leader epoch before the old leader, which is online, knows that it was replaced.
@@ -21,10 +21,10 @@ type replicaOf struct {
 	broker int32
 }
 
-func (c *leadershipCheck) step(requests []planner.Request) {
-	each := func(do func(r planner.Request, id partition.ID, p *planner.PartitionState)) {
+func (c *leadershipCheck) step(requests []api.Request) {
+	each := func(do func(r api.Request, id partition.ID, p *api.PartitionState)) {
 		for _, r := range requests {
-			if r.Kind != planner.LeaderAndISR {
+			if r.Kind != api.LeaderAndISR {
 				continue
 			}
 			for _, topic := range r.Topics {
@@ -34,12 +34,12 @@ func (c *leadershipCheck) step(requests []planner.Request) {
 			}
 		}
 	}
-	each(func(r planner.Request, id partition.ID, p *planner.PartitionState) {
+	each(func(r api.Request, id partition.ID, p *api.PartitionState) {
 		if p.State.Leader >= 0 {
 			c.told[replicaOf{id, r.Broker}] = p.State.Leader
 		}
 	})
-	each(func(r planner.Request, id partition.ID, p *planner.PartitionState) {
+	each(func(r api.Request, id partition.ID, p *api.PartitionState) {
 		if p.State.Leader != r.Broker {
 			return
 		}
@@ -54,48 +54,48 @@ func (c *leadershipCheck) step(requests []planner.Request) {
 
 // Whatever moves the leadership: an old leader that is online is told no later than its successor.
 func TestReplacedLeadersAreToldNoLaterThanTheirSuccessors(t *testing.T) {
-	all := planner.ElectLeaders{All: true, Timeout: 30_000}
+	all := api.ElectLeaders{All: true, Timeout: 30_000}
 	t05 := partition.ID{Topic: "t05"} // on 3, 1, 2
 	drain := func(w *logWorld) {
-		w.call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 2, PerSecond: 1000}}})
+		w.call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: 2, PerSecond: 1000}}})
 		w.pass(1_000)
 	}
 	for name, move := range map[string]func(*logWorld){
-		"controlled shutdown": func(w *logWorld) { w.call(planner.ControlledShutdown{Broker: 2, BrokerEpoch: 12}) },
+		"controlled shutdown": func(w *logWorld) { w.call(api.ControlledShutdown{Broker: 2, BrokerEpoch: 12}) },
 		"drain":               drain,
 		"preferred election": func(w *logWorld) {
 			drain(w)
-			w.call(planner.ChangeDrained{Undrain: []int32{2}})
+			w.call(api.ChangeDrained{Undrain: []int32{2}})
 			w.call(all)
 		},
 		"rebalance": func(w *logWorld) {
 			drain(w)
-			w.step(planner.SettingsChanged{Settings: planner.Settings{RetryAfter: 500, DeleteTopics: true, AutoRebalance: true,
+			w.step(api.SettingsChanged{Settings: api.Settings{RetryAfter: 500, DeleteTopics: true, AutoRebalance: true,
 				RebalanceEvery: 5_000}})
-			w.call(planner.ChangeDrained{Undrain: []int32{2}})
+			w.call(api.ChangeDrained{Undrain: []int32{2}})
 			w.pass(400_000)
 		},
 		"requested election": func(w *logWorld) {
 			p := w.m.View().Image.Partition(t05)
-			w.call(planner.ElectLeaders{Partitions: []partition.ID{t05}, Timeout: 30_000,
-				Candidate: &planner.Candidate{ID: 1, PartitionEpoch: p.State.PartitionEpoch}})
+			w.call(api.ElectLeaders{Partitions: []partition.ID{t05}, Timeout: 30_000,
+				Candidate: &api.Candidate{ID: 1, PartitionEpoch: p.State.PartitionEpoch}})
 		},
 		"reassignment": func(w *logWorld) {
-			w.call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: t05, Replicas: []int32{1, 2}}}, Timeout: 30_000})
+			w.call(api.AlterReassignments{Items: []api.Reassignment{{ID: t05, Replicas: []int32{1, 2}}}, Timeout: 30_000})
 		},
 		"suspicion": func(w *logWorld) {
-			w.step(planner.SettingsChanged{Settings: planner.Settings{RetryAfter: 500, DeleteTopics: true, MaxSuspectsPercent: 50,
+			w.step(api.SettingsChanged{Settings: api.Settings{RetryAfter: 500, DeleteTopics: true, MaxSuspectsPercent: 50,
 				DistrustFor: 60_000}})
-			w.step(planner.BrokerRefused{Broker: 2, Epoch: 12, Served: true, Evidence: "refuses connections"})
+			w.step(api.BrokerRefused{Broker: 2, Epoch: 12, Served: true, Evidence: "refuses connections"})
 			for _, topic := range w.m.View().Image.Topics() {
-				w.step(planner.TopicConfigRead{Topic: topic.Name})
+				w.step(api.TopicConfigRead{Topic: topic.Name})
 			}
 		},
 		"another controller's election": func(w *logWorld) {
 			st := w.m.View().Image.Partition(t05).State
 			st.Leader, st.LeaderEpoch, st.PartitionEpoch, st.ControllerEpoch = 1, st.LeaderEpoch+1, st.PartitionEpoch+1, 4
-			w.step(planner.ISRChanged{Partitions: []partition.ID{t05}})
-			w.step(planner.Refreshed{States: []planner.StateRead{{ID: t05, Exists: true, State: st, Zxid: 90}}})
+			w.step(api.ISRChanged{Partitions: []partition.ID{t05}})
+			w.step(api.Refreshed{States: []api.StateRead{{ID: t05, Exists: true, State: st, Zxid: 90}}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -115,4 +115,4 @@ func TestReplacedLeadersAreToldNoLaterThanTheirSuccessors(t *testing.T) {
 	}
 }
 
-func (w *logWorld) call(body planner.CallBody) { w.step(planner.Call{Token: 1, Body: body}) }
+func (w *logWorld) call(body api.CallBody) { w.step(api.Call{Token: 1, Body: body}) }

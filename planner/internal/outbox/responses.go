@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/backoff"
 	"baton/internal/base/clock"
@@ -35,7 +36,7 @@ func (o *Outbox) Disconnect(broker int32, conn uint64) {
 		if q.inFlight != nil && q.inFlight.items.Len() > largeRequest {
 			q.maxPartitions = q.inFlight.items.Len() / 2
 		}
-		if q.inFlight != nil && q.inFlight.kind == UpdateMetadata {
+		if q.inFlight != nil && q.inFlight.kind == api.UpdateMetadata {
 			q.resendAt, q.toResend = o.now+resendAfter, o.partitionIDs(q.inFlight)
 			if q.inFlight.deletions.Len() > 0 {
 				q.toResend = o.deleted.list(&q.inFlight.deletions)
@@ -87,7 +88,7 @@ func (o *Outbox) Answered(e Response) []Fact {
 	}
 	q.answeredAt, q.slowUntil = o.now, max(q.slowUntil, o.now+2*(o.now-q.inFlight.sentAt))
 	q.noteLateness(o.now - q.inFlight.sentAt)
-	if q.inFlight.kind == LeaderAndISR {
+	if q.inFlight.kind == api.LeaderAndISR {
 		o.restartTimeLimits(q)
 	}
 	if e.Code != 0 {
@@ -104,19 +105,19 @@ func (o *Outbox) requestAccepted(e Response, q *brokerQueue) {
 	out := q.inFlight
 	q.inFlight, q.lastAnswered, q.repeats = nil, out.seq, false
 	switch out.kind {
-	case UpdateMetadata:
+	case api.UpdateMetadata:
 		q.liveGeneration, q.liveBrokers, q.failures = out.liveGeneration, out.liveBrokers, 0
 		q.inMetadata.AddAll(&out.items)
 		q.knowsAll = q.knowsAll || out.allMetadata || !o.hasMetadata(q)
 		if out.deletions.Len() > 0 {
 			o.report(DeletionsConfirmed{topicsOf(out.named)})
 		}
-	case StopReplica:
+	case api.StopReplica:
 		q.stopReplicaAccepted()
 		o.removalsReplied(e, q, out)
 		o.stopReplicaReplied(e, q, out)
 		q.hangs = false
-	case LeaderAndISR:
+	case api.LeaderAndISR:
 		q.hangs = false
 		if out.opensLogs {
 			o.logsOpened(e, q, out)
@@ -132,10 +133,10 @@ func (o *Outbox) requestRejected(e Response, q *brokerQueue) {
 	kind := q.inFlight.kind
 	switch {
 	case concernsRequest(e.Code):
-	case kind == LeaderAndISR:
+	case kind == api.LeaderAndISR:
 		o.leaderAndISRRejected(e, q)
 		return
-	case kind == StopReplica:
+	case kind == api.StopReplica:
 		o.stopReplicaRejected(e, q)
 		return
 	}

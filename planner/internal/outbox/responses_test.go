@@ -3,6 +3,8 @@ package outbox
 import (
 	"testing"
 
+	"baton/controller/api"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -14,7 +16,7 @@ func TestAnErrorCountsInAResponseThatNamesNoOtherPartition(t *testing.T) {
 	r := w.last[2]
 	delete(w.last, 2)
 	w.step(w.o.Answered(Response{Broker: 2, Conn: r.Conn, Seq: r.Seq, Whole: true,
-		Partitions: []PartitionCode{{ID: t0, Code: kerr.UnknownServerError.Code}}}))
+		Partitions: []api.PartitionCode{{ID: t0, Code: kerr.UnknownServerError.Code}}}))
 	w.want(2, "nothing")
 	w.after(500)
 	w.want(2, "LeaderAndIsr t-0@3")

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 )
 
 // sharedBodies keeps the partitions of the last UpdateMetadata requests. After a claim or the loss of a broker, all brokers have to be sent
@@ -20,7 +21,7 @@ type metadataBody struct {
 	pending cluster.Slots // the partitions that were pending for a broker when the body was built
 	kind    bodyKind
 	sent    cluster.Slots // the part of pending that the request contains
-	topics  []TopicStates
+	topics  []api.TopicStates
 	seq     uint64 // the number of the first request with this body; 0 until there is one
 	changes uint64 // the value of sharedBodies.changes when the body was built
 }

@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/clock"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/waits"
@@ -31,7 +32,7 @@ func (o *Outbox) answersWithin(broker int32, limit clock.Millis) bool {
 // noteLateness follows a response. A broker lags if it was silent, or is late even for a small UpdateMetadata, which is next to no work.
 // That only spares it requests, and holds until it answers quickly.
 func (q *brokerQueue) noteLateness(took clock.Millis) {
-	isSmall := q.inFlight.kind == UpdateMetadata && q.inFlight.items.Len() <= fewStates
+	isSmall := q.inFlight.kind == api.UpdateMetadata && q.inFlight.items.Len() <= fewStates
 	q.lags = took >= 2*leaderDelay && (q.lags || isSmall || took >= silentAfter)
 }
 
@@ -89,7 +90,7 @@ func (o *Outbox) WorksOn(broker int32, slots *cluster.Slots) bool {
 		return false
 	}
 	q := o.byBroker[broker]
-	if q.metadata.Intersects(slots) || q.inFlight != nil && q.inFlight.kind == UpdateMetadata && q.inFlight.items.Intersects(slots) {
+	if q.metadata.Intersects(slots) || q.inFlight != nil && q.inFlight.kind == api.UpdateMetadata && q.inFlight.items.Intersects(slots) {
 		return true
 	}
 	for slot := range slots.All() {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
 )
 
@@ -40,9 +41,9 @@ func (o *Outbox) earlierEpochAnswered(slot int32) {
 }
 
 // stateToStopLeading returns the state with the earlier epoch if a broker is sent that instead of the current one, and otherwise nil.
-func (o *Outbox) stateToStopLeading(broker int32, q *brokerQueue, p *cluster.Partition) *PartitionState {
+func (o *Outbox) stateToStopLeading(broker int32, q *brokerQueue, p *cluster.Partition) *api.PartitionState {
 	if earlier, ok := o.replaced.earlier[p.Slot()]; ok && q.stopsLeading(broker, p) && p.IsVisibleOn(broker) {
-		return &PartitionState{Number: p.Number, State: earlier, Assignment: p.VisibleAssignment()}
+		return &api.PartitionState{Number: p.Number, State: earlier, Assignment: p.VisibleAssignment()}
 	}
 	return nil
 }

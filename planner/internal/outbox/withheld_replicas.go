@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
 
@@ -117,15 +118,15 @@ func (o *Outbox) logsToOpen(broker int32, q *brokerQueue) (ids []partition.ID) {
 
 // openLogs returns a LeaderAndIsr that names no leaders. The broker opens these logs, so that they can be measured. With a leader it would
 // follow at once, and truncate them.
-func (o *Outbox) openLogs(b *cluster.Broker, q *brokerQueue, ids []partition.ID) Request {
-	r := o.request(LeaderAndISR, b, q)
+func (o *Outbox) openLogs(b *cluster.Broker, q *brokerQueue, ids []partition.ID) api.Request {
+	r := o.request(api.LeaderAndISR, b, q)
 	q.takeTurn(openLogsTurn)
 	for _, id := range ids {
 		p := o.image.Partition(id)
 		state := p.State
 		state.Leader = isr.NoLeader
 		q.unsent.Remove(p.Slot())
-		r.add(o.image.Topic(id.Topic), PartitionState{Number: id.Number, State: state, Assignment: p.VisibleAssignment()})
+		addPartition(&r, o.image.Topic(id.Topic), api.PartitionState{Number: id.Number, State: state, Assignment: p.VisibleAssignment()})
 	}
 	q.inFlight.named, q.inFlight.opensLogs = r.Topics, true
 	return r

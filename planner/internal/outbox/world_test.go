@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/clock"
 	"baton/isr"
@@ -17,14 +18,14 @@ type world struct {
 	*testing.T
 	o     *Outbox
 	seq   uint64
-	last  map[int32]Request // unanswered requests, by broker
-	codes []int16           // the answers to DeleteReplica
+	last  map[int32]api.Request // unanswered requests, by broker
+	codes []int16               // the answers to DeleteReplica
 }
 
 var t0 = partition.ID{Topic: "t"}
 
 func newWorld(t *testing.T) *world {
-	w := &world{T: t, o: New(cluster.NewImage(nil), cluster.Broker{ID: 2_000_001}, 5, 0), last: map[int32]Request{}}
+	w := &world{T: t, o: New(cluster.NewImage(nil), cluster.Broker{ID: 2_000_001}, 5, 0), last: map[int32]api.Request{}}
 	w.o.Begin(0, Settings{RetryAfter: 500, WithholdFor: 10_000})
 	w.putTopic(3, 1, 2)
 	w.register(1, 10)
@@ -93,7 +94,7 @@ func (w *world) answer(broker int32, codes ...int16) {
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
 			if code >= 0 {
-				a.Partitions = append(a.Partitions, PartitionCode{ID: partition.ID{Topic: t.Name, Number: p.Number}, Code: code})
+				a.Partitions = append(a.Partitions, api.PartitionCode{ID: partition.ID{Topic: t.Name, Number: p.Number}, Code: code})
 			}
 		}
 	}

@@ -4,12 +4,12 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // A broker whose host has died stays registered and in sync until its session expires. So the ISR does not prove that the replicas which

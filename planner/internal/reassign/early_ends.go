@@ -2,10 +2,10 @@ package reassign
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 )
 

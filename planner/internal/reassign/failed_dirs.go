@@ -1,10 +1,10 @@
 package reassign
 
 import (
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // A broker cannot delete a log in a failed directory. Nothing waits for such a removal, but it is kept, and repeated when the disk works

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // A reassignment whose whole target lacks the oldest records cannot move the leader without deleting them. Kafka's controller would end it

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/testkit/plannertest"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // The znode of a large topic is written at most once in 50 ms while some of its reassignments end, and at once when the last one does.
@@ -16,21 +16,21 @@ func TestReassignmentsOfALargeTopicEndTogether(t *testing.T) {
 	for _, legacy := range []bool{false, true} {
 		w := plannertest.LargeTopic(t, 1000, 1)
 		for b := range int32(3) {
-			plannertest.AnswerAll(w, planner.ChannelUp{Broker: b + 1, Epoch: w.M.View().Image.Broker(b + 1).Epoch, Conn: 1})
+			plannertest.AnswerAll(w, api.ChannelUp{Broker: b + 1, Epoch: w.M.View().Image.Broker(b + 1).Epoch, Conn: 1})
 		}
-		var items []planner.Reassignment
+		var items []api.Reassignment
 		for n := range int32(4) {
-			items = append(items, planner.Reassignment{ID: partition.ID{Topic: "t", Number: n}, Replicas: []int32{1, 2, 3}})
+			items = append(items, api.Reassignment{ID: partition.ID{Topic: "t", Number: n}, Replicas: []int32{1, 2, 3}})
 		}
-		call := func(body planner.CallBody) {
+		call := func(body api.CallBody) {
 			w.Token++
-			plannertest.AnswerAll(w, planner.Call{Token: w.Token, Body: body})
+			plannertest.AnswerAll(w, api.Call{Token: w.Token, Body: body})
 		}
-		start := func(items ...planner.Reassignment) { call(planner.AlterReassignments{Timeout: 30_000, Items: items}) }
+		start := func(items ...api.Reassignment) { call(api.AlterReassignments{Timeout: 30_000, Items: items}) }
 		catchUp := func(n int32) {
 			s := w.M.View().Image.Partition(partition.ID{Topic: "t", Number: n}).State
 			req := isr.AlterRequest{LeaderEpoch: s.LeaderEpoch, PartitionEpoch: s.PartitionEpoch, ISR: isr.Set{1, 2, 3}}
-			call(planner.AlterPartition{Broker: 1, BrokerEpoch: 11, Version: 1, Items: []planner.AlterItem{{Topic: "t", Number: n, Request: req}}})
+			call(api.AlterPartition{Broker: 1, BrokerEpoch: 11, Version: 1, Items: []api.AlterItem{{Topic: "t", Number: n, Request: req}}})
 		}
 		want := func(when string, n int) {
 			t.Helper()
@@ -41,7 +41,7 @@ func TestReassignmentsOfALargeTopicEndTogether(t *testing.T) {
 		w.Now = 10_000
 		start(items[0])
 		if legacy {
-			plannertest.AnswerAll(w, planner.WorkChanged{Reassigning: planner.LegacyReassignments{Exists: true, Zxid: 100, Items: items[1:]}})
+			plannertest.AnswerAll(w, api.WorkChanged{Reassigning: api.LegacyReassignments{Exists: true, Zxid: 100, Items: items[1:]}})
 		} else {
 			start(items[1:]...)
 		}
@@ -50,7 +50,7 @@ func TestReassignmentsOfALargeTopicEndTogether(t *testing.T) {
 		catchUp(0)
 		want("after 49 ms", 4)
 		w.Now++
-		plannertest.AnswerAll(w, planner.Tick{})
+		plannertest.AnswerAll(w, api.Tick{})
 		want("after 50 ms", 3)
 		catchUp(1)
 		catchUp(2)
@@ -63,12 +63,12 @@ func TestReassignmentsOfALargeTopicEndTogether(t *testing.T) {
 // A broken tool must not flood the log.
 func TestManyInvalidReassignmentsAreFewAlarms(t *testing.T) {
 	for n, want := range map[int]int{20: 40, 23: 42} {
-		r := planner.LegacyReassignments{Exists: true, Zxid: 100}
+		r := api.LegacyReassignments{Exists: true, Zxid: 100}
 		for i := range n {
 			r.Invalid = append(r.Invalid, "no replicas")
-			r.Items = append(r.Items, planner.Reassignment{ID: partition.ID{Topic: fmt.Sprint("gone", i)}, Replicas: []int32{1}})
+			r.Items = append(r.Items, api.Reassignment{ID: partition.ID{Topic: fmt.Sprint("gone", i)}, Replicas: []int32{1}})
 		}
-		p := plannertest.LargeTopic(t, 1, 1).M.Step(0, planner.WorkChanged{Reassigning: r})
+		p := plannertest.LargeTopic(t, 1, 1).M.Step(0, api.WorkChanged{Reassigning: r})
 		if len(p.Notes) != want || n > 20 && !strings.Contains(p.Notes[want-1].Text, " 3 more") || len(p.Writes) != 1 {
 			t.Errorf("%d entries of each kind: %d notes, %d writes", n, len(p.Notes), len(p.Writes))
 		}

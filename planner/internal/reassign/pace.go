@@ -2,8 +2,8 @@ package reassign
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 )
 

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/deletion"
 	"baton/planner/internal/kernel"
 )

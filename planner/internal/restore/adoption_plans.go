@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/base/phrase"
 	"baton/internal/model/unknown"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 	"baton/planner/internal/topics"
 	"baton/topicconfig"

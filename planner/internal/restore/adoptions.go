@@ -4,12 +4,12 @@ import (
 	"cmp"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/base/phrase"
 	"baton/internal/model/unknown"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 	"baton/planner/internal/topics"
 

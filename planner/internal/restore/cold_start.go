@@ -6,13 +6,13 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/model/election"
 	"baton/internal/model/job"
 	"baton/internal/model/waits"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 	"baton/planner/internal/logs"
 )

@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
 	"baton/internal/model/unknown"
 	"baton/internal/model/waits"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // This file asks brokers for their logs with DescribeLogDirs, and compares these with the image.

@@ -6,13 +6,13 @@ import (
 	"hash/fnv"
 	"slices"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/base/phrase"
 	"baton/internal/model/job"
 	"baton/internal/model/unknown"
 	"baton/internal/model/waits"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 
 	"github.com/twmb/franz-go/pkg/kerr"

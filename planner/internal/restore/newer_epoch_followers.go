@@ -4,10 +4,10 @@ import (
 	"math"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // A leader that has restarted accepts an outdated state, and its followers ignore that state with the same error code as one that they

@@ -4,11 +4,11 @@ import (
 	"math"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 	"baton/planner/internal/logs"
 	"baton/planner/internal/outbox"

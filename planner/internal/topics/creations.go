@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 	"baton/planner/internal/reassign"
 	"baton/topicconfig"

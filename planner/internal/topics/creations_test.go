@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"baton/cluster"
-	"baton/planner/internal/api"
+	"baton/controller/api"
 	"baton/planner/internal/kernel"
 )
 

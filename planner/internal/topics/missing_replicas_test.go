@@ -3,17 +3,17 @@ package topics_test
 import (
 	"testing"
 
+	"baton/controller/api"
 	"baton/internal/testkit/plannertest"
 	"baton/internal/testkit/scenario"
 	"baton/isr"
-	"baton/planner"
 	"baton/recovery"
 )
 
 // shortWorld has orders-0 on broker 1, although two replicas were wanted. Unclean elections are allowed.
 func shortWorld(t *testing.T) *plannertest.JobWorld {
 	w := plannertest.NewJobWorld(t, 2)
-	w.Settings = func(s *planner.Settings) { s.Recovery.Default = recovery.TakeFirst }
+	w.Settings = func(s *api.Settings) { s.Recovery.Default = recovery.TakeFirst }
 	w.Topic("orders", 1, 20_000*plannertest.MB, 1)
 	w.Topics["orders"].Wanted = 2
 	return w
@@ -54,7 +54,7 @@ func TestMissingReplicaIsAddedIfWritesHaveStopped(t *testing.T) {
 	w := shortWorld(t)
 	w.MinISR = 2
 	w.Claim()
-	w.Step(planner.ChannelUp{Broker: 1, Epoch: w.Brokers[1].Epoch, Conn: uint64(w.Next()), StrictMinISR: true})
+	w.Step(api.ChannelUp{Broker: 1, Epoch: w.Brokers[1].Epoch, Conn: uint64(w.Next()), StrictMinISR: true})
 	w.UntilCopying(1)
 }
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/deletion"
 	"baton/planner/internal/jobs"
 	"baton/planner/internal/kernel"

@@ -2,7 +2,7 @@ package topics
 
 import (
 	"baton/cluster"
-	"baton/planner/internal/api"
+	"baton/controller/api"
 	"baton/planner/internal/outbox"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 )
 

@@ -1,10 +1,10 @@
 package topics
 
 import (
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/isr"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 )
 

@@ -3,8 +3,8 @@ package topics
 import (
 	"slices"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // stateIndex finds the states that were read by partition. The states and the searches are usually in the same order, topic by topic. In a

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner/internal/api"
 )
 
 // TestStateIndex: states are found whether or not they are sorted, and in any order of the lookups.

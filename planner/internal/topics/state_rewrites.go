@@ -5,9 +5,9 @@ import (
 	"maps"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 )
 

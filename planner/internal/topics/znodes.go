@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/partition"
-	"baton/planner/internal/api"
 	"baton/planner/internal/deletion"
 	"baton/planner/internal/kernel"
 )
