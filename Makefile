@@ -1,5 +1,5 @@
-# Every target works from a fresh clone. make test needs only Go; e2e/install.sh installs what the tests on real Kafka need.
-# internal/testkit/tier/run/steps.go has the steps of the three tiers of tests.
+# Every target works from a fresh clone. make test needs only Go; testbed/e2e/install.sh installs what the tests on real Kafka need.
+# testbed/tools/runtiers/steps.go has the steps of the three tiers of tests.
 
 GO       ?= go
 # A Go that can build Baton does so, and needs no network. Only an older one fetches the toolchain that go.mod names.
@@ -9,7 +9,7 @@ endif
 # The empty -gcflags keeps the build of the linter the same in make lint and make test-ci.
 LINT     := $(GO) run -gcflags=all= github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 VERSION  ?= $(shell cmd/controller/packaging/version.sh)
-LDFLAGS   = -X baton/internal/base/version.number=$(VERSION)
+LDFLAGS   = -X baton/internal/version.number=$(VERSION)
 # 1 lets make dist build with a Go that is older than the toolchain of go.mod, and lacks its security fixes.
 ALLOW_OLD_GO ?=
 # Where make install puts the command, its man pages, completion and systemd unit. DESTDIR is for those who make packages.
@@ -30,29 +30,29 @@ SEEDS    ?= 20000
 # How many new inputs each fuzz target tries. With a duration such as 5s, go test fails now and then on a busy machine
 # ("context deadline exceeded").
 FUZZTIME ?= 10000x
-# How the controllers are compared: flags of e2e/sidebyside; '-against PATH' for this Baton against another binary.
+# How the controllers are compared: flags of testbed/bench/sidebyside; '-against PATH' for this Baton against another binary.
 BENCH    ?= -json bench.json -svg bench.svg
-# Flags of e2e/internal/realbrokers. make bench leaves it out if only BENCH is given.
+# Flags of testbed/bench/realbrokers. make bench leaves it out if only BENCH is given.
 BROKERS  ?= -json bench-brokers.json
-# Which random weeks are played under both controllers: flags of e2e/week.
+# Which random weeks are played under both controllers: flags of testbed/bench/week.
 WEEK     ?= -seeds 1-3
-# Which power failures are played under Kafka's controller, KRaft and Baton: flags of e2e/internal/powerfailures.
+# Which power failures are played under Kafka's controller, KRaft and Baton: flags of testbed/bench/powerfailures.
 POWER    ?= -seeds 1-3
-# Flags of internal/testkit/bugs.
+# Flags of testbed/tools/bugs.
 BUGS     ?=
-# How many mutants are drawn, and more flags of internal/testkit/mutants.
+# How many mutants are drawn, and more flags of testbed/tools/mutants.
 N        ?= 40
 MUTANTS  ?=
 # Classes of Kafka's own tests for test-kafka, with commas between, with or without package; Class#method for one method.
 CLASSES  ?=
 
-RUN       = $(GO) run ./internal/testkit/tier/run -go '$(GO)' -kafkas '$(KAFKAS)' -java-client '$(JAVA_CLIENT)' $(if $(SEED),-seed $(SEED))
+RUN       = $(GO) run ./testbed/tools/runtiers -go '$(GO)' -kafkas '$(KAFKAS)' -java-client '$(JAVA_CLIENT)' $(if $(SEED),-seed $(SEED))
 # go test for a target that prints what its tests find. With BATON_SEED, stories have their long form.
 LONG      = CI=true BATON_TIER=release $(GO) test -vet=off -count=1 -timeout $(or $(TIMEOUT),6h)
 # A first run mostly waits for the compiler, so Baton's own code is not optimised here. The libraries are the same as for make test.
 DEMO      = GOGC=600 $(GO) build -buildvcs=false -gcflags=all=-dwarf=false -gcflags='baton/...=-dwarf=false -N -l' -ldflags=-w \
 	-o bin/demo/baton ./cmd/controller && bin/demo/baton dev
-PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
+PACKAGES  = $(filter-out baton/testbed/e2e% baton/testbed/bench%,$(shell $(GO) list ./...))
 
 .PHONY: help build install dist release run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
 .PHONY: test-packages fuzz soak disks jobs week bench bench-brokers failover bugs mutants fingerprint docs screenshots record-brokers
@@ -64,7 +64,7 @@ help:
 ## What a change needs
 
 # Without -count=1, Go neither links nor runs a package whose code and files have not changed. Many packages mostly wait, so six run at once.
-test-fast: ## after an edit: make test for the packages that have changed, without the simulations and e2e
+test-fast: ## after an edit: make test for the packages that have changed, without the simulations, e2e and bench
 	@GOGC=400 $(GO) test -short -vet=off -p 6 -parallel 8 $(filter-out %sim,$(PACKAGES))
 
 # No debugger reads these test binaries, and the information for one costs a sixth of the compiler's time.
@@ -79,7 +79,7 @@ lint: ## golangci-lint, and the length of new lines
 
 docs: ## write the reference pages, and the recorded session of make run
 	$(GO) test -count=1 ./docs ./admin ./cmd/controller -run '^TestReference$$' -rewrite
-	NO_COLOR=1 $(MAKE) -s run < /dev/null | dev/testdata/session.sh
+	NO_COLOR=1 $(MAKE) -s run < /dev/null | testbed/dev/testdata/session.sh
 
 test-ci: test ## before a review: also the linter, the race detector, more seeds and real Kafka; runs make tools
 	@$(MAKE) --no-print-directory after-test
@@ -122,22 +122,22 @@ test-release: release-tools ## what .ci/run leaves out, in at most 150 minutes o
 test-seeds: ## only the seeds of make test-release, with their failures by class; resumes when it is run again
 	@$(RUN) -resume seeds
 
-test-release test-seeds: SEED := $(or $(SEED),$(shell cat internal/base/version/FIRST_SEED))
+test-release test-seeds: SEED := $(or $(SEED),$(shell cat internal/version/FIRST_SEED))
 
 lint-workflow: ## actionlint, after a change in .github/workflows
 	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 .github/workflows/*.yml
 
 tools: ## install Java, Maven, kcat, a KDC, Chromium, gcc and nftables with apt-get, if they are missing; as root
-	@e2e/install.sh
+	@testbed/e2e/install.sh
 
 ## Long tests alone
 
 test-matrix: ## the stories on each Kafka in KAFKAS, a Java client 4.x, and upgrades under load; over an hour
-	@e2e/install.sh python node
+	@testbed/e2e/install.sh python node
 	@BATON_OLD='$(OLD)' $(RUN) -fixed-seeds $(if $(STORIES),-run '^($(STORIES))$$' tools matrix,tools matrix java-client zookeeper upgrades)
 
 test-kafka: tools ## Kafka's own integration tests with Baton as the controller; CLASSES=A,B chooses others
-	$(GO) run ./e2e/kafkatests -classes '$(CLASSES)'
+	$(GO) run ./testbed/e2e/kafkatests -classes '$(CLASSES)'
 
 test-packages: ALLOW_OLD_GO = 1
 test-packages: dist ## the packages on a fresh Debian and over the last release, a boot with systemd, and make install; as root
@@ -152,17 +152,17 @@ fuzz: ## try FUZZTIME new inputs on every fuzz target; an input that fails is st
 	if [ -n "$$failed" ]; then echo "fuzz: failed:$$failed"; exit 1; fi
 
 soak: ## every test in its longest form, and more of the race detector; hours, with SEEDS seeds from SEED or from a random one
-	@e2e/install.sh python node
+	@testbed/e2e/install.sh python node
 	@BATON_SIM_SEEDS=$(SEEDS) $(RUN) soak
 
 disks: tools ## incidents with damaged disks under both controllers, and a table of what was lost; half an hour
-	@out=$$(mktemp); $(LONG) -v ./e2e/disks > $$out 2>&1; code=$$?; \
+	@out=$$(mktemp); $(LONG) -v ./testbed/e2e/disks > $$out 2>&1; code=$$?; \
 	if [ $$code != 0 ]; then cat $$out; fi; \
 	echo '| incident | controller | topic | acknowledged | result |'; echo '|---|---|---|---|---|'; \
 	sed -n 's/.*TABLE //p' $$out; rm -f $$out; exit $$code
 
 jobs: tools ## the long stories of jobs, and how long producers wait; JOBS=TestName chooses one; twenty minutes
-	BATON_SEED=1 $(LONG) -v -parallel 2 -run '$(JOBS)' ./e2e/stories
+	BATON_SEED=1 $(LONG) -v -parallel 2 -run '$(JOBS)' ./testbed/e2e/stories
 
 ## Measure
 
@@ -170,43 +170,43 @@ given = $(filter-out file,$(origin $(1)))
 bench_first = $(if $(call given,BENCH),$(if $(call given,BROKERS),bench-brokers),bench-brokers)
 
 bench: $(bench_first) $(if $(findstring -against,$(BENCH)),,bench-go) ## both controllers, on real brokers and on stubs; BENCH='-partitions 10000 -runs 1' for less
-	$(GO) run ./e2e/sidebyside $(BENCH)
+	$(GO) run ./testbed/bench/sidebyside $(BENCH)
 
 bench-brokers: tools ## how long producers wait on real brokers with 4,000 replicas each; BROKERS=-help lists the flags
-	@$(GO) run ./e2e/internal/realbrokers $(BROKERS)
+	@$(GO) run ./testbed/bench/realbrokers $(BROKERS)
 
 costs: ## processor time and memory of each command, path and request at two sizes; COSTS=-help lists the flags
-	@$(GO) run ./e2e/internal/costs $(COSTS)
+	@$(GO) run ./testbed/bench/costs $(COSTS)
 
 failover: tools ## how long writes wait after a broker fails, also under KRaft; FAILOVER='-kills 3 -settings 1' for less
-	@$(GO) run ./e2e/failover $(FAILOVER)
+	@$(GO) run ./testbed/bench/failover $(FAILOVER)
 
 week: tools ## random weeks of work and failures under both controllers; WEEK=-help lists the flags
-	@$(GO) run ./e2e/week $(WEEK)
+	@$(GO) run ./testbed/bench/week $(WEEK)
 
 power-failures: tools ## what random power failures cost under Kafka's controller, KRaft and Baton; POWER=-help lists the flags
-	@$(GO) run ./e2e/internal/powerfailures $(POWER)
+	@$(GO) run ./testbed/bench/powerfailures $(POWER)
 
 bugs: ## plant known bugs, and show which kind of test finds which; BUGS=-first is many times faster
-	$(GO) run ./internal/testkit/bugs $(BUGS)
+	$(GO) run ./testbed/tools/bugs $(BUGS)
 
 mutants: ## draw N small changes of the packages that decide, and list those that the tests do not notice
-	$(GO) run ./internal/testkit/mutants -seed $(or $(SEED),$(strip $(shell od -An -N3 -tu4 /dev/urandom))) -n $(N) $(MUTANTS)
+	$(GO) run ./testbed/tools/mutants -seed $(or $(SEED),$(strip $(shell od -An -N3 -tu4 /dev/urandom))) -n $(N) $(MUTANTS)
 
 fingerprint: ## hashes of what the planner does, which stay the same if code is only renamed or moved; SEEDS=20000 for more than 300
-	@$(GO) run ./internal/testkit/coresim/fingerprint $(if $(call given,SEEDS),-seeds $(SEEDS))
+	@$(GO) run ./testbed/tools/fingerprint $(if $(call given,SEEDS),-seeds $(SEEDS))
 
 ## Write generated files
 
 screenshots: tools ## docs/page: the pictures of the web page that the README and the manual show
-	$(GO) test -count=1 ./e2e/page -run '^TestStates$$' -only-shown -pictures '$(CURDIR)/docs/page'
+	$(GO) test -count=1 ./testbed/e2e/page -run '^TestStates$$' -only-shown -pictures '$(CURDIR)/docs/page'
 
 record-brokers: tools ## the answers of real brokers, which make test compares simulated brokers with
-	$(LONG) -v ./simbroker/internal/conformance -run '^TestRecord$$' -record
+	$(LONG) -v ./testbed/simbroker/internal/conformance -run '^TestRecord$$' -record
 
-released-schemas: ## the OpenAPI schemas of the commit in internal/base/version/LAST_RELEASE, for make test
+released-schemas: ## the OpenAPI schemas of the commit in internal/version/LAST_RELEASE, for make test
 	@mkdir -p .cache
-	git show $$(cat internal/base/version/LAST_RELEASE):admin/openapi.json > .cache/openapi.json
+	git show $$(cat internal/version/LAST_RELEASE):admin/openapi.json > .cache/openapi.json
 	$(GO) test ./admin -run '^TestReleasedSchemas' -pin-schemas $(CURDIR)/.cache/openapi.json
 
 # Parts of the targets above.
@@ -217,7 +217,7 @@ after-test:
 # Some stories cut the network in a namespace of their own. Without this, the run would only fail at its end.
 release-tools:
 	@[ "$$(id -u)" = 0 ] || { echo 'make test-release needs root, for network namespaces, mounts and the packages.'; exit 1; }
-	@e2e/install.sh python node
+	@testbed/e2e/install.sh python node
 
 vet:
 	$(GO) vet ./...
@@ -229,4 +229,4 @@ bench-go:
 	$(GO) test -run '^$$' -bench . -benchmem $(PACKAGES)
 
 bench-e2e: tools
-	BATON_SEED=1 $(LONG) -run '^$$' -bench . -benchtime 20x ./e2e/stories ./e2e/page
+	BATON_SEED=1 $(LONG) -run '^$$' -bench . -benchtime 20x ./testbed/e2e/stories ./testbed/e2e/page

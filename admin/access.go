@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"baton/config"
-	"baton/internal/base/loopback"
+	"baton/internal/loopback"
 )
 
 // Access says which clients may send a request to admin.listener. Over the Unix socket, every request is allowed.

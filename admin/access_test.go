@@ -16,8 +16,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/config"
-	"baton/internal/connect/secure"
-	"baton/internal/testkit/securetest"
+	"baton/kafka/secure"
+	"baton/testbed/kit/securetest"
 )
 
 // authority issues the certificates of a test.

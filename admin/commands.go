@@ -11,10 +11,10 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"baton/internal/base/phrase"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/restart"
-	"baton/internal/model/unknown"
+	"baton/analysis/balance"
+	"baton/cluster/restart"
+	"baton/cluster/unknownlogs"
+	"baton/internal/phrase"
 )
 
 // Line is one line of the response to a command. All lines but the last have only Progress. The last one has the Result, or Error and

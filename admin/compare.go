@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"time"
 
-	"baton/whatif/compare"
+	"baton/analysis/compare"
 )
 
 // PathCompare has the comparison with Kafka's controller.

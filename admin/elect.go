@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"baton/recovery"
+	"baton/partition/unclean"
 )
 
 // Paths of the commands that elect a given replica.

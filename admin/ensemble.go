@@ -1,6 +1,6 @@
 package admin
 
-import "baton/explain/problems"
+import "baton/analysis/verdict"
 
 // ZooKeeperServer is a member of the ZooKeeper ensemble, and its response to the command srvr.
 type ZooKeeperServer struct {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"baton/internal/model/restart"
+	"baton/cluster/restart"
 )
 
 // Kind classifies an error by what a caller can do about it.

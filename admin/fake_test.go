@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"baton/explain/problems"
-	"baton/internal/model/restart"
-	"baton/internal/report/timeline"
-	"baton/journal/entry"
-	"baton/snapshot"
-	"baton/whatif/compare"
+	"baton/admin/timeline"
+	"baton/analysis/compare"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
+	"baton/cluster/restart"
+	"baton/controller/journal/entry"
 )
 
 // fakeNode is a Node that does what its functions say.

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"baton/whatif"
+	"baton/analysis/whatif"
 )
 
 // PathForget has the plan for a broker that will not return (GET, with its id), and carries it out (POST).

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/whatif"
+	"baton/analysis/whatif"
 )
 
 func (f *fakeNode) ForgetPlan(_ context.Context, broker int32) (*whatif.ForgetPlan, error) {

@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"time"
 
-	"baton/explain/problems"
+	"baton/analysis/verdict"
 )
 
 // Forwarder is the part of a Node that knows the other Batons.

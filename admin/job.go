@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"net/http"
 
-	"baton/internal/base/phrase"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
-	"baton/snapshot"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
+	"baton/internal/phrase"
 )
 
 // Paths of the job, and of the reassignments of other tools.

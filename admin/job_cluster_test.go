@@ -11,10 +11,10 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/admin"
-	"baton/internal/base/sleep"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
-	"baton/zkserver"
+	"baton/analysis/balance"
+	"baton/cluster/job"
+	"baton/internal/sleep"
+	"baton/testbed/simzk"
 )
 
 // shrink is the plan that takes the replica of orders-0 away from broker 3.

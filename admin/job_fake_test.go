@@ -3,9 +3,9 @@ package admin
 import (
 	"context"
 
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
-	"baton/snapshot"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
 )
 
 func (f *fakeNode) Job(context.Context) (*job.Progress, error) {

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"time"
 
-	"baton/journal/entry"
+	"baton/controller/journal/entry"
 )
 
 // Journal reads a Baton's own journals and its copies of other Batons' journals.

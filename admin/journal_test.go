@@ -18,7 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/journal/entry"
+	"baton/controller/journal/entry"
 	"baton/partition"
 )
 

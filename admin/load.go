@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"baton/internal/capacity/usage"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/analysis/usage"
 )
 
 // PathLoad has the load of the brokers and their disks, with the busiest partitions up to ?limit=N.

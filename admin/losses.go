@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"baton/explain/problems"
+	"baton/analysis/verdict"
 )
 
 // Paths for losses of records.

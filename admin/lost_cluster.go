@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"time"
 
-	"baton/explain/problems"
+	"baton/analysis/verdict"
 )
 
 // PathLostCluster is the path to which a Baton sends a LostCluster.

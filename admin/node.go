@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"baton/internal/report/timeline"
-	"baton/snapshot"
+	"baton/admin/timeline"
+	"baton/analysis/snapshot"
 )
 
 // Node is a running Baton. Its methods may be called from any goroutine. Cancelling ctx ends the wait for the result, but

@@ -20,8 +20,8 @@ import (
 
 	"baton/admin"
 	"baton/admin/admintest"
-	"baton/internal/testkit/testcluster"
-	"baton/simbroker"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simbroker"
 )
 
 // described sends requests to a Baton, and has a library validate each response against the openapi.json of that Baton.

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"sync"
 
-	"baton/internal/base/phrase"
-	"baton/internal/model/causes"
+	"baton/analysis/verdict/causes"
+	"baton/internal/phrase"
 )
 
 var (

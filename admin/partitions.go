@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"baton/snapshot"
+	"baton/analysis/snapshot"
 )
 
 // PathPartitions lists the partitions in some states, with ?state=STATE (repeatable; all states if there is none) and &limit=N

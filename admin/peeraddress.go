@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"baton/internal/base/loopback"
+	"baton/internal/loopback"
 )
 
 // PeerAddress is what a Baton publishes about its admin.listener.

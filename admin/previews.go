@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/base/cached"
-	"baton/internal/capacity/balance"
-	"baton/snapshot"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/internal/cached"
 )
 
 // PathPreview has what `repair` or `balance` would propose without flags.

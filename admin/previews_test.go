@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/snapshot"
+	"baton/analysis/snapshot"
 )
 
 type busyNode struct {

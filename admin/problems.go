@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"baton/explain/problems"
+	"baton/analysis/verdict"
 )
 
 // Judge is the part of a Node that knows its own problems, too.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/explain/problems"
+	"baton/analysis/verdict"
 )
 
 // judging is a Baton whose verdict has its name, and why it has not asked the active one.

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"baton/explain"
-	"baton/explain/problems"
-	"baton/journal/entry"
+	"baton/analysis/explain"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
+	"baton/analysis/whatif"
+	"baton/controller/journal/entry"
 	"baton/partition"
-	"baton/snapshot"
-	"baton/whatif"
 )
 
 // Paths of the queries. They change nothing, and the active Baton computes the results from a copy of its cluster state.

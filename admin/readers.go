@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 )
 
 // guard is the part of a Node that knows its brokers and the other Batons.

@@ -15,19 +15,19 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"baton/admin/timeline"
+	"baton/analysis/compare"
+	"baton/analysis/explain"
+	"baton/analysis/snapshot"
+	"baton/analysis/usage"
+	"baton/analysis/verdict"
+	"baton/analysis/whatif"
+	"baton/cluster/job"
+	"baton/cluster/restart"
+	"baton/cluster/unknownlogs"
+	"baton/controller/journal/entry"
 	"baton/docs"
-	"baton/explain"
-	"baton/explain/problems"
-	"baton/internal/base/version"
-	"baton/internal/capacity/usage"
-	"baton/internal/model/job"
-	"baton/internal/model/restart"
-	"baton/internal/model/unknown"
-	"baton/internal/report/timeline"
-	"baton/journal/entry"
-	"baton/snapshot"
-	"baton/whatif"
-	"baton/whatif/compare"
+	"baton/internal/version"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the generated page")

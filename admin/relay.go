@@ -14,8 +14,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/base/backoff"
-	"baton/internal/base/sleep"
+	"baton/internal/backoff"
+	"baton/internal/sleep"
 )
 
 // Relay is the part of a Node that passes requests to the active Baton through ZooKeeper. It does not look into requests and responses.

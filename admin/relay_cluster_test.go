@@ -16,15 +16,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
 	"baton/config"
-	"baton/internal/testkit/batontest"
-	"baton/internal/testkit/bubble"
-	"baton/internal/testkit/testcluster"
-	"baton/journal/entry"
+	"baton/controller/journal/entry"
 	"baton/node"
-	"baton/simbroker"
-	"baton/zkserver"
+	"baton/testbed/kit/batontest"
+	"baton/testbed/kit/bubble"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simbroker"
+	"baton/testbed/simzk"
 )
 
 // These tests run real Batons in fake time, on hosts that cannot reach each other's admin.listener.

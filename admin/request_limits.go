@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/base/jsontext"
-	"baton/internal/base/phrase"
-	"baton/internal/base/plaintext"
-	"baton/internal/model/job"
+	"baton/cluster/job"
+	"baton/internal/jsontext"
+	"baton/internal/phrase"
+	"baton/internal/plaintext"
 )
 
 // These limits apply to each request, also to one that another Baton has passed on. The routes have the limits in bytes.

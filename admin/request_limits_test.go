@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"baton/internal/model/job"
+	"baton/cluster/job"
 )
 
 func TestTooManyElementsAreRefusedWhileReading(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"baton/snapshot"
+	"baton/analysis/snapshot"
 )
 
 // stalled is a reader that takes nothing until its channel is closed.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"baton/internal/model/restart"
+	"baton/cluster/restart"
 )
 
 // PathRestart has the record of the last rolling restart. A Baton only stores it, and restarts nothing.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"baton/internal/model/restart"
+	"baton/cluster/restart"
 )
 
 func TestAReplacedRestartIsRecognised(t *testing.T) {

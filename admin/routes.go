@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 // Paths of the commands.

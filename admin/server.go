@@ -14,12 +14,12 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/semaphore"
 
-	"baton/explain/problems"
-	"baton/internal/base/boot"
-	"baton/internal/base/cached"
-	"baton/internal/base/version"
-	"baton/internal/capacity/balance"
-	"baton/internal/capacity/usage"
+	"baton/analysis/balance"
+	"baton/analysis/usage"
+	"baton/analysis/verdict"
+	"baton/internal/boot"
+	"baton/internal/cached"
+	"baton/internal/version"
 )
 
 // Options configure a Server. An empty Listener or Socket is off.

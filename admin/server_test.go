@@ -17,7 +17,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"baton/snapshot"
+	"baton/analysis/snapshot"
 )
 
 func get(t *testing.T, h http.Handler, path string) (int, string) {

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"baton/internal/base/cached"
-	"baton/internal/base/sleep"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/internal/cached"
+	"baton/internal/sleep"
 )
 
 // A result serves for sharedFactor times as long as it took, within these limits.

@@ -15,8 +15,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/base/phrase"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/internal/phrase"
 )
 
 // snapshotWait is how long a client may take to read a snapshot.

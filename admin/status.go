@@ -3,8 +3,8 @@ package admin
 import (
 	"time"
 
-	"baton/explain/problems"
-	"baton/internal/model/job"
+	"baton/analysis/verdict"
+	"baton/cluster/job"
 )
 
 // AnyMember as the target of a handover means any other Baton.

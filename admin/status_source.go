@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 // ClusterReader is the part of a Node that reads the cluster from ZooKeeper while it is not the active controller.

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"baton/internal/report/timeline"
+	"baton/admin/timeline"
 )
 
 // PathTimeline has the figures of the last day, or of the last ?minutes=N, with a point for each &step=MINUTES.

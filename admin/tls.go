@@ -15,7 +15,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/connect/secure"
+	"baton/kafka/secure"
 )
 
 // TLS secures admin.listener.

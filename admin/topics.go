@@ -6,9 +6,9 @@ import (
 	"math"
 	"net/http"
 
-	"baton/internal/capacity/usage"
-	"baton/snapshot"
-	"baton/whatif"
+	"baton/analysis/snapshot"
+	"baton/analysis/usage"
+	"baton/analysis/whatif"
 )
 
 // PathTopics lists topics, with ?search=WORDS, &sort=COLUMN, &reverse=true and &limit=N.

@@ -3,7 +3,7 @@ package admin
 import (
 	"context"
 
-	"baton/internal/model/unknown"
+	"baton/cluster/unknownlogs"
 )
 
 // PathUnknownLogs plans what happens to logs that ZooKeeper does not know, and carries out such a plan.

@@ -3,7 +3,7 @@ package admin
 import (
 	"context"
 
-	"baton/internal/model/unknown"
+	"baton/cluster/unknownlogs"
 )
 
 func (f *fakeNode) ResolveLogs(_ context.Context, r unknown.Request, _ Request) (unknown.Plan, error) {

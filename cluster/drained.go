@@ -1,6 +1,6 @@
 package cluster
 
-import "baton/internal/model/brokerstate"
+import "baton/cluster/brokerstate"
 
 // Drained reports whether an operator has drained the broker: other in-sync replicas lead its partitions.
 func (im *Image) Drained(id int32) bool { return im.brokers.get(id).marks.Is(brokerstate.Drained) }

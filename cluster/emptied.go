@@ -1,6 +1,6 @@
 package cluster
 
-import "baton/internal/model/brokerstate"
+import "baton/cluster/brokerstate"
 
 // BeingEmptied reports whether a job empties the broker, so that it gets new partitions only if there are too few other brokers.
 func (im *Image) BeingEmptied(id int32) bool {

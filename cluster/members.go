@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"baton/internal/model/brokerstate"
+	"baton/cluster/brokerstate"
 )
 
 // brokerInfo is everything that the image knows about one broker id.

@@ -1,6 +1,6 @@
 package cluster
 
-import "baton/internal/model/brokerstate"
+import "baton/cluster/brokerstate"
 
 // Placement is an occasion on which a broker gets a new replica. The less urgent it is, the more states exclude a broker.
 type Placement int

@@ -1,6 +1,6 @@
 package cluster
 
-import "baton/internal/model/brokerstate"
+import "baton/cluster/brokerstate"
 
 // BrokerState returns the state of a broker id.
 func (im *Image) BrokerState(id int32) brokerstate.State {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"baton/internal/auth/kerberos"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 // Mode says when this Baton claims the controller role.

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"baton/internal/base/loopback"
-	"baton/internal/base/phrase"
+	"baton/internal/loopback"
+	"baton/internal/phrase"
 )
 
 // Kafka's security protocols.

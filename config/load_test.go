@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/testkit/plaintexttest"
+	"baton/testbed/kit/plaintexttest"
 )
 
 const minimal = "node.id=2000001\nzookeeper.connect=zk:2181\nlisteners=PLAINTEXT://h:19092\n"

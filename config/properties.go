@@ -11,7 +11,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"baton/internal/base/plaintext"
+	"baton/internal/plaintext"
 )
 
 // maxFileBytes limits the size of a properties file, so that a wrong path (a log, a device) fails instead of filling the

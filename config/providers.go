@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"baton/internal/base/plaintext"
+	"baton/internal/plaintext"
 )
 
 // Config providers supply values from outside of the configuration file. A value refers to them as ${PROVIDER:PATH:KEY} or

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 // strategies are the values of unclean.recovery.strategy.

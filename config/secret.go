@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unique"
 
-	"baton/internal/base/phrase"
-	"baton/internal/base/sensitive"
+	"baton/internal/phrase"
+	"baton/internal/sensitive"
 )
 
 // Hidden is shown instead of a secret value.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/base/sensitive"
-	"baton/internal/testkit/tier"
+	"baton/internal/sensitive"
+	"baton/testbed/kit/tier"
 )
 
 const marker = "MaRkEr-7531"

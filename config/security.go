@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"baton/internal/auth/acl"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 // AuthorizerKind says what authorizer.class.name means for Baton.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"baton/internal/base/sealed"
+	"baton/internal/sealed"
 )
 
 // The names in a Baton's directory.

@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"baton/internal/base/spelling"
+	"baton/internal/spelling"
 )
 
 // suggest returns the known key that an unknown one may be meant as, "" if there is none.

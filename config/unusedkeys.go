@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/base/spelling"
+	"baton/internal/spelling"
 )
 
 // settingName matches the name of a setting. No part of a private key or of a user name with a password looks like that.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/base/units"
+	"baton/internal/units"
 )
 
 // Usage has the settings for measuring the load of the brokers.

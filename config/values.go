@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/base/javastring"
-	"baton/internal/base/phrase"
+	"baton/internal/javastring"
+	"baton/internal/phrase"
 )
 
 // The errors of the parsers below name only what was expected; KeyError adds the file, the key and the value. Like

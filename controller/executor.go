@@ -9,7 +9,7 @@ import (
 
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 )
 
 // writers is how many commits of one class run concurrently. A batch with a conflict must not delay the next ones.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"baton/controller/api"
-	"baton/internal/base/parallel"
+	"baton/internal/parallel"
 )
 
 // LogDirs sends a job's requests about log directories to brokers. It returns the event with the answer or the error, within a time limit.

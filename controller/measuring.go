@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"baton/controller/api"
-	"baton/internal/base/parallel"
+	"baton/internal/parallel"
 )
 
 // Measurer reads the logs of replicas from brokers. When ctx ends, it returns what it has. Logs without a result count as not available.

@@ -9,8 +9,8 @@ import (
 
 	"baton/cluster"
 	"baton/controller/api"
-	"baton/internal/model/election"
 	"baton/partition"
+	"baton/partition/election"
 )
 
 func question1(token uint64) api.Measure {

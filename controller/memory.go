@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/planner"
+	"baton/controller/planner"
 )
 
 const (

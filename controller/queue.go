@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"baton/controller/api"
-	"baton/internal/base/sleep"
-	"baton/planner"
+	"baton/controller/planner"
+	"baton/internal/sleep"
 )
 
 // maxCalls limits the calls of clients and brokers in the queue. Internal events need no limit: each one is the result of a request, and there

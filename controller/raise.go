@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"baton/controller/api"
+	"baton/controller/planner"
 	"baton/epoch"
-	"baton/planner"
 )
 
 // ReclaimError is an ErrReclaim with the epoch that the next claim has to exceed.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"baton/controller/api"
+	"baton/controller/planner"
 	"baton/epoch"
 	"baton/partition"
-	"baton/planner"
 )
 
 // ErrReclaim ends a term because a broker or a partition state has a higher controller epoch.

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"baton/controller/api"
+	"baton/controller/planner"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

@@ -90,7 +90,7 @@ func Pages(root string) (map[string]string, error) {
 		case err != nil:
 			return err
 		case d.IsDir() && path != root && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata"),
-			path == filepath.Join(root, "e2e", "logs"):
+			path == filepath.Join(root, "testbed", "e2e", "logs"):
 			return filepath.SkipDir
 		case d.IsDir() || filepath.Ext(path) != ".md":
 			return nil

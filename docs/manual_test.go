@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"baton/docs"
-	"baton/internal/base/version"
+	"baton/internal/version"
 )
 
 var (
@@ -93,7 +93,7 @@ func TestOneName(t *testing.T) {
 
 func alerts(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("../metrics/rules/alerts.yml")
+	text, err := os.ReadFile("../admin/metrics/rules/alerts.yml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,13 +7,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
 // developerPages name files, packages and Go identifiers; paths begin at the directory behind them.
 var developerPages = map[string]string{"ARCHITECTURE.md": ".", "docs/development/testing.md": ".",
-	"docs/performance.md": ".", "docs/reference/glossary.md": ".", "e2e/README.md": "e2e"}
+	"docs/performance.md": ".", "docs/reference/glossary.md": ".", "testbed/e2e/README.md": "testbed"}
 
 var (
 	filePath   = regexp.MustCompile(`^[a-z0-9_]+(/[\w.*-]+)+$|^[\w*]+\.go$`)
@@ -35,10 +36,9 @@ func TestNamedCodeExists(t *testing.T) {
 					t.Errorf("%s: there is no %s", page, name)
 				}
 			case id != nil:
-				if dir := filepath.Join(root, id[1]); isDir(dir) && !declares(t, dir, id[2]) {
+				dirs := packagesCalled(id[1])
+				if len(dirs) > 0 && !slices.ContainsFunc(dirs, func(dir string) bool { return declares(t, dir, id[2]) }) {
 					t.Errorf("%s: package %s has no %s", page, id[1], id[2])
-				} else if !isDir(dir) && isDir(filepath.Join("..", "e2e", id[1])) && !declares(t, filepath.Join("..", "e2e", id[1]), id[2]) {
-					t.Errorf("%s: package e2e/%s has no %s", page, id[1], id[2])
 				}
 			}
 		}
@@ -52,6 +52,15 @@ func TestNamedCodeExists(t *testing.T) {
 			}
 		}
 	}
+}
+
+// packagesCalled returns the directories with a name at the top of the repository, in one of those, or in a folder of the testbed.
+func packagesCalled(name string) (dirs []string) {
+	for _, parent := range []string{".", "[a-z]*", "testbed/*"} {
+		found, _ := filepath.Glob(filepath.Join("..", parent, name))
+		dirs = append(dirs, slices.DeleteFunc(found, func(dir string) bool { return !isDir(dir) })...)
+	}
+	return dirs
 }
 
 var fenced = regexp.MustCompile("(?s)```.*?```")

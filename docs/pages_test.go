@@ -52,11 +52,11 @@ func TestLinks(t *testing.T) {
 
 // runners are the tests that run the commands of pages.
 var runners = map[string]string{
-	"docs/install.md": "e2e/stories.TestTakeoverPages", "docs/takeover.md": "e2e/stories.TestTakeoverPages", "docs/migration.md": "e2e/stories.TestTakeoverPages",
-	"docs/first-hour.md":    "e2e/stories.TestTakeoverPages",
-	"docs/restart.md":       "e2e/stories.TestMaintenancePage",
-	"docs/security.md":      "e2e/stories.TestSecurityPage",
-	"docs/compatibility.md": "e2e/stories.TestBesideOtherSoftware",
+	"docs/install.md": "testbed/e2e/stories.TestTakeoverPages", "docs/takeover.md": "testbed/e2e/stories.TestTakeoverPages", "docs/migration.md": "testbed/e2e/stories.TestTakeoverPages",
+	"docs/first-hour.md":    "testbed/e2e/stories.TestTakeoverPages",
+	"docs/restart.md":       "testbed/e2e/stories.TestMaintenancePage",
+	"docs/security.md":      "testbed/e2e/stories.TestSecurityPage",
+	"docs/compatibility.md": "testbed/e2e/stories.TestBesideOtherSoftware",
 	"docs/operations.md":    "cmd/controller.TestPages", "docs/monitoring.md": "cmd/controller.TestPages", "docs/troubleshooting.md": "cmd/controller.TestPages",
 	"docs/recovery.md": "cmd/controller.TestPages", "docs/upgrade.md": "cmd/controller.TestPages",
 	"docs/demo.md": "cmd/controller.TestDemoPage", "docs/balance.md": "cmd/controller.TestBalancePage",

@@ -21,7 +21,7 @@ func TestLinksInTheCode(t *testing.T) {
 		case err != nil:
 			return err
 		case d.IsDir() && path != ".." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata"),
-			path == filepath.Join("..", "e2e", "logs"), path == filepath.Join("..", "dist"), path == filepath.Join("..", "bin"):
+			path == filepath.Join("..", "testbed", "e2e", "logs"), path == filepath.Join("..", "dist"), path == filepath.Join("..", "bin"):
 			return filepath.SkipDir
 		case d.IsDir() || !slices.Contains(kinds, filepath.Ext(path)):
 			return nil

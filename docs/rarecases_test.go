@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"baton/internal/testkit/exemption"
+	"baton/testbed/judge/exemption"
 )
 
 func rareCasesPage() string {

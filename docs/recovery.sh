@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Creates the incident of recovery.md on this machine: a topic with three replicas, of which one lacks a few records and one lacks many, both
 # restarted since, and a leader that dies and whose disk is kept. Baton recovers partition 0. Kafka's own controller recovers partition 1, which
-# is in the same state. What both have lost is then read from the kept disk. TestRecoveryPage in e2e/stories runs this file.
+# is in the same state. What both have lost is then read from the kept disk. TestRecoveryPage in testbed/e2e/stories runs this file.
 #
 # It needs bash, Java, `baton`, and the `bin` directory of Kafka 2.5 to 3.9 in the PATH. Everything else is in one directory.
 set -euo pipefail

@@ -17,11 +17,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"baton/admin/metrics"
+	"baton/analysis/verdict/causes"
 	"baton/config"
 	"baton/docs"
-	"baton/internal/model/causes"
-	"baton/internal/model/waits"
-	"baton/metrics"
+	"baton/internal/waits"
 	"baton/zkstore"
 )
 
@@ -285,8 +285,8 @@ func snapshotPage(t *testing.T) string {
 	t.Helper()
 	var declarations []ast.Decl
 	for _, name := range []string{"document.go", "job.go", "load.go", "disk_moves.go", "recovery.go", "forecast.go", "quorum.go",
-		"settings.go", "../partition/gaps.go", "../internal/model/job/held_up.go"} {
-		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", "snapshot", name), nil, parser.ParseComments)
+		"settings.go", "../../partition/gaps.go", "../../cluster/job/held_up.go"} {
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", "analysis", "snapshot", name), nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}

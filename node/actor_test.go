@@ -12,10 +12,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
-	"baton/check"
+	"baton/admin/check"
+	"baton/admin/metrics"
 	"baton/cluster"
 	"baton/config"
-	"baton/metrics"
 	"baton/node/internal/liveness"
 	"baton/node/internal/process"
 	"baton/node/internal/session"

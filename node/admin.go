@@ -8,16 +8,16 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/explain/problems"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
-	"baton/internal/model/restart"
-	"baton/internal/model/unknown"
-	"baton/internal/report/timeline"
-	"baton/journal/entry"
-	"baton/snapshot"
-	"baton/whatif"
-	"baton/whatif/compare"
+	"baton/admin/timeline"
+	"baton/analysis/balance"
+	"baton/analysis/compare"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
+	"baton/analysis/whatif"
+	"baton/cluster/job"
+	"baton/cluster/restart"
+	"baton/cluster/unknownlogs"
+	"baton/controller/journal/entry"
 )
 
 // The methods of this file implement the interfaces of package admin. Each forwards to the part that does the work.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
 	"baton/internal/auth/acl"
 	"baton/node/internal/process"
 	"baton/node/internal/role"

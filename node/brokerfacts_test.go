@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
 	"baton/config"
 	"baton/node/internal/process"
 )

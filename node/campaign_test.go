@@ -14,8 +14,8 @@ import (
 	"baton/admin"
 	"baton/controller"
 	"baton/controller/api"
+	"baton/controller/planner"
 	"baton/node/internal/process"
-	"baton/planner"
 	"baton/zkstore"
 )
 

@@ -8,11 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/config"
-	"baton/internal/connect/secure/sasl"
+	"baton/kafka/sasl"
+	"baton/kafka/wire"
 	"baton/node/internal/process"
-	"baton/wire"
 )
 
 func frameOf(t *testing.T, req kmsg.Request) []byte {

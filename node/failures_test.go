@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/controller/planner"
 	"baton/node/internal/process"
-	"baton/planner"
 	"baton/zkstore"
 )
 

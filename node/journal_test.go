@@ -20,16 +20,16 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/connect/secure"
-	"baton/internal/testkit/batontest"
-	"baton/internal/testkit/securetest"
-	"baton/internal/testkit/testcluster"
-	"baton/internal/testkit/tier"
-	"baton/journal/entry"
+	"baton/controller/journal/entry"
+	"baton/kafka/secure"
 	"baton/node"
 	"baton/partition"
-	"baton/simbroker"
-	"baton/zkserver"
+	"baton/testbed/kit/batontest"
+	"baton/testbed/kit/securetest"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/kit/tier"
+	"baton/testbed/simbroker"
+	"baton/testbed/simzk"
 )
 
 // cutNetwork is TCP until the host is offline.

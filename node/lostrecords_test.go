@@ -8,9 +8,9 @@ import (
 	"baton/admin"
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/internal/model/loss"
 	"baton/node/internal/process"
 	"baton/partition"
+	"baton/partition/loss"
 )
 
 // A loss stays until an operator has confirmed at least its size, whichever Baton is asked.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/kafka/wire"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/role"
-	"baton/wire"
-	"baton/zkserver"
+	"baton/testbed/simzk"
 )
 
 // A node that is given no network uses that of the host, for its listeners and for its connections.

@@ -8,13 +8,15 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
+	"baton/admin/metrics"
+	"baton/admin/timeline"
 	"baton/config"
 	"baton/controller/api"
-	"baton/internal/base/boot"
-	"baton/internal/report/timeline"
-	"baton/journal"
-	"baton/metrics"
+	"baton/controller/journal"
+	"baton/controller/statelog"
+	"baton/internal/boot"
+	"baton/kafka/server"
 	"baton/node/internal/batons"
 	"baton/node/internal/comparison"
 	"baton/node/internal/history"
@@ -25,8 +27,6 @@ import (
 	"baton/node/internal/role"
 	"baton/node/internal/security"
 	"baton/node/internal/view"
-	"baton/server"
-	"baton/statelog"
 )
 
 // Node is a Baton process. Run starts it.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/simbroker"
+	"baton/testbed/simbroker"
 )
 
 func TestOfflineBrokerKeepsItsRackOverARestart(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/connect/secure"
-	"baton/internal/testkit/securetest"
-	"baton/simbroker"
+	"baton/kafka/secure"
+	"baton/testbed/kit/securetest"
+	"baton/testbed/simbroker"
 )
 
 // tlsNetwork is the network of a simulated broker whose listener uses TLS and requires client certificates.

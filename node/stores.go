@@ -2,7 +2,7 @@ package node
 
 import (
 	"baton/config"
-	"baton/internal/connect/secure"
+	"baton/kafka/secure"
 	"baton/node/internal/security"
 )
 

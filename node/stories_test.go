@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
-	"baton/jute"
-	"baton/simbroker"
-	"baton/snapshot"
-	"baton/zkserver"
+	"baton/analysis/snapshot"
+	"baton/testbed/simbroker"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 )
 
 const a1, b2 = 2_000_001, 2_000_002

@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
+	"baton/cluster/topicsettings"
 	"baton/controller/api"
+	"baton/controller/planner"
 	"baton/node/internal/process"
-	"baton/planner"
-	"baton/topicconfig"
 )
 
 // A term decides by the oldest protocol of the brokers, also if they report it after the claim.

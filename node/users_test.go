@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/config"
 	"baton/internal/auth/acl"
 	"baton/node/internal/process"

@@ -7,10 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"baton/check"
+	"baton/admin/check"
+	"baton/admin/timeline"
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/report/timeline"
+	"baton/kafka/leaderends"
+	"baton/kafka/server"
 	"baton/node/internal/access"
 	"baton/node/internal/backups"
 	"baton/node/internal/batons"
@@ -34,8 +36,6 @@ import (
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/node/internal/view"
-	"baton/sample"
-	"baton/server"
 	"baton/zkstore"
 )
 

@@ -15,12 +15,12 @@ import (
 	"go.uber.org/zap"
 
 	"baton/internal/auth/acl"
-	"baton/internal/testkit/bubble"
-	"baton/internal/testkit/testcluster"
-	"baton/jute"
-	"baton/simbroker"
-	"baton/zkserver"
+	"baton/testbed/kit/bubble"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simbroker"
+	"baton/testbed/simzk"
 	"baton/zkstore"
+	"baton/zkstore/jute"
 )
 
 const zooKeeperHost, toolHost = "10.0.9.1", "10.0.8.1"

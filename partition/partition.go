@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"baton/epoch"
-	"baton/internal/model/election"
 	"baton/isr"
+	"baton/partition/election"
 )
 
 // ID is Kafka's TopicPartition.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"baton/internal/auth/acl"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"go.uber.org/zap"
 )

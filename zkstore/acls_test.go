@@ -12,8 +12,8 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/internal/auth/acl"
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 )
 
 // aclChange is a call of WatchACLs' callback: the content by path, or an error's text.

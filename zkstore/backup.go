@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/base/sleep"
-	"baton/jute"
+	"baton/internal/sleep"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // A backup has what describes a cluster, and nothing that orders a change: a deletion or a reassignment that returned with it could remove

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // readACLs returns the ACLs of znodes that were just read. ZooKeeper needs a request for each ACL, which would be most of the time of a

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"baton/internal/base/ordered"
-	"baton/internal/base/phrase"
-	"baton/internal/base/sensitive"
+	"baton/internal/ordered"
+	"baton/internal/phrase"
+	"baton/internal/sensitive"
 )
 
 // This file says what a restore would take back. No text has the content of a user, a token or a password.

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"unicode"
 
-	"baton/internal/base/sealed"
-	"baton/internal/base/units"
-	"baton/jute"
+	"baton/internal/sealed"
+	"baton/internal/units"
+	"baton/zkstore/jute"
 )
 
 // A backup's file has lines of JSON, compressed with gzip: a BackupHead, and then each znode after its parent. No error quotes the content

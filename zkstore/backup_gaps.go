@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 	"baton/zkstore/internal/client"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 var (

@@ -17,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 )
 
 // site is the address of a ZooKeeper whose files a test replaces. It needs fake time.

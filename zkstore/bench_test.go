@@ -8,13 +8,13 @@ import (
 
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/internal/testkit/benchsize"
 	"baton/partition"
+	"baton/testbed/kit/benchsize"
 
 	"github.com/go-zookeeper/zk"
 )
 
-// manyStates makes n partitions' state znodes, of 50 partitions a topic as in e2e/sidebyside, under a claim.
+// manyStates makes n partitions' state znodes, of 50 partitions a topic as in testbed/bench/sidebyside, under a claim.
 func manyStates(tb testing.TB, cfg Config, n int) (*Session, *Store, []api.Write) {
 	tb.Helper()
 	cfg.Dialer = dial

@@ -8,12 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/base/backoff"
-	"baton/internal/base/sleep"
-	"baton/jute"
+	"baton/cluster/observed"
+	"baton/internal/backoff"
+	"baton/internal/sleep"
 	"baton/partition"
-	"baton/whatif/observed"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"go.uber.org/zap"
 )

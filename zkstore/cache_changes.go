@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
+	"baton/cluster/observed"
 	"baton/isr"
-	"baton/jute"
 	"baton/partition"
-	"baton/whatif/observed"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 const (

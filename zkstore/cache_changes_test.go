@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"baton/jute"
+	"baton/cluster/observed"
 	"baton/partition"
-	"baton/whatif/observed"
+	"baton/zkstore/jute"
 )
 
 // reported is an image with a reporter, which gets events and answers without a server.

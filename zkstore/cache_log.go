@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"baton/cluster/observed"
 	"baton/isr"
-	"baton/jute"
 	"baton/partition"
-	"baton/whatif/observed"
+	"baton/zkstore/jute"
 )
 
 // While the active Baton promises to log its writes (write_log.go), a standby removes its watch on topics and states, and reads only the

@@ -20,12 +20,12 @@ import (
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/internal/testkit/benchsize"
-	"baton/jute"
 	"baton/partition"
-	"baton/zkserver"
+	"baton/testbed/kit/benchsize"
+	"baton/testbed/simzk"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

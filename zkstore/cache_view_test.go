@@ -9,13 +9,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/cluster/observed"
 	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
-	"baton/jute"
 	"baton/partition"
-	"baton/whatif/observed"
-	"baton/zkserver"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 )
 
 // standbyWithTopics returns a standby whose cache has topic t with two states and topic u with none, and another session.

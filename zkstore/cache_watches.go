@@ -1,8 +1,8 @@
 package zkstore
 
 import (
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // The requests that set and remove the watches of a standby cache. The server handles them in their order.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/base/sleep"
-	"baton/jute"
+	"baton/internal/sleep"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // This file finds out whether a backup is outdated. It reads, and sets no watch: a recursive one would report each write of an election,

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"go.uber.org/zap"
 )

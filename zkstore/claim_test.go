@@ -8,7 +8,7 @@ import (
 
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 func TestAClaimFencesAfterTheResignation(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"baton/controller/api"
 	"baton/epoch"
 	"baton/isr"
-	"baton/jute"
 	"baton/partition"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"baton/controller/api"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // configChange is a change of one entity's configuration below /config.

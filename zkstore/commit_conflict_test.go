@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"baton/controller/api"
-	"baton/internal/testkit/tier"
-	"baton/jute"
 	"baton/partition"
-	"baton/zkserver"
+	"baton/testbed/kit/tier"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 )
 
 // moveEveryFifth writes every fifth state as another client would.

@@ -6,9 +6,9 @@ import (
 	"sync"
 
 	"baton/controller/api"
-	"baton/internal/base/ordered"
-	"baton/jute"
+	"baton/internal/ordered"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // creation is one operation of createStates with its purpose.

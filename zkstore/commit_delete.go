@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"baton/controller/api"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 func markerPath(topic string) string { return childPath(pathDeleteTopics, topic) }

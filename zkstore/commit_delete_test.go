@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"baton/controller/api"
-	"baton/jute"
 	"baton/partition"
+	"baton/zkstore/jute"
 )
 
 // doomed creates a topic with n partitions, its configuration and its marker.

@@ -6,8 +6,8 @@ import (
 	"iter"
 
 	"baton/controller/api"
-	"baton/jute"
 	"baton/partition"
+	"baton/zkstore/jute"
 )
 
 // Ten thousand small topics need a write each to be created or changed, and three to be deleted. These nearly always succeed, and may be

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"baton/controller/api"
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 // setsOfRewrite is how often one multi writes a state znode to raise its version.

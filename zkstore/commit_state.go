@@ -7,9 +7,9 @@ import (
 
 	"baton/controller/api"
 	"baton/isr"
-	"baton/jute"
 	"baton/partition"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // stateItem is one state znode to write. It belongs to one batch, and leaves it when its result is reported.

@@ -7,8 +7,8 @@ import (
 
 	"baton/cluster"
 	"baton/controller/api"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // setTopic rewrites a topic's znode if it has the expected version.

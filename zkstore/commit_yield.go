@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 )
 
 // ZooKeeper answers a session in order, and an election needs a dozen round trips: for the brokers, and for its writes. While many topics

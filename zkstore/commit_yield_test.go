@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"baton/controller/api"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 func markAll(topics int) (paths []string, writes []api.Write) {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"baton/internal/auth/kerberos"
-	"baton/internal/model/election"
 	"baton/partition"
+	"baton/partition/election"
 	"baton/zkstore/internal/client"
 
 	"go.uber.org/zap"

@@ -7,8 +7,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/controller/api"
-	"baton/internal/model/loss"
 	"baton/partition"
+	"baton/partition/loss"
 )
 
 // An election that loses records, or may, is recorded in /baton/losses before its state is written. Otherwise a Baton that ends between

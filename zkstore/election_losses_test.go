@@ -8,8 +8,8 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/controller/api"
-	"baton/internal/model/loss"
-	"baton/jute"
+	"baton/partition/loss"
+	"baton/zkstore/jute"
 )
 
 // electWithLoss commits an election of broker 1 in t-0 that has not waited for broker 3, and checks that its state is written.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/testkit/bubble"
-	"baton/internal/testkit/tier"
-	"baton/zkserver"
+	"baton/testbed/kit/bubble"
+	"baton/testbed/kit/tier"
+	"baton/testbed/simzk"
 )
 
 // embeddedServer is the server of testServer with -short, in this process. Without -short the same tests run on a real ZooKeeper,

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"go.uber.org/zap"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/jute"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 	"go.uber.org/zap"

@@ -11,8 +11,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // An exchange is a conversation of two sessions in one ephemeral znode, /baton/requests/SESSION-RANDOM. The name has the session that

@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 // echo answers each message with itself, until the exchange is closed. It reports each exchange's messages at its end.

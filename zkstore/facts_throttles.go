@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"baton/internal/model/job"
+	"baton/cluster/job"
 	"baton/zkstore/internal/client"
 )
 

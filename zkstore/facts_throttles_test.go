@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"baton/internal/model/job"
+	"baton/cluster/job"
 )
 
 // Facts have the throttles that are set, and no other key of a configuration.

@@ -14,13 +14,13 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/cluster/crashloop"
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/internal/base/ordered"
-	"baton/internal/model/crashloop"
-	"baton/jute"
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"baton/controller/api"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 	"baton/partition"
 	"baton/zkstore/internal/client"
 

@@ -8,7 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/controller/api"
-	"baton/internal/base/plaintext"
+	"baton/internal/plaintext"
 	"baton/zkstore/internal/client"
 )
 

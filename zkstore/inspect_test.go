@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/internal/base/ordered"
-	"baton/jute"
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

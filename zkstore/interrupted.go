@@ -7,7 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 // Interruption says that a Baton has fenced a broker's controller while that may have been in the middle of an event.

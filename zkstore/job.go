@@ -10,10 +10,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/model/job"
-	"baton/jute"
+	"baton/cluster/job"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
+	"baton/zkstore/jute"
 )
 
 // A job is an operator's decision, so these writes need no claim. Two rules keep the head and its steps together, whoever crashes or

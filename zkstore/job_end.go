@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"baton/internal/model/job"
-	"baton/jute"
+	"baton/cluster/job"
 	"baton/partition"
+	"baton/zkstore/jute"
 )
 
 // ErrBatonActive says that a Baton is the active controller, which ends a cancelled job itself.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/model/job"
+	"baton/cluster/job"
 )
 
 func TestEndCancelledJob(t *testing.T) {

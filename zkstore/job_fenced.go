@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"baton/cluster/job"
 	"baton/epoch"
-	"baton/internal/model/job"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // An automatic repair is the decision of a controller, and only a controller knows what a job has begun. So these writes need

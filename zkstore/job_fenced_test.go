@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"baton/cluster/job"
 	"baton/epoch"
-	"baton/internal/model/job"
 )
 
 func TestAutomaticRepairNeedsItsClaimAndTheLastJob(t *testing.T) {

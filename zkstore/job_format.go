@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"slices"
 
-	"baton/internal/base/jsontext"
-	"baton/internal/model/job"
+	"baton/cluster/job"
+	"baton/internal/jsontext"
 )
 
 // The stored form of a job:

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"baton/internal/model/job"
+	"baton/cluster/job"
 )
 
 // Older releases read the head with decodeRecord.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/model/job"
-	"baton/jute"
+	"baton/cluster/job"
+	"baton/zkstore/jute"
 )
 
 func jobOf(id string, steps int) job.Job {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 
-	"baton/internal/base/jsontext"
-	"baton/internal/base/plaintext"
+	"baton/internal/jsontext"
+	"baton/internal/plaintext"
 	"baton/partition"
 )
 

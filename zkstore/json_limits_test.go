@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/cluster/quota"
 	"baton/controller/api"
 	"baton/isr"
-	"baton/jute"
 	"baton/partition"
-	"baton/quota"
+	"baton/zkstore/jute"
 )
 
 // Each content has one value that is replaced by values at the limits of what is valid, and by values beyond them.

@@ -4,9 +4,9 @@ import (
 	"reflect"
 	"testing"
 
-	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
+	"baton/partition/election"
 )
 
 // Kafka's controller reads only "isr", which has neither the damaged replicas nor, after a loss on all of them, any other.

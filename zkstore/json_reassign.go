@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"baton/controller/api"
-	"baton/internal/base/ordered"
+	"baton/internal/ordered"
 	"baton/partition"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 type controllerJSON struct {

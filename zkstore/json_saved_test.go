@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"baton/internal/testkit/plaintexttest"
+	"baton/testbed/kit/plaintexttest"
 )
 
 // Some znodes are written from files. Kafka reads them in all encodings that editors use.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 
 	"baton/epoch"
-	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
+	"baton/partition/election"
 )
 
 // encodeState returns the content of a state znode; the PartitionEpoch is not part of it.

@@ -8,8 +8,8 @@ import (
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/isr"
-	"baton/jute"
 	"baton/partition"
+	"baton/zkstore/jute"
 )
 
 func TestDecodeState(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"baton/cluster"
 	"baton/controller/api"
-	"baton/internal/base/ordered"
+	"baton/internal/ordered"
 	"baton/partition"
 )
 

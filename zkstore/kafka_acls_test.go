@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/controller/api"
-	"baton/e2e/kafka"
 	"baton/partition"
+	"baton/testbed/e2e/kafka"
 )
 
 // TestACLsAreThoseOfKafka compares the ACLs of what Baton and a broker create in a ZooKeeper that requires a login. Then the broker becomes the

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"baton/e2e/kafka"
-	"baton/internal/testkit/kdctest"
-	"baton/internal/testkit/localkdc"
-	"baton/internal/testkit/tier"
+	"baton/testbed/e2e/kafka"
+	"baton/testbed/kit/kdctest"
+	"baton/testbed/kit/localkdc"
+	"baton/testbed/kit/tier"
 )
 
 // Real servers give a principal one of the identities that `baton check` expects, and those without Kerberos cause clear errors.

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"baton/internal/auth/kerberos"
-	"baton/internal/testkit/kdctest"
-	"baton/internal/testkit/localkdc"
-	"baton/internal/testkit/securetest"
-	"baton/zkserver"
+	"baton/testbed/kit/kdctest"
+	"baton/testbed/kit/localkdc"
+	"baton/testbed/kit/securetest"
+	"baton/testbed/simzk"
 	"baton/zkstore/internal/zktest"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/model/loss"
+	"baton/partition/loss"
 )
 
 // Elections pass a broker over in 10,000 partitions, and a repair replaces all its replicas. A later proven loss still has to be listed.

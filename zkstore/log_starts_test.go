@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"baton/cluster/job"
 	"baton/controller/api"
-	"baton/internal/model/job"
 )
 
 func TestOwnThrottlesAreNoChangeOfSettings(t *testing.T) {

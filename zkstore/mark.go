@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/base/ordered"
-	"baton/jute"
+	"baton/internal/ordered"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // This file notices that ZooKeeper has returned with older data. The server's zxid is not enough for that, because an ensemble raises it

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 )
 
 // lostChanges leave the controller epoch as it is.

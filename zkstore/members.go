@@ -8,8 +8,8 @@ import (
 	"fmt"
 
 	"baton/epoch"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 func describeMember(m Member, err error) string {

@@ -8,14 +8,14 @@ import (
 	"strconv"
 	"strings"
 
+	"baton/cluster/job"
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/internal/base/ordered"
-	"baton/internal/base/sensitive"
-	"baton/internal/model/job"
-	"baton/jute"
+	"baton/internal/ordered"
+	"baton/internal/sensitive"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
+	"baton/zkstore/jute"
 )
 
 // MigrationFacts matter only for a migration to KRaft.

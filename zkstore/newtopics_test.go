@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"baton/controller/api"
-	"baton/jute"
 	"baton/partition"
-	"baton/zkserver"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 )
 
 // Many new topics are read by multiRead, and their later changes are reported.

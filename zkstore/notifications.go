@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"baton/controller/api"
-	"baton/jute"
 	"baton/partition"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // notificationSlice is how many notifications are read before other pending reads. A backlog whose child list was too long for the client

@@ -1,8 +1,8 @@
 package zkstore
 
 import (
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 func (s *Session) opCreate(path string, data []byte, flags int32) jute.MultiOp {

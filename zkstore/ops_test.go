@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"baton/isr"
-	"baton/jute"
 	"baton/partition"
+	"baton/zkstore/jute"
 )
 
 // setState writes what a jute.SetDataRequest would.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"baton/cluster/crashloop"
 	"baton/controller/api"
-	"baton/internal/model/crashloop"
-	"baton/internal/model/loss"
+	"baton/partition/loss"
 	"baton/zkstore/internal/client"
 )
 

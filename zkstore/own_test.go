@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/cluster/crashloop"
+	"baton/cluster/restart"
 	"baton/controller/api"
-	"baton/internal/model/crashloop"
-	"baton/internal/model/loss"
-	"baton/internal/model/restart"
-	"baton/jute"
-	"baton/planner"
+	"baton/controller/planner"
+	"baton/partition/loss"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"baton/jute"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
+	"baton/zkstore/jute"
 
 	"go.uber.org/zap"
 )

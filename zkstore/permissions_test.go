@@ -11,11 +11,11 @@ import (
 
 	"baton/controller/api"
 	"baton/internal/auth/kerberos"
-	"baton/jute"
 	"baton/partition"
-	"baton/zkserver"
+	"baton/testbed/simzk"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/zktest"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 	"go.uber.org/zap"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"baton/controller/api"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 	"baton/partition"
 )
 

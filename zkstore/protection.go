@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // ProtectionFix is what an operator can do about RoleView.Protection if Baton has no login for ZooKeeper.

@@ -9,7 +9,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/epoch"
-	"baton/zkserver"
+	"baton/testbed/simzk"
 )
 
 // serverWithACLs starts an embedded ZooKeeper for one test, and returns a connection that is authenticated as the user kafka.

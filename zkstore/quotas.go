@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"baton/cluster/quota"
 	"baton/controller/api"
-	"baton/internal/base/ordered"
-	"baton/quota"
+	"baton/internal/ordered"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
 )

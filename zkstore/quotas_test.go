@@ -7,8 +7,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"baton/cluster/quota"
 	"baton/controller/api"
-	"baton/quota"
 )
 
 func rateJSON(v string) string {

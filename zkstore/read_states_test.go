@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/jute"
 	"baton/partition"
-	"baton/zkserver"
+	"baton/testbed/simzk"
 	"baton/zkstore/internal/parallel"
+	"baton/zkstore/jute"
 )
 
 // states creates n partition states as another client would, without every tenth of them. One is garbage.

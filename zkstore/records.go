@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/model/crashloop"
-	"baton/internal/model/loss"
+	"baton/cluster/crashloop"
+	"baton/partition/loss"
 )
 
 // The znodes of this file have what operators must still know after all Batons have restarted. No decision about a partition depends on

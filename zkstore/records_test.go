@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/model/loss"
+	"baton/partition/loss"
 )
 
 // The formats are released: later releases have to read them.

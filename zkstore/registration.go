@@ -9,7 +9,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 // RegisterBroker registers Baton in /brokers/ids, in an ephemeral znode and conditional on the controller epoch: brokers up to 2.8

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"baton/controller/api"
+	"baton/controller/planner"
 	"baton/epoch"
-	"baton/planner"
 )
 
 type registrationsJSON struct {

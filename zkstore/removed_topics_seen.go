@@ -7,9 +7,9 @@ import (
 	"sync"
 
 	"baton/controller/api"
-	"baton/internal/base/ordered"
-	"baton/jute"
+	"baton/internal/ordered"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // This file lets a Baton without the role record the topics that are removed by hand. Each controller deletes a topic only after a marker

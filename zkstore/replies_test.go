@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"baton/jute"
 	"baton/partition"
 	"baton/zkstore/internal/zktest"
+	"baton/zkstore/jute"
 )
 
 // These tests have replies that a real ZooKeeper sends under load, in an ensemble or with other settings.

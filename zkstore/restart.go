@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"baton/internal/model/restart"
+	"baton/cluster/restart"
 	"baton/zkstore/internal/client"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/model/restart"
+	"baton/cluster/restart"
 )
 
 // Release 0.6.0 has written this znode. Later releases only add keys.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/base/phrase"
-	"baton/jute"
+	"baton/internal/phrase"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // unfinishedID is in /cluster/id from the first transaction of a restore until its last. It is no JSON, so each broker exits at its start.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // What was protected stays protected after a restore. Where a backup lacks an ACL or a part of it, the restoring login takes its place.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 const kafkaOwns = "sasl:kafka:cdrwa,world:anyone:r"

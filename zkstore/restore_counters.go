@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // This file has what follows every kind of restore. The tree does not know which ids and epochs were used after its backup, so they jump

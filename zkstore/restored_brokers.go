@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 // KeptRunning is the content of /baton/kept-running. A broker skips each notification about ACLs and settings whose sequence number it has

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"baton/cluster/job"
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/internal/model/job"
 )
 
 // RestoreProgress is how far active Batons have come since a restore; see api.Restore.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/base/ordered"
+	"baton/internal/ordered"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
 )

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 const roleReread = 30 * time.Second

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"baton/controller/api"
-	"baton/internal/base/ordered"
-	"baton/jute"
+	"baton/internal/ordered"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"baton/controller/api"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // ZooKeeper sends all names of a list after each change. While Baton itself creates or deletes thousands of topics, that would be

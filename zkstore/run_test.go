@@ -14,8 +14,8 @@ import (
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/internal/auth/acl"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"baton/cluster/job"
 	"baton/controller/api"
-	"baton/internal/model/job"
 	"baton/zkstore/internal/client"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/zkserver"
+	"baton/testbed/simzk"
 	"baton/zkstore/internal/zktest"
 )
 

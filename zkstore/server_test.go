@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"baton/e2e/kafka"
-	"baton/internal/testkit/tier"
-	"baton/jute"
+	"baton/testbed/e2e/kafka"
+	"baton/testbed/kit/tier"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

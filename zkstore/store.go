@@ -9,9 +9,9 @@ import (
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/jute"
 	"baton/partition"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // Store reads and writes the cluster's data under one claim. Call Load first, then Run. Commit and the reads may be called from any

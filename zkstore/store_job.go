@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"baton/cluster/job"
 	"baton/controller/api"
-	"baton/internal/base/sleep"
-	"baton/internal/model/job"
+	"baton/internal/sleep"
 	"baton/zkstore/internal/client"
 )
 

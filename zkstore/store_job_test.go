@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"baton/cluster/job"
 	"baton/controller/api"
-	"baton/internal/model/job"
 )
 
 func nextJob(t *testing.T, f *following) api.JobChanged {

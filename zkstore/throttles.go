@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"maps"
 
+	"baton/cluster/job"
 	"baton/controller/api"
-	"baton/internal/model/job"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"baton/cluster/job"
 	"baton/controller/api"
-	"baton/internal/model/job"
 )
 
 func TestThrottleChangesOnlyTheJobsPart(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
 	"baton/zkstore/internal/zktest"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // ExpireTokens removes expired delegation tokens. One multi removes a token and creates the notification that makes brokers forget

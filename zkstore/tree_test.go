@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"baton/epoch"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 
 	"go.uber.org/zap"
 )

@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 )
 
 // answering starts a Baton that answers questions.

@@ -8,8 +8,8 @@ import (
 	"fmt"
 
 	"baton/epoch"
-	"baton/jute"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 )
 
 // The writes of this file belong to the session. Those of a claim's planner are in commit*.go.

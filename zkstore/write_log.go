@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/internal/base/sleep"
-	"baton/jute"
+	"baton/internal/sleep"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"go.uber.org/zap"
 )

@@ -7,8 +7,8 @@ import (
 
 	"baton/epoch"
 	"baton/isr"
-	"baton/jute"
 	"baton/partition"
+	"baton/zkstore/jute"
 )
 
 // An entry of the write log is entryFormat and then, for each state that its transaction changes, these unsigned varints:

@@ -13,15 +13,15 @@ import (
 
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/internal/testkit/tier"
 	"baton/isr"
-	"baton/jute"
 	"baton/partition"
+	"baton/testbed/kit/tier"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/model/election"
+	"baton/partition/election"
 )
 
 func eventually(t *testing.T, what string, ok func() bool) {

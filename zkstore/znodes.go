@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
 )

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"baton/admin"
-	"baton/explain/problems"
+	"baton/analysis/verdict"
 )
 
 // Node is an idle Baton that knows no other one, in a cluster that everybody may read. It has the methods that a server calls whatever the

@@ -14,9 +14,9 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/analysis/snapshot"
 	"baton/config"
-	"baton/internal/testkit/securetest"
-	"baton/snapshot"
+	"baton/testbed/kit/securetest"
 	"baton/zkstore"
 )
 

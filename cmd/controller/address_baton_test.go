@@ -12,8 +12,8 @@ import (
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"baton/explain"
-	"baton/explain/problems"
+	"baton/analysis/explain"
+	"baton/analysis/verdict"
 )
 
 // underBaton returns how to ask a healthy cluster whose znodes name an active Baton with a standby. member has more keys for its znode.

@@ -19,16 +19,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
+	"baton/analysis/verdict"
 	"baton/config"
 	"baton/docs"
-	"baton/explain/problems"
-	"baton/internal/connect/secure/sasl"
-	"baton/internal/testkit/testcluster"
-	"baton/internal/testkit/tier"
-	"baton/jute"
+	"baton/kafka/sasl"
 	"baton/partition"
-	"baton/simbroker"
-	"baton/zkserver"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/kit/tier"
+	"baton/testbed/simbroker"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 )
 
 // addressSite is a cluster under a broker's controller. Simulated brokers do no controller work, so a Baton has started its partitions.

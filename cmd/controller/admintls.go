@@ -11,7 +11,7 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/internal/auth/principal"
-	"baton/internal/connect/secure"
+	"baton/kafka/secure"
 )
 
 // adminTLS secures admin.listener and the connections to other Batons.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/testkit/testcluster"
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/kit/tier"
 )
 
 // droppingAddress returns a port whose queue is full, so that Linux drops new connections as a firewall does.

@@ -16,12 +16,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
 	"baton/cmd/controller/internal/address"
 	"baton/cmd/controller/internal/clusters"
 	"baton/config"
-	"baton/dev"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
+	"baton/testbed/dev"
 )
 
 // app is the state that all commands share. Everything outside of the process is a field, so that tests can replace it.

@@ -12,7 +12,7 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 	"baton/zkstore"
 )
 

@@ -9,7 +9,7 @@ import (
 	"os"
 
 	"baton/admin"
-	"baton/internal/base/sealed"
+	"baton/internal/sealed"
 	"baton/zkstore"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/testkit/testcluster"
-	"baton/zkserver"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simzk"
 )
 
 // zooKeeperWith starts a server with pairs of a path and its content.

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/units"
-	"baton/internal/capacity/balance"
+	"baton/analysis/balance"
+	"baton/internal/units"
 )
 
 func (a *app) balanceCommand() *cobra.Command {

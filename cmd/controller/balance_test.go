@@ -13,13 +13,13 @@ import (
 	"testing"
 	"time"
 
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
 	"baton/docs"
-	"baton/internal/base/units"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
-	"baton/internal/testkit/balancetest"
-	"baton/internal/testkit/tier"
-	"baton/snapshot"
+	"baton/internal/units"
+	"baton/testbed/kit/balancetest"
+	"baton/testbed/kit/tier"
 )
 
 // grownCluster has three brokers in three racks, and a new one in the third rack.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/explain"
-	"baton/journal/entry"
+	"baton/analysis/explain"
+	"baton/controller/journal/entry"
 )
 
 // Whatever grows with the cluster is cut, and the output says so.

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/sleep"
-	"baton/internal/base/topiclist"
-	"baton/snapshot"
-	"baton/whatif"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/internal/sleep"
+	"baton/internal/topiclist"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/check"
-	"baton/internal/base/phrase"
+	"baton/admin/check"
+	"baton/internal/phrase"
 )
 
 func (a *app) checkCommand() *cobra.Command {

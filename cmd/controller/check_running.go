@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
 	"baton/config"
 )
 

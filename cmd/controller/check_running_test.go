@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/testkit/testcluster"
-	"baton/simbroker"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simbroker"
 )
 
 // beside runs a command with the file and the socket of the running Baton.

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 )
 
 // clientFlags adds the flags of all commands that connect to a running Baton.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/testkit/testcluster"
+	"baton/kafka/wire"
 	"baton/partition"
-	"baton/simbroker"
-	"baton/wire"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simbroker"
 )
 
 func TestAnAddressShowsWhatConsumersSee(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/model/published"
+	"baton/cluster/published"
+	"baton/internal/phrase"
 )
 
 // outcome is the output of a command that changes the controller role.

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"baton/admin"
-	"baton/explain/problems"
-	"baton/internal/model/published"
-	"baton/internal/testkit/testcluster"
-	"baton/zkserver"
+	"baton/analysis/verdict"
+	"baton/cluster/published"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simzk"
 	"baton/zkstore"
 )
 

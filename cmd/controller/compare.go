@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/explain"
-	"baton/internal/base/phrase"
-	"baton/whatif/compare"
+	"baton/analysis/compare"
+	"baton/analysis/explain"
+	"baton/internal/phrase"
 )
 
 // shownOutages and shownDifferences limit the lists of a report, unless each incident is asked for.

@@ -12,7 +12,7 @@ import (
 	"baton/admin"
 	"baton/cmd/controller/internal/address"
 	"baton/config"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 func (a *app) configInitCommand() *cobra.Command {

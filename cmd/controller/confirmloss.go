@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/explain/problems"
-	"baton/internal/base/phrase"
+	"baton/analysis/verdict"
+	"baton/internal/phrase"
 )
 
 func (a *app) confirmLossCommand() *cobra.Command {

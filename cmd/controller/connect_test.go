@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.yaml.in/yaml/v3"
 
+	"baton/analysis/usage"
 	"baton/cmd/controller/internal/address"
-	"baton/internal/capacity/usage"
-	"baton/internal/testkit/testcluster"
-	"baton/zkserver"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simzk"
 )
 
 // bareSite is the ZooKeeper of the cluster abc, in which a test registers the brokers.

@@ -19,11 +19,11 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/config"
-	"baton/internal/report/backupdir"
-	"baton/internal/testkit/testcluster"
-	"baton/internal/testkit/tier"
-	"baton/simbroker"
-	"baton/zkserver"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/kit/tier"
+	"baton/testbed/simbroker"
+	"baton/testbed/simzk"
+	"baton/zkstore/backupdir"
 )
 
 // userHost is a host on which one user runs Batons and commands.

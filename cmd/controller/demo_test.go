@@ -19,9 +19,9 @@ import (
 
 	"baton/admin"
 	"baton/cmd/controller/internal/address"
-	"baton/dev"
-	"baton/internal/testkit/bubble"
-	"baton/simbroker"
+	"baton/testbed/dev"
+	"baton/testbed/kit/bubble"
+	"baton/testbed/simbroker"
 )
 
 // The meters of sarama share a goroutine that waits for a real ticker. In a bubble it would stop fake time.

@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/dev"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
+	"baton/testbed/dev"
 )
 
 // devFlags are the flags of `dev`.
@@ -131,7 +131,7 @@ func (a *app) devKafka(ctx context.Context, f devFlags) error {
 	if err != nil || path != "baton" {
 		return admin.Usage("--kafka requires Go, and a clone of Baton's repository as working directory")
 	}
-	c := exec.CommandContext(ctx, "go", "run", "./e2e/demo", "--kafka", f.kafka, fmt.Sprintf("--script=%t", !a.showsPrompt(f)),
+	c := exec.CommandContext(ctx, "go", "run", "./testbed/e2e/demo", "--kafka", f.kafka, fmt.Sprintf("--script=%t", !a.showsPrompt(f)),
 		fmt.Sprintf("--color=%t", a.paint(red, "") != ""), "--brokers", strconv.Itoa(f.Brokers), "--topics", strconv.Itoa(f.Topics),
 		"--partitions", strconv.Itoa(f.Partitions))
 	c.Dir, c.Stdin, c.Stdout, c.Stderr, c.Env = dir, a.in, a.out, a.errs, a.environ

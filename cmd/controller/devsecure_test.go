@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"baton/dev"
 	"baton/docs"
-	"baton/internal/testkit/kdctest"
-	"baton/internal/testkit/tier"
+	"baton/testbed/dev"
+	"baton/testbed/kit/kdctest"
+	"baton/testbed/kit/tier"
 )
 
 // TestDevSecure runs the commands that `dev --secure` prints. Baton refuses those of the restricted user.

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/explain"
-	"baton/internal/base/phrase"
-	"baton/snapshot"
-	"baton/whatif"
+	"baton/analysis/explain"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/internal/phrase"
 )
 
 // defaultDrainPace is how many leaders leave a drained broker in a second. Clients need some milliseconds to find each new leader.

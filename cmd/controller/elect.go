@@ -13,7 +13,7 @@ import (
 
 	"baton/admin"
 	"baton/cmd/controller/internal/address"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 	"baton/partition"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/analysis/snapshot"
 	"baton/partition"
-	"baton/snapshot"
 )
 
 // batonElector implements elector with commands to the running Baton, so that an operator needs no client properties. It has only preferred elections.

@@ -6,13 +6,13 @@ import (
 	"io"
 	"slices"
 
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/cluster/brokerstate"
 	"baton/controller/api"
-	"baton/internal/base/phrase"
-	"baton/internal/model/brokerstate"
+	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
-	"baton/snapshot"
-	"baton/whatif"
 )
 
 // predictedElection is the expected result of an election.

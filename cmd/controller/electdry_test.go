@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"baton/analysis/snapshot"
 	"baton/cmd/controller/internal/address"
-	"baton/internal/testkit/plannertest"
 	"baton/partition"
-	"baton/snapshot"
+	"baton/testbed/planner/plannertest"
 )
 
 func TestElectDryRunForeseesRefusals(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/base/jsontext"
-	"baton/internal/base/plaintext"
+	"baton/internal/jsontext"
+	"baton/internal/plaintext"
 	"baton/partition"
 )
 

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 	"baton/partition"
-	"baton/recovery"
+	"baton/partition/unclean"
 )
 
 // lossSum is what unclean elections lose together.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/admin"
-	"baton/dev"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/testbed/dev"
 )
 
 // produceOrders writes n records to orders-0, one after the other, each acknowledged.

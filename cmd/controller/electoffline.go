@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
+	"baton/analysis/snapshot"
+	"baton/internal/phrase"
 	"baton/partition"
-	"baton/snapshot"
 )
 
 // electOffline elects a candidate for each offline partition, after one table and one question. topic may be empty.

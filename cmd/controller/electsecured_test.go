@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/config"
-	"baton/internal/connect/secure/sasl"
-	"baton/internal/testkit/securetest"
-	"baton/internal/testkit/testcluster"
-	"baton/simbroker"
-	"baton/zkserver"
+	"baton/kafka/sasl"
+	"baton/testbed/kit/securetest"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simbroker"
+	"baton/testbed/simzk"
 )
 
 // TestElectSecured plans an election at a broker with a SASL_SSL listener, with the client properties of Kafka's tools.

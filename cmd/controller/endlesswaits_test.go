@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/dev"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/testbed/dev"
 )
 
 // The script for a rolling restart ends although a broker never returns, which a topic deletion and an offline partition wait for.

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/explain"
-	"baton/internal/base/phrase"
-	"baton/snapshot"
+	"baton/analysis/explain"
+	"baton/analysis/snapshot"
+	"baton/internal/phrase"
 )
 
 func (a *app) explainCommand() *cobra.Command {

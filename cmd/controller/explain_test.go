@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/snapshot"
+	"baton/analysis/snapshot"
 )
 
 // TestExplainSnapshot explains states that the cluster of `baton dev` does not get into by itself: a replaced disk, and a deletion that waits

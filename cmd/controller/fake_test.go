@@ -17,15 +17,15 @@ import (
 
 	"baton/admin"
 	"baton/admin/admintest"
-	"baton/check"
+	"baton/admin/check"
+	"baton/analysis/compare"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
 	"baton/cluster"
 	"baton/config"
 	"baton/controller/api"
-	"baton/explain/problems"
+	"baton/controller/journal/entry"
 	"baton/internal/auth/acl"
-	"baton/journal/entry"
-	"baton/snapshot"
-	"baton/whatif/compare"
 	"baton/zkstore"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"baton/internal/base/spelling"
+	"baton/internal/spelling"
 )
 
 // helpWidth is that of the commands' descriptions.

@@ -12,14 +12,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/explain"
-	"baton/internal/base/phrase"
-	"baton/internal/base/sleep"
-	"baton/internal/model/job"
+	"baton/analysis/explain"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/cluster/job"
+	"baton/internal/phrase"
+	"baton/internal/sleep"
 	"baton/isr"
 	"baton/partition"
-	"baton/snapshot"
-	"baton/whatif"
 )
 
 // forgetPoll is how often `forget-broker` asks which partitions have no leader yet.

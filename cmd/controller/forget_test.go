@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"baton/admin"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
 	"baton/controller/api"
-	"baton/internal/model/loss"
 	"baton/partition"
-	"baton/snapshot"
-	"baton/whatif"
+	"baton/partition/loss"
 )
 
 // The plan groups the partitions by what is at stake and by what becomes of them, the worst first. TestEveryVerb runs the command.

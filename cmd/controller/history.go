@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/explain"
-	"baton/internal/base/phrase"
-	"baton/journal/entry"
+	"baton/analysis/explain"
+	"baton/controller/journal/entry"
+	"baton/internal/phrase"
 )
 
 // history is the output of `history` as JSON. The events combine more entries than those that are listed.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/journal/entry"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/controller/journal/entry"
 )
 
 // recorded is what two Batons have on record of the death of broker 1, and of what came of it.

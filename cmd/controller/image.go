@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/analysis/snapshot"
 	"baton/cmd/controller/internal/address"
-	"baton/internal/base/phrase"
-	"baton/snapshot"
+	"baton/internal/phrase"
 )
 
 // snapshotTimeout is the default time-out for a snapshot. 200,000 partitions with their topics' configurations take some seconds.

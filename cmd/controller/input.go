@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 
-	"baton/internal/base/plaintext"
+	"baton/internal/plaintext"
 )
 
 // readText is plaintext.ReadAtMost for a large limit. It refuses binary data by its beginning.

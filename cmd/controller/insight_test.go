@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
-	"baton/dev"
-	"baton/e2e/normal"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/testbed/dev"
+	"baton/testbed/kit/normal"
 )
 
 // steady is an output without what differs from run to run.

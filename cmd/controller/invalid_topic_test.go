@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"baton/internal/testkit/testcluster"
+	"baton/testbed/kit/testcluster"
 )
 
 // No simulation shows the partitions of a topic that cannot be read, and a broker serves them only until its next restart.

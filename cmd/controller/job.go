@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/explain/problems"
-	"baton/internal/base/sleep"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
-	"baton/snapshot"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
+	"baton/cluster/job"
+	"baton/internal/sleep"
 )
 
 // watchPatience is how long `job --watch` continues while it gets no answer. A failover or a restart of Baton is much shorter.

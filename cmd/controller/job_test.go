@@ -13,10 +13,10 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/internal/base/units"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
-	"baton/snapshot"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
+	"baton/internal/units"
 	"baton/zkstore"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/base/sleep"
-	"baton/internal/model/job"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
+	"baton/internal/phrase"
+	"baton/internal/sleep"
 	"baton/zkstore"
 )
 

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/base/phrase"
-	"baton/internal/model/job"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
+	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
-	"baton/snapshot"
 )
 
 // remains is what a cancellation leaves of a partition whose step has begun.

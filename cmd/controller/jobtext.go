@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/base/units"
-	"baton/internal/model/job"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
+	"baton/internal/phrase"
+	"baton/internal/units"
 )
 
 const (

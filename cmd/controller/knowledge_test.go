@@ -14,9 +14,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/report/brokerview"
-	"baton/internal/testkit/testcluster"
-	"baton/zkserver"
+	"baton/admin/facts/brokerview"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simzk"
 	"baton/zkstore"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/testkit/testcluster"
-	"baton/zkserver"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simzk"
 )
 
 // largeZooKeeper starts a ZooKeeper with topics of each partitions, and with three brokers on a port. It returns its address.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/testkit/testcluster"
+	"baton/testbed/kit/testcluster"
 )
 
 // A partition works if its leader says so. Each test asks from an address, and the brokers alone.

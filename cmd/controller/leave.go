@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
 	"baton/cmd/controller/internal/address"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 	"baton/zkstore"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/check"
-	"baton/internal/testkit/testcluster"
+	"baton/admin/check"
+	"baton/testbed/kit/testcluster"
 )
 
 // leaving is a cluster in an embedded ZooKeeper, with one simulated broker, that is ready for a migration to KRaft.

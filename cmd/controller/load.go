@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/base/units"
-	"baton/internal/capacity/usage"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/analysis/usage"
+	"baton/internal/phrase"
+	"baton/internal/units"
 )
 
 // How many partitions `load` lists without --partitions, and at most.

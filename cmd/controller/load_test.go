@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/base/units"
-	"baton/internal/testkit/balancetest"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/internal/units"
+	"baton/testbed/kit/balancetest"
 )
 
 func TestLoadText(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"io"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/base/units"
-	"baton/internal/capacity/balance"
-	"baton/internal/capacity/usage"
+	"baton/analysis/balance"
+	"baton/analysis/usage"
+	"baton/internal/phrase"
+	"baton/internal/units"
 )
 
 // printDirectories prints the largest replicas in each log directory of a broker.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"baton/analysis/snapshot"
 	"baton/cmd/controller/internal/address"
-	"baton/snapshot"
 )
 
 // look reads the cluster at its address, and says what that could not show.

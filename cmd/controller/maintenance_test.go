@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/dev"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/testbed/dev"
 )
 
 // rackedCluster has brokers 1 and 2 in rack a, 3 and 4 in rack b, and a partition for each pair of racks. inSync is the ISR of the first one.

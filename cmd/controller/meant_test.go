@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"baton/admin"
+	"baton/cluster/unknownlogs"
 	"baton/config"
-	"baton/internal/model/unknown"
 
 	"go.uber.org/zap"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 // calledAs returns the name by which the program was called. Its usage line, completion, version and errors begin with that name.

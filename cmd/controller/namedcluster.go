@@ -17,9 +17,9 @@ import (
 	"baton/admin"
 	"baton/cmd/controller/internal/clusters"
 	"baton/config"
-	"baton/internal/base/phrase"
-	"baton/internal/base/units"
-	"baton/internal/connect/clientprops"
+	"baton/config/clientprops"
+	"baton/internal/phrase"
+	"baton/internal/units"
 )
 
 const (

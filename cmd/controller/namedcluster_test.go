@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"baton/admin"
+	"baton/analysis/verdict"
 	"baton/cmd/controller/internal/address"
 	"baton/docs"
-	"baton/explain/problems"
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/tier"
 )
 
 // withClusters returns the variable that leads to a file with these clusters.

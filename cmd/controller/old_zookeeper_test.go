@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"baton/internal/testkit/testcluster"
-	"baton/jute"
+	"baton/testbed/kit/testcluster"
+	"baton/zkstore/jute"
 )
 
 // withoutAddWatch returns the address of a proxy that makes a server reject addWatch, like ZooKeeper before 3.6.

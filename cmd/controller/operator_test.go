@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/internal/testkit/bubble"
-	"baton/internal/testkit/seeds"
-	"baton/internal/testkit/tier"
-	"baton/sim"
+	"baton/testbed/judge/seeds"
+	"baton/testbed/kit/bubble"
+	"baton/testbed/kit/tier"
+	"baton/testbed/sim"
 )
 
 // The obeying operator of package sim is tested here, because it enters real command lines.

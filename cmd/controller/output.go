@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/term"
 
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 var outputs = []string{"table", "json", "yaml"}

@@ -18,12 +18,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
+	"baton/analysis/explain"
 	"baton/docs"
-	"baton/explain"
-	"baton/internal/testkit/testcluster"
-	"baton/internal/testkit/tier"
-	"baton/simbroker"
-	"baton/zkserver"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/kit/tier"
+	"baton/testbed/simbroker"
+	"baton/testbed/simzk"
 )
 
 // asController is the variable by which this test binary is `baton`.
@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 }
 
 // TestPages runs the commands of the operators' pages in a shell, as they are, beside two Batons and simulated brokers. Only addresses and paths are
-// replaced. Pages that need real brokers are run by e2e/stories.
+// replaced. Pages that need real brokers are run by testbed/e2e/stories.
 func TestPages(t *testing.T) {
 	tier.Need(t, tier.CI) // it needs a shell, and takes half a minute
 	t.Parallel()          // it mostly waits for sessions to end

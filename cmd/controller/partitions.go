@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/snapshot"
-	"baton/whatif"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/internal/phrase"
 )
 
 func (a *app) partitionsCommand() *cobra.Command {

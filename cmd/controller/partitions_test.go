@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/snapshot"
+	"baton/analysis/snapshot"
 )
 
 // sources returns the flags with which a command gets a document from a running Baton, and from a file.

@@ -5,16 +5,16 @@ import (
 	"strings"
 	"time"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
+	"baton/cluster/job"
 	"baton/config"
 	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/internal/auth/kerberos"
-	"baton/internal/connect/secure"
-	"baton/internal/connect/zksettings"
-	"baton/internal/model/job"
+	"baton/kafka/secure"
 	batonnode "baton/node"
+	"baton/node/zksettings"
 	"baton/zkstore"
 )
 

@@ -14,12 +14,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/base/units"
-	"baton/internal/capacity/balance"
-	"baton/internal/capacity/usage"
-	"baton/internal/model/job"
-	"baton/snapshot"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/analysis/usage"
+	"baton/cluster/job"
+	"baton/internal/phrase"
+	"baton/internal/units"
 )
 
 const startsJob = "\nThe command shows its proposal, and asks whether to start it as a job, which `baton job` shows. Without a\n" +

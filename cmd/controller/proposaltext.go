@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/base/phrase"
-	"baton/internal/base/units"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
+	"baton/analysis/balance"
+	"baton/cluster/job"
+	"baton/internal/phrase"
+	"baton/internal/units"
 )
 
 // listedSteps is how many steps the text of a proposal lists.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/internal/testkit/testcluster"
+	"baton/testbed/kit/testcluster"
 )
 
 func TestReachWithALogin(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"baton/docs"
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/tier"
 )
 
 // TestReadme runs the README's command against the reader's own cluster, and compares the output that the README shows.

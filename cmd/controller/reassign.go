@@ -6,9 +6,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/units"
-	"baton/internal/capacity/balance"
-	"baton/snapshot"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/internal/units"
 )
 
 // maxKafkaFile limits a file of reassignments. One with all partitions of the largest clusters is smaller.

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"baton/docs"
-	"baton/e2e/verbs"
+	"baton/testbed/kit/verbs"
 )
 
 // TestReference: docs/reference/commands.md has every command with its flags.

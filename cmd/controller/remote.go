@@ -13,8 +13,8 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/connect/clientprops"
-	"baton/internal/connect/secure"
+	"baton/config/clientprops"
+	"baton/kafka/secure"
 )
 
 // remoteFlags adds the flags for a Baton on another host. There is none for a password, which other users of this host could see.

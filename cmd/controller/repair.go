@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
-	"baton/snapshot"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
+	"baton/internal/phrase"
 )
 
 func (a *app) repairCommand() *cobra.Command {

@@ -20,9 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"baton/internal/testkit/balancetest"
-	"baton/internal/testkit/benchsize"
-	"baton/zkserver"
+	"baton/testbed/kit/balancetest"
+	"baton/testbed/kit/benchsize"
+	"baton/testbed/simzk"
 )
 
 // probes is the number of partitions whose preferred leaders the benchmark can elect.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
 	"baton/docs"
-	"baton/explain/problems"
-	"baton/snapshot"
 )
 
 // firstPrintout returns the first output that a page shows.

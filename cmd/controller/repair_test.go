@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/base/units"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
-	"baton/internal/testkit/balancetest"
-	"baton/snapshot"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
+	"baton/internal/units"
+	"baton/testbed/kit/balancetest"
 )
 
 func TestRepairReplacesAJob(t *testing.T) {

@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"baton/admin"
+	"baton/cluster/restart"
 	"baton/cmd/controller/internal/rolling"
-	"baton/internal/base/phrase"
-	"baton/internal/model/restart"
+	"baton/internal/phrase"
 )
 
 // rollingRestart is one call of `restart`.

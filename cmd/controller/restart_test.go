@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/cluster/restart"
 	"baton/config"
-	"baton/internal/model/restart"
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/tier"
 )
 
 // Package rolling has the cases. This test covers the way from the command line to ZooKeeper, through a Baton and from an address.

@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
 	"baton/cluster"
+	"baton/cluster/restart"
 	"baton/cmd/controller/internal/address"
 	"baton/cmd/controller/internal/rolling"
-	"baton/explain/problems"
-	"baton/internal/model/restart"
 	"baton/partition"
-	"baton/snapshot"
 	"baton/zkstore"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/whatif"
+	"baton/analysis/whatif"
+	"baton/internal/phrase"
 )
 
 func (a *app) restartOrderCommand() *cobra.Command {

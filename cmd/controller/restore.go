@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/explain"
-	"baton/internal/base/phrase"
+	"baton/analysis/explain"
+	"baton/internal/phrase"
 	"baton/zkstore"
 )
 

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/wire"
+	"baton/internal/phrase"
+	"baton/kafka/wire"
 	"baton/zkstore"
 )
 

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"time"
 
+	"baton/analysis/explain"
 	"baton/config"
-	"baton/explain"
-	"baton/internal/base/phrase"
-	"baton/internal/report/backupdir"
+	"baton/internal/phrase"
 	"baton/zkstore"
+	"baton/zkstore/backupdir"
 )
 
 // takenBack lists what the cluster has, and a backup would change.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/explain"
-	"baton/internal/base/phrase"
-	"baton/internal/report/backupdir"
+	"baton/analysis/explain"
+	"baton/internal/phrase"
 	"baton/zkstore"
+	"baton/zkstore/backupdir"
 )
 
 // backupSource is the backup that `restore` has read, with those that the operator could take instead.

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/docs"
-	"baton/internal/report/backupdir"
-	"baton/internal/testkit/testcluster"
-	"baton/wire"
+	"baton/kafka/wire"
+	"baton/testbed/kit/testcluster"
+	"baton/zkstore/backupdir"
 )
 
 // listening returns an address whose connections are closed when serve returns. With settings, it uses TLS.

@@ -18,15 +18,15 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"baton/admin"
+	"baton/admin/metrics"
 	"baton/config"
+	"baton/controller/journal"
+	"baton/controller/statelog"
 	"baton/internal/auth/readers"
-	"baton/internal/base/boot"
-	"baton/internal/base/gcpace"
-	"baton/internal/base/phrase"
-	"baton/internal/base/version"
-	"baton/journal"
-	"baton/metrics"
-	"baton/statelog"
+	"baton/internal/boot"
+	"baton/internal/gcpace"
+	"baton/internal/phrase"
+	"baton/internal/version"
 )
 
 // node is a Baton. Run returns nil after ctx was cancelled and everything is closed.

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/tier"
 	"baton/zkstore"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/testkit/plaintexttest"
+	"baton/testbed/kit/plaintexttest"
 )
 
 // The files that commands read give the same result however an editor or a shell has saved them.

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/testkit/testcluster"
-	"baton/zkserver"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simzk"
 )
 
 // script is the state of a cluster whose brokers only answer questions. Simulated brokers know no KRaft.

@@ -25,11 +25,11 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"baton/admin"
-	"baton/internal/testkit/securetest"
-	"baton/internal/testkit/testcluster"
-	"baton/internal/testkit/tier"
-	"baton/simbroker"
-	"baton/zkserver"
+	"baton/testbed/kit/securetest"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/kit/tier"
+	"baton/testbed/simbroker"
+	"baton/testbed/simzk"
 )
 
 const marker = "MaRkEr.7531"

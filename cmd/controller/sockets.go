@@ -14,7 +14,7 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 // socket finds the running Baton's admin socket: by --socket, by the configuration, or because there is only one on this host.

@@ -10,8 +10,8 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/dev"
-	"baton/internal/connect/clientprops"
+	"baton/config/clientprops"
+	"baton/testbed/dev"
 )
 
 // sourceRule says where a command finds its cluster. A command declares it in app.sources, beside its flags.

@@ -14,12 +14,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
+	"baton/analysis/explain"
+	"baton/analysis/verdict"
 	"baton/cmd/controller/internal/address"
-	"baton/explain"
-	"baton/explain/problems"
-	"baton/internal/base/phrase"
-	"baton/internal/base/version"
+	"baton/internal/phrase"
+	"baton/internal/version"
 )
 
 func (a *app) statusCommand() *cobra.Command {

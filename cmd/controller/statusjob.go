@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/explain"
-	"baton/internal/base/phrase"
-	"baton/internal/base/units"
-	"baton/internal/model/job"
+	"baton/analysis/explain"
+	"baton/cluster/job"
+	"baton/internal/phrase"
+	"baton/internal/units"
 )
 
 // endedJobShown is how long `status` names a job after its end.

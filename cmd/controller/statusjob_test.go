@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/model/job"
+	"baton/cluster/job"
 )
 
 func TestStatusShowsTheJobAndOtherReassignments(t *testing.T) {

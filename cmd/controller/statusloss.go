@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"baton/admin"
-	"baton/explain"
+	"baton/analysis/explain"
 )
 
 // refusingBrokers says of registered brokers that accept no connections what that means for their partitions and for a restart.

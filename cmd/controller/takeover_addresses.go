@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"baton/admin"
-	"baton/internal/base/ordered"
-	"baton/internal/base/phrase"
+	"baton/internal/ordered"
+	"baton/internal/phrase"
 )
 
 // clientAddresses returns the lines of a takeover's plan that say where clients will connect, and how to test that. They name the standbys,

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/base/units"
-	"baton/internal/capacity/usage"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/analysis/usage"
+	"baton/internal/phrase"
+	"baton/internal/units"
 )
 
 func (a *app) topicsCommand() *cobra.Command {

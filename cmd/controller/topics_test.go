@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/snapshot"
+	"baton/analysis/snapshot"
 )
 
 func TestTopics(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io"
 
-	"baton/internal/base/ordered"
-	"baton/internal/base/units"
-	"baton/internal/capacity/usage"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/analysis/usage"
+	"baton/internal/ordered"
+	"baton/internal/units"
 )
 
 // topicsOutput is the list of topics, and the one whose whole name was given.

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/ordered"
-	"baton/internal/base/phrase"
-	"baton/internal/base/units"
-	"baton/internal/model/unknown"
+	"baton/cluster/unknownlogs"
+	"baton/internal/ordered"
+	"baton/internal/phrase"
+	"baton/internal/units"
 )
 
 // These limit the lists in a plan. -o json has all entries.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/model/unknown"
+	"baton/cluster/unknownlogs"
 )
 
 func TestPlanBeginsWithTheRecordsThatItMakesUnreadable(t *testing.T) {

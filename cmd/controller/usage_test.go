@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
 )
 
 // TestWrongUse: each wrong use is an error, with exit code 2, and says what is right.

@@ -13,11 +13,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"baton/dev"
-	"baton/e2e/verbs"
+	"baton/testbed/dev"
+	"baton/testbed/kit/verbs"
 )
 
-// TestEveryVerb plays the script of all verbs on the cluster of `baton dev`; e2e/stories has it on real brokers.
+// TestEveryVerb plays the script of all verbs on the cluster of `baton dev`; testbed/e2e/stories has it on real brokers.
 func TestEveryVerb(t *testing.T) { onDemo(t, dev.Options{NoSamples: true}, testEveryVerb) }
 
 func testEveryVerb(t *testing.T, w *demo) {
@@ -93,7 +93,7 @@ func TestEveryVerbIsScripted(t *testing.T) {
 		}
 		path := strings.TrimPrefix(c.CommandPath(), "controller ")
 		if c.Runnable() && c.Name() != "help" && !slices.ContainsFunc(scripted, func(line string) bool { return line == path || strings.HasPrefix(line, path+" ") }) {
-			t.Errorf("%s is not in e2e/verbs/verbs.txt", filepath.Join("controller", path))
+			t.Errorf("%s is not in testbed/kit/verbs/verbs.txt", filepath.Join("controller", path))
 		}
 	}
 	walk((&app{}).root())

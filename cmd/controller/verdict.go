@@ -7,9 +7,9 @@ import (
 	"io"
 	"strings"
 
-	"baton/explain"
-	"baton/explain/problems"
-	"baton/internal/base/phrase"
+	"baton/analysis/explain"
+	"baton/analysis/verdict"
+	"baton/internal/phrase"
 )
 
 var severityColors = map[problems.Severity]string{problems.Critical: red, problems.Warning: yellow, problems.OK: green}

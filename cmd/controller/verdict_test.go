@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/explain"
-	"baton/explain/problems"
-	"baton/snapshot"
+	"baton/analysis/explain"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
 )
 
 func TestExitCodeOfTheVerdict(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"baton/internal/base/version"
+	"baton/internal/version"
 )
 
 func (a *app) versionCommand() *cobra.Command {

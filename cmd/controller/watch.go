@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 )
 
 const clearScreen = "\x1b[H\x1b[2J"

@@ -14,9 +14,9 @@ import (
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/testkit/benchsize"
-	"baton/internal/testkit/testcluster"
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/benchsize"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/kit/tier"
 )
 
 // BenchmarkWatching100000 measures the processor time of Batons that watch 100,000 partitions, with and without backup.dir.

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/whatif"
+	"baton/analysis/whatif"
+	"baton/internal/phrase"
 )
 
 // tableRows is the maximum number of partitions in a table. JSON and YAML have all of them.

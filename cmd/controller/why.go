@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
-	"baton/journal/entry"
+	"baton/analysis/snapshot"
+	"baton/controller/journal/entry"
 	"baton/partition"
-	"baton/snapshot"
 )
 
 // maxResultDelay is how long after --at the entries about the write to ZooKeeper and the requests to brokers may follow.

@@ -2,9 +2,9 @@ package api
 
 import (
 	"baton/cluster"
+	"baton/cluster/brokerstate"
+	"baton/cluster/stall"
 	"baton/epoch"
-	"baton/internal/model/brokerstate"
-	"baton/internal/model/stall"
 	"baton/partition"
 
 	"github.com/twmb/franz-go/pkg/kerr"

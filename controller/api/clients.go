@@ -1,8 +1,8 @@
 package api
 
 import (
+	"baton/cluster/quota"
 	"baton/epoch"
-	"baton/quota"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

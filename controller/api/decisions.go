@@ -1,10 +1,10 @@
 package api
 
 import (
-	"baton/internal/model/loss"
-	"baton/internal/model/news"
+	"baton/cluster/news"
 	"baton/partition"
-	"baton/recovery"
+	"baton/partition/loss"
+	"baton/partition/unclean"
 )
 
 // Decision describes why a partition state is written: the trigger, the states before and after, and the replicas that were considered. It

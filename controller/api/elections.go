@@ -3,7 +3,7 @@ package api
 import (
 	"baton/epoch"
 	"baton/partition"
-	"baton/recovery"
+	"baton/partition/unclean"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

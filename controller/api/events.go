@@ -6,7 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/base/clock"
+	"baton/internal/clock"
 	"baton/partition"
 )
 

@@ -2,7 +2,7 @@ package api
 
 import (
 	"baton/cluster"
-	"baton/internal/model/job"
+	"baton/cluster/job"
 	"baton/partition"
 
 	"github.com/twmb/franz-go/pkg/kerr"

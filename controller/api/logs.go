@@ -3,9 +3,9 @@ package api
 import (
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/model/election"
-	"baton/internal/model/loss"
 	"baton/partition"
+	"baton/partition/election"
+	"baton/partition/loss"
 )
 
 // GapsRead has the replicas whose gaps are new, have changed or have ended, and those that were read for the first time.

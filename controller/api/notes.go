@@ -3,9 +3,9 @@ package api
 import (
 	"fmt"
 
-	"baton/internal/model/loss"
-	"baton/internal/model/news"
+	"baton/cluster/news"
 	"baton/partition"
+	"baton/partition/loss"
 )
 
 // NoteKind is the kind of a Note.

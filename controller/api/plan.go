@@ -2,8 +2,8 @@ package api
 
 import (
 	"baton/epoch"
-	"baton/internal/model/loss"
 	"baton/partition"
+	"baton/partition/loss"
 )
 
 // Plan is what the executor does after a Step: it starts Writes and Reads, passes Requests to the channels, asks brokers for Measures and

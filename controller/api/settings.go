@@ -1,9 +1,9 @@
 package api
 
 import (
+	"baton/cluster/topicsettings"
 	"baton/epoch"
-	"baton/recovery"
-	"baton/topicconfig"
+	"baton/partition/unclean"
 )
 
 // Settings are the settings that decisions depend on.

@@ -1,10 +1,10 @@
 package api
 
 import (
+	"baton/cluster/unknownlogs"
 	"baton/epoch"
-	"baton/internal/model/unknown"
 	"baton/partition"
-	"baton/recovery"
+	"baton/partition/unclean"
 )
 
 // Away is a broker that went offline under this claim and has not registered since.

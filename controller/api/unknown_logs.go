@@ -1,7 +1,7 @@
 package api
 
 import (
-	"baton/internal/model/unknown"
+	"baton/cluster/unknownlogs"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/testkit/securetest"
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/securetest"
+	"baton/testbed/kit/tier"
 )
 
 // controlPlane is a real Kubernetes without nodes, on the loopback interface.

@@ -20,7 +20,7 @@ mkdir -p $work
 $GO test -vet=off -count=1 ./cmd/controller -run '^TestShare$' -share "$PWD/$work/share"
 for ARCH in amd64 arm64; do
 	CGO_ENABLED=0 GOOS=linux GOARCH=$ARCH $GO build -trimpath -buildvcs=auto \
-		-ldflags "-s -w -X baton/internal/base/version.number=$VERSION" -o $work/baton-$ARCH ./cmd/controller
+		-ldflags "-s -w -X baton/internal/version.number=$VERSION" -o $work/baton-$ARCH ./cmd/controller
 	# The packages and the archive have the same files.
 	name=baton-$VERSION-linux-$ARCH
 	TREE=$work/$name

@@ -18,8 +18,8 @@ import (
 
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 
-	"baton/internal/testkit/securetest"
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/securetest"
+	"baton/testbed/kit/tier"
 )
 
 var publicCAs = flag.String("public-cas", "", "file for the certificates of the CAs that the image trusts")

@@ -16,10 +16,10 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"baton/config"
-	"baton/internal/testkit/securetest"
-	"baton/internal/testkit/testcluster"
-	"baton/internal/testkit/tier"
-	"baton/zkserver"
+	"baton/testbed/kit/securetest"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/kit/tier"
+	"baton/testbed/simzk"
 )
 
 // TestSettings: the configuration of the package and that of Kubernetes are valid, once the operator has added what only he knows.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/tier"
 )
 
 // program returns the path of a program, and fetches it if it is missing.

@@ -17,12 +17,12 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/testkit/batontest"
-	"baton/internal/testkit/bubble"
-	"baton/internal/testkit/testcluster"
-	"baton/journal/entry"
+	"baton/controller/journal/entry"
 	"baton/node"
-	"baton/simbroker"
+	"baton/testbed/kit/batontest"
+	"baton/testbed/kit/bubble"
+	"baton/testbed/kit/testcluster"
+	"baton/testbed/simbroker"
 )
 
 const (

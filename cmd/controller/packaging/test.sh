@@ -3,7 +3,7 @@
 # apt-get and a Debian mirror.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
-last_release=$(cat internal/base/version/LAST_RELEASE)
+last_release=$(cat internal/version/LAST_RELEASE)
 missing=
 for program in debootstrap systemd-analyze git; do command -v $program > /dev/null || missing="$missing ${program/systemd-analyze/systemd}"; done
 if [ -n "$missing" ]; then apt-get update -qq && apt-get install -y -qq -o DPkg::Lock::Timeout=300 $missing; fi

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/tier"
 )
 
 func TestPackagesNeedTheToolchainOfGoMod(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/testkit/tier"
-	"baton/simbroker"
+	"baton/testbed/kit/tier"
+	"baton/testbed/simbroker"
 )
 
 // TestUpgrade installs the package of $BATON_DEB over that of the last release, $BATON_OLD_DEB, while that one is the controller. The new

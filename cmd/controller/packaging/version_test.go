@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/base/version"
-	"baton/internal/testkit/tier"
+	"baton/internal/version"
+	"baton/testbed/kit/tier"
 )
 
 // TestVersionOfPackages: a package has the number of the release, and is an upgrade of the last one without a number.

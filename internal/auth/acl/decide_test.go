@@ -72,7 +72,7 @@ func TestNoACLsDenyEverything(t *testing.T) {
 	}
 }
 
-// TestRandom compares all ways to decide, after random changes, with the rules applied to a plain list of entries. e2e/javacheck
+// TestRandom compares all ways to decide, after random changes, with the rules applied to a plain list of entries. testbed/e2e/javacheck
 // compares them with Kafka.
 func TestRandom(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"baton/internal/base/jsontext"
+	"baton/internal/jsontext"
 )
 
 // The directories of change znodes. Kafka creates one with the name of a pattern after each change of its ACLs.

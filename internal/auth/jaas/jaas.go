@@ -17,7 +17,7 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/base/plaintext"
+	"baton/internal/plaintext"
 )
 
 // maxBytes limits the size of a file, so that a wrong path fails instead of filling the memory.

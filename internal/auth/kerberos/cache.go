@@ -9,7 +9,7 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 
-	"baton/internal/base/backoff"
+	"baton/internal/backoff"
 )
 
 // maxTickets limits the services for which a login keeps a ticket. Beyond it, the one that was not needed for the longest time is dropped.

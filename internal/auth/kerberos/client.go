@@ -17,7 +17,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 // Client logs in to brokers or ZooKeeper servers. Its methods can be called concurrently.

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/testkit/kdctest"
-	"baton/internal/testkit/localkdc"
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/kdctest"
+	"baton/testbed/kit/localkdc"
+	"baton/testbed/kit/tier"
 )
 
 // site is a realm with the client alice and the service kafka/localhost.
@@ -114,7 +114,7 @@ func TestClockOfKDC(t *testing.T) {
 	s := newSite(t, localkdc.Options{})
 	libraries, _ := filepath.Glob("/usr/lib*/*/faketime/libfaketime.so.1")
 	if len(libraries) == 0 {
-		tier.Missing(t, "faketime is not installed: run e2e/install.sh")
+		tier.Missing(t, "faketime is not installed: run testbed/e2e/install.sh")
 	}
 	for _, offset := range []string{"+10m", "-10m"} {
 		s.Restart("LD_PRELOAD="+strings.Join(libraries, ":"), "FAKETIME="+offset)

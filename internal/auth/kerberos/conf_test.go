@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/testkit/plaintexttest"
+	"baton/testbed/kit/plaintexttest"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 	"github.com/jcmturner/gokrb5/v8/messages"
 
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 var (

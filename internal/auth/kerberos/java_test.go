@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"baton/e2e/javaprog"
-	"baton/e2e/kafka"
 	"baton/internal/auth/kerberos"
-	"baton/internal/testkit/kdctest"
-	"baton/internal/testkit/localkdc"
-	"baton/internal/testkit/tier"
+	"baton/testbed/e2e/javaprog"
+	"baton/testbed/e2e/kafka"
+	"baton/testbed/kit/kdctest"
+	"baton/testbed/kit/localkdc"
+	"baton/testbed/kit/tier"
 )
 
 //go:embed testdata/Tickets.java

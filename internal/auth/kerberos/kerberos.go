@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 )
 
 // renewTick is how often Renew looks for tickets that are due.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/types"
 
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 // serviceKey is an entry of a keytab.

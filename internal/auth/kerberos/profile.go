@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/base/plaintext"
+	"baton/internal/plaintext"
 )
 
 // The syntax of krb5.conf, which MIT calls a profile.

@@ -13,8 +13,8 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 	"github.com/jcmturner/gokrb5/v8/types"
 
-	"baton/internal/base/backoff"
-	"baton/internal/model/waits"
+	"baton/internal/backoff"
+	"baton/internal/waits"
 )
 
 // KDCs lock an account after a few logins with a wrong key, and Baton often has the principal of a broker. So a key that the KDC has

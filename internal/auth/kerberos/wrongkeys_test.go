@@ -12,7 +12,7 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 
-	"baton/internal/testkit/localkdc"
+	"baton/testbed/kit/localkdc"
 )
 
 // Baton has outdated copies of a broker's keytab, and the KDC locks an account after two failures.

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/base/backoff"
-	"baton/internal/base/sleep"
+	"baton/internal/backoff"
+	"baton/internal/sleep"
 )
 
 const (

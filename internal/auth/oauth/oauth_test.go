@@ -21,7 +21,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/internal/testkit/plaintexttest"
+	"baton/testbed/kit/plaintexttest"
 )
 
 const secret = "sesame +1"

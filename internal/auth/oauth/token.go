@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/base/plaintext"
+	"baton/internal/plaintext"
 )
 
 // maxBytes limits a token file and the response of an endpoint. Brokers accept logins of 512 KiB by default.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"baton/internal/base/javastring"
+	"baton/internal/javastring"
 )
 
 // KerberosRules are the rules of sasl.kerberos.principal.to.local.rules.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"baton/internal/base/javastring"
+	"baton/internal/javastring"
 )
 
 // Rules are the rules of ssl.principal.mapping.rules. A nil *Rules is the rule DEFAULT.

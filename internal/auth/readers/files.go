@@ -14,8 +14,8 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/crypto/bcrypt"
 
-	"baton/internal/base/plaintext"
-	"baton/internal/base/yamltext"
+	"baton/internal/plaintext"
+	"baton/internal/yamltext"
 )
 
 const (

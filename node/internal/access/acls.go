@@ -11,7 +11,7 @@ import (
 
 	"baton/config"
 	"baton/internal/auth/acl"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
 	"baton/zkstore"

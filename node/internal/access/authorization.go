@@ -13,10 +13,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/config"
 	"baton/internal/auth/acl"
-	"baton/internal/model/waits"
+	"baton/internal/waits"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/record"

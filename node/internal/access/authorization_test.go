@@ -5,9 +5,9 @@ import (
 
 	"baton/config"
 	"baton/internal/auth/acl"
-	"baton/internal/testkit/securetest"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/security"
+	"baton/testbed/kit/securetest"
 )
 
 // With an authorizer that Baton cannot run, brokers may do ClusterAction, and clients without a login may not.

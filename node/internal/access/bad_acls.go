@@ -6,8 +6,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/admin/metrics"
 	"baton/internal/auth/acl"
-	"baton/metrics"
 	"baton/node/internal/record"
 )
 

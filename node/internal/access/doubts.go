@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"baton/admin/facts"
 	"baton/config"
-	"baton/internal/connect/secure/sasl"
-	"baton/internal/report/facts"
+	"baton/kafka/sasl"
 	"baton/node/internal/brokers"
 	"baton/node/internal/session"
 )

@@ -2,10 +2,10 @@ package access
 
 import (
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
+	"baton/analysis/verdict"
 	"baton/config"
-	"baton/explain/problems"
-	"baton/server"
+	"baton/kafka/server"
 	"baton/zkstore"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"baton/analysis/verdict"
 	"baton/config"
-	"baton/explain/problems"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 var reloadCommand = phrase.Command("config reload")

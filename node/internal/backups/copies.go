@@ -12,13 +12,13 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/explain/problems"
-	"baton/internal/base/sleep"
-	"baton/internal/report/backupdir"
+	"baton/analysis/verdict"
+	"baton/internal/sleep"
 	"baton/node/internal/batons"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
 	"baton/zkstore"
+	"baton/zkstore/backupdir"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"baton/explain/problems"
-	"baton/internal/report/backupdir"
+	"baton/analysis/verdict"
+	"baton/zkstore/backupdir"
 )
 
 // directory is backup.dir. It reads an intact file only once, unless that changes.

@@ -10,17 +10,17 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/explain/problems"
-	"baton/internal/base/cached"
-	"baton/internal/base/sleep"
-	"baton/internal/model/news"
-	"baton/internal/report/backupdir"
+	"baton/analysis/verdict"
+	"baton/cluster/news"
+	"baton/internal/cached"
+	"baton/internal/sleep"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
 	"baton/zkstore"
+	"baton/zkstore/backupdir"
 )
 
 // lookEvery is how often a session reads how far the tree has come, while that changes or lacks the cluster.

@@ -13,10 +13,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/explain/problems"
-	"baton/internal/base/sealed"
-	"baton/internal/report/backupdir"
+	"baton/analysis/verdict"
+	"baton/internal/sealed"
 	"baton/zkstore"
+	"baton/zkstore/backupdir"
 )
 
 var memoryFormat = sealed.Format{Kind: "baton-cluster", Version: 1, Limit: 1 << 20}

@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

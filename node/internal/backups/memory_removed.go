@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/base/cached"
-	"baton/internal/report/backupdir"
-	"baton/internal/report/facts"
+	"baton/admin/facts"
+	"baton/internal/cached"
 	"baton/node/internal/process"
+	"baton/zkstore/backupdir"
 )
 
 // listingAge is how often a verdict lists backup.dir at most.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 )
 
 // This file knows which brokers run, because those that outlast a restore have to restart. The registrations say that while ZooKeeper has

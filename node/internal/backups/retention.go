@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/report/backupdir"
+	"baton/zkstore/backupdir"
 )
 
 // This file decides which backups stay. It needs only their descriptions, so a restart changes nothing. All lists are oldest first.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/report/backupdir"
+	"baton/zkstore/backupdir"
 )
 
 // shelf is a backup.dir without files, for a cluster of which only the numbers of topics are known.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 	"baton/zkstore"
 )
 

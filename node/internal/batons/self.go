@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"baton/cluster"
-	"baton/internal/base/version"
+	"baton/internal/version"
 	"baton/zkstore"
 )
 

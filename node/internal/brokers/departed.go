@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"baton/internal/base/departed"
+	"baton/internal/departed"
 )
 
 // dropDeparted limits the records and the metric series of brokers that have been offline for so long that their settings do not count.

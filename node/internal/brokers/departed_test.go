@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/base/departed"
+	"baton/internal/departed"
 	"baton/node/internal/process/processtest"
 )
 

@@ -8,8 +8,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/cluster"
-	"baton/internal/base/phrase"
-	"baton/internal/base/sleep"
+	"baton/internal/phrase"
+	"baton/internal/sleep"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

@@ -1,7 +1,7 @@
 package brokers
 
 import (
-	"baton/check"
+	"baton/admin/check"
 	"time"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
 	"baton/config"
 )

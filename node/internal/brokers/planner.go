@@ -1,12 +1,12 @@
 package brokers
 
 import (
+	"baton/admin/facts"
+	"baton/cluster/topicsettings"
 	"baton/config"
 	"baton/controller/api"
-	"baton/internal/model/waits"
-	"baton/internal/report/facts"
-	"baton/recovery"
-	"baton/topicconfig"
+	"baton/internal/waits"
+	"baton/partition/unclean"
 )
 
 // maxPerRequest limits the partitions in one LeaderAndIsr or UpdateMetadata, so that the broker replies soon.

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"baton/channel"
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/isr"
+	"baton/kafka/channel"
 	"baton/partition"
 )
 

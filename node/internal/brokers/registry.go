@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
 	"baton/config"
 	"baton/epoch"

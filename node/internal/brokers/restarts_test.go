@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
 	"baton/config"
 )

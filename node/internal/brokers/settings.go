@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
 	"baton/config"
 )

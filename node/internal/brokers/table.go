@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
 	"baton/config"
 	"baton/epoch"

@@ -5,7 +5,7 @@ import (
 
 	"baton/config"
 	"baton/controller/api"
-	"baton/wire"
+	"baton/kafka/wire"
 )
 
 const fetchKey int16 = 1

@@ -9,11 +9,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/base/backoff"
-	"baton/internal/base/sleep"
+	"baton/internal/backoff"
+	"baton/internal/sleep"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/session"

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/node/internal/process/processtest"

@@ -14,14 +14,14 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/base/cached"
-	"baton/journal"
-	"baton/journal/entry"
+	"baton/analysis/compare"
+	"baton/cluster/observed"
+	"baton/controller/journal"
+	"baton/controller/journal/entry"
+	"baton/internal/cached"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
-	"baton/whatif/compare"
-	"baton/whatif/observed"
 )
 
 const (

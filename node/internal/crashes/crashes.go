@@ -13,16 +13,16 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/analysis/verdict"
 	"baton/cluster"
+	"baton/cluster/crashloop"
+	"baton/cluster/observed"
+	"baton/cluster/restart"
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/explain/problems"
-	"baton/internal/base/ordered"
-	"baton/internal/model/crashloop"
-	"baton/internal/model/restart"
+	"baton/internal/ordered"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
-	"baton/whatif/observed"
 	"baton/zkstore"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/model/crashloop"
-	"baton/whatif/observed"
+	"baton/cluster/crashloop"
+	"baton/cluster/observed"
 )
 
 // A controlled shutdown takes a broker out of each ISR that has other members, before its registration ends. So a broker that is still in

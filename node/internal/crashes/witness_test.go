@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/model/crashloop"
+	"baton/cluster/crashloop"
+	"baton/cluster/observed"
 	"baton/isr"
-	"baton/whatif/observed"
 )
 
 // Broker 2 has registered at zxid 10. Its registration ends at zxid 50, and the event for that says "30 or later".

@@ -10,6 +10,8 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/controller/api"
+	"baton/controller/planner"
+	"baton/kafka/server"
 	"baton/node/internal/access"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
@@ -17,8 +19,6 @@ import (
 	"baton/node/internal/role"
 	"baton/node/internal/security"
 	"baton/node/internal/view"
-	"baton/planner"
-	"baton/server"
 )
 
 // zooKeeperPatience is enough to connect to another server of ZooKeeper, even after the client library's pause of a second.

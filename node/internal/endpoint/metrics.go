@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/metrics"
+	"baton/admin/metrics"
 )
 
 // endpointMetrics implements server.Metrics.

@@ -12,9 +12,9 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/internal/base/sleep"
-	"baton/journal"
-	"baton/journal/entry"
+	"baton/controller/journal"
+	"baton/controller/journal/entry"
+	"baton/internal/sleep"
 	"baton/node/internal/batons"
 	"baton/zkstore"
 )

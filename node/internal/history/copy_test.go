@@ -15,9 +15,9 @@ import (
 
 	"baton/admin"
 	"baton/admin/admintest"
-	"baton/internal/base/sleep"
-	"baton/journal"
-	"baton/journal/entry"
+	"baton/controller/journal"
+	"baton/controller/journal/entry"
+	"baton/internal/sleep"
 	"baton/node/internal/batons"
 	"baton/node/internal/process"
 	"baton/node/internal/process/processtest"

@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"baton/internal/base/parallel"
-	"baton/journal"
-	"baton/journal/entry"
+	"baton/controller/journal"
+	"baton/controller/journal/entry"
+	"baton/internal/parallel"
 	"baton/node/internal/batons"
 	"baton/node/internal/process"
 	"baton/node/internal/session"

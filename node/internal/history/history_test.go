@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"baton/journal/entry"
+	"baton/controller/journal/entry"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

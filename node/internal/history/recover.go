@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/base/sleep"
-	"baton/journal"
-	"baton/journal/entry"
+	"baton/controller/journal"
+	"baton/controller/journal/entry"
+	"baton/internal/sleep"
 	"baton/node/internal/batons"
 	"baton/zkstore"
 )

@@ -6,9 +6,9 @@ import (
 	"context"
 	"time"
 
-	"baton/internal/base/sleep"
-	"baton/internal/report/facts"
-	"baton/internal/report/timeline"
+	"baton/admin/facts"
+	"baton/admin/timeline"
+	"baton/internal/sleep"
 	"baton/node/internal/batons"
 	"baton/node/internal/load"
 	"baton/node/internal/process"

@@ -8,11 +8,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/base/loopback"
-	"baton/internal/base/sleep"
-	"baton/internal/model/waits"
+	"baton/internal/loopback"
+	"baton/internal/sleep"
+	"baton/internal/waits"
+	"baton/kafka/wire"
 	"baton/node/internal/session"
-	"baton/wire"
 	"baton/zkstore"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/base/loopback"
-	"baton/internal/base/refusal"
+	"baton/internal/loopback"
+	"baton/internal/refusal"
 	"baton/zkstore"
 )
 

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/cluster/observed"
+	"baton/cluster/slow"
 	"baton/epoch"
-	"baton/internal/model/slow"
 	"baton/node/internal/brokers"
-	"baton/whatif/observed"
 )
 
 // Each Baton keeps a probe of each registered broker. A standby does so too, because it may become active when the active Baton and a

@@ -9,7 +9,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/auth/oauth"
-	"baton/internal/model/waits"
+	"baton/internal/waits"
 	"baton/zkstore"
 )
 

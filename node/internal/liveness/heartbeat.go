@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/internal/auth/oauth"
-	"baton/internal/base/refusal"
-	"baton/internal/base/sleep"
-	"baton/wire"
+	"baton/internal/refusal"
+	"baton/internal/sleep"
+	"baton/kafka/wire"
 )
 
 const (

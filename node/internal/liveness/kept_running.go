@@ -9,7 +9,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 	"baton/node/internal/brokers"
 	"baton/node/internal/session"
 )

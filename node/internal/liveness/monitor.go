@@ -16,15 +16,15 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/base/sleep"
-	"baton/journal"
+	"baton/cluster/observed"
+	"baton/controller/journal"
+	"baton/internal/sleep"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/security"
 	"baton/node/internal/session"
-	"baton/whatif/observed"
 	"baton/zkstore"
 )
 

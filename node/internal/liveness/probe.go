@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"time"
 
-	"baton/internal/base/backoff"
-	"baton/internal/base/refusal"
-	"baton/internal/base/sleep"
-	"baton/internal/connect/secure"
+	"baton/internal/backoff"
+	"baton/internal/refusal"
+	"baton/internal/sleep"
+	"baton/kafka/secure"
 	"baton/node/internal/process"
 )
 

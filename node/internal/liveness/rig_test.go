@@ -14,10 +14,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
-	"baton/internal/base/sleep"
-	"baton/internal/model/slow"
+	"baton/cluster/slow"
+	"baton/internal/sleep"
+	"baton/kafka/wire"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
@@ -25,7 +26,6 @@ import (
 	"baton/node/internal/record"
 	"baton/node/internal/security"
 	"baton/node/internal/session"
-	"baton/wire"
 	"baton/zkstore"
 )
 

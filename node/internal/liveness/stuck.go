@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"baton/admin/facts"
 	"baton/controller/api"
-	"baton/internal/model/waits"
-	"baton/internal/report/facts"
+	"baton/internal/waits"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
 	"baton/partition"
@@ -15,7 +15,7 @@ import (
 )
 
 // No test shows whether a leader can connect to the active Baton. It shows only when a replica does not return to the ISR
-// (planner/internal/insync). The role then moves once. All Batons keep that replica in their member znodes until it is in sync, so that no
+// (package insync). The role then moves once. All Batons keep that replica in their member znodes until it is in sync, so that no
 // successor moves the role again: if it finds the same, the controller was not the cause.
 
 const (

@@ -13,12 +13,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
 	"baton/internal/auth/kerberos"
 	"baton/internal/auth/oauth"
-	"baton/internal/base/sleep"
-	"baton/internal/connect/secure"
+	"baton/internal/sleep"
+	"baton/kafka/secure"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

@@ -9,13 +9,13 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/admin/facts/logdirs"
+	"baton/analysis/usage"
 	"baton/cluster"
+	"baton/cluster/news"
 	"baton/epoch"
-	"baton/internal/base/phrase"
-	"baton/internal/base/units"
-	"baton/internal/capacity/usage"
-	"baton/internal/model/news"
-	"baton/internal/report/logdirs"
+	"baton/internal/phrase"
+	"baton/internal/units"
 	"baton/node/internal/brokers"
 )
 

@@ -3,7 +3,7 @@ package load
 import (
 	"slices"
 
-	"baton/internal/capacity/usage"
+	"baton/analysis/usage"
 )
 
 // fullDisks has the brokers that new partitions avoid.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"baton/analysis/usage"
 	"baton/cluster"
-	"baton/internal/capacity/usage"
 )
 
 func TestMissingAnswerProvesNoFreeSpace(t *testing.T) {

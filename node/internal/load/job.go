@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/admin/facts/logdirs"
 	"baton/cluster"
-	"baton/internal/base/sleep"
-	"baton/internal/model/job"
-	"baton/internal/report/logdirs"
+	"baton/cluster/job"
+	"baton/internal/sleep"
 	"baton/node/internal/brokers"
 	"baton/partition"
 )

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/internal/capacity/usage"
+	"baton/analysis/usage"
 	"baton/partition"
 )
 

@@ -11,17 +11,17 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/admin/facts/logdirs"
+	"baton/admin/metrics"
+	"baton/admin/timeline"
+	"baton/analysis/snapshot"
+	"baton/analysis/usage"
 	"baton/cluster"
-	"baton/internal/base/parallel"
-	"baton/internal/base/sleep"
-	"baton/internal/capacity/usage"
-	"baton/internal/report/logdirs"
-	"baton/internal/report/timeline"
-	"baton/metrics"
+	"baton/internal/parallel"
+	"baton/internal/sleep"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
-	"baton/snapshot"
 )
 
 const (

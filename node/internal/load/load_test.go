@@ -18,14 +18,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"baton/admin/metrics"
+	"baton/admin/timeline"
+	"baton/analysis/snapshot"
+	"baton/analysis/usage"
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/capacity/usage"
-	"baton/internal/report/timeline"
-	"baton/metrics"
+	"baton/kafka/wire"
 	"baton/node/internal/process"
-	"baton/snapshot"
-	"baton/wire"
 )
 
 // site is a running monitor with brokers in memory, whose host names say how they behave.

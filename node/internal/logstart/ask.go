@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/epoch"
+	"baton/kafka/wire"
 	"baton/partition"
-	"baton/wire"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 
 	"baton/cluster"
 	"baton/controller/api"
+	"baton/controller/planner"
 	"baton/epoch"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 	"baton/partition"
-	"baton/planner"
 )
 
 // retryPause follows a comparison that has no result, for example because a broker has not opened the log yet.

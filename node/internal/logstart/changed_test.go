@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/kafka/wire/wiretest"
 	"baton/partition"
-	"baton/wire/wiretest"
 	"baton/zkstore"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/internal/base/parallel"
+	"baton/internal/parallel"
 	"baton/partition"
 )
 

@@ -17,13 +17,13 @@ import (
 
 	"baton/cluster"
 	"baton/controller/api"
+	"baton/controller/planner"
 	"baton/epoch"
-	"baton/internal/testkit/tier"
 	"baton/isr"
+	"baton/kafka/leaderends"
+	"baton/kafka/wire"
 	"baton/partition"
-	"baton/planner"
-	"baton/sample"
-	"baton/wire"
+	"baton/testbed/kit/tier"
 	"baton/zkstore"
 )
 

@@ -14,12 +14,12 @@ import (
 
 	"baton/cluster"
 	"baton/controller/api"
+	"baton/controller/planner"
 	"baton/epoch"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
+	"baton/kafka/leaderends"
 	"baton/node/internal/brokers"
 	"baton/partition"
-	"baton/planner"
-	"baton/sample"
 )
 
 const (

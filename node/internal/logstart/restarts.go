@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/cluster"
+	"baton/controller/planner"
 	"baton/epoch"
-	"baton/internal/base/parallel"
-	"baton/planner"
+	"baton/internal/parallel"
 )
 
 // A restart can cause a later start without a loss in two ways. The follower's file may have had a shorter retention before, and the

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/analysis/snapshot"
 	"baton/epoch"
-	"baton/internal/model/election"
 	"baton/isr"
-	"baton/measure"
+	"baton/kafka/replicalogs"
 	"baton/node/internal/term"
 	"baton/partition"
-	"baton/recovery"
-	"baton/snapshot"
+	"baton/partition/election"
+	"baton/partition/unclean"
 )
 
 // offlineLogs is an offline partition with the logs of its online replicas.

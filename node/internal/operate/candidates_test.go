@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/internal/model/election"
-	"baton/recovery"
+	"baton/partition/election"
+	"baton/partition/unclean"
 )
 
 // The loss has no maximum in JSON if none is known, and an election records the loss that the operator saw.

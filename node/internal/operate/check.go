@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
 	"baton/config"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 	"baton/zkstore"
 )
 

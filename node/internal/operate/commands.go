@@ -12,11 +12,12 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
+	"baton/admin/facts"
 	"baton/config"
 	"baton/controller/api"
-	"baton/internal/base/loopback"
-	"baton/internal/report/facts"
+	"baton/controller/planner"
+	"baton/internal/loopback"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/liveness"
@@ -27,7 +28,6 @@ import (
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/node/internal/view"
-	"baton/planner"
 	"baton/zkstore"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/cluster/news"
 	"baton/controller/api"
-	"baton/internal/base/phrase"
-	"baton/internal/model/news"
+	"baton/internal/phrase"
 )
 
 // drainWait is how long ZooKeeper may take to record a change of the drained brokers.

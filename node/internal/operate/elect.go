@@ -10,10 +10,10 @@ import (
 	"baton/admin"
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/internal/model/election"
 	"baton/node/internal/term"
 	"baton/partition"
-	"baton/recovery"
+	"baton/partition/election"
+	"baton/partition/unclean"
 )
 
 // electWait is how long the election of a chosen replica may take.

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/admin/facts"
 	"baton/controller/api"
-	"baton/internal/base/parallel"
-	"baton/internal/base/phrase"
-	"baton/internal/report/facts"
+	"baton/internal/parallel"
+	"baton/internal/phrase"
 	"baton/node/internal/session"
 	"baton/partition"
 )

@@ -9,11 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/analysis/whatif"
 	"baton/controller/api"
-	"baton/internal/base/phrase"
-	"baton/internal/model/loss"
-	"baton/planner"
-	"baton/whatif"
+	"baton/controller/planner"
+	"baton/internal/phrase"
+	"baton/partition/loss"
 	"baton/zkstore"
 )
 

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/internal/base/parallel"
+	"baton/internal/parallel"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

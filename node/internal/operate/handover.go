@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/internal/base/version"
+	"baton/internal/version"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/base/sleep"
-	"baton/internal/base/units"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
-	"baton/internal/model/news"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
+	"baton/cluster/news"
+	"baton/internal/phrase"
+	"baton/internal/sleep"
+	"baton/internal/units"
 	"baton/node/internal/repair"
 	"baton/node/internal/term"
-	"baton/snapshot"
 	"baton/zkstore"
 )
 

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/base/sleep"
-	"baton/internal/model/job"
-	"baton/internal/report/facts"
+	"baton/admin/facts"
+	"baton/cluster/job"
+	"baton/internal/phrase"
+	"baton/internal/sleep"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

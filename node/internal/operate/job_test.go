@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/internal/model/job"
+	"baton/cluster/job"
 )
 
 func TestAJobNeedsTheIdentityOfEachTopic(t *testing.T) {

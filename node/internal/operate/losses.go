@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/model/loss"
+	"baton/internal/phrase"
 	"baton/partition"
+	"baton/partition/loss"
 )
 
 // UnconfirmedLosses returns the losses of records that no operator has confirmed.

@@ -3,7 +3,7 @@ package operate
 import (
 	"context"
 
-	"baton/internal/model/restart"
+	"baton/cluster/restart"
 )
 
 // Restart returns the record of the last rolling restart.

@@ -9,10 +9,10 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
+	"baton/controller/planner"
+	"baton/internal/phrase"
 	"baton/node/internal/session"
 	"baton/node/internal/term"
-	"baton/planner"
 	"baton/zkstore"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/cluster/unknownlogs"
 	"baton/controller/api"
-	"baton/internal/model/unknown"
 )
 
 // ResolveLogs plans to adopt or discard unknown logs, and does so if the plan is the approved one.

@@ -4,8 +4,8 @@ package process
 import (
 	"go.uber.org/zap"
 
+	"baton/admin/metrics"
 	"baton/config"
-	"baton/metrics"
 )
 
 // Env is the process in which a part runs.

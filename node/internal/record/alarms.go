@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/analysis/verdict"
 	"baton/controller/api"
-	"baton/explain/problems"
 	"baton/node/internal/process"
 	"baton/partition"
 )

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/model/news"
-	"baton/journal"
-	"baton/journal/entry"
+	"baton/cluster/news"
+	"baton/controller/journal"
+	"baton/controller/journal/entry"
 )
 
 // Journal adds entries that do not come from the planner. Without a journal, it drops them.

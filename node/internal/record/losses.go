@@ -10,15 +10,15 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/admin/facts"
+	"baton/analysis/verdict"
 	"baton/controller/api"
-	"baton/explain/problems"
-	"baton/internal/base/sleep"
-	"baton/internal/model/election"
-	"baton/internal/model/loss"
-	"baton/internal/report/facts"
+	"baton/internal/sleep"
 	"baton/node/internal/session"
 	"baton/partition"
-	"baton/recovery"
+	"baton/partition/election"
+	"baton/partition/loss"
+	"baton/partition/unclean"
 )
 
 const (

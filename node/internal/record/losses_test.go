@@ -10,11 +10,11 @@ import (
 	"go.uber.org/zap"
 
 	"baton/controller/api"
-	"baton/internal/model/election"
-	"baton/internal/model/loss"
 	"baton/node/internal/session"
 	"baton/partition"
-	"baton/recovery"
+	"baton/partition/election"
+	"baton/partition/loss"
+	"baton/partition/unclean"
 )
 
 // electFollower records the unclean election of a replica whose measured log has 90 of 100 committed records.

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/cluster/news"
 	"baton/controller/api"
-	"baton/internal/model/news"
-	"baton/journal/entry"
+	"baton/controller/journal/entry"
 )
 
 // maxRecorded limits the topics or partitions in one journal entry.

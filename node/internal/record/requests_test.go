@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"baton/cluster/quota"
 	"baton/controller/api"
-	"baton/journal"
+	"baton/controller/journal"
 	"baton/node/internal/process/processtest"
 	"baton/partition"
-	"baton/quota"
 )
 
 // took matches the duration of a request, which entries have if it took a millisecond or longer.

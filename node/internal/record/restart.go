@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"baton/internal/base/sleep"
-	"baton/internal/model/news"
-	"baton/internal/model/restart"
+	"baton/cluster/news"
+	"baton/cluster/restart"
+	"baton/internal/sleep"
 	"baton/node/internal/session"
 )
 

@@ -13,8 +13,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/internal/base/sleep"
-	"baton/internal/base/units"
+	"baton/internal/sleep"
+	"baton/internal/units"
 	"baton/node/internal/batons"
 	"baton/node/internal/session"
 	"baton/zkstore"

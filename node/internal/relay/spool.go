@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"sync"
 
-	"baton/internal/base/units"
+	"baton/internal/units"
 	"baton/node/internal/process"
 )
 

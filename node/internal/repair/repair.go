@@ -12,12 +12,13 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/admin/facts"
+	"baton/analysis/autorepair"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
 	"baton/controller/api"
-	"baton/internal/base/sleep"
-	"baton/internal/capacity/autorepair"
-	"baton/internal/capacity/balance"
-	"baton/internal/model/job"
-	"baton/internal/report/facts"
+	"baton/internal/sleep"
 	"baton/node/internal/load"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
@@ -25,7 +26,6 @@ import (
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/node/internal/view"
-	"baton/snapshot"
 	"baton/zkstore"
 )
 

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"time"
 
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
 	"baton/controller/api"
-	"baton/internal/model/job"
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/node/internal/view"
-	"baton/snapshot"
 )
 
 // replaceWithin is a third of the planner's hold, so that a write which ZooKeeper gets late still finds the job as it was described.

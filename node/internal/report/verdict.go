@@ -9,15 +9,15 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/explain/problems"
-	"baton/internal/base/phrase"
-	"baton/internal/report/facts"
-	"baton/journal"
-	"baton/metrics"
+	"baton/admin/facts"
+	"baton/admin/metrics"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
+	"baton/controller/journal"
+	"baton/internal/phrase"
 	"baton/node/internal/liveness"
 	"baton/node/internal/session"
 	"baton/node/internal/view"
-	"baton/snapshot"
 )
 
 // Problems collects the facts, and returns the verdict on them.

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"baton/check"
-	"baton/internal/base/phrase"
-	"baton/internal/model/waits"
+	"baton/admin/check"
+	"baton/controller/planner"
+	"baton/internal/phrase"
+	"baton/internal/waits"
 	"baton/node/internal/brokers"
 	"baton/node/internal/session"
-	"baton/planner"
 	"baton/zkstore"
 )
 

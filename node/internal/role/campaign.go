@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/cluster"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 	"baton/node/internal/access"
 	"baton/node/internal/backups"
 	"baton/node/internal/batons"

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/explain"
+	"baton/analysis/explain"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
 	"baton/zkstore"

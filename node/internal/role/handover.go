@@ -8,9 +8,9 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/cluster/job"
 	"baton/epoch"
-	"baton/internal/base/phrase"
-	"baton/internal/model/job"
+	"baton/internal/phrase"
 	"baton/node/internal/liveness"
 	"baton/node/internal/record"
 	"baton/node/internal/session"

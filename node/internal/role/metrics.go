@@ -6,8 +6,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/admin/metrics"
 	"baton/controller/api"
-	"baton/metrics"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/session"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 	"baton/node/internal/liveness"
 	"baton/node/internal/process"
 	"baton/node/internal/session"

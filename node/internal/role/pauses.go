@@ -5,8 +5,8 @@ import (
 
 	"baton/controller"
 	"baton/epoch"
-	"baton/internal/base/backoff"
-	"baton/internal/model/waits"
+	"baton/internal/backoff"
+	"baton/internal/waits"
 	"baton/zkstore"
 )
 

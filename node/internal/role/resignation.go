@@ -10,7 +10,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/model/waits"
+	"baton/internal/waits"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

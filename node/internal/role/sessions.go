@@ -11,8 +11,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/base/sleep"
-	"baton/internal/report/facts"
+	"baton/admin/facts"
+	"baton/internal/sleep"
 	"baton/node/internal/batons"
 	"baton/node/internal/record"
 	"baton/node/internal/session"

@@ -8,9 +8,9 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/admin/metrics"
 	"baton/controller"
 	"baton/epoch"
-	"baton/metrics"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
 	"baton/node/internal/term"

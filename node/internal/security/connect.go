@@ -6,11 +6,11 @@ import (
 	"net"
 	"time"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/config"
-	"baton/internal/connect/secure"
-	"baton/internal/connect/secure/sasl"
-	"baton/internal/connect/zksettings"
+	"baton/kafka/sasl"
+	"baton/kafka/secure"
+	"baton/node/zksettings"
 	"baton/zkstore"
 )
 

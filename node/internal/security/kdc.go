@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"baton/explain/problems"
+	"baton/analysis/verdict"
+	"baton/controller/journal/entry"
 	"baton/internal/auth/kerberos"
-	"baton/internal/base/sleep"
-	"baton/journal/entry"
+	"baton/internal/sleep"
 	"baton/node/internal/record"
 )
 

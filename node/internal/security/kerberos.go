@@ -13,7 +13,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/internal/auth/kerberos"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 	"baton/node/internal/record"
 )
 

@@ -12,12 +12,12 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/testkit/kdctest"
-	"baton/internal/testkit/localkdc"
 	"baton/node/internal/batons"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 	"baton/node/internal/security"
+	"baton/testbed/kit/kdctest"
+	"baton/testbed/kit/localkdc"
 )
 
 // Brokers use PLAINTEXT, and clients Kerberos. Baton is in their metadata only if they can get a ticket for it.

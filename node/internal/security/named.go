@@ -15,9 +15,9 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/base/parallel"
-	"baton/internal/connect/secure/sasl"
-	"baton/wire"
+	"baton/internal/parallel"
+	"baton/kafka/sasl"
+	"baton/kafka/wire"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"baton/explain/problems"
+	"baton/analysis/verdict"
+	"baton/controller/journal/entry"
 	"baton/internal/auth/oauth"
-	"baton/internal/base/sleep"
-	"baton/journal/entry"
+	"baton/internal/sleep"
 	"baton/node/internal/record"
 )
 

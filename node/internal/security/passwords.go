@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/base/cached"
-	"baton/internal/connect/secure/sasl"
+	"baton/internal/cached"
+	"baton/kafka/sasl"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/connect/secure"
+	"baton/kafka/secure"
 )
 
 // Bound notes the optional listeners that the endpoint has left out. addr returns nil for them.

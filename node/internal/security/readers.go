@@ -7,7 +7,7 @@ import (
 
 	"baton/config"
 	"baton/internal/auth/readers"
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 	"baton/node/internal/record"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/explain/problems"
+	"baton/analysis/verdict"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 )

@@ -11,14 +11,14 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/analysis/verdict"
 	"baton/config"
-	"baton/explain/problems"
 	"baton/internal/auth/kerberos"
-	"baton/internal/base/cached"
-	"baton/internal/connect/secure"
-	"baton/internal/connect/zksettings"
+	"baton/internal/cached"
+	"baton/kafka/secure"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
+	"baton/node/zksettings"
 )
 
 // Security is safe for concurrent use.

@@ -4,10 +4,10 @@ import (
 	"context"
 
 	"baton/cluster"
+	"baton/cluster/job"
 	"baton/controller/api"
-	"baton/internal/model/job"
+	"baton/controller/planner"
 	"baton/partition"
-	"baton/planner"
 )
 
 // Job returns the progress of the job, or nil if there is none.

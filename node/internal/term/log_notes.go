@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/controller/planner"
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // maxLogNotes limits the partitions with notes in memory. The journal has all of them.

@@ -8,8 +8,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/controller/api"
+	"baton/kafka/leaderends"
 	"baton/node/internal/logstart"
-	"baton/sample"
 )
 
 // compareLogStarts finds the replicas that lack their oldest records.

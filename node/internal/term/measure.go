@@ -7,12 +7,12 @@ import (
 
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/measure"
+	"baton/kafka/leaderends"
+	"baton/kafka/replicalogs"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/security"
 	"baton/partition"
-	"baton/sample"
 )
 
 // measurer implements controller.Measurer.

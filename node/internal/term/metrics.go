@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"time"
 
+	"baton/admin/metrics"
+	"baton/admin/timeline"
 	"baton/controller/api"
-	"baton/internal/report/timeline"
-	"baton/metrics"
 )
 
 // Measured implements controller.Observer.

@@ -13,10 +13,10 @@ import (
 	"baton/controller"
 	"baton/controller/api"
 	"baton/epoch"
-	"baton/internal/model/election"
 	"baton/isr"
 	"baton/node/internal/session"
 	"baton/partition"
+	"baton/partition/election"
 	"baton/zkstore"
 )
 

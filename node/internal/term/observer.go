@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"baton/cluster/news"
 	"baton/controller"
 	"baton/controller/api"
+	"baton/controller/statelog"
 	"baton/epoch"
-	"baton/internal/base/phrase"
-	"baton/internal/model/news"
+	"baton/internal/phrase"
 	"baton/node/internal/record"
 	"baton/partition"
-	"baton/statelog"
 )
 
 // observer writes what a term does to the log, the metrics, the state-change log and the journal. Only the event loop uses its maps.

@@ -10,16 +10,16 @@ import (
 
 	"baton/cluster"
 	"baton/controller/api"
+	"baton/controller/planner"
 	"baton/epoch"
 	"baton/isr"
+	"baton/kafka/leaderends"
 	"baton/node/internal/brokers"
 	"baton/node/internal/liveness"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 	"baton/node/internal/security"
 	"baton/partition"
-	"baton/planner"
-	"baton/sample"
 )
 
 // observing returns the observer of a term that is not running.

@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 
 	"baton/cluster"
+	"baton/controller/planner"
 	"baton/epoch"
-	"baton/internal/base/sleep"
-	"baton/planner"
+	"baton/internal/sleep"
 	"baton/zkstore"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/base/sealed"
-	"baton/internal/base/sleep"
+	"baton/internal/sealed"
+	"baton/internal/sleep"
+	"baton/kafka/leaderends"
 	"baton/node/internal/process"
-	"baton/sample"
 )
 
 var samplesFormat = sealed.Format{Kind: "baton-samples", Version: 1, Limit: 256 << 20}

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"baton/kafka/leaderends"
 	"baton/node/internal/process/processtest"
-	"baton/sample"
 )
 
 func TestSampleFileCountsOnlyForItsCluster(t *testing.T) {

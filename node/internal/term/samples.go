@@ -5,18 +5,18 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/cluster/news"
+	"baton/cluster/stall"
 	"baton/controller/api"
+	"baton/controller/journal/entry"
 	"baton/epoch"
-	"baton/internal/base/phrase"
-	"baton/internal/model/election"
-	"baton/internal/model/news"
-	"baton/internal/model/stall"
+	"baton/internal/phrase"
 	"baton/isr"
-	"baton/journal/entry"
+	"baton/kafka/leaderends"
 	"baton/node/internal/record"
 	"baton/partition"
-	"baton/recovery"
-	"baton/sample"
+	"baton/partition/election"
+	"baton/partition/unclean"
 )
 
 // newSampler returns the sampler of the term.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/kafka/leaderends"
 	"baton/node/internal/session"
-	"baton/sample"
 	"baton/zkstore"
 )
 

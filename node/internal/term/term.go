@@ -11,14 +11,17 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/channel"
+	"baton/admin/metrics"
+	"baton/admin/timeline"
 	"baton/cluster"
 	"baton/controller"
 	"baton/controller/api"
+	"baton/controller/planner"
+	"baton/controller/statelog"
 	"baton/epoch"
-	"baton/internal/model/waits"
-	"baton/internal/report/timeline"
-	"baton/metrics"
+	"baton/internal/waits"
+	"baton/kafka/channel"
+	"baton/kafka/leaderends"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/liveness"
@@ -28,9 +31,6 @@ import (
 	"baton/node/internal/security"
 	"baton/node/internal/session"
 	"baton/partition"
-	"baton/planner"
-	"baton/sample"
-	"baton/statelog"
 	"baton/zkstore"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"baton/cluster"
 	"baton/controller/api"
+	"baton/kafka/wire"
 	"baton/node/internal/brokers"
-	"baton/wire"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"baton/admin/metrics"
 	"baton/controller/api"
-	"baton/metrics"
 	"baton/node/internal/session"
 )
 

@@ -5,12 +5,12 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/model/job"
-	"baton/internal/report/facts"
+	"baton/admin/facts"
+	"baton/analysis/snapshot"
+	"baton/cluster/job"
 	"baton/node/internal/liveness"
 	"baton/node/internal/role"
 	"baton/node/internal/session"
-	"baton/snapshot"
 )
 
 // UnconfirmedSession is the doubt about a copy that was made while the lease had expired.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/admin/facts"
+	"baton/admin/facts/brokerview"
 	"baton/cluster"
-	"baton/internal/report/brokerview"
-	"baton/internal/report/facts"
 )
 
 // Brokers in KRaft mode do not register in ZooKeeper. So while a KRaft controller has the role, the brokers are asked for the cluster.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"baton/internal/model/leaders"
-	"baton/internal/report/facts"
+	"baton/admin/facts"
+	"baton/cluster/leaders"
 )
 
 // A Baton has the word of the leaders from its samples. While these do not cover each leader, a watching Baton asks as a command without

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"baton/explain/problems"
-	"baton/internal/base/cached"
-	"baton/internal/report/facts"
+	"baton/admin/facts"
+	"baton/analysis/verdict"
+	"baton/internal/cached"
 )
 
 // newObjections shares the look at all topics that a verdict needs before it advises to stop a broker.

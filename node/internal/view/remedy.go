@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"time"
 
-	"baton/explain/problems"
-	"baton/internal/base/cached"
-	"baton/internal/capacity/balance"
-	"baton/internal/capacity/usage"
-	"baton/internal/report/facts"
-	"baton/snapshot"
+	"baton/admin/facts"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/analysis/usage"
+	"baton/analysis/verdict"
+	"baton/internal/cached"
 )
 
 // What `repair` and `balance` would do needs a copy of all topics and a search. It counts only for the damage for which it was computed,

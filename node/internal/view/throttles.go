@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"baton/explain/problems"
-	"baton/internal/report/facts"
+	"baton/admin/facts"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
 	"baton/node/internal/session"
-	"baton/snapshot"
 )
 
 // throttlesAge is how often the throttles are read at most. If a broker has a rate, that takes the configurations of all topics.

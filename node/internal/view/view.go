@@ -13,21 +13,21 @@ import (
 
 	"go.uber.org/zap"
 
+	"baton/admin/facts"
+	"baton/admin/facts/brokerview"
+	"baton/analysis/verdict"
 	"baton/cluster"
-	"baton/explain/problems"
-	"baton/internal/base/cached"
-	"baton/internal/model/job"
-	"baton/internal/model/leaders"
-	"baton/internal/report/brokerview"
-	"baton/internal/report/consumer"
-	"baton/internal/report/facts"
+	"baton/cluster/job"
+	"baton/cluster/leaders"
+	"baton/controller/planner"
+	"baton/internal/cached"
+	"baton/kafka/consumer"
+	"baton/kafka/server"
 	"baton/node/internal/brokers"
 	"baton/node/internal/load"
 	"baton/node/internal/process"
 	"baton/node/internal/role"
 	"baton/node/internal/session"
-	"baton/planner"
-	"baton/server"
 )
 
 // Options are what a View needs.

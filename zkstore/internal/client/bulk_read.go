@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"baton/jute"
 	"baton/zkstore/internal/parallel"
+	"baton/zkstore/jute"
 
 	"go.uber.org/zap"
 )

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 )
 
 func TestReadsAreAMultiRead(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 
 	"go.uber.org/zap"
 )

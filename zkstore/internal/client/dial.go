@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

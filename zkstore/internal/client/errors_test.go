@@ -6,7 +6,7 @@ import (
 	"net"
 	"testing"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

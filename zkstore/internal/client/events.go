@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 
 	"go.uber.org/zap"
 )

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"baton/internal/base/sleep"
+	"baton/internal/sleep"
 )
 
 var processStart = time.Now()

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 )
 
 func TestLease(t *testing.T) {

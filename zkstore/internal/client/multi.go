@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

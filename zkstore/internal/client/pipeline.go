@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 // This file sends many requests of a kind that multiRead does not have, without waiting for each answer.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/base/backoff"
-	"baton/internal/base/sleep"
-	"baton/jute"
+	"baton/internal/backoff"
+	"baton/internal/sleep"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/internal/testkit/bubble"
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/kit/bubble"
+	"baton/testbed/simzk"
 	"baton/zkstore/internal/zktest"
+	"baton/zkstore/jute"
 )
 
 // withServer runs a test in fake time, with a server and the settings of a session with it. change may be nil.

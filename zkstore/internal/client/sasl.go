@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"baton/internal/auth/kerberos"
-	"baton/internal/base/backoff"
-	"baton/jute"
-	"baton/jute/digestmd5"
+	"baton/internal/backoff"
+	"baton/zkstore/jute"
+	"baton/zkstore/jute/digestmd5"
 
 	"go.uber.org/zap"
 )

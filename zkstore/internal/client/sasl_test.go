@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
 	"baton/zkstore/internal/zktest"
+	"baton/zkstore/jute"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"

@@ -13,8 +13,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/testkit/bubble"
-	"baton/zkserver"
+	"baton/testbed/kit/bubble"
+	"baton/testbed/simzk"
 )
 
 // network has names and addresses that change, without DNS and sockets.

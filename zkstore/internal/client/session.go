@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 	"go.uber.org/zap"

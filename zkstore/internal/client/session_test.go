@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"

@@ -10,7 +10,7 @@ import (
 	"net"
 	"time"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 const (

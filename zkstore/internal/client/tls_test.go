@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
 	"baton/zkstore/internal/zktest"
+	"baton/zkstore/jute"
 )
 
 func TestTLSErrors(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 // watches records which one-shot watches are set. Each *W call of the library allocates a channel that lives until the watch fires.

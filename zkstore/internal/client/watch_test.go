@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/jute"
-	"baton/zkserver"
+	"baton/testbed/simzk"
+	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"
 )

@@ -6,7 +6,7 @@ import (
 	"net"
 	"sync"
 
-	"baton/jute"
+	"baton/zkstore/jute"
 )
 
 // ChangeReplies returns a connection that passes the header of each reply to change, together with the operation of its request.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"baton/internal/auth/principal"
-	"baton/zkserver"
+	"baton/testbed/simzk"
 )
 
 // Authority is a certificate authority.

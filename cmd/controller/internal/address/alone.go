@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/check"
-	"baton/explain/problems"
-	"baton/internal/base/phrase"
-	"baton/internal/report/brokerview"
-	"baton/internal/report/facts"
-	"baton/internal/report/status"
-	"baton/snapshot"
+	"baton/admin/check"
+	"baton/admin/facts"
+	"baton/admin/facts/brokerview"
+	"baton/admin/status"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
+	"baton/internal/phrase"
 	"baton/zkstore"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/base/phrase"
-	"baton/wire"
+	"baton/internal/phrase"
+	"baton/kafka/wire"
 	"baton/zkstore"
 )
 

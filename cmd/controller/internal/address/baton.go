@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/explain/problems"
-	"baton/internal/base/phrase"
+	"baton/analysis/verdict"
+	"baton/internal/phrase"
 	"baton/zkstore"
 )
 

@@ -13,13 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/base/parallel"
-	"baton/internal/base/phrase"
-	"baton/internal/connect/clientprops"
-	"baton/wire"
+	"baton/config/clientprops"
+	"baton/internal/parallel"
+	"baton/internal/phrase"
+	"baton/kafka/wire"
 )
 
 const (

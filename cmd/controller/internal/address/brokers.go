@@ -9,15 +9,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/check"
+	"baton/admin/check"
+	"baton/admin/facts"
+	"baton/admin/facts/logdirs"
+	"baton/analysis/usage"
 	"baton/cluster"
+	"baton/cluster/topicsettings"
 	"baton/config"
-	"baton/internal/base/parallel"
-	"baton/internal/base/phrase"
-	"baton/internal/capacity/usage"
-	"baton/internal/report/facts"
-	"baton/internal/report/logdirs"
-	"baton/topicconfig"
+	"baton/internal/parallel"
+	"baton/internal/phrase"
 	"baton/zkstore"
 )
 

@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 
 	"baton/config"
-	"baton/internal/connect/clientprops"
-	"baton/internal/connect/secure"
-	"baton/internal/connect/secure/sasl"
+	"baton/config/clientprops"
+	"baton/kafka/sasl"
+	"baton/kafka/secure"
 )
 
 // Client is how a command connects to brokers: by the file of --command-config, or with PLAINTEXT. Its copies share what they know about

@@ -18,11 +18,11 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
+	"baton/admin/facts/brokerview"
+	"baton/analysis/usage"
 	"baton/config"
-	"baton/internal/base/phrase"
-	"baton/internal/capacity/usage"
-	"baton/internal/report/brokerview"
+	"baton/internal/phrase"
 	"baton/zkstore"
 )
 

@@ -14,9 +14,9 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/internal/auth/oauth"
-	"baton/internal/connect/secure"
-	"baton/internal/connect/secure/sasl"
-	"baton/wire"
+	"baton/kafka/sasl"
+	"baton/kafka/secure"
+	"baton/kafka/wire"
 )
 
 // This file explains a failed connection to a broker: what was tried, and how far it got. It advises only what fits that point.

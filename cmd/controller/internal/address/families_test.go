@@ -10,11 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
+	"baton/cluster/published"
 	"baton/config"
-	"baton/internal/model/published"
-	"baton/wire"
+	"baton/kafka/wire"
 )
 
 // answerAsBaton is Baton 7 at baton:1, beside broker 1 at kafka:1.

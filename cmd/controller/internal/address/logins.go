@@ -9,7 +9,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/auth/oauth"
-	"baton/internal/connect/secure/sasl"
+	"baton/kafka/sasl"
 )
 
 // maxUnanswered is how many logins in a row may get no answer. A broker may have checked the password all the same.

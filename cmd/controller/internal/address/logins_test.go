@@ -14,8 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"baton/internal/connect/secure/sasl"
-	"baton/wire"
+	"baton/kafka/sasl"
+	"baton/kafka/wire"
 )
 
 // logInAtTwelve returns how many of twelve simultaneous logins send the password. Each one takes a second. A thirteenth broker is frozen.

@@ -10,15 +10,15 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/check"
+	"baton/admin/check"
+	"baton/admin/facts"
+	"baton/admin/status"
+	"baton/analysis/balance"
+	"baton/analysis/snapshot"
+	"baton/analysis/usage"
+	"baton/analysis/verdict"
 	"baton/config"
-	"baton/explain/problems"
-	"baton/internal/base/phrase"
-	"baton/internal/capacity/balance"
-	"baton/internal/capacity/usage"
-	"baton/internal/report/facts"
-	"baton/internal/report/status"
-	"baton/snapshot"
+	"baton/internal/phrase"
 	"baton/zkstore"
 )
 

@@ -11,13 +11,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/check"
+	"baton/admin/check"
+	"baton/analysis/verdict"
 	"baton/cluster"
-	"baton/explain/problems"
-	"baton/internal/base/parallel"
-	"baton/internal/base/phrase"
-	"baton/internal/model/published"
-	"baton/wire"
+	"baton/cluster/published"
+	"baton/internal/parallel"
+	"baton/internal/phrase"
+	"baton/kafka/wire"
 )
 
 // This file tests the way from this host to the Batons' ports for clients, and reach_findings.go judges the result.

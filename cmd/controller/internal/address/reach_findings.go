@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
+	"baton/cluster/published"
 	"baton/config"
-	"baton/internal/connect/secure"
-	"baton/internal/connect/secure/sasl"
-	"baton/internal/model/published"
+	"baton/kafka/sasl"
+	"baton/kafka/secure"
 )
 
 const (

@@ -13,11 +13,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/connect/secure/sasl"
-	"baton/wire"
+	"baton/kafka/sasl"
+	"baton/kafka/wire"
 )
 
 func TestWayToABaton(t *testing.T) {

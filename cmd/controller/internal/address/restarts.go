@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"baton/check"
-	"baton/internal/capacity/usage"
-	"baton/internal/report/logdirs"
+	"baton/admin/check"
+	"baton/admin/facts/logdirs"
+	"baton/analysis/usage"
 )
 
 // restarts finds out whether the brokers of a rolling restart return with their logs, as a running Baton does for all brokers.

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"baton/check"
+	"baton/admin/check"
 	"baton/cluster"
 	"baton/config"
 	"baton/internal/auth/oauth"
-	"baton/internal/base/phrase"
+	"baton/internal/phrase"
 )
 
 // This file writes the settings of a Baton for a cluster. It is pure. A value that the operator has to supply has a comment that begins

@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"baton/check"
+	"baton/admin/check"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
 	"baton/cluster"
 	"baton/config"
-	"baton/explain/problems"
-	"baton/snapshot"
 )
 
 func settingsOf(t *testing.T, configs map[string]string, unshown ...string) string {

@@ -18,11 +18,11 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"baton/internal/base/ordered"
-	"baton/internal/base/phrase"
-	"baton/internal/base/plaintext"
-	"baton/internal/base/spelling"
-	"baton/internal/base/yamltext"
+	"baton/internal/ordered"
+	"baton/internal/phrase"
+	"baton/internal/plaintext"
+	"baton/internal/spelling"
+	"baton/internal/yamltext"
 )
 
 // maxValueBytes limits a list, in which aliases can repeat a long text.

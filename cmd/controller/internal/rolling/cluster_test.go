@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/explain/problems"
-	"baton/internal/model/restart"
-	"baton/internal/model/stall"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
+	"baton/cluster/restart"
+	"baton/cluster/stall"
 	"baton/partition"
-	"baton/snapshot"
 )
 
 // A broker of the fake cluster needs these times after it has stopped.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"baton/admin"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
 )
 
 // Command is the operator's command for a shell, with placeholders.

@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/model/brokerstate"
-	"baton/internal/model/restart"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/cluster/brokerstate"
+	"baton/cluster/restart"
+	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
-	"baton/snapshot"
-	"baton/whatif"
 )
 
 // Each function whose name begins with why returns what the run still waits for, or "".

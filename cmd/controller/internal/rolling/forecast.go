@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/model/brokerstate"
-	"baton/internal/model/restart"
-	"baton/snapshot"
-	"baton/whatif"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/cluster/brokerstate"
+	"baton/cluster/restart"
 )
 
 // A plan tries each step on the cluster as the earlier steps leave it. What stands in the way there is tried again on the best that

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/base/topiclist"
-	"baton/internal/model/restart"
-	"baton/snapshot"
-	"baton/whatif"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/cluster/restart"
+	"baton/internal/phrase"
+	"baton/internal/topiclist"
 )
 
 // A run has no idea of the cluster's health of its own: it compares the verdict with that at its start. Harm that its command would

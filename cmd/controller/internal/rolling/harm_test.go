@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"baton/explain/problems"
-	"baton/internal/model/restart"
-	"baton/snapshot"
-	"baton/whatif"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
+	"baton/analysis/whatif"
+	"baton/cluster/restart"
 )
 
 func (c *fakeCluster) expectCommands(err error, text string, n int) {

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/base/topiclist"
-	"baton/internal/model/brokerstate"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/cluster/brokerstate"
+	"baton/internal/topiclist"
 	"baton/isr"
 	"baton/partition"
-	"baton/snapshot"
-	"baton/whatif"
 )
 
 // This file says whether replicas and restarted brokers work.

@@ -5,13 +5,13 @@ import (
 	"maps"
 	"slices"
 
-	"baton/internal/base/phrase"
-	"baton/internal/base/topiclist"
-	"baton/internal/model/brokerstate"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/cluster/brokerstate"
+	"baton/internal/phrase"
+	"baton/internal/topiclist"
 	"baton/isr"
 	"baton/partition"
-	"baton/snapshot"
-	"baton/whatif"
 )
 
 // This file says whether the brokers of a step may stop. That is the answer of `can-stop`, but a run gets its flags hours before it uses

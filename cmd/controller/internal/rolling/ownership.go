@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/base/sleep"
-	"baton/internal/model/restart"
+	"baton/cluster/restart"
+	"baton/internal/phrase"
+	"baton/internal/sleep"
 )
 
 // A process that was killed cannot say so, and the clocks of two operators may differ. So a process writes the record every few seconds,

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/model/restart"
-	"baton/snapshot"
-	"baton/whatif"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/cluster/restart"
+	"baton/internal/phrase"
 )
 
 // Targets returns the brokers of a new run: the named ones, or all that are registered. atOnce is as in whatif.RestartOrder.

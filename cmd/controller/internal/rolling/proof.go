@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/model/brokerstate"
-	"baton/internal/model/restart"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/cluster/brokerstate"
+	"baton/cluster/restart"
 )
 
 // A new release may fail only under load, or after some time. So a restarted broker has to serve for a pause, each later look checks that

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/model/restart"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/cluster/restart"
 )
 
 // Release 0.6.0 has written this znode, after the command for the second of three brokers had failed.

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/explain/problems"
-	"baton/internal/base/phrase"
-	"baton/internal/model/brokerstate"
-	"baton/internal/model/restart"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
+	"baton/analysis/whatif"
+	"baton/cluster/brokerstate"
+	"baton/cluster/restart"
+	"baton/internal/phrase"
 	"baton/partition"
-	"baton/snapshot"
-	"baton/whatif"
 )
 
 // Cluster is a running Baton, or the address of a cluster. Each call has a time limit of its own.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/model/restart"
-	"baton/snapshot"
-	"baton/whatif"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/cluster/restart"
 )
 
 func TestEachBrokerIsRestartedOnce(t *testing.T) {

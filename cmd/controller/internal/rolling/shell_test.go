@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"baton/internal/testkit/tier"
+	"baton/testbed/kit/tier"
 )
 
 func TestACommandOutlivesThePipeOfTheRun(t *testing.T) {

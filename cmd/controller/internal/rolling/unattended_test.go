@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/model/restart"
-	"baton/snapshot"
-	"baton/whatif"
+	"baton/analysis/snapshot"
+	"baton/analysis/whatif"
+	"baton/cluster/restart"
 )
 
 // runAnd runs with a pause of a minute. then is called under the lock after each command, with the number of commands so far.

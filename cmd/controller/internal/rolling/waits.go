@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/base/phrase"
-	"baton/internal/model/restart"
-	"baton/snapshot"
+	"baton/analysis/snapshot"
+	"baton/cluster/restart"
+	"baton/internal/phrase"
 )
 
 // isFinal reports whether an error ends the run. After any other, such as during a failover, the run looks at the cluster again.

@@ -16,8 +16,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"baton/admin/metrics"
 	"baton/config"
-	"baton/metrics"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
 )

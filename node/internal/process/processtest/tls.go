@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"baton/internal/testkit/securetest"
+	"baton/testbed/kit/securetest"
 )
 
 // TLSSettings returns the settings of a TLS listener on baton.example, and its key store, whose certificate is for the hosts.

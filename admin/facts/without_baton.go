@@ -1,0 +1,56 @@
+package facts
+
+import (
+	"context"
+
+	"baton/admin"
+	"baton/analysis/snapshot"
+	"baton/analysis/verdict"
+	"baton/config"
+	"baton/zkstore"
+)
+
+// WithoutBaton is ForVerdict for a command that reads ZooKeeper itself. unasked is why it has not asked a Baton. s may be nil.
+func WithoutBaton(ctx context.Context, c *config.Config, role zkstore.RoleView, s *zkstore.Session,
+	unasked string) (_ problems.Facts, err error) {
+	f, takenOver := ForVerdict(c, role), false
+	if s != nil {
+		if takenOver, err = readRecords(ctx, s, &f); err != nil {
+			return f, err
+		}
+	}
+	ctl, byBroker := f.Control, Holder(role).Kind == snapshot.BrokerController
+	ctl.Unasked, ctl.NoTakeover = unasked, !takenOver
+	ctl.ReplacedByBroker = takenOver && byBroker && role.Hold == nil && len(role.Bad) == 0 && role.MigrationText() == ""
+	for _, m := range role.Members {
+		b := Baton(role, m, takenOver)
+		if ctl.Batons = append(ctl.Batons, b); b.Active && m.Reach != nil {
+			for _, l := range m.Reach.Limited {
+				f.Listeners = append(f.Listeners, problems.LimitedListener{Name: l.Name, Clients: l.Clients, Reason: l.Reason})
+			}
+		}
+	}
+	return f, nil
+}
+
+// readRecords reads what a running Baton keeps in memory.
+func readRecords(ctx context.Context, s *zkstore.Session, f *problems.Facts) (takenOver bool, _ error) {
+	err := AddRecords(ctx, f, s, func() (admin.Losses, error) {
+		lost, err := s.ReadLosses(ctx)
+		out := admin.Losses{Incomplete: lost.HasMore()}
+		for _, l := range lost.List {
+			out.Losses = append(out.Losses, problems.Loss(l))
+		}
+		return out, err
+	})
+	if err != nil {
+		return false, err
+	}
+	throttled, err := s.ReadThrottled(ctx, false)
+	if err != nil && !zkstore.NeedsLogin(err) { // with zookeeper.set.acl, everybody may read the cluster, but not /config/brokers
+		return false, err
+	}
+	f.Throttles = problems.ThrottlesOf(throttled.Brokers, throttled.Topics)
+	takenOver, err = s.TakenOver(ctx)
+	return takenOver, UnlessInvalid(f, err)
+}

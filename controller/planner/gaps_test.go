@@ -1,0 +1,154 @@
+package planner_test
+
+import (
+	"testing"
+
+	"baton/cluster/job"
+	"baton/controller/api"
+	"baton/internal/waits"
+	"baton/testbed/planner/plannertest"
+)
+
+// A cancelled job may leave a reassignment, too, and nothing tells it from that of another tool.
+func TestNoReassignmentMovesALeaderToAGap(t *testing.T) {
+	for name, then := range map[string]func(*plannertest.JobWorld){
+		"it is refilled":   func(w *plannertest.JobWorld) { w.ReadGap(2, 0) },
+		"the leader fails": func(w *plannertest.JobWorld) { w.StopBroker(1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := plannertest.GapWorld(t, 1, 2)
+			w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: plannertest.ID("orders", 0), Replicas: []int32{2}}},
+				Timeout: plannertest.Minute})
+			w.Wait(waits.StayingReplicasMS - plannertest.Second)
+			w.ExpectLedBy(1)
+			then(w)
+			w.Wait(5 * plannertest.Second)
+			w.ExpectLedBy(2)
+			w.ExpectReplicas(plannertest.ID("orders", 0), 2)
+		})
+	}
+}
+
+func TestReassignmentToAGapEndsWithTheOldReplicas(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2, 3)
+	w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: plannertest.Orders0, Replicas: []int32{2}}},
+		Timeout: plannertest.Minute})
+	w.Wait(waits.StayingReplicasMS + 5*plannertest.Second)
+	w.ExpectLedBy(1)
+	w.ExpectReplicas(plannertest.Orders0, 2, 1, 3)
+}
+
+func TestCancellationKeepsALeaderWithTheOnlyOldRecords(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	reassign := func(replicas ...int32) {
+		w.Call(api.AlterReassignments{Items: []api.Reassignment{{ID: plannertest.Orders0, Replicas: replicas}},
+			Timeout: plannertest.Minute})
+	}
+	reassign(4, 3)
+	w.StopBroker(3) // so that the reassignment cannot end
+	w.UntilInSync(plannertest.Orders0, 4)
+	w.StopBroker(1)
+	w.StartBroker(1)
+	w.UntilInSync(plannertest.Orders0, 1)
+	w.ReadGap(1, 30)
+	reassign()
+	w.Wait(waits.StayingReplicasMS + 5*plannertest.Second)
+	w.ExpectLedBy(4)
+	w.ExpectReplicas(plannertest.Orders0, 1, 2, 4)
+}
+
+func TestReplicaWithAGapLeadsLast(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2, 3)
+	w.StopBroker(1)
+	w.ExpectLedBy(3)
+	w.StopBroker(3)
+	w.ExpectLedBy(2)
+	w.ExpectNote("records are lost: replica 2 has become the leader without its oldest records, from offset 0 to 29")
+}
+
+func TestGapFromBeforeARestartIsNoLossYet(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	w.StopBroker(2)
+	w.StartBroker(2)
+	w.UntilInSync(plannertest.ID("orders", 0), 2)
+	w.StopBroker(1)
+	if w.ExpectLedBy(2); !w.Gaps().Has(2) {
+		t.Fatal("the gap has become a loss, although the replica may have been refilled")
+	}
+	w.ReadGap(2, 30)
+	w.ExpectNote("records are lost")
+}
+
+// The broker may have crashed. Then it never leads, and a complete replica can bring the records back.
+func TestGapOfALeaderWithoutAConnectionIsNoLossYet(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	connect := func() uint64 {
+		conn := uint64(w.Next())
+		w.Step(api.ChannelUp{Broker: 2, Epoch: w.M.View().Image.Broker(2).Epoch, Conn: conn})
+		return conn
+	}
+	w.Step(api.ChannelDown{Broker: 2, Conn: connect()})
+	w.StopBroker(1)
+	if w.ExpectLedBy(2); !w.Gaps().Has(2) {
+		t.Fatal("the gap has become a loss, although the replica may never lead")
+	}
+	connect()
+	w.ReadGap(2, 30)
+	w.ExpectNote("records are lost")
+}
+
+func TestDrainMovesNoLeaderToAGap(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2, 3)
+	w.ReadGap(3, 30)
+	w.Call(api.ChangeDrained{Drain: []api.DrainedBroker{{ID: 1, PerSecond: 100}}})
+	w.Wait(5 * plannertest.Second)
+	if w.ExpectLedBy(1); w.M.Drained()[0].Movable != 0 {
+		t.Errorf("the drain does not end: %+v", w.M.Drained())
+	}
+	w.ReadGap(3, 0)
+	w.Wait(5 * plannertest.Second)
+	w.ExpectLedBy(3)
+}
+
+func TestJobMovesNoLeaderToAGap(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	w.Start(w.Moves("orders", 2, 4))
+	w.ExpectDone(w.Finish(nil), 1, 0)
+	w.ExpectLedBy(4)
+}
+
+func TestJobKeepsTheLastCompleteReplica(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	w.Start(w.Moves("orders", 2))
+	w.UntilWait(job.WaitPartition, "lacks the oldest records")
+	w.ExpectReplicas(plannertest.ID("orders", 0), 1, 2)
+	w.ReadGap(2, 0)
+	w.ExpectDone(w.Finish(nil), 1, 0)
+}
+
+func TestJobTakesBackACopyWithAGap(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	w.Start(w.Moves("orders", 2, 4))
+	w.UntilCopying(1)
+	w.ReadGap(4, 30)
+	w.SetISR(plannertest.ID("orders", 0), 1, 2, 4)
+	w.Wait(20 * plannertest.Second)
+	w.ExpectReplicas(plannertest.ID("orders", 0), 1, 2)
+	w.ExpectLedBy(1)
+}
+
+// A partition with a gap is decided again when the job has been read. That is no reason to count the wait of its end from the claim.
+func TestStepWithAGapWaitsForItsThrottleLongAfterAClaim(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 4)
+	w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
+	w.Topic("orders", 1, 300*plannertest.MB, 1, 2, 3)
+	w.Start(w.Moves("orders", 1, 2, 4))
+	w.UntilCopying(1)
+	w.ReadGap(2, 30)
+	w.Wait(plannertest.Second)
+	w.Claim()
+	w.Finish(nil)
+	if epochs, removed := w.EpochsAt[plannertest.Orders0], w.ChangedAt["orders 0:4"]; epochs[len(epochs)-1]-removed < 2*plannertest.Second {
+		t.Errorf("the entry was removed at %d, and the leader epochs began at %v", removed, epochs)
+	}
+}

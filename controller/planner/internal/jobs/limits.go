@@ -1,0 +1,197 @@
+package jobs
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/cluster/job"
+	"baton/controller/api"
+	"baton/internal/units"
+)
+
+// This file limits how many steps run at a time, and keeps the starts of small copies to the rate. Each round counts the active steps again
+// before it starts any, and each start is added at once. The limits apply only when a step is chosen: they end nothing, and adopted changes
+// may exceed them. A limit is checked twice: hasRoom picks the lanes, and allow or allowMove decides about a step. leavesRoom (passed.go)
+// repeats those of large copies for the repairs that wait.
+
+const (
+	// maxCopies limits the large copies to each receiver, and those from each leader. Repairs count only each other, for this limit
+	// and the next, because the other copies may crawl at the lowest rate.
+	maxCopies = 4
+	// maxSmallSteps limits the steps that copy small replicas, and maxEmptySteps those that only remove or reorder replicas.
+	maxSmallSteps = 20
+	maxEmptySteps = 100
+	// Small copies have no throttle, so their starts keep to the rate. A receiver may be smallAhead ahead of it. Beside large copies, which
+	// use the whole rate, they get one part in smallShare.
+	smallAhead api.Millis = 3_000
+	smallShare int64      = 10
+)
+
+// copyCounts is what the active steps use of the limits.
+type copyCounts struct {
+	to, from     map[int32]int   // large copies; to blockedByBudget and smallRate, a receiver with any uses its whole rate
+	traffic      map[int32]int64 // of these, by receiver
+	small, empty int             // steps
+
+	// The moves between the disks of each broker: their number, their traffic, and whether one is large.
+	moves       map[int32]int
+	moveTraffic map[int32]int64
+	movesLarge  map[int32]bool
+}
+
+func (n *copyCounts) reset() {
+	*n = copyCounts{to: map[int32]int{}, from: map[int32]int{}, traffic: map[int32]int64{},
+		moves: map[int32]int{}, moveTraffic: map[int32]int64{}, movesLarge: map[int32]bool{}}
+}
+
+// countCopies counts what the active steps use of the limits, anew in each round. The lowest rates follow from the traffic that it adds up
+// (rateOf, moveRate).
+func (js *Jobs) countCopies() {
+	r := js.run
+	r.copies.reset()
+	r.repairs.reset()
+	for _, k := range js.kinds() {
+		k.count()
+	}
+	js.payForSmallCopies(&r.copies)
+}
+
+func (k reassignments) count() {
+	for _, a := range k.run.changes {
+		k.countChange(a)
+	}
+}
+
+// countChange adds a change to the counts of the limits, unless it is halted, so that an offline broker holds up no other step. A repair is
+// in both counts, and gives its receiver the full rate. The traffic of a halted change does not raise its receiver's lowest rate (rateOf).
+func (js *Jobs) countChange(a *activeChange) {
+	if a.halted {
+		return
+	}
+	js.run.copies.add(a)
+	if a.repair {
+		js.run.repairs.add(a)
+		for _, c := range a.copies {
+			js.giveFullRate(c.broker)
+		}
+	}
+}
+
+// countsFor returns the counts that limit a repair, or another step.
+func (r *jobRun) countsFor(repair bool) *copyCounts {
+	if repair {
+		return &r.repairs
+	}
+	return &r.copies
+}
+
+// add counts a change; allow has the same three cases. A copy that counts as small only to save notifications still loads its leader.
+// passedSteps.reach also counts waiting repairs with it, and relies on from to count one for each leader.
+func (n *copyCounts) add(a *activeChange) {
+	switch {
+	case len(a.copies) == 0:
+		n.empty++
+	case !a.large:
+		n.small++
+		if a.briefBelow > 0 {
+			n.from[a.sender] += len(a.copies)
+		}
+	default:
+		for _, c := range a.copies {
+			n.to[c.broker]++
+			n.from[a.sender]++
+			n.traffic[c.broker] += a.traffic
+		}
+	}
+}
+
+// allow reports whether the limits leave room for a change, by its measured size.
+func (n *copyCounts) allow(a *activeChange) bool {
+	switch {
+	case len(a.copies) == 0:
+		return n.empty < maxEmptySteps
+	case !a.large:
+		return n.small < maxSmallSteps
+	}
+	full := func(c *activeCopy) bool { return n.to[c.broker] >= maxCopies }
+	return n.from[a.sender] < maxCopies && !slices.ContainsFunc(a.copies, full)
+}
+
+// addMove counts a move between disks. Small ones have to count, too, because wantMoveRates gives a rate to the brokers that have any.
+func (n *copyCounts) addMove(a *activeMove) {
+	b := a.Move.Broker
+	n.moves[b]++
+	n.moveTraffic[b], n.movesLarge[b] = n.moveTraffic[b]+a.traffic, n.movesLarge[b] || a.size >= job.SmallReplica
+}
+
+// allowMove reports whether a broker may begin another move between its disks. It may run maxSmallSteps moves, of which only one is
+// large, because a move cannot be cancelled: if the job ends first, the move goes on without a throttle.
+func (n *copyCounts) allowMove(broker int32, large bool) bool {
+	return n.moves[broker] < maxSmallSteps && (!large || !n.movesLarge[broker])
+}
+
+// hasRoom reports whether a step of a lane may start beside the active ones. The steps of other lanes are not tried, and so not reported. A
+// lane knows neither the leader nor the present size. startSteps runs internalLane by itself. It must not be stricter than allow, and a
+// limit that is only raised here starts nothing more.
+func (js *Jobs) hasRoom(l laneKey) bool {
+	switch n := js.run.countsFor(l.isRepair()); {
+	case l == internalLane || !js.mayStart(l.isRepair()):
+		return false
+	case l.moves:
+		return n.allowMove(l.receiver, l.large)
+	case l.receiver < 0:
+		return n.empty < maxEmptySteps
+	case l.large:
+		return n.to[l.receiver] < maxCopies
+	default:
+		return n.small < maxSmallSteps
+	}
+}
+
+// blockedByRate returns why a receiver's rate has no room for a copy. A copy has to catch up with the traffic of its partition, so traffic
+// may take only half of the rate. Only tryCopies asks, before the start. leavesRoom and moveBlockedBy repeat that half, and proposals have
+// a rule of their own for it (analysis/balance/leftout.go).
+func (js *Jobs) blockedByRate(a *activeChange, broker int32) blocker {
+	n, rate := &js.run.copies, js.paceFor(a.repair).RateFor(0)
+	switch {
+	case js.job.KeepThrottles && (a.large || js.throttles.configs().CopyRate(a.ID(), a.sender, broker) > 0):
+	case !a.large:
+		if js.run.pace.smallBytes[broker] > smallRate(rate, n.to[broker])*int64(smallAhead/1000) {
+			return blockedForNow
+		}
+	case a.traffic > js.job.Rate/2 && (!a.repair || a.traffic >= js.job.Rate): // a repair starts if it can catch up at all
+		return a.blockedByTraffic()
+	case js.run.repairs.to[broker] > 0 && js.throttles.withdrawsRate(broker): // without a rate, it copies one replica at a time
+		return blockedForNow
+	case n.to[broker] > 0 && n.traffic[broker]+a.traffic > rate/2:
+		return blockedForNow
+	}
+	return blocker{}
+}
+
+// blockedByTraffic returns the blocker of a copy, or of a move between disks, whose partition gets too much traffic for the job's rate.
+func (a *activeStep) blockedByTraffic() blocker {
+	return blocker{kind: job.WaitTraffic, broker: -1, lasts: true, why: fmt.Sprintf("gets %s, which is more than half of the rate",
+		units.Rate(a.traffic)), advice: advise("`baton job resume --rate` raises it")}
+}
+
+func smallRate(rate int64, largeCopies int) int64 {
+	if largeCopies > 0 {
+		return rate / smallShare
+	}
+	return rate
+}
+
+// payForSmallCopies subtracts from the small copies of each receiver what its rate has allowed since the last call. startCopy adds their
+// sizes. blockedByRate and blockedByBudget hold back a receiver that is ahead.
+func (js *Jobs) payForSmallCopies(n *copyCounts) {
+	pace := &js.run.pace
+	for b := range pace.smallBytes {
+		rate := smallRate(js.paceOf(b).RateFor(0), n.to[b])
+		pace.smallBytes[b] -= max(rate/1000, 1) * int64(js.env.Now-pace.paidAt)
+		if pace.smallBytes[b] <= 0 {
+			delete(pace.smallBytes, b)
+		}
+	}
+	pace.paidAt = js.env.Now
+}

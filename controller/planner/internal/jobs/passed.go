@@ -1,0 +1,60 @@
+package jobs
+
+import (
+	"slices"
+
+	"baton/cluster/job"
+)
+
+// A repair may need room on several brokers at once. It would never get that if less urgent steps took each place that becomes free.
+// startSteps begins each round with no passed steps, and tries the most urgent ones first. So this file only holds back later steps of the
+// same round, and only changes: moves between disks do not ask it.
+
+// passedSteps is what a round keeps free for the steps that it has tried, and that have to wait.
+type passedSteps struct {
+	bytes   map[int32]int64 // by receiver: the space that tryCopies keeps free
+	urgency job.Urgency     // of the steps that the round tries now
+	equals  []*activeChange // the large repairs of that urgency
+	urgent  copyCounts      // of the more urgent ones, the first of each leader
+}
+
+// add is called for a change that only waits for its turn (notYet). It holds back others when reach comes to a lower urgency. Steps whose
+// lanes have no room are not tried, and never arrive here.
+func (p *passedSteps) add(a *activeChange) {
+	if a.repair && a.large {
+		p.equals = append(p.equals, a)
+	}
+}
+
+// reach is called with the urgency of a step before the round tries it. When the urgency changes, the steps that were passed at the last
+// one begin to count as more urgent, one for each leader, and leavesRoom keeps room for them. Steps of equal urgency may overtake each
+// other.
+func (p *passedSteps) reach(u job.Urgency) {
+	if u == p.urgency {
+		return
+	}
+	for _, a := range p.equals {
+		if p.urgent.from == nil {
+			p.urgent.reset()
+		}
+		if p.urgent.from[a.sender] == 0 {
+			p.urgent.add(a)
+		}
+	}
+	p.urgency, p.equals = u, nil
+}
+
+// leavesRoom reports whether the limits and the rate have room for a step beside the more urgent repairs that wait. tryCopies asks it after
+// copyCounts.allow. It repeats the limits of allow, and the half of the rate that blockedByRate leaves to traffic.
+func (js *Jobs) leavesRoom(a *activeChange) bool {
+	if !a.large {
+		return true
+	}
+	r, urgent := js.run, &js.run.passed.urgent
+	full := func(c *activeCopy) bool {
+		b := c.broker
+		return urgent.to[b] > 0 && (r.repairs.to[b]+urgent.to[b] >= maxCopies || r.copies.traffic[b]+urgent.traffic[b]+a.traffic > js.job.Rate/2)
+	}
+	kept := urgent.from[a.sender]
+	return (kept == 0 || r.repairs.from[a.sender]+kept < maxCopies) && !slices.ContainsFunc(a.copies, full)
+}

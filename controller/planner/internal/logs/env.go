@@ -1,0 +1,37 @@
+// Package logs decides who leads a partition whose ISR proves nothing, by measuring its replicas' logs: after all in-sync replicas have
+// restarted, and when unclean.recovery.strategy allows a replica outside the ISR. It also decides how long such an election waits, and
+// measures what it has cost when a replica returns. Package election has the rules and the ranking of logs.
+//
+// Begin with comparisons.go, then read comparison_facts.go, comparison_decision.go and unclean_recovery.go.
+package logs
+
+import (
+	"baton/cluster"
+	"baton/controller/api"
+	"baton/controller/planner/internal/brokers"
+	"baton/controller/planner/internal/kernel"
+	"baton/partition"
+)
+
+// Env is all that the areas of this package can reach.
+type Env struct {
+	*kernel.Context
+
+	// BeforeUnseenElection returns what an election waits for if no Baton has seen the outage begin.
+	BeforeUnseenElection func(id partition.ID, p *cluster.Partition, empty bool, longWaitEnd api.Millis) ListWait
+
+	ForgottenBrokers *brokers.ForgottenBrokers
+	Suspicions       *brokers.Suspicions
+
+	Leaderless     *Leaderless
+	LogComparisons *LogComparisons
+}
+
+// base is embedded in each area of this package.
+type base struct {
+	kernel.Defaults
+	env *Env
+}
+
+// Reset prepares an area that is zero: before a claim, and when the role is lost.
+func (b *base) Reset(env *Env) { b.env = env }

@@ -1,0 +1,25 @@
+package sim
+
+import (
+	"testing"
+
+	"baton/cluster/unknownlogs"
+	"baton/partition"
+	"baton/testbed/simbroker"
+)
+
+// The adoption would gain no record, and lose those that producers write meanwhile. `adopt-logs --all` is advised without a warning.
+func TestEmptyLeftoverDoesNotReplaceAnEmptyLeader(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.create("t", []int32{1, 2})
+		s.restore(func() {
+			s.brokers[3].Keep(partition.ID{Topic: "t"}, simbroker.LeftoverOfDeletedTopic([16]byte{}, 0, 0))
+		}, 1, 2, 3)
+		s.stepsOf("unknown-logs")
+		s.awaitLeader(0, 3)
+		s.logsAreOn(1, 2, 3)
+		s.refuses(unknown.Request{Action: unknown.Adopt}, "its unknown logs are empty")
+		s.resolve(unknown.Request{Action: unknown.Discard})
+		s.logsAreOn(1, 2)
+	})
+}

@@ -1,0 +1,41 @@
+package archtest
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// The tree in ARCHITECTURE.md has a line for each folder at the top, each layer of the planner and each group of internal.
+func TestTreeHasEachFolder(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(repository, "ARCHITECTURE.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, tree, _ := strings.Cut(string(page), "```text\n")
+	tree, _, _ = strings.Cut(tree, "```")
+	listed, parents := map[string]bool{}, []string{}
+	for line := range strings.Lines(tree) {
+		if name, _, _ := strings.Cut(strings.TrimSpace(line), " "); strings.HasSuffix(name, "/") {
+			parents = append(parents[:strings.Index(line, name)/2], name)
+			listed[path.Join(parents...)] = true
+		}
+	}
+	for dir := range listed {
+		if len(packagesIn(t, dir)) == 0 {
+			t.Errorf("the tree has %s, which has no package", dir)
+		}
+	}
+	for _, dir := range packagesIn(t, ".") {
+		for !listed[dir] && path.Dir(dir) != "." && !isSplit(path.Dir(dir)) {
+			dir = path.Dir(dir)
+		}
+		if !listed[dir] {
+			t.Errorf("the tree lacks %s", dir)
+		}
+	}
+}
+
+func isSplit(dir string) bool { return dir == "internal" || dir == "controller/planner/internal" }
