@@ -42,8 +42,8 @@ type body struct {
 	Forget    *Forget    `json:"forget,omitempty"`    // forget-broker
 	Confirm   *Losses    `json:"confirm,omitempty"`   // confirm-loss
 
-	Logs    *unknown.Request `json:"logs,omitempty"`    // unknown-logs
-	Restart *restart.Record  `json:"restart,omitempty"` // restart
+	Logs    *unknownlogs.Request `json:"logs,omitempty"`    // unknown-logs
+	Restart *restart.Record      `json:"restart,omitempty"` // restart
 
 	Plan   *balance.Plan `json:"plan,omitempty"` // job
 	Change *JobChange    `json:"job,omitempty"`  // job/pause, job/resume, job/cancel

@@ -88,8 +88,8 @@ type MeasuredLog struct {
 }
 
 // Loss returns what is lost if the replica with this log is elected. l may be nil.
-func (l *MeasuredLog) Loss() recovery.Loss {
-	loss := recovery.Loss{Max: recovery.Unbounded}
+func (l *MeasuredLog) Loss() unclean.Loss {
+	loss := unclean.Loss{Max: unclean.Unbounded}
 	if l != nil && l.LossMin != nil {
 		loss.Known, loss.From, loss.Min, loss.Max = true, l.From, *l.LossMin, *cmp.Or(l.LossMax, &loss.Max)
 	}

@@ -19,10 +19,10 @@ type ZooKeeperServer struct {
 }
 
 // Ensemble returns the servers as a report has them.
-func Ensemble(servers []ZooKeeperServer) []problems.ZooKeeperServer {
-	out := make([]problems.ZooKeeperServer, len(servers))
+func Ensemble(servers []ZooKeeperServer) []verdict.ZooKeeperServer {
+	out := make([]verdict.ZooKeeperServer, len(servers))
 	for i, s := range servers {
-		out[i] = problems.ZooKeeperServer{Address: s.Address, Role: s.Role, Offline: s.Offline, NotServing: s.NotServing,
+		out[i] = verdict.ZooKeeperServer{Address: s.Address, Role: s.Role, Offline: s.Offline, NotServing: s.NotServing,
 			NoName: s.NoName, Silent: s.Silent}
 	}
 	return out

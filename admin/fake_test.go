@@ -162,7 +162,7 @@ func (*fakeNode) Identity() Identity                                        { re
 func (*fakeNode) Busy() bool                                                { return false }
 func (*fakeNode) TakeTurn(context.Context) (func(), error)                  { return func() {}, nil }
 func (*fakeNode) MeasureLoad(context.Context)                               {}
-func (*fakeNode) Publish(*problems.Report)                                  {}
+func (*fakeNode) Publish(*verdict.Report)                                   {}
 
 func (f *fakeNode) Role() (string, error) { return f.st.Instance.Role, f.statErr }
 
@@ -184,12 +184,12 @@ func (f *fakeNode) Partitions(ctx context.Context, states []snapshot.PartitionSt
 	return d.ListPartitions(states, limit), nil
 }
 
-func (f *fakeNode) Problems(ctx context.Context, limit int, unasked string) problems.Report {
+func (f *fakeNode) Problems(ctx context.Context, limit int, unasked string) verdict.Report {
 	d, err := f.Snapshot(ctx, nil)
 	if err != nil {
-		return problems.Report{Impact: problems.Unknown, Summary: cmp.Or(unasked, err.Error())}
+		return verdict.Report{Impact: verdict.Unknown, Summary: cmp.Or(unasked, err.Error())}
 	}
-	return problems.List(d, limit)
+	return verdict.List(d, limit)
 }
 
 func (f *fakeNode) Events(ctx context.Context, filter entry.Filter, local bool) (entry.EventList, error) {

@@ -134,7 +134,7 @@ func fetchOther[T any](ctx context.Context, s *Server, r *http.Request, uri stri
 		return err
 	})
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = Unreachable("%s within %v", problems.NoAnswer, wait)
+		err = Unreachable("%s within %v", verdict.NoAnswer, wait)
 	}
 	return v, other, err
 }

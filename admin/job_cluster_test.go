@@ -94,7 +94,7 @@ func TestJobIsShownAsSoonAsItsCommandHasReturned(t *testing.T) {
 	inCluster(t, false, func(c *cluster, active, standby, _ *baton) {
 		c.putPausedJob()
 		active.awaitJob(job.Paused)
-		c.server.Inject(zkserver.Fault{Do: zkserver.DelayReply, Delay: 10 * time.Millisecond})
+		c.server.Inject(simzk.Fault{Do: simzk.DelayReply, Delay: 10 * time.Millisecond})
 		ctx, stop := context.WithCancel(c.Context())
 		defer stop()
 		for _, path := range []string{"/brokers/ids", "/config/changes", "/admin/delete_topics", "/baton/ids", "/isr_change_notification"} {
@@ -153,7 +153,7 @@ func TestJobIsShownAndResumedDuringAFailover(t *testing.T) {
 func TestJobIsShownJustAfterAClaim(t *testing.T) {
 	inCluster(t, true, func(c *cluster, first, _, _ *baton) {
 		c.putPausedJob()
-		c.server.Inject(zkserver.Fault{Do: zkserver.DelayReply, Delay: 10 * time.Millisecond})
+		c.server.Inject(simzk.Fault{Do: simzk.DelayReply, Delay: 10 * time.Millisecond})
 		taken := make(chan error, 1)
 		go func() { taken <- first.client.Takeover(c.Context(), ann, nil) }()
 		for len(taken) == 0 {

@@ -15,7 +15,7 @@ const (
 
 // Losses are losses of records that no operator has confirmed.
 type Losses struct {
-	Losses []problems.Loss `json:"losses"` // oldest first
+	Losses []verdict.Loss `json:"losses"` // oldest first
 	// Incomplete: there were more, which only the journal has.
 	Incomplete bool `json:"incomplete,omitempty"`
 }

@@ -24,7 +24,7 @@ type LostCluster struct {
 	Topics   int       `json:"topics"`
 	Brokers  []int32   `json:"brokers,omitempty"`
 	// Backups has the newest backup of each Baton.
-	Backups []problems.Backup `json:"backups,omitempty"`
+	Backups []verdict.Backup `json:"backups,omitempty"`
 }
 
 // hearOfLoss accepts any signer. Only a client that has read this Baton's key in ZooKeeper can sign for it.

@@ -209,6 +209,9 @@ func (x *apiDocument) name(of reflect.Type) string {
 	}
 	// Released schemas have some of the names of the job's types and of entry.Info, and must keep them.
 	if pkg := filepath.Base(of.PkgPath()); x.schemas[name] != nil || pkg == "job" || pkg+name == "entryInfo" {
+		if pkg == "unknownlogs" { // the name of a schema does not follow a renamed package
+			pkg = "unknown"
+		}
 		name = strings.ToUpper(pkg[:1]) + pkg[1:] + name
 	}
 	return name

@@ -15,13 +15,13 @@ type judging struct {
 	name, noSession string
 }
 
-func (j judging) Problems(_ context.Context, _ int, unasked string) problems.Report {
-	return problems.Report{Impact: problems.Unknown, Summary: j.name + ": " + unasked, Control: &problems.Control{NoSession: j.noSession}}
+func (j judging) Problems(_ context.Context, _ int, unasked string) verdict.Report {
+	return verdict.Report{Impact: verdict.Unknown, Summary: j.name + ": " + unasked, Control: &verdict.Control{NoSession: j.noSession}}
 }
 
 func TestStandbyWithASessionKnowsBetter(t *testing.T) {
 	for _, c := range []struct{ active, standby, want string }{
-		{"", "", `"active: "`}, {"lost", "lost", `"active: "`}, {"lost", "", "standby: " + problems.ActiveNoSession},
+		{"", "", `"active: "`}, {"lost", "lost", `"active: "`}, {"lost", "", "standby: " + verdict.ActiveNoSession},
 	} {
 		active := httptest.NewServer(localHandler(judging{&standby{fakeNode: &fakeNode{}}, "active", c.active}, Options{}))
 		other := judging{&standby{fakeNode: &fakeNode{}, to: peerOf(active)}, "standby", c.standby}

@@ -52,8 +52,8 @@ type Why struct {
 
 // Brokers is the response of PathBrokers.
 type Brokers struct {
-	Taken   time.Time         `json:"taken"`   // the time of the cluster state
-	Brokers []problems.Broker `json:"brokers"` // the offline ones first
+	Taken   time.Time        `json:"taken"`   // the time of the cluster state
+	Brokers []verdict.Broker `json:"brokers"` // the offline ones first
 }
 
 // withSnapshot returns what do makes of the cluster state. Only a few requests have one at a time, because it is large.
@@ -98,7 +98,7 @@ func (s *Server) brokers(ctx context.Context, _ *http.Request) (Brokers, error) 
 }
 
 func (s *Server) listBrokers(ctx context.Context) (Brokers, error) {
-	return withSnapshot(ctx, s, nil, func(d *snapshot.Document) (Brokers, error) { return Brokers{d.Taken, problems.Brokers(d)}, nil })
+	return withSnapshot(ctx, s, nil, func(d *snapshot.Document) (Brokers, error) { return Brokers{d.Taken, verdict.Brokers(d)}, nil })
 }
 
 // explainTopic explains all partitions of a topic, without the possible actions.

@@ -54,7 +54,7 @@ const (
 // examples has every route of the API. A new route needs an example here; `make docs` then writes the page and openapi.json.
 var examples = []example{
 	{route: "GET /api/v1/problems", text: "The verdict, its first step, and each cause of a problem. It is there without ZooKeeper, too. All clients get the same report for 1 to 5 s.",
-		query: "limit: maximum number of problems: 100 by default, 1000 at most\nfresh: true for a new report\n", send: "/api/v1/problems?limit=0", body: problems.Report{}, inPage: true},
+		query: "limit: maximum number of problems: 100 by default, 1000 at most\nfresh: true for a new report\n", send: "/api/v1/problems?limit=0", body: verdict.Report{}, inPage: true},
 	{route: "GET /api/v1/brokers", text: "All brokers, the offline ones first, and whether each can be stopped. As old as the list of problems.", send: "/api/v1/brokers", body: Brokers{}},
 	{route: "GET /api/v1/load", text: "Sizes and traffic of brokers, disks and the busiest partitions, like `baton load`.",
 		query: "limit: maximum number of partitions: 100 by default, 1000 at most\n" + lastQuery,
@@ -129,7 +129,7 @@ var examples = []example{
 			"If more is at stake, nothing is changed.",
 		send: `{"who": "anna", "forget": {"broker": 2, "acceptDataLoss": [{"topic": "ledger", "partition": 0, "leaderEpoch": 5, ` +
 			`"risk": "only-in-sync", "online": [3], "newestBrokerEpoch": 33}]}}`},
-	{route: "POST /api/v1/unknown-logs", body: unknown.Plan{}, send: `{"who": "anna", "logs": {"action": "discard", "topic": "ledger"}}`,
+	{route: "POST /api/v1/unknown-logs", body: unknownlogs.Plan{}, send: `{"who": "anna", "logs": {"action": "discard", "topic": "ledger"}}`,
 		text: "Returns the plan of `baton adopt-logs` or `baton discard-logs`. With its `digest` as `approved`, it carries the plan out."},
 	{route: "GET /api/v1/job", send: "/api/v1/job", body: &job.Progress{},
 		text: "How far the last job is, and why it waits, like `baton job`. It is `null` if there has been none."},

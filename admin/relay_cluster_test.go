@@ -36,7 +36,7 @@ var ann = admin.Request{Who: "ann@desk", Why: "new disk"}
 type cluster struct {
 	*testing.T
 	net    *simbroker.Memory
-	server *zkserver.Server
+	server *simzk.Server
 	zk     *zk.Conn
 	batons []*baton
 	drains atomic.Int32 // that a Baton has begun

@@ -50,7 +50,7 @@ type Server struct {
 	// readSlots and streamSlots limit concurrent readers of the journals.
 	readSlots, streamSlots chan struct{}
 	forwardSlots           chan struct{} // limits concurrent requests to the active Baton
-	reports                *cached.Value[problems.Report]
+	reports                *cached.Value[verdict.Report]
 	unasked                atomic.Value // a string for the next report: why the active Baton could not be asked
 	loads                  *cached.Value[usage.Report]
 	topicLists             *cached.Value[usage.TopicList]

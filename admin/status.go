@@ -59,7 +59,7 @@ type Status struct {
 	// LogDirsWork: a command without a Baton has asked all brokers, and none has a failed log directory.
 	LogDirsWork bool `json:"logDirsWork,omitempty"`
 	// Verdict is what /api/v1/problems returns. Only `baton status` adds it.
-	Verdict *problems.Report `json:"verdict,omitempty"`
+	Verdict *verdict.Report `json:"verdict,omitempty"`
 	// Secured: clients of the brokers may need TLS, a login or permissions.
 	Secured  bool     `json:"secured,omitempty"`
 	Instance Instance `json:"instance"`
@@ -105,7 +105,7 @@ type Status struct {
 	// Forgotten are the brokers of which an operator has said that they will not return.
 	Forgotten []ForgottenBroker `json:"forgottenBrokers,omitempty"`
 	// LimitedListeners are the brokers' listeners with clients that cannot reach the controller while this Baton is active.
-	LimitedListeners []problems.LimitedListener `json:"limitedListeners,omitempty"`
+	LimitedListeners []verdict.LimitedListener `json:"limitedListeners,omitempty"`
 	// ListenerAccess says what the other clients may do through this Baton. It is empty without logins and without an authorizer.
 	ListenerAccess []ListenerAccess `json:"listenerAccess,omitempty"`
 }
@@ -228,7 +228,7 @@ type Counts struct {
 }
 
 // CountsOf returns the numbers of a report.
-func CountsOf(r *problems.Report) *Counts {
+func CountsOf(r *verdict.Report) *Counts {
 	c := r.Counts
 	return &Counts{Topics: c.Topics, Partitions: c.Partitions, Offline: c.Offline, UnderReplicated: c.UnderReplicated, UnderMinISR: c.UnderMinISR}
 }

@@ -12,7 +12,7 @@ const PathUnknownLogs = "/api/v1/unknown-logs"
 // LogResolver is the part of a Node that adopts and discards unknown logs.
 type LogResolver interface {
 	// ResolveLogs returns the plan of a request. It carries that out if the request has its digest.
-	ResolveLogs(ctx context.Context, r unknown.Request, req Request) (unknown.Plan, error)
+	ResolveLogs(ctx context.Context, r unknownlogs.Request, req Request) (unknownlogs.Plan, error)
 }
 
 func (s *Server) resolveLogs(ctx context.Context, b body, _ func(string)) (any, error) {
@@ -23,7 +23,7 @@ func (s *Server) resolveLogs(ctx context.Context, b body, _ func(string)) (any, 
 }
 
 // ResolveLogs runs the command; see LogResolver.
-func (c *Client) ResolveLogs(ctx context.Context, r unknown.Request, req Request) (plan unknown.Plan, err error) {
+func (c *Client) ResolveLogs(ctx context.Context, r unknownlogs.Request, req Request) (plan unknownlogs.Plan, err error) {
 	err = c.command(ctx, PathUnknownLogs, body{Request: req, Logs: &r}, nil, &plan)
 	return plan, err
 }

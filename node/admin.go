@@ -64,12 +64,12 @@ func (n *Node) AddCluster(ctx context.Context, st *admin.Status) error {
 }
 
 // Problems returns the verdict.
-func (n *Node) Problems(ctx context.Context, limit int, unasked string) problems.Report {
+func (n *Node) Problems(ctx context.Context, limit int, unasked string) verdict.Report {
 	return n.report.Problems(ctx, limit, unasked)
 }
 
 // Publish sets the metrics that are computed for a scrape. With nil, it removes those of the verdict.
-func (n *Node) Publish(r *problems.Report) {
+func (n *Node) Publish(r *verdict.Report) {
 	n.report.Publish(r)
 	if r == nil { // otherwise the invalid znodes were read for the verdict
 		n.view.PublishBadZnodes()
@@ -194,7 +194,7 @@ func (n *Node) ForgetBroker(ctx context.Context, broker int32, accepted []whatif
 }
 
 // ResolveLogs plans to adopt or discard unknown logs, and does so if the plan is the approved one.
-func (n *Node) ResolveLogs(ctx context.Context, r unknown.Request, req admin.Request) (unknown.Plan, error) {
+func (n *Node) ResolveLogs(ctx context.Context, r unknownlogs.Request, req admin.Request) (unknownlogs.Plan, error) {
 	return n.commands.ResolveLogs(ctx, r, req)
 }
 

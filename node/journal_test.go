@@ -154,7 +154,7 @@ func led(x entry.Explanation, by int32) error {
 // startZooKeeper starts an embedded ZooKeeper and returns its address. It ends after all processes that the test starts later: without ZooKeeper,
 // a Baton takes ten seconds to stop.
 func startZooKeeper(t *testing.T) string {
-	return testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{TickTime: 500 * time.Millisecond})
+	return testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{TickTime: 500 * time.Millisecond})
 }
 
 // The active controller elects a leader, and then its host and disk fail. The standby, which has copied its journal, shows the reason.

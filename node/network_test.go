@@ -17,7 +17,7 @@ import (
 
 // A node that is given no network uses that of the host, for its listeners and for its connections.
 func TestTheDefaultNetwork(t *testing.T) {
-	zk, err := zkserver.New(zkserver.Options{})
+	zk, err := simzk.New(simzk.Options{})
 	l, listenErr := net.Listen("tcp", "127.0.0.1:0")
 	if err := errors.Join(err, listenErr); err != nil {
 		t.Fatal(err)

@@ -33,7 +33,7 @@ import (
 type site struct {
 	t       *testing.T
 	net     *simbroker.Memory
-	zk      *zkserver.Server
+	zk      *simzk.Server
 	brokers map[int32]*simbroker.Broker
 	joined  int // Batons
 }

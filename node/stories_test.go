@@ -412,7 +412,7 @@ func TestABrokerThatOnlyAnEarlierBatonHasSeenCanBeForgotten(t *testing.T) {
 		if _, err := b.Node.ForgetPlan(t.Context(), 9); admin.KindOf(err) != admin.KindUsage {
 			t.Errorf("a broker that has never existed: %v", err)
 		}
-		defer s.zk.Inject(zkserver.Fault{Op: jute.OpGetData, Do: zkserver.CutBefore}).Remove()
+		defer s.zk.Inject(simzk.Fault{Op: jute.OpGetData, Do: simzk.CutBefore}).Remove()
 		if _, err := b.Node.ForgetPlan(t.Context(), 3); admin.KindOf(err) != admin.KindUnreachable {
 			t.Errorf("while ZooKeeper does not answer: %v", err)
 		}

@@ -27,7 +27,7 @@ func TestTermsDecideByTheBrokersProtocol(t *testing.T) {
 			}
 			return s
 		}
-		if s := decides(); !s.TopicIDs || s.Inherited.Release != (topicconfig.Release{Major: 3, Minor: 9}) {
+		if s := decides(); !s.TopicIDs || s.Inherited.Release != (topicsettings.Release{Major: 3, Minor: 9}) {
 			t.Fatalf("no broker has answered, and the default protocol has topic ids: %+v", s)
 		}
 		w.configure(map[int32]map[string]string{1: {"inter.broker.protocol.version": "2.4"}})
@@ -36,7 +36,7 @@ func TestTermsDecideByTheBrokersProtocol(t *testing.T) {
 			a.parts.brokers.Settings() // another reader must not hide the change from the term
 		}
 		for _, when := range []string{"after the broker's reply", "after a reload"} {
-			if s := decides(); s.TopicIDs || s.LeaderRecovery || s.Inherited.Release != (topicconfig.Release{Major: 2, Minor: 4}) {
+			if s := decides(); s.TopicIDs || s.LeaderRecovery || s.Inherited.Release != (topicsettings.Release{Major: 2, Minor: 4}) {
 				t.Errorf("%s: %+v", when, s)
 			}
 			if _, _, err := a.Reload(t.Context(), admin.Request{}); err != nil {

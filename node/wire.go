@@ -112,7 +112,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.load = load.New(load.Options{Env: env, Brokers: p.brokers, Dial: p.security.Dial, Busy: func() bool { return p.role.State().Busy() },
 		Listed: func(ctx context.Context) []cluster.Broker { return p.view.BrokersUnderKRaft(ctx) }, Day: new(timeline.Day),
 		Journal: p.journal})
-	leaders := new(sample.Leaders)
+	leaders := new(leaderends.Leaders)
 	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load, Leaders: leaders, Hung: &leaders.Hung})
 	p.repair = repair.New(repair.Options{Env: env, Role: p.role, Journal: p.journal, Load: p.load, View: p.view})
 	p.liveness = liveness.New(liveness.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Batons: p.batons,
@@ -124,13 +124,13 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.relay = relay.New(relay.Options{Env: env, Role: p.role})
 	p.server = endpoint.New(endpoint.Options{Env: env, Role: p.role, Journal: p.journal, Security: p.security, Access: p.access,
 		Brokers: p.brokers, View: p.view, Self: p.batons.AsBroker, FromBroker: p.liveness.BrokerConnected})
-	p.samples = term.SampleFile{Env: env, Book: sample.NewBook(), ClusterID: p.memory.ClusterID}
+	p.samples = term.SampleFile{Env: env, Book: leaderends.NewBook(), ClusterID: p.memory.ClusterID}
 	if o.ForgetCluster == "" {
 		p.samples.Load()
 	}
 	p.terms = &term.Options{Env: env, Alarms: p.alarms, Journal: p.journal, Losses: p.losses, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Liveness: p.liveness, Samples: p.samples.Book, Disks: p.load, States: o.States, Notes: o.Notes,
-		Stalls: sample.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial), Leaders: leaders,
+		Stalls: leaderends.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial), Leaders: leaders,
 		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged, ShuttingDown: p.crashes.ShuttingDown,
 		StoppedInOrder: p.crashes.StoppedInOrder, Day: p.load.Day}
 	p.campaign = role.NewCampaign(role.Options{Env: env, Published: p.role, Alarms: p.alarms, Journal: p.journal, Batons: p.batons,

@@ -30,7 +30,7 @@ const zooKeeperHost, toolHost = "10.0.9.1", "10.0.8.1"
 type world struct {
 	t      *testing.T
 	net    *simbroker.Memory
-	server *zkserver.Server
+	server *simzk.Server
 	conn   *zk.Conn         // writes znodes as brokers and tools do
 	store  *zkstore.Session // reads and writes Baton's znodes
 	hosts  []string         // of the nodes
@@ -75,11 +75,11 @@ const longSession = 10 * time.Minute
 
 func (w *world) startZooKeeper(file string) {
 	w.server = testcluster.ServeOnHost(w.t, w.net, zooKeeperHost,
-		zkserver.Options{TickTime: time.Second, MaxSession: longSession, SnapshotFile: file, OnTxn: w.count})
+		simzk.Options{TickTime: time.Second, MaxSession: longSession, SnapshotFile: file, OnTxn: w.count})
 }
 
 // count notes what a transaction does to /controller.
-func (w *world) count(x *zkserver.Txn) {
+func (w *world) count(x *simzk.Txn) {
 	vacant := false
 	for _, c := range x.Changes {
 		if c.Path != "/controller" {
@@ -123,7 +123,7 @@ func (w *world) setDown(down bool) {
 
 // suspend makes ZooKeeper serve no request of a node until resume is called. The node still gets its watch events.
 func (w *world) suspend(a *actor) (resume func()) {
-	return w.server.Inject(zkserver.Fault{Session: a.session().ID(), Do: zkserver.Hold}).Remove
+	return w.server.Inject(simzk.Fault{Session: a.session().ID(), Do: simzk.Hold}).Remove
 }
 
 func (w *world) expire(a *actor) { w.server.Expire(a.session().ID()) }

@@ -154,7 +154,7 @@ func TestMissedACLChanges(t *testing.T) {
 	got := followACLs(t, a)
 	expectACLs(t, got, true, map[string]string{literalA: "1"})
 
-	held := srv.Inject(zkserver.Fault{Session: a.ID(), Op: jute.OpGetChildren2, Times: 1, Do: zkserver.Hold})
+	held := srv.Inject(simzk.Fault{Session: a.ID(), Op: jute.OpGetChildren2, Times: 1, Do: simzk.Hold})
 	write(t, b, literalA, "2")
 	missed := announceACL(t, b, acl.LiteralChanges, "TOPIC:a")
 	waitHit(t, held)
@@ -164,7 +164,7 @@ func TestMissedACLChanges(t *testing.T) {
 	held.Remove()
 	expectACLs(t, got, true, map[string]string{literalA: "2", literalB: "3"})
 
-	held = srv.Inject(zkserver.Fault{Session: a.ID(), Op: jute.OpGetData, Times: 1, Do: zkserver.Hold})
+	held = srv.Inject(simzk.Fault{Session: a.ID(), Op: jute.OpGetData, Times: 1, Do: simzk.Hold})
 	write(t, b, literalA, "4")
 	missed = announceACL(t, b, acl.LiteralChanges, "TOPIC:a")
 	waitHit(t, held)
@@ -173,7 +173,7 @@ func TestMissedACLChanges(t *testing.T) {
 	expectACLs(t, got, true, map[string]string{literalA: "4", literalB: "3"})
 }
 
-func waitHit(t *testing.T, f *zkserver.Fault) {
+func waitHit(t *testing.T, f *simzk.Fault) {
 	t.Helper()
 	for end := time.Now().Add(20 * time.Second); f.Hits() == 0; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {

@@ -25,7 +25,7 @@ import (
 type site struct {
 	t      *testing.T
 	file   string
-	server atomic.Pointer[zkserver.Server]
+	server atomic.Pointer[simzk.Server]
 
 	maxBuffer int // jute.maxbuffer from the next restart on
 }
@@ -63,7 +63,7 @@ func (z *site) restart(files []byte, transactions int) {
 	if os.Remove(z.file); files != nil {
 		succeed(z.t, os.WriteFile(z.file, files, 0o600))
 	}
-	srv, err := zkserver.New(zkserver.Options{SnapshotFile: z.file, MaxBuffer: z.maxBuffer, Users: map[string]string{"kafka": "secret"}})
+	srv, err := simzk.New(simzk.Options{SnapshotFile: z.file, MaxBuffer: z.maxBuffer, Users: map[string]string{"kafka": "secret"}})
 	succeed(z.t, err)
 	early := &site{t: z.t}
 	early.server.Store(srv)
@@ -200,18 +200,18 @@ func TestBackupAndRestore(t *testing.T) {
 }
 
 func TestInterruptedRestore(t *testing.T) {
-	for _, action := range []zkserver.Action{zkserver.Expire, zkserver.CutBefore, zkserver.CutAfter} {
+	for _, action := range []simzk.Action{simzk.Expire, simzk.CutBefore, simzk.CutAfter} {
 		for skip, hit := 0, true; hit; skip++ {
 			hit = false
 			synctest.Test(t, func(t *testing.T) {
 				z := newSite(t)
 				b := backupOf(t, z.shop())
 				z.restart(nil, 0)
-				fault := z.server.Load().Inject(zkserver.Fault{Op: jute.OpMulti, Skip: skip, Times: 1, Do: action})
+				fault := z.server.Load().Inject(simzk.Fault{Op: jute.OpMulti, Skip: skip, Times: 1, Do: action})
 				err := z.connect(true).Restore(t.Context(), b, nil)
 				hit = fault.Hits() > 0
 				s := z.connect(true)
-				if m := markOf(t, s); err != nil && (action != zkserver.Expire || m.ClusterID != "" || m.Topics > 0 && !m.Unfinished) {
+				if m := markOf(t, s); err != nil && (action != simzk.Expire || m.ClusterID != "" || m.Topics > 0 && !m.Unfinished) {
 					t.Errorf("fault %d at write %d: %v, and the tree is %+v", action, skip, err, m)
 				}
 				succeed(t, s.Restore(t.Context(), b, nil))

@@ -200,7 +200,7 @@ func claimOver(t *testing.T, s, from *Session) epoch.Fence {
 }
 
 // imageSession returns the server's name for the session of the standby cache.
-func imageSession(t *testing.T, srv *zkserver.Server, before []int64) int64 {
+func imageSession(t *testing.T, srv *simzk.Server, before []int64) int64 {
 	t.Helper()
 	for _, id := range srv.Sessions() {
 		if !slices.Contains(before, id) {
@@ -255,7 +255,7 @@ func TestImageIsLostWithItsConnection(t *testing.T) {
 		a, b := open(t, cfg), open(t, cfg)
 		before := srv.Sessions()
 		cluster60(t, a, b)
-		f := srv.Inject(zkserver.Fault{Op: jute.OpMultiRead, Session: imageSession(t, srv, before), Times: 1, Do: zkserver.CutBefore})
+		f := srv.Inject(simzk.Fault{Op: jute.OpMultiRead, Session: imageSession(t, srv, before), Times: 1, Do: simzk.CutBefore})
 		storm(t, b)
 		fence := claim(t, a, 2000001)
 		sameLoad(t, a, fence)

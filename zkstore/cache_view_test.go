@@ -19,7 +19,7 @@ import (
 )
 
 // standbyWithTopics returns a standby whose cache has topic t with two states and topic u with none, and another session.
-func standbyWithTopics(t *testing.T, observe bool) (srv *zkserver.Server, standby, other *Session, m *counts) {
+func standbyWithTopics(t *testing.T, observe bool) (srv *simzk.Server, standby, other *Session, m *counts) {
 	t.Helper()
 	srv, cfg := ownServer(t, nil)
 	other, m = open(t, cfg), &counts{}
@@ -67,7 +67,7 @@ func TestReadClusterUsesTheCache(t *testing.T) {
 				t.Errorf("%s: %+v, %v", when, c, err)
 			}
 		}
-		srv.Inject(zkserver.Fault{Op: jute.OpMultiRead, Do: zkserver.Hold})
+		srv.Inject(simzk.Fault{Op: jute.OpMultiRead, Do: simzk.Hold})
 		write(t, other, statePath(pid(0)), stateText(5))
 		time.Sleep(time.Second)
 		expect("shortly after a change", nil, 4)
@@ -82,11 +82,11 @@ func TestReadClusterUsesTheCache(t *testing.T) {
 
 // A claim does not wait for long for a cache whose server does not answer, or whose connection is lost. It reads everything instead.
 func TestClaimWithoutAVerification(t *testing.T) {
-	for do, limit := range map[zkserver.Action]time.Duration{zkserver.Hold: verifyWithin, zkserver.CutBefore: 0} {
+	for do, limit := range map[simzk.Action]time.Duration{simzk.Hold: verifyWithin, simzk.CutBefore: 0} {
 		inFakeTime(t, func(t *testing.T) {
 			srv, s, other, m := standbyWithTopics(t, false)
 			fence := claim(t, s, 2000001)
-			srv.Inject(zkserver.Fault{Op: jute.OpSync, Session: imageSession(t, srv, []int64{s.ID(), other.ID()}), Do: do})
+			srv.Inject(simzk.Fault{Op: jute.OpSync, Session: imageSession(t, srv, []int64{s.ID(), other.ID()}), Do: do})
 			begun := time.Now()
 			c, err := s.Store(fence).Load(t.Context())
 			if took := time.Since(begun); err != nil || len(c.States) != 2 || took != limit || m.get(&m.cold) != 1 {
@@ -100,7 +100,7 @@ func TestClaimWithoutAVerification(t *testing.T) {
 func TestCacheReconnects(t *testing.T) {
 	inFakeTime(t, func(t *testing.T) {
 		srv, s, other, m := standbyWithTopics(t, false)
-		srv.Inject(zkserver.Fault{Op: jute.OpAddWatch, Times: 2, Do: zkserver.CutBefore})
+		srv.Inject(simzk.Fault{Op: jute.OpAddWatch, Times: 2, Do: simzk.CutBefore})
 		for _, want := range []time.Duration{(1 + 2 + 4) * time.Second, time.Second} {
 			srv.Cut(slices.Max(srv.Sessions()))
 			time.Sleep(want - 100*time.Millisecond)

@@ -59,9 +59,9 @@ func check(tb testing.TB, st *Store, writes []api.Write, moved int) {
 }
 
 // requests counts the requests that the server gets from all clients, without pings.
-func requests(srv *zkserver.Server) (n *atomic.Int64, stop func()) {
+func requests(srv *simzk.Server) (n *atomic.Int64, stop func()) {
 	n = new(atomic.Int64)
-	f := srv.Inject(zkserver.Fault{Do: zkserver.CutBefore, Match: func(r zkserver.Request) bool {
+	f := srv.Inject(simzk.Fault{Do: simzk.CutBefore, Match: func(r simzk.Request) bool {
 		if r.Op != jute.OpPing {
 			n.Add(1)
 		}
@@ -88,12 +88,12 @@ func TestConflictsInAFifthOfAllWrites(t *testing.T) {
 // each write is reported once, and the missing ones are written again.
 func TestAnswerLostAfterHalfTheBatches(t *testing.T) {
 	inFakeTime(t, func(t *testing.T) {
-		for _, do := range []zkserver.Action{zkserver.CutBefore, zkserver.CutAfter, zkserver.DropReply} {
+		for _, do := range []simzk.Action{simzk.CutBefore, simzk.CutAfter, simzk.DropReply} {
 			srv, cfg := ownServer(t, nil)
 			cfg.MaxBatch, cfg.SessionTimeout = 100, 3*time.Second
 			_, st, writes := manyStates(t, cfg, 2000)
 			moveEveryFifth(t, st, writes[:1500])
-			f := srv.Inject(zkserver.Fault{Op: jute.OpMulti, Skip: 10, Times: 1, Do: do})
+			f := srv.Inject(simzk.Fault{Op: jute.OpMulti, Skip: 10, Times: 1, Do: do})
 			check(t, st, writes, 1500)
 			if f.Hits() != 1 {
 				t.Errorf("%v: %d answers lost", do, f.Hits())

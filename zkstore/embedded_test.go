@@ -31,7 +31,7 @@ func embeddedServer(t testing.TB) string {
 
 // startEmbedded uses the tick and limits of startServer. The server ends with the process.
 func startEmbedded() error {
-	srv, err := zkserver.New(zkserver.Options{TickTime: 100 * time.Millisecond, MaxSession: 20 * time.Second})
+	srv, err := simzk.New(simzk.Options{TickTime: 100 * time.Millisecond, MaxSession: 20 * time.Second})
 	if err != nil {
 		return err
 	}
@@ -108,9 +108,9 @@ func dial(network, addr string, timeout time.Duration) (net.Conn, error) {
 }
 
 // ownServer starts an embedded server for one test, which can inject faults. The configuration is that of a session with it.
-func ownServer(t testing.TB, dialer Dialer) (*zkserver.Server, Config) {
+func ownServer(t testing.TB, dialer Dialer) (*simzk.Server, Config) {
 	t.Helper()
-	srv, err := zkserver.New(zkserver.Options{TickTime: 100 * time.Millisecond, MaxSession: 20 * time.Second})
+	srv, err := simzk.New(simzk.Options{TickTime: 100 * time.Millisecond, MaxSession: 20 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}

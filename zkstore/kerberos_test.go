@@ -31,8 +31,8 @@ func kerberosLogin(s *kerberos.Settings) *Login {
 	return &Login{User: s.Principal, Kerberos: kerberos.NewLogins().Client(s)}
 }
 
-func kerberosServer(s *kerberos.Settings, id string) zkserver.Options {
-	return zkserver.Options{RequireLogin: true, Users: map[string]string{}, GSSAPI: securetest.ZooKeeperGSSAPI(s, func(string) string { return id })}
+func kerberosServer(s *kerberos.Settings, id string) simzk.Options {
+	return simzk.Options{RequireLogin: true, Users: map[string]string{}, GSSAPI: securetest.ZooKeeperGSSAPI(s, func(string) string { return id })}
 }
 
 // The session moves to a server that it has never used, with TLS, while the KDC is away. Each server has a principal of its own.
@@ -40,7 +40,7 @@ func TestKerberosWithoutKDC(t *testing.T) {
 	t.Parallel()
 	kdc, ca := kdctest.Start(t, localkdc.Options{}), zktest.NewAuthority(t, "CA")
 	hosts := []string{"zk1.test", "zk2.test"}
-	gssapi := map[string]zkserver.Options{}
+	gssapi := map[string]simzk.Options{}
 	for _, host := range hosts {
 		gssapi[host] = kerberosServer(kerberosSettings(t, kdc, "zookeeper/"+host), "kafka")
 	}
@@ -90,7 +90,7 @@ func TestKerberosAtEmbeddedServer(t *testing.T) {
 	kdc := kdctest.Start(t, localkdc.Options{})
 	client, server := kerberosSettings(t, kdc, "kafka/h"), kerberosSettings(t, kdc, "zookeeper/"+localkdc.LoopbackHost())
 	client.ByAddress = true
-	connect := func(o zkserver.Options) (*Session, error) {
+	connect := func(o simzk.Options) (*Session, error) {
 		addr, _ := zktest.Server(t, o)
 		s, err := Connect(t.Context(), Config{Servers: []string{addr}, ConnectTimeout: time.Minute, Login: kerberosLogin(client), ProtectACLs: true})
 		if err == nil {
@@ -108,7 +108,7 @@ func TestKerberosAtEmbeddedServer(t *testing.T) {
 			t.Errorf("%s is not among %v", id, own)
 		}
 	}
-	for want, o := range map[string]zkserver.Options{
+	for want, o := range map[string]simzk.Options{
 		"the server has no Kerberos, but passwords (DIGEST-MD5)":          {},
 		"the server does not support logins":                              {Users: map[string]string{}},
 		"the server rejected the Kerberos ticket of kafka/h@EXAMPLE.TEST": kerberosServer(kerberosSettings(t, kdc, "zookeeper/other"), "kafka"),

@@ -52,7 +52,7 @@ func TestTreeThatHasGoneBack(t *testing.T) {
 			if why, err := next.WhyBehind(t.Context(), last); why == "" {
 				t.Fatalf("%s: a new session has noticed nothing: %v", name, err)
 			}
-			z.server.Load().Inject(zkserver.Fault{Op: jute.OpMulti, Skip: 1, Times: 1, Do: zkserver.CutAfter})
+			z.server.Load().Inject(simzk.Fault{Op: jute.OpMulti, Skip: 1, Times: 1, Do: simzk.CutAfter})
 			succeed(t, next.RecordRestore(t.Context(), last))
 			succeed(t, next.RecordRestore(t.Context(), last)) // another Baton
 			r, _ := next.ReadRestored(t.Context())

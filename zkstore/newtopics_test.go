@@ -22,8 +22,8 @@ func TestManyNewTopics(t *testing.T) {
 		putTopic(t, b, "old", 1)
 		f := follow(t, a, claim(t, a, 2000001))
 		var alone atomic.Int32
-		count := srv.Inject(zkserver.Fault{Op: jute.OpGetData, Match: func(r zkserver.Request) bool { alone.Add(1); return false },
-			Do: zkserver.Hold})
+		count := srv.Inject(simzk.Fault{Op: jute.OpGetData, Match: func(r simzk.Request) bool { alone.Add(1); return false },
+			Do: simzk.Hold})
 		const many = 3 * newSlice / 2
 		var ops []jute.MultiOp
 		for n := range many {

@@ -90,9 +90,9 @@ func (b brokerOf) each(path string, f func(path string, acl []zk.ACL)) {
 }
 
 // protectedCluster is one that a broker has started with zookeeper.set.acl=true, and whose other znodes Kafka's tool has protected.
-func protectedCluster(t *testing.T, onTxn func(*zkserver.Txn)) (addr string, b brokerOf) {
+func protectedCluster(t *testing.T, onTxn func(*simzk.Txn)) (addr string, b brokerOf) {
 	t.Helper()
-	addr, _ = zktest.Server(t, zkserver.Options{RequireLogin: true, OnTxn: onTxn})
+	addr, _ = zktest.Server(t, simzk.Options{RequireLogin: true, OnTxn: onTxn})
 	b = newBroker(t, addr, "kafka")
 	b.setACL(b.acl(), "/")
 	b.create(b.acl(), 0, pathBrokerIDs, pathTopics, pathConfigChanges, pathDeleteTopics, pathISRChanges, pathTopicConfigs, pathControllerEpoch)
@@ -103,7 +103,7 @@ func protectedCluster(t *testing.T, onTxn func(*zkserver.Txn)) (addr string, b b
 
 // What a Baton writes to a protected cluster has the ACLs that Kafka would give it, and a broker can change and delete all of it.
 func TestBrokersOwnWhatBatonCreates(t *testing.T) {
-	addr, broker := protectedCluster(t, func(x *zkserver.Txn) {
+	addr, broker := protectedCluster(t, func(x *simzk.Txn) {
 		for _, c := range x.Changes { // no znode is open for a moment
 			if c.Op == jute.OpSetACL && c.Path != "/" || c.Op == jute.OpCreate && c.Path != "/consumers" && slices.Contains(c.ACL, jute.WorldACL()[0]) {
 				t.Errorf("%v %s with the ACL %v", c.Op, c.Path, c.ACL)
@@ -237,7 +237,7 @@ func TestProtectionWithLogin(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			addr, _ := zktest.Server(t, zkserver.Options{})
+			addr, _ := zktest.Server(t, simzk.Options{})
 			broker := newBroker(t, addr, "kafka")
 			if err := broker.conn.(interface{ AddAuth(string, []byte) error }).AddAuth("digest", []byte("old:x")); err != nil {
 				t.Fatal(err)
@@ -300,7 +300,7 @@ func TestOwnZnodesAreRepaired(t *testing.T) {
 
 // A Baton that cannot write /baton says which login can.
 func TestBatonsZnodesOfAnotherLogin(t *testing.T) {
-	addr, _ := zktest.Server(t, zkserver.Options{})
+	addr, _ := zktest.Server(t, simzk.Options{})
 	old := newBroker(t, addr, "other")
 	old.create(old.acl(), 0, pathBatonMembers, pathBatonIDs, pathQuestions)
 	s, err := Connect(t.Context(), loginConfig(addr, "kafka"))

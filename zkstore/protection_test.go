@@ -15,7 +15,7 @@ import (
 // serverWithACLs starts an embedded ZooKeeper for one test, and returns a connection that is authenticated as the user kafka.
 func serverWithACLs(t *testing.T) (addr string, kafka *zk.Conn) {
 	t.Helper()
-	srv, err := zkserver.New(zkserver.Options{TickTime: 100 * time.Millisecond, MaxSession: 20 * time.Second})
+	srv, err := simzk.New(simzk.Options{TickTime: 100 * time.Millisecond, MaxSession: 20 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -62,7 +62,7 @@ func TestManyReadsAreCut(t *testing.T) {
 	s := open(t, cfg)
 	ids := states(t, s, 2500)
 	for skip := range 3 {
-		f := srv.Inject(zkserver.Fault{Op: jute.OpMultiRead, Skip: skip, Times: 1, Do: zkserver.CutBefore})
+		f := srv.Inject(simzk.Fault{Op: jute.OpMultiRead, Skip: skip, Times: 1, Do: simzk.CutBefore})
 		checkStates(t, s, ids)
 		if f.Hits() != 1 {
 			t.Errorf("cut %d times", f.Hits())

@@ -157,7 +157,7 @@ func TestInterruptedRestoreOfForeignACLs(t *testing.T) {
 				}
 				b := backupOf(t, s)
 				z.restart(nil, 0)
-				fault := z.server.Load().Inject(zkserver.Fault{Op: op, Skip: skip, Times: 1, Do: zkserver.Expire})
+				fault := z.server.Load().Inject(simzk.Fault{Op: op, Skip: skip, Times: 1, Do: simzk.Expire})
 				err := z.asCommand(true).Restore(t.Context(), b, nil)
 				if hit = fault.Hits() > 0; hit != (err != nil) {
 					t.Errorf("fault at %v %d: %v", op, skip, err)

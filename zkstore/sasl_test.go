@@ -17,7 +17,7 @@ func loginConfig(addr, user string) Config {
 // A server that requires a login accepts all of Baton's connections, also after a reconnect.
 func TestLogin(t *testing.T) {
 	t.Parallel()
-	addr, _ := zktest.Server(t, zkserver.Options{RequireLogin: true})
+	addr, _ := zktest.Server(t, simzk.Options{RequireLogin: true})
 	p := newProxy(t, addr)
 	cfg, seen := loginConfig(p.addr(), "kafka"), &counts{}
 	cfg.Metrics = seen
@@ -43,7 +43,7 @@ func TestLogin(t *testing.T) {
 
 // Without a login, the error says what is missing.
 func TestServerRequiresLogin(t *testing.T) {
-	addr, _ := zktest.Server(t, zkserver.Options{RequireLogin: true})
+	addr, _ := zktest.Server(t, simzk.Options{RequireLogin: true})
 	s, err := Connect(t.Context(), Config{Servers: []string{addr}, SessionTimeout: 10 * time.Second})
 	if err != nil {
 		t.Fatal(err)

@@ -26,7 +26,7 @@ func TestTLS(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			addr, _ := zktest.TLSServer(t, &tls.Config{Certificates: []tls.Certificate{ca.Issue("server", "zk1.example")},
-				ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: ca.Pool()}, zkserver.Options{RequireLogin: login})
+				ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: ca.Pool()}, simzk.Options{RequireLogin: login})
 			var mu sync.Mutex
 			var conns []net.Conn
 			settings := &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{ca.Issue("kafka")},

@@ -103,11 +103,11 @@ func TestEachQuestionIsProbedOnce(t *testing.T) {
 
 // A caller waits for a moment only. Its question and the answers are removed also if ZooKeeper takes much longer.
 func TestQuestionsAreRemovedAfterAFailure(t *testing.T) {
-	for name, fault := range map[string]zkserver.Fault{
-		"a slow creation":   {Do: zkserver.DelayRequest, Delay: 2 * time.Second},
-		"a slow reply":      {Do: zkserver.DelayReply, Delay: 2 * time.Second},
-		"a lost reply":      {Do: zkserver.CutAfter},
-		"removals are lost": {Do: zkserver.CutBefore, Skip: 1, Times: 3},
+	for name, fault := range map[string]simzk.Fault{
+		"a slow creation":   {Do: simzk.DelayRequest, Delay: 2 * time.Second},
+		"a slow reply":      {Do: simzk.DelayReply, Delay: 2 * time.Second},
+		"a lost reply":      {Do: simzk.CutAfter},
+		"removals are lost": {Do: simzk.CutBefore, Skip: 1, Times: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inFakeTime(t, func(t *testing.T) {

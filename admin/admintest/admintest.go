@@ -37,4 +37,4 @@ func (Node) TakeTurn(context.Context) (end func(), err error) { return func() {}
 func (Node) MeasureLoad(context.Context) {}
 
 // Publish implements admin.Node.
-func (Node) Publish(*problems.Report) {}
+func (Node) Publish(*verdict.Report) {}

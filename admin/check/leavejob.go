@@ -21,7 +21,7 @@ func (e *evaluation) leaveJob() {
 	}
 	const when = "if no reassignment needs them, remove them: "
 	if topics := ordered.Keys(l.Throttled.Topics); len(topics) > 0 {
-		e.add(Warn, "throttles", when+problems.RemoveThrottles(topics[0]),
+		e.add(Warn, "throttles", when+verdict.RemoveThrottles(topics[0]),
 			"%s throttled replicas, which would stay throttled after the migration: %s", countHave(len(topics), "topic"), joinFirst(topics))
 	}
 	if brokers := ordered.Keys(l.Throttled.Brokers); len(brokers) > 0 {

@@ -24,14 +24,14 @@ type service struct {
 
 // limit names clients that cannot reach the controller. fix is empty if the finding about the authorizer has the remedy.
 type limit struct {
-	problems.LimitedListener
+	verdict.LimitedListener
 	fix string
 }
 
 // serviceOf describes a listener that Baton opens.
 func serviceOf(c *config.Config, listener string, logins config.BrokerLogins, brokers []cluster.Broker) (s service) {
 	for _, r := range c.LoginRoutes(listener, logins) {
-		l := limit{LimitedListener: problems.LimitedListener{Name: listener, Clients: clientsWith(r.Login)}}
+		l := limit{LimitedListener: verdict.LimitedListener{Name: listener, Clients: clientsWith(r.Login)}}
 		switch {
 		case r.Way == config.LoginUnserved:
 			l.Reason, l.fix = r.Why, otherLogin
@@ -60,7 +60,7 @@ func serviceOf(c *config.Config, listener string, logins config.BrokerLogins, br
 		}
 	}
 	if c.AuthorizerKind() == config.OtherAuthorizer && !c.AsksBrokers() {
-		s.limits = append(s.limits, limit{LimitedListener: problems.LimitedListener{Name: listener, Clients: "clients other than super users",
+		s.limits = append(s.limits, limit{LimitedListener: verdict.LimitedListener{Name: listener, Clients: "clients other than super users",
 			Reason: "Baton cannot run the brokers' authorizer", Ignored: true}}) // an operator has accepted it by the fallback
 	}
 	return s
@@ -142,7 +142,7 @@ func services(c *config.Config, brokers []cluster.Broker, logins func(string) co
 	}
 	for _, name := range ordered.Keys(protocols) {
 		if why := cmp.Or(unreachable(c, name, cluster.ProtocolName(protocols[name])), closed(name)); why != "" {
-			out = append(out, service{limits: []limit{{LimitedListener: problems.LimitedListener{Name: name, Clients: "clients", Reason: why}}}})
+			out = append(out, service{limits: []limit{{LimitedListener: verdict.LimitedListener{Name: name, Clients: "clients", Reason: why}}}})
 		} else {
 			out = append(out, serviceOf(c, name, logins(name), brokers))
 		}
@@ -167,7 +167,7 @@ func unreachable(c *config.Config, listener, protocol string) string {
 // active. closed returns why that Baton does not publish a listener that it has opened, "" if it does.
 func LimitedListeners(c *config.Config, brokers []cluster.Broker, logins func(listener string) config.BrokerLogins,
 	closed func(listener string) string,
-) (out []problems.LimitedListener) {
+) (out []verdict.LimitedListener) {
 	for _, s := range services(c, brokers, logins, closed) {
 		for _, l := range s.limits {
 			l.Ignored = l.Ignored || slices.Contains(c.IgnoredListeners, l.Name)

@@ -16,7 +16,7 @@ import (
 // store writes the brokers and topics to an embedded ZooKeeper, because a status reads them with the session of Records.
 func (r *fakeReader) store(t *testing.T) {
 	t.Helper()
-	servers := []string{testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})}
+	servers := []string{testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{})}
 	conn, _, err := zk.Connect(servers, time.Minute, zk.WithLogInfo(false))
 	if err != nil {
 		t.Fatal(err)

@@ -13,11 +13,11 @@ import (
 func (e *evaluation) recovery() {
 	const item = "unclean.recovery.strategy"
 	c := e.Config
-	p := recovery.Policy{Default: recovery.Strategy(c.UncleanRecovery)}
+	p := unclean.Policy{Default: unclean.Strategy(c.UncleanRecovery)}
 	for _, t := range c.UncleanRecoveryTopics {
-		p.Topics = append(p.Topics, recovery.Rule{Topic: t.Topic, Strategy: recovery.Strategy(t.Strategy)})
+		p.Topics = append(p.Topics, unclean.Rule{Topic: t.Topic, Strategy: unclean.Strategy(t.Strategy)})
 	}
-	if p.Default == recovery.None && len(p.Topics) == 0 {
+	if p.Default == unclean.None && len(p.Topics) == 0 {
 		return // unclean.leader.election.enable applies, as with Kafka's own controller
 	}
 	byRule := map[string][]string{}
@@ -38,7 +38,7 @@ func (e *evaluation) recovery() {
 	}
 	if rest := byRule[""]; len(rest) > 0 || len(p.Topics) == 0 {
 		own := ", unless they set unclean.leader.election.enable themselves"
-		if p.Default == recovery.None {
+		if p.Default == unclean.None {
 			own = ": unclean.leader.election.enable applies"
 		}
 		e.add(OK, item, "", "%s for the other %s%s", p.Default, phrase.Count(len(rest), "topic"), own)

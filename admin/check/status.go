@@ -70,7 +70,7 @@ func (p Prober) addCluster(ctx context.Context, c *config.Config, r Reader, role
 	st.ListenerAccess = ListenerAccess(c, brokers, c.BrokerLogins, published)
 	found.AddTo(&known)
 	known.Now = time.Now()
-	st.Verdict = new(problems.Judge(&known, 0))
+	st.Verdict = new(verdict.Judge(&known, 0))
 	return nil
 }
 

@@ -12,7 +12,7 @@ import (
 
 // storedFacts returns what a verdict without a Baton knows apart from the topics.
 func storedFacts(ctx context.Context, c *config.Config, r Reader, role zkstore.RoleView,
-	servers []admin.ZooKeeperServer) (problems.Facts, error) {
+	servers []admin.ZooKeeperServer) (verdict.Facts, error) {
 	const stopped = "no Baton answers on this host"
 	f, err := facts.WithoutBaton(ctx, c, role, r.Records(), stopped)
 	if err == nil {

@@ -112,13 +112,13 @@ func NoBrokersError(why string, err error) error {
 }
 
 // addView replaces what a process has concluded from ZooKeeper with what the brokers have said.
-func (c *Cluster) addView(f *problems.Facts, v *brokerview.View) {
+func (c *Cluster) addView(f *verdict.Facts, v *brokerview.View) {
 	f.Stalls = stall.Findings{}
 	if f.Control != nil {
 		f.Control.Active = c.Controller.HolderName()
 	}
 	for id, b := range f.Brokers {
-		f.Brokers[id] = problems.BrokerFacts{Host: b.Host, Rack: b.Rack, WasFull: b.WasFull}
+		f.Brokers[id] = verdict.BrokerFacts{Host: b.Host, Rack: b.Rack, WasFull: b.WasFull}
 	}
 	for _, n := range v.Brokers {
 		failure := ""
@@ -130,13 +130,13 @@ func (c *Cluster) addView(f *problems.Facts, v *brokerview.View) {
 }
 
 // Asked returns the facts about a broker that was asked once. failure is why it has not answered, "" if it has.
-func (c *Cluster) Asked(b cluster.Broker, failure string) problems.BrokerFacts {
-	known := problems.BrokerFacts{Rack: b.Rack}
+func (c *Cluster) Asked(b cluster.Broker, failure string) verdict.BrokerFacts {
+	known := verdict.BrokerFacts{Rack: b.Rack}
 	if len(b.Endpoints) > 0 {
 		known.Host = b.Endpoints[0].Host
 	}
 	if failure != "" {
-		known.Silent, known.Why, known.New = c.Taken, failure, problems.Failure{Since: c.Taken, Why: failure}
+		known.Silent, known.Why, known.New = c.Taken, failure, verdict.Failure{Since: c.Taken, Why: failure}
 	}
 	if info := c.Broker(b.ID); info != nil {
 		known.FailedDir = slices.ContainsFunc(info.LogDirs, func(dir snapshot.LogDir) bool { return dir.Error != "" })

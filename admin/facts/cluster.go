@@ -17,7 +17,7 @@ import (
 type Cluster struct {
 	*snapshot.Document
 	Registered []*cluster.Broker
-	Healthy    problems.Healthy // counts the healthy partitions that were left out
+	Healthy    verdict.Healthy // counts the healthy partitions that were left out
 	Records
 	Live *Live // nil unless the source is the active Baton
 
@@ -28,7 +28,7 @@ type Cluster struct {
 	progress *job.Progress
 	removal  zkstore.Removal
 
-	invalidTopics map[string]problems.InvalidTopic
+	invalidTopics map[string]verdict.InvalidTopic
 }
 
 // Records are what ZooKeeper has besides the cluster. They are complete only in a copy of all topics. Cluster.Hosted has their counts.

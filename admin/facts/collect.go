@@ -112,7 +112,7 @@ func (s *Source) newFacts(sel Selection) snapshot.Facts {
 func (s *Source) asWatched(read *api.Claimed) *api.Claimed {
 	read.ID, read.Fence, read.Settings = s.ID, epoch.Fence{Epoch: epoch.Controller(s.Role.Epoch)}, s.Settings
 	if !s.batonIsActive() {
-		read.Settings.Recovery = recovery.Policy{} // Kafka's controller has no such strategies
+		read.Settings.Recovery = unclean.Policy{} // Kafka's controller has no such strategies
 	}
 	return read
 }

@@ -25,7 +25,7 @@ func WithCluster(s api.Settings, cl *config.Cluster) api.Settings {
 	s.QuotaWindow = api.Millis(cl.QuotaWindows) * api.Millis(cl.QuotaWindowSize.Milliseconds())
 	s.AutoRebalance, s.RebalancePercent = cl.AutoLeaderRebalance, cl.ImbalancePercentage
 	s.RebalanceEvery = api.Millis(cl.ImbalanceCheckInterval.Milliseconds())
-	inherited := topicconfig.InheritFrom(cl.Value)
+	inherited := topicsettings.InheritFrom(cl.Value)
 	inherited.Release = s.Inherited.Release
 	s.Inherited = inherited
 	return s

@@ -22,7 +22,7 @@ type healthFilter struct {
 	keep     map[partition.ID]bool
 	leaders  leaders.Findings
 	image    *cluster.Image
-	left     problems.Healthy
+	left     verdict.Healthy
 	racks    balance.RackMap
 }
 
@@ -42,7 +42,7 @@ func (s *Source) newHealthFilter(ctx context.Context, readZooKeeper bool) *healt
 // trim removes the healthy partitions from the copy of a topic.
 func (f *healthFilter) trim(im *cluster.Image, t *planner.TopicMemory) {
 	if f.image != im { // the copy has begun, or begun again
-		f.image, f.left = im, problems.Healthy{Leaders: map[int32]int{}, Replicas: map[int32]int{}}
+		f.image, f.left = im, verdict.Healthy{Leaders: map[int32]int{}, Replicas: map[int32]int{}}
 		f.racks = balance.RackMap{}
 		for _, b := range im.Brokers() {
 			f.racks.Add(b.ID, b.Rack, im.BrokerState(b.ID))

@@ -12,7 +12,7 @@ import (
 
 // WithoutBaton is ForVerdict for a command that reads ZooKeeper itself. unasked is why it has not asked a Baton. s may be nil.
 func WithoutBaton(ctx context.Context, c *config.Config, role zkstore.RoleView, s *zkstore.Session,
-	unasked string) (_ problems.Facts, err error) {
+	unasked string) (_ verdict.Facts, err error) {
 	f, takenOver := ForVerdict(c, role), false
 	if s != nil {
 		if takenOver, err = readRecords(ctx, s, &f); err != nil {
@@ -26,7 +26,7 @@ func WithoutBaton(ctx context.Context, c *config.Config, role zkstore.RoleView, 
 		b := Baton(role, m, takenOver)
 		if ctl.Batons = append(ctl.Batons, b); b.Active && m.Reach != nil {
 			for _, l := range m.Reach.Limited {
-				f.Listeners = append(f.Listeners, problems.LimitedListener{Name: l.Name, Clients: l.Clients, Reason: l.Reason})
+				f.Listeners = append(f.Listeners, verdict.LimitedListener{Name: l.Name, Clients: l.Clients, Reason: l.Reason})
 			}
 		}
 	}
@@ -34,12 +34,12 @@ func WithoutBaton(ctx context.Context, c *config.Config, role zkstore.RoleView, 
 }
 
 // readRecords reads what a running Baton keeps in memory.
-func readRecords(ctx context.Context, s *zkstore.Session, f *problems.Facts) (takenOver bool, _ error) {
+func readRecords(ctx context.Context, s *zkstore.Session, f *verdict.Facts) (takenOver bool, _ error) {
 	err := AddRecords(ctx, f, s, func() (admin.Losses, error) {
 		lost, err := s.ReadLosses(ctx)
 		out := admin.Losses{Incomplete: lost.HasMore()}
 		for _, l := range lost.List {
-			out.Losses = append(out.Losses, problems.Loss(l))
+			out.Losses = append(out.Losses, verdict.Loss(l))
 		}
 		return out, err
 	})
@@ -50,7 +50,7 @@ func readRecords(ctx context.Context, s *zkstore.Session, f *problems.Facts) (ta
 	if err != nil && !zkstore.NeedsLogin(err) { // with zookeeper.set.acl, everybody may read the cluster, but not /config/brokers
 		return false, err
 	}
-	f.Throttles = problems.ThrottlesOf(throttled.Brokers, throttled.Topics)
+	f.Throttles = verdict.ThrottlesOf(throttled.Brokers, throttled.Topics)
 	takenOver, err = s.TakenOver(ctx)
 	return takenOver, UnlessInvalid(f, err)
 }

@@ -59,10 +59,10 @@ func (s *Set) ReturnedLog(measured bool) {
 // LostRecords counts acknowledged records that no replica has.
 func (s *Set) LostRecords(n int64) { s.own.lostRecords.Add(float64(n)) }
 
-// Samples records the requests for partition leaders' log end offsets. It implements sample.Metrics.
+// Samples records the requests for partition leaders' log end offsets. It implements leaderends.Metrics.
 type Samples struct{ s *Set }
 
-// Samples returns the metrics that package sample updates.
+// Samples returns the metrics that package leaderends updates.
 func (s *Set) Samples() Samples { return Samples{s} }
 
 // Sampled counts the partitions whose leader returned its log end offset, and those whose leader did not.

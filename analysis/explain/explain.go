@@ -478,7 +478,7 @@ func (e *Explanation) leaderless() string {
 // recoveryText describes what unclean.recovery.strategy does.
 func (e *Explanation) recoveryText() string {
 	by := fmt.Sprintf("unclean.recovery.strategy=%s (%s)", e.Recovery.Value, e.Recovery.From)
-	if !recovery.Strategy(e.Recovery.Value).Measures() {
+	if !unclean.Strategy(e.Recovery.Value).Measures() {
 		return by + " allows it, and an election is in progress"
 	}
 	text := by + " measures their logs and elects the one that loses the fewest records"

@@ -55,8 +55,8 @@ func (d *Document) AwaitsInSyncLog(p *Partition) bool {
 }
 
 // setPolicy sets the recovery strategies, if there are any besides Kafka's own behaviour.
-func (s *Static) setPolicy(p recovery.Policy) {
-	if p.Default != "" && p.Default != recovery.None {
+func (s *Static) setPolicy(p unclean.Policy) {
+	if p.Default != "" && p.Default != unclean.None {
 		s.Recovery, s.RecoveryWaitMS = string(p.Default), p.WaitMS
 	}
 	for _, r := range p.Topics {
@@ -65,10 +65,10 @@ func (s *Static) setPolicy(p recovery.Policy) {
 }
 
 // policy is the inverse of setPolicy.
-func (s *Static) policy() recovery.Policy {
-	p := recovery.Policy{Default: recovery.Strategy(s.Recovery), WaitMS: s.RecoveryWaitMS}
+func (s *Static) policy() unclean.Policy {
+	p := unclean.Policy{Default: unclean.Strategy(s.Recovery), WaitMS: s.RecoveryWaitMS}
 	for _, t := range s.RecoveryTopics {
-		p.Topics = append(p.Topics, recovery.Rule{Topic: t.Topic, Strategy: recovery.Strategy(t.Strategy)})
+		p.Topics = append(p.Topics, unclean.Rule{Topic: t.Topic, Strategy: unclean.Strategy(t.Strategy)})
 	}
 	return p
 }
@@ -78,7 +78,7 @@ func (s *Static) policy() recovery.Policy {
 func (s *Static) strategy(topic string, topicUnset bool) *Setting[string] {
 	strategy, rule := s.policy().StrategyFor(topic)
 	switch {
-	case strategy == recovery.None:
+	case strategy == unclean.None:
 		return nil
 	case rule != "":
 		return &Setting[string]{Value: string(strategy), From: FromStaticTopic}

@@ -1,4 +1,4 @@
-package problems
+package verdict
 
 // AccessRisk is a reason why a Baton may admit other clients than the brokers, or give them other rights.
 type AccessRisk struct {

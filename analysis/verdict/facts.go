@@ -1,4 +1,4 @@
-package problems
+package verdict
 
 import (
 	"cmp"
@@ -44,7 +44,7 @@ type Facts struct {
 	// IgnoredListeners is verdict.ignored.listeners.
 	IgnoredListeners []string
 	// Unknown has the logs that ZooKeeper does not account for. Only the active Baton knows them.
-	Unknown unknown.Status
+	Unknown unknownlogs.Status
 	// Removal has the details of Cluster.RemovedTopics.
 	Removal Removal
 	// KeptRunning has the brokers that have to restart after a restore of ZooKeeper.

@@ -1,4 +1,4 @@
-package problems
+package verdict
 
 func (c *Control) failingJournals() (out []Cause) {
 	for _, b := range c.Batons {

@@ -1,4 +1,4 @@
-package problems
+package verdict
 
 import (
 	"fmt"
@@ -120,7 +120,7 @@ func TestStepNamesTheDirectoryOfALogWithAnotherID(t *testing.T) {
 	for want, dirs := range map[string][]snapshot.LogDir{"/a/t-0/": {{Path: "/a"}}, "{/a,/b}/t-0/": {{Path: "/a"}, {Path: "/b"}}} {
 		d := document(1)
 		d.Brokers[0].LogDirs = dirs
-		logs := unknown.Status{TopicIDs: true, Logs: []unknown.Log{{Topic: "t", Broker: 1, Reason: unknown.OtherID}}}
+		logs := unknownlogs.Status{TopicIDs: true, Logs: []unknownlogs.Log{{Topic: "t", Broker: 1, Reason: unknownlogs.OtherID}}}
 		if r := Judge(&Facts{Now: d.Taken, Cluster: d, Unknown: logs}, 10); !strings.Contains(r.Advice, want) {
 			t.Errorf("want %s: %s", want, r.Advice)
 		}

@@ -1,8 +1,8 @@
-// Package problems finds what is wrong with a cluster, groups it by cause, and says what an operator can do about it. Judge is the one function
+// Package verdict finds what is wrong with a cluster, groups it by cause, and says what an operator can do about it. Judge is the one function
 // that does so: the web page, `GET /api/v1/problems`, the commands and the metrics show its result.
 //
 // The package is part of the pure core: no I/O, no clock, no goroutine.
-package problems
+package verdict
 
 import (
 	"cmp"

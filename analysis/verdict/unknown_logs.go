@@ -1,4 +1,4 @@
-package problems
+package verdict
 
 import (
 	"fmt"
@@ -23,9 +23,9 @@ const (
 )
 
 // unknownOf returns the unknown logs of a partition.
-func (f *Facts) unknownOf(id partition.ID) []unknown.Log {
+func (f *Facts) unknownOf(id partition.ID) []unknownlogs.Log {
 	logs := f.Unknown.Logs
-	from, _ := slices.BinarySearchFunc(logs, id, func(l unknown.Log, id partition.ID) int { return partition.Compare(l.ID(), id) })
+	from, _ := slices.BinarySearchFunc(logs, id, func(l unknownlogs.Log, id partition.ID) int { return partition.Compare(l.ID(), id) })
 	to := from
 	for to < len(logs) && logs[to].ID() == id {
 		to++
@@ -58,7 +58,9 @@ func (f *Facts) unknownOrigin(t *snapshot.Topic, p *snapshot.Partition) (kind st
 	case absent, held && f.Unknown.Wait != nil && (len(logs) == 0 || f.awaitsListings()):
 		return restoreWaits
 	case held && len(f.Unknown.Logs) > 0,
-		slices.ContainsFunc(logs, func(l unknown.Log) bool { return l.Reason == unknown.OtherID || l.Reason == unknown.Deletion }):
+		slices.ContainsFunc(logs, func(l unknownlogs.Log) bool {
+			return l.Reason == unknownlogs.OtherID || l.Reason == unknownlogs.Deletion
+		}):
 		return unknownLogs
 	case p.Reassigning() && p.Leader != isr.NoLeader && slices.Contains(f.Unknown.Orders, t.Name):
 		return restoreWaits

@@ -1,4 +1,4 @@
-package problems
+package verdict
 
 import (
 	"cmp"
@@ -20,8 +20,8 @@ import (
 // unknownTopic is the unknown logs of one topic, and what they mean for it.
 type unknownTopic struct {
 	name    string
-	logs    []unknown.Log
-	risk    unknown.Risk
+	logs    []unknownlogs.Log
+	risk    unknownlogs.Risk
 	meaning unknownMeaning
 }
 
@@ -37,9 +37,9 @@ const (
 	changesNothing                        // the logs lie beside leaders with records
 )
 
-func (s *scan) unknownTopicOf(logs []unknown.Log) unknownTopic {
+func (s *scan) unknownTopicOf(logs []unknownlogs.Log) unknownTopic {
 	u := unknownTopic{name: logs[0].Topic, logs: logs, risk: s.f.Unknown.Risks[logs[0].Topic], meaning: changesNothing}
-	_, isOther := unknown.OfOtherTopic(logs)
+	_, isOther := unknownlogs.OfOtherTopic(logs)
 	switch {
 	case isOther && u.risk.Works:
 		u.meaning = replacesWorking
@@ -47,9 +47,9 @@ func (s *scan) unknownTopicOf(logs []unknown.Log) unknownTopic {
 		u.meaning = bringsBack
 	case u.risk.EmptyLeader:
 		u.meaning = replacesEmpty
-	case slices.ContainsFunc(logs, func(l unknown.Log) bool { return l.Reason == unknown.NoPartition }):
+	case slices.ContainsFunc(logs, func(l unknownlogs.Log) bool { return l.Reason == unknownlogs.NoPartition }):
 		u.meaning = addsPartitions
-	case slices.ContainsFunc(logs, func(l unknown.Log) bool { return l.Reason.IsOrder() || s.f.Unknown.Held[l.ID()] }):
+	case slices.ContainsFunc(logs, func(l unknownlogs.Log) bool { return l.Reason.IsOrder() || s.f.Unknown.Held[l.ID()] }):
 		u.meaning = continues
 	}
 	return u
@@ -63,7 +63,7 @@ func (u *unknownTopic) suitsAll() bool {
 // unknownLogs has the steps for one topic, and prefers one with an offline partition.
 func (s *scan) unknownLogs(c *Cause, examples []partition.ID) {
 	var topics []unknownTopic
-	for _, logs := range unknown.ByTopic(s.f.Unknown.Logs) {
+	for _, logs := range unknownlogs.ByTopic(s.f.Unknown.Logs) {
 		topics = append(topics, s.unknownTopicOf(logs))
 	}
 	rank := func(u unknownTopic) unknownMeaning {
@@ -101,7 +101,7 @@ func (s *scan) adoption(c *Cause, u *unknownTopic) explain.Action {
 	if ids := u.risk.Unlisted; len(ids) > 0 {
 		c.Details = append(c.Details, "The logs of "+brokerNames(ids)+" are in sync, but unknown. They would follow the adopted ones.")
 	}
-	l, isOther := unknown.OfOtherTopic(u.logs)
+	l, isOther := unknownlogs.OfOtherTopic(u.logs)
 	if !isOther {
 		return adopt
 	}
@@ -120,7 +120,7 @@ func (s *scan) adoption(c *Cause, u *unknownTopic) explain.Action {
 }
 
 // dirOf returns the directory of a log by the last measurement of the sizes, or else all that its broker has, as a pattern of the shell.
-func (s *scan) dirOf(l unknown.Log) string {
+func (s *scan) dirOf(l unknownlogs.Log) string {
 	b := s.d.Broker(l.Broker)
 	if b == nil || len(b.LogDirs) == 0 {
 		return ""
@@ -150,7 +150,7 @@ func (s *scan) orderSteps(c *Cause, u *unknownTopic, adopt explain.Action) {
 			c.Steps, c.restarts = append(startForComparison(offline), c.Steps...), true
 		}
 	case bringsBack:
-		if u.logs[0].Reason == unknown.NoTopic {
+		if u.logs[0].Reason == unknownlogs.NoTopic {
 			c.Steps[0].Do = "Unless this topic was deleted on purpose, continue with the records in these logs"
 		}
 	case addsPartitions:
@@ -180,7 +180,7 @@ func (u *unknownTopic) describe(all bool) string {
 		brokers[i] = l.Broker
 	}
 	slices.Sort(brokers)
-	names := slices.Compact(phrase.Each(u.logs, func(l unknown.Log) string { return l.ID().String() }))
+	names := slices.Compact(phrase.Each(u.logs, func(l unknownlogs.Log) string { return l.ID().String() }))
 	text := fmt.Sprintf("%s on %s: %s.", strings.Join(phrase.Few(names, maxExamples), ", "), brokerNames(slices.Compact(brokers)),
 		u.logs[0].Reason.Text())
 	if all && u.meaning != continues {

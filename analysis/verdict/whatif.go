@@ -1,1 +1,1 @@
-package problems
+package verdict

@@ -237,11 +237,11 @@ func (w *World) allowedBy(t *snapshot.Topic) string {
 }
 
 // strategy is the topic's unclean.recovery.strategy in the simulation.
-func (w *World) strategy(t *snapshot.Topic) recovery.Strategy {
+func (w *World) strategy(t *snapshot.Topic) unclean.Strategy {
 	if t.Recovery == nil || w.opts.Unclean {
-		return recovery.None
+		return unclean.None
 	}
-	return recovery.Strategy(t.Recovery.Value)
+	return unclean.Strategy(t.Recovery.Value)
 }
 
 // onlineOutsideISR describes the online replicas that cannot become leader.
@@ -257,7 +257,7 @@ func (w *World) onlineOutsideISR(id partition.ID, t *snapshot.Topic, p *snapshot
 	}
 	if s := w.strategy(t); s.Measures() {
 		then := "their logs are measured, and the one that loses the fewest records becomes leader"
-		if s == recovery.WaitThenTakeLongest {
+		if s == unclean.WaitThenTakeLongest {
 			then = fmt.Sprintf("after waiting %d min for the ISR, %s", w.doc.Static.RecoveryWaitMS/60_000, then)
 		}
 		return fmt.Sprintf("online, but not in sync: %s; %s (%s)", phrase.IDs(live), then, w.allowedBy(t))

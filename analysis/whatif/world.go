@@ -56,7 +56,7 @@ func Open(doc *snapshot.Document, opts Options) (*World, error) {
 	mem.Settings.MaxDecided, mem.Settings.MaxUnderWay = all, all // there is no ZooKeeper to wait for
 	if opts.Unclean {
 		mem.Settings.UncleanElection, mem.UncleanDynamic, mem.DefaultsBad = true, nil, ""
-		mem.Settings.Recovery = recovery.Policy{}
+		mem.Settings.Recovery = unclean.Policy{}
 	}
 	w := &World{doc: doc, opts: opts, unreadable: doc.Unreadable, lastStrategy: map[partition.ID]partition.Strategy{}, unmeasured: map[partition.ID][]int32{}}
 	for _, b := range mem.Image.Brokers() {

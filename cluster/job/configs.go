@@ -40,8 +40,8 @@ func BrokerEntity(id int32) string { return "brokers/" + strconv.Itoa(int(id)) }
 func TopicEntity(name string) string { return "topics/" + name }
 
 // DefaultsApplyIn reports whether brokers with an inter-broker protocol are certain to use the rates of AllBrokers.
-func DefaultsApplyIn(protocol topicconfig.Release) bool {
-	return protocol == topicconfig.Release{} || protocol.Major == 3 && protocol.Minor >= 9
+func DefaultsApplyIn(protocol topicsettings.Release) bool {
+	return protocol == topicsettings.Release{} || protocol.Major == 3 && protocol.Minor >= 9
 }
 
 // unlimited is a rate that limits nothing. Tools write Kafka's default, the largest number, to switch a throttle off.

@@ -1,4 +1,4 @@
-package topicconfig_test
+package topicsettings_test
 
 import (
 	"testing"
@@ -8,16 +8,16 @@ import (
 )
 
 // Kafka uses one list of versions for message.format.version and inter.broker.protocol.version. This test checks that
-// the lists in topicconfig and config are the same.
+// the lists in topicsettings and config are the same.
 func TestFormatVersionsAreProtocolVersions(t *testing.T) {
 	for v := config.IBP(0); v <= config.LatestIBP; v++ {
 		s := v.String()
-		if err := topicconfig.Validate(map[string]*string{"message.format.version": &s}, topicconfig.Inherited{}); err != nil {
+		if err := topicsettings.Validate(map[string]*string{"message.format.version": &s}, topicsettings.Inherited{}); err != nil {
 			t.Error(err)
 		}
 	}
 	for _, s := range []string{"2.5-IV1", "3.9-IV1", "4.0", "0.10", "2.4-IV01", "1"} {
-		if err := topicconfig.Validate(map[string]*string{"message.format.version": &s}, topicconfig.Inherited{}); err == nil {
+		if err := topicsettings.Validate(map[string]*string{"message.format.version": &s}, topicsettings.Inherited{}); err == nil {
 			t.Errorf("%s accepted", s)
 		}
 		if _, err := config.ParseIBP(s); err == nil {

@@ -1,10 +1,10 @@
-// Package topicconfig validates topic names and topic-level configs as Kafka does. Its error messages are those of a
+// Package topicsettings validates topic names and topic-level configs as Kafka does. Its error messages are those of a
 // ZooKeeper-mode 3.9 broker and must equal Kafka's. Which configs and message formats exist depends on the release of
 // the brokers. The package is pure.
 //
 // Names, defaults, limits and messages were read from Kafka 3.9.1's own classes (LogConfig, Topic) at run time. The
 // release in which each config was added comes from the sources of all releases since 2.4.
-package topicconfig
+package topicsettings
 
 import (
 	"math"

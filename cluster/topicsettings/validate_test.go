@@ -1,4 +1,4 @@
-package topicconfig
+package topicsettings
 
 import (
 	"errors"

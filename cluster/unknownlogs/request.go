@@ -1,4 +1,4 @@
-package unknown
+package unknownlogs
 
 import (
 	"encoding/base64"
@@ -79,5 +79,5 @@ func (r Request) Check() error {
 	case r.Action == StopWaiting:
 		return errors.New("the wait ends for all topics: expected no topic")
 	}
-	return topicconfig.ValidName(r.Topic)
+	return topicsettings.ValidName(r.Topic)
 }

@@ -1,6 +1,6 @@
-// Package unknown describes the logs that brokers have and that ZooKeeper does not account for. Such a log may be the only copy of its
+// Package unknownlogs describes the logs that brokers have and that ZooKeeper does not account for. Such a log may be the only copy of its
 // records, so it stays until an operator adopts or discards it.
-package unknown
+package unknownlogs
 
 import (
 	"cmp"

@@ -54,9 +54,9 @@ func answering(t *testing.T, status int, body any) string {
 func TestAddressHasTheVerdictOfTheActiveBaton(t *testing.T) {
 	t.Parallel()
 	step := explain.Action{Do: "Read its log"}
-	r := problems.Report{ClusterID: "abc", Control: &problems.Control{SelfID: 2000001}, Impact: problems.Unnoticed,
-		Headline: "Needs attention", Summary: "Broker 2 keeps crashing.", Step: &step, Brokers: []problems.Load{{ID: 2, Crashing: true}},
-		Causes: []problems.Cause{{Kind: "broker-crashes", Impact: problems.Unnoticed, Steps: []explain.Action{step}}}}
+	r := verdict.Report{ClusterID: "abc", Control: &verdict.Control{SelfID: 2000001}, Impact: verdict.Unnoticed,
+		Headline: "Needs attention", Summary: "Broker 2 keeps crashing.", Step: &step, Brokers: []verdict.Load{{ID: 2, Crashing: true}},
+		Causes: []verdict.Cause{{Kind: "broker-crashes", Impact: verdict.Unnoticed, Steps: []explain.Action{step}}}}
 	ask := underBaton(t, answering(t, http.StatusOK, r))
 	ask("status --exit-code").want(t, 6, "Needs attention. Broker 2 keeps crashing.", "and the active Baton")
 	ask("can-stop 3").want(t, 1, "broker 2, which keeps crashing")
@@ -64,7 +64,7 @@ func TestAddressHasTheVerdictOfTheActiveBaton(t *testing.T) {
 	ask("can-stop 1 --accept-offline-broker 2").want(t, 1, "would go offline", "pair-0")
 
 	foreign, withoutSteps := r, r
-	foreign.ClusterID, withoutSteps.Causes = "other", []problems.Cause{{Kind: "alarm"}}
+	foreign.ClusterID, withoutSteps.Causes = "other", []verdict.Cause{{Kind: "alarm"}}
 	for why, member := range map[string]string{
 		"has no admin.listener": `"socket":""`,
 		"uses TLS":              answering(t, http.StatusOK, r) + `,"adminProtocol":"https"`,

@@ -44,8 +44,8 @@ type addressSite struct {
 // newAddressSite starts brokers 0, 1 and 2. If secured, they have only SCRAM, and protect their znodes.
 func newAddressSite(t *testing.T, secured bool, underBaton ...func(*addressSite)) *addressSite {
 	s := &addressSite{pageSite: pageSite{T: t, dir: shortTempDir(t)}}
-	server := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{TickTime: time.Second, MaxSession: 2 * time.Minute,
-		Users: map[string]string{"kafka": "of ZooKeeper"}, OnTxn: func(x *zkserver.Txn) {
+	server := testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{TickTime: time.Second, MaxSession: 2 * time.Minute,
+		Users: map[string]string{"kafka": "of ZooKeeper"}, OnTxn: func(x *simzk.Txn) {
 			if x.Op != jute.OpCreateSession && x.Op != jute.OpCloseSession {
 				s.writes.Add(1)
 			}
@@ -292,7 +292,7 @@ func TestFromAddress(t *testing.T) {
 	s.must(s.brokers[1].FailDir(0))
 	s.ask("status").want(t, 0, "log directory")
 	s.must(s.brokers[2].Crash(simbroker.CrashOptions{})) // it stays registered
-	if v := s.status().Verdict; v.Severity == problems.OK || !strings.Contains(fmt.Sprint(v.Causes), "Broker 2 does not answer") {
+	if v := s.status().Verdict; v.Severity == verdict.OK || !strings.Contains(fmt.Sprint(v.Causes), "Broker 2 does not answer") {
 		t.Errorf("after a crash: %+v", v)
 	}
 	s.ask("can-stop 1").want(t, 1, "does not answer")
@@ -427,7 +427,7 @@ func TestAddressesWithoutAnAnswer(t *testing.T) {
 		kraft(command(t, withConnections, "snapshot", "--bootstrap-server", broker.String()))
 	}
 
-	zooKeeper := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})
+	zooKeeper := testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{})
 	conn, _, err := zk.Connect([]string{zooKeeper}, time.Minute, zk.WithLogInfo(false))
 	if err != nil {
 		t.Fatal(err)
@@ -444,7 +444,7 @@ func TestAddressesWithoutAnAnswer(t *testing.T) {
 		`{"version":0,"kraft_controller_id":3000,"kraft_controller_epoch":2,"kraft_metadata_offset":100,"kraft_metadata_epoch":2}`)
 	kraft(ask("--zookeeper", zooKeeper))
 
-	closed := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{Users: map[string]string{"kafka": "x"}, RequireLogin: true})
+	closed := testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{Users: map[string]string{"kafka": "x"}, RequireLogin: true})
 	ask("--zookeeper", closed).want(t, 5, "refuses a client without a login", "--set java.security.auth.login.config=FILE")
 }
 
@@ -516,7 +516,7 @@ func TestPackagedFileWithoutAnIDIsNoAddress(t *testing.T) {
 // A reference in a broker's answer would be resolved with this host's secrets, which messages and DNS queries would then have.
 func TestReferenceInTheBrokersZooKeeperAddress(t *testing.T) {
 	t.Parallel()
-	zooKeeper, file := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{}), filepath.Join(t.TempDir(), "zk.properties")
+	zooKeeper, file := testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{}), filepath.Join(t.TempDir(), "zk.properties")
 	const providers = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
 	if err := os.WriteFile(file, []byte(providers), 0o600); err != nil {
 		t.Fatal(err)

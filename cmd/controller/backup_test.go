@@ -22,7 +22,7 @@ import (
 
 // zooKeeperWith starts a server with pairs of a path and its content.
 func zooKeeperWith(t *testing.T, znodes ...string) (string, *zk.Conn) {
-	address := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})
+	address := testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{})
 	conn, _, err := zk.Connect([]string{address}, 30*time.Second, zk.WithLogInfo(false))
 	if err != nil {
 		t.Fatal(err)

@@ -53,7 +53,7 @@ func TestStatusNamesABatonThatIsTooOld(t *testing.T) {
 func TestStatusWithoutABatonReadsZooKeeper(t *testing.T) {
 	file := configFile(t)
 	role := zkstore.RoleView{Controller: &zkstore.Registration{Owner: 1, BrokerID: 2}, Epoch: 14}
-	address := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})
+	address := testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{})
 	empty, err := zkstore.Connect(t.Context(), zkstore.Config{Servers: []string{address}})
 	if err != nil {
 		t.Fatal(err)
@@ -99,7 +99,7 @@ func TestTakeover(t *testing.T) {
 func TestLimitedListenersAreNamed(t *testing.T) {
 	n := &fakeNode{st: sample()}
 	n.st.Holder = &admin.Holder{ID: 2, Kind: admin.HolderBroker}
-	n.st.LimitedListeners = []problems.LimitedListener{{Name: "APPS", Clients: "clients", Reason: "Baton has no such listener"}}
+	n.st.LimitedListeners = []verdict.LimitedListener{{Name: "APPS", Clients: "clients", Reason: "Baton has no such listener"}}
 	n.st.ListenerAccess = []admin.ListenerAccess{{Name: "WEB", Text: "clients without a login may do what the ACLs allow"}}
 	socket := serve(t, n)
 	command(t, nil, "takeover", "--socket", socket).want(t, 3,

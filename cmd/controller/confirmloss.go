@@ -43,14 +43,14 @@ func (a *app) confirmLoss(ctx context.Context, cl *admin.Client, req admin.Reque
 	if err != nil {
 		return err
 	}
-	is := func(l problems.Loss, name string) bool { return name == l.Topic || name == l.ID().String() }
+	is := func(l verdict.Loss, name string) bool { return name == l.Topic || name == l.ID().String() }
 	for _, name := range names {
-		if !slices.ContainsFunc(shown.Losses, func(l problems.Loss) bool { return is(l, name) }) {
+		if !slices.ContainsFunc(shown.Losses, func(l verdict.Loss) bool { return is(l, name) }) {
 			return admin.Refused("nothing was changed: %s has no loss that waits for a confirmation", name)
 		}
 	}
 	if len(names) > 0 {
-		shown = admin.Losses{Losses: slices.DeleteFunc(shown.Losses, func(l problems.Loss) bool {
+		shown = admin.Losses{Losses: slices.DeleteFunc(shown.Losses, func(l verdict.Loss) bool {
 			return !slices.ContainsFunc(names, func(name string) bool { return is(l, name) })
 		})}
 	}
@@ -71,7 +71,7 @@ func (a *app) confirmLoss(ctx context.Context, cl *admin.Client, req admin.Reque
 }
 
 func lossLines(all admin.Losses) string {
-	lines := phrase.Each(all.Losses[:min(len(all.Losses), tableRows)], func(l problems.Loss) string { return printable(l.String()) })
+	lines := phrase.Each(all.Losses[:min(len(all.Losses), tableRows)], func(l verdict.Loss) string { return printable(l.String()) })
 	if more := len(all.Losses) - len(lines); more > 0 {
 		lines = append(lines, fmt.Sprintf("and %d more; -o json has all", more))
 	}

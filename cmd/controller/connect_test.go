@@ -27,7 +27,7 @@ type bareSite struct {
 
 func newBareSite(t *testing.T) *bareSite {
 	s := &bareSite{addressSite: addressSite{pageSite: pageSite{T: t, dir: t.TempDir()}}}
-	s.zooKeeper = testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})
+	s.zooKeeper = testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{})
 	var err error
 	s.conn, _, err = zk.Connect([]string{s.zooKeeper}, time.Minute, zk.WithLogInfo(false))
 	s.must(err)
@@ -113,7 +113,7 @@ func TestAnswerOfAnotherBrokerDoesNotCount(t *testing.T) {
 	t.Parallel()
 	s := newBareSite(t)
 	first := testcluster.StartBroker(t, testcluster.Options(1, s.zooKeeper, 0)).Addr("PLAINTEXT")
-	foreign := testcluster.StartBroker(t, testcluster.Options(3, testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{}), 0))
+	foreign := testcluster.StartBroker(t, testcluster.Options(3, testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{}), 0))
 	for id, addr := range map[string]string{"2": first, "3": foreign.Addr("PLAINTEXT")} {
 		s.hold("/brokers/ids/"+id, `{"version":3,"host":null,"port":-1,"timestamp":"1","endpoints":["PLAINTEXT://`+addr+`"]}`)
 	}

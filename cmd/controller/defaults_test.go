@@ -114,7 +114,7 @@ func (h *userHost) awaitBackup(file string, topics int) (path string) {
 type lastingCluster struct {
 	pageSite
 	address string
-	server  *zkserver.Server
+	server  *simzk.Server
 	conn    *zk.Conn
 }
 
@@ -144,7 +144,7 @@ func (c *lastingCluster) restartWith(files []byte) {
 	}
 	l, err := net.Listen("tcp", c.address)
 	c.must(err)
-	c.server, err = zkserver.New(zkserver.Options{TickTime: time.Second, MaxSession: time.Minute, SnapshotFile: path})
+	c.server, err = simzk.New(simzk.Options{TickTime: time.Second, MaxSession: time.Minute, SnapshotFile: path})
 	c.must(err)
 	go c.server.Serve(l)
 	c.conn, _, err = zk.Connect([]string{c.address}, time.Minute, zk.WithLogInfo(false))

@@ -18,18 +18,18 @@ import (
 // lossSum is what unclean elections lose together.
 type lossSum struct {
 	partitions int
-	all        recovery.Loss
-	acksAll    recovery.Loss // the part that may have been acknowledged with acks=all
+	all        unclean.Loss
+	acksAll    unclean.Loss // the part that may have been acknowledged with acks=all
 }
 
 // unknownLoss is the loss of elections whose logs could not be measured.
-var unknownLoss = recovery.Loss{Max: recovery.Unbounded}
+var unknownLoss = unclean.Loss{Max: unclean.Unbounded}
 
 // sumLosses adds the losses with the chosen replicas.
 func sumLosses(all []admin.Measurement) (sum lossSum) {
-	add := func(to *recovery.Loss, l recovery.Loss) {
-		if to.Min += l.Min; to.Max == recovery.Unbounded || l.Max == recovery.Unbounded {
-			to.Max = recovery.Unbounded
+	add := func(to *unclean.Loss, l unclean.Loss) {
+		if to.Min += l.Min; to.Max == unclean.Unbounded || l.Max == unclean.Unbounded {
+			to.Max = unclean.Unbounded
 		} else {
 			to.Max += l.Max
 		}
@@ -45,7 +45,7 @@ func sumLosses(all []admin.Measurement) (sum lossSum) {
 			}
 		}
 	}
-	sum.all.Known = sum.all.Min > 0 || sum.all.Max != recovery.Unbounded
+	sum.all.Known = sum.all.Min > 0 || sum.all.Max != unclean.Unbounded
 	return sum
 }
 
@@ -62,7 +62,7 @@ func (s lossSum) acksAllText() string {
 	switch s.acksAll.Max {
 	case 0:
 		return "none"
-	case recovery.Unbounded:
+	case unclean.Unbounded:
 		return "unknown"
 	}
 	return fmt.Sprintf("up to %d", s.acksAll.Max)

@@ -69,7 +69,7 @@ func securedBroker(t *testing.T) (*simbroker.Broker, securetest.Files) {
 	files, err := pair.Write(t.TempDir(), "broker", securetest.JKS, "of the stores")
 	must(err)
 
-	zooKeeper := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})
+	zooKeeper := testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{})
 	conn, _, err := zk.Connect([]string{zooKeeper}, 10*time.Second, zk.WithLogInfo(false))
 	must(err)
 	defer conn.Close()

@@ -124,12 +124,12 @@ func (f *fakeNode) Partitions(ctx context.Context, states []snapshot.PartitionSt
 	return d.ListPartitions(states, limit), nil
 }
 
-func (f *fakeNode) Problems(ctx context.Context, limit int, unasked string) problems.Report {
+func (f *fakeNode) Problems(ctx context.Context, limit int, unasked string) verdict.Report {
 	d, err := f.Snapshot(ctx, nil)
 	if err != nil {
-		return problems.Report{Impact: problems.Unknown, Summary: cmp.Or(unasked, err.Error())}
+		return verdict.Report{Impact: verdict.Unknown, Summary: cmp.Or(unasked, err.Error())}
 	}
-	return problems.List(d, limit)
+	return verdict.List(d, limit)
 }
 
 func (f *fakeNode) Events(ctx context.Context, filter entry.Filter, local bool) (entry.EventList, error) {
@@ -319,7 +319,7 @@ func (f *fakeNode) StreamJournal(context.Context, io.Writer, func() error, strin
 }
 
 func (f *fakeNode) Losses(context.Context) (admin.Losses, error) {
-	return admin.Losses{Losses: []problems.Loss{{Topic: "t", Records: 50}}}, f.err
+	return admin.Losses{Losses: []verdict.Loss{{Topic: "t", Records: 50}}}, f.err
 }
 
 func (f *fakeNode) ConfirmLosses(context.Context, admin.Losses, admin.Request) error { return f.err }

@@ -24,7 +24,7 @@ type jobReport struct {
 	*job.Progress
 	Reassignments []snapshot.Reassignment `json:"reassignments"` // of other tools
 
-	verdict *problems.Report // only while the job waits
+	verdict *verdict.Report // only while the job waits
 }
 
 func (r jobReport) open() bool { return r.Progress != nil && r.State != job.Ended }

@@ -397,7 +397,7 @@ func TestSilentInSyncReplicaIsNotOK(t *testing.T) {
 func TestZooKeeperOfRunningBrokersIsEmpty(t *testing.T) {
 	t.Parallel()
 	for _, chroot := range []string{"", "/kafka"} {
-		c := serveScript(t, healthyScript(), testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})+chroot)
+		c := serveScript(t, healthyScript(), testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{})+chroot)
 		asking(t, "--bootstrap-server", c.listeners[1].Addr().String())("status").
 			want(t, 1, "the brokers run", "probably lost its data", "Do not restart brokers", "restore FILE")
 		asking(t, "--zookeeper", c.zooKeeper)("status").want(t, 1, "chroot", "If the address is right", "restore FILE")

@@ -19,7 +19,7 @@ import (
 // Every second partition has the ISR oddISR.
 func largeZooKeeper(b *testing.B, topics, each, port int, oddISR string) string {
 	b.Helper()
-	zooKeeper := testcluster.ZooKeeper(b, testcluster.AnyPort, zkserver.Options{TickTime: time.Second, MaxSession: time.Minute})
+	zooKeeper := testcluster.ZooKeeper(b, testcluster.AnyPort, simzk.Options{TickTime: time.Second, MaxSession: time.Minute})
 	conn, _, err := zk.Connect([]string{zooKeeper}, time.Minute, zk.WithLogInfo(false))
 	if err != nil {
 		b.Fatal(err)

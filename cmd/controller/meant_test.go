@@ -167,7 +167,7 @@ func TestYesAcceptsNoLoss(t *testing.T) {
 			command(t, nil, "handback", "--yes", "--accept-data-loss", "--socket", socket).want(t, 0, "is the active controller")
 		})
 	}
-	for line, stakes := range map[string][]unknown.Stake{
+	for line, stakes := range map[string][]unknownlogs.Stake{
 		"discard-logs t": nil, "adopt-logs --stop-waiting": nil, "adopt-logs t": {{Topic: "t"}},
 	} {
 		ask := asking(t, "--socket", serve(t, resolver{&fakeNode{}, stakes}), "--yes")
@@ -180,9 +180,9 @@ func TestYesAcceptsNoLoss(t *testing.T) {
 // resolver has a plan for any unknown logs.
 type resolver struct {
 	*fakeNode
-	stakes []unknown.Stake
+	stakes []unknownlogs.Stake
 }
 
-func (n resolver) ResolveLogs(context.Context, unknown.Request, admin.Request) (unknown.Plan, error) {
-	return unknown.Plan{AtStake: n.stakes, Digest: "d"}, nil
+func (n resolver) ResolveLogs(context.Context, unknownlogs.Request, admin.Request) (unknownlogs.Plan, error) {
+	return unknownlogs.Plan{AtStake: n.stakes, Digest: "d"}, nil
 }

@@ -153,10 +153,10 @@ func TestAVariableOfAScriptIsNoNamedCluster(t *testing.T) {
 // namedNode is a Baton with a cluster.name.
 type namedNode struct{ *fakeNode }
 
-func (namedNode) Publish(*problems.Report) {}
+func (namedNode) Publish(*verdict.Report) {}
 
-func (namedNode) Problems(context.Context, int, string) problems.Report {
-	return problems.Report{ClusterName: "shop", ClusterID: "abc"}
+func (namedNode) Problems(context.Context, int, string) verdict.Report {
+	return verdict.Report{ClusterName: "shop", ClusterID: "abc"}
 }
 
 func TestAPlanNamesTheClusterOfItsBaton(t *testing.T) {

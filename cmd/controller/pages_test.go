@@ -238,7 +238,7 @@ func (s *pageSite) client() *kgo.Client {
 
 // zooKeeper runs the embedded one.
 func (s *pageSite) zooKeeper() (address string) {
-	return testcluster.ZooKeeper(s.T, testcluster.AnyPort, zkserver.Options{TickTime: 200 * time.Millisecond, MaxSession: 10 * time.Second})
+	return testcluster.ZooKeeper(s.T, testcluster.AnyPort, simzk.Options{TickTime: 200 * time.Millisecond, MaxSession: 10 * time.Second})
 }
 
 func (s *pageSite) eventually(what string, f func() error) {

@@ -142,7 +142,7 @@ func (c *largeCluster) longestElection(do func()) (longest time.Duration) {
 
 // start returns the address of ZooKeeper.
 func (c *largeCluster) start() string {
-	server, err := zkserver.New(zkserver.Options{TickTime: time.Second, MaxSession: time.Minute})
+	server, err := simzk.New(simzk.Options{TickTime: time.Second, MaxSession: time.Minute})
 	c.must(err)
 	l := c.listen()
 	go server.Serve(l)

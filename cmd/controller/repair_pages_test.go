@@ -29,7 +29,7 @@ func TestTroubleshootingShowsARealVerdict(t *testing.T) {
 	d.Brokers, d.Away = d.Brokers[1:], []snapshot.Away{{ID: 1}}
 	p := &d.Topics[0].Partitions[0]
 	p.Leader, p.Offline = -1, []int32{1}
-	r := problems.Judge(&problems.Facts{Cluster: d, Brokers: map[int32]problems.BrokerFacts{1: {Host: "kafka1"}}}, 0)
+	r := verdict.Judge(&verdict.Facts{Cluster: d, Brokers: map[int32]verdict.BrokerFacts{1: {Host: "kafka1"}}}, 0)
 	var out strings.Builder
 	new(app).verdict(&out, &r)
 	causes(&out, &r)

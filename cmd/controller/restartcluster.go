@@ -63,7 +63,7 @@ func (b restartByBaton) Look(ctx context.Context, stopping []int32) (*snapshot.D
 	return callWithTimeout(ctx, b.a, func(ctx context.Context) (*snapshot.Document, error) { return b.cl.SnapshotFor(ctx, stopping) })
 }
 
-func (b restartByBaton) Verdict(ctx context.Context) (*problems.Report, error) {
+func (b restartByBaton) Verdict(ctx context.Context) (*verdict.Report, error) {
 	v, err := b.cl.Problems(ctx, true)
 	return &v, err
 }
@@ -127,8 +127,8 @@ func (c *restartFromAddress) Look(ctx context.Context, _ []int32) (*snapshot.Doc
 	})
 }
 
-func (c *restartFromAddress) Verdict(ctx context.Context) (*problems.Report, error) {
-	return callWithTimeout(ctx, c.a, func(ctx context.Context) (*problems.Report, error) {
+func (c *restartFromAddress) Verdict(ctx context.Context) (*verdict.Report, error) {
+	return callWithTimeout(ctx, c.a, func(ctx context.Context) (*verdict.Report, error) {
 		l, err := c.a.cluster.Read(ctx, nil, address.Stopping)
 		if err != nil {
 			return nil, err

@@ -105,7 +105,7 @@ func serveScript(t testing.TB, s script, zooKeeper string) *scriptedCluster {
 
 // startScript starts the brokers, and a ZooKeeper with the same state.
 func startScript(t *testing.T, s script) *scriptedCluster {
-	c := serveScript(t, s, testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{TickTime: time.Second, MaxSession: time.Minute}))
+	c := serveScript(t, s, testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{TickTime: time.Second, MaxSession: time.Minute}))
 	var err error
 	if c.znodes, _, err = zk.Connect([]string{c.zooKeeper}, time.Minute, zk.WithLogInfo(false)); err != nil {
 		t.Fatal(err)
@@ -163,7 +163,7 @@ func (c *scriptedCluster) alone(t *testing.T, seed int32) func(line string) resu
 }
 
 func askingAlone(t *testing.T, broker string) func(line string) result {
-	closed := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{Users: map[string]string{"kafka": "x"}, RequireLogin: true})
+	closed := testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{Users: map[string]string{"kafka": "x"}, RequireLogin: true})
 	return asking(t, "--bootstrap-server", broker, "--zookeeper", closed)
 }
 

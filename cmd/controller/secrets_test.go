@@ -80,7 +80,7 @@ func (o shownText) check() {
 func smallCluster(t *testing.T) (zooKeeper string, broker *simbroker.Broker) {
 	t.Helper()
 	zooKeeper = testcluster.ZooKeeper(t, testcluster.AnyPort,
-		zkserver.Options{TickTime: 100 * time.Millisecond, MaxSession: 20 * time.Second, Users: map[string]string{"kafka": marker}})
+		simzk.Options{TickTime: 100 * time.Millisecond, MaxSession: 20 * time.Second, Users: map[string]string{"kafka": marker}})
 	o := testcluster.Options(1, zooKeeper, 10*time.Second)
 	// Baton serves no listener that the brokers lack. It takes this one for a listener behind a proxy with TLS.
 	o.Listeners = []simbroker.Listener{{Name: "PLAINTEXT", Addr: testcluster.AnyPort}, {Name: "APPS", Addr: testcluster.AnyPort}}

@@ -104,7 +104,7 @@ func (a *app) status(ctx context.Context) (admin.Status, error) {
 
 // statusWithVerdict asks for both at the same time, because each may wait for a ZooKeeper that is offline.
 func (a *app) statusWithVerdict(ctx context.Context, cl *admin.Client) (admin.Status, error) {
-	var verdict problems.Report
+	var verdict verdict.Report
 	var noVerdict error
 	var asking sync.WaitGroup
 	asking.Go(func() { verdict, noVerdict = cl.Problems(ctx, !a.flags.watch) })
@@ -211,7 +211,7 @@ func statusTable(w io.Writer, st admin.Status) {
 	}
 	if v := st.Verdict; v != nil { // the alarms above end with their process
 		for _, c := range v.Causes {
-			if c.Impact == problems.RecordsLost {
+			if c.Impact == verdict.RecordsLost {
 				_, _ = fmt.Fprintf(w, "ALARM %s %s\n", explain.Stamp(c.Since), printable(c.Title))
 			}
 		}

@@ -23,10 +23,10 @@ const maxLogLines, maxStakes = 30, 5
 func (a *app) adoptLogsCommand() *cobra.Command {
 	var settings []string
 	var defaults, stopWaiting bool
-	r := &unknown.Request{Action: unknown.Adopt}
+	r := &unknownlogs.Request{Action: unknownlogs.Adopt}
 	c := a.logsCommand(r, func() error {
 		if stopWaiting {
-			r.Action = unknown.StopWaiting
+			r.Action = unknownlogs.StopWaiting
 		}
 		if defaults && len(settings) > 0 {
 			return admin.Usage("expected either --topic-config or --default-config")
@@ -58,7 +58,7 @@ func (a *app) adoptLogsCommand() *cobra.Command {
 }
 
 func (a *app) discardLogsCommand() *cobra.Command {
-	c := a.logsCommand(&unknown.Request{Action: unknown.Discard}, func() error { return nil })
+	c := a.logsCommand(&unknownlogs.Request{Action: unknownlogs.Discard}, func() error { return nil })
 	c.Use, c.Short = "discard-logs [TOPIC]", "Delete logs that ZooKeeper does not know"
 	c.Long = "Has brokers delete the logs of a topic that are no replicas of it, or have another topic id. They may be the only copy of\n" +
 		"their records. A deletion or a reassignment from a backup continues. The command shows its plan and asks first.\n\n" + exitCodes
@@ -67,13 +67,13 @@ func (a *app) discardLogsCommand() *cobra.Command {
 }
 
 // logsCommand has what both commands share. complete adds the other flags to the request.
-func (a *app) logsCommand(r *unknown.Request, complete func() error) *cobra.Command {
+func (a *app) logsCommand(r *unknownlogs.Request, complete func() error) *cobra.Command {
 	var all, dry bool
 	c := &cobra.Command{Args: cobra.ArbitraryArgs, RunE: func(cmd *cobra.Command, args []string) error {
 		if err := complete(); err != nil {
 			return err
 		}
-		if r.Topic = strings.Join(args, " "); len(args) > 1 || all == (r.Topic != "") && r.Action != unknown.StopWaiting {
+		if r.Topic = strings.Join(args, " "); len(args) > 1 || all == (r.Topic != "") && r.Action != unknownlogs.StopWaiting {
 			return admin.Usage("expected either one topic or --all")
 		}
 		if err := r.Check(); err != nil {
@@ -89,8 +89,8 @@ func (a *app) logsCommand(r *unknown.Request, complete func() error) *cobra.Comm
 	return c
 }
 
-func (a *app) resolveLogs(ctx context.Context, cl *admin.Client, req admin.Request, r unknown.Request, dry bool) error {
-	send := func(ctx context.Context) (unknown.Plan, error) { return cl.ResolveLogs(ctx, r, req) }
+func (a *app) resolveLogs(ctx context.Context, cl *admin.Client, req admin.Request, r unknownlogs.Request, dry bool) error {
+	send := func(ctx context.Context) (unknownlogs.Plan, error) { return cl.ResolveLogs(ctx, r, req) }
 	plan, err := callWithTimeout(ctx, a, send)
 	if err != nil {
 		return err
@@ -99,7 +99,7 @@ func (a *app) resolveLogs(ctx context.Context, cl *admin.Client, req admin.Reque
 	if dry {
 		return a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, text) })
 	}
-	if err := a.confirmPlan(text, r.Action != unknown.Adopt || len(plan.AtStake) > 0); err != nil {
+	if err := a.confirmPlan(text, r.Action != unknownlogs.Adopt || len(plan.AtStake) > 0); err != nil {
 		return err
 	}
 	r.Approved = plan.Digest
@@ -110,27 +110,27 @@ func (a *app) resolveLogs(ctx context.Context, cl *admin.Client, req admin.Reque
 }
 
 // logsTexts describes a plan and its result.
-func logsTexts(r unknown.Request, p unknown.Plan) (plan, result string) {
+func logsTexts(r unknownlogs.Request, p unknownlogs.Plan) (plan, result string) {
 	var bytes int64
 	for _, l := range p.Logs {
 		bytes += l.Bytes
 	}
 	switch logs := phrase.Many(len(p.Logs), "log") + " with " + units.Size(bytes); r.Action {
-	case unknown.Adopt:
+	case unknownlogs.Adopt:
 		plan, result = "Plan: adopt "+logs+".", "Adopted "+logs+"."
-	case unknown.Discard:
+	case unknownlogs.Discard:
 		plan, result = "Plan: delete "+logs+". Records that are only there are lost.", "Brokers are deleting "+logs+"."
-	case unknown.StopWaiting:
+	case unknownlogs.StopWaiting:
 		plan = "Plan: continue with the brokers that have started. Records that only other brokers have become unreadable; their size is unknown."
 		result = "The wait has ended."
 	}
 	lines := append(logStakeLines(p.AtStake), plan)
-	lines = append(lines, firstLines(p.Logs, func(l unknown.Log) string {
+	lines = append(lines, firstLines(p.Logs, func(l unknownlogs.Log) string {
 		return fmt.Sprintf("%v on broker %d, %s: %s", l.ID(), l.Broker, units.Size(l.Bytes), l.Reason.Text())
 	})...)
 	if len(p.Assignments) > 0 {
 		lines = append(lines, "The replica with the most records leads, and the others truncate what contradicts its log:")
-		lines = append(lines, firstLines(p.Assignments, func(x unknown.Assignment) string {
+		lines = append(lines, firstLines(p.Assignments, func(x unknownlogs.Assignment) string {
 			return fmt.Sprintf("%s-%d gets the replicas %v", x.Topic, x.Partition, x.Replicas)
 		})...)
 	}
@@ -143,7 +143,7 @@ func logsTexts(r unknown.Request, p unknown.Plan) (plan, result string) {
 }
 
 // logStakeLines returns the lines with which a plan begins if it makes records unreadable.
-func logStakeLines(stakes []unknown.Stake) (lines []string) {
+func logStakeLines(stakes []unknownlogs.Stake) (lines []string) {
 	for _, kind := range []struct {
 		certain bool
 		text    string

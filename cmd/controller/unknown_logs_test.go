@@ -8,12 +8,13 @@ import (
 )
 
 func TestPlanBeginsWithTheRecordsThatItMakesUnreadable(t *testing.T) {
-	plan := unknown.Plan{Logs: []unknown.Log{{Topic: "orders", Broker: 3, Bytes: 10, Reason: unknown.OtherID}}}
-	adopt := unknown.Request{Action: unknown.Adopt}
+	plan := unknownlogs.Plan{Logs: []unknownlogs.Log{{Topic: "orders", Broker: 3, Bytes: 10, Reason: unknownlogs.OtherID}}}
+	adopt := unknownlogs.Request{Action: unknownlogs.Adopt}
 	if text, _ := logsTexts(adopt, plan); !strings.HasPrefix(text, "Plan: adopt 1 log") {
 		t.Errorf("a harmless plan is:\n%s", text)
 	}
-	plan.AtStake = []unknown.Stake{{Topic: "orders", Bytes: 1024, Certain: true}, {Topic: "orders", Partition: 1, Bytes: 1024, Certain: true}}
+	plan.AtStake = []unknownlogs.Stake{{Topic: "orders", Bytes: 1024, Certain: true},
+		{Topic: "orders", Partition: 1, Bytes: 1024, Certain: true}}
 	if text, _ := logsTexts(adopt, plan); !strings.HasPrefix(text, "This plan makes 2") ||
 		!strings.Contains(text, "of records unreadable, in orders-0, orders-1.\nPlan: adopt") {
 		t.Errorf("the plan is:\n%s", text)

@@ -12,36 +12,36 @@ import (
 	"baton/internal/phrase"
 )
 
-var severityColors = map[problems.Severity]string{problems.Critical: red, problems.Warning: yellow, problems.OK: green}
+var severityColors = map[verdict.Severity]string{verdict.Critical: red, verdict.Warning: yellow, verdict.OK: green}
 
 // severityCode returns the exit code of `status --exit-code`. The codes follow those of all commands, so that a script can tell a verdict
 // from a Baton that is unreachable. Without a verdict, nothing says that all is well.
-func severityCode(r *problems.Report) error {
+func severityCode(r *verdict.Report) error {
 	switch {
 	case r == nil:
 		return errors.New("there is no verdict, so its severity is unknown")
-	case r.Severity == problems.OK:
+	case r.Severity == verdict.OK:
 		return nil
-	case r.Severity == problems.Warning:
+	case r.Severity == verdict.Warning:
 		return exitError(6)
 	}
 	return exitError(7)
 }
 
 // verdict prints the verdict and its first step, as the web page begins.
-func (a *app) verdict(w io.Writer, r *problems.Report) {
+func (a *app) verdict(w io.Writer, r *verdict.Report) {
 	_, _ = fmt.Fprintf(w, "%s %s\n", a.paint(severityColors[r.Severity], printable(r.Headline)+"."), printable(r.Summary))
 	if r.Step != nil {
 		_, _ = fmt.Fprintf(w, "First step: %s\n", firstStep(r))
 	}
 }
 
-func firstStep(r *problems.Report) string {
+func firstStep(r *verdict.Report) string {
 	return printable(r.Advice + prefixed(" -> ", phrase.ShownCommand(r.Step.Command)))
 }
 
 // causes prints what the verdict leaves out.
-func causes(w io.Writer, r *problems.Report) {
+func causes(w io.Writer, r *verdict.Report) {
 	for i, c := range r.Causes {
 		if i > 0 {
 			_, _ = fmt.Fprintf(w, "Also: %s\n", printable(c.Title+". "+briefStep(c.Steps[0])))
@@ -80,7 +80,7 @@ func (a *app) noteVerdict(ctx context.Context, file string) {
 	}
 	ctx, cancel := a.withTimeout(ctx)
 	defer cancel()
-	if r, err := cl.Problems(ctx, true); err == nil && r.Severity == problems.Critical && r.Headline != "" {
+	if r, err := cl.Problems(ctx, true); err == nil && r.Severity == verdict.Critical && r.Headline != "" {
 		var text strings.Builder
 		a.verdict(&text, &r)
 		a.stderrf("%s", text.String())

@@ -29,7 +29,7 @@ func TestStepsThatLoseRecordsAreMarked(t *testing.T) {
 	t.Parallel()
 	loses := explain.Action{Do: "Add an empty disk", Command: "baton can-stop 2", Loses: true}
 	var out strings.Builder
-	causes(&out, &problems.Report{Causes: []problems.Cause{
+	causes(&out, &verdict.Report{Causes: []verdict.Cause{
 		{Steps: []explain.Action{{Do: "Repair the disk"}, {Do: "Start broker 3"}, loses}},
 		{Title: "A disk has failed", Steps: []explain.Action{loses}}}})
 	const marked = "Add an empty disk (can lose records) -> baton can-stop 2\n"

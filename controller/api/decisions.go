@@ -22,7 +22,7 @@ type Decision struct {
 	Replicas []partition.Considered
 	Unclean  string // whether a replica outside the ISR may lead, and by which setting or request; empty if the question did not arise
 	// Measured are the live replicas whose logs were compared to choose the leader, in preference order. It is nil if none were compared.
-	Measured []recovery.Candidate
+	Measured []unclean.Candidate
 	Loss     *ElectionLoss // what the election has lost or risks, nil if it is neither
 	Outage   *loss.Outage  // the outage that the election ends, if no in-sync replica has kept running
 }

@@ -54,8 +54,8 @@ type Candidate struct {
 	// Live are the broker epochs of the replicas that were live at the time of the choice. Only an Unclean election has them.
 	Live map[int32]epoch.Broker
 	// Measured and Loss are what the operator was shown for the choice. They are for the journal only.
-	Measured []recovery.Candidate
-	Loss     recovery.Loss
+	Measured []unclean.Candidate
+	Loss     unclean.Loss
 }
 
 // PreferredRequested has the content of /admin/preferred_replica_election, in which old tools request preferred-leader elections.

@@ -18,19 +18,19 @@ type Settings struct {
 	// Answers says from which brokers the cluster-wide settings are. nil: nothing waits for them. A running Baton always sets it.
 	Answers *Answers
 
-	Partitions      int32                 // num.partitions
-	Factor          int16                 // default.replication.factor
-	DeleteTopics    bool                  // delete.topic.enable
-	Inherited       topicconfig.Inherited // the brokers' settings that topics inherit
-	TopicIDs        bool                  // inter-broker protocol >= 2.8-IV0
-	ReusesOldLogs   bool                  // inter-broker protocol 2.8: a broker may use a deleted topic's log in spite of its id
-	LeaderRecovery  bool                  // inter-broker protocol >= 3.2-IV0
-	LeadersWriteISR bool                  // inter-broker protocol < 2.7-IV2: for seconds, ZooKeeper may have a newer ISR than the image
-	FeatureVersion  int32                 // the version of /feature: 1 from inter-broker protocol 2.7-IV0, 2 from 3.3-IV0; 0: not written
-	MaxPerRequest   int                   // partitions in one LeaderAndIsr or UpdateMetadata; 0 = no limit
-	MaxRequestBytes int                   // limits the first UpdateMetadata and LeaderAndIsr after a registration; 0 = no limit
-	MaxDecided      int                   // partitions decided in one step; 0 = a default
-	MaxUnderWay     int                   // state writes in flight before no more partitions are decided; 0 = a default
+	Partitions      int32                   // num.partitions
+	Factor          int16                   // default.replication.factor
+	DeleteTopics    bool                    // delete.topic.enable
+	Inherited       topicsettings.Inherited // the brokers' settings that topics inherit
+	TopicIDs        bool                    // inter-broker protocol >= 2.8-IV0
+	ReusesOldLogs   bool                    // inter-broker protocol 2.8: a broker may use a deleted topic's log in spite of its id
+	LeaderRecovery  bool                    // inter-broker protocol >= 3.2-IV0
+	LeadersWriteISR bool                    // inter-broker protocol < 2.7-IV2: for seconds, ZooKeeper may have a newer ISR than the image
+	FeatureVersion  int32                   // the version of /feature: 1 from inter-broker protocol 2.7-IV0, 2 from 3.3-IV0; 0: not written
+	MaxPerRequest   int                     // partitions in one LeaderAndIsr or UpdateMetadata; 0 = no limit
+	MaxRequestBytes int                     // limits the first UpdateMetadata and LeaderAndIsr after a registration; 0 = no limit
+	MaxDecided      int                     // partitions decided in one step; 0 = a default
+	MaxUnderWay     int                     // state writes in flight before no more partitions are decided; 0 = a default
 	RetryAfter      Millis
 	ToldWait        Millis // how long calls such as CreateTopics and ElectLeaders wait for silent brokers
 
@@ -52,7 +52,7 @@ type Settings struct {
 	// NoSamples: leader.log.sample.interval.ms is 0, so the lack of a sample is no sign of a power failure.
 	NoSamples bool
 
-	Recovery recovery.Policy // unclean.recovery.strategy, and its exceptions for topics
+	Recovery unclean.Policy // unclean.recovery.strategy, and its exceptions for topics
 	// MeasureReturned is the time for comparing the log of a replica that was in sync before an unclean election, when its broker is online
 	// again. The broker is sent the partition's leader afterwards. 0: it is sent the leader at once.
 	MeasureReturned Millis

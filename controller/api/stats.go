@@ -22,7 +22,7 @@ type RescueMemory struct {
 	// Until is when the wait for members of the ISR ends, 0 if there is none.
 	Until Millis
 	// Live are the replicas as they were measured last, and At is when; empty if they were not measured yet.
-	Live []recovery.Candidate
+	Live []unclean.Candidate
 	At   Millis
 	Why  string // why no leader is elected yet; empty while logs are measured or the election is under way
 	// Comparing: the in-sync replicas have restarted, and the replicas' logs are compared.
@@ -82,7 +82,7 @@ type Stats struct {
 	// Topics and replicas to delete are counted as Kafka does. A deletion that waits for something is ineligible.
 	TopicsToDelete, ReplicasToDelete, TopicsIneligible, ReplicasIneligible int
 	// Unknown has the logs that ZooKeeper does not account for.
-	Unknown unknown.Status
+	Unknown unknownlogs.Status
 	// Removed are the sorted topics whose znodes were removed without a topic deletion, and whose logs brokers still have.
 	Removed []string
 }

@@ -36,7 +36,7 @@ type SetTopicConfig struct {
 func (SetTopicConfig) write() {}
 
 // ResolveLogs is an operator's command about unknown logs. The request has to pass its Check.
-type ResolveLogs struct{ unknown.Request }
+type ResolveLogs struct{ unknownlogs.Request }
 
 func (ResolveLogs) call() {}
 
@@ -46,7 +46,7 @@ func (ResolveLogs) notController() ReplyBody {
 
 // ResolveLogsReply has the plan. After INVALID_REQUEST and NOT_CONTROLLER, nothing was changed.
 type ResolveLogsReply struct {
-	Plan    unknown.Plan
+	Plan    unknownlogs.Plan
 	Err     *kerr.Error
 	Message string
 }

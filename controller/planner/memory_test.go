@@ -156,7 +156,7 @@ func TestSnapshotHasUncleanRecoveries(t *testing.T) {
 	m := New()
 	id := partition.ID{Topic: "t"}
 	m.Step(10, api.Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}},
-		Settings: api.Settings{Recovery: recovery.Policy{Topics: []recovery.Rule{{Topic: "t", Strategy: recovery.TakeLongest}}}},
+		Settings: api.Settings{Recovery: unclean.Policy{Topics: []unclean.Rule{{Topic: "t", Strategy: unclean.TakeLongest}}}},
 		Topics: []api.TopicRead{{Name: "t", ID: cluster.TopicID{1},
 			Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2, 3}}}}}},
 		States: []api.StateRead{{ID: id, Exists: true, Zxid: 50,

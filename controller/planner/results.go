@@ -178,7 +178,7 @@ func (m *Machine) reportWrittenState(c *kernel.Change, p *cluster.Partition) {
 	case c.Strategy == partition.Drained:
 		m.ctx.Scheduler.NeedSecondEpoch(c)
 	case c.StrategySource != "":
-		reason += fmt.Sprintf(" (%s: %s)", c.StrategySource, recovery.DescribeLogs(c.Measured))
+		reason += fmt.Sprintf(" (%s: %s)", c.StrategySource, unclean.DescribeLogs(c.Measured))
 	}
 	m.ctx.Note(api.Note{Kind: kind, Partition: c.ID, Broker: p.State.Leader, Strategy: c.Strategy, From: c.From, To: p.State, Reason: reason,
 		Decision: &c.Decision})

@@ -1,4 +1,4 @@
-// Package sample stores where the logs of leaders end. If a leader fails and a replica with fewer records replaces it, the loss can be estimated.
+// Package leaderends stores where the logs of leaders end. If a leader fails and a replica with fewer records replaces it, the loss can be estimated.
 // After an outage, the sampled high watermarks show whether replicas have lost records. The package only reads from brokers.
 //
 // While a Baton is the active controller, a sampler reads the ends of all logs with a leader in rounds, with a limit per second. It sends each
@@ -26,4 +26,4 @@
 //
 // A partition takes at most 256 bytes (mark), and its number is the index. The mark of an offline leader is kept until the partition has a
 // leader again.
-package sample
+package leaderends

@@ -1,4 +1,4 @@
-package sample
+package leaderends
 
 import (
 	"context"
@@ -85,7 +85,7 @@ func sampledTerm(t *testing.T, high int64) *Sampler {
 	w := newWorld(1)
 	w.topic("t", led(1, 7))
 	w.im.Topic("t").Created = created
-	w.ends[one], w.spans[one] = high, []recovery.Span{{Epoch: 7, Start: 0}}
+	w.ends[one], w.spans[one] = high, []unclean.Span{{Epoch: 7, Start: 0}}
 	var out *Sampler
 	w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) { out = s })
 	return out
@@ -173,7 +173,7 @@ func TestAStandbySamples(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1)
 		w.topic("t", led(1, 7))
-		w.ends[one], w.spans[one], w.over = 100, []recovery.Span{{Epoch: 7, Start: 0}}, true
+		w.ends[one], w.spans[one], w.over = 100, []unclean.Span{{Epoch: 7, Start: 0}}, true
 		s := New(Options{Standby: standbyOf{w}, Dial: w.dial, Metrics: w, Busy: w.isBusy,
 			Settings: func() Settings { return Settings{Interval: often, PerSecond: 1000, Listener: "IN"} }})
 		ctx, stop := context.WithCancel(t.Context())

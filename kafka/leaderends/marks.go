@@ -1,4 +1,4 @@
-package sample
+package leaderends
 
 import (
 	"fmt"
@@ -23,7 +23,7 @@ type mark struct {
 	lost   time.Duration // when the partition went offline; 0: it is online
 	leader int32
 	epoch  int32 // the current or last epoch of the leader
-	// The history is that of recovery.Sample: n epochs. The start of the last one is Unbounded if it is unknown.
+	// The history is that of unclean.Sample: n epochs. The start of the last one is Unbounded if it is unknown.
 	n      int8
 	epochs [known]int32
 	starts [known]int64
@@ -65,7 +65,7 @@ func (m *mark) highWatermark() *election.HighWatermark {
 // newestBelow returns the newest leader epoch that is known to have records below an offset, with its start. It is zero if none is.
 func (m *mark) newestBelow(offset int64) election.EpochEntry {
 	for i, start := range m.starts[:m.n] {
-		if start != recovery.Unbounded && start < offset {
+		if start != unclean.Unbounded && start < offset {
 			return election.EpochEntry{Epoch: m.epochs[i], Offset: start}
 		}
 	}
@@ -161,7 +161,7 @@ func (m *mark) next(leader, epoch int32) (before int32, ok bool) {
 		return epoch - 1, epoch > 0
 	}
 	last := m.n - 1
-	return m.epochs[last] - 1, m.starts[last] == recovery.Unbounded && m.epochs[last] > 0 && !m.noStart
+	return m.epochs[last] - 1, m.starts[last] == unclean.Unbounded && m.epochs[last] > 0 && !m.noStart
 }
 
 // take stores the offsets of a response in the marks of their partitions, and returns their number. asked is the time of the request.
@@ -264,12 +264,12 @@ func (b *Book) setEpochEnd(l leader, e epochEnd) (lost Loss) {
 		lost = b.began(l, m, e)
 	}
 	if m.noStart = e.unknown; e.unknown {
-		m.starts[m.n-1] = recovery.Unbounded
+		m.starts[m.n-1] = unclean.Unbounded
 		return lost
 	}
 	m.starts[m.n-1] = e.end
 	if e.newest >= 0 && e.newest < m.epochs[m.n-1] && e.end > 0 && m.n < known {
-		m.epochs[m.n], m.starts[m.n] = e.newest, recovery.Unbounded
+		m.epochs[m.n], m.starts[m.n] = e.newest, unclean.Unbounded
 		m.n++
 	}
 	return lost
@@ -297,7 +297,7 @@ func (b *Book) began(l leader, m *mark, e epochEnd) (lost Loss) {
 
 // keep stores the end of the new leader's log at an unclean election.
 func (b *Book) keep(id partition.ID, end int64) {
-	if p, ok := b.passed[id]; ok && p.kept == recovery.Unbounded {
+	if p, ok := b.passed[id]; ok && p.kept == unclean.Unbounded {
 		p.kept = end
 		b.passed[id] = p
 	}
@@ -342,7 +342,7 @@ func (b *Book) leastLost(id partition.ID) int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	p, ok := b.passed[id]
-	if !ok || p.kept == recovery.Unbounded {
+	if !ok || p.kept == unclean.Unbounded {
 		return 0
 	}
 	return max(p.End-p.kept, 0)
@@ -353,8 +353,8 @@ func (b *Book) moved(id partition.ID, from, to partition.State) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m := b.find(id)
-	unclean := to.Leader != isr.NoLeader && len(from.ISR) > 0 && !from.ISR.Has(to.Leader)
-	if w := from.Committed; unclean || to.LeaderEpoch == 0 {
+	outsideISR := to.Leader != isr.NoLeader && len(from.ISR) > 0 && !from.ISR.Has(to.Leader)
+	if w := from.Committed; outsideISR || to.LeaderEpoch == 0 {
 		delete(b.expected, id)
 	} else if w != nil && to.Leader != isr.NoLeader && w.End > b.expected[id].End && (m == nil || w.End >= m.committed) {
 		b.expected[id] = *w
@@ -369,12 +369,12 @@ func (b *Book) moved(id partition.ID, from, to partition.State) {
 	case to.LeaderEpoch == 0: // a new topic
 		*m = mark{leader: isr.NoLeader}
 		return
-	case unclean:
+	case outsideISR:
 		// An unclean election accepts the loss of records. Their number is known when the in-sync replicas are online again.
 		if m.committed > 0 && !m.doubted && len(b.passed) < maxPassed {
-			b.passed[id] = passed{*m.highWatermark(), recovery.Unbounded}
+			b.passed[id] = passed{*m.highWatermark(), unclean.Unbounded}
 		} else if p, ok := b.passed[id]; ok { // this leader may bring back what an earlier one has lacked
-			b.passed[id] = passed{p.HighWatermark, recovery.Unbounded}
+			b.passed[id] = passed{p.HighWatermark, unclean.Unbounded}
 		}
 		m.dropCommitted()
 	}
@@ -390,7 +390,7 @@ func (b *Book) moved(id partition.ID, from, to partition.State) {
 }
 
 // of returns the last sample of an offline partition's leader, nil if there is none.
-func (b *Book) of(id partition.ID) *recovery.Sample {
+func (b *Book) of(id partition.ID) *unclean.Sample {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m := b.find(id)
@@ -398,13 +398,13 @@ func (b *Book) of(id partition.ID) *recovery.Sample {
 		return nil
 	}
 	age := max(m.lost-m.at, time.Millisecond)
-	s := &recovery.Sample{End: m.end, Most: recovery.Unbounded, AgeMS: age.Milliseconds(), Epoch: m.epoch}
+	s := &unclean.Sample{End: m.end, Most: unclean.Unbounded, AgeMS: age.Milliseconds(), Epoch: m.epoch}
 	if fastest, seconds, ok := m.pace.over(age); ok {
 		s.Most = m.end + int64(math.Ceil(fastest*age.Seconds()))
 		s.PaceMS = int64(math.Round(seconds * 1000))
 	}
 	for i := range m.n {
-		s.History = append(s.History, recovery.Span{Epoch: m.epochs[i], Start: m.starts[i]})
+		s.History = append(s.History, unclean.Span{Epoch: m.epochs[i], Start: m.starts[i]})
 	}
 	return s
 }

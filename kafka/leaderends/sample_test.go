@@ -1,4 +1,4 @@
-package sample
+package leaderends
 
 import (
 	"context"
@@ -31,9 +31,9 @@ type world struct {
 	mu     sync.Mutex
 	im     *cluster.Image
 	ends   map[partition.ID]int64
-	spans  map[partition.ID][]recovery.Span // of the leader's log, the newest first
-	told   map[partition.ID]int32           // the epoch that the broker knows
-	hangs  map[string]bool                  // brokers that do not respond
+	spans  map[partition.ID][]unclean.Span // of the leader's log, the newest first
+	told   map[partition.ID]int32          // the epoch that the broker knows
+	hangs  map[string]bool                 // brokers that do not respond
 	dials  map[string]int
 	asked  map[string]int // partitions, by broker
 	conns  []net.Conn
@@ -47,7 +47,7 @@ type world struct {
 }
 
 func newWorld(brokers int) *world {
-	w := &world{im: cluster.NewImage(nil), ends: map[partition.ID]int64{}, spans: map[partition.ID][]recovery.Span{}, told: map[partition.ID]int32{},
+	w := &world{im: cluster.NewImage(nil), ends: map[partition.ID]int64{}, spans: map[partition.ID][]unclean.Span{}, told: map[partition.ID]int32{},
 		hangs: map[string]bool{}, dials: map[string]int{}, asked: map[string]int{}}
 	for id := range int32(brokers) {
 		w.im.PutBroker(cluster.Broker{ID: id + 1, Epoch: 1, Endpoints: []cluster.Endpoint{{Listener: "IN", Host: fmt.Sprint("b", id+1), Port: 9}}})
@@ -240,7 +240,7 @@ func TestALostLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(3)
 		w.topic("t", led(1, 7))
-		w.ends[one], w.spans[one] = 100, []recovery.Span{{Epoch: 7, Start: 90}, {Epoch: 4, Start: 50}, {Epoch: 3, Start: 20}, {Epoch: 0, Start: 0}}
+		w.ends[one], w.spans[one] = 100, []unclean.Span{{Epoch: 7, Start: 90}, {Epoch: 4, Start: 50}, {Epoch: 3, Start: 20}, {Epoch: 0, Start: 0}}
 		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			if got := s.Led("t")[0]; got != (Led{1, 100, 0}) {
 				t.Errorf("after the first round: %v", got)
@@ -256,7 +256,7 @@ func TestALostLeader(t *testing.T) {
 			synctest.Wait()
 			time.Sleep(2 * time.Second)
 			s.Moved(one, state(1, 7), state(-1, 8))
-			want := recovery.Sample{End: 160, Most: 180, PaceMS: 10_000, AgeMS: 2000, Epoch: 7, History: []recovery.Span{{Epoch: 7, Start: 90}, {Epoch: 4, Start: 50}, {Epoch: 3, Start: 20}}}
+			want := unclean.Sample{End: 160, Most: 180, PaceMS: 10_000, AgeMS: 2000, Epoch: 7, History: []unclean.Span{{Epoch: 7, Start: 90}, {Epoch: 4, Start: 50}, {Epoch: 3, Start: 20}}}
 			if got := s.Lost(one); got == nil || fmt.Sprint(*got) != fmt.Sprint(want) {
 				t.Errorf("%+v, want %+v", got, want)
 			}
@@ -285,7 +285,7 @@ func TestTheOnlyLeaderSoFar(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(2)
 		w.topic("t", led(1, 0))
-		w.ends[one], w.spans[one] = 6000, []recovery.Span{{Epoch: 0, Start: 0}}
+		w.ends[one], w.spans[one] = 6000, []unclean.Span{{Epoch: 0, Start: 0}}
 		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			for range 3 {
 				time.Sleep(often)
@@ -294,8 +294,8 @@ func TestTheOnlyLeaderSoFar(t *testing.T) {
 			s.Moved(one, state(1, 0), state(1, 1))
 			time.Sleep(2 * time.Second)
 			s.Moved(one, state(1, 1), state(-1, 2))
-			follower := recovery.Candidate{ID: 2, Log: &election.Log{End: 5900, Last: election.KnownEpoch(0)}}
-			if got := recovery.EstimateLoss(follower, nil, s.Lost(one)); got.Min != 100 || got.Max != 100 {
+			follower := unclean.Candidate{ID: 2, Log: &election.Log{End: 5900, Last: election.KnownEpoch(0)}}
+			if got := unclean.EstimateLoss(follower, nil, s.Lost(one)); got.Min != 100 || got.Max != 100 {
 				t.Errorf("loss %v, want 100; by %+v", got, s.Lost(one))
 			}
 		})
@@ -307,7 +307,7 @@ func TestHighWatermarkOfAnIdleLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1)
 		w.topic("t", led(1, 7))
-		w.ends[one], w.spans[one] = 100, []recovery.Span{{Epoch: 7, Start: 0}}
+		w.ends[one], w.spans[one] = 100, []unclean.Span{{Epoch: 7, Start: 0}}
 		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			s.Moved(one, state(1, 7), state(1, 8))
 			w.topic("t", led(1, 8))
@@ -325,7 +325,7 @@ func TestALeaderThatLostItsRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1)
 		w.topic("t", led(1, 7))
-		w.ends[one], w.spans[one] = 100, []recovery.Span{{Epoch: 7, Start: 0}}
+		w.ends[one], w.spans[one] = 100, []unclean.Span{{Epoch: 7, Start: 0}}
 		var lost []string
 		w.lost = func(id partition.ID, leader int32, offset, records int64) {
 			lost = append(lost, fmt.Sprintf("%v by %d: %d from %d on", id, leader, records, offset))
@@ -339,7 +339,7 @@ func TestALeaderThatLostItsRecords(t *testing.T) {
 			if got := s.Committed(one); got == nil || got.End != 100 {
 				t.Errorf("committed, after the leader's return: %+v", got)
 			}
-			w.set(func() { w.ends[one], w.spans[one] = 300, []recovery.Span{{Epoch: 9, Start: 0}} })
+			w.set(func() { w.ends[one], w.spans[one] = 300, []unclean.Span{{Epoch: 9, Start: 0}} })
 			w.topic("t", led(1, 9))
 			time.Sleep(2 * often)
 			synctest.Wait()
@@ -355,14 +355,14 @@ func TestTheLossOfAnUncleanElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(2)
 		w.topic("t", led(1, 7))
-		w.ends[one], w.spans[one] = 100, []recovery.Span{{Epoch: 7, Start: 0}}
+		w.ends[one], w.spans[one] = 100, []unclean.Span{{Epoch: 7, Start: 0}}
 		w.lost = func(partition.ID, int32, int64, int64) { t.Error("an accepted loss is reported as if it was none") }
 		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			from := state(-1, 8)
 			from.ISR = isr.Set{1}
 			s.Moved(one, state(1, 7), from)
 			s.Moved(one, from, state(2, 9))
-			w.set(func() { w.ends[one], w.spans[one] = 60, []recovery.Span{{Epoch: 7, Start: 0}} })
+			w.set(func() { w.ends[one], w.spans[one] = 60, []unclean.Span{{Epoch: 7, Start: 0}} })
 			w.topic("t", led(2, 9))
 			time.Sleep(2 * often)
 			synctest.Wait()
@@ -378,7 +378,7 @@ func TestTheLossBeforeTheNewLeaderIsSampled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(2)
 		w.topic("t", led(1, 7))
-		w.ends[one], w.spans[one] = 100, []recovery.Span{{Epoch: 7, Start: 0}}
+		w.ends[one], w.spans[one] = 100, []unclean.Span{{Epoch: 7, Start: 0}}
 		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			from := state(-1, 8)
 			from.ISR = isr.Set{1}
@@ -406,7 +406,7 @@ func TestTheLossOfAnIdleLeaderIsExact(t *testing.T) {
 		{0, 2 * time.Second, 7000},
 		{10 * time.Second, 4 * time.Second, 9000}, // in the same interval as the writes
 		{20 * time.Second, 4 * time.Second, 5000},
-		{20 * time.Second, 24 * time.Second, recovery.Unbounded},
+		{20 * time.Second, 24 * time.Second, unclean.Unbounded},
 		{85 * time.Second, 24 * time.Second, 5000},
 		{3 * time.Hour, 45 * time.Second, 5000},
 	} {
@@ -425,7 +425,7 @@ func TestTheLossOfAnIdleLeaderIsExact(t *testing.T) {
 				if got.End != 5000 || got.Most != c.atMost || got.AgeMS != c.gap.Milliseconds() {
 					t.Errorf("idle for %v: %+v, want at most %d", c.idle, got, c.atMost)
 				}
-				if got.Most != recovery.Unbounded && got.PaceMS < watched*got.AgeMS {
+				if got.Most != unclean.Unbounded && got.PaceMS < watched*got.AgeMS {
 					t.Errorf("watched for too short: %+v", got)
 				}
 			})
@@ -504,7 +504,7 @@ func TestOneSampleSaysNothingOfThePace(t *testing.T) {
 		w.sampling(t, Settings{Interval: often, PerSecond: 1000}, func(s *Sampler) {
 			s.Moved(one, state(1, 7), state(-1, 8))
 			s.Moved(other, state(1, 7), state(-1, 8))
-			if got := s.Lost(one); got == nil || got.Most != recovery.Unbounded {
+			if got := s.Lost(one); got == nil || got.Most != unclean.Unbounded {
 				t.Errorf("%+v", got)
 			}
 			if got := s.Lost(other); got != nil {

@@ -1,4 +1,4 @@
-package sample
+package leaderends
 
 import (
 	"cmp"
@@ -118,7 +118,7 @@ type leader struct {
 }
 
 // Lost returns the last sample of an offline partition's leader, nil if there is none.
-func (s *Sampler) Lost(id partition.ID) *recovery.Sample { return s.book.of(id) }
+func (s *Sampler) Lost(id partition.ID) *unclean.Sample { return s.book.of(id) }
 
 // Committed returns the last known high watermark of a partition, nil if there is none. It also works on a nil Sampler.
 func (s *Sampler) Committed(id partition.ID) *election.HighWatermark {

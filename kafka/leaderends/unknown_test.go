@@ -1,4 +1,4 @@
-package sample
+package leaderends
 
 import (
 	"fmt"
@@ -20,7 +20,7 @@ func TestUnknownEpochEndIsNotOffsetZero(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(1)
 			w.topic("t", led(1, 7))
-			w.ends[one], w.spans[one] = 100, []recovery.Span{{Epoch: 7, Start: 0}}
+			w.ends[one], w.spans[one] = 100, []unclean.Span{{Epoch: 7, Start: 0}}
 			var lost []string
 			w.lost = func(_ partition.ID, _ int32, offset, records int64) {
 				lost = append(lost, fmt.Sprintf("%d from %d on", records, offset))
@@ -36,8 +36,8 @@ func TestUnknownEpochEndIsNotOffsetZero(t *testing.T) {
 				}
 				// A replica with all records, whose last one is of an older epoch, loses none.
 				s.Moved(one, state(1, 9), state(-1, 10))
-				whole := recovery.Candidate{ID: 2, Log: &election.Log{End: c.end, Last: election.KnownEpoch(7)}}
-				if loss := recovery.EstimateLoss(whole, nil, s.Lost(one)); loss.Min != 0 {
+				whole := unclean.Candidate{ID: 2, Log: &election.Log{End: c.end, Last: election.KnownEpoch(7)}}
+				if loss := unclean.EstimateLoss(whole, nil, s.Lost(one)); loss.Min != 0 {
 					t.Errorf("end %d: an election would lose %v", c.end, loss)
 				}
 			})

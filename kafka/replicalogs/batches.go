@@ -1,4 +1,4 @@
-package measure
+package replicalogs
 
 import (
 	"encoding/binary"

@@ -1,4 +1,4 @@
-package measure
+package replicalogs
 
 // Requests, and the replicas that support them:
 //

@@ -1,4 +1,4 @@
-// Package measure reads from online brokers where the logs of their replicas start and end, and their last leader epoch. This also works for
+// Package replicalogs reads from online brokers where the logs of their replicas start and end, and their last leader epoch. This also works for
 // followers, and above the high watermark. It is read-only, and all Kafka releases from 2.4 on support it (doc.go).
 //
 //   - ListOffsets with replica id -2 (the debugging consumer) works on followers, and above the high watermark. Timestamp -1 is the log's end, -2
@@ -8,7 +8,7 @@
 //
 // A broker can do this after it has received a LeaderAndIsr for the replica since its start, which opens the log, and an UpdateMetadata for the
 // topic. Before that, the result is an error: the replica is silent.
-package measure
+package replicalogs
 
 import (
 	"cmp"

@@ -34,7 +34,7 @@ func (r *request) createMissingTopics(ctx context.Context, names []string, creat
 	var at []int
 	for i, name := range names {
 		switch {
-		case topicconfig.ValidName(name) != nil:
+		case topicsettings.ValidName(name) != nil:
 			codes[i] = kerr.InvalidTopicException.Code
 		case !create:
 			codes[i] = kerr.UnknownTopicOrPartition.Code

@@ -125,10 +125,10 @@ type brokerSetting = kmsg.DescribeConfigsResponseResourceConfig
 // they are included if the existing topic has them.
 func expectedConfigs(settings map[string]brokerSetting, known map[string]bool, own []kmsg.CreateTopicsRequestTopicConfig) []kmsg.CreateTopicsResponseTopicConfig {
 	out := []kmsg.CreateTopicsResponseTopicConfig{}
-	for _, def := range topicconfig.All() {
+	for _, def := range topicsettings.All() {
 		c := kmsg.NewCreateTopicsResponseTopicConfig()
 		c.Name = def.Name
-		counterparts := topicconfig.BrokerSettings(def.Name)
+		counterparts := topicsettings.BrokerSettings(def.Name)
 		i := slices.IndexFunc(own, func(o kmsg.CreateTopicsRequestTopicConfig) bool { return o.Name == def.Name })
 		switch {
 		case i >= 0 && own[i].Value != nil:

@@ -1,8 +1,8 @@
-// Package recovery compares the logs of an offline partition's replicas. It decides which replica loses the fewest
+// Package unclean compares the logs of an offline partition's replicas. It decides which replica loses the fewest
 // records as leader, and estimates how many are lost. The caller measures the logs.
 //
 // The ranking of logs, and the rules of the election after an outage, are those of the controller: see partition/election.
-package recovery
+package unclean
 
 import (
 	"fmt"

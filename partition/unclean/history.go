@@ -1,4 +1,4 @@
-package recovery
+package unclean
 
 // DivergesAt returns the offset up to which two logs have the same records, as far as their histories show. known is
 // false if the histories have no epoch in common. The rule is that of Kafka's followers (KIP-101): in the newest

@@ -1,4 +1,4 @@
-package recovery
+package unclean
 
 //tier:background The package has no goroutines and no clock.
 

@@ -48,7 +48,7 @@ type Site struct {
 	Options
 	Net *Net // hosts: brokerHost, zooKeeperHost and the Batons
 	// Apply receives each ZooKeeper transaction, in order.
-	Apply func(*zkserver.Txn)
+	Apply func(*simzk.Txn)
 	// LeadersWriteISR must be called if partition leaders write the ISR to ZooKeeper themselves (before AlterPartition, 2.7).
 	LeadersWriteISR func()
 }

@@ -60,7 +60,7 @@ type commandSocket struct {
 	batons map[int32]string // the sockets of those that are running
 }
 
-func (s *commandSocket) listen(dir string, h *history.History) error {
+func (s *commandSocket) listen(dir string, h *zkhistory.History) error {
 	l, err := net.Listen("unix", filesIn(dir).Socket) // only this user can enter the directory
 	if err != nil {
 		return err

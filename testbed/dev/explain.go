@@ -35,20 +35,20 @@ func (w *World) Show(filter string) string {
 }
 
 // partitionsWith returns the partitions whose names begin with a prefix.
-func (w *World) partitionsWith(prefix string) []history.Partition {
-	return slices.DeleteFunc(w.history.Partitions(), func(p history.Partition) bool { return !strings.HasPrefix(p.ID.String(), prefix) })
+func (w *World) partitionsWith(prefix string) []zkhistory.Partition {
+	return slices.DeleteFunc(w.history.Partitions(), func(p zkhistory.Partition) bool { return !strings.HasPrefix(p.ID.String(), prefix) })
 }
 
 // maxLines limits a list of partitions.
 const maxLines = 40
 
 // partitionLines describes some partitions. If there are too many, the offline ones come first.
-func (w *World) partitionLines(list []history.Partition) string {
+func (w *World) partitionLines(list []zkhistory.Partition) string {
 	if len(list) <= maxLines {
 		return "  " + strings.Join(phrase.Each(list, w.partitionText), "\n  ")
 	}
 	offline := slices.DeleteFunc(slices.Clone(list), w.hasLeader)
-	shown := slices.Concat(offline, slices.DeleteFunc(slices.Clone(list), func(p history.Partition) bool { return !w.hasLeader(p) }))
+	shown := slices.Concat(offline, slices.DeleteFunc(slices.Clone(list), func(p zkhistory.Partition) bool { return !w.hasLeader(p) }))
 	rest := "all with a leader"
 	if len(offline) > maxLines {
 		rest = fmt.Sprintf("%d of them offline", len(offline)-maxLines)
@@ -56,7 +56,7 @@ func (w *World) partitionLines(list []history.Partition) string {
 	return fmt.Sprintf("%s\n  and %d more, %s", w.partitionLines(shown[:min(len(shown), maxLines)]), len(list)-maxLines, rest)
 }
 
-func (w *World) batonState(n *baton, role history.Role) string {
+func (w *World) batonState(n *baton, role zkhistory.Role) string {
 	switch {
 	case !n.running() && role.Holder == n.id:
 		return "killed; its session, which has /controller, has not expired yet"
@@ -82,7 +82,7 @@ func (b *broker) stateText() string {
 	return text
 }
 
-func (w *World) partitionText(p history.Partition) string {
+func (w *World) partitionText(p zkhistory.Partition) string {
 	s := p.State
 	if w.hasLeader(p) {
 		return fmt.Sprintf("%v: leader %d, ISR %v of %v, leader epoch %d", p.ID, s.Leader, s.ISR, p.Replicas, s.LeaderEpoch)
@@ -91,7 +91,7 @@ func (w *World) partitionText(p history.Partition) string {
 }
 
 // Why explains why a partition has no leader.
-func (w *World) Why(p history.Partition) string {
+func (w *World) Why(p zkhistory.Partition) string {
 	if !p.Known {
 		return "it is new, and no replica is online"
 	}
@@ -125,20 +125,20 @@ func (w *World) Why(p history.Partition) string {
 
 // holder describes the active controller.
 func (w *World) holder() string {
-	if id := w.history.Role().Holder; id != history.NoLeader {
+	if id := w.history.Role().Holder; id != zkhistory.NoLeader {
 		return fmt.Sprintf("%s is the active controller", name(id))
 	}
 	return "no active controller"
 }
 
 // hasLeader reports whether a partition has a leader that is registered.
-func (w *World) hasLeader(p history.Partition) bool {
+func (w *World) hasLeader(p zkhistory.Partition) bool {
 	_, online := w.history.Brokers()[p.State.Leader]
 	return p.Led() && online
 }
 
 // Unled lists the offline partitions, and those of them that could have a leader.
-func (w *World) Unled() (all, wrong []history.Partition) {
+func (w *World) Unled() (all, wrong []zkhistory.Partition) {
 	registered := w.history.Brokers()
 	for _, p := range w.history.Partitions() {
 		if _, online := registered[p.State.Leader]; p.Led() && online {

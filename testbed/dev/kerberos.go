@@ -61,7 +61,7 @@ func (r *realm) settings() string {
 
 // protect lets ZooKeeper accept tickets. As with kerberos.removeHostFromPrincipal and kerberos.removeRealmFromPrincipal, Baton then has the same identity as the
 // simulated brokers, which log in with a password.
-func (r *realm) protect(o *zkserver.Options) error {
+func (r *realm) protect(o *simzk.Options) error {
 	settings, err := securetest.KerberosSettings(r.kdc.Conf, r.principals[zooKeeperService], r.keytabs[zooKeeperService], "")
 	if err == nil {
 		o.GSSAPI = securetest.ZooKeeperGSSAPI(settings, func(principal string) string { return principal[:strings.IndexAny(principal, "/@")] })

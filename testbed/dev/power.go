@@ -71,7 +71,7 @@ func (w *World) cutPower(ctx context.Context) error {
 		return err
 	}
 	return w.await(ctx, "all sessions to expire", func() bool {
-		return len(w.history.Brokers()) == 0 && w.history.Role().Holder == history.NoLeader
+		return len(w.history.Brokers()) == 0 && w.history.Role().Holder == zkhistory.NoLeader
 	})
 }
 
@@ -98,7 +98,7 @@ func (w *World) restorePower(ctx context.Context) error {
 		}
 	}
 	err := w.await(ctx, "a Baton to see that all leaders are offline", func() bool {
-		return w.batons[0].member() && w.batons[1].member() && !slices.ContainsFunc(w.history.Partitions(), history.Partition.Led)
+		return w.batons[0].member() && w.batons[1].member() && !slices.ContainsFunc(w.history.Partitions(), zkhistory.Partition.Led)
 	})
 	if err != nil {
 		return err

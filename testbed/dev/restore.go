@@ -67,9 +67,9 @@ func (w *World) wipeAndRestore(ctx context.Context, arguments string) error {
 
 // forgetEphemeralZnodes removes the role and the registrations from the history, which sees no transaction when a disk is lost.
 func (w *World) forgetEphemeralZnodes() {
-	lost := []zkserver.Change{{Op: jute.OpDelete, Path: "/controller"}}
+	lost := []simzk.Change{{Op: jute.OpDelete, Path: "/controller"}}
 	for _, b := range w.brokers {
-		lost = append(lost, zkserver.Change{Op: jute.OpDelete, Path: fmt.Sprint("/brokers/ids/", b.ID())})
+		lost = append(lost, simzk.Change{Op: jute.OpDelete, Path: fmt.Sprint("/brokers/ids/", b.ID())})
 	}
-	w.history.Apply(&zkserver.Txn{Op: jute.OpMulti, Changes: lost})
+	w.history.Apply(&simzk.Txn{Op: jute.OpMulti, Changes: lost})
 }

@@ -22,7 +22,7 @@ const plainListener = "PLAINTEXT"
 
 // simulated brings up an embedded ZooKeeper and simulated brokers.
 func simulated(ctx context.Context, s Site) (c *Cluster, err error) {
-	o := zkserver.Options{TickTime: tick, MaxSession: max(s.Session, 20*tick), OnTxn: s.Apply}
+	o := simzk.Options{TickTime: tick, MaxSession: max(s.Session, 20*tick), OnTxn: s.Apply}
 	var sec *security
 	if s.Secure {
 		if sec, err = newSecurity(s.Kerberos); err != nil {

@@ -81,7 +81,7 @@ type World struct {
 	out     *Screen
 	net     *Net
 	cluster *Cluster
-	history *history.History
+	history *zkhistory.History
 	brokers []*broker
 	batons  []*baton
 	load    *load.Producer        // nil unless it runs
@@ -96,7 +96,7 @@ type World struct {
 	killed    sync.Map // its keys are the ids of the Batons that were killed and have not been started again
 	input     input    // of the prompt; nil if there is none
 	elections *elections
-	events    chan history.Event
+	events    chan zkhistory.Event
 	stopped   chan struct{}
 	wg        sync.WaitGroup
 }
@@ -104,13 +104,13 @@ type World struct {
 // Start starts ZooKeeper, the brokers and two Batons, and waits until one of them is the active controller, or both are standbys
 // of a broker.
 func Start(ctx context.Context, o Options, out *Screen) (*World, error) {
-	w := &World{o: o.withDefaults(), out: out, net: NewNet(), history: history.New(), elections: newElections(out), unclean: map[partition.ID]bool{},
-		events: make(chan history.Event, 4096), stopped: make(chan struct{})}
+	w := &World{o: o.withDefaults(), out: out, net: NewNet(), history: zkhistory.New(), elections: newElections(out), unclean: map[partition.ID]bool{},
+		events: make(chan zkhistory.Event, 4096), stopped: make(chan struct{})}
 	if o.Network != nil {
 		w.net.transport = o.Network
 	}
 	w.history.Refused = func(id int32) bool { _, ok := w.killed.Load(id); return ok }
-	w.history.OnEvent = func(e history.Event) {
+	w.history.OnEvent = func(e zkhistory.Event) {
 		select {
 		case w.events <- e:
 		default: // more lines than a person can read
@@ -170,14 +170,14 @@ func (w *World) printEvents() {
 			return
 		case e := <-w.events:
 			switch e.Kind {
-			case history.Registered:
+			case zkhistory.Registered:
 				w.out.Detail(plain, "ZooKeeper: broker %d is registered", e.Broker)
-			case history.Unregistered:
+			case zkhistory.Unregistered:
 				w.out.Detail(yellow, "ZooKeeper: broker %d is not registered any more", e.Broker)
-			case history.Claimed:
+			case zkhistory.Claimed:
 				w.out.Detail(cyan, "%s claims /controller, controller epoch %d", name(e.Broker), e.Epoch)
-			case history.Released:
-				if e.Broker != history.NoLeader { // a restore raises the epoch while there is no controller
+			case zkhistory.Released:
+				if e.Broker != zkhistory.NoLeader { // a restore raises the epoch while there is no controller
 					w.out.Detail(yellow, "ZooKeeper: /controller of %s was removed", name(e.Broker))
 				}
 			}

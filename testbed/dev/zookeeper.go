@@ -9,14 +9,14 @@ import (
 
 // embeddedZooKeeper is the ZooKeeper of a simulated cluster. After a restart it has the same address, and no data.
 type embeddedZooKeeper struct {
-	options zkserver.Options
+	options simzk.Options
 	network simbroker.Network
 	addr    string
 	stop    func() // set by start
 }
 
 func (z *embeddedZooKeeper) start() error {
-	server, err := zkserver.New(z.options)
+	server, err := simzk.New(z.options)
 	if err != nil {
 		return err
 	}

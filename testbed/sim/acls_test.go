@@ -51,7 +51,7 @@ type aclFigures struct{ Changes, Full, Single, Sessions int }
 type aclWorld struct {
 	rng  *rand.Rand
 	net  *simbroker.Memory
-	zk   *zkserver.Server
+	zk   *simzk.Server
 	conn *zk.Conn               // the broker's
 	want map[acl.Pattern]string // what the broker has written
 	made []string               // change znodes
@@ -72,7 +72,7 @@ func (w *aclWorld) dialer(host string) func(network, addr string, timeout time.D
 }
 
 func (w *aclWorld) run(total *aclFigures) error {
-	srv, err := zkserver.New(zkserver.Options{TickTime: time.Second})
+	srv, err := simzk.New(simzk.Options{TickTime: time.Second})
 	if err != nil {
 		return err
 	}
@@ -153,9 +153,9 @@ func (w *aclWorld) trouble() error {
 		case 3, 4, 5:
 			w.zk.CatchUp(session)
 		case 6:
-			w.zk.Inject(zkserver.Fault{Session: session, Times: 1, Do: zkserver.DelayReply, Delay: time.Second})
+			w.zk.Inject(simzk.Fault{Session: session, Times: 1, Do: simzk.DelayReply, Delay: time.Second})
 		case 7:
-			w.zk.Inject(zkserver.Fault{Session: session, Times: 1, Do: zkserver.DropReply})
+			w.zk.Inject(simzk.Fault{Session: session, Times: 1, Do: simzk.DropReply})
 		case 8:
 			w.net.Cut(zooKeeper, "10.0.1.1")
 			time.Sleep(time.Duration(w.rng.Int64N(int64(10 * time.Second))))

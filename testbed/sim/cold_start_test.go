@@ -54,7 +54,7 @@ func TestDisksProveARestore(t *testing.T) {
 				if s.awaitUnknown("t-0 on broker 3"); s.hasLeader("t")() {
 					s.t.Fatalf("the state is %s", s.state("t", 0))
 				}
-				s.resolve(unknown.Request{Action: unknown.Adopt})
+				s.resolve(unknownlogs.Request{Action: unknownlogs.Adopt})
 				s.awaitHealth()
 				s.expect("t", 0, "a")
 			})
@@ -81,7 +81,7 @@ func TestAnOldLogHidesNoRestore(t *testing.T) {
 		if s.awaitUnknown("t-0 on broker 3"); s.hasLeader("t")() {
 			s.t.Fatalf("the state is %s", s.state("t", 0))
 		}
-		s.resolve(unknown.Request{Action: unknown.Adopt})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Adopt})
 		s.awaitHealth()
 		s.expect("t", 0, "a", "b")
 	})

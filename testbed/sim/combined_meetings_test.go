@@ -62,7 +62,7 @@ func (c *combined) countMeetings(ctx context.Context) {
 	}
 }
 
-func (c *combined) notePartition(active *[mechanisms]bool, p history.Partition) {
+func (c *combined) notePartition(active *[mechanisms]bool, p zkhistory.Partition) {
 	c.logs.Lock()
 	defer c.logs.Unlock()
 	runs := func(b int32) bool { return !c.conditions.Is(b, judge.Down) }

@@ -24,14 +24,14 @@ func (w *world) noteProcess(broker int32, c simbroker.Condition) {
 			when(c.Joined && !c.Accepts, judge.Loading)|when(c.OpensLogs, judge.OpensLogs)|when(c.Stalled, judge.Stalled))
 }
 
-func (w *world) noteZnode(e history.Event) {
+func (w *world) noteZnode(e zkhistory.Event) {
 	switch e.Kind {
-	case history.Registered, history.Unregistered:
-		w.conditions.Set(e.Broker, judge.Unregistered, when(e.Kind == history.Unregistered, judge.Unregistered))
-	case history.Claimed, history.Released:
+	case zkhistory.Registered, zkhistory.Unregistered:
+		w.conditions.Set(e.Broker, judge.Unregistered, when(e.Kind == zkhistory.Unregistered, judge.Unregistered))
+	case zkhistory.Claimed, zkhistory.Released:
 		w.linksMu.Lock()
 		host, isBaton := w.batonHosts.Load(e.Broker)
-		if w.activeHost = ""; isBaton && e.Kind == history.Claimed {
+		if w.activeHost = ""; isBaton && e.Kind == zkhistory.Claimed {
 			w.activeHost, w.claimed = host.(string), time.Now()
 		}
 		w.linksMu.Unlock()

@@ -58,7 +58,7 @@ type stepper struct {
 var errKilled = errors.New("the process was killed")
 
 // zooKeeperActions are the server-side parts of the faults when the step is a write.
-var zooKeeperActions = map[Fault]zkserver.Action{KillBefore: zkserver.CutBefore, KillAfter: zkserver.CutAfter, LoseSession: zkserver.Expire, BeZombie: zkserver.DropReply}
+var zooKeeperActions = map[Fault]simzk.Action{KillBefore: simzk.CutBefore, KillAfter: simzk.CutAfter, LoseSession: simzk.Expire, BeZombie: simzk.DropReply}
 
 // start starts to count the steps of the active Baton.
 func (s *stepper) start() {
@@ -69,12 +69,12 @@ func (s *stepper) start() {
 	s.hosts = append(s.w.hosts(), client)
 	b := s.baton
 	s.mu.Unlock()
-	s.w.faults = append(s.w.faults, s.w.zk.Inject(zkserver.Fault{Session: role.Session, Do: zooKeeperActions[s.fault], Match: s.onWrite}))
+	s.w.faults = append(s.w.faults, s.w.zk.Inject(simzk.Fault{Session: role.Session, Do: zooKeeperActions[s.fault], Match: s.onWrite}))
 	b.net.steps.Store(s)
 }
 
 // onWrite is called by ZooKeeper for each request of the session. It returns true if ZooKeeper must carry out the fault.
-func (s *stepper) onWrite(r zkserver.Request) bool {
+func (s *stepper) onWrite(r simzk.Request) bool {
 	switch r.Op {
 	case jute.OpCreate, jute.OpDelete, jute.OpSetData, jute.OpMulti:
 	default:

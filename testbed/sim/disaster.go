@@ -149,15 +149,15 @@ func (w *world) destroy(fates []fate) {
 }
 
 // offlineWithReplicas returns the partitions that have no leader, and a replica on an online broker.
-func (w *world) offlineWithReplicas() []history.Partition {
+func (w *world) offlineWithReplicas() []zkhistory.Partition {
 	online := w.history.Brokers()
-	return slices.DeleteFunc(w.history.Partitions(), func(p history.Partition) bool {
+	return slices.DeleteFunc(w.history.Partitions(), func(p zkhistory.Partition) bool {
 		return p.Led() || !slices.ContainsFunc(p.Replicas, func(b int32) bool { _, ok := online[b]; return ok })
 	})
 }
 
 // giveUpWaiting does what the verdict says when no more brokers return.
-func (w *world) giveUpWaiting(ctx context.Context, r *rand.Rand, fates []fate, offline []history.Partition) {
+func (w *world) giveUpWaiting(ctx context.Context, r *rand.Rand, fates []fate, offline []zkhistory.Partition) {
 	for _, f := range fates {
 		if f.returns < 0 {
 			w.forget(ctx, r, f.b.ID())

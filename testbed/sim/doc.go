@@ -45,7 +45,7 @@
 // and over failovers. reports.go compares Baton's reports of losses with the logs. writes.go and oldest_records.go have the other judges,
 // and failures.go says which of their messages end a run.
 //
-// Package history checks each ZooKeeper transaction. network.go checks each control request when it is sent: the session that claimed
+// Package zkhistory checks each ZooKeeper transaction. network.go checks each control request when it is sent: the session that claimed
 // its controller epoch must still exist, and no state in it may have been replaced before that claim (sent_states.go). After the faults
 // end, the cluster must become healthy (settle.go): every partition has a leader and a full ISR, all operations are complete, and each
 // broker has the metadata that is in ZooKeeper and exactly the logs of its replicas. All records that an idempotent producer got

@@ -239,13 +239,13 @@ func (w *world) session(k kind, a int) {
 
 // inject adds a fault to the next few ZooKeeper requests of one type.
 func (w *world) inject(a, b, n int) {
-	actions := []zkserver.Action{zkserver.DropReply, zkserver.DelayReply, zkserver.DelayRequest, zkserver.CutBefore, zkserver.CutAfter, zkserver.LagBehind}
+	actions := []simzk.Action{simzk.DropReply, simzk.DelayReply, simzk.DelayRequest, simzk.CutBefore, simzk.CutAfter, simzk.LagBehind}
 	ops := []jute.Op{0, jute.OpMulti, jute.OpMulti, jute.OpGetData, jute.OpGetChildren2, jute.OpSync, jute.OpPing}
-	f := zkserver.Fault{Op: ops[a%len(ops)], Do: actions[b%len(actions)], Times: 1 + n%3, Skip: n / 3 % 4, Delay: time.Duration(n%5000) * time.Millisecond}
+	f := simzk.Fault{Op: ops[a%len(ops)], Do: actions[b%len(actions)], Times: 1 + n%3, Skip: n / 3 % 4, Delay: time.Duration(n%5000) * time.Millisecond}
 	if ids := w.zk.Sessions(); len(ids) > 0 && n%2 == 0 {
 		f.Session = ids[a%len(ids)]
 	}
-	f.Match = func(zkserver.Request) bool { w.yardstick.disturb(f.Delay); w.moves.excuse(f.Delay); return true }
+	f.Match = func(simzk.Request) bool { w.yardstick.disturb(f.Delay); w.moves.excuse(f.Delay); return true }
 	w.trace.add("step: ZooKeeper: action %d on op %v of session %x, %d times after %d, delay %v", f.Do, f.Op, f.Session, f.Times, f.Skip, f.Delay)
 	w.faults = append(w.faults, w.zk.Inject(f))
 }

@@ -34,7 +34,7 @@ var adviceSteps = []firstStep{
 	// The operator keeps the new id.
 	{kind: "broker-forgotten", run: func(c advised) {
 		s := c.withOnlyCopyUnderNewID()
-		s.refuses(unknown.Request{Action: unknown.Adopt}, "single-0 is left out")
+		s.refuses(unknownlogs.Request{Action: unknownlogs.Adopt}, "single-0 is left out")
 		s.forget(2)
 		steps := c.says(s.baton, "set broker.id=2").Steps
 		loses := slices.IndexFunc(steps, func(a explain.Action) bool { return a.Loses })
@@ -42,7 +42,7 @@ var adviceSteps = []firstStep{
 			c.t.Fatalf("the first step with a price should be the adoption: %+v", steps)
 		}
 		s.advises("single", "baton adopt-logs single")
-		s.resolve(unknown.Request{Action: unknown.Adopt, Topic: "single"})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Adopt, Topic: "single"})
 		s.expect("single", 0, "only copy")
 	}},
 	{kind: "broker-forgotten", run: func(c advised) {
@@ -102,7 +102,7 @@ var adviceSteps = []firstStep{
 		c.must(c.zk.Delete("/controller", -1))
 		c.ends(p)
 		c.kind = "brokers-offline"
-		if cause := c.says(p, "Delete /brokers/ids/1, /brokers/ids/2 with"); cause.Impact != problems.ClientErrors {
+		if cause := c.says(p, "Delete /brokers/ids/1, /brokers/ids/2 with"); cause.Impact != verdict.ClientErrors {
 			c.t.Errorf("%+v", cause)
 		}
 		c.must(c.zk.Delete("/brokers/ids/1", -1))
@@ -116,7 +116,7 @@ var adviceSteps = []firstStep{
 		s := c.withEmptyTopicZnode(backups...)
 		cause := c.says(s.baton, "from the last backup from before")
 		content, err := exec.CommandContext(c.t.Context(), "sh", "-c", cause.Steps[0].Command).Output()
-		if c.must(err); cause.Impact != problems.ClientErrors || strings.Contains(strings.ToLower(fmt.Sprint(cause.Steps)), "delete") {
+		if c.must(err); cause.Impact != verdict.ClientErrors || strings.Contains(strings.ToLower(fmt.Sprint(cause.Steps)), "delete") {
 			c.t.Errorf("%+v", cause)
 		}
 		c.put(topicPath, string(content))
@@ -127,7 +127,7 @@ var adviceSteps = []firstStep{
 		p, _ := c.settled()
 		valid := c.get(topicPath)
 		c.put(topicPath, "{")
-		if cause, _ := c.awaitCause(p, true, time.Minute); cause.Impact != problems.Unnoticed {
+		if cause, _ := c.awaitCause(p, true, time.Minute); cause.Impact != verdict.Unnoticed {
 			c.t.Errorf("Baton has the last valid content: %+v", cause)
 		}
 		c.says(p, "as the brokers still know them")
@@ -147,8 +147,8 @@ var adviceSteps = []firstStep{
 		s.nextBaton()
 		time.Sleep(2 * time.Minute)
 		c.says(s.baton, "baton adopt-logs t")
-		s.refuses(unknown.Request{Action: unknown.Adopt, Topic: "t"}, "t-0/partition.metadata")
-		s.resolve(unknown.Request{Action: unknown.Adopt, Topic: "t", TopicID: id, Settings: map[string]string{}})
+		s.refuses(unknownlogs.Request{Action: unknownlogs.Adopt, Topic: "t"}, "t-0/partition.metadata")
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Adopt, Topic: "t", TopicID: id, Settings: map[string]string{}})
 		c.ends(s.baton)
 		s.expect("t", 0, "record")
 	}},

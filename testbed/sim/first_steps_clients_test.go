@@ -24,7 +24,7 @@ var clientSteps = []firstStep{
 		c.must(p.stop())
 		c.put(stateOfT, `{"controller_epoch":1,"leader":1,"version":1,"leader_epoch":20,"isr":[1,2]}`)
 		p = c.start("controller.mode=standby", "node.id=2000002")
-		c.mustHave(c.says(p, "baton takeover"), problems.ClientErrors, "_LEADER_EPOCH for t-0")
+		c.mustHave(c.says(p, "baton takeover"), verdict.ClientErrors, "_LEADER_EPOCH for t-0")
 		c.takeover(p)
 		c.ends(p)
 	}},
@@ -33,7 +33,7 @@ var clientSteps = []firstStep{
 		p, _ := c.settled()
 		c.openTransaction(7, time.Now())
 		cause := c.says(p, "describe-producers --topic t --partition 0")
-		c.mustHave(cause, problems.ClientErrors, "from offset 0")
+		c.mustHave(cause, verdict.ClientErrors, "from offset 0")
 		if last := cause.Steps[len(cause.Steps)-1]; !last.Loses || !strings.HasSuffix(last.Command, "--start-offset 0") {
 			c.t.Errorf("the last step is %+v", last)
 		}
@@ -49,7 +49,7 @@ var clientSteps = []firstStep{
 		c.bounce(2)
 		c.equip = func(o *simbroker.Options) { o.Listeners = bothListeners(o.ID) }
 		c.bounce(1)
-		c.mustHave(c.says(p, "Add CLIENT to listeners"), problems.ClientErrors, "find no leader for 1 partition")
+		c.mustHave(c.says(p, "Add CLIENT to listeners"), verdict.ClientErrors, "find no leader for 1 partition")
 		c.bounce(2)
 		c.ends(p)
 	}},
@@ -71,7 +71,7 @@ var clientSteps = []firstStep{
 	}},
 }
 
-func (c advised) mustHave(cause problems.Cause, impact problems.Impact, detail string) {
+func (c advised) mustHave(cause verdict.Cause, impact verdict.Impact, detail string) {
 	c.t.Helper()
 	if cause.Impact != impact || !strings.Contains(strings.Join(cause.Details, " "), detail) {
 		c.t.Errorf("want %s and %q: %+v", impact, detail, cause)
@@ -199,7 +199,7 @@ func TestALogWithAnotherTopicIDRefusesConsumers(t *testing.T) {
 		c.topic("u", 1, 3)
 		p, _ := c.settled()
 		c.brokers[3].SwapTopicID(partition.ID{Topic: "u"}, [16]byte{15: 5})
-		c.mustHave(c.says(p, "adopt-logs u"), problems.ClientErrors, "INCONSISTENT_TOPIC_ID for u-0")
+		c.mustHave(c.says(p, "adopt-logs u"), verdict.ClientErrors, "INCONSISTENT_TOPIC_ID for u-0")
 	})
 }
 

@@ -17,7 +17,7 @@ var leaderSteps = []firstStep{
 		p := c.start("controller.mode=observe")
 		c.put("/brokers/topics/t/partitions/0/state", `{"controller_epoch":1,"leader":2,"version":1,"leader_epoch":13,"isr":[1,2]}`)
 		cause := c.says(p, "state-change.log of broker 2")
-		if cause.Impact != problems.ClientErrors || cause.Steps[1].Command != "baton takeover" {
+		if cause.Impact != verdict.ClientErrors || cause.Steps[1].Command != "baton takeover" {
 			c.t.Errorf("the cause is %+v", cause)
 		}
 		if l, err := p.Partitions(c.t.Context(), snapshot.PartitionStates, 0); err != nil || l.Counts[snapshot.Offline] != 1 {
@@ -46,7 +46,7 @@ func TestALeaderThatRejectsItsTopicIDIsNotSilent(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		for range 30 {
 			cause, all := c.find(p)
-			if _, silent := all.Kinds["broker-silent"]; silent || cause == nil || cause.Impact != problems.ClientErrors {
+			if _, silent := all.Kinds["broker-silent"]; silent || cause == nil || cause.Impact != verdict.ClientErrors {
 				t.Fatal(all.Headline, fmt.Sprintf(" %+v", all.Causes))
 			}
 			time.Sleep(2 * time.Second)

@@ -18,7 +18,7 @@ import (
 type volume struct {
 	advised
 	file, dir string
-	server    *zkserver.Server
+	server    *simzk.Server
 	used      bool // the brokers have run on it
 }
 
@@ -62,7 +62,7 @@ func (v *volume) restartWith(files []byte) {
 	}
 	l, err := v.net.Host(volumeHost).Listen(":2181")
 	v.must(err)
-	v.server, err = zkserver.New(zkserver.Options{TickTime: time.Second, SnapshotFile: v.file})
+	v.server, err = simzk.New(simzk.Options{TickTime: time.Second, SnapshotFile: v.file})
 	v.must(err)
 	go v.server.Serve(l)
 	v.zk = testcluster.ConnectInFakeTime(v.t, v.net, volumeHost, client)

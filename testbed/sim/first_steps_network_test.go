@@ -21,7 +21,7 @@ var networkSteps = []firstStep{
 			!strings.HasPrefix(r.Advice, "Check from another host") {
 			c.t.Errorf("the active Baton says: %s %s", r.Summary, r.Advice)
 		}
-		r := standby.Problems(c.t.Context(), 0, problems.ActiveNoSession)
+		r := standby.Problems(c.t.Context(), 0, verdict.ActiveNoSession)
 		if r.Summary != "The active Baton cannot reach ZooKeeper, and the role moves within 18 s." {
 			c.t.Errorf("the standby says: %s %s", r.Summary, r.Advice)
 		}

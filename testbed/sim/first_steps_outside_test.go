@@ -104,7 +104,7 @@ var roleSteps = []firstStep{
 		p, standby := c.settled()
 		c.net.Freeze(p.host, p.host)
 		c.must(standby.stop())
-		if _, all := c.awaitCause(p, true, time.Minute); all.Severity != problems.Warning || c.moves(time.Minute) != 0 {
+		if _, all := c.awaitCause(p, true, time.Minute); all.Severity != verdict.Warning || c.moves(time.Minute) != 0 {
 			c.t.Errorf("%+v", all)
 		}
 		c.net.Heal(p.host, p.host) // its first step is to check the firewall
@@ -220,7 +220,7 @@ func TestFirstStepsWithAKDC(t *testing.T) {
 	kdc := kdctest.Start(t, localkdc.Options{Lifetime: 30 * time.Second})
 	t.Parallel()
 	base := &cluster{t: t, net: simbroker.NewMemory(), brokers: map[int32]*simbroker.Broker{}}
-	srv, err := zkserver.New(zkserver.Options{})
+	srv, err := simzk.New(simzk.Options{})
 	base.must(err)
 	l, err := base.net.Host(zooKeeper).Listen(":2181")
 	base.must(err)
@@ -243,7 +243,7 @@ func TestFirstStepsWithAKDC(t *testing.T) {
 	cause := c.says(p, "do not restart brokers or Batons")
 	c.refusesStop(p, 1, "The KDC does not answer")
 	time.Sleep(time.Until(cause.Until))
-	if _, all := c.find(p); all.Severity != problems.Critical || all.Causes[0].Kind != c.kind || strings.Contains(p.verdict(), "alarm") {
+	if _, all := c.find(p); all.Severity != verdict.Critical || all.Causes[0].Kind != c.kind || strings.Contains(p.verdict(), "alarm") {
 		t.Errorf("when the tickets have expired: %+v", all.Causes)
 	}
 	c.must(kdc.Start())

@@ -28,7 +28,7 @@ var stallSteps = []firstStep{
 		time.Sleep(70 * time.Second)
 		_, all := c.awaitCause(p, true, 0)
 		p.Publish(&all)
-		if all.Impact != problems.ClientErrors || c.states()[2].Leader != 3 || p.gauge("baton_broker_stalled_seconds", "3") < 80 {
+		if all.Impact != verdict.ClientErrors || c.states()[2].Leader != 3 || p.gauge("baton_broker_stalled_seconds", "3") < 80 {
 			c.t.Errorf("%+v, with the states %v", all, c.states())
 		}
 		c.refusesStop(p, 1, "is stalled")

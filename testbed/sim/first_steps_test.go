@@ -97,22 +97,22 @@ type advised struct {
 
 var operator = admin.Request{Who: "test"}
 
-func (c advised) find(p *process) (cause *problems.Cause, all problems.Report) {
+func (c advised) find(p *process) (cause *verdict.Cause, all verdict.Report) {
 	all = p.Problems(c.t.Context(), 0, "")
-	if i := slices.IndexFunc(all.Causes, func(x problems.Cause) bool { return x.Kind == c.kind }); i >= 0 {
+	if i := slices.IndexFunc(all.Causes, func(x verdict.Cause) bool { return x.Kind == c.kind }); i >= 0 {
 		return &all.Causes[i], all
 	}
 	return nil, all
 }
 
 // awaitCause waits until the verdict has the cause, or until it does not.
-func (c advised) awaitCause(p *process, present bool, limit time.Duration) (cause *problems.Cause, all problems.Report) {
+func (c advised) awaitCause(p *process, present bool, limit time.Duration) (cause *verdict.Cause, all verdict.Report) {
 	c.t.Helper()
 	for end := time.Now().Add(limit); ; time.Sleep(500 * time.Millisecond) {
 		cause, all = c.find(p)
 		// A Baton that is starting can know a cause before it has read the cluster.
 		starting := present && cause != nil && all.Causes[0].Kind != c.kind &&
-			slices.ContainsFunc(all.Causes, func(x problems.Cause) bool { return strings.Contains(x.Title, "not read the cluster yet") })
+			slices.ContainsFunc(all.Causes, func(x verdict.Cause) bool { return strings.Contains(x.Title, "not read the cluster yet") })
 		if cause != nil == present && !starting {
 			return cause, all
 		}
@@ -123,7 +123,7 @@ func (c advised) awaitCause(p *process, present bool, limit time.Duration) (caus
 }
 
 // says waits for the cause, and checks that it is the first one and has a first step with a text.
-func (c advised) says(p *process, step string) problems.Cause {
+func (c advised) says(p *process, step string) verdict.Cause {
 	c.t.Helper()
 	cause, all := c.awaitCause(p, true, 2*time.Minute)
 	first := cause.Steps[0]
@@ -141,7 +141,7 @@ func (c advised) ends(p *process) {
 }
 
 // endsAt checks that a cause lasts until the time that it has announced, and no longer.
-func (c advised) endsAt(p *process, cause problems.Cause) {
+func (c advised) endsAt(p *process, cause verdict.Cause) {
 	c.t.Helper()
 	time.Sleep(time.Until(cause.Until) - 2*time.Second)
 	c.awaitCause(p, true, 0)

@@ -41,21 +41,21 @@ func newForgetting() *forgetting {
 }
 
 // onState reports whether a state has the leader that a plan has announced.
-func (f *forgetting) onState(id partition.ID, s history.State) (elected bool) {
+func (f *forgetting) onState(id partition.ID, s zkhistory.State) (elected bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if epoch, ok := f.announced[id]; ok && s.Leader != history.NoLeader && s.LeaderEpoch > epoch {
+	if epoch, ok := f.announced[id]; ok && s.Leader != zkhistory.NoLeader && s.LeaderEpoch > epoch {
 		delete(f.announced, id)
 		elected = true
 	}
-	if s.Leader != history.NoLeader {
+	if s.Leader != zkhistory.NoLeader {
 		f.named[id] = slices.DeleteFunc(f.named[id], func(b int32) bool { return slices.Contains(s.ISR, b) })
 	}
 	return elected
 }
 
-func (f *forgetting) onEvent(e history.Event) {
-	if e.Kind == history.Registered {
+func (f *forgetting) onEvent(e zkhistory.Event) {
+	if e.Kind == zkhistory.Registered {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		delete(f.brokers, e.Broker)
@@ -244,7 +244,7 @@ func (w *world) acceptAgain(ctx context.Context) {
 }
 
 // acceptLoss requests an unclean election if a partition waits for the operator. The best online log still has to lead.
-func (w *world) acceptLoss(ctx context.Context, p history.Partition) {
+func (w *world) acceptLoss(ctx context.Context, p zkhistory.Partition) {
 	if exemption.OperatorDecides.If(p.State.LostRecords) {
 		w.forgetting.locked(func() { delete(w.forgetting.unclean, p.ID) })
 		w.records.noteRequest(p.ID)

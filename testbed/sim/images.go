@@ -57,7 +57,7 @@ func RunImages(cfg Config) (r Result, used, refused, states int) {
 }
 
 // addCache stores the session of a standby's cache. Only these caches use recursive watches.
-func (w *images) addCache(r zkserver.Request) bool {
+func (w *images) addCache(r simzk.Request) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sessions = append(w.sessions, r.Session)
@@ -65,7 +65,7 @@ func (w *images) addCache(r zkserver.Request) bool {
 }
 
 // isCache reports whether a request belongs to a standby's cache.
-func (w *images) isCache(r zkserver.Request) bool {
+func (w *images) isCache(r simzk.Request) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Contains(w.sessions, r.Session)
@@ -74,7 +74,7 @@ func (w *images) isCache(r zkserver.Request) bool {
 // each calls f for the existing sessions of caches.
 func (w *images) each(f func(session int64)) {
 	for _, id := range w.zk.Sessions() {
-		if w.isCache(zkserver.Request{Session: id}) {
+		if w.isCache(simzk.Request{Session: id}) {
 			f(id)
 		}
 	}
@@ -202,8 +202,8 @@ func (w *images) disturb() {
 	what := w.rng.IntN(7)
 	op := []jute.Op{jute.OpMultiRead, jute.OpMultiRead, jute.OpSync}[w.rng.IntN(3)]
 	w.trace.add("step: fault %d of the caches in %v, for %v, at op %v, %d times", what, in, d, op, times)
-	inject := func(do zkserver.Action) {
-		w.faults = append(w.faults, w.zk.Inject(zkserver.Fault{Match: w.isCache, Op: op, Do: do, Delay: d / 10, Times: times}))
+	inject := func(do simzk.Action) {
+		w.faults = append(w.faults, w.zk.Inject(simzk.Fault{Match: w.isCache, Op: op, Do: do, Delay: d / 10, Times: times}))
 	}
 	act := func(begin func(int64) bool) {
 		w.wg.Go(func() {
@@ -221,14 +221,14 @@ func (w *images) disturb() {
 	case 2:
 		act(w.zk.Cut)
 	case 3:
-		inject(zkserver.DelayReply)
+		inject(simzk.DelayReply)
 	case 4:
-		inject(zkserver.DelayRequest)
+		inject(simzk.DelayRequest)
 	case 5:
-		inject(zkserver.CutBefore)
+		inject(simzk.CutBefore)
 	case 6:
 		times = max(times, 1)
-		inject(zkserver.DropReply)
+		inject(simzk.DropReply)
 	}
 }
 

@@ -156,7 +156,7 @@ func (d *disks) forgetDeletedFiles() { d.forgotAt.Store(time.Now().UnixNano()) }
 
 // exemptUnmeasured exempts the files of the logs that a job removes without knowing their size, as of a topic that has just been created.
 func (d *disks) exemptUnmeasured() {
-	for _, s := range cmp.Or(d.history.Job(), &history.Job{}).Steps {
+	for _, s := range cmp.Or(d.history.Job(), &zkhistory.Job{}).Steps {
 		for _, broker := range s.Before {
 			if s.Size == 0 && !slices.Contains(s.After, broker) && !d.reportsSpace(broker) {
 				d.exemptFiles(replicaOn{s.ID(), broker})
@@ -202,7 +202,7 @@ func (d *disks) completeReplicas(previous map[replicaOn]bool) map[replicaOn]bool
 }
 
 // mayEndStep reports whether nothing keeps the active Baton from ending a copy of its job.
-func (d *disks) mayEndStep(p history.Partition, broker int32) bool {
+func (d *disks) mayEndStep(p zkhistory.Partition, broker int32) bool {
 	return d.yardstick.inControl.Load() && p.Led() && !slices.Contains(p.State.ISR, broker) && d.jobs.isOpen() &&
 		!d.history.ChangedByOtherTool(p.ID)
 }

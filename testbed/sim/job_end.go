@@ -98,7 +98,7 @@ func (j *jobs) watch(ctx context.Context) error {
 const newestRecords = 10
 
 // work describes how far the steps are. A command and a failover count as progress, because a job needs time to follow them.
-func (j *jobs) work(stored *history.Job) string {
+func (j *jobs) work(stored *zkhistory.Job) string {
 	text := fmt.Append(nil, stored.State, j.history.Role().Epoch)
 	for _, s := range stored.Steps {
 		p, _ := j.history.Partition(s.ID())
@@ -137,14 +137,14 @@ func waitsFor(p *job.Progress, kinds ...job.WaitKind) bool {
 }
 
 // hasCause reports whether a running job has a reason to stand still. A dead broker or disk is none for a step that has yet to repair.
-func (j *jobs) hasCause(stored *history.Job, progress *job.Progress) bool {
+func (j *jobs) hasCause(stored *zkhistory.Job, progress *job.Progress) bool {
 	switch {
 	case progress == nil || progress.State != job.Running || waitsFor(progress, job.WaitCalm):
 		return false
 	case j.room != nil && waitsFor(progress, job.WaitSpace), (j.keepThrottles || j.configured) && waitsFor(progress, job.WaitThrottle):
 		return true
 	}
-	return slices.ContainsFunc(j.brokers, j.isBroken) && !slices.ContainsFunc(stored.Steps, func(s history.JobStep) bool {
+	return slices.ContainsFunc(j.brokers, j.isBroken) && !slices.ContainsFunc(stored.Steps, func(s zkhistory.JobStep) bool {
 		p, _ := j.history.Partition(s.ID())
 		lost := func(broker int32) bool { return j.hasLost(j.brokers[broker-1], p.ID) }
 		unable := func(broker int32) bool { return j.isBroken(j.brokers[broker-1]) }
@@ -155,12 +155,12 @@ func (j *jobs) hasCause(stored *history.Job, progress *job.Progress) bool {
 }
 
 // maySkip reports whether the topic of a step was deleted, or another tool has changed its partition.
-func (j *jobs) maySkip(s history.JobStep) bool {
+func (j *jobs) maySkip(s zkhistory.JobStep) bool {
 	return j.history.Topic(s.Topic) != s.Created || j.history.MarkedForDeletion(s.Topic) ||
 		exemption.OtherToolReassigns.If(j.history.ChangedByOtherTool(s.ID()))
 }
 
-func (j *jobs) checkResult(stored *history.Job) (err error) {
+func (j *jobs) checkResult(stored *zkhistory.Job) (err error) {
 	if j.count(jobNames[j.command], 1); j.handedBack.Load() {
 		j.count(seenHandBack, 1)
 	}

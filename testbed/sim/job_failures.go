@@ -84,7 +84,7 @@ func (j *jobs) failDuringJob(ctx context.Context) error {
 }
 
 func (j *jobs) hasStepsLeft() bool {
-	return j.isOpen() && slices.ContainsFunc(j.history.Job().Steps, func(s history.JobStep) bool {
+	return j.isOpen() && slices.ContainsFunc(j.history.Job().Steps, func(s zkhistory.JobStep) bool {
 		p, _ := j.history.Partition(s.ID())
 		return !sameSet(p.State.ISR, s.After)
 	})

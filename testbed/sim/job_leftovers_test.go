@@ -49,7 +49,7 @@ func TestAutomaticRepairWaitsForARejectedLeftover(t *testing.T) {
 	withLeftover(t, true, func(c advised, active *process) {
 		c.crash(2)
 		c.awaitsDiscard(active)
-		plan, err := resolveLogs(c.t.Context(), active.Node, unknown.Request{Action: unknown.Discard})
+		plan, err := resolveLogs(c.t.Context(), active.Node, unknownlogs.Request{Action: unknownlogs.Discard})
 		if c.must(err); len(plan.Logs) != 1 || plan.Logs[0].Broker != 3 || plan.Logs[0].Bytes == 0 {
 			c.t.Fatalf("broker 3 should still have had its log: %+v", plan)
 		}

@@ -14,7 +14,7 @@ import (
 	"baton/testbed/judge/zkhistory"
 )
 
-// Another tool sets and removes throttles while a job runs. Package history checks that its settings stay.
+// Another tool sets and removes throttles while a job runs. Package zkhistory checks that its settings stay.
 
 // otherRate is so high that it delays no replica.
 const otherRate = "500000000"
@@ -65,7 +65,7 @@ func (w *world) throttleAll(ctx context.Context) error {
 
 // otherThrottle returns a change of another tool. Mostly it adds a setting beside those of the job. It may also remove the job's, as
 // kafka-reassign-partitions --verify does.
-func (w *world) otherThrottle(r *rand.Rand, j *history.Job) (entity string, change func(map[string]string)) {
+func (w *world) otherThrottle(r *rand.Rand, j *zkhistory.Job) (entity string, change func(map[string]string)) {
 	step, broker := j.Steps[r.IntN(len(j.Steps))], w.pick(r).b.ID()
 	topicEntity, brokerEntity := "topics/"+step.Topic, fmt.Sprint("brokers/", broker)
 	switch how := r.IntN(6); {

@@ -20,7 +20,7 @@ import (
 )
 
 // In most seeds an operator starts a job while the faults go on, and then pauses, resumes or cancels it, hands the role back, recreates
-// a topic of the job, or sets throttles. The operator has its own random numbers, like misleading. Package history checks each write
+// a topic of the job, or sets throttles. The operator has its own random numbers, like misleading. Package zkhistory checks each write
 // of the job, job_disks.go its copies, and job_end.go its end. More jobs may follow (job_failures.go).
 
 // jobTopic is the topic that a job moves besides that of the producer. It may be deleted.

@@ -10,7 +10,7 @@ import (
 	"baton/internal/units"
 )
 
-// The checks of a job's disks and of its end can fail. Package history tests its own rules.
+// The checks of a job's disks and of its end can fail. Package zkhistory tests its own rules.
 func TestChecksOfJobs(t *testing.T) {
 	for want, c := range map[string]struct {
 		room     int64

@@ -18,7 +18,7 @@ import (
 // written is a state written by a Baton.
 type written struct {
 	id    partition.ID
-	state history.State
+	state zkhistory.State
 }
 
 func (x written) String() string {
@@ -46,7 +46,7 @@ func (w *world) checkJournals() error {
 	for _, records := range w.journals {
 		damaged, err := journal.Read(bytes.NewReader(records.Bytes()), func(e entry.Entry) {
 			for _, d := range e.Decisions {
-				s := history.State{Leader: d.To.Leader, LeaderEpoch: d.To.Epoch, ISR: d.To.ISR, ControllerEpoch: e.Epoch, Version: d.To.Version + 1}
+				s := zkhistory.State{Leader: d.To.Leader, LeaderEpoch: d.To.Epoch, ISR: d.To.ISR, ControllerEpoch: e.Epoch, Version: d.To.Version + 1}
 				if d.New {
 					s.Version = 0
 				}

@@ -126,7 +126,7 @@ func (w *images) prepareLarge(ctx context.Context, c largeChange) error {
 func (w *images) watchPauses() *atomic.Bool {
 	var claimed atomic.Bool
 	pausedIn := map[int64]int32{} // controller epochs by session; only ZooKeeper's goroutine uses it
-	w.faults = append(w.faults, w.zk.Inject(zkserver.Fault{Match: func(r zkserver.Request) bool {
+	w.faults = append(w.faults, w.zk.Inject(simzk.Fault{Match: func(r simzk.Request) bool {
 		switch epoch := pausedIn[r.Session]; {
 		case r.Op == jute.OpRemoveWatches:
 			pausedIn[r.Session] = w.history.Role().Epoch

@@ -30,7 +30,7 @@ func (w *world) boundOutages(ctx context.Context) {
 }
 
 // lookAtOutage describes a partition that has no leader.
-func (w *world) lookAtOutage(p history.Partition) judge.Look {
+func (w *world) lookAtOutage(p zkhistory.Partition) judge.Look {
 	inSync := slices.Concat(p.State.ISR, p.State.Damaged)
 	if !p.Known {
 		inSync = slices.Clone(p.Replicas)
@@ -58,7 +58,7 @@ func (w *world) isOnline(broker int32, id partition.ID) bool {
 // canHaveController reports whether a Baton runs and reaches ZooKeeper. A simulated broker that has the role elects no leader.
 func (w *world) canHaveController() bool {
 	role := w.history.Role()
-	return (role.Baton || role.Holder == history.NoLeader) && slices.ContainsFunc(w.batons, func(b *baton) bool {
+	return (role.Baton || role.Holder == zkhistory.NoLeader) && slices.ContainsFunc(w.batons, func(b *baton) bool {
 		n := b.running.Load()
 		return n != nil && !n.gate.Closed() && !w.net.Apart(n.host, zooKeeper)
 	})

@@ -18,7 +18,7 @@ import (
 // operator has discarded it. Any other new replica finds the log, and is rejected if the topic has been recreated.
 
 // rejectsForOldLog reports whether a running broker does not serve its replica of a partition, and may have such a log.
-func (w *world) rejectsForOldLog(p history.Partition) bool {
+func (w *world) rejectsForOldLog(p zkhistory.Partition) bool {
 	return slices.ContainsFunc(p.Replicas, func(broker int32) bool {
 		if w.machine(broker) == nil || w.isPaused(broker) {
 			return false
@@ -37,7 +37,7 @@ func (w *world) isLeftover(id partition.ID, broker int32) bool {
 	return is
 }
 
-func (w *world) waitsAfterRestore(p history.Partition) bool {
+func (w *world) waitsAfterRestore(p zkhistory.Partition) bool {
 	_, waits := w.afterRestore.Load(p.ID)
 	return exemption.UnknownLog.If(waits)
 }
@@ -59,13 +59,13 @@ func (w *world) discardForJob(ctx context.Context) {
 	}
 	advises := func(x job.Wait) bool { return strings.Contains(x.Text, "discard-logs") }
 	if p, err := n.Job(ctx); err == nil && p != nil && slices.ContainsFunc(p.Waits, advises) {
-		_, err = resolveLogs(ctx, n, unknown.Request{Action: unknown.Discard})
+		_, err = resolveLogs(ctx, n, unknownlogs.Request{Action: unknownlogs.Discard})
 		w.trace.add("step: the leftovers are discarded: %v", err)
 	}
 }
 
 // resolveLogs asks for a plan, and approves it.
-func resolveLogs(ctx context.Context, n *node.Node, r unknown.Request) (unknown.Plan, error) {
+func resolveLogs(ctx context.Context, n *node.Node, r unknownlogs.Request) (unknownlogs.Plan, error) {
 	plan, err := n.ResolveLogs(ctx, r, admin.Request{Who: "sim"})
 	if err != nil {
 		return plan, err

@@ -49,7 +49,7 @@ type records struct {
 	sampled   map[partition.ID]simbroker.Record   // the newest one that the active Baton has certainly seen committed
 	offline   map[partition.ID]offlineTime
 	begunIn   map[partition.ID]int32 // the leader epoch in which a broker has last begun to lead
-	states    map[partition.ID]history.State
+	states    map[partition.ID]zkhistory.State
 	elections map[partition.ID]pastElection // the last one
 	misled    map[partition.ID]bool         // a former leader has rejected a batch for its sequence number
 	requested map[partition.ID][]time.Time  // when an operator has asked for an unclean election
@@ -64,7 +64,7 @@ func newRecords() *records {
 	return &records{last: map[partition.ID]simbroker.Record{}, at: map[partition.ID]time.Time{},
 		all: map[partition.ID][]simbroker.Record{}, readmitted: map[replicaOn]int32{},
 		givenUp: map[partition.ID]bool{}, offline: map[partition.ID]offlineTime{},
-		states: map[partition.ID]history.State{}, elections: map[partition.ID]pastElection{}, requested: map[partition.ID][]time.Time{},
+		states: map[partition.ID]zkhistory.State{}, elections: map[partition.ID]pastElection{}, requested: map[partition.ID][]time.Time{},
 		misled: map[partition.ID]bool{}, begunIn: map[partition.ID]int32{}}
 }
 

@@ -30,32 +30,32 @@ type offlineTime struct {
 // pastElection is a write that has given a partition another leader.
 type pastElection struct {
 	at      time.Time
-	was, is history.State
+	was, is zkhistory.State
 }
 
 // onState is called for each written state.
-func (r *records) onState(id partition.ID, s history.State) {
+func (r *records) onState(id partition.ID, s zkhistory.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if was := r.states[id]; s.Leader != history.NoLeader && s.Leader != was.Leader {
+	if was := r.states[id]; s.Leader != zkhistory.NoLeader && s.Leader != was.Leader {
 		r.elections[id] = pastElection{time.Now(), was, s}
 	}
 	r.states[id] = s
 	switch o, was := r.offline[id]; {
-	case s.Leader == history.NoLeader && (!was || !o.until.IsZero()):
+	case s.Leader == zkhistory.NoLeader && (!was || !o.until.IsZero()):
 		next := offlineTime{from: time.Now(), isr: s.ISR}
 		if was && r.begunIn[id] < o.endedIn {
 			next.earlier = &o
 		}
 		r.offline[id] = next
-	case s.Leader != history.NoLeader && was && o.until.IsZero():
+	case s.Leader != zkhistory.NoLeader && was && o.until.IsZero():
 		o.until, o.endedIn, o.endedBy = time.Now(), s.LeaderEpoch, s.Leader
 		r.offline[id] = o
 	}
 }
 
 // noteRestore is called before an operator gives a partition an old state.
-func (r *records) noteRestore(p history.Partition, old history.State) {
+func (r *records) noteRestore(p zkhistory.Partition, old zkhistory.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, b := range old.ISR {
@@ -198,7 +198,7 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 }
 
 // waitedFor returns how long an election that has given up some records has waited for them.
-func (w *world) waitedFor(p history.Partition, o offlineTime, missing []simbroker.Record) time.Duration {
+func (w *world) waitedFor(p zkhistory.Partition, o offlineTime, missing []simbroker.Record) time.Duration {
 	if !o.until.IsZero() && slices.ContainsFunc(missing, func(r simbroker.Record) bool { return r.Epoch >= o.endedIn }) {
 		return 0 // that outage had ended before these records were written
 	}
@@ -217,7 +217,7 @@ func (w *world) factsOf(id partition.ID, e pastElection) judge.Election {
 }
 
 // copiesOf returns the replicas that have a record which the leader lacks. One on a paused broker may have it.
-func (w *world) copiesOf(p history.Partition, r simbroker.Record, leader int32) (copies []judge.Copy) {
+func (w *world) copiesOf(p zkhistory.Partition, r simbroker.Record, leader int32) (copies []judge.Copy) {
 	for _, b := range p.Replicas {
 		switch m := w.machine(b); {
 		case m == nil || b == leader:
@@ -235,7 +235,7 @@ func (w *world) copiesOf(p history.Partition, r simbroker.Record, leader int32) 
 }
 
 // giveUpDestroyed gives up the records of a partition that a fault has taken from their last replica. had are those that a broker had.
-func (w *world) giveUpDestroyed(p history.Partition, had []simbroker.Record) {
+func (w *world) giveUpDestroyed(p zkhistory.Partition, had []simbroker.Record) {
 	for _, r := range had {
 		if len(w.holders(p, r)) == 0 {
 			w.giveUp(p.ID, r, exemption.AllCopiesLost)
@@ -244,7 +244,7 @@ func (w *world) giveUpDestroyed(p history.Partition, had []simbroker.Record) {
 }
 
 // holders returns the replicas that have a record. A reassignment whose target alone is in sync has given up the others.
-func (w *world) holders(p history.Partition, r simbroker.Record) []int32 {
+func (w *world) holders(p zkhistory.Partition, r simbroker.Record) []int32 {
 	all := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int32) bool { return slices.Contains(p.Removing, b) })
 	if !sameSet(all, p.State.ISR) {
 		all = slices.Clone(p.Replicas)
@@ -254,7 +254,7 @@ func (w *world) holders(p history.Partition, r simbroker.Record) []int32 {
 
 // beatsOrdinaryReplica reports whether a job's copy has won a comparison of logs with a replica that would have led without the job.
 // That replica's log may be the longer one, if it ends with records that were given up earlier.
-func (w *world) beatsOrdinaryReplica(p history.Partition, e pastElection, missing []simbroker.Record) bool {
+func (w *world) beatsOrdinaryReplica(p zkhistory.Partition, e pastElection, missing []simbroker.Record) bool {
 	online := w.history.Brokers()
 	return slices.ContainsFunc(p.Replicas, func(b int32) bool {
 		_, ok := online[b]
@@ -269,7 +269,7 @@ func (w *world) beatsOrdinaryReplica(p history.Partition, e pastElection, missin
 }
 
 // waitBegan returns when the first replica of an offline partition was online. Baton's wait cannot have begun earlier.
-func (w *world) waitBegan(p history.Partition, offline offlineTime) time.Time {
+func (w *world) waitBegan(p zkhistory.Partition, offline offlineTime) time.Time {
 	began, online := offline.until, w.history.Brokers()
 	for _, id := range p.Replicas {
 		if b, ok := online[id]; ok && !b.Since.After(offline.from) {

@@ -62,7 +62,7 @@ type roleMoves struct {
 }
 
 type roleMove struct {
-	before, after history.Role
+	before, after zkhistory.Role
 	at            time.Time
 }
 
@@ -131,12 +131,12 @@ func (m *roleMoves) look() handicaps {
 		}
 	}
 	all, silent := m.history.Partitions(), judge.Hangs
-	if slices.ContainsFunc(all, func(p history.Partition) bool { return !p.Led() && len(p.Replicas) > 1 }) {
+	if slices.ContainsFunc(all, func(p zkhistory.Partition) bool { return !p.Led() && len(p.Replicas) > 1 }) {
 		silent = judge.Stalled
 	}
 	answering := slices.DeleteFunc(slices.Clone(running), func(id int32) bool { return m.conditions.Is(id, silent) })
 	out.silent = 2*len(answering) < len(running)
-	out.blocked = slices.ContainsFunc(all, func(p history.Partition) bool {
+	out.blocked = slices.ContainsFunc(all, func(p zkhistory.Partition) bool {
 		return p.Led() && len(p.State.ISR) < m.mix.minISR &&
 			slices.ContainsFunc(p.Replicas, func(id int32) bool { return slices.Contains(running, id) && !slices.Contains(p.State.ISR, id) })
 	})
@@ -145,7 +145,7 @@ func (m *roleMoves) look() handicaps {
 
 // unprovable reports whether a partition's leader cannot connect to the active Baton, and nothing shows that: no client writes to the
 // partition, and it would accept writes. The role must stay then, so its replicas may remain out of sync.
-func (w *world) unprovable(p history.Partition) bool {
+func (w *world) unprovable(p zkhistory.Partition) bool {
 	holder := w.history.Role().Holder
 	return w.records.idle(p.ID) && len(p.State.ISR) >= w.mix.minISR && slices.ContainsFunc(w.batons, func(b *baton) bool {
 		return b.id == holder && !w.net.Reaches(brokerHost(int(p.State.Leader)), b.host())
@@ -153,7 +153,7 @@ func (w *world) unprovable(p history.Partition) bool {
 }
 
 // check is called after each transaction, with the role before it.
-func (m *roleMoves) check(x *zkserver.Txn, before, after history.Role) {
+func (m *roleMoves) check(x *simzk.Txn, before, after zkhistory.Role) {
 	if !before.Baton || after.Holder == before.Holder || x.Op == jute.OpCloseSession {
 		return
 	}

@@ -106,7 +106,7 @@ func (c advised) announcesTitle(p *process, text string) {
 // bringsBack adopts all logs without settings, and checks the topic t.
 func (c advised) bringsBack(p *process) {
 	c.t.Helper()
-	_, err := resolveLogs(c.t.Context(), p.Node, unknown.Request{Action: unknown.Adopt})
+	_, err := resolveLogs(c.t.Context(), p.Node, unknownlogs.Request{Action: unknownlogs.Adopt})
 	c.must(err)
 	c.ends(p)
 	if !c.within(time.Minute, c.hasLeader("t")) || c.get("/config/topics/t") != keptSettings ||
@@ -195,14 +195,14 @@ func TestWatchingBatonTellsARemovalFromADeletion(t *testing.T) {
 func TestRemovedTopicWithoutSettings(t *testing.T) {
 	for name, end := range map[string]func(s *topics){
 		"it is adopted with settings": func(s *topics) {
-			_, err := resolveLogs(s.t.Context(), s.baton.Node, unknown.Request{Action: unknown.Adopt, Topic: "t"})
+			_, err := resolveLogs(s.t.Context(), s.baton.Node, unknownlogs.Request{Action: unknownlogs.Adopt, Topic: "t"})
 			if err == nil || !strings.Contains(err.Error(), "--topic-config") || s.get(topicPath) != "" {
 				s.t.Fatalf("the topic should not return with the default retention: %v", err)
 			}
-			s.resolve(unknown.Request{Action: unknown.Adopt, Topic: "t", Settings: map[string]string{"retention.ms": "-1"}})
+			s.resolve(unknownlogs.Request{Action: unknownlogs.Adopt, Topic: "t", Settings: map[string]string{"retention.ms": "-1"}})
 			s.expect("t", 0, "a")
 		},
-		"its logs are discarded": func(s *topics) { s.resolve(unknown.Request{Action: unknown.Discard, Topic: "t"}) },
+		"its logs are discarded": func(s *topics) { s.resolve(unknownlogs.Request{Action: unknownlogs.Discard, Topic: "t"}) },
 		"its logs are deleted from the disks": func(s *topics) {
 			c := advised{s.cluster, topicsRemoved}
 			for _, id := range []int32{1, 2} {

@@ -93,7 +93,7 @@ var tokenSteps = []firstStep{
 		cause := c.says(p, "Start the token endpoint")
 		c.refusesStop(p, 3, "token endpoint does not answer")
 		time.Sleep(time.Until(cause.Until) + 2*tokenLife)
-		if _, all := c.find(p); all.Severity != problems.Critical || all.Causes[0].Kind != c.kind || len(all.Causes) > 1 {
+		if _, all := c.find(p); all.Severity != verdict.Critical || all.Causes[0].Kind != c.kind || len(all.Causes) > 1 {
 			c.t.Errorf("when the tokens have expired: %+v", all.Causes)
 		}
 		c.must(c.tokens.Start())

@@ -86,7 +86,7 @@ type logEnd struct {
 	lacksAcked bool  // it lacks the newest acknowledged record
 }
 
-func (o *oldestRecords) noteEnds(p history.Partition) {
+func (o *oldestRecords) noteEnds(p zkhistory.Partition) {
 	acked, written := o.records.newest(p.ID)
 	if !written || p.Led() {
 		return
@@ -113,7 +113,7 @@ func (o *oldestRecords) wasBehind(b, leader int32, id partition.ID, e pastElecti
 }
 
 // withGaps returns the replicas whose logs begin after a record that is still needed; world.logs is held.
-func (w *world) withGaps(p history.Partition) []int32 {
+func (w *world) withGaps(p zkhistory.Partition) []int32 {
 	if !w.records.truncated.Load() {
 		return nil
 	}
@@ -140,10 +140,10 @@ func (o *oldestRecords) judgeElection(leader int32, id partition.ID, missing []s
 }
 
 // whyBetter returns why a replica with the oldest records should lead instead of one without them, "" if it need not.
-func (o *oldestRecords) whyBetter(complete, leader int32, p history.Partition, e pastElection) string {
+func (o *oldestRecords) whyBetter(complete, leader int32, p zkhistory.Partition, e pastElection) string {
 	found, before := o.found[replicaOn{p.ID, leader}], e.at.Add(-stallIsForgotten)
 	startedSince := judge.Last(o.conditions.Left(leader, judge.Down)).After(e.at)
-	switch afterRestart := e.was.Leader == history.NoLeader || startedSince; {
+	switch afterRestart := e.was.Leader == zkhistory.NoLeader || startedSince; {
 	case e.was.Leader == complete && o.conditions.Works(complete, e.was.Led) && !o.conditions.Was(complete, judge.Stalled, before):
 		return fmt.Sprintf("was a leader that worked, in controller epoch %d", e.is.ControllerEpoch)
 	case exemption.NewestFirst.If(o.wasBehind(complete, leader, p.ID, e)):
@@ -163,7 +163,7 @@ func (o *oldestRecords) whyBetter(complete, leader int32, p history.Partition, e
 
 // seemsToHaveMissedDeletion reports whether a replica was outside of the ISR, and an in-sync replica and another one start at the same
 // later offset. No request to a broker tells that from a DeleteRecords request that the replica has missed.
-func (o *oldestRecords) seemsToHaveMissedDeletion(complete int32, p history.Partition, e pastElection) bool {
+func (o *oldestRecords) seemsToHaveMissedDeletion(complete int32, p zkhistory.Partition, e pastElection) bool {
 	others := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int32) bool { return o.conditions.Is(b, judge.Unregistered) })
 	return !slices.Contains(e.was.ISR, complete) && slices.ContainsFunc(others, func(a int32) bool {
 		start := o.logStart(a, p.ID)

@@ -53,7 +53,7 @@ func (w *world) mayEnd(id partition.ID, replicas []int32) {
 }
 
 // checkRequested checks that all acknowledged operations are complete.
-func (w *world) checkRequested(ps []history.Partition) error {
+func (w *world) checkRequested(ps []zkhistory.Partition) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	n := map[string]int{}
@@ -82,7 +82,7 @@ func (w *world) operate(ctx context.Context, k kind, a, b, n int) {
 	rng := rand.New(rand.NewPCG(uint64(b), uint64(n)))
 	ps := w.history.Partitions()
 	if k == deleteTopic || k == electUnclean {
-		ps = slices.DeleteFunc(ps, func(p history.Partition) bool { return p.ID.Topic == topicName })
+		ps = slices.DeleteFunc(ps, func(p zkhistory.Partition) bool { return p.ID.Topic == topicName })
 		if len(ps) == 0 {
 			k = createTopic
 		}
@@ -100,7 +100,7 @@ func (w *world) operate(ctx context.Context, k kind, a, b, n int) {
 	case reassign:
 		w.reassign(ctx, p, w.lists(rng, 1, w.mix.minISR)[0])
 	case cancelReassignment:
-		if i := slices.IndexFunc(ps, func(p history.Partition) bool { return len(p.Adding)+len(p.Removing) > 0 }); i >= 0 {
+		if i := slices.IndexFunc(ps, func(p zkhistory.Partition) bool { return len(p.Adding)+len(p.Removing) > 0 }); i >= 0 {
 			p = ps[i] // prefer one in progress
 		}
 		w.reassign(ctx, p, nil)
@@ -161,7 +161,7 @@ func (w *world) create(ctx context.Context, topic string, lists [][]int32) {
 	})
 }
 
-func (w *world) addPartition(ctx context.Context, topic string, ps []history.Partition, list []int32) {
+func (w *world) addPartition(ctx context.Context, topic string, ps []zkhistory.Partition, list []int32) {
 	n, created := 1, w.history.Topic(topic)
 	for _, p := range ps {
 		if p.ID.Topic == topic {
@@ -229,7 +229,7 @@ func reassignCode(r kmsg.Response) int16 {
 }
 
 // reassign starts a reassignment, or cancels one if target is nil.
-func (w *world) reassign(ctx context.Context, p history.Partition, target []int32) {
+func (w *world) reassign(ctx context.Context, p zkhistory.Partition, target []int32) {
 	if target != nil {
 		w.mayEnd(p.ID, target)
 	}

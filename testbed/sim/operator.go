@@ -157,7 +157,7 @@ func (o *obeyer) turn(ctx context.Context) (step string, _ error) {
 }
 
 // try does a step if it is possible. state is that of the verdict.
-func (o *obeyer) try(ctx context.Context, a explain.Action, state string, verdict *problems.Report) (done bool, _ error) {
+func (o *obeyer) try(ctx context.Context, a explain.Action, state string, verdict *verdict.Report) (done bool, _ error) {
 	justCut := slices.ContainsFunc(o.links, func(l link) bool { return time.Since(l.since) < unnoticed })
 	result, err := o.follow(ctx, a)
 	key := fmt.Sprint(a.Command, a.Do, state, len(o.links))
@@ -190,7 +190,7 @@ func (o *obeyer) enter(ctx context.Context, line string) (stdout, stderr string,
 	return stdout, stderr, exitCode
 }
 
-func describeVerdict(r *problems.Report) (text string) {
+func describeVerdict(r *verdict.Report) (text string) {
 	for _, c := range r.Causes {
 		text += c.Title + " ["
 		for _, a := range c.Steps {

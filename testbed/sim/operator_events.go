@@ -162,7 +162,7 @@ func (o *obeyer) drain(ctx context.Context, h *hardware) {
 	o.history.ElectionsAreDue()
 	h.drained = true
 	o.enter(ctx, fmt.Sprintf("baton drain %d --no-wait", h.b.ID()))
-	leads := func(p history.Partition) bool { return p.State.Leader == h.b.ID() }
+	leads := func(p zkhistory.Partition) bool { return p.State.Leader == h.b.ID() }
 	o.wg.Go(func() { // a drain requests an election as soon as another replica is in sync
 		for sleep.For(ctx, readEvery) {
 			if slices.ContainsFunc(o.history.Partitions(), leads) {

@@ -42,7 +42,7 @@ func (s *site) judge() error {
 func (s *site) judgeBroker(h *hardware) error {
 	known, runs := h.b.Knowledge()
 	_, registered := s.history.Brokers()[h.b.ID()]
-	hosts := slices.ContainsFunc(s.history.Partitions(), func(p history.Partition) bool { return slices.Contains(p.Replicas, h.b.ID()) })
+	hosts := slices.ContainsFunc(s.history.Partitions(), func(p zkhistory.Partition) bool { return slices.Contains(p.Replicas, h.b.ID()) })
 	switch {
 	case h.destroyed():
 		return nil
@@ -87,7 +87,7 @@ func (s *site) couldCopyLost(h *hardware) bool {
 	return needed > 0 && space != nil && space[1-h.failedDir].Used+needed <= siteDirBytes/100*limitPercent
 }
 
-func (s *site) judgePartition(p history.Partition) error {
+func (s *site) judgePartition(p zkhistory.Partition) error {
 	left := s.survivors(p)
 	// An old replica stays as a spare until the others are in sync. If it is lost itself, only a new replica can end that.
 	if len(p.Adding) == 0 && !slices.ContainsFunc(p.Removing, isr.Set(left).Has) && len(left) < len(p.Replicas)-len(p.Removing) {
@@ -116,7 +116,7 @@ func (s *site) judgePartition(p history.Partition) error {
 }
 
 // whyMove returns what the move of the replica with an index would repair, "" if it repairs nothing or is impossible.
-func (s *site) whyMove(p history.Partition, i int, to int32) string {
+func (s *site) whyMove(p zkhistory.Partition, i int, to int32) string {
 	from, after := s.hardware[p.Replicas[i]], slices.Clone(p.Replicas)
 	after[i] = to
 	betweenDisks := to == p.Replicas[i] && !from.hasLost(p.ID) && s.varies().protocol() == "3.9"
@@ -142,7 +142,7 @@ func (s *site) isWithheld(id int32) bool {
 }
 
 // survivors returns the replicas on hardware that works, or can be made to.
-func (s *site) survivors(p history.Partition) []int32 {
+func (s *site) survivors(p zkhistory.Partition) []int32 {
 	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return s.hardware[id].hasLost(p.ID) })
 }
 

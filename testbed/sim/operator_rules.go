@@ -18,7 +18,7 @@ import (
 const refusedStop = "When `can-stop` agrees or you accept its reasons, "
 
 // checkOrder checks that the steps which lose records come last.
-func checkOrder(r *problems.Report) error {
+func checkOrder(r *verdict.Report) error {
 	for _, c := range r.Causes {
 		if !slices.IsSortedFunc(c.Steps, func(a, b explain.Action) int { return lossRank(a) - lossRank(b) }) {
 			return judge.C.Errorf("%q advises a loss before a step without one: %+v", c.Title, c.Steps)
@@ -35,7 +35,7 @@ func lossRank(a explain.Action) int {
 }
 
 // compareViews checks that `status`, `job` and the page name the first step of a verdict. That can only be judged if it lasts meanwhile.
-func (o *obeyer) compareViews(ctx context.Context, cl *admin.Client, r *problems.Report) error {
+func (o *obeyer) compareViews(ctx context.Context, cl *admin.Client, r *verdict.Report) error {
 	if r.Step == nil || r.Step.Do == o.compared {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (o *obeyer) checkStop(ctx context.Context, a explain.Action, h *hardware) (
 		return code == 0, nil
 	}
 	now, err := cl.Problems(ctx, true)
-	if err == nil && slices.ContainsFunc(now.Causes, func(c problems.Cause) bool { return slices.Contains(c.Steps, a) }) {
+	if err == nil && slices.ContainsFunc(now.Causes, func(c verdict.Cause) bool { return slices.Contains(c.Steps, a) }) {
 		if o.disagreements++; o.disagreements > 1 {
 			return false, judge.C.Errorf("can-stop refuses it: %s%s", stdout, stderr)
 		}

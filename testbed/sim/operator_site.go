@@ -202,7 +202,7 @@ func (s *site) state() string {
 	return text
 }
 
-func (s *site) openJob() *history.Job {
+func (s *site) openJob() *zkhistory.Job {
 	if j := s.history.Job(); j != nil && !j.Ended() {
 		return j
 	}

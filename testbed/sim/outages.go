@@ -14,7 +14,7 @@ import (
 // This file tells package judge about a partition that has no leader.
 
 // outageOf describes a partition with some online in-sync replicas, all of which work.
-func (l *look) outageOf(p history.Partition, online []int32) judge.Outage {
+func (l *look) outageOf(p zkhistory.Partition, online []int32) judge.Outage {
 	last, acknowledged := l.records.newest(p.ID)
 	o := judge.Outage{
 		Stayed:     !p.Known || slices.ContainsFunc(online, func(id int32) bool { return l.stayed(p.ID, id) || l.keptRunning(p.ID, id) }),
@@ -59,7 +59,7 @@ func (l *look) keptRunning(id partition.ID, broker int32) bool {
 
 // hasJustRegistered reports whether a replica may have more records whose broker has registered less than a minute ago, and accepts no
 // connections yet.
-func (l *look) hasJustRegistered(p history.Partition) bool {
+func (l *look) hasJustRegistered(p zkhistory.Partition) bool {
 	return slices.ContainsFunc(p.Replicas, func(id int32) bool {
 		b, online := l.registered[id]
 		return online && time.Since(b.Since) < waits.UnmeasuredLogMS*time.Millisecond &&
@@ -74,7 +74,7 @@ func (l *look) isBlank(broker int32) bool {
 	}
 	if _, known := l.blank[broker]; !known {
 		answers := func(id int32) bool { return l.brokers[id].works }
-		l.blank[broker] = !slices.ContainsFunc(l.partitions, func(p history.Partition) bool {
+		l.blank[broker] = !slices.ContainsFunc(l.partitions, func(p zkhistory.Partition) bool {
 			last, acknowledged := l.records.newest(p.ID)
 			return acknowledged && !p.Led() && slices.ContainsFunc(p.State.ISR, answers) && l.has(broker, p.ID, last)
 		})
@@ -83,7 +83,7 @@ func (l *look) isBlank(broker int32) bool {
 }
 
 // firstReturn returns when the first in-sync replica of an offline partition has registered.
-func (l *look) firstReturn(p history.Partition) time.Time {
+func (l *look) firstReturn(p zkhistory.Partition) time.Time {
 	returned := time.Now()
 	for _, id := range p.State.ISR {
 		if b, ok := l.registered[id]; ok && b.Since.Before(returned) {
@@ -99,11 +99,11 @@ func (l *look) firstReturn(p history.Partition) time.Time {
 }
 
 // isTakenOver reports whether a Baton has taken over the wait of a partition. It does not know the logs that its predecessor has measured.
-func (l *look) isTakenOver(p history.Partition) bool { return l.lastClaim().After(l.firstReturn(p)) }
+func (l *look) isTakenOver(p zkhistory.Partition) bool { return l.lastClaim().After(l.firstReturn(p)) }
 
 // sawLongerLog reports whether a replica that is offline now has newer or older records than the online ones, and was online after an
 // in-sync replica had returned. A replica in a failed log directory is offline, too.
-func (l *look) sawLongerLog(p history.Partition) bool {
+func (l *look) sawLongerLog(p zkhistory.Partition) bool {
 	type span struct{ start, end int64 }
 	returned, online, seen := l.firstReturn(p), span{start: math.MaxInt64}, span{start: math.MaxInt64}
 	add := func(s *span, id int32) {
@@ -123,7 +123,7 @@ func (l *look) sawLongerLog(p history.Partition) bool {
 
 // mayHaveMore reports whether a replica is in the ISR, or may have been until just before the leader failed. A Baton that has not been
 // active since then may take any replica for such a one.
-func (l *look) mayHaveMore(p history.Partition, broker int32) bool {
+func (l *look) mayHaveMore(p zkhistory.Partition, broker int32) bool {
 	failed := l.offlineSince(p) // the leader or its disk, or the first other in-sync replica
 	for _, id := range p.State.ISR {
 		for _, at := range l.conditions.Began(id, judge.Unregistered) {
@@ -142,7 +142,7 @@ func (l *look) mayHaveMore(p history.Partition, broker int32) bool {
 }
 
 // offlineSince returns since when the state of a partition has no leader, and the present if it has one.
-func (l *look) offlineSince(p history.Partition) time.Time {
+func (l *look) offlineSince(p zkhistory.Partition) time.Time {
 	l.records.mu.Lock()
 	defer l.records.mu.Unlock()
 	if from := l.records.offline[p.ID].from; !p.Led() && !from.IsZero() {

@@ -83,7 +83,7 @@ func (r *reports) onLoss(id partition.ID, record simbroker.Record, row *exemptio
 	r.givenUp[id] = append(r.givenUp[id], givenUp{record, row, time.Now()})
 }
 
-func (r *reports) onState(s history.State) {
+func (r *reports) onState(s zkhistory.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if isMarked(s) {
@@ -92,9 +92,9 @@ func (r *reports) onState(s history.State) {
 	}
 }
 
-func isMarked(s history.State) bool { return s.LostRecords || len(s.Damaged) > 0 }
+func isMarked(s zkhistory.State) bool { return s.LostRecords || len(s.Damaged) > 0 }
 
-func (r *reports) onTxn(x *zkserver.Txn) {
+func (r *reports) onTxn(x *simzk.Txn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range x.Changes {
@@ -141,7 +141,7 @@ func (r *reports) run(ctx context.Context) {
 	}
 }
 
-func (w *world) hasBegunToLead(p history.Partition) bool {
+func (w *world) hasBegunToLead(p zkhistory.Partition) bool {
 	if !p.Led() || w.machine(p.State.Leader) == nil || w.isPaused(p.State.Leader) {
 		return false
 	}
@@ -161,7 +161,7 @@ func (r *reports) areLogsIntact() bool {
 }
 
 // reportOf returns what a record says about the elections of a partition that have been made. Two in a row can lack the same records.
-func reportOf(p history.Partition, stored losses.Record) judge.Report {
+func reportOf(p zkhistory.Partition, stored losses.Record) judge.Report {
 	report := judge.Report{Uncompared: stored.HasMore()}
 	for _, e := range stored.List {
 		open := e.Election
@@ -178,7 +178,7 @@ func reportOf(p history.Partition, stored losses.Record) judge.Report {
 	return report
 }
 
-func (r *reports) judgeClaims(p history.Partition) {
+func (r *reports) judgeClaims(p zkhistory.Partition) {
 	intact := r.areLogsIntact()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -186,7 +186,7 @@ func (r *reports) judgeClaims(p history.Partition) {
 }
 
 // judgeSilence judges the records that were given up before the leader's election, as soon as they are reported or should be.
-func (r *reports) judgeSilence(p history.Partition) {
+func (r *reports) judgeSilence(p zkhistory.Partition) {
 	start := r.logStart(p.State.Leader, p.ID) // oldest_records.go judges the records before it
 	r.records.mu.Lock()
 	e, offline := r.records.elections[p.ID], r.records.offline[p.ID]

@@ -18,8 +18,8 @@ func TestEmptyLeftoverDoesNotReplaceAnEmptyLeader(t *testing.T) {
 		s.stepsOf("unknown-logs")
 		s.awaitLeader(0, 3)
 		s.logsAreOn(1, 2, 3)
-		s.refuses(unknown.Request{Action: unknown.Adopt}, "its unknown logs are empty")
-		s.resolve(unknown.Request{Action: unknown.Discard})
+		s.refuses(unknownlogs.Request{Action: unknownlogs.Adopt}, "its unknown logs are empty")
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Discard})
 		s.logsAreOn(1, 2)
 	})
 }

@@ -90,7 +90,7 @@ func (c *restored) holdersOf(id partition.ID) (brokers []int32) {
 }
 
 // hasAllLogs reports whether the in-sync replicas of a restored partition all have logs, which are not all empty beside one that is not.
-func (c *restored) hasAllLogs(p history.Partition) bool {
+func (c *restored) hasAllLogs(p zkhistory.Partition) bool {
 	holders := c.holdersOf(p.ID)
 	hasRecords := func(b int32) bool { return c.machine(b).b.LogEnd(p.ID) > 0 }
 	return p.Known && !slices.ContainsFunc(p.State.ISR, func(b int32) bool { return !slices.Contains(holders, b) }) &&

@@ -25,7 +25,7 @@ import (
 func (c *restored) obey(ctx context.Context) error {
 	defer c.afterRestore.Clear()
 	c.rejected = false
-	var causes []problems.Cause
+	var causes []verdict.Cause
 	failover := c.rng.IntN(3) == 0
 	for began, quiet := time.Now(), 0; quiet < 4 && c.broken() == nil; time.Sleep(3 * time.Second) {
 		c.checkLogs()
@@ -36,9 +36,9 @@ func (c *restored) obey(ctx context.Context) error {
 		if n == nil || slices.ContainsFunc(c.brokers, func(m *machine) bool { return !c.works(m) }) {
 			continue
 		}
-		verdict := n.Problems(ctx, 0, "")
-		causes = slices.DeleteFunc(verdict.Causes, func(x problems.Cause) bool { return x.Kind != "unknown-logs" && x.Kind != "restore-waits" })
-		if quiet++; len(causes) > 0 || !verdict.Sees() {
+		found := n.Problems(ctx, 0, "")
+		causes = slices.DeleteFunc(found.Causes, func(x verdict.Cause) bool { return x.Kind != "unknown-logs" && x.Kind != "restore-waits" })
+		if quiet++; len(causes) > 0 || !found.Sees() {
 			quiet = 0
 		}
 		if c.doFirstStep(ctx, n, causes, failover) {
@@ -49,7 +49,7 @@ func (c *restored) obey(ctx context.Context) error {
 	return c.broken()
 }
 
-func (c *restored) doFirstStep(ctx context.Context, n *node.Node, causes []problems.Cause, failover bool) (done bool) {
+func (c *restored) doFirstStep(ctx context.Context, n *node.Node, causes []verdict.Cause, failover bool) (done bool) {
 	for _, cause := range causes {
 		for _, step := range cause.Steps {
 			if c.do(ctx, n, step, failover) {
@@ -76,7 +76,7 @@ func (c *restored) do(ctx context.Context, n *node.Node, step explain.Action, fa
 	if err != nil || step.Loses && !c.isHarmless(r.Action, plan) {
 		return false
 	}
-	if r.Action == unknown.Adopt && step.Loses && c.removeDeletedTopics(plan) {
+	if r.Action == unknownlogs.Adopt && step.Loses && c.removeDeletedTopics(plan) {
 		return true
 	}
 	c.announce(r.Action, plan)
@@ -97,17 +97,17 @@ func (c *restored) do(ctx context.Context, n *node.Node, step explain.Action, fa
 }
 
 // isHarmless is the operator's answer to a warning.
-func (c *restored) isHarmless(action unknown.Action, plan unknown.Plan) bool {
+func (c *restored) isHarmless(action unknownlogs.Action, plan unknownlogs.Plan) bool {
 	// hasOnlyCopy reports whether a log has records that clients cannot read without it.
-	hasOnlyCopy := func(l unknown.Log) bool {
+	hasOnlyCopy := func(l unknownlogs.Log) bool {
 		p, _ := c.history.Partition(l.ID())
 		isNeeded := func(r simbroker.Record) bool { return c.has(l.Broker, l.ID(), r) }
 		return slices.ContainsFunc(c.records.needed(l.ID()), isNeeded) && (!c.isReadable(l.ID()) || p.State.Leader == l.Broker)
 	}
 	switch action {
-	case unknown.Discard:
+	case unknownlogs.Discard:
 		return !slices.ContainsFunc(plan.Logs, hasOnlyCopy)
-	case unknown.Adopt:
+	case unknownlogs.Adopt:
 		return slices.ContainsFunc(plan.Logs, hasOnlyCopy)
 	}
 	return false
@@ -115,7 +115,7 @@ func (c *restored) isHarmless(action unknown.Action, plan unknown.Plan) bool {
 
 // removeDeletedTopics is for the warning that an adoption may prefer the log of a deleted topic. The operator finds such logs by their
 // dates, and removes them by hand, because discard-logs would delete the others, too.
-func (c *restored) removeDeletedTopics(plan unknown.Plan) (removed bool) {
+func (c *restored) removeDeletedTopics(plan unknownlogs.Plan) (removed bool) {
 	for _, l := range plan.Logs {
 		if b := c.machine(l.Broker).b; b.HasLogOfDeletedTopic(l.ID()) && b.RemoveLeftover(l.ID()) {
 			c.trace.add("step: the log of %v on broker %d is removed by hand", l.ID(), l.Broker)
@@ -127,8 +127,8 @@ func (c *restored) removeDeletedTopics(plan unknown.Plan) (removed bool) {
 }
 
 // announce tells the judges what the operator has ordered.
-func (c *restored) announce(action unknown.Action, plan unknown.Plan) {
-	if action == unknown.Adopt {
+func (c *restored) announce(action unknownlogs.Action, plan unknownlogs.Plan) {
+	if action == unknownlogs.Adopt {
 		if c.count(seenAdoption, 1); c.way == fromUnnoticedFiles {
 			c.count(seenProof, 1)
 		}
@@ -149,12 +149,12 @@ func (c *restored) announce(action unknown.Action, plan unknown.Plan) {
 var idFile = regexp.MustCompile(`/(\w+)-(\d+)/partition\.metadata on broker (\d+)`)
 
 // requestOf fills in the command of a step. ok is false if that is no command about logs.
-func (c *restored) requestOf(step explain.Action) (r unknown.Request, ok bool) {
+func (c *restored) requestOf(step explain.Action) (r unknownlogs.Request, ok bool) {
 	words := strings.Fields(step.Command)
 	if len(words) < 3 || !strings.HasSuffix(words[1], "-logs") || words[2] == "--stop-waiting" {
 		return r, false
 	}
-	r = unknown.Request{Action: unknown.Action(strings.TrimSuffix(words[1], "-logs")), Topic: strings.TrimPrefix(words[2], "--all")}
+	r = unknownlogs.Request{Action: unknownlogs.Action(strings.TrimSuffix(words[1], "-logs")), Topic: strings.TrimPrefix(words[2], "--all")}
 	if slices.Contains(words, "--topic-config") {
 		r.Settings = map[string]string{}
 	}

@@ -60,7 +60,7 @@ type restored struct {
 	leftBehind []leftover
 	rejected   bool // a new replica waits for the operator
 
-	later       history.Partition        // of laterTopic before the last restore; it has no replicas if there was none
+	later       zkhistory.Partition      // of laterTopic before the last restore; it has no replicas if there was none
 	laterID     string                   // likewise
 	kept        map[int32][]partition.ID // the logs on each broker at the last restore, until the operator discards them
 	passedOver  []replicaOn              // the logs among them whose records the leftovers have cost
@@ -71,7 +71,7 @@ type restored struct {
 type backup struct {
 	tree       tree
 	batons     *zkstore.Backup
-	partitions []history.Partition // when the copy began, and when it ended
+	partitions []zkhistory.Partition // when the copy began, and when it ended
 }
 
 func runRestore(cfg Config) Result {
@@ -177,7 +177,7 @@ func (c *restored) restore(ctx context.Context) error {
 	for _, b := range c.batons {
 		c.killBaton(b)
 	}
-	for (len(c.history.Brokers()) > 0 || c.history.Role().Holder != history.NoLeader) && ctx.Err() == nil {
+	for (len(c.history.Brokers()) > 0 || c.history.Role().Holder != zkhistory.NoLeader) && ctx.Err() == nil {
 		time.Sleep(time.Second)
 	}
 	time.Sleep(sessionTime)

@@ -28,7 +28,7 @@ import (
 type cluster struct {
 	t          *testing.T
 	net        *simbroker.Memory
-	server     *zkserver.Server
+	server     *simzk.Server
 	zk         *zk.Conn
 	brokers    map[int32]*simbroker.Broker
 	nodes      int // number of Batons ever started

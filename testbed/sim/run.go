@@ -30,7 +30,7 @@ type Findings struct {
 // runLimit ends a run that hangs. The longest ones have a disaster, or a night with automatic repair.
 const runLimit = time.Hour
 
-// play runs the schedule of a family of seeds under all judges. The rules of package history, and those for lost records, sent states and
+// play runs the schedule of a family of seeds under all judges. The rules of package zkhistory, and those for lost records, sent states and
 // journals also hold in each other run.
 func (w *world) play(schedule func(context.Context) error) Result {
 	return w.run(func(ctx context.Context) error {

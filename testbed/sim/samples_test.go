@@ -104,8 +104,8 @@ func (c powerFailure) awaitISR(size int) int64 {
 		}
 		return leader != ""
 	})
-	wanted := []measure.Wanted{{Addr: leader, Logs: []measure.Partition{{ID: id, Epoch: 1 << 20}}}}
-	got := measure.Measurer{Dial: c.net.Host(client).Dial}.Measure(context.Background(), wanted)[0][0]
+	wanted := []replicalogs.Wanted{{Addr: leader, Logs: []replicalogs.Partition{{ID: id, Epoch: 1 << 20}}}}
+	got := replicalogs.Measurer{Dial: c.net.Host(client).Dial}.Measure(context.Background(), wanted)[0][0]
 	if got.Log == nil {
 		c.t.Fatal(got.Silent)
 	}

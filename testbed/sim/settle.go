@@ -159,7 +159,7 @@ func (w *world) checkMetadata(m *machine, controller int32) error {
 }
 
 // checkLogs checks that a broker has the logs of its replicas and no others.
-func (w *world) checkLogs(m *machine, mem simbroker.Knowledge, ps []history.Partition) error {
+func (w *world) checkLogs(m *machine, mem simbroker.Knowledge, ps []zkhistory.Partition) error {
 	if len(mem.Futures) > 0 {
 		return judge.B.Errorf("moves the logs of %v between its directories", mem.Futures)
 	}

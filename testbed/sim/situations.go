@@ -358,7 +358,7 @@ func (w *world) oldStates(ctx context.Context, r *rand.Rand) {
 		return
 	}
 	defer conn.Close()
-	old, before := map[string][]byte{}, map[string]history.Partition{}
+	old, before := map[string][]byte{}, map[string]zkhistory.Partition{}
 	for n := range int32(partitions) {
 		path := fmt.Sprintf("/brokers/topics/%s/partitions/%d/state", topicName, n)
 		before[path], _ = w.history.Partition(partition.ID{Topic: topicName, Number: n})
@@ -376,7 +376,7 @@ func (w *world) oldStates(ctx context.Context, r *rand.Rand) {
 	for _, b := range w.batons {
 		w.killBaton(b)
 	}
-	for end := time.Now().Add(within); w.history.Role().Holder != history.NoLeader && time.Now().Before(end); {
+	for end := time.Now().Add(within); w.history.Role().Holder != zkhistory.NoLeader && time.Now().Before(end); {
 		time.Sleep(sampleEvery)
 	}
 	// An old ISR can name a replica that has lost records since, or whose log a reassignment has deleted. Nothing shows that if only the

@@ -181,12 +181,12 @@ func (s *stalling) checkNote(_ int32, n api.Note) {
 	}
 }
 
-func (s *stalling) verdict(ctx context.Context) problems.Report {
+func (s *stalling) verdict(ctx context.Context) verdict.Report {
 	return s.batons[0].node.Problems(ctx, 0, "")
 }
 
 func (s *stalling) namesStall(ctx context.Context) bool {
-	return slices.ContainsFunc(s.verdict(ctx).Causes, func(c problems.Cause) bool { return c.Kind == "broker-stalled" })
+	return slices.ContainsFunc(s.verdict(ctx).Causes, func(c verdict.Cause) bool { return c.Kind == "broker-stalled" })
 }
 
 func (s *stalling) await(what string, limit time.Duration, holds func() bool) error {
@@ -206,7 +206,7 @@ func (s *stalling) await(what string, limit time.Duration, holds func() bool) er
 func (s *stalling) awaitWrites() error {
 	began := time.Now()
 	return s.await("all partitions accept writes", 5*time.Minute, func() bool {
-		return !slices.ContainsFunc(s.history.Partitions(), func(p history.Partition) bool { return s.records.lastWrite(p.ID).Before(began) })
+		return !slices.ContainsFunc(s.history.Partitions(), func(p zkhistory.Partition) bool { return s.records.lastWrite(p.ID).Before(began) })
 	})
 }
 
@@ -235,7 +235,7 @@ func (s *stalling) obey(ctx context.Context) (err error) {
 }
 
 func (s *stalling) isInNoISR() bool {
-	return !slices.ContainsFunc(s.history.Partitions(), func(p history.Partition) bool { return slices.Contains(p.State.ISR, s.x.id) })
+	return !slices.ContainsFunc(s.history.Partitions(), func(p zkhistory.Partition) bool { return slices.Contains(p.State.ISR, s.x.id) })
 }
 
 // leadsAlone reports whether x has shrunk the ISR of its partition to itself, and Baton could not refuse that.

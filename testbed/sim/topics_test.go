@@ -255,7 +255,7 @@ func TestARemovedTopicIsCreatedByRequest(t *testing.T) {
 		}
 		s.must(s.brokers[3].Start(s.t.Context()))
 		s.awaitUnknown("t-0 on brokers 1, 2 and 3")
-		s.resolve(unknown.Request{Action: unknown.Discard, Topic: "t"})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Discard, Topic: "t"})
 		s.awaitHealth()
 		s.awaitLeader(0)
 		s.produce("t", 0, "new")
@@ -319,7 +319,7 @@ func TestATopicThatABatonDoesNotKnowMeetsOldLogs(t *testing.T) {
 			return []string{"a", "b"}
 		},
 		"the logs are discarded": func(s *topics, _ string) []string {
-			s.resolve(unknown.Request{Action: unknown.Discard, Topic: "t"})
+			s.resolve(unknownlogs.Request{Action: unknownlogs.Discard, Topic: "t"})
 			s.client.PurgeTopicsFromClient("t")
 			return []string{"b"}
 		},

@@ -32,7 +32,7 @@ func (t *trace) text() string {
 }
 
 // txn adds a ZooKeeper transaction.
-func (t *trace) txn(x *zkserver.Txn) {
+func (t *trace) txn(x *simzk.Txn) {
 	var parts []string
 	for _, c := range x.Changes {
 		data := string(c.Data)

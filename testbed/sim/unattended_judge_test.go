@@ -125,7 +125,7 @@ func (u *unattended) isTheCause(broker int32) bool {
 func (u *unattended) hasTooManyFailures() bool {
 	working, failed := 0, 0
 	for _, m := range u.brokers {
-		hosts := func(p history.Partition) bool { return slices.Contains(p.Replicas, m.id) }
+		hosts := func(p zkhistory.Partition) bool { return slices.Contains(p.Replicas, m.id) }
 		if !u.dead[m] && !u.isStalled(m) {
 			working++
 		} else if slices.ContainsFunc(u.history.Partitions(), hosts) {
@@ -136,7 +136,7 @@ func (u *unattended) hasTooManyFailures() bool {
 }
 
 // placeFor returns a broker that can replace a replica without making the racks less even, or nil. It may be getting a copy already.
-func (u *unattended) placeFor(p history.Partition, lost int32) *machine {
+func (u *unattended) placeFor(p zkhistory.Partition, lost int32) *machine {
 	uncounted := p.Adding
 	if keepsOldReplica(p) { // the complete copy counts for its rack, and the old replica is a spare
 		uncounted = p.Removing
@@ -182,7 +182,7 @@ func (u *unattended) untidy() error {
 
 // keepsOldReplica reports whether a reassignment has all its copies, and its end would cost an in-sync replica beside a lost one.
 // If a job has left such a replica behind, it also stays when it fails later.
-func keepsOldReplica(p history.Partition) bool {
+func keepsOldReplica(p zkhistory.Partition) bool {
 	a := jobrules.Assignment{Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing}
 	inSync, target := isr.Set(p.State.ISR), isr.Set(a.Target())
 	return a.KeepsSpares(inSync) || isr.Set(p.Adding).SubsetOf(inSync) && !target.SubsetOf(inSync) && !inSync.SubsetOf(target)
@@ -198,7 +198,7 @@ func (u *unattended) unrelieved() error {
 	if space == nil || space[0].Used-space[0].Deleted < nightDirBytes/100*fullPercent {
 		return nil
 	}
-	logs := slices.DeleteFunc(u.history.Partitions(), func(p history.Partition) bool {
+	logs := slices.DeleteFunc(u.history.Partitions(), func(p zkhistory.Partition) bool {
 		return !slices.Contains(p.Replicas, m.id) || m.b.DirOf(p.ID.Topic, p.ID.Number) != 0
 	})
 	if int64(len(logs))*u.logBytes >= nightDirBytes/100 {

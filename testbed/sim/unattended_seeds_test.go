@@ -101,7 +101,7 @@ func (u *unattended) rackOf(broker int32) int32 {
 }
 
 // follow is called for each transaction of ZooKeeper.
-func (u *unattended) follow(x *zkserver.Txn) {
+func (u *unattended) follow(x *simzk.Txn) {
 	for _, c := range x.Changes {
 		var head struct {
 			Data struct {

@@ -53,7 +53,7 @@ func newRecoveryWorld(seed uint64) *recoveryWorld {
 }
 
 // waitFor waits in fake time.
-func (w *recoveryWorld) waitFor(what string, within time.Duration, ok func([]history.Partition) bool) error {
+func (w *recoveryWorld) waitFor(what string, within time.Duration, ok func([]zkhistory.Partition) bool) error {
 	for start := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		if err := w.broken(); err != nil {
 			return err
@@ -68,9 +68,9 @@ func (w *recoveryWorld) waitFor(what string, within time.Duration, ok func([]his
 	}
 }
 
-func all(is func(history.State) bool) func([]history.Partition) bool {
-	return func(ps []history.Partition) bool {
-		return !slices.ContainsFunc(ps, func(p history.Partition) bool { return !is(p.State) })
+func all(is func(zkhistory.State) bool) func([]zkhistory.Partition) bool {
+	return func(ps []zkhistory.Partition) bool {
+		return !slices.ContainsFunc(ps, func(p zkhistory.Partition) bool { return !is(p.State) })
 	}
 }
 
@@ -83,8 +83,8 @@ func (w *recoveryWorld) runRecovery(ctx context.Context) error {
 		time.Sleep(time.Duration(1+w.rng.IntN(4)) * time.Second)
 		w.crash(w.brokers[at], noLoss)
 		left := 2 - i
-		if err := w.waitFor("the ISR to shrink", time.Minute, all(func(s history.State) bool {
-			return len(s.ISR) == max(left, 1) && (s.Leader == history.NoLeader) == (left == 0)
+		if err := w.waitFor("the ISR to shrink", time.Minute, all(func(s zkhistory.State) bool {
+			return len(s.ISR) == max(left, 1) && (s.Leader == zkhistory.NoLeader) == (left == 0)
 		})); err != nil {
 			return err
 		}
@@ -108,7 +108,7 @@ func (w *recoveryWorld) runRecovery(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := w.waitFor("leaders", 2*time.Minute, all(func(s history.State) bool { return s.Leader != history.NoLeader })); err != nil {
+	if err := w.waitFor("leaders", 2*time.Minute, all(func(s zkhistory.State) bool { return s.Leader != zkhistory.NoLeader })); err != nil {
 		return err
 	}
 	if early := time.Since(lost); early < 55*time.Second {
@@ -125,7 +125,7 @@ func (w *recoveryWorld) runRecovery(ctx context.Context) error {
 		}
 	}
 	w.heal(ctx)
-	return w.waitFor("the cluster to be healthy", time.Minute, func([]history.Partition) bool {
+	return w.waitFor("the cluster to be healthy", time.Minute, func([]zkhistory.Partition) bool {
 		for _, m := range w.brokers {
 			w.restart(ctx, m)
 		}
@@ -134,16 +134,16 @@ func (w *recoveryWorld) runRecovery(ctx context.Context) error {
 }
 
 // logs returns the measured logs of each partition on some brokers, by partition number.
-func (w *recoveryWorld) logs(ctx context.Context, of []*machine) ([][]measure.Measured, error) {
-	var wanted []measure.Wanted
+func (w *recoveryWorld) logs(ctx context.Context, of []*machine) ([][]replicalogs.Measured, error) {
+	var wanted []replicalogs.Wanted
 	for _, m := range of {
-		x := measure.Wanted{Broker: m.b.ID(), Addr: m.host + ":9092"}
+		x := replicalogs.Wanted{Broker: m.b.ID(), Addr: m.host + ":9092"}
 		for n := range int32(partitions) {
-			x.Logs = append(x.Logs, measure.Partition{ID: partition.ID{Topic: topicName, Number: n}, Epoch: 1 << 20})
+			x.Logs = append(x.Logs, replicalogs.Partition{ID: partition.ID{Topic: topicName, Number: n}, Epoch: 1 << 20})
 		}
 		wanted = append(wanted, x)
 	}
-	out := measure.Measurer{Dial: w.net.Host(client).Dial}.Measure(ctx, wanted)
+	out := replicalogs.Measurer{Dial: w.net.Host(client).Dial}.Measure(ctx, wanted)
 	for i, logs := range out {
 		for _, l := range logs {
 			if l.Log == nil {

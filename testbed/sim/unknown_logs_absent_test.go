@@ -25,9 +25,9 @@ func (s *topics) causesHave(text string) {
 	}
 }
 
-func (s *topics) planNotes(action unknown.Action, text string) {
+func (s *topics) planNotes(action unknownlogs.Action, text string) {
 	s.t.Helper()
-	plan, err := s.baton.ResolveLogs(s.t.Context(), unknown.Request{Action: action}, operator)
+	plan, err := s.baton.ResolveLogs(s.t.Context(), unknownlogs.Request{Action: action}, operator)
 	if err != nil || !strings.Contains(fmt.Sprint(plan.Notes), text) {
 		s.t.Fatalf("the plan should note %q: %v, %v", text, plan.Notes, err)
 	}
@@ -59,9 +59,9 @@ func TestUnknownLogsOnlyOnAMissingBroker(t *testing.T) {
 				s.produce("u", 0, "b")
 				s.restore(func() { s.assign(replicas, "") }, 1)
 				if s.logsAreOn(); replicas != "[2,3]" {
-					s.planNotes(unknown.StopWaiting, "a log of t-0. Such a partition stays offline")
+					s.planNotes(unknownlogs.StopWaiting, "a log of t-0. Such a partition stays offline")
 				}
-				s.resolve(unknown.Request{Action: unknown.StopWaiting})
+				s.resolve(unknownlogs.Request{Action: unknownlogs.StopWaiting})
 				s.await("a leader of the partition that has a log", s.hasLeader("u"))
 				s.must(s.brokers[2].Start(s.t.Context()))
 				s.logsAreOn()
@@ -80,7 +80,7 @@ func TestUnknownLogsOnlyOnAMissingBroker(t *testing.T) {
 				}
 				if s.must(s.brokers[3].Start(s.t.Context())); replicas == "[1]" {
 					s.awaitUnknown("t-0 on broker 3")
-					s.resolve(unknown.Request{Action: unknown.Adopt})
+					s.resolve(unknownlogs.Request{Action: unknownlogs.Adopt})
 				}
 				s.awaitHealth()
 				s.expect("t", 0, "a")
@@ -110,7 +110,7 @@ func (s *topics) replaced() {
 func TestUnknownLogsOfAFormerLeaderAreDiscarded(t *testing.T) {
 	withTopics(t, func(s *topics) {
 		s.replaced()
-		s.resolve(unknown.Request{Action: unknown.Discard})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Discard})
 		s.awaitHealth()
 		s.expect("t", 0, "old")
 	})
@@ -120,7 +120,7 @@ func TestUnknownLogsAreNotAdoptedInACircle(t *testing.T) {
 	withTopics(t, func(s *topics) {
 		s.replaced()
 		s.causesHave("[{Copy these logs")
-		s.resolve(unknown.Request{Action: unknown.Discard})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Discard})
 		s.await("the end of the alarms", func() bool {
 			st, err := s.baton.Status(s.t.Context())
 			return err == nil && !strings.Contains(fmt.Sprint(s.causesText(), st.Alarms), "rejects t-0")
@@ -134,7 +134,7 @@ func (s *topics) withoutThird(order func()) {
 	s.produce("t", 0, "a")
 	s.restore(order, 1, 2)
 	s.logsAreOn(1)
-	s.resolve(unknown.Request{Action: unknown.StopWaiting})
+	s.resolve(unknownlogs.Request{Action: unknownlogs.StopWaiting})
 }
 
 func TestUnknownLogsOfAMissingBrokerDelayAReassignment(t *testing.T) {
@@ -155,9 +155,9 @@ func TestUnknownLogsOfAMissingBrokerDelayAReassignment(t *testing.T) {
 func TestUnknownLogsOfAMissingBrokerAreNotDiscarded(t *testing.T) {
 	withTopics(t, func(s *topics) {
 		s.withoutThird(func() { s.put("/admin/delete_topics/t", "") })
-		s.refuses(unknown.Request{Action: unknown.Discard}, "Start broker 3")
+		s.refuses(unknownlogs.Request{Action: unknownlogs.Discard}, "Start broker 3")
 		s.forgetThird()
-		s.resolve(unknown.Request{Action: unknown.Discard})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Discard})
 		s.logsAreOn()
 	})
 }
@@ -170,7 +170,7 @@ func TestUnknownLogsInAFailedDirectoryAreNotDiscarded(t *testing.T) {
 		s.restore(func() { s.put("/admin/delete_topics/t", "") }, 1, 2, 3)
 		s.awaitUnknown("t-0 on brokers 1 and 3")
 		s.must(s.brokers[3].FailDir(s.brokers[3].DirOf("t", 0)))
-		s.refuses(unknown.Request{Action: unknown.Discard}, "Start broker 3")
+		s.refuses(unknownlogs.Request{Action: unknownlogs.Discard}, "Start broker 3")
 	})
 }
 
@@ -182,7 +182,7 @@ func TestUnknownLogsOfANewerTopicBesideAMissingBroker(t *testing.T) {
 		adopt := adoptionOf(s.topicID())
 		s.restore(s.remove, 1, 2)
 		s.logsAreOn(2)
-		s.resolve(unknown.Request{Action: unknown.StopWaiting})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.StopWaiting})
 		s.causesHave("An offline broker may have longer logs")
 		plan, err := s.baton.ResolveLogs(s.t.Context(), adopt, operator)
 		if err != nil || !strings.Contains(fmt.Sprint(plan.Notes), "Topic t may have longer logs on broker 3") {
@@ -201,9 +201,9 @@ func TestUnknownLogsWithTwoHistories(t *testing.T) {
 		s.besideLeftover("b")
 		s.restore(func() { s.brokers[2].Disk().Replace(0) }, 1, 2, 3)
 		s.awaitUnknown("t-0 on broker 3")
-		s.planNotes(unknown.Adopt, "t-0 has records on broker 1, and also on broker 3")
+		s.planNotes(unknownlogs.Adopt, "t-0 has records on broker 1, and also on broker 3")
 		s.must(s.brokers[1].FailDir(s.brokers[1].DirOf("t", 0)))
-		s.planNotes(unknown.Adopt, "t-0 may have other records on broker 1")
+		s.planNotes(unknownlogs.Adopt, "t-0 may have other records on broker 1")
 	})
 }
 
@@ -213,11 +213,11 @@ func TestUnknownLogsOfAForgottenBrokerAreNotAwaited(t *testing.T) {
 		s.restore(func() {}, 1)
 		s.logsAreOn(1)
 		s.forgetThird()
-		s.resolve(unknown.Request{Action: unknown.StopWaiting})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.StopWaiting})
 		s.put("/brokers/ids/3", `{"version":4,"endpoints":["PLAINTEXT://nowhere:9092"],"host":"nowhere","port":9092,`+
 			`"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}`)
 		time.Sleep(time.Minute)
-		s.refuses(unknown.Request{Action: unknown.StopWaiting}, "no election waits")
+		s.refuses(unknownlogs.Request{Action: unknownlogs.StopWaiting}, "no election waits")
 		s.create("u", []int32{1})
 	})
 }

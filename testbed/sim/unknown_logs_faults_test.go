@@ -41,16 +41,16 @@ func TestUnknownLogsOutlastAnInterruptedAdoption(t *testing.T) {
 				s.moved(noticed)
 				_, role, err := s.zk.Get("/controller")
 				s.must(err)
-				s.server.Inject(zkserver.Fault{Session: role.EphemeralOwner, Op: jute.OpMulti, Skip: writes, Times: 1, Do: zkserver.Expire})
+				s.server.Inject(simzk.Fault{Session: role.EphemeralOwner, Op: jute.OpMulti, Skip: writes, Times: 1, Do: simzk.Expire})
 				for range 2 { // the first one is interrupted, and the second one may find nothing to do
-					_, _ = resolveLogs(s.t.Context(), s.baton.Node, unknown.Request{Action: unknown.Adopt})
+					_, _ = resolveLogs(s.t.Context(), s.baton.Node, unknownlogs.Request{Action: unknownlogs.Adopt})
 					time.Sleep(20 * time.Second)
 				}
 				if end := s.brokers[3].LogEnd(partition.ID{Topic: "t"}); end != 1 {
 					s.t.Fatalf("the adopted log ends at %d, and the state is %s", end, s.state("t", 0))
 				}
 				if s.baton.Problems(s.t.Context(), 0, "").Kinds["restore-waits"] != "" {
-					s.resolve(unknown.Request{Action: unknown.StopWaiting})
+					s.resolve(unknownlogs.Request{Action: unknownlogs.StopWaiting})
 					time.Sleep(20 * time.Second)
 				}
 				if s.baton.Problems(s.t.Context(), 0, "").Kinds["replicas-lost-records"] != "" { // the ISR is still that of the backup
@@ -72,7 +72,7 @@ func TestUnknownLogsDoNotReplaceAnOfflineISR(t *testing.T) {
 		s.client.PurgeTopicsFromClient("t")
 		s.produce("t", 0, "b")
 		advised{cluster: s.cluster}.crash(1, 2)
-		s.refuses(unknown.Request{Action: unknown.Adopt}, "t-0 is left out")
+		s.refuses(unknownlogs.Request{Action: unknownlogs.Adopt}, "t-0 is left out")
 	})
 }
 
@@ -104,7 +104,7 @@ func TestUnknownLogsOfBrokersThatKeptRunning(t *testing.T) {
 		s.startBaton(firstBaton + 1)
 		s.logsAreOn(3)
 		s.awaitUnknown("t-0 on broker 3")
-		s.resolve(unknown.Request{Action: unknown.Adopt})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Adopt})
 		s.awaitHealth()
 		s.expect("t", 0, "a")
 		if now := s.state("u", 0); now != unmoved {

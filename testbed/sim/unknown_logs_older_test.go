@@ -45,7 +45,7 @@ func TestOlderUnknownLogDoesNotKeepAPartitionOffline(t *testing.T) {
 		if steps := s.stepsOf("unknown-logs"); steps[0].Command != "" || strings.Contains(fmt.Sprint(steps), "adopt-logs") {
 			s.t.Errorf("no step should adopt the leftover: %v", steps)
 		}
-		s.refuses(unknown.Request{Action: unknown.Adopt}, "left out")
+		s.refuses(unknownlogs.Request{Action: unknownlogs.Adopt}, "left out")
 		// The next Baton does not have the lists of brokers 1 and 2, and needs them after an outage.
 		time.Sleep(15 * time.Second)
 		s.nextBaton()
@@ -58,7 +58,7 @@ func TestOlderUnknownLogDoesNotKeepAPartitionOffline(t *testing.T) {
 		s.awaitLeader(0, 3)
 		s.logsAreOn(1, 2, 3)
 		s.expect("t", 0, "b", "c")
-		s.resolve(unknown.Request{Action: unknown.Discard})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Discard})
 		s.awaitHealth()
 		s.logsAreOn(1, 2)
 	})
@@ -72,7 +72,7 @@ func TestUnknownLogBesideEmptyReplicasIsAwaited(t *testing.T) {
 		if steps := s.stepsOf("unknown-logs"); s.hasLeader("t")() || steps[0].Command != "baton adopt-logs t" || steps[0].Loses {
 			s.t.Fatalf("the state is %s, and the steps are %v", s.state("t", 0), steps)
 		}
-		s.resolve(unknown.Request{Action: unknown.Adopt})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Adopt})
 		s.awaitHealth()
 		s.expect("t", 0, "a")
 	})
@@ -83,7 +83,7 @@ func TestCancelledDeletionDoesNotAdoptALeftover(t *testing.T) {
 		s.besideLeftover("b")
 		s.restore(func() { s.put("/admin/delete_topics/t", "") }, 1, 2, 3)
 		s.awaitUnknown("from the backup would delete")
-		s.resolve(unknown.Request{Action: unknown.Adopt})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Adopt})
 		s.awaitLeader(0, 3)
 		s.logsAreOn(1, 2, 3)
 		if s.expect("t", 0, "b"); !strings.Contains(s.get(topicPath), `"0":[1,2]`) {
@@ -117,7 +117,7 @@ func TestLeftoverOfADeletedTopicDoesNotReplaceAWorkingOne(t *testing.T) {
 		if s.must(err); len(plan.AtStake) != 1 || !plan.AtStake[0].Certain || plan.AtStake[0].Bytes == 0 {
 			s.t.Errorf("the plan should put t-0 at stake: %+v", plan)
 		}
-		s.resolve(unknown.Request{Action: unknown.Discard})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Discard})
 		s.awaitHealth()
 		s.expect("t", 0, "new")
 	})
@@ -208,7 +208,7 @@ func TestVerdictSavesTheLogsOfALateBrokerBeforeItStarts(t *testing.T) {
 		if s.must(err); len(plan.AtStake) != 1 || plan.AtStake[0].Risk != "missing-records" {
 			s.t.Errorf("broker 1 may have more than the restored ISR says: %+v", plan.AtStake)
 		}
-		s.resolve(unknown.Request{Action: unknown.StopWaiting})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.StopWaiting})
 		s.awaitLeader(0, 1)
 		s.stepsOf("records-lost")
 		if first := s.stepsOf("brokers-offline")[0]; !strings.Contains(first.Then, "first copy the logs of broker 1") {

@@ -31,7 +31,7 @@ var restoreSteps = []firstStep{
 		s.restore(func() { s.assign("[3]", "") }, 1, 2, 3)
 		s.awaitUnknown("t-0 on brokers 1 and 2")
 		c.says(s.baton, "baton adopt-logs t")
-		s.resolve(unknown.Request{Action: unknown.Adopt, Topic: "t"})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Adopt, Topic: "t"})
 		c.ends(s.baton)
 		s.expect("t", 0, "record")
 	}},
@@ -89,13 +89,13 @@ func (s *topics) awaitHealth() {
 	}
 }
 
-func (s *topics) resolve(r unknown.Request) {
+func (s *topics) resolve(r unknownlogs.Request) {
 	s.t.Helper()
 	_, err := resolveLogs(s.t.Context(), s.baton.Node, r)
 	s.must(err)
 }
 
-func (s *topics) refuses(r unknown.Request, why string) {
+func (s *topics) refuses(r unknownlogs.Request, why string) {
 	s.t.Helper()
 	if _, err := s.baton.ResolveLogs(s.t.Context(), r, operator); err == nil || !strings.Contains(err.Error(), why) {
 		s.t.Fatalf("%+v should be refused with %q: %v", r, why, err)
@@ -114,8 +114,8 @@ func (s *topics) logsAreOn(want ...int32) {
 }
 
 // adoptionOf takes the field of a topic's znode that has its id.
-func adoptionOf(idField string) unknown.Request {
-	return unknown.Request{Action: unknown.Adopt, Topic: "t", TopicID: strings.Split(idField, `"`)[3],
+func adoptionOf(idField string) unknownlogs.Request {
+	return unknownlogs.Request{Action: unknownlogs.Adopt, Topic: "t", TopicID: strings.Split(idField, `"`)[3],
 		Settings: map[string]string{"retention.ms": "-1"}}
 }
 
@@ -141,9 +141,9 @@ func TestUnknownLogsOfATopicThatTheBackupLacks(t *testing.T) {
 					s.explains("t", "ZooKeeper was restored")
 				}
 				s.logsAreOn(1, 2)
-				s.refuses(unknown.Request{Action: unknown.Adopt, Topic: "t"}, "default retention")
-				s.refuses(unknown.Request{Action: unknown.Adopt, Topic: "t", Settings: adopt.Settings}, "t-0/partition.metadata")
-				s.refuses(unknown.Request{Action: unknown.Discard, Topic: "t", Approved: "another plan"}, "have changed")
+				s.refuses(unknownlogs.Request{Action: unknownlogs.Adopt, Topic: "t"}, "default retention")
+				s.refuses(unknownlogs.Request{Action: unknownlogs.Adopt, Topic: "t", Settings: adopt.Settings}, "t-0/partition.metadata")
+				s.refuses(unknownlogs.Request{Action: unknownlogs.Discard, Topic: "t", Approved: "another plan"}, "have changed")
 				s.resolve(adoptionOf(topicIDField.FindString(autoCreated))) // a wrong id costs no record
 				s.awaitUnknown("t-0, t-1 on brokers 1, 2 and 3: the log has another topic id")
 				s.resolve(adopt)
@@ -178,7 +178,7 @@ func TestUnknownLogsOfAMovedPartition(t *testing.T) {
 			}
 			s.must(s.brokers[3].Start(s.t.Context()))
 			time.Sleep(5 * time.Second)
-			s.resolve(unknown.Request{Action: unknown.Adopt})
+			s.resolve(unknownlogs.Request{Action: unknownlogs.Adopt})
 			s.awaitHealth()
 			s.expect("t", 0, "a")
 			s.expect("t", 1, "b")
@@ -192,8 +192,8 @@ func TestUnknownLogsAreNotAwaitedAgain(t *testing.T) {
 		s.produce("t", 0, "a")
 		s.restore(func() {}, 1, 2)
 		s.awaitState(`"leader":-1`, "t")
-		s.refuses(unknown.Request{Action: unknown.Discard}, "broker 3 are not known")
-		s.resolve(unknown.Request{Action: unknown.StopWaiting})
+		s.refuses(unknownlogs.Request{Action: unknownlogs.Discard}, "broker 3 are not known")
+		s.resolve(unknownlogs.Request{Action: unknownlogs.StopWaiting})
 		if !s.within(5*time.Second, s.hasLeader("t")) {
 			s.t.Fatal("the comparison waits for broker 3 once more")
 		}
@@ -234,7 +234,7 @@ func TestLateReplicaFollowsAfterARestore(t *testing.T) {
 			s.baton = s.start(fmt.Sprint("node.id=", firstBaton+int32(s.nodes)), "inter.broker.protocol.version=3.9")
 			c.run(1, 3)
 			s.awaitState(`"leader":-1`, "t")
-			s.resolve(unknown.Request{Action: unknown.StopWaiting})
+			s.resolve(unknownlogs.Request{Action: unknownlogs.StopWaiting})
 			s.awaitState(`"leader":1`, "t")
 			s.produce("t", 0, "b")
 			if late.frozen {
@@ -261,11 +261,11 @@ func TestUnknownLogsOutlastRestoredOrders(t *testing.T) {
 	}
 	for _, c := range []struct {
 		order  func(*topics)
-		action unknown.Action
+		action unknownlogs.Action
 		left   []int32
 	}{
-		{deletion, unknown.Adopt, []int32{1, 2}}, {deletion, unknown.Discard, nil},
-		{reassignment, unknown.Adopt, []int32{1, 2}}, {reassignment, unknown.Discard, []int32{1}},
+		{deletion, unknownlogs.Adopt, []int32{1, 2}}, {deletion, unknownlogs.Discard, nil},
+		{reassignment, unknownlogs.Adopt, []int32{1, 2}}, {reassignment, unknownlogs.Discard, []int32{1}},
 	} {
 		withTopics(t, func(s *topics) {
 			s.create("t", []int32{1, 2})
@@ -275,7 +275,7 @@ func TestUnknownLogsOutlastRestoredOrders(t *testing.T) {
 			s.logsAreOn(1, 2)
 			s.nextBaton()
 			s.logsAreOn(1, 2)
-			s.resolve(unknown.Request{Action: c.action, Topic: "t"})
+			s.resolve(unknownlogs.Request{Action: c.action, Topic: "t"})
 			s.logsAreOn(c.left...)
 			if s.awaitHealth(); c.left != nil {
 				s.expect("t", 0, "a")
@@ -291,15 +291,15 @@ func TestUnknownLogOfARestoredReassignmentComesLate(t *testing.T) {
 		s.produce("t", 0, "a")
 		s.restore(func() { s.assign("[1,2]", `,"adding_replicas":{"0":[1]},"removing_replicas":{"0":[2]}`) }, 1, 3)
 		s.awaitState(`"leader":-1`, "t")
-		s.resolve(unknown.Request{Action: unknown.StopWaiting})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.StopWaiting})
 		s.awaitState(`"leader":1`, "t")
 		s.must(s.brokers[2].Start(s.t.Context()))
 		s.await("the advice to copy the log", func() bool {
 			return strings.Contains(fmt.Sprint(s.baton.Problems(s.t.Context(), 0, "").Causes), "[{Copy these logs")
 		})
-		s.refuses(unknown.Request{Action: unknown.Adopt, Topic: "t"}, "then run `baton discard-logs`")
+		s.refuses(unknownlogs.Request{Action: unknownlogs.Adopt, Topic: "t"}, "then run `baton discard-logs`")
 		s.logsAreOn(1, 2)
-		s.resolve(unknown.Request{Action: unknown.Discard, Topic: "t"})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Discard, Topic: "t"})
 		s.awaitHealth()
 		s.logsAreOn(1)
 		s.expect("t", 0, "a")
@@ -318,7 +318,7 @@ func TestUnknownLogsOutlastTheRemovalOfAReplica(t *testing.T) {
 		s.put("/admin/reassign_partitions", `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[2,3]}]}`)
 		s.await("the end of the reassignment", func() bool { return s.get("/admin/reassign_partitions") == "" })
 		s.logsAreOn(1, 2, 3)
-		s.resolve(unknown.Request{Action: unknown.Discard})
+		s.resolve(unknownlogs.Request{Action: unknownlogs.Discard})
 		s.logsAreOn(2, 3)
 	})
 }

@@ -140,7 +140,7 @@ type verdicts struct {
 // answer is the verdict of one Baton.
 type answer struct {
 	source string
-	problems.Report
+	verdict.Report
 }
 
 func (v *verdicts) run(ctx context.Context) {
@@ -180,7 +180,7 @@ func (v *verdicts) writeToAll(ctx context.Context) {
 }
 
 // write uses a new connection, so that it fails only because of the present state of the leader.
-func (v *verdicts) write(ctx context.Context, p history.Partition) writeResult {
+func (v *verdicts) write(ctx context.Context, p zkhistory.Partition) writeResult {
 	if !p.Led() {
 		return leaderMissing
 	}
@@ -211,7 +211,7 @@ func (v *verdicts) ask(ctx context.Context) []answer {
 }
 
 func (v *verdicts) compare(a answer, at time.Time) {
-	if slices.ContainsFunc(a.Control.Batons, func(b problems.Baton) bool { return b.Active && b.ID != a.Control.SelfID }) {
+	if slices.ContainsFunc(a.Control.Batons, func(b verdict.Baton) bool { return b.Active && b.ID != a.Control.SelfID }) {
 		v.violate(judge.A, "%s sees another Baton in /controller, so it watches no broker", a.source)
 	}
 	for _, id := range v.seen.failing(at) {

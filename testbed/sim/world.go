@@ -51,13 +51,13 @@ type world struct {
 	layout
 	trace        *trace
 	net          *simbroker.Memory
-	zk           *zkserver.Server
-	history      *history.History
+	zk           *simzk.Server
+	history      *zkhistory.History
 	conditions   *judge.Record // of the brokers
 	machines     []*machine    // also those that are not installed yet
 	brokers      []*machine
 	batons       []*baton
-	faults       []*zkserver.Fault
+	faults       []*simzk.Fault
 	cuts         map[[2]string]bool
 	records      *records
 	load         *load.Producer
@@ -84,8 +84,8 @@ type world struct {
 	jobs       *jobs    // nil: the run has no job
 	crashPoint *stepper // nil unless the run is one
 
-	onRecursiveWatch func(zkserver.Request) bool   // if set, ZooKeeper calls it for each recursive watch
-	onTxn            func(*zkserver.Txn)           // likewise for each transaction
+	onRecursiveWatch func(simzk.Request) bool      // if set, ZooKeeper calls it for each recursive watch
+	onTxn            func(*simzk.Txn)              // likewise for each transaction
 	onNote           func(epoch int32, n api.Note) // if set, the Batons call it for each of their notes
 
 	logs waitingLock // held to read or change the logs of brokers that may not run
@@ -138,7 +138,7 @@ func newWorld(cfg Config) *world {
 
 // open creates the network and starts ZooKeeper.
 func (w *world) open() error {
-	w.trace, w.net, w.history = newTrace(), simbroker.NewMemory(), history.New()
+	w.trace, w.net, w.history = newTrace(), simbroker.NewMemory(), zkhistory.New()
 	w.conditions, w.logs, w.counts = judge.NewRecord(time.Now), newWaitingLock(), map[string]int{}
 	if w.machines == nil {
 		w.machines = newMachines(w.mix.brokers)
@@ -163,7 +163,7 @@ func (w *world) open() error {
 			}
 		}
 	}
-	w.history.OnState = func(id partition.ID, s history.State) {
+	w.history.OnState = func(id partition.ID, s zkhistory.State) {
 		if !s.ByLeader {
 			w.states = append(w.states, written{id, s})
 		}
@@ -174,7 +174,7 @@ func (w *world) open() error {
 		w.records.onState(id, s)
 		w.reports.onState(s)
 	}
-	w.history.OnEvent = func(e history.Event) {
+	w.history.OnEvent = func(e zkhistory.Event) {
 		w.noteZnode(e)
 		w.forgetting.onEvent(e)
 	}
@@ -186,7 +186,7 @@ func (w *world) open() error {
 		w.net.Proxy(brokerHost(int(id)))
 	}
 	w.trace.add("seed %d: %v; %v; %v", w.cfg.Seed, w.mix, w.varies(), w.jobs)
-	zk, err := zkserver.New(zkserver.Options{TickTime: time.Second, OnTxn: func(x *zkserver.Txn) {
+	zk, err := simzk.New(simzk.Options{TickTime: time.Second, OnTxn: func(x *simzk.Txn) {
 		w.trace.txn(x)
 		before := w.history.Role()
 		w.history.Apply(x)
@@ -201,7 +201,7 @@ func (w *world) open() error {
 	}
 	w.zk = zk
 	if w.onRecursiveWatch != nil {
-		zk.Inject(zkserver.Fault{Op: jute.OpAddWatch, Match: w.onRecursiveWatch})
+		zk.Inject(simzk.Fault{Op: jute.OpAddWatch, Match: w.onRecursiveWatch})
 	}
 	l, err := w.net.Host(zooKeeper).Listen(":2181")
 	if err != nil {

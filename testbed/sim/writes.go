@@ -78,7 +78,7 @@ func (w *writes) replacedBrokers(ctx context.Context) (ids []int32) {
 	return ids
 }
 
-func (w *writes) judge(p history.Partition, replaced []int32) {
+func (w *writes) judge(p zkhistory.Partition, replaced []int32) {
 	w.logs.Lock()
 	defer w.logs.Unlock()
 	for _, m := range w.machines {

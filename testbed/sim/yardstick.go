@@ -89,12 +89,12 @@ type yardstick struct {
 // leaderEpoch is a partition's newest leader epoch. A leader may work for less than the time between two looks. If it has changed the ISR,
 // it has worked, and the wait for its successor is another one.
 type leaderEpoch struct {
-	state       history.State
+	state       zkhistory.State
 	changedISR  bool
 	afterWorked time.Time // when the last epoch began that followed one whose leader had changed the ISR
 }
 
-func (e leaderEpoch) next(s history.State) leaderEpoch {
+func (e leaderEpoch) next(s zkhistory.State) leaderEpoch {
 	same := s.LeaderEpoch == e.state.LeaderEpoch && s.Leader == e.state.Leader
 	if !same && e.changedISR {
 		e.afterWorked = time.Now()
@@ -128,11 +128,11 @@ func (y *yardstick) disturb(d time.Duration) {
 }
 
 // onState is called for each written state.
-func (y *yardstick) onState(id partition.ID, s history.State) {
+func (y *yardstick) onState(id partition.ID, s zkhistory.State) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	y.epochs[id] = y.epochs[id].next(s)
-	if s.Leader == history.NoLeader {
+	if s.Leader == zkhistory.NoLeader {
 		return // the ISR may name replicas that have restarted
 	}
 	if y.synced[id] == nil {
@@ -197,12 +197,12 @@ func (y *yardstick) hasWorkedSince(id partition.ID, since time.Time) bool {
 type look struct {
 	*yardstick
 	brokers    map[int32]replicas
-	registered map[int32]history.Broker
-	partitions []history.Partition
+	registered map[int32]zkhistory.Broker
+	partitions []zkhistory.Partition
 	blank      map[int32]bool // the results of isBlank
 }
 
-func (l *look) judge(p history.Partition, w want) {
+func (l *look) judge(p zkhistory.Partition, w want) {
 	more, _ := l.chosen.slack()
 	waited := time.Since(w.since)
 	if waited <= w.within || w.what == awaitsOffline && exemption.LateBroker.If(l.hasJustRegistered(p)) {
@@ -257,8 +257,8 @@ func (y *yardstick) working() (brokers map[int32]replicas, ok bool) {
 }
 
 // controllerWorks reports whether Baton has to be as good as Kafka's controller now.
-func (y *yardstick) controllerWorks(role history.Role, brokers map[int32]replicas) bool {
-	if role.Holder != history.NoLeader && !role.Baton {
+func (y *yardstick) controllerWorks(role zkhistory.Role, brokers map[int32]replicas) bool {
+	if role.Holder != zkhistory.NoLeader && !role.Baton {
 		return false // Kafka's controller is active
 	}
 	able := slices.ContainsFunc(y.batons, func(b *baton) bool { return y.canLead(b, brokers) })
@@ -281,7 +281,7 @@ func (y *yardstick) controllerWorks(role history.Role, brokers map[int32]replica
 }
 
 // claimHasEnded reports whether the role belongs to a process of a Baton that has ended, although the Baton runs again.
-func (y *yardstick) claimHasEnded(b *baton, role history.Role) bool {
+func (y *yardstick) claimHasEnded(b *baton, role zkhistory.Role) bool {
 	return b.endedSession.Load() == role.Session
 }
 
@@ -304,7 +304,7 @@ func (y *yardstick) canLead(b *baton, brokers map[int32]replicas) bool {
 }
 
 // want returns what a partition lacks.
-func (l *look) want(p history.Partition) want {
+func (l *look) want(p zkhistory.Partition) want {
 	if l.history.MarkedForDeletion(p.ID.Topic) {
 		return want{}
 	}
@@ -342,7 +342,7 @@ func (l *look) want(p history.Partition) want {
 }
 
 // wantBesideLeader returns what a partition lacks whose leader knows its state.
-func (l *look) wantBesideLeader(p history.Partition) want {
+func (l *look) wantBesideLeader(p zkhistory.Partition) want {
 	for _, m := range l.machines {
 		id, r := m.id, l.brokers[m.id]
 		switch h := r.hosted[p.ID]; {
@@ -373,14 +373,14 @@ func (w *world) asksFormerController(leader int32) bool {
 
 // isTold reports whether Kafka's controller would send a broker the state of a partition. One that takes over does not know former
 // replicas.
-func (y *yardstick) isTold(p history.Partition, broker int32) bool {
+func (y *yardstick) isTold(p zkhistory.Partition, broker int32) bool {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	return slices.Contains(p.Replicas, broker) || y.synced[p.ID][broker].After(y.controlled)
 }
 
 // couldJoin reports whether an online replica is not in the ISR, although nothing but the controller holds it back.
-func (l *look) couldJoin(p history.Partition, broker int32) bool {
+func (l *look) couldJoin(p zkhistory.Partition, broker int32) bool {
 	r, ok := l.brokers[broker]
 	h := r.hosted[p.ID]
 	isCopying := h.Copies && h.Follows && h.LeaderEpoch == p.State.LeaderEpoch
@@ -388,8 +388,8 @@ func (l *look) couldJoin(p history.Partition, broker int32) bool {
 		!l.isThrottled(p, broker)
 }
 
-// isThrottled reports whether a throttle slows a replica, as it would under Kafka's controller. Package history checks that a job
+// isThrottled reports whether a throttle slows a replica, as it would under Kafka's controller. Package zkhistory checks that a job
 // throttles only its new replicas.
-func (y *yardstick) isThrottled(p history.Partition, broker int32) bool {
+func (y *yardstick) isThrottled(p zkhistory.Partition, broker int32) bool {
 	return slices.Contains(p.Adding, broker) && y.machine(broker).b.Throttle(p.ID) > 0
 }

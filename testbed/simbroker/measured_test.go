@@ -16,14 +16,15 @@ import (
 )
 
 // measureAll measures the logs of t-0 on all three brokers.
-func (w *world) measureAll() (out []measure.Measured) {
+func (w *world) measureAll() (out []replicalogs.Measured) {
 	w.Helper()
 	network := w.net.Host("operator")
-	m := measure.Measurer{Timeout: 5 * time.Second,
+	m := replicalogs.Measurer{Timeout: 5 * time.Second,
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) { return network.Dial(ctx, addr) }}
-	wanted := []measure.Wanted{}
+	wanted := []replicalogs.Wanted{}
 	for _, addr := range []string{"b1:9092", "b2:9092", "b3:9092"} {
-		wanted = append(wanted, measure.Wanted{Addr: addr, Logs: []measure.Partition{{ID: partition.ID{Topic: "t"}, Epoch: w.state.LeaderEpoch}}})
+		wanted = append(wanted, replicalogs.Wanted{Addr: addr,
+			Logs: []replicalogs.Partition{{ID: partition.ID{Topic: "t"}, Epoch: w.state.LeaderEpoch}}})
 	}
 	for _, one := range m.Measure(context.Background(), wanted) {
 		out = append(out, one[0])

@@ -19,14 +19,14 @@ import (
 )
 
 // fillLarge gives broker 1 the topic "large". Each log is one batch of a size, with 10 records of leader epoch 3.
-func (w *world) fillLarge(partitions, size int) (logs []measure.Partition) {
+func (w *world) fillLarge(partitions, size int) (logs []replicalogs.Partition) {
 	metadata := kmsg.UpdateMetadataRequestTopicState{Topic: "large"}
 	leaders := kmsg.LeaderAndISRRequestTopicState{Topic: "large"}
 	for n := range int32(partitions) {
 		metadata.PartitionStates = append(metadata.PartitionStates, kmsg.UpdateMetadataRequestTopicPartition{Partition: n, Leader: 1})
 		leaders.PartitionStates = append(leaders.PartitionStates,
 			kmsg.LeaderAndISRRequestTopicPartition{Partition: n, Leader: 1, LeaderEpoch: 3, ISR: []int32{1}, Replicas: []int32{1}})
-		logs = append(logs, measure.Partition{ID: partition.ID{Topic: "large", Number: n}, Epoch: 7})
+		logs = append(logs, replicalogs.Partition{ID: partition.ID{Topic: "large", Number: n}, Epoch: 7})
 	}
 	large := batch{raw: append(rawBatch(10, -1, 0), make([]byte, size-batchHeader)...)}
 	binary.BigEndian.PutUint32(large.raw[atLength:], uint32(size-12))
@@ -99,7 +99,7 @@ func TestLargeLastBatchesAreCheapToMeasure(t *testing.T) {
 	for newestFetch, wantBytes := range map[int16]int{11: partitions * size, 12: 0} {
 		inWorld(t, func(w *world) {
 			fetches, bytes := 0, 0
-			m := measure.Measurer{Dial: w.relayed(func(resp kmsg.Response) {
+			m := replicalogs.Measurer{Dial: w.relayed(func(resp kmsg.Response) {
 				switch r := resp.(type) {
 				case *kmsg.ApiVersionsResponse:
 					at := slices.IndexFunc(r.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.Fetch.Int16() })
@@ -111,7 +111,7 @@ func TestLargeLastBatchesAreCheapToMeasure(t *testing.T) {
 					}
 				}
 			})}
-			for n, got := range m.Measure(w.Context(), []measure.Wanted{{Addr: "b1:9092", Logs: w.fillLarge(partitions, size)}})[0] {
+			for n, got := range m.Measure(w.Context(), []replicalogs.Wanted{{Addr: "b1:9092", Logs: w.fillLarge(partitions, size)}})[0] {
 				if got.Log == nil || *got.Log != (election.Log{End: 10, Last: election.KnownEpoch(3)}) {
 					t.Fatalf("Fetch v%d, log %d: %+v %s", newestFetch, n, got.Log, got.Silent)
 				}

@@ -50,7 +50,7 @@ func secured(t *testing.T, ca *securetest.Pair, host string) config.ListenerSecu
 // Two brokers replicate over SASL_SSL and register in a protected ZooKeeper. Their logins are valid for a short time, so brokers and clients have to
 // log in again and again.
 func TestSecuredBrokers(t *testing.T) {
-	inEnsembleWith(t, zkserver.Options{Users: map[string]string{"kafka": "of ZooKeeper"}}, func(e *ensemble) {
+	inEnsembleWith(t, simzk.Options{Users: map[string]string{"kafka": "of ZooKeeper"}}, func(e *ensemble) {
 		ca, err := securetest.NewCA("ca")
 		e.must(err)
 		for _, path := range []string{"/config", "/config/users"} {

@@ -21,20 +21,20 @@ import (
 type ensemble struct {
 	*testing.T
 	net  *simbroker.Memory
-	srv  *zkserver.Server
+	srv  *simzk.Server
 	conn *zk.Conn
 
 	mu      sync.Mutex
 	elected []string
 }
 
-func inEnsemble(t *testing.T, test func(e *ensemble)) { inEnsembleWith(t, zkserver.Options{}, test) }
+func inEnsemble(t *testing.T, test func(e *ensemble)) { inEnsembleWith(t, simzk.Options{}, test) }
 
-func inEnsembleWith(t *testing.T, o zkserver.Options, test func(e *ensemble)) {
+func inEnsembleWith(t *testing.T, o simzk.Options, test func(e *ensemble)) {
 	bubble.Test(t, func(t *testing.T) {
 		e := &ensemble{T: t, net: simbroker.NewMemory()}
 		var err error
-		if e.srv, err = zkserver.New(o); err != nil {
+		if e.srv, err = simzk.New(o); err != nil {
 			t.Fatal(err)
 		}
 		ln, err := e.net.Host("zk").Listen("zk:2181")

@@ -1,4 +1,4 @@
-package zkserver_test
+package simzk_test
 
 import (
 	"bufio"
@@ -95,7 +95,7 @@ func BenchmarkPipelined(b *testing.B) {
 		}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			_, addr := start(b, zkserver.Options{})
+			_, addr := start(b, simzk.Options{})
 			p := pipeline(b, addr)
 			if c.prepare {
 				p.run(b.N, newNode)
@@ -109,7 +109,7 @@ func BenchmarkPipelined(b *testing.B) {
 
 // One znode can have 100,000 children.
 func TestHundredThousandNodes(t *testing.T) {
-	_, addr := start(t, zkserver.Options{})
+	_, addr := start(t, simzk.Options{})
 	p := pipeline(t, addr)
 	const n = 100_000
 	p.run(n, func(i int) (jute.Op, jute.Record) {

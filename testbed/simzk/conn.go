@@ -1,4 +1,4 @@
-package zkserver
+package simzk
 
 import (
 	"bufio"

@@ -1,4 +1,4 @@
-// Package zkserver is an in-memory server for ZooKeeper 3.8's wire protocol, for `baton dev` and for tests.
+// Package simzk is an in-memory server for ZooKeeper 3.8's wire protocol, for `baton dev` and for tests.
 //
 // It is one process with one copy of the data, without a log and without a quorum. Data that has to survive belongs on a real ensemble.
 //
@@ -36,4 +36,4 @@
 //
 // Inject, Freeze, Lag and the other functions in faults.go and follower.go simulate failures of a real server, its network or a follower. They only
 // cause what these can cause: output is never reordered, and no bytes are missing in the middle of a connection.
-package zkserver
+package simzk

@@ -1,4 +1,4 @@
-package zkserver_test
+package simzk_test
 
 import (
 	"errors"
@@ -23,10 +23,10 @@ type peer struct {
 }
 
 // inBubble runs a test with a server in a synctest bubble.
-func inBubble(t *testing.T, f func(t *testing.T, s *zkserver.Server)) {
+func inBubble(t *testing.T, f func(t *testing.T, s *simzk.Server)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s, err := zkserver.New(zkserver.Options{TickTime: time.Second})
+		s, err := simzk.New(simzk.Options{TickTime: time.Second})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -37,7 +37,7 @@ func inBubble(t *testing.T, f func(t *testing.T, s *zkserver.Server)) {
 	})
 }
 
-func dial(t *testing.T, s *zkserver.Server, r jute.ConnectRequest) *peer {
+func dial(t *testing.T, s *simzk.Server, r jute.ConnectRequest) *peer {
 	t.Helper()
 	a, b := net.Pipe()
 	s.ServeConn(b)
@@ -57,7 +57,7 @@ func dial(t *testing.T, s *zkserver.Server, r jute.ConnectRequest) *peer {
 	return p
 }
 
-func (p *peer) reconnect(s *zkserver.Server) *peer {
+func (p *peer) reconnect(s *simzk.Server) *peer {
 	p.Helper()
 	return dial(p.T, s, jute.ConnectRequest{SessionID: p.session.SessionID, Password: p.session.Password, LastZxidSeen: p.zxid})
 }
@@ -121,9 +121,9 @@ func (p *peer) wantClosed() {
 }
 
 func TestDropReply(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *zkserver.Server) {
+	inBubble(t, func(t *testing.T, s *simzk.Server) {
 		p, o := dial(t, s, jute.ConnectRequest{}), dial(t, s, jute.ConnectRequest{})
-		f := s.Inject(zkserver.Fault{Session: p.session.SessionID, Op: jute.OpCreate, Do: zkserver.DropReply, Times: 1})
+		f := s.Inject(simzk.Fault{Session: p.session.SessionID, Op: jute.OpCreate, Do: simzk.DropReply, Times: 1})
 		p.send(jute.OpCreate, create("/a", 0))
 		p.send(jute.OpSync, &jute.PathRequest{Path: "/"})
 		p.conn.SetReadDeadline(time.Now().Add(5 * time.Second))
@@ -141,9 +141,9 @@ func TestDropReply(t *testing.T) {
 }
 
 func TestDelayReply(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *zkserver.Server) {
+	inBubble(t, func(t *testing.T, s *simzk.Server) {
 		p, o := dial(t, s, jute.ConnectRequest{}), dial(t, s, jute.ConnectRequest{})
-		s.Inject(zkserver.Fault{Session: p.session.SessionID, Op: jute.OpCreate, Do: zkserver.DelayReply, Delay: 3 * time.Second})
+		s.Inject(simzk.Fault{Session: p.session.SessionID, Op: jute.OpCreate, Do: simzk.DelayReply, Delay: 3 * time.Second})
 		started := time.Now()
 		p.send(jute.OpCreate, create("/a", 0))
 		synctest.Wait() // until the server has applied it: the other connection could be faster
@@ -158,9 +158,9 @@ func TestDelayReply(t *testing.T) {
 }
 
 func TestDelayRequest(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *zkserver.Server) {
+	inBubble(t, func(t *testing.T, s *simzk.Server) {
 		p, o := dial(t, s, jute.ConnectRequest{}), dial(t, s, jute.ConnectRequest{})
-		s.Inject(zkserver.Fault{Session: p.session.SessionID, Op: jute.OpCreate, Do: zkserver.DelayRequest, Delay: 3 * time.Second, Times: 1})
+		s.Inject(simzk.Fault{Session: p.session.SessionID, Op: jute.OpCreate, Do: simzk.DelayRequest, Delay: 3 * time.Second, Times: 1})
 		started := time.Now()
 		p.send(jute.OpCreate, create("/a", 0))
 		p.send(jute.OpCreate, create("/b", 0))
@@ -183,9 +183,9 @@ func TestDelayRequest(t *testing.T) {
 
 // When a fault is removed, the requests that it delays are served at once.
 func TestDelayRequestRemoved(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *zkserver.Server) {
+	inBubble(t, func(t *testing.T, s *simzk.Server) {
 		p := dial(t, s, jute.ConnectRequest{})
-		f := s.Inject(zkserver.Fault{Do: zkserver.DelayRequest, Delay: time.Hour})
+		f := s.Inject(simzk.Fault{Do: simzk.DelayRequest, Delay: time.Hour})
 		started := time.Now()
 		p.send(jute.OpCreate, create("/a", 0))
 		synctest.Wait()
@@ -198,12 +198,12 @@ func TestDelayRequestRemoved(t *testing.T) {
 
 func TestCut(t *testing.T) {
 	for _, c := range []struct {
-		do      zkserver.Action
+		do      simzk.Action
 		applied bool
-	}{{zkserver.CutBefore, false}, {zkserver.CutAfter, true}} {
-		inBubble(t, func(t *testing.T, s *zkserver.Server) {
+	}{{simzk.CutBefore, false}, {simzk.CutAfter, true}} {
+		inBubble(t, func(t *testing.T, s *simzk.Server) {
 			p := dial(t, s, jute.ConnectRequest{})
-			s.Inject(zkserver.Fault{Op: jute.OpCreate, Skip: 1, Times: 1, Do: c.do})
+			s.Inject(simzk.Fault{Op: jute.OpCreate, Skip: 1, Times: 1, Do: c.do})
 			p.do(jute.OpCreate, create("/first", 0))
 			p.send(jute.OpCreate, create("/a", 1))
 			p.wantClosed()
@@ -223,13 +223,13 @@ func TestCut(t *testing.T) {
 }
 
 func TestExpire(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *zkserver.Server) {
+	inBubble(t, func(t *testing.T, s *simzk.Server) {
 		p, q, o := dial(t, s, jute.ConnectRequest{}), dial(t, s, jute.ConnectRequest{}), dial(t, s, jute.ConnectRequest{})
 		for path, c := range map[string]*peer{"/p": p, "/q": q} {
 			c.do(jute.OpCreate, create(path, 1))
 			o.exists(path)
 		}
-		s.Inject(zkserver.Fault{Session: p.session.SessionID, Op: jute.OpSync, Do: zkserver.Expire})
+		s.Inject(simzk.Fault{Session: p.session.SessionID, Op: jute.OpSync, Do: simzk.Expire})
 		p.send(jute.OpSync, &jute.PathRequest{Path: "/"})
 		p.wantClosed()
 		if !s.Expire(q.session.SessionID) || s.Expire(q.session.SessionID) {
@@ -249,9 +249,9 @@ func TestExpire(t *testing.T) {
 }
 
 func TestHold(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *zkserver.Server) {
+	inBubble(t, func(t *testing.T, s *simzk.Server) {
 		p, o := dial(t, s, jute.ConnectRequest{}), dial(t, s, jute.ConnectRequest{})
-		f := s.Inject(zkserver.Fault{Session: p.session.SessionID, Do: zkserver.Hold})
+		f := s.Inject(simzk.Fault{Session: p.session.SessionID, Do: simzk.Hold})
 		p.send(jute.OpCreate, create("/a", 0))
 		synctest.Wait()
 		if o.exists("/a") {
@@ -266,7 +266,7 @@ func TestHold(t *testing.T) {
 
 // A frozen server does not respond. When it thaws, sessions whose timeout has passed end first.
 func TestFreeze(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *zkserver.Server) {
+	inBubble(t, func(t *testing.T, s *simzk.Server) {
 		p, o := dial(t, s, jute.ConnectRequest{Timeout: 4000}), dial(t, s, jute.ConnectRequest{Timeout: 20_000})
 		p.do(jute.OpCreate, create("/p", 1))
 		s.Freeze()
@@ -287,12 +287,12 @@ func TestFreeze(t *testing.T) {
 // On a lagging connection, reads and watches have the old state until it sends a sync or a write.
 func TestLag(t *testing.T) {
 	for _, how := range []string{"sync", "write", "CatchUp", "time"} {
-		inBubble(t, func(t *testing.T, s *zkserver.Server) {
+		inBubble(t, func(t *testing.T, s *simzk.Server) {
 			p, o := dial(t, s, jute.ConnectRequest{}), dial(t, s, jute.ConnectRequest{})
 			p.exists("/before") // sets a watch before the lag begins
 			old := p.zxid
 			if how == "time" {
-				s.Inject(zkserver.Fault{Session: p.session.SessionID, Times: 1, Do: zkserver.LagBehind, Delay: time.Second})
+				s.Inject(simzk.Fault{Session: p.session.SessionID, Times: 1, Do: simzk.LagBehind, Delay: time.Second})
 				p.exists("/x")
 			} else if !s.Lag(p.session.SessionID) {
 				t.Fatal("no connection")
@@ -324,7 +324,7 @@ func TestLag(t *testing.T) {
 
 // On a stranded connection, a sync does not end the lag. CatchUp does.
 func TestStrand(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *zkserver.Server) {
+	inBubble(t, func(t *testing.T, s *simzk.Server) {
 		p, o := dial(t, s, jute.ConnectRequest{}), dial(t, s, jute.ConnectRequest{})
 		p.exists("/a")
 		old := p.zxid
@@ -345,7 +345,7 @@ func TestStrand(t *testing.T) {
 
 // A session expires with the first tick after its timeout. Each request restarts the timeout.
 func TestExpiryInBuckets(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *zkserver.Server) {
+	inBubble(t, func(t *testing.T, s *simzk.Server) {
 		started := time.Now()
 		p := dial(t, s, jute.ConnectRequest{Timeout: 3000})
 		for range 4 {

@@ -1,4 +1,4 @@
-package zkserver_test
+package simzk_test
 
 import (
 	"context"
@@ -19,9 +19,9 @@ type quiet struct{}
 func (quiet) Printf(string, ...any) {}
 
 // start serves on a loopback port until the test ends.
-func start(t testing.TB, o zkserver.Options) (*zkserver.Server, string) {
+func start(t testing.TB, o simzk.Options) (*simzk.Server, string) {
 	t.Helper()
-	s, err := zkserver.New(o)
+	s, err := simzk.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func client(t testing.TB, addr string) *zk.Conn {
 }
 
 func TestClientLibrary(t *testing.T) {
-	_, addr := start(t, zkserver.Options{})
+	_, addr := start(t, simzk.Options{})
 	c := client(t, addr)
 	acl := zk.WorldACL(zk.PermAll)
 	if _, err := c.Create("/a", []byte("x"), 0, acl); err != nil {
@@ -89,7 +89,7 @@ func TestClientLibrary(t *testing.T) {
 // After a restart of the server from its snapshot, a session continues and has its ephemeral znodes.
 func TestSnapshot(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "snapshot")
-	s, err := zkserver.New(zkserver.Options{SnapshotFile: file})
+	s, err := simzk.New(simzk.Options{SnapshotFile: file})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +112,7 @@ func TestSnapshot(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	again, err := zkserver.New(zkserver.Options{SnapshotFile: file})
+	again, err := simzk.New(simzk.Options{SnapshotFile: file})
 	if err != nil {
 		t.Fatal(err)
 	}

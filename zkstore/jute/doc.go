@@ -1,6 +1,6 @@
 // Package jute encodes and decodes ZooKeeper's wire format.
 //
-// Every record of the embedded server (zkserver) and of Baton's own connections is a plain struct with two methods:
+// Every record of the embedded server (simzk) and of Baton's own connections is a plain struct with two methods:
 // Append adds its encoding to a slice, Decode reads it from a Decoder. Both are written by hand, without reflection.
 // A frame is four bytes of length and a payload: AppendFrame and ReadFrame. The first payload of a connection is a
 // ConnectRequest or ConnectResponse. All others are a RequestHeader or ReplyHeader with the record of the opcode.

@@ -122,7 +122,7 @@ func TestFrames(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if f, err := ReadFrame(bytes.NewReader(AppendInt(nil, 0)), 100); f == nil || err != nil { // a nil frame is an end, to zkserver
+	if f, err := ReadFrame(bytes.NewReader(AppendInt(nil, 0)), 100); f == nil || err != nil { // a nil frame is an end, to simzk
 		t.Error(f, err)
 	}
 	if _, err := ReadFrame(bytes.NewReader(AppendInt(nil, 4)), 100); err != io.ErrUnexpectedEOF {

@@ -198,7 +198,7 @@ func cluster(t *testing.T) string {
 
 func clusterAt(t *testing.T, address string) string {
 	t.Helper()
-	address = testcluster.ZooKeeper(t, address, zkserver.Options{TickTime: 200 * time.Millisecond, MaxSession: 40 * time.Second})
+	address = testcluster.ZooKeeper(t, address, simzk.Options{TickTime: 200 * time.Millisecond, MaxSession: 40 * time.Second})
 	testcluster.StartBroker(t, testcluster.Options(1, address, 30*time.Second))
 	return address
 }

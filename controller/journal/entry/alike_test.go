@@ -43,8 +43,8 @@ func TestAlike(t *testing.T) {
 		func(d *api.Decision) { d.To.Recovery = isr.Recovering },
 		func(d *api.Decision) { d.Replicas = d.Replicas[:2] },
 		func(d *api.Decision) { d.Replicas = []partition.Considered{{ID: 1, InISR: true}, {ID: 2}, {ID: 3}} },
-		func(d *api.Decision) { d.Measured = []recovery.Candidate{{ID: 2, Log: &election.Log{End: 5}}} },
-		func(d *api.Decision) { d.Measured = []recovery.Candidate{{ID: 2, Log: &election.Log{End: 6}}} },
+		func(d *api.Decision) { d.Measured = []unclean.Candidate{{ID: 2, Log: &election.Log{End: 5}}} },
+		func(d *api.Decision) { d.Measured = []unclean.Candidate{{ID: 2, Log: &election.Log{End: 6}}} },
 	}
 	var ds []*api.Decision
 	var ls []api.DecisionResult

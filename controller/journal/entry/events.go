@@ -270,9 +270,9 @@ func (g *grouper) decided(e *Entry) {
 			ev.head, ev.hidden, refs[i] = head, g.job.covers(e), []writeRef{{event: ev, change: c}}
 			continue
 		}
-		cause := &causes[c][boolByte(d.Strategy == unclean)]
+		cause := &causes[c][boolByte(d.Strategy == uncleanly)]
 		if *cause == nil {
-			*cause = []writeRef{{event: g.cause(e, c), change: c, unclean: d.Strategy == unclean}}
+			*cause = []writeRef{{event: g.cause(e, c), change: c, unclean: d.Strategy == uncleanly}}
 		}
 		refs[i] = *cause
 	}
@@ -328,7 +328,7 @@ func writesOf(e *Entry) string { return fmt.Sprintf("%s %d", e.Origin, e.Epoch) 
 // Strategies of decisions.
 const (
 	isrChange = "isr-change"
-	unclean   = "unclean"
+	uncleanly = "unclean"
 	reassign  = "reassign"
 )
 

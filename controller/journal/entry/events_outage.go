@@ -105,7 +105,7 @@ func (g *grouper) followLeader(e *Entry, d *Decision, partition string, cause *e
 	p := o.partitions[partition]
 	o.close(e, p)
 	o.endedByOther = o.endedByOther || wasOpen && d.From.Leader >= 0
-	if d.Lost != nil || d.Strategy == unclean && len(d.Measured) == 0 {
+	if d.Lost != nil || d.Strategy == uncleanly && len(d.Measured) == 0 {
 		p.mayHaveLost, p.lost = true, max(p.lost, *cmp.Or(d.Lost, new(int64)))
 	}
 	leader := slices.IndexFunc(d.Measured, func(m Measured) bool { return m.ID == d.To.Leader })

@@ -73,7 +73,7 @@ func TestAPowerFailureIsOneEvent(t *testing.T) {
 		r.tell(string(api.NoteRescue), "", "elections wait for offline brokers [1 2]", news.About{Brokers: []int32{1, 2}})
 		r.after(time.Minute)
 		elected := moved(isr.NoLeader, 1, all, isr.Set{1})
-		elected.Measured = []recovery.Candidate{{ID: 1, Log: &election.Log{End: 100}}, {ID: 3, Log: &election.Log{End: 25}}}
+		elected.Measured = []unclean.Candidate{{ID: 1, Log: &election.Log{End: 100}}, {ID: 3, Log: &election.Log{End: 25}}}
 		r.decide(13, "orders", elected)
 		after(r)
 		r.wantTop(begin + end)

@@ -111,7 +111,7 @@ func replicas(all []partition.Considered) []Replica {
 }
 
 // measured returns the logs that were compared. Replicas whose log could not be measured did not influence the decision.
-func measured(live []recovery.Candidate) (out []Measured) {
+func measured(live []unclean.Candidate) (out []Measured) {
 	for _, c := range live {
 		if l := c.Log; l != nil {
 			out = append(out, Measured{c.ID, l.Start, l.End, l.Last.Min, l.Last.Max})

@@ -10,7 +10,7 @@ import (
 )
 
 // LimitedListeners returns the listeners with clients that cannot reach the controller while this Baton is active.
-func (a *Access) LimitedListeners() []problems.LimitedListener {
+func (a *Access) LimitedListeners() []verdict.LimitedListener {
 	c, logins := a.brokerLogins()
 	return check.LimitedListeners(c, a.Brokers.Registered(), logins, a.Security.WhyUnpublished)
 }

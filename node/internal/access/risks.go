@@ -16,15 +16,15 @@ var reloadCommand = phrase.Command("config reload")
 const filesWait = time.Second
 
 // Risks returns why this Baton may give clients other rights than the brokers do.
-func (a *Access) Risks(ctx context.Context) (out []problems.AccessRisk) {
+func (a *Access) Risks(ctx context.Context) (out []verdict.AccessRisk) {
 	c := a.Env.Config()
 	for _, rule := range c.WideRules(a.OwnPrincipal()) {
-		out = append(out, problems.AccessRisk{Why: rule, Fix: config.WideRuleAdvice, Command: reloadCommand})
+		out = append(out, verdict.AccessRisk{Why: rule, Fix: config.WideRuleAdvice, Command: reloadCommand})
 	}
 	logins := a.Brokers.Logins()
 	for _, l := range c.Servable() {
 		if why := logins.OtherUsers[l.Name]; why != "" {
-			out = append(out, problems.AccessRisk{Why: "on listener " + l.Name + ", " + why,
+			out = append(out, verdict.AccessRisk{Why: "on listener " + l.Name + ", " + why,
 				Fix:     "this command shows the brokers' value; put it into Baton's files and reload them, or restart Baton for Kerberos",
 				Command: phrase.Command("check")})
 		}
@@ -37,11 +37,11 @@ func (a *Access) Risks(ctx context.Context) (out []problems.AccessRisk) {
 	switch files, err := a.Security.Files(ctx); {
 	case ctx.Err() != nil:
 	case err != nil: // its text can quote the files, which not every reader of the verdict may see
-		out = append(out, problems.AccessRisk{Why: "Baton's files are unreadable or invalid, so it cannot follow passwords and super users",
+		out = append(out, verdict.AccessRisk{Why: "Baton's files are unreadable or invalid, so it cannot follow passwords and super users",
 			Fix: "correct what this command reports", Command: phrase.Command("config check")})
 	default:
 		if _, changed := c.WithUsers(files); len(changed) > 0 {
-			out = append(out, problems.AccessRisk{Why: "Baton's files have changes that it has not applied: " + strings.Join(changed, ", "),
+			out = append(out, verdict.AccessRisk{Why: "Baton's files have changes that it has not applied: " + strings.Join(changed, ", "),
 				Fix: "the next restart of a broker applies them; reload if the brokers have them already", Command: reloadCommand})
 		}
 	}

@@ -73,20 +73,20 @@ type attempts struct {
 }
 
 // failing ignores a single failure, which a restart of one ZooKeeper server can cause.
-func (a attempts) failing(now time.Time) *problems.FailingBackups {
+func (a attempts) failing(now time.Time) *verdict.FailingBackups {
 	switch saved := a.newest.Saved; {
 	case a.failures > 1:
-		return &problems.FailingBackups{Since: a.since, Why: a.err.Error(), Saved: saved}
+		return &verdict.FailingBackups{Since: a.since, Why: a.err.Error(), Saved: saved}
 	case !a.running.IsZero() && now.Sub(a.running) >= hangsAfter:
-		return &problems.FailingBackups{Since: a.running, Why: "the backup has not ended, so its disk may hang", Saved: saved}
+		return &verdict.FailingBackups{Since: a.running, Why: "the backup has not ended, so its disk may hang", Saved: saved}
 	case a.newest.Head.Gaps.Matter():
-		return &problems.FailingBackups{Saved: saved, Gaps: a.newest.Head.Gaps.Describe()}
+		return &verdict.FailingBackups{Saved: saved, Gaps: a.newest.Head.Gaps.Describe()}
 	}
 	return nil
 }
 
 // Failing returns why backups fail, nil if they work or are off.
-func (c *Copies) Failing() *problems.FailingBackups {
+func (c *Copies) Failing() *verdict.FailingBackups {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.attempts.failing(time.Now())

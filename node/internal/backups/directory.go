@@ -66,11 +66,11 @@ func (d *directory) prune(r retention, pause func()) error {
 }
 
 // restorable returns the backups of a cluster that the verdict names.
-func restorable(dir, cluster string) (out []problems.Backup) {
+func restorable(dir, cluster string) (out []verdict.Backup) {
 	all, _ := backupdir.Candidates(dir) // the verdict then says that there is none
 	all = slices.DeleteFunc(all, func(c backupdir.Candidate) bool { return c.Damage != nil || c.Head.Mark.ClusterID != cluster })
 	for i, c := range choices(all) {
-		out = append(out, problems.Backup{Path: c.Path, Saved: c.Saved, Topics: c.Head.Mark.Topics, Partitions: c.Head.Partitions,
+		out = append(out, verdict.Backup{Path: c.Path, Saved: c.Saved, Topics: c.Head.Mark.Topics, Partitions: c.Head.Partitions,
 			Restored: c.Head.Mark.Restored, Zxid: c.Head.Mark.Zxid, Incomplete: len(c.Head.Gaps.Describe()) > 0, Earlier: i > 0})
 	}
 	return out

@@ -41,10 +41,10 @@ type Memory struct {
 	listing *cached.Value[backupdir.Listing]
 
 	mu     sync.Mutex
-	last   zkstore.Mark          // without a ClusterID, no cluster is remembered
-	lost   *problems.LostCluster // nil unless Admit waits
-	others []problems.Backup     // the newest backup of each other Baton; the slice is never changed
-	open   bool                  // the last answer of IsOpen
+	last   zkstore.Mark         // without a ClusterID, no cluster is remembered
+	lost   *verdict.LostCluster // nil unless Admit waits
+	others []verdict.Backup     // the newest backup of each other Baton; the slice is never changed
+	open   bool                 // the last answer of IsOpen
 	// forget is the id of a cluster whose loss the operator has accepted. It ends if this process has worked with that cluster, because a
 	// later loss is no accepted one.
 	forget string
@@ -126,13 +126,13 @@ func (m *Memory) remember(s session.Tree) {
 }
 
 // Lost returns why this Baton does not use ZooKeeper, nil if that has the cluster or cannot be reached.
-func (m *Memory) Lost() *problems.LostCluster {
+func (m *Memory) Lost() *verdict.LostCluster {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.lost
 }
 
-func (m *Memory) setLost(l *problems.LostCluster) {
+func (m *Memory) setLost(l *verdict.LostCluster) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.lost = l
@@ -206,7 +206,7 @@ func (m *Memory) awaitCluster(ctx context.Context, s session.Session, waits func
 		if ownBackup(now) {
 			return now, nil
 		}
-		lost := &problems.LostCluster{ID: last.ClusterID, Topics: last.Topics, Brokers: last.Brokers, Seen: last.Seen, Since: since,
+		lost := &verdict.LostCluster{ID: last.ClusterID, Topics: last.Topics, Brokers: last.Brokers, Seen: last.Seen, Since: since,
 			FoundID: now.ClusterID, FoundTopics: now.Topics, Unfinished: now.Unfinished, Backups: saved()}
 		if c := m.env.Config(); c.ZooKeeperLogin == nil && c.ZooKeeperTLS() == nil {
 			lost.ZooKeeper = c.Value("zookeeper.connect")

@@ -27,8 +27,8 @@ const storeEvery = time.Minute
 // content is what the file has.
 type content struct {
 	zkstore.Mark
-	Others []problems.Backup `json:"other_backups,omitempty"`
-	Open   bool              `json:"open,omitempty"`
+	Others []verdict.Backup `json:"other_backups,omitempty"`
+	Open   bool             `json:"open,omitempty"`
 }
 
 // file is "" without a journal.

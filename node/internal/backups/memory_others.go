@@ -25,19 +25,19 @@ import (
 const maxOthers = 10
 
 // newestFirst orders the backups of one cluster without the clocks of their hosts.
-func newestFirst(a, b problems.Backup) int {
+func newestFirst(a, b verdict.Backup) int {
 	return cmp.Or(b.Restored.Compare(a.Restored), cmp.Compare(b.Zxid, a.Zxid))
 }
 
-func backupOf(m zkstore.Member) problems.Backup {
+func backupOf(m zkstore.Member) verdict.Backup {
 	b := m.Backup
-	return problems.Backup{Path: b.Path, Saved: b.Saved.UTC(), Restored: b.Restored.UTC(), Zxid: b.Zxid, Topics: b.Topics,
+	return verdict.Backup{Path: b.Path, Saved: b.Saved.UTC(), Restored: b.Restored.UTC(), Zxid: b.Zxid, Topics: b.Topics,
 		Partitions: b.Partitions, Incomplete: b.Incomplete, Baton: m.ID, Host: m.Host}
 }
 
 // noteBackups takes the backups that the other Batons have registered.
 func (m *Memory) noteBackups() {
-	var registered []problems.Backup
+	var registered []verdict.Backup
 	cluster := m.remembered().ClusterID
 	for _, b := range m.Batons.All(time.Now()) {
 		if b.Backup.Path != "" && b.Backup.ClusterID == cluster {
@@ -50,14 +50,14 @@ func (m *Memory) noteBackups() {
 }
 
 // addOthers replaces what was known of the same Batons. It needs m.mu.
-func (m *Memory) addOthers(backups []problems.Backup) {
-	var all []problems.Backup
+func (m *Memory) addOthers(backups []verdict.Backup) {
+	var all []verdict.Backup
 	for _, b := range slices.Concat(backups, m.others) {
-		if b.Baton != m.env.ID() && !slices.ContainsFunc(all, func(known problems.Backup) bool { return known.Baton == b.Baton }) {
+		if b.Baton != m.env.ID() && !slices.ContainsFunc(all, func(known verdict.Backup) bool { return known.Baton == b.Baton }) {
 			all = append(all, b)
 		}
 	}
-	slices.SortFunc(all, func(a, b problems.Backup) int { return cmp.Or(newestFirst(a, b), cmp.Compare(a.Baton, b.Baton)) })
+	slices.SortFunc(all, func(a, b verdict.Backup) int { return cmp.Or(newestFirst(a, b), cmp.Compare(a.Baton, b.Baton)) })
 	if all = all[:min(len(all), maxOthers)]; !slices.Equal(all, m.others) {
 		m.others = all
 		sleep.Wake(m.changed)
@@ -65,7 +65,7 @@ func (m *Memory) addOthers(backups []problems.Backup) {
 }
 
 // restorable returns the backups of the remembered cluster that the verdict names, the best one first.
-func (m *Memory) restorable() []problems.Backup {
+func (m *Memory) restorable() []verdict.Backup {
 	known, _ := m.content()
 	own := restorable(m.env.Config().BackupDir, known.ClusterID)
 	newest := slices.Concat(own[:min(len(own), 1)], known.Others)

@@ -23,10 +23,10 @@ func perRequest(maxBytes int) int { return max(1, min(maxPerRequest, maxBytes/by
 // ForPlanner returns the planner's settings for some protocol versions.
 func (s *Settings) ForPlanner(p Protocols) api.Settings {
 	c, protocol := s.Config, p.Cluster
-	release, _ := topicconfig.ReleaseOf(p.Brokers.String()) // the text of a protocol version is valid
+	release, _ := topicsettings.ReleaseOf(p.Brokers.String()) // the text of a protocol version is valid
 	return facts.WithCluster(api.Settings{
 		Answers:         &api.Answers{Epochs: s.answered, LowestMinISR: int32(s.lowestMinISR)},
-		Inherited:       topicconfig.Inherited{Release: release},
+		Inherited:       topicsettings.Inherited{Release: release},
 		TopicIDs:        protocol.TopicIDs(),
 		ReusesOldLogs:   protocol.ReusesOldLogs(),
 		LeaderRecovery:  protocol.LeaderRecovery(),
@@ -50,10 +50,10 @@ func (s *Settings) ForPlanner(p Protocols) api.Settings {
 	}, s.Cluster)
 }
 
-func recoveryPolicy(c *config.Config) recovery.Policy {
-	p := recovery.Policy{Default: recovery.Strategy(c.UncleanRecovery), WaitMS: c.UncleanRecoveryWait.Milliseconds()}
+func recoveryPolicy(c *config.Config) unclean.Policy {
+	p := unclean.Policy{Default: unclean.Strategy(c.UncleanRecovery), WaitMS: c.UncleanRecoveryWait.Milliseconds()}
 	for _, t := range c.UncleanRecoveryTopics {
-		p.Topics = append(p.Topics, recovery.Rule{Topic: t.Topic, Strategy: recovery.Strategy(t.Strategy)})
+		p.Topics = append(p.Topics, unclean.Rule{Topic: t.Topic, Strategy: unclean.Strategy(t.Strategy)})
 	}
 	return p
 }

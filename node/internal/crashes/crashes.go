@@ -123,14 +123,14 @@ func (t *Tracker) add(ends ...crashloop.End) {
 }
 
 // Loops returns the brokers that keep crashing or stopping.
-func (t *Tracker) Loops() map[int32]problems.CrashLoop {
+func (t *Tracker) Loops() map[int32]verdict.CrashLoop {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Now()
-	log, out := t.log.With(now), map[int32]problems.CrashLoop{}
+	log, out := t.log.With(now), map[int32]verdict.CrashLoop{}
 	loops, repetitions := log.Loops(), log.Repetitions(now)
 	for _, id := range slices.Concat(ordered.Keys(loops), ordered.Keys(repetitions)) {
-		out[id] = problems.CrashLoop{Loop: loops[id], Repeated: repetitions[id], Seen: t.registered[id].seen, Older: t.registered[id].older}
+		out[id] = verdict.CrashLoop{Loop: loops[id], Repeated: repetitions[id], Seen: t.registered[id].seen, Older: t.registered[id].older}
 	}
 	return out
 }

@@ -154,12 +154,12 @@ func (f *flowing) offsets(out []byte, broker int32, in []byte) []byte {
 	return out
 }
 
-func defaultSettings() sample.Settings {
-	return sample.Settings{Interval: 5 * time.Second, PerSecond: 10_000, Listener: "L"}
+func defaultSettings() leaderends.Settings {
+	return leaderends.Settings{Interval: 5 * time.Second, PerSecond: 10_000, Listener: "L"}
 }
 
-func (f *flowing) sample(ctx context.Context, stalls *sample.Stalls) {
-	sample.New(sample.Options{View: f.view, Settings: defaultSettings, Busy: func() bool { return false }, Dial: f.dial, Metrics: f,
+func (f *flowing) sample(ctx context.Context, stalls *leaderends.Stalls) {
+	leaderends.New(leaderends.Options{View: f.view, Settings: defaultSettings, Busy: func() bool { return false }, Dial: f.dial, Metrics: f,
 		Stalls: stalls}).Run(ctx)
 }
 
@@ -213,7 +213,7 @@ func TestCostAmong100000Partitions(t *testing.T) {
 	for range turns {
 		add(&alone, measure(t, logs{}, 2, func(f *flowing, ctx context.Context) { f.sample(ctx, nil) }))
 		add(&watched, measure(t, logs{}, 2, func(f *flowing, ctx context.Context) {
-			f.sample(ctx, sample.NewStalls(func() time.Duration { return 18 * time.Second }, f.dial))
+			f.sample(ctx, leaderends.NewStalls(func() time.Duration { return 18 * time.Second }, f.dial))
 		}))
 	}
 	t.Logf("the sampler alone: %.0f requests and %.0f ms a minute", alone.requests, alone.processorMS)

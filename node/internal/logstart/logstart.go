@@ -38,7 +38,7 @@ const (
 // Options are what Run needs of a term.
 type Options struct {
 	View     func(context.Context, func(planner.View)) error
-	Settings func() sample.Settings
+	Settings func() leaderends.Settings
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
 	Found    func(api.GapsRead)
 	Memory   *Memory // the same for Run and RunAwaited

@@ -21,13 +21,13 @@ import (
 // offlineLogs is an offline partition with the logs of its online replicas.
 type offlineLogs struct {
 	id    partition.ID
-	which recovery.Selection
+	which unclean.Selection
 	err   error // why it cannot have an unclean election; the following fields are empty then
 	p     *snapshot.Partition
 	// copies is on how many replicas each record was that was acknowledged with acks=all, at least.
 	copies int
-	live   []recovery.Candidate // the online replicas, in the order of the assignment
-	addrs  []string             // the addresses of their brokers
+	live   []unclean.Candidate // the online replicas, in the order of the assignment
+	addrs  []string            // the addresses of their brokers
 }
 
 // Measure compares the logs of an offline partition's online replicas, for an unclean election.
@@ -45,7 +45,7 @@ func (c *Commands) Measure(ctx context.Context, q admin.Question) (admin.Measure
 func (c *Commands) MeasureMany(ctx context.Context, questions []admin.Question) (out []admin.Measurement, _ error) {
 	begun := time.Now()
 	all, err := c.measureOffline(ctx, questions)
-	c.histories(ctx, all, recovery.NeedsHistories)
+	c.histories(ctx, all, unclean.NeedsHistories)
 	for _, b := range all {
 		out = append(out, c.measurement(b, begun))
 	}
@@ -65,7 +65,7 @@ func (c *Commands) measureOffline(ctx context.Context, questions []admin.Questio
 	ids, topics := named(questions)
 	all := make([]*offlineLogs, len(ids))
 	for i, q := range questions {
-		which, err := recovery.ParseSelection(q.Candidate)
+		which, err := unclean.ParseSelection(q.Candidate)
 		if err != nil {
 			return nil, admin.Usage("candidate %w", err)
 		}
@@ -79,17 +79,17 @@ func (c *Commands) measureOffline(ctx context.Context, questions []admin.Questio
 		return nil, err
 	}
 	listener := c.Env.Config().InterBrokerListener
-	var wanted []measure.Wanted
-	asked := map[int32][]*recovery.Candidate{} // in the order of each broker's logs
+	var wanted []replicalogs.Wanted
+	asked := map[int32][]*unclean.Candidate{} // in the order of each broker's logs
 	for _, b := range all {
 		b.findReplicas(doc, listener)
 		for i := range b.live {
 			one := &b.live[i]
-			at := slices.IndexFunc(wanted, func(w measure.Wanted) bool { return w.Broker == one.ID })
+			at := slices.IndexFunc(wanted, func(w replicalogs.Wanted) bool { return w.Broker == one.ID })
 			if at < 0 {
-				at, wanted = len(wanted), append(wanted, measure.Wanted{Broker: one.ID, Addr: b.addrs[i]})
+				at, wanted = len(wanted), append(wanted, replicalogs.Wanted{Broker: one.ID, Addr: b.addrs[i]})
 			}
-			wanted[at].Logs = append(wanted[at].Logs, measure.Partition{ID: b.id, Epoch: b.p.LeaderEpoch})
+			wanted[at].Logs = append(wanted[at].Logs, replicalogs.Partition{ID: b.id, Epoch: b.p.LeaderEpoch})
 			asked[one.ID] = append(asked[one.ID], one)
 		}
 	}
@@ -106,7 +106,7 @@ func (c *Commands) measureOffline(ctx context.Context, questions []admin.Questio
 
 // markInSync tells the ranking whose logs vouch for their records.
 func (b *offlineLogs) markInSync() {
-	restored := slices.ContainsFunc(b.live, func(c recovery.Candidate) bool { return c.Log != nil && c.Log.ShowsRestore(b.p.LeaderEpoch) })
+	restored := slices.ContainsFunc(b.live, func(c unclean.Candidate) bool { return c.Log != nil && c.Log.ShowsRestore(b.p.LeaderEpoch) })
 	for i := range b.live {
 		c := &b.live[i]
 		inSync := slices.Contains(b.p.ISR, c.ID)
@@ -126,7 +126,7 @@ func (b *offlineLogs) findReplicas(doc *snapshot.Document, listener string) {
 	}
 	for _, id := range b.p.Replicas {
 		if broker := doc.Broker(id); broker != nil && !broker.Leaving && !slices.Contains(b.p.FailedDirs, id) {
-			b.live = append(b.live, recovery.Candidate{ID: id, Epoch: epoch.Broker(broker.Epoch)})
+			b.live = append(b.live, unclean.Candidate{ID: id, Epoch: epoch.Broker(broker.Epoch)})
 			b.addrs = append(b.addrs, addr(broker, listener))
 		}
 	}
@@ -146,18 +146,18 @@ func (c *Commands) measurement(b *offlineLogs, begun time.Time) admin.Measuremen
 	for i := range b.live {
 		b.live[i] = b.live[i].WithSample(sample)
 	}
-	p, choice, leader := b.p, recovery.Choose(b.live, b.which), c.lostLeader(b.id)
+	p, choice, leader := b.p, unclean.Choose(b.live, b.which), c.lostLeader(b.id)
 	m.LeaderEpoch, m.PartitionEpoch, m.ISR = p.LeaderEpoch, p.PartitionEpoch, p.ISR
 	m.Leader, m.Doubts = choice.Leader, append([]string{}, choice.Doubts...)
 	for _, id := range p.Replicas {
 		r := admin.Measured{Broker: id, InISR: slices.Contains(p.ISR, id)}
-		if i := slices.IndexFunc(b.live, func(c recovery.Candidate) bool { return c.ID == id }); i >= 0 {
+		if i := slices.IndexFunc(b.live, func(c unclean.Candidate) bool { return c.ID == id }); i >= 0 {
 			c := b.live[i]
 			if r.Epoch, r.Silent = int64(c.Epoch), c.Silent; c.Log != nil {
 				r.Log = measuredLog(b.live, c, leader, m.Leader)
 				// With LostRecords, or while logs are compared, disks are not known to be intact.
 				r.Log.KeepsAcksAll = !p.LostRecords && (p.Rescue == nil || !p.Rescue.Comparing) &&
-					recovery.KeepsAcksAll(c, b.live, p.ISR, len(p.Replicas), b.copies)
+					unclean.KeepsAcksAll(c, b.live, p.ISR, len(p.Replicas), b.copies)
 			}
 		}
 		m.Replicas = append(m.Replicas, r)
@@ -187,7 +187,7 @@ func offlinePartition(doc *snapshot.Document, id partition.ID) (*snapshot.Topic,
 }
 
 // lostLeader returns the last sample of the log of a partition's offline leader, nil if there is none.
-func (c *Commands) lostLeader(id partition.ID) *recovery.Sample {
+func (c *Commands) lostLeader(id partition.ID) *unclean.Sample {
 	if t := c.Role.State().Term; t != nil {
 		return t.LostLeader(id)
 	}
@@ -205,42 +205,42 @@ func addr(b *snapshot.Broker, listener string) string {
 }
 
 // measuredLog describes a candidate's log: its epochs, what is lost with it, and where it diverges from the log of the chosen replica.
-func measuredLog(live []recovery.Candidate, c recovery.Candidate, leader *recovery.Sample, chosen int32) *admin.MeasuredLog {
+func measuredLog(live []unclean.Candidate, c unclean.Candidate, leader *unclean.Sample, chosen int32) *admin.MeasuredLog {
 	l := &admin.MeasuredLog{Start: c.Log.Start, End: c.Log.End, EpochMin: c.Log.Last.Min, EpochMax: c.Log.Last.Max, EpochsUnread: c.Unread,
 		Follows: c.Follows}
-	if loss := recovery.EstimateLoss(c, live, leader); loss.Known {
+	if loss := unclean.EstimateLoss(c, live, leader); loss.Known {
 		l.From, l.LossMin = loss.From, &loss.Min
-		if loss.Max != recovery.Unbounded {
+		if loss.Max != unclean.Unbounded {
 			l.LossMax = &loss.Max
 		}
 	}
 	for _, b := range c.History {
 		l.Epochs = append(l.Epochs, admin.EpochEntry{Epoch: b.Epoch, From: b.Offset})
 	}
-	if i := slices.IndexFunc(live, func(o recovery.Candidate) bool { return o.ID == chosen }); i >= 0 && chosen != c.ID {
-		if at, known := recovery.DivergesAt(c, live[i]); known {
+	if i := slices.IndexFunc(live, func(o unclean.Candidate) bool { return o.ID == chosen }); i >= 0 && chosen != c.ID {
+		if at, known := unclean.DivergesAt(c, live[i]); known {
 			l.PartsAt = &at
 		}
 	}
 	return l
 }
 
-func lastEpochsDiffer(live []recovery.Candidate) bool {
-	first := slices.IndexFunc(live, func(c recovery.Candidate) bool { return c.Log != nil })
-	return slices.ContainsFunc(live, func(c recovery.Candidate) bool { return c.Log != nil && c.Log.Last != live[first].Log.Last })
+func lastEpochsDiffer(live []unclean.Candidate) bool {
+	first := slices.IndexFunc(live, func(c unclean.Candidate) bool { return c.Log != nil })
+	return slices.ContainsFunc(live, func(c unclean.Candidate) bool { return c.Log != nil && c.Log.Last != live[first].Log.Last })
 }
 
 // histories reads the leader epochs of the measured logs, for the partitions that need them.
-func (c *Commands) histories(ctx context.Context, all []*offlineLogs, needs func([]recovery.Candidate) bool) {
-	var asked []measure.Asked
-	var of []*recovery.Candidate
+func (c *Commands) histories(ctx context.Context, all []*offlineLogs, needs func([]unclean.Candidate) bool) {
+	var asked []replicalogs.Asked
+	var of []*unclean.Candidate
 	for _, b := range all {
 		if !needs(b.live) {
 			continue
 		}
 		for i := range b.live {
 			if one := &b.live[i]; one.Log != nil {
-				asked, of = append(asked, measure.Asked{Addr: b.addrs[i], ID: b.id, Log: *one.Log}), append(of, one)
+				asked, of = append(asked, replicalogs.Asked{Addr: b.addrs[i], ID: b.id, Log: *one.Log}), append(of, one)
 			}
 		}
 	}

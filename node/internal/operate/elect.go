@@ -86,10 +86,10 @@ func elect(ctx context.Context, t *term.Term, call api.ElectLeaders, req admin.R
 }
 
 // shown returns for the journal what the operator saw before the choice: the logs of the online replicas, and the loss with the chosen one.
-func shown(c admin.Choice) (live []recovery.Candidate, loss recovery.Loss) {
-	loss.Max = recovery.Unbounded
+func shown(c admin.Choice) (live []unclean.Candidate, loss unclean.Loss) {
+	loss.Max = unclean.Unbounded
 	for _, r := range c.Shown {
-		one := recovery.Candidate{ID: r.Broker, Epoch: epoch.Broker(r.Epoch), Silent: r.Silent}
+		one := unclean.Candidate{ID: r.Broker, Epoch: epoch.Broker(r.Epoch), Silent: r.Silent}
 		if l := r.Log; l != nil {
 			one.Log = &election.Log{Start: l.Start, End: l.End, Last: election.Epochs{Min: l.EpochMin, Max: l.EpochMax}}
 			one.Follows = l.Follows

@@ -15,13 +15,13 @@ import (
 )
 
 // ResolveLogs plans to adopt or discard unknown logs, and does so if the plan is the approved one.
-func (c *Commands) ResolveLogs(ctx context.Context, r unknown.Request, req admin.Request) (none unknown.Plan, err error) {
+func (c *Commands) ResolveLogs(ctx context.Context, r unknownlogs.Request, req admin.Request) (none unknownlogs.Plan, err error) {
 	if err := r.Check(); err != nil {
 		return none, admin.Usage("%w", err)
 	}
 	if r.Approved != "" {
 		begun, what := time.Now(), fmt.Sprintf("%s-logs %s", r.Action, cmp.Or(r.Topic, "--all"))
-		if r.Action == unknown.StopWaiting {
+		if r.Action == unknownlogs.StopWaiting {
 			what = "adopt-logs --stop-waiting"
 		}
 		defer recordResult(&err, func() { c.Journal.Command(what, req, begun, err) })

@@ -23,7 +23,7 @@ const maxAlarms = 100
 type Alarm struct {
 	Text  string
 	Cause Cause
-	// Failure is problems.Alarm.Failure.
+	// Failure is verdict.Alarm.Failure.
 	Failure string
 	// Offline is the partition whose lack of a leader the alarm is about. The alarm ends with that. It is nil for other alarms.
 	Offline *partition.ID
@@ -134,15 +134,15 @@ func (as *Alarms) List() []admin.Alarm {
 }
 
 // ForVerdict returns the alarms whose cause the verdict does not find by itself.
-func (as *Alarms) ForVerdict(active bool) (out []problems.Alarm) {
+func (as *Alarms) ForVerdict(active bool) (out []verdict.Alarm) {
 	as.mu.Lock()
 	defer as.mu.Unlock()
 	for _, r := range as.all {
 		switch {
 		case r.Cause == Denied, r.Cause == Kerberos, r.Cause == ReaderFiles:
-			out = append(out, problems.Alarm{Text: r.Text, Failure: r.Failure})
+			out = append(out, verdict.Alarm{Text: r.Text, Failure: r.Failure})
 		case r.Cause == Lasting && r.Offline == nil, r.Cause == Received, !active && (r.Cause == Refused || r.Cause == Abstained):
-			out = append(out, problems.Alarm{When: r.last, Text: r.Text, Count: r.count})
+			out = append(out, verdict.Alarm{When: r.last, Text: r.Text, Count: r.count})
 		}
 	}
 	return out

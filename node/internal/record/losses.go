@@ -72,9 +72,9 @@ func (ls *Losses) Elected(d *api.Decision, sampled *election.HighWatermark, inOr
 	if l.Unclean {
 		unreached = election.Higher(d.Loss.Unreached, election.Higher(sampled, d.From.Committed))
 	}
-	i := slices.IndexFunc(d.Measured, func(c recovery.Candidate) bool { return c.ID == d.To.Leader })
+	i := slices.IndexFunc(d.Measured, func(c unclean.Candidate) bool { return c.ID == d.To.Leader })
 	if i >= 0 && l.Unclean && d.Loss.Unreached == nil && !d.Measured[i].Follows {
-		if n := recovery.CertainLoss(d.Measured[i], d.Measured, sampled); n > l.Records {
+		if n := unclean.CertainLoss(d.Measured[i], d.Measured, sampled); n > l.Records {
 			if l.Records, l.Range = loss.Lacked(d.Measured[i].Log, sampled); n > l.Records { // another replica proves more
 				l.Records, l.Range = n, loss.Range{}
 			}
@@ -264,9 +264,9 @@ func (ls *Losses) Read(ctx context.Context, s session.Records) (out admin.Losses
 		ls.mu.Unlock()
 	}
 	stored = stored.With(updates...)
-	out = admin.Losses{Losses: []problems.Loss{}, Incomplete: stored.HasMore()}
+	out = admin.Losses{Losses: []verdict.Loss{}, Incomplete: stored.HasMore()}
 	for _, l := range stored.List {
-		out.Losses = append(out.Losses, problems.Loss(l))
+		out.Losses = append(out.Losses, verdict.Loss(l))
 	}
 	return out, err
 }

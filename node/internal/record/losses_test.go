@@ -20,7 +20,7 @@ import (
 // electFollower records the unclean election of a replica whose measured log has 90 of 100 committed records.
 func electFollower(id partition.ID, unreached *election.HighWatermark) *Losses {
 	d := &api.Decision{ID: id, Loss: &api.ElectionLoss{ID: id, Unclean: true, Unreached: unreached},
-		Measured: []recovery.Candidate{{ID: 3, Log: &election.Log{End: 90}}}}
+		Measured: []unclean.Candidate{{ID: 3, Log: &election.Log{End: 90}}}}
 	d.To.Leader, d.Loss.Doubt = 3, true
 	ls := NewLosses(zap.NewNop(), func(int64) {})
 	ls.Elected(d, &election.HighWatermark{End: 100}, false)
@@ -59,7 +59,7 @@ func TestLaterLossIsNotTakenForAnAcceptedOne(t *testing.T) {
 func TestChosenFollowerLosesNothingBeforeItsFirstSample(t *testing.T) {
 	id, sampled := partition.ID{Topic: "t"}, &election.HighWatermark{End: 100}
 	d := &api.Decision{ID: id, Loss: &api.ElectionLoss{ID: id, Unclean: true},
-		Measured: []recovery.Candidate{{ID: 3, Log: &election.Log{End: 90}, Follows: true}}}
+		Measured: []unclean.Candidate{{ID: 3, Log: &election.Log{End: 90}, Follows: true}}}
 	d.To.Leader, d.Loss.Doubt = 3, true
 	ls := NewLosses(zap.NewNop(), func(int64) {})
 	if got := ls.Elected(d, sampled, false); got != sampled {

@@ -21,7 +21,7 @@ import (
 )
 
 // Problems collects the facts, and returns the verdict on them.
-func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) problems.Report {
+func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) verdict.Report {
 	f := r.newFacts()
 	c, s := f.Control, r.Role.State().Session
 	c.Unasked, c.Lost, c.Backups = unasked, r.Memory.Lost(), r.Backups.Failing()
@@ -50,10 +50,10 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 	servers.Wait()
 	f.Now = time.Now()
 	f.Before = r.seen.get(f.Now)
-	found := problems.Judge(&f, limit)
+	found := verdict.Judge(&f, limit)
 	if found.AdvisesStop() && c.NoSession == "" {
 		f.Objections = r.View.Objections(ctx)
-		found = problems.Judge(&f, limit)
+		found = verdict.Judge(&f, limit)
 	}
 	r.seen.put(&found)
 	return found
@@ -82,21 +82,21 @@ func (r *Reporter) annotated(ctx context.Context, sel facts.Selection) (*snapsho
 	r.addOwnFacts(ctx, &f)
 	c.AddTo(&f)
 	f.Now = time.Now()
-	problems.Annotate(&f)
+	verdict.Annotate(&f)
 	return c.Document, nil
 }
 
 // lastSeen keeps the last verdict for which this Baton could see the cluster.
 type lastSeen struct {
 	mu      sync.Mutex
-	verdict *problems.Report
+	verdict *verdict.Report
 	used    time.Time // when any verdict was last made
 }
 
 // seenFor is how long that verdict counts if no other one is made. A standby makes none for days.
 const seenFor = 5 * time.Minute
 
-func (l *lastSeen) get(now time.Time) *problems.Report {
+func (l *lastSeen) get(now time.Time) *verdict.Report {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.Sub(l.used) > seenFor {
@@ -106,16 +106,16 @@ func (l *lastSeen) get(now time.Time) *problems.Report {
 	return l.verdict
 }
 
-func (l *lastSeen) put(r *problems.Report) {
+func (l *lastSeen) put(r *verdict.Report) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if r.Sees() {
-		l.verdict = &problems.Report{Taken: r.Taken, Severity: r.Severity, Impact: r.Impact, Summary: r.Summary}
+		l.verdict = &verdict.Report{Taken: r.Taken, Severity: r.Severity, Impact: r.Impact, Summary: r.Summary}
 	}
 }
 
 // Publish sets the metrics of a verdict. With nil, it removes them.
-func (r *Reporter) Publish(found *problems.Report) {
+func (r *Reporter) Publish(found *verdict.Report) {
 	if found == nil {
 		r.Env.Metrics.SetVerdict(nil)
 		return
@@ -160,7 +160,7 @@ func (r *Reporter) Publish(found *problems.Report) {
 }
 
 // readRecords adds the losses and the hosts from ZooKeeper. It returns why ZooKeeper cannot be used, "" if it can.
-func (r *Reporter) readRecords(ctx context.Context, s session.Session, f *problems.Facts) (noSession string) {
+func (r *Reporter) readRecords(ctx context.Context, s session.Session, f *verdict.Facts) (noSession string) {
 	ctx, cancel := context.WithTimeout(ctx, facts.Patience)
 	defer cancel()
 	switch {
@@ -178,7 +178,7 @@ func (r *Reporter) readRecords(ctx context.Context, s session.Session, f *proble
 }
 
 // newFacts describes the controller role and the Batons.
-func (r *Reporter) newFacts() problems.Facts {
+func (r *Reporter) newFacts() verdict.Facts {
 	st, found := r.Role.State(), r.Liveness.Findings()
 	f := facts.ForVerdict(r.Env.Config(), st.View)
 	c := f.Control
@@ -212,9 +212,9 @@ func (r *Reporter) newFacts() problems.Facts {
 }
 
 // addOwnFacts adds what only this process knows: its connections to the brokers, and its alarms.
-func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
+func (r *Reporter) addOwnFacts(ctx context.Context, f *verdict.Facts) {
 	for id, b := range r.Brokers.Hosts() {
-		f.Brokers[id] = problems.BrokerFacts{Host: b.Name, Rack: b.Rack}
+		f.Brokers[id] = verdict.BrokerFacts{Host: b.Name, Rack: b.Rack}
 		f.Remember(id, b.Address, b.Listeners)
 	}
 	for id, disks := range r.View.Load.WereFull() {
@@ -235,7 +235,7 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 		r.addWatchedFacts(f)
 	}
 	if s := r.Brokers.Settings(); s.Denied {
-		f.HiddenSettings = &problems.HiddenSettings{FilesCount: len(s.Config.Unstated()) == 0}
+		f.HiddenSettings = &verdict.HiddenSettings{FilesCount: len(s.Config.Unstated()) == 0}
 	}
 	if now.Active {
 		f.Barred = r.Barred()
@@ -247,10 +247,10 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 const slowTest = 3 * time.Second
 
 // addFailures adds the results of the connection tests.
-func addFailures(f *problems.Facts, found liveness.Findings) {
+func addFailures(f *verdict.Facts, found liveness.Findings) {
 	add := func(id int32, x liveness.Failure, silent bool) {
 		b := f.Brokers[id]
-		b.New = problems.Failure{Since: x.Since, Why: x.Why, Refused: x.Sign == liveness.Rejected, NoName: x.NoName, NoPort: x.NoPort}
+		b.New = verdict.Failure{Since: x.Since, Why: x.Why, Refused: x.Sign == liveness.Rejected, NoName: x.NoName, NoPort: x.NoPort}
 		if silent {
 			b.Silent, b.Why, b.StartsUntil, b.FailsTests = x.Since, x.Why, x.StartsUntil, x.Sign == liveness.Silent || x.TimedOut
 		}
@@ -273,13 +273,13 @@ func addFailures(f *problems.Facts, found liveness.Findings) {
 }
 
 // addWatchedFacts adds what this Baton has seen of the work of Kafka's controller.
-func (r *Reporter) addWatchedFacts(f *problems.Facts) {
+func (r *Reporter) addWatchedFacts(f *verdict.Facts) {
 	for _, id := range r.Comparison.FailedDirs() {
 		b := f.Brokers[id]
 		b.FailedDir = true
 		f.Brokers[id] = b
 	}
-	for _, e := range r.Comparison.Risky(time.Now().Add(-problems.RiskyTime)) {
-		f.Risky = append(f.Risky, problems.RiskyElection(e))
+	for _, e := range r.Comparison.Risky(time.Now().Add(-verdict.RiskyTime)) {
+		f.Risky = append(f.Risky, verdict.RiskyElection(e))
 	}
 }

@@ -47,7 +47,7 @@ func (s *Security) noteOutage(o kerberos.Outage) (news string) {
 		}
 		return ""
 	}
-	now := &problems.Tickets{Since: time.Now(), Expire: o.Expires, NoKDC: errors.Is(o.Err, kerberos.ErrNoKDC),
+	now := &verdict.Tickets{Since: time.Now(), Expire: o.Expires, NoKDC: errors.Is(o.Err, kerberos.ErrNoKDC),
 		Failure: kerberos.Failure(o.Err)}
 	if now.Why, now.Fix = kerberos.Explain(o.Err); before != nil {
 		now.Since = before.Since
@@ -59,4 +59,4 @@ func (s *Security) noteOutage(o kerberos.Outage) (news string) {
 }
 
 // Tickets returns why Baton gets no Kerberos tickets, nil if it gets them or needs none. The caller must not change the result.
-func (s *Security) Tickets() *problems.Tickets { return s.tickets.Load() }
+func (s *Security) Tickets() *verdict.Tickets { return s.tickets.Load() }

@@ -91,16 +91,16 @@ func (s *Security) NoTokenEndpoint() bool {
 }
 
 // AddTokenFacts adds what is wrong with the OAuth tokens to the facts of the verdict.
-func (s *Security) AddTokenFacts(f *problems.Facts) {
+func (s *Security) AddTokenFacts(f *verdict.Facts) {
 	own := s.tokens()
 	if own == nil {
 		return
 	}
 	if o := own.Outage(); o != nil {
-		f.Tokens = &problems.Tokens{Since: o.Since, Expires: o.Expires, Valid: o.Valid, NoEndpoint: o.Err.Kind == oauth.Unreachable,
+		f.Tokens = &verdict.Tokens{Since: o.Since, Expires: o.Expires, Valid: o.Valid, NoEndpoint: o.Err.Kind == oauth.Unreachable,
 			Why: o.Err.Text, Fix: o.Err.Fix}
 	}
 	if e := own.Rejection(); e != nil {
-		f.RejectedToken = &problems.RejectedToken{Why: e.Text, Fix: e.Fix}
+		f.RejectedToken = &verdict.RejectedToken{Why: e.Text, Fix: e.Fix}
 	}
 }

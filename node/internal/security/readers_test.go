@@ -21,22 +21,22 @@ func TestVerdictWarnsWhileAReaderFileIsInvalid(t *testing.T) {
 		env := processtest.New(t, key+"="+path+"\n").Env
 		s := Open(env, record.NewAlarms(env))
 		go s.WatchReaderFiles(t.Context())
-		verdictAfter := func(d time.Duration, content string) problems.Report {
+		verdictAfter := func(d time.Duration, content string) verdict.Report {
 			if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(d)
 			synctest.Wait()
-			return problems.Judge(&problems.Facts{Now: time.Now(), Alarms: s.alarms.ForVerdict(true)}, 0)
+			return verdict.Judge(&verdict.Facts{Now: time.Now(), Alarms: s.alarms.ForVerdict(true)}, 0)
 		}
 		for _, d := range []time.Duration{readerFilesPause, 2 * time.Hour} { // other alarms end after an hour
-			if r := verdictAfter(d, "sesame"); r.Severity != problems.Warning || !strings.Contains(r.Summary, key) {
+			if r := verdictAfter(d, "sesame"); r.Severity != verdict.Warning || !strings.Contains(r.Summary, key) {
 				t.Errorf("invalid %s after %v: %s", key, d, r.Summary)
 			}
 			if all := s.alarms.List(); len(all) != 1 || all[0].Count > 1 || strings.Contains(all[0].Text, "sesame") {
 				t.Errorf("want one alarm without the content of %s, got %+v", key, all)
 			}
-			if r := verdictAfter(readerFilesPause, valid); r.Severity != problems.OK {
+			if r := verdictAfter(readerFilesPause, valid); r.Severity != verdict.OK {
 				t.Errorf("corrected %s: %s", key, r.Summary)
 			}
 		}

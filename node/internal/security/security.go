@@ -32,7 +32,7 @@ type Security struct {
 	zooKeeperKerberos *kerberos.Client // nil: the login for ZooKeeper does not use Kerberos
 	noLogins          noLogins
 	unbound           sync.Map // names of the optional listeners that the endpoint has left out
-	tickets           atomic.Pointer[problems.Tickets]
+	tickets           atomic.Pointer[verdict.Tickets]
 
 	files  *cached.Value[*config.Config] // nil: there are none
 	former formerLogins

@@ -34,7 +34,7 @@ func (t *Term) lostOldest(n *api.Note) {
 		t.with.Env.Log.Warn("records may be lost", zap.String("text", n.Text))
 	} else {
 		t.with.Losses.Measured(n.Partition, n.Gap.From, n.Gap.Records())
-		t.with.announceLoss(sample.Loss{Partition: n.Partition, Records: n.Gap.Records()}, text)
+		t.with.announceLoss(leaderends.Loss{Partition: n.Partition, Records: n.Gap.Records()}, text)
 	}
 	t.logNote(n.Partition, logNoteNow(text))
 }

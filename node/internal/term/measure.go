@@ -18,30 +18,31 @@ import (
 // measurer implements controller.Measurer.
 type measurer struct {
 	with    *Options
-	samples *sample.Sampler
+	samples *leaderends.Sampler
 }
 
 // measureWait is how long a broker may take for one request about the logs of its replicas.
 const measureWait = 5 * time.Second
 
 // LogReader reads logs over the listener that brokers use among each other.
-func LogReader(env process.Env, s *security.Security) measure.Measurer {
-	return measure.Measurer{Dial: s.Dial(env.Config().InterBrokerListener), Timeout: measureWait}
+func LogReader(env process.Env, s *security.Security) replicalogs.Measurer {
+	return replicalogs.Measurer{Dial: s.Dial(env.Config().InterBrokerListener), Timeout: measureWait}
 }
 
 // Measure reads what the machine has to know about the logs of replicas.
 func (x measurer) Measure(ctx context.Context, q api.Measure) []api.MeasuredLog {
-	var wanted []measure.Wanted
+	var wanted []replicalogs.Wanted
 	withEpochs := map[partition.ID]bool{}
 	var out []api.MeasuredLog
 	reader := LogReader(x.with.Env, x.with.Security)
 	listener := x.with.Env.Config().InterBrokerListener
 	for _, a := range q.Asks {
-		w := measure.Wanted{Broker: a.Broker.ID, Addr: brokers.Address(a.Broker, listener), Logs: make([]measure.Partition, 0, len(a.Logs))}
-		compared := measure.Wanted{Broker: w.Broker, Addr: w.Addr}
-		var with []measure.Against
+		w := replicalogs.Wanted{Broker: a.Broker.ID, Addr: brokers.Address(a.Broker, listener),
+			Logs: make([]replicalogs.Partition, 0, len(a.Logs))}
+		compared := replicalogs.Wanted{Broker: w.Broker, Addr: w.Addr}
+		var with []replicalogs.Against
 		for _, l := range a.Logs {
-			log := measure.Partition{ID: l.ID, Epoch: int32(l.Epoch)}
+			log := replicalogs.Partition{ID: l.ID, Epoch: int32(l.Epoch)}
 			if l.Leader == nil {
 				if w.Logs = append(w.Logs, log); l.Epochs {
 					withEpochs[l.ID] = true
@@ -49,7 +50,7 @@ func (x measurer) Measure(ctx context.Context, q api.Measure) []api.MeasuredLog 
 				continue
 			}
 			compared.Logs = append(compared.Logs, log)
-			with = append(with, measure.Against{Addr: brokers.Address(*l.Leader, listener), Epoch: log.Epoch})
+			with = append(with, replicalogs.Against{Addr: brokers.Address(*l.Leader, listener), Epoch: log.Epoch})
 		}
 		wanted = append(wanted, w)
 		for i, got := range reader.Parted(ctx, compared, with) {
@@ -59,13 +60,13 @@ func (x measurer) Measure(ctx context.Context, q api.Measure) []api.MeasuredLog 
 				WasSent: got.WasSent, High: got.High, LeastLost: x.samples.LeastLost(id), LeaderWasEmpty: got.Elected == 0})
 		}
 	}
-	var histories []measure.Asked
+	var histories []replicalogs.Asked
 	var places []int // of these logs in out
 	for i, logs := range reader.Measure(ctx, wanted) {
 		out = slices.Grow(out, len(logs))
 		for j, got := range logs {
 			if id := wanted[i].Logs[j].ID; withEpochs[id] && got.Log != nil {
-				histories, places = append(histories, measure.Asked{Addr: wanted[i].Addr, ID: id, Log: *got.Log}), append(places, len(out))
+				histories, places = append(histories, replicalogs.Asked{Addr: wanted[i].Addr, ID: id, Log: *got.Log}), append(places, len(out))
 			}
 			committed := x.samples.LastCommitted(wanted[i].Logs[j].ID)
 			out = append(out, api.MeasuredLog{Broker: wanted[i].Broker, ID: wanted[i].Logs[j].ID, Log: got.Log, Silent: got.Silent,

@@ -30,7 +30,7 @@ func observing(t *testing.T, settings ...string) (*observer, *processtest.Proces
 		Security: security.Open(p.Env, alarms),
 		Brokers:  brokers.New(brokers.Options{Env: p.Env}), BrokersChanged: func() {}, ShuttingDown: func(int32) {}})
 	o.Liveness = liveness.New(liveness.Options{Env: p.Env, Alarms: alarms, Security: o.Security})
-	o.term = &Term{with: o.Options, observer: o, logNotes: map[partition.ID][]logNote{}, samples: sample.New(sample.Options{})}
+	o.term = &Term{with: o.Options, observer: o, logNotes: map[partition.ID][]logNote{}, samples: leaderends.New(leaderends.Options{})}
 	return o, p
 }
 

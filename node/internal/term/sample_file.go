@@ -26,15 +26,15 @@ const storeSamplesEvery = 5 * time.Second
 
 // storedSamples is the content of the file.
 type storedSamples struct {
-	Cluster string               `json:"cluster"`
-	Saved   time.Time            `json:"saved"`
-	Topics  []sample.StoredTopic `json:"topics"`
+	Cluster string                   `json:"cluster"`
+	Saved   time.Time                `json:"saved"`
+	Topics  []leaderends.StoredTopic `json:"topics"`
 }
 
 // SampleFile keeps the sampled high watermarks in journal.dir, so that they survive a power failure.
 type SampleFile struct {
 	Env       process.Env
-	Book      *sample.Book
+	Book      *leaderends.Book
 	ClusterID func() string
 }
 
@@ -92,7 +92,7 @@ func (f SampleFile) Store(ctx context.Context) {
 }
 
 // pause is the time that the sampler needs for these partitions, so that a large cluster does not write the same samples many times.
-func (f SampleFile) pause(topics []sample.StoredTopic) time.Duration {
+func (f SampleFile) pause(topics []leaderends.StoredTopic) time.Duration {
 	partitions := 0
 	for _, t := range topics {
 		partitions += len(t.Partitions)
@@ -100,6 +100,6 @@ func (f SampleFile) pause(topics []sample.StoredTopic) time.Duration {
 	return max(storeSamplesEvery, time.Duration(partitions)*time.Second/time.Duration(max(1, f.Env.Config().LeaderLogSamplePartitions)))
 }
 
-func sameSamples(a, b sample.StoredTopic) bool {
+func sameSamples(a, b leaderends.StoredTopic) bool {
 	return a.Name == b.Name && a.Created == b.Created && slices.Equal(a.Partitions, b.Partitions)
 }

@@ -11,8 +11,8 @@ import (
 
 func TestSampleFileCountsOnlyForItsCluster(t *testing.T) {
 	p := processtest.New(t, "journal.dir="+t.TempDir())
-	load := func(cluster string) []sample.StoredTopic {
-		f := SampleFile{Env: p.Env, Book: sample.NewBook(), ClusterID: func() string { return cluster }}
+	load := func(cluster string) []leaderends.StoredTopic {
+		f := SampleFile{Env: p.Env, Book: leaderends.NewBook(), ClusterID: func() string { return cluster }}
 		f.Load()
 		return f.Book.Export()
 	}
@@ -22,7 +22,7 @@ func TestSampleFileCountsOnlyForItsCluster(t *testing.T) {
 	if err := samplesFormat.Write(path, []byte(content)); err != nil {
 		t.Fatal(err)
 	}
-	want := sample.StoredTopic{Name: "t", Created: 7, Partitions: []sample.StoredPartition{
+	want := leaderends.StoredTopic{Name: "t", Created: 7, Partitions: []leaderends.StoredPartition{
 		{Number: 2, End: 40, Epoch: 3, NewestEpoch: 2, NewestOffset: 10, Leader: 1, LeaderEpoch: 3, Version: 5}}}
 	if got := load("A"); len(got) != 1 || !sameSamples(got[0], want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -20,17 +20,17 @@ import (
 )
 
 // newSampler returns the sampler of the term.
-func (t *Term) newSampler() *sample.Sampler {
+func (t *Term) newSampler() *leaderends.Sampler {
 	options := samplerOptions(t.with, 1)
 	options.View, options.Busy, options.Lost = t.View, t.observer.busy, t.lostRecords
-	options.LostEarlier = func(l sample.Loss) {
+	options.LostEarlier = func(l leaderends.Loss) {
 		t.with.Losses.Inherited(l.Partition, l.Offset, l.Records, l.After)
 		t.noteLoss(l, t.with.announceEarlierLoss(l))
 	}
 	options.Fenced = func(e api.LeadersFenced) { t.Push(e) }
 	options.Stalled = func(all []stall.Broker) { t.Push(api.BrokersStalled{Brokers: all}) }
 	options.Doubtful, options.Awaited = t.doubtful, func(e api.FollowersAwaited) { t.Push(e) }
-	return sample.New(options)
+	return leaderends.New(options)
 }
 
 // doubtful returns the brokers that leave the ISRs in which they follow, if writes wait for them.
@@ -47,13 +47,13 @@ func (t *Term) doubtful() map[int32]epoch.Broker {
 
 // samplerOptions returns what the samplers of a term and of a standby have in common. The sampler takes
 // leader.log.sample.partitions.per.second, divided by share.
-func samplerOptions(o *Options, share int) sample.Options {
-	return sample.Options{
+func samplerOptions(o *Options, share int) leaderends.Options {
+	return leaderends.Options{
 		Book: o.Samples, Stalls: o.Stalls, Leaders: o.Leaders,
 		Dial: o.Security.Dial(o.Env.Config().InterBrokerListener), Metrics: o.Env.Metrics.Samples(),
-		Settings: func() sample.Settings {
+		Settings: func() leaderends.Settings {
 			c, theirs := o.Env.Config(), o.Brokers.Settings()
-			return sample.Settings{Interval: c.LeaderLogSampleInterval, PerSecond: c.LeaderLogSamplePartitions / share,
+			return leaderends.Settings{Interval: c.LeaderLogSampleInterval, PerSecond: c.LeaderLogSamplePartitions / share,
 				Listener: c.InterBrokerListener, LongestTransaction: theirs.LongestTransaction, NoACLs: theirs.NoACLs}
 		},
 	}
@@ -61,12 +61,12 @@ func samplerOptions(o *Options, share int) sample.Options {
 
 // LostLeader returns what is known of the log of a partition's offline leader, nil if nothing is. If that has failed before the claim, the
 // high watermark is left that this Baton has sampled as a standby.
-func (t *Term) LostLeader(id partition.ID) *recovery.Sample {
+func (t *Term) LostLeader(id partition.ID) *unclean.Sample {
 	if s := t.samples.Lost(id); s != nil {
 		return s
 	}
 	if c := t.samples.Committed(id); c != nil {
-		return &recovery.Sample{End: c.End, Most: recovery.Unbounded, Epoch: c.Epoch, Committed: true}
+		return &unclean.Sample{End: c.End, Most: unclean.Unbounded, Epoch: c.Epoch, Committed: true}
 	}
 	return nil
 }
@@ -85,32 +85,32 @@ func (t *Term) lostRecords(id partition.ID, leader int32, offset, records int64)
 func (t *Term) announceShortLog(id partition.ID, leader int32, offset, records int64) {
 	text := fmt.Sprintf("records are lost: replica %d lacked at least %d acknowledged records from offset %d on when it became the leader",
 		leader, records, offset)
-	l := sample.Loss{Partition: id, Leader: leader, Offset: offset, Records: records}
+	l := leaderends.Loss{Partition: id, Leader: leader, Offset: offset, Records: records}
 	t.with.announceLoss(l, text)
 	t.noteLoss(l, text)
 }
 
 // announceEarlierLoss tells operators of a loss by the election of another controller, and returns its description.
-func (o *Options) announceEarlierLoss(l sample.Loss) string {
+func (o *Options) announceEarlierLoss(l leaderends.Loss) string {
 	text := fmt.Sprintf("records are lost by an election: leader %d lacks at least %d acknowledged records from offset %d on",
 		l.Leader, l.Records, l.Offset)
 	o.announceLoss(l, text)
 	return text
 }
 
-func (o *Options) announceLoss(l sample.Loss, text string) {
+func (o *Options) announceLoss(l leaderends.Loss, text string) {
 	text = fmt.Sprintf("%v: %s", l.Partition, text)
 	o.Alarms.Raise(record.Alarm{Text: text, Cause: record.Reported, Message: "records lost", Fields: []zap.Field{zap.String("text", text)}})
 }
 
 // noteLoss keeps a loss for `explain` and `why`.
-func (t *Term) noteLoss(l sample.Loss, text string) {
+func (t *Term) noteLoss(l leaderends.Loss, text string) {
 	t.logNote(l.Partition, logNoteNow(text))
 	t.with.journalLoss(t.Fence().Epoch, l, text)
 }
 
 // journalLoss keeps a loss for `history`. A standby has no controller epoch, and passes 0.
-func (o *Options) journalLoss(in epoch.Controller, l sample.Loss, text string) {
+func (o *Options) journalLoss(in epoch.Controller, l leaderends.Loss, text string) {
 	o.Journal.Note(int32(in), api.Note{Kind: entry.LeaderLog, Partition: l.Partition, Broker: l.Leader,
 		Text: fmt.Sprintf("%v: %s", l.Partition, text), About: &news.About{What: news.Loss, Count: int(l.Records)}})
 }

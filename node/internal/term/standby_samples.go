@@ -21,14 +21,14 @@ func SampleAsStandby(ctx context.Context, s session.Session, o *Options, role se
 	options := samplerOptions(o, standbyShare)
 	x := &standby{with: o, session: s, role: role}
 	options.Standby = x
-	options.LostEarlier = func(l sample.Loss) {
+	options.LostEarlier = func(l leaderends.Loss) {
 		if x.withoutBaton.Load() > l.After.UnixNano() {
 			o.Losses.Found(l.Partition, l.Offset, l.Records, l.After)
 			o.journalLoss(0, l, o.announceEarlierLoss(l))
 		}
 	}
 	options.Busy = x.busy
-	sample.New(options).Run(ctx)
+	leaderends.New(options).Run(ctx)
 }
 
 // SampleAsWatcher samples the leaders' logs while this Baton may not claim the role and no other one is active, until ctx ends. These
@@ -36,10 +36,10 @@ func SampleAsStandby(ctx context.Context, s session.Session, o *Options, role se
 func SampleAsWatcher(ctx context.Context, s session.Session, o *Options, role session.Source) {
 	options, x := samplerOptions(o, 1), &standby{with: o, session: s, role: role, watches: true}
 	options.Book, options.Standby, options.Busy = nil, x, x.busy
-	sample.New(options).Run(ctx)
+	leaderends.New(options).Run(ctx)
 }
 
-// standby implements sample.Standby.
+// standby implements leaderends.Standby.
 type standby struct {
 	with    *Options
 	session session.Session
@@ -54,8 +54,8 @@ func (x *standby) busy() (busy bool) {
 	return busy
 }
 
-// View implements sample.Standby. A Baton that may not claim the role leaves the brokers alone while another one is active.
-func (x *standby) View(use func(sample.Cache, []cluster.Broker)) bool {
+// View implements leaderends.Standby. A Baton that may not claim the role leaves the brokers alone while another one is active.
+func (x *standby) View(use func(leaderends.Cache, []cluster.Broker)) bool {
 	st := x.role.Standing()
 	if st.View.Controller != nil && !session.BatonIsActive(st.View) {
 		x.withoutBaton.Store(time.Now().UnixNano())

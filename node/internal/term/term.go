@@ -44,9 +44,9 @@ type Options struct {
 	Batons   *batons.Batons
 	Brokers  *brokers.Registry
 	Liveness *liveness.Monitor
-	Samples  *sample.Book
-	Stalls   *sample.Stalls
-	Leaders  *sample.Leaders
+	Samples  *leaderends.Book
+	Stalls   *leaderends.Stalls
+	Leaders  *leaderends.Leaders
 	Disks    Disks
 	Day      *timeline.Day
 	States   *statelog.Writer              // nil: there is no state-change log
@@ -77,7 +77,7 @@ type Term struct {
 	claimed time.Time
 
 	observer     *observer
-	samples      *sample.Sampler
+	samples      *leaderends.Sampler
 	registration *registration
 	logStarts    *logstart.Memory
 

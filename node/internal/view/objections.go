@@ -25,7 +25,7 @@ func (vw *View) newObjections() *cached.Value[map[int32]string] {
 			if err != nil {
 				return nil, err
 			}
-			return problems.Objections(c.Document), nil
+			return verdict.Objections(c.Document), nil
 		}}
 }
 

@@ -54,7 +54,7 @@ func (vw *View) findRemedies(ctx context.Context) (r remedies, _ error) {
 		return c.Document, nil
 	}
 	d, err := read()
-	if err == nil && damageOf(d, problems.Healthy{}) != vw.remedies.Last().damage {
+	if err == nil && damageOf(d, verdict.Healthy{}) != vw.remedies.Last().damage {
 		d, err = balance.WithSizes(d, nil, func() (*snapshot.Document, error) {
 			endTurn()                                                   // a broker may take long
 			measuring, cancel := context.WithTimeout(ctx, facts.Wait/2) // one that is silent must leave time for the search
@@ -66,7 +66,7 @@ func (vw *View) findRemedies(ctx context.Context) (r remedies, _ error) {
 	if err != nil {
 		return r, err
 	}
-	if r.repair, r.damage = balance.RemedyOf(d), damageOf(d, problems.Healthy{}); usage.NeedsRoom(d) {
+	if r.repair, r.damage = balance.RemedyOf(d), damageOf(d, verdict.Healthy{}); usage.NeedsRoom(d) {
 		r.relieved = balance.BenefitOf(d).Relieved
 	}
 	r.took = time.Since(r.began)
@@ -84,7 +84,7 @@ func (r remedies) areDue(damage string) bool {
 
 // Remedies returns what `repair` could do, and the disks that `balance` would make emptier. Both are nil if that is unknown, or nothing is
 // damaged. d needs only the partitions that are not healthy.
-func (vw *View) Remedies(ctx context.Context, d *snapshot.Document, healthy problems.Healthy) (*balance.Remedy, []balance.DiskID) {
+func (vw *View) Remedies(ctx context.Context, d *snapshot.Document, healthy verdict.Healthy) (*balance.Remedy, []balance.DiskID) {
 	damage := damageOf(d, healthy)
 	if damage == "" {
 		return nil, nil
@@ -101,7 +101,7 @@ func (vw *View) Remedies(ctx context.Context, d *snapshot.Document, healthy prob
 }
 
 // damageOf returns a text that changes with the brokers, their failures and the job. It is empty if there is nothing to repair.
-func damageOf(d *snapshot.Document, healthy problems.Healthy) string {
+func damageOf(d *snapshot.Document, healthy verdict.Healthy) string {
 	lost, leaderless := map[int32]bool{}, 0
 	for t, p := range d.AllPartitions() {
 		if t.Deleting {
@@ -114,7 +114,7 @@ func damageOf(d *snapshot.Document, healthy problems.Healthy) string {
 			leaderless++
 		}
 	}
-	crowded := problems.HasCrowded(d, healthy)
+	crowded := verdict.HasCrowded(d, healthy)
 	if len(lost) == 0 && !usage.NeedsRoom(d) && !crowded {
 		return ""
 	}

@@ -14,10 +14,10 @@ import (
 const throttlesAge = 30 * time.Second
 
 // LeftThrottles returns the throttles that nothing in a copy of the cluster explains.
-func (vw *View) LeftThrottles(ctx context.Context, d *snapshot.Document) problems.Throttles {
-	if problems.Moves(d) {
+func (vw *View) LeftThrottles(ctx context.Context, d *snapshot.Document) verdict.Throttles {
+	if verdict.Moves(d) {
 		vw.throttles.Outdate() // the throttles of these moves must not be reported after their end
-		return problems.Throttles{}
+		return verdict.Throttles{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, facts.Patience)
 	defer cancel()
@@ -25,7 +25,7 @@ func (vw *View) LeftThrottles(ctx context.Context, d *snapshot.Document) problem
 	return found
 }
 
-func readThrottles(ctx context.Context, s session.Session) (problems.Throttles, error) {
+func readThrottles(ctx context.Context, s session.Session) (verdict.Throttles, error) {
 	all, err := s.ReadThrottled(ctx, false)
-	return problems.ThrottlesOf(all.Brokers, all.Topics), err
+	return verdict.ThrottlesOf(all.Brokers, all.Topics), err
 }

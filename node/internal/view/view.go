@@ -67,7 +67,7 @@ type View struct {
 	clusterErr    string // why the cluster's id could not be read, as logged last; only its read uses it
 	features      *cached.Value[int64]
 	highestMinISR *cached.Value[int32]
-	throttles     *cached.Value[problems.Throttles]
+	throttles     *cached.Value[verdict.Throttles]
 	badZnodes     *cached.Value[struct{}] // its read sets metrics
 	remedies      *cached.Value[remedies]
 	objections    *cached.Value[map[int32]string]

@@ -64,7 +64,7 @@ func newSite(ctx context.Context, env *kafka.Run, o options, c *cluster) (*site,
 }
 
 func (s *site) startZooKeeper() error {
-	server, err := zkserver.New(zkserver.Options{TickTime: time.Second, MaxSession: time.Minute})
+	server, err := simzk.New(simzk.Options{TickTime: time.Second, MaxSession: time.Minute})
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ package main
 // (gctrace), so it is missing where there was none; Kafka's cannot be read during a scenario without stopping the broker.
 //
 // Stubs answer ListOffsets, Fetch and OffsetForLeaderEpoch for the replicas that LeaderAndIsr has named since they started, as brokers do
-// (package measure). Each log has 1,000 records in batches of 16 KiB. When all brokers restart, the second half is of the leader epoch
+// (package replicalogs). Each log has 1,000 records in batches of 16 KiB. When all brokers restart, the second half is of the leader epoch
 // before the crash. With -damaged N, the preferred replica of every Nth partition has then lost its last 100 records. A partition counts as
 // offline while no broker's last LeaderAndIsr makes that broker its leader, and during the outage also while any broker's metadata names no
 // leader.

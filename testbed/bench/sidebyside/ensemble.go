@@ -20,7 +20,7 @@ type ensemble struct {
 
 func (e *ensemble) connectString() string { return strings.Join(e.addrs, ",") }
 
-// startEnsemble starts ZooKeeper servers, or, for none, the one of package zkserver in this process, which needs no Java.
+// startEnsemble starts ZooKeeper servers, or, for none, the one of package simzk in this process, which needs no Java.
 func startEnsemble(ctx context.Context, env *kafka.Run, o options) (*ensemble, error) {
 	if o.zooKeepers == 0 {
 		return startInProcess(env)
@@ -45,7 +45,7 @@ func startEnsemble(ctx context.Context, env *kafka.Run, o options) (*ensemble, e
 const tickTime = 2 * time.Second
 
 func startInProcess(env *kafka.Run) (*ensemble, error) {
-	server, addr, err := kafka.EmbeddedZooKeeper(env, zkserver.Options{TickTime: tickTime, MaxSession: time.Minute})
+	server, addr, err := kafka.EmbeddedZooKeeper(env, simzk.Options{TickTime: tickTime, MaxSession: time.Minute})
 	if err != nil {
 		return nil, err
 	}

@@ -38,15 +38,15 @@ func TestLogsAreMeasured(t *testing.T) {
 	}
 	defer func() { _ = s.close() }()
 	topic, _ := l.partition(0)
-	ask := func() []measure.Measured {
-		m := measure.Measurer{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+	ask := func() []replicalogs.Measured {
+		m := replicalogs.Measurer{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}}
-		w := measure.Wanted{Broker: s.id, Addr: s.listener.Addr().String()}
+		w := replicalogs.Wanted{Broker: s.id, Addr: s.listener.Addr().String()}
 		for n := range int32(3) {
-			w.Logs = append(w.Logs, measure.Partition{ID: partition.ID{Topic: topic, Number: n}, Epoch: 7})
+			w.Logs = append(w.Logs, replicalogs.Partition{ID: partition.ID{Topic: topic, Number: n}, Epoch: 7})
 		}
-		return m.Measure(t.Context(), []measure.Wanted{w})[0]
+		return m.Measure(t.Context(), []replicalogs.Wanted{w})[0]
 	}
 	tell := func(partitions int32, brokerEpoch int64) bool {
 		_, current, err := s.answerTo(wire.RequestHeader{Key: wire.LeaderAndIsr, Version: leaderAndISRVersion}, leaderAndISR(l, s, partitions, brokerEpoch))
@@ -55,7 +55,7 @@ func TestLogsAreMeasured(t *testing.T) {
 		}
 		return current
 	}
-	silent := func(got []measure.Measured, from int) {
+	silent := func(got []replicalogs.Measured, from int) {
 		t.Helper()
 		for n, m := range got {
 			if (m.Log == nil) != (n >= from) {

@@ -13,7 +13,7 @@ import (
 
 // feed tells apply each transaction of a real ZooKeeper, from its transaction log, which misses nothing: first what is
 // there, then, until stop, what comes.
-func feed(env kafka.Env, k *kafka.Cluster, apply func(*zkserver.Txn)) (stop func(), err error) {
+func feed(env kafka.Env, k *kafka.Cluster, apply func(*simzk.Txn)) (stop func(), err error) {
 	last, err := catchUp(k, 0, apply)
 	if err != nil {
 		return nil, err
@@ -40,12 +40,12 @@ func feed(env kafka.Env, k *kafka.Cluster, apply func(*zkserver.Txn)) (stop func
 }
 
 // catchUp applies what came after a zxid and returns the newest one.
-func catchUp(k *kafka.Cluster, last int64, apply func(*zkserver.Txn)) (int64, error) {
+func catchUp(k *kafka.Cluster, last int64, apply func(*simzk.Txn)) (int64, error) {
 	h, err := history.Read(k)
 	if err != nil {
 		return last, err
 	}
-	var x *zkserver.Txn
+	var x *simzk.Txn
 	for _, c := range h.Changes {
 		if c.Zxid <= last {
 			continue
@@ -55,7 +55,7 @@ func catchUp(k *kafka.Cluster, last int64, apply func(*zkserver.Txn)) (int64, er
 			last, x = x.Zxid, nil
 		}
 		if x == nil {
-			x = &zkserver.Txn{Zxid: c.Zxid, Time: c.Time.UnixMilli(), Session: c.Session}
+			x = &simzk.Txn{Zxid: c.Zxid, Time: c.Time.UnixMilli(), Session: c.Session}
 		}
 		x.Changes = append(x.Changes, change(c))
 	}
@@ -66,8 +66,8 @@ func catchUp(k *kafka.Cluster, last int64, apply func(*zkserver.Txn)) (int64, er
 	return last, nil
 }
 
-func change(c history.Change) zkserver.Change {
-	out := zkserver.Change{Path: c.Path, Data: c.Data, Version: c.Version}
+func change(c history.Change) simzk.Change {
+	out := simzk.Change{Path: c.Path, Data: c.Data, Version: c.Version}
 	switch c.Op {
 	case history.Create:
 		out.Op = jute.OpCreate

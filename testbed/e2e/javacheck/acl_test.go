@@ -81,7 +81,7 @@ func newACLComparison(t *testing.T, seed uint64) *aclComparison {
 	t.Helper()
 	c := &aclComparison{r: rand.New(rand.NewPCG(seed, 0)), ours: &acl.ACLs{}, data: map[acl.Pattern][]byte{}}
 	c.java = startACLDecisions(t)
-	_, addr, err := kafka.EmbeddedZooKeeper(t, zkserver.Options{TickTime: time.Second})
+	_, addr, err := kafka.EmbeddedZooKeeper(t, simzk.Options{TickTime: time.Second})
 	must(t, err)
 	c.addr = addr.String()
 	if c.zk, _, err = zk.Connect([]string{c.addr}, 20*time.Second, zk.WithLogInfo(false)); err != nil {

@@ -303,9 +303,9 @@ func (s *ZooKeeperServer) FourLetterWord(ctx context.Context, word string) (stri
 	return string(answer), err
 }
 
-// EmbeddedZooKeeper runs package zkserver in this process, on a loopback port, until env ends. It needs no Java.
-func EmbeddedZooKeeper(env Env, o zkserver.Options) (*zkserver.Server, *net.TCPAddr, error) {
-	server, err := zkserver.New(o)
+// EmbeddedZooKeeper runs package simzk in this process, on a loopback port, until env ends. It needs no Java.
+func EmbeddedZooKeeper(env Env, o simzk.Options) (*simzk.Server, *net.TCPAddr, error) {
+	server, err := simzk.New(o)
 	if err != nil {
 		return nil, nil, err
 	}

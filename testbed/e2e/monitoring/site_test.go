@@ -30,7 +30,7 @@ type site struct {
 	*testing.T
 	*recording
 	network   *simbroker.Memory
-	zooKeeper *zkserver.Server
+	zooKeeper *simzk.Server
 	brokers   []*broker
 	batons    []*baton
 }

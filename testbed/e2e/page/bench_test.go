@@ -77,7 +77,7 @@ func manyPartitions(s *site) {
 func BenchmarkQueries100000(b *testing.B) {
 	s := newSite(b, onlineBrokers, 20*time.Minute, manyPartitions)
 	eventually(b, "verdict with the offline brokers and the uneven racks as its only causes", func() error {
-		var r problems.Report
+		var r verdict.Report
 		if err := get(s.batons[0]+"api/v1/problems?limit=0", &r); err != nil || r.Counted && len(r.Causes) == 2 {
 			return err
 		}

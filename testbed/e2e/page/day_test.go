@@ -58,7 +58,7 @@ func (b *browser) picture(name, id string, width int) {
 }
 
 // wideTopic has 10,000 partitions on 100 brokers, with markup in its name, in a setting and in a rack. Only the last one is unhealthy.
-func wideTopic() *problems.Facts {
+func wideTopic() *verdict.Facts {
 	f := cluster(100, "orders")
 	t := snapshot.Topic{Name: markup, Settings: map[string]string{"x": markup}}
 	for n := range int32(10_000) {
@@ -66,7 +66,7 @@ func wideTopic() *problems.Facts {
 		t.Partitions = append(t.Partitions, snapshot.Partition{Number: n, Replicas: replicas, Leader: replicas[0], ISR: replicas})
 	}
 	t.Partitions[9999].ISR = []int32{100, 2}
-	f.Cluster.Topics, f.Brokers[1] = []snapshot.Topic{t}, problems.BrokerFacts{Rack: markup}
+	f.Cluster.Topics, f.Brokers[1] = []snapshot.Topic{t}, verdict.BrokerFacts{Rack: markup}
 	return f
 }
 
@@ -78,7 +78,7 @@ func TestIncidentInDetail(t *testing.T) {
 	const firstRow = "document.querySelector('#topic tbody tr')"
 	for _, width := range []int{1440, 390} {
 		b.resize(width)
-		s.set(func() *problems.Facts {
+		s.set(func() *verdict.Facts {
 			f := cluster(6, "orders", 2)
 			f.Cluster.Topics[1].Settings = map[string]string{"min.insync.replicas": "2", "retention.ms": "604800000"}
 			return f
@@ -106,7 +106,7 @@ func TestIncidentInDetail(t *testing.T) {
 		b.click("#topic tbody a")
 		b.wait("orders-0: leader 1", "Topic orders")
 
-		s.set(func() *problems.Facts { return wide }, "")
+		s.set(func() *verdict.Facts { return wide }, "")
 		b.open("about:blank")
 		b.open(s.url + "#" + markup)
 		b.wait("Topic "+markup, "x="+markup, "1 to 50 of 10,000")

@@ -113,7 +113,7 @@ func TestChanges(t *testing.T) {
 	b.holds("the command that loses records is folded", "!document.body.innerText.includes('elect unclean')")
 	b.holds("its warning is not", "document.querySelector('#causes .loses summary').innerText.includes('This can lose records')")
 	b.run(`const d = document.querySelector('#causes .loses'); d.open = true; d.querySelector('button').focus(); getSelection().selectAllChildren(d.querySelector('code'))`, nil)
-	s.set(shop(func(f *problems.Facts) {
+	s.set(shop(func(f *verdict.Facts) {
 		f.Now, f.Healthy.Partitions, f.Work = night.Add(time.Minute), 39, []string{"12 offline partitions wait, see baton explain orders-1"}
 		f.Work = append(f.Work, "ann says: controller drain 2") // what a user has written is not rewritten
 		f.Control.Batons[0].CannotLead = "it reaches no broker" // another card comes first
@@ -165,7 +165,7 @@ func TestLoad(t *testing.T) {
 	b.run(`document.querySelector('[data-broker="4"]').click()`, nil)
 	b.wait("/data-1: 1.6 TB of 2.0 TB, 82 %, full in 43 hours")
 
-	s.set(shop(func(f *problems.Facts) {
+	s.set(shop(func(f *verdict.Facts) {
 		f.Cluster.Brokers[0].LogDirs = []snapshot.LogDir{{Path: "/data", LogBytes: 1830 * units.GB}} // before Kafka 3.3
 		f.Cluster.Brokers[1].LogDirs, f.Cluster.Brokers[1].LoadError = nil, usage.Denied
 	}), "")
@@ -175,7 +175,7 @@ func TestLoad(t *testing.T) {
 	cell(2, disk, "?")
 	cell(1, traffic, "3.8 MB/s")
 
-	s.set(shop(func(f *problems.Facts) {
+	s.set(shop(func(f *verdict.Facts) {
 		for _, p := range f.Cluster.AllPartitions() {
 			p.LastBytesIn = 0
 		}
@@ -185,7 +185,7 @@ func TestLoad(t *testing.T) {
 	b.holds("no table has traffic after the writes have stopped",
 		`[...document.querySelectorAll('#figures, table')].every(e => e.innerText.includes('0 B/s') && !/[kM]B\/s/.test(e.innerText))`)
 
-	s.set(shop(func(f *problems.Facts) { f.Cluster.Load = nil }), "")
+	s.set(shop(func(f *verdict.Facts) { f.Cluster.Load = nil }), "")
 	b.open(s.url)
 	b.wait("All is well")
 	cell(1, leaders, "20")

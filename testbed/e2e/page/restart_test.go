@@ -46,7 +46,7 @@ func newStory(brokers int32, age time.Duration) *story {
 }
 
 // facts has more under-replicated topics than the table has rows, as soon as broker 2 is offline.
-func (s *story) facts() *problems.Facts {
+func (s *story) facts() *verdict.Facts {
 	f := cluster(s.brokers, "orders", s.offline...)
 	d := f.Cluster
 	for i := range int64(14) {

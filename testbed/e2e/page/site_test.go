@@ -27,7 +27,7 @@ type site struct {
 	brokers []*simbroker.Broker
 	batons  []string // URLs of their pages, the active one first
 	stop    []func() // of the Batons
-	server  *zkserver.Server
+	server  *simzk.Server
 
 	sockets  []string // of the Batons
 	settings string   // more lines for each Baton
@@ -38,7 +38,7 @@ type site struct {
 // prepare creates znodes after the brokers have registered, so that they do not count as restarted.
 func newSite(t testing.TB, brokers int, session time.Duration, prepare ...func(*site)) *site {
 	t.Helper()
-	server, addr, err := kafka.EmbeddedZooKeeper(t, zkserver.Options{TickTime: 200 * time.Millisecond, MaxSession: session})
+	server, addr, err := kafka.EmbeddedZooKeeper(t, simzk.Options{TickTime: 200 * time.Millisecond, MaxSession: session})
 	must(t, err)
 	s := &site{TB: t, server: server, zk: simbroker.ZooKeeper{Servers: []string{addr.String()}, SessionTimeout: session}}
 	for id := range int32(brokers) {

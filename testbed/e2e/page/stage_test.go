@@ -27,14 +27,14 @@ type stage struct {
 	url string
 
 	mu     sync.Mutex
-	scene  func() *problems.Facts
+	scene  func() *verdict.Facts
 	broken string // requests with this in their path get no response
 	story  *story // nil: the journal and the timeline are the same for each scene
 }
 
 var night = time.Date(2026, 11, 23, 2, 14, 9, 0, time.UTC)
 
-func newStage(t *testing.T, scene func() *problems.Facts) *stage {
+func newStage(t *testing.T, scene func() *verdict.Facts) *stage {
 	s := &stage{scene: scene}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for s.hangs(r.URL.Path) {
@@ -59,13 +59,13 @@ func (s *stage) hangs(path string) bool {
 	return s.broken != "" && strings.Contains(path, s.broken)
 }
 
-func (s *stage) set(scene func() *problems.Facts, broken string) {
+func (s *stage) set(scene func() *verdict.Facts, broken string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.scene, s.broken = scene, broken
 }
 
-func (s *stage) facts() *problems.Facts {
+func (s *stage) facts() *verdict.Facts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.scene()
@@ -77,8 +77,8 @@ func (s *stage) currentStory() *story {
 	return s.story
 }
 
-func (s *stage) Problems(_ context.Context, limit int, _ string) problems.Report {
-	return problems.Judge(s.facts(), limit)
+func (s *stage) Problems(_ context.Context, limit int, _ string) verdict.Report {
+	return verdict.Judge(s.facts(), limit)
 }
 
 func (s *stage) Snapshot(context.Context, []string) (*snapshot.Document, error) {
@@ -126,17 +126,17 @@ func (s *stage) Compare(_ context.Context, q compare.Query) (compare.Report, err
 }
 
 // cluster has brokers in three racks, and 20 partitions of a topic for each. ledger-0 is in sync on broker 2 only, if that is among the offline ones.
-func cluster(brokers int32, topic string, offline ...int32) *problems.Facts {
+func cluster(brokers int32, topic string, offline ...int32) *verdict.Facts {
 	d := &snapshot.Document{Taken: night, Controller: snapshot.Controller{ID: 2000001, Name: "baton-a", Since: night.AddDate(0, 0, -9)}}
-	f := &problems.Facts{Now: night, ClusterName: "shop", Cluster: d, Brokers: map[int32]problems.BrokerFacts{}, Control: &problems.Control{Self: "baton-a", SelfID: 2000001, Active: "baton-a"}}
+	f := &verdict.Facts{Now: night, ClusterName: "shop", Cluster: d, Brokers: map[int32]verdict.BrokerFacts{}, Control: &verdict.Control{Self: "baton-a", SelfID: 2000001, Active: "baton-a"}}
 	for i, x := range []string{"a", "b"} {
-		f.Control.Batons = append(f.Control.Batons, problems.Baton{ID: 2000001 + int32(i), Name: "baton-" + x, Host: "host-" + x, Page: "http://host-" + x + ".example:9190/", Active: i == 0})
+		f.Control.Batons = append(f.Control.Batons, verdict.Baton{ID: 2000001 + int32(i), Name: "baton-" + x, Host: "host-" + x, Page: "http://host-" + x + ".example:9190/", Active: i == 0})
 	}
 	for i, role := range []string{"follower", "leader", "follower"} {
-		f.Control.ZooKeeper = append(f.Control.ZooKeeper, problems.ZooKeeperServer{Address: fmt.Sprintf("zk-%d.example:2181", i+1), Role: role})
+		f.Control.ZooKeeper = append(f.Control.ZooKeeper, verdict.ZooKeeperServer{Address: fmt.Sprintf("zk-%d.example:2181", i+1), Role: role})
 	}
 	for id := int32(1); id <= brokers; id++ {
-		f.Brokers[id] = problems.BrokerFacts{Host: fmt.Sprintf("kafka-%d.example", id), Rack: string('a' + (id-1)%3)}
+		f.Brokers[id] = verdict.BrokerFacts{Host: fmt.Sprintf("kafka-%d.example", id), Rack: string('a' + (id-1)%3)}
 		if slices.Contains(offline, id) {
 			d.Away = append(d.Away, snapshot.Away{ID: id, Since: night.Add(-9 * time.Minute)})
 		} else {
@@ -184,12 +184,12 @@ func addLoad(d *snapshot.Document) {
 }
 
 // fillingDisk is a cluster in which a disk of broker 4 fills up, and three brokers are new.
-func fillingDisk() *problems.Facts {
+func fillingDisk() *verdict.Facts {
 	f := cluster(9, "orders")
 	d := f.Cluster
 	d.Brokers[3].LogDirs[0].UsableBytes, d.Brokers[3].LogDirs[0].GrowthPerDay = 360*units.GB, 200*units.GB
 	for id := int32(10); id <= 12; id++ {
-		f.Brokers[id] = problems.BrokerFacts{Host: fmt.Sprintf("kafka-%d.example", id), Rack: string('a' + (id-1)%3)}
+		f.Brokers[id] = verdict.BrokerFacts{Host: fmt.Sprintf("kafka-%d.example", id), Rack: string('a' + (id-1)%3)}
 		d.Brokers = append(d.Brokers, snapshot.Broker{ID: id, Epoch: int64(id), Since: night.Add(-time.Hour),
 			LogDirs: []snapshot.LogDir{{Path: "/data", TotalBytes: 4 * units.TB, UsableBytes: 4 * units.TB}}})
 	}
@@ -197,8 +197,8 @@ func fillingDisk() *problems.Facts {
 }
 
 // moving is the cluster of fillingDisk while a job fills the new brokers, and another tool moves ledger-0.
-func moving(change func(*job.Progress)) func() *problems.Facts {
-	return func() *problems.Facts {
+func moving(change func(*job.Progress)) func() *verdict.Facts {
+	return func() *verdict.Facts {
 		f := fillingDisk()
 		d := f.Cluster
 		d.Brokers[3].LogDirs[0].GrowthPerDay = 0
@@ -233,8 +233,8 @@ func needsRoom(j *job.Progress) {
 	j.Remarks = []job.Remark{{Topic: "orders", Partition: 7, Text: "its preferred leader 11 could not be elected"}}
 }
 
-func shop(change func(*problems.Facts), offline ...int32) func() *problems.Facts {
-	return func() *problems.Facts {
+func shop(change func(*verdict.Facts), offline ...int32) func() *verdict.Facts {
+	return func() *verdict.Facts {
 		f := cluster(3, "orders", offline...)
 		if change != nil {
 			change(f)
@@ -246,36 +246,36 @@ func shop(change func(*problems.Facts), offline ...int32) func() *problems.Facts
 // scenes are the states of the page, each with a text of its verdict.
 var scenes = []struct {
 	name, verdict string
-	facts         func() *problems.Facts
+	facts         func() *verdict.Facts
 }{
 	{"well", "All is well", shop(nil)},
 	{"failed", "Start broker 2 on kafka-2.example", shop(nil, 2)},
-	{"many", "9 of 24 brokers are offline", func() *problems.Facts {
+	{"many", "9 of 24 brokers are offline", func() *verdict.Facts {
 		return cluster(24, strings.Repeat("orders", 41), 1, 2, 4, 7, 8, 11, 13, 14, 20)
 	}},
-	{"rack", "Rack c is offline", func() *problems.Facts {
+	{"rack", "Rack c is offline", func() *verdict.Facts {
 		var rack []int32
 		for id := int32(3); id < 100; id += 3 {
 			rack = append(rack, id)
 		}
 		return cluster(100, "orders", rack...)
 	}},
-	{"lost", "ledger-0 has lost 50 records", shop(func(f *problems.Facts) {
-		f.Losses = []problems.Loss{{Topic: "ledger", When: night.Add(-time.Hour), Records: 50, Exact: true, Unclean: true, Who: "anna@host-a", Why: "disk of broker 2 is lost"}}
+	{"lost", "ledger-0 has lost 50 records", shop(func(f *verdict.Facts) {
+		f.Losses = []verdict.Loss{{Topic: "ledger", When: night.Add(-time.Hour), Records: 50, Exact: true, Unclean: true, Who: "anna@host-a", Why: "disk of broker 2 is lost"}}
 	})},
-	{"batons", "The certificate of Baton 2000001 (baton-a) expires", shop(func(f *problems.Facts) {
+	{"batons", "The certificate of Baton 2000001 (baton-a) expires", shop(func(f *verdict.Facts) {
 		f.Control.Batons[0].Expires, f.Control.Batons[1].CannotLead = night.AddDate(0, 0, 5), "it reaches no broker; broker 3: the password of user baton is wrong"
 	})},
 	{"disk", "A disk of broker 4 is full in about 43 hours", fillingDisk},
 	{"job", "A job is moving replicas", moving(func(*job.Progress) {})},
 	{"wait", "The job waits for an operator", moving(needsRoom)},
-	{"zookeeper", "ZooKeeper is offline", shop(func(f *problems.Facts) {
+	{"zookeeper", "ZooKeeper is offline", shop(func(f *verdict.Facts) {
 		f.Control.NoSession, f.Cluster.Doubt = "this Baton has lost its connection to ZooKeeper", "no session"
 		for i := range f.Control.ZooKeeper {
 			f.Control.ZooKeeper[i].Role, f.Control.ZooKeeper[i].Offline = "", i > 0
 		}
 	})},
-	{"watching", "Baton only watches", shop(func(f *problems.Facts) {
+	{"watching", "Baton only watches", shop(func(f *verdict.Facts) {
 		f.Control.Active, f.Cluster.Controller.Watching = "broker 2", true
 		for i := range f.Control.Batons {
 			f.Control.Batons[i].Active, f.Control.Batons[i].Watches = false, true

@@ -14,7 +14,7 @@ import (
 )
 
 // manyTopics has 20,000 topics. Broker 2 is offline, so ledger has no leader, and orders is under-replicated.
-func manyTopics() *problems.Facts {
+func manyTopics() *verdict.Facts {
 	f := cluster(3, "orders", 2)
 	d := f.Cluster
 	add := func(name string, size, traffic int64) {
@@ -35,7 +35,7 @@ func TestTopics(t *testing.T) {
 	t.Parallel()
 	b := openBrowser(t)
 	large := manyTopics()
-	s := newStage(t, func() *problems.Facts { return large })
+	s := newStage(t, func() *verdict.Facts { return large })
 	const rows = "[...document.querySelectorAll('#topics tbody tr')]"
 	begins := func(names ...string) {
 		t.Helper()

@@ -112,7 +112,7 @@ func (s *story) adminAnswers(addr, prefix string, requests []adminRequest) (out 
 					text += " " + *message
 				}
 			}
-			lines = append(lines, topicconfig.UnifyCollisionChars(strings.ReplaceAll(topic+" "+text, prefix, "@"))) // whichever of two topics Kafka's controller creates
+			lines = append(lines, topicsettings.UnifyCollisionChars(strings.ReplaceAll(topic+" "+text, prefix, "@"))) // whichever of two topics Kafka's controller creates
 		}
 		if r.grow != "" {
 			req := kmsg.NewPtrCreatePartitionsRequest()

@@ -49,7 +49,7 @@ func (s *story) behindAFirewall() {
 
 	s.must(s.cluster.Broker(2).Kill())
 	s.must(s.cluster.Broker(2).WaitGone(s.ctx))
-	s.awaitImpact(alone, problems.ClientErrors)
+	s.awaitImpact(alone, verdict.ClientErrors)
 	s.sameAnswers(s.at(seed...), alone)
 
 	// The brokers still answer from their caches, and the controller keeps its role.
@@ -107,7 +107,7 @@ func (s *story) awaitAnswer(a asker, line string, code int, part string) (r bato
 	return r
 }
 
-func (s *story) awaitImpact(a asker, want problems.Impact) (st admin.Status) {
+func (s *story) awaitImpact(a asker, want verdict.Impact) (st admin.Status) {
 	s.Helper()
 	s.repeat(func() string {
 		r := a("status -o json")

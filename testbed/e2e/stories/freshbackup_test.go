@@ -172,7 +172,7 @@ func (s *freshBackup) restore(takeOver bool) {
 	s.Log(s.cli(s.baton, 0, "restore", s.backups, "--yes"))
 	if takeOver {
 		s.awaitJSON(s.baton, "/api/v1/problems", "the advice to take over", func(body []byte) (bool, error) {
-			var r problems.Report
+			var r verdict.Report
 			err := json.Unmarshal(body, &r)
 			return r.Step != nil && strings.HasPrefix(r.Step.Command, "baton takeover"), err
 		})

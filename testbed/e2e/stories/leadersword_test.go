@@ -29,7 +29,7 @@ func TestStatusWhileLeadersMove(t *testing.T) {
 		seed := s.cluster.Broker(1).Addr(listener)
 		return []string{"--bootstrap-server", seed, "--command-config", kafka.ClientFile(seed)}
 	}
-	s.awaitImpact(s.at(as(kafka.Client)...), problems.NoImpact)
+	s.awaitImpact(s.at(as(kafka.Client)...), verdict.NoImpact)
 
 	s.allowAlice(kmsg.ACLResourceTypeTopic, "moved", kmsg.ACLOperationDescribe)
 	s.awaitAnswer(s.at(append(as(alice), "--zookeeper", s.cluster.ConnectString())...), "status", 0, "Unknown.")
@@ -88,7 +88,7 @@ func (s *story) lookInALoop(address []string) (looks *atomic.Int32, stop func())
 		for ; !stopped.Load() && s.ctx.Err() == nil; looks.Add(1) {
 			r, err := batonproc.RunWith(s.ctx, env, binary, append(strings.Fields("status -o json"), address...)...)
 			var st admin.Status
-			if err != nil || json.Unmarshal([]byte(r.Stdout), &st) != nil || st.Verdict == nil || st.Verdict.Impact == problems.ClientErrors {
+			if err != nil || json.Unmarshal([]byte(r.Stdout), &st) != nil || st.Verdict == nil || st.Verdict.Impact == verdict.ClientErrors {
 				s.Errorf("status: %v\n%s%s", err, r.Stdout, r.Stderr)
 				return
 			}

@@ -49,7 +49,7 @@ func TestLeaveZooKeeper(t *testing.T) {
 	s.must(quorum.Terminate(s.ctx))
 	s.Log("phase: no controller")
 	for _, a := range sources {
-		contains(t, s.awaitImpact(a, problems.Unknown).Verdict.Advice, "finish-rollback")
+		contains(t, s.awaitImpact(a, verdict.Unknown).Verdict.Advice, "finish-rollback")
 		s.awaitAnswer(a, "can-stop 3", 1, "whether a controller works")
 	}
 	contains(t, s.cli(b, 3, "check", "--leave"), "finish-rollback")
@@ -67,10 +67,10 @@ func TestLeaveZooKeeper(t *testing.T) {
 	s.allWork("rolled back", admin.HolderBroker, sources)
 
 	quorum = s.migrate(1, sources)
-	s.stopsAsForetold(3, nil, problems.Unnoticed, sources)
+	s.stopsAsForetold(3, nil, verdict.Unnoticed, sources)
 	s.must(s.cluster.Broker(3).BecomeKRaft(s.ctx, quorum))
 	s.allWork("broker 3 in KRaft mode", admin.HolderKRaft, sources)
-	s.stopsAsForetold(2, kerr.NotEnoughReplicas, problems.ClientErrors, sources)
+	s.stopsAsForetold(2, kerr.NotEnoughReplicas, verdict.ClientErrors, sources)
 	s.must(s.cluster.Broker(2).BecomeKRaft(s.ctx, quorum))
 	s.allWork("brokers 2 and 3 in KRaft mode", admin.HolderKRaft, sources)
 	s.must(s.cluster.Broker(1).BecomeKRaft(s.ctx, quorum))
@@ -94,7 +94,7 @@ func (s *story) allWork(phase, controller string, sources []asker) {
 	s.Log("phase:", phase)
 	s.awaitPair(nil)
 	for _, a := range sources {
-		if st := s.awaitImpact(a, problems.NoImpact); st.Holder.Kind != controller || len(st.Brokers) != 3 {
+		if st := s.awaitImpact(a, verdict.NoImpact); st.Holder.Kind != controller || len(st.Brokers) != 3 {
 			s.Errorf("%s: the controller is %+v, and the brokers are %+v", phase, st.Holder, st.Brokers)
 		}
 		s.awaitAnswer(a, "can-stop 1", 1, "pair-0")
@@ -104,7 +104,7 @@ func (s *story) allWork(phase, controller string, sources []asker) {
 }
 
 // stopsAsForetold stops a broker, and checks the result of a write and the answers.
-func (s *story) stopsAsForetold(broker int, write error, impact problems.Impact, sources []asker) {
+func (s *story) stopsAsForetold(broker int, write error, impact verdict.Impact, sources []asker) {
 	s.Helper()
 	s.Log("phase: without broker", broker)
 	s.must(s.cluster.Broker(broker).Terminate(s.ctx))

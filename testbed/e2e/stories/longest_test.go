@@ -39,9 +39,10 @@ func (s *story) measuredEnd(broker int, topic string, want int64) {
 	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
 	defer cancel()
 	const tenEras = 1_000_000 // above each leader epoch of a story
-	w := []measure.Wanted{{Addr: s.cluster.Broker(broker).Addr(), Logs: []measure.Partition{{ID: partition.ID{Topic: topic}, Epoch: tenEras}}}}
+	w := []replicalogs.Wanted{{Addr: s.cluster.Broker(broker).Addr(),
+		Logs: []replicalogs.Partition{{ID: partition.ID{Topic: topic}, Epoch: tenEras}}}}
 	s.must(kafka.Eventually(ctx, "the log to be open", func(ctx context.Context) (bool, error) {
-		m := measure.Measurer{Dial: dialTCP}.Measure(ctx, w)[0][0]
+		m := replicalogs.Measurer{Dial: dialTCP}.Measure(ctx, w)[0][0]
 		if m.Log == nil {
 			return false, fmt.Errorf("%d: %s", broker, m.Silent)
 		}

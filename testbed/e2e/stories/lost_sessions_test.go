@@ -144,7 +144,7 @@ func (s *story) recovers(active *batonproc.Baton, brokers ...int) {
 	s.must(s.cluster.WaitISRFull(s.ctx, s.topics...))
 	s.more(50)
 	s.eventually("a verdict without another cause than repeated crashes", func(ctx context.Context) (bool, error) {
-		var r problems.Report
+		var r verdict.Report
 		_, body, err := active.Get(ctx, "/api/v1/problems?limit=0")
 		err = errors.Join(err, json.Unmarshal([]byte(body), &r))
 		delete(r.Kinds, "broker-crashes")
@@ -187,11 +187,11 @@ func (s *story) waitsUntil(active *batonproc.Baton, measured ...int) (end time.T
 }
 
 // measuredLog returns a broker's answer to the measurement of orders-0. That of a log which grows has only the leader epoch.
-func (s *story) measuredLog(broker int) (got measure.Measured) {
+func (s *story) measuredLog(broker int) (got replicalogs.Measured) {
 	s.Helper()
-	logs := []measure.Partition{{ID: partition.ID{Topic: "orders"}, Epoch: maxEpoch}}
+	logs := []replicalogs.Partition{{ID: partition.ID{Topic: "orders"}, Epoch: maxEpoch}}
 	s.eventually("the log to be measured", func(ctx context.Context) (bool, error) {
-		got = measure.Measurer{Dial: dialTCP}.Measure(ctx, []measure.Wanted{{Addr: s.cluster.Broker(broker).Addr(), Logs: logs}})[0][0]
+		got = replicalogs.Measurer{Dial: dialTCP}.Measure(ctx, []replicalogs.Wanted{{Addr: s.cluster.Broker(broker).Addr(), Logs: logs}})[0][0]
 		return got.Log != nil || got.GrownTo > 0, errors.New(got.Silent)
 	})
 	return got

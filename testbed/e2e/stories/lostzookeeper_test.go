@@ -195,7 +195,7 @@ func (s *disaster) obeyVerdict() {
 	for well := false; !well; {
 		var step explain.Action
 		s.awaitJSON(s.watcher, "/api/v1/problems", "a new first step", func(body []byte) (bool, error) {
-			var r problems.Report
+			var r verdict.Report
 			if err := json.Unmarshal(body, &r); err != nil || r.Step == nil {
 				return false, err
 			}

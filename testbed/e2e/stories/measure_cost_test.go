@@ -52,12 +52,12 @@ func (s *story) produceToEach(topic string, partitions int32, size int) {
 
 // measureOneRecord measures logs of a broker that have one record, of leader epoch 0.
 func (s *story) measureOneRecord(broker int, topic string, partitions int32) (cost traffic, all bool) {
-	w := measure.Wanted{Addr: s.cluster.Broker(broker).Addr()}
+	w := replicalogs.Wanted{Addr: s.cluster.Broker(broker).Addr()}
 	for p := range partitions {
-		w.Logs = append(w.Logs, measure.Partition{ID: partition.ID{Topic: topic, Number: p}, Epoch: maxEpoch})
+		w.Logs = append(w.Logs, replicalogs.Partition{ID: partition.ID{Topic: topic, Number: p}, Epoch: maxEpoch})
 	}
-	got := measure.Measurer{Dial: cost.dial}.Measure(s.ctx, []measure.Wanted{w})[0]
-	other := slices.IndexFunc(got, func(m measure.Measured) bool { return m.Log == nil || *m.Log != election.Log{End: 1} })
+	got := replicalogs.Measurer{Dial: cost.dial}.Measure(s.ctx, []replicalogs.Wanted{w})[0]
+	other := slices.IndexFunc(got, func(m replicalogs.Measured) bool { return m.Log == nil || *m.Log != election.Log{End: 1} })
 	if other >= 0 {
 		s.Logf("%s-%d: %+v %s", topic, other, got[other].Log, got[other].Silent)
 	}

@@ -23,7 +23,7 @@ import (
 
 // TestReplicasAreMeasuredAboveTheHighWatermark asks one real broker, whose role of controller is ours, for what its replicas have
 // above the high watermark: as a leader, as a follower, without a leader, and after a restart before it is told whom to
-// follow. doc.go of package measure has what each release answered.
+// follow. doc.go of package replicalogs has what each release answered.
 func TestReplicasAreMeasuredAboveTheHighWatermark(t *testing.T) {
 	tier.Need(t, tier.CI, tier.EachKafka)
 	s := begin(t, kafka.Options{Brokers: 1})
@@ -297,8 +297,8 @@ func (m *measured) knowsEpoch(when string, want bool) {
 // history reads where the three epochs of the first log begin.
 func (m *measured) history(when string) {
 	m.Helper()
-	asked := measure.Asked{Addr: m.b.Addr(), ID: partition.ID{Topic: "m"}, Log: election.Log{End: 11, Last: election.KnownEpoch(7)}}
-	got := measure.Measurer{Dial: dialTCP, Timeout: 20 * time.Second}.Histories(m.ctx, []measure.Asked{asked})[0]
+	asked := replicalogs.Asked{Addr: m.b.Addr(), ID: partition.ID{Topic: "m"}, Log: election.Log{End: 11, Last: election.KnownEpoch(7)}}
+	got := replicalogs.Measurer{Dial: dialTCP, Timeout: 20 * time.Second}.Histories(m.ctx, []replicalogs.Asked{asked})[0]
 	if want := (election.History{{Epoch: 2}, {Epoch: 4, Offset: 5}, {Epoch: 7, Offset: 10}}); !slices.Equal(got.History, want) {
 		m.Errorf("%s: epochs %v %s, want %v", when, got.History, got.Silent, want)
 	}
@@ -308,12 +308,12 @@ func (m *measured) history(when string) {
 const maxEpoch = 30
 
 // measure asks as the controller does.
-func (m *measured) measure() []measure.Measured {
-	w := measure.Wanted{Broker: 1, Addr: m.b.Addr()}
+func (m *measured) measure() []replicalogs.Measured {
+	w := replicalogs.Wanted{Broker: 1, Addr: m.b.Addr()}
 	for p := range m.logs() {
-		w.Logs = append(w.Logs, measure.Partition{ID: partition.ID{Topic: "m", Number: int32(p)}, Epoch: maxEpoch})
+		w.Logs = append(w.Logs, replicalogs.Partition{ID: partition.ID{Topic: "m", Number: int32(p)}, Epoch: maxEpoch})
 	}
-	return measure.Measurer{Dial: dialTCP, Timeout: 20 * time.Second}.Measure(m.ctx, []measure.Wanted{w})[0]
+	return replicalogs.Measurer{Dial: dialTCP, Timeout: 20 * time.Second}.Measure(m.ctx, []replicalogs.Wanted{w})[0]
 }
 
 func dialTCP(ctx context.Context, addr string) (net.Conn, error) {

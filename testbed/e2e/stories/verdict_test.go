@@ -67,7 +67,7 @@ type operator struct {
 
 // repair follows the first steps until all is well. So many brokers and ZooKeeper servers are offline.
 func (o operator) repair(brokers, servers int) {
-	promised := func(problems.Counts) bool { return true }
+	promised := func(verdict.Counts) bool { return true }
 	for {
 		want := ""
 		switch {
@@ -78,7 +78,7 @@ func (o operator) repair(brokers, servers int) {
 		case servers > 0:
 			want = "zookeeper-server"
 		}
-		var r problems.Report
+		var r verdict.Report
 		ctx, cancel := context.WithTimeout(o.ctx, 3*time.Minute)
 		o.must(kafka.Eventually(ctx, "the verdict "+want, func(ctx context.Context) (bool, error) {
 			var err error
@@ -99,7 +99,7 @@ func (o operator) repair(brokers, servers int) {
 			o.back(broker)
 			brokers--
 			before, gain := r.Counts, r.Causes[0].Start[0]
-			promised = func(c problems.Counts) bool {
+			promised = func(c verdict.Counts) bool {
 				return c.Offline == before.Offline-gain.Leaders && c.UnderMinISR <= before.UnderMinISR-gain.Writes
 			}
 			continue
@@ -111,9 +111,9 @@ func (o operator) repair(brokers, servers int) {
 }
 
 // settledOn reports whether a report begins with a kind of cause, and has found everything that is offline.
-func settledOn(r *problems.Report, kind string, brokers, servers int) bool {
+func settledOn(r *verdict.Report, kind string, brokers, servers int) bool {
 	if len(r.Causes) == 0 {
-		return kind == "" && r.Severity == problems.OK
+		return kind == "" && r.Severity == verdict.OK
 	}
 	if kind == "" {
 		return false
@@ -126,7 +126,7 @@ func settledOn(r *problems.Report, kind string, brokers, servers int) bool {
 	return r.Causes[0].Kind == kind && servers == 0 && (kind == "zookeeper-offline" || r.Counts.Brokers == 3-brokers && r.Kinds["catching-up"] == "")
 }
 
-func (o operator) page(ctx context.Context) (r problems.Report, err error) {
+func (o operator) page(ctx context.Context) (r verdict.Report, err error) {
 	_, body, err := o.batons[1].Get(ctx, "/api/v1/problems?limit=0")
 	err = errors.Join(err, json.Unmarshal([]byte(body), &r))
 	return r, err
@@ -135,14 +135,14 @@ func (o operator) page(ctx context.Context) (r problems.Report, err error) {
 var describedPartition = regexp.MustCompile(`Topic: (\S+)\s+Partition: \d+\s+Leader: (\S+)\s+Replicas: (\S+)\s+Isr: ?([\d,]*)`)
 
 // agree compares a report with the other sources.
-func (o operator) agree(ctx context.Context, r problems.Report) error {
+func (o operator) agree(ctx context.Context, r verdict.Report) error {
 	var online []string
 	for _, b := range o.cluster.Brokers {
 		if b.Running() {
 			online = append(online, b.Addr())
 		}
 	}
-	want := problems.Counts{Topics: len(verdictTopics), Brokers: len(online), KnownBrokers: 3}
+	want := verdict.Counts{Topics: len(verdictTopics), Brokers: len(online), KnownBrokers: 3}
 	leaders, replicas := map[string]int{}, map[string]int{}
 	for _, m := range describedPartition.FindAllStringSubmatch(o.tool(o.cluster.Via(online...).Topics, 0, "--describe"), -1) {
 		all, inSync, offline := strings.Split(m[3], ","), len(strings.Split(m[4], ",")), m[2] == "none" || m[2] == "-1"
@@ -158,7 +158,7 @@ func (o operator) agree(ctx context.Context, r problems.Report) error {
 			replicas[b]++
 		}
 	}
-	if r.Counts != want || slices.ContainsFunc(r.Brokers, func(b problems.Load) bool {
+	if r.Counts != want || slices.ContainsFunc(r.Brokers, func(b verdict.Load) bool {
 		return b.Leaders != leaders[strconv.Itoa(int(b.ID))] || b.Replicas != replicas[strconv.Itoa(int(b.ID))]
 	}) {
 		return fmt.Errorf("the page has %+v %+v, kafka-topics %+v %v %v", r.Counts, r.Brokers, want, leaders, replicas)

@@ -56,7 +56,7 @@ func embeddedZooKeeper(t *testing.T) *kafka.External {
 			t.Errorf("recording the history: %v", err)
 		}
 	})
-	_, addr, err := kafka.EmbeddedZooKeeper(t, zkserver.Options{TickTime: 500 * time.Millisecond, MaxSession: time.Minute, OnTxn: log.append})
+	_, addr, err := kafka.EmbeddedZooKeeper(t, simzk.Options{TickTime: 500 * time.Millisecond, MaxSession: time.Minute, OnTxn: log.append})
 	must(t, err)
 	return &kafka.External{Port: addr.Port, DataDir: dir}
 }
@@ -81,7 +81,7 @@ func newTxnLog(dir string) (*txnLog, error) {
 	return &txnLog{f: f}, err
 }
 
-func (l *txnLog) append(x *zkserver.Txn) {
+func (l *txnLog) append(x *simzk.Txn) {
 	if x.Failed || l.err != nil {
 		return
 	}
@@ -109,7 +109,7 @@ func (l *txnLog) append(x *zkserver.Txn) {
 	}
 }
 
-func (l *txnLog) change(c *zkserver.Change) []byte {
+func (l *txnLog) change(c *simzk.Change) []byte {
 	switch c.Op {
 	case jute.OpCreate:
 		b := jute.AppendACLs(jute.AppendBuffer(jute.AppendString(nil, c.Path), c.Data), c.ACL)

@@ -1,4 +1,4 @@
-package history
+package zkhistory
 
 import (
 	"slices"
@@ -31,9 +31,9 @@ import (
 //  9. A replica that a reassignment removes stays in the assignment until it has left the ISR (operations.go).
 //  10. A controller sends brokers only states that are in ZooKeeper, and none that was replaced or deleted before the controller's
 //     claim (sent_states.go).
-func (h *History) checkRole(x *zkserver.Txn, before Role) {
+func (h *History) checkRole(x *simzk.Txn, before Role) {
 	now := h.role
-	if before.Baton && now.Baton && now.Holder != before.Holder && now.Session != before.Session && !slices.ContainsFunc(x.Changes, func(c zkserver.Change) bool {
+	if before.Baton && now.Baton && now.Holder != before.Holder && now.Session != before.Session && !slices.ContainsFunc(x.Changes, func(c simzk.Change) bool {
 		return c.Op == jute.OpDelete && c.Path == "/baton/handover"
 	}) && (h.Refused == nil || !h.Refused(before.Holder)) && !h.questions.isUnanswered(before.Holder, now.Holder) {
 		h.violate(x, judge.C, "%d took /controller from Baton %d without its consent", now.Holder, before.Holder)
@@ -62,8 +62,8 @@ var owned = []struct {
 	{"/isr_change_notification/", false}, {"/log_dir_event_notification/", false},
 }
 
-func (h *History) checkFence(x *zkserver.Txn) {
-	if slices.Contains(x.Checks, zkserver.Check{Path: "/controller_epoch", Version: h.role.Version}) {
+func (h *History) checkFence(x *simzk.Txn) {
+	if slices.Contains(x.Checks, simzk.Check{Path: "/controller_epoch", Version: h.role.Version}) {
 		return
 	}
 	if h.byLeader(x) && strings.HasSuffix(x.Changes[0].Path, "/state") {
@@ -80,11 +80,11 @@ func (h *History) checkFence(x *zkserver.Txn) {
 }
 
 // byLeader reports whether a write of a state is that of a partition leader. Unlike a controller, a leader does not use a multi.
-func (h *History) byLeader(x *zkserver.Txn) bool {
+func (h *History) byLeader(x *simzk.Txn) bool {
 	return h.leadersWriteISR && x.Op == jute.OpSetData && len(x.Changes) == 1
 }
 
-func (h *History) checkState(x *zkserver.Txn, id partition.ID, s State) {
+func (h *History) checkState(x *simzk.Txn, id partition.ID, s State) {
 	if !h.leadersWriteISR && (x.Session != h.role.Session || x.Session != h.role.Claimer) {
 		h.violate(x, judge.A, "%v was written by session %x; session %x has /controller, session %x claimed last", id, x.Session,
 			h.role.Session, h.role.Claimer)

@@ -1,6 +1,6 @@
-// Package history records the state of a cluster from the transactions of an embedded ZooKeeper. It shares no code with the controller,
+// Package zkhistory records the state of a cluster from the transactions of an embedded ZooKeeper. It shares no code with the controller,
 // parses the znodes itself, and checks invariants after each transaction (check.go, jobs.go, throttles.go).
-package history
+package zkhistory
 
 import (
 	"encoding/json"
@@ -107,7 +107,7 @@ const (
 	Released
 )
 
-// History is safe for concurrent use. Pass Apply as zkserver.Options.OnTxn.
+// History is safe for concurrent use. Pass Apply as simzk.Options.OnTxn.
 type History struct {
 	// OnEvent is called for each Event. Set it before the first transaction. It must not block.
 	OnEvent func(Event)
@@ -159,7 +159,7 @@ func New() *History {
 }
 
 // Apply processes a transaction.
-func (h *History) Apply(x *zkserver.Txn) {
+func (h *History) Apply(x *simzk.Txn) {
 	h.mu.Lock()
 	var events []Event
 	h.zxid = x.Zxid
@@ -198,7 +198,7 @@ func (h *History) Apply(x *zkserver.Txn) {
 	}
 }
 
-func (h *History) change(x *zkserver.Txn, c *zkserver.Change, events *[]Event) {
+func (h *History) change(x *simzk.Txn, c *simzk.Change, events *[]Event) {
 	path, removed := c.Path, c.Op == jute.OpDelete
 	if c.Op == jute.OpSetACL {
 		return
@@ -230,7 +230,7 @@ func (h *History) change(x *zkserver.Txn, c *zkserver.Change, events *[]Event) {
 	}
 }
 
-func (h *History) controller(x *zkserver.Txn, c *zkserver.Change, removed bool) {
+func (h *History) controller(x *simzk.Txn, c *simzk.Change, removed bool) {
 	if removed {
 		h.role.Holder, h.role.Session, h.role.Baton = NoLeader, 0, false
 		return
@@ -249,7 +249,7 @@ func (h *History) controller(x *zkserver.Txn, c *zkserver.Change, removed bool) 
 	}
 }
 
-func (h *History) broker(x *zkserver.Txn, c *zkserver.Change, id int32, removed bool, events *[]Event) {
+func (h *History) broker(x *simzk.Txn, c *simzk.Change, id int32, removed bool, events *[]Event) {
 	if h.jobs.job != nil && !h.jobs.batons[c.Owner] && !h.jobs.batons[h.brokers[id].Session] {
 		h.jobs.throttles.elections = time.Now()
 	}
@@ -269,7 +269,7 @@ func (h *History) broker(x *zkserver.Txn, c *zkserver.Change, id int32, removed 
 }
 
 // topic processes a change below /brokers/topics. parts is the path: the topic, then partitions, number, state.
-func (h *History) topic(x *zkserver.Txn, c *zkserver.Change, parts []string, removed bool) {
+func (h *History) topic(x *simzk.Txn, c *simzk.Change, parts []string, removed bool) {
 	switch {
 	case len(parts) == 1:
 		h.assign(x, c, parts[0], removed)
@@ -453,7 +453,7 @@ func (h *History) Violations() []string {
 	return slices.Clone(h.violations)
 }
 
-func (h *History) violate(x *zkserver.Txn, class judge.Class, format string, args ...any) {
+func (h *History) violate(x *simzk.Txn, class judge.Class, format string, args ...any) {
 	if !h.restoring {
 		h.violations = judge.Keep(h.violations, fmt.Sprintf("zxid %d: ", x.Zxid)+class.Sprintf(format, args...))
 	}

@@ -1,4 +1,4 @@
-package history
+package zkhistory
 
 import (
 	"cmp"
@@ -163,7 +163,7 @@ func (h *History) Held() bool {
 }
 
 // jobChange processes a change of a znode that matters for jobs.
-func (h *History) jobChange(x *zkserver.Txn, c *zkserver.Change, removed bool) {
+func (h *History) jobChange(x *simzk.Txn, c *simzk.Change, removed bool) {
 	switch path := c.Path; {
 	case path == "/baton/hold":
 		h.jobs.hold = !removed
@@ -187,7 +187,7 @@ func (h *History) jobChange(x *zkserver.Txn, c *zkserver.Change, removed bool) {
 	}
 }
 
-func (h *History) jobHead(x *zkserver.Txn, c *zkserver.Change) {
+func (h *History) jobHead(x *simzk.Txn, c *simzk.Change) {
 	var head struct{ Data Job }
 	if err := json.Unmarshal(c.Data, &head); err != nil {
 		h.violate(x, judge.C, "/baton/job: %v", err)
@@ -225,7 +225,7 @@ func (h *History) jobHead(x *zkserver.Txn, c *zkserver.Change) {
 }
 
 // inherit is called before a job replaces the current one.
-func (h *History) inherit(x *zkserver.Txn, next *Job) {
+func (h *History) inherit(x *simzk.Txn, next *Job) {
 	for _, id := range h.jobPartitions() {
 		s := cmp.Or(h.jobs.inherited[id], h.stepOf(id))
 		if s == nil || !h.operations.reassignments[id].runs() || h.jobs.foreign[id] {
@@ -248,7 +248,7 @@ func (h *History) jobPartitions() []partition.ID {
 	return ids
 }
 
-func (h *History) checkJobEnd(x *zkserver.Txn) {
+func (h *History) checkJobEnd(x *simzk.Txn) {
 	underBroker := h.role.Holder != NoLeader && !h.role.Baton
 	for _, id := range h.jobPartitions() {
 		_, deleted := h.operations.markers[id.Topic]
@@ -280,7 +280,7 @@ func (h *History) stepOf(id partition.ID) *JobStep {
 }
 
 // checkJobAssignment checks a partition after a write of its topic's znode. was and moved are its assignment before.
-func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int32, moved reassignment) {
+func (h *History) checkJobAssignment(x *simzk.Txn, id partition.ID, was []int32, moved reassignment) {
 	now, m, j := h.replicas[id], h.operations.reassignments[id], h.jobs.job
 	if was == nil || slices.Equal(was, now) && slices.Equal(m.removing, moved.removing) && slices.Equal(m.adding, moved.adding) {
 		return

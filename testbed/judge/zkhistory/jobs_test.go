@@ -1,4 +1,4 @@
-package history
+package zkhistory
 
 import (
 	"fmt"
@@ -20,13 +20,13 @@ type jobStory struct {
 	zxid int64
 }
 
-func set(path, format string, args ...any) zkserver.Change {
-	return zkserver.Change{Op: jute.OpSetData, Path: path, Data: fmt.Appendf(nil, format, args...)}
+func set(path, format string, args ...any) simzk.Change {
+	return simzk.Change{Op: jute.OpSetData, Path: path, Data: fmt.Appendf(nil, format, args...)}
 }
 
-func (s *jobStory) write(session int64, changes ...zkserver.Change) {
+func (s *jobStory) write(session int64, changes ...simzk.Change) {
 	s.zxid++
-	s.Apply(&zkserver.Txn{Zxid: s.zxid, Session: session, Op: jute.OpMulti, Changes: changes})
+	s.Apply(&simzk.Txn{Zxid: s.zxid, Session: session, Op: jute.OpMulti, Changes: changes})
 }
 
 func (s *jobStory) head(state string) {
@@ -63,7 +63,7 @@ func (s *jobStory) end()                { s.isr("2,3"); s.assign(jute.OpSetData,
 func (s *jobStory) approved() {
 	s.assign(jute.OpCreate, "1,2", "", "")
 	s.isr("1,2")
-	s.write(batonSession, zkserver.Change{Op: jute.OpCreate, Path: "/baton/members/9", Owner: batonSession})
+	s.write(batonSession, simzk.Change{Op: jute.OpCreate, Path: "/baton/members/9", Owner: batonSession})
 	s.configure(toolSession, "topics/a", replicasKey, "0:2")
 	s.write(batonSession, set("/baton/jobs/j/0000", `{"steps":[{"topic":"a","created":1,"before":[1,2],"after":[3,2],"size":10000000}]}`))
 	s.head("running")
@@ -103,7 +103,7 @@ func TestRulesOfJobs(t *testing.T) {
 		"a head without steps": {func(s *jobStory) { s.head("running") }, "0 of its 1 steps"},
 		"deleted steps": {func(s *jobStory) {
 			s.approved()
-			s.write(batonSession, zkserver.Change{Op: jute.OpDelete, Path: "/baton/jobs/j/0000"})
+			s.write(batonSession, simzk.Change{Op: jute.OpDelete, Path: "/baton/jobs/j/0000"})
 		}, "the job's head names it"},
 		"two jobs": {func(s *jobStory) {
 			s.approved()

@@ -1,4 +1,4 @@
-package history
+package zkhistory
 
 import (
 	"encoding/json"
@@ -70,7 +70,7 @@ func newOperations() operations {
 		wasInSync: map[replicaOf]bool{}, neverJoined: map[replicaOf]bool{}}
 }
 
-func (w *operations) change(c *zkserver.Change, removed bool) {
+func (w *operations) change(c *simzk.Change, removed bool) {
 	switch dir, name := c.Path[:strings.LastIndexByte(c.Path, '/')+1], c.Path[strings.LastIndexByte(c.Path, '/')+1:]; {
 	case dir == "/admin/delete_topics/" && removed:
 		if zxid := w.markers[name]; zxid != 0 && zxid == w.created[name] {
@@ -89,7 +89,7 @@ func (w *operations) change(c *zkserver.Change, removed bool) {
 }
 
 // assign processes a change of a topic's znode.
-func (h *History) assign(x *zkserver.Txn, c *zkserver.Change, topic string, removed bool) {
+func (h *History) assign(x *simzk.Txn, c *simzk.Change, topic string, removed bool) {
 	var v struct {
 		ID         string `json:"topic_id"`
 		Partitions map[string][]int32
@@ -156,7 +156,7 @@ func (h *History) deletePartitions(topic string) {
 
 // checkReassignment checks that a replica has left the ISR before it is removed from the assignment. A step of a job that ends
 // without its target is judged by the in-sync replicas that it keeps.
-func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int32, m reassignment) {
+func (h *History) checkReassignment(x *simzk.Txn, id partition.ID, was []int32, m reassignment) {
 	ofJob := h.stepOf(id) != nil || h.jobs.inherited[id] != nil
 	unwanted := ofJob && (h.jobs.job.State != "running" || h.jobs.inherited[id] != nil) // a member of the target may be in sync, and silent
 	lacksTarget := func(inSync []int32) bool { return len(without(without(was, m.removing), inSync)) > 0 }
@@ -181,7 +181,7 @@ func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int3
 }
 
 // checkDeletions checks that a marker is deleted after its topic. Otherwise nothing shows that the topic still has to be deleted.
-func (h *History) checkDeletions(x *zkserver.Txn) {
+func (h *History) checkDeletions(x *simzk.Txn) {
 	for _, topic := range h.operations.deletedMarkers {
 		if h.fenced && h.operations.created[topic] != 0 {
 			h.violate(x, judge.B, "the marker of topic %s was deleted before the topic", topic)

@@ -1,4 +1,4 @@
-package history
+package zkhistory
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ func applier(h *History) func(op jute.Op, path, format string, args ...any) {
 	zxid := int64(0)
 	return func(op jute.Op, path, format string, args ...any) {
 		zxid++
-		h.Apply(&zkserver.Txn{Zxid: zxid, Op: op, Changes: []zkserver.Change{{Op: op, Path: path, Data: fmt.Appendf(nil, format, args...)}}})
+		h.Apply(&simzk.Txn{Zxid: zxid, Op: op, Changes: []simzk.Change{{Op: op, Path: path, Data: fmt.Appendf(nil, format, args...)}}})
 	}
 }
 

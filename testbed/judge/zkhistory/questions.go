@@ -1,4 +1,4 @@
-package history
+package zkhistory
 
 import (
 	"fmt"
@@ -18,7 +18,7 @@ type questions map[[2]int32]map[int64]question
 type question struct{ at, until time.Time }
 
 // note follows questions and their answers. A late answer changes nothing, because it can come between the last read and the claim.
-func (qs questions) note(c *zkserver.Change) {
+func (qs questions) note(c *simzk.Change) {
 	var about, by int32
 	var number int64
 	now := time.Now()

@@ -1,4 +1,4 @@
-package history
+package zkhistory
 
 import (
 	"testing"
@@ -30,7 +30,7 @@ func TestWhichQuestionAllowsAClaim(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			qs := questions{}
 			for _, s := range c.steps {
-				qs.note(&zkserver.Change{Op: s.op, Path: "/baton/witnesses/" + s.name})
+				qs.note(&simzk.Change{Op: s.op, Path: "/baton/witnesses/" + s.name})
 				time.Sleep(s.pause)
 			}
 			if qs.isUnanswered(7, 8) != c.allowed {

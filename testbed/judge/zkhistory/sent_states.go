@@ -1,4 +1,4 @@
-package history
+package zkhistory
 
 import (
 	"encoding/base64"
@@ -30,7 +30,7 @@ func newSentStates() sentStates {
 }
 
 // state processes a change of a state znode in a controller epoch.
-func (t *sentStates) state(id partition.ID, c *zkserver.Change, epoch int32) {
+func (t *sentStates) state(id partition.ID, c *simzk.Change, epoch int32) {
 	v := t.states[id]
 	switch {
 	case v == nil || c.Op == jute.OpCreate:

@@ -1,4 +1,4 @@
-package history
+package zkhistory
 
 import (
 	"encoding/json"
@@ -78,13 +78,13 @@ func settingsOf(entity string, data []byte) map[setting]string {
 }
 
 // configChange processes a change of the configuration of a topic or a broker.
-func (h *History) configChange(x *zkserver.Txn, c *zkserver.Change, removed bool) {
+func (h *History) configChange(x *simzk.Txn, c *simzk.Change, removed bool) {
 	t, entity := &h.jobs.throttles, strings.TrimPrefix(c.Path, "/config/")
 	now := settingsOf(entity, c.Data)
 	// A controller also creates and deletes configurations together with their topics. The simulation's topics have no settings.
-	withTopic := slices.ContainsFunc(x.Changes, func(n zkserver.Change) bool { return n.Path == "/brokers/"+entity && n.Op != jute.OpSetData })
+	withTopic := slices.ContainsFunc(x.Changes, func(n simzk.Change) bool { return n.Path == "/brokers/"+entity && n.Op != jute.OpSetData })
 	byBaton := h.jobs.batons[x.Session] && !removed && (c.Op == jute.OpSetData && !withTopic || len(now) > 0)
-	if byBaton && !slices.ContainsFunc(x.Changes, func(n zkserver.Change) bool {
+	if byBaton && !slices.ContainsFunc(x.Changes, func(n simzk.Change) bool {
 		return strings.HasPrefix(n.Path, "/config/changes/config_change_") && strings.Contains(string(n.Data), `"`+entity+`"`)
 	}) {
 		h.violate(x, judge.C, "%s has changed without a notification", c.Path)
@@ -153,7 +153,7 @@ func (s *JobStep) entryOf(broker int32) setting {
 
 func rateOf(broker int32) setting { return setting{fmt.Sprint("brokers/", broker), rateKey, ""} }
 
-func (h *History) checkThrottledStart(x *zkserver.Txn, step *JobStep, receivers []int32) {
+func (h *History) checkThrottledStart(x *simzk.Txn, step *JobStep, receivers []int32) {
 	t := &h.jobs.throttles
 	if step.Size < largeCopy || h.jobs.job.KeepThrottles {
 		return
@@ -175,7 +175,7 @@ func (h *History) ElectionsAreDue() {
 	h.jobs.throttles.elections = time.Now()
 }
 
-func (h *History) checkUnthrottledEnd(x *zkserver.Txn, step *JobStep, receivers []int32) {
+func (h *History) checkUnthrottledEnd(x *simzk.Txn, step *JobStep, receivers []int32) {
 	t := &h.jobs.throttles
 	for _, broker := range receivers {
 		s := step.entryOf(broker)

@@ -51,7 +51,7 @@ func (s *gssapiSession) Challenge(offer []byte) (done bool, answer []byte, err e
 	return false, answer, err
 }
 
-// ZooKeeperGSSAPI returns zkserver.Options.GSSAPI for a server with these settings. id makes the id for ACLs of a client's principal.
+// ZooKeeperGSSAPI returns simzk.Options.GSSAPI for a server with these settings. id makes the id for ACLs of a client's principal.
 func ZooKeeperGSSAPI(s *kerberos.Settings, id func(principal string) string) func() func([]byte) ([]byte, string, error) {
 	acceptor := kerberos.NewLogins().Acceptor(s)
 	return func() func([]byte) ([]byte, string, error) {

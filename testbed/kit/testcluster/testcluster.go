@@ -19,7 +19,7 @@ import (
 const AnyPort = "127.0.0.1:0"
 
 // ZooKeeper starts a server on the host's network, and returns its address.
-func ZooKeeper(t testing.TB, address string, o zkserver.Options) string {
+func ZooKeeper(t testing.TB, address string, o simzk.Options) string {
 	t.Helper()
 	l, err := net.Listen("tcp", address)
 	must(t, err)
@@ -35,13 +35,13 @@ func ZooKeeperInFakeTime(t testing.TB, network *simbroker.Memory, host, clientHo
 }
 
 // ServeInFakeTime starts and returns only that server.
-func ServeInFakeTime(t testing.TB, network *simbroker.Memory, host string) *zkserver.Server {
+func ServeInFakeTime(t testing.TB, network *simbroker.Memory, host string) *simzk.Server {
 	t.Helper()
-	return ServeOnHost(t, network, host, zkserver.Options{TickTime: time.Second})
+	return ServeOnHost(t, network, host, simzk.Options{TickTime: time.Second})
 }
 
 // ServeOnHost is ServeInFakeTime with other options.
-func ServeOnHost(t testing.TB, network *simbroker.Memory, host string, o zkserver.Options) *zkserver.Server {
+func ServeOnHost(t testing.TB, network *simbroker.Memory, host string, o simzk.Options) *simzk.Server {
 	t.Helper()
 	l, err := network.Host(host).Listen(":2181")
 	must(t, err)
@@ -63,9 +63,9 @@ type silent struct{}
 
 func (silent) Printf(string, ...any) {}
 
-func serve(t testing.TB, l net.Listener, o zkserver.Options) *zkserver.Server {
+func serve(t testing.TB, l net.Listener, o simzk.Options) *simzk.Server {
 	t.Helper()
-	server, err := zkserver.New(o)
+	server, err := simzk.New(o)
 	must(t, err)
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(l) })

@@ -262,7 +262,7 @@ func (p *process) take(id partition.ID, ps *api.PartitionState) int16 {
 	if ps.State.Leader == isr.NoLeader {
 		h.replicas = ps.Assignment.Replicas
 		p.open(id)
-		return 0 // the log is open, and nothing of the state is taken (package measure, doc.go)
+		return 0 // the log is open, and nothing of the state is taken (package replicalogs, doc.go)
 	}
 	if ps.State.PartitionEpoch < h.version && !s.restore.acceptsLowerVersion() {
 		return 0

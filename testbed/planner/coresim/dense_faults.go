@@ -39,7 +39,7 @@ func (s *sim) withUnreadableStates() {
 // withUncleanRecoveries has two Batons take turns in electing replicas that have fallen behind, so that their samples are outdated.
 func (s *sim) withUncleanRecoveries() {
 	s.p.kinds, s.p.pace, s.p.chaos = []func(*sim){(*sim).loseLeaderAndBaton}, 4000, 40_000
-	s.p.batons, s.p.lags, s.p.settings.Recovery = 2, true, recovery.Policy{Default: recovery.TakeLongest}
+	s.p.batons, s.p.lags, s.p.settings.Recovery = 2, true, unclean.Policy{Default: unclean.TakeLongest}
 }
 
 // loseLeaderAndBaton kills a leader that is alone in its ISR, and mostly ends the session of the active Baton, too.
@@ -61,7 +61,7 @@ func (s *sim) loseLeaderAndBaton() {
 // record. All elections are clean, and only Batons write states, so nothing else could explain a report of a loss.
 func (s *sim) withLostSessions() {
 	s.p.dirtyLogs, s.p.lags, s.p.onlyClean, s.p.old = false, false, true, 0
-	s.p.settings.UncleanElection, s.p.settings.Recovery, s.p.settings.LeadersWriteISR = false, recovery.Policy{}, false
+	s.p.settings.UncleanElection, s.p.settings.Recovery, s.p.settings.LeadersWriteISR = false, unclean.Policy{}, false
 	s.p.pace, s.p.chaos = s.r.between(2000, 6000), 20_000
 	s.p.kinds = []func(*sim){(*sim).cutOffZooKeeper, (*sim).expireBaton, (*sim).crashBaton}
 }

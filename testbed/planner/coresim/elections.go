@@ -208,13 +208,13 @@ func (z *zookeeper) allowed(topic string) bool {
 
 // permits is allowed, or what the Batons' configuration says of topics that ZooKeeper says nothing of.
 func (z *zookeeper) permits(topic string) bool {
-	return z.allowed(topic) || z.s.recovers(topic) != recovery.None
+	return z.allowed(topic) || z.s.recovers(topic) != unclean.None
 }
 
 // permission is whether unclean elections are allowed, by ZooKeeper alone and with the Batons' configuration.
 type permission struct {
 	allowed, permitted bool
-	strategy           recovery.Strategy
+	strategy           unclean.Strategy
 }
 
 func (z *zookeeper) allows() map[string]permission {

@@ -28,13 +28,13 @@ type evidence struct {
 // while, so that the logs of those that are left differ. Its chance is its own.
 func (s *sim) chooseRecovery() {
 	r := rng{s.seed * 0x9e3779b97f4a7c15}
-	some := []recovery.Strategy{recovery.TakeLongest, recovery.TakeLongest, recovery.TakeLongest, recovery.WaitThenTakeLongest, recovery.TakeFirst, recovery.None}
-	p := recovery.Policy{WaitMS: int64(r.between(200, 4000))}
+	some := []unclean.Strategy{unclean.TakeLongest, unclean.TakeLongest, unclean.TakeLongest, unclean.WaitThenTakeLongest, unclean.TakeFirst, unclean.None}
+	p := unclean.Policy{WaitMS: int64(r.between(200, 4000))}
 	if r.chance(30) {
 		p.Default = pick(&r, some)
 	}
 	if r.chance(30) {
-		p.Topics = []recovery.Rule{{Topic: pick(&r, []string{"t0", "t1", "t*", "auto-*"}), Strategy: pick(&r, some)}}
+		p.Topics = []unclean.Rule{{Topic: pick(&r, []string{"t0", "t1", "t*", "auto-*"}), Strategy: pick(&r, some)}}
 	}
 	s.p.settings.Recovery = p
 	if s.p.lags = len(p.Topics) > 0 && r.chance(70); s.p.lags {
@@ -71,10 +71,10 @@ func (s *sim) lags(broker int32, id partition.ID) bool {
 }
 
 // recovers is the strategy of a topic, if it is for Baton's configuration to say.
-func (s *sim) recovers(topic string) recovery.Strategy {
+func (s *sim) recovers(topic string) unclean.Strategy {
 	strategy, rule := s.p.settings.Recovery.StrategyFor(topic)
 	if _, says := s.zk.unclean[topic]; rule == "" && says {
-		return recovery.None
+		return unclean.None
 	}
 	return strategy
 }

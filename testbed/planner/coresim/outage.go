@@ -189,7 +189,7 @@ func (b *broker) deniesReads() bool {
 
 // waitsForNobody reports whether a partition's settings accept a loss.
 func (s *sim) waitsForNobody(id partition.ID) bool {
-	return s.mayBeUnclean(id) || s.recovers(id.Topic) != recovery.None
+	return s.mayBeUnclean(id) || s.recovers(id.Topic) != unclean.None
 }
 
 // startsIn returns how long a broker needs before it processes a request.

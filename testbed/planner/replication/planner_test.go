@@ -35,7 +35,7 @@ func claimed(v replication.View, minISR int8) api.Claimed {
 	c := api.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 2}, Settings: api.Settings{MinISR: int32(minISR), RetryAfter: 500,
 		LogComparisonWait: 600_000, MinComparisonWait: 60_000}}
 	if !hasInSyncOnline(v) {
-		c.Settings.Recovery.Default = recovery.TakeLongest
+		c.Settings.Recovery.Default = unclean.TakeLongest
 	}
 	state, assignment := api.StateRead{ID: id, Exists: true, Zxid: 10}, partition.Assignment{}
 	state.State.Leader, state.State.LeaderEpoch = -1, epoch.Leader(v.LeaderEpoch)

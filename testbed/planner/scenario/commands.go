@@ -212,11 +212,11 @@ func (w *World) settings() api.Settings {
 		MinComparisonWait:  api.Millis(w.num("min-log-wait", 0)),
 		RebalancePerSecond: int(w.num("per-second", 0)), SettledAfter: api.Millis(w.num("settled", 0)),
 		MaxUnderWay: int(w.num("in-flight", 0)),
-		Recovery:    recovery.Policy{Default: recovery.Strategy(w.args.text("recovery", "")), WaitMS: w.num("recovery-wait", 0)},
+		Recovery:    unclean.Policy{Default: unclean.Strategy(w.args.text("recovery", "")), WaitMS: w.num("recovery-wait", 0)},
 	}
 	for rule := range strings.SplitSeq(w.args.text("recovery-topics", ""), ",") {
 		if topic, s, ok := strings.Cut(rule, "="); ok {
-			set.Recovery.Topics = append(set.Recovery.Topics, recovery.Rule{Topic: topic, Strategy: recovery.Strategy(s)})
+			set.Recovery.Topics = append(set.Recovery.Topics, unclean.Rule{Topic: topic, Strategy: unclean.Strategy(s)})
 		}
 	}
 	return set

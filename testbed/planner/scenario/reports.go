@@ -62,7 +62,7 @@ func (w *World) printJournal(p api.Plan) {
 			w.printf("    unclean: %s", d.Unclean)
 		}
 		if d.Measured != nil {
-			w.printf("    logs: %s", recovery.DescribeLogs(d.Measured))
+			w.printf("    logs: %s", unclean.DescribeLogs(d.Measured))
 		}
 	}
 }
@@ -89,7 +89,7 @@ func snapshot(w *World) {
 		}
 		for _, r := range t.Rescues {
 			w.printf("%s-%d: comparing %v, waits until %d ms, measured at %d ms (%s): %q",
-				t.Name, r.Number, r.Comparing, r.Until, r.At, recovery.DescribeLogs(r.Live), r.Why)
+				t.Name, r.Number, r.Comparing, r.Until, r.At, unclean.DescribeLogs(r.Live), r.Why)
 		}
 	}
 }

@@ -1,6 +1,6 @@
 package conformance_test
 
-//tier:norace The tests of zkserver run the same server with the race detector.
+//tier:norace The tests of simzk run the same server with the race detector.
 
 import (
 	"net"
@@ -12,7 +12,7 @@ import (
 	"baton/testbed/simzk/conformance"
 )
 
-// TestZkserver runs the cases on zkserver, and above the first tier also those with the Java client.
+// TestZkserver runs the cases on simzk, and above the first tier also those with the Java client.
 func TestZkserver(t *testing.T) {
 	target := startZkserver(t)
 	if tier.Has(tier.CI) && haveJava() {
@@ -24,7 +24,7 @@ func TestZkserver(t *testing.T) {
 func startZkserver(t *testing.T) *conformance.Target {
 	t.Helper()
 	const tick = 100 * time.Millisecond
-	s, err := zkserver.New(zkserver.Options{TickTime: tick, MaxSession: time.Minute, ContainerCheck: tick, Users: conformance.Users})
+	s, err := simzk.New(simzk.Options{TickTime: tick, MaxSession: time.Minute, ContainerCheck: tick, Users: conformance.Users})
 	if err != nil {
 		t.Fatal(err)
 	}

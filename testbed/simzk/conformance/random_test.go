@@ -12,7 +12,7 @@ import (
 	"baton/testbed/simzk/conformance"
 )
 
-// TestWalks runs the same random operations on zkserver and on ZooKeeper 3.8.4, and compares all replies, Stats and events. It finds differences
+// TestWalks runs the same random operations on simzk and on ZooKeeper 3.8.4, and compares all replies, Stats and events. It finds differences
 // for which there is no case.
 func TestWalks(t *testing.T) {
 	needJava(t)

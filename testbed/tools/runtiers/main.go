@@ -1,4 +1,4 @@
-// Command run runs the steps of the test tiers for the Makefile. It goes on after a failure, and ends with a table of results.
+// Command runtiers runs the steps of the test tiers for the Makefile. It goes on after a failure, and ends with a table of results.
 //
 //	go run ./testbed/tools/runtiers [flags] NAME...
 //

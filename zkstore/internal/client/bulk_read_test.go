@@ -71,7 +71,7 @@ func TestBulkReader(t *testing.T) {
 			} else if op == jute.OpMultiRead && multiReads.Add(1) == 2 {
 				h.Err = c.code
 			}
-		}, func(t *testing.T, _ *zkserver.Server, n *network, cfg Config) {
+		}, func(t *testing.T, _ *simzk.Server, n *network, cfg Config) {
 			s := open(t, cfg)
 			paths, r, got := manyZnodes(t, s, 10, c.nameLength), s.NewBulkReader(c.least), ""
 			defer r.Close()
@@ -89,10 +89,10 @@ func TestBulkReader(t *testing.T) {
 
 // The session of an idle BulkReader expires, and the next read opens another one. Close ends it on the server.
 func TestIdleBulkReader(t *testing.T) {
-	withServer(t, nil, func(t *testing.T, z *zkserver.Server, _ *network, cfg Config) {
+	withServer(t, nil, func(t *testing.T, z *simzk.Server, _ *network, cfg Config) {
 		s := open(t, cfg)
 		paths, r := manyZnodes(t, s, 3, 1), s.NewBulkReader(1)
-		single := z.Inject(zkserver.Fault{Op: jute.OpGetData, Do: zkserver.DelayReply})
+		single := z.Inject(simzk.Fault{Op: jute.OpGetData, Do: simzk.DelayReply})
 		for range 2 {
 			time.Sleep(2 * s.Timeout())
 			znodes, err := r.Znodes(t.Context(), paths, 4)
@@ -112,7 +112,7 @@ func TestSideConnCatchesUp(t *testing.T) {
 		if op == jute.OpSync && behind.Add(-1) >= 0 {
 			h.Zxid = 1
 		}
-	}, func(t *testing.T, _ *zkserver.Server, _ *network, cfg Config) {
+	}, func(t *testing.T, _ *simzk.Server, _ *network, cfg Config) {
 		s := open(t, cfg)
 		create(t, s, "/a", "")
 		synctest.Wait()

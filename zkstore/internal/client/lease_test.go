@@ -33,7 +33,7 @@ func TestLease(t *testing.T) {
 
 // Syncs renew the lease. If they are not answered, it ends before the session can expire, although the connection stays.
 func TestLeaseIsRenewedBySyncs(t *testing.T) {
-	withServer(t, nil, func(t *testing.T, z *zkserver.Server, _ *network, cfg Config) {
+	withServer(t, nil, func(t *testing.T, z *simzk.Server, _ *network, cfg Config) {
 		cfg.Chroot = "/missing" // the answer counts even if it is an error
 		s := open(t, cfg)
 		for range 100 {
@@ -41,7 +41,7 @@ func TestLeaseIsRenewedBySyncs(t *testing.T) {
 				t.Fatal("no lease while syncs are answered")
 			}
 		}
-		z.Inject(zkserver.Fault{Op: jute.OpSync, Do: zkserver.CutBefore})
+		z.Inject(simzk.Fault{Op: jute.OpSync, Do: simzk.CutBefore})
 		if time.Sleep(s.Timeout() / 2); !s.LeaseValid() {
 			t.Error("no lease after half of the timeout")
 		}

@@ -103,7 +103,7 @@ func TestClientLibrary(t *testing.T) {
 
 // A create request that libraryConn did not turn into a multi changes nothing.
 func TestMultiPathIsNeverCreated(t *testing.T) {
-	addr, _ := zktest.Server(t, zkserver.Options{})
+	addr, _ := zktest.Server(t, simzk.Options{})
 	c, _, err := zk.Connect([]string{addr}, 10*time.Second, zk.WithLogger(zapLogger{zap.NewNop()}))
 	if err != nil {
 		t.Fatal(err)

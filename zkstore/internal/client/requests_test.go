@@ -19,7 +19,7 @@ import (
 )
 
 // withServer runs a test in fake time, with a server and the settings of a session with it. change may be nil.
-func withServer(t *testing.T, change func(jute.Op, *jute.ReplyHeader), test func(*testing.T, *zkserver.Server, *network, Config)) {
+func withServer(t *testing.T, change func(jute.Op, *jute.ReplyHeader), test func(*testing.T, *simzk.Server, *network, Config)) {
 	bubble.Test(t, func(t *testing.T) {
 		z := newZooKeeper(t)
 		n := &network{at: map[string]func(net.Conn){"10.0.0.2:2181": z.ServeConn}}
@@ -39,7 +39,7 @@ func set(path string, version int32) jute.MultiOp {
 }
 
 func TestRequestsAreBelowTheChroot(t *testing.T) {
-	withServer(t, nil, func(t *testing.T, _ *zkserver.Server, _ *network, cfg Config) {
+	withServer(t, nil, func(t *testing.T, _ *simzk.Server, _ *network, cfg Config) {
 		cfg.Chroot = "/kafka"
 		s, ctx := open(t, cfg), t.Context()
 		create(t, s, "/", "root")
@@ -67,11 +67,11 @@ func TestRequestsAreBelowTheChroot(t *testing.T) {
 
 // A read is repeated after a lost connection. A transaction is not, because it may have been applied.
 func TestLostConnection(t *testing.T) {
-	withServer(t, nil, func(t *testing.T, z *zkserver.Server, _ *network, cfg Config) {
+	withServer(t, nil, func(t *testing.T, z *simzk.Server, _ *network, cfg Config) {
 		s, m := open(t, cfg), cfg.Metrics.(*counts)
 		create(t, s, "/a", "1")
-		z.Inject(zkserver.Fault{Op: jute.OpMulti, Times: 1, Do: zkserver.CutAfter})
-		z.Inject(zkserver.Fault{Op: jute.OpGetData, Times: 1, Do: zkserver.CutBefore})
+		z.Inject(simzk.Fault{Op: jute.OpMulti, Times: 1, Do: simzk.CutAfter})
+		z.Inject(simzk.Fault{Op: jute.OpGetData, Times: 1, Do: simzk.CutBefore})
 		if _, err := s.Transact(t.Context(), "a test", []jute.MultiOp{set("/a", 0)}); Classify(err) != Unknown {
 			t.Errorf("the transaction: %v", err)
 		}
@@ -100,13 +100,13 @@ func TestRequestsEndWithTheirContext(t *testing.T) {
 				throttled.Add(1)
 				h.Err = jute.Throttled
 			}
-		}, func(t *testing.T, z *zkserver.Server, n *network, cfg Config) {
+		}, func(t *testing.T, z *simzk.Server, n *network, cfg Config) {
 			s := open(t, cfg)
 			switch how {
 			case "silent":
-				z.Inject(zkserver.Fault{Op: jute.OpGetData, Do: zkserver.Hold})
+				z.Inject(simzk.Fault{Op: jute.OpGetData, Do: simzk.Hold})
 			case "offline":
-				z.Inject(zkserver.Fault{Op: jute.OpGetData, Do: zkserver.CutBefore})
+				z.Inject(simzk.Fault{Op: jute.OpGetData, Do: simzk.CutBefore})
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 3500*time.Millisecond)
 			defer cancel()
@@ -122,7 +122,7 @@ func TestRequestsEndWithTheirContext(t *testing.T) {
 
 // The ages of znodes are by ZooKeeper's clock, which a transaction reads.
 func TestClockOfZooKeeper(t *testing.T) {
-	withServer(t, nil, func(t *testing.T, _ *zkserver.Server, _ *network, cfg Config) {
+	withServer(t, nil, func(t *testing.T, _ *simzk.Server, _ *network, cfg Config) {
 		s := open(t, cfg)
 		if !s.Now().Equal(time.Now()) {
 			t.Errorf("before a write it is %v", s.Now())

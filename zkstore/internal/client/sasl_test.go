@@ -19,15 +19,15 @@ import (
 
 func TestLoginIsRejected(t *testing.T) {
 	for name, c := range map[string]struct {
-		server zkserver.Options
+		server simzk.Options
 		login  Login
 		want   string
 	}{
-		"wrong password": {zkserver.Options{}, Login{User: "kafka", Password: "hidden"},
+		"wrong password": {simzk.Options{}, Login{User: "kafka", Password: "hidden"},
 			`the server rejected the login of user "kafka": wrong user name or password in the JAAS context Client`},
-		"login required": {zkserver.Options{RequireLogin: true}, Login{User: "kafka", Password: "hidden"},
+		"login required": {simzk.Options{RequireLogin: true}, Login{User: "kafka", Password: "hidden"},
 			`the server rejected the login of user "kafka"`},
-		"no logins at all": {zkserver.Options{Users: map[string]string{}}, Login{User: "kafka", Password: "hidden", Context: "ZkClient"},
+		"no logins at all": {simzk.Options{Users: map[string]string{}}, Login{User: "kafka", Password: "hidden", Context: "ZkClient"},
 			`the server does not support logins, so user "kafka" of the JAAS context ZkClient`},
 	} {
 		addr, _ := zktest.Server(t, c.server)
@@ -137,8 +137,8 @@ func TestLoginWithBadServers(t *testing.T) {
 
 // Logins are counted and logged with their user, and rejected ones are counted, too.
 func TestLoginsAreCounted(t *testing.T) {
-	withServer(t, nil, func(t *testing.T, _ *zkserver.Server, n *network, cfg Config) {
-		z, err := zkserver.New(zkserver.Options{Users: map[string]string{"counted": "right"}})
+	withServer(t, nil, func(t *testing.T, _ *simzk.Server, n *network, cfg Config) {
+		z, err := simzk.New(simzk.Options{Users: map[string]string{"counted": "right"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -84,9 +84,9 @@ func (n *network) config(timeout time.Duration, servers ...string) Config {
 
 func silent(net.Conn) {}
 
-func newZooKeeper(t *testing.T) *zkserver.Server {
+func newZooKeeper(t *testing.T) *simzk.Server {
 	t.Helper()
-	s, err := zkserver.New(zkserver.Options{TickTime: 100 * time.Millisecond, MaxSession: time.Minute})
+	s, err := simzk.New(simzk.Options{TickTime: 100 * time.Millisecond, MaxSession: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}

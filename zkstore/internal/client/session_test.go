@@ -34,7 +34,7 @@ func TestExpiredSession(t *testing.T) {
 			if op == jute.OpGetData {
 				h.Err = jute.SessionExpired
 			}
-		}, func(t *testing.T, z *zkserver.Server, _ *network, cfg Config) {
+		}, func(t *testing.T, z *simzk.Server, _ *network, cfg Config) {
 			logged, logs := observer.New(zap.InfoLevel)
 			cfg.Log = zap.New(logged)
 			s := open(t, cfg)
@@ -61,7 +61,7 @@ func TestExpiredSession(t *testing.T) {
 }
 
 func TestCloseEndsTheSessionOnTheServer(t *testing.T) {
-	withServer(t, nil, func(t *testing.T, z *zkserver.Server, _ *network, cfg Config) {
+	withServer(t, nil, func(t *testing.T, z *simzk.Server, _ *network, cfg Config) {
 		s := open(t, cfg)
 		if s.Close(); len(z.Sessions()) > 0 || !errors.Is(s.Err(), ErrSession) {
 			t.Errorf("the sessions are %v: %v", z.Sessions(), s.Err())
@@ -85,7 +85,7 @@ func TestAnotherSessionIsNeverAccepted(t *testing.T) {
 
 // A server that is starting may never answer. The first session leaves time for a second attempt.
 func TestServerThatIsStarting(t *testing.T) {
-	withServer(t, nil, func(t *testing.T, z *zkserver.Server, n *network, cfg Config) {
+	withServer(t, nil, func(t *testing.T, z *simzk.Server, n *network, cfg Config) {
 		logged, logs := observer.New(zap.WarnLevel)
 		cfg.Log, cfg.SessionTimeout, cfg.ConnectTimeout = zap.New(logged), 30*time.Second, 6*time.Second
 		n.at["10.0.0.2:2181"] = func(net.Conn) { n.at["10.0.0.2:2181"] = z.ServeConn }
@@ -97,7 +97,7 @@ func TestServerThatIsStarting(t *testing.T) {
 
 // A connection that keeps failing is logged once, and Connect gives up after its time.
 func TestServerThatStaysOffline(t *testing.T) {
-	withServer(t, nil, func(t *testing.T, _ *zkserver.Server, n *network, cfg Config) {
+	withServer(t, nil, func(t *testing.T, _ *simzk.Server, n *network, cfg Config) {
 		logged, logs := observer.New(zap.InfoLevel)
 		cfg.Log = zap.New(logged)
 		clear(n.at)

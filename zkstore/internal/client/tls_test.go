@@ -17,7 +17,7 @@ func TestTLSErrors(t *testing.T) {
 	ca, other := zktest.NewAuthority(t, "CA"), zktest.NewAuthority(t, "another CA")
 	server := &tls.Config{Certificates: []tls.Certificate{ca.Issue("server", "zk1")}, ClientAuth: tls.RequireAndVerifyClientCert,
 		ClientCAs: ca.Pool()}
-	secure, plain := zktest.TLSServer(t, server, zkserver.Options{})
+	secure, plain := zktest.TLSServer(t, server, simzk.Options{})
 	good := tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{ca.Issue("kafka")}}
 	for name, c := range map[string]struct {
 		addr, host string
@@ -64,7 +64,7 @@ func always(c tls.Certificate) func(*tls.CertificateRequestInfo) (*tls.Certifica
 // Connect does not wait for its time limit if only an operator can mend the handshake.
 func TestConnectGivesUpOnTLS(t *testing.T) {
 	ca := zktest.NewAuthority(t, "CA")
-	addr, _ := zktest.TLSServer(t, &tls.Config{Certificates: []tls.Certificate{ca.Issue("server", "zk1")}}, zkserver.Options{})
+	addr, _ := zktest.TLSServer(t, &tls.Config{Certificates: []tls.Certificate{ca.Issue("server", "zk1")}}, simzk.Options{})
 	cfg := testConfig(time.Minute, addr)
 	cfg.TLS = func(string) *tls.Config {
 		return &tls.Config{RootCAs: ca.Pool(), ServerName: "zk1", Time: func() time.Time { return time.Now().Add(2 * time.Hour) }}

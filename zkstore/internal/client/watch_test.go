@@ -42,7 +42,7 @@ func TestWatches(t *testing.T) {
 
 // Each change of a watched znode is reported, and a znode that is watched already gets no second watch.
 func TestWatchesAreSetOnce(t *testing.T) {
-	withServer(t, nil, func(t *testing.T, z *zkserver.Server, _ *network, cfg Config) {
+	withServer(t, nil, func(t *testing.T, z *simzk.Server, _ *network, cfg Config) {
 		cfg.Chroot = "/kafka"
 		s, ctx := open(t, cfg), t.Context()
 		create(t, s, "/", "")
@@ -148,7 +148,7 @@ func TestWatchLoop(t *testing.T) {
 
 // A change during a disconnect is reported after it.
 func TestChangeDuringADisconnect(t *testing.T) {
-	withServer(t, nil, func(t *testing.T, z *zkserver.Server, _ *network, cfg Config) {
+	withServer(t, nil, func(t *testing.T, z *simzk.Server, _ *network, cfg Config) {
 		s, other := open(t, cfg), open(t, cfg)
 		create(t, s, "/a", "")
 		events := make(chan Event, 10)

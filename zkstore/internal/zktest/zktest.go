@@ -68,7 +68,7 @@ func (a *Authority) Pool() *x509.CertPool {
 }
 
 // TLSServer starts an embedded ZooKeeper with a port for TLS, as secureClientPort, and returns its addresses.
-func TLSServer(t *testing.T, settings *tls.Config, o zkserver.Options) (secure, plain string) {
+func TLSServer(t *testing.T, settings *tls.Config, o simzk.Options) (secure, plain string) {
 	t.Helper()
 	o.CertificateID = func(c *x509.Certificate) string {
 		name, err := principal.DistinguishedName(c.RawSubject)
@@ -90,13 +90,13 @@ func TLSServer(t *testing.T, settings *tls.Config, o zkserver.Options) (secure, 
 const Password = "a p\\ssw\"ord é"
 
 // Server starts an embedded ZooKeeper with the users kafka and other.
-func Server(t *testing.T, o zkserver.Options) (addr string, srv *zkserver.Server) {
+func Server(t *testing.T, o simzk.Options) (addr string, srv *simzk.Server) {
 	t.Helper()
 	o.TickTime, o.MaxSession = 100*time.Millisecond, 20*time.Second
 	if o.Users == nil {
 		o.Users = map[string]string{"kafka": Password, "other": Password}
 	}
-	srv, err := zkserver.New(o)
+	srv, err := simzk.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}

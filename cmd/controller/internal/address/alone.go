@@ -140,7 +140,7 @@ func (c *Cluster) lookAlone(ctx context.Context, only []string, role zkstore.Rol
 		l.brokers = append(l.brokers, b)
 	}
 	if n := v.SilentBaton; n != nil {
-		l.facts.UnreachedBaton = &problems.UnreachedBaton{ID: n.ID, Address: n.Addr(), Why: n.Err.Error()}
+		l.facts.UnreachedBaton = &verdict.UnreachedBaton{ID: n.ID, Address: n.Addr(), Why: n.Err.Error()}
 	}
 	l.NoSettings = c.whyNoSettings(l.brokers)
 	c.Progress("reading the settings of the topics, and the sizes of their logs")

@@ -38,7 +38,7 @@ func (c *Cluster) withBaton(ctx context.Context, role zkstore.RoleView, read fun
 	}
 	ctx, cancel := context.WithTimeout(ctx, batonWait)
 	defer cancel()
-	var verdict *problems.Report
+	var verdict *verdict.Report
 	failed, clusterID := make(chan error, 1), c.id
 	go func() {
 		var err error
@@ -64,16 +64,16 @@ func (c *Cluster) withBaton(ctx context.Context, role zkstore.RoleView, read fun
 }
 
 // askBaton tries the socket and the admin.listener of the active Baton, and then the sockets of standbys, which pass the question on.
-func askBaton(ctx context.Context, active zkstore.Member, all []zkstore.Member, clusterID string) (*problems.Report, error) {
+func askBaton(ctx context.Context, active zkstore.Member, all []zkstore.Member, clusterID string) (*verdict.Report, error) {
 	here, _ := os.Hostname() // without it, no Baton counts as local
-	try := func(network, addr string) (*problems.Report, error) {
+	try := func(network, addr string) (*verdict.Report, error) {
 		r, err := fetchVerdict(ctx, network, addr)
 		if err == nil && (r.Control == nil || r.Control.SelfID != active.ID || clusterID != "" && r.ClusterID != clusterID) {
 			return nil, fmt.Errorf("another Baton answers at %s", addr)
 		}
 		return r, err
 	}
-	trySocket := func(m zkstore.Member) (r *problems.Report) {
+	trySocket := func(m zkstore.Member) (r *verdict.Report) {
 		if m.Host == here && m.Socket != "" {
 			r, _ = try("unix", m.Socket) // other users may not open it, so the error of the admin.listener says more
 		}
@@ -84,7 +84,7 @@ func askBaton(ctx context.Context, active zkstore.Member, all []zkstore.Member, 
 	}
 	err := whyNoListener(active, here)
 	if err == nil {
-		var r *problems.Report
+		var r *verdict.Report
 		if r, err = try("tcp", active.Admin); err == nil {
 			return r, nil
 		}
@@ -111,7 +111,7 @@ func whyNoListener(m zkstore.Member, here string) error {
 	return nil
 }
 
-func fetchVerdict(ctx context.Context, network, addr string) (*problems.Report, error) {
+func fetchVerdict(ctx context.Context, network, addr string) (*verdict.Report, error) {
 	host := addr
 	if network == "unix" {
 		host = "baton"
@@ -135,7 +135,7 @@ func fetchVerdict(ctx context.Context, network, addr string) (*problems.Report, 
 	default:
 		return nil, fmt.Errorf("%s has answered with status %d", addr, resp.StatusCode)
 	}
-	var r problems.Report
+	var r verdict.Report
 	if json.NewDecoder(io.LimitReader(resp.Body, maxVerdict)).Decode(&r) != nil || !r.IsComplete() {
 		return nil, fmt.Errorf("%s has sent no verdict that this release can read", addr)
 	}

@@ -176,7 +176,7 @@ func (bs brokers) addSettings(s *facts.Source) {
 	}
 	s.AddAnswers(answers, facts.Holder(s.Role))
 	s.Settings.LeaderRecovery = protocol.LeaderRecovery()
-	s.Settings.Inherited.Release, _ = topicconfig.ReleaseOf(protocol.String()) // the text of a protocol version is valid
+	s.Settings.Inherited.Release, _ = topicsettings.ReleaseOf(protocol.String()) // the text of a protocol version is valid
 }
 
 // controller returns the broker that is the controller, or else another one. It is nil if none has shown its settings.

@@ -36,7 +36,7 @@ type Look struct {
 	config  *config.Config
 	role    zkstore.RoleView
 	brokers brokers
-	facts   problems.Facts
+	facts   verdict.Facts
 	status  admin.Status
 }
 
@@ -92,7 +92,7 @@ func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, p Purpose, r
 	defer cancel()
 	asking.Go(func() { c.history = c.askSizes(ctx, l.brokers) })
 	asking.Go(func() { servers = check.AskEnsemble(ctx, c.config, c.reader) })
-	var unreached *problems.UnreachedBaton
+	var unreached *verdict.UnreachedBaton
 	if p == Monitoring {
 		asking.Go(func() { unreached = c.tryController(ctx, l) })
 	}
@@ -180,7 +180,7 @@ func (c *Cluster) complete(l *Look) {
 		f.Brokers[b.ID] = l.Asked(b.Broker, b.Err)
 	}
 	l.AddTo(f)
-	problems.Annotate(f)
+	verdict.Annotate(f)
 }
 
 // gaps says what is missing because of the brokers or the login.
@@ -233,7 +233,7 @@ func (l *Look) Status() admin.Status {
 	if l.needsRepair() {
 		l.facts.Remedy = balance.RemedyOf(l.Document)
 	}
-	st.Verdict = new(problems.Judge(&l.facts, 0))
+	st.Verdict = new(verdict.Judge(&l.facts, 0))
 	return st
 }
 
@@ -243,7 +243,7 @@ func (l *Look) needsRepair() bool {
 			return true
 		}
 	}
-	return usage.NeedsRoom(l.Document) || problems.HasCrowded(l.Document, l.Healthy)
+	return usage.NeedsRoom(l.Document) || verdict.HasCrowded(l.Document, l.Healthy)
 }
 
 // Check checks the cluster for a takeover, or with leave for a migration to KRaft. gaps are as in Look.Notes.

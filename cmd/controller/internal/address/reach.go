@@ -120,7 +120,7 @@ func orSilence(ctx context.Context, err error) error {
 
 // tryController returns why this host cannot reach the active Baton at the address that the brokers give its clients. It is nil if this
 // host can, and if their listener has no such node.
-func (c *Cluster) tryController(ctx context.Context, l *Look) *problems.UnreachedBaton {
+func (c *Cluster) tryController(ctx context.Context, l *Look) *verdict.UnreachedBaton {
 	holder := l.role.Controller
 	if c.seed == nil || holder == nil || holder.Baton == nil {
 		return nil
@@ -134,7 +134,7 @@ func (c *Cluster) tryController(ctx context.Context, l *Look) *problems.Unreache
 		return nil
 	}
 	why, _ := c.Client.whyUnreached(err)
-	return &problems.UnreachedBaton{ID: holder.BrokerID, Address: addr, Why: why}
+	return &verdict.UnreachedBaton{ID: holder.BrokerID, Address: addr, Why: why}
 }
 
 // briefly limits a step of tryController, and leaves time for the next ones.

@@ -19,7 +19,7 @@ func settingsOf(t *testing.T, configs map[string]string, unshown ...string) stri
 	}
 	b := cluster.Broker{ID: 1, Endpoints: []cluster.Endpoint{{Listener: "INTERNAL", Protocol: cluster.SASLSSL}, {Listener: "APPS"}}}
 	l := &Look{config: c, brokers: brokers{check.Broker{Broker: b, Configs: configs, Unshown: unshown}},
-		facts: problems.Facts{Control: &problems.Control{NoTakeover: true}}}
+		facts: verdict.Facts{Control: &verdict.Control{NoTakeover: true}}}
 	l.Document = &snapshot.Document{ClusterID: "abc\ncontroller.mode=active", Batons: []int32{2000001}, Away: []snapshot.Away{{ID: 2000002}}}
 	text, open, err := l.Settings(false)
 	if err != nil || open != strings.Count(text, "# "+fillIn) {
@@ -94,7 +94,7 @@ func TestSettingsHaveTheCommandsTLSForZooKeeper(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := &Look{config: own, brokers: brokers{{Configs: map[string]string{zkTLSKey: "false"}}},
-		facts: problems.Facts{Control: &problems.Control{}}}
+		facts: verdict.Facts{Control: &verdict.Control{}}}
 	l.Document = &snapshot.Document{}
 	text, _, err := l.Settings(false)
 	if err != nil || !strings.Contains(text, zkTLSKey+"=true\n") || !strings.Contains(text, "zookeeper.ssl.truststore.location=<path>\n") {

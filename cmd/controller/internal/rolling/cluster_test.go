@@ -37,7 +37,7 @@ type fakeCluster struct {
 	controller int32 // 0: Baton
 	record     restart.Record
 	commands   []int32
-	losses     []problems.Loss
+	losses     []verdict.Loss
 	emptied    map[int32]time.Time
 	together   int // how many brokers may be out of sync at once
 	// change alters each document, under the lock.
@@ -161,8 +161,8 @@ func (p process) Look(context.Context, []int32) (*snapshot.Document, error) {
 	return p.document(), p.request(func() error { return nil })
 }
 
-func (p process) Verdict(context.Context) (*problems.Report, error) {
-	f := &problems.Facts{Now: time.Now(), Cluster: p.document()}
+func (p process) Verdict(context.Context) (*verdict.Report, error) {
+	f := &verdict.Facts{Now: time.Now(), Cluster: p.document()}
 	p.locked(func() {
 		f.Restart, f.Losses, f.Emptied = p.record.Clone(), slices.Clone(p.losses), maps.Clone(p.emptied)
 	})
@@ -171,7 +171,7 @@ func (p process) Verdict(context.Context) (*problems.Report, error) {
 			f.Stalls.Stalled = append(f.Stalls.Stalled, stall.Broker{ID: b.ID})
 		}
 	}
-	return new(problems.Judge(f, 0)), p.request(func() error { return nil })
+	return new(verdict.Judge(f, 0)), p.request(func() error { return nil })
 }
 
 func (process) ExpectRestart(context.Context, []int32) {}

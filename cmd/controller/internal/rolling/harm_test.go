@@ -22,13 +22,13 @@ func (c *fakeCluster) expectCommands(err error, text string, n int) {
 }
 
 func TestANewOrGrownLossStopsTheRun(t *testing.T) {
-	old := problems.Loss{Topic: "t", When: time.Unix(1, 0), Records: 5}
-	grown, possible := old, problems.Loss{Topic: "t", Partition: 1, When: time.Unix(2, 0)}
+	old := verdict.Loss{Topic: "t", When: time.Unix(1, 0), Records: 5}
+	grown, possible := old, verdict.Loss{Topic: "t", Partition: 1, When: time.Unix(2, 0)}
 	grown.Records++
-	for _, after := range [][]problems.Loss{{grown}, {old, possible}, {possible}} {
+	for _, after := range [][]verdict.Loss{{grown}, {old, possible}, {possible}} {
 		for _, step := range []int{1, 6} {
 			inCluster(t, func(c *fakeCluster) {
-				c.losses = []problems.Loss{old}
+				c.losses = []verdict.Loss{old}
 				c.expectCommands(c.runAnd(whatif.Accept{}, func(n int, _ int32) {
 					if n == step {
 						c.losses = after
@@ -43,13 +43,13 @@ func TestANewOrGrownLossStopsTheRun(t *testing.T) {
 }
 
 func TestAConsentCoversOnlyAPossibleLossOfItsTopics(t *testing.T) {
-	for loss, commands := range map[problems.Loss]int{{Topic: "t"}: 6, {Topic: "u"}: 1, {Topic: "t", Records: 1}: 1} {
+	for loss, commands := range map[verdict.Loss]int{{Topic: "t"}: 6, {Topic: "u"}: 1, {Topic: "t", Records: 1}: 1} {
 		inCluster(t, func(c *fakeCluster) {
 			loss.When = time.Now()
-			c.losses = []problems.Loss{{Topic: "old", When: time.Unix(1, 0)}}
+			c.losses = []verdict.Loss{{Topic: "old", When: time.Unix(1, 0)}}
 			err := c.runAnd(whatif.Accept{PossibleLoss: []string{"t"}}, func(n int, _ int32) {
 				for i := range int32(6) {
-					c.losses = append(c.losses, problems.Loss{Topic: "t", Partition: i, When: time.Now()})
+					c.losses = append(c.losses, verdict.Loss{Topic: "t", Partition: i, When: time.Now()})
 				}
 				if n == 1 {
 					c.losses = append(c.losses, loss)

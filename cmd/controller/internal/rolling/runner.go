@@ -24,7 +24,7 @@ type Cluster interface {
 	// Look may leave out the partitions that cannot change when some brokers stop.
 	Look(ctx context.Context, stopping []int32) (*snapshot.Document, error)
 	// Verdict has to be made after the call.
-	Verdict(context.Context) (*problems.Report, error)
+	Verdict(context.Context) (*verdict.Report, error)
 	// ExpectRestart makes later verdicts know what some brokers have on their disks now. Without that, they use an older measurement.
 	ExpectRestart(ctx context.Context, ids []int32)
 	Record(context.Context) (restart.Record, error)
@@ -71,7 +71,7 @@ type runner struct {
 	saved    time.Time
 	last     *snapshot.Document // the last look that was current
 	seen     []int32            // the brokers that have been registered during this run
-	verdict  *problems.Report   // the last one; nil if that could not be made
+	verdict  *verdict.Report    // the last one; nil if that could not be made
 	judged   time.Time          // when it was asked for
 	returned map[int32]int64    // the broker epochs of the restarted brokers
 

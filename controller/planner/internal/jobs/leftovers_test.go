@@ -198,7 +198,7 @@ func TestRemovalFromAnOfflineBrokerOutlastsAFailover(t *testing.T) {
 
 // discardLogs asks for the plan, and approves it.
 func discardLogs(w *plannertest.JobWorld) {
-	r := unknown.Request{Action: unknown.Discard}
+	r := unknownlogs.Request{Action: unknownlogs.Discard}
 	for range 2 {
 		w.Call(api.ResolveLogs{Request: r})
 		w.Wait(5 * plannertest.Second)

@@ -13,7 +13,7 @@ import (
 // uncleanWorld copies orders-0 from broker 1 to the brokers that a step adds. Broker 2 is offline, and unclean elections are allowed.
 func uncleanWorld(t *testing.T, after ...int32) *plannertest.JobWorld {
 	w := plannertest.NewJobWorld(t, 4)
-	w.Settings = func(s *api.Settings) { s.Recovery.Default = recovery.TakeFirst }
+	w.Settings = func(s *api.Settings) { s.Recovery.Default = unclean.TakeFirst }
 	w.Topic("orders", 1, 20_000*plannertest.MB, 1, 2)
 	w.Claim()
 	w.StopBroker(2)
@@ -62,7 +62,7 @@ func TestOperatorElectsAnUnfinishedCopy(t *testing.T) {
 func TestCopyThatWasInSyncIsElectedUncleanly(t *testing.T) {
 	for _, failover := range []bool{false, true} {
 		w := plannertest.NewJobWorld(t, 4)
-		w.Settings = func(s *api.Settings) { s.Recovery.Default = recovery.TakeFirst }
+		w.Settings = func(s *api.Settings) { s.Recovery.Default = unclean.TakeFirst }
 		w.Topic("orders", 1, 20_000*plannertest.MB, 1)
 		w.StartAsOneReassignment(w.Moves("orders", 1, 4, 3))
 		w.SetISR(plannertest.ID("orders", 0), 1, 3)

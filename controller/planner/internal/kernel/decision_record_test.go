@@ -131,11 +131,11 @@ func offlinePartition(t *testing.T) *planner.Machine {
 
 // An operator who names the new leader has seen the log of each replica and the records that are lost. The decision records both.
 func TestDecisionsRecordTheMeasuredLogs(t *testing.T) {
-	c := api.Candidate{ID: 3, PartitionEpoch: 3, Live: map[int32]epoch.Broker{3: 13}, Loss: recovery.Loss{Min: 5, Max: 9, Known: true},
-		Measured: []recovery.Candidate{{ID: 3, Log: &election.Log{End: 30, Last: election.KnownEpoch(1)}}}}
+	c := api.Candidate{ID: 3, PartitionEpoch: 3, Live: map[int32]epoch.Broker{3: 13}, Loss: unclean.Loss{Min: 5, Max: 9, Known: true},
+		Measured: []unclean.Candidate{{ID: 3, Log: &election.Log{End: 30, Last: election.KnownEpoch(1)}}}}
 	d := only(t, offlinePartition(t).Step(50, api.Call{Token: 2,
 		Body: api.ElectLeaders{Type: api.Unclean, Partitions: []partition.ID{{Topic: "t"}}, Timeout: 1000, Candidate: &c}}))
-	if d.To.Leader != 3 || recovery.DescribeLogs(d.Measured) != "3 has last epoch 1, end 30" ||
+	if d.To.Leader != 3 || unclean.DescribeLogs(d.Measured) != "3 has last epoch 1, end 30" ||
 		d.Unclean != "allowed: requested with replica 3 as the new leader; the loss shown was 5…9" {
 		t.Errorf("%s; measured %+v; %s", describe(d), d.Measured, d.Unclean)
 	}

@@ -21,9 +21,9 @@ func (ms *Measurements) Reset(ctx *Context) {
 	*ms = Measurements{base: base{ctx: ctx}, unanswered: map[uint64]*measurement{}}
 }
 
-// CandidateOf returns the log as package recovery compares it. e is the broker epoch of the registration that was asked.
-func CandidateOf(l *api.MeasuredLog, e epoch.Broker) recovery.Candidate {
-	c := recovery.Candidate{ID: l.Broker, Epoch: e, Silent: l.Silent, History: l.LeaderEpochs(), High: l.High}
+// CandidateOf returns the log as package unclean compares it. e is the broker epoch of the registration that was asked.
+func CandidateOf(l *api.MeasuredLog, e epoch.Broker) unclean.Candidate {
+	c := unclean.Candidate{ID: l.Broker, Epoch: e, Silent: l.Silent, History: l.LeaderEpochs(), High: l.High}
 	if l.Log != nil {
 		log := *l.Log // a copy, so that it does not keep the whole measurement in memory
 		c.Log = &log

@@ -213,7 +213,7 @@ func (cf *TopicConfigs) RereadConfigs() {
 //
 // Baton's own setting for the topic takes precedence over all of Kafka's. The topic's settings take precedence over Baton's strategy for
 // the cluster.
-func (cf *TopicConfigs) StrategyOf(topic string) (s recovery.Strategy, source string, hasSettings bool) {
+func (cf *TopicConfigs) StrategyOf(topic string) (s unclean.Strategy, source string, hasSettings bool) {
 	if s, source, hasSettings = cf.KeptStrategy(topic); !hasSettings {
 		cf.ReadConfig(topic)
 	}
@@ -222,25 +222,25 @@ func (cf *TopicConfigs) StrategyOf(topic string) (s recovery.Strategy, source st
 
 // KeptStrategy returns a topic's recovery strategy and its source by the precedence of StrategyOf, but starts no read. hasSettings is false
 // without the topic's settings, and also if they allow an unclean election at once but were not read for this step.
-func (cf *TopicConfigs) KeptStrategy(topic string) (s recovery.Strategy, source string, hasSettings bool) {
+func (cf *TopicConfigs) KeptStrategy(topic string) (s unclean.Strategy, source string, hasSettings bool) {
 	s, by := cf.ctx.Settings.Recovery.StrategyFor(topic)
-	if by != "" && s != recovery.None {
+	if by != "" && s != unclean.None {
 		return s, fmt.Sprintf("unclean.recovery.strategy.topics (%s=%s)", by, s), true
 	}
 	c, ok := cf.kept(topic)
-	if ok && s != recovery.None && c.Bad == "" && c.Unclean == nil {
+	if ok && s != unclean.None && c.Bad == "" && c.Unclean == nil {
 		source = fmt.Sprintf("unclean.recovery.strategy=%s", s)
 	} else {
 		var allowed bool
 		allowed, source = cf.uncleanAllowed(c.TopicConfigRead)
 		if allowed {
-			s = recovery.TakeFirst
+			s = unclean.TakeFirst
 		} else {
-			s = recovery.None
+			s = unclean.None
 		}
 	}
-	if !ok || s == recovery.TakeFirst && !cf.fresh[topic] { // the election follows at once, and cannot be undone
-		return recovery.None, "", false
+	if !ok || s == unclean.TakeFirst && !cf.fresh[topic] { // the election follows at once, and cannot be undone
+		return unclean.None, "", false
 	}
 	return s, source, true
 }

@@ -19,7 +19,7 @@ import (
 
 // comparedLog is the result of measuring one replica's log.
 type comparedLog struct {
-	recovery.Candidate
+	unclean.Candidate
 	hasHistory  bool         // the broker was asked where the leader epochs of the log begin
 	knowsLeader bool         // the process of the broker has been sent a leader of the partition, so the log may still grow
 	leadsIn     epoch.Leader // the epoch in which it says that it leads, epoch.UnknownLeader if it does not
@@ -58,7 +58,7 @@ func (logs *comparedLogs) put(l comparedLog) {
 }
 
 // candidates returns the logs that were measured, without those of earlier registrations.
-func (logs comparedLogs) candidates(im *cluster.Image) (out []recovery.Candidate) {
+func (logs comparedLogs) candidates(im *cluster.Image) (out []unclean.Candidate) {
 	for _, l := range logs {
 		if b := im.Broker(l.ID); b != nil && b.Epoch == l.Epoch && l.Log != nil {
 			out = append(out, l.Candidate)
@@ -85,7 +85,7 @@ type liveLogs struct {
 }
 
 // measureLive has the logs of a partition's online replicas measured anew, and returns these replicas.
-func (lc *LogComparisons) measureLive(id partition.ID, p *cluster.Partition) []recovery.Candidate {
+func (lc *LogComparisons) measureLive(id partition.ID, p *cluster.Partition) []unclean.Candidate {
 	found := &liveLogs{since: lc.env.Now}
 	lc.work.Add(id).live = found
 	live, _ := lc.liveLogs(id, p, func(int32) bool { return false })
@@ -96,7 +96,7 @@ func (lc *LogComparisons) measureLive(id partition.ID, p *cluster.Partition) []r
 		}
 		lc.env.Measurements.Measure(lc.env.Measurements.AsksOf(asked), comparisonTimeout, func(logs []api.MeasuredLog) {
 			for _, got := range logs {
-				i := slices.IndexFunc(live, func(c recovery.Candidate) bool { return c.ID == got.Broker })
+				i := slices.IndexFunc(live, func(c unclean.Candidate) bool { return c.ID == got.Broker })
 				found.logs.put(comparedLog{Candidate: kernel.CandidateOf(&got, live[i].Epoch)})
 			}
 			lc.env.Scheduler.Recheck(id)
@@ -107,10 +107,10 @@ func (lc *LogComparisons) measureLive(id partition.ID, p *cluster.Partition) []r
 
 // liveLogs returns the results of measureLive in preference order. The partition is decided again when they are complete.
 // Optional replicas are left out unless their logs are known.
-func (lc *LogComparisons) liveLogs(id partition.ID, p *cluster.Partition, optional func(int32) bool) (live []recovery.Candidate,
+func (lc *LogComparisons) liveLogs(id partition.ID, p *cluster.Partition, optional func(int32) bool) (live []unclean.Candidate,
 	complete bool) {
 	w, complete := lc.work.Of(id).live, true
-	w.histories = w.histories || !lc.onCopy && recovery.NeedsHistories(w.logs.candidates(lc.env.Image))
+	w.histories = w.histories || !lc.onCopy && unclean.NeedsHistories(w.logs.candidates(lc.env.Image))
 	for _, b := range p.VisibleAssignment().Replicas {
 		if !lc.env.Image.EligibleForISR(p, b) {
 			continue
@@ -126,7 +126,7 @@ func (lc *LogComparisons) liveLogs(id partition.ID, p *cluster.Partition, option
 			l.measure(p.Slot())
 		}
 		if !optional(b) {
-			live, complete = append(live, recovery.Candidate{ID: b, Epoch: e, Silent: kernel.NoAnswer}), false
+			live, complete = append(live, unclean.Candidate{ID: b, Epoch: e, Silent: kernel.NoAnswer}), false
 		}
 	}
 	return live, complete

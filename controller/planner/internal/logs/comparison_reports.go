@@ -20,7 +20,7 @@ import (
 // This file tells operators what comparisons.go waits for, and by which logs it has decided.
 
 // live returns the measured replicas for the record of a decision.
-func (c *comparison) live(replicas []int32) (out []recovery.Candidate) {
+func (c *comparison) live(replicas []int32) (out []unclean.Candidate) {
 	for _, b := range replicas {
 		if i := slices.IndexFunc(c.logs, func(l comparedLog) bool { return l.ID == b }); i >= 0 {
 			out = append(out, c.logs[i].Candidate)
@@ -86,7 +86,7 @@ func (lc *LogComparisons) noLeaderYet(id partition.ID, p *cluster.Partition, c *
 		c.reason = d.Why
 		lc.env.Note(api.Note{Kind: api.NoteAlarm, Partition: id, Broker: -1, Offline: true,
 			Text: fmt.Sprintf("%v has no leader: %s (%s). Bring back the old disk, or accept the loss: "+
-				"baton elect unclean %v --candidate longest", id, d.Why, recovery.DescribeLogs(c.live(p.VisibleAssignment().Replicas)),
+				"baton elect unclean %v --candidate longest", id, d.Why, unclean.DescribeLogs(c.live(p.VisibleAssignment().Replicas)),
 				phrase.Quote(id.String()))})
 	}
 }
@@ -246,7 +246,7 @@ func countLacked(out *api.ElectionLoss, l *election.Log, c *election.HighWaterma
 func (w *comparisonWork) deferProof(out *api.ElectionLoss, d *kernel.Change) {
 	logs, marks := w.measured()
 	follows := slices.ContainsFunc(logs, func(l comparedLog) bool { return l.ID == d.To.Leader && l.knowsLeader }) ||
-		slices.ContainsFunc(d.Measured, func(c recovery.Candidate) bool { return c.ID == d.To.Leader && c.Follows })
+		slices.ContainsFunc(d.Measured, func(c unclean.Candidate) bool { return c.ID == d.To.Leader && c.Follows })
 	if highest := election.Higher(marks.highest(), d.From.Committed); follows && out.Records > 0 && highest != nil {
 		out.End, out.Records, out.Unreached, out.Unmeasured = 0, 0, highest, slices.Concat(out.Unmeasured, out.Uncompared)
 	}

@@ -131,7 +131,7 @@ func (lc *LogComparisons) waitStarts(id partition.ID, p *cluster.Partition, c *c
 }
 
 // cleanOnlyEnd returns from when a request or the topic's settings allow an unclean election, never if they do not.
-func (lc *LogComparisons) cleanOnlyEnd(id partition.ID, p *cluster.Partition, c *comparison, s recovery.Strategy,
+func (lc *LogComparisons) cleanOnlyEnd(id partition.ID, p *cluster.Partition, c *comparison, s unclean.Strategy,
 	facts *election.Partition) api.Millis {
 	im, all := lc.env.Image, facts.Replicas
 	unreadable := func(b int32) bool { return im.ReplicaStatus(p, b) == partition.Unreadable }
@@ -142,7 +142,7 @@ func (lc *LogComparisons) cleanOnlyEnd(id partition.ID, p *cluster.Partition, c 
 	switch from := lc.env.Leaderless.waitUntil(id, s); {
 	case facts.Requested:
 		return lc.env.Now
-	case s == recovery.None:
+	case s == unclean.None:
 		return kernel.Never
 	case s.Measures() && unanswered, p.State.ISR.Any(unreadable),
 		slices.ContainsFunc(all, suspect) && !slices.ContainsFunc(all, isMeasuredInSync):

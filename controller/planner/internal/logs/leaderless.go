@@ -98,8 +98,8 @@ func (ll *Leaderless) inDoubt(id partition.ID) bool {
 }
 
 // waitUntil returns until when an unclean election waits for the members of the ISR, which would lose nothing. 0 means no wait.
-func (ll *Leaderless) waitUntil(id partition.ID, s recovery.Strategy) api.Millis {
-	if s != recovery.WaitThenTakeLongest {
+func (ll *Leaderless) waitUntil(id partition.ID, s unclean.Strategy) api.Millis {
+	if s != unclean.WaitThenTakeLongest {
 		return 0
 	}
 	return ll.since(id) + api.Millis(ll.env.Settings.Recovery.WaitMS)

@@ -41,29 +41,29 @@ var remeasurePauses = backoff.Doubling[api.Millis]{First: 500, Max: 60_000}
 // partitionRecovery is an offline partition without an online in-sync replica. Its strategy requires measuring the logs of the online
 // replicas.
 type partitionRecovery struct {
-	strategy recovery.Strategy
+	strategy unclean.Strategy
 	source   string     // the setting that the strategy comes from
 	until    api.Millis // WaitThenTakeLongest: the earliest time at which the measurement starts
 	// measured is the state and the registrations for which the last measurement holds, nil before the first. Its ID is the replica to elect,
 	// or isr.NoLeader while the measurement is pending and if it was inconclusive.
 	measured *api.Candidate
-	pending  bool                 // the measurement has no result yet
-	next     api.Millis           // when the measurement is outdated, or the first one starts
-	pause    api.Millis           // the pause that followed the last inconclusive measurement
-	live     []recovery.Candidate // the last result, in preference order
-	at       api.Millis           // when the last result arrived
-	why      string               // why no replica is elected yet, for operators
-	kind     string               // the reason in why, without the details that differ between measurements
+	pending  bool                // the measurement has no result yet
+	next     api.Millis          // when the measurement is outdated, or the first one starts
+	pause    api.Millis          // the pause that followed the last inconclusive measurement
+	live     []unclean.Candidate // the last result, in preference order
+	at       api.Millis          // when the last result arrived
+	why      string              // why no replica is elected yet, for operators
+	kind     string              // the reason in why, without the details that differ between measurements
 }
 
 // AllowElection allows an election outside the ISR if the strategy does. If the strategy requires a measurement, the election is allowed
 // only after a conclusive one. The result is the reason for the decision record.
 func (ur *UncleanRecovery) AllowElection(in *partition.Input, id partition.ID, p *cluster.Partition, copies isr.Set,
-	s recovery.Strategy, source string) string {
+	s unclean.Strategy, source string) string {
 	if !s.Measures() {
 		ur.ForgetRecovery(id)
-		in.AllowUnclean = in.AllowUnclean || s == recovery.TakeFirst
-		return kernel.RuleText(s == recovery.TakeFirst, source)
+		in.AllowUnclean = in.AllowUnclean || s == unclean.TakeFirst
+		return kernel.RuleText(s == unclean.TakeFirst, source)
 	}
 	if r := ur.work.Of(id).recovery; r != nil && ur.conclusive(id, p, copies, r) {
 		in.AllowUnclean, in.Chosen = true, &r.measured.ID
@@ -84,7 +84,7 @@ func (ur *UncleanRecovery) conclusive(id partition.ID, p *cluster.Partition, cop
 	optional := func(b int32) bool { return r.pause > 0 && copyOf(b) == election.NeverInSync }
 	if live, complete := ur.env.LogComparisons.liveLogs(id, p, optional); r.pending && (complete || ur.env.Now >= r.next) {
 		r.pending, r.live, r.at = false, live, ur.env.Now
-		if choice := recovery.ChooseAutomatically(live, copyOf); len(choice.Doubts) == 0 {
+		if choice := unclean.ChooseAutomatically(live, copyOf); len(choice.Doubts) == 0 {
 			r.measured.ID, r.pause = choice.Leader, 0
 		} else {
 			r.pause = remeasurePauses.Next(r.pause)
@@ -97,7 +97,7 @@ func (ur *UncleanRecovery) conclusive(id partition.ID, p *cluster.Partition, cop
 }
 
 // AwaitMeasurement starts a measurement at the earliest time at which it can help. The partition cannot be decided before.
-func (ur *UncleanRecovery) AwaitMeasurement(id partition.ID, p *cluster.Partition, s recovery.Strategy, source string) {
+func (ur *UncleanRecovery) AwaitMeasurement(id partition.ID, p *cluster.Partition, s unclean.Strategy, source string) {
 	r := ur.work.Of(id).recovery
 	if r == nil || r.strategy != s {
 		r = &partitionRecovery{strategy: s}
@@ -186,7 +186,7 @@ func (ur *UncleanRecovery) Tick() {
 
 // inconclusiveKind describes an inconclusive result without the numbers that differ between measurements. So a measurement that fails in
 // the same way again causes no new note.
-func inconclusiveKind(live []recovery.Candidate) string {
+func inconclusiveKind(live []unclean.Candidate) string {
 	var b strings.Builder
 	for _, c := range live {
 		fmt.Fprintf(&b, "%d:%s;", c.ID, strings.Map(func(r rune) rune {

@@ -21,9 +21,9 @@ import (
 
 // planAdoptions returns an adoption for each topic of some sorted logs, and adds them to the plan of a call. A topic that lacks its id or
 // settings refuses a call that names it, and is only left out of a call for all topics.
-func (lc *LogCommands) planAdoptions(c *logCall, logs []unknown.Log) (adoptions map[string]*adoption, refusal string) {
+func (lc *LogCommands) planAdoptions(c *logCall, logs []unknownlogs.Log) (adoptions map[string]*adoption, refusal string) {
 	adoptions = map[string]*adoption{}
-	for _, of := range unknown.ByTopic(logs) {
+	for _, of := range unknownlogs.ByTopic(logs) {
 		a := &adoption{name: of[0].Topic, version: noTopic, holders: map[int32]isr.Set{}, empty: map[int32]bool{}}
 		if t := lc.env.Image.Topic(a.name); t != nil {
 			a.id, a.version, a.parts = t.ID, t.Version, kernel.Assignments(t)
@@ -44,8 +44,8 @@ func (lc *LogCommands) planAdoptions(c *logCall, logs []unknown.Log) (adoptions 
 
 // identify gives an adoption the settings and the id of a topic that ZooKeeper does not know. It returns what is wrong with them. Neither
 // is ever guessed: brokers reject a log with another id, and the default retention could delete its records.
-func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (refusal string) {
-	first, isOther := unknown.OfOtherTopic(logs)
+func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknownlogs.Log) (refusal string) {
+	first, isOther := unknownlogs.OfOtherTopic(logs)
 	lastID, removed := lc.env.RemovedTopics.IDOf(a.name)
 	id := cmp.Or(lastID, cluster.TopicID(c.ID()))
 	lacksID, needs := lc.env.Settings.TopicIDs && id.IsZero(), ""
@@ -73,7 +73,7 @@ func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (re
 		return "topics have no ids below inter-broker protocol 2.8"
 	case other != nil && other.Name != a.name:
 		return fmt.Sprintf("topic %s has the id %v", other.Name, id)
-	case first.Reason == unknown.OtherID && id == a.id:
+	case first.Reason == unknownlogs.OtherID && id == a.id:
 		return fmt.Sprintf("broker %d rejects the id %v: its own is in %s", first.Broker, id, first.IDFile())
 	}
 	if a.changesID, a.id = id != a.id, id; c.Settings == nil {
@@ -86,7 +86,7 @@ func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (re
 		values[key] = new(c.Settings[key])
 		a.configs = append(a.configs, api.TopicConfig{Name: key, Value: values[key]})
 	}
-	if err := topicconfig.Validate(values, lc.env.Settings.Inherited); err != nil {
+	if err := topicsettings.Validate(values, lc.env.Settings.Inherited); err != nil {
 		return "invalid settings: " + err.Error()
 	}
 	return ""
@@ -94,13 +94,13 @@ func (lc *LogCommands) identify(c *logCall, a *adoption, logs []unknown.Log) (re
 
 // assign gives each partition with unknown logs the brokers that have them as its replicas. The topic's other partitions stay, and missing
 // numbers become empty partitions, because Kafka allows no gaps. Each risk is noted in the plan, which is all that the operator approves.
-func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
+func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknownlogs.Log) {
 	if removed := lc.env.RemovedTopics.Of(a.name); removed != nil { // it continues with its last states
 		a.parts, a.logs = removed.Assignments(), logs
 		return
 	}
-	byNumber := map[int32][]unknown.Log{}
-	for _, of := range unknown.ByPartition(logs) {
+	byNumber := map[int32][]unknownlogs.Log{}
+	for _, of := range unknownlogs.ByPartition(logs) {
 		if of = lc.withoutOlder(c, a, of); len(of) > 0 {
 			byNumber[of[0].Partition] = of
 		}
@@ -112,7 +112,7 @@ func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
 			parts = append(parts, api.PartitionRead{Number: n, Assignment: partition.Assignment{Replicas: replicas}})
 			a.logs = append(a.logs, byNumber[n]...)
 			hasRivals = lc.noteRivals(c, byNumber[n], a.holders[n]) || hasRivals
-			c.plan.Assignments = append(c.plan.Assignments, unknown.Assignment{Topic: a.name, Partition: n, Replicas: replicas})
+			c.plan.Assignments = append(c.plan.Assignments, unknownlogs.Assignment{Topic: a.name, Partition: n, Replicas: replicas})
 		}
 	}
 	if len(parts) == 0 {
@@ -146,19 +146,19 @@ func (lc *LogCommands) assign(c *logCall, a *adoption, logs []unknown.Log) {
 
 // withoutOlder takes the logs of a partition that is about to get a leader from its in-sync replicas, and leaves out those of other
 // brokers. One of them could win the election, and the in-sync replicas would truncate their records.
-func (lc *LogCommands) withoutOlder(c *logCall, a *adoption, logs []unknown.Log) []unknown.Log {
+func (lc *LogCommands) withoutOlder(c *logCall, a *adoption, logs []unknownlogs.Log) []unknownlogs.Log {
 	id, re := logs[0].ID(), lc.env.Restore
 	if p := lc.env.Image.Partition(id); a.changesID || !re.leadsWithoutUnknown(id, p) || re.isRunning(p) {
 		return logs
 	}
 	c.leaveOut(besideLeader, "The logs of %v outside of its assignment are left out, because its in-sync replicas have their own. "+
 		"Copy them if you need their records, and then run `baton discard-logs`.", id)
-	return slices.DeleteFunc(slices.Clone(logs), func(l unknown.Log) bool { return !l.Reason.IsOrder() })
+	return slices.DeleteFunc(slices.Clone(logs), func(l unknownlogs.Log) bool { return !l.Reason.IsOrder() })
 }
 
 // noteRivals reports whether the election among some candidates could prefer a log of a deleted topic, and adds what it would lose to the
 // plan.
-func (lc *LogCommands) noteRivals(c *logCall, logs []unknown.Log, candidates isr.Set) bool {
+func (lc *LogCommands) noteRivals(c *logCall, logs []unknownlogs.Log, candidates isr.Set) bool {
 	id := logs[0].ID()
 	rivals := candidates.Filter(func(b int32) bool { return c.bytesOf(b, id) > 0 })
 	if !areRivals(logs, len(rivals)) {
@@ -169,12 +169,12 @@ func (lc *LogCommands) noteRivals(c *logCall, logs []unknown.Log, candidates isr
 }
 
 // noteReplacedLogs adds to the plan that the logs with the present id of a topic become unknown logs.
-func (lc *LogCommands) noteReplacedLogs(c *logCall, t *cluster.Topic, adopted []unknown.Log) {
+func (lc *LogCommands) noteReplacedLogs(c *logCall, t *cluster.Topic, adopted []unknownlogs.Log) {
 	led := false
 	for i := range t.Partitions {
 		p, id := &t.Partitions[i], partition.ID{Topic: t.Name, Number: t.Partitions[i].Number}
 		present := isr.Set(p.Assignment.Replicas).Filter(func(b int32) bool {
-			_, is := slices.BinarySearchFunc(adopted, unknown.Log{Topic: t.Name, Partition: p.Number, Broker: b}, unknown.Compare)
+			_, is := slices.BinarySearchFunc(adopted, unknownlogs.Log{Topic: t.Name, Partition: p.Number, Broker: b}, unknownlogs.Compare)
 			return !is
 		})
 		serves := lc.env.Image.HasLeader(p) && present.Has(p.State.Leader)
@@ -194,7 +194,7 @@ func (c *logCall) putAtStake(id partition.ID, brokers isr.Set, certain bool) {
 		bytes = max(bytes, c.bytesOf(b, id))
 	}
 	if bytes > 0 {
-		c.plan.AtStake = append(c.plan.AtStake, unknown.Stake{Topic: id.Topic, Partition: id.Number, Bytes: bytes, Certain: certain})
+		c.plan.AtStake = append(c.plan.AtStake, unknownlogs.Stake{Topic: id.Topic, Partition: id.Number, Bytes: bytes, Certain: certain})
 	}
 }
 
@@ -202,10 +202,10 @@ func (c *logCall) putAtStake(id partition.ID, brokers isr.Set, certain bool) {
 // the ISR among which the comparison of logs elects. Each broker with a log stays a replica, and the replication factor does not fall. Two
 // logs cannot be merged, so it leaves out a partition whose leader has other records, or whose in-sync replica may have some and has not
 // answered.
-func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknown.Log) []int32 {
+func (lc *LogCommands) replicasOf(c *logCall, a *adoption, logs []unknownlogs.Log) []int32 {
 	id := logs[0].ID()
 	var holders isr.Set
-	for _, l := range slices.SortedStableFunc(slices.Values(logs), func(x, y unknown.Log) int { return cmp.Compare(y.Bytes, x.Bytes) }) {
+	for _, l := range slices.SortedStableFunc(slices.Values(logs), func(x, y unknownlogs.Log) int { return cmp.Compare(y.Bytes, x.Bytes) }) {
 		holders = append(holders, l.Broker)
 	}
 	p := lc.env.Image.Partition(id)

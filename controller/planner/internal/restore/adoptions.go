@@ -27,7 +27,7 @@ import (
 // Nothing is stored of an adoption. After a failover, a log is either still unknown, or takes part in that comparison.
 type adoption struct {
 	name      string
-	logs      []unknown.Log
+	logs      []unknownlogs.Log
 	id        cluster.TopicID
 	changesID bool
 	version   int32 // of the topic's znode in the plan
@@ -59,7 +59,7 @@ const (
 // advanceAdoptions takes the next step of each adoption, and answers the call when all have ended or its time is up. Only the logs of ended
 // adoptions whose topic was written stop being unknown.
 func (lc *LogCommands) advanceAdoptions(c *logCall) {
-	var adopted []unknown.Log
+	var adopted []unknownlogs.Log
 	open := false
 	for _, name := range ordered.Keys(c.adoptions) {
 		a := c.adoptions[name]

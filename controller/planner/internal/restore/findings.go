@@ -36,7 +36,7 @@ type Findings struct {
 	// restored: /baton/restored exists.
 	restored bool
 	// logs has the unknown logs that brokers have listed, by topic and partition.
-	logs map[string]map[int32][]unknown.Log
+	logs map[string]map[int32][]unknownlogs.Log
 	// oldOrders has the topics with a deletion or a reassignment from a backup, which wait for an operator.
 	oldOrders map[string]bool
 	// awaitsLists: brokers are awaited that have not listed their logs.
@@ -95,7 +95,7 @@ func (fi *Findings) hasSkipped(p *cluster.Partition) bool {
 // Has reports whether a broker's log of a partition is known to be no replica of it. No removal or reassignment may touch such a log.
 func (fi *Findings) Has(broker int32, id partition.ID) bool {
 	return fi.Rejects(broker, id) ||
-		slices.ContainsFunc(fi.logs[id.Topic][id.Number], func(l unknown.Log) bool { return l.Broker == broker && !l.Reason.IsOrder() })
+		slices.ContainsFunc(fi.logs[id.Topic][id.Number], func(l unknownlogs.Log) bool { return l.Broker == broker && !l.Reason.IsOrder() })
 }
 
 // ForbidDeletion reports whether the deletion of a topic could delete a log that it was not meant for.

@@ -29,7 +29,7 @@ type listing struct {
 	listed        bool // it has listed its logs under this claim
 	failed        bool // a request for them has failed
 	hasFailedDir  bool // a log directory has failed, so it may have any log
-	logs          []unknown.Log
+	logs          []unknownlogs.Log
 	missing       []partition.ID        // it is in their ISRs, and has no logs of them
 	lacks         map[partition.ID]bool // the held partitions with a state of which it is a replica without a log
 	withLog       cluster.Slots         // the partitions of which it is a replica with a log
@@ -113,14 +113,14 @@ func (env *Env) hasLogOfUnreadTopic(load *job.Load) bool {
 }
 
 // resolved drops logs that an operator has adopted or discarded. logs has to be sorted.
-func (re *Restore) resolved(logs []unknown.Log) {
+func (re *Restore) resolved(logs []unknownlogs.Log) {
 	partitions := map[partition.ID]bool{}
 	for _, l := range logs {
 		partitions[l.ID()] = true
 	}
 	for _, l := range re.brokers {
-		l.logs = slices.DeleteFunc(l.logs, func(found unknown.Log) bool {
-			_, is := slices.BinarySearchFunc(logs, found, unknown.Compare)
+		l.logs = slices.DeleteFunc(l.logs, func(found unknownlogs.Log) bool {
+			_, is := slices.BinarySearchFunc(logs, found, unknownlogs.Compare)
 			return is
 		})
 		l.missing = slices.DeleteFunc(l.missing, func(id partition.ID) bool { return partitions[id] })
@@ -130,39 +130,39 @@ func (re *Restore) resolved(logs []unknown.Log) {
 }
 
 // unknownLogsOf returns the unknown logs of a broker, sorted.
-func (env *Env) unknownLogsOf(broker int32, load *job.Load) (logs []unknown.Log) {
+func (env *Env) unknownLogsOf(broker int32, load *job.Load) (logs []unknownlogs.Log) {
 	for id, l := range load.Logs {
 		if why := env.whyUnknown(broker, id); why != "" {
-			logs = append(logs, unknown.Log{Topic: id.Topic, Partition: id.Number, Broker: broker, Dir: l.Dir, Bytes: l.Size, Reason: why})
+			logs = append(logs, unknownlogs.Log{Topic: id.Topic, Partition: id.Number, Broker: broker, Dir: l.Dir, Bytes: l.Size, Reason: why})
 		}
 	}
-	slices.SortFunc(logs, unknown.Compare)
+	slices.SortFunc(logs, unknownlogs.Compare)
 	return logs
 }
 
 // whyUnknown returns why ZooKeeper does not account for a broker's log. It returns nothing for the log of a replica, for one whose deletion
 // was ordered since the restore, and if a znode is unreadable. An operator can discard each log with a reason, so a doubt must give none.
 // The first case that applies counts.
-func (env *Env) whyUnknown(broker int32, id partition.ID) unknown.Reason {
+func (env *Env) whyUnknown(broker int32, id partition.ID) unknownlogs.Reason {
 	t, hasOldOrder := env.Image.Topic(id.Topic), env.Findings.oldOrders[id.Topic]
 	switch p := t.Partition(id.Number); {
 	case env.BadTopics[id.Topic] != "" || env.Outbox.HasOrphan(broker, id) || id.Topic == "__cluster_metadata":
 	case t == nil:
-		return unknown.NoTopic
+		return unknownlogs.NoTopic
 	case t.Deleting || p != nil && p.StateError() != "":
 	case env.Findings.Rejects(broker, id):
-		return unknown.OtherID
+		return unknownlogs.OtherID
 	case (p == nil || !p.Known) && (len(t.Partitions) == 0 || !t.Partitions[0].Known):
-		return unknown.OlderTopic
+		return unknownlogs.OlderTopic
 	case p == nil || !p.Known:
-		return unknown.NoPartition
+		return unknownlogs.NoPartition
 	case !hasOldOrder && (slices.Contains(p.Assignment.Replicas, broker) || slices.Contains(env.Reassignments.Removing(id), broker)):
 	case !p.IsVisibleOn(broker):
-		return unknown.NotAssigned
+		return unknownlogs.NotAssigned
 	case hasOldOrder && env.TopicDeletions.Queued(t):
-		return unknown.Deletion
+		return unknownlogs.Deletion
 	case hasOldOrder && !slices.Contains(p.Assignment.TargetReplicas(), broker):
-		return unknown.Removal
+		return unknownlogs.Removal
 	}
 	return ""
 }

@@ -27,12 +27,12 @@ type LogCommands struct {
 
 // logCall is a ResolveLogs call that is not answered yet.
 type logCall struct {
-	unknown.Request
+	unknownlogs.Request
 	token uint64
 	until api.Millis
 	asked map[int32]uint64    // the requests in flight, by broker
 	loads map[int32]*job.Load // the answers
-	plan  unknown.Plan
+	plan  unknownlogs.Plan
 	// adoptions are the topics that are being adopted. It is nil until the first change.
 	adoptions map[string]*adoption
 	failure   string
@@ -62,7 +62,7 @@ func (lc *LogCommands) Resolve(token uint64, r api.ResolveLogs) {
 	}
 	lc.call = &logCall{Request: r.Request, token: token, until: lc.env.Now + listWithin, asked: map[int32]uint64{},
 		loads: map[int32]*job.Load{}}
-	if r.Action == unknown.StopWaiting {
+	if r.Action == unknownlogs.StopWaiting {
 		return
 	}
 	for _, b := range lc.env.Image.Brokers() {
@@ -115,9 +115,9 @@ func (lc *LogCommands) begin(c *logCall) {
 		lc.reply(kerr.InvalidRequest, refusal)
 		return
 	case c.Approved == "":
-	case c.Action == unknown.StopWaiting:
+	case c.Action == unknownlogs.StopWaiting:
 		lc.env.Restore.stopWaiting()
-	case c.Action == unknown.Discard:
+	case c.Action == unknownlogs.Discard:
 		lc.discard(c.plan.Logs)
 	default:
 		c.adoptions, c.until = adoptions, lc.env.Now+waits.AdoptLogsMS
@@ -131,28 +131,28 @@ func (lc *LogCommands) begin(c *logCall) {
 // discarded while a broker is awaited, because that one may have a better copy.
 func (lc *LogCommands) makePlan(c *logCall) (adoptions map[string]*adoption, refusal string) {
 	switch re := lc.env.Restore; {
-	case c.Action == unknown.StopWaiting && !re.waits():
+	case c.Action == unknownlogs.StopWaiting && !re.waits():
 		return nil, "no election waits for brokers after a restore of ZooKeeper"
-	case c.Action == unknown.StopWaiting:
+	case c.Action == unknownlogs.StopWaiting:
 		c.note("The %s.", re.risk())
 		re.noteAbsentLogs(c)
 		return nil, ""
 	case lc.env.Findings.awaitsLists:
 		return nil, "the logs of " + phrase.Brokers(re.awaited()) + " are not known yet. `baton adopt-logs --stop-waiting` ends that wait"
 	}
-	var logs []unknown.Log
+	var logs []unknownlogs.Log
 	for broker, load := range c.loads {
 		logs = append(logs, lc.env.unknownLogsOf(broker, load)...)
 	}
-	logs = slices.DeleteFunc(logs, func(l unknown.Log) bool { return c.Topic != "" && l.Topic != c.Topic })
-	slices.SortFunc(logs, unknown.Compare)
+	logs = slices.DeleteFunc(logs, func(l unknownlogs.Log) bool { return c.Topic != "" && l.Topic != c.Topic })
+	slices.SortFunc(logs, unknownlogs.Compare)
 	if silent := lc.silentBrokers(c); len(silent) > 0 {
 		c.note("The logs of %s cannot be listed, and stay as they are.", phrase.Brokers(silent))
 	}
 	switch {
 	case len(logs) == 0:
 		return nil, c.withNote("no broker lists an unknown log of " + cmp.Or(c.Topic, "any topic"))
-	case c.Action == unknown.Discard:
+	case c.Action == unknownlogs.Discard:
 		if c.plan.Logs = lc.discardable(c, logs); len(c.plan.Logs) == 0 {
 			return nil, c.withNote("no log can be discarded")
 		}
@@ -162,7 +162,7 @@ func (lc *LogCommands) makePlan(c *logCall) (adoptions map[string]*adoption, ref
 }
 
 // discardable leaves out the topics whose order from a backup would also delete logs that the plan cannot show.
-func (lc *LogCommands) discardable(c *logCall, logs []unknown.Log) (out []unknown.Log) {
+func (lc *LogCommands) discardable(c *logCall, logs []unknownlogs.Log) (out []unknownlogs.Log) {
 	re := lc.env.Restore
 	unseen := func(b int32) bool {
 		if load := c.loads[b]; load != nil && load.HasFailedDir { // it may have failed since the last listing
@@ -170,7 +170,7 @@ func (lc *LogCommands) discardable(c *logCall, logs []unknown.Log) (out []unknow
 		}
 		return re.mayHaveUnlistedLog(b) || c.loads[b] == nil && re.Knows(b) && len(re.brokers[b].logs) > 0
 	}
-	for _, of := range unknown.ByTopic(logs) {
+	for _, of := range unknownlogs.ByTopic(logs) {
 		if ids := re.orderAwaits(of[0].Topic, unseen); len(ids) > 0 {
 			c.leaveOut(wholeTopic, "Topic %s is left out, because its deletion or reassignment would also delete logs that cannot be listed. "+
 				"Start %s with all log directories, or run `baton forget-broker`.", of[0].Topic, phrase.Brokers(ids))
@@ -231,22 +231,22 @@ func (c *logCall) digest() string {
 
 // discard orders the deletion of logs. A deletion or a reassignment from a backup deletes its own. It cannot be undone, so logs has to be
 // those of an approved plan. Their topics then stop waiting for an operator.
-func (lc *LogCommands) discard(logs []unknown.Log) {
+func (lc *LogCommands) discard(logs []unknownlogs.Log) {
 	for _, l := range logs {
 		id := l.ID()
 		switch p := lc.env.Image.Partition(id); {
 		case l.Reason.IsOrder():
 			continue
-		case l.Reason == unknown.OtherID && p.IsVisibleOn(l.Broker):
+		case l.Reason == unknownlogs.OtherID && p.IsVisibleOn(l.Broker):
 			lc.env.TopicIDConflicts.ReplicaOffline(id, p, l.Broker) // it must not lead with an empty log while another replica has records
 			lc.env.Outbox.QueueNewReplica(l.Broker, p.Slot())
-		case l.Reason == unknown.OtherID: // the broker is no replica any more, so no answer of it would end this mark
+		case l.Reason == unknownlogs.OtherID: // the broker is no replica any more, so no answer of it would end this mark
 			lc.env.Image.SetFailedDir(p, l.Broker, false)
 		}
 		lc.env.TopicIDConflicts.DropRejection(l.Broker, id)
 		lc.env.Outbox.DeleteOrphan(l.Broker, id)
 	}
-	for _, of := range unknown.ByTopic(logs) {
+	for _, of := range unknownlogs.ByTopic(logs) {
 		name := of[0].Topic
 		lc.env.RemovedTopics.Drop(name, 0)
 		lc.env.Restore.allowOrders(name)

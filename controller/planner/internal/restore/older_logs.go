@@ -65,12 +65,12 @@ func (re *Restore) leadsWithoutUnknown(id partition.ID, p *cluster.Partition) bo
 }
 
 // joinsWithRecords reports whether a log is not empty, and belongs to no replica yet.
-func joinsWithRecords(l unknown.Log) bool { return l.Bytes > 0 && !l.Reason.IsOrder() }
+func joinsWithRecords(l unknownlogs.Log) bool { return l.Bytes > 0 && !l.Reason.IsOrder() }
 
 // areRivals reports whether the election after an adoption could prefer the log of a deleted topic to one with current records. logs are
 // the unknown logs of one partition, and withRecords counts all its candidates that are not empty. Topic ids do not rule that out, because
 // brokers accept a log from before the topics had ids. The verdict and the plan both ask this function.
-func areRivals(logs []unknown.Log, withRecords int) bool {
+func areRivals(logs []unknownlogs.Log, withRecords int) bool {
 	return withRecords > 1 && slices.ContainsFunc(logs, joinsWithRecords)
 }
 
@@ -94,13 +94,13 @@ func (re *Restore) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 
 // adoptionRisk returns what the adoption of the sorted logs of one topic would risk. The verdict marks its step by that, so it must not
 // show less than the command's plan would.
-func (re *Restore) adoptionRisk(logs []unknown.Log) (risk unknown.Risk) {
+func (re *Restore) adoptionRisk(logs []unknownlogs.Log) (risk unknownlogs.Risk) {
 	t := re.env.Image.Topic(logs[0].Topic)
 	risk.Works = t != nil && slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool {
 		return re.env.Image.HasLeader(&p) && !re.env.Findings.Has(p.State.Leader, partition.ID{Topic: t.Name, Number: p.Number})
 	})
 	risk.Rivals = !re.active // only rejections are known then, and the command also adopts the logs that it finds on other brokers
-	for _, of := range unknown.ByPartition(logs) {
+	for _, of := range unknownlogs.ByPartition(logs) {
 		id, withRecords := of[0].ID(), 0
 		for _, l := range of {
 			if joinsWithRecords(l) {

@@ -205,11 +205,11 @@ func (re *Restore) stopWaiting() {
 func (re *Restore) review() {
 	fi := re.env.Findings
 	fi.restored = re.active
-	fi.logs, re.missing, fi.awaitsLists = map[string]map[int32][]unknown.Log{}, map[partition.ID]bool{}, len(re.awaited()) > 0
+	fi.logs, re.missing, fi.awaitsLists = map[string]map[int32][]unknownlogs.Log{}, map[partition.ID]bool{}, len(re.awaited()) > 0
 	for _, b := range ordered.Keys(re.brokers) {
 		for _, l := range re.brokers[b].logs {
 			if fi.logs[l.Topic] == nil {
-				fi.logs[l.Topic] = map[int32][]unknown.Log{}
+				fi.logs[l.Topic] = map[int32][]unknownlogs.Log{}
 			}
 			fi.logs[l.Topic][l.Partition] = append(fi.logs[l.Topic][l.Partition], l)
 		}
@@ -232,7 +232,7 @@ func (re *Restore) review() {
 
 // hasUnknownLog reports whether a broker has a log of a partition of which it is no replica.
 func (re *Restore) hasUnknownLog(id partition.ID) bool {
-	return slices.ContainsFunc(re.env.Findings.logs[id.Topic][id.Number], func(l unknown.Log) bool { return !l.Reason.IsOrder() })
+	return slices.ContainsFunc(re.env.Findings.logs[id.Topic][id.Number], func(l unknownlogs.Log) bool { return !l.Reason.IsOrder() })
 }
 
 // Holds reports whether a partition must get no leader, because of a restore or an adoption. It is more than a question: it also stops or
@@ -406,13 +406,13 @@ func (re *Restore) awaitsFirstLeader() bool {
 
 // Status returns the unknown logs, what their adoption would risk, and what elections and old orders wait for. The verdict chooses its
 // steps by that. Logs with a rejected topic id are listed without a restore, too. It changes nothing, and sorts what comes from maps.
-func (re *Restore) Status() (st unknown.Status) {
+func (re *Restore) Status() (st unknownlogs.Status) {
 	for _, l := range re.brokers {
 		st.Logs = append(st.Logs, l.logs...)
 	}
 	st.Logs = append(st.Logs, re.env.TopicIDConflicts.Logs()...)
-	slices.SortStableFunc(st.Logs, unknown.Compare)
-	st.Logs = slices.CompactFunc(st.Logs, func(a, b unknown.Log) bool { return unknown.Compare(a, b) == 0 })
+	slices.SortStableFunc(st.Logs, unknownlogs.Compare)
+	st.Logs = slices.CompactFunc(st.Logs, func(a, b unknownlogs.Log) bool { return unknownlogs.Compare(a, b) == 0 })
 	if !re.active && len(st.Logs) == 0 {
 		return st
 	}
@@ -422,8 +422,8 @@ func (re *Restore) Status() (st unknown.Status) {
 			st.Held[re.env.Image.ID(slot)] = true
 		}
 	}
-	st.Risks = map[string]unknown.Risk{}
-	for _, logs := range unknown.ByTopic(st.Logs) {
+	st.Risks = map[string]unknownlogs.Risk{}
+	for _, logs := range unknownlogs.ByTopic(st.Logs) {
 		st.Risks[logs[0].Topic] = re.adoptionRisk(logs)
 	}
 	st.Absent, st.MayHaveAbsent, _ = re.absentLogs()
@@ -436,7 +436,7 @@ func (re *Restore) Status() (st unknown.Status) {
 	if !re.waits() {
 		return st
 	}
-	st.Wait = &unknown.Wait{Brokers: re.awaited(), Missing: len(re.missing), WithoutLogs: re.topicsWithoutLogs()}
+	st.Wait = &unknownlogs.Wait{Brokers: re.awaited(), Missing: len(re.missing), WithoutLogs: re.topicsWithoutLogs()}
 	if re.waitUntil != kernel.Never {
 		st.Wait.LeftMS = int64(re.waitUntil - re.env.Now)
 	}

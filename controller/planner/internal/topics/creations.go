@@ -135,7 +135,7 @@ func (tc *TopicCreations) validateTopic(t api.NewTopic, room int32, names *topic
 	for _, c := range t.Configs {
 		configs[c.Name] = c.Value
 	}
-	if err := topicconfig.RejectNulls(configs); err != nil {
+	if err := topicsettings.RejectNulls(configs); err != nil {
 		return nil, kernel.Refuse(kerr.InvalidConfig, "%s", err)
 	}
 	if t.Assignment != nil && (t.Partitions != -1 || t.Factor != -1) {
@@ -156,7 +156,7 @@ func (tc *TopicCreations) validateTopic(t api.NewTopic, room int32, names *topic
 	if err != nil {
 		return nil, err
 	}
-	if err := topicconfig.Validate(configs, tc.env.Settings.Inherited); err != nil {
+	if err := topicsettings.Validate(configs, tc.env.Settings.Inherited); err != nil {
 		return nil, kernel.Refuse(kerr.InvalidConfig, "%s", err)
 	}
 	return parts, nil
@@ -165,7 +165,7 @@ func (tc *TopicCreations) validateTopic(t api.NewTopic, room int32, names *topic
 // checkName returns an error if a name is invalid or not free. The messages are Kafka's. Names collide if they differ only in '.' and '_',
 // because their metrics would have the same name.
 func (tc *TopicCreations) checkName(name string, names *topicNames) *kernel.Rejection {
-	if err := topicconfig.ValidName(name); err != nil {
+	if err := topicsettings.ValidName(name); err != nil {
 		return kernel.Refuse(kerr.InvalidTopicException, "%s", err)
 	}
 	if tc.env.TopicDeletions.Has(name) { // or being deleted without the marker, which was removed

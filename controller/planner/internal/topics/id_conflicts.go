@@ -68,10 +68,10 @@ func (ti *TopicIDConflicts) DropRejection(broker int32, id partition.ID) {
 }
 
 // Logs returns the logs with another id, in any order.
-func (ti *TopicIDConflicts) Logs() (logs []unknown.Log) {
+func (ti *TopicIDConflicts) Logs() (logs []unknownlogs.Log) {
 	for name, all := range ti.rejections {
 		for r := range all {
-			logs = append(logs, unknown.Log{Topic: name, Partition: r.ID.Number, Broker: r.Broker, Reason: unknown.OtherID})
+			logs = append(logs, unknownlogs.Log{Topic: name, Partition: r.ID.Number, Broker: r.Broker, Reason: unknownlogs.OtherID})
 		}
 	}
 	return logs

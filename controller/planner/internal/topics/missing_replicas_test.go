@@ -13,7 +13,7 @@ import (
 // shortWorld has orders-0 on broker 1, although two replicas were wanted. Unclean elections are allowed.
 func shortWorld(t *testing.T) *plannertest.JobWorld {
 	w := plannertest.NewJobWorld(t, 2)
-	w.Settings = func(s *api.Settings) { s.Recovery.Default = recovery.TakeFirst }
+	w.Settings = func(s *api.Settings) { s.Recovery.Default = unclean.TakeFirst }
 	w.Topic("orders", 1, 20_000*plannertest.MB, 1)
 	w.Topics["orders"].Wanted = 2
 	return w

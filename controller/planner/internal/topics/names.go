@@ -29,7 +29,7 @@ func (n *topicNames) colliding(name string) []string {
 		}
 	}
 	var others []string
-	for _, other := range n.folded[topicconfig.UnifyCollisionChars(name)] {
+	for _, other := range n.folded[topicsettings.UnifyCollisionChars(name)] {
 		if other != name {
 			others = append(others, other)
 		}
@@ -41,7 +41,7 @@ func (n *topicNames) colliding(name string) []string {
 // add adds a topic that is being created.
 func (n *topicNames) add(name string) {
 	if n.folded != nil {
-		f := topicconfig.UnifyCollisionChars(name)
+		f := topicsettings.UnifyCollisionChars(name)
 		n.folded[f] = append(n.folded[f], name)
 	}
 }

@@ -27,7 +27,7 @@ func TestSimbroker(t *testing.T) {
 
 func simulate(t *testing.T, rel release) []line {
 	network, zooKeeper := simbroker.NewMemory(), []string{"zookeeper:2181"}
-	server, err := zkserver.New(zkserver.Options{})
+	server, err := simzk.New(simzk.Options{})
 	must(t, err)
 	l, err := network.Host("zookeeper").Listen(zooKeeper[0])
 	must(t, err)
