@@ -20,11 +20,11 @@ import (
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/epoch"
+	"baton/internal/parallel"
 	"baton/partition"
 	"baton/testbed/kit/benchsize"
 	"baton/testbed/simzk"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 	"baton/zkstore/jute"
 
 	"github.com/go-zookeeper/zk"

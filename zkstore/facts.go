@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/parallel"
 	"baton/partition"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 )
 
 // FactsWanted selects what ReadFacts reads besides the cluster's defaults and the registrations.

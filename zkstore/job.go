@@ -11,8 +11,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/cluster/job"
+	"baton/internal/parallel"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 	"baton/zkstore/jute"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"baton/controller/api"
+	"baton/internal/parallel"
 	"baton/partition"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 
 	"go.uber.org/zap"
 )

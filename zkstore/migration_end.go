@@ -12,9 +12,9 @@ import (
 	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/ordered"
+	"baton/internal/parallel"
 	"baton/internal/sensitive"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 	"baton/zkstore/jute"
 )
 

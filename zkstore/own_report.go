@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"baton/controller/api"
+	"baton/internal/parallel"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 )
 
 // This file finds the unreadable ones among Baton's own znodes (own.go). Those about the role are in RoleView.Bad instead.

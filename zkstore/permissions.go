@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"baton/internal/parallel"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 	"baton/zkstore/jute"
 
 	"go.uber.org/zap"

@@ -10,8 +10,8 @@ import (
 	"baton/cluster/quota"
 	"baton/controller/api"
 	"baton/internal/ordered"
+	"baton/internal/parallel"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 )
 
 // Quotas are not watched one by one, because there may be as many as users. Tools that change a quota create a notification under

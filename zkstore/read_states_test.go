@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"baton/epoch"
+	"baton/internal/parallel"
 	"baton/partition"
 	"baton/testbed/simzk"
-	"baton/zkstore/internal/parallel"
 	"baton/zkstore/jute"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"baton/internal/ordered"
+	"baton/internal/parallel"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 )
 
 // rolePaths are the znodes of a RoleView, besides the children of /baton/members.

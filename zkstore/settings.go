@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"baton/controller/api"
+	"baton/internal/parallel"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 )
 
 // settingsSlice is how many topic configurations are read before other pending reads.

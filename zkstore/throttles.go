@@ -9,8 +9,8 @@ import (
 
 	"baton/cluster/job"
 	"baton/controller/api"
+	"baton/internal/parallel"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 )
 
 // throttleChange is the change of a configuration that gives it a job's throttle, and changes nothing else.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"baton/internal/parallel"
 	"baton/internal/sleep"
 	"baton/zkstore/internal/client"
-	"baton/zkstore/internal/parallel"
 )
 
 // znode is a znode that was read.

@@ -5,7 +5,6 @@ import (
 
 	"baton/admin"
 	"baton/admin/facts"
-	"baton/admin/status"
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/internal/phrase"
@@ -21,7 +20,7 @@ type Offline struct {
 // offline returns the same brokers and partitions as a status.
 func offline(read *api.Claimed) Offline {
 	c := facts.Of(read)
-	return Offline{Brokers: status.OfflineBrokers(c.Away, c.Hosted()), Partitions: c.OfflinePartitions()}
+	return Offline{Brokers: facts.OfflineBrokers(c.Away, c.Hosted()), Partitions: c.OfflinePartitions()}
 }
 
 // registered are the ids in /brokers/ids, whether their content can be read or not.

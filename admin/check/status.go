@@ -8,7 +8,6 @@ import (
 	"baton/admin"
 	"baton/admin/facts"
 	"baton/admin/facts/brokerview"
-	"baton/admin/status"
 	"baton/analysis/verdict"
 	"baton/cluster"
 	"baton/config"
@@ -20,14 +19,14 @@ import (
 // knows, such as which requests the brokers have acknowledged.
 func (p Prober) ReadStatus(ctx context.Context, c *config.Config, r Reader) (admin.Status, error) {
 	server, timeout := r.Session()
-	st := status.WithoutBaton(server, timeout, AskEnsemble(ctx, c, r))
+	st := facts.StatusWithoutBaton(server, timeout, AskEnsemble(ctx, c, r))
 	st.Instance = admin.Instance{ID: int32(c.NodeID), Name: c.InstanceName, Mode: string(c.Mode)}
 	role, err := r.ReadRole(ctx)
 	if err != nil {
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
 	takenOver, _ := r.Records().TakenOver(ctx) // the next read reports a lost connection
-	status.AddRole(&st, role, takenOver)
+	facts.AddRole(&st, role, takenOver)
 	if err := p.addCluster(ctx, c, r, role, &st); err != nil && facts.UnderKRaft(role) {
 		return st, err
 	} else if err != nil {
@@ -60,7 +59,7 @@ func (p Prober) addCluster(ctx context.Context, c *config.Config, r Reader, role
 	if err != nil {
 		return err
 	}
-	status.AddCluster(st, &found)
+	facts.AddCluster(st, &found)
 	var brokers []cluster.Broker
 	for _, b := range found.Registered {
 		brokers = append(brokers, *b)

@@ -10,7 +10,6 @@ import (
 
 	"baton/admin"
 	"baton/admin/facts"
-	"baton/admin/status"
 	"baton/cluster/stall"
 	"baton/controller/journal"
 	"baton/internal/version"
@@ -146,7 +145,7 @@ func (r *Reporter) Status(ctx context.Context) admin.Status {
 	read, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
 	st.View, out.Interrupted = roleNow(read, s, st.View), r.interrupted(read, s)
-	status.AddRole(&out, st.View, st.TakenOver)
+	facts.AddRole(&out, st.View, st.TakenOver)
 	out.ReplacedByBroker = st.ReplacedByBroker()
 	if s != nil && s.Connected() && s.LeaseValid() {
 		open, err := s.HasOpenRestore(read)
@@ -195,7 +194,7 @@ func (r *Reporter) fillStandby(out *admin.Status, st role.State) {
 			AgeMS: img.Age.Milliseconds(), Why: img.Why}
 	}
 	for _, b := range r.View.OnlineBrokers() {
-		out.Brokers = append(out.Brokers, status.Broker(b))
+		out.Brokers = append(out.Brokers, facts.StatusOfBroker(b))
 	}
 }
 
@@ -217,7 +216,7 @@ func (r *Reporter) fillActive(ctx context.Context, out *admin.Status, t *term.Te
 			time.Since(t.Progress()).Round(time.Second))
 		out.SourceWhy = out.Instance.Why
 	default:
-		if status.AddCluster(out, &c); c.Live != nil && r.Brokers.Settings().AnyBrokerAllowsUnclean {
+		if facts.AddCluster(out, &c); c.Live != nil && r.Brokers.Settings().AnyBrokerAllowsUnclean {
 			out.UncleanByKafka = c.Live.OfflineWithLive
 		}
 	}
@@ -236,7 +235,7 @@ func (r *Reporter) AddCluster(ctx context.Context, out *admin.Status) error {
 	if err != nil {
 		return err
 	}
-	status.AddCluster(out, &c)
+	facts.AddCluster(out, &c)
 	r.addAnswerTimes(out)
 	return nil
 }

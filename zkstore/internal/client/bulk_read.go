@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"baton/zkstore/internal/parallel"
+	"baton/internal/parallel"
 	"baton/zkstore/jute"
 
 	"go.uber.org/zap"

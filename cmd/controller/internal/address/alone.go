@@ -13,7 +13,6 @@ import (
 	"baton/admin/check"
 	"baton/admin/facts"
 	"baton/admin/facts/brokerview"
-	"baton/admin/status"
 	"baton/analysis/snapshot"
 	"baton/analysis/verdict"
 	"baton/internal/phrase"
@@ -128,7 +127,7 @@ func (c *Cluster) askAlone(ctx context.Context, listener string, seeds []string)
 // lookAlone completes what the brokers have said. why is the reason for this source.
 func (c *Cluster) lookAlone(ctx context.Context, only []string, role zkstore.RoleView, v *brokerview.View,
 	why string) (_ *Look, err error) {
-	l := &Look{config: c.config, role: role, facts: facts.ForVerdict(c.config, role), status: status.WithoutBaton("", 0, nil)}
+	l := &Look{config: c.config, role: role, facts: facts.ForVerdict(c.config, role), status: facts.StatusWithoutBaton("", 0, nil)}
 	l.status.ZooKeeper.Connected = c.session != nil
 	for _, n := range v.Brokers {
 		b := check.Broker{Broker: n.Broker, Addr: n.Addr(), Configs: n.Settings, Denied: brokerview.Denied(n.SettingsErr)}

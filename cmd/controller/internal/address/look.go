@@ -12,7 +12,6 @@ import (
 	"baton/admin"
 	"baton/admin/check"
 	"baton/admin/facts"
-	"baton/admin/status"
 	"baton/analysis/balance"
 	"baton/analysis/snapshot"
 	"baton/analysis/usage"
@@ -113,7 +112,7 @@ func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, p Purpose, r
 	l.facts.UnreachedBaton = unreached
 	c.followRestarts(l)
 	server, timeout := c.reader.Session()
-	l.status = status.WithoutBaton(server, timeout, servers)
+	l.status = facts.StatusWithoutBaton(server, timeout, servers)
 	c.complete(l)
 	if c.session.HidesBrokerConfigs(ctx) {
 		l.Notes = []string{"ZooKeeper hides /config/brokers, so the throttles and the dynamic defaults of brokers are unknown: " + withLogin}
@@ -225,8 +224,8 @@ func (l *Look) sources() string {
 // Status returns the status with its verdict. The look needs all topics.
 func (l *Look) Status() admin.Status {
 	st := l.status
-	status.AddRole(&st, l.role, l.facts.Control != nil && !l.facts.Control.NoTakeover)
-	status.AddCluster(&st, &l.Cluster)
+	facts.AddRole(&st, l.role, l.facts.Control != nil && !l.facts.Control.NoTakeover)
+	facts.AddCluster(&st, &l.Cluster)
 	st.LogDirsWork = !slices.ContainsFunc(l.Brokers, func(b snapshot.Broker) bool {
 		return len(b.LogDirs) == 0 || l.facts.Brokers[b.ID].FailedDir
 	})

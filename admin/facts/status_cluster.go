@@ -1,18 +1,17 @@
-package status
+package facts
 
 import (
 	"cmp"
 	"time"
 
 	"baton/admin"
-	"baton/admin/facts"
 	"baton/analysis/snapshot"
 	"baton/cluster/brokerstate"
 	"baton/partition"
 )
 
 // AddCluster adds everything about brokers, partitions and work in progress, and sets the source.
-func AddCluster(out *admin.Status, c *facts.Cluster) {
+func AddCluster(out *admin.Status, c *Cluster) {
 	n, hosted := c.Counts(), c.Hosted()
 	out.Source, out.Brokers = admin.SourceZooKeeper, []admin.Broker{}
 	if c.BrokersOnly != "" {
@@ -22,7 +21,7 @@ func AddCluster(out *admin.Status, c *facts.Cluster) {
 	out.Counts = &admin.Counts{Topics: len(c.Topics), Partitions: c.PartitionCount() + c.Healthy.Partitions,
 		Offline: n.Offline, UnderReplicated: n.UnderReplicated, UnderMinISR: n.UnderMinISR}
 	for _, b := range c.Registered {
-		row := Broker(*b)
+		row := StatusOfBroker(*b)
 		row.Leaving, row.FailedReplicas = c.BrokerState(b.ID).Is(brokerstate.ShuttingDown), hosted[b.ID].Failed
 		out.Brokers = append(out.Brokers, row)
 	}
@@ -48,7 +47,7 @@ func AddCluster(out *admin.Status, c *facts.Cluster) {
 	}
 }
 
-func withGaps(c *facts.Cluster) (ids []partition.ID) {
+func withGaps(c *Cluster) (ids []partition.ID) {
 	for t, p := range c.AllPartitions() {
 		if len(p.Gaps) > 0 && !t.Deleting {
 			ids = append(ids, partition.ID{Topic: t.Name, Number: p.Number})
@@ -58,7 +57,7 @@ func withGaps(c *facts.Cluster) (ids []partition.ID) {
 }
 
 // addLive adds what only the active Baton knows.
-func addLive(out *admin.Status, live *facts.Live) {
+func addLive(out *admin.Status, live *Live) {
 	out.Source, out.SourceWhy = admin.SourceActive, ""
 	out.Operations, out.Awaiting, out.LostRecords = deletions(&live.Stats), live.Awaiting, names(live.LostRecords)
 	for i := range out.Brokers {
@@ -76,7 +75,7 @@ func addLive(out *admin.Status, live *facts.Live) {
 }
 
 // OfflineBrokers returns the rows of the offline brokers that have replicas.
-func OfflineBrokers(away []snapshot.Away, hosted map[int32]facts.Hosted) (out []admin.OfflineBroker) {
+func OfflineBrokers(away []snapshot.Away, hosted map[int32]Hosted) (out []admin.OfflineBroker) {
 	for _, b := range away {
 		if n := hosted[b.ID].Replicas; n > 0 {
 			out = append(out, admin.OfflineBroker{ID: b.ID, Since: b.Since, Replicas: n, ShutDown: b.InOrder})

@@ -1,4 +1,3 @@
-// Package parallel makes many blocking calls, a limited number at a time.
 package parallel
 
 import (

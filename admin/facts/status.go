@@ -1,5 +1,4 @@
-// Package status is the only builder of what a status says about the role and the cluster, with and without a running Baton. It is pure.
-package status
+package facts
 
 import (
 	"cmp"
@@ -8,14 +7,16 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/admin/facts"
 	"baton/analysis/snapshot"
 	"baton/cluster"
 	"baton/zkstore"
 )
 
-// WithoutBaton begins the status of a command that has a ZooKeeper session of its own.
-func WithoutBaton(server string, timeout time.Duration, servers []admin.ZooKeeperServer) admin.Status {
+// The files status*.go are the only builder of what a status says about the role and the cluster, with and without a running Baton. They
+// are pure.
+
+// StatusWithoutBaton begins the status of a command that has a ZooKeeper session of its own.
+func StatusWithoutBaton(server string, timeout time.Duration, servers []admin.ZooKeeperServer) admin.Status {
 	return admin.Status{
 		ZooKeeper: admin.ZooKeeper{Connected: true, Server: server, TimeoutMS: timeout.Milliseconds(), Servers: servers},
 		Members:   []admin.Member{}, Brokers: []admin.Broker{}, BadZnodes: []admin.BadZnode{}, Alarms: []admin.Alarm{}, InProgress: []string{},
@@ -30,7 +31,7 @@ func AddRole(out *admin.Status, v zkstore.RoleView, takenOver bool) {
 		out.BadZnodes = append(out.BadZnodes, admin.BadZnode{Path: path, Reason: v.Bad[path]})
 	}
 	if c := v.Controller; c != nil && !v.HasPersistentController() {
-		out.Holder = holderOf(facts.Holder(v))
+		out.Holder = holderOf(Holder(v))
 		if out.Holder.Since = c.Claimed; c.Baton != nil {
 			out.Holder.Instance = c.Baton.Name
 		}
@@ -40,7 +41,7 @@ func AddRole(out *admin.Status, v zkstore.RoleView, takenOver bool) {
 	}
 	for _, m := range v.Members {
 		row := admin.Member{ID: m.ID, Name: m.Name, Mode: m.Mode, Version: m.Version, Host: m.Host, Listeners: m.Listeners,
-			OnlyWatches: facts.Baton(v, m, takenOver).Watches}
+			OnlyWatches: Baton(v, m, takenOver).Watches}
 		if m.Reach != nil {
 			row.CannotLead = m.Reach.Unfit
 		}
@@ -52,8 +53,8 @@ func holderOf(c snapshot.Controller) *admin.Holder {
 	return &admin.Holder{ID: *cmp.Or(c.Holder, new(int32(-1))), Kind: cmp.Or(string(c.Kind), admin.HolderUnknown)}
 }
 
-// Broker returns the row of a registered broker.
-func Broker(b cluster.Broker) admin.Broker {
+// StatusOfBroker returns the row of a registered broker.
+func StatusOfBroker(b cluster.Broker) admin.Broker {
 	out := admin.Broker{ID: b.ID, Epoch: int64(b.Epoch), Rack: b.Rack, Endpoints: []string{}}
 	for _, e := range b.Endpoints {
 		out.Endpoints = append(out.Endpoints, e.Prefix()+e.Address())
