@@ -16,117 +16,109 @@ import (
 	"testing"
 )
 
-// rule forbids packages to import others. Each path stands for everything below it, too. An import without a reason is allowed.
+// rule forbids packages to import others. Each path stands for everything below it, too.
 type rule struct {
 	packages []string
-	banned   map[string]string // import path to reason
+	except   []string          // packages below those, for which the rule does not hold
+	banned   map[string]string // import path to reason; an import without a reason is allowed
 }
 
-var core = []string{"internal/auth/acl", "cluster/news", "cluster/brokerstate", "cluster/disk",
-	"epoch", "isr", "partition", "cluster", "quota", "recovery", "planner"}
-
-// shell packages meet in node only.
-var shell = []string{"zkstore", "channel", "server", "admin", "measure", "sample"}
-
-func rules() []rule {
-	const io = "the core does no I/O: a decision is a function of its input"
-	rs := []rule{{core, map[string]string{
-		"net": io, "os": io, "syscall": io, "io": io,
-		"time":                       "time enters the core as events, or the same events would not give the same plans",
-		"context":                    "nothing in the core waits",
-		"sync":                       "one goroutine owns the core's state; a lock would hide that another one touches it",
-		"math/rand":                  "randomness enters the core as events, or a seed would not replay",
-		"crypto/rand":                "randomness enters the core as events, or a seed would not replay",
-		"log":                        "the core returns Notes, the shell logs them",
-		"go.uber.org/zap":            "the core returns Notes, the shell logs them",
-		"github.com/go-zookeeper/zk": "only zkstore speaks ZooKeeper",
-		"baton/kafka/wire":           "the core knows nothing of bytes",
-		"baton/config":               "the core is given Settings",
-		"baton/admin/metrics":        "the core returns Notes, the shell counts them",
-		"baton/controller":           "the core knows nothing of the shell",
-		"baton/controller/api":       "",
-	}}}
-	for _, s := range shell {
-		rs[0].banned["baton/"+s] = "the core knows nothing of the shell"
-		r := rule{[]string{s}, map[string]string{
-			"baton/controller":     "controller uses the shell packages, not the other way round",
-			"baton/controller/api": "",
-			"baton/admin/metrics":  "shell packages take a small interface of their own, so that tests need no registry",
-		}}
-		for _, other := range shell {
-			if other != s {
-				r.banned["baton/"+other] = "shell packages do not know each other; they meet in node"
-			}
-		}
-		rs = append(rs, r)
+// ban forbids more imports. With an empty reason, it allows them below a forbidden path.
+func (r rule) ban(why string, imports ...string) rule {
+	r.banned = maps.Collect(maps.All(r.banned))
+	for _, imp := range imports {
+		r.banned[imp] = why
 	}
-	rs = append(rs, model(rs[0]), asking(), simulated(), zooKeeperClient())
-	rs = append(rs, records()...)
-	// Each core package may import those before it: the order is the order of ideas.
-	for i, p := range core {
-		r := rule{[]string{p}, map[string]string{}}
-		for _, later := range core[i+1:] {
-			r.banned["baton/"+later] = "the core is layered: " + strings.Join(core, " < ")
-		}
-		rs = append(rs, r)
-	}
-	return append(append(rs, embedded()...), worlds()...)
-}
-
-// model is as pure as the core. It may use the type of durations, because the evidence of a stall has them.
-func model(pure rule) rule {
-	r := rule{[]string{"internal/model"}, maps.Clone(pure.banned)}
-	delete(r.banned, "time")
 	return r
+}
+
+func (r rule) allow(imports ...string) rule { return r.ban("", imports...) }
+
+func in(packages ...string) rule { return rule{packages: packages} }
+
+func (r rule) but(packages ...string) rule {
+	r.except = packages
+	return r
+}
+
+// rules has what the order of the layers does not say.
+func rules() []rule { return slices.Concat(core(), shell(), []rule{asking()}, records(), judges()) }
+
+// withoutTermLoop forbids package controller, but not the packages below it that decide or record.
+func (r rule) withoutTermLoop(why string) rule {
+	return r.ban(why, "baton/controller").allow("baton/controller/api", "baton/controller/planner", "baton/controller/journal/entry")
+}
+
+// core is pure. Some of its terms have times and durations, such as the evidence of a stall.
+func core() []rule {
+	pure := in("epoch", "isr", "partition", "cluster", "controller/api", "controller/planner",
+		"analysis/verdict/causes", "internal/auth/acl", "internal/waits").
+		ban("the core does no I/O: a decision is a function of its input", "net", "os", "syscall", "io").
+		ban("nothing in the core waits", "context").
+		ban("one goroutine owns the core's state; a lock would hide that another one touches it", "sync").
+		ban("randomness enters the core as events, or a seed would not replay", "math/rand", "crypto/rand").
+		ban("the core returns Notes, the shell logs them", "log", "go.uber.org/zap").
+		ban("the core knows nothing of the shell", "baton/controller").allow("baton/controller/api", "baton/controller/planner")
+	timeless := in(pure.packages...).
+		but("partition/loss", "cluster/crashloop", "cluster/leaders", "cluster/observed", "cluster/restart", "cluster/slow", "cluster/stall").
+		ban("time enters the core as events, or the same events would not give the same plans", "time")
+	messages := in("controller/api").ban("the messages know nothing of the machine", "baton/controller/planner")
+	return []rule{pure, timeless, messages}
+}
+
+// kafkaShell are the packages that exchange requests with brokers for the controller.
+var kafkaShell = []string{"baton/kafka/channel", "baton/kafka/server", "baton/kafka/replicalogs", "baton/kafka/leaderends"}
+
+// shell packages do the I/O of a running Baton, and meet in node only.
+func shell() []rule {
+	const apart = "shell packages do not know each other; they meet in node"
+	const wired = "node gives a shell package what it needs of a term"
+	rs := []rule{
+		in("zkstore").withoutTermLoop(wired),
+		in("admin").but("admin/check", "admin/facts", "admin/metrics", "admin/timeline").withoutTermLoop(wired).
+			ban(apart, kafkaShell...).ban(apart, "baton/zkstore").
+			ban("shell packages take a small interface of their own, so that tests need no registry", "baton/admin/metrics"),
+		in("zkstore/internal/client").ban("the ZooKeeper client knows nothing of Kafka's or Baton's znodes",
+			"baton/config", "baton/controller", "baton/cluster", "baton/partition", "baton/isr", "baton/epoch", "baton/internal/auth/acl"),
+		in("zkstore/jute").ban("jute is bytes: it knows nothing of ours", "baton", "net"),
+		in("internal").but("internal/auth").ban("every package may import the helpers, so they know no logins", "baton/internal/auth"),
+	}
+	for _, p := range kafkaShell {
+		rs = append(rs, in(strings.TrimPrefix(p, "baton/")).withoutTermLoop(wired).ban(apart, kafkaShell...).allow(p))
+	}
+	return rs
 }
 
 // asking are the packages that answer people's questions with the core's decisions: as pure as it, but for the time of a
 // document, and the bytes of it.
 func asking() rule {
-	const io = "an answer is a function of a snapshot"
-	r := rule{[]string{"snapshot", "whatif", "explain", "internal/capacity"},
-		map[string]string{"net/http": io, "os": io, "syscall": io, "context": io, "sync": io,
-			"math/rand": io, "log": io, "go.uber.org/zap": io, "baton/config": io, "baton/admin/metrics": io, "baton/controller": io, "baton/node": io,
-			"baton/controller/api": ""}}
-	for _, s := range shell {
-		r.banned["baton/"+s] = io
-	}
-	return r
+	const why = "an answer is a function of a snapshot"
+	return in("analysis", "cluster/observed").withoutTermLoop(why).
+		ban(why, "net/http", "os", "syscall", "context", "sync", "math/rand", "log", "go.uber.org/zap", "baton/config")
 }
 
-// zooKeeperClient knows sessions, requests and watches, and nothing of what the znodes mean.
-func zooKeeperClient() rule {
-	r := rule{[]string{"zkstore/internal/client"}, map[string]string{}}
-	for _, p := range append([]string{"config", "metrics", "controller", "node"}, core...) {
-		r.banned["baton/"+p] = "the ZooKeeper client knows nothing of Kafka's or Baton's znodes"
+// records: what an entry of the journal is may be known to all, where it is kept only to node and cmd, which wire it.
+func records() []rule {
+	return []rule{
+		in("controller/journal").withoutTermLoop("the journal and the term loop meet in node"),
+		in("controller/journal/entry").
+			ban("what is made of entries is a function of them", "net", "os", "io", "sync", "context", "go.uber.org/zap"),
 	}
-	return r
 }
 
-// embedded ZooKeeper: a codec that knows nothing, and a server that knows the codec.
-func embedded() []rule {
-	const why = "the embedded ZooKeeper stands alone: it may only share the codec"
-	codec := rule{[]string{"jute"}, map[string]string{"baton": "jute is bytes: it knows nothing of ours", "net": "jute is bytes"}}
-	server := rule{[]string{"zkserver"}, map[string]string{
-		"baton": why, "golang.org": why, "go.uber.org": why,
-		"github.com":         "a server that shares the client's code shares its mistakes",
-		"baton/zkstore/jute": "",
-	}}
-	return []rule{codec, server}
-}
-
-// worlds are built around the controller, never into it; and who judges it does not use its code.
-func worlds() []rule {
-	inside := rule{append(append([]string{"wire", "config", "metrics", "node", "controller", "check", "statelog"}, core...), shell...), map[string]string{}}
-	for _, p := range testWorlds {
-		inside.banned["baton/"+p] = "the controller knows nothing of the worlds it is tried in"
+// judges and simulated worlds do not use the code that they test.
+func judges() []rule {
+	product := append([]string{"baton/controller", "baton/node", "baton/admin", "baton/zkstore"}, kafkaShell...)
+	return []rule{
+		in("testbed/judge").ban("what judges the controller reads the znodes by itself", append(product, "baton/cluster", "baton/isr")...).
+			allow("baton/zkstore/jute"),
+		in("testbed/planner/replication").ban("a model that shares Baton's code shares its mistakes", "baton"),
+		in("testbed/simbroker").ban("a broker that shares the controller's code shares its mistakes; it knows the bytes and the core's types",
+			append(product, "baton/testbed/simzk", "baton/testbed/e2e")...).allow("baton/zkstore/jute"),
+		in("testbed/simzk").ban("the embedded ZooKeeper stands alone: it may only share the codec", "baton", "golang.org", "go.uber.org").
+			ban("a server that shares the client's code shares its mistakes", "github.com").allow("baton/zkstore/jute"),
+		in("cmd").ban("test tools are no part of the product", "baton/testbed").allow("baton/testbed/dev"),
 	}
-	judge := rule{[]string{"testbed/judge/zkhistory", "testbed/judge/jobrules", "testbed/judge"}, map[string]string{}}
-	for _, p := range append([]string{"planner", "cluster", "isr", "cluster/job", "controller", "node"}, shell...) {
-		judge.banned["baton/"+p] = "what judges the controller reads the znodes by itself"
-	}
-	kafka := rule{[]string{"testbed/planner/replication"}, map[string]string{"baton": "a model that shares Baton's code shares its mistakes"}}
-	return []rule{inside, judge, kafka}
 }
 
 func TestImports(t *testing.T) { checkImports(t, rules()) }
@@ -134,7 +126,8 @@ func TestImports(t *testing.T) { checkImports(t, rules()) }
 // In the product, only the ZooKeeper client imports the client library. Simulations and tests use it to read and write znodes beside
 // Baton.
 func TestOnlyTheClientImportsTheLibrary(t *testing.T) {
-	allowed := []string{"zkstore/internal/client", "simbroker", "sim", "e2e", "testbed/simzk/conformance", "testbed/kit/testcluster", ".git"}
+	allowed := []string{"zkstore/internal/client", "testbed/simbroker", "testbed/sim", "testbed/e2e", "testbed/bench",
+		"testbed/simzk/conformance", "testbed/kit/testcluster", ".git"}
 	err := filepath.WalkDir(repository, func(dir string, e fs.DirEntry, err error) error {
 		if err != nil || !e.IsDir() {
 			return err
@@ -180,37 +173,12 @@ func TestAskedWithoutAClock(t *testing.T) {
 }
 
 func TestForbids(t *testing.T) {
-	r := rule{banned: map[string]string{"net": "why", "baton/kafka/server": "because"}}
-	for imp, want := range map[string]string{"net": "why", "net/http": "why", "network": "", "baton/kafka/server": "because", "baton/servers": ""} {
+	r := rule{banned: map[string]string{"net": "why", "baton/node": "because"}}
+	for imp, want := range map[string]string{"net": "why", "net/http": "why", "network": "", "baton/node": "because", "baton/nodes": ""} {
 		if got := r.forbids(imp); got != want {
 			t.Errorf("forbids(%q) = %q, want %q", imp, got, want)
 		}
 	}
-}
-
-// simulated brokers stand where real ones do: on the other side of every connection.
-func simulated() rule {
-	const why = "a broker that shares the controller's code shares its mistakes; it knows the bytes and the core's types"
-	r := rule{[]string{"simbroker"}, map[string]string{}}
-	// It may import config for the settings of kafka/secure.
-	for _, p := range append([]string{"planner", "controller", "node", "metrics", "zkserver", "e2e"}, shell...) {
-		r.banned["baton/"+p] = why
-	}
-	return r
-}
-
-// records: what an entry of the journal is may be known to all, where it is kept only to node and cmd, which wire it.
-func records() []rule {
-	const why = "what is made of entries is a function of them"
-	pure := rule{[]string{"controller/journal/entry"}, map[string]string{"net": why, "os": why, "io": why, "sync": why, "context": why, "go.uber.org/zap": why}}
-	pure.banned["baton/controller/api"] = ""
-	keeper := rule{[]string{"journal"}, map[string]string{"baton/admin/metrics": "shell packages take a small interface of their own, so that tests need no registry"}}
-	for _, s := range append([]string{"controller", "node", "config"}, shell...) {
-		pure.banned["baton/"+s] = why
-		keeper.banned["baton/"+s] = "shell packages do not know each other; they meet in node"
-	}
-	keeper.banned["baton/controller/api"] = ""
-	return []rule{pure, keeper}
 }
 
 func (r rule) forbids(imp string) string {

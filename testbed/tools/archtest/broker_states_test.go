@@ -13,7 +13,7 @@ import (
 
 // Answers to operators ask the table in cluster/brokerstate, so that none of them can miss a state.
 func TestAnswersDoNotCombineTheFlagsOfABroker(t *testing.T) {
-	for _, dir := range []string{"explain", "analysis/verdict", "whatif", "analysis/balance", "analysis/usage"} {
+	for _, dir := range []string{"analysis/explain", "analysis/verdict", "analysis/whatif", "analysis/balance", "analysis/usage"} {
 		for _, place := range flagReads(t, dir, "") {
 			t.Errorf("%s: ask BrokerState(id).May instead", place)
 		}

@@ -14,7 +14,7 @@ var linearSearch = regexp.MustCompile(`slices\.(Index|Contains)Func\([^\n]*func\
 // the list for each of its partitions, its cost would grow with the square of their number.
 func TestNoLinearPartitionSearch(t *testing.T) {
 	var files []string
-	for _, dir := range []string{"planner", "controller/planner/internal/*", "node", "server"} {
+	for _, dir := range []string{"controller/api", "controller/planner", "controller/planner/internal/*", "node", "kafka/server"} {
 		some, err := filepath.Glob("../../../" + dir + "/*.go")
 		if err != nil || len(some) == 0 {
 			t.Fatalf("no source files in %s: %v", dir, err)

@@ -19,11 +19,13 @@ import (
 var plannerLayers = []string{"clients", "insync", "forget", "restore", "topics",
 	"jobs", "elections", "reassign", "deletion", "logs", "brokers", "kernel", "outbox"}
 
+const plannerParts = "controller/planner/internal/"
+
 func plannerRules() (rs []rule) {
 	for i, layer := range plannerLayers {
-		r := rule{[]string{"controller/planner/internal/" + layer}, map[string]string{"baton/controller/planner": "the planner's packages import only downwards"}}
+		r := in(plannerParts+layer).ban("the planner's packages import only downwards", "baton/controller/planner")
 		for _, below := range plannerLayers[i+1:] {
-			r.banned["baton/controller/planner/internal/"+below] = ""
+			r = r.allow("baton/" + plannerParts + below)
 		}
 		rs = append(rs, r)
 	}
@@ -44,7 +46,7 @@ func TestPlannerImportsDownwards(t *testing.T) {
 // compiledImports reads the packages that the planner and its readers import from the build cache.
 var compiledImports = sync.OnceValues(func() (types.Importer, error) {
 	out, err := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}",
-		"baton/analysis/explain/...", "baton/analysis/balance").Output()
+		"baton/analysis/...").Output()
 	files := map[string]string{}
 	for line := range strings.Lines(string(out)) {
 		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
