@@ -14,4 +14,6 @@
 // (forward.go). Commands go through ZooKeeper, and so do the queries of commanders if that listener cannot be used (relay.go).
 //
 // The package makes no decisions about the cluster: it calls a Node.
+//
+// Debugging: readers.go decides who may read. relay.go decides where a command runs, and node/internal/relay carries it through ZooKeeper.
 package admin

@@ -2,6 +2,8 @@
 // for accepting a leader's request to change them (AlterPartition).
 //
 // The package is part of the pure core: no I/O, no clock, no goroutines.
+//
+// Some error codes freeze a leader's ISR, so Baton never sends them; see Verdict.
 package isr
 
 import (

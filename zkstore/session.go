@@ -4,6 +4,17 @@
 // has the standby cache (cache*.go). A Store (store.go) belongs to one claim. It loads the cluster, watches it and writes to it. Every
 // write checks the controller epoch of the claim. own.go lists Baton's own znodes. Connections, logins and watches are in the package
 // internal/client.
+//
+// A standby verifies its cache before it uses it, with a sync that is answered after all changes up to the claim. During a large change it
+// reads the write log instead of watching (write_log.go, cache_log.go).
+//
+// Debugging:
+//
+//   - Baton has no session, or ZooKeeper rejects it: internal/client, and enroll.go for its id.
+//   - A znode is called unreadable: json*.go, and own.go.
+//   - A claim is slow: the metric baton_phase_seconds, load.go and cache.go.
+//   - ZooKeeper counts as lost or restored, or a backup fails: mark.go compares, and node/internal/backups remembers and saves. Then read
+//     backup.go and restore.go.
 package zkstore
 
 import (

@@ -1,5 +1,29 @@
 // Package facts is the only collector of what operators are told about the cluster: for the active Baton, for a standby, and for a command
 // without a Baton. They differ only in their Source. The status, the verdict and each snapshot are made of its result.
+//
+//	term's image ──┐                            ┌─ verdict.Judge ─ page, alerts
+//	standby cache ─┼─ Source.Collect ─ Cluster ─┼─ AddCluster ─ status
+//	ZooKeeper ─────┤                            └─ snapshot ─ whatif, explain, balance, load
+//	brokers ───────┘
+//
+// The brokers are the source without ZooKeeper, and under a KRaft controller. The collector records who the controller is and what it could
+// not read, and each answer asks analysis/snapshot/knowledge.go for both.
+//
+// # From ZooKeeper to the page
+//
+// An operator has forgotten broker 3, so /baton/forgotten/3 exists.
+//
+//  1. Package zkstore reads it into an api.Claimed: at a claim for the active Baton, and with ReadCluster for a standby or a command
+//     without a Baton. Either way it becomes a flag in a cluster.Image.
+//  2. Collect copies that image into a snapshot, and adds settings, sizes and the job. For a status or a verdict, it only counts the
+//     healthy partitions. node/internal/view, admin/check/status.go and cmd/controller/internal/address only fill in its Source.
+//  3. Document.BrokerState(3) is now Offline|Forgotten. Readers ask what the broker May do, and never combine flags themselves.
+//  4. node/internal/report adds what only a process knows, such as its alarms and connection tests. verdict.Judge finds the cause
+//     broker-forgotten and its first step.
+//  5. Package admin serves that as /api/v1/problems, and admin/page/page.js draws it.
+//
+// TestAnswers in testbed/sim records the answers for the states of a broker, and requires that all three sources agree on what ZooKeeper
+// stores.
 package facts
 
 import (

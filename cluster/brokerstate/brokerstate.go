@@ -1,6 +1,13 @@
 // Package brokerstate has the states of a broker, and the one table of what each allows. The image and a snapshot both yield a State.
 //
 // The table says what Baton prefers and reports. What is safe is decided by partition.ReplicaStatus, partition.Elect and the ISR rules.
+//
+// A new state needs a constant and a row here, a source that calls Image.Mark, and a key in the snapshot, which snapshot.Make writes and
+// Document.BrokerState reads. If the row forbids Lead, then elections, whatif and proposals keep leaders away. Add the state to TestAnswers
+// and to readsFlag in testbed/tools/archtest, and to balance.RemedyOf if a command ends it.
+//
+// If ZooKeeper stores it, it also needs a field in api.Claimed, and a znode in zkstore/own.go, which zkstore/load.go and
+// zkstore/read_cluster.go read. admin/facts/collect.go marks it for standbys and for commands without a Baton.
 package brokerstate
 
 import "slices"

@@ -8,6 +8,9 @@
 // source still names it afterwards.
 //
 // A running Baton fills a Watch with its samples, and a single look at the cluster with a few requests of its own.
+//
+// kafka/leaderends/leaders.go asks for a running Baton, and admin/facts/leaders.go for one look. kafka/consumer asks as a consumer for
+// both.
 package leaders
 
 import (

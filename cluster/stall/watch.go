@@ -4,6 +4,8 @@
 // leader does not answer, it chooses some partitions of each leader, and has all their replicas read. proof.go judges these readings.
 //
 // The package is part of the pure core: no I/O, no clock, no goroutine.
+//
+// kafka/leaderends/stalls.go reads the logs, and controller/planner/internal/brokers/stalls.go acts on the proof.
 package stall
 
 import (

@@ -3,6 +3,9 @@
 //go:debug x509negativeserial=1
 
 // Command controller runs a Baton, or inspects and controls a running one.
+//
+// Each command has its own file, and app.go lists them. sockets.go finds the Baton that a command asks, and meant.go verifies its cluster.
+// Below internal, address reads a cluster without a Baton, clusters reads the file of named clusters, and rolling restarts brokers in turn.
 package main
 
 import (

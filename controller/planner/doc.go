@@ -31,4 +31,24 @@
 //	brokers    suspected, stalled, stopping and forgotten brokers
 //	kernel     the image, the plan, the scheduler, reads and writes in flight, and what the next Baton has to know
 //	outbox     what each broker still has to be sent
+//
+// A package has one or a few areas, and its Env is all that they can reach. wire.go also has the order in which areas are called. The
+// outbox alone knows what brokers have been sent. The Verify method of an area has what holds between any two steps, and the scenarios and
+// the planner's simulation check it after each one. Tests lie beside their package, and scenarios in its testdata.
+//
+//	event → image → rules → writes        what should the partition's state be?
+//	          ↓
+//	        outbox → requests             what does each broker still have to be sent?
+//	          ↓
+//	        responses → facts → areas     what have brokers said?
+//
+// Brokers with a protocol below 2.7-IV2 write ISRs themselves. So the image may be behind ZooKeeper, and every write depends on a version.
+//
+// # Debugging
+//
+//   - No leader, or the wrong one: rules.go and package partition. `baton explain` and `baton why` show the decision.
+//   - The wrong leader or wait after an outage: partition/election/rules.go. internal/logs/comparison_facts.go gathers its input.
+//   - A preferred election, a drain or the end of a step waits after a failover or a restart: internal/kernel/log_starts.go, and
+//     node/internal/logstart/awaited.go.
+//   - Leaders do not move to a broker that is in sync: internal/kernel/successors.go.
 package planner

@@ -2,6 +2,8 @@
 //
 // Where Go and Java differ, it accepts what Java accepts, because a cluster that works has to work with Baton: certificates with a common
 // name instead of a SAN, certificates that are in the trust store themselves, and the format of a store does not depend on its type.
+//
+// Debugging: if a TLS handshake or a login fails, also read node/internal/security. `baton check` tries both.
 package secure
 
 import (

@@ -10,6 +10,18 @@
 //
 // One goroutine serves each connection: it reads a request, answers it and reads the next one, as brokers do. Clients
 // rely on that order. dispatch.go has the table of APIs, and each API has its own file, NN_name.go.
+//
+// Baton asks for a delegation token to learn who a client is. After a relayed login, it sends a request that a broker always refuses. The
+// refusal names the principal, and is the only proof of the login: brokers answer an expired OAuth token without an error.
+//
+// Debugging:
+//
+//   - A client is denied or disconnected: access.go, internal/auth/acl and node/internal/access. admission.go has the limits, and idle.go
+//     says which idle connections end early.
+//   - A login is relayed, or another authorizer denies: config/loginroutes.go decides. kafka/sasl/relay.go, relayed.go and asked.go do it,
+//     and admin/check/logins.go describes it.
+//   - A removed user still works, or a new password does not: withdrawn.go and confirmation.go. node/internal/access/follow.go applies the
+//     files, and node/internal/security/passwords.go has Baton's own login.
 package server
 
 import (

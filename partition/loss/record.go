@@ -3,6 +3,9 @@
 // An election is recorded before its state is written, so no failover can come between the two. It says which replicas it has not waited
 // for. Such a possible loss ends when the logs of all these replicas have been compared with the leader's. The number of records that it
 // has provably lost follows when its state is written.
+//
+// Debugging: if a loss is unknown or wrong, also read zkstore/election_losses.go, kafka/leaderends, partition/unclean/loss.go and
+// kafka/replicalogs/parted.go.
 package loss
 
 import (

@@ -2,6 +2,8 @@
 //
 // Each Baton sees the ends. Only the controller gets the request for a controlled shutdown, so the active Baton shares what it knows in
 // /baton/crashes, which also outlasts it. While a broker is the controller, the ISRs are the evidence (witness.go).
+//
+// This package has the evidence, and package crashloop the rule by which a broker counts as crashing.
 package crashes
 
 import (

@@ -6,6 +6,9 @@
 // cannot show: that new logins work (tests.go). What follows from them for the controller role is pure, too (connections.go, transfer.go).
 //
 // The package does not change the role. The campaign reads Facts, and is woken through Changed.
+//
+// Debugging: transfer.go decides whether the role moves because of connections, and starting.go while brokers start.
+// controller/planner/internal/insync/stuck_isrs.go finds a replica that does not join its ISR.
 package liveness
 
 import (

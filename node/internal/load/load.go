@@ -1,5 +1,7 @@
 // Package load asks each broker for the sizes of its logs, in rounds, for as long as the process runs and in every role. So a standby that
 // takes over already has a history. Package usage does the arithmetic.
+//
+// admin/facts/logdirs has the requests to the brokers.
 package load
 
 import (

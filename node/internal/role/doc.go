@@ -12,4 +12,9 @@
 //   - A session without a term never keeps /controller: the node claims again, or deletes the znode if it must not claim.
 //   - After a term that failed, the next claim is delayed. The delay doubles with each failure.
 //   - A stop hands over to another Baton if there is one. It ends within seconds, even while ZooKeeper is offline.
+//
+// A Baton can own /controller without a term: in a planned takeover, it raises the epoch only when the broker has resigned
+// (resignation.go).
+//
+// Debugging: if no Baton claims, or the wrong one, read next.go. pauses.go has all delays, and admin/check/barriers.go what brokers forbid.
 package role

@@ -3,6 +3,10 @@
 //
 // A Session is one ZooKeeper session on one connection object of the library. Both end together, because the library would open a
 // new session by itself and send it the requests that were waiting. A SideConn is for the requests that the library lacks.
+//
+// A transaction passes through the library as a create request (multi.go), because the library encodes transactions slowly. libraryConn,
+// between the library and TCP, sends the transaction in its place, in the same session and order. TestClientLibrary fails if a new version
+// of the library does not fit.
 package client
 
 import (

@@ -1,6 +1,8 @@
 // Package rolling restarts the brokers of a cluster in turn, with a command of the operator. plan.go has the order, and forecast.go the
 // flags that it needs. obstacles.go, conditions.go and health.go say what a step waits for. All these are pure. runner.go and proof.go
 // carry the steps out, harm.go asks the verdict, shell.go runs the commands, and ownership.go keeps a second process away.
+//
+// What the verdict says about a restart is in analysis/verdict/restart.go and cluster/restart/progress.go.
 package rolling
 
 import (

@@ -3,6 +3,11 @@
 // measures what it has cost when a replica returns. Package election has the rules and the ranking of logs.
 //
 // Begin with comparisons.go, then read comparison_facts.go, comparison_decision.go and unclean_recovery.go.
+//
+// A restarted replica counts as failed until it has proved that it has its records, however fast the restart was. The ISR only says who had
+// every record when it was decided. A state can reach ZooKeeper after a registration that its writer did not know, so /baton/registrations
+// tells the next Baton which ones it knew. A replica that may have restarted is sent no leader while it counts as in sync. So one that
+// knows a leader epoch has only lost its session, whichever Baton asks (running.go).
 package logs
 
 import (

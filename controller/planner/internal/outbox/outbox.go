@@ -1,6 +1,19 @@
 // Package outbox knows what each broker still has to be sent, and builds the requests. It reads the image and never changes it. It calls no
 // other part of the planner: it is told what has changed, gets the progress of the decisions as a parameter, and returns what brokers have
 // said as facts.
+//
+// The order and the sizes of requests follow from how brokers behave:
+//
+//   - Followers ignore a leader that they do not know yet, and report success. So a broker gets the list of live brokers first.
+//   - A replica that may have restarted is sent no leader while it counts as in sync (restarted_replicas.go).
+//   - A replaced leader accepts records until it is sent the new state, and truncates them afterwards. So it is sent that no later than its
+//     successor (replaced_leaders.go). It then fetches at once, and waits a second if its successor is not ready. So planned elections
+//     write two leader epochs: it stops with the first one, and follows with the second one (two_epochs.go).
+//   - A broker processes one request at a time, and a new log costs it as much as thirty states. But an overloaded one needs seconds for
+//     any request. So new leaders, other states and new logs go apart, only logs are divided further, and no size depends on a broker's
+//     speed (sizes.go). Only the first LeaderAndIsr after a start names all replicas.
+//   - A broker copies its whole metadata for each UpdateMetadata. So while many partitions change, they are collected for half a second,
+//     and new leaders for 100 ms (metadata_pace.go). Every other kind of request has the first limit, too (overdue.go).
 package outbox
 
 import (

@@ -2,6 +2,9 @@
 // Assignments that name a Baton, and decides what happens when a znode was removed or put back by hand.
 //
 // Begin with topics.go and znodes.go, or with creations.go for CreateTopics.
+//
+// Baton is in every broker's list of live brokers, because brokers and clients find the controller there. So brokers may place replicas on
+// it when they create topics. These are moved before the partitions start, or added when enough brokers are online.
 package topics
 
 import (
