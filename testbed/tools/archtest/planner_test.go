@@ -88,7 +88,9 @@ func callbacksOf(scope *types.Scope) (found []string) {
 	for _, name := range scope.Names() {
 		switch t := scope.Lookup(name).Type().Underlying().(type) {
 		case *types.Signature:
-			check(name, t.Params().Variables())
+			if token.IsExported(name) { // the export data also has private functions that generic code calls
+				check(name, t.Params().Variables())
+			}
 		case *types.Struct:
 			check(name, t.Fields())
 			for m := range types.NewMethodSet(types.NewPointer(scope.Lookup(name).Type())).Methods() {
