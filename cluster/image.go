@@ -462,8 +462,10 @@ func (im *Image) EligibleForISR(p *Partition, id int32) bool {
 
 // OfflineReplicas returns the offline replicas in assignment order, as UpdateMetadata requests have them from v4 on.
 // As in Kafka, replicas on a broker that is shutting down are included.
-func (im *Image) OfflineReplicas(p *Partition) []int32 {
-	out := []int32{}
+func (im *Image) OfflineReplicas(p *Partition) []int32 { return im.AppendOfflineReplicas([]int32{}, p) }
+
+// AppendOfflineReplicas appends the result of OfflineReplicas.
+func (im *Image) AppendOfflineReplicas(out []int32, p *Partition) []int32 {
 	for _, id := range p.VisibleAssignment().Replicas {
 		if s := im.ReplicaStatus(p, id); s != partition.Alive && s != partition.Restarted {
 			out = append(out, id)

@@ -291,7 +291,8 @@ func (b *metadataBuilder) partition(p *cluster.Partition) kmsg.MetadataResponseT
 	out := kmsg.NewMetadataResponseTopicPartition()
 	out.Partition, out.Leader = p.Number, -1
 	out.Replicas = b.copyIDs(p.VisibleAssignment().Replicas)
-	out.OfflineReplicas = b.Image.OfflineReplicas(p)
+	var room [8]int32
+	out.OfflineReplicas = b.copyIDs(b.Image.AppendOfflineReplicas(room[:0], p))
 	if p.StateError() != "" {
 		out.ErrorCode = kerr.LeaderNotAvailable.Code
 		return out
