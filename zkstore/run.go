@@ -18,7 +18,7 @@ const (
 	// topicSlice is how many topics are read before other pending reads: the loss of a broker must not wait for ten thousand topics.
 	topicSlice = 128
 	// newSlice is the same for new topics, which are read by multiRead.
-	newSlice = 2048
+	newSlice = 256
 	// A full reconciliation takes reconcileEvery, in reconcileSteps steps.
 	reconcileEvery = 60 * time.Second
 	reconcileSteps = 60
