@@ -218,6 +218,7 @@ func TestBatonRepairsALeaderInAnOlderEpoch(t *testing.T) {
 		c.must(c.zk.Delete(stateOfT, -1))
 		c.put(stateOfT, state(13))
 		p = c.start()
+		c.awaitRole("the Baton is active", c.active) // before that, the first step is to give it the role
 		c.says(p, "Wait a minute")
 		c.ends(p)
 		if epochs, _, _ := c.brokers[1].Leads(); epochs[t0] < 13 {
