@@ -114,15 +114,13 @@ type History struct {
 	// Record says what has happened to the brokers. It may be nil. Set it before the first transaction.
 	Record *judge.Record
 	// Crashed reports whether the process of a broker has ended, and the next one has not registered yet. It is not in sync then, although
-	// the ISR may still have it. Crashed, Apart and Stalled are for worlds without a Record, and may be nil.
+	// the ISR may still have it. Crashed and Apart are for worlds without a Record, and may be nil.
 	Crashed func(broker int32) bool
 	// OnState is called for each state that is written while a Baton is active. Set it before the first transaction. It must not call
 	// methods of History.
 	OnState func(partition.ID, State)
 	// Apart reports whether a controller cannot send requests to a broker.
 	Apart func(controller, broker int32) bool
-	// Stalled reports whether a broker answers no request that changes a state.
-	Stalled func(broker int32) bool
 	// Refused reports whether the host of a Baton has refused connections of another one. Set it before the first transaction.
 	Refused func(baton int32) bool
 
