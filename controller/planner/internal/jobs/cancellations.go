@@ -14,23 +14,23 @@ import (
 
 // mayLeave reports whether the job can end, or the role be handed back, while a change runs. A cancellation gives an election and the
 // answers their time first. Reassignments.EndEarly waits for answers for waits.EarlyEndMS, so the last limit has to be longer.
-func (js *Jobs) mayLeave(x runningChange) bool {
-	cannotEnd := x.cond.Leader == isr.NoLeader || js.blockedByZnodes(x.Step, x.p).blocks()
-	switch waited := js.env.Now - js.run.cancelledAt; {
-	case !js.job.TakeBack && !js.isUnwanted(x.activeChange):
+func (ce *changeEnds) mayLeave(x runningChange) bool {
+	cannotEnd := x.cond.Leader == isr.NoLeader || ce.env.blockedByZnodes(x.Step, x.p).blocks()
+	switch waited := ce.env.Now - ce.cancelledAt; {
+	case !ce.job.TakeBack && !ce.steps.isUnwanted(x.activeChange):
 		return false
 	case x.Cancelled || x.hasOnlySpares():
 		return true
 	case cannotEnd:
-		return js.job.TakeBack || waited >= waits.EarlyEndMS
+		return ce.job.TakeBack || waited >= waits.EarlyEndMS
 	default:
-		return js.isUnwanted(x.activeChange) && waited >= waits.EarlyEndMS+waits.StayingReplicasMS+js.endDelay()
+		return ce.steps.isUnwanted(x.activeChange) && waited >= waits.EarlyEndMS+waits.StayingReplicasMS+ce.throttling.endDelay()
 	}
 }
 
 // isUnwanted reports whether a change will not go on, as one may after a hand-back.
-func (js *Jobs) isUnwanted(a *activeChange) bool {
-	return js.job.State == job.Cancelling || !js.run.isApproved(a.index)
+func (st *jobSteps) isUnwanted(a *activeChange) bool {
+	return st.job.State == job.Cancelling || !st.isApproved(a.index)
 }
 
 // hasOnlySpares reports whether a change is over as far as a job can end it. Any controller removes the spares.
@@ -44,12 +44,12 @@ func (x runningChange) hasOnlySpares() bool {
 
 // cancellationsToStore returns what outlasts the job, which is usually nil. mayEnd is false while the job has to wait for an active step,
 // or for the removal of a throttle.
-func (js *Jobs) cancellationsToStore() (_ *job.Inherited, mayEnd bool) {
-	awaited := func(a *activeChange) bool { return !a.left || !js.isUnwanted(a) }
-	if len(js.run.moves.active) > 0 || slices.ContainsFunc(js.run.changes, awaited) || !js.throttles.areAllNeeded() {
+func (je *jobEnd) cancellationsToStore() (_ *job.Inherited, mayEnd bool) {
+	awaited := func(a *activeChange) bool { return !a.left || !je.steps.isUnwanted(a) }
+	if len(je.active.moves) > 0 || slices.ContainsFunc(je.active.changes, awaited) || !je.throttles.areAllNeeded() {
 		return nil, false
 	}
-	stored, complete := js.begun()
+	stored, complete := je.begun()
 	if !complete || len(stored.Changes) == 0 {
 		return nil, complete
 	}
@@ -61,23 +61,26 @@ func (js *Jobs) cancellationsToStore() (_ *job.Inherited, mayEnd bool) {
 
 // followCancellations is the round of a job that has ended. When nothing is left to do, it removes the cancellations from the head.
 func (js *Jobs) followCancellations() {
-	r := js.run
-	r.pace.Pace = job.Pace{Rate: js.job.Rate, Waits: true}
-	js.findListed()
-	reassignments{js}.advance()
+	js.run.pace.setLowest()
+	js.throttles.findListed()
+	js.run.changes.advance()
 	js.writeThrottles()
-	if pending := js.deleteLeftovers(); pending || js.throttles.found.reading {
-		return
+	if pending := js.run.leftovers.deleteLeftovers(); !pending && !js.throttles.found.reading {
+		js.run.end.dropEndedCancellations()
 	}
-	if stored, mayEnd := js.cancellationsToStore(); mayEnd && len(stored.AllChanges()) < len(js.job.Inherited.Changes) {
-		h := js.job.Head
+}
+
+// dropEndedCancellations writes the head if it has stored cancellations that are over.
+func (je *jobEnd) dropEndedCancellations() {
+	if stored, mayEnd := je.cancellationsToStore(); mayEnd && len(stored.AllChanges()) < len(je.job.Inherited.Changes) {
+		h := je.job.Head
 		h.Inherited, h.TakeBack = stored, h.TakeBack && stored != nil
-		js.saveHead(h)
+		je.job.saveHead(h)
 	}
 }
 
 // awaitsTakeBack reports whether the ordinary end of a cancelled change has to wait. A small copy catches up as soon as its leader returns,
 // before the replicas can be asked.
-func (js *Jobs) awaitsTakeBack(a *activeChange) bool {
-	return a.Cancelled && js.env.Now-max(a.copiedAt, a.grownAt) < waits.StepEndMS+js.endDelay()
+func (tr *throttleRules) awaitsTakeBack(a *activeChange) bool {
+	return a.Cancelled && tr.env.Now-max(a.copiedAt, a.grownAt) < waits.StepEndMS+tr.endDelay()
 }

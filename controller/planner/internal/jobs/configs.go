@@ -41,21 +41,26 @@ func (ts *jobThrottles) configs() *job.Configs {
 // one. Later events have the settings that have changed, by the job's own writes, too. It writes nothing: the next round rewrites a
 // throttle that is missing.
 func (js *Jobs) ThrottlesRead(e api.ThrottlesRead) {
-	f := &js.throttles.found
+	if complete := js.throttles.read(e); complete && js.job.inherits() && js.carriesOut() {
+		js.throttles.inheritThrottles(true)
+	}
+}
+
+// read takes over a part of the settings, and reports whether it was the last of several.
+func (ts *jobThrottles) read(e api.ThrottlesRead) (complete bool) {
+	f := &ts.found
 	if e.Reset {
 		*f = foundThrottles{}
 	}
 	for entity, settings := range e.Settings {
-		f.set(entity, settings, js.env.Now+js.throttles.brokersDelay())
-		for _, t := range js.throttles.in(entity) {
-			t.checkAgainst(js.throttles.configs())
+		f.set(entity, settings, ts.env.Now+ts.brokersDelay())
+		for _, t := range ts.in(entity) {
+			t.checkAgainst(ts.configs())
 		}
 	}
-	complete := f.reading && !e.More
+	complete = f.reading && !e.More
 	f.reading = e.More
-	if complete && js.inherits() && js.carriesOut() {
-		js.inheritThrottles(true)
-	}
+	return complete
 }
 
 // set replaces the throttle settings of an entity. at is when the brokers will have applied them; a copy that relies on another tool's
@@ -92,9 +97,9 @@ func (f *foundThrottles) listChanged(topic string) {
 
 // findListed compares the lists that have changed with their topics. slowedOn and withdrawsRate use the result. The time of withdrawsRate
 // does not run while a broker has another tool's rate, because the job's is not in force then.
-func (js *Jobs) findListed() {
-	f := &js.throttles.found
-	if f.reading || js.job.KeepThrottles {
+func (ts *jobThrottles) findListed() {
+	f := &ts.found
+	if f.reading || ts.job.KeepThrottles {
 		return
 	}
 	for topic := range f.changed {
@@ -104,9 +109,9 @@ func (js *Jobs) findListed() {
 				l.first = ""
 			}
 		}
-		for _, b := range js.throttles.listedByOthers(topic) {
+		for _, b := range ts.listedByOthers(topic) {
 			if f.listed[b] == nil {
-				f.listed[b] = &listedTopics{names: map[string]bool{}, since: js.env.Now}
+				f.listed[b] = &listedTopics{names: map[string]bool{}, since: ts.env.Now}
 			}
 			f.listed[b].names[topic] = true
 		}
@@ -119,8 +124,8 @@ func (js *Jobs) findListed() {
 		case l.first == "":
 			l.first = slices.Min(slices.Collect(maps.Keys(l.names)))
 		}
-		if js.throttles.hasForeignRate(b) {
-			l.since = js.env.Now
+		if ts.hasForeignRate(b) {
+			l.since = ts.env.Now
 		}
 	}
 }

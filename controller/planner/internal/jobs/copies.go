@@ -24,27 +24,38 @@ const (
 	compareEvery api.Millis = 60_000
 )
 
+// copyMeter keeps the sizes and times of the active changes up to date, and reports those that do not advance.
+type copyMeter struct {
+	env        *Env
+	job        *storedJob
+	disks      *diskReports
+	throttles  *jobThrottles
+	waits      *jobWaits
+	limits     *jobLimits
+	throttling *throttleRules
+}
+
 // measure updates a running change from the image and from the last answers of its brokers. supervise calls it in each round, before it
 // looks for a reason to end. The rest of the round relies on it: a halted change leaves its place in the limits to others, wantThrottles
 // unlists a copy that is in sync, and awaitsUnthrottling counts from unlistedAt. A halted change with a leader must keep its grownAt,
 // because endIfIdle is the only limit of the wait for its copy.
-func (js *Jobs) measure(x runningChange) {
-	a, now, copying := x.activeChange, js.env.Now, false
-	js.measureSender(a, x.p, sizesEvery)
-	js.noteCopied(a, x.p)
+func (mt *copyMeter) measure(x runningChange) {
+	a, now, copying := x.activeChange, mt.env.Now, false
+	mt.measureSender(a, x.p, sizesEvery)
+	a.noteCopied(x.p, mt.env.Now)
 	for _, c := range a.copies {
 		if inSync := x.cond.InSync.Has(c.broker); inSync != c.inSync {
 			c.inSync, c.unlisted, c.lacked, a.advancedAt, a.grownAt = inSync, false, math.MaxInt64, now, now
 		}
-		if l, ok := js.disks.pollLog(c.broker, a.ID(), sizesEvery); ok {
-			js.measureCopy(a, c, l)
+		if l, ok := mt.disks.pollLog(c.broker, a.ID(), sizesEvery); ok {
+			mt.measureCopy(a, c, l)
 		}
 		if x.cond.Offline.Has(c.broker) {
 			c.lacked, c.offlineAt = math.MaxInt64, now // it may return without its log
 		} else {
 			copying = copying || !c.inSync
 		}
-		if c.inSync && !c.unlisted && js.throttles.lacks(a.Topic, a.entry(c)) {
+		if c.inSync && !c.unlisted && mt.throttles.lacks(a.Topic, a.entry(c)) {
 			c.unlisted, c.unlistedAt = true, now
 		}
 	}
@@ -63,8 +74,8 @@ func (js *Jobs) measure(x runningChange) {
 
 // measureCopy counts it as progress if a copy has come nearer to its leader. That it grows is not enough. Most rounds pass the same answer
 // again, so only another size counts. The directory is kept for the checks of the space.
-func (js *Jobs) measureCopy(a *activeChange, c *activeCopy, l job.Log) {
-	if now, lacks := js.env.Now, a.size-l.Size; l.Size != c.bytes && !c.inSync {
+func (mt *copyMeter) measureCopy(a *activeChange, c *activeCopy, l job.Log) {
+	if now, lacks := mt.env.Now, a.size-l.Size; l.Size != c.bytes && !c.inSync {
 		a.grownAt = now
 		if lacks < c.lacked {
 			a.advancedAt = now
@@ -79,9 +90,9 @@ func (js *Jobs) measureCopy(a *activeChange, c *activeCopy, l job.Log) {
 // measureSender takes the size and the traffic from the leader's last answer, and asks it again if that is older than every. tryCopies
 // calls it before the start, too, because large decides about the limits and the throttle. large must stay set, or a running copy would
 // lose its throttle, and its end would not wait for that.
-func (js *Jobs) measureSender(a *activeChange, p *cluster.Partition, every api.Millis) {
+func (mt *copyMeter) measureSender(a *activeChange, p *cluster.Partition, every api.Millis) {
 	a.sender = p.State.Leader
-	if l, ok := js.disks.pollLog(a.sender, a.ID(), every); ok {
+	if l, ok := mt.disks.pollLog(a.sender, a.ID(), every); ok {
 		a.size, a.traffic = l.Size, l.Traffic
 	}
 	// The last answer of the leader may be from a time when it was catching up itself.
@@ -90,55 +101,55 @@ func (js *Jobs) measureSender(a *activeChange, p *cluster.Partition, every api.M
 
 // stuck reports whether the copies of a step do not even grow. It applies to both kinds, and ends nothing. Copy.Stuck shows it in the
 // verdict and in a metric.
-func (js *Jobs) stuck(a *activeStep) bool {
-	return a.hasStarted() && js.env.Now-max(a.advancedAt, a.grownAt) >= stuckAfter
+func (a *activeStep) stuck(now api.Millis) bool {
+	return a.hasStarted() && now-max(a.advancedAt, a.grownAt) >= stuckAfter
 }
 
 // reportCopies reports why a running change does not advance. It only reports: endIfIdle enforces the times that the texts name. While a
 // change waits for its early end, it is called only if that is halted or stuck, and the job is not being cancelled or handed back. Each of
 // these waits hides the time left, and one that needs an operator is a problem in the verdict.
-func (js *Jobs) reportCopies(x runningChange) {
+func (mt *copyMeter) reportCopies(x runningChange) {
 	a, cond := x.activeChange, x.cond
 	if cond.Leader == isr.NoLeader {
-		js.reportWait(job.WaitPartition, false, nil, "the step of %v does not advance while the partition has no leader%s",
+		mt.waits.reportWait(job.WaitPartition, false, nil, "the step of %v does not advance while the partition has no leader%s",
 			a.ID(), advise("`%s` says why", phrase.Explain(a.ID().String())))
 		return
 	}
 	if b, waits := x.awaitedReplica(); waits {
-		lasts := js.env.Now-a.keptAt >= giveUpAfter || cond.Offline.Has(b) && js.excused(b)
+		lasts := mt.env.Now-a.keptAt >= giveUpAfter || cond.Offline.Has(b) && mt.job.excused(b)
 		state, end := "is not in sync", "that replica has caught up"
 		if slices.Contains(x.p.FailedDirBrokers(), b) { // it stays offline until an operator restarts the broker
 			state, lasts = "has its replica in a failed log directory", true
 		} else if cond.Unsteady.Has(b) {
 			state, end = "has only just returned", "that broker has run for a minute"
 		}
-		js.reportWait(job.WaitPartition, lasts, []int32{b}, "the step of %v keeps its old replica while broker %d %s%s", a.ID(), b, state,
+		mt.waits.reportWait(job.WaitPartition, lasts, []int32{b}, "the step of %v keeps its old replica while broker %d %s%s", a.ID(), b, state,
 			advise("it ends when %s. If it is lost, `baton repair` replaces it", end))
 		return
 	}
-	if js.stuck(&a.activeStep) && a.Copied(cond.InSync) {
-		js.reportWait(job.WaitPartition, true, a.After, "the step of %v keeps its old replica until its next leader answers%s", a.ID(),
+	if a.stuck(mt.env.Now) && a.Copied(cond.InSync) {
+		mt.waits.reportWait(job.WaitPartition, true, a.After, "the step of %v keeps its old replica until its next leader answers%s", a.ID(),
 			advise("`baton status` names a broker that does not"))
 		return
 	}
-	if js.stuck(&a.activeStep) {
-		js.reportWait(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes%s", a.ID(),
-			(js.env.Now-a.advancedAt)/60_000,
+	if a.stuck(mt.env.Now) {
+		mt.waits.reportWait(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes%s", a.ID(),
+			(mt.env.Now-a.advancedAt)/60_000,
 			advise("`%s` shows its replicas. It ends after %d minutes, or with `baton job cancel`", phrase.Explain(a.ID().String()),
 				giveUpAfter/60_000))
 		return
 	}
-	lasts := js.env.Now-a.advancedAt >= stuckAfter
+	lasts := mt.env.Now-a.advancedAt >= stuckAfter
 	for _, c := range a.copies {
-		switch traffic := js.run.copies.traffic[c.broker]; {
+		switch traffic := mt.limits.copies.traffic[c.broker]; {
 		case c.inSync:
 		case cond.Offline.Has(c.broker):
-			js.reportWait(job.WaitReceiver, false, []int32{c.broker}, "the copy of %v does not advance while broker %d or its log directory is "+
-				"offline%s", a.ID(), c.broker,
+			mt.waits.reportWait(job.WaitReceiver, false, []int32{c.broker}, "the copy of %v does not advance while broker %d or its log "+
+				"directory is offline%s", a.ID(), c.broker,
 				advise("the step waits %d minutes for a broker, unless it is forgotten", giveUpAfter/60_000))
-		case lasts && a.grownAt-a.advancedAt > sizesEvery || js.throttled(a) && traffic >= js.job.Rate:
-			js.reportWait(job.WaitTraffic, lasts, []int32{c.broker}, "the copy of %v falls behind its leader: it lacks %s, and the partitions that "+
-				"broker %d copies get %s%s", a.ID(), units.Size(a.lacks(c)), c.broker, units.Rate(traffic),
+		case lasts && a.grownAt-a.advancedAt > sizesEvery || mt.throttling.throttled(a) && traffic >= mt.job.Rate:
+			mt.waits.reportWait(job.WaitTraffic, lasts, []int32{c.broker}, "the copy of %v falls behind its leader: it lacks %s, and the "+
+				"partitions that broker %d copies get %s%s", a.ID(), units.Size(a.lacks(c)), c.broker, units.Rate(traffic),
 				advise("`baton job resume --rate` raises the rate"))
 		}
 	}
@@ -149,15 +160,4 @@ func (a *activeChange) lacks(c *activeCopy) int64 {
 		return 0
 	}
 	return max(a.size-c.bytes, 0)
-}
-
-// copies returns the copies of all active changes, including inherited ones and those that have not started. runningCopies filters them,
-// and fills in the other fields.
-func (k reassignments) copies() (out []runningCopy) {
-	for _, a := range k.run.changes {
-		for _, c := range a.copies {
-			out = append(out, runningCopy{job.Copy{From: a.sender, To: c.broker, CopiedBytes: c.bytes}, &a.activeStep, c.inSync})
-		}
-	}
-	return out
 }

@@ -170,6 +170,31 @@ func (dr *diskReports) outdate(broker int32) {
 	x.asking, x.askedAt, x.loadAt = 0, dr.env.Now-sizesValid, dr.env.Now-sizesValid
 }
 
+// noteArrived counts a copy that has ended, until an answer of its broker shows it.
+func (dr *diskReports) noteArrived(broker int32, id partition.ID, size job.Reserved) {
+	if x := dr.byBroker[broker]; x != nil && size.Bytes > 0 {
+		x.arrived = append(x.arrived, arrivedCopy{id, size, dr.env.Now})
+	}
+}
+
+// markCleared notes that the deletion of a log in a broker's last answer is requested, and reports whether that is the first time.
+func (dr *diskReports) markCleared(broker int32, id partition.ID) (first bool) {
+	x := dr.byBroker[broker]
+	if x.cleared == nil {
+		x.cleared = map[partition.ID]bool{}
+	}
+	first, x.cleared[id] = !x.cleared[id], true
+	return first
+}
+
+// noteRefusal keeps why a broker has refused AlterReplicaLogDirs, and reports whether that reason is new.
+func (dr *diskReports) noteRefusal(broker int32, why string) (isNew bool) {
+	x := dr.byBroker[broker]
+	isNew = x.refusal != why
+	x.refusal, x.refusedUntil = why, dr.env.Now+chooseAgainAfter
+	return isNew
+}
+
 // shouldKeep reports whether no controller would have a broker delete its log of a partition.
 func (dr *diskReports) shouldKeep(broker int32, id partition.ID) bool {
 	p := dr.env.Image.Partition(id)

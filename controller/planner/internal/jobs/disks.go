@@ -17,11 +17,18 @@ import (
 // chooseAgainAfter is how long a broker that has refused AlterReplicaLogDirs chooses the directories itself.
 const chooseAgainAfter api.Millis = 60_000
 
-// awaitsLoad reports whether steps wait for the answer of a broker. One that the job does without may be unable to give it. It is false
-// until pollLoad has asked. If an awaited broker keeps failing, waitsForLoad stops the steps that are no repairs.
-func (js *Jobs) awaitsLoad(id int32) bool {
-	x := js.disks.byBroker[id]
-	return js.env.Image.Broker(id) != nil && x != nil && (x.failure == "" || !js.excused(id))
+// diskSpace decides whether a copy fits, and on which disk.
+type diskSpace struct {
+	env    *Env
+	disks  *diskReports
+	waits  *jobWaits
+	lanes  *lanes
+	steps  *jobSteps
+	active *activeSteps
+
+	// unseen has the logs that brokers have deleted for the job, perhaps a moment ago, and that no answer of theirs has shown.
+	// After a claim these are all that the job has ever deleted, so they may delay a start, but must not end a copy.
+	unseen map[int32][]deletedLogs
 }
 
 // LogDirsRead takes a broker's answer to DescribeLogDirs, from which the space on its disks and the states of its moves follow. A failure
@@ -30,8 +37,11 @@ func (js *Jobs) LogDirsRead(e api.LogDirsRead) {
 	if !js.disks.keepAnswer(e) {
 		return
 	}
-	js.disks.byBroker[e.Broker].behind = js.catchingUp(e.Broker, e.Load)
-	js.observeMoves(e.Broker, e.Load)
+	js.disks.noteCatchingUp(e.Broker, js.activeChangeOf)
+	if js.carriesOut() && len(js.run.moves.of[e.Broker]) > 0 {
+		js.run.refreshSteps()
+		js.run.moves.observeMoves(e.Broker, e.Load)
+	}
 }
 
 // LogDirFailed keeps steps from starting with the space that a broker has reported before one of its directories failed.
@@ -47,71 +57,70 @@ func (dr *diskReports) hasLostDir(a *activeChange) bool {
 	})
 }
 
-// catchingUp returns by how much each directory of a broker grows until its replicas are in sync and its future logs complete, without the
-// copies of the job. It is computed once for each answer, and reservedOn adds it. The future logs of the job's own moves have to count,
-// because diskMoves.reserved leaves them out.
-func (js *Jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
-	byDir := map[string]int64{}
-	for id, l := range load.Logs {
+// noteCatchingUp finds by how much each directory of a broker grows until its replicas are in sync and its future logs complete, without
+// the copies of the job. It is called once for each answer, and reservedOn adds the result. The future logs of the job's own moves have to
+// count, because reservedByActive leaves them out.
+func (dr *diskReports) noteCatchingUp(broker int32, activeChangeOf func(partition.ID) *activeChange) {
+	x, byDir := dr.byBroker[broker], map[string]int64{}
+	for id, l := range x.load.Logs {
 		if l.Future {
 			byDir[l.FutureDir] += max(l.Size-l.FutureSize, 0)
 		}
-		if l.Size >= l.Largest || js.run != nil && js.run.byID[id] != nil && !slices.Contains(js.run.byID[id].Before, broker) {
+		if l.Size >= l.Largest {
 			continue
 		}
-		if p := js.env.Image.Partition(id); p != nil && slices.Contains(p.Assignment.Replicas, broker) && !p.State.ISR.Has(broker) {
+		if a := activeChangeOf(id); a != nil && !slices.Contains(a.Before, broker) {
+			continue
+		}
+		if p := dr.env.Image.Partition(id); p != nil && slices.Contains(p.Assignment.Replicas, broker) && !p.State.ISR.Has(broker) {
 			byDir[l.Dir] += l.Largest - l.Size
 		}
 	}
+	x.behind = nil
 	for _, dir := range ordered.Keys(byDir) {
-		out = append(out, job.Reserved{Dir: dir, Bytes: byDir[dir]})
+		x.behind = append(x.behind, job.Reserved{Dir: dir, Bytes: byDir[dir]})
 	}
-	return out
 }
 
 // keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them, and the logs that it has
-// deleted, unless the next answer will show that they are missing. releaseChange calls it for each change that had started, also if that
-// was taken back.
-func (js *Jobs) keepSpace(a *activeChange) {
+// deleted, unless the next answer will show that they are missing. changeEnds.release calls it for each change that had started, also if
+// that was taken back.
+func (ds *diskSpace) keepSpace(a *activeChange) {
 	for _, c := range a.copies {
-		if x := js.disks.byBroker[c.broker]; x != nil && a.size > 0 {
-			x.arrived = append(x.arrived, arrivedCopy{a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size}, js.env.Now})
-		}
+		ds.disks.noteArrived(c.broker, a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size})
 	}
-	p := js.env.Image.Partition(a.ID())
+	p := ds.env.Image.Partition(a.ID())
 	for _, id := range a.Before {
-		if js.env.Image.Broker(id) != nil && p != nil && !slices.Contains(p.Assignment.Replicas, id) && !js.disks.hasShown(id, a.ID()) {
-			js.deletedUnseen(id, a.size)
+		if ds.env.Image.Broker(id) != nil && p != nil && !slices.Contains(p.Assignment.Replicas, id) && !ds.disks.hasShown(id, a.ID()) {
+			ds.deletedUnseen(id, a.size)
 		}
 	}
 }
 
 // deletedUnseen counts a deleted log that no answer has shown. Its directory is unknown, so it counts on each disk. At load, it is called
 // for each replica that the job has ever removed.
-func (js *Jobs) deletedUnseen(broker int32, bytes int64) {
-	until := js.env.Now + freedAfter
-	logs := slices.DeleteFunc(js.run.unseen[broker], func(d deletedLogs) bool { return d.until <= js.env.Now })
+func (ds *diskSpace) deletedUnseen(broker int32, bytes int64) {
+	until := ds.env.Now + freedAfter
+	logs := slices.DeleteFunc(ds.unseen[broker], func(d deletedLogs) bool { return d.until <= ds.env.Now })
 	if len(logs) == 0 || logs[len(logs)-1].until != until {
 		logs = append(logs, deletedLogs{until: until})
 	}
 	logs[len(logs)-1].Bytes += bytes
-	js.run.unseen[broker] = logs
+	ds.unseen[broker] = logs
 }
 
 // reservedOn returns the space on a broker that is taken, and that its last answer does not show. Copies count with their full size, from
 // the phase preparing on. It needs an answer from pollLoad. Only starts use it; tooFull does not. prepareMove relies on it to include the
 // move that asks.
-func (js *Jobs) reservedOn(broker int32) []job.Reserved {
-	x, r := js.disks.byBroker[broker], js.run
-	out := append(js.disks.undeleted(x.deleted), x.behind...)
+func (ds *diskSpace) reservedOn(broker int32) []job.Reserved {
+	x := ds.disks.byBroker[broker]
+	out := append(ds.disks.undeleted(x.deleted), x.behind...)
 	for _, c := range x.arrived {
 		out = append(out, x.notShown(c.id, c.Reserved))
 	}
-	for _, k := range js.kinds() {
-		out = append(out, k.reserved(broker)...)
-	}
+	out = append(out, ds.reservedByActive(broker)...)
 	if !x.load.ReportsFree {
-		out = append(out, js.disks.undeleted(r.unseen[broker])...)
+		out = append(out, ds.disks.undeleted(ds.unseen[broker])...)
 	}
 	return out
 }
@@ -124,22 +133,28 @@ func (x *brokerDisks) notShown(id partition.ID, whole job.Reserved) job.Reserved
 	return whole
 }
 
-// reserved returns the space that active copies will take on a broker beyond its last answer. It includes halted changes, unlike
-// countChange, because they continue without another check of the space.
-func (k reassignments) reserved(broker int32) (out []job.Reserved) {
-	for _, a := range k.run.changes {
+// reservedByActive returns the space that active steps will take on a broker beyond its last answer. It includes halted changes, unlike
+// countChange, because they continue without another check of the space. It leaves out the moves whose future logs an answer has shown,
+// because noteCatchingUp counts them. It has to include a move that is being prepared, because prepareMove adds no size of its own.
+func (ds *diskSpace) reservedByActive(broker int32) (out []job.Reserved) {
+	for _, a := range ds.active.changes {
 		for _, c := range a.copies {
 			if c.broker == broker {
-				out = append(out, k.disks.byBroker[broker].notShown(a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size}))
+				out = append(out, ds.disks.byBroker[broker].notShown(a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size}))
 			}
+		}
+	}
+	for _, a := range ds.active.moves {
+		if a.Move.Broker == broker && ds.steps.states[a.index] == job.StepWaiting {
+			out = append(out, job.Reserved{Dir: a.Move.To, Bytes: a.size})
 		}
 	}
 	return out
 }
 
 // tooFull reports whether the disk of a running copy has passed the limit. endIfDiskIsFull then takes the copy back. Reserved space does
-// not count, and nothing is taken back without a recent answer. run.unseen must not count either, because after a failover it has all logs
-// that the job has ever deleted. What counts here has to count in reservedOn, or the copy starts again at once.
+// not count, and nothing is taken back without a recent answer. diskSpace.unseen must not count either, because after a failover it has all
+// logs that the job has ever deleted. What counts here has to count in reservedOn, or the copy starts again at once.
 func (dr *diskReports) tooFull(c *activeCopy) bool {
 	l := dr.pollLoad(c.broker, sizesEvery)
 	return l != nil && c.dir != "" && l.TooFull(c.dir, dr.undeleted(dr.byBroker[c.broker].deleted))
@@ -148,17 +163,17 @@ func (dr *diskReports) tooFull(c *activeCopy) bool {
 // chooseDir finds the directory of a new replica, or returns why it fits nowhere. passed is what earlier steps need of the broker's space.
 // A broker would take the directory with the fewest logs, however full it is. It only sets c.dir and c.choosing, because hasOtherReceiver
 // also calls it for a change that does not start. startCopy sends the request.
-func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker {
-	l := js.disks.pollLoad(c.broker, sizesEvery)
+func (ds *diskSpace) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker {
+	l := ds.disks.pollLoad(c.broker, sizesEvery)
 	if l == nil {
 		return blockedForNow
 	}
-	x, wanted := js.disks.byBroker[c.broker], a.LogDir(c.broker)
+	x, wanted := ds.disks.byBroker[c.broker], a.LogDir(c.broker)
 	if wanted != "" && !l.HasDir(wanted) {
 		return blocker{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true, ""}
 	}
 	leftover, continues := l.Logs[a.ID()] // blockedByLogs lets no other log pass; the replica stays in its directory
-	refuses := js.env.Now < x.refusedUntil && !continues
+	refuses := ds.env.Now < x.refusedUntil && !continues
 	// A broker remembers an earlier choice, and tries no other directory if that one has failed. So even its last one has to be chosen.
 	c.choosing = (l.HasChoice() || l.HasFailedDir) && !refuses && !continues
 	if wanted != "" && refuses {
@@ -176,10 +191,10 @@ func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker 
 		}
 		return l.Fits(c.dir, max(a.size-leftover.Size, 0), reserved)
 	}
-	reserved := js.reservedOn(c.broker)
+	reserved := ds.reservedOn(c.broker)
 	switch {
 	case !fits(reserved):
-		return js.noSpace(&a.activeStep, c.broker, refuses && l.HasChoice())
+		return ds.noSpace(&a.activeStep, c.broker, refuses && l.HasChoice())
 	case passed > 0 && !fits(append(reserved, job.Reserved{Bytes: passed})):
 		return blockedForNow
 	}
@@ -189,48 +204,23 @@ func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker 
 // noSpace returns the blocker of a copy or move that does not fit. It needs an operator only when nothing has run for as long as freed
 // space takes. why is empty if another step has reported that in this round, and diskMoves.try relies on it. Steps overtake only after a
 // wait of the kind WaitSpace.
-func (js *Jobs) noSpace(a *activeStep, broker int32, refuses bool) blocker {
-	r := js.run
-	block := blocker{kind: job.WaitSpace, broker: broker, lasts: !r.mayFreeSpace() && js.env.Now-r.lanes.activeAt > freedAfter}
-	if r.hasReported(block.kind) {
+func (ds *diskSpace) noSpace(a *activeStep, broker int32, refuses bool) blocker {
+	block := blocker{kind: job.WaitSpace, broker: broker, lasts: !ds.active.mayFreeSpace() && ds.env.Now-ds.lanes.activeAt > freedAfter}
+	if ds.waits.hasReported(block.kind) {
 		return block // another step gives the text
 	}
 	block.why = fmt.Sprintf("has no disk that stays below %d %% with %s more", job.StartBelow, units.Size(a.size))
 	if refuses {
 		block.why = fmt.Sprintf("has a disk that would pass %d %% with %s more, and lets Baton choose none (%s)", job.StartBelow,
-			units.Size(a.size), js.disks.byBroker[broker].refusal)
+			units.Size(a.size), ds.disks.byBroker[broker].refusal)
 	}
 	return block
 }
 
-// sendDir sends AlterReplicaLogDirs before the replica exists. The broker remembers the directory, and prepare waits for DirChosen.
-func (js *Jobs) sendDir(a *activeChange, c *activeCopy) {
-	js.env.Plan.LogDirs = append(js.env.Plan.LogDirs, api.LogDirsRequest{Broker: *js.env.Image.Broker(c.broker), ID: a.ID(), Dir: c.dir})
-}
-
-// DirChosen follows an answer to AlterReplicaLogDirs, for a move or for a new replica. It lets a change go on. After an error the step
-// waits again, and for chooseAgainAfter new replicas have to fit on each disk of the broker. prepare waits without a limit, so each answer
-// that matches has to clear choosing or release the change.
+// DirChosen follows an answer to AlterReplicaLogDirs, for a move or for a new replica.
 func (js *Jobs) DirChosen(e api.DirChosen) {
-	if !js.carriesOut() {
-		return
-	}
-	js.moveAnswered(e)
-	if js.run.byID[e.ID] == nil {
-		return
-	}
-	a := js.run.byID[e.ID]
-	i := slices.IndexFunc(a.copies, func(c *activeCopy) bool { return c.choosing && c.broker == e.Broker && c.dir == e.Dir })
-	switch {
-	case i < 0:
-	case e.Err == "" || a.phase != preparing:
-		a.copies[i].choosing = false
-	default:
-		x := js.disks.byBroker[e.Broker]
-		if x.refusal != e.Err {
-			js.note("job %s: broker %d chooses the log directories of its new replicas itself: %s", js.job.Command, e.Broker, e.Err)
-		}
-		x.refusal, x.refusedUntil = e.Err, js.env.Now+chooseAgainAfter
-		js.releaseChange(a)
+	if js.carriesOut() {
+		js.run.moves.moveAnswered(e)
+		js.run.starts.dirChosen(e)
 	}
 }

@@ -30,21 +30,37 @@ const (
 	heldUpAfter api.Millis = 60_000
 )
 
+// endRules says why a running change has to end early.
+type endRules struct {
+	env        *Env
+	job        *storedJob
+	disks      *diskReports
+	throttles  *jobThrottles
+	conditions *conditions
+	lanes      *lanes
+	steps      *jobSteps
+	active     *activeSteps
+	pace       *jobPace
+	space      *diskSpace
+	throttling *throttleRules
+	blockers   *changeBlockers
+}
+
 // reasonsToEnd are the rules that end a running change early. The first one that returns a text applies. The text continues a sentence
 // after "because", and the order only decides which one the operator reads.
-var reasonsToEnd = [...]func(*Jobs, runningChange) string{
+var reasonsToEnd = [...]func(*endRules, runningChange) string{
 	// The change is not wanted any more.
-	(*Jobs).endIfCancelled,
-	(*Jobs).endIfHandedBack,
-	(*Jobs).endIfReplaced,  // the job that started it was replaced by a repair, which does not need its copy
-	(*Jobs).endIfForbidden, // it could not start now, and its end or its copy would do harm
+	(*endRules).endIfCancelled,
+	(*endRules).endIfHandedBack,
+	(*endRules).endIfReplaced,  // the job that started it was replaced by a repair, which does not need its copy
+	(*endRules).endIfForbidden, // it could not start now, and its end or its copy would do harm
 	// Its copy is complete, but its target is not.
-	(*Jobs).endIfCopied,
+	(*endRules).endIfCopied,
 	// Its copy must not go on, or cannot.
-	(*Jobs).endIfDiskIsFull,
-	(*Jobs).endIfOthersAreSlowed,
-	(*Jobs).endIfReceiverIsLost,
-	(*Jobs).endIfIdle,
+	(*endRules).endIfDiskIsFull,
+	(*endRules).endIfOthersAreSlowed,
+	(*endRules).endIfReceiverIsLost,
+	(*endRules).endIfIdle,
 }
 
 // runningChange is a change, with its partition as it is now.
@@ -57,10 +73,10 @@ type runningChange struct {
 
 // asRunning pairs a change with the present condition of its partition. It does not wait for min.insync.replicas, which is 0 in the
 // condition while it is unknown.
-func (js *Jobs) asRunning(a *activeChange, p *cluster.Partition) runningChange {
-	cond, _ := js.conditionOf(a.Step, p)
-	cond.Unsteady = cond.InSync.Filter(js.isUnsteady)
-	return runningChange{a, &js.run.steps[a.index], p, cond}
+func (er *endRules) asRunning(a *activeChange, p *cluster.Partition) runningChange {
+	cond, _ := er.conditions.conditionOf(a.Step, p)
+	cond.Unsteady = cond.InSync.Filter(er.steps.isUnsteady)
+	return runningChange{a, &er.steps.all[a.index], p, cond}
 }
 
 // ending returns the assignment with which the change would end now, or nil.
@@ -78,25 +94,22 @@ func (x runningChange) unfinished(holds func(*activeCopy) bool) *activeCopy {
 }
 
 // reasonToEnd returns why a change has to end now, or "". A partition without a leader can lose no replica, so its change goes on.
-func (js *Jobs) reasonToEnd(x runningChange) string {
+func (er *endRules) reasonToEnd(x runningChange) string {
 	if x.cond.Leader == isr.NoLeader {
 		return ""
 	}
 	for _, rule := range &reasonsToEnd {
-		if why := rule(js, x); why != "" {
+		if why := rule(er, x); why != "" {
 			return why
 		}
 	}
 	return ""
 }
 
-// endsAllSteps reports whether the job is being cancelled or handed back. mayStart is false then, and moves between disks are given up.
-func (js *Jobs) endsAllSteps() bool { return js.job.State == job.Cancelling || js.job.TakeBack }
-
 // endIfCancelled ends the changes of a cancelled job, and those whose cancellation an earlier job has stored. mayLeave limits how long the
 // job waits for this end.
-func (js *Jobs) endIfCancelled(x runningChange) string {
-	if js.job.State == job.Cancelling || x.Cancelled {
+func (er *endRules) endIfCancelled(x runningChange) string {
+	if er.job.State == job.Cancelling || x.Cancelled {
 		return "the job is cancelled"
 	}
 	return ""
@@ -104,14 +117,14 @@ func (js *Jobs) endIfCancelled(x runningChange) string {
 
 // endIfHandedBack ends each change when the role is handed back. The job stays paused, so its steps start again when an operator resumes it
 // under a Baton. It must spare no change, because the hand-back waits for each one that could end.
-func (js *Jobs) endIfHandedBack(runningChange) string {
-	if js.job.TakeBack {
+func (er *endRules) endIfHandedBack(runningChange) string {
+	if er.job.TakeBack {
 		return "the controller role is handed back"
 	}
 	return ""
 }
 
-func (js *Jobs) endIfReplaced(x runningChange) string {
+func (er *endRules) endIfReplaced(x runningChange) string {
 	if x.isUnneeded(x.step) {
 		return "a repair has replaced its job"
 	}
@@ -125,11 +138,11 @@ func (a *activeChange) isUnneeded(step *job.Step) bool {
 }
 
 // endIfForbidden has the obstacles of blockedByPartition that do harm while a change runs. A replica that lags is left to endIfCopied.
-func (js *Jobs) endIfForbidden(x runningChange) string {
+func (er *endRules) endIfForbidden(x runningChange) string {
 	switch obstacle, _ := x.Obstacle(x.cond); {
 	case obstacle == job.BelowMinISR:
 		return fmt.Sprintf("min.insync.replicas is %d now", x.cond.MinISR)
-	case obstacle == job.WriteStop && !x.cond.MinISRUnreadable && js.knowsRelease(x.cond.Leader): // a copy is deleted only on proof
+	case obstacle == job.WriteStop && !x.cond.MinISRUnreadable && er.conditions.knowsRelease(x.cond.Leader): // a copy is deleted only on proof
 		return fmt.Sprintf("its copy stops writes with acks=all, since min.insync.replicas is %d", x.cond.MinISR)
 	case obstacle == job.LastComplete:
 		return "the replicas that stay lack the oldest records"
@@ -139,7 +152,7 @@ func (js *Jobs) endIfForbidden(x runningChange) string {
 
 // endIfCopied ends a change that would otherwise wait for a replica that stays, although its copy is complete. That replica may never
 // return.
-func (js *Jobs) endIfCopied(x runningChange) string {
+func (er *endRules) endIfCopied(x runningChange) string {
 	if _, waits := x.awaitedReplica(); x.Copied(x.cond.InSync) && !x.Arrived(x.cond.InSync) && !waits {
 		return "a replica that stays is not in sync"
 	}
@@ -163,8 +176,8 @@ func (x runningChange) awaitedReplica() (broker int32, waits bool) {
 
 // endIfDiskIsFull ends a change whose unfinished copy is on a disk above job.TakeBackAbove. It does not start again, because the limit of
 // chooseDir is lower.
-func (js *Jobs) endIfDiskIsFull(x runningChange) string {
-	if c := x.unfinished(js.disks.tooFull); c != nil {
+func (er *endRules) endIfDiskIsFull(x runningChange) string {
+	if c := x.unfinished(er.disks.tooFull); c != nil {
 		return fmt.Sprintf("a disk of broker %d is more than %d %% full", c.broker, job.TakeBackAbove)
 	}
 	return ""
@@ -172,24 +185,24 @@ func (js *Jobs) endIfDiskIsFull(x runningChange) string {
 
 // endIfOthersAreSlowed ends a change whose rate also slows a topic that another tool has listed. A repair goes on, and loses its throttle
 // instead (nextRate); any other copy that it spared would do so too. blockedByThrottles keeps the change from starting again.
-func (js *Jobs) endIfOthersAreSlowed(x runningChange) string {
-	c := x.unfinished(func(c *activeCopy) bool { return js.throttles.withdrawsRate(c.broker) })
-	if c != nil && !x.repair && js.throttled(x.activeChange) {
-		return fmt.Sprintf("its rate on broker %d slows topic %s, which another tool has listed", c.broker, js.throttles.slowedOn(c.broker))
+func (er *endRules) endIfOthersAreSlowed(x runningChange) string {
+	c := x.unfinished(func(c *activeCopy) bool { return er.throttles.withdrawsRate(c.broker) })
+	if c != nil && !x.repair && er.throttling.throttled(x.activeChange) {
+		return fmt.Sprintf("its rate on broker %d slows topic %s, which another tool has listed", c.broker, er.throttles.slowedOn(c.broker))
 	}
 	return ""
 }
 
 // endIfReceiverIsLost ends a change whose receiver can never finish its copy. One that is only offline is left to endIfIdle.
 // blockedByReceiver blocks each case, and a step that needs a forgotten broker is then skipped.
-func (js *Jobs) endIfReceiverIsLost(x runningChange) string {
-	if c := x.unfinished(func(c *activeCopy) bool { return js.env.UnknownLogs.Rejects(c.broker, x.ID()) }); c != nil {
+func (er *endRules) endIfReceiverIsLost(x runningChange) string {
+	if c := x.unfinished(func(c *activeCopy) bool { return er.env.UnknownLogs.Rejects(c.broker, x.ID()) }); c != nil {
 		return fmt.Sprintf("broker %d has a log of it with another topic id", c.broker)
 	}
 	if c := x.unfinished(func(c *activeCopy) bool { return slices.Contains(x.p.FailedDirBrokers(), c.broker) }); c != nil {
 		return fmt.Sprintf("the log directory of its copy on broker %d has failed", c.broker)
 	}
-	if c := x.unfinished(func(c *activeCopy) bool { return js.neverReturns(c.broker) }); c != nil {
+	if c := x.unfinished(func(c *activeCopy) bool { return er.env.neverReturns(c.broker) }); c != nil {
 		return fmt.Sprintf("broker %d is forgotten", c.broker)
 	}
 	return ""
@@ -197,18 +210,18 @@ func (js *Jobs) endIfReceiverIsLost(x runningChange) string {
 
 // endIfIdle limits the wait for a copy, while its partition has a leader. It covers receivers that are offline or hang alike.
 // measure keeps grownAt, and postponeIdleCopies blocks the next start, but only of a copy that has been idle for heldUpAfter.
-func (js *Jobs) endIfIdle(x runningChange) string {
-	if js.env.Now-x.grownAt < heldUpAfter || x.Copied(x.cond.InSync) {
+func (er *endRules) endIfIdle(x runningChange) string {
+	if er.env.Now-x.grownAt < heldUpAfter || x.Copied(x.cond.InSync) {
 		return ""
 	}
 	limit, since := giveUpAfter, "15 minutes"
 	// A broker that has just returned gets its minute again.
-	hadItsTime := func(c *activeCopy) bool { return x.cond.Offline.Has(c.broker) || js.env.Now-c.offlineAt >= heldUpAfter }
-	if x.repair && x.unfinished(hadItsTime) != nil && js.hasOtherReceiver(x) {
+	hadItsTime := func(c *activeCopy) bool { return x.cond.Offline.Has(c.broker) || er.env.Now-c.offlineAt >= heldUpAfter }
+	if x.repair && x.unfinished(hadItsTime) != nil && er.hasOtherReceiver(x) {
 		limit, since = heldUpAfter, "a minute"
 	}
 	switch c := x.unfinished(func(*activeCopy) bool { return true }); {
-	case js.env.Now-x.grownAt < limit:
+	case er.env.Now-x.grownAt < limit:
 		return ""
 	case x.cond.Offline.Has(c.broker):
 		return fmt.Sprintf("broker %d is offline, and its copy has not grown for %s", c.broker, since)
@@ -219,25 +232,19 @@ func (js *Jobs) endIfIdle(x runningChange) string {
 
 // hasOtherReceiver reports whether the step could start another copy that restores redundancy, apart from the limits. It starts and
 // reserves nothing. The other change is not measured, and its repair is unset. Without lanes, chooseDir must not be called (noSpace).
-func (js *Jobs) hasOtherReceiver(x runningChange) bool {
-	if !js.mayStart(aRepair) || js.run.lanes == nil {
+func (er *endRules) hasOtherReceiver(x runningChange) bool {
+	if !er.pace.mayStart(aRepair) || !er.lanes.exist() {
 		return false
 	}
 	return slices.ContainsFunc(x.step.Changes(x.Before, x.cond), func(change *job.Step) bool {
-		other := js.newChange(x.index, change, change.Receivers())
+		other := er.active.newChange(x.index, change, change.Receivers())
 		return !slices.Equal(change.Receivers(), x.Receivers()) && len(other.copies) > 0 && change.Repairs(x.cond) &&
-			!js.blockedByReceiver(other, x.p).blocks() && !js.chooseDir(other, other.copies[0], 0).blocks()
+			!er.blockers.blockedByReceiver(other, x.p).blocks() && !er.space.chooseDir(other, other.copies[0], 0).blocks()
 	})
-}
-
-// knowsRelease reports whether a channel to a broker has been up under this claim. Until then, StrictMinISR of its partitions is a guess.
-func (js *Jobs) knowsRelease(broker int32) bool {
-	_, connected := js.strict[broker]
-	return connected
 }
 
 // neverReturns reports whether an operator has forgotten a broker that is offline. The waiting steps and the moves that need it are
 // skipped.
-func (js *Jobs) neverReturns(broker int32) bool {
-	return js.env.Image.Forgotten(broker) && js.env.Image.Broker(broker) == nil
+func (env *Env) neverReturns(broker int32) bool {
+	return env.Image.Forgotten(broker) && env.Image.Broker(broker) == nil
 }

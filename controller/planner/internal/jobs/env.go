@@ -2,7 +2,7 @@
 // gets, and when it ends. A step is one or more ordinary reassignments, or a move between the disks of a broker. Package job has a job's
 // data, and the rules that proposals share with it.
 //
-// Begin with jobs.go, then follow a step through phases.go, order.go, starts.go, changes.go and ends.go.
+// Begin with jobs.go and the list of parts in run.go, then follow a step through phases.go, order.go, starts.go, changes.go and ends.go.
 //
 // # How a job moves a replica
 //
@@ -24,6 +24,9 @@
 package jobs
 
 import (
+	"fmt"
+
+	"baton/controller/api"
 	"baton/controller/planner/internal/elections"
 	"baton/controller/planner/internal/kernel"
 	"baton/controller/planner/internal/reassign"
@@ -45,3 +48,7 @@ type base struct {
 
 // Reset prepares an area that is zero: before a claim, and when the role is lost.
 func (b *base) Reset(env *Env) { b.env = env }
+
+func (env *Env) note(format string, args ...any) {
+	env.Note(api.Note{Kind: api.NoteJob, Broker: -1, Text: fmt.Sprintf(format, args...)})
+}

@@ -24,49 +24,56 @@ const (
 // jobLeaders is the finished steps whose preferred leader has yet to be elected. A reassignment keeps its leader if it can, and the auto
 // leader rebalance ignores small imbalances.
 type jobLeaders struct {
+	env   *Env
+	job   *storedJob
+	steps *jobSteps
+
 	queue    []*job.Step
 	electing int
 	pace     rate.Limiter[api.Millis]
+	dropped  bool
 }
 
-func (l *jobLeaders) pending() int { return len(l.queue) + l.electing }
+// drop is called when the run is given up. The elections that end later get no remark.
+func (jl *jobLeaders) drop() { jl.dropped = true }
+
+func (jl *jobLeaders) pending() int { return len(jl.queue) + jl.electing }
 
 // add is called when a reassignment's step becomes done, and at load for those that are. electLeaders checks everything again.
-func (l *jobLeaders) add(s *job.Step, p *cluster.Partition) {
+func (jl *jobLeaders) add(s *job.Step, p *cluster.Partition) {
 	if p.State.Leader != s.After[0] {
-		l.queue = append(l.queue, s)
+		jl.queue = append(jl.queue, s)
 	}
 }
 
 // electLeaders starts the next elections. One that is impossible or fails is reported, and the job goes on. Neither is tried again. Only a
 // hand-back stops them; a pause, trouble or a cancellation, whose end waits for them, does not.
-func (js *Jobs) electLeaders() {
-	r := js.run
-	if js.job.TakeBack && js.job.State == job.Paused {
+func (jl *jobLeaders) electLeaders() {
+	if jl.job.TakeBack && jl.job.State == job.Paused {
 		return
 	}
 	var steps []*job.Step
 	var ids []partition.ID
-	for l := &r.leaders; len(l.queue) > 0 && l.pace.Allows(js.env.Now, jobLeadersPerSecond); l.queue = l.queue[1:] {
-		s := l.queue[0]
-		if p := js.ledByOther(s); p == nil {
+	for ; len(jl.queue) > 0 && jl.pace.Allows(jl.env.Now, jobLeadersPerSecond); jl.queue = jl.queue[1:] {
+		s := jl.queue[0]
+		if p := jl.ledByOther(s); p == nil {
 			continue
-		} else if why := js.whyNotElected(s, p); why != "" {
-			js.remark(s, "is done, but its preferred leader is not elected: %s", why)
+		} else if why := jl.whyNotElected(s, p); why != "" {
+			jl.steps.remark(s, "is done, but its preferred leader is not elected: %s", why)
 			continue
 		}
-		l.pace.Take()
+		jl.pace.Take()
 		steps, ids = append(steps, s), append(ids, s.ID())
 	}
 	if len(ids) == 0 {
 		return
 	}
-	r.leaders.electing += len(ids)
-	js.env.LeaderElections.ElectPreferred(ids, js.asked(), func() {
-		r.leaders.electing -= len(ids)
+	jl.electing += len(ids)
+	jl.env.LeaderElections.ElectPreferred(ids, jl.job.asked(), func() {
+		jl.electing -= len(ids)
 		for _, s := range steps {
-			if js.run == r && js.ledByOther(s) != nil {
-				js.remark(s, "is done, but the election of its preferred leader, broker %d, has failed", s.After[0])
+			if !jl.dropped && jl.ledByOther(s) != nil {
+				jl.steps.remark(s, "is done, but the election of its preferred leader, broker %d, has failed", s.After[0])
 			}
 		}
 	})
@@ -74,8 +81,8 @@ func (js *Jobs) electLeaders() {
 
 // ledByOther returns the partition of a finished step if it still has these replicas, and the first one does not lead it. It is asked
 // before an election, and afterwards to see whether that has failed.
-func (js *Jobs) ledByOther(s *job.Step) *cluster.Partition {
-	if state, p := js.stateOf(s); state == job.StepDone && p.State.Leader != s.After[0] {
+func (jl *jobLeaders) ledByOther(s *job.Step) *cluster.Partition {
+	if state, p := jl.steps.stateOf(s); state == job.StepDone && p.State.Leader != s.After[0] {
 		return p
 	}
 	return nil
@@ -83,9 +90,9 @@ func (js *Jobs) ledByOther(s *job.Step) *cluster.Partition {
 
 // whyNotElected returns why the preferred leader cannot be elected, or "". At load, such a step is not queued, and so gets no remark.
 // electLeaders does not try again, so even a reason that passes in a moment costs the election.
-func (js *Jobs) whyNotElected(s *job.Step, p *cluster.Partition) string {
+func (jl *jobLeaders) whyNotElected(s *job.Step, p *cluster.Partition) string {
 	b := s.After[0]
-	if why := js.env.Image.BrokerState(b).WhyNot(brokerstate.GetLeaders); why != "" {
+	if why := jl.env.Image.BrokerState(b).WhyNot(brokerstate.GetLeaders); why != "" {
 		return fmt.Sprintf("broker %d %s", b, why)
 	}
 	if !p.State.ISR.Has(b) {

@@ -27,6 +27,22 @@ const (
 	smallShare int64      = 10
 )
 
+// jobLimits counts what the active steps use, and says whether there is room for another one.
+type jobLimits struct {
+	env       *Env
+	job       *storedJob
+	throttles *jobThrottles
+	active    *activeSteps
+	pace      *jobPace
+
+	copies  copyCounts  // of the active steps that are not halted, as of countCopies and the starts since
+	repairs copyCounts  // of those that restore redundancy
+	passed  passedSteps // in the current round
+	// smallBytes is by how much the small copies to each receiver were ahead of its rate at paidAt.
+	smallBytes map[int32]int64
+	paidAt     api.Millis
+}
+
 // copyCounts is what the active steps use of the limits.
 type copyCounts struct {
 	to, from     map[int32]int   // large copies; to blockedByBudget and smallRate, a receiver with any uses its whole rate
@@ -46,43 +62,42 @@ func (n *copyCounts) reset() {
 
 // countCopies counts what the active steps use of the limits, anew in each round. The lowest rates follow from the traffic that it adds up
 // (rateOf, moveRate).
-func (js *Jobs) countCopies() {
-	r := js.run
-	r.copies.reset()
-	r.repairs.reset()
-	for _, k := range js.kinds() {
-		k.count()
+func (lm *jobLimits) countCopies() {
+	lm.copies.reset()
+	lm.repairs.reset()
+	for _, a := range lm.active.changes {
+		lm.countChange(a)
 	}
-	js.payForSmallCopies(&r.copies)
+	for _, a := range lm.active.moves {
+		lm.countMove(a)
+	}
+	lm.payForSmallCopies()
 }
 
-func (k reassignments) count() {
-	for _, a := range k.run.changes {
-		k.countChange(a)
-	}
-}
+// countMove adds a move to the counts of the limits, even that of an offline broker, which continues it when it returns.
+func (lm *jobLimits) countMove(a *activeMove) { lm.copies.addMove(a) }
 
 // countChange adds a change to the counts of the limits, unless it is halted, so that an offline broker holds up no other step. A repair is
 // in both counts, and gives its receiver the full rate. The traffic of a halted change does not raise its receiver's lowest rate (rateOf).
-func (js *Jobs) countChange(a *activeChange) {
+func (lm *jobLimits) countChange(a *activeChange) {
 	if a.halted {
 		return
 	}
-	js.run.copies.add(a)
+	lm.copies.add(a)
 	if a.repair {
-		js.run.repairs.add(a)
+		lm.repairs.add(a)
 		for _, c := range a.copies {
-			js.giveFullRate(c.broker)
+			lm.pace.giveFullRate(c.broker)
 		}
 	}
 }
 
 // countsFor returns the counts that limit a repair, or another step.
-func (r *jobRun) countsFor(repair bool) *copyCounts {
+func (lm *jobLimits) countsFor(repair bool) *copyCounts {
 	if repair {
-		return &r.repairs
+		return &lm.repairs
 	}
-	return &r.copies
+	return &lm.copies
 }
 
 // add counts a change; allow has the same three cases. A copy that counts as small only to save notifications still loads its leader.
@@ -133,9 +148,9 @@ func (n *copyCounts) allowMove(broker int32, large bool) bool {
 // hasRoom reports whether a step of a lane may start beside the active ones. The steps of other lanes are not tried, and so not reported. A
 // lane knows neither the leader nor the present size. startSteps runs internalLane by itself. It must not be stricter than allow, and a
 // limit that is only raised here starts nothing more.
-func (js *Jobs) hasRoom(l laneKey) bool {
-	switch n := js.run.countsFor(l.isRepair()); {
-	case l == internalLane || !js.mayStart(l.isRepair()):
+func (lm *jobLimits) hasRoom(l laneKey) bool {
+	switch n := lm.countsFor(l.isRepair()); {
+	case l == internalLane || !lm.pace.mayStart(l.isRepair()):
 		return false
 	case l.moves:
 		return n.allowMove(l.receiver, l.large)
@@ -151,17 +166,17 @@ func (js *Jobs) hasRoom(l laneKey) bool {
 // blockedByRate returns why a receiver's rate has no room for a copy. A copy has to catch up with the traffic of its partition, so traffic
 // may take only half of the rate. Only tryCopies asks, before the start. leavesRoom and moveBlockedBy repeat that half, and proposals have
 // a rule of their own for it (analysis/balance/leftout.go).
-func (js *Jobs) blockedByRate(a *activeChange, broker int32) blocker {
-	n, rate := &js.run.copies, js.paceFor(a.repair).RateFor(0)
+func (lm *jobLimits) blockedByRate(a *activeChange, broker int32) blocker {
+	n, rate := &lm.copies, lm.pace.paceFor(a.repair).RateFor(0)
 	switch {
-	case js.job.KeepThrottles && (a.large || js.throttles.configs().CopyRate(a.ID(), a.sender, broker) > 0):
+	case lm.job.KeepThrottles && (a.large || lm.throttles.configs().CopyRate(a.ID(), a.sender, broker) > 0):
 	case !a.large:
-		if js.run.pace.smallBytes[broker] > smallRate(rate, n.to[broker])*int64(smallAhead/1000) {
+		if lm.smallBytes[broker] > smallRate(rate, n.to[broker])*int64(smallAhead/1000) {
 			return blockedForNow
 		}
-	case a.traffic > js.job.Rate/2 && (!a.repair || a.traffic >= js.job.Rate): // a repair starts if it can catch up at all
+	case a.traffic > lm.job.Rate/2 && (!a.repair || a.traffic >= lm.job.Rate): // a repair starts if it can catch up at all
 		return a.blockedByTraffic()
-	case js.run.repairs.to[broker] > 0 && js.throttles.withdrawsRate(broker): // without a rate, it copies one replica at a time
+	case lm.repairs.to[broker] > 0 && lm.throttles.withdrawsRate(broker): // without a rate, it copies one replica at a time
 		return blockedForNow
 	case n.to[broker] > 0 && n.traffic[broker]+a.traffic > rate/2:
 		return blockedForNow
@@ -182,16 +197,24 @@ func smallRate(rate int64, largeCopies int) int64 {
 	return rate
 }
 
-// payForSmallCopies subtracts from the small copies of each receiver what its rate has allowed since the last call. startCopy adds their
-// sizes. blockedByRate and blockedByBudget hold back a receiver that is ahead.
-func (js *Jobs) payForSmallCopies(n *copyCounts) {
-	pace := &js.run.pace
-	for b := range pace.smallBytes {
-		rate := smallRate(js.paceOf(b).RateFor(0), n.to[b])
-		pace.smallBytes[b] -= max(rate/1000, 1) * int64(js.env.Now-pace.paidAt)
-		if pace.smallBytes[b] <= 0 {
-			delete(pace.smallBytes, b)
+// chargeSmallCopy puts a receiver ahead of its rate by the size of a small copy that starts.
+func (lm *jobLimits) chargeSmallCopy(receiver int32, size int64) { lm.smallBytes[receiver] += size }
+
+// payForSmallCopies subtracts from the small copies of each receiver what its rate has allowed since the last call. chargeSmallCopy
+// adds their sizes. blockedByRate and blockedByBudget hold back a receiver that is ahead.
+func (lm *jobLimits) payForSmallCopies() {
+	for b := range lm.smallBytes {
+		rate := smallRate(lm.pace.paceOf(b).RateFor(0), lm.copies.to[b])
+		lm.smallBytes[b] -= max(rate/1000, 1) * int64(lm.env.Now-lm.paidAt)
+		if lm.smallBytes[b] <= 0 {
+			delete(lm.smallBytes, b)
 		}
 	}
-	pace.paidAt = js.env.Now
+	lm.paidAt = lm.env.Now
+}
+
+// rateOf returns the rate that a receiver should have. wantThrottles has it written, and the progress shows it. It is never 0, so that
+// copies end even if no Baton is left. Above the job's rate, no throttled copy would start (isInForce).
+func (lm *jobLimits) rateOf(receiver int32) int64 {
+	return lm.pace.paceOf(receiver).RateFor(lm.copies.traffic[receiver])
 }

@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	"baton/cluster"
 	"baton/cluster/job"
 	"baton/controller/api"
 	"baton/internal/ordered"
 )
 
 // This file decides which waiting steps a round tries, and in which order. orderSteps runs early in the round. startSteps later takes the
-// steps from lanes.next, and checks each one itself, so a lane never permits a start. The lanes are nil until the job first runs under this
-// claim.
+// steps from lanes.next, and checks each one itself, so a lane never permits a start. There are no lanes until the job first runs under
+// this claim.
 
 const (
 	// A round looks at the first laneFront waiting steps of each lane that has room. If none of these starts, it also looks at laneSearch of
@@ -35,9 +34,7 @@ type lanes struct {
 	of              [][]*lane // by the index of the step: one for each receiver that is left; none if it is final
 	repairs, others int       // steps
 
-	full     map[int32]*job.Load // the brokers that lose replicas and had a full disk at the beginning
-	cursor   int                 // the step that is ranked next
-	rankedAt api.Millis          // when a round last had all settings for its ranking
+	full map[int32]*job.Load // the brokers that lose replicas and had a full disk at the beginning
 
 	// overtake: steps may take the space that an earlier one waits for, because nothing has run for as long as freed space takes.
 	overtake bool
@@ -74,65 +71,80 @@ type laneStep struct {
 	first bool // it is at the front of its lane
 }
 
+func (c laneStep) noteStarted() { c.lane.stalled = c.lane.stalled && !c.first }
+
+// stepPicker ranks the waiting steps, and has the first ones tried.
+type stepPicker struct {
+	env        *Env
+	job        *storedJob
+	hold       *jobHold
+	disks      *diskReports
+	conditions *conditions
+	waits      *jobWaits
+	lanes      *lanes
+	heldUp     *heldUpSteps
+	steps      *jobSteps
+	active     *activeSteps
+	pace       *jobPace
+	limits     *jobLimits
+	leaders    *jobLeaders
+
+	starters [2]starter // by job.Kind
+	cursor   int        // the step that is ranked next
+	rankedAt api.Millis // when a round last had all settings for its ranking
+}
+
 // orderSteps puts the steps into their lanes, and reports whether steps may start in that order. Each failure changes which partitions are
 // in danger, so the steps are ranked again and again while replicas are offline. If it reports false, the round starts nothing, not even a
 // repair, but active steps go on.
-func (js *Jobs) orderSteps() bool {
-	r, n := js.run, len(js.job.Steps)
+func (sp *stepPicker) orderSteps() bool {
+	n := len(sp.job.Steps)
 	switch {
-	case r.lanes == nil:
-		if js.job.State != job.Running || !js.makeLanes() {
+	case !sp.lanes.exist():
+		if sp.job.State != job.Running || !sp.makeLanes() {
 			return false
 		}
-	case r.lanes.repairs > 0 || js.hasOfflineReplicas():
+	case sp.lanes.repairs > 0 || sp.conditions.hasOfflineReplicas():
 		n = min(n, maxRanked)
 	default:
 		n = 0
 	}
-	ls, hasSettings := r.lanes, true
+	hasSettings := true
 	for range n {
-		if !r.final(ls.cursor) {
-			hasSettings = js.rank(ls.cursor) && hasSettings
+		if !sp.steps.final(sp.cursor) {
+			hasSettings = sp.rank(sp.cursor) && hasSettings
 		}
-		ls.cursor = (ls.cursor + 1) % len(js.job.Steps)
+		sp.cursor = (sp.cursor + 1) % len(sp.job.Steps)
 	}
 	if hasSettings {
-		ls.rankedAt = js.env.Now
+		sp.rankedAt = sp.env.Now
 	}
-	return hasSettings || js.env.Now-ls.rankedAt >= settingsWait
-}
-
-// hasOfflineReplicas reports whether any replica may count as offline, so that the steps have to be ranked again. It has to cover each case
-// of isOffline, by which they are ranked.
-func (js *Jobs) hasOfflineReplicas() bool {
-	im := js.env.Image
-	return js.job.Automatic() || im.FailedDirs().Len() > 0 || len(im.OfflineHosts()) > 0 ||
-		slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool { return im.Suspected(b.ID) })
+	return hasSettings || sp.env.Now-sp.rankedAt >= settingsWait
 }
 
 // makeLanes creates the empty lanes, and notes which of the brokers that lose replicas have a full disk. It reports false while it waits
 // for their sizes. It succeeds once for each run, so a disk that fills later makes no step more urgent.
-func (js *Jobs) makeLanes() bool {
-	r, full, answered := js.run, map[int32]*job.Load{}, true
-	for _, b := range ordered.Keys(r.gives) {
-		if l := js.disks.pollLoad(b, idleSizesEvery); l == nil {
-			answered = answered && !js.disks.isAsked(b)
+func (sp *stepPicker) makeLanes() bool {
+	full, answered := map[int32]*job.Load{}, true
+	for _, b := range ordered.Keys(sp.steps.gives) {
+		if l := sp.disks.pollLoad(b, idleSizesEvery); l == nil {
+			answered = answered && !sp.disks.isAsked(b)
 		} else if !l.Fits("", 0, nil) {
 			full[b] = l
 		}
 	}
 	if answered {
-		r.lanes = &lanes{byKey: map[laneKey]*lane{}, of: make([][]*lane, len(r.states)), full: full, rankedAt: js.env.Now,
-			activeAt: js.env.Now}
+		sp.lanes.create(len(sp.steps.states), full, sp.env.Now)
+		sp.rankedAt = sp.env.Now
 	}
 	return answered
 }
 
-// rank puts a step into its lanes, and reports whether the settings of its topic were known. The step must not be final. setPlaced calls
+// rank puts a step into its lanes, and reports whether the settings of its topic were known. The step must not be final. notePlaced calls
 // it, too, when one of its receivers is done.
-func (js *Jobs) rank(i int) (hasSettings bool) {
-	ls := js.run.lanes
-	keys, hasSettings := js.kindOf(i).lanes(i)
+func (sp *stepPicker) rank(i int) (hasSettings bool) {
+	ls := sp.lanes
+	keys, hasSettings := sp.starterOf(i).laneKeys(i)
 	if !slices.EqualFunc(ls.of[i], keys, func(l *lane, key laneKey) bool { return l.laneKey == key }) {
 		ls.remove(i)
 		ls.add(i, keys)
@@ -140,35 +152,57 @@ func (js *Jobs) rank(i int) (hasSettings bool) {
 	return hasSettings
 }
 
-// lanes finds the urgency of a step, and puts it into the lane of each receiver that is left, so that none of its copies waits for another
-// receiver. The exception is internalLane. It returns at least one key, and all have the same urgency. job.Step.Urgency has the order of
-// repairs. Any urgency below job.RelievesDisk counts as a repair. Steps of different urgencies lose the job's order, which may be the only
-// one that fits the disks.
-func (k reassignments) lanes(i int) (keys []laneKey, hasSettings bool) {
-	key, hasSettings := laneKey{urgency: job.Ordinary, receiver: -1}, true
-	s, p := k.restOf(i)
-	s = k.run.steps[i].From(s.Before) // restOf has only the running change, which may be taken back, so all that is left is ranked
-	if p != nil && slices.ContainsFunc(s.Before, func(b int32) bool { return k.isOffline(p, b) }) {
-		var c job.Condition
-		c, hasSettings = k.conditionOf(s, p) // it may request the topic's settings
-		key.urgency = s.Urgency(c)
+func (sp *stepPicker) starterOf(i int) starter { return sp.starters[sp.steps.all[i].Kind()] }
+
+// startSteps activates the next steps that can start. It tries steps of both kinds. A step of internalLane starts only if no other one runs
+// or waits for its turn, apart from steps of other topics that wait for a broker. Only a step that is tried reports its wait and updates
+// heldUpSteps, so an early return also ends these waits.
+func (sp *stepPicker) startSteps() {
+	if sp.steps.counts.Waiting == 0 || sp.leaders.pending() >= maxLeadersBehind || sp.hold.isHeld() {
+		return
 	}
-	for _, b := range s.Removed() {
-		if l := k.run.lanes.full[b]; l != nil && !l.Fits(l.Logs[s.ID()].Dir, 0, nil) {
-			key.urgency = min(key.urgency, job.RelievesDisk)
+	sp.limits.passed.reset()
+	soon := false
+	try := func(c laneStep) {
+		sp.limits.passed.reach(c.lane.urgency)
+		block := sp.starterOf(c.index).try(c.index)
+		sp.heldUp.noteBlocker(c.index, &sp.steps.all[c.index], block)
+		switch block.kind {
+		case "":
+			c.noteStarted()
+		case notYet:
+			soon = true
+		default:
+			sp.steps.reportOrSkip(c.index, block)
 		}
 	}
-	if s.Internal() && !key.isRepair() {
-		return []laneKey{internalLane}, hasSettings
+	for _, c := range sp.lanes.next(sp.active.waiting, sp.limits.hasRoom) {
+		try(c)
 	}
-	for _, b := range s.Receivers() {
-		keys = append(keys, laneKey{urgency: key.urgency, receiver: b, large: s.Size >= job.SmallReplica})
+	idle := func() bool {
+		busy := func(a *activeChange) bool { return !a.keepsOld && !a.left && (!a.halted || a.Internal()) }
+		moves := func(a *activeMove) bool { return sp.env.Image.Broker(a.Move.Broker) != nil || a.Internal() }
+		return !slices.ContainsFunc(sp.active.changes, busy) && !slices.ContainsFunc(sp.active.moves, moves)
 	}
-	if keys == nil {
-		keys = []laneKey{key}
+	if !soon && idle() && sp.pace.mayStart(noRepair) {
+		for _, c := range sp.lanes.next(sp.active.waiting, func(l laneKey) bool { return l == internalLane }) {
+			if idle() {
+				try(c)
+			}
+		}
 	}
-	return keys, hasSettings
+	sp.lanes.endRound(sp.env.Now, sp.active.mayFreeSpace(), sp.waits.hasReported(job.WaitSpace))
 }
+
+// create makes the empty lanes for a number of steps.
+func (ls *lanes) create(steps int, full map[int32]*job.Load, now api.Millis) {
+	*ls = lanes{byKey: map[laneKey]*lane{}, of: make([][]*lane, steps), full: full, activeAt: now}
+}
+
+// exist is false until the steps are ordered, and after the job's end.
+func (ls *lanes) exist() bool { return ls.byKey != nil }
+
+func (ls *lanes) drop() { *ls = lanes{} }
 
 // add puts a step that is in no lane into those of keys, which must not be empty. lanes.next sorts a lane again if it has to.
 func (ls *lanes) add(i int, keys []laneKey) {
@@ -205,7 +239,7 @@ func (ls *lanes) count(l *lane, n int) {
 // perhaps again for internalLane. passedSteps relies on the order by urgency. Within one urgency the steps keep the job's order, which may
 // be the only one that fits the disks: tryCopies keeps space free only for steps that it has already tried. A step has to appear only once,
 // because try does not check whether it is active.
-func (ls *lanes) next(r *jobRun, isOpen func(laneKey) bool) (steps []laneStep) {
+func (ls *lanes) next(isWaiting func(int) bool, isOpen func(laneKey) bool) (steps []laneStep) {
 	var open []*lane
 	for _, l := range ls.all {
 		if l.unsorted {
@@ -217,7 +251,7 @@ func (ls *lanes) next(r *jobRun, isOpen func(laneKey) bool) (steps []laneStep) {
 		}
 	}
 	for _, l := range open {
-		steps = l.next(r, steps, max(maxTried/len(open), 1))
+		steps = l.next(ls, isWaiting, steps, max(maxTried/len(open), 1))
 	}
 	slices.SortFunc(steps, func(a, b laneStep) int { return cmp.Or(cmp.Compare(a.lane.urgency, b.lane.urgency), a.index-b.index) })
 	return slices.CompactFunc(steps, func(a, b laneStep) bool { return a.index == b.index })
@@ -225,11 +259,11 @@ func (ls *lanes) next(r *jobRun, isOpen func(laneKey) bool) (steps []laneStep) {
 
 // next appends the steps of the lane that this round looks at. share is its part of maxTried. It marks the lane as stalled, and startSteps
 // takes that back if a step at the front starts. It must keep the job's order for tryCopies, and return only waiting steps.
-func (l *lane) next(r *jobRun, steps []laneStep, share int) []laneStep {
-	left := func(i int) bool { return !slices.Contains(r.lanes.of[i], l) }
+func (l *lane) next(ls *lanes, isWaiting func(int) bool, steps []laneStep, share int) []laneStep {
+	left := func(i int) bool { return !slices.Contains(ls.of[i], l) }
 	end := 0
 	for found := 0; end < len(l.steps) && found < min(laneFront, share); end++ {
-		if i := l.steps[end]; !left(i) && r.waiting(i) {
+		if i := l.steps[end]; !left(i) && isWaiting(i) {
 			steps, found = append(steps, laneStep{i, l, true}), found+1
 		}
 	}
@@ -243,7 +277,7 @@ func (l *lane) next(r *jobRun, steps []laneStep, share int) []laneStep {
 		from := max(l.cursor, len(front))
 		l.cursor = min(from+min(laneSearch, share), len(l.steps))
 		for _, i := range l.steps[from:l.cursor] {
-			if !left(i) && r.waiting(i) {
+			if !left(i) && isWaiting(i) {
 				steps = append(steps, laneStep{i, l, false})
 			}
 		}
@@ -251,10 +285,6 @@ func (l *lane) next(r *jobRun, steps []laneStep, share int) []laneStep {
 	l.stalled = true
 	return steps
 }
-
-// waiting reports whether a step waits and is not active. An active step keeps the state waiting until its start shows, and stays in its
-// lanes.
-func (r *jobRun) waiting(i int) bool { return r.states[i] == job.StepWaiting && r.active[i] == nil }
 
 // endRound is called at the end of startSteps, unless that has returned at once. With overtake, tryCopies keeps no space free for earlier
 // steps. noSpace asks for an operator after the same time.

@@ -18,6 +18,11 @@ type passedSteps struct {
 	urgent  copyCounts      // of the more urgent ones, the first of each leader
 }
 
+func (p *passedSteps) reset() { *p = passedSteps{bytes: map[int32]int64{}} }
+
+// keepFree has the later steps of the round leave space on a receiver.
+func (p *passedSteps) keepFree(receiver int32, bytes int64) { p.bytes[receiver] += bytes }
+
 // add is called for a change that only waits for its turn (notYet). It holds back others when reach comes to a lower urgency. Steps whose
 // lanes have no room are not tried, and never arrive here.
 func (p *passedSteps) add(a *activeChange) {
@@ -46,15 +51,16 @@ func (p *passedSteps) reach(u job.Urgency) {
 
 // leavesRoom reports whether the limits and the rate have room for a step beside the more urgent repairs that wait. tryCopies asks it after
 // copyCounts.allow. It repeats the limits of allow, and the half of the rate that blockedByRate leaves to traffic.
-func (js *Jobs) leavesRoom(a *activeChange) bool {
+func (lm *jobLimits) leavesRoom(a *activeChange) bool {
 	if !a.large {
 		return true
 	}
-	r, urgent := js.run, &js.run.passed.urgent
+	urgent := &lm.passed.urgent
 	full := func(c *activeCopy) bool {
 		b := c.broker
-		return urgent.to[b] > 0 && (r.repairs.to[b]+urgent.to[b] >= maxCopies || r.copies.traffic[b]+urgent.traffic[b]+a.traffic > js.job.Rate/2)
+		return urgent.to[b] > 0 && (lm.repairs.to[b]+urgent.to[b] >= maxCopies ||
+			lm.copies.traffic[b]+urgent.traffic[b]+a.traffic > lm.job.Rate/2)
 	}
 	kept := urgent.from[a.sender]
-	return (kept == 0 || r.repairs.from[a.sender]+kept < maxCopies) && !slices.ContainsFunc(a.copies, full)
+	return (kept == 0 || lm.repairs.from[a.sender]+kept < maxCopies) && !slices.ContainsFunc(a.copies, full)
 }

@@ -14,15 +14,15 @@ import (
 
 // Stored returns the job as ZooKeeper has it, or nil. Its steps are missing until they are read. Other goroutines share it, so it never
 // changes.
-func (js *Jobs) Stored() *job.Job { return js.job }
+func (js *Jobs) Stored() *job.Job { return js.job.Job }
 
 // SkippedSteps returns the indexes in Stored().Steps of the steps that are skipped. The snapshot derives the states of steps from the
 // topics, which do not show all skips. Without this list, automatic repair would rely on a step that never starts.
 func (js *Jobs) SkippedSteps() (indexes []int) {
-	if js.run == nil || js.run.counts.Skipped == 0 {
+	if js.run == nil || js.run.steps.counts.Skipped == 0 {
 		return nil
 	}
-	for i, state := range js.run.states[:js.run.approved] {
+	for i, state := range js.run.steps.states[:js.run.steps.approved] {
 		if state == job.StepSkipped {
 			indexes = append(indexes, i)
 		}
@@ -40,103 +40,132 @@ func (js *Jobs) Steps() []job.StepStatus {
 	}
 	out := make([]job.StepStatus, len(js.job.Steps))
 	for i := range out {
-		out[i] = job.StepStatus{Step: js.job.Steps[i], State: js.run.states[i]}
+		out[i] = job.StepStatus{Step: js.job.Steps[i], State: js.run.steps.states[i]}
 		if out[i].State != job.StepSkipped && out[i].Kind() == job.Reassigns {
-			out[i].State, _ = js.stateOf(&js.job.Steps[i])
+			out[i].State, _ = js.run.steps.stateOf(&js.job.Steps[i])
 		}
 	}
 	return out
 }
 
 // IsRead reports whether /baton/job has been read under this claim, even if it is absent or unreadable.
-func (js *Jobs) IsRead() bool { return js.watched || js.unreadable.Reason != "" }
+func (js *Jobs) IsRead() bool { return js.job.watched || js.job.unreadable.Reason != "" }
 
 // Progress returns a copy for other goroutines, or nil without a job. It changes nothing, and reports the waits of the last round. Once the
 // steps are read, setPace reports an unreadable znode as one of these. A hand-back waits for job.Progress.Idle.
 // Automatic repair and the verdict decide by the waits.
 func (js *Jobs) Progress() *job.Progress {
-	if js.job == nil {
+	if js.job.Job == nil {
 		return nil
 	}
 	p := &job.Progress{Waiting: js.job.Head.Steps}
 	if js.run != nil {
-		*p = js.run.counts
+		*p = js.run.steps.counts
 		p.Remarks = slices.Clone(p.Remarks)
 	}
-	p.Head, p.Throttles = js.job.Head, js.countThrottles()
+	p.Head, p.Throttles = js.job.Head, js.throttles.countThrottles()
 	switch {
 	case p.State == job.Ended:
 		p.UseResult()
-	case js.run == nil && js.unreadable.Reason != "":
-		p.Waits = []job.Wait{{Kind: job.WaitUnreadable, Text: unreadableJob(js.unreadable), NeedsOperator: true}}
+	case js.run == nil && js.job.unreadable.Reason != "":
+		p.Waits = []job.Wait{{Kind: job.WaitUnreadable, Text: unreadableJob(js.job.unreadable), NeedsOperator: true}}
 	case js.run == nil:
 		p.Waits = []job.Wait{{Kind: job.WaitLoading, Text: "the active Baton is reading the steps, which takes a few seconds"}}
 	default:
-		js.addActive(p)
-		js.addWaits(p)
+		js.run.report.addActive(p)
+		js.run.report.addWaits(p)
 	}
 	return p
+}
+
+// jobReport adds what is under way to the progress, with the time that is left.
+type jobReport struct {
+	env        *Env
+	job        *storedJob
+	throttles  *jobThrottles
+	waits      *jobWaits
+	lanes      *lanes
+	steps      *jobSteps
+	active     *activeSteps
+	pace       *jobPace
+	limits     *jobLimits
+	leftovers  *jobLeftovers
+	throttling *throttleRules
+
+	speed job.Speed
 }
 
 // addActive adds the running copies, the rate and the time that is left. p has the counts by the states of the steps, and the bytes of
 // finished copies. It counts as running all that a hand-back has to wait for. Stuck copies have to come first, because the verdict and a
 // metric find them only in the shortened list.
 // job.Progress.Copies documents the order, and snapshot.Document.ProgressOf builds the same list without the active Baton.
-func (js *Jobs) addActive(p *job.Progress) {
-	r := js.run
-	for i, a := range r.active {
+func (jr *jobReport) addActive(p *job.Progress) {
+	for i, a := range jr.active.byStep {
 		switch {
-		case !r.runs(a):
-		case !r.isApproved(i) && js.job.TakeBack: // a hand-back waits for it, too
+		case !jr.active.runs(a):
+		case !jr.steps.isApproved(i) && jr.job.TakeBack: // a hand-back waits for it, too
 			p.Running++
-		case r.states[i] == job.StepWaiting: // ZooKeeper may have the reassignment already
+		case jr.steps.states[i] == job.StepWaiting: // ZooKeeper may have the reassignment already
 			p.Waiting, p.Running = p.Waiting-1, p.Running+1
 		}
 	}
-	for _, a := range r.changes {
-		if js.job.TakeBack && a.left && r.runs(&a.activeStep) {
+	for _, a := range jr.active.changes {
+		if jr.job.TakeBack && a.left && jr.active.runs(&a.activeStep) {
 			p.LeftRunning++
 		}
 	}
-	for _, c := range js.runningCopies() {
+	for _, c := range jr.runningCopies() {
 		p.CopiedBytes += c.arrived()
 		if !c.complete {
 			p.Copies = append(p.Copies, c.Copy)
 		}
 	}
-	for i := range r.leftovers.deleting { // a hand-back waits for these, because Kafka's controller would not delete the logs
-		if js.job.TakeBack && r.waiting(i) {
+	for i := range jr.leftovers.deleting { // a hand-back waits for these, because Kafka's controller would not delete the logs
+		if jr.job.TakeBack && jr.active.waiting(i) {
 			p.Waiting, p.Running = p.Waiting-1, p.Running+1
 		}
 	}
 	slices.SortStableFunc(p.Copies, func(a, b job.Copy) int { return cmp.Compare(stuckFirst(a), stuckFirst(b)) })
 	p.Copies = p.Copies[:min(len(p.Copies), job.MaxListed)]
-	for _, rate := range js.ratesInForce() {
+	for _, rate := range jr.throttling.ratesInForce() {
 		p.RateNow = max(p.RateNow, rate)
 	}
-	if p.RateNow == 0 && !js.job.KeepThrottles {
-		p.RateNow = r.pace.RateFor(0)
+	if p.RateNow == 0 && !jr.job.KeepThrottles {
+		p.RateNow = jr.pace.RateFor(0)
 	}
-	if js.advances() && p.Bytes > 0 && p.RateNow > 0 {
-		seconds := r.speed.SecondsLeft(js.leftAtFullRate())
-		if !js.job.KeepThrottles {
-			seconds = max(seconds, js.throttles.budget.TimeFor(int64(js.env.Now), r.long)/1000)
+	if jr.advances() && p.Bytes > 0 && p.RateNow > 0 {
+		seconds := jr.speed.SecondsLeft(jr.leftAtFullRate())
+		if !jr.job.KeepThrottles {
+			seconds = max(seconds, jr.throttles.budget.TimeFor(int64(jr.env.Now), jr.steps.long)/1000)
 		}
 		p.SecondsLeft = &seconds
 	}
 }
 
-// runningCopies returns the copies of the job's own steps that brokers may have begun. It leaves out those that jobRun.count has counted as
-// copied already.
-func (js *Jobs) runningCopies() (out []runningCopy) {
-	r := js.run
-	for _, k := range js.kinds() {
-		for _, c := range k.copies() {
-			if a := c.step; r.runs(a) && r.isApproved(a.index) && slices.Contains(r.steps[a.index].Copiers(), c.To) && !r.placed[a.index].Has(c.To) {
-				c.Topic, c.Partition, c.Bytes, c.Stuck = a.Topic, a.Partition, max(a.size, c.CopiedBytes), js.stuck(a)
-				out = append(out, c)
-			}
+// runningCopy is a copy of an active step, as the progress needs it.
+type runningCopy struct {
+	job.Copy
+	step     *activeStep
+	complete bool
+}
+
+// runningCopies returns the copies of the job's own steps that brokers may have begun. It leaves out those that jobSteps.count has counted
+// as copied already.
+func (jr *jobReport) runningCopies() (out []runningCopy) {
+	add := func(a *activeStep, c job.Copy, complete bool) {
+		st, i := jr.steps, a.index
+		if jr.active.runs(a) && st.isApproved(i) && slices.Contains(st.all[i].Copiers(), c.To) && !st.placed[i].Has(c.To) {
+			c.Topic, c.Partition, c.Bytes, c.Stuck = a.Topic, a.Partition, max(a.size, c.CopiedBytes), a.stuck(jr.env.Now)
+			out = append(out, runningCopy{c, a, complete})
 		}
+	}
+	for _, a := range jr.active.changes {
+		for _, c := range a.copies {
+			add(&a.activeStep, job.Copy{From: a.sender, To: c.broker, CopiedBytes: c.bytes}, c.inSync)
+		}
+	}
+	for _, a := range jr.active.moves {
+		add(&a.activeStep, job.Copy{From: a.Move.Broker, To: a.Move.Broker, LogDir: a.Move.To, CopiedBytes: a.bytes}, false)
 	}
 	return out
 }
@@ -156,33 +185,32 @@ func (c *runningCopy) arrived() int64 {
 
 // advances reports whether nothing is known that keeps the job from its end. Running steps may free the space that others wait for. It only
 // decides whether a time left is shown, and whether the speed is observed.
-func (js *Jobs) advances() bool {
-	r := js.run
-	for kind := range r.waits {
-		if r.hasReported(kind) && kind != job.WaitSlowed && (kind != job.WaitSpace || !r.mayFreeSpace()) {
+func (jr *jobReport) advances() bool {
+	for kind := range jr.waits.byKind {
+		if jr.waits.hasReported(kind) && kind != job.WaitSlowed && (kind != job.WaitSpace || !jr.active.mayFreeSpace()) {
 			return false
 		}
 	}
-	advances := len(r.active) == 0
-	for _, a := range r.active {
-		advances = advances || js.env.Now-a.advancedAt < sizesValid
+	advances := len(jr.active.byStep) == 0
+	for _, a := range jr.active.byStep {
+		advances = advances || jr.env.Now-a.advancedAt < sizesValid
 	}
-	return js.job.State == job.Running && advances
+	return jr.job.State == job.Running && advances
 }
 
 // leftAtFullRate returns the milliseconds that the busiest receiver still needs if it uses its whole rate. job.Speed corrects that by the
 // speed that it has observed.
-func (js *Jobs) leftAtFullRate() (left int64) {
-	r, arrived := js.run, map[int32]int64{}
-	for _, c := range js.runningCopies() {
+func (jr *jobReport) leftAtFullRate() (left int64) {
+	arrived := map[int32]int64{}
+	for _, c := range jr.runningCopies() {
 		arrived[c.To] += c.step.Size
 		if !c.complete {
 			arrived[c.To] -= c.Bytes - c.CopiedBytes
 		}
 	}
-	for b, rate := range js.ratesInForce() {
+	for b, rate := range jr.throttling.ratesInForce() {
 		if rate > 0 {
-			left = max(left, (r.toCopy[b]-arrived[b])/max(max(rate-r.copies.traffic[b], rate/2)/1000, 1))
+			left = max(left, (jr.steps.toCopy[b]-arrived[b])/max(max(rate-jr.limits.copies.traffic[b], rate/2)/1000, 1))
 		}
 	}
 	return left
@@ -190,12 +218,12 @@ func (js *Jobs) leftAtFullRate() (left int64) {
 
 // observeSpeed lets the time left follow the speed that the brokers really reach. Each round calls it after the starts. A rate of 0, or
 // another one than before, begins a new observation.
-func (js *Jobs) observeSpeed() {
-	r, rate := js.run, int64(0)
-	if js.advances() && len(r.active) > 0 {
-		rate = js.paceFor(r.lanes != nil && r.lanes.others == 0).RateFor(0)
+func (jr *jobReport) observeSpeed() {
+	rate := int64(0)
+	if jr.advances() && len(jr.active.byStep) > 0 {
+		rate = jr.pace.paceFor(jr.lanes.exist() && jr.lanes.others == 0).RateFor(0)
 	}
-	r.speed.Observe(int64(js.env.Now), rate, js.leftAtFullRate())
+	jr.speed.Observe(int64(jr.env.Now), rate, jr.leftAtFullRate())
 }
 
 func stuckFirst(c job.Copy) int {
@@ -207,11 +235,11 @@ func stuckFirst(c job.Copy) int {
 
 // addWaits adds the waits of the last round. reportWait has set their texts, and whether they need an operator. They have to keep the order
 // of job.WaitKinds, because some readers look only at the first.
-func (js *Jobs) addWaits(p *job.Progress) {
+func (jr *jobReport) addWaits(p *job.Progress) {
 	for _, kind := range job.WaitKinds {
-		if w := js.run.waits[kind]; js.run.hasReported(kind) {
+		if w := jr.waits.byKind[kind]; jr.waits.hasReported(kind) {
 			wait := w.Wait
-			wait.Seconds = int64((js.env.Now - w.since) / 1000)
+			wait.Seconds = int64((jr.env.Now - w.since) / 1000)
 			p.Waits = append(p.Waits, wait)
 		}
 	}
@@ -223,24 +251,25 @@ func (js *Jobs) Verify(v *kernel.Violations) {
 	if r == nil {
 		return
 	}
-	v.Require(len(r.changes) == len(r.byID) && len(r.changes)+len(r.moves.active) == len(r.active), "the active steps are miscounted")
-	v.Require(r.wrongTransition == "", r.wrongTransition)
+	as := &r.active
+	v.Require(len(as.changes) == len(as.byID) && len(as.changes)+len(as.moves) == len(as.byStep), "the active steps are miscounted")
+	v.Require(r.active.wrongTransition == "", r.active.wrongTransition)
 	v.Require(js.env.Image.HasSlots(&r.pace.shrunk), "a job waits for a partition that is not in the image")
 	var counts job.Progress
-	for i, state := range r.states {
-		if r.isApproved(i) {
-			counts.Count(&r.steps[i], state, 1)
+	for i, state := range r.steps.states {
+		if r.steps.isApproved(i) {
+			counts.Count(&r.steps.all[i], state, 1)
 		}
-		if js.job.State == job.Ended && r.isApproved(i) {
+		if js.job.State == job.Ended && r.steps.isApproved(i) {
 			continue
 		}
-		v.Require(state != job.StepRunning || r.active[i] != nil || !js.carriesOut(), "a running step is not active")
-		if now, _ := js.stateOf(&r.steps[i]); js.carriesOut() && !r.final(i) {
-			moves := r.steps[i].Kind() == job.MovesLog && now == job.StepWaiting
-			v.Require(now == state || moves || r.changed[r.steps[i].Topic], "a step has changed unnoticed")
+		v.Require(state != job.StepRunning || r.active.byStep[i] != nil || !js.carriesOut(), "a running step is not active")
+		if now, _ := r.steps.stateOf(&r.steps.all[i]); js.carriesOut() && !r.steps.final(i) {
+			moves := r.steps.all[i].Kind() == job.MovesLog && now == job.StepWaiting
+			v.Require(now == state || moves || r.steps.changed[r.steps.all[i].Topic], "a step has changed unnoticed")
 		}
 	}
-	c := &r.counts
+	c := &r.steps.counts
 	v.Require(counts.Done == c.Done && counts.Running == c.Running && counts.Waiting == c.Waiting && counts.Bytes == c.Bytes,
 		"the steps are miscounted")
 }

@@ -6,95 +6,64 @@ import (
 
 	"baton/cluster"
 	"baton/cluster/job"
+	"baton/controller/api"
 )
 
-// This file chooses the steps that start in a round, after the active ones have advanced and been counted. order.go has their order,
+// This file starts the changes that a round tries, after the active steps have advanced and been counted. order.go has their order,
 // limits.go how many run at a time, and blockers.go what else keeps one from starting. A step that is chosen enters the phase preparing.
-// prepare (changes.go) requests its reassignment when the throttle is in force, and repeats the blockers until then. A check that is only
+// prepare requests its reassignment when the throttle is in force, and repeats the blockers until then. A check that is only
 // made here does not apply to a change that is being prepared, runs, or was adopted.
 
 // aRepair and noRepair name the argument of mayStart and paceFor.
 const aRepair, noRepair = true, false
 
-// mayStart reports whether a repair, or another step, may start. Trouble does not stop repairs. setPace has decided about trouble in this
-// round, and a hold is checked apart (isHeld). Steps that are being prepared are released when it turns false. The pace and the throttles
-// also use it to tell whether the job goes on.
-func (js *Jobs) mayStart(repair bool) bool {
-	return js.job.State == job.Running && js.unreadable.Reason == "" && (repair || !js.run.pace.Waits)
-}
-
-// startSteps activates the next steps that can start. It tries steps of both kinds. A step of internalLane starts only if no other one runs
-// or waits for its turn, apart from steps of other topics that wait for a broker. Only a step that is tried reports its wait and updates
-// run.blocked, so an early return also ends these waits.
-func (js *Jobs) startSteps() {
-	r := js.run
-	if r.counts.Waiting == 0 || r.leaders.pending() >= maxLeadersBehind || js.isHeld() {
-		return
-	}
-	r.passed = passedSteps{bytes: map[int32]int64{}}
-	soon := false
-	try := func(c laneStep) {
-		r.passed.reach(c.lane.urgency)
-		block := js.kindOf(c.index).try(c.index)
-		js.noteBlocker(c.index, block)
-		switch block.kind {
-		case "":
-			c.lane.stalled = c.lane.stalled && !c.first
-		case notYet:
-			soon = true
-		default:
-			js.reportOrSkip(c.index, block)
-		}
-	}
-	for _, c := range r.lanes.next(r, js.hasRoom) {
-		try(c)
-	}
-	idle := func() bool {
-		busy := func(a *activeChange) bool { return !a.keepsOld && !a.left && (!a.halted || a.Internal()) }
-		moves := func(a *activeMove) bool { return js.env.Image.Broker(a.Move.Broker) != nil || a.Internal() }
-		return !slices.ContainsFunc(r.changes, busy) && !slices.ContainsFunc(r.moves.active, moves)
-	}
-	if !soon && idle() && js.mayStart(noRepair) {
-		for _, c := range r.lanes.next(r, func(l laneKey) bool { return l == internalLane }) {
-			if idle() {
-				try(c)
-			}
-		}
-	}
-	r.lanes.endRound(js.env.Now, r.mayFreeSpace(), r.hasReported(job.WaitSpace))
-}
-
-// mayFreeSpace reports whether a step is active whose end does not depend on a broker that may never return.
-func (r *jobRun) mayFreeSpace() bool {
-	return len(r.moves.active) > 0 || slices.ContainsFunc(r.changes, func(a *activeChange) bool { return !a.keepsOld && !a.left })
+// changeStarts is the starter of reassignments: it takes a change from its first try to the request that starts it.
+type changeStarts struct {
+	env        *Env
+	job        *storedJob
+	hold       *jobHold
+	disks      *diskReports
+	throttles  *jobThrottles
+	conditions *conditions
+	marks      *copyMarks
+	lanes      *lanes
+	steps      *jobSteps
+	active     *activeSteps
+	pace       *jobPace
+	limits     *jobLimits
+	space      *diskSpace
+	leftovers  *jobLeftovers
+	throttling *throttleRules
+	meter      *copyMeter
+	blockers   *changeBlockers
 }
 
 // try activates the first change of a step that can start. A less urgent one starts only if the more urgent ones wait for more than their
 // turn. If none starts, the blocker is that of the change which is nearest to its start. job.Step.Changes gives their order. startSteps
 // reports the blocker, or skips the step if that is about a forgotten broker.
-func (k reassignments) try(i int) blocker {
-	rest, p := k.restOf(i)
-	cond, block := k.blockedByPartition(rest, p)
+func (cs *changeStarts) try(i int) blocker {
+	rest, p := cs.steps.restOf(i)
+	cond, block := cs.blockers.blockedByPartition(rest, p)
 	if block.blocks() {
 		return block
 	}
 	turnOf := math.MinInt // the gain of a change that only waits for its turn
-	for _, change := range k.run.steps[i].Changes(rest.Before, cond) {
+	for _, change := range cs.steps.all[i].Changes(rest.Before, cond) {
 		if change.Gain(cond) < turnOf {
 			break
 		}
-		a := k.newChange(i, change, copiesOf(change, p))
+		a := cs.active.newChange(i, change, copiesOf(change, p))
 		a.repair = rest.Repairs(cond)
-		next := k.blockedByReceiver(a, p)
+		next := cs.blockers.blockedByReceiver(a, p)
 		if !next.blocks() {
-			next = k.tryCopies(a, p)
+			next = cs.tryCopies(a, p)
 		}
 		switch {
 		case !next.blocks():
 			return next
 		case next.kind == notYet:
 			block, turnOf = next, change.Gain(cond)
-		case !block.blocks() || k.needsForgottenBroker(block): // that would have the whole step skipped
+		case !block.blocks() || cs.env.needsForgottenBroker(block): // that would have the whole step skipped
 			block = next
 		}
 	}
@@ -104,25 +73,25 @@ func (k reassignments) try(i int) blocker {
 // tryCopies activates a change if the limits, the rates and the disks have room for its copy. Otherwise it has the later steps of the round
 // leave room for it. A change that only removes or reorders replicas has no copies. A start is counted at once, because the next try of the
 // round checks the same limits. prepare repeats some of the checks until the start.
-func (js *Jobs) tryCopies(a *activeChange, p *cluster.Partition) blocker {
-	js.measureSender(a, p, idleSizesEvery)
-	block := js.blockedFromCopying(a, p)
+func (cs *changeStarts) tryCopies(a *activeChange, p *cluster.Partition) blocker {
+	cs.meter.measureSender(a, p, idleSizesEvery)
+	block := cs.blockedFromCopying(a, p)
 	for _, c := range a.copies {
 		switch {
 		case !block.blocks():
-			js.startCopy(a, c)
-		case (block.kind == notYet || block.kind == job.WaitSpace) && js.run.gives[c.broker] && !js.run.lanes.overtake:
+			cs.startCopy(a, c)
+		case (block.kind == notYet || block.kind == job.WaitSpace) && cs.steps.gives[c.broker] && !cs.lanes.overtake:
 			// The order of the steps may be the only one that fits, so later steps leave room for this one.
-			js.run.passed.bytes[c.broker] += a.size
+			cs.limits.passed.keepFree(c.broker, a.size)
 		}
 	}
 	switch block.kind {
 	case "":
-		js.activateChange(a, preparing)
-		js.countChange(a)
-		js.prepare(a, p)
+		cs.active.activateChange(a, preparing)
+		cs.limits.countChange(a)
+		cs.prepare(a, p)
 	case notYet:
-		js.run.passed.add(a)
+		cs.limits.passed.add(a)
 	}
 	return block
 }
@@ -130,30 +99,30 @@ func (js *Jobs) tryCopies(a *activeChange, p *cluster.Partition) blocker {
 // blockedFromCopying returns the first reason why the limits, the rates or the disks have no room for a change. The checks have to keep
 // their order, because some have effects: blockedByLogs has old logs deleted, blockedByBudget may make the change small, which
 // blockedByRate then sees, and chooseDir sets the directory. A repair that waits for other copies speeds these up.
-func (js *Jobs) blockedFromCopying(a *activeChange, p *cluster.Partition) blocker {
-	if !js.mayStart(a.repair) || !js.run.countsFor(a.repair).allow(a) || !js.leavesRoom(a) {
+func (cs *changeStarts) blockedFromCopying(a *activeChange, p *cluster.Partition) blocker {
+	if !cs.pace.mayStart(a.repair) || !cs.limits.countsFor(a.repair).allow(a) || !cs.limits.leavesRoom(a) {
 		return blockedForNow
 	}
-	if block := js.blockedByThrottles(a); block.blocks() {
+	if block := cs.throttling.blockedByThrottles(a); block.blocks() {
 		return block
 	}
-	if block := js.blockedByLogs(a, p); block.blocks() {
+	if block := cs.blockers.blockedByLogs(a, p); block.blocks() {
 		return block
 	}
-	if block := js.blockedByBudget(a); block.blocks() {
+	if block := cs.throttling.blockedByBudget(a); block.blocks() {
 		if a.repair {
-			js.giveFullRate(a.copies[0].broker)
+			cs.pace.giveFullRate(a.copies[0].broker)
 		}
 		return block
 	}
 	for _, c := range a.copies {
-		if block := js.blockedByRate(a, c.broker); block.blocks() {
+		if block := cs.limits.blockedByRate(a, c.broker); block.blocks() {
 			if block.kind == notYet && a.repair {
-				js.giveFullRate(c.broker)
+				cs.pace.giveFullRate(c.broker)
 			}
 			return block
 		}
-		if block := js.chooseDir(a, c, js.run.passed.bytes[c.broker]); block.blocks() {
+		if block := cs.space.chooseDir(a, c, cs.limits.passed.bytes[c.broker]); block.blocks() {
 			return block
 		}
 	}
@@ -162,17 +131,98 @@ func (js *Jobs) blockedFromCopying(a *activeChange, p *cluster.Partition) blocke
 
 // startCopy takes what a copy needs before its step starts. Nothing is given back if the change is released: payForSmallCopies pays off the
 // bytes over time, and wantThrottles counts the planned notifications again in each round.
-func (js *Jobs) startCopy(a *activeChange, c *activeCopy) {
-	if pace := &js.run.pace; !a.large {
-		if pace.smallBytes == nil {
-			pace.smallBytes = map[int32]int64{}
-		}
-		pace.smallBytes[c.broker] += a.size
+func (cs *changeStarts) startCopy(a *activeChange, c *activeCopy) {
+	if !a.large {
+		cs.limits.chargeSmallCopy(c.broker, a.size)
 	}
-	if js.throttled(a) {
-		js.throttles.budget.planned++
+	if cs.throttling.throttled(a) {
+		cs.throttles.planNotification()
 	}
 	if c.choosing {
-		js.sendDir(a, c)
+		cs.sendDir(a, c)
+	}
+}
+
+// laneKeys finds the urgency of a step, and puts it into the lane of each receiver that is left, so that none of its copies waits for
+// another receiver. The exception is internalLane. It returns at least one key, and all have the same urgency. job.Step.Urgency has the
+// order of repairs. Any urgency below job.RelievesDisk counts as a repair. Steps of different urgencies lose the job's order, which may be
+// the only one that fits the disks.
+func (cs *changeStarts) laneKeys(i int) (keys []laneKey, hasSettings bool) {
+	key, hasSettings := laneKey{urgency: job.Ordinary, receiver: -1}, true
+	s, p := cs.steps.restOf(i)
+	s = cs.steps.all[i].From(s.Before) // restOf has only the running change, which may be taken back, so all that is left is ranked
+	if p != nil && slices.ContainsFunc(s.Before, func(b int32) bool { return cs.conditions.isOffline(p, b) }) {
+		var c job.Condition
+		c, hasSettings = cs.conditions.conditionOf(s, p) // it may request the topic's settings
+		key.urgency = s.Urgency(c)
+	}
+	for _, b := range s.Removed() {
+		if l := cs.lanes.full[b]; l != nil && !l.Fits(l.Logs[s.ID()].Dir, 0, nil) {
+			key.urgency = min(key.urgency, job.RelievesDisk)
+		}
+	}
+	if s.Internal() && !key.isRepair() {
+		return []laneKey{internalLane}, hasSettings
+	}
+	for _, b := range s.Receivers() {
+		keys = append(keys, laneKey{urgency: key.urgency, receiver: b, large: s.Size >= job.SmallReplica})
+	}
+	if keys == nil {
+		keys = []laneKey{key}
+	}
+	return keys, hasSettings
+}
+
+// prepare starts the reassignment when the directory is chosen and the brokers have had time to read the throttle. If the change could not
+// be chosen any more, the step waits again. tryCopies calls it at once, and advance in each later round. It repeats the checks of
+// tryCopies, except for the limits, the budget, the rate and the space, of which the change has its share already. The next try reports the
+// blocker. So a check that the try lacks would have the change chosen and released in each round, without a report.
+func (cs *changeStarts) prepare(a *activeChange, p *cluster.Partition) {
+	rest, _ := cs.steps.restOf(a.index)
+	cond, block := cs.blockers.blockedByPartition(rest, p)
+	a.repair = rest.Repairs(cond)
+	copies := copiesOf(a.Step, p)
+	if block.blocks() || !cs.pace.mayStart(a.repair) || cs.hold.isHeld() || !slices.Equal(rest.Before, a.Before) ||
+		len(copies) != len(a.copies) || cs.blockers.blockedByReceiver(a, p).blocks() || cs.blockers.blockedByLogs(a, p).blocks() ||
+		cs.throttling.blockedByThrottles(a).blocks() || cs.disks.hasLostDir(a) {
+		cs.active.releaseChange(a)
+		return
+	}
+	if slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return c.choosing || cs.throttling.awaitsThrottle(a, c) }) {
+		return
+	}
+	if _, recent := cs.env.TopicConfigs.KeptSettings(a.Topic); !recent && minISRMayForbid(rest, cond) {
+		return // min.insync.replicas is being read
+	}
+	cs.marks.MarkNewCopies(p, copies)
+	if cs.active.mayRequest(a) {
+		cs.leftovers.continueUnknownLogs(a)
+		cs.active.enter(&a.activeStep, starting)
+		cs.env.Reassignments.Reassign(a.ID(), p.Assignment, a.Start(p.Assignment), cs.active.afterRequest(a, running, preparing))
+	}
+}
+
+// sendDir sends AlterReplicaLogDirs before the replica exists. The broker remembers the directory, and prepare waits for dirChosen.
+func (cs *changeStarts) sendDir(a *activeChange, c *activeCopy) {
+	cs.env.Plan.LogDirs = append(cs.env.Plan.LogDirs, api.LogDirsRequest{Broker: *cs.env.Image.Broker(c.broker), ID: a.ID(), Dir: c.dir})
+}
+
+// dirChosen lets a change go on. After an error the step waits again, and for chooseAgainAfter new replicas have to fit on each disk of the
+// broker. prepare waits without a limit, so each answer that matches has to clear choosing or release the change.
+func (cs *changeStarts) dirChosen(e api.DirChosen) {
+	a := cs.active.byID[e.ID]
+	if a == nil {
+		return
+	}
+	i := slices.IndexFunc(a.copies, func(c *activeCopy) bool { return c.choosing && c.broker == e.Broker && c.dir == e.Dir })
+	switch {
+	case i < 0:
+	case e.Err == "" || a.phase != preparing:
+		a.copies[i].choosing = false
+	default:
+		if cs.disks.noteRefusal(e.Broker, e.Err) {
+			cs.env.note("job %s: broker %d chooses the log directories of its new replicas itself: %s", cs.job.Command, e.Broker, e.Err)
+		}
+		cs.active.releaseChange(a)
 	}
 }

@@ -32,18 +32,15 @@ const (
 // versions, so memory is never trusted: each notification leads to another comparison. A throttle that is removed is forgotten, because
 // the same setting may be another tool's from then on.
 type jobThrottles struct {
-	env    *Env
+	env *Env
+	job *storedJob
+
 	found  foundThrottles
 	budget notificationBudget
 
 	all   map[string]*throttle // by ID
 	open  map[string]*throttle // those that have or need a throttle, or are being compared
 	queue []*throttle          // those that wait for a comparison, and are not open
-
-	// sent is the job's OwnRates in the last write of its head, which may replace the version sentOver.
-	sent      job.Rates
-	sentMoves job.Rates // its OwnMoveRates
-	sentOver  int32
 }
 
 // throttle is the part of one configuration that belongs to a job.
@@ -91,16 +88,16 @@ func (ts *jobThrottles) of(entity job.Throttle) *throttle {
 // because only these show what an older release has set. It is called only for an inherited job: by begin, and with again by ThrottlesRead.
 // What no active step needs is then removed.
 // That includes the throttles of a job that it has replaced, which it removes even with KeepThrottles.
-func (js *Jobs) inheritThrottles(again bool) {
-	for _, own := range js.job.WithOlderRates(js.throttles.configs()).Throttles() {
-		if value := js.throttles.configs().Of(own.Entity())[own.Key()]; !again || own.Apply(value) != value {
-			t := js.throttles.of(own)
+func (ts *jobThrottles) inheritThrottles(again bool) {
+	for _, own := range ts.job.WithOlderRates(ts.configs()).Throttles() {
+		if value := ts.configs().Of(own.Entity())[own.Key()]; !again || own.Apply(value) != value {
+			t := ts.of(own)
 			t.Own, t.OwnRates, t.verified = slices.Concat(t.Own, own.Own), withRates(t.OwnRates, own.OwnRates...), false
 			if t.Topic == "" { // it stays open, and so in the record, until all topics are compared
-				js.throttles.open[t.ID()] = t
+				ts.open[t.ID()] = t
 			}
-			js.throttles.compare(t)
-			js.throttles.found.listChanged(own.Topic)
+			ts.compare(t)
+			ts.found.listChanged(own.Topic)
 		}
 	}
 }
@@ -146,11 +143,12 @@ func (ts *jobThrottles) topicDeleted(name string) {
 		t.notify = t.notify || len(t.listed) > 0 || t.writing || !t.verified
 		ts.compare(t)
 	}
+	ts.found.set(job.TopicEntity(name), nil, 0)
 }
 
 // checkAgainst notices that another tool has removed a throttle. A read that is older than the last write only costs a comparison.
-// ThrottlesRead calls it. No copy that needs a missing throttle starts, and the next round writes it again. A rate with another value is
-// not missing: it is the other tool's, and mayWrite would refuse to replace it.
+// jobThrottles.read calls it. No copy that needs a missing throttle starts, and the next round writes it again. A rate with another value
+// is not missing: it is the other tool's, and mayWrite would refuse to replace it.
 func (t *throttle) checkAgainst(c *job.Configs) {
 	t.missing = t.missing || t.rate > 0 && c.Of(t.Entity())[t.Key()] == ""
 	for r := range t.listed {
@@ -184,15 +182,15 @@ func (ts *jobThrottles) areAllNeeded() bool {
 
 // countThrottles returns the number of configurations that have a throttle, or may have one. It is Progress.Throttles, and a hand-back
 // waits until it is 0. It needs a job.
-func (js *Jobs) countThrottles() int {
-	n := len(js.throttles.queue)
-	for _, t := range js.throttles.open {
+func (ts *jobThrottles) countThrottles() int {
+	n := len(ts.queue)
+	for _, t := range ts.open {
 		if !t.verified || !t.Removes() || len(t.listed)+len(t.listing) > 0 || t.rate > 0 || t.failure != "" {
 			n++
 		}
 	}
-	if js.job.TakeBack { // the next Baton would take the same settings for the job's
-		return max(n, len(js.job.OwnRates), len(js.job.OwnMoveRates))
+	if ts.job.TakeBack { // the next Baton would take the same settings for the job's
+		return max(n, len(ts.job.OwnRates), len(ts.job.OwnMoveRates))
 	}
 	return n
 }
@@ -208,76 +206,94 @@ func (t *throttle) isContested(now api.Millis) bool {
 	return t.rewrites >= contestedAfter && now-t.rewrittenAt < contestedFor
 }
 
-// wantThrottles sets what the active steps need. A replica leaves the list as soon as it is in sync, because the end of its change waits
-// for that. A broker keeps its rate until its last step has ended. It begins from nothing in each round, also without a job, so what it
-// does not ask for is removed. measure has found which copies are in sync.
-func (js *Jobs) wantThrottles() {
-	ts, now := &js.throttles, js.env.Now
+// wantNothing begins a round's search for the throttles that are needed.
+func (ts *jobThrottles) wantNothing() {
 	ts.budget.planned = 0
-	lingers := js.carriesOut() && js.mayStart(aRepair) && !js.throttles.mayNotify(job.Optional)
 	for _, t := range ts.open {
 		t.Listed, t.Rate, t.needed = nil, 0, false
-		if lingers && !t.Moves && t.rate > 0 && now-t.neededAt < rateLingers && js.run.toCopy[t.Broker] > 0 && ts.slowedOn(t.Broker) == "" {
-			t.Rate = min(t.rate, js.job.Rate)
-		}
 	}
-	if js.run == nil {
-		return
-	}
-	need := func(entity job.Throttle) *throttle {
-		t := ts.of(entity)
-		t.needed, t.neededAt, ts.open[t.ID()] = true, now, t
-		return t
-	}
-	js.wantMoveRates(need)
-	for _, a := range js.run.changes {
-		if !js.throttled(a) {
-			continue
-		}
-		for _, c := range a.copies {
-			broker, list, r := need(job.Throttle{Broker: c.broker}), need(job.Throttle{Topic: a.Topic}), a.entry(c)
-			broker.Rate = js.nextRate(broker)
-			if !slices.Contains(list.Own, r) {
-				if !js.isRecorded(c.broker) {
-					ts.budget.planned++
-					continue
-				}
-				list.Own = append(list.Own, r)
-				ts.found.listChanged(a.Topic)
-			}
-			if !c.inSync {
-				list.Listed = append(list.Listed, r)
-			}
+}
+
+func (ts *jobThrottles) need(entity job.Throttle) *throttle {
+	t := ts.of(entity)
+	t.needed, t.neededAt, ts.open[t.ID()] = true, ts.env.Now, t
+	return t
+}
+
+// keepRates lets the receivers that have bytes left to copy keep their rates, for rateLingers after their last copy.
+func (ts *jobThrottles) keepRates(toCopy map[int32]int64) {
+	for _, t := range ts.open {
+		if !t.Moves && t.rate > 0 && ts.env.Now-t.neededAt < rateLingers && toCopy[t.Broker] > 0 && ts.slowedOn(t.Broker) == "" {
+			t.Rate = min(t.rate, ts.job.Rate)
 		}
 	}
 }
 
+// wantCopy sets what a copy needs. It leaves the list as soon as it is in sync, because the end of its change waits for that. Its broker
+// keeps its rate until its last step has ended.
+func (ts *jobThrottles) wantCopy(a *activeChange, c *activeCopy, rate int64) {
+	broker, list, r := ts.need(job.Throttle{Broker: c.broker}), ts.need(job.Throttle{Topic: a.Topic}), a.entry(c)
+	broker.Rate = ts.nextRate(broker, rate)
+	if !slices.Contains(list.Own, r) {
+		if !ts.job.isRecorded(c.broker) {
+			ts.planNotification()
+			return
+		}
+		list.Own = append(list.Own, r)
+		ts.found.listChanged(a.Topic)
+	}
+	if !c.inSync {
+		list.Listed = append(list.Listed, r)
+	}
+}
+
+// wantMoveRate sets what the moves between the disks of a broker need.
+func (ts *jobThrottles) wantMoveRate(broker int32, rate int64) {
+	t := ts.need(job.Throttle{Broker: broker, Moves: true})
+	t.Rate = ts.steadyRate(t, rate)
+}
+
+// planNotification counts a copy that is active and not listed yet.
+func (ts *jobThrottles) planNotification() { ts.budget.planned++ }
+
 // nextRate returns the rate that a receiver with running copies gets. 0 removes it. awaitsThrottle expects that only with withdrawsRate,
 // and waits without a limit otherwise.
-func (js *Jobs) nextRate(t *throttle) int64 {
-	if js.throttles.withdrawsRate(t.Broker) {
+func (ts *jobThrottles) nextRate(t *throttle, rate int64) int64 {
+	if ts.withdrawsRate(t.Broker) {
 		return 0
 	}
-	return js.steadyRate(t, js.rateOf(t.Broker))
+	return ts.steadyRate(t, rate)
 }
 
 // steadyRate leaves out small changes while notifications are scarce, because the lowest rate follows each measurement of the traffic. It
 // must not keep a rate of 0, or one above the job's, because no copy or move starts under these (isInForce).
-func (js *Jobs) steadyRate(t *throttle, rate int64) int64 {
-	if low, high := min(rate, t.rate), max(rate, t.rate); high < js.job.Rate && high-low < low/3 && !js.throttles.mayNotify(job.Optional) {
+func (ts *jobThrottles) steadyRate(t *throttle, rate int64) int64 {
+	if low, high := min(rate, t.rate), max(rate, t.rate); high < ts.job.Rate && high-low < low/3 && !ts.mayNotify(job.Optional) {
 		return t.rate
 	}
 	return rate
 }
 
-// writeThrottles writes the configurations that differ from what the active steps need, or that may have been overwritten. A broker has to
-// stay in ts.open until the queued topics are compared, or recordRates drops it, and the next Baton does not find its entries.
+// writeThrottles finds the throttles that are needed, and has the differences written. Without a run, none is needed.
 func (js *Jobs) writeThrottles() {
-	ts := &js.throttles
-	if ts.removed() && !js.carriesOut() {
+	if js.throttles.removed() && !js.carriesOut() {
 		return
 	}
-	js.wantThrottles()
+	js.throttles.wantNothing()
+	if js.run != nil {
+		js.run.wantThrottles()
+	}
+	if js.carriesOut() {
+		js.throttles.writeDue(&js.run.waits)
+	} else {
+		js.throttles.writeDue(nil)
+	}
+}
+
+// writeDue writes the configurations that differ from what the active steps need, or that may have been overwritten. A broker has to stay
+// in ts.open until the queued topics are compared, or recordRates drops it, and the next Baton does not find its entries. ws is nil unless
+// a job is being carried out: nothing is reported or recorded then.
+func (ts *jobThrottles) writeDue(ws *jobWaits) {
 	comparing := 0
 	for _, t := range ts.open {
 		if t.writing {
@@ -291,43 +307,43 @@ func (js *Jobs) writeThrottles() {
 	for _, entity := range ordered.Keys(ts.open) {
 		t := ts.open[entity]
 		switch due := t.outdated || t.missing || t.differs(); {
-		case t.writing || js.env.Now < t.writeAt:
-		case due && js.mayWrite(t):
+		case t.writing || ts.env.Now < t.writeAt:
+		case due && ts.mayWrite(t):
 			ts.write(t)
 		case !due && t.Removes() && !t.needed && !t.queued && (t.Topic != "" || len(ts.queue) == 0):
 			delete(ts.open, entity)
 			delete(ts.all, entity)
 			ts.found.listChanged(t.Topic)
 		}
-		if js.carriesOut() {
-			js.reportWrites(t)
+		if ws != nil {
+			ts.reportWrites(t, ws)
 		}
 	}
-	if js.carriesOut() && !js.job.KeepThrottles && !js.throttles.found.reading {
-		js.recordRates()
+	if ws != nil && !ts.job.KeepThrottles && !ts.found.reading {
+		ts.recordRates(ws)
 	}
 }
 
 // mayWrite reports whether a throttle may be written now. A removal never waits. A rate waits until the head has it, and never replaces
-// another tool's. wantThrottles holds back the entries of lists in the same way.
-func (js *Jobs) mayWrite(t *throttle) bool {
-	if t.isContested(js.env.Now) && js.env.Now-t.rewrittenAt < contestedRetry && !t.differs() {
+// another tool's. wantCopy holds back the entries of lists in the same way.
+func (ts *jobThrottles) mayWrite(t *throttle) bool {
+	if t.isContested(ts.env.Now) && ts.env.Now-t.rewrittenAt < contestedRetry && !t.differs() {
 		return t.Removes()
 	}
-	recorded := js.isRecorded
+	recorded := ts.job.isRecorded
 	if t.Moves {
-		recorded = js.isMoveRecorded
+		recorded = ts.job.isMoveRecorded
 	}
-	return t.Rate == 0 || !js.throttles.found.reading && !js.throttles.isForeign(&t.Throttle) && recorded(t.Broker, t.Rate)
+	return t.Rate == 0 || !ts.found.reading && !ts.isForeign(&t.Throttle) && recorded(t.Broker, t.Rate)
 }
 
 // reportWrites is called in each round for each open throttle of an open job. A failed write is repeated after collectThrottles.
-func (js *Jobs) reportWrites(t *throttle) {
+func (ts *jobThrottles) reportWrites(t *throttle, ws *jobWaits) {
 	if t.failure != "" {
-		js.reportWait(job.WaitWrite, true, nil, "a throttle cannot be written, and is tried again each second: %s", t.failure)
+		ws.reportWait(job.WaitWrite, true, nil, "a throttle cannot be written, and is tried again each second: %s", t.failure)
 	}
-	if t.needed && t.isContested(js.env.Now) {
-		js.reportWait(job.WaitThrottle, true, nil, "another tool has removed %s from /config/%s %d times%s", t.Key(), t.Entity(),
+	if t.needed && t.isContested(ts.env.Now) {
+		ws.reportWait(job.WaitThrottle, true, nil, "another tool has removed %s from /config/%s %d times%s", t.Key(), t.Entity(),
 			t.rewrites, advise("without it, no copy starts, and running ones are not throttled; let that tool ignore the setting"))
 	}
 }

@@ -108,23 +108,25 @@ func wentOfflineAtItsTarget(p *cluster.Partition) bool {
 // dropFinishedCopies forgets the copies that are in sync, or neither assigned nor about to be. It is called in each tick, also without a
 // job. It also renews a record that is older than the partition's state. mayBeAdded has to cover the time from each call of MarkNewCopies
 // until its write shows in the image.
-func (js *Jobs) dropFinishedCopies() {
-	for _, slot := range js.withCopies.List() {
-		t, p := js.env.Image.At(slot)
-		mayBeAdded := js.run != nil && js.run.byID[js.env.Image.ID(slot)] != nil || js.env.TopicWrites.Writing(t.Name) ||
-			js.env.TopicWrites.Delayed(t)
+func (cm *copyMarks) dropFinishedCopies(activeChangeOf func(partition.ID) *activeChange) {
+	for _, slot := range cm.withCopies.List() {
+		t, p := cm.ctx.Image.At(slot)
+		mayBeAdded := activeChangeOf(cm.ctx.Image.ID(slot)) != nil || cm.ctx.TopicWrites.Writing(t.Name) ||
+			cm.ctx.TopicWrites.Delayed(t)
 		left := isr.Set(p.UnfinishedCopies()).Filter(func(b int32) bool {
 			return !p.State.ISR.Has(b) && (mayBeAdded || slices.Contains(p.Assignment.Replicas, b))
 		})
-		if len(left) < len(p.UnfinishedCopies()) || js.env.BrokerHistory.LacksProof(p) {
+		if len(left) < len(p.UnfinishedCopies()) || cm.ctx.BrokerHistory.LacksProof(p) {
 			p.SetUnfinishedCopies(left)
-			js.env.BrokerHistory.RecordReplicasOf(p)
+			cm.ctx.BrokerHistory.RecordReplicasOf(p)
 		}
 		if len(left) == 0 {
-			js.withCopies.Remove(slot)
+			cm.withCopies.Remove(slot)
 		}
 	}
 }
+
+func (cm *copyMarks) forgetCopies(p *cluster.Partition) { cm.withCopies.Remove(p.Slot()) }
 
 // UnfinishedCopies returns the copies outside of the ISR. Until the steps of a job are read, any new replica may be one. The planner's
 // rules electByLogs and electUnclean use it to decide which replicas may lead. Expect has offline partitions decided again when the steps

@@ -15,19 +15,22 @@ import (
 
 // isUnsteady reports whether a broker has just returned. A cancellation and a hand-back do not wait for it. The start of an inherited job
 // is unknown, so any return counts then.
-func (js *Jobs) isUnsteady(broker int32) bool {
-	switch at := js.env.BrokerHistory.ReturnedAt(broker); {
-	case js.env.Now-at >= steadyAfter:
-		return false
-	case js.run == nil:
-		return js.expected
-	default:
-		return js.job.State != job.Ended && !js.endsAllSteps() && (js.inherits() || at > js.run.begun)
-	}
+func (st *jobSteps) isUnsteady(broker int32) bool {
+	return st.env.hasJustReturned(broker) && st.job.State != job.Ended && !st.job.endsAllSteps() &&
+		(st.job.inherits() || st.env.BrokerHistory.ReturnedAt(broker) > st.begun)
 }
 
+func (env *Env) hasJustReturned(broker int32) bool {
+	return env.Now-env.BrokerHistory.ReturnedAt(broker) < steadyAfter
+}
+
+// hasUnsteadyTarget counts any return while the steps are expected.
 func (js *Jobs) hasUnsteadyTarget(p *cluster.Partition) bool {
-	return isr.Set(p.Assignment.TargetReplicas()).Any(js.isUnsteady)
+	target := isr.Set(p.Assignment.TargetReplicas())
+	if js.run == nil {
+		return js.expected && target.Any(js.env.hasJustReturned)
+	}
+	return target.Any(js.run.steps.isUnsteady)
 }
 
 // KeepsOldReplicas reports whether the ISR must not shrink to the target of a reassignment yet. The partition is decided again when it may.
@@ -42,9 +45,8 @@ func (js *Jobs) KeepsOldReplicas(id partition.ID, p *cluster.Partition) bool {
 // hasOpenStep reports whether the job reassigns a partition, or has yet to. A step that has not started counts, because its partition may
 // have spares. A move between disks does not.
 func (js *Jobs) hasOpenStep(id partition.ID) bool {
-	r := js.run
-	return r != nil && (r.byID[id] != nil || slices.ContainsFunc(r.byTopic[id.Topic], func(i int32) bool {
-		return r.steps[i].Partition == id.Number && r.steps[i].Kind() != job.MovesLog && !r.final(int(i))
+	return js.run != nil && (js.run.active.byID[id] != nil || slices.ContainsFunc(js.run.steps.byTopic[id.Topic], func(i int32) bool {
+		return js.run.steps.all[i].Partition == id.Number && js.run.steps.all[i].Kind() != job.MovesLog && !js.run.steps.final(int(i))
 	}))
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/internal/waits"
 	"baton/isr"
 	"baton/partition"
@@ -23,45 +24,42 @@ func (js *Jobs) EndAwaitsUnthrottling(id partition.ID, p *cluster.Partition) boo
 		js.delayedEnds = append(js.delayedEnds, id)
 		return true
 	}
-	if js.run == nil {
-		return false
-	}
-	a := js.run.byID[id]
+	a := js.activeChangeOf(id)
 	if a == nil || !a.Arrived(p.State.ISR) {
 		return false
 	}
-	js.noteCopied(a, p)
-	return js.awaitsUnthrottling(a) || js.awaitsTakeBack(a)
+	a.noteCopied(p, js.env.Now)
+	return js.run.throttling.awaitsUnthrottling(a) || js.run.throttling.awaitsTakeBack(a)
 }
 
 // noteCopied keeps since when the copies of a change are in the ISR, from which the limit of awaitsUnthrottling counts. measure calls it in
 // each round, and the ends do before they ask, because a copy may have joined the ISR since. While copiedAt is 0, no end waits. It also
 // lets a hand-back remove the throttle (throttled), and releaseChange requeue the partition.
-func (js *Jobs) noteCopied(a *activeChange, p *cluster.Partition) {
+func (a *activeChange) noteCopied(p *cluster.Partition, now api.Millis) {
 	switch {
 	case !a.large && !a.Cancelled || !a.Copied(p.State.ISR):
 		a.copiedAt = 0
 	case a.copiedAt == 0:
-		a.copiedAt = max(js.env.Now, 1)
+		a.copiedAt = max(now, 1)
 	}
 }
 
 // awaitsUnthrottling reports whether a broker may still throttle a complete copy, up to a limit. It removes nothing: wantThrottles unlists
 // a copy that is in sync, and measure sets unlisted when that is written.
-func (js *Jobs) awaitsUnthrottling(a *activeChange) bool {
+func (tr *throttleRules) awaitsUnthrottling(a *activeChange) bool {
 	mayBeListed := func(c *activeCopy) bool {
-		return !c.unlisted || js.env.Now-c.unlistedAt < waits.UnthrottledMS+js.endDelay()
+		return !c.unlisted || tr.env.Now-c.unlistedAt < waits.UnthrottledMS+tr.endDelay()
 	}
-	return a.copiedAt != 0 && !js.job.KeepThrottles && js.env.Now-a.copiedAt < waits.StepEndMS+js.endDelay() &&
+	return a.copiedAt != 0 && !tr.job.KeepThrottles && tr.env.Now-a.copiedAt < waits.StepEndMS+tr.endDelay() &&
 		slices.ContainsFunc(a.copies, mayBeListed)
 }
 
 // recheckDelayedEnds requeues the partitions whose ends have waited long enough. It is called in each tick, because no event marks that
 // time. Early ends need no such call: each round tries them again.
-func (js *Jobs) recheckDelayedEnds() {
-	for _, a := range js.run.changes {
-		if p := js.env.Image.Partition(a.ID()); a.copiedAt != 0 && p != nil && a.Arrived(p.State.ISR) && !js.awaitsUnthrottling(a) {
-			js.env.Scheduler.Recheck(a.ID())
+func (ce *changeEnds) recheckDelayedEnds() {
+	for _, a := range ce.active.changes {
+		if p := ce.env.Image.Partition(a.ID()); a.copiedAt != 0 && p != nil && a.Arrived(p.State.ISR) && !ce.throttling.awaitsUnthrottling(a) {
+			ce.env.Scheduler.Recheck(a.ID())
 		}
 	}
 }
@@ -73,10 +71,9 @@ func (js *Jobs) recheckDelayedEnds() {
 func (js *Jobs) Expect(steps bool) {
 	if js.expected && !steps {
 		for _, id := range js.delayedEnds {
-			if p := js.env.Image.Partition(id); p != nil && js.run != nil && js.run.byID[id] != nil {
-				a := js.run.byID[id]
+			if a, p := js.activeChangeOf(id), js.env.Image.Partition(id); a != nil && p != nil {
 				a.copiedAt = max(js.expectedAt, 1)
-				js.noteCopied(a, p)
+				a.noteCopied(p, js.env.Now)
 			}
 			js.env.Scheduler.Recheck(id)
 		}

@@ -17,6 +17,21 @@ import (
 // other steps are looked at.
 const stepWaitSettles api.Millis = 5_000
 
+// jobWaits collects why the job waits, anew in each round.
+type jobWaits struct {
+	env *Env
+	job *storedJob
+
+	byKind map[job.WaitKind]*jobWait
+	round  int // counts the calls of beginRound
+}
+
+// beginRound ends the waits that are not reported again.
+func (ws *jobWaits) beginRound() { ws.round++ }
+
+// drop forgets the waits without a note. No round may follow.
+func (ws *jobWaits) drop() { ws.byKind = nil }
+
 // jobWait is one kind of wait. Each round finds the waits again.
 type jobWait struct {
 	job.Wait
@@ -44,24 +59,23 @@ func withoutAdvice(args []any) []any {
 }
 
 // hasReported reports whether this round has found a kind of wait so far. Between rounds, it answers for the last one.
-func (r *jobRun) hasReported(kind job.WaitKind) bool {
-	w := r.waits[kind]
-	return w != nil && w.round == r.round
+func (ws *jobWaits) hasReported(kind job.WaitKind) bool {
+	w := ws.byKind[kind]
+	return w != nil && w.round == ws.round
 }
 
 // reportWait reports a wait. The first call of a round gives the text, and the others add their brokers. It may only be called in a round
 // of a job that has not ended. Later calls must not replace the text, because reportOrSkip passes none then.
-func (js *Jobs) reportWait(kind job.WaitKind, needsOperator bool, brokers []int32, format string, args ...any) {
-	r := js.run
-	if r.waits[kind] == nil {
-		r.waits[kind] = &jobWait{since: js.env.Now}
+func (ws *jobWaits) reportWait(kind job.WaitKind, needsOperator bool, brokers []int32, format string, args ...any) {
+	if ws.byKind[kind] == nil {
+		ws.byKind[kind] = &jobWait{since: ws.env.Now}
 	}
-	w := r.waits[kind]
-	if w.round != r.round {
-		w.Wait, w.round, w.seenAt = job.Wait{Kind: kind, Text: fmt.Sprintf(format, args...)}, r.round, js.env.Now
+	w := ws.byKind[kind]
+	if w.round != ws.round {
+		w.Wait, w.round, w.seenAt = job.Wait{Kind: kind, Text: fmt.Sprintf(format, args...)}, ws.round, ws.env.Now
 		w.cause = fmt.Sprintf(format, withoutAdvice(args)...)
 	}
-	w.NeedsOperator = w.NeedsOperator || needsOperator || kind == job.WaitReceiver && js.env.Now-w.since >= giveUpAfter
+	w.NeedsOperator = w.NeedsOperator || needsOperator || kind == job.WaitReceiver && ws.env.Now-w.since >= giveUpAfter
 	for _, b := range brokers {
 		if !slices.Contains(w.Brokers, b) {
 			w.Brokers = append(w.Brokers, b)
@@ -72,23 +86,23 @@ func (js *Jobs) reportWait(kind job.WaitKind, needsOperator bool, brokers []int3
 // noteWaits gives the journal the beginning and the end of each wait. It is the last part of a round. Progress shows a wait at once, with
 // an age that begins again only when this function has deleted it. So the settling time also keeps the age of a wait whose step is not
 // tried in each round, by which it comes to need an operator.
-func (js *Jobs) noteWaits() {
-	r, now := js.run, js.env.Now
+func (ws *jobWaits) noteWaits() {
+	now := ws.env.Now
 	for _, kind := range job.WaitKinds {
-		w, settles := r.waits[kind], api.Millis(0)
+		w, settles := ws.byKind[kind], api.Millis(0)
 		if kind.ConcernsSteps() {
 			settles = stepWaitSettles
 		}
 		switch {
 		case w == nil:
-		case w.round != r.round && now-w.seenAt >= settles:
-			delete(r.waits, kind)
+		case w.round != ws.round && now-w.seenAt >= settles:
+			delete(ws.byKind, kind)
 			if w.noted {
-				js.note("job %s: a wait has ended after %d s. Its reason was: %s", js.job.Command, (w.seenAt-w.since)/1000, w.cause)
+				ws.env.note("job %s: a wait has ended after %d s. Its reason was: %s", ws.job.Command, (w.seenAt-w.since)/1000, w.cause)
 			}
-		case w.round == r.round && !w.noted && now-w.since >= settles:
+		case w.round == ws.round && !w.noted && now-w.since >= settles:
 			w.noted = true
-			js.note("job %s waits: %s", js.job.Command, w.Text)
+			ws.env.note("job %s waits: %s", ws.job.Command, w.Text)
 		}
 	}
 }
