@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/cluster/job"
+	"baton/partition"
 )
 
 // This file says why a waiting step cannot start. Each blockedBy function returns the first cause that it finds. It is asked when a step is
@@ -88,18 +89,43 @@ func (bl *changeBlockers) blockedByPartition(s *job.Step, p *cluster.Partition) 
 	return c, blocker{}
 }
 
+// receiverLoss is why a receiver can never finish a copy. blockedByReceiver keeps such a copy from starting, and endIfReceiverIsLost takes
+// it back.
+type receiverLoss int
+
+const (
+	notLost      receiverLoss = iota
+	otherTopicID              // it rejects the partition for its log, which the image has as a failed directory
+	failedDir                 // until its restart, it creates no other log for this partition
+	forgotten
+)
+
+// lossOf returns the first cause that applies.
+func (env *Env) lossOf(receiver int32, id partition.ID, p *cluster.Partition) receiverLoss {
+	switch {
+	case env.UnknownLogs.Rejects(receiver, id):
+		return otherTopicID
+	case slices.Contains(p.FailedDirBrokers(), receiver):
+		return failedDir
+	case env.neverReturns(receiver):
+		return forgotten
+	}
+	return notLost
+}
+
 // blockedByReceiver returns why the receiver of a change cannot take its copy, as far as the image shows that. chooseDir checks the space.
-// hasOtherReceiver also asks this of changes that are only considered, so it must have no effect. It has to block what endIfReceiverIsLost
-// takes back, and offline brokers, which blockedByLogs does not expect.
+// hasOtherReceiver also asks this of changes that are only considered, so it must have no effect. It has to block offline brokers, which
+// blockedByLogs does not expect.
 func (bl *changeBlockers) blockedByReceiver(a *activeChange, p *cluster.Partition) blocker {
 	im := bl.env.Image
 	for _, b := range a.Receivers() {
-		switch ok, why := im.MayReceive(b, cluster.Proposed); {
-		case !ok:
+		ok, why := im.MayReceive(b, cluster.Proposed)
+		switch loss := bl.env.lossOf(b, a.ID(), p); {
+		case !ok: // a broker that never returns is offline
 			return blocker{job.WaitReceiver, b, why, im.Drained(b) || im.IsBaton(b), ""}
-		case bl.env.UnknownLogs.Rejects(b, a.ID()): // the image has that as a failed directory
+		case loss == otherTopicID:
 			return blockedByUnknownLog(b, a.Topic, bl.leftovers.leftoverOn(b, a.ID()))
-		case slices.Contains(p.FailedDirBrokers(), b): // until its restart, it creates no other log for this partition
+		case loss == failedDir:
 			return blocker{job.WaitReceiver, b, "has a log of it in a failed log directory", true, advise("repair the disk, and restart the broker")}
 		case bl.heldUp.isPostponed(a.index, b):
 			return blocker{job.WaitReceiver, b, "has stopped copying it", true,

@@ -141,7 +141,7 @@ func (mt *copyMeter) reportCopies(x runningChange) {
 	}
 	lasts := mt.env.Now-a.advancedAt >= stuckAfter
 	for _, c := range a.copies {
-		switch traffic := mt.limits.copies.traffic[c.broker]; {
+		switch traffic := mt.limits.copies.of(c.broker).traffic; {
 		case c.inSync:
 		case cond.Offline.Has(c.broker):
 			mt.waits.reportWait(job.WaitReceiver, false, []int32{c.broker}, "the copy of %v does not advance while broker %d or its log "+

@@ -205,7 +205,7 @@ func (ds *diskSpace) chooseDir(a *activeChange, c *activeCopy, passed int64) blo
 // space takes. why is empty if another step has reported that in this round, and diskMoves.try relies on it. Steps overtake only after a
 // wait of the kind WaitSpace.
 func (ds *diskSpace) noSpace(a *activeStep, broker int32, refuses bool) blocker {
-	block := blocker{kind: job.WaitSpace, broker: broker, lasts: !ds.active.mayFreeSpace() && ds.env.Now-ds.lanes.activeAt > freedAfter}
+	block := blocker{kind: job.WaitSpace, broker: broker, lasts: !ds.active.mayFreeSpace() && ds.lanes.isAllFreed(ds.env.Now)}
 	if ds.waits.hasReported(block.kind) {
 		return block // another step gives the text
 	}

@@ -183,35 +183,39 @@ func (er *endRules) endIfDiskIsFull(x runningChange) string {
 	return ""
 }
 
-// endIfOthersAreSlowed ends a change whose rate also slows a topic that another tool has listed. A repair goes on, and loses its throttle
-// instead (nextRate); any other copy that it spared would do so too. blockedByThrottles keeps the change from starting again.
+// endIfOthersAreSlowed ends a change whose rate also slows a topic that another tool has listed, once that list has settled. A copy that it
+// spared would lose its throttle instead (nextRate).
 func (er *endRules) endIfOthersAreSlowed(x runningChange) string {
-	c := x.unfinished(func(c *activeCopy) bool { return er.throttles.withdrawsRate(c.broker) })
-	if c != nil && !x.repair && er.throttling.throttled(x.activeChange) {
-		return fmt.Sprintf("its rate on broker %d slows topic %s, which another tool has listed", c.broker, er.throttles.slowedOn(c.broker))
+	slowed := func(c *activeCopy) string { return er.throttling.mustNotSlow(x.activeChange, c) }
+	c := x.unfinished(func(c *activeCopy) bool { return slowed(c) != "" && er.throttles.withdrawsRate(c.broker) })
+	if c != nil && er.throttling.throttled(x.activeChange) {
+		return fmt.Sprintf("its rate on broker %d slows topic %s, which another tool has listed", c.broker, slowed(c))
 	}
 	return ""
 }
 
-// endIfReceiverIsLost ends a change whose receiver can never finish its copy. One that is only offline is left to endIfIdle.
-// blockedByReceiver blocks each case, and a step that needs a forgotten broker is then skipped.
+// endIfReceiverIsLost ends a change whose receiver can never finish its copy. One that is only offline is left to endIfIdle. A step that
+// needs a forgotten broker is skipped when it is tried again.
 func (er *endRules) endIfReceiverIsLost(x runningChange) string {
-	if c := x.unfinished(func(c *activeCopy) bool { return er.env.UnknownLogs.Rejects(c.broker, x.ID()) }); c != nil {
+	lostBy := func(loss receiverLoss) *activeCopy {
+		return x.unfinished(func(c *activeCopy) bool { return er.env.lossOf(c.broker, x.ID(), x.p) == loss })
+	}
+	if c := lostBy(otherTopicID); c != nil {
 		return fmt.Sprintf("broker %d has a log of it with another topic id", c.broker)
 	}
-	if c := x.unfinished(func(c *activeCopy) bool { return slices.Contains(x.p.FailedDirBrokers(), c.broker) }); c != nil {
+	if c := lostBy(failedDir); c != nil {
 		return fmt.Sprintf("the log directory of its copy on broker %d has failed", c.broker)
 	}
-	if c := x.unfinished(func(c *activeCopy) bool { return er.env.neverReturns(c.broker) }); c != nil {
+	if c := lostBy(forgotten); c != nil {
 		return fmt.Sprintf("broker %d is forgotten", c.broker)
 	}
 	return ""
 }
 
 // endIfIdle limits the wait for a copy, while its partition has a leader. It covers receivers that are offline or hang alike.
-// measure keeps grownAt, and postponeIdleCopies blocks the next start, but only of a copy that has been idle for heldUpAfter.
+// measure keeps grownAt, and postponeIdleCopies blocks the next start.
 func (er *endRules) endIfIdle(x runningChange) string {
-	if er.env.Now-x.grownAt < heldUpAfter || x.Copied(x.cond.InSync) {
+	if !x.isHeldUp(er.env.Now) || x.Copied(x.cond.InSync) {
 		return ""
 	}
 	limit, since := giveUpAfter, "15 minutes"

@@ -45,12 +45,15 @@ func (env *Env) epochOf(broker int32) epoch.Broker {
 	return 0
 }
 
+// isHeldUp reports whether the copies of a change have stopped growing. endIfIdle takes back no other change, so postponeIdleCopies keeps a
+// repair from choosing the same receiver again.
+func (a *activeChange) isHeldUp(now api.Millis) bool { return now-a.grownAt >= heldUpAfter }
+
 // postponeIdleCopies is called for a change that the job has taken back, unless it ends all its steps. If the copy had stopped growing, the
-// step does not repeat it at once, and stays held up since then. The threshold must not exceed the shortest limit of endIfIdle, or a repair
-// would choose the same receiver again.
+// step does not repeat it at once, and stays held up since then.
 func (hs *heldUpSteps) postponeIdleCopies(a *activeChange) {
 	for _, c := range a.copies {
-		if !c.inSync && hs.env.Now-a.grownAt >= heldUpAfter {
+		if !c.inSync && a.isHeldUp(hs.env.Now) {
 			hs.idle[stepCopy{a.index, c.broker}] = idleCopy{hs.env.epochOf(c.broker), hs.env.Now + giveUpAfter}
 			hs.blocked[a.index] = blockedStep{c.broker, a.grownAt}
 		}
@@ -97,7 +100,7 @@ func (js *Jobs) HeldUpSteps() map[int]job.HeldUp {
 		}
 	}
 	for _, a := range js.run.active.changes {
-		if !js.run.steps.isApproved(a.index) || js.env.Now-a.grownAt < heldUpAfter {
+		if !js.run.steps.isApproved(a.index) || !a.isHeldUp(js.env.Now) {
 			continue
 		}
 		heldUp := job.HeldUp{Receiver: -1, Seconds: seconds(a.grownAt)}

@@ -45,20 +45,24 @@ type jobLimits struct {
 
 // copyCounts is what the active steps use of the limits.
 type copyCounts struct {
-	to, from     map[int32]int   // large copies; to blockedByBudget and smallRate, a receiver with any uses its whole rate
-	traffic      map[int32]int64 // of these, by receiver
-	small, empty int             // steps
-
-	// The moves between the disks of each broker: their number, their traffic, and whether one is large.
-	moves       map[int32]int
-	moveTraffic map[int32]int64
-	movesLarge  map[int32]bool
+	byBroker     map[int32]brokerCopies
+	small, empty int // steps
 }
 
-func (n *copyCounts) reset() {
-	*n = copyCounts{to: map[int32]int{}, from: map[int32]int{}, traffic: map[int32]int64{},
-		moves: map[int32]int{}, moveTraffic: map[int32]int64{}, movesLarge: map[int32]bool{}}
+// brokerCopies is what the active steps use of one broker's limits.
+type brokerCopies struct {
+	to, from int   // large copies; to blockedByBudget and smallRate, a receiver with any uses its whole rate
+	traffic  int64 // of those that it receives
+
+	// The moves between its disks: their number, their traffic, and whether one is large.
+	moves       int
+	moveTraffic int64
+	movesLarge  bool
 }
+
+func (n *copyCounts) of(broker int32) brokerCopies { return n.byBroker[broker] }
+
+func (n *copyCounts) reset() { *n = copyCounts{byBroker: map[int32]brokerCopies{}} }
 
 // countCopies counts what the active steps use of the limits, anew in each round. The lowest rates follow from the traffic that it adds up
 // (rateOf, moveRate).
@@ -100,7 +104,7 @@ func (lm *jobLimits) countsFor(repair bool) *copyCounts {
 	return &lm.copies
 }
 
-// add counts a change; allow has the same three cases. A copy that counts as small only to save notifications still loads its leader.
+// add counts a change; allowTo has the same three cases. A copy that counts as small only to save notifications still loads its leader.
 // passedSteps.reach also counts waiting repairs with it, and relies on from to count one for each leader.
 func (n *copyCounts) add(a *activeChange) {
 	switch {
@@ -109,76 +113,88 @@ func (n *copyCounts) add(a *activeChange) {
 	case !a.large:
 		n.small++
 		if a.briefBelow > 0 {
-			n.from[a.sender] += len(a.copies)
+			n.addSent(a)
 		}
 	default:
 		for _, c := range a.copies {
-			n.to[c.broker]++
-			n.from[a.sender]++
-			n.traffic[c.broker] += a.traffic
+			b := n.of(c.broker)
+			b.to, b.traffic = b.to+1, b.traffic+a.traffic
+			n.byBroker[c.broker] = b
 		}
+		n.addSent(a)
 	}
+}
+
+func (n *copyCounts) addSent(a *activeChange) {
+	b := n.of(a.sender)
+	b.from += len(a.copies)
+	n.byBroker[a.sender] = b
+}
+
+// allowTo reports whether the limits leave room for a copy to a receiver, whatever its leader. receiver is -1 if a step copies nothing.
+func (n *copyCounts) allowTo(receiver int32, large bool) bool {
+	switch {
+	case receiver < 0:
+		return n.empty < maxEmptySteps
+	case !large:
+		return n.small < maxSmallSteps
+	}
+	return n.of(receiver).to < maxCopies
 }
 
 // allow reports whether the limits leave room for a change, by its measured size.
 func (n *copyCounts) allow(a *activeChange) bool {
-	switch {
-	case len(a.copies) == 0:
-		return n.empty < maxEmptySteps
-	case !a.large:
-		return n.small < maxSmallSteps
+	if len(a.copies) == 0 {
+		return n.allowTo(-1, false)
 	}
-	full := func(c *activeCopy) bool { return n.to[c.broker] >= maxCopies }
-	return n.from[a.sender] < maxCopies && !slices.ContainsFunc(a.copies, full)
+	full := func(c *activeCopy) bool { return !n.allowTo(c.broker, a.large) }
+	return (!a.large || n.of(a.sender).from < maxCopies) && !slices.ContainsFunc(a.copies, full)
 }
 
 // addMove counts a move between disks. Small ones have to count, too, because wantMoveRates gives a rate to the brokers that have any.
 func (n *copyCounts) addMove(a *activeMove) {
-	b := a.Move.Broker
-	n.moves[b]++
-	n.moveTraffic[b], n.movesLarge[b] = n.moveTraffic[b]+a.traffic, n.movesLarge[b] || a.size >= job.SmallReplica
+	b := n.of(a.Move.Broker)
+	b.moves, b.moveTraffic, b.movesLarge = b.moves+1, b.moveTraffic+a.traffic, b.movesLarge || a.size >= job.SmallReplica
+	n.byBroker[a.Move.Broker] = b
 }
 
 // allowMove reports whether a broker may begin another move between its disks. It may run maxSmallSteps moves, of which only one is
 // large, because a move cannot be cancelled: if the job ends first, the move goes on without a throttle.
 func (n *copyCounts) allowMove(broker int32, large bool) bool {
-	return n.moves[broker] < maxSmallSteps && (!large || !n.movesLarge[broker])
+	return n.of(broker).moves < maxSmallSteps && (!large || !n.of(broker).movesLarge)
 }
 
 // hasRoom reports whether a step of a lane may start beside the active ones. The steps of other lanes are not tried, and so not reported. A
-// lane knows neither the leader nor the present size. startSteps runs internalLane by itself. It must not be stricter than allow, and a
-// limit that is only raised here starts nothing more.
+// lane knows neither the leader nor the present size. startSteps runs internalLane by itself.
 func (lm *jobLimits) hasRoom(l laneKey) bool {
 	switch n := lm.countsFor(l.isRepair()); {
 	case l == internalLane || !lm.pace.mayStart(l.isRepair()):
 		return false
 	case l.moves:
 		return n.allowMove(l.receiver, l.large)
-	case l.receiver < 0:
-		return n.empty < maxEmptySteps
-	case l.large:
-		return n.to[l.receiver] < maxCopies
 	default:
-		return n.small < maxSmallSteps
+		return n.allowTo(l.receiver, l.large)
 	}
 }
 
-// blockedByRate returns why a receiver's rate has no room for a copy. A copy has to catch up with the traffic of its partition, so traffic
-// may take only half of the rate. Only tryCopies asks, before the start. leavesRoom and moveBlockedBy repeat that half, and proposals have
-// a rule of their own for it (analysis/balance/leftout.go).
+// maxTraffic returns how much of a rate the traffic of partitions may take, because their copies have to catch up with it. Proposals have a
+// rule of their own for it (analysis/balance/leftout.go).
+func maxTraffic(rate int64) int64 { return rate / 2 }
+
+// blockedByRate returns why a receiver's rate has no room for a copy. Only tryCopies asks, before the start.
 func (lm *jobLimits) blockedByRate(a *activeChange, broker int32) blocker {
 	n, rate := &lm.copies, lm.pace.paceFor(a.repair).RateFor(0)
 	switch {
 	case lm.job.KeepThrottles && (a.large || lm.throttles.configs().CopyRate(a.ID(), a.sender, broker) > 0):
 	case !a.large:
-		if lm.smallBytes[broker] > smallRate(rate, n.to[broker])*int64(smallAhead/1000) {
+		if lm.smallBytes[broker] > smallRate(rate, n.of(broker).to)*int64(smallAhead/1000) {
 			return blockedForNow
 		}
-	case a.traffic > lm.job.Rate/2 && (!a.repair || a.traffic >= lm.job.Rate): // a repair starts if it can catch up at all
+	case a.traffic > maxTraffic(lm.job.Rate) && (!a.repair || a.traffic >= lm.job.Rate): // a repair starts if it can catch up at all
 		return a.blockedByTraffic()
-	case lm.repairs.to[broker] > 0 && lm.throttles.withdrawsRate(broker): // without a rate, it copies one replica at a time
+	case lm.repairs.of(broker).to > 0 && lm.throttles.withdrawsRate(broker): // without a rate, it copies one replica at a time
 		return blockedForNow
-	case n.to[broker] > 0 && n.traffic[broker]+a.traffic > rate/2:
+	case n.of(broker).to > 0 && n.of(broker).traffic+a.traffic > maxTraffic(rate):
 		return blockedForNow
 	}
 	return blocker{}
@@ -204,7 +220,7 @@ func (lm *jobLimits) chargeSmallCopy(receiver int32, size int64) { lm.smallBytes
 // adds their sizes. blockedByRate and blockedByBudget hold back a receiver that is ahead.
 func (lm *jobLimits) payForSmallCopies() {
 	for b := range lm.smallBytes {
-		rate := smallRate(lm.pace.paceOf(b).RateFor(0), lm.copies.to[b])
+		rate := smallRate(lm.pace.paceOf(b).RateFor(0), lm.copies.of(b).to)
 		lm.smallBytes[b] -= max(rate/1000, 1) * int64(lm.env.Now-lm.paidAt)
 		if lm.smallBytes[b] <= 0 {
 			delete(lm.smallBytes, b)
@@ -216,5 +232,5 @@ func (lm *jobLimits) payForSmallCopies() {
 // rateOf returns the rate that a receiver should have. wantThrottles has it written, and the progress shows it. It is never 0, so that
 // copies end even if no Baton is left. Above the job's rate, no throttled copy would start (isInForce).
 func (lm *jobLimits) rateOf(receiver int32) int64 {
-	return lm.pace.paceOf(receiver).RateFor(lm.copies.traffic[receiver])
+	return lm.pace.paceOf(receiver).RateFor(lm.copies.of(receiver).traffic)
 }

@@ -188,7 +188,7 @@ func (dm *diskMoves) moveBlockedBy(a *activeMove, every api.Millis) blocker {
 		return blocker{kind: job.WaitPartition, broker: b, why: "is losing its replica to a reassignment"}
 	case dm.job.KeepThrottles && dm.throttles.configs().MoveQuota(b) == 0:
 		return blocker{kind: job.WaitThrottle, broker: b, why: "has no " + job.MoveRateKey, lasts: true}
-	case dm.throttling.setsMoveRate(b) && a.traffic > dm.job.Rate/2:
+	case dm.throttling.setsMoveRate(b) && a.traffic > maxTraffic(dm.job.Rate):
 		return a.blockedByTraffic()
 	}
 	return blocker{}
@@ -325,7 +325,7 @@ func (dm *diskMoves) wantMoveRates() {
 		_, unchecked := dm.leftovers.unchecked[b]
 		keeps := dm.job.OwnMoveRates.Cover(b) && (unchecked || dm.pace.mayStart(noRepair)) &&
 			slices.ContainsFunc(steps, func(i int) bool { _, blocked := dm.heldUp.blocked[i]; return !dm.steps.final(i) && !blocked })
-		if (keeps || dm.limits.copies.moves[b] > 0) && dm.throttling.setsMoveRate(b) {
+		if (keeps || dm.limits.copies.of(b).moves > 0) && dm.throttling.setsMoveRate(b) {
 			dm.throttles.wantMoveRate(b, dm.throttling.moveRate(b))
 		}
 	}

@@ -287,10 +287,13 @@ func (l *lane) next(ls *lanes, isWaiting func(int) bool, steps []laneStep, share
 }
 
 // endRound is called at the end of startSteps, unless that has returned at once. With overtake, tryCopies keeps no space free for earlier
-// steps. noSpace asks for an operator after the same time.
+// steps.
 func (ls *lanes) endRound(now api.Millis, active, waitsForSpace bool) {
 	if active {
 		ls.activeAt = now
 	}
-	ls.overtake = waitsForSpace && (ls.overtake || now-ls.activeAt > freedAfter)
+	ls.overtake = waitsForSpace && (ls.overtake || ls.isAllFreed(now))
 }
+
+// isAllFreed reports whether nothing has run for as long as freed space takes. Steps overtake then, and noSpace asks for an operator.
+func (ls *lanes) isAllFreed(now api.Millis) bool { return now-ls.activeAt > freedAfter }

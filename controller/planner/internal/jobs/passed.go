@@ -18,7 +18,10 @@ type passedSteps struct {
 	urgent  copyCounts      // of the more urgent ones, the first of each leader
 }
 
-func (p *passedSteps) reset() { *p = passedSteps{bytes: map[int32]int64{}} }
+func (p *passedSteps) reset() {
+	*p = passedSteps{bytes: map[int32]int64{}}
+	p.urgent.reset()
+}
 
 // keepFree has the later steps of the round leave space on a receiver.
 func (p *passedSteps) keepFree(receiver int32, bytes int64) { p.bytes[receiver] += bytes }
@@ -39,10 +42,7 @@ func (p *passedSteps) reach(u job.Urgency) {
 		return
 	}
 	for _, a := range p.equals {
-		if p.urgent.from == nil {
-			p.urgent.reset()
-		}
-		if p.urgent.from[a.sender] == 0 {
+		if p.urgent.of(a.sender).from == 0 {
 			p.urgent.add(a)
 		}
 	}
@@ -50,7 +50,7 @@ func (p *passedSteps) reach(u job.Urgency) {
 }
 
 // leavesRoom reports whether the limits and the rate have room for a step beside the more urgent repairs that wait. tryCopies asks it after
-// copyCounts.allow. It repeats the limits of allow, and the half of the rate that blockedByRate leaves to traffic.
+// copyCounts.allow. It has to cover each limit of allow for large copies.
 func (lm *jobLimits) leavesRoom(a *activeChange) bool {
 	if !a.large {
 		return true
@@ -58,9 +58,9 @@ func (lm *jobLimits) leavesRoom(a *activeChange) bool {
 	urgent := &lm.passed.urgent
 	full := func(c *activeCopy) bool {
 		b := c.broker
-		return urgent.to[b] > 0 && (lm.repairs.to[b]+urgent.to[b] >= maxCopies ||
-			lm.copies.traffic[b]+urgent.traffic[b]+a.traffic > lm.job.Rate/2)
+		return urgent.of(b).to > 0 && (lm.repairs.of(b).to+urgent.of(b).to >= maxCopies ||
+			lm.copies.of(b).traffic+urgent.of(b).traffic+a.traffic > maxTraffic(lm.job.Rate))
 	}
-	kept := urgent.from[a.sender]
-	return (kept == 0 || lm.repairs.from[a.sender]+kept < maxCopies) && !slices.ContainsFunc(a.copies, full)
+	kept := urgent.of(a.sender).from
+	return (kept == 0 || lm.repairs.of(a.sender).from+kept < maxCopies) && !slices.ContainsFunc(a.copies, full)
 }

@@ -210,7 +210,7 @@ func (jr *jobReport) leftAtFullRate() (left int64) {
 	}
 	for b, rate := range jr.throttling.ratesInForce() {
 		if rate > 0 {
-			left = max(left, (jr.steps.toCopy[b]-arrived[b])/max(max(rate-jr.limits.copies.traffic[b], rate/2)/1000, 1))
+			left = max(left, (jr.steps.toCopy[b]-arrived[b])/max(max(rate-jr.limits.copies.of(b).traffic, rate/2)/1000, 1))
 		}
 	}
 	return left

@@ -111,7 +111,7 @@ func (tr *throttleRules) blockedByBudget(a *activeChange) blocker {
 	}
 	rate := tr.pace.paceFor(a.repair).RateFor(0)
 	busy := func(n *copyCounts) bool {
-		return slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return n.to[c.broker] > 0 })
+		return slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return n.of(c.broker).to > 0 })
 	}
 	ahead := func(c *activeCopy) bool { return tr.limits.smallBytes[c.broker]/int64(smallAhead/1000) > rate }
 	switch brief := max(a.size, a.Size) < job.BriefBelow(rate); {
@@ -130,9 +130,18 @@ func (tr *throttleRules) blockedByBudget(a *activeChange) blocker {
 	return blocker{}
 }
 
+// mustNotSlow returns a topic that another tool has listed, and that the rate of a copy must not slow, or "". blockedByThrottles keeps such
+// a copy from starting, and endIfOthersAreSlowed takes it back. A repair goes on, and loses its rate instead (nextRate).
+func (tr *throttleRules) mustNotSlow(a *activeChange, c *activeCopy) (topic string) {
+	if !a.large || a.repair {
+		return ""
+	}
+	return tr.throttles.slowedOn(c.broker)
+}
+
 // blockedByThrottles returns why the copies of a step cannot have the throttle that the operator has approved. A repair accepts another
 // tool's rate. Beside another tool's list, it starts without a rate. tryCopies asks, and prepare again until the start. For running copies,
-// whyOtherRate reports such cases. It has to block what endIfOthersAreSlowed takes back, or that copy starts again at once.
+// whyOtherRate reports such cases.
 func (tr *throttleRules) blockedByThrottles(a *activeChange) blocker {
 	if !a.large && (a.repair || tr.job.KeepThrottles) {
 		return blocker{}
@@ -143,7 +152,7 @@ func (tr *throttleRules) blockedByThrottles(a *activeChange) blocker {
 	for _, c := range a.copies {
 		why := ""
 		var remedy advice
-		switch b := c.broker; {
+		switch b, slowed := c.broker, tr.mustNotSlow(a, c); {
 		case tr.job.KeepThrottles:
 			if tr.throttles.copyRate(a, c) == 0 && tr.job.OwnRates != nil { // an older release accepted a job without any throttle
 				why = "would not throttle it: " + tr.throttles.configs().WhyUnthrottled(a.ID(), b)
@@ -156,8 +165,8 @@ func (tr *throttleRules) blockedByThrottles(a *activeChange) blocker {
 			if !tr.throttles.withdrawsRate(b) {
 				return blockedForNow
 			}
-		case a.large && tr.throttles.slowedOn(b) != "":
-			why, remedy = foreignListText(tr.throttles.slowedOn(b))
+		case slowed != "":
+			why, remedy = foreignListText(slowed)
 		case tr.throttles.isForeignEntry(a.Topic, a.entry(c)): // also a small replica would be in the way of later copies
 			why, remedy = foreignListText(a.Topic)
 		}
@@ -240,7 +249,7 @@ func (tr *throttleRules) ratesInForce() map[int32]int64 {
 	for b, bytes := range tr.steps.toCopy {
 		switch {
 		case rates[b] > 0 || bytes <= 0:
-		case tr.limits.copies.moves[b] > 0 && tr.limits.copies.to[b] == 0:
+		case tr.limits.copies.of(b).moves > 0 && tr.limits.copies.of(b).to == 0:
 			rates[b] = tr.moveRate(b)
 		case tr.job.KeepThrottles:
 			rates[b] = cmp.Or(tr.throttles.configs().Quota(job.Follower, b), highest)
@@ -310,7 +319,7 @@ func (tr *throttleRules) moveRate(broker int32) int64 {
 	pace.Waits = pace.Waits || slices.ContainsFunc(tr.active.moves, func(a *activeMove) bool {
 		return a.Move.Broker == broker && tr.disks.movesToFullDisk(a)
 	})
-	return pace.RateFor(tr.limits.copies.moveTraffic[broker])
+	return pace.RateFor(tr.limits.copies.of(broker).moveTraffic)
 }
 
 // awaitsMoveRate reports whether the moves of a broker need a rate of the job that the broker may not have applied yet. wantMoveRates asks
