@@ -24,7 +24,7 @@ func (r *rules) write(q *question, out kernel.NextState) {
 	m, in := r.m, q.in
 	if out.Next.Leader == isr.NoLeader && q.p.State.Leader != isr.NoLeader {
 		// A leader that has not learned of a shrink has kept the removed replicas in sync.
-		out.Next.ISR = m.ctx.Outbox.LastKnownISR(q.p)
+		out.Next.ISR = m.ctx.Outbox.Leaders.LastKnownISR(q.p)
 	}
 	out.Next.ISR = r.withoutUnreadable(q.p, out.Next)
 	if m.ctx.Settings.LeadersWriteISR {
@@ -129,7 +129,7 @@ func brokenInvariant(p *cluster.Partition, c *kernel.Change) string {
 	n := c.To
 	byLeader := insync.RequestOf(c) != nil
 	outsider := c.Strategy == partition.Unclean || c.Strategy == partition.LogsCompared
-	// A partition that loses its leader may get the ISR that the last leader knew; see Outbox.LastKnownISR.
+	// A partition that loses its leader may get the ISR that the last leader knew; see Outbox.Leaders.LastKnownISR.
 	lastKnownISR := c.Strategy == partition.Leaderless && n.ISR.Distinct()
 	switch {
 	case len(n.ISR) == 0:

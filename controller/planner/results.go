@@ -135,7 +135,7 @@ func (m *Machine) queueWrittenState(c *kernel.Change, p *cluster.Partition, befo
 	default:
 		m.ctx.Outbox.QueueDecision(c.ID, p, c.From, m.reassignments.DeletedBy(c.ID))
 		if before.leaderRestarted {
-			m.ctx.Outbox.RestartedLeaderReplaced(p, c.From.Leader)
+			m.ctx.Outbox.Leaders.RestartedLeaderReplaced(p, c.From.Leader)
 		}
 	}
 }

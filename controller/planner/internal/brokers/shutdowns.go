@@ -168,7 +168,7 @@ func (sd *Shutdowns) noteWritten(c *shutdownCall) {
 // delivered reports whether the new leaders have confirmed that they lead, the broker knows that it does not, and all other brokers know
 // it; or whether shutdownWait has passed.
 func (sd *Shutdowns) delivered(c *shutdownCall) bool {
-	return sd.env.Now-c.writtenAt >= shutdownWait || sd.env.Outbox.ConfirmedByLeaders(&c.unconfirmed) && sd.env.Outbox.KnownToAll(&c.led)
+	return sd.env.Now-c.writtenAt >= shutdownWait || sd.env.Outbox.Leaders.HaveConfirmed(&c.unconfirmed) && sd.env.Outbox.KnownToAll(&c.led)
 }
 
 // stillLed returns the partitions with more than one replica that a broker leads. busy is true if a state of the broker's partitions is

@@ -10,8 +10,13 @@ import (
 
 // brokerQueue is what a broker still has to be sent under its current registration. It has confirmed everything else. The queue only says
 // which partitions are outdated: a request is built from the image when the connection is free. So a broker always gets the newest state,
-// and a slow one costs no memory.
+// and a slow one costs no memory. Its methods are the rules that need no other broker. The other parts of the outbox work on the queue that
+// they are given.
 type brokerQueue struct {
+	*env
+	deleted *deletedPartitions // all queues share these numbers
+
+	id           int32
 	epoch        epoch.Broker
 	registration int // a number that is different for each registration of the broker
 	conn         uint64
@@ -23,7 +28,7 @@ type brokerQueue struct {
 	resumed      cluster.Slots // replicas that were being added already when the queue was made; see MayHideLog
 	metadata     cluster.Slots // UpdateMetadata to send
 	stopReplica  cluster.Slots // StopReplica without delete
-	// deletions are numbers of Outbox.deleted, and no slots. These partitions leave its metadata before all else.
+	// deletions are numbers of deleted, and no slots. These partitions leave its metadata before all else.
 	deletions         cluster.Slots
 	removals          nameQueue[*removal] // the replicas to stop and delete, except those in flight; see removals.go
 	removalsCheckedAt clock.Millis        // when dueRemovals last looked at them
@@ -52,7 +57,7 @@ type knowledge struct {
 	hasFailedDir   bool // it has answered one with a storage error
 	// knowsAll: no metadata was pending at some time since the registration, so the broker knows every partition.
 	knowsAll       bool
-	liveGeneration uint64         // the last Outbox.liveGen that the broker has confirmed, 0: none
+	liveGeneration uint64         // the last env.liveGen that the broker has confirmed, 0: none
 	liveBrokers    map[int32]bool // the brokers that it certainly knows
 	leads          cluster.Slots  // partitions that it was told to lead, until it confirms another leader; see replaced_leaders.go
 	// opened are the partitions for which it has answered a LeaderAndIsr, inMetadata those for which it has answered an UpdateMetadata.
@@ -69,9 +74,9 @@ type knowledge struct {
 
 // pacing is when a broker is sent its next requests, and how large they are.
 type pacing struct {
-	// maxPartitions is how many partitions its next requests may name, 0: as many as for other brokers. It is set when a connection was lost
+	// reducedLimit is how many partitions its next requests may name, 0: as many as for other brokers. It is set when a connection was lost
 	// with a large request, which the broker may not accept (socket.request.max.bytes) or not process in time.
-	maxPartitions int
+	reducedLimit int
 	// waitsForLeadersSince is since when it has waited for the leaders of partitions that it follows, 0: it does not wait; see
 	// leaders_first.go.
 	waitsForLeadersSince clock.Millis
@@ -139,14 +144,7 @@ type outstanding struct {
 	liveBrokers    map[int32]bool
 	// removals are the replicas of a StopReplica with delete. Such a request has no items.
 	removals  map[partition.ID]*removal
-	deletions cluster.Slots // UpdateMetadata: the partitions that it deletes, by their numbers in Outbox.deleted
-}
-
-func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
-	return &brokerQueue{
-		epoch: e, registration: registration, withheldReplicas: map[int32]clock.Millis{},
-		pacing: pacing{delayed: map[partition.ID]wait{}}, lostRequests: lostRequests{lateLeaderAndISR: map[partition.ID]clock.Millis{}},
-	}
+	deletions cluster.Slots // UpdateMetadata: the partitions that it deletes, by their numbers in queues.deleted
 }
 
 // appendSets appends the sets from which a forgotten partition has to be removed, because its slot is used again. Three sets may keep such a
@@ -172,6 +170,9 @@ func (q *brokerQueue) addLeaderAndISR(slot int32, isNew bool) {
 		q.isNew.Add(slot)
 	}
 }
+
+// addDeletion has the broker remove a partition from its metadata.
+func (q *brokerQueue) addDeletion(id partition.ID) { q.deletions.Add(q.deleted.number(id)) }
 
 // endDelay ends the wait of a partition that has changed.
 func (q *brokerQueue) endDelay(id partition.ID) {
@@ -239,4 +240,15 @@ func (q *brokerQueue) isUpToDate(slot int32) bool {
 // lacksLeaderAndISR reports whether the broker has not confirmed the newest LeaderAndIsr of a partition.
 func (q *brokerQueue) lacksLeaderAndISR(slot int32) bool {
 	return q.leaderAndISR.Has(slot) || q.inFlight != nil && q.inFlight.kind == api.LeaderAndISR && q.inFlight.items.Has(slot)
+}
+
+// knowsLive reports whether the broker has confirmed the current list of live brokers.
+func (q *brokerQueue) knowsLive() bool { return q.liveGeneration == q.liveGen }
+
+// partitionLimit returns how many partitions a request to this broker may name. The limit is lower after a large request was lost.
+func (q *brokerQueue) partitionLimit() int {
+	if q.reducedLimit > 0 {
+		return min(q.reducedLimit, q.maxPartitions())
+	}
+	return q.maxPartitions()
 }

@@ -10,17 +10,35 @@ import (
 	"baton/partition"
 )
 
+// builder builds requests from the image, and keeps what the requests to several brokers share.
+type builder struct {
+	*env
+	*decisions
+	queues    *queues
+	carryOver *carryOver
+	leaders   *Leaders
+
+	seq            uint64 // of the last request
+	live           liveList
+	rows           sharedStates
+	bodies         sharedBodies
+	deletionBodies sharedBodies // their sets have the numbers of queues.deleted
+}
+
+// numberAfter gives the next requests the numbers that follow seq.
+func (bu *builder) numberAfter(seq uint64) { bu.seq = seq }
+
 // request starts a request, which is in flight from now on.
-func (o *Outbox) request(kind api.RequestKind, b *cluster.Broker, q *brokerQueue) api.Request {
-	o.seq++
-	q.inFlight = &outstanding{seq: o.seq, kind: kind, sentAt: o.now}
-	return api.Request{Kind: kind, Broker: b.ID, BrokerEpoch: b.Epoch, Conn: q.conn, Seq: o.seq, ControllerID: o.self.ID,
-		ControllerEpoch: o.controllerEpoch}
+func (bu *builder) request(kind api.RequestKind, q *brokerQueue) api.Request {
+	bu.seq++
+	q.inFlight = &outstanding{seq: bu.seq, kind: kind, sentAt: bu.now}
+	return api.Request{Kind: kind, Broker: q.id, BrokerEpoch: q.epoch, Conn: q.conn, Seq: bu.seq, ControllerID: bu.self.ID,
+		ControllerEpoch: bu.controllerEpoch}
 }
 
 // leaderAndISR builds a LeaderAndIsr for queued partitions, which have to be sorted by name.
-func (o *Outbox) leaderAndISR(b *cluster.Broker, q *brokerQueue, due []int32) api.Request {
-	return o.leaderAndISRWithout(b, q, due, &cluster.Slots{})
+func (bu *builder) leaderAndISR(q *brokerQueue, due []int32) api.Request {
+	return bu.leaderAndISRWithout(q, due, &cluster.Slots{})
 }
 
 // leaderAndISRWithout builds a LeaderAndIsr for queued partitions, which have to be sorted by name, and moves them from the queue to the
@@ -29,20 +47,20 @@ func (o *Outbox) leaderAndISR(b *cluster.Broker, q *brokerQueue, due []int32) ap
 //
 // A broker counts as a leader that knows its ISR from now on, and not from its response, because it may act on a request whose response is
 // lost.
-func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []int32, withoutLeader *cluster.Slots) api.Request {
-	r := o.request(api.LeaderAndISR, b, q)
+func (bu *builder) leaderAndISRWithout(q *brokerQueue, due []int32, withoutLeader *cluster.Slots) api.Request {
+	r := bu.request(api.LeaderAndISR, q)
 	q.waitsForLeadersSince = 0
-	q.leaderAndISRSentAt = max(o.now, 1)
+	q.leaderAndISRSentAt = max(bu.now, 1)
 	q.takeTurn(leaderAndISRTurn)
 	var leaders []int32
 	var notCurrent cluster.Slots // they remain queued
-	offline := o.offlineLists()
-	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *api.PartitionState {
+	offline, hasOrphans := bu.offlineLists(), len(bu.carryOver.orphansOf(q.id)) > 0
+	r.Topics = bu.topicStates(due, func(slot int32, p *cluster.Partition) *api.PartitionState {
 		q.inFlight.items.Add(slot)
-		if len(o.orphanedLogs) > 0 {
-			o.sendOverOrphan(b.ID, q, slot)
+		if hasOrphans {
+			bu.carryOver.sendOverOrphan(q, slot)
 		}
-		row := o.stateToStopLeading(b.ID, q, p)
+		row := bu.leaders.stateToStopLeading(q, p)
 		if row == nil && q.unsent.Has(slot) {
 			q.unsent.Remove(slot)
 			q.inFlight.first.Add(slot)
@@ -51,13 +69,10 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 			q.inFlight.withoutLeader.Add(slot)
 			return leaderlessState(p, q.isNew.Has(slot))
 		}
-		if p.State.Leader == b.ID {
-			o.leaderISRs.sent(slot)
+		if p.State.Leader == q.id {
+			bu.leaders.leaderSent(slot)
 			q.leads.Add(slot)
-			if o.replaced.delays(slot) {
-				o.epochs.add(slot) // it may have waited for its predecessor, so its followers wait from now on
-			}
-		} else if q.stopsLeading(b.ID, p) {
+		} else if q.stopsLeading(p) {
 			q.inFlight.stops.Add(slot)
 		}
 		if !slices.Contains(leaders, p.State.Leader) {
@@ -67,10 +82,10 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 			notCurrent.Add(slot)
 			return row
 		}
-		if !p.IsVisibleOn(b.ID) {
-			return stateForRemoved(b.ID, p)
+		if !p.IsVisibleOn(q.id) {
+			return stateForRemoved(q.id, p)
 		}
-		return o.rows.of(api.LeaderAndISR, slot, p, q.isNew.Has(slot), offline)
+		return bu.rows.of(api.LeaderAndISR, slot, p, q.isNew.Has(slot), offline)
 	})
 	q.inFlight.named, q.inFlight.isNew = r.Topics, q.isNew.Clone()
 	q.inFlight.isNew.RetainAll(&q.inFlight.items)
@@ -83,7 +98,7 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 		again.RetainAll(&q.inFlight.withoutLeader)
 		q.isNew.AddAll(&again)
 	}
-	for _, other := range o.image.Brokers() {
+	for _, other := range bu.image.Brokers() {
 		if slices.Contains(leaders, other.ID) {
 			r.Live = append(r.Live, *other)
 		}
@@ -93,26 +108,60 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 
 // nextMetadata returns the body of the next UpdateMetadata for some pending partitions. It may have been built for another broker. Unless
 // knowsOthers says that the broker has all other partitions, the body has only whole topics.
-func (o *Outbox) nextMetadata(pending *cluster.Slots, knowsOthers bool) *metadataBody {
+func (bu *builder) nextMetadata(pending *cluster.Slots, knowsOthers bool) *metadataBody {
 	kind := wholeTopics
 	if knowsOthers {
 		kind = singlePartitions
 	}
-	if b := o.bodies.builtFor(pending, kind); b != nil {
+	if b := bu.bodies.builtFor(pending, kind); b != nil {
 		return b
 	}
-	slots := o.finalStates(pending, knowsOthers)
-	if b := o.bodies.containing(slots, knowsOthers); b != nil { // what differs between the brokers may not be part of this request
+	slots := bu.finalStates(pending, knowsOthers)
+	if b := bu.bodies.containing(slots, knowsOthers); b != nil { // what differs between the brokers may not be part of this request
 		return b
 	}
-	return o.buildBody(pending, kind, slots)
+	return bu.buildBody(pending, kind, slots)
+}
+
+// finalStates returns the pending metadata that no write in flight and no pending decision is about to replace. So after a broker failure
+// the old leaders are not sent once more before the new ones. A broker that was not sent every partition yet gets each topic as a whole.
+// Otherwise its clients would see topics without some of their partitions, and a producer that counts them would send keys to other
+// partitions. For the same reason, new partitions wait until all new partitions of their topic have a state.
+func (bu *builder) finalStates(pending *cluster.Slots, knowsOthers bool) []int32 {
+	var final cluster.Slots
+	last, most, creating := (*cluster.Topic)(nil), bu.maxPartitions(), false
+	for slot := range pending.AllExcept(bu.undecided) {
+		t, p := bu.image.At(slot)
+		if t != last {
+			if final.Len() >= most {
+				break
+			}
+			creating = bu.progress.createsPartitionsOf(t)
+		}
+		if creating && p.State.LeaderEpoch == 0 && p.State.PartitionEpoch == 0 {
+			last = t
+			continue
+		}
+		final.Add(slot)
+		if t != last && !knowsOthers {
+			for i := range t.Partitions {
+				if s := t.Partitions[i].Slot(); pending.Has(s) {
+					final.Add(s)
+				}
+			}
+		}
+		last = t
+	}
+	out := final.List()
+	bu.image.SortByName(out)
+	return firstOf(out, bu.maxPartitions())
 }
 
 // sharedPart returns another broker's body that has most of what the next request would have, or nil. It has no partition that is new
 // to this broker, because clients count the partitions of a topic.
-func (o *Outbox) sharedPart(q *brokerQueue, pending *cluster.Slots) *metadataBody {
-	for _, b := range o.bodies.kept {
-		if b.kind == singlePartitions && 2*b.sent.Len() > min(pending.Len(), o.maxPartitions()) &&
+func (bu *builder) sharedPart(q *brokerQueue, pending *cluster.Slots) *metadataBody {
+	for _, b := range bu.bodies.kept {
+		if b.kind == singlePartitions && 2*b.sent.Len() > min(pending.Len(), bu.maxPartitions()) &&
 			b.sent.SubsetOf(pending) && b.sent.SubsetOf(&q.inMetadata) {
 			return b
 		}
@@ -122,28 +171,28 @@ func (o *Outbox) sharedPart(q *brokerQueue, pending *cluster.Slots) *metadataBod
 
 // buildBody collects the states of slots, which were chosen from pending and are sorted by name, and keeps them for other brokers. It
 // leaves out states that ZooKeeper does not have.
-func (o *Outbox) buildBody(pending *cluster.Slots, kind bodyKind, slots []int32) *metadataBody {
+func (bu *builder) buildBody(pending *cluster.Slots, kind bodyKind, slots []int32) *metadataBody {
 	b := &metadataBody{pending: pending.Clone(), kind: kind}
-	slots = slices.DeleteFunc(slots, o.unwritten.Has)
-	offline := o.offlineLists()
-	b.topics = o.topicStates(slots, func(slot int32, p *cluster.Partition) *api.PartitionState {
+	slots = slices.DeleteFunc(slots, bu.unwritten.Has)
+	offline := bu.offlineLists()
+	b.topics = bu.topicStates(slots, func(slot int32, p *cluster.Partition) *api.PartitionState {
 		b.sent.Add(slot)
-		return o.rows.of(api.UpdateMetadata, slot, p, false, offline)
+		return bu.rows.of(api.UpdateMetadata, slot, p, false, offline)
 	})
-	o.bodies.keep(b)
+	bu.bodies.keep(b)
 	return b
 }
 
 // offlineLists returns Image.OfflineReplicas for many partitions in one step. Nearly all partitions with the same assignment share a list.
-func (o *Outbox) offlineLists() func(*cluster.Partition) []int32 {
+func (bu *builder) offlineLists() func(*cluster.Partition) []int32 {
 	lists := map[*partition.Assignment][]int32{}
 	return func(p *cluster.Partition) []int32 {
 		if len(p.FailedDirBrokers()) > 0 || p.VisibleAssignment() != p.Assignment {
-			return o.image.OfflineReplicas(p)
+			return bu.image.OfflineReplicas(p)
 		}
 		list, ok := lists[p.Assignment]
 		if !ok {
-			list = o.image.OfflineReplicas(p)
+			list = bu.image.OfflineReplicas(p)
 			lists[p.Assignment] = list
 		}
 		return list
@@ -152,11 +201,11 @@ func (o *Outbox) offlineLists() func(*cluster.Partition) []int32 {
 
 // updateMetadata builds an UpdateMetadata request with the partitions in body, or with the live brokers only if body is nil. The partitions
 // move from the queue to the request in flight.
-func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadataBody) api.Request {
+func (bu *builder) updateMetadata(q *brokerQueue, body *metadataBody) api.Request {
 	if body == nil {
-		return o.metadataRequest(b, q, &o.liveBrokers().body)
+		return bu.metadataRequest(q, &bu.liveBrokers().body)
 	}
-	r := o.metadataRequest(b, q, body)
+	r := bu.metadataRequest(q, body)
 	q.takeTurn(metadataTurn)
 	q.metadata.RemoveAll(&body.sent)
 	q.overdueRest.RemoveAll(&body.sent)
@@ -165,17 +214,17 @@ func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadat
 }
 
 // metadataRequest starts an UpdateMetadata request. A body gets the number of its first request, so no two bodies have the same.
-func (o *Outbox) metadataRequest(b *cluster.Broker, q *brokerQueue, body *metadataBody) api.Request {
-	r, live := o.request(api.UpdateMetadata, b, q), o.liveBrokers()
+func (bu *builder) metadataRequest(q *brokerQueue, body *metadataBody) api.Request {
+	r, live := bu.request(api.UpdateMetadata, q), bu.liveBrokers()
 	if body.seq == 0 {
 		body.seq = r.Seq
 	}
 	r.Topics, r.Live, r.Body = body.topics, live.brokers, body.seq
 	q.inFlight.named = r.Topics
-	q.inFlight.liveGeneration, q.inFlight.liveBrokers = o.liveGen, live.ids
+	q.inFlight.liveGeneration, q.inFlight.liveBrokers = bu.liveGen, live.ids
 	// Until the broker responds, it certainly knows only the brokers that are in both lists. If the response is lost, it may have either list,
 	// and it ignores a leader that it does not know.
-	if q.liveGeneration != o.liveGen {
+	if !q.knowsLive() {
 		q.liveBrokers = live.common(q.liveBrokers)
 	}
 	return r
@@ -202,32 +251,32 @@ type liveList struct {
 
 // liveBrokers returns the list of live brokers, and builds it only after a change. It includes this Baton, because brokers and clients find
 // the controller there. Requests share the list, so it is replaced, and never changed.
-func (o *Outbox) liveBrokers() *liveList {
-	if o.live.gen != o.liveGen {
-		o.live = liveList{gen: o.liveGen, ids: map[int32]bool{}}
-		for _, other := range o.image.Brokers() {
-			o.live.brokers = append(o.live.brokers, *other)
-			o.live.ids[other.ID] = true
+func (bu *builder) liveBrokers() *liveList {
+	if bu.live.gen != bu.liveGen {
+		bu.live = liveList{gen: bu.liveGen, ids: map[int32]bool{}}
+		for _, other := range bu.image.Brokers() {
+			bu.live.brokers = append(bu.live.brokers, *other)
+			bu.live.ids[other.ID] = true
 		}
-		o.live.brokers = append(o.live.brokers, o.Self())
+		bu.live.brokers = append(bu.live.brokers, bu.Self())
 	}
-	return &o.live
+	return &bu.live
 }
 
 // topicStates returns the entries of a request for partitions that are sorted by topic. They share one allocation. state is called exactly
 // once for each partition, in order, because callers note in it what they send.
-func (o *Outbox) topicStates(slots []int32, state func(slot int32, p *cluster.Partition) *api.PartitionState) []api.TopicStates {
+func (bu *builder) topicStates(slots []int32, state func(slot int32, p *cluster.Partition) *api.PartitionState) []api.TopicStates {
 	var last *cluster.Topic
 	topics := 0
 	for _, slot := range slots {
-		if t, _ := o.image.At(slot); t != last {
+		if t, _ := bu.image.At(slot); t != last {
 			topics, last = topics+1, t
 		}
 	}
 	out, all, first := make([]api.TopicStates, 0, topics), make([]*api.PartitionState, 0, len(slots)), 0
 	last = nil
 	for _, slot := range slots {
-		t, p := o.image.At(slot)
+		t, p := bu.image.At(slot)
 		if t != last {
 			out, first, last = append(out, api.TopicStates{Name: t.Name, ID: t.ID}), len(all), t
 		}
@@ -250,47 +299,33 @@ func partitionsOf(topics []api.TopicStates) iter.Seq[partition.ID] {
 	}
 }
 
-// Self returns Baton's entry in the list of live brokers. If the brokers have racks, Baton gets the rack of one of them: with a rack of its
-// own, or none, the brokers would place the replicas of the topics that they create badly.
-func (o *Outbox) Self() cluster.Broker {
-	self := o.self
-	self.Rack, self.HasRack = "", false
-	for _, b := range o.image.Brokers() {
-		if b.HasRack {
-			self.Rack, self.HasRack = b.Rack, true
-			break
-		}
-	}
-	return self
-}
-
 // stopReplica builds a StopReplica without delete. Its partitions move from the queue to the request in flight: stopReplicaReplied returns
 // those that the broker did not stop, and requeue all of them if the request is lost or rejected. Those in except remain queued.
-func (o *Outbox) stopReplica(b *cluster.Broker, q *brokerQueue, except *cluster.Slots) api.Request {
-	r := o.request(api.StopReplica, b, q)
+func (bu *builder) stopReplica(q *brokerQueue, except *cluster.Slots) api.Request {
+	r := bu.request(api.StopReplica, q)
 	q.takeTurn(stopReplicaTurn)
-	most := o.stopReplicaLimit(q)
+	most := q.stopReplicaLimit()
 	due := make([]int32, 0, min(q.stopReplica.Len(), most))
 	for slot := range q.stopReplica.AllExcept(except) {
 		if len(due) == most {
 			break
 		}
 		q.stopReplica.Remove(slot)
-		if _, p := o.image.At(slot); p.Known {
+		if _, p := bu.image.At(slot); p.Known {
 			q.inFlight.items.Add(slot)
 			q.stopped.Add(slot)
 			due = append(due, slot)
 		}
 	}
-	o.image.SortByName(due)
-	offline := o.offlineLists()
-	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *api.PartitionState {
+	bu.image.SortByName(due)
+	offline := bu.offlineLists()
+	r.Topics = bu.topicStates(due, func(slot int32, p *cluster.Partition) *api.PartitionState {
 		if q.stopsWithoutEpoch {
 			row := &api.PartitionState{Number: p.Number, State: p.State, Assignment: p.VisibleAssignment()}
 			row.State.LeaderEpoch = epoch.UnknownLeader
 			return row
 		}
-		return o.rows.of(api.StopReplica, slot, p, false, offline)
+		return bu.rows.of(api.StopReplica, slot, p, false, offline)
 	})
 	return r
 }

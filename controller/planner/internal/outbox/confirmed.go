@@ -9,51 +9,53 @@ import (
 )
 
 // Registration returns a number that is another one for each registration of a broker, 0 if the broker is not registered.
-func (o *Outbox) Registration(broker int32) int {
-	if q := o.byBroker[broker]; q != nil {
+func (qs *queues) Registration(broker int32) int {
+	if q := qs.byBroker[broker]; q != nil {
 		return q.registration
 	}
 	return 0
 }
 
 // Registered reports whether a broker has a queue. In a machine that only answers questions, the brokers of the image have none.
-func (o *Outbox) Registered(broker int32) bool { return o.byBroker[broker] != nil }
+func (qs *queues) Registered(broker int32) bool { return qs.byBroker[broker] != nil }
 
 // Connected reports whether a broker can be sent requests.
-func (o *Outbox) Connected(broker int32) bool { return o.Registered(broker) && o.byBroker[broker].up }
+func (qs *queues) Connected(broker int32) bool {
+	return qs.Registered(broker) && qs.byBroker[broker].up
+}
 
 // UpToDate reports whether a broker is registered, and has confirmed the newest state of a partition.
-func (o *Outbox) UpToDate(broker, slot int32) bool {
-	return o.Registered(broker) && o.byBroker[broker].isUpToDate(slot)
+func (qs *queues) UpToDate(broker, slot int32) bool {
+	return qs.Registered(broker) && qs.byBroker[broker].isUpToDate(slot)
 }
 
 // LacksLeaderAndISR reports whether a broker is registered, and has not confirmed the newest LeaderAndIsr of a partition.
-func (o *Outbox) LacksLeaderAndISR(broker, slot int32) bool {
-	return o.Registered(broker) && o.byBroker[broker].lacksLeaderAndISR(slot)
+func (qs *queues) LacksLeaderAndISR(broker, slot int32) bool {
+	return qs.Registered(broker) && qs.byBroker[broker].lacksLeaderAndISR(slot)
 }
 
 // HasAccepted reports whether a broker has its log of a partition open, and has answered the newest LeaderAndIsr for it.
-func (o *Outbox) HasAccepted(broker, slot int32) bool {
-	q := o.byBroker[broker]
+func (qs *queues) HasAccepted(broker, slot int32) bool {
+	q := qs.byBroker[broker]
 	return q != nil && q.opened.Has(slot) && !q.unsent.Has(slot) && !q.lacksLeaderAndISR(slot)
 }
 
 // Ignores reports whether a broker has answered that it already knows the leader epoch that this controller has written for a partition.
-func (o *Outbox) Ignores(broker, slot int32) bool {
-	return o.Registered(broker) && o.byBroker[broker].ignored.Has(slot)
+func (qs *queues) Ignores(broker, slot int32) bool {
+	return qs.Registered(broker) && qs.byBroker[broker].ignored.Has(slot)
 }
 
 // IsMeasurable reports whether a connected broker can be asked what a partition's log contains. It opens the log when it is sent
 // LeaderAndIsr, and can only answer for topics that it knows from UpdateMetadata.
-func (o *Outbox) IsMeasurable(broker, slot int32) bool {
-	q := o.byBroker[broker]
+func (qs *queues) IsMeasurable(broker, slot int32) bool {
+	q := qs.byBroker[broker]
 	return q != nil && q.up && q.opened.Has(slot) && q.inMetadata.Has(slot)
 }
 
 // Measurable returns the partitions among slots whose logs a broker can be asked about: it is connected, has opened the log, and has the
 // partition in its metadata.
-func (o *Outbox) Measurable(broker int32, slots *cluster.Slots) (out cluster.Slots) {
-	if q := o.byBroker[broker]; q != nil && q.up {
+func (qs *queues) Measurable(broker int32, slots *cluster.Slots) (out cluster.Slots) {
+	if q := qs.byBroker[broker]; q != nil && q.up {
 		out = slots.Clone()
 		out.RetainAll(&q.opened)
 		out.RetainAll(&q.inMetadata)
@@ -63,13 +65,13 @@ func (o *Outbox) Measurable(broker int32, slots *cluster.Slots) (out cluster.Slo
 
 // Backlog counts the partitions whose newest state a registered broker has not confirmed, and the requests that it has not answered: the
 // one in flight, and one of each kind that will follow.
-func (o *Outbox) Backlog(broker int32) (partitions, requests int) {
-	q := o.byBroker[broker]
+func (qs *queues) Backlog(broker int32) (partitions, requests int) {
+	q := qs.byBroker[broker]
 	partitions = max(q.leaderAndISR.Len(), q.metadata.Len(), q.removals.len(), q.deletions.Len())
 	if q.inFlight != nil {
 		partitions = max(partitions, q.inFlight.items.Len(), len(q.inFlight.removals), q.inFlight.deletions.Len())
 	}
-	metadata := q.metadata.Len() > 0 || q.deletions.Len() > 0 || q.liveGeneration != o.liveGen
+	metadata := q.metadata.Len() > 0 || q.deletions.Len() > 0 || !q.knowsLive()
 	for _, due := range []bool{q.inFlight != nil, q.leaderAndISR.Len() > 0, metadata, q.stopReplica.Len() > 0, q.removals.len() > 0} {
 		if due {
 			requests++
@@ -80,38 +82,21 @@ func (o *Outbox) Backlog(broker int32) (partitions, requests int) {
 
 // Withholds reports whether a registered broker has answered everything, and lacks only states that it cannot be sent yet, or that
 // it has rejected and gets again after a pause.
-func (o *Outbox) Withholds(broker int32) bool {
-	q := o.byBroker[broker]
+func (qs *queues) Withholds(broker int32) bool {
+	q := qs.byBroker[broker]
 	for slot := range q.leaderAndISR.AllExcept(&q.parked) {
-		if _, rejected := q.delayed[o.image.ID(slot)]; !rejected {
+		if _, rejected := q.delayed[qs.image.ID(slot)]; !rejected {
 			return false
 		}
 	}
-	_, requests := o.Backlog(broker)
+	_, requests := qs.Backlog(broker)
 	return q.up && q.leaderAndISR.Len() > 0 && requests == 1
 }
 
-// ConfirmedByLeaders reports whether the connected leaders of all partitions in slots have confirmed the newest state, and no replaced
-// leader may still lead one. It removes the confirmed partitions from slots, and stops at the first other one, so that a caller can ask in
-// each step at little cost.
-func (o *Outbox) ConfirmedByLeaders(slots *cluster.Slots) bool {
-	var done cluster.Slots
-	defer func() { slots.RemoveAll(&done) }()
-	for slot := range slots.All() {
-		_, p := o.image.At(slot)
-		q := o.byBroker[p.State.Leader]
-		if q != nil && q.up && q.lacksLeaderAndISR(slot) || o.predecessorMayLead(p) {
-			return false
-		}
-		done.Add(slot)
-	}
-	return true
-}
-
 // KnownToAll reports whether all connected brokers have confirmed the metadata of some partitions, and their replicas LeaderAndIsr.
-func (o *Outbox) KnownToAll(slots *cluster.Slots) bool {
-	for b, q := range o.byBroker {
-		if q.up && o.LacksAny(b, slots) {
+func (qs *queues) KnownToAll(slots *cluster.Slots) bool {
+	for b, q := range qs.byBroker {
+		if q.up && qs.LacksAny(b, slots) {
 			return false
 		}
 	}
@@ -119,21 +104,21 @@ func (o *Outbox) KnownToAll(slots *cluster.Slots) bool {
 }
 
 // LacksAny reports whether a registered broker has not confirmed the metadata of one of some partitions, or its LeaderAndIsr.
-func (o *Outbox) LacksAny(broker int32, slots *cluster.Slots) bool {
-	q := o.byBroker[broker]
+func (qs *queues) LacksAny(broker int32, slots *cluster.Slots) bool {
+	q := qs.byBroker[broker]
 	return q.metadata.Intersects(slots) || q.leaderAndISR.Intersects(slots) ||
 		q.inFlight != nil && q.inFlight.kind != api.StopReplica && q.inFlight.items.Intersects(slots)
 }
 
 // Serves reports whether a broker answers, has its log of a partition open, and has not been told to stop it for its shutdown.
-func (o *Outbox) Serves(broker, slot int32) bool {
-	q := o.byBroker[broker]
-	return o.IsInTime(broker) && q.opened.Has(slot) && !(o.image.ShuttingDown(broker) && (q.stopReplica.Has(slot) || q.stopped.Has(slot)))
+func (qs *queues) Serves(broker, slot int32) bool {
+	q := qs.byBroker[broker]
+	return qs.IsInTime(broker) && q.opened.Has(slot) && !(qs.image.ShuttingDown(broker) && (q.stopReplica.Has(slot) || q.stopped.Has(slot)))
 }
 
 // AllUpToDate reports whether no connected broker has pending updates for a partition.
-func (o *Outbox) AllUpToDate(p *cluster.Partition) bool {
-	for _, q := range o.byBroker {
+func (qs *queues) AllUpToDate(p *cluster.Partition) bool {
+	for _, q := range qs.byBroker {
 		if q.up && !q.isUpToDate(p.Slot()) {
 			return false
 		}
@@ -151,8 +136,8 @@ type Reach struct {
 }
 
 // ReachOf counts what the registered brokers have confirmed of a topic. The calls that create topics and partitions wait by it.
-func (o *Outbox) ReachOf(t *cluster.Topic) (r Reach) {
-	for id, q := range o.byBroker {
+func (qs *queues) ReachOf(t *cluster.Topic) (r Reach) {
+	for id, q := range qs.byBroker {
 		complete, unaware := true, false
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
@@ -179,7 +164,7 @@ const slowAnswer clock.Millis = 1_000
 
 // IsSlow reports whether a broker takes long for its current request, or has just done so for another one. The work that a request causes,
 // such as fetching for thousands of replicas, goes on after the response, so a broker stays slow for twice as long as it has needed.
-func (o *Outbox) IsSlow(broker int32) bool {
-	q := o.byBroker[broker]
-	return q != nil && (o.now < q.slowUntil || q.inFlight != nil && o.now >= q.inFlight.sentAt+slowAnswer)
+func (qs *queues) IsSlow(broker int32) bool {
+	q := qs.byBroker[broker]
+	return q != nil && (qs.now < q.slowUntil || q.inFlight != nil && qs.now >= q.inFlight.sentAt+slowAnswer)
 }

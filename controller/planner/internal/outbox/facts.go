@@ -88,11 +88,3 @@ func (NeedsEpoch) fact()         {}
 func (PartitionErrors) fact()    {}
 func (LogsOpened) fact()         {}
 func (WithholdingEnded) fact()   {}
-
-func (o *Outbox) report(f Fact) { o.facts = append(o.facts, f) }
-
-func (o *Outbox) takeFacts() []Fact {
-	facts := o.facts
-	o.facts = nil
-	return facts
-}

@@ -5,9 +5,9 @@ package outbox
 //
 // A leader is stopped after its replacement, when it has rejected that LeaderAndIsr, too. Other replicas may have led until just before, or
 // under the previous controller.
-func (o *Outbox) stopFailedReplica(broker int32, q *brokerQueue, slot int32) {
-	mayBeOld := o.settings.LeadersWriteISR
-	if _, p := o.image.At(slot); mayBeOld && p.State.Leader != broker {
+func (q *brokerQueue) stopFailedReplica(slot int32) {
+	mayBeOld := q.settings.LeadersWriteISR
+	if _, p := q.image.At(slot); mayBeOld && p.State.Leader != q.id {
 		q.stopReplica.Add(slot)
 	}
 }

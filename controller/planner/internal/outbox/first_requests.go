@@ -21,17 +21,17 @@ const requestOverhead = 64 << 10
 
 // fitIntoRequest returns the first of some partitions, which are sorted by name, that fit into one request. Its estimate of the bytes must
 // not be too low, because a broker closes the connection for a request above its limit. It keeps at least one, so that the queue advances.
-func (o *Outbox) fitIntoRequest(slots []int32, q *brokerQueue) []int32 {
-	if q.maxPartitions > 0 {
-		slots = slots[:min(len(slots), q.maxPartitions)]
+func (q *brokerQueue) fitIntoRequest(slots []int32) []int32 {
+	if q.reducedLimit > 0 {
+		slots = slots[:min(len(slots), q.reducedLimit)]
 	}
-	if o.settings.MaxRequestBytes <= 0 {
+	if q.settings.MaxRequestBytes <= 0 {
 		return slots
 	}
-	room := max(o.settings.MaxRequestBytes, 2*requestOverhead) - requestOverhead
+	room := max(q.settings.MaxRequestBytes, 2*requestOverhead) - requestOverhead
 	last := (*cluster.Topic)(nil)
 	for i, slot := range slots {
-		t, p := o.image.At(slot)
+		t, p := q.image.At(slot)
 		if t != last {
 			room -= len(t.Name) + 32
 			last = t
@@ -47,69 +47,71 @@ func (o *Outbox) fitIntoRequest(slots []int32, q *brokerQueue) []int32 {
 
 // firstUpdateMetadata returns an UpdateMetadata with all partitions for a broker that may have just started. It drops the queued deletions
 // of partitions that exist again: they would follow this request, and remove the new partition.
-func (o *Outbox) firstUpdateMetadata(b *cluster.Broker, q *brokerQueue) api.Request {
+func (bu *builder) firstUpdateMetadata(q *brokerQueue) api.Request {
 	for n := range q.deletions.All() {
-		id := o.deleted.ids[n]
-		if t := o.image.Topic(id.Topic); t != nil && !t.Deleting && t.Partition(id.Number) != nil &&
-			q.metadata.Has(t.Partition(id.Number).Slot()) {
+		if id := q.deleted.ids[n]; !bu.isDeleted(id) && q.metadata.Has(bu.image.Partition(id).Slot()) {
 			q.deletions.Remove(n) // another topic of that name exists now
 		}
 	}
-	r := o.updateMetadata(b, q, o.completeBody(q))
-	q.inFlight.allMetadata = !o.hasMetadata(q)
+	r := bu.updateMetadata(q, bu.completeBody(q))
+	q.inFlight.allMetadata = !bu.hasMetadata(q)
 	return r
 }
 
 // completeBody returns the content of an UpdateMetadata that also names the partitions whose states are about to change.
-func (o *Outbox) completeBody(q *brokerQueue) *metadataBody {
-	if b := o.bodies.builtFor(&q.metadata, allPending); b != nil {
+func (bu *builder) completeBody(q *brokerQueue) *metadataBody {
+	if b := bu.bodies.builtFor(&q.metadata, allPending); b != nil {
 		return b
 	}
-	slots := slices.DeleteFunc(q.metadata.List(), o.unwritten.Has) // they must take no room in the request
-	o.image.SortByName(slots)
-	return o.buildBody(&q.metadata, allPending, o.fitIntoRequest(slots, q))
+	slots := slices.DeleteFunc(q.metadata.List(), bu.unwritten.Has) // they must take no room in the request
+	bu.image.SortByName(slots)
+	return bu.buildBody(&q.metadata, allPending, q.fitIntoRequest(slots))
 }
 
 // firstLeaderAndISR returns the LeaderAndIsr that names all replicas that a broker hosts, except those of topics that are being deleted. It
 // also leaves out those whose logs must not be opened yet, such as one with a pending removal, and those that the broker has rejected. It
 // reports false if none is left. A replica whose leader cannot be sent yet is named without one, because a broker that has just started
 // keeps only the high watermarks of the replicas in this request.
-func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (api.Request, bool) {
-	var slots []int32
-	var withoutLeader cluster.Slots
+func (sc *scheduler) firstLeaderAndISR(q *brokerQueue) (api.Request, bool) {
+	slots, withoutLeader := sc.selector.firstReplicas(q)
+	if len(slots) == 0 {
+		return api.Request{}, false
+	}
+	return sc.builder.leaderAndISRWithout(q, slots, &withoutLeader), true
+}
+
+// firstReplicas returns the partitions of firstLeaderAndISR, sorted by name, and those that it names without a leader.
+func (se *selector) firstReplicas(q *brokerQueue) (slots []int32, withoutLeader cluster.Slots) {
 	for slot := range q.leaderAndISR.All() {
-		t, p := o.image.At(slot)
+		t, p := se.image.At(slot)
 		switch {
-		case q.isolated.Has(slot) || t.Held != "" || o.held.Has(slot) || o.unwritten.Has(slot):
+		case q.isolated.Has(slot) || t.Held != "" || se.held.Has(slot) || se.unwritten.Has(slot):
 			continue
-		case !p.Known || !p.IsVisibleOn(b.ID):
+		case !p.Known || !p.IsVisibleOn(q.id):
 			q.dropLeaderAndISR(slot)
 			continue
-		case q.removals.len() > 0 && q.removals.get(partition.ID{Topic: t.Name, Number: p.Number}) != nil, o.awaitsOrder(b.ID, slot):
+		case q.removals.len() > 0 && q.removals.get(partition.ID{Topic: t.Name, Number: p.Number}) != nil, se.carryOver.awaitsOrder(q.id, slot):
 			continue
 		}
-		ready, unknownLeader := o.isSendable(b.ID, q, t, p, false)
-		if o.undecided.Has(slot) || !ready || unknownLeader || o.waitsForOther(b.ID, q, p) {
+		ready, unknownLeader := se.isSendable(q, t, p, false)
+		if se.undecided.Has(slot) || !ready || unknownLeader || se.leaders.waitsForOther(q, p) {
 			if q.isNew.Has(slot) {
 				continue // a new replica has no high watermark yet
 			}
 			withoutLeader.Add(slot)
-		} else if o.mayOpenOldLog(b.ID, t, p) {
+		} else if se.carryOver.mayOpenOldLog(q.id, t, p) {
 			withoutLeader.Add(slot)
 		}
 		slots = append(slots, slot)
 	}
-	if len(slots) == 0 {
-		return api.Request{}, false
-	}
-	o.image.SortByName(slots)
-	return o.leaderAndISRWithout(b, q, o.fitIntoRequest(slots, q), &withoutLeader), true
+	se.image.SortByName(slots)
+	return q.fitIntoRequest(slots), withoutLeader
 }
 
 // removeOpenedOnly removes from a response the partitions that the request named without a leader: the broker has only opened their logs.
 // They must not count as confirmed, because the broker still has to be sent their leaders. accepted may share its memory with the request's
 // items, so it is copied first.
-func (o *Outbox) removeOpenedOnly(q *brokerQueue, out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
+func (q *brokerQueue) removeOpenedOnly(out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
 	var done cluster.Slots
 	for slot := range out.withoutLeader.All() {
 		if accepted.Has(slot) || codes[slot] == kerr.StaleControllerEpoch.Code {

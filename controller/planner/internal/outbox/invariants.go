@@ -14,9 +14,9 @@ func (o *Outbox) Verify() (err error) {
 		}
 	}
 	require(o.changedNow.Len() == 0 && len(o.facts) == 0, "changes were not queued, or facts not returned")
-	require(len(o.bodies.kept) <= maxBodies, "too many bodies are kept")
-	sets := []*cluster.Slots{&o.epochs.young, &o.epochs.old, &o.elected, &o.leaderISRs.unsent}
-	sets = append(sets, o.replaced.verify(require)...)
+	require(len(o.builder.bodies.kept) <= maxBodies, "too many bodies are kept")
+	sets := []*cluster.Slots{&o.Leaders.epochs.young, &o.Leaders.epochs.old, &o.Leaders.elected, &o.Leaders.isrs.unsent}
+	sets = append(sets, o.Leaders.replaced.verify(require)...)
 	for id, q := range o.byBroker {
 		b := o.image.Broker(id)
 		require(b != nil && b.Epoch == q.epoch, "a queue belongs to no registration")

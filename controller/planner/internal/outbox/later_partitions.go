@@ -15,25 +15,25 @@ import (
 
 // IsExclusive reports whether a broker has to delete an orphaned log before it may get a later partition of the same name, because it could
 // not tell the two apart.
-func (o *Outbox) IsExclusive(broker int32, id partition.ID) bool {
-	return !o.settings.RejectsOldLogs && o.HasOrphan(broker, id)
+func (c *carryOver) IsExclusive(broker int32, id partition.ID) bool {
+	return !c.settings.RejectsOldLogs && c.HasOrphan(broker, id)
 }
 
 // awaitsOrder reports whether an exclusive order keeps a broker from being sent a partition.
-func (o *Outbox) awaitsOrder(broker, slot int32) bool {
-	if len(o.orphanedLogs)+len(o.storedOrders) == 0 {
+func (c *carryOver) awaitsOrder(broker, slot int32) bool {
+	if len(c.orphansOf(broker))+len(c.storedOrders) == 0 {
 		return false
 	}
-	id := o.image.ID(slot)
-	if o.IsExclusive(broker, id) {
-		return !o.isRegisteredAs(broker, o.orphanedLogs[broker][id].failedIn)
+	id := c.image.ID(slot)
+	if c.IsExclusive(broker, id) {
+		return !c.isRegisteredAs(broker, c.orphansOf(broker)[id].failedIn)
 	}
-	return o.storedOrders[logOn{broker, id}]
+	return c.storedOrders[logOn{broker, id}]
 }
 
 // mayOpenOldLog reports whether a broker of Kafka 2.8 could join the ISR with a log whose deletion is in doubt. It compares ids only with
 // an open log, so it first gets the partition without a leader. Baton may not know its version yet.
-func (o *Outbox) mayOpenOldLog(broker int32, t *cluster.Topic, p *cluster.Partition) bool {
+func (c *carryOver) mayOpenOldLog(broker int32, t *cluster.Topic, p *cluster.Partition) bool {
 	return !t.ID.IsZero() && !p.State.ISR.Has(broker) &&
-		o.orphanedLogs[broker][partition.ID{Topic: t.Name, Number: p.Number}].inDoubt
+		c.orphansOf(broker)[partition.ID{Topic: t.Name, Number: p.Number}].inDoubt
 }

@@ -33,9 +33,9 @@ func (li *leaderISRs) decided(p *cluster.Partition, from isr.LeaderAndISR, slots
 }
 
 // LastKnownISR returns the ISR that a partition's last leader was sent, without replicas that the partition no longer has.
-func (o *Outbox) LastKnownISR(p *cluster.Partition) isr.Set {
-	if o.leaderISRs.unsent.Has(p.Slot()) {
-		if sent := o.leaderISRs.lastSent[p.Slot()].Filter(p.IsVisibleOn); p.State.ISR.SubsetOf(sent) {
+func (ls *Leaders) LastKnownISR(p *cluster.Partition) isr.Set {
+	if ls.isrs.unsent.Has(p.Slot()) {
+		if sent := ls.isrs.lastSent[p.Slot()].Filter(p.IsVisibleOn); p.State.ISR.SubsetOf(sent) {
 			return sent
 		}
 	}

@@ -48,32 +48,27 @@ func (n *newEpochs) age(now clock.Millis) {
 
 // ageEpochs ends the waits of brokers for each other at their time limit. The time does not count while the awaited broker gets on with its
 // requests, or while a portion is held back. The waits for predecessors age first, because followers go on waiting while their leader does.
-func (o *Outbox) ageEpochs() {
-	if successors := &o.replaced.waiting; successors.isDue(o.now) {
-		successors.prolong(o.awaitsBusyPredecessor)
-		successors.age(o.now)
+func (ls *Leaders) ageEpochs() {
+	if successors := &ls.replaced.waiting; successors.isDue(ls.now) {
+		successors.prolong(ls.awaitsBusyPredecessor)
+		successors.age(ls.now)
 	}
-	if o.epochs.isDue(o.now) {
-		if o.anyLeaderMayBeBusy() {
-			o.epochs.prolong(o.awaitsBusyLeader)
+	if ls.epochs.isDue(ls.now) {
+		if ls.anyLeaderMayBeBusy() {
+			ls.epochs.prolong(ls.awaitsBusyLeader)
 		}
-		o.epochs.age(o.now)
+		ls.epochs.age(ls.now)
 	}
 }
 
 // anyLeaderMayBeBusy is false only if awaitsBusyLeader is false for all partitions. It saves asking for each one after a large change.
-func (o *Outbox) anyLeaderMayBeBusy() bool {
-	for _, q := range o.byBroker {
+func (ls *Leaders) anyLeaderMayBeBusy() bool {
+	for _, q := range ls.queues.byBroker {
 		if q.inFlight != nil || q.leaderAndISR.Len() > 0 {
 			return true
 		}
 	}
-	return o.progress.Portion != nil || o.replaced.waiting.young.Len()+o.replaced.waiting.old.Len() > 0
-}
-
-// isHeldBack reports whether a partition belongs to a portion of planned changes that is sent only when all of it is written.
-func (o *Outbox) isHeldBack(slot int32) bool {
-	return o.progress.Portion != nil && o.progress.Portion.Has(slot)
+	return ls.progress.Portion != nil || ls.replaced.waiting.young.Len()+ls.replaced.waiting.old.Len() > 0
 }
 
 func (n *newEpochs) has(slot int32) bool { return n.young.Has(slot) || n.old.Has(slot) }
@@ -84,31 +79,31 @@ func (n *newEpochs) remove(slot int32) {
 }
 
 // awaitsBusyLeader reports whether a partition's followers go on waiting: its leader works through its requests, or waits itself.
-func (o *Outbox) awaitsBusyLeader(slot int32) bool {
-	_, p := o.image.At(slot)
-	return o.isHeldBack(slot) || o.replaced.delays(slot) || o.isBusyBefore(p.State.Leader, slot)
+func (ls *Leaders) awaitsBusyLeader(slot int32) bool {
+	_, p := ls.image.At(slot)
+	return ls.isHeldBack(slot) || ls.replaced.delays(slot) || ls.queues.isBusyBefore(p.State.Leader, slot)
 }
 
 // waitsForOther reports whether a partition's LeaderAndIsr to a broker has to wait for another broker: for the leader that it will follow,
 // or if the broker is the new or a replaced leader, for the other one.
-func (o *Outbox) waitsForOther(broker int32, q *brokerQueue, p *cluster.Partition) bool {
+func (ls *Leaders) waitsForOther(q *brokerQueue, p *cluster.Partition) bool {
 	switch {
-	case p.State.Leader == broker:
-		return o.awaitsPredecessor(p)
-	case q.stopsLeading(broker, p):
-		return o.staysUntilReplaced(broker, p)
+	case p.State.Leader == q.id:
+		return ls.awaitsPredecessor(p)
+	case q.stopsLeading(p):
+		return ls.staysUntilReplaced(q.id, p)
 	}
 	// During a shutdown, a follower that lags would pay its delay twice for each portion, and learns later than its leader anyway.
-	return o.afterLeader(p.State.Leader, p.Slot()) && !(o.progress.ShutdownWaits && q.lags && !o.byBroker[p.State.Leader].lags)
+	return ls.afterLeader(p.State.Leader, p.Slot()) && !(ls.progress.ShutdownWaits && q.lags && !ls.queues.byBroker[p.State.Leader].lags)
 }
 
 // afterLeader reports whether a follower has to wait until the leader has answered.
-func (o *Outbox) afterLeader(leader int32, slot int32) bool {
-	if leader == isr.NoLeader || !o.epochs.has(slot) {
+func (ls *Leaders) afterLeader(leader int32, slot int32) bool {
+	if leader == isr.NoLeader || !ls.epochs.has(slot) {
 		return false
 	}
-	q := o.byBroker[leader]
-	if q == nil || !q.up || o.now < q.retryAt || q.isolated.Has(slot) {
+	q := ls.queues.byBroker[leader]
+	if q == nil || !q.up || ls.now < q.retryAt || q.isolated.Has(slot) {
 		return false
 	}
 	return q.lacksLeaderAndISR(slot)
@@ -116,25 +111,25 @@ func (o *Outbox) afterLeader(leader int32, slot int32) bool {
 
 // awaitsLeaders reports whether a broker that would only be sent partitions to follow waits for more of them. The first call begins that
 // wait, which lasts gatherDelay at most.
-func (o *Outbox) awaitsLeaders(q *brokerQueue) bool {
+func (ls *Leaders) awaitsLeaders(q *brokerQueue) bool {
 	if q.waitsForLeadersSince == 0 {
-		q.waitsForLeadersSince = max(o.now, 1)
+		q.waitsForLeadersSince = max(ls.now, 1)
 	}
-	return o.now-q.waitsForLeadersSince < gatherDelay && !o.hasLastLeaders(q)
+	return ls.now-q.waitsForLeadersSince < gatherDelay && !ls.hasLastLeaders(q)
 }
 
 // stillAwaitsLeaders is a shortcut for sendableLeaderAndISR, which would look at all queued partitions in each step. It reports true only
 // if the broker certainly goes on waiting: the partition that waited last still does, and the broker neither starts nor stops leading any.
-func (o *Outbox) stillAwaitsLeaders(broker int32, q *brokerQueue) bool {
-	if q.waitsForLeadersSince == 0 || !o.awaitsLeaders(q) || !q.leaderAndISR.Has(q.lastWaiting) || o.undecided.Has(q.lastWaiting) {
+func (ls *Leaders) stillAwaitsLeaders(q *brokerQueue) bool {
+	if q.waitsForLeadersSince == 0 || !ls.awaitsLeaders(q) || !q.leaderAndISR.Has(q.lastWaiting) || ls.undecided.Has(q.lastWaiting) {
 		return false
 	}
 	for slot := range q.leaderAndISR.AllExcept(&q.onlyFollowed) {
-		if _, p := o.image.At(slot); p.State.Leader == broker || q.stopsLeading(broker, p) {
+		if _, p := ls.image.At(slot); p.State.Leader == q.id || q.stopsLeading(p) {
 			return false
 		}
 		q.onlyFollowed.Add(slot)
 	}
-	_, p := o.image.At(q.lastWaiting)
-	return o.waitsForOther(broker, q, p)
+	_, p := ls.image.At(q.lastWaiting)
+	return ls.waitsForOther(q, p)
 }

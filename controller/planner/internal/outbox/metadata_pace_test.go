@@ -91,7 +91,7 @@ func TestMetadataOfANewTopicIncludesAPartitionThatIsBeingWritten(t *testing.T) {
 	w.create("a", 1, 2)
 	q := w.o.byBroker[1]
 	w.o.undecided.Add(w.o.image.Partition(partition.ID{Topic: "a"}).Slot())
-	if body, _ := w.o.metadataOf(q, &q.metadata); body.sent.Len() != 2 {
+	if body, _ := w.o.builder.metadataOf(q, &q.metadata); body.sent.Len() != 2 {
 		t.Errorf("the request has %d of 2 partitions", body.sent.Len())
 	}
 }
@@ -128,7 +128,7 @@ func TestABrokerWithOverdueMetadataTakesNoChangeOfLeaders(t *testing.T) {
 	w.o.Flush()
 	q := w.o.byBroker[1]
 	q.knowsAll, q.waitingSince[metadataTurn], q.answeredAt = false, 1, 2
-	if w.o.takesLeaderAndISR(w.o.image.Broker(1), q) {
+	if w.o.scheduler.takesLeaderAndISR(q) {
 		t.Error("broker 1 is sent LeaderAndIsr before its overdue metadata")
 	}
 }
@@ -175,7 +175,7 @@ func TestABrokerWithPartOfItsFirstMetadataTakesLeaderAndISR(t *testing.T) {
 	w.o.Flush()
 	q := w.o.byBroker[1]
 	q.knowsAll, q.waitingSince[metadataTurn] = false, 1
-	if !w.o.takesLeaderAndISR(w.o.image.Broker(1), q) {
+	if !w.o.scheduler.takesLeaderAndISR(q) {
 		t.Error("broker 1 waits for metadata that it is not sent before LeaderAndIsr")
 	}
 }

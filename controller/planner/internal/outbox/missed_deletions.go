@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"baton/internal/ordered"
 	"baton/partition"
 )
 
@@ -20,8 +19,6 @@ const maxMissedDeletions = 100_000
 type missedDeletions struct {
 	numbers map[partition.ID]uint64 // of the last deletion of each partition
 	last    uint64
-	// confirmed has the number up to which an offline broker has all deletions. One that was never registered under this claim has none.
-	confirmed map[int32]uint64
 }
 
 // add notes a deletion as the newest one. The oldest ones are dropped many at a time, because finding them needs a sort.
@@ -34,53 +31,33 @@ func (d *missedDeletions) add(id partition.ID) {
 	}
 }
 
-// keepMissedDeletions keeps the deletions that a broker has not confirmed, when its registration ends. They get new numbers, above the one
-// that counts as confirmed. It also keeps the partitions that the broker rejects.
-func (o *Outbox) keepMissedDeletions(broker int32, q *brokerQueue) {
-	q.requeue()
-	o.keepRejected(broker, q)
-	o.missedDeletions.confirmed[broker] = o.missedDeletions.last
-	for _, id := range append(o.deleted.list(&q.deletions), q.toResend...) {
-		if t := o.image.Topic(id.Topic); t == nil || t.Deleting || t.Partition(id.Number) == nil {
-			o.missedDeletions.add(id)
-		}
-	}
+// noteDeletion keeps a deletion for the brokers that are offline.
+func (c *carryOver) noteDeletion(id partition.ID) { c.missedDeletions.add(id) }
+
+// hasMissed reports whether a broker that is not registered has missed the deletion of a partition.
+func (c *carryOver) hasMissed(broker int32, id partition.ID) bool {
+	return c.missedDeletions.numbers[id] > c.records[broker].confirmed
 }
 
 // QueueDeletion has all brokers remove a partition from their metadata, offline ones when they register again.
 func (o *Outbox) QueueDeletion(id partition.ID) {
-	n := o.deleted.number(id)
-	for _, q := range o.byBroker {
-		q.deletions.Add(n)
-	}
-	o.missedDeletions.add(id)
-	for broker, logs := range o.orphanedLogs {
-		if logs[id].inDoubt { // either log has to be deleted now
+	o.queues.addDeletion(id)
+	o.carryOver.noteDeletion(id)
+	for broker, r := range o.carryOver.records {
+		if r.orphanedLogs[id].inDoubt { // either log has to be deleted now
 			o.DeleteOrphan(broker, id)
 		}
 	}
 }
 
 // QueueDeletionOn has one registered broker remove a partition from its metadata.
-func (o *Outbox) QueueDeletionOn(broker int32, id partition.ID) {
-	o.byBroker[broker].deletions.Add(o.deleted.number(id))
-}
-
-// queueMissedDeletions queues the missed deletions of a broker that has registered again. If a partition exists again, the broker is sent
-// it anyway.
-func (o *Outbox) queueMissedDeletions(broker int32, q *brokerQueue) {
-	confirmed := o.missedDeletions.confirmed[broker]
-	for id, n := range o.missedDeletions.numbers {
-		if n > confirmed && o.image.Partition(id) == nil {
-			q.deletions.Add(o.deleted.number(id))
-		}
-	}
-	delete(o.missedDeletions.confirmed, broker)
+func (qs *queues) QueueDeletionOn(broker int32, id partition.ID) {
+	qs.byBroker[broker].addDeletion(id)
 }
 
 // LoadMissedDeletion takes over a stored deletion that a broker has missed.
 func (o *Outbox) LoadMissedDeletion(broker int32, id partition.ID) {
-	o.missedDeletions.add(id)
+	o.carryOver.noteDeletion(id)
 	o.NoteAbsent(broker)
 	if o.Registered(broker) && o.image.Partition(id) == nil {
 		o.QueueDeletionOn(broker, id)
@@ -89,19 +66,21 @@ func (o *Outbox) LoadMissedDeletion(broker int32, id partition.ID) {
 
 // NoteAbsent notes that a broker exists, although it may never have been registered under this claim.
 func (o *Outbox) NoteAbsent(broker int32) {
-	if _, noted := o.missedDeletions.confirmed[broker]; !noted && !o.Registered(broker) {
-		o.missedDeletions.confirmed[broker] = 0
+	if !o.Registered(broker) {
+		o.carryOver.markAbsent(broker)
 	}
 }
 
 // AbsentBrokers returns the brokers that are known to exist, and are not registered, sorted.
-func (o *Outbox) AbsentBrokers() []int32 { return ordered.Keys(o.missedDeletions.confirmed) }
+func (c *carryOver) AbsentBrokers() []int32 {
+	return c.brokersWhere(func(r brokerRecord) bool { return r.absent })
+}
 
 // NewestDeletions returns up to n deleted partitions that do not exist again, the newest first.
-func (o *Outbox) NewestDeletions(n uint64) (ids []partition.ID) {
-	d := &o.missedDeletions
+func (c *carryOver) NewestDeletions(n uint64) (ids []partition.ID) {
+	d := &c.missedDeletions
 	for id, number := range d.numbers {
-		if number+n > d.last && (o.image.Partition(id) == nil || o.image.Topic(id.Topic).Deleting) {
+		if number+n > d.last && c.isDeleted(id) {
 			ids = append(ids, id)
 		}
 	}
@@ -113,7 +92,7 @@ func (o *Outbox) NewestDeletions(n uint64) (ids []partition.ID) {
 func (o *Outbox) MissesDeletion(broker int32, id partition.ID) bool {
 	q := o.byBroker[broker]
 	if q == nil {
-		return o.missedDeletions.numbers[id] > o.missedDeletions.confirmed[broker]
+		return o.carryOver.hasMissed(broker, id)
 	}
 	n, known := o.deleted.numbers[id]
 	return known && q.lacksDeletion(n)

@@ -8,15 +8,8 @@ import (
 	"baton/partition"
 )
 
-// orphanOrders has the orders to delete orphaned logs, which are logs of deleted topics that a broker could not delete at the time. It only
-// keeps them: orphaned_logs.go decides when one is carried out, is in doubt, or ends.
-type orphanOrders struct {
-	orphanedLogs map[int32]map[partition.ID]orphanedLog // by broker; a broker without orders has no entry
-	// storedOrders are the exclusive orders (later_partitions.go) that ZooKeeper may have. The next Baton would carry them out, so their
-	// brokers get no later partition of that name, even if the order has ended here.
-	storedOrders map[logOn]bool
-	orderEnded   bool // one of storedOrders has ended since the last TakeEndedOrder
-}
+// An orphaned log is a log of a deleted topic that a broker could not delete at the time. This file only keeps the orders to delete them:
+// orphaned_logs.go decides when one is carried out, is in doubt, or ends.
 
 // orphanedLog is the order to delete one log of a deleted topic.
 type orphanedLog struct {
@@ -33,47 +26,55 @@ type logOn struct {
 	ID     partition.ID
 }
 
-func (oo *orphanOrders) putOrphan(broker int32, id partition.ID, l orphanedLog) {
-	if oo.orphanedLogs[broker] == nil {
-		oo.orphanedLogs[broker] = map[partition.ID]orphanedLog{}
+// orphansOf returns the orders for a broker, for reading.
+func (c *carryOver) orphansOf(broker int32) map[partition.ID]orphanedLog {
+	return c.records[broker].orphanedLogs
+}
+
+func (c *carryOver) putOrphan(broker int32, id partition.ID, l orphanedLog) {
+	r := c.records[broker]
+	if r.orphanedLogs == nil {
+		r.orphanedLogs = map[partition.ID]orphanedLog{}
 	}
-	oo.orphanedLogs[broker][id] = l
+	r.orphanedLogs[id] = l
+	c.set(broker, r)
 }
 
 // forgetOrphan ends the order to delete a log.
-func (oo *orphanOrders) forgetOrphan(broker int32, id partition.ID) {
-	oo.orderEnded = oo.orderEnded || oo.storedOrders[logOn{broker, id}]
-	delete(oo.orphanedLogs[broker], id)
-	if len(oo.orphanedLogs[broker]) == 0 {
-		delete(oo.orphanedLogs, broker)
-	}
+func (c *carryOver) forgetOrphan(broker int32, id partition.ID) {
+	c.orderEnded = c.orderEnded || c.storedOrders[logOn{broker, id}]
+	r := c.records[broker]
+	delete(r.orphanedLogs, id)
+	c.set(broker, r)
 }
 
 // HasOrphan reports whether a broker has yet to delete a log of a deleted topic. An order in doubt does not count.
-func (oo *orphanOrders) HasOrphan(broker int32, id partition.ID) bool {
-	l, has := oo.orphanedLogs[broker][id]
+func (c *carryOver) HasOrphan(broker int32, id partition.ID) bool {
+	l, has := c.orphansOf(broker)[id]
 	return has && !l.inDoubt
 }
 
 // MayHaveOrphan reports whether there is an order to delete a broker's log of a deleted topic, even one in doubt.
-func (oo *orphanOrders) MayHaveOrphan(broker int32, id partition.ID) bool {
-	_, has := oo.orphanedLogs[broker][id]
+func (c *carryOver) MayHaveOrphan(broker int32, id partition.ID) bool {
+	_, has := c.orphansOf(broker)[id]
 	return has
 }
 
 // OrphansOn returns the orphaned logs that a broker has not deleted yet, sorted, without those in doubt.
-func (oo *orphanOrders) OrphansOn(broker int32) []partition.ID {
-	all := ordered.KeysFunc(oo.orphanedLogs[broker], partition.Compare)
-	return slices.DeleteFunc(all, func(id partition.ID) bool { return !oo.HasOrphan(broker, id) })
+func (c *carryOver) OrphansOn(broker int32) []partition.ID {
+	all := ordered.KeysFunc(c.orphansOf(broker), partition.Compare)
+	return slices.DeleteFunc(all, func(id partition.ID) bool { return !c.HasOrphan(broker, id) })
 }
 
 // BrokersWithOrphans returns the brokers with any order to delete an orphaned log, sorted.
-func (oo *orphanOrders) BrokersWithOrphans() []int32 { return ordered.Keys(oo.orphanedLogs) }
+func (c *carryOver) BrokersWithOrphans() []int32 {
+	return c.brokersWhere(func(r brokerRecord) bool { return len(r.orphanedLogs) > 0 })
+}
 
 // OrdersFor returns all orders for a broker, each with the registration that has found its directory failed, or 0.
-func (oo *orphanOrders) OrdersFor(broker int32) map[partition.ID]epoch.Broker {
-	all := make(map[partition.ID]epoch.Broker, len(oo.orphanedLogs[broker]))
-	for id, l := range oo.orphanedLogs[broker] {
+func (c *carryOver) OrdersFor(broker int32) map[partition.ID]epoch.Broker {
+	all := make(map[partition.ID]epoch.Broker, len(c.orphansOf(broker)))
+	for id, l := range c.orphansOf(broker) {
 		all[id] = l.failedIn
 	}
 	return all
@@ -81,19 +82,19 @@ func (oo *orphanOrders) OrdersFor(broker int32) map[partition.ID]epoch.Broker {
 
 // NoteStoredOrder notes that ZooKeeper may have an exclusive order to delete a log. The broker gets no later partition of that name until
 // ForgetStoredOrders is called.
-func (oo *orphanOrders) NoteStoredOrder(broker int32, id partition.ID) {
-	if oo.storedOrders == nil {
-		oo.storedOrders = map[logOn]bool{}
+func (c *carryOver) NoteStoredOrder(broker int32, id partition.ID) {
+	if c.storedOrders == nil {
+		c.storedOrders = map[logOn]bool{}
 	}
-	oo.storedOrders[logOn{broker, id}] = true
+	c.storedOrders[logOn{broker, id}] = true
 }
 
 // ForgetStoredOrders drops all that NoteStoredOrder has noted. It is called when no later Baton would carry out these orders.
-func (oo *orphanOrders) ForgetStoredOrders() { oo.storedOrders = nil }
+func (c *carryOver) ForgetStoredOrders() { c.storedOrders = nil }
 
 // TakeEndedOrder reports whether an order that ZooKeeper may have has ended since the last call. The stored orders should then be written
 // at once, because a later partition may wait for that.
-func (oo *orphanOrders) TakeEndedOrder() (ended bool) {
-	ended, oo.orderEnded = oo.orderEnded, false
+func (c *carryOver) TakeEndedOrder() (ended bool) {
+	ended, c.orderEnded = c.orderEnded, false
 	return ended
 }

@@ -23,7 +23,7 @@ type orphan struct{}
 
 // DeleteOrphan has a broker delete an orphaned log, now or when it registers again.
 func (o *Outbox) DeleteOrphan(broker int32, id partition.ID) {
-	o.putOrphan(broker, id, orphanedLog{failedIn: o.orphanedLogs[broker][id].failedIn})
+	o.carryOver.putOrphan(broker, id, orphanedLog{failedIn: o.carryOver.orphansOf(broker)[id].failedIn})
 	o.DeleteReplica(broker, id, epoch.LeaderDuringDelete, orphan{})
 }
 
@@ -32,7 +32,7 @@ const earlierRegistration epoch.Broker = -1
 
 // DeleteOrphanInFailedDir is DeleteOrphan for a log whose directory is known to have failed.
 func (o *Outbox) DeleteOrphanInFailedDir(broker int32, id partition.ID) {
-	o.putOrphan(broker, id, orphanedLog{failedIn: earlierRegistration})
+	o.carryOver.putOrphan(broker, id, orphanedLog{failedIn: earlierRegistration})
 	o.DeleteOrphan(broker, id)
 }
 
@@ -40,19 +40,14 @@ func (o *Outbox) DeleteOrphanInFailedDir(broker int32, id partition.ID) {
 // order is in doubt, unless it is exclusive (later_partitions.go).
 func (o *Outbox) LoadOrphan(broker int32, id partition.ID, failedIn epoch.Broker, exclusive bool) {
 	if !o.HasOrphan(broker, id) {
-		o.putOrphan(broker, id, orphanedLog{failedIn, !exclusive && o.image.Partition(id) != nil})
+		o.carryOver.putOrphan(broker, id, orphanedLog{failedIn, !exclusive && o.image.Partition(id) != nil})
 		o.resumeOrphan(broker, id)
 	}
 }
 
-func (o *Outbox) isRegisteredAs(broker int32, e epoch.Broker) bool {
-	b := o.image.Broker(broker)
-	return b != nil && b.Epoch == e
-}
-
 // DeleteOrphansOn asks a broker that has registered to delete its orphaned logs.
 func (o *Outbox) DeleteOrphansOn(broker int32) {
-	for _, id := range ordered.KeysFunc(o.orphanedLogs[broker], partition.Compare) {
+	for _, id := range ordered.KeysFunc(o.carryOver.orphansOf(broker), partition.Compare) {
 		o.resumeOrphan(broker, id)
 	}
 }
@@ -60,7 +55,7 @@ func (o *Outbox) DeleteOrphansOn(broker int32) {
 // resumeOrphan carries out an order. A doubt does not count if the later partition has a leader, and no replica on the broker.
 // A replica outside the ISR keeps its log, which may become the best one of the later partition.
 func (o *Outbox) resumeOrphan(broker int32, id partition.ID) {
-	if o.orphanedLogs[broker][id].inDoubt {
+	if o.carryOver.orphansOf(broker)[id].inDoubt {
 		p := o.image.Partition(id)
 		if p == nil || p.StateError() != "" || !o.image.HasLeader(p) || p.State.ISR.Has(broker) ||
 			slices.Contains(p.Assignment.Replicas, broker) {
@@ -72,21 +67,21 @@ func (o *Outbox) resumeOrphan(broker int32, id partition.ID) {
 
 // orphanAnswered handles a broker's answer to the deletion of a deleted topic's log. A storage error keeps the order. Any other answer ends
 // it, unless the log was in a failed directory, where the broker may not see it.
-func (o *Outbox) orphanAnswered(broker int32, id partition.ID, code int16) {
+func (c *carryOver) orphanAnswered(broker int32, id partition.ID, code int16) {
 	if code == kerr.KafkaStorageError.Code {
-		o.putOrphan(broker, id, orphanedLog{o.image.Broker(broker).Epoch, o.orphanedLogs[broker][id].inDoubt})
-	} else if o.orphanedLogs[broker][id].failedIn == 0 {
-		o.forgetOrphan(broker, id)
+		c.putOrphan(broker, id, orphanedLog{c.image.Broker(broker).Epoch, c.orphansOf(broker)[id].inDoubt})
+	} else if c.orphansOf(broker)[id].failedIn == 0 {
+		c.forgetOrphan(broker, id)
 	}
 }
 
 // sendOverOrphan is called when a broker is sent a partition of which it may have an orphaned log. That puts the order in doubt. Under an
 // exclusive order, the partition is not sent as new instead, so that the broker, whose directory has failed, creates no second log.
-func (o *Outbox) sendOverOrphan(broker int32, q *brokerQueue, slot int32) {
-	if id := o.image.ID(slot); o.IsExclusive(broker, id) {
+func (c *carryOver) sendOverOrphan(q *brokerQueue, slot int32) {
+	if id := c.image.ID(slot); c.IsExclusive(q.id, id) {
 		q.isNew.Remove(slot)
-	} else if l, has := o.orphanedLogs[broker][id]; has {
-		o.putOrphan(broker, id, orphanedLog{l.failedIn, true})
+	} else if l, has := c.orphansOf(q.id)[id]; has {
+		c.putOrphan(q.id, id, orphanedLog{l.failedIn, true})
 	}
 }
 
@@ -94,8 +89,8 @@ func (o *Outbox) sendOverOrphan(broker int32, q *brokerQueue, slot int32) {
 // Kafka 2.8 rejects an id only when it has opened the log, so only the ISR proves that it has not. It carries out the
 // orders whose doubt no longer counts.
 func (o *Outbox) EndDoubts() {
-	for broker, logs := range o.orphanedLogs {
-		for id, l := range logs {
+	for broker, r := range o.carryOver.records {
+		for id, l := range r.orphanedLogs {
 			p := o.image.Partition(id)
 			// A broker whose directories work after all creates the log in spite of an exclusive order.
 			if !l.inDoubt && (p == nil || !o.isRegisteredAs(broker, l.failedIn) || !o.HasAccepted(broker, p.Slot())) {
@@ -103,7 +98,7 @@ func (o *Outbox) EndDoubts() {
 			}
 			if p == nil || p.HasState() && p.IsVisibleOn(broker) && o.UpToDate(broker, p.Slot()) &&
 				!slices.Contains(p.FailedDirBrokers(), broker) && (p.State.ISR.Has(broker) || o.image.Topic(id.Topic).ID.IsZero()) {
-				o.forgetOrphan(broker, id)
+				o.carryOver.forgetOrphan(broker, id)
 			} else if l.failedIn == 0 && o.Registered(broker) && o.byBroker[broker].removals.get(id) == nil && o.AllUpToDate(p) {
 				o.resumeOrphan(broker, id) // the later partition may have had no leader when the broker registered
 			}
@@ -113,11 +108,11 @@ func (o *Outbox) EndDoubts() {
 
 // RestartedWithOrphans returns the registered brokers that have restarted since an orphaned log was in a failed directory, in any order.
 func (o *Outbox) RestartedWithOrphans() (brokers []int32) {
-	for broker, logs := range o.orphanedLogs {
+	for broker, r := range o.carryOver.records {
 		if !o.Registered(broker) {
 			continue
 		}
-		for _, l := range logs {
+		for _, l := range r.orphanedLogs {
 			if l.failedIn != 0 && !o.isRegisteredAs(broker, l.failedIn) {
 				brokers = append(brokers, broker)
 				break
@@ -130,9 +125,9 @@ func (o *Outbox) RestartedWithOrphans() (brokers []int32) {
 // DirsWork is called when a broker of RestartedWithOrphans has no failed directory any more. It is asked again to delete the logs that were
 // in one, and this time its confirmation ends the orders.
 func (o *Outbox) DirsWork(broker int32) {
-	for id, l := range o.orphanedLogs[broker] {
+	for id, l := range o.carryOver.orphansOf(broker) {
 		if l.failedIn != 0 && !o.isRegisteredAs(broker, l.failedIn) {
-			o.putOrphan(broker, id, orphanedLog{inDoubt: l.inDoubt})
+			o.carryOver.putOrphan(broker, id, orphanedLog{inDoubt: l.inDoubt})
 			o.resumeOrphan(broker, id)
 		}
 	}
@@ -140,9 +135,9 @@ func (o *Outbox) DirsWork(broker int32) {
 
 // DirStillFails is called when a broker of RestartedWithOrphans still has a failed directory. Its orders wait for its next restart.
 func (o *Outbox) DirStillFails(broker int32) {
-	for id, l := range o.orphanedLogs[broker] {
+	for id, l := range o.carryOver.orphansOf(broker) {
 		if l.failedIn != 0 {
-			o.putOrphan(broker, id, orphanedLog{o.image.Broker(broker).Epoch, l.inDoubt})
+			o.carryOver.putOrphan(broker, id, orphanedLog{o.image.Broker(broker).Epoch, l.inDoubt})
 		}
 	}
 }

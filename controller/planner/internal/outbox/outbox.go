@@ -14,91 +14,84 @@
 //     speed (sizes.go). Only the first LeaderAndIsr after a start names all replicas.
 //   - A broker copies its whole metadata for each UpdateMetadata. So while many partitions change, they are collected for half a second,
 //     and new leaders for 100 ms (metadata_pace.go). Every other kind of request has the first limit, too (overdue.go).
+//
+// Each registered broker has a brokerQueue. At the end of a step, the scheduler chooses a kind of request for each free broker, the
+// selector finds the entries that can be sent, and the builder makes the request. Leaders says which broker waits for which, and decisions
+// which states have to wait. responseReader notes what a broker has confirmed. carryOver keeps what outlasts a registration. Most files
+// have one rule, with the methods of each part that it concerns.
 package outbox
 
 import (
 	"baton/cluster"
+	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/clock"
 	"baton/partition"
 )
 
-// Outbox is what brokers still have to be sent, and what is shared between their requests. A step of the planner calls Begin, then any
-// other methods, and Next at its end.
+// Outbox is what brokers still have to be sent. It passes each change on to the parts that it concerns. A step of the planner calls Begin,
+// then any other methods, and Next at its end.
 //
 // Invariant: each set of slots in it has only partitions of the image. For a registered broker, the newest state of a partition is
 // pending, in flight or confirmed; for a partition that it hosts, so is its LeaderAndIsr, unless its replica is stopped or deleted.
 type Outbox struct {
-	image           *cluster.Image
-	self            cluster.Broker
-	controllerEpoch epoch.Controller
-	claimedAt       clock.Millis
-	now             clock.Millis
-	settings        Settings
+	// Each part uses only those before it. The areas call the exported methods of the first five.
+	env
+	decisions
+	queues
+	carryOver
+	Leaders Leaders
 
-	byBroker      map[int32]*brokerQueue // the queue of each registered broker; the image has it with the same broker epoch
-	registrations int                    // counts the registrations of all brokers
+	responses responseReader
+	builder   builder
+	selector  selector
+	scheduler scheduler
+
 	// changedNow are the partitions of the step that are not in the queues of all brokers yet; see Flush. It is empty between steps.
 	changedNow cluster.Slots
-
-	// These decide what a request may name, and which broker is sent it first.
-	epochs          newEpochs // see leaders_first.go
-	replaced        replacements
-	elected         cluster.Slots // the partitions that got another leader during a large change; empty after it
-	leaderISRs      leaderISRs
-	held, unwritten cluster.Slots // see held.go
-
-	// Requests share these.
-	live           liveList
-	liveGen        uint64 // counts the changes of the list of live brokers
-	rows           sharedStates
-	bodies         sharedBodies
-	deleted        deletedPartitions
-	deletionBodies sharedBodies // their sets have the numbers of deleted
-
-	// These outlast the registration of a broker.
-	orphanOrders
-	missedDeletions missedDeletions
-	rejected        map[int32][]partition.ID // partitions that brokers rejected under their last registration
-
-	nextStuck clock.Millis  // when to check next for followers that may not fetch
-	facts     []Fact        // those that the current call will return
-	forgotten cluster.Slots // the memory of Forget
-	building
-}
-
-// Settings limit requests and the pauses between them.
-type Settings struct {
-	MaxPerRequest   int          // partitions in one LeaderAndIsr or UpdateMetadata; 0 = no limit
-	MaxRequestBytes int          // limits the first UpdateMetadata and LeaderAndIsr after a registration; 0 = no limit
-	RetryAfter      clock.Millis // the first pause after a failure
-	WithholdFor     clock.Millis // the time limit of a withheld replica; see withheld_replicas.go
-	LeadersWriteISR bool         // the inter-broker protocol is below 2.7-IV2
-	RejectsOldLogs  bool         // it is at least 3.0-IV0, so brokers reject a partition whose log has another topic's id
+	forgotten  cluster.Slots // the memory of Forget
 }
 
 // New returns the outbox of a controller that has claimed the role at the time now. self is its entry in the list of live brokers.
 func New(image *cluster.Image, self cluster.Broker, e epoch.Controller, now clock.Millis) *Outbox {
-	return &Outbox{
-		image: image, self: self, controllerEpoch: e, now: now, claimedAt: now, byBroker: map[int32]*brokerQueue{},
-		replaced:        replacements{predecessors: map[int32][]int32{}, earlier: map[int32]partition.State{}},
-		orphanOrders:    orphanOrders{orphanedLogs: map[int32]map[partition.ID]orphanedLog{}},
-		missedDeletions: missedDeletions{numbers: map[partition.ID]uint64{}, confirmed: map[int32]uint64{}},
-		rejected:        map[int32][]partition.ID{},
-	}
+	o := &Outbox{env: env{image: image, self: self, controllerEpoch: e, now: now, claimedAt: now}}
+	en, d, qs, c, ls := &o.env, &o.decisions, &o.queues, &o.carryOver, &o.Leaders
+	o.queues = queues{env: en, byBroker: map[int32]*brokerQueue{}}
+	o.carryOver = carryOver{env: en, records: map[int32]brokerRecord{},
+		missedDeletions: missedDeletions{numbers: map[partition.ID]uint64{}}}
+	o.Leaders = Leaders{env: en, decisions: d, queues: qs,
+		replaced: replacements{predecessors: map[int32][]int32{}, earlier: map[int32]partition.State{}}}
+	o.responses = responseReader{env: en, decisions: d, carryOver: c, leaders: ls}
+	o.builder = builder{env: en, decisions: d, queues: qs, carryOver: c, leaders: ls}
+	o.selector = selector{env: en, decisions: d, carryOver: c, leaders: ls}
+	o.scheduler = scheduler{env: en, decisions: d, queues: qs, leaders: ls, selector: &o.selector, builder: &o.builder}
+	return o
 }
 
-// Begin sets the time and the settings for the calls that follow.
-func (o *Outbox) Begin(now clock.Millis, s Settings) { o.now, o.settings = now, s }
+// Next returns the next request for each connected broker that has none in flight, and the facts that have come up. It ends a step.
+//
+// The order matters. First the queues get the changes of the step, and expired waits end, so that the requests see both.
+func (o *Outbox) Next(pr Progress) ([]api.Request, []Fact) {
+	o.Flush()
+	o.decisions.findUndecided(pr)
+	o.Leaders.endWaits()
+	o.builder.numberAfter(pr.LastSeq)
+	requests := o.scheduler.next()
+	return requests, o.takeFacts()
+}
 
 // Tick ends the waits that have reached their time limits, and frees memory. The requests that follow from it are built by Next.
 func (o *Outbox) Tick() []Fact {
-	o.unpark()
-	o.releaseOverdue()
-	o.resendOverwritten()
-	o.reportStuckFollowers()
-	o.freeSharedStates()
-	o.freeDeleted()
+	o.queues.unpark()
+	o.queues.releaseOverdue()
+	o.queues.resendOverwritten()
+	o.queues.reportStuckFollowers()
+	o.queues.freeDeleted()
+	o.builder.dropDeletionBodies() // they have the numbers that were freed
+	if o.queues.needNoStates() {
+		o.builder.freeSharedStates()
+		o.selector.freeSendable()
+	}
 	return o.takeFacts()
 }
 
@@ -110,12 +103,8 @@ func (o *Outbox) Forget(t *cluster.Topic) {
 		slot := t.Partitions[i].Slot()
 		slots.Add(slot)
 		o.changedNow.Remove(slot)
-		o.elected.Remove(slot)
-		o.held.Remove(slot)
-		o.unwritten.Remove(slot)
-		o.epochs.remove(slot)
-		o.replaced.forget(slot)
-		o.leaderISRs.sent(slot)
+		o.decisions.forget(slot)
+		o.Leaders.forget(slot)
 	}
 	for _, q := range o.byBroker {
 		q.forget(t, slots)
@@ -155,64 +144,52 @@ func (o *Outbox) Everything() *Everything {
 // their logs even if it has a failed directory.
 func (o *Outbox) Register(b cluster.Broker, all *Everything, deleted []int32) {
 	o.Unregister(b.ID)
-	o.registrations++
-	q := newBrokerQueue(b.Epoch, o.registrations)
-	q.justRegistered = int64(b.Epoch) > all.LastWrite
-	o.byBroker[b.ID] = q
-	o.queueMissedDeletions(b.ID, q)
-	for _, id := range all.deleting {
-		q.deletions.Add(o.deleted.number(id)) // the same process may have registered again, and still has the partition in its metadata
-	}
-	q.metadata, q.leaderAndISR = all.withState.Clone(), o.image.HostedBy(b.ID).Clone()
-	q.leaderAndISR.RetainAll(&all.withState)
+	q := o.queues.add(b)
+	q.queueEverything(all, deleted)
 	o.queueForAll(&q.leaderAndISR)
+	o.carryOver.resume(q)
+}
+
+// queueEverything fills a new queue; see Register.
+func (q *brokerQueue) queueEverything(all *Everything, deleted []int32) {
+	q.justRegistered = int64(q.epoch) > all.LastWrite
+	for _, id := range all.deleting {
+		q.addDeletion(id) // the same process may have registered again, and still has the partition in its metadata
+	}
+	q.metadata, q.leaderAndISR = all.withState.Clone(), q.image.HostedBy(q.id).Clone()
+	q.leaderAndISR.RetainAll(&all.withState)
 	for _, slot := range deleted {
 		q.isNew.Add(slot)
 	}
 	for slot := range all.adding.All() {
-		if _, p := o.image.At(slot); isBeingAdded(b.ID, p) {
+		if _, p := q.image.At(slot); isBeingAdded(q.id, p) {
 			q.isNew.Add(slot)
 			q.resumed.Add(slot)
 		}
 	}
 	q.isNew.RetainAll(&q.leaderAndISR)
-	o.requeueRejected(b.ID, q)
 }
 
 // Unregister drops the queue of a broker whose registration has ended.
 func (o *Outbox) Unregister(broker int32) {
 	if q := o.byBroker[broker]; q != nil {
-		o.keepMissedDeletions(broker, q)
-		delete(o.byBroker, broker)
+		q.requeue()
+		o.carryOver.keep(q)
+		o.queues.remove(broker)
 	}
-}
-
-// DropBroker drops what was kept for the next registration of an offline broker.
-func (o *Outbox) DropBroker(broker int32) {
-	delete(o.missedDeletions.confirmed, broker)
-	delete(o.rejected, broker)
-	delete(o.orphanedLogs, broker)
 }
 
 // Changed notes that there may be something new to send, because a decision has begun or ended.
-func (o *Outbox) Changed() { o.bodies.changes++ }
+func (o *Outbox) Changed() { o.builder.decisionsChanged() }
 
 // LiveChanged notes that the list of live brokers has changed.
 func (o *Outbox) LiveChanged() {
-	o.liveGen++
-	o.unpark()
+	o.env.countLiveChange()
+	o.queues.unpark()
 }
-
-// unpark has the next requests look again at the partitions that could not be sent.
-func (o *Outbox) unpark() {
-	for _, q := range o.byBroker {
-		q.parked.Clear()
-		q.parkedLogs.Clear()
-	}
-}
-
-// LiveGeneration counts the changes of the list of live brokers.
-func (o *Outbox) LiveGeneration() uint64 { return o.liveGen }
 
 // DropBodies drops the contents of earlier UpdateMetadata requests, because they may be outdated.
-func (o *Outbox) DropBodies() { o.bodies.kept, o.deletionBodies.kept = nil, nil }
+func (o *Outbox) DropBodies() {
+	o.builder.dropStateBodies()
+	o.builder.dropDeletionBodies()
+}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"baton/cluster"
 	"baton/controller/api"
 	"baton/internal/clock"
 	"baton/partition"
@@ -33,38 +32,38 @@ func (q *brokerQueue) takeTurn(t turn) { q.inFlight.turn, q.waitingSince[t] = t,
 
 // timeTurns begins and ends the waits of a connected broker at the end of a step. A wait that has begun keeps its start, and none begins
 // while a request of its kind is in flight. Parked partitions do not count. The time 0 means no wait.
-func (o *Outbox) timeTurns(q *brokerQueue) {
+func (q *brokerQueue) timeTurns(hasMetadata bool) {
 	for t, pending := range [turns]bool{
 		deletionsTurn:    q.deletions.Len() > 0,
 		leaderAndISRTurn: q.leaderAndISR.Len() > 0 && !q.leaderAndISR.SubsetOf(&q.parked),
 		openLogsTurn:     q.unopened.Len() > 0 && !q.unopened.SubsetOf(&q.parkedLogs),
 		removalsTurn:     q.removals.len() > 0,
-		metadataTurn:     o.hasMetadata(q) || q.liveGeneration != o.liveGen,
+		metadataTurn:     hasMetadata || !q.knowsLive(),
 		stopReplicaTurn:  q.stopReplica.Len() > 0,
 	} {
 		switch {
 		case !pending:
 			q.waitingSince[t] = 0
 		case q.waitingSince[t] == 0 && (q.inFlight == nil || q.inFlight.turn != turn(t)):
-			q.waitingSince[t] = max(o.now, 1)
+			q.waitingSince[t] = max(q.now, 1)
 		}
 	}
 }
 
 // hasWaited reports whether a wait has reached the time limit.
-func (o *Outbox) hasWaited(since clock.Millis) bool {
-	return since != 0 && o.now-since >= metadataInterval
+func (en *env) hasWaited(since clock.Millis) bool {
+	return since != 0 && en.now-since >= metadataInterval
 }
 
 // overdueTurns returns the kinds that go before the usual order. If one has only waited for a write or a connection, the usual order
 // holds for one more request: a new leader needs LeaderAndIsr first. Nothing goes before the deletion of a name that is used again.
-func (o *Outbox) overdueTurns(q *brokerQueue) (overdue []turn) {
+func (q *brokerQueue) overdueTurns() (overdue []turn) {
 	for t, since := range q.waitingSince {
-		if o.hasWaited(since) && q.answeredAt > since {
+		if q.hasWaited(since) && q.answeredAt > since {
 			overdue = append(overdue, turn(t))
 		}
 	}
-	if len(overdue) == 0 || o.deletesReusedName(q) {
+	if len(overdue) == 0 || q.deletesReusedName() {
 		return nil
 	}
 	slices.SortStableFunc(overdue, func(a, b turn) int { return cmp.Compare(q.waitingSince[a], q.waitingSince[b]) })
@@ -73,18 +72,18 @@ func (o *Outbox) overdueTurns(q *brokerQueue) (overdue []turn) {
 
 // nextOverdue returns the first overdue request that can be sent. A broker that has just started still gets its first LeaderAndIsr before
 // any other request about replicas, or it would lose its high watermarks (first_requests.go).
-func (o *Outbox) nextOverdue(b *cluster.Broker, q *brokerQueue) (api.Request, bool) {
-	for _, t := range o.overdueTurns(q) {
+func (sc *scheduler) nextOverdue(q *brokerQueue) (api.Request, bool) {
+	for _, t := range q.overdueTurns() {
 		if q.justRegistered && t != deletionsTurn && t != metadataTurn { // it precedes all other requests about replicas
-			if r, ok := o.firstLeaderAndISR(b, q); ok {
+			if r, ok := sc.firstLeaderAndISR(q); ok {
 				return r, true
 			}
 		}
 		if t == leaderAndISRTurn {
-			if r, ok := o.betweenRejected(b, q, o.nextLeaderAndISR); ok {
+			if r, ok := sc.betweenRejected(q, sc.nextLeaderAndISR); ok {
 				return r, true
 			}
-		} else if build := o.overdueRequest(t, b, q); build != nil {
+		} else if build := sc.overdueRequest(t, q); build != nil {
 			return build(), true
 		}
 	}
@@ -92,9 +91,9 @@ func (o *Outbox) nextOverdue(b *cluster.Broker, q *brokerQueue) (api.Request, bo
 }
 
 // isLeaderAndISRNext reports whether neither an overdue request nor a deletion goes before a broker's next LeaderAndIsr.
-func (o *Outbox) isLeaderAndISRNext(b *cluster.Broker, q *brokerQueue) bool {
-	for _, t := range o.overdueTurns(q) {
-		if t == leaderAndISRTurn || o.overdueRequest(t, b, q) != nil {
+func (sc *scheduler) isLeaderAndISRNext(q *brokerQueue) bool {
+	for _, t := range q.overdueTurns() {
+		if t == leaderAndISRTurn || sc.overdueRequest(t, q) != nil {
 			return t == leaderAndISRTurn
 		}
 	}
@@ -103,45 +102,45 @@ func (o *Outbox) isLeaderAndISRNext(b *cluster.Broker, q *brokerQueue) bool {
 
 // overdueRequest returns the function that builds a request of any kind but LeaderAndIsr, or nil if none can be sent. It leaves out the
 // partitions about which the broker has to be sent something else first.
-func (o *Outbox) overdueRequest(t turn, b *cluster.Broker, q *brokerQueue) func() api.Request {
+func (sc *scheduler) overdueRequest(t turn, q *brokerQueue) func() api.Request {
 	switch {
 	case t == deletionsTurn && q.deletions.Len() > 0:
-		return func() api.Request { return o.metadataOfDeleted(b, q) }
+		return func() api.Request { return sc.builder.metadataOfDeleted(q) }
 	case t == openLogsTurn:
-		if ids := o.logsToOpen(b.ID, q); len(ids) > 0 {
-			return func() api.Request { return o.openLogs(b, q, ids) }
+		if ids := sc.selector.logsToOpen(q); len(ids) > 0 {
+			return func() api.Request { return sc.builder.openLogs(q, ids) }
 		}
 	case t == removalsTurn:
-		if ids := o.removalsBeforeLeaderAndISR(b.ID, q); len(ids) > 0 {
-			return func() api.Request { return o.deleteReplicas(b, q, ids) }
+		if ids := sc.selector.removalsBeforeLeaderAndISR(q); len(ids) > 0 {
+			return func() api.Request { return sc.builder.deleteReplicas(q, ids) }
 		}
 	case t == metadataTurn:
-		return o.overdueMetadata(b, q)
-	case t == stopReplicaTurn && o.now >= q.retryStopAt && !q.stopReplica.Intersects(&o.unwritten):
-		o.dropStopReplicas(b.ID, q)
+		return sc.overdueMetadata(q)
+	case t == stopReplicaTurn && sc.now >= q.retryStopAt && !q.stopReplica.Intersects(&sc.unwritten):
+		q.dropStopReplicas()
 		if !q.stopReplica.SubsetOf(&q.leaderAndISR) { // a later LeaderAndIsr would start the follower again
-			return func() api.Request { return o.stopReplica(b, q, &q.leaderAndISR) }
+			return func() api.Request { return sc.builder.stopReplica(q, &q.leaderAndISR) }
 		}
 	}
 	return nil
 }
 
 // nextLeaderAndISR returns the LeaderAndIsr that can be sent now, or the list of live brokers if that has to precede it.
-func (o *Outbox) nextLeaderAndISR(b *cluster.Broker, q *brokerQueue) (api.Request, bool) {
-	switch due, unknownLeader, _ := o.sendableLeaderAndISR(b.ID, q); {
+func (sc *scheduler) nextLeaderAndISR(q *brokerQueue) (api.Request, bool) {
+	switch due, unknownLeader, _ := sc.selector.sendableLeaderAndISR(q); {
 	case unknownLeader:
-		return o.updateMetadata(b, q, nil), true
+		return sc.builder.updateMetadata(q, nil), true
 	case len(due) > 0:
-		return o.leaderAndISR(b, q, due), true
+		return sc.builder.leaderAndISR(q, due), true
 	}
 	return api.Request{}, false
 }
 
 // removalsBeforeLeaderAndISR returns the due removals, except those of a replaced leader that has to be sent its successor.
-func (o *Outbox) removalsBeforeLeaderAndISR(broker int32, q *brokerQueue) []partition.ID {
+func (se *selector) removalsBeforeLeaderAndISR(q *brokerQueue) []partition.ID {
 	checkedAt := q.removalsCheckedAt
-	due := slices.DeleteFunc(o.dueRemovals(broker, q), func(id partition.ID) bool {
-		p := o.image.Partition(id)
+	due := slices.DeleteFunc(se.dueRemovals(q), func(id partition.ID) bool {
+		p := se.image.Partition(id)
 		return p != nil && q.leaderAndISR.Has(p.Slot()) && q.leads.Has(p.Slot())
 	})
 	if len(due) > 0 {

@@ -13,28 +13,28 @@ type probes struct {
 }
 
 // Probe makes sure that a broker is sent a request whose number is higher than seq.
-func (o *Outbox) Probe(broker int32, seq uint64) {
-	if q := o.byBroker[broker]; q != nil {
+func (qs *queues) Probe(broker int32, seq uint64) {
+	if q := qs.byBroker[broker]; q != nil {
 		q.wantedFrom = max(q.wantedFrom, seq+1)
 	}
 }
 
 // HasAnsweredAfter reports whether a broker is connected, and has accepted a request whose number is higher than seq. In a machine that
 // only answers questions, brokers have no queue, and count as answering.
-func (o *Outbox) HasAnsweredAfter(broker int32, seq uint64) bool {
-	q := o.byBroker[broker]
+func (qs *queues) HasAnsweredAfter(broker int32, seq uint64) bool {
+	q := qs.byBroker[broker]
 	return q == nil || q.up && q.lastAnswered > seq
 }
 
 // HasAnsweredWithin reports whether a broker is connected, and has accepted its last request no longer ago than age.
-func (o *Outbox) HasAnsweredWithin(broker int32, age clock.Millis) bool {
-	q := o.byBroker[broker]
-	return q != nil && q.up && !q.repeats && o.now-q.answeredAt <= age
+func (qs *queues) HasAnsweredWithin(broker int32, age clock.Millis) bool {
+	q := qs.byBroker[broker]
+	return q != nil && q.up && !q.repeats && qs.now-q.answeredAt <= age
 }
 
 // IsProbed reports whether a broker has yet to answer a request that Probe has asked for.
-func (o *Outbox) IsProbed(broker int32) bool {
-	return o.Registered(broker) && o.byBroker[broker].needsProbe()
+func (qs *queues) IsProbed(broker int32) bool {
+	return qs.Registered(broker) && qs.byBroker[broker].needsProbe()
 }
 
 func (p *probes) needsProbe() bool { return p.lastAnswered < p.wantedFrom }

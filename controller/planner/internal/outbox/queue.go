@@ -4,29 +4,28 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/isr"
 	"baton/partition"
 )
 
 // StateRead notes that a partition's state was read from ZooKeeper. Another controller or its leader has written it, and has sent it to the
 // leader. from is the leader before.
 func (o *Outbox) StateRead(p *cluster.Partition, from int32) {
-	o.noteLeader(p)
-	o.leaderReplaced(p, from)
-	o.leaderISRs.sent(p.Slot())
+	o.queues.noteLeader(p)
+	o.Leaders.leaderReplaced(p, from)
+	o.Leaders.leaderHasISR(p.Slot())
 }
 
 // QueueISRChange queues an ISR that a leader has requested. No LeaderAndIsr is needed: the leader gets it in the response.
 func (o *Outbox) QueueISRChange(p *cluster.Partition) {
-	o.leaderISRs.sent(p.Slot())
+	o.Leaders.leaderHasISR(p.Slot())
 	o.QueueMetadata(p)
 }
 
 // QueueFirstState queues the state of a new partition. Kafka sends it only to the ISR, and to other replicas when they register. But then a
 // broker that has registered during the write would never get it.
 func (o *Outbox) QueueFirstState(p *cluster.Partition) {
-	o.leaderISRs.sent(p.Slot())
-	o.epochs.add(p.Slot())
+	o.Leaders.leaderHasISR(p.Slot())
+	o.Leaders.newEpoch(p.Slot())
 	for _, b := range p.Assignment.Replicas {
 		if !o.image.ShuttingDown(b) {
 			o.QueueNewReplica(b, p.Slot())
@@ -36,33 +35,29 @@ func (o *Outbox) QueueFirstState(p *cluster.Partition) {
 }
 
 // QueueDecision queues a new leader epoch that this controller has written. from is the state before. deleted are the brokers that have
-// deleted their logs of the partition. The order matters: keepEarlierEpoch needs the predecessors that leaderReplaced finds, and the unsent
-// marks as they were before this epoch. The loop comes last, because it takes back what QueueLeadership has queued for a broker that shuts
-// down.
+// deleted their logs of the partition. The order matters: Leaders needs the unsent marks as they were before this epoch. The loop comes
+// last, because it takes back what QueueLeadership has queued for a broker that shuts down.
 func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from partition.State, deleted []int32) {
-	o.leaderISRs.decided(p, from.LeaderAndISR, o.image.SlotsEnd())
-	o.leaderReplaced(p, from.Leader)
-	o.keepEarlierEpoch(p, from)
+	elected := o.Leaders.decided(p, from)
 	o.QueueLeadership(id, p, deleted)
-	elected := p.State.Leader != from.Leader && p.State.Leader != isr.NoLeader
-	if elected {
-		o.elected.Add(p.Slot())
-	}
 	for _, b := range p.VisibleAssignment().Replicas {
-		q := o.byBroker[b]
-		if q == nil {
-			continue
+		if q := o.byBroker[b]; q != nil {
+			q.epochWritten(p, from.Leader, elected)
 		}
-		q.unsent.Add(p.Slot())
-		q.changed.Add(p.Slot())
-		if elected {
-			q.elected.Add(p.Slot())
-		}
-		// Followers on a broker that is shutting down are stopped instead: they would fetch, and join the ISR again.
-		if o.image.ShuttingDown(b) && b != p.State.Leader && b != from.Leader && !q.stopsLeading(b, p) {
-			q.dropLeaderAndISR(p.Slot())
-			q.stopReplica.Add(p.Slot())
-		}
+	}
+}
+
+// epochWritten marks a queued leader epoch as one that this controller has written. from is the leader before.
+func (q *brokerQueue) epochWritten(p *cluster.Partition, from int32, elected bool) {
+	q.unsent.Add(p.Slot())
+	q.changed.Add(p.Slot())
+	if elected {
+		q.elected.Add(p.Slot())
+	}
+	// Followers on a broker that is shutting down are stopped instead: they would fetch, and join the ISR again.
+	if q.image.ShuttingDown(q.id) && q.id != p.State.Leader && q.id != from && !q.stopsLeading(p) {
+		q.dropLeaderAndISR(p.Slot())
+		q.stopReplica.Add(p.Slot())
 	}
 }
 
@@ -75,7 +70,7 @@ func (o *Outbox) QueueLeadership(id partition.ID, p *cluster.Partition, deleted 
 	if t, _ := o.image.At(p.Slot()); t.Deleting {
 		return
 	}
-	o.epochs.add(p.Slot())
+	o.Leaders.newEpoch(p.Slot())
 	for _, b := range p.VisibleAssignment().Replicas {
 		if q := o.byBroker[b]; q != nil {
 			q.addLeaderAndISR(p.Slot(), isBeingAdded(b, p) || slices.Contains(deleted, b))
@@ -94,24 +89,24 @@ func isBeingAdded(broker int32, p *cluster.Partition) bool {
 }
 
 // QueueNewReplica queues a LeaderAndIsr for a broker that has no log of the partition.
-func (o *Outbox) QueueNewReplica(broker, slot int32) {
-	if q := o.byBroker[broker]; q != nil {
+func (qs *queues) QueueNewReplica(broker, slot int32) {
+	if q := qs.byBroker[broker]; q != nil {
 		q.addLeaderAndISR(slot, true)
 	}
 }
 
 // MarkNew has a partition sent as new to a broker that has no log of it, but only if its LeaderAndIsr is queued already.
-func (o *Outbox) MarkNew(broker, slot int32) {
-	if q := o.byBroker[broker]; q != nil && q.leaderAndISR.Has(slot) {
+func (qs *queues) MarkNew(broker, slot int32) {
+	if q := qs.byBroker[broker]; q != nil && q.leaderAndISR.Has(slot) {
 		q.isNew.Add(slot)
 	}
 }
 
 // QueueReplicasOf queues a LeaderAndIsr with all replicas of a registered broker.
-func (o *Outbox) QueueReplicasOf(broker int32) {
-	for slot := range o.image.HostedBy(broker).All() {
-		if _, p := o.image.At(slot); p.Known {
-			o.byBroker[broker].addLeaderAndISR(slot, false)
+func (qs *queues) QueueReplicasOf(broker int32) {
+	for slot := range qs.image.HostedBy(broker).All() {
+		if _, p := qs.image.At(slot); p.Known {
+			qs.byBroker[broker].addLeaderAndISR(slot, false)
 		}
 	}
 }
@@ -134,9 +129,9 @@ func (o *Outbox) QueueShutdown(broker int32) {
 
 // StopFollowers queues a StopReplica for a partition's followers on brokers that are shutting down, while its next state is being written;
 // see stopsFirst.
-func (o *Outbox) StopFollowers(p *cluster.Partition) {
+func (qs *queues) StopFollowers(p *cluster.Partition) {
 	for _, b := range p.State.ISR {
-		if q := o.byBroker[b]; q != nil && b != p.State.Leader && o.image.ShuttingDown(b) {
+		if q := qs.byBroker[b]; q != nil && b != p.State.Leader && qs.image.ShuttingDown(b) {
 			q.stopReplica.Add(p.Slot())
 		}
 	}
@@ -169,13 +164,8 @@ func (o *Outbox) QueueMetadataOf(broker int32) {
 	o.queueForAll(&slots)
 }
 
-// queueForAll queues the states of some partitions for all brokers. Shared bodies with their earlier states are dropped, and parked entries
-// are looked at again.
+// queueForAll queues the states of some partitions for all brokers. Shared bodies with their earlier states are dropped.
 func (o *Outbox) queueForAll(slots *cluster.Slots) {
-	o.bodies.statesChanged(slots)
-	for _, q := range o.byBroker {
-		q.metadata.AddAll(slots)
-		q.parked.RemoveAll(slots)
-		q.parkedLogs.RemoveAll(slots)
-	}
+	o.builder.statesChanged(slots)
+	o.queues.addMetadata(slots)
 }

@@ -56,42 +56,42 @@ func concernsRequest(code int16) bool {
 
 // leaderAndISRRejected queues the partitions of a rejected LeaderAndIsr for two requests, with half of them each. A single partition gets a
 // retry pause instead. A request that only opened logs is not repeated: its replicas are released without a measurement.
-func (o *Outbox) leaderAndISRRejected(e Response, q *brokerQueue) {
+func (q *brokerQueue) leaderAndISRRejected(e Response) {
 	out := q.inFlight
 	out.part, q.justRegistered = nil, false
 	q.requeue()
 	if out.opensLogs {
 		for id := range partitionsOf(out.named) {
-			o.endWithholding(e.Broker, id, "the request to open the log was rejected: "+kerr.TypedErrorForCode(e.Code).Message)
+			q.endWithholding(id, "the request to open the log was rejected: "+kerr.TypedErrorForCode(e.Code).Message)
 		}
 		return
 	}
 	r := &q.rejections
 	r.inARow++
 	if r.inARow > maxInARow {
-		r.until = o.now + o.retryPause(r.inARow-maxInARow)
+		r.until = q.now + q.retryPause(r.inARow-maxInARow)
 	}
 	r.maybeStored.AddAll(&out.items)
 	r.isolated.AddAll(&out.items)
 	items := out.items.List()
-	o.image.SortByName(items)
+	q.image.SortByName(items)
 	switch n := len(items); n {
 	case 0: // the partitions were deleted meanwhile
 	case 1:
-		o.rejectedAlone(e, q, items[0])
+		q.rejectedAlone(e, items[0])
 	default:
 		r.parts = append(r.parts, items[:n/2:n/2], items[n/2:])
-		o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d rejected LeaderAndIsr for %d partitions: %s; "+
+		q.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d rejected LeaderAndIsr for %d partitions: %s; "+
 			"it is sent again in two halves, to find the partition that causes this", e.Broker, n, kerr.TypedErrorForCode(e.Code).Message)})
 	}
 }
 
 // rejectedAlone starts the retry pause of a partition that was rejected in a request of its own. The pause grows with each failure, and
 // only the first one is reported.
-func (o *Outbox) rejectedAlone(e Response, q *brokerQueue, slot int32) {
-	id := o.image.ID(slot)
+func (q *brokerQueue) rejectedAlone(e Response, slot int32) {
+	id := q.image.ID(slot)
 	w := wait{failures: q.delayed[id].failures + 1}
-	w.until = o.now + o.retryPause(w.failures)
+	w.until = q.now + q.retryPause(w.failures)
 	q.delayed[id] = w
 	if _, reported := q.alone[id]; !reported {
 		n := Problem{Alarm: true, Broker: e.Broker, Partition: id, Text: fmt.Sprintf("broker %d rejects LeaderAndIsr for %v: %s. "+
@@ -102,7 +102,7 @@ func (o *Outbox) rejectedAlone(e Response, q *brokerQueue, slot int32) {
 				n.Alarm = false // one alarm for each topic
 			}
 		}
-		o.report(n)
+		q.report(n)
 	}
 	if q.alone == nil {
 		q.alone = map[partition.ID]int16{}
@@ -111,7 +111,7 @@ func (o *Outbox) rejectedAlone(e Response, q *brokerQueue, slot int32) {
 }
 
 // leaderAndISRAccepted ends the isolation and the retry pauses of the partitions in a LeaderAndIsr that was not rejected as a whole.
-func (o *Outbox) leaderAndISRAccepted(e Response, q *brokerQueue, out *outstanding) {
+func (q *brokerQueue) leaderAndISRAccepted(e Response, out *outstanding) {
 	r := &q.rejections
 	r.inARow, r.until = 0, 0
 	if r.isolated.Len() == 0 {
@@ -119,17 +119,17 @@ func (o *Outbox) leaderAndISRAccepted(e Response, q *brokerQueue, out *outstandi
 	}
 	r.isolated.RemoveAll(&out.items)
 	for id := range r.alone {
-		if p := o.image.Partition(id); p != nil && out.items.Has(p.Slot()) {
+		if p := q.image.Partition(id); p != nil && out.items.Has(p.Slot()) {
 			delete(r.alone, id)
 			delete(q.delayed, id)
-			o.report(Problem{Broker: e.Broker, Partition: id, Text: fmt.Sprintf("broker %d accepts LeaderAndIsr for %v again", e.Broker, id)})
+			q.report(Problem{Broker: e.Broker, Partition: id, Text: fmt.Sprintf("broker %d accepts LeaderAndIsr for %v again", e.Broker, id)})
 		}
 	}
 }
 
 // reportIfStored decides whether a partition of a rejected request needs a new leader epoch, now that the broker has answered for this
 // partition.
-func (o *Outbox) reportIfStored(q *brokerQueue, slot int32, code int16) {
+func (q *brokerQueue) reportIfStored(slot int32, code int16) {
 	if !q.maybeStored.Has(slot) {
 		if code == kerr.StaleControllerEpoch.Code {
 			q.alreadyStored.Add(slot)
@@ -137,8 +137,8 @@ func (o *Outbox) reportIfStored(q *brokerQueue, slot int32, code int16) {
 		return
 	}
 	q.maybeStored.Remove(slot)
-	if _, p := o.image.At(slot); code == kerr.StaleControllerEpoch.Code && p.State.Leader != isr.NoLeader {
-		o.report(NeedsEpoch{o.image.ID(slot)})
+	if _, p := q.image.At(slot); code == kerr.StaleControllerEpoch.Code && p.State.Leader != isr.NoLeader {
+		q.report(NeedsEpoch{q.image.ID(slot)})
 	}
 }
 
@@ -153,24 +153,24 @@ const (
 // reportStuckFollowers handles requests that were rejected under an earlier controller. This controller cannot know which followers have
 // stored their leader epoch without starting to fetch. But such followers leave the ISR and do not rejoin it. Their partitions get one new
 // leader epoch.
-func (o *Outbox) reportStuckFollowers() {
-	if o.now < o.nextStuck || o.now < o.claimedAt+stuckAfter {
+func (qs *queues) reportStuckFollowers() {
+	if qs.now < qs.nextStuck || qs.now < qs.claimedAt+stuckAfter {
 		return
 	}
-	o.nextStuck = o.now + stuckEvery
-	for _, b := range o.image.Brokers() {
-		q := o.byBroker[b.ID]
+	qs.nextStuck = qs.now + stuckEvery
+	for _, b := range qs.image.Brokers() {
+		q := qs.byBroker[b.ID]
 		if q == nil {
 			continue
 		}
 		for slot := range q.alreadyStored.All() {
-			_, p := o.image.At(slot)
-			if p.State.ISR.Has(b.ID) || o.now < clock.Millis(p.ISRSince+1)*1000+stuckAfter {
+			_, p := qs.image.At(slot)
+			if p.State.ISR.Has(b.ID) || qs.now < clock.Millis(p.ISRSince+1)*1000+stuckAfter {
 				continue
 			}
 			q.alreadyStored.Remove(slot)
 			if p.State.Leader != isr.NoLeader && p.IsVisibleOn(b.ID) {
-				o.report(NeedsEpoch{o.image.ID(slot)})
+				qs.report(NeedsEpoch{qs.image.ID(slot)})
 			}
 		}
 	}
@@ -179,20 +179,20 @@ func (o *Outbox) reportStuckFollowers() {
 // nextPart takes the partitions that can be sent now from the next part of a rejected request. The rest of that part goes to the end of the
 // line, and is never merged with another one, or the halving would not end. If no part can be sent, it returns one partition that was
 // rejected alone, and whose pause is over. unknownLeader says that the broker needs the list of live brokers first; the part then stays.
-func (o *Outbox) nextPart(broker int32, q *brokerQueue) (due []int32, unknownLeader bool) {
+func (se *selector) nextPart(q *brokerQueue) (due []int32, unknownLeader bool) {
 	r := &q.rejections
-	if o.now < r.until {
+	if se.now < r.until {
 		return nil, false
 	}
 	for range len(r.parts) {
 		var rest []int32
 		for _, slot := range r.parts[0] {
-			if !r.isolated.Has(slot) || r.alone[o.image.ID(slot)] != 0 {
+			if !r.isolated.Has(slot) || r.alone[se.image.ID(slot)] != 0 {
 				continue
 			}
-			t, p := o.image.At(slot)
-			switch ready, unknown := o.isSendable(broker, q, t, p, false); {
-			case ready && o.waitsForOther(broker, q, p):
+			t, p := se.image.At(slot)
+			switch ready, unknown := se.isSendable(q, t, p, false); {
+			case ready && se.leaders.waitsForOther(q, p):
 				rest = append(rest, slot)
 			case ready:
 				due, unknownLeader = append(due, slot), unknownLeader || unknown
@@ -214,7 +214,7 @@ func (o *Outbox) nextPart(broker int32, q *brokerQueue) (due []int32, unknownLea
 		}
 	}
 	for _, id := range ordered.KeysFunc(r.alone, partition.Compare) {
-		p := o.image.Partition(id)
+		p := se.image.Partition(id)
 		if p == nil || !q.leaderAndISR.Has(p.Slot()) {
 			delete(r.alone, id)
 			delete(q.delayed, id)
@@ -223,10 +223,10 @@ func (o *Outbox) nextPart(broker int32, q *brokerQueue) (due []int32, unknownLea
 			}
 			continue
 		}
-		if q.delayed[id].until > o.now {
+		if q.delayed[id].until > se.now {
 			continue
 		}
-		if ready, unknown := o.isSendable(broker, q, o.image.Topic(id.Topic), p, false); ready && !o.waitsForOther(broker, q, p) {
+		if ready, unknown := se.isSendable(q, se.image.Topic(id.Topic), p, false); ready && !se.leaders.waitsForOther(q, p) {
 			return []int32{p.Slot()}, unknown
 		}
 	}
@@ -235,41 +235,31 @@ func (o *Outbox) nextPart(broker int32, q *brokerQueue) (due []int32, unknownLea
 
 // nextRejectedPart returns the next request for partitions that a broker has rejected together with others. If the broker does not know one
 // of their leaders yet, it is first sent the live brokers, because it would ignore that leader.
-func (o *Outbox) nextRejectedPart(b *cluster.Broker, q *brokerQueue) (api.Request, bool) {
+func (sc *scheduler) nextRejectedPart(q *brokerQueue) (api.Request, bool) {
 	if q.isolated.Len() == 0 {
 		return api.Request{}, false
 	}
-	due, unknownLeader := o.nextPart(b.ID, q)
+	due, unknownLeader := sc.selector.nextPart(q)
 	switch {
 	case unknownLeader:
-		return o.updateMetadata(b, q, nil), true
+		return sc.builder.updateMetadata(q, nil), true
 	case len(due) == 0:
 		return api.Request{}, false
 	}
-	r := o.leaderAndISR(b, q, due)
+	r := sc.builder.leaderAndISR(q, due)
 	q.inFlight.part = due
 	return r, true
 }
 
-// keepRejected keeps the partitions that a broker rejects. After its next registration the first request must not be rejected because of
-// them.
-func (o *Outbox) keepRejected(broker int32, q *brokerQueue) {
-	delete(o.rejected, broker)
-	if len(q.alone) > 0 {
-		o.rejected[broker] = ordered.KeysFunc(q.alone, partition.Compare)
-	}
-}
-
 // requeueRejected queues the partitions that a broker rejected under its last registration for a request of their own.
-func (o *Outbox) requeueRejected(broker int32, q *brokerQueue) {
+func (q *brokerQueue) requeueRejected(rejected []partition.ID) {
 	var part []int32
-	for _, id := range o.rejected[broker] {
-		if p := o.image.Partition(id); p != nil && q.leaderAndISR.Has(p.Slot()) {
+	for _, id := range rejected {
+		if p := q.image.Partition(id); p != nil && q.leaderAndISR.Has(p.Slot()) {
 			part = append(part, p.Slot())
 			q.isolated.Add(p.Slot())
 		}
 	}
-	delete(o.rejected, broker)
 	if len(part) > 0 {
 		q.parts, q.lastWasPart = append(q.parts, part), true // all other partitions are sent first
 	}
@@ -277,7 +267,7 @@ func (o *Outbox) requeueRejected(broker int32, q *brokerQueue) {
 
 // stopReplicaRejected halves the number of replicas in the next StopReplica, until a request names only the one that causes the rejection.
 // That one has its own retry pause.
-func (o *Outbox) stopReplicaRejected(e Response, q *brokerQueue) {
+func (q *brokerQueue) stopReplicaRejected(e Response) {
 	out := q.inFlight
 	n := max(out.items.Len(), len(out.removals))
 	q.requeue()
@@ -286,14 +276,14 @@ func (o *Outbox) stopReplicaRejected(e Response, q *brokerQueue) {
 		return
 	}
 	for id := range out.removals {
-		q.removals.get(id).notBefore = o.now + RemovalRetry
-		o.report(Problem{Broker: e.Broker, Partition: id,
+		q.removals.get(id).notBefore = q.now + RemovalRetry
+		q.report(Problem{Broker: e.Broker, Partition: id,
 			Text: fmt.Sprintf("broker %d rejects StopReplica with delete for %v: %s", e.Broker, id, kerr.TypedErrorForCode(e.Code).Message)})
 	}
 	for slot := range out.items.All() {
 		q.stopReplica.Remove(slot)
-		o.report(Problem{Broker: e.Broker, Partition: o.image.ID(slot),
-			Text: fmt.Sprintf("broker %d rejects StopReplica for %v: %s", e.Broker, o.image.ID(slot), kerr.TypedErrorForCode(e.Code).Message)})
+		q.report(Problem{Broker: e.Broker, Partition: q.image.ID(slot),
+			Text: fmt.Sprintf("broker %d rejects StopReplica for %v: %s", e.Broker, q.image.ID(slot), kerr.TypedErrorForCode(e.Code).Message)})
 	}
 }
 
@@ -309,17 +299,17 @@ func (q *brokerQueue) stopReplicaAccepted() {
 const maxReducedStops = 10_000
 
 // stopReplicaLimit returns how many replicas the next StopReplica to a broker may name.
-func (o *Outbox) stopReplicaLimit(q *brokerQueue) int {
+func (q *brokerQueue) stopReplicaLimit() int {
 	if q.maxStopped > 0 {
-		return min(q.maxStopped, o.maxPartitions())
+		return min(q.maxStopped, q.maxPartitions())
 	}
-	return o.maxPartitions()
+	return q.maxPartitions()
 }
 
 // Rejected returns the partitions for which a broker rejects each LeaderAndIsr, for the status and the metrics.
-func (o *Outbox) Rejected() (out []api.Rejected) {
-	for _, b := range o.image.Brokers() {
-		q := o.byBroker[b.ID]
+func (qs *queues) Rejected() (out []api.Rejected) {
+	for _, b := range qs.image.Brokers() {
+		q := qs.byBroker[b.ID]
 		if q == nil {
 			continue
 		}

@@ -40,13 +40,15 @@ func (r *removal) cancellable() bool { return r.epoch != epoch.LeaderDuringDelet
 func (o *Outbox) DeleteReplica(broker int32, id partition.ID, e epoch.Leader, tag any) {
 	p := o.image.Partition(id)
 	if p != nil {
-		o.leaderISRs.exclude(p, broker)
+		o.Leaders.replicaDeleted(p, broker)
 	}
-	q := o.byBroker[broker]
-	if q == nil {
-		return
+	if q := o.byBroker[broker]; q != nil {
+		q.addRemoval(id, p, &removal{epoch: e, tag: tag})
 	}
-	r := &removal{epoch: e, tag: tag}
+}
+
+// addRemoval queues a removal; see DeleteReplica. p is nil if the partition has left the image.
+func (q *brokerQueue) addRemoval(id partition.ID, p *cluster.Partition, r *removal) {
 	if p != nil && r.cancellable() {
 		q.cancellable.Add(p.Slot())
 	}
@@ -81,23 +83,24 @@ const removalsInterval clock.Millis = 100
 
 // dueRemovals returns the removals for the next request, sorted by name, and drops the obsolete ones that it meets. It must not look at the
 // rest of the queue, because a large deletion takes hundreds of requests.
-func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
+func (se *selector) dueRemovals(q *brokerQueue) []partition.ID {
 	if q.removals.len() == 0 {
 		return nil
 	}
 	// A large reassignment has thousands of steps. The last one has nothing left to write.
-	if q.removals.len() > manyPartitions && (o.bulk() || len(o.progress.WritingTopics) > 0) && o.now-q.removalsCheckedAt < removalsInterval {
+	if q.removals.len() > manyPartitions && (se.bulk() || len(se.progress.WritingTopics) > 0) &&
+		se.now-q.removalsCheckedAt < removalsInterval {
 		return nil
 	}
-	q.removalsCheckedAt = o.now
-	o.cancelBlockingRemovals(broker, q)
+	q.removalsCheckedAt = se.now
+	q.cancelBlockingRemovals()
 	var obsolete []partition.ID
-	due := q.removals.firstWhere(min(o.stopReplicaLimit(q), q.deletionsPerRequest()), func(id partition.ID, r *removal) bool {
-		if o.isObsolete(broker, id, r) {
+	due := q.removals.firstWhere(min(q.stopReplicaLimit(), q.deletionsPerRequest()), func(id partition.ID, r *removal) bool {
+		if q.isObsolete(id, r) {
 			obsolete = append(obsolete, id)
 			return false
 		}
-		return !o.removalWaits(broker, q, id, r)
+		return !se.removalWaits(q, id, r)
 	})
 	for _, id := range obsolete {
 		q.removals.remove(id)
@@ -106,23 +109,23 @@ func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
 }
 
 // removalWaits reports whether a queued removal cannot be sent yet.
-func (o *Outbox) removalWaits(broker int32, q *brokerQueue, id partition.ID, r *removal) bool {
+func (se *selector) removalWaits(q *brokerQueue, id partition.ID, r *removal) bool {
 	switch {
-	case r.notBefore > o.now || q.lateLeaderAndISR[id] > o.now: // see delayAfterLostRequest
+	case r.notBefore > se.now || q.lateLeaderAndISR[id] > se.now: // see delayAfterLostRequest
 		return true
-	case r.cancellable() && o.progress.WritingTopics[id.Topic] != 0: // the write may assign the replica to the partition again
+	case r.cancellable() && se.progress.WritingTopics[id.Topic] != 0: // the write may assign the replica to the partition again
 		return true
-	case o.deleted.has(&q.deletions, id): // as in Kafka's order, the broker first removes the partition from its metadata
+	case q.deleted.has(&q.deletions, id): // as in Kafka's order, the broker first removes the partition from its metadata
 		return true
 	}
 	// The broker is first sent the metadata without its replica, and a replaced leader its successor.
-	p := o.image.Partition(id)
-	return p != nil && (q.metadata.Has(p.Slot()) || o.replaced.delays(p.Slot()) && q.stopsLeading(broker, p))
+	p := se.image.Partition(id)
+	return p != nil && (q.metadata.Has(p.Slot()) || se.leaders.replaced.delays(p.Slot()) && q.stopsLeading(p))
 }
 
 // deleteReplicas returns a StopReplica for removals only: up to v2 the delete flag holds for the whole request.
-func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partition.ID) api.Request {
-	r := o.request(api.StopReplica, b, q)
+func (bu *builder) deleteReplicas(q *brokerQueue, ids []partition.ID) api.Request {
+	r := bu.request(api.StopReplica, q)
 	r.Delete = true
 	q.takeTurn(removalsTurn)
 	q.inFlight.removals = make(map[partition.ID]*removal, len(ids))
@@ -130,10 +133,10 @@ func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partiti
 		x := q.removals.get(id)
 		q.removals.remove(id)
 		q.inFlight.removals[id] = x
-		if p := o.image.Partition(id); p != nil {
+		if p := bu.image.Partition(id); p != nil {
 			q.opened.Remove(p.Slot()) // if the partition needs this replica again, a measurement must not overtake the deletion
 		}
-		topic := o.image.Topic(id.Topic)
+		topic := bu.image.Topic(id.Topic)
 		if topic == nil {
 			topic = &cluster.Topic{Name: id.Topic} // its znodes were deleted before the broker was sent the request
 		}
@@ -154,22 +157,22 @@ func (q *brokerQueue) requeueRemovals(notBefore clock.Millis) {
 // delayAfterLostRequest handles a connection that was closed: the broker may still process the last request. No later request fences a
 // removal with epoch.LeaderDuringDelete, or a LeaderAndIsr after the replica was removed. So removals are sent only when the broker must
 // have processed the lost request. Then a successful response means that no log is left.
-func (o *Outbox) delayAfterLostRequest(q *brokerQueue) {
+func (q *brokerQueue) delayAfterLostRequest() {
 	if q.inFlight != nil && q.inFlight.kind == api.LeaderAndISR {
 		for id := range partitionsOf(q.inFlight.named) {
-			q.lateLeaderAndISR[id] = o.now + resendAfter
+			q.lateLeaderAndISR[id] = q.now + resendAfter
 		}
-		q.hangs = q.hangs || o.now-q.inFlight.sentAt >= silentAfter
+		q.hangs = q.hangs || q.now-q.inFlight.sentAt >= silentAfter
 	}
 	if q.inFlight != nil && len(q.inFlight.removals) > 0 {
-		q.requeueRemovals(o.now + resendAfter)
+		q.requeueRemovals(q.now + resendAfter)
 		q.inFlight.removals = nil
 	}
 }
 
 // removalsReplied reports the error codes. Removals that the response does not name are sent again. So are all that a broker has
 // carried out when it woke up, because a LeaderAndIsr that had timed out may have created their logs again afterwards.
-func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
+func (rr *responseReader) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 	q.failures = 0
 	codes := make(map[partition.ID]int16, len(e.Partitions))
 	for _, p := range e.Partitions {
@@ -183,47 +186,47 @@ func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 		}
 		if !answered || q.hangs {
 			r := out.removals[id]
-			r.notBefore = o.now + 4*o.settings.RetryAfter
+			r.notBefore = rr.now + 4*rr.settings.RetryAfter
 			q.removals.put(id, r)
 			continue
 		}
-		if p := o.image.Partition(id); p != nil && code == 0 {
+		if p := rr.image.Partition(id); p != nil && code == 0 {
 			q.leads.Remove(p.Slot())
 		}
 		if tag := out.removals[id].tag; tag != (orphan{}) {
-			o.report(ReplicaDeleted{e.Broker, id, code, tag})
+			rr.report(ReplicaDeleted{e.Broker, id, code, tag})
 		}
 		if !out.removals[id].cancellable() {
-			o.orphanAnswered(e.Broker, id, code)
+			rr.carryOver.orphanAnswered(e.Broker, id, code)
 		}
 	}
 	if missing > 0 {
-		o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d did not confirm the deletion of %d of %d replicas", e.Broker, missing,
+		rr.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d did not confirm the deletion of %d of %d replicas", e.Broker, missing,
 			len(out.removals))})
 	}
 }
 
 // isObsolete reports whether a removal has to be dropped, because its replica belongs to the partition again. One that may have been sent
 // on an earlier connection stays until the broker must have processed it, so that nothing else about the partition overtakes it.
-func (o *Outbox) isObsolete(broker int32, id partition.ID, r *removal) bool {
-	if !r.cancellable() || r.notBefore > o.now {
+func (q *brokerQueue) isObsolete(id partition.ID, r *removal) bool {
+	if !r.cancellable() || r.notBefore > q.now {
 		return false
 	}
-	p := o.image.Partition(id)
-	return p != nil && p.IsVisibleOn(broker)
+	p := q.image.Partition(id)
+	return p != nil && p.IsVisibleOn(q.id)
 }
 
 // cancelBlockingRemovals drops the obsolete removals that keep a broker from being sent LeaderAndIsr, wherever they are in the queue. The
 // broker must have no request in flight, whose removals could return to the queue.
-func (o *Outbox) cancelBlockingRemovals(broker int32, q *brokerQueue) {
+func (q *brokerQueue) cancelBlockingRemovals() {
 	if !q.cancellable.Intersects(&q.leaderAndISR) {
 		return
 	}
 	blocking := q.cancellable.Clone()
 	blocking.RetainAll(&q.leaderAndISR)
 	for slot := range blocking.All() {
-		id := o.image.ID(slot)
-		if r := q.removals.get(id); r == nil || o.isObsolete(broker, id, r) {
+		id := q.image.ID(slot)
+		if r := q.removals.get(id); r == nil || q.isObsolete(id, r) {
 			q.removals.remove(id)
 			q.cancellable.Remove(slot)
 		}
@@ -232,7 +235,7 @@ func (o *Outbox) cancelBlockingRemovals(broker int32, q *brokerQueue) {
 
 // MayHideLog reports whether a broker may still have a log in a failed directory after it has deleted a replica. A replica that is being
 // added is sent as new again after a restart. If its directory has failed by then, the broker creates a second log, and deletes only that.
-func (o *Outbox) MayHideLog(broker int32, id partition.ID) bool {
-	q, p := o.byBroker[broker], o.image.Partition(id)
+func (qs *queues) MayHideLog(broker int32, id partition.ID) bool {
+	q, p := qs.byBroker[broker], qs.image.Partition(id)
 	return q != nil && p != nil && q.hasFailedDir && q.resumed.Has(p.Slot())
 }

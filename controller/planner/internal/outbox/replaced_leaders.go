@@ -30,20 +30,20 @@ import (
 
 // noteLeader notes who leads a partition by a state that was read from ZooKeeper. Another controller has sent that to the broker. A broker
 // that has restarted since leads nothing yet.
-func (o *Outbox) noteLeader(p *cluster.Partition) {
-	if q := o.byBroker[p.State.Leader]; q != nil && !o.image.Restarted(p, p.State.Leader) {
+func (qs *queues) noteLeader(p *cluster.Partition) {
+	if q := qs.byBroker[p.State.Leader]; q != nil && !qs.image.Restarted(p, p.State.Leader) {
 		q.leads.Add(p.Slot())
 	}
 }
 
 // NoteLeaders notes at a claim which partitions each registered broker leads, so that it is stopped in time if it is replaced. The brokers
 // have to be registered in the outbox before.
-func (o *Outbox) NoteLeaders() {
-	for _, b := range o.image.Brokers() {
-		if q := o.byBroker[b.ID]; q != nil {
+func (qs *queues) NoteLeaders() {
+	for _, b := range qs.image.Brokers() {
+		if q := qs.byBroker[b.ID]; q != nil {
 			for slot := range q.leaderAndISR.All() {
-				if _, p := o.image.At(slot); p.State.Leader == b.ID {
-					o.noteLeader(p)
+				if _, p := qs.image.At(slot); p.State.Leader == b.ID {
+					qs.noteLeader(p)
 				}
 			}
 		}
@@ -51,11 +51,11 @@ func (o *Outbox) NoteLeaders() {
 }
 
 // replacedLeaders returns the connected brokers that may still lead a partition although another replica should.
-func (o *Outbox) replacedLeaders(p *cluster.Partition) iter.Seq2[int32, *brokerQueue] {
+func (ls *Leaders) replacedLeaders(p *cluster.Partition) iter.Seq2[int32, *brokerQueue] {
 	return func(yield func(int32, *brokerQueue) bool) {
-		for _, b := range o.replaced.predecessors[p.Slot()] {
-			q := o.byBroker[b]
-			if q == nil || !q.stopsLeading(b, p) || !q.up || o.now < q.retryAt || o.image.Suspected(b) || slices.Contains(p.FailedDirBrokers(), b) {
+		for _, b := range ls.replaced.predecessors[p.Slot()] {
+			q := ls.queues.byBroker[b]
+			if q == nil || !q.stopsLeading(p) || !q.up || ls.now < q.retryAt || ls.image.Suspected(b) || slices.Contains(p.FailedDirBrokers(), b) {
 				continue
 			}
 			if !yield(b, q) {
@@ -67,52 +67,52 @@ func (o *Outbox) replacedLeaders(p *cluster.Partition) iter.Seq2[int32, *brokerQ
 
 // leaderReplaced queues a new leader epoch for the broker that led a partition before, and for earlier leaders that do not know yet that
 // they were replaced. They may not be replicas any more. A replaced leader accepts records until it is told, so the new one waits for it.
-func (o *Outbox) leaderReplaced(p *cluster.Partition, from int32) {
-	before := o.replaced.predecessors[p.Slot()]
-	if t, _ := o.image.At(p.Slot()); from == p.State.Leader && len(before) == 0 || t.Deleting {
+func (ls *Leaders) leaderReplaced(p *cluster.Partition, from int32) {
+	before := ls.replaced.predecessors[p.Slot()]
+	if t, _ := ls.image.At(p.Slot()); from == p.State.Leader && len(before) == 0 || t.Deleting {
 		return
 	}
-	if q := o.byBroker[from]; q != nil && !slices.Contains(before, from) { // a broker that is offline needs no list
+	if q := ls.queues.byBroker[from]; q != nil && !slices.Contains(before, from) { // a broker that is offline needs no list
 		before = append(before, from)
 	}
-	o.keepPredecessors(p, before)
-	for _, b := range o.replaced.predecessors[p.Slot()] {
-		o.replaced.waiting.add(p.Slot())
-		o.byBroker[b].addLeaderAndISR(p.Slot(), false)
+	ls.keepPredecessors(p, before)
+	for _, b := range ls.replaced.predecessors[p.Slot()] {
+		ls.replaced.waiting.add(p.Slot())
+		ls.queues.byBroker[b].addLeaderAndISR(p.Slot(), false)
 		if p.State.ISR.Has(b) {
-			o.replaced.stayInSync.Add(p.Slot())
+			ls.replaced.stayInSync.Add(p.Slot())
 		}
 	}
 }
 
 // keepPredecessors ends the waits of a partition, and keeps as its predecessors the given brokers that may still lead it. One that has no
 // connection now may have one again at the next election.
-func (o *Outbox) keepPredecessors(p *cluster.Partition, brokers []int32) {
-	o.replaced.forget(p.Slot())
+func (ls *Leaders) keepPredecessors(p *cluster.Partition, brokers []int32) {
+	ls.replaced.forget(p.Slot())
 	brokers = slices.DeleteFunc(brokers, func(b int32) bool {
-		q := o.byBroker[b]
+		q := ls.queues.byBroker[b]
 		return q == nil || b == p.State.Leader || !q.leads.Has(p.Slot())
 	})
 	if len(brokers) > 0 {
-		o.replaced.predecessors[p.Slot()] = brokers
+		ls.replaced.predecessors[p.Slot()] = brokers
 	}
 }
 
 // stopsLeading reports whether a broker still has to be sent that it does not lead a partition any more.
-func (q *brokerQueue) stopsLeading(broker int32, p *cluster.Partition) bool {
-	return q.leads.Has(p.Slot()) && p.State.Leader != broker && p.State.Leader != isr.NoLeader
+func (q *brokerQueue) stopsLeading(p *cluster.Partition) bool {
+	return q.leads.Has(p.Slot()) && p.State.Leader != q.id && p.State.Leader != isr.NoLeader
 }
 
 // awaitsPredecessor reports whether a new leader has to wait until its predecessor was sent the new state.
-func (o *Outbox) awaitsPredecessor(p *cluster.Partition) bool {
-	if o.replaced.hasEarlierEpoch(p.Slot()) {
-		return o.replaced.delays(p.Slot()) && o.predecessorMayLead(p)
+func (ls *Leaders) awaitsPredecessor(p *cluster.Partition) bool {
+	if ls.replaced.hasEarlierEpoch(p.Slot()) {
+		return ls.replaced.delays(p.Slot()) && ls.predecessorMayLead(p)
 	}
-	if !o.replaced.delays(p.Slot()) || o.together.Has(p.Slot()) {
+	if !ls.replaced.delays(p.Slot()) || ls.together.Has(p.Slot()) {
 		return false
 	}
-	for b, q := range o.replacedLeaders(p) {
-		if o.delaysSuccessor(b, q, p) {
+	for _, q := range ls.replacedLeaders(p) {
+		if q.delaysSuccessor(p) {
 			return true
 		}
 	}
@@ -120,20 +120,20 @@ func (o *Outbox) awaitsPredecessor(p *cluster.Partition) bool {
 }
 
 // delaysSuccessor reports whether a replaced leader still has to be sent the new state, or has to answer it first.
-func (o *Outbox) delaysSuccessor(broker int32, q *brokerQueue, p *cluster.Partition) bool {
-	return !p.State.ISR.Has(broker) && !o.image.ShuttingDown(broker) || q.inFlight == nil || !q.inFlight.stops.Has(p.Slot())
+func (q *brokerQueue) delaysSuccessor(p *cluster.Partition) bool {
+	return !p.State.ISR.Has(q.id) && !q.image.ShuttingDown(q.id) || q.inFlight == nil || !q.inFlight.stops.Has(p.Slot())
 }
 
 // awaitsBusyPredecessor is asked at the time limit, and reports whether a new leader goes on waiting because its predecessor works through
 // its requests. The predecessor then waits no longer for it, because two busy connections may never be free at the same time.
-func (o *Outbox) awaitsBusyPredecessor(slot int32) bool {
-	if o.isHeldBack(slot) {
+func (ls *Leaders) awaitsBusyPredecessor(slot int32) bool {
+	if ls.isHeldBack(slot) {
 		return true
 	}
-	_, p := o.image.At(slot)
-	for b := range o.replacedLeaders(p) { // one that has stopped leading is a follower, and waits for the new leader itself
-		if o.isBusyBefore(b, slot) {
-			o.replaced.stayInSync.Remove(slot)
+	_, p := ls.image.At(slot)
+	for b := range ls.replacedLeaders(p) { // one that has stopped leading is a follower, and waits for the new leader itself
+		if ls.queues.isBusyBefore(b, slot) {
+			ls.replaced.stayInSync.Remove(slot)
 			return true
 		}
 	}
@@ -141,26 +141,25 @@ func (o *Outbox) awaitsBusyPredecessor(slot int32) bool {
 }
 
 // staysUntilReplaced reports whether a replaced leader goes on leading until its successor can be sent a request in the same step.
-func (o *Outbox) staysUntilReplaced(broker int32, p *cluster.Partition) bool {
-	if o.replaced.hasEarlierEpoch(p.Slot()) {
+func (ls *Leaders) staysUntilReplaced(broker int32, p *cluster.Partition) bool {
+	if ls.replaced.hasEarlierEpoch(p.Slot()) {
 		return false
 	}
-	q := o.byBroker[p.State.Leader]
-	return o.replaced.delays(p.Slot()) && o.replaced.stayInSync.Has(p.Slot()) && !o.together.Has(p.Slot()) && p.State.ISR.Has(broker) &&
-		q != nil && q.up && o.now >= q.retryAt && q.leaderAndISR.Has(p.Slot())
+	q := ls.queues.byBroker[p.State.Leader]
+	return ls.replaced.delays(p.Slot()) && ls.replaced.stayInSync.Has(p.Slot()) && !ls.together.Has(p.Slot()) && p.State.ISR.Has(broker) &&
+		q != nil && q.up && ls.now >= q.retryAt && q.leaderAndISR.Has(p.Slot())
 }
 
 // sendReplaced sends LeaderAndIsr to the replaced leaders that stay in the ISR and to their successors in one step, if the connections of
 // both are free. A partition is sent to all of these brokers or to none. It has to run before any other request of the step takes a
 // connection.
-func (o *Outbox) sendReplaced() {
-	o.together.Clear()
-	if o.replaced.stayInSync.Len() == 0 {
+func (sc *scheduler) sendReplaced() {
+	if sc.leaders.replaced.stayInSync.Len() == 0 {
 		return
 	}
 	free := map[int32]bool{}
-	for b, q := range o.byBroker {
-		if o.takesLeaderAndISR(o.image.Broker(b), q) {
+	for b, q := range sc.queues.byBroker {
+		if sc.takesLeaderAndISR(q) {
 			free[b] = true
 		}
 	}
@@ -168,23 +167,23 @@ func (o *Outbox) sendReplaced() {
 		return
 	}
 	due, leads := map[int32][]int32{}, map[int32]int{}
-	for slot := range o.replaced.stayInSync.AllExcept(o.undecided) {
-		t, p := o.image.At(slot)
+	for slot := range sc.leaders.replaced.stayInSync.AllExcept(sc.undecided) {
+		t, p := sc.image.At(slot)
 		brokers, waits := []int32{p.State.Leader}, false
-		for b, q := range o.replacedLeaders(p) {
+		for b, q := range sc.leaders.replacedLeaders(p) {
 			if p.State.ISR.Has(b) {
 				brokers = append(brokers, b)
-			} else if o.delaysSuccessor(b, q, p) {
+			} else if q.delaysSuccessor(p) {
 				waits = true // an earlier leader, which has left the ISR, goes first
 			}
 		}
 		if waits || len(brokers) == 1 || slices.ContainsFunc(brokers, func(b int32) bool {
-			q := o.byBroker[b]
-			return !free[b] || len(due[b]) == o.maxPartitionsFor(q) || !o.canSend(b, t, p)
+			q := sc.queues.byBroker[b]
+			return !free[b] || len(due[b]) == q.partitionLimit() || !sc.selector.canSend(q, t, p)
 		}) {
 			continue
 		}
-		o.together.Add(slot)
+		sc.leaders.sendTogether(slot)
 		for _, b := range brokers {
 			due[b] = append(due[b], slot)
 		}
@@ -193,31 +192,21 @@ func (o *Outbox) sendReplaced() {
 	order := slices.Sorted(maps.Keys(due))
 	slices.SortStableFunc(order, func(a, b int32) int { return cmp.Compare(leads[a], leads[b]) }) // those that only stop leading first
 	for _, b := range order {
-		q, slots := o.byBroker[b], due[b]
-		if all, unknownLeader, _ := o.sendableLeaderAndISR(b, q); !unknownLeader && containsAll(all, slots) {
+		q, slots := sc.queues.byBroker[b], due[b]
+		if all, unknownLeader, _ := sc.selector.sendableLeaderAndISR(q); !unknownLeader && containsAll(all, slots) {
 			slots = all // one request is enough for what else there is to send
 		}
-		o.image.SortByName(slots)
-		o.requests = append(o.requests, o.leaderAndISR(o.image.Broker(b), q, slots))
+		sc.image.SortByName(slots)
+		sc.requests = append(sc.requests, sc.builder.leaderAndISR(q, slots))
 	}
 }
 
 // takesLeaderAndISR reports whether a broker can be sent a LeaderAndIsr now, and nothing else has to be sent before.
-func (o *Outbox) takesLeaderAndISR(b *cluster.Broker, q *brokerQueue) bool {
-	if !q.up || q.inFlight != nil || o.now < q.retryAt || q.justRegistered || q.liveGeneration == 0 || o.delaysRequest(q) {
+func (sc *scheduler) takesLeaderAndISR(q *brokerQueue) bool {
+	if !q.up || q.inFlight != nil || sc.now < q.retryAt || q.justRegistered || q.liveGeneration == 0 || sc.delaysRequest(q) {
 		return false
 	}
-	return o.isLeaderAndISRNext(b, q)
-}
-
-// canSend reports whether a partition's LeaderAndIsr is pending for a broker, and can be sent now.
-func (o *Outbox) canSend(broker int32, t *cluster.Topic, p *cluster.Partition) bool {
-	q := o.byBroker[broker]
-	if !q.leaderAndISR.Has(p.Slot()) || q.isolated.Has(p.Slot()) {
-		return false
-	}
-	ready, unknownLeader := o.isSendable(broker, q, t, p, false)
-	return ready && !unknownLeader
+	return sc.isLeaderAndISRNext(q)
 }
 
 func containsAll(all, some []int32) bool {
@@ -230,29 +219,34 @@ func containsAll(all, some []int32) bool {
 
 // stoppedLeading notes what a broker has stopped leading. It does not lead either what it has a newer leader epoch for, or what is in a
 // failed log directory. If its log has another topic id and has to be deleted, only that deletion can end the leadership.
-func (o *Outbox) stoppedLeading(broker int32, q *brokerQueue, out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
+func (rr *responseReader) stoppedLeading(q *brokerQueue, out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
 	for slot := range out.stops.All() {
-		o.earlierEpochAnswered(slot)
-		_, p := o.image.At(slot)
+		rr.leaders.earlierEpochAnswered(slot)
+		_, p := rr.image.At(slot)
 		code, answered := codes[slot]
 		stopped := answered && (code == 0 || code == kerr.StaleControllerEpoch.Code || code == kerr.KafkaStorageError.Code ||
-			code == kerr.InconsistentTopicID.Code && o.MayHaveOrphan(broker, o.image.ID(slot)))
-		if !accepted.Has(slot) && !stopped && p.IsVisibleOn(broker) {
+			code == kerr.InconsistentTopicID.Code && rr.carryOver.MayHaveOrphan(q.id, rr.image.ID(slot)))
+		if !accepted.Has(slot) && !stopped && p.IsVisibleOn(q.id) {
 			continue
 		}
 		q.leads.Remove(slot)
-		if !o.predecessorMayLead(p) {
-			o.keepPredecessors(p, o.replaced.predecessors[slot])
-		}
-		if o.image.ShuttingDown(broker) && p.IsVisibleOn(broker) && p.State.Leader != broker {
+		rr.leaders.predecessorStopped(p)
+		if rr.image.ShuttingDown(q.id) && p.IsVisibleOn(q.id) && p.State.Leader != q.id {
 			q.stopReplica.Add(slot) // it follows now, and would go on asking to join the ISR
 		}
 	}
 }
 
+// predecessorStopped ends the waits of a partition if no other connected broker may still lead it.
+func (ls *Leaders) predecessorStopped(p *cluster.Partition) {
+	if !ls.predecessorMayLead(p) {
+		ls.keepPredecessors(p, ls.replaced.predecessors[p.Slot()])
+	}
+}
+
 // predecessorMayLead reports whether a connected broker may still lead a partition although it was replaced.
-func (o *Outbox) predecessorMayLead(p *cluster.Partition) bool {
-	for range o.replacedLeaders(p) {
+func (ls *Leaders) predecessorMayLead(p *cluster.Partition) bool {
+	for range ls.replacedLeaders(p) {
 		return true
 	}
 	return false

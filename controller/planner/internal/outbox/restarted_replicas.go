@@ -13,21 +13,21 @@ import (
 // replica is the proof for every Baton, which needs no record of what was sent.
 
 // hasRestartedInISR reports whether a broker has registered since the partition's current state, which has a leader, named it as in sync.
-func (o *Outbox) hasRestartedInISR(broker int32, p *cluster.Partition) bool {
+func (se *selector) hasRestartedInISR(broker int32, p *cluster.Partition) bool {
 	leader := p.State.Leader
-	return leader != isr.NoLeader && o.image.Restarted(p, broker) && (leader == broker || p.State.ISR.Has(broker))
+	return leader != isr.NoLeader && se.image.Restarted(p, broker) && (leader == broker || p.State.ISR.Has(broker))
 }
 
 // mayReturnToISR reports whether a replica has left the ISR, but is put back if the partition goes offline before its leader is sent the
 // smaller ISR (leader_isrs.go). It is false for a replaced leader, which has to be sent its successor first, and so cannot wait.
-func (o *Outbox) mayReturnToISR(broker int32, q *brokerQueue, p *cluster.Partition) bool {
-	return !p.State.ISR.Has(broker) && o.LastKnownISR(p).Has(broker) && !q.stopsLeading(broker, p)
+func (ls *Leaders) mayReturnToISR(q *brokerQueue, p *cluster.Partition) bool {
+	return !p.State.ISR.Has(q.id) && ls.LastKnownISR(p).Has(q.id) && !q.stopsLeading(p)
 }
 
 // RestartedLeaderReplaced is called after QueueDecision if the previous leader may have restarted. If it is sent its successor at once,
 // because it may still lead, it does not return to the ISR.
-func (o *Outbox) RestartedLeaderReplaced(p *cluster.Partition, broker int32) {
-	if q := o.byBroker[broker]; q != nil && q.stopsLeading(broker, p) {
-		o.leaderISRs.exclude(p, broker)
+func (ls *Leaders) RestartedLeaderReplaced(p *cluster.Partition, broker int32) {
+	if q := ls.queues.byBroker[broker]; q != nil && q.stopsLeading(p) {
+		ls.isrs.exclude(p, broker)
 	}
 }

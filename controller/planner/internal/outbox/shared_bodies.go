@@ -64,8 +64,14 @@ func (s *sharedBodies) keep(b *metadataBody) {
 	b.changes, s.kept = s.changes, append(s.kept, b)
 }
 
+// decisionsChanged notes an event after which the same pending partitions may give another body.
+func (bu *builder) decisionsChanged() { bu.bodies.changes++ }
+
 // statesChanged drops the bodies that have an earlier state of one of the partitions.
-func (s *sharedBodies) statesChanged(slots *cluster.Slots) {
-	s.changes++
-	s.kept = slices.DeleteFunc(s.kept, func(b *metadataBody) bool { return b.sent.Intersects(slots) })
+func (bu *builder) statesChanged(slots *cluster.Slots) {
+	bu.bodies.changes++
+	bu.bodies.kept = slices.DeleteFunc(bu.bodies.kept, func(b *metadataBody) bool { return b.sent.Intersects(slots) })
 }
+
+func (bu *builder) dropStateBodies()    { bu.bodies.kept = nil }
+func (bu *builder) dropDeletionBodies() { bu.deletionBodies.kept = nil }

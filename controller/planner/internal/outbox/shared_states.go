@@ -37,12 +37,5 @@ func (r *sharedStates) of(kind api.RequestKind, slot int32, p *cluster.Partition
 	return row
 }
 
-// freeSharedStates frees the memory when no broker has to be sent a state.
-func (o *Outbox) freeSharedStates() {
-	for _, q := range o.byBroker {
-		if q.inFlight != nil || q.leaderAndISR.Len()+q.metadata.Len() > 0 {
-			return
-		}
-	}
-	o.rows, o.sendable = sharedStates{}, sendable{}
-}
+// freeSharedStates frees the memory. It is for when no broker has to be sent a state.
+func (bu *builder) freeSharedStates() { bu.rows = sharedStates{} }

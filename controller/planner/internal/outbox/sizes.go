@@ -23,20 +23,20 @@ const (
 func (q *brokerQueue) createsLog(slot int32) bool { return q.isNew.Has(slot) && !q.opened.Has(slot) }
 
 // newLogsPerRequest returns how many logs a broker's next request may create.
-func (o *Outbox) newLogsPerRequest(q *brokerQueue) int {
+func (q *brokerQueue) newLogsPerRequest() int {
 	most := fewNewLogs
-	if q.manyNewLogsSince != 0 && o.now-q.manyNewLogsSince >= waits.PlannedChangesMS {
+	if q.manyNewLogsSince != 0 && q.now-q.manyNewLogsSince >= waits.PlannedChangesMS {
 		most = lateNewLogs
 	}
 	return max(most, q.isNew.Len()/leastShare)
 }
 
 // timeNewLogs notes at the end of a step since when a broker has had more new logs queued than one request creates.
-func (o *Outbox) timeNewLogs(q *brokerQueue) {
+func (q *brokerQueue) timeNewLogs() {
 	if q.isNew.Len() <= fewNewLogs {
 		q.manyNewLogsSince = 0
 	} else if q.manyNewLogsSince == 0 {
-		q.manyNewLogsSince = max(o.now, 1)
+		q.manyNewLogsSince = max(q.now, 1)
 	}
 }
 

@@ -22,27 +22,27 @@ import (
 
 // keepEarlierEpoch keeps the state from, which a new leader epoch has replaced, so that the predecessors are sent it first. It has to name
 // the same new leader, and no predecessor may have been sent it.
-func (o *Outbox) keepEarlierEpoch(p *cluster.Partition, from partition.State) {
+func (ls *Leaders) keepEarlierEpoch(p *cluster.Partition, from partition.State) {
 	slot := p.Slot()
-	wasSent := func(b int32) bool { return o.byBroker[b] == nil || !o.byBroker[b].unsent.Has(slot) }
-	if from.Leader == p.State.Leader && o.replaced.stayInSync.Has(slot) && !slices.ContainsFunc(o.replaced.predecessors[slot], wasSent) {
-		o.replaced.stayInSync.Remove(slot)
-		o.replaced.earlier[slot] = from
+	wasSent := func(b int32) bool { return ls.queues.byBroker[b] == nil || !ls.queues.byBroker[b].unsent.Has(slot) }
+	if from.Leader == p.State.Leader && ls.replaced.stayInSync.Has(slot) && !slices.ContainsFunc(ls.replaced.predecessors[slot], wasSent) {
+		ls.replaced.stayInSync.Remove(slot)
+		ls.replaced.earlier[slot] = from
 	}
 }
 
 // earlierEpochAnswered ends the use of the earlier epoch. A replaced leader that has answered with an error is sent the current one.
-func (o *Outbox) earlierEpochAnswered(slot int32) {
-	if o.replaced.hasEarlierEpoch(slot) {
-		delete(o.replaced.earlier, slot)
-		o.replaced.stayInSync.Add(slot)
-		o.epochs.add(slot) // the successor has waited, so its followers wait from now on
+func (ls *Leaders) earlierEpochAnswered(slot int32) {
+	if ls.replaced.hasEarlierEpoch(slot) {
+		delete(ls.replaced.earlier, slot)
+		ls.replaced.stayInSync.Add(slot)
+		ls.epochs.add(slot) // the successor has waited, so its followers wait from now on
 	}
 }
 
 // stateToStopLeading returns the state with the earlier epoch if a broker is sent that instead of the current one, and otherwise nil.
-func (o *Outbox) stateToStopLeading(broker int32, q *brokerQueue, p *cluster.Partition) *api.PartitionState {
-	if earlier, ok := o.replaced.earlier[p.Slot()]; ok && q.stopsLeading(broker, p) && p.IsVisibleOn(broker) {
+func (ls *Leaders) stateToStopLeading(q *brokerQueue, p *cluster.Partition) *api.PartitionState {
+	if earlier, ok := ls.replaced.earlier[p.Slot()]; ok && q.stopsLeading(p) && p.IsVisibleOn(q.id) {
 		return &api.PartitionState{Number: p.Number, State: earlier, Assignment: p.VisibleAssignment()}
 	}
 	return nil

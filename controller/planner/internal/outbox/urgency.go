@@ -26,16 +26,16 @@ const (
 
 // urgencyOf says how urgent a queued state is. The first case that applies counts: a broker that has to stop leading is urgent even outside
 // the ISR, because it loses the records that it accepts.
-func (q *brokerQueue) urgencyOf(broker int32, p *cluster.Partition) urgency {
-	leads, creates := p.State.Leader == broker, q.createsLog(p.Slot())
+func (q *brokerQueue) urgencyOf(p *cluster.Partition) urgency {
+	leads, creates := p.State.Leader == q.id, q.createsLog(p.Slot())
 	switch {
-	case q.stopsLeading(broker, p):
+	case q.stopsLeading(p):
 		return changesLeader
 	case creates && leads:
 		return leadsNewLog
 	case creates:
 		return followsNewLog
-	case !q.changed.Has(p.Slot()) || !p.State.ISR.Has(broker):
+	case !q.changed.Has(p.Slot()) || !p.State.ISR.Has(q.id):
 		return noWriteWaits
 	case q.elected.Has(p.Slot()) && leads:
 		return changesLeader
@@ -57,25 +57,27 @@ type sendable struct {
 }
 
 // emptySendable uses the memory of the last sendable, because each step of a large change fills one for each broker.
-func (o *Outbox) emptySendable() *sendable {
-	s := &o.sendable
+func (se *selector) emptySendable() *sendable {
+	s := &se.sendable
 	for u := range s.slots {
 		s.slots[u] = s.slots[u][:0]
 	}
-	s.writesWait, s.leadersWait, s.othersWait = o.progress.ShutdownWaits, o.progress.ElectsLeaders, false
+	s.writesWait, s.leadersWait, s.othersWait = se.progress.ShutdownWaits, se.progress.ElectsLeaders, false
 	return s
 }
 
+func (se *selector) freeSendable() { se.sendable = sendable{} }
+
 // fillRequest returns the states of the next request, sorted by name. The first request to a broker has all of them: the broker may have
 // just started, and then keeps only the high watermarks of the replicas that it names.
-func (o *Outbox) fillRequest(q *brokerQueue, s *sendable) []int32 {
+func (q *brokerQueue) fillRequest(s *sendable) []int32 {
 	due, logs := slices.Concat(s.slots[:leadsNewLog]...), slices.Concat(s.slots[leadsNewLog:]...)
 	if q.started {
 		due = firstOf(due, q.roomForStates(s))
-		logs = firstOf(logs, o.roomForLogs(q, len(logs), len(due) > 0, s.writesWait))
+		logs = firstOf(logs, q.roomForLogs(len(logs), len(due) > 0, s.writesWait))
 	}
-	due = firstOf(append(due, logs...), o.maxPartitionsFor(q))
-	o.image.SortByName(due)
+	due = firstOf(append(due, logs...), q.partitionLimit())
+	q.image.SortByName(due)
 	return due
 }
 
@@ -94,11 +96,11 @@ func (q *brokerQueue) roomForStates(s *sendable) int {
 
 // roomForLogs returns how many new logs a request may have. Many neither join other states, nor begin while writes wait for such states.
 // One then joins each request, or goes alone when it is overdue, so that they never wait for ever.
-func (o *Outbox) roomForLogs(q *brokerQueue, logs int, hasStates, writesWait bool) int {
+func (q *brokerQueue) roomForLogs(logs int, hasStates, writesWait bool) int {
 	switch {
 	case logs <= fewNewLogs/2 || !hasStates && !writesWait:
-		return o.newLogsPerRequest(q)
-	case hasStates || o.hasWaited(q.waitingSince[leaderAndISRTurn]):
+		return q.newLogsPerRequest()
+	case hasStates || q.hasWaited(q.waitingSince[leaderAndISRTurn]):
 		return 1
 	}
 	return 0
