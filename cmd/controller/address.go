@@ -1,11 +1,8 @@
 package main
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,57 +21,60 @@ const (
 )
 
 // addressFlags adds the flags with which a command reads the cluster itself.
-func (a *app) addressFlags(c *cobra.Command) {
-	a.clusterFlag(c)
+func (s *clusterSource) addressFlags(c *cobra.Command) {
+	s.clusterFlag(c)
 	f := c.Flags()
-	f.StringVar(&a.flags.zooKeeper, zooKeeperFlag, "", "`address` of the cluster's ZooKeeper, host:port[/chroot]; needs no Baton")
-	f.StringVar(&a.flags.bootstrap, bootstrapFlag, "", "brokers of the cluster, `host:port`, comma-separated; needs no Baton. "+
+	f.StringVar(&s.zooKeeper, zooKeeperFlag, "", "`address` of the cluster's ZooKeeper, host:port[/chroot]; needs no Baton")
+	f.StringVar(&s.bootstrap, bootstrapFlag, "", "brokers of the cluster, `host:port`, comma-separated; needs no Baton. "+
 		"Except in elect, the variable is ignored if the command finds a Baton, or settings with zookeeper.connect")
-	f.StringVar(&a.flags.commandConfig, commandConfigFlag, "", "client properties `file` of Kafka's tools, for TLS and SASL")
+	f.StringVar(&s.commandConfig, commandConfigFlag, "", "client properties `file` of Kafka's tools, for TLS and SASL")
 	_ = c.MarkFlagFilename(commandConfigFlag, "properties")
 }
 
-// zooKeeperFlags adds the flags of a command that works on ZooKeeper itself, and never asks a Baton. It always has a.cluster.
-func (a *app) zooKeeperFlags(c *cobra.Command) {
-	a.addressFlags(c)
-	a.configFlags(c)
-	a.sources[c] = zooKeeperOnly
+// zooKeeperFlags adds the flags of a command that works on ZooKeeper itself, and never asks a Baton. It always has s.cluster.
+func (s *clusterSource) zooKeeperFlags(c *cobra.Command) {
+	s.addressFlags(c)
+	s.conf.configFlags(c)
+	s.declare(c, zooKeeperOnly)
 }
 
 // asksBaton reports whether the answer comes from a running Baton, and not from a snapshot in this process. file is that of --snapshot.
-func (a *app) asksBaton(file string) bool { return file == "" && a.cluster == nil }
+func (s *clusterSource) asksBaton(file string) bool { return file == "" && s.cluster == nil }
 
 // useAddress makes a command read the cluster itself.
-func (a *app) useAddress(cmd *cobra.Command) error {
+func (s *clusterSource) useAddress(cmd *cobra.Command) error {
 	if !cmd.Flags().Changed("timeout") { // a Baton has the topics in memory, and this command has to read them
-		a.flags.timeout = max(a.flags.timeout, snapshotTimeout)
+		s.timeout = max(s.timeout, snapshotTimeout)
 	}
-	return a.setCluster()
+	return s.setCluster()
 }
 
-// setCluster sets a.cluster from the flags. Each command that reaches a cluster without a Baton gets it here.
-func (a *app) setCluster() (err error) {
-	o := address.Options{Config: a.addressConfig(), Connect: a.connect, Progress: a.lookProgress()}
+// setCluster sets s.cluster from the flags. Each command that reaches a cluster without a Baton gets it here.
+func (s *clusterSource) setCluster() (err error) {
+	o := address.Options{Config: s.addressConfig(), Connect: s.connect, Progress: s.term.lookProgress()}
 	last := ""
 	o.Warn = func(text string) {
 		if o.Progress(""); text != last { // --watch and --wait look many times
-			a.warning("", text)
+			s.term.warning("", text)
 		}
 		last = text
 	}
-	if o.Bootstrap, err = bootstrapServers(a.flags.bootstrap); err != nil {
+	if o.Bootstrap, err = bootstrapServers(s.bootstrap); err != nil {
 		return err
 	}
-	if o.Client, err = a.brokerClient(); err != nil {
+	if o.Client, err = s.brokerClient(); err != nil {
 		return err
 	}
-	a.cluster = address.New(o)
+	s.cluster = address.New(o)
 	return nil
 }
 
-func (a *app) brokerClient() (address.Client, error) {
-	return address.ReadClient(a.flags.commandConfig, a.environ, func() (string, error) {
-		c, _, err := config.LoadWithoutNode(a.flags.config, a.flags.set, a.environ)
+// useCommandConfig replaces --command-config, for a command that has another name for that flag.
+func (s *clusterSource) useCommandConfig(file string) { s.commandConfig = file }
+
+func (s *clusterSource) brokerClient() (address.Client, error) {
+	return address.ReadClient(s.commandConfig, s.environ, func() (string, error) {
+		c, _, err := s.conf.loadWithoutNode()
 		if err != nil {
 			return "", err
 		}
@@ -100,65 +100,33 @@ func bootstrapServers(text string) ([]string, error) {
 }
 
 // addressConfig returns how to read the settings for an address. It prints their warnings once.
-func (a *app) addressConfig() func(zooKeeper string) (*config.Config, error) {
+func (s *clusterSource) addressConfig() func(zooKeeper string) (*config.Config, error) {
 	warned := false
 	return func(zooKeeper string) (*config.Config, error) {
-		sets := a.flags.set
-		if zooKeeper += a.flags.zooKeeper; zooKeeper != "" { // at most one of them is set
+		sets := s.conf.set
+		if zooKeeper += s.zooKeeper; zooKeeper != "" { // at most one of them is set
 			sets = append(slices.Clone(sets), "zookeeper.connect="+zooKeeper)
 		}
-		c, warnings, err := config.LoadWithoutNode(a.flags.config, sets, a.environ)
+		c, warnings, err := config.LoadWithoutNode(s.conf.file, sets, s.environ)
 		if !warned {
 			warned = true
-			a.warn(slices.DeleteFunc(warnings, func(w config.Warning) bool { return w.Severity == config.SeverityInfo }))
+			s.term.warn(slices.DeleteFunc(warnings, func(w config.Warning) bool { return w.Severity == config.SeverityInfo }))
 		}
-		if bad, ok := errors.AsType[*config.KeyError](err); ok && bad.Key == "zookeeper.connect" && a.flags.zooKeeper != "" {
-			return nil, admin.Usage("--zookeeper %q: expected %s", a.flags.zooKeeper, bad.Expected)
+		if bad, ok := errors.AsType[*config.KeyError](err); ok && bad.Key == "zookeeper.connect" && s.zooKeeper != "" {
+			return nil, admin.Usage("--zookeeper %q: expected %s", s.zooKeeper, bad.Expected)
 		}
 		return c, err
 	}
 }
 
-// lookProgress returns a function that shows on a terminal what the first look waits for, in one line that it clears at the end.
-func (a *app) lookProgress() func(string) {
-	shows := a.tty
-	if f, ok := a.errs.(*os.File); ok {
-		shows = isTerminal(f)
-	}
-	term, _ := a.lookup("TERM")
-	return func(text string) {
-		switch {
-		case !shows:
-		case term != "dumb":
-			_, _ = fmt.Fprint(a.errs, "\r\x1b[K"+printable(text))
-		case text != "":
-			a.progress(text)
-		}
-		shows = shows && text != ""
-	}
-}
-
-func (a *app) warnings(texts []string) {
-	for _, text := range texts {
-		a.warning("", text)
-	}
-}
-
-func (a *app) withTimeoutHint(ctx context.Context, err error) error {
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("%w\nThe command has ended after --timeout %v", err, a.flags.timeout)
-	}
-	return err
-}
-
 // addressHint returns a line for the error of a command that has found no Baton, and can do without one.
-func (a *app) addressHint(cmd *cobra.Command, err error) string {
-	if cmd.Flags().Lookup(zooKeeperFlag) == nil || a.sources[cmd] == batonOnly || a.sources[cmd] == brokersFirst ||
+func (s *clusterSource) addressHint(cmd *cobra.Command, err error) string {
+	if cmd.Flags().Lookup(zooKeeperFlag) == nil || s.rules[cmd] == batonOnly || s.rules[cmd] == brokersFirst ||
 		!strings.HasPrefix(err.Error(), "no running Baton") {
 		return ""
 	}
-	if a.entry != nil {
+	if s.entry != nil {
 		return "\nCommands that only read work without that Baton if the cluster has the key bootstrap-server or zookeeper."
 	}
-	return "\nTo read the cluster without a Baton, set " + anAddress + "." + a.clustersHint()
+	return "\nTo read the cluster without a Baton, set " + anAddress + "." + s.environ.clustersHint()
 }

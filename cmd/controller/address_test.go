@@ -485,9 +485,9 @@ func TestChoiceOfSource(t *testing.T) {
 		a := &app{environ: []string{"TMPDIR=" + dir, "XDG_STATE_HOME=" + dir, c.variable}}
 		cmd, _, _ := a.root().Find([]string{"load"})
 		got := "other"
-		if err := firstError(cmd.ParseFlags(strings.Fields(c.line)), a.fromEnvironment(cmd), a.chooseSource(cmd)); err != nil {
+		if err := firstError(cmd.ParseFlags(strings.Fields(c.line)), a.vars.fromEnvironment(cmd), a.src.chooseSource(cmd)); err != nil {
 			got = err.Error()
-		} else if a.cluster != nil {
+		} else if a.src.cluster != nil {
 			got = "address"
 		}
 		if !strings.Contains(got, c.want) {
@@ -508,7 +508,8 @@ func TestPackagedFileWithoutAnIDIsNoAddress(t *testing.T) {
 	}
 	a := &app{environ: []string{"TMPDIR=" + t.TempDir()}, packaged: packages{config: file, sockets: []string{socket}}}
 	cmd, _, _ := a.root().Find([]string{"balance"})
-	if err := firstError(cmd.ParseFlags([]string{"--yes"}), a.fromEnvironment(cmd), a.chooseSource(cmd)); err != nil || a.cluster != nil {
+	err := firstError(cmd.ParseFlags([]string{"--yes"}), a.vars.fromEnvironment(cmd), a.src.chooseSource(cmd))
+	if err != nil || a.src.cluster != nil {
 		t.Errorf("the file is an address: %v", err)
 	}
 }

@@ -50,7 +50,16 @@ func describeForeign(l zkstore.ZnodeList) string {
 	return text + ", here " + l.String() + "."
 }
 
-func (a *app) backupCommand() *cobra.Command {
+// backupCommands save ZooKeeper's data to a file, and restore it.
+type backupCommands struct {
+	term    *terminal
+	environ environment
+	conf    *settingsFlags
+	src     *clusterSource
+	op      *operator
+}
+
+func (g *backupCommands) backupCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "backup FILE", Short: "Save the cluster's data in ZooKeeper to a file", Args: cobra.ExactArgs(1),
 		Long: "Saves Kafka's persistent znodes with their ACLs for `baton restore`: topics, settings, users and ACLs, but no\n" +
@@ -63,23 +72,23 @@ func (a *app) backupCommand() *cobra.Command {
 		Example: "  baton backup shop.backup --zookeeper zk1:2181/kafka\n  baton backup shop.backup --config baton.properties\n" +
 			"  baton backup - --config baton.properties | ssh vault 'umask 077; cat > shop.backup'",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, cancel := a.withTimeout(cmd.Context())
+			ctx, cancel := g.src.withTimeout(cmd.Context())
 			defer cancel()
-			return a.withTimeoutHint(ctx, a.backup(ctx, args[0]))
+			return g.src.withTimeoutHint(ctx, g.backup(ctx, args[0]))
 		},
 	}
-	a.zooKeeperFlags(c)
-	a.outputFlag(c)
-	a.timeoutFlag(c, 10*time.Minute)
+	g.src.zooKeeperFlags(c)
+	g.term.outputFlag(c)
+	g.src.timeoutFlag(c, 10*time.Minute)
 	return c
 }
 
-func (a *app) backup(ctx context.Context, file string) error {
-	target, err := a.backupTarget(file)
+func (g *backupCommands) backup(ctx context.Context, file string) error {
+	target, err := g.backupTarget(file)
 	if err != nil {
 		return err
 	}
-	z, err := a.cluster.ZooKeeper(ctx)
+	z, err := g.src.cluster.ZooKeeper(ctx)
 	if err != nil {
 		return err
 	}
@@ -97,7 +106,7 @@ func (a *app) backup(ctx context.Context, file string) error {
 		return err
 	}
 	out := summarizeBackup(file, b)
-	err = a.printTo(target.summary, out, func(w io.Writer) {
+	err = g.term.printTo(target.summary, out, func(w io.Writer) {
 		_, _ = fmt.Fprintf(w, "Saved cluster %s to %s: %s.\n", phrase.Printable(out.ClusterID), phrase.Printable(target.name), out.content())
 		if b.Foreign.Count > 0 {
 			_, _ = fmt.Fprintln(w, describeForeign(b.Foreign))

@@ -25,12 +25,12 @@ type backupTarget struct {
 }
 
 // backupTarget returns an error if a backup must not be written to a file. It reads only regular files: a pipe may be the command's own.
-func (a *app) backupTarget(file string) (backupTarget, error) {
+func (g *backupCommands) backupTarget(file string) (backupTarget, error) {
 	info, err := os.Stat(file)
-	if file == standardStream || err == nil && isOpenAs(a.out, info) {
-		return a.standardOutputTarget()
+	if file == standardStream || err == nil && isOpenAs(g.term.out, info) {
+		return g.standardOutputTarget()
 	}
-	t := backupTarget{name: file, summary: a.out, write: func(b *zkstore.Backup) error { return b.WriteFile(file) }}
+	t := backupTarget{name: file, summary: g.term.out, write: func(b *zkstore.Backup) error { return b.WriteFile(file) }}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return t, nil
@@ -66,17 +66,17 @@ func isOpenAs(w io.Writer, file fs.FileInfo) bool {
 	return err == nil && os.SameFile(open, file)
 }
 
-func (a *app) standardOutputTarget() (backupTarget, error) {
-	if a.color {
+func (g *backupCommands) standardOutputTarget() (backupTarget, error) {
+	if g.term.color {
 		return backupTarget{}, admin.Refused("nothing was saved: standard output is a terminal, and a backup has secrets; redirect it")
 	}
-	return backupTarget{name: "standard output", summary: a.errs, write: func(b *zkstore.Backup) error {
-		if f, ok := a.out.(*os.File); ok {
+	return backupTarget{name: "standard output", summary: g.term.errs, write: func(b *zkstore.Backup) error {
+		if f, ok := g.term.out.(*os.File); ok {
 			if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
 				_ = f.Chmod(0o600) // the shell has created it; the file of another user keeps its mode
 			}
 		}
-		if err := b.WriteStream(a.out); err != nil {
+		if err := b.WriteStream(g.term.out); err != nil {
 			return fmt.Errorf("cannot write the backup to standard output: %w", err)
 		}
 		return nil

@@ -11,7 +11,7 @@ import (
 	"baton/internal/units"
 )
 
-func (a *app) balanceCommand() *cobra.Command {
+func (g *proposalCommands) balanceCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "balance", Short: "Move replicas to repair racks and to even out the load", Args: cobra.NoArgs,
 		Long: "Proposes where replicas should be, so that each partition is spread evenly over the racks, and each broker is within\n" +
@@ -23,11 +23,11 @@ func (a *app) balanceCommand() *cobra.Command {
 			"  baton balance --exclude-topics 'audit-*' -o kafka > moves.json\n" +
 			"  baton balance --snapshot cluster.json -o json",
 	}
-	return a.proposesForCluster(c, balance.Options{})
+	return g.proposesForCluster(c, balance.Options{})
 }
 
 // proposesForCluster completes a command whose proposal covers the whole cluster, unless flags limit it.
-func (a *app) proposesForCluster(c *cobra.Command, o balance.Options) *cobra.Command {
+func (g *proposalCommands) proposesForCluster(c *cobra.Command, o balance.Options) *cobra.Command {
 	var f proposalFlags
 	var topics []string
 	var brokers, maxBytes string
@@ -44,20 +44,20 @@ func (a *app) proposesForCluster(c *cobra.Command, o balance.Options) *cobra.Com
 				return err
 			}
 		}
-		return a.propose(cmd, &f, o)
+		return g.propose(cmd, &f, o)
 	}
 	c.Flags().StringSliceVar(&topics, "topics", nil, "change only these `topics`, separated by commas; * stands for any text")
 	c.Flags().StringVar(&brokers, "brokers", "", "move replicas and leaders only among these `brokers`, separated by commas")
 	c.Flags().StringVar(&maxBytes, "max-bytes", "", "copy at most this `size`, such as 500GB; the most useful steps come first")
 	if o.Repair {
-		a.proposalFlags(c, &f)
+		g.proposalFlags(c, &f)
 	} else { // an even load is not worth a write
-		a.harmlessProposalFlags(c, &f)
+		g.harmlessProposalFlags(c, &f)
 	}
 	return c
 }
 
-func (a *app) emptyBrokerCommand() *cobra.Command {
+func (g *proposalCommands) emptyBrokerCommand() *cobra.Command {
 	var f proposalFlags
 	var to string
 	c := &cobra.Command{
@@ -76,15 +76,15 @@ func (a *app) emptyBrokerCommand() *cobra.Command {
 			if o.To, err = optionalBrokers(cmd, "to", to); err != nil {
 				return err
 			}
-			return a.propose(cmd, &f, o)
+			return g.propose(cmd, &f, o)
 		},
 	}
 	c.Flags().StringVar(&to, "to", "", "move the replicas only to these `brokers`, separated by commas")
-	a.proposalFlags(c, &f)
+	g.proposalFlags(c, &f)
 	return c
 }
 
-func (a *app) replicationFactorCommand() *cobra.Command {
+func (g *proposalCommands) replicationFactorCommand() *cobra.Command {
 	var f proposalFlags
 	c := &cobra.Command{
 		Use: "replication-factor TOPIC[,TOPIC...] FACTOR", Short: "Add replicas to a topic, or remove some",
@@ -104,10 +104,10 @@ func (a *app) replicationFactorCommand() *cobra.Command {
 			if err != nil || factor < 1 {
 				return admin.Usage("%q: expected a replication factor of 1 or more", args[1])
 			}
-			return a.propose(cmd, &f, balance.Options{Topics: strings.Split(args[0], ","), Factor: int(factor)})
+			return g.propose(cmd, &f, balance.Options{Topics: strings.Split(args[0], ","), Factor: int(factor)})
 		},
 	}
-	a.proposalFlags(c, &f)
+	g.proposalFlags(c, &f)
 	return c
 }
 

@@ -151,7 +151,7 @@ func TestKafkaFileWarnsOfOrder(t *testing.T) {
 func TestProposalProgress(t *testing.T) {
 	var errs bytes.Buffer
 	now := time.Now()
-	progress := (&app{errs: &errs}).proposalProgress(func() time.Time { return now })
+	progress := (&terminal{errs: &errs}).proposalProgress(func() time.Time { return now })
 	for outside := range 5 {
 		progress("moving replicas", outside)
 		now = now.Add(proposalProgressEvery / 2)

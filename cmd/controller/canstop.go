@@ -15,7 +15,6 @@ import (
 	"baton/admin"
 	"baton/analysis/snapshot"
 	"baton/analysis/whatif"
-	"baton/internal/sleep"
 	"baton/internal/topiclist"
 )
 
@@ -27,7 +26,7 @@ const (
 	reportEvery = time.Minute
 )
 
-func (a *app) canStopCommand() *cobra.Command {
+func (g *inspectCommands) canStopCommand() *cobra.Command {
 	var file string
 	var accept whatif.Accept
 	var wait time.Duration
@@ -60,14 +59,14 @@ func (a *app) canStopCommand() *cobra.Command {
 			}
 			var v *whatif.Verdict
 			if wait > 0 {
-				v, err = a.waitUntilStoppable(cmd.Context(), wait, ids, accept)
+				v, err = g.waitUntilStoppable(cmd.Context(), wait, ids, accept)
 			} else {
-				v, err = a.canStopNow(cmd.Context(), file, ids, accept)
+				v, err = g.canStopNow(cmd.Context(), file, ids, accept)
 			}
 			if err != nil {
 				return err
 			}
-			if err := a.print(v, func(w io.Writer) { a.canStopTable(w, v) }); err != nil {
+			if err := g.term.print(v, func(w io.Writer) { g.canStopTable(w, v) }); err != nil {
 				return err
 			}
 			if !v.OK {
@@ -78,8 +77,8 @@ func (a *app) canStopCommand() *cobra.Command {
 	}
 	c.Flags().DurationVar(&wait, "wait", 0, "wait up to this `duration` until the brokers can be stopped, for example 20m")
 	acceptFlags(c, &accept)
-	a.snapshotFlag(c, &file)
-	a.clientFlags(c, snapshotTimeout)
+	g.reader.snapshotFlag(c, &file)
+	g.src.clientFlags(c, snapshotTimeout)
 	return c
 }
 
@@ -117,8 +116,8 @@ func brokerIDs(text string) ([]int32, error) {
 	return out, nil
 }
 
-func (a *app) canStopNow(ctx context.Context, file string, ids []int32, accept whatif.Accept) (*whatif.Verdict, error) {
-	d, err := a.readSnapshotFor(ctx, file, ids)
+func (g *inspectCommands) canStopNow(ctx context.Context, file string, ids []int32, accept whatif.Accept) (*whatif.Verdict, error) {
+	d, err := g.reader.readSnapshotFor(ctx, file, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -148,8 +147,8 @@ func unknownAccepted(err error, accept whatif.Accept) error {
 }
 
 // waitUntilStoppable repeats the check until the answer is yes, or until the time is over. Then it returns the last result.
-func (a *app) waitUntilStoppable(ctx context.Context, wait time.Duration, ids []int32, accept whatif.Accept) (v *whatif.Verdict, err error) {
-	_, err = a.waitFor(ctx, wait, ids, func(d *snapshot.Document) (notYet string, err error) {
+func (g *inspectCommands) waitUntilStoppable(ctx context.Context, wait time.Duration, ids []int32, accept whatif.Accept) (v *whatif.Verdict, err error) {
+	_, err = g.reader.waitFor(ctx, wait, ids, func(d *snapshot.Document) (notYet string, err error) {
 		if v != nil { // an accepted topic may have been deleted since the first check
 			accept = accept.Known(d)
 		}
@@ -161,51 +160,18 @@ func (a *app) waitUntilStoppable(ctx context.Context, wait time.Duration, ids []
 	return v, err
 }
 
-// waitFor repeats a check of the cluster state until it returns nothing to wait for, or until the time is over, and reports what it waits for. It returns
-// the last result. It also waits while the active Baton is unreachable. For stopping, see takeSnapshotFor.
-func (a *app) waitFor(ctx context.Context, wait time.Duration, stopping []int32,
-	check func(*snapshot.Document) (notYet string, err error)) (string, error) {
-	begun := time.Now()
-	var last string
-	var reported time.Time
-	for {
-		if err := a.fallBack(ctx); err != nil {
-			return "", err
-		}
-		start := time.Now()
-		var notYet string
-		d, err := a.takeSnapshotFor(ctx, stopping) // the Baton may be starting, and have no socket yet
-		if err == nil {
-			notYet, err = check(d)
-		}
-		left := wait - time.Since(begun)
-		if ctx.Err() != nil || left <= 0 || err == nil && notYet == "" || err != nil && admin.KindOf(err) != admin.KindUnreachable {
-			return notYet, err
-		}
-		text := notYet
-		if err != nil {
-			text = err.Error()
-		}
-		if text != last || time.Since(reported) >= reportEvery {
-			a.progress(fmt.Sprintf("waiting for up to %v: %s", max(left, time.Second).Round(time.Second), text))
-			last, reported = text, time.Now()
-		}
-		sleep.For(ctx, min(left, max(checkEvery, 4*time.Since(start))))
-	}
-}
-
-func (a *app) canStopTable(w io.Writer, v *whatif.Verdict) {
+func (g *inspectCommands) canStopTable(w io.Writer, v *whatif.Verdict) {
 	brokers, are := brokerList([]int32{v.Broker}), "is"
 	if len(v.Brokers) > 1 {
 		brokers, are = brokerList(v.Brokers), "are"
 	}
 	switch {
 	case v.Gone:
-		_, _ = fmt.Fprintf(w, "%s: %s %s offline already.\n", a.paint(green, "OK"), brokers, are)
+		_, _ = fmt.Fprintf(w, "%s: %s %s offline already.\n", g.term.paint(green, "OK"), brokers, are)
 	case v.OK:
-		_, _ = fmt.Fprintf(w, "%s: %s can be stopped. Replicas: %d, leaders: %d.\n", a.paint(green, "OK"), brokers, v.Hosts, v.Leads)
+		_, _ = fmt.Fprintf(w, "%s: %s can be stopped. Replicas: %d, leaders: %d.\n", g.term.paint(green, "OK"), brokers, v.Hosts, v.Leads)
 	default:
-		_, _ = fmt.Fprintf(w, "%s: %s should not be stopped now.\n", a.paint(red, "NO"), brokers)
+		_, _ = fmt.Fprintf(w, "%s: %s should not be stopped now.\n", g.term.paint(red, "NO"), brokers)
 	}
 	for _, r := range v.Reasons {
 		_, _ = fmt.Fprintf(w, "  %s\n", printable(r.String()))

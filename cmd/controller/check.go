@@ -14,7 +14,7 @@ import (
 	"baton/internal/phrase"
 )
 
-func (a *app) checkCommand() *cobra.Command {
+func (g *configCommands) checkCommand() *cobra.Command {
 	var leave bool
 	var reach []string
 	c := &cobra.Command{
@@ -35,16 +35,16 @@ func (a *app) checkCommand() *cobra.Command {
 			"  baton check --reach baton1:9290,baton2:9290 --bootstrap-server kafka1:9092 --command-config app.properties\n" +
 			"  baton check --leave --config baton.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			report, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (check.Report, error) {
+			report, err := callWithTimeout(cmd.Context(), g.src, func(ctx context.Context) (check.Report, error) {
 				if cmd.Flags().Changed("reach") {
-					return a.checkReach(ctx, strings.Join(reach, ","), leave)
+					return g.checkReach(ctx, strings.Join(reach, ","), leave)
 				}
-				return a.check(ctx, leave)
+				return g.check(ctx, leave)
 			})
 			if err != nil {
 				return err
 			}
-			if err := a.print(report, func(w io.Writer) { a.checkTable(w, report) }); err != nil {
+			if err := g.term.print(report, func(w io.Writer) { g.checkTable(w, report) }); err != nil {
 				return err
 			}
 			if code := report.ExitCode(); code != 0 {
@@ -55,61 +55,61 @@ func (a *app) checkCommand() *cobra.Command {
 	}
 	c.Flags().BoolVar(&leave, "leave", false, "check whether the cluster can migrate from ZooKeeper to KRaft")
 	c.Flags().StringArrayVar(&reach, "reach", nil, "test the way from this host to these Batons, `host:port`, comma-separated")
-	a.addressFlags(c)
-	a.sources[c] = batonSettings
-	a.configFlags(c)
-	a.outputFlag(c)
-	a.timeoutFlag(c, time.Minute)
+	g.src.addressFlags(c)
+	g.src.declare(c, batonSettings)
+	g.conf.configFlags(c)
+	g.term.outputFlag(c)
+	g.src.timeoutFlag(c, time.Minute)
 	return c
 }
 
-func (a *app) check(ctx context.Context, leave bool) (check.Report, error) {
-	if a.cluster != nil {
-		r, notes, err := a.cluster.Check(ctx, leave)
-		a.warnings(notes)
-		return r, a.withTimeoutHint(ctx, err)
+func (g *configCommands) check(ctx context.Context, leave bool) (check.Report, error) {
+	if g.src.cluster != nil {
+		r, notes, err := g.src.cluster.Check(ctx, leave)
+		g.term.warnings(notes)
+		return r, g.src.withTimeoutHint(ctx, err)
 	}
-	if a.flags.config == "" && len(a.sockets()) == 0 {
-		if demo, _ := a.runningDemo(); demo != nil { // with several demos, the operator has to choose
-			a.flags.config = demo.Config
+	if g.conf.file == "" && len(g.local.sockets()) == 0 {
+		if demo, _ := g.local.runningDemo(); demo != nil { // with several demos, the operator has to choose
+			g.conf.useFile(demo.Config)
 		}
 	}
-	if a.flags.config == "" {
+	if g.conf.file == "" {
 		return check.Report{}, admin.Usage("missing --config FILE (or $%s), or %s", variable("config"), anAddress)
 	}
-	cfg, warnings, err := a.load()
+	cfg, warnings, err := g.conf.load()
 	if err != nil {
 		return check.Report{}, err
 	}
-	if a.warn(warnings); leave {
-		return check.EvaluateLeave(check.Prober{}.GatherLeave(ctx, cfg, a.connect)), nil
+	if g.term.warn(warnings); leave {
+		return check.EvaluateLeave(check.Prober{}.GatherLeave(ctx, cfg, g.connect)), nil
 	}
-	return a.checkBaton(ctx, cfg), nil
+	return g.checkBaton(ctx, cfg), nil
 }
 
-func (a *app) checkReach(ctx context.Context, list string, leave bool) (check.Report, error) {
+func (g *configCommands) checkReach(ctx context.Context, list string, leave bool) (check.Report, error) {
 	batons, err := bootstrapServers(list)
 	switch {
 	case leave:
 		return check.Report{}, admin.Usage("set either --reach or --leave")
 	case err != nil || len(batons) == 0:
 		return check.Report{}, admin.Usage("--reach %q: expected HOST:PORT of each Baton, comma-separated", list)
-	case a.cluster == nil || len(a.cluster.Bootstrap) == 0:
+	case g.src.cluster == nil || len(g.src.cluster.Bootstrap) == 0:
 		return check.Report{}, admin.Usage("--reach needs --bootstrap-server HOST:PORT, the address that the clients use")
 	}
-	r, err := a.cluster.CheckReach(ctx, batons)
-	return r, a.withTimeoutHint(ctx, err)
+	r, err := g.src.cluster.CheckReach(ctx, batons)
+	return r, g.src.withTimeoutHint(ctx, err)
 }
 
 // checkTable aligns the columns itself, because a tabwriter counts the bytes of colour codes.
-func (a *app) checkTable(w io.Writer, r check.Report) {
+func (g *configCommands) checkTable(w io.Writer, r check.Report) {
 	width := 0
 	for _, f := range r.Findings {
 		width = max(width, len(f.Item))
 	}
 	colors := map[check.Level]string{check.OK: green, check.Warn: yellow, check.Fail: red}
 	for _, f := range r.Findings {
-		level := a.paint(colors[f.Level], fmt.Sprintf("%-4s", strings.ToUpper(string(f.Level))))
+		level := g.term.paint(colors[f.Level], fmt.Sprintf("%-4s", strings.ToUpper(string(f.Level))))
 		_, _ = fmt.Fprintf(w, "%s  %-*s  %s\n", level, width, printable(f.Item), printable(f.Detail))
 		if f.Fix != "" {
 			_, _ = fmt.Fprintf(w, "%*s  -> %s\n", width+6, "", f.Fix)

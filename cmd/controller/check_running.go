@@ -25,7 +25,7 @@ type runningBaton struct {
 }
 
 // askRunning returns the Baton at the socket of a configuration, if it has the same id and cluster.
-func (a *app) askRunning(ctx context.Context, cfg *config.Config) (*runningBaton, error) {
+func (g *configCommands) askRunning(ctx context.Context, cfg *config.Config) (*runningBaton, error) {
 	if cfg.AdminSocket == "" {
 		return nil, errors.New("admin.socket is empty")
 	}
@@ -34,7 +34,7 @@ func (a *app) askRunning(ctx context.Context, cfg *config.Config) (*runningBaton
 	}
 	ctx, cancel := context.WithTimeout(ctx, settingsWait)
 	defer cancel()
-	b := &runningBaton{Client: a.clientOf(cfg.AdminSocket), settings: map[string]admin.Setting{}}
+	b := &runningBaton{Client: g.src.clientOf(cfg.AdminSocket), settings: map[string]admin.Setting{}}
 	all, err := b.Settings(ctx)
 	if err != nil {
 		return nil, err
@@ -51,13 +51,13 @@ func (a *app) askRunning(ctx context.Context, cfg *config.Config) (*runningBaton
 }
 
 // checkBaton judges the Baton that runs with a configuration, or else the configuration.
-func (a *app) checkBaton(ctx context.Context, cfg *config.Config) check.Report {
+func (g *configCommands) checkBaton(ctx context.Context, cfg *config.Config) check.Report {
 	checkFiles := func(notAsked string) check.Report {
-		f := check.Prober{}.Gather(ctx, cfg, a.connect)
+		f := check.Prober{}.Gather(ctx, cfg, g.connect)
 		f.NotAsked = notAsked
 		return check.Evaluate(f)
 	}
-	b, err := a.askRunning(ctx, cfg)
+	b, err := g.askRunning(ctx, cfg)
 	var checked admin.Checked
 	if err == nil {
 		checked, err = b.Check(ctx)
@@ -119,9 +119,9 @@ func laterFindings(now []check.Finding, files check.Report) (out []check.Finding
 }
 
 // effectiveSettings returns the settings of a configuration. Only a running Baton has the values of those that the brokers decide.
-func (a *app) effectiveSettings(ctx context.Context, cfg *config.Config) []config.Entry {
+func (g *configCommands) effectiveSettings(ctx context.Context, cfg *config.Config) []config.Entry {
 	all := cfg.Effective(nil)
-	if b, err := a.askRunning(ctx, cfg); err == nil {
+	if b, err := g.askRunning(ctx, cfg); err == nil {
 		for i, e := range all {
 			if used := b.settings[e.Key]; e.Origin == config.OriginBrokers {
 				all[i].Value, all[i].Origin = used.Value, config.Origin(used.Origin)

@@ -1,13 +1,9 @@
 package main
 
 import (
-	"bufio"
 	"context"
+	"errors"
 	"fmt"
-	"io"
-	"os"
-	"os/user"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,137 +13,66 @@ import (
 )
 
 // clientFlags adds the flags of all commands that connect to a running Baton.
-func (a *app) clientFlags(c *cobra.Command, timeout time.Duration) {
-	c.Flags().StringVar(&a.flags.socket, "socket", "", "`path` of the running Baton's admin.socket; default: from --config, or the only one on this host")
-	a.remoteFlags(c)
-	a.clusterFlag(c)
-	a.configFlags(c)
-	a.outputFlag(c)
-	a.timeoutFlag(c, timeout)
+func (s *clusterSource) clientFlags(c *cobra.Command, timeout time.Duration) {
+	c.Flags().StringVar(&s.socket, "socket", "", "`path` of the running Baton's admin.socket; default: from --config, or the only one on this host")
+	s.remote.remoteFlags(c)
+	s.clusterFlag(c)
+	s.conf.configFlags(c)
+	s.term.outputFlag(c)
+	s.timeoutFlag(c, timeout)
 }
 
 // client returns a client for the Baton at --address, or for the one on this host. It refuses a Baton of another cluster.
-func (a *app) client() (*admin.Client, error) {
-	if a.simulated != nil {
-		return a.simulated, nil
+func (s *clusterSource) client() (*admin.Client, error) {
+	if s.simulated != nil {
+		return s.simulated, nil
 	}
-	cl, err := a.unverifiedClient()
+	cl, err := s.unverifiedClient()
 	if err != nil {
 		return nil, err
 	}
-	m, err := a.meantCluster()
+	m, err := s.meantCluster()
 	if err != nil || len(m.zooKeepers)+len(m.bootstrap) == 0 {
 		return cl, err
 	}
-	return cl.Verified(func(ctx context.Context, id admin.Identity) error { return a.refuseOtherCluster(ctx, m, cl, id) }), nil
+	return cl.Verified(func(ctx context.Context, id admin.Identity) error { return s.refuseOtherCluster(ctx, m, cl, id) }), nil
 }
 
-func (a *app) unverifiedClient() (*admin.Client, error) {
-	if remote, err := a.isRemote(); err != nil {
+func (s *clusterSource) unverifiedClient() (*admin.Client, error) {
+	if remote, err := s.isRemote(); err != nil {
 		return nil, err
 	} else if remote {
-		return a.remoteClient()
+		return s.remote.client()
 	}
-	path, err := a.socket()
+	path, err := s.findSocket()
 	if err != nil {
 		return nil, err
 	}
-	return a.clientOf(path), nil
+	return s.clientOf(path), nil
 }
 
-func (a *app) clientOf(socket string) *admin.Client {
-	if a.socketClient != nil {
-		return a.socketClient(socket)
+func (s *clusterSource) clientOf(socket string) *admin.Client {
+	if s.socketClient != nil {
+		return s.socketClient(socket)
 	}
 	return admin.NewClient(socket)
 }
 
-// withClient calls do with a client of the running Baton.
-func (a *app) withClient(do func(*admin.Client, admin.Request) error) error {
-	cl, err := a.client()
-	if err != nil {
-		return err
-	}
-	return do(cl, a.request())
-}
-
 // callWithTimeout limits one call to --timeout. The time that an operator needs to answer a confirmation prompt does not count.
-func callWithTimeout[T any](ctx context.Context, a *app, call func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := a.withTimeout(ctx)
+func callWithTimeout[T any](ctx context.Context, s *clusterSource, call func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	return call(ctx)
 }
 
 // ask is callWithTimeout for one request to the running Baton.
-func ask[T any](ctx context.Context, a *app, request func(context.Context, *admin.Client) (T, error)) (zero T, _ error) {
-	cl, err := a.client()
+func ask[T any](ctx context.Context, s *clusterSource, request func(context.Context, *admin.Client) (T, error)) (zero T, _ error) {
+	cl, err := s.client()
 	if err != nil {
 		return zero, err
 	}
-	return callWithTimeout(ctx, a, func(ctx context.Context) (T, error) { return request(ctx, cl) })
+	return callWithTimeout(ctx, s, func(ctx context.Context) (T, error) { return request(ctx, cl) })
 }
-
-// request names the operator and the reason of a command.
-func (a *app) request() admin.Request { return admin.Request{Who: a.who(), Why: a.flags.reason} }
-
-// who is the operator as user@host; with sudo, the user who called it.
-func (a *app) who() string {
-	name := "unknown"
-	if n, ok := a.lookup("SUDO_USER"); ok && n != "" {
-		name = n
-	} else if u, err := user.Current(); err == nil {
-		name = u.Username
-	}
-	host, err := os.Hostname()
-	if err != nil {
-		return name
-	}
-	return name + "@" + host
-}
-
-var errNoTerminal = admin.Refused("nothing was changed: no terminal to ask for confirmation; set --yes")
-
-// confirm shows the cluster and the plan, and asks for confirmation. Without a terminal, --yes is required.
-func (a *app) confirm(plan string) error {
-	a.nameCluster()
-	a.showWhole(plan)
-	if a.flags.yes {
-		return nil
-	}
-	if !a.tty {
-		return errNoTerminal
-	}
-	return a.askYes("Continue?")
-}
-
-const acceptLossFlag = "accept-data-loss"
-
-// confirmPlan is confirm for a plan that may give up records. Only an answer on the terminal, or --accept-data-loss, consents to that.
-func (a *app) confirmPlan(plan string, losesRecords bool) error {
-	if !losesRecords || a.flags.acceptLoss || a.tty && !a.flags.yes {
-		return a.confirm(plan)
-	}
-	a.nameCluster()
-	a.showWhole(plan)
-	return admin.Refused("nothing was changed: acknowledged records may be lost; without a question on the terminal, set --yes --%s",
-		acceptLossFlag)
-}
-
-// askYes asks a question on the terminal, and returns an error unless the answer is yes.
-func (a *app) askYes(question string) error {
-	_, _ = fmt.Fprint(a.errs, a.text(question)+" [y/N] ")
-	answer, err := bufio.NewReader(io.LimitReader(a.in, 1<<10)).ReadString('\n')
-	if err != nil && err != io.EOF {
-		return fmt.Errorf("cannot read the answer: %w", err)
-	}
-	switch strings.ToLower(strings.TrimSpace(answer)) {
-	case "y", "yes":
-		return nil
-	}
-	return admin.Refused("nothing was changed: not confirmed")
-}
-
-func (a *app) progress(text string) { a.stderrf("  %s", text) }
 
 // restAfter pauses between two questions, for least or longer. An answer costs more in a large cluster, where the wait is longer, too.
 func restAfter(ctx context.Context, asked time.Time, least time.Duration) bool {
@@ -156,4 +81,19 @@ func restAfter(ctx context.Context, asked time.Time, least time.Duration) bool {
 		rest = min(rest, time.Until(end)/2) // so that a last question precedes the time-out
 	}
 	return sleep.For(ctx, max(least, rest))
+}
+
+func (s *clusterSource) timeoutFlag(c *cobra.Command, d time.Duration) {
+	c.Flags().DurationVar(&s.timeout, "timeout", d, "maximum time to wait for the result")
+}
+
+func (s *clusterSource) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, s.timeout)
+}
+
+func (s *clusterSource) withTimeoutHint(ctx context.Context, err error) error {
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("%w\nThe command has ended after --timeout %v", err, s.timeout)
+	}
+	return err
 }

@@ -13,8 +13,25 @@ import (
 // The help would sort each group by name, and so begin with commands that are rarely needed.
 func init() { cobra.EnableCommandSorting = false }
 
-// addCommands adds all commands in the order of the help, which begins with the daily ones.
+// addCommands adds all commands in the order of the help, which begins with the daily ones. Each family gets the parts that it needs.
 func (a *app) addCommands(root *cobra.Command) {
+	inspect := &inspectCommands{term: a.term, vars: a.vars, conf: a.conf, remote: a.remote, src: a.src, reader: a.reader,
+		watcher: a.watcher, connect: a.connect}
+	journal := &journalCommands{term: a.term, src: a.src, watcher: a.watcher}
+	role := &roleCommands{term: a.term, src: a.src, op: a.op}
+	elect := &electCommands{term: a.term, environ: a.environ, vars: a.vars, src: a.src, reader: a.reader, op: a.op, elector: a.elector}
+	drain := &drainCommands{term: a.term, src: a.src, reader: a.reader, op: a.op}
+	proposals := &proposalCommands{term: a.term, src: a.src, reader: a.reader, op: a.op}
+	jobs := &jobCommands{term: a.term, environ: a.environ, conf: a.conf, src: a.src, watcher: a.watcher, op: a.op, connect: a.connect}
+	recovery := &recoverCommands{term: a.term, src: a.src, op: a.op}
+	backups := &backupCommands{term: a.term, environ: a.environ, conf: a.conf, src: a.src, op: a.op}
+	settings := &configCommands{term: a.term, environ: a.environ, packaged: a.packaged, conf: a.conf, local: a.local, src: a.src, op: a.op,
+		connect: a.connect}
+	run := &runCommands{term: a.term, environ: a.environ, conf: a.conf, src: a.src, signals: a.signals, newNode: a.newNode}
+	demo := &devCommands{term: a.term, environ: a.environ, src: a.src, adjustDemo: a.adjustDemo, atPrompt: a.atPrompt}
+	restart := &rollingRestart{term: a.term, environ: a.environ, vars: a.vars, local: a.local, src: a.src, reader: a.reader, op: a.op,
+		signals: a.signals}
+
 	group := func(id, title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: id, Title: title})
 		for _, c := range commands {
@@ -22,17 +39,18 @@ func (a *app) addCommands(root *cobra.Command) {
 		}
 		root.AddCommand(commands...)
 	}
-	group("look", "Look, and change nothing:", a.statusCommand(), a.topicsCommand(), a.partitionsCommand(), a.explainCommand(),
-		a.historyCommand(), a.whyCommand(), a.whatifCommand(), a.snapshotCommand())
-	group("maintain", "Maintain brokers and partitions:", a.restartCommand(), a.canStopCommand(), a.drainCommand(), a.undrainCommand(),
-		a.electCommand(), a.restartOrderCommand())
-	group("place", "Show the load, and move replicas:", a.loadCommand(), a.balanceCommand(), a.repairCommand(), a.emptyBrokerCommand(),
-		a.replicationFactorCommand(), a.reassignCommand(), a.jobCommand())
-	group("role", "Move the controller role:", a.checkCommand(), a.compareCommand(), a.takeoverCommand(), a.handoverCommand(),
-		a.handbackCommand(), a.finishRollbackCommand())
-	group("recover", "Recover:", a.forgetBrokerCommand(), a.confirmLossCommand(), a.backupCommand(), a.restoreCommand(),
-		a.adoptLogsCommand(), a.discardLogsCommand())
-	group("run", "Run and configure Baton:", a.runCommand(), a.configCommand(), a.devCommand(), a.versionCommand())
+	group("look", "Look, and change nothing:", inspect.statusCommand(), inspect.topicsCommand(), inspect.partitionsCommand(),
+		inspect.explainCommand(), journal.historyCommand(), journal.whyCommand(), inspect.whatifCommand(), inspect.snapshotCommand())
+	group("maintain", "Maintain brokers and partitions:", restart.restartCommand(), inspect.canStopCommand(), drain.drainCommand(),
+		drain.undrainCommand(), elect.electCommand(), inspect.restartOrderCommand())
+	group("place", "Show the load, and move replicas:", inspect.loadCommand(), proposals.balanceCommand(), proposals.repairCommand(),
+		proposals.emptyBrokerCommand(), proposals.replicationFactorCommand(), proposals.reassignCommand(),
+		jobs.jobCommand(proposals.jobUndoCommand()))
+	group("role", "Move the controller role:", settings.checkCommand(), journal.compareCommand(), role.takeoverCommand(),
+		role.handoverCommand(), role.handbackCommand(), role.finishRollbackCommand())
+	group("recover", "Recover:", recovery.forgetBrokerCommand(), recovery.confirmLossCommand(), backups.backupCommand(),
+		backups.restoreCommand(), recovery.adoptLogsCommand(), recovery.discardLogsCommand())
+	group("run", "Run and configure Baton:", run.runCommand(), settings.configCommand(), demo.devCommand(), run.versionCommand())
 	root.SetHelpCommandGroupID("run")
 	root.SetCompletionCommandGroupID("run")
 }

@@ -35,12 +35,19 @@ type change struct {
 	do func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error)
 }
 
-func (a *app) changeCommand(ch change) *cobra.Command {
+// roleCommands move the controller role, or clear the way for a controller.
+type roleCommands struct {
+	term *terminal
+	src  *clusterSource
+	op   *operator
+}
+
+func (g *roleCommands) changeCommand(ch change) *cobra.Command {
 	c := &cobra.Command{
 		Use: ch.use, Short: ch.short, Long: ch.long + "\n\n" + exitCodes, Example: ch.example, Args: ch.args,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withClient(func(cl *admin.Client, req admin.Request) error {
-				st, err := callWithTimeout(cmd.Context(), a, cl.Status)
+			return g.op.withClient(func(cl *admin.Client, req admin.Request) error {
+				st, err := callWithTimeout(cmd.Context(), g.src, cl.Status)
 				if err != nil {
 					return err
 				}
@@ -55,24 +62,24 @@ func (a *app) changeCommand(ch change) *cobra.Command {
 					return err
 				}
 				if plan != "" { // otherwise there is nothing to confirm
-					if err := a.confirmPlan(plan, ch.losesRecords != nil && ch.losesRecords(st)); err != nil {
+					if err := g.op.confirmPlan(plan, ch.losesRecords != nil && ch.losesRecords(st)); err != nil {
 						return err
 					}
 				}
 				start := time.Now()
-				out, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (outcome, error) { return ch.do(ctx, cl, req) })
+				out, err := callWithTimeout(cmd.Context(), g.src, func(ctx context.Context) (outcome, error) { return ch.do(ctx, cl, req) })
 				if err != nil {
 					return err
 				}
 				out.TookMS = time.Since(start).Milliseconds()
-				return a.print(out, func(w io.Writer) { _, _ = fmt.Fprintln(w, out.Done) })
+				return g.term.print(out, func(w io.Writer) { _, _ = fmt.Fprintln(w, out.Done) })
 			})
 		},
 	}
-	a.clientFlags(c, 2*time.Minute)
-	a.changeFlags(c)
+	g.src.clientFlags(c, 2*time.Minute)
+	g.op.changeFlags(c)
 	if ch.losesRecords != nil {
-		a.lossFlag(c, "with --yes, accept that Kafka's controller may lose the records that the plan names")
+		g.op.lossFlag(c, "with --yes, accept that Kafka's controller may lose the records that the plan names")
 	}
 	return c
 }
@@ -92,8 +99,8 @@ func activeController(st admin.Status) string {
 	return fmt.Sprintf("broker %d", st.Holder.ID)
 }
 
-func (a *app) takeoverCommand() *cobra.Command {
-	return a.changeCommand(change{
+func (g *roleCommands) takeoverCommand() *cobra.Command {
+	return g.changeCommand(change{
 		use: "takeover", short: "Make this Baton the active controller", args: cobra.NoArgs,
 		long: "Removes /baton/hold and takes the controller role from the broker that has it. Refused while the cluster migrates to\n" +
 			"KRaft, if this Baton cannot control the cluster, and for each failure of `baton check` that can do harm. After it, and\n" +
@@ -129,13 +136,13 @@ func (a *app) takeoverCommand() *cobra.Command {
 			return plan, nil
 		},
 		do: func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error) {
-			return outcome{Done: "This Baton is the active controller."}, cl.Takeover(ctx, req, a.progress)
+			return outcome{Done: "This Baton is the active controller."}, cl.Takeover(ctx, req, g.term.progress)
 		},
 	})
 }
 
-func (a *app) handbackCommand() *cobra.Command {
-	return a.changeCommand(change{
+func (g *roleCommands) handbackCommand() *cobra.Command {
+	return g.changeCommand(change{
 		use: "handback", short: "Return the controller role to the brokers", args: cobra.NoArgs,
 		long: "Sets /baton/hold, which forbids all Batons to claim the controller role until `baton takeover`. Then resigns the\n" +
 			"role and waits until a broker has claimed it. Run it before a migration to KRaft, and keep /baton/hold until the\n" +
@@ -153,7 +160,7 @@ func (a *app) handbackCommand() *cobra.Command {
 		},
 		losesRecords: kafkaMayLoseRecords,
 		do: func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error) {
-			h, err := cl.Handback(ctx, req, a.progress)
+			h, err := cl.Handback(ctx, req, g.term.progress)
 			took := time.Duration(h.TookMS) * time.Millisecond
 			return outcome{Done: fmt.Sprintf("Broker %d is the active controller with controller epoch %d, after %v.", h.Broker, h.Epoch, took), Detail: &h}, err
 		},
@@ -217,9 +224,9 @@ func unfinished(st admin.Status) (text string) {
 	return text
 }
 
-func (a *app) handoverCommand() *cobra.Command {
+func (g *roleCommands) handoverCommand() *cobra.Command {
 	to := admin.AnyMember
-	return a.changeCommand(change{
+	return g.changeCommand(change{
 		use: "handover [ID]", short: "Move the controller role to another Baton", args: cobra.MaximumNArgs(1),
 		long:    "Moves the controller role to the Baton with the given id, or to any other Baton. No broker can claim it in between.",
 		example: "  baton handover\n  baton handover 2000002 --reason 'host maintenance' --yes",
@@ -234,7 +241,7 @@ func (a *app) handoverCommand() *cobra.Command {
 			return planHandover(st, to)
 		},
 		do: func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error) {
-			return outcome{Done: "Another Baton is the active controller."}, cl.Handover(ctx, to, req, a.progress)
+			return outcome{Done: "Another Baton is the active controller."}, cl.Handover(ctx, to, req, g.term.progress)
 		},
 	})
 }

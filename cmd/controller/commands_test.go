@@ -334,8 +334,8 @@ func TestVariables(t *testing.T) {
 		{[]string{"takeover"}, []string{"BATON_TIMEOUT="}, 2 * time.Minute}} {
 		var a *app
 		command(t, func(x *app) { a, x.environ = x, append(x.environ, c.env...) }, c.args...).want(t, 5, "no running Baton found")
-		if a.flags.timeout != c.want {
-			t.Errorf("%q with %q: --timeout is %v, want %v", c.args, c.env, a.flags.timeout, c.want)
+		if a.src.timeout != c.want {
+			t.Errorf("%q with %q: --timeout is %v, want %v", c.args, c.env, a.src.timeout, c.want)
 		}
 	}
 }

@@ -23,7 +23,7 @@ const (
 	shownDifferences = 10
 )
 
-func (a *app) compareCommand() *cobra.Command {
+func (g *journalCommands) compareCommand() *cobra.Command {
 	var q compare.Query
 	var since string
 	c := &cobra.Command{
@@ -38,14 +38,14 @@ func (a *app) compareCommand() *cobra.Command {
 			if q.Since, err = parseTime("--since", since, time.Now()); err != nil {
 				return err
 			}
-			r, err := ask(cmd.Context(), a, func(ctx context.Context, cl *admin.Client) (compare.Report, error) { return cl.Compare(ctx, q) })
+			r, err := ask(cmd.Context(), g.src, func(ctx context.Context, cl *admin.Client) (compare.Report, error) { return cl.Compare(ctx, q) })
 			if err != nil {
 				return err
 			}
 			if r.Unable != "" && r.WatchedMS == 0 {
 				return errors.New("nothing is compared: " + r.Unable)
 			}
-			if err := a.print(r, func(w io.Writer) { comparison(w, &r, q.All) }); err != nil || r.Unexplained == 0 {
+			if err := g.term.print(r, func(w io.Writer) { comparison(w, &r, q.All) }); err != nil || r.Unexplained == 0 {
 				return err
 			}
 			return admin.Refused("Baton cannot explain %s. Please report this with the output of `baton compare -o json`", phrase.Count(r.Unexplained, "difference"))
@@ -53,7 +53,7 @@ func (a *app) compareCommand() *cobra.Command {
 	}
 	c.Flags().StringVar(&since, "since", "", "only from this time on, or this long ago, such as 24h")
 	c.Flags().BoolVar(&q.All, "all", false, "show each incident, and up to 100 differences")
-	a.clientFlags(c, time.Minute)
+	g.src.clientFlags(c, time.Minute)
 	return c
 }
 

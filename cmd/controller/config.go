@@ -15,14 +15,27 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/admin/check"
 	"baton/config"
 	"baton/internal/auth/readers"
 	batonnode "baton/node"
 )
 
-func (a *app) configCommand() *cobra.Command {
+// configCommands print, check and reload the settings of a Baton.
+type configCommands struct {
+	term     *terminal
+	environ  environment
+	packaged packages
+	conf     *settingsFlags
+	local    *localBatons
+	src      *clusterSource
+	op       *operator
+	connect  check.Connect
+}
+
+func (g *configCommands) configCommand() *cobra.Command {
 	c := &cobra.Command{Use: "config", Short: "Print or check the configuration, or change that of a running Baton"}
-	c.AddCommand(a.configInitCommand(), a.configCheckCommand(), a.reloadCommand(), a.logLevelCommand())
+	c.AddCommand(g.configInitCommand(), g.configCheckCommand(), g.reloadCommand(), g.logLevelCommand())
 	return c
 }
 
@@ -45,7 +58,7 @@ type warning struct {
 	Text     string   `json:"text"`
 }
 
-func (a *app) configCheckCommand() *cobra.Command {
+func (g *configCommands) configCheckCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "check", Short: "Validate the configuration and show the value of every setting", Args: cobra.NoArgs,
 		Long: "Reads the configuration like `baton run`, and shows each setting with its value and origin: default, file, set or\n" +
@@ -56,41 +69,41 @@ func (a *app) configCheckCommand() *cobra.Command {
 			"      --set node.id=2000001 --set listeners=PLAINTEXT://10.0.0.5:9290\n" +
 			"  baton config check --config baton.properties -o yaml",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, warnings, err := a.load()
-			if a.flags.config == "" {
+			cfg, warnings, err := g.conf.load()
+			if g.conf.file == "" {
 				return err
 			}
 			if err == nil {
 				warnings, err = checkNamedFiles(cfg, warnings)
 			}
 			if err != nil {
-				a.warn(warnings)
-				return fmt.Errorf("%s: invalid configuration:\n%w", a.flags.config, err)
+				g.term.warn(warnings)
+				return fmt.Errorf("%s: invalid configuration:\n%w", g.conf.file, err)
 			}
 			for _, rule := range cfg.WideRules(cfg.OwnPrincipal()) { // `check` and a running Baton also know the principal of a certificate
 				warnings = append(warnings, config.Warning{Severity: config.SeverityWarn, Keys: []string{"controller.principal.map"},
 					Text: rule + ": " + config.WideRuleAdvice})
 			}
 			report := configReport{Settings: []setting{}, Warnings: []warning{}}
-			for _, e := range a.effectiveSettings(cmd.Context(), cfg) {
+			for _, e := range g.effectiveSettings(cmd.Context(), cfg) {
 				report.Settings = append(report.Settings, setting{e.Key, e.Value, string(e.Origin), e.Doc})
 			}
 			for _, w := range warnings {
 				report.Warnings = append(report.Warnings, warning{string(w.Severity), w.Keys, w.Text})
 			}
-			return a.print(report, func(w io.Writer) {
+			return g.term.print(report, func(w io.Writer) {
 				columns(w, func(line func(...any)) {
 					line("KEY", "VALUE", "ORIGIN")
 					for _, s := range report.Settings {
 						line(s.Key, s.Value, s.Origin)
 					}
 				})
-				a.warn(warnings)
+				g.term.warn(warnings)
 			})
 		},
 	}
-	a.configFlags(c)
-	a.outputFlag(c)
+	g.conf.configFlags(c)
+	g.term.outputFlag(c)
 	return c
 }
 
@@ -122,38 +135,28 @@ func checkNamedFiles(c *config.Config, warnings []config.Warning) ([]config.Warn
 	return warnings, errors.Join(failures...)
 }
 
-func (a *app) warn(warnings []config.Warning) {
-	for _, w := range warnings {
-		word := a.paint(yellow, string(w.Severity))
-		if w.Severity == config.SeverityError {
-			word = a.paint(red, string(w.Severity))
-		}
-		a.stderrf("%s: %s", word, w.Text)
-	}
-}
-
-func (a *app) reloadCommand() *cobra.Command {
+func (g *configCommands) reloadCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "reload", Short: "Reload the configuration of a running Baton", Args: cobra.NoArgs,
 		Long:    "Works like SIGHUP: applies the changed settings that do not need a restart, and lists those that do.\n\n" + exitCodes,
 		Example: "  baton config reload --socket /run/baton/admin.sock",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			r, err := ask(cmd.Context(), a, func(ctx context.Context, cl *admin.Client) (admin.ReloadResult, error) {
-				return cl.Reload(ctx, a.request())
+			r, err := ask(cmd.Context(), g.src, func(ctx context.Context, cl *admin.Client) (admin.ReloadResult, error) {
+				return cl.Reload(ctx, g.op.request())
 			})
 			if err != nil {
 				return err
 			}
-			return a.print(r, func(w io.Writer) {
+			return g.term.print(r, func(w io.Writer) {
 				_, _ = fmt.Fprintf(w, "applied: %s\nrestart needed: %s\n", list(r.Applied), list(r.NeedsRestart))
 			})
 		},
 	}
-	a.clientFlags(c, 30*time.Second)
+	g.src.clientFlags(c, 30*time.Second)
 	return c
 }
 
-func (a *app) logLevelCommand() *cobra.Command {
+func (g *configCommands) logLevelCommand() *cobra.Command {
 	levels := []string{"debug", "info", "warn", "error"}
 	c := &cobra.Command{
 		Use: "log-level LEVEL", Short: "Change the log level of a running Baton until its next restart",
@@ -161,16 +164,16 @@ func (a *app) logLevelCommand() *cobra.Command {
 		Long:    "LEVEL is debug, info, warn or error.\n\n" + exitCodes,
 		Example: "  baton config log-level debug\n  baton config log-level info --socket /run/baton/admin.sock",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r, err := ask(cmd.Context(), a, func(ctx context.Context, cl *admin.Client) (admin.LevelResult, error) {
-				return cl.SetLogLevel(ctx, args[0], a.request())
+			r, err := ask(cmd.Context(), g.src, func(ctx context.Context, cl *admin.Client) (admin.LevelResult, error) {
+				return cl.SetLogLevel(ctx, args[0], g.op.request())
 			})
 			if err != nil {
 				return err
 			}
-			return a.print(r, func(w io.Writer) { _, _ = fmt.Fprintf(w, "log level %s, was %s\n", r.Now, r.Was) })
+			return g.term.print(r, func(w io.Writer) { _, _ = fmt.Fprintf(w, "log level %s, was %s\n", r.Now, r.Was) })
 		},
 	}
-	a.clientFlags(c, 30*time.Second)
+	g.src.clientFlags(c, 30*time.Second)
 	return c
 }
 

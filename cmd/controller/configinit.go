@@ -15,7 +15,7 @@ import (
 	"baton/internal/phrase"
 )
 
-func (a *app) configInitCommand() *cobra.Command {
+func (g *configCommands) configInitCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "init", Short: "Print the settings of a Baton that only watches a cluster", Args: cobra.NoArgs,
 		Long: "Reads a cluster from its address, and prints a properties file with controller.mode=observe, a free node.id, the brokers'\n" +
@@ -26,34 +26,34 @@ func (a *app) configInitCommand() *cobra.Command {
 		Example: "  baton config init --zookeeper zk1:2181/kafka > baton.properties\n" +
 			"  baton config init --bootstrap-server kafka1:9093 --command-config client.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if a.cluster == nil {
+			if g.src.cluster == nil {
 				return admin.Usage("missing %s", anAddress)
 			}
-			ctx, cancel := a.withTimeout(cmd.Context())
+			ctx, cancel := g.src.withTimeout(cmd.Context())
 			defer cancel()
-			l, err := a.cluster.Look(ctx, nil)
+			l, err := g.src.cluster.Look(ctx, nil)
 			if err != nil {
-				return a.withTimeoutHint(ctx, err)
+				return g.src.withTimeoutHint(ctx, err)
 			}
-			text, open, err := l.Settings(a.ofPackagedCluster(l))
+			text, open, err := l.Settings(g.ofPackagedCluster(l))
 			if err != nil {
 				return err
 			}
-			if err := makePrivate(a.out); err != nil {
+			if err := makePrivate(g.term.out); err != nil {
 				return fmt.Errorf("output: the file is meant for secrets, and other users could read it: %w", err)
 			}
-			if _, err := io.WriteString(a.out, text); err != nil {
+			if _, err := io.WriteString(g.term.out, text); err != nil {
 				return fmt.Errorf("output: %w", err)
 			}
-			a.warning("the file needs broker.config, because the brokers' settings are unknown: ", l.NoSettings)
-			a.stderrf("Supply %s marked FILL IN, and then run `baton check --config FILE`.", phrase.Many(open, "value"))
+			g.term.warning("the file needs broker.config, because the brokers' settings are unknown: ", l.NoSettings)
+			g.term.stderrf("Supply %s marked FILL IN, and then run `baton check --config FILE`.", phrase.Many(open, "value"))
 			return nil
 		},
 	}
-	a.addressFlags(c)
-	a.sources[c] = addressOnly
-	a.configFlags(c)
-	a.timeoutFlag(c, snapshotTimeout)
+	g.src.addressFlags(c)
+	g.src.declare(c, addressOnly)
+	g.conf.configFlags(c)
+	g.src.timeoutFlag(c, snapshotTimeout)
 	return c
 }
 
@@ -78,10 +78,10 @@ func makePrivate(w io.Writer) error {
 }
 
 // ofPackagedCluster reports whether this host has the packages' paths, and their file does not use them for another cluster.
-func (a *app) ofPackagedCluster(l *address.Look) bool {
-	if a.packaged.configuration() == "" {
+func (g *configCommands) ofPackagedCluster(l *address.Look) bool {
+	if g.packaged.configuration() == "" {
 		return false
 	}
-	c, _, err := config.LoadWithoutNode(a.packaged.config, nil, a.environ)
+	c, _, err := config.LoadWithoutNode(g.packaged.config, nil, g.environ)
 	return err != nil || !c.Given("zookeeper.connect") || l.UsesZooKeeper(c.Value("zookeeper.connect"))
 }

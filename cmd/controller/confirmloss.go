@@ -15,7 +15,7 @@ import (
 	"baton/internal/phrase"
 )
 
-func (a *app) confirmLossCommand() *cobra.Command {
+func (g *recoverCommands) confirmLossCommand() *cobra.Command {
 	var all, dryRun bool
 	c := &cobra.Command{
 		Use: "confirm-loss TOPIC[-PARTITION]... | --all", Short: "Confirm that you know of lost records",
@@ -26,20 +26,20 @@ func (a *app) confirmLossCommand() *cobra.Command {
 			if all == (len(args) > 0) {
 				return admin.Usage("expected topics or partitions, or --all: `baton confirm-loss --all --dry-run` lists the losses")
 			}
-			return a.withClient(func(cl *admin.Client, req admin.Request) error {
-				return a.confirmLoss(cmd.Context(), cl, req, args, dryRun)
+			return g.op.withClient(func(cl *admin.Client, req admin.Request) error {
+				return g.confirmLoss(cmd.Context(), cl, req, args, dryRun)
 			})
 		},
 	}
 	c.Flags().BoolVar(&all, "all", false, "confirm the losses of all partitions")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the plan without changing anything")
-	a.clientFlags(c, time.Minute)
-	a.changeFlags(c)
+	g.src.clientFlags(c, time.Minute)
+	g.op.changeFlags(c)
 	return c
 }
 
-func (a *app) confirmLoss(ctx context.Context, cl *admin.Client, req admin.Request, names []string, dryRun bool) error {
-	shown, err := callWithTimeout(ctx, a, cl.Losses)
+func (g *recoverCommands) confirmLoss(ctx context.Context, cl *admin.Client, req admin.Request, names []string, dryRun bool) error {
+	shown, err := callWithTimeout(ctx, g.src, cl.Losses)
 	if err != nil {
 		return err
 	}
@@ -59,15 +59,15 @@ func (a *app) confirmLoss(ctx context.Context, cl *admin.Client, req admin.Reque
 	case result == "":
 		result = "No loss waits for a confirmation."
 	case !dryRun:
-		if err := a.confirm(result + "\nPlan: status, web page and alerts do not show this any more. The journal keeps it."); err != nil {
+		if err := g.op.confirm(result + "\nPlan: status, web page and alerts do not show this any more. The journal keeps it."); err != nil {
 			return err
 		}
-		if _, err := callWithTimeout(ctx, a, func(ctx context.Context) (any, error) { return nil, cl.ConfirmLosses(ctx, shown, req) }); err != nil {
+		if _, err := callWithTimeout(ctx, g.src, func(ctx context.Context) (any, error) { return nil, cl.ConfirmLosses(ctx, shown, req) }); err != nil {
 			return err
 		}
 		result = "Confirmed."
 	}
-	return a.print(shown, func(w io.Writer) { _, _ = fmt.Fprintln(w, result) })
+	return g.term.print(shown, func(w io.Writer) { _, _ = fmt.Fprintln(w, result) })
 }
 
 func lossLines(all admin.Losses) string {

@@ -195,7 +195,7 @@ func TestControlCharactersInJSONAndYAML(t *testing.T) {
 	for _, format := range []string{"json", "yaml"} {
 		var out strings.Builder
 		var got string
-		err := (&app{out: &out, flags: flags{output: format}}).print(rack, nil)
+		err := (&terminal{out: &out, format: format}).print(rack, nil)
 		if err = firstError(err, yaml.Unmarshal([]byte(out.String()), &got)); err != nil || got != rack {
 			t.Errorf("%s: %q, %v", format, got, err)
 		}

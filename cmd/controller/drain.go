@@ -24,7 +24,15 @@ const defaultDrainPace = 100
 // drainPoll is how often at most `drain` asks how many partitions a broker still leads.
 const drainPoll = 500 * time.Millisecond
 
-func (a *app) drainCommand() *cobra.Command {
+// drainCommands keep leaders away from a broker, and let them return.
+type drainCommands struct {
+	term   *terminal
+	src    *clusterSource
+	reader *clusterReader
+	op     *operator
+}
+
+func (g *drainCommands) drainCommand() *cobra.Command {
 	var perSecond int
 	var dry, noWait bool
 	c := &cobra.Command{
@@ -45,8 +53,8 @@ func (a *app) drainCommand() *cobra.Command {
 			if perSecond < 1 || perSecond > admin.MaxDrainPerSecond {
 				return admin.Usage("--per-second %d: expected 1 to %d", perSecond, admin.MaxDrainPerSecond)
 			}
-			return a.withClient(func(cl *admin.Client, req admin.Request) error {
-				d, err := a.readSnapshot(cmd.Context(), "")
+			return g.op.withClient(func(cl *admin.Client, req admin.Request) error {
+				d, err := g.reader.readSnapshot(cmd.Context(), "")
 				if err != nil {
 					return err
 				}
@@ -55,24 +63,24 @@ func (a *app) drainCommand() *cobra.Command {
 					return unknownBroker(err)
 				}
 				if dry {
-					return a.print(plan, func(w io.Writer) {
+					return g.term.print(plan, func(w io.Writer) {
 						_, _ = fmt.Fprintln(w, drainText(plan, perSecond))
 						leaderTable(w, plan.Leaders)
 					})
 				}
-				if err := a.confirm(drainText(plan, perSecond)); err != nil {
+				if err := g.op.confirm(drainText(plan, perSecond)); err != nil {
 					return err
 				}
-				out, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) ([]admin.DrainedBroker, error) {
+				out, err := callWithTimeout(cmd.Context(), g.src, func(ctx context.Context) ([]admin.DrainedBroker, error) {
 					if err := cl.Drain(ctx, admin.Drain{Brokers: ids, PerSecond: perSecond}, req); err != nil {
 						return nil, err
 					}
-					return a.awaitDrained(ctx, cl, ids, noWait)
+					return g.awaitDrained(ctx, cl, ids, noWait)
 				})
 				if err != nil {
 					return err
 				}
-				return a.print(out, func(w io.Writer) {
+				return g.term.print(out, func(w io.Writer) {
 					for _, b := range out {
 						_, _ = fmt.Fprintln(w, drainedText(b))
 					}
@@ -83,17 +91,17 @@ func (a *app) drainCommand() *cobra.Command {
 	c.Flags().IntVar(&perSecond, "per-second", defaultDrainPace, "move this `number` of leaders in a second")
 	c.Flags().BoolVar(&dry, "dry-run", false, "only print which leaders would move")
 	c.Flags().BoolVar(&noWait, "no-wait", false, "do not wait until the leaders have moved")
-	a.clientFlags(c, 10*time.Minute)
-	a.changeFlags(c)
+	g.src.clientFlags(c, 10*time.Minute)
+	g.op.changeFlags(c)
 	return c
 }
 
 // awaitDrained waits until the brokers lead no partition that another in-sync replica can lead.
-func (a *app) awaitDrained(ctx context.Context, cl *admin.Client, ids []int32, noWait bool) ([]admin.DrainedBroker, error) {
+func (g *drainCommands) awaitDrained(ctx context.Context, cl *admin.Client, ids []int32, noWait bool) ([]admin.DrainedBroker, error) {
 	last := -1
 	report := func(n int, text string) {
 		if n != last {
-			a.progress(text)
+			g.term.progress(text)
 			last = n
 		}
 	}
@@ -173,7 +181,7 @@ func names(some []string, n int) string {
 	return text
 }
 
-func (a *app) undrainCommand() *cobra.Command {
+func (g *drainCommands) undrainCommand() *cobra.Command {
 	var wait time.Duration
 	var accept whatif.Accept
 	c := &cobra.Command{
@@ -193,12 +201,12 @@ func (a *app) undrainCommand() *cobra.Command {
 			if wait < 0 {
 				return admin.Usage("--wait %v: expected a positive duration", wait)
 			}
-			return a.withClient(func(cl *admin.Client, req admin.Request) error {
-				if err := a.confirm(fmt.Sprintf("Plan: %s can lead partitions again.", brokerList(ids))); err != nil {
+			return g.op.withClient(func(cl *admin.Client, req admin.Request) error {
+				if err := g.op.confirm(fmt.Sprintf("Plan: %s can lead partitions again.", brokerList(ids))); err != nil {
 					return err
 				}
 				if wait > 0 {
-					notYet, err := a.waitFor(cmd.Context(), wait, nil, func(d *snapshot.Document) (string, error) {
+					notYet, err := g.reader.waitFor(cmd.Context(), wait, nil, func(d *snapshot.Document) (string, error) {
 						if r := whatif.WhyNotInSync(d, ids, accept); r != nil {
 							return r.WithFlag(), nil
 						}
@@ -212,22 +220,22 @@ func (a *app) undrainCommand() *cobra.Command {
 					}
 				}
 				start := time.Now()
-				_, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (struct{}, error) {
+				_, err := callWithTimeout(cmd.Context(), g.src, func(ctx context.Context) (struct{}, error) {
 					return struct{}{}, cl.Drain(ctx, admin.Drain{Brokers: ids}, req)
 				})
 				if err != nil {
 					return err
 				}
 				out := outcome{Done: fmt.Sprintf("Done: %s can lead partitions again.", brokerList(ids)), TookMS: time.Since(start).Milliseconds()}
-				return a.print(out, func(w io.Writer) { _, _ = fmt.Fprintln(w, out.Done) })
+				return g.term.print(out, func(w io.Writer) { _, _ = fmt.Fprintln(w, out.Done) })
 			})
 		},
 	}
 	c.Flags().DurationVar(&wait, "wait", 0, "first wait up to this `duration` until the broker's replicas are in sync")
 	c.Flags().StringArrayVar(&accept.Offline, "accept-offline", nil,
 		"with --wait, do not wait for the replicas of these `topics`"+topicsUsage)
-	a.clientFlags(c, time.Minute)
-	a.changeFlags(c)
+	g.src.clientFlags(c, time.Minute)
+	g.op.changeFlags(c)
 	return c
 }
 

@@ -26,6 +26,9 @@ type elector interface {
 	Close()
 }
 
+// newElector connects to the brokers at some addresses.
+type newElector func(addrs []string, c address.Client) (elector, error)
+
 // partitionInfo is a partition's state in a Metadata response.
 type partitionInfo struct {
 	ID                     partition.ID
@@ -68,7 +71,18 @@ type failedElection struct {
 // electTime is the default time-out for electing a given replica, including the measurement of logs.
 const electTime = time.Minute
 
-func (a *app) electCommand() *cobra.Command {
+// electCommands are the kinds of `elect`.
+type electCommands struct {
+	term    *terminal
+	environ environment
+	vars    *flagVariables
+	src     *clusterSource
+	reader  *clusterReader
+	op      *operator
+	elector newElector
+}
+
+func (g *electCommands) electCommand() *cobra.Command {
 	f, n := &electFlags{}, &namedFlags{}
 	c := &cobra.Command{
 		Use: "elect preferred|unclean|leader [TOPIC-PARTITION]", Short: "Elect partition leaders, like kafka-leader-election", Args: cobra.MaximumNArgs(2),
@@ -97,37 +111,37 @@ func (a *app) electCommand() *cobra.Command {
 			"  baton elect unclean orders-3 --candidate longest --reason 'disk of broker 1 failed'\n" +
 			"  baton elect leader orders-3 --replica 2 --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a.ignoreOtherKinds(cmd, args)
-			byBaton, err := a.isNamed(cmd, n, args)
+			g.ignoreOtherKinds(cmd, args)
+			byBaton, err := g.isNamed(cmd, n, args)
 			switch {
 			case err != nil:
 				return err
 			case n.offline:
-				return a.withClient(func(cl *admin.Client, req admin.Request) error {
-					return a.electOffline(cmd.Context(), cl, req, n, f.topic)
+				return g.op.withClient(func(cl *admin.Client, req admin.Request) error {
+					return g.electOffline(cmd.Context(), cl, req, n, f.topic)
 				})
 			case byBaton:
-				return a.electNamed(cmd.Context(), n, strings.EqualFold(args[0], "unclean"), args[1])
+				return g.electNamed(cmd.Context(), n, strings.EqualFold(args[0], "unclean"), args[1])
 			}
 			unclean, err := f.unclean(args)
 			if err != nil {
 				return err
 			}
-			named, err := f.named(cmd.Flags().Changed("partition"), a.warning)
+			named, err := f.named(cmd.Flags().Changed("partition"), g.term.warning)
 			if err != nil {
 				return err
 			}
-			cluster, err := a.connectElector(cmd.Context(), f, unclean)
+			cluster, err := g.connectElector(cmd.Context(), f, unclean)
 			if err != nil {
 				return err
 			}
 			defer cluster.Close()
-			return a.elect(cmd.Context(), cluster, unclean, n, f, named)
+			return g.elect(cmd.Context(), cluster, unclean, n, f, named)
 		},
 	}
-	a.clientFlags(c, electTime)
-	a.addressFlags(c)
-	a.sources[c] = brokersFirst
+	g.src.clientFlags(c, electTime)
+	g.src.addressFlags(c)
+	g.src.declare(c, brokersFirst)
 	fl := c.Flags()
 	fl.StringVar(&f.kind, "election-type", "", "`type` of the election, preferred or unclean, instead of the argument")
 	fl.StringVar(&f.topic, "topic", "", "elect leaders for all partitions of this topic, or for --partition")
@@ -135,8 +149,8 @@ func (a *app) electCommand() *cobra.Command {
 	fl.StringVar(&f.file, "path-to-json-file", "", "JSON `file` with partitions: {\"partitions\":[{\"topic\":\"t\",\"partition\":0}]}")
 	fl.BoolVar(&f.all, "all-topic-partitions", false, "elect leaders for all partitions of all topics")
 	fl.StringVar(&f.properties, "admin.config", "", "the same as --command-config")
-	fl.BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation")
-	a.namedFlags(c, n)
+	g.op.yesFlag(c)
+	g.namedFlags(c, n)
 	return c
 }
 
@@ -185,25 +199,25 @@ func (f *electFlags) named(withPartition bool, warn func(prefix, text string)) (
 
 // connectElector connects to the brokers of an address, or to those that the running Baton knows. If these need client properties that
 // are not given, the Baton itself is asked for preferred elections.
-func (a *app) connectElector(ctx context.Context, f *electFlags, unclean bool) (elector, error) {
-	if a.flags.commandConfig == "" || f.properties != "" && a.variables[commandConfigFlag] && !a.variables["admin.config"] {
-		a.flags.commandConfig = f.properties
+func (g *electCommands) connectElector(ctx context.Context, f *electFlags, unclean bool) (elector, error) {
+	if g.src.commandConfig == "" || f.properties != "" && g.vars.has(commandConfigFlag) && !g.vars.has("admin.config") {
+		g.src.useCommandConfig(f.properties)
 	}
-	if a.flags.bootstrap+a.flags.zooKeeper != "" {
-		if err := a.setCluster(); err != nil {
+	if g.src.bootstrap+g.src.zooKeeper != "" {
+		if err := g.src.setCluster(); err != nil {
 			return nil, err
 		}
-		addrs, err := callWithTimeout(ctx, a, a.cluster.Brokers)
+		addrs, err := callWithTimeout(ctx, g.src, g.src.cluster.Brokers)
 		if err != nil {
 			return nil, err
 		}
-		return a.elector(addrs, a.cluster.Client)
+		return g.elector(addrs, g.src.cluster.Client)
 	}
-	client, err := a.brokerClient()
+	client, err := g.src.brokerClient()
 	if err != nil {
 		return nil, err
 	}
-	cl, err := a.client()
+	cl, err := g.src.client()
 	if err != nil {
 		return nil, err
 	}
@@ -212,13 +226,13 @@ func (a *app) connectElector(ctx context.Context, f *electFlags, unclean bool) (
 		return nil, err
 	}
 	if st.Secured && !unclean && client.File == "" {
-		return batonElector{ctx, a, cl}, nil
+		return batonElector{ctx, g.environ, g.src, cl}, nil
 	}
 	addrs := brokerAddresses(st, client)
 	if len(addrs) == 0 {
 		return nil, admin.Unreachable("the Baton at %s knows no broker; set --bootstrap-server", cl)
 	}
-	return a.elector(addrs, client)
+	return g.elector(addrs, client)
 }
 
 func brokerAddresses(st admin.Status, client address.Client) (addrs []string) {
@@ -234,7 +248,8 @@ func brokerAddresses(st admin.Status, client address.Client) (addrs []string) {
 }
 
 // elect asks for confirmation if necessary, runs the elections and prints their results.
-func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *namedFlags, f *electFlags, named []partition.ID) error {
+func (g *electCommands) elect(ctx context.Context, cluster elector, unclean bool, n *namedFlags, f *electFlags,
+	named []partition.ID) error {
 	ids, dryRun := named, n.dryRun
 	var current []partitionInfo
 	if unclean || dryRun || len(named) == 0 {
@@ -258,12 +273,12 @@ func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *named
 	var results []electionResult
 	var moves []predictedElection
 	if unclean {
-		results, moves = predict(true, ids, current, a.uncleanAnswers(ctx, offlineAmong(ids, current)))
+		results, moves = predict(true, ids, current, g.uncleanAnswers(ctx, offlineAmong(ids, current)))
 	} else if dryRun {
-		results, moves = predict(false, ids, current, refusalsIn(a.activeSnapshot(ctx, topicsOf(f, named))))
+		results, moves = predict(false, ids, current, refusalsIn(g.activeSnapshot(ctx, topicsOf(f, named))))
 	}
 	if unclean && !dryRun && len(ids) > 0 {
-		if err := a.confirmUnclean(a.lossOfUnclean(ctx, moves), uncleanPlan(len(ids), offlineAmong(ids, current), moves)); err != nil {
+		if err := g.confirmUnclean(g.lossOfUnclean(ctx, moves), uncleanPlan(len(ids), offlineAmong(ids, current), moves)); err != nil {
 			return err
 		}
 	}
@@ -271,9 +286,9 @@ func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *named
 	switch {
 	case dryRun:
 		out.Moves = moves
-	case unclean && len(moves) == 0 && !a.flags.acceptLoss: // nobody has accepted a loss, and a replica may have returned since the plan
+	case unclean && len(moves) == 0 && !g.op.acceptLoss: // nobody has accepted a loss, and a replica may have returned since the plan
 	default:
-		if results, stopped = a.runElections(cluster, unclean, ids); stopped != nil && len(results) == 0 {
+		if results, stopped = g.runElections(cluster, unclean, ids); stopped != nil && len(results) == 0 {
 			return stopped
 		}
 	}
@@ -290,7 +305,7 @@ func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *named
 			out.NotNeeded = append(out.NotNeeded, r.ID.String())
 		}
 	}
-	if err := a.print(out, func(w io.Writer) { out.table(w, a.color) }); err != nil {
+	if err := g.term.print(out, func(w io.Writer) { out.table(w, g.term.color) }); err != nil {
 		return err
 	}
 	return out.result(len(results), len(ids), stopped)
@@ -314,10 +329,10 @@ func (o electOutput) result(tried, all int, stopped error) error {
 const electionsPerRequest = 5_000
 
 // runElections sends the elections in batches and shows the progress. With an error, it also returns the results so far.
-func (a *app) runElections(cluster elector, unclean bool, ids []partition.ID) (results []electionResult, err error) {
+func (g *electCommands) runElections(cluster elector, unclean bool, ids []partition.ID) (results []electionResult, err error) {
 	for batch := range slices.Chunk(ids, electionsPerRequest) {
 		if len(results) > 0 {
-			a.progress(fmt.Sprintf("%d of %d partitions", len(results), len(ids)))
+			g.term.progress(fmt.Sprintf("%d of %d partitions", len(results), len(ids)))
 		}
 		more, err := cluster.Elect(unclean, batch)
 		if results = append(results, more...); err != nil {

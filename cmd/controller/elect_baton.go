@@ -12,9 +12,10 @@ import (
 
 // batonElector implements elector with commands to the running Baton, so that an operator needs no client properties. It has only preferred elections.
 type batonElector struct {
-	ctx context.Context // of the command
-	a   *app
-	cl  *admin.Client
+	ctx     context.Context // of the command
+	environ environment
+	src     *clusterSource
+	cl      *admin.Client
 }
 
 // Close implements elector.
@@ -22,7 +23,7 @@ func (batonElector) Close() {}
 
 // Partitions implements elector.
 func (b batonElector) Partitions(topics []string) (out []partitionInfo, _ error) {
-	d, err := callWithTimeout(b.ctx, b.a, func(ctx context.Context) (*snapshot.Document, error) { return b.cl.Snapshot(ctx, topics...) })
+	d, err := callWithTimeout(b.ctx, b.src, func(ctx context.Context) (*snapshot.Document, error) { return b.cl.Snapshot(ctx, topics...) })
 	if err != nil {
 		return nil, err
 	}
@@ -38,8 +39,8 @@ func (b batonElector) Partitions(topics []string) (out []partitionInfo, _ error)
 
 // Elect implements elector.
 func (b batonElector) Elect(_ bool, ids []partition.ID) (out []electionResult, _ error) {
-	outcomes, err := inBatches(b.ctx, b.a, questions(ids, ""), func(ctx context.Context, some []admin.Question) ([]admin.Outcome, error) {
-		return b.cl.ElectPreferred(ctx, some, admin.Request{Who: b.a.who()})
+	outcomes, err := inBatches(b.ctx, b.src, questions(ids, ""), func(ctx context.Context, some []admin.Question) ([]admin.Outcome, error) {
+		return b.cl.ElectPreferred(ctx, some, admin.Request{Who: b.environ.who()})
 	})
 	for i, o := range outcomes {
 		out = append(out, electionResult{ID: ids[i], NotNeeded: o.Error == kerr.ElectionNotNeeded.Message, Error: o.Error, Message: o.Message})

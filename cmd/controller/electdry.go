@@ -86,9 +86,9 @@ func predict(unclean bool, ids []partition.ID, current []partitionInfo, answers 
 
 // activeSnapshot returns the active Baton's snapshot of some topics, which is empty if that Baton does not answer. An address may name
 // another cluster than that of the Baton on this host.
-func (a *app) activeSnapshot(ctx context.Context, topics []string) *snapshot.Document {
-	if a.cluster == nil {
-		if d, err := a.takeSnapshot(ctx, topics...); err == nil && !d.Controller.Watching {
+func (g *electCommands) activeSnapshot(ctx context.Context, topics []string) *snapshot.Document {
+	if g.src.cluster == nil {
+		if d, err := g.reader.takeSnapshot(ctx, topics...); err == nil && !d.Controller.Watching {
 			return d
 		}
 	}
@@ -96,7 +96,7 @@ func (a *app) activeSnapshot(ctx context.Context, topics []string) *snapshot.Doc
 }
 
 // uncleanAnswers returns what unclean elections of offline partitions would do.
-func (a *app) uncleanAnswers(ctx context.Context, offline []partitionInfo) map[partition.ID]answer {
+func (g *electCommands) uncleanAnswers(ctx context.Context, offline []partitionInfo) map[partition.ID]answer {
 	if len(offline) == 0 {
 		return nil
 	}
@@ -104,7 +104,7 @@ func (a *app) uncleanAnswers(ctx context.Context, offline []partitionInfo) map[p
 	for i := range offline {
 		ids[i] = offline[i].ID
 	}
-	return uncleanAnswersIn(a.activeSnapshot(ctx, topicsOf(&electFlags{}, ids)), ids)
+	return uncleanAnswersIn(g.activeSnapshot(ctx, topicsOf(&electFlags{}, ids)), ids)
 }
 
 // uncleanAnswersIn makes the elections on a copy of the cluster.

@@ -79,11 +79,11 @@ func (s lossSum) String() string {
 
 // confirmUnclean shows the plan with the loss, and asks. Even an estimate of 0 counts as a loss, because the former leader may have
 // accepted records after its last sample.
-func (a *app) confirmUnclean(loss lossSum, plan string) error {
+func (g *electCommands) confirmUnclean(loss lossSum, plan string) error {
 	if loss.partitions > 0 {
 		plan += "\n      " + loss.String()
 	}
-	return a.confirmPlan(plan, loss.partitions > 0)
+	return g.op.confirmPlan(plan, loss.partitions > 0)
 }
 
 // lossTable prints the losses of many elections, those that producers with acks=all notice first. It has one row for each topic if there are too many
@@ -128,24 +128,24 @@ func lossTable(w io.Writer, all []admin.Measurement) {
 
 // lossOfUnclean returns what unclean elections lose. Only the active Baton can measure that, and --bootstrap-server may name another
 // cluster than that of the Baton on this host.
-func (a *app) lossOfUnclean(ctx context.Context, moves []predictedElection) lossSum {
+func (g *electCommands) lossOfUnclean(ctx context.Context, moves []predictedElection) lossSum {
 	sum := lossSum{len(moves), unknownLoss, unknownLoss}
-	if len(moves) == 0 || a.cluster != nil || slices.ContainsFunc(moves, func(m predictedElection) bool { return m.To < 0 }) {
+	if len(moves) == 0 || g.src.cluster != nil || slices.ContainsFunc(moves, func(m predictedElection) bool { return m.To < 0 }) {
 		return sum
 	}
 	var asked []admin.Question
 	for _, m := range moves {
 		asked = append(asked, admin.Question{Topic: m.id.Topic, Partition: m.id.Number, Candidate: fmt.Sprint(m.To)})
 	}
-	err := a.withClient(func(cl *admin.Client, req admin.Request) error {
-		all, err := a.measureMany(ctx, cl, req, asked)
+	err := g.op.withClient(func(cl *admin.Client, req admin.Request) error {
+		all, err := g.measureMany(ctx, cl, req, asked)
 		if measured := sumLosses(all); err == nil && measured.partitions > 0 {
 			sum = measured
 		}
 		return err
 	})
 	if err != nil {
-		a.stderrf("Cannot measure the logs: %v", err)
+		g.term.stderrf("Cannot measure the logs: %v", err)
 	}
 	return sum
 }

@@ -28,70 +28,70 @@ type namedFlags struct {
 // kafkaFlags are the flags of kafka-leader-election, which elections with a named leader do not accept.
 var kafkaFlags = []string{"election-type", "topic", "partition", "path-to-json-file", "all-topic-partitions", "admin.config", zooKeeperFlag}
 
-func (a *app) namedFlags(c *cobra.Command, f *namedFlags) {
+func (g *electCommands) namedFlags(c *cobra.Command, f *namedFlags) {
 	fl := c.Flags()
 	fl.StringVar(&f.candidate, "candidate", "", "`replica` to elect although it is not in sync: longest, first, or a broker id")
 	fl.Int32Var(&f.replica, "replica", -1, "in-sync replica to elect, by its broker `id`")
-	a.lossFlag(c, "accept that an unclean election loses acknowledged records")
+	g.op.lossFlag(c, "accept that an unclean election loses acknowledged records")
 	fl.BoolVar(&f.offline, "offline", false, "elect the --candidate of all offline partitions, or of those of --topic")
 	fl.BoolVar(&f.dryRun, "dry-run", false, "show the plan without changing anything")
-	fl.StringVar(&a.flags.reason, "reason", "", "reason `text`, recorded in the log and the journal; only with --candidate or --replica")
-	a.completeFlag(c, "candidate", cobra.FixedCompletions([]string{"longest", "first"}, cobra.ShellCompDirectiveNoFileComp))
+	g.op.reasonFlag(c, "reason `text`, recorded in the log and the journal; only with --candidate or --replica")
+	g.term.completeFlag(c, "candidate", cobra.FixedCompletions([]string{"longest", "first"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // ignoreOtherKinds resets flags that were set by environment variables and belong to another kind of election: the variables apply
 // to all commands. --dry-run stays, because ignoring it would change the cluster.
-func (a *app) ignoreOtherKinds(c *cobra.Command, args []string) {
+func (g *electCommands) ignoreOtherKinds(c *cobra.Command, args []string) {
 	kind, given := strings.ToLower(strings.Join(args[:min(len(args), 1)], "")), c.Flags().Changed
-	a.ignoreVariables(c, "offline") // it is meant for partitions or explain
+	g.vars.ignore(c, "offline") // it is meant for partitions or explain
 	if kind != "unclean" || len(args) < 2 && !given("offline") {
-		a.ignoreVariables(c, "candidate")
+		g.vars.ignore(c, "candidate")
 	}
 	if kind != "leader" {
-		a.ignoreVariables(c, "replica")
+		g.vars.ignore(c, "replica")
 	} else {
-		a.ignoreVariables(c, acceptLossFlag)
+		g.vars.ignore(c, acceptLossFlag)
 	}
 	if kind == "leader" || given("candidate") || given("replica") {
-		a.ignoreVariables(c, kafkaFlags...)
+		g.vars.ignore(c, kafkaFlags...)
 		return
 	}
-	if a.ignoreVariables(c, "reason") {
-		a.stderrf("The reason is not recorded, because Kafka's ElectLeaders request has no field for it.")
+	if g.vars.ignore(c, "reason") {
+		g.term.stderrf("The reason is not recorded, because Kafka's ElectLeaders request has no field for it.")
 	}
 	if kind == "preferred" {
-		a.ignoreVariables(c, acceptLossFlag)
+		g.vars.ignore(c, acceptLossFlag)
 	}
 	if len(args) > 0 {
-		a.ignoreVariables(c, "election-type")
+		g.vars.ignore(c, "election-type")
 	}
 	for _, name := range []string{"topic", "path-to-json-file", "all-topic-partitions"} {
-		if !given(name) || a.variables[name] {
+		if !given(name) || g.vars.has(name) {
 			continue
 		}
-		a.ignoreVariables(c, "topic", "path-to-json-file", "all-topic-partitions")
+		g.vars.ignore(c, "topic", "path-to-json-file", "all-topic-partitions")
 		if name != "topic" {
-			a.ignoreVariables(c, "partition")
+			g.vars.ignore(c, "partition")
 		}
 	}
 }
 
 // isNamed reports whether the flags name the new leader, and rejects flags that do not belong to this kind of election.
-func (a *app) isNamed(c *cobra.Command, f *namedFlags, args []string) (bool, error) {
+func (g *electCommands) isNamed(c *cobra.Command, f *namedFlags, args []string) (bool, error) {
 	kind := strings.ToLower(strings.Join(args[:min(len(args), 1)], ""))
 	candidate, replica := c.Flags().Changed("candidate"), c.Flags().Changed("replica")
 	if f.offline && (kind != "unclean" || len(args) > 1 || !candidate || replica) {
 		return true, admin.Usage("expected elect unclean --offline --candidate longest|first|ID")
 	}
 	if kind != "leader" && !candidate && !replica {
-		if a.flags.acceptLoss && kind == "preferred" {
+		if g.op.acceptLoss && kind == "preferred" {
 			return false, admin.Usage("--accept-data-loss is only for elect unclean")
 		}
 		if c.Flags().Changed("reason") {
 			return false, admin.Usage("--reason requires --candidate or --replica: Kafka's ElectLeaders request has no field for it")
 		}
 		if len(args) > 1 {
-			return false, a.errMissingReplica(c.Context(), kind, args[1])
+			return false, g.errMissingReplica(c.Context(), kind, args[1])
 		}
 		return false, nil
 	}
@@ -103,7 +103,7 @@ func (a *app) isNamed(c *cobra.Command, f *namedFlags, args []string) (bool, err
 	switch {
 	case len(args) != 2 && !f.offline:
 		return true, admin.Usage("missing partition: expected elect %s TOPIC-PARTITION", kind)
-	case kind == "unclean" && candidate && !replica, kind == "leader" && replica && !candidate && !a.flags.acceptLoss:
+	case kind == "unclean" && candidate && !replica, kind == "leader" && replica && !candidate && !g.op.acceptLoss:
 		return true, nil
 	}
 	if kind == "leader" && !candidate && !replica {
@@ -113,22 +113,22 @@ func (a *app) isNamed(c *cobra.Command, f *namedFlags, args []string) (bool, err
 }
 
 // errMissingReplica returns the error for a partition without a named leader. It suggests the complete command.
-func (a *app) errMissingReplica(ctx context.Context, kind, name string) error {
+func (g *electCommands) errMissingReplica(ctx context.Context, kind, name string) error {
 	topic, number, err := splitPartition(name)
 	switch {
 	case err != nil:
 		return err
 	case kind != "unclean":
 		return admin.Usage("elect %s %s: expected elect %s --topic %s --partition %d", kind, name, kind, phrase.Quote(topic), number)
-	case a.isUnknownTopic(ctx, topic):
+	case g.isUnknownTopic(ctx, topic):
 		return fmt.Errorf("unknown topic %s", topic)
 	}
 	return admin.Usage("elect unclean %s: missing --candidate: longest (loses the fewest records), first, or a broker id", name)
 }
 
 // isUnknownTopic reports whether a running Baton answers that the topic does not exist.
-func (a *app) isUnknownTopic(ctx context.Context, topic string) bool {
-	cl, err := a.client()
+func (g *electCommands) isUnknownTopic(ctx context.Context, topic string) bool {
+	cl, err := g.src.client()
 	if err != nil {
 		return false
 	}
@@ -142,15 +142,15 @@ func (a *app) isUnknownTopic(ctx context.Context, topic string) bool {
 const maxElectionAttempts = 3
 
 // electNamed elects the replica that --candidate or --replica selects.
-func (a *app) electNamed(ctx context.Context, f *namedFlags, unclean bool, name string) error {
+func (g *electCommands) electNamed(ctx context.Context, f *namedFlags, unclean bool, name string) error {
 	topic, number, err := splitPartition(name)
 	if err != nil {
 		return err
 	}
-	return a.withClient(func(cl *admin.Client, req admin.Request) error {
-		choose := func() (admin.Choice, error) { return a.cleanChoice(ctx, f, topic, number) }
+	return g.op.withClient(func(cl *admin.Client, req admin.Request) error {
+		choose := func() (admin.Choice, error) { return g.cleanChoice(ctx, f, topic, number) }
 		if unclean {
-			choose = func() (admin.Choice, error) { return a.uncleanChoice(ctx, cl, req, f, topic, number) }
+			choose = func() (admin.Choice, error) { return g.uncleanChoice(ctx, cl, req, f, topic, number) }
 		}
 		var out admin.Elected
 		for try := 1; ; try++ {
@@ -158,15 +158,15 @@ func (a *app) electNamed(ctx context.Context, f *namedFlags, unclean bool, name 
 			if err != nil || f.dryRun {
 				return err
 			}
-			if out, err = callWithTimeout(ctx, a, func(ctx context.Context) (admin.Elected, error) { return cl.Elect(ctx, choice, req) }); err == nil {
+			if out, err = callWithTimeout(ctx, g.src, func(ctx context.Context) (admin.Elected, error) { return cl.Elect(ctx, choice, req) }); err == nil {
 				break
 			}
 			if try == maxElectionAttempts || admin.KindOf(err) != admin.KindRefused {
 				return err
 			}
-			a.stderrf("%s Trying again.", err)
+			g.term.stderrf("%s Trying again.", err)
 		}
-		return a.print(out, func(w io.Writer) {
+		return g.term.print(out, func(w io.Writer) {
 			text := "Broker %d is now the leader of %s.\n"
 			if out.NotNeeded {
 				text = "Broker %d is already the leader of %s.\n"
@@ -186,35 +186,35 @@ func splitPartition(name string) (string, int32, error) {
 }
 
 // uncleanChoice measures the replicas' logs, shows them and asks for confirmation.
-func (a *app) uncleanChoice(ctx context.Context, cl *admin.Client, req admin.Request, f *namedFlags, topic string, number int32) (admin.Choice, error) {
-	m, err := callWithTimeout(ctx, a, func(ctx context.Context) (admin.Measurement, error) {
+func (g *electCommands) uncleanChoice(ctx context.Context, cl *admin.Client, req admin.Request, f *namedFlags, topic string, number int32) (admin.Choice, error) {
+	m, err := callWithTimeout(ctx, g.src, func(ctx context.Context) (admin.Measurement, error) {
 		return cl.Measure(ctx, admin.Question{Topic: topic, Partition: number, Candidate: f.candidate}, req)
 	})
 	if err != nil {
 		return admin.Choice{}, err
 	}
-	to := a.errs
+	to := g.term.errs
 	if f.dryRun {
-		to = a.out // the measurement is the result
+		to = g.term.out // the measurement is the result
 	}
-	if err := a.printTo(to, m, func(w io.Writer) { a.measured(w, &m) }); err != nil {
+	if err := g.term.printTo(to, m, func(w io.Writer) { measuredTable(w, &m) }); err != nil {
 		return admin.Choice{}, err
 	}
 	switch {
 	case m.Leader < 0:
 		return admin.Choice{}, admin.Refused("no replica can be elected: %s", strings.Join(m.Doubts, "; "))
-	case len(m.Doubts) > 0 && !a.flags.acceptLoss:
+	case len(m.Doubts) > 0 && !g.op.acceptLoss:
 		return admin.Choice{}, admin.Refused("nothing was changed: --accept-data-loss is required: %s", strings.Join(m.Doubts, "; "))
 	case f.dryRun:
 		return admin.Choice{}, nil
 	}
-	return m.Choice(), a.confirmUnclean(sumLosses([]admin.Measurement{m}), fmt.Sprintf("Plan: broker %d becomes the leader of %s-%d, as the only in-sync replica. Records that it does not have are lost\n"+
+	return m.Choice(), g.confirmUnclean(sumLosses([]admin.Measurement{m}), fmt.Sprintf("Plan: broker %d becomes the leader of %s-%d, as the only in-sync replica. Records that it does not have are lost\n"+
 		"      permanently, including acknowledged ones: the other replicas delete them. Nothing is changed if the partition's\n"+
 		"      state changes or a replica restarts before the election.", m.Leader, topic, number))
 }
 
-// measured prints the log of each replica.
-func (a *app) measured(w io.Writer, m *admin.Measurement) {
+// measuredTable prints the log of each replica.
+func measuredTable(w io.Writer, m *admin.Measurement) {
 	_, _ = fmt.Fprintf(w, "%s-%d is offline: leader epoch %d, ISR %s\n\n", m.Topic, m.Partition, m.LeaderEpoch, ints(m.ISR))
 	columns(w, func(line func(...any)) {
 		line("REPLICA", "ONLINE", "IN ISR", "LAST EPOCH", "LOG END", "LOST RECORDS", "")
@@ -308,8 +308,8 @@ func comparedWith(m *admin.Measurement) (out []string) {
 }
 
 // cleanChoice checks that the replica is in sync, shows the plan and asks for confirmation.
-func (a *app) cleanChoice(ctx context.Context, f *namedFlags, topic string, number int32) (admin.Choice, error) {
-	d, err := a.readSnapshot(ctx, "", topic)
+func (g *electCommands) cleanChoice(ctx context.Context, f *namedFlags, topic string, number int32) (admin.Choice, error) {
+	d, err := g.reader.readSnapshot(ctx, "", topic)
 	if err != nil {
 		return admin.Choice{}, err
 	}
@@ -331,7 +331,7 @@ func (a *app) cleanChoice(ctx context.Context, f *namedFlags, topic string, numb
 	c := admin.Choice{Topic: topic, Partition: number, Leader: f.replica, PartitionEpoch: d.Topic(topic).Partition(number).PartitionEpoch}
 	plan := fmt.Sprintf("Plan: the leader of %s-%d changes from %s to %d, which is in sync. No records are lost.", topic, number, leader(e.Leader), f.replica)
 	if f.dryRun {
-		return c, a.print(c, func(w io.Writer) { _, _ = fmt.Fprintln(w, plan) })
+		return c, g.term.print(c, func(w io.Writer) { _, _ = fmt.Fprintln(w, plan) })
 	}
-	return c, a.confirm(plan)
+	return c, g.op.confirm(plan)
 }

@@ -15,8 +15,8 @@ import (
 )
 
 // electOffline elects a candidate for each offline partition, after one table and one question. topic may be empty.
-func (a *app) electOffline(ctx context.Context, cl *admin.Client, req admin.Request, f *namedFlags, topic string) error {
-	list, err := callWithTimeout(ctx, a, func(ctx context.Context) (*snapshot.PartitionList, error) {
+func (g *electCommands) electOffline(ctx context.Context, cl *admin.Client, req admin.Request, f *namedFlags, topic string) error {
+	list, err := callWithTimeout(ctx, g.src, func(ctx context.Context) (*snapshot.PartitionList, error) {
 		return cl.Partitions(ctx, []snapshot.PartitionState{snapshot.Offline}, 0)
 	})
 	if err != nil {
@@ -28,21 +28,21 @@ func (a *app) electOffline(ctx context.Context, cl *admin.Client, req admin.Requ
 			ids = append(ids, partition.ID{Topic: p.Topic, Number: p.Number})
 		}
 	}
-	all, err := a.measureMany(ctx, cl, req, questions(ids, f.candidate))
+	all, err := g.measureMany(ctx, cl, req, questions(ids, f.candidate))
 	if err != nil {
 		return err
 	}
 	if f.dryRun {
-		return a.print(all, func(w io.Writer) { lossTable(w, all) })
+		return g.term.print(all, func(w io.Writer) { lossTable(w, all) })
 	}
-	lossTable(a.textWriter(a.errs), all)
+	lossTable(g.term.textWriter(g.term.errs), all)
 	out := electOutput{Type: "UNCLEAN", Elected: []string{}, NotNeeded: []string{}, Failed: []failedElection{}}
 	var choices []admin.Choice
 	for i := range all {
 		switch m := &all[i]; {
 		case m.Leader < 0:
 			out.Failed = append(out.Failed, failedElection{ids[i].String(), "ELIGIBLE_LEADERS_NOT_AVAILABLE", strings.Join(m.Doubts, "; ")})
-		case len(m.Doubts) > 0 && !a.flags.acceptLoss:
+		case len(m.Doubts) > 0 && !g.op.acceptLoss:
 			return admin.Refused("nothing was changed: --accept-data-loss is required: %v: %s", ids[i], strings.Join(m.Doubts, "; "))
 		default:
 			choices = append(choices, m.Choice())
@@ -50,15 +50,15 @@ func (a *app) electOffline(ctx context.Context, cl *admin.Client, req admin.Requ
 	}
 	switch {
 	case len(all) == 0:
-		return a.print(out, func(io.Writer) {})
+		return g.term.print(out, func(io.Writer) {})
 	case len(choices) == 0:
 		return admin.Refused("nothing was changed: no replica can be elected")
 	}
-	if err := a.confirmUnclean(sumLosses(all), fmt.Sprintf("Plan: unclean elections for %s. Records that the candidates do not have are lost permanently: the other\n"+
+	if err := g.confirmUnclean(sumLosses(all), fmt.Sprintf("Plan: unclean elections for %s. Records that the candidates do not have are lost permanently: the other\n"+
 		"      replicas delete them. A partition is left out if its state changes or a replica restarts before its election.", phrase.Count(len(choices), "partition"))); err != nil {
 		return err
 	}
-	outcomes, stopped := inBatches(ctx, a, choices, func(ctx context.Context, some []admin.Choice) ([]admin.Outcome, error) {
+	outcomes, stopped := inBatches(ctx, g.src, choices, func(ctx context.Context, some []admin.Choice) ([]admin.Outcome, error) {
 		return cl.ElectMany(ctx, some, req)
 	})
 	for i, o := range outcomes {
@@ -68,7 +68,7 @@ func (a *app) electOffline(ctx context.Context, cl *admin.Client, req admin.Requ
 			out.Failed = append(out.Failed, failedElection{name, o.Error, o.Message})
 		}
 	}
-	if err := a.print(out, out.brief); err != nil {
+	if err := g.term.print(out, out.brief); err != nil {
 		return err
 	}
 	return out.result(len(out.Elected)+len(out.Failed), len(all), stopped)
@@ -84,10 +84,11 @@ func (o electOutput) brief(w io.Writer) {
 }
 
 // inBatches sends a command for many partitions in several requests. With an error, it also returns the results so far.
-func inBatches[In, Out any](ctx context.Context, a *app, all []In, send func(context.Context, []In) ([]Out, error)) ([]Out, error) {
+func inBatches[In, Out any](ctx context.Context, s *clusterSource, all []In,
+	send func(context.Context, []In) ([]Out, error)) ([]Out, error) {
 	out := make([]Out, 0, len(all))
 	for some := range slices.Chunk(all, admin.MaxElections) {
-		results, err := callWithTimeout(ctx, a, func(ctx context.Context) ([]Out, error) { return send(ctx, some) })
+		results, err := callWithTimeout(ctx, s, func(ctx context.Context) ([]Out, error) { return send(ctx, some) })
 		if err != nil {
 			return out, err
 		}
@@ -107,8 +108,9 @@ func questions(ids []partition.ID, candidate string) []admin.Question {
 	return out
 }
 
-func (a *app) measureMany(ctx context.Context, cl *admin.Client, req admin.Request, asked []admin.Question) ([]admin.Measurement, error) {
-	return inBatches(ctx, a, asked, func(ctx context.Context, some []admin.Question) ([]admin.Measurement, error) {
+func (g *electCommands) measureMany(ctx context.Context, cl *admin.Client, req admin.Request,
+	asked []admin.Question) ([]admin.Measurement, error) {
+	return inBatches(ctx, g.src, asked, func(ctx context.Context, some []admin.Question) ([]admin.Measurement, error) {
 		return cl.MeasureMany(ctx, some, req)
 	})
 }

@@ -14,7 +14,7 @@ import (
 	"baton/internal/phrase"
 )
 
-func (a *app) explainCommand() *cobra.Command {
+func (g *inspectCommands) explainCommand() *cobra.Command {
 	var file string
 	var offline bool
 	number := int32(-1)
@@ -31,29 +31,29 @@ func (a *app) explainCommand() *cobra.Command {
 			case offline && (len(args) > 0 || number >= 0):
 				return admin.Usage("--offline cannot be used with a topic or a partition")
 			case offline:
-				a.noteVerdict(cmd.Context(), file)
-				return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error { return a.explainOffline(ctx, w, file) })
+				g.noteVerdict(cmd.Context(), file)
+				return g.watcher.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error { return g.explainOffline(ctx, w, file) })
 			case len(args) == 0:
 				return admin.Usage("missing argument: expected TOPIC, TOPIC-PARTITION or --offline")
 			}
-			a.noteVerdict(cmd.Context(), file)
-			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error { return a.explain(ctx, w, file, args[0], number) })
+			g.noteVerdict(cmd.Context(), file)
+			return g.watcher.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error { return g.explain(ctx, w, file, args[0], number) })
 		},
 	}
 	c.Flags().Int32Var(&number, "partition", -1, "explain this partition of TOPIC; needed if the topic name ends in a number")
 	c.Flags().BoolVar(&offline, "offline", false, "explain all offline partitions")
-	a.snapshotFlag(c, &file)
-	a.clientFlags(c, snapshotTimeout)
-	a.watchFlags(c)
+	g.reader.snapshotFlag(c, &file)
+	g.src.clientFlags(c, snapshotTimeout)
+	g.watcher.watchFlags(c)
 	return c
 }
 
-func (a *app) explain(ctx context.Context, w io.Writer, file, name string, number int32) error {
+func (g *inspectCommands) explain(ctx context.Context, w io.Writer, file, name string, number int32) error {
 	candidates := explain.Candidates(name)
 	if number >= 0 {
 		candidates = []string{name}
 	}
-	d, err := a.readZnodes(ctx, file, nil, candidates...)
+	d, err := g.reader.readZnodes(ctx, file, nil, candidates...)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (a *app) explain(ctx context.Context, w io.Writer, file, name string, numbe
 			return err
 		}
 		if also != "" {
-			a.stderrf("%s", also)
+			g.term.stderrf("%s", also)
 		}
 	}
 	if number >= 0 {
@@ -72,18 +72,18 @@ func (a *app) explain(ctx context.Context, w io.Writer, file, name string, numbe
 		if err != nil {
 			return err
 		}
-		return a.printTo(w, e, func(w io.Writer) { a.explainTable(w, e) })
+		return g.term.printTo(w, e, func(w io.Writer) { g.explainTable(w, e) })
 	}
 	list, err := explain.Topic(d, topic)
 	if err != nil {
 		return err
 	}
-	return a.printTo(w, list, func(w io.Writer) { explainTopic(w, list) })
+	return g.term.printTo(w, list, func(w io.Writer) { explainTopic(w, list) })
 }
 
 // explainOffline explains the offline partitions.
-func (a *app) explainOffline(ctx context.Context, w io.Writer, file string) error {
-	d, err := a.readZnodes(ctx, file, nil)
+func (g *inspectCommands) explainOffline(ctx context.Context, w io.Writer, file string) error {
+	d, err := g.reader.readZnodes(ctx, file, nil)
 	if err == nil {
 		err = d.CheckPredictable()
 	}
@@ -91,7 +91,7 @@ func (a *app) explainOffline(ctx context.Context, w io.Writer, file string) erro
 		return err
 	}
 	list := explain.Offline(d)
-	return a.printTo(w, list, func(w io.Writer) {
+	return g.term.printTo(w, list, func(w io.Writer) {
 		if len(list) == 0 {
 			_, _ = fmt.Fprintln(w, "No partition is offline.")
 			return
@@ -128,14 +128,14 @@ func urgency(e *explain.Explanation) int {
 	return 0
 }
 
-func (a *app) explainTable(w io.Writer, e *explain.Explanation) {
+func (g *inspectCommands) explainTable(w io.Writer, e *explain.Explanation) {
 	color := green
 	if !e.Served {
 		color = red
 	} else if e.UnderMinISR {
 		color = yellow
 	}
-	_, _ = fmt.Fprintf(w, "%s: %s\n\n", a.paint(color, fmt.Sprintf("%s-%d", e.Topic, e.Number)), e.Summary)
+	_, _ = fmt.Fprintf(w, "%s: %s\n\n", g.term.paint(color, fmt.Sprintf("%s-%d", e.Topic, e.Number)), e.Summary)
 	columns(w, func(line func(...any)) {
 		line("Leader:", fmt.Sprintf("%s, leader epoch %d", leader(e.Leader), e.LeaderEpoch))
 		if l := e.LastLeader; l != nil {
@@ -164,7 +164,7 @@ func (a *app) explainTable(w io.Writer, e *explain.Explanation) {
 	for _, d := range e.Doubts {
 		_, _ = fmt.Fprintf(w, "\nWarning: %s\n", d)
 	}
-	actionList(w, e.Actions, a.width())
+	actionList(w, e.Actions, g.term.width())
 }
 
 // actionList gives each command a line of its own, which is never wrapped, so that it can be copied. width is that of the terminal, or 0.

@@ -59,7 +59,14 @@ func actionLines(actions []explain.Action) []string {
 	})
 }
 
-func (a *app) forgetBrokerCommand() *cobra.Command {
+// recoverCommands settle what a failure has left open: a lost broker, lost records and unknown logs.
+type recoverCommands struct {
+	term *terminal
+	src  *clusterSource
+	op   *operator
+}
+
+func (g *recoverCommands) forgetBrokerCommand() *cobra.Command {
 	var dry bool
 	c := &cobra.Command{
 		Use: "forget-broker BROKER", Short: "Stop waiting for a broker that will not return", Args: one("id of a broker", "3"),
@@ -78,33 +85,33 @@ func (a *app) forgetBrokerCommand() *cobra.Command {
 			if len(ids) > 1 {
 				return admin.Usage("%q: expected one broker, because the plan for the next one depends on it", args[0])
 			}
-			return a.withClient(func(cl *admin.Client, req admin.Request) error {
-				return a.forgetBroker(cmd.Context(), cl, req, ids[0], dry)
+			return g.op.withClient(func(cl *admin.Client, req admin.Request) error {
+				return g.forgetBroker(cmd.Context(), cl, req, ids[0], dry)
 			})
 		},
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the plan without changing anything")
-	a.lossFlag(c, "accept that the records are lost which only this broker has")
-	a.clientFlags(c, time.Minute)
-	a.changeFlags(c)
+	g.op.lossFlag(c, "accept that the records are lost which only this broker has")
+	g.src.clientFlags(c, time.Minute)
+	g.op.changeFlags(c)
 	return c
 }
 
-func (a *app) forgetBroker(ctx context.Context, cl *admin.Client, req admin.Request, broker int32, dry bool) error {
-	plan, err := callWithTimeout(ctx, a, func(ctx context.Context) (forgetPlan, error) { return planToForget(ctx, cl, broker) })
+func (g *recoverCommands) forgetBroker(ctx context.Context, cl *admin.Client, req admin.Request, broker int32, dry bool) error {
+	plan, err := callWithTimeout(ctx, g.src, func(ctx context.Context) (forgetPlan, error) { return planToForget(ctx, cl, broker) })
 	switch {
 	case err != nil:
 		return err
 	case dry:
-		return a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, plan.text()) })
-	case len(plan.AtStake) > 0 && !a.flags.acceptLoss:
-		a.stderrf("%s", plan.text())
+		return g.term.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, plan.text()) })
+	case len(plan.AtStake) > 0 && !g.op.acceptLoss:
+		g.term.stderrf("%s", plan.text())
 		return admin.Refused("nothing was changed: acknowledged records may be lost, so --accept-data-loss is required")
 	}
-	if err := a.confirm(plan.text()); err != nil {
+	if err := g.op.confirm(plan.text()); err != nil {
 		return err
 	}
-	out, err := callWithTimeout(ctx, a, func(ctx context.Context) (forgetResult, error) {
+	out, err := callWithTimeout(ctx, g.src, func(ctx context.Context) (forgetResult, error) {
 		if err := cl.ForgetBroker(ctx, plan.ForgetPlan, req); err != nil {
 			return forgetResult{}, err
 		}
@@ -119,7 +126,7 @@ func (a *app) forgetBroker(ctx context.Context, cl *admin.Client, req admin.Requ
 	if err != nil {
 		return err
 	}
-	if err := a.print(out, func(w io.Writer) { _, _ = fmt.Fprintln(w, out.text()) }); err != nil || len(out.Pending) == 0 {
+	if err := g.term.print(out, func(w io.Writer) { _, _ = fmt.Fprintln(w, out.text()) }); err != nil || len(out.Pending) == 0 {
 		return err
 	}
 	return admin.Partly("no leader was confirmed for %s (%s): `%s` says why", phrase.Many(len(out.Pending), "partition"),

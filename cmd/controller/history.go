@@ -24,7 +24,14 @@ type history struct {
 	Events []entry.Event `json:"events"` // newest first
 }
 
-func (a *app) historyCommand() *cobra.Command {
+// journalCommands show what the Batons have recorded: history, why and compare.
+type journalCommands struct {
+	term    *terminal
+	src     *clusterSource
+	watcher *watcher
+}
+
+func (g *journalCommands) historyCommand() *cobra.Command {
 	var f entry.Filter
 	var since, until string
 	var details bool
@@ -50,24 +57,24 @@ func (a *app) historyCommand() *cobra.Command {
 			if f.Limit < 1 {
 				return admin.Usage("--limit %d: expected at least 1", f.Limit)
 			}
-			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
-				h, err := a.readEvents(ctx, f, details || f.Tellings)
+			return g.watcher.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
+				h, err := g.readEvents(ctx, f, details || f.Tellings)
 				if err != nil {
 					return err
 				}
-				table := func(w io.Writer) { eventTable(w, h, a.width()) }
+				table := func(w io.Writer) { eventTable(w, h, g.term.width()) }
 				if details || f.Tellings {
-					table = func(w io.Writer) { historyTable(w, h.Answer, a.width()) }
+					table = func(w io.Writer) { historyTable(w, h.Answer, g.term.width()) }
 				}
-				if err := a.printTo(w, h, table); err != nil || a.flags.watch {
+				if err := g.term.printTo(w, h, table); err != nil || g.watcher.repeats {
 					return err // the table names what is missing
 				}
 				return incompleteError(h.Answer)
 			})
 		},
 	}
-	a.clientFlags(c, 30*time.Second)
-	a.watchFlags(c)
+	g.src.clientFlags(c, 30*time.Second)
+	g.watcher.watchFlags(c)
 	c.Flags().StringVar(&f.Topic, "topic", "", "show only entries about this topic")
 	c.Flags().StringVar(&since, "since", "", "show only entries since this `time`: an age such as 2h30m, or 2026-11-23T03:00:00Z")
 	c.Flags().StringVar(&until, "until", "", "show only entries until this `time`, in the same form")
@@ -78,15 +85,15 @@ func (a *app) historyCommand() *cobra.Command {
 }
 
 // readEvents reads what the output needs: the entries, the events, or both.
-func (a *app) readEvents(ctx context.Context, f entry.Filter, details bool) (h history, err error) {
-	if details || a.flags.output != "table" {
-		if h.Answer, err = a.readHistory(ctx, f); err != nil || a.flags.output == "table" {
+func (g *journalCommands) readEvents(ctx context.Context, f entry.Filter, details bool) (h history, err error) {
+	if details || g.term.format != "table" {
+		if h.Answer, err = g.readHistory(ctx, f); err != nil || g.term.format == "table" {
 			return h, err
 		}
 	}
 	f.Tellings = false
-	l, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (entry.EventList, error) { return cl.Events(ctx, f) })
-	if h.Events = l.Events; a.flags.output == "table" {
+	l, err := ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (entry.EventList, error) { return cl.Events(ctx, f) })
+	if h.Events = l.Events; g.term.format == "table" {
 		h.Unreached, h.Missing, h.Gone = l.Unreached, l.Missing, l.Gone
 	}
 	return h, err
@@ -137,8 +144,8 @@ func wrap(text string, width int) (lines []string) {
 	}
 }
 
-func (a *app) readHistory(ctx context.Context, f entry.Filter) (entry.Answer, error) {
-	return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (entry.Answer, error) { return cl.History(ctx, f) })
+func (g *journalCommands) readHistory(ctx context.Context, f entry.Filter) (entry.Answer, error) {
+	return ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (entry.Answer, error) { return cl.History(ctx, f) })
 }
 
 // parseTime parses a time, or an age before now. An empty text is the zero time.

@@ -10,7 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/analysis/balance"
 	"baton/analysis/snapshot"
+	"baton/analysis/usage"
 	"baton/cmd/controller/internal/address"
 	"baton/internal/phrase"
 )
@@ -19,36 +21,36 @@ import (
 const snapshotTimeout = time.Minute
 
 // snapshotFlag adds the flags to use a saved snapshot, or the address of the cluster, instead of the running Baton.
-func (a *app) snapshotFlag(c *cobra.Command, file *string) {
+func (r *clusterReader) snapshotFlag(c *cobra.Command, file *string) {
 	c.Flags().StringVar(file, "snapshot", "", "use this `file`, saved from 'baton snapshot', instead of the running Baton; - for standard input")
 	_ = c.MarkFlagFilename("snapshot", "json")
-	a.addressFlags(c)
+	r.src.addressFlags(c)
 }
 
 // readSnapshot returns the snapshot in file. Without a file, it takes one of the given topics, or of all.
-func (a *app) readSnapshot(ctx context.Context, file string, topics ...string) (*snapshot.Document, error) {
-	return a.readSnapshotWith(file, func() (*snapshot.Document, error) { return a.takeSnapshot(ctx, topics...) })
+func (r *clusterReader) readSnapshot(ctx context.Context, file string, topics ...string) (*snapshot.Document, error) {
+	return r.readSnapshotWith(file, func() (*snapshot.Document, error) { return r.takeSnapshot(ctx, topics...) })
 }
 
 // readSnapshotFor is readSnapshot for a simulation in which some brokers stop.
-func (a *app) readSnapshotFor(ctx context.Context, file string, stopping []int32) (*snapshot.Document, error) {
-	return a.readSnapshotWith(file, func() (*snapshot.Document, error) { return a.takeSnapshotFor(ctx, stopping) })
+func (r *clusterReader) readSnapshotFor(ctx context.Context, file string, stopping []int32) (*snapshot.Document, error) {
+	return r.readSnapshotWith(file, func() (*snapshot.Document, error) { return r.takeSnapshotFor(ctx, stopping) })
 }
 
 // readZnodes is readSnapshot for a command that the brokers alone cannot answer. With stopping, it is readSnapshotFor.
-func (a *app) readZnodes(ctx context.Context, file string, stopping []int32, topics ...string) (*snapshot.Document, error) {
-	return a.readSnapshotWith(file, func() (d *snapshot.Document, err error) {
+func (r *clusterReader) readZnodes(ctx context.Context, file string, stopping []int32, topics ...string) (*snapshot.Document, error) {
+	return r.readSnapshotWith(file, func() (d *snapshot.Document, err error) {
 		switch {
-		case a.cluster != nil:
-			l, err := a.look(ctx, address.Znodes, topics...)
+		case r.src.cluster != nil:
+			l, err := r.look(ctx, address.Znodes, topics...)
 			if err != nil {
 				return nil, err
 			}
 			return l.Document, nil
 		case stopping != nil:
-			d, err = a.takeSnapshotFor(ctx, stopping)
+			d, err = r.takeSnapshotFor(ctx, stopping)
 		default:
-			d, err = a.takeSnapshot(ctx, topics...)
+			d, err = r.takeSnapshot(ctx, topics...)
 		}
 		if err == nil && d.BrokersOnly != "" {
 			return nil, address.ErrKRaft
@@ -57,11 +59,11 @@ func (a *app) readZnodes(ctx context.Context, file string, stopping []int32, top
 	})
 }
 
-func (a *app) readSnapshotWith(file string, take func() (*snapshot.Document, error)) (*snapshot.Document, error) {
+func (r *clusterReader) readSnapshotWith(file string, take func() (*snapshot.Document, error)) (*snapshot.Document, error) {
 	switch file {
 	case "":
 	case "-":
-		return decode("standard input", a.in)
+		return decode("standard input", r.term.in)
 	default:
 		f, err := os.Open(file)
 		if err != nil {
@@ -74,23 +76,23 @@ func (a *app) readSnapshotWith(file string, take func() (*snapshot.Document, err
 	if err != nil {
 		return nil, err
 	}
-	a.warning("", d.Doubt)
-	a.warning("cannot read the topics' settings: ", d.Unread)
-	a.warnOfMissing(d.MissingState())
+	r.term.warning("", d.Doubt)
+	r.term.warning("cannot read the topics' settings: ", d.Unread)
+	r.term.warnOfMissing(d.MissingState())
 	if d.Torn {
-		a.warning("", "brokers registered or went offline while the snapshot was taken")
+		r.term.warning("", "brokers registered or went offline while the snapshot was taken")
 	}
 	return d, nil
 }
 
 // takeSnapshot returns a snapshot from the running Baton, or from the address of the cluster.
-func (a *app) takeSnapshot(ctx context.Context, topics ...string) (*snapshot.Document, error) {
-	if a.cluster == nil {
-		return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
+func (r *clusterReader) takeSnapshot(ctx context.Context, topics ...string) (*snapshot.Document, error) {
+	if r.src.cluster == nil {
+		return ask(ctx, r.src, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
 			return cl.Snapshot(ctx, topics...)
 		})
 	}
-	l, err := a.look(ctx, address.State, topics...)
+	l, err := r.look(ctx, address.State, topics...)
 	if err != nil {
 		return nil, err
 	}
@@ -98,15 +100,15 @@ func (a *app) takeSnapshot(ctx context.Context, topics ...string) (*snapshot.Doc
 }
 
 // takeSnapshotFor is takeSnapshot of all topics, of which a Baton leaves out what cannot change when some brokers stop.
-func (a *app) takeSnapshotFor(ctx context.Context, stopping []int32) (*snapshot.Document, error) {
-	if a.cluster != nil {
-		l, err := a.look(ctx, address.Stopping)
+func (r *clusterReader) takeSnapshotFor(ctx context.Context, stopping []int32) (*snapshot.Document, error) {
+	if r.src.cluster != nil {
+		l, err := r.look(ctx, address.Stopping)
 		if err != nil {
 			return nil, err
 		}
 		return l.Document, nil
 	}
-	return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
+	return ask(ctx, r.src, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
 		return cl.SnapshotFor(ctx, stopping)
 	})
 }
@@ -122,7 +124,7 @@ func decode(name string, r io.Reader) (*snapshot.Document, error) {
 	return d, nil
 }
 
-func (a *app) snapshotCommand() *cobra.Command {
+func (g *inspectCommands) snapshotCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "snapshot [TOPIC...]", Short: "Print the cluster state as JSON",
 		Long: "Prints the cluster state that the active Baton uses for its decisions: brokers, topics with their relevant settings,\n" +
@@ -130,7 +132,7 @@ func (a *app) snapshotCommand() *cobra.Command {
 			"can read the output; docs/reference/snapshot.md describes its format. -o table prints a summary. Changes nothing.\n\n" + exitCodes,
 		Example: "  baton snapshot > cluster.json\n  baton snapshot orders payments -o yaml\n  baton snapshot -o table",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := a.readZnodes(cmd.Context(), "", nil, args...)
+			d, err := g.reader.readZnodes(cmd.Context(), "", nil, args...)
 			if err != nil {
 				return err
 			}
@@ -139,14 +141,14 @@ func (a *app) snapshotCommand() *cobra.Command {
 					return fmt.Errorf("unknown topic %s", name)
 				}
 			}
-			if a.flags.output == "json" {
-				return d.Encode(a.out)
+			if g.term.format == "json" {
+				return d.Encode(g.term.out)
 			}
-			return a.print(d, func(w io.Writer) { snapshotTable(w, d) })
+			return g.term.print(d, func(w io.Writer) { snapshotTable(w, d) })
 		},
 	}
-	a.addressFlags(c)
-	a.clientFlags(c, snapshotTimeout)
+	g.src.addressFlags(c)
+	g.src.clientFlags(c, snapshotTimeout)
 	// The output is mainly for programs.
 	f := c.Flags().Lookup("output")
 	f.DefValue = "json"
@@ -181,4 +183,27 @@ func snapshotTable(w io.Writer, d *snapshot.Document) {
 		line("Under min ISR:", counts.UnderMinISR)
 		line("Topics being deleted or invalid:", held)
 	})
+}
+
+// readSizes returns the snapshot for a proposal. A running Baton measures the sizes that it lacks.
+func (r *clusterReader) readSizes(ctx context.Context, file string, o balance.Options) (*snapshot.Document, error) {
+	measure := func() (*snapshot.Document, error) {
+		if r.term.tty {
+			r.term.progress("asking the brokers for their sizes")
+		}
+		return ask(ctx, r.src, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
+			return cl.MeasuredSnapshot(ctx)
+		})
+	}
+	d, err := r.readSnapshot(ctx, file)
+	if err != nil || !r.src.asksBaton(file) {
+		return d, err
+	}
+	// What has filled one disk may have filled others since. A job with steps to these would only wait.
+	if o.Repair && usage.NeedsRoom(d) {
+		if d, err = measure(); err != nil {
+			return nil, err
+		}
+	}
+	return balance.WithSizes(d, o.Empty, measure)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/admin/check"
 	"baton/analysis/balance"
 	"baton/analysis/snapshot"
 	"baton/analysis/verdict"
@@ -29,7 +30,18 @@ type jobReport struct {
 
 func (r jobReport) open() bool { return r.Progress != nil && r.State != job.Ended }
 
-func (a *app) jobCommand() *cobra.Command {
+// jobCommands show and steer the job that a proposal has started.
+type jobCommands struct {
+	term    *terminal
+	environ environment
+	conf    *settingsFlags
+	src     *clusterSource
+	watcher *watcher
+	op      *operator
+	connect check.Connect
+}
+
+func (g *jobCommands) jobCommand(undo *cobra.Command) *cobra.Command {
 	c := &cobra.Command{
 		Use: "job", Short: "Show how far the job is and why it waits; pause, resume, cancel or undo it", Args: cobra.NoArgs,
 		Long: "Shows the job that balance, repair, empty-broker, replication-factor or reassign has started: what is done, which copies run,\n" +
@@ -38,30 +50,30 @@ func (a *app) jobCommand() *cobra.Command {
 			"that are not empty. It continues through a failover of Baton. An interrupt ends only the command, and not the job.\n\n" + exitCodes,
 		Example: "  baton job\n  baton job --watch\n  baton job -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if a.flags.watch {
-				return a.watchJob(cmd.Context())
+			if g.watcher.repeats {
+				return g.watchJob(cmd.Context())
 			}
-			r, err := a.readJob(cmd.Context())
+			r, err := g.readJob(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return a.print(r, func(w io.Writer) { jobTable(w, r, a.color) })
+			return g.term.print(r, func(w io.Writer) { jobTable(w, r, g.term.color) })
 		},
 	}
-	a.clientFlags(c, 30*time.Second)
-	a.watchFlags(c)
+	g.src.clientFlags(c, 30*time.Second)
+	g.watcher.watchFlags(c)
 	c.Flags().Lookup("watch").Usage = "repeat until the job has ended, and print each change"
-	c.AddCommand(a.jobPauseCommand(), a.jobResumeCommand(), a.jobCancelCommand(), a.jobUndoCommand())
+	c.AddCommand(g.jobPauseCommand(), g.jobResumeCommand(), g.jobCancelCommand(), undo)
 	return c
 }
 
-func (a *app) readJob(ctx context.Context) (jobReport, error) {
-	return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (r jobReport, err error) {
+func (g *jobCommands) readJob(ctx context.Context) (jobReport, error) {
+	return ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (r jobReport, err error) {
 		if r.Progress, err = cl.Job(ctx); err == nil {
 			r.Reassignments, err = cl.Reassignments(ctx)
 		}
-		if err == nil && r.open() && len(r.Waits) > 0 && a.flags.output == "table" {
-			if verdict, err := cl.Problems(ctx, !a.flags.watch); err == nil && verdict.Step != nil { // the job is shown without it, too
+		if err == nil && r.open() && len(r.Waits) > 0 && g.term.format == "table" {
+			if verdict, err := cl.Problems(ctx, !g.watcher.repeats); err == nil && verdict.Step != nil { // the job is shown without it, too
 				r.verdict = &verdict
 			}
 		}
@@ -70,15 +82,15 @@ func (a *app) readJob(ctx context.Context) (jobReport, error) {
 }
 
 // watchJob prints the progress until the job has ended. Without a job, it does so until the reassignments of other tools have.
-func (a *app) watchJob(ctx context.Context) error {
-	if a.flags.interval <= 0 {
-		return admin.Usage("--interval %v: expected more than 0", a.flags.interval)
+func (g *jobCommands) watchJob(ctx context.Context) error {
+	if g.watcher.interval <= 0 {
+		return admin.Usage("--interval %v: expected more than 0", g.watcher.interval)
 	}
-	r, err := a.readJob(ctx)
+	r, err := g.readJob(ctx)
 	if err != nil {
 		return err
 	}
-	first, screen := r, &jobScreen{app: a}
+	first, screen := r, &jobScreen{term: g.term}
 	for {
 		if err := screen.show(r); err != nil {
 			return err
@@ -93,23 +105,23 @@ func (a *app) watchJob(ctx context.Context) error {
 		case !first.open() && len(r.Reassignments) == 0:
 			return nil
 		}
-		if r, err = a.nextJobReport(ctx); err != nil {
+		if r, err = g.nextJobReport(ctx); err != nil {
 			return err
 		}
 	}
 }
 
 // nextJobReport waits for --interval, and then asks until it gets an answer.
-func (a *app) nextJobReport(ctx context.Context) (jobReport, error) {
+func (g *jobCommands) nextJobReport(ctx context.Context) (jobReport, error) {
 	reported := ""
-	for since := time.Now(); sleep.For(ctx, a.flags.interval); {
-		r, err := a.readJob(ctx)
-		if err == nil || time.Since(since) > a.flags.interval+watchPatience {
+	for since := time.Now(); sleep.For(ctx, g.watcher.interval); {
+		r, err := g.readJob(ctx)
+		if err == nil || time.Since(since) > g.watcher.interval+watchPatience {
 			return r, err
 		}
 		if err.Error() != reported && ctx.Err() == nil {
 			reported = err.Error()
-			a.warning("trying again: ", printable(reported))
+			g.term.warning("trying again: ", printable(reported))
 		}
 	}
 	return jobReport{}, fmt.Errorf("the job has not ended: %w", ctx.Err())

@@ -32,8 +32,8 @@ type cancelledJob struct {
 	Partitions []remains `json:"partitions,omitempty"` // those whose steps had begun, and were not done
 }
 
-func (a *app) jobCancelCommand() *cobra.Command {
-	return a.jobActionFlags(&cobra.Command{
+func (g *jobCommands) jobCancelCommand() *cobra.Command {
+	return g.jobActionFlags(&cobra.Command{
 		Use: "cancel", Short: "End the running steps, remove the throttles, and end the job", Args: cobra.NoArgs,
 		Long: "Finished steps stay; `baton job undo` proposes the way back. A running step ends with what it has: an unfinished\n" +
 			"copy is deleted, and a complete one stays if its broker answers. The command shows what remains of each partition,\n" +
@@ -44,15 +44,15 @@ func (a *app) jobCancelCommand() *cobra.Command {
 			"throttles and ends the job, and Kafka's controller finishes the running steps at full speed.\n" +
 			onEveryBaton + exitCodes,
 		Example: "  baton job cancel --reason 'wrong broker'\n  baton job cancel --config baton.properties --yes",
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.cancelJob(cmd.Context()) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return g.cancelJob(cmd.Context()) },
 	})
 }
 
-func (a *app) cancelJob(ctx context.Context) error {
-	p, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*job.Progress, error) { return cl.Job(ctx) })
-	if remote, _ := a.isRemote(); err != nil && !remote && a.flags.config != "" {
-		a.progress(fmt.Sprintf("using ZooKeeper directly: %v", err))
-		return a.cancelInZooKeeper(ctx)
+func (g *jobCommands) cancelJob(ctx context.Context) error {
+	p, err := ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (*job.Progress, error) { return cl.Job(ctx) })
+	if remote, _ := g.src.isRemote(); err != nil && !remote && g.conf.file != "" {
+		g.term.progress(fmt.Sprintf("using ZooKeeper directly: %v", err))
+		return g.cancelInZooKeeper(ctx)
 	}
 	switch {
 	case err != nil && admin.KindOf(err) == admin.KindUnreachable:
@@ -65,32 +65,32 @@ func (a *app) cancelJob(ctx context.Context) error {
 	noBaton := len(p.Waits) > 0 && p.Waits[0].Kind == job.WaitNoBaton && p.Waits[0].NeedsOperator
 	var planned []remains
 	if !noBaton && p.State != job.Ended {
-		planned = a.readRemains(ctx, plannedRemains)
+		planned = g.readRemains(ctx, plannedRemains)
 	}
-	if err := a.confirmCancel(p.Head, !noBaton, planned); err != nil {
+	if err := g.confirmCancel(p.Head, !noBaton, planned); err != nil {
 		return err
 	}
-	if len(planned) > 0 && !a.flags.yes { // other steps may have started while the operator was reading
-		planned = a.readRemains(ctx, plannedRemains)
+	if len(planned) > 0 && !g.op.yes { // other steps may have started while the operator was reading
+		planned = g.readRemains(ctx, plannedRemains)
 	}
-	return a.cancelAndWait(ctx, p.ID, planned)
+	return g.cancelAndWait(ctx, p.ID, planned)
 }
 
-func (a *app) cancelAndWait(ctx context.Context, id string, planned []remains) error {
-	changed, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (admin.JobChanged, error) {
-		return cl.ChangeJob(ctx, admin.CancelJob, admin.JobChange{ID: id}, a.request())
+func (g *jobCommands) cancelAndWait(ctx context.Context, id string, planned []remains) error {
+	changed, err := ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (admin.JobChanged, error) {
+		return cl.ChangeJob(ctx, admin.CancelJob, admin.JobChange{ID: id}, g.op.request())
 	})
 	if err == nil && changed.Job.State != job.Ended {
-		changed, err = a.awaitCancelled(ctx, changed.Job)
+		changed, err = g.awaitCancelled(ctx, changed.Job)
 	}
 	if err != nil {
 		return err
 	}
 	out := cancelledJob{JobChanged: changed}
 	if len(planned) > 0 {
-		out.Partitions = a.readRemains(ctx, func(d *snapshot.Document) []remains { return actualRemains(d, planned) })
+		out.Partitions = g.readRemains(ctx, func(d *snapshot.Document) []remains { return actualRemains(d, planned) })
 	}
-	return a.print(out, func(w io.Writer) {
+	return g.term.print(out, func(w io.Writer) {
 		_, _ = fmt.Fprintln(w, out.Done)
 		remainsTable(w, out.Partitions)
 		adviseRepair(w, out.Partitions)
@@ -98,29 +98,29 @@ func (a *app) cancelAndWait(ctx context.Context, id string, planned []remains) e
 }
 
 // confirmCancel shows the plan of `job cancel`, unless that changes nothing.
-func (a *app) confirmCancel(h job.Head, batonLeads bool, planned []remains) error {
+func (g *jobCommands) confirmCancel(h job.Head, batonLeads bool, planned []remains) error {
 	switch {
 	case h.StoresCancellations() && !batonLeads:
 	case h.State == job.Ended && len(h.Leaving) == 0:
 		return nil
 	case h.State == job.Ended:
-		return a.confirm(fmt.Sprintf("Plan: %s has ended. The brokers that it has emptied (%s) get new partitions again.",
+		return g.op.confirm(fmt.Sprintf("Plan: %s has ended. The brokers that it has emptied (%s) get new partitions again.",
 			h.Name(), phrase.IDs(h.Leaving)))
 	case batonLeads:
 		var table strings.Builder
-		if !a.flags.yes { // otherwise the result follows at once
+		if !g.op.yes { // otherwise the result follows at once
 			remainsTable(&table, planned)
 		}
-		return a.confirm(strings.TrimSpace(fmt.Sprintf("Plan: %s ends. Unfinished copies are deleted, and complete ones stay if their "+
+		return g.op.confirm(strings.TrimSpace(fmt.Sprintf("Plan: %s ends. Unfinished copies are deleted, and complete ones stay if their "+
 			"partition needs them. Finished steps stay.%s\n%s", h.Name(), movesGoOn(h), &table)))
 	}
-	return a.confirm(fmt.Sprintf("Plan: %s ends, and its throttles are removed. Finished steps stay.\n"+
+	return g.op.confirm(fmt.Sprintf("Plan: %s ends, and its throttles are removed. Finished steps stay.\n"+
 		"      No Baton is active to take running steps back, so Kafka's controller finishes them at full speed.", h.Name()))
 }
 
 // awaitCancelled returns when the next job can start. It continues through a failover of Baton.
-func (a *app) awaitCancelled(ctx context.Context, h job.Head) (admin.JobChanged, error) {
-	return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (admin.JobChanged, error) {
+func (g *jobCommands) awaitCancelled(ctx context.Context, h job.Head) (admin.JobChanged, error) {
+	return ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (admin.JobChanged, error) {
 		why := "its running steps are still ending"
 		var lost error // of the last request, if it has got no answer
 		for more := true; more; more = sleep.For(ctx, cancelPoll) {
@@ -150,12 +150,12 @@ func (a *app) awaitCancelled(ctx context.Context, h job.Head) (admin.JobChanged,
 }
 
 // readRemains returns what list finds in a new snapshot. Without a snapshot it only warns.
-func (a *app) readRemains(ctx context.Context, list func(*snapshot.Document) []remains) []remains {
+func (g *jobCommands) readRemains(ctx context.Context, list func(*snapshot.Document) []remains) []remains {
 	ctx, cancel := context.WithTimeout(ctx, remainsWait)
 	defer cancel()
-	d, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) { return cl.Snapshot(ctx) })
+	d, err := ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) { return cl.Snapshot(ctx) })
 	if err != nil {
-		a.warning("cannot show what remains of each partition: ", printable(err.Error()))
+		g.term.warning("cannot show what remains of each partition: ", printable(err.Error()))
 		return nil
 	}
 	return list(d)
@@ -169,15 +169,15 @@ type jobCanceller interface {
 }
 
 // cancelInZooKeeper cancels the job without a running Baton on this host.
-func (a *app) cancelInZooKeeper(ctx context.Context) error {
-	cfg, warnings, err := a.load()
+func (g *jobCommands) cancelInZooKeeper(ctx context.Context) error {
+	cfg, warnings, err := g.conf.load()
 	if err != nil {
 		return err
 	}
-	a.warn(warnings)
-	reading, cancel := a.withTimeout(ctx)
+	g.term.warn(warnings)
+	reading, cancel := g.src.withTimeout(ctx)
 	defer cancel()
-	r, err := a.connect(reading, cfg)
+	r, err := g.connect(reading, cfg)
 	if err != nil {
 		return admin.Unreachable("%w", err)
 	}
@@ -194,18 +194,18 @@ func (a *app) cancelInZooKeeper(ctx context.Context) error {
 	if h == nil {
 		return cmp.Or(err, errNoJob)
 	}
-	if err := a.confirmCancel(*h, role.Controller != nil && role.Controller.Baton != nil, nil); err != nil {
+	if err := g.confirmCancel(*h, role.Controller != nil && role.Controller.Baton != nil, nil); err != nil {
 		return err
 	}
-	changed, err := callWithTimeout(ctx, a, func(ctx context.Context) (admin.JobChanged, error) { return a.endJob(ctx, w, h.ID) })
+	changed, err := callWithTimeout(ctx, g.src, func(ctx context.Context) (admin.JobChanged, error) { return g.endJob(ctx, w, h.ID) })
 	if err != nil {
 		return err
 	}
-	return a.printJobChange(changed)
+	return g.printJobChange(changed)
 }
 
-func (a *app) endJob(ctx context.Context, w jobCanceller, id string) (admin.JobChanged, error) {
-	by := job.Change{Who: a.who(), Why: a.flags.reason, Since: time.Now().UnixMilli()}
+func (g *jobCommands) endJob(ctx context.Context, w jobCanceller, id string) (admin.JobChanged, error) {
+	by := job.Change{Who: g.environ.who(), Why: g.op.reason, Since: time.Now().UnixMilli()}
 	h, err := w.ChangeJob(ctx, func(h *job.Head) error { return admin.CancelJob.Apply(h, admin.JobChange{ID: id}, by) })
 	if err != nil || !h.NeedsController() {
 		return admin.JobChanged{Job: h, Done: admin.JobHasEnded}, err

@@ -152,26 +152,26 @@ func reassignmentProgress(r snapshot.Reassignment) string {
 
 // jobScreen prints the changes that `job --watch` sees. A terminal gets the whole table again. A log gets lines, and only news.
 type jobScreen struct {
-	*app
+	term *terminal
 	last string          // the last table or document
 	told map[string]bool // the keys of the last report's lines
 }
 
 func (s *jobScreen) show(r jobReport) error {
 	var out strings.Builder
-	if s.flags.output == "table" && !s.color {
-		s.news(s.textWriter(&out), r)
-		_, err := io.WriteString(s.out, out.String())
+	if s.term.format == "table" && !s.term.color {
+		s.news(s.term.textWriter(&out), r)
+		_, err := io.WriteString(s.term.out, out.String())
 		return err
 	}
-	if err := s.printTo(&out, r, func(w io.Writer) { jobTable(w, r, true) }); err != nil || out.String() == s.last {
+	if err := s.term.printTo(&out, r, func(w io.Writer) { jobTable(w, r, true) }); err != nil || out.String() == s.last {
 		return err
 	}
 	text := out.String()
-	if s.last = text; s.flags.output == "table" {
+	if s.last = text; s.term.format == "table" {
 		text = clearScreen + text
 	}
-	_, err := io.WriteString(s.out, text)
+	_, err := io.WriteString(s.term.out, text)
 	return err
 }
 

@@ -24,7 +24,7 @@ type finished struct {
 	Migration  *zkstore.Migration `json:"migration,omitempty"` // what /migration had
 }
 
-func (a *app) finishRollbackCommand() *cobra.Command {
+func (g *roleCommands) finishRollbackCommand() *cobra.Command {
 	var offline []int32
 	c := &cobra.Command{
 		Use: "finish-rollback", Short: "Clean up in ZooKeeper after a migration to KRaft was rolled back", Args: cobra.NoArgs,
@@ -39,32 +39,32 @@ func (a *app) finishRollbackCommand() *cobra.Command {
 		Example: "  baton finish-rollback --zookeeper zk1:2181/kafka\n" +
 			"  baton finish-rollback --config baton.properties --offline 4 --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if a.flags.timeout <= check.StillFor {
-				return admin.Usage("--timeout %v: expected more than %v, because /migration is watched for this time", a.flags.timeout, check.StillFor)
+			if g.src.timeout <= check.StillFor {
+				return admin.Usage("--timeout %v: expected more than %v, because /migration is watched for this time", g.src.timeout, check.StillFor)
 			}
-			ctx, cancel := a.withTimeout(cmd.Context())
+			ctx, cancel := g.src.withTimeout(cmd.Context())
 			defer cancel()
-			z, err := a.cluster.ZooKeeper(ctx)
+			z, err := g.src.cluster.ZooKeeper(ctx)
 			if err != nil {
 				return err
 			}
-			out, err := a.finishRollback(ctx, z, offline)
+			out, err := g.finishRollback(ctx, z, offline)
 			if err != nil {
 				return err
 			}
-			return a.print(out, func(w io.Writer) { _, _ = fmt.Fprintln(w, out.Done) })
+			return g.term.print(out, func(w io.Writer) { _, _ = fmt.Fprintln(w, out.Done) })
 		},
 	}
 	c.Flags().Int32SliceVar(&offline, "offline", nil, "`ids` of brokers that are offline, and were not left in KRaft mode")
-	a.zooKeeperFlags(c)
-	a.outputFlag(c)
-	a.timeoutFlag(c, 2*time.Minute)
-	c.Flags().BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation")
+	g.src.zooKeeperFlags(c)
+	g.term.outputFlag(c)
+	g.src.timeoutFlag(c, 2*time.Minute)
+	g.op.yesFlag(c)
 	return c
 }
 
-func (a *app) finishRollback(ctx context.Context, z address.Session, offline []int32) (out finished, err error) {
-	a.progress(fmt.Sprintf("watching /migration for %v, to see whether a KRaft controller is running", check.StillFor))
+func (g *roleCommands) finishRollback(ctx context.Context, z address.Session, offline []int32) (out finished, err error) {
+	g.term.progress(fmt.Sprintf("watching /migration for %v, to see whether a KRaft controller is running", check.StillFor))
 	plan, err := check.PlanRollback(ctx, z.Reader, offline, check.StillFor)
 	if err != nil {
 		return out, err
@@ -72,7 +72,7 @@ func (a *app) finishRollback(ctx context.Context, z address.Session, offline []i
 	if plan.Done {
 		return finished{Done: "Nothing to do: no migration to KRaft has left anything in ZooKeeper."}, nil
 	}
-	if err := a.confirm(plan.String()); err != nil {
+	if err := g.op.confirm(plan.String()); err != nil {
 		return out, err
 	}
 	switch err := z.Store.FinishRollback(ctx, plan.Rollback); {
@@ -81,7 +81,7 @@ func (a *app) finishRollback(ctx context.Context, z address.Session, offline []i
 	case err != nil:
 		return out, err
 	}
-	a.progress("waiting until a controller is active")
+	g.term.progress("waiting until a controller is active")
 	out = finished{Epoch: plan.NewEpoch(), Migration: plan.Migration}
 	const next = "Restart the brokers without zookeeper.metadata.migration.enable, one by one."
 	for {

@@ -21,7 +21,7 @@ import (
 // How many partitions `load` lists without --partitions, and at most.
 const fewPartitions, mostPartitions = 5, 1000
 
-func (a *app) loadCommand() *cobra.Command {
+func (g *inspectCommands) loadCommand() *cobra.Command {
 	var file string
 	var partitions bool
 	var limit int
@@ -40,32 +40,32 @@ func (a *app) loadCommand() *cobra.Command {
 			case !given && partitions:
 				limit = tableRows
 			}
-			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
+			return g.watcher.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
 				if cmd.Flags().Changed("broker") {
-					return a.printDirectories(ctx, w, file, broker, limit)
+					return g.printDirectories(ctx, w, file, broker, limit)
 				}
-				r, err := a.readLoad(ctx, file, limit)
+				r, err := g.readLoad(ctx, file, limit)
 				if err != nil {
 					return err
 				}
-				return a.printTo(w, r, func(w io.Writer) { loadReport(w, &r, partitions) })
+				return g.term.printTo(w, r, func(w io.Writer) { loadReport(w, &r, partitions) })
 			})
 		},
 	}
 	c.Flags().BoolVar(&partitions, "partitions", false, "list the 50 busiest partitions, with their replicas")
 	c.Flags().IntVar(&limit, "limit", fewPartitions, "list this `number` of partitions, at most 1000")
 	c.Flags().Int32Var(&broker, "broker", 0, "list the largest partitions in each log directory of the broker with this `id`")
-	a.snapshotFlag(c, &file)
-	a.clientFlags(c, snapshotTimeout)
-	a.watchFlags(c)
+	g.reader.snapshotFlag(c, &file)
+	g.src.clientFlags(c, snapshotTimeout)
+	g.watcher.watchFlags(c)
 	return c
 }
 
-func (a *app) readLoad(ctx context.Context, file string, limit int) (usage.Report, error) {
-	if a.asksBaton(file) {
-		return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (usage.Report, error) { return cl.Load(ctx, limit) })
+func (g *inspectCommands) readLoad(ctx context.Context, file string, limit int) (usage.Report, error) {
+	if g.src.asksBaton(file) {
+		return ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (usage.Report, error) { return cl.Load(ctx, limit) })
 	}
-	d, err := a.readSnapshot(ctx, file)
+	d, err := g.reader.readSnapshot(ctx, file)
 	if err != nil {
 		return usage.Report{}, err
 	}

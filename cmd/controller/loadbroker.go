@@ -13,8 +13,8 @@ import (
 )
 
 // printDirectories prints the largest replicas in each log directory of a broker.
-func (a *app) printDirectories(ctx context.Context, w io.Writer, file string, broker int32, limit int) error {
-	d, err := a.readSizes(ctx, file, balance.Options{})
+func (g *inspectCommands) printDirectories(ctx context.Context, w io.Writer, file string, broker int32, limit int) error {
+	d, err := g.reader.readSizes(ctx, file, balance.Options{})
 	if err != nil {
 		return err
 	}
@@ -25,7 +25,7 @@ func (a *app) printDirectories(ctx context.Context, w io.Writer, file string, br
 	if err != nil {
 		return admin.Refused("%s", printable(err.Error()))
 	}
-	return a.printTo(w, dirs, func(w io.Writer) {
+	return g.term.printTo(w, dirs, func(w io.Writer) {
 		for i, dir := range dirs {
 			if i > 0 {
 				_, _ = fmt.Fprintln(w)

@@ -4,7 +4,9 @@
 
 // Command controller runs a Baton, or inspects and controls a running one.
 //
-// Each command has its own file, and app.go lists them. sockets.go finds the Baton that a command asks, and meant.go verifies its cluster.
+// Each command has its own file, and commandlist.go lists them. Related commands are methods of one type, which gets only the parts that it
+// needs. app.go makes these parts, such as the terminal, the source of the cluster, and the operator's consent. sockets.go finds the Baton
+// that a command asks, and meant.go verifies its cluster.
 // Below internal, address reads a cluster without a Baton, clusters reads the file of named clusters, and rolling restarts brokers in turn.
 package main
 
@@ -12,8 +14,6 @@ import (
 	"context"
 	"os"
 	"os/signal"
-	"slices"
-	"strings"
 	"syscall"
 
 	"golang.org/x/term"
@@ -26,7 +26,7 @@ func main() {
 		name: calledAs(os.Args[0]), packaged: packaged,
 		newNode: newRealNode, connect: realConnect, elector: newSaramaElector,
 	}
-	if a.stateRoot() == "" { // a service or a container without a home directory
+	if a.environ.stateRoot() == "" { // a service or a container without a home directory
 		a.environ = append(a.environ, "XDG_STATE_HOME=/var/lib")
 	}
 	signals := make(chan os.Signal, 4)
@@ -38,13 +38,3 @@ func main() {
 }
 
 func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
-
-// lookup is os.LookupEnv for a.environ.
-func (a *app) lookup(name string) (string, bool) {
-	for _, kv := range slices.Backward(a.environ) {
-		if value, ok := strings.CutPrefix(kv, name+"="); ok {
-			return value, true
-		}
-	}
-	return "", false
-}

@@ -26,86 +26,81 @@ type meantZooKeeper struct {
 }
 
 // meantCluster follows the order of sources.go: the command line takes precedence over variables and the files of this host.
-func (a *app) meantCluster() (m meantCluster, _ error) {
-	f, source := a.flags, "the settings"
+func (s *clusterSource) meantCluster() (m meantCluster, _ error) {
+	file, set, source := s.conf.file, s.conf.set, "the settings"
 	zooKeeper, bootstrap, zooKeeperSource := "", "", "$"+variable(zooKeeperFlag)
-	if !a.variables[bootstrapFlag] {
-		bootstrap = f.bootstrap
+	if !s.vars.has(bootstrapFlag) {
+		bootstrap = s.bootstrap
 	}
 	switch {
-	case a.entry != nil:
-		source = "cluster " + printable(a.entry.Name)
-		zooKeeper, bootstrap, zooKeeperSource = a.entry.Flags[zooKeeperFlag], a.entry.Flags[bootstrapFlag], source
-	case a.demo != nil:
+	case s.entry != nil:
+		source = "cluster " + printable(s.entry.Name)
+		zooKeeper, bootstrap, zooKeeperSource = s.entry.Flags[zooKeeperFlag], s.entry.Flags[bootstrapFlag], source
+	case s.local.demo != nil:
 		return m, nil
-	case f.socket != "" && !a.variables["socket"], f.address != "" && !a.variables["address"]:
-		if f.set = a.givenSettings(); a.variables["config"] {
-			f.config = ""
+	case s.socket != "" && !s.vars.has("socket"), s.remote.address != "" && !s.vars.has("address"):
+		if set = s.conf.givenSettings(); s.vars.has("config") {
+			file = ""
 		}
-	case f.socket+f.address != "":
-		if a.usesPackagedFile() {
-			f.config = ""
+	case s.socket+s.remote.address != "":
+		if s.conf.usesPackagedFile() {
+			file = ""
 		}
-	case bootstrap == "" && (f.config == "" || a.variables["config"]) && !slices.ContainsFunc(a.givenSettings(), namesZooKeeper):
-		zooKeeper, _ = a.lookup(variable(zooKeeperFlag))
-		bootstrap, _ = a.lookup(variable(bootstrapFlag))
+	case bootstrap == "" && (file == "" || s.vars.has("config")) && !slices.ContainsFunc(s.conf.givenSettings(), namesZooKeeper):
+		zooKeeper, _ = s.environ.lookup(variable(zooKeeperFlag))
+		bootstrap, _ = s.environ.lookup(variable(bootstrapFlag))
 	}
-	switch c, _, err := config.LoadWithoutNode(f.config, f.set, a.environ); {
+	switch c, _, err := config.LoadWithoutNode(file, set, s.environ); {
 	case err == nil && c.Given("zookeeper.connect"):
 		m.zooKeepers = append(m.zooKeepers, meantZooKeeper{c, source})
-	case err != nil && f.config != a.packaged.config && !isClientFile(f.config, f.set): // only the service may be able to load the packages'
+	case err != nil && file != s.packaged.config && !isClientFile(file, set): // only the service may be able to load the packages'
 		return m, err
 	}
-	if c, _, err := config.LoadWithoutNode("", []string{"zookeeper.connect=" + zooKeeper}, a.environ); err == nil {
+	if c, _, err := config.LoadWithoutNode("", []string{"zookeeper.connect=" + zooKeeper}, s.environ); err == nil {
 		m.zooKeepers = append(m.zooKeepers, meantZooKeeper{c, zooKeeperSource})
 	}
-	if a.entry == nil || len(m.zooKeepers) == 0 {
+	if s.entry == nil || len(m.zooKeepers) == 0 {
 		m.bootstrap, _ = bootstrapServers(bootstrap) // a command that uses them reports invalid ones
 	}
 	return m, nil
 }
 
-// usesPackagedFile reports whether the command has the packages' file only because that exists.
-func (a *app) usesPackagedFile() bool {
-	return a.variables["config"] && a.flags.config == a.packaged.config
-}
-
 // refuseOtherCluster returns an error unless a Baton belongs to the cluster.
-func (a *app) refuseOtherCluster(ctx context.Context, m meantCluster, baton *admin.Client, id admin.Identity) error {
-	if id == a.verified {
+func (s *clusterSource) refuseOtherCluster(ctx context.Context, m meantCluster, baton *admin.Client, id admin.Identity) error {
+	if id == s.verified {
 		return nil
 	}
 	for _, z := range m.zooKeepers {
-		if why := a.whyOtherZooKeeper(ctx, z, id); why != "" {
+		if why := s.whyOtherZooKeeper(ctx, z, id); why != "" {
 			return admin.Refused("the Baton at %s belongs to another cluster: %s", baton, why)
 		}
 	}
 	if len(m.bootstrap) > 0 {
-		switch theirs := a.clusterOfBrokers(ctx, m.bootstrap); {
+		switch theirs := s.clusterOfBrokers(ctx, m.bootstrap); {
 		case theirs == "" || id.ClusterID == "": // that proves nothing, and an operator needs the Baton most while the brokers are offline
-			a.warning("", fmt.Sprintf("cannot tell whether the Baton at %s belongs to the brokers at %s", baton, m.bootstrap[0]))
+			s.term.warning("", fmt.Sprintf("cannot tell whether the Baton at %s belongs to the brokers at %s", baton, m.bootstrap[0]))
 		case theirs != id.ClusterID:
 			return admin.Refused("the Baton at %s belongs to another cluster: it has the cluster id %s, and the brokers at %s have %s",
 				baton, printable(id.ClusterID), m.bootstrap[0], printable(theirs))
 		}
 	}
-	a.verified = id
+	s.verified = id
 	return nil
 }
 
 // whyOtherZooKeeper returns "" if a Baton uses a ZooKeeper. An equal address proves that only on this host, because localhost and short
 // names mean other servers elsewhere. A host that only reaches the admin.listener must not wait long for ZooKeeper, though.
-func (a *app) whyOtherZooKeeper(ctx context.Context, z meantZooKeeper, id admin.Identity) string {
+func (s *clusterSource) whyOtherZooKeeper(ctx context.Context, z meantZooKeeper, id admin.Identity) string {
 	connect, wait := z.settings.Value("zookeeper.connect"), briefWait
 	same := config.SameZooKeeper(connect, id.ZooKeeper)
-	if remote, _ := a.isRemote(); same && !remote {
+	if remote, _ := s.isRemote(); same && !remote {
 		return ""
 	} else if same {
 		wait = time.Second
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	switch member, known := a.isMember(ctx, z.settings, id); {
+	switch member, known := s.isMember(ctx, z.settings, id); {
 	case member, same && !known:
 		return ""
 	case id.ZooKeeper != "" && !same:
@@ -113,17 +108,17 @@ func (a *app) whyOtherZooKeeper(ctx context.Context, z meantZooKeeper, id admin.
 	case known:
 		return fmt.Sprintf("it is not registered in ZooKeeper %s of %s", connect, z.source)
 	}
-	a.warning("", "cannot tell whether this Baton of an earlier release uses ZooKeeper "+connect)
+	s.term.warning("", "cannot tell whether this Baton of an earlier release uses ZooKeeper "+connect)
 	return ""
 }
 
 // isMember reports whether a Baton's session is registered in a ZooKeeper. The cluster id would not prove that, because a restored copy of
 // a cluster has the same one. known is false if the Baton has no session, or if ZooKeeper does not show the registrations.
-func (a *app) isMember(ctx context.Context, c *config.Config, id admin.Identity) (member, known bool) {
-	if id.SessionID == "" || a.connect == nil {
+func (s *clusterSource) isMember(ctx context.Context, c *config.Config, id admin.Identity) (member, known bool) {
+	if id.SessionID == "" || s.connect == nil {
 		return false, false
 	}
-	r, err := a.connect(ctx, c)
+	r, err := s.connect(ctx, c)
 	if err != nil {
 		return false, false
 	}
@@ -135,8 +130,8 @@ func (a *app) isMember(ctx context.Context, c *config.Config, id admin.Identity)
 }
 
 // clusterOfBrokers returns their cluster id, "" if none of them answers in time.
-func (a *app) clusterOfBrokers(ctx context.Context, addrs []string) string {
-	client, err := a.brokerClient()
+func (s *clusterSource) clusterOfBrokers(ctx context.Context, addrs []string) string {
+	client, err := s.brokerClient()
 	if err != nil {
 		return ""
 	}

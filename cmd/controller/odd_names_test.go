@@ -11,14 +11,13 @@ import (
 func TestOddNamesDoNotReachTheTerminal(t *testing.T) {
 	for _, color := range []bool{false, true} {
 		var out bytes.Buffer
-		a := &app{out: &out, errs: &out, color: color}
-		a.flags.output = "table"
-		a.print(nil, func(w io.Writer) {
+		term := &terminal{out: &out, errs: &out, color: color, format: "table"}
+		term.print(nil, func(w io.Writer) {
 			columns(w, func(line func(...any)) { line("a\x1b[31m\t\n", []string{"b\r"}) })
-			fmt.Fprintln(w, a.paint(red, "NO"), "c\x1b[2J\r")
+			fmt.Fprintln(w, term.paint(red, "NO"), "c\x1b[2J\r")
 		})
-		a.stderrf("%v", errors.New("d\x1b]0;\a"))
-		if want := "a�[31m��  [b�]\n" + a.paint(red, "NO") + " c�[2J�\nd�]0;�\n"; out.String() != want {
+		term.stderrf("%v", errors.New("d\x1b]0;\a"))
+		if want := "a�[31m��  [b�]\n" + term.paint(red, "NO") + " c�[2J�\nd�]0;�\n"; out.String() != want {
 			t.Errorf("got %q, want %q", out.String(), want)
 		}
 	}

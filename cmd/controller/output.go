@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
@@ -12,27 +13,44 @@ import (
 	"text/tabwriter"
 	"unicode/utf8"
 
+	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/term"
 
+	"baton/admin"
+	"baton/analysis/snapshot"
+	"baton/config"
 	"baton/internal/phrase"
 )
 
 var outputs = []string{"table", "json", "yaml"}
 
-// print writes v in the format of --output; table writes the table format.
-func (a *app) print(v any, table func(io.Writer)) error { return a.printTo(a.out, v, table) }
+// terminal owns the standard streams: it prints results in the format of --output, writes messages, and asks questions.
+type terminal struct {
+	environ environment
 
-func (a *app) printTo(w io.Writer, v any, table func(io.Writer)) error {
-	if a.flags.output == "table" {
-		table(a.textWriter(w))
+	in        io.Reader
+	out, errs io.Writer
+	name      string // by which the program was called
+	tty       bool   // standard input is a terminal, so the command can ask for confirmation
+	color     bool
+	completes bool   // see completeFlag
+	format    string // --output
+}
+
+// print writes v in the format of --output; table writes the table format.
+func (t *terminal) print(v any, table func(io.Writer)) error { return t.printTo(t.out, v, table) }
+
+func (t *terminal) printTo(w io.Writer, v any, table func(io.Writer)) error {
+	if t.format == "table" {
+		table(t.textWriter(w))
 		return nil
 	}
 	text, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
-	if text = escapeControls(text); a.flags.output == "yaml" {
+	if text = escapeControls(text); t.format == "yaml" {
 		if text, err = toYAML(text); err != nil {
 			return fmt.Errorf("output: %w", err)
 		}
@@ -80,8 +98,8 @@ func blockStyle(n *yaml.Node) {
 }
 
 // width returns the number of columns of the terminal, 0 if the output is not a terminal.
-func (a *app) width() int {
-	f, ok := a.out.(*os.File)
+func (t *terminal) width() int {
+	f, ok := t.out.(*os.File)
 	if !ok || !isTerminal(f) {
 		return 0
 	}
@@ -126,9 +144,9 @@ func firstOf(texts []string) []string {
 }
 
 // warning writes a warning to standard error, unless its text is empty.
-func (a *app) warning(prefix, text string) {
+func (t *terminal) warning(prefix, text string) {
 	if text != "" {
-		a.stderrf("%s: %s%s", a.paint(yellow, "warning"), prefix, text)
+		t.stderrf("%s: %s%s", t.paint(yellow, "warning"), prefix, text)
 	}
 }
 
@@ -139,14 +157,14 @@ const (
 	yellow = "33"
 )
 
-func (a *app) paints() bool {
-	off, _ := a.lookup("NO_COLOR")
-	term, _ := a.lookup("TERM")
-	return a.color && off == "" && term != "dumb"
+func (t *terminal) paints() bool {
+	off, _ := t.environ.lookup("NO_COLOR")
+	term, _ := t.environ.lookup("TERM")
+	return t.color && off == "" && term != "dumb"
 }
 
-func (a *app) paint(color, text string) string {
-	if !a.paints() {
+func (t *terminal) paint(color, text string) string {
+	if !t.paints() {
 		return text
 	}
 	return "\x1b[" + color + "m" + text + "\x1b[0m"
@@ -180,14 +198,14 @@ func printable(text string) string { return phrase.Printable(text) }
 var layout = regexp.MustCompile("[\n\t]|\x1b\\[(0|" + red + "|" + green + "|" + yellow + ")m")
 
 // text prepares results, messages and questions for a terminal. All of them pass through it, so no command can forget to clean a name.
-func (a *app) text(raw string) string {
+func (t *terminal) text(raw string) string {
 	if !strings.ContainsAny(raw, "\n\t\x1b") { // as in each cell of a table
 		return printable(raw)
 	}
 	var out strings.Builder
 	done := 0
 	for _, at := range layout.FindAllStringIndex(raw, -1) {
-		if raw[at[0]] != '\x1b' || a.paints() {
+		if raw[at[0]] != '\x1b' || t.paints() {
 			out.WriteString(printable(raw[done:at[0]]) + raw[at[0]:at[1]])
 			done = at[1]
 		}
@@ -196,7 +214,7 @@ func (a *app) text(raw string) string {
 }
 
 // textWriter prepares all that is written to w for a terminal. Each write has whole words.
-func (a *app) textWriter(w io.Writer) io.Writer { return &filterWriter{a.text, w} }
+func (t *terminal) textWriter(w io.Writer) io.Writer { return &filterWriter{t.text, w} }
 
 type filterWriter struct {
 	filter func(string) string
@@ -208,4 +226,83 @@ func (r *filterWriter) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return len(p), nil
+}
+
+// stderrf writes a message to standard error. Results go to t.out.
+func (t *terminal) stderrf(format string, args ...any) {
+	t.showWhole(phrase.Abridge(fmt.Sprintf(format, args...)))
+}
+
+// showWhole writes a text to standard error that the operator has to see in full, such as a plan.
+func (t *terminal) showWhole(text string) { _, _ = fmt.Fprintln(t.errs, t.text(text)) }
+
+func (t *terminal) outputFlag(c *cobra.Command) {
+	c.Flags().StringVarP(&t.format, "output", "o", "table", "output `format`: table, json or yaml")
+	t.completeFlag(c, "output", func(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+		return outputsOf(c), cobra.ShellCompDirectiveNoFileComp
+	})
+}
+
+// completeFlag registers the completion of a flag. Cobra keeps it for ever, so a simulation would keep each command that it has run.
+func (t *terminal) completeFlag(c *cobra.Command, name string, complete cobra.CompletionFunc) {
+	if t.completes {
+		_ = c.RegisterFlagCompletionFunc(name, complete) // the flag exists
+	}
+}
+
+func (t *terminal) progress(text string) { t.stderrf("  %s", text) }
+
+// askYes asks a question on the terminal, and returns an error unless the answer is yes.
+func (t *terminal) askYes(question string) error {
+	_, _ = fmt.Fprint(t.errs, t.text(question)+" [y/N] ")
+	answer, err := bufio.NewReader(io.LimitReader(t.in, 1<<10)).ReadString('\n')
+	if err != nil && err != io.EOF {
+		return fmt.Errorf("cannot read the answer: %w", err)
+	}
+	switch strings.ToLower(strings.TrimSpace(answer)) {
+	case "y", "yes":
+		return nil
+	}
+	return admin.Refused("nothing was changed: not confirmed")
+}
+
+// lookProgress returns a function that shows on a terminal what the first look waits for, in one line that it clears at the end.
+func (t *terminal) lookProgress() func(string) {
+	shows := t.tty
+	if f, ok := t.errs.(*os.File); ok {
+		shows = isTerminal(f)
+	}
+	term, _ := t.environ.lookup("TERM")
+	return func(text string) {
+		switch {
+		case !shows:
+		case term != "dumb":
+			_, _ = fmt.Fprint(t.errs, "\r\x1b[K"+printable(text))
+		case text != "":
+			t.progress(text)
+		}
+		shows = shows && text != ""
+	}
+}
+
+func (t *terminal) warnings(texts []string) {
+	for _, text := range texts {
+		t.warning("", text)
+	}
+}
+
+func (t *terminal) warn(warnings []config.Warning) {
+	for _, w := range warnings {
+		word := t.paint(yellow, string(w.Severity))
+		if w.Severity == config.SeverityError {
+			word = t.paint(red, string(w.Severity))
+		}
+		t.stderrf("%s: %s", word, w.Text)
+	}
+}
+
+func (t *terminal) warnOfMissing(all []snapshot.Missing) {
+	for _, m := range all {
+		t.warning("", m.Text())
+	}
 }

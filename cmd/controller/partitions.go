@@ -16,7 +16,7 @@ import (
 	"baton/internal/phrase"
 )
 
-func (a *app) partitionsCommand() *cobra.Command {
+func (g *inspectCommands) partitionsCommand() *cobra.Command {
 	var file string
 	var all bool
 	var f snapshot.PartitionFilter
@@ -40,17 +40,17 @@ func (a *app) partitionsCommand() *cobra.Command {
 				return admin.Usage("--limit %d: expected a number, 0 for all partitions", f.Limit)
 			}
 			// Scripts set these variables for other commands. Here they would hide partitions that need attention.
-			if a.variables["topic"] {
+			if g.vars.has("topic") {
 				f.Topics = nil
 			}
-			if a.variables["broker"] {
+			if g.vars.has("broker") {
 				f.Brokers = nil
 			}
-			if cmd.Flags().Changed("topic") && !a.variables["topic"] && len(f.Topics) == 0 { // probably an unset variable of a script
+			if cmd.Flags().Changed("topic") && !g.vars.has("topic") && len(f.Topics) == 0 { // probably an unset variable of a script
 				return admin.Usage("--topic is empty: expected topics, comma-separated")
 			}
-			a.ignoreVariables(cmd, "all")
-			if !cmd.Flags().Changed("limit") && a.flags.output == "table" && !all {
+			g.vars.ignore(cmd, "all")
+			if !cmd.Flags().Changed("limit") && g.term.format == "table" && !all {
 				f.Limit = tableRows
 			}
 			for _, s := range snapshot.AllPartitionStates {
@@ -59,8 +59,8 @@ func (a *app) partitionsCommand() *cobra.Command {
 				}
 			}
 			f.Healthy = all && f.States == nil
-			a.noteVerdict(cmd.Context(), file)
-			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error { return a.printPartitions(ctx, w, file, f) })
+			g.noteVerdict(cmd.Context(), file)
+			return g.watcher.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error { return g.printPartitions(ctx, w, file, f) })
 		},
 	}
 	for s, text := range map[snapshot.PartitionState]string{
@@ -77,34 +77,34 @@ func (a *app) partitionsCommand() *cobra.Command {
 	c.Flags().Int32SliceVar(&f.Brokers, "broker", nil,
 		"only partitions with a replica on one of these `brokers`, comma-separated [$BATON_BROKER is ignored]")
 	c.Flags().IntVar(&f.Limit, "limit", 0, "list at most this `number` of partitions; 0: all. Default for tables: 50")
-	a.snapshotFlag(c, &file)
-	a.clientFlags(c, snapshotTimeout)
-	a.watchFlags(c)
+	g.reader.snapshotFlag(c, &file)
+	g.src.clientFlags(c, snapshotTimeout)
+	g.watcher.watchFlags(c)
 	return c
 }
 
 // printPartitions prints what a filter selects. A filter without states stands for all of them.
-func (a *app) printPartitions(ctx context.Context, w io.Writer, file string, f snapshot.PartitionFilter) (err error) {
+func (g *inspectCommands) printPartitions(ctx context.Context, w io.Writer, file string, f snapshot.PartitionFilter) (err error) {
 	var l *snapshot.PartitionList
 	switch {
-	case !a.asksBaton(file) || !everyBatonLists(f):
-		l, err = a.filterPartitions(ctx, file, f)
-	case a.flags.output == "json":
-		cl, err := a.client()
+	case !g.src.asksBaton(file) || !everyBatonLists(f):
+		l, err = g.filterPartitions(ctx, file, f)
+	case g.term.format == "json":
+		cl, err := g.src.client()
 		if err != nil {
 			return err
 		}
 		return cl.CopyPartitions(ctx, w, f.States, f.Limit)
 	default:
-		l, err = a.askPartitions(ctx, f.States, f.Limit)
+		l, err = g.askPartitions(ctx, f.States, f.Limit)
 	}
 	if err != nil {
 		return err
 	}
-	if a.flags.output == "json" {
+	if g.term.format == "json" {
 		return l.Encode(w)
 	}
-	return a.printTo(w, l, func(w io.Writer) { partitionsTable(w, l, f) })
+	return g.term.printTo(w, l, func(w io.Writer) { partitionsTable(w, l, f) })
 }
 
 // everyBatonLists reports whether a Baton of any release can make the list itself, which is faster than a snapshot.
@@ -113,12 +113,12 @@ func everyBatonLists(f snapshot.PartitionFilter) bool {
 }
 
 // filterPartitions makes the list from a snapshot. A mistyped name is an error, because an empty list would say that all is well.
-func (a *app) filterPartitions(ctx context.Context, file string, f snapshot.PartitionFilter) (*snapshot.PartitionList, error) {
+func (g *inspectCommands) filterPartitions(ctx context.Context, file string, f snapshot.PartitionFilter) (*snapshot.PartitionList, error) {
 	only := f.Topics
 	if len(f.Brokers) > 0 { // a snapshot of some topics lacks the offline brokers of the others
 		only = nil
 	}
-	d, err := a.readSnapshot(ctx, file, only...)
+	d, err := g.reader.readSnapshot(ctx, file, only...)
 	if err != nil {
 		return nil, err
 	}
@@ -138,16 +138,16 @@ func (a *app) filterPartitions(ctx context.Context, file string, f snapshot.Part
 	return d.FilterPartitions(f), nil
 }
 
-func (a *app) askPartitions(ctx context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
-	l, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.PartitionList, error) {
+func (g *inspectCommands) askPartitions(ctx context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
+	l, err := ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (*snapshot.PartitionList, error) {
 		return cl.Partitions(ctx, states, limit)
 	})
 	if err != nil {
 		return nil, err
 	}
-	a.warning("", l.Doubt)
-	a.warning("cannot read the topics' min.insync.replicas, so the default applies to all: ", l.Unread)
-	a.warnOfMissing(l.Missing)
+	g.term.warning("", l.Doubt)
+	g.term.warning("cannot read the topics' min.insync.replicas, so the default applies to all: ", l.Unread)
+	g.term.warnOfMissing(l.Missing)
 	return l, nil
 }
 

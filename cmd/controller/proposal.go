@@ -16,7 +16,6 @@ import (
 	"baton/admin"
 	"baton/analysis/balance"
 	"baton/analysis/snapshot"
-	"baton/analysis/usage"
 	"baton/cluster/job"
 	"baton/internal/phrase"
 	"baton/internal/units"
@@ -43,14 +42,22 @@ type proposalFlags struct {
 	acceptWriteStop                    bool
 }
 
+// proposalCommands compute moves of replicas, and offer them as a job.
+type proposalCommands struct {
+	term   *terminal
+	src    *clusterSource
+	reader *clusterReader
+	op     *operator
+}
+
 // proposalFlags adds the flags of a command that moves replicas, and may stop writes for that.
-func (a *app) proposalFlags(c *cobra.Command, f *proposalFlags) {
-	a.harmlessProposalFlags(c, f)
+func (g *proposalCommands) proposalFlags(c *cobra.Command, f *proposalFlags) {
+	g.harmlessProposalFlags(c, f)
 	c.Flags().BoolVar(&f.acceptWriteStop, "accept-write-stop", false,
 		"also copy partitions with fewer replicas than min.insync.replicas, which reject acks=all meanwhile")
 }
 
-func (a *app) harmlessProposalFlags(c *cobra.Command, f *proposalFlags) {
+func (g *proposalCommands) harmlessProposalFlags(c *cobra.Command, f *proposalFlags) {
 	c.Flags().StringVar(&f.rate, "rate", strings.ReplaceAll(units.Rate(balance.DefaultRate), " ", ""),
 		"`rate` at which each broker receives copies")
 	c.Flags().StringSliceVar(&f.exclude, "exclude-topics", nil, "do not change these `topics`, separated by commas; * stands for any text")
@@ -58,9 +65,9 @@ func (a *app) harmlessProposalFlags(c *cobra.Command, f *proposalFlags) {
 		"accept that partitions get less even over their racks, and ignore racks if only some brokers have one")
 	c.Flags().BoolVar(&f.keepThrottles, "keep-throttles", false, "set no throttles: yours have to apply to each copy of 10 MB or more")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "list all steps, and change nothing")
-	a.snapshotFlag(c, &f.file)
-	a.clientFlags(c, snapshotTimeout)
-	a.changeFlags(c)
+	g.reader.snapshotFlag(c, &f.file)
+	g.src.clientFlags(c, snapshotTimeout)
+	g.op.changeFlags(c)
 	c.Annotations = map[string]string{moreOutputs: kafkaOutput}
 	c.Flags().Lookup("output").Usage = "output `format`: table, json, yaml, or kafka for the input of kafka-reassign-partitions"
 }
@@ -74,20 +81,20 @@ func outputsOf(c *cobra.Command) []string {
 type proposer func(*snapshot.Document, balance.Options) (*balance.Proposal, error)
 
 // propose computes the proposal for some options, and offers it. Without a terminal and --yes, it only prints it.
-func (a *app) propose(cmd *cobra.Command, f *proposalFlags, o balance.Options) error {
-	return a.offer(cmd, f, o, balance.Propose, false)
+func (g *proposalCommands) propose(cmd *cobra.Command, f *proposalFlags, o balance.Options) error {
+	return g.offer(cmd, f, o, balance.Propose, false)
 }
 
 // offer computes a proposal, prints it, and starts it as a job if the operator agrees. needsAnswer: it is an error if it cannot ask.
-func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, compute proposer, needsAnswer bool) (err error) {
+func (g *proposalCommands) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, compute proposer, needsAnswer bool) (err error) {
 	if o.Rate, err = positive("rate", f.rate, units.ParseRate); err != nil {
 		return err
 	}
 	o.ExcludeTopics, o.AcceptRacks, o.AcceptWriteStop, o.KeepThrottles = f.exclude, f.acceptRacks, f.acceptWriteStop, f.keepThrottles
-	o.Preview = f.dryRun || !a.asksBaton(f.file) || a.flags.output == kafkaOutput
-	o.ForKafkasTool = a.flags.output == kafkaOutput
-	o.Progress = a.proposalProgress(time.Now)
-	d, err := a.readSizes(cmd.Context(), f.file, o)
+	o.Preview = f.dryRun || !g.src.asksBaton(f.file) || g.term.format == kafkaOutput
+	o.ForKafkasTool = g.term.format == kafkaOutput
+	o.Progress = g.term.proposalProgress(time.Now)
+	d, err := g.reader.readSizes(cmd.Context(), f.file, o)
 	if err != nil {
 		return err
 	}
@@ -95,44 +102,21 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 	if err != nil {
 		return proposalError(err)
 	}
-	why, onlyPrints := a.whyNoJob(d, f, needsAnswer)
+	why, onlyPrints := g.whyNoJob(d, f, needsAnswer)
 	if o.Repair && !onlyPrints && p.IsUnderWay(d) {
 		why, onlyPrints = "Nothing was changed: "+d.Job.Name()+" repairs all of this already, so it is not replaced. "+
 			"`baton job resume --rate` changes its rate.", true
 	}
 	if onlyPrints || len(p.Steps) == 0 {
-		err = a.printProposal(p, f, why)
+		err = g.printProposal(p, f, why)
 	} else {
-		err = a.startProposal(cmd.Context(), p, d, o, p.Plan(d, o, commandLine(cmd)))
+		err = g.startProposal(cmd.Context(), p, d, o, p.Plan(d, o, commandLine(cmd)))
 	}
 	if err == nil && len(p.Skipped) > 0 {
 		return admin.Partly("the proposal leaves out %s: remove the cause, and run the command again",
 			phrase.Many(len(p.Skipped), "partition"))
 	}
 	return err
-}
-
-// readSizes returns the snapshot for a proposal. A running Baton measures the sizes that it lacks.
-func (a *app) readSizes(ctx context.Context, file string, o balance.Options) (*snapshot.Document, error) {
-	measure := func() (*snapshot.Document, error) {
-		if a.tty {
-			a.progress("asking the brokers for their sizes")
-		}
-		return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
-			return cl.MeasuredSnapshot(ctx)
-		})
-	}
-	d, err := a.readSnapshot(ctx, file)
-	if err != nil || !a.asksBaton(file) {
-		return d, err
-	}
-	// What has filled one disk may have filled others since. A job with steps to these would only wait.
-	if o.Repair && usage.NeedsRoom(d) {
-		if d, err = measure(); err != nil {
-			return nil, err
-		}
-	}
-	return balance.WithSizes(d, o.Empty, measure)
 }
 
 // proposalError gives an error of package balance its exit code.
@@ -144,38 +128,38 @@ func proposalError(err error) error {
 }
 
 // whyNoJob reports whether the command only prints its proposal. why says that to the operator, unless the flags do.
-func (a *app) whyNoJob(d *snapshot.Document, f *proposalFlags, needsAnswer bool) (why string, onlyPrints bool) {
+func (g *proposalCommands) whyNoJob(d *snapshot.Document, f *proposalFlags, needsAnswer bool) (why string, onlyPrints bool) {
 	switch {
-	case f.dryRun || a.flags.output == kafkaOutput:
+	case f.dryRun || g.term.format == kafkaOutput:
 		return "", true
 	case f.file != "":
 		return "Nothing was changed: a proposal from a saved snapshot starts no job.", true
-	case a.cluster != nil:
+	case g.src.cluster != nil:
 		return "Nothing was changed: without a Baton, no job starts. -o kafka prints the file for kafka-reassign-partitions.", true
-	case a.flags.yes || needsAnswer:
+	case g.op.yes || needsAnswer:
 		return "", false
 	case d.Controller.Watching:
 		return "Nothing was changed: " + job.OnlyWatches + ".", true
-	case !a.tty:
+	case !g.term.tty:
 		return "Nothing was changed: there is no terminal to ask for confirmation. With --yes, this command starts the job.", true
 	}
 	return "", false
 }
 
 // printProposal prints the proposal in the format of --output. With a format for programs, the text for readers goes to standard error.
-func (a *app) printProposal(p *balance.Proposal, f *proposalFlags, why string) error {
-	if a.flags.output == kafkaOutput {
-		a.showWhole(strings.Join(slices.Concat(p.Summary(), kafkaAdvice(p, f.keepThrottles)), "\n"))
-		return p.WriteKafkaFile(a.out)
+func (g *proposalCommands) printProposal(p *balance.Proposal, f *proposalFlags, why string) error {
+	if g.term.format == kafkaOutput {
+		g.term.showWhole(strings.Join(slices.Concat(p.Summary(), kafkaAdvice(p, f.keepThrottles)), "\n"))
+		return p.WriteKafkaFile(g.term.out)
 	}
 	var end []string
 	if len(p.Steps) > 0 && why != "" {
-		if end = []string{why}; a.flags.output != "table" {
-			a.stderrf("%s", why)
+		if end = []string{why}; g.term.format != "table" {
+			g.term.stderrf("%s", why)
 		}
 	}
-	out := bufio.NewWriter(a.out) // a table is written cell by cell, and can have 100,000 rows
-	if err := a.printTo(out, p, func(w io.Writer) { proposalTable(w, p, f.dryRun, end...) }); err != nil {
+	out := bufio.NewWriter(g.term.out) // a table is written cell by cell, and can have 100,000 rows
+	if err := g.term.printTo(out, p, func(w io.Writer) { proposalTable(w, p, f.dryRun, end...) }); err != nil {
 		return err
 	}
 	return out.Flush()
@@ -188,25 +172,26 @@ type startedProposal struct {
 }
 
 // startProposal shows a proposal, and starts its plan.
-func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapshot.Document, o balance.Options, plan balance.Plan) error {
-	a.nameCluster()
-	if a.flags.output == "table" {
-		proposalTable(a.textWriter(a.out), p, false)
+func (g *proposalCommands) startProposal(ctx context.Context, p *balance.Proposal, d *snapshot.Document, o balance.Options,
+	plan balance.Plan) error {
+	g.src.nameCluster()
+	if g.term.format == "table" {
+		proposalTable(g.term.textWriter(g.term.out), p, false)
 	} else {
-		a.stderrf("%s", strings.Join(p.Summary(), "\n"))
+		g.term.stderrf("%s", strings.Join(p.Summary(), "\n"))
 	}
 	var started *job.Head
-	err := a.confirmJob(d, plan)
+	err := g.confirmJob(d, plan)
 	if err == nil && o.Repair && d.OpenJob() != nil {
-		started, err = a.replaceJob(ctx, p, d, o, plan.Command)
+		started, err = g.replaceJob(ctx, p, d, o, plan.Command)
 	} else if err == nil {
-		started, err = a.startJob(ctx, plan)
+		started, err = g.startJob(ctx, plan)
 	}
 	if started != nil && started.Dropped != nil && started.Dropped.Changed > 0 {
 		err = admin.Partly("the job leaves out %s of partitions that have changed since the proposal: run the command again after its end",
 			phrase.Many(started.Dropped.Changed, "step"))
 	}
-	return errors.Join(err, a.print(startedProposal{p, started}, func(w io.Writer) {
+	return errors.Join(err, g.term.print(startedProposal{p, started}, func(w io.Writer) {
 		if started != nil && started.Dropped != nil {
 			_, _ = fmt.Fprintf(w, "%s.\n", printable(started.Dropped.String()))
 		}
@@ -217,23 +202,23 @@ func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapsho
 }
 
 // confirmJob returns nil if the plan can become a job, and the operator agrees.
-func (a *app) confirmJob(d *snapshot.Document, plan balance.Plan) error {
+func (g *proposalCommands) confirmJob(d *snapshot.Document, plan balance.Plan) error {
 	switch {
 	case d.Controller.Watching:
 		return admin.Refused("nothing was changed: %s", job.OnlyWatches)
 	case len(plan.Steps) > job.MaxSteps:
 		return proposalError(balance.TooManySteps(len(plan.Steps)))
-	case a.flags.yes:
+	case g.op.yes:
 		return nil
-	case !a.tty:
+	case !g.term.tty:
 		return errNoTerminal
 	}
-	return a.askYes("Start?")
+	return g.term.askYes("Start?")
 }
 
-func (a *app) startJob(ctx context.Context, plan balance.Plan) (*job.Head, error) {
-	started, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (job.Head, error) {
-		return cl.StartJob(ctx, plan, a.request(), a.progress)
+func (g *proposalCommands) startJob(ctx context.Context, plan balance.Plan) (*job.Head, error) {
+	started, err := ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (job.Head, error) {
+		return cl.StartJob(ctx, plan, g.op.request(), g.term.progress)
 	})
 	if err != nil {
 		return nil, err
@@ -257,12 +242,12 @@ func commandLine(cmd *cobra.Command) string {
 }
 
 // proposalProgress returns a function that reports a computation's progress, if it takes long.
-func (a *app) proposalProgress(now func() time.Time) func(activity string, outside int) {
+func (t *terminal) proposalProgress(now func() time.Time) func(activity string, outside int) {
 	last := now()
 	return func(activity string, outside int) {
-		if t := now(); t.Sub(last) >= proposalProgressEvery {
-			a.progress(fmt.Sprintf("%s; loads outside of their band: %s", activity, phrase.Thousands(outside)))
-			last = t
+		if at := now(); at.Sub(last) >= proposalProgressEvery {
+			t.progress(fmt.Sprintf("%s; loads outside of their band: %s", activity, phrase.Thousands(outside)))
+			last = at
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 // maxKafkaFile limits a file of reassignments. One with all partitions of the largest clusters is smaller.
 const maxKafkaFile = 500 * units.MB
 
-func (a *app) reassignCommand() *cobra.Command {
+func (g *proposalCommands) reassignCommand() *cobra.Command {
 	var f proposalFlags
 	c := &cobra.Command{
 		Use: "reassign FILE", Short: "Move replicas as a file of kafka-reassign-partitions says", Args: one("file", "moves.json"),
@@ -28,11 +28,11 @@ func (a *app) reassignCommand() *cobra.Command {
 			if args[0] == "-" && f.file == "-" {
 				return admin.Usage("standard input can have the reassignments or the snapshot, but not both")
 			}
-			file, err := a.readKafkaFile(args[0])
+			file, err := g.readKafkaFile(args[0])
 			if err != nil {
 				return err
 			}
-			return a.offer(cmd, &f, balance.Options{}, func(d *snapshot.Document, o balance.Options) (*balance.Proposal, error) {
+			return g.offer(cmd, &f, balance.Options{}, func(d *snapshot.Document, o balance.Options) (*balance.Proposal, error) {
 				p, err := balance.Review(d, file.Targets, o, file.Where)
 				if err == nil && file.Note != "" {
 					p.Notes = append(p.Notes, file.Note)
@@ -41,12 +41,12 @@ func (a *app) reassignCommand() *cobra.Command {
 			}, true)
 		},
 	}
-	a.proposalFlags(c, &f)
+	g.proposalFlags(c, &f)
 	return c
 }
 
-func (a *app) readKafkaFile(path string) (*balance.KafkaFile, error) {
-	name, in := "standard input", a.in
+func (g *proposalCommands) readKafkaFile(path string) (*balance.KafkaFile, error) {
+	name, in := "standard input", g.term.in
 	if path != "-" {
 		f, err := os.Open(path)
 		if err != nil {

@@ -15,7 +15,7 @@ import (
 	"baton/internal/phrase"
 )
 
-func (a *app) repairCommand() *cobra.Command {
+func (g *proposalCommands) repairCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "repair", Short: "Replace the replicas on offline brokers and failed disks, and relieve full disks", Args: cobra.NoArgs,
 		Long: "Proposes one job for all replicas on offline brokers and in failed log directories, and for disks above 90 %. It copies\n" +
@@ -23,30 +23,30 @@ func (a *app) repairCommand() *cobra.Command {
 			"listed with what is missing, and the exit code is 4. If a job has not ended, the repair replaces it.\n" + startsJob + exitCodes,
 		Example: "  baton repair --dry-run\n  baton repair --yes --reason 'broker 3 has failed'",
 	}
-	a.proposesForCluster(c, balance.Options{Repair: true})
+	g.proposesForCluster(c, balance.Options{Repair: true})
 	c.Flags().Lookup("brokers").Usage = "copy only to these `brokers`, separated by commas, and relieve only their disks"
 	return c
 }
 
 // replaceJob starts a repair in the place of the job of a snapshot. That job has gone on, so p becomes the proposal of what is left.
 // It returns no job if nothing is.
-func (a *app) replaceJob(ctx context.Context, p *balance.Proposal, seen *snapshot.Document, o balance.Options,
+func (g *proposalCommands) replaceJob(ctx context.Context, p *balance.Proposal, seen *snapshot.Document, o balance.Options,
 	command string) (*job.Head, error) {
-	plan, err := a.repairAgain(ctx, p, seen, o, command)
+	plan, err := g.repairAgain(ctx, p, seen, o, command)
 	if plan == nil {
 		return nil, err
 	}
-	started, err := a.startJob(ctx, *plan)
+	started, err := g.startJob(ctx, *plan)
 	if err == nil && started.Replaces != "" {
-		a.progress(fmt.Sprintf("%s is replaced; %s", seen.Job.Name(), restOf(started.Replaces)))
+		g.term.progress(fmt.Sprintf("%s is replaced; %s", seen.Job.Name(), restOf(started.Replaces)))
 	}
 	return started, err
 }
 
 // repairAgain replaces p by the proposal for the cluster as it is now, and returns its plan, or nil if it has no steps.
-func (a *app) repairAgain(ctx context.Context, p *balance.Proposal, seen *snapshot.Document, o balance.Options,
+func (g *proposalCommands) repairAgain(ctx context.Context, p *balance.Proposal, seen *snapshot.Document, o balance.Options,
 	command string) (*balance.Plan, error) {
-	d, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
+	d, err := ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
 		return cl.MeasuredSnapshot(ctx)
 	})
 	if err != nil {
@@ -57,7 +57,7 @@ func (a *app) repairAgain(ctx context.Context, p *balance.Proposal, seen *snapsh
 		return nil, admin.Refused("nothing was changed: %w", err)
 	}
 	if len(again.Steps) != len(p.Steps) {
-		a.progress("the cluster has changed meanwhile. " + again.Cost())
+		g.term.progress("the cluster has changed meanwhile. " + again.Cost())
 	}
 	again.Notes = p.Notes
 	if *p = *again; len(p.Steps) == 0 {
@@ -66,7 +66,8 @@ func (a *app) repairAgain(ctx context.Context, p *balance.Proposal, seen *snapsh
 	return new(p.Plan(d, o, command)), nil
 }
 
-// restOf says how to do the rest of a job that a repair has replaced.
+// restOf says how to do the rest of a job that a repair has replaced. ZooKeeper and the API have its command only as one line,
+// which the Baton may have cut off with "…".
 func restOf(command string) string {
 	switch verb, _, _ := strings.Cut(command, " "); verb {
 	case "balance", "empty-broker", "replication-factor":

@@ -31,7 +31,7 @@ func TestTroubleshootingShowsARealVerdict(t *testing.T) {
 	p.Leader, p.Offline = -1, []int32{1}
 	r := verdict.Judge(&verdict.Facts{Cluster: d, Brokers: map[int32]verdict.BrokerFacts{1: {Host: "kafka1"}}}, 0)
 	var out strings.Builder
-	new(app).verdict(&out, &r)
+	new(terminal).verdict(&out, &r)
 	causes(&out, &r)
 	if got := out.String(); got != firstPrintout(t, "troubleshooting.md") {
 		t.Errorf("troubleshooting.md should show:\n%s", got)

@@ -24,15 +24,22 @@ import (
 
 // rollingRestart is one call of `restart`.
 type rollingRestart struct {
+	term    *terminal
+	environ environment
+	vars    *flagVariables
+	local   *localBatons
+	src     *clusterSource
+	reader  *clusterReader
+	op      *operator
+	signals notifySignals
+
 	rolling.Options
-	a                                         *app
 	cmd                                       *cobra.Command
 	named                                     []int32
 	byRack, dry, resume, retry, stop, abandon bool
 }
 
-func (a *app) restartCommand() *cobra.Command {
-	r := &rollingRestart{a: a}
+func (r *rollingRestart) restartCommand() *cobra.Command {
 	r.cmd = &cobra.Command{
 		Use: "restart [BROKER[,BROKER...]]", Short: "Restart brokers in turn, with a command of yours", Args: cobra.MaximumNArgs(1),
 		Long: "Restarts all brokers, or the named ones, one at a time. For each, it waits until `baton can-stop` agrees, drains the\n" +
@@ -53,10 +60,10 @@ func (a *app) restartCommand() *cobra.Command {
 			if err := r.readArguments(args); err != nil {
 				return err
 			}
-			if r.Cluster, err = a.restartCluster(); err != nil {
+			if r.Cluster, err = r.restartCluster(); err != nil {
 				return err
 			}
-			r.Report = func(text string) { a.progress(time.Now().UTC().Format("15:04:05Z") + "  " + text) }
+			r.Report = func(text string) { r.term.progress(time.Now().UTC().Format("15:04:05Z") + "  " + text) }
 			return r.run(cmd.Context())
 		},
 	}
@@ -77,10 +84,10 @@ func (a *app) restartCommand() *cobra.Command {
 	f.StringSliceVar(&r.EmptyDisks, "accept-empty-disks", nil,
 		"accept that these `brokers` return with empty disks; ids separated by commas, or all")
 	acceptFlags(r.cmd, &r.Accept)
-	a.addressFlags(r.cmd)
-	a.sources[r.cmd] = batonOrChange
-	a.clientFlags(r.cmd, snapshotTimeout)
-	a.changeFlags(r.cmd)
+	r.src.addressFlags(r.cmd)
+	r.src.declare(r.cmd, batonOrChange)
+	r.src.clientFlags(r.cmd, snapshotTimeout)
+	r.op.changeFlags(r.cmd)
 	return r.cmd
 }
 
@@ -115,7 +122,7 @@ func (r *rollingRestart) run(ctx context.Context) error {
 	if r.ends() {
 		return r.end(ctx, record)
 	}
-	d, err := r.a.readZnodes(ctx, "", nil)
+	d, err := r.reader.readZnodes(ctx, "", nil)
 	if err != nil {
 		return err
 	}
@@ -133,7 +140,7 @@ func (r *rollingRestart) run(ctx context.Context) error {
 		if r.byRack {
 			atOnce = 0
 		}
-		record = restart.Record{Sequence: record.Sequence, Who: r.a.who(), Since: time.Now().UTC()}
+		record = restart.Record{Sequence: record.Sequence, Who: r.environ.who(), Since: time.Now().UTC()}
 		if record.Brokers, err = rolling.Targets(d, r.named, atOnce); err != nil {
 			return err
 		}
@@ -143,17 +150,17 @@ func (r *rollingRestart) run(ctx context.Context) error {
 	case err != nil:
 		return unknownAccepted(err, r.Accept)
 	case r.dry:
-		return r.a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, r.planText(plan)) })
+		return r.term.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, r.planText(plan)) })
 	case r.Check(plan) != nil:
-		r.a.showWhole(r.planText(plan))
+		r.term.showWhole(r.planText(plan))
 		return r.Check(plan)
 	}
-	if err := r.a.confirm(r.planText(plan)); err != nil {
+	if err := r.op.confirm(r.planText(plan)); err != nil {
 		return err
 	}
-	ctx, stop := r.a.untilInterrupted(ctx)
+	ctx, stop := r.untilInterrupted(ctx)
 	defer stop()
-	r.Execute = r.a.restartShell().Execute
+	r.Execute = r.restartShell().Execute
 	begun := time.Now()
 	record, err = r.Run(ctx, record, plan, d)
 	return r.finish(record, begun, err)
@@ -192,20 +199,20 @@ func (r *rollingRestart) end(ctx context.Context, record restart.Record) (err er
 	}
 	switch {
 	case r.dry:
-		return r.a.print(record, func(w io.Writer) { _, _ = fmt.Fprintln(w, plan) })
+		return r.term.print(record, func(w io.Writer) { _, _ = fmt.Fprintln(w, plan) })
 	case r.abandon:
-		if err := r.a.confirm(plan); err != nil {
+		if err := r.op.confirm(plan); err != nil {
 			return err
 		}
 	case record.Stopped:
 		return r.done("Done: the rolling restart has stopped already.", time.Now())
 	}
 	begun := time.Now()
-	if record, err = r.Stop(ctx, record, r.a.who(), r.abandon); err != nil {
+	if record, err = r.Stop(ctx, record, r.environ.who(), r.abandon); err != nil {
 		return err
 	}
 	if ids := record.Where(func(t restart.Target) bool { return record.CommandMayRun(t.ID) }); len(ids) > 0 {
-		r.a.stderrf("The command for %s has begun, and is not ended.", brokerList(ids))
+		r.term.stderrf("The command for %s has begun, and is not ended.", brokerList(ids))
 	}
 	r.warnOfDrains(record)
 	return r.done(done, begun)
@@ -218,7 +225,7 @@ func (r *rollingRestart) finish(record restart.Record, begun time.Time, err erro
 		failure = exitError(admin.KindPartly.ExitCode())
 	}
 	if record.Owner != "" && errors.Is(err, restart.ErrReplaced) { // the record and its drains belong to the other process
-		r.a.stderrf("%s: %v", r.a.name, err)
+		r.term.stderrf("%s: %v", r.term.name, err)
 		return failure
 	}
 	r.warnOfDrains(record)
@@ -228,24 +235,25 @@ func (r *rollingRestart) finish(record restart.Record, begun time.Time, err erro
 	case record.Owner == "":
 		return err
 	}
-	r.a.stderrf("%s: %v", r.a.name, err)
-	r.a.showWhole(fmt.Sprintf("The rolling restart has stopped after %d of %s. This continues it:\n  %s", done,
+	r.term.stderrf("%s: %v", r.term.name, err)
+	r.term.showWhole(fmt.Sprintf("The rolling restart has stopped after %d of %s. This continues it:\n  %s", done,
 		phrase.Count(len(record.Brokers), "broker"), r.resumeLine()))
 	if outOfTurn {
-		r.a.stderrf("Continue only if the other broker has failed by itself. Otherwise run `baton restart --abandon`, and correct the command.")
+		r.term.stderrf("Continue only if the other broker has failed by itself. " +
+			"Otherwise run `baton restart --abandon`, and correct the command.")
 	} else if ids := record.In(restart.Failed); len(ids) > 0 {
-		r.a.stderrf("That only waits for %s. If no restart is pending there, add --retry to run the command for it again.", brokerList(ids))
+		r.term.stderrf("That only waits for %s. If no restart is pending there, add --retry to run the command for it again.", brokerList(ids))
 	}
 	return failure
 }
 
 func (r *rollingRestart) done(text string, begun time.Time) error {
-	return r.a.print(outcome{Done: text, TookMS: time.Since(begun).Milliseconds()}, func(w io.Writer) { _, _ = fmt.Fprintln(w, text) })
+	return r.term.print(outcome{Done: text, TookMS: time.Since(begun).Milliseconds()}, func(w io.Writer) { _, _ = fmt.Fprintln(w, text) })
 }
 
 func (r *rollingRestart) warnOfDrains(record restart.Record) {
 	if ids := record.Where(func(t restart.Target) bool { return t.Drained }); len(ids) > 0 {
-		r.a.warning("", fmt.Sprintf("the drain of %s has not been undone: `baton undrain %s` ends it", brokerList(ids), commaSeparated(ids)))
+		r.term.warning("", fmt.Sprintf("the drain of %s has not been undone: `baton undrain %s` ends it", brokerList(ids), commaSeparated(ids)))
 	}
 }
 
@@ -259,7 +267,7 @@ func (r *rollingRestart) resumeLine() string {
 		}
 		for _, value := range values {
 			switch {
-			case !r.a.isGiven(r.cmd, f.Name) || f.Name == "resume" || f.Name == "retry" || f.Value.Type() == "bool" && value == "false":
+			case !r.vars.isGiven(r.cmd, f.Name) || f.Name == "resume" || f.Name == "retry" || f.Value.Type() == "bool" && value == "false":
 			case f.Value.Type() == "bool":
 				words = append(words, "--"+f.Name)
 			default:
@@ -311,11 +319,11 @@ func (r *rollingRestart) planText(p *rolling.Plan) string {
 }
 
 // untilInterrupted returns a context that the first signal ends. A second one ends the process, but a closed pipe does not.
-func (a *app) untilInterrupted(ctx context.Context) (_ context.Context, stop func()) {
+func (r *rollingRestart) untilInterrupted(ctx context.Context) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	outlivesTerminal := signal.Ignored(syscall.SIGHUP)      // as with nohup
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // commands would inherit signal.Ignore
-	signals, stopSignals := a.signals()
+	signals, stopSignals := r.signals()
 	go func() {
 		defer stopSignals()
 		for ctx.Err() == nil {

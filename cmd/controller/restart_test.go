@@ -94,7 +94,7 @@ func (*fakeNode) SaveRestart(context.Context, restart.Record) error {
 
 func TestAReplacedRestartAdvisesNothing(t *testing.T) {
 	var out strings.Builder
-	r := &rollingRestart{a: &app{name: "baton", errs: &out}}
+	r := &rollingRestart{term: &terminal{name: "baton", errs: &out}}
 	record := restart.Record{Owner: "a", Brokers: []restart.Target{{ID: 1, Phase: restart.Started, Drained: true}}}
 	err := r.finish(record, time.Time{}, restart.ErrReplaced)
 	if want := "baton: " + restart.ErrReplaced.Error() + "\n"; !errors.Is(err, exitError(1)) || out.String() != want {

@@ -22,45 +22,45 @@ import (
 )
 
 // restartCluster returns how `restart` reaches the cluster.
-func (a *app) restartCluster() (rolling.Cluster, error) {
-	if a.cluster != nil {
-		return &restartFromAddress{a: a}, nil
+func (r *rollingRestart) restartCluster() (rolling.Cluster, error) {
+	if r.src.cluster != nil {
+		return &restartFromAddress{src: r.src}, nil
 	}
-	cl, err := a.client() // only once: another Baton on this host may belong to another cluster
-	req := a.request()
+	cl, err := r.src.client() // only once: another Baton on this host may belong to another cluster
+	req := r.op.request()
 	req.Why = cmp.Or(req.Why, "rolling restart")
-	return restartByBaton{a, cl, req, sync.OnceFunc(func() {
-		a.warning("", "the Baton has an older release, so the run notices no empty disk, and after --resume no earlier harm")
+	return restartByBaton{r.src, cl, req, sync.OnceFunc(func() {
+		r.term.warning("", "the Baton has an older release, so the run notices no empty disk, and after --resume no earlier harm")
 	})}, err
 }
 
 // restartShell makes a directory for the output of the commands. A host without one can still restart brokers.
-func (a *app) restartShell() rolling.Shell {
-	parent := cmp.Or(a.stateRoot(), a.tempDir())
-	if a.demo != nil { // it leaves nothing behind
-		parent = filepath.Dir(a.demo.Socket)
+func (r *rollingRestart) restartShell() rolling.Shell {
+	parent := cmp.Or(r.environ.stateRoot(), r.environ.tempDir())
+	if r.local.demo != nil { // it leaves nothing behind
+		parent = filepath.Dir(r.local.demo.Socket)
 	}
 	_ = os.MkdirAll(parent, 0o700) // the next line reports a failure
 	dir, err := os.MkdirTemp(parent, "restart-"+time.Now().UTC().Format("20060102-150405-"))
 	if err != nil {
-		a.warning("the output of the commands is not kept: ", err.Error()+"; set XDG_STATE_HOME")
+		r.term.warning("the output of the commands is not kept: ", err.Error()+"; set XDG_STATE_HOME")
 	} else {
-		a.stderrf("The output of the commands is kept in %s.", dir)
+		r.term.stderrf("The output of the commands is kept in %s.", dir)
 	}
-	show, _ := a.errs.(*os.File)
-	return rolling.Shell{Env: a.environ, Dir: dir, Show: show}
+	show, _ := r.term.errs.(*os.File)
+	return rolling.Shell{Env: r.environ, Dir: dir, Show: show}
 }
 
 // restartByBaton implements rolling.Cluster with a running Baton in any role.
 type restartByBaton struct {
-	a         *app
+	src       *clusterSource
 	cl        *admin.Client
 	req       admin.Request
 	warnOfAge func()
 }
 
 func (b restartByBaton) Look(ctx context.Context, stopping []int32) (*snapshot.Document, error) {
-	return callWithTimeout(ctx, b.a, func(ctx context.Context) (*snapshot.Document, error) { return b.cl.SnapshotFor(ctx, stopping) })
+	return callWithTimeout(ctx, b.src, func(ctx context.Context) (*snapshot.Document, error) { return b.cl.SnapshotFor(ctx, stopping) })
 }
 
 func (b restartByBaton) Verdict(ctx context.Context) (*verdict.Report, error) {
@@ -69,15 +69,15 @@ func (b restartByBaton) Verdict(ctx context.Context) (*verdict.Report, error) {
 }
 
 func (b restartByBaton) ExpectRestart(ctx context.Context, _ []int32) {
-	_, _ = callWithTimeout(ctx, b.a, b.cl.MeasuredSnapshot) // the looks report a Baton that does not answer
+	_, _ = callWithTimeout(ctx, b.src, b.cl.MeasuredSnapshot) // the looks report a Baton that does not answer
 }
 
 func (b restartByBaton) Record(ctx context.Context) (restart.Record, error) {
-	return callWithTimeout(ctx, b.a, b.cl.Restart)
+	return callWithTimeout(ctx, b.src, b.cl.Restart)
 }
 
 func (b restartByBaton) Save(ctx context.Context, r restart.Record) error {
-	ctx, cancel := b.a.withTimeout(ctx)
+	ctx, cancel := b.src.withTimeout(ctx)
 	defer cancel()
 	err := b.cl.SaveRestart(ctx, r)
 	if err != nil && admin.KindOf(err) == admin.KindUsage { // release 1.0.0 rejects keys that it does not know
@@ -88,7 +88,7 @@ func (b restartByBaton) Save(ctx context.Context, r restart.Record) error {
 }
 
 func (b restartByBaton) Drain(ctx context.Context, ids []int32, drained bool) error {
-	ctx, cancel := b.a.withTimeout(ctx)
+	ctx, cancel := b.src.withTimeout(ctx)
 	defer cancel()
 	d := admin.Drain{Brokers: ids}
 	if drained {
@@ -98,7 +98,7 @@ func (b restartByBaton) Drain(ctx context.Context, ids []int32, drained bool) er
 }
 
 func (b restartByBaton) ElectPreferred(ctx context.Context, ids []partition.ID) error {
-	ctx, cancel := b.a.withTimeout(ctx)
+	ctx, cancel := b.src.withTimeout(ctx)
 	defer cancel()
 	_, err := b.cl.ElectPreferred(ctx, questions(ids, ""), b.req) // the next look shows the outcomes
 	return err
@@ -106,12 +106,12 @@ func (b restartByBaton) ElectPreferred(ctx context.Context, ids []partition.ID) 
 
 // restartFromAddress implements rolling.Cluster with a session of its own.
 type restartFromAddress struct {
-	a        *app
+	src      *clusterSource
 	prepared *zkstore.Session
 }
 
 func (c *restartFromAddress) Look(ctx context.Context, _ []int32) (*snapshot.Document, error) {
-	l, err := callWithTimeout(ctx, c.a, func(ctx context.Context) (*address.Look, error) { return c.a.cluster.Look(ctx, nil) })
+	l, err := callWithTimeout(ctx, c.src, func(ctx context.Context) (*address.Look, error) { return c.src.cluster.Look(ctx, nil) })
 	if errors.Is(err, address.ErrKRaft) {
 		return &snapshot.Document{Controller: snapshot.Controller{Watching: true, Kind: snapshot.KRaftController}}, nil
 	}
@@ -128,8 +128,8 @@ func (c *restartFromAddress) Look(ctx context.Context, _ []int32) (*snapshot.Doc
 }
 
 func (c *restartFromAddress) Verdict(ctx context.Context) (*verdict.Report, error) {
-	return callWithTimeout(ctx, c.a, func(ctx context.Context) (*verdict.Report, error) {
-		l, err := c.a.cluster.Read(ctx, nil, address.Stopping)
+	return callWithTimeout(ctx, c.src, func(ctx context.Context) (*verdict.Report, error) {
+		l, err := c.src.cluster.Read(ctx, nil, address.Stopping)
 		if err != nil {
 			return nil, err
 		}
@@ -138,13 +138,13 @@ func (c *restartFromAddress) Verdict(ctx context.Context) (*verdict.Report, erro
 }
 
 func (c *restartFromAddress) ExpectRestart(ctx context.Context, ids []int32) {
-	c.a.cluster.ExpectRestart(ctx, ids)
+	c.src.cluster.ExpectRestart(ctx, ids)
 }
 
 func (c *restartFromAddress) inSession(ctx context.Context, do func(context.Context, *zkstore.Session) error) error {
-	ctx, cancel := c.a.withTimeout(ctx)
+	ctx, cancel := c.src.withTimeout(ctx)
 	defer cancel()
-	s, err := c.a.cluster.ZooKeeper(ctx)
+	s, err := c.src.cluster.ZooKeeper(ctx)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 	"baton/internal/phrase"
 )
 
-func (a *app) restartOrderCommand() *cobra.Command {
+func (g *inspectCommands) restartOrderCommand() *cobra.Command {
 	var file string
 	var atOnce int
 	var ids bool
@@ -28,27 +28,27 @@ func (a *app) restartOrderCommand() *cobra.Command {
 			if atOnce < 0 {
 				return admin.Usage("--at-once %d: expected a number of brokers, 0 for no limit", atOnce)
 			}
-			d, err := a.readSnapshot(cmd.Context(), file)
+			d, err := g.reader.readSnapshot(cmd.Context(), file)
 			if err != nil {
 				return err
 			}
 			o := whatif.RestartOrder(d, atOnce)
 			if ids {
 				for _, text := range o.Obstacles {
-					a.warning("", "do not restart a broker now. "+text)
+					g.term.warning("", "do not restart a broker now. "+text)
 				}
 				for _, s := range o.Steps {
-					_, _ = fmt.Fprintln(a.out, commaSeparated(s.Brokers))
+					_, _ = fmt.Fprintln(g.term.out, commaSeparated(s.Brokers))
 				}
 				return nil
 			}
-			return a.print(o, func(w io.Writer) { restartTable(w, o) })
+			return g.term.print(o, func(w io.Writer) { restartTable(w, o) })
 		},
 	}
 	c.Flags().IntVar(&atOnce, "at-once", 0, "restart at most this `number` of brokers together; 0: no limit")
 	c.Flags().BoolVar(&ids, "ids", false, "print only the broker ids, one step a line, for scripts")
-	a.snapshotFlag(c, &file)
-	a.clientFlags(c, snapshotTimeout)
+	g.reader.snapshotFlag(c, &file)
+	g.src.clientFlags(c, snapshotTimeout)
 	return c
 }
 

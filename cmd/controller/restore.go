@@ -36,7 +36,12 @@ const (
 
 // restoration is one run of `restore`.
 type restoration struct {
-	*app
+	term    *terminal
+	environ environment
+	conf    *settingsFlags
+	src     *clusterSource
+	op      *operator
+
 	acceptRunning bool
 	source        backupSource
 	out           restoreResult
@@ -47,7 +52,7 @@ type restoration struct {
 	brokers   *runningBroker // nil if the addresses of all brokers are closed
 }
 
-func (a *app) restoreCommand() *cobra.Command {
+func (g *backupCommands) restoreCommand() *cobra.Command {
 	var dryRun, acceptRunning bool
 	c := &cobra.Command{
 		Use: "restore FILE", Short: "Write a backup into a ZooKeeper that has lost its data", Args: cobra.ExactArgs(1),
@@ -61,14 +66,15 @@ func (a *app) restoreCommand() *cobra.Command {
 			"  baton restore shop.backup --config baton.properties\n" +
 			"  gpg --decrypt shop.backup.gpg | baton restore - --zookeeper spare:2181/kafka --" + acceptRunningFlag + " --yes",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if args[0] == standardStream && !dryRun && !a.flags.yes {
+			if args[0] == standardStream && !dryRun && !g.op.yes {
 				return admin.Refused("nothing was changed: standard input has the backup, so it cannot confirm the plan; set --yes or --dry-run")
 			}
-			source, err := a.readBackupSource(cmd.Context(), args[0])
+			source, err := g.readBackupSource(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			r := restoration{app: a, acceptRunning: acceptRunning, source: source,
+			r := restoration{term: g.term, environ: g.environ, conf: g.conf, src: g.src, op: g.op,
+				acceptRunning: acceptRunning, source: source,
 				out: restoreResult{backupSummary: summarizeBackup(source.file, source.Backup), Candidates: source.summarizeCandidates()}}
 			if dryRun {
 				return r.dryRun(cmd.Context())
@@ -79,17 +85,17 @@ func (a *app) restoreCommand() *cobra.Command {
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "check the file and ZooKeeper, and only print the plan; brokers may still run")
 	c.Flags().BoolVar(&acceptRunning, acceptRunningFlag, false,
 		"restore although a broker's address accepts connections: for a rehearsal into a spare ZooKeeper, or if only a proxy listens there")
-	a.zooKeeperFlags(c)
-	a.outputFlag(c)
-	a.timeoutFlag(c, 10*time.Minute)
-	c.Flags().BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation")
-	a.lossFlag(c, "with --yes, accept that an earlier retention or cleanup.policy returns, which may delete records")
+	g.src.zooKeeperFlags(c)
+	g.term.outputFlag(c)
+	g.src.timeoutFlag(c, 10*time.Minute)
+	g.op.yesFlag(c)
+	g.op.lossFlag(c, "with --yes, accept that an earlier retention or cleanup.policy returns, which may delete records")
 	return c
 }
 
 // checkZooKeeper returns why the tree cannot take the backup now.
 func (r *restoration) checkZooKeeper(ctx context.Context) error {
-	z, err := r.cluster.AnyZooKeeper(ctx)
+	z, err := r.src.cluster.AnyZooKeeper(ctx)
 	if err != nil {
 		return err
 	}
@@ -102,7 +108,7 @@ func (r *restoration) checkZooKeeper(ctx context.Context) error {
 
 // check returns why the restore cannot begin. running reports that the only reason is a cluster that has not stopped.
 func (r *restoration) check(ctx context.Context) (running bool, err error) {
-	ctx, cancel := r.withTimeout(ctx)
+	ctx, cancel := r.src.withTimeout(ctx)
 	defer cancel()
 	if err = r.checkZooKeeper(ctx); err == nil && r.state != zkstore.RestoreFinished {
 		r.brokers, err = findRunningBroker(ctx, r.source.Brokers)
@@ -110,7 +116,7 @@ func (r *restoration) check(ctx context.Context) (running bool, err error) {
 	if err == nil && r.brokers != nil && !r.acceptRunning {
 		return true, r.brokers.refusal()
 	}
-	return errors.Is(err, zkstore.ErrInUse), r.withTimeoutHint(ctx, err)
+	return errors.Is(err, zkstore.ErrInUse), r.src.withTimeoutHint(ctx, err)
 }
 
 // dryRun describes the file whatever ZooKeeper has.
@@ -128,7 +134,7 @@ func (r *restoration) dryRun(ctx context.Context) error {
 	case r.state == zkstore.RestoreFinished:
 		r.out.Done = restoredAlready
 	}
-	return errors.Join(r.print(r.out, func(w io.Writer) { _, _ = fmt.Fprintln(w, r.out.Plan+"\n"+r.out.Done) }), refusal)
+	return errors.Join(r.term.print(r.out, func(w io.Writer) { _, _ = fmt.Fprintln(w, r.out.Plan+"\n"+r.out.Done) }), refusal)
 }
 
 const restoredAlready = "Nothing to do: this backup was restored already. Next:\n" + afterRestore
@@ -140,7 +146,7 @@ func (r *restoration) run(ctx context.Context) error {
 	if r.state != zkstore.RestoreFinished {
 		r.out.TakenBack = r.findTakenBack(ctx, r.brokers != nil)
 		r.out.Plan = r.plan()
-		if err := r.confirmPlan(r.out.Plan, r.out.TakenBack.DeletesRecords); err != nil {
+		if err := r.op.confirmPlan(r.out.Plan, r.out.TakenBack.DeletesRecords); err != nil {
 			return err
 		}
 	}
@@ -155,17 +161,17 @@ func (r *restoration) run(ctx context.Context) error {
 	default:
 		r.out.Done = "ZooKeeper is restored. Next:\n" + afterRestore
 	}
-	return r.print(r.out, func(w io.Writer) { _, _ = fmt.Fprintln(w, r.out.Done) })
+	return r.term.print(r.out, func(w io.Writer) { _, _ = fmt.Fprintln(w, r.out.Done) })
 }
 
 func (r *restoration) write(ctx context.Context) error {
-	ctx, cancel := r.withTimeout(ctx) // the operator's time does not count
+	ctx, cancel := r.src.withTimeout(ctx) // the operator's time does not count
 	defer cancel()
 	shown := time.Now()
 	return r.store.Restore(ctx, r.source.Backup, func(done int) {
 		if time.Since(shown) >= 2*time.Second {
 			shown = time.Now()
-			r.progress(fmt.Sprintf("%d of %d znodes", done, r.source.Znodes))
+			r.term.progress(fmt.Sprintf("%d of %d znodes", done, r.source.Znodes))
 		}
 	})
 }

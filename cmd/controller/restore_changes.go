@@ -32,7 +32,7 @@ type takenBack struct {
 
 // findTakenBack asks the brokers if some are running. Those may have registered in the empty ZooKeeper by now.
 func (r *restoration) findTakenBack(ctx context.Context, running bool) *takenBack {
-	ctx, cancel := r.withTimeout(ctx)
+	ctx, cancel := r.src.withTimeout(ctx)
 	defer cancel()
 	t, topics := &takenBack{Changes: []string{}}, zkstore.Assignments(nil)
 	now, from := r.latestCopy(ctx)
@@ -40,10 +40,10 @@ func (r *restoration) findTakenBack(ctx context.Context, running bool) *takenBac
 		topics, t.TopicsFrom, t.SettingsFrom = now.Assignments(), from, from
 	}
 	if from != fromZooKeeper && running {
-		if theirs, err := r.cluster.Assignments(ctx, r.source.Mark.ClusterID, r.brokerAddresses()); err == nil {
+		if theirs, err := r.src.cluster.Assignments(ctx, r.source.Mark.ClusterID, r.brokerAddresses()); err == nil {
 			topics, t.TopicsFrom = theirs, "the topics that the brokers show"
 		} else {
-			r.warning("cannot ask the brokers for their topics: ", err.Error())
+			r.term.warning("cannot ask the brokers for their topics: ", err.Error())
 		}
 	}
 	if topics != nil {
@@ -92,10 +92,10 @@ func (r *restoration) latestCopy(ctx context.Context) (_ *zkstore.Backup, from s
 
 // backupDirs returns where the Batons of this host and user save their backups of the cluster.
 func (r *restoration) backupDirs() (dirs []string) {
-	if c, _, err := config.LoadWithoutNode(r.flags.config, r.flags.set, r.environ); err == nil && c.BackupDir != "" {
+	if c, _, err := r.conf.loadWithoutNode(); err == nil && c.BackupDir != "" {
 		dirs = append(dirs, c.BackupDir)
 	}
-	for _, dir := range config.StateDirs(r.stateRoot(), r.zooKeeper) {
+	for _, dir := range config.StateDirs(r.environ.stateRoot(), r.zooKeeper) {
 		dirs = append(dirs, filepath.Join(dir, config.BackupName))
 	}
 	return dirs

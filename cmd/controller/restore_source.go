@@ -31,22 +31,22 @@ func (s backupSource) name() string {
 	return s.file
 }
 
-func (a *app) readBackupSource(ctx context.Context, arg string) (backupSource, error) {
-	ctx, cancel := a.withTimeout(ctx)
+func (g *backupCommands) readBackupSource(ctx context.Context, arg string) (backupSource, error) {
+	ctx, cancel := g.src.withTimeout(ctx)
 	defer cancel()
 	s := &backupSource{file: arg}
-	if err := beforeEnd(ctx, "reading "+s.name(), func() error { return a.readInto(s) }); err != nil {
-		return backupSource{}, a.withTimeoutHint(ctx, err)
+	if err := beforeEnd(ctx, "reading "+s.name(), func() error { return g.readInto(s) }); err != nil {
+		return backupSource{}, g.src.withTimeoutHint(ctx, err)
 	}
 	return *s, nil
 }
 
-func (a *app) readInto(s *backupSource) (err error) {
+func (g *backupCommands) readInto(s *backupSource) (err error) {
 	if s.file == standardStream {
-		if a.tty {
+		if g.term.tty {
 			return admin.Usage("standard input is a terminal: expected a backup from a pipe or a file")
 		}
-		s.Backup, err = zkstore.ReadBackupFrom(s.name(), a.in)
+		s.Backup, err = zkstore.ReadBackupFrom(s.name(), g.term.in)
 		return err
 	}
 	f, err := os.Open(s.file) // it waits for the writer of a named pipe

@@ -58,7 +58,17 @@ type newNode func(p parts) (node, error)
 // exitInternal is the exit code of `run` for errors other than an invalid configuration.
 const exitInternal = 70
 
-func (a *app) runCommand() *cobra.Command {
+// runCommands start a Baton in this process, and say which version that would be.
+type runCommands struct {
+	term    *terminal
+	environ environment
+	conf    *settingsFlags
+	src     *clusterSource
+	signals notifySignals
+	newNode newNode
+}
+
+func (g *runCommands) runCommand() *cobra.Command {
 	var forget string
 	c := &cobra.Command{
 		Use: "run", Short: "Start a Baton", Args: cobra.NoArgs,
@@ -71,22 +81,25 @@ func (a *app) runCommand() *cobra.Command {
 		Example: "  baton run --config baton.properties\n" +
 			"  baton run --config /etc/kafka/server.properties --set node.id=2000001 \\\n" +
 			"      --set listeners=PLAINTEXT://10.0.0.5:9290",
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context(), forget) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return g.run(cmd.Context(), forget) },
 	}
 	c.Flags().StringVar(&forget, "forget-cluster", "", "accept a new cluster if ZooKeeper no longer has the one with this `id`")
-	a.configFlags(c)
-	a.sources[c] = ownProcess
+	g.conf.configFlags(c)
+	g.src.declare(c, ownProcess)
 	return c
 }
 
-func (a *app) run(ctx context.Context, forget string) error {
+func (g *runCommands) run(ctx context.Context, forget string) error {
 	var cfg *config.Config
 	var warnings []config.Warning
-	load := func() (err error) { cfg, warnings, err = a.load(); return err }
+	load := func() (err error) { cfg, warnings, err = g.conf.load(); return err }
 	// A service can start before the file system with its files is mounted. Anybody else has mistyped a name.
-	missing := func(err error) bool { _, service := a.lookup("NOTIFY_SOCKET"); return service && boot.NoFile(err) }
-	if err := boot.Await(ctx, missing, func(err error) { fmt.Fprintln(a.errs, "waiting for a file:", err) }, load); err != nil {
-		a.warn(warnings)
+	missing := func(err error) bool {
+		_, service := g.environ.lookup("NOTIFY_SOCKET")
+		return service && boot.NoFile(err)
+	}
+	if err := boot.Await(ctx, missing, func(err error) { fmt.Fprintln(g.term.errs, "waiting for a file:", err) }, load); err != nil {
+		g.term.warn(warnings)
 		return err
 	}
 	if cfg.ExposedSecrets != "" {
@@ -95,8 +108,8 @@ func (a *app) run(ctx context.Context, forget string) error {
 	if err := cfg.MakeStateDir(); err != nil && !boot.NoDisk(err) {
 		return fmt.Errorf("cannot use Baton's directory: %w; set XDG_STATE_HOME, or admin.socket, journal.dir and backup.dir", err)
 	}
-	defer gcpace.Start(a.lookup)()
-	log, level := newLogger(a.errs, cfg)
+	defer gcpace.Start(g.environ.lookup)()
+	log, level := newLogger(g.term.errs, cfg)
 	defer log.Sync() //nolint:errcheck // stderr cannot be synced
 	for _, w := range warnings {
 		logWarning(log, w)
@@ -129,7 +142,7 @@ func (a *app) run(ctx context.Context, forget string) error {
 			return fmt.Errorf("admin.users.file: %w", err)
 		}
 	}
-	n, err := a.newNode(parts{config: cfg, load: tls.following(a.load), log: log, level: level, metrics: set, states: states, journal: newJournal(cfg, log, set),
+	n, err := g.newNode(parts{config: cfg, load: tls.following(g.conf.load), log: log, level: level, metrics: set, states: states, journal: newJournal(cfg, log, set),
 		forget: forget, serving: func() { notifySystemd(log, systemd.SdNotifyReady) }})
 	if err != nil {
 		return err
@@ -150,7 +163,7 @@ func (a *app) run(ctx context.Context, forget string) error {
 		zap.String("name", cfg.InstanceName), zap.String("mode", string(cfg.Mode)), zap.String("admin.listener", srv.Addr()), zap.String("admin.socket", cfg.AdminSocket),
 		zap.String("journal.dir", cfg.JournalDir), zap.String("backup.dir", cfg.BackupDir))
 	d := &daemon{node: n, admin: srv, log: log, states: states}
-	if err := d.run(ctx, a.signals); err != nil {
+	if err := d.run(ctx, g.signals); err != nil {
 		log.Error("stopped", zap.Error(err))
 		var wrong interface{ WrongConfiguration() bool }
 		if errors.As(err, &wrong) && wrong.WrongConfiguration() {
@@ -229,7 +242,7 @@ type daemon struct {
 
 // run runs the node until it ends or a signal stops it. The admin endpoints stay available until then, so that a handover
 // after SIGTERM is visible.
-func (d *daemon) run(ctx context.Context, signals func() (<-chan os.Signal, func())) error {
+func (d *daemon) run(ctx context.Context, signals notifySignals) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	adminCtx, stopAdmin := context.WithCancel(context.WithoutCancel(ctx))

@@ -3,7 +3,6 @@ package main
 // This file finds the socket of the Baton that a command means on this host. meant.go then verifies that Baton's cluster.
 
 import (
-	"cmp"
 	"errors"
 	"net"
 	"os"
@@ -15,26 +14,36 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/internal/phrase"
+	"baton/testbed/dev"
 )
 
-// socket finds the running Baton's admin socket: by --socket, by the configuration, or because there is only one on this host.
-func (a *app) socket() (string, error) {
-	switch ofPackages := glob(a.packaged.sockets); {
-	case a.flags.socket != "":
-		return a.flags.socket, nil
-	case a.entry != nil && a.flags.config == "": // a Baton on this host may belong to another cluster
-		return "", admin.Usage("%s: this command needs a running Baton: add its address or socket to cluster %s", a.entry.Where, a.entry.Name)
-	case a.flags.config == "", a.usesPackagedFile() && len(ofPackages) > 0 && a.runsBesides(ofPackages):
-		return a.onlySocket()
-	case a.flags.config == a.packaged.config && len(ofPackages) == 1 && a.demo == nil: // the service may get settings from variables
+// localBatons finds the Batons and the demos that run on this host.
+type localBatons struct {
+	term     *terminal
+	environ  environment
+	packaged packages
+
+	demo *dev.Files // not nil: the command is for this demo
+}
+
+// findSocket finds the running Baton's admin socket: by --socket, by the configuration, or because there is only one on this host.
+func (s *clusterSource) findSocket() (string, error) {
+	switch ofPackages := glob(s.packaged.sockets); {
+	case s.socket != "":
+		return s.socket, nil
+	case s.entry != nil && s.conf.file == "": // a Baton on this host may belong to another cluster
+		return "", admin.Usage("%s: this command needs a running Baton: add its address or socket to cluster %s", s.entry.Where, s.entry.Name)
+	case s.conf.file == "", s.conf.usesPackagedFile() && len(ofPackages) > 0 && s.local.runsBesides(ofPackages):
+		return s.local.onlySocket()
+	case s.conf.file == s.packaged.config && len(ofPackages) == 1 && s.local.demo == nil: // the service may get settings from variables
 		return ofPackages[0], nil
 	}
-	cfg, _, err := a.load()
+	cfg, _, err := s.conf.load()
 	switch {
 	case err != nil:
 		return "", err
 	case cfg.AdminSocket == "":
-		return "", admin.Usage("%s: admin.socket is empty, so this Baton accepts no commands", a.flags.config)
+		return "", admin.Usage("%s: admin.socket is empty, so this Baton accepts no commands", s.conf.file)
 	case cfg.Given("admin.socket"):
 		return cfg.AdminSocket, nil
 	}
@@ -42,27 +51,27 @@ func (a *app) socket() (string, error) {
 }
 
 // onlySocket returns the socket for a command without settings. That of a Baton which has crashed counts, because it may be meant.
-func (a *app) onlySocket() (string, error) {
-	switch found := a.sockets(); {
+func (l *localBatons) onlySocket() (string, error) {
+	switch found := l.sockets(); {
 	case len(found) > 1:
 		return "", admin.Usage("this host has several Batons; set --config, or --socket to one of these:\n%s",
 			strings.Join(phrase.Each(found, describeSocket), "\n"))
-	case len(found) == 1 && slices.Contains(glob(a.packaged.sockets), found[0]):
+	case len(found) == 1 && slices.Contains(glob(l.packaged.sockets), found[0]):
 		return found[0], nil
 	case len(found) == 1:
 		return found[0], refuseForeign(found[0])
 	}
-	if demo, err := a.runningDemo(); err != nil {
+	if demo, err := l.runningDemo(); err != nil {
 		return "", err
 	} else if demo != nil {
 		return demo.Socket, nil
 	}
-	return "", admin.Unreachable("no running Baton found (no %s); set --socket or --config", strings.Join(a.socketPatterns(), " or "))
+	return "", admin.Unreachable("no running Baton found (no %s); set --socket or --config", strings.Join(l.socketPatterns(), " or "))
 }
 
 // runsBesides reports whether a Baton runs on this host whose socket is none of these.
-func (a *app) runsBesides(sockets []string) bool {
-	return slices.ContainsFunc(a.sockets(), func(path string) bool { return !slices.Contains(sockets, path) && !hasEnded(path) })
+func (l *localBatons) runsBesides(sockets []string) bool {
+	return slices.ContainsFunc(l.sockets(), func(path string) bool { return !slices.Contains(sockets, path) && !hasEnded(path) })
 }
 
 // hasEnded reports whether a socket is left from a Baton that has crashed.
@@ -96,19 +105,19 @@ func refuseForeign(path string) error {
 }
 
 // socketPatterns are the paths of admin sockets: those in the directories of this user's Batons, and those of the packages.
-func (a *app) socketPatterns() []string {
-	if a.stateRoot() == "" {
-		return a.packaged.sockets
+func (l *localBatons) socketPatterns() []string {
+	if l.environ.stateRoot() == "" {
+		return l.packaged.sockets
 	}
-	return append([]string{filepath.Join(a.stateRoot(), "*", config.SocketName)}, a.packaged.sockets...)
+	return append([]string{filepath.Join(l.environ.stateRoot(), "*", config.SocketName)}, l.packaged.sockets...)
 }
 
 // sockets returns the admin sockets on this host. A command for the demo sees none of them.
-func (a *app) sockets() []string {
-	if a.demo != nil {
+func (l *localBatons) sockets() []string {
+	if l.demo != nil {
 		return nil
 	}
-	return glob(a.socketPatterns())
+	return glob(l.socketPatterns())
 }
 
 func glob(patterns []string) (found []string) {
@@ -120,9 +129,19 @@ func glob(patterns []string) (found []string) {
 	return slices.Compact(found)
 }
 
-func (a *app) stateRoot() string { return config.StateRoot(a.environ) }
-
-func (a *app) tempDir() string {
-	dir, _ := a.lookup("TMPDIR")
-	return cmp.Or(dir, os.TempDir())
+// runningDemo returns the demo that a command means if it finds no Baton, nil if there is none.
+func (l *localBatons) runningDemo() (*dev.Files, error) {
+	if l.demo != nil {
+		return l.demo, nil
+	}
+	switch demos := dev.Running(l.environ.tempDir()); len(demos) {
+	case 0:
+	case 1:
+		l.term.stderrf("This is the demo cluster of `baton dev`.")
+		l.demo = &demos[0]
+	default:
+		sockets := phrase.Each(demos, func(f dev.Files) string { return f.Socket })
+		return nil, admin.Usage("several demos run on this host; set --socket to one of %s", strings.Join(sockets, " "))
+	}
+	return l.demo, nil
 }

@@ -22,7 +22,19 @@ import (
 	"baton/internal/version"
 )
 
-func (a *app) statusCommand() *cobra.Command {
+// inspectCommands show the state of the cluster and what would follow from it. They change nothing.
+type inspectCommands struct {
+	term    *terminal
+	vars    *flagVariables
+	conf    *settingsFlags
+	remote  *remoteAccess
+	src     *clusterSource
+	reader  *clusterReader
+	watcher *watcher
+	connect check.Connect
+}
+
+func (g *inspectCommands) statusCommand() *cobra.Command {
 	var tellSeverity bool
 	c := &cobra.Command{
 		Use: "status", Short: "Show the active controller and the cluster's health", Args: cobra.NoArgs,
@@ -39,17 +51,17 @@ func (a *app) statusCommand() *cobra.Command {
 			"  baton status --bootstrap-server kafka1:9093 --command-config client.properties\n" +
 			"  baton status --address https://baton1.example:9190 --config client.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if tellSeverity && a.flags.watch && !a.ignoreVariables(cmd, "exit-code") && !a.ignoreVariables(cmd, "watch") {
+			if tellSeverity && g.watcher.repeats && !g.vars.ignore(cmd, "exit-code") && !g.vars.ignore(cmd, "watch") {
 				return admin.Usage("--exit-code cannot be used with --watch, which ends only when it is interrupted")
 			}
-			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
-				st, err := a.status(ctx)
+			return g.watcher.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
+				st, err := g.status(ctx)
 				if err != nil {
 					return err
 				}
-				err = a.printTo(w, st, func(w io.Writer) {
+				err = g.term.printTo(w, st, func(w io.Writer) {
 					if st.Verdict != nil {
-						a.verdict(w, st.Verdict)
+						g.term.verdict(w, st.Verdict)
 						causes(w, st.Verdict)
 						_, _ = fmt.Fprintln(w)
 					}
@@ -63,38 +75,38 @@ func (a *app) statusCommand() *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&tellSeverity, "exit-code", false, "exit with 6 if the verdict is a warning, and with 7 if it is critical")
-	a.addressFlags(c)
-	a.clientFlags(c, 15*time.Second)
+	g.src.addressFlags(c)
+	g.src.clientFlags(c, 15*time.Second)
 	c.Flag("timeout").Usage += "; with --zookeeper or --bootstrap-server, the default is a minute" // see chooseSource
-	a.watchFlags(c)
+	g.watcher.watchFlags(c)
 	return c
 }
 
-func (a *app) status(ctx context.Context) (admin.Status, error) {
-	if a.cluster != nil {
-		l, err := a.look(ctx, address.Monitoring)
+func (g *inspectCommands) status(ctx context.Context) (admin.Status, error) {
+	if g.src.cluster != nil {
+		l, err := g.reader.look(ctx, address.Monitoring)
 		if err != nil {
 			return admin.Status{}, err
 		}
 		return l.Status(), nil
 	}
-	cl, err := a.client()
+	cl, err := g.src.client()
 	if err != nil {
 		return admin.Status{}, err
 	}
-	st, err := a.statusWithVerdict(ctx, cl)
-	if err == nil || a.flags.config == "" || a.flags.socket != "" || a.flags.address != "" || a.connect == nil {
+	st, err := g.statusWithVerdict(ctx, cl)
+	if err == nil || g.conf.file == "" || g.src.socket != "" || g.remote.address != "" || g.connect == nil {
 		return st, err
 	}
 	if admin.KindOf(err) != admin.KindUnreachable || ctx.Err() != nil {
 		return st, err
 	}
-	a.stderrf("%v; reading the status from ZooKeeper.", err)
-	cfg, _, err := a.load()
+	g.term.stderrf("%v; reading the status from ZooKeeper.", err)
+	cfg, _, err := g.conf.load()
 	if err != nil {
 		return st, err
 	}
-	r, err := a.connect(ctx, cfg)
+	r, err := g.connect(ctx, cfg)
 	if err != nil {
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
@@ -103,15 +115,15 @@ func (a *app) status(ctx context.Context) (admin.Status, error) {
 }
 
 // statusWithVerdict asks for both at the same time, because each may wait for a ZooKeeper that is offline.
-func (a *app) statusWithVerdict(ctx context.Context, cl *admin.Client) (admin.Status, error) {
+func (g *inspectCommands) statusWithVerdict(ctx context.Context, cl *admin.Client) (admin.Status, error) {
 	var verdict verdict.Report
 	var noVerdict error
 	var asking sync.WaitGroup
-	asking.Go(func() { verdict, noVerdict = cl.Problems(ctx, !a.flags.watch) })
+	asking.Go(func() { verdict, noVerdict = cl.Problems(ctx, !g.watcher.repeats) })
 	st, err := cl.Status(ctx)
 	switch asking.Wait(); {
 	case err == nil && noVerdict != nil:
-		a.stderrf("%s: cannot say what is wrong: %v", a.paint(yellow, "warning"), noVerdict)
+		g.term.stderrf("%s: cannot say what is wrong: %v", g.term.paint(yellow, "warning"), noVerdict)
 	case verdict.Headline != "":
 		st.Verdict = &verdict
 	}

@@ -17,7 +17,7 @@ import (
 	"baton/internal/units"
 )
 
-func (a *app) topicsCommand() *cobra.Command {
+func (g *inspectCommands) topicsCommand() *cobra.Command {
 	var file string
 	var q usage.TopicQuery
 	c := &cobra.Command{
@@ -37,19 +37,19 @@ func (a *app) topicsCommand() *cobra.Command {
 				return admin.Usage("%w", err)
 			case q.Limit < 0:
 				return admin.Usage("--limit %d: expected a number, 0 for all topics", q.Limit)
-			case !cmd.Flags().Changed("limit") && a.flags.output == "table":
+			case !cmd.Flags().Changed("limit") && g.term.format == "table":
 				q.Limit = tableRows
 			case q.Limit == 0:
 				q.Limit = math.MaxInt
 			}
-			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
-				d, err := a.readSnapshot(ctx, file)
+			return g.watcher.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
+				d, err := g.reader.readSnapshot(ctx, file)
 				if err != nil {
 					return err
 				}
 				l := usage.ListTopics(d).Select(q)
-				one := a.viewTopic(ctx, d, file == "", q)
-				return a.printTo(w, topicsOutput{l, one}, func(w io.Writer) {
+				one := g.viewTopic(ctx, d, file == "", q)
+				return g.term.printTo(w, topicsOutput{l, one}, func(w io.Writer) {
 					topicsTable(w, &l, q.Search)
 					if one != nil {
 						topicViewTable(w, one)
@@ -60,12 +60,12 @@ func (a *app) topicsCommand() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&q.Sort, "sort", "name", "sort by this `column`: "+strings.Join(usage.TopicColumns, ", "))
-	a.completeFlag(c, "sort", cobra.FixedCompletions(usage.TopicColumns, cobra.ShellCompDirectiveNoFileComp))
+	g.term.completeFlag(c, "sort", cobra.FixedCompletions(usage.TopicColumns, cobra.ShellCompDirectiveNoFileComp))
 	c.Flags().BoolVar(&q.Reverse, "reverse", false, "reverse the order")
 	c.Flags().IntVar(&q.Limit, "limit", 0, "list at most this `number` of topics; 0: all. Default for tables: 50")
-	a.snapshotFlag(c, &file)
-	a.clientFlags(c, snapshotTimeout)
-	a.watchFlags(c)
+	g.reader.snapshotFlag(c, &file)
+	g.src.clientFlags(c, snapshotTimeout)
+	g.watcher.watchFlags(c)
 	return c
 }
 

@@ -18,15 +18,15 @@ type topicsOutput struct {
 }
 
 // viewTopic returns nil unless a search is the name of a topic. Only a snapshot of named topics has their settings.
-func (a *app) viewTopic(ctx context.Context, d *snapshot.Document, isLive bool, q usage.TopicQuery) *usage.TopicView {
+func (g *inspectCommands) viewTopic(ctx context.Context, d *snapshot.Document, isLive bool, q usage.TopicQuery) *usage.TopicView {
 	t := d.Topic(q.Search)
 	if t == nil {
 		return nil
 	}
 	v := usage.ViewTopic(d, t, 0, q.Limit)
 	if isLive {
-		if one, err := a.takeSnapshot(ctx, t.Name); err != nil {
-			a.warning("cannot read the topic's settings: ", err.Error())
+		if one, err := g.reader.takeSnapshot(ctx, t.Name); err != nil {
+			g.term.warning("cannot read the topic's settings: ", err.Error())
 		} else if t = one.Topic(t.Name); t != nil {
 			v.Settings = t.Settings
 		}

@@ -20,11 +20,11 @@ import (
 // These limit the lists in a plan. -o json has all entries.
 const maxLogLines, maxStakes = 30, 5
 
-func (a *app) adoptLogsCommand() *cobra.Command {
+func (g *recoverCommands) adoptLogsCommand() *cobra.Command {
 	var settings []string
 	var defaults, stopWaiting bool
 	r := &unknownlogs.Request{Action: unknownlogs.Adopt}
-	c := a.logsCommand(r, func() error {
+	c := g.logsCommand(r, func() error {
 		if stopWaiting {
 			r.Action = unknownlogs.StopWaiting
 		}
@@ -57,8 +57,8 @@ func (a *app) adoptLogsCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) discardLogsCommand() *cobra.Command {
-	c := a.logsCommand(&unknownlogs.Request{Action: unknownlogs.Discard}, func() error { return nil })
+func (g *recoverCommands) discardLogsCommand() *cobra.Command {
+	c := g.logsCommand(&unknownlogs.Request{Action: unknownlogs.Discard}, func() error { return nil })
 	c.Use, c.Short = "discard-logs [TOPIC]", "Delete logs that ZooKeeper does not know"
 	c.Long = "Has brokers delete the logs of a topic that are no replicas of it, or have another topic id. They may be the only copy of\n" +
 		"their records. A deletion or a reassignment from a backup continues. The command shows its plan and asks first.\n\n" + exitCodes
@@ -67,7 +67,7 @@ func (a *app) discardLogsCommand() *cobra.Command {
 }
 
 // logsCommand has what both commands share. complete adds the other flags to the request.
-func (a *app) logsCommand(r *unknownlogs.Request, complete func() error) *cobra.Command {
+func (g *recoverCommands) logsCommand(r *unknownlogs.Request, complete func() error) *cobra.Command {
 	var all, dry bool
 	c := &cobra.Command{Args: cobra.ArbitraryArgs, RunE: func(cmd *cobra.Command, args []string) error {
 		if err := complete(); err != nil {
@@ -79,34 +79,34 @@ func (a *app) logsCommand(r *unknownlogs.Request, complete func() error) *cobra.
 		if err := r.Check(); err != nil {
 			return admin.Usage("%w", err)
 		}
-		return a.withClient(func(cl *admin.Client, req admin.Request) error { return a.resolveLogs(cmd.Context(), cl, req, *r, dry) })
+		return g.op.withClient(func(cl *admin.Client, req admin.Request) error { return g.resolveLogs(cmd.Context(), cl, req, *r, dry) })
 	}}
 	c.Flags().BoolVar(&all, "all", false, "the unknown logs of all topics")
 	c.Flags().BoolVar(&dry, "dry-run", false, "show the plan without changing anything")
-	a.clientFlags(c, 3*time.Minute)
-	a.changeFlags(c)
-	a.lossFlag(c, "with --yes, accept that the plan deletes records, or makes them unreadable")
+	g.src.clientFlags(c, 3*time.Minute)
+	g.op.changeFlags(c)
+	g.op.lossFlag(c, "with --yes, accept that the plan deletes records, or makes them unreadable")
 	return c
 }
 
-func (a *app) resolveLogs(ctx context.Context, cl *admin.Client, req admin.Request, r unknownlogs.Request, dry bool) error {
+func (g *recoverCommands) resolveLogs(ctx context.Context, cl *admin.Client, req admin.Request, r unknownlogs.Request, dry bool) error {
 	send := func(ctx context.Context) (unknownlogs.Plan, error) { return cl.ResolveLogs(ctx, r, req) }
-	plan, err := callWithTimeout(ctx, a, send)
+	plan, err := callWithTimeout(ctx, g.src, send)
 	if err != nil {
 		return err
 	}
 	text, result := logsTexts(r, plan)
 	if dry {
-		return a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, text) })
+		return g.term.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, text) })
 	}
-	if err := a.confirmPlan(text, r.Action != unknownlogs.Adopt || len(plan.AtStake) > 0); err != nil {
+	if err := g.op.confirmPlan(text, r.Action != unknownlogs.Adopt || len(plan.AtStake) > 0); err != nil {
 		return err
 	}
 	r.Approved = plan.Digest
-	if plan, err = callWithTimeout(ctx, a, send); err != nil {
+	if plan, err = callWithTimeout(ctx, g.src, send); err != nil {
 		return err
 	}
-	return a.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, result+" `baton status` shows what is left.") })
+	return g.term.print(plan, func(w io.Writer) { _, _ = fmt.Fprintln(w, result+" `baton status` shows what is left.") })
 }
 
 // logsTexts describes a plan and its result.

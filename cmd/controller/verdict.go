@@ -29,8 +29,8 @@ func severityCode(r *verdict.Report) error {
 }
 
 // verdict prints the verdict and its first step, as the web page begins.
-func (a *app) verdict(w io.Writer, r *verdict.Report) {
-	_, _ = fmt.Fprintf(w, "%s %s\n", a.paint(severityColors[r.Severity], printable(r.Headline)+"."), printable(r.Summary))
+func (t *terminal) verdict(w io.Writer, r *verdict.Report) {
+	_, _ = fmt.Fprintf(w, "%s %s\n", t.paint(severityColors[r.Severity], printable(r.Headline)+"."), printable(r.Summary))
 	if r.Step != nil {
 		_, _ = fmt.Fprintf(w, "First step: %s\n", firstStep(r))
 	}
@@ -70,19 +70,19 @@ func briefStep(s explain.Action) string {
 }
 
 // noteVerdict says on standard error what the running Baton finds critical, because that comes before single partitions. file is that of --snapshot.
-func (a *app) noteVerdict(ctx context.Context, file string) {
-	if !a.asksBaton(file) || a.flags.output != "table" || a.flags.watch {
+func (g *inspectCommands) noteVerdict(ctx context.Context, file string) {
+	if !g.src.asksBaton(file) || g.term.format != "table" || g.watcher.repeats {
 		return
 	}
-	cl, err := a.client()
+	cl, err := g.src.client()
 	if err != nil {
 		return // the command itself reports it
 	}
-	ctx, cancel := a.withTimeout(ctx)
+	ctx, cancel := g.src.withTimeout(ctx)
 	defer cancel()
 	if r, err := cl.Problems(ctx, true); err == nil && r.Severity == verdict.Critical && r.Headline != "" {
 		var text strings.Builder
-		a.verdict(&text, &r)
-		a.stderrf("%s", text.String())
+		g.term.verdict(&text, &r)
+		g.term.stderrf("%s", text.String())
 	}
 }

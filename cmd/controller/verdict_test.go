@@ -43,9 +43,11 @@ func TestNoteOfTheVerdictObeysTheTimeout(t *testing.T) {
 	inFakeTime(t, func(t *testing.T, _ loopback) {
 		hangs := &fakeNode{snapshot: func([]string) *snapshot.Document { time.Sleep(time.Minute); return rackedCluster(3) }}
 		a := &app{errs: t.Output(), simulated: admin.NewServer(hangs, admin.Options{}).Client()}
-		a.flags.output, a.flags.timeout = "table", time.Second
+		a.makeParts()
+		a.term.format, a.src.timeout = "table", time.Second
+		g := &inspectCommands{term: a.term, src: a.src, watcher: a.watcher}
 		begun := time.Now()
-		if a.noteVerdict(t.Context(), ""); time.Since(begun) != a.flags.timeout {
+		if g.noteVerdict(t.Context(), ""); time.Since(begun) != a.src.timeout {
 			t.Errorf("it has waited for %v of fake time", time.Since(begun))
 		}
 	})

@@ -20,33 +20,42 @@ const clearScreen = "\x1b[H\x1b[2J"
 // longestRest limits the pause after a slow look at an address, because that may only have waited for a silent broker.
 const longestRest = 15 * time.Second
 
-func (a *app) watchFlags(c *cobra.Command) {
-	c.Flags().BoolVarP(&a.flags.watch, "watch", "w", false, "repeat until interrupted, and print each change")
-	c.Flags().DurationVar(&a.flags.interval, "interval", 2*time.Second, "time between two updates with --watch")
+// watcher owns --watch and --interval, and repeats a command by them.
+type watcher struct {
+	term *terminal
+	src  *clusterSource
+
+	repeats  bool
+	interval time.Duration
+}
+
+func (wr *watcher) watchFlags(c *cobra.Command) {
+	c.Flags().BoolVarP(&wr.repeats, "watch", "w", false, "repeat until interrupted, and print each change")
+	c.Flags().DurationVar(&wr.interval, "interval", 2*time.Second, "time between two updates with --watch")
 }
 
 // watch prints the output of look once. With --watch it repeats look until it is interrupted, and prints the output when it has
 // changed. Errors are printed, too, because the next call may succeed. --timeout applies to each call.
-func (a *app) watch(ctx context.Context, look func(ctx context.Context, w io.Writer) error) error {
+func (wr *watcher) watch(ctx context.Context, look func(ctx context.Context, w io.Writer) error) error {
 	once := func(ctx context.Context, w io.Writer) error {
-		if a.flags.watch {
-			if err := a.fallBack(ctx); err != nil {
+		if wr.repeats {
+			if err := wr.src.fallBack(ctx); err != nil {
 				return err
 			}
 		}
-		ctx, cancel := a.withTimeout(ctx)
+		ctx, cancel := wr.src.withTimeout(ctx)
 		defer cancel()
 		return look(ctx, w)
 	}
-	if !a.flags.watch {
-		return once(ctx, a.out)
+	if !wr.repeats {
+		return once(ctx, wr.term.out)
 	}
-	if a.flags.interval <= 0 {
-		return admin.Usage("--interval %v: expected more than 0", a.flags.interval)
+	if wr.interval <= 0 {
+		return admin.Usage("--interval %v: expected more than 0", wr.interval)
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
-	ticker := time.NewTicker(a.flags.interval)
+	ticker := time.NewTicker(wr.interval)
 	defer ticker.Stop()
 	last := ""
 	for {
@@ -60,18 +69,18 @@ func (a *app) watch(ctx context.Context, look func(ctx context.Context, w io.Wri
 				return nil // an interrupt ends --watch successfully
 			}
 			out.Reset()
-			_, _ = fmt.Fprintf(a.textWriter(&out), "%s: %v\n", a.paint(red, "error"), err)
+			_, _ = fmt.Fprintf(wr.term.textWriter(&out), "%s: %v\n", wr.term.paint(red, "error"), err)
 		}
 		if text := out.String(); text != last {
 			last = text
-			if a.color {
+			if wr.term.color {
 				text = clearScreen + text
 			}
-			if _, err := io.WriteString(a.out, text); err != nil {
+			if _, err := io.WriteString(wr.term.out, text); err != nil {
 				return fmt.Errorf("output: %w", err)
 			}
 		}
-		if a.cluster != nil { // each look reads all topics from ZooKeeper, and asks all brokers
+		if wr.src.cluster != nil { // each look reads all topics from ZooKeeper, and asks all brokers
 			sleep.For(ctx, min(4*time.Since(begun), longestRest))
 		}
 		if ctx.Err() != nil {

@@ -98,12 +98,12 @@ func TestWatch(t *testing.T) {
 // Each look from an address reads all of ZooKeeper, and asks all brokers. --watch must not keep them busy.
 func TestWatchOfAnAddressRestsBetweenSlowLooks(t *testing.T) {
 	inFakeTime(t, func(t *testing.T, _ loopback) {
-		a := &app{out: io.Discard, cluster: address.New(address.Options{})}
-		a.flags.watch, a.flags.interval, a.flags.timeout = true, 2*time.Second, time.Minute
+		src := &clusterSource{cluster: address.New(address.Options{}), timeout: time.Minute}
+		w := &watcher{term: &terminal{out: io.Discard}, src: src, repeats: true, interval: 2 * time.Second}
 		ctx, cancel := context.WithTimeout(t.Context(), 59*time.Second)
 		defer cancel()
 		looks := 0
-		err := a.watch(ctx, func(context.Context, io.Writer) error { looks++; time.Sleep(3 * time.Second); return nil })
+		err := w.watch(ctx, func(context.Context, io.Writer) error { looks++; time.Sleep(3 * time.Second); return nil })
 		if err != nil || looks != 4 {
 			t.Errorf("%d looks, %v", looks, err)
 		}

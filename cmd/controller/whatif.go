@@ -17,7 +17,7 @@ import (
 // tableRows is the maximum number of partitions in a table. JSON and YAML have all of them.
 const tableRows = 50
 
-func (a *app) whatifCommand() *cobra.Command {
+func (g *inspectCommands) whatifCommand() *cobra.Command {
 	var failed []int32
 	var file string
 	var unclean bool
@@ -38,7 +38,7 @@ func (a *app) whatifCommand() *cobra.Command {
 			if len(failed) == 0 {
 				return admin.Usage("missing --fail: expected the ids of the brokers that fail")
 			}
-			d, err := a.readZnodes(cmd.Context(), file, failed)
+			d, err := g.reader.readZnodes(cmd.Context(), file, failed)
 			if err != nil {
 				return err
 			}
@@ -46,13 +46,13 @@ func (a *app) whatifCommand() *cobra.Command {
 			if err != nil {
 				return unknownBroker(err)
 			}
-			return a.print(r, func(w io.Writer) { a.whatifTable(w, r) })
+			return g.term.print(r, func(w io.Writer) { whatifTable(w, r) })
 		},
 	}
 	c.Flags().Int32SliceVar(&failed, "fail", nil, "`ids` of the brokers that fail, comma-separated")
 	c.Flags().BoolVar(&unclean, "unclean", false, "assume unclean.leader.election.enable=true for all topics")
-	a.snapshotFlag(c, &file)
-	a.clientFlags(c, snapshotTimeout)
+	g.reader.snapshotFlag(c, &file)
+	g.src.clientFlags(c, snapshotTimeout)
 	return c
 }
 
@@ -64,7 +64,7 @@ func unknownBroker(err error) error {
 	return err
 }
 
-func (a *app) whatifTable(w io.Writer, r *whatif.Result) {
+func whatifTable(w io.Writer, r *whatif.Result) {
 	t := r.Totals
 	columns(w, func(line func(...any)) {
 		line("Failed brokers:", ints(r.Failed))

@@ -22,7 +22,7 @@ const maxResultDelay = 10 * time.Minute
 // currentStateWait is how long why waits for the partition's current state.
 const currentStateWait = 3 * time.Second
 
-func (a *app) whyCommand() *cobra.Command {
+func (g *journalCommands) whyCommand() *cobra.Command {
 	var at string
 	c := &cobra.Command{
 		Use: "why TOPIC-PARTITION", Short: "Show the decision behind a partition's leader and ISR", Args: one("partition", "orders-0"),
@@ -44,7 +44,7 @@ func (a *app) whyCommand() *cobra.Command {
 			if !when.IsZero() {
 				f.Until = when.Add(maxResultDelay)
 			}
-			answer, err := a.readHistory(cmd.Context(), f)
+			answer, err := g.readHistory(cmd.Context(), f)
 			if err != nil {
 				return err
 			}
@@ -54,7 +54,7 @@ func (a *app) whyCommand() *cobra.Command {
 			if !when.IsZero() {
 				x.At = &when
 			}
-			if err := a.print(x, func(w io.Writer) { whyTable(w, x, answer, a.laterState(cmd.Context(), id, x)) }); err != nil {
+			if err := g.term.print(x, func(w io.Writer) { whyTable(w, x, answer, g.laterState(cmd.Context(), id, x)) }); err != nil {
 				return err
 			}
 			if x.Leader == nil && x.ISR == nil && len(answer.Missing) == 0 {
@@ -63,20 +63,20 @@ func (a *app) whyCommand() *cobra.Command {
 			return incompleteError(answer)
 		},
 	}
-	a.clientFlags(c, 30*time.Second)
+	g.src.clientFlags(c, 30*time.Second)
 	c.Flags().StringVar(&at, "at", "", "show the state at this `time`: an age such as 6h, or 2026-11-23T03:00:00Z")
 	return c
 }
 
 // laterState returns the partition's current state if it has a later leader epoch than the last decision in the journals. It returns nil
 // if Baton cannot say that, because the journals are needed most when ZooKeeper is unreachable.
-func (a *app) laterState(ctx context.Context, id partition.ID, x admin.Why) *snapshot.Partition {
+func (g *journalCommands) laterState(ctx context.Context, id partition.ID, x admin.Why) *snapshot.Partition {
 	if x.At != nil || x.ISR == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, currentStateWait)
 	defer cancel()
-	d, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
+	d, err := ask(ctx, g.src, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
 		return cl.Snapshot(ctx, id.Topic)
 	})
 	if err != nil || d.Topic(id.Topic) == nil {
