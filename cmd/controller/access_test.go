@@ -197,7 +197,7 @@ func TestCommandAccess(t *testing.T) {
 	withJob, commands := serveTLS(t, jobs), needed()
 	for path, c := range runnable() {
 		if remote := c.Flags().Lookup("address") != nil; remote != (commands[path] != "") {
-			t.Errorf("controller %s has --address: %v, but its requests are %q in admin.Routes", path, remote, commands[path])
+			t.Errorf("baton %s has --address: %v, but its requests are %q in admin.Routes", path, remote, commands[path])
 		}
 	}
 	for name, line := range remoteCommands() {

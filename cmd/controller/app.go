@@ -15,6 +15,7 @@ import (
 
 	"baton/admin"
 	"baton/admin/check"
+	"baton/internal/phrase"
 	"baton/testbed/dev"
 )
 
@@ -24,7 +25,7 @@ type app struct {
 	in        io.Reader
 	out, errs io.Writer
 	environ   environment
-	name      string   // by which the command was called; "" is controller
+	name      string   // by which the command was called; "" is baton
 	packaged  packages // where packages keep their files; tests have none
 	tty       bool     // standard input is a terminal
 	color     bool
@@ -107,7 +108,7 @@ func (a *app) main(ctx context.Context, args []string) int {
 const exitCodes = `Exit codes: 0 success, 1 failure, 2 usage error, 3 refused as unsafe, 4 partly done, 5 ZooKeeper or Baton unreachable.`
 
 func (a *app) root() *cobra.Command {
-	a.name = cmp.Or(a.name, "controller") // as go build calls it
+	a.name = cmp.Or(a.name, phrase.Program)
 	a.makeParts()
 	root := &cobra.Command{
 		Use:   a.name,

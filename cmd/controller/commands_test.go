@@ -91,7 +91,7 @@ func TestTakeover(t *testing.T) {
 		code int
 	}{{admin.Refused("/migration is active"), 3}, {admin.Partly("claimed, not loaded"), 4}, {admin.Unreachable("no ZooKeeper"), 5}, {errors.New("no luck"), 1}} {
 		n.err = c.err
-		command(t, nil, "takeover", "--socket", socket, "--yes").want(t, c.code, "controller: "+c.err.Error())
+		command(t, nil, "takeover", "--socket", socket, "--yes").want(t, c.code, "baton: "+c.err.Error())
 	}
 }
 
@@ -268,7 +268,7 @@ func TestUsage(t *testing.T) {
 	command(t, nil, "status", "--nonsense").want(t, 2, "unknown flag")
 	command(t, nil, "status", "extra").want(t, 2)
 	command(t, nil, "status", "-o", "xml").want(t, 2, "expected one of table, json, yaml")
-	command(t, nil, "version").want(t, 0, "controller "+admin.VersionInfo().Version+" (commit ")
+	command(t, nil, "version").want(t, 0, "baton "+admin.VersionInfo().Version+" (commit ")
 	command(t, nil, "version", "-o", "yaml").want(t, 0, "version: "+admin.VersionInfo().Version)
 	command(t, nil, "completion", "bash").want(t, 0, "bash completion")
 }

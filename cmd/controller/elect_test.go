@@ -172,7 +172,7 @@ func TestManyElections(t *testing.T) {
 	f.after, f.err = 1, errors.New("it went away")
 	run().want(t, 4, "partitions t-1\n", "stopped after 5000 of 5001 partitions: it went away")
 	f.after = 0
-	run().want(t, 1, "controller: it went away")
+	run().want(t, 1, "baton: it went away")
 }
 
 // TestVariablesOfOtherElections: what the environment says for another kind of election is no reason to refuse this one, and does

@@ -150,7 +150,7 @@ func testInsight(t *testing.T, w *demo) {
 		{2, "--offline cannot be used with a topic", []string{"explain", "orders", "--offline"}},
 		{2, "--accept-offline none: unknown topic none", []string{"can-stop", "1", "--accept-offline", "none"}},
 	} {
-		command(t, w.attach, append(c.args, "--socket", active)...).want(t, c.code, "controller: ", c.text)
+		command(t, w.attach, append(c.args, "--socket", active)...).want(t, c.code, "baton: ", c.text)
 	}
 	for _, args := range [][]string{{"snapshot"}, {"whatif", "--fail", "1"}, {"can-stop", "1"}, {"explain", "orders-0"}} {
 		command(t, w.attach, append(args, "--socket", standby)...).want(t, 0) // through ZooKeeper

@@ -13,7 +13,7 @@ import (
 	"baton/admin"
 )
 
-func asBaton(a *app) { a.name = "baton" }
+func calledController(a *app) { a.name = "controller" }
 
 // TestNameOfTheCommand: errors and completion name the program as it was called, advice says baton, and what users wrote stays as it is.
 func TestNameOfTheCommand(t *testing.T) {
@@ -23,14 +23,14 @@ func TestNameOfTheCommand(t *testing.T) {
 			t.Errorf("%q is called %q, want %q", path, got, want)
 		}
 	}
-	command(t, asBaton, "no-such").want(t, 2, `baton: unknown command "no-such" for "baton"`, "Try 'baton --help'.")
-	command(t, asBaton, "completion", "bash").want(t, 0, "__start_baton")
-	command(t, asBaton, "version").want(t, 0, "baton ")
+	command(t, nil, "no-such").want(t, 2, `baton: unknown command "no-such" for "baton"`, "Try 'baton --help'.")
+	command(t, nil, "completion", "bash").want(t, 0, "__start_baton")
+	command(t, nil, "version").want(t, 0, "baton ")
 	var all strings.Builder
 	listedCommand := regexp.MustCompile(`\n  \S+  +`) // the line before it may end with "controller"
 	var help func(c *cobra.Command, path []string)
 	help = func(c *cobra.Command, path []string) {
-		r := command(t, asBaton, append(path, "--help")...)
+		r := command(t, nil, append(path, "--help")...)
 		r.want(t, 0)
 		text := listedCommand.ReplaceAllString(r.out, ". ")
 		all.WriteString(strings.Join(strings.Fields(text), " ")) // a line can end inside of a command
@@ -50,11 +50,11 @@ func TestNameOfTheCommand(t *testing.T) {
 	const byUser = "ann says: run `controller check` first, then repeat: controller forget-broker 2"
 	n.err = admin.Refused(byUser)
 	socket := serve(t, n)
-	command(t, asBaton, "status", "--socket", socket).want(t, 0, "ann", ": controller takeover", "-> baton explain --offline")
-	command(t, asBaton, "status", "--socket", socket, "-o", "json").want(t, 0, `"controller takeover"`)
-	command(t, asBaton, "handback", "--yes", "--socket", socket).want(t, 3, "baton: "+byUser)
-	command(t, nil, "status", "--socket", socket).want(t, 0, "-> baton explain --offline")
-	command(t, nil, "drain").want(t, 2, "controller: missing broker id: baton drain", "Try 'baton drain --help'.")
+	command(t, nil, "status", "--socket", socket).want(t, 0, "ann", ": controller takeover", "-> baton explain --offline")
+	command(t, nil, "status", "--socket", socket, "-o", "json").want(t, 0, `"controller takeover"`)
+	command(t, nil, "handback", "--yes", "--socket", socket).want(t, 3, "baton: "+byUser)
+	command(t, calledController, "status", "--socket", socket).want(t, 0, "-> baton explain --offline")
+	command(t, calledController, "drain").want(t, 2, "controller: missing broker id: baton drain", "Try 'baton drain --help'.")
 }
 
 // TestPackagesFiles: without flags and variables, the command line finds the files of the packages.

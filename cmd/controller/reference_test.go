@@ -35,7 +35,7 @@ func runnable() map[string]*cobra.Command {
 			out[strings.TrimPrefix(c.CommandPath(), "baton ")] = c
 		}
 	}
-	root := (&app{name: "baton"}).root()
+	root := (&app{}).root()
 	walk(root)
 	return out
 }
@@ -53,7 +53,7 @@ func commandsPage() string {
 		fmt.Fprintf(&b, "\n### Flags for %s\n\n", g.purpose)
 		flagTable(&b, g.flagsOf(commands[g.model]))
 	}
-	for _, g := range (&app{name: "baton"}).root().Groups() {
+	for _, g := range (&app{}).root().Groups() {
 		fmt.Fprintf(&b, "\n## %s\n", strings.TrimSuffix(g.Title, ":"))
 		for _, path := range slices.Sorted(maps.Keys(commands)) {
 			c, top := commands[path], commands[path]

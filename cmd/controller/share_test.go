@@ -30,7 +30,7 @@ func TestShare(t *testing.T) {
 		must(os.MkdirAll(filepath.Dir(file), 0o755))
 		return file
 	}
-	root := (&app{name: "baton"}).root()
+	root := (&app{}).root()
 	root.DisableAutoGenTag = true // it has the date
 	must(root.GenBashCompletionFileV2(create("bash-completion", "completions", "baton"), true))
 	must(root.GenZshCompletionFile(create("zsh", "site-functions", "_baton")))

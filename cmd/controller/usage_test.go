@@ -20,7 +20,7 @@ func TestWrongUse(t *testing.T) {
 		{[]string{"help", "config", "chekc"}, `unknown command "config chekc"`},
 		{[]string{"can-stop"}, "missing broker id: baton can-stop 3\nTry 'baton can-stop --help'."},
 		{[]string{"drain", "1", "2"}, "separate the ids of several brokers with commas: baton drain 1,2"},
-		{[]string{"config", "check"}, "controller: missing --config FILE"},
+		{[]string{"config", "check"}, "baton: missing --config FILE"},
 		{[]string{"why"}, "missing partition: baton why orders-0"},
 		{[]string{"partitions", "orders"}, "`baton explain orders` shows a topic"},
 		{[]string{"elect", "best"}, "expected preferred, unclean or leader"},
@@ -41,7 +41,7 @@ func TestWaysToAskForHelp(t *testing.T) {
 		"help config log-level debug": "config log-level", "config help": "config", "config help check": "config", "config chekc --help": "config",
 		"completion --help": "completion", "completion help": "completion", "help completion bash": "completion bash",
 	} {
-		t.Run(line, func(t *testing.T) { command(t, nil, strings.Fields(line)...).want(t, 0, "Usage:\n  controller "+usage) })
+		t.Run(line, func(t *testing.T) { command(t, nil, strings.Fields(line)...).want(t, 0, "Usage:\n  baton "+usage) })
 	}
 }
 

@@ -35,6 +35,7 @@ func (s devSite) Run(ctx context.Context, baton int, args []string, answer func(
 	var out, errs bytes.Buffer
 	a := &app{in: strings.NewReader(""), out: &out, errs: &errs, environ: []string{"TMPDIR=" + s.TempDir(), "SUDO_USER=ann", "BATON_SOCKET=" + s.sockets[baton-1]},
 		newNode: newRealNode, connect: realConnect}
+	calledController(a) // as the binary of the end-to-end tests, which run the same verbs
 	s.w.attach(a)
 	if answer != nil {
 		a.tty, a.in = true, typist(answer)
@@ -91,9 +92,9 @@ func TestEveryVerbIsScripted(t *testing.T) {
 		for _, sub := range c.Commands() {
 			walk(sub)
 		}
-		path := strings.TrimPrefix(c.CommandPath(), "controller ")
+		path := strings.TrimPrefix(c.CommandPath(), "baton ")
 		if c.Runnable() && c.Name() != "help" && !slices.ContainsFunc(scripted, func(line string) bool { return line == path || strings.HasPrefix(line, path+" ") }) {
-			t.Errorf("%s is not in testbed/kit/verbs/verbs.txt", filepath.Join("controller", path))
+			t.Errorf("%s is not in testbed/kit/verbs/verbs.txt", filepath.Join("baton", path))
 		}
 	}
 	walk((&app{}).root())
