@@ -39,12 +39,7 @@ const (
 	RetrySaveAfter api.Millis = 5_000
 	// recordUnknownAfter is how long after their discovery ids are recorded that were never a broker's.
 	recordUnknownAfter api.Millis = 5_000
-	// maxAbsences is how many absences are kept of one broker.
-	maxAbsences = 8
 )
-
-// absence is a time in which a broker was offline. A restart that is faster than the broker's session expires is an absence of no length.
-type absence struct{ from, until api.Millis }
 
 // historyWriter says who has written the history that ZooKeeper has.
 type historyWriter uint8
@@ -58,12 +53,10 @@ const (
 // History is when brokers were offline, also before the claim.
 type History struct {
 	base
-	absences map[int32][]absence // when each broker was offline, oldest first; the last period may not have ended
-	// outOfSync has the last ISR changes before the claim, in seconds, of the partitions in whose ISRs a broker was not, by slot. It has the
-	// brokers that have not been seen alive since. Later ISR changes say nothing about them.
-	outOfSync map[int32]map[int32]int32
-	// connected has the first registration of each broker under this claim that has accepted a connection.
-	connected map[int32]epoch.Broker
+	brokers map[int32]*brokerRecord
+	// outOfSync are the partitions that brokerRecord.outOfSync may have, so that forgetting any other one needs no look at each broker.
+	outOfSync cluster.Slots
+
 	writtenBy historyWriter
 	seenAt    api.Millis // when the previous active Baton saw the cluster last; long ago if that is not known
 	// oldestState is when the oldest partition state was written, if no Baton has recorded a history. Otherwise it is long ago.
@@ -72,12 +65,8 @@ type History struct {
 	replaced bool
 	// uncompared has the brokers that another controller may have passed over; see history_uncompared.go.
 	uncompared isr.Set
-	// unknown says which ids in assignments were never a broker's, of those that have not been registered since the claim.
-	unknown map[int32]bool
-	// initialised are the partitions whose first state this controller has written. everRegistered are all brokers that were registered since
-	// the claim.
-	initialised    cluster.Slots
-	everRegistered map[int32]bool
+	// initialised are the partitions whose first state this controller has written.
+	initialised cluster.Slots
 
 	comparisons comparisonHistory
 	incomplete  cluster.Slots // the partitions whose incomplete replicas are recorded
@@ -99,17 +88,12 @@ type History struct {
 
 func (bh *History) Reset(ctx *Context) {
 	*bh = History{
-		base:           base{ctx: ctx},
-		absences:       map[int32][]absence{},
-		outOfSync:      map[int32]map[int32]int32{},
-		connected:      map[int32]epoch.Broker{},
-		unknown:        map[int32]bool{},
-		everRegistered: map[int32]bool{},
-		FirstFailure:   func() api.Millis { return Never },
-		seenAt:         ctx.Now - LongAgo,
-		oldestState:    ctx.Now - LongAgo,
-		savedAt:        ctx.Now - LongAgo,
-		comparisons:    comparisonHistory{brokers: map[int32]BrokerProgress{}, periods: map[int32][]period{}},
+		base:         base{ctx: ctx},
+		brokers:      map[int32]*brokerRecord{},
+		FirstFailure: func() api.Millis { return Never },
+		seenAt:       ctx.Now - LongAgo,
+		oldestState:  ctx.Now - LongAgo,
+		savedAt:      ctx.Now - LongAgo,
 	}
 }
 
@@ -129,30 +113,30 @@ func (bh *History) Load(h *api.BrokerHistory) {
 			bh.removed = h.Removed
 		}
 		for _, b := range h.Offline {
-			bh.absences[b.ID] = []absence{{at - b.For, Never}}
+			bh.edit(b.ID).absences = []absence{{at - b.For, Never}}
 		}
 		for _, b := range h.Registered {
-			if !bh.isAbsent(b.ID) {
-				bh.absences[b.ID] = []absence{{from: at - b.For}}
+			r := bh.edit(b.ID)
+			if !r.isAbsent() {
+				r.absences = []absence{{from: at - b.For}}
 			}
-			bh.absences[b.ID][0].until = at - b.For
+			r.absences[0].until = at - b.For
 		}
 		if !bh.replaced {
 			bh.saveAt(bh.ctx.Now) // with this controller epoch, so that the next claim can use it, too
 		}
 		for _, id := range h.Unknown {
 			if bh.ctx.Image.Broker(id) == nil && !bh.isInSync(id) {
-				bh.unknown[id] = true
+				r := bh.edit(id)
+				r.unknown, r.checked = true, true
 			}
 		}
 	}
 	for _, b := range bh.ctx.Image.Brokers() {
-		bh.endAbsence(b.ID)
-		bh.everRegistered[b.ID] = true
+		bh.edit(b.ID).markRegistered(bh.ctx.Now)
 	}
 	for _, id := range bh.ctx.Image.UnreadableBrokers() {
-		bh.endAbsence(id)
-		bh.everRegistered[id] = true
+		bh.edit(id).markRegistered(bh.ctx.Now)
 	}
 	bh.addOfflineHosts()
 	bh.loadUncompared(h)
@@ -171,14 +155,16 @@ func (bh *History) Load(h *api.BrokerHistory) {
 			if p.State.ISR.Has(b) {
 				continue
 			}
-			if bh.outOfSync[b] == nil {
-				bh.outOfSync[b] = map[int32]int32{}
+			r := bh.edit(b)
+			if r.outOfSync == nil {
+				r.outOfSync = map[int32]int32{}
 			}
-			bh.outOfSync[b][p.Slot()] = p.ISRSince
+			r.outOfSync[p.Slot()] = p.ISRSince
+			bh.outOfSync.Add(p.Slot())
 		}
 	})
 	// Offline members of an ISR leave it only when the partition has a leader again.
-	if len(bh.outOfSync) > 0 || len(bh.ctx.Image.OfflineHosts()) > 0 {
+	if bh.outOfSync.Len() > 0 || len(bh.ctx.Image.OfflineHosts()) > 0 {
 		bh.saveAt(bh.ctx.Now + recordAfter)
 	}
 }
@@ -187,16 +173,19 @@ func (bh *History) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 	bh.initialised.Remove(p.Slot())
 	bh.incomplete.Remove(p.Slot())
 	delete(bh.provenUpTo, p.Slot())
-	for _, out := range bh.outOfSync {
-		delete(out, p.Slot())
+	if bh.outOfSync.Has(p.Slot()) {
+		bh.outOfSync.Remove(p.Slot())
+		for _, r := range bh.brokers {
+			delete(r.outOfSync, p.Slot())
+		}
 	}
 }
 
 // addOfflineHosts adds brokers that have replicas and have been offline since before the claim. They may have been online until then.
 func (bh *History) addOfflineHosts() {
 	for _, id := range bh.ctx.Image.OfflineHosts() {
-		if !bh.isAbsent(id) && !slices.Contains(bh.ctx.Image.UnreadableBrokers(), id) {
-			bh.addAbsence(id, absence{bh.ctx.ClaimedAt, Never})
+		if !bh.of(id).isAbsent() && !slices.Contains(bh.ctx.Image.UnreadableBrokers(), id) {
+			bh.edit(id).addAbsence(absence{bh.ctx.ClaimedAt, Never})
 		}
 	}
 }
@@ -204,11 +193,11 @@ func (bh *History) addOfflineHosts() {
 // findUnknown finds ids that were never a broker's. The partition states only show that until they change.
 func (bh *History) findUnknown(ids []int32) {
 	for _, id := range ids {
-		if _, checked := bh.unknown[id]; checked || bh.ctx.Image.Broker(id) != nil || bh.everRegistered[id] {
+		if r := bh.of(id); r.checked || r.everRegistered || bh.ctx.Image.Broker(id) != nil {
 			continue
 		}
-		bh.unknown[id] = bh.neverInSync(id)
-		if bh.unknown[id] {
+		r := bh.edit(id)
+		if r.unknown, r.checked = bh.neverInSync(id), true; r.unknown {
 			bh.saveAt(bh.ctx.Now + recordUnknownAfter)
 		}
 	}
@@ -224,26 +213,9 @@ func (bh *History) isInSync(broker int32) bool {
 	return false
 }
 
-func (bh *History) isAbsent(broker int32) bool {
-	all := bh.absences[broker]
-	return len(all) > 0 && all[len(all)-1].until == Never
-}
-
-func (bh *History) addAbsence(broker int32, a absence) {
-	all := append(bh.absences[broker], a)
-	bh.absences[broker] = all[max(0, len(all)-maxAbsences):]
-}
-
-func (bh *History) endAbsence(broker int32) {
-	if bh.isAbsent(broker) {
-		all := bh.absences[broker]
-		all[len(all)-1].until = bh.ctx.Now
-	}
-}
-
 // BrokerOffline is called when a registration has ended.
 func (bh *History) BrokerOffline(broker int32) {
-	bh.addAbsence(broker, absence{bh.ctx.Now, Never})
+	bh.edit(broker).addAbsence(absence{bh.ctx.Now, Never})
 	bh.forgetProgress(broker)
 	if bh.ctx.Image.HostedBy(broker).Len() > 0 {
 		bh.saveAt(bh.ctx.Now + recordAfter) // its replicas may have left the ISRs long before its session expired
@@ -253,15 +225,13 @@ func (bh *History) BrokerOffline(broker int32) {
 // BrokerRegistered is called for each registration after the claim. A stored history is corrected at once: the next Baton would take the
 // broker for offline, and not wait for the records that it gets from now on.
 func (bh *History) BrokerRegistered(broker int32) {
-	bh.everRegistered[broker] = true
-	delete(bh.unknown, broker)
 	bh.forgetProgress(broker)
-	delete(bh.outOfSync, broker)
-	if bh.isAbsent(broker) {
-		bh.endAbsence(broker)
-	} else {
-		bh.addAbsence(broker, absence{bh.ctx.Now, bh.ctx.Now})
+	r := bh.edit(broker)
+	r.unknown, r.outOfSync = false, nil
+	if !r.isAbsent() {
+		r.addAbsence(absence{bh.ctx.Now, bh.ctx.Now})
 	}
+	r.markRegistered(bh.ctx.Now)
 	if bh.writtenBy != noTerm {
 		bh.saveAt(bh.ctx.Now + recordAfter)
 		bh.saveNow()
@@ -280,9 +250,8 @@ func (bh *History) ISRShrunk() { bh.saveAt(bh.ctx.Now + recordAfter) }
 // ChannelUp is called when a broker has accepted a connection. Unlike a registration, that proves that it runs, so its replicas may be
 // catching up.
 func (bh *History) ChannelUp(e api.ChannelUp) {
-	if _, wasConnected := bh.connected[e.Broker]; !wasConnected {
-		bh.connected[e.Broker] = e.Epoch
-		delete(bh.outOfSync, e.Broker)
+	if r := bh.edit(e.Broker); !r.connected {
+		r.connected, r.firstConnected, r.outOfSync = true, e.Epoch, nil
 	}
 }
 
@@ -351,8 +320,12 @@ func (bh *History) current() api.BrokerHistory {
 	bh.addIncomplete(&h)
 	bh.ctx.BrokerSettings.addTo(&h)
 	bh.addOfflineHosts()
-	for _, id := range ordered.Keys(bh.absences) {
-		last := bh.absences[id][len(bh.absences[id])-1]
+	for _, id := range ordered.Keys(bh.brokers) {
+		r := bh.brokers[id]
+		if len(r.absences) == 0 {
+			continue
+		}
+		last := r.absences[len(r.absences)-1]
 		if bh.replaced {
 			last.from = max(last.from, bh.ctx.ClaimedAt)
 		}
@@ -363,7 +336,7 @@ func (bh *History) current() api.BrokerHistory {
 		if justRegistered {
 			h.Registered = append(h.Registered, api.BrokerSince{ID: id, For: bh.ctx.Now - last.until})
 		}
-		if bh.unknown[id] {
+		if r.unknown {
 			h.Unknown = append(h.Unknown, id)
 		}
 	}
@@ -372,8 +345,8 @@ func (bh *History) current() api.BrokerHistory {
 
 // OfflineSince returns since when a broker is known to have been offline without a break, never if it is not offline.
 func (bh *History) OfflineSince(broker int32) api.Millis {
-	switch all := bh.absences[broker]; {
-	case !bh.isAbsent(broker):
+	switch all := bh.of(broker).absences; {
+	case !bh.of(broker).isAbsent():
 		return Never
 	case bh.replaced: // it may have been online under the other controller
 		return max(all[len(all)-1].from, bh.ctx.ClaimedAt)
@@ -384,7 +357,7 @@ func (bh *History) OfflineSince(broker int32) api.Millis {
 
 // ReturnedAt returns when an online broker has registered, or long ago if that is not known.
 func (bh *History) ReturnedAt(broker int32) api.Millis {
-	if all := bh.absences[broker]; len(all) > 0 && !bh.isAbsent(broker) {
+	if all := bh.of(broker).absences; len(all) > 0 && !bh.of(broker).isAbsent() {
 		return all[len(all)-1].until
 	}
 	return bh.ctx.Now - LongAgo
@@ -399,7 +372,7 @@ func (bh *History) OldestState() api.Millis { return bh.oldestState }
 // FailedAt returns the earliest time at which the leader may have failed that a partition loses now. Unless the leader was seen alive under
 // this claim, that can be long ago: the power may have been off, and registrations from before may still exist.
 func (bh *History) FailedAt(p *cluster.Partition, leader int32) api.Millis {
-	if first, connected := bh.connected[leader]; connected && (p.Seen == 0 || first <= epoch.Broker(p.Seen)) {
+	if r := bh.of(leader); r.connected && (p.Seen == 0 || r.firstConnected <= epoch.Broker(p.Seen)) {
 		return bh.ctx.Now
 	}
 	return bh.seenAt
@@ -411,11 +384,11 @@ func (bh *History) FailedAt(p *cluster.Partition, leader int32) api.Millis {
 // leader's failure, so a result that is too late costs a wait, and one that is too early can cost records.
 func (bh *History) CaughtUpUntil(p *cluster.Partition, broker int32, offlineSince, latest api.Millis) api.Millis {
 	changed := p.ISRSince
-	if at, ok := bh.outOfSync[broker][p.Slot()]; ok {
+	if at, ok := bh.of(broker).outOfSync[p.Slot()]; ok {
 		changed = at
 	}
 	until := api.Millis(changed+1) * 1000
-	all := bh.absences[broker]
+	all := bh.of(broker).absences
 	if len(all) > 0 && offlineSince == bh.seenAt && bh.seenAt < all[0].until && all[0].until < min(bh.ctx.ClaimedAt, latest) {
 		return max(until, all[0].until) // the leader may have failed at any time before the claim, also after this registration
 	}
@@ -440,23 +413,18 @@ func (bh *History) CaughtUpUntil(p *cluster.Partition, broker int32, offlineSinc
 }
 
 func (bh *History) DropBroker(id int32) {
-	delete(bh.absences, id)
-	delete(bh.outOfSync, id)
-	delete(bh.connected, id)
-	delete(bh.unknown, id)
-	delete(bh.everRegistered, id)
 	bh.LogsCompared(id)
 	bh.forgetProgress(id)
-	delete(bh.comparisons.periods, id)
+	delete(bh.brokers, id)
 }
 
 func (bh *History) Verify(v *Violations) {
 	v.Require(slices.IsSorted(bh.due) && len(slices.Compact(slices.Clone(bh.due))) == len(bh.due),
 		"the writes of the brokers' history are out of order, or one is due twice")
 	v.Require(bh.ctx.Image.HasSlots(&bh.initialised), "an initialised partition is not in the image")
-	for b, all := range bh.absences {
-		v.Require(len(all) > 0 && len(all) <= maxAbsences && !(bh.isAbsent(b) && bh.ctx.Image.Broker(b) != nil),
-			"a broker has no or too many absences, or is absent while it is registered")
+	for b, r := range bh.brokers {
+		v.Require(len(r.absences) <= maxAbsences && !(r.isAbsent() && bh.ctx.Image.Broker(b) != nil),
+			"a broker has too many absences, or is absent while it is registered")
 	}
 }
 

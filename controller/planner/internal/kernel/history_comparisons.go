@@ -35,9 +35,6 @@ var NoProgress = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Neve
 
 // comparisonHistory is the part of History that lets the next active Baton continue the log comparisons.
 type comparisonHistory struct {
-	brokers     map[int32]BrokerProgress // the progress of the log comparison for each registered broker
-	beforeClaim map[int32]BrokerProgress // each broker's progress, as the previous active Baton saved it
-	periods     map[int32][]period       // when partitions have waited beside each broker before it failed, oldest first
 	record      waitRecord
 	lossUntil   api.Millis // until when elections take the long wait
 	listsUntil  api.Millis // until when an empty partition waits for the lists of all brokers
@@ -92,7 +89,7 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 		}
 		return at - ago
 	}
-	ch.record, ch.beforeClaim = waitRecordOf(h), map[int32]BrokerProgress{}
+	ch.record = waitRecordOf(h)
 	for _, w := range h.Interrupted {
 		bh.addPeriod(w.ID, period{at - w.Began, at - w.Began + w.For})
 	}
@@ -103,7 +100,8 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 			if p.Acknowledged != Never && p.SilentSince() == Never {
 				p.Awaited, ch.record = bh.ctx.Now, ch.record.afterChange()
 			}
-			ch.beforeClaim[c.ID], ch.brokers[c.ID] = p, p
+			r := bh.edit(c.ID)
+			r.beforeClaim, r.progress = p, p
 		} else if p.Acknowledged != Never {
 			bh.doubt()
 			bh.addPeriod(c.ID, period{p.waitBegan(), at})
@@ -135,7 +133,7 @@ func (bh *History) DoubtsInherited() bool {
 // broker as offline, and no broker has failed after a measurement.
 func (bh *History) MayHaveBeenMeasured(broker int32) bool {
 	spansClaim := func(a absence) bool { return a.from < bh.ctx.ClaimedAt && bh.ctx.ClaimedAt < a.until }
-	return bh.replaced || bh.comparisons.inDoubt || !slices.ContainsFunc(bh.absences[broker], spansClaim)
+	return bh.replaced || bh.comparisons.inDoubt || !slices.ContainsFunc(bh.of(broker).absences, spansClaim)
 }
 
 // InDoubt reports whether a broker has failed again whose logs may have been measured.
@@ -152,8 +150,8 @@ func (bh *History) addComparisons(h *api.BrokerHistory) {
 		}
 		return bh.ctx.Now - at
 	}
-	for _, id := range ordered.Keys(ch.brokers) {
-		p := ch.brokers[id]
+	for _, id := range ordered.Keys(bh.brokers) {
+		p := bh.brokers[id].progress
 		if p.Awaited == Never {
 			continue
 		}
@@ -174,13 +172,16 @@ func (bh *History) SaveProgress() {
 // outage gets its full wait. The doubt and the periods stay while a replicated partition is offline: it waits again if a replica returns.
 func (bh *History) EndWaits() {
 	ch := &bh.comparisons
-	clear(ch.beforeClaim)
-	for id, p := range ch.brokers {
-		ch.brokers[id] = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Never, HasRecords: p.HasRecords}
+	hasPeriods := false
+	for _, r := range bh.brokers {
+		r.progress = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Never, HasRecords: r.progress.HasRecords}
+		r.beforeClaim, hasPeriods = NoProgress, hasPeriods || len(r.periods) > 0
 	}
-	if (ch.inDoubt || len(ch.periods) > 0) && bh.FirstFailure() == Never {
+	if (ch.inDoubt || hasPeriods) && bh.FirstFailure() == Never {
 		ch.inDoubt = false
-		clear(ch.periods)
+		for _, r := range bh.brokers {
+			r.periods = nil
+		}
 	}
 	switch {
 	case ch.record == noWaitsStored || ch.record == waitsUnstored:
@@ -201,29 +202,19 @@ func (bh *History) forgetProgress(broker int32) {
 	if !bh.ctx.Image.Suspected(broker) {
 		bh.WaitInterrupted(broker)
 	}
-	delete(bh.comparisons.brokers, broker)
-	delete(bh.comparisons.beforeClaim, broker)
+	r := bh.edit(broker)
+	r.progress, r.beforeClaim = NoProgress, NoProgress
 }
 
 // ProgressOf returns how far a broker has come, under this claim and before it.
-func (bh *History) ProgressOf(broker int32) BrokerProgress {
-	if p, ok := bh.comparisons.brokers[broker]; ok {
-		return p
-	}
-	return NoProgress
-}
+func (bh *History) ProgressOf(broker int32) BrokerProgress { return bh.of(broker).progress }
 
 // ProgressBeforeClaim returns how far a broker's present registration had come under the previous active Baton.
-func (bh *History) ProgressBeforeClaim(broker int32) BrokerProgress {
-	if p, ok := bh.comparisons.beforeClaim[broker]; ok {
-		return p
-	}
-	return NoProgress
-}
+func (bh *History) ProgressBeforeClaim(broker int32) BrokerProgress { return bh.of(broker).beforeClaim }
 
 func (bh *History) setProgress(broker int32, p BrokerProgress) {
 	if p != bh.ProgressOf(broker) {
-		bh.comparisons.brokers[broker], bh.comparisons.record = p, bh.comparisons.record.afterChange()
+		bh.edit(broker).progress, bh.comparisons.record = p, bh.comparisons.record.afterChange()
 	}
 }
 

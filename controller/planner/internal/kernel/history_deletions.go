@@ -47,7 +47,7 @@ func (bh *History) StoreDeletion(t *cluster.Topic, then func()) (writes bool) {
 		}
 	}
 	for _, broker := range slices.Concat(bh.ctx.Image.OfflineHosts(), bh.ctx.Image.UnreadableBrokers()) {
-		if !bh.unknown[broker] || anyPartition(bh.ctx.Outbox.MayHaveOrphan)(broker) {
+		if !bh.of(broker).unknown || anyPartition(bh.ctx.Outbox.MayHaveOrphan)(broker) {
 			bh.ctx.Outbox.NoteAbsent(broker)
 		}
 	}

@@ -19,10 +19,10 @@ func (bh *History) NeverHosted(p *cluster.Partition, broker int32) bool {
 	if !p.Known {
 		return true
 	}
-	if bh.everRegistered[broker] || p.State.ISR.Has(broker) || slices.Contains(bh.ctx.Image.UnreadableBrokers(), broker) {
+	if bh.of(broker).everRegistered || p.State.ISR.Has(broker) || slices.Contains(bh.ctx.Image.UnreadableBrokers(), broker) {
 		return false
 	}
-	return bh.initialised.Has(p.Slot()) || bh.unknown[broker]
+	return bh.initialised.Has(p.Slot()) || bh.of(broker).unknown
 }
 
 // IsAssumption reports whether NeverHosted can only conclude from the ISRs that a broker has never existed. That is wrong for a broker that

@@ -37,8 +37,7 @@ func (bh *History) WaitInterrupted(broker int32) {
 // addPeriod keeps a period unless it is empty. Beyond the limit, one is moved to the end of the closest earlier one. It then counts for
 // fewer partitions, so no wait gets shorter by that.
 func (bh *History) addPeriod(broker int32, p period) {
-	ch := &bh.comparisons
-	all := ch.periods[broker]
+	all := bh.of(broker).periods
 	if len(all) > 0 {
 		p.from = max(p.from, all[len(all)-1].until)
 	}
@@ -55,7 +54,7 @@ func (bh *History) addPeriod(broker int32, p period) {
 		all[closest-1].until += all[closest].until - all[closest].from
 		all = slices.Delete(all, closest, closest+1)
 	}
-	ch.periods[broker], ch.record = all, ch.record.afterChange()
+	bh.edit(broker).periods, bh.comparisons.record = all, bh.comparisons.record.afterChange()
 }
 
 // Waited returns for how long between two times partitions have waited beside any of some brokers, before these failed. Periods that
@@ -63,7 +62,7 @@ func (bh *History) addPeriod(broker int32, p period) {
 func (bh *History) Waited(brokers []int32, from, until api.Millis) (sum api.Millis) {
 	var all []period
 	for _, b := range brokers {
-		all = append(all, bh.comparisons.periods[b]...)
+		all = append(all, bh.of(b).periods...)
 	}
 	slices.SortFunc(all, func(a, b period) int { return cmp.Compare(a.from, b.from) })
 	for _, p := range all {
@@ -76,8 +75,8 @@ func (bh *History) Waited(brokers []int32, from, until api.Millis) (sum api.Mill
 
 // waitsAreUnsaved reports whether a wait has gone on for some time since the history was written.
 func (bh *History) waitsAreUnsaved() bool {
-	for _, p := range bh.comparisons.brokers {
-		if began := p.waitBegan(); began != Never && bh.savedAt < began+bh.ctx.Settings.LogComparisonWait {
+	for _, r := range bh.brokers {
+		if began := r.progress.waitBegan(); began != Never && bh.savedAt < began+bh.ctx.Settings.LogComparisonWait {
 			return bh.ctx.Now >= bh.savedAt+saveWaitsEvery
 		}
 	}
@@ -86,8 +85,8 @@ func (bh *History) waitsAreUnsaved() bool {
 
 // recordedPeriods returns the periods as /baton/brokers has them.
 func (bh *History) recordedPeriods() (out []api.InterruptedWait) {
-	for _, id := range ordered.Keys(bh.comparisons.periods) {
-		for _, p := range bh.comparisons.periods[id] {
+	for _, id := range ordered.Keys(bh.brokers) {
+		for _, p := range bh.brokers[id].periods {
 			out = append(out, api.InterruptedWait{ID: id, Began: bh.ctx.Now - p.from, For: p.until - p.from})
 		}
 	}
