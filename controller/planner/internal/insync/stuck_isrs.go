@@ -101,31 +101,41 @@ type StuckISRs struct {
 	base
 	from int32 // the first slot of the next scan
 	// allInSync: the scans since slot 0 have found no replica that is out of sync. None can then be late before nextPass.
-	allInSync  bool
-	nextPass   api.Millis
-	lagging    map[partition.ID]*laggingPartition
-	asking     bool
-	reportedAt map[int32]api.Millis // when each leader has reported an ISR change last
-	joinedAt   map[int32]api.Millis // when each broker has last joined an ISR
+	allInSync bool
+	nextPass  api.Millis
+	lagging   map[partition.ID]*laggingPartition
+	asking    bool
+	brokers   map[int32]isrActivity
 	// configs has the settings of the topics that got a new leader epoch, nil until they are read. It is emptied with lagging.
 	configs map[string]*api.TopicConfigRead
 }
 
+// isrActivity is when a broker has last taken part in an ISR change.
+type isrActivity struct {
+	reportedAt api.Millis // as the leader
+	joinedAt   api.Millis // as the follower that joins, if hasJoined
+	hasJoined  bool
+}
+
 func (si *StuckISRs) Reset(env *Env) {
-	*si = StuckISRs{base: base{env: env}, lagging: map[partition.ID]*laggingPartition{}, reportedAt: map[int32]api.Millis{},
-		joinedAt: map[int32]api.Millis{}, configs: map[string]*api.TopicConfigRead{}}
+	*si = StuckISRs{base: base{env: env}, lagging: map[partition.ID]*laggingPartition{}, brokers: map[int32]isrActivity{},
+		configs: map[string]*api.TopicConfigRead{}}
 }
 
 func (si *StuckISRs) ForgetPartition(id partition.ID, _ *cluster.Partition) { delete(si.lagging, id) }
 
 // reported notes that a leader has connected and reported ISR changes.
-func (si *StuckISRs) reported(leader int32) { si.reportedAt[leader] = si.env.Now }
+func (si *StuckISRs) reported(leader int32) {
+	a := si.brokers[leader]
+	a.reportedAt = si.env.Now
+	si.brokers[leader] = a
+}
 
 // ISRChanged notes the brokers that have joined an ISR.
 func (si *StuckISRs) ISRChanged(from, to isr.Set) {
 	for _, b := range to {
 		if len(from) > 0 && !from.Has(b) {
-			si.joinedAt[b] = si.env.Now
+			si.brokers[b] = isrActivity{reportedAt: si.brokers[b].reportedAt, joinedAt: si.env.Now, hasJoined: true}
 		}
 	}
 }
@@ -135,8 +145,8 @@ func (si *StuckISRs) mayBeSlow(l *laggingPartition, found lateLog) bool {
 	if found.progress == 0 || found.ignoresState() || si.env.Now >= l.since+waits.SlowJoinMS {
 		return false
 	}
-	joined, has := si.joinedAt[found.broker]
-	return has && si.env.Now < joined+joinLimit || si.env.Outbox.IsSlow(found.broker) || si.env.Outbox.IsSlow(l.leader)
+	a := si.brokers[found.broker]
+	return a.hasJoined && si.env.Now < a.joinedAt+joinLimit || si.env.Outbox.IsSlow(found.broker) || si.env.Outbox.IsSlow(l.leader)
 }
 
 // needConfig makes sure that configs gets the settings of a topic.
@@ -177,7 +187,7 @@ func (si *StuckISRs) AddToStats(st *api.Stats) {
 		return // a leader may still wait for an answer of the previous controller, and sends no other ISR change until that times out
 	}
 	for _, s := range st.Stuck {
-		silent := !s.Behind && si.reportedAt[s.Leader] <= si.lagging[s.Partition].inVain && !si.env.Settings.LeadersWriteISR
+		silent := !s.Behind && si.brokers[s.Leader].reportedAt <= si.lagging[s.Partition].inVain && !si.env.Settings.LeadersWriteISR
 		if !silent || st.Unheard[s.Leader] != "" || !s.Fetches && !si.rejectsWrites(s.Partition.Topic, si.env.Image.Partition(s.Partition)) {
 			continue
 		}
@@ -419,10 +429,7 @@ func lastEnd(l api.MeasuredLog) (end int64, measured bool) {
 	return l.GrownTo, l.GrownTo > 0
 }
 
-func (si *StuckISRs) DropBroker(id int32) {
-	delete(si.reportedAt, id)
-	delete(si.joinedAt, id)
-}
+func (si *StuckISRs) DropBroker(id int32) { delete(si.brokers, id) }
 
 func (si *StuckISRs) Verify(v *kernel.Violations) {
 	v.Require(kernel.InImage(si.env.Image, si.lagging), "a partition with a late replica is not in the image")
