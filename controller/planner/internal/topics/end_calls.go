@@ -1,6 +1,10 @@
 package topics
 
-import "github.com/twmb/franz-go/pkg/kerr"
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
 
 // EndCalls reports the written topics as created, because any next controller gives their partitions leaders. The other open topics time
 // out. A call that has certainly written nothing is skipped, and so gets NOT_CONTROLLER, after which the client repeats it.
@@ -23,11 +27,11 @@ func (tc *TopicCreations) EndCalls(unwritten bool) {
 // call that has certainly written nothing is skipped, and so gets NOT_CONTROLLER, after which the client repeats it.
 func (pa *PartitionAdditions) EndCalls(unwritten bool) {
 	for _, c := range pa.calls {
-		if len(c.written) == 0 && (unwritten || len(c.waiting) == len(c.Pending)) {
+		if !slices.ContainsFunc(c.topics, addition.isWritten) && (unwritten || c.waiting == len(c.Pending)) {
 			continue
 		}
 		for i := range c.Pending {
-			if c.written[i] == nil {
+			if !c.topics[i].isWritten() {
 				c.reply.Topics[i].Err = kerr.RequestTimedOut
 			}
 		}

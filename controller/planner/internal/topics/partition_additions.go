@@ -28,15 +28,44 @@ type createPartitionsCall struct {
 	kernel.Mutations
 	body    api.CreatePartitions
 	reply   api.CreatePartitionsReply
-	waiting map[int]int32 // topics that could not be written, with the outdated version of the znode, or anyVersion
-	written map[int]*readiness
-	charged map[int]bool // topics that were charged to the quota; a second attempt is free
+	topics  []addition // in the order of the request
+	waiting int        // how many of them are waitingForVersion, so that a step need not look at each
+}
+
+// addition is how far one topic of a request has come. It is answered once the call no longer has it as pending.
+type addition struct {
+	state    additionState
+	outdated int32      // while waitingForVersion: the version of the znode that it could not be written on, or anyVersion
+	ready    *readiness // once written
+	charged  bool       // it was charged to the quota; a second attempt is free
+}
+
+type additionState uint8
+
+const (
+	notWritten        additionState = iota // it is being written, or was refused
+	waitingForVersion                      // another write was first, so it is checked again with the next version of the znode
+	written
+)
+
+func (a addition) isWritten() bool { return a.state == written }
+
+// awaitVersion has a topic checked again when its znode has another version.
+func (c *createPartitionsCall) awaitVersion(i int, outdated int32) {
+	c.topics[i] = addition{state: waitingForVersion, outdated: outdated, charged: c.topics[i].charged}
+	c.waiting++
+}
+
+// refuse answers a topic with an error.
+func (c *createPartitionsCall) refuse(i int, code *kerr.Error, message string) {
+	c.reply.Topics[i].Err, c.reply.Topics[i].Message = code, message
+	delete(c.Pending, i)
 }
 
 // CreatePartitions begins a call, and writes each valid topic. All topics share the limit MaxNewPartitions. AnswerCalls sends the reply.
 func (pa *PartitionAdditions) CreatePartitions(token uint64, c api.CreatePartitions) {
 	call := &createPartitionsCall{ItemsCall: pa.env.ItemsCall(token, c.Timeout), Mutations: kernel.Mutations{Caller: c.Caller}, body: c,
-		waiting: map[int]int32{}, written: map[int]*readiness{}, charged: map[int]bool{}}
+		topics: make([]addition, len(c.Topics))}
 	call.reply.Topics = make([]api.CreatePartitionsTopicResult, len(c.Topics))
 	room := int32(MaxNewPartitions)
 	// Kafka's controller checks the racks before the topics, even if the request has the assignments.
@@ -45,7 +74,7 @@ func (pa *PartitionAdditions) CreatePartitions(token uint64, c api.CreatePartiti
 		call.reply.Topics[i].Name = want.Name
 		if racks {
 			r := refuseRacks()
-			call.reply.Topics[i].Err, call.reply.Topics[i].Message = r.Code, r.Text
+			call.refuse(i, r.Code, r.Text)
 			continue
 		}
 		call.Pending[i] = true
@@ -61,13 +90,11 @@ const anyVersion = -1
 // conflict with another write. It returns how many partitions are added, at most room. The quota is charged once for each topic, and a
 // topic has one write at a time.
 func (pa *PartitionAdditions) addPartitions(call *createPartitionsCall, i int, room int32) int32 {
-	want, r := call.body.Topics[i], &call.reply.Topics[i]
-	delete(call.waiting, i)
+	want, topic := call.body.Topics[i], &call.topics[i]
 	parts, err := pa.validateAddition(want, room)
 	added := int32(len(parts))
 	if err != nil {
-		r.Err, r.Message = err.Code, err.Text
-		delete(call.Pending, i)
+		call.refuse(i, err.Code, err.Text)
 		return added
 	}
 	if call.body.ValidateOnly {
@@ -75,16 +102,15 @@ func (pa *PartitionAdditions) addPartitions(call *createPartitionsCall, i int, r
 		return added
 	}
 	if pa.env.TopicWrites.Writing(want.Name) {
-		call.waiting[i] = anyVersion
+		call.awaitVersion(i, anyVersion)
 		return added
 	}
-	if !call.charged[i] {
+	if !topic.charged {
 		if err := pa.env.MutationQuotas.Charge(&call.Mutations, len(parts)); err != nil {
-			r.Err, r.Message = err.Code, err.Text
-			delete(call.Pending, i)
+			call.refuse(i, err.Code, err.Text)
 			return added
 		}
-		call.charged[i] = true
+		topic.charged = true
 	}
 	t := pa.env.Image.Topic(want.Name)
 	id, version, wanted, all := t.ID, t.Version, t.Wanted, append(kernel.Assignments(t), parts...)
@@ -96,7 +122,7 @@ func (pa *PartitionAdditions) addPartitions(call *createPartitionsCall, i int, r
 		}
 		switch w.Outcome {
 		case api.Applied:
-			call.written[i] = pa.env.newReadiness()
+			topic.state, topic.ready = written, pa.env.newReadiness()
 			if !sameTopic {
 				return // the topic was deleted, and perhaps created again
 			}
@@ -106,14 +132,12 @@ func (pa *PartitionAdditions) addPartitions(call *createPartitionsCall, i int, r
 			if t := pa.env.Image.Topic(want.Name); t != nil && t.Partition(all[len(all)-1].Number) == nil {
 				// A newer znode without the new partitions was read before this result arrived: another tool has written back what it
 				// had read earlier.
-				delete(call.written, i)
-				call.waiting[i] = version
+				call.awaitVersion(i, version)
 			}
 		case api.Conflict:
-			call.waiting[i] = version // decided again when the topic's watch has brought the new version
+			call.awaitVersion(i, version) // decided again when the topic's watch has brought the new version
 		case api.Failed:
-			r.Err, r.Message = kerr.UnknownServerError, w.Reason
-			delete(call.Pending, i)
+			call.refuse(i, kerr.UnknownServerError, w.Reason)
 		}
 	})
 	pa.env.TopicWrites.Start(want.Name, seq)
@@ -226,20 +250,31 @@ func (pa *PartitionAdditions) checkAssignments(lists [][]int32, have, add int32,
 	return nil
 }
 
+// retry checks the topics of a call again whose znodes have got the version that they were waiting for.
+func (pa *PartitionAdditions) retry(c *createPartitionsCall) {
+	for i := 0; c.waiting > 0 && i < len(c.topics); i++ {
+		topic := &c.topics[i]
+		if topic.state != waitingForVersion {
+			continue
+		}
+		if t := pa.env.Image.Topic(c.body.Topics[i].Name); t == nil || t.Version != topic.outdated {
+			topic.state = notWritten
+			c.waiting--
+			pa.addPartitions(c, i, MaxNewPartitions)
+		}
+	}
+}
+
 // AnswerCalls tries the topics again whose write had to wait for another one, and answers each call whose topics are ready or whose time is
 // up. A topic that clients can use counts as extended then, and any other gets REQUEST_TIMED_OUT.
 func (pa *PartitionAdditions) AnswerCalls() {
 	pa.calls = slices.DeleteFunc(pa.calls, func(c *createPartitionsCall) bool {
-		for _, i := range ordered.Keys(c.waiting) {
-			if t := pa.env.Image.Topic(c.body.Topics[i].Name); t == nil || t.Version != c.waiting[i] {
-				pa.addPartitions(c, i, MaxNewPartitions)
-			}
-		}
-		if !c.Finished(pa.env.Now, func(i int) bool { return pa.env.isReady(c.reply.Topics[i].Name, c.written[i], c.HurryAt) }) {
+		pa.retry(c)
+		if !c.Finished(pa.env.Now, func(i int) bool { return pa.env.isReady(c.reply.Topics[i].Name, c.topics[i].ready, c.HurryAt) }) {
 			return false
 		}
 		for i := range c.Pending {
-			if r := &c.reply.Topics[i]; c.written[i] == nil || c.body.Timeout <= 0 || !pa.env.isUsable(r.Name) {
+			if r := &c.reply.Topics[i]; !c.topics[i].isWritten() || c.body.Timeout <= 0 || !pa.env.isUsable(r.Name) {
 				r.Err = kerr.RequestTimedOut
 			}
 		}
