@@ -152,18 +152,11 @@ func (td *TopicDeletions) Queued(t *cluster.Topic) bool {
 	return t.Deleting || td.deletions[t.Name] != nil && td.env.Settings.DeleteTopics
 }
 
-// maxAdvanced is the number of partitions after which a step leaves the other deletions to later ones, because an election may be waiting.
-const maxAdvanced = 2_000
-
-func (td *TopicDeletions) partitionsOfStep() int {
-	return cmp.Or(td.env.Settings.MaxDecided, maxAdvanced)
-}
-
 // AdvanceDeletions advances the deletions for which something may have changed. It yields each topic whose deletion starts, before that
 // continues. The caller ends all other work on the topic there, so the yield has to precede startDeletion. The names are sorted, so that
 // equal events give equal plans. What one step has left is continued only by steps that have nothing else to do.
 func (td *TopicDeletions) AdvanceDeletions(yield func(*cluster.Topic) bool) {
-	room := td.partitionsOfStep()
+	room := td.env.PartitionsOfStep()
 	if _, continues := td.env.Event.(api.Continue); len(td.advancing) > 0 && !continues {
 		room = 0
 	}
@@ -327,7 +320,7 @@ func (td *TopicDeletions) startDeletion(d *deletion, t *cluster.Topic) {
 			}
 		}
 	}
-	if len(t.Partitions) > td.partitionsOfStep() {
+	if len(t.Partitions) > td.env.PartitionsOfStep() {
 		d.unasked = len(t.Partitions)
 	}
 	td.env.Note(kernel.TopicNote(t.Name, "topic %s is being deleted: %d replicas", t.Name, len(d.remaining)))
@@ -337,17 +330,24 @@ func (td *TopicDeletions) startDeletion(d *deletion, t *cluster.Topic) {
 // askSome makes the first requests for a part of a large topic, which would be too long a step for removeReplicas.
 func (td *TopicDeletions) askSome(d *deletion, t *cluster.Topic) {
 	rest := t.Partitions[max(0, len(t.Partitions)-d.unasked):]
-	part := rest[:min(len(rest), td.partitionsOfStep())]
+	part := rest[:min(len(rest), td.env.PartitionsOfStep())]
 	for i := range part {
 		for _, b := range part[i].Assignment.Replicas {
 			r := Replica{partition.ID{Topic: t.Name, Number: part[i].Number}, b}
-			if _, open := d.remaining[r]; open && td.env.Outbox.Registered(b) && !td.env.Image.Forgotten(b) {
+			if asked, open := d.remaining[r]; open && td.needsRequest(b, asked) {
 				td.requestRemoval(d, r, td.env.Image.Broker(b).Epoch)
 			}
 		}
 	}
 	d.unasked = len(rest) - len(part)
 	td.Recheck(d.name)
+}
+
+// needsRequest reports whether a broker has to be sent StopReplica now for a replica that it has not deleted: it has not been asked under
+// this registration, or the pause after an error has ended.
+func (td *TopicDeletions) needsRequest(broker int32, asked removalState) bool {
+	return td.env.Outbox.Registered(broker) && !td.env.Image.Forgotten(broker) &&
+		(asked.epoch != td.env.Image.Broker(broker).Epoch || asked.code != 0 && asked.retryAt <= td.env.Now)
 }
 
 // removeReplicas sends StopReplica to the live brokers that have not been sent it yet, and deletes the znodes when no replica remains.
@@ -374,7 +374,7 @@ func (td *TopicDeletions) removeReplicas(d *deletion, t *cluster.Topic) {
 				forgotten++
 			case !online:
 				offline[b] = true
-			case asked.epoch != td.env.Image.Broker(b).Epoch || asked.code != 0 && asked.retryAt <= td.env.Now:
+			case td.needsRequest(b, asked):
 				td.requestRemoval(d, r, td.env.Image.Broker(b).Epoch)
 				d.unanswered++
 			case asked.code == 0:

@@ -330,7 +330,7 @@ func (sc *Scheduler) freeSlots(underWay int) int {
 func (sc *Scheduler) TakePending() []PendingPartition {
 	first, most := math.MaxInt, math.MaxInt
 	if _, claims := sc.ctx.Event.(api.Claimed); sc.ctx.Event != nil && !claims {
-		limit := cmp.Or(sc.ctx.Settings.MaxDecided, maxDecided)
+		limit := sc.ctx.PartitionsOfStep()
 		if sc.ctx.Settings.MaxDecided == 0 && sc.inflight.slots.Len() == 0 {
 			limit = firstDecided
 		}
@@ -448,3 +448,7 @@ func (sc *Scheduler) Verify(v *Violations) {
 	}
 	v.Require(counted.losses == sc.inflight.losses && counted.leaders == sc.inflight.leaders, "the writes in flight are miscounted")
 }
+
+// PartitionsOfStep is the number of partitions after which a step leaves the rest of a large change to later ones, because an election or
+// an ISR change may be waiting.
+func (ctx *Context) PartitionsOfStep() int { return cmp.Or(ctx.Settings.MaxDecided, maxDecided) }
