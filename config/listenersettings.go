@@ -255,6 +255,7 @@ func (s scope) security(protocol string) ListenerSecurity {
 	}
 	if protocol != SASLPlaintext {
 		out.TLS = s.tls()
+		// On a listener with SASL, brokers ignore ssl.client.auth unless the key has the listener's prefix (KIP-684).
 		if protocol == SASLSSL && s.find(clientAuthKey) == clientAuthKey {
 			out.TLS.ClientAuth = "none"
 		}
