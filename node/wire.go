@@ -93,7 +93,8 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	}
 	if with.describe == nil {
 		with.describe = func(ctx context.Context, b cluster.Broker) check.Broker {
-			return p.security.Prober(describeTimeout).Broker(ctx, b, env.Config().ControllerListener())
+			listener := env.Config().ControllerListener()
+			return check.Prober{Timeout: describeTimeout, Dial: p.security.Dial(listener)}.Broker(ctx, b, listener)
 		}
 	}
 	p.env, p.alarms, p.losses = env, record.NewAlarms(env), record.NewLosses(env.Log, env.Metrics.LostRecords)

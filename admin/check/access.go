@@ -14,6 +14,7 @@ import (
 	"baton/config"
 	"baton/internal/auth/acl"
 	"baton/internal/parallel"
+	"baton/kafka/probe"
 	"baton/kafka/wire"
 )
 
@@ -40,7 +41,7 @@ const probedTopics, topicsOfRequest = 200, 20
 func (p Prober) access(ctx context.Context, b *Broker, topics []string) {
 	a := &Access{}
 	b.Access = a
-	c, err := p.dial(ctx, b.Addr)
+	c, err := p.brokers().Connect(ctx, b.Addr)
 	if err != nil {
 		a.Err = err.Error()
 		return
@@ -63,7 +64,7 @@ func (p Prober) access(ctx context.Context, b *Broker, topics []string) {
 func (a *Access) askClusterAction(c *wire.Conn) error {
 	req := kmsg.NewPtrStopReplicaRequest()
 	req.Version, req.ControllerID, req.BrokerEpoch = 1, -1, 0
-	resp, err := ask[*kmsg.StopReplicaResponse](c, req)
+	resp, err := probe.Ask[*kmsg.StopReplicaResponse](c, req)
 	if err == nil {
 		a.ClusterAction = !denied(kerr.ErrorForCode(resp.ErrorCode))
 	}
@@ -73,7 +74,7 @@ func (a *Access) askClusterAction(c *wire.Conn) error {
 // askLogDirs asks for no partition. A broker that denies version 1 answers without directories, and without an error.
 func (a *Access) askLogDirs(c *wire.Conn) error {
 	req := &kmsg.DescribeLogDirsRequest{Version: 1, Topics: []kmsg.DescribeLogDirsRequestTopic{}}
-	resp, err := ask[*kmsg.DescribeLogDirsResponse](c, req)
+	resp, err := probe.Ask[*kmsg.DescribeLogDirsResponse](c, req)
 	a.NoLogDirs = err == nil && len(resp.Dirs) == 0
 	return err
 }
@@ -81,7 +82,7 @@ func (a *Access) askLogDirs(c *wire.Conn) error {
 func (a *Access) askGroup(c *wire.Conn) error {
 	req := kmsg.NewPtrDescribeGroupsRequest()
 	req.Version, req.Groups = 0, []string{probeGroup}
-	resp, err := ask[*kmsg.DescribeGroupsResponse](c, req)
+	resp, err := probe.Ask[*kmsg.DescribeGroupsResponse](c, req)
 	if err != nil {
 		return err
 	}
@@ -114,7 +115,7 @@ func (a *Access) askSome(c *wire.Conn, topics []string) error {
 	for i := range topics {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topics[i]})
 	}
-	resp, err := ask[*kmsg.MetadataResponse](c, req)
+	resp, err := probe.Ask[*kmsg.MetadataResponse](c, req)
 	if err != nil {
 		return err
 	}

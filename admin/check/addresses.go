@@ -24,7 +24,7 @@ func (p Prober) address(ctx context.Context, members []zkstore.Member, id int32)
 	}
 	a.Addr = m.Endpoint
 	var login *sasl.LoginError // it concerns this Baton's own login, which the checks of the brokers report
-	if err := p.Ping(ctx, a.Addr); err != nil && !errors.As(err, &login) {
+	if err := p.brokers().Ping(ctx, a.Addr); err != nil && !errors.As(err, &login) {
 		a.Err = err.Error()
 	}
 	return a

@@ -11,6 +11,7 @@ import (
 
 	"baton/config"
 	"baton/internal/auth/acl"
+	"baton/kafka/probe"
 )
 
 // askBrokers is the remedy for another authorizer.
@@ -24,12 +25,12 @@ func (f *Facts) readListedACLs(ctx context.Context, p Prober) {
 	if i < 0 || !f.Config.AsksBrokers() {
 		return
 	}
-	c, err := p.dial(ctx, f.Brokers[i].Addr)
+	c, err := p.brokers().Connect(ctx, f.Brokers[i].Addr)
 	if err != nil {
 		return
 	}
 	defer c.Close()
-	resp, err := ask[*kmsg.DescribeACLsResponse](c, &kmsg.DescribeACLsRequest{Version: 1, ResourceType: kmsg.ACLResourceTypeAny,
+	resp, err := probe.Ask[*kmsg.DescribeACLsResponse](c, &kmsg.DescribeACLsRequest{Version: 1, ResourceType: kmsg.ACLResourceTypeAny,
 		ResourcePatternType: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny})
 	if err != nil || resp.ErrorCode != 0 {
 		return

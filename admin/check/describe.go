@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/config"
+	"baton/kafka/probe"
 	"baton/kafka/wire"
 )
 
@@ -64,7 +65,7 @@ func (b *Broker) describe(c *wire.Conn) error {
 	}
 	req.Version, req.IncludeSynonyms = min(have.Max, describeVersion), true
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(b.ID))}}
-	d, err := ask[*kmsg.DescribeConfigsResponse](c, req)
+	d, err := probe.Ask[*kmsg.DescribeConfigsResponse](c, req)
 	if err != nil {
 		return err
 	}

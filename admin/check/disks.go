@@ -7,6 +7,7 @@ import (
 
 	"baton/cluster/disk"
 	"baton/internal/phrase"
+	"baton/kafka/probe"
 	"baton/kafka/wire"
 )
 
@@ -20,14 +21,14 @@ type logDir struct {
 const spaceVersion = 4
 
 // askDisks asks for the log directories, without their partitions. A takeover does not need them, so a failure is no finding.
-func askDisks(c *wire.Conn, apis map[int16]Range) (dirs []logDir) {
+func askDisks(c *wire.Conn, apis map[int16]probe.Range) (dirs []logDir) {
 	req := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
 	have, ok := apis[req.Key()]
 	if !ok {
 		return nil
 	}
 	req.Version = min(have.Max, spaceVersion)
-	resp, err := ask[*kmsg.DescribeLogDirsResponse](c, req)
+	resp, err := probe.Ask[*kmsg.DescribeLogDirsResponse](c, req)
 	if err != nil {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"baton/controller/api"
 	"baton/epoch"
 	"baton/internal/auth/acl"
+	"baton/kafka/probe"
 	"baton/zkstore"
 )
 
@@ -98,7 +99,7 @@ type Broker struct {
 	NoUser, NoUserFix string
 	// TokenErr is set with Err if Baton has no OAuth token or the broker rejects it, and TokenFix says what helps.
 	TokenErr, TokenFix string
-	APIs               map[int16]Range
+	APIs               map[int16]probe.Range
 	Configs            map[string]string // the effective settings, see also Static; nil if DescribeConfigs failed
 	ConfErr            string
 	Denied             bool // DescribeConfigs was denied by ACLs, so the broker has an authorizer
@@ -114,9 +115,6 @@ type Broker struct {
 	logDirs []logDir
 	dynamic map[string]dynamicSetting
 }
-
-// Range is the range of versions of an API that a broker supports.
-type Range struct{ Min, Max int16 }
 
 // Topics summarises /brokers/topics.
 type Topics struct {

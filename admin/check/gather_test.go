@@ -21,6 +21,7 @@ import (
 	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/isr"
+	"baton/kafka/probe"
 	"baton/partition"
 	"baton/zkstore"
 )
@@ -162,7 +163,7 @@ func TestGather(t *testing.T) {
 	if !slices.Equal(f.Servers, want) {
 		t.Errorf("servers %+v", f.Servers)
 	}
-	if b := f.Brokers[0]; b.Err != "" || b.ConfErr != "" || b.Addr != addr || b.APIs[32] != (Range{1, 4}) ||
+	if b := f.Brokers[0]; b.Err != "" || b.ConfErr != "" || b.Addr != addr || b.APIs[32] != (probe.Range{1, 4}) ||
 		b.Configs["num.partitions"] != "4" || b.Configs[config.UncleanKey] != "true" || len(b.Static()) != 2 {
 		t.Errorf("broker 1: %+v", b)
 	}
@@ -286,16 +287,13 @@ func TestSecretSettingsAndOwnAddress(t *testing.T) {
 // A broker that responds is told apart from a port on which something else listens.
 func TestProbes(t *testing.T) {
 	for isBroker, server := range map[bool]func(net.Conn){true: fakeBroker, false: func(net.Conn) {}} {
-		host, port, addr := serve(t, server)
-		p, b := Prober{Timeout: time.Minute}, cluster.Broker{Endpoints: []cluster.Endpoint{{Listener: "INTERNAL", Host: host, Port: port}}}
+		_, _, addr := serve(t, server)
+		p := probe.Prober{Timeout: time.Minute}
 		if err := p.Ping(t.Context(), addr); (err == nil) != isBroker {
 			t.Errorf("broker %v: Ping returns %v", isBroker, err)
 		}
 		if id, err := p.Controller(t.Context(), addr); (err == nil) != isBroker || id != map[bool]int32{true: 7, false: -1}[isBroker] {
 			t.Errorf("broker %v: controller %d, %v", isBroker, id, err)
-		}
-		if apis := p.APIs(t.Context(), b, "INTERNAL"); (apis != nil) != isBroker || isBroker && apis[32] != [2]int16{1, 4} {
-			t.Errorf("broker %v: API versions %v", isBroker, apis)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"baton/config"
 	"baton/internal/auth/kerberos"
@@ -24,7 +23,7 @@ type KerberosService struct {
 
 // readKerberos tests Baton's own service principals.
 func (f *Facts) readKerberos(ctx context.Context, p Prober, logins *kerberos.Logins) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(p.Timeout, 5*time.Second))
+	ctx, cancel := context.WithTimeout(ctx, p.brokers().Limit())
 	defer cancel()
 	for _, l := range f.Config.AdvertisedListeners {
 		k := f.Config.ListenerSecurity(l.Name).SASL.Kerberos
@@ -47,7 +46,7 @@ func (f *Facts) readBrokerUsers(ctx context.Context, p Prober, logins *kerberos.
 	if s.Mechanism != sasl.GSSAPI || s.Kerberos == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(p.Timeout, 5*time.Second))
+	ctx, cancel := context.WithTimeout(ctx, p.brokers().Limit())
 	defer cancel()
 	client := logins.Client(s.Kerberos)
 	parallel.For(len(f.Brokers), maxParallel, func(i int) {

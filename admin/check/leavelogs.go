@@ -8,6 +8,7 @@ import (
 	"baton/admin/facts/logdirs"
 	"baton/internal/parallel"
 	"baton/internal/phrase"
+	"baton/kafka/probe"
 	"baton/partition"
 )
 
@@ -28,7 +29,7 @@ type leftovers struct {
 func (p Prober) findLeftovers(ctx context.Context, f *Facts) {
 	dial := p.Dial
 	if dial == nil {
-		dial = dialTCP
+		dial = probe.DialTCP
 	}
 	f.Leave.leftovers = make([]leftovers, len(f.Brokers))
 	parallel.For(len(f.Brokers), logsAtOnce, func(i int) {

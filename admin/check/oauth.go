@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/internal/auth/oauth"
+	"baton/kafka/probe"
 	"baton/kafka/sasl"
 	"baton/kafka/wire"
 )
@@ -47,7 +48,7 @@ func (f *Facts) askPrincipal(ctx context.Context, p Prober) {
 	if f.Token == nil || i < 0 {
 		return
 	}
-	c, err := p.dial(ctx, f.Brokers[i].Addr)
+	c, err := p.brokers().Connect(ctx, f.Brokers[i].Addr)
 	if err != nil {
 		return
 	}
@@ -62,7 +63,7 @@ type ownConnection struct{ *wire.Conn }
 
 // Ask implements sasl.Asker.
 func (c ownConnection) Ask(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
-	return ask[kmsg.Response](c.Conn, req)
+	return probe.Ask[kmsg.Response](c.Conn, req)
 }
 
 // noteTokenError keeps an error that is about the token. All brokers have the same one, so it is reported once.

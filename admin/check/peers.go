@@ -11,6 +11,7 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/internal/parallel"
+	"baton/kafka/probe"
 	"baton/kafka/secure"
 	"baton/zkstore"
 )
@@ -47,11 +48,11 @@ func (p Prober) peers(ctx context.Context, c *config.Config, members []zkstore.M
 }
 
 func (p Prober) pingPeer(ctx context.Context, at admin.PeerAddress, handshake admin.Secure) error {
-	peer, err := at.Peer(dialTCP, handshake, nil, p.timeout())
+	peer, err := at.Peer(probe.DialTCP, handshake, nil, p.brokers().Limit())
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.timeout())
+	ctx, cancel := context.WithTimeout(ctx, p.brokers().Limit())
 	defer cancel()
 	return peer.Ping(ctx)
 }

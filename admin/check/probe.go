@@ -2,14 +2,12 @@ package check
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"io"
 	"net"
 	"net/netip"
 	"syscall"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,42 +16,21 @@ import (
 	"baton/config"
 	"baton/internal/phrase"
 	"baton/internal/refusal"
+	"baton/kafka/probe"
 	"baton/kafka/wire"
 )
 
-func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
-	var d net.Dialer
-	return d.DialContext(ctx, "tcp", addr)
-}
-
-func (p Prober) timeout() time.Duration { return cmp.Or(p.Timeout, 5*time.Second) }
-
-func (p Prober) open(ctx context.Context, addr string, dial func(context.Context, string) (net.Conn, error)) (net.Conn, error) {
-	dialing, cancel := context.WithTimeout(ctx, p.timeout())
-	defer cancel()
-	deadline, _ := dialing.Deadline()
-	if dial == nil {
-		dial = dialTCP
-	}
-	c, err := dial(dialing, addr)
-	if err != nil {
-		return nil, err
-	}
-	err = c.SetDeadline(deadline)
-	// A Baton opens its next ZooKeeper session only when its probes have returned, so a frozen broker must not hold them up.
-	stop := context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })
-	time.AfterFunc(time.Until(deadline), func() { stop() })
-	return c, err
-}
+// brokers returns the prober for connections to brokers.
+func (p Prober) brokers() probe.Prober { return probe.Prober{Timeout: p.Timeout, Dial: p.Dial} }
 
 // zooKeeper sends srvr to a server, the only four-letter command that ZooKeeper allows by default. A server that rejects
 // the command is reachable, too.
 func (p Prober) zooKeeper(ctx context.Context, addr string) Server {
-	out, dial := Server{Addr: addr}, p.DialZooKeeper
-	if dial == nil {
-		dial = p.Dial
+	out, prober := Server{Addr: addr}, p.brokers()
+	if p.DialZooKeeper != nil {
+		prober.Dial = p.DialZooKeeper
 	}
-	c, err := p.open(ctx, addr, dial)
+	c, err := prober.Open(ctx, addr)
 	if err != nil {
 		_, out.NoName = errors.AsType[*net.DNSError](err)
 		out.Err, out.Silent = err.Error(), isSilence(err)
@@ -95,54 +72,6 @@ func (p Prober) Broker(ctx context.Context, b cluster.Broker, listener string) B
 	return out
 }
 
-// APIs requests the API versions of a broker, by API key; nil if it does not respond.
-func (p Prober) APIs(ctx context.Context, b cluster.Broker, listener string) map[int16][2]int16 {
-	e, ok := b.Endpoint(listener)
-	if !ok || !p.supports(e) {
-		return nil
-	}
-	c, err := p.dial(ctx, e.Address())
-	if err != nil {
-		return nil
-	}
-	defer c.Close()
-	apis, err := apiVersions(c)
-	if err != nil {
-		return nil
-	}
-	out := make(map[int16][2]int16, len(apis))
-	for key, r := range apis {
-		out[key] = [2]int16{r.Min, r.Max}
-	}
-	return out
-}
-
-// Ping requests the API versions on a connection to an address.
-func (p Prober) Ping(ctx context.Context, addr string) error {
-	c, err := p.dial(ctx, addr)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	_, err = apiVersions(c)
-	return err
-}
-
-// Controller returns the controller that a broker's own metadata names, -1 for none.
-func (p Prober) Controller(ctx context.Context, addr string) (int32, error) {
-	c, err := p.dial(ctx, addr)
-	if err != nil {
-		return -1, err
-	}
-	defer c.Close()
-	// Every broker supports version 1. No list would mean all topics.
-	m, err := ask[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 1, Topics: []kmsg.MetadataRequestTopic{}})
-	if err != nil {
-		return -1, err
-	}
-	return m.ControllerID, nil
-}
-
 // supports reports whether Dial opens connections to an endpoint.
 func (p Prober) supports(e cluster.Endpoint) bool {
 	return p.Dial != nil || e.Protocol == cluster.Plaintext
@@ -159,7 +88,7 @@ func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings
 		b.Err = "the listener uses " + cluster.ProtocolName(e.Protocol)
 		return
 	}
-	c, err := p.dial(ctx, b.Addr)
+	c, err := p.brokers().Connect(ctx, b.Addr)
 	if err != nil {
 		b.Err, b.Explained = err.Error(), explained(b, listener, err)
 		b.noteTokenError(err)
@@ -170,7 +99,7 @@ func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings
 	if settings != nil {
 		b.Principal = peerPrincipal(settings, c.NetConn())
 	}
-	if b.APIs, err = apiVersions(c); err != nil {
+	if b.APIs, err = probe.APIVersions(c); err != nil {
 		b.Err, b.Explained = err.Error(), explained(b, listener, err)
 		return
 	}
@@ -191,14 +120,14 @@ func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings
 }
 
 // otherCluster returns the id of a broker's cluster if that is not the expected one.
-func (p Prober) otherCluster(c *wire.Conn, apis map[int16]Range) string {
+func (p Prober) otherCluster(c *wire.Conn, apis map[int16]probe.Range) string {
 	const withClusterID = 2 // the first version of Metadata that has it
 	versions := apis[kmsg.Metadata.Int16()]
 	if p.ClusterID == "" || versions.Max < withClusterID {
 		return ""
 	}
 	req := &kmsg.MetadataRequest{Version: max(withClusterID, versions.Min), Topics: []kmsg.MetadataRequestTopic{}}
-	if m, err := ask[*kmsg.MetadataResponse](c, req); err == nil && m.ClusterID != nil && *m.ClusterID != p.ClusterID {
+	if m, err := probe.Ask[*kmsg.MetadataResponse](c, req); err == nil && m.ClusterID != nil && *m.ClusterID != p.ClusterID {
 		return *m.ClusterID
 	}
 	return "" // after an error, the next request fails, too
@@ -214,19 +143,4 @@ func (b *Broker) answeredBy(other string) {
 func localAddr(c *wire.Conn) netip.Addr {
 	from, _ := netip.ParseAddrPort(c.NetConn().LocalAddr().String())
 	return from.Addr().Unmap()
-}
-
-func apiVersions(c *wire.Conn) (map[int16]Range, error) {
-	v, err := ask[*kmsg.ApiVersionsResponse](c, kmsg.NewPtrApiVersionsRequest()) // every broker supports version 0
-	if err != nil {
-		return nil, err
-	}
-	if v.ErrorCode != 0 {
-		return nil, errors.New("ApiVersions: rejected")
-	}
-	out := make(map[int16]Range, len(v.ApiKeys))
-	for _, k := range v.ApiKeys {
-		out[k.ApiKey] = Range{k.MinVersion, k.MaxVersion}
-	}
-	return out, nil
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"baton/kafka/probe"
 	"baton/zkstore"
 )
 
@@ -36,6 +37,6 @@ func TestQuotaOverrideFitsTheRelease(t *testing.T) {
 		if found := Evaluate(f).Findings; !slices.ContainsFunc(found, func(x Finding) bool { return x.Fix == want+rest }) {
 			t.Errorf("no finding proposes %s: %+v", want, found)
 		}
-		f.Brokers[0].APIs[49] = Range{}
+		f.Brokers[0].APIs[49] = probe.Range{}
 	}
 }

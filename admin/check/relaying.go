@@ -14,6 +14,7 @@ import (
 	"baton/cluster/published"
 	"baton/config"
 	"baton/internal/parallel"
+	"baton/kafka/probe"
 	"baton/kafka/sasl"
 	"baton/kafka/secure"
 )
@@ -48,7 +49,7 @@ func (f *Facts) readRelays(ctx context.Context, p Prober) {
 			continue // reported by certificates()
 		}
 		p.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			return secure.Dial(ctx, addr, dialTCP, func(nc net.Conn, host string) (net.Conn, error) {
+			return secure.Dial(ctx, addr, probe.DialTCP, func(nc net.Conn, host string) (net.Conn, error) {
 				if s.TLS.ClientAuth == "required" {
 					return stores.ClientTLS(ctx, nc, l.Name, host)
 				}
@@ -71,11 +72,11 @@ func (f *Facts) readRelays(ctx context.Context, p Prober) {
 func (p Prober) relay(ctx context.Context, b *Broker, listener string) Relay {
 	e, _ := b.Endpoint(listener)
 	out := Relay{Listener: listener, Broker: b.ID, Addr: e.Address()}
-	c, err := p.dial(ctx, out.Addr)
+	c, err := p.brokers().Connect(ctx, out.Addr)
 	if err == nil {
 		defer c.Close()
 		out.From = localAddr(c)
-		_, err = apiVersions(c)
+		_, err = probe.APIVersions(c)
 	}
 	if err != nil {
 		_, out.Explained = errors.AsType[*secure.HandshakeError](err)

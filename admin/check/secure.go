@@ -15,6 +15,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/internal/phrase"
+	"baton/kafka/probe"
 	"baton/kafka/secure"
 )
 
@@ -46,13 +47,15 @@ func (p Prober) secured(c *config.Config) Prober {
 			if err != nil {
 				return nil, err
 			}
-			return secure.Dial(ctx, addr, dialTCP, func(nc net.Conn, host string) (net.Conn, error) { return listeners.Client(ctx, nc, s.Listener, host) })
+			return secure.Dial(ctx, addr, probe.DialTCP, func(nc net.Conn, host string) (net.Conn, error) {
+				return listeners.Client(ctx, nc, s.Listener, host)
+			})
 		}
 	}
-	p.DialZooKeeper = dialTCP
+	p.DialZooKeeper = probe.DialTCP
 	if t := c.ZooKeeperTLS(); t != nil {
 		p.DialZooKeeper = func(ctx context.Context, addr string) (net.Conn, error) {
-			return secure.Dial(ctx, addr, dialTCP, func(nc net.Conn, host string) (net.Conn, error) {
+			return secure.Dial(ctx, addr, probe.DialTCP, func(nc net.Conn, host string) (net.Conn, error) {
 				settings, err := secure.ClientConfig(*t, host)
 				if err != nil {
 					return nil, err

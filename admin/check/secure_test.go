@@ -13,6 +13,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/kafka/probe"
 	"baton/kafka/secure"
 	"baton/testbed/kit/securetest"
 )
@@ -179,7 +180,7 @@ func TestCertificatesBesideSASL(t *testing.T) {
 	const file = "node.id=2000001\nzookeeper.connect=z\nlisteners=PLAINTEXT://h:1,APPS://h:2\nssl.keystore.location=/k\n" +
 		"ssl.keystore.password=p\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,APPS:SASL_SSL\nsasl.enabled.mechanisms=SCRAM-SHA-256\n"
 	brokers := []Broker{{Broker: cluster.Broker{ID: 1}, Configs: map[string]string{key: "required"},
-		APIs: map[int16]Range{60: {}}}}
+		APIs: map[int16]probe.Range{60: {}}}}
 	for own, want := range map[string][]string{key: nil, "ssl.client.auth": {"fail " + key + `: Baton has "none"`}} {
 		e := &evaluation{Facts: &Facts{Config: parseText(t, file+own+"=required\n"), Brokers: brokers}}
 		e.authentication()

@@ -12,6 +12,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/internal/parallel"
+	"baton/kafka/probe"
 	"baton/zkstore"
 )
 
@@ -91,7 +92,7 @@ func dialAsBaton(c *config.Config) func(context.Context, string) (net.Conn, erro
 	if p := (Prober{}).secured(c); p.Dial != nil {
 		return p.Dial
 	}
-	return dialTCP
+	return probe.DialTCP
 }
 
 // askRegistered reads the cluster from the brokers, beginning with the registered ones.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/admin/check"
 	"baton/cluster"
 	"baton/config"
+	"baton/kafka/probe"
 )
 
 // The numbers of security protocols in a registration.
@@ -67,7 +67,7 @@ func TestCertificatesBesideSASL(t *testing.T) {
 	}{{"listener.name.apps.", true, true}, {"listener.name.apps.", false, false}, {"", true, false}} {
 		f, _ := withApps(t, saslSSL, map[string]string{x.prefix + "ssl.client.auth": "required", "inter.broker.protocol.version": "2.4"})
 		if x.since28 {
-			f.all[0].settings.APIs = map[int16]check.Range{kmsg.DescribeCluster.Int16(): {}}
+			f.all[0].settings.APIs = map[int16]probe.Range{kmsg.DescribeCluster.Int16(): {}}
 		}
 		if got := f.needsCertificate(config.Listener{Name: "APPS", Protocol: config.SASLSSL}); got != x.want {
 			t.Errorf("%+v: got %v", x, got)

@@ -13,6 +13,7 @@ import (
 	"baton/admin/check"
 	"baton/cluster"
 	"baton/controller/api"
+	"baton/kafka/probe"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
@@ -114,7 +115,7 @@ func TestWhenSettingsAreAskedForAgain(t *testing.T) {
 		}
 		endSession()
 		expect("the session has ended", time.Minute, 0)
-		w.reply.Store(&check.Broker{APIs: map[int16]check.Range{fetchKey: {Max: 15}},
+		w.reply.Store(&check.Broker{APIs: map[int16]probe.Range{fetchKey: {Max: 15}},
 			Configs: map[string]string{"zookeeper.session.timeout.ms": "9000", "delete.topic.enable": "false"}})
 		w.watch(t.Context())
 		w.register(2, 1)

@@ -13,11 +13,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/admin/check"
 	"baton/cluster"
 	"baton/internal/auth/kerberos"
 	"baton/internal/auth/oauth"
 	"baton/internal/sleep"
+	kafkaprobe "baton/kafka/probe"
 	"baton/kafka/secure"
 	"baton/node/internal/session"
 	"baton/zkstore"
@@ -315,7 +315,7 @@ func (m *Monitor) tryBroker(ctx context.Context, b cluster.Broker) (Sign, error)
 		return connectSign(err), err
 	}
 	defer func() { _ = nc.Close() }()
-	p := check.Prober{Timeout: answerLimit, Dial: func(ctx context.Context, _ string) (net.Conn, error) {
+	p := kafkaprobe.Prober{Timeout: answerLimit, Dial: func(ctx context.Context, _ string) (net.Conn, error) {
 		return m.Security.SecureTo(ctx, nc, listener, e.Host)
 	}}
 	if err := p.Ping(ctx, addr); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"baton/admin/check"
 	"baton/config"
+	"baton/kafka/probe"
 	"baton/kafka/sasl"
 	"baton/kafka/secure"
 	"baton/node/zksettings"
@@ -56,8 +57,8 @@ func (s *Security) HandshakeTLS(ctx context.Context, nc net.Conn, listener, host
 }
 
 // Prober sends requests to brokers over the controller's listener.
-func (s *Security) Prober(timeout time.Duration) check.Prober {
-	return check.Prober{Timeout: timeout, Dial: s.Dial(s.env.Config().ControllerListener())}
+func (s *Security) Prober(timeout time.Duration) probe.Prober {
+	return probe.Prober{Timeout: timeout, Dial: s.Dial(s.env.Config().ControllerListener())}
 }
 
 // Accept does the TLS handshake with a client of a listener, and returns the user of its certificate.

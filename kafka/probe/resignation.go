@@ -1,4 +1,4 @@
-package check
+package probe
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ const (
 // of the broker's controller, so the answer proves that its last event has ended. A broker that cannot be asked gets the whole time-out,
 // unless its host refuses the connection, as after a crash.
 func (p Prober) AwaitResignation(ctx context.Context, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, p.timeout())
+	ctx, cancel := context.WithTimeout(ctx, p.Limit())
 	defer cancel()
 	var first error
 	for {
@@ -38,7 +38,7 @@ func (p Prober) AwaitResignation(ctx context.Context, addr string) error {
 }
 
 func (p Prober) askUntilResigned(ctx context.Context, addr string) error {
-	c, err := p.dial(ctx, addr)
+	c, err := p.Connect(ctx, addr)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (p Prober) askUntilResigned(ctx context.Context, addr string) error {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{} // no list would mean all partitions
 	for {
-		switch resp, err := ask[*kmsg.ListPartitionReassignmentsResponse](c, req); {
+		switch resp, err := Ask[*kmsg.ListPartitionReassignmentsResponse](c, req); {
 		case err != nil:
 			return err
 		case resp.ErrorCode == kerr.NotController.Code:

@@ -1,4 +1,4 @@
-package check
+package probe
 
 import (
 	"context"
@@ -13,9 +13,9 @@ import (
 // maxAnswer limits the size of a response. Another server's first four bytes could be read as a huge size.
 const maxAnswer = 16 << 20
 
-// dial connects to a broker. The connection has one deadline for all its requests.
-func (p Prober) dial(ctx context.Context, addr string) (*wire.Conn, error) {
-	nc, err := p.open(ctx, addr, p.Dial)
+// Connect connects to a broker. The connection has one deadline for all its requests.
+func (p Prober) Connect(ctx context.Context, addr string) (*wire.Conn, error) {
+	nc, err := p.Open(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -24,8 +24,8 @@ func (p Prober) dial(ctx context.Context, addr string) (*wire.Conn, error) {
 	return c, nil
 }
 
-// ask sends a request on a connection of dial, and returns its response.
-func ask[R kmsg.Response](c *wire.Conn, req kmsg.Request) (R, error) {
+// Ask sends a request on a connection of Connect, and returns its response.
+func Ask[R kmsg.Response](c *wire.Conn, req kmsg.Request) (R, error) {
 	name := kmsg.NameForKey(req.Key())
 	resp, err := c.Ask(context.Background(), req)
 	r, ok := resp.(R)
