@@ -191,6 +191,7 @@ func (f *fakeObserver) Event(name string, _, _ time.Duration) {
 	f.events[name]++
 }
 
+func (f *fakeObserver) Handling(string)                  {}
 func (f *fakeObserver) QueueSize(int)                    {}
 func (f *fakeObserver) Sending(epoch.Fence, api.Request) {}
 

@@ -45,6 +45,8 @@ type Observer interface {
 	Note(fence epoch.Fence, n api.Note)
 	// Planned receives decisions before they are written, and the results of earlier writes.
 	Planned(fence epoch.Fence, decided []*api.Decision, learned []api.DecisionResult)
+	// Handling is called before an event is processed, and Event after that.
+	Handling(name string)
 	Event(name string, waited, took time.Duration)
 	QueueSize(n int)
 	Sending(fence epoch.Fence, r api.Request)
@@ -232,6 +234,8 @@ func (t *Term) handle(e entry) error {
 		e.view(t.machine)
 		return nil
 	}
+	name := api.EventName(e.event)
+	t.observer.Handling(name)
 	plan := t.machine.Step(t.now(), e.event)
 	t.stats.stepped(start, e.event, &plan)
 	if a, ok := e.event.(api.BrokerReplied); ok {
@@ -242,7 +246,7 @@ func (t *Term) handle(e entry) error {
 	if plan.Again {
 		t.queue.push(api.Continue{}) // after the events that have arrived since
 	}
-	t.observer.Event(api.EventName(e.event), start.Sub(e.since), time.Since(start))
+	t.observer.Event(name, start.Sub(e.since), time.Since(start))
 	return err
 }
 

@@ -30,6 +30,7 @@ type channel struct {
 	current atomic.Pointer[session]
 	served  bool // a connection to this registration has worked before
 	outage  outage
+	failed  [len(apiKeys)]bool // for each kind of request, whether the last one has failed
 	// stopWatch ends watchLoss, which runs while there is no connection.
 	stopWatch func()
 }
@@ -50,7 +51,7 @@ func (c *channel) send(r api.Request) {
 		return
 	}
 	select {
-	case s.requests <- r:
+	case s.requests <- queued{r, time.Now()}:
 	default:
 		// If the request was dropped, the planner would wait for ever. It can handle a lost connection.
 		c.log.Error("more than one request in flight, closing the connection", zap.Uint64("seq", r.Seq))

@@ -359,3 +359,43 @@ func TestCloseRaces(t *testing.T) {
 		})
 	}
 }
+
+type sending struct {
+	waited time.Duration
+	again  bool
+}
+
+type sendings struct {
+	noMetrics
+	all chan sending
+}
+
+func (s sendings) Sending(_ int32, _ api.RequestKind, waited time.Duration, again bool) {
+	s.all <- sending{waited, again}
+}
+
+func TestWaitsAndRepeatsAreReported(t *testing.T) {
+	reported := sendings{all: make(chan sending, 4)}
+	run(t, func(h *harness) {
+		h.broker.handle = hangUp
+		h.Send(request(api.LeaderAndISR, h.up(10), 1))
+		time.Sleep(time.Minute)
+		events := h.take()
+		conn := events[len(events)-1].(api.ChannelUp).Conn
+		h.broker.set(func() {
+			h.broker.handle = func(hd wire.RequestHeader, r kmsg.Request) ([]byte, error) {
+				time.Sleep(time.Second)
+				return ok(hd, r)
+			}
+		})
+		h.Send(request(api.LeaderAndISR, conn, 2))
+		synctest.Wait()
+		h.Send(request(api.LeaderAndISR, conn, 3))
+		time.Sleep(time.Minute)
+		for _, want := range []sending{{}, {again: true}, {waited: time.Second}} {
+			if got := <-reported.all; got != want {
+				t.Errorf("got %+v, want %+v", got, want)
+			}
+		}
+	}, func(c *Config) { c.Metrics = reported })
+}

@@ -38,8 +38,8 @@ type Versions struct{ LeaderAndISR, UpdateMetadata, StopReplica int16 }
 
 // Metrics receives measurements. Its methods are called from several goroutines.
 type Metrics interface {
-	// RequestSent: a frame of that many bytes was written.
-	RequestSent(broker int32, kind api.RequestKind, bytes int)
+	// Sending: a request is about to be written. again means that the last one of its kind got no response, or an error for all of it.
+	Sending(broker int32, kind api.RequestKind, waited time.Duration, again bool)
 	// RoundTrip: the response arrived after d.
 	RoundTrip(broker int32, kind api.RequestKind, d time.Duration)
 	// Connected: a channel was connected or disconnected.
@@ -186,6 +186,6 @@ func (m *Manager) Close() {
 
 type noMetrics struct{}
 
-func (noMetrics) RequestSent(int32, api.RequestKind, int)         {}
-func (noMetrics) RoundTrip(int32, api.RequestKind, time.Duration) {}
-func (noMetrics) Connected(int32, bool)                           {}
+func (noMetrics) Sending(int32, api.RequestKind, time.Duration, bool) {}
+func (noMetrics) RoundTrip(int32, api.RequestKind, time.Duration)     {}
+func (noMetrics) Connected(int32, bool)                               {}

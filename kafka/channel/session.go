@@ -39,7 +39,7 @@ type session struct {
 	net  net.Conn
 	conn uint64 // the number by which events name this connection
 	// requests has one slot, because at most one request is in flight.
-	requests     chan api.Request
+	requests     chan queued
 	versions     [len(apiKeys)]int16 // the broker's highest version, by kind of request
 	strictMinISR bool                // see api.ChannelUp
 
@@ -59,7 +59,7 @@ type session struct {
 // newSession starts the reader of a connection. The caller must call close.
 func newSession(c *channel, nc net.Conn) *session {
 	s := &session{
-		c: c, net: nc, requests: make(chan api.Request, 1),
+		c: c, net: nc, requests: make(chan queued, 1),
 		frames: make(chan []byte), done: make(chan struct{}), timer: time.NewTimer(0),
 	}
 	s.timer.Stop()
@@ -173,6 +173,12 @@ func (s *session) agree(keys map[int16][2]int16) error {
 	return nil
 }
 
+// queued is a request, and when the channel was given it.
+type queued struct {
+	api.Request
+	at time.Time
+}
+
 // serve sends requests one at a time until the connection or the channel ends.
 func (s *session) serve() error {
 	for {
@@ -188,7 +194,7 @@ func (s *session) serve() error {
 			}
 			return s.failure(s.readErr)
 		case r := <-s.requests:
-			if err := s.request(&r); err != nil {
+			if err := s.request(&r.Request, r.at); err != nil {
 				return s.failure(err)
 			}
 		}
@@ -196,9 +202,11 @@ func (s *session) serve() error {
 }
 
 // request sends one request and reports the response.
-func (s *session) request(r *api.Request) error {
+func (s *session) request(r *api.Request, queuedAt time.Time) error {
 	version := s.c.m.cfg.version(r.Kind, s.versions[r.Kind])
 	start := time.Now()
+	s.c.m.cfg.Metrics.Sending(s.c.broker.ID, r.Kind, start.Sub(queuedAt), s.c.failed[r.Kind])
+	s.c.failed[r.Kind] = true
 	body, err := s.encodeAndSend(r, version)
 	if err != nil {
 		return err
@@ -207,7 +215,7 @@ func (s *session) request(r *api.Request) error {
 	if err != nil {
 		return err
 	}
-	s.answered = true
+	s.answered, s.c.failed[r.Kind] = true, reply.Code != 0
 	s.c.m.cfg.Metrics.RoundTrip(s.c.broker.ID, r.Kind, time.Since(start))
 	s.c.m.sink(reply)
 	return nil
@@ -220,7 +228,7 @@ func (s *session) encodeAndSend(r *api.Request, version int16) ([]byte, error) {
 	if r.Body != 0 && r.Kind == api.UpdateMetadata {
 		tail := m.shared(r, version)
 		s.head = appendHead(s.head[:0], r, version, &m.clientID, s.correlation, tail)
-		return s.send(r, version, net.Buffers{s.head, tail}, func() {})
+		return s.roundTrip(net.Buffers{s.head, tail}, apiKeys[r.Kind], version, nil)
 	}
 	e := m.encoders.Get().(*encoder)
 	frame, err := e.encode(r, version, m.cfg.InterBrokerListener, &m.clientID, s.correlation)
@@ -228,18 +236,7 @@ func (s *session) encodeAndSend(r *api.Request, version int16) ([]byte, error) {
 		m.encoders.Put(e)
 		return nil, err
 	}
-	return s.send(r, version, net.Buffers{frame}, func() { m.encoders.Put(e) })
-}
-
-func (s *session) send(r *api.Request, version int16, frame net.Buffers, release func()) ([]byte, error) {
-	size := 0
-	for _, part := range frame {
-		size += len(part)
-	}
-	return s.roundTrip(frame, apiKeys[r.Kind], version, func() {
-		release()
-		s.c.m.cfg.Metrics.RequestSent(s.c.broker.ID, r.Kind, size)
-	})
+	return s.roundTrip(net.Buffers{frame}, apiKeys[r.Kind], version, func() { m.encoders.Put(e) })
 }
 
 // roundTrip writes a frame, if the gate is open, and returns the body of the response. It calls written when the frame was written and is not

@@ -92,8 +92,13 @@ var kafkaStates = func() map[string]int {
 // channelMetrics implements channel.Metrics.
 type channelMetrics struct{ with *Options }
 
-// RequestSent implements channel.Metrics.
-func (c channelMetrics) RequestSent(int32, api.RequestKind, int) {}
+// Sending implements channel.Metrics.
+func (c channelMetrics) Sending(broker int32, kind api.RequestKind, waited time.Duration, again bool) {
+	c.with.Env.Metrics.RequestQueueTime(broker, waited)
+	if again {
+		c.with.Env.Metrics.RequestRetried(kind.String(), broker)
+	}
+}
 
 // RoundTrip implements channel.Metrics.
 func (c channelMetrics) RoundTrip(broker int32, kind api.RequestKind, d time.Duration) {

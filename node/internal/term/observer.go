@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"baton/admin/metrics"
 	"baton/cluster/news"
 	"baton/controller"
 	"baton/controller/api"
@@ -184,12 +185,16 @@ func (o *observer) suspicion(n api.Note) {
 // Names of events after which brokers are sent many partitions.
 var claimed, brokersChanged = api.EventName(api.Claimed{}), api.EventName(api.BrokersChanged{})
 
+// Handling implements controller.Observer.
+func (o *observer) Handling(name string) { o.Env.Metrics.ControllerState(kafkaStates[name]) }
+
 // Event implements controller.Observer.
 func (o *observer) Event(name string, waited, took time.Duration) {
 	if name == claimed || name == brokersChanged {
 		o.BrokersChanged()
 		o.lastBulk.Store(new(time.Now())) // usually, requests follow soon
 	}
+	o.Env.Metrics.ControllerState(metrics.StateIdle)
 	o.Env.Metrics.EventQueueTime(waited)
 	o.Env.Metrics.EventHandled(kafkaStates[name], took)
 	o.Env.Metrics.LoopProgress(time.Now())

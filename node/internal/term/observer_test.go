@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"baton/admin/metrics"
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/controller/planner"
@@ -148,5 +150,24 @@ func TestOutdatedLogNotes(t *testing.T) {
 	o.moved(epoch.Fence{}, api.Note{Partition: id, To: state(1, 0)})
 	if got := shown(1, true, 12); len(got) > 0 {
 		t.Errorf("of a deleted topic of the same name: %q", got)
+	}
+}
+
+func TestTheLoopAndTheChannelsFeedTheirMetrics(t *testing.T) {
+	const state = "kafka_controller_kafkacontroller_controllerstate"
+	o, p := observing(t)
+	o.Env.Metrics.SetRole(metrics.Active)
+	o.Handling(brokersChanged)
+	during := p.Metric(state)
+	o.Event(brokersChanged, 0, 0)
+	if after := p.Metric(state); during != metrics.StateBrokerChange || after != metrics.StateIdle {
+		t.Errorf("the state is %v during an event, and %v after it", during, after)
+	}
+	for _, again := range []bool{false, true} {
+		channelMetrics{o.Options}.Sending(71, api.StopReplica, time.Second, again)
+	}
+	waits := p.Series("kafka_controller_controllerchannelmanager_requestrateandqueuetimems", "71")
+	if retries := p.Metric("baton_control_request_retries_total"); retries != 1 || len(waits) == 0 {
+		t.Errorf("%v retries, and the waits %v", retries, waits)
 	}
 }
