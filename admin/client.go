@@ -80,11 +80,6 @@ func (c *Client) SetLogLevel(ctx context.Context, level string, req Request) (Le
 	return resultOf[LevelResult](ctx, c, PathLogLevel, body{Request: req, Level: level}, nil)
 }
 
-// DumpState makes the Baton write its status to its log.
-func (c *Client) DumpState(ctx context.Context, req Request) error {
-	return c.command(ctx, PathState, body{Request: req}, nil, nil)
-}
-
 // resultOf runs a command that has a result.
 func resultOf[T any](ctx context.Context, c *Client, path string, b body, progress func(string)) (out T, _ error) {
 	err := c.command(ctx, path, b, progress, &out)

@@ -130,7 +130,7 @@ func TestCommandsOverTheSocket(t *testing.T) {
 	if _, err := c.SetLogLevel(ctx, "fatal", me); KindOf(err) != KindUsage {
 		t.Errorf("log level fatal: %v", err)
 	}
-	if err := c.DumpState(ctx, me); err != nil {
+	if err := c.command(ctx, PathState, body{Request: me}, nil, nil); err != nil {
 		t.Error(err)
 	}
 }

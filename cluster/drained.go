@@ -5,9 +5,6 @@ import "baton/cluster/brokerstate"
 // Drained reports whether an operator has drained the broker: other in-sync replicas lead its partitions.
 func (im *Image) Drained(id int32) bool { return im.brokers.get(id).marks.Is(brokerstate.Drained) }
 
-// DrainedCount returns the number of drained brokers, registered or not.
-func (im *Image) DrainedCount() int { return len(im.DrainedBrokers()) }
-
 // DrainedBrokers returns the sorted ids of the drained brokers.
 func (im *Image) DrainedBrokers() []int32 { return im.Marked(brokerstate.Drained) }
 

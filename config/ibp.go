@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 )
@@ -88,9 +87,6 @@ func (v IBP) String() string {
 	return ibpNames[v]
 }
 
-// Compare is negative when v is older than o, 0 when they are the same, positive when v is newer.
-func (v IBP) Compare(o IBP) int { return cmp.Compare(v, o) }
-
 type versionStep struct {
 	from    string
 	version int16
@@ -141,9 +137,6 @@ func (v IBP) TopicIDs() bool { return v >= mustIBP("2.8-IV0") }
 // ReusesOldLogs reports whether a broker may run Kafka 2.8 with topic ids. It compares an id only with that of an open log, so after a
 // restart it can serve a topic from the log of a deleted one with the same name.
 func (v IBP) ReusesOldLogs() bool { return v.TopicIDs() && v < mustIBP("3.0-IV0") }
-
-// AllocateProducerIDs reports whether brokers request producer id blocks from the controller (KIP-730, 3.0-IV0).
-func (v IBP) AllocateProducerIDs() bool { return v >= mustIBP("3.0-IV0") }
 
 // LeaderRecovery reports whether an unclean election marks the leader RECOVERING (KIP-704, 3.2-IV0).
 func (v IBP) LeaderRecovery() bool { return v >= mustIBP("3.2-IV0") }

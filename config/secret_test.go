@@ -208,3 +208,10 @@ func TestExposedSecrets(t *testing.T) {
 		}
 	}
 }
+
+// secret is a setting whose value is not shown.
+func secret(key, doc string, at func(*Config) *Secret, opts ...option) spec {
+	s := build(key, "", doc, at, func(v string) (Secret, error) { return NewSecret(trim(v)), nil }, Secret.Reveal, opts...)
+	s.secret = true
+	return s
+}

@@ -297,13 +297,6 @@ func seconds(key, def, doc string, at func(*Config) *time.Duration, opts ...opti
 		func(d time.Duration) string { return strconv.FormatInt(int64(d/time.Second), 10) }, opts...)
 }
 
-// secret is a setting whose value is not shown.
-func secret(key, doc string, at func(*Config) *Secret, opts ...option) spec {
-	s := build(key, "", doc, at, func(v string) (Secret, error) { return NewSecret(trim(v)), nil }, Secret.Reveal, opts...)
-	s.secret = true
-	return s
-}
-
 func text(key, def, doc string, at func(*Config) *string, opts ...option) spec {
 	return word(key, def, doc, at, func(v string) (string, error) { return trim(v), nil }, opts...)
 }

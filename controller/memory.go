@@ -20,14 +20,11 @@ const (
 // Began returns the start of the machine's time.
 func (t *Term) Began() time.Time { return t.started }
 
-// Remember copies the machine's state of the given topics, or of all topics if only is nil. The event loop processes other events between the
-// slices of the copy. inconsistent means that the set of online brokers changed during each attempt.
-func (t *Term) Remember(ctx context.Context, only []string) (mem planner.Memory, inconsistent bool, err error) {
-	return t.RememberSome(ctx, only, nil)
-}
-
-// RememberSome is Remember with a function that may remove partitions from the copy of each topic, so that the whole cluster is never in memory twice. Each
-// attempt has another image. Only a copy without such a function has forecasts: they are too expensive for frequent copies in an outage.
+// RememberSome copies the machine's state of the given topics, or of all topics if only is nil. The event loop processes other events
+// between the slices of the copy. inconsistent means that the set of online brokers changed during each attempt.
+//
+// trim may remove partitions from the copy of each topic, so that the whole cluster is never in memory twice. Each attempt has another
+// image. Only a copy without trim has forecasts: they are too expensive for frequent copies in an outage.
 func (t *Term) RememberSome(ctx context.Context, only []string, trim func(*cluster.Image, *planner.TopicMemory)) (mem planner.Memory, inconsistent bool, err error) {
 	for range memoryTries {
 		if mem, inconsistent, err = t.remember(ctx, only, trim); err != nil || !inconsistent {

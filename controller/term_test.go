@@ -599,17 +599,17 @@ func TestRemember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.start(t)
-		mem, torn, err := r.Remember(context.Background(), nil)
+		mem, torn, err := r.RememberSome(context.Background(), nil, nil)
 		if err != nil || torn || len(mem.Topics) == 0 || mem.Image.BrokerCount() != 2 || mem.Image.TopicCount() != 0 {
 			t.Errorf("%+v, torn %v, %v", mem, torn, err)
 		}
 		name := mem.Topics[0].Name
-		mem, _, err = r.Remember(context.Background(), []string{"none", name, name})
+		mem, _, err = r.RememberSome(context.Background(), []string{"none", name, name}, nil)
 		if err != nil || len(mem.Topics) != 1 || mem.Topics[0].Name != name {
 			t.Errorf("%+v, %v", mem.Topics, err)
 		}
 		stop(r)
-		if _, _, err := r.Remember(context.Background(), nil); !errors.Is(err, api.ErrNotActive) {
+		if _, _, err := r.RememberSome(context.Background(), nil, nil); !errors.Is(err, api.ErrNotActive) {
 			t.Errorf("after the end: %v", err)
 		}
 	})

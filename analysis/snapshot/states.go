@@ -32,12 +32,3 @@ func (b *Broker) State() brokerstate.State {
 func (d *Document) LeaderOnline(p *Partition) bool {
 	return brokerstate.LeaderOnline(p.Leader, p.FailedDirs, d.BrokerState)
 }
-
-// EndDemotions lets the demoted brokers lead again, and reports whether there are any. Copies of the document do not change.
-func (d *Document) EndDemotions() (found bool) {
-	d.Brokers = slices.Clone(d.Brokers)
-	for i := range d.Brokers {
-		found, d.Brokers[i].Demoted = found || d.Brokers[i].Demoted, false
-	}
-	return found
-}

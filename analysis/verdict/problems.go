@@ -125,11 +125,6 @@ const (
 	maxNames    = 3 // topics in a title
 )
 
-// List is Judge for a snapshot alone.
-func List(d *snapshot.Document, limit int) Report {
-	return Judge(&Facts{Now: d.Taken, ClusterID: d.ClusterID, Cluster: d}, limit)
-}
-
 // scan counts and groups the partitions.
 func (r *Report) scan(f *Facts, limit int) *scan {
 	d, c := f.Cluster, f.Cluster.Counts()

@@ -367,3 +367,8 @@ func TestJSON(t *testing.T) {
 		t.Errorf("null in a list, or no JSON: %v %s", err, text)
 	}
 }
+
+// List is Judge for a snapshot alone.
+func List(d *snapshot.Document, limit int) Report {
+	return Judge(&Facts{Now: d.Taken, ClusterID: d.ClusterID, Cluster: d}, limit)
+}

@@ -78,14 +78,6 @@ func Drain(doc *snapshot.Document, ids []int32) (*DrainPlan, error) {
 	return out, nil
 }
 
-// NotInSync returns why a replica on one of the brokers is not in sync, empty if all are. See WhyNotInSync.
-func NotInSync(doc *snapshot.Document, ids []int32) string {
-	if r := WhyNotInSync(doc, ids, Accept{}); r != nil {
-		return r.String()
-	}
-	return ""
-}
-
 // WhyNotInSync returns why a replica on one of the brokers is not in sync, nil if all are. It does not count replicas for which a restarted broker would
 // wait in vain: those of offline partitions without an in-sync replica that can lead, of topics that are being deleted, and those that a reassignment
 // adds or removes. Nor does it count the topics in accept.Offline.

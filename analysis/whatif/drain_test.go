@@ -91,3 +91,11 @@ func TestNotInSyncEnds(t *testing.T) {
 		}
 	}
 }
+
+// NotInSync returns why a replica on one of the brokers is not in sync, empty if all are. See WhyNotInSync.
+func NotInSync(doc *snapshot.Document, ids []int32) string {
+	if r := WhyNotInSync(doc, ids, Accept{}); r != nil {
+		return r.String()
+	}
+	return ""
+}

@@ -120,13 +120,3 @@ func Lookup(name string) (Def, bool) {
 
 // All returns all definitions, sorted by name. The caller may change the slice.
 func All() []Def { return slices.Clone(table) }
-
-// Defaults returns Kafka's default of each config. The caller may change the map. A broker's settings, such as
-// log.retention.hours, take precedence over these defaults; see InheritFrom.
-func Defaults() map[string]string {
-	m := make(map[string]string, len(table))
-	for _, d := range table {
-		m[d.Name] = d.Default
-	}
-	return m
-}

@@ -152,8 +152,8 @@ func TestTable(t *testing.T) {
 		t.Errorf("%d configs, Kafka 3.9.1 has 36", len(table))
 	}
 	all := make(map[string]*string)
-	for name, v := range Defaults() {
-		all[name] = &v
+	for _, d := range table {
+		all[d.Name] = &d.Default
 	}
 	if err := Validate(all, Inherited{}); err != nil {
 		t.Error(err)

@@ -129,16 +129,15 @@ func (f *fakeNode) Problems(ctx context.Context, limit int, unasked string) verd
 	if err != nil {
 		return verdict.Report{Impact: verdict.Unknown, Summary: cmp.Or(unasked, err.Error())}
 	}
-	return verdict.List(d, limit)
+	return verdict.Judge(&verdict.Facts{Now: d.Taken, ClusterID: d.ClusterID, Cluster: d}, limit)
 }
 
 func (f *fakeNode) Events(ctx context.Context, filter entry.Filter, local bool) (entry.EventList, error) {
 	all := filter
 	all.Limit = 0
 	a, err := f.History(ctx, all, local)
-	list := entry.EventsOf(a, 0)
-	list.Events = filter.Cut(list.Events)
-	return list, err
+	events := filter.Cut(entry.Events(a.Entries))
+	return entry.EventList{Events: events, Journals: a.Journals, Unreached: a.Unreached, Missing: a.Missing, Gone: a.Gone}, err
 }
 
 // fakeReader is a ZooKeeper with one broker, which holds.

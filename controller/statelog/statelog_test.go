@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -231,4 +232,17 @@ func BenchmarkNote(b *testing.B) {
 			}
 		})
 	}
+}
+
+func New(out io.WriteCloser, now func() time.Time) *Writer { return &Writer{out: out, now: now} }
+
+// Err returns the first error since the file was opened.
+func (w *Writer) Err() error {
+	if w == nil {
+		return nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.waitAll()
+	return w.err
 }

@@ -39,9 +39,6 @@ func Open(path string) (*Writer, error) {
 	return w, w.Reopen()
 }
 
-// New returns a Writer for out, for tests and for other destinations than files.
-func New(out io.WriteCloser, now func() time.Time) *Writer { return &Writer{out: out, now: now} }
-
 // Reopen opens the file again, after a log rotation. If that fails, the old file stays in use.
 func (w *Writer) Reopen() error {
 	if w == nil || w.path == "" {
@@ -138,17 +135,6 @@ func (w *Writer) waitAll() {
 	for w.writing != nil {
 		w.wait()
 	}
-}
-
-// Err returns the first error since the file was opened.
-func (w *Writer) Err() error {
-	if w == nil {
-		return nil
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.waitAll()
-	return w.err
 }
 
 // Close writes the buffered lines and closes the file.

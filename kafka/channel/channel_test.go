@@ -12,6 +12,8 @@ import (
 	"baton/partition"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/kafka/wire/wiretest"
 )
 
 func TestRequestsGoOutAndAnswersComeBack(t *testing.T) {
@@ -254,7 +256,7 @@ func TestBadAnswersEndTheConnection(t *testing.T) {
 func TestUnsolicitedFrameEndsTheConnection(t *testing.T) {
 	run(t, func(h *harness) {
 		conn := h.up(10)
-		if err := wire.WriteFrame(h.broker.conns[0], []byte("hello there")); err != nil {
+		if err := wiretest.WriteFrame(h.broker.conns[0], []byte("hello there")); err != nil {
 			t.Fatal(err)
 		}
 		if got := one[api.ChannelDown](h); got.Conn != conn || got.Reason != errUnsolicited.Error() {

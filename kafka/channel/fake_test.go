@@ -17,6 +17,8 @@ import (
 	"baton/kafka/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/kafka/wire/wiretest"
 )
 
 // fakeBroker is a broker with connections over net.Pipe. It replies to ApiVersions, and passes every other request to handle. That returns the
@@ -88,7 +90,7 @@ func (f *fakeBroker) serve(c net.Conn) {
 		if out == nil {
 			continue
 		}
-		if err := wire.WriteFrame(c, out); err != nil {
+		if err := wiretest.WriteFrame(c, out); err != nil {
 			return
 		}
 		if f.deaf != nil {

@@ -17,6 +17,8 @@ import (
 	"baton/testbed/kit/securetest"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/kafka/wire/wiretest"
 )
 
 // serveVersions returns a connection to a server that answers each request after the login as ApiVersions.
@@ -78,7 +80,7 @@ func TestGSSAPI(t *testing.T) {
 	// Baton renews its login on the open connection, which needs no KDC.
 	kdc.Stop()
 	for in := bufio.NewReader(nc); err == nil && logins.Load() < 2; time.Sleep(20 * time.Millisecond) {
-		_, err = wire.Ask(nc, in, "test", 1, kmsg.NewPtrApiVersionsRequest())
+		_, err = wiretest.Ask(nc, in, "test", 1, kmsg.NewPtrApiVersionsRequest())
 	}
 	if err != nil {
 		t.Fatal(err)

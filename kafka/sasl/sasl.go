@@ -27,11 +27,3 @@ type Credentials interface {
 	// none. After an error, the connection is closed without a response, so that the client tries again or connects to a broker.
 	Scram(ctx context.Context, mechanism, user string) (string, error)
 }
-
-// CredentialsFunc is a function that implements Credentials.
-type CredentialsFunc func(ctx context.Context, mechanism, user string) (string, error)
-
-// Scram implements Credentials.
-func (f CredentialsFunc) Scram(ctx context.Context, mechanism, user string) (string, error) {
-	return f(ctx, mechanism, user)
-}

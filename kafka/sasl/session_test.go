@@ -199,3 +199,11 @@ func FuzzSession(f *testing.F) {
 		}
 	})
 }
+
+// CredentialsFunc is a function that implements Credentials.
+type CredentialsFunc func(ctx context.Context, mechanism, user string) (string, error)
+
+// Scram implements Credentials.
+func (f CredentialsFunc) Scram(ctx context.Context, mechanism, user string) (string, error) {
+	return f(ctx, mechanism, user)
+}

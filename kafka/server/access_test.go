@@ -52,7 +52,7 @@ func testACLs() *acl.ACLs {
 		for _, o := range p.operations {
 			entries = append(entries, acl.Entry{Principal: "User:" + p.user, Host: "127.0.0.1", Operation: o, Permission: acl.Allow})
 		}
-		a = a.Replace(pattern, entries)
+		a = a.Apply(acl.Change{Pattern: pattern, Entries: entries})
 	}
 	return a
 }

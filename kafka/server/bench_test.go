@@ -54,10 +54,11 @@ func BenchmarkMetadata(b *testing.B) {
 	}
 	ctl := servertest.NewController(planner.View{Image: im, Self: servertest.Broker(servertest.BatonID, "baton.example", 9092, "")})
 	entry := []acl.Entry{{Principal: "User:ANONYMOUS", Host: acl.EveryHost, Operation: acl.Read, Permission: acl.Allow}}
-	all := acl.New(acl.Settings{}).Replace(acl.Pattern{Type: acl.Topic, PatternType: acl.Literal, Name: acl.Wildcard}, entry)
+	everyTopic := acl.Pattern{Type: acl.Topic, PatternType: acl.Literal, Name: acl.Wildcard}
+	all := acl.New(acl.Settings{}).Apply(acl.Change{Pattern: everyTopic, Entries: entry})
 	some := acl.New(acl.Settings{})
 	for _, name := range names {
-		some = some.Replace(acl.Pattern{Type: acl.Topic, PatternType: acl.Prefixed, Name: name}, entry)
+		some = some.Apply(acl.Change{Pattern: acl.Pattern{Type: acl.Topic, PatternType: acl.Prefixed, Name: name}, Entries: entry})
 	}
 	from := &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 1000}
 	for _, acls := range []struct {

@@ -81,7 +81,7 @@ func (k *kafkaACLs) add(kind acl.ResourceType, name string, operations ...acl.Op
 	if err != nil || resp.(*kmsg.CreateACLsResponse).Results[0].ErrorCode != 0 {
 		k.t.Fatal(err, text(resp))
 	}
-	k.all = k.all.Replace(p, entries)
+	k.all = k.all.Apply(acl.Change{Pattern: p, Entries: entries})
 }
 
 func (k *kafkaACLs) compare(r *testEndpoint, broker string) {

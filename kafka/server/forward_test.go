@@ -37,7 +37,7 @@ func aclsOf(grants ...grant) *acl.ACLs {
 	}
 	all := acl.New(acl.Settings{})
 	for p, e := range entries {
-		all = all.Replace(p, e)
+		all = all.Apply(acl.Change{Pattern: p, Entries: e})
 	}
 	return all
 }

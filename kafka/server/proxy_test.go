@@ -197,7 +197,7 @@ func TestOfferedVersions(t *testing.T) {
 	want(3, 0, 9)
 	want(56, 0, 3)
 	absent(60)
-	r.ForgetBroker(2)
+	r.SetBrokerVersions(2, nil)
 	want(1, 0, 17)
 	want(60, 0, 0)
 }

@@ -23,6 +23,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
+
+	"baton/kafka/wire/wiretest"
 )
 
 // The mechanisms that only the brokers of these tests have. ownMechanism has a last answer that is not empty.
@@ -305,7 +307,7 @@ func (r *relayingEndpoint) dial() *peer {
 // try returns the response to a request, nil if the connection is closed.
 func try[T kmsg.Response](p *peer, req kmsg.Request) (none T) {
 	p.id++
-	resp, err := wire.Ask(p.nc, p.br, p.client, p.id, req)
+	resp, err := wiretest.Ask(p.nc, p.br, p.client, p.id, req)
 	if err != nil {
 		return none
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/kafka/wire/wiretest"
 )
 
 func TestRelayedLoginHasTheBrokersPrincipal(t *testing.T) {
@@ -122,7 +124,7 @@ func TestRelayedLoginWithoutHeaders(t *testing.T) {
 		for mechanism, want := range map[string]string{oauthBearer: "0", ownMechanism: closed} {
 			p := r.dial()
 			p.ask(&kmsg.SASLHandshakeRequest{Mechanism: mechanism})
-			_ = wire.WriteFrame(p.nc, []byte(secretOf("alice")))
+			_ = wiretest.WriteFrame(p.nc, []byte(secretOf("alice")))
 			_, _ = wire.ReadFrame(p.br, nil, 0)
 			expect(t, mechanism, p.creates("a"), want)
 		}

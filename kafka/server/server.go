@@ -445,10 +445,7 @@ func (s *Server) untrack(nc net.Conn) {
 	delete(s.conns, nc)
 }
 
-// SetBrokerVersions sets the API versions of a broker, from its ApiVersions response.
+// SetBrokerVersions sets the API versions of a broker, from its ApiVersions response. nil removes those of a broker that is offline.
 func (s *Server) SetBrokerVersions(broker int32, keys map[int16][2]int16) {
 	s.brokerVersions.set(broker, keys)
 }
-
-// ForgetBroker removes the API versions of a broker that is offline.
-func (s *Server) ForgetBroker(id int32) { s.brokerVersions.set(id, nil) }

@@ -57,8 +57,9 @@ func (r *relayingEndpoint) withPassword(user string) *peer {
 
 func TestSuperUserThatOnlyBatonStillHas(t *testing.T) {
 	// Only one topic shows who is a super user.
-	open := acl.New(acl.Settings{AllowEveryoneIfNoACLFound: true}).Replace(acl.Pattern{Type: acl.Topic, PatternType: acl.Literal, Name: "b1"},
-		[]acl.Entry{{Principal: "User:bob", Host: acl.EveryHost, Operation: acl.All, Permission: acl.Allow}})
+	open := acl.New(acl.Settings{AllowEveryoneIfNoACLFound: true}).Apply(acl.Change{
+		Pattern: acl.Pattern{Type: acl.Topic, PatternType: acl.Literal, Name: "b1"},
+		Entries: []acl.Entry{{Principal: "User:bob", Host: acl.EveryHost, Operation: acl.All, Permission: acl.Allow}}})
 	before := open.With(acl.Settings{AllowEveryoneIfNoACLFound: true, SuperUsers: []string{"User:alice"}})
 	mayDelete := func(p *peer) bool {
 		return ask[*kmsg.DeleteTopicsResponse](p, &kmsg.DeleteTopicsRequest{Version: 3, TopicNames: []string{"b1"}}).Topics[0].ErrorCode != 29

@@ -34,14 +34,6 @@ type RequestError struct {
 func (e *RequestError) Error() string { return e.Cause.Error() }
 func (e *RequestError) Unwrap() error { return e.Cause }
 
-// Ask sends one request and reads its response. The connection must have no other requests in progress. in reads from
-// the same connection as out writes to. The caller sets the deadline. Conn does all that for its caller.
-func Ask(out io.Writer, in *bufio.Reader, clientID string, correlationID int32, req kmsg.Request) (kmsg.Response, error) {
-	var resp kmsg.Response
-	_, err := new(frames).exchange(out, in, clientID, correlationID, req, MaxFrame, decodeInto(&resp, req))
-	return resp, err
-}
-
 func decodeInto(resp *kmsg.Response, req kmsg.Request) func([]byte) error {
 	return func(body []byte) (err error) {
 		*resp, err = DecodeResponse(req.Key(), req.GetVersion(), body)
@@ -52,7 +44,8 @@ func decodeInto(resp *kmsg.Response, req kmsg.Request) func([]byte) error {
 // frames is the memory for a request, and then for its response.
 type frames struct{ buf []byte }
 
-// exchange is Ask with a limit for the size of the response, whose body it passes to read. The Failure has a meaning only with an error.
+// exchange sends one request, and passes the body of its response to read. bound limits the size of that. The Failure has a meaning only
+// with an error.
 func (f *frames) exchange(out io.Writer, in *bufio.Reader, clientID string, id int32, req kmsg.Request, bound int,
 	read func(body []byte) error) (_ Failure, err error) {
 	if f.buf, err = AppendRequest(f.buf[:0], &clientID, id, req); err == nil {

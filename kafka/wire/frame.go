@@ -82,11 +82,3 @@ func EndFrame(dst []byte, start int) []byte {
 	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-prefixLen))
 	return dst
 }
-
-// WriteFrame writes body as one frame in a single call of w.Write, so an error cannot leave a length prefix without
-// its content.
-func WriteFrame(w io.Writer, body []byte) error {
-	b := append(BeginFrame(make([]byte, 0, prefixLen+len(body))), body...)
-	_, err := w.Write(EndFrame(b, 0))
-	return err
-}

@@ -34,11 +34,8 @@ func golden(t testing.TB) map[string][]byte {
 func TestFrameRoundTrip(t *testing.T) {
 	for _, n := range []int{0, 1, growStep - 1, growStep, growStep + 1, 5*growStep + 3} {
 		body := bytes.Repeat([]byte{7}, n)
-		var b bytes.Buffer
-		if err := WriteFrame(&b, body); err != nil {
-			t.Fatal(err)
-		}
-		got, err := ReadFrame(&b, make([]byte, 3, 10), n)
+		frame := EndFrame(append(BeginFrame(nil), body...), 0)
+		got, err := ReadFrame(bytes.NewReader(frame), make([]byte, 3, 10), n)
 		if err != nil || !bytes.Equal(got, body) {
 			t.Errorf("%d bytes: read %d, %v", n, len(got), err)
 		}

@@ -1,6 +1,9 @@
 package election
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // Broker 2 has led in epoch 5, and has appended one record that no follower has fetched. Broker 1 has led before and after it.
 func TestAbandonedTail(t *testing.T) {
@@ -22,7 +25,7 @@ func TestAbandonedTail(t *testing.T) {
 	} {
 		p := restarted(outOfISR(2).has(&Log{End: c.end, Last: KnownEpoch(5)}), inISR(1).has(&Log{End: 19, Last: KnownEpoch(4)})).
 			committed(c.committed).minISR(1)
-		p.Restored = p.Logs().ShowRestore(c.epoch)
+		p.Restored = slices.ContainsFunc(p.logsIn(nil).All, func(l ReplicaLog) bool { return l.ShowsRestore(c.epoch) })
 		if d := Decide(&p); d.Elected != c.want {
 			t.Errorf("%s: %+v, want leader %d", name, d, c.want)
 		}

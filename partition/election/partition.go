@@ -111,9 +111,6 @@ const (
 // IsOnline reports whether the replica can be elected.
 func (s Status) IsOnline() bool { return s >= BeingMeasured }
 
-// Logs returns the measured logs.
-func (p *Partition) Logs() Logs { return p.logsIn(make([]ReplicaLog, 0, len(p.Replicas))) }
-
 // logsIn is Logs in the memory of a list that is not needed any more.
 func (p *Partition) logsIn(memory []ReplicaLog) Logs {
 	logs := Logs{All: memory[:0], Restored: p.Restored}

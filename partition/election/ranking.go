@@ -49,11 +49,6 @@ type Logs struct {
 	Restored bool
 }
 
-// ShowRestore reports whether one of the logs shows that ZooKeeper was restored from a backup.
-func (ls Logs) ShowRestore(leaderEpoch int32) bool {
-	return slices.ContainsFunc(ls.All, func(l ReplicaLog) bool { return l.ShowsRestore(leaderEpoch) })
-}
-
 // NeedsHistories reports whether the ranking depends on where the leader epochs of the logs begin. It does not if all logs end in the
 // same epoch, or if an in-sync log ends in the newest one.
 func (ls Logs) NeedsHistories() bool {

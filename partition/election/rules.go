@@ -36,13 +36,10 @@ var inOrder = [...]struct {
 	{"elect what is left", (*question).electWhatIsLeft},
 }
 
-// Decide returns which replica leads, or why none may lead yet.
-func Decide(p *Partition) Decision { return new(Decider).Decide(p) }
-
 // Decider has the memory for one decision after the other. No decision depends on an earlier one.
 type Decider struct{ current question }
 
-// Decide is the function Decide with that memory.
+// Decide returns which replica leads, or why none may lead yet.
 func (d *Decider) Decide(p *Partition) Decision {
 	q := &d.current
 	*q = question{Partition: p, Decision: Decision{Elected: isr.NoLeader, Again: Never}, logs: Logs{All: q.logs.All[:0]}}

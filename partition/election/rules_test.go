@@ -141,3 +141,5 @@ func TestManualHasTheRulesInTheirOrder(t *testing.T) {
 		t.Errorf("the manual has the rules %q, want %q", got, want)
 	}
 }
+
+func Decide(p *Partition) Decision { return new(Decider).Decide(p) }

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"baton/kafka/replicalogs"
-	"baton/kafka/wire"
 	"baton/kafka/wire/wiretest"
 	"baton/partition"
 
@@ -57,7 +56,7 @@ func (w *world) relayed(see func(kmsg.Response)) func(context.Context, string) (
 		go func() {
 			defer broker.Close()
 			wiretest.Serve(theirs, func(req kmsg.Request) (kmsg.Response, bool) {
-				resp, err := wire.Ask(broker, in, "relay", 1, req)
+				resp, err := wiretest.Ask(broker, in, "relay", 1, req)
 				if err == nil {
 					see(resp)
 				}

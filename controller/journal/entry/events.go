@@ -73,14 +73,11 @@ const (
 
 // Events combines entries, and returns the newest events first. The entries may have Alike rows, so Parse is not necessary. Requests to brokers
 // and their responses are ignored.
-func Events(entries []Entry) []Event { return newestEvents(entries, 0) }
+func Events(entries []Entry) []Event { return EventsOfTopic(entries, nil) }
 
 // EventsOfTopic is Events for entries that a topic has selected. These do not say what has failed in an outage, so it takes that from the
 // events of the whole cluster.
-func EventsOfTopic(entries []Entry, whole []Event) []Event { return newestEvents(entries, 0, whole...) }
-
-// newestEvents is Events up to a limit. Zero is no limit.
-func newestEvents(entries []Entry, limit int, whole ...Event) []Event {
+func EventsOfTopic(entries []Entry, whole []Event) []Event {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, byTime)
 	g := grouper{open: map[string]*event{}, suspected: map[int32]*event{}, writes: map[string][]writeRef{},
@@ -91,7 +88,7 @@ func newestEvents(entries []Entry, limit int, whole ...Event) []Event {
 	g.finishOutages(whole)
 	out := make([]Event, 0, len(g.all))
 	for _, e := range slices.Backward(g.all) {
-		if e.isShown() && (limit <= 0 || len(out) < limit) {
+		if e.isShown() {
 			out = append(out, e.finish())
 		}
 	}
@@ -635,9 +632,4 @@ type EventList struct {
 	Unreached []string  `json:"unreached"`
 	Missing   []string  `json:"missing"`
 	Gone      []string  `json:"gone"`
-}
-
-// EventsOf combines the entries of an answer, and returns the newest events up to a limit. Zero is no limit.
-func EventsOf(a Answer, limit int) EventList {
-	return EventList{Events: newestEvents(a.Entries, limit), Journals: a.Journals, Unreached: a.Unreached, Missing: a.Missing, Gone: a.Gone}
 }

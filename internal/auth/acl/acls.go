@@ -81,9 +81,6 @@ type Change struct {
 	Entries []Entry
 }
 
-// Replace returns ACLs in which the pattern has these entries instead of those it had.
-func (a *ACLs) Replace(p Pattern, entries []Entry) *ACLs { return a.Apply(Change{p, entries}) }
-
 // Apply is Replace for several patterns. It copies the indexes of a resource type once, so many changes should come together.
 // It ignores patterns of an unknown type, as no resource matches them.
 func (a *ACLs) Apply(changes ...Change) *ACLs {

@@ -178,7 +178,7 @@ func TestAuthorizedOperations(t *testing.T) {
 			t.Errorf("%s: %d, want %d", rt, got, want)
 		}
 	}
-	a := New(Settings{SuperUsers: []string{"User:root"}}).Replace(literal("t"), []Entry{allow("User:a", Read)})
+	a := New(Settings{SuperUsers: []string{"User:root"}}).Apply(Change{literal("t"), []Entry{allow("User:a", Read)}})
 	if got, want := a.AuthorizedOperations("User:a", host, Resource{Topic, "t"}), int32(1<<Read|1<<Describe); got != want {
 		t.Errorf("%b, want %b", got, want)
 	}
@@ -251,7 +251,7 @@ func BenchmarkReplace(b *testing.B) {
 	entries := []Entry{allow("User:u7", Read)}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
-		a = a.Replace(literal(names[i%len(names)]), entries)
+		a = a.Apply(Change{literal(names[i%len(names)]), entries})
 	}
 }
 

@@ -177,7 +177,7 @@ func FuzzParseEntries(f *testing.F) {
 		if len(data) > 0 && !json.Valid(data) {
 			t.Error("accepted invalid JSON")
 		}
-		a := New(Settings{}).Replace(p, entries)
+		a := New(Settings{}).Apply(Change{p, entries})
 		for _, e := range entries {
 			if !isPrincipal(e.Principal) {
 				t.Errorf("principal %q", e.Principal)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/kafka/wire"
+	"baton/kafka/wire/wiretest"
 	"baton/testbed/e2e/kafka"
 )
 
@@ -35,7 +35,7 @@ func (c *client) ask(ctx context.Context, broker int32, req kmsg.Request) (kmsg.
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	resp, err := wire.Ask(conn, conn.in, "probe", 1, req)
+	resp, err := wiretest.Ask(conn, conn.in, "probe", 1, req)
 	if !stop() || err != nil {
 		_ = conn.Close()
 		c.disconnect(broker)

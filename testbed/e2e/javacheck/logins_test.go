@@ -76,7 +76,7 @@ func TestLoginsWithKafka(t *testing.T) {
 		if err := loginAtKafka(t, java, settings); (err == nil) != want {
 			t.Errorf("%s, user %q of %q, password %q of %q: Baton's login at Kafka: %v, Kafka's own: %v", mechanism, user, known, password, right, err, want)
 		}
-		credentials := sasl.CredentialsFunc(func(_ context.Context, m, name string) (string, error) {
+		credentials := credentialsFunc(func(_ context.Context, m, name string) (string, error) {
 			if name != known {
 				return "", nil
 			}
@@ -240,7 +240,8 @@ func TestFirstMessages(t *testing.T) {
 		ask(t, java, "server %s =%x =%x", mechanism, user, "secret")
 		_, want := java.Ask("toserver =%x", message)
 		settings := config.SASL{Enabled: sasl.Mechanisms(), Users: map[string]config.Secret{"alice": config.NewSecret("secret")}}
-		s := sasl.NewServer(settings, sasl.CredentialsFunc(func(context.Context, string, string) (string, error) { return credential, nil })).NewSession()
+		stored := credentialsFunc(func(context.Context, string, string) (string, error) { return credential, nil })
+		s := sasl.NewServer(settings, stored).NewSession()
 		must(t, handshake(t, s, mechanism))
 		_, got := authenticate(t, s, []byte(message))
 		if want == nil {
@@ -312,4 +313,12 @@ func TestHostVerification(t *testing.T) {
 		}
 	}
 	t.Logf("%d hosts compared, %d accepted", compared, accepted)
+}
+
+// credentialsFunc is a function that implements sasl.Credentials.
+type credentialsFunc func(ctx context.Context, mechanism, user string) (string, error)
+
+// Scram implements sasl.Credentials.
+func (f credentialsFunc) Scram(ctx context.Context, mechanism, user string) (string, error) {
+	return f(ctx, mechanism, user)
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/kafka/wire"
+	"baton/kafka/wire/wiretest"
 )
 
 // Ask asks one node over a connection of its own, in exactly the request's version.
@@ -24,5 +24,5 @@ func askOn(ctx context.Context, conn net.Conn, req kmsg.Request) (kmsg.Response,
 	if end, ok := ctx.Deadline(); ok {
 		_ = conn.SetDeadline(end)
 	}
-	return wire.Ask(conn, bufio.NewReader(conn), "story", 7, req)
+	return wiretest.Ask(conn, bufio.NewReader(conn), "story", 7, req)
 }

@@ -103,9 +103,8 @@ func (s *stage) History(context.Context, entry.Filter, bool) (entry.Answer, erro
 
 func (s *stage) Events(ctx context.Context, f entry.Filter, local bool) (entry.EventList, error) {
 	a, err := s.History(ctx, f, local)
-	list := entry.EventsOf(a, 0)
-	list.Events = f.Cut(list.Events)
-	return list, err
+	events := f.Cut(entry.Events(a.Entries))
+	return entry.EventList{Events: events, Journals: a.Journals, Unreached: a.Unreached, Missing: a.Missing, Gone: a.Gone}, err
 }
 
 func (s *stage) Partitions(_ context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {

@@ -8,12 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"baton/kafka/wire"
 	"baton/testbed/e2e/batonproc"
 	"baton/testbed/e2e/kafka"
 	"baton/testbed/kit/tier"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/kafka/wire/wiretest"
 )
 
 // Every starting client may ask Baton for the metadata, and then stays connected for minutes. 5,000 of them keep neither
@@ -79,7 +80,7 @@ func (s *story) visit(addr string) error {
 	}
 	for i, req := range []kmsg.Request{kmsg.NewPtrApiVersionsRequest(), kmsg.NewPtrMetadataRequest()} {
 		req.SetVersion(3)
-		if _, err := wire.Ask(nc, in, "idle", int32(i), req); err != nil {
+		if _, err := wiretest.Ask(nc, in, "idle", int32(i), req); err != nil {
 			return err
 		}
 	}

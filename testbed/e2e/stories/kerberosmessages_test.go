@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"baton/kafka/wire"
 	"baton/testbed/e2e/batonproc"
 	"baton/testbed/e2e/kafka"
 	"baton/testbed/kit/kdctest"
@@ -27,6 +26,8 @@ import (
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/kafka/wire/wiretest"
 )
 
 // gssapiLogin is a login, or a mistake in one. The zero value is that of Java's clients. Its messages are made without Baton's own code.
@@ -196,10 +197,10 @@ func (s *story) beginGSSAPI(addr string) func([]byte) ([]byte, error) {
 	s.Cleanup(func() { _ = nc.Close() })
 	s.must(nc.SetDeadline(time.Now().Add(time.Minute)))
 	in := bufio.NewReader(nc)
-	_, err = wire.Ask(nc, in, "story", 1, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: kafka.GSSAPI})
+	_, err = wiretest.Ask(nc, in, "story", 1, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: kafka.GSSAPI})
 	s.must(err)
 	return func(message []byte) ([]byte, error) {
-		resp, err := wire.Ask(nc, in, "story", 2, &kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: message})
+		resp, err := wiretest.Ask(nc, in, "story", 2, &kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: message})
 		if err != nil {
 			return nil, errors.New("the connection was closed")
 		}

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"baton/kafka/wire"
 	"baton/testbed/e2e/batonproc"
 	"baton/testbed/e2e/kafka"
 	"baton/testbed/kit/kdctest"
@@ -20,6 +19,8 @@ import (
 	"baton/testbed/kit/tier"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/kafka/wire/wiretest"
 )
 
 // BenchmarkElectionDuringLogins measures a preferred election, alone and while 1,000 clients log in to Baton at once: the time from the request to the write in
@@ -98,7 +99,7 @@ func newElections(b *testing.B, o kafka.Options) *elections {
 }
 
 func (e *elections) ask(req kmsg.Request) {
-	_, err := wire.Ask(e.nc, e.in, "benchmark", 1, req)
+	_, err := wiretest.Ask(e.nc, e.in, "benchmark", 1, req)
 	must(e, err)
 }
 

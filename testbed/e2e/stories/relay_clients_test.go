@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"baton/kafka/wire"
+	"baton/kafka/wire/wiretest"
 	"baton/testbed/e2e/kafka"
 )
 
@@ -143,7 +144,7 @@ func answerOf[R kmsg.Response](c *visit, req kmsg.Request) (none R) {
 	if c.failure != "" {
 		return none
 	}
-	resp, err := wire.Ask(c, c.in, "visitor", 1, req)
+	resp, err := wiretest.Ask(c, c.in, "visitor", 1, req)
 	var failed *wire.MalformedError
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &failed):

@@ -25,6 +25,7 @@ import (
 	"baton/admin/check"
 	"baton/config"
 	"baton/kafka/wire"
+	"baton/kafka/wire/wiretest"
 	"baton/testbed/e2e/batonproc"
 	"baton/testbed/e2e/javaprog"
 	"baton/testbed/e2e/kafka"
@@ -302,7 +303,7 @@ func (r *relayed) withoutHeaders() {
 		answerOf[*kmsg.SASLHandshakeResponse](c, &kmsg.SASLHandshakeRequest{Mechanism: v.mechanism.Name()})
 		_, message, err := v.mechanism.Authenticate(r.ctx, "")
 		r.must(err)
-		r.must(wire.WriteFrame(c, message))
+		r.must(wiretest.WriteFrame(c, message))
 		_, err = wire.ReadFrame(c.in, nil, 0)
 		r.must(err)
 		r.expect("SaslHandshake v0 with "+v.mechanism.Name(), c.create(r.name("alice-v0-"+v.listener)), "0")

@@ -43,7 +43,7 @@ func (s *sim) sendDrain(body api.ChangeDrained) {
 // checkDrained: at the end, a drained broker leads only what no other in-sync replica can lead, and the active Baton knows which brokers are drained.
 func (s *sim) checkDrained() {
 	for _, b := range s.batons {
-		if b.leading && b.mach.View().Image.DrainedCount() != len(s.zk.drained) {
+		if b.leading && len(b.mach.View().Image.DrainedBrokers()) != len(s.zk.drained) {
 			s.failf(judge.C, "baton %d has drained brokers %v, ZooKeeper %v", b.id, b.mach.View().Image.DrainedBrokers(), s.zk.drained)
 		}
 	}
