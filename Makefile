@@ -73,8 +73,10 @@ test-fast test after-test: export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env
 test: ## before a commit: every package, with simulated brokers and few seeds; needs only Go
 	@$(RUN) first
 
-lint: ## golangci-lint, and the length of new lines
+lint: ## golangci-lint, functions that only tests reach, new JavaScript, and the length of new lines
 	sh .ci/long-lines
+	.ci/lint-javascript
+	$(GO) run ./testbed/tools/deadcode
 	$(LINT) run --allow-parallel-runners --timeout 30m ./...
 
 docs: ## write the reference pages, and the recorded session of make run
