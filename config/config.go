@@ -64,7 +64,7 @@ type Config struct {
 	MaxConnections            int
 	ConnectionsMaxIdle        time.Duration   // connections.max.idle.ms, negative: no limit
 	Authorizer                string          // authorizer.class.name: a Java class, "" if the file's broker has none
-	AuthorizerFallback        string          // controller.authorizer.fallback: "", ask.brokers, super.users or allow
+	AuthorizerFallback        string          // controller.authorizer.fallback: "", ask.brokers or super.users
 	SuperUsers                []string        // super.users
 	AllowEveryoneIfNoACLFound bool            // allow.everyone.if.no.acl.found
 	PrincipalMap              []PrincipalRule // controller.principal.map, see Principal

@@ -180,8 +180,6 @@ func securitySpecs() []spec {
 			"ask.brokers: lead the cluster, relay the logins of clients to a broker, and ask that broker what they may do. "+
 			"super.users: lead the cluster, and serve only "+
 			"super users and brokers; other clients use the brokers, and cannot create, grow or delete topics. Empty: never claim the role. "+
-			"allow (deprecated): the same as super.users; but if authorizer.class.name is not set for Baton, it allows every request, "+
-			"whatever the ACLs say. "+
 			"Ignored for Kafka's own authorizer.",
 			func(c *Config) *string { return &c.AuthorizerFallback }, parseFallback, reload),
 		boolean("zookeeper.set.acl", "false", "Whether Baton creates znodes that only the brokers can change. It must have the same value as on the brokers, and needs a login for ZooKeeper.",
@@ -209,8 +207,8 @@ func parseFallback(v string) (string, error) {
 	if trim(v) == "" {
 		return "", nil
 	}
-	if v, err := parseWord(v, FallbackAskBrokers, FallbackSuperUsers, "allow"); err == nil {
+	if v, err := parseWord(v, FallbackAskBrokers, FallbackSuperUsers); err == nil {
 		return v, nil
 	}
-	return "", errors.New("ask.brokers, super.users, allow, or an empty value")
+	return "", errors.New("ask.brokers, super.users, or an empty value")
 }

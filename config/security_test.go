@@ -52,12 +52,12 @@ func TestAuthorizerKind(t *testing.T) {
 			t.Errorf("%q: %s, want %s", text, got, want)
 		}
 	}
-	for text, want := range map[string]string{"": "", "ALLOW": "allow", "super.users": "super.users"} {
+	for text, want := range map[string]string{"": "", "ASK.BROKERS": "ask.brokers", "super.users": "super.users"} {
 		if got := mustParse(t, minimal+"controller.authorizer.fallback="+text).AuthorizerFallback; got != want {
 			t.Errorf("%q: %q", text, got)
 		}
 	}
-	_, _, err := Parse(strings.NewReader(minimal+"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\ncontroller.authorizer.fallback=deny\n"), "f", nil)
+	_, _, err := Parse(strings.NewReader(minimal+"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\ncontroller.authorizer.fallback=allow\n"), "f", nil)
 	checkErrors(t, err, "f:4: authorizer.class.name=", "f:5: controller.authorizer.fallback=")
 }
 

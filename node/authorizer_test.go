@@ -114,18 +114,6 @@ func TestKafkasAuthorizer(t *testing.T) {
 	})
 }
 
-// A Baton that an earlier release let lead by this setting, without the brokers' authorizer settings, still leads and allows everything.
-func TestFallbackAllowWithoutAuthorizerSettings(t *testing.T) {
-	inWorld(t, 0, func(t *testing.T, w *world) {
-		w.startTwo(authorizers(kafkaAuthorizer, kafkaAuthorizer))
-		a := w.join(t, a1, process.Active, check.FallbackKey+"=allow")
-		time.Sleep(10 * time.Second)
-		if acls, err := a.parts.access.ACLs(); !a.leads() || acls != nil || err != nil {
-			t.Errorf("leads: %v, ACLs %v, %v", a.leads(), acls, err)
-		}
-	})
-}
-
 // A Baton that cannot decide yet does not claim, and its endpoint closes connections instead of denying requests.
 func TestNoClaimBeforeTheACLsAreRead(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {

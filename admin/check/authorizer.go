@@ -16,8 +16,6 @@ func authorizerProblem(c *config.Config, class string) (why, fix string) {
 	theirs, ours := config.KindOfAuthorizer(class), config.KindOfAuthorizer(c.Authorizer)
 	const fallbacks = askBrokers + "; or set " + FallbackKey + "=super.users, if it is enough that super users can change topics"
 	switch {
-	case acceptsEverything(c):
-		return "", ""
 	case theirs == config.NoAuthorizer && ours != config.NoAuthorizer:
 		return "Baton has " + c.Authorizer + ", so it would reject requests that they allow", "remove the setting for Baton, or set it for these brokers"
 	case class == UnknownAuthorizer && ours == config.NoAuthorizer, class != UnknownAuthorizer && theirs != ours:
@@ -31,12 +29,6 @@ func authorizerProblem(c *config.Config, class string) (why, fix string) {
 	return "Baton evaluates only the ACLs of Kafka's own authorizer", fallbacks
 }
 
-// acceptsEverything reports whether Baton does not authorize requests at all. Releases without ACLs had no other way to lead a cluster with an
-// authorizer, so it must go on after an upgrade. It ends as soon as Baton has the brokers' settings.
-func acceptsEverything(c *config.Config) bool {
-	return c.Authorizer == "" && c.AuthorizerFallback == "allow"
-}
-
 // authorizers says what an authorizer means for Baton.
 func (e *evaluation) authorizers() {
 	found, secured := e.reported().authorizers(e.Config), e.Config.Authorizer != ""
@@ -47,9 +39,6 @@ func (e *evaluation) authorizers() {
 		case why != "" && class == "" && len(found) > 1:
 			e.add(Warn, AuthorizerKey, "set it for these brokers, too", "none %s: %s", found[class], why)
 		case why != "": // see barriers
-		case class != "" && acceptsEverything(e.Config):
-			e.add(Warn, AuthorizerKey, copySettings,
-				"%s: clients can create, change and delete topics through Baton although ACLs deny that, as %s=allow accepts", where, FallbackKey)
 		case class == "" || class == UnknownAuthorizer: // a missing permission is reported by clusterPermissions()
 		case e.Config.AsksBrokers():
 			e.add(OK, AuthorizerKey, "", "%s: Baton asks a broker what each client may do", where)
@@ -64,7 +53,7 @@ func (e *evaluation) authorizers() {
 	if e.Config.AsksBrokers() {
 		e.limitsOfAsking()
 	}
-	if secured && !acceptsEverything(e.Config) {
+	if secured {
 		e.access()
 	}
 }

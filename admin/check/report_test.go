@@ -161,13 +161,6 @@ func TestLimitsOfTheChecks(t *testing.T) {
 	})
 }
 
-func TestAuthorizerThatBatonIgnores(t *testing.T) {
-	f := healthy(t)
-	f.Config, f.Brokers[0].Configs[AuthorizerKey] = parse(t, FallbackKey+"=allow"), aclAuthorizer
-	f.Brokers[0].Access = &Access{Host: "10.0.0.5"}
-	compare(t, "allow", Evaluate(f), []string{"warn " + AuthorizerKey + ": although ACLs deny"})
-}
-
 func TestOnlyTheOrderOfRulesIsADifference(t *testing.T) {
 	const rules = "ssl.principal.mapping.rules"
 	if !compatible(mechanismsKey, "PLAIN, GSSAPI", "GSSAPI,PLAIN") || !compatible(rules, "RULE:a/b/, DEFAULT", "RULE:a/b/,DEFAULT") {

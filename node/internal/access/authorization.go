@@ -195,9 +195,6 @@ func (a *Access) OwnPrincipal() string { return a.Security.OwnPrincipal(a.Env.Co
 func (a *Access) logAuthorizer(now *authorization) {
 	switch fallback := zap.String(check.FallbackKey, now.config.AuthorizerFallback); {
 	case now.problem != "": // logged when this Baton refuses to claim
-	case now.kind == config.NoAuthorizer && now.config.AuthorizerFallback != "":
-		a.Env.Log.Warn("Baton allows every request, even if the brokers have ACLs: set "+
-			check.AuthorizerKey+" and super.users as the brokers have them", fallback)
 	case now.kind == config.KafkaACLs && now.config.AuthorizerFallback != "":
 		a.Env.Log.Info("the brokers have Kafka's own authorizer: Baton evaluates its ACLs and ignores the fallback", fallback)
 	case now.kind == config.KafkaACLs:
