@@ -54,8 +54,8 @@ const (
 type History struct {
 	base
 	brokers map[int32]*brokerRecord
-	// outOfSync are the partitions that brokerRecord.outOfSync may have, so that forgetting any other one needs no look at each broker.
-	outOfSync cluster.Slots
+	// unseen has the records whose outOfSync may have entries, so that forgetting a partition needs no look at each broker.
+	unseen []*brokerRecord
 
 	writtenBy historyWriter
 	seenAt    api.Millis // when the previous active Baton saw the cluster last; long ago if that is not known
@@ -157,14 +157,13 @@ func (bh *History) Load(h *api.BrokerHistory) {
 			}
 			r := bh.edit(b)
 			if r.outOfSync == nil {
-				r.outOfSync = map[int32]int32{}
+				r.outOfSync, bh.unseen = map[int32]int32{}, append(bh.unseen, r)
 			}
 			r.outOfSync[p.Slot()] = p.ISRSince
-			bh.outOfSync.Add(p.Slot())
 		}
 	})
 	// Offline members of an ISR leave it only when the partition has a leader again.
-	if bh.outOfSync.Len() > 0 || len(bh.ctx.Image.OfflineHosts()) > 0 {
+	if len(bh.unseen) > 0 || len(bh.ctx.Image.OfflineHosts()) > 0 {
 		bh.saveAt(bh.ctx.Now + recordAfter)
 	}
 }
@@ -173,11 +172,9 @@ func (bh *History) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 	bh.initialised.Remove(p.Slot())
 	bh.incomplete.Remove(p.Slot())
 	delete(bh.provenUpTo, p.Slot())
-	if bh.outOfSync.Has(p.Slot()) {
-		bh.outOfSync.Remove(p.Slot())
-		for _, r := range bh.brokers {
-			delete(r.outOfSync, p.Slot())
-		}
+	bh.unseen = slices.DeleteFunc(bh.unseen, func(r *brokerRecord) bool { return len(r.outOfSync) == 0 })
+	for _, r := range bh.unseen {
+		delete(r.outOfSync, p.Slot())
 	}
 }
 
