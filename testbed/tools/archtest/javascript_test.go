@@ -11,7 +11,7 @@ import (
 )
 
 func TestNewJavaScriptIsLintedAndTyped(t *testing.T) {
-	tier.Need(t, tier.CI) // it fetches the tools
+	tier.Need(t, tier.Release) // it needs Node.js, and fetches the tools
 	if _, err := exec.LookPath("npx"); err != nil {
 		tier.Missing(t, "the linter of JavaScript needs Node.js")
 	}
@@ -21,11 +21,14 @@ func TestNewJavaScriptIsLintedAndTyped(t *testing.T) {
 		"a wrong type":        {"admin/page/new.js", typed + "twice('1');\n", "TS2345"},
 		"no types":            {"admin/page/new.js", "function twice(n) { return 2 * n; }\n", "TS7006"},
 		"a lint finding":      {"admin/page/new.js", typed + "debugger;\n", "no-debugger"},
+		"a broken older file": {"admin/page/topic.js", "function (\n", "TS1003"},
 		"no types in a test":  {"testbed/new.js", "function twice(n) { return 2 * n; }\n", ""},
 		"a finding in a test": {"testbed/new.js", "debugger;\n", "no-debugger"},
 	} {
 		dir := t.TempDir()
-		for file, text := range map[string]string{"admin/page/page.js": "function older(n) { debugger; return n; }\n", c.file: c.text} {
+		files := map[string]string{"admin/page/page.js": "function older(n) { debugger; return n; }\n", "admin/page/clean.js": "older(1);\n"}
+		files[c.file] = c.text
+		for file, text := range files {
 			os.MkdirAll(filepath.Join(dir, filepath.Dir(file)), 0o755)
 			os.WriteFile(filepath.Join(dir, file), []byte(text), 0o644)
 		}
