@@ -74,7 +74,7 @@ func TestKafkasAuthorizer(t *testing.T) {
 		w.startTwo(authorizers("", kafkaAuthorizer))
 		w.putACL("orders", allowRead("User:alice"))
 		a := w.join(t, a1, process.Active, ownACLs, "super.users=User:admin", "controller.broker.principals=User:broker",
-			check.FallbackKey+"=allow")
+			check.FallbackKey+"=super.users")
 		expect := func(when, reader string) {
 			t.Helper()
 			for _, user := range []string{"User:alice", "User:bob", "User:admin", "User:broker"} {

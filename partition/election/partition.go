@@ -111,7 +111,7 @@ const (
 // IsOnline reports whether the replica can be elected.
 func (s Status) IsOnline() bool { return s >= BeingMeasured }
 
-// logsIn is Logs in the memory of a list that is not needed any more.
+// logsIn returns the measured logs, in the memory of a list that is not needed any more.
 func (p *Partition) logsIn(memory []ReplicaLog) Logs {
 	logs := Logs{All: memory[:0], Restored: p.Restored}
 	for i := range p.Replicas {

@@ -81,7 +81,8 @@ type Change struct {
 	Entries []Entry
 }
 
-// Apply is Replace for several patterns. It copies the indexes of a resource type once, so many changes should come together.
+// Apply returns ACLs in which the pattern of each change has its entries instead of those it had.
+// It copies the indexes of a resource type once, so many changes should come together.
 // It ignores patterns of an unknown type, as no resource matches them.
 func (a *ACLs) Apply(changes ...Change) *ACLs {
 	next := *a
