@@ -16,7 +16,7 @@ var defectTests = map[string]string{
 	"One bad entry in `/admin/reassign_partitions` blocks all others": "" +
 		"controller/planner/internal/reassign/testdata/legacy_reassignment " +
 		"controller/planner/internal/reassign/testdata/reassignment_of_a_deleted_topic " +
-		"zkstore.TestOneInvalidReassignmentBlocksNoOther zkstore.TestLegacyReassignmentsShrink zkstore.TestNothingIsLostOverAReconnect",
+		"zkstore/znode.TestOneInvalidReassignmentBlocksNoOther zkstore.TestLegacyReassignmentsShrink zkstore.TestNothingIsLostOverAReconnect",
 	"ISR notifications above `jute.maxbuffer` keep every controller from starting": "" +
 		"zkstore.TestISRChangeBacklog zkstore.TestBatchesAreBoundedInBytes",
 	"The controller can deadlock when its session expires": "" +
@@ -55,7 +55,7 @@ var defectTests = map[string]string{
 	"A new topic with the id of another one keeps all topics that were created with it from starting": "" +
 		"controller/planner/internal/topics/testdata/topic_with_the_id_of_another controller/planner/internal/topics.TestTheOlderTopicKeepsTheID",
 	"A partition with an empty replica list breaks the auto leader rebalance": "" +
-		"controller/planner/internal/topics.TestInvalidManualAssignments zkstore.TestDecodeTopic " +
+		"controller/planner/internal/topics.TestInvalidManualAssignments zkstore/znode.TestDecodeTopic " +
 		"controller/planner/internal/topics/testdata/bad_topic_keeps_last_good",
 	"A LeaderAndIsr that a broker answers with an error is not sent again": "" +
 		"controller/planner/internal/outbox/testdata/unanswered_request_is_sent_again_with_newest_state " +

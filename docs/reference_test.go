@@ -15,14 +15,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"baton/admin/metrics"
 	"baton/analysis/verdict/causes"
 	"baton/config"
 	"baton/docs"
 	"baton/internal/waits"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the generated pages")
@@ -99,7 +99,7 @@ and so does the log of the active Baton. Correct or delete it with 'zookeeper-sh
 | znode | content | while it is unreadable |
 |---|---|---|
 `, "'", "`"))
-	for _, z := range zkstore.OwnZnodes() {
+	for _, z := range znode.OwnZnodes {
 		if z.Directory {
 			z.Path += "/*"
 		}

@@ -7,12 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/admin"
 	"baton/controller/planner"
 	"baton/node/internal/process"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // Only a term that has lasted for a minute makes earlier failures count no more.
@@ -74,7 +74,7 @@ func TestAConsentToAnOfflineBatonIsWithdrawn(t *testing.T) {
 		time.Sleep(time.Second)
 		w.failing(beforeConsent, 1)
 		w.startIdleMember()
-		w.must(w.store.PutHandover(t.Context(), zkstore.Handover{To: idleMember}))
+		w.must(w.store.Role.PutHandover(t.Context(), znode.Handover{To: idleMember}))
 		if time.Sleep(time.Second); w.now().Handover.Consent != w.now().Epoch || w.now().Handover.From != a1 {
 			t.Fatalf("%+v", w.now().Handover)
 		}

@@ -14,6 +14,7 @@ import (
 	"baton/internal/auth/acl"
 	"baton/node/internal/session"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // moment is a place in a session at which a hook runs.
@@ -111,11 +112,11 @@ func (s *hookedSession) Release(ctx context.Context, f epoch.Fence) error {
 	return s.hooks.before(ctx, beforeRelease, func() error { return s.Session.Release(ctx, f) })
 }
 
-func (s *hookedSession) OfferHandover(ctx context.Context, f epoch.Fence, h zkstore.Handover) error {
+func (s *hookedSession) OfferHandover(ctx context.Context, f epoch.Fence, h znode.Handover) error {
 	return s.hooks.before(ctx, beforeOffer, func() error { return s.Session.OfferHandover(ctx, f, h) })
 }
 
-func (s *hookedSession) PutHandoverConsent(ctx context.Context, f epoch.Fence, h zkstore.Handover) error {
+func (s *hookedSession) PutHandoverConsent(ctx context.Context, f epoch.Fence, h znode.Handover) error {
 	return s.hooks.before(ctx, beforeConsent, func() error { return s.Session.PutHandoverConsent(ctx, f, h) })
 }
 
@@ -123,8 +124,8 @@ func (s *hookedSession) ClearHandover(ctx context.Context) error {
 	return s.hooks.before(ctx, beforeClearHandover, func() error { return s.Session.ClearHandover(ctx) })
 }
 
-func (s *hookedSession) WatchRole(ctx context.Context, callback func(zkstore.RoleView)) error {
-	return s.Session.WatchRole(ctx, func(v zkstore.RoleView) {
+func (s *hookedSession) WatchRole(ctx context.Context, callback func(znode.RoleView)) error {
+	return s.Session.WatchRole(ctx, func(v znode.RoleView) {
 		if s.hooks.run(ctx, beforeRoleView) == nil {
 			callback(v)
 		}

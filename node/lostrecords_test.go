@@ -79,7 +79,7 @@ func TestLosses(t *testing.T) {
 func TestIncompleteLosses(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		w.must(w.store.EnsurePaths(t.Context()))
-		w.must(w.store.ChangeLosses(t.Context(), func(l *loss.Record) { l.Incomplete = true }))
+		w.must(w.store.Records.ChangeLosses(t.Context(), func(l *loss.Record) { l.Incomplete = true }))
 		a := w.join(t, a1, process.Standby)
 		time.Sleep(time.Second)
 		for _, shown := range []bool{false, true} {

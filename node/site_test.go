@@ -9,12 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-zookeeper/zk"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/zap"
-
 	"baton/admin"
 	"baton/analysis/snapshot"
 	"baton/controller/journal/entry"
@@ -27,6 +21,13 @@ import (
 	"baton/testbed/simbroker"
 	"baton/testbed/simzk"
 	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"github.com/go-zookeeper/zk"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
 )
 
 // site is a whole cluster with fake time: ZooKeeper, three brokers, and Batons that run as in production.
@@ -205,13 +206,13 @@ func (s *site) measures(b *siteBaton, texts ...string) {
 }
 
 // hosts returns the content of /baton/hosts.
-func (s *site) hosts() map[int32]zkstore.Host {
+func (s *site) hosts() map[int32]znode.Host {
 	s.t.Helper()
 	session, err := zkstore.Connect(s.t.Context(), zkstore.Config{Servers: []string{"10.0.9.1:2181"}, SessionTimeout: siteSession,
 		Log: zap.NewNop(), Dialer: simbroker.ZooKeeperDialer(s.net.Host("10.0.8.1"))})
 	s.must(err)
 	defer session.Close()
-	hosts, err := session.ReadHosts(s.t.Context())
+	hosts, err := session.Records.ReadHosts(s.t.Context())
 	s.must(err)
 	return hosts
 }

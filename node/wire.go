@@ -236,5 +236,5 @@ func (p *parts) connect(ctx context.Context, maxBatch int) (session.Session, err
 	if err != nil {
 		return nil, err
 	}
-	return session.ZooKeeper{Session: s}, nil
+	return session.Of(s), nil
 }

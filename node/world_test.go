@@ -11,9 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-zookeeper/zk"
-	"go.uber.org/zap"
-
 	"baton/internal/auth/acl"
 	"baton/testbed/kit/bubble"
 	"baton/testbed/kit/testcluster"
@@ -21,6 +18,10 @@ import (
 	"baton/testbed/simzk"
 	"baton/zkstore"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
+
+	"github.com/go-zookeeper/zk"
+	"go.uber.org/zap"
 )
 
 const zooKeeperHost, toolHost = "10.0.9.1", "10.0.8.1"
@@ -104,8 +105,8 @@ func (w *world) must(err error) {
 	}
 }
 
-func (w *world) now() zkstore.RoleView {
-	v, err := w.store.ReadRole(context.Background())
+func (w *world) now() znode.RoleView {
+	v, err := w.store.Role.ReadRole(context.Background())
 	w.must(err)
 	return v
 }
@@ -167,7 +168,7 @@ func (w *world) brokerClaims(id int32) {
 }
 
 func (w *world) putHold(who string) {
-	w.must(w.store.PutHold(context.Background(), zkstore.Hold{Who: who}))
+	w.must(w.store.Role.PutHold(context.Background(), znode.Hold{Who: who}))
 }
 
 // idleMember is the id of a Baton that registers, but never claims.

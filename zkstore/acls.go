@@ -10,8 +10,11 @@ import (
 	"time"
 
 	"baton/internal/auth/acl"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"go.uber.org/zap"
 )
@@ -31,16 +34,16 @@ const (
 //
 // ACLs are not watched one by one. After each change of a pattern's entries, Kafka creates a znode that names the pattern, in one of two
 // directories, and brokers delete it after a quarter of an hour. All ACLs are read again if such a znode may have been missed.
-func (s *Session) WatchACLs(ctx context.Context, changed func(all bool, znodes []acl.Znode), reading func(bool)) error {
+func (rd *Reader) WatchACLs(ctx context.Context, changed func(all bool, znodes []acl.Znode), reading func(bool)) error {
 	if reading == nil {
 		reading = func(bool) {}
 	}
-	w := &aclWatch{s: s, changed: changed, reading: reading, wake: make(chan struct{}, 1), due: aclReads{all: true}}
+	w := &aclWatch{tree: rd.tree, changed: changed, reading: reading, wake: make(chan struct{}, 1), due: aclReads{all: true}}
 	for i, path := range aclChangeDirs {
 		w.dirs[i] = aclChanges{path: path, last: -1}
 	}
-	defer s.conn.Subscribe(w.event)()
-	return s.conn.WatchLoop(ctx, w.wake, aclPoll, func(polled bool) error {
+	defer rd.tree.Conn.Subscribe(w.event)()
+	return rd.tree.Conn.WatchLoop(ctx, w.wake, aclPoll, func(polled bool) error {
 		err := w.read(ctx, w.takeDue(polled))
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -55,7 +58,7 @@ var aclChangeDirs = [2]string{acl.LiteralChanges, acl.PrefixedChanges}
 
 // aclWatch is the state of WatchACLs. Every change that an event has reported is passed on, is being read, or is in due.
 type aclWatch struct {
-	s       *Session
+	tree    *access.Tree
 	changed func(all bool, znodes []acl.Znode)
 	reading func(bool)    // called with mu held
 	dirs    [2]aclChanges // as in aclChangeDirs; only the goroutine of WatchACLs uses them
@@ -124,7 +127,7 @@ func (w *aclWatch) read(ctx context.Context, due aclReads) error {
 		due.all = due.all || missed
 		if due.polled && (missed || len(created) > 0) {
 			// A watch did not report the change, or is about to: set it again.
-			w.s.conn.ForgetWatches(false, d.path)
+			w.tree.Conn.ForgetWatches(false, d.path)
 			w.event(client.Event{Type: jute.EventChildrenChanged, Path: d.path})
 		}
 	}
@@ -151,7 +154,7 @@ func (w *aclWatch) read(ctx context.Context, due aclReads) error {
 // finds out whether the directory was created or deleted, and watches that.
 func (w *aclWatch) list(ctx context.Context, d *aclChanges, check bool) (created []string, missed bool, err error) {
 	if check {
-		n, err := w.s.conn.Watch(ctx, d.path)
+		n, err := w.tree.Conn.Watch(ctx, d.path)
 		if err != nil {
 			return nil, false, err
 		}
@@ -162,7 +165,7 @@ func (w *aclWatch) list(ctx context.Context, d *aclChanges, check bool) (created
 	if d.created == 0 {
 		return nil, missed, nil // an event reports its creation
 	}
-	names, err := w.s.conn.WatchList(ctx, d.path)
+	names, err := w.tree.Conn.WatchList(ctx, d.path)
 	if err != nil {
 		return nil, false, err
 	}
@@ -173,7 +176,7 @@ func (w *aclWatch) list(ctx context.Context, d *aclChanges, check bool) (created
 		if d.seen[name] {
 			continue
 		}
-		created = append(created, childPath(d.path, name))
+		created = append(created, znode.ChildPath(d.path, name))
 		if n, ok := sequenceNumber(name); ok {
 			missed = missed || d.last >= 0 && n != d.last+1
 			d.last = n
@@ -192,8 +195,8 @@ func sequenceNumber(name string) (int64, bool) {
 // unreadable or was deleted meanwhile.
 func (w *aclWatch) changedPatterns(ctx context.Context, paths []string) (patterns []acl.Pattern, missed bool, err error) {
 	found, errs := make([]acl.Pattern, len(paths)), make([]error, len(paths))
-	err = w.s.conn.ReadMany(ctx, paths, aclsOfBatch, func(i int, n znode) {
-		found[i], errs[i] = content(n, func(data []byte) (acl.Pattern, error) { return acl.ParseChange(paths[i], data) })
+	err = w.tree.Conn.ReadMany(ctx, paths, aclsOfBatch, func(i int, n jute.Znode) {
+		found[i], errs[i] = znode.Content(n, func(data []byte) (acl.Pattern, error) { return acl.ParseChange(paths[i], data) })
 	})
 	if err != nil {
 		return nil, false, err
@@ -201,7 +204,7 @@ func (w *aclWatch) changedPatterns(ctx context.Context, paths []string) (pattern
 	known := make(map[acl.Pattern]bool, len(found))
 	for i, p := range found {
 		if errs[i] != nil {
-			w.s.log.Warn("cannot read which ACLs have changed, reading all", zap.Error(errs[i]))
+			w.tree.Log.Warn("cannot read which ACLs have changed, reading all", zap.Error(errs[i]))
 		}
 		if p == (acl.Pattern{}) {
 			missed = true
@@ -218,7 +221,7 @@ func (w *aclWatch) readAll(ctx context.Context) error {
 	var patterns []acl.Pattern
 	for _, kind := range []acl.PatternType{acl.Literal, acl.Prefixed} {
 		for _, t := range acl.ResourceTypes {
-			names, err := w.s.children(ctx, acl.Directory(kind, t))
+			names, err := w.tree.Children(ctx, acl.Directory(kind, t))
 			if err != nil {
 				return err
 			}
@@ -236,13 +239,13 @@ func (w *aclWatch) readAll(ctx context.Context) error {
 		return nil
 	}
 	// The ACLs may have been read from a server that is ahead of the connected one, which would return older entries after the next change.
-	return w.s.conn.CatchUp(ctx)
+	return w.tree.Conn.CatchUp(ctx)
 }
 
 // entries reads the znodes of patterns.
 func (w *aclWatch) entries(ctx context.Context, patterns []acl.Pattern) ([]acl.Znode, error) {
 	znodes := make([]acl.Znode, len(patterns))
-	err := w.s.conn.ReadMany(ctx, mapped(patterns, acl.Pattern.Path), aclsOfBatch, func(i int, n znode) {
+	err := w.tree.Conn.ReadMany(ctx, convert.All(patterns, acl.Pattern.Path), aclsOfBatch, func(i int, n jute.Znode) {
 		znodes[i] = acl.Znode{Pattern: patterns[i], Data: bytes.Clone(n.Data), Err: n.Refused}
 	})
 	return znodes, err

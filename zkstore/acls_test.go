@@ -9,11 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-zookeeper/zk"
-
 	"baton/internal/auth/acl"
 	"baton/testbed/simzk"
+	"baton/zkstore/internal/servertest"
 	"baton/zkstore/jute"
+
+	"github.com/go-zookeeper/zk"
 )
 
 // aclChange is a call of WatchACLs' callback: the content by path, or an error's text.
@@ -31,7 +32,7 @@ func followACLs(t *testing.T, s *Session) <-chan aclChange {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() {
-		ended <- s.WatchACLs(ctx, func(all bool, znodes []acl.Znode) {
+		ended <- s.Reader.WatchACLs(ctx, func(all bool, znodes []acl.Znode) {
 			c := aclChange{all, map[string]string{}}
 			for _, z := range znodes {
 				if c.znodes[z.Pattern.Path()] = string(z.Data); z.Err != nil {
@@ -60,7 +61,7 @@ func expectACLs(t *testing.T, got <-chan aclChange, all bool, want map[string]st
 // announceACL creates a change znode, as Kafka does after a change.
 func announceACL(t *testing.T, s *Session, directory, content string) string {
 	t.Helper()
-	path, err := s.conn.Create(s.abs(directory+"/acl_changes_"), []byte(content), zk.FlagSequence, zk.WorldACL(zk.PermAll))
+	path, err := s.conn.Create(s.tree.Abs(directory+"/acl_changes_"), []byte(content), zk.FlagSequence, zk.WorldACL(zk.PermAll))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +81,7 @@ const (
 func makeACLDirectories(t *testing.T, s *Session) {
 	t.Helper()
 	for _, path := range []string{acl.LiteralChanges, acl.PrefixedChanges} {
-		if err := s.ensure(t.Context(), s.abs(path)); err != nil {
+		if err := s.tree.Ensure(t.Context(), s.tree.Abs(path)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -121,7 +122,7 @@ func TestACLChangeDuringARead(t *testing.T) {
 	ended := make(chan error, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
-		ended <- a.WatchACLs(ctx, func(all bool, _ []acl.Znode) {
+		ended <- a.Reader.WatchACLs(ctx, func(all bool, _ []acl.Znode) {
 			calls <- fmt.Sprint("changed, all: ", all)
 			select {
 			case <-proceed:
@@ -184,7 +185,7 @@ func waitHit(t *testing.T, f *simzk.Fault) {
 
 // After a reconnect all ACLs are read, and their changes followed.
 func TestACLsAfterAReconnect(t *testing.T) {
-	inFakeTime(t, func(t *testing.T) {
+	servertest.InFakeTime(t, func(t *testing.T) {
 		srv, cfg := ownServer(t, nil)
 		a, b := open(t, cfg), open(t, cfg)
 		makeACLDirectories(t, b)
@@ -216,7 +217,7 @@ func TestManyACLs(t *testing.T) {
 		write(t, b, path, content)
 	}
 	const refused = "/kafka-acl/Topic/refused"
-	if _, err := b.conn.Create(b.abs(refused), nil, 0, zk.DigestACL(zk.PermAll, "kafka", "password")); err != nil {
+	if _, err := b.conn.Create(b.tree.Abs(refused), nil, 0, zk.DigestACL(zk.PermAll, "kafka", "password")); err != nil {
 		t.Fatal(err)
 	}
 	got := followACLs(t, a)

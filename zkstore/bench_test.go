@@ -10,6 +10,8 @@ import (
 	"baton/epoch"
 	"baton/partition"
 	"baton/testbed/kit/benchsize"
+	"baton/zkstore/internal/servertest"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -17,16 +19,16 @@ import (
 // manyStates makes n partitions' state znodes, of 50 partitions a topic as in testbed/bench/sidebyside, under a claim.
 func manyStates(tb testing.TB, cfg Config, n int) (*Session, *Store, []api.Write) {
 	tb.Helper()
-	cfg.Dialer = dial
+	cfg.Dialer = servertest.Dial
 	s, err := Connect(tb.Context(), cfg)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(s.Close)
-	if err := s.EnsurePaths(tb.Context()); err != nil {
+	if err := s.tree.EnsurePaths(tb.Context()); err != nil {
 		tb.Fatal(err)
 	}
-	if _, err := s.conn.Create(s.abs(pathControllerEpoch), []byte("5"), 0, zk.WorldACL(zk.PermAll)); err != nil {
+	if _, err := s.conn.Create(s.tree.Abs(znode.PathControllerEpoch), []byte("5"), 0, zk.WorldACL(zk.PermAll)); err != nil {
 		tb.Fatal(err)
 	}
 	st := s.Store(epoch.Fence{Epoch: 5, Version: 0})
@@ -35,7 +37,7 @@ func manyStates(tb testing.TB, cfg Config, n int) (*Session, *Store, []api.Write
 	for i := range n {
 		id := partition.ID{Topic: fmt.Sprintf("topic-%05d", i/50), Number: int32(i % 50)}
 		if i%50 == 0 {
-			if _, err := s.conn.Create(s.abs(topicPath(id.Topic)), nil, 0, zk.WorldACL(zk.PermAll)); err != nil {
+			if _, err := s.conn.Create(s.tree.Abs(znode.TopicPath(id.Topic)), nil, 0, zk.WorldACL(zk.PermAll)); err != nil {
 				tb.Fatal(err)
 			}
 		}
@@ -60,7 +62,7 @@ func manyStates(tb testing.TB, cfg Config, n int) (*Session, *Store, []api.Write
 // 20,000 states.
 func BenchmarkCommit(b *testing.B) {
 	n := benchsize.Of(20_000)
-	addr, chroot := testServer(b)
+	addr, chroot := servertest.Shared(b)
 	_, st, writes := manyStates(b, Config{Servers: []string{addr}, Chroot: chroot, SessionTimeout: 10 * time.Second}, n)
 	version := int32(0)
 	for _, size := range []int{100, 200, 350, 500, 1000} {
@@ -94,7 +96,7 @@ func BenchmarkCommit(b *testing.B) {
 
 // The states of a new topic and their parent znodes.
 func BenchmarkCreateStates(b *testing.B) {
-	addr, chroot := testServer(b)
+	addr, chroot := servertest.Shared(b)
 	for _, size := range []int{200, 500, 1000} {
 		b.Run(fmt.Sprintf("batch=%d", size), func(b *testing.B) {
 			for n := 0; b.Loop(); n++ {

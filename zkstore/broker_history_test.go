@@ -7,6 +7,7 @@ import (
 
 	"baton/controller/api"
 	"baton/partition"
+	"baton/zkstore/znode"
 )
 
 func TestBrokerHistoryIsSaved(t *testing.T) {
@@ -22,7 +23,7 @@ func TestBrokerHistoryIsSaved(t *testing.T) {
 	first.Compared = []api.ComparedBroker{{ID: 2, Epoch: 1 << 40, Awaited: 9, Acknowledged: 7, Known: -1, Failed: true, HasRecords: true}}
 	first.Interrupted = []api.InterruptedWait{{ID: 2, Began: 90_000, For: 40_000}}
 	for _, fate := range []string{"", "before", "after"} {
-		tr, st := newTree(t, Config{}, pathBatonIDs)
+		tr, st := newTree(t, Config{}, znode.PathBatonIDs)
 		if have, err := st.readBrokerHistory(t.Context()); err != nil || have != nil {
 			t.Fatalf("read %+v before there is one, %v", have, err)
 		}
@@ -55,18 +56,19 @@ func TestBrokerHistoryIsSaved(t *testing.T) {
 func TestUnreadableBrokerHistory(t *testing.T) {
 	for _, data := range []string{"", "[]", "{", `{"version":2}`, `{"version":1,"offline":[{"id":-1,"ms":1}]}`, `{"version":1,"registered":[{"id":1,"ms":-1}]}`, `{"version":1,"seen_ms":-1}`,
 		`{"version":1,"loss_ms":-1}`, `{"version":1,"compared":[{"id":1,"known_ms":-2}]}`} {
-		tr, st := newTree(t, Config{}, pathBatonIDs)
-		tr.put(pathBrokers, data)
+		tr, st := newTree(t, Config{}, znode.PathBatonIDs)
+		tr.put(znode.PathBrokers, data)
 		if have, err := st.readBrokerHistory(t.Context()); err != nil || have != nil {
 			t.Errorf("%q: %+v, %v", data, have, err)
 		}
-		if len(st.alarms) != 1 || !strings.HasPrefix(st.alarms[0], pathBrokers+": ") {
+		if len(st.alarms) != 1 || !strings.HasPrefix(st.alarms[0], znode.PathBrokers+": ") {
 			t.Errorf("%q: alarms %q", data, st.alarms)
 		}
-		if got, err := commitAll(t, st, api.SaveBrokerHistory{}); err != nil || got[0].Outcome != api.Failed || string(tr.nodes[pathBrokers].data) != data {
-			t.Errorf("%q: %+v, %v, the znode is %q", data, got, err, tr.nodes[pathBrokers].data)
+		if got, err := commitAll(t, st, api.SaveBrokerHistory{}); err != nil || got[0].Outcome != api.Failed ||
+			string(tr.nodes[znode.PathBrokers].data) != data {
+			t.Errorf("%q: %+v, %v, the znode is %q", data, got, err, tr.nodes[znode.PathBrokers].data)
 		}
-		delete(tr.nodes, pathBrokers)
+		delete(tr.nodes, znode.PathBrokers)
 		if got, err := commitAll(t, st, api.SaveBrokerHistory{}); err != nil || got[0].Outcome != api.Applied {
 			t.Errorf("%q deleted: %+v, %v", data, got, err)
 		}

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"baton/epoch"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"go.uber.org/zap"
 )
@@ -19,9 +21,9 @@ import (
 // them.
 type Claim struct {
 	ID           int32
-	Info         BatonInfo
-	Replace      *Registration // the current controller; nil: there is none
-	EpochValue   int32         // as in the RoleView
+	Info         znode.BatonInfo
+	Replace      *znode.Registration // the current controller; nil: there is none
+	EpochValue   int32               // as in the RoleView
 	EpochVersion int32
 	// Above is an epoch that the claim must exceed, besides EpochValue.
 	Above    epoch.Controller
@@ -36,102 +38,103 @@ type Claim struct {
 
 // Claim takes the role in one transaction, or two with AwaitResignation. ErrTaken: another controller claimed first, or there is a hold
 // that ClearHold does not clear.
-func (s *Session) Claim(ctx context.Context, c Claim) (epoch.Fence, error) {
+func (ro *Role) Claim(ctx context.Context, c Claim) (epoch.Fence, error) {
 	if c.EpochValue == math.MaxInt32 {
-		return epoch.Fence{}, fmt.Errorf("claim: %s has reached the largest value", pathControllerEpoch)
+		return epoch.Fence{}, fmt.Errorf("claim: %s has reached the largest value", znode.PathControllerEpoch)
 	}
 	if c.Above > epoch.MaxController {
 		return epoch.Fence{}, fmt.Errorf("claim: a controller epoch above %d is needed, which is too close to the largest value", c.Above)
 	}
-	if s.identifies() {
-		if err := s.prepareProtected(ctx); err != nil {
+	if ro.tree.Identifies() {
+		if err := ro.tree.PrepareProtected(ctx); err != nil {
 			return epoch.Fence{}, fmt.Errorf("claim: %w", err)
 		}
 	}
 	if c.EpochVersion < 0 {
-		switch err := s.createAbs(ctx, s.abs(pathControllerEpoch), []byte("0")); {
+		switch err := ro.tree.CreateAbs(ctx, ro.tree.Abs(znode.PathControllerEpoch), []byte("0")); {
 		case client.Classify(err) == client.NodeExists:
-			return epoch.Fence{}, fmt.Errorf("claim: %w: %s was created", ErrTaken, pathControllerEpoch)
+			return epoch.Fence{}, fmt.Errorf("claim: %w: %s was created", ErrTaken, znode.PathControllerEpoch)
 		case err != nil:
 			return epoch.Fence{}, fmt.Errorf("claim: %w", err)
 		}
 		c.EpochValue, c.EpochVersion = 0, 0
 	}
 	next := max(epoch.Controller(c.EpochValue), c.Above) + 1
-	ops := s.opsWithoutHold()
+	ops := ro.opsWithoutHold()
 	if c.ClearHold {
-		ops = []jute.MultiOp{s.opDelete(pathHold, -1)}
+		ops = []jute.MultiOp{ro.tree.OpDelete(znode.PathHold, -1)}
 	}
 	if c.Handover {
-		ops = append(ops, s.opDelete(pathHandover, -1))
+		ops = append(ops, ro.tree.OpDelete(znode.PathHandover, -1))
 	}
 	if c.Replace != nil {
-		deletion, err := s.opsToReplace(ctx, c)
+		deletion, err := ro.opsToReplace(ctx, c)
 		if err != nil {
 			return epoch.Fence{}, fmt.Errorf("claim: %w", err)
 		}
 		ops = append(ops, deletion...)
 	}
-	ops = append(ops, s.opCreate(pathController, encodeController(c.ID, c.Info, time.Now()), jute.FlagEphemeral))
+	ops = append(ops, ro.tree.OpCreate(znode.PathController, znode.EncodeController(c.ID, c.Info, time.Now()), jute.FlagEphemeral))
 	if c.Replace != nil && c.AwaitResignation != nil {
-		ops = append(ops, s.opCheck(pathControllerEpoch, c.EpochVersion))
-		if _, err := s.sendClaim(ctx, c.ID, epoch.Controller(c.EpochValue), ops); err != nil {
+		ops = append(ops, ro.tree.OpCheck(znode.PathControllerEpoch, c.EpochVersion))
+		if _, err := ro.sendClaim(ctx, c.ID, epoch.Controller(c.EpochValue), ops); err != nil {
 			return epoch.Fence{}, err
 		}
 		if (*c.AwaitResignation)(ctx); ctx.Err() != nil { // a Baton that stops has no reason to fence the broker during its work
 			return epoch.Fence{}, fmt.Errorf("claim: %w", ctx.Err())
 		}
-		ops = append(s.opsWithoutHold(), s.opCheck(pathController, 0))
+		ops = append(ro.opsWithoutHold(), ro.tree.OpCheck(znode.PathController, 0))
 	}
-	return s.sendClaim(ctx, c.ID, next, append(ops, s.opSet(pathControllerEpoch, strconv.AppendInt(nil, int64(next), 10), c.EpochVersion)))
+	raise := ro.tree.OpSet(znode.PathControllerEpoch, strconv.AppendInt(nil, int64(next), 10), c.EpochVersion)
+	return ro.sendClaim(ctx, c.ID, next, append(ops, raise))
 }
 
 // opsToReplace delete the /controller that a claim names, and no later one. Usually the epoch ensures that, but a Baton that waits for a
 // broker's resignation has not raised it yet. The version of /controller has to stay 0: brokers from 3.7.1 on check it when they write a
 // configuration or create a topic, and fail the client's request if it has changed. So these claims raise the version of /baton.
-func (s *Session) opsToReplace(ctx context.Context, c Claim) ([]jute.MultiOp, error) {
-	ops := []jute.MultiOp{s.opDelete(pathController, c.Replace.Version)}
+func (ro *Role) opsToReplace(ctx context.Context, c Claim) ([]jute.MultiOp, error) {
+	ops := []jute.MultiOp{ro.tree.OpDelete(znode.PathController, c.Replace.Version)}
 	if c.Replace.Czxid == 0 || c.Replace.Baton != nil && c.AwaitResignation == nil {
 		return ops, nil
 	}
-	root, err := s.conn.Read(ctx, pathBaton)
+	root, err := ro.tree.Conn.Read(ctx, znode.PathBaton)
 	if err != nil {
 		return nil, err
 	}
-	switch n, err := s.conn.Read(ctx, pathController); {
+	switch n, err := ro.tree.Conn.Read(ctx, znode.PathController); {
 	case err != nil:
 		return nil, err
 	case !n.Exists || n.Stat.Czxid != c.Replace.Czxid:
 		return nil, ErrTaken
 	}
-	return append(ops, s.opSet(pathBaton, root.Data, root.Stat.Version)), nil
+	return append(ops, ro.tree.OpSet(znode.PathBaton, root.Data, root.Stat.Version)), nil
 }
 
 // opsWithoutHold fail if there is a hold, also one that is newer than the RoleView. A multi cannot check that a znode does not exist, so
 // they create the hold and delete it.
-func (s *Session) opsWithoutHold() []jute.MultiOp {
-	return []jute.MultiOp{s.opCreate(pathHold, nil, 0), s.opDelete(pathHold, 0)}
+func (ro *Role) opsWithoutHold() []jute.MultiOp {
+	return []jute.MultiOp{ro.tree.OpCreate(znode.PathHold, nil, 0), ro.tree.OpDelete(znode.PathHold, 0)}
 }
 
 // sendClaim sends a transaction after which this session owns /controller, and the controller epoch is next. The result is a fence if the
 // last operation writes that epoch.
-func (s *Session) sendClaim(ctx context.Context, id int32, next epoch.Controller, ops []jute.MultiOp) (epoch.Fence, error) {
+func (ro *Role) sendClaim(ctx context.Context, id int32, next epoch.Controller, ops []jute.MultiOp) (epoch.Fence, error) {
 	for {
-		res, err := s.conn.Transact(ctx, "claim", ops)
+		res, err := ro.tree.Conn.Transact(ctx, "claim", ops)
 		if err == nil {
 			return epoch.Fence{Epoch: next, Version: res[len(ops)-1].Version}, nil
 		}
 		switch client.Classify(err) {
 		case client.NoNode, client.BadVersion, client.NodeExists:
 			// The claim came too late, or it was applied and repeated because its first answer was lost.
-			return s.verifyClaim(ctx, id, next)
+			return ro.verifyClaim(ctx, id, next)
 		case client.Unknown:
 			if ctx.Err() != nil {
 				return epoch.Fence{}, err
 			}
-			return s.verifyClaim(ctx, id, next)
+			return ro.verifyClaim(ctx, id, next)
 		case client.NotSent:
-			if err := s.conn.WaitConnected(ctx); err != nil {
+			if err := ro.tree.Conn.WaitConnected(ctx); err != nil {
 				return epoch.Fence{}, fmt.Errorf("claim: %w", err)
 			}
 		default:
@@ -142,22 +145,22 @@ func (s *Session) sendClaim(ctx context.Context, id int32, next epoch.Controller
 
 // verifyClaim reads whether a claim with an unknown outcome was applied. It compares the owner, too: a broker or an earlier session
 // may have used the same id.
-func (s *Session) verifyClaim(ctx context.Context, id int32, want epoch.Controller) (epoch.Fence, error) {
+func (ro *Role) verifyClaim(ctx context.Context, id int32, want epoch.Controller) (epoch.Fence, error) {
 	fail := func(err error) (epoch.Fence, error) { return epoch.Fence{}, fmt.Errorf("claim: reading back: %w", err) }
-	if err := s.conn.CatchUp(ctx); err != nil {
+	if err := ro.tree.Conn.CatchUp(ctx); err != nil {
 		return fail(err)
 	}
-	n, err := s.conn.Read(ctx, pathController)
+	n, err := ro.tree.Conn.Read(ctx, znode.PathController)
 	if err != nil {
 		return fail(err)
 	}
-	e, err := s.conn.Read(ctx, pathControllerEpoch)
+	e, err := ro.tree.Conn.Read(ctx, znode.PathControllerEpoch)
 	if err != nil {
 		return fail(err)
 	}
-	if s.owns(n) && e.Exists {
-		reg, rerr := decodeController(n.Data, n.Stat)
-		value, eerr := decodeEpoch(e.Data)
+	if ro.tree.Owns(n) && e.Exists {
+		reg, rerr := znode.DecodeController(n.Data, n.Stat)
+		value, eerr := znode.DecodeEpoch(e.Data)
 		if rerr == nil && eerr == nil && reg.BrokerID == id && epoch.Controller(value) == want {
 			return epoch.Fence{Epoch: want, Version: e.Stat.Version}, nil
 		}
@@ -166,29 +169,29 @@ func (s *Session) verifyClaim(ctx context.Context, id int32, want epoch.Controll
 }
 
 // Release deletes /controller if this session owns it, and returns ErrRoleLost otherwise.
-func (s *Session) Release(ctx context.Context, fence epoch.Fence) error {
+func (ro *Role) Release(ctx context.Context, fence epoch.Fence) error {
 	for {
-		n, err := s.conn.Read(ctx, pathController)
+		n, err := ro.tree.Conn.Read(ctx, znode.PathController)
 		if err != nil {
 			return fmt.Errorf("release: %w", err)
 		}
-		if !s.owns(n) {
+		if !ro.tree.Owns(n) {
 			return fmt.Errorf("release: %w", ErrRoleLost)
 		}
-		err = s.fenced(ctx, "release", fence, s.opDelete(pathController, n.Stat.Version))
+		err = ro.tree.Fenced(ctx, "release", fence, ro.tree.OpDelete(znode.PathController, n.Stat.Version))
 		if errors.Is(err, client.ErrNoAuth) {
 			// The ACL of the chroot has changed. No ACL keeps the server from deleting the ephemeral znodes of a session that ends.
-			s.log.Warn("ZooKeeper does not allow Baton to delete /controller, so Baton ends the session", zap.Error(err))
-			s.Close()
+			ro.tree.Log.Warn("ZooKeeper does not allow Baton to delete /controller, so Baton ends the session", zap.Error(err))
+			ro.tree.Conn.Close()
 			return nil
 		}
-		if !errors.Is(err, errOutcomeUnknown) {
+		if !errors.Is(err, access.ErrOutcomeUnknown) {
 			return err
 		}
-		if err := s.conn.CatchUp(ctx); err != nil { // waits for a connection
+		if err := ro.tree.Conn.CatchUp(ctx); err != nil { // waits for a connection
 			return fmt.Errorf("release: %w", err)
 		}
-		if n, err = s.conn.Read(ctx, pathController); err == nil && !s.owns(n) {
+		if n, err = ro.tree.Conn.Read(ctx, znode.PathController); err == nil && !ro.tree.Owns(n) {
 			return nil
 		}
 	}

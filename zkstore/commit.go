@@ -12,8 +12,10 @@ import (
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 const (
@@ -34,7 +36,7 @@ func (st *Store) Commit(ctx context.Context, writes []api.Write, done func([]api
 		defer st.elections.begin()()
 	}
 	st.recordLosses(ctx, writes)
-	c := &commit{st: st, s: st.s, done: done, reads: st.s.newBulkReader(2)}
+	c := &commit{st: st, s: st.s, done: done, reads: st.s.tree.NewBulkReader(2)}
 	tasks := c.plan(writes)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -70,7 +72,7 @@ type commit struct {
 	done func([]api.Result) // gets at most one result for each write, and exactly one unless Commit returns an error
 	// reads reads the znodes of batches with conflicts or unknown outcomes, over one connection for the whole commit. So a batch with conflicts costs
 	// one more multi, sync and read, however many conflicts it has.
-	reads *bulkReader
+	reads *access.BulkReader
 	// unanswered: a multi has failed, and ZooKeeper has not said that it rejects it.
 	unanswered atomic.Bool
 }
@@ -127,7 +129,7 @@ func pack(items []*stateItem, maxOps int, opsOf func(before, it *stateItem) int)
 	var before *stateItem
 	for i, it := range items {
 		n := opsOf(before, it)
-		if i > begin && (ops+n > maxOps || size+n*it.size() > maxRequest) {
+		if i > begin && (ops+n > maxOps || size+n*it.size() > znode.MaxRequest) {
 			out = append(out, items[begin:i])
 			begin, ops, size, n = i, 0, 0, opsOf(nil, it)
 		}
@@ -189,9 +191,9 @@ func (c *commit) write(ctx context.Context, body api.WriteBody) (api.Result, err
 	case api.SaveForgotten:
 		return c.saveForgotten(ctx, w)
 	case api.SaveBrokerHistory:
-		return c.saveOwn(ctx, pathBrokers, encodeBrokerHistory(w.BrokerHistory))
+		return c.saveOwn(ctx, znode.PathBrokers, znode.EncodeBrokerHistory(w.BrokerHistory))
 	case api.SaveRegistrations:
-		return c.saveOwn(ctx, pathRegistrations, encodeRegistrations(w.Registrations))
+		return c.saveOwn(ctx, znode.PathRegistrations, znode.EncodeRegistrations(w.Registrations))
 	case api.RestoreState:
 		return c.rewriteState(ctx, w)
 	case api.SetTopic:
@@ -205,9 +207,9 @@ func (c *commit) write(ctx context.Context, body api.WriteBody) (api.Result, err
 	case api.DeleteNotifications:
 		return c.deleteAll(ctx, w.Paths)
 	case api.ConfirmMarker:
-		return c.marker(ctx, w.Topic, c.s.opCheck(markerPath(w.Topic), -1))
+		return c.marker(ctx, w.Topic, c.s.tree.OpCheck(znode.MarkerPath(w.Topic), -1))
 	case api.MarkTopic:
-		return c.marker(ctx, w.Topic, c.s.opCreate(markerPath(w.Topic), nil, 0))
+		return c.marker(ctx, w.Topic, c.s.tree.OpCreate(znode.MarkerPath(w.Topic), nil, 0))
 	case api.DropMarker:
 		return c.dropMarker(ctx, w)
 	case api.DeleteTopic:
@@ -255,7 +257,7 @@ type attempt struct {
 // session has ended, or ctx is done. After an unknown outcome it returns when a server is connected and has caught up, so that the
 // next read shows whether the multi was applied.
 func (c *commit) transact(ctx context.Context, what string, ops []jute.MultiOp) (attempt, error) {
-	all := append([]jute.MultiOp{c.s.opCheck(pathControllerEpoch, c.st.fence.Version)}, ops...)
+	all := append([]jute.MultiOp{c.s.tree.OpCheck(znode.PathControllerEpoch, c.st.fence.Version)}, ops...)
 	for {
 		res, err := c.s.conn.Transact(ctx, what, all)
 		if err == nil {
@@ -317,7 +319,7 @@ func repeat(path string, try func() (api.Result, error)) (api.Result, error) {
 }
 
 // update is repeat for a write that depends on what a znode contains. It reads the znode before each call of change.
-func (c *commit) update(ctx context.Context, path string, change func(znode) (api.Result, error)) (api.Result, error) {
+func (c *commit) update(ctx context.Context, path string, change func(jute.Znode) (api.Result, error)) (api.Result, error) {
 	return repeat(path, func() (api.Result, error) {
 		switch n, err := client.OrRefused(c.s.conn.Read(ctx, path)); {
 		case err != nil:
@@ -342,7 +344,7 @@ func (c *commit) send(ctx context.Context, path string, success api.Result, ops 
 // rewrite is repeat for an operation that the planner has decided on a version of a znode. If the znode has another one, isOurs decides whether
 // this write has made it. lost: the reply to an attempt was lost.
 func (c *commit) rewrite(ctx context.Context, path string, version int32, op jute.MultiOp,
-	isOurs func(n znode, lost bool) bool) (api.Result, error) {
+	isOurs func(n jute.Znode, lost bool) bool) (api.Result, error) {
 	lost := false
 	return repeat(path, func() (api.Result, error) {
 		a, err := c.attempt(ctx, "rewriting "+path, op)

@@ -9,6 +9,7 @@ import (
 	"baton/partition"
 	"baton/testbed/kit/tier"
 	"baton/testbed/simzk"
+	"baton/zkstore/internal/servertest"
 	"baton/zkstore/jute"
 )
 
@@ -87,7 +88,7 @@ func TestConflictsInAFifthOfAllWrites(t *testing.T) {
 // An answer is lost after half of the batches, with the answers of the other batches in progress, applied or not. All are read back,
 // each write is reported once, and the missing ones are written again.
 func TestAnswerLostAfterHalfTheBatches(t *testing.T) {
-	inFakeTime(t, func(t *testing.T) {
+	servertest.InFakeTime(t, func(t *testing.T) {
 		for _, do := range []simzk.Action{simzk.CutBefore, simzk.CutAfter, simzk.DropReply} {
 			srv, cfg := ownServer(t, nil)
 			cfg.MaxBatch, cfg.SessionTimeout = 100, 3*time.Second

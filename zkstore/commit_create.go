@@ -7,8 +7,11 @@ import (
 
 	"baton/controller/api"
 	"baton/internal/ordered"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // creation is one operation of createStates with its purpose.
@@ -37,7 +40,8 @@ func (c *commit) createStates(ctx context.Context, items []*stateItem) error {
 			return nil
 		}
 		what := c.creations(items, missing)
-		a, err := c.attempt(ctx, fmt.Sprintf("creating %d states", len(items)), mapped(what, func(one creation) jute.MultiOp { return one.op })...)
+		a, err := c.attempt(ctx, fmt.Sprintf("creating %d states", len(items)),
+			convert.All(what, func(one creation) jute.MultiOp { return one.op })...)
 		switch {
 		case err != nil:
 			return err
@@ -78,12 +82,13 @@ func (c *commit) creations(items []*stateItem, missing map[string]bool) (what []
 		t := it.id.Topic
 		if missing[t] && !begun[t] {
 			begun[t] = true
-			what = append(what, creation{op: c.s.opCreate(partitionsPath(t), nil, 0), topic: t})
+			what = append(what, creation{op: c.s.tree.OpCreate(znode.PartitionsPath(t), nil, 0), topic: t})
 		}
 		if it.parent || missing[t] {
-			what = append(what, creation{op: c.s.opCreate(partitionPath(it.id), nil, 0), item: it, topic: t})
+			what = append(what, creation{op: c.s.tree.OpCreate(znode.PartitionPath(it.id), nil, 0), item: it, topic: t})
 		}
-		what = append(what, creation{op: c.s.opCreate(statePath(it.id), encodeState(it.state), 0), item: it, topic: t, state: true})
+		what = append(what, creation{op: c.s.tree.OpCreate(znode.StatePath(it.id), znode.EncodeState(it.state), 0), item: it, topic: t,
+			state: true})
 	}
 	return what
 }
@@ -121,11 +126,11 @@ func (c *commit) dropFailed(items []*stateItem, cause creation, err error) []*st
 // findParents reads which parents exist.
 func (c *commit) findParents(ctx context.Context, items []*stateItem, missing map[string]bool) error {
 	topics := ordered.Keys(missing)
-	paths := mapped(topics, partitionsPath)
+	paths := convert.All(topics, znode.PartitionsPath)
 	for _, it := range items {
-		paths = append(paths, partitionPath(it.id))
+		paths = append(paths, znode.PartitionPath(it.id))
 	}
-	nodes, err := c.reads.Znodes(ctx, paths, readsOfBatch)
+	nodes, err := c.reads.Znodes(ctx, paths, access.ReadsOfBatch)
 	if err != nil {
 		return err
 	}

@@ -7,12 +7,13 @@ import (
 
 	"baton/controller/api"
 	"baton/partition"
+	"baton/zkstore/znode"
 )
 
 // TestPartitionsZnodeIsMadeOnce: the states of a new topic come in several commits, each of which takes one multi. The same holds
 // for a topic that was deleted and created again, and for one whose partitions znode another client has removed.
 func TestPartitionsZnodeIsMadeOnce(t *testing.T) {
-	tr, st := newTree(t, Config{}, topicPath("t"))
+	tr, st := newTree(t, Config{}, znode.TopicPath("t"))
 	commit := func(what string, multis int, w api.WriteBody) {
 		t.Helper()
 		got := &results{m: map[uint64]api.Result{}}
@@ -30,11 +31,11 @@ func TestPartitionsZnodeIsMadeOnce(t *testing.T) {
 	for number := range int32(3) {
 		commit("one of a new topic", 1, create(number))
 	}
-	commit("the end", 0, api.DeleteTopic{Name: "t", Version: tr.nodes[topicPath("t")].stat.Version})
-	tr.put(topicPath("t"), "")
+	commit("the end", 0, api.DeleteTopic{Name: "t", Version: tr.nodes[znode.TopicPath("t")].stat.Version})
+	tr.put(znode.TopicPath("t"), "")
 	commit("recreated", 1, create(0))
 	for _, below := range []string{"/0/state", "/0", ""} {
-		delete(tr.nodes, partitionsPath("t")+below)
+		delete(tr.nodes, znode.PartitionsPath("t")+below)
 	}
 	commit("after it was removed by hand", 2, create(0))
 }
@@ -46,11 +47,11 @@ func TestNewTopicsShareAMulti(t *testing.T) {
 		refused  int
 	}{
 		"as expected":       {},
-		"old settings":      {existing: []string{topicConfigPath("t3")}},
-		"one exists":        {existing: []string{topicPath("t3")}, refused: 1},
+		"old settings":      {existing: []string{znode.TopicConfigPath("t3")}},
+		"one exists":        {existing: []string{znode.TopicPath("t3")}, refused: 1},
 		"the reply is lost": {lose: "after"},
 	} {
-		tr, st := newTree(t, Config{MaxBatch: 100}, pathTopics, topicConfigPath("other"))
+		tr, st := newTree(t, Config{MaxBatch: 100}, znode.PathTopics, znode.TopicConfigPath("other"))
 		for _, path := range c.existing {
 			tr.put(path, `{"version":1,"config":{}}`)
 		}
@@ -66,7 +67,7 @@ func TestNewTopicsShareAMulti(t *testing.T) {
 		got, err := commitAll(t, st, writes...)
 		refused := maps.Clone(got)
 		maps.DeleteFunc(refused, func(_ uint64, r api.Result) bool { return r.Outcome == api.Applied })
-		if err != nil || len(refused) != c.refused || tr.nodes[topicPath("t9")] == nil || name == "as expected" && len(tr.multis) != 1 {
+		if err != nil || len(refused) != c.refused || tr.nodes[znode.TopicPath("t9")] == nil || name == "as expected" && len(tr.multis) != 1 {
 			t.Errorf("%s: %d multis, refused %+v, %v", name, len(tr.multis), refused, err)
 		}
 	}
@@ -86,7 +87,7 @@ func TestAssignmentsShareAMulti(t *testing.T) {
 			if i == 3 {
 				w.Version = c.version
 			}
-			paths, writes = append(paths, topicPath(w.Name)), append(writes, w)
+			paths, writes = append(paths, znode.TopicPath(w.Name)), append(writes, w)
 		}
 		tr, st := newTree(t, Config{}, paths...)
 		tr.lose = func(int) (how string) {
@@ -95,7 +96,8 @@ func TestAssignmentsShareAMulti(t *testing.T) {
 		}
 		got, err := commitAll(t, st, writes...)
 		maps.DeleteFunc(got, func(_ uint64, r api.Result) bool { return r.Outcome == api.Applied && r.Version == 1 })
-		if err != nil || len(got) != c.conflicts || tr.nodes[topicPath("t9")].stat.Version != 1 || name == "as expected" && len(tr.multis) != 1 {
+		if err != nil || len(got) != c.conflicts || tr.nodes[znode.TopicPath("t9")].stat.Version != 1 ||
+			name == "as expected" && len(tr.multis) != 1 {
 			t.Errorf("%s: %d multis, not applied %+v, %v", name, len(tr.multis), got, err)
 		}
 	}

@@ -10,14 +10,13 @@ import (
 	"baton/controller/api"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
-
-func markerPath(topic string) string { return childPath(pathDeleteTopics, topic) }
 
 // marker checks or creates a topic's marker if the topic exists. That may be repeated: if the marker was created already, it has the same effect.
 func (c *commit) marker(ctx context.Context, topic string, op jute.MultiOp) (api.Result, error) {
-	return repeat(markerPath(topic), func() (api.Result, error) {
-		switch a, err := c.attempt(ctx, "marker of topic "+topic, c.s.opCheck(topicPath(topic), -1), op); {
+	return repeat(znode.MarkerPath(topic), func() (api.Result, error) {
+		switch a, err := c.attempt(ctx, "marker of topic "+topic, c.s.tree.OpCheck(znode.TopicPath(topic), -1), op); {
 		case err != nil:
 			return api.Result{}, err
 		case a.class == client.NodeExists:
@@ -25,7 +24,7 @@ func (c *commit) marker(ctx context.Context, topic string, op jute.MultiOp) (api
 		case a.class == client.NoNode:
 			return conflict("topic " + topic + " or its marker does not exist"), nil
 		default:
-			return a.result(markerPath(topic), applied(0))
+			return a.result(znode.MarkerPath(topic), applied(0))
 		}
 	})
 }
@@ -35,15 +34,15 @@ func (c *commit) marker(ctx context.Context, topic string, op jute.MultiOp) (api
 // this deletes the rest: the next topic of that name would get the old configuration.
 func (c *commit) dropMarker(ctx context.Context, w api.DropMarker) (api.Result, error) {
 	if w.Known {
-		return c.deleteAll(ctx, []string{markerPath(w.Topic)})
+		return c.deleteAll(ctx, []string{znode.MarkerPath(w.Topic)})
 	}
-	switch exists, err := c.s.conn.Has(ctx, topicPath(w.Topic)); {
+	switch exists, err := c.s.conn.Has(ctx, znode.TopicPath(w.Topic)); {
 	case err != nil:
 		return api.Result{}, err
 	case exists:
-		return conflict(topicPath(w.Topic) + " exists"), nil
+		return conflict(znode.TopicPath(w.Topic) + " exists"), nil
 	}
-	return c.deleteAll(ctx, []string{topicConfigPath(w.Topic), markerPath(w.Topic)})
+	return c.deleteAll(ctx, []string{znode.TopicConfigPath(w.Topic), znode.MarkerPath(w.Topic)})
 }
 
 // deleteAll deletes znodes in their order, whatever their versions are. One that does not exist counts as deleted.
@@ -51,7 +50,7 @@ func (c *commit) deleteAll(ctx context.Context, paths []string) (api.Result, err
 	paths = slices.Clone(paths)
 	for unknowns := 0; len(paths) > 0; {
 		n := min(len(paths), c.s.cfg.MaxBatch)
-		switch a, err := c.attempt(ctx, "deleting notifications", c.s.opDeletes(paths[:n])...); {
+		switch a, err := c.attempt(ctx, "deleting notifications", c.s.tree.OpDeletes(paths[:n])...); {
 		case err != nil:
 			return api.Result{}, err
 		case a.ok:
@@ -65,10 +64,6 @@ func (c *commit) deleteAll(ctx context.Context, paths []string) (api.Result, err
 		}
 	}
 	return applied(0), nil
-}
-
-func (s *Session) opDeletes(paths []string) []jute.MultiOp {
-	return mapped(paths, func(path string) jute.MultiOp { return s.opDelete(path, -1) })
 }
 
 // removal is the deletion of some of a topic's znodes in one multi.
@@ -100,10 +95,10 @@ func (c *commit) deleteTopic(ctx context.Context, w api.DeleteTopic) (api.Result
 	for unknowns, expanded := 0, 0; err == nil && len(r.paths) > 0; {
 		var check []jute.MultiOp
 		if r.topicExists {
-			check = append(check, c.s.opCheck(topicPath(w.Name), w.Version))
+			check = append(check, c.s.tree.OpCheck(znode.TopicPath(w.Name), w.Version))
 		}
 		var a attempt
-		if a, err = c.attempt(ctx, "deleting topic "+w.Name, append(check, c.s.opDeletes(r.paths)...)...); err != nil {
+		if a, err = c.attempt(ctx, "deleting topic "+w.Name, append(check, c.s.tree.OpDeletes(r.paths)...)...); err != nil {
 			break
 		}
 		switch at := a.failed - len(check); {
@@ -116,9 +111,9 @@ func (c *commit) deleteTopic(ctx context.Context, w api.DeleteTopic) (api.Result
 		case a.failed == 0 && r.topicExists && a.class == client.NoNode:
 			err = r.choose(ctx)
 		case a.class == client.BadVersion:
-			return conflict(topicPath(w.Name) + ": found another version"), nil
+			return conflict(znode.TopicPath(w.Name) + ": found another version"), nil
 		case a.failed == 0 && r.topicExists:
-			return failed(topicPath(w.Name), a.err), nil
+			return failed(znode.TopicPath(w.Name), a.err), nil
 		case at >= 0 && a.class == client.NoNode:
 			r.paths = slices.Delete(r.paths, at, at+1)
 		case at >= 0 && errors.Is(a.err, client.ErrNotEmpty) && expanded < expandRounds:
@@ -134,10 +129,10 @@ func (c *commit) deleteTopic(ctx context.Context, w api.DeleteTopic) (api.Result
 // choose selects the znodes of the next multi.
 func (r *removal) choose(ctx context.Context) error {
 	var err error
-	if r.topicExists, err = r.s.conn.Has(ctx, topicPath(r.topic)); err != nil {
+	if r.topicExists, err = r.s.conn.Has(ctx, znode.TopicPath(r.topic)); err != nil {
 		return err
 	}
-	if r.left, err = r.s.children(ctx, partitionsPath(r.topic)); err == nil {
+	if r.left, err = r.s.tree.Children(ctx, znode.PartitionsPath(r.topic)); err == nil {
 		r.takeNext()
 	}
 	return err
@@ -150,7 +145,7 @@ func (r *removal) takeNext() {
 	n := min(r.partitionsAtOnce(), len(r.left))
 	r.paths, r.more = nil, len(r.left) > n
 	for _, name := range r.left[:n] {
-		partition := childPath(partitionsPath(r.topic), name)
+		partition := znode.ChildPath(znode.PartitionsPath(r.topic), name)
 		if n, err := strconv.Atoi(name); err == nil && strconv.Itoa(n) == name {
 			r.paths = append(r.paths, partition+"/state")
 		}
@@ -163,7 +158,7 @@ func (r *removal) takeNext() {
 
 // lastOfTopic returns the znodes that are deleted together, after those of the partitions.
 func lastOfTopic(topic string) []string {
-	return []string{partitionsPath(topic), topicPath(topic), topicConfigPath(topic), markerPath(topic)}
+	return []string{znode.PartitionsPath(topic), znode.TopicPath(topic), znode.TopicConfigPath(topic), znode.MarkerPath(topic)}
 }
 
 // removals has the partitions that the last write of a large topic's deletion has left, so that they are not listed for each multi. It is
@@ -193,13 +188,13 @@ func (r *removals) take(w api.DeleteTopic) (left []string) {
 
 // expand puts the children of a znode before it. It lists one level; the next attempt finds deeper levels in the same way.
 func (r *removal) expand(ctx context.Context, at int) error {
-	names, err := r.s.children(ctx, r.paths[at])
+	names, err := r.s.tree.Children(ctx, r.paths[at])
 	if err != nil {
 		return err
 	}
 	limit := r.s.cfg.MaxBatch
 	r.more = r.more || len(names) > limit
-	below := childPaths(r.paths[at], names[:min(len(names), limit)])
+	below := znode.ChildPaths(r.paths[at], names[:min(len(names), limit)])
 	if r.more && len(below) == limit {
 		r.paths = below // the others are deleted by the next multi
 		return nil

@@ -11,13 +11,15 @@ import (
 	"baton/controller/api"
 	"baton/partition"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // doomed creates a topic with n partitions, its configuration and its marker.
 func doomed(n int) []string {
-	paths := []string{topicConfigPath("t"), markerPath("t"), topicPath("u"), topicConfigPath("u"), topicPath("t"), partitionsPath("t")}
+	paths := []string{znode.TopicConfigPath("t"), znode.MarkerPath("t"), znode.TopicPath("u"), znode.TopicConfigPath("u"),
+		znode.TopicPath("t"), znode.PartitionsPath("t")}
 	for i := range n {
-		paths = append(paths, statePath(pid(i)))
+		paths = append(paths, znode.StatePath(pid(i)))
 	}
 	return paths
 }
@@ -45,11 +47,11 @@ func TestTopicIsDeletedInSlices(t *testing.T) {
 			t.Errorf("%d partitions took %d multis, want %d", partitions, n, want)
 		}
 		for path := range tr.nodes {
-			if strings.HasPrefix(path, topicPath("t")) || path == topicConfigPath("t") || path == markerPath("t") {
+			if strings.HasPrefix(path, znode.TopicPath("t")) || path == znode.TopicConfigPath("t") || path == znode.MarkerPath("t") {
 				t.Errorf("%d partitions: %s is left", partitions, path)
 			}
 		}
-		if tr.nodes[topicPath("u")] == nil || tr.nodes[topicConfigPath("u")] == nil {
+		if tr.nodes[znode.TopicPath("u")] == nil || tr.nodes[znode.TopicConfigPath("u")] == nil {
 			t.Error("another topic was touched")
 		}
 		for _, size := range tr.multis {
@@ -64,7 +66,7 @@ func TestTopicIsDeletedInSlices(t *testing.T) {
 func TestMarkerGoesLast(t *testing.T) {
 	tr, st := newTree(t, Config{MaxBatch: 10}, doomed(25)...)
 	for more := true; more; {
-		if tr.nodes[markerPath("t")] == nil || tr.nodes[topicPath("t")] == nil || tr.nodes[topicConfigPath("t")] == nil {
+		if tr.nodes[znode.MarkerPath("t")] == nil || tr.nodes[znode.TopicPath("t")] == nil || tr.nodes[znode.TopicConfigPath("t")] == nil {
 			t.Fatal("marker, topic or configuration went before the last slice")
 		}
 		got, err := commitAll(t, st, api.DeleteTopic{Name: "t"})
@@ -80,16 +82,18 @@ func TestTopicDeletionFindsWhatOthersLeft(t *testing.T) {
 		without []string
 		lose    map[int]string
 	}{
-		"nothing lost":              {},
-		"no configuration":          {without: []string{topicConfigPath("t")}},
-		"no marker":                 {without: []string{markerPath("t")}},
-		"a state is gone":           {without: []string{statePath(pid(1))}},
-		"only marker and config":    {without: []string{statePath(pid(0)), statePath(pid(1)), partitionPath(pid(0)), partitionPath(pid(1)), partitionsPath("t"), topicPath("t")}},
-		"all gone":                  {without: []string{statePath(pid(0)), statePath(pid(1)), partitionPath(pid(0)), partitionPath(pid(1)), partitionsPath("t"), topicPath("t"), markerPath("t"), topicConfigPath("t")}},
+		"nothing lost":     {},
+		"no configuration": {without: []string{znode.TopicConfigPath("t")}},
+		"no marker":        {without: []string{znode.MarkerPath("t")}},
+		"a state is gone":  {without: []string{znode.StatePath(pid(1))}},
+		"only marker and config": {without: []string{znode.StatePath(pid(0)), znode.StatePath(pid(1)), znode.PartitionPath(pid(0)),
+			znode.PartitionPath(pid(1)), znode.PartitionsPath("t"), znode.TopicPath("t")}},
+		"all gone": {without: []string{znode.StatePath(pid(0)), znode.StatePath(pid(1)), znode.PartitionPath(pid(0)),
+			znode.PartitionPath(pid(1)), znode.PartitionsPath("t"), znode.TopicPath("t"), znode.MarkerPath("t"), znode.TopicConfigPath("t")}},
 		"request lost":              {lose: map[int]string{1: "before"}},
 		"answer lost":               {lose: map[int]string{1: "after"}},
 		"answers lost in a row":     {lose: map[int]string{1: "before", 2: "before", 3: "after"}},
-		"lost while something gone": {without: []string{topicConfigPath("t")}, lose: map[int]string{1: "after", 2: "after"}},
+		"lost while something gone": {without: []string{znode.TopicConfigPath("t")}, lose: map[int]string{1: "after", 2: "after"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tr, st := newTree(t, Config{}, doomed(2)...)
@@ -99,7 +103,7 @@ func TestTopicDeletionFindsWhatOthersLeft(t *testing.T) {
 			tr.lose = func(n int) string { return c.lose[n] }
 			deleteAll(t, st, 0)
 			for path := range tr.nodes {
-				if strings.HasPrefix(path, topicPath("t")) || path == topicConfigPath("t") || path == markerPath("t") {
+				if strings.HasPrefix(path, znode.TopicPath("t")) || path == znode.TopicConfigPath("t") || path == znode.MarkerPath("t") {
 					t.Errorf("%s is left", path)
 				}
 			}
@@ -109,9 +113,9 @@ func TestTopicDeletionFindsWhatOthersLeft(t *testing.T) {
 
 func TestTopicOfAnotherVersionIsNotDeleted(t *testing.T) {
 	tr, st := newTree(t, Config{}, doomed(2)...)
-	tr.put(topicPath("t"), "somebody wrote")
+	tr.put(znode.TopicPath("t"), "somebody wrote")
 	got, err := commitAll(t, st, api.DeleteTopic{Name: "t", Version: 0})
-	if err != nil || got[0].Outcome != api.Conflict || tr.nodes[statePath(pid(0))] == nil {
+	if err != nil || got[0].Outcome != api.Conflict || tr.nodes[znode.StatePath(pid(0))] == nil {
 		t.Errorf("%+v, %v", got[0], err)
 	}
 }
@@ -123,16 +127,16 @@ func TestUnexpectedZnodesBelowATopicAreDeleted(t *testing.T) {
 		write(t, a, p, "")
 	}
 	for i := range 7 {
-		write(t, a, fmt.Sprintf("%s/stray%d/deep", partitionPath(pid(1)), i), "")
+		write(t, a, fmt.Sprintf("%s/stray%d/deep", znode.PartitionPath(pid(1)), i), "")
 	}
-	write(t, a, partitionsPath("t")+"/not-a-number/x", "")
-	write(t, a, topicPath("t")+"/other", "")
-	n, err := a.get(t.Context(), topicPath("t"))
+	write(t, a, znode.PartitionsPath("t")+"/not-a-number/x", "")
+	write(t, a, znode.TopicPath("t")+"/other", "")
+	n, err := a.get(t.Context(), znode.TopicPath("t"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	deleteAll(t, st, n.stat.Version)
-	for _, p := range []string{topicPath("t"), topicConfigPath("t"), markerPath("t")} {
+	for _, p := range []string{znode.TopicPath("t"), znode.TopicConfigPath("t"), znode.MarkerPath("t")} {
 		if n, err := a.get(t.Context(), p); err != nil || n.exists {
 			t.Errorf("%s is left (%v)", p, err)
 		}
@@ -157,7 +161,7 @@ func TestMarkers(t *testing.T) {
 		}
 	}
 	want("mark without a topic", one(api.MarkTopic{Topic: "t"}), api.Conflict)
-	write(t, a, topicPath("t"), "")
+	write(t, a, znode.TopicPath("t"), "")
 	want("confirm without a marker", one(api.ConfirmMarker{Topic: "t"}), api.Conflict)
 	want("mark", one(api.MarkTopic{Topic: "t"}), api.Applied)
 	want("mark again", one(api.MarkTopic{Topic: "t"}), api.Applied)
@@ -166,8 +170,8 @@ func TestMarkers(t *testing.T) {
 	want("drop as known", one(api.DropMarker{Topic: "t", Known: true}), api.Applied)
 	want("drop again", one(api.DropMarker{Topic: "t", Known: true}), api.Applied)
 	want("confirm what was dropped", one(api.ConfirmMarker{Topic: "t"}), api.Conflict)
-	write(t, a, markerPath("t"), "")
-	erase(t, a, topicPath("t"))
+	write(t, a, znode.MarkerPath("t"), "")
+	erase(t, a, znode.TopicPath("t"))
 	want("confirm without the topic", one(api.ConfirmMarker{Topic: "t"}), api.Conflict)
 	want("drop of an unknown topic", one(api.DropMarker{Topic: "t"}), api.Applied)
 }
@@ -175,12 +179,14 @@ func TestMarkers(t *testing.T) {
 // Kafka's controller was stopped between deleting a topic and its configuration. The next controller removes the configuration with
 // the marker, so that a later topic of that name does not get it.
 func TestConfigurationOfADeletedTopicGoesWithItsMarker(t *testing.T) {
-	tr, st := newTree(t, Config{}, topicConfigPath("t"), markerPath("t"), topicPath("u"), topicConfigPath("u"), markerPath("u"))
+	tr, st := newTree(t, Config{}, znode.TopicConfigPath("t"), znode.MarkerPath("t"), znode.TopicPath("u"), znode.TopicConfigPath("u"),
+		znode.MarkerPath("u"))
 	got, err := commitAll(t, st, api.DropMarker{Topic: "t"}, api.DropMarker{Topic: "u", Known: true})
 	if err != nil || got[0].Outcome != api.Applied || got[1].Outcome != api.Applied {
 		t.Fatalf("%+v, %v", got, err)
 	}
-	for path, there := range map[string]bool{topicConfigPath("t"): false, markerPath("t"): false, topicConfigPath("u"): true, markerPath("u"): false} {
+	for path, there := range map[string]bool{znode.TopicConfigPath("t"): false, znode.MarkerPath("t"): false, znode.TopicConfigPath("u"): true,
+		znode.MarkerPath("u"): false} {
 		if (tr.nodes[path] != nil) != there {
 			t.Errorf("%s is there: %v", path, !there)
 		}
@@ -191,12 +197,12 @@ func TestALargeTopicIsListedTwice(t *testing.T) {
 	tr, st := newTree(t, Config{MaxBatch: 10}, doomed(300)...)
 	lists := 0
 	tr.fail = func(_ jute.Op, path string) error {
-		if path == partitionsPath("t") {
+		if path == znode.PartitionsPath("t") {
 			lists++
 		}
 		return nil
 	}
-	if n := deleteAll(t, st, 0); n != 100 || lists != 2 || tr.nodes[topicPath("t")] != nil {
+	if n := deleteAll(t, st, 0); n != 100 || lists != 2 || tr.nodes[znode.TopicPath("t")] != nil {
 		t.Errorf("%d multis and %d lists", n, lists)
 	}
 }
@@ -207,15 +213,15 @@ func TestSmallTopicsShareAMulti(t *testing.T) {
 		left   []string
 	}{
 		"as expected":           {change: func(*tree) {}},
-		"a state is missing":    {change: func(tr *tree) { delete(tr.nodes, statePath(partition.ID{Topic: "t3"})) }},
-		"a znode of a stranger": {change: func(tr *tree) { tr.put(topicPath("t3")+"/other", "") }},
-		"a topic has changed":   {change: func(tr *tree) { tr.put(topicPath("t3"), "{}") }, left: []string{"t3"}},
+		"a state is missing":    {change: func(tr *tree) { delete(tr.nodes, znode.StatePath(partition.ID{Topic: "t3"})) }},
+		"a znode of a stranger": {change: func(tr *tree) { tr.put(znode.TopicPath("t3")+"/other", "") }},
+		"a topic has changed":   {change: func(tr *tree) { tr.put(znode.TopicPath("t3"), "{}") }, left: []string{"t3"}},
 	} {
 		var paths, left []string
 		var writes []api.WriteBody
 		for i := range 10 {
 			topic := fmt.Sprint("t", i)
-			paths = append(paths, topicConfigPath(topic), markerPath(topic), statePath(partition.ID{Topic: topic}))
+			paths = append(paths, znode.TopicConfigPath(topic), znode.MarkerPath(topic), znode.StatePath(partition.ID{Topic: topic}))
 			writes = append(writes, api.DeleteTopic{Name: topic, Partitions: 1})
 		}
 		tr, st := newTree(t, Config{MaxBatch: 100}, paths...)
@@ -226,11 +232,11 @@ func TestSmallTopicsShareAMulti(t *testing.T) {
 		}
 		for i, r := range got {
 			topic := fmt.Sprint("t", i)
-			exists := tr.nodes[topicPath(topic)] != nil
+			exists := tr.nodes[znode.TopicPath(topic)] != nil
 			if exists {
 				left = append(left, topic)
 			}
-			if exists == (r.Outcome == api.Applied) || exists != (tr.nodes[markerPath(topic)] != nil) {
+			if exists == (r.Outcome == api.Applied) || exists != (tr.nodes[znode.MarkerPath(topic)] != nil) {
 				t.Errorf("%s: %s exists: %t, with %+v", name, topic, exists, r)
 			}
 		}
@@ -250,7 +256,7 @@ func TestALongListWaitsForBatonsOwnChanges(t *testing.T) {
 			p.read(names)
 			time.Sleep(after)
 			st.ownChanges.note(write)()
-			return r.postpones(&p, pathTopics)
+			return r.postpones(&p, znode.PathTopics)
 		}
 		if !postpones(10_000, time.Second, api.DeleteTopic{}) {
 			t.Error("a long list is read after each of Baton's own changes")

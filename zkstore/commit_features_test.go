@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"baton/controller/api"
+	"baton/zkstore/znode"
 )
 
 func TestFeaturesAreEnabledAndNeverFilled(t *testing.T) {
@@ -29,7 +30,7 @@ func TestFeaturesAreEnabledAndNeverFilled(t *testing.T) {
 		for _, fate := range []string{"", "before", "after"} {
 			tr, st := newTree(t, Config{})
 			if tt.before != "" {
-				tr.put(pathFeature, tt.before)
+				tr.put(znode.PathFeature, tt.before)
 			}
 			tr.lose = func(n int) string {
 				if n == 1 {
@@ -41,7 +42,7 @@ func TestFeaturesAreEnabledAndNeverFilled(t *testing.T) {
 			if err != nil || got[0].Outcome != tt.outcome || (tt.outcome == api.Failed) != (len(got[0].Bad) == 1) {
 				t.Errorf("%s, reply lost %q: %+v, %v", name, fate, got[0], err)
 			}
-			if after := string(tr.nodes[pathFeature].data); after != tt.after {
+			if after := string(tr.nodes[znode.PathFeature].data); after != tt.after {
 				t.Errorf("%s, reply lost %q: found %s, want %s", name, fate, after, tt.after)
 			}
 		}

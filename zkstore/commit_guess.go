@@ -7,7 +7,9 @@ import (
 
 	"baton/controller/api"
 	"baton/partition"
+	"baton/zkstore/internal/convert"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // Ten thousand small topics need a write each to be created or changed, and three to be deleted. These nearly always succeed, and may be
@@ -31,19 +33,19 @@ func (c *commit) guessOf(w api.Write) (guess, bool) {
 		if b.ID.IsZero() || b.KeepsConfig || len(b.Partitions) > c.s.cfg.MaxBatch { // only an id tells whose topic it is after a lost reply
 			return guess{}, false
 		}
-		data, config := encodeTopic(b.ID, b.Partitions, 0), encodeTopicConfig(b.Configs)
+		data, config := znode.EncodeTopic(b.ID, b.Partitions, 0), znode.EncodeTopicConfig(b.Configs)
 		topic, content = b.Name, len(data)+len(config)
-		ops = []jute.MultiOp{c.s.opCreate(topicConfigPath(b.Name), config, 0), c.s.opCreate(topicPath(b.Name), data, 0)}
+		ops = []jute.MultiOp{c.s.tree.OpCreate(znode.TopicConfigPath(b.Name), config, 0), c.s.tree.OpCreate(znode.TopicPath(b.Name), data, 0)}
 	case api.SetTopic:
 		if len(b.Partitions) > c.s.cfg.MaxBatch {
 			return guess{}, false
 		}
-		data := encodeTopic(b.ID, b.Partitions, b.Wanted)
-		topic, content, version, ops = b.Name, len(data), b.Version+1, []jute.MultiOp{c.s.opSet(topicPath(b.Name), data, b.Version)}
+		data := znode.EncodeTopic(b.ID, b.Partitions, b.Wanted)
+		topic, content, version, ops = b.Name, len(data), b.Version+1, []jute.MultiOp{c.s.tree.OpSet(znode.TopicPath(b.Name), data, b.Version)}
 	case api.MarkTopic:
-		topic, ops = b.Topic, []jute.MultiOp{c.s.opCheck(topicPath(b.Topic), -1), c.s.opCreate(markerPath(b.Topic), nil, 0)}
+		topic, ops = b.Topic, []jute.MultiOp{c.s.tree.OpCheck(znode.TopicPath(b.Topic), -1), c.s.tree.OpCreate(znode.MarkerPath(b.Topic), nil, 0)}
 	case api.ConfirmMarker:
-		topic, ops = b.Topic, []jute.MultiOp{c.s.opCheck(topicPath(b.Topic), -1), c.s.opCheck(markerPath(b.Topic), -1)}
+		topic, ops = b.Topic, []jute.MultiOp{c.s.tree.OpCheck(znode.TopicPath(b.Topic), -1), c.s.tree.OpCheck(znode.MarkerPath(b.Topic), -1)}
 	case api.DeleteTopic:
 		if b.Partitions == 0 || b.Partitions > c.s.cfg.MaxBatch/4 {
 			return guess{}, false
@@ -51,11 +53,11 @@ func (c *commit) guessOf(w api.Write) (guess, bool) {
 		var paths []string
 		for n := range int32(b.Partitions) {
 			id := partition.ID{Topic: b.Name, Number: n}
-			paths = append(paths, statePath(id), partitionPath(id))
+			paths = append(paths, znode.StatePath(id), znode.PartitionPath(id))
 		}
 		c.st.parents.forget(b.Name)
 		paths = append(paths, lastOfTopic(b.Name)...)
-		topic, ops = b.Name, append([]jute.MultiOp{c.s.opCheck(topicPath(b.Name), b.Version)}, c.s.opDeletes(paths)...)
+		topic, ops = b.Name, append([]jute.MultiOp{c.s.tree.OpCheck(znode.TopicPath(b.Name), b.Version)}, c.s.tree.OpDeletes(paths)...)
 	default:
 		return guess{}, false
 	}
@@ -68,7 +70,7 @@ func (c *commit) packGuesses(all []guess) iter.Seq2[[]guess, int] {
 	return func(yield func([]guess, int) bool) {
 		for len(all) > 0 {
 			n, ops, bytes := 1, len(all[0].ops), all[0].bytes
-			for ; n < len(all) && ops+len(all[n].ops) <= c.s.cfg.MaxBatch && bytes+all[n].bytes <= maxRequest; n++ {
+			for ; n < len(all) && ops+len(all[n].ops) <= c.s.cfg.MaxBatch && bytes+all[n].bytes <= znode.MaxRequest; n++ {
 				ops, bytes = ops+len(all[n].ops), bytes+all[n].bytes
 			}
 			if !yield(all[:n], ops) {
@@ -90,7 +92,7 @@ func (c *commit) writeGuesses(ctx context.Context, batch []guess) error {
 	defer c.st.ownChanges.note(batch[0].Body)()
 	a, err := c.attempt(ctx, fmt.Sprintf("%d writes of topics", len(batch)), ops...)
 	if a.ok {
-		c.done(mapped(batch, func(g guess) api.Result {
+		c.done(convert.All(batch, func(g guess) api.Result {
 			return api.Result{Seq: g.Seq, Outcome: api.Applied, Version: g.version}
 		}))
 		for _, g := range batch {

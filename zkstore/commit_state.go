@@ -9,7 +9,9 @@ import (
 	"baton/isr"
 	"baton/partition"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // stateItem is one state znode to write. It belongs to one batch, and leaves it when its result is reported.
@@ -44,7 +46,7 @@ func (c *commit) report(items []*stateItem, result func(i int) api.Result) {
 }
 
 func (c *commit) failItems(items []*stateItem, err error) {
-	c.report(items, func(i int) api.Result { return failed(statePath(items[i].id), err) })
+	c.report(items, func(i int) api.Result { return failed(znode.StatePath(items[i].id), err) })
 }
 
 // setStates writes state znodes in one multi. After a version conflict it reads the whole batch at once, because others may have
@@ -118,7 +120,7 @@ func outcomeOfSet(it *stateItem, found api.StateRead) (r api.Result, known bool)
 
 // readBack reads all znodes of a batch, reports the results that are known, and returns the items that have to be sent again.
 func (c *commit) readBack(ctx context.Context, items []*stateItem, outcome func(*stateItem, api.StateRead) (api.Result, bool)) ([]*stateItem, error) {
-	found, err := c.reads.states(ctx, mapped(items, func(it *stateItem) partition.ID { return it.id }))
+	found, err := c.reads.States(ctx, convert.All(items, func(it *stateItem) partition.ID { return it.id }))
 	if err != nil {
 		return nil, err
 	}
@@ -136,4 +138,20 @@ func (c *commit) readBack(ctx context.Context, items []*stateItem, outcome func(
 		c.done(out)
 	}
 	return rest, nil
+}
+
+// setState replaces a state znode. It is encoded without making its path and its content first.
+type setState struct {
+	jute.Record // only Append is used
+	chroot      string
+	*stateItem
+}
+
+// Append writes a jute.SetDataRequest.
+func (s *setState) Append(b []byte) []byte {
+	at := len(b)
+	b = client.WithLength(znode.AppendStatePath(jute.AppendInt(b, 0), s.chroot, s.id), at)
+	at = len(b)
+	b = client.WithLength(znode.AppendState(jute.AppendInt(b, 0), s.state), at)
+	return jute.AppendInt(b, int32(s.state.PartitionEpoch))
 }

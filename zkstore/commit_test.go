@@ -14,6 +14,7 @@ import (
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
+	"baton/zkstore/znode"
 )
 
 func stateOf(leader int32, version int32, set ...int32) partition.State {
@@ -56,7 +57,7 @@ func commitAll(t *testing.T, st *Store, writes ...api.WriteBody) (map[uint64]api
 
 func sets(n int) (paths []string, writes []api.WriteBody) {
 	for i := range n {
-		paths = append(paths, statePath(pid(i)))
+		paths = append(paths, znode.StatePath(pid(i)))
 		writes = append(writes, api.SetState{ID: pid(i), State: stateOf(1, 0, 1, 2)})
 	}
 	return paths, writes
@@ -103,7 +104,7 @@ func TestConflictInTheMiddleIsTakenOut(t *testing.T) {
 		paths, writes := sets(30)
 		tr, st := newTree(t, Config{}, paths...)
 		for i := range conflicts {
-			tr.put(paths[2*i+1], string(encodeState(stateOf(2, 0, 2))))
+			tr.put(paths[2*i+1], string(znode.EncodeState(stateOf(2, 0, 2))))
 		}
 		got, err := commitAll(t, st, writes...)
 		if err != nil {
@@ -129,8 +130,8 @@ func TestUnknownOutcomes(t *testing.T) {
 		paths, writes := sets(3)
 		writes = append(writes, api.CreateState{ID: partition.ID{Topic: "new", Number: 0}, State: stateOf(1, 0, 1)},
 			api.CreateTopic{Name: "made", ID: cluster.TopicID{9}, Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}},
-			api.DeleteNotifications{Paths: []string{pathLogDirEvents + "/a"}})
-		tr, st := newTree(t, Config{InFlight: 1}, append(paths, topicPath("new"), pathTopicConfigs, pathLogDirEvents+"/a")...)
+			api.DeleteNotifications{Paths: []string{znode.PathLogDirEvents + "/a"}})
+		tr, st := newTree(t, Config{InFlight: 1}, append(paths, znode.TopicPath("new"), znode.PathTopicConfigs, znode.PathLogDirEvents+"/a")...)
 		lost := map[int]bool{}
 		tr.lose = func(n int) string {
 			if n%2 == 1 {
@@ -165,7 +166,7 @@ func TestUnknownOutcomeThenAnotherWriter(t *testing.T) {
 	tr.lose = func(n int) string {
 		if n == 1 {
 			n := tr.nodes[paths[0]]
-			n.data, n.stat.Version = encodeState(stateOf(2, 0, 2)), 1
+			n.data, n.stat.Version = znode.EncodeState(stateOf(2, 0, 2)), 1
 			return "before"
 		}
 		return ""
@@ -179,7 +180,7 @@ func TestUnknownOutcomeThenAnotherWriter(t *testing.T) {
 func TestFencedCommit(t *testing.T) {
 	paths, writes := sets(5)
 	tr, st := newTree(t, Config{}, paths...)
-	tr.put(pathControllerEpoch, "6")
+	tr.put(znode.PathControllerEpoch, "6")
 	got, err := commitAll(t, st, writes...)
 	if !errors.Is(err, epoch.ErrFenced) || len(got) != 0 {
 		t.Errorf("%v, %v", got, err)
@@ -211,8 +212,8 @@ func TestBrokenStateIsNotOverwritten(t *testing.T) {
 func TestCreateStates(t *testing.T) {
 	// t: nothing below the topic; u: one partition's parent and another's state; gone: no topic.
 	u := func(n int32) partition.ID { return partition.ID{Topic: "u", Number: n} }
-	tr, st := newTree(t, Config{}, topicPath("t"), partitionPath(u(1)), statePath(u(2)))
-	tr.put(statePath(u(2)), string(encodeState(partition.State{ControllerEpoch: 3, LeaderAndISR: stateOf(9, 0, 9).LeaderAndISR})))
+	tr, st := newTree(t, Config{}, znode.TopicPath("t"), znode.PartitionPath(u(1)), znode.StatePath(u(2)))
+	tr.put(znode.StatePath(u(2)), string(znode.EncodeState(partition.State{ControllerEpoch: 3, LeaderAndISR: stateOf(9, 0, 9).LeaderAndISR})))
 	var writes []api.WriteBody
 	for _, id := range []partition.ID{pid(0), pid(1), u(0), u(1), u(2), {Topic: "gone"}} {
 		writes = append(writes, api.CreateState{ID: id, State: stateOf(1, 0, 1, 2)})
@@ -236,7 +237,7 @@ func TestCreateStates(t *testing.T) {
 }
 
 func TestCreateManyStatesOfOneTopic(t *testing.T) {
-	tr, st := newTree(t, Config{MaxBatch: 100}, topicPath("t"))
+	tr, st := newTree(t, Config{MaxBatch: 100}, znode.TopicPath("t"))
 	var writes []api.WriteBody
 	for i := range 300 {
 		writes = append(writes, api.CreateState{ID: pid(i), State: stateOf(1, 0, 1)})
@@ -256,7 +257,8 @@ func TestCreateManyStatesOfOneTopic(t *testing.T) {
 }
 
 func TestTopicsAndProducerIDs(t *testing.T) {
-	tr, st := newTree(t, Config{InFlight: 1}, topicPath("old"), pathTopicConfigs+"/made", pathProducerIDs, pathLogDirEvents)
+	tr, st := newTree(t, Config{InFlight: 1}, znode.TopicPath("old"), znode.PathTopicConfigs+"/made", znode.PathProducerIDs,
+		znode.PathLogDirEvents)
 	parts := []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2}, Adding: []int32{2}}}}
 	got, err := commitAll(t, st,
 		api.CreateTopic{Name: "made", ID: cluster.TopicID{1}, Partitions: parts},
@@ -265,7 +267,7 @@ func TestTopicsAndProducerIDs(t *testing.T) {
 		api.SetTopic{Name: "absent", Version: 0, Partitions: parts},
 		api.NextProducerIDs{Broker: 4},
 		api.NextProducerIDs{Broker: 4},
-		api.DeleteNotifications{Paths: []string{pathLogDirEvents + "/no"}})
+		api.DeleteNotifications{Paths: []string{znode.PathLogDirEvents + "/no"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -278,21 +280,21 @@ func TestTopicsAndProducerIDs(t *testing.T) {
 	if got[4].Start+got[5].Start != 1000 || got[4].Length != 1000 {
 		t.Errorf("producer ids %+v, %+v", got[4], got[5])
 	}
-	id, back, err := decodeTopic(tr.nodes[topicPath("old")].data)
+	id, back, err := znode.DecodeTopic(tr.nodes[znode.TopicPath("old")].data)
 	if err != nil || id != (cluster.TopicID{3}) || len(back) != 1 || !back[0].Assignment.Reassigning() {
 		t.Errorf("%v %v %v", id, back, err)
 	}
-	tr.put(pathProducerIDs, "{}")
+	tr.put(znode.PathProducerIDs, "{}")
 	got, err = commitAll(t, st, api.NextProducerIDs{Broker: 4})
-	if err != nil || got[0].Outcome != api.Failed || string(tr.nodes[pathProducerIDs].data) != "{}" {
+	if err != nil || got[0].Outcome != api.Failed || string(tr.nodes[znode.PathProducerIDs].data) != "{}" {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
 
 // A state has its age, both when it is read and when a conflict returns it.
 func TestStatesHaveAnAge(t *testing.T) {
-	tr, st := newTree(t, Config{}, statePath(pid(0)), statePath(pid(1)))
-	for _, path := range []string{statePath(pid(0)), statePath(pid(1))} {
+	tr, st := newTree(t, Config{}, znode.StatePath(pid(0)), znode.StatePath(pid(1)))
+	for _, path := range []string{znode.StatePath(pid(0)), znode.StatePath(pid(1))} {
 		tr.nodes[path].stat.Mtime = time.Now().Add(-time.Minute).UnixMilli()
 	}
 	read, err := st.ReadStates(t.Context(), []partition.ID{pid(0), pid(2)})

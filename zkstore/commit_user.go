@@ -4,16 +4,15 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
-	"net/url"
-	"strings"
 
 	"baton/controller/api"
+	"baton/zkstore/znode"
 )
 
 // alterUser changes keys of a user's configuration. It deletes an empty configuration, as Kafka does.
 func (c *commit) alterUser(ctx context.Context, w api.AlterUser) (api.Result, error) {
-	return c.changeConfig(ctx, configChange{entity: "users/" + sanitized(w.User), deleteEmpty: true,
-		edit: func(config object, lost bool) (object, error) {
+	return c.changeConfig(ctx, configChange{entity: "users/" + znode.Sanitized(w.User), deleteEmpty: true,
+		edit: func(config znode.Object, lost bool) (znode.Object, error) {
 			if lost && isAltered(config, w) {
 				return nil, nil
 			}
@@ -26,8 +25,8 @@ func (c *commit) alterUser(ctx context.Context, w api.AlterUser) (api.Result, er
 }
 
 // altered returns the changed configuration, or a key that it should have and does not.
-func altered(config object, w api.AlterUser) (next object, missing string) {
-	next = object{}
+func altered(config znode.Object, w api.AlterUser) (next znode.Object, missing string) {
+	next = znode.Object{}
 	maps.Copy(next, config)
 	for _, k := range w.Remove {
 		if _, ok := next[k]; !ok {
@@ -36,13 +35,13 @@ func altered(config object, w api.AlterUser) (next object, missing string) {
 		delete(next, k)
 	}
 	for k, v := range w.Set {
-		next[k] = mustJSON(v)
+		next[k] = znode.MustJSON(v)
 	}
 	return next, ""
 }
 
 // isAltered reports whether a configuration has the changes already.
-func isAltered(config object, w api.AlterUser) bool {
+func isAltered(config znode.Object, w api.AlterUser) bool {
 	for _, k := range w.Remove {
 		if _, ok := config[k]; ok {
 			return false
@@ -55,10 +54,4 @@ func isAltered(config object, w api.AlterUser) bool {
 		}
 	}
 	return true
-}
-
-// sanitized returns the name of a user's znode (Kafka's Sanitizer): URL-encoded as Java does, which
-// encodes the tilde, but with %20 for a space.
-func sanitized(user string) string {
-	return strings.NewReplacer("+", "%20", "~", "%7E").Replace(url.QueryEscape(user))
 }

@@ -5,14 +5,15 @@ import (
 	"testing"
 
 	"baton/controller/api"
+	"baton/zkstore/znode"
 )
 
-const alicePath = pathConfig + "/users/alice"
+const alicePath = znode.PathConfig + "/users/alice"
 
 // notified lists the notifications for brokers, unordered.
 func (t *tree) notified() (out []string) {
 	for path, n := range t.nodes {
-		if strings.HasPrefix(path, pathConfigChanges+"/") {
+		if strings.HasPrefix(path, znode.PathConfigChanges+"/") {
 			out = append(out, string(n.data))
 		}
 	}
@@ -40,10 +41,11 @@ func TestUsersConfigurationIsChangedAndTold(t *testing.T) {
 		"no such credential":     {`{"version":1,"config":{"x":"1"}}`, "", alterAlice(sha256, sha512), api.Conflict, `{"version":1,"config":{"x":"1"}}`},
 		"no such user":           {"", "", alterAlice(sha256, nil), api.Conflict, ""},
 		"garbage is not touched": {`{"version":1,"config":7}`, "", alterAlice(nil, sha512), api.Failed, `{"version":1,"config":7}`},
-		"too large":              {"", "", alterAlice(nil, map[string]string{"SCRAM-SHA-512": strings.Repeat("x", maxZnode)}), api.Failed, ""},
+		"too large": {"", "", alterAlice(nil, map[string]string{"SCRAM-SHA-512": strings.Repeat("x", znode.MaxSize)}), api.Failed,
+			""},
 	} {
 		for _, fate := range []string{"", "before", "after"} {
-			tr, st := newTree(t, Config{}, pathConfigChanges, pathConfig+"/users")
+			tr, st := newTree(t, Config{}, znode.PathConfigChanges, znode.PathConfig+"/users")
 			if tt.before != "" {
 				tr.put(alicePath, tt.before)
 			}
@@ -70,15 +72,6 @@ func TestUsersConfigurationIsChangedAndTold(t *testing.T) {
 			if n := tr.notified(); (tt.outcome == api.Applied) != (len(n) == 1 && n[0] == notification) || len(n) > 1 {
 				t.Errorf("%s, reply lost %q: notification %q", name, fate, n)
 			}
-		}
-	}
-}
-
-func TestUsersNameIsSanitizedAsKafkaDoes(t *testing.T) {
-	for in, want := range map[string]string{"alice": "alice", "a b+c*d~e": "a%20b%2Bc%2Ad%7Ee", "CN=x,O=y": "CN%3Dx%2CO%3Dy", "<default>": "%3Cdefault%3E",
-		"a-b_c.d": "a-b_c.d", "ü/": "%C3%BC%2F"} {
-		if got := sanitized(in); got != want {
-			t.Errorf("%q: %s, want %s", in, got, want)
 		}
 	}
 }

@@ -9,19 +9,20 @@ import (
 	"baton/controller/api"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 func markAll(topics int) (paths []string, writes []api.Write) {
 	for n := range topics {
 		name := fmt.Sprint("t", n)
-		paths = append(paths, topicPath(name))
+		paths = append(paths, znode.TopicPath(name))
 		writes = append(writes, api.Write{Seq: uint64(n), Class: api.Topics, Body: api.MarkTopic{Topic: name}})
 	}
-	return append(paths, pathDeleteTopics), writes
+	return append(paths, znode.PathDeleteTopics), writes
 }
 
 func TestManyTopicsYieldToElections(t *testing.T) {
-	lost := func(st *Store) { st.event(client.Event{Type: jute.EventChildrenChanged, Path: pathBrokerIDs}) }
+	lost := func(st *Store) { st.event(client.Event{Type: jute.EventChildrenChanged, Path: znode.PathBrokerIDs}) }
 	for name, c := range map[string]struct {
 		topics int
 		before func(*Store)

@@ -10,6 +10,7 @@ import (
 	"baton/partition"
 	"baton/partition/election"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/standby"
 
 	"go.uber.org/zap"
 )
@@ -26,10 +27,8 @@ type Metrics interface {
 	SyncConnected()
 	AuthFailed()
 	SaslAuthenticated()
-	// For the standby cache: a request for a number of znodes, a received frame, a discarded cache, and whether a claim used it.
-	ImageRequest(znodes int)
-	ImageReceived(bytes int, event bool)
-	ImageLost()
+	standby.Metrics
+	// Loaded says whether a claim has used the standby cache.
 	Loaded(warm bool)
 }
 
@@ -71,20 +70,12 @@ type Config struct {
 	// LastCommitted returns the last sample of a partition's high watermark, nil if there is none. It is optional, and must not block.
 	LastCommitted func(partition.ID) *election.HighWatermark
 
-	// Observe: the standby cache reports what it sees while a broker is the controller, see Session.TakeChanges.
+	// Observe: the standby cache reports what it sees while a broker is the controller, see standby.Keeper.TakeChanges.
 	Observe bool
 
 	// LeaderEpoch is called with the epoch of the ensemble's leader when this session first sees it. It must not block.
 	LeaderEpoch func(epoch int64)
 }
-
-const (
-	// maxRequest limits a multi in bytes. A server drops the connection of a client that sends more than jute.maxbuffer (0xfffff), which
-	// looks like a lost answer. Half of that is enough: only states of hundreds of replicas make batches that large.
-	maxRequest = 512 << 10
-	// maxZnode is the largest content that Baton writes.
-	maxZnode = 1_000_000
-)
 
 // withDefaults checks the settings and fills in those that are not set.
 func (c Config) withDefaults() (Config, error) {
@@ -133,12 +124,21 @@ func (c Config) reads() int { return 16 * c.InFlight }
 type noMetrics struct{}
 
 func (noMetrics) RequestLatency(time.Duration) {}
-func (noMetrics) Disconnected()                {}
-func (noMetrics) Expired()                     {}
-func (noMetrics) SyncConnected()               {}
-func (noMetrics) AuthFailed()                  {}
-func (noMetrics) SaslAuthenticated()           {}
-func (noMetrics) ImageRequest(int)             {}
-func (noMetrics) ImageReceived(int, bool)      {}
-func (noMetrics) ImageLost()                   {}
-func (noMetrics) Loaded(bool)                  {}
+
+func (noMetrics) Disconnected() {}
+
+func (noMetrics) Expired() {}
+
+func (noMetrics) SyncConnected() {}
+
+func (noMetrics) AuthFailed() {}
+
+func (noMetrics) SaslAuthenticated() {}
+
+func (noMetrics) ImageRequest(int) {}
+
+func (noMetrics) ImageReceived(int, bool) {}
+
+func (noMetrics) ImageLost() {}
+
+func (noMetrics) Loaded(bool) {}

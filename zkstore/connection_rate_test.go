@@ -14,12 +14,12 @@ func TestConnectionRateOfAnAddressTakesPrecedence(t *testing.T) {
 		want       ConnectionRate
 	}{{"/config/ips/10.0.0.6", "1", ConnectionRate{}}, {anyone, "2", ConnectionRate{anyone, 2}}, {own, "3", ConnectionRate{own, 3}}} {
 		write(t, b, x.path, `{"version":1,"config":{"connection_creation_rate":"`+x.rate+`"}}`)
-		if got, err := a.ReadConnectionRate(t.Context(), addr); err != nil || got != x.want {
+		if got, err := a.Configs.ReadConnectionRate(t.Context(), addr); err != nil || got != x.want {
 			t.Errorf("%+v %v, want %+v", got, err, x.want)
 		}
 	}
 	write(t, b, own, `{"version":1,"config":{"connection_creation_rate":"many"}}`)
-	if _, err := a.ReadConnectionRate(t.Context(), addr); err == nil || !strings.Contains(err.Error(), own) {
+	if _, err := a.Configs.ReadConnectionRate(t.Context(), addr); err == nil || !strings.Contains(err.Error(), own) {
 		t.Error(err)
 	}
 }

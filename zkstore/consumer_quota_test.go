@@ -20,7 +20,7 @@ func TestConsumerQuotaFollowsKafkasPrecedence(t *testing.T) {
 		if want.BytesPerSecond = float64(n); n > 0 {
 			write(t, b, want.Path, fmt.Sprintf(`{"version":1,"config":{"consumer_byte_rate":"%d"}}`, n))
 		}
-		if got, err := a.ReadConsumerQuota(t.Context(), "CN=kafka", "baton"); err != nil || got != want {
+		if got, err := a.Configs.ReadConsumerQuota(t.Context(), "CN=kafka", "baton"); err != nil || got != want {
 			t.Errorf("%+v %v, want %+v", got, err, want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"baton/controller/api"
 	"baton/partition"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/znode"
 )
 
 // A topic that Commit has created is removed by hand before Run has read it. Run reports its end, always after the result of the
@@ -27,7 +28,7 @@ func TestCreatedTopicIsRemovedByHand(t *testing.T) {
 		{"no event about the list", false, false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			tr, st := newTree(t, Config{}, pathTopicConfigs, pathTopics)
+			tr, st := newTree(t, Config{}, znode.PathTopicConfigs, znode.PathTopics)
 			var order []string
 			r := newRunner(st, func(ev api.Event) {
 				e := ev.(api.TopicsChanged)
@@ -35,7 +36,7 @@ func TestCreatedTopicIsRemovedByHand(t *testing.T) {
 			})
 			step := func(list bool) {
 				if list {
-					st.markLists(pathTopics)
+					st.markLists(znode.PathTopics)
 				}
 				if err := r.step(t.Context(), st.takePending()); err != nil {
 					t.Fatal(err)
@@ -46,7 +47,7 @@ func TestCreatedTopicIsRemovedByHand(t *testing.T) {
 				if c.listed {
 					r.queueTopic("t", false)
 				}
-				delete(tr.nodes, topicPath("t"))
+				delete(tr.nodes, znode.TopicPath("t"))
 				if c.readBefore {
 					step(!c.listed)
 				}
@@ -66,7 +67,7 @@ func TestCreatedTopicIsRemovedByHand(t *testing.T) {
 
 // Many topics that Commit has created are read like other new topics: by multiRead, and each once.
 func TestCreatedTopicsAreReadOnce(t *testing.T) {
-	tr, st := newTree(t, Config{}, pathTopicConfigs, pathTopics)
+	tr, st := newTree(t, Config{}, znode.PathTopicConfigs, znode.PathTopics)
 	var writes []api.WriteBody
 	for i := range 2 * client.ManyReads {
 		writes = append(writes, api.CreateTopic{Name: fmt.Sprint("t", i), ID: cluster.TopicID{byte(i)}, Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}})
@@ -84,7 +85,7 @@ func TestCreatedTopicsAreReadOnce(t *testing.T) {
 		}
 		d := st.takePending()
 		unwatched := len(r.unwatched)
-		d.lists[slices.IndexFunc(st.lists, func(l watchedList) bool { return l.has(pathTopics) })] = true
+		d.lists[slices.IndexFunc(st.lists, func(l watchedList) bool { return l.has(znode.PathTopics) })] = true
 		if err := r.step(t.Context(), d); err != nil {
 			t.Fatal(err)
 		}

@@ -4,11 +4,12 @@ import (
 	"context"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/controller/api"
 	"baton/partition"
 	"baton/partition/loss"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // An election that loses records, or may, is recorded in /baton/losses before its state is written. Otherwise a Baton that ends between
@@ -36,15 +37,15 @@ func (st *Store) recordLosses(ctx context.Context, writes []api.Write) {
 	}
 	limited, cancel := context.WithTimeout(ctx, recordWait)
 	defer cancel()
-	if err := st.s.ChangeLosses(limited, func(l *loss.Record) { *l = l.With(elections...) }); err != nil && ctx.Err() == nil {
+	if err := st.s.Records.ChangeLosses(limited, func(l *loss.Record) { *l = l.With(elections...) }); err != nil && ctx.Err() == nil {
 		st.s.log.Warn("cannot record the possible losses of elections before their states are written", zap.Error(err))
 	}
 }
 
 // loadLosses adds what earlier elections have left open or given up. An unreadable record is reported with Baton's other znodes.
 func (st *Store) loadLosses(ctx context.Context, c *api.Claimed) error {
-	stored, err := st.s.ReadLosses(ctx)
-	if _, unreadable := BadZnode(err); unreadable || err == nil && len(stored.List)+len(stored.Unlisted) == 0 {
+	stored, err := st.s.Records.ReadLosses(ctx)
+	if _, unreadable := znode.BadZnode(err); unreadable || err == nil && len(stored.List)+len(stored.Unlisted) == 0 {
 		return nil
 	}
 	if err != nil {
@@ -53,7 +54,7 @@ func (st *Store) loadLosses(ctx context.Context, c *api.Claimed) error {
 	isCurrent := currentStates(c, stored)
 	made := stored.WithoutUnmade(isCurrent)
 	if len(made.List) < len(stored.List) {
-		if err := st.s.ChangeLosses(ctx, func(l *loss.Record) { *l = l.WithoutUnmade(isCurrent) }); err != nil {
+		if err := st.s.Records.ChangeLosses(ctx, func(l *loss.Record) { *l = l.WithoutUnmade(isCurrent) }); err != nil {
 			st.s.log.Warn("cannot remove the possible losses of elections that were not written", zap.Error(err))
 		}
 	}

@@ -10,20 +10,22 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/zkstore/internal/servertest"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 )
 
-func member(name string) Member {
-	return Member{ID: 2000001, BatonInfo: BatonInfo{Name: name, Version: "1"}, Mode: "active", Host: "h1", PID: 11}
+func member(name string) znode.Member {
+	return znode.Member{ID: 2000001, BatonInfo: znode.BatonInfo{Name: name, Version: "1"}, Mode: "active", Host: "h1", PID: 11}
 }
 
-func enroll(t *testing.T, s *Session, m Member) error {
+func enroll(t *testing.T, s *Session, m znode.Member) error {
 	t.Helper()
-	_, err := s.Enroll(t.Context(), Enrollment{Member: m})
+	_, err := s.Batons.Enroll(t.Context(), Enrollment{Member: m})
 	return err
 }
 
@@ -42,18 +44,18 @@ func TestEnrollWhileTheOwnerLives(t *testing.T) {
 			t.Errorf("as %s: %v", name, err)
 		}
 	}
-	if left, err := a.children(t.Context(), pathQuestions); err != nil || len(left) != 0 {
+	if left, err := a.tree.Children(t.Context(), znode.PathQuestions); err != nil || len(left) != 0 {
 		t.Errorf("questions are left: %v, %v", left, err)
 	}
 	by := member("by hand")
 	by.ID = 2000002
-	write(t, a, pathBatonMembers+"/2000002", `{"name":"by hand"}`) // persistent: it would never go away
+	write(t, a, znode.PathBatonMembers+"/2000002", `{"name":"by hand"}`) // persistent: it would never go away
 	if err := enroll(t, b, by); err != nil {
 		t.Errorf("in place of a znode that was made by hand: %v", err)
 	}
 	a.Close()
 	for { // a remembered answer is good for the same owner only
-		n, err := b.get(t.Context(), pathBatonMembers+"/2000001")
+		n, err := b.get(t.Context(), znode.PathBatonMembers+"/2000001")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -81,16 +83,16 @@ func TestEnrollInPlaceOfAnother(t *testing.T) {
 		"garbage":                       {znode: "{", probe: Ended, why: "/baton/members/2000001: expected a JSON object"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFakeTimeIfShort(t, func(t *testing.T) {
+			servertest.InFakeTimeIfShort(t, func(t *testing.T) {
 				a, b := pair(t)
-				path := pathBatonMembers + "/2000001"
+				path := znode.PathBatonMembers + "/2000001"
 				if _, err := a.conn.Transact(t.Context(), "a process that does not answer",
-					[]jute.MultiOp{a.opCreate(path, []byte(c.znode), 1)}); err != nil {
+					[]jute.MultiOp{a.tree.OpCreate(path, []byte(c.znode), 1)}); err != nil {
 					t.Fatal(err)
 				}
-				replaced, err := b.Enroll(t.Context(), Enrollment{Member: member("one"),
+				replaced, err := b.Batons.Enroll(t.Context(), Enrollment{Member: member("one"),
 					Former: func(s int64) bool { return c.former && s == a.ID() },
-					Probe:  func(context.Context, Member) Liveness { return c.probe }})
+					Probe:  func(context.Context, znode.Member) Liveness { return c.probe }})
 				n, _ := b.get(t.Context(), path)
 				if c.why == "" && (err != nil || replaced != a.ID() || n.stat.EphemeralOwner != b.ID()) {
 					t.Errorf("%v, replaced 0x%x", err, replaced)
@@ -98,7 +100,7 @@ func TestEnrollInPlaceOfAnother(t *testing.T) {
 				if c.why != "" && (err == nil || !strings.Contains(err.Error(), c.why) || n.stat.EphemeralOwner != a.ID()) {
 					t.Errorf("%v", err)
 				}
-				if left, err := b.children(t.Context(), pathQuestions); err != nil || len(left) != 0 {
+				if left, err := b.tree.Children(t.Context(), znode.PathQuestions); err != nil || len(left) != 0 {
 					t.Errorf("questions are left: %v, %v", left, err)
 				}
 			})
@@ -115,9 +117,9 @@ func TestTheIDOfABroker(t *testing.T) {
 	const (
 		registered = `{"version":5,"host":"h","port":1,"endpoints":["PLAINTEXT://h:1"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}`
 		old        = `{"name":"one","version":"65c4023"}`
-		topic      = pathTopics + "/t"
+		topic      = znode.PathTopics + "/t"
 		state      = topic + "/partitions/0/state"
-		id         = pathBatonIDs + "/2000001"
+		id         = znode.PathBatonIDs + "/2000001"
 	)
 	for name, c := range map[string]struct {
 		znodes [][2]string // in the order in which they are created
@@ -125,10 +127,10 @@ func TestTheIDOfABroker(t *testing.T) {
 	}{
 		"the first start":                      {nil, ""},
 		"another start":                        {[][2]string{{id, old}}, ""},
-		"a live broker":                        {[][2]string{{pathBrokerIDs + "/2000001", registered}}, "registered"},
-		"a live broker, after an earlier run":  {[][2]string{{id, old}, {pathBrokerIDs + "/2000001", registered}}, "registered"},
-		"a registration that cannot be read":   {[][2]string{{pathBrokerIDs + "/2000001", "{"}}, "registered"},
-		"a Baton registered for old brokers":   {[][2]string{{id, old}, {pathBrokerIDs + "/2000001", `{"baton":{"name":"one"}}`}}, ""},
+		"a live broker":                        {[][2]string{{znode.PathBrokerIDs + "/2000001", registered}}, "registered"},
+		"a live broker, after an earlier run":  {[][2]string{{id, old}, {znode.PathBrokerIDs + "/2000001", registered}}, "registered"},
+		"a registration that cannot be read":   {[][2]string{{znode.PathBrokerIDs + "/2000001", "{"}}, "registered"},
+		"a Baton registered for old brokers":   {[][2]string{{id, old}, {znode.PathBrokerIDs + "/2000001", `{"baton":{"name":"one"}}`}}, ""},
 		"a stopped broker":                     {[][2]string{{topic, topicZnode("[1,2000001]")}}, "topic t got replicas"},
 		"a stopped broker, after earlier runs": {[][2]string{{topic, topicZnode("[1,2000001]")}, {id, old}}, "topic t got replicas"},
 		"a stopped broker that was in sync": {[][2]string{{id, old}, {topic, topicZnode("[1,2000001]")},
@@ -149,7 +151,7 @@ func TestTheIDOfABroker(t *testing.T) {
 				t.Fatalf("%v, want %q", err, c.why)
 			}
 			n, _ := b.get(t.Context(), id)
-			if n.exists != (c.why == "") || n.exists && !isProven(n.data) {
+			if n.exists != (c.why == "") || n.exists && !znode.IsProven(n.data) {
 				t.Errorf("%s exists: %v, %s", id, n.exists, n.data)
 			}
 			if err := enroll(t, b, member("one")); (err != nil) != (c.why != "") {
@@ -162,16 +164,16 @@ func TestTheIDOfABroker(t *testing.T) {
 // Every other Baton removes the id of a misconfigured Baton. Otherwise it would move the broker's replicas to other brokers.
 func TestBrokersAmongTheIDsOfBatons(t *testing.T) {
 	a, b := pair(t)
-	write(t, a, pathTopics+"/t", topicZnode("[1,2]"))
-	write(t, a, pathBatonIDs+"/1", `{"name":"one","version":"65c4023"}`)
-	write(t, a, pathBatonIDs+"/2000002", `{"name":"two","version":"65c4023"}`)
+	write(t, a, znode.PathTopics+"/t", topicZnode("[1,2]"))
+	write(t, a, znode.PathBatonIDs+"/1", `{"name":"one","version":"65c4023"}`)
+	write(t, a, znode.PathBatonIDs+"/2000002", `{"name":"two","version":"65c4023"}`)
 	if err := enroll(t, b, member("one")); err != nil {
 		t.Fatal(err)
 	}
-	if ids, err := a.ReadBatons(t.Context()); err != nil || len(ids) != 2 || ids[0] != 2000001 || ids[1] != 2000002 {
+	if ids, err := a.Reader.ReadBatons(t.Context()); err != nil || len(ids) != 2 || ids[0] != 2000001 || ids[1] != 2000002 {
 		t.Errorf("%v, %v", ids, err)
 	}
-	write(t, a, pathBatonIDs+"/1", `{"name":"one","version":"65c4023"}`) // while b runs
+	write(t, a, znode.PathBatonIDs+"/1", `{"name":"one","version":"65c4023"}`) // while b runs
 	c, err := b.Store(claim(t, b, 2000001)).Load(t.Context())
 	if err != nil || len(c.Batons) != 2 {
 		t.Errorf("%+v, %v", c, err)
@@ -198,32 +200,8 @@ func TestRaise(t *testing.T) {
 	}
 	c := claimFrom(t, a, 1)
 	c.Above = 1000
-	if f, err := a.Claim(t.Context(), c); err != nil || f.Epoch != 1001 {
+	if f, err := a.Role.Claim(t.Context(), c); err != nil || f.Epoch != 1001 {
 		t.Errorf("a claim above 1000: %v, %v", f, err)
-	}
-}
-
-func TestPhase(t *testing.T) {
-	for data, want := range map[string]Phase{
-		"":   EmptyZnode,
-		"\n": EmptyZnode,
-		`{"version":0,"kraft_metadata_offset":-1,"kraft_controller_id":-1,"kraft_metadata_epoch":-1,"kraft_controller_epoch":-1}`:  Provisioned,
-		`{"version":0,"kraft_metadata_offset":-1,"kraft_controller_id":3000,"kraft_metadata_epoch":-1,"kraft_controller_epoch":5}`: Loading,
-		`{"version":0,"kraft_metadata_offset":334,"kraft_controller_id":3000,"kraft_metadata_epoch":5,"kraft_controller_epoch":5}`: RolledBack,
-	} {
-		m, err := decodeMigration([]byte(data))
-		v := RoleView{KRaft: m}
-		left, _ := v.Leftover()
-		if err != nil || v.Phase() != want || (v.ActiveMigration() != "") != (want == Loading) || (left != "") != (want == RolledBack || want == EmptyZnode) {
-			t.Errorf("%q: phase %d, %v", data, v.Phase(), err)
-		}
-		v.Controller = &Registration{BrokerID: 3000, KRaftEpoch: 5}
-		if want == RolledBack && (v.Phase() != Migrated || v.ActiveMigration() == "") {
-			t.Errorf("%q, with a KRaft controller: phase %d", data, v.Phase())
-		}
-	}
-	if _, err := decodeMigration([]byte("{")); err == nil {
-		t.Error("garbage is taken for a migration")
 	}
 }
 
@@ -239,9 +217,10 @@ func TestWatchBrokers(t *testing.T) {
 		}
 		switch want {
 		case 0:
-			write(t, b, pathBrokerIDs+"/1", `{"version":5,"host":"h","port":1,"endpoints":["PLAINTEXT://h:1"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}`)
+			write(t, b, znode.PathBrokerIDs+"/1",
+				`{"version":5,"host":"h","port":1,"endpoints":["PLAINTEXT://h:1"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}`)
 		case 1:
-			erase(t, b, pathBrokerIDs+"/1")
+			erase(t, b, znode.PathBrokerIDs+"/1")
 		}
 	}
 }
@@ -250,11 +229,11 @@ func TestWatchBrokers(t *testing.T) {
 func TestOwnerAnswersLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tr, st := smallCluster(t)
-		const path = pathBatonMembers + "/2000001"
+		const path = znode.PathBatonMembers + "/2000001"
 		tr.nodes[path].stat.EphemeralOwner = 9
 		tr.lose = func(n int) string {
 			if n == 2 {
-				delete(tr.nodes, st.s.questionPath(2000001))
+				delete(tr.nodes, st.s.Batons.questionPath(2000001))
 			}
 			return ""
 		}
@@ -271,7 +250,7 @@ func TestOwnerAnswersLate(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		if n := tr.nodes[path]; n.stat.EphemeralOwner != treeSession || !bytes.Equal(n.data, encodeMember(member("three"))) {
+		if n := tr.nodes[path]; n.stat.EphemeralOwner != treeSession || !bytes.Equal(n.data, znode.EncodeMember(member("three"))) {
 			t.Errorf("session %d has %s", n.stat.EphemeralOwner, n.data)
 		}
 	})
@@ -283,12 +262,12 @@ func TestWhichQuestionsAreAnswered(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			tr, st := smallCluster(t)
 			logged, logs := observer.New(zap.WarnLevel)
-			st.s.log, tr.nodes[pathBatonMembers+"/2000001"].stat.EphemeralOwner = zap.New(logged), owner
-			tr.put(pathQuestions+"/2000001-9", "")
-			tr.put(pathQuestions+"/20000012-9", "")
-			go st.s.answer(2000001)
+			st.s.tree.Log, tr.nodes[znode.PathBatonMembers+"/2000001"].stat.EphemeralOwner = zap.New(logged), owner
+			tr.put(znode.PathQuestions+"/2000001-9", "")
+			tr.put(znode.PathQuestions+"/20000012-9", "")
+			go st.s.Batons.answer(2000001)
 			synctest.Wait()
-			if left, err := st.s.children(t.Context(), pathQuestions); err != nil || text(left, logs.Len()) != want {
+			if left, err := st.s.tree.Children(t.Context(), znode.PathQuestions); err != nil || text(left, logs.Len()) != want {
 				t.Errorf("owner %d: the questions %v are left, and the log has %v", owner, left, logs.All())
 			}
 		})
@@ -297,8 +276,8 @@ func TestWhichQuestionsAreAnswered(t *testing.T) {
 
 func TestEnrollWithoutPermission(t *testing.T) {
 	tr, st := smallCluster(t)
-	tr.unwritable = map[string]error{pathBatonMembers + "/5": zk.ErrNoAuth}
-	checkBad(t, "enrolling", enroll(t, st.s, Member{ID: 5}), "/baton/members/5: zk: not authenticated")
+	tr.unwritable = map[string]error{znode.PathBatonMembers + "/5": zk.ErrNoAuth}
+	checkBad(t, "enrolling", enroll(t, st.s, znode.Member{ID: 5}), "/baton/members/5: zk: not authenticated")
 }
 
 func TestDescribeTopics(t *testing.T) {

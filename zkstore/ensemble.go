@@ -10,8 +10,8 @@ import (
 const pathEnsemble = "/zookeeper/config"
 
 // ReadEnsemble returns the client addresses of the ensemble's members, as far as /zookeeper/config has them. members is their number.
-func (s *Session) ReadEnsemble(ctx context.Context) (addrs []string, members int, err error) {
-	n, err := s.conn.ReadAbs(ctx, pathEnsemble)
+func (rd *Reader) ReadEnsemble(ctx context.Context) (addrs []string, members int, err error) {
+	n, err := rd.tree.Conn.ReadAbs(ctx, pathEnsemble)
 	addrs, members = parseEnsemble(string(n.Data))
 	return addrs, members, err
 }

@@ -20,12 +20,13 @@ func TestParseEnsemble(t *testing.T) {
 func TestReadEnsemble(t *testing.T) {
 	tr, st := newTree(t, Config{Chroot: "/kafka"})
 	tr.put(pathEnsemble, "server.\nserver.1=zk1:2888:3888;2181")
-	if addrs, members, err := st.s.ReadEnsemble(t.Context()); err != nil || text(addrs, members) != "[zk1:2181] 1" {
+	if addrs, members, err := st.s.Reader.ReadEnsemble(t.Context()); err != nil || text(addrs, members) != "[zk1:2181] 1" {
 		t.Errorf("%v, %d, %v", addrs, members, err)
 	}
 	_, cfg := ownServer(t, nil)
 	s := open(t, cfg)
-	if addrs, members, err := s.ReadEnsemble(t.Context()); err != nil || members != 0 || len(addrs) != 0 { // the server for tests is alone
+	// the server for tests is alone
+	if addrs, members, err := s.Reader.ReadEnsemble(t.Context()); err != nil || members != 0 || len(addrs) != 0 {
 		t.Errorf("%v, %d, %v", addrs, members, err)
 	}
 }

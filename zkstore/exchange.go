@@ -9,10 +9,12 @@ import (
 	"strings"
 	"sync"
 
-	"go.uber.org/zap"
-
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // An exchange is a conversation of two sessions in one ephemeral znode, /baton/requests/SESSION-RANDOM. The name has the session that
@@ -32,7 +34,7 @@ var ErrExchangeClosed = errors.New("the request was withdrawn")
 
 // Exchange is one side of an exchange. Send and Receive have to alternate.
 type Exchange struct {
-	s       *Session
+	tree    *access.Tree
 	path    string
 	version int32 // of the last message
 	// Asker is the id of the session that has opened the exchange.
@@ -42,14 +44,14 @@ type Exchange struct {
 func exchangePrefix(session int64) string { return fmt.Sprintf("%x-", uint64(session)) }
 
 // OpenExchange sends a first message to another session. The exchange lasts until ctx ends, so the caller must cancel it.
-func (s *Session) OpenExchange(ctx context.Context, to int64, first []byte) (*Exchange, error) {
-	x := &Exchange{s: s, path: childPath(pathRequests, exchangePrefix(to)+rand.Text()), Asker: s.ID()}
-	life, created := s.conn.Life(), make(chan error, 1)
+func (ps *Peers) OpenExchange(ctx context.Context, to int64, first []byte) (*Exchange, error) {
+	x := &Exchange{tree: ps.tree, path: znode.ChildPath(znode.PathRequests, exchangePrefix(to)+rand.Text()), Asker: ps.tree.Conn.ID()}
+	life, created := ps.tree.Conn.Life(), make(chan error, 1)
 	go func() { // one goroutine does both, so that the deletion cannot overtake the creation
-		created <- s.createEphemeral(life, x.path, first)
+		created <- ps.tree.CreateEphemeral(life, x.path, first)
 		select {
 		case <-ctx.Done():
-			_ = s.remove(life, x.path) // it ends with the session otherwise
+			_ = ps.tree.Remove(life, x.path) // it ends with the session otherwise
 		case <-life.Done():
 		}
 	}()
@@ -63,7 +65,7 @@ func (s *Session) OpenExchange(ctx context.Context, to int64, first []byte) (*Ex
 
 // Send writes the next message. After an error, the other side may have received it.
 func (x *Exchange) Send(ctx context.Context, message []byte) error {
-	err := x.s.conn.Write(ctx, "set", x.path, x.s.opSet(x.path, message, x.version))
+	err := x.tree.Conn.Write(ctx, "set", x.path, x.tree.OpSet(x.path, message, x.version))
 	x.version++
 	if client.Classify(err) == client.NoNode {
 		return ErrExchangeClosed
@@ -74,7 +76,7 @@ func (x *Exchange) Send(ctx context.Context, message []byte) error {
 
 // Receive waits for the next message of the other side.
 func (x *Exchange) Receive(ctx context.Context) ([]byte, error) {
-	n, err := x.await(ctx, func(n znode) bool { return n.Stat.Version > x.version })
+	n, err := x.await(ctx, func(n jute.Znode) bool { return n.Stat.Version > x.version })
 	if err != nil {
 		return nil, err
 	}
@@ -86,16 +88,16 @@ func (x *Exchange) Receive(ctx context.Context) ([]byte, error) {
 
 // AwaitClosed returns when the exchange is closed or cannot be watched, or ctx ends. It may run beside Send and Receive.
 func (x *Exchange) AwaitClosed(ctx context.Context) {
-	_, _ = x.await(ctx, func(znode) bool { return false })
+	_, _ = x.await(ctx, func(jute.Znode) bool { return false })
 }
 
 // await watches the znode until ok returns true for it.
-func (x *Exchange) await(ctx context.Context, ok func(znode) bool) (n znode, _ error) {
-	wake, cancel := x.s.conn.WakeOn(x.path, false)
+func (x *Exchange) await(ctx context.Context, ok func(jute.Znode) bool) (n jute.Znode, _ error) {
+	wake, cancel := x.tree.Conn.WakeOn(x.path, false)
 	defer cancel()
 	found := errors.New("found")
-	err := x.s.conn.WatchLoop(ctx, wake, 0, func(bool) (err error) {
-		switch n, err = x.s.conn.WatchExisting(ctx, x.path); {
+	err := x.tree.Conn.WatchLoop(ctx, wake, 0, func(bool) (err error) {
+		switch n, err = x.tree.Conn.WatchExisting(ctx, x.path); {
 		case err != nil:
 			return err
 		case !n.Exists:
@@ -113,23 +115,23 @@ func (x *Exchange) await(ctx context.Context, ok func(znode) bool) (n znode, _ e
 
 // AnswerExchanges calls answer once for each exchange that is opened with this session, on a goroutine of its own. It returns when ctx or
 // the session has ended or the directory cannot be read, and all calls have returned. An exchange that was answered is never given again.
-func (s *Session) AnswerExchanges(ctx context.Context, answer func(ctx context.Context, x *Exchange, first []byte)) error {
+func (ps *Peers) AnswerExchanges(ctx context.Context, answer func(ctx context.Context, x *Exchange, first []byte)) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	var open []string
-	return s.watchChildren(ctx, pathRequests, func(names []string) error {
+	return ps.tree.WatchChildren(ctx, znode.PathRequests, func(names []string) error {
 		open = slices.DeleteFunc(open, func(name string) bool { return !slices.Contains(names, name) })
 		for _, name := range names {
-			if len(open) == maxExchanges || !strings.HasPrefix(name, exchangePrefix(s.ID())) || slices.Contains(open, name) {
+			if len(open) == maxExchanges || !strings.HasPrefix(name, exchangePrefix(ps.tree.Conn.ID())) || slices.Contains(open, name) {
 				continue
 			}
 			open = append(open, name)
 			running.Go(func() {
-				path := childPath(pathRequests, name)
-				if n, err := s.conn.Read(ctx, path); err != nil {
-					s.log.Warn("cannot read the request of another Baton", zap.Error(err))
+				path := znode.ChildPath(znode.PathRequests, name)
+				if n, err := ps.tree.Conn.Read(ctx, path); err != nil {
+					ps.tree.Log.Warn("cannot read the request of another Baton", zap.Error(err))
 				} else if n.Exists && n.Stat.Version == 0 {
-					answer(ctx, &Exchange{s: s, path: path, Asker: n.Stat.EphemeralOwner}, n.Data)
+					answer(ctx, &Exchange{tree: ps.tree, path: path, Asker: n.Stat.EphemeralOwner}, n.Data)
 				}
 			})
 		}
@@ -139,17 +141,15 @@ func (s *Session) AnswerExchanges(ctx context.Context, answer func(ctx context.C
 
 // CheckExchangeACL returns an error if every client may open an exchange, although not every client may change Kafka's znodes. A request
 // could then do more than its sender may.
-func (s *Session) CheckExchangeACL(ctx context.Context) error {
-	topics, err := s.findACL(ctx, pathTopics)
-	if err != nil || topics.exists && !topics.protected() {
+func (ps *Peers) CheckExchangeACL(ctx context.Context) error {
+	topics, err := ps.tree.FindACL(ctx, znode.PathTopics)
+	if err != nil || topics.Exists && !topics.Protected() {
 		return err
 	}
-	acl, err := s.conn.ReadACL(ctx, pathRequests)
-	if slices.ContainsFunc(acl, func(a jute.ACL) bool {
-		return clientIdentity{a.Scheme, a.ID} == anyone && a.Perms&(jute.PermCreate|jute.PermAdmin) != 0
-	}) {
+	acl, err := ps.tree.Conn.ReadACL(ctx, znode.PathRequests)
+	if access.AnyoneMayCreate(acl) {
 		return fmt.Errorf("every client of ZooKeeper may write to %s, but not to %s: restart a Baton, which corrects the ACL",
-			pathRequests, pathTopics)
+			znode.PathRequests, znode.PathTopics)
 	}
 	return err
 }

@@ -7,9 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-zookeeper/zk"
-
+	"baton/zkstore/internal/access"
+	"baton/zkstore/internal/servertest"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
+
+	"github.com/go-zookeeper/zk"
 )
 
 // echo answers each message with itself, until the exchange is closed. It reports each exchange's messages at its end.
@@ -18,7 +21,7 @@ func echo(t *testing.T, s *Session) <-chan string {
 	heard, done := make(chan string, 8), make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = s.AnswerExchanges(ctx, func(ctx context.Context, x *Exchange, message []byte) {
+		_ = s.Peers.AnswerExchanges(ctx, func(ctx context.Context, x *Exchange, message []byte) {
 			var all string
 			var err error
 			for err == nil {
@@ -41,8 +44,8 @@ func echo(t *testing.T, s *Session) <-chan string {
 }
 
 func TestExchangeWithLostReplies(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
-		addr, chroot := testServer(t)
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
+		addr, chroot := servertest.Shared(t)
 		p := newProxy(t, addr)
 		asker := open(t, Config{Servers: []string{p.addr()}, Chroot: chroot, SessionTimeout: 10 * time.Second})
 		answerer := open(t, Config{Servers: []string{addr}, Chroot: chroot, SessionTimeout: 10 * time.Second})
@@ -50,7 +53,7 @@ func TestExchangeWithLostReplies(t *testing.T) {
 		ctx, end := context.WithCancel(t.Context())
 		defer end()
 		p.loseReply(int32(jute.OpMulti))
-		x, err := asker.OpenExchange(ctx, answerer.ID(), []byte("a"))
+		x, err := asker.Peers.OpenExchange(ctx, answerer.ID(), []byte("a"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -78,18 +81,18 @@ func TestExchangesInAProtectedCluster(t *testing.T) {
 	cfg.ProtectACLs = true
 	s := open(t, cfg)
 	claim(t, s, 2000001)
-	x, err := s.OpenExchange(t.Context(), s.ID(), []byte("a"))
+	x, err := s.Peers.OpenExchange(t.Context(), s.ID(), []byte("a"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if acl, err := s.conn.ReadACL(t.Context(), x.path); err != nil || strings.Contains(formatACL(acl), "anyone") {
-		t.Errorf("the ACL of a request is %s, %v", formatACL(acl), err)
+	if acl, err := s.conn.ReadACL(t.Context(), x.path); err != nil || strings.Contains(access.FormatACL(acl), "anyone") {
+		t.Errorf("the ACL of a request is %s, %v", access.FormatACL(acl), err)
 	}
-	if err := s.CheckExchangeACL(t.Context()); err != nil {
+	if err := s.Peers.CheckExchangeACL(t.Context()); err != nil {
 		t.Error(err)
 	}
-	broker.setACL(zk.WorldACL(zk.PermAll), pathRequests)
-	if err := s.CheckExchangeACL(t.Context()); err == nil || !strings.Contains(err.Error(), pathRequests) {
+	broker.setACL(zk.WorldACL(zk.PermAll), znode.PathRequests)
+	if err := s.Peers.CheckExchangeACL(t.Context()); err == nil || !strings.Contains(err.Error(), znode.PathRequests) {
 		t.Errorf("with a directory that is open to all: %v", err)
 	}
 }

@@ -10,7 +10,11 @@ import (
 
 	"baton/internal/parallel"
 	"baton/partition"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
+	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // FactsWanted selects what ReadFacts reads besides the cluster's defaults and the registrations.
@@ -45,42 +49,42 @@ type DecidingConfig struct {
 }
 
 // ReadFacts needs no claim and sets no watches. After an error, the result has what was read before it, in lists of the wanted lengths.
-func (s *Session) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error) {
+func (rd *Reader) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error) {
 	out := Facts{Topics: make([]DecidingConfig, len(want.Topics)), States: make([]time.Time, len(want.States)), Registered: map[int32]time.Time{}}
 	out.TopicCopies, out.Changed = make([]CopySettings, len(want.Topics)), map[int32]time.Time{}
-	defaults, err := client.OrRefused(s.conn.Read(ctx, pathBrokerDefaults))
+	defaults, err := client.OrRefused(rd.tree.Conn.Read(ctx, znode.PathBrokerDefaults))
 	if out.Defaults, out.DefaultThrottles = decidingConfig(defaults), decodeCopySettings(defaults.Data).Throttles; err != nil {
-		return out, fmt.Errorf("reading %s: %w", pathBrokerDefaults, err)
+		return out, fmt.Errorf("reading %s: %w", znode.PathBrokerDefaults, err)
 	}
-	names, err := s.children(ctx, pathBrokerIDs)
+	names, err := rd.tree.Children(ctx, znode.PathBrokerIDs)
 	if err != nil {
-		return out, fmt.Errorf("reading %s: %w", pathBrokerIDs, err)
+		return out, fmt.Errorf("reading %s: %w", znode.PathBrokerIDs, err)
 	}
 	for _, name := range names {
-		n, err := client.OrRefused(s.conn.Read(ctx, childPath(pathBrokerIDs, name)))
+		n, err := client.OrRefused(rd.tree.Conn.Read(ctx, znode.ChildPath(znode.PathBrokerIDs, name)))
 		if err != nil {
-			return out, fmt.Errorf("reading %s/%s: %w", pathBrokerIDs, name, err)
+			return out, fmt.Errorf("reading %s/%s: %w", znode.PathBrokerIDs, name, err)
 		}
-		if id, ok := parseID(name); ok && n.Exists && n.Refused == nil { // readBrokers reports the others
+		if id, ok := znode.ParseID(name); ok && n.Exists && n.Refused == nil { // readBrokers reports the others
 			if out.Registered[id] = time.UnixMilli(n.Stat.Ctime); n.Stat.Mzxid != n.Stat.Czxid {
 				out.Changed[id] = time.UnixMilli(n.Stat.Mtime)
 			}
 		}
 	}
-	if err := s.readTopicConfigs(ctx, want, &out); err != nil {
+	if err := rd.readTopicConfigs(ctx, want, &out); err != nil {
 		return out, fmt.Errorf("reading topics' configurations: %w", err)
 	}
 	if want.BrokerThrottles {
-		if err := s.readBrokerThrottles(ctx, &out); err != nil {
+		if err := rd.readBrokerThrottles(ctx, &out); err != nil {
 			return out, err
 		}
 	}
 	// A quarter of the reads that a load may have in progress, to leave capacity for the controller's own reads.
-	width := max(1, s.cfg.reads()/4)
-	if out.States, err = parallel.Collect(ctx, width, statePaths(want.States), s.readMtime); err != nil {
+	width := max(1, rd.tree.Reads/4)
+	if out.States, err = parallel.Collect(ctx, width, znode.StatePaths(want.States), rd.readMtime); err != nil {
 		return out, fmt.Errorf("reading partitions' states: %w", err)
 	}
-	assigned, err := parallel.Collect(ctx, width, childPaths(pathTopics, want.Assigned), s.readMtime)
+	assigned, err := parallel.Collect(ctx, width, znode.ChildPaths(znode.PathTopics, want.Assigned), rd.readMtime)
 	if err != nil {
 		return out, fmt.Errorf("reading topics: %w", err)
 	}
@@ -92,8 +96,8 @@ func (s *Session) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error
 }
 
 // readMtime returns zero if the znode does not exist or is refused.
-func (s *Session) readMtime(ctx context.Context, path string) (time.Time, error) {
-	n, err := s.conn.Read(ctx, path)
+func (rd *Reader) readMtime(ctx context.Context, path string) (time.Time, error) {
+	n, err := rd.tree.Conn.Read(ctx, path)
 	if !n.Exists {
 		return time.Time{}, client.Unless(client.Refused, err)
 	}
@@ -101,14 +105,14 @@ func (s *Session) readMtime(ctx context.Context, path string) (time.Time, error)
 }
 
 // readTopicConfigs reads those of a large cluster over a side connection, where no election waits behind them.
-func (s *Session) readTopicConfigs(ctx context.Context, want FactsWanted, out *Facts) error {
+func (rd *Reader) readTopicConfigs(ctx context.Context, want FactsWanted, out *Facts) error {
 	if want.AllSettings {
 		out.TopicSettings = make([]map[string]string, len(want.Topics))
 	}
-	r := s.newBulkReader(readsOfBatch)
+	r := rd.tree.NewBulkReader(access.ReadsOfBatch)
 	defer r.Close()
 	var decoded sync.Map // by content, because most topics have the same few settings
-	return r.Read(ctx, mapped(want.Topics, topicConfigPath), topicsOfBatch, func(i int, n znode) {
+	return r.Read(ctx, convert.All(want.Topics, znode.TopicConfigPath), access.TopicsOfBatch, func(i int, n jute.Znode) {
 		const usualBytes = 1 << 10
 		if n.Refused != nil || len(n.Data) > usualBytes {
 			out.Topics[i] = decidingConfig(n)
@@ -119,26 +123,13 @@ func (s *Session) readTopicConfigs(ctx context.Context, want FactsWanted, out *F
 			decoded.Store(string(n.Data), out.Topics[i])
 		}
 		if out.TopicCopies[i] = decodeCopySettings(n.Data); want.AllSettings && n.Refused == nil {
-			out.TopicSettings[i] = decodeAllSettings(n.Data)
+			out.TopicSettings[i] = znode.DecodeAllSettings(n.Data)
 		}
 	})
 }
 
-func decidingConfig(n znode) DecidingConfig {
-	unclean, badUnclean := content(n, decodeUnclean)
-	minISR, badMinISR := decodeMinISR(n.Data)
-	return DecidingConfig{unclean, minISR, strings.ReplaceAll(errorText(errors.Join(badUnclean, badMinISR)), "\n", "; ")}
-}
-
-// decodeAllSettings returns nil for an invalid configuration.
-func decodeAllSettings(data []byte) map[string]string {
-	config, err := decodeConfig(data)
-	d, all := &decoder{config, err}, map[string]string{}
-	for key := range config {
-		all[key], _ = field[string](d, key, kindString) // d has the error
-	}
-	if d.err != nil {
-		return nil
-	}
-	return all
+func decidingConfig(n jute.Znode) DecidingConfig {
+	unclean, badUnclean := znode.Content(n, znode.DecodeUnclean)
+	minISR, badMinISR := znode.DecodeMinISR(n.Data)
+	return DecidingConfig{unclean, minISR, strings.ReplaceAll(znode.ErrorText(errors.Join(badUnclean, badMinISR)), "\n", "; ")}
 }

@@ -5,21 +5,23 @@ import (
 	"time"
 
 	"baton/partition"
+	"baton/zkstore/znode"
 )
 
 // ReadFacts returns what ZooKeeper has, with missing and unreadable znodes.
 func TestReadFacts(t *testing.T) {
 	a, b := pair(t)
 	before := time.Now().Add(-time.Minute)
-	write(t, b, pathBrokerDefaults, `{"version":1,"config":{"min.insync.replicas":"2"}}`)
-	write(t, b, pathBrokerIDs+"/7", "{}")
-	write(t, b, pathBrokerIDs+"/x", "{}")
-	write(t, b, topicConfigPath("t"), `{"version":1,"config":{"min.insync.replicas":" 3","unclean.leader.election.enable":"TRUE"}}`)
-	write(t, b, topicConfigPath("bad"), `{"version":1,"config":{"min.insync.replicas":"none","unclean.leader.election.enable":"true"}}`)
-	write(t, b, topicConfigPath("worse"), "{")
+	write(t, b, znode.PathBrokerDefaults, `{"version":1,"config":{"min.insync.replicas":"2"}}`)
+	write(t, b, znode.PathBrokerIDs+"/7", "{}")
+	write(t, b, znode.PathBrokerIDs+"/x", "{}")
+	write(t, b, znode.TopicConfigPath("t"), `{"version":1,"config":{"min.insync.replicas":" 3","unclean.leader.election.enable":"TRUE"}}`)
+	write(t, b, znode.TopicConfigPath("bad"), `{"version":1,"config":{"min.insync.replicas":"none","unclean.leader.election.enable":"true"}}`)
+	write(t, b, znode.TopicConfigPath("worse"), "{")
 	id := partition.ID{Topic: "t"}
-	write(t, b, statePath(id), "{}")
-	f, err := a.ReadFacts(t.Context(), FactsWanted{Topics: []string{"t", "none", "bad", "worse"}, States: []partition.ID{{Topic: "none"}, id}})
+	write(t, b, znode.StatePath(id), "{}")
+	f, err := a.Reader.ReadFacts(t.Context(), FactsWanted{Topics: []string{"t", "none", "bad", "worse"},
+		States: []partition.ID{{Topic: "none"}, id}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,10 @@ import (
 	"strings"
 
 	"baton/cluster/job"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // CopySettings is the part of a configuration that matters for copying replicas.
@@ -26,7 +29,7 @@ func decodeCopySettings(data []byte) (c CopySettings) {
 		if !bytes.Contains(data, []byte(key)) { // nearly all topics are not decoded again
 			return ""
 		}
-		if v, _ := decodeSetting(data, key, "a text", func(text string) (string, bool) { return text, true }); v != nil {
+		if v, _ := znode.DecodeSetting(data, key, "a text", func(text string) (string, bool) { return text, true }); v != nil {
 			return *v
 		}
 		return ""
@@ -44,11 +47,11 @@ func decodeCopySettings(data []byte) (c CopySettings) {
 }
 
 // readBrokerThrottles reads the throttles of the registered brokers.
-func (s *Session) readBrokerThrottles(ctx context.Context, f *Facts) error {
+func (rd *Reader) readBrokerThrottles(ctx context.Context, f *Facts) error {
 	f.BrokerThrottles = map[int32]map[string]string{}
 	for id := range f.Registered {
 		path := fmt.Sprint("/config/brokers/", id)
-		n, err := client.OrRefused(s.conn.Read(ctx, path))
+		n, err := client.OrRefused(rd.tree.Conn.Read(ctx, path))
 		if err != nil {
 			return fmt.Errorf("reading %s: %w", path, err)
 		}
@@ -65,18 +68,18 @@ type Throttled struct {
 
 // ReadThrottled reads the throttles of all brokers and topics. A topic's list does nothing without a rate, so the topics are read only if
 // a broker has one, or with always.
-func (s *Session) ReadThrottled(ctx context.Context, always bool) (out Throttled, err error) {
-	if out.Brokers, err = s.throttlesBelow(ctx, pathBrokerConfigs); err == nil && (always || len(out.Brokers) > 0) {
-		out.Topics, err = s.throttlesBelow(ctx, pathTopicConfigs)
+func (cs *Configs) ReadThrottled(ctx context.Context, always bool) (out Throttled, err error) {
+	if out.Brokers, err = cs.throttlesBelow(ctx, znode.PathBrokerConfigs); err == nil && (always || len(out.Brokers) > 0) {
+		out.Topics, err = cs.throttlesBelow(ctx, znode.PathTopicConfigs)
 	}
 	return out, err
 }
 
-func (s *Session) throttlesBelow(ctx context.Context, dir string) (map[string]map[string]string, error) {
-	names, err := s.children(ctx, dir)
+func (cs *Configs) throttlesBelow(ctx context.Context, dir string) (map[string]map[string]string, error) {
+	names, err := cs.tree.Children(ctx, dir)
 	found := make([]map[string]string, len(names))
 	if err == nil {
-		err = s.conn.ReadMany(ctx, childPaths(dir, names), topicsOfBatch, func(i int, n znode) {
+		err = cs.tree.Conn.ReadMany(ctx, znode.ChildPaths(dir, names), access.TopicsOfBatch, func(i int, n jute.Znode) {
 			found[i] = decodeCopySettings(n.Data).Throttles
 		})
 	}

@@ -19,8 +19,11 @@ import (
 	"baton/epoch"
 	"baton/internal/ordered"
 	"baton/partition"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -33,29 +36,30 @@ func configJSON(settings string) string { return `{"version":1,"config":{` + set
 func smallCluster(t *testing.T) (*tree, *Store) {
 	t.Helper()
 	tr, st := newTree(t, Config{InFlight: 1},
-		append([]string{statePath(pid(0)), markerPath("t"), pathClusterID, pathTokens, pathTokenChanges}, persistentPaths...)...)
-	tr.put(pathController, string(encodeController(2000001, info, time.Time{}))).stat.EphemeralOwner = treeSession
-	tr.put(pathBatonMembers+"/2000001", string(encodeMember(member("one")))).stat.EphemeralOwner = treeSession
-	tr.put(pathBrokerIDs+"/2000001", `{"baton":{}}`).stat.EphemeralOwner = treeSession
-	tr.put(topicPath("t"), topicText("3,1", "1,3")).stat.NumChildren = 1
+		append([]string{znode.StatePath(pid(0)), znode.MarkerPath("t"), znode.PathClusterID, znode.PathTokens, znode.PathTokenChanges},
+			access.PersistentPaths...)...)
+	tr.put(znode.PathController, string(znode.EncodeController(2000001, info, time.Time{}))).stat.EphemeralOwner = treeSession
+	tr.put(znode.PathBatonMembers+"/2000001", string(znode.EncodeMember(member("one")))).stat.EphemeralOwner = treeSession
+	tr.put(znode.PathBrokerIDs+"/2000001", `{"baton":{}}`).stat.EphemeralOwner = treeSession
+	tr.put(znode.TopicPath("t"), topicText("3,1", "1,3")).stat.NumChildren = 1
 	for _, z := range [][2]string{
-		{pathBatonIDs + "/2000001", string(encodeID(info))},
-		{pathBrokerIDs + "/1", brokerJSON},
-		{pathBrokerDefaults, configJSON(`"min.insync.replicas":"2","unclean.leader.election.enable":"true"`)},
-		{topicConfigPath("t"), configJSON(`"min.insync.replicas":"3"`)},
+		{znode.PathBatonIDs + "/2000001", string(znode.EncodeID(info))},
+		{znode.PathBrokerIDs + "/1", brokerJSON},
+		{znode.PathBrokerDefaults, configJSON(`"min.insync.replicas":"2","unclean.leader.election.enable":"true"`)},
+		{znode.TopicConfigPath("t"), configJSON(`"min.insync.replicas":"3"`)},
 		{alicePath, configJSON(`"SCRAM-SHA-256":"salt","consumer_byte_rate":"9","controller_mutation_rate":"2"`)},
-		{pathReassign, `{"version":1,"partitions":[{"topic":"t","partition":1,"replicas":[1]}]}`},
-		{pathPreferred, `{"version":1,"partitions":[{"topic":"t","partition":0}]}`},
-		{pathLogDirEvents + "/e1", `{"version":1,"broker":1,"event":1}`},
-		{pathISRChanges + "/c1", `{"version":1,"partitions":[{"topic":"t","partition":0}]}`},
-		{pathClusterID, `{"version":"1","id":"abc"}`},
-		{pathFeature, `{"version":1,"status":1,"features":{}}`},
-		{pathHandover, string(mustJSON(Handover{From: 2000001, To: 2000002}))},
-		{pathDrained, string(encodeDrained([]api.DrainedBroker{{ID: 3, PerSecond: 1}}))},
-		{pathBrokers, string(encodeBrokerHistory(api.BrokerHistory{ControllerEpoch: 4}))},
-		{pathHosts, `{"version":1,"data":{"3":{"host":"h3"}}}`},
-		{pathReturns, `{"version":1,"data":{"count":2}}`},
-		{PathLosses, `{"version":2}`},
+		{znode.PathReassign, `{"version":1,"partitions":[{"topic":"t","partition":1,"replicas":[1]}]}`},
+		{znode.PathPreferred, `{"version":1,"partitions":[{"topic":"t","partition":0}]}`},
+		{znode.PathLogDirEvents + "/e1", `{"version":1,"broker":1,"event":1}`},
+		{znode.PathISRChanges + "/c1", `{"version":1,"partitions":[{"topic":"t","partition":0}]}`},
+		{znode.PathClusterID, `{"version":"1","id":"abc"}`},
+		{znode.PathFeature, `{"version":1,"status":1,"features":{}}`},
+		{znode.PathHandover, string(znode.MustJSON(znode.Handover{From: 2000001, To: 2000002}))},
+		{znode.PathDrained, string(znode.EncodeDrained([]api.DrainedBroker{{ID: 3, PerSecond: 1}}))},
+		{znode.PathBrokers, string(znode.EncodeBrokerHistory(api.BrokerHistory{ControllerEpoch: 4}))},
+		{znode.PathHosts, `{"version":1,"data":{"3":{"host":"h3"}}}`},
+		{znode.PathReturns, `{"version":1,"data":{"count":2}}`},
+		{znode.PathLosses, `{"version":2}`},
 	} {
 		tr.put(z[0], z[1])
 	}
@@ -71,7 +75,7 @@ type operation struct {
 func text(values ...any) string { return strings.TrimSpace(fmt.Sprintln(values...)) }
 
 func pathsOf(bad []api.Bad) []string {
-	return mapped(bad, func(b api.Bad) string { return b.Path })
+	return convert.All(bad, func(b api.Bad) string { return b.Path })
 }
 
 func describeClaimed(c *api.Claimed, err error) (string, error) {
@@ -112,9 +116,9 @@ var readOperations = map[string]operation{
 			return strings.Join(kinds, " "), err
 		}},
 	"VerifyFence": {run: func(ctx context.Context, st *Store) (string, error) { return "", st.VerifyFence(ctx) }},
-	"Survey":      {run: func(ctx context.Context, st *Store) (string, error) { return "", st.s.Survey(ctx) }},
+	"Survey":      {run: func(ctx context.Context, st *Store) (string, error) { return "", st.s.survey(ctx) }},
 	"ReadRole": {result: "5 0 1 true true 0", run: func(ctx context.Context, st *Store) (string, error) {
-		v, err := st.s.ReadRole(ctx)
+		v, err := st.s.Role.ReadRole(ctx)
 		return text(v.Epoch, v.EpochVersion, len(v.Members), v.Controller != nil, v.Handover != nil, len(v.Bad)), err
 	}},
 	"ReadTopics": {result: "1 1", run: func(ctx context.Context, st *Store) (string, error) {
@@ -122,30 +126,37 @@ var readOperations = map[string]operation{
 		return text(len(topics), len(states)), err
 	}},
 	"ReadFacts": {result: "true true 2 1", run: func(ctx context.Context, st *Store) (string, error) {
-		f, err := st.s.ReadFacts(ctx, FactsWanted{Topics: []string{"t"}, States: []partition.ID{pid(0)}})
+		f, err := st.s.Reader.ReadFacts(ctx, FactsWanted{Topics: []string{"t"}, States: []partition.ID{pid(0)}})
 		return text(f.Defaults.Unclean != nil, f.Topics[0].MinISR != nil, len(f.Registered), len(f.States)), err
 	}},
 	"ReadMigrationFacts": {result: "{[] [/admin/reassign_partitions /admin/preferred_replica_election] [] <nil>  {map[] map[]}}",
 		run: func(ctx context.Context, st *Store) (string, error) { return described(st.s.ReadMigrationFacts(ctx)) }},
 	"ReadFeatures": {result: "0 true", run: func(ctx context.Context, st *Store) (string, error) {
-		version, enabled, err := st.s.ReadFeatures(ctx)
+		version, enabled, err := st.s.Reader.ReadFeatures(ctx)
 		return text(version, enabled), err
 	}},
-	"HighestMinISR": {result: "3", run: func(ctx context.Context, st *Store) (string, error) { return described(st.s.HighestMinISR(ctx)) }},
-	"ReadClusterID": {result: "abc", run: func(ctx context.Context, st *Store) (string, error) { return st.s.ReadClusterID(ctx) }},
-	"ReadHosts":     {result: "map[3:{h3   []}]", run: func(ctx context.Context, st *Store) (string, error) { return described(st.s.ReadHosts(ctx)) }},
+	"HighestMinISR": {result: "3", run: func(ctx context.Context, st *Store) (string, error) {
+		return described(st.s.Configs.HighestMinISR(ctx))
+	}},
+	"ReadClusterID": {result: "abc", run: func(ctx context.Context, st *Store) (string, error) { return st.s.Reader.ReadClusterID(ctx) }},
+	"ReadHosts": {result: "map[3:{h3   []}]", run: func(ctx context.Context, st *Store) (string,
+		error) {
+		return described(st.s.Records.ReadHosts(ctx))
+	}},
 	"ReadReturns": {result: "2", run: func(ctx context.Context, st *Store) (string, error) {
-		r, err := st.s.ReadReturns(ctx)
+		r, err := st.s.Records.ReadReturns(ctx)
 		return text(r.Count), err
 	}},
-	"Scram": {result: "salt", run: func(ctx context.Context, st *Store) (string, error) { return st.s.Scram(ctx, "SCRAM-SHA-256", "alice") }},
+	"Scram": {result: "salt", run: func(ctx context.Context, st *Store) (string, error) {
+		return st.s.Configs.Scram(ctx, "SCRAM-SHA-256", "alice")
+	}},
 	"ReadConsumerQuota": {result: "{/config/users/alice 9 true}",
 		run: func(ctx context.Context, st *Store) (string, error) {
-			return described(st.s.ReadConsumerQuota(ctx, "alice", "c"))
+			return described(st.s.Configs.ReadConsumerQuota(ctx, "alice", "c"))
 		}},
 	"OutOfSync": {result: "true",
 		run: func(ctx context.Context, st *Store) (string, error) {
-			return described(st.s.OutOfSync(ctx, Replica{"t", 0, 1}))
+			return described(st.s.Reader.OutOfSync(ctx, znode.Replica{Topic: "t", Partition: 0, Broker: 1}))
 		}},
 }
 
@@ -176,56 +187,66 @@ const stateOfT0, stateOfT1 = "/brokers/topics/t/partitions/0/state", "/brokers/t
 var writeOperations = map[string]operation{
 	"Claim": {result: "{9 1}", changes: "-/baton/handover +/controller ~/controller_epoch",
 		run: func(ctx context.Context, st *Store) (string, error) {
-			f, err := st.s.Claim(ctx, Claim{ID: 2000002, Info: info, Replace: &Registration{}, EpochValue: 5, Above: 8, Handover: true})
+			f, err := st.s.Role.Claim(ctx, Claim{ID: 2000002, Info: info, Replace: &znode.Registration{}, EpochValue: 5, Above: 8, Handover: true})
 			return fmt.Sprintf("{%d %d}", f.Epoch, f.Version), err
 		}},
 	"Raise": {result: "{9 1}", changes: "~/controller_epoch", run: func(ctx context.Context, st *Store) (string, error) {
 		f, err := st.Raise(ctx, 9)
 		return fmt.Sprintf("{%d %d}", f.Epoch, f.Version), err
 	}},
-	"Release":        doing("-/controller", func(ctx context.Context, st *Store) error { return st.s.Release(ctx, st.fence) }),
-	"PutHold":        doing("+/baton/hold", func(ctx context.Context, st *Store) error { return st.s.PutHold(ctx, Hold{}) }),
-	"PutHandover":    doing("~/baton/handover", func(ctx context.Context, st *Store) error { return st.s.PutHandover(ctx, Handover{To: 3}) }),
-	"ClearHandover":  doing("-/baton/handover", func(ctx context.Context, st *Store) error { return st.s.ClearHandover(ctx) }),
-	"RecordTakeover": doing("+/baton/takeover", func(ctx context.Context, st *Store) error { return st.s.RecordTakeover(ctx, Takeover{}) }),
+	"Release": doing("-/controller", func(ctx context.Context, st *Store) error { return st.s.Role.Release(ctx, st.fence) }),
+	"PutHold": doing("+/baton/hold", func(ctx context.Context, st *Store) error { return st.s.Role.PutHold(ctx, znode.Hold{}) }),
+	"PutHandover": doing("~/baton/handover", func(ctx context.Context, st *Store) error {
+		return st.s.Role.PutHandover(ctx, znode.Handover{To: 3})
+	}),
+	"ClearHandover": doing("-/baton/handover", func(ctx context.Context, st *Store) error { return st.s.Role.ClearHandover(ctx) }),
+	"RecordTakeover": doing("+/baton/takeover", func(ctx context.Context, st *Store) error {
+		return st.s.Records.RecordTakeover(ctx, znode.Takeover{})
+	}),
 	"PutHandoverConsent": doing("~/baton/handover",
 		func(ctx context.Context, st *Store) error {
-			return st.s.PutHandoverConsent(ctx, st.fence, Handover{Consent: 5})
+			return st.s.Role.PutHandoverConsent(ctx, st.fence, znode.Handover{Consent: 5})
 		}),
 	"OfferHandover": doing("~/baton/handover",
 		func(ctx context.Context, st *Store) error {
-			return st.s.OfferHandover(ctx, st.fence, Handover{Consent: 5})
+			return st.s.Role.OfferHandover(ctx, st.fence, znode.Handover{Consent: 5})
 		}),
 	"PutMember": doing("~/baton/members/2000001",
-		func(ctx context.Context, st *Store) error { return st.s.PutMember(ctx, member("two")) }),
-	"PutMember without a change": doing("", func(ctx context.Context, st *Store) error { return st.s.PutMember(ctx, member("one")) }),
-	"PutMember of another id":    doing("", func(ctx context.Context, st *Store) error { return st.s.PutMember(ctx, Member{ID: 5}) }),
+		func(ctx context.Context, st *Store) error { return st.s.Batons.PutMember(ctx, member("two")) }),
+	"PutMember without a change": doing("", func(ctx context.Context, st *Store) error { return st.s.Batons.PutMember(ctx, member("one")) }),
+	"PutMember of another id": doing("", func(ctx context.Context, st *Store) error {
+		return st.s.Batons.PutMember(ctx, znode.Member{ID: 5})
+	}),
 	"RegisterBroker": doing("+/brokers/ids/2000002",
 		func(ctx context.Context, st *Store) error {
-			return st.s.RegisterBroker(ctx, st.fence, cluster.Broker{ID: 2000002}, info)
+			return st.s.Role.RegisterBroker(ctx, st.fence, cluster.Broker{ID: 2000002}, info)
 		}),
 	"UnregisterBroker": doing("-/brokers/ids/2000001",
-		func(ctx context.Context, st *Store) error { return st.s.UnregisterBroker(ctx, 2000001) }),
+		func(ctx context.Context, st *Store) error { return st.s.Role.UnregisterBroker(ctx, 2000001) }),
 	"AddCrashes": doing("+/baton/crashes", func(ctx context.Context, st *Store) error {
-		return st.s.AddCrashes(ctx, crashloop.Log{{Broker: 1, At: time.Now().Truncate(time.Hour).Add(time.Hour / 2)}})
+		return st.s.Records.AddCrashes(ctx, crashloop.Log{{Broker: 1, At: time.Now().Truncate(time.Hour).Add(time.Hour / 2)}})
 	}),
 	"AddHosts": doing("~/baton/hosts", func(ctx context.Context, st *Store) error {
-		return st.s.AddHosts(ctx,
-			map[int32]Host{1: {}})
+		return st.s.Records.AddHosts(ctx,
+			map[int32]znode.Host{1: {}})
 	}),
 	"AddHosts without a change": doing("",
-		func(ctx context.Context, st *Store) error { return st.s.AddHosts(ctx, map[int32]Host{3: {Name: "h3"}}) }),
-	"a new id": doing("+/baton/ids/2000002", func(ctx context.Context, st *Store) error { return st.s.reviewIDs(ctx, &Member{ID: 2000002}) }),
+		func(ctx context.Context, st *Store) error {
+			return st.s.Records.AddHosts(ctx, map[int32]znode.Host{3: {Name: "h3"}})
+		}),
+	"a new id": doing("+/baton/ids/2000002", func(ctx context.Context, st *Store) error {
+		return st.s.Batons.reviewIDs(ctx, &znode.Member{ID: 2000002})
+	}),
 
 	"SetState":                  committing(api.SetState{ID: pid(0), State: stateOf(1, 0, 1)}, "applied 1", "~"+stateOfT0),
 	"SetState, a wrong version": committing(api.SetState{ID: pid(0), State: stateOf(3, 5, 3)}, "conflict", ""),
 	"SetState, no znode":        committing(api.SetState{ID: pid(1), State: stateOf(1, 0, 1)}, "conflict", ""),
 	"CreateState": committing(api.CreateState{ID: pid(1), State: stateOf(1, 0, 1)}, "applied 0",
-		"+"+parentOf(stateOfT1)+" +"+stateOfT1),
+		"+"+znode.ParentOf(stateOfT1)+" +"+stateOfT1),
 	"CreateState, it exists": committing(api.CreateState{ID: pid(0), State: stateOf(1, 0, 1)}, "conflict", ""),
 	"RestoreState":           committing(api.RestoreState{ID: pid(0), State: stateOf(1, 0, 1), Least: 1}, "applied 1", "~"+stateOfT0),
 	"RestoreState, a new one": committing(api.RestoreState{ID: pid(1), State: stateOf(1, 0, 1), New: true, Least: 3}, "applied 3",
-		"+"+parentOf(stateOfT1)+" +"+stateOfT1),
+		"+"+znode.ParentOf(stateOfT1)+" +"+stateOfT1),
 	"RestoreState, a wrong version": committing(api.RestoreState{ID: pid(0), State: stateOf(3, 2, 3), Least: 9}, "conflict", ""),
 	"SetTopic": committing(api.SetTopic{Name: "t", Version: 1, Partitions: oneReplica(1)}, "applied 2",
 		"~/brokers/topics/t"),
@@ -236,13 +257,14 @@ var writeOperations = map[string]operation{
 		"+/brokers/topics/u +/config/topics/u"),
 	"CreateTopic, it exists": committing(api.CreateTopic{Name: "t", Partitions: oneReplica(1)}, "conflict", ""),
 	"DeleteTopic": committing(api.DeleteTopic{Name: "t", Version: 1}, "applied 0", "-/admin/delete_topics/t -/brokers/topics/t "+
-		"-/brokers/topics/t/partitions -"+parentOf(stateOfT0)+" -"+stateOfT0+" -/config/topics/t"),
-	"DropMarker":          committing(api.DropMarker{Topic: "t"}, "conflict", ""),
-	"ConfirmMarker":       committing(api.ConfirmMarker{Topic: "t"}, "applied 0", ""),
-	"DeleteNotifications": committing(api.DeleteNotifications{Paths: []string{"/none", pathPreferred}}, "applied 0", "-"+pathPreferred),
+		"-/brokers/topics/t/partitions -"+znode.ParentOf(stateOfT0)+" -"+stateOfT0+" -/config/topics/t"),
+	"DropMarker":    committing(api.DropMarker{Topic: "t"}, "conflict", ""),
+	"ConfirmMarker": committing(api.ConfirmMarker{Topic: "t"}, "applied 0", ""),
+	"DeleteNotifications": committing(api.DeleteNotifications{Paths: []string{"/none", znode.PathPreferred}}, "applied 0",
+		"-"+znode.PathPreferred),
 	"fewer reassignments": committing(api.SetLegacyReassignments{Left: []api.Reassignment{{ID: pid(0)}}}, "applied 1",
-		"~"+pathReassign),
-	"no reassignments": committing(api.SetLegacyReassignments{}, "applied 1", "-"+pathReassign),
+		"~"+znode.PathReassign),
+	"no reassignments": committing(api.SetLegacyReassignments{}, "applied 1", "-"+znode.PathReassign),
 	"EnableFeatures":   committing(api.EnableFeatures{Version: 2}, "applied 0", "~/feature"),
 	"SaveDemoted":      committing(api.SaveDemoted{Brokers: []api.DemotedBroker{{ID: 3, Epoch: 1}}}, "applied 0", "+/baton/demoted"),
 	"SaveDrained":      committing(api.SaveDrained{}, "applied 0", "-/baton/drained"),
@@ -330,7 +352,7 @@ func TestWritesAreFenced(t *testing.T) {
 		`^(PutHold|PutHandover|ClearHandover|RecordTakeover|PutMember|UnregisterBroker|AddHosts|AddCrashes|a new id)$`)
 	for name, op := range writeOperations {
 		tr, st := smallCluster(t)
-		tr.put(pathControllerEpoch, "6")
+		tr.put(znode.PathControllerEpoch, "6")
 		zxid := tr.zxid
 		_, err := op.run(t.Context(), st)
 		if fenced := errors.Is(err, epoch.ErrFenced) || errors.Is(err, ErrTaken); op.changes != "" && !unfenced.MatchString(name) &&
@@ -371,7 +393,7 @@ func TestWritesThatKeepFailing(t *testing.T) {
 // A server with a small jute.maxbuffer drops the connection for a large batch. The batch is halved until it passes.
 func TestBatchesThatLoseTheConnectionAreHalved(t *testing.T) {
 	paths, setting := sets(8)
-	creating := mapped(setting, func(w api.WriteBody) api.WriteBody { return api.CreateState(w.(api.SetState)) })
+	creating := convert.All(setting, func(w api.WriteBody) api.WriteBody { return api.CreateState(w.(api.SetState)) })
 	for name, c := range map[string]struct {
 		paths  []string
 		writes []api.WriteBody
@@ -379,7 +401,7 @@ func TestBatchesThatLoseTheConnectionAreHalved(t *testing.T) {
 		first  []int // the sizes of the first multis
 	}{
 		"set":    {paths, setting, 3, []int{9, 9, 9, 5}},
-		"create": {[]string{topicPath("t")}, creating, 10, []int{18, 18, 18, 9}},
+		"create": {[]string{znode.TopicPath("t")}, creating, 10, []int{18, 18, 18, 9}},
 	} {
 		tr, st := newTree(t, Config{}, c.paths...)
 		tr.lose = func(n int) string { return map[bool]string{true: "before"}[tr.multis[n-1] > c.limit] }
@@ -397,16 +419,16 @@ func TestBatchesThatLoseTheConnectionAreHalved(t *testing.T) {
 
 // A znode that ZooKeeper refuses does not keep the other states of its batch from being written.
 func TestOneRefusedStateInABatch(t *testing.T) {
-	tr, st := newTree(t, Config{}, topicPath("t"), topicPath("u"))
+	tr, st := newTree(t, Config{}, znode.TopicPath("t"), znode.TopicPath("u"))
 	u := func(n int32) partition.ID { return partition.ID{Topic: "u", Number: n} }
-	tr.unwritable = map[string]error{statePath(pid(1)): zk.ErrNoAuth, partitionsPath("u"): zk.ErrNoAuth}
+	tr.unwritable = map[string]error{znode.StatePath(pid(1)): zk.ErrNoAuth, znode.PartitionsPath("u"): zk.ErrNoAuth}
 	ids := []partition.ID{pid(0), pid(1), pid(2), u(0), u(1)}
-	got, err := commitAll(t, st, mapped(ids, func(id partition.ID) api.WriteBody {
+	got, err := commitAll(t, st, convert.All(ids, func(id partition.ID) api.WriteBody {
 		return api.CreateState{ID: id, State: stateOf(1, 0, 1)}
 	})...)
 	for i, want := range []bool{true, false, true, false, false} {
 		r := got[uint64(i)]
-		if err != nil || (r.Outcome == api.Applied) != want || (tr.nodes[statePath(ids[i])] != nil) != want || r.Gone {
+		if err != nil || (r.Outcome == api.Applied) != want || (tr.nodes[znode.StatePath(ids[i])] != nil) != want || r.Gone {
 			t.Errorf("%v: %+v, %v", ids[i], r, err)
 		}
 	}
@@ -426,7 +448,7 @@ func TestCancelledCommit(t *testing.T) {
 }
 
 func TestWhatIsTooLargeIsNotSent(t *testing.T) {
-	large := strings.Repeat("x", maxZnode)
+	large := strings.Repeat("x", znode.MaxSize)
 	for _, w := range []api.WriteBody{
 		api.CreateTopic{Name: "u", Partitions: oneReplica(1), Configs: []api.TopicConfig{{Name: "x", Value: &large}}},
 		api.SaveDrained{Brokers: []api.DrainedBroker{{Why: large}}},
@@ -441,7 +463,7 @@ func TestWhatIsTooLargeIsNotSent(t *testing.T) {
 // A topic with the same assignment and no id is this write's only if a reply was lost. Otherwise a broker has created it.
 func TestEqualTopicOfABroker(t *testing.T) {
 	tr, st := smallCluster(t)
-	tr.put(topicPath("u"), topicText("1"))
+	tr.put(znode.TopicPath("u"), topicText("1"))
 	if got, err := commitAll(t, st, api.CreateTopic{Name: "u", Partitions: oneReplica(1)}); err != nil ||
 		got[0].Outcome != api.Conflict {
 		t.Errorf("%+v, %v", got[0], err)
@@ -452,16 +474,16 @@ func TestEqualTopicOfABroker(t *testing.T) {
 func TestNewTopicReplacesAnOldConfiguration(t *testing.T) {
 	for _, deleted := range []bool{false, true} {
 		tr, st := smallCluster(t)
-		tr.put(topicConfigPath("u"), configJSON(`"old":"1"`))
+		tr.put(znode.TopicConfigPath("u"), configJSON(`"old":"1"`))
 		tr.lose = func(n int) string {
 			if n == 2 && deleted {
-				delete(tr.nodes, topicConfigPath("u"))
+				delete(tr.nodes, znode.TopicConfigPath("u"))
 			}
 			return ""
 		}
 		got, err := commitAll(t, st, api.CreateTopic{Name: "u", Partitions: oneReplica(1),
 			Configs: []api.TopicConfig{{Name: "new", Value: new("2")}, {Name: "null"}}})
-		if err != nil || got[0].Outcome != api.Applied || string(tr.nodes[topicConfigPath("u")].data) != configJSON(`"new":"2"`) {
+		if err != nil || got[0].Outcome != api.Applied || string(tr.nodes[znode.TopicConfigPath("u")].data) != configJSON(`"new":"2"`) {
 			t.Errorf("deleted %t: %+v, %v", deleted, got[0], err)
 		}
 	}
@@ -471,31 +493,31 @@ func TestNewTopicReplacesAnOldConfiguration(t *testing.T) {
 func TestTopicWithManyUnexpectedChildren(t *testing.T) {
 	paths := doomed(1)
 	for i := range 35 {
-		paths = append(paths, fmt.Sprint(topicPath("t"), "/other", i))
+		paths = append(paths, fmt.Sprint(znode.TopicPath("t"), "/other", i))
 	}
 	tr, st := newTree(t, Config{MaxBatch: 10}, paths...)
-	if n := deleteAll(t, st, 0); n != 4 || slices.Max(tr.multis) > 20 || tr.nodes[topicPath("t")] != nil {
+	if n := deleteAll(t, st, 0); n != 4 || slices.Max(tr.multis) > 20 || tr.nodes[znode.TopicPath("t")] != nil {
 		t.Errorf("%d steps, multis of %v operations", n, tr.multis)
 	}
 }
 
 // After a lost request, the next version of the znode is this write's only if it has its content.
 func TestAnotherWriterAfterALostRequest(t *testing.T) {
-	otherID := string(encodeTopic(cluster.TopicID{9}, oneReplica(1), 0))
+	otherID := string(znode.EncodeTopic(cluster.TopicID{9}, oneReplica(1), 0))
 	for _, c := range []struct{ operation, path, data string }{
-		{"SetTopic", topicPath("t"), topicText("2")},
-		{"SetTopic", topicPath("t"), otherID},
-		{"SetTopic", topicPath("t"), "{"},
-		{"CreateTopic", topicPath("u"), otherID},
-		{"CreateTopic without an id", topicPath("u"), topicText("2")},
+		{"SetTopic", znode.TopicPath("t"), topicText("2")},
+		{"SetTopic", znode.TopicPath("t"), otherID},
+		{"SetTopic", znode.TopicPath("t"), "{"},
+		{"CreateTopic", znode.TopicPath("u"), otherID},
+		{"CreateTopic without an id", znode.TopicPath("u"), topicText("2")},
 		{"CreateState", stateOfT1, stateText(1)},
 		{"CreateState", stateOfT1, "{"},
 		{"RestoreState", stateOfT0, stateText(1)},
 		{"RestoreState, a new one", stateOfT1, "{"},
-		{"fewer reassignments", pathReassign, "{}"},
-		{"no reassignments", pathReassign, "{}"},
-		{"DeleteTopic", topicPath("t"), topicText("2")},
-		{"PutHandoverConsent", pathHandover, "{}"},
+		{"fewer reassignments", znode.PathReassign, "{}"},
+		{"no reassignments", znode.PathReassign, "{}"},
+		{"DeleteTopic", znode.TopicPath("t"), topicText("2")},
+		{"PutHandoverConsent", znode.PathHandover, "{}"},
 	} {
 		tr, st := smallCluster(t)
 		tr.lose = func(int) string {
@@ -519,10 +541,10 @@ func TestEqualContentWithoutALostReply(t *testing.T) {
 		write      api.WriteBody
 		want       string
 	}{
-		{stateOfT0, string(encodeState(stateOf(3, 0, 3))), api.CreateState{ID: pid(0), State: stateOf(3, 0, 3)}, "applied 1"},
-		{stateOfT0, string(encodeState(earlier)), api.CreateState{ID: pid(0), State: earlier}, "conflict"},
-		{stateOfT0, string(encodeState(earlier)), api.RestoreState{ID: pid(0), State: earlier}, "conflict"},
-		{pathReassign, string(encodeReassign([]api.Reassignment{{}})), api.SetLegacyReassignments{Left: []api.Reassignment{{}}},
+		{stateOfT0, string(znode.EncodeState(stateOf(3, 0, 3))), api.CreateState{ID: pid(0), State: stateOf(3, 0, 3)}, "applied 1"},
+		{stateOfT0, string(znode.EncodeState(earlier)), api.CreateState{ID: pid(0), State: earlier}, "conflict"},
+		{stateOfT0, string(znode.EncodeState(earlier)), api.RestoreState{ID: pid(0), State: earlier}, "conflict"},
+		{znode.PathReassign, string(znode.EncodeReassign([]api.Reassignment{{}})), api.SetLegacyReassignments{Left: []api.Reassignment{{}}},
 			"conflict"},
 	} {
 		tr, st := smallCluster(t)
@@ -546,7 +568,8 @@ func TestLongRestore(t *testing.T) {
 
 // The states of new topics are created topic by topic, in as few multis as their number allows.
 func TestNewStatesAreGroupedByTopic(t *testing.T) {
-	tr, st := newTree(t, Config{MaxBatch: 5, InFlight: 1}, topicPath("a"), topicPath("b"), topicPath("c"), topicPath("d"))
+	tr, st := newTree(t, Config{MaxBatch: 5, InFlight: 1}, znode.TopicPath("a"), znode.TopicPath("b"), znode.TopicPath("c"),
+		znode.TopicPath("d"))
 	var writes []api.WriteBody
 	for i := range 8 {
 		writes = append(writes, api.CreateState{ID: partition.ID{Topic: "abcd"[i%4:][:1], Number: int32(i / 4)}, State: stateOf(1, 0, 1)})
@@ -558,5 +581,5 @@ func TestNewStatesAreGroupedByTopic(t *testing.T) {
 
 func TestMissingParentIsAnError(t *testing.T) {
 	_, st := newTree(t, Config{})
-	checkBad(t, "a hold", st.s.PutHold(t.Context(), Hold{}), "/baton/hold: zk: node does not exist")
+	checkBad(t, "a hold", st.s.Role.PutHold(t.Context(), znode.Hold{}), "/baton/hold: zk: node does not exist")
 }

@@ -9,7 +9,11 @@ import (
 	"baton/controller/api"
 	"baton/internal/phrase"
 	"baton/partition"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
+	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"go.uber.org/zap"
 )
@@ -66,36 +70,37 @@ func (k *reviewedIDs) set(id int32, isBaton bool) {
 // /baton/ids was never a Baton's, so its replicas were placed there on purpose. An id that is in /baton/ids belongs to a broker if
 // it has a replica of a topic older than the entry, or if it is the leader or an in-sync replica of a partition. Other replicas were
 // placed on a Baton by a broker that creates topics automatically. A checked entry is marked, so that the topics are read only once.
-func (s *Session) reviewIDs(ctx context.Context, self *Member) error {
-	entries, err := s.readIDs(ctx)
+func (bs *Batons) reviewIDs(ctx context.Context, self *znode.Member) error {
+	entries, err := bs.readIDs(ctx)
 	if err != nil {
 		return err
 	}
 	if self != nil && !slices.ContainsFunc(entries, func(e batonID) bool { return e.id == self.ID }) {
 		entries = append(entries, batonID{id: self.ID, version: -1})
 	}
-	brokers, err := s.findBrokers(ctx, entries)
+	brokers, err := bs.findBrokers(ctx, entries)
 	if err != nil {
 		return err
 	}
 	for _, e := range entries {
 		own := self != nil && e.id == self.ID
 		why, isBroker := brokers[e.id]
-		switch path := idPath(pathBatonIDs, e.id); {
+		switch path := znode.IDPath(znode.PathBatonIDs, e.id); {
 		case e.unreadable:
 		case isBroker && e.version >= 0:
-			s.log.Warn("removing a broker id from /baton/ids; a Baton was once configured with it", zap.String("znode", path), zap.String("reason", why))
-			err = s.remove(ctx, path)
+			bs.tree.Log.Warn("removing a broker id from /baton/ids; a Baton was once configured with it", zap.String("znode", path),
+				zap.String("reason", why))
+			err = bs.tree.Remove(ctx, path)
 		case isBroker:
 		case e.version < 0:
-			err = client.Unless(client.NodeExists, s.createAbs(ctx, s.abs(path), encodeID(self.BatonInfo)))
+			err = client.Unless(client.NodeExists, bs.tree.CreateAbs(ctx, bs.tree.Abs(path), znode.EncodeID(self.BatonInfo)))
 		case !e.proven:
-			err = s.markID(ctx, e)
+			err = bs.markID(ctx, e)
 		}
 		if err != nil {
 			return err
 		}
-		s.ids.set(e.id, !isBroker)
+		bs.ids.set(e.id, !isBroker)
 		if own && isBroker {
 			return &BrokerIDError{ID: e.id, Why: why}
 		}
@@ -104,43 +109,43 @@ func (s *Session) reviewIDs(ctx context.Context, self *Member) error {
 }
 
 // readIDs reads the entries of /baton/ids whose names are ids. readBatons reports the others.
-func (s *Session) readIDs(ctx context.Context) (entries []batonID, err error) {
-	ids, err := s.ReadBatons(ctx)
+func (bs *Batons) readIDs(ctx context.Context) (entries []batonID, err error) {
+	ids, err := bs.reader.ReadBatons(ctx)
 	if err != nil {
 		return nil, err
 	}
-	paths := mapped(ids, func(id int32) string { return idPath(pathBatonIDs, id) })
-	nodes, err := s.getAll(ctx, paths, s.conn.Read)
+	paths := convert.All(ids, func(id int32) string { return znode.IDPath(znode.PathBatonIDs, id) })
+	nodes, err := bs.tree.GetAll(ctx, paths, bs.tree.Conn.Read)
 	for i, n := range nodes {
 		if n.Exists {
-			entries = append(entries, batonID{id: ids[i], version: n.Stat.Version, czxid: n.Stat.Czxid, proven: isProven(n.Data),
-				unreadable: checkOwn(paths[i], n) != nil})
+			entries = append(entries, batonID{id: ids[i], version: n.Stat.Version, czxid: n.Stat.Czxid, proven: znode.IsProven(n.Data),
+				unreadable: znode.CheckOwn(paths[i], n) != nil})
 		}
 	}
 	return entries, err
 }
 
 // markID marks an entry as checked and keeps its content.
-func (s *Session) markID(ctx context.Context, e batonID) error {
-	path := idPath(pathBatonIDs, e.id)
-	n, err := s.conn.Read(ctx, path)
+func (bs *Batons) markID(ctx context.Context, e batonID) error {
+	path := znode.IDPath(znode.PathBatonIDs, e.id)
+	n, err := bs.tree.Conn.Read(ctx, path)
 	if err != nil || !n.Exists || n.Stat.Version != e.version {
 		return err
 	}
-	info, _ := decodeBatonInfo(n.Data)               // it may be empty
-	_, err = s.replace(ctx, path, n, encodeID(info)) // not again: another Baton has changed it
+	info, _ := znode.DecodeBatonInfo(n.Data)                     // it may be empty
+	_, err = bs.tree.Replace(ctx, path, n, znode.EncodeID(info)) // not again: another Baton has changed it
 	return err
 }
 
 // findBrokers returns the ids that belong to brokers, each with the reason.
-func (s *Session) findBrokers(ctx context.Context, entries []batonID) (map[int32]string, error) {
+func (bs *Batons) findBrokers(ctx context.Context, entries []batonID) (map[int32]string, error) {
 	out := map[int32]string{}
 	var unchecked []batonID
 	for _, e := range entries {
-		switch n, err := client.OrRefused(s.conn.Read(ctx, idPath(pathBrokerIDs, e.id))); {
+		switch n, err := client.OrRefused(bs.tree.Conn.Read(ctx, znode.IDPath(znode.PathBrokerIDs, e.id))); {
 		case err != nil:
 			return nil, err
-		case n.Exists && !isBatonRegistration(n.Data):
+		case n.Exists && !znode.IsBatonRegistration(n.Data):
 			out[e.id] = "a broker is registered with it"
 		case !e.proven:
 			unchecked = append(unchecked, e)
@@ -149,12 +154,12 @@ func (s *Session) findBrokers(ctx context.Context, entries []batonID) (map[int32
 	if len(unchecked) == 0 {
 		return out, nil
 	}
-	topics, err := s.topicsWithReplicas(ctx, unchecked)
+	topics, err := bs.topicsWithReplicas(ctx, unchecked)
 	if err != nil {
 		return nil, err
 	}
 	for _, e := range unchecked {
-		why, err := s.whyBroker(ctx, e, topics)
+		why, err := bs.whyBroker(ctx, e, topics)
 		if err != nil {
 			return nil, err
 		}
@@ -166,14 +171,14 @@ func (s *Session) findBrokers(ctx context.Context, entries []batonID) (map[int32
 }
 
 // topicsWithReplicas returns the topics that have replicas on one of the ids.
-func (s *Session) topicsWithReplicas(ctx context.Context, ids []batonID) ([]*api.TopicRead, error) {
-	names, err := s.children(ctx, pathTopics)
+func (bs *Batons) topicsWithReplicas(ctx context.Context, ids []batonID) ([]*api.TopicRead, error) {
+	names, err := bs.tree.Children(ctx, znode.PathTopics)
 	if err != nil {
 		return nil, err
 	}
 	topics := make([]*api.TopicRead, len(names))
-	err = s.conn.ReadMany(ctx, mapped(names, topicPath), topicsOfBatch, func(i int, n znode) {
-		t := topicRead(names[i], n).TopicRead
+	err = bs.tree.Conn.ReadMany(ctx, convert.All(names, znode.TopicPath), access.TopicsOfBatch, func(i int, n jute.Znode) {
+		t := znode.ReadTopic(names[i], n).TopicRead
 		if topics[i] = nil; slices.ContainsFunc(ids, func(e batonID) bool { return len(replicasOn(&t, e.id)) > 0 }) {
 			topics[i] = &t
 		}
@@ -191,7 +196,7 @@ func replicasOn(t *api.TopicRead, broker int32) (ids []partition.ID) {
 }
 
 // whyBroker returns why an id must belong to a broker, or an empty string. topics include all that have replicas on it.
-func (s *Session) whyBroker(ctx context.Context, e batonID, topics []*api.TopicRead) (string, error) {
+func (bs *Batons) whyBroker(ctx context.Context, e batonID, topics []*api.TopicRead) (string, error) {
 	var earlier []string
 	var ids []partition.ID
 	for _, t := range topics {
@@ -204,7 +209,7 @@ func (s *Session) whyBroker(ctx context.Context, e batonID, topics []*api.TopicR
 	if len(earlier) > 0 {
 		return fmt.Sprintf("it was never a Baton's when %s got replicas on it", describeTopics(earlier)), nil
 	}
-	states, err := s.unclaimed().ReadStates(ctx, ids)
+	states, err := bs.tree.ReadStates(ctx, ids)
 	for _, r := range states {
 		if r.State.ISR.Has(e.id) { // the leader is in it, too
 			return fmt.Sprintf("it has an in-sync replica of %v", r.ID), nil
@@ -223,20 +228,20 @@ func describeTopics(names []string) string {
 }
 
 // keepBatons returns the ids that do not belong to brokers. It checks new ones.
-func (s *Session) keepBatons(ctx context.Context, ids []int32) ([]int32, error) {
-	if slices.ContainsFunc(ids, func(id int32) bool { return !s.ids.has(id) }) {
-		if err := s.reviewIDs(ctx, nil); err != nil {
+func (bs *Batons) keepBatons(ctx context.Context, ids []int32) ([]int32, error) {
+	if slices.ContainsFunc(ids, func(id int32) bool { return !bs.ids.has(id) }) {
+		if err := bs.reviewIDs(ctx, nil); err != nil {
 			return nil, err
 		}
 	}
-	return slices.DeleteFunc(ids, func(id int32) bool { return !s.ids.has(id) }), nil
+	return slices.DeleteFunc(ids, func(id int32) bool { return !bs.ids.has(id) }), nil
 }
 
 // reviewRegistered corrects /baton/ids if a broker is registered with an id in it, and reports whether one is.
 func (st *Store) reviewRegistered(ctx context.Context, brokers map[string]stamp, batons []int32) (found bool, err error) {
 	for name := range brokers {
-		if id, ok := parseID(name); ok && slices.Contains(batons, id) {
-			return true, st.s.reviewIDs(ctx, nil)
+		if id, ok := znode.ParseID(name); ok && slices.Contains(batons, id) {
+			return true, st.s.Batons.reviewIDs(ctx, nil)
 		}
 	}
 	return false, nil

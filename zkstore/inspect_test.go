@@ -14,7 +14,10 @@ import (
 	"baton/internal/ordered"
 	"baton/partition"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
+	"baton/zkstore/internal/servertest"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -22,25 +25,26 @@ import (
 // The reads without a claim tell a znode that is missing from one that is invalid.
 func TestMissingAndInvalidZnodes(t *testing.T) {
 	for _, c := range []struct{ operation, path, data, result, err string }{
-		{"ReadClusterID", pathClusterID, "", "", ""},
-		{"ReadClusterID", pathClusterID, "{}", "", "/cluster/id: expected"},
-		{"ReadClusterID", pathClusterID, `{"id":"a","id":7}`, "", "/cluster/id: expected"},
-		{"ReadFeatures", pathFeature, "", "0 false", ""},
-		{"ReadFeatures", pathFeature, `{"version":1,"status":0}`, "1 false", ""},
-		{"ReadFeatures", pathFeature, "{", "0 false", "/feature: expected"},
-		{"HighestMinISR", topicConfigPath("t"), "{", "2", ""},
+		{"ReadClusterID", znode.PathClusterID, "", "", ""},
+		{"ReadClusterID", znode.PathClusterID, "{}", "", "/cluster/id: expected"},
+		{"ReadClusterID", znode.PathClusterID, `{"id":"a","id":7}`, "", "/cluster/id: expected"},
+		{"ReadFeatures", znode.PathFeature, "", "0 false", ""},
+		{"ReadFeatures", znode.PathFeature, `{"version":1,"status":0}`, "1 false", ""},
+		{"ReadFeatures", znode.PathFeature, "{", "0 false", "/feature: expected"},
+		{"HighestMinISR", znode.TopicConfigPath("t"), "{", "2", ""},
 		{"Scram", alicePath, "", "", ""},
 		{"Scram", alicePath, "{", "", "alice: expected"},
 		{"ReadConsumerQuota", alicePath, configJSON(`"consumer_byte_rate":"x"`), "{ 0 false}",
 			"alice: expected consumer_byte_rate to be a number"},
-		{"OutOfSync", topicPath("t"), "{", "false", ""},
-		{"OutOfSync", topicPath("t"), topicText("3", "1"), "false", ""},
-		{"OutOfSync", statePath(pid(0)), "", "false", ""},
-		{"OutOfSync", statePath(pid(0)), stateText(1), "false", ""},
-		{"Survey", statePath(pid(0)), strings.Replace(stateText(1), ":7", text(":", int32(epoch.MaxController)), 1), "", ""},
-		{"Survey", statePath(pid(0)), strings.Replace(stateText(1), ":7", ":2147483647", 1), "", stateOfT0 + " has controller epoch 2147483647"},
-		{"VerifyFence", pathController, "", "", "it does not exist"},
-		{"VerifyFence", pathControllerEpoch, "", "", epoch.ErrFenced.Error()},
+		{"OutOfSync", znode.TopicPath("t"), "{", "false", ""},
+		{"OutOfSync", znode.TopicPath("t"), topicText("3", "1"), "false", ""},
+		{"OutOfSync", znode.StatePath(pid(0)), "", "false", ""},
+		{"OutOfSync", znode.StatePath(pid(0)), stateText(1), "false", ""},
+		{"Survey", znode.StatePath(pid(0)), strings.Replace(stateText(1), ":7", text(":", int32(epoch.MaxController)), 1), "", ""},
+		{"Survey", znode.StatePath(pid(0)), strings.Replace(stateText(1), ":7", ":2147483647", 1), "",
+			stateOfT0 + " has controller epoch 2147483647"},
+		{"VerifyFence", znode.PathController, "", "", "it does not exist"},
+		{"VerifyFence", znode.PathControllerEpoch, "", "", epoch.ErrFenced.Error()},
 	} {
 		tr, st := smallCluster(t)
 		if tr.put(c.path, c.data); c.data == "" {
@@ -57,11 +61,12 @@ func TestMissingAndInvalidZnodes(t *testing.T) {
 func TestForbiddenZnodesOfKafka(t *testing.T) {
 	tr, st := smallCluster(t)
 	tr.unreadable = map[string]error{}
-	for _, path := range []string{pathBrokerIDs + "/1", pathBrokerDefaults, topicConfigPath("t"), statePath(pid(0)), pathReassign,
-		pathFeature} {
+	for _, path := range []string{znode.PathBrokerIDs + "/1", znode.PathBrokerDefaults, znode.TopicConfigPath("t"), znode.StatePath(pid(0)),
+		znode.PathReassign,
+		znode.PathFeature} {
 		tr.unreadable[path] = zk.ErrNoAuth
 	}
-	f, err := st.s.ReadFacts(t.Context(), FactsWanted{Topics: []string{"t"}, States: []partition.ID{pid(0)}})
+	f, err := st.s.Reader.ReadFacts(t.Context(), FactsWanted{Topics: []string{"t"}, States: []partition.ID{pid(0)}})
 	if err != nil || f.Defaults.Bad == "" || f.Topics[0].Bad == "" || len(f.Registered) != 1 || !f.States[0].IsZero() {
 		t.Errorf("%+v, %v", f, err)
 	}
@@ -75,14 +80,14 @@ func TestForbiddenZnodesOfKafka(t *testing.T) {
 }
 
 func TestChroot(t *testing.T) {
-	addr, chroot := testServer(t)
+	addr, chroot := servertest.Shared(t)
 	for chroot, want := range map[string]bool{chroot: false, "/": true} {
 		s, err := Connect(t.Context(), Config{Servers: []string{addr}, Chroot: chroot})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer s.Close()
-		if has, err := s.HasRoot(t.Context()); has != want || err != nil || s.abs("/a") != path.Join(chroot, "a") {
+		if has, err := s.Reader.HasRoot(t.Context()); has != want || err != nil || s.tree.Abs("/a") != path.Join(chroot, "a") {
 			t.Errorf("%s exists: %t, %v", chroot, has, err)
 		}
 		if s.Timeout() != 18*time.Second {
@@ -93,7 +98,7 @@ func TestChroot(t *testing.T) {
 
 func TestLoginIsPrintedWithoutItsPassword(t *testing.T) {
 	l := Login{User: "kafka", Password: "secret"}
-	if got := fmt.Sprintf("%v %#v %s %v", l, l, mustJSON(l), client.Login(l)); got != `kafka kafka {"User":"kafka","Context":""} kafka` {
+	if got := fmt.Sprintf("%v %#v %s %v", l, l, znode.MustJSON(l), client.Login(l)); got != `kafka kafka {"User":"kafka","Context":""} kafka` {
 		t.Error(got)
 	}
 }
@@ -107,8 +112,8 @@ func TestElectPreferred(t *testing.T) {
 			for range 2 {
 				time.Sleep(time.Second)
 				tr.change(func() {
-					requests = append(requests, string(tr.nodes[pathPreferred].data))
-					delete(tr.nodes, pathPreferred)
+					requests = append(requests, string(tr.nodes[znode.PathPreferred].data))
+					delete(tr.nodes, znode.PathPreferred)
 				})
 			}
 		}()
@@ -117,7 +122,7 @@ func TestElectPreferred(t *testing.T) {
 		if err != nil || len(requests) != 2 || requests[1] != want || states[0].Exists || states[1].State.Leader != 3 {
 			t.Errorf("%+v after %q, %v", states, requests, err)
 		}
-		if _, err := st.s.ElectPreferred(t.Context(), make([]partition.ID, maxZnode/20)); !errors.Is(err, errTooLarge) {
+		if _, err := st.s.ElectPreferred(t.Context(), make([]partition.ID, znode.MaxSize/20)); !errors.Is(err, errTooLarge) {
 			t.Errorf("too many partitions: %v", err)
 		}
 		st.s.Close()
@@ -134,8 +139,8 @@ func TestClaimsThatAreNotSent(t *testing.T) {
 		"too close to the largest value": {Above: epoch.MaxController + 1},
 		"/controller_epoch was created":  {EpochVersion: -1},
 	} {
-		_, st := newTree(t, Config{}, pathBaton)
-		_, err := st.s.Claim(t.Context(), c)
+		_, st := newTree(t, Config{}, znode.PathBaton)
+		_, err := st.s.Role.Claim(t.Context(), c)
 		checkBad(t, want, err, want)
 	}
 }
@@ -143,10 +148,10 @@ func TestClaimsThatAreNotSent(t *testing.T) {
 // After a lost reply, a claim counts only if /controller is of this session and has its id, and the epoch is the one that it has written.
 func TestClaimIsReadBackExactly(t *testing.T) {
 	for name, change := range map[string]func(*tree){
-		"another session": func(tr *tree) { tr.nodes[pathController].stat.EphemeralOwner++ },
-		"another id":      func(tr *tree) { tr.nodes[pathController].data = encodeController(1, info, time.Time{}) },
-		"garbage":         func(tr *tree) { tr.nodes[pathController].data = nil },
-		"another epoch":   func(tr *tree) { tr.nodes[pathControllerEpoch].data = []byte("10") },
+		"another session": func(tr *tree) { tr.nodes[znode.PathController].stat.EphemeralOwner++ },
+		"another id":      func(tr *tree) { tr.nodes[znode.PathController].data = znode.EncodeController(1, info, time.Time{}) },
+		"garbage":         func(tr *tree) { tr.nodes[znode.PathController].data = nil },
+		"another epoch":   func(tr *tree) { tr.nodes[znode.PathControllerEpoch].data = []byte("10") },
 	} {
 		for _, operation := range []string{"Claim", "Raise"} {
 			tr, st := smallCluster(t)
@@ -169,13 +174,13 @@ func TestClaimIsReadBackExactly(t *testing.T) {
 func TestMembersAreSortedAndChecked(t *testing.T) {
 	tr, st := smallCluster(t)
 	for _, name := range []string{"30", "4", "x"} {
-		tr.put(childPath(pathBatonMembers, name), string(encodeMember(member(name)))).stat.EphemeralOwner = 9
+		tr.put(znode.ChildPath(znode.PathBatonMembers, name), string(znode.EncodeMember(member(name)))).stat.EphemeralOwner = 9
 	}
-	tr.put(pathHold, "{")
-	tr.put(pathMigration, "")
-	tr.put(pathMigration, "")
-	v, err := st.s.ReadRole(t.Context())
-	got := mapped(v.Members, func(m Member) string { return text(m.ID, m.Name, m.Owner) })
+	tr.put(znode.PathHold, "{")
+	tr.put(znode.PathMigration, "")
+	tr.put(znode.PathMigration, "")
+	v, err := st.s.Role.ReadRole(t.Context())
+	got := convert.All(v.Members, func(m znode.Member) string { return text(m.ID, m.Name, m.Owner) })
 	if err != nil || text(got, ordered.Keys(v.Bad)) != "[4 4 9 30 30 9 2000001 one 7] [/baton/hold /baton/members/x]" || v.Hold == nil ||
 		v.KRaft.Version != 1 || !v.Controller.Claimed.Equal(time.Time{}) || v.Controller.Baton == nil {
 		t.Errorf("%+v, %v", v, err)
@@ -184,29 +189,29 @@ func TestMembersAreSortedAndChecked(t *testing.T) {
 
 // /baton/hosts begins again when brokers have had too many ids.
 func TestHostsAreLimited(t *testing.T) {
-	_, st := newTree(t, Config{}, pathBaton)
-	many := map[int32]Host{}
+	_, st := newTree(t, Config{}, znode.PathBaton)
+	many := map[int32]znode.Host{}
 	for id := range int32(maxHosts) {
-		many[id] = Host{}
+		many[id] = znode.Host{}
 	}
-	for i, add := range []map[int32]Host{many, {-1: {}}, {-2: {}}} {
-		err := st.s.AddHosts(t.Context(), add)
-		if got, _ := st.s.ReadHosts(t.Context()); err != nil || len(got) != []int{maxHosts, maxHosts + 1, 1}[i] {
+	for i, add := range []map[int32]znode.Host{many, {-1: {}}, {-2: {}}} {
+		err := st.s.Records.AddHosts(t.Context(), add)
+		if got, _ := st.s.Records.ReadHosts(t.Context()); err != nil || len(got) != []int{maxHosts, maxHosts + 1, 1}[i] {
 			t.Errorf("step %d: %d hosts, %v", i, len(got), err)
 		}
 	}
 }
 
 func TestReadClusterHasTheBrokersThatItsStatesName(t *testing.T) {
-	tr, st := newTree(t, Config{}, pathBrokerIDs, pathTopics)
+	tr, st := newTree(t, Config{}, znode.PathBrokerIDs, znode.PathTopics)
 	var lists []string
 	tr.fail = func(_ jute.Op, path string) error {
-		if path == pathBrokerIDs || path == pathTopics {
+		if path == znode.PathBrokerIDs || path == znode.PathTopics {
 			lists = append(lists, path)
 		}
 		return nil
 	}
-	if _, err := st.s.ReadCluster(t.Context(), nil); err != nil || len(lists) < 2 || lists[len(lists)-1] != pathBrokerIDs {
+	if _, err := st.s.ReadCluster(t.Context(), nil); err != nil || len(lists) < 2 || lists[len(lists)-1] != znode.PathBrokerIDs {
 		t.Errorf("read in the order %v: %v", lists, err)
 	}
 }

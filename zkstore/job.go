@@ -8,17 +8,27 @@ import (
 	"fmt"
 	"slices"
 
-	"go.uber.org/zap"
-
 	"baton/cluster/job"
 	"baton/internal/parallel"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // A job is an operator's decision, so these writes need no claim. Two rules keep the head and its steps together, whoever crashes or
 // writes at the same time: the transaction that writes a new head checks that all its steps exist, and the one that deletes steps checks
-// that the head, which does not name them, is unchanged. job_format.go has the content of the znodes.
+// that the head, which does not name them, is unchanged. znode/job.go has the content of the znodes.
+
+// Jobs stores the job and its steps.
+type Jobs struct {
+	tree    *access.Tree
+	role    *Role
+	configs *Configs
+}
 
 // ErrNoJob says that no job was ever started.
 var ErrNoJob = errors.New("there is no job")
@@ -31,66 +41,69 @@ func (e *JobRunningError) Error() string {
 }
 
 // ReadJobHead reads /baton/job. It returns nil if there is no job.
-func (s *Session) ReadJobHead(ctx context.Context) (*job.Head, error) {
-	h, _, err := readOwn(ctx, s, pathJob, decodeJobHead)
+func (js *Jobs) ReadJobHead(ctx context.Context) (*job.Head, error) {
+	h, _, err := access.ReadOwn(ctx, js.tree, znode.PathJob, znode.DecodeJobHead)
 	return h, err
 }
 
 // ReadJob reads the job with its steps. It returns nil if there is none, and an error with ErrInvalid if a znode is unreadable or missing.
-func (s *Session) ReadJob(ctx context.Context) (*job.Job, error) {
-	j, _, err := s.readJob(ctx)
+func (js *Jobs) ReadJob(ctx context.Context) (*job.Job, error) {
+	j, _, err := js.readJob(ctx)
 	return j, err
 }
 
 // readJob is ReadJob, and also returns the znode of the head.
-func (s *Session) readJob(ctx context.Context) (*job.Job, znode, error) {
+func (js *Jobs) readJob(ctx context.Context) (*job.Job, jute.Znode, error) {
 	var missing error
 	for failed := int64(-1); ; {
-		h, n, err := readOwn(ctx, s, pathJob, decodeJobHead)
+		h, n, err := access.ReadOwn(ctx, js.tree, znode.PathJob, znode.DecodeJobHead)
 		switch {
 		case h == nil:
 			return nil, n, err
 		case n.Stat.Mzxid == failed:
 			return nil, n, missing
 		}
-		steps, err := s.readJobSteps(ctx, *h)
+		steps, err := js.readJobSteps(ctx, *h)
 		if err == nil {
 			return &job.Job{Head: *h, Steps: steps}, n, nil
 		}
-		if !errors.Is(err, ErrInvalid) {
+		if !errors.Is(err, znode.ErrInvalid) {
 			return nil, n, err
 		}
 		missing, failed = err, n.Stat.Mzxid // the next job may have replaced this one meanwhile
 	}
 }
 
-func (s *Session) readJobSteps(ctx context.Context, h job.Head) ([]job.Step, error) {
-	read := func(ctx context.Context, path string) (jobStepsJSON[job.Step], error) {
-		content, n, err := readOwn(ctx, s, path, decodeJobSteps)
+func (js *Jobs) readJobSteps(ctx context.Context, h job.Head) ([]job.Step, error) {
+	read := func(ctx context.Context, path string) (znode.JobSteps[job.Step], error) {
+		content, n, err := access.ReadOwn(ctx, js.tree, path, znode.DecodeJobSteps)
 		if err == nil && !n.Exists {
-			err = &unreadableError{path, errors.New("expected the steps that " + pathJob + " names, found no znode")}
+			err = znode.Unreadable(path, errors.New("expected the steps that "+znode.PathJob+" names, found no znode"))
 		}
 		return content, err
 	}
-	dir, err := read(ctx, jobDirectory(h.ID))
+	dir, err := read(ctx, znode.JobDirectory(h.ID))
 	if err != nil {
 		return nil, err
 	}
-	parts, err := parallel.Collect(ctx, client.BatchesAhead, jobParts(h.ID, dir.Parts), read)
+	parts, err := parallel.Collect(ctx, client.BatchesAhead, znode.JobParts(h.ID, dir.Parts), read)
 	if err != nil {
 		return nil, err
 	}
-	steps := slices.Concat(mapped(parts, func(p jobStepsJSON[job.Step]) []job.Step { return p.Steps })...)
+	steps := slices.Concat(convert.All(parts, func(p znode.JobSteps[job.Step]) []job.Step { return p.Steps })...)
 	if len(steps) != h.Steps {
-		return nil, &unreadableError{jobDirectory(h.ID), fmt.Errorf("expected %d steps, as %s says, found %d", h.Steps, pathJob, len(steps))}
+		return nil, znode.Unreadable(znode.JobDirectory(h.ID),
+			fmt.Errorf("expected %d steps, as %s says, found %d", h.Steps, znode.PathJob, len(steps)))
 	}
 	return steps, nil
 }
 
 // StartJob stores a job in the place of one that has ended, and deletes the steps of earlier jobs and of interrupted starts. It returns
 // a *JobRunningError if another job has not ended. The id must be new; a job that is stored already counts as started.
-func (s *Session) StartJob(ctx context.Context, j job.Job) error {
-	return s.startJob(ctx, j, afterItsEnd, func(ops []jute.MultiOp) (bool, error) { return s.transact(ctx, "starting the job", ops) })
+func (js *Jobs) StartJob(ctx context.Context, j job.Job) error {
+	return js.startJob(ctx, j, afterItsEnd, func(ops []jute.MultiOp) (bool, error) {
+		return js.tree.TransactOnce(ctx, "starting the job", ops)
+	})
 }
 
 // succession returns the head as it is written over the stored one, or why it may not be.
@@ -103,7 +116,7 @@ func afterItsEnd(old, head job.Head) (job.Head, error) {
 	head.Declined, head.Inherited = old.Declined, nil
 	if old.StoresCancellations() {
 		head.Inherited, head.OwnRates = old.Inherited, old.OwnRates
-		return head, checkJobHead(head)
+		return head, znode.CheckJobHead(head)
 	}
 	return head, nil
 }
@@ -111,27 +124,27 @@ func afterItsEnd(old, head job.Head) (job.Head, error) {
 // headWriter sends the transaction that writes the head. For again, see transact.
 type headWriter func(ops []jute.MultiOp) (again bool, err error)
 
-func (s *Session) startJob(ctx context.Context, j job.Job, follows succession, write headWriter) error {
+func (js *Jobs) startJob(ctx context.Context, j job.Job, follows succession, write headWriter) error {
 	head := j.Head
 	head.Steps, head.DiskMoves = len(j.Steps), job.CountDiskMoves(j.Steps)
-	parts, err := encodeJobSteps(j.Steps)
-	if err = cmp.Or(checkJobHead(head), err); err != nil {
+	parts, err := znode.EncodeJobSteps(j.Steps)
+	if err = cmp.Or(znode.CheckJobHead(head), err); err != nil {
 		return fmt.Errorf("invalid job: %w", err)
 	}
-	err = s.storeJob(ctx, head, parts, follows, write)
+	err = js.storeJob(ctx, head, parts, follows, write)
 	if _, lost := errors.AsType[*JobRunningError](err); err == nil || lost || errors.Is(err, ErrJobChanged) {
-		if err := s.deleteUnnamedSteps(ctx); err != nil {
-			s.log.Warn("cannot delete the steps of earlier jobs; the next start tries again", zap.Error(err))
+		if err := js.deleteUnnamedSteps(ctx); err != nil {
+			js.tree.Log.Warn("cannot delete the steps of earlier jobs; the next start tries again", zap.Error(err))
 		}
 	}
 	return err
 }
 
-func (s *Session) storeJob(ctx context.Context, head job.Head, parts [][]byte, follows succession, write headWriter) error {
-	paths := append([]string{jobDirectory(head.ID)}, jobParts(head.ID, len(parts))...)
-	contents := append([][]byte{mustJSON(jobStepsJSON[job.Step]{Version: 1, Parts: len(parts)})}, parts...)
+func (js *Jobs) storeJob(ctx context.Context, head job.Head, parts [][]byte, follows succession, write headWriter) error {
+	paths := append([]string{znode.JobDirectory(head.ID)}, znode.JobParts(head.ID, len(parts))...)
+	contents := append([][]byte{znode.EncodeJobDirectory(len(parts))}, parts...)
 	for {
-		old, n, err := readOwn(ctx, s, pathJob, decodeJobHead)
+		old, n, err := access.ReadOwn(ctx, js.tree, znode.PathJob, znode.DecodeJobHead)
 		next := head
 		switch {
 		case err != nil:
@@ -143,38 +156,29 @@ func (s *Session) storeJob(ctx context.Context, head job.Head, parts [][]byte, f
 				return err
 			}
 		}
-		switch err := s.createSteps(ctx, paths, contents); {
+		switch err := js.createSteps(ctx, paths, contents); {
 		case client.Classify(err) == client.NoNode: // another start has succeeded, and has deleted these steps
 			continue
 		case err != nil:
 			return err
 		}
-		checks := mapped(paths, func(path string) jute.MultiOp { return s.opCheck(path, -1) })
-		if again, err := write(append(checks, s.opPut(pathJob, n, encodeJobHead(next)))); !again {
+		checks := convert.All(paths, func(path string) jute.MultiOp { return js.tree.OpCheck(path, -1) })
+		if again, err := write(append(checks, js.tree.OpPut(znode.PathJob, n, znode.EncodeJobHead(next)))); !again {
 			return err
 		}
 	}
 }
 
-// transact sends a transaction once. again: a znode has changed or the outcome is unknown, so the znodes have to be read again.
-func (s *Session) transact(ctx context.Context, what string, ops []jute.MultiOp) (again bool, err error) {
-	_, err = s.conn.Transact(ctx, what, ops)
-	if c := client.Classify(err); ctx.Err() == nil && (c.Changed() || c == client.Unknown || c == client.NotSent) {
-		return true, nil
-	}
-	return false, err
-}
-
 // createSteps creates the znodes of a job's steps, unless they exist with this content.
-func (s *Session) createSteps(ctx context.Context, paths []string, contents [][]byte) error {
-	if err := s.ensure(ctx, s.abs(pathJobs)); err != nil {
+func (js *Jobs) createSteps(ctx context.Context, paths []string, contents [][]byte) error {
+	if err := js.tree.Ensure(ctx, js.tree.Abs(znode.PathJobs)); err != nil {
 		return err
 	}
 	for i, path := range paths {
-		err := s.conn.Write(ctx, "create", path, s.opCreate(path, contents[i], 0))
+		err := js.tree.Conn.Write(ctx, "create", path, js.tree.OpCreate(path, contents[i], 0))
 		if client.Classify(err) == client.NodeExists {
-			var n znode
-			if _, n, err = readOwn(ctx, s, path, decodeJobSteps); err == nil && n.Exists && !bytes.Equal(n.Data, contents[i]) {
+			var n jute.Znode
+			if _, n, err = access.ReadOwn(ctx, js.tree, path, znode.DecodeJobSteps); err == nil && n.Exists && !bytes.Equal(n.Data, contents[i]) {
 				err = fmt.Errorf("%s has the steps of another job with this id", path)
 			}
 		}
@@ -186,36 +190,36 @@ func (s *Session) createSteps(ctx context.Context, paths []string, contents [][]
 }
 
 // deleteUnnamedSteps deletes the directories below /baton/jobs that the head does not name. One with an unreadable znode stays.
-func (s *Session) deleteUnnamedSteps(ctx context.Context) error {
-	ids, err := s.listOwn(ctx, pathJobs)
+func (js *Jobs) deleteUnnamedSteps(ctx context.Context) error {
+	ids, err := js.tree.ListOwn(ctx, znode.PathJobs)
 	errs := []error{err}
 	for _, id := range ids {
-		errs = append(errs, s.deleteUnlessNamed(ctx, id))
+		errs = append(errs, js.deleteUnlessNamed(ctx, id))
 	}
 	return errors.Join(errs...)
 }
 
-func (s *Session) deleteUnlessNamed(ctx context.Context, id string) error {
-	for dir := jobDirectory(id); ; {
-		h, head, err := readOwn(ctx, s, pathJob, decodeJobHead)
+func (js *Jobs) deleteUnlessNamed(ctx context.Context, id string) error {
+	for dir := znode.JobDirectory(id); ; {
+		h, head, err := access.ReadOwn(ctx, js.tree, znode.PathJob, znode.DecodeJobHead)
 		if h == nil || h.ID == id {
 			return err
 		}
-		names, err := s.listOwn(ctx, dir)
+		names, err := js.tree.ListOwn(ctx, dir)
 		if err != nil {
 			return err
 		}
-		ops := []jute.MultiOp{s.opCheck(pathJob, head.Stat.Version)}
-		for _, path := range append(childPaths(dir, names), dir) {
-			_, n, err := readOwn(ctx, s, path, decodeJobSteps)
+		ops := []jute.MultiOp{js.tree.OpCheck(znode.PathJob, head.Stat.Version)}
+		for _, path := range append(znode.ChildPaths(dir, names), dir) {
+			_, n, err := access.ReadOwn(ctx, js.tree, path, znode.DecodeJobSteps)
 			if err != nil {
 				return err
 			}
 			if n.Exists {
-				ops = append(ops, s.opDelete(path, n.Stat.Version))
+				ops = append(ops, js.tree.OpDelete(path, n.Stat.Version))
 			}
 		}
-		switch again, err := s.transact(ctx, "deleting "+dir, ops); {
+		switch again, err := js.tree.TransactOnce(ctx, "deleting "+dir, ops); {
 		case errors.Is(err, client.ErrNotEmpty):
 			return nil // a start is still writing it; that start finds the head, and deletes its own steps
 		case !again:
@@ -226,27 +230,27 @@ func (s *Session) deleteUnlessNamed(ctx context.Context, id string) error {
 
 // ChangeJob changes the head of the job, and returns the result. After a conflict or a lost reply it begins again, so change must accept
 // its own result. If change returns an error, nothing is written. The error is ErrNoJob if there is no job.
-func (s *Session) ChangeJob(ctx context.Context, change func(*job.Head) error) (job.Head, error) {
-	if err := s.conn.CatchUp(ctx); err != nil { // a server that lags could show the job before this one, which has ended
+func (js *Jobs) ChangeJob(ctx context.Context, change func(*job.Head) error) (job.Head, error) {
+	if err := js.tree.Conn.CatchUp(ctx); err != nil { // a server that lags could show the job before this one, which has ended
 		return job.Head{}, err
 	}
 	for {
-		h, n, err := readOwn(ctx, s, pathJob, decodeJobHead)
+		h, n, err := access.ReadOwn(ctx, js.tree, znode.PathJob, znode.DecodeJobHead)
 		if h == nil {
 			return job.Head{}, cmp.Or(err, ErrNoJob)
 		}
-		before := encodeJobHead(*h)
+		before := znode.EncodeJobHead(*h)
 		if err := change(h); err != nil {
 			return *h, err
 		}
-		data := encodeJobHead(*h)
-		switch err := checkJobHead(*h); {
+		data := znode.EncodeJobHead(*h)
+		switch err := znode.CheckJobHead(*h); {
 		case err != nil:
 			return *h, fmt.Errorf("invalid job: %w", err)
 		case bytes.Equal(before, data):
 			return *h, nil
 		}
-		if again, err := s.replace(ctx, pathJob, n, data); !again {
+		if again, err := js.tree.Replace(ctx, znode.PathJob, n, data); !again {
 			return *h, err
 		}
 	}

@@ -9,7 +9,9 @@ import (
 
 	"baton/cluster/job"
 	"baton/partition"
+	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // ErrBatonActive says that a Baton is the active controller, which ends a cancelled job itself.
@@ -25,13 +27,13 @@ type EndedJob struct {
 // EndCancelledJob removes the throttles of a job that is being cancelled, and ends it. It takes no step back: only a controller can. The
 // last write checks the controller epoch, because a Baton that claims the role meanwhile may set throttles again. It also gives up the
 // stored cancellations of a job that has ended.
-func (s *Session) EndCancelledJob(ctx context.Context, id string) (out EndedJob, _ error) {
+func (js *Jobs) EndCancelledJob(ctx context.Context, id string) (out EndedJob, _ error) {
 	for {
-		role, err := s.ReadRole(ctx)
+		role, err := js.role.ReadRole(ctx)
 		if err != nil {
 			return out, err
 		}
-		j, n, err := s.readJob(ctx)
+		j, n, err := js.readJob(ctx)
 		batonIsActive := role.Controller != nil && role.Controller.Baton != nil
 		switch {
 		case err != nil:
@@ -44,11 +46,11 @@ func (s *Session) EndCancelledJob(ctx context.Context, id string) (out EndedJob,
 		case batonIsActive:
 			return out, ErrBatonActive
 		}
-		removed, err := s.RemoveThrottles(ctx, j)
+		removed, err := js.configs.RemoveThrottles(ctx, j)
 		if out.Throttles += removed; err != nil {
 			return out, fmt.Errorf("cannot remove all throttles of the job: %w", err)
 		}
-		p, half, err := s.countSteps(ctx, j)
+		p, half, err := js.countSteps(ctx, j)
 		if err != nil {
 			return out, err
 		}
@@ -56,28 +58,30 @@ func (s *Session) EndCancelledJob(ctx context.Context, id string) (out EndedJob,
 		h := &out.Head
 		if h.State != job.Ended {
 			out.Running = p.Running
-			h.Result = &job.Result{Ended: s.conn.Now().UnixMilli(), Cancelled: true, Done: p.Done, Skipped: p.Skipped, HalfDone: half}
+			h.Result = &job.Result{Ended: js.tree.Conn.Now().UnixMilli(), Cancelled: true, Done: p.Done, Skipped: p.Skipped, HalfDone: half}
 		}
 		h.State, h.TakeBack, h.Inherited, h.Leaving, h.OwnRates, h.OwnMoveRates = job.Ended, false, nil, nil, nil, nil
-		ops := []jute.MultiOp{s.opSet(pathJob, encodeJobHead(out.Head), n.Stat.Version)}
+		ops := []jute.MultiOp{js.tree.OpSet(znode.PathJob, znode.EncodeJobHead(out.Head), n.Stat.Version)}
 		if role.EpochVersion >= 0 {
-			ops = append(ops, s.opCheck(pathControllerEpoch, role.EpochVersion))
+			ops = append(ops, js.tree.OpCheck(znode.PathControllerEpoch, role.EpochVersion))
 		}
-		if again, err := s.transact(ctx, "ending the job", ops); !again {
+		if again, err := js.tree.TransactOnce(ctx, "ending the job", ops); !again {
 			return out, err
 		}
 	}
 }
 
 // countSteps reads the topics of a job, and counts its steps by their states.
-func (s *Session) countSteps(ctx context.Context, j *job.Job) (_ job.Progress, half *job.HalfDone, _ error) {
+func (js *Jobs) countSteps(ctx context.Context, j *job.Job) (_ job.Progress, half *job.HalfDone, _ error) {
 	created := map[string]int64{}
 	for i := range j.Steps {
 		created[j.Steps[i].Topic] = 0
 	}
-	read, err := s.unclaimed().topicsAtOnce(ctx, slices.Sorted(maps.Keys(created)))
+	r := js.tree.NewBulkReader(client.ManyReads)
+	defer r.Close()
+	topics, err := r.Topics(ctx, slices.Sorted(maps.Keys(created)))
 	assignments := map[partition.ID]*partition.Assignment{}
-	for _, t := range read.Topics {
+	for _, t := range topics {
 		created[t.Name] = t.Created
 		for i, p := range t.Partitions {
 			assignments[partition.ID{Topic: t.Name, Number: p.Number}] = &t.Partitions[i].Assignment

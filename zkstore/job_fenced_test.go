@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster/job"
 	"baton/epoch"
+	"baton/zkstore/znode"
 )
 
 func TestAutomaticRepairNeedsItsClaimAndTheLastJob(t *testing.T) {
@@ -19,8 +20,8 @@ func TestAutomaticRepairNeedsItsClaimAndTheLastJob(t *testing.T) {
 	}
 	first, second := jobOf("a", 1), jobOf("b", 1)
 	first.Failures = []job.Failure{{Broker: 1}}
-	expect(a.StartJobAfter(ctx, fence, "", first), nil)
-	expect(a.ChangeJobFenced(ctx, fence, "a", (*job.Head).Decline), nil)
+	expect(a.Jobs.StartJobAfter(ctx, fence, "", first), nil)
+	expect(a.Jobs.ChangeJobFenced(ctx, fence, "a", (*job.Head).Decline), nil)
 	markEnded(t, b)
 	startJob(t, b, second)
 	second.Declined = first.Failures // a cancellation outlasts its job
@@ -28,11 +29,11 @@ func TestAutomaticRepairNeedsItsClaimAndTheLastJob(t *testing.T) {
 
 	markEnded(t, b)
 	drop := func(h *job.Head) { h.Declined = nil }
-	expect(a.StartJobAfter(ctx, fence, "a", jobOf("c", 1)), ErrJobChanged)
-	expect(a.ChangeJobFenced(ctx, fence, "a", drop), ErrJobChanged)
-	write(t, b, pathControllerEpoch, "99")
-	expect(a.StartJobAfter(ctx, fence, "b", jobOf("c", 1)), epoch.ErrFenced)
-	expect(a.ChangeJobFenced(ctx, fence, "b", drop), epoch.ErrFenced)
+	expect(a.Jobs.StartJobAfter(ctx, fence, "a", jobOf("c", 1)), ErrJobChanged)
+	expect(a.Jobs.ChangeJobFenced(ctx, fence, "a", drop), ErrJobChanged)
+	write(t, b, znode.PathControllerEpoch, "99")
+	expect(a.Jobs.StartJobAfter(ctx, fence, "b", jobOf("c", 1)), epoch.ErrFenced)
+	expect(a.Jobs.ChangeJobFenced(ctx, fence, "b", drop), epoch.ErrFenced)
 }
 
 func TestRepairReplacesAJobInOneTransaction(t *testing.T) {
@@ -41,23 +42,23 @@ func TestRepairReplacesAJobInOneTransaction(t *testing.T) {
 	old, next := jobOf("a", 1), jobOf("b", 1)
 	old.OwnRates, next.Declined = job.Rates{}, []job.Failure{{Broker: 2}}
 	startJob(t, b, old)
-	if _, running := errors.AsType[*JobRunningError](a.ReplaceJob(ctx, fence, old.Head, next)); !running {
+	if _, running := errors.AsType[*JobRunningError](a.Jobs.ReplaceJob(ctx, fence, old.Head, next)); !running {
 		t.Fatal("a job was replaced without what it has begun")
 	}
 	next.Inherited = &job.Inherited{Changes: old.Steps}
-	seen, err := b.ChangeJob(ctx, func(h *job.Head) error {
+	seen, err := b.Jobs.ChangeJob(ctx, func(h *job.Head) error {
 		h.Declined = []job.Failure{{Broker: 1}}
 		return h.Pause(job.Change{Who: "ann"})
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := a.ReplaceJob(ctx, fence, old.Head, next); !errors.Is(err, ErrJobChanged) {
+	if err := a.Jobs.ReplaceJob(ctx, fence, old.Head, next); !errors.Is(err, ErrJobChanged) {
 		t.Fatalf("after a pause that the decision has not seen: %v", err)
 	}
 	rates := job.Rates{3: {1000}}
-	err = a.ChangeJobFenced(ctx, fence, "a", func(h *job.Head) { h.OwnRates, h.OwnMoveRates = rates, rates })
-	if err = errors.Join(err, a.ReplaceJob(ctx, fence, seen, next)); err != nil {
+	err = a.Jobs.ChangeJobFenced(ctx, fence, "a", func(h *job.Head) { h.OwnRates, h.OwnMoveRates = rates, rates })
+	if err = errors.Join(err, a.Jobs.ReplaceJob(ctx, fence, seen, next)); err != nil {
 		t.Fatal(err)
 	}
 	next.OwnRates, next.OwnMoveRates, next.Declined = rates, rates, []job.Failure{{Broker: 1}, {Broker: 2}}
@@ -65,8 +66,8 @@ func TestRepairReplacesAJobInOneTransaction(t *testing.T) {
 
 	third := jobOf("c", 1)
 	third.Inherited = next.Inherited
-	write(t, b, pathControllerEpoch, "99")
-	if err := a.ReplaceJob(ctx, fence, next.Head, third); !errors.Is(err, epoch.ErrFenced) {
+	write(t, b, znode.PathControllerEpoch, "99")
+	if err := a.Jobs.ReplaceJob(ctx, fence, next.Head, third); !errors.Is(err, epoch.ErrFenced) {
 		t.Fatalf("without the claim: %v", err)
 	}
 }

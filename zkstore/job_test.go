@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"baton/cluster/job"
+	"baton/zkstore/internal/servertest"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 func jobOf(id string, steps int) job.Job {
@@ -24,7 +26,7 @@ func jobOf(id string, steps int) job.Job {
 
 func startJob(t *testing.T, s *Session, j job.Job) {
 	t.Helper()
-	if err := s.StartJob(t.Context(), j); err != nil {
+	if err := s.Jobs.StartJob(t.Context(), j); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -36,7 +38,7 @@ func pauseJob(h *job.Head) error {
 
 func markEnded(t *testing.T, s *Session) {
 	t.Helper()
-	if _, err := s.ChangeJob(t.Context(), func(h *job.Head) error { h.State = job.Ended; return nil }); err != nil {
+	if _, err := s.Jobs.ChangeJob(t.Context(), func(h *job.Head) error { h.State = job.Ended; return nil }); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -44,31 +46,31 @@ func markEnded(t *testing.T, s *Session) {
 // expectOnlyJob checks the stored job, and that no other job has steps.
 func expectOnlyJob(t *testing.T, s *Session, want job.Job) {
 	t.Helper()
-	if got, err := s.ReadJob(t.Context()); err != nil || got == nil || !reflect.DeepEqual(*got, want) {
+	if got, err := s.Jobs.ReadJob(t.Context()); err != nil || got == nil || !reflect.DeepEqual(*got, want) {
 		t.Fatalf("job %s is not stored as it was started: %v", want.ID, err)
 	}
-	if ids, err := s.children(t.Context(), pathJobs); err != nil || !slices.Equal(ids, []string{want.ID}) {
-		t.Errorf("%s has %v, %v", pathJobs, ids, err)
+	if ids, err := s.tree.Children(t.Context(), znode.PathJobs); err != nil || !slices.Equal(ids, []string{want.ID}) {
+		t.Errorf("%s has %v, %v", znode.PathJobs, ids, err)
 	}
 }
 
 // The format is released: later releases have to read it.
 func TestJobFormat(t *testing.T) {
 	a, b := pair(t)
-	if j, err := a.ReadJob(t.Context()); j != nil || err != nil {
+	if j, err := a.Jobs.ReadJob(t.Context()); j != nil || err != nil {
 		t.Errorf("before the first job: %v, %v", j, err)
 	}
-	if _, err := a.ChangeJob(t.Context(), pauseJob); !errors.Is(err, ErrNoJob) {
+	if _, err := a.Jobs.ChangeJob(t.Context(), pauseJob); !errors.Is(err, ErrNoJob) {
 		t.Errorf("before the first job: %v", err)
 	}
 	j := jobOf("a", 1)
 	j.Who, j.Leaving, j.Steps[0].Size, j.Steps[0].LogDirs = "ann", []int32{1}, 9, []string{"/d", "any"}
 	startJob(t, a, j)
 	for path, want := range map[string]string{
-		pathJob: `{"version":1,"data":{"id":"a","command":"balance","who":"ann","sinceMs":1000,"steps":1,"rate":30000000,"leaving":[1],` +
+		znode.PathJob: `{"version":1,"data":{"id":"a","command":"balance","who":"ann","sinceMs":1000,"steps":1,"rate":30000000,"leaving":[1],` +
 			`"state":"running"}}`,
-		pathJobs + "/a": `{"version":1,"parts":1}`,
-		pathJobs + "/a/0000": `{"version":1,"steps":[{"topic":"orders","created":7,"partition":0,"before":[1,2],"after":[3,2],"size":9,` +
+		znode.PathJobs + "/a": `{"version":1,"parts":1}`,
+		znode.PathJobs + "/a/0000": `{"version":1,"steps":[{"topic":"orders","created":7,"partition":0,"before":[1,2],"after":[3,2],"size":9,` +
 			`"logDirs":["/d","any"]}]}`,
 	} {
 		if n, err := b.get(t.Context(), path); err != nil || string(n.data) != want {
@@ -89,10 +91,10 @@ func TestJobPartsFitIntoZnodes(t *testing.T) {
 	for _, c := range []struct {
 		job   job.Job
 		parts int
-	}{{long, 3}, {jobOf("b", maxStepsOfPart+1), 2}, {jobOf("c", 0), 0}} {
+	}{{long, 3}, {jobOf("b", znode.MaxStepsOfPart+1), 2}, {jobOf("c", 0), 0}} {
 		startJob(t, a, c.job)
 		expectOnlyJob(t, b, c.job)
-		if names, err := b.children(t.Context(), jobDirectory(c.job.ID)); len(names) != c.parts {
+		if names, err := b.tree.Children(t.Context(), znode.JobDirectory(c.job.ID)); len(names) != c.parts {
 			t.Errorf("job %s has the parts %v, %v", c.job.ID, names, err)
 		}
 		markEnded(t, b)
@@ -105,16 +107,16 @@ func TestInvalidJobsAreNotStored(t *testing.T) {
 		"an id":            func(j *job.Job) { j.ID = "../x" },
 		"a positive rate":  func(j *job.Job) { j.Rate = 0 },
 		"distinct brokers": func(j *job.Job) { j.Steps[0].After = []int32{3, 3} },
-		"do not fit":       func(j *job.Job) { j.Steps[0].LogDirs = []string{strings.Repeat("d", maxZnode), "any"} },
-		"a description":    func(j *job.Job) { j.Why = strings.Repeat("w", maxZnode) },
+		"do not fit":       func(j *job.Job) { j.Steps[0].LogDirs = []string{strings.Repeat("d", znode.MaxSize), "any"} },
+		"a description":    func(j *job.Job) { j.Why = strings.Repeat("w", znode.MaxSize) },
 	} {
 		j := jobOf("a", 1)
 		spoil(&j)
-		if err := a.StartJob(t.Context(), j); err == nil || !strings.Contains(err.Error(), want) {
+		if err := a.Jobs.StartJob(t.Context(), j); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
 		}
 	}
-	if ids, _ := a.children(t.Context(), pathJobs); len(ids) > 0 {
+	if ids, _ := a.tree.Children(t.Context(), znode.PathJobs); len(ids) > 0 {
 		t.Errorf("the jobs %v have steps", ids)
 	}
 }
@@ -127,7 +129,7 @@ func TestOneOfSeveralStartsWins(t *testing.T) {
 		for i, s := range []*Session{a, b, a, b} {
 			all.Go(func() {
 				j := jobOf(fmt.Sprintf("%d-%d", round, i), i+1)
-				err := s.StartJob(t.Context(), j)
+				err := s.Jobs.StartJob(t.Context(), j)
 				if _, running := errors.AsType[*JobRunningError](err); err == nil {
 					started <- j
 				} else if !running {
@@ -146,9 +148,9 @@ func TestOneOfSeveralStartsWins(t *testing.T) {
 // A crash between the steps and the head leaves steps that no head names. They are no job, and the next start deletes them.
 func TestInterruptedStartOfAJob(t *testing.T) {
 	a, b := pair(t)
-	write(t, b, pathJobs+"/crashed", `{"version":1,"parts":2}`)
-	write(t, b, pathJobs+"/crashed/0000", `{"version":1,"steps":[]}`)
-	if j, err := a.ReadJob(t.Context()); j != nil || err != nil {
+	write(t, b, znode.PathJobs+"/crashed", `{"version":1,"parts":2}`)
+	write(t, b, znode.PathJobs+"/crashed/0000", `{"version":1,"steps":[]}`)
+	if j, err := a.Jobs.ReadJob(t.Context()); j != nil || err != nil {
 		t.Errorf("%v, %v", j, err)
 	}
 	startJob(t, a, jobOf("a", 2))
@@ -156,8 +158,8 @@ func TestInterruptedStartOfAJob(t *testing.T) {
 }
 
 func TestJobWritesSurviveLostReplies(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
-		addr, chroot := testServer(t)
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
+		addr, chroot := servertest.Shared(t)
 		p := newProxy(t, addr)
 		s := open(t, Config{Servers: []string{p.addr()}, Chroot: chroot, SessionTimeout: 20 * time.Second})
 		p.loseReply(int32(jute.OpMulti))
@@ -166,20 +168,20 @@ func TestJobWritesSurviveLostReplies(t *testing.T) {
 		startJob(t, s, jobOf("a", 2)) // as after a lost reply to the write of the head
 		expectOnlyJob(t, s, jobOf("a", 2))
 		p.loseReply(int32(jute.OpMulti))
-		h, err := s.ChangeJob(t.Context(), pauseJob)
+		h, err := s.Jobs.ChangeJob(t.Context(), pauseJob)
 		within(t, "the lost reply", p.lost)
-		if n, _ := s.get(t.Context(), pathJob); err != nil || h.State != job.Paused || n.stat.Version != 1 {
+		if n, _ := s.get(t.Context(), znode.PathJob); err != nil || h.State != job.Paused || n.stat.Version != 1 {
 			t.Errorf("state %s, version %d, %v", h.State, n.stat.Version, err)
 		}
 	})
 }
 
 func TestDamagedStepsAreNamed(t *testing.T) {
-	const part = pathJobs + "/a/0000"
+	const part = znode.PathJobs + "/a/0000"
 	for content, want := range map[string]string{
 		"":                         part + ": expected the steps that /baton/job names",
 		`{"version":2}`:            part + `: expected "version" 1`,
-		`{"version":1,"steps":[]}`: pathJobs + "/a: expected 2 steps",
+		`{"version":1,"steps":[]}`: znode.PathJobs + "/a: expected 2 steps",
 		`{"version":1,"steps":[{"topic":"t","before":[1],"after":[]}]}`: part + ": expected a step with",
 	} {
 		a, b := pair(t)
@@ -187,7 +189,7 @@ func TestDamagedStepsAreNamed(t *testing.T) {
 		if write(t, b, part, content); content == "" {
 			erase(t, b, part)
 		}
-		if j, err := a.ReadJob(t.Context()); j != nil || !errors.Is(err, ErrInvalid) || !strings.HasPrefix(err.Error(), want) {
+		if j, err := a.Jobs.ReadJob(t.Context()); j != nil || !errors.Is(err, znode.ErrInvalid) || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s: %v", content, err)
 		}
 	}

@@ -7,12 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"baton/controller/api"
 	"baton/partition"
 	"baton/testbed/e2e/kafka"
+	"baton/zkstore/internal/access"
+	"baton/zkstore/znode"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // TestACLsAreThoseOfKafka compares the ACLs of what Baton and a broker create in a ZooKeeper that requires a login. Then the broker becomes the
@@ -54,11 +56,12 @@ func TestACLsAreThoseOfKafka(t *testing.T) {
 		}
 	}
 	acls := func(name string) (out []string) {
-		for _, path := range []string{topicPath(name), partitionsPath(name), partitionPath(partition.ID{Topic: name}), statePath(partition.ID{Topic: name}),
-			topicConfigPath(name), pathUserConfigs + "/" + name} {
+		for _, path := range []string{znode.TopicPath(name), znode.PartitionsPath(name), znode.PartitionPath(partition.ID{Topic: name}),
+			znode.StatePath(partition.ID{Topic: name}),
+			znode.TopicConfigPath(name), znode.PathUserConfigs + "/" + name} {
 			acl, err := s.conn.ReadACL(ctx, path)
 			check(err)
-			out = append(out, strings.ReplaceAll(path, name, "x")+" "+formatACL(acl))
+			out = append(out, strings.ReplaceAll(path, name, "x")+" "+access.FormatACL(acl))
 		}
 		return out
 	}
@@ -68,7 +71,7 @@ func TestACLsAreThoseOfKafka(t *testing.T) {
 		t.Logf("both:\n%s", strings.Join(ours, "\n"))
 	}
 
-	check(s.Release(ctx, fence))
+	check(s.Role.Release(ctx, fence))
 	s.Close()
 	_, err = c.WaitController(ctx, nil)
 	check(err)

@@ -11,6 +11,7 @@ import (
 	"baton/testbed/kit/kdctest"
 	"baton/testbed/kit/localkdc"
 	"baton/testbed/kit/tier"
+	"baton/zkstore/internal/access"
 )
 
 // Real servers give a principal one of the identities that `baton check` expects, and those without Kerberos cause clear errors.
@@ -58,12 +59,12 @@ func TestKerberosAtZooKeeper(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer s.Close()
-			expected := s.ownIdentities()
-			if err := s.EnsurePaths(t.Context()); err != nil {
+			expected := s.tree.OwnIdentities()
+			if err := s.tree.EnsurePaths(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if got := s.ownIdentities(); describe(got) != c.want || !slices.Contains(expected, got[0]) {
-				t.Errorf("got %s, want %s, which has to be among %s", describe(got), c.want, describe(expected))
+			if got := s.tree.OwnIdentities(); access.DescribeIdentities(got) != c.want || !slices.Contains(expected, got[0]) {
+				t.Errorf("got %s, want %s, which has to be among %s", access.DescribeIdentities(got), c.want, access.DescribeIdentities(expected))
 			}
 		})
 	}

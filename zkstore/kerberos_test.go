@@ -15,6 +15,8 @@ import (
 	"baton/testbed/kit/localkdc"
 	"baton/testbed/kit/securetest"
 	"baton/testbed/simzk"
+	"baton/zkstore/internal/access"
+	"baton/zkstore/internal/convert"
 	"baton/zkstore/internal/zktest"
 )
 
@@ -80,7 +82,7 @@ func TestKerberosWithoutKDC(t *testing.T) {
 		_ = c.Close()
 	}
 	mu.Unlock()
-	if _, err := s.ReadRole(t.Context()); err != nil || s.conn.Ended() {
+	if _, err := s.Role.ReadRole(t.Context()); err != nil || s.conn.Ended() {
 		t.Errorf("after the move: %v", err)
 	}
 }
@@ -104,7 +106,7 @@ func TestKerberosAtEmbeddedServer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if own := s.ownIdentities(); !slices.Contains(own, clientIdentity{"sasl", id}) || len(own) != 4 {
+		if own := s.tree.OwnIdentities(); !slices.Contains(convert.All(own, access.ClientIdentity.String), "sasl:"+id) || len(own) != 4 {
 			t.Errorf("%s is not among %v", id, own)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"baton/partition/loss"
+	"baton/zkstore/znode"
 )
 
 // Elections pass a broker over in 10,000 partitions, and a repair replaces all its replicas. A later proven loss still has to be listed.
@@ -20,12 +21,13 @@ func TestRepairOfALargeIncidentLeavesRoom(t *testing.T) {
 	proven := loss.Found{Entry: loss.Entry{Topic: "a-topic-with-a-name-that-is-as-long-as-those-of-many-applications-and-of-their-changelogs",
 		When: at.Add(2 * time.Hour), Records: 40}}
 	for _, updates := range [][]loss.Update{elections, repairs, {loss.AllCompared{Broker: 3}, proven}} {
-		if err := st.s.ChangeLosses(t.Context(), func(l *loss.Record) { *l = l.With(updates...) }); err != nil {
+		if err := st.s.Records.ChangeLosses(t.Context(), func(l *loss.Record) { *l = l.With(updates...) }); err != nil {
 			t.Fatal(err)
 		}
 	}
-	l, err := st.s.ReadLosses(t.Context())
+	l, err := st.s.Records.ReadLosses(t.Context())
 	if err != nil || len(l.List) != loss.MaxUncompared+1 || l.List[len(l.List)-1] != proven.Entry || !l.HasMore() {
-		t.Errorf("%d entries in %d bytes, the last is %+v; more: %t, %v", len(l.List), len(mustJSON(l)), l.List[len(l.List)-1], l.HasMore(), err)
+		t.Errorf("%d entries in %d bytes, the last is %+v; more: %t, %v", len(l.List), len(znode.MustJSON(l)), l.List[len(l.List)-1], l.HasMore(),
+			err)
 	}
 }

@@ -1,10 +1,8 @@
 package zkstore
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 	"time"
 
@@ -12,21 +10,11 @@ import (
 	"baton/internal/parallel"
 	"baton/partition"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
+	"baton/zkstore/znode"
 
 	"go.uber.org/zap"
 )
-
-// sortNames sorts child names, numbers by value.
-func sortNames(names []string) {
-	slices.SortFunc(names, func(a, b string) int {
-		x, xok := parseID(a)
-		y, yok := parseID(b)
-		if xok && yok {
-			return cmp.Compare(x, y)
-		}
-		return cmp.Compare(a, b)
-	})
-}
 
 // Load reads the whole cluster under the claim. The claim was written on this session, so the connected server is not behind it.
 // Topics are read without watches. Run reads them again when the brokers have been sent their states, sets the watches and delivers
@@ -40,7 +28,7 @@ func (st *Store) Load(ctx context.Context) (*api.Claimed, error) {
 	if err := st.checkRole(ctx, st.s.conn.Watch); err != nil {
 		return fail(err)
 	}
-	brokers, stamps, err := st.readBrokers(ctx)
+	brokers, stamps, err := st.s.Reader.readBrokers(ctx)
 	if err != nil {
 		return fail(err)
 	}
@@ -115,58 +103,52 @@ func (st *Store) Load(ctx context.Context) (*api.Claimed, error) {
 // loadTopics returns the topics and states of the standby cache if it can be verified, and reads them otherwise.
 func (st *Store) loadTopics(ctx context.Context) (api.TopicsChanged, error) {
 	// This sets the watch before the cache is verified, so later changes are reported.
-	names, err := st.s.conn.WatchList(ctx, pathTopics)
+	names, err := st.s.conn.WatchList(ctx, znode.PathTopics)
 	if err != nil {
 		return api.TopicsChanged{}, err
 	}
 	begun := time.Now()
-	img, why := st.s.takeImage(ctx, st.s.claimed.Load())
+	img, why := st.s.Standby.TakeImage(ctx, st.s.claimed.Load())
 	st.s.cfg.Metrics.Loaded(why == nil)
 	if why != nil {
 		st.s.log.Info("no standby cache, reading all topics and states", zap.String("reason", why.Error()), zap.Int("topics", len(names)))
 		return st.topicsAtOnce(ctx, names)
 	}
-	st.s.log.Info("using the topics and states of the standby cache", zap.Int("topics", len(img.topics)), zap.Int("partitions", img.partitions),
-		zap.Duration("proof", time.Since(begun)))
-	st.check = img.remainingCheck()
-	st.request(func(*pendingReads) { st.markLists(pathTopics) }) // topics may have been created or deleted since the verification
+	proof, cached := time.Since(begun), img.Reads()
+	st.s.log.Info("using the topics and states of the standby cache", zap.Int("topics", len(cached)), zap.Int("partitions", img.Partitions()),
+		zap.Duration("proof", proof))
+	st.check = img.RemainingCheck()
+	st.request(func(*pendingReads) { st.markLists(znode.PathTopics) }) // topics may have been created or deleted since the verification
 	// The cache does not know which topics have children: its watch does not report them.
-	topics := mapped(img.reads(), func(t api.TopicRead) foundTopic { return foundTopic{TopicRead: t, exists: true} })
+	topics := convert.All(cached, func(t api.TopicRead) znode.FoundTopic { return znode.FoundTopic{TopicRead: t, Exists: true} })
 	return st.compare(ctx, topics, func(_ context.Context, ids []partition.ID) ([]api.StateRead, error) {
-		return img.readStates(ids, st.s.conn.Now()), nil
+		return img.ReadStates(ids, st.s.conn.Now()), nil
 	})
 }
 
 // topicsAtOnce is readTopics for many topics. It uses multiRead and sets no watches.
 func (st *Store) topicsAtOnce(ctx context.Context, names []string) (api.TopicsChanged, error) {
-	sortNames(names)
-	r := st.s.newBulkReader(client.ManyReads)
+	znode.SortNames(names)
+	r := st.s.tree.NewBulkReader(client.ManyReads)
 	defer r.Close()
-	topics := make([]foundTopic, len(names))
-	nodes, err := r.Znodes(ctx, mapped(names, topicPath), topicsOfBatch)
-	if err == nil { // parsing takes longer than reading, and ZooKeeper has nothing to do meanwhile
-		err = parallel.Do(ctx, len(names), runtime.GOMAXPROCS(0), func(_ context.Context, i int) error {
-			topics[i] = topicRead(names[i], nodes[i])
-			return nil
-		})
-	}
+	topics, err := r.Topics(ctx, names)
 	if err != nil {
-		return api.TopicsChanged{}, fmt.Errorf("reading topics: %w", err)
+		return api.TopicsChanged{}, err
 	}
-	return st.compare(ctx, topics, r.states)
+	return st.compare(ctx, topics, r.States)
 }
 
 // readTopics reads and watches topics. It returns those that have changed since they were delivered, with the states of their new
 // partitions.
 func (st *Store) readTopics(ctx context.Context, names []string) (api.TopicsChanged, error) {
-	sortNames(names)
-	topics, err := parallel.Collect(ctx, st.s.cfg.reads(), names, func(ctx context.Context, name string) (foundTopic, error) {
-		n, err := client.OrRefused(st.s.conn.WatchExisting(ctx, topicPath(name)))
+	znode.SortNames(names)
+	topics, err := parallel.Collect(ctx, st.s.cfg.reads(), names, func(ctx context.Context, name string) (znode.FoundTopic, error) {
+		n, err := client.OrRefused(st.s.conn.WatchExisting(ctx, znode.TopicPath(name)))
 		if !st.delivered.neverRead(name) && st.delivered.topics[name].stamp == stampOf(n) {
 			// The reconciliation reads each topic once a minute, and compare ignores the content of a version that was delivered.
-			return foundTopic{TopicRead: api.TopicRead{Name: name, Created: n.Stat.Czxid, Zxid: n.Stat.Mzxid}, exists: true}, err
+			return znode.FoundTopic{TopicRead: api.TopicRead{Name: name, Created: n.Stat.Czxid, Zxid: n.Stat.Mzxid}, Exists: true}, err
 		}
-		return topicRead(name, n), err
+		return znode.ReadTopic(name, n), err
 	})
 	if err != nil {
 		return api.TopicsChanged{}, err
@@ -185,7 +167,8 @@ func (st *Store) readTopics(ctx context.Context, names []string) (api.TopicsChan
 //     even if the topic was recreated meanwhile.
 //   - The deletion of a topic is delivered once, and only if the topic was. Its configuration is not followed any more.
 //   - After an error nothing is recorded, so the next read delivers the same.
-func (st *Store) compare(ctx context.Context, topics []foundTopic, states func(context.Context, []partition.ID) ([]api.StateRead, error)) (out api.TopicsChanged, err error) {
+func (st *Store) compare(ctx context.Context, topics []znode.FoundTopic,
+	states func(context.Context, []partition.ID) ([]api.StateRead, error)) (out api.TopicsChanged, err error) {
 	partitions := 0
 	for _, t := range topics {
 		partitions += len(t.Partitions)
@@ -193,16 +176,16 @@ func (st *Store) compare(ctx context.Context, topics []foundTopic, states func(c
 	ids := make([]partition.ID, 0, partitions)
 	for _, t := range topics {
 		last := st.delivered.topics[t.Name]
-		if !t.exists && last != nil {
+		if !t.Exists && last != nil {
 			out.Gone = append(out.Gone, t.Name)
 		}
-		if !t.exists || last != nil && (last.stamp == stamp{t.Created, t.Zxid} || older(t.Zxid, last.mzxid)) {
+		if !t.Exists || last != nil && (last.stamp == stamp{t.Created, t.Zxid} || znode.Older(t.Zxid, last.mzxid)) {
 			continue
 		}
 		out.Topics = append(out.Topics, t.TopicRead)
 		isNew := last == nil || last.czxid != 0 && last.czxid != t.Created // the planner sees a recreated topic by Created, too
 		for _, p := range t.Partitions {
-			if !t.childless && (isNew || !last.partitions.has(p.Number)) {
+			if !t.Childless && (isNew || !last.partitions.has(p.Number)) {
 				ids = append(ids, partition.ID{Topic: t.Name, Number: p.Number})
 			}
 		}
@@ -213,7 +196,7 @@ func (st *Store) compare(ctx context.Context, topics []foundTopic, states func(c
 	}
 	out.States = slices.DeleteFunc(found, func(s api.StateRead) bool { return !s.Exists })
 	for _, t := range topics {
-		if !t.exists {
+		if !t.Exists {
 			delete(st.delivered.topics, t.Name)
 			delete(st.delivered.configs, t.Name)
 		}
@@ -237,6 +220,7 @@ func (d *delivered) recordTopic(t api.TopicRead) {
 	}
 }
 
-// older reports that a read with this mzxid came from a server that is behind an earlier read. A znode that is missing or refused has mzxid 0,
-// and is never older.
-func older(mzxid, earlier int64) bool { return mzxid != 0 && mzxid < earlier }
+// ReadStates reads state znodes; the result has the order of ids.
+func (st *Store) ReadStates(ctx context.Context, ids []partition.ID) ([]api.StateRead, error) {
+	return st.s.tree.ReadStates(ctx, ids)
+}

@@ -7,6 +7,7 @@ import (
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/partition"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -22,7 +23,7 @@ type topicVersion struct {
 
 // TestWhatIsDeliveredOfATopic checks the list at compare.
 func TestWhatIsDeliveredOfATopic(t *testing.T) {
-	refused := map[string]error{topicPath("t"): zk.ErrNoAuth}
+	refused := map[string]error{znode.TopicPath("t"): zk.ErrNoAuth}
 	for name, versions := range map[string][]topicVersion{
 		"each version once": {
 			{czxid: 10, mzxid: 10, partitions: 1, want: "version 10, states [0]"},
@@ -69,12 +70,12 @@ func TestWhatIsDeliveredOfATopic(t *testing.T) {
 			{czxid: 20, mzxid: 20, partitions: 1, want: "version 20, states [0]"},
 		},
 		"nothing is recorded after an error": {
-			{czxid: 10, mzxid: 10, partitions: 1, errors: map[string]error{statePath(pid(0)): zk.ErrSessionExpired}, want: "error"},
+			{czxid: 10, mzxid: 10, partitions: 1, errors: map[string]error{znode.StatePath(pid(0)): zk.ErrSessionExpired}, want: "error"},
 			{czxid: 10, mzxid: 10, partitions: 1, want: "version 10, states [0]"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tr, st := newTree(t, Config{}, statePath(pid(0)), statePath(pid(1)), statePath(pid(2)))
+			tr, st := newTree(t, Config{}, znode.StatePath(pid(0)), znode.StatePath(pid(1)), znode.StatePath(pid(2)))
 			for i, v := range versions {
 				v.putInto(tr)
 				st.delivered.configs["t"] = settingsStamp{}
@@ -87,7 +88,7 @@ func TestWhatIsDeliveredOfATopic(t *testing.T) {
 				}
 				if got == "error" { // it has ended the session
 					delivered := st.delivered
-					tr, st = newTree(t, Config{}, statePath(pid(0)))
+					tr, st = newTree(t, Config{}, znode.StatePath(pid(0)))
 					st.delivered = delivered
 				}
 			}
@@ -97,7 +98,7 @@ func TestWhatIsDeliveredOfATopic(t *testing.T) {
 
 func (v topicVersion) putInto(tr *tree) {
 	tr.unreadable = v.errors
-	delete(tr.nodes, topicPath("t"))
+	delete(tr.nodes, znode.TopicPath("t"))
 	if v.czxid == 0 {
 		return
 	}
@@ -108,9 +109,9 @@ func (v topicVersion) putInto(tr *tree) {
 	var parts []api.PartitionRead
 	for i := range v.partitions {
 		parts = append(parts, api.PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: []int32{3}}})
-		n.data = encodeTopic(cluster.TopicID{1}, parts, 0)
+		n.data = znode.EncodeTopic(cluster.TopicID{1}, parts, 0)
 	}
-	tr.nodes[topicPath("t")] = n
+	tr.nodes[znode.TopicPath("t")] = n
 }
 
 func describeDelivery(ev api.TopicsChanged, err error) string {

@@ -6,40 +6,35 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"baton/zkstore/internal/access"
+	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // This file has what the comparison of log starts needs of ZooKeeper. Like the records of records.go, /baton/log-starts is written without
 // the controller epoch: what any Baton has found about a log stays true.
 
-// LogStart is the start of a follower's log, which is later than that of its leader's.
-type LogStart struct {
-	Topic     string `json:"topic"`
-	Created   int64  `json:"created"` // the czxid of the topic's znode
-	Partition int32  `json:"partition"`
-	Broker    int32  `json:"broker"`
-	Offset    int64  `json:"offset"`
-}
-
 // maxLogStarts keeps /baton/log-starts below the size of a znode, also with the longest names of topics.
 const maxLogStarts = 2000
 
 // ReadLogStarts reads /baton/log-starts: the starts that retention has explained.
-func (s *Session) ReadLogStarts(ctx context.Context) ([]LogStart, error) {
-	all, _, err := readOwn(ctx, s, pathLogStarts, decodeRecord[[]LogStart])
+func (rs *Records) ReadLogStarts(ctx context.Context) ([]znode.LogStart, error) {
+	all, _, err := access.ReadOwn(ctx, rs.tree, znode.PathLogStarts, znode.DecodeRecord[[]znode.LogStart])
 	return all, err
 }
 
 // PutLogStarts writes /baton/log-starts. The last entries are left out if there are too many.
-func (s *Session) PutLogStarts(ctx context.Context, all []LogStart) error {
-	return changeRecord(ctx, s, pathLogStarts, func(old *[]LogStart) { *old = all[:min(len(all), maxLogStarts)] })
+func (rs *Records) PutLogStarts(ctx context.Context, all []znode.LogStart) error {
+	return access.ChangeRecord(ctx, rs.tree, znode.PathLogStarts, func(old *[]znode.LogStart) { *old = all[:min(len(all), maxLogStarts)] })
 }
 
 // SettingsChanged returns for each log when the settings of its topic, of its broker or of all brokers were last written, by the local
 // clock. The time is zero if they are older than the topic. A znode that may not be read counts as written now. The throttles
 // that this session has written do not count.
-func (s *Session) SettingsChanged(ctx context.Context, logs []LogStart) ([]time.Time, error) {
-	pathsOf := func(l LogStart) []string {
-		return []string{topicConfigPath(l.Topic), fmt.Sprint(pathConfig, "/brokers/", l.Broker), pathBrokerDefaults}
+func (cs *Configs) SettingsChanged(ctx context.Context, logs []znode.LogStart) ([]time.Time, error) {
+	pathsOf := func(l znode.LogStart) []string {
+		return []string{znode.TopicConfigPath(l.Topic), fmt.Sprint(znode.PathConfig, "/brokers/", l.Broker), znode.PathBrokerDefaults}
 	}
 	var paths []string
 	for _, l := range logs {
@@ -47,7 +42,7 @@ func (s *Session) SettingsChanged(ctx context.Context, logs []LogStart) ([]time.
 	}
 	slices.Sort(paths)
 	paths = slices.Compact(paths)
-	nodes, err := s.getAll(ctx, paths, s.conn.Read)
+	nodes, err := cs.tree.GetAll(ctx, paths, cs.tree.Conn.Read)
 	if err != nil {
 		return nil, err
 	}
@@ -55,11 +50,11 @@ func (s *Session) SettingsChanged(ctx context.Context, logs []LogStart) ([]time.
 	for i, l := range logs {
 		for _, path := range pathsOf(l) {
 			at, _ := slices.BinarySearch(paths, path)
-			switch w := s.lastChange(path, nodes[at]); {
+			switch w := cs.lastChange(path, nodes[at]); {
 			case nodes[at].Refused != nil:
 				changed[i] = now
 			case w.zxid > l.Created:
-				if written := now.Add(-time.Duration(s.age(w.time)) * time.Millisecond); written.After(changed[i]) {
+				if written := now.Add(-time.Duration(cs.tree.Age(w.time)) * time.Millisecond); written.After(changed[i]) {
 					changed[i] = written
 				}
 			}
@@ -80,20 +75,20 @@ type throttleWrite struct {
 }
 
 // noteThrottle precedes the write, whose outcome may stay unknown. If another client writes that version, the content shows it.
-func (s *Session) noteThrottle(path string, read znode, data []byte) {
-	w := throttleWrite{content: sha256.Sum256(data), before: s.lastChange(path, read)}
+func (cs *Configs) noteThrottle(path string, read jute.Znode, data []byte) {
+	w := throttleWrite{content: sha256.Sum256(data), before: cs.lastChange(path, read)}
 	if read.Exists {
 		w.over, w.version = read.Stat.Mzxid, read.Stat.Version+1
 	}
-	s.throttled.Store(path, w)
+	cs.throttled.Store(path, w)
 }
 
 // lastChange returns the last write of a configuration that was not a throttle of this session.
-func (s *Session) lastChange(path string, n znode) configWrite {
+func (cs *Configs) lastChange(path string, n jute.Znode) configWrite {
 	if !n.Exists {
 		return configWrite{}
 	}
-	noted, _ := s.throttled.Load(path)
+	noted, _ := cs.throttled.Load(path)
 	if w, ok := noted.(throttleWrite); ok && (n.Stat.Mzxid == w.over || n.Stat.Version == w.version && sha256.Sum256(n.Data) == w.content) {
 		return w.before
 	}

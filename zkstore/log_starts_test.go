@@ -6,14 +6,16 @@ import (
 
 	"baton/cluster/job"
 	"baton/controller/api"
+	"baton/zkstore/internal/servertest"
+	"baton/zkstore/znode"
 )
 
 func TestOwnThrottlesAreNoChangeOfSettings(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
 		a, b := pair(t)
-		write(t, b, topicPath("t"), `{"version":1,"partitions":{"0":[3]}}`)
-		write(t, b, pathBrokerDefaults, `{"version":1,"config":{}}`)
-		last, err := b.conn.Read(t.Context(), pathBrokerDefaults)
+		write(t, b, znode.TopicPath("t"), `{"version":1,"partitions":{"0":[3]}}`)
+		write(t, b, znode.PathBrokerDefaults, `{"version":1,"config":{}}`)
+		last, err := b.conn.Read(t.Context(), znode.PathBrokerDefaults)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -27,7 +29,7 @@ func TestOwnThrottlesAreNoChangeOfSettings(t *testing.T) {
 			}
 		}
 		changed := func() time.Time {
-			all, err := a.SettingsChanged(t.Context(), []LogStart{{Topic: "t", Created: last.Stat.Mzxid, Broker: 3}})
+			all, err := a.Configs.SettingsChanged(t.Context(), []znode.LogStart{{Topic: "t", Created: last.Stat.Mzxid, Broker: 3}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -36,7 +38,7 @@ func TestOwnThrottlesAreNoChangeOfSettings(t *testing.T) {
 		if throttle(); !changed().IsZero() {
 			t.Error("a throttle counts as a change")
 		}
-		write(t, b, topicConfigPath("t"), `{"version":1,"config":{}}`) // the content is the same, but another may have been in between
+		write(t, b, znode.TopicConfigPath("t"), `{"version":1,"config":{}}`) // the content is the same, but another may have been in between
 		if changed().IsZero() {
 			t.Error("a change after a throttle does not count")
 		}

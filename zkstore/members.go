@@ -8,66 +8,61 @@ import (
 	"fmt"
 
 	"baton/epoch"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
-func describeMember(m Member, err error) string {
-	if err != nil {
-		return "an instance with an unreadable znode: " + err.Error()
-	}
-	return fmt.Sprintf("%q on host %s, pid %d", m.Name, m.Host, m.PID)
-}
-
 // PutHold forbids every Baton to claim until a claim with ClearHold.
-func (s *Session) PutHold(ctx context.Context, h Hold) error {
-	if err := s.put(ctx, pathHold, mustJSON(h)); !errors.Is(err, ErrInvalid) {
+func (ro *Role) PutHold(ctx context.Context, h znode.Hold) error {
+	if err := ro.tree.Put(ctx, znode.PathHold, znode.MustJSON(h)); !errors.Is(err, znode.ErrInvalid) {
 		return err
 	}
 	return nil // an unreadable hold forbids claiming, too
 }
 
 // PutHandover requests the role. A new request withdraws an earlier consent.
-func (s *Session) PutHandover(ctx context.Context, h Handover) error {
-	data := mustJSON(h)
+func (ro *Role) PutHandover(ctx context.Context, h znode.Handover) error {
+	data := znode.MustJSON(h)
 	if !h.Ephemeral {
-		return s.put(ctx, pathHandover, data)
+		return ro.tree.Put(ctx, znode.PathHandover, data)
 	}
 	for {
-		n, err := client.OrRefused(s.conn.Read(ctx, pathHandover))
-		if err = cmp.Or(err, checkOwn(pathHandover, n)); err != nil || bytes.Equal(n.Data, data) {
+		n, err := client.OrRefused(ro.tree.Conn.Read(ctx, znode.PathHandover))
+		if err = cmp.Or(err, znode.CheckOwn(znode.PathHandover, n)); err != nil || bytes.Equal(n.Data, data) {
 			return err
 		}
-		op, isPersistent := s.opCreate(pathHandover, data, jute.FlagEphemeral), n.Exists && n.Stat.EphemeralOwner == 0
+		op, isPersistent := ro.tree.OpCreate(znode.PathHandover, data, jute.FlagEphemeral), n.Exists && n.Stat.EphemeralOwner == 0
 		if isPersistent {
-			op = s.opDelete(pathHandover, n.Stat.Version)
+			op = ro.tree.OpDelete(znode.PathHandover, n.Stat.Version)
 		} else if n.Exists {
-			op = s.opSet(pathHandover, data, n.Stat.Version)
+			op = ro.tree.OpSet(znode.PathHandover, data, n.Stat.Version)
 		}
-		if again, err := s.writeAsRead(ctx, pathHandover, n, op); err != nil || !again && !isPersistent {
+		if again, err := ro.tree.WriteAsRead(ctx, znode.PathHandover, n, op); err != nil || !again && !isPersistent {
 			return err
 		}
 	}
 }
 
 // ClearHandover removes the request, unless it is unreadable.
-func (s *Session) ClearHandover(ctx context.Context) error {
-	n, err := client.OrRefused(s.conn.Read(ctx, pathHandover))
-	if err = cmp.Or(err, checkOwn(pathHandover, n)); err != nil {
+func (ro *Role) ClearHandover(ctx context.Context) error {
+	n, err := client.OrRefused(ro.tree.Conn.Read(ctx, znode.PathHandover))
+	if err = cmp.Or(err, znode.CheckOwn(znode.PathHandover, n)); err != nil {
 		return err
 	}
-	return s.remove(ctx, pathHandover)
+	return ro.tree.Remove(ctx, znode.PathHandover)
 }
 
 // PutHandoverConsent consents to the request of version h.Version, conditional on the controller epoch.
-func (s *Session) PutHandoverConsent(ctx context.Context, fence epoch.Fence, h Handover) error {
-	data := mustJSON(h)
+func (ro *Role) PutHandoverConsent(ctx context.Context, fence epoch.Fence, h znode.Handover) error {
+	data := znode.MustJSON(h)
 	for {
-		err := s.fenced(ctx, "consenting to a handover", fence, s.opSet(pathHandover, data, h.Version))
-		if !errors.Is(err, errOutcomeUnknown) {
+		err := ro.tree.Fenced(ctx, "consenting to a handover", fence, ro.tree.OpSet(znode.PathHandover, data, h.Version))
+		if !errors.Is(err, access.ErrOutcomeUnknown) {
 			return err
 		}
-		n, err := s.conn.Read(ctx, pathHandover)
+		n, err := ro.tree.Conn.Read(ctx, znode.PathHandover)
 		switch {
 		case err != nil:
 			return fmt.Errorf("consenting to a handover: %w", err)
@@ -78,12 +73,12 @@ func (s *Session) PutHandoverConsent(ctx context.Context, fence epoch.Fence, h H
 }
 
 // OfferHandover consents to a handover without a request, conditional on the controller epoch. It replaces an existing request.
-func (s *Session) OfferHandover(ctx context.Context, fence epoch.Fence, h Handover) error {
-	data := mustJSON(h)
-	return s.updateFenced(ctx, "offering a handover", fence, pathHandover, func(n znode) ([]jute.MultiOp, error) {
+func (ro *Role) OfferHandover(ctx context.Context, fence epoch.Fence, h znode.Handover) error {
+	data := znode.MustJSON(h)
+	return ro.tree.UpdateFenced(ctx, "offering a handover", fence, znode.PathHandover, func(n jute.Znode) ([]jute.MultiOp, error) {
 		if bytes.Equal(n.Data, data) {
 			return nil, nil // written earlier; the answer was lost
 		}
-		return []jute.MultiOp{s.opPut(pathHandover, n, data)}, checkOwn(pathHandover, n)
+		return []jute.MultiOp{ro.tree.OpPut(znode.PathHandover, n, data)}, znode.CheckOwn(znode.PathHandover, n)
 	})
 }

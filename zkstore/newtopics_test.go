@@ -11,12 +11,14 @@ import (
 	"baton/controller/api"
 	"baton/partition"
 	"baton/testbed/simzk"
+	"baton/zkstore/internal/servertest"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // Many new topics are read by multiRead, and their later changes are reported.
 func TestManyNewTopics(t *testing.T) {
-	inFakeTime(t, func(t *testing.T) {
+	servertest.InFakeTime(t, func(t *testing.T) {
 		srv, cfg := ownServer(t, nil)
 		a, b := open(t, cfg), open(t, cfg)
 		putTopic(t, b, "old", 1)
@@ -27,7 +29,7 @@ func TestManyNewTopics(t *testing.T) {
 		const many = 3 * newSlice / 2
 		var ops []jute.MultiOp
 		for n := range many {
-			ops = append(ops, b.opCreate(topicPath(fmt.Sprint("new", n)), []byte(topicText("1,2,3", "2,3,1")), 0))
+			ops = append(ops, b.tree.OpCreate(znode.TopicPath(fmt.Sprint("new", n)), []byte(topicText("1,2,3", "2,3,1")), 0))
 		}
 		b.multiInBatches(t, ops)
 		seen := map[string]int{}
@@ -49,9 +51,9 @@ func TestManyNewTopics(t *testing.T) {
 		}
 
 		time.Sleep(2 * reconcileEvery / reconcileSteps) // the watches are set by then
-		write(t, b, topicPath("new7"), topicText("1,2,3", "2,3,1", "3,1,2"))
+		write(t, b, znode.TopicPath("new7"), topicText("1,2,3", "2,3,1", "3,1,2"))
 		until(t, f, "a third partition", func(e api.TopicsChanged) bool { return len(e.Topics) == 1 && len(e.Topics[0].Partitions) == 3 })
-		erase(t, b, topicPath("new8"))
+		erase(t, b, znode.TopicPath("new8"))
 		until(t, f, "the end of one", func(e api.TopicsChanged) bool { return len(e.Gone) == 1 && e.Gone[0] == "new8" })
 	})
 }
@@ -59,10 +61,10 @@ func TestManyNewTopics(t *testing.T) {
 // No states are read for a topic without children.
 func TestNewTopicsHaveNoStates(t *testing.T) {
 	_, st := newTree(t, Config{})
-	var topics []foundTopic
+	var topics []znode.FoundTopic
 	for i, children := range []int32{0, 1, 0, 2} {
-		n := znode{Exists: true, Stat: jute.Stat{Czxid: 5, Mzxid: 5, NumChildren: children}, Data: []byte(topicText("1,2", "2,1"))}
-		topics = append(topics, topicRead(fmt.Sprint("t", i), n))
+		n := jute.Znode{Exists: true, Stat: jute.Stat{Czxid: 5, Mzxid: 5, NumChildren: children}, Data: []byte(topicText("1,2", "2,1"))}
+		topics = append(topics, znode.ReadTopic(fmt.Sprint("t", i), n))
 	}
 	var asked []partition.ID
 	out, err := st.compare(t.Context(), topics, func(_ context.Context, ids []partition.ID) ([]api.StateRead, error) {

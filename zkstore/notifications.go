@@ -8,6 +8,7 @@ import (
 	"baton/partition"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // notificationSlice is how many notifications are read before other pending reads. A backlog whose child list was too long for the client
@@ -23,7 +24,7 @@ type notifications struct {
 // readNotifications passes each readable notification to decode, once, and returns their paths. An unreadable one stays in ZooKeeper and is
 // watched, because an operator may correct it. changed: the caller has to deliver the paths and last.bad.
 func (r *runner) readNotifications(ctx context.Context, dir string, last *notifications, decode func([]byte) error) (paths []string, changed bool, err error) {
-	names, err := r.st.s.childrenW(ctx, dir)
+	names, err := r.st.s.tree.WatchedChildren(ctx, dir)
 	if err != nil {
 		return nil, false, err
 	}
@@ -33,14 +34,14 @@ func (r *runner) readNotifications(ctx context.Context, dir string, last *notifi
 		if last.delivered[name] {
 			next.delivered[name] = true
 		} else {
-			unread = append(unread, childPath(dir, name))
+			unread = append(unread, znode.ChildPath(dir, name))
 		}
 	}
 	if limit := notificationSlice + len(last.bad); len(unread) > limit {
 		unread = unread[:limit]
 		r.st.event(client.Event{Type: jute.EventChildrenChanged, Path: dir}) // the next step reads the rest
 	}
-	nodes, err := r.st.s.getAll(ctx, unread, r.st.s.conn.WatchExisting)
+	nodes, err := r.st.s.tree.GetAll(ctx, unread, r.st.s.conn.WatchExisting)
 	if err != nil {
 		return nil, false, err
 	}
@@ -55,7 +56,7 @@ func (r *runner) readNotifications(ctx context.Context, dir string, last *notifi
 			next.bad = append(next.bad, api.Bad{Path: unread[i], Reason: err.Error()})
 			continue
 		}
-		next.delivered[lastElement(unread[i])] = true
+		next.delivered[znode.LastElement(unread[i])] = true
 		paths = append(paths, unread[i])
 	}
 	changed = len(paths) > 0 || !slices.Equal(next.bad, last.bad)
@@ -67,8 +68,8 @@ func (r *runner) readNotifications(ctx context.Context, dir string, last *notifi
 func (r *runner) logDirs(ctx context.Context) (changed bool, err error) {
 	last := &r.st.delivered.logDirs
 	var brokers []int32
-	paths, changed, err := r.readNotifications(ctx, pathLogDirEvents, last, func(data []byte) error {
-		broker, err := decodeLogDirEvent(data)
+	paths, changed, err := r.readNotifications(ctx, znode.PathLogDirEvents, last, func(data []byte) error {
+		broker, err := znode.DecodeLogDirEvent(data)
 		if err == nil && !slices.Contains(brokers, broker) {
 			brokers = append(brokers, broker)
 		}
@@ -84,8 +85,8 @@ func (r *runner) logDirs(ctx context.Context) (changed bool, err error) {
 func (r *runner) isrChanges(ctx context.Context) (changed bool, err error) {
 	last := &r.st.delivered.isrChanges
 	var all []partition.ID
-	paths, changed, err := r.readNotifications(ctx, pathISRChanges, last, func(data []byte) error {
-		ids, err := decodeISRChange(data)
+	paths, changed, err := r.readNotifications(ctx, znode.PathISRChanges, last, func(data []byte) error {
+		ids, err := znode.DecodeISRChange(data)
 		all = append(all, ids...)
 		return err
 	})
@@ -94,18 +95,4 @@ func (r *runner) isrChanges(ctx context.Context) (changed bool, err error) {
 		r.sink(api.ISRChanged{Paths: paths, Partitions: slices.Compact(all), Bad: last.bad})
 	}
 	return changed, err
-}
-
-// decodeISRChange returns the partitions that a notification names.
-func decodeISRChange(data []byte) ([]partition.ID, error) {
-	d := versioned(data, 1, 1)
-	list := required[[]object](d, "partitions", "a list of objects")
-	ids := make([]partition.ID, len(list))
-	for i, keys := range list {
-		entry := &decoder{object: keys}
-		ids[i] = entry.partition()
-		d.fail(entry.err)
-		d.expect(ids[i].Number >= 0, "a partition of 0 or more, found %d", ids[i].Number)
-	}
-	return decoded(d, ids)
 }

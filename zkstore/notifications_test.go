@@ -6,6 +6,7 @@ import (
 
 	"baton/controller/api"
 	"baton/partition"
+	"baton/zkstore/znode"
 )
 
 // KAFKA-6469: a backlog of notifications of any length is read in parts, between other reads, and removed.
@@ -13,9 +14,10 @@ func TestISRChangeBacklog(t *testing.T) {
 	a, b := pair(t)
 	const total = 2*notificationSlice + 100
 	for i := range total {
-		write(t, b, fmt.Sprintf("%s/isr_change_%010d", pathISRChanges, i), fmt.Sprintf(`{"version":1,"partitions":[{"topic":"t","partition":%d},{"topic":"t","partition":7}]}`, i))
+		write(t, b, fmt.Sprintf("%s/isr_change_%010d", znode.PathISRChanges, i),
+			fmt.Sprintf(`{"version":1,"partitions":[{"topic":"t","partition":%d},{"topic":"t","partition":7}]}`, i))
 	}
-	write(t, b, pathISRChanges+"/isr_change_0000000000", "{") // named, left, and no obstacle
+	write(t, b, znode.PathISRChanges+"/isr_change_0000000000", "{") // named, left, and no obstacle
 	f := follow(t, a, claim(t, a, 2000001))
 	seen := map[partition.ID]bool{}
 	for n := 0; n < total-1; {
@@ -36,7 +38,7 @@ func TestISRChangeBacklog(t *testing.T) {
 	if len(seen) != total-1 {
 		t.Errorf("%d partitions named, want %d", len(seen), total-1)
 	}
-	names, err := b.children(t.Context(), pathISRChanges)
+	names, err := b.tree.Children(t.Context(), znode.PathISRChanges)
 	if err != nil || len(names) != 1 {
 		t.Errorf("left: %d, %v", len(names), err)
 	}

@@ -7,46 +7,49 @@ import (
 
 	"baton/controller/api"
 	"baton/internal/parallel"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
-// This file finds the unreadable ones among Baton's own znodes (own.go). Those about the role are in RoleView.Bad instead.
+// This file finds the unreadable ones among Baton's own znodes (znode/own.go). Those about the role are in RoleView.Bad instead.
 
 // ReadBadOwnZnodes returns the unreadable znodes below /baton that are not about the role, each with its effect. It needs no claim and
 // sets no watches.
-func (s *Session) ReadBadOwnZnodes(ctx context.Context) ([]api.Bad, error) {
-	found, err := parallel.Collect(ctx, len(ownZnodes), ownZnodes, func(ctx context.Context, z OwnZnode) ([]api.Bad, error) {
-		return s.findUnreadable(ctx, z, s.conn.Read)
+func (rs *Records) ReadBadOwnZnodes(ctx context.Context) ([]api.Bad, error) {
+	found, err := parallel.Collect(ctx, len(znode.OwnZnodes), znode.OwnZnodes, func(ctx context.Context, z znode.OwnZnode) ([]api.Bad, error) {
+		return rs.findUnreadable(ctx, z, rs.tree.Conn.Read)
 	})
 	return slices.Concat(found...), err
 }
 
 // findUnreadable returns the unreadable znodes of one row. get reads a znode that is not in a directory.
-func (s *Session) findUnreadable(ctx context.Context, z OwnZnode, get getter) ([]api.Bad, error) {
+func (rs *Records) findUnreadable(ctx context.Context, z znode.OwnZnode, get access.Getter) ([]api.Bad, error) {
 	switch {
 	case z.Role:
 		return nil, nil
 	case !z.Directory:
 		n, err := client.OrRefused(get(ctx, z.Path))
-		return badZnodes(checkOwn(z.Path, n)), err
+		return badZnodes(znode.CheckOwn(z.Path, n)), err
 	}
-	names, err := s.listOwn(ctx, z.Path)
-	if errors.Is(err, ErrInvalid) {
+	names, err := rs.tree.ListOwn(ctx, z.Path)
+	if errors.Is(err, znode.ErrInvalid) {
 		return badZnodes(err), nil
 	}
-	if err != nil || z.check == nil {
+	if err != nil || !z.HasContent() {
 		return nil, err
 	}
-	paths, errs := childPaths(z.Path, names), make([]error, len(names))
-	err = s.conn.ReadMany(ctx, paths, topicsOfBatch, func(i int, n znode) { errs[i] = checkOwn(paths[i], n) })
+	paths, errs := znode.ChildPaths(z.Path, names), make([]error, len(names))
+	err = rs.tree.Conn.ReadMany(ctx, paths, access.TopicsOfBatch, func(i int, n jute.Znode) { errs[i] = znode.CheckOwn(paths[i], n) })
 	return badZnodes(errs...), err
 }
 
 // badZnodes converts the errors about unreadable znodes. It skips nil.
 func badZnodes(errs ...error) (bad []api.Bad) {
 	for _, err := range errs {
-		if e, ok := errors.AsType[*unreadableError](err); ok {
-			bad = append(bad, api.Bad{Path: e.path, Reason: e.reason()})
+		if b, ok := znode.BadZnode(err); ok {
+			bad = append(bad, b)
 		}
 	}
 	return bad
@@ -55,7 +58,7 @@ func badZnodes(errs ...error) (bad []api.Bad) {
 // ownLists has Run check each row of the table. A single znode is watched. A directory is checked by each reconciliation, because it may
 // have many children.
 func ownLists() (lists []watchedList) {
-	for _, z := range ownZnodes {
+	for _, z := range znode.OwnZnodes {
 		if z.Role {
 			continue
 		}
@@ -69,8 +72,8 @@ func ownLists() (lists []watchedList) {
 }
 
 // checkOwnZnodes delivers all unreadable znodes below /baton if those of one row have changed.
-func (r *runner) checkOwnZnodes(ctx context.Context, z OwnZnode) (changed bool, err error) {
-	bad, err := r.st.s.findUnreadable(ctx, z, r.st.s.conn.Watch)
+func (r *runner) checkOwnZnodes(ctx context.Context, z znode.OwnZnode) (changed bool, err error) {
+	bad, err := r.st.s.Records.findUnreadable(ctx, z, r.st.s.conn.Watch)
 	if err != nil || slices.Equal(bad, r.st.delivered.badOwn[z.Path]) {
 		return false, err
 	}
@@ -82,7 +85,7 @@ func (r *runner) checkOwnZnodes(ctx context.Context, z OwnZnode) (changed bool, 
 // deliverBatons delivers the ids of Batons, together with all unreadable znodes below /baton.
 func (r *runner) deliverBatons() {
 	ev := r.st.delivered.batons
-	for _, z := range ownZnodes {
+	for _, z := range znode.OwnZnodes {
 		ev.Bad = slices.Concat(ev.Bad, r.st.delivered.badOwn[z.Path])
 	}
 	r.sink(ev)

@@ -2,9 +2,6 @@ package zkstore
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +13,10 @@ import (
 	"baton/controller/api"
 	"baton/controller/planner"
 	"baton/partition/loss"
+	"baton/zkstore/backup"
+	"baton/zkstore/internal/convert"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -56,78 +56,83 @@ func succeeding(write func(*testing.T, *Session) error) func(*testing.T, *Sessio
 }
 
 var ownUses = map[string]ownUse{
-	pathHold: {"", succeeding(func(t *testing.T, s *Session) error { return s.PutHold(t.Context(), Hold{Who: "ann"}) })},
-	pathHandover: {"", func(t *testing.T, s *Session, st *Store) []error {
-		h := Handover{From: 1, To: 2}
-		return []error{s.PutHandover(t.Context(), h), s.OfferHandover(t.Context(), st.fence, h), s.ClearHandover(t.Context())}
+	znode.PathHold: {"", succeeding(func(t *testing.T, s *Session) error { return s.Role.PutHold(t.Context(), znode.Hold{Who: "ann"}) })},
+	znode.PathHandover: {"", func(t *testing.T, s *Session, st *Store) []error {
+		h := znode.Handover{From: 1, To: 2}
+		return []error{s.Role.PutHandover(t.Context(), h), s.Role.OfferHandover(t.Context(), st.fence, h), s.Role.ClearHandover(t.Context())}
 	}},
-	pathBatonMembers: {"/2000001", func(t *testing.T, s *Session, _ *Store) []error { return []error{enroll(t, s, member("one"))} }},
-	pathBatonIDs:     {"/2000001", succeeding(func(t *testing.T, s *Session) error { return enroll(t, s, member("one")) })},
-	pathTakeover: {"", succeeding(func(t *testing.T, s *Session) error {
-		if taken, err := s.TakenOver(t.Context()); !taken || err != nil {
+	znode.PathBatonMembers: {"/2000001", func(t *testing.T, s *Session, _ *Store) []error { return []error{enroll(t, s, member("one"))} }},
+	znode.PathBatonIDs:     {"/2000001", succeeding(func(t *testing.T, s *Session) error { return enroll(t, s, member("one")) })},
+	znode.PathTakeover: {"", succeeding(func(t *testing.T, s *Session) error {
+		if taken, err := s.Records.TakenOver(t.Context()); !taken || err != nil {
 			t.Errorf("taken over: %t, %v", taken, err)
 		}
-		return s.RecordTakeover(t.Context(), Takeover{Who: "ann"})
+		return s.Records.RecordTakeover(t.Context(), znode.Takeover{Who: "ann"})
 	})},
-	pathReturns: {"", func(t *testing.T, s *Session, _ *Store) []error {
-		return []error{s.PutReturns(t.Context(), Returns{Count: 1})}
+	znode.PathReturns: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		return []error{s.Records.PutReturns(t.Context(), znode.Returns{Count: 1})}
 	}},
-	pathInterrupted: {"", func(t *testing.T, s *Session, st *Store) []error {
-		return []error{s.AddInterruption(t.Context(), cluster.Broker{ID: 1}, st.fence, nil), s.DropInterruption(t.Context(), 1)}
+	znode.PathInterrupted: {"", func(t *testing.T, s *Session, st *Store) []error {
+		return []error{s.Records.AddInterruption(t.Context(), cluster.Broker{ID: 1}, st.fence, nil), s.Records.DropInterruption(t.Context(), 1)}
 	}},
-	pathDemoted: {"", saving(api.SaveDemoted{Brokers: []api.DemotedBroker{{ID: 4, Epoch: 1}}}, api.SaveDemoted{})},
-	pathDrained: {"", saving(api.SaveDrained{Brokers: []api.DrainedBroker{{ID: 4, PerSecond: 1}}}, api.SaveDrained{})},
-	pathForgotten: {"/3", saving(api.SaveForgotten{ForgottenBroker: api.ForgottenBroker{ID: 3}},
+	znode.PathDemoted: {"", saving(api.SaveDemoted{Brokers: []api.DemotedBroker{{ID: 4, Epoch: 1}}}, api.SaveDemoted{})},
+	znode.PathDrained: {"", saving(api.SaveDrained{Brokers: []api.DrainedBroker{{ID: 4, PerSecond: 1}}}, api.SaveDrained{})},
+	znode.PathForgotten: {"/3", saving(api.SaveForgotten{ForgottenBroker: api.ForgottenBroker{ID: 3}},
 		api.SaveForgotten{ForgottenBroker: api.ForgottenBroker{ID: 3, Returned: true}})},
-	pathBrokers:       {"", saving(api.SaveBrokerHistory{})},
-	pathRegistrations: {"", saving(api.SaveRegistrations{})},
-	pathRemoved: {"/orders", saving(api.SaveRemovedTopic{RemovedTopic: api.RemovedTopic{Name: "orders", SupersededBy: freshTopicID()}},
-		api.SaveRemovedTopic{RemovedTopic: api.RemovedTopic{Name: "orders"}})},
-	pathRestored: {"", func(t *testing.T, s *Session, _ *Store) []error {
-		_, err := s.ReadRestored(t.Context())
+	znode.PathBrokers:       {"", saving(api.SaveBrokerHistory{})},
+	znode.PathRegistrations: {"", saving(api.SaveRegistrations{})},
+	znode.PathRemoved: {"/orders",
+		saving(api.SaveRemovedTopic{RemovedTopic: api.RemovedTopic{Name: "orders", SupersededBy: znode.FreshTopicID()}},
+			api.SaveRemovedTopic{RemovedTopic: api.RemovedTopic{Name: "orders"}})},
+	znode.PathRestored: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		_, err := s.Restores.ReadRestored(t.Context())
 		return []error{err}
 	}},
-	PathLosses: {"", func(t *testing.T, s *Session, _ *Store) []error {
-		return []error{s.ChangeLosses(t.Context(), func(l *loss.Record) { l.Incomplete = true })}
+	znode.PathLosses: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		return []error{s.Records.ChangeLosses(t.Context(), func(l *loss.Record) { l.Incomplete = true })}
 	}},
-	pathJob: {"", func(t *testing.T, s *Session, _ *Store) []error {
-		_, err := s.ChangeJob(t.Context(), pauseJob)
-		return []error{err, s.StartJob(t.Context(), jobOf("a", 1))}
+	znode.PathJob: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		_, err := s.Jobs.ChangeJob(t.Context(), pauseJob)
+		return []error{err, s.Jobs.StartJob(t.Context(), jobOf("a", 1))}
 	}},
-	pathJobs: {"/a", func(t *testing.T, s *Session, _ *Store) []error {
-		err := s.StartJob(t.Context(), jobOf("a", 1))
+	znode.PathJobs: {"/a", func(t *testing.T, s *Session, _ *Store) []error {
+		err := s.Jobs.StartJob(t.Context(), jobOf("a", 1))
 		startJob(t, s, jobOf("b", 1)) // it deletes the steps of other jobs
 		return []error{err}
 	}},
-	pathLogStarts: {"", func(t *testing.T, s *Session, _ *Store) []error {
-		return []error{s.PutLogStarts(t.Context(), []LogStart{{Topic: "t", Offset: 5}})}
+	znode.PathLogStarts: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		return []error{s.Records.PutLogStarts(t.Context(), []znode.LogStart{{Topic: "t", Offset: 5}})}
 	}},
-	pathLastRestore: {"", func(t *testing.T, s *Session, _ *Store) []error { return []error{s.RecordRestore(t.Context(), Mark{})} }},
-	pathKeptRunning: {"", func(t *testing.T, s *Session, _ *Store) []error { return []error{s.DropKeptRunning(t.Context(), 1)} }},
-	pathRestart: {"", func(t *testing.T, s *Session, _ *Store) []error {
-		return []error{s.SaveRestart(t.Context(), restart.Record{Owner: "a", Sequence: 1})}
+	znode.PathLastRestore: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		return []error{s.Restores.RecordRestore(t.Context(), backup.Mark{})}
 	}},
-	pathCrashes: {"", func(t *testing.T, s *Session, _ *Store) []error {
-		return []error{s.AddCrashes(t.Context(), crashloop.Log{{Broker: 1, At: time.Now()}})}
+	znode.PathKeptRunning: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		return []error{s.Restores.DropKeptRunning(t.Context(), 1)}
 	}},
-	pathHosts: {"", func(t *testing.T, s *Session, _ *Store) []error {
-		return []error{s.AddHosts(t.Context(), map[int32]Host{1: {Name: "h"}})}
+	znode.PathRestart: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		return []error{s.Records.SaveRestart(t.Context(), restart.Record{Owner: "a", Sequence: 1})}
+	}},
+	znode.PathCrashes: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		return []error{s.Records.AddCrashes(t.Context(), crashloop.Log{{Broker: 1, At: time.Now()}})}
+	}},
+	znode.PathHosts: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		return []error{s.Records.AddHosts(t.Context(), map[int32]znode.Host{1: {Name: "h"}})}
 	}},
 }
 
 // forbidReading leaves all other permissions, so that only Baton's own rules keep it from overwriting the znode.
 func forbidReading(t *testing.T, s *Session, path string) {
 	t.Helper()
-	if _, err := s.conn.SetACL(s.abs(path), zk.WorldACL(zk.PermAll&^jute.PermRead), -1); err != nil {
+	if _, err := s.conn.SetACL(s.tree.Abs(path), zk.WorldACL(zk.PermAll&^jute.PermRead), -1); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // The same rules hold for every row of the table, and for every way in which a znode can be unreadable.
 func TestUnreadableOwnZnodes(t *testing.T) {
-	for _, z := range ownZnodes {
+	for _, z := range znode.OwnZnodes {
 		use, known := ownUses[z.Path]
-		if known != (z.check != nil) {
+		if known != (z.HasContent()) {
 			t.Fatalf("%s needs an entry in ownUses if and only if it has content", z.Path)
 		}
 		if !known {
@@ -151,7 +156,7 @@ func TestUnreadableOwnZnodes(t *testing.T) {
 						t.Errorf("write %d: %v", i, err)
 					}
 				}
-				if _, err := b.conn.SetACL(b.abs(path), zk.WorldACL(zk.PermAll), -1); err != nil {
+				if _, err := b.conn.SetACL(b.tree.Abs(path), zk.WorldACL(zk.PermAll), -1); err != nil {
 					t.Fatal(err)
 				}
 				if n, err := b.get(t.Context(), path); err != nil || string(n.data) != c.data || n.stat.Version != 0 {
@@ -164,12 +169,12 @@ func TestUnreadableOwnZnodes(t *testing.T) {
 
 // checkReported checks that the active Baton and a standby name an unreadable znode with its effect, and that only one about the role
 // forbids claiming.
-func checkReported(t *testing.T, f *following, z OwnZnode, path, cause string) {
+func checkReported(t *testing.T, f *following, z znode.OwnZnode, path, cause string) {
 	t.Helper()
 	names := func(bad []api.Bad) bool {
 		return len(bad) == 1 && bad[0].Path == path && strings.Contains(bad[0].Reason, cause) && strings.HasSuffix(bad[0].Reason, z.Effect)
 	}
-	v, err := f.s.ReadRole(t.Context())
+	v, err := f.s.Role.ReadRole(t.Context())
 	if err != nil || names([]api.Bad{{Path: path, Reason: v.Bad[path]}}) != z.Role || !z.Role && len(v.Bad) > 0 {
 		t.Errorf("the role has %q, %v", v.Bad, err)
 	}
@@ -187,8 +192,8 @@ func checkReported(t *testing.T, f *following, z OwnZnode, path, cause string) {
 
 // A directory that may not be listed is reported like a znode. Without /baton/ids, no Baton can tell Batons from brokers.
 func TestForbiddenOwnDirectories(t *testing.T) {
-	for _, z := range ownZnodes {
-		if z.Directory && z.Path != pathBatonIDs {
+	for _, z := range znode.OwnZnodes {
+		if z.Directory && z.Path != znode.PathBatonIDs {
 			a, b := pair(t)
 			fence := claim(t, a, 2000001)
 			write(t, b, z.Path, "")
@@ -201,39 +206,20 @@ func TestForbiddenOwnDirectories(t *testing.T) {
 // The active Baton notices that a znode has become unreadable, and each correction, without losing the ids of the Batons.
 func TestOwnZnodesAreWatched(t *testing.T) {
 	a, b := pair(t)
-	write(t, b, pathBatonIDs+"/2000001", "")
+	write(t, b, znode.PathBatonIDs+"/2000001", "")
 	f := follow(t, a, claim(t, a, 2000001))
 	expect := func(paths ...string) {
 		t.Helper()
 		until(t, f, "the report of "+strings.Join(paths, " and "), func(e api.BatonsChanged) bool {
-			return slices.Equal(e.IDs, []int32{2000001}) && slices.Equal(mapped(e.Bad, func(b api.Bad) string { return b.Path }), paths)
+			return slices.Equal(e.IDs, []int32{2000001}) && slices.Equal(convert.All(e.Bad, func(b api.Bad) string { return b.Path }), paths)
 		})
 	}
-	write(t, b, pathDrained, "{")
-	expect(pathDrained)
-	write(t, b, pathHosts, "{")
-	expect(pathDrained, pathHosts)
-	write(t, b, pathDrained, `{"version":1}`)
-	expect(pathHosts)
-	erase(t, b, pathHosts)
+	write(t, b, znode.PathDrained, "{")
+	expect(znode.PathDrained)
+	write(t, b, znode.PathHosts, "{")
+	expect(znode.PathDrained, znode.PathHosts)
+	write(t, b, znode.PathDrained, `{"version":1}`)
+	expect(znode.PathHosts)
+	erase(t, b, znode.PathHosts)
 	expect()
-}
-
-func TestEveryOwnZnodeIsInTheTable(t *testing.T) {
-	files, err := filepath.Glob("*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	literal := regexp.MustCompile(`"(/baton/[a-z_-]+)"`)
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range literal.FindAllSubmatch(text, -1) {
-			if ownZnode(string(m[1])) == nil {
-				t.Errorf("%s uses %s, which has no row in ownZnodes", file, m[1])
-			}
-		}
-	}
 }

@@ -3,19 +3,21 @@ package zkstore
 import (
 	"context"
 	"crypto/tls"
-	"regexp"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"baton/controller/api"
-	"baton/internal/auth/kerberos"
 	"baton/partition"
 	"baton/testbed/simzk"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
 	"baton/zkstore/internal/zktest"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 	"go.uber.org/zap"
@@ -52,8 +54,8 @@ func (b brokerOf) create(acl []zk.ACL, flags int32, paths ...string) {
 		} else if ok {
 			continue
 		}
-		if parentOf(path) != "" {
-			b.create(acl, 0, parentOf(path))
+		if znode.ParentOf(path) != "" {
+			b.create(acl, 0, znode.ParentOf(path))
 		}
 		if _, err := b.conn.Create(path, []byte("0"), flags, acl); err != nil {
 			b.Fatalf("%s: %v", path, err)
@@ -95,8 +97,9 @@ func protectedCluster(t *testing.T, onTxn func(*simzk.Txn)) (addr string, b brok
 	addr, _ = zktest.Server(t, simzk.Options{RequireLogin: true, OnTxn: onTxn})
 	b = newBroker(t, addr, "kafka")
 	b.setACL(b.acl(), "/")
-	b.create(b.acl(), 0, pathBrokerIDs, pathTopics, pathConfigChanges, pathDeleteTopics, pathISRChanges, pathTopicConfigs, pathControllerEpoch)
-	b.create(b.acl()[:1], 0, pathUserConfigs, "/config/brokers")
+	b.create(b.acl(), 0, znode.PathBrokerIDs, znode.PathTopics, znode.PathConfigChanges, znode.PathDeleteTopics, znode.PathISRChanges,
+		znode.PathTopicConfigs, znode.PathControllerEpoch)
+	b.create(b.acl()[:1], 0, znode.PathUserConfigs, "/config/brokers")
 	b.create(b.acl(), zk.FlagEphemeral, "/brokers/ids/1")
 	return addr, b
 }
@@ -132,7 +135,7 @@ func TestBrokersOwnWhatBatonCreates(t *testing.T) {
 	if got, err := commitAll(t, st, api.DeleteTopic{Name: "deleted"}); err != nil || got[0].Outcome != api.Applied {
 		t.Errorf("deleting a topic: %+v, %v", got[0], err)
 	}
-	if err := s.PutHold(t.Context(), Hold{Who: "a test"}); err != nil {
+	if err := s.Role.PutHold(t.Context(), znode.Hold{Who: "a test"}); err != nil {
 		t.Error(err)
 	}
 	count := 0
@@ -153,15 +156,15 @@ func TestBrokersOwnWhatBatonCreates(t *testing.T) {
 		t.Errorf("only %d znodes", count)
 	}
 
-	if err := s.Release(t.Context(), fence); err != nil {
+	if err := s.Role.Release(t.Context(), fence); err != nil {
 		t.Fatal(err)
 	}
-	broker.create(broker.acl(), zk.FlagEphemeral, pathController)
-	broker.each(pathTopics, func(path string, _ []zk.ACL) {
-		if path == pathTopics {
+	broker.create(broker.acl(), zk.FlagEphemeral, znode.PathController)
+	broker.each(znode.PathTopics, func(path string, _ []zk.ACL) {
+		if path == znode.PathTopics {
 			return
 		}
-		if _, err := broker.conn.Multi(s.opSet(path, []byte("changed"), -1), s.opDelete(path, -1)); err != nil {
+		if _, err := broker.conn.Multi(s.tree.OpSet(path, []byte("changed"), -1), s.tree.OpDelete(path, -1)); err != nil {
 			t.Errorf("a broker cannot change and delete %s: %v", path, err)
 		}
 	})
@@ -172,9 +175,9 @@ func TestAnotherLoginDoesNotClaim(t *testing.T) {
 	for _, unprotected := range []bool{false, true} { // true: Kafka's tool has not protected the older znodes yet
 		addr, broker := protectedCluster(t, nil)
 		if unprotected {
-			broker.setACL(zk.WorldACL(zk.PermAll), "/", "/brokers", pathTopics, pathControllerEpoch, pathConfig)
+			broker.setACL(zk.WorldACL(zk.PermAll), "/", "/brokers", znode.PathTopics, znode.PathControllerEpoch, znode.PathConfig)
 		} else {
-			broker.create(zk.WorldACL(zk.PermAll), 0, pathBaton) // else it could not even register
+			broker.create(zk.WorldACL(zk.PermAll), 0, znode.PathBaton) // else it could not even register
 		}
 		cfg := loginConfig(addr, "other")
 		cfg.ProtectACLs = true
@@ -183,13 +186,13 @@ func TestAnotherLoginDoesNotClaim(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Close()
-		if err := s.EnsurePaths(t.Context()); err != nil {
+		if err := s.tree.EnsurePaths(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.Enroll(t.Context(), Enrollment{Member: Member{ID: 2000001}}); err != nil {
+		if _, err := s.Batons.Enroll(t.Context(), Enrollment{Member: znode.Member{ID: 2000001}}); err != nil {
 			t.Fatal(err)
 		}
-		v, err := s.ReadRole(t.Context())
+		v, err := s.Role.ReadRole(t.Context())
 		want := "Baton logs in to ZooKeeper as sasl:other, but only sasl:kafka can change /brokers/topics"
 		if unprotected {
 			want = "Baton logs in to ZooKeeper as sasl:other, but broker 1 as sasl:kafka, so the brokers could not change"
@@ -197,7 +200,7 @@ func TestAnotherLoginDoesNotClaim(t *testing.T) {
 		if err != nil || !strings.Contains(v.Protection, want) || !strings.Contains(v.ProtectionRemedy(), "the JAAS file of the brokers") {
 			t.Errorf("got %q and %q, want %q; %v", v.Protection, v.ProtectionRemedy(), want, err)
 		}
-		if _, err := s.Claim(t.Context(), claimFrom(t, s, 2000001)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := s.Role.Claim(t.Context(), claimFrom(t, s, 2000001)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("claimed: %v", err)
 		}
 		broker.each("/", func(path string, acl []zk.ACL) {
@@ -243,16 +246,16 @@ func TestProtectionWithLogin(t *testing.T) {
 				t.Fatal(err)
 			}
 			if c.topics != nil {
-				broker.create(everyone, 0, pathTopics)
-				broker.setACL(c.topics, pathTopics)
+				broker.create(everyone, 0, znode.PathTopics)
+				broker.setACL(c.topics, znode.PathTopics)
 			}
 			if c.epoch != nil {
-				broker.create(c.epoch, 0, pathControllerEpoch)
+				broker.create(c.epoch, 0, znode.PathControllerEpoch)
 			}
-			broker.create(everyone, 0, pathBrokerIDs, pathBatonIDs+"/2000001")
+			broker.create(everyone, 0, znode.PathBrokerIDs, znode.PathBatonIDs+"/2000001")
 			broker.create(everyone, zk.FlagEphemeral, "/brokers/ids/2000001") // a Baton's, which says nothing about the brokers
 			for i, acl := range c.brokers {
-				broker.create(acl, zk.FlagEphemeral, idPath(pathBrokerIDs, int32(i+1)))
+				broker.create(acl, zk.FlagEphemeral, znode.IDPath(znode.PathBrokerIDs, int32(i+1)))
 			}
 			for protect, want := range map[bool]string{false: c.open, true: c.protect} {
 				cfg := loginConfig(addr, "kafka")
@@ -262,7 +265,7 @@ func TestProtectionWithLogin(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer s.Close()
-				v, err := s.ReadRole(t.Context())
+				v, err := s.Role.ReadRole(t.Context())
 				if err != nil || !strings.Contains(v.Protection, want) || (v.Protection == "") != (want == "") || (v.Remedy == "") != (want == "") {
 					t.Errorf("zookeeper.set.acl=%t: got %q (%s), want %q; %v", protect, v.Protection, v.Remedy, want, err)
 				}
@@ -274,7 +277,7 @@ func TestProtectionWithLogin(t *testing.T) {
 // Kafka's tool does not know Baton's znodes, so Baton changes their ACLs itself, in both directions.
 func TestOwnZnodesAreRepaired(t *testing.T) {
 	addr, broker := protectedCluster(t, nil)
-	broker.create(zk.WorldACL(zk.PermAll), 0, pathBatonIDs+"/2000007", pathHold)
+	broker.create(zk.WorldACL(zk.PermAll), 0, znode.PathBatonIDs+"/2000007", znode.PathHold)
 	for _, protect := range []bool{true, false, true} {
 		want := "world:anyone:cdrwa"
 		if protect {
@@ -286,7 +289,7 @@ func TestOwnZnodesAreRepaired(t *testing.T) {
 		cfg.ProtectACLs = protect
 		open(t, cfg).Close()
 		paths := []string{}
-		broker.each(pathBaton, func(path string, acl []zk.ACL) {
+		broker.each(znode.PathBaton, func(path string, acl []zk.ACL) {
 			if paths = append(paths, path); formatLibraryACL(acl) != want {
 				t.Errorf("zookeeper.set.acl=%t: %s has the ACL %s", protect, path, formatLibraryACL(acl))
 			}
@@ -302,13 +305,13 @@ func TestOwnZnodesAreRepaired(t *testing.T) {
 func TestBatonsZnodesOfAnotherLogin(t *testing.T) {
 	addr, _ := zktest.Server(t, simzk.Options{})
 	old := newBroker(t, addr, "other")
-	old.create(old.acl(), 0, pathBatonMembers, pathBatonIDs, pathQuestions)
+	old.create(old.acl(), 0, znode.PathBatonMembers, znode.PathBatonIDs, znode.PathQuestions)
 	s, err := Connect(t.Context(), loginConfig(addr, "kafka"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	err = s.EnsurePaths(t.Context())
+	err = s.tree.EnsurePaths(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "only sasl:other can change /baton; with that login, run `setAcl -R /baton world:anyone:cdrwa`") {
 		t.Error(err)
 	}
@@ -321,24 +324,12 @@ func TestProtectionNeedsALogin(t *testing.T) {
 	}
 }
 
-func BenchmarkACLOf(b *testing.B) {
-	s := &Session{cfg: Config{ProtectACLs: true}}
-	path := "/brokers/topics/some-topic/partitions/17/state"
-	buf := make([]byte, 0, 1000)
-	b.ReportAllocs()
-	for b.Loop() {
-		op := s.opCreate(path, nil, 0)
-		buf = op.Request.Append(buf[:0])
-	}
-}
-
 func formatLibraryACL(acl []zk.ACL) string {
-	return formatACL(mapped(acl, func(a zk.ACL) jute.ACL { return jute.ACL(a) }))
+	return access.FormatACL(convert.All(acl, func(a zk.ACL) jute.ACL { return jute.ACL(a) }))
 }
 
 // Each way to have no identity in ZooKeeper, or another one than the brokers, has its own remedy.
 func TestRemediesForIdentities(t *testing.T) {
-	x509 := []jute.ACL{{Perms: jute.PermAll, Scheme: "x509", ID: "CN=kafka"}}
 	for want, c := range map[string]struct {
 		login   *Login
 		protect bool
@@ -347,27 +338,11 @@ func TestRemediesForIdentities(t *testing.T) {
 		"configure authProvider.sasl":         {&Login{}, true},
 		"":                                    {&Login{}, false},
 	} {
-		_, st := newTree(t, Config{Login: c.login, ProtectACLs: c.protect, TLS: func(string) *tls.Config { return nil }})
-		st.s.identities.Store(new([]clientIdentity))
-		if v, err := st.s.ReadRole(t.Context()); err != nil || !strings.HasPrefix(v.Remedy, want) || (v.Remedy == "") != (want == "") {
+		tr, st := newTree(t, Config{Login: c.login, ProtectACLs: c.protect, TLS: func(string) *tls.Config { return nil }}, znode.PathBaton)
+		tr.unwritable = map[string]error{fmt.Sprintf("%s/identity-%x", znode.PathBaton, treeSession): zk.ErrInvalidACL}
+		_ = st.s.tree.PrepareProtected(t.Context()) // it finds that the connection has no identity
+		if v, err := st.s.Role.ReadRole(t.Context()); err != nil || !strings.HasPrefix(v.Remedy, want) || (v.Remedy == "") != (want == "") {
 			t.Errorf("%q, %v, want %q", v.Remedy, err, want)
-		}
-	}
-	withKerberos := &Session{cfg: Config{Login: &Login{Kerberos: new(kerberos.Client)}}}
-	if got := withKerberos.fixIdentity() + fixWithoutIdentity(x509); !regexp.MustCompile("principal.*the same subject").MatchString(got) {
-		t.Error(got)
-	}
-	if got := describe(nil) + "; " + describe([]clientIdentity{{"x509", "a"}, {"digest", "b:hash"}}); got != "no identity; digest:b, x509:a" {
-		t.Error(got)
-	}
-}
-
-// Until the brokers are known to have the same login, only Baton's own znodes are open.
-func TestACLsWhileTheLoginIsUnknown(t *testing.T) {
-	s := &Session{cfg: Config{ProtectACLs: true}}
-	for path, want := range map[string][]jute.ACL{pathBaton: openACL, pathHold: openACL, "/batons": ownersACL, pathTokens + "/a": secretACL} {
-		if got := s.aclOf(path); !slices.Equal(got, want) {
-			t.Errorf("%s gets %s", path, formatACL(got))
 		}
 	}
 }
@@ -375,15 +350,15 @@ func TestACLsWhileTheLoginIsUnknown(t *testing.T) {
 // A znode whose ACL Baton may not change is logged, and keeps neither the others from being repaired nor Baton from claiming.
 func TestACLThatCannotBeRepaired(t *testing.T) {
 	addr, broker := protectedCluster(t, nil)
-	broker.create(zk.WorldACL(zk.PermAll), 0, pathHosts, pathDrained)
-	broker.setACL([]zk.ACL{{Perms: zk.PermAll, Scheme: "sasl", ID: "other"}}, pathDrained)
+	broker.create(zk.WorldACL(zk.PermAll), 0, znode.PathHosts, znode.PathDrained)
+	broker.setACL([]zk.ACL{{Perms: zk.PermAll, Scheme: "sasl", ID: "other"}}, znode.PathDrained)
 	logged, logs := observer.New(zap.InfoLevel)
 	cfg := loginConfig(addr, "kafka")
 	cfg.ProtectACLs, cfg.Log = true, zap.New(logged)
 	s := open(t, cfg)
 	follow(t, s, claim(t, s, 2000001))
 	changed, refused := logs.FilterMessage("changed the ACL of a znode"), logs.FilterMessage("cannot change the ACL of a znode")
-	if changed.Len() != 2 || refused.Len() != 1 || refused.All()[0].ContextMap()["path"] != pathDrained {
+	if changed.Len() != 2 || refused.Len() != 1 || refused.All()[0].ContextMap()["path"] != znode.PathDrained {
 		t.Errorf("the log has %v", logs.All())
 	}
 }

@@ -6,10 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-zookeeper/zk"
-
 	"baton/epoch"
 	"baton/testbed/simzk"
+	"baton/zkstore/znode"
+
+	"github.com/go-zookeeper/zk"
 )
 
 // serverWithACLs starts an embedded ZooKeeper for one test, and returns a connection that is authenticated as the user kafka.
@@ -41,13 +42,13 @@ func TestProtection(t *testing.T) {
 	s := open(t, Config{Servers: []string{addr}, SessionTimeout: 10 * time.Second, ConnectTimeout: 10 * time.Second})
 	protection := func() string {
 		t.Helper()
-		v, err := s.ReadRole(t.Context())
+		v, err := s.Role.ReadRole(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		return v.Protection
 	}
-	for _, path := range []string{"/brokers", pathTopics} { // exist if brokers have started
+	for _, path := range []string{"/brokers", znode.PathTopics} { // exist if brokers have started
 		if ok, _, err := kafka.Exists(path); err != nil {
 			t.Fatal(err)
 		} else if !ok {
@@ -71,7 +72,7 @@ func TestProtection(t *testing.T) {
 		{append(zk.WorldACL(zk.PermAll&^zk.PermDelete), owner...), "the ACL world:anyone:crwa,digest:kafka:cdrwa instead"},
 		{owner, "the ACL of /brokers/topics cannot be read (getAcl /brokers/topics: zk: not authenticated)"},
 	} {
-		if _, err := kafka.SetACL(pathTopics, tt.acl, -1); err != nil {
+		if _, err := kafka.SetACL(znode.PathTopics, tt.acl, -1); err != nil {
 			t.Fatal(err)
 		}
 		if got := protection(); !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
@@ -85,20 +86,20 @@ func TestReleaseWithoutPermission(t *testing.T) {
 	addr, kafka := serverWithACLs(t)
 	cfg := Config{Servers: []string{addr}, SessionTimeout: 10 * time.Second, ConnectTimeout: 10 * time.Second}
 	s := open(t, cfg)
-	fence, err := s.Claim(t.Context(), Claim{ID: 2000001, EpochVersion: -1})
+	fence, err := s.Role.Claim(t.Context(), Claim{ID: 2000001, EpochVersion: -1})
 	if err != nil {
 		t.Fatal(err)
 	}
 	closed := append(zk.WorldACL(zk.PermRead), zk.DigestACL(zk.PermAll, "kafka", "password")...)
-	for _, path := range []string{pathTopics, "/"} {
-		if err := s.ensure(t.Context(), path); path != "/" && err != nil {
+	for _, path := range []string{znode.PathTopics, "/"} {
+		if err := s.tree.Ensure(t.Context(), path); path != "/" && err != nil {
 			t.Fatal(err)
 		}
 		if _, err := kafka.SetACL(path, closed, -1); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := s.Release(t.Context(), epoch.Fence{Epoch: fence.Epoch, Version: fence.Version}); err != nil {
+	if err := s.Role.Release(t.Context(), epoch.Fence{Epoch: fence.Epoch, Version: fence.Version}); err != nil {
 		t.Error(err)
 	}
 	select {
@@ -106,7 +107,7 @@ func TestReleaseWithoutPermission(t *testing.T) {
 	case <-time.After(10 * time.Second):
 		t.Error("the session is still open")
 	}
-	if ok, _, err := kafka.Exists(pathController); ok || err != nil {
+	if ok, _, err := kafka.Exists(znode.PathController); ok || err != nil {
 		t.Errorf("/controller exists: %v, %v", ok, err)
 	}
 	again, err := Connect(t.Context(), cfg)
@@ -114,7 +115,7 @@ func TestReleaseWithoutPermission(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer again.Close()
-	err = again.EnsurePaths(t.Context())
+	err = again.tree.EnsurePaths(t.Context())
 	for _, want := range []string{"not authenticated: /brokers/topics has the ACL world:anyone:r,digest:kafka:cdrwa", "zookeeper-security-migration --zookeeper.acl unsecure"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("missing %q in %v", want, err)

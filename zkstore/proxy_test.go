@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"baton/zkstore/internal/servertest"
 )
 
 // proxy forwards frames between clients and the server, and can lose the reply to the
@@ -30,7 +32,7 @@ func newProxy(t *testing.T, addr string) *proxy {
 		p.cut(true)
 		wg.Wait()
 	})
-	p.address = listen(t, func(c net.Conn) { wg.Go(func() { p.serve(c) }) })
+	p.address = servertest.Listen(t, func(c net.Conn) { wg.Go(func() { p.serve(c) }) })
 	return p
 }
 
@@ -62,7 +64,7 @@ func (p *proxy) loseReply(opcode int32) {
 
 func (p *proxy) serve(c net.Conn) {
 	defer c.Close()
-	s, err := dial("tcp", p.server, time.Minute)
+	s, err := servertest.Dial("tcp", p.server, time.Minute)
 	if err != nil {
 		return
 	}

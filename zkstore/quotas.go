@@ -2,16 +2,14 @@ package zkstore
 
 import (
 	"context"
-	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
-	"baton/cluster/quota"
 	"baton/controller/api"
 	"baton/internal/ordered"
 	"baton/internal/parallel"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/znode"
 )
 
 // Quotas are not watched one by one, because there may be as many as users. Tools that change a quota create a notification under
@@ -30,7 +28,7 @@ type quotaRead struct {
 // quotaChanges queues the entities named by new notifications for reading, or all entities the first time. It always queues the
 // unreadable ones.
 func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
-	names, err := r.st.s.conn.WatchList(ctx, pathConfigChanges)
+	names, err := r.st.s.conn.WatchList(ctx, znode.PathConfigChanges)
 	if err != nil {
 		return false, err
 	}
@@ -42,7 +40,7 @@ func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
 		seen[name] = last.changes[name]
 	}
 	if first {
-		r.quotas[pathUserConfigs], r.quotas[pathClientConfigs] = true, true
+		r.quotas[znode.PathUserConfigs], r.quotas[znode.PathClientConfigs] = true, true
 	} else if err := r.readChanges(ctx, unread, seen); err != nil {
 		return false, err
 	}
@@ -65,15 +63,15 @@ func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
 // readChanges reads notifications, queues the quotas that they name, and records their errors in seen. It delivers the other entities,
 // whose throttles a job compares again.
 func (r *runner) readChanges(ctx context.Context, names []string, seen map[string]string) error {
-	nodes, err := r.st.s.getAll(ctx, childPaths(pathConfigChanges, names), r.st.s.conn.Read)
+	nodes, err := r.st.s.tree.GetAll(ctx, znode.ChildPaths(znode.PathConfigChanges, names), r.st.s.conn.Read)
 	if err != nil {
 		return err
 	}
 	var others api.ConfigsChanged
 	for i, n := range nodes {
-		entity, err := content(n, decodeConfigChange)
-		seen[names[i]] = errorText(err)
-		if path := childPath(pathConfig, entity); isQuotaPath(path) {
+		entity, err := znode.Content(n, znode.DecodeConfigChange)
+		seen[names[i]] = znode.ErrorText(err)
+		if path := znode.ChildPath(znode.PathConfig, entity); isQuotaPath(path) {
 			r.quotas[path] = true
 		} else if entity != "" && r.st.delivered.hasJob() {
 			others.Entities = append(others.Entities, entity)
@@ -89,14 +87,14 @@ func (r *runner) readChanges(ctx context.Context, names []string, seen map[strin
 func badChanges(changes map[string]string) (out []api.Bad) {
 	for _, name := range ordered.Keys(changes) {
 		if changes[name] != "" {
-			out = append(out, api.Bad{Path: childPath(pathConfigChanges, name), Reason: changes[name]})
+			out = append(out, api.Bad{Path: znode.ChildPath(znode.PathConfigChanges, name), Reason: changes[name]})
 		}
 	}
 	return out
 }
 
 func isQuotaPath(path string) bool {
-	return strings.HasPrefix(path, pathUserConfigs+"/") || strings.HasPrefix(path, pathClientConfigs+"/")
+	return strings.HasPrefix(path, znode.PathUserConfigs+"/") || strings.HasPrefix(path, znode.PathClientConfigs+"/")
 }
 
 // readQuotas reads some of the waiting entities.
@@ -129,7 +127,7 @@ func (r *runner) readQuotas(ctx context.Context) error {
 		deliver = true
 		if now.bad == "" {
 			// An entity with an invalid path is always unreadable, so this one has a valid path.
-			if entity, err := quotaEntity(path); err == nil && (old.limited != now.limited || old.rate != now.rate) {
+			if entity, err := znode.QuotaEntity(path); err == nil && (old.limited != now.limited || old.rate != now.rate) {
 				read := api.QuotaRead{Entity: entity}
 				if now.limited {
 					read.Rate = &now.rate
@@ -163,9 +161,9 @@ func (r *runner) readQuota(ctx context.Context, path string) (q quotaRead, below
 	switch path {
 	case "":
 		return q, nil, nil
-	case pathUserConfigs, pathClientConfigs:
+	case znode.PathUserConfigs, znode.PathClientConfigs:
 	default:
-		if _, err := quotaEntity(path); err != nil {
+		if _, err := znode.QuotaEntity(path); err != nil {
 			return quotaRead{bad: err.Error()}, nil, nil
 		}
 		n, err := r.st.s.conn.Read(ctx, path)
@@ -177,9 +175,9 @@ func (r *runner) readQuota(ctx context.Context, path string) (q quotaRead, below
 		}
 		dir += "/clients"
 	}
-	names, err := r.st.s.children(ctx, dir)
+	names, err := r.st.s.tree.Children(ctx, dir)
 	for _, name := range names {
-		below = append(below, childPath(dir, name))
+		below = append(below, znode.ChildPath(dir, name))
 	}
 	return q.orRefused(err), below, client.Unless(client.Refused, err)
 }
@@ -192,39 +190,10 @@ func (q quotaRead) orRefused(err error) quotaRead {
 	return q
 }
 
-// quotaEntity parses a znode's path: users/U, users/U/clients/C or clients/C below /config. Names are URL-encoded, except <default>.
-func quotaEntity(path string) (e quota.Entity, err error) {
-	parts := strings.Split(strings.TrimPrefix(path, pathConfig+"/"), "/")
-	scope := func(name string) (s quota.Scope) {
-		if name == "<default>" {
-			return quota.Scope{Kind: quota.Default}
-		}
-		text, e := url.QueryUnescape(name)
-		if e != nil || text == "" {
-			err = fmt.Errorf("expected a URL-encoded name, found %s", excerpt([]byte(name)))
-		}
-		return quota.NamedScope(text)
+func decodeQuota(data []byte) quotaRead {
+	rate, err := znode.DecodeMutationRate(data)
+	if rate == nil {
+		return quotaRead{bad: znode.ErrorText(err)}
 	}
-	switch {
-	case len(parts) == 2 && parts[0] == "users":
-		e.User = scope(parts[1])
-	case len(parts) == 2 && parts[0] == "clients":
-		e.Client = scope(parts[1])
-	case len(parts) == 4 && parts[0] == "users" && parts[2] == "clients":
-		e.User, e.Client = scope(parts[1]), scope(parts[3])
-	default:
-		err = fmt.Errorf("expected users/U, users/U/clients/C or clients/C below %s, found %s", pathConfig, excerpt([]byte(path)))
-	}
-	return e, err
-}
-
-// decodeConfigChange returns the changed entity as a path below /config. Brokers and tools before 0.10.1 write version 1.
-func decodeConfigChange(data []byte) (string, error) {
-	d := newDecoder(data)
-	version := d.number("version")
-	d.expect(version == 1 || version == 2, "version 1 or 2, found %d", version)
-	if version == 1 {
-		return decoded(d, d.text("entity_type")+"/"+d.text("entity_name"))
-	}
-	return decoded(d, d.text("entity_path"))
+	return quotaRead{limited: true, rate: *rate}
 }

@@ -5,10 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/go-zookeeper/zk"
-
 	"baton/cluster/quota"
 	"baton/controller/api"
+	"baton/zkstore/znode"
+
+	"github.com/go-zookeeper/zk"
 )
 
 func rateJSON(v string) string {
@@ -18,7 +19,7 @@ func rateJSON(v string) string {
 // announce creates a notification as tools do, and returns its path.
 func announce(t *testing.T, s *Session, json string) string {
 	t.Helper()
-	path, err := s.conn.Create(s.abs(pathConfigChanges+"/config_change_"), []byte(json), zk.FlagSequence, zk.WorldACL(zk.PermAll))
+	path, err := s.conn.Create(s.tree.Abs(znode.PathConfigChanges+"/config_change_"), []byte(json), zk.FlagSequence, zk.WorldACL(zk.PermAll))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,13 +88,13 @@ func TestQuotasThatMayNotBeRead(t *testing.T) {
 	a, b := pair(t)
 	write(t, b, "/config/clients/c", rateJSON("4"))
 	closed := []zk.ACL{{Perms: zk.PermAdmin, Scheme: "world", ID: "anyone"}}
-	if _, err := b.conn.SetACL(b.abs(pathUserConfigs), closed, -1); err != nil {
+	if _, err := b.conn.SetACL(b.tree.Abs(znode.PathUserConfigs), closed, -1); err != nil {
 		t.Fatal(err)
 	}
 	f := follow(t, a, claim(t, a, 2000001))
 	var read bool
 	until(t, f, "the client's quota and the users' directory", func(e api.QuotasChanged) bool {
 		read = read || len(e.Read) == 1
-		return read && len(e.Bad) == 1 && e.Bad[0].Path == pathUserConfigs
+		return read && len(e.Bad) == 1 && e.Bad[0].Path == znode.PathUserConfigs
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"baton/epoch"
+	"baton/zkstore/internal/access"
+	"baton/zkstore/znode"
 
 	"go.uber.org/zap"
 )
@@ -18,8 +20,9 @@ import (
 func (st *Store) Raise(ctx context.Context, to epoch.Controller) (epoch.Fence, error) {
 	next := epoch.Fence{Epoch: to, Version: st.fence.Version + 1}
 	for {
-		err := st.s.fenced(ctx, "raising the controller epoch", st.fence, st.s.opSet(pathControllerEpoch, strconv.AppendInt(nil, int64(to), 10), st.fence.Version))
-		if errors.Is(err, errOutcomeUnknown) {
+		err := st.s.tree.Fenced(ctx, "raising the controller epoch", st.fence,
+			st.s.tree.OpSet(znode.PathControllerEpoch, strconv.AppendInt(nil, int64(to), 10), st.fence.Version))
+		if errors.Is(err, access.ErrOutcomeUnknown) {
 			if err := st.s.conn.WaitConnected(ctx); err != nil {
 				return epoch.Fence{}, fmt.Errorf("raising the controller epoch: %w", err)
 			}
@@ -40,10 +43,10 @@ func (st *Store) Raise(ctx context.Context, to epoch.Controller) (epoch.Fence, e
 // raised reads whether an earlier attempt was applied.
 func (st *Store) raised(ctx context.Context, want epoch.Fence) bool {
 	after := Store{s: st.s, fence: want}
-	n, err := st.s.conn.Read(ctx, pathControllerEpoch)
+	n, err := st.s.conn.Read(ctx, znode.PathControllerEpoch)
 	if err != nil {
 		return false
 	}
-	value, err := decodeEpoch(n.Data)
+	value, err := znode.DecodeEpoch(n.Data)
 	return err == nil && epoch.Controller(value) == want.Epoch && after.checkRole(ctx, st.s.conn.Read) == nil
 }

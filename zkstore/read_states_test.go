@@ -13,7 +13,9 @@ import (
 	"baton/internal/parallel"
 	"baton/partition"
 	"baton/testbed/simzk"
+	"baton/zkstore/internal/servertest"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // states creates n partition states as another client would, without every tenth of them. One is garbage.
@@ -25,9 +27,9 @@ func states(t *testing.T, s *Session, n int) []partition.ID {
 		switch {
 		case i%10 == 3:
 		case i == 5:
-			write(t, s, statePath(ids[i]), "garbage")
+			write(t, s, znode.StatePath(ids[i]), "garbage")
 		default:
-			write(t, s, statePath(ids[i]), stateText(i))
+			write(t, s, znode.StatePath(ids[i]), stateText(i))
 		}
 	}
 	return ids
@@ -94,7 +96,7 @@ func TestManyReadsCatchUp(t *testing.T) {
 		}
 		for i, id := range ids {
 			if i%10 != 3 && i != 5 {
-				write(t, s, statePath(id), stateText(i+1))
+				write(t, s, znode.StatePath(id), stateText(i+1))
 			}
 		}
 	}
@@ -126,7 +128,7 @@ func (g *greeted) Read(b []byte) (int, error) {
 }
 
 func BenchmarkReadStates(b *testing.B) {
-	addr, chroot := testServer(b)
+	addr, chroot := servertest.Shared(b)
 	s, err := Connect(b.Context(), Config{Servers: []string{addr}, Chroot: chroot, SessionTimeout: 10 * time.Second})
 	if err != nil {
 		b.Fatal(err)
@@ -134,18 +136,18 @@ func BenchmarkReadStates(b *testing.B) {
 	defer s.Close()
 	const n = 10_000
 	ids := make([]partition.ID, n)
-	if err := s.EnsurePaths(b.Context()); err != nil {
+	if err := s.tree.EnsurePaths(b.Context()); err != nil {
 		b.Fatal(err)
 	}
 	for i := range ids {
 		ids[i] = partition.ID{Topic: "t", Number: int32(i)}
 	}
 	err = parallel.Do(b.Context(), n, 64, func(ctx context.Context, i int) error {
-		path := statePath(ids[i])
-		if err := s.ensure(ctx, s.abs(parentOf(path))); err != nil {
+		path := znode.StatePath(ids[i])
+		if err := s.tree.Ensure(ctx, s.tree.Abs(znode.ParentOf(path))); err != nil {
 			return err
 		}
-		return s.createAbs(ctx, s.abs(path), []byte(stateText(i)))
+		return s.tree.CreateAbs(ctx, s.tree.Abs(path), []byte(stateText(i)))
 	})
 	if err != nil {
 		b.Fatal(err)

@@ -1,35 +1,38 @@
 package zkstore
 
 import (
-	"bytes"
 	"context"
-	"slices"
 	"time"
 
 	"baton/cluster/crashloop"
 	"baton/partition/loss"
+	"baton/zkstore/internal/access"
+	"baton/zkstore/znode"
 )
 
 // The znodes of this file have what operators must still know after all Batons have restarted. No decision about a partition depends on
 // them, so their writes do not check the controller epoch: a Baton that has just lost the role still records what its last elections
 // have cost.
 
+// Records reads and writes Baton's records for operators.
+type Records struct{ tree *access.Tree }
+
 // ReadLosses reads /baton/losses.
-func (s *Session) ReadLosses(ctx context.Context) (loss.Record, error) {
-	l, _, err := readOwn(ctx, s, PathLosses, decodeRecord[loss.Record])
+func (rs *Records) ReadLosses(ctx context.Context) (loss.Record, error) {
+	l, _, err := access.ReadOwn(ctx, rs.tree, znode.PathLosses, znode.DecodeRecord[loss.Record])
 	return l, err
 }
 
-// ChangeLosses changes /baton/losses; see changeRecord. The last losses of the list are left out if it is too long.
-func (s *Session) ChangeLosses(ctx context.Context, change func(*loss.Record)) error {
-	return changeRecord(ctx, s, PathLosses, func(l *loss.Record) {
+// ChangeLosses changes /baton/losses; see access.ChangeRecord. The last losses of the list are left out if it is too long.
+func (rs *Records) ChangeLosses(ctx context.Context, change func(*loss.Record)) error {
+	return access.ChangeRecord(ctx, rs.tree, znode.PathLosses, func(l *loss.Record) {
 		change(l)
-		for len(l.Restarts) > 1 && len(mustJSON(l.Restarts)) > maxZnode/4 { // very long topic names must not displace the losses
+		for len(l.Restarts) > 1 && len(znode.MustJSON(l.Restarts)) > znode.MaxSize/4 { // very long topic names must not displace the losses
 			l.Restarts = l.Restarts[1:]
 		}
-		size := 200 + len(mustJSON(l.Unlisted)) + len(mustJSON(l.Restarts)) // around the list
+		size := 200 + len(znode.MustJSON(l.Unlisted)) + len(znode.MustJSON(l.Restarts)) // around the list
 		for i := range l.List {
-			if size += len(mustJSON(l.List[i])) + 1; size > maxZnode {
+			if size += len(znode.MustJSON(l.List[i])) + 1; size > znode.MaxSize {
 				l.List, l.Incomplete = l.List[:i], true
 				return
 			}
@@ -37,26 +40,9 @@ func (s *Session) ChangeLosses(ctx context.Context, change func(*loss.Record)) e
 	})
 }
 
-// Host says where a broker ran last. ZooKeeper forgets that with the broker's registration.
-type Host struct {
-	Name string `json:"host"`
-	Rack string `json:"rack,omitempty"`
-	// Address is that of its inter-broker listener.
-	Address string `json:"address,omitempty"`
-	// Listeners are the sorted names of those that it has had, as long as any broker has them.
-	Listeners []string `json:"listeners,omitempty"`
-}
-
-// WithListeners returns the host with some more listeners, and without those that are not in use.
-func (h Host) WithListeners(more []string, inUse map[string]bool) Host {
-	all := slices.DeleteFunc(slices.Concat(h.Listeners, more), func(name string) bool { return !inUse[name] })
-	h.Listeners = slices.Compact(slices.Sorted(slices.Values(all)))
-	return h
-}
-
 // ReadHosts reads /baton/hosts: the hosts by broker id.
-func (s *Session) ReadHosts(ctx context.Context) (map[int32]Host, error) {
-	hosts, _, err := readOwn(ctx, s, pathHosts, decodeRecord[map[int32]Host])
+func (rs *Records) ReadHosts(ctx context.Context) (map[int32]znode.Host, error) {
+	hosts, _, err := access.ReadOwn(ctx, rs.tree, znode.PathHosts, znode.DecodeRecord[map[int32]znode.Host])
 	return hosts, err
 }
 
@@ -64,10 +50,10 @@ func (s *Session) ReadHosts(ctx context.Context) (map[int32]Host, error) {
 const maxHosts = 2000
 
 // AddHosts adds the hosts of registered brokers to /baton/hosts.
-func (s *Session) AddHosts(ctx context.Context, registered map[int32]Host) error {
-	return changeRecord(ctx, s, pathHosts, func(hosts *map[int32]Host) {
+func (rs *Records) AddHosts(ctx context.Context, registered map[int32]znode.Host) error {
+	return access.ChangeRecord(ctx, rs.tree, znode.PathHosts, func(hosts *map[int32]znode.Host) {
 		if *hosts == nil || len(*hosts) > maxHosts {
-			*hosts = map[int32]Host{}
+			*hosts = map[int32]znode.Host{}
 		}
 		inUse := map[string]bool{}
 		for _, h := range registered {
@@ -82,59 +68,23 @@ func (s *Session) AddHosts(ctx context.Context, registered map[int32]Host) error
 }
 
 // ReadCrashes reads /baton/crashes.
-func (s *Session) ReadCrashes(ctx context.Context) (crashloop.Log, error) {
-	l, _, err := readOwn(ctx, s, pathCrashes, decodeRecord[crashloop.Log])
+func (rs *Records) ReadCrashes(ctx context.Context) (crashloop.Log, error) {
+	l, _, err := access.ReadOwn(ctx, rs.tree, znode.PathCrashes, znode.DecodeRecord[crashloop.Log])
 	return l, err
 }
 
 // AddCrashes adds the ends of registrations to /baton/crashes, and drops old ones.
-func (s *Session) AddCrashes(ctx context.Context, ends crashloop.Log) error {
-	return changeRecord(ctx, s, pathCrashes, func(l *crashloop.Log) { *l = l.With(time.Now(), ends...) })
-}
-
-// Returns is the content of /baton/returns: how often in a row Batons have taken the role back from a broker, and when they did last.
-type Returns struct {
-	Count int       `json:"count"`
-	Last  time.Time `json:"last"`
+func (rs *Records) AddCrashes(ctx context.Context, ends crashloop.Log) error {
+	return access.ChangeRecord(ctx, rs.tree, znode.PathCrashes, func(l *crashloop.Log) { *l = l.With(time.Now(), ends...) })
 }
 
 // ReadReturns reads /baton/returns.
-func (s *Session) ReadReturns(ctx context.Context) (Returns, error) {
-	r, _, err := readOwn(ctx, s, pathReturns, decodeRecord[Returns])
+func (rs *Records) ReadReturns(ctx context.Context) (znode.Returns, error) {
+	r, _, err := access.ReadOwn(ctx, rs.tree, znode.PathReturns, znode.DecodeRecord[znode.Returns])
 	return r, err
 }
 
 // PutReturns writes /baton/returns.
-func (s *Session) PutReturns(ctx context.Context, r Returns) error {
-	return changeRecord(ctx, s, pathReturns, func(old *Returns) { *old = r })
-}
-
-type record[T any] struct {
-	Version int `json:"version"`
-	Data    T   `json:"data"`
-}
-
-func decodeRecord[T any](data []byte) (T, error) {
-	var r record[T]
-	err := decodeOwn(data, &r, &r.Version)
-	return r.Data, err
-}
-
-// changeRecord reads, changes and writes a znode. After a conflict or a lost reply it begins again, so change must have no effect on its own result.
-func changeRecord[T any](ctx context.Context, s *Session, path string, change func(*T)) error {
-	for {
-		value, n, err := readOwn(ctx, s, path, decodeRecord[T])
-		if err != nil {
-			return err
-		}
-		before := mustJSON(record[T]{1, value})
-		change(&value)
-		data := mustJSON(record[T]{1, value})
-		if bytes.Equal(before, data) {
-			return nil
-		}
-		if again, err := s.replace(ctx, path, n, data); !again {
-			return err
-		}
-	}
+func (rs *Records) PutReturns(ctx context.Context, r znode.Returns) error {
+	return access.ChangeRecord(ctx, rs.tree, znode.PathReturns, func(old *znode.Returns) { *old = r })
 }

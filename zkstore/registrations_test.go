@@ -6,6 +6,8 @@ import (
 	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
+	"baton/zkstore/internal/access"
+	"baton/zkstore/znode"
 )
 
 func TestALoadRenewsTheRegistrations(t *testing.T) {
@@ -14,7 +16,7 @@ func TestALoadRenewsTheRegistrations(t *testing.T) {
 	st := follow(t, a, fence).Store
 	expect := func(want string) {
 		t.Helper()
-		if n, err := b.get(t.Context(), pathRegistrations); err != nil || string(n.data) != want {
+		if n, err := b.get(t.Context(), znode.PathRegistrations); err != nil || string(n.data) != want {
 			t.Fatalf("the znode has %s, want %s: %v", n.data, want, err)
 		}
 	}
@@ -37,7 +39,8 @@ func TestTheRegistrationsCoverARaisedControllerEpoch(t *testing.T) {
 	if _, err := follow(t, a, fence).renewRegistrations(t.Context(), loaded); err != nil {
 		t.Fatal(err)
 	}
-	if got, _, err := readOwn(t.Context(), b, pathRegistrations, decodeRegistrations); err != nil || got.ControllerEpoch != 41 {
+	if got, _, err := access.ReadOwn(t.Context(), b.tree, znode.PathRegistrations, znode.DecodeRegistrations); err != nil ||
+		got.ControllerEpoch != 41 {
 		t.Errorf("the term writes its states in controller epoch 41, and the record is %v: %v", got, err)
 	}
 }

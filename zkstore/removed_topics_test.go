@@ -8,6 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/controller/api"
+	"baton/zkstore/znode"
 )
 
 // The next controller loads what was saved of removed topics, until it is deleted.
@@ -35,13 +36,13 @@ func TestRemovedTopicsAreSaved(t *testing.T) {
 			t.Fatalf("%+v, %v", got, err)
 		}
 		for i := range step.want {
-			step.want[i].Zxid = tr.nodes[childPath(pathRemoved, step.want[i].Name)].stat.Mzxid
+			step.want[i].Zxid = tr.nodes[znode.ChildPath(znode.PathRemoved, step.want[i].Name)].stat.Mzxid
 		}
 		if c, err := st.s.Store(st.fence).Load(t.Context()); err != nil || !reflect.DeepEqual(c.Removed, step.want) || len(c.Alarms) > 0 {
 			t.Errorf("after saving %s: %+v, %v", step.save.Name, c, err)
 		}
 	}
-	if data := string(tr.nodes[pathRemoved+"/b"].data); data != `{"version":1,"partitions":{"0":{"replicas":[1,2,3]}}}` {
+	if data := string(tr.nodes[znode.PathRemoved+"/b"].data); data != `{"version":1,"partitions":{"0":{"replicas":[1,2,3]}}}` {
 		t.Errorf("the released format has changed: %s", data)
 	}
 }
@@ -50,7 +51,7 @@ func TestRemovedTopicsAreSaved(t *testing.T) {
 func TestRemovalThatIsNotRecordedYetIsNew(t *testing.T) {
 	_, st := smallCluster(t)
 	before := time.Now().Truncate(time.Millisecond)
-	if r, err := st.s.ReadRemoval(t.Context(), []string{"gone"}); err != nil || r.Since.Before(before) {
+	if r, err := st.s.Records.ReadRemoval(t.Context(), []string{"gone"}); err != nil || r.Since.Before(before) {
 		t.Errorf("%+v, %v", r, err)
 	}
 }
@@ -67,7 +68,7 @@ func TestInvalidRemovedTopics(t *testing.T) {
 		`{"version":1,"partitions":{"0":{"replicas":[1],"state":{}}}}`: "partition 0: expected",
 	} {
 		tr, st := smallCluster(t)
-		tr.put(pathRemoved+"/a", data)
+		tr.put(znode.PathRemoved+"/a", data)
 		c, err := st.Load(t.Context())
 		if err != nil || len(c.Removed) > 0 || len(c.Alarms) != 1 || !strings.Contains(c.Alarms[0], want) {
 			t.Errorf("%s: %+v, %v", data, c, err)

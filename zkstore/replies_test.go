@@ -43,20 +43,12 @@ func TestThrottledRequestsAreRepeated(t *testing.T) {
 			return err
 		},
 		"the role":      func() error { return st.checkRole(t.Context(), s.conn.Read) },
-		"a transaction": func() error { return s.fenced(t.Context(), "test", fence) },
+		"a transaction": func() error { return s.tree.Fenced(t.Context(), "test", fence) },
 	} {
 		left.Store(2)
 		if err := request(); err != nil || left.Load() >= 0 {
 			t.Errorf("%s: %v, and %d throttled replies are left", name, err, left.Load())
 		}
-	}
-}
-
-// A list of the write log that was throttled is not an empty one.
-func TestThrottledRequestEndsTheImage(t *testing.T) {
-	f := &standbyCache{img: newImage()}
-	if err := f.answer(request{op: jute.OpGetChildren2}, jute.ReplyHeader{Err: jute.Throttled}, jute.NewDecoder(nil)); err == nil {
-		t.Error("the image continues")
 	}
 }
 
@@ -66,11 +58,11 @@ func TestNoImageWithoutPersistentWatches(t *testing.T) {
 			h.Err = jute.MarshallingError
 		}
 	})
-	s.StartCache(1000)
-	for deadline := time.Now().Add(time.Minute); !s.Image().Unsupported && time.Now().Before(deadline); {
+	s.Standby.StartCache(1000)
+	for deadline := time.Now().Add(time.Minute); !s.Standby.Image().Unsupported && time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)
 	}
-	if img := s.Image(); !img.Unsupported || !strings.Contains(img.Why, "WatchManagerOptimized") {
+	if img := s.Standby.Image(); !img.Unsupported || !strings.Contains(img.Why, "WatchManagerOptimized") {
 		t.Errorf("%+v", img)
 	}
 }

@@ -1,45 +1,41 @@
 package zkstore
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"baton/cluster/restart"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
-func decodeRestart(data []byte) (restart.Record, error) {
-	r, err := decodeRecord[restart.Record](data)
-	return r, cmp.Or(err, r.Check())
-}
-
 // ReadRestart reads /baton/restart.
-func (s *Session) ReadRestart(ctx context.Context) (restart.Record, error) {
-	return s.readRestart(ctx, s.conn.Read)
+func (rs *Records) ReadRestart(ctx context.Context) (restart.Record, error) {
+	return rs.readRestart(ctx, rs.tree.Conn.Read)
 }
 
-func (s *Session) readRestart(ctx context.Context, read func(context.Context, string) (znode, error)) (r restart.Record, _ error) {
-	n, err := client.OrRefused(read(ctx, pathRestart))
+func (rs *Records) readRestart(ctx context.Context, read func(context.Context, string) (jute.Znode, error)) (r restart.Record, _ error) {
+	n, err := client.OrRefused(read(ctx, znode.PathRestart))
 	if err == nil {
-		r, err = decodeOwnZnode(pathRestart, n, decodeRestart)
+		r, err = znode.DecodeOwnZnode(znode.PathRestart, n, znode.DecodeRestart)
 	}
 	if err == nil && n.Exists {
-		r.Age = time.Duration(s.age(n.Stat.Mtime)) * time.Millisecond
+		r.Age = time.Duration(rs.tree.Age(n.Stat.Mtime)) * time.Millisecond
 	}
 	return r, err
 }
 
 // WatchRestart calls callback with /baton/restart: now, after each change, and when the process of a run has become silent. It returns
 // when ctx is done, the session has ended or the znode cannot be read.
-func (s *Session) WatchRestart(ctx context.Context, callback func(restart.Record)) error {
-	wake, cancel := s.conn.WakeOn(pathRestart, false)
+func (rs *Records) WatchRestart(ctx context.Context, callback func(restart.Record)) error {
+	wake, cancel := rs.tree.Conn.WakeOn(znode.PathRestart, false)
 	defer cancel()
 	silence := time.AfterFunc(restart.SilentAfter, func() { client.Signal(wake) })
 	defer silence.Stop()
-	return s.conn.WatchLoop(ctx, wake, 0, func(bool) error {
-		r, err := s.readRestart(ctx, s.conn.Watch)
+	return rs.tree.Conn.WatchLoop(ctx, wake, 0, func(bool) error {
+		r, err := rs.readRestart(ctx, rs.tree.Conn.Watch)
 		if err != nil {
 			return err
 		}
@@ -52,16 +48,16 @@ func (s *Session) WatchRestart(ctx context.Context, callback func(restart.Record
 }
 
 // SaveRestart writes /baton/restart, or returns restart.ErrReplaced. It works under any controller, so it has no fence.
-func (s *Session) SaveRestart(ctx context.Context, next restart.Record) error {
+func (rs *Records) SaveRestart(ctx context.Context, next restart.Record) error {
 	for {
-		old, n, err := readOwn(ctx, s, pathRestart, decodeRestart)
+		old, n, err := access.ReadOwn(ctx, rs.tree, znode.PathRestart, znode.DecodeRestart)
 		if err != nil {
 			return err
 		}
 		if !old.Accepts(next) {
 			return restart.ErrReplaced
 		}
-		if again, err := s.replace(ctx, pathRestart, n, mustJSON(record[restart.Record]{1, next})); !again {
+		if again, err := rs.tree.Replace(ctx, znode.PathRestart, n, znode.EncodeRecord(next)); !again {
 			return err
 		}
 	}
@@ -69,21 +65,12 @@ func (s *Session) SaveRestart(ctx context.Context, next restart.Record) error {
 
 // PrepareRestart lets a command without a Baton use SaveRestart. If the brokers protect their znodes, it needs their login, and the
 // session then protects its znodes, too. No other call of the session may run meanwhile.
-func (s *Session) PrepareRestart(ctx context.Context) error {
-	topics, err := s.findACL(ctx, pathTopics)
-	if err != nil {
+func (rs *Records) PrepareRestart(ctx context.Context) error {
+	if err := rs.tree.AdoptProtection(ctx, znode.PathRestart); err != nil {
 		return err
 	}
-	s.cfg.ProtectACLs = topics.protected() && s.identifies()
-	switch why, fix, err := s.readProtection(ctx); {
-	case err != nil:
-		return err
-	case why != "":
-		return fmt.Errorf("cannot write %s: %s; %s", pathRestart, why, fix)
-	}
-	s.sameLogin.Store(true)
-	if exists, err := s.conn.Has(ctx, pathBaton); exists || err != nil {
+	if exists, err := rs.tree.Conn.Has(ctx, znode.PathBaton); exists || err != nil {
 		return err
 	}
-	return s.ensure(ctx, s.abs(pathBaton))
+	return rs.tree.Ensure(ctx, rs.tree.Abs(znode.PathBaton))
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"baton/cluster/restart"
+	"baton/zkstore/znode"
 )
 
 // Release 0.6.0 has written this znode. Later releases only add keys.
@@ -13,17 +14,17 @@ func TestRestartKeepsTheFormatOfTheLastRelease(t *testing.T) {
 		`"since":"2027-01-04T01:38:36.144131129Z","brokers":[{"id":1,"step":1,"phase":"done","epoch":25},` +
 		`{"id":2,"step":2,"phase":"failed","epoch":42},{"id":3,"step":3,"phase":"waiting"}]}}`
 	s, other := pair(t)
-	write(t, other, pathRestart, released)
-	r, err := s.ReadRestart(t.Context())
+	write(t, other, znode.PathRestart, released)
+	r, err := s.Records.ReadRestart(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	r.Activity, r.Baseline, r.Brokers[0].Returned = restart.Activity{Text: "waits"}, restart.Baseline{Brokers: []int32{1, 2, 3}}, 164
 	stored := func(r restart.Record) string {
-		if err := s.SaveRestart(t.Context(), r); err != nil {
+		if err := s.Records.SaveRestart(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
-		n, err := s.get(t.Context(), pathRestart)
+		n, err := s.get(t.Context(), znode.PathRestart)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -12,6 +12,8 @@ import (
 	"baton/internal/ordered"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/standby"
+	"baton/zkstore/znode"
 )
 
 const (
@@ -33,7 +35,7 @@ func (st *Store) Run(ctx context.Context, sink func(api.Event)) error {
 	untilEnd, stop := context.WithCancel(ctx)
 	defer stop()
 	check := st.check
-	st.check = stateCheck{}
+	st.check = standby.StateCheck{}
 	checking.Go(func() { st.checkStates(untilEnd, check) })
 	r := newRunner(st, sink)
 	checking.Go(func() { st.followJob(untilEnd, r.jobHeads, sink) })
@@ -72,12 +74,12 @@ type runner struct {
 	unwatched               []string
 	throttles               throttleReads
 	topicsPace, markersPace pace
-	jobHeads                chan znode // one slot: the newest head of the job that followJob has not taken
+	jobHeads                chan jute.Znode // one slot: the newest head of the job that followJob has not taken
 }
 
 func newRunner(st *Store, sink func(api.Event)) *runner {
 	return &runner{st: st, sink: sink, topics: topicQueue{polled: map[string]bool{}}, unwatched: ordered.Keys(st.delivered.topics),
-		configs: map[string]need{}, quotas: map[string]bool{}, jobHeads: make(chan znode, 1)}
+		configs: map[string]need{}, quotas: map[string]bool{}, jobHeads: make(chan jute.Znode, 1)}
 }
 
 // step does the pending reads, the most urgent first.
@@ -147,7 +149,7 @@ func (r *runner) brokers(ctx context.Context) (changed bool, err error) {
 			return false, err
 		}
 	}
-	ev, stamps, err := r.st.readBrokers(ctx)
+	ev, stamps, err := r.st.s.Reader.readBrokers(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -169,7 +171,7 @@ func (r *runner) brokers(ctx context.Context) (changed bool, err error) {
 }
 
 func (r *runner) work(ctx context.Context) (changed bool, err error) {
-	if r.postpones(&r.markersPace, pathDeleteTopics) {
+	if r.postpones(&r.markersPace, znode.PathDeleteTopics) {
 		return false, nil
 	}
 	w, err := r.st.readWork(ctx)

@@ -25,13 +25,12 @@ type ownChanges struct{ last atomic.Pointer[time.Time] }
 
 // note is called before a write, and its result after it.
 func (o *ownChanges) note(w api.WriteBody) (after func()) {
-	now := func() { o.last.Store(new(time.Now())) }
-	switch w.(type) {
-	case api.CreateTopic, api.DeleteTopic, api.MarkTopic, api.ConfirmMarker:
-		now()
-		return now
+	if !api.CreatesOrDeletesTopic(w) {
+		return func() {}
 	}
-	return func() {}
+	now := func() { o.last.Store(new(time.Now())) }
+	now()
+	return now
 }
 
 func (o *ownChanges) goOn() bool {

@@ -15,7 +15,9 @@ import (
 	"baton/controller/api"
 	"baton/internal/auth/acl"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -29,30 +31,30 @@ func (f *following) drainEvents() (events []api.Event) {
 }
 
 func kindsOf(events []api.Event) string {
-	return strings.Join(mapped(events, func(ev api.Event) string { return reflect.TypeOf(ev).Name() }), " ")
+	return strings.Join(convert.All(events, func(ev api.Event) string { return reflect.TypeOf(ev).Name() }), " ")
 }
 
 // If a watch is lost, Run finds the change within a minute, delivers it once, and sets the watch again. Without a change, it delivers
 // nothing and sets no watch.
 func TestChangesWithoutAnEvent(t *testing.T) {
 	for _, c := range []struct{ path, data, want, watched string }{
-		{pathBrokerIDs + "/2", brokerJSON, "BrokersChanged", pathBrokerIDs},
-		{pathBrokerIDs + "/1", brokerJSON, "BrokersChanged", pathBrokerIDs + "/1"},
-		{pathBrokerDefaults, configJSON(""), "DefaultsChanged", pathBrokerDefaults},
-		{pathPreferred, "{", "PreferredRequested", pathPreferred},
-		{markerPath("u"), "", "WorkChanged", pathDeleteTopics},
-		{pathReassign, `{"version":1,"partitions":[]}`, "WorkChanged", pathReassign},
-		{pathReassign, `{`, "WorkChanged", pathReassign},
-		{pathBatonIDs + "/2000002", string(encodeID(info)), "BatonsChanged", pathBatonIDs},
-		{pathLogDirEvents + "/e2", "{", "LogDirFailed", pathLogDirEvents},
-		{pathISRChanges + "/c2", "{", "ISRChanged", pathISRChanges},
-		{pathConfigChanges + "/c1", "{", "QuotasChanged", pathConfigChanges},
-		{topicPath("t"), topicText("1"), "TopicsChanged", topicPath("t")},
-		{topicPath("u"), topicText("1"), "TopicsChanged", pathTopics},
-		{topicConfigPath("t"), configJSON(""), "TopicConfigRead", topicConfigPath("t")},
-		{pathDrained, "{", "BatonsChanged", pathDrained},
-		{pathJob, string(encodeJobHead(jobOf("a", 0).Head)), "NotificationsCounted JobChanged", pathJob},
-		{pathRemoved + "/a", "{", "BatonsChanged", ""},
+		{znode.PathBrokerIDs + "/2", brokerJSON, "BrokersChanged", znode.PathBrokerIDs},
+		{znode.PathBrokerIDs + "/1", brokerJSON, "BrokersChanged", znode.PathBrokerIDs + "/1"},
+		{znode.PathBrokerDefaults, configJSON(""), "DefaultsChanged", znode.PathBrokerDefaults},
+		{znode.PathPreferred, "{", "PreferredRequested", znode.PathPreferred},
+		{znode.MarkerPath("u"), "", "WorkChanged", znode.PathDeleteTopics},
+		{znode.PathReassign, `{"version":1,"partitions":[]}`, "WorkChanged", znode.PathReassign},
+		{znode.PathReassign, `{`, "WorkChanged", znode.PathReassign},
+		{znode.PathBatonIDs + "/2000002", string(znode.EncodeID(info)), "BatonsChanged", znode.PathBatonIDs},
+		{znode.PathLogDirEvents + "/e2", "{", "LogDirFailed", znode.PathLogDirEvents},
+		{znode.PathISRChanges + "/c2", "{", "ISRChanged", znode.PathISRChanges},
+		{znode.PathConfigChanges + "/c1", "{", "QuotasChanged", znode.PathConfigChanges},
+		{znode.TopicPath("t"), topicText("1"), "TopicsChanged", znode.TopicPath("t")},
+		{znode.TopicPath("u"), topicText("1"), "TopicsChanged", znode.PathTopics},
+		{znode.TopicConfigPath("t"), configJSON(""), "TopicConfigRead", znode.TopicConfigPath("t")},
+		{znode.PathDrained, "{", "BatonsChanged", znode.PathDrained},
+		{znode.PathJob, string(znode.EncodeJobHead(jobOf("a", 0).Head)), "NotificationsCounted JobChanged", znode.PathJob},
+		{znode.PathRemoved + "/a", "{", "BatonsChanged", ""},
 		{"/other", "", "", ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -77,7 +79,7 @@ func TestChangesWithoutAnEvent(t *testing.T) {
 			if got := kindsOf(f.drainEvents()); got != "" {
 				t.Errorf("%s: delivered %q without a change", c.path, got)
 			}
-			if tr.watches[pathController] > 0 || c.watched != topicPath("t") && tr.watches[topicPath("t")] > 0 ||
+			if tr.watches[znode.PathController] > 0 || c.watched != znode.TopicPath("t") && tr.watches[znode.TopicPath("t")] > 0 ||
 				c.watched != "" && tr.watches[c.watched] == 0 {
 				t.Errorf("%s: the new watches are %v", c.path, tr.watches)
 			}
@@ -92,7 +94,7 @@ func TestRecreatedMarkerIsDelivered(t *testing.T) {
 		f := follow(t, st.s, st.fence)
 		time.Sleep(5 * time.Second)
 		f.drainEvents()
-		f.event(client.Event{Type: jute.EventChildrenChanged, Path: pathDeleteTopics})
+		f.event(client.Event{Type: jute.EventChildrenChanged, Path: znode.PathDeleteTopics})
 		synctest.Wait()
 		if got := kindsOf(f.drainEvents()); got != "WorkChanged" {
 			t.Errorf("delivered %q, want the markers", got)
@@ -104,15 +106,15 @@ func TestRecreatedMarkerIsDelivered(t *testing.T) {
 func TestEventsCauseTheirReads(t *testing.T) {
 	changed := func(path string) client.Event { return client.Event{Type: jute.EventDataChanged, Path: path} }
 	for ev, want := range map[client.Event]string{
-		changed(pathBrokerIDs + "/1"):     "BrokersChanged",
-		changed(topicPath("t")):           "TopicsChanged",
-		changed(topicConfigPath("t")):     "TopicConfigRead",
-		changed(topicConfigPath("other")): "",
-		changed(topicPath("other")):       "",
-		changed(pathReassign):             "WorkChanged",
-		changed(pathReassign + "/child"):  "",
-		changed(pathController):           "",
-		{Type: client.Reconnected}:        "BrokersChanged WorkChanged TopicsChanged TopicConfigRead",
+		changed(znode.PathBrokerIDs + "/1"):     "BrokersChanged",
+		changed(znode.TopicPath("t")):           "TopicsChanged",
+		changed(znode.TopicConfigPath("t")):     "TopicConfigRead",
+		changed(znode.TopicConfigPath("other")): "",
+		changed(znode.TopicPath("other")):       "",
+		changed(znode.PathReassign):             "WorkChanged",
+		changed(znode.PathReassign + "/child"):  "",
+		changed(znode.PathController):           "",
+		{Type: client.Reconnected}:              "BrokersChanged WorkChanged TopicsChanged TopicConfigRead",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			tr, st := smallCluster(t)
@@ -120,7 +122,7 @@ func TestEventsCauseTheirReads(t *testing.T) {
 			f.WatchTopicConfig("t")
 			time.Sleep(5 * time.Second)
 			f.drainEvents()
-			for _, path := range []string{pathBrokerIDs + "/1", topicPath("t"), topicConfigPath("t"), pathReassign} {
+			for _, path := range []string{znode.PathBrokerIDs + "/1", znode.TopicPath("t"), znode.TopicConfigPath("t"), znode.PathReassign} {
 				tr.put(path, string(tr.nodes[path].data))
 			}
 			f.event(ev)
@@ -145,12 +147,12 @@ func TestElectionsDoNotWaitForOtherLists(t *testing.T) {
 	r := newRunner(st, func(ev api.Event) {
 		if events = append(events, ev); len(events) == 1 {
 			st.WatchTopicConfig("t")
-			change(pathBrokerIDs+"/2", brokerJSON)
+			change(znode.PathBrokerIDs+"/2", brokerJSON)
 		}
 	})
 	st.takePending()
-	change(pathPreferred, "{")
-	change(pathReassign, "{")
+	change(znode.PathPreferred, "{")
+	change(znode.PathReassign, "{")
 	err := r.step(t.Context(), st.takePending())
 	if got, want := kindsOf(events), "PreferredRequested BrokersChanged TopicConfigRead WorkChanged"; err != nil || got != want {
 		t.Errorf("delivered %q, want %q: %v", got, want, err)
@@ -164,7 +166,7 @@ func TestRoleIsCheckedWithoutAnEvent(t *testing.T) {
 			tr, st := smallCluster(t)
 			f := follow(t, st.s, st.fence)
 			time.Sleep(5 * time.Second)
-			tr.change(func() { tr.nodes[pathController].stat.EphemeralOwner = 0x99 })
+			tr.change(func() { tr.nodes[znode.PathController].stat.EphemeralOwner = 0x99 })
 			if reconnect {
 				f.event(client.Event{Type: client.Reconnected})
 			} else {
@@ -184,16 +186,16 @@ func TestReconciliationIsSpread(t *testing.T) {
 		tr, st := smallCluster(t)
 		const topics = 2*reconcileSteps + 5
 		for i := range topics {
-			tr.put(topicPath(fmt.Sprint("u", i)), topicText("1"))
+			tr.put(znode.TopicPath(fmt.Sprint("u", i)), topicText("1"))
 		}
 		f := follow(t, st.s, st.fence)
 		time.Sleep(reconcileEvery + time.Second/2)
 		f.drainEvents()
 		for i := range topics {
-			tr.put(topicPath(fmt.Sprint("u", i)), topicText("2"))
+			tr.put(znode.TopicPath(fmt.Sprint("u", i)), topicText("2"))
 		}
 		time.Sleep(reconcileEvery)
-		sizes := mapped(f.drainEvents(), func(ev api.Event) int { return len(ev.(api.TopicsChanged).Topics) })
+		sizes := convert.All(f.drainEvents(), func(ev api.Event) int { return len(ev.(api.TopicsChanged).Topics) })
 		sum := 0
 		for _, n := range sizes {
 			sum += n
@@ -216,26 +218,26 @@ func TestReadsThatCatchUpFirst(t *testing.T) {
 
 // A broker that registers with an id of /baton/ids is never taken for a Baton: the id is removed before the broker is delivered.
 func TestBrokerWithTheIDOfABaton(t *testing.T) {
-	const id, registration = pathBatonIDs + "/2", pathBrokerIDs + "/2"
+	const id, registration = znode.PathBatonIDs + "/2", znode.PathBrokerIDs + "/2"
 	synctest.Test(t, func(t *testing.T) {
 		tr, st := smallCluster(t)
-		tr.put(id, string(encodeID(info)))
+		tr.put(id, string(znode.EncodeID(info)))
 		f := follow(t, st.s, st.fence)
 		f.drainEvents()
 		tr.put(registration, brokerJSON)
-		f.event(client.Event{Type: jute.EventChildrenChanged, Path: pathBrokerIDs})
+		f.event(client.Event{Type: jute.EventChildrenChanged, Path: znode.PathBrokerIDs})
 		events := f.drainEvents()
 		if kindsOf(events) != "BatonsChanged BrokersChanged" || len(events[0].(api.BatonsChanged).IDs) != 1 || tr.nodes[id] != nil {
 			t.Errorf("during a claim: %+v", events)
 		}
 
-		tr.put(id, string(encodeID(info)))
-		st.s.ids.set(2, true)
+		tr.put(id, string(znode.EncodeID(info)))
+		st.s.Batons.ids.set(2, true)
 		if c, err := st.Load(t.Context()); err != nil || len(c.Batons) != 1 || tr.nodes[id] != nil {
 			t.Errorf("at a claim: %+v, %v", c, err)
 		}
 
-		tr.put(id, string(encodeID(info)))
+		tr.put(id, string(znode.EncodeID(info)))
 		ctx, cancel := context.WithCancel(t.Context())
 		err := st.s.WatchBrokers(ctx, func([]cluster.Broker) { cancel() })
 		if !errors.Is(err, context.Canceled) || tr.nodes[id] != nil {
@@ -249,8 +251,8 @@ func TestRoleAndACLsWithoutEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tr, st := smallCluster(t)
 		tr.put(acl.LiteralChanges, "")
-		views, changes := make(chan RoleView, 100), followACLs(t, st.s)
-		go st.s.WatchRole(t.Context(), func(v RoleView) { views <- v })
+		views, changes := make(chan znode.RoleView, 100), followACLs(t, st.s)
+		go st.s.Role.WatchRole(t.Context(), func(v znode.RoleView) { views <- v })
 		expectACLs(t, changes, true, map[string]string{})
 		time.Sleep(time.Second)
 		tr.change(func() { clear(tr.watches) })
@@ -260,17 +262,18 @@ func TestRoleAndACLsWithoutEvents(t *testing.T) {
 				t.Errorf("watches are set without a change: %v", tr.watches)
 			}
 		})
-		tr.put(pathHold, "{}")
+		tr.put(znode.PathHold, "{}")
 		tr.put(literalA, "1")
 		tr.put(acl.LiteralChanges+"/acl_changes_0000000000", "TOPIC:a")
 		time.Sleep(max(roleReread, aclPoll))
 		expectACLs(t, changes, false, map[string]string{literalA: "1"})
-		var last RoleView
+		var last znode.RoleView
 		for len(views) > 0 {
 			last = <-views
 		}
 		tr.change(func() {
-			if last.Hold == nil || tr.watches[pathHold] == 0 || tr.watches[pathBatonMembers+"/2000001"] == 0 || tr.watches[acl.LiteralChanges] == 0 {
+			if last.Hold == nil || tr.watches[znode.PathHold] == 0 || tr.watches[znode.PathBatonMembers+"/2000001"] == 0 ||
+				tr.watches[acl.LiteralChanges] == 0 {
 				t.Errorf("the hold is %v, and the new watches are %v", last.Hold, tr.watches)
 			}
 		})
@@ -281,10 +284,10 @@ func TestRoleAndACLsWithoutEvents(t *testing.T) {
 func TestTokenThatCannotBeRemoved(t *testing.T) {
 	tr, st := smallCluster(t)
 	for _, id := range []string{"a", "b", "c"} {
-		tr.put(childPath(pathTokens, id), `{"version":3,"maxTimestamp":1,"expiryTimestamp":1}`)
+		tr.put(znode.ChildPath(znode.PathTokens, id), `{"version":3,"maxTimestamp":1,"expiryTimestamp":1}`)
 	}
-	tr.unreadable = map[string]error{pathTokens + "/a": zk.ErrNoNode}
-	tr.unwritable = map[string]error{pathTokens + "/b": zk.ErrNoAuth}
+	tr.unreadable = map[string]error{znode.PathTokens + "/a": zk.ErrNoNode}
+	tr.unwritable = map[string]error{znode.PathTokens + "/b": zk.ErrNoAuth}
 	n, err := st.s.ExpireTokens(t.Context(), st.fence, time.Now())
 	if n != 1 || err == nil || err.Error() != "multi removing /delegation_token/tokens/b: zk: not authenticated" {
 		t.Errorf("removed %d: %v", n, err)
@@ -294,7 +297,7 @@ func TestTokenThatCannotBeRemoved(t *testing.T) {
 // An invalid min.insync.replicas is not taken for one that is not set.
 func TestInvalidMinISR(t *testing.T) {
 	tr, st := smallCluster(t)
-	tr.put(pathBrokerDefaults, configJSON(`"min.insync.replicas":"x"`)).stat.Mtime = time.Now().Add(-time.Hour).UnixMilli()
+	tr.put(znode.PathBrokerDefaults, configJSON(`"min.insync.replicas":"x"`)).stat.Mtime = time.Now().Add(-time.Hour).UnixMilli()
 	c, err := st.Load(t.Context())
 	if err != nil || c.Defaults.MinISR == nil || *c.Defaults.MinISR != 0 || c.Defaults.Age < 3_600_000 {
 		t.Errorf("%+v, %v", c, err)
@@ -306,7 +309,7 @@ func TestBacklogNeedsNoEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tr, st := smallCluster(t)
 		for i := range notificationSlice {
-			tr.put(fmt.Sprint(pathLogDirEvents, "/f", i), `{"version":1,"broker":1,"event":1}`)
+			tr.put(fmt.Sprint(znode.PathLogDirEvents, "/f", i), `{"version":1,"broker":1,"event":1}`)
 		}
 		var got []string
 		for _, ev := range follow(t, st.s, st.fence).drainEvents() {
@@ -334,8 +337,8 @@ func TestRemovalOfAnUnreadableQuota(t *testing.T) {
 			{configJSON(`"controller_mutation_rate":"1"`), "users/alice", "1 []"},
 		} {
 			tr.put(alicePath, step.config)
-			tr.put(fmt.Sprint(pathConfigChanges, "/c", i), `{"version":2,"entity_path":"`+step.entity+`"}`)
-			f.event(client.Event{Type: jute.EventChildrenChanged, Path: pathConfigChanges})
+			tr.put(fmt.Sprint(znode.PathConfigChanges, "/c", i), `{"version":2,"entity_path":"`+step.entity+`"}`)
+			f.event(client.Event{Type: jute.EventChildrenChanged, Path: znode.PathConfigChanges})
 			var got string
 			for _, ev := range f.drainEvents() {
 				got += text(len(ev.(api.QuotasChanged).Read), pathsOf(ev.(api.QuotasChanged).Bad))

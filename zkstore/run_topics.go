@@ -7,6 +7,7 @@ import (
 	"baton/cluster/job"
 	"baton/controller/api"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/znode"
 )
 
 // topicQueue has the topics that wait to be read. Taking some costs nothing for the others, because all topics of the cluster may wait.
@@ -53,7 +54,7 @@ func (r *runner) readTopics(ctx context.Context) error {
 	for _, t := range ev.Topics {
 		r.throttles.add(job.TopicEntity(t.Name)) // a topic is created without a notification
 		if q.polled[t.Name] {
-			r.unreported(false, topicPath(t.Name))
+			r.unreported(false, znode.TopicPath(t.Name))
 		}
 	}
 	for _, name := range names {
@@ -70,11 +71,11 @@ func (r *runner) readTopics(ctx context.Context) error {
 
 // topicList finds new and missing topics. After a reconnect the others are read as well.
 func (r *runner) topicList(ctx context.Context) (changed bool, err error) {
-	if r.postpones(&r.topicsPace, pathTopics) {
+	if r.postpones(&r.topicsPace, znode.PathTopics) {
 		return false, nil
 	}
 	all := r.reading.resync
-	names, err := r.st.s.conn.WatchList(ctx, pathTopics) // a long list, read after each new topic
+	names, err := r.st.s.conn.WatchList(ctx, znode.PathTopics) // a long list, read after each new topic
 	if err != nil {
 		return false, err
 	}

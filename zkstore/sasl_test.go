@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"baton/testbed/simzk"
+	"baton/zkstore/internal/servertest"
 	"baton/zkstore/internal/zktest"
 )
 
@@ -19,13 +20,13 @@ func TestLogin(t *testing.T) {
 	t.Parallel()
 	addr, _ := zktest.Server(t, simzk.Options{RequireLogin: true})
 	p := newProxy(t, addr)
-	cfg, seen := loginConfig(p.addr(), "kafka"), &counts{}
+	cfg, seen := loginConfig(p.addr(), "kafka"), &servertest.Counts{}
 	cfg.Metrics = seen
 	s := open(t, cfg)
 	read := func() {
 		t.Helper()
 		checkSideConn(t, s)
-		if _, err := s.ReadRole(t.Context()); err != nil {
+		if _, err := s.Role.ReadRole(t.Context()); err != nil {
 			t.Error(err)
 		}
 	}
@@ -36,7 +37,7 @@ func TestLogin(t *testing.T) {
 	if s.ID() != id {
 		t.Error("another session")
 	}
-	if n := seen.get(&seen.logins); n != 2 {
+	if n := seen.Get(&seen.Logins); n != 2 {
 		t.Errorf("%d logins are counted", n)
 	}
 }
@@ -49,7 +50,8 @@ func TestServerRequiresLogin(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if err := s.EnsurePaths(t.Context()); err == nil || !strings.Contains(err.Error(), "ZooKeeper requires a login: set java.security.auth.login.config") {
+	if err := s.tree.EnsurePaths(t.Context()); err == nil ||
+		!strings.Contains(err.Error(), "ZooKeeper requires a login: set java.security.auth.login.config") {
 		t.Error(err)
 	}
 }

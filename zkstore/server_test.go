@@ -3,82 +3,35 @@ package zkstore
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"fmt"
-	"os"
-	"sync"
-	"sync/atomic"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
-	"baton/testbed/e2e/kafka"
-	"baton/testbed/kit/tier"
+	"baton/testbed/simzk"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/servertest"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 )
 
-// One ZooKeeper for the package's tests, started by the first that wants it; each test
-// has a chroot of its own. With -short it is the embedded server.
-var server struct {
-	once sync.Once
-	run  *kafka.Run
-	addr string
-	err  error
-	seq  atomic.Int32
-}
-
-func TestMain(m *testing.M) {
-	code := m.Run()
-	if server.run != nil {
-		server.run.Close()
-	}
-	os.Exit(code)
-}
-
-func startServer() (err error) {
-	if server.run, err = kafka.NewRun("zkstore", func(string, ...any) {}); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // the first time, Maven fetches the jars
-	defer cancel()
-	// A tick of 100 ms lets tests have sessions of 200 ms to 20 s. The znodes of all tests stay in the heap.
-	z, err := kafka.StartZooKeeper(ctx, server.run, kafka.ZooKeeperOptions{HeapMB: 768, Tick: 100 * time.Millisecond, MaxSession: 20 * time.Second,
-		ExtraConfig: map[string]string{"maxClientCnxns": "0"}})
-	if err != nil {
-		return err
-	}
-	server.addr = z.ConnectString()
-	return nil
-}
-
-// testServer returns the server's address and a fresh chroot.
-func testServer(t testing.TB) (addr, chroot string) {
-	t.Helper()
-	if !tier.Has(tier.CI) || hasFakeTime(t) {
-		return embeddedServer(t), fmt.Sprintf("/test%d", server.seq.Add(1))
-	}
-	kafka.RequireSmallJava(t)
-	server.once.Do(func() { server.err = startServer() })
-	if server.err != nil {
-		t.Fatal(server.err)
-	}
-	return server.addr, fmt.Sprintf("/test%d", server.seq.Add(1))
-}
+func TestMain(m *testing.M) { servertest.Main(m) }
 
 // open connects with a configuration and makes the paths.
 func open(t *testing.T, cfg Config) *Session {
 	t.Helper()
-	if cfg.Dialer == nil && hasFakeTime(t) {
-		cfg.Dialer = dial
+	if cfg.Dialer == nil && servertest.HasFakeTime(t) {
+		cfg.Dialer = servertest.Dial
 	}
 	s, err := Connect(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.Close)
-	if err := s.EnsurePaths(t.Context()); err != nil {
+	if err := s.tree.EnsurePaths(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	return s
@@ -86,7 +39,7 @@ func open(t *testing.T, cfg Config) *Session {
 
 // pair returns two sessions under one fresh chroot.
 func pair(t *testing.T) (a, b *Session) {
-	addr, chroot := testServer(t)
+	addr, chroot := servertest.Shared(t)
 	cfg := Config{Servers: []string{addr}, Chroot: chroot, SessionTimeout: 10 * time.Second}
 	return open(t, cfg), open(t, cfg)
 }
@@ -94,12 +47,12 @@ func pair(t *testing.T) (a, b *Session) {
 // write creates or overwrites a znode, as another client would.
 func write(t *testing.T, s *Session, path, data string) {
 	t.Helper()
-	if err := s.ensure(t.Context(), s.abs(cmp.Or(parentOf(path), "/"))); err != nil {
+	if err := s.tree.Ensure(t.Context(), s.tree.Abs(cmp.Or(znode.ParentOf(path), "/"))); err != nil {
 		t.Fatal(err)
 	}
-	err := s.createAbs(t.Context(), s.abs(path), []byte(data))
+	err := s.tree.CreateAbs(t.Context(), s.tree.Abs(path), []byte(data))
 	if client.Classify(err) == client.NodeExists {
-		err = s.conn.Write(t.Context(), "set", path, s.opSet(path, []byte(data), -1))
+		err = s.conn.Write(t.Context(), "set", path, s.tree.OpSet(path, []byte(data), -1))
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -108,7 +61,7 @@ func write(t *testing.T, s *Session, path, data string) {
 
 func erase(t *testing.T, s *Session, path string) {
 	t.Helper()
-	if err := s.remove(t.Context(), path); err != nil {
+	if err := s.tree.Remove(t.Context(), path); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -128,7 +81,7 @@ func within[T any](t *testing.T, what string, ch <-chan T) T {
 // ephemeral creates an ephemeral znode, as a broker does.
 func ephemeral(t *testing.T, s *Session, path, data string) {
 	t.Helper()
-	if _, err := s.conn.Create(s.abs(path), []byte(data), zk.FlagEphemeral, zk.WorldACL(zk.PermAll)); err != nil {
+	if _, err := s.conn.Create(s.tree.Abs(path), []byte(data), zk.FlagEphemeral, zk.WorldACL(zk.PermAll)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -146,7 +99,51 @@ func (s *Session) get(ctx context.Context, path string) (stored, error) {
 	return stored{n.Data, n.Stat, n.Exists}, err
 }
 
-// isRequest reports whether a frame is a request of an operation.
-func isRequest(frame []byte, op jute.Op) bool {
-	return len(frame) >= 12 && jute.Op(binary.BigEndian.Uint32(frame[8:])) == op
+// ownServer starts an embedded server for one test. The configuration is that of a session with it.
+func ownServer(t testing.TB, dialer Dialer) (*simzk.Server, Config) {
+	t.Helper()
+	srv, addr := servertest.New(t)
+	return srv, Config{Servers: []string{addr}, SessionTimeout: 10 * time.Second, Dialer: dialer}
+}
+
+// offline returns a session without a connection, which can only build operations.
+func offline(cfg Config) *Session { return newSession(cfg) }
+
+// register is Enroll without Former and Probe.
+func (s *Session) register(ctx context.Context, m znode.Member) error {
+	_, err := s.Batons.Enroll(ctx, Enrollment{Member: m})
+	return err
+}
+
+// survey is SurveyOutage for its error.
+func (s *Session) survey(ctx context.Context) error {
+	_, err := s.SurveyOutage(ctx)
+	return err
+}
+
+func (s *Session) multiInBatches(t testing.TB, ops []jute.MultiOp) {
+	t.Helper()
+	for chunk := range slices.Chunk(ops, 500) {
+		if _, err := s.conn.Multi(chunk...); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func topicText(replicas ...string) string {
+	var parts []string
+	for n, r := range replicas {
+		parts = append(parts, fmt.Sprintf(`"%d":[%s]`, n, r))
+	}
+	return `{"version":2,"partitions":{` + strings.Join(parts, ",") + `},"adding_replicas":{},"removing_replicas":{}}`
+}
+
+func checkBad(t *testing.T, data string, err error, want string) {
+	t.Helper()
+	switch {
+	case want == "" && err != nil:
+		t.Errorf("%s: %v", data, err)
+	case want != "" && (err == nil || !strings.Contains(err.Error(), want)):
+		t.Errorf("%s: error %v, want one with %q", data, err, want)
+	}
 }

@@ -1,30 +1,36 @@
-// Package zkstore reads and writes Kafka's and Baton's data in ZooKeeper. No other package connects to ZooKeeper.
+// Package zkstore reads and writes Kafka's and Baton's data in ZooKeeper. No package outside of its folder connects to ZooKeeper.
 //
-// A Session is one ZooKeeper session. It reads what decides about the controller role (role_*.go), claims the role (claim.go), and
-// has the standby cache (cache*.go). A Store (store.go) belongs to one claim. It loads the cluster, watches it and writes to it. Every
-// write checks the controller epoch of the claim. own.go lists Baton's own znodes. Connections, logins and watches are in the package
-// internal/client.
+// A Session is one ZooKeeper session, and has a part for each job, such as the Role that it reads and claims. A Store (store.go) belongs to
+// one claim. It loads the cluster, watches it and writes to it. Every write checks the controller epoch of the claim. During a large change
+// it also keeps a log for standbys (write_log.go).
 //
-// A standby verifies its cache before it uses it, with a sync that is answered after all changes up to the claim. During a large change it
-// reads the write log instead of watching (write_log.go, cache_log.go).
+// The packages below it are:
+//
+//   - znode: the paths and contents of znodes, and the table of Baton's own. It has no connection.
+//   - standby: the cache of topics and states that a claim uses.
+//   - backup: backups, restores, and the marks that show a tree with older data.
+//   - internal/access: the reads, writes and ACLs that all parts share.
+//   - internal/client: connections, logins and watches.
 //
 // Debugging:
 //
 //   - Baton has no session, or ZooKeeper rejects it: internal/client, and enroll.go for its id.
-//   - A znode is called unreadable: json*.go, and own.go.
-//   - A claim is slow: the metric baton_phase_seconds, load.go and cache.go.
-//   - ZooKeeper counts as lost or restored, or a backup fails: mark.go compares, and node/internal/backups remembers and saves. Then read
-//     backup.go and restore.go.
+//   - A znode is called unreadable: package znode.
+//   - A claim is slow: the metric baton_phase_seconds, load.go and standby/cache.go.
+//   - ZooKeeper counts as lost or restored, or a backup fails: backup/mark.go compares, and node/internal/backups remembers and saves. Then
+//     read backup/save.go and backup/restore.go.
 package zkstore
 
 import (
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"baton/zkstore/backup"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/standby"
 
 	"go.uber.org/zap"
 )
@@ -39,36 +45,26 @@ var (
 	ErrSession = client.ErrSession
 )
 
-// Session is one ZooKeeper session. All methods may be called from any goroutine.
+// Session is one ZooKeeper session. Its methods, and those of its parts, may be called from any goroutine.
 type Session struct {
+	Role     *Role
+	Batons   *Batons
+	Peers    *Peers
+	Reader   *Reader
+	Configs  *Configs
+	Records  *Records
+	Jobs     *Jobs
+	Standby  *standby.Keeper
+	Marks    *backup.Marks
+	Saver    *backup.Saver
+	Restores *backup.Restores
+
 	cfg  Config
 	log  *zap.Logger
 	conn *client.Session
+	tree *access.Tree
 
 	claimed atomic.Int64 // the zxid of this session's newest claim
-	trail   trail
-
-	// These fields are used only if Baton has an identity for ACLs (permissions.go).
-	identities atomic.Pointer[[]clientIdentity] // the identities of this connection; nil until they are read
-	sameLogin  atomic.Bool                      // the brokers are known to have the same identities
-	prepared   atomic.Bool                      // prepareProtected has succeeded
-
-	cacheMu sync.Mutex
-	cache   *standbyCache // nil if this session has none
-	changes changeQueue
-	ended   endedTopics
-
-	questions openQuestions
-
-	ids       reviewedIDs
-	answering sync.Once // it starts answering other processes that check the id of this Baton
-	// Only Enroll uses these fields. They describe the last process that was found running with the id of this Baton.
-	lastOwner  int64     // its session
-	lastAnswer time.Time // when it was found
-	lastInUse  error     // the error that names it
-
-	lastValid sync.Map // the last valid registration of each broker, by the znode's name
-	throttled sync.Map // the last throttleWrite of each configuration, by path
 }
 
 // Connect opens a session and waits for it.
@@ -77,13 +73,32 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, settings := &Session{cfg: cfg, log: cfg.Log}, cfg.forClient()
-	settings.Saw, settings.Resume = s.trail.saw, s.whyNotResume
+	s, settings := newSession(cfg), cfg.forClient()
+	settings.Saw, settings.Resume = s.Marks.Saw, s.Marks.WhyNotResume
 	if s.conn, err = client.Connect(ctx, settings); err != nil {
 		return nil, err
 	}
+	s.tree.Conn = s.conn
 	return s, nil
 }
+
+// newSession joins the parts. They have no connection yet, because the connection has to know the marks.
+func newSession(cfg Config) *Session {
+	tree := &access.Tree{Log: cfg.Log, Chroot: cfg.Chroot, Login: (*client.Login)(cfg.Login), ProtectACLs: cfg.ProtectACLs,
+		InFlight: cfg.InFlight, Reads: cfg.reads()}
+	s := &Session{cfg: cfg, log: cfg.Log, tree: tree, Role: &Role{tree: tree}, Peers: &Peers{tree: tree}, Reader: &Reader{tree: tree},
+		Configs: &Configs{tree: tree}, Records: &Records{tree: tree}}
+	s.Batons = &Batons{tree: tree, reader: s.Reader}
+	s.Jobs = &Jobs{tree: tree, role: s.Role, configs: s.Configs}
+	s.Marks = backup.NewMarks(tree, s.Batons.ids.has)
+	s.Saver = backup.NewSaver(tree, s.Marks, s.Role, s.Reader)
+	s.Restores = backup.NewRestores(tree, s.Marks, s.Role)
+	s.Standby = standby.NewKeeper(tree, cfg.Metrics, cfg.Observe, s.Marks.Saw)
+	return s
+}
+
+// EnsurePaths creates the persistent znodes that are missing. With a login, it also corrects the ACLs of Baton's own.
+func (s *Session) EnsurePaths(ctx context.Context) error { return s.tree.EnsurePaths(ctx) }
 
 // ID returns the session id, as ephemeralOwner shows it.
 func (s *Session) ID() int64 { return s.conn.ID() }
@@ -109,9 +124,3 @@ func (s *Session) Resumed() time.Time { return s.conn.Resumed() }
 
 // Close ends the session on the server too, which removes its ephemeral znodes.
 func (s *Session) Close() { s.conn.Close() }
-
-// abs adds the chroot to a path.
-func (s *Session) abs(path string) string { return client.Chroot(s.cfg.Chroot).Abs(path) }
-
-// relative removes the chroot from a path.
-func (s *Session) relative(path string) string { return client.Chroot(s.cfg.Chroot).Relative(path) }

@@ -11,40 +11,15 @@ import (
 	"time"
 
 	"baton/controller/api"
+	"baton/zkstore/internal/servertest"
+	"baton/zkstore/znode"
 )
-
-type counts struct {
-	mu                                         sync.Mutex
-	latency, down, expired, up, denied, logins int
-
-	imageRequests, imageLosses, warm, cold int
-}
-
-func (c *counts) get(n *int) int { c.mu.Lock(); defer c.mu.Unlock(); return *n }
-
-func (c *counts) add(n *int)                   { c.mu.Lock(); *n++; c.mu.Unlock() }
-func (c *counts) RequestLatency(time.Duration) { c.add(&c.latency) }
-func (c *counts) Disconnected()                { c.add(&c.down) }
-func (c *counts) Expired()                     { c.add(&c.expired) }
-func (c *counts) SyncConnected()               { c.add(&c.up) }
-func (c *counts) SaslAuthenticated()           { c.add(&c.logins) }
-func (c *counts) AuthFailed()                  { c.add(&c.denied) }
-func (c *counts) ImageRequest(int)             { c.add(&c.imageRequests) }
-func (c *counts) ImageReceived(int, bool)      {}
-func (c *counts) ImageLost()                   { c.add(&c.imageLosses) }
-func (c *counts) Loaded(warm bool) {
-	if warm {
-		c.add(&c.warm)
-	} else {
-		c.add(&c.cold)
-	}
-}
 
 // closeFromOutside ends a session on the server, as its expiry does: another
 // connection resumes it and closes it.
 func closeFromOutside(t *testing.T, addr string, id int64, passwd []byte) {
 	t.Helper()
-	c, err := dial("tcp", addr, time.Minute)
+	c, err := servertest.Dial("tcp", addr, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,15 +41,15 @@ func closeFromOutside(t *testing.T, addr string, id int64, passwd []byte) {
 
 // After its expiry a session is over: all calls fail, Done is closed, and no ephemeral znode appears in a later session.
 func TestExpiry(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
-		addr, chroot := testServer(t)
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
+		addr, chroot := servertest.Shared(t)
 		p := newProxy(t, addr)
 		var mu sync.Mutex
 		var passwd []byte
-		m := &counts{}
+		m := &servertest.Counts{}
 		cfg := Config{Servers: []string{p.addr()}, Chroot: chroot, SessionTimeout: 10 * time.Second, Metrics: m}
 		cfg.Dialer = func(network, address string, timeout time.Duration) (net.Conn, error) {
-			c, err := dial(network, address, timeout)
+			c, err := servertest.Dial(network, address, timeout)
 			return &spy{Conn: c, got: func(b []byte) { mu.Lock(); passwd = b; mu.Unlock() }}, err
 		}
 		s := open(t, cfg)
@@ -87,7 +62,7 @@ func TestExpiry(t *testing.T) {
 		var wg sync.WaitGroup
 		for range 8 {
 			wg.Go(func() {
-				if err := s.Register(context.Background(), Member{ID: 2000001, BatonInfo: info}); !errors.Is(err, ErrSession) {
+				if err := s.register(context.Background(), znode.Member{ID: 2000001, BatonInfo: info}); !errors.Is(err, ErrSession) {
 					t.Errorf("registering in an ended session: %v", err)
 				}
 			})
@@ -107,19 +82,19 @@ func TestExpiry(t *testing.T) {
 		if _, err := commitAll(t, f.Store, api.NextProducerIDs{}); !errors.Is(err, ErrSession) {
 			t.Errorf("Commit: %v", err)
 		}
-		if _, err := s.Claim(t.Context(), Claim{ID: 1}); !errors.Is(err, ErrSession) {
+		if _, err := s.Role.Claim(t.Context(), Claim{ID: 1}); !errors.Is(err, ErrSession) {
 			t.Errorf("Claim: %v", err)
 		}
 		cfg.Dialer, cfg.Metrics = nil, nil
 		cfg.Servers = []string{addr}
 		b := open(t, cfg)
-		names, err := b.children(t.Context(), pathBatonMembers)
+		names, err := b.tree.Children(t.Context(), znode.PathBatonMembers)
 		if err != nil || len(names) != 0 {
 			t.Errorf("members %v, %v", names, err)
 		}
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		if m.expired != 1 || m.up != 1 || m.down == 0 || m.latency == 0 {
+		m.Mu.Lock()
+		defer m.Mu.Unlock()
+		if m.Expiries != 1 || m.Up != 1 || m.Down == 0 || m.Latency == 0 {
 			t.Errorf("metrics %+v", m)
 		}
 	})
@@ -146,8 +121,8 @@ func (s *spy) Read(b []byte) (int, error) {
 // Without a connection the lease ends before the servers expire the session, that is before another session sees the deletion of
 // /controller.
 func TestLeaseEndsBeforeTheSession(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
-		addr, chroot := testServer(t)
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
+		addr, chroot := servertest.Shared(t)
 		p := newProxy(t, addr)
 		a := open(t, Config{Servers: []string{p.addr()}, Chroot: chroot, SessionTimeout: 5 * time.Second})
 		b := open(t, Config{Servers: []string{addr}, Chroot: chroot, SessionTimeout: 10 * time.Second})
@@ -155,7 +130,7 @@ func TestLeaseEndsBeforeTheSession(t *testing.T) {
 		gone := make(chan bool, 1)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		go b.WatchRole(ctx, func(v RoleView) {
+		go b.Role.WatchRole(ctx, func(v znode.RoleView) {
 			if v.Controller == nil {
 				select {
 				case gone <- a.LeaseValid():
@@ -176,13 +151,13 @@ func TestLeaseEndsBeforeTheSession(t *testing.T) {
 }
 
 func TestCallReturnsWithItsContext(t *testing.T) {
-	addr, chroot := testServer(t)
+	addr, chroot := servertest.Shared(t)
 	p := newProxy(t, addr)
 	s := open(t, Config{Servers: []string{p.addr()}, Chroot: chroot, SessionTimeout: 10 * time.Second})
 	p.cut(true)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
-	go func() { _, err := s.ReadRole(ctx); done <- err }()
+	go func() { _, err := s.Role.ReadRole(ctx); done <- err }()
 	cancel()
 	if err := within(t, "the return", done); !errors.Is(err, context.Canceled) {
 		t.Error(err)

@@ -7,6 +7,8 @@ import (
 	"baton/controller/api"
 	"baton/internal/parallel"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/internal/convert"
+	"baton/zkstore/znode"
 )
 
 // settingsSlice is how many topic configurations are read before other pending reads.
@@ -42,19 +44,19 @@ type electionConfig struct {
 // readElectionConfig reads and watches a configuration. An invalid min.insync.replicas is 0.
 func (s *Session) readElectionConfig(ctx context.Context, path string) (electionConfig, error) {
 	n, err := client.OrRefused(s.conn.Watch(ctx, path))
-	unclean, bad := content(n, decodeUnclean)
-	c := api.DefaultsChanged{Unclean: unclean, Bad: errorText(bad)}
-	if c.MinISR, bad = decodeMinISR(n.Data); bad != nil {
+	unclean, bad := znode.Content(n, znode.DecodeUnclean)
+	c := api.DefaultsChanged{Unclean: unclean, Bad: znode.ErrorText(bad)}
+	if c.MinISR, bad = znode.DecodeMinISR(n.Data); bad != nil {
 		c.MinISR = new(int32)
 	}
 	if n.Exists && n.Refused == nil {
-		c.Age = s.age(n.Stat.Mtime)
+		c.Age = s.tree.Age(n.Stat.Mtime)
 	}
 	return electionConfig{c, settingsStamp{stampOf(n), c.Bad}}, err
 }
 
 func (st *Store) readDefaults(ctx context.Context) (api.DefaultsChanged, settingsStamp, error) {
-	c, err := st.s.readElectionConfig(ctx, pathBrokerDefaults)
+	c, err := st.s.readElectionConfig(ctx, znode.PathBrokerDefaults)
 	return c.DefaultsChanged, c.found, err
 }
 
@@ -90,7 +92,7 @@ func (r *runner) queueConfigs(needs map[string]need, all bool) {
 // readConfigs reads some of the waiting configurations.
 func (r *runner) readConfigs(ctx context.Context) error {
 	topics := someKeys(r.configs, settingsSlice)
-	reads, err := parallel.Collect(ctx, r.st.s.cfg.reads(), mapped(topics, topicConfigPath), r.st.s.readElectionConfig)
+	reads, err := parallel.Collect(ctx, r.st.s.cfg.reads(), convert.All(topics, znode.TopicConfigPath), r.st.s.readElectionConfig)
 	if err != nil {
 		return err
 	}
@@ -101,7 +103,7 @@ func (r *runner) readConfigs(ctx context.Context) error {
 		r.st.delivered.configs[topic] = c.found
 		changed := !ok || last != c.found
 		if changed && why == needPolled {
-			r.unreported(false, topicConfigPath(topic))
+			r.unreported(false, znode.TopicConfigPath(topic))
 		}
 		if changed || why == needRequested {
 			r.sink(api.TopicConfigRead{Topic: topic, Unclean: c.Unclean, MinISR: c.MinISR, Age: c.Age, Bad: c.Bad})
@@ -124,9 +126,9 @@ func someKeys[V any](m map[string]V, n int) []string {
 
 // preferred delivers /admin/preferred_replica_election once for each write.
 func (r *runner) preferred(ctx context.Context) (changed bool, err error) {
-	n, err := client.OrRefused(r.st.s.conn.Watch(ctx, pathPreferred))
-	ids, bad := content(n, decodePreferred)
-	found := settingsStamp{stampOf(n), errorText(bad)}
+	n, err := client.OrRefused(r.st.s.conn.Watch(ctx, znode.PathPreferred))
+	ids, bad := znode.Content(n, znode.DecodePreferred)
+	found := settingsStamp{stampOf(n), znode.ErrorText(bad)}
 	if err != nil || found == r.st.delivered.preferred {
 		return false, err
 	}

@@ -6,12 +6,14 @@ import (
 	"sync"
 	"time"
 
-	"baton/cluster"
 	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/standby"
+	"baton/zkstore/znode"
 )
 
 // Store reads and writes the cluster's data under one claim. Call Load first, then Run. Commit and the reads may be called from any
@@ -38,9 +40,9 @@ type Store struct {
 	pending pendingReads
 	wake    chan struct{}
 
-	delivered delivered  // used by Load, then by Run
-	alarms    []string   // the alarms of Load about unreadable znodes
-	check     stateCheck // the check of states that Load leaves to Run
+	delivered delivered          // used by Load, then by Run
+	alarms    []string           // the alarms of Load about unreadable znodes
+	check     standby.StateCheck // the check of states that Load leaves to Run
 }
 
 // pendingReads is the data that has to be read again, because of an event or of the regular check.
@@ -70,7 +72,7 @@ type delivered struct {
 	topics  map[string]*deliveredTopic
 	work    api.WorkChanged
 	batons  api.BatonsChanged
-	badOwn  map[string][]api.Bad     // the unreadable znodes below /baton, by the path of their row in ownZnodes
+	badOwn  map[string][]api.Bad     // the unreadable znodes below /baton, by the path of their row in OwnZnodes
 	configs map[string]settingsStamp // the configurations that WatchTopicConfig was called for
 
 	job                 *settingsStamp // nil before the first read
@@ -85,7 +87,7 @@ type delivered struct {
 // stamp identifies a version of a znode. It differs after the znode was deleted and created again.
 type stamp struct{ czxid, mzxid int64 }
 
-func stampOf(n znode) stamp { return stamp{n.Stat.Czxid, n.Stat.Mzxid} }
+func stampOf(n jute.Znode) stamp { return stamp{n.Stat.Czxid, n.Stat.Mzxid} }
 
 type deliveredTopic struct {
 	// stamp is zero until the znode has been read, and while the server refuses it. Otherwise its mzxid never falls.
@@ -147,19 +149,19 @@ func (st *Store) event(ev client.Event) {
 		return
 	}
 	found := st.markLists(ev.Path)
-	switch dir, name := parentOf(ev.Path), lastElement(ev.Path); {
-	case ev.Path == pathController, ev.Path == pathControllerEpoch:
+	switch dir, name := znode.ParentOf(ev.Path), znode.LastElement(ev.Path); {
+	case ev.Path == znode.PathController, ev.Path == znode.PathControllerEpoch:
 		d.role = true
-	case ev.Path == pathBrokerIDs:
+	case ev.Path == znode.PathBrokerIDs:
 		st.elections.add(0, time.Now())
-	case ev.Path == pathDeleteTopics && ev.Type == jute.EventChildrenChanged:
+	case ev.Path == znode.PathDeleteTopics && ev.Type == jute.EventChildrenChanged:
 		d.markers = true
-	case dir == pathTopics:
+	case dir == znode.PathTopics:
 		if ev.Type == jute.EventDeleted {
-			st.markLists(pathTopics)
+			st.markLists(znode.PathTopics)
 		}
 		d.topics[name] = true
-	case dir == pathTopicConfigs:
+	case dir == znode.PathTopicConfigs:
 		d.configs[name] = max(d.configs[name], needChanged)
 	case !found:
 		return
@@ -205,7 +207,7 @@ func (st *Store) topicCreated(name string) {
 func (st *Store) RereadBrokers() {
 	st.request(func(d *pendingReads) {
 		d.rereadBrokers = true
-		st.markLists(pathBrokerIDs)
+		st.markLists(znode.PathBrokerIDs)
 	})
 }
 
@@ -218,8 +220,8 @@ func (st *Store) VerifyFence(ctx context.Context) error {
 }
 
 // checkRole compares /controller and /controller_epoch with the claim.
-func (st *Store) checkRole(ctx context.Context, get getter) error {
-	e, err := get(ctx, pathControllerEpoch)
+func (st *Store) checkRole(ctx context.Context, get access.Getter) error {
+	e, err := get(ctx, znode.PathControllerEpoch)
 	if err != nil {
 		return err
 	}
@@ -227,7 +229,7 @@ func (st *Store) checkRole(ctx context.Context, get getter) error {
 		return epoch.ErrFenced
 	}
 	st.s.claimed.Store(e.Stat.Mzxid) // the claim wrote this version
-	n, err := get(ctx, pathController)
+	n, err := get(ctx, znode.PathController)
 	switch {
 	case err != nil:
 		return err
@@ -239,102 +241,35 @@ func (st *Store) checkRole(ctx context.Context, get getter) error {
 	return nil
 }
 
-// foundTopic is a topic as it was read.
-type foundTopic struct {
-	api.TopicRead
-	exists    bool
-	childless bool // it is known to have no states yet
-}
-
-// topicRead decodes a topic's znode. The result does not refer to its data.
-func topicRead(name string, n znode) foundTopic {
-	t := api.TopicRead{Name: name, FreshID: freshTopicID(), Version: n.Stat.Version, Created: n.Stat.Czxid, Zxid: n.Stat.Mzxid,
-		Bad: errorText(n.Refused)}
-	if n.Exists && n.Refused == nil {
-		var err error
-		if t.ID, t.Partitions, err = decodeTopic(n.Data); err != nil {
-			t.ID, t.Bad = cluster.TopicID{}, err.Error()
-		}
-		t.WithoutReassignments, t.Wanted = withoutReassignments(n.Data), wantedReplicas(n.Data)
-	}
-	return foundTopic{t, n.Exists, n.Stat.NumChildren == 0}
-}
-
-// readBrokers reads all registrations, and returns their stamps by the znodes' names.
-func (st *Store) readBrokers(ctx context.Context) (api.BrokersChanged, map[string]stamp, error) {
-	var out api.BrokersChanged
-	names, err := st.s.childrenW(ctx, pathBrokerIDs)
-	if err != nil {
-		return out, nil, err
-	}
-	nodes, err := st.s.getAll(ctx, childPaths(pathBrokerIDs, names), st.s.conn.WatchExisting)
-	if err != nil {
-		return out, nil, err
-	}
-	stamps := make(map[string]stamp, len(names))
-	for i, n := range nodes {
-		if !n.Exists || isBatonRegistration(n.Data) {
-			continue // deleted since, which the watch of the list reports; or a Baton's registration for old brokers
-		}
-		stamps[names[i]] = stampOf(n)
-		id, numeric := parseID(names[i])
-		b, err := content(n, decodeBroker)
-		if !numeric && n.Refused == nil {
-			err = fmt.Errorf("expected a broker id as the znode's name, found %s", excerpt([]byte(names[i])))
-		}
-		if err != nil {
-			out.Bad = append(out.Bad, api.Bad{Path: childPath(pathBrokerIDs, names[i]), Reason: err.Error()})
-			if !numeric {
-				continue
-			}
-			out.BadIDs = append(out.BadIDs, id)
-			// The registration became unreadable before this claim. If the session has read it before, that content is still valid.
-			if old, ok := st.s.lastValid.Load(names[i]); ok && old.(cluster.Broker).Epoch == epoch.Broker(n.Stat.Czxid) {
-				out.Brokers = append(out.Brokers, old.(cluster.Broker))
-			}
-			continue
-		}
-		b.ID, b.Epoch, b.Persistent = id, epoch.Broker(n.Stat.Czxid), n.Stat.EphemeralOwner == 0
-		st.s.lastValid.Store(names[i], b)
-		out.Brokers = append(out.Brokers, b)
-	}
-	for name := range st.s.lastValid.Range {
-		if _, registered := stamps[name.(string)]; !registered {
-			st.s.lastValid.Delete(name)
-		}
-	}
-	return out, stamps, nil
-}
-
 // readWork reads the topic deletions and reassignments requested under /admin.
 func (st *Store) readWork(ctx context.Context) (w api.WorkChanged, err error) {
-	if w.Deleting, err = st.s.childrenW(ctx, pathDeleteTopics); err != nil {
+	if w.Deleting, err = st.s.tree.WatchedChildren(ctx, znode.PathDeleteTopics); err != nil {
 		return w, err
 	}
-	n, err := client.OrRefused(st.s.conn.Watch(ctx, pathReassign))
+	n, err := client.OrRefused(st.s.conn.Watch(ctx, znode.PathReassign))
 	if err != nil {
 		return w, err
 	}
-	w.Reassigning, err = content(n, func(data []byte) (api.LegacyReassignments, error) {
-		items, invalid, err := decodeReassign(data)
+	w.Reassigning, err = znode.Content(n, func(data []byte) (api.LegacyReassignments, error) {
+		items, invalid, err := znode.DecodeReassign(data)
 		return api.LegacyReassignments{Exists: true, Version: n.Stat.Version, Zxid: n.Stat.Mzxid, Items: items, Invalid: invalid}, err
 	})
 	if err != nil {
 		// The znode is left as it is, and the reassignments that it named before continue. Unlike Kafka's controller, Baton notices when it
 		// is corrected later.
-		w.Bad, w.Reassigning = []api.Bad{{Path: pathReassign, Reason: err.Error()}}, st.delivered.work.Reassigning
+		w.Bad, w.Reassigning = []api.Bad{{Path: znode.PathReassign, Reason: err.Error()}}, st.delivered.work.Reassigning
 	}
 	return w, nil
 }
 
 // readBatons reads all ids that Batons have ever had, without those that belong to brokers.
 func (st *Store) readBatons(ctx context.Context) (api.BatonsChanged, error) {
-	names, err := st.s.childrenW(ctx, pathBatonIDs)
+	names, err := st.s.tree.WatchedChildren(ctx, znode.PathBatonIDs)
 	if err != nil {
 		return api.BatonsChanged{}, err
 	}
 	ids, bad := parseBatonIDs(names)
-	ids, err = st.s.keepBatons(ctx, ids)
+	ids, err = st.s.Batons.keepBatons(ctx, ids)
 	return api.BatonsChanged{IDs: ids, Bad: bad}, err
 }
 
@@ -342,15 +277,11 @@ func (st *Store) readBatons(ctx context.Context) (api.BatonsChanged, error) {
 func parseBatonIDs(names []string) (ids []int32, bad []api.Bad) {
 	ids = make([]int32, 0, len(names))
 	for _, name := range names {
-		if id, ok := parseID(name); ok {
+		if id, ok := znode.ParseID(name); ok {
 			ids = append(ids, id)
 		} else {
-			bad = append(bad, api.Bad{Path: childPath(pathBatonIDs, name), Reason: notABatonID(name)})
+			bad = append(bad, api.Bad{Path: znode.ChildPath(znode.PathBatonIDs, name), Reason: znode.NotABatonID(name)})
 		}
 	}
 	return ids, bad
-}
-
-func notABatonID(name string) string {
-	return "expected a Baton's id as the znode's name, found " + excerpt([]byte(name))
 }

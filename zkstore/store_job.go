@@ -9,6 +9,8 @@ import (
 	"baton/controller/api"
 	"baton/internal/sleep"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 const (
@@ -27,8 +29,8 @@ func (st *Store) hasOpenJob(ctx context.Context, topics []api.TopicRead) (bool, 
 			if !topics[i].Partitions[j].Assignment.Reassigning() {
 				continue
 			}
-			h, err := st.s.ReadJobHead(ctx)
-			if errors.Is(err, ErrInvalid) {
+			h, err := st.s.Jobs.ReadJobHead(ctx)
+			if errors.Is(err, znode.ErrInvalid) {
 				return false, nil
 			}
 			return h != nil && h.NeedsController(), err
@@ -39,11 +41,11 @@ func (st *Store) hasOpenJob(ctx context.Context, topics []api.TopicRead) (bool, 
 
 // jobHead watches the head of the job, and passes each version to followJob.
 func (r *runner) jobHead(ctx context.Context) (changed bool, err error) {
-	n, err := client.OrRefused(r.st.s.conn.Watch(ctx, pathJob))
+	n, err := client.OrRefused(r.st.s.conn.Watch(ctx, znode.PathJob))
 	if err != nil {
 		return false, err
 	}
-	found := settingsStamp{stampOf(n), errorText(n.Refused)}
+	found := settingsStamp{stampOf(n), znode.ErrorText(n.Refused)}
 	if last := r.st.delivered.job; last != nil && *last == found {
 		return false, nil
 	}
@@ -62,7 +64,7 @@ func (d *delivered) hasJob() bool { return d.job != nil && *d.job != settingsSta
 
 // followJob delivers the job with each head that Run has read, until ctx ends. It has its own goroutine, because reading the steps of a
 // large job takes longer than the loss of a broker may wait. The head is delivered at once, and again with the steps.
-func (st *Store) followJob(ctx context.Context, heads <-chan znode, sink func(api.Event)) {
+func (st *Store) followJob(ctx context.Context, heads <-chan jute.Znode, sink func(api.Event)) {
 	var (
 		known     *job.Job // the last job whose steps were read
 		last      api.JobChanged
@@ -74,7 +76,7 @@ func (st *Store) followJob(ctx context.Context, heads <-chan znode, sink func(ap
 		case <-ctx.Done():
 			return
 		case n := <-heads:
-			h, err := decodeOwnZnode(pathJob, n, decodeJobHead)
+			h, err := znode.DecodeOwnZnode(znode.PathJob, n, znode.DecodeJobHead)
 			last, readSteps = api.JobChanged{Version: n.Stat.Version, Bad: badJob(err)}, nil
 			if h != nil {
 				last.Job = &job.Job{Head: *h}
@@ -89,13 +91,13 @@ func (st *Store) followJob(ctx context.Context, heads <-chan znode, sink func(ap
 				readSteps = time.After(0)
 			}
 		case <-readSteps:
-			steps, err := st.s.readJobSteps(ctx, last.Job.Head)
+			steps, err := st.s.Jobs.readJobSteps(ctx, last.Job.Head)
 			if readSteps = nil; err == nil {
 				known = &job.Job{Head: last.Job.Head, Steps: steps}
 				last = api.JobChanged{Job: known, Version: last.Version}
 				break
 			}
-			if readSteps = time.After(stepsRetry); !errors.Is(err, ErrInvalid) {
+			if readSteps = time.After(stepsRetry); !errors.Is(err, znode.ErrInvalid) {
 				readSteps = time.After(stepsAfter) // if the session has ended, Run ends too
 				continue
 			}
@@ -122,13 +124,13 @@ func (c *commit) saveJob(ctx context.Context, w api.SaveJob) (api.Result, error)
 		result := *w.Head.Result
 		result.Ended, w.Head.Result = time.Now().UnixMilli(), &result
 	}
-	return c.update(ctx, pathJob, func(n znode) (api.Result, error) {
-		switch h, err := decodeOwnZnode(pathJob, n, decodeJobHead); {
+	return c.update(ctx, znode.PathJob, func(n jute.Znode) (api.Result, error) {
+		switch h, err := znode.DecodeOwnZnode(znode.PathJob, n, znode.DecodeJobHead); {
 		case err != nil:
 			return api.Result{Outcome: api.Failed, Reason: err.Error()}, nil
 		case h == nil || h.ID != w.Head.ID || n.Stat.Version != w.Version: // also after a lost reply; the watch delivers the result
-			return conflict(pathJob + ": found another version"), nil
+			return conflict(znode.PathJob + ": found another version"), nil
 		}
-		return c.send(ctx, pathJob, applied(w.Version+1), c.s.opSet(pathJob, encodeJobHead(w.Head), w.Version))
+		return c.send(ctx, znode.PathJob, applied(w.Version+1), c.s.tree.OpSet(znode.PathJob, znode.EncodeJobHead(w.Head), w.Version))
 	})
 }

@@ -8,6 +8,8 @@ import (
 
 	"baton/cluster/job"
 	"baton/controller/api"
+	"baton/zkstore/internal/servertest"
+	"baton/zkstore/znode"
 )
 
 func nextJob(t *testing.T, f *following) api.JobChanged {
@@ -30,7 +32,7 @@ func commitOne(t *testing.T, f *following, w api.WriteBody) api.Result {
 }
 
 func TestTermFollowsAndEndsAJob(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
 		a, b := pair(t)
 		f := follow(t, a, claim(t, a, 2000001))
 		if e := nextJob(t, f); e != (api.JobChanged{}) {
@@ -38,7 +40,7 @@ func TestTermFollowsAndEndsAJob(t *testing.T) {
 		}
 		startJob(t, b, jobOf("a", 3))
 		first := jobWithSteps(t, f, "a")
-		if _, err := b.ChangeJob(t.Context(), pauseJob); err != nil {
+		if _, err := b.Jobs.ChangeJob(t.Context(), pauseJob); err != nil {
 			t.Fatal(err)
 		}
 		paused := nextJob(t, f)
@@ -71,7 +73,7 @@ func TestTermFollowsAndEndsAJob(t *testing.T) {
 }
 
 func TestStepsOfALargeJobAreReadAfterTheFirstElections(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
 		a, b := pair(t)
 		startJob(t, b, jobOf("a", manySteps+1))
 		begun := time.Now()
@@ -86,11 +88,11 @@ func TestStepsOfALargeJobAreReadAfterTheFirstElections(t *testing.T) {
 }
 
 func TestUnreadableJobStopsNoClaimAndIsNotOverwritten(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
 		a, b := pair(t)
 		j := jobOf("a", 2)
 		startJob(t, b, j)
-		const part, later = pathJobs + "/a/0000", `{"version":2}`
+		const part, later = znode.PathJobs + "/a/0000", `{"version":2}`
 		steps, _ := b.get(t.Context(), part)
 		write(t, b, part, later)
 		f := follow(t, a, claim(t, a, 2000001))
@@ -103,12 +105,12 @@ func TestUnreadableJobStopsNoClaimAndIsNotOverwritten(t *testing.T) {
 			t.Errorf("after the repair: %+v", e)
 		}
 
-		write(t, b, pathJob, later)
-		if e = nextJob(t, f); e.Job != nil || e.Bad.Path != pathJob || !strings.Contains(e.Bad.Reason, "version") {
+		write(t, b, znode.PathJob, later)
+		if e = nextJob(t, f); e.Job != nil || e.Bad.Path != znode.PathJob || !strings.Contains(e.Bad.Reason, "version") {
 			t.Errorf("%+v", e)
 		}
 		r := commitOne(t, f, api.SaveJob{Head: j.Head, Version: e.Version})
-		if n, _ := b.get(t.Context(), pathJob); r.Outcome != api.Failed || string(n.data) != later {
+		if n, _ := b.get(t.Context(), znode.PathJob); r.Outcome != api.Failed || string(n.data) != later {
 			t.Errorf("%+v, found %s", r, n.data)
 		}
 	})

@@ -11,6 +11,8 @@ import (
 	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
+	"baton/zkstore/internal/servertest"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -23,12 +25,12 @@ func putTopic(t *testing.T, s *Session, name string, parts int) {
 	for i := range parts {
 		list = append(list, api.PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: []int32{1, 2}}})
 	}
-	write(t, s, topicPath(name), string(encodeTopic(freshTopicID(), list, 0)))
+	write(t, s, znode.TopicPath(name), string(znode.EncodeTopic(znode.FreshTopicID(), list, 0)))
 }
 
 func putState(t *testing.T, s *Session, id partition.ID) {
 	t.Helper()
-	write(t, s, statePath(id), string(encodeState(stateOf(1, 0, 1, 2))))
+	write(t, s, znode.StatePath(id), string(znode.EncodeState(stateOf(1, 0, 1, 2))))
 }
 
 // following is a store after Load, with Run in progress.
@@ -67,16 +69,16 @@ func until[E api.Event](t *testing.T, f *following, what string, ok func(E) bool
 }
 
 func TestLoadAndRun(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
 		a, b := pair(t)
-		ephemeral(t, b, pathBrokerIDs+"/1", brokerJSON)
-		ephemeral(t, b, pathBrokerIDs+"/2", `rubbish`)
-		ephemeral(t, b, pathBrokerIDs+"/x", brokerJSON)
+		ephemeral(t, b, znode.PathBrokerIDs+"/1", brokerJSON)
+		ephemeral(t, b, znode.PathBrokerIDs+"/2", `rubbish`)
+		ephemeral(t, b, znode.PathBrokerIDs+"/x", brokerJSON)
 		putTopic(t, b, "t", 2)
 		putState(t, b, pid(0))
-		write(t, b, topicPath("bad"), "rubbish")
-		write(t, b, pathBatonIDs+"/2000001", "")
-		write(t, b, pathDeleteTopics+"/d", "")
+		write(t, b, znode.TopicPath("bad"), "rubbish")
+		write(t, b, znode.PathBatonIDs+"/2000001", "")
+		write(t, b, znode.PathDeleteTopics+"/d", "")
 		f := follow(t, a, claim(t, a, 2000001))
 		c := f.loaded
 		if len(c.Brokers) != 1 || len(c.BadBrokers) != 2 || len(c.Topics) != 2 || len(c.States) != 1 || len(c.Batons) != 1 ||
@@ -86,12 +88,12 @@ func TestLoadAndRun(t *testing.T) {
 			t.Fatalf("%+v", c)
 		}
 
-		ephemeral(t, b, pathBrokerIDs+"/3", brokerJSON)
+		ephemeral(t, b, znode.PathBrokerIDs+"/3", brokerJSON)
 		until(t, f, "broker 3", func(e api.BrokersChanged) bool {
 			return len(e.Brokers) == 2 && len(e.Bad) == 2 && len(e.BadIDs) == 1
 		})
-		erase(t, b, pathBrokerIDs+"/1")
-		ephemeral(t, b, pathBrokerIDs+"/1", brokerJSON)
+		erase(t, b, znode.PathBrokerIDs+"/1")
+		ephemeral(t, b, znode.PathBrokerIDs+"/1", brokerJSON)
 		until(t, f, "a bounce", func(e api.BrokersChanged) bool {
 			return len(e.Brokers) == 2 && e.Brokers[0].Epoch > c.Brokers[0].Epoch
 		})
@@ -107,16 +109,16 @@ func TestLoadAndRun(t *testing.T) {
 		until(t, f, "more partitions", func(e api.TopicsChanged) bool {
 			return len(e.Topics) == 1 && len(e.Topics[0].Partitions) == 4 && len(e.States) == 1 && e.States[0].ID == pid(2)
 		})
-		erase(t, b, topicPath("u"))
+		erase(t, b, znode.TopicPath("u"))
 		until(t, f, "a deleted topic", func(e api.TopicsChanged) bool { return len(e.Gone) == 1 && e.Gone[0] == "u" })
 
-		erase(t, b, pathDeleteTopics+"/d")
+		erase(t, b, znode.PathDeleteTopics+"/d")
 		until(t, f, "the end of a deletion", func(e api.WorkChanged) bool { return len(e.Deleting) == 0 })
-		write(t, b, pathReassign, `{"version":1,"partitions":[{"topic":"y","partition":0,"replicas":[1]}]}`)
+		write(t, b, znode.PathReassign, `{"version":1,"partitions":[{"topic":"y","partition":0,"replicas":[1]}]}`)
 		until(t, f, "a reassignment", func(e api.WorkChanged) bool { return len(e.Reassigning.Items) == 1 })
-		write(t, b, pathBatonIDs+"/2000002", "")
+		write(t, b, znode.PathBatonIDs+"/2000002", "")
 		until(t, f, "a Baton", func(e api.BatonsChanged) bool { return len(e.IDs) == 2 })
-		write(t, b, pathLogDirEvents+"/log_dir_event_0000000001", `{"version":1,"broker":3,"event":1}`)
+		write(t, b, znode.PathLogDirEvents+"/log_dir_event_0000000001", `{"version":1,"broker":3,"event":1}`)
 		e := until(t, f, "a failed directory", func(e api.LogDirFailed) bool { return len(e.Brokers) == 1 && e.Brokers[0] == 3 })
 		if got, err := commitAll(t, f.Store, api.DeleteNotifications{Paths: e.Paths}); err != nil || got[0].Outcome != api.Applied {
 			t.Errorf("%+v, %v", got, err)
@@ -151,7 +153,7 @@ func TestRecreatedTopic(t *testing.T) {
 	if len(first.Topics) != 1 || len(first.States) != 1 || len(first.Gone) != 0 {
 		t.Fatalf("at first: %+v", first)
 	}
-	for _, path := range []string{statePath(pid(0)), partitionPath(pid(0)), partitionsPath("t"), topicPath("t")} {
+	for _, path := range []string{znode.StatePath(pid(0)), znode.PartitionPath(pid(0)), znode.PartitionsPath("t"), znode.TopicPath("t")} {
 		erase(t, b, path)
 	}
 	putTopic(t, b, "t", 1)
@@ -172,7 +174,7 @@ func TestRecreatedTopic(t *testing.T) {
 func TestARemovedControllerZnodeEndsTheRole(t *testing.T) {
 	a, b := pair(t)
 	f := follow(t, a, claim(t, a, 2_000_001))
-	erase(t, b, pathController)
+	erase(t, b, znode.PathController)
 	if err := within(t, "the end of the role", f.ended); !errors.Is(err, ErrRoleLost) {
 		t.Errorf("Run ended with %v", err)
 	}
@@ -182,7 +184,7 @@ func TestCommitOnServer(t *testing.T) {
 	a, b := pair(t)
 	putTopic(t, b, "t", 10)
 	putState(t, b, pid(3))
-	write(t, b, partitionPath(pid(4)), "")
+	write(t, b, znode.PartitionPath(pid(4)), "")
 	st := a.Store(claim(t, a, 2000001))
 	st.fence.Epoch = 5 // what stateOf writes
 	var writes []api.WriteBody
@@ -221,16 +223,17 @@ func TestCommitOnServer(t *testing.T) {
 	if f := got[7].Found; f.State.PartitionEpoch != 1 || f.Zxid == 0 {
 		t.Errorf("found %+v", f)
 	}
-	got, err = commitAll(t, st, api.CreateTopic{Name: "new", ID: freshTopicID(), Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}},
-		api.CreateTopic{Name: "t", ID: freshTopicID()}, api.NextProducerIDs{Broker: 1}, api.NextProducerIDs{Broker: 1})
+	got, err = commitAll(t, st, api.CreateTopic{Name: "new", ID: znode.FreshTopicID(),
+		Partitions: []api.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}},
+		api.CreateTopic{Name: "t", ID: znode.FreshTopicID()}, api.NextProducerIDs{Broker: 1}, api.NextProducerIDs{Broker: 1})
 	if err != nil || got[0].Outcome != api.Applied || got[1].Outcome != api.Conflict || got[2].Start+got[3].Start != 1000 {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
 
 func TestCommitWithLostReply(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
-		addr, chroot := testServer(t)
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
+		addr, chroot := servertest.Shared(t)
 		p := newProxy(t, addr)
 		s := open(t, Config{Servers: []string{p.addr()}, Chroot: chroot, SessionTimeout: 10 * time.Second})
 		putTopic(t, s, "t", 3)
@@ -265,8 +268,8 @@ func TestCommitWithLostReply(t *testing.T) {
 
 // All data changes during a disconnect, and all changes are delivered afterwards.
 func TestNothingIsLostOverAReconnect(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
-		addr, chroot := testServer(t)
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
+		addr, chroot := servertest.Shared(t)
 		p := newProxy(t, addr)
 		a := open(t, Config{Servers: []string{p.addr()}, Chroot: chroot, SessionTimeout: 20 * time.Second})
 		b := open(t, Config{Servers: []string{addr}, Chroot: chroot, SessionTimeout: 20 * time.Second})
@@ -277,11 +280,11 @@ func TestNothingIsLostOverAReconnect(t *testing.T) {
 		f := follow(t, a, claim(t, a, 2000001))
 		for round := range 2 {
 			p.cut(true)
-			ephemeral(t, b, pathBrokerIDs+fmt.Sprintf("/%d", round+1), brokerJSON)
+			ephemeral(t, b, znode.PathBrokerIDs+fmt.Sprintf("/%d", round+1), brokerJSON)
 			for i := range n {
 				putTopic(t, b, fmt.Sprintf("t%d", i), round+2)
 			}
-			erase(t, b, topicPath(fmt.Sprintf("t%d", round)))
+			erase(t, b, znode.TopicPath(fmt.Sprintf("t%d", round)))
 			putTopic(t, b, fmt.Sprintf("new%d", round), 1)
 			p.allow()
 			brokers, gone, fresh, grown := false, false, false, map[string]bool{}
@@ -313,7 +316,7 @@ func TestNoAuth(t *testing.T) {
 		putState(t, b, pid(i))
 	}
 	acl := []zk.ACL{{Perms: zk.PermAdmin, Scheme: "world", ID: "anyone"}}
-	if _, err := b.conn.SetACL(b.abs(statePath(pid(1))), acl, -1); err != nil {
+	if _, err := b.conn.SetACL(b.tree.Abs(znode.StatePath(pid(1))), acl, -1); err != nil {
 		t.Fatal(err)
 	}
 	f := follow(t, a, claim(t, a, 2000001))
@@ -323,7 +326,7 @@ func TestNoAuth(t *testing.T) {
 	_, writes := sets(3)
 	got, err := commitAll(t, f.Store, writes...)
 	if err != nil || got[0].Outcome != api.Applied || got[2].Outcome != api.Applied ||
-		got[1].Outcome != api.Failed || !strings.Contains(got[1].Reason, statePath(pid(1))) {
+		got[1].Outcome != api.Failed || !strings.Contains(got[1].Reason, znode.StatePath(pid(1))) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -332,7 +335,7 @@ func TestLargeTopic(t *testing.T) {
 	a, b := pair(t)
 	const n = 50000
 	putTopic(t, b, "big", n)
-	data, err := b.get(t.Context(), topicPath("big"))
+	data, err := b.get(t.Context(), znode.TopicPath("big"))
 	if err != nil || len(data.data) < 500_000 {
 		t.Fatal(len(data.data), err)
 	}
@@ -361,23 +364,23 @@ func TestLargeTopic(t *testing.T) {
 
 // BenchmarkLoad reads the image of 1,000 topics of 20 partitions each.
 func BenchmarkLoad(b *testing.B) {
-	addr, chroot := testServer(b)
+	addr, chroot := servertest.Shared(b)
 	s, err := Connect(b.Context(), Config{Servers: []string{addr}, Chroot: chroot, SessionTimeout: 10 * time.Second})
 	if err != nil {
 		b.Fatal(err)
 	}
 	defer s.Close()
-	if err := s.EnsurePaths(b.Context()); err != nil {
+	if err := s.tree.EnsurePaths(b.Context()); err != nil {
 		b.Fatal(err)
 	}
-	fence, err := s.Claim(b.Context(), Claim{ID: 2000001, EpochVersion: -1})
+	fence, err := s.Role.Claim(b.Context(), Claim{ID: 2000001, EpochVersion: -1})
 	if err != nil {
 		b.Fatal(err)
 	}
 	var topics, states []api.Write
 	for i := range 1000 {
 		name := fmt.Sprintf("t%d", i)
-		w := api.CreateTopic{Name: name, ID: freshTopicID()}
+		w := api.CreateTopic{Name: name, ID: znode.FreshTopicID()}
 		for p := range 20 {
 			w.Partitions = append(w.Partitions, api.PartitionRead{Number: int32(p), Assignment: partition.Assignment{Replicas: []int32{1, 2, 3}}})
 			states = append(states, api.Write{Body: api.CreateState{ID: partition.ID{Topic: name, Number: int32(p)}, State: stateOf(1, 0, 1, 2, 3)}})
@@ -405,4 +408,22 @@ func BenchmarkLoad(b *testing.B) {
 		b.Fatal(err)
 	}
 	b.ReportMetric(20000/time.Since(begun).Seconds(), "sets/s")
+}
+
+// Numbers are added in any order, with gaps and repetitions.
+func TestPartitionSet(t *testing.T) {
+	var s partitionSet
+	for i, n := range []int32{5, 0, 1, 1, 3, 2, 5, 4, 9} {
+		if had := i == 3 || i == 6; s.has(n) != had {
+			t.Errorf("%d: %v", n, !had)
+		}
+		if s.add(n); !s.has(n) {
+			t.Errorf("%d was added", n)
+		}
+	}
+	for n := range int32(12) {
+		if want := n < 6 || n == 9; s.has(n) != want {
+			t.Errorf("%d: %v", n, !want)
+		}
+	}
 }

@@ -6,6 +6,8 @@ import (
 
 	"baton/controller/api"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 )
 
 // throttleReads follows the throttle settings of all brokers and topics while a job has not ended. Like a broker, it reads all of them
@@ -26,8 +28,8 @@ func (t *throttleReads) add(entity string) {
 }
 
 // followThrottles begins or ends with a new head of the job. The planner learns that before it gets the head.
-func (r *runner) followThrottles(head znode, inherits bool) {
-	h, err := decodeOwnZnode(pathJob, head, decodeJobHead)
+func (r *runner) followThrottles(head jute.Znode, inherits bool) {
+	h, err := znode.DecodeOwnZnode(znode.PathJob, head, znode.DecodeJobHead)
 	if open := h != nil && h.NeedsController(); err == nil && open != r.throttles.followed {
 		r.throttles = throttleReads{followed: open, unlisted: open, inherits: inherits, queued: map[string]bool{}}
 		r.sink(api.ThrottlesRead{Reset: true, More: open})
@@ -49,7 +51,7 @@ func (r *runner) readThrottles(ctx context.Context) error {
 	}
 	if t.unlisted {
 		for _, kind := range []string{"brokers", "topics"} {
-			names, err := s.children(ctx, childPath(pathConfig, kind))
+			names, err := s.tree.Children(ctx, znode.ChildPath(znode.PathConfig, kind))
 			if client.Unless(client.Refused, err) != nil {
 				return err
 			}
@@ -60,7 +62,7 @@ func (r *runner) readThrottles(ctx context.Context) error {
 		t.unlisted, t.unread = false, len(t.queue)
 	}
 	entities := t.queue[:min(len(t.queue), topicSlice)]
-	nodes, err := s.getAll(ctx, childPaths(pathConfig, entities), s.conn.Read)
+	nodes, err := s.tree.GetAll(ctx, znode.ChildPaths(znode.PathConfig, entities), s.conn.Read)
 	if err != nil {
 		return err
 	}

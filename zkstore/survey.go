@@ -10,34 +10,29 @@ import (
 	"baton/controller/api"
 	"baton/epoch"
 	"baton/partition"
+	"baton/zkstore/znode"
 )
 
-// Survey reads what a claim would load, without a claim, and returns an error if the cluster could not be led. It uses the standby
-// cache if there is one.
-func (s *Session) Survey(ctx context.Context) error {
-	_, err := s.SurveyOutage(ctx)
-	return err
-}
-
-// SurveyOutage is Survey, and also reports whether all in-sync replicas of a partition with several replicas have failed.
+// SurveyOutage reads what a claim would load, without a claim, and returns an error if the cluster could not be led. It uses the standby
+// cache if there is one. It also reports whether all in-sync replicas of a partition with several replicas have failed.
 func (s *Session) SurveyOutage(ctx context.Context) (bool, error) {
 	st := s.unclaimed()
-	brokers, _, err := st.readBrokers(ctx)
+	brokers, _, err := st.s.Reader.readBrokers(ctx)
 	if err != nil {
-		return false, fmt.Errorf("%s cannot be read: %w", pathBrokerIDs, err)
+		return false, fmt.Errorf("%s cannot be read: %w", znode.PathBrokerIDs, err)
 	}
 	work, err := st.readWork(ctx)
 	if err != nil {
-		return false, fmt.Errorf("%s cannot be read: %w", pathDeleteTopics, err)
+		return false, fmt.Errorf("%s cannot be read: %w", znode.PathDeleteTopics, err)
 	}
 	read, err := s.readAllTopics(ctx, nil, math.MaxInt64) // the cache, however far it is behind
 	if err != nil {
-		return false, fmt.Errorf("%s cannot be read: %w", pathTopics, err)
+		return false, fmt.Errorf("%s cannot be read: %w", znode.PathTopics, err)
 	}
 	for _, r := range read.States {
 		if e := r.State.ControllerEpoch; e > epoch.MaxController {
 			return false, fmt.Errorf("%s has controller epoch %d, which is too close to the largest value (%d) to claim above it",
-				statePath(r.ID), e, math.MaxInt32)
+				znode.StatePath(r.ID), e, math.MaxInt32)
 		}
 	}
 	return hasOutage(brokers.Brokers, read, work.Deleting), nil

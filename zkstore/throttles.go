@@ -11,28 +11,28 @@ import (
 	"baton/controller/api"
 	"baton/internal/parallel"
 	"baton/zkstore/internal/client"
+	"baton/zkstore/znode"
 )
 
 // throttleChange is the change of a configuration that gives it a job's throttle, and changes nothing else.
 func throttleChange(t *job.Throttle) configChange {
 	w := configChange{entity: t.Entity(), throttle: true,
 		unaffected: func(data []byte) bool { return t.Removes() && !bytes.Contains(data, []byte(t.Key())) },
-		edit: func(config object, _ bool) (object, error) {
-			d := &decoder{config, nil}
-			value, _ := field[string](d, t.Key(), kindString)
+		edit: func(config znode.Object, _ bool) (znode.Object, error) {
+			value, err := config.Text(t.Key())
 			next := t.Apply(value)
-			if d.err != nil || next == value {
-				return nil, d.err
+			if err != nil || next == value {
+				return nil, err
 			}
-			changed := object{}
+			changed := znode.Object{}
 			maps.Copy(changed, config)
-			if changed[t.Key()] = mustJSON(next); next == "" {
+			if changed[t.Key()] = znode.MustJSON(next); next == "" {
 				delete(changed, t.Key())
 			}
 			return changed, nil
 		}}
 	if t.Topic != "" {
-		w.owner = topicPath(t.Topic)
+		w.owner = znode.TopicPath(t.Topic)
 	}
 	return w
 }
@@ -43,14 +43,16 @@ func (c *commit) setThrottle(ctx context.Context, w api.SetThrottle) (api.Result
 	if err != nil || !w.Notify || r.Written || r.Outcome != api.Applied {
 		return r, err
 	}
-	return repeat(pathConfigChanges, func() (api.Result, error) { return c.send(ctx, pathConfigChanges, r, c.s.opNotify(w.Entity())) })
+	return repeat(znode.PathConfigChanges, func() (api.Result, error) {
+		return c.send(ctx, znode.PathConfigChanges, r, c.s.Configs.opNotify(w.Entity()))
+	})
 }
 
 // RemoveThrottles removes all throttles of a job without a claim, for when no Baton is active. It returns the number of configurations that
 // it has changed. After an error it continues with the others.
-func (s *Session) RemoveThrottles(ctx context.Context, j *job.Job) (changed int, err error) {
+func (cs *Configs) RemoveThrottles(ctx context.Context, j *job.Job) (changed int, err error) {
 	if j.OwnRates != nil {
-		found, err := s.ReadThrottled(ctx, false)
+		found, err := cs.ReadThrottled(ctx, false)
 		if err != nil {
 			return 0, err
 		}
@@ -58,8 +60,8 @@ func (s *Session) RemoveThrottles(ctx context.Context, j *job.Job) (changed int,
 	}
 	throttles := j.Throttles()
 	written, errs := make([]bool, len(throttles)), make([]error, len(throttles))
-	err = parallel.Do(ctx, len(throttles), s.cfg.InFlight, func(ctx context.Context, i int) error {
-		written[i], errs[i] = s.removeThrottle(ctx, throttleChange(&throttles[i]))
+	err = parallel.Do(ctx, len(throttles), cs.tree.InFlight, func(ctx context.Context, i int) error {
+		written[i], errs[i] = cs.removeThrottle(ctx, throttleChange(&throttles[i]))
 		return ctx.Err()
 	})
 	for _, w := range written {
@@ -70,14 +72,14 @@ func (s *Session) RemoveThrottles(ctx context.Context, j *job.Job) (changed int,
 	return changed, errors.Join(append(errs, err)...)
 }
 
-func (s *Session) removeThrottle(ctx context.Context, w configChange) (written bool, _ error) {
-	path := childPath(pathConfig, w.entity)
+func (cs *Configs) removeThrottle(ctx context.Context, w configChange) (written bool, _ error) {
+	path := znode.ChildPath(znode.PathConfig, w.entity)
 	for range maxAttempts + 1 {
-		n, err := s.conn.Read(ctx, path)
+		n, err := cs.tree.Conn.Read(ctx, path)
 		if err != nil || w.unaffected(n.Data) {
 			return written, err
 		}
-		config, err := decodeConfig(n.Data)
+		config, err := znode.DecodeConfig(n.Data)
 		if err == nil {
 			config, err = w.edit(config, false)
 		}
@@ -87,13 +89,13 @@ func (s *Session) removeThrottle(ctx context.Context, w configChange) (written b
 		if config == nil {
 			return written, nil
 		}
-		_, err = s.conn.Transact(ctx, "changing "+path, s.opsOfConfig(w.entity, n, encodeConfig(config)))
+		_, err = cs.tree.Conn.Transact(ctx, "changing "+path, cs.opsOfConfig(w.entity, n, znode.EncodeConfig(config)))
 		switch class := client.Classify(err); {
 		case err == nil:
 			return true, nil
 		case class == client.Unknown:
 			written = true
-			if err := s.conn.CatchUp(ctx); err != nil {
+			if err := cs.tree.Conn.CatchUp(ctx); err != nil {
 				return written, err
 			}
 		case class != client.NotSent && !class.Changed():

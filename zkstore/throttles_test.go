@@ -7,11 +7,13 @@ import (
 
 	"baton/cluster/job"
 	"baton/controller/api"
+	"baton/zkstore/internal/servertest"
+	"baton/zkstore/znode"
 )
 
 func TestThrottleChangesOnlyTheJobsPart(t *testing.T) {
 	const (
-		topic, broker = pathConfig + "/topics/t", pathConfig + "/brokers/3"
+		topic, broker = znode.PathConfig + "/topics/t", znode.PathConfig + "/brokers/3"
 		list, rate    = `"` + job.ReplicasKey + `":`, `"` + job.RateKey + `":`
 		secret        = `"ssl.key.password":"encryptedPassword:x"`
 	)
@@ -37,9 +39,9 @@ func TestThrottleChangesOnlyTheJobsPart(t *testing.T) {
 		"invalid, and listed": {topic, config(list + "3"), config(list + "3"), unlists, api.Failed, false},
 	} {
 		for _, fate := range []string{"", "before", "after"} {
-			tr, st := newTree(t, Config{}, pathConfigChanges, pathConfig+"/brokers", pathTopicConfigs, pathTopics)
+			tr, st := newTree(t, Config{}, znode.PathConfigChanges, znode.PathConfig+"/brokers", znode.PathTopicConfigs, znode.PathTopics)
 			if !c.deleted {
-				tr.put(topicPath("t"), "")
+				tr.put(znode.TopicPath("t"), "")
 			}
 			if c.before != "" {
 				tr.put(c.path, c.before)
@@ -65,9 +67,9 @@ func TestThrottleChangesOnlyTheJobsPart(t *testing.T) {
 }
 
 func TestBrokersAreNotifiedOfADeletedTopicsThrottle(t *testing.T) {
-	tr, st := newTree(t, Config{}, pathConfigChanges, pathTopicConfigs)
+	tr, st := newTree(t, Config{}, znode.PathConfigChanges, znode.PathTopicConfigs)
 	got, err := commitAll(t, st, api.SetThrottle{Throttle: job.Throttle{Topic: "t"}, Notify: true})
-	if err != nil || got[0].Outcome != api.Applied || len(tr.notified()) != 1 || tr.nodes[topicConfigPath("t")] != nil {
+	if err != nil || got[0].Outcome != api.Applied || len(tr.notified()) != 1 || tr.nodes[znode.TopicConfigPath("t")] != nil {
 		t.Errorf("%+v, %v, notifications %q", got[0], err, tr.notified())
 	}
 }
@@ -88,28 +90,28 @@ func TestThrottlesAreRemovedWithoutAClaim(t *testing.T) {
 		"topics/invalid": {"{" + job.ReplicasKey, "{" + job.ReplicasKey},
 	}
 	for entity, c := range configs {
-		write(t, b, childPath(pathConfig, entity), c[0])
+		write(t, b, znode.ChildPath(znode.PathConfig, entity), c[0])
 	}
-	write(t, b, pathConfigChanges, "")
-	changed, err := a.RemoveThrottles(t.Context(), &j)
+	write(t, b, znode.PathConfigChanges, "")
+	changed, err := a.Configs.RemoveThrottles(t.Context(), &j)
 	if changed != 2 || err == nil || !strings.Contains(err.Error(), "/config/topics/invalid") {
 		t.Errorf("%d, %v", changed, err)
 	}
 	for entity, c := range configs {
-		if n, err := a.get(t.Context(), childPath(pathConfig, entity)); err != nil || string(n.data) != c[1] {
+		if n, err := a.get(t.Context(), znode.ChildPath(znode.PathConfig, entity)); err != nil || string(n.data) != c[1] {
 			t.Errorf("%s: %s, %v", entity, n.data, err)
 		}
 	}
-	if names, err := a.children(t.Context(), pathConfigChanges); len(names) != 2 {
+	if names, err := a.tree.Children(t.Context(), znode.PathConfigChanges); len(names) != 2 {
 		t.Errorf("notifications %v, %v", names, err)
 	}
 }
 
 func TestThrottlesAreFollowedDuringAJob(t *testing.T) {
-	inFakeTimeIfShort(t, func(t *testing.T) {
+	servertest.InFakeTimeIfShort(t, func(t *testing.T) {
 		a, b := pair(t)
 		list := func(entries string) {
-			write(t, b, topicConfigPath("other"), `{"version":1,"config":{"`+job.ReplicasKey+`":"`+entries+`"}}`)
+			write(t, b, znode.TopicConfigPath("other"), `{"version":1,"config":{"`+job.ReplicasKey+`":"`+entries+`"}}`)
 		}
 		list("*")
 		f := follow(t, a, claim(t, a, 2000001))
@@ -122,10 +124,10 @@ func TestThrottlesAreFollowedDuringAJob(t *testing.T) {
 		startJob(t, b, jobOf("a", 3))
 		until(t, f, "the beginning", func(e api.ThrottlesRead) bool { return e.Reset && e.More })
 		read("*")
-		write(t, b, pathConfigChanges+"/config_change_1", `{"version":2,"entity_path":"topics/../no/path/"}`)
+		write(t, b, znode.PathConfigChanges+"/config_change_1", `{"version":2,"entity_path":"topics/../no/path/"}`)
 		until(t, f, "the count", func(e api.NotificationsCounted) bool { return e.Count == 1 })
 		list("0:3")
-		write(t, b, pathConfigChanges+"/config_change_2", `{"version":2,"entity_path":"topics/other"}`)
+		write(t, b, znode.PathConfigChanges+"/config_change_2", `{"version":2,"entity_path":"topics/other"}`)
 		read("0:3")
 	})
 }
@@ -133,10 +135,10 @@ func TestThrottlesAreFollowedDuringAJob(t *testing.T) {
 func TestRateOfAnotherToolStaysWithoutAClaim(t *testing.T) {
 	a, b := pair(t)
 	j := jobOf("a", 2)
-	write(t, b, pathConfigChanges, "")
-	write(t, b, pathConfig+"/brokers/3", `{"version":1,"config":{"`+job.RateKey+`":"5"}}`)
+	write(t, b, znode.PathConfigChanges, "")
+	write(t, b, znode.PathConfig+"/brokers/3", `{"version":1,"config":{"`+job.RateKey+`":"5"}}`)
 	for _, j.OwnRates = range []job.Rates{{}, {3: nil}, {3: {6}}, {3: {6, 5}}} {
-		if changed, err := a.RemoveThrottles(t.Context(), &j); err != nil || (changed == 1) != j.OwnRates.Cover(3, 5) {
+		if changed, err := a.Configs.RemoveThrottles(t.Context(), &j); err != nil || (changed == 1) != j.OwnRates.Cover(3, 5) {
 			t.Errorf("with %v: %d configurations have changed, %v", j.OwnRates, changed, err)
 		}
 	}

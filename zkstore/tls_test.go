@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"baton/testbed/simzk"
+	"baton/zkstore/internal/access"
 	"baton/zkstore/internal/zktest"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -52,7 +54,7 @@ func TestTLS(t *testing.T) {
 			defer broker.Close()
 			b := brokerOf{t, broker.conn.Library, ""}
 			brokersACL := append(zk.AuthACL(zk.PermAll), zk.WorldACL(zk.PermRead)...)
-			b.create(brokersACL, 0, pathBrokerIDs, pathTopics, pathControllerEpoch)
+			b.create(brokersACL, 0, znode.PathBrokerIDs, znode.PathTopics, znode.PathControllerEpoch)
 			b.create(brokersACL, zk.FlagEphemeral, "/brokers/ids/1")
 			s := open(t, cfg)
 			claim(t, s, 2000001)
@@ -61,8 +63,8 @@ func TestTLS(t *testing.T) {
 				_ = c.Close()
 			}
 			mu.Unlock()
-			if acl, err := s.conn.ReadACL(t.Context(), "/controller"); err != nil || !sameACL(acl, want) {
-				t.Errorf("the ACL is %s, %v", formatACL(acl), err)
+			if acl, err := s.conn.ReadACL(t.Context(), "/controller"); err != nil || !access.SameACL(acl, want) {
+				t.Errorf("the ACL is %s, %v", access.FormatACL(acl), err)
 			}
 			checkSideConn(t, s)
 
@@ -77,7 +79,7 @@ func TestTLS(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer other.Close()
-			v, err := other.ReadRole(t.Context())
+			v, err := other.Role.ReadRole(t.Context())
 			if err != nil || !strings.Contains(v.Protection, `Baton logs in to ZooKeeper as x509:CN=stranger,O=Acme\, Inc., but only x509:`+me+" can change ") ||
 				!strings.Contains(v.ProtectionRemedy(), "a certificate for ZooKeeper with the same subject") {
 				t.Errorf("%q, %q, %v", v.Protection, v.ProtectionRemedy(), err)

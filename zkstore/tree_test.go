@@ -1,15 +1,19 @@
 package zkstore
 
 import (
+	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"baton/epoch"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -115,8 +119,8 @@ func (t *tree) Children(path string) ([]string, *zk.Stat, error) {
 	}
 	var out []string
 	for p := range t.nodes {
-		if parentOf(p) == path {
-			out = append(out, lastElement(p))
+		if znode.ParentOf(p) == path {
+			out = append(out, znode.LastElement(p))
 		}
 	}
 	return out, &zk.Stat{}, nil
@@ -209,13 +213,13 @@ func (t *tree) check(op jute.MultiOp, made map[string]bool) error {
 			return err
 		}
 		for p := range t.nodes {
-			if parentOf(p) == o.Path && exists(p) {
+			if znode.ParentOf(p) == o.Path && exists(p) {
 				return zk.ErrNotEmpty
 			}
 		}
 		made[o.Path] = false
 	case *jute.CreateRequest:
-		if dir := parentOf(o.Path); dir != "" && !exists(dir) {
+		if dir := znode.ParentOf(o.Path); dir != "" && !exists(dir) {
 			return zk.ErrNoNode
 		}
 		if exists(o.Path) {
@@ -255,7 +259,7 @@ func (t *tree) apply(op jute.MultiOp) int32 {
 func newTree(t *testing.T, cfg Config, paths ...string) (*tree, *Store) {
 	t.Helper()
 	tr := &tree{nodes: map[string]*treeNode{}, watches: map[string]int{}}
-	for _, p := range append([]string{pathControllerEpoch}, paths...) {
+	for _, p := range append([]string{znode.PathControllerEpoch}, paths...) {
 		for i := 1; i < len(p); i++ {
 			if p[i] == '/' && tr.nodes[p[:i]] == nil {
 				tr.put(p[:i], "")
@@ -263,17 +267,26 @@ func newTree(t *testing.T, cfg Config, paths ...string) (*tree, *Store) {
 		}
 		data := ""
 		if strings.HasSuffix(p, "/state") {
-			data = string(encodeState(stateOf(3, 0, 3)))
+			data = string(znode.EncodeState(stateOf(3, 0, 3)))
 		}
 		tr.put(p, data)
 	}
-	tr.nodes[pathControllerEpoch].data = []byte("5")
+	tr.nodes[znode.PathControllerEpoch].data = []byte("5")
 	cfg.Servers = []string{"unused:1"}
+	cfg.Dialer = func(string, string, time.Duration) (net.Conn, error) {
+		return nil, errors.New("a tree has no side connections")
+	}
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Session{cfg: cfg, log: cfg.Log, conn: client.Over(tr, treeSession, cfg.forClient())}
+	s := newSession(cfg)
+	s.conn = client.New(cfg.forClient())
+	s.conn.Library, s.tree.Conn = tr, s.conn
+	if err := s.conn.Established(treeSession, cfg.SessionTimeout); err != nil {
+		t.Fatal(err)
+	}
+	s.conn.OnEvent(zk.Event{Type: zk.EventSession, State: zk.StateHasSession})
 	t.Cleanup(s.Close)
 	return tr, s.Store(epoch.Fence{Epoch: 5, Version: 0})
 }

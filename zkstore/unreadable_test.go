@@ -1,19 +1,18 @@
 package zkstore
 
 import (
-	"strings"
 	"testing"
 
 	"baton/controller/api"
-	"baton/partition"
+	"baton/zkstore/znode"
 )
 
 // An unreadable znode is reported, its last valid content stays in force, and it is read again after a correction.
 func TestUnreadable(t *testing.T) {
 	a, b := pair(t)
-	ephemeral(t, b, pathBrokerIDs+"/1", brokerJSON)
-	write(t, b, pathBatonIDs+"/x", "")
-	const event = pathLogDirEvents + "/log_dir_event_0000000001"
+	ephemeral(t, b, znode.PathBrokerIDs+"/1", brokerJSON)
+	write(t, b, znode.PathBatonIDs+"/x", "")
+	const event = znode.PathLogDirEvents + "/log_dir_event_0000000001"
 	write(t, b, event, "{")
 	f := follow(t, a, claim(t, a, 2000001))
 	until(t, f, "a Baton's name", func(e api.BatonsChanged) bool { return len(e.Bad) == 1 })
@@ -21,30 +20,30 @@ func TestUnreadable(t *testing.T) {
 	write(t, b, event, `{"version":1,"broker":3,"event":1}`)
 	until(t, f, "its correction", func(e api.LogDirFailed) bool { return len(e.Bad) == 0 && len(e.Paths) == 1 })
 
-	const change = pathISRChanges + "/isr_change_0000000001"
+	const change = znode.PathISRChanges + "/isr_change_0000000001"
 	write(t, b, change, `{"version":1,"partitions":[{"topic":"t","partition":-1}]}`)
 	until(t, f, "an ISR notification", func(e api.ISRChanged) bool { return len(e.Bad) == 1 && len(e.Paths) == 0 })
 	write(t, b, change, `{"version":1,"partitions":[]}`)
 	until(t, f, "its correction", func(e api.ISRChanged) bool { return len(e.Bad) == 0 && len(e.Paths) == 1 })
 
 	const good = `{"version":1,"partitions":[{"topic":"y","partition":0,"replicas":[1]}]}`
-	write(t, b, pathReassign, good)
+	write(t, b, znode.PathReassign, good)
 	until(t, f, "a reassignment", func(e api.WorkChanged) bool { return len(e.Reassigning.Items) == 1 })
-	write(t, b, pathReassign, "{")
+	write(t, b, znode.PathReassign, "{")
 	until(t, f, "it spoilt", func(e api.WorkChanged) bool { return len(e.Reassigning.Items) == 1 && len(e.Bad) == 1 })
-	write(t, b, pathReassign, good)
+	write(t, b, znode.PathReassign, good)
 	until(t, f, "its correction", func(e api.WorkChanged) bool { return len(e.Reassigning.Items) == 1 && len(e.Bad) == 0 })
 
-	write(t, b, pathBrokerIDs+"/1", "{")
+	write(t, b, znode.PathBrokerIDs+"/1", "{")
 	until(t, f, "a registration", func(e api.BrokersChanged) bool {
 		return len(e.Bad) == 1 && len(e.BadIDs) == 1 && len(e.Brokers) == 1 && e.Brokers[0].ID == 1
 	})
-	brokers, bad, err := a.ReadBrokers(t.Context())
+	brokers, bad, err := a.Reader.ReadBrokers(t.Context())
 	if err != nil || len(brokers) != 1 || len(bad) != 1 {
 		t.Errorf("%+v, %+v, %v", brokers, bad, err)
 	}
-	erase(t, b, pathBrokerIDs+"/1")
-	ephemeral(t, b, pathBrokerIDs+"/1", "{")
+	erase(t, b, znode.PathBrokerIDs+"/1")
+	ephemeral(t, b, znode.PathBrokerIDs+"/1", "{")
 	until(t, f, "another incarnation", func(e api.BrokersChanged) bool { return len(e.Bad) == 1 && len(e.Brokers) == 0 })
 }
 
@@ -52,29 +51,17 @@ func TestUnreadable(t *testing.T) {
 func TestConfigIsNotOverwritten(t *testing.T) {
 	a, b := pair(t)
 	f := follow(t, a, claim(t, a, 2000001))
-	write(t, b, topicConfigPath("t"), "{")
-	w := api.CreateTopic{Name: "t", ID: freshTopicID(), Partitions: []api.PartitionRead{{}}}
+	write(t, b, znode.TopicConfigPath("t"), "{")
+	w := api.CreateTopic{Name: "t", ID: znode.FreshTopicID(), Partitions: []api.PartitionRead{{}}}
 	w.Partitions[0].Assignment.Replicas = []int32{1}
 	if got, err := commitAll(t, f.Store, w); err != nil || got[0].Outcome != api.Failed {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if n, err := b.get(t.Context(), topicConfigPath("t")); err != nil || string(n.data) != "{" {
+	if n, err := b.get(t.Context(), znode.TopicConfigPath("t")); err != nil || string(n.data) != "{" {
 		t.Errorf("%q, %v", n.data, err)
 	}
-	write(t, b, topicConfigPath("t"), `{"version":1,"config":{}}`)
+	write(t, b, znode.TopicConfigPath("t"), `{"version":1,"config":{}}`)
 	if got, err := commitAll(t, f.Store, w); err != nil || got[0].Outcome != api.Applied {
 		t.Errorf("%+v, %v", got, err)
-	}
-}
-
-// The path is reported together with the reason, so the reason does not repeat it.
-func TestReasonsHaveNoPath(t *testing.T) {
-	n := znode{Exists: true, Data: []byte("{")}
-	topic := topicRead("t", n)
-	state := stateRead(partition.ID{Topic: "t"}, n, &stateCache{})
-	for _, bad := range []string{topic.Bad, state.Bad} {
-		if !strings.HasPrefix(bad, "expected ") {
-			t.Errorf("%q", bad)
-		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 
 	"baton/epoch"
 	"baton/internal/sleep"
+	"baton/zkstore/internal/access"
+	"baton/zkstore/znode"
 
 	"go.uber.org/zap"
 )
@@ -23,6 +25,12 @@ import (
 //	BROKER-BROKEREPOCH-refused-BATON   an answer: refused, accepted, vanished or silent
 //
 // To a Baton, an answer that it does not know is the same as silent.
+
+// Peers carries the questions, requests and answers that Batons send each other through ZooKeeper.
+type Peers struct {
+	tree      *access.Tree
+	questions openQuestions
+}
 
 // Refusal is a question to other Batons: a broker, with its registration, and the Baton that asks.
 type Refusal struct {
@@ -63,48 +71,48 @@ func parseRefusalName(name string) (r Refusal, word string, baton int32, ok bool
 }
 
 // AskWitnesses asks all other Batons. It returns the answers by Baton as soon as enough returns true for them, or ctx ends.
-func (s *Session) AskWitnesses(ctx context.Context, r Refusal, enough func(map[int32]ProbeResult) bool) (map[int32]ProbeResult, error) {
-	q, err := s.putQuestion(ctx, r)
+func (ps *Peers) AskWitnesses(ctx context.Context, r Refusal, enough func(map[int32]ProbeResult) bool) (map[int32]ProbeResult, error) {
+	q, err := ps.putQuestion(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	defer s.leaveQuestion(q)
-	return s.awaitAnswers(ctx, r, enough)
+	defer ps.leaveQuestion(q)
+	return ps.awaitAnswers(ctx, r, enough)
 }
 
 // AskBaton reports whether another Baton answers a question within a time after its creation. No answer counts only if ZooKeeper has
 // served this session before and after that time. Otherwise it returns an error.
-func (s *Session) AskBaton(ctx context.Context, asker, baton int32, within time.Duration) (answered bool, _ error) {
+func (ps *Peers) AskBaton(ctx context.Context, asker, baton int32, within time.Duration) (answered bool, _ error) {
 	// The time makes each question a new one: answers of a Baton that has ended exist until its session expires.
-	r, resumed := Refusal{Broker: baton, Epoch: epoch.Broker(time.Now().UnixNano()), Asker: asker}, s.Resumed()
-	creating, cancel := context.WithTimeout(ctx, s.Timeout())
+	r, resumed := Refusal{Broker: baton, Epoch: epoch.Broker(time.Now().UnixNano()), Asker: asker}, ps.tree.Conn.Resumed()
+	creating, cancel := context.WithTimeout(ctx, ps.tree.Conn.Timeout())
 	defer cancel()
-	q, err := s.putQuestion(creating, r)
+	q, err := ps.putQuestion(creating, r)
 	if err != nil {
 		return false, err
 	}
-	defer s.leaveQuestion(q)
+	defer ps.leaveQuestion(q)
 	waiting, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	got, err := s.awaitAnswers(waiting, r, func(got map[int32]ProbeResult) bool { return got[baton] != "" })
+	got, err := ps.awaitAnswers(waiting, r, func(got map[int32]ProbeResult) bool { return got[baton] != "" })
 	if err != nil || got[baton] != "" {
 		return err == nil, err
 	}
 	checking, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	if err := s.conn.CatchUp(checking); err != nil {
+	if err := ps.tree.Conn.CatchUp(checking); err != nil {
 		return false, err
 	}
-	names, err := s.children(checking, pathWitnesses)
-	if err == nil && !s.Resumed().Equal(resumed) {
+	names, err := ps.tree.Children(checking, znode.PathWitnesses)
+	if err == nil && !ps.tree.Conn.Resumed().Equal(resumed) {
 		err = errors.New("the connection to ZooKeeper was lost meanwhile")
 	}
 	return r.answersIn(names)[baton] != "", err
 }
 
 // putQuestion returns when the znode of a question exists. Unless it fails, the caller has to leave the question.
-func (s *Session) putQuestion(ctx context.Context, r Refusal) (*openQuestion, error) {
-	q, err := s.joinQuestion(ctx, childPath(pathWitnesses, r.name(questionWord, r.Asker)))
+func (ps *Peers) putQuestion(ctx context.Context, r Refusal) (*openQuestion, error) {
+	q, err := ps.joinQuestion(ctx, znode.ChildPath(znode.PathWitnesses, r.name(questionWord, r.Asker)))
 	if err != nil {
 		return nil, err
 	}
@@ -115,15 +123,15 @@ func (s *Session) putQuestion(ctx context.Context, r Refusal) (*openQuestion, er
 		err = fmt.Errorf("create %s: %w", q.path, ctx.Err())
 	}
 	if err != nil {
-		s.leaveQuestion(q)
+		ps.leaveQuestion(q)
 		return nil, err
 	}
 	return q, nil
 }
 
-func (s *Session) awaitAnswers(ctx context.Context, r Refusal, enough func(map[int32]ProbeResult) bool) (map[int32]ProbeResult, error) {
+func (ps *Peers) awaitAnswers(ctx context.Context, r Refusal, enough func(map[int32]ProbeResult) bool) (map[int32]ProbeResult, error) {
 	answers := map[int32]ProbeResult{}
-	err := s.watchChildren(ctx, pathWitnesses, func(names []string) error {
+	err := ps.tree.WatchChildren(ctx, znode.PathWitnesses, func(names []string) error {
 		if maps.Copy(answers, r.answersIn(names)); enough(answers) {
 			return errEnough
 		}
@@ -163,9 +171,9 @@ type openQuestion struct {
 }
 
 // joinQuestion begins a question, or shares it with the callers that are asking it now. It waits for the removal of one that has ended.
-func (s *Session) joinQuestion(ctx context.Context, path string) (*openQuestion, error) {
+func (ps *Peers) joinQuestion(ctx context.Context, path string) (*openQuestion, error) {
 	for {
-		q, joined := s.tryQuestion(path)
+		q, joined := ps.tryQuestion(path)
 		if joined {
 			return q, nil
 		}
@@ -177,16 +185,16 @@ func (s *Session) joinQuestion(ctx context.Context, path string) (*openQuestion,
 	}
 }
 
-func (s *Session) tryQuestion(path string) (q *openQuestion, joined bool) {
-	s.questions.mu.Lock()
-	defer s.questions.mu.Unlock()
-	if q = s.questions.byPath[path]; q == nil {
+func (ps *Peers) tryQuestion(path string) (q *openQuestion, joined bool) {
+	ps.questions.mu.Lock()
+	defer ps.questions.mu.Unlock()
+	if q = ps.questions.byPath[path]; q == nil {
 		q = &openQuestion{path: path, created: make(chan struct{}), ended: make(chan struct{}), removed: make(chan struct{})}
-		if s.questions.byPath == nil {
-			s.questions.byPath = map[string]*openQuestion{}
+		if ps.questions.byPath == nil {
+			ps.questions.byPath = map[string]*openQuestion{}
 		}
-		s.questions.byPath[path] = q
-		go s.keepQuestion(q)
+		ps.questions.byPath[path] = q
+		go ps.keepQuestion(q)
 	} else if q.callers == 0 {
 		return q, false
 	}
@@ -194,32 +202,32 @@ func (s *Session) tryQuestion(path string) (q *openQuestion, joined bool) {
 	return q, true
 }
 
-func (s *Session) leaveQuestion(q *openQuestion) {
-	s.questions.mu.Lock()
-	defer s.questions.mu.Unlock()
+func (ps *Peers) leaveQuestion(q *openQuestion) {
+	ps.questions.mu.Lock()
+	defer ps.questions.mu.Unlock()
 	if q.callers--; q.callers == 0 {
 		close(q.ended)
 	}
 }
 
 // keepQuestion creates the znode, and removes it after the last caller has left.
-func (s *Session) keepQuestion(q *openQuestion) {
-	life := s.conn.Life()
-	q.err = s.createEphemeral(life, q.path, nil)
+func (ps *Peers) keepQuestion(q *openQuestion) {
+	life := ps.tree.Conn.Life()
+	q.err = ps.tree.CreateEphemeral(life, q.path, nil)
 	close(q.created)
 	<-q.ended
-	for q.err == nil && s.remove(life, q.path) != nil && sleep.For(life, time.Second) {
+	for q.err == nil && ps.tree.Remove(life, q.path) != nil && sleep.For(life, time.Second) {
 	}
-	s.questions.mu.Lock()
-	defer s.questions.mu.Unlock()
-	delete(s.questions.byPath, q.path)
+	ps.questions.mu.Lock()
+	defer ps.questions.mu.Unlock()
+	delete(ps.questions.byPath, q.path)
 	close(q.removed)
 }
 
 // AnswerProbes answers the questions of other Batons until the session ends. connect connects to the broker.
-func (s *Session) AnswerProbes(baton int32, connect func(context.Context, Refusal) ProbeResult) {
+func (ps *Peers) AnswerProbes(baton int32, connect func(context.Context, Refusal) ProbeResult) {
 	answers := map[Refusal]string{} // the znode of each answer, while its question exists
-	s.serveChildren(pathWitnesses, func(names []string) error {
+	ps.tree.ServeChildren(znode.PathWitnesses, func(names []string) error {
 		open := map[Refusal]bool{}
 		for _, name := range names {
 			r, word, asker, ok := parseRefusalName(name)
@@ -230,10 +238,10 @@ func (s *Session) AnswerProbes(baton int32, connect func(context.Context, Refusa
 			if answers[r] != "" {
 				continue
 			}
-			path := childPath(pathWitnesses, r.name(string(connect(s.conn.Life(), r)), baton))
-			if err := s.createEphemeral(s.conn.Life(), path, nil); err != nil {
-				if !s.conn.Ended() {
-					s.log.Warn("cannot answer the question of another Baton, retrying", zap.Int32("about", r.Broker), zap.Error(err))
+			path := znode.ChildPath(znode.PathWitnesses, r.name(string(connect(ps.tree.Conn.Life(), r)), baton))
+			if err := ps.tree.CreateEphemeral(ps.tree.Conn.Life(), path, nil); err != nil {
+				if !ps.tree.Conn.Ended() {
+					ps.tree.Log.Warn("cannot answer the question of another Baton, retrying", zap.Int32("about", r.Broker), zap.Error(err))
 				}
 				return err
 			}
@@ -243,11 +251,11 @@ func (s *Session) AnswerProbes(baton int32, connect func(context.Context, Refusa
 			if open[r] {
 				continue
 			}
-			if err := s.remove(s.conn.Life(), path); err != nil {
+			if err := ps.tree.Remove(ps.tree.Conn.Life(), path); err != nil {
 				return err // so that it is tried again without another question
 			}
 			delete(answers, r)
 		}
 		return nil
-	}, func(err error) { s.log.Debug("cannot follow the questions of other Batons", zap.Error(err)) })
+	}, func(err error) { ps.tree.Log.Debug("cannot follow the questions of other Batons", zap.Error(err)) })
 }

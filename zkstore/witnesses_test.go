@@ -7,32 +7,35 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/testbed/simzk"
+	"baton/zkstore/internal/access"
+	"baton/zkstore/internal/servertest"
+	"baton/zkstore/jute"
+	"baton/zkstore/znode"
+
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
-
-	"baton/testbed/simzk"
-	"baton/zkstore/jute"
 )
 
 // answering starts a Baton that answers questions.
 func answering(s *Session, id int32, says ProbeResult) {
-	go s.AnswerProbes(id, func(context.Context, Refusal) ProbeResult { return says })
+	go s.Peers.AnswerProbes(id, func(context.Context, Refusal) ProbeResult { return says })
 }
 
 func TestWitnesses(t *testing.T) {
-	addr, chroot := testServer(t)
+	addr, chroot := servertest.Shared(t)
 	cfg := Config{Servers: []string{addr}, Chroot: chroot, SessionTimeout: 10 * time.Second}
 	asker, b, c := open(t, cfg), open(t, cfg), open(t, cfg)
 	answering(asker, 1, Accepted) // it does not answer itself
 	answering(b, 2, Refused)
 	answering(c, 3, Silent)
 	r := Refusal{Broker: 7, Epoch: 1234567890123, Asker: 1}
-	got, err := asker.AskWitnesses(t.Context(), r, func(got map[int32]ProbeResult) bool { return len(got) == 2 })
+	got, err := asker.Peers.AskWitnesses(t.Context(), r, func(got map[int32]ProbeResult) bool { return len(got) == 2 })
 	if err != nil || len(got) != 2 || got[2] != Refused || got[3] != Silent {
 		t.Fatalf("%v, %v", got, err)
 	}
 	for { // the question and its answers are deleted
-		left, err := b.children(t.Context(), pathWitnesses)
+		left, err := b.tree.Children(t.Context(), znode.PathWitnesses)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +48,7 @@ func TestWitnesses(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	r.Epoch++
-	got, err = asker.AskWitnesses(ctx, r, func(got map[int32]ProbeResult) bool {
+	got, err = asker.Peers.AskWitnesses(ctx, r, func(got map[int32]ProbeResult) bool {
 		if len(got) == 1 {
 			cancel() // the time for answers ends after the first one
 		}
@@ -66,18 +69,18 @@ func TestWitnessNames(t *testing.T) {
 			t.Errorf("%q is valid", name)
 		}
 	}
-	if slices.Contains(persistentPaths, pathWitnesses) == false {
-		t.Error("nothing creates " + pathWitnesses)
+	if slices.Contains(access.PersistentPaths, znode.PathWitnesses) == false {
+		t.Error("nothing creates " + znode.PathWitnesses)
 	}
 }
 
 // Only answers of other Batons about the same registration count.
 func TestWhichAnswersCount(t *testing.T) {
-	tr, st := newTree(t, Config{}, pathWitnesses)
+	tr, st := newTree(t, Config{}, znode.PathWitnesses)
 	for _, name := range []string{"7-5-refused-2", "7-5-ask-3", "7-5-accepted-1", "7-4-accepted-4", "8-5-accepted-5", "7-5-accepted-x"} {
-		tr.put(childPath(pathWitnesses, name), "")
+		tr.put(znode.ChildPath(znode.PathWitnesses, name), "")
 	}
-	got, err := st.s.AskWitnesses(t.Context(), Refusal{Broker: 7, Epoch: 5, Asker: 1}, func(map[int32]ProbeResult) bool { return true })
+	got, err := st.s.Peers.AskWitnesses(t.Context(), Refusal{Broker: 7, Epoch: 5, Asker: 1}, func(map[int32]ProbeResult) bool { return true })
 	if err != nil || text(got) != "map[2:refused]" {
 		t.Errorf("%v, %v", got, err)
 	}
@@ -85,15 +88,17 @@ func TestWhichAnswersCount(t *testing.T) {
 
 // Each question is answered by one new probe, also if it is the same as an earlier one.
 func TestEachQuestionIsProbedOnce(t *testing.T) {
-	inFakeTime(t, func(t *testing.T) {
+	servertest.InFakeTime(t, func(t *testing.T) {
 		asker, witness := pair(t)
 		logged, logs := observer.New(zap.WarnLevel)
-		witness.log = zap.New(logged)
+		witness.tree.Log = zap.New(logged)
 		results := make(chan ProbeResult, 1)
-		go witness.AnswerProbes(2, func(context.Context, Refusal) ProbeResult { return <-results })
+		go witness.Peers.AnswerProbes(2, func(context.Context, Refusal) ProbeResult { return <-results })
 		for _, want := range []ProbeResult{Accepted, Refused} {
 			results <- want
-			got, err := asker.AskWitnesses(t.Context(), Refusal{Broker: 7, Asker: 1}, func(got map[int32]ProbeResult) bool { return len(got) > 0 })
+			got, err := asker.Peers.AskWitnesses(t.Context(), Refusal{Broker: 7, Asker: 1}, func(got map[int32]ProbeResult) bool {
+				return len(got) > 0
+			})
 			if synctest.Wait(); err != nil || got[2] != want || logs.Len() > 0 {
 				t.Errorf("%v, %v, log %v", got, err, logs.All())
 			}
@@ -110,7 +115,7 @@ func TestQuestionsAreRemovedAfterAFailure(t *testing.T) {
 		"removals are lost": {Do: simzk.CutBefore, Skip: 1, Times: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFakeTime(t, func(t *testing.T) {
+			servertest.InFakeTime(t, func(t *testing.T) {
 				z, cfg := ownServer(t, nil)
 				cfg.SessionTimeout = 20 * time.Second
 				asker, witness := open(t, cfg), open(t, cfg)
@@ -119,11 +124,11 @@ func TestQuestionsAreRemovedAfterAFailure(t *testing.T) {
 				z.Inject(fault)
 				for range 2 { // the second question finds the first one unfinished
 					ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-					asker.AskWitnesses(ctx, Refusal{Broker: 7, Asker: 1}, func(map[int32]ProbeResult) bool { return false })
+					asker.Peers.AskWitnesses(ctx, Refusal{Broker: 7, Asker: 1}, func(map[int32]ProbeResult) bool { return false })
 					cancel()
 				}
 				time.Sleep(15 * time.Second)
-				if left, err := asker.children(t.Context(), pathWitnesses); len(left) > 0 || err != nil {
+				if left, err := asker.tree.Children(t.Context(), znode.PathWitnesses); len(left) > 0 || err != nil {
 					t.Errorf("%v are left, %v", left, err)
 				}
 			})

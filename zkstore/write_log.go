@@ -10,19 +10,17 @@ import (
 
 	"baton/epoch"
 	"baton/internal/sleep"
+	"baton/partition"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/jute"
+	"baton/zkstore/znode"
 
 	"go.uber.org/zap"
 )
 
 // A watch on partition states costs ZooKeeper as much as the writes themselves. So during a large change, each transaction of the active Baton also
-// creates an ephemeral znode below /baton/writes that lists its states, and standbys read these entries instead of watching (cache_log.go). An entry
-// exists if and only if its transaction was applied, and has the same zxid.
-//
-// An entry whose name ends in promiseSuffix is a promise: each later transaction of this controller that changes a state has an entry, until
-// /baton/writes itself is written.
-const promiseSuffix = "-all"
+// creates an ephemeral znode below /baton/writes that lists its states, and standbys read these entries instead of watching
+// (standby/log.go). An entry exists if and only if its transaction was applied, and has the same zxid.
 
 const (
 	// A change is large after largeBatches full transactions, or as many operations in smaller ones, with no pause of burstPause. Transactions of less
@@ -135,7 +133,7 @@ func (c *commit) attempt(ctx context.Context, what string, ops ...jute.MultiOp) 
 // transactLogged sends a transaction that has begun in the log. Its entry is the last operation.
 func (c *commit) transactLogged(ctx context.Context, what string, t logged, ops []jute.MultiOp) (attempt, error) {
 	if t.name != "" {
-		ops = append(slices.Clip(ops), c.s.opCreate(childPath(pathWrites, t.name), c.s.encodeEntry(ops), jute.FlagEphemeral))
+		ops = append(slices.Clip(ops), c.s.tree.OpCreate(znode.ChildPath(znode.PathWrites, t.name), c.s.encodeEntry(ops), jute.FlagEphemeral))
 	}
 	a, err := c.transact(ctx, what, ops)
 	c.st.log.finish(t, a.ok || a.unknown || err != nil, err == nil, time.Now())
@@ -169,7 +167,7 @@ func (l *writeLog) begin(e epoch.Controller, ops int, now time.Time) (t logged) 
 	l.logging++
 	t.name = strconv.Itoa(int(e)) + "-" + strconv.Itoa(l.last)
 	if t.promise = large && l.unlogged == 0; t.promise {
-		t.name += promiseSuffix
+		t.name += znode.PromiseSuffix
 		l.promising++
 	}
 	return t
@@ -208,7 +206,8 @@ func (l *writeLog) giveUp(ctx context.Context, why error) error {
 	l.pausedUntil = time.Now().Add(logPause)
 	l.mu.Unlock()
 	if first {
-		l.s.log.Warn("cannot write to "+pathWrites+"; large changes take longer, because standbys watch each partition state", zap.Error(why))
+		l.s.log.Warn("cannot write to "+znode.PathWrites+"; large changes take longer, because standbys watch each partition state",
+			zap.Error(why))
 	}
 	return l.end(ctx)
 }
@@ -229,7 +228,7 @@ func (l *writeLog) end(ctx context.Context) (err error) {
 	if l.promised && err == nil {
 		l.mu.Unlock()
 		// If the znode was deleted, standbys have seen that.
-		err = client.Unless(client.NoNode, l.s.conn.Write(ctx, "set", pathWrites, l.s.opSet(pathWrites, nil, -1)))
+		err = client.Unless(client.NoNode, l.s.conn.Write(ctx, "set", znode.PathWrites, l.s.tree.OpSet(znode.PathWrites, nil, -1)))
 		l.mu.Lock()
 	}
 	if err != nil {
@@ -271,7 +270,7 @@ func (l *writeLog) keep() {
 
 // delete deletes those of the entries that exist.
 func (l *writeLog) delete(ctx context.Context, entries []writtenEntry) error {
-	names, err := l.s.conn.List(ctx, pathWrites)
+	names, err := l.s.conn.List(ctx, znode.PathWrites)
 	if err != nil {
 		return err
 	}
@@ -279,13 +278,48 @@ func (l *writeLog) delete(ctx context.Context, entries []writtenEntry) error {
 	var ops []jute.MultiOp
 	for _, e := range entries {
 		if _, exists := slices.BinarySearch(names, e.name); exists {
-			ops = append(ops, l.s.opDelete(childPath(pathWrites, e.name), -1))
+			ops = append(ops, l.s.tree.OpDelete(znode.ChildPath(znode.PathWrites, e.name), -1))
 		}
 	}
 	for batch := range slices.Chunk(ops, l.s.cfg.MaxBatch) {
-		if _, err := l.s.conn.Transact(ctx, "deleting entries of "+pathWrites, batch); err != nil {
+		if _, err := l.s.conn.Transact(ctx, "deleting entries of "+znode.PathWrites, batch); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// stateOf returns the partition whose state an operation changes.
+func (s *Session) stateOf(op jute.MultiOp) (id partition.ID, ok bool) {
+	var path string
+	switch r := op.Request.(type) {
+	case *setState:
+		return r.id, true
+	case *jute.CreateRequest:
+		path = r.Path
+	case *jute.SetDataRequest:
+		path = r.Path
+	case *jute.PathVersionRequest:
+		path = r.Path
+	}
+	id, ok = znode.ParseTopicPath(s.tree.Relative(path))
+	return id, ok && id.Number != znode.TopicItself
+}
+
+func (s *Session) changesState(op jute.MultiOp) bool {
+	_, ok := s.stateOf(op)
+	return ok
+}
+
+// encodeEntry returns the entry for the operations of a transaction.
+func (s *Session) encodeEntry(ops []jute.MultiOp) []byte {
+	e := znode.NewEntry(len(ops))
+	for _, op := range ops {
+		if set, ok := op.Request.(*setState); ok {
+			e.Add(set.id, &set.state)
+		} else if id, ok := s.stateOf(op); ok {
+			e.Add(id, nil)
+		}
+	}
+	return e.Data
 }

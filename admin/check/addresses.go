@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"baton/kafka/sasl"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Address is where brokers look for this Baton when it is the controller.
@@ -17,7 +17,7 @@ type Address struct {
 }
 
 // address connects to the running Baton as brokers do.
-func (p Prober) address(ctx context.Context, members []zkstore.Member, id int32) (a Address) {
+func (p Prober) address(ctx context.Context, members []znode.Member, id int32) (a Address) {
 	m, _ := memberByID(members, id)
 	if _, port, err := net.SplitHostPort(m.Endpoint); err != nil || port == "0" {
 		return a

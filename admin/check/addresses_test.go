@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // The address at which brokers look for Baton is tested if Baton is running.
@@ -14,22 +14,22 @@ func TestOwnAddress(t *testing.T) {
 	unused := host + ":1"
 	for name, c := range map[string]struct {
 		endpoint string
-		others   []zkstore.Member
+		others   []znode.Member
 		want     Level
 	}{
 		"it answers":               {addr, nil, OK},
 		"nothing listens":          {unused, nil, Fail},
 		"not even a port":          {host + ":0", nil, OK},
 		"Baton does not run":       {"", nil, OK},
-		"another Baton reaches it": {unused, []zkstore.Member{{ID: 9, Reach: &zkstore.Reach{}}}, Warn},
-		"nor does another Baton":   {unused, []zkstore.Member{{ID: 9, Reach: &zkstore.Reach{Batons: []int32{2000001}}}}, Fail},
-		"an old one does not say":  {unused, []zkstore.Member{{ID: 9}}, Fail},
+		"another Baton reaches it": {unused, []znode.Member{{ID: 9, Reach: &znode.Reach{}}}, Warn},
+		"nor does another Baton":   {unused, []znode.Member{{ID: 9, Reach: &znode.Reach{Batons: []int32{2000001}}}}, Fail},
+		"an old one does not say":  {unused, []znode.Member{{ID: 9}}, Fail},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := healthy(t)
 			f.Role.Members = c.others
 			if c.endpoint != "" {
-				f.Role.Members = append(f.Role.Members, zkstore.Member{ID: int32(f.Config.NodeID), Endpoint: c.endpoint})
+				f.Role.Members = append(f.Role.Members, znode.Member{ID: int32(f.Config.NodeID), Endpoint: c.endpoint})
 			}
 			f.Address = Prober{}.address(t.Context(), f.Role.Members, int32(f.Config.NodeID))
 			found := Evaluate(f).Findings
@@ -47,7 +47,7 @@ func TestOwnAddress(t *testing.T) {
 // A Baton that could not take over is reported before it has to.
 func TestAnotherBatonThatCannotLead(t *testing.T) {
 	f := healthy(t)
-	f.Role.Members = []zkstore.Member{{ID: 9, BatonInfo: zkstore.BatonInfo{Name: "b"}, Reach: &zkstore.Reach{Unfit: "it reaches no broker"}}}
+	f.Role.Members = []znode.Member{{ID: 9, BatonInfo: znode.BatonInfo{Name: "b"}, Reach: &znode.Reach{Unfit: "it reaches no broker"}}}
 	if !slices.ContainsFunc(Evaluate(f).Findings, func(x Finding) bool {
 		return x.Level == Warn && strings.Contains(x.Detail, "Baton 9 (b) could not be the controller: it reaches no broker")
 	}) {

@@ -10,7 +10,7 @@ import (
 	"baton/epoch"
 	"baton/internal/ordered"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Evaluate checks the facts, starting with ZooKeeper.
@@ -255,7 +255,7 @@ func (e *evaluation) migration() {
 	case e.Role.Bad[item] != "": // reported by unreadable()
 	case what != "":
 		e.add(Warn, item, remedy, "%s", what)
-	case e.Role.Phase() == zkstore.Provisioned:
+	case e.Role.Phase() == znode.Provisioned:
 		e.add(Warn, item, "run `baton handback` before the first broker gets zookeeper.metadata.migration.enable=true; "+
 			"if the KRaft controllers were stopped for good, delete /migration", "a migration to KRaft is prepared: Baton takes the role from a broker only by `baton takeover`")
 	default:
@@ -317,11 +317,11 @@ func (e *evaluation) unreadable() {
 func joinFirst(items []string) string { return phrase.Some(items, 10, len(items)) }
 
 // memberByID finds a running Baton by its id.
-func memberByID(members []zkstore.Member, id int32) (zkstore.Member, bool) {
+func memberByID(members []znode.Member, id int32) (znode.Member, bool) {
 	for _, m := range members {
 		if m.ID == id {
 			return m, true
 		}
 	}
-	return zkstore.Member{}, false
+	return znode.Member{}, false
 }

@@ -11,7 +11,7 @@ import (
 	"baton/controller/api"
 	"baton/epoch"
 	"baton/kafka/probe"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 const properties = `
@@ -52,7 +52,7 @@ func healthy(t *testing.T) *Facts {
 		Config:    parse(t),
 		Servers:   []Server{{Addr: "zk1:2181", Mode: "leader", Version: "3.8.4"}, {Addr: "zk2:2181", Mode: "follower", Version: "3.8.4"}},
 		Session:   Session{Server: "zk1:2181", Timeout: 6 * time.Second, HasChroot: true},
-		ClusterID: "abc", Role: zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 1, KRaftEpoch: -1, Owner: 77}, Epoch: 14},
+		ClusterID: "abc", Role: znode.RoleView{Controller: &znode.Registration{BrokerID: 1, KRaftEpoch: -1, Owner: 77}, Epoch: 14},
 		Brokers: []Broker{brokerFacts(1), brokerFacts(2)},
 		Topics:  Topics{Count: 2, Partitions: 6},
 	}
@@ -86,7 +86,7 @@ func evaluateEach(t *testing.T, cases map[string]spoiled) {
 }
 
 func TestRulesOfTheRole(t *testing.T) {
-	hold := &zkstore.Hold{Who: "ann", Why: "trial over", When: time.Unix(0, 0)}
+	hold := &znode.Hold{Who: "ann", Why: "trial over", When: time.Unix(0, 0)}
 	evaluateEach(t, map[string]spoiled{
 		"a server down": {func(f *Facts) { f.Servers[1].Err = "connection refused" }, []string{"warn ZooKeeper zk2:2181: connection refused"}},
 		"timeout bounded": {func(f *Facts) { f.Session.Timeout = 4 * time.Second },
@@ -101,19 +101,20 @@ func TestRulesOfTheRole(t *testing.T) {
 			[]string{"warn /controller: broker 9, which is not registered"}},
 		"never any controller": {func(f *Facts) { f.Role.EpochVersion = -1 }, []string{"warn /controller_epoch: no controller has been elected"}},
 		"migration":            {func(f *Facts) { f.Role.Migration = "dual write" }, []string{"fail /migration: dual write"}},
-		"migration prepared":   {func(f *Facts) { f.Role.KRaft = &zkstore.Migration{ControllerID: -1} }, []string{"warn /migration: prepared"}},
-		"migration rolled back": {func(f *Facts) { f.Role.KRaft = &zkstore.Migration{ControllerID: 3000, Offset: 9} },
+		"migration prepared":   {func(f *Facts) { f.Role.KRaft = &znode.Migration{ControllerID: -1} }, []string{"warn /migration: prepared"}},
+		"migration rolled back": {func(f *Facts) { f.Role.KRaft = &znode.Migration{ControllerID: 3000, Offset: 9} },
 			[]string{"warn /migration: /migration is left from a migration to KRaft that was rolled back"}},
-		"an empty /migration": {func(f *Facts) { f.Role.KRaft = &zkstore.Migration{ControllerID: -1, Empty: true} }, []string{"warn /migration: zookeeper-security-migration"}},
+		"an empty /migration": {func(f *Facts) { f.Role.KRaft = &znode.Migration{ControllerID: -1, Empty: true} },
+			[]string{"warn /migration: zookeeper-security-migration"}},
 		"states of a higher epoch": {func(f *Facts) { f.Topics.HighestEpoch, f.Topics.HighestPath = 500, "/x/state" },
 			[]string{"warn /controller_epoch: it is 14, but /x/state has controller epoch 500"}},
 		"a state of the highest epoch": {func(f *Facts) { f.Topics.HighestEpoch, f.Topics.HighestPath = epoch.MaxController+1, "/x/state" },
 			[]string{"fail /controller_epoch: /x/state has controller epoch 2000000001"}},
 		"our id is in use by this very Baton": {func(f *Facts) {
-			f.Role.Members = []zkstore.Member{{ID: 2000001, BatonInfo: zkstore.BatonInfo{Name: "one"}, Endpoint: "10.0.0.5:9290"}}
+			f.Role.Members = []znode.Member{{ID: 2000001, BatonInfo: znode.BatonInfo{Name: "one"}, Endpoint: "10.0.0.5:9290"}}
 		}, nil},
 		"our id is in use elsewhere": {func(f *Facts) {
-			f.Role.Members = []zkstore.Member{{ID: 2000001, BatonInfo: zkstore.BatonInfo{Name: "one"}, Host: "h1", Endpoint: "10.0.0.6:9290"}}
+			f.Role.Members = []znode.Member{{ID: 2000001, BatonInfo: znode.BatonInfo{Name: "one"}, Host: "h1", Endpoint: "10.0.0.6:9290"}}
 		}, []string{"fail node.id: 2000001 is in use by a running Baton (one on h1, pid 0)"}},
 		"a broker's id among those of Batons": {func(f *Facts) { f.Batons = []int32{2}; f.Topics.OnBatons = map[int32][]string{2: {"a"}} },
 			[]string{"warn /baton/ids/2: 2 is the id of a broker"}},
@@ -122,12 +123,12 @@ func TestRulesOfTheRole(t *testing.T) {
 		}, []string{"fail node.id: 1 topic has replicas on 2000001"}},
 		"hold": {func(f *Facts) { f.Role.Hold = hold }, []string{"warn /baton/hold: set by ann at 1970-01-01 00:00:00Z: trial over"}},
 		"our id holds under another name": {func(f *Facts) {
-			f.Role.Controller.BrokerID, f.Role.Controller.Baton = 2000001, &zkstore.BatonInfo{Name: "two", Version: "1"}
+			f.Role.Controller.BrokerID, f.Role.Controller.Baton = 2000001, &znode.BatonInfo{Name: "two", Version: "1"}
 		}, []string{"fail /controller: the active controller is Baton 2000001 (two"}},
 		"our id is a broker's": {func(f *Facts) { f.Brokers[0].ID = 2000001; f.Role.Controller.BrokerID = 2 },
 			[]string{"fail node.id: 2000001 is the id of a registered broker"}},
 		"our id is a live Baton's": {func(f *Facts) {
-			f.Role.Members = []zkstore.Member{{ID: 2000001, BatonInfo: zkstore.BatonInfo{Name: "two"}, Host: "h2"}}
+			f.Role.Members = []znode.Member{{ID: 2000001, BatonInfo: znode.BatonInfo{Name: "two"}, Host: "h2"}}
 		}, []string{"fail node.id: in use by a running Baton (two on h2, pid 0)"}},
 		"our id could be generated": {func(f *Facts) { f.Config = parse(t, "node.id=1500") }, []string{"warn node.id: above reserved.broker.max.id (1000)"}},
 		"our id is low":             {func(f *Facts) { f.Config = parse(t, "node.id=900") }, []string{"warn node.id: 900 is in the range"}},

@@ -11,7 +11,7 @@ import (
 	"baton/epoch"
 	"baton/internal/auth/acl"
 	"baton/kafka/probe"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Facts has everything that Evaluate checks.
@@ -25,7 +25,7 @@ type Facts struct {
 	NotAsked string
 	// The following fields were read from ZooKeeper. They are empty if Session.Err is set.
 	ClusterID    string
-	Role         zkstore.RoleView
+	Role         znode.RoleView
 	Batons       []int32 // all ids that a Baton has or had
 	Brokers      []Broker
 	BadBrokers   []api.Bad

@@ -18,6 +18,7 @@ import (
 	"baton/isr"
 	"baton/zkstore"
 	"baton/zkstore/backupdir"
+	"baton/zkstore/znode"
 )
 
 // Reader reads from ZooKeeper. It never writes.
@@ -26,7 +27,7 @@ type Reader interface {
 	Session() (server string, timeout time.Duration)
 	HasChroot(ctx context.Context) (bool, error)
 	ClusterID(ctx context.Context) (string, error) // "" if there is none
-	ReadRole(ctx context.Context) (zkstore.RoleView, error)
+	ReadRole(ctx context.Context) (znode.RoleView, error)
 	Batons(ctx context.Context) ([]int32, error)
 	Deletions(ctx context.Context) ([]string, error) // the markers in /admin/delete_topics
 	Brokers(ctx context.Context) ([]cluster.Broker, []api.Bad, error)

@@ -12,9 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"baton/admin"
 	"baton/cluster"
 	"baton/config"
@@ -24,11 +21,15 @@ import (
 	"baton/kafka/probe"
 	"baton/partition"
 	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // fakeReader is a ZooKeeper as the test wants it.
 type fakeReader struct {
-	role    zkstore.RoleView
+	role    znode.RoleView
 	batons  []int32
 	doomed  []string
 	brokers []cluster.Broker
@@ -39,12 +40,12 @@ type fakeReader struct {
 	records *zkstore.Session // see store
 }
 
-func (r *fakeReader) Session() (string, time.Duration)                   { return "zk1:2181", 6 * time.Second }
-func (r *fakeReader) HasChroot(context.Context) (bool, error)            { return true, r.err }
-func (r *fakeReader) ClusterID(context.Context) (string, error)          { return "abc", r.err }
-func (r *fakeReader) ReadRole(context.Context) (zkstore.RoleView, error) { return r.role, r.err }
-func (r *fakeReader) Batons(context.Context) ([]int32, error)            { return r.batons, r.err }
-func (r *fakeReader) Deletions(context.Context) ([]string, error)        { return r.doomed, r.err }
+func (r *fakeReader) Session() (string, time.Duration)                 { return "zk1:2181", 6 * time.Second }
+func (r *fakeReader) HasChroot(context.Context) (bool, error)          { return true, r.err }
+func (r *fakeReader) ClusterID(context.Context) (string, error)        { return "abc", r.err }
+func (r *fakeReader) ReadRole(context.Context) (znode.RoleView, error) { return r.role, r.err }
+func (r *fakeReader) Batons(context.Context) ([]int32, error)          { return r.batons, r.err }
+func (r *fakeReader) Deletions(context.Context) ([]string, error)      { return r.doomed, r.err }
 func (r *fakeReader) Brokers(context.Context) ([]cluster.Broker, []api.Bad, error) {
 	return r.brokers, []api.Bad{{Path: "/brokers/ids/9", Reason: "no JSON"}}, r.err
 }
@@ -246,8 +247,8 @@ func TestSum(t *testing.T) {
 
 func TestReadStatus(t *testing.T) {
 	r := &fakeReader{
-		role: zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 2000002, Baton: &zkstore.BatonInfo{Name: "two"}}, Epoch: 9,
-			Hold: &zkstore.Hold{Who: "ann"}, Members: []zkstore.Member{{ID: 2000002}}, Bad: map[string]string{"/migration": "no JSON"}},
+		role: znode.RoleView{Controller: &znode.Registration{BrokerID: 2000002, Baton: &znode.BatonInfo{Name: "two"}}, Epoch: 9,
+			Hold: &znode.Hold{Who: "ann"}, Members: []znode.Member{{ID: 2000002}}, Bad: map[string]string{"/migration": "no JSON"}},
 		brokers: []cluster.Broker{{ID: 1, Epoch: 33, Rack: "r", Endpoints: []cluster.Endpoint{{Listener: "INTERNAL", Host: "h", Port: 9}}}},
 		topics:  []api.TopicRead{topicRead("a", []int32{1, 2}, []int32{1, 2})},
 		states:  []api.StateRead{stateRead("a", 0, 1, 1, 2), stateRead("a", 1, isr.NoLeader, 1)},

@@ -9,7 +9,7 @@ import (
 	"baton/config"
 	"baton/internal/ordered"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // API keys and their highest versions in Kafka 3.9, the only release from which brokers should migrate.
@@ -70,17 +70,17 @@ func (e *evaluation) leavePhase() (running bool) {
 		return false // reported by leaveTopics
 	}
 	switch e.Role.Phase() {
-	case zkstore.NotStarted:
+	case znode.NotStarted:
 		e.add(OK, item, "", "not started")
-	case zkstore.Provisioned:
+	case znode.Provisioned:
 		e.add(OK, item, "", "KRaft controllers are or were running; they have not taken the controller role")
-	case zkstore.EmptyZnode:
+	case znode.EmptyZnode:
 		e.add(Fail, item, "delete it: zookeeper-shell HOST:PORT delete /migration",
 			"/migration exists, but is empty, because zookeeper-security-migration was run without --enable.path.check: KRaft controllers would wait forever")
-	case zkstore.Loading:
+	case znode.Loading:
 		e.add(Warn, item, "look for errors in the KRaft controller's log if this takes longer than a minute", "%s", e.Role.Migration)
 		return true
-	case zkstore.Migrated:
+	case znode.Migrated:
 		ids := e.brokerIDs(func(Broker) bool { return true })
 		switch {
 		case !e.Leave.Still && len(ids) > 0:
@@ -95,7 +95,7 @@ func (e *evaluation) leavePhase() (running bool) {
 			e.add(OK, item, "", "no KRaft controller has written to ZooKeeper for %v, and all brokers are in KRaft mode: the migration is finalized, or the KRaft controllers are offline", StillFor)
 		}
 		return true
-	case zkstore.RolledBack:
+	case znode.RolledBack:
 		e.add(Fail, item, finish+"another migration would delete the topics that were created since the rollback",
 			"rolled back, but /migration still exists (KRaft controller %d, epoch %d, offset %d)", m.ControllerID, m.ControllerEpoch, m.Offset)
 	}
@@ -186,7 +186,7 @@ func (e *evaluation) leaveBroker(b Broker, running bool) {
 			e.add(Fail, item, "give the KRaft controllers ids that no broker has", "controller.quorum.voters names %s, and %d is the id of a broker: this broker would not start in KRaft mode", voter, n)
 		}
 	}
-	if b.Migrating() && !running && e.Role.Phase() == zkstore.NotStarted {
+	if b.Migrating() && !running && e.Role.Phase() == znode.NotStarted {
 		e.add(Warn, item, "start the KRaft controllers, or remove the setting",
 			"%s=true, but no KRaft controller has run yet", config.MigrationKey)
 	}

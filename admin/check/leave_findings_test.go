@@ -10,7 +10,7 @@ import (
 	"baton/controller/api"
 	"baton/isr"
 	"baton/kafka/probe"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // readyToLeave is a cluster on Kafka 3.9 in which nothing prevents a migration to KRaft.
@@ -32,21 +32,21 @@ func TestLeaveFindings(t *testing.T) {
 			}
 		}
 	}
-	hold, bad := &zkstore.Hold{Who: "ann"}, []api.Bad{{Path: "/x", Reason: "no JSON"}}
+	hold, bad := &znode.Hold{Who: "ann"}, []api.Bad{{Path: "/x", Reason: "no JSON"}}
 	for name, c := range map[string]spoiled{
 		"ready":         {func(*Facts) {}, nil},
 		"no controller": {func(f *Facts) { f.Role.Controller = nil }, []string{"warn /controller: no controller at the moment"}},
 		"equal epoch":   {func(f *Facts) { f.Topics.HighestEpoch = 14 }, nil},
 		"higher epoch":  {func(f *Facts) { f.Topics.HighestEpoch = 15 }, []string{"fail /controller: has controller epoch 15"}},
-		"empty znode":   {func(f *Facts) { f.Role.KRaft = &zkstore.Migration{Empty: true} }, []string{"fail migration: is empty"}},
-		"rolled back": {func(f *Facts) { f.Role.KRaft = &zkstore.Migration{ControllerID: 3000, Offset: 9} },
+		"empty znode":   {func(f *Facts) { f.Role.KRaft = &znode.Migration{Empty: true} }, []string{"fail migration: is empty"}},
+		"rolled back": {func(f *Facts) { f.Role.KRaft = &znode.Migration{ControllerID: 3000, Offset: 9} },
 			[]string{"fail migration: rolled back"}},
 		"invalid /migration": {func(f *Facts) { f.Role.Bad = map[string]string{"/migration": "no JSON"} },
 			[]string{"fail /migration: invalid content: no JSON"}},
 
-		"an active Baton": {func(f *Facts) { f.Role.Controller.Baton, f.Role.Hold = &zkstore.BatonInfo{Name: "one"}, hold },
+		"an active Baton": {func(f *Facts) { f.Role.Controller.Baton, f.Role.Hold = &znode.BatonInfo{Name: "one"}, hold },
 			[]string{"fail Batons: Baton 1 (one) is the active controller"}},
-		"a standby":       {func(f *Facts) { f.Role.Members = []zkstore.Member{{ID: 2000001}} }, []string{"fail Batons: hold is not set"}},
+		"a standby":       {func(f *Facts) { f.Role.Members = []znode.Member{{ID: 2000001}} }, []string{"fail Batons: hold is not set"}},
 		"a stopped Baton": {func(f *Facts) { f.Batons = []int32{2000001} }, []string{"fail Batons: hold is not set"}},
 		"handed back": {func(f *Facts) {
 			f.Batons, f.Role.Hold = []int32{2000001}, hold
@@ -85,7 +85,7 @@ func TestLeaveFindings(t *testing.T) {
 		"waits for KRaft":     {set(config.MigrationKey, "true"), []string{"warn broker 2: no KRaft controller has run yet"}},
 		"KRaft is provisioned": {func(f *Facts) {
 			set(config.MigrationKey, "true")(f)
-			f.Role.KRaft = &zkstore.Migration{ControllerID: -1}
+			f.Role.KRaft = &znode.Migration{ControllerID: -1}
 		}, nil},
 		"log directories": {set("log.dirs", "/a,/b"), []string{"warn broker 2: has 2 log directories"}},
 		"an authorizer":   {set("authorizer.class.name", aclAuthorizer), []string{"warn broker 2: which needs ZooKeeper"}},
@@ -145,8 +145,8 @@ func TestLeaveWithoutFacts(t *testing.T) {
 // Brokers in KRaft mode are not registered in ZooKeeper, so they do not count as offline during the migration.
 func TestLeaveDuringTheMigration(t *testing.T) {
 	f := readyToLeave(t)
-	f.Role.Controller = &zkstore.Registration{BrokerID: 3000, KRaftEpoch: 5}
-	f.Role.KRaft, f.Topics.HighestEpoch = &zkstore.Migration{ControllerID: 3000, Offset: 81}, 15
+	f.Role.Controller = &znode.Registration{BrokerID: 3000, KRaftEpoch: 5}
+	f.Role.KRaft, f.Topics.HighestEpoch = &znode.Migration{ControllerID: 3000, Offset: 81}, 15
 	f.Leave.Absent = map[int32]Replicas{3: {6, []string{"orders"}}}
 	r := EvaluateLeave(f)
 	if compare(t, "migrating", r, nil); r.Verdict != "the migration can go on" {

@@ -7,24 +7,25 @@ import (
 	"time"
 
 	"baton/kafka/probe"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // The phases of a migration, as `check --leave` shows them.
 func TestLeavePhases(t *testing.T) {
-	kraft := &zkstore.Registration{BrokerID: 3000, KRaftEpoch: 5}
-	loaded := &zkstore.Migration{ControllerID: 3000, ControllerEpoch: 5, Offset: 81}
+	kraft := &znode.Registration{BrokerID: 3000, KRaftEpoch: 5}
+	loaded := &znode.Migration{ControllerID: 3000, ControllerEpoch: 5, Offset: 81}
 	for _, c := range []struct {
 		name       string
-		controller *zkstore.Registration
-		migration  *zkstore.Migration
+		controller *znode.Registration
+		migration  *znode.Migration
 		registered bool
 		still      bool
 		fails      int
 		want       string
 	}{
-		{"prepared", nil, &zkstore.Migration{ControllerID: -1, ControllerEpoch: -1, Offset: -1}, true, false, 0, "have not taken the controller role"},
-		{"loading", kraft, &zkstore.Migration{ControllerID: 3000, ControllerEpoch: 5, Offset: -1}, true, false, 0, "loads the metadata"},
+		{"prepared", nil, &znode.Migration{ControllerID: -1, ControllerEpoch: -1, Offset: -1}, true, false, 0,
+			"have not taken the controller role"},
+		{"loading", kraft, &znode.Migration{ControllerID: 3000, ControllerEpoch: 5, Offset: -1}, true, false, 0, "loads the metadata"},
 		{"brokers in ZooKeeper mode", kraft, loaded, true, false, 0, "KRaft controller 3000 leads the cluster; brokers in ZooKeeper mode: 1, 2"},
 		{"brokers in KRaft mode", kraft, loaded, false, false, 0, "the migration can be finalized"},
 		{"finalized", kraft, loaded, false, true, 0, "the migration is finalized, or the KRaft controllers are offline"},
@@ -59,8 +60,8 @@ func TestLeaveOldBroker(t *testing.T) {
 
 // KRaft controllers that run change the version of /migration.
 func TestIsStill(t *testing.T) {
-	view := func(version int32) zkstore.RoleView {
-		return zkstore.RoleView{KRaft: &zkstore.Migration{Version: version}}
+	view := func(version int32) znode.RoleView {
+		return znode.RoleView{KRaft: &znode.Migration{Version: version}}
 	}
 	for now, want := range map[int32]bool{7: true, 8: false} {
 		still, err := isStill(t.Context(), &fakeReader{role: view(now)}, view(7), time.Millisecond)

@@ -11,6 +11,7 @@ import (
 	"baton/internal/sleep"
 	"baton/partition"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // LeaveFacts are facts that matter only for a migration to KRaft. EvaluateLeave checks them.
@@ -52,14 +53,14 @@ func (f *Facts) readLeave(ctx context.Context, r Reader, wait time.Duration) (er
 	if f.Leave.MigrationFacts, err = r.Migration(ctx); err != nil {
 		return err
 	}
-	if f.Role.Phase() == zkstore.Migrated {
+	if f.Role.Phase() == znode.Migrated {
 		f.Leave.Still, err = isStill(ctx, r, f.Role, wait)
 	}
 	return err
 }
 
 // isStill reports whether /migration stays unchanged.
-func isStill(ctx context.Context, r Reader, before zkstore.RoleView, wait time.Duration) (bool, error) {
+func isStill(ctx context.Context, r Reader, before znode.RoleView, wait time.Duration) (bool, error) {
 	if !sleep.For(ctx, wait) {
 		return false, ctx.Err()
 	}

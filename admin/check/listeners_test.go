@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 func TestConnectionsPerAddress(t *testing.T) {
@@ -60,6 +61,6 @@ func TestConnectionRates(t *testing.T) {
 		"a high rate":     {quota(&rateReader{rates: map[string]int{own: 500}}), nil},
 		"a low rate": {quota(&rateReader{rates: map[string]int{own: 5}}),
 			[]string{"warn connection_creation_rate: brokers accept 5 new connections a second from this host, fd00::5"}},
-		"unreadable": {quota(&rateReader{fakeReader: fakeReader{err: zkstore.ErrInvalid}}), []string{"warn connection_creation_rate: unknown"}},
+		"unreadable": {quota(&rateReader{fakeReader: fakeReader{err: znode.ErrInvalid}}), []string{"warn connection_creation_rate: unknown"}},
 	})
 }

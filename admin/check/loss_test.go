@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 func TestDetectionOfFailedBrokers(t *testing.T) {
@@ -23,9 +23,9 @@ func TestDetectionOfFailedBrokers(t *testing.T) {
 	} {
 		f := healthy(t)
 		f.Config = parse(t, c.settings...)
-		f.Role.Members = []zkstore.Member{{ID: int32(f.Config.NodeID)}}
+		f.Role.Members = []znode.Member{{ID: int32(f.Config.NodeID)}}
 		for i := range c.others {
-			f.Role.Members = append(f.Role.Members, zkstore.Member{ID: int32(2000002 + i)})
+			f.Role.Members = append(f.Role.Members, znode.Member{ID: int32(2000002 + i)})
 		}
 		found := Evaluate(f).Findings
 		i := slices.IndexFunc(found, func(f Finding) bool { return f.Item == "detection of failed brokers" })

@@ -13,7 +13,7 @@ import (
 	"baton/internal/parallel"
 	"baton/kafka/probe"
 	"baton/kafka/secure"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Peer is the result of a request to the admin.listener of a running Baton.
@@ -24,9 +24,9 @@ type Peer struct {
 }
 
 // peers sends a request to each running Baton as this one would. A Baton that is alone needs no admin.listener.
-func (p Prober) peers(ctx context.Context, c *config.Config, members []zkstore.Member) []Peer {
+func (p Prober) peers(ctx context.Context, c *config.Config, members []znode.Member) []Peer {
 	own := int32(c.NodeID)
-	if !slices.ContainsFunc(members, func(m zkstore.Member) bool { return m.ID != own }) {
+	if !slices.ContainsFunc(members, func(m znode.Member) bool { return m.ID != own }) {
 		return nil
 	}
 	out, handshake := make([]Peer, len(members)), adminHandshake(c)
@@ -39,7 +39,7 @@ func (p Prober) peers(ctx context.Context, c *config.Config, members []zkstore.M
 			return
 		}
 		// This host reaches a loopback address, but the Batons on other hosts do not.
-		far := slices.IndexFunc(members, func(o zkstore.Member) bool { return o.Host != m.Host })
+		far := slices.IndexFunc(members, func(o znode.Member) bool { return o.Host != m.Host })
 		if far >= 0 && at.Loopback() {
 			out[i].Err = fmt.Sprintf("its admin.listener is %s, which Baton %d on host %s cannot reach", m.Admin, members[far].ID, members[far].Host)
 		}

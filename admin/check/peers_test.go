@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 func TestAdminListenersOfRunningBatons(t *testing.T) {
@@ -18,26 +18,26 @@ func TestAdminListenersOfRunningBatons(t *testing.T) {
 		t.Cleanup(s.Close)
 		return s
 	}
-	at := func(id int32, s *httptest.Server) zkstore.Member {
-		return zkstore.Member{ID: id, Host: here, Admin: s.Listener.Addr().String()}
+	at := func(id int32, s *httptest.Server) znode.Member {
+		return znode.Member{ID: id, Host: here, Admin: s.Listener.Addr().String()}
 	}
 	const own = 2000001
 	fine, closed := answering(http.StatusOK, "[]"), answering(http.StatusOK, "")
-	far := zkstore.Member{ID: 9, Host: here + "2", Admin: at(9, fine).Admin}
+	far := znode.Member{ID: 9, Host: here + "2", Admin: at(9, fine).Admin}
 	cases := map[string]struct {
-		members []zkstore.Member
+		members []znode.Member
 		want    string
 	}{
-		"alone":           {[]zkstore.Member{{ID: own}}, ""},
-		"both answer":     {[]zkstore.Member{at(own, fine), at(9, fine)}, "ok each running Baton answers"},
-		"no journal":      {[]zkstore.Member{at(9, answering(http.StatusServiceUnavailable, `{"error":"off"}`))}, "ok each"},
-		"closed port":     {[]zkstore.Member{at(9, closed)}, "warn requests to Baton 9 () fail: admin.listener " + at(9, closed).Admin},
-		"no permission":   {[]zkstore.Member{at(9, answering(http.StatusForbidden, `{"error":"may not read"}`))}, "fail: may not read"},
-		"another program": {[]zkstore.Member{at(9, answering(http.StatusNotFound, "what?"))}, "responded with 404"},
-		"no listener":     {[]zkstore.Member{{ID: 9}}, "it has no admin.listener"},
-		"only it has TLS": {[]zkstore.Member{{ID: 9, Host: here, Admin: far.Admin, AdminProtocol: "https"}}, "admin.security.protocol=SSL"},
-		"its loopback":    {[]zkstore.Member{far}, "which only its own host"},
-		"our loopback":    {[]zkstore.Member{at(own, fine), far}, "which Baton 9 on host " + far.Host + " cannot reach"},
+		"alone":           {[]znode.Member{{ID: own}}, ""},
+		"both answer":     {[]znode.Member{at(own, fine), at(9, fine)}, "ok each running Baton answers"},
+		"no journal":      {[]znode.Member{at(9, answering(http.StatusServiceUnavailable, `{"error":"off"}`))}, "ok each"},
+		"closed port":     {[]znode.Member{at(9, closed)}, "warn requests to Baton 9 () fail: admin.listener " + at(9, closed).Admin},
+		"no permission":   {[]znode.Member{at(9, answering(http.StatusForbidden, `{"error":"may not read"}`))}, "fail: may not read"},
+		"another program": {[]znode.Member{at(9, answering(http.StatusNotFound, "what?"))}, "responded with 404"},
+		"no listener":     {[]znode.Member{{ID: 9}}, "it has no admin.listener"},
+		"only it has TLS": {[]znode.Member{{ID: 9, Host: here, Admin: far.Admin, AdminProtocol: "https"}}, "admin.security.protocol=SSL"},
+		"its loopback":    {[]znode.Member{far}, "which only its own host"},
+		"our loopback":    {[]znode.Member{at(own, fine), far}, "which Baton 9 on host " + far.Host + " cannot reach"},
 	}
 	closed.Close()
 	for name, c := range cases {

@@ -15,6 +15,7 @@ import (
 	"baton/controller/api"
 	"baton/isr"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // failingReader fails one of the reads.
@@ -37,7 +38,7 @@ func (r *failingReader) Batons(context.Context) ([]int32, error) {
 	return r.batons, r.errorOf("/baton/ids")
 }
 
-func (r *failingReader) ReadRole(context.Context) (zkstore.RoleView, error) {
+func (r *failingReader) ReadRole(context.Context) (znode.RoleView, error) {
 	return r.role, r.errorOf("/controller")
 }
 
@@ -64,7 +65,7 @@ func (r *failingReader) ConsumerQuota(context.Context, string, string) (zkstore.
 // troubled is a cluster in which broker 2 is offline, one topic is being deleted, and another one is being reassigned.
 func troubled() *failingReader {
 	r := &failingReader{fakeReader: fakeReader{
-		role:    zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 1, KRaftEpoch: -1, Owner: 7}, Epoch: 9},
+		role:    znode.RoleView{Controller: &znode.Registration{BrokerID: 1, KRaftEpoch: -1, Owner: 7}, Epoch: 9},
 		batons:  []int32{2000002},
 		doomed:  []string{"old"},
 		brokers: []cluster.Broker{{ID: 1}},
@@ -125,10 +126,10 @@ func TestEachFailedReadIsReported(t *testing.T) {
 
 func TestKRaftControllersThatWriteNothing(t *testing.T) {
 	r := troubled()
-	r.role.Controller.KRaftEpoch, r.role.KRaft = 3, &zkstore.Migration{ControllerID: 1, ControllerEpoch: 3, Offset: 9}
+	r.role.Controller.KRaftEpoch, r.role.KRaft = 3, &znode.Migration{ControllerID: 1, ControllerEpoch: 3, Offset: 9}
 	synctest.Test(t, func(t *testing.T) {
 		f := &Facts{Config: parse(t), Leave: &LeaveFacts{}}
-		if f.read(t.Context(), r); !f.Leave.Still || f.Role.Phase() != zkstore.Migrated {
+		if f.read(t.Context(), r); !f.Leave.Still || f.Role.Phase() != znode.Migrated {
 			t.Errorf("phase %v, %+v", f.Role.Phase(), f.Leave)
 		}
 	})
@@ -153,9 +154,9 @@ func TestStatusFromZooKeeper(t *testing.T) {
 		t.Errorf("under a broker: %+v, %+v", v, v.Control)
 	}
 
-	two := zkstore.BatonInfo{Name: "two"}
-	r.role.Controller, r.role.Hold = &zkstore.Registration{BrokerID: 2000002, KRaftEpoch: -1, Baton: &two}, &zkstore.Hold{}
-	r.role.Members = []zkstore.Member{{ID: 2000002, BatonInfo: two}, {ID: 2000003}}
+	two := znode.BatonInfo{Name: "two"}
+	r.role.Controller, r.role.Hold = &znode.Registration{BrokerID: 2000002, KRaftEpoch: -1, Baton: &two}, &znode.Hold{}
+	r.role.Members = []znode.Member{{ID: 2000002, BatonInfo: two}, {ID: 2000003}}
 	if st, err = (Prober{}).ReadStatus(t.Context(), c, r); err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/kafka/probe"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // passed returns the findings that are OK, as "item: detail".
@@ -37,8 +37,8 @@ func wantPassed(t *testing.T, name string, r Report, texts ...string) {
 
 // The report lists what it has checked, with the values that it has found, so that an operator sees that it is the right cluster.
 func TestReportNamesWhatHasPassed(t *testing.T) {
-	this := zkstore.Member{ID: 2000001, BatonInfo: zkstore.BatonInfo{Name: "one"}, Endpoint: "10.0.0.5:9290", PID: 77}
-	other := zkstore.Member{ID: 2000002, BatonInfo: zkstore.BatonInfo{Name: "two"}, Reach: &zkstore.Reach{}}
+	this := znode.Member{ID: 2000001, BatonInfo: znode.BatonInfo{Name: "one"}, Endpoint: "10.0.0.5:9290", PID: 77}
+	other := znode.Member{ID: 2000002, BatonInfo: znode.BatonInfo{Name: "two"}, Reach: &znode.Reach{}}
 	for name, c := range map[string]struct {
 		change func(*Facts)
 		want   []string
@@ -57,14 +57,14 @@ func TestReportNamesWhatHasPassed(t *testing.T) {
 		"a failed read":       {func(f *Facts) { f.ReadErrs = []string{"denied"} }, []string{"no topics: ", "no /migration: "}},
 		"deletions":           {func(f *Facts) { f.Topics.Deleting = []string{"old"} }, []string{"work in progress: old", "no work in progress: reassign"}},
 		"reassignments":       {func(f *Facts) { f.Topics.Reassigning = []string{"big"} }, []string{"work in progress: big", "no work in progress: deletion"}},
-		"two Batons run": {func(f *Facts) { f.Role.Members, f.Address.Addr = []zkstore.Member{this, other}, this.Endpoint },
+		"two Batons run": {func(f *Facts) { f.Role.Members, f.Address.Addr = []znode.Member{this, other}, this.Endpoint },
 			[]string{"other Batons: 2000002 (two", "no other Batons: 2000001", "node.id: pid 77", "no node.id: not in use", "own address: another Baton"}},
 		"this Baton is active": {func(f *Facts) { f.Role.Controller.BrokerID, f.Role.Controller.Baton = this.ID, &this.BatonInfo },
 			[]string{"/controller: Baton 2000001"}},
 		"another Baton is active": {func(f *Facts) { f.Role.Controller.BrokerID, f.Role.Controller.Baton = other.ID, &other.BatonInfo },
 			[]string{"/controller: Baton 2000002"}},
 		"any port": {func(f *Facts) {
-			f.Config, f.Role.Members = parse(t, "listeners=INTERNAL://10.0.0.5:0,CLIENT://10.0.0.5:9291"), []zkstore.Member{this}
+			f.Config, f.Role.Members = parse(t, "listeners=INTERNAL://10.0.0.5:0,CLIENT://10.0.0.5:9291"), []znode.Member{this}
 		}, []string{"node.id: pid 77"}},
 		"certificates": {func(f *Facts) {
 			f.Certificates = []Certificate{{Listener: "A", Subject: "CN=a", ValidFor: 90 * 24 * time.Hour}, {Listener: "B"}}

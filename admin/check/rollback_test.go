@@ -8,7 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/controller/api"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // rolledBack is a ZooKeeper after a migration to KRaft was rolled back.
@@ -22,7 +22,7 @@ func (r *rolledBack) Brokers(context.Context) ([]cluster.Broker, []api.Bad, erro
 	return r.brokers, r.badBrokers, r.err
 }
 
-func (r *rolledBack) ReadRole(context.Context) (zkstore.RoleView, error) {
+func (r *rolledBack) ReadRole(context.Context) (znode.RoleView, error) {
 	if r.kraftRuns {
 		r.role.KRaft = new(*r.role.KRaft)
 		r.role.KRaft.Version++
@@ -37,7 +37,7 @@ func TestPlanRollback(t *testing.T) {
 		kraft     = "delete /controller, which names KRaft controller 3000"
 		migration = "delete /migration (KRaft controller 3000, epoch 7"
 	)
-	broker := &zkstore.Registration{BrokerID: 1, KRaftEpoch: -1}
+	broker := &znode.Registration{BrokerID: 1, KRaftEpoch: -1}
 	for name, c := range map[string]struct {
 		change  func(*rolledBack)
 		offline []int32
@@ -49,7 +49,7 @@ func TestPlanRollback(t *testing.T) {
 		"only /controller":   {change: func(r *rolledBack) { r.role.KRaft = nil }, steps: []string{kraft}},
 		"only /migration":    {change: func(r *rolledBack) { r.role.Controller, r.role.Epoch = broker, 7 }, steps: []string{migration}},
 		"no controller":      {change: func(r *rolledBack) { r.role.Controller = nil }, steps: []string{raise, migration}},
-		"an empty /migration": {change: func(r *rolledBack) { r.role.Controller, r.role.KRaft = broker, &zkstore.Migration{Empty: true} },
+		"an empty /migration": {change: func(r *rolledBack) { r.role.Controller, r.role.KRaft = broker, &znode.Migration{Empty: true} },
 			steps: []string{"delete /migration, which is empty"}},
 		"only a state with a higher epoch": {
 			change: func(r *rolledBack) {
@@ -57,7 +57,7 @@ func TestPlanRollback(t *testing.T) {
 			},
 			steps: []string{raise, "delete /controller, which names broker 1"}},
 		"a Baton is active": {change: func(r *rolledBack) {
-			r.role.Controller = &zkstore.Registration{BrokerID: 9, Baton: &zkstore.BatonInfo{}}
+			r.role.Controller = &znode.Registration{BrokerID: 9, Baton: &znode.BatonInfo{}}
 		},
 			steps: []string{raise, "delete /controller, which names Baton 9", migration}},
 		"a broker is known to be offline": {change: func(r *rolledBack) { r.brokers = r.brokers[:1] }, offline: []int32{2},
@@ -73,8 +73,8 @@ func TestPlanRollback(t *testing.T) {
 		"ZooKeeper fails": {change: func(r *rolledBack) { r.err = errors.New("no session") }, refused: "cannot read ZooKeeper"},
 	} {
 		r := &rolledBack{fakeReader: fakeReader{
-			role: zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 3000, KRaftEpoch: 7}, Epoch: 5,
-				KRaft: &zkstore.Migration{ControllerID: 3000, ControllerEpoch: 7, Offset: 81}},
+			role: znode.RoleView{Controller: &znode.Registration{BrokerID: 3000, KRaftEpoch: 7}, Epoch: 5,
+				KRaft: &znode.Migration{ControllerID: 3000, ControllerEpoch: 7, Offset: 81}},
 			brokers: []cluster.Broker{{ID: 1}, {ID: 2}},
 			topics:  []api.TopicRead{topicRead("a", []int32{1, 2})}, states: []api.StateRead{stateRead("a", 0, 1, 1, 2)},
 		}}

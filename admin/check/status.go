@@ -13,7 +13,7 @@ import (
 	"baton/config"
 	"baton/internal/parallel"
 	"baton/kafka/probe"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // ReadStatus reads a status from ZooKeeper, for `status` without a running Baton. It lacks what only the active controller
@@ -26,7 +26,7 @@ func (p Prober) ReadStatus(ctx context.Context, c *config.Config, r Reader) (adm
 	if err != nil {
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
-	takenOver, _ := r.Records().TakenOver(ctx) // the next read reports a lost connection
+	takenOver, _ := r.Records().Records.TakenOver(ctx) // the next read reports a lost connection
 	facts.AddRole(&st, role, takenOver)
 	if err := p.addCluster(ctx, c, r, role, &st); err != nil && facts.UnderKRaft(role) {
 		return st, err
@@ -39,8 +39,8 @@ func (p Prober) ReadStatus(ctx context.Context, c *config.Config, r Reader) (adm
 // readWait is so long that the time limit of the command decides.
 const readWait = time.Hour
 
-func (p Prober) addCluster(ctx context.Context, c *config.Config, r Reader, role zkstore.RoleView, st *admin.Status) error {
-	source := facts.Source{ZooKeeper: r.Records(), Role: role, ID: int32(c.NodeID), Started: time.Now(), ReadWait: readWait,
+func (p Prober) addCluster(ctx context.Context, c *config.Config, r Reader, role znode.RoleView, st *admin.Status) error {
+	source := facts.Source{ZooKeeper: facts.SessionOf(r.Records()), Role: role, ID: int32(c.NodeID), Started: time.Now(), ReadWait: readWait,
 		Config: c}
 	if !facts.UnderKRaft(role) { // otherwise the source asks them itself
 		source.Follow(p.askSettings(ctx, c, r), facts.Holder(role))

@@ -7,11 +7,11 @@ import (
 	"baton/admin/facts"
 	"baton/analysis/verdict"
 	"baton/config"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // storedFacts returns what a verdict without a Baton knows apart from the topics.
-func storedFacts(ctx context.Context, c *config.Config, r Reader, role zkstore.RoleView,
+func storedFacts(ctx context.Context, c *config.Config, r Reader, role znode.RoleView,
 	servers []admin.ZooKeeperServer) (verdict.Facts, error) {
 	const stopped = "no Baton answers on this host"
 	f, err := facts.WithoutBaton(ctx, c, role, r.Records(), stopped)

@@ -18,6 +18,7 @@ import (
 	"baton/partition"
 	"baton/partition/unclean"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // timedStates is for how many states, and for how many topics, the modification time is read.
@@ -185,7 +186,7 @@ func (s *Source) addOffline(mem *planner.Memory, began time.Time) {
 
 // addLastRacks gives the offline brokers their racks: those that this process has seen, or else those in /baton/hosts.
 func (s *Source) addLastRacks(ctx context.Context, d *snapshot.Document) {
-	var stored map[int32]zkstore.Host
+	var stored map[int32]znode.Host
 	if len(d.Away) > 0 && s.ZooKeeper != nil && d.Doubt == "" {
 		ctx, cancel := context.WithTimeout(ctx, Patience)
 		defer cancel()

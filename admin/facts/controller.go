@@ -7,11 +7,11 @@ import (
 	"baton/cluster/brokerstate"
 	"baton/controller/planner"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Holder returns who has the role according to ZooKeeper. Only Kind and Holder are set, and neither if /controller is invalid.
-func Holder(v zkstore.RoleView) snapshot.Controller {
+func Holder(v znode.RoleView) snapshot.Controller {
 	h, kind := v.Controller, snapshot.BrokerController
 	switch {
 	case h == nil:
@@ -27,12 +27,12 @@ func Holder(v zkstore.RoleView) snapshot.Controller {
 }
 
 // UnderKRaft reports whether ZooKeeper names a KRaft controller. Then it does not show which brokers run, nor whether that controller does.
-func UnderKRaft(v zkstore.RoleView) bool { return Holder(v).Kind == snapshot.KRaftController }
+func UnderKRaft(v znode.RoleView) bool { return Holder(v).Kind == snapshot.KRaftController }
 
 // maybeInKRaftMode doubts the offline brokers while /migration is left. ZooKeeper looks the same after a rollback, and after /controller
 // was deleted while brokers run in KRaft mode. A broker that was registered under this active Baton uses ZooKeeper.
 func (s *Source) maybeInKRaftMode(d *snapshot.Document) []snapshot.Missing {
-	if s.Role.Phase() != zkstore.RolledBack {
+	if s.Role.Phase() != znode.RolledBack {
 		return nil
 	}
 	var ids []int32

@@ -12,7 +12,7 @@ import (
 	"baton/analysis/snapshot"
 	"baton/cluster/job"
 	"baton/controller/planner"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // JobSteps returns the steps of the job with their states.
@@ -53,7 +53,7 @@ func (s *Source) Job(ctx context.Context) (p *job.Progress, err error) {
 
 func (s *Source) addStoredJob(ctx context.Context, c *Cluster) (err error) {
 	c.stored, c.progress, err = s.storedJob(ctx)
-	if bad, ok := zkstore.BadZnode(err); ok { // the cluster can be shown without the job
+	if bad, ok := znode.BadZnode(err); ok { // the cluster can be shown without the job
 		if !slices.Contains(c.Bad, bad) {
 			c.Bad = append(c.Bad, bad)
 		}
@@ -105,7 +105,7 @@ func (s *Source) readJob(ctx context.Context) (*job.Job, error) {
 }
 
 func cannotReadJob(err error) error {
-	if err == nil || errors.Is(err, zkstore.ErrInvalid) {
+	if err == nil || errors.Is(err, znode.ErrInvalid) {
 		return err
 	}
 	return admin.Unreachable("cannot read the job from ZooKeeper: %w", err)

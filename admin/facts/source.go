@@ -43,6 +43,7 @@ import (
 	"baton/kafka/consumer"
 	"baton/partition"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 const (
@@ -59,7 +60,7 @@ var ErrNoSession = errors.New("not connected to ZooKeeper")
 type Source struct {
 	ZooKeeper    ZooKeeper // nil: there is no session
 	Term         Term      // nil: this process is not the active controller
-	Role         zkstore.RoleView
+	Role         znode.RoleView
 	ID           int32
 	Name         string
 	Config       *config.Config
@@ -103,10 +104,10 @@ type SeenBroker struct {
 type ZooKeeper interface {
 	ReadCluster(ctx context.Context, only []string) (*api.Claimed, error)
 	settingsReader
-	ReadRole(ctx context.Context) (zkstore.RoleView, error)
+	ReadRole(ctx context.Context) (znode.RoleView, error)
 	ReadRemoval(ctx context.Context, topics []string) (zkstore.Removal, error)
 	ReadInvalidTopic(ctx context.Context, name string) (zkstore.InvalidTopic, error)
-	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
+	ReadHosts(ctx context.Context) (map[int32]znode.Host, error)
 	ReadJobHead(ctx context.Context) (*job.Head, error)
 	ReadJob(ctx context.Context) (*job.Job, error)
 	ReadThrottled(ctx context.Context, always bool) (zkstore.Throttled, error)

@@ -9,7 +9,7 @@ import (
 	"baton/admin"
 	"baton/analysis/snapshot"
 	"baton/cluster"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // The files status*.go are the only builder of what a status says about the role and the cluster, with and without a running Baton. They
@@ -25,7 +25,7 @@ func StatusWithoutBaton(server string, timeout time.Duration, servers []admin.Zo
 }
 
 // AddRole copies the role view. takenOver is whether an operator has run `takeover` in this cluster.
-func AddRole(out *admin.Status, v zkstore.RoleView, takenOver bool) {
+func AddRole(out *admin.Status, v znode.RoleView, takenOver bool) {
 	out.Epoch, out.Migration = v.Epoch, v.MigrationText()
 	for _, path := range slices.Sorted(maps.Keys(v.Bad)) {
 		out.BadZnodes = append(out.BadZnodes, admin.BadZnode{Path: path, Reason: v.Bad[path]})

@@ -13,13 +13,13 @@ import (
 	"baton/cluster/restart"
 	"baton/config"
 	"baton/partition"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // This file turns what was collected into the input of verdict.Judge.
 
 // ForVerdict begins the facts for a verdict with the controller role. The caller adds the Batons, see Baton.
-func ForVerdict(c *config.Config, v zkstore.RoleView) verdict.Facts {
+func ForVerdict(c *config.Config, v znode.RoleView) verdict.Facts {
 	ctl := &verdict.Control{Self: c.InstanceName, SelfID: int32(c.NodeID), Held: v.Hold != nil, Batons: []verdict.Baton{}}
 	if h := v.Controller; h != nil && !v.HasPersistentController() {
 		ctl.Active, ctl.Since = Holder(v).HolderName(), h.Claimed
@@ -38,7 +38,7 @@ func ForVerdict(c *config.Config, v zkstore.RoleView) verdict.Facts {
 }
 
 // Baton describes a Baton by what it has published. takenOver is whether an operator has run `takeover` in this cluster.
-func Baton(v zkstore.RoleView, m zkstore.Member, takenOver bool) verdict.Baton {
+func Baton(v znode.RoleView, m znode.Member, takenOver bool) verdict.Baton {
 	b := verdict.Baton{ID: m.ID, Name: m.Name, Host: m.Host, Watches: config.Mode(m.Mode) == config.Observe && !takenOver,
 		Active: v.Controller != nil && v.Controller.BrokerID == m.ID && !v.HasPersistentController()}
 	if m.Admin != "" {
@@ -57,9 +57,9 @@ func Baton(v zkstore.RoleView, m zkstore.Member, takenOver bool) verdict.Baton {
 // recordReader is a session that reads what Batons have stored for operators.
 type recordReader interface {
 	HasOpenRestore(ctx context.Context) (bool, error)
-	ReadKeptRunning(ctx context.Context) (zkstore.KeptRunning, error)
+	ReadKeptRunning(ctx context.Context) (znode.KeptRunning, error)
 	ReadRestart(ctx context.Context) (restart.Record, error)
-	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
+	ReadHosts(ctx context.Context) (map[int32]znode.Host, error)
 }
 
 // AddRecords adds the losses, the rolling restart and the brokers' last hosts. A running Baton also knows losses that it has not stored
@@ -95,7 +95,7 @@ func AddRecords(ctx context.Context, f *verdict.Facts, zk recordReader, losses f
 
 // UnlessInvalid returns the error of a read, unless it is about an invalid znode. That is a fact, and is added.
 func UnlessInvalid(f *verdict.Facts, err error) error {
-	if b, ok := zkstore.BadZnode(err); ok {
+	if b, ok := znode.BadZnode(err); ok {
 		f.BadZnodes = append(f.BadZnodes, verdict.BadZnode{Path: b.Path, Reason: b.Reason})
 		return nil
 	}

@@ -6,7 +6,7 @@
 // Document.BrokerState reads. If the row forbids Lead, then elections, whatif and proposals keep leaders away. Add the state to TestAnswers
 // and to readsFlag in testbed/tools/archtest, and to balance.RemedyOf if a command ends it.
 //
-// If ZooKeeper stores it, it also needs a field in api.Claimed, and a znode in zkstore/own.go, which zkstore/load.go and
+// If ZooKeeper stores it, it also needs a field in api.Claimed, and a znode in zkstore/znode/own.go, which zkstore/load_own.go and
 // zkstore/read_cluster.go read. admin/facts/collect.go marks it for standbys and for commands without a Baton.
 package brokerstate
 

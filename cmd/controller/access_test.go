@@ -11,13 +11,13 @@ import (
 	"strings"
 	"testing"
 
-	"go.uber.org/zap"
-
 	"baton/admin"
 	"baton/analysis/snapshot"
 	"baton/config"
 	"baton/testbed/kit/securetest"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // needed returns the access that each command needs: the most that one of its requests needs.
@@ -278,7 +278,7 @@ func TestCheckOfAdminListenersWithTLS(t *testing.T) {
 	here, _ := os.Hostname()
 	for host, want := range map[string]string{"127.0.0.1": "each running Baton answers", "localhost": "requests to Baton 9 () fail"} {
 		addr := strings.Replace(b.address, "https://127.0.0.1", host, 1) // the certificate lacks localhost
-		role := zkstore.RoleView{Members: []zkstore.Member{{ID: 9, Host: here, Admin: addr, AdminProtocol: "https"}}}
+		role := znode.RoleView{Members: []znode.Member{{ID: 9, Host: here, Admin: addr, AdminProtocol: "https"}}}
 		r := command(t, func(a *app) { a.connect = connectTo(fakeReader{role: role}, nil) }, "check", "--config", file)
 		if !strings.Contains(r.out, want) || strings.Contains(r.out, "http://") {
 			t.Errorf("%s: %+v", host, r)

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"baton/admin"
 	"baton/config"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/backup"
+
+	"github.com/spf13/cobra"
 )
 
 // backupSummary is the output of `backup`.
@@ -27,11 +27,11 @@ type backupSummary struct {
 	Resources  int       `json:"aclResources"`
 	Znodes     int       `json:"znodes"`
 
-	Gaps    zkstore.BackupGaps `json:"gaps,omitzero"`
-	Foreign zkstore.ZnodeList  `json:"foreign,omitzero"`
+	Gaps    backup.BackupGaps `json:"gaps,omitzero"`
+	Foreign backup.ZnodeList  `json:"foreign,omitzero"`
 }
 
-func summarizeBackup(file string, b *zkstore.Backup) backupSummary {
+func summarizeBackup(file string, b *backup.Backup) backupSummary {
 	return backupSummary{file, b.Mark.ClusterID, b.Mark.Seen, b.Mark.Topics, b.Partitions, b.Users(), b.Resources(), b.Znodes,
 		b.Gaps, b.Foreign}
 }
@@ -42,7 +42,7 @@ func (s backupSummary) content() string {
 }
 
 // describeForeign says which znodes a backup does not have on purpose.
-func describeForeign(l zkstore.ZnodeList) string {
+func describeForeign(l backup.ZnodeList) string {
 	const text = "A backup has no znodes that Apache Kafka does not define"
 	if l.Count == 0 {
 		return text + "."
@@ -92,11 +92,11 @@ func (g *backupCommands) backup(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	b, err := z.Store.Backup(ctx, nil)
+	b, err := z.Store.Saver.Backup(ctx, nil)
 	if err == nil {
 		err = target.mayReplace(ctx, z.Store, b)
 	}
-	if errors.Is(err, zkstore.ErrNothingToSave) {
+	if errors.Is(err, backup.ErrNothingToSave) {
 		return admin.Refused("%w", err)
 	}
 	if err != nil {
@@ -118,7 +118,7 @@ func (g *backupCommands) backup(ctx context.Context, file string) error {
 	return err
 }
 
-func loginHint(c *config.Config, gaps zkstore.BackupGaps) string {
+func loginHint(c *config.Config, gaps backup.BackupGaps) string {
 	if c.ZooKeeperLogin != nil || gaps.Unreadable.Count+gaps.Masked.Count == 0 {
 		return ""
 	}

@@ -9,15 +9,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
-
 	"baton/admin"
 	"baton/analysis/verdict"
 	"baton/cluster/published"
 	"baton/testbed/kit/testcluster"
 	"baton/testbed/simzk"
 	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 func TestStatus(t *testing.T) {
@@ -52,7 +53,7 @@ func TestStatusNamesABatonThatIsTooOld(t *testing.T) {
 
 func TestStatusWithoutABatonReadsZooKeeper(t *testing.T) {
 	file := configFile(t)
-	role := zkstore.RoleView{Controller: &zkstore.Registration{Owner: 1, BrokerID: 2}, Epoch: 14}
+	role := znode.RoleView{Controller: &znode.Registration{Owner: 1, BrokerID: 2}, Epoch: 14}
 	address := testcluster.ZooKeeper(t, testcluster.AnyPort, simzk.Options{})
 	empty, err := zkstore.Connect(t.Context(), zkstore.Config{Servers: []string{address}})
 	if err != nil {
@@ -234,8 +235,8 @@ func TestConfigCheck(t *testing.T) {
 
 func TestCheck(t *testing.T) {
 	file := configFile(t)
-	role := zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 2, Owner: 1}, Epoch: 14}
-	with := func(role zkstore.RoleView) func(*app) {
+	role := znode.RoleView{Controller: &znode.Registration{BrokerID: 2, Owner: 1}, Epoch: 14}
+	with := func(role znode.RoleView) func(*app) {
 		return func(a *app) { a.connect = connectTo(fakeReader{role: role}, nil) }
 	}
 	r := command(t, with(role), "check", "--config", file)
@@ -249,7 +250,7 @@ func TestCheck(t *testing.T) {
 }
 
 func TestColours(t *testing.T) {
-	role := zkstore.RoleView{}
+	role := znode.RoleView{}
 	run := func(vars ...string) result {
 		return command(t, func(a *app) {
 			a.connect, a.color, a.environ = connectTo(fakeReader{role: role}, nil), true, append(a.environ, vars...)

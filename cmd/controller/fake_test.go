@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/admin"
 	"baton/admin/admintest"
 	"baton/admin/check"
@@ -27,6 +25,9 @@ import (
 	"baton/controller/journal/entry"
 	"baton/internal/auth/acl"
 	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // rewrite reports whether the golden files are written anew. The library of the planner's scenarios defines the flag.
@@ -142,16 +143,16 @@ func (f *fakeNode) Events(ctx context.Context, filter entry.Filter, local bool) 
 
 // fakeReader is a ZooKeeper with one broker, which holds.
 type fakeReader struct {
-	role    zkstore.RoleView
+	role    znode.RoleView
 	records *zkstore.Session // only a status needs it
 }
 
-func (fakeReader) Session() (string, time.Duration)                     { return "zk1:2181", 18 * time.Second }
-func (fakeReader) HasChroot(context.Context) (bool, error)              { return true, nil }
-func (fakeReader) ClusterID(context.Context) (string, error)            { return "abc", nil }
-func (r fakeReader) ReadRole(context.Context) (zkstore.RoleView, error) { return r.role, nil }
-func (fakeReader) Batons(context.Context) ([]int32, error)              { return nil, nil }
-func (fakeReader) Deletions(context.Context) ([]string, error)          { return nil, nil }
+func (fakeReader) Session() (string, time.Duration)                   { return "zk1:2181", 18 * time.Second }
+func (fakeReader) HasChroot(context.Context) (bool, error)            { return true, nil }
+func (fakeReader) ClusterID(context.Context) (string, error)          { return "abc", nil }
+func (r fakeReader) ReadRole(context.Context) (znode.RoleView, error) { return r.role, nil }
+func (fakeReader) Batons(context.Context) ([]int32, error)            { return nil, nil }
+func (fakeReader) Deletions(context.Context) ([]string, error)        { return nil, nil }
 func (fakeReader) Brokers(context.Context) ([]cluster.Broker, []api.Bad, error) {
 	return nil, nil, nil
 }

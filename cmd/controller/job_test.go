@@ -18,6 +18,7 @@ import (
 	"baton/cluster/job"
 	"baton/internal/units"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // jobNode is a fakeNode that checks plans and keeps a job, but carries out nothing.
@@ -308,7 +309,7 @@ func TestCancelWithoutARunningBaton(t *testing.T) {
 	if cancel("--config", file).want(t, 3, "finishes them at full speed"); zk.head.State != job.Running {
 		t.Errorf("without a confirmation, the job is %s", zk.head.State)
 	}
-	zk.role.Controller = &zkstore.Registration{Baton: &zkstore.BatonInfo{}}
+	zk.role.Controller = &znode.Registration{Baton: &znode.BatonInfo{}}
 	cancel("--config", file, "--yes", "--timeout=100ms").want(t, 4, "a Baton is the active controller")
 	zk.role.Controller = nil
 	cancel("--config", file, "--yes").want(t, 0, "removed from 2 configurations", "finishes 1 running step without a throttle")

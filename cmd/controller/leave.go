@@ -7,21 +7,22 @@ import (
 	"io"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"baton/admin"
 	"baton/admin/check"
 	"baton/cmd/controller/internal/address"
 	"baton/internal/sleep"
 	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"github.com/spf13/cobra"
 )
 
 // finished is the output of `finish-rollback`.
 type finished struct {
-	Done       string             `json:"done"`
-	Epoch      int32              `json:"controllerEpoch,omitempty"`
-	Controller *int32             `json:"controller,omitempty"`
-	Migration  *zkstore.Migration `json:"migration,omitempty"` // what /migration had
+	Done       string           `json:"done"`
+	Epoch      int32            `json:"controllerEpoch,omitempty"`
+	Controller *int32           `json:"controller,omitempty"`
+	Migration  *znode.Migration `json:"migration,omitempty"` // what /migration had
 }
 
 func (g *roleCommands) finishRollbackCommand() *cobra.Command {
@@ -75,7 +76,7 @@ func (g *roleCommands) finishRollback(ctx context.Context, z address.Session, of
 	if err := g.op.confirm(plan.String()); err != nil {
 		return out, err
 	}
-	switch err := z.Store.FinishRollback(ctx, plan.Rollback); {
+	switch err := z.Store.Role.FinishRollback(ctx, plan.Rollback); {
 	case errors.Is(err, zkstore.ErrChanged):
 		return out, admin.Refused("nothing was changed: %w. Make sure that all KRaft controllers are stopped, then try again", err)
 	case err != nil:
@@ -85,7 +86,7 @@ func (g *roleCommands) finishRollback(ctx context.Context, z address.Session, of
 	out = finished{Epoch: plan.NewEpoch(), Migration: plan.Migration}
 	const next = "Restart the brokers without zookeeper.metadata.migration.enable, one by one."
 	for {
-		role, err := z.Store.ReadRole(ctx)
+		role, err := z.Store.Role.ReadRole(ctx)
 		if err == nil && role.Controller != nil {
 			out.Epoch, out.Controller = role.Epoch, &role.Controller.BrokerID
 			out.Done = fmt.Sprintf("ZooKeeper is cleaned up, and %d is the active controller with controller epoch %d. %s", role.Controller.BrokerID, role.Epoch, next)

@@ -11,7 +11,7 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // meantCluster is what a command knows of its cluster without asking a Baton. The Baton has to agree with all of it.
@@ -124,7 +124,7 @@ func (s *clusterSource) isMember(ctx context.Context, c *config.Config, id admin
 	}
 	defer r.Close()
 	role, err := r.ReadRole(ctx)
-	return slices.ContainsFunc(role.Members, func(m zkstore.Member) bool {
+	return slices.ContainsFunc(role.Members, func(m znode.Member) bool {
 		return m.ID == id.NodeID && fmt.Sprintf("0x%x", m.Owner) == id.SessionID
 	}), err == nil && role.HasAllMembers()
 }

@@ -16,6 +16,7 @@ import (
 	batonnode "baton/node"
 	"baton/node/zksettings"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // newRealNode creates the node for `run`.
@@ -64,32 +65,34 @@ type reader struct {
 	servers string
 }
 
-func (r reader) Session() (string, time.Duration)                       { return r.servers, r.s.Timeout() }
-func (r reader) HasChroot(ctx context.Context) (bool, error)            { return r.s.HasRoot(ctx) }
-func (r reader) ClusterID(ctx context.Context) (string, error)          { return r.s.ReadClusterID(ctx) }
-func (r reader) ReadRole(ctx context.Context) (zkstore.RoleView, error) { return r.s.ReadRole(ctx) }
-func (r reader) Batons(ctx context.Context) ([]int32, error)            { return r.s.ReadBatons(ctx) }
-func (r reader) Deletions(ctx context.Context) ([]string, error)        { return r.s.ReadDeletions(ctx) }
-func (r reader) Close()                                                 { r.s.Close() }
+func (r reader) Session() (string, time.Duration)                     { return r.servers, r.s.Timeout() }
+func (r reader) HasChroot(ctx context.Context) (bool, error)          { return r.s.Reader.HasRoot(ctx) }
+func (r reader) ClusterID(ctx context.Context) (string, error)        { return r.s.Reader.ReadClusterID(ctx) }
+func (r reader) ReadRole(ctx context.Context) (znode.RoleView, error) { return r.s.Role.ReadRole(ctx) }
+func (r reader) Batons(ctx context.Context) ([]int32, error)          { return r.s.Reader.ReadBatons(ctx) }
+func (r reader) Deletions(ctx context.Context) ([]string, error) {
+	return r.s.Reader.ReadDeletions(ctx)
+}
+func (r reader) Close() { r.s.Close() }
 
 func (r reader) ReadEnsemble(ctx context.Context) ([]string, int, error) {
-	return r.s.ReadEnsemble(ctx)
+	return r.s.Reader.ReadEnsemble(ctx)
 }
 
 func (r reader) ChangeJob(ctx context.Context, change func(*job.Head) error) (job.Head, error) {
-	return r.s.ChangeJob(ctx, change)
+	return r.s.Jobs.ChangeJob(ctx, change)
 }
 
-func (r reader) ReadJobHead(ctx context.Context) (*job.Head, error) { return r.s.ReadJobHead(ctx) }
+func (r reader) ReadJobHead(ctx context.Context) (*job.Head, error) { return r.s.Jobs.ReadJobHead(ctx) }
 
 func (r reader) EndCancelledJob(ctx context.Context, id string) (zkstore.EndedJob, error) {
-	return r.s.EndCancelledJob(ctx, id)
+	return r.s.Jobs.EndCancelledJob(ctx, id)
 }
 
 func (r reader) Records() *zkstore.Session { return r.s }
 
 func (r reader) Brokers(ctx context.Context) ([]cluster.Broker, []api.Bad, error) {
-	return r.s.ReadBrokers(ctx)
+	return r.s.Reader.ReadBrokers(ctx)
 }
 
 func (r reader) Migration(ctx context.Context) (zkstore.MigrationFacts, error) {
@@ -101,11 +104,11 @@ func (r reader) Topics(ctx context.Context) ([]api.TopicRead, []api.StateRead, e
 }
 
 func (r reader) ConsumerQuota(ctx context.Context, user, clientID string) (zkstore.ConsumerQuota, error) {
-	return r.s.ReadConsumerQuota(ctx, user, clientID)
+	return r.s.Configs.ReadConsumerQuota(ctx, user, clientID)
 }
 
 func (r reader) ConnectionRate(ctx context.Context, addr string) (zkstore.ConnectionRate, error) {
-	return r.s.ReadConnectionRate(ctx, addr)
+	return r.s.Configs.ReadConnectionRate(ctx, addr)
 }
 
 // ACLs reads all ACLs once.
@@ -113,7 +116,7 @@ func (r reader) ACLs(ctx context.Context) (znodes []acl.Znode, err error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	complete := false
-	err = r.s.WatchACLs(ctx, func(all bool, read []acl.Znode) {
+	err = r.s.Reader.WatchACLs(ctx, func(all bool, read []acl.Znode) {
 		if all && !complete {
 			znodes, complete = read, true
 			stop()

@@ -119,7 +119,7 @@ func (c *restartFromAddress) Look(ctx context.Context, _ []int32) (*snapshot.Doc
 		return nil, err
 	}
 	return l.Document, c.inSession(ctx, func(ctx context.Context, s *zkstore.Session) error { // the look may have taken many seconds
-		now, _, err := s.ReadBrokers(ctx)
+		now, _, err := s.Reader.ReadBrokers(ctx)
 		l.Torn = slices.ContainsFunc(l.Brokers, func(b snapshot.Broker) bool {
 			return !slices.ContainsFunc(now, func(n cluster.Broker) bool { return n.ID == b.ID && int64(n.Epoch) == b.Epoch })
 		})
@@ -153,7 +153,7 @@ func (c *restartFromAddress) inSession(ctx context.Context, do func(context.Cont
 
 func (c *restartFromAddress) Record(ctx context.Context) (r restart.Record, _ error) {
 	err := c.inSession(ctx, func(ctx context.Context, s *zkstore.Session) (err error) {
-		r, err = s.ReadRestart(ctx)
+		r, err = s.Records.ReadRestart(ctx)
 		return err
 	})
 	return r, err
@@ -162,12 +162,12 @@ func (c *restartFromAddress) Record(ctx context.Context) (r restart.Record, _ er
 func (c *restartFromAddress) Save(ctx context.Context, r restart.Record) error {
 	return c.inSession(ctx, func(ctx context.Context, s *zkstore.Session) error {
 		if c.prepared != s {
-			if err := s.PrepareRestart(ctx); err != nil {
+			if err := s.Records.PrepareRestart(ctx); err != nil {
 				return err
 			}
 			c.prepared = s
 		}
-		return s.SaveRestart(ctx, r)
+		return s.Records.SaveRestart(ctx, r)
 	})
 }
 

@@ -8,12 +8,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"baton/admin"
 	"baton/analysis/explain"
 	"baton/internal/phrase"
 	"baton/zkstore"
+	"baton/zkstore/backup"
+	"baton/zkstore/znode"
+
+	"github.com/spf13/cobra"
 )
 
 // restoreResult is the output of `restore`.
@@ -48,7 +50,7 @@ type restoration struct {
 
 	store     *zkstore.Session // nil until ZooKeeper has answered
 	zooKeeper string
-	state     zkstore.RestoreState
+	state     backup.RestoreState
 	brokers   *runningBroker // nil if the addresses of all brokers are closed
 }
 
@@ -100,7 +102,7 @@ func (r *restoration) checkZooKeeper(ctx context.Context) error {
 		return err
 	}
 	r.store, r.zooKeeper = z.Store, z.Config.Value("zookeeper.connect")
-	if r.state, err = z.Store.CheckRestore(ctx, r.source.Backup); err != nil {
+	if r.state, err = z.Store.Restores.CheckRestore(ctx, r.source.Backup); err != nil {
 		return restoreError(err, admin.Unreachable("cannot read ZooKeeper: %w", err))
 	}
 	return nil
@@ -110,13 +112,13 @@ func (r *restoration) checkZooKeeper(ctx context.Context) error {
 func (r *restoration) check(ctx context.Context) (running bool, err error) {
 	ctx, cancel := r.src.withTimeout(ctx)
 	defer cancel()
-	if err = r.checkZooKeeper(ctx); err == nil && r.state != zkstore.RestoreFinished {
+	if err = r.checkZooKeeper(ctx); err == nil && r.state != backup.RestoreFinished {
 		r.brokers, err = findRunningBroker(ctx, r.source.Brokers)
 	}
 	if err == nil && r.brokers != nil && !r.acceptRunning {
 		return true, r.brokers.refusal()
 	}
-	return errors.Is(err, zkstore.ErrInUse), r.src.withTimeoutHint(ctx, err)
+	return errors.Is(err, backup.ErrInUse), r.src.withTimeoutHint(ctx, err)
 }
 
 // dryRun describes the file whatever ZooKeeper has.
@@ -131,7 +133,7 @@ func (r *restoration) dryRun(ctx context.Context) error {
 	case running:
 		r.out.Done += " The file is intact. A restore would be refused now: " + strings.TrimPrefix(r.out.Refusal, "cannot restore: ") + "."
 		refusal = nil
-	case r.state == zkstore.RestoreFinished:
+	case r.state == backup.RestoreFinished:
 		r.out.Done = restoredAlready
 	}
 	return errors.Join(r.term.print(r.out, func(w io.Writer) { _, _ = fmt.Fprintln(w, r.out.Plan+"\n"+r.out.Done) }), refusal)
@@ -143,7 +145,7 @@ func (r *restoration) run(ctx context.Context) error {
 	if _, err := r.check(ctx); err != nil {
 		return err
 	}
-	if r.state != zkstore.RestoreFinished {
+	if r.state != backup.RestoreFinished {
 		r.out.TakenBack = r.findTakenBack(ctx, r.brokers != nil)
 		r.out.Plan = r.plan()
 		if err := r.op.confirmPlan(r.out.Plan, r.out.TakenBack.DeletesRecords); err != nil {
@@ -154,7 +156,7 @@ func (r *restoration) run(ctx context.Context) error {
 		return restoreError(err, admin.Partly("the restore has not finished: %v; repeat the command", err))
 	}
 	switch {
-	case r.state == zkstore.RestoreFinished:
+	case r.state == backup.RestoreFinished:
 		r.out.Done = restoredAlready
 	case r.brokers != nil:
 		r.out.Done = "ZooKeeper is restored. " + afterRehearsal + " Next:\n" + afterRestore
@@ -168,7 +170,7 @@ func (r *restoration) write(ctx context.Context) error {
 	ctx, cancel := r.src.withTimeout(ctx) // the operator's time does not count
 	defer cancel()
 	shown := time.Now()
-	return r.store.Restore(ctx, r.source.Backup, func(done int) {
+	return r.store.Restores.Restore(ctx, r.source.Backup, func(done int) {
 		if time.Since(shown) >= 2*time.Second {
 			shown = time.Now()
 			r.term.progress(fmt.Sprintf("%d of %d znodes", done, r.source.Znodes))
@@ -177,7 +179,7 @@ func (r *restoration) write(ctx context.Context) error {
 }
 
 func restoreError(err, otherwise error) error {
-	if errors.Is(err, zkstore.ErrNotRestorable) || errors.Is(err, zkstore.ErrInvalid) {
+	if errors.Is(err, backup.ErrNotRestorable) || errors.Is(err, znode.ErrInvalid) {
 		return admin.Refused("%w", err)
 	}
 	return otherwise
@@ -190,7 +192,7 @@ func (r *restoration) plan() string {
 		lines = append(lines, "Warning: "+r.brokers.String()+". A running broker that uses this ZooKeeper can lose acknowledged records.")
 	}
 	verb := "Restore"
-	if r.state == zkstore.RestoreInterrupted {
+	if r.state == backup.RestoreInterrupted {
 		verb = "Continue to restore"
 	}
 	lines = append(lines,
@@ -223,7 +225,7 @@ func (r *restoration) znodeNotes() (lines []string) {
 		lines = append(lines, "Set the missing topic settings before the brokers start, or the default retention deletes records.")
 	}
 	if r.store != nil {
-		lines = append(lines, r.store.ACLNotes(b)...)
+		lines = append(lines, r.store.Restores.ACLNotes(b)...)
 	}
 	if advice := b.BufferAdvice(); advice != "" {
 		lines = append(lines, advice+".")

@@ -10,13 +10,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
-
 	"baton/admin"
 	"baton/internal/phrase"
 	"baton/kafka/wire"
-	"baton/zkstore"
+	"baton/zkstore/backup"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 )
 
 // A broker cannot register in a ZooKeeper that has lost its data, but still leads its partitions. So `restore` tries the addresses that the
@@ -63,7 +63,7 @@ func (b *runningBroker) refusal() error {
 }
 
 // findRunningBroker returns the address with the strongest sign of a running broker, nil if all are closed.
-func findRunningBroker(ctx context.Context, brokers []zkstore.BackupBroker) (*runningBroker, error) {
+func findRunningBroker(ctx context.Context, brokers []backup.BackupBroker) (*runningBroker, error) {
 	var all []runningBroker
 	for _, b := range brokers {
 		for _, address := range b.Addresses {

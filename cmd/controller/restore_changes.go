@@ -14,7 +14,7 @@ import (
 	"baton/analysis/explain"
 	"baton/config"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/backup"
 	"baton/zkstore/backupdir"
 )
 
@@ -34,7 +34,7 @@ type takenBack struct {
 func (r *restoration) findTakenBack(ctx context.Context, running bool) *takenBack {
 	ctx, cancel := r.src.withTimeout(ctx)
 	defer cancel()
-	t, topics := &takenBack{Changes: []string{}}, zkstore.Assignments(nil)
+	t, topics := &takenBack{Changes: []string{}}, backup.Assignments(nil)
 	now, from := r.latestCopy(ctx)
 	if now != nil {
 		topics, t.TopicsFrom, t.SettingsFrom = now.Assignments(), from, from
@@ -68,9 +68,9 @@ func (r *restoration) brokerAddresses() (all []string) {
 const fromZooKeeper = "ZooKeeper"
 
 // latestCopy returns the cluster as ZooKeeper has it, or else its newest backup on this host if that is a later one. from names it.
-func (r *restoration) latestCopy(ctx context.Context) (_ *zkstore.Backup, from string) {
-	if r.store != nil && r.state != zkstore.RestoreInterrupted {
-		if now, err := r.store.Backup(ctx, nil); err == nil && now.Mark.ClusterID == r.source.Mark.ClusterID {
+func (r *restoration) latestCopy(ctx context.Context) (_ *backup.Backup, from string) {
+	if r.store != nil && r.state != backup.RestoreInterrupted {
+		if now, err := r.store.Saver.Backup(ctx, nil); err == nil && now.Mark.ClusterID == r.source.Mark.ClusterID {
 			return now, fromZooKeeper
 		}
 	}
@@ -86,7 +86,7 @@ func (r *restoration) latestCopy(ctx context.Context) (_ *zkstore.Backup, from s
 		return nil, ""
 	}
 	newest := slices.MaxFunc(all, func(a, b backupdir.Candidate) int { return a.Head.Mark.Seen.Compare(b.Head.Mark.Seen) })
-	later, _ := zkstore.ReadBackup(newest.Path) // nil if a Baton has replaced it meanwhile
+	later, _ := backup.Read(newest.Path) // nil if a Baton has replaced it meanwhile
 	return later, "the later backup " + phrase.Printable(newest.Path)
 }
 

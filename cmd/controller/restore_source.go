@@ -11,13 +11,13 @@ import (
 	"baton/admin"
 	"baton/analysis/explain"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/backup"
 	"baton/zkstore/backupdir"
 )
 
 // backupSource is the backup that `restore` has read, with those that the operator could take instead.
 type backupSource struct {
-	*zkstore.Backup
+	*backup.Backup
 	file       string
 	candidates []backupdir.Candidate // newest first
 	chosen     int                   // the index of the file among them
@@ -46,7 +46,7 @@ func (g *backupCommands) readInto(s *backupSource) (err error) {
 		if g.term.tty {
 			return admin.Usage("standard input is a terminal: expected a backup from a pipe or a file")
 		}
-		s.Backup, err = zkstore.ReadBackupFrom(s.name(), g.term.in)
+		s.Backup, err = backup.ReadFrom(s.name(), g.term.in)
 		return err
 	}
 	f, err := os.Open(s.file) // it waits for the writer of a named pipe
@@ -61,7 +61,7 @@ func (g *backupCommands) readInto(s *backupSource) (err error) {
 	if info.IsDir() {
 		return s.readNewest()
 	}
-	if s.Backup, err = zkstore.ReadBackupFrom(s.file, f); err == nil && info.Mode().IsRegular() {
+	if s.Backup, err = backup.ReadFrom(s.file, f); err == nil && info.Mode().IsRegular() {
 		s.addNeighbours()
 	}
 	return err
@@ -80,7 +80,7 @@ func (s *backupSource) readNewest() (err error) {
 		return fmt.Errorf("the directory %s has no usable backup: %w", s.file, s.candidates[0].Damage)
 	}
 	s.file = s.candidates[s.chosen].Path
-	s.Backup, err = zkstore.ReadBackup(s.file)
+	s.Backup, err = backup.Read(s.file)
 	return err
 }
 
@@ -119,7 +119,7 @@ func (s backupSource) warnings() (lines []string) {
 	return lines
 }
 
-func topicsIn(h zkstore.BackupHead) string {
+func topicsIn(h backup.BackupHead) string {
 	return phrase.Many(h.Mark.Topics, "topic") + " with " + phrase.Many(h.Partitions, "partition")
 }
 

@@ -68,6 +68,15 @@ const (
 // Classes is the number of classes.
 const Classes = 4
 
+// CreatesOrDeletesTopic reports whether a write is a step of a topic's creation or deletion. These have the class Topics.
+func CreatesOrDeletesTopic(body WriteBody) bool {
+	switch body.(type) {
+	case CreateTopic, MarkTopic, ConfirmMarker, DeleteTopic:
+		return true
+	}
+	return false
+}
+
 // WriteBody is one of SetState, CreateState, RestoreState, SaveRemovedTopic, SetTopic, CreateTopic, NextProducerIDs,
 // DeleteNotifications, SetLegacyReassignments, ConfirmMarker, MarkTopic, DropMarker,
 // DeleteTopic, AlterUser, EnableFeatures, SaveDrained, SaveDemoted, SaveForgotten, SaveBrokerHistory, SaveRegistrations, SetThrottle,

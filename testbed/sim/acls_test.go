@@ -116,7 +116,7 @@ func (w *aclWorld) follow(ctx context.Context) {
 		w.session = s.ID()
 		w.figures.Sessions++
 		w.mu.Unlock()
-		_ = s.WatchACLs(ctx, w.deliver, func(on bool) { w.mu.Lock(); w.reading = on; w.mu.Unlock() })
+		_ = s.Reader.WatchACLs(ctx, w.deliver, func(on bool) { w.mu.Lock(); w.reading = on; w.mu.Unlock() })
 		s.Close()
 	}
 }

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"baton/admin"
 	"baton/admin/check"
 	"baton/analysis/balance"
@@ -26,6 +24,9 @@ import (
 	"baton/kafka/wire"
 	"baton/testbed/simbroker"
 	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the recorded answers")
@@ -143,11 +144,11 @@ type sessionReader struct {
 }
 
 func (r sessionReader) Session() (string, time.Duration) { return zooKeeper, r.s.Timeout() }
-func (r sessionReader) ReadRole(ctx context.Context) (zkstore.RoleView, error) {
-	return r.s.ReadRole(ctx)
+func (r sessionReader) ReadRole(ctx context.Context) (znode.RoleView, error) {
+	return r.s.Role.ReadRole(ctx)
 }
 func (r sessionReader) Brokers(ctx context.Context) ([]clusterimage.Broker, []api.Bad, error) {
-	return r.s.ReadBrokers(ctx)
+	return r.s.Reader.ReadBrokers(ctx)
 }
 func (r sessionReader) ReadEnsemble(context.Context) ([]string, int, error) { return nil, 0, nil }
 func (r sessionReader) Records() *zkstore.Session                           { return r.s }

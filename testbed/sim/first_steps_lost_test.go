@@ -12,6 +12,7 @@ import (
 	"baton/testbed/simbroker"
 	"baton/testbed/simzk"
 	"baton/zkstore"
+	"baton/zkstore/backup"
 )
 
 // volume is a ZooKeeper on another host than the usual one, whose files a test can replace.
@@ -90,13 +91,13 @@ func (v *volume) staysEmpty() {
 // restore does what the command of a step does.
 func (v *volume) restore(command string) (file string) {
 	file = strings.Trim(strings.Fields(command)[2], "'")
-	b, err := zkstore.ReadBackup(file)
+	b, err := backup.Read(file)
 	v.must(err)
 	s, err := zkstore.Connect(v.t.Context(), zkstore.Config{Servers: []string{volumeHost + ":2181"},
 		Dialer: zkstore.Dialer(simbroker.ZooKeeperDialer(v.net.Host(client)))})
 	v.must(err)
 	defer s.Close()
-	v.must(s.Restore(v.t.Context(), b, nil))
+	v.must(s.Restores.Restore(v.t.Context(), b, nil))
 	return file
 }
 

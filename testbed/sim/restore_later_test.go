@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"baton/testbed/kit/tier"
-	"baton/zkstore"
+	"baton/zkstore/backup"
 )
 
 // In these tests, a second event follows a restore or a change.
@@ -130,7 +130,7 @@ func TestBackupsFollowTheFirstStateOfAPartition(t *testing.T) {
 		c.put(topicPath, strings.Replace(c.get(topicPath), `"0":[1,2]`, `"0":[1,2],"1":[3]`, 1))
 		time.Sleep(time.Minute)
 		znodes := func() int {
-			head, err := zkstore.ReadBackupHead(v.newestBackup())
+			head, err := backup.ReadHead(v.newestBackup())
 			c.must(err)
 			return head.Znodes
 		}

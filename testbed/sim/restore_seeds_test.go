@@ -14,6 +14,7 @@ import (
 	"baton/testbed/kit/tier"
 	"baton/testbed/simbroker"
 	"baton/zkstore"
+	"baton/zkstore/backup"
 )
 
 // In these seeds, an operator copies ZooKeeper's tree, and puts that copy back some events later, in some seeds twice. Running brokers
@@ -54,7 +55,7 @@ func TestRestoreSeeds(t *testing.T) {
 type restored struct {
 	*combined
 	way      string
-	backup   backup
+	backup   saved
 	oneStays bool // each partition keeps a replica of the backup
 	// leftBehind are the logs of moved replicas that their brokers still have at the next restore.
 	leftBehind []leftover
@@ -67,10 +68,10 @@ type restored struct {
 	clientsKnow sync.Map                 // by partition, the highest leader epoch before a restore
 }
 
-// backup is what the operator has saved.
-type backup struct {
+// saved is what the operator has saved.
+type saved struct {
 	tree       tree
-	batons     *zkstore.Backup
+	batons     *backup.Backup
 	partitions []zkhistory.Partition // when the copy began, and when it ended
 }
 
@@ -116,7 +117,7 @@ func (c *restored) save(ctx context.Context) (err error) {
 	c.backup.partitions = c.history.Partitions()
 	if c.way == fromBatonsCopy {
 		err = c.withStore(ctx, func(s *zkstore.Session) (err error) {
-			c.backup.batons, err = s.Backup(ctx, nil)
+			c.backup.batons, err = s.Saver.Backup(ctx, nil)
 			return err
 		})
 	} else {
@@ -214,7 +215,7 @@ func (c *restored) restore(ctx context.Context) error {
 
 func (c *restored) putBack(ctx context.Context, s *zkstore.Session) error {
 	now, err := c.readTree(ctx)
-	last, markErr := s.ReadMark(ctx)
+	last, markErr := s.Marks.ReadMark(ctx)
 	if err = errors.Join(err, markErr); err != nil {
 		return err
 	}
@@ -226,9 +227,9 @@ func (c *restored) putBack(ctx context.Context, s *zkstore.Session) error {
 	}
 	switch c.way {
 	case fromBatonsCopy:
-		return errors.Join(c.writeTree(ctx, tree{"/": nil, "/controller_epoch": []byte("1")}), s.Restore(ctx, c.backup.batons, nil))
+		return errors.Join(c.writeTree(ctx, tree{"/": nil, "/controller_epoch": []byte("1")}), s.Restores.Restore(ctx, c.backup.batons, nil))
 	case fromOlderFiles: // the Batons of this world have no directory in which they could remember the mark
-		return errors.Join(c.writeTree(ctx, c.backup.tree), s.RecordRestore(ctx, last))
+		return errors.Join(c.writeTree(ctx, c.backup.tree), s.Restores.RecordRestore(ctx, last))
 	}
 	return c.writeTree(ctx, c.backup.tree)
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"baton/internal/sealed"
-	"baton/zkstore"
+	"baton/zkstore/backup"
 )
 
 // File is a backup in a directory. The backups of a series continue each other. Another cluster or a restored tree begins the next one.
@@ -68,13 +68,13 @@ func List(dir string) (l Listing, _ error) {
 // Candidate is a backup with what it has.
 type Candidate struct {
 	File
-	Head   zkstore.BackupHead
+	Head   backup.BackupHead
 	Damage error // why it cannot be restored; Head is empty then
 }
 
 // Read verifies the checksum of the file, and reads its description.
 func (f File) Read() Candidate {
-	head, err := zkstore.ReadBackupHead(f.Path)
+	head, err := backup.ReadHead(f.Path)
 	if err != nil {
 		return Candidate{File: f, Damage: err}
 	}

@@ -189,3 +189,8 @@ func FuzzFrame(f *testing.F) {
 		}
 	})
 }
+
+// Append writes the record.
+func (r *AuthRequest) Append(b []byte) []byte {
+	return AppendBuffer(AppendString(AppendInt(b, r.Type), r.Scheme), r.Auth)
+}

@@ -108,16 +108,11 @@ func (r *SetACLRequest) Append(b []byte) []byte {
 // Decode reads the record.
 func (r *SetACLRequest) Decode(d *Decoder) { r.Path, r.ACL, r.Version = d.String(), d.ACLs(), d.Int() }
 
-// AuthRequest is the request of auth.
+// AuthRequest is the request of auth. Only servers handle it: Baton logs in with SASL.
 type AuthRequest struct {
 	Type   int32
 	Scheme string
 	Auth   []byte
-}
-
-// Append writes the record.
-func (r *AuthRequest) Append(b []byte) []byte {
-	return AppendBuffer(AppendString(AppendInt(b, r.Type), r.Scheme), r.Auth)
 }
 
 // Decode reads the record.

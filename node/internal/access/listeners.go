@@ -6,7 +6,7 @@ import (
 	"baton/analysis/verdict"
 	"baton/config"
 	"baton/kafka/server"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // LimitedListeners returns the listeners with clients that cannot reach the controller while this Baton is active.
@@ -19,10 +19,10 @@ func (a *Access) LimitedListeners() []verdict.LimitedListener {
 const maxWarned = 20
 
 // WarnedListeners returns those of which the verdict warns, for commands that can read only ZooKeeper.
-func (a *Access) WarnedListeners() (out []zkstore.LimitedListener) {
+func (a *Access) WarnedListeners() (out []znode.LimitedListener) {
 	for _, l := range a.LimitedListeners() {
 		if !l.Ignored && len(out) < maxWarned {
-			out = append(out, zkstore.LimitedListener{Name: l.Name, Clients: l.Clients, Reason: l.Reason})
+			out = append(out, znode.LimitedListener{Name: l.Name, Clients: l.Clients, Reason: l.Reason})
 		}
 	}
 	return out

@@ -10,15 +10,16 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/analysis/verdict"
 	"baton/internal/sleep"
 	"baton/node/internal/batons"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/backup"
 	"baton/zkstore/backupdir"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 const (
@@ -106,7 +107,7 @@ func (c *Copies) Run(ctx context.Context) {
 	}
 	started, a := time.Now(), attempts{newest: dir.newest()}
 	c.register(a.newest)
-	var tried zkstore.Mark
+	var tried backup.Mark
 	for due, rested := started, started; ctx.Err() == nil; sleep.For(ctx, lookEvery/2) {
 		interval := c.Env.Config().BackupInterval
 		c.Env.Metrics.BackupSaved(cmp.Or(a.newest.Saved, started), interval)
@@ -134,7 +135,7 @@ func (c *Copies) Run(ctx context.Context) {
 func (c *Copies) register(b backupdir.Candidate) {
 	if mark := b.Head.Mark; b.Damage == nil && b.Path != "" {
 		path, _ := filepath.Abs(b.Path) // without a working directory, no backup was saved
-		c.Batons.SetBackup(zkstore.MemberBackup{Path: path, ClusterID: mark.ClusterID, Saved: b.Saved, Restored: mark.Restored, Zxid: mark.Zxid,
+		c.Batons.SetBackup(znode.MemberBackup{Path: path, ClusterID: mark.ClusterID, Saved: b.Saved, Restored: mark.Restored, Zxid: mark.Zxid,
 			Topics: mark.Topics, Partitions: b.Head.Partitions, Incomplete: len(b.Head.Gaps.Describe()) > 0})
 	}
 }
@@ -147,7 +148,7 @@ func (c *Copies) attempt(ctx context.Context, s session.Session, dir *directory,
 	switch newest, err := c.saveIfDue(ctx, s, dir); {
 	case err == nil:
 		return attempts{newest: newest}
-	case errors.Is(err, zkstore.ErrNothingToSave):
+	case errors.Is(err, backup.ErrNothingToSave):
 		return attempts{newest: a.newest}
 	case ctx.Err() == nil && s.Connected(): // a lost connection is a cause of its own
 		if a.failures%warnEvery == 0 {

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/analysis/verdict"
 	"baton/cluster/news"
 	"baton/internal/cached"
@@ -19,8 +17,10 @@ import (
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/backup"
 	"baton/zkstore/backupdir"
+
+	"go.uber.org/zap"
 )
 
 // lookEvery is how often a session reads how far the tree has come, while that changes or lacks the cluster.
@@ -41,7 +41,7 @@ type Memory struct {
 	listing *cached.Value[backupdir.Listing]
 
 	mu     sync.Mutex
-	last   zkstore.Mark         // without a ClusterID, no cluster is remembered
+	last   backup.Mark          // without a ClusterID, no cluster is remembered
 	lost   *verdict.LostCluster // nil unless Admit waits
 	others []verdict.Backup     // the newest backup of each other Baton; the slice is never changed
 	open   bool                 // the last answer of IsOpen
@@ -65,7 +65,7 @@ func NewMemory(env process.Env, journal record.Journal, forget string) *Memory {
 	return m
 }
 
-func (m *Memory) remembered() zkstore.Mark {
+func (m *Memory) remembered() backup.Mark {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.last
@@ -78,7 +78,7 @@ func (m *Memory) forgetCluster() bool {
 	if m.last.ClusterID != m.forget {
 		return false
 	}
-	m.last, m.others, m.open, m.heard = zkstore.Mark{Seen: time.Now().UTC()}, nil, false, false
+	m.last, m.others, m.open, m.heard = backup.Mark{Seen: time.Now().UTC()}, nil, false, false
 	sleep.Wake(m.changed)
 	return true
 }
@@ -140,7 +140,7 @@ func (m *Memory) setLost(l *verdict.LostCluster) {
 }
 
 // lacks reports whether a tree does not have the remembered cluster, or only a part of any.
-func lacks(now, last zkstore.Mark) bool {
+func lacks(now, last backup.Mark) bool {
 	return now.Unfinished || last.ClusterID != "" && !now.BadID && now.ClusterID != last.ClusterID
 }
 
@@ -183,10 +183,10 @@ func (m *Memory) tellReturn(text string) {
 	m.journal.Tell(news.ZooKeeperData, text, news.About{What: news.Returned})
 }
 
-func (m *Memory) awaitCluster(ctx context.Context, s session.Session, waits func(string)) (zkstore.Mark, error) {
+func (m *Memory) awaitCluster(ctx context.Context, s session.Session, waits func(string)) (backup.Mark, error) {
 	defer m.setLost(nil)
 	saved, tried := sync.OnceValue(m.restorable), ""
-	ownBackup := func(now zkstore.Mark) bool {
+	ownBackup := func(now backup.Mark) bool {
 		first := now.ClusterID != tried
 		tried = now.ClusterID
 		return first && !now.Unfinished && m.takeBackupOf(now.ClusterID)
@@ -223,7 +223,7 @@ func (m *Memory) awaitCluster(ctx context.Context, s session.Session, waits func
 	}
 }
 
-func (m *Memory) recordRestore(ctx context.Context, s session.Tree, last zkstore.Mark, why string) (zkstore.Mark, error) {
+func (m *Memory) recordRestore(ctx context.Context, s session.Tree, last backup.Mark, why string) (backup.Mark, error) {
 	if err := s.RecordRestore(ctx, last); err != nil {
 		return last, fmt.Errorf("ZooKeeper has returned with older data, and Baton cannot advance the producer ids: %w", err)
 	}

@@ -11,12 +11,12 @@ import (
 	"slices"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/analysis/verdict"
 	"baton/internal/sealed"
-	"baton/zkstore"
+	"baton/zkstore/backup"
 	"baton/zkstore/backupdir"
+
+	"go.uber.org/zap"
 )
 
 var memoryFormat = sealed.Format{Kind: "baton-cluster", Version: 1, Limit: 1 << 20}
@@ -26,7 +26,7 @@ const storeEvery = time.Minute
 
 // content is what the file has.
 type content struct {
-	zkstore.Mark
+	backup.Mark
 	Others []verdict.Backup `json:"other_backups,omitempty"`
 	Open   bool             `json:"open,omitempty"`
 }
@@ -61,7 +61,7 @@ func (m *Memory) load() (last content) {
 }
 
 // newerOf returns the mark of the newest intact backup if the file is missing or was not kept up to date, and otherwise the stored one.
-func (m *Memory) newerOf(stored zkstore.Mark) zkstore.Mark {
+func (m *Memory) newerOf(stored backup.Mark) backup.Mark {
 	l, _ := backupdir.List(m.env.Config().BackupDir) // Copies reports a directory that cannot be used
 	for _, f := range slices.Backward(l.Saved) {
 		if !f.Saved.After(stored.Seen) || stored.ClusterID != "" && f.Saved.Sub(stored.Seen) < 2*storeEvery {
@@ -86,7 +86,7 @@ func (m *Memory) takeBackupOf(cluster string) bool {
 	if cluster == "" || m.loaded.ClusterID != "" || m.started == "" || m.remembered().ClusterID != m.started {
 		return false
 	}
-	mark := m.newerOf(zkstore.Mark{ClusterID: cluster, Seen: m.loaded.Seen})
+	mark := m.newerOf(backup.Mark{ClusterID: cluster, Seen: m.loaded.Seen})
 	if mark.Zxid == 0 {
 		return false
 	}

@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/internal/sleep"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/backup"
+
+	"go.uber.org/zap"
 )
 
 // rememberEvery is how often the memory takes what the session's other reads and writes have shown. That needs no request.
@@ -77,7 +77,7 @@ func (m *Memory) Verify(ctx context.Context, s session.Session) error {
 
 var errReplaced = errors.New("ZooKeeper's data was deleted or replaced")
 
-func (m *Memory) verify(ctx context.Context, s session.Session) (zkstore.Mark, error) {
+func (m *Memory) verify(ctx context.Context, s session.Session) (backup.Mark, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()
 	m.remember(s)

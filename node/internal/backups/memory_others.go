@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/admin"
 	"baton/admin/facts"
 	"baton/analysis/verdict"
@@ -18,7 +16,10 @@ import (
 	"baton/internal/sleep"
 	"baton/node/internal/batons"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/backup"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // maxOthers limits the Batons whose backups are remembered. Some may have been removed long ago.
@@ -29,7 +30,7 @@ func newestFirst(a, b verdict.Backup) int {
 	return cmp.Or(b.Restored.Compare(a.Restored), cmp.Compare(b.Zxid, a.Zxid))
 }
 
-func backupOf(m zkstore.Member) verdict.Backup {
+func backupOf(m znode.Member) verdict.Backup {
 	b := m.Backup
 	return verdict.Backup{Path: b.Path, Saved: b.Saved.UTC(), Restored: b.Restored.UTC(), Zxid: b.Zxid, Topics: b.Topics,
 		Partitions: b.Partitions, Incomplete: b.Incomplete, Baton: m.ID, Host: m.Host}
@@ -111,7 +112,7 @@ func (m *Memory) HearOfLoss(l admin.LostCluster) {
 		return
 	}
 	m.env.Log.Warn("another Baton remembers a cluster that ZooKeeper does not have", zap.String("cluster", phrase.Abridge(l.ID)))
-	m.last = zkstore.Mark{ClusterID: l.ID, Seen: l.Seen, Restored: l.Restored, Topics: l.Topics, Brokers: l.Brokers}
+	m.last = backup.Mark{ClusterID: l.ID, Seen: l.Seen, Restored: l.Restored, Topics: l.Topics, Brokers: l.Brokers}
 	m.heard = true
 	m.addOthers(l.Backups)
 	sleep.Wake(m.changed)

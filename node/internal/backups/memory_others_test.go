@@ -8,25 +8,25 @@ import (
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/backup"
 )
 
 type markedTree struct {
 	session.Tree
-	mark zkstore.Mark
+	mark backup.Mark
 }
 
-func (t markedTree) Mark() zkstore.Mark { return t.mark }
+func (t markedTree) Mark() backup.Mark { return t.mark }
 
 func TestWhenAnotherBatonsWordCounts(t *testing.T) {
 	for _, c := range []struct {
-		tree   zkstore.Mark
+		tree   backup.Mark
 		counts bool
 	}{
-		{zkstore.Mark{}, true},
-		{zkstore.Mark{Brokers: []int32{1}}, true}, // a running broker has registered again
-		{zkstore.Mark{ClusterID: "new", Brokers: []int32{1}}, false},
-		{zkstore.Mark{ClusterID: "new", Topics: 1}, false},
+		{backup.Mark{}, true},
+		{backup.Mark{Brokers: []int32{1}}, true}, // a running broker has registered again
+		{backup.Mark{ClusterID: "new", Brokers: []int32{1}}, false},
+		{backup.Mark{ClusterID: "new", Topics: 1}, false},
 	} {
 		m := NewMemory(processtest.New(t).Env, record.Journal{}, "")
 		m.remember(markedTree{mark: c.tree})

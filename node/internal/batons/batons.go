@@ -12,7 +12,7 @@ import (
 	"baton/admin"
 	"baton/node/internal/process"
 	"baton/node/internal/security"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // remembered is how long a Baton that is offline is remembered.
@@ -31,13 +31,13 @@ type Batons struct {
 	mu      sync.Mutex
 	ports   map[string]int // the port of each listener, once they are bound; the map is never changed
 	seen    map[int32]Seen
-	backup  zkstore.MemberBackup
+	backup  znode.MemberBackup
 	changed process.Signal // of seen
 }
 
 // Seen is a Baton that runs or has run. ZooKeeper forgets where it ran just when an operator needs to know.
 type Seen struct {
-	zkstore.Member
+	znode.Member
 	Offline time.Time // since when it is offline; zero: it is running
 }
 
@@ -47,7 +47,7 @@ func New(env process.Env, s *security.Security) *Batons {
 }
 
 // Saw stores the running Batons.
-func (bs *Batons) Saw(members []zkstore.Member, now time.Time) {
+func (bs *Batons) Saw(members []znode.Member, now time.Time) {
 	defer bs.changed.Notify()
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
@@ -69,4 +69,4 @@ func (bs *Batons) All(now time.Time) []Seen {
 }
 
 // Label names a Baton for operators.
-func Label(m zkstore.Member) string { return fmt.Sprintf("Baton %d (%s)", m.ID, m.Name) }
+func Label(m znode.Member) string { return fmt.Sprintf("Baton %d (%s)", m.ID, m.Name) }

@@ -5,15 +5,15 @@ import (
 	"time"
 
 	"baton/node/internal/process/processtest"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // A Baton that is offline is remembered for a day.
 func TestOfflineBatonsAreRemembered(t *testing.T) {
 	bs, now := New(processtest.New(t).Env, nil), time.Now()
-	bs.Saw([]zkstore.Member{{ID: 2}, {ID: 1}}, now.Add(-time.Hour))
-	bs.Saw([]zkstore.Member{{ID: 2}}, now)
-	bs.Saw([]zkstore.Member{{ID: 2}}, now.Add(time.Hour))
+	bs.Saw([]znode.Member{{ID: 2}, {ID: 1}}, now.Add(-time.Hour))
+	bs.Saw([]znode.Member{{ID: 2}}, now)
+	bs.Saw([]znode.Member{{ID: 2}}, now.Add(time.Hour))
 	if all := bs.All(now.Add(remembered)); len(all) != 2 || all[0].Offline != now || !all[1].Offline.IsZero() {
 		t.Errorf("within a day: %+v", all)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // peerTimeout is how long another Baton may take to start its reply.
@@ -40,7 +40,7 @@ func published(addr string, hosts []string) string {
 }
 
 // Peer returns a client for the admin endpoints of another Baton, or why it cannot be reached.
-func (bs *Batons) Peer(m zkstore.Member) (*admin.Peer, error) {
+func (bs *Batons) Peer(m znode.Member) (*admin.Peer, error) {
 	at := admin.PeerAddress{Addr: m.Admin, Protocol: m.AdminProtocol, Host: m.Host, PublicKey: m.PublicKey}
 	return at.Peer(bs.env.Network.Dial, bs.peerTLS, bs.key, peerTimeout)
 }
@@ -61,7 +61,7 @@ func (bs *Batons) IsBaton(ctx context.Context, publicKey string) bool {
 }
 
 // Location is the host of a Baton, with the option of the commands that connects to it from other hosts.
-func Location(m zkstore.Member) string {
+func Location(m znode.Member) string {
 	host, _, err := net.SplitHostPort(m.Admin)
 	if ip, _ := netip.ParseAddr(host); err != nil || m.AdminProtocol != https || ip.IsLoopback() {
 		return m.Host

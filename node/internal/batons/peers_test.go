@@ -8,23 +8,23 @@ import (
 	"testing"
 
 	"baton/node/internal/process/processtest"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // A Baton says why it cannot connect to another one, before it tries.
 func TestPeerProtocols(t *testing.T) {
 	n := New(processtest.New(t).Env, nil)
 	for _, c := range []struct {
-		m    zkstore.Member
+		m    znode.Member
 		tls  bool
 		want string // "" is a client
 	}{
-		{zkstore.Member{Admin: "h:9190"}, false, ""}, // also from older releases
-		{zkstore.Member{Admin: "h:9190"}, true, ""},
-		{zkstore.Member{Admin: "h:9190", AdminProtocol: "https"}, true, ""},
-		{zkstore.Member{Admin: "h:9190", AdminProtocol: "https"}, false, "admin.security.protocol=SSL"},
-		{zkstore.Member{Admin: "h:9190", AdminProtocol: "h3"}, true, "unknown protocol"},
-		{zkstore.Member{AdminProtocol: "https"}, true, "no admin.listener"},
+		{znode.Member{Admin: "h:9190"}, false, ""}, // also from older releases
+		{znode.Member{Admin: "h:9190"}, true, ""},
+		{znode.Member{Admin: "h:9190", AdminProtocol: "https"}, true, ""},
+		{znode.Member{Admin: "h:9190", AdminProtocol: "https"}, false, "admin.security.protocol=SSL"},
+		{znode.Member{Admin: "h:9190", AdminProtocol: "h3"}, true, "unknown protocol"},
+		{znode.Member{AdminProtocol: "https"}, true, "no admin.listener"},
 	} {
 		n.peerTLS = nil
 		if c.tls {
@@ -39,7 +39,7 @@ func TestPeerProtocols(t *testing.T) {
 
 // A standby names the active controller, and how to connect to it if that is possible from other hosts.
 func TestLocation(t *testing.T) {
-	for want, m := range map[string]zkstore.Member{
+	for want, m := range map[string]znode.Member{
 		"h1":                                     {Host: "h1", Admin: "h1.example:9190"},
 		"h2":                                     {Host: "h2", Admin: "127.0.0.1:9190", AdminProtocol: https},
 		"h3":                                     {Host: "h3"},

@@ -9,7 +9,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/version"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Bound stores the addresses to which the listeners are bound. A listener with port 0 is published with the port that it has got.
@@ -55,22 +55,22 @@ func (bs *Batons) AsBroker() cluster.Broker {
 }
 
 // Info is what this Baton adds to /controller.
-func (bs *Batons) Info() zkstore.BatonInfo {
-	return zkstore.BatonInfo{Name: bs.env.Config().InstanceName, Version: version.Get().Version}
+func (bs *Batons) Info() znode.BatonInfo {
+	return znode.BatonInfo{Name: bs.env.Config().InstanceName, Version: version.Get().Version}
 }
 
 // SetBackup stores this Baton's newest backup for its registration.
-func (bs *Batons) SetBackup(b zkstore.MemberBackup) {
+func (bs *Batons) SetBackup(b znode.MemberBackup) {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	bs.backup = b
 }
 
 // Member is this Baton's registration, which other Batons read.
-func (bs *Batons) Member() zkstore.Member {
+func (bs *Batons) Member() znode.Member {
 	c := bs.env.Config()
 	host, _ := os.Hostname()
-	m := zkstore.Member{ID: bs.env.ID(), BatonInfo: bs.Info(), Mode: string(c.Mode), Host: host, PID: os.Getpid(), Admin: bs.adminAt,
+	m := znode.Member{ID: bs.env.ID(), BatonInfo: bs.Info(), Mode: string(c.Mode), Host: host, PID: os.Getpid(), Admin: bs.adminAt,
 		PublicKey: bs.PublicKey()}
 	bs.mu.Lock()
 	m.Backup = bs.backup

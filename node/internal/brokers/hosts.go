@@ -5,13 +5,13 @@ import (
 	"reflect"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/cluster"
 	"baton/internal/phrase"
 	"baton/internal/sleep"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // ZooKeeper forgets where a broker ran just when an operator needs to know. So each Baton remembers it, and the active one stores it.
@@ -22,7 +22,7 @@ const saveHostsEvery = 5 * time.Second
 
 // Host is where a broker runs or has run.
 type Host struct {
-	zkstore.Host
+	znode.Host
 	Offline time.Time // since when the broker is offline; zero: it is registered
 }
 
@@ -62,9 +62,9 @@ func (r *Registry) LastAddress(id int32) string {
 
 // KeepHosts adds the hosts of the brokers that it has seen to /baton/hosts, until ctx ends.
 func (r *Registry) KeepHosts(ctx context.Context, s session.Session, role session.Source) {
-	var saved map[int32]zkstore.Host
+	var saved map[int32]znode.Host
 	for failed := false; sleep.For(ctx, saveHostsEvery); {
-		now := map[int32]zkstore.Host{}
+		now := map[int32]znode.Host{}
 		for id, h := range r.Hosts() {
 			if h.Name != "" { // also of a broker that went offline before this Baton became active
 				now[id] = h.Host

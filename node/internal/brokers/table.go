@@ -13,7 +13,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/epoch"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // countsOffline is how long the settings of an offline broker count. Brokers restart during an upgrade or a migration. A broker that was
@@ -36,7 +36,7 @@ type table struct {
 type broker struct {
 	registration *registration // nil while the broker is not registered
 	offline      time.Time     // since when it is missing in /brokers/ids; zero: it is not
-	host         zkstore.Host
+	host         znode.Host
 	last         cluster.Broker // its last registration
 	settings     *settings      // nil if it has never replied
 	fetch        int16          // its highest version of Fetch; 0: unknown
@@ -101,7 +101,7 @@ func (t *table) update(registered []cluster.Broker, listener string, now time.Ti
 		known := t.of(b.ID)
 		known.last = b
 		known.registration, known.offline = r, time.Time{}
-		known.host = zkstore.Host{Name: e.Host, Rack: b.Rack, Address: Address(b, listener), Listeners: known.host.Listeners}
+		known.host = znode.Host{Name: e.Host, Rack: b.Rack, Address: Address(b, listener), Listeners: known.host.Listeners}
 	}
 	t.noteListeners()
 	for id, b := range t.all {

@@ -17,7 +17,7 @@ import (
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // brokerIDs is a session that delivers each list that a test sends. Its first watch fails.
@@ -25,7 +25,7 @@ type brokerIDs struct {
 	session.Session
 	lists   chan []cluster.Broker
 	watches int
-	hosts   chan map[int32]zkstore.Host
+	hosts   chan map[int32]znode.Host
 	fails   atomic.Bool
 }
 
@@ -45,7 +45,7 @@ func (s *brokerIDs) WatchBrokers(ctx context.Context, callback func([]cluster.Br
 
 func (*brokerIDs) LeaseValid() bool { return true }
 
-func (s *brokerIDs) AddHosts(_ context.Context, hosts map[int32]zkstore.Host) error {
+func (s *brokerIDs) AddHosts(_ context.Context, hosts map[int32]znode.Host) error {
 	if s.fails.Load() {
 		return errors.New("no connection")
 	}
@@ -64,7 +64,8 @@ type watched struct {
 }
 
 func newWatched(t *testing.T) *watched {
-	w := &watched{process: processtest.New(t), session: &brokerIDs{lists: make(chan []cluster.Broker), hosts: make(chan map[int32]zkstore.Host, 9)}}
+	w := &watched{process: processtest.New(t), session: &brokerIDs{lists: make(chan []cluster.Broker),
+		hosts: make(chan map[int32]znode.Host, 9)}}
 	w.reply.Store(&check.Broker{Err: "connection refused"})
 	w.Registry = New(Options{Env: w.process.Env, Alarms: record.NewAlarms(w.process.Env),
 		Versions: func(id int32, keys map[int16][2]int16) { w.versions.Store(id, len(keys)) },

@@ -13,8 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/analysis/verdict"
 	"baton/cluster"
 	"baton/cluster/crashloop"
@@ -25,7 +23,9 @@ import (
 	"baton/internal/ordered"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // Tracker is safe for concurrent use.
@@ -88,7 +88,7 @@ func (t *Tracker) Listed(brokers []cluster.Broker) {
 }
 
 // activeShares reports whether the controller records the controlled shutdowns, so that each other end is a crash.
-func activeShares(v zkstore.RoleView) bool {
+func activeShares(v znode.RoleView) bool {
 	return session.BatonIsActive(v) && session.IsMember(v, v.Controller.BrokerID)
 }
 

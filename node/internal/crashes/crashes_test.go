@@ -6,7 +6,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // standby is the role of a Baton beside an active one.
@@ -16,9 +16,9 @@ type standby struct {
 }
 
 func (s standby) Standing() session.Standing {
-	v := zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 1}}
+	v := znode.RoleView{Controller: &znode.Registration{BrokerID: 1}}
 	if s.underBaton {
-		v.Controller, v.Members = &zkstore.Registration{BrokerID: 2000001, Baton: &zkstore.BatonInfo{}}, []zkstore.Member{{ID: 2000001}}
+		v.Controller, v.Members = &znode.Registration{BrokerID: 2000001, Baton: &znode.BatonInfo{}}, []znode.Member{{ID: 2000001}}
 	}
 	return session.Standing{Seen: true, View: v}
 }

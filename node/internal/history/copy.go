@@ -9,14 +9,14 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/admin"
 	"baton/controller/journal"
 	"baton/controller/journal/entry"
 	"baton/internal/sleep"
 	"baton/node/internal/batons"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // copyAgain is the pause after a failed copy.
@@ -31,12 +31,12 @@ func (h *History) CopyJournals(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	copying := map[int32]context.CancelFunc{}
-	at := map[int32]zkstore.Member{}
+	at := map[int32]znode.Member{}
 	for {
 		changed := h.Role.Changed()
 		others, known := h.others()
 		for id, stop := range copying {
-			i := slices.IndexFunc(others, func(m zkstore.Member) bool { return m.ID == id })
+			i := slices.IndexFunc(others, func(m znode.Member) bool { return m.ID == id })
 			if known && (i < 0 || !sameJournal(others[i], at[id])) {
 				stop()
 				delete(copying, id)
@@ -65,7 +65,7 @@ func (h *History) CopyJournals(ctx context.Context) {
 
 // sameJournal reports whether two registrations of a Baton are of the same process, at the same address. Their other fields change, for
 // example when a broker is lost. To restart the copy then would read both journals in the middle of the failover.
-func sameJournal(a, b zkstore.Member) bool {
+func sameJournal(a, b znode.Member) bool {
 	return a.Owner == b.Owner && a.Host == b.Host && a.PID == b.PID && a.Admin == b.Admin && a.AdminProtocol == b.AdminProtocol
 }
 
@@ -73,7 +73,7 @@ func sameJournal(a, b zkstore.Member) bool {
 var errNothingWritten = errors.New("its journal is empty")
 
 // keepCopying copies the journal of one Baton until ctx ends.
-func (h *History) keepCopying(ctx context.Context, m zkstore.Member, room int64) {
+func (h *History) keepCopying(ctx context.Context, m znode.Member, room int64) {
 	for ctx.Err() == nil {
 		p, err := h.Batons.Peer(m)
 		if err == nil {
@@ -94,7 +94,7 @@ func (h *History) keepCopying(ctx context.Context, m zkstore.Member, room int64)
 
 // copyFrom copies the journals that a Baton has written: those of its earlier processes, as many of the newest as fit into room, and then
 // the current one until the stream ends.
-func (h *History) copyFrom(ctx context.Context, p *admin.Peer, m zkstore.Member, room int64, onSuccess func()) error {
+func (h *History) copyFrom(ctx context.Context, p *admin.Peer, m znode.Member, room int64, onSuccess func()) error {
 	infos, err := p.Journals(ctx)
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (h *History) copyOne(ctx context.Context, p *admin.Peer, i entry.Info) erro
 }
 
 // uncopied describes why the journals of these Batons are not copied.
-func (h *History) uncopied(ms []zkstore.Member) (out []string) {
+func (h *History) uncopied(ms []znode.Member) (out []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, m := range ms {
@@ -157,7 +157,7 @@ func (h *History) uncopied(ms []zkstore.Member) (out []string) {
 }
 
 // setUncopied records why a Baton's journal cannot be copied; nil: it can. Only the first error in a row is logged.
-func (h *History) setUncopied(m zkstore.Member, err error) {
+func (h *History) setUncopied(m znode.Member, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err != nil && h.failing[m.ID] == "" {

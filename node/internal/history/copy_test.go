@@ -22,7 +22,7 @@ import (
 	"baton/node/internal/process"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // baton is the history of a Baton, and the part of its admin endpoints that serves the journal.
@@ -91,7 +91,7 @@ func TestNothingToCopyYet(t *testing.T) {
 		}
 		standby, copier, well := newBaton(t, 2000001, dir), newBaton(t, 2000002, t.TempDir()), false
 		peer := admin.NewPeer(standby.serve(t), process.TCP{}.Dial, time.Minute)
-		err := copier.history.copyFrom(t.Context(), peer, zkstore.Member{ID: 2000001}, 1<<20, func() { well = true })
+		err := copier.history.copyFrom(t.Context(), peer, znode.Member{ID: 2000001}, 1<<20, func() { well = true })
 		if !errors.Is(err, errNothingWritten) || !well {
 			t.Errorf("%s: %v, well %v", name, err, well)
 		}
@@ -123,8 +123,8 @@ func TestCopyOutlastsChangedRegistration(t *testing.T) {
 	for seq := range uint64(10) {
 		active.journal.Add(1, entry.Entry{Kind: entry.Command})
 		await(active, seq+1)
-		members := []zkstore.Member{{ID: 2000002, Host: host, Admin: addr, Owner: int64(seq / 5), Reach: &zkstore.Reach{}}}
-		copier.process.Publish(session.Standing{Seen: true, View: zkstore.RoleView{Members: members}})
+		members := []znode.Member{{ID: 2000002, Host: host, Admin: addr, Owner: int64(seq / 5), Reach: &znode.Reach{}}}
+		copier.process.Publish(session.Standing{Seen: true, View: znode.RoleView{Members: members}})
 		await(copier, seq+1)
 	}
 	for active.streams.Load() < 2 && sleep.For(ctx, time.Millisecond) {
@@ -137,7 +137,7 @@ func TestCopyOutlastsChangedRegistration(t *testing.T) {
 // A journal is reported as missing only until it is copied again.
 func TestUncopiedJournals(t *testing.T) {
 	a, errTest := newBaton(t, 2000001, t.TempDir()).history, errors.New("no connection")
-	others := []zkstore.Member{{ID: 2000002}}
+	others := []znode.Member{{ID: 2000002}}
 	a.setUncopied(others[0], errTest)
 	if got := a.uncopied(others); len(got) != 1 || !strings.Contains(got[0], errTest.Error()) {
 		t.Errorf("after an error: %q", got)
@@ -157,8 +157,8 @@ func TestANewDiskGetsTheJournalsBack(t *testing.T) {
 	time.Sleep(2 * time.Millisecond) // a journal is named after the millisecond of its start
 	other, returned := newBaton(t, 2000002, dir), newBaton(t, 2000001, t.TempDir())
 	host, _ := os.Hostname()
-	members := []zkstore.Member{{ID: 2000002, Host: host, Admin: other.serve(t), Reach: &zkstore.Reach{JournalFails: 1}}}
-	returned.process.Publish(session.Standing{Seen: true, View: zkstore.RoleView{Members: members}})
+	members := []znode.Member{{ID: 2000002, Host: host, Admin: other.serve(t), Reach: &znode.Reach{JournalFails: 1}}}
+	returned.process.Publish(session.Standing{Seen: true, View: znode.RoleView{Members: members}})
 	returned.history.asksOthers.Store(true)
 	list, err := returned.Events(t.Context(), entry.Filter{}, false)
 	if err != nil || len(list.Missing) != 2 || !strings.Contains(list.Missing[0], "earlier journals") {

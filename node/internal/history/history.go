@@ -17,7 +17,7 @@ import (
 	"baton/node/internal/batons"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Options are what a History needs.
@@ -47,7 +47,7 @@ func New(o Options) *History {
 }
 
 // others returns the other running Batons. known is false without a session.
-func (h *History) others() (others []zkstore.Member, known bool) {
+func (h *History) others() (others []znode.Member, known bool) {
 	st := h.Role.Standing()
 	return st.Others(h.Env.ID()), st.Seen
 }
@@ -121,7 +121,7 @@ func (h *History) Events(ctx context.Context, f entry.Filter, local bool) (entry
 }
 
 // offlineJournals describes, for each Baton that is not running, how much of its journal is available.
-func (h *History) offlineJournals(journals []entry.Holding, others []zkstore.Member) []string {
+func (h *History) offlineJournals(journals []entry.Holding, others []znode.Member) []string {
 	running := map[int32]bool{h.Env.ID(): true}
 	for _, m := range others {
 		running[m.ID] = true

@@ -8,7 +8,7 @@ import (
 
 	"baton/controller/journal/entry"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // An answer has the entries of all Batons, and says whose are missing.
@@ -18,7 +18,7 @@ func TestHistoryOfAllBatons(t *testing.T) {
 	newBaton(t, 2000002, dir).write(t, "kim")
 	other := newBaton(t, 2000002, dir) // it has restarted, so the stream of that journal ends
 	host, _ := os.Hostname()
-	running, silent := zkstore.Member{ID: 2000002, Host: host, Admin: other.serve(t)}, zkstore.Member{ID: 2000003}
+	running, silent := znode.Member{ID: 2000002, Host: host, Admin: other.serve(t)}, znode.Member{ID: 2000003}
 	expect := func(when string, local bool, want string) {
 		t.Helper()
 		a, err := own.History(t.Context(), entry.Filter{}, local)
@@ -29,8 +29,8 @@ func TestHistoryOfAllBatons(t *testing.T) {
 			t.Errorf("%s: the events lack %q and %q; %v", when, l.Unreached, l.Gone, err)
 		}
 	}
-	run := func(members ...zkstore.Member) {
-		own.process.Publish(session.Standing{Seen: true, View: zkstore.RoleView{Members: members}})
+	run := func(members ...znode.Member) {
+		own.process.Publish(session.Standing{Seen: true, View: znode.RoleView{Members: members}})
 	}
 	expect("without ZooKeeper", false, "1 1 0")
 	expect("only this Baton is asked", true, "1 0 0")
@@ -69,8 +69,8 @@ func TestHistoryOfAllBatons(t *testing.T) {
 
 // A Baton that is copied from has one process at one address.
 func TestWhenAJournalIsAnotherOne(t *testing.T) {
-	for _, m := range []zkstore.Member{{Owner: 1}, {Host: "h"}, {PID: 1}, {Admin: "h:1"}, {AdminProtocol: "https"}} {
-		if sameJournal(m, zkstore.Member{}) || !sameJournal(m, m) {
+	for _, m := range []znode.Member{{Owner: 1}, {Host: "h"}, {PID: 1}, {Admin: "h:1"}, {AdminProtocol: "https"}} {
+		if sameJournal(m, znode.Member{}) || !sameJournal(m, m) {
 			t.Errorf("%+v", m)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"baton/controller/journal/entry"
 	"baton/internal/sleep"
 	"baton/node/internal/batons"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // A Baton that starts with a new disk gets its earlier journals back from the others, and those of the Batons that no longer run.
@@ -36,7 +36,7 @@ func lacking(theirs, local []entry.Info, isWritten func(journal.Origin) bool, ro
 }
 
 // recoverFrom asks each other Baton until that has succeeded once.
-func (h *History) recoverFrom(ctx context.Context, p *admin.Peer, m zkstore.Member, theirs []entry.Info) {
+func (h *History) recoverFrom(ctx context.Context, p *admin.Peer, m znode.Member, theirs []entry.Info) {
 	if tried, err := h.recovery(m.ID); !tried || err != nil {
 		err = h.copyLacking(ctx, p, m, theirs)
 		h.mu.Lock()
@@ -45,7 +45,7 @@ func (h *History) recoverFrom(ctx context.Context, p *admin.Peer, m zkstore.Memb
 	}
 }
 
-func (h *History) copyLacking(ctx context.Context, p *admin.Peer, m zkstore.Member, theirs []entry.Info) error {
+func (h *History) copyLacking(ctx context.Context, p *admin.Peer, m znode.Member, theirs []entry.Info) error {
 	h.recovering.Lock()
 	defer h.recovering.Unlock()
 	local, err := h.Journal.Journals()
@@ -54,7 +54,7 @@ func (h *History) copyLacking(ctx context.Context, p *admin.Peer, m zkstore.Memb
 	}
 	others, _ := h.others()
 	isWritten := func(o journal.Origin) bool {
-		return o == h.Journal.Origin() || o.Baton == m.ID || slices.ContainsFunc(others, func(m zkstore.Member) bool { return m.ID == o.Baton })
+		return o == h.Journal.Origin() || o.Baton == m.ID || slices.ContainsFunc(others, func(m znode.Member) bool { return m.ID == o.Baton })
 	}
 	for _, i := range lacking(theirs, local, isWritten, h.Journal.Room()) {
 		if err := h.copyOne(ctx, p, i); err != nil {
@@ -72,13 +72,13 @@ func (h *History) recovery(from int32) (tried bool, err error) {
 }
 
 // awaitRecovery describes what a Baton with a new disk may still lack. uncopied names the Batons that it cannot ask.
-func (h *History) awaitRecovery(ctx context.Context, others []zkstore.Member) (missing []string) {
+func (h *History) awaitRecovery(ctx context.Context, others []znode.Member) (missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, recoverWait)
 	defer cancel()
 	for _, m := range others {
 		isOpen := func() bool {
 			tried, _ := h.recovery(m.ID)
-			return h.asksOthers.Load() && !tried && len(h.uncopied([]zkstore.Member{m})) == 0
+			return h.asksOthers.Load() && !tried && len(h.uncopied([]znode.Member{m})) == 0
 		}
 		for isOpen() && sleep.For(ctx, recoverWait/100) {
 		}

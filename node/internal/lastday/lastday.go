@@ -14,7 +14,7 @@ import (
 	"baton/node/internal/process"
 	"baton/node/internal/role"
 	"baton/node/internal/view"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 const (
@@ -66,7 +66,7 @@ func (r *Recorder) copyOthers(ctx context.Context) (hasCounts bool) {
 	return hasCounts || st.Term != nil
 }
 
-func (r *Recorder) copyFrom(ctx context.Context, m zkstore.Member) error {
+func (r *Recorder) copyFrom(ctx context.Context, m znode.Member) error {
 	peer, err := r.Batons.Peer(m)
 	if err != nil {
 		return err

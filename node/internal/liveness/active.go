@@ -6,14 +6,14 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/internal/loopback"
 	"baton/internal/sleep"
 	"baton/internal/waits"
 	"baton/kafka/wire"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // A standby watches the active Baton, so that it can replace it before its ZooKeeper session expires. The role is then never free, and no
@@ -45,7 +45,7 @@ type claim struct {
 }
 
 // sessionIn returns the session of the claim if it is still the active one, otherwise 0.
-func (c claim) sessionIn(v zkstore.RoleView) int64 {
+func (c claim) sessionIn(v znode.RoleView) int64 {
 	if v.EpochVersion != c.version {
 		return 0
 	}

@@ -15,7 +15,7 @@ import (
 	"baton/config"
 	"baton/internal/loopback"
 	"baton/internal/refusal"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // testAddresses connects to the addresses at which brokers find this Baton and the others.
@@ -53,7 +53,7 @@ func (m *Monitor) testAddresses(ctx context.Context) {
 	defer m.mu.Unlock()
 	links := &m.links
 	maps.DeleteFunc(links.silent, func(addr string, _ time.Time) bool {
-		return addr != us.Endpoint && !slices.ContainsFunc(others, func(o zkstore.Member) bool { return o.Endpoint == addr })
+		return addr != us.Endpoint && !slices.ContainsFunc(others, func(o znode.Member) bool { return o.Endpoint == addr })
 	})
 	doubt := ""
 	if links.fails(us.Endpoint, own, began) {

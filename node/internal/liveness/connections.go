@@ -10,7 +10,7 @@ import (
 	"baton/cluster"
 	"baton/internal/auth/oauth"
 	"baton/internal/waits"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // The controller role moves only on proof that the successor can do what the active Baton cannot. Each Baton tests its connections
@@ -263,7 +263,7 @@ func (c *connections) whyNoHandover(now time.Time) string {
 
 // whyNoTakeover returns why this Baton must not take the role from a broker that works: it reaches too few brokers, or no Baton can connect
 // to it.
-func (c *connections) whyNoTakeover(now time.Time, id int32, members []zkstore.Member) string {
+func (c *connections) whyNoTakeover(now time.Time, id int32, members []znode.Member) string {
 	if why := c.whyNoHandover(now); why != "" {
 		return why
 	}
@@ -274,7 +274,7 @@ func (c *connections) whyNoTakeover(now time.Time, id int32, members []zkstore.M
 }
 
 // doubts returns what fails without keeping this Baton from its work, as far as is known.
-func (c *connections) doubts(now time.Time, id int32, members []zkstore.Member) (out []string) {
+func (c *connections) doubts(now time.Time, id int32, members []znode.Member) (out []string) {
 	for _, broker := range slices.Sorted(maps.Keys(c.brokers)) {
 		if why := c.brokers[broker].blocked; why != "" {
 			out = append(out, fmt.Sprintf("its open connections work, but it cannot open a new one to broker %d: %s", broker, why))
@@ -297,8 +297,8 @@ func (c *connections) doubts(now time.Time, id int32, members []zkstore.Member) 
 const stalled = time.Second
 
 // reach is what this Baton writes into its member znode.
-func (c *connections) reach(now time.Time) zkstore.Reach {
-	out := zkstore.Reach{Unfit: c.whyNoHandover(now), Doubt: c.doubt, Batons: c.batons, Question: c.question, Answer: c.answer,
+func (c *connections) reach(now time.Time) znode.Reach {
+	out := znode.Reach{Unfit: c.whyNoHandover(now), Doubt: c.doubt, Batons: c.batons, Question: c.question, Answer: c.answer,
 		MovedFor: c.stuck.movedFor, Starting: c.starting(now)}
 	for id, l := range c.brokers {
 		if l.failures == 0 && !l.began.IsZero() && (l.testing.IsZero() || now.Sub(l.testing) < stalled) {

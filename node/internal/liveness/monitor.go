@@ -28,7 +28,7 @@ import (
 	"baton/node/internal/record"
 	"baton/node/internal/security"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Options are what a Monitor needs.
@@ -46,7 +46,7 @@ type Options struct {
 	// Journal may be nil. Its failure is published, too.
 	Journal *journal.Journal
 	// Limited is published with them while this Baton is active. It may be nil.
-	Limited func() []zkstore.LimitedListener
+	Limited func() []znode.LimitedListener
 	// TryBroker replaces the connection test of a broker. It may be nil.
 	TryBroker func(context.Context, cluster.Broker) (Sign, error)
 }
@@ -110,7 +110,7 @@ type Facts struct {
 }
 
 // Observe takes in who has the role and what the other Batons have written, and returns what follows. Only the campaign calls it.
-func (m *Monitor) Observe(v zkstore.RoleView, active bool) Facts {
+func (m *Monitor) Observe(v znode.RoleView, active bool) Facts {
 	now, id, timeout := time.Now(), m.Env.ID(), m.Brokers.LongestSessionTimeout()
 	m.mu.Lock()
 	defer m.mu.Unlock()

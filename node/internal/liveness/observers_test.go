@@ -21,6 +21,7 @@ import (
 	"baton/node/internal/session"
 	"baton/partition"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // byName is a network whose hosts behave as they are called: "open", "refusing", "unroutable", or else silent.
@@ -72,18 +73,18 @@ func TestProofEndsWithTheSessionAndTheClaim(t *testing.T) {
 
 // A standby that cannot work with the brokers lets other standbys go first, if there are any.
 func TestAnUnfitStandbyGoesLast(t *testing.T) {
-	unfit := zkstore.Member{ID: self, Reach: &zkstore.Reach{Unfit: "x"}}
+	unfit := znode.Member{ID: self, Reach: &znode.Reach{Unfit: "x"}}
 	for name, c := range map[string]struct {
-		members []zkstore.Member
+		members []znode.Member
 		want    time.Duration
 	}{
-		"it is the only standby": {[]zkstore.Member{{ID: other}, unfit}, 0},
-		"there is another one":   {[]zkstore.Member{{ID: other}, unfit, {ID: 3}}, unfitDelay},
-		"it is fit":              {[]zkstore.Member{{ID: other}, {ID: self}, {ID: 3}}, 0},
+		"it is the only standby": {[]znode.Member{{ID: other}, unfit}, 0},
+		"there is another one":   {[]znode.Member{{ID: other}, unfit, {ID: 3}}, unfitDelay},
+		"it is fit":              {[]znode.Member{{ID: other}, {ID: self}, {ID: 3}}, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			a, begun := newRig(t, nil), time.Now()
-			a.process.Publish(session.Standing{View: zkstore.RoleView{Members: c.members}})
+			a.process.Publish(session.Standing{View: znode.RoleView{Members: c.members}})
 			if a.letOthersGoFirst(t.Context()); time.Since(begun) != c.want {
 				t.Errorf("%s: it has waited for %v", name, time.Since(begun))
 			}
@@ -124,19 +125,19 @@ func TestWhichActiveBatonIsWatched(t *testing.T) {
 
 func TestAnotherProcessWithTheSameID(t *testing.T) {
 	for name, c := range map[string]struct {
-		other zkstore.Member
+		other znode.Member
 		want  zkstore.Liveness
 	}{
-		"it accepts connections":      {zkstore.Member{Endpoint: "open:1", Admin: "refusing:1"}, zkstore.Alive},
-		"only its admin port does":    {zkstore.Member{Endpoint: "refusing:1", Admin: "open:1"}, zkstore.Alive},
-		"its host refuses":            {zkstore.Member{Endpoint: "refusing:1", Admin: "unroutable:1"}, zkstore.Ended},
-		"its host cannot be reached":  {zkstore.Member{Endpoint: "unroutable:1"}, zkstore.Unknown},
-		"loopback on another host":    {zkstore.Member{Endpoint: "127.0.0.1:1", Host: "elsewhere"}, zkstore.Unknown},
-		"loopback on this host":       {zkstore.Member{Endpoint: "127.0.0.1:1", Host: thisHost}, zkstore.Alive},
-		"it had our port and pid":     {zkstore.Member{Endpoint: "baton-1:9092", Host: thisHost, PID: os.Getpid()}, zkstore.Ended},
-		"it had our port, and no pid": {zkstore.Member{Endpoint: "baton-1:9092", Host: thisHost}, zkstore.Ended},
-		"its pid still exists":        {zkstore.Member{Endpoint: "baton-1:9092", Host: thisHost, PID: os.Getppid()}, zkstore.Unknown},
-		"our address on another host": {zkstore.Member{Endpoint: "baton-1:9092", Host: "elsewhere"}, zkstore.Unknown},
+		"it accepts connections":      {znode.Member{Endpoint: "open:1", Admin: "refusing:1"}, zkstore.Alive},
+		"only its admin port does":    {znode.Member{Endpoint: "refusing:1", Admin: "open:1"}, zkstore.Alive},
+		"its host refuses":            {znode.Member{Endpoint: "refusing:1", Admin: "unroutable:1"}, zkstore.Ended},
+		"its host cannot be reached":  {znode.Member{Endpoint: "unroutable:1"}, zkstore.Unknown},
+		"loopback on another host":    {znode.Member{Endpoint: "127.0.0.1:1", Host: "elsewhere"}, zkstore.Unknown},
+		"loopback on this host":       {znode.Member{Endpoint: "127.0.0.1:1", Host: thisHost}, zkstore.Alive},
+		"it had our port and pid":     {znode.Member{Endpoint: "baton-1:9092", Host: thisHost, PID: os.Getpid()}, zkstore.Ended},
+		"it had our port, and no pid": {znode.Member{Endpoint: "baton-1:9092", Host: thisHost}, zkstore.Ended},
+		"its pid still exists":        {znode.Member{Endpoint: "baton-1:9092", Host: thisHost, PID: os.Getppid()}, zkstore.Unknown},
+		"our address on another host": {znode.Member{Endpoint: "baton-1:9092", Host: "elsewhere"}, zkstore.Unknown},
 	} {
 		if got := newRig(t, byName).ProbeSameID(t.Context(), c.other); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
@@ -240,16 +241,16 @@ func TestTheHeartbeatFollowsABroker(t *testing.T) {
 // member is a session that keeps what the monitor publishes.
 type member struct {
 	session.Session
-	reach     atomic.Pointer[zkstore.Reach]
+	reach     atomic.Pointer[znode.Reach]
 	writes    atomic.Int32
 	offline   atomic.Bool
-	outOfSync map[zkstore.Replica]error // a missing replica is in sync
+	outOfSync map[znode.Replica]error // a missing replica is in sync
 }
 
 func (m *member) Connected() bool  { return true }
 func (m *member) LeaseValid() bool { return !m.offline.Load() }
 
-func (m *member) PutMember(_ context.Context, own zkstore.Member) error {
+func (m *member) PutMember(_ context.Context, own znode.Member) error {
 	if m.writes.Add(1) == 1 {
 		return errTest
 	}
@@ -257,7 +258,7 @@ func (m *member) PutMember(_ context.Context, own zkstore.Member) error {
 	return nil
 }
 
-func (m *member) OutOfSync(_ context.Context, r zkstore.Replica) (bool, error) {
+func (m *member) OutOfSync(_ context.Context, r znode.Replica) (bool, error) {
 	err, out := m.outOfSync[r]
 	return out, err
 }
@@ -266,7 +267,7 @@ func (m *member) OutOfSync(_ context.Context, r zkstore.Replica) (bool, error) {
 func TestResultsArePublished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, s := newRig(t, byName, "listeners=PLAINTEXT://unroutable:1"), &member{}
-		a.process.Publish(session.Standing{View: zkstore.RoleView{Members: []zkstore.Member{{ID: 6, Endpoint: "unroutable:2"},
+		a.process.Publish(session.Standing{View: znode.RoleView{Members: []znode.Member{{ID: 6, Endpoint: "unroutable:2"},
 			{ID: 2, Endpoint: "open:1"}, {ID: 3, Endpoint: "silent:1"}, {ID: 4, Endpoint: "127.0.0.1:1"}, {ID: 5, Endpoint: "unroutable:0"},
 			{ID: 7}, {ID: 8, Endpoint: "127.0.0.1:2", Host: thisHost}}}})
 		var broken atomic.Bool
@@ -316,7 +317,7 @@ func TestTheFirstTestsHaveALimit(t *testing.T) {
 		if err := a.AwaitTests(ctx); err != nil || time.Since(begun) != firstTests {
 			t.Errorf("%v after %v", err, time.Since(begun))
 		}
-		if f := a.Observe(zkstore.RoleView{}, false); !f.Untested || f.Incomplete || !strings.Contains(a.WhyNoHandover(), "not answered yet") {
+		if f := a.Observe(znode.RoleView{}, false); !f.Untested || f.Incomplete || !strings.Contains(a.WhyNoHandover(), "not answered yet") {
 			t.Errorf("%+v, %q", f, a.WhyNoHandover())
 		}
 	})
@@ -400,7 +401,7 @@ func TestPausesBetweenTests(t *testing.T) {
 // A standby answers the active Baton's question only with results from after it.
 func TestAQuestionNeedsNewTests(t *testing.T) {
 	c, at := found([]int{works}, time.Minute), now0.Add(time.Second)
-	members := []zkstore.Member{{ID: 2, Reach: &zkstore.Reach{Question: 5}}}
+	members := []znode.Member{{ID: 2, Reach: &znode.Reach{Question: 5}}}
 	if !c.observe(at, 1, members, false) || c.observe(at, 1, members, false) || c.answer != 0 || len(c.due(at, false)) != 1 {
 		t.Errorf("before the tests: %+v", c)
 	}
@@ -448,8 +449,8 @@ func TestWhenTheActiveBatonAsks(t *testing.T) {
 
 func TestTheBestSuccessorIsChosen(t *testing.T) {
 	c := found([]int{noLogin, noLogin, noLogin}, time.Minute)
-	members := []zkstore.Member{{ID: 2, Reach: &zkstore.Reach{Brokers: []int32{1, 2}}}, {ID: 3, Reach: &zkstore.Reach{Brokers: []int32{1, 2, 3}}},
-		{ID: 4, Reach: &zkstore.Reach{Brokers: []int32{1, 2, 3}}}, {ID: 5, Reach: &zkstore.Reach{Brokers: []int32{1}}}}
+	members := []znode.Member{{ID: 2, Reach: &znode.Reach{Brokers: []int32{1, 2}}}, {ID: 3, Reach: &znode.Reach{Brokers: []int32{1, 2, 3}}},
+		{ID: 4, Reach: &znode.Reach{Brokers: []int32{1, 2, 3}}}, {ID: 5, Reach: &znode.Reach{Brokers: []int32{1}}}}
 	asked := now0.Add(-time.Second)
 	c.observe(asked, 1, members, true)
 	if got := c.transfer(now0, 1, members); got.To != 0 || got.Release || got.Able {
@@ -470,16 +471,16 @@ func TestTheBestSuccessorIsChosen(t *testing.T) {
 // The role moves once for a replica that does not return to the ISR.
 func TestAStuckReplicaMovesTheRoleOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, replica := newRig(t, nil), zkstore.Replica{Topic: "t", Partition: 3, Broker: 2}
+		a, replica := newRig(t, nil), znode.Replica{Topic: "t", Partition: 3, Broker: 2}
 		a.links = found([]int{works, works}, time.Minute)
 		stuck := []api.StuckReplica{{Partition: partition.ID{Topic: "t", Number: 3}, Follower: 2, Leader: 1}}
 		stats := api.Stats{Stuck: stuck, Unreported: stuck, Unheard: map[int32]string{1: "broker 1 reports nothing"}}
-		s := &member{outOfSync: map[zkstore.Replica]error{replica: nil}}
+		s := &member{outOfSync: map[znode.Replica]error{replica: nil}}
 		transfer := func(connected bool) Transfer {
 			a.LeadersNotReporting(stats, func(int32) bool { return connected })
-			return a.Observe(zkstore.RoleView{}, true).Transfer
+			return a.Observe(znode.RoleView{}, true).Transfer
 		}
-		away := func(v zkstore.RoleView) bool {
+		away := func(v znode.RoleView) bool {
 			a.followMovedFor(t.Context(), s)
 			return a.Observe(v, false).WhyLeftToBrokers != ""
 		}
@@ -492,8 +493,8 @@ func TestAStuckReplicaMovesTheRoleOnce(t *testing.T) {
 			t.Fatalf("the leader has no connection: %+v", got)
 		}
 		a.ReleasedFor(&replica, "x", 5)
-		broker := zkstore.RoleView{Epoch: 6, Controller: &zkstore.Registration{}}
-		if !away(zkstore.RoleView{Epoch: 5, Controller: &zkstore.Registration{Baton: &zkstore.BatonInfo{}}}) || !away(broker) {
+		broker := znode.RoleView{Epoch: 6, Controller: &znode.Registration{}}
+		if !away(znode.RoleView{Epoch: 5, Controller: &znode.Registration{Baton: &znode.BatonInfo{}}}) || !away(broker) {
 			t.Error("it does not leave the role to the brokers")
 		}
 		if time.Sleep(brokersTry); away(broker) {
@@ -516,11 +517,11 @@ func TestAStuckReplicaMovesTheRoleOnce(t *testing.T) {
 			t.Error("it leaves the role to the brokers for ever")
 		}
 		a.ReleasedFor(&replica, "x", 5)
-		if broker.Controller.Baton = (&zkstore.BatonInfo{}); away(broker) {
+		if broker.Controller.Baton = (&znode.BatonInfo{}); away(broker) {
 			t.Error("it leaves the role to the brokers although a Baton has it")
 		}
-		a.process.Publish(session.Standing{View: zkstore.RoleView{Members: []zkstore.Member{{}, {Reach: &zkstore.Reach{}},
-			{Reach: &zkstore.Reach{MovedFor: &replica}}}}})
+		a.process.Publish(session.Standing{View: znode.RoleView{Members: []znode.Member{{}, {Reach: &znode.Reach{}},
+			{Reach: &znode.Reach{MovedFor: &replica}}}}})
 		for _, err := range []error{errTest, nil} {
 			s.outOfSync[replica] = err
 			if a.followMovedFor(t.Context(), s); (a.links.reach(now0).MovedFor != nil) != (err == nil) {

@@ -27,6 +27,7 @@ import (
 	"baton/node/internal/security"
 	"baton/node/internal/session"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 const self, other = processtest.ID, processtest.ID + 1
@@ -71,16 +72,16 @@ func (r rig) holding(b cluster.Broker, h *brokerProbe) {
 func (r rig) withOthers(n int32) {
 	st := session.Standing{Seen: true}
 	for id := range n {
-		st.View.Members = append(st.View.Members, zkstore.Member{ID: id + 2})
+		st.View.Members = append(st.View.Members, znode.Member{ID: id + 2})
 	}
 	r.process.Publish(st)
 }
 
 // otherIsActive is a view in which session 12 of the other Baton owns /controller.
 func otherIsActive() session.Standing {
-	return session.Standing{Seen: true, View: zkstore.RoleView{EpochVersion: 7,
-		Controller: &zkstore.Registration{BrokerID: other, Owner: 12, Baton: &zkstore.BatonInfo{}},
-		Members:    []zkstore.Member{{ID: other, Endpoint: "baton-2:9092"}}}}
+	return session.Standing{Seen: true, View: znode.RoleView{EpochVersion: 7,
+		Controller: &znode.Registration{BrokerID: other, Owner: 12, Baton: &znode.BatonInfo{}},
+		Members:    []znode.Member{{ID: other, Endpoint: "baton-2:9092"}}}}
 }
 
 // activeHasEnded reports whether the campaign is told that the other Baton has ended.

@@ -9,10 +9,11 @@ import (
 	"syscall"
 
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // ProbeSameID checks whether another process that is registered with the id of this one still runs. It connects to its listeners.
-func (m *Monitor) ProbeSameID(ctx context.Context, other zkstore.Member) zkstore.Liveness {
+func (m *Monitor) ProbeSameID(ctx context.Context, other znode.Member) zkstore.Liveness {
 	us, e := m.Batons.Member(), &evidence{of: sameID}
 	for _, at := range []struct{ theirs, ours string }{{other.Endpoint, us.Endpoint}, {other.Admin, us.Admin}} {
 		host, _, err := net.SplitHostPort(at.theirs)

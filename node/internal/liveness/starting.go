@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // A broker registers, then reads its ACLs and dynamic configurations one by one, and only then answers. That can take minutes, and looks
@@ -34,7 +34,7 @@ func (c *connections) starting(now time.Time) (ids []int32) {
 }
 
 // followAwaited lets a standby await the same brokers as the active Baton. While there is no controller, they stay the same.
-func (c *connections) followAwaited(v zkstore.RoleView) {
+func (c *connections) followAwaited(v znode.RoleView) {
 	if v.Controller == nil {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 	"baton/node/internal/record"
 	"baton/node/internal/session"
 	"baton/partition"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // No test shows whether a leader can connect to the active Baton. It shows only when a replica does not return to the ISR
@@ -31,9 +31,9 @@ const (
 type stuckReplicas struct {
 	// unheard is why a leader probably cannot connect to this Baton, and replica is the one that shows it. Only the active Baton has them.
 	unheard string
-	replica zkstore.Replica
+	replica znode.Replica
 
-	movedFor *zkstore.Replica // nil: the role has not moved for a replica, or that one is in sync
+	movedFor *znode.Replica // nil: the role has not moved for a replica, or that one is in sync
 
 	// away is why this Baton leaves the role to the brokers. It released it at a time, in a controller epoch.
 	away     string
@@ -55,7 +55,7 @@ func (s *stuckReplicas) whyMove(brokers map[int32]*brokerLink) string {
 }
 
 // observe takes in who has the role.
-func (s *stuckReplicas) observe(now time.Time, v zkstore.RoleView, active bool) {
+func (s *stuckReplicas) observe(now time.Time, v znode.RoleView, active bool) {
 	if !active {
 		s.unheard = ""
 	}
@@ -65,7 +65,7 @@ func (s *stuckReplicas) observe(now time.Time, v zkstore.RoleView, active bool) 
 }
 
 // candidates returns the replicas for which the role has moved according to any Baton, the one that this Baton knows first.
-func (s *stuckReplicas) candidates(members []zkstore.Member) (out []zkstore.Replica) {
+func (s *stuckReplicas) candidates(members []znode.Member) (out []znode.Replica) {
 	if s.movedFor != nil {
 		out = append(out, *s.movedFor)
 	}
@@ -78,14 +78,14 @@ func (s *stuckReplicas) candidates(members []zkstore.Member) (out []zkstore.Repl
 }
 
 // HandedOverFor records that this Baton has handed the role over because of a replica.
-func (m *Monitor) HandedOverFor(r *zkstore.Replica) {
+func (m *Monitor) HandedOverFor(r *znode.Replica) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.links.stuck.movedFor = r
 }
 
 // ReleasedFor records that this Baton returns the role to the brokers because of a replica, in a controller epoch.
-func (m *Monitor) ReleasedFor(r *zkstore.Replica, why string, controllerEpoch int32) {
+func (m *Monitor) ReleasedFor(r *znode.Replica, why string, controllerEpoch int32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.links.stuck = stuckReplicas{movedFor: r, away: why, released: time.Now(), epoch: controllerEpoch}
@@ -99,7 +99,7 @@ func (m *Monitor) followMovedFor(ctx context.Context, s session.Session) {
 	m.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, facts.Patience)
 	defer cancel()
-	var found *zkstore.Replica
+	var found *znode.Replica
 	for _, r := range candidates {
 		out, err := s.OutOfSync(ctx, r)
 		if err != nil {
@@ -171,11 +171,11 @@ func (m *Monitor) LeadersNotReporting(st api.Stats, hasConnection func(leader in
 		}
 		l.logins.observe(now, noLogins, unreported && !connected)
 	}
-	why, replica := "", zkstore.Replica{}
+	why, replica := "", znode.Replica{}
 	i := slices.IndexFunc(st.Unreported, func(s api.StuckReplica) bool { return m.links.cannotConnect(now, s.Leader) })
 	if i >= 0 {
 		s := st.Unreported[i]
-		why, replica = st.Unheard[s.Leader], zkstore.Replica{Topic: s.Partition.Topic, Partition: s.Partition.Number, Broker: s.Follower}
+		why, replica = st.Unheard[s.Leader], znode.Replica{Topic: s.Partition.Topic, Partition: s.Partition.Number, Broker: s.Follower}
 	}
 	if r := stuck.movedFor; r != nil && slices.ContainsFunc(st.Stuck, func(s api.StuckReplica) bool {
 		return s.Partition == partition.ID{Topic: r.Topic, Number: r.Partition}

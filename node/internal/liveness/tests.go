@@ -11,8 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/cluster"
 	"baton/internal/auth/kerberos"
 	"baton/internal/auth/oauth"
@@ -20,7 +18,9 @@ import (
 	kafkaprobe "baton/kafka/probe"
 	"baton/kafka/secure"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 const (
@@ -89,11 +89,11 @@ func (m *Monitor) TestConnections(ctx context.Context, s session.Session) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	slots := make(chan struct{}, testsAtOnce)
-	var published *zkstore.Reach
+	var published *znode.Reach
 	inbound := make(chan struct{}, 1) // held by the test of the addresses
 	var next time.Time
 	var wasComplete bool
-	var publishedSelf zkstore.Member // a reload can change its mode, and a new certificate its listeners
+	var publishedSelf znode.Member // a reload can change its mode, and a new certificate its listeners
 	for ctx.Err() == nil {
 		now, steady := time.Now(), s.Connected() && s.LeaseValid()
 		links, active := &m.links, m.Role.Standing().Active
@@ -152,14 +152,14 @@ func (m *Monitor) TestConnections(ctx context.Context, s session.Session) {
 }
 
 // reachNow returns what the other Batons should know. complete is false until each connection has been tested once.
-func (m *Monitor) reachNow() (_ zkstore.Reach, complete bool) {
+func (m *Monitor) reachNow() (_ znode.Reach, complete bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
 	return m.links.reach(now), m.links.complete(now, time.Time{})
 }
 
-func (m *Monitor) publishReach(ctx context.Context, s session.Session, r zkstore.Reach) bool {
+func (m *Monitor) publishReach(ctx context.Context, s session.Session, r znode.Reach) bool {
 	member := m.Batons.Member()
 	member.Reach = &r
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // This file decides whether the controller role should move because of connections, from what each Baton has written about its own.
@@ -21,7 +21,7 @@ const (
 
 // access returns how well brokers can connect to a Baton, by what the Batons have found. One Baton's failed test proves nothing: some hosts
 // cannot connect to their own published address, and a firewall between two Batons does not concern the brokers.
-func access(id int32, all map[int32]zkstore.Reach) int {
+func access(id int32, all map[int32]znode.Reach) int {
 	failed := 0
 	for other, r := range all {
 		switch {
@@ -38,8 +38,8 @@ func access(id int32, all map[int32]zkstore.Reach) int {
 }
 
 // everyone returns what the Batons have found, with this one.
-func (c *connections) everyone(now time.Time, id int32, members []zkstore.Member) map[int32]zkstore.Reach {
-	all := map[int32]zkstore.Reach{id: c.reach(now)}
+func (c *connections) everyone(now time.Time, id int32, members []znode.Member) map[int32]znode.Reach {
+	all := map[int32]znode.Reach{id: c.reach(now)}
 	for _, m := range members {
 		if m.ID != id && m.Reach != nil {
 			all[m.ID] = *m.Reach
@@ -50,7 +50,7 @@ func (c *connections) everyone(now time.Time, id int32, members []zkstore.Member
 
 // observe takes in what the other Batons have written. While there is a problem, the active Baton asks them to test their connections
 // again. It returns true if there is something new to publish or to test.
-func (c *connections) observe(now time.Time, id int32, members []zkstore.Member, active bool) (changed bool) {
+func (c *connections) observe(now time.Time, id int32, members []znode.Member, active bool) (changed bool) {
 	all := c.everyone(now, id, members)
 	in := access(id, all)
 	switch {
@@ -122,7 +122,7 @@ type Transfer struct {
 	Why     string // the problem; "": there is none
 	Able    bool   // this Baton can work with most brokers anyway
 	// Replica is set if the problem is a replica that does not return to the ISR.
-	Replica *zkstore.Replica
+	Replica *znode.Replica
 }
 
 // doubtTime is how long connections to this Baton's address have to fail before that counts.
@@ -130,7 +130,7 @@ const doubtTime = 3 * time.Second
 
 // transfer decides whether another Baton, or a broker, should be the controller instead of this one. Another one has to be better: of two
 // equally bad ones, the active one stays, so that they do not exchange the role.
-func (c *connections) transfer(now time.Time, id int32, members []zkstore.Member) Transfer {
+func (c *connections) transfer(now time.Time, id int32, members []znode.Member) Transfer {
 	all := c.everyone(now, id, members)
 	cut, in := c.whyCutOff(now), access(id, all)
 	switch {

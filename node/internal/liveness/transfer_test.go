@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // What a Baton finds when it tests its connection to a broker.
@@ -46,7 +46,7 @@ func found(results []int, lasting time.Duration) connections {
 // asks returns what c decides after the other Baton has answered.
 func asks(c connections, id int32, other connections, theirs int32) Transfer {
 	reach := other.reach(now0)
-	members := []zkstore.Member{{ID: id}, {ID: theirs, Reach: &reach}}
+	members := []znode.Member{{ID: id}, {ID: theirs, Reach: &reach}}
 	c.observe(now0.Add(-doubtTime), id, members, true)
 	reach.Answer = c.question
 	c.observe(now0.Add(-doubtTime), id, members, true)
@@ -88,7 +88,7 @@ func TestTheRoleReturnsToAHungBrokerOnlyAfterAnotherTest(t *testing.T) {
 func TestTheRoleStaysAtTheEndOfATokenOutage(t *testing.T) {
 	c, other := found([]int{noKDC, noKDC, noKDC}, time.Hour), found([]int{works, works, works}, 0)
 	reach := other.reach(now0)
-	members := []zkstore.Member{{ID: 1}, {ID: 2, Reach: &reach}}
+	members := []znode.Member{{ID: 1}, {ID: 2, Reach: &reach}}
 	c.observe(now0.Add(-time.Second), 1, members, true)
 	reach.Answer = c.question
 	c.observe(now0.Add(-time.Second), 1, members, true)
@@ -137,16 +137,16 @@ func TestTransfer(t *testing.T) {
 			func(own, _ *connections) { own.channels = map[int32]int{1: 1, 2: 1, 3: 1} }, Transfer{Release: true}},
 		"an expired certificate": {both, both, long, func(own, _ *connections) { own.expired = "x" }, Transfer{To: 2}},
 		"a leader reports nothing": {both, both, long, func(own, _ *connections) {
-			own.stuck = stuckReplicas{unheard: "x", replica: zkstore.Replica{Broker: 1}}
+			own.stuck = stuckReplicas{unheard: "x", replica: znode.Replica{Broker: 1}}
 		}, Transfer{To: 2}},
 		"that replica has gone offline since": {both, both, long, func(own, _ *connections) {
-			own.stuck = stuckReplicas{unheard: "x", replica: zkstore.Replica{Broker: 9}, movedFor: &zkstore.Replica{Broker: 9}}
+			own.stuck = stuckReplicas{unheard: "x", replica: znode.Replica{Broker: 9}, movedFor: &znode.Replica{Broker: 9}}
 		}, Transfer{}},
 		"the role has moved for that": {both, both, long, func(own, _ *connections) {
-			own.stuck = stuckReplicas{unheard: "x", replica: zkstore.Replica{Broker: 1}, movedFor: &zkstore.Replica{Broker: 2}}
+			own.stuck = stuckReplicas{unheard: "x", replica: znode.Replica{Broker: 1}, movedFor: &znode.Replica{Broker: 2}}
 		}, Transfer{}},
 		"it has moved for a broker that is offline": {both, both, long, func(own, _ *connections) {
-			own.stuck = stuckReplicas{unheard: "x", replica: zkstore.Replica{Broker: 1}, movedFor: &zkstore.Replica{Broker: 9}}
+			own.stuck = stuckReplicas{unheard: "x", replica: znode.Replica{Broker: 1}, movedFor: &znode.Replica{Broker: 9}}
 		}, Transfer{To: 2}},
 		"it cannot connect to itself either": {both, both, long, func(own, other *connections) {
 			own.doubt, other.batons = "x", []int32{1}
@@ -182,10 +182,10 @@ func TestTransfer(t *testing.T) {
 // A broker is starting. The other Baton is the first one that connects to its new port.
 func TestTheRoleStaysWhileABrokerOpensItsPort(t *testing.T) {
 	own, other := found([]int{works, refuses}, time.Second), found([]int{works, refuses}, time.Second)
-	tell := func(at time.Time) []zkstore.Member {
+	tell := func(at time.Time) []znode.Member {
 		reach := other.reach(at)
 		reach.Answer = own.question
-		members := []zkstore.Member{{ID: 1}, {ID: 2, Reach: &reach}}
+		members := []znode.Member{{ID: 1}, {ID: 2, Reach: &reach}}
 		own.observe(at, 1, members, true)
 		return members
 	}
@@ -210,7 +210,7 @@ func TestTheRoleStaysWhileABrokerOpensItsPort(t *testing.T) {
 func TestTheRoleWaitsForABatonThatHasJustAnswered(t *testing.T) {
 	own, other := found([]int{noLogin}, time.Minute), found([]int{works}, time.Minute)
 	reach := other.reach(now0)
-	members := []zkstore.Member{{ID: 1}, {ID: 2, Reach: &reach}}
+	members := []znode.Member{{ID: 1}, {ID: 2, Reach: &reach}}
 	own.observe(now0, 1, members, true)
 	reach.Answer = own.question
 	at := now0.Add(100 * time.Millisecond)

@@ -8,11 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"baton/kafka/wire/wiretest"
 	"baton/partition"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // changing is the cluster of newFlowing with one topic, whose settings change. Only broker 1 deletes records, and only of partition 0.
@@ -24,7 +24,7 @@ type changing struct {
 	settings map[string]string
 	file     string // log.retention.ms
 	changed  time.Time
-	stored   []zkstore.LogStart
+	stored   []znode.LogStart
 	stop     func()
 }
 
@@ -40,17 +40,17 @@ func (c *changing) configure(key, value string) {
 
 func (c *changing) deleteBelow(offset int64) { c.set(func() { c.start = offset }) }
 
-func (c *changing) ReadLogStarts(context.Context) (all []zkstore.LogStart, _ error) {
+func (c *changing) ReadLogStarts(context.Context) (all []znode.LogStart, _ error) {
 	c.set(func() { all = c.stored })
 	return all, nil
 }
 
-func (c *changing) PutLogStarts(_ context.Context, all []zkstore.LogStart) error {
+func (c *changing) PutLogStarts(_ context.Context, all []znode.LogStart) error {
 	c.set(func() { c.stored = all })
 	return nil
 }
 
-func (c *changing) SettingsChanged(_ context.Context, logs []zkstore.LogStart) (all []time.Time, _ error) {
+func (c *changing) SettingsChanged(_ context.Context, logs []znode.LogStart) (all []time.Time, _ error) {
 	c.set(func() { all = slices.Repeat([]time.Time{c.changed}, len(logs)) })
 	return all, nil
 }

@@ -13,8 +13,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/controller/planner"
@@ -24,7 +22,9 @@ import (
 	"baton/kafka/wire"
 	"baton/partition"
 	"baton/testbed/kit/tier"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // logs says where the logs of a flowing cluster begin.
@@ -166,10 +166,10 @@ func (f *flowing) sample(ctx context.Context, stalls *leaderends.Stalls) {
 // untouched is a ZooKeeper that keeps no starts, and whose settings have never changed.
 type untouched struct{}
 
-func (untouched) ReadLogStarts(context.Context) ([]zkstore.LogStart, error) { return nil, nil }
-func (untouched) PutLogStarts(context.Context, []zkstore.LogStart) error    { return nil }
+func (untouched) ReadLogStarts(context.Context) ([]znode.LogStart, error) { return nil, nil }
+func (untouched) PutLogStarts(context.Context, []znode.LogStart) error    { return nil }
 
-func (untouched) SettingsChanged(_ context.Context, logs []zkstore.LogStart) ([]time.Time, error) {
+func (untouched) SettingsChanged(_ context.Context, logs []znode.LogStart) ([]time.Time, error) {
 	return make([]time.Time, len(logs)), nil
 }
 

@@ -8,14 +8,14 @@ import (
 	"sync"
 	"time"
 
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Store is what the comparison needs of ZooKeeper.
 type Store interface {
-	ReadLogStarts(ctx context.Context) ([]zkstore.LogStart, error)
-	PutLogStarts(ctx context.Context, all []zkstore.LogStart) error
-	SettingsChanged(ctx context.Context, logs []zkstore.LogStart) ([]time.Time, error)
+	ReadLogStarts(ctx context.Context) ([]znode.LogStart, error)
+	PutLogStarts(ctx context.Context, all []znode.LogStart) error
+	SettingsChanged(ctx context.Context, logs []znode.LogStart) ([]time.Time, error)
 }
 
 // Memory has the late starts that retention has explained, in this term and in earlier ones. Brokers know only today's retention, so
@@ -129,7 +129,7 @@ func (m *Memory) save(ctx context.Context) {
 	if !changed {
 		return
 	}
-	slices.SortFunc(all, func(a, b zkstore.LogStart) int {
+	slices.SortFunc(all, func(a, b znode.LogStart) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Broker, b.Broker))
 	})
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
@@ -141,7 +141,7 @@ func (m *Memory) save(ctx context.Context) {
 	}
 }
 
-func (m *Memory) takeUnsaved() (all []zkstore.LogStart, changed bool) {
+func (m *Memory) takeUnsaved() (all []znode.LogStart, changed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.loaded || !m.unsaved {
@@ -150,7 +150,7 @@ func (m *Memory) takeUnsaved() (all []zkstore.LogStart, changed bool) {
 	m.unsaved = false
 	for topic, t := range m.topics {
 		for id, start := range t.explained {
-			all = append(all, zkstore.LogStart{Topic: topic.name, Created: topic.created, Partition: id.number, Broker: id.broker, Offset: start})
+			all = append(all, znode.LogStart{Topic: topic.name, Created: topic.created, Partition: id.number, Broker: id.broker, Offset: start})
 		}
 	}
 	return all, true

@@ -3,7 +3,7 @@ package logstart
 import (
 	"context"
 
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // A gap that today's retention does not explain may be the work of an earlier one. ZooKeeper shows when settings were last written, but not
@@ -13,7 +13,7 @@ import (
 // prove looks for the proof of each possible gap that the search has found.
 func (w *watch) prove(ctx context.Context, all []replica) {
 	var open []*replica
-	var logs []zkstore.LogStart
+	var logs []znode.LogStart
 	for i := range all {
 		switch r := &all[i]; {
 		case r.done || !r.searched:
@@ -21,7 +21,7 @@ func (w *watch) prove(ctx context.Context, all []replica) {
 		case !r.Was.Possible && r.Is.From < r.Was.To:
 			r.prove(r.Was.From)
 		default:
-			open, logs = append(open, r), append(logs, zkstore.LogStart{Topic: r.ID.Topic, Created: r.Created, Broker: r.Broker})
+			open, logs = append(open, r), append(logs, znode.LogStart{Topic: r.ID.Topic, Created: r.Created, Broker: r.Broker})
 		}
 	}
 	if len(open) == 0 {

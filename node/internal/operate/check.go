@@ -10,7 +10,7 @@ import (
 	"baton/admin/check"
 	"baton/config"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Settings returns the settings in force. Until a broker has answered, the cluster-wide ones have no values.
@@ -73,7 +73,7 @@ func (c *Commands) check(ctx context.Context) (check.Report, error) {
 const namedFailures = 3
 
 // passesCheck returns an error if a takeover could do harm, by what `baton check` finds.
-func (c *Commands) passesCheck(ctx context.Context, v zkstore.RoleView) error {
+func (c *Commands) passesCheck(ctx context.Context, v znode.RoleView) error {
 	if c.Check == nil {
 		return nil
 	}

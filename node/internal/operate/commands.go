@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/admin"
 	"baton/admin/check"
 	"baton/admin/facts"
@@ -28,7 +26,9 @@ import (
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/node/internal/view"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // Options are what the commands need.
@@ -69,11 +69,11 @@ func New(o Options) *Commands { return &Commands{Options: o, checking: make(chan
 const zooKeeperWait = 10 * time.Second
 
 // ready returns the session and a role view that was just read, or why a command cannot run.
-func (c *Commands) ready(ctx context.Context) (session.Session, zkstore.RoleView, error) {
+func (c *Commands) ready(ctx context.Context) (session.Session, znode.RoleView, error) {
 	st := c.Role.State()
 	s := st.Session
 	if s == nil {
-		return nil, zkstore.RoleView{}, admin.Unreachable("%s: %s", facts.ErrNoSession, st.Reason)
+		return nil, znode.RoleView{}, admin.Unreachable("%s: %s", facts.ErrNoSession, st.Reason)
 	}
 	// The command fails early if ZooKeeper does not respond.
 	try, cancel := context.WithTimeout(ctx, zooKeeperWait)

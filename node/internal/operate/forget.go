@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"baton/admin"
 	"baton/analysis/whatif"
 	"baton/controller/api"
 	"baton/controller/planner"
 	"baton/internal/phrase"
 	"baton/partition/loss"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // forgetWait is how long ZooKeeper may take to record that a broker is forgotten.
@@ -58,7 +58,7 @@ func (c *Commands) requireSeen(ctx context.Context, broker int32) error {
 		ctx, cancel := context.WithTimeout(ctx, zooKeeperWait)
 		defer cancel()
 		stored, err := s.ReadHosts(ctx)
-		if err != nil && !errors.Is(err, zkstore.ErrInvalid) { // the verdict reports an unreadable znode
+		if err != nil && !errors.Is(err, znode.ErrInvalid) { // the verdict reports an unreadable znode
 			return admin.Unreachable("nothing was changed: Baton cannot read from ZooKeeper whether broker %d has ever existed: %w", broker, err)
 		}
 		_, seen = stored[broker]

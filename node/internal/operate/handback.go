@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/admin"
 	"baton/internal/parallel"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // Handback returns the controller role to Kafka's own controller. No Baton claims it again before the next takeover. The order is: pause
@@ -34,7 +34,7 @@ func (c *Commands) Handback(ctx context.Context, req admin.Request, progress fun
 	if rest := c.handBackJob(ctx, s, req, progress); rest != "" {
 		progress(rest)
 	}
-	done, err := c.Campaign.Handback(ctx, s, zkstore.Hold{Who: req.Who, When: time.Now(), Why: req.Why})
+	done, err := c.Campaign.Handback(ctx, s, znode.Hold{Who: req.Who, When: time.Now(), Why: req.Why})
 	if done.Held {
 		progress("hold written: no Baton claims until `baton takeover`")
 	}
@@ -51,7 +51,7 @@ func (c *Commands) Handback(ctx context.Context, req admin.Request, progress fun
 		progress("cannot delete /baton/restored: " + err.Error())
 	}
 	out := admin.Handback{Broker: -1}
-	err = c.Role.AwaitView(ctx, func(v zkstore.RoleView) bool {
+	err = c.Role.AwaitView(ctx, func(v znode.RoleView) bool {
 		// The view may have the broker's /controller with the previous epoch.
 		if v.Controller == nil || v.Controller.Baton != nil || done.Released && v.Epoch <= int32(done.Ended) {
 			return false

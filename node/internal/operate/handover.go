@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/admin"
 	"baton/internal/version"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // Handover moves the controller role to another Baton. If this one is not active, it requests the handover from the active one.
@@ -56,7 +56,7 @@ func (c *Commands) Handover(ctx context.Context, to int32, req admin.Request, pr
 }
 
 // anyOther returns this process if it is a standby, else the first other Baton.
-func anyOther(v zkstore.RoleView, holds, self int32) int32 {
+func anyOther(v znode.RoleView, holds, self int32) int32 {
 	if holds != self {
 		return self
 	}

@@ -18,6 +18,7 @@ import (
 	"baton/node/internal/repair"
 	"baton/node/internal/term"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 const (
@@ -122,7 +123,7 @@ func checkIdentities(steps []job.Step) error {
 	return nil
 }
 
-func brokerIsActive(v zkstore.RoleView) bool { return v.Controller != nil && v.Controller.Baton == nil }
+func brokerIsActive(v znode.RoleView) bool { return v.Controller != nil && v.Controller.Baton == nil }
 
 func shortened(text string) string { return phrase.Shorten(text, maxJobText) }
 
@@ -136,7 +137,7 @@ func jobError(err error) error {
 		return admin.Refused("nothing was changed: %w", balance.AnotherJob(running.Other))
 	case errors.Is(err, zkstore.ErrJobChanged), errors.Is(err, repair.ErrNotHeld):
 		return admin.Refused("nothing was changed: %w: run the command again", err)
-	case errors.Is(err, zkstore.ErrNoJob), errors.Is(err, zkstore.ErrInvalid):
+	case errors.Is(err, zkstore.ErrNoJob), errors.Is(err, znode.ErrInvalid):
 		return admin.Refused("nothing was changed: %w", err)
 	}
 	return admin.Unreachable("the outcome is unknown, see `baton job`: %w", err)

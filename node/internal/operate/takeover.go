@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/admin"
 	"baton/controller/planner"
 	"baton/internal/phrase"
 	"baton/node/internal/session"
 	"baton/node/internal/term"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // Takeover deletes the hold and claims /controller, even from a broker.
@@ -49,7 +49,7 @@ func (c *Commands) Takeover(ctx context.Context, req admin.Request, progress fun
 }
 
 // mayTakeOver returns why this Baton must not claim the role. A controller that works is not interrupted by one that would fail.
-func (c *Commands) mayTakeOver(ctx context.Context, s session.Session, v zkstore.RoleView) error {
+func (c *Commands) mayTakeOver(ctx context.Context, s session.Session, v znode.RoleView) error {
 	if err := c.Env.Await(ctx, c.Brokers, func() bool { return !c.Brokers.Facts("").Unasked }); err != nil {
 		return fmt.Errorf("waiting for the brokers' settings: %w", err)
 	}
@@ -68,7 +68,7 @@ func (c *Commands) mayTakeOver(ctx context.Context, s session.Session, v zkstore
 }
 
 // mayReplaceBroker returns an error unless this Baton could work with the brokers and the znodes.
-func (c *Commands) mayReplaceBroker(ctx context.Context, s session.Session, v zkstore.RoleView) error {
+func (c *Commands) mayReplaceBroker(ctx context.Context, s session.Session, v znode.RoleView) error {
 	if err := c.Liveness.AwaitTests(ctx); err != nil {
 		return fmt.Errorf("waiting for the first connections to the brokers: %w", err)
 	}
@@ -86,7 +86,7 @@ func (c *Commands) mayReplaceBroker(ctx context.Context, s session.Session, v zk
 // finishTakeover records a takeover, waits until its term has loaded the cluster, and reports the cluster's size.
 func (c *Commands) finishTakeover(ctx context.Context, s session.Session, t *term.Term, req admin.Request,
 	progress func(string)) error {
-	if err := c.Campaign.RecordTakeover(ctx, s, zkstore.Takeover{Who: req.Who, When: time.Now(), Why: req.Why}); err != nil {
+	if err := c.Campaign.RecordTakeover(ctx, s, znode.Takeover{Who: req.Who, When: time.Now(), Why: req.Why}); err != nil {
 		return admin.Partly("this Baton holds the role, but /baton/takeover could not be written, "+
 			"so Batons with controller.mode=observe still only watch: %v; run takeover again", err)
 	}

@@ -25,6 +25,7 @@ import (
 	"baton/node/internal/process"
 	"baton/node/internal/role"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 const (
@@ -100,7 +101,7 @@ func say(ctx context.Context, x turns, word string, content []byte) (string, []b
 }
 
 // memberOf returns the running Baton that has a session, nil if there is none.
-func memberOf(v zkstore.RoleView, sessionID int64) *zkstore.Member {
+func memberOf(v znode.RoleView, sessionID int64) *znode.Member {
 	for i := range v.Members {
 		if v.Members[i].Owner == sessionID {
 			return &v.Members[i]

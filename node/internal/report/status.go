@@ -29,7 +29,7 @@ import (
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/node/internal/view"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Options are what a Reporter reads.
@@ -53,7 +53,7 @@ type Options struct {
 	Security   *security.Security
 	Stalls     func() stall.Findings
 	// WhyNoClaim returns why this Baton may not claim in a role view, "" if it may.
-	WhyNoClaim func(zkstore.RoleView) string
+	WhyNoClaim func(znode.RoleView) string
 	// Barred returns why the active controller has to give up the role, "" if it need not.
 	Barred func() string
 }
@@ -242,7 +242,7 @@ func (r *Reporter) AddCluster(ctx context.Context, out *admin.Status) error {
 
 // roleNow reads the role view from ZooKeeper. If ZooKeeper does not respond, it returns the watched view. That one lags slightly, and an
 // operator may want to hand over to a Baton that has just started.
-func roleNow(ctx context.Context, s session.Session, seen zkstore.RoleView) zkstore.RoleView {
+func roleNow(ctx context.Context, s session.Session, seen znode.RoleView) znode.RoleView {
 	if s == nil || !s.Connected() || !s.LeaseValid() { // do not let the operator wait for a ZooKeeper that is offline
 		return seen
 	}

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/node/internal/process"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // A Baton in mode observe claims nothing until an operator has run `takeover` on any Baton of the cluster, which writes /baton/takeover.
@@ -28,7 +28,7 @@ func (c *Campaign) learnApproval(ctx context.Context, s session.Session) bool {
 	v := st.View
 	due := observes && (v.Controller == nil || v.Handover != nil) || time.Since(c.approval) >= approvalEvery
 	matters := observes || v.Controller != nil && v.Controller.Baton == nil ||
-		slices.ContainsFunc(v.Members, func(m zkstore.Member) bool { return process.Mode(m.Mode) == process.Observe })
+		slices.ContainsFunc(v.Members, func(m znode.Member) bool { return process.Mode(m.Mode) == process.Observe })
 	if !st.Seen || st.TakenOver || !due || !matters {
 		return true
 	}
@@ -51,8 +51,8 @@ func (c *Campaign) renewApproval(ctx context.Context, s session.Session) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()
 	restored, err := s.ReadRestored(ctx)
-	if restored != nil || errors.Is(err, zkstore.ErrInvalid) { // a claim takes an unreadable record for a restore, too
-		err = s.RecordTakeover(ctx, zkstore.Takeover{When: time.Now(), Why: "ZooKeeper was restored from before the takeover"})
+	if restored != nil || errors.Is(err, znode.ErrInvalid) { // a claim takes an unreadable record for a restore, too
+		err = s.RecordTakeover(ctx, znode.Takeover{When: time.Now(), Why: "ZooKeeper was restored from before the takeover"})
 	}
 	if err != nil {
 		c.renewAt = time.Now().Add(time.Minute)
@@ -81,7 +81,7 @@ func takenOver(ctx context.Context, s session.Session) (bool, error) {
 }
 
 // OnlyWatches reports whether a Baton would not accept a handover, because it is in mode observe. Any goroutine may call it.
-func (c *Campaign) OnlyWatches(ctx context.Context, s session.Session, m zkstore.Member) bool {
+func (c *Campaign) OnlyWatches(ctx context.Context, s session.Session, m znode.Member) bool {
 	if !c.Published.State().OnlyWatches(process.Mode(m.Mode)) {
 		return false
 	}

@@ -15,13 +15,13 @@ import (
 	"baton/internal/waits"
 	"baton/node/internal/brokers"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 func (c *Campaign) brokerFacts() brokers.Facts { return c.Brokers.Facts(c.Access.OwnPrincipal()) }
 
 // WhyNoClaim returns why this Baton may not claim in a role view, "" if it may. Any goroutine may call it.
-func (c *Campaign) WhyNoClaim(v zkstore.RoleView) string {
+func (c *Campaign) WhyNoClaim(v znode.RoleView) string {
 	return cmp.Or(session.WhyUnsafe(v), c.whyBrokersForbid(c.Published.State(), c.brokerFacts()))
 }
 

@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/analysis/explain"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // mayTakeFromBroker runs Survey before a takeover from a broker. A Baton that would fail must not interrupt a working controller.
-func (c *Campaign) mayTakeFromBroker(ctx context.Context, s session.Session, v zkstore.RoleView) bool {
+func (c *Campaign) mayTakeFromBroker(ctx context.Context, s session.Session, v znode.RoleView) bool {
 	if why := c.Liveness.WhyNoTakeover(); why != "" { // no pause follows, so that the first test that disproves it counts
 		c.leaveToBroker(v, why)
 		return false
@@ -29,7 +29,7 @@ func (c *Campaign) mayTakeFromBroker(ctx context.Context, s session.Session, v z
 }
 
 // mayTakeBack reports whether this Baton takes the role from a broker now, and records that.
-func (c *Campaign) mayTakeBack(ctx context.Context, s session.Session, v zkstore.RoleView) bool {
+func (c *Campaign) mayTakeBack(ctx context.Context, s session.Session, v znode.RoleView) bool {
 	try, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()
 	last, err := s.ReadReturns(try)
@@ -61,7 +61,7 @@ func (c *Campaign) mayTakeBack(ctx context.Context, s session.Session, v zkstore
 }
 
 // leaveToBroker reports once why this Baton does not take over from a broker.
-func (c *Campaign) leaveToBroker(v zkstore.RoleView, cause string) {
+func (c *Campaign) leaveToBroker(v znode.RoleView, cause string) {
 	if why := "not taking over from " + session.Holder(v) + ": " + cause; c.setReason(why) {
 		c.Alarms.Raise(record.Alarm{Text: why, Cause: record.Abstained,
 			Message: "not claiming", Fields: []zap.Field{zap.String("reason", why)}})

@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/cluster/job"
 	"baton/epoch"
 	"baton/internal/phrase"
 	"baton/node/internal/liveness"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 const (
@@ -35,7 +35,7 @@ type handover struct {
 
 // consent allows the Baton that has requested a handover to claim. The write is fenced, and the term continues until that Baton has
 // claimed.
-func (c *Campaign) consent(ctx context.Context, s session.Session, v zkstore.RoleView, why string) {
+func (c *Campaign) consent(ctx context.Context, s session.Session, v znode.RoleView, why string) {
 	h := *v.Handover
 	h.From, h.Consent = c.Env.ID(), v.Epoch
 	c.Env.Log.Info("consenting to a handover", zap.String("reason", why))
@@ -70,7 +70,7 @@ func (c *Campaign) keepRole() {
 }
 
 // offer writes a handover together with the consent. This Baton stays the active controller until the other one has claimed.
-func (c *Campaign) offer(ctx context.Context, s session.Session, h zkstore.Handover) error {
+func (c *Campaign) offer(ctx context.Context, s session.Session, h znode.Handover) error {
 	if c.term == nil {
 		return errors.New("not the active controller")
 	}
@@ -89,9 +89,9 @@ func (c *Campaign) offer(ctx context.Context, s session.Session, h zkstore.Hando
 
 // awaitSuccessor waits until a Baton has claimed the role. If that one stops or ctx ends first, it withdraws the handover. before is the
 // view from before the handover was written, because the Baton may have stopped during that write. Any goroutine may call it.
-func (c *Campaign) awaitSuccessor(ctx context.Context, s session.Session, to int32, before zkstore.RoleView) error {
+func (c *Campaign) awaitSuccessor(ctx context.Context, s session.Session, to int32, before znode.RoleView) error {
 	ran, stopped := session.IsMember(before, to), false // the view may not have a Baton yet that has just started
-	err := c.Published.AwaitView(ctx, func(v zkstore.RoleView) bool {
+	err := c.Published.AwaitView(ctx, func(v znode.RoleView) bool {
 		if session.BatonIsActive(v) && v.Controller.BrokerID == to {
 			return true
 		}
@@ -124,7 +124,7 @@ func (c *Campaign) clearLateRequest(ctx context.Context, s session.Session, to i
 }
 
 // handOver gives the role to another Baton, and ends the term when that has claimed it.
-func (c *Campaign) handOver(ctx context.Context, s session.Session, h zkstore.Handover) error {
+func (c *Campaign) handOver(ctx context.Context, s session.Session, h znode.Handover) error {
 	c.term.Finish(ctx) // this does not count as the successor's time
 	ctx, cancel := context.WithTimeout(ctx, handoverTime)
 	defer cancel()
@@ -154,7 +154,7 @@ func (c *Campaign) stop(ctx context.Context, s session.Session) {
 		if !session.IsMember(v, m.ID) || fit && session.WhyUnfit(v, m.ID) != "" || c.OnlyWatches(ctx, s, m) {
 			continue
 		}
-		err := c.handOver(ctx, s, zkstore.Handover{To: m.ID})
+		err := c.handOver(ctx, s, znode.Handover{To: m.ID})
 		if err == nil {
 			log.Info("handed over the controller role", zap.Int32("to", m.ID))
 			return
@@ -176,13 +176,13 @@ func (c *Campaign) warnOfJob(ctx context.Context, s session.Session) {
 }
 
 // handOverToBetter hands the role over to a Baton that is better connected.
-func (c *Campaign) handOverToBetter(ctx context.Context, s session.Session, v zkstore.RoleView, t liveness.Transfer) {
+func (c *Campaign) handOverToBetter(ctx context.Context, s session.Session, v znode.RoleView, t liveness.Transfer) {
 	c.moves = c.moves.next(time.Now())
 	c.Env.Log.Error("handing over the controller role, because another Baton is better connected",
 		zap.Int32("to", t.To), zap.String("reason", t.Why))
 	c.Journal.RoleChange(v.Epoch, "%s hands over the controller role to Baton %d, because its own connections fail: %s",
 		phrase.Baton(c.Env.ID(), c.Env.Config().InstanceName), t.To, t.Why)
-	if err := c.handOver(ctx, s, zkstore.Handover{To: t.To, Moves: c.moves.count, Why: t.Why}); err != nil {
+	if err := c.handOver(ctx, s, znode.Handover{To: t.To, Moves: c.moves.count, Why: t.Why}); err != nil {
 		c.Env.Log.Warn("cannot hand over the controller role", zap.Int32("to", t.To), zap.Error(err))
 	} else if t.Replica != nil {
 		c.Liveness.HandedOverFor(t.Replica)
@@ -190,7 +190,7 @@ func (c *Campaign) handOverToBetter(ctx context.Context, s session.Session, v zk
 }
 
 // returnToBrokers returns the role to the brokers, because no Baton can work with them.
-func (c *Campaign) returnToBrokers(ctx context.Context, s session.Session, v zkstore.RoleView, t liveness.Transfer) {
+func (c *Campaign) returnToBrokers(ctx context.Context, s session.Session, v znode.RoleView, t liveness.Transfer) {
 	c.moves = c.moves.next(time.Now())
 	if t.Replica != nil {
 		c.Liveness.ReleasedFor(t.Replica, t.Why, v.Epoch)
@@ -202,7 +202,7 @@ func (c *Campaign) returnToBrokers(ctx context.Context, s session.Session, v zks
 }
 
 // received continues the pauses of the Baton that has handed over the role because of its connections.
-func (c *Campaign) received(h zkstore.Handover) {
+func (c *Campaign) received(h znode.Handover) {
 	c.moves = movesAfter(h.Moves, time.Now())
 	c.Alarms.Raise(record.Alarm{Cause: record.Received,
 		Text: fmt.Sprintf("Baton %d has handed the role over, because its connections failed: %s", h.From, h.Why)})

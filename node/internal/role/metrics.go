@@ -4,14 +4,14 @@ import (
 	"maps"
 	"slices"
 
-	"go.uber.org/zap"
-
 	"baton/admin/metrics"
 	"baton/controller/api"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // logged is what the campaign has written to the log already, and does not repeat at each step.
@@ -49,7 +49,7 @@ func (c *Campaign) publishMetrics(s session.Session, st State) {
 
 // reportBad reports invalid controller znodes. A standby refuses to claim because of them and logs that. The active controller continues,
 // so they are logged here.
-func (c *Campaign) reportBad(v zkstore.RoleView, active bool) {
+func (c *Campaign) reportBad(v znode.RoleView, active bool) {
 	paths := slices.Sorted(maps.Keys(v.Bad))
 	for _, path := range paths {
 		if why := v.Bad[path]; active && c.logged.bad[path] != why {
@@ -78,7 +78,7 @@ func (c *Campaign) reportConnections() {
 }
 
 // logLeftover logs once which znodes a rolled-back migration has left.
-func (c *Campaign) logLeftover(v zkstore.RoleView) {
+func (c *Campaign) logLeftover(v znode.RoleView) {
 	what, remedy := v.Leftover()
 	if what != "" && what != c.logged.leftover {
 		c.Env.Log.Warn("migration", zap.String("text", what), zap.String("remedy", remedy))

@@ -9,12 +9,12 @@ import (
 	"baton/node/internal/liveness"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // This file decides what the campaign does next. It does no I/O and reads no clock.
 
-// pathHold is the key of the hold in zkstore.RoleView.Bad.
+// pathHold is the key of the hold in znode.RoleView.Bad.
 const pathHold = "/baton/hold"
 
 // step is what the campaign does next.
@@ -76,11 +76,11 @@ type ownState struct {
 	resting           bool              // the role has just moved because of connections
 	transfer          liveness.Transfer // what the active controller should do because of its connections
 	// cleared is the hold that the claim deleted. The znodes of a role view are read one after another, so it may still contain the hold.
-	cleared *zkstore.Hold
+	cleared *znode.Hold
 }
 
 // next decides on the next step. The reason is a text for operators.
-func next(v zkstore.RoleView, s ownState) (step, string) {
+func next(v znode.RoleView, s ownState) (step, string) {
 	switch {
 	case !s.seen:
 		return idle, ""
@@ -110,13 +110,13 @@ func next(v zkstore.RoleView, s ownState) (step, string) {
 }
 
 // ownsZnode reports whether this session owns /controller. The owner counts, even if the content of the znode was overwritten.
-func (s ownState) ownsZnode(v zkstore.RoleView) bool {
+func (s ownState) ownsZnode(v znode.RoleView) bool {
 	c := v.Controller
 	return c != nil && c.Owner == s.session && (c.BrokerID == s.id || v.Bad[session.PathController] != "")
 }
 
 // nextOfActive is next for the active controller.
-func nextOfActive(v zkstore.RoleView, s ownState) (step, string) {
+func nextOfActive(v znode.RoleView, s ownState) (step, string) {
 	switch {
 	case v.EpochVersion < s.version:
 		return keep, "" // the view was read before the claim
@@ -150,7 +150,7 @@ func nextOfActive(v zkstore.RoleView, s ownState) (step, string) {
 
 // nextOfStandby is next for a standby. It does not decide whether a claim is delayed. What forbids a claim comes first, so that not even a
 // handover or a free role overrides it.
-func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
+func nextOfStandby(v znode.RoleView, s ownState) (step, string) {
 	if todo, why := whyNoClaim(v, s); why != "" {
 		if s.ownsZnode(v) {
 			return release, why // otherwise no other controller could claim until this session ends
@@ -181,7 +181,7 @@ func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
 
 // whyNoClaim returns why a standby must not claim the role, whoever has it, and whether that needs an operator. The reason is empty if
 // nothing forbids a claim.
-func whyNoClaim(v zkstore.RoleView, s ownState) (step, string) {
+func whyNoClaim(v znode.RoleView, s ownState) (step, string) {
 	unsafe, held, owns := cmp.Or(session.WhyUnsafe(v), s.whyNotLead[brokerSettings]), v.Hold != nil && !s.force, s.ownsZnode(v)
 	switch {
 	case unsafe != "" && (owns || !held || v.Bad[pathHold] != ""): // under a valid hold no claim is wanted, so an obstacle is no alarm
@@ -196,7 +196,7 @@ func whyNoClaim(v zkstore.RoleView, s ownState) (step, string) {
 
 // nextInHandover decides for a standby while the active Baton has consented to a handover. The reason is empty if there is none, or if it
 // does not concern this Baton.
-func nextInHandover(v zkstore.RoleView, s ownState) (step, string) {
+func nextInHandover(v znode.RoleView, s ownState) (step, string) {
 	switch h := v.Handover; {
 	case h == nil || h.Consent != v.Epoch:
 	case h.To == s.id && s.whyNotLead[connections] != "" && v.Controller != nil && !s.ownsZnode(v):
@@ -221,7 +221,7 @@ const (
 	kafkaController       // a broker, or a KRaft controller
 )
 
-func (s ownState) ownerOf(v zkstore.RoleView) owner {
+func (s ownState) ownerOf(v znode.RoleView) owner {
 	switch c := v.Controller; {
 	case c == nil:
 		return noOwner
@@ -241,11 +241,11 @@ func (s ownState) ownerOf(v zkstore.RoleView) owner {
 
 // nextBesideKafka decides whether a standby takes the role from Kafka's controller. Only an operator's `takeover` overrides a prepared
 // migration.
-func nextBesideKafka(v zkstore.RoleView, s ownState) (step, string) {
+func nextBesideKafka(v znode.RoleView, s ownState) (step, string) {
 	switch {
 	case s.force:
 		return claim, "taking over from " + session.Holder(v)
-	case (s.mode == process.Active || s.taken) && v.Phase() == zkstore.Provisioned:
+	case (s.mode == process.Active || s.taken) && v.Phase() == znode.Provisioned:
 		return wait, provisioned + "; not taking over from " + session.Holder(v)
 	case s.mode == process.Active:
 		return claim, "taking over from " + session.Holder(v)
@@ -258,10 +258,10 @@ func nextBesideKafka(v zkstore.RoleView, s ownState) (step, string) {
 const provisioned = "a migration to KRaft is prepared (/migration exists): run `baton takeover` if Baton should be " +
 	"the controller until it begins, or delete /migration if the KRaft controllers were removed permanently"
 
-func heldBy(h *zkstore.Hold) string {
+func heldBy(h *znode.Hold) string {
 	return fmt.Sprintf("held since %s by %s: %s", h.When.Format("2006-01-02 15:04:05"), phrase.Printable(h.Who), phrase.Printable(h.Why))
 }
 
-func sameHold(a, b *zkstore.Hold) bool {
+func sameHold(a, b *znode.Hold) bool {
 	return a != nil && b != nil && a.Who == b.Who && a.Why == b.Why && a.When.Equal(b.When)
 }

@@ -7,7 +7,7 @@ import (
 	"baton/epoch"
 	"baton/internal/backoff"
 	"baton/internal/waits"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // This file has all pauses that delay a claim or a move of the role.
@@ -79,8 +79,8 @@ func (b *failures) stable() { b.count, b.raises, b.why = 0, 0, "" }
 func (b *failures) retry() { *b = failures{floor: b.floor} }
 
 // above returns the epoch that the next claim has to exceed.
-func (b *failures) above(v zkstore.RoleView) epoch.Controller {
-	if v.Phase() == zkstore.RolledBack {
+func (b *failures) above(v znode.RoleView) epoch.Controller {
+	if v.Phase() == znode.RolledBack {
 		if e := epoch.Controller(v.KRaft.ControllerEpoch); e <= epoch.MaxController {
 			return max(b.floor, e)
 		}
@@ -117,9 +117,9 @@ func movesAfter(count int, now time.Time) roleMoves {
 const returnsForgotten = 2 * waits.LastMoveMS * time.Millisecond
 
 // nextReturn returns when the role may be taken back next, and what to record if that is done now.
-func nextReturn(r zkstore.Returns, now time.Time) (time.Time, zkstore.Returns) {
+func nextReturn(r znode.Returns, now time.Time) (time.Time, znode.Returns) {
 	if r.Count <= 0 || now.Sub(r.Last).Abs() > returnsForgotten {
-		return now, zkstore.Returns{Count: 1, Last: now.UTC()}
+		return now, znode.Returns{Count: 1, Last: now.UTC()}
 	}
-	return movesAfter(r.Count, r.Last).until, zkstore.Returns{Count: r.Count + 1, Last: now.UTC()}
+	return movesAfter(r.Count, r.Last).until, znode.Returns{Count: r.Count + 1, Last: now.UTC()}
 }

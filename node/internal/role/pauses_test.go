@@ -8,7 +8,7 @@ import (
 
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // The pause grows while one move follows another, and starts again after a calm time.
@@ -28,14 +28,14 @@ func TestMovesPause(t *testing.T) {
 // returnsSession has /baton/returns.
 type returnsSession struct {
 	session.Session
-	returns zkstore.Returns
+	returns znode.Returns
 }
 
 func (*returnsSession) Timeout() time.Duration { return time.Second }
 
-func (s *returnsSession) ReadReturns(context.Context) (zkstore.Returns, error) { return s.returns, nil }
+func (s *returnsSession) ReadReturns(context.Context) (znode.Returns, error) { return s.returns, nil }
 
-func (s *returnsSession) PutReturns(_ context.Context, r zkstore.Returns) error {
+func (s *returnsSession) PutReturns(_ context.Context, r znode.Returns) error {
 	s.returns = r
 	return nil
 }
@@ -44,9 +44,9 @@ func (s *returnsSession) PutReturns(_ context.Context, r zkstore.Returns) error 
 func TestReturnAfterAClockThatRanAhead(t *testing.T) {
 	for _, ahead := range []time.Duration{time.Second, 5 * time.Minute, returnsForgotten} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &returnsSession{returns: zkstore.Returns{Count: 1, Last: time.Now().Add(ahead)}}
+			s := &returnsSession{returns: znode.Returns{Count: 1, Last: time.Now().Add(ahead)}}
 			a := NewCampaign(Options{Env: processtest.New(t).Env, Published: NewPublished()})
-			v := zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 1}}
+			v := znode.RoleView{Controller: &znode.Registration{BrokerID: 1}}
 			for range afterMove.First / time.Second {
 				if a.mayTakeBack(t.Context(), s, v) {
 					t.Fatalf("%s ahead: there is no pause", ahead)

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/epoch"
 	"baton/node/internal/process"
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // Commands change the role only through the methods of this file. Each sends the campaign a request, which runs between two of its steps.
@@ -79,11 +80,11 @@ func (c *Campaign) Takeover(ctx context.Context, s session.Session) (State, erro
 }
 
 // RecordTakeover writes /baton/takeover. From then on, Batons in mode observe may claim, and all take the role back from a broker.
-func (c *Campaign) RecordTakeover(ctx context.Context, s session.Session, t zkstore.Takeover) error {
+func (c *Campaign) RecordTakeover(ctx context.Context, s session.Session, t znode.Takeover) error {
 	if err := s.RecordTakeover(ctx, t); err != nil {
 		return err
 	}
-	if err := s.PutReturns(ctx, zkstore.Returns{}); err != nil {
+	if err := s.PutReturns(ctx, znode.Returns{}); err != nil {
 		c.Env.Log.Warn("cannot reset the pause before the role is taken back from a broker", zap.Error(err))
 	}
 	_ = c.ask(ctx, s, func(context.Context) error { c.approve(s); return nil }) // otherwise the campaign reads the znode later
@@ -98,7 +99,7 @@ type Handback struct {
 }
 
 // Handback writes a hold, completes the open calls and the writes in flight, and deletes /controller under the fence.
-func (c *Campaign) Handback(ctx context.Context, s session.Session, h zkstore.Hold) (done Handback, _ error) {
+func (c *Campaign) Handback(ctx context.Context, s session.Session, h znode.Hold) (done Handback, _ error) {
 	err := c.ask(ctx, s, func(ctx context.Context) error {
 		if err := s.PutHold(ctx, h); err != nil {
 			return fmt.Errorf("writing the hold: %w", err)
@@ -106,7 +107,7 @@ func (c *Campaign) Handback(ctx context.Context, s session.Session, h zkstore.Ho
 		done.Held = true
 		// With a view from before the hold, the next step would claim the role again. If the watch fails, the campaign takes no step.
 		seen, cancel := context.WithTimeout(ctx, s.Timeout())
-		_ = c.Published.AwaitView(seen, func(v zkstore.RoleView) bool { return v.Hold != nil })
+		_ = c.Published.AwaitView(seen, func(v znode.RoleView) bool { return v.Hold != nil })
 		cancel()
 		t := c.endTerm(ctx, s, errors.New("handed back"), true)
 		if t == nil {
@@ -127,7 +128,7 @@ func (c *Campaign) Handback(ctx context.Context, s session.Session, h zkstore.Ho
 func (c *Campaign) HandOver(ctx context.Context, s session.Session, from, to int32) error {
 	before := c.Published.State().View
 	if from != c.Env.ID() {
-		if err := s.PutHandover(ctx, zkstore.Handover{From: from, To: to, When: time.Now(), Ephemeral: true}); err != nil {
+		if err := s.PutHandover(ctx, znode.Handover{From: from, To: to, When: time.Now(), Ephemeral: true}); err != nil {
 			return fmt.Errorf("requesting the handover: %w", err)
 		}
 		if err := c.awaitSuccessor(ctx, s, to, before); err != nil {
@@ -139,7 +140,7 @@ func (c *Campaign) HandOver(ctx context.Context, s session.Session, from, to int
 	var ending *term.Term
 	err := c.ask(ctx, s, func(ctx context.Context) error {
 		ending = c.term
-		return c.offer(ctx, s, zkstore.Handover{To: to})
+		return c.offer(ctx, s, znode.Handover{To: to})
 	})
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/session"
 	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // idleSession is a session that only ends.
@@ -70,10 +71,10 @@ func TestARequestEndsWithTheProcess(t *testing.T) {
 // endingSession is a session that ends just after it has written a request for the role.
 type endingSession struct {
 	session.Session
-	request zkstore.Handover
+	request znode.Handover
 }
 
-func (s *endingSession) PutHandover(_ context.Context, h zkstore.Handover) error {
+func (s *endingSession) PutHandover(_ context.Context, h znode.Handover) error {
 	s.request = h
 	return zkstore.ErrSession
 }
@@ -103,7 +104,7 @@ func TestEpochsThatAreTooLow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var b failures
 		for step := epoch.Controller(10); step <= 10_000_000; step *= 10 {
-			if b.epochTooLow(5, controller.ErrReclaim); b.above(zkstore.RoleView{}) != 5+step || time.Until(b.until) != raisePause {
+			if b.epochTooLow(5, controller.ErrReclaim); b.above(znode.RoleView{}) != 5+step || time.Until(b.until) != raisePause {
 				t.Errorf("step %d: %+v", step, b)
 			}
 		}
@@ -128,8 +129,8 @@ func TestEpochsThatAreTooLow(t *testing.T) {
 
 // A claim after a migration that was rolled back exceeds the epoch of the KRaft controller, which brokers may have seen.
 func TestEpochAfterARollback(t *testing.T) {
-	v := view(func(v *zkstore.RoleView) {
-		v.KRaft = &zkstore.Migration{ControllerID: 3000, ControllerEpoch: 50, MetadataEpoch: 50, Offset: 334}
+	v := view(func(v *znode.RoleView) {
+		v.KRaft = &znode.Migration{ControllerID: 3000, ControllerEpoch: 50, MetadataEpoch: 50, Offset: 334}
 	})
 	for floor, want := range map[epoch.Controller]epoch.Controller{0: 50, 70: 70} {
 		if got := (&failures{floor: floor}).above(v); got != want {
@@ -141,37 +142,38 @@ func TestEpochAfterARollback(t *testing.T) {
 // These cases differ from those of TestNext in one fact.
 func TestNextByASingleFact(t *testing.T) {
 	const us, other = 2_000_001, 2_000_002
-	free := func(v *zkstore.RoleView) { v.Controller = nil }
-	ours := func(v *zkstore.RoleView) { v.Controller = baton(us, 11, "a") }
-	offered := func(c *zkstore.Registration, h zkstore.Handover) func(*zkstore.RoleView) {
-		return func(v *zkstore.RoleView) { v.Controller, v.Handover = c, &h }
+	free := func(v *znode.RoleView) { v.Controller = nil }
+	ours := func(v *znode.RoleView) { v.Controller = baton(us, 11, "a") }
+	offered := func(c *znode.Registration, h znode.Handover) func(*znode.RoleView) {
+		return func(v *znode.RoleView) { v.Controller, v.Handover = c, &h }
 	}
 	own, theirs := baton(us, 11, "a"), baton(other, 12, "b")
 	cut, away, failed := [obstacles]string{connections: "x"}, [obstacles]string{stuckReplica: "x"}, [obstacles]string{failedTerm: "x"}
 	holder := ownState{holding: true, version: 5}
 	for name, c := range map[string]struct {
 		own    ownState
-		change func(*zkstore.RoleView)
+		change func(*znode.RoleView)
 		want   step
 	}{
-		"brokers could not connect to it":       {ownState{mode: process.Active, whyNotLead: away}, nil, wait},
-		"it has failed after a takeover":        {ownState{mode: process.Active, taken: true, whyNotLead: failed}, nil, takeBack},
-		"untested, but the role stays free":     {ownState{untested: true}, free, claim},
-		"untested, but an operator asks":        {ownState{untested: true, leavesFreeRole: true, force: true}, free, claim},
-		"untested, but a Baton has ended":       {ownState{untested: true, leavesFreeRole: true, ended: 12}, func(v *zkstore.RoleView) { v.Controller = theirs }, claim},
+		"brokers could not connect to it":   {ownState{mode: process.Active, whyNotLead: away}, nil, wait},
+		"it has failed after a takeover":    {ownState{mode: process.Active, taken: true, whyNotLead: failed}, nil, takeBack},
+		"untested, but the role stays free": {ownState{untested: true}, free, claim},
+		"untested, but an operator asks":    {ownState{untested: true, leavesFreeRole: true, force: true}, free, claim},
+		"untested, but a Baton has ended": {ownState{untested: true, leavesFreeRole: true, ended: 12},
+			func(v *znode.RoleView) { v.Controller = theirs }, claim},
 		"an observer is asked to take over":     {ownState{mode: process.Observe, force: true}, nil, claim},
 		"an observer owns the znode":            {ownState{mode: process.Observe}, ours, claim},
-		"cut off, but the offered role is free": {ownState{whyNotLead: cut}, offered(nil, zkstore.Handover{To: us, Consent: 5}), claim},
-		"cut off, and its claim has succeeded":  {ownState{whyNotLead: cut}, offered(own, zkstore.Handover{To: us, Consent: 5}), claim},
-		"the role is offered to a third one":    {ownState{}, offered(theirs, zkstore.Handover{To: 3, Consent: 5}), wait},
-		"an old offer does not keep it free":    {ownState{}, offered(nil, zkstore.Handover{To: other, Consent: 4}), claim},
-		"a request names the holder":            {holder, offered(own, zkstore.Handover{To: us}), keep},
+		"cut off, but the offered role is free": {ownState{whyNotLead: cut}, offered(nil, znode.Handover{To: us, Consent: 5}), claim},
+		"cut off, and its claim has succeeded":  {ownState{whyNotLead: cut}, offered(own, znode.Handover{To: us, Consent: 5}), claim},
+		"the role is offered to a third one":    {ownState{}, offered(theirs, znode.Handover{To: 3, Consent: 5}), wait},
+		"an old offer does not keep it free":    {ownState{}, offered(nil, znode.Handover{To: other, Consent: 4}), claim},
+		"a request names the holder":            {holder, offered(own, znode.Handover{To: us}), keep},
 		"the epoch has changed twice":           {ownState{holding: true, version: 3, raising: 5}, ours, resign},
-		"another hold of the same operator": {ownState{holding: true, version: 5, cleared: &zkstore.Hold{Who: "x"}},
-			func(v *zkstore.RoleView) { ours(v); v.Hold = &zkstore.Hold{Who: "x", When: time.Unix(1, 0)} }, release},
+		"another hold of the same operator": {ownState{holding: true, version: 5, cleared: &znode.Hold{Who: "x"}},
+			func(v *znode.RoleView) { ours(v); v.Hold = &znode.Hold{Who: "x", When: time.Unix(1, 0)} }, release},
 		"a migration is prepared after a takeover": {ownState{taken: true},
-			func(v *zkstore.RoleView) {
-				v.KRaft = &zkstore.Migration{ControllerID: -1, ControllerEpoch: -1, MetadataEpoch: -1, Offset: -1}
+			func(v *znode.RoleView) {
+				v.KRaft = &znode.Migration{ControllerID: -1, ControllerEpoch: -1, MetadataEpoch: -1, Offset: -1}
 			}, wait},
 	} {
 		c.own.id, c.own.session, c.own.seen = us, 11, true

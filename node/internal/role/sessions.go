@@ -9,14 +9,15 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/admin/facts"
 	"baton/internal/sleep"
 	"baton/node/internal/batons"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
 	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // Run runs one session after another until ctx ends. Then an active controller hands over. It returns an error if a broker has the id of
@@ -68,7 +69,7 @@ func (c *Campaign) runSession(ctx context.Context) error {
 	cancel()
 	running.Wait()
 	c.Published.update(func(st *State) {
-		st.Session, st.Seen, st.View, st.viewErr, st.Reason = nil, false, zkstore.RoleView{}, nil, facts.ErrNoSession.Error()
+		st.Session, st.Seen, st.View, st.viewErr, st.Reason = nil, false, znode.RoleView{}, nil, facts.ErrNoSession.Error()
 	})
 	return err
 }
@@ -94,7 +95,7 @@ func (c *Campaign) watchRole(ctx context.Context, s session.Session) {
 }
 
 // setView publishes a new role view and wakes the campaign.
-func (c *Campaign) setView(v zkstore.RoleView) {
+func (c *Campaign) setView(v znode.RoleView) {
 	c.Batons.Saw(v.Members, time.Now())
 	c.Published.update(func(st *State) {
 		st.View, st.Seen, st.viewErr, st.Vacant = v, true, nil, cmp.Or(st.Vacant, time.Now())

@@ -10,7 +10,8 @@ import (
 	"baton/node/internal/process"
 	"baton/node/internal/session"
 	"baton/node/internal/term"
-	"baton/zkstore"
+	"baton/zkstore/standby"
+	"baton/zkstore/znode"
 )
 
 // State is what the campaign has last published. It is a copy, and never changes.
@@ -44,7 +45,7 @@ func (s State) Busy() (busy bool) {
 		return s.Term.Busy()
 	}
 	if s.Session != nil {
-		s.Session.ViewCache(func(c zkstore.Cache) { busy = c.Behind() })
+		s.Session.ViewCache(func(c standby.Cache) { busy = c.Behind() })
 	}
 	return busy
 }
@@ -89,7 +90,7 @@ func (p *Published) Await(ctx context.Context, ok func(State) bool) (found State
 }
 
 // AwaitView blocks until the role view satisfies ok.
-func (p *Published) AwaitView(ctx context.Context, ok func(zkstore.RoleView) bool) error {
+func (p *Published) AwaitView(ctx context.Context, ok func(znode.RoleView) bool) error {
 	_, err := p.Await(ctx, func(s State) bool { return s.Seen && ok(s.View) })
 	return err
 }
@@ -131,7 +132,7 @@ func (s State) HandsOver() bool {
 	return h != nil && h.Consent == s.View.Epoch && session.IsMember(s.View, h.To)
 }
 
-func whereActive(id int32, v zkstore.RoleView) error {
+func whereActive(id int32, v znode.RoleView) error {
 	if session.OtherBatonIsActive(v, id) {
 		if m := session.Member(v, v.Controller.BrokerID); m != nil && m.Host != "" {
 			return admin.Unreachable("this Baton is not the active controller; connect to %s on %s", session.Holder(v), batons.Location(*m))

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/admin/metrics"
 	"baton/controller"
 	"baton/epoch"
@@ -15,10 +13,13 @@ import (
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // claim writes /controller if the role is still as in v, and starts a term. If it fails, the campaign decides again.
-func (c *Campaign) claim(ctx, inner context.Context, s session.Session, v zkstore.RoleView, why string) {
+func (c *Campaign) claim(ctx, inner context.Context, s session.Session, v znode.RoleView, why string) {
 	start, id, log := time.Now(), c.Env.ID(), c.Env.Log
 	// The role also becomes free when the whole tree is deleted or overwritten. A usual failover does not wait for this read.
 	if (v.EpochVersion < 0 || !session.IsMember(v, id) || c.Memory.HasSeenAbove(v.Epoch)) && c.Memory.Verify(ctx, s) != nil {
@@ -167,7 +168,7 @@ func (c *Campaign) replaced(t *term.Term) {
 }
 
 // resign ends the term after another controller has claimed the role.
-func (c *Campaign) resign(ctx context.Context, s session.Session, v zkstore.RoleView, why string) {
+func (c *Campaign) resign(ctx context.Context, s session.Session, v znode.RoleView, why string) {
 	if h := c.handedOver; h.epoch == c.term.Fence().Epoch && session.BatonIsActive(v) && v.Controller.BrokerID == h.to {
 		c.endTerm(ctx, s, fmt.Errorf("handed over to %d", h.to), false)
 		return
@@ -179,7 +180,7 @@ func (c *Campaign) resign(ctx context.Context, s session.Session, v zkstore.Role
 }
 
 // release deletes /controller, which this session owns, and ends the term if there is one. After a failure, the next step repeats it.
-func (c *Campaign) release(ctx context.Context, s session.Session, v zkstore.RoleView, why string) {
+func (c *Campaign) release(ctx context.Context, s session.Session, v znode.RoleView, why string) {
 	if c.setReason(why) {
 		c.Env.Log.Warn("releasing /controller", zap.String("reason", why))
 	}

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
-// PathController is the key of /controller in zkstore.RoleView.Bad.
+// PathController is the key of /controller in znode.RoleView.Bad.
 const PathController = "/controller"
 
 // WhyUnsafe returns why no Baton may claim in this cluster, "" if they may.
-func WhyUnsafe(v zkstore.RoleView) string {
+func WhyUnsafe(v znode.RoleView) string {
 	var why []string
 	for _, path := range slices.Sorted(maps.Keys(v.Bad)) {
 		why = append(why, fmt.Sprintf("%s is invalid: %s", path, v.Bad[path]))
@@ -34,18 +34,18 @@ func WhyUnsafe(v zkstore.RoleView) string {
 }
 
 // Member returns the running Baton with an id, nil if there is none.
-func Member(v zkstore.RoleView, id int32) *zkstore.Member {
-	if i := slices.IndexFunc(v.Members, func(m zkstore.Member) bool { return m.ID == id }); i >= 0 {
+func Member(v znode.RoleView, id int32) *znode.Member {
+	if i := slices.IndexFunc(v.Members, func(m znode.Member) bool { return m.ID == id }); i >= 0 {
 		return &v.Members[i]
 	}
 	return nil
 }
 
 // IsMember reports whether a Baton with an id is running.
-func IsMember(v zkstore.RoleView, id int32) bool { return Member(v, id) != nil }
+func IsMember(v znode.RoleView, id int32) bool { return Member(v, id) != nil }
 
 // Holder describes the owner of /controller for operators.
-func Holder(v zkstore.RoleView) string {
+func Holder(v znode.RoleView) string {
 	switch c := v.Controller; {
 	case c == nil:
 		return "no active controller"
@@ -61,15 +61,15 @@ func Holder(v zkstore.RoleView) string {
 }
 
 // BatonIsActive reports whether a Baton owns /controller.
-func BatonIsActive(v zkstore.RoleView) bool { return v.Controller != nil && v.Controller.Baton != nil }
+func BatonIsActive(v znode.RoleView) bool { return v.Controller != nil && v.Controller.Baton != nil }
 
 // OtherBatonIsActive reports whether a Baton with another id owns /controller.
-func OtherBatonIsActive(v zkstore.RoleView, id int32) bool {
+func OtherBatonIsActive(v znode.RoleView, id int32) bool {
 	return BatonIsActive(v) && v.Controller.BrokerID != id
 }
 
 // WhyUnfit returns why a Baton must not get the role, "" if it may or has not said so.
-func WhyUnfit(v zkstore.RoleView, id int32) string {
+func WhyUnfit(v znode.RoleView, id int32) string {
 	if m := Member(v, id); m != nil && m.Reach != nil {
 		return m.Reach.Unfit
 	}

@@ -20,6 +20,9 @@ import (
 	"baton/partition"
 	"baton/partition/loss"
 	"baton/zkstore"
+	"baton/zkstore/backup"
+	"baton/zkstore/standby"
+	"baton/zkstore/znode"
 )
 
 // Session is one ZooKeeper session as a node uses it. ZooKeeper adapts the one of zkstore.
@@ -51,8 +54,8 @@ type Session interface {
 	WatchACLs(ctx context.Context, changed func(all bool, znodes []acl.Znode), reading func(bool)) error
 	// StartCache starts the standby cache for the next claim, if it is not running.
 	StartCache(readsPerSecond int)
-	Image() zkstore.ImageStatus
-	ViewCache(use func(zkstore.Cache)) bool
+	Image() standby.ImageStatus
+	ViewCache(use func(standby.Cache)) bool
 	TakeChanges() []observed.Change
 	ReadBrokers(ctx context.Context) ([]cluster.Broker, []api.Bad, error)
 	HighestMinISR(ctx context.Context) (int32, error)
@@ -60,8 +63,8 @@ type Session interface {
 	ReadFeatures(ctx context.Context) (version int32, enabled bool, err error)
 	ExpireTokens(ctx context.Context, fence epoch.Fence, now time.Time) (int, error)
 	ReadBadOwnZnodes(ctx context.Context) ([]api.Bad, error)
-	SettingsChanged(ctx context.Context, logs []zkstore.LogStart) ([]time.Time, error)
-	OutOfSync(ctx context.Context, r zkstore.Replica) (bool, error)
+	SettingsChanged(ctx context.Context, logs []znode.LogStart) ([]time.Time, error)
+	OutOfSync(ctx context.Context, r znode.Replica) (bool, error)
 	// Store gives access to the cluster's data under a claim.
 	Store(fence epoch.Fence) Store
 }
@@ -75,25 +78,25 @@ type Store interface {
 
 // roleSession is the part of a session that the campaign uses.
 type roleSession interface {
-	WatchRole(ctx context.Context, callback func(zkstore.RoleView)) error
-	ReadRole(ctx context.Context) (zkstore.RoleView, error)
-	PutMember(ctx context.Context, m zkstore.Member) error
+	WatchRole(ctx context.Context, callback func(znode.RoleView)) error
+	ReadRole(ctx context.Context) (znode.RoleView, error)
+	PutMember(ctx context.Context, m znode.Member) error
 	Claim(ctx context.Context, c zkstore.Claim) (epoch.Fence, error)
 	Release(ctx context.Context, fence epoch.Fence) error
-	PutHold(ctx context.Context, h zkstore.Hold) error
+	PutHold(ctx context.Context, h znode.Hold) error
 	TakenOver(ctx context.Context) (bool, error)
-	ReadRestored(ctx context.Context) (*zkstore.Restored, error)
-	RecordTakeover(ctx context.Context, t zkstore.Takeover) error
-	ReadReturns(ctx context.Context) (zkstore.Returns, error)
-	PutReturns(ctx context.Context, r zkstore.Returns) error
-	ReadInterruptions(ctx context.Context) (zkstore.Interruptions, error)
+	ReadRestored(ctx context.Context) (*znode.Restored, error)
+	RecordTakeover(ctx context.Context, t znode.Takeover) error
+	ReadReturns(ctx context.Context) (znode.Returns, error)
+	PutReturns(ctx context.Context, r znode.Returns) error
+	ReadInterruptions(ctx context.Context) (znode.Interruptions, error)
 	AddInterruption(ctx context.Context, b cluster.Broker, its epoch.Fence, registered []cluster.Broker) error
 	DropInterruption(ctx context.Context, e epoch.Controller) error
-	PutHandover(ctx context.Context, h zkstore.Handover) error
+	PutHandover(ctx context.Context, h znode.Handover) error
 	ClearHandover(ctx context.Context) error
-	PutHandoverConsent(ctx context.Context, fence epoch.Fence, h zkstore.Handover) error
-	OfferHandover(ctx context.Context, fence epoch.Fence, h zkstore.Handover) error
-	RegisterBroker(ctx context.Context, fence epoch.Fence, b cluster.Broker, info zkstore.BatonInfo) error
+	PutHandoverConsent(ctx context.Context, fence epoch.Fence, h znode.Handover) error
+	OfferHandover(ctx context.Context, fence epoch.Fence, h znode.Handover) error
+	RegisterBroker(ctx context.Context, fence epoch.Fence, b cluster.Broker, info znode.BatonInfo) error
 	UnregisterBroker(ctx context.Context, id int32) error
 }
 
@@ -104,13 +107,13 @@ type Records interface {
 	WatchRestart(ctx context.Context, changed func(restart.Record)) error
 	ReadLosses(ctx context.Context) (loss.Record, error)
 	ChangeLosses(ctx context.Context, change func(*loss.Record)) error
-	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
-	AddHosts(ctx context.Context, registered map[int32]zkstore.Host) error
+	ReadHosts(ctx context.Context) (map[int32]znode.Host, error)
+	AddHosts(ctx context.Context, registered map[int32]znode.Host) error
 	ReadDrained(ctx context.Context) ([]api.DrainedBroker, error)
 	ReadCrashes(ctx context.Context) (crashloop.Log, error)
 	AddCrashes(ctx context.Context, ends crashloop.Log) error
-	ReadLogStarts(ctx context.Context) ([]zkstore.LogStart, error)
-	PutLogStarts(ctx context.Context, all []zkstore.LogStart) error
+	ReadLogStarts(ctx context.Context) ([]znode.LogStart, error)
+	PutLogStarts(ctx context.Context, all []znode.LogStart) error
 }
 
 // Jobs is the part of a session that keeps the job.
@@ -126,25 +129,25 @@ type Jobs interface {
 
 // Tree is the part of a session that shows which cluster ZooKeeper has and how far that has come, and that copies its data.
 type Tree interface {
-	ReadMark(ctx context.Context) (zkstore.Mark, error)
-	WhyBehind(ctx context.Context, m zkstore.Mark) (string, error)
-	WhyLower(ctx context.Context, m zkstore.Mark) (string, error)
-	Continues(ctx context.Context, earlier, now zkstore.Mark) (bool, error)
-	ChangedSince(ctx context.Context, b zkstore.BackupHead, pause func()) (changed bool, acls int64, _ error)
-	RecordRestore(ctx context.Context, last zkstore.Mark) error
-	AdvanceEpochAbove(ctx context.Context, last zkstore.Mark) error
+	ReadMark(ctx context.Context) (backup.Mark, error)
+	WhyBehind(ctx context.Context, m backup.Mark) (string, error)
+	WhyLower(ctx context.Context, m backup.Mark) (string, error)
+	Continues(ctx context.Context, earlier, now backup.Mark) (bool, error)
+	ChangedSince(ctx context.Context, b backup.BackupHead, pause func()) (changed bool, acls int64, _ error)
+	RecordRestore(ctx context.Context, last backup.Mark) error
+	AdvanceEpochAbove(ctx context.Context, last backup.Mark) error
 	HasEndedTopics() bool
 	RecordRemovedTopics(ctx context.Context) error
-	Track(m zkstore.Mark)
-	Mark() zkstore.Mark
-	Backup(ctx context.Context, pause func()) (*zkstore.Backup, error)
+	Track(m backup.Mark)
+	Mark() backup.Mark
+	Backup(ctx context.Context, pause func()) (*backup.Backup, error)
 }
 
 // Restores is the part of a session that knows how far a restore of ZooKeeper has come.
 type Restores interface {
 	HasOpenRestore(ctx context.Context) (bool, error)
 	EndSettledRestore(ctx context.Context) error
-	ReadKeptRunning(ctx context.Context) (zkstore.KeptRunning, error)
+	ReadKeptRunning(ctx context.Context) (znode.KeptRunning, error)
 	DropKeptRunning(ctx context.Context, broker int32) error
 }
 
@@ -165,8 +168,26 @@ type Exchanges interface {
 	CheckExchangeACL(ctx context.Context) error
 }
 
-// ZooKeeper is a zkstore.Session whose Store has the type that a term needs.
-type ZooKeeper struct{ *zkstore.Session }
+// ZooKeeper joins the parts of a zkstore.Session into a Session.
+type ZooKeeper struct {
+	*zkstore.Session
+	*zkstore.Role
+	*zkstore.Batons
+	*zkstore.Peers
+	*zkstore.Reader
+	*zkstore.Configs
+	*zkstore.Records
+	*zkstore.Jobs
+	*standby.Keeper
+	*backup.Marks
+	*backup.Saver
+	*backup.Restores
+}
+
+// Of returns a session of zkstore as a node uses it.
+func Of(s *zkstore.Session) ZooKeeper {
+	return ZooKeeper{s, s.Role, s.Batons, s.Peers, s.Reader, s.Configs, s.Records, s.Jobs, s.Standby, s.Marks, s.Saver, s.Restores}
+}
 
 // Store implements Session.
 func (s ZooKeeper) Store(fence epoch.Fence) Store { return s.Session.Store(fence) }

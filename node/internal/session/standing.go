@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"baton/node/internal/process"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // Standing is what the campaign has last published about this Baton and the controller role. It is a copy, and never changes.
 type Standing struct {
 	Session Session // nil: there is none
-	View    zkstore.RoleView
+	View    znode.RoleView
 	// Seen is true if View was read in this session and is still watched.
 	Seen bool
 	// Active is true while this Baton has a term, even if its lease has expired.
@@ -30,8 +30,8 @@ type Source interface {
 }
 
 // Others returns the running Batons that have another id.
-func (s Standing) Others(id int32) []zkstore.Member {
-	return slices.DeleteFunc(slices.Clone(s.View.Members), func(m zkstore.Member) bool { return m.ID == id })
+func (s Standing) Others(id int32) []znode.Member {
+	return slices.DeleteFunc(slices.Clone(s.View.Members), func(m znode.Member) bool { return m.ID == id })
 }
 
 // OnlyWatches reports whether a Baton in a mode must not claim the role yet.

@@ -3,7 +3,7 @@ package session
 import (
 	"testing"
 
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // `baton status` warns of a broker as the controller only while an operator has given the role to Baton.
@@ -12,11 +12,11 @@ func TestReplacedByBroker(t *testing.T) {
 		"":                       func(*Standing) {},
 		"there was no takeover":  func(s *Standing) { s.TakenOver = false },
 		"there is no controller": func(s *Standing) { s.View.Controller = nil },
-		"a Baton is active":      func(s *Standing) { s.View.Controller.Baton = &zkstore.BatonInfo{} },
-		"it was handed back":     func(s *Standing) { s.View.Hold = &zkstore.Hold{} },
+		"a Baton is active":      func(s *Standing) { s.View.Controller.Baton = &znode.BatonInfo{} },
+		"it was handed back":     func(s *Standing) { s.View.Hold = &znode.Hold{} },
 		"a migration is active":  func(s *Standing) { s.View.Migration = "x" },
 	} {
-		s := Standing{TakenOver: true, View: zkstore.RoleView{Controller: &zkstore.Registration{BrokerID: 1, Owner: 77}}}
+		s := Standing{TakenOver: true, View: znode.RoleView{Controller: &znode.Registration{BrokerID: 1, Owner: 77}}}
 		if change(&s); s.ReplacedByBroker() != (name == "") {
 			t.Errorf("%q: %v", name, s.ReplacedByBroker())
 		}
@@ -24,7 +24,7 @@ func TestReplacedByBroker(t *testing.T) {
 }
 
 func TestAKRaftControllerIsTheOnlyReason(t *testing.T) {
-	why := WhyUnsafe(zkstore.RoleView{Controller: &zkstore.Registration{KRaftEpoch: 3}})
+	why := WhyUnsafe(znode.RoleView{Controller: &znode.Registration{KRaftEpoch: 3}})
 	if why != "/controller is held by a KRaft controller (kraftControllerEpoch 3)" {
 		t.Error(why)
 	}

@@ -7,8 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"baton/cluster"
 	"baton/controller"
 	"baton/controller/api"
@@ -17,7 +15,10 @@ import (
 	"baton/node/internal/session"
 	"baton/partition"
 	"baton/partition/election"
-	"baton/zkstore"
+	"baton/zkstore/standby"
+	"baton/zkstore/znode"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // Each note of the planner is in the log, and counts in its metric.
@@ -160,7 +161,7 @@ func TestLostRecordsAreReported(t *testing.T) {
 // cached is a session with a standby cache.
 type cached struct{ session.Session }
 
-func (cached) ViewCache(func(zkstore.Cache)) bool { return true }
+func (cached) ViewCache(func(standby.Cache)) bool { return true }
 
 // A Baton that may not claim the role leaves the brokers alone.
 func TestWhichStandbySamples(t *testing.T) {
@@ -170,9 +171,9 @@ func TestWhichStandbySamples(t *testing.T) {
 		"it only watches":     {Seen: true},
 		"it is active":        {Seen: true, TakenOver: true, Active: true},
 		"it has no role view": {TakenOver: true},
-		"there is a hold":     {Seen: true, TakenOver: true, View: zkstore.RoleView{Hold: &zkstore.Hold{}}},
+		"there is a hold":     {Seen: true, TakenOver: true, View: znode.RoleView{Hold: &znode.Hold{}}},
 	} {
-		if p.Publish(st); (&standby{with: o.Options, session: cached{}, role: p}).View(nil) != (name == "") {
+		if p.Publish(st); (&standbySource{with: o.Options, session: cached{}, role: p}).View(nil) != (name == "") {
 			t.Errorf("%q: it samples: %v", name, name != "")
 		}
 	}

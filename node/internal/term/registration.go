@@ -7,13 +7,14 @@ import (
 	"sync"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/cluster"
 	"baton/controller/planner"
 	"baton/epoch"
 	"baton/internal/sleep"
 	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // allocateProducerIDsKey is an API that brokers support since 3.0.
@@ -25,7 +26,7 @@ const allocateProducerIDsKey int16 = 67
 type registration struct {
 	s     registrar
 	fence func() epoch.Fence
-	info  zkstore.BatonInfo
+	info  znode.BatonInfo
 	view  func(context.Context) (self cluster.Broker, live map[int32]bool, err error)
 	log   *zap.Logger
 	wake  chan struct{}
@@ -37,7 +38,7 @@ type registration struct {
 
 // registrar is the part of a session that a registration uses.
 type registrar interface {
-	RegisterBroker(ctx context.Context, f epoch.Fence, b cluster.Broker, info zkstore.BatonInfo) error
+	RegisterBroker(ctx context.Context, f epoch.Fence, b cluster.Broker, info znode.BatonInfo) error
 	UnregisterBroker(ctx context.Context, id int32) error
 	Done() <-chan struct{}
 }

@@ -9,11 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/cluster"
 	"baton/epoch"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // brokerIDs is /brokers/ids under the fence with version 5.
@@ -38,7 +38,7 @@ func (b *brokerIDs) write(change func()) error {
 
 func (b *brokerIDs) failOnce() { b.write(func() { b.failures = 1 }) }
 
-func (b *brokerIDs) RegisterBroker(_ context.Context, f epoch.Fence, self cluster.Broker, _ zkstore.BatonInfo) error {
+func (b *brokerIDs) RegisterBroker(_ context.Context, f epoch.Fence, self cluster.Broker, _ znode.BatonInfo) error {
 	if f.Version != 5 {
 		return epoch.ErrFenced
 	}

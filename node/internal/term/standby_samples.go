@@ -8,7 +8,7 @@ import (
 	"baton/cluster"
 	"baton/kafka/leaderends"
 	"baton/node/internal/session"
-	"baton/zkstore"
+	"baton/zkstore/standby"
 )
 
 // standbyShare is by how much a standby samples more slowly than the active controller, so that standbys add little load to the brokers
@@ -19,7 +19,7 @@ const standbyShare = 4
 // broker has had the role since its sample, because a Baton reports its own elections.
 func SampleAsStandby(ctx context.Context, s session.Session, o *Options, role session.Source) {
 	options := samplerOptions(o, standbyShare)
-	x := &standby{with: o, session: s, role: role}
+	x := &standbySource{with: o, session: s, role: role}
 	options.Standby = x
 	options.LostEarlier = func(l leaderends.Loss) {
 		if x.withoutBaton.Load() > l.After.UnixNano() {
@@ -34,13 +34,13 @@ func SampleAsStandby(ctx context.Context, s session.Session, o *Options, role se
 // SampleAsWatcher samples the leaders' logs while this Baton may not claim the role and no other one is active, until ctx ends. These
 // samples only tell the verdict whether writes go on.
 func SampleAsWatcher(ctx context.Context, s session.Session, o *Options, role session.Source) {
-	options, x := samplerOptions(o, 1), &standby{with: o, session: s, role: role, watches: true}
+	options, x := samplerOptions(o, 1), &standbySource{with: o, session: s, role: role, watches: true}
 	options.Book, options.Standby, options.Busy = nil, x, x.busy
 	leaderends.New(options).Run(ctx)
 }
 
-// standby implements leaderends.Standby.
-type standby struct {
+// standbySource implements leaderends.Standby.
+type standbySource struct {
 	with    *Options
 	session session.Session
 	role    session.Source
@@ -49,13 +49,13 @@ type standby struct {
 	withoutBaton atomic.Int64
 }
 
-func (x *standby) busy() (busy bool) {
-	x.session.ViewCache(func(c zkstore.Cache) { busy = c.Behind() })
+func (x *standbySource) busy() (busy bool) {
+	x.session.ViewCache(func(c standby.Cache) { busy = c.Behind() })
 	return busy
 }
 
 // View implements leaderends.Standby. A Baton that may not claim the role leaves the brokers alone while another one is active.
-func (x *standby) View(use func(leaderends.Cache, []cluster.Broker)) bool {
+func (x *standbySource) View(use func(leaderends.Cache, []cluster.Broker)) bool {
 	st := x.role.Standing()
 	if st.View.Controller != nil && !session.BatonIsActive(st.View) {
 		x.withoutBaton.Store(time.Now().UnixNano())
@@ -65,5 +65,5 @@ func (x *standby) View(use func(leaderends.Cache, []cluster.Broker)) bool {
 		return false
 	}
 	registered := x.with.Brokers.Registered()
-	return x.session.ViewCache(func(c zkstore.Cache) { use(c, registered) })
+	return x.session.ViewCache(func(c standby.Cache) { use(c, registered) })
 }

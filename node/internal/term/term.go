@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.uber.org/zap"
-
 	"baton/admin/metrics"
 	"baton/admin/timeline"
 	"baton/cluster"
@@ -31,7 +29,9 @@ import (
 	"baton/node/internal/security"
 	"baton/node/internal/session"
 	"baton/partition"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"go.uber.org/zap"
 )
 
 // Options are the parts of the process that each term uses.
@@ -65,7 +65,7 @@ type Options struct {
 type Claim struct {
 	Session session.Session
 	Fence   epoch.Fence
-	Cleared *zkstore.Hold // the hold that the claim has deleted, if any
+	Cleared *znode.Hold // the hold that the claim has deleted, if any
 }
 
 // Term is one claim of the controller role.
@@ -184,7 +184,7 @@ func (t *Term) Err() error { return t.err }
 func (t *Term) Claimed() time.Time { return t.claimed }
 
 // Cleared returns the hold that the claim has deleted, or nil.
-func (t *Term) Cleared() *zkstore.Hold { return t.claim.Cleared }
+func (t *Term) Cleared() *znode.Hold { return t.claim.Cleared }
 
 // Loaded reports whether the term has loaded the cluster.
 func (t *Term) Loaded() bool {

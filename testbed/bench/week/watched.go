@@ -107,7 +107,7 @@ func record(ctx context.Context, c *kafka.Cluster, path string, stop <-chan stru
 		return err
 	}
 	defer s.Close()
-	s.StartCache(20_000)
+	s.Standby.StartCache(20_000)
 	for {
 		select {
 		case <-stop:
@@ -116,7 +116,7 @@ func record(ctx context.Context, c *kafka.Cluster, path string, stop <-chan stru
 			return errors.New("the session of the recording has ended")
 		case <-time.After(time.Second):
 		}
-		for _, change := range s.TakeChanges() {
+		for _, change := range s.Standby.TakeChanges() {
 			change.At = change.At.Round(time.Millisecond)
 			if err := out.Encode(change); err != nil {
 				return err

@@ -59,7 +59,7 @@ func TestZooKeeperTLS(t *testing.T) {
 	s, err := connect("localhost:"+port, brokers)
 	must(t, err)
 	defer s.Close()
-	if v, err := s.ReadRole(t.Context()); err != nil || v.Protection != "" {
+	if v, err := s.Role.ReadRole(t.Context()); err != nil || v.Protection != "" {
 		t.Errorf("with the brokers' certificate: %q, %v", v.Protection, err)
 	}
 	if err := s.EnsurePaths(t.Context()); err != nil {
@@ -73,7 +73,8 @@ func TestZooKeeperTLS(t *testing.T) {
 	stranger, err := connect("localhost:"+port, write(t, ca, dir, "stranger"))
 	must(t, err)
 	defer stranger.Close()
-	if v, err := stranger.ReadRole(t.Context()); err != nil || !strings.Contains(v.Protection, `as x509:2.5.4.5=#13023737,CN=stranger,O=Acme\, Inc., but only x509:2.5.4.5=#13023737,CN=Kafka`) {
+	if v, err := stranger.Role.ReadRole(t.Context()); err != nil ||
+		!strings.Contains(v.Protection, `as x509:2.5.4.5=#13023737,CN=stranger,O=Acme\, Inc., but only x509:2.5.4.5=#13023737,CN=Kafka`) {
 		t.Errorf("with another certificate: %q, %v", v.Protection, err)
 	}
 

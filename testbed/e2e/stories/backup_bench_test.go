@@ -13,15 +13,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-zookeeper/zk"
-
 	"baton/internal/sleep"
 	"baton/testbed/e2e/batonproc"
 	"baton/testbed/e2e/kafka"
 	"baton/testbed/kit/testcluster"
 	"baton/testbed/kit/tier"
 	"baton/testbed/simbroker"
-	"baton/zkstore"
+	"baton/zkstore/backup"
+
+	"github.com/go-zookeeper/zk"
 )
 
 // BenchmarkBackup has 100,000 partitions in a real ZooKeeper. It measures both commands, and the elections after the crash of a simulated
@@ -176,7 +176,7 @@ func (l largeTree) elections(b *testing.B, backups string) (took []float64, memo
 		newest := slices.Max(files)
 		info, err := os.Stat(newest)
 		must(b, err)
-		head, err := zkstore.ReadBackupHead(newest)
+		head, err := backup.ReadHead(newest)
 		must(b, err)
 		b.ReportMetric(info.ModTime().Sub(head.Mark.Seen).Seconds(), "backup-s")
 	}

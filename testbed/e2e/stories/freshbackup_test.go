@@ -17,7 +17,7 @@ import (
 	"baton/testbed/e2e/kafka"
 	"baton/testbed/kit/load"
 	"baton/testbed/kit/tier"
-	"baton/zkstore"
+	"baton/zkstore/backup"
 )
 
 // ZooKeeper's files are deleted soon after many changes. The backup has followed them, so the operator only checks it, stops the brokers,
@@ -49,11 +49,11 @@ func restoreFreshBackup(t *testing.T, mode string) {
 	}
 	s.java = javaclient.New(t)
 	s.ask("startApplication")
-	s.awaitBackup("the first backup", func(zkstore.BackupHead) bool { return true })
+	s.awaitBackup("the first backup", func(backup.BackupHead) bool { return true })
 
 	s.changeTopics()
 	const partitions = 4 + 6 // of the consumers' offsets, and of the application
-	s.awaitBackup("a backup with all changes", func(h zkstore.BackupHead) bool { return h.Partitions == partitions })
+	s.awaitBackup("a backup with all changes", func(h backup.BackupHead) bool { return h.Partitions == partitions })
 	s.moveLeaders()
 	s.writeAndRead("again", "grown", "moved")
 	s.ask("learnEpochs")
@@ -117,11 +117,11 @@ func (s *freshBackup) changeTopics() {
 	s.must(s.cluster.WaitISRFull(s.ctx, "grown"))
 }
 
-func (s *freshBackup) awaitBackup(what string, ok func(zkstore.BackupHead) bool) {
+func (s *freshBackup) awaitBackup(what string, ok func(backup.BackupHead) bool) {
 	s.eventually(what, func(context.Context) (bool, error) {
 		files, err := filepath.Glob(s.backups + "/*.backup")
 		return slices.ContainsFunc(files, func(file string) bool {
-			head, err := zkstore.ReadBackupHead(file)
+			head, err := backup.ReadHead(file)
 			return err == nil && ok(head)
 		}), err
 	})

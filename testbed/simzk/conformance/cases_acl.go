@@ -6,9 +6,16 @@ import (
 	"baton/zkstore/jute"
 )
 
+// authRequest is a jute.AuthRequest that can be sent.
+type authRequest struct{ jute.AuthRequest }
+
+func (r *authRequest) Append(b []byte) []byte {
+	return jute.AppendBuffer(jute.AppendString(jute.AppendInt(b, r.Type), r.Scheme), r.Auth)
+}
+
 func (r *Raw) auth(scheme, cred string) jute.Code {
 	r.Helper()
-	r.SendAs(jute.XidAuth, jute.OpAuth, &jute.AuthRequest{Scheme: scheme, Auth: []byte(cred)})
+	r.SendAs(jute.XidAuth, jute.OpAuth, &authRequest{jute.AuthRequest{Scheme: scheme, Auth: []byte(cred)}})
 	h, body, err := r.Reply(jute.XidAuth)
 	if err != nil || len(body) != 0 || h.Zxid != 0 {
 		r.Fatal("auth:", h, body, err)

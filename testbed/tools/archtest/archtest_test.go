@@ -80,6 +80,8 @@ func shell() []rule {
 			ban("shell packages take a small interface of their own, so that tests need no registry", "baton/admin/metrics"),
 		in("zkstore/internal/client").ban("the ZooKeeper client knows nothing of Kafka's or Baton's znodes",
 			"baton/config", "baton/controller", "baton/cluster", "baton/partition", "baton/isr", "baton/epoch", "baton/internal/auth/acl"),
+		in("zkstore/znode").ban("the formats of znodes need no connection", "context", "baton/zkstore").
+			allow("baton/zkstore/jute", "baton/zkstore/internal/convert"),
 		in("zkstore/jute").ban("jute is bytes: it knows nothing of ours", "baton", "net"),
 		in("internal").but("internal/auth").ban("every package may import the helpers, so they know no logins", "baton/internal/auth"),
 	}

@@ -49,7 +49,7 @@ func (r *BulkReader) Close() {
 }
 
 // ReadMany is BulkReader.Read for a single use.
-func (s *Session) ReadMany(ctx context.Context, paths []string, perRequest int, take func(i int, n Znode)) error {
+func (s *Session) ReadMany(ctx context.Context, paths []string, perRequest int, take func(i int, n jute.Znode)) error {
 	r := s.NewBulkReader(ManyReads)
 	defer r.Close()
 	return r.Read(ctx, paths, perRequest, take)
@@ -61,7 +61,7 @@ func (s *Session) ReadMany(ctx context.Context, paths []string, perRequest int, 
 //
 // A multiRead follows a sync, so it includes all that this session has written or read before the call. If it fails, the remaining
 // znodes are read one by one over the library's connection.
-func (r *BulkReader) Read(ctx context.Context, paths []string, perRequest int, take func(i int, n Znode)) error {
+func (r *BulkReader) Read(ctx context.Context, paths []string, perRequest int, take func(i int, n jute.Znode)) error {
 	s, done := r.s, 0
 	if len(paths) >= r.least && !s.noMultiRead.Load() {
 		var err error
@@ -82,7 +82,7 @@ func (r *BulkReader) Read(ctx context.Context, paths []string, perRequest int, t
 }
 
 // multiRead reads from the first path on, and returns how many znodes it has passed to take.
-func (r *BulkReader) multiRead(ctx context.Context, paths []string, perRequest int, take func(i int, n Znode)) (done int, err error) {
+func (r *BulkReader) multiRead(ctx context.Context, paths []string, perRequest int, take func(i int, n jute.Znode)) (done int, err error) {
 	err = r.use(ctx, func(c *SideConn) (err error) {
 		done, err = c.readAll(paths, perRequest, take)
 		return err
@@ -113,7 +113,7 @@ func (r *BulkReader) use(ctx context.Context, read func(*SideConn) error) (err e
 }
 
 // readAll sends the requests from another goroutine, because a server may not read more of them until its answers are read.
-func (c *SideConn) readAll(paths []string, perRequest int, take func(i int, n Znode)) (done int, err error) {
+func (c *SideConn) readAll(paths []string, perRequest int, take func(i int, n jute.Znode)) (done int, err error) {
 	sizes := make(chan int, BatchesAhead) // the number of znodes of each request in progress
 	var sendErr error
 	go func() {
@@ -128,7 +128,7 @@ func (c *SideConn) readAll(paths []string, perRequest int, take func(i int, n Zn
 	for n := range sizes {
 		_, d, err := c.reply()
 		if err == nil {
-			err = ReadAnswers(d, paths[done:done+n], func(i int, n Znode) { take(done+i, n) })
+			err = ReadAnswers(d, paths[done:done+n], func(i int, n jute.Znode) { take(done+i, n) })
 		}
 		if err != nil {
 			_ = c.conn.Close() // the sender's write fails
@@ -150,9 +150,9 @@ func (c *SideConn) requestSize(paths []string) (n int) {
 }
 
 // Znodes is Read for znodes whose data is kept.
-func (r *BulkReader) Znodes(ctx context.Context, paths []string, perRequest int) ([]Znode, error) {
-	znodes := make([]Znode, len(paths))
-	err := r.Read(ctx, paths, perRequest, func(i int, n Znode) {
+func (r *BulkReader) Znodes(ctx context.Context, paths []string, perRequest int) ([]jute.Znode, error) {
+	znodes := make([]jute.Znode, len(paths))
+	err := r.Read(ctx, paths, perRequest, func(i int, n jute.Znode) {
 		n.Data = bytes.Clone(n.Data)
 		znodes[i] = n
 	})
@@ -182,7 +182,7 @@ func (r *reads) Append(b []byte) []byte {
 }
 
 // ReadAnswers calls take with each znode of a multiRead's answer.
-func ReadAnswers(d *jute.Decoder, paths []string, take func(i int, n Znode)) error {
+func ReadAnswers(d *jute.Decoder, paths []string, take func(i int, n jute.Znode)) error {
 	for i := range paths {
 		var h jute.MultiHeader
 		h.Decode(d)
@@ -194,9 +194,9 @@ func ReadAnswers(d *jute.Decoder, paths []string, take func(i int, n Znode)) err
 		case h.Op == jute.OpError:
 			switch code := jute.Code(d.Int()); code {
 			case jute.NoNode:
-				take(i, Znode{})
+				take(i, jute.Znode{})
 			default:
-				take(i, Znode{Exists: true, Refused: fmt.Errorf("get %s: %w", paths[i], codeError(code))})
+				take(i, jute.Znode{Exists: true, Refused: fmt.Errorf("get %s: %w", paths[i], codeError(code))})
 			}
 			continue
 		case h.Op != jute.OpGetData:
@@ -206,7 +206,7 @@ func ReadAnswers(d *jute.Decoder, paths []string, take func(i int, n Znode)) err
 		if r.Decode(d); d.Err() != nil {
 			return d.Err()
 		}
-		take(i, Znode{Data: r.Data, Stat: r.Stat, Exists: true})
+		take(i, jute.Znode{Data: r.Data, Stat: r.Stat, Exists: true})
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func manyZnodes(t *testing.T, s *Session, n, nameLength int) (paths []string) {
 	return paths
 }
 
-func checkZnodes(t *testing.T, znodes []Znode, err error) {
+func checkZnodes(t *testing.T, znodes []jute.Znode, err error) {
 	t.Helper()
 	if err != nil || znodes[0].Exists || !znodes[1].Exists || !errors.Is(znodes[1].Refused, ErrNoAuth) {
 		t.Fatalf("%+v, %v", znodes[:2], err)
@@ -139,7 +139,7 @@ func TestIncompleteAnswers(t *testing.T) {
 	whole := (&jute.MultiResponse{Results: []jute.MultiResult{found}}).Append(nil)
 	other := (&jute.MultiResponse{Results: []jute.MultiResult{found, {Op: jute.OpDelete}}}).Append(nil)
 	for _, answer := range [][]byte{whole, whole[:5], whole[:20], other} {
-		err := ReadAnswers(jute.NewDecoder(answer), []string{"/a", "/b"}, func(i int, n Znode) {
+		err := ReadAnswers(jute.NewDecoder(answer), []string{"/a", "/b"}, func(i int, n jute.Znode) {
 			if i > 0 || n.Stat != (jute.Stat{}) || string(n.Data) != "x" {
 				t.Errorf("%q: znode %d is %+v", answer, i, n)
 			}

@@ -85,11 +85,11 @@ func (r *BulkReader) Lists(ctx context.Context, paths []string) ([][]string, err
 type Probe struct{ c *SideConn }
 
 // Stats reads znodes without their content. It also returns the server's zxid.
-func (p Probe) Stats(paths []string) (znodes []Znode, zxid int64, err error) {
-	znodes = make([]Znode, len(paths))
+func (p Probe) Stats(paths []string) (znodes []jute.Znode, zxid int64, err error) {
+	znodes = make([]jute.Znode, len(paths))
 	err = p.c.pipeline(jute.OpExists, paths, func(i int, h jute.ReplyHeader, d *jute.Decoder) error {
 		zxid = max(zxid, h.Zxid)
-		if znodes[i] = (Znode{Exists: h.Err != jute.NoNode, Refused: Unless(NoNode, codeError(h.Err))}); h.Err == jute.OK {
+		if znodes[i] = (jute.Znode{Exists: h.Err != jute.NoNode, Refused: Unless(NoNode, codeError(h.Err))}); h.Err == jute.OK {
 			znodes[i].Stat.Decode(d)
 		}
 		return nil

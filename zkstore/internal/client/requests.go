@@ -13,28 +13,18 @@ import (
 	"github.com/go-zookeeper/zk"
 )
 
-// Znode is a znode that was read.
-type Znode struct {
-	Data   []byte
-	Stat   jute.Stat
-	Exists bool
-	// Refused is the error of a server that does not return the znode, usually because of its ACL. The znode then exists, without Data
-	// and Stat. Only OrRefused and a BulkReader set it; other reads return that error.
-	Refused error
-}
-
 // znodeOf converts the result of the library's Get.
-func znodeOf(data []byte, stat *zk.Stat, err error) (Znode, error) {
+func znodeOf(data []byte, stat *zk.Stat, err error) (jute.Znode, error) {
 	if err != nil {
-		return Znode{}, Unless(NoNode, err)
+		return jute.Znode{}, Unless(NoNode, err)
 	}
-	return Znode{Data: data, Stat: jute.Stat(*stat), Exists: true}, nil
+	return jute.Znode{Data: data, Stat: jute.Stat(*stat), Exists: true}, nil
 }
 
 // OrRefused is for reads that continue if the server refuses one znode.
-func OrRefused(n Znode, err error) (Znode, error) {
+func OrRefused(n jute.Znode, err error) (jute.Znode, error) {
 	if Classify(err) == Refused {
-		return Znode{Exists: true, Refused: err}, nil
+		return jute.Znode{Exists: true, Refused: err}, nil
 	}
 	return n, err
 }
@@ -111,15 +101,15 @@ func retryCall[T any](ctx context.Context, s *Session, op, path string, f func(L
 }
 
 // Read reads a znode. It is no error if that does not exist.
-func (s *Session) Read(ctx context.Context, path string) (Znode, error) {
-	return retryCall(ctx, s, "get", path, func(c Library) (Znode, error) {
+func (s *Session) Read(ctx context.Context, path string) (jute.Znode, error) {
+	return retryCall(ctx, s, "get", path, func(c Library) (jute.Znode, error) {
 		n, err := znodeOf(c.Get(s.cfg.Chroot.Abs(path)))
 		return s.saw(path, n), err
 	})
 }
 
 // saw passes a znode to Config.Saw, and returns it.
-func (s *Session) saw(path string, n Znode) Znode {
+func (s *Session) saw(path string, n jute.Znode) jute.Znode {
 	if n.Exists && s.cfg.Saw != nil {
 		s.cfg.Saw(path, n.Stat)
 	}
@@ -127,8 +117,8 @@ func (s *Session) saw(path string, n Znode) Znode {
 }
 
 // ReadAbs is Read for a znode outside of the chroot.
-func (s *Session) ReadAbs(ctx context.Context, abs string) (Znode, error) {
-	return retryCall(ctx, s, "get", abs, func(c Library) (Znode, error) { return znodeOf(c.Get(abs)) })
+func (s *Session) ReadAbs(ctx context.Context, abs string) (jute.Znode, error) {
+	return retryCall(ctx, s, "get", abs, func(c Library) (jute.Znode, error) { return znodeOf(c.Get(abs)) })
 }
 
 // List returns the names of a znode's children in any order, and none if it does not exist.
@@ -160,7 +150,7 @@ func (s *Session) Transact(ctx context.Context, what string, ops []jute.MultiOp)
 	if i := slices.IndexFunc(res, func(r Result) bool { return r.stat != nil }); i >= 0 && i < len(ops) {
 		s.clock.wrote(res[i].stat.Mtime)
 		path := jute.NewDecoder(ops[i].Request.Append(make([]byte, 0, 256))).String() // each request begins with its path
-		s.saw(s.cfg.Chroot.Relative(path), Znode{Stat: *res[i].stat, Exists: true})
+		s.saw(s.cfg.Chroot.Relative(path), jute.Znode{Stat: *res[i].stat, Exists: true})
 	}
 	return res, err
 }

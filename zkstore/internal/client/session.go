@@ -88,10 +88,10 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 		cfg.Dialer, addresses = r.Dial, r.count
 	}
 	cfg.Login.prepare(cfg.Servers)
-	s := newSession(cfg)
+	s := New(cfg)
 	begun := monotonic()
 	c, _, err := zk.Connect(cfg.Servers, cfg.SessionTimeout,
-		zk.WithEventCallback(s.onEvent),
+		zk.WithEventCallback(s.OnEvent),
 		zk.WithHostProvider(newHostProvider(cfg.Servers, addresses)),
 		zk.WithDialer(s.dial),
 		zk.WithLogger(zapLogger{s.log}),
@@ -124,17 +124,8 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 	return s, nil
 }
 
-// Over returns a connected session whose requests go to a replacement of the library, for tests. It never opens a SideConn.
-func Over(library Library, id int64, cfg Config) *Session {
-	s := newSession(cfg)
-	s.Library, s.connected = library, true
-	s.id.Store(id)
-	s.timeout.Store(int64(cfg.SessionTimeout))
-	s.noMultiRead.Store(true)
-	return s
-}
-
-func newSession(cfg Config) *Session {
+// New returns a session that has no Library yet.
+func New(cfg Config) *Session {
 	s := &Session{cfg: cfg, log: cfg.Log, changed: make(chan struct{}), lost: time.Now(),
 		unreachable: map[string]string{}, rejecting: map[string]bool{}}
 	s.life, s.endLife = context.WithCancelCause(context.Background())
@@ -210,7 +201,7 @@ func (s *Session) dial(network, address string, timeout time.Duration) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	return &libraryConn{Conn: c, established: s.established, handshake: s.handshake(), login: s.cfg.Login, server: address,
+	return &libraryConn{Conn: c, established: s.Established, handshake: s.handshake(), login: s.cfg.Login, server: address,
 		omitZxid: s.outlived(), multis: &s.multis, sawZxid: s.sawZxid, resume: s.resume,
 		answered: func(err error) {
 			if t, ok := c.(*tlsConn); ok {
@@ -238,8 +229,8 @@ func (s *Session) outlived() bool {
 	return s.ID() != 0 && !s.connected && time.Since(s.lost) > 2*s.Timeout()
 }
 
-// established is called when a server has answered the connect request.
-func (s *Session) established(id int64, timeout time.Duration) error {
+// Established is called when a server has answered the connect request.
+func (s *Session) Established(id int64, timeout time.Duration) error {
 	if id == 0 {
 		return nil // expired; the library reports StateExpired
 	}
@@ -253,8 +244,8 @@ func (s *Session) established(id int64, timeout time.Duration) error {
 	return nil
 }
 
-// onEvent is the library's callback; it must not block.
-func (s *Session) onEvent(ev zk.Event) {
+// OnEvent is the library's callback; it must not block.
+func (s *Session) OnEvent(ev zk.Event) {
 	if ev.Type == zk.EventSession {
 		switch ev.State {
 		case zk.StateHasSession:

@@ -18,7 +18,7 @@ import (
 // The replies of a session show each election once.
 func TestLeaderEpoch(t *testing.T) {
 	var seen []int64
-	s := newSession(Config{LeaderEpoch: func(epoch int64) { seen = append(seen, epoch) }})
+	s := New(Config{LeaderEpoch: func(epoch int64) { seen = append(seen, epoch) }})
 	for _, zxid := range []int64{-1, 0, 5, 6, 2<<32 | 1, 2<<32 | 9, 1<<32 | 3, 4 << 32} {
 		s.sawZxid(zxid)
 	}
@@ -70,15 +70,15 @@ func TestCloseEndsTheSessionOnTheServer(t *testing.T) {
 }
 
 func TestAnotherSessionIsNeverAccepted(t *testing.T) {
-	s := newSession(testConfig(time.Second))
-	if err := errors.Join(s.established(7, time.Second), s.established(0, 0), s.established(7, time.Minute)); err != nil ||
+	s := New(testConfig(time.Second))
+	if err := errors.Join(s.Established(7, time.Second), s.Established(0, 0), s.Established(7, time.Minute)); err != nil ||
 		s.Timeout() != time.Minute {
 		t.Fatalf("%v, timeout %v", err, s.Timeout())
 	}
-	if err := s.established(8, time.Second); err == nil || !s.Ended() || s.ID() != 7 {
+	if err := s.Established(8, time.Second); err == nil || !s.Ended() || s.ID() != 7 {
 		t.Errorf("session %d: %v", s.ID(), err)
 	}
-	if _, err := s.dial("tcp", "unused:1", time.Second); err == nil || s.established(7, time.Second) == nil {
+	if _, err := s.dial("tcp", "unused:1", time.Second); err == nil || s.Established(7, time.Second) == nil {
 		t.Error("the library may connect after the end")
 	}
 }

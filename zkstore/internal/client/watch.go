@@ -106,7 +106,7 @@ func (s *Session) ForgetWatches(withChildren bool, paths ...string) {
 }
 
 // Watch reads a znode and watches its creation, change and deletion.
-func (s *Session) Watch(ctx context.Context, path string) (Znode, error) {
+func (s *Session) Watch(ctx context.Context, path string) (jute.Znode, error) {
 	k := watchKey{path, false}
 	for {
 		n, err := s.WatchExisting(ctx, path)
@@ -122,19 +122,19 @@ func (s *Session) Watch(ctx context.Context, path string) (Znode, error) {
 		})
 		s.watches.end(k, err == nil)
 		if err != nil || !exists {
-			return Znode{}, err
+			return jute.Znode{}, err
 		}
 	}
 }
 
 // WatchExisting is Watch for a znode whose creation the watch of its parent reports. A watch for its creation would be leaked for each
 // deleted znode.
-func (s *Session) WatchExisting(ctx context.Context, path string) (Znode, error) {
+func (s *Session) WatchExisting(ctx context.Context, path string) (jute.Znode, error) {
 	k := watchKey{path, false}
 	if s.watches.begin(k) {
 		return s.Read(ctx, path)
 	}
-	n, err := retryCall(ctx, s, "get", path, func(c Library) (Znode, error) {
+	n, err := retryCall(ctx, s, "get", path, func(c Library) (jute.Znode, error) {
 		data, stat, _, err := c.GetW(s.cfg.Chroot.Abs(path))
 		n, err := znodeOf(data, stat, err)
 		return s.saw(path, n), err

@@ -112,7 +112,7 @@ func (c *countedWatches) ChildrenW(path string) ([]string, *zk.Stat, <-chan zk.E
 }
 
 func TestWakeOn(t *testing.T) {
-	s := newSession(Config{})
+	s := New(Config{})
 	itself, _ := s.WakeOn("/a", false)
 	withChildren, _ := s.WakeOn("/a", true)
 	for ev, want := range map[Event]string{
@@ -130,7 +130,7 @@ func TestWakeOn(t *testing.T) {
 
 func TestWatchLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, wake := newSession(testConfig(time.Second)), make(chan struct{}, 1)
+		s, wake := New(testConfig(time.Second)), make(chan struct{}, 1)
 		var reads []bool
 		err := s.WatchLoop(t.Context(), wake, time.Minute, func(polled bool) error {
 			if reads = append(reads, polled); len(reads) == 3 {

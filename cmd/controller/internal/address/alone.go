@@ -16,7 +16,7 @@ import (
 	"baton/analysis/snapshot"
 	"baton/analysis/verdict"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // This file has the look at the brokers alone.
@@ -36,16 +36,16 @@ func (c *Cluster) withoutZooKeeper(ctx context.Context, only []string, p Purpose
 	case err != nil:
 		return nil, fmt.Errorf("%w\nThe brokers cannot answer instead: %v", failed, err)
 	case v.Controller == snapshot.KRaftController:
-		return c.lookAlone(ctx, only, zkstore.RoleView{}, v, facts.KRaftHasRole)
+		return c.lookAlone(ctx, only, znode.RoleView{}, v, facts.KRaftHasRole)
 	case errors.Is(failed, errOutOfReach):
-		return c.lookAlone(ctx, only, zkstore.RoleView{}, v, phrase.Printable(fmt.Sprint("ZooKeeper ", c.zooKeeper(), " ", errOutOfReach)))
+		return c.lookAlone(ctx, only, znode.RoleView{}, v, phrase.Printable(fmt.Sprint("ZooKeeper ", c.zooKeeper(), " ", errOutOfReach)))
 	case p == Monitoring && c.zooKeeperRefuses(ctx, v):
 		v.NoSettings = errors.New("ZooKeeper may be offline, and then the request would block a broker")
 		v.Unknown = append(v.Unknown, snapshot.Missing{What: "whether ZooKeeper works",
 			Why:   "no server in the brokers' zookeeper.connect serves this host, and without ZooKeeper no leader can be elected",
 			First: "check ZooKeeper from the host of a broker"})
 	}
-	l, err := c.lookAlone(ctx, only, zkstore.RoleView{}, v, "ZooKeeper cannot be read")
+	l, err := c.lookAlone(ctx, only, znode.RoleView{}, v, "ZooKeeper cannot be read")
 	if err == nil {
 		l.Notes = slices.Insert(l.Notes, 0, oneLine(failed))
 	}
@@ -78,11 +78,11 @@ func (c *Cluster) zooKeeperRefuses(ctx context.Context, v *brokerview.View) bool
 }
 
 // underKRaft is Read if ZooKeeper names a KRaft controller. Without a bootstrap server, the registered brokers lead to the others.
-func (c *Cluster) underKRaft(ctx context.Context, only []string, p Purpose, role zkstore.RoleView) (*Look, error) {
+func (c *Cluster) underKRaft(ctx context.Context, only []string, p Purpose, role znode.RoleView) (*Look, error) {
 	if p == Znodes {
 		return nil, ErrKRaft
 	}
-	registered, _, err := c.session.ReadBrokers(ctx)
+	registered, _, err := c.session.Reader.ReadBrokers(ctx)
 	if err != nil {
 		return nil, c.readError(err)
 	}
@@ -125,7 +125,7 @@ func (c *Cluster) askAlone(ctx context.Context, listener string, seeds []string)
 }
 
 // lookAlone completes what the brokers have said. why is the reason for this source.
-func (c *Cluster) lookAlone(ctx context.Context, only []string, role zkstore.RoleView, v *brokerview.View,
+func (c *Cluster) lookAlone(ctx context.Context, only []string, role znode.RoleView, v *brokerview.View,
 	why string) (_ *Look, err error) {
 	l := &Look{config: c.config, role: role, facts: facts.ForVerdict(c.config, role), status: facts.StatusWithoutBaton("", 0, nil)}
 	l.status.ZooKeeper.Connected = c.session != nil

@@ -5,16 +5,16 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"baton/internal/phrase"
 	"baton/kafka/wire"
-	"baton/zkstore"
+	"baton/zkstore/backup"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Assignments returns the topics that a broker of a cluster has in its memory, so it needs no ZooKeeper. It asks the bootstrap servers,
 // or else the given addresses. With ACLs, it gets only the topics that the client may describe.
-func (c *Cluster) Assignments(ctx context.Context, clusterID string, addrs []string) (zkstore.Assignments, error) {
+func (c *Cluster) Assignments(ctx context.Context, clusterID string, addrs []string) (backup.Assignments, error) {
 	if len(c.Bootstrap) > 0 {
 		addrs = c.Bootstrap
 	} else if len(addrs) == 0 {
@@ -36,7 +36,7 @@ func (c *Cluster) Assignments(ctx context.Context, clusterID string, addrs []str
 	if err != nil {
 		return nil, err
 	}
-	all := zkstore.Assignments{}
+	all := backup.Assignments{}
 	for _, t := range resp.(*kmsg.MetadataResponse).Topics {
 		if t.Topic == nil {
 			continue

@@ -16,7 +16,7 @@ import (
 	"baton/admin"
 	"baton/analysis/verdict"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // This file asks the active Baton for its verdict. The addresses come from ZooKeeper and not from the operator, so no login is sent.
@@ -31,8 +31,8 @@ const (
 )
 
 // withBaton adds the verdict of the active Baton to a look, or why it is missing. Both are read at the same time.
-func (c *Cluster) withBaton(ctx context.Context, role zkstore.RoleView, read func() (*Look, error)) (*Look, error) {
-	i := slices.IndexFunc(role.Members, func(m zkstore.Member) bool { return role.Controller != nil && m.ID == role.Controller.BrokerID })
+func (c *Cluster) withBaton(ctx context.Context, role znode.RoleView, read func() (*Look, error)) (*Look, error) {
+	i := slices.IndexFunc(role.Members, func(m znode.Member) bool { return role.Controller != nil && m.ID == role.Controller.BrokerID })
 	if i < 0 {
 		return read()
 	}
@@ -64,7 +64,7 @@ func (c *Cluster) withBaton(ctx context.Context, role zkstore.RoleView, read fun
 }
 
 // askBaton tries the socket and the admin.listener of the active Baton, and then the sockets of standbys, which pass the question on.
-func askBaton(ctx context.Context, active zkstore.Member, all []zkstore.Member, clusterID string) (*verdict.Report, error) {
+func askBaton(ctx context.Context, active znode.Member, all []znode.Member, clusterID string) (*verdict.Report, error) {
 	here, _ := os.Hostname() // without it, no Baton counts as local
 	try := func(network, addr string) (*verdict.Report, error) {
 		r, err := fetchVerdict(ctx, network, addr)
@@ -73,7 +73,7 @@ func askBaton(ctx context.Context, active zkstore.Member, all []zkstore.Member, 
 		}
 		return r, err
 	}
-	trySocket := func(m zkstore.Member) (r *verdict.Report) {
+	trySocket := func(m znode.Member) (r *verdict.Report) {
 		if m.Host == here && m.Socket != "" {
 			r, _ = try("unix", m.Socket) // other users may not open it, so the error of the admin.listener says more
 		}
@@ -99,7 +99,7 @@ func askBaton(ctx context.Context, active zkstore.Member, all []zkstore.Member, 
 	return nil, err
 }
 
-func whyNoListener(m zkstore.Member, here string) error {
+func whyNoListener(m znode.Member, here string) error {
 	switch {
 	case m.Admin == "":
 		return errors.New("it has no admin.listener")

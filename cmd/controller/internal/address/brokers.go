@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"baton/admin/check"
 	"baton/admin/facts"
 	"baton/admin/facts/logdirs"
@@ -18,7 +16,9 @@ import (
 	"baton/config"
 	"baton/internal/parallel"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -35,7 +35,7 @@ type brokers []check.Broker
 
 // askBrokers asks all registered brokers for their settings. Each one that has not answered has Err.
 func (c *Cluster) askBrokers(ctx context.Context) (brokers, error) {
-	registered, _, err := c.session.ReadBrokers(ctx)
+	registered, _, err := c.session.Reader.ReadBrokers(ctx)
 	if err != nil {
 		return nil, c.readError(err)
 	}
@@ -180,7 +180,7 @@ func (bs brokers) addSettings(s *facts.Source) {
 }
 
 // controller returns the broker that is the controller, or else another one. It is nil if none has shown its settings.
-func (bs brokers) controller(holder *zkstore.Registration) (found *check.Broker) {
+func (bs brokers) controller(holder *znode.Registration) (found *check.Broker) {
 	for i := range bs {
 		if b := &bs[i]; hasSettings(*b) && (found == nil || holder != nil && holder.BrokerID == b.ID) {
 			found = b

@@ -119,7 +119,7 @@ func (c *Cluster) sessionFor(ctx context.Context, n need) (Session, error) {
 	if err := c.open(ctx, n); err != nil {
 		return Session{}, err
 	}
-	id, _ := c.session.ReadClusterID(ctx) // an unreadable id must not prevent a repair
+	id, _ := c.session.Reader.ReadClusterID(ctx) // an unreadable id must not prevent a repair
 	return Session{c.reader, c.session, c.config, id}, nil
 }
 
@@ -283,14 +283,14 @@ const dataLost = "ZooKeeper has probably lost its data. Do not restart brokers: 
 
 // verify checks that ZooKeeper has a cluster, and that it is the one of the brokers. named is as in locate.
 func (c *Cluster) verify(ctx context.Context, n need, named bool) error {
-	id, err := c.session.ReadClusterID(ctx)
+	id, err := c.session.Reader.ReadClusterID(ctx)
 	if err != nil && zkstore.NeedsLogin(err) {
 		return c.readError(err)
 	}
 	if c.seed != nil && c.seed.clusterID != "" && id != "" && id != c.seed.clusterID {
 		err = fmt.Errorf("ZooKeeper %s has cluster %s, but the brokers at %s belong to cluster %s",
 			c.zooKeeper(), phrase.Printable(id), strings.Join(c.Bootstrap, ","), phrase.Printable(c.seed.clusterID))
-		if n != anyTree && !c.session.HasTopics(ctx) { // a broker that starts gives an empty ZooKeeper a new id
+		if n != anyTree && !c.session.Reader.HasTopics(ctx) { // a broker that starts gives an empty ZooKeeper a new id
 			return fmt.Errorf("%w.\nIf the address is right, %s", err, dataLost)
 		}
 		return err
@@ -298,7 +298,7 @@ func (c *Cluster) verify(ctx context.Context, n need, named bool) error {
 	if c.id = cmp.Or(id, c.id); n == anyTree {
 		return nil
 	}
-	brokers, bad, err := c.session.ReadBrokers(ctx)
+	brokers, bad, err := c.session.Reader.ReadBrokers(ctx)
 	if c.seed == nil { // otherwise only one listener is used
 		c.Client.setListeners(brokers)
 	}
@@ -308,7 +308,7 @@ func (c *Cluster) verify(ctx context.Context, n need, named bool) error {
 	case err != nil && (zkstore.NeedsLogin(err) || !c.session.Connected()):
 		return c.readError(err)
 	}
-	found := c.session.FindChroots(ctx)
+	found := c.session.Reader.FindChroots(ctx)
 	switch {
 	case id != "":
 	case !named:
@@ -320,7 +320,7 @@ func (c *Cluster) verify(ctx context.Context, n need, named bool) error {
 		return fmt.Errorf("ZooKeeper has no Kafka cluster at %s: %s", c.zooKeeper(), c.tryChroots(found))
 	}
 	// A broker that was once started without the chroot leaves a cluster without topics. One with topics is real, and has an outage.
-	if len(found) > 0 && c.seed == nil && !c.session.HasTopics(ctx) {
+	if len(found) > 0 && c.seed == nil && !c.session.Reader.HasTopics(ctx) {
 		return fmt.Errorf("the Kafka cluster at %s has neither brokers nor topics: %s", c.zooKeeper(), c.tryChroots(found))
 	}
 	if len(found) > 0 && c.seed == nil {

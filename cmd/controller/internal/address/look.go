@@ -18,7 +18,7 @@ import (
 	"baton/analysis/verdict"
 	"baton/config"
 	"baton/internal/phrase"
-	"baton/zkstore"
+	"baton/zkstore/znode"
 )
 
 // readWait is so long that the time limit of the command decides.
@@ -33,7 +33,7 @@ type Look struct {
 	NoSettings string
 
 	config  *config.Config
-	role    zkstore.RoleView
+	role    znode.RoleView
 	brokers brokers
 	facts   verdict.Facts
 	status  admin.Status
@@ -78,7 +78,7 @@ func (c *Cluster) Read(ctx context.Context, only []string, p Purpose) (*Look, er
 	return c.fromZooKeeper(ctx, only, p, role)
 }
 
-func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, p Purpose, role zkstore.RoleView) (*Look, error) {
+func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, p Purpose, role znode.RoleView) (*Look, error) {
 	l, err := c.begin(ctx, role)
 	if err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, p Purpose, r
 		asking.Go(func() { unreached = c.tryController(ctx, l) })
 	}
 	source := c.newSource(l, asking.Wait)
-	source.ZooKeeper, source.Direct = c.session, &facts.Direct{Dial: c.Client.dial, Addresses: map[int32]string{}}
+	source.ZooKeeper, source.Direct = facts.SessionOf(c.session), &facts.Direct{Dial: c.Client.dial, Addresses: map[int32]string{}}
 	for _, b := range l.brokers {
 		if b.Err == "" {
 			source.Direct.Addresses[b.ID] = b.Addr
@@ -114,7 +114,7 @@ func (c *Cluster) fromZooKeeper(ctx context.Context, only []string, p Purpose, r
 	server, timeout := c.reader.Session()
 	l.status = facts.StatusWithoutBaton(server, timeout, servers)
 	c.complete(l)
-	if c.session.HidesBrokerConfigs(ctx) {
+	if c.session.Configs.HidesBrokerConfigs(ctx) {
 		l.Notes = []string{"ZooKeeper hides /config/brokers, so the throttles and the dynamic defaults of brokers are unknown: " + withLogin}
 	}
 	l.Notes = slices.Concat(l.gaps(), l.Notes, []string{l.sources()})
@@ -136,18 +136,18 @@ func (c *Cluster) newSource(l *Look, awaitSizes func()) *facts.Source {
 	return s
 }
 
-func (c *Cluster) readRole(ctx context.Context) (role zkstore.RoleView, err error) {
+func (c *Cluster) readRole(ctx context.Context) (role znode.RoleView, err error) {
 	if err = c.connect(ctx); err != nil {
 		return role, err
 	}
-	if role, err = c.session.ReadRole(ctx); err != nil {
+	if role, err = c.session.Role.ReadRole(ctx); err != nil {
 		return role, c.readError(err)
 	}
 	return role, nil
 }
 
 // begin asks the registered brokers for their settings.
-func (c *Cluster) begin(ctx context.Context, role zkstore.RoleView) (l *Look, err error) {
+func (c *Cluster) begin(ctx context.Context, role znode.RoleView) (l *Look, err error) {
 	l = &Look{config: c.config, role: role}
 	l.brokers, err = c.askBrokers(ctx)
 	l.NoSettings = c.whyNoSettings(l.brokers)
@@ -256,7 +256,7 @@ func (c *Cluster) Check(ctx context.Context, leave bool) (_ check.Report, gaps [
 	if err != nil {
 		return check.Report{}, nil, err
 	}
-	if !leave && l.role.Phase() == zkstore.Migrated && len(l.brokers) == 0 {
+	if !leave && l.role.Phase() == znode.Migrated && len(l.brokers) == 0 {
 		return check.Report{}, nil, kraftError(c.zooKeeper())
 	}
 	if l.NoSettings != "" && len(l.brokers) > 0 {

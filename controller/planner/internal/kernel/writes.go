@@ -17,8 +17,7 @@ func (ctx *Context) NewWrite(body api.WriteBody, pending PendingWrite) api.Write
 	ctx.Seq++
 	ctx.Writes.add(ctx.Seq, pending)
 	w := api.Write{Seq: ctx.Seq, Body: body}
-	switch body.(type) {
-	case api.CreateTopic, api.MarkTopic, api.ConfirmMarker, api.DeleteTopic:
+	if api.CreatesOrDeletesTopic(body) {
 		w.Class = api.Topics
 	}
 	return w
