@@ -111,14 +111,6 @@ func (c Code) Error() string {
 	return "zookeeper: error " + strconv.Itoa(int(c))
 }
 
-// Err is nil for OK.
-func (c Code) Err() error {
-	if c == OK {
-		return nil
-	}
-	return c
-}
-
 // EventType is the type of a watch event.
 type EventType int32
 

@@ -1,6 +1,6 @@
 package main
 
-// kept are the functions of the product that the tests of other packages need, and that cannot be written outside of their own package.
+// kept are the functions of the product that Baton never calls, but that cannot move to the tests, which are in other packages.
 // None of them may have a rule of its own that a test could take for Baton's.
 var kept = []string{
 	// The invariants, which the simulations check after each step.
@@ -18,4 +18,10 @@ var kept = []string{
 	"(*baton/kafka/server.Server).Handle",
 	"baton/kafka/channel.Encode",
 	"baton/controller/journal.Read",
+
+	// The conformance tests of ZooKeeper check with it that a response has no further bytes.
+	"(*baton/zkstore/jute.Decoder).Rest",
+
+	// The ZooKeeper library demands it in an interface, and never calls it.
+	"(*baton/zkstore/internal/client.hostProvider).Len",
 }
