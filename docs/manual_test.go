@@ -21,17 +21,16 @@ func packaged(page string) bool {
 	return strings.HasPrefix(page, "docs/") && !strings.HasPrefix(page, "docs/development/")
 }
 
-// TestReleasesHaveNumbers: the section about releases names this one, and no other passage for operators names a commit.
+// TestReleasesHaveNumbers: upgrade.md names the oldest release beside which this one works, and no page for operators names a commit.
 func TestReleasesHaveNumbers(t *testing.T) {
-	list := docs.Section(docs.Text("upgrade.md"), "## Releases")
-	if number := version.Get().Version; !strings.Contains(list, "newest release is "+number+".") {
-		t.Errorf("upgrade.md does not name the release %s", number)
+	if !strings.Contains(docs.Section(docs.Text("upgrade.md"), "## Releases"), "works beside release "+version.OldestPeer+" ") {
+		t.Errorf("upgrade.md does not name the release %s", version.OldestPeer)
 	}
 	for page, text := range pages(t) {
 		if !packaged(page) || strings.HasPrefix(page, "docs/reference/") {
 			continue // the examples of the reference have ids
 		}
-		for _, word := range hash.FindAllString(strings.Replace(text, list, "", 1), -1) {
+		for _, word := range hash.FindAllString(text, -1) {
 			if strings.ContainsAny(word, "abcdef") && strings.ContainsAny(word, "0123456789") {
 				t.Errorf("%s names the commit %s: use the number of the release", page, word)
 			}
