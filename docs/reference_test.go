@@ -135,29 +135,48 @@ An [invalid znode](../troubleshooting.md#invalid-znodes) of Kafka has this effec
 
 func settingsPage() string {
 	var b strings.Builder
-	b.WriteString(`# Settings
-
-` + generated + `Baton reads a properties file as a broker does, usually a broker's own ` + "`server.properties`" + `, and then ` + "`--set key=value`" + `. Keys are Kafka's where Kafka has one. Settings that
-only brokers need are ignored and named once. An unknown key causes a warning. ` + "`baton config check`" + ` prints the values in use and their origin.
-
-Most settings for TLS and SASL can have the prefix of a listener: ` + "`listener.name.internal.ssl.keystore.location`" + ` applies to the listener INTERNAL, and takes precedence over
-` + "`ssl.keystore.location`" + `. Listener and mechanism are in lower case there. Baton reads the files of key stores and trust stores again when they change, without a reload.
-
-Settings that apply on reload take effect with ` + "`baton config reload`" + ` or SIGHUP. The file may be in UTF-8 or UTF-16 with a byte-order mark, and may have Windows or old Mac line ends.
-
-Secret values, such as passwords and ` + "`sasl.jaas.config`" + `, are never shown: output and logs have ` + "`[hidden]`" + ` instead. Set them only in the file, because other users can see the
-arguments of a process. Baton refuses them in ` + "`--set`" + ` and warns if every user can read the file.
-
-A value can come from a config provider, as in a broker: ` + "`${file:/etc/kafka/values.properties:rack}`, `${dir:/etc/kafka/values:rack}` or `${env:RACK}`" + `. ` + "`config.providers`" + `
-lists the names, and ` + "`config.providers.NAME.class`" + ` has the class of each: ` + "`FileConfigProvider`, `DirectoryConfigProvider` or `EnvVarConfigProvider`" + ` of Kafka, with their
-parameters ` + "`allowed.paths` and `allowlist.pattern`" + `. Baton cannot run other classes. A reload reads these values again.
-`)
-	b.WriteString(strings.ReplaceAll(settingsLimits, "~", "`"))
+	b.WriteString("# Settings\n\n" + generated + strings.ReplaceAll(settingsIntroduction, "~", "`"))
 	settingsTable(&b, "Baton's own settings", true)
 	settingsTable(&b, "Settings that brokers have, too", false)
 	clusterWideTable(&b)
+	b.WriteString(strings.ReplaceAll(settingsLimits, "~", "`"))
 	return b.String()
 }
+
+const settingsIntroduction = `## What you have to set
+
+~baton config init~ writes a file for your cluster. Most clusters need no more than these settings:
+
+| key | value |
+|---|---|
+| ~node.id~ | an id that no broker and no other Baton has, 2000000 or higher |
+| ~listeners~ | an address of this host for each listener of the brokers, under the same name |
+| ~admin.listener~ | an address of this host that the other Batons reach |
+| ~broker.config~ | a copy of a broker's ~server.properties~, for ZooKeeper, logins and ACLs. Without one, set ~zookeeper.connect~ |
+
+With TLS, Baton also needs [a certificate for its own host](../security.md).
+
+## The file
+
+Baton reads a properties file as a broker does, and then ~--set key=value~. Keys are Kafka's where Kafka has one. Settings that only brokers
+need are ignored and named once. An unknown key causes a warning. ~baton config check~ prints the values in use and their origin.
+Settings that apply on reload take effect with ~baton config reload~ or SIGHUP. The file may be in UTF-8, or in UTF-16 with a byte-order
+mark, and may have Windows or old Mac line ends.
+
+Most settings for TLS and SASL can have the prefix of a listener: ~listener.name.internal.ssl.keystore.location~ applies to the listener
+INTERNAL, and takes precedence over ~ssl.keystore.location~. Listener and mechanism are in lower case there.
+
+Output and logs have ~[hidden]~ instead of secret values, such as passwords and ~sasl.jaas.config~. Baton refuses them in ~--set~, because
+other users can see the arguments of a process. It does not start if every user can read them in its own file.
+
+A value can come from a config provider, as in a broker: ~${file:/etc/kafka/values.properties:rack}~, ~${dir:/etc/kafka/values:rack}~ or
+~${env:RACK}~. ~config.providers~ lists the names, and ~config.providers.NAME.class~ has the class of each: Kafka's ~FileConfigProvider~,
+~DirectoryConfigProvider~ or ~EnvVarConfigProvider~, with their parameters ~allowed.paths~ and ~allowlist.pattern~. Baton cannot run other
+classes. A reload reads these values again.
+`
+
+// derivedDefault matches the sentence that names a default which is no constant. The page has it in the column of the defaults.
+var derivedDefault = regexp.MustCompile(` Default: (.+?)\.( |$)`)
 
 const settingsLimits = `
 ## Limits
@@ -207,6 +226,11 @@ func settingsTable(b *strings.Builder, title string, own bool) {
 		value, applies := "", "at the start"
 		if s.Default != "" {
 			value = "`" + s.Default + "`"
+		}
+		if m := derivedDefault.FindStringSubmatch(s.Doc); m != nil && s.Default == "" {
+			value, s.Doc = m[1], strings.Replace(s.Doc, m[0], m[2], 1)
+		} else if s.Key == "inter.broker.protocol.version" {
+			value = "that of the lowest broker"
 		}
 		if s.Reload {
 			applies = "on reload"

@@ -3,7 +3,7 @@ package exemption
 // These rare cases need no exemption, because no invariant forbids them, or no simulation causes them.
 var (
 	_ = losses.note(Price,
-		"A follower that has restarted with a shorter log leads without a comparison, if Kafka's controller or a Baton up to 0.6.0 has just "+
+		"A follower that has restarted with a shorter log leads without a comparison, if Kafka's controller has just "+
 			"sent it its leader, and that leader fails before the state changes.",
 		"Its broker knows a leader epoch then, like one that has kept running.")
 	_ = losses.note(Price,
