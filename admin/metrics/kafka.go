@@ -85,7 +85,9 @@ func (s *Set) initKafka() {
 	const channels = "kafka_controller_controllerchannelmanager_"
 	k.totalQueue = s.gauge(channels+"totalqueuesize", "LeaderAndIsr, UpdateMetadata and StopReplica requests waiting to be sent to all brokers.")
 	k.queueSize = s.gauges(channels+"queuesize", "LeaderAndIsr, UpdateMetadata and StopReplica requests waiting to be sent to the broker.", "broker_id")
-	k.requestQueueTime = s.summaries(channels+"requestrateandqueuetimems", "Time that a LeaderAndIsr, UpdateMetadata or StopReplica request waited before it was sent, in ms.", "broker_id")
+	k.requestQueueTime = s.summaries(channels+"requestrateandqueuetimems",
+		"Time that a LeaderAndIsr, UpdateMetadata or StopReplica request waited before it was sent, in ms. Baton builds a request only when "+
+			"the broker has answered the last one, so a backlog shows in queuesize instead.", "broker_id")
 
 	const stats = "kafka_controller_controllerstats_"
 	k.unclean = s.counter(stats+"uncleanleaderelections_total", "Unclean leader elections: the new leader was not in the ISR.")

@@ -63,8 +63,8 @@ func (g *backupCommands) backupCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "backup FILE", Short: "Save the cluster's data in ZooKeeper to a file", Args: cobra.ExactArgs(1),
 		Long: "Saves Kafka's persistent znodes with their ACLs for `baton restore`: topics, settings, users and ACLs, but no\n" +
-			"records. It needs no running Baton, and writes nothing to the cluster. It never saves a tree without topics. With\n" +
-			"backup.dir, each Baton saves such files by itself.\n\n" +
+			"records. It needs no running Baton, and writes nothing to the cluster. It never saves a tree without topics. Each\n" +
+			"Baton saves such files in backup.dir by itself.\n\n" +
 			"FILE is replaced atomically, and only if it is empty, a damaged backup, or an earlier backup of this tree. Only its\n" +
 			"owner can read it, because it has the users' keys. FILE can be a pipe, or - for standard output; the summary then goes\n" +
 			"to standard error. A znode that is unreadable, has more than 3 MiB or has a masked ACL is named, the rest is saved,\n" +
