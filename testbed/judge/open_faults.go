@@ -39,6 +39,9 @@ var openFaults = []OpenFault{
 	// Seed 183772992 of TestSeeds in coresim shows it.
 	{"forgotten brokers", "the record of a forgotten broker can stay after its return",
 		regexp.MustCompile(`at 99540 ms: .*broker 3 has returned, and ZooKeeper still has`)},
+	// Seed 3940 of TestSeeds in coresim shows it.
+	{"elections", "after all Batons have failed, a replica outside the ISR that cannot be measured costs the long wait, and not two minutes",
+		regexp.MustCompile(`at 237239 ms: .*t1-0 has no leader after the end of its wait`)},
 }
 
 // OpenFaultOf returns the open fault that the message of a judge describes, nil if it describes none.
