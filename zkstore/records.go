@@ -14,7 +14,7 @@ import (
 // them, so their writes do not check the controller epoch: a Baton that has just lost the role still records what its last elections
 // have cost.
 
-// Records reads and writes Baton's records for operators.
+// Records reads and writes Baton's own records, for operators and for the campaign.
 type Records struct{ tree *access.Tree }
 
 // ReadLosses reads /baton/losses.

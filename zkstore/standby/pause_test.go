@@ -87,13 +87,14 @@ func (c *changing) entries(t *testing.T) []string {
 	return names
 }
 
-func (c *changing) promiseHasEnded(t *testing.T) bool {
+// endedPromises rises with the end of each promise.
+func (c *changing) endedPromises(t *testing.T) int32 {
 	t.Helper()
 	n, err := c.active.conn.Read(t.Context(), znode.PathWrites)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return n.Stat.Version > 0
+	return n.Stat.Version
 }
 
 // Whatever happens while the standby does not watch, its claim loads what ZooKeeper has.
@@ -119,8 +120,10 @@ func TestClaimDuringALargeChange(t *testing.T) {
 			c.change(t)
 		},
 		"the promise ends": func(t *testing.T, c *changing) {
+			before := c.endedPromises(t)
+			c.change(t) // a slow server may have let the promise of the pause end
 			c.store.LogWrites(false)
-			eventually(t, "the end of the promise", func() bool { return c.promiseHasEnded(t) })
+			eventually(t, "the end of the promise", func() bool { return c.endedPromises(t) > before })
 			c.change(t)
 		},
 		"entries are forbidden": func(t *testing.T, c *changing) {
@@ -152,8 +155,8 @@ func TestClaimAfterTooManyEntries(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if c.change(t); len(c.entries(t)) != maxEntries || !c.promiseHasEnded(t) {
-			t.Errorf("there are %d entries; the promise has ended: %t", len(c.entries(t)), c.promiseHasEnded(t))
+		if c.change(t); len(c.entries(t)) != maxEntries || c.endedPromises(t) == 0 {
+			t.Errorf("there are %d entries, and %d promises have ended", len(c.entries(t)), c.endedPromises(t))
 		}
 		sameLoad(t, c.standby, claim(t, c.standby, 2000002))
 	})

@@ -110,7 +110,7 @@ func IsBelow(path, dir string) bool {
 // TopicItself is the partition number that stands for the topic's znode.
 const TopicItself = -1
 
-// ParseTopicPath is the inverse of imagePath for topics and states.
+// ParseTopicPath is the inverse of TopicPath and StatePath.
 func ParseTopicPath(path string) (id partition.ID, ok bool) {
 	rest, ok := strings.CutPrefix(path, PathTopics+"/")
 	name, rest, below := strings.Cut(rest, "/")

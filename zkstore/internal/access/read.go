@@ -26,7 +26,7 @@ func (tr *Tree) Children(ctx context.Context, path string) ([]string, error) {
 	return sorted(tr.Conn.List(ctx, path))
 }
 
-// WatchedChildren is children with a watch of the list.
+// WatchedChildren is Children with a watch of the list.
 func (tr *Tree) WatchedChildren(ctx context.Context, path string) ([]string, error) {
 	return sorted(tr.Conn.WatchList(ctx, path))
 }

@@ -62,7 +62,7 @@ func Listen(t testing.TB, serve func(net.Conn)) (addr string) {
 	return l.Addr().String()
 }
 
-// Dial connects to an address of listen.
+// Dial connects to an address of Listen.
 func Dial(network, addr string, timeout time.Duration) (net.Conn, error) {
 	if !strings.HasPrefix(addr, "memory") {
 		return net.DialTimeout(network, addr, timeout)
