@@ -39,7 +39,7 @@ func brokerFacts(id int32) Broker {
 	return Broker{
 		Broker: cluster.Broker{ID: id, Endpoints: []cluster.Endpoint{
 			{Listener: "INTERNAL", Host: "10.0.0.1", Port: 9092}, {Listener: "CLIENT", Host: "10.0.0.1", Port: 9093}}},
-		Addr: "10.0.0.1:9092", APIs: map[int16]probe.Range{4: {0, 7}, 5: {0, 4}, 6: {0, 8}},
+		Addr: "10.0.0.1:9092", APIs: map[int16]probe.Range{4: {Max: 7}, 5: {Max: 4}, 6: {Max: 8}},
 		Configs: map[string]string{"inter.broker.protocol.version": "3.9-IV0", "inter.broker.listener.name": "INTERNAL",
 			"unclean.leader.election.enable": "false", "broker.id.generation.enable": "true", "reserved.broker.max.id": "1000"},
 	}
@@ -150,7 +150,7 @@ func TestRulesOfTheBrokers(t *testing.T) {
 		"migrating broker":        {func(f *Facts) { f.Brokers[0].Configs["zookeeper.metadata.migration.enable"] = "true" }, []string{"fail zookeeper.metadata.migration.enable: true on broker 1: a migration to KRaft"}},
 		"one broker without a rack": {func(f *Facts) { f.Brokers[0].Rack, f.Brokers[0].HasRack = "a", true },
 			[]string{"warn broker.rack: brokers 1 have a rack, brokers 2 have none"}},
-		"old broker": {func(f *Facts) { f.Brokers[0].APIs[4] = probe.Range{0, 2} }, []string{"warn broker 1: older than 2.4"}},
+		"old broker": {func(f *Facts) { f.Brokers[0].APIs[4] = probe.Range{Max: 2} }, []string{"warn broker 1: older than 2.4"}},
 		"secretive broker": {func(f *Facts) { f.Brokers[0].Configs, f.Brokers[0].ConfErr = nil, "CLUSTER_AUTHORIZATION_FAILED" },
 			[]string{"warn broker 1: CLUSTER_AUTHORIZATION_FAILED"}},
 		"older protocol on one": {func(f *Facts) { f.Brokers[1].Configs["inter.broker.protocol.version"] = "2.8-IV1" },

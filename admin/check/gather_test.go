@@ -164,7 +164,7 @@ func TestGather(t *testing.T) {
 	if !slices.Equal(f.Servers, want) {
 		t.Errorf("servers %+v", f.Servers)
 	}
-	if b := f.Brokers[0]; b.Err != "" || b.ConfErr != "" || b.Addr != addr || b.APIs[32] != (probe.Range{1, 4}) ||
+	if b := f.Brokers[0]; b.Err != "" || b.ConfErr != "" || b.Addr != addr || b.APIs[32] != (probe.Range{Min: 1, Max: 4}) ||
 		b.Configs["num.partitions"] != "4" || b.Configs[config.UncleanKey] != "true" || len(b.Static()) != 2 {
 		t.Errorf("broker 1: %+v", b)
 	}

@@ -18,7 +18,7 @@ func readyToLeave(t *testing.T) *Facts {
 	f := healthy(t)
 	f.Leave = &LeaveFacts{}
 	for _, b := range f.Brokers {
-		b.APIs[apiFetch], b.APIs[apiListOffsets] = probe.Range{0, fetch39}, probe.Range{0, listOffsets39}
+		b.APIs[apiFetch], b.APIs[apiListOffsets] = probe.Range{Max: fetch39}, probe.Range{Max: listOffsets39}
 	}
 	return f
 }
@@ -70,10 +70,11 @@ func TestLeaveFindings(t *testing.T) {
 
 		"an offline broker": {func(f *Facts) { f.Leave.Absent = map[int32]Replicas{4: {2, []string{"orders"}}} },
 			[]string{"fail broker 4: has replicas of 2 partitions (orders)"}},
-		"no endpoint":     {func(f *Facts) { f.Brokers[1].Addr = "" }, []string{"fail broker 2: has no endpoint on listener INTERNAL"}},
-		"no connection":   {func(f *Facts) { f.Brokers[1].Err = "refused" }, []string{"fail broker 2: cannot connect"}},
-		"old Fetch":       {func(f *Facts) { f.Brokers[1].APIs[apiFetch] = probe.Range{0, 16} }, []string{"fail broker 2: older than Kafka 3.9"}},
-		"old ListOffsets": {func(f *Facts) { f.Brokers[1].APIs[apiListOffsets] = probe.Range{0, 8} }, []string{"fail broker 2: older than"}},
+		"no endpoint":   {func(f *Facts) { f.Brokers[1].Addr = "" }, []string{"fail broker 2: has no endpoint on listener INTERNAL"}},
+		"no connection": {func(f *Facts) { f.Brokers[1].Err = "refused" }, []string{"fail broker 2: cannot connect"}},
+		"old Fetch": {func(f *Facts) { f.Brokers[1].APIs[apiFetch] = probe.Range{Max: 16} },
+			[]string{"fail broker 2: older than Kafka 3.9"}},
+		"old ListOffsets": {func(f *Facts) { f.Brokers[1].APIs[apiListOffsets] = probe.Range{Max: 8} }, []string{"fail broker 2: older than"}},
 		"no settings":     {func(f *Facts) { f.Brokers[1].Configs = nil }, []string{"fail broker 2: its settings cannot be read"}},
 		"invalid broker":  {func(f *Facts) { f.BadBrokers = bad }, []string{"fail /x: invalid registration: no JSON"}},
 

@@ -38,7 +38,7 @@ func TestLeavePhases(t *testing.T) {
 		}
 		f.Role.Migration = f.Role.ActiveMigration()
 		for i := range f.Brokers {
-			f.Brokers[i].APIs[apiFetch], f.Brokers[i].APIs[apiListOffsets] = probe.Range{0, fetch39}, probe.Range{0, listOffsets39}
+			f.Brokers[i].APIs[apiFetch], f.Brokers[i].APIs[apiListOffsets] = probe.Range{Max: fetch39}, probe.Range{Max: listOffsets39}
 		}
 		if !c.registered {
 			f.Brokers, f.Leave.Absent = nil, map[int32]Replicas{1: {6, []string{"orders"}}, 2: {6, []string{"orders"}}}

@@ -130,7 +130,7 @@ func TestEveryBrokerIsChecked(t *testing.T) {
 func TestLimitsOfTheChecks(t *testing.T) {
 	evaluateEach(t, map[string]spoiled{
 		"all brokers have a rack":       {func(f *Facts) { f.Brokers[0].HasRack, f.Brokers[1].HasRack = true, true }, nil},
-		"Kafka 2.4":                     {func(f *Facts) { f.Brokers[0].APIs[apiLeaderAndISR] = probe.Range{0, leaderAndISR24} }, nil},
+		"Kafka 2.4":                     {func(f *Facts) { f.Brokers[0].APIs[apiLeaderAndISR] = probe.Range{Max: leaderAndISR24} }, nil},
 		"a broker in KRaft mode":        {func(f *Facts) { f.Brokers[0].Configs["process.roles"] = "broker" }, []string{"fail broker 1: KRaft"}},
 		"states of the current epoch":   {func(f *Facts) { f.Topics.HighestEpoch = 14 }, nil},
 		"the highest epoch to claim on": {func(f *Facts) { f.Topics.HighestEpoch = epoch.MaxController }, []string{"warn /controller_epoch: 14"}},
