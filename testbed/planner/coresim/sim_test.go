@@ -92,6 +92,20 @@ func TestSameSeedSameTrace(t *testing.T) {
 	}
 }
 
+// In this seed, several brokers have overdue metadata while a replaced leader is sent its state. If they are asked in the order of a map,
+// about one run in eight has other requests.
+func TestBrokersAreAskedInOrder(t *testing.T) {
+	tier.Need(t, tier.CI)
+	t.Parallel()
+	const seed = 14484
+	first := runPrinted(seed).Fingerprints
+	for range 25 {
+		if got := runPrinted(seed).Fingerprints; got != first {
+			t.Fatalf("fingerprints %x and %x", first, got)
+		}
+	}
+}
+
 // TestCoverage: over some hundred seeds everything the simulation is for does happen.
 func TestCoverage(t *testing.T) {
 	tier.Need(t, tier.CI)

@@ -158,9 +158,9 @@ func (sc *scheduler) sendReplaced() {
 		return
 	}
 	free := map[int32]bool{}
-	for b, q := range sc.queues.byBroker {
-		if sc.takesLeaderAndISR(q) {
-			free[b] = true
+	for _, b := range sc.image.Brokers() { // in order, because the question may build a body that other brokers then share
+		if q := sc.queues.byBroker[b.ID]; q != nil && sc.takesLeaderAndISR(q) {
+			free[b.ID] = true
 		}
 	}
 	if len(free) < 2 {
