@@ -1,6 +1,7 @@
 package stories
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"strings"
@@ -118,7 +119,10 @@ func (s *story) zombieWrite() {
 	s.stands(next)
 
 	const multi = 14
-	held := proxy.HoldNext(func(_, _ int16, frame []byte) bool { return binary.BigEndian.Uint32(frame[4:]) == multi })
+	// Baton also updates its own ephemeral znode in a transaction, which needs no fence.
+	held := proxy.HoldNext(func(_, _ int16, frame []byte) bool {
+		return binary.BigEndian.Uint32(frame[4:]) == multi && bytes.Contains(frame, []byte("/brokers/topics/zombie-5"))
+	})
 	s.znodeTopic("zombie-5", 1, 2, 3)
 	_, err = held.Wait(s.ctx)
 	s.must(err)
