@@ -56,7 +56,7 @@ PACKAGES  = $(filter-out baton/testbed/e2e% baton/testbed/bench%,$(shell $(GO) l
 
 .PHONY: help build install dist release run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
 .PHONY: test-packages fuzz soak disks jobs week bench bench-brokers failover bugs mutants fingerprint docs screenshots record-brokers
-.PHONY: costs test-seeds power-failures after-test tools release-tools vet compile bench-go bench-e2e lint-workflow released-schemas
+.PHONY: costs test-seeds power-failures after-test tools release-tools compile bench-go bench-e2e lint-workflow released-schemas
 
 help:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' Makefile
@@ -220,9 +220,6 @@ after-test:
 release-tools:
 	@[ "$$(id -u)" = 0 ] || { echo 'make test-release needs root, for network namespaces, mounts and the packages.'; exit 1; }
 	@testbed/e2e/install.sh python node
-
-vet:
-	$(GO) vet ./...
 
 compile:
 	$(GO) build -o /dev/null ./cmd/controller

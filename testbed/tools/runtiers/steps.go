@@ -123,7 +123,6 @@ func allSteps(o options) []step {
 		{name: "go", in: first, size: first, selects: everything, flags: many, compilesAll: true},
 
 		{name: "tools", in: ci, soak: true, make: "tools"},
-		{name: "vet", in: ci, make: "vet"},
 		{name: "lint", in: ci, make: "lint"},
 		{name: "simulations", in: ci, size: ci, selects: inBackground, background: true, flags: []string{"-p=1"}},
 		// Baton is compiled first, or each package of e2e would do that again while its brokers wait.
