@@ -38,7 +38,7 @@ var openFaults = []OpenFault{
 		regexp.MustCompile(`at 135590 ms: .*the job has ended, and broker 2 still has a log of t0-0`)},
 	// Seed 183772992 of TestSeeds and seed 589 of TestForget in coresim show it.
 	{"forgotten brokers", "the record of a forgotten broker can stay after its return",
-		regexp.MustCompile(`at (99540|95715) ms: .*broker [23] has returned, and ZooKeeper still has`)},
+		regexp.MustCompile(`at (99540 ms: .*broker 3|95715 ms: .*broker 2) has returned, and ZooKeeper still has`)},
 	// Seed 3940 of TestSeeds in coresim shows it.
 	{"elections", "after all Batons have failed, a replica outside the ISR that cannot be measured costs the long wait, and not two minutes",
 		regexp.MustCompile(`at 237239 ms: .*t1-0 has no leader after the end of its wait`)},
