@@ -39,9 +39,10 @@ type Ensemble struct {
 	known   bool  // a session has shown an epoch
 
 	// turn has one slot, which is taken while the servers are asked. Simulated time would stand still while a caller waits for a mutex.
-	turn    chan struct{}
-	servers []admin.ZooKeeperServer
-	asked   time.Time
+	turn      chan struct{}
+	servers   []admin.ZooKeeperServer
+	asked     time.Time
+	connected bool // the session was connected at that time
 }
 
 // New returns an ensemble of which nothing is known yet.
@@ -91,9 +92,10 @@ func (e *Ensemble) recordLeader(at time.Time, before, epoch int64) {
 func (e *Ensemble) Servers(ctx context.Context, s session.Session) []admin.ZooKeeperServer {
 	e.turn <- struct{}{}
 	defer func() { <-e.turn }()
-	if time.Since(e.asked) > serversValid {
+	// Servers that were offline before the session connected would look as if they refused only new connections.
+	if connected := s != nil && s.Connected(); time.Since(e.asked) > serversValid || connected != e.connected {
 		var members check.EnsembleReader
-		if s != nil && s.Connected() {
+		if e.connected = connected; connected {
 			members = s
 		}
 		addrs := check.Members(ctx, e.env.Config().ZooKeeperServers, members)

@@ -2,6 +2,7 @@ package ensemble
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 	"baton/node/internal/security"
+	"baton/node/internal/session"
 )
 
 // An election in the ensemble is logged once, with the new leader if that is soon known.
@@ -50,6 +52,40 @@ func TestElectionsAreRecorded(t *testing.T) {
 		}
 		if asked.Load() != 4 {
 			t.Errorf("ten reports have sent %d requests", asked.Load())
+		}
+	})
+}
+
+type connectedSession struct{ session.Session }
+
+func (connectedSession) Connected() bool { return true }
+
+func (connectedSession) ReadEnsemble(context.Context) ([]string, int, error) { return nil, 1, nil }
+
+// The verdict blames a firewall if the session works and all servers are offline.
+func TestServersAreAskedAgainWhenTheSessionReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := processtest.New(t, "zookeeper.connect=zk:2181")
+		var running atomic.Bool
+		p.Network = processtest.Dialer(func(context.Context, string) (net.Conn, error) {
+			if !running.Load() {
+				return nil, errors.New("connection refused")
+			}
+			near, far := net.Pipe()
+			go func() {
+				defer far.Close()
+				far.Read(make([]byte, 4))
+				fmt.Fprint(far, "Zookeeper version: 3.8.4\nZxid: 0x1\nMode: standalone\n")
+			}()
+			return near, nil
+		})
+		e := New(p.Env, record.Journal{}, security.Open(p.Env, nil))
+		if servers := e.Servers(t.Context(), nil); !servers[0].Offline {
+			t.Errorf("before the start: %+v", servers)
+		}
+		running.Store(true)
+		if servers := e.Servers(t.Context(), connectedSession{}); servers[0].Offline {
+			t.Errorf("with a session: %+v", servers)
 		}
 	})
 }
