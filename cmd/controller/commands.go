@@ -241,7 +241,7 @@ func (g *roleCommands) handoverCommand() *cobra.Command {
 			return planHandover(st, to)
 		},
 		do: func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error) {
-			return outcome{Done: "Another Baton is the active controller."}, cl.Handover(ctx, to, req, g.term.progress)
+			return outcome{Done: "The controller role has moved."}, cl.Handover(ctx, to, req, g.term.progress)
 		},
 	})
 }

@@ -202,7 +202,7 @@ func TestHandover(t *testing.T) {
 	if n.to != admin.AnyMember {
 		t.Errorf("to %d", n.to)
 	}
-	command(t, nil, "handover", "2000002", "--socket", socket, "-y").want(t, 0, "Another Baton is the active controller")
+	command(t, nil, "handover", "2000002", "--socket", socket, "-y").want(t, 0, "The controller role has moved")
 	if n.to != 2000002 {
 		t.Errorf("to %d", n.to)
 	}
