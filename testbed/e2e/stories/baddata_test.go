@@ -31,7 +31,7 @@ func TestBadData(t *testing.T) {
 	s.stands(b)
 
 	g.roleAtLoad(s, b)
-	g.clusterAtLoad(s, b)
+	b = g.clusterAtLoad(s, b)
 	g.mended(s, b)
 	g.oneByOne(s, b)
 	g.clusterAtRunTime(s, b)
@@ -155,13 +155,16 @@ func (s *story) allows(topic string) string {
 	return path
 }
 
-// clusterAtLoad: Baton claims beside the garbage.
-func (g *garbage) clusterAtLoad(s *story, b *batonproc.Baton) {
+// clusterAtLoad: the command does not replace a working controller beside the garbage. A Baton in active mode does, and is returned.
+func (g *garbage) clusterAtLoad(s *story, standby *batonproc.Baton) *batonproc.Baton {
 	g.spoilCluster(s)
-	s.cli(b, 0, "takeover", "--yes")
+	contains(s.T, s.cli(standby, 3, "takeover", "--yes"), "/brokers/ids/77: invalid registration")
+	s.must(standby.Terminate(s.ctx))
+	b := s.baton(batonproc.Options{Mode: batonproc.Active, Sets: short()})
 	s.leads(b)
 	s.names(b, g.all()...)
 	g.leadsTheRest(s, b)
+	return b
 }
 
 // leadsTheRest kills a broker beside the garbage and has it return.
