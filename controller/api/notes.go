@@ -32,7 +32,7 @@ const (
 	NoteAllCompared NoteKind = "all-compared"   // no log of a broker awaits a comparison any more
 	NoteShortLog    NoteKind = "short-log"      // a log has lost records, so its outage is a possible loss
 	NoteGap         NoteKind = "log-start"      // a replica lacks its oldest records, or no longer does
-	NoteGapLost     NoteKind = "log-start-lost" // a replica without its oldest records has become the leader
+	NoteGapLost     NoteKind = "log-start-lost" // a replica without its oldest records has become the leader, or may have led
 	NoteJob         NoteKind = "job"            // a job starts, continues, waits or ends, or a step is skipped or taken back
 )
 

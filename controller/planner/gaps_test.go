@@ -79,22 +79,51 @@ func TestGapFromBeforeARestartIsNoLossYet(t *testing.T) {
 	w.ExpectNote("records are lost")
 }
 
-// The broker may have crashed. Then it never leads, and a complete replica can bring the records back.
-func TestGapOfALeaderWithoutAConnectionIsNoLossYet(t *testing.T) {
-	w := plannertest.GapWorld(t, 1, 2)
-	connect := func() uint64 {
+// The broker may have crashed or stalled. Then it never leads, and a complete replica can bring the records back.
+func TestGapIsNoLossBeforeItsLeaderAnswers(t *testing.T) {
+	connect := func(w *plannertest.JobWorld) uint64 {
 		conn := uint64(w.Next())
-		w.Step(api.ChannelUp{Broker: 2, Epoch: w.M.View().Image.Broker(2).Epoch, Conn: conn})
+		w.Step(api.ChannelUp{Broker: 2, Epoch: w.Brokers[2].Epoch, Conn: conn})
 		return conn
 	}
-	w.Step(api.ChannelDown{Broker: 2, Conn: connect()})
-	w.StopBroker(1)
-	if w.ExpectLedBy(2); !w.Gaps().Has(2) {
-		t.Fatal("the gap has become a loss, although the replica may never lead")
+	elect := func(t *testing.T, silence func(*plannertest.JobWorld)) *plannertest.JobWorld {
+		w := plannertest.GapWorld(t, 1, 2)
+		silence(w)
+		w.StopBroker(1)
+		if w.ExpectLedBy(2); !w.Gaps().Has(2) || len(w.Notes) > 0 {
+			t.Fatalf("the gap has become a loss, although the replica may never lead: %v", w.Notes)
+		}
+		return w
 	}
-	connect()
-	w.ReadGap(2, 30)
-	w.ExpectNote("records are lost")
+	for name, silence := range map[string]func(*plannertest.JobWorld){
+		"no connection": func(w *plannertest.JobWorld) { w.Step(api.ChannelDown{Broker: 2, Conn: connect(w)}) },
+		"no answer":     func(w *plannertest.JobWorld) { w.Brokers[2].Hangs = true },
+	} {
+		t.Run(name+", then it answers", func(t *testing.T) {
+			w := elect(t, silence)
+			w.Brokers[2].Hangs = false
+			connect(w)
+			w.Wait(plannertest.Second)
+			w.ExpectNote("records are lost")
+		})
+		t.Run(name+", then it fails", func(t *testing.T) {
+			w := elect(t, silence)
+			w.StopBroker(2)
+			if w.ExpectNote("records may be lost"); !w.Gaps().Has(2) || len(w.Notes) != 1 {
+				t.Errorf("want one possible loss, and that the gap stays: %v, %v", w.Notes, w.Gaps())
+			}
+		})
+	}
+}
+
+func TestGapInAFailedDirectoryIsOnlyAPossibleLoss(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	w.Brokers[2].Failed = true
+	w.StopBroker(1)
+	w.Wait(plannertest.Second)
+	if w.ExpectNote("records may be lost"); !w.Gaps().Has(2) {
+		t.Errorf("the gap has become a loss, although the replica has rejected LeaderAndIsr: %v", w.Notes)
+	}
 }
 
 func TestDrainMovesNoLeaderToAGap(t *testing.T) {

@@ -213,6 +213,7 @@ func (m *Machine) handle(ev api.Event) {
 		}
 		if e.Kind == api.LeaderAndISR {
 			m.reassignments.BrokerAnswered()
+			m.gaps.BrokerAnswered(e.Broker)
 		}
 	case api.LeadersFenced:
 		m.newerEpochs.LeadersFenced(e)

@@ -182,7 +182,7 @@ func (m *Machine) reportWrittenState(c *kernel.Change, p *cluster.Partition) {
 	}
 	m.ctx.Note(api.Note{Kind: kind, Partition: c.ID, Broker: p.State.Leader, Strategy: c.Strategy, From: c.From, To: p.State, Reason: reason,
 		Decision: &c.Decision})
-	m.gaps.ReportLeadersGap(c.ID, p)
+	m.gaps.StateApplied(c, p)
 	if alter != nil {
 		m.isrChanges.WriteApplied(alter, p.State.LeaderAndISR)
 	}

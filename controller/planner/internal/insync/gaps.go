@@ -8,6 +8,7 @@ import (
 	"baton/cluster"
 	"baton/cluster/news"
 	"baton/controller/api"
+	"baton/controller/planner/internal/kernel"
 	"baton/partition"
 )
 
@@ -33,7 +34,7 @@ func (gs *Gaps) GapsRead(e api.GapsRead) {
 			gs.env.LogStarts.StartRead(r.ID, p, r.Broker)
 		}
 		if r.Is == r.Was { // nearly always
-			gs.ReportLeadersGap(r.ID, p)
+			gs.reportLeadersGap(r.ID, p)
 			continue
 		}
 		gaps := slices.DeleteFunc(slices.Clone(p.Gaps()), func(g partition.Gap) bool { return g.Broker == r.Broker })
@@ -50,18 +51,41 @@ func (gs *Gaps) GapsRead(e api.GapsRead) {
 		p.SetGaps(gaps)
 		gs.env.BrokerHistory.RecordReplicasOf(p)
 		gs.env.LeaderElections.RefuseElections(r.ID)
-		gs.ReportLeadersGap(r.ID, p)
+		gs.reportLeadersGap(r.ID, p)
 	}
 }
 
-// ReportLeadersGap turns the gap of a leader into a loss. A broker that has restarted may have been refilled, so its log is read first.
-// So is that of a broker without a connection. It may have crashed, and then it never leads, and the other replicas keep their records.
-func (gs *Gaps) ReportLeadersGap(id partition.ID, p *cluster.Partition) {
+// BrokerAnswered reports the gaps of the leaders that have just accepted LeaderAndIsr.
+func (gs *Gaps) BrokerAnswered(broker int32) {
+	recorded := gs.env.BrokerHistory.RecordedPartitions()
+	for slot := range recorded.All() {
+		if _, p := gs.env.Image.At(slot); p.State.Leader == broker {
+			gs.reportLeadersGap(gs.env.Image.ID(slot), p)
+		}
+	}
+}
+
+// StateApplied reports a possible loss if a leader is replaced whose gap has not become a loss. It may have led all the same, and then its
+// followers have deleted these records, which no later comparison shows. The gap stays, because they may as well still have them.
+func (gs *Gaps) StateApplied(c *kernel.Change, p *cluster.Partition) {
+	g := p.Gaps().Of(c.From.Leader)
+	if g.To == 0 || p.State.Leader == g.Broker {
+		return
+	}
+	g.Possible = true
+	gs.noteLoss(c.ID, g, fmt.Sprintf("records may be lost: replica %d was elected without its oldest records, from offset %d to %d, "+
+		"and may have led", g.Broker, g.From, g.To-1))
+}
+
+// reportLeadersGap turns the gap of a leader into a loss. A broker that has restarted may have been refilled, so its log is read first.
+// One that has not accepted LeaderAndIsr may have crashed or stalled. Then it never leads, and the other replicas keep their records.
+func (gs *Gaps) reportLeadersGap(id partition.ID, p *cluster.Partition) {
 	g := p.Gaps().Of(p.State.Leader)
 	if g.To == 0 {
 		return
 	}
-	if b := gs.env.Image.Broker(g.Broker); b == nil || b.Epoch != g.Epoch || !gs.env.Outbox.Connected(g.Broker) {
+	leads := gs.env.Outbox.HasAccepted(g.Broker, p.Slot()) && !slices.Contains(p.FailedDirBrokers(), g.Broker)
+	if b := gs.env.Image.Broker(g.Broker); b == nil || b.Epoch != g.Epoch || !leads {
 		return
 	}
 	p.SetGaps(p.Gaps().Above(g.To))
@@ -70,7 +94,11 @@ func (gs *Gaps) ReportLeadersGap(id partition.ID, p *cluster.Partition) {
 	if g.Possible {
 		lost, doubt = "may be lost", ", which an earlier retention may have deleted"
 	}
-	gs.env.Note(api.Note{Kind: api.NoteGapLost, Partition: id, Broker: g.Broker, Gap: new(g), About: &news.About{What: news.Loss},
-		Text: fmt.Sprintf("%v: records %s: replica %d has become the leader without its oldest records, from offset %d to %d%s",
-			id, lost, g.Broker, g.From, g.To-1, doubt)})
+	gs.noteLoss(id, g, fmt.Sprintf("records %s: replica %d has become the leader without its oldest records, from offset %d to %d%s",
+		lost, g.Broker, g.From, g.To-1, doubt))
+}
+
+func (gs *Gaps) noteLoss(id partition.ID, g partition.Gap, text string) {
+	gs.env.Note(api.Note{Kind: api.NoteGapLost, Partition: id, Broker: g.Broker, Gap: &g, About: &news.About{What: news.Loss},
+		Text: fmt.Sprintf("%v: %s", id, text)})
 }
