@@ -300,6 +300,9 @@ func (h *History) checkJobAssignment(x *simzk.Txn, id partition.ID, was []int32,
 		h.violate(x, judge.A, "%v: %v", id, c.CheckFactor(ruleState(h.states[id])))
 		return
 	}
+	if !moved.copies() && (m.copies() || j == nil || !j.inherits(id)) {
+		delete(h.jobs.inherited, id) // an inherited removal allows no copy, and lasts only while the head names it
+	}
 	who := ""
 	if old := h.jobs.inherited[id]; old != nil {
 		who = ", which a repair has taken over"
@@ -309,7 +312,8 @@ func (h *History) checkJobAssignment(x *simzk.Txn, id partition.ID, was []int32,
 		if s == nil || !h.fitsRecentState(id, c.Check) {
 			s = old
 		}
-		if !m.copies() {
+		// Spares belong to no step. But a step that lowers the factor has a removal left after its copy, which may be taken back.
+		if lowers := m.runs() && len(target) < len(old.Before); !m.copies() && !lowers {
 			delete(h.jobs.inherited, id)
 		}
 	}

@@ -78,6 +78,21 @@ func (s *jobStory) copied() { s.throttled(); s.start(); s.isr("1,2,3") }
 func (s *jobStory) done()   { s.copied(); s.list("0:2"); time.Sleep(2 * time.Second); s.end() }
 func (s *jobStory) ended()  { s.done(); s.rate(""); s.head("ended") }
 
+// inheritedWithSpare has a repair that takes over a step of a-0 to brokers 3 and 2, and ends its copy with broker 1 as a spare.
+func (s *jobStory) inheritedWithSpare(before, removing string) {
+	s.assign(jute.OpCreate, before, "", "")
+	s.isr("1,2")
+	s.write(batonSession, simzk.Change{Op: jute.OpCreate, Path: "/baton/members/9", Owner: batonSession})
+	s.write(batonSession, set("/baton/jobs/j/0000", `{"steps":[{"topic":"a","created":1,"before":[%s],"after":[3,2]}]}`, before))
+	s.head("running")
+	s.assign(jute.OpSetData, "3,2,"+removing, "3", removing)
+	s.isr("1,3")
+	s.write(batonSession, set("/baton/job", `{"data":{"id":"k","state":"running","inherited":{"changes":[{"topic":"a"}]}}}`))
+	s.assign(jute.OpSetData, "3,2,1", "", "1")
+}
+func (s *jobStory) lowering()  { s.inheritedWithSpare("1,2,4", "1,4") }
+func (s *jobStory) keepSpare() { s.assign(jute.OpSetData, "3,2,1", "", "") }
+
 func TestRulesOfJobs(t *testing.T) {
 	for name, c := range map[string]struct {
 		story func(s *jobStory)
@@ -116,6 +131,18 @@ func TestRulesOfJobs(t *testing.T) {
 		"a finished step again": {func(s *jobStory) { s.done(); s.assign(jute.OpSetData, "1,2,3", "1", "3") }, "not those before its step"},
 		"a recreated topic": {
 			func(s *jobStory) { s.throttled(); s.assign(jute.OpCreate, "1,2", "", ""); s.start() }, "has a step for it"},
+		"an inherited removal is taken back": {func(s *jobStory) { s.lowering(); s.keepSpare() }, ""},
+		"an inherited removal drops a needed replica": {
+			func(s *jobStory) { s.lowering(); time.Sleep(decisionAge); s.assign(jute.OpSetData, "3,2", "", "") }, "only 1 of 2 stay"},
+		"a copy after an inherited removal": {
+			func(s *jobStory) { s.lowering(); s.assign(jute.OpSetData, "3,2,4,1", "4", "1") }, "has a step for it"},
+		"a removal that the next job has not inherited": {func(s *jobStory) {
+			s.lowering()
+			s.write(batonSession, set("/baton/job", `{"data":{"id":"l","state":"running","inherited":{}}}`))
+			s.keepSpare()
+		}, "has a step for it"},
+		"an inherited spare becomes a surplus": {
+			func(s *jobStory) { s.inheritedWithSpare("1,2", "1"); s.keepSpare() }, "has a step for it"},
 		"a start in a pause": {func(s *jobStory) { s.throttled(); s.head("paused"); time.Sleep(time.Minute); s.start() }, "is paused"},
 		"a way back that deletes a needed copy": {
 			func(s *jobStory) {

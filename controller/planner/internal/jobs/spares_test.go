@@ -167,3 +167,27 @@ func TestCancellationDoesNotWaitForAReturnedBroker(t *testing.T) {
 	}
 	w.ExpectReplicas(plannertest.Orders0, 3, 2, 4)
 }
+
+// A spare of a change that lowers the factor looks like a replica that the change has yet to remove. That removal is taken back.
+func TestEarlyEndKeepsTheOldFactorInPlaceOfASpare(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		w := plannertest.NewJobWorld(t, 5)
+		w.Topic("orders", 1, 30*plannertest.MB, 1, 2, 3)
+		w.Topic("other", 1, 30*plannertest.MB, 1, 3)
+		w.Start(w.Moves("orders", 4, 2))
+		w.UntilCopying(1)
+		w.StopBroker(2)
+		w.StopBroker(3)
+		w.UntilWait(job.WaitPartition, "keeps its old replica")
+		if replaced {
+			w.Replace(w.Moves("other", 1, 5))
+			w.ReadSteps()
+			w.ExpectDone(w.Finish(nil, keepsInSync(t, w, 2)), 1, 0)
+		} else {
+			w.Cancel()
+		}
+		if a := w.Assignment(plannertest.Orders0); a.Reassigning() || !slices.Equal(a.Replicas, []int32{4, 2, 1}) {
+			t.Errorf("replaced %v: got %+v, want 4, 2, 1", replaced, *a)
+		}
+	}
+}
