@@ -9,6 +9,8 @@ import (
 
 	"baton/analysis/explain"
 	"baton/cluster/unknownlogs"
+	"baton/partition"
+	"baton/testbed/simbroker"
 )
 
 // In these tests, an unknown log is a leftover, and the in-sync replicas have the records that clients need.
@@ -213,6 +215,36 @@ func TestVerdictSavesTheLogsOfALateBrokerBeforeItStarts(t *testing.T) {
 		s.stepsOf("records-lost")
 		if first := s.stepsOf("brokers-offline")[0]; !strings.Contains(first.Then, "first copy the logs of broker 1") {
 			s.t.Errorf("broker 1 would truncate the only copy of a record: %v", first)
+		}
+	})
+}
+
+// The backup has an earlier topic of the same name. Kafka 2.8 rejects its id only after the election, so the partition keeps a leader. A
+// leftover without an id would win the election after an adoption, and the replicas would truncate their records.
+func TestAdoptionWithAnotherIDIsMarkedIfALeftoverCanWin(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		for id := int32(1); id <= 3; id++ {
+			advised{cluster: s.cluster}.rebuild(id, func(o *simbroker.Options) { o.Release = "2.8.2" })
+		}
+		s.create("t", []int32{1, 2})
+		s.produce("t", 0, "new")
+		s.nextBaton() // the brokers write the id at their second request
+		time.Sleep(5 * time.Second)
+		adopt := adoptionOf(s.topicID())
+		s.restore(func() {
+			s.put(topicPath, topicIDField.ReplaceAllString(s.get(topicPath), topicIDField.FindString(autoCreated)))
+			s.brokers[3].Keep(partition.ID{Topic: "t"}, simbroker.LeftoverOfDeletedTopic([16]byte{}, 40, 500))
+		}, 1, 2, 3)
+		time.Sleep(20 * time.Second)
+		if s.awaitUnknown("t-0 on brokers 1, 2 and 3"); strings.Contains(s.state("t", 0), `"leader":-1`) {
+			s.t.Fatalf("the state is %s", s.state("t", 0))
+		}
+		plan, err := s.baton.ResolveLogs(s.t.Context(), adopt, operator)
+		if s.must(err); len(plan.AtStake) != 1 {
+			s.t.Errorf("the plan should put t-0 at stake: %+v", plan)
+		}
+		if first := s.stepsOf("unknown-logs")[0]; !strings.Contains(first.Command, "adopt-logs t") || !first.Loses {
+			s.t.Errorf("the adoption should be marked: %v", first)
 		}
 	})
 }

@@ -100,13 +100,18 @@ func (re *Restore) adoptionRisk(logs []unknownlogs.Log) (risk unknownlogs.Risk) 
 		return re.env.Image.HasLeader(&p) && !re.env.Findings.Has(p.State.Leader, partition.ID{Topic: t.Name, Number: p.Number})
 	})
 	risk.Rivals = !re.active // only rejections are known then, and the command also adopts the logs that it finds on other brokers
+	_, changesID := unknownlogs.OfOtherTopic(logs)
 	for _, of := range unknownlogs.ByPartition(logs) {
-		id, withRecords := of[0].ID(), 0
+		id, withRecords, unmeasured := of[0].ID(), 0, 0
 		for _, l := range of {
 			if joinsWithRecords(l) {
 				withRecords++
+			} else if l.Reason == unknownlogs.OtherID && l.Dir == "" { // a rejection does not show the size
+				unmeasured++
 			}
 		}
+		// With another id, the adoption elects among the unknown logs even if the partition has a leader.
+		risk.Rivals = risk.Rivals || changesID && withRecords+unmeasured > 1
 		switch p := t.Partition(id.Number); {
 		case withRecords == 0 || p == nil || !p.Known:
 		case !re.env.Outbox.Holds(p.Slot()):
