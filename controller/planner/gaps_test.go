@@ -5,6 +5,7 @@ import (
 
 	"baton/cluster/job"
 	"baton/controller/api"
+	"baton/epoch"
 	"baton/internal/waits"
 	"baton/testbed/planner/plannertest"
 )
@@ -111,6 +112,27 @@ func TestGapIsNoLossBeforeItsLeaderAnswers(t *testing.T) {
 			w.StopBroker(2)
 			if w.ExpectNote("records may be lost"); !w.Gaps().Has(2) || len(w.Notes) != 1 {
 				t.Errorf("want one possible loss, and that the gap stays: %v, %v", w.Notes, w.Gaps())
+			}
+		})
+	}
+}
+
+// No comparison finds the gap of a leader, so only the record can tell the next Baton.
+func TestFailoverBeforeALeadersAnswerHidesNoLoss(t *testing.T) {
+	for want, controllersBetween := range map[string]epoch.Controller{"records are lost": 0, "records may be lost": 1} {
+		t.Run(want, func(t *testing.T) {
+			w := plannertest.GapWorld(t, 1, 2)
+			w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
+			w.Brokers[2].Hangs = true
+			w.StopBroker(1)
+			w.Wait(plannertest.Second)
+			w.ExpectLedBy(2)
+			w.Brokers[2].Hangs = false
+			w.Fence.Epoch += controllersBetween
+			w.Claim()
+			w.Wait(plannertest.Second)
+			if w.ExpectNote(want); len(w.Notes) != 1 || len(w.Gaps()) > 0 {
+				t.Errorf("want one report, which ends the gap: %v, %v", w.Notes, w.Gaps())
 			}
 		})
 	}
