@@ -250,8 +250,9 @@ func (po *PassedOver) compared(got api.MeasuredLog, hasRecords bool) {
 		return
 	}
 	text := fmt.Sprintf("the leader has all records of its log, which ends at %d", got.Log.End)
-	// A leader with an older disk has other records at the offsets of committed ones.
-	isRefuted := got.High > got.Parted && election.Era(got.Log.Last.Min) >= election.Era(int32(at.epoch))
+	// A leader with an older disk has other records at the offsets of committed ones. The era of the replica's last record does not show
+	// that these were given up: an in-sync replica has no record of the current era until a producer writes one.
+	isRefuted := got.High > got.Parted
 	if more > 0 && got.Parted < at.vouched && !isRefuted {
 		more, text = 0, fmt.Sprintf("the leader has all its committed records; those from offset %d on were never committed", got.Parted)
 	}
