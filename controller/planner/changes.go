@@ -61,7 +61,7 @@ func (r *rules) write(q *question, out kernel.NextState) {
 	if out.Why == partition.Unclean && c.Request == nil && in.Chosen != nil {
 		m.uncleanRecovery.RecordMeasurement(c)
 	} else if out.Why == partition.Unclean && named != nil {
-		c.Measured = named.Measured
+		m.logComparisons.RecordShownLogs(c, q.p, named.Measured)
 	}
 	c.Loss = m.logComparisons.LossOf(c)
 	if c.To.Leader != isr.NoLeader && (out.Why == partition.Unclean || c.Loss != nil && c.Loss.Records > 0) {

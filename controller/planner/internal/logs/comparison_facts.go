@@ -135,7 +135,7 @@ func (lc *LogComparisons) describeOffline(id partition.ID, p *cluster.Partition,
 		r.Limit = c.sampled
 	}
 	if i := slices.IndexFunc(c.logs, func(l comparedLog) bool { return l.ID == r.ID }); i >= 0 {
-		r.Had, r.MayHaveGrown = c.logs[i].Log, c.logs[i].knowsLeader
+		r.Had, r.MayHaveGrown = c.logs[i].Log, c.logs[i].mayFetch
 	}
 }
 

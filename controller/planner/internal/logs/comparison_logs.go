@@ -21,7 +21,8 @@ import (
 type comparedLog struct {
 	unclean.Candidate
 	hasHistory  bool         // the broker was asked where the leader epochs of the log begin
-	knowsLeader bool         // the process of the broker has been sent a leader of the partition, so the log may still grow
+	knowsLeader bool         // the process of the broker says that it has been sent a leader of the partition
+	mayFetch    bool         // it knows a leader, or a request with one may still reach it, so the log may still change
 	leadsIn     epoch.Leader // the epoch in which it says that it leads, epoch.UnknownLeader if it does not
 	wasShort    bool         // the log lacks records that were committed before it was asked for
 	askAgain    bool         // the question had too low an epoch, so this is no failure of the broker
@@ -48,7 +49,7 @@ func (logs comparedLogs) of(b int32, e epoch.Broker) *comparedLog {
 // proves a loss.
 func (logs *comparedLogs) put(l comparedLog) {
 	for i := range *logs {
-		if old := &(*logs)[i]; old.ID == l.ID && !old.knowsLeader {
+		if old := &(*logs)[i]; old.ID == l.ID && !old.mayFetch {
 			if l.hadEnd = old.hadEnd; old.Log != nil {
 				l.hadEnd = max(l.hadEnd, old.Log.End)
 			}
@@ -237,7 +238,7 @@ func (lc *LogComparisons) logsMeasured(l *brokerLogs, questions []api.AskedLog, 
 		}
 		found := comparedLog{Candidate: kernel.CandidateOf(&got, l.epoch), grownTo: got.GrownTo, knowsLeader: got.WasSent,
 			leadsIn: epoch.UnknownLeader, hasHistory: questions[i].Epochs && got.Silent == "" || len(got.LeaderEpochs()) > 0,
-			askedAt: asked, at: lc.env.Now, remeasureAt: lc.env.Now}
+			askedAt: asked, at: lc.env.Now, remeasureAt: lc.env.Now, mayFetch: got.WasSent || lc.env.Outbox.WasSentLeader(l.id, p.Slot())}
 		if got.Leads {
 			found.leadsIn = got.Sent
 		}

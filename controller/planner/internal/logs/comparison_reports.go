@@ -53,6 +53,14 @@ func (lc *LogComparisons) RecordComparison(d *kernel.Change, replicas []int32) {
 	}
 }
 
+// RecordShownLogs records the logs by which an operator has chosen a leader. That measurement may have overtaken a LeaderAndIsr, too.
+func (lc *LogComparisons) RecordShownLogs(d *kernel.Change, p *cluster.Partition, shown []unclean.Candidate) {
+	d.Measured = slices.Clone(shown)
+	for i, l := range shown {
+		d.Measured[i].Follows = l.Follows || lc.env.Outbox.WasSentLeader(l.ID, p.Slot())
+	}
+}
+
 // awaiting sums up which brokers partitions wait for, so that a power loss causes one log line instead of one for each partition.
 type awaiting struct {
 	until      api.Millis // the latest end of a wait that this step has found
@@ -245,7 +253,7 @@ func countLacked(out *api.ElectionLoss, l *election.Log, c *election.HighWaterma
 // possible loss, because the uncompared replicas may lack the same records.
 func (w *comparisonWork) deferProof(out *api.ElectionLoss, d *kernel.Change) {
 	logs, marks := w.measured()
-	follows := slices.ContainsFunc(logs, func(l comparedLog) bool { return l.ID == d.To.Leader && l.knowsLeader }) ||
+	follows := slices.ContainsFunc(logs, func(l comparedLog) bool { return l.ID == d.To.Leader && l.mayFetch }) ||
 		slices.ContainsFunc(d.Measured, func(c unclean.Candidate) bool { return c.ID == d.To.Leader && c.Follows })
 	if highest := election.Higher(marks.highest(), d.From.Committed); follows && out.Records > 0 && highest != nil {
 		out.End, out.Records, out.Unreached, out.Unmeasured = 0, 0, highest, slices.Concat(out.Unmeasured, out.Uncompared)

@@ -13,7 +13,7 @@ import (
 func TestDeferProof(t *testing.T) {
 	committed := &election.HighWatermark{End: 100, Epoch: 4}
 	for _, follows := range []bool{false, true} {
-		measured := comparedLog{Candidate: unclean.Candidate{ID: 3, Log: &election.Log{End: 90}}, knowsLeader: follows}
+		measured := comparedLog{Candidate: unclean.Candidate{ID: 3, Log: &election.Log{End: 90}}, mayFetch: follows}
 		w := comparisonWork{live: &liveLogs{logs: comparedLogs{measured}, highWatermarks: highWatermarks{committed: committed}}}
 		out := api.ElectionLoss{Records: 10, End: 90}
 		out.Uncompared = []int32{1}

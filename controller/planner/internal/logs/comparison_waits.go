@@ -283,7 +283,7 @@ func (lc *LogComparisons) noteLosses(p *cluster.Partition, c *comparison) {
 // committing records, so its high watermark can be above the end of a follower that has answered earlier. Such a follower has only lost
 // records if it lacks some that were committed before it was asked.
 func (c *comparison) hasLostRecords(l *comparedLog) bool {
-	return l.Log != nil && l.Log.Lacks(c.committed) > 0 && (l.wasShort || !l.knowsLeader)
+	return l.Log != nil && l.Log.Lacks(c.committed) > 0 && (l.wasShort || !l.mayFetch)
 }
 
 // wasShortWhenAsked reports whether a log ends before a high watermark from before its question: the sample, or that of an earlier answer.

@@ -42,7 +42,7 @@ func (lc *LogComparisons) leads(p *cluster.Partition, c *comparison, b int32) bo
 // long wait is over. Offline replicas get none.
 func (lc *LogComparisons) dropGrownLogs(p *cluster.Partition, c *comparison) {
 	isOutdated := func(l comparedLog) bool {
-		return l.knowsLeader && lc.isOnline(p, l.ID) && !lc.keptRunning(p, c, l.ID) && slices.ContainsFunc(p.Assignment.Replicas,
+		return l.mayFetch && lc.isOnline(p, l.ID) && !lc.keptRunning(p, c, l.ID) && slices.ContainsFunc(p.Assignment.Replicas,
 			func(b int32) bool { return b != l.ID && l.askedAt < lc.lastChange(b) })
 	}
 	if slices.ContainsFunc(c.logs, isOutdated) {

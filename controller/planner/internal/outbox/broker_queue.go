@@ -62,6 +62,7 @@ type knowledge struct {
 	leads          cluster.Slots  // partitions that it was told to lead, until it confirms another leader; see replaced_leaders.go
 	// opened are the partitions for which it has answered a LeaderAndIsr, inMetadata those for which it has answered an UpdateMetadata.
 	opened, inMetadata cluster.Slots
+	sentLeader         cluster.Slots // the partitions for which it was sent a leader, even if it has not answered
 	ignored            cluster.Slots // the partitions whose leader epoch this controller has written, and that it says it knows already
 	unsent             cluster.Slots // the partitions whose leader epoch this controller has written, and has never sent to it
 	stopped            cluster.Slots // the partitions for which it was sent a StopReplica without delete
@@ -153,7 +154,7 @@ type outstanding struct {
 func (q *brokerQueue) appendSets(all []*cluster.Slots) []*cluster.Slots {
 	all = append(all, &q.leaderAndISR, &q.isNew, &q.resumed, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata,
 		&q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored, &q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.stopped,
-		&q.changed, &q.elected, &q.overdueRest, &q.cancellable)
+		&q.changed, &q.elected, &q.overdueRest, &q.cancellable, &q.sentLeader)
 	if q.inFlight != nil {
 		all = append(all, &q.inFlight.items, &q.inFlight.isNew, &q.inFlight.stops)
 	}

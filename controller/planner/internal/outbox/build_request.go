@@ -7,6 +7,7 @@ import (
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/epoch"
+	"baton/isr"
 	"baton/partition"
 )
 
@@ -68,6 +69,9 @@ func (bu *builder) leaderAndISRWithout(q *brokerQueue, due []int32, withoutLeade
 		if withoutLeader.Has(slot) {
 			q.inFlight.withoutLeader.Add(slot)
 			return leaderlessState(p, q.isNew.Has(slot))
+		}
+		if p.State.Leader != isr.NoLeader {
+			q.sentLeader.Add(slot)
 		}
 		if p.State.Leader == q.id {
 			bu.leaders.leaderSent(slot)

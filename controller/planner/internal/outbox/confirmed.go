@@ -40,6 +40,12 @@ func (qs *queues) HasAccepted(broker, slot int32) bool {
 	return q != nil && q.opened.Has(slot) && !q.unsent.Has(slot) && !q.lacksLeaderAndISR(slot)
 }
 
+// WasSentLeader reports whether a broker was sent a leader of a partition under its registration. A measurement has its own connection,
+// and can overtake that request. So the replica may begin to fetch after it has answered that it knows no leader.
+func (qs *queues) WasSentLeader(broker, slot int32) bool {
+	return qs.Registered(broker) && qs.byBroker[broker].sentLeader.Has(slot)
+}
+
 // Ignores reports whether a broker has answered that it already knows the leader epoch that this controller has written for a partition.
 func (qs *queues) Ignores(broker, slot int32) bool {
 	return qs.Registered(broker) && qs.byBroker[broker].ignored.Has(slot)
