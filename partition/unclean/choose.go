@@ -27,7 +27,7 @@ type Candidate struct {
 	Unread     string // why History could not be read
 	High       int64  // the replica's own high watermark
 	InSync     bool   // it is in the ISR, and that is not from a backup of ZooKeeper
-	Follows    bool   // its process knows a leader, so the log may still grow; only set for an operator's choice
+	Follows    bool   // its process knows a leader or was sent one, so the log may still grow
 	Trust      election.Trust
 	StaleBelow int32 // records of earlier leader epochs that contradict this log were never committed; see WithSample
 	SampledEnd int64 // a sample vouches for the log up to this offset

@@ -246,7 +246,7 @@ func (lc *LogComparisons) logsMeasured(l *brokerLogs, questions []api.AskedLog, 
 			found.remeasureAt += remeasurePause
 		}
 		from := lc.originOf(p, &got)
-		found.Trust = trustIn(p, &got, from)
+		found.Trust, found.Follows = trustIn(p, &got, from), found.mayFetch
 		if w.live != nil && asked >= w.live.since {
 			live := found
 			if got.Silent != "" { // a strategy elects only if the logs can be compared
