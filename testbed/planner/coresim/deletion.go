@@ -72,6 +72,7 @@ func (z *zookeeper) deleteSlice(r api.Result, b api.DeleteTopic) api.Result {
 		delete(z.s.acked, id)
 		delete(z.s.excuses.unclean, id)
 		delete(z.s.excuses.replaced, id)
+		delete(z.s.forgetting.uncleanAt, id)
 		delete(z.s.ends, id)
 		delete(z.s.forgetting.announced, id)
 		for _, baton := range z.s.batons {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/controller/api"
+	"baton/epoch"
 	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
@@ -24,6 +25,7 @@ type forgetting struct {
 	under     map[int32]int32                      // the controller epoch in which a broker was forgotten
 	inherited map[int32]map[partition.ID]int32     // that of an earlier time, for the logs that have stayed in its record since
 	named     map[partition.ID]isr.Set             // the brokers whose plans have announced a partition, until they are in sync again
+	uncleanAt map[partition.ID]epoch.Leader        // the epoch of the last announced election from outside the ISR
 }
 
 // burn ends a broker for a long time, and often all others for a short one. The operator loses patience, and may try again.
@@ -160,7 +162,25 @@ func (s *sim) acceptAnnounced(id partition.ID, prev, next partition.State) (uncl
 	if !s.hasAll(next.Leader, id) {
 		s.mark("lost-" + stake.Risk.String())
 	}
-	return stake.Risk > api.LastRecords && len(stake.Online) > 0
+	unclean = stake.Risk > api.LastRecords && len(stake.Online) > 0
+	if unclean && !prev.ISR.Has(next.Leader) {
+		s.forgetting.uncleanAt[id] = next.LeaderEpoch
+	}
+	return unclean
+}
+
+// giveUpLateRecord is called before a leader acknowledges a record. A forgotten leader may still run without a session, and then does not
+// learn of the announced election. If the operator has given up its whole ISR, the record is only on forgotten brokers. That ends when
+// Baton has recorded the return of one of them.
+func (s *sim) giveUpLateRecord(id partition.ID, record int, h *hosted) {
+	counts := func(b int32) bool {
+		forgotten, ok := s.zk.forgotten[b]
+		return !ok || forgotten.Returned || !s.isWrittenOff(b, id)
+	}
+	if h.epoch < s.forgetting.uncleanAt[id] && !h.isr.Any(counts) && !slices.Contains(s.acked[id], record) {
+		s.mark("forgotten-leader-acknowledged")
+		s.excuses.records[record] = exemption.OnlyForgotten
+	}
 }
 
 func (s *sim) isOnRecord(broker int32, id partition.ID) bool {

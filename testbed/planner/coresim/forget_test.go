@@ -13,6 +13,14 @@ func TestForget(t *testing.T) {
 		"deleted-without-forgotten", "returned-log-compared")
 }
 
+// In this seed, the only in-sync replica loses its session, is forgotten, and acknowledges a record after its successor was elected.
+func TestForgottenLeaderKeepsRunning(t *testing.T) {
+	t.Parallel()
+	if failure := runForgetting(107079623, false).Fail; failure != "" {
+		t.Error(failure)
+	}
+}
+
 func runForgetting(seed uint64, trace bool) Result {
 	r, kinds := rng{seed * 0x9e3779b97f4a7c15}, []func(*sim){(*sim).marker, (*sim).clientCall}
 	for _, k := range allFaults {

@@ -120,6 +120,7 @@ func (p *process) advance(id partition.ID, h *hosted) {
 		p.b.s.confirmCopies(id, r.id, h.isr)
 		// The producer of a record from before an unclean election has had its answer, and gets no second one.
 		if unclean := p.b.s.excuses.replaced[id]; r.epoch >= unclean || h.epoch < unclean {
+			p.b.s.giveUpLateRecord(id, r.id, h)
 			p.b.s.acknowledge(id, r.id, h.epoch)
 		}
 		if e, revived := p.b.s.excuses.revived[bounce{id, p.b.id}]; revived && e == h.epoch {

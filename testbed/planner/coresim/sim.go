@@ -138,7 +138,7 @@ func newSim(seed uint64, bugs Bugs, trace bool) *sim {
 		led: map[partition.ID]epoch.Leader{}, said: map[string]bool{}, written: map[int]*written{},
 		accepted: map[partition.ID]api.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce][]rec{},
 		forgetting: forgetting{map[int32]int{}, map[partition.ID]api.PartitionAtRisk{}, map[int32]int32{},
-			map[int32]map[partition.ID]int32{}, map[partition.ID]isr.Set{}},
+			map[int32]map[partition.ID]int32{}, map[partition.ID]isr.Set{}, map[partition.ID]epoch.Leader{}},
 	}
 	s.conditions = judge.NewRecord(func() time.Time { return timeOf(s.now) })
 	return s
