@@ -58,7 +58,7 @@ func TestSeeds(t *testing.T) {
 	if slower > 1 {
 		usual = 10
 	}
-	all := family{Run, usual, 30}.search(t)
+	all := family{Run, usual, 22}.search(t)
 	if all.Seeds >= 500 && all.With[seenDeath] < all.Seeds/4 {
 		t.Errorf("expected in a quarter of the seeds: a %s", seenDeath)
 	}

@@ -66,7 +66,7 @@ func (f family) search(t *testing.T) *seeds.Summary {
 // TestSeeds has the ordinary faults. Every third seed runs again with slow brokers, which makes a quarter of the runs. That is a run of its
 // own, because other times lead to other faults.
 func TestSeeds(t *testing.T) {
-	family{usual: sized(2000), percent: 22, run: func(seed uint64, trace bool) Result {
+	family{usual: sized(2000), percent: 17, run: func(seed uint64, trace bool) Result {
 		r := runSeed(seed, false, trace)
 		if seed%3 == 0 && !slices.ContainsFunc(r.Failures, judge.EndsRun) {
 			slow := runSeed(seed, true, trace)
