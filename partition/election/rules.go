@@ -195,7 +195,7 @@ func (q *question) compareLogs() {
 	q.logs = q.logsIn(q.logs.All)
 	q.winner, q.best = q.logs.Best()
 	q.Lacking = q.ids(func(r *Replica) bool { return isMeasuredInSync(r) && q.hasLostRecords(r) })
-	q.intact = q.any(func(r *Replica) bool { return isMeasuredInSync(r) && !q.hasLostRecords(r) && !q.mayHaveNewDisk(r) })
+	q.intact = q.HasIntactLog()
 	isrIsWrittenOff := q.any(isInSync) && !q.any(func(r *Replica) bool { return r.InSync && r.Status != WrittenOff })
 	q.doubt = q.best != nil && !q.intact && q.KafkasLeader == isr.NoLeader && !isrIsWrittenOff
 	q.MayHaveMissing = q.ids(func(r *Replica) bool {
@@ -227,18 +227,23 @@ func (q *question) hasTimeToAnswer(r *Replica) bool {
 		!q.uncleanIsAllowed() && (q.isRetried(r) || q.takesShortWait(r) && q.Now < min(q.Ends.ShortWait, q.Ends.LongWait))
 }
 
+// HasIntactLog reports whether a measured in-sync log has all committed records, as far as the logs show.
+func (p *Partition) HasIntactLog() bool {
+	return p.any(func(r *Replica) bool { return isMeasuredInSync(r) && !p.hasLostRecords(r) && !p.mayHaveNewDisk(r) })
+}
+
 // hasLostRecords reports whether a measured in-sync replica has certainly lost committed records. A longer log on another replica is no
 // proof, because its last records may never have been committed.
-func (q *question) hasLostRecords(r *Replica) bool {
-	return r.Lacks(q.Committed) > 0 || q.LostRecords && r.End == 0 || r.Damaged
+func (p *Partition) hasLostRecords(r *Replica) bool {
+	return r.Lacks(p.Committed) > 0 || p.LostRecords && r.End == 0 || r.Damaged
 }
 
 // mayHaveNewDisk reports whether a measured in-sync replica may have a new disk, and neither a high watermark nor the other logs can prove
 // otherwise.
-func (q *question) mayHaveNewDisk(r *Replica) bool {
-	return r.Blank && r.End == 0 && q.Committed == nil &&
-		!q.any(func(o *Replica) bool { return isMeasuredInSync(o) && o.End == 0 && !o.Blank }) &&
-		q.any(func(o *Replica) bool { return o.Status != Measured && (o.InSync || !o.Joining) })
+func (p *Partition) mayHaveNewDisk(r *Replica) bool {
+	return r.Blank && r.End == 0 && p.Committed == nil &&
+		!p.any(func(o *Replica) bool { return isMeasuredInSync(o) && o.End == 0 && !o.Blank }) &&
+		p.any(func(o *Replica) bool { return o.Status != Measured && (o.InSync || !o.Joining) })
 }
 
 // takesShortWait reports whether a replica may have records that the online replicas have all lost without a trace.
@@ -336,9 +341,9 @@ func (q *question) ids(has func(*Replica) bool) (ids []int32) {
 }
 
 // any reports whether there is such a replica.
-func (q *question) any(has func(*Replica) bool) bool {
-	for i := range q.Replicas {
-		if r := &q.Replicas[i]; counts(r) && has(r) {
+func (p *Partition) any(has func(*Replica) bool) bool {
+	for i := range p.Replicas {
+		if r := &p.Replicas[i]; counts(r) && has(r) {
 			return true
 		}
 	}

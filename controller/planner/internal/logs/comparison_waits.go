@@ -145,7 +145,7 @@ func (lc *LogComparisons) cleanOnlyEnd(id partition.ID, p *cluster.Partition, c 
 	case s == unclean.None:
 		return kernel.Never
 	case s.Measures() && unanswered, p.State.ISR.Any(unreadable),
-		slices.ContainsFunc(all, suspect) && !slices.ContainsFunc(all, isMeasuredInSync):
+		slices.ContainsFunc(all, suspect) && !facts.HasIntactLog():
 		return max(from, lc.longWaitEnd(c)) // such a replica is not offline, and may have the most records
 	default:
 		return from
