@@ -156,6 +156,11 @@ var All = []Group{
 		Limit: duration(BrokerSettingsMS) + " and a tick",
 		From:  "its registration, or the claim",
 		Then:  "The settings of the other brokers count, and those from its last registration.",
+	}, {
+		For:   "The brokers report their settings again, before an unclean election that a removed `false` has forbidden.",
+		Limit: duration(BrokerSettingsMS) + " and a tick",
+		From:  "the removal of `unclean.leader.election.enable=false` from the topic or the cluster's dynamic default",
+		Then:  "The settings that the brokers have reported last count. A Baton that has not read the `false` does not wait.",
 	}}},
 	{"An unclean election, only with `unclean.recovery.strategy`", []Wait{{
 		For:   "With `wait`, an in-sync replica returns.",

@@ -81,10 +81,52 @@ func TestBatonSharesItsFileWithABroker(t *testing.T) {
 
 // setDynamic does what kafka-configs.sh does for a broker, or for all.
 func (f *following) setDynamic(entity, key, value string) {
-	f.put("/config/brokers/"+entity, fmt.Sprintf(`{"version":1,"config":{%q:%q}}`, key, value))
-	f.names++
-	f.put(fmt.Sprintf("/config/changes/config_change_%010d", f.names), `{"version":2,"entity_path":"brokers/`+entity+`"}`)
+	f.writeConfig("brokers/"+entity, fmt.Sprintf(`%q:%q`, key, value))
 	time.Sleep(2 * time.Second)
+}
+
+// writeConfig replaces the dynamic settings of an entity, and does not wait for the brokers.
+func (f *following) writeConfig(entity, settings string) {
+	f.put("/config/"+entity, `{"version":1,"config":{`+settings+`}}`)
+	f.names++
+	f.put(fmt.Sprintf("/config/changes/config_change_%010d", f.names), `{"version":2,"entity_path":"`+entity+`"}`)
+}
+
+// A script moves a false from the cluster's default, or from a topic, to the brokers. Unclean elections are not allowed at any moment.
+func TestNoUncleanElectionWhileFalseMovesToTheBrokers(t *testing.T) {
+	const off = `"` + config.UncleanKey + `":"false"`
+	for _, from := range []string{"default", "topic"} {
+		t.Run(from, func(t *testing.T) {
+			whileFollowing(t, allowsUnclean, nil, func(f *following) {
+				topic, entity := f.newTopic(spare, 1), "brokers/<default>"
+				if from == "topic" {
+					entity = "topics/" + topic
+				}
+				f.writeConfig(entity, off)
+				f.advised().shutDown(1)
+				f.produce(topic, 0, "acknowledged")
+				f.advised().crash(spare)
+				if f.advised().run(1); f.leads(1, topic, 3*time.Minute) {
+					f.t.Fatal("broker 1 leads before the change")
+				}
+				setBrokers := func(settings string) {
+					for _, id := range []int{1, 2, 3} {
+						f.writeConfig(fmt.Sprint("brokers/", id), settings)
+					}
+				}
+				setBrokers(off)
+				if f.writeConfig(entity, ""); f.leads(1, topic, time.Minute) {
+					f.t.Fatal("broker 1 leads, although all brokers forbid unclean elections")
+				}
+				f.writeConfig(entity, off)
+				setBrokers("")
+				time.Sleep(time.Minute)
+				if f.writeConfig(entity, ""); !f.leads(1, topic, 15*time.Second) {
+					f.t.Error("broker 1 does not lead, although nothing forbids it")
+				}
+			})
+		})
+	}
 }
 
 func TestDynamicSettingsOfOneBroker(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/internal/ordered"
+	"baton/internal/waits"
 	"baton/partition/unclean"
 )
 
@@ -22,6 +23,8 @@ type TopicConfigs struct {
 	uncleanDynamic  *bool
 	minISRDynamic   *int32
 	defaultsWritten api.Millis
+	// offUntil says how long unclean.leader.election.enable=false counts, by topic or ScopeDefaults: Never while it is set. See noteUnclean.
+	offUntil map[string]api.Millis
 }
 
 // topicConfig is the settings of a topic, and when they were read.
@@ -35,13 +38,43 @@ type topicConfig struct {
 const keepConfigs api.Millis = 60_000
 
 func (cf *TopicConfigs) Reset(ctx *Context) {
-	*cf = TopicConfigs{base: base{ctx: ctx}, read: map[string]topicConfig{}, fresh: map[string]bool{}, reading: map[string]bool{}}
+	*cf = TopicConfigs{base: base{ctx: ctx}, read: map[string]topicConfig{}, fresh: map[string]bool{}, reading: map[string]bool{},
+		offUntil: map[string]api.Millis{}}
 }
 
 func (cf *TopicConfigs) ForgetTopic(name string) {
 	delete(cf.read, name)
 	delete(cf.fresh, name)
 	delete(cf.reading, name)
+	delete(cf.offUntil, name)
+}
+
+// noteUnclean records the unclean.leader.election.enable of a topic or of ScopeDefaults. A false that is removed counts a little longer,
+// because brokers may have got a false of their own just before. ZooKeeper reports the removal sooner than they report that.
+func (cf *TopicConfigs) noteUnclean(scope string, allowed *bool) {
+	switch {
+	case cf.ctx.Settings.Answers == nil || allowed != nil && *allowed:
+		delete(cf.offUntil, scope)
+	case allowed != nil:
+		cf.offUntil[scope] = Never
+	case cf.offUntil[scope] == Never:
+		cf.offUntil[scope] = cf.ctx.Now + waits.BrokerSettingsMS
+	}
+}
+
+// removedRecently reports whether a topic or ScopeDefaults has a false that was removed and still counts.
+func (cf *TopicConfigs) removedRecently(scope string) bool {
+	until, ok := cf.offUntil[scope]
+	return ok && until != Never
+}
+
+// Tick ends the waits of noteUnclean.
+func (cf *TopicConfigs) Tick() {
+	before := len(cf.offUntil)
+	maps.DeleteFunc(cf.offUntil, func(_ string, until api.Millis) bool { return until <= cf.ctx.Now })
+	if len(cf.offUntil) < before {
+		cf.RecheckIfUnclean()
+	}
 }
 
 // Of returns the settings of a topic, if they were read for this step.
@@ -86,6 +119,8 @@ func (cf *TopicConfigs) uncleanAllowed(c api.TopicConfigRead) (allowed bool, who
 		return false, "the topic's configuration, which cannot be parsed"
 	case c.Unclean != nil:
 		return *c.Unclean, "the topic's configuration"
+	case cf.removedRecently(c.Topic):
+		return false, "the topic's previous configuration"
 	case cf.uncleanDynamic != nil && !cf.ctx.Settings.UncleanFixed:
 		return cf.uncleanDefault(), "the cluster's dynamic default"
 	}
@@ -96,7 +131,7 @@ func (cf *TopicConfigs) uncleanAllowed(c api.TopicConfigRead) (allowed bool, who
 func (cf *TopicConfigs) uncleanDefault() bool {
 	s := &cf.ctx.Settings
 	return s.Unclean(cf.uncleanDynamic) && (s.UncleanFixed || len(cf.ctx.Unreadable[ScopeDefaults]) == 0) &&
-		!cf.ctx.BrokerSettings.Incomplete()
+		!cf.ctx.BrokerSettings.Incomplete() && !cf.removedRecently(ScopeDefaults)
 }
 
 // DefaultsChanged processes the cluster's dynamic defaults. If they cannot be parsed, unclean elections are not allowed by default.
@@ -107,6 +142,7 @@ func (cf *TopicConfigs) DefaultsChanged(e api.DefaultsChanged) {
 	}
 	cf.ctx.SetUnreadable(ScopeDefaults, bad)
 	cf.uncleanDynamic, cf.minISRDynamic, cf.defaultsWritten = e.Unclean, e.MinISR, cf.ctx.Now-e.Age
+	cf.noteUnclean(ScopeDefaults, e.Unclean)
 	cf.RecheckIfUnclean()
 }
 
@@ -132,6 +168,7 @@ func (cf *TopicConfigs) TopicConfigRead(c api.TopicConfigRead) {
 		return // the topic was deleted meanwhile
 	}
 	cf.read[c.Topic], cf.fresh[c.Topic] = topicConfig{c, cf.ctx.Now}, true
+	cf.noteUnclean(c.Topic, c.Unclean)
 	var bad []api.Bad
 	if c.Bad != "" {
 		bad = []api.Bad{{Path: ScopeConfig + c.Topic, Reason: c.Bad}}
