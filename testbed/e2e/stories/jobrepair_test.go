@@ -54,9 +54,10 @@ const firstWithJobs = "0d940217705eec0aed4d429627601d0afa987f6e"
 func TestJobOfAnOlderBaton(t *testing.T) {
 	tier.Need(t, tier.Release, tier.Jobs)
 	orders := filledTopic{"orders", slices.Repeat([][]int32{{1, 2}}, 6), 20}
+	kafka.RequireSmallJava(t)
+	binary, _, err := batonproc.BuildCommit(t.Context(), firstWithJobs) // before the story's time limit begins
+	must(t, err)
 	s := beginFilled(t, kafka.Options{}, orders)
-	binary, _, err := batonproc.BuildCommit(s.ctx, firstWithJobs)
-	s.must(err)
 	s.startClients(orders)
 	old := s.baton(batonproc.Options{Binary: binary, Sets: measuresOften()})
 	s.leads(old)
@@ -79,9 +80,10 @@ func TestJobOfAnOlderBaton(t *testing.T) {
 func TestJobAcrossTheLastRelease(t *testing.T) {
 	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it builds an older Baton
 	orders := filledTopic{"orders", [][]int32{{1, 2}}, 60}
+	kafka.RequireSmallJava(t)
+	binary, _, err := batonproc.BuildLastRelease(t.Context()) // before the story's time limit begins
+	must(t, err)
 	s := beginFilled(t, kafka.Options{Brokers: 4}, orders)
-	binary, _, err := batonproc.BuildLastRelease(s.ctx)
-	s.must(err)
 	s.startClients(orders)
 	starts := s.baton(batonproc.Options{Binary: binary, Sets: measuresOften()})
 	s.leads(starts)

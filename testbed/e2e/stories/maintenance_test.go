@@ -42,8 +42,9 @@ echo "$1" >> restarted
 if [ "$(wc -l < restarted)" -eq 3 ]; then baton handover %d --yes; fi
 exec curl -fsS "%s/$1"`, successor.ID(), hosts.URL))
 	restart, drain := docs.Text("restart.md"), docs.Section(docs.Text("operations.md"), "## Drain a broker")
-	sh.run("set -x\n"+docs.Commands(restart+drain, "{host}", "kafka{id}"), "BATON_SOCKET="+standby.AdminSocket(), "BATON_YES=true",
-		"BATON_PAUSE=0s")
+	// The run has ended by then, so there is nothing to stop.
+	commands := docs.Commands(restart+drain, "{host}", "kafka{id}", "--stop", "--stop || [ $? = 3 ]")
+	sh.run("set -x\n"+commands, "BATON_SOCKET="+standby.AdminSocket(), "BATON_YES=true", "BATON_PAUSE=0s")
 	hosts.expectEachOnce()
 	s.leads(successor)
 	s.eachCommandOnce(standby, "rolling restart", 10)

@@ -136,9 +136,10 @@ func (s *story) registered(b *batonproc.Baton, want bool) {
 // between them, in order and not. The new one completes what the old one has started.
 func TestRollingUpgradeOfBaton(t *testing.T) {
 	tier.Need(t, tier.Release, tier.Upgrades)
+	kafka.RequireSmallJava(t)
+	binary, version, err := batonproc.BuildOld(t.Context()) // before the story's time limit begins
+	must(t, err)
 	s := begin(t, kafka.Options{Overrides: map[string]string{"log.segment.delete.delay.ms": "200"}}, "orders")
-	binary, version, err := batonproc.BuildOld(s.ctx)
-	s.must(err)
 	old := s.baton(batonproc.Options{Mode: batonproc.Active, Sets: short(), Binary: binary})
 	s.leads(old)
 	upgraded := s.baton(batonproc.Options{ID: secondID, Mode: batonproc.Standby, Sets: short()})
