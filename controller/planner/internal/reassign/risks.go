@@ -93,6 +93,9 @@ func (rs *Reassignments) dropsUncompared(p *cluster.Partition, next partition.As
 	if p.StateError() != "" && dropsAtOnce(p, next) {
 		return true // it may be offline
 	}
+	if !isr.Set(p.Assignment.Replicas).Any(func(b int32) bool { return !im.Forgotten(b) }) {
+		return false // an operator has given up all logs, and only new replicas can get the partition a leader
+	}
 	if !p.Known || im.HasLeader(p) && !im.Restarted(p, p.State.Leader) {
 		return false
 	}
