@@ -70,6 +70,7 @@ func (m *Machine) wire() {
 	}
 	forgetEnv := &forget.Env{
 		Context:          ctx,
+		ColdStart:        &m.coldStart,
 		ForgottenBrokers: &m.forgottenBrokers,
 		Jobs:             &m.jobs,
 		LogComparisons:   &m.logComparisons,

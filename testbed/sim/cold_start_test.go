@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"baton/analysis/whatif"
 	"baton/cluster/unknownlogs"
 	"baton/partition"
 	"baton/testbed/kit/testcluster"
@@ -145,6 +147,23 @@ func TestUnusedPartitionAwaitsNoOtherBroker(t *testing.T) {
 		s.create("u", []int32{3})
 		s.create("t", []int32{1, 2})
 		s.coldStart(func() {}, 1, 2)
+		s.ledAtOnce()
+	})
+}
+
+// Broker 3 is no replica of t-0, which waits for its list all the same. So the plan has to name t-0, and the command has to end the wait.
+func TestForgettingEndsTheWaitForAList(t *testing.T) {
+	withTopics(t, func(s *topics) {
+		s.create("u", []int32{3})
+		s.create("t", []int32{3})
+		s.produce("t", 0, "a")
+		s.coldStart(func() { s.assign("[1,2]", "") }, 1, 2)
+		if s.within(30*time.Second, s.hasLeader("t")) {
+			s.t.Fatalf("t-0 has not waited: %s", s.state("t", 0))
+		}
+		if stakes := s.forgetThird(); !slices.ContainsFunc(stakes, func(p whatif.Stake) bool { return p.Topic == "t" }) {
+			s.t.Errorf("the plan does not name t-0: %+v", stakes)
+		}
 		s.ledAtOnce()
 	})
 }

@@ -102,12 +102,13 @@ func (fc *Commands) plan(broker int32) api.ForgetPlan {
 // the leader epoch and the online replicas, by which the command notices a change.
 func (fc *Commands) atRisk(broker int32) (out []api.PartitionAtRisk) {
 	ids := fc.env.Image.PartitionsOn(broker)
-	if moved := fc.env.Restore.WithoutLog(); len(moved) > 0 { // a restored assignment need not name the broker that has the log
+	// A restored assignment need not name the broker that has the log, whether or not the restore is proved.
+	if moved := append(fc.env.Restore.WithoutLog(), fc.env.ColdStart.MayHaveMoved()...); len(moved) > 0 {
 		ids = slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(ids, moved)), partition.Compare))
 	}
 	for _, id := range ids {
 		t, p := fc.env.Image.Topic(id.Topic), fc.env.Image.Partition(id)
-		holders := isr.Set(fc.env.Restore.MayHaveOnlyLog(id, p))
+		holders := isr.Set(kernel.Union(fc.env.Restore.MayHaveOnlyLog(id, p), fc.env.ColdStart.MayHaveOnlyLog(p)))
 		if !p.Known || !p.IsVisibleOn(broker) && !holders.Has(broker) || fc.env.TopicDeletions.Queued(t) {
 			continue
 		}
@@ -222,6 +223,9 @@ func (fc *Commands) start(token uint64, c api.ForgetBroker) {
 		default:
 			fc.env.NoteBroker(c.ID, "is forgotten: elections and topic deletions do not wait for it any more")
 			fc.env.Scheduler.RecheckAllOn(c.ID)
+			for _, s := range atRisk { // the broker need not be a replica
+				fc.env.Scheduler.Recheck(s.Partition)
+			}
 			fc.env.TopicDeletions.RecheckAll()
 			fc.env.Reply(token, api.ForgetBrokerReply{})
 		}

@@ -19,6 +19,7 @@ import (
 type Env struct {
 	*kernel.Context
 
+	ColdStart        *restore.ColdStart
 	ForgottenBrokers *brokers.ForgottenBrokers
 	Jobs             *jobs.Jobs
 	LogComparisons   *logs.LogComparisons

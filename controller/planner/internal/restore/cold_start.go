@@ -38,6 +38,7 @@ type ColdStart struct {
 	lacked map[int32]*cluster.Slots
 	// asking has the partitions that wait for lists, and begunEmpty those that have stopped waiting. A late broker may have their records.
 	asking, begunEmpty cluster.Slots
+	awaitingAll        cluster.Slots // the partitions that wait for offline brokers, too
 	proof              *proof
 }
 
@@ -189,6 +190,7 @@ func (cs *ColdStart) LogDeleted(broker int32, id partition.ID) {
 // BeforeUnseenElection returns what an election has to wait for. empty says that the next leader's log ends at offset 0, and longWaitEnd
 // is when the partition stops waiting in any case.
 func (cs *ColdStart) BeforeUnseenElection(id partition.ID, p *cluster.Partition, empty bool, longWaitEnd api.Millis) (w logs.ListWait) {
+	cs.awaitingAll.Remove(p.Slot())
 	lacking := 0
 	for _, b := range p.State.ISR {
 		if cs.lacked[b] != nil && cs.lacked[b].Has(p.Slot()) {
@@ -214,6 +216,7 @@ func (cs *ColdStart) BeforeUnseenElection(id partition.ID, p *cluster.Partition,
 	if hasMoved && len(p.State.ISR) > 1 { // a single one may have a new disk
 		if w = cs.awaitAll(min(longWaitEnd, cs.until)); len(w.Brokers) > 0 {
 			cs.env.BrokerHistory.AwaitLists(cs.until)
+			cs.awaitingAll.Add(p.Slot())
 		}
 	} else {
 		w = cs.awaitRegistered()
@@ -266,10 +269,26 @@ func (cs *ColdStart) unlisted() []int32 {
 	return missing
 }
 
+// MayHaveMoved returns the partitions that may be waiting for the lists of all brokers.
+func (cs *ColdStart) MayHaveMoved() (ids []partition.ID) {
+	for slot := range cs.awaitingAll.All() {
+		ids = append(ids, cs.env.Image.ID(slot))
+	}
+	return ids
+}
+
+// MayHaveOnlyLog returns the brokers that such a partition waits for. It is empty for all other partitions.
+func (cs *ColdStart) MayHaveOnlyLog(p *cluster.Partition) []int32 {
+	if !cs.awaitingAll.Has(p.Slot()) || cs.env.Image.HasLeader(p) {
+		return nil
+	}
+	return cs.unlisted()
+}
+
 // AnswerCalls answers no call. It uses the end of the step to begin the restore, which changes how each partition is decided.
 func (cs *ColdStart) AnswerCalls() {
 	if found := cs.proof; found != nil {
-		cs.proof, cs.begunEmpty = nil, cluster.Slots{}
+		cs.proof, cs.begunEmpty, cs.awaitingAll = nil, cluster.Slots{}, cluster.Slots{}
 		clear(cs.lists)
 		until := cs.env.Now + cs.env.Settings.LogComparisonWait
 		if cs.IsStarting() { // the waits of one outage add up
@@ -288,6 +307,7 @@ func (cs *ColdStart) Tick() {
 	}
 	if !cs.IsStarting() {
 		cs.begunEmpty.Clear()
+		cs.awaitingAll.Clear()
 		clear(cs.lacked)
 	}
 }
@@ -303,6 +323,7 @@ func (cs *ColdStart) recheckAsking() {
 func (cs *ColdStart) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 	cs.asking.Remove(p.Slot())
 	cs.begunEmpty.Remove(p.Slot())
+	cs.awaitingAll.Remove(p.Slot())
 	for _, l := range cs.lists {
 		l.others.Remove(p.Slot())
 	}
