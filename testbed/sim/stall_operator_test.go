@@ -54,6 +54,8 @@ func (o *stallOperator) follow(ctx context.Context, a explain.Action) bool {
 		return possible
 	case strings.HasPrefix(a.Do, "Start a second Baton"):
 		return false
+	case strings.Contains(strings.ToLower(a.Do), "if kafka hangs there, restart"): // a start needs the repair, which is the step before
+		return false
 	default:
 		o.violate(judge.C, "the operator does not understand the step %+v", a)
 		return false
