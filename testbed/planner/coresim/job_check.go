@@ -246,6 +246,11 @@ func (j *jobs) wasOffline(id partition.ID) bool {
 // endsEarly reports whether a step ends without waiting for its target. Its replicas then leave the topic's znode before they are deleted.
 func (j *jobs) endsEarly(id partition.ID) bool { return j != nil && j.dropped[id] != nil }
 
+// endsEarlyInMarkedTopic is endsEarly for a topic that is marked for deletion, which steps leaves out. Baton may not know the marker yet.
+func (j *jobs) endsEarlyInMarkedTopic(id partition.ID, target isr.Set) bool {
+	return j != nil && j.zk.deleting[id.Topic] && j.zk.states[id] != nil && !target.SubsetOf(j.zk.states[id].state.ISR)
+}
+
 func (b *broker) hasLost(id partition.ID) bool { return b.staysOffline || b.failed[id] }
 
 // watch follows the job to its end. The operator ends a pause and the calm minutes after trouble, and cancels a job that stands still.

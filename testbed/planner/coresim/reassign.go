@@ -244,6 +244,9 @@ func (s *sim) checkEnd(b *baton, w api.SetTopic) {
 		if n := s.zk.states[id]; n != nil && n.bad == "" && !n.state.ISR.SubsetOf(p.Assignment.Replicas) {
 			s.failf(judge.A, "%v: ends as %v, the ISR is %v", id, p.Assignment.Replicas, n.state.ISR)
 		}
+		if s.jobs.endsEarlyInMarkedTopic(id, p.Assignment.Replicas) {
+			continue // the deletion of the topic is checked instead
+		}
 		for _, r := range before.Removing {
 			if r >= firstBaton {
 				continue
