@@ -18,12 +18,12 @@ var openFaults = []OpenFault{
 	// Seed 1071 of TestSeeds in sim shows it.
 	{"reassignments", "a receiver keeps its log if the copy is cancelled after a failover, and it crashes just then",
 		regexp.MustCompile(`not healthy (13m)?41s after the faults ended: 10\.0\.0\.3: .*has a log of t-2$`)},
-	// Seeds 1467 and 1951 of TestSeeds in sim show it.
+	// Seeds 1467 and 1951 of TestSeeds in sim show it, and 107078631 in some runs.
 	{"role", "a partition waits 6 s for a Baton that has lost its session, and then claims and loads from a slow ZooKeeper",
-		regexp.MustCompile(`t-0 has had no working leader for 6\.25s, unlike under Kafka's controller: .* since (19\.112|48\.053)s`)},
-	// Seeds 183761031, 183761229, 183761840 and 183761865 of TestSeeds in sim show it.
+		regexp.MustCompile(`t-0 has had no working leader for 6\.25s, unlike under Kafka's controller: .* since (19\.112|31\.451|48\.053)s`)},
+	// Seeds 107078691, 183761031, 183761229, 183761840 and 183761865 of TestSeeds in sim show it.
 	{"elections", "after a start from nothing, a partition whose in-sync replicas all lack their logs waits for brokers that are no replicas",
-		regexp.MustCompile(`has had no working leader for 6\.25s, unlike .* since (51\.\d+|56\.89|1m12\.174|1m29\.458)s`)},
+		regexp.MustCompile(`has had no working leader for 6\.25s, unlike .* since (51\.\d+|56\.89|1m12\.174|1m29\.458|1m41\.171)s`)},
 	// Seed 183761207 of TestSeeds in sim shows it in some runs.
 	{"elections", "a recreated topic looks restored if a leader of the deleted one still repeats an ISR change, and waits for a minute",
 		regexp.MustCompile(`u0-1 has had no working leader for 6\.25s, unlike .* ISR \[1 3\] of \[4 1 3\], since 1m29\.`)},
