@@ -30,7 +30,7 @@ func (m *Machine) wire() {
 		BeforeUnseenElection: m.coldStart.BeforeUnseenElection,
 	}
 	deletionEnv := &deletion.Env{Context: ctx}
-	reassignEnv := &reassign.Env{Context: ctx, TopicDeletions: &m.topicDeletions}
+	reassignEnv := &reassign.Env{Context: ctx, ForgottenBrokers: &m.forgottenBrokers, TopicDeletions: &m.topicDeletions}
 	electionsEnv := &elections.Env{
 		Context:         ctx,
 		Stalls:          &m.stalls,

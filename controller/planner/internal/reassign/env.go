@@ -5,6 +5,7 @@
 package reassign
 
 import (
+	"baton/controller/planner/internal/brokers"
 	"baton/controller/planner/internal/deletion"
 	"baton/controller/planner/internal/kernel"
 )
@@ -13,7 +14,8 @@ import (
 type Env struct {
 	*kernel.Context
 
-	TopicDeletions *deletion.TopicDeletions
+	ForgottenBrokers *brokers.ForgottenBrokers
+	TopicDeletions   *deletion.TopicDeletions
 }
 
 // base is embedded in each area of this package.

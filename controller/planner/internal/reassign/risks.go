@@ -32,7 +32,7 @@ func (rs *Reassignments) riskOf(p *cluster.Partition, next partition.Assignment)
 	dropsAfterLoss := p.Known && p.State.LostRecords && (len(next.Removing) > 0 || dropsAtOnce(p, next))
 	keepsInSync := !p.Known || p.State.ISR.Any(isr.Set(next.Replicas).Has)
 	switch uncompared := rs.dropsUncompared(p, next); {
-	case keepsInSync && !dropsAfterLoss && !uncompared:
+	case keepsInSync && !dropsAfterLoss && !uncompared, rs.allLogsForgotten(p):
 		return noRisk
 	case p.State.LostRecords:
 		return isrLostRecords
@@ -42,6 +42,14 @@ func (rs *Reassignments) riskOf(p *cluster.Partition, next partition.Assignment)
 		return stateUnreadable
 	}
 	return logsUncompared
+}
+
+// allLogsForgotten reports whether an operator has given up all logs of a partition, so that only new replicas can get it a leader. That
+// does not hold for a broker that may have copied records under another controller since it was forgotten.
+func (rs *Reassignments) allLogsForgotten(p *cluster.Partition) bool {
+	id := rs.env.Image.ID(p.Slot())
+	counts := func(b int32) bool { return !rs.env.ForgottenBrokers.Covers(id, p, b) }
+	return p.StateError() == "" && !isr.Set(p.Assignment.Replicas).Any(counts) && !p.State.ISR.Any(counts)
 }
 
 // rejection returns the error for a client that has requested the assignment next, or nil for noRisk.
@@ -92,9 +100,6 @@ func (rs *Reassignments) dropsUncompared(p *cluster.Partition, next partition.As
 	im, target := rs.env.Image, isr.Set(next.TargetReplicas())
 	if p.StateError() != "" && dropsAtOnce(p, next) {
 		return true // it may be offline
-	}
-	if !isr.Set(p.Assignment.Replicas).Any(func(b int32) bool { return !im.Forgotten(b) }) {
-		return false // an operator has given up all logs, and only new replicas can get the partition a leader
 	}
 	if !p.Known || im.HasLeader(p) && !im.Restarted(p, p.State.Leader) {
 		return false
