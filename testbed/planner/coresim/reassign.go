@@ -245,7 +245,7 @@ func (s *sim) checkEnd(b *baton, w api.SetTopic) {
 			s.failf(judge.A, "%v: ends as %v, the ISR is %v", id, p.Assignment.Replicas, n.state.ISR)
 		}
 		if s.jobs.endsEarlyInMarkedTopic(id, p.Assignment.Replicas) {
-			continue // the deletion of the topic is checked instead
+			continue // the removed logs may be deleted later. checkRemoved does not see them, because the znode no longer names them
 		}
 		for _, r := range before.Removing {
 			if r >= firstBaton {
