@@ -28,7 +28,7 @@ for ARCH in amd64 arm64; do
 	mv $TREE/usr/* $TREE && rmdir $TREE/usr
 	find $work -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
 	for format in deb rpm; do
-		$GO run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2 package --config $packaging/nfpm.yaml --packager $format --target dist/
+		$GO run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 package --config $packaging/nfpm.yaml --packager $format --target dist/
 	done
 	$packaging/image.sh $TREE
 	tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner -C $work -cf - "$name" | gzip -9n > dist/$name.tar.gz
