@@ -114,9 +114,7 @@ func (s *story) awaitImpact(a asker, want verdict.Impact) (st admin.Status) {
 		if st = (admin.Status{}); json.Unmarshal([]byte(r.Stdout), &st) != nil || st.Verdict == nil {
 			return r.Stdout + r.Stderr
 		}
-		// TestLeaveZooKeeper restarts the brokers so often that a Baton warns of it.
-		other := slices.ContainsFunc(st.Verdict.Causes, func(c verdict.Cause) bool { return c.Kind != "broker-crashes" })
-		if st.Verdict.Impact != want && (other || want != verdict.NoImpact) {
+		if st.Verdict.Impact != want {
 			return fmt.Sprintf("the impact is %s, want %s: %+v", st.Verdict.Impact, want, st.Verdict.Causes)
 		}
 		return ""

@@ -66,6 +66,10 @@ func TestLeaveZooKeeper(t *testing.T) {
 	t.Log(s.cli(b, 0, "check", "--leave"))
 	s.allWork("rolled back", admin.HolderBroker, sources)
 
+	// After a fourth stop within minutes, this process would warn of each broker, and `can-stop` would not count on it.
+	s.must(b.Terminate(s.ctx))
+	s.must(b.Start())
+	s.stands(b)
 	quorum = s.migrate(1, sources)
 	s.stopsAsForetold(3, nil, verdict.Unnoticed, sources)
 	s.must(s.cluster.Broker(3).BecomeKRaft(s.ctx, quorum))
