@@ -75,7 +75,7 @@ func TestLoadAndProposals(t *testing.T) {
 		s.must(err)
 		s.must(report.Err())
 	}
-	contains(t, s.cli(b, 0, "status"), "only watches")
+	contains(t, s.cli(b, 0, "status"), "watching until `baton takeover`")
 }
 
 // writeBytes adds about so many bytes to a partition.

@@ -216,7 +216,8 @@ func (s *disaster) obeyVerdict() {
 		case args[1] == "restore":
 			args[2] = s.stale
 			s.restoreInTwoAttempts(slices.DeleteFunc(args[1:], func(arg string) bool { return arg == "--dry-run" }))
-		case slices.Contains(args, "--topic-id"): // two brokers have a log of that topic, and one of them may have to truncate
+		case slices.Contains(args, "--topic-id"), slices.Contains(args, "--topic-config"):
+			// Two brokers have a log of that topic, and one of them may have to truncate.
 			s.Log(s.cli(s.watcher, 0, args[1], append(s.fillIn(args[2:]), "--yes", "--accept-data-loss")...))
 		default:
 			s.Log(s.cli(s.watcher, 0, args[1], append(s.fillIn(args[2:]), "--yes")...))
