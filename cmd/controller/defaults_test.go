@@ -379,6 +379,7 @@ func TestADryRunListsWhatABackupTakesBack(t *testing.T) {
 	file, older := h.firstHour(c), filepath.Join(t.TempDir(), "older.backup")
 	stop := h.run(file)
 	h.await("takeover --yes", "is the active controller")
+	h.awaitBackup(file, 1) // a backup that is still running could get the changes below, and yet be dated before the older one
 	testcluster.Put(t, c.conn, "/config/topics/orders", `{"version":1,"config":{"cleanup.policy":"compact"}}`)
 	h.baton("backup "+older+" --config "+file).want(t, 0)
 	dryRun := "restore " + older + " --dry-run --zookeeper " + c.address
