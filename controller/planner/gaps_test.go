@@ -91,9 +91,11 @@ func TestGapIsNoLossBeforeItsLeaderAnswers(t *testing.T) {
 		w := plannertest.GapWorld(t, 1, 2)
 		silence(w)
 		w.StopBroker(1)
-		if w.ExpectLedBy(2); !w.Gaps().Has(2) || len(w.Notes) > 0 {
+		w.ExpectLedBy(2)
+		if w.ExpectNote("records may be lost"); !w.Gaps().Has(2) || len(w.Notes) != 1 {
 			t.Fatalf("the gap has become a loss, although the replica may never lead: %v", w.Notes)
 		}
+		w.Notes = nil
 		return w
 	}
 	for name, silence := range map[string]func(*plannertest.JobWorld){
@@ -127,7 +129,7 @@ func TestFailoverBeforeALeadersAnswerHidesNoLoss(t *testing.T) {
 			w.StopBroker(1)
 			w.Wait(plannertest.Second)
 			w.ExpectLedBy(2)
-			w.Brokers[2].Hangs = false
+			w.Brokers[2].Hangs, w.Notes = false, nil
 			w.Fence.Epoch += controllersBetween
 			w.Claim()
 			w.Wait(plannertest.Second)
@@ -136,6 +138,28 @@ func TestFailoverBeforeALeadersAnswerHidesNoLoss(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Kafka's controller gets the role before the leader has answered. It moves the leader when broker 1 has followed, and has deleted the same
+// records. Then no log shows the loss, and no record that replica 2 has led.
+func TestHandBackBeforeALeadersAnswerHidesNoLoss(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
+	w.Brokers[2].Hangs = true
+	w.StopBroker(1)
+	w.Wait(plannertest.Second)
+	w.ExpectLedBy(2)
+
+	w.Fence.Epoch++
+	w.Brokers[2].Hangs, w.Brokers[1].Epoch = false, epoch.Broker(w.Next())
+	s := w.States[plannertest.Orders0]
+	s.State.Leader, s.State.ISR, s.Zxid = 1, []int32{1, 2}, w.Next()
+	s.State.LeaderEpoch, s.State.PartitionEpoch = s.State.LeaderEpoch+1, s.State.PartitionEpoch+2
+
+	w.Claim()
+	w.ReadGap(2, 0)
+	w.Wait(plannertest.Minute)
+	w.ExpectNote("records may be lost")
 }
 
 func TestGapInAFailedDirectoryIsOnlyAPossibleLoss(t *testing.T) {

@@ -26,11 +26,11 @@ func (t *Term) logStartOptions() logstart.Options {
 		Memory: t.logStarts}
 }
 
-// lostOldest reports that such a replica has become the leader.
+// lostOldest reports that such a replica has become the leader, or may have.
 func (t *Term) lostOldest(n *api.Note) {
 	text := strings.TrimPrefix(n.Text, n.Partition.String()+": ")
 	if n.Gap.Possible {
-		t.with.Losses.Found(n.Partition, 0, 0, time.Now())
+		t.with.Losses.Inherited(n.Partition, 0, 0, time.Now()) // so that the certain loss takes the place of this one
 		t.with.Env.Log.Warn("records may be lost", zap.String("text", n.Text))
 	} else {
 		t.with.Losses.Measured(n.Partition, n.Gap.From, n.Gap.Records())

@@ -65,16 +65,31 @@ func (gs *Gaps) BrokerAnswered(broker int32) {
 	}
 }
 
-// StateApplied reports a possible loss if a leader is replaced whose gap has not become a loss. It may have led all the same, and then its
-// followers have deleted these records, which no later comparison shows. The gap stays, because they may as well still have them.
+// StateApplied reports a possible loss if a replica with a gap is elected, because this term may end before its broker answers. It does so,
+// too, if a leader is replaced whose gap has not become a loss. It may have led all the same, and then its followers have deleted these
+// records, which no later comparison shows. The gap stays, because they may as well still have them.
 func (gs *Gaps) StateApplied(c *kernel.Change, p *cluster.Partition) {
-	g := p.Gaps().Of(c.From.Leader)
-	if g.To == 0 || p.State.Leader == g.Broker {
+	if p.State.Leader == c.From.Leader {
 		return
 	}
+	if g := p.Gaps().Of(c.From.Leader); g.To > 0 {
+		gs.noteRisk(c.ID, g, "may have led")
+	}
+	if g := p.Gaps().Of(p.State.Leader); g.To > 0 && gs.isCurrent(g) {
+		gs.noteRisk(c.ID, g, "is about to lead")
+	}
+}
+
+// isCurrent reports whether a gap was read under the present registration of its broker.
+func (gs *Gaps) isCurrent(g partition.Gap) bool {
+	b := gs.env.Image.Broker(g.Broker)
+	return b != nil && b.Epoch == g.Epoch
+}
+
+func (gs *Gaps) noteRisk(id partition.ID, g partition.Gap, role string) {
 	g.Possible = true
-	gs.noteLoss(c.ID, g, fmt.Sprintf("records may be lost: replica %d was elected without its oldest records, from offset %d to %d, "+
-		"and may have led", g.Broker, g.From, g.To-1))
+	gs.noteLoss(id, g, fmt.Sprintf("records may be lost: replica %d was elected without its oldest records, from offset %d to %d, and %s",
+		g.Broker, g.From, g.To-1, role))
 }
 
 // reportLeadersGap turns the gap of a leader into a loss. A broker that has restarted may have been refilled, so its log is read first.
@@ -85,7 +100,7 @@ func (gs *Gaps) reportLeadersGap(id partition.ID, p *cluster.Partition) {
 		return
 	}
 	leads := gs.env.Outbox.HasAccepted(g.Broker, p.Slot()) && !slices.Contains(p.FailedDirBrokers(), g.Broker)
-	if b := gs.env.Image.Broker(g.Broker); b == nil || b.Epoch != g.Epoch || !leads {
+	if !gs.isCurrent(g) || !leads {
 		return
 	}
 	p.SetGaps(p.Gaps().Above(g.To))
