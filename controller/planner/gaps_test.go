@@ -162,6 +162,29 @@ func TestHandBackBeforeALeadersAnswerHidesNoLoss(t *testing.T) {
 	w.ExpectNote("records may be lost")
 }
 
+// Kafka's controller has elected the replica after its restart. Only the recorded gap says where its log should begin.
+func TestGapOfALeaderThatHasRestartedUnderAnotherController(t *testing.T) {
+	for start, reports := range map[int64]int{30: 1, 0: 0} {
+		w := plannertest.GapWorld(t, 1, 2)
+		w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
+		w.Wait(plannertest.Second)
+
+		w.Fence.Epoch++
+		w.Brokers[2].Epoch = epoch.Broker(w.Next())
+		s := w.States[plannertest.Orders0]
+		s.State.Leader, s.Zxid = 2, w.Next()
+		s.State.LeaderEpoch, s.State.PartitionEpoch = s.State.LeaderEpoch+2, s.State.PartitionEpoch+3
+
+		w.Claim()
+		if w.Wait(plannertest.Second); !w.Gaps().Of(2).Possible || len(w.Notes) > 0 {
+			t.Fatalf("want a possible gap, and no report before the log is read: %v, %v", w.Gaps(), w.Notes)
+		}
+		if w.ReadGap(2, start); len(w.Notes) != reports || len(w.Gaps()) > 0 {
+			t.Errorf("the log begins at %d: want %d reports, and no gap: %v, %v", start, reports, w.Notes, w.Gaps())
+		}
+	}
+}
+
 func TestGapInAFailedDirectoryIsOnlyAPossibleLoss(t *testing.T) {
 	w := plannertest.GapWorld(t, 1, 2)
 	w.Brokers[2].Failed = true

@@ -68,7 +68,7 @@ func (bh *History) loadIncomplete(h *api.BrokerHistory) {
 	for _, r := range h.Incomplete {
 		if p := bh.ctx.Image.Partition(r.ID); p != nil && bh.ctx.Image.Topic(r.ID.Topic).Created == r.Created {
 			if bh.ctx.Settings.ReadLogStarts { // only a comparison ends a gap
-				p.SetGaps(bh.remainingGaps(r.Gaps))
+				p.SetGaps(bh.remainingGaps(p, r.Gaps))
 			}
 			bh.incomplete.Add(p.Slot())
 		}
@@ -78,12 +78,12 @@ func (bh *History) loadIncomplete(h *api.BrokerHistory) {
 
 // remainingGaps returns the recorded gaps that may still exist. If another controller was active since, a broker that has restarted may
 // have been refilled, and retention may have passed any gap. That of a leader stays until it is reported, because no comparison finds it.
-func (bh *History) remainingGaps(recorded partition.Gaps) (out partition.Gaps) {
+func (bh *History) remainingGaps(p *cluster.Partition, recorded partition.Gaps) (out partition.Gaps) {
 	if !bh.replaced {
 		return recorded
 	}
 	for _, g := range recorded {
-		if b := bh.ctx.Image.Broker(g.Broker); b != nil && b.Epoch == g.Epoch {
+		if b := bh.ctx.Image.Broker(g.Broker); b != nil && b.Epoch == g.Epoch || g.Broker == p.State.Leader {
 			g.Possible = true
 			out = append(out, g)
 		}
