@@ -37,5 +37,10 @@ func TestStoredSampleProvesNoLossOfAFollowerThatAStrategyElects(t *testing.T) {
 			events = events[1:]
 		}
 		expectLoss(t, ls, records)
+
+		// The term ends before the first sample. Replica 1 has lost the same records, so its log shows nothing.
+		ls.EndTerm()
+		ls.Compared(id, 1, &api.Returned{Measured: true, Intact: true, SinceEpoch: 4})
+		expectLoss(t, ls, records)
 	}
 }

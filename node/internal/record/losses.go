@@ -73,8 +73,12 @@ func (ls *Losses) Elected(d *api.Decision, sampled *election.HighWatermark, inOr
 		unreached = election.Higher(d.Loss.Unreached, election.Higher(sampled, d.From.Committed))
 	}
 	i := slices.IndexFunc(d.Measured, func(c unclean.Candidate) bool { return c.ID == d.To.Leader })
-	if i >= 0 && l.Unclean && d.Loss.Unreached == nil && !d.Measured[i].Follows {
-		if n := unclean.CertainLoss(d.Measured[i], d.Measured, sampled); n > l.Records {
+	if i >= 0 && l.Unclean && d.Loss.Unreached == nil {
+		switch n := unclean.CertainLoss(d.Measured[i], d.Measured, sampled); {
+		case n <= l.Records:
+		case d.Measured[i].Follows: // no comparison may end this possible loss, because the uncompared replicas may lack the same records
+			l.Election.Unmeasured = slices.Concat(l.Election.Unmeasured, l.Election.Uncompared)
+		default:
 			if l.Records, l.Range = loss.Lacked(d.Measured[i].Log, sampled); n > l.Records { // another replica proves more
 				l.Records, l.Range = n, loss.Range{}
 			}
