@@ -19,11 +19,12 @@ import (
 type recordRisk int
 
 const (
-	noRisk          recordRisk = iota
-	isrLostRecords             // all in-sync replicas have lost records, and another replica may have them
-	stateUnreadable            // any replica may have the last records
-	logsUncompared             // the partition is offline, and its in-sync replicas may return without their last records
-	noneInSync                 // no replica of the assignment is in sync
+	noRisk           recordRisk = iota
+	forgottenInDoubt            // all replicas are forgotten, but one may have got records since
+	isrLostRecords              // all in-sync replicas have lost records, and another replica may have them
+	stateUnreadable             // any replica may have the last records
+	logsUncompared              // the partition is offline, and its in-sync replicas may return without their last records
+	noneInSync                  // no replica of the assignment is in sync
 )
 
 // riskOf returns why a partition could lose records with the assignment next, or noRisk. The first case decides whether there is a risk.
@@ -31,9 +32,12 @@ const (
 func (rs *Reassignments) riskOf(p *cluster.Partition, next partition.Assignment) recordRisk {
 	dropsAfterLoss := p.Known && p.State.LostRecords && (len(next.Removing) > 0 || dropsAtOnce(p, next))
 	keepsInSync := !p.Known || p.State.ISR.Any(isr.Set(next.Replicas).Has)
+	mayReturn := func(b int32) bool { return !rs.env.Image.Forgotten(b) }
 	switch uncompared := rs.dropsUncompared(p, next); {
 	case keepsInSync && !dropsAfterLoss && !uncompared, rs.allLogsForgotten(p):
 		return noRisk
+	case p.StateError() == "" && !isr.Set(slices.Concat(p.Assignment.Replicas, p.State.ISR)).Any(mayReturn):
+		return forgottenInDoubt
 	case p.State.LostRecords:
 		return isrLostRecords
 	case !uncompared:
@@ -55,6 +59,9 @@ func (rs *Reassignments) allLogsForgotten(p *cluster.Partition) bool {
 // rejection returns the error for a client that has requested the assignment next, or nil for noRisk.
 func (r recordRisk) rejection(p *cluster.Partition, next partition.Assignment) *kernel.Rejection {
 	switch r {
+	case forgottenInDoubt:
+		return kernel.Refuse(kerr.InvalidReplicaAssignment,
+			"All replicas are forgotten, but one may have been online under another controller since. Run baton forget-broker again for each.")
 	case isrLostRecords:
 		return kernel.Refuse(kerr.InvalidReplicaAssignment,
 			"The in-sync replicas have lost records, and another replica may have them. Elect a leader before you remove replicas.")
@@ -76,6 +83,8 @@ func (r recordRisk) rejection(p *cluster.Partition, next partition.Assignment) *
 // clause returns the reason for the alarm about an entry of /admin/reassign_partitions, or "" for noRisk.
 func (r recordRisk) clause(next partition.Assignment) string {
 	switch r {
+	case forgottenInDoubt:
+		return "its replicas are forgotten, but one may have been online under another controller since"
 	case isrLostRecords:
 		return "its in-sync replicas have lost records, and another replica may have them"
 	case stateUnreadable:
