@@ -129,6 +129,37 @@ func TestNoUncleanElectionWhileFalseMovesToTheBrokers(t *testing.T) {
 	}
 }
 
+// A script gives the brokers a false of their own, and then sets the cluster's default to true.
+func TestNoUncleanElectionWhileTheDefaultBecomesTrue(t *testing.T) {
+	const on, off = `"` + config.UncleanKey + `":"true"`, `"` + config.UncleanKey + `":"false"`
+	for name, before := range map[string]string{"from false": off, "from the files": ""} {
+		t.Run(name, func(t *testing.T) {
+			whileFollowing(t, nil, nil, func(f *following) {
+				topic := f.newTopic(spare, 1)
+				f.writeConfig("brokers/<default>", before)
+				f.advised().shutDown(1)
+				f.produce(topic, 0, "acknowledged")
+				f.advised().crash(spare)
+				if f.advised().run(1); f.leads(1, topic, 3*time.Minute) {
+					f.t.Fatal("broker 1 leads before the change")
+				}
+				change := func(brokers string) {
+					for _, id := range []int{1, 2, 3} {
+						f.writeConfig(fmt.Sprint("brokers/", id), brokers)
+					}
+					f.writeConfig("brokers/<default>", on)
+				}
+				if change(off); f.leads(1, topic, time.Minute) {
+					f.t.Fatal("broker 1 leads, although all brokers forbid unclean elections")
+				}
+				if change(""); !f.leads(1, topic, 15*time.Second) {
+					f.t.Error("broker 1 does not lead, although nothing forbids it")
+				}
+			})
+		})
+	}
+}
+
 func TestDynamicSettingsOfOneBroker(t *testing.T) {
 	whileFollowing(t, nil, nil, func(f *following) {
 		f.setDynamic("<default>", config.UncleanKey, "true")

@@ -141,9 +141,21 @@ func (cf *TopicConfigs) DefaultsChanged(e api.DefaultsChanged) {
 		bad = []api.Bad{{Path: ScopeDefaults, Reason: e.Bad}}
 	}
 	cf.ctx.SetUnreadable(ScopeDefaults, bad)
+	cf.noteUncleanDefault(e.Unclean)
 	cf.uncleanDynamic, cf.minISRDynamic, cf.defaultsWritten = e.Unclean, e.MinISR, cf.ctx.Now-e.Age
-	cf.noteUnclean(ScopeDefaults, e.Unclean)
 	cf.RecheckIfUnclean()
+}
+
+// noteUncleanDefault is noteUnclean for the next dynamic default. Unlike a topic's true, its true loses against a broker's own false. So it
+// counts as the removal of the false that has applied so far.
+func (cf *TopicConfigs) noteUncleanDefault(allowed *bool) {
+	if allowed != nil && *allowed {
+		if _, atClaim := cf.ctx.Event.(api.Claimed); !atClaim && !cf.ctx.Settings.Unclean(cf.uncleanDynamic) {
+			cf.noteUnclean(ScopeDefaults, new(false))
+		}
+		allowed = nil
+	}
+	cf.noteUnclean(ScopeDefaults, allowed)
 }
 
 // RecheckIfUnclean has the offline partitions decided again if unclean elections are allowed by default.
