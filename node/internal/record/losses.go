@@ -197,6 +197,21 @@ func (ls *Losses) Inherited(id partition.ID, offset, records int64, after time.T
 	}
 }
 
+// Risked records that a partition may have lost records. Until it goes offline, a further risk is the same loss, and Measured makes that
+// one certain.
+func (ls *Losses) Risked(id partition.ID) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	l, known := ls.latest[id]
+	if !known || l.Records > 0 || l.Election != nil {
+		l = electionLoss{Entry: loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}}
+	}
+	if !known && len(ls.latest) < maxUnsaved {
+		ls.latest[id] = l
+	}
+	ls.add(loss.Found{Entry: l.Entry})
+}
+
 // WentOffline notes that what a partition loses from now on is another loss.
 func (ls *Losses) WentOffline(id partition.ID) {
 	ls.mu.Lock()

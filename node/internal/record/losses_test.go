@@ -128,13 +128,15 @@ func TestLossDoesNotHideASmallerOneOfOtherRecords(t *testing.T) {
 	}
 }
 
-// The election of a replica with a gap is a possible loss, and its broker's answer makes it certain.
+// The election of a replica with a gap is a possible loss, and so is its replacement. A leader's answer makes that one loss certain.
 func TestCertainLossOfOldestRecordsReplacesThePossibleOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		id, ls := partition.ID{Topic: "t"}, NewLosses(zap.NewNop(), func(int64) {})
-		ls.Inherited(id, 0, 0, time.Now())
-		expectLoss(t, ls, 0)
-		time.Sleep(time.Second)
+		for range 2 {
+			ls.Risked(id)
+			expectLoss(t, ls, 0)
+			time.Sleep(time.Second)
+		}
 		ls.Measured(id, 0, 30)
 		expectLoss(t, ls, 30)
 	})

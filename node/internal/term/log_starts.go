@@ -3,7 +3,6 @@ package term
 import (
 	"context"
 	"strings"
-	"time"
 
 	"go.uber.org/zap"
 
@@ -30,7 +29,7 @@ func (t *Term) logStartOptions() logstart.Options {
 func (t *Term) lostOldest(n *api.Note) {
 	text := strings.TrimPrefix(n.Text, n.Partition.String()+": ")
 	if n.Gap.Possible {
-		t.with.Losses.Inherited(n.Partition, 0, 0, time.Now()) // so that the certain loss takes the place of this one
+		t.with.Losses.Risked(n.Partition)
 		t.with.Env.Log.Warn("records may be lost", zap.String("text", n.Text))
 	} else {
 		t.with.Losses.Measured(n.Partition, n.Gap.From, n.Gap.Records())
