@@ -121,6 +121,7 @@ func TestARoleThatNobodyTakes(t *testing.T) {
 
 // Each Baton reaches another broker, and both the third one.
 func TestEquallyConnectedBatonsDoNotExchangeTheRole(t *testing.T) {
+	tier.Need(t, tier.CI)
 	inCluster(t, noSetup, false, func(c *cluster) {
 		first, second := c.startWithStandby()
 		time.Sleep(time.Minute)
@@ -134,6 +135,7 @@ func TestEquallyConnectedBatonsDoNotExchangeTheRole(t *testing.T) {
 
 // The network of the Batons fails in turns. The pauses between two moves grow.
 func TestMovesOfTheRoleBecomeRarer(t *testing.T) {
+	tier.Need(t, tier.CI)
 	inCluster(t, noSetup, false, func(c *cluster) {
 		first, second := c.startWithStandby()
 		time.Sleep(time.Minute)

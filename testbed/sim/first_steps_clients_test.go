@@ -12,6 +12,7 @@ import (
 	"baton/analysis/verdict"
 	"baton/kafka/wire"
 	"baton/partition"
+	"baton/testbed/kit/tier"
 	"baton/testbed/simbroker"
 )
 
@@ -146,6 +147,7 @@ func withCause(t *testing.T, name, kind string, run func(advised)) {
 }
 
 func TestWhenAnOpenTransactionIsACause(t *testing.T) {
+	tier.Need(t, tier.CI)
 	ongoing := func(topic string) []simbroker.Transaction {
 		return []simbroker.Transaction{{TransactionalID: "job", ProducerID: 7, State: "Ongoing",
 			Topics: []kmsg.DescribeTransactionsResponseTransactionStateTopic{{Topic: topic, Partitions: []int32{0}}}}}
@@ -228,6 +230,7 @@ func TestBatonRepairsALeaderInAnOlderEpoch(t *testing.T) {
 }
 
 func TestABrokerThatKeepsStopping(t *testing.T) {
+	tier.Need(t, tier.CI)
 	withCause(t, "in order", "broker-crashes", func(c advised) {
 		p, _ := c.settled()
 		c.restartOneByOne(p, 1, 2, 3, 1, 2, 3, 1, 2, 3)

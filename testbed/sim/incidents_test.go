@@ -11,6 +11,7 @@ import (
 	"baton/admin"
 	"baton/internal/sleep"
 	"baton/kafka/wire"
+	"baton/testbed/kit/tier"
 	"baton/testbed/simbroker"
 )
 
@@ -89,6 +90,7 @@ func TestPowerFailureWithAShortLogIsReported(t *testing.T) {
 
 // All brokers lose their sessions, and the role moves. The old leader stays without a session, and goes on committing with its followers.
 func TestRunningFollowerLeadsAfterAFailover(t *testing.T) {
+	tier.Need(t, tier.CI)
 	for name, move := range map[string]func(powerFailure){
 		"a crash": powerFailure.endFirst,
 		"a handover": func(c powerFailure) {
@@ -154,6 +156,7 @@ func TestUncommittedRecordIsNoCertainLoss(t *testing.T) {
 
 // Broker 2 fails for good, and then broker 1, which crashes again before each short wait has ended. Broker 3 is healthy, and not in sync.
 func TestCrashLoopGetsALeader(t *testing.T) {
+	tier.Need(t, tier.CI)
 	const runs = 45 * time.Second
 	for name, failover := range map[string]bool{"one Baton": false, "a handover after each crash": true} {
 		t.Run(name, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"baton/cluster/unknownlogs"
 	"baton/testbed/kit/testcluster"
+	"baton/testbed/kit/tier"
 )
 
 // withLeftover leaves t-0 on brokers 1 and 2, and gives broker 3 a log of it that no order deletes. With otherID, that log is from an
@@ -38,6 +39,7 @@ func withLeftover(t *testing.T, otherID bool, run func(c advised, active *proces
 }
 
 func TestAutomaticRepairContinuesALeftover(t *testing.T) {
+	tier.Need(t, tier.CI)
 	withLeftover(t, false, func(c advised, active *process) {
 		c.crash(2)
 		c.finishes(active)
@@ -46,6 +48,7 @@ func TestAutomaticRepairContinuesALeftover(t *testing.T) {
 }
 
 func TestAutomaticRepairWaitsForARejectedLeftover(t *testing.T) {
+	tier.Need(t, tier.CI)
 	withLeftover(t, true, func(c advised, active *process) {
 		c.crash(2)
 		c.awaitsDiscard(active)
@@ -59,6 +62,7 @@ func TestAutomaticRepairWaitsForARejectedLeftover(t *testing.T) {
 
 // Broker 4 starts only when broker 3 has rejected the partition.
 func TestAutomaticRepairTurnsAwayFromARejectedLeftover(t *testing.T) {
+	tier.Need(t, tier.CI)
 	withLeftover(t, true, func(c advised, active *process) {
 		c.crash(2)
 		c.awaitsDiscard(active)

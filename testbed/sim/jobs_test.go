@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"baton/internal/units"
+	"baton/testbed/kit/tier"
 )
 
 // The checks of a job's disks and of its end can fail. Package zkhistory tests its own rules.
 func TestChecksOfJobs(t *testing.T) {
+	tier.Need(t, tier.CI)
 	for want, c := range map[string]struct {
 		room     int64
 		sabotage func(*world)

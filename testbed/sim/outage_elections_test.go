@@ -454,6 +454,7 @@ func TestHandbackDuringAWaitIsAPossibleLoss(t *testing.T) {
 }
 
 func TestLateBrokerWithoutMoreRecordsLeavesNoAlarm(t *testing.T) {
+	tier.Need(t, tier.CI)
 	inOutage(t, 4, nil, func(c powerFailure) {
 		c.powerOff(1, 2, 3)
 		c.awaitOutage()

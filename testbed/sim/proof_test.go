@@ -127,6 +127,7 @@ func TestAFollowerCannotReachItsLeader(t *testing.T) {
 
 // A follower fetches and has caught up, but its leader cannot connect to the active Baton.
 func TestALeaderCannotReachTheActiveBaton(t *testing.T) {
+	tier.Need(t, tier.CI)
 	for name, neither := range map[string]bool{"it reaches the standby": false, "nor the standby": true} {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, withMinISR(1), true, func(c *cluster) {

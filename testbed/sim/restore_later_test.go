@@ -26,6 +26,7 @@ func (c *cluster) leaderEpoch(topic string) int {
 
 // Broker 2 has listed its logs before it became a replica, and then fails with the last in-sync log.
 func TestOldListOfLogsDoesNotMakeALeftoverTheFirstStep(t *testing.T) {
+	tier.Need(t, tier.CI)
 	withTopics(t, func(s *topics) {
 		c := advised{cluster: s.cluster}
 		s.create("t", []int32{3})
@@ -86,6 +87,7 @@ func TestLeaderEpochJumpsWhenAForgottenBrokerReturns(t *testing.T) {
 
 // The older backup makes the larger jump.
 func TestLeaderEpochsDoNotGoBackIfANewerBackupIsRestoredNext(t *testing.T) {
+	tier.Need(t, tier.CI)
 	inCluster(t, noSetup, false, func(c *cluster) {
 		v := advised{cluster: c}.onVolume()
 		v.baton("backup.count=1000", "backup.interval.ms=60000")

@@ -15,6 +15,7 @@ import (
 	"baton/analysis/whatif"
 	"baton/config"
 	"baton/testbed/kit/testcluster"
+	"baton/testbed/kit/tier"
 	"baton/testbed/simbroker"
 )
 
@@ -387,6 +388,7 @@ func TestHiddenProtocolIsAtMostTheRelease(t *testing.T) {
 // One replica has acknowledged a record alone, and loses its disk after min.insync.replicas was raised. No Baton that runs then has seen
 // the old value.
 func TestRaisedMinimumProvesNoCopiesOfOlderRecords(t *testing.T) {
+	tier.Need(t, tier.CI)
 	whileFollowing(t, nil, nil, func(f *following) {
 		topic := f.newTopic(1, 2)
 		f.produce(topic, 0, "on both")
