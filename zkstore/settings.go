@@ -49,8 +49,10 @@ func (s *Session) readElectionConfig(ctx context.Context, path string) (election
 	if c.MinISR, bad = znode.DecodeMinISR(n.Data); bad != nil {
 		c.MinISR = new(int32)
 	}
-	if n.Exists && n.Refused == nil {
-		c.Age = s.tree.Age(n.Stat.Mtime)
+	if n.Refused == nil {
+		if c.Age = api.NeverWritten; n.Exists {
+			c.Age = s.tree.Age(n.Stat.Mtime)
+		}
 	}
 	return electionConfig{c, settingsStamp{stampOf(n), c.Bad}}, err
 }

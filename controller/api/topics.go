@@ -77,12 +77,15 @@ type RestoreState struct {
 
 func (RestoreState) write() {}
 
+// NeverWritten is the age of settings that have no znode. It is longer than any wait.
+const NeverWritten Millis = 365 * 24 * 3_600_000
+
 // TopicConfigRead is the result of a Plan's read of topic settings. After that it also comes whenever these settings change.
 type TopicConfigRead struct {
 	Topic   string
 	Unclean *bool  // the topic's own unclean.leader.election.enable, nil if not set
 	MinISR  *int32 // the topic's own min.insync.replicas, nil if not set
-	Age     Millis // time since the settings were written
+	Age     Millis // time since the settings were written, or NeverWritten
 	Bad     string
 }
 
@@ -92,7 +95,7 @@ func (TopicConfigRead) event() {}
 type DefaultsChanged struct {
 	Unclean *bool  // unclean.leader.election.enable, nil if not set
 	MinISR  *int32 // min.insync.replicas, nil if not set
-	Age     Millis // time since the defaults were written
+	Age     Millis // time since the defaults were written, or NeverWritten
 	Bad     string
 }
 

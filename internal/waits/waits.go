@@ -160,7 +160,7 @@ var All = []Group{
 		For:   "The brokers report their settings again, before an unclean election that a removed `false` has forbidden.",
 		Limit: duration(BrokerSettingsMS) + " and a tick",
 		From:  "the removal of `unclean.leader.election.enable=false` from the topic or the dynamic default, or a new default of `true`",
-		Then:  "The settings that the brokers have reported last count. A Baton that has not read the `false` does not wait.",
+		Then:  "The settings that the brokers have reported last count. A Baton that has not read the former value waits after any change.",
 	}}},
 	{"An unclean election, only with `unclean.recovery.strategy`", []Wait{{
 		For:   "With `wait`, an in-sync replica returns.",

@@ -130,6 +130,36 @@ func TestNoUncleanElectionWhileFalseMovesToTheBrokers(t *testing.T) {
 	}
 }
 
+// The same script runs, and the active Baton dies right after it. Its successor has never read the false.
+func TestNoUncleanElectionIfAFailoverFollowsTheRemovalOfFalse(t *testing.T) {
+	const off = `"` + config.UncleanKey + `":"false"`
+	for _, from := range []string{"default", "topic"} {
+		t.Run(from, func(t *testing.T) {
+			whileFollowing(t, allowsUnclean, nil, func(f *following) {
+				topic, entity := f.newTopic(spare, 1), "brokers/<default>"
+				if from == "topic" {
+					entity = "topics/" + topic
+				}
+				f.writeConfig(entity, off)
+				f.advised().shutDown(1)
+				f.produce(topic, 0, "acknowledged")
+				f.advised().crash(spare)
+				if f.advised().run(1); f.leads(1, topic, 3*time.Minute) {
+					f.t.Fatal("broker 1 leads before the change")
+				}
+				f.writeConfig("brokers/2", off)
+				f.writeConfig(entity, "")
+				if f.failOver(); f.leads(1, topic, time.Minute) {
+					f.t.Fatal("broker 1 leads, although broker 2 forbids unclean elections")
+				}
+				if f.writeConfig("brokers/2", ""); !f.leads(1, topic, 15*time.Second) {
+					f.t.Error("broker 1 does not lead, although nothing forbids it")
+				}
+			})
+		})
+	}
+}
+
 // A script gives the brokers a false of their own, and then sets the cluster's default to true.
 func TestNoUncleanElectionWhileTheDefaultBecomesTrue(t *testing.T) {
 	const on, off = `"` + config.UncleanKey + `":"true"`, `"` + config.UncleanKey + `":"false"`

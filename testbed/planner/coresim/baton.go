@@ -356,7 +356,7 @@ func (b *baton) load() {
 				b.loading, b.leading = false, true
 				s.mark("claimed")
 				s.claimedAt = s.now
-				c.Defaults.Unclean, c.Drained, c.Demoted = z.defaultUnclean, z.drained, z.demoted
+				c.Defaults, c.Drained, c.Demoted = z.defaults(), z.drained, z.demoted
 				for _, id := range ordered.Keys(z.forgotten) {
 					c.Forgotten = append(c.Forgotten, z.forgotten[id])
 				}

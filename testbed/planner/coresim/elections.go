@@ -159,6 +159,7 @@ func (s *sim) toggleUnclean() {
 			z.defaultUnclean = &on
 		}
 		s.trace("zk: the default of unclean elections changes")
+		z.configuredAt[""] = s.now
 		z.noteChange(was)
 		s.watchers(func(b *baton) { b.notifyConfig(b.reportDefaults) })
 		return
@@ -170,6 +171,7 @@ func (s *sim) toggleUnclean() {
 		z.unclean[name] = s.r.chance(50)
 	}
 	s.trace("zk: %s changes what it says about unclean elections", name)
+	z.configuredAt[name] = s.now
 	z.noteChange(was)
 	s.watchers(func(b *baton) {
 		if b.configs[name] {
@@ -191,7 +193,7 @@ func (b *baton) notifyConfig(do func()) {
 
 func (b *baton) reportDefaults() {
 	if !b.loading { // else it reads them later
-		b.step(api.DefaultsChanged{Unclean: b.s.zk.defaultUnclean})
+		b.step(b.s.zk.defaults())
 	}
 }
 
@@ -235,8 +237,19 @@ func (z *zookeeper) noteChange(was map[string]permission) {
 	}
 }
 
+func (z *zookeeper) configAge(scope string) api.Millis {
+	if at, ok := z.configuredAt[scope]; ok {
+		return z.s.now - at
+	}
+	return api.NeverWritten
+}
+
+func (z *zookeeper) defaults() api.DefaultsChanged {
+	return api.DefaultsChanged{Unclean: z.defaultUnclean, Age: z.configAge("")}
+}
+
 func (z *zookeeper) topicConfig(topic string) api.TopicConfigRead {
-	ev := api.TopicConfigRead{Topic: topic}
+	ev := api.TopicConfigRead{Topic: topic, Age: z.configAge(topic)}
 	if v, ok := z.unclean[topic]; ok {
 		ev.Unclean = &v
 	}

@@ -35,6 +35,7 @@ type zookeeper struct {
 	// just ended, until when decisions made before may come in.
 	defaultUnclean *bool
 	revoked        map[string]api.Millis
+	configuredAt   map[string]api.Millis // when the settings of a topic were written, and those of the cluster under ""
 	preferred      *api.PreferredRequested
 	drained        []api.DrainedBroker
 	demoted        []api.DemotedBroker
@@ -105,7 +106,8 @@ func newZooKeeper(s *sim) *zookeeper {
 	return &zookeeper{
 		forgotten: map[int32]api.ForgottenBroker{},
 		s:         s, zxid: 100, sessions: map[int64]bool{}, brokers: map[int32]*brokerNode{}, topics: map[string]*topicNode{},
-		states: map[partition.ID]*stateNode{}, graves: map[partition.ID][]*stateNode{}, unclean: map[string]bool{}, revoked: map[string]api.Millis{},
+		states: map[partition.ID]*stateNode{}, graves: map[partition.ID][]*stateNode{}, unclean: map[string]bool{},
+		revoked: map[string]api.Millis{}, configuredAt: map[string]api.Millis{},
 		deleting: map[string]bool{}, doomed: map[string]bool{}, removed: map[string]bool{},
 	}
 }

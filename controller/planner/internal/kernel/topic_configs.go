@@ -23,7 +23,7 @@ type TopicConfigs struct {
 	uncleanDynamic  *bool
 	minISRDynamic   *int32
 	defaultsWritten api.Millis
-	// offUntil says how long unclean.leader.election.enable=false counts, by topic or ScopeDefaults: Never while it is set. See noteUnclean.
+	// offUntil says how long a former unclean.leader.election.enable=false counts, by topic or ScopeDefaults. See noteChange.
 	offUntil map[string]api.Millis
 }
 
@@ -49,26 +49,21 @@ func (cf *TopicConfigs) ForgetTopic(name string) {
 	delete(cf.offUntil, name)
 }
 
-// noteUnclean records the unclean.leader.election.enable of a topic or of ScopeDefaults. A false that is removed counts a little longer,
-// because brokers may have got a false of their own just before. ZooKeeper reports the removal sooner than they report that.
-func (cf *TopicConfigs) noteUnclean(scope string, allowed *bool) {
-	switch {
-	case cf.ctx.Settings.Answers == nil || allowed != nil && *allowed:
-		delete(cf.offUntil, scope)
-	case allowed != nil:
-		cf.offUntil[scope] = Never
-	case cf.offUntil[scope] == Never:
-		cf.offUntil[scope] = cf.ctx.Now + waits.BrokerSettingsMS
+// noteChange is called if a topic or ScopeDefaults may have lost its unclean.leader.election.enable=false some time ago. That false counts
+// a little longer, because brokers may have got one of their own just before. ZooKeeper reports the change sooner than they report that.
+func (cf *TopicConfigs) noteChange(scope string, ago api.Millis) {
+	if cf.ctx.Settings.Answers != nil && ago < waits.BrokerSettingsMS {
+		cf.offUntil[scope] = cf.ctx.Now - ago + waits.BrokerSettingsMS
 	}
 }
 
-// removedRecently reports whether a topic or ScopeDefaults has a false that was removed and still counts.
-func (cf *TopicConfigs) removedRecently(scope string) bool {
-	until, ok := cf.offUntil[scope]
-	return ok && until != Never
+// changedRecently reports whether the wait of noteChange runs for a topic or ScopeDefaults.
+func (cf *TopicConfigs) changedRecently(scope string) bool {
+	_, waiting := cf.offUntil[scope]
+	return waiting
 }
 
-// Tick ends the waits of noteUnclean.
+// Tick ends the waits of noteChange.
 func (cf *TopicConfigs) Tick() {
 	before := len(cf.offUntil)
 	maps.DeleteFunc(cf.offUntil, func(_ string, until api.Millis) bool { return until <= cf.ctx.Now })
@@ -119,8 +114,8 @@ func (cf *TopicConfigs) uncleanAllowed(c api.TopicConfigRead) (allowed bool, who
 		return false, "the topic's configuration, which cannot be parsed"
 	case c.Unclean != nil:
 		return *c.Unclean, "the topic's configuration"
-	case cf.removedRecently(c.Topic):
-		return false, "the topic's previous configuration"
+	case cf.changedRecently(c.Topic) && cf.uncleanDefault():
+		return false, "the topic's configuration, which has just changed"
 	case cf.uncleanDynamic != nil && !cf.ctx.Settings.UncleanFixed:
 		return cf.uncleanDefault(), "the cluster's dynamic default"
 	}
@@ -131,7 +126,7 @@ func (cf *TopicConfigs) uncleanAllowed(c api.TopicConfigRead) (allowed bool, who
 func (cf *TopicConfigs) uncleanDefault() bool {
 	s := &cf.ctx.Settings
 	return s.Unclean(cf.uncleanDynamic) && (s.UncleanFixed || len(cf.ctx.Unreadable[ScopeDefaults]) == 0) &&
-		!cf.ctx.BrokerSettings.Incomplete() && !cf.removedRecently(ScopeDefaults)
+		!cf.ctx.BrokerSettings.Incomplete() && !cf.changedRecently(ScopeDefaults)
 }
 
 // DefaultsChanged processes the cluster's dynamic defaults. If they cannot be parsed, unclean elections are not allowed by default.
@@ -141,21 +136,14 @@ func (cf *TopicConfigs) DefaultsChanged(e api.DefaultsChanged) {
 		bad = []api.Bad{{Path: ScopeDefaults, Reason: e.Bad}}
 	}
 	cf.ctx.SetUnreadable(ScopeDefaults, bad)
-	cf.noteUncleanDefault(e.Unclean)
+	// Unlike a topic's true, that of the cluster loses against a broker's own false, so it has to wait, too.
+	if _, atClaim := cf.ctx.Event.(api.Claimed); atClaim {
+		cf.noteChange(ScopeDefaults, e.Age)
+	} else if !cf.ctx.Settings.Unclean(cf.uncleanDynamic) && (cf.uncleanDynamic != nil || e.Unclean != nil) {
+		cf.noteChange(ScopeDefaults, 0)
+	}
 	cf.uncleanDynamic, cf.minISRDynamic, cf.defaultsWritten = e.Unclean, e.MinISR, cf.ctx.Now-e.Age
 	cf.RecheckIfUnclean()
-}
-
-// noteUncleanDefault is noteUnclean for the next dynamic default. Unlike a topic's true, its true loses against a broker's own false. So it
-// counts as the removal of the false that has applied so far.
-func (cf *TopicConfigs) noteUncleanDefault(allowed *bool) {
-	if allowed != nil && *allowed {
-		if _, atClaim := cf.ctx.Event.(api.Claimed); !atClaim && !cf.ctx.Settings.Unclean(cf.uncleanDynamic) {
-			cf.noteUnclean(ScopeDefaults, new(false))
-		}
-		allowed = nil
-	}
-	cf.noteUnclean(ScopeDefaults, allowed)
 }
 
 // RecheckIfUnclean has the offline partitions decided again if unclean elections are allowed by default.
@@ -179,8 +167,12 @@ func (cf *TopicConfigs) TopicConfigRead(c api.TopicConfigRead) {
 	if cf.ctx.Image.Topic(c.Topic) == nil {
 		return // the topic was deleted meanwhile
 	}
+	if before, known := cf.read[c.Topic]; !known || before.Bad != "" {
+		cf.noteChange(c.Topic, c.Age)
+	} else if before.Unclean != nil && !*before.Unclean && c.Unclean == nil {
+		cf.noteChange(c.Topic, 0)
+	}
 	cf.read[c.Topic], cf.fresh[c.Topic] = topicConfig{c, cf.ctx.Now}, true
-	cf.noteUnclean(c.Topic, c.Unclean)
 	var bad []api.Bad
 	if c.Bad != "" {
 		bad = []api.Bad{{Path: ScopeConfig + c.Topic, Reason: c.Bad}}
