@@ -102,9 +102,13 @@ func (s *story) clientResults(controller string) (results []string) {
 		note(topic, s.shapeOf(topic))
 	}
 	const remote = "remote.storage.enable=true cleanup.policy=delete "
-	for _, configs := range []string{"max.compaction.lag.ms=500000", "max.compaction.lag.ms=700000", "min.compaction.lag.ms=1000000",
-		"remote.storage.enable=true", remote, remote + "retention.ms=500000", remote + "retention.bytes=500000",
-		remote + "local.retention.ms=1000000", remote + "local.retention.bytes=1000000"} {
+	cases := []string{"max.compaction.lag.ms=500000", "max.compaction.lag.ms=700000", "min.compaction.lag.ms=1000000",
+		remote + "local.retention.ms=1000000", remote + "local.retention.bytes=1000000"}
+	// Kafka 3.0 to 3.5 accept these without tiered storage. Baton does not, because the brokers would not start after their upgrade.
+	if v := s.cluster.Version(); !kafka.AtLeast(v, 3, 0) || kafka.AtLeast(v, 3, 6) {
+		cases = append(cases, "remote.storage.enable=true", remote, remote+"retention.ms=500000", remote+"retention.bytes=500000")
+	}
+	for _, configs := range cases {
 		topic := kmsg.CreateTopicsRequestTopic{Topic: "validated", NumPartitions: 1, ReplicationFactor: 1}
 		for c := range strings.FieldsSeq(configs) {
 			key, value, _ := strings.Cut(c, "=")
