@@ -160,6 +160,29 @@ func TestNoUncleanElectionIfAFailoverFollowsTheRemovalOfFalse(t *testing.T) {
 	}
 }
 
+// A script gives a broker a false of its own, and then repairs the cluster's defaults. Their false could not be parsed any more.
+func TestNoUncleanElectionWhileTheDefaultsAreRepaired(t *testing.T) {
+	const off = `"` + config.UncleanKey + `":"false"`
+	whileFollowing(t, allowsUnclean, nil, func(f *following) {
+		topic := f.newTopic(spare, 1)
+		f.writeConfig("brokers/<default>", off)
+		f.advised().shutDown(1)
+		f.produce(topic, 0, "acknowledged")
+		f.advised().crash(spare)
+		f.advised().run(1)
+		if f.writeConfig("brokers/<default>", off+","); f.leads(1, topic, 3*time.Minute) {
+			f.t.Fatal("broker 1 leads before the repair")
+		}
+		f.writeConfig("brokers/2", off)
+		if f.writeConfig("brokers/<default>", ""); f.leads(1, topic, time.Minute) {
+			f.t.Fatal("broker 1 leads, although broker 2 forbids unclean elections")
+		}
+		if f.writeConfig("brokers/2", ""); !f.leads(1, topic, 15*time.Second) {
+			f.t.Error("broker 1 does not lead, although nothing forbids it")
+		}
+	})
+}
+
 // A script gives the brokers a false of their own, and then sets the cluster's default to true.
 func TestNoUncleanElectionWhileTheDefaultBecomesTrue(t *testing.T) {
 	const on, off = `"` + config.UncleanKey + `":"true"`, `"` + config.UncleanKey + `":"false"`

@@ -135,9 +135,10 @@ func (cf *TopicConfigs) DefaultsChanged(e api.DefaultsChanged) {
 	if e.Bad != "" {
 		bad = []api.Bad{{Path: ScopeDefaults, Reason: e.Bad}}
 	}
+	wasUnreadable := len(cf.ctx.Unreadable[ScopeDefaults]) > 0
 	cf.ctx.SetUnreadable(ScopeDefaults, bad)
 	// Unlike a topic's true, that of the cluster loses against a broker's own false, so it has to wait, too.
-	if _, atClaim := cf.ctx.Event.(api.Claimed); atClaim {
+	if _, atClaim := cf.ctx.Event.(api.Claimed); atClaim || wasUnreadable {
 		cf.noteChange(ScopeDefaults, e.Age)
 	} else if !cf.ctx.Settings.Unclean(cf.uncleanDynamic) && (cf.uncleanDynamic != nil || e.Unclean != nil) {
 		cf.noteChange(ScopeDefaults, 0)
