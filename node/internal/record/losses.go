@@ -47,6 +47,8 @@ type Losses struct {
 	stored  loss.Record // the znode, as it was last read or written
 	// latest is the loss by each partition's last election. What is found later belongs to it, unless it has other offsets.
 	latest map[partition.ID]electionLoss
+	// risks has the possible losses of oldest records. They are not in latest, because samples and comparisons are about other records.
+	risks map[partition.ID]loss.Entry
 }
 
 // electionLoss is the loss by one election. With unreached, it has accepted the loss of the records below that.
@@ -58,7 +60,7 @@ type electionLoss struct {
 // NewLosses returns a record without losses. Keep writes it.
 func NewLosses(log *zap.Logger, count func(records int64)) *Losses {
 	return &Losses{log: log, count: count, wake: make(chan struct{}, 1), saving: make(chan struct{}, 1),
-		latest: map[partition.ID]electionLoss{}}
+		latest: map[partition.ID]electionLoss{}, risks: map[partition.ID]loss.Entry{}}
 }
 
 func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
@@ -197,19 +199,35 @@ func (ls *Losses) Inherited(id partition.ID, offset, records int64, after time.T
 	}
 }
 
-// Risked records that a partition may have lost records. Until it goes offline, a further risk is the same loss, and Measured makes that
-// one certain.
+// Risked records that a partition may have lost its oldest records. Until it goes offline, a further risk is the same loss, and LostOldest
+// makes that one certain.
 func (ls *Losses) Risked(id partition.ID) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	l, known := ls.latest[id]
-	if !known || l.Records > 0 || l.Election != nil {
-		l = electionLoss{Entry: loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}}
+	e, known := ls.risks[id]
+	if !known {
+		e = loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}
 	}
-	if !known && len(ls.latest) < maxUnsaved {
-		ls.latest[id] = l
+	// The entry of an election may have the same time, which would make both one loss.
+	if _, hasLoss := ls.latest[id]; !hasLoss && len(ls.risks) < maxUnsaved {
+		ls.risks[id] = e
 	}
-	ls.add(loss.Found{Entry: l.Entry})
+	ls.add(loss.Found{Entry: e})
+}
+
+// LostOldest is Measured for the oldest records. Their loss takes the place of their risk.
+func (ls *Losses) LostOldest(id partition.ID, offset, records int64) {
+	ls.mu.Lock()
+	e, risked := ls.risks[id]
+	if risked {
+		delete(ls.risks, id)
+		e.Records, e.Range = records, loss.Range{End: offset + records}
+		ls.add(loss.Found{Entry: e})
+	}
+	ls.mu.Unlock()
+	if !risked {
+		ls.Measured(id, offset, records)
+	}
 }
 
 // WentOffline notes that what a partition loses from now on is another loss.
@@ -217,6 +235,7 @@ func (ls *Losses) WentOffline(id partition.ID) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	delete(ls.latest, id)
+	delete(ls.risks, id)
 }
 
 // EndTerm is WentOffline for all partitions, because this Baton does not see what happens to them next.
@@ -224,6 +243,7 @@ func (ls *Losses) EndTerm() {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	clear(ls.latest)
+	clear(ls.risks)
 }
 
 // add queues an update; ls.mu is held.

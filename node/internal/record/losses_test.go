@@ -3,6 +3,7 @@ package record
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -137,7 +138,45 @@ func TestCertainLossOfOldestRecordsReplacesThePossibleOne(t *testing.T) {
 			expectLoss(t, ls, 0)
 			time.Sleep(time.Second)
 		}
-		ls.Measured(id, 0, 30)
+		ls.LostOldest(id, 0, 30)
 		expectLoss(t, ls, 30)
 	})
+}
+
+// A Baton elects a replica with a gap. In the same term, it finds other records missing, which none of its elections has risked.
+func TestRiskOfAGapHidesNoOtherLoss(t *testing.T) {
+	id := partition.ID{Topic: "t"}
+	gap := func(ls *Losses) { ls.LostOldest(id, 0, 10) }
+	sample := func(ls *Losses) { ls.Measured(id, 900, 5) }
+	compare := func(lost, end int64) func(*Losses) {
+		return func(ls *Losses) {
+			ls.Compared(id, 2, &api.Returned{Measured: true, Intact: true, Lost: lost, Range: loss.Range{End: end}})
+		}
+	}
+	for name, c := range map[string]struct {
+		steps    []func(*Losses)
+		expected []int64 // the records of each entry
+	}{
+		"a comparison, then the gap":              {[]func(*Losses){compare(12, 412), gap}, []int64{10, 12}},
+		"a comparison, then a sample":             {[]func(*Losses){compare(12, 412), sample}, []int64{0, 12, 5}},
+		"the gap, then a loss without offsets":    {[]func(*Losses){gap, compare(5, 0)}, []int64{10, 5}},
+		"a sample, then a comparison that agrees": {[]func(*Losses){sample, compare(5, 905)}, []int64{0, 5}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ls := NewLosses(zap.NewNop(), func(int64) {})
+			ls.Risked(id)
+			for _, step := range c.steps {
+				time.Sleep(time.Minute)
+				step(ls)
+			}
+			var records []int64
+			got, _ := ls.Read(t.Context(), nil)
+			for _, l := range got.Losses {
+				records = append(records, l.Records)
+			}
+			if !slices.Equal(records, c.expected) {
+				t.Errorf("%s: the entries have %v records, expected %v", name, records, c.expected)
+			}
+		})
+	}
 }

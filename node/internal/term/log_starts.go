@@ -32,7 +32,7 @@ func (t *Term) lostOldest(n *api.Note) {
 		t.with.Losses.Risked(n.Partition)
 		t.with.Env.Log.Warn("records may be lost", zap.String("text", n.Text))
 	} else {
-		t.with.Losses.Measured(n.Partition, n.Gap.From, n.Gap.Records())
+		t.with.Losses.LostOldest(n.Partition, n.Gap.From, n.Gap.Records())
 		t.with.announceLoss(leaderends.Loss{Partition: n.Partition, Records: n.Gap.Records()}, text)
 	}
 	t.logNote(n.Partition, logNoteNow(text))
