@@ -159,7 +159,7 @@ var All = []Group{
 	}, {
 		For:   "The brokers report their settings again, before an unclean election that a removed `false` has forbidden.",
 		Limit: duration(BrokerSettingsMS) + " and a tick",
-		From:  "the removal of `unclean.leader.election.enable=false` from the topic or the dynamic default, or a new default of `true`",
+		From:  "the removal of `unclean.leader.election.enable=false` from the topic, a broker or the dynamic default, or a default of `true`",
 		Then:  "The settings that the brokers have reported last count. A Baton that has not read the former value waits after any change.",
 	}}},
 	{"An unclean election, only with `unclean.recovery.strategy`", []Wait{{

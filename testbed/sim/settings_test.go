@@ -214,6 +214,31 @@ func TestNoUncleanElectionWhileTheDefaultBecomesTrue(t *testing.T) {
 	}
 }
 
+// A script moves a false from one broker to another. They report their settings in any order, so it does so several times.
+func TestNoUncleanElectionWhileFalseMovesBetweenBrokers(t *testing.T) {
+	const off = `"` + config.UncleanKey + `":"false"`
+	whileFollowing(t, allowsUnclean, nil, func(f *following) {
+		topic, from, to := f.newTopic(spare, 1), "brokers/2", "brokers/3"
+		f.writeConfig(from, off)
+		f.advised().shutDown(1)
+		f.produce(topic, 0, "acknowledged")
+		f.advised().crash(spare)
+		if f.advised().run(1); f.leads(1, topic, 3*time.Minute) {
+			f.t.Fatal("broker 1 leads before the change")
+		}
+		for range 12 {
+			f.writeConfig(to, off)
+			if f.writeConfig(from, ""); f.leads(1, topic, 15*time.Second) {
+				f.t.Fatalf("broker 1 leads, although %s forbids unclean elections", to)
+			}
+			from, to = to, from
+		}
+		if f.writeConfig(from, ""); !f.leads(1, topic, 15*time.Second) {
+			f.t.Error("broker 1 does not lead, although nothing forbids it")
+		}
+	})
+}
+
 func TestDynamicSettingsOfOneBroker(t *testing.T) {
 	whileFollowing(t, nil, nil, func(f *following) {
 		f.setDynamic("<default>", config.UncleanKey, "true")

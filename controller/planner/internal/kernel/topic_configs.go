@@ -147,6 +147,13 @@ func (cf *TopicConfigs) DefaultsChanged(e api.DefaultsChanged) {
 	cf.RecheckIfUnclean()
 }
 
+// SettingsChanged starts the wait if a broker may have lost its own false. Brokers report their settings in any order.
+func (cf *TopicConfigs) SettingsChanged(before *api.Settings) {
+	if before.UncleanFixed && !before.Unclean(cf.uncleanDynamic) && cf.ctx.Settings.Unclean(cf.uncleanDynamic) {
+		cf.noteChange(ScopeDefaults, 0)
+	}
+}
+
 // RecheckIfUnclean has the offline partitions decided again if unclean elections are allowed by default.
 func (cf *TopicConfigs) RecheckIfUnclean() {
 	if cf.uncleanDefault() {
