@@ -11,7 +11,7 @@ func (m *Machine) settingsChanged(s api.Settings) {
 	before := m.ctx.Settings
 	m.begin(s)
 	m.ctx.BrokerSettings.Replaced()
-	m.ctx.TopicConfigs.SettingsChanged(&before)
+	m.ctx.TopicConfigs.FollowDefault()
 	m.followAnswers()
 	if reflect.DeepEqual(values(before), values(s)) { // as after most registrations, which must not cost a look at each offline partition
 		return

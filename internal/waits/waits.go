@@ -157,9 +157,9 @@ var All = []Group{
 		From:  "its registration, or the claim",
 		Then:  "The settings of the other brokers count, and those from its last registration.",
 	}, {
-		For:   "The brokers report their settings again, before an unclean election that a removed `false` has forbidden.",
+		For:   "The brokers report their settings again, before an unclean election that the topic does not allow itself.",
 		Limit: duration(BrokerSettingsMS) + " and a tick",
-		From:  "the removal of `unclean.leader.election.enable=false` from the topic, a broker or the dynamic default, or a default of `true`",
+		From:  "the change of `unclean.leader.election.enable` that allows it",
 		Then:  "The settings that the brokers have reported last count. A Baton that has not read the former value waits after any change.",
 	}}},
 	{"An unclean election, only with `unclean.recovery.strategy`", []Wait{{

@@ -24,7 +24,8 @@ type TopicConfigs struct {
 	minISRDynamic   *int32
 	defaultsWritten api.Millis
 	// offUntil says how long a former unclean.leader.election.enable=false counts, by topic or ScopeDefaults. See noteChange.
-	offUntil map[string]api.Millis
+	offUntil     map[string]api.Millis
+	wasForbidden bool // the defaults have allowed no unclean elections, at the last call of FollowDefault
 }
 
 // topicConfig is the settings of a topic, and when they were read.
@@ -124,9 +125,13 @@ func (cf *TopicConfigs) uncleanAllowed(c api.TopicConfigRead) (allowed bool, who
 
 // uncleanDefault returns whether topics without a setting of their own allow unclean elections.
 func (cf *TopicConfigs) uncleanDefault() bool {
+	return cf.settingsAllowUnclean() && !cf.ctx.BrokerSettings.Incomplete() && !cf.changedRecently(ScopeDefaults)
+}
+
+// settingsAllowUnclean is uncleanDefault without the waits for newer settings.
+func (cf *TopicConfigs) settingsAllowUnclean() bool {
 	s := &cf.ctx.Settings
-	return s.Unclean(cf.uncleanDynamic) && (s.UncleanFixed || len(cf.ctx.Unreadable[ScopeDefaults]) == 0) &&
-		!cf.ctx.BrokerSettings.Incomplete() && !cf.changedRecently(ScopeDefaults)
+	return s.Unclean(cf.uncleanDynamic) && (s.UncleanFixed || len(cf.ctx.Unreadable[ScopeDefaults]) == 0)
 }
 
 // DefaultsChanged processes the cluster's dynamic defaults. If they cannot be parsed, unclean elections are not allowed by default.
@@ -135,23 +140,22 @@ func (cf *TopicConfigs) DefaultsChanged(e api.DefaultsChanged) {
 	if e.Bad != "" {
 		bad = []api.Bad{{Path: ScopeDefaults, Reason: e.Bad}}
 	}
-	wasUnreadable := len(cf.ctx.Unreadable[ScopeDefaults]) > 0
 	cf.ctx.SetUnreadable(ScopeDefaults, bad)
-	// Unlike a topic's true, that of the cluster loses against a broker's own false, so it has to wait, too.
-	if _, atClaim := cf.ctx.Event.(api.Claimed); atClaim || wasUnreadable {
-		cf.noteChange(ScopeDefaults, e.Age)
-	} else if !cf.ctx.Settings.Unclean(cf.uncleanDynamic) && (cf.uncleanDynamic != nil || e.Unclean != nil) {
-		cf.noteChange(ScopeDefaults, 0)
-	}
 	cf.uncleanDynamic, cf.minISRDynamic, cf.defaultsWritten = e.Unclean, e.MinISR, cf.ctx.Now-e.Age
+	if _, atClaim := cf.ctx.Event.(api.Claimed); atClaim {
+		cf.noteChange(ScopeDefaults, e.Age)
+	}
+	cf.FollowDefault()
 	cf.RecheckIfUnclean()
 }
 
-// SettingsChanged starts the wait if a broker may have lost its own false. Brokers report their settings in any order.
-func (cf *TopicConfigs) SettingsChanged(before *api.Settings) {
-	if before.UncleanFixed && !before.Unclean(cf.uncleanDynamic) && cf.ctx.Settings.Unclean(cf.uncleanDynamic) {
+// FollowDefault starts the wait of noteChange if the cluster's default or the brokers' settings have begun to allow unclean elections.
+func (cf *TopicConfigs) FollowDefault() {
+	allowed, a := cf.settingsAllowUnclean(), cf.ctx.Settings.Answers
+	if allowed && cf.wasForbidden {
 		cf.noteChange(ScopeDefaults, 0)
 	}
+	cf.wasForbidden = !allowed && a != nil && len(a.Epochs) > 0 // the first answer of a broker is no change
 }
 
 // RecheckIfUnclean has the offline partitions decided again if unclean elections are allowed by default.
