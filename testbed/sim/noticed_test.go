@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-zookeeper/zk"
@@ -234,6 +235,7 @@ func TestVerdictNamesTheBackupOfRemovedSettings(t *testing.T) {
 		p := v.baton("backup.interval.ms=900000")
 		time.Sleep(45 * time.Second)
 		v.removeTree("/brokers/topics")
+		synctest.Wait() // a verdict in the middle of the removal can still count the topic
 		v.says(p, slices.Max(v.backups())+" --dry-run")
 	})
 }
