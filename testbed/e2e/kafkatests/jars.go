@@ -70,6 +70,9 @@ var others = [][3]string{
 	{"org.junit.platform", "junit-platform-console", "1.10.2"},
 	{"org.mockito", "mockito-core", "5.10.0"},
 	{"org.mockito", "mockito-junit-jupiter", "5.10.0"},
+	// Mockito and our agent use these. The release that this Mockito names cannot read the classes of Java 25.
+	{"net.bytebuddy", "byte-buddy", "1.18.17"},
+	{"net.bytebuddy", "byte-buddy-agent", "1.18.17"},
 	{"org.hamcrest", "hamcrest", "2.2"},
 	{"org.bouncycastle", "bcpkix-jdk18on", "1.75"},
 }

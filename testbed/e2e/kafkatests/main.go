@@ -117,17 +117,22 @@ func (o options) run(ctx context.Context) error {
 	return nil
 }
 
-// result is an error if a method failed, or if no method of a class that was asked for has tested Baton.
+// result is an error if a method failed, or if no method of the run, or of a class that was asked for, has tested Baton.
 func (o options) result(classes []string, byClass map[string][]verdict) error {
 	var errs []error
+	withBaton := 0
 	for _, class := range classes {
 		n := tally(byClass[class])
+		withBaton += n[passed]
 		if n[failed] > 0 && errs == nil {
 			errs = append(errs, errFailed)
 		}
 		if n[passed] == 0 && strings.TrimSpace(o.classes) != "" {
 			errs = append(errs, fmt.Errorf("no method of %s passed with Baton as the controller", class))
 		}
+	}
+	if withBaton == 0 && errs == nil && !o.brokers { // as when the agent cannot change Kafka's classes
+		return errors.New("no method passed with Baton as the controller")
 	}
 	return errors.Join(errs...)
 }

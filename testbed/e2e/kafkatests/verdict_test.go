@@ -92,6 +92,7 @@ func TestResult(t *testing.T) {
 		{"good,bad", []string{"good", "bad"}, errFailed.Error()},
 		{"good,empty", []string{"good", "empty"}, "no method of empty passed"},
 		{"", []string{"good", "empty"}, ""},
+		{"", []string{"empty"}, "no method passed"},
 	} {
 		if err := (options{classes: c.asked}).result(c.classes, byClass); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q: got %v, want %q", c.asked, err, c.want)
