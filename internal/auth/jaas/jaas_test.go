@@ -144,6 +144,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(brokerFile, "x")
 	f.Add("C { M required a=\"", "\\")
 	f.Add("C { M required a=b/*", "*/;};")
+	f.Add("0", "\x00")
 	f.Fuzz(func(t *testing.T, text, password string) {
 		contexts, err := Parse(strings.NewReader(text), "f")
 		if err != nil && contexts != nil {
@@ -155,8 +156,8 @@ func FuzzParse(f *testing.F) {
 		}
 		// A password with quotes and escapes reads back, and an error that follows it does not show it.
 		quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`)
-		if password = strings.ToValidUTF8(password, ""); len(password) > maxBytes/4 {
-			return
+		if password = strings.ToValidUTF8(password, ""); len(password) > maxBytes/4 || strings.Contains(password, "\x00") {
+			return // such a file is too long, or no text
 		}
 		module := "C { M required password=\"" + quote.Replace(password) + "\""
 		contexts, err = Parse(strings.NewReader(module+";};"), "f")
