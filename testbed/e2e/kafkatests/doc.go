@@ -16,6 +16,7 @@ package main
 //	                    broker that they start first has to be the controller
 //	node-count          it expects exactly its brokers in the metadata (listed)
 //	log-comparison      it expects a leader sooner than Baton's wait for an offline replica allows (listed)
+//	restart             it expects a restarted broker in all ISRs at once; after Baton's wait, the leaders ask one by one (listed)
 //	security            it needs a Java class in the controller, and no broker can give that class's answer (listed)
 //	kraft               its brokers migrate to KRaft (found)
 //

@@ -20,9 +20,10 @@ const (
 	kindSecurity = "security"          // needs the answer of a Java class that no broker can give to Baton
 	kindKRaft    = "kraft"             // needs KRaft
 	kindWait     = "log-comparison"    // expects a leader while Baton waits a minute for an offline replica that may have more records
+	kindRestart  = "restart"           // expects a restarted broker in all ISRs at once, whereas Baton first waits for late ISR changes
 )
 
-var kinds = []string{kindObject, kindNodes, kindSecurity, kindKRaft, kindWait}
+var kinds = []string{kindObject, kindNodes, kindSecurity, kindKRaft, kindWait, kindRestart}
 
 // exclusion is one line of exclusions.txt.
 type exclusion struct{ class, method, kind, reason string }
