@@ -119,16 +119,23 @@ func TestGapIsNoLossBeforeItsLeaderAnswers(t *testing.T) {
 	}
 }
 
+// silentLeaderWithGap returns a world in which replica 2 was elected with a gap, and its broker has not answered.
+func silentLeaderWithGap(t *testing.T) *plannertest.JobWorld {
+	t.Helper()
+	w := plannertest.GapWorld(t, 1, 2)
+	w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
+	w.Brokers[2].Hangs = true
+	w.StopBroker(1)
+	w.Wait(plannertest.Second)
+	w.ExpectLedBy(2)
+	return w
+}
+
 // No comparison finds the gap of a leader, so only the record can tell the next Baton.
 func TestFailoverBeforeALeadersAnswerHidesNoLoss(t *testing.T) {
 	for want, controllersBetween := range map[string]epoch.Controller{"records are lost": 0, "records may be lost": 1} {
 		t.Run(want, func(t *testing.T) {
-			w := plannertest.GapWorld(t, 1, 2)
-			w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
-			w.Brokers[2].Hangs = true
-			w.StopBroker(1)
-			w.Wait(plannertest.Second)
-			w.ExpectLedBy(2)
+			w := silentLeaderWithGap(t)
 			w.Brokers[2].Hangs, w.Notes = false, nil
 			w.Fence.Epoch += controllersBetween
 			w.Claim()
@@ -143,12 +150,7 @@ func TestFailoverBeforeALeadersAnswerHidesNoLoss(t *testing.T) {
 // Kafka's controller gets the role before the leader has answered. It moves the leader when broker 1 has followed, and has deleted the same
 // records. Then no log shows the loss, and no record that replica 2 has led.
 func TestHandBackBeforeALeadersAnswerHidesNoLoss(t *testing.T) {
-	w := plannertest.GapWorld(t, 1, 2)
-	w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
-	w.Brokers[2].Hangs = true
-	w.StopBroker(1)
-	w.Wait(plannertest.Second)
-	w.ExpectLedBy(2)
+	w := silentLeaderWithGap(t)
 
 	w.Fence.Epoch++
 	w.Brokers[2].Hangs, w.Brokers[1].Epoch = false, epoch.Broker(w.Next())

@@ -93,6 +93,17 @@ func (f *following) writeConfig(entity, settings string) {
 	f.put(fmt.Sprintf("/config/changes/config_change_%010d", f.names), `{"version":2,"entity_path":"`+entity+`"}`)
 }
 
+// leaveOnlyOutdatedReplica lets broker 1 miss a record and return alone. The settings must not allow it to lead yet.
+func (f *following) leaveOnlyOutdatedReplica(topic string) {
+	f.t.Helper()
+	f.advised().shutDown(1)
+	f.produce(topic, 0, "acknowledged")
+	f.advised().crash(spare)
+	if f.advised().run(1); f.leads(1, topic, 3*time.Minute) {
+		f.t.Fatal("broker 1 leads before the change")
+	}
+}
+
 // A script moves a false from the cluster's default, or from a topic, to the brokers. Unclean elections are not allowed at any moment.
 func TestNoUncleanElectionWhileFalseMovesToTheBrokers(t *testing.T) {
 	const off = `"` + config.UncleanKey + `":"false"`
@@ -104,12 +115,7 @@ func TestNoUncleanElectionWhileFalseMovesToTheBrokers(t *testing.T) {
 					entity = "topics/" + topic
 				}
 				f.writeConfig(entity, off)
-				f.advised().shutDown(1)
-				f.produce(topic, 0, "acknowledged")
-				f.advised().crash(spare)
-				if f.advised().run(1); f.leads(1, topic, 3*time.Minute) {
-					f.t.Fatal("broker 1 leads before the change")
-				}
+				f.leaveOnlyOutdatedReplica(topic)
 				setBrokers := func(settings string) {
 					for _, id := range []int{1, 2, 3} {
 						f.writeConfig(fmt.Sprint("brokers/", id), settings)
@@ -141,12 +147,7 @@ func TestNoUncleanElectionIfAFailoverFollowsTheRemovalOfFalse(t *testing.T) {
 					entity = "topics/" + topic
 				}
 				f.writeConfig(entity, off)
-				f.advised().shutDown(1)
-				f.produce(topic, 0, "acknowledged")
-				f.advised().crash(spare)
-				if f.advised().run(1); f.leads(1, topic, 3*time.Minute) {
-					f.t.Fatal("broker 1 leads before the change")
-				}
+				f.leaveOnlyOutdatedReplica(topic)
 				f.writeConfig("brokers/2", off)
 				f.writeConfig(entity, "")
 				if f.failOver(); f.leads(1, topic, time.Minute) {
@@ -191,12 +192,7 @@ func TestNoUncleanElectionWhileTheDefaultBecomesTrue(t *testing.T) {
 			whileFollowing(t, nil, nil, func(f *following) {
 				topic := f.newTopic(spare, 1)
 				f.writeConfig("brokers/<default>", before)
-				f.advised().shutDown(1)
-				f.produce(topic, 0, "acknowledged")
-				f.advised().crash(spare)
-				if f.advised().run(1); f.leads(1, topic, 3*time.Minute) {
-					f.t.Fatal("broker 1 leads before the change")
-				}
+				f.leaveOnlyOutdatedReplica(topic)
 				change := func(brokers string) {
 					for _, id := range []int{1, 2, 3} {
 						f.writeConfig(fmt.Sprint("brokers/", id), brokers)
@@ -220,12 +216,7 @@ func TestNoUncleanElectionWhileFalseMovesBetweenBrokers(t *testing.T) {
 	whileFollowing(t, allowsUnclean, nil, func(f *following) {
 		topic, from, to := f.newTopic(spare, 1), "brokers/2", "brokers/3"
 		f.writeConfig(from, off)
-		f.advised().shutDown(1)
-		f.produce(topic, 0, "acknowledged")
-		f.advised().crash(spare)
-		if f.advised().run(1); f.leads(1, topic, 3*time.Minute) {
-			f.t.Fatal("broker 1 leads before the change")
-		}
+		f.leaveOnlyOutdatedReplica(topic)
 		for range 12 {
 			f.writeConfig(to, off)
 			if f.writeConfig(from, ""); f.leads(1, topic, 15*time.Second) {
