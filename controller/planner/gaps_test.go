@@ -164,6 +164,19 @@ func TestHandBackBeforeALeadersAnswerHidesNoLoss(t *testing.T) {
 	w.ExpectNote("records may be lost")
 }
 
+// The replica may have been refilled during its restart. But the term can end before its log is read again.
+func TestElectionOfARestartedReplicaWithAGapIsARisk(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	w.Settings = func(s *api.Settings) { s.ReadLogStarts = true }
+	w.StopBroker(2)
+	w.StartBroker(2)
+	w.UntilInSync(plannertest.Orders0, 2)
+	w.StopBroker(1)
+	w.Wait(plannertest.Second)
+	w.ExpectLedBy(2)
+	w.ExpectNote("records may be lost")
+}
+
 // Kafka's controller has elected the replica after its restart. Only the recorded gap says where its log should begin.
 func TestGapOfALeaderThatHasRestartedUnderAnotherController(t *testing.T) {
 	for start, reports := range map[int64]int{30: 1, 0: 0} {

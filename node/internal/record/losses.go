@@ -48,7 +48,13 @@ type Losses struct {
 	// latest is the loss by each partition's last election. What is found later belongs to it, unless it has other offsets.
 	latest map[partition.ID]electionLoss
 	// risks has the possible losses of oldest records. They are not in latest, because samples and comparisons are about other records.
-	risks map[partition.ID]loss.Entry
+	risks map[partition.ID]risk
+}
+
+// risk is the possible loss of the oldest records, below an offset.
+type risk struct {
+	loss.Entry
+	end int64
 }
 
 // electionLoss is the loss by one election. With unreached, it has accepted the loss of the records below that.
@@ -60,7 +66,7 @@ type electionLoss struct {
 // NewLosses returns a record without losses. Keep writes it.
 func NewLosses(log *zap.Logger, count func(records int64)) *Losses {
 	return &Losses{log: log, count: count, wake: make(chan struct{}, 1), saving: make(chan struct{}, 1),
-		latest: map[partition.ID]electionLoss{}, risks: map[partition.ID]loss.Entry{}}
+		latest: map[partition.ID]electionLoss{}, risks: map[partition.ID]risk{}}
 }
 
 func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
@@ -199,35 +205,39 @@ func (ls *Losses) Inherited(id partition.ID, offset, records int64, after time.T
 	}
 }
 
-// Risked records that a partition may have lost its oldest records. Until it goes offline, a further risk is the same loss, and LostOldest
-// makes that one certain.
-func (ls *Losses) Risked(id partition.ID) {
+// Risked records that a partition may have lost its oldest records, from an offset on. Until it goes offline, a further risk for some of
+// these records is the same loss, and LostOldest makes that one certain.
+func (ls *Losses) Risked(id partition.ID, offset, records int64) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	e, known := ls.risks[id]
-	if !known {
-		e = loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}
-	}
-	// The entry of an election may have the same time, which would make both one loss.
-	if _, hasLoss := ls.latest[id]; !hasLoss && len(ls.risks) < maxUnsaved {
-		ls.risks[id] = e
+	e := ls.lossOfOldest(id, offset)
+	if len(ls.risks) < maxUnsaved {
+		ls.risks[id] = risk{e, offset + records}
 	}
 	ls.add(loss.Found{Entry: e})
 }
 
-// LostOldest is Measured for the oldest records. Their loss takes the place of their risk.
+// LostOldest records that a leader lacks its oldest records, from an offset on. Their loss takes the place of their risk.
 func (ls *Losses) LostOldest(id partition.ID, offset, records int64) {
 	ls.mu.Lock()
-	e, risked := ls.risks[id]
-	if risked {
-		delete(ls.risks, id)
-		e.Records, e.Range = records, loss.Range{End: offset + records}
-		ls.add(loss.Found{Entry: e})
+	defer ls.mu.Unlock()
+	e := ls.lossOfOldest(id, offset)
+	delete(ls.risks, id)
+	e.Records, e.Range = records, loss.Range{End: offset + records}
+	ls.add(loss.Found{Entry: e})
+}
+
+// lossOfOldest returns the entry for a partition's oldest records from an offset on; ls.mu is held. It never has the time of the election's
+// entry. Both would be one loss, in which the larger number hides the other.
+func (ls *Losses) lossOfOldest(id partition.ID, offset int64) loss.Entry {
+	if r, known := ls.risks[id]; known && offset < r.end {
+		return r.Entry
 	}
-	ls.mu.Unlock()
-	if !risked {
-		ls.Measured(id, offset, records)
+	e := loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}
+	if e.When.Equal(ls.latest[id].When) {
+		e.When = e.When.Add(time.Millisecond)
 	}
+	return e
 }
 
 // WentOffline notes that what a partition loses from now on is another loss.

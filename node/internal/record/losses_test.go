@@ -134,7 +134,7 @@ func TestCertainLossOfOldestRecordsReplacesThePossibleOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		id, ls := partition.ID{Topic: "t"}, NewLosses(zap.NewNop(), func(int64) {})
 		for range 2 {
-			ls.Risked(id)
+			ls.Risked(id, 0, 30)
 			expectLoss(t, ls, 0)
 			time.Sleep(time.Second)
 		}
@@ -164,19 +164,54 @@ func TestRiskOfAGapHidesNoOtherLoss(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ls := NewLosses(zap.NewNop(), func(int64) {})
-			ls.Risked(id)
+			ls.Risked(id, 0, 30)
 			for _, step := range c.steps {
 				time.Sleep(time.Minute)
 				step(ls)
 			}
-			var records []int64
-			got, _ := ls.Read(t.Context(), nil)
-			for _, l := range got.Losses {
-				records = append(records, l.Records)
-			}
-			if !slices.Equal(records, c.expected) {
+			if records := recordsOf(t, ls); !slices.Equal(records, c.expected) {
 				t.Errorf("%s: the entries have %v records, expected %v", name, records, c.expected)
 			}
 		})
 	}
+}
+
+// recordsOf returns the certainly lost records of each entry.
+func recordsOf(t *testing.T, ls *Losses) (records []int64) {
+	got, _ := ls.Read(t.Context(), nil)
+	for _, l := range got.Losses {
+		records = append(records, l.Records)
+	}
+	return records
+}
+
+// One election risks both the oldest and the newest records. The gap's larger number must not hide what a comparison proves later.
+func TestGapHidesNoLossOfItsElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		id, ls := partition.ID{Topic: "t"}, NewLosses(zap.NewNop(), func(int64) {})
+		d := &api.Decision{ID: id, Loss: &api.ElectionLoss{ID: id}}
+		d.To.Leader, d.Loss.Created, d.Loss.Uncompared = 2, 5, []int32{1}
+		ls.Elected(d, nil, false)
+		ls.Risked(id, 0, 30)
+		time.Sleep(time.Second)
+		ls.LostOldest(id, 0, 30)
+		time.Sleep(time.Minute)
+		ls.Compared(id, 1, &api.Returned{Measured: true, Intact: true, Lost: 12, Range: loss.Range{End: 412}})
+		if records := recordsOf(t, ls); !slices.Equal(records, []int64{12, 30}) {
+			t.Errorf("the entries have %v records, expected 12 and 30", records)
+		}
+	})
+}
+
+func TestLaterGapAtOtherOffsetsIsAnotherLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		id, ls := partition.ID{Topic: "t"}, NewLosses(zap.NewNop(), func(int64) {})
+		ls.Risked(id, 0, 30)
+		time.Sleep(24 * time.Hour)
+		ls.Risked(id, 5000, 10)
+		ls.LostOldest(id, 5000, 10)
+		if records := recordsOf(t, ls); !slices.Equal(records, []int64{0, 10}) {
+			t.Errorf("the entries have %v records, expected a possible loss and 10", records)
+		}
+	})
 }

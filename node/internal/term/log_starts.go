@@ -29,7 +29,7 @@ func (t *Term) logStartOptions() logstart.Options {
 func (t *Term) lostOldest(n *api.Note) {
 	text := strings.TrimPrefix(n.Text, n.Partition.String()+": ")
 	if n.Gap.Possible {
-		t.with.Losses.Risked(n.Partition)
+		t.with.Losses.Risked(n.Partition, n.Gap.From, n.Gap.Records())
 		t.with.Env.Log.Warn("records may be lost", zap.String("text", n.Text))
 	} else {
 		t.with.Losses.LostOldest(n.Partition, n.Gap.From, n.Gap.Records())

@@ -75,7 +75,7 @@ func (gs *Gaps) StateApplied(c *kernel.Change, p *cluster.Partition) {
 	if g := p.Gaps().Of(c.From.Leader); g.To > 0 {
 		gs.noteRisk(c.ID, g, "may have led")
 	}
-	if g := p.Gaps().Of(p.State.Leader); g.To > 0 && gs.isCurrent(g) {
+	if g := p.Gaps().Of(p.State.Leader); g.To > 0 {
 		gs.noteRisk(c.ID, g, "is about to lead")
 	}
 }
