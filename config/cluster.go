@@ -61,6 +61,8 @@ type Answer struct {
 	Static map[string]string
 	// Earlier has what it has shown before it began to deny the request. Baton's files may be older than that.
 	Earlier map[string]string
+	// OwnUnclean: a dynamic value of this broker alone allows unclean elections.
+	OwnUnclean bool
 }
 
 // Cluster has the cluster-wide settings that count. Treat it as read-only.

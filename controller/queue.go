@@ -52,9 +52,10 @@ func classOf(ev api.Event) class {
 		case api.AlterPartition, api.ControlledShutdown:
 			return urgent
 		}
-	case api.BrokersStalled, api.FollowersAwaited:
+	case api.DefaultsChanged, api.TopicConfigRead: // an unclean election depends on their order
 		return answers
-	case api.ChannelUp, api.ChannelDown, api.BrokerRefused, api.BrokerReplied, api.Refreshed, api.TopicConfigRead, api.Measured, api.LeadersFenced, api.SettingsChanged, api.Tick, api.Continue:
+	case api.BrokersStalled, api.FollowersAwaited, api.ChannelUp, api.ChannelDown, api.BrokerRefused, api.BrokerReplied, api.Refreshed,
+		api.Measured, api.LeadersFenced, api.SettingsChanged, api.Tick, api.Continue:
 		return answers
 	}
 	return bulk

@@ -25,7 +25,7 @@ func (l *watchedList) has(path string) bool {
 func watchedLists() []watchedList {
 	return append([]watchedList{
 		{paths: []string{znode.PathBrokerIDs}, withChildren: true, loaded: true, read: (*runner).brokers},
-		{paths: []string{znode.PathBrokerDefaults}, loaded: true, read: (*runner).defaults},
+		{paths: []string{znode.PathBrokerConfigs}, withChildren: true, read: (*runner).defaults},
 		{paths: []string{znode.PathPreferred}, read: (*runner).preferred},
 		{paths: []string{znode.PathConfigChanges}, read: (*runner).quotaChanges},
 		{paths: []string{znode.PathDeleteTopics, znode.PathReassign}, read: (*runner).work},

@@ -41,6 +41,7 @@ func TestChangesWithoutAnEvent(t *testing.T) {
 		{znode.PathBrokerIDs + "/2", brokerJSON, "BrokersChanged", znode.PathBrokerIDs},
 		{znode.PathBrokerIDs + "/1", brokerJSON, "BrokersChanged", znode.PathBrokerIDs + "/1"},
 		{znode.PathBrokerDefaults, configJSON(""), "DefaultsChanged", znode.PathBrokerDefaults},
+		{znode.PathBrokerConfigs + "/1", uncleanJSON("false"), "DefaultsChanged", znode.PathBrokerConfigs + "/1"},
 		{znode.PathPreferred, "{", "PreferredRequested", znode.PathPreferred},
 		{znode.MarkerPath("u"), "", "WorkChanged", znode.PathDeleteTopics},
 		{znode.PathReassign, `{"version":1,"partitions":[]}`, "WorkChanged", znode.PathReassign},
@@ -156,6 +157,31 @@ func TestElectionsDoNotWaitForOtherLists(t *testing.T) {
 	err := r.step(t.Context(), st.takePending())
 	if got, want := kindsOf(events), "PreferredRequested BrokersChanged TopicConfigRead WorkChanged"; err != nil || got != want {
 		t.Errorf("delivered %q, want %q: %v", got, want, err)
+	}
+}
+
+// A topic's settings are delivered only after the brokers' values of the same moment. Other settings of brokers cause no second read.
+func TestTopicSettingsFollowTheBrokersValues(t *testing.T) {
+	for data, want := range map[string]string{
+		uncleanJSON("false"): "DefaultsChanged",
+		configJSON(`"leader.replication.throttled.rate":"5"`): "TopicConfigRead",
+		"{": "TopicConfigRead",
+	} {
+		tr, st := smallCluster(t)
+		var events []api.Event
+		r := newRunner(st, func(ev api.Event) { events = append(events, ev) })
+		if _, err := r.defaults(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		events, r.configs["t"] = nil, needRequested
+		tr.put(znode.PathBrokerConfigs+"/1", data)
+		st.event(client.Event{Type: jute.EventChildrenChanged, Path: znode.PathBrokerConfigs})
+		if err := r.readConfigs(t.Context()); err != nil || kindsOf(events) != want {
+			t.Fatalf("%s: delivered %q, want %q: %v", data, kindsOf(events), want, err)
+		}
+		if err := r.readConfigs(t.Context()); err != nil || strings.Count(kindsOf(events), "TopicConfigRead") != 1 {
+			t.Errorf("%s: delivered %q, want the topic's settings once: %v", data, kindsOf(events), err)
+		}
 	}
 }
 

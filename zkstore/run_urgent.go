@@ -9,8 +9,11 @@ import (
 // After a claim, and in each reconciliation, Run reads all lists, which takes dozens of round trips. An election must not wait for that.
 // So before each of the other lists, Run reads what elections depend on.
 
-// electionLists is how many of watchedLists an election depends on: the brokers, and the defaults of the settings.
-const electionLists = 2
+const (
+	// electionLists is how many of watchedLists an election depends on: the brokers, and the defaults of the settings.
+	electionLists = 2
+	defaultsList  = 1 // the index of the latter
+)
 
 // readUrgent reads the changes of these lists since the step began, and then the configurations that the planner has asked for.
 func (r *runner) readUrgent(ctx context.Context) error {

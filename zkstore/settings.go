@@ -2,12 +2,14 @@ package zkstore
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"baton/controller/api"
 	"baton/internal/parallel"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/convert"
+	"baton/zkstore/jute"
 	"baton/zkstore/znode"
 )
 
@@ -49,10 +51,8 @@ func (s *Session) readElectionConfig(ctx context.Context, path string) (election
 	if c.MinISR, bad = znode.DecodeMinISR(n.Data); bad != nil {
 		c.MinISR = new(int32)
 	}
-	if n.Refused == nil {
-		if c.Age = api.NeverWritten; n.Exists {
-			c.Age = s.tree.Age(n.Stat.Mtime)
-		}
+	if n.Exists && n.Refused == nil {
+		c.Age = s.tree.Age(n.Stat.Mtime)
 	}
 	return electionConfig{c, settingsStamp{stampOf(n), c.Bad}}, err
 }
@@ -62,14 +62,69 @@ func (st *Store) readDefaults(ctx context.Context) (api.DefaultsChanged, setting
 	return c.DefaultsChanged, c.found, err
 }
 
+// uncleanValues has unclean.leader.election.enable of the cluster's dynamic default, and of the brokers that have a value of their own.
+type uncleanValues struct {
+	byDefault, hasDefault bool
+	of                    map[int32]bool
+}
+
+func (v uncleanValues) equal(other uncleanValues) bool {
+	return v.byDefault == other.byDefault && v.hasDefault == other.hasDefault && maps.Equal(v.of, other.of)
+}
+
+// defaults delivers the cluster's dynamic defaults and the brokers' own unclean.leader.election.enable.
 func (r *runner) defaults(ctx context.Context) (changed bool, err error) {
 	d, found, err := r.st.readDefaults(ctx)
-	if err != nil || found == r.st.delivered.defaults {
+	if err == nil {
+		d.UncleanOf, err = r.st.s.readUncleanOfBrokers(ctx)
+	}
+	if err != nil {
 		return false, err
 	}
-	r.st.delivered.defaults = found
-	r.sink(d)
-	return true, nil
+	last, unclean := &r.st.delivered, uncleanValues{byDefault: d.Unclean != nil && *d.Unclean, hasDefault: d.Unclean != nil, of: d.UncleanOf}
+	changed = found != last.defaults || !maps.Equal(unclean.of, last.unclean.of)
+	if last.defaults, last.unclean = found, unclean; changed {
+		r.sink(d)
+	}
+	return changed, nil
+}
+
+// readUncleanOfBrokers reads and watches the brokers' own unclean.leader.election.enable. A znode that cannot be read or parsed has none.
+func (s *Session) readUncleanOfBrokers(ctx context.Context) (map[int32]bool, error) {
+	names, err := s.conn.WatchList(ctx, znode.PathBrokerConfigs)
+	if err != nil && !isHidden(err) {
+		return nil, err
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { _, isBroker := znode.ParseID(name); return !isBroker })
+	nodes, err := parallel.Collect(ctx, s.cfg.reads(), names, func(ctx context.Context, name string) (jute.Znode, error) {
+		return client.OrRefused(s.conn.WatchExisting(ctx, znode.ChildPath(znode.PathBrokerConfigs, name)))
+	})
+	if err != nil {
+		return nil, err
+	}
+	values := map[int32]bool{}
+	for i, n := range nodes {
+		if unclean, _ := znode.Content(n, znode.DecodeUnclean); unclean != nil {
+			id, _ := znode.ParseID(names[i])
+			values[id] = *unclean
+		}
+	}
+	return values, nil
+}
+
+// uncleanHasChanged delivers the changes below /config/brokers that ZooKeeper has reported so far. It reports a change before it answers
+// any later read. So without another value of unclean.leader.election.enable, those that were delivered are as new as the last read.
+func (r *runner) uncleanHasChanged(ctx context.Context) (bool, error) {
+	st := r.st
+	st.mu.Lock()
+	reported := st.pending.resync || st.pending.lists[defaultsList]
+	st.mu.Unlock()
+	if !reported {
+		return false, nil
+	}
+	before := st.delivered.unclean
+	_, err := r.defaults(ctx)
+	return !before.equal(st.delivered.unclean), err
 }
 
 // queueConfigs queues configurations for reading; with all, every configuration that WatchTopicConfig was called for.
@@ -95,8 +150,11 @@ func (r *runner) queueConfigs(needs map[string]need, all bool) {
 func (r *runner) readConfigs(ctx context.Context) error {
 	topics := someKeys(r.configs, settingsSlice)
 	reads, err := parallel.Collect(ctx, r.st.s.cfg.reads(), convert.All(topics, znode.TopicConfigPath), r.st.s.readElectionConfig)
-	if err != nil {
+	if err != nil || len(topics) == 0 {
 		return err
+	}
+	if again, err := r.uncleanHasChanged(ctx); again || err != nil {
+		return err // the topics stay in the queue, because one of them may have got a false just before that change
 	}
 	for i, topic := range topics {
 		last, ok := r.st.delivered.configs[topic]

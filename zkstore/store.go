@@ -77,6 +77,7 @@ type delivered struct {
 
 	job                 *settingsStamp // nil before the first read
 	defaults, preferred settingsStamp
+	unclean             uncleanValues
 	logDirs, isrChanges notifications
 	// changes has the notifications under /config/changes that were read, each with its error; nil before the first read. quotas has the
 	// entities that have a quota or may have one.

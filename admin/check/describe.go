@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,6 +40,7 @@ func (b *Broker) Static() map[string]string {
 // Answer returns the broker's settings for a process that follows the cluster's dynamic default itself.
 func (b *Broker) Answer() config.Answer {
 	a := config.Answer{Broker: b.ID, Values: b.Configs, Static: map[string]string{}}
+	a.OwnUnclean = b.dynamic[config.UncleanKey].own && strings.EqualFold(b.Configs[config.UncleanKey], "true")
 	for _, key := range []string{config.UncleanKey, config.MinISRKey} {
 		switch d, dynamic := b.dynamic[key]; {
 		case !dynamic:

@@ -77,26 +77,26 @@ type RestoreState struct {
 
 func (RestoreState) write() {}
 
-// NeverWritten is the age of settings that have no znode. It is longer than any wait.
-const NeverWritten Millis = 365 * 24 * 3_600_000
-
 // TopicConfigRead is the result of a Plan's read of topic settings. After that it also comes whenever these settings change.
 type TopicConfigRead struct {
 	Topic   string
 	Unclean *bool  // the topic's own unclean.leader.election.enable, nil if not set
 	MinISR  *int32 // the topic's own min.insync.replicas, nil if not set
-	Age     Millis // time since the settings were written, or NeverWritten
+	Age     Millis // time since the settings were written
 	Bad     string
 }
 
 func (TopicConfigRead) event() {}
 
-// DefaultsChanged has the settings of /config/brokers/<default>, the cluster's dynamic defaults, that elections depend on.
+// DefaultsChanged has the settings below /config/brokers that elections depend on. Most are the cluster's dynamic defaults. When a
+// TopicConfigRead was read, ZooKeeper had the values of unclean.leader.election.enable from the last DefaultsChanged before it.
 type DefaultsChanged struct {
 	Unclean *bool  // unclean.leader.election.enable, nil if not set
 	MinISR  *int32 // min.insync.replicas, nil if not set
-	Age     Millis // time since the defaults were written, or NeverWritten
+	Age     Millis // time since the defaults were written
 	Bad     string
+	// UncleanOf has unclean.leader.election.enable of the brokers that have a dynamic value of their own. Claimed leaves it out.
+	UncleanOf map[int32]bool
 }
 
 func (DefaultsChanged) event() {}

@@ -11,7 +11,6 @@ func (m *Machine) settingsChanged(s api.Settings) {
 	before := m.ctx.Settings
 	m.begin(s)
 	m.ctx.BrokerSettings.Replaced()
-	m.ctx.TopicConfigs.FollowDefault()
 	m.followAnswers()
 	if reflect.DeepEqual(values(before), values(s)) { // as after most registrations, which must not cost a look at each offline partition
 		return
@@ -42,8 +41,11 @@ func values(s api.Settings) api.Settings {
 
 // followAnswers continues what has waited for the settings of the registered brokers.
 func (m *Machine) followAnswers() {
-	if m.ctx.BrokerSettings.Update() {
+	answered := m.ctx.BrokerSettings.Update()
+	if m.ctx.TopicConfigs.FollowBrokers() || answered {
 		m.ctx.TopicConfigs.RecheckIfUnclean()
+	}
+	if answered {
 		m.topicDeletions.RecheckAll()
 	}
 }

@@ -156,11 +156,6 @@ var All = []Group{
 		Limit: duration(BrokerSettingsMS) + " and a tick",
 		From:  "its registration, or the claim",
 		Then:  "The settings of the other brokers count, and those from its last registration.",
-	}, {
-		For:   "The brokers report their settings again, before an unclean election that the topic does not allow itself.",
-		Limit: duration(BrokerSettingsMS) + " and a tick",
-		From:  "the change of `unclean.leader.election.enable` that allows it",
-		Then:  "The settings that the brokers have reported last count. A Baton that has not read the former value waits after any change.",
 	}}},
 	{"An unclean election, only with `unclean.recovery.strategy`", []Wait{{
 		For:   "With `wait`, an in-sync replica returns.",

@@ -128,7 +128,7 @@ func TestNoUncleanElectionWhileFalseMovesToTheBrokers(t *testing.T) {
 				f.writeConfig(entity, off)
 				setBrokers("")
 				time.Sleep(time.Minute)
-				if f.writeConfig(entity, ""); !f.leads(1, topic, 15*time.Second) {
+				if f.writeConfig(entity, ""); !f.leads(1, topic, 2*time.Second) {
 					f.t.Error("broker 1 does not lead, although nothing forbids it")
 				}
 			})
@@ -153,12 +153,86 @@ func TestNoUncleanElectionIfAFailoverFollowsTheRemovalOfFalse(t *testing.T) {
 				if f.failOver(); f.leads(1, topic, time.Minute) {
 					f.t.Fatal("broker 1 leads, although broker 2 forbids unclean elections")
 				}
-				if f.writeConfig("brokers/2", ""); !f.leads(1, topic, 15*time.Second) {
+				if f.writeConfig("brokers/2", ""); !f.leads(1, topic, 2*time.Second) {
 					f.t.Error("broker 1 does not lead, although nothing forbids it")
 				}
 			})
 		})
 	}
+}
+
+// The script runs while the Batons cannot reach ZooKeeper. In the longer case, their sessions end.
+func TestNoUncleanElectionIfFalseMovesDuringADisconnect(t *testing.T) {
+	const off = `"` + config.UncleanKey + `":"false"`
+	for _, from := range []string{"default", "topic"} {
+		for _, cut := range []time.Duration{12 * time.Second, 40 * time.Second} {
+			t.Run(fmt.Sprint(from, " ", cut), func(t *testing.T) {
+				whileFollowing(t, allowsUnclean, nil, func(f *following) {
+					topic, entity := f.newTopic(spare, 1), "brokers/<default>"
+					if from == "topic" {
+						entity = "topics/" + topic
+					}
+					f.writeConfig(entity, off)
+					f.leaveOnlyOutdatedReplica(topic)
+					f.net.Cut(f.baton.host, zooKeeper)
+					f.net.Cut(f.standby.host, zooKeeper)
+					f.writeConfig("brokers/2", off)
+					f.writeConfig(entity, "")
+					time.Sleep(cut)
+					f.net.Heal(f.baton.host, zooKeeper)
+					if f.net.Heal(f.standby.host, zooKeeper); f.leads(1, topic, time.Minute) {
+						f.t.Fatal("broker 1 leads, although broker 2 forbids unclean elections")
+					}
+					if f.writeConfig("brokers/2", ""); !f.leads(1, topic, 2*time.Second) {
+						f.t.Error("broker 1 does not lead, although nothing forbids it")
+					}
+				})
+			})
+		}
+	}
+}
+
+// A broker can take long to reach the notification of a change. ZooKeeper's value counts meanwhile, until that broker is offline.
+func TestNoUncleanElectionBeforeABrokerHasAppliedItsFalse(t *testing.T) {
+	const off = `"` + config.UncleanKey + `":"false"`
+	whileFollowing(t, allowsUnclean, nil, func(f *following) {
+		topic := f.newTopic(spare, 1)
+		f.writeConfig("brokers/<default>", off)
+		f.leaveOnlyOutdatedReplica(topic)
+		f.put("/config/brokers/2", `{"version":1,"config":{`+off+`}}`)
+		if f.must(f.zk.Delete("/config/brokers/<default>", -1)); f.leads(1, topic, time.Minute) {
+			f.t.Fatal("broker 1 leads, although broker 2 forbids unclean elections")
+		}
+		if f.failOver(); f.leads(1, topic, time.Minute) {
+			f.t.Fatal("broker 1 leads after a failover")
+		}
+		if f.advised().shutDown(2); !f.leads(1, topic, 2*time.Second) {
+			f.t.Error("broker 1 does not lead, although no registered broker forbids it")
+		}
+	})
+}
+
+// The brokers' files forbid unclean elections. A script removes the brokers' own true, and then the topic's false.
+func TestNoUncleanElectionWhileTheBrokersLoseTheirTrue(t *testing.T) {
+	const on, off = `"` + config.UncleanKey + `":"true"`, `"` + config.UncleanKey + `":"false"`
+	whileFollowing(t, nil, nil, func(f *following) {
+		topic := f.newTopic(spare, 1)
+		setBrokers := func(settings string) {
+			for _, id := range []int{1, 2, 3} {
+				f.writeConfig(fmt.Sprint("brokers/", id), settings)
+			}
+		}
+		f.writeConfig("topics/"+topic, off)
+		setBrokers(on)
+		f.leaveOnlyOutdatedReplica(topic)
+		setBrokers("")
+		if f.writeConfig("topics/"+topic, ""); f.leads(1, topic, time.Minute) {
+			f.t.Fatal("broker 1 leads, although all brokers forbid unclean elections")
+		}
+		if setBrokers(on); !f.leads(1, topic, 2*time.Second) {
+			f.t.Error("broker 1 does not lead, although all brokers allow it")
+		}
+	})
 }
 
 // A script gives a broker a false of its own, and then repairs the cluster's defaults. Their false could not be parsed any more.
@@ -178,7 +252,7 @@ func TestNoUncleanElectionWhileTheDefaultsAreRepaired(t *testing.T) {
 		if f.writeConfig("brokers/<default>", ""); f.leads(1, topic, time.Minute) {
 			f.t.Fatal("broker 1 leads, although broker 2 forbids unclean elections")
 		}
-		if f.writeConfig("brokers/2", ""); !f.leads(1, topic, 15*time.Second) {
+		if f.writeConfig("brokers/2", ""); !f.leads(1, topic, 2*time.Second) {
 			f.t.Error("broker 1 does not lead, although nothing forbids it")
 		}
 	})
@@ -202,7 +276,7 @@ func TestNoUncleanElectionWhileTheDefaultBecomesTrue(t *testing.T) {
 				if change(off); f.leads(1, topic, time.Minute) {
 					f.t.Fatal("broker 1 leads, although all brokers forbid unclean elections")
 				}
-				if change(""); !f.leads(1, topic, 15*time.Second) {
+				if change(""); !f.leads(1, topic, 2*time.Second) {
 					f.t.Error("broker 1 does not lead, although nothing forbids it")
 				}
 			})
@@ -224,7 +298,7 @@ func TestNoUncleanElectionWhileFalseMovesBetweenBrokers(t *testing.T) {
 			}
 			from, to = to, from
 		}
-		if f.writeConfig(from, ""); !f.leads(1, topic, 15*time.Second) {
+		if f.writeConfig(from, ""); !f.leads(1, topic, 2*time.Second) {
 			f.t.Error("broker 1 does not lead, although nothing forbids it")
 		}
 	})

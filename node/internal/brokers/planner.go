@@ -24,8 +24,14 @@ func perRequest(maxBytes int) int { return max(1, min(maxPerRequest, maxBytes/by
 func (s *Settings) ForPlanner(p Protocols) api.Settings {
 	c, protocol := s.Config, p.Cluster
 	release, _ := topicsettings.ReleaseOf(p.Brokers.String()) // the text of a protocol version is valid
+	answers := &api.Answers{Epochs: s.answered, LowestMinISR: int32(s.lowestMinISR)}
+	for _, a := range s.Answers {
+		if a.OwnUnclean {
+			answers.OwnUnclean = append(answers.OwnUnclean, a.Broker)
+		}
+	}
 	return facts.WithCluster(api.Settings{
-		Answers:         &api.Answers{Epochs: s.answered, LowestMinISR: int32(s.lowestMinISR)},
+		Answers:         answers,
 		Inherited:       topicsettings.Inherited{Release: release},
 		TopicIDs:        protocol.TopicIDs(),
 		ReusesOldLogs:   protocol.ReusesOldLogs(),

@@ -47,8 +47,9 @@ type baton struct {
 	bodies    map[uint64]api.Request // the first request of the term with each shared body
 	// followsJob is the id of the job for which it reads the throttles.
 	followsJob string
-	notifiedAt api.Millis // when it gets the last change of a configuration
-	sawStalls  bool       // its last report has had a stalled broker
+	notifiedAt api.Millis          // when it gets the last change of a configuration
+	defaults   api.DefaultsChanged // as they were delivered last
+	sawStalls  bool                // its last report has had a stalled broker
 }
 
 // watcher keeps at most one reader under way; news during a read starts another one.
@@ -356,7 +357,8 @@ func (b *baton) load() {
 				b.loading, b.leading = false, true
 				s.mark("claimed")
 				s.claimedAt = s.now
-				c.Defaults, c.Drained, c.Demoted = z.defaults(), z.drained, z.demoted
+				b.defaults = z.defaults()
+				c.Defaults, c.Drained, c.Demoted = b.defaults, z.drained, z.demoted
 				for _, id := range ordered.Keys(z.forgotten) {
 					c.Forgotten = append(c.Forgotten, z.forgotten[id])
 				}

@@ -2,6 +2,7 @@ package coresim
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
+	"reflect"
 
 	"baton/controller/api"
 	"baton/epoch"
@@ -159,7 +160,6 @@ func (s *sim) toggleUnclean() {
 			z.defaultUnclean = &on
 		}
 		s.trace("zk: the default of unclean elections changes")
-		z.configuredAt[""] = s.now
 		z.noteChange(was)
 		s.watchers(func(b *baton) { b.notifyConfig(b.reportDefaults) })
 		return
@@ -171,11 +171,10 @@ func (s *sim) toggleUnclean() {
 		z.unclean[name] = s.r.chance(50)
 	}
 	s.trace("zk: %s changes what it says about unclean elections", name)
-	z.configuredAt[name] = s.now
 	z.noteChange(was)
 	s.watchers(func(b *baton) {
 		if b.configs[name] {
-			b.notifyConfig(func() { b.step(z.topicConfig(name)) })
+			b.notifyConfig(func() { b.reportConfig(name) })
 		}
 	})
 }
@@ -192,9 +191,16 @@ func (b *baton) notifyConfig(do func()) {
 }
 
 func (b *baton) reportDefaults() {
-	if !b.loading { // else it reads them later
-		b.step(b.s.zk.defaults())
+	if d := b.s.zk.defaults(); !b.loading && !reflect.DeepEqual(d, b.defaults) { // while it loads, it reads them later
+		b.defaults = d
+		b.step(d)
 	}
+}
+
+// reportConfig delivers the settings of a topic. As in zkstore, the defaults are as new as they.
+func (b *baton) reportConfig(topic string) {
+	b.reportDefaults()
+	b.step(b.s.zk.topicConfig(topic))
 }
 
 // allowed is what ZooKeeper says of unclean elections in a topic.
@@ -202,7 +208,7 @@ func (z *zookeeper) allowed(topic string) bool {
 	if v, ok := z.unclean[topic]; ok {
 		return v
 	}
-	if z.defaultUnclean != nil {
+	if z.defaultUnclean != nil && !z.s.p.settings.UncleanFixed {
 		return *z.defaultUnclean
 	}
 	return z.s.p.settings.UncleanElection
@@ -237,19 +243,12 @@ func (z *zookeeper) noteChange(was map[string]permission) {
 	}
 }
 
-func (z *zookeeper) configAge(scope string) api.Millis {
-	if at, ok := z.configuredAt[scope]; ok {
-		return z.s.now - at
-	}
-	return api.NeverWritten
-}
-
 func (z *zookeeper) defaults() api.DefaultsChanged {
-	return api.DefaultsChanged{Unclean: z.defaultUnclean, Age: z.configAge("")}
+	return api.DefaultsChanged{Unclean: z.defaultUnclean, UncleanOf: z.uncleanOf}
 }
 
 func (z *zookeeper) topicConfig(topic string) api.TopicConfigRead {
-	ev := api.TopicConfigRead{Topic: topic, Age: z.configAge(topic)}
+	ev := api.TopicConfigRead{Topic: topic}
 	if v, ok := z.unclean[topic]; ok {
 		ev.Unclean = &v
 	}

@@ -188,7 +188,7 @@ func (b *baton) read(r api.Read) {
 	b.later(func() {
 		if r.TopicConfig != "" {
 			b.configs[r.TopicConfig] = true
-			b.step(s.zk.topicConfig(r.TopicConfig)) // zkstore delivers in the order of its reads
+			b.reportConfig(r.TopicConfig) // zkstore delivers in the order of its reads
 			return
 		}
 		var ev api.Refreshed

@@ -35,7 +35,7 @@ type zookeeper struct {
 	// just ended, until when decisions made before may come in.
 	defaultUnclean *bool
 	revoked        map[string]api.Millis
-	configuredAt   map[string]api.Millis // when the settings of a topic were written, and those of the cluster under ""
+	uncleanOf      map[int32]bool // the brokers' own dynamic values
 	preferred      *api.PreferredRequested
 	drained        []api.DrainedBroker
 	demoted        []api.DemotedBroker
@@ -107,7 +107,7 @@ func newZooKeeper(s *sim) *zookeeper {
 		forgotten: map[int32]api.ForgottenBroker{},
 		s:         s, zxid: 100, sessions: map[int64]bool{}, brokers: map[int32]*brokerNode{}, topics: map[string]*topicNode{},
 		states: map[partition.ID]*stateNode{}, graves: map[partition.ID][]*stateNode{}, unclean: map[string]bool{},
-		revoked: map[string]api.Millis{}, configuredAt: map[string]api.Millis{},
+		revoked:  map[string]api.Millis{},
 		deleting: map[string]bool{}, doomed: map[string]bool{}, removed: map[string]bool{},
 	}
 }

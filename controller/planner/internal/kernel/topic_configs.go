@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strings"
 
 	"baton/cluster"
 	"baton/controller/api"
 	"baton/internal/ordered"
-	"baton/internal/waits"
 	"baton/partition/unclean"
 )
 
@@ -23,9 +23,8 @@ type TopicConfigs struct {
 	uncleanDynamic  *bool
 	minISRDynamic   *int32
 	defaultsWritten api.Millis
-	// offUntil says how long a former unclean.leader.election.enable=false counts, by topic or ScopeDefaults. See noteChange.
-	offUntil     map[string]api.Millis
-	wasForbidden bool // the defaults have allowed no unclean elections, at the last call of FollowDefault
+	uncleanOf       map[int32]bool // the brokers' own dynamic values in ZooKeeper
+	brokerForbids   bool           // see FollowBrokers
 }
 
 // topicConfig is the settings of a topic, and when they were read.
@@ -39,38 +38,13 @@ type topicConfig struct {
 const keepConfigs api.Millis = 60_000
 
 func (cf *TopicConfigs) Reset(ctx *Context) {
-	*cf = TopicConfigs{base: base{ctx: ctx}, read: map[string]topicConfig{}, fresh: map[string]bool{}, reading: map[string]bool{},
-		offUntil: map[string]api.Millis{}}
+	*cf = TopicConfigs{base: base{ctx: ctx}, read: map[string]topicConfig{}, fresh: map[string]bool{}, reading: map[string]bool{}}
 }
 
 func (cf *TopicConfigs) ForgetTopic(name string) {
 	delete(cf.read, name)
 	delete(cf.fresh, name)
 	delete(cf.reading, name)
-	delete(cf.offUntil, name)
-}
-
-// noteChange is called if a topic or ScopeDefaults may have lost its unclean.leader.election.enable=false some time ago. That false counts
-// a little longer, because brokers may have got one of their own just before. ZooKeeper reports the change sooner than they report that.
-func (cf *TopicConfigs) noteChange(scope string, ago api.Millis) {
-	if cf.ctx.Settings.Answers != nil && ago < waits.BrokerSettingsMS {
-		cf.offUntil[scope] = cf.ctx.Now - ago + waits.BrokerSettingsMS
-	}
-}
-
-// changedRecently reports whether the wait of noteChange runs for a topic or ScopeDefaults.
-func (cf *TopicConfigs) changedRecently(scope string) bool {
-	_, waiting := cf.offUntil[scope]
-	return waiting
-}
-
-// Tick ends the waits of noteChange.
-func (cf *TopicConfigs) Tick() {
-	before := len(cf.offUntil)
-	maps.DeleteFunc(cf.offUntil, func(_ string, until api.Millis) bool { return until <= cf.ctx.Now })
-	if len(cf.offUntil) < before {
-		cf.RecheckIfUnclean()
-	}
 }
 
 // Of returns the settings of a topic, if they were read for this step.
@@ -115,9 +89,7 @@ func (cf *TopicConfigs) uncleanAllowed(c api.TopicConfigRead) (allowed bool, who
 		return false, "the topic's configuration, which cannot be parsed"
 	case c.Unclean != nil:
 		return *c.Unclean, "the topic's configuration"
-	case cf.changedRecently(c.Topic) && cf.uncleanDefault():
-		return false, "the topic's configuration, which has just changed"
-	case cf.uncleanDynamic != nil && !cf.ctx.Settings.UncleanFixed:
+	case cf.uncleanDynamic != nil && !cf.ctx.Settings.UncleanFixed && !cf.brokerForbids:
 		return cf.uncleanDefault(), "the cluster's dynamic default"
 	}
 	return cf.uncleanDefault(), "the brokers' settings"
@@ -125,13 +97,9 @@ func (cf *TopicConfigs) uncleanAllowed(c api.TopicConfigRead) (allowed bool, who
 
 // uncleanDefault returns whether topics without a setting of their own allow unclean elections.
 func (cf *TopicConfigs) uncleanDefault() bool {
-	return cf.settingsAllowUnclean() && !cf.ctx.BrokerSettings.Incomplete() && !cf.changedRecently(ScopeDefaults)
-}
-
-// settingsAllowUnclean is uncleanDefault without the waits for newer settings.
-func (cf *TopicConfigs) settingsAllowUnclean() bool {
 	s := &cf.ctx.Settings
-	return s.Unclean(cf.uncleanDynamic) && (s.UncleanFixed || len(cf.ctx.Unreadable[ScopeDefaults]) == 0)
+	return s.Unclean(cf.uncleanDynamic) && (s.UncleanFixed || len(cf.ctx.Unreadable[ScopeDefaults]) == 0) &&
+		!cf.ctx.BrokerSettings.Incomplete() && !cf.brokerForbids
 }
 
 // DefaultsChanged processes the cluster's dynamic defaults. If they cannot be parsed, unclean elections are not allowed by default.
@@ -141,22 +109,26 @@ func (cf *TopicConfigs) DefaultsChanged(e api.DefaultsChanged) {
 		bad = []api.Bad{{Path: ScopeDefaults, Reason: e.Bad}}
 	}
 	cf.ctx.SetUnreadable(ScopeDefaults, bad)
-	cf.uncleanDynamic, cf.minISRDynamic, cf.defaultsWritten = e.Unclean, e.MinISR, cf.ctx.Now-e.Age
-	if _, atClaim := cf.ctx.Event.(api.Claimed); atClaim {
-		cf.noteChange(ScopeDefaults, e.Age)
-	}
-	cf.FollowDefault()
+	cf.uncleanDynamic, cf.uncleanOf, cf.minISRDynamic, cf.defaultsWritten = e.Unclean, e.UncleanOf, e.MinISR, cf.ctx.Now-e.Age
+	cf.FollowBrokers()
+	cf.EndStep() // a topic may have got a false of its own since it was read
 	cf.RecheckIfUnclean()
 }
 
-// FollowDefault starts the wait of noteChange if the cluster's default or the brokers' settings have begun to allow unclean elections.
-func (cf *TopicConfigs) FollowDefault() {
-	allowed, a := cf.settingsAllowUnclean(), cf.ctx.Settings.Answers
-	if allowed && cf.wasForbidden {
-		cf.noteChange(ScopeDefaults, 0)
+// FollowBrokers finds out whether ZooKeeper forbids unclean elections for a registered broker: its own value is false, or the true that it
+// has reported is gone. Brokers report such a change later than Baton learns of those that follow it, so their answers alone could allow an
+// election that the settings have allowed at no moment. FollowBrokers reports whether the last such broker has stopped forbidding them.
+func (cf *TopicConfigs) FollowBrokers() (ended bool) {
+	before, a := cf.brokerForbids, cf.ctx.Settings.Answers
+	cf.brokerForbids = a != nil && slices.ContainsFunc(a.OwnUnclean, func(id int32) bool { return !cf.uncleanOf[id] })
+	for id, allows := range cf.uncleanOf {
+		cf.brokerForbids = cf.brokerForbids || !allows && cf.ctx.Image.Broker(id) != nil
 	}
-	cf.wasForbidden = !allowed && a != nil && len(a.Epochs) > 0 // the first answer of a broker is no change
+	return before && !cf.brokerForbids
 }
+
+// BrokerForbidsUnclean returns the result of FollowBrokers.
+func (cf *TopicConfigs) BrokerForbidsUnclean() bool { return cf.brokerForbids }
 
 // RecheckIfUnclean has the offline partitions decided again if unclean elections are allowed by default.
 func (cf *TopicConfigs) RecheckIfUnclean() {
@@ -178,11 +150,6 @@ func (cf *TopicConfigs) TopicConfigRead(c api.TopicConfigRead) {
 	delete(cf.reading, c.Topic)
 	if cf.ctx.Image.Topic(c.Topic) == nil {
 		return // the topic was deleted meanwhile
-	}
-	if before, known := cf.read[c.Topic]; !known || before.Bad != "" {
-		cf.noteChange(c.Topic, c.Age)
-	} else if before.Unclean != nil && !*before.Unclean && c.Unclean == nil {
-		cf.noteChange(c.Topic, 0)
 	}
 	cf.read[c.Topic], cf.fresh[c.Topic] = topicConfig{c, cf.ctx.Now}, true
 	var bad []api.Bad
