@@ -23,7 +23,20 @@ const (
 
 // Events combines the entries that match a filter, from all journals on this disk. The filter's limit applies to the events. The newest files are
 // read first, and only as many as necessary.
-func (j *Journal) Events(ctx context.Context, f entry.Filter) (entry.EventList, error) {
+func (j *Journal) Events(ctx context.Context, f entry.Filter) (list entry.EventList, err error) {
+	if list, err = j.combine(ctx, f); err != nil || f.Since.IsZero() {
+		return list, err
+	}
+	list.Events, err = entry.CompleteOutages(list.Events, func() ([]entry.Event, error) {
+		f.Since, f.Limit, f.Important = f.Since.Add(-beforeOutage), 0, true
+		earlier, err := j.combine(ctx, f)
+		return earlier.Events, err
+	})
+	return list, err
+}
+
+// combine is Events, but knows nothing from before the filter's Since.
+func (j *Journal) combine(ctx context.Context, f entry.Filter) (entry.EventList, error) {
 	if j == nil || j.o.Sink != nil {
 		return entry.EventList{}, ErrOff
 	}
@@ -56,7 +69,7 @@ func (j *Journal) Events(ctx context.Context, f entry.Filter) (entry.EventList, 
 	journals := entry.Merge(entry.Filter{}, read...)
 	events := f.Cut(entry.Events(all))
 	if since := firstOutage(events); f.Topic != "" && !since.IsZero() {
-		whole, err := j.Events(ctx, entry.Filter{Since: since.Add(-beforeOutage), Until: f.Until, Important: true})
+		whole, err := j.combine(ctx, entry.Filter{Since: since.Add(-beforeOutage), Until: f.Until, Important: true})
 		if err != nil {
 			return entry.EventList{}, err
 		}

@@ -15,6 +15,8 @@ import (
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
+	"baton/partition/election"
+	"baton/partition/unclean"
 	"baton/testbed/kit/benchsize"
 )
 
@@ -107,6 +109,34 @@ func TestEventsOfSeveralFiles(t *testing.T) {
 	}
 	if _, err := (*Journal)(nil).Events(t.Context(), entry.Filter{}); !errors.Is(err, ErrOff) {
 		t.Error(err)
+	}
+}
+
+// One partition has lost records before the time of --since, and the other one has got its leader after it.
+func TestSinceDoesNotCutAnOutage(t *testing.T) {
+	f, start := fill(t, 2<<20), time.Unix(1_700_000_000, 0)
+	decide := func(after time.Duration, number, from, to int32, strategy partition.Strategy) {
+		d := &api.Decision{ID: partition.ID{Topic: "t", Number: number}, Strategy: strategy,
+			Trigger: &api.Trigger{Event: "BrokersChanged", Detail: "broker 2 is offline"}}
+		d.From.Leader, d.From.ISR, d.To.Leader = from, isr.Set{2}, to
+		if to == 2 {
+			d.Trigger.Detail, d.Measured = "broker 2 registered", []unclean.Candidate{{ID: 2, Log: &election.Log{End: 100}}}
+		}
+		f.add(start.Add(after), entry.OfDecisions(1, []*api.Decision{d})...)
+	}
+	f.open(Origin{7, 1})
+	decide(0, 0, 2, isr.NoLeader, partition.OfflineElection)
+	decide(0, 1, 2, isr.NoLeader, partition.OfflineElection)
+	decide(10*time.Second, 0, isr.NoLeader, 1, partition.Unclean)
+	decide(2*time.Minute, 1, isr.NoLeader, 2, partition.OfflineElection)
+	f.close()
+	const want = "broker 2 failed at 22:13:20Z: 2 partitions of t had no leader. That ended at 22:15:20Z, after 2 minutes. " +
+		"Records may have been lost in 1 partition"
+	for _, topic := range []string{"", "t"} {
+		l, err := f.j.Events(t.Context(), entry.Filter{Topic: topic, Since: start.Add(time.Minute)})
+		if err != nil || !slices.ContainsFunc(l.Events, func(e entry.Event) bool { return e.Text == want }) {
+			t.Errorf("topic %q: %+v, %v", topic, l.Events, err)
+		}
 	}
 }
 

@@ -36,8 +36,9 @@ type Event struct {
 	EndedBy string `json:"endedBy,omitempty"`
 
 	// What has failed in an outage, and when that has begun.
-	cause string
-	begin time.Time
+	cause  string
+	begin  time.Time
+	unseen bool // the entries do not have its beginning
 }
 
 // Key identifies an event: its first entry, followed by its kind.

@@ -26,8 +26,9 @@ func (g *grouper) ended(e *Entry, ev *event, id int32) {
 	if !g.stopping[id] {
 		ev.raise(crash)
 	}
-	if f := g.failed[id]; f == nil || !f.back.IsZero() {
-		g.failed[id] = &failure{at: e.At, inOrder: g.stopping[id], event: ev}
+	// No journal has a return under Kafka's controller. Only right after a failover can another term report the same failure.
+	if f := g.failed[id]; f == nil || !f.lasts() || f.claim != g.claim && e.At.Sub(f.at) > eventGap {
+		g.failed[id] = &failure{at: e.At, inOrder: g.stopping[id], event: ev, claim: g.claim}
 		if !g.stopping[id] {
 			ev.failures = append(ev.failures, g.failed[id])
 		}

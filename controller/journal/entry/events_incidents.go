@@ -37,6 +37,7 @@ type failure struct {
 	at, back time.Time
 	inOrder  bool
 	event    *event
+	claim    *Entry // of the term that has reported it
 }
 
 func (f *failure) lasts() bool { return f.back.IsZero() }
@@ -108,6 +109,9 @@ func (g *grouper) noteOfIncident(e *Entry, n *Note, a news.About) bool {
 		clear(g.brokers)
 		for _, id := range a.Brokers {
 			g.brokers[id] = true
+			for verb := range verbs { // the broker may have come and gone between the terms, so its next news is no repetition
+				delete(g.open, newsKey(verb, id))
+			}
 		}
 		return false
 	default:

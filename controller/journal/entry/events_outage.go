@@ -191,7 +191,7 @@ func (g *grouper) finishOutages(whole []Event) {
 		if i := slices.IndexFunc(whole, ev.isWithin); i >= 0 {
 			ev.cause, o.begin = whole[i].cause, whole[i].begin
 		}
-		ev.head, ev.begin = ev.cause+": "+o.effect(), o.begin
+		ev.head, ev.begin, ev.unseen = ev.cause+": "+o.effect(), o.begin, o.unseen
 		if len(o.emptied) > 0 {
 			ev.sequel = append(ev.sequel, upper(brokerList(o.emptied))+" returned with an empty disk")
 		}
@@ -202,7 +202,22 @@ func (g *grouper) finishOutages(whole []Event) {
 	}
 }
 
-func (e *event) isWithin(other Event) bool {
+// CompleteOutages tells the whole story of each outage whose beginning a filter's Since has cut off. earlier returns the events of the same
+// filter with an earlier Since, and is only called if there may be such an outage.
+func CompleteOutages(events []Event, earlier func() ([]Event, error)) ([]Event, error) {
+	if !slices.ContainsFunc(events, func(e Event) bool { return e.unseen }) {
+		return events, nil
+	}
+	whole, err := earlier()
+	for i, e := range events {
+		if j := slices.IndexFunc(whole, e.isWithin); e.unseen && j >= 0 {
+			events[i].Text, events[i].Entries = whole[j].Text, whole[j].Entries
+		}
+	}
+	return events, err
+}
+
+func (e *Event) isWithin(other Event) bool {
 	return other.Kind == EventOutage && !e.Time.Before(other.Time) && !e.Time.After(other.Until)
 }
 

@@ -111,6 +111,21 @@ func TestAnOutageEnds(t *testing.T) {
 	}
 }
 
+// No journal has the registration of a broker under Kafka's controller.
+func TestSecondFailureAfterAReturnUnderAnotherController(t *testing.T) {
+	r := record(t)
+	for _, topic := range []string{"first", "second"} {
+		r.claim(0)
+		r.after(time.Minute)
+		r.decide(2, topic, because("broker 2 is offline", moved(2, isr.NoLeader, isr.Set{2}, isr.Set{2})))
+		r.after(time.Hour)
+	}
+	const want = "broker 2 failed at 23:15:20Z: 2 partitions of second had no leader"
+	if all := Events(r.entries); !slices.ContainsFunc(all, func(e Event) bool { return strings.HasPrefix(e.Text, want) }) {
+		t.Errorf("%+v", all)
+	}
+}
+
 func TestOtherIncidentsAreOneEvent(t *testing.T) {
 	r := record(t)
 	for range 2 {
