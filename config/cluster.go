@@ -61,8 +61,8 @@ type Answer struct {
 	Static map[string]string
 	// Earlier has what it has shown before it began to deny the request. Baton's files may be older than that.
 	Earlier map[string]string
-	// OwnUnclean: a dynamic value of this broker alone allows unclean elections.
-	OwnUnclean bool
+	// OwnUnclean: a dynamic value of this broker alone allows unclean elections. UncleanInFile is the value of its file then.
+	OwnUnclean, UncleanInFile bool
 }
 
 // Cluster has the cluster-wide settings that count. Treat it as read-only.

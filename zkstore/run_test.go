@@ -162,25 +162,28 @@ func TestElectionsDoNotWaitForOtherLists(t *testing.T) {
 
 // A topic's settings are delivered only after the brokers' values of the same moment. Other settings of brokers cause no second read.
 func TestTopicSettingsFollowTheBrokersValues(t *testing.T) {
-	for data, want := range map[string]string{
-		uncleanJSON("false"): "DefaultsChanged",
-		configJSON(`"leader.replication.throttled.rate":"5"`): "TopicConfigRead",
-		"{": "TopicConfigRead",
+	for _, c := range []struct{ name, data, want string }{
+		{"1", uncleanJSON("false"), "DefaultsChanged"},
+		{"1", configJSON(`"leader.replication.throttled.rate":"5"`), "TopicConfigRead"},
+		{"1", "{", "TopicConfigRead"},
+		{"<default>", "{", "DefaultsChanged"},
+		{"<default>", configJSON(`"min.insync.replicas":"2"`), "DefaultsChanged TopicConfigRead"},
 	} {
 		tr, st := smallCluster(t)
+		tr.put(znode.PathBrokerDefaults, configJSON(""))
 		var events []api.Event
 		r := newRunner(st, func(ev api.Event) { events = append(events, ev) })
 		if _, err := r.defaults(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		events, r.configs["t"] = nil, needRequested
-		tr.put(znode.PathBrokerConfigs+"/1", data)
+		tr.put(znode.ChildPath(znode.PathBrokerConfigs, c.name), c.data)
 		st.event(client.Event{Type: jute.EventChildrenChanged, Path: znode.PathBrokerConfigs})
-		if err := r.readConfigs(t.Context()); err != nil || kindsOf(events) != want {
-			t.Fatalf("%s: delivered %q, want %q: %v", data, kindsOf(events), want, err)
+		if err := r.readConfigs(t.Context()); err != nil || kindsOf(events) != c.want {
+			t.Fatalf("%+v: delivered %q: %v", c, kindsOf(events), err)
 		}
 		if err := r.readConfigs(t.Context()); err != nil || strings.Count(kindsOf(events), "TopicConfigRead") != 1 {
-			t.Errorf("%s: delivered %q, want the topic's settings once: %v", data, kindsOf(events), err)
+			t.Errorf("%+v: delivered %q, want the topic's settings once: %v", c, kindsOf(events), err)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package zkstore
 import (
 	"context"
 	"maps"
+	"reflect"
 	"slices"
 
 	"baton/controller/api"
@@ -64,12 +65,9 @@ func (st *Store) readDefaults(ctx context.Context) (api.DefaultsChanged, setting
 
 // uncleanValues has unclean.leader.election.enable of the cluster's dynamic default, and of the brokers that have a value of their own.
 type uncleanValues struct {
-	byDefault, hasDefault bool
-	of                    map[int32]bool
-}
-
-func (v uncleanValues) equal(other uncleanValues) bool {
-	return v.byDefault == other.byDefault && v.hasDefault == other.hasDefault && maps.Equal(v.of, other.of)
+	byDefault  *bool
+	unreadable bool // the default, which forbids unclean elections, too
+	of         map[int32]bool
 }
 
 // defaults delivers the cluster's dynamic defaults and the brokers' own unclean.leader.election.enable.
@@ -81,7 +79,7 @@ func (r *runner) defaults(ctx context.Context) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	last, unclean := &r.st.delivered, uncleanValues{byDefault: d.Unclean != nil && *d.Unclean, hasDefault: d.Unclean != nil, of: d.UncleanOf}
+	last, unclean := &r.st.delivered, uncleanValues{byDefault: d.Unclean, unreadable: d.Bad != "", of: d.UncleanOf}
 	changed = found != last.defaults || !maps.Equal(unclean.of, last.unclean.of)
 	if last.defaults, last.unclean = found, unclean; changed {
 		r.sink(d)
@@ -124,7 +122,7 @@ func (r *runner) uncleanHasChanged(ctx context.Context) (bool, error) {
 	}
 	before := st.delivered.unclean
 	_, err := r.defaults(ctx)
-	return !before.equal(st.delivered.unclean), err
+	return !reflect.DeepEqual(before, st.delivered.unclean), err
 }
 
 // queueConfigs queues configurations for reading; with all, every configuration that WatchTopicConfig was called for.

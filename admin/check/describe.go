@@ -40,7 +40,9 @@ func (b *Broker) Static() map[string]string {
 // Answer returns the broker's settings for a process that follows the cluster's dynamic default itself.
 func (b *Broker) Answer() config.Answer {
 	a := config.Answer{Broker: b.ID, Values: b.Configs, Static: map[string]string{}}
-	a.OwnUnclean = b.dynamic[config.UncleanKey].own && strings.EqualFold(b.Configs[config.UncleanKey], "true")
+	if d := b.dynamic[config.UncleanKey]; d.own && strings.EqualFold(b.Configs[config.UncleanKey], "true") {
+		a.OwnUnclean, a.UncleanInFile = true, d.static != nil && strings.EqualFold(*d.static, "true")
+	}
 	for _, key := range []string{config.UncleanKey, config.MinISRKey} {
 		switch d, dynamic := b.dynamic[key]; {
 		case !dynamic:

@@ -79,8 +79,8 @@ type Answers struct {
 	Epochs map[int32]epoch.Broker
 	// LowestMinISR is the lowest min.insync.replicas of any broker, 0 if it is unknown. Only that many copies of a record are certain.
 	LowestMinISR int32
-	// OwnUnclean are the brokers that allow unclean elections by a dynamic value of their own.
-	OwnUnclean []int32
+	// OwnUnclean has the brokers that allow unclean elections by a dynamic value of their own, each with the value of its file.
+	OwnUnclean map[int32]bool
 }
 
 // Unclean returns unclean.leader.election.enable for a topic without a value of its own. dynamic is the cluster's default, or nil.

@@ -67,9 +67,6 @@ func (m *Machine) Snapshot() Memory {
 		Registered: maps.Clone(m.ctx.RegisteredAt), Live: m.Live(),
 		MayBeRestored: m.ctx.UnknownLogs.IsRestored() || m.ctx.BrokerHistory.JobFromBackup(),
 	}
-	if m.ctx.TopicConfigs.BrokerForbidsUnclean() {
-		out.Settings.UncleanElection, out.Settings.UncleanFixed = false, true
-	}
 	if bad := m.ctx.Unreadable[kernel.ScopeDefaults]; len(bad) > 0 {
 		out.DefaultsBad = bad[0].Reason
 	}

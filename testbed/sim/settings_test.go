@@ -235,6 +235,17 @@ func TestNoUncleanElectionWhileTheBrokersLoseTheirTrue(t *testing.T) {
 	})
 }
 
+// All files allow unclean elections. Broker 2 never learns that its own true is gone, and without it would allow them, too.
+func TestRemovalOfANeedlessTrueForbidsNothing(t *testing.T) {
+	whileFollowing(t, allowsUnclean, nil, func(f *following) {
+		f.setDynamic("2", config.UncleanKey, "true")
+		time.Sleep(time.Minute)
+		if f.must(f.zk.Delete("/config/brokers/2", -1)); !f.electsUncleanly() {
+			f.t.Error("Baton has not elected uncleanly, although nothing forbids it")
+		}
+	})
+}
+
 // A script gives a broker a false of its own, and then repairs the cluster's defaults. Their false could not be parsed any more.
 func TestNoUncleanElectionWhileTheDefaultsAreRepaired(t *testing.T) {
 	const off = `"` + config.UncleanKey + `":"false"`

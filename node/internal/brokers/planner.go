@@ -24,10 +24,10 @@ func perRequest(maxBytes int) int { return max(1, min(maxPerRequest, maxBytes/by
 func (s *Settings) ForPlanner(p Protocols) api.Settings {
 	c, protocol := s.Config, p.Cluster
 	release, _ := topicsettings.ReleaseOf(p.Brokers.String()) // the text of a protocol version is valid
-	answers := &api.Answers{Epochs: s.answered, LowestMinISR: int32(s.lowestMinISR)}
+	answers := &api.Answers{Epochs: s.answered, LowestMinISR: int32(s.lowestMinISR), OwnUnclean: map[int32]bool{}}
 	for _, a := range s.Answers {
 		if a.OwnUnclean {
-			answers.OwnUnclean = append(answers.OwnUnclean, a.Broker)
+			answers.OwnUnclean[a.Broker] = a.UncleanInFile
 		}
 	}
 	return facts.WithCluster(api.Settings{

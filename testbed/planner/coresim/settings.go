@@ -30,12 +30,12 @@ func (s *sim) changeSettings(inFiles bool) {
 	was, set := s.zk.allows(), &s.p.settings
 	set.UncleanElection = !s.p.onlyClean && s.r.chance(40)
 	set.UncleanFixed, s.zk.uncleanOf = set.UncleanElection != inFiles, nil
-	answers := api.Answers{Epochs: set.Answers.Epochs, LowestMinISR: set.Answers.LowestMinISR}
+	answers := api.Answers{Epochs: set.Answers.Epochs, LowestMinISR: set.Answers.LowestMinISR, OwnUnclean: map[int32]bool{}}
 	if set.Answers = &answers; set.UncleanFixed {
 		s.zk.uncleanOf = map[int32]bool{}
 		for _, b := range s.brokers {
 			if s.zk.uncleanOf[b.id] = set.UncleanElection; set.UncleanElection {
-				answers.OwnUnclean = append(answers.OwnUnclean, b.id)
+				answers.OwnUnclean[b.id] = inFiles
 			}
 		}
 	}

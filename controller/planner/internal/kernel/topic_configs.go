@@ -1,10 +1,10 @@
 package kernel
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"strings"
 
 	"baton/cluster"
@@ -115,20 +115,23 @@ func (cf *TopicConfigs) DefaultsChanged(e api.DefaultsChanged) {
 	cf.RecheckIfUnclean()
 }
 
-// FollowBrokers finds out whether ZooKeeper forbids unclean elections for a registered broker: its own value is false, or the true that it
-// has reported is gone. Brokers report such a change later than Baton learns of those that follow it, so their answers alone could allow an
-// election that the settings have allowed at no moment. FollowBrokers reports whether the last such broker has stopped forbidding them.
+// FollowBrokers finds out whether ZooKeeper forbids unclean elections for a registered broker: by a false of its own, or by what it
+// inherits without the true that it has reported. Brokers report such a change later than Baton learns of those that follow it, so their
+// answers alone could allow an election that the settings have allowed at no moment. It reports whether the last of them has stopped.
 func (cf *TopicConfigs) FollowBrokers() (ended bool) {
-	before, a := cf.brokerForbids, cf.ctx.Settings.Answers
-	cf.brokerForbids = a != nil && slices.ContainsFunc(a.OwnUnclean, func(id int32) bool { return !cf.uncleanOf[id] })
+	forbids := false
 	for id, allows := range cf.uncleanOf {
-		cf.brokerForbids = cf.brokerForbids || !allows && cf.ctx.Image.Broker(id) != nil
+		forbids = forbids || !allows && cf.ctx.Image.Broker(id) != nil
 	}
-	return before && !cf.brokerForbids
+	if a := cf.ctx.Settings.Answers; a != nil {
+		for id, inFile := range a.OwnUnclean {
+			inherits := *cmp.Or(cf.uncleanDynamic, &inFile) && len(cf.ctx.Unreadable[ScopeDefaults]) == 0
+			forbids = forbids || !cf.uncleanOf[id] && !inherits
+		}
+	}
+	ended, cf.brokerForbids = cf.brokerForbids && !forbids, forbids
+	return ended
 }
-
-// BrokerForbidsUnclean returns the result of FollowBrokers.
-func (cf *TopicConfigs) BrokerForbidsUnclean() bool { return cf.brokerForbids }
 
 // RecheckIfUnclean has the offline partitions decided again if unclean elections are allowed by default.
 func (cf *TopicConfigs) RecheckIfUnclean() {
