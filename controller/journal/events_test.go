@@ -112,7 +112,7 @@ func TestEventsOfSeveralFiles(t *testing.T) {
 	}
 }
 
-// One partition has lost records before the time of --since, and the other one has got its leader after it.
+// One partition has lost records before the time of --since, and the others have got their leaders after it.
 func TestSinceDoesNotCutAnOutage(t *testing.T) {
 	f, start := fill(t, 2<<20), time.Unix(1_700_000_000, 0)
 	decide := func(after time.Duration, number, from, to int32, strategy partition.Strategy) {
@@ -127,15 +127,18 @@ func TestSinceDoesNotCutAnOutage(t *testing.T) {
 	f.open(Origin{7, 1})
 	decide(0, 0, 2, isr.NoLeader, partition.OfflineElection)
 	decide(0, 1, 2, isr.NoLeader, partition.OfflineElection)
+	decide(0, 2, 2, isr.NoLeader, partition.OfflineElection)
 	decide(10*time.Second, 0, isr.NoLeader, 1, partition.Unclean)
-	decide(2*time.Minute, 1, isr.NoLeader, 2, partition.OfflineElection)
+	decide(90*time.Second, 1, isr.NoLeader, 2, partition.OfflineElection)
+	decide(2*time.Minute, 2, isr.NoLeader, 2, partition.OfflineElection)
 	f.close()
-	const want = "broker 2 failed at 22:13:20Z: 2 partitions of t had no leader. That ended at 22:15:20Z, after 2 minutes. " +
+	const want = "broker 2 failed at 22:13:20Z: 3 partitions of t had no leader. That ended at 22:15:20Z, after 2 minutes. " +
 		"Records may have been lost in 1 partition"
 	for _, topic := range []string{"", "t"} {
 		l, err := f.j.Events(t.Context(), entry.Filter{Topic: topic, Since: start.Add(time.Minute)})
-		if err != nil || !slices.ContainsFunc(l.Events, func(e entry.Event) bool { return e.Text == want }) {
-			t.Errorf("topic %q: %+v, %v", topic, l.Events, err)
+		outages := slices.DeleteFunc(l.Events, func(e entry.Event) bool { return e.Kind != entry.EventOutage })
+		if err != nil || len(outages) != 1 || outages[0].Text != want {
+			t.Errorf("topic %q: %+v, %v", topic, outages, err)
 		}
 	}
 }

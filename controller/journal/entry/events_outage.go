@@ -209,8 +209,14 @@ func CompleteOutages(events []Event, earlier func() ([]Event, error)) ([]Event, 
 		return events, nil
 	}
 	whole, err := earlier()
-	for i, e := range events {
-		if j := slices.IndexFunc(whole, e.isWithin); e.unseen && j >= 0 {
+	told := map[int]bool{} // without their beginning, the elections of one outage can look like several outages
+	for i, e := range slices.Backward(events) {
+		switch j := slices.IndexFunc(whole, e.isWithin); {
+		case e.Kind != EventOutage || j < 0:
+		case told[j]:
+			events = slices.Delete(events, i, i+1)
+		case e.unseen:
+			told[j], events[i].Until, events[i].Last = true, whole[j].Until, whole[j].Last
 			events[i].Text, events[i].Entries = whole[j].Text, whole[j].Entries
 		}
 	}
