@@ -235,6 +235,20 @@ func TestNoUncleanElectionWhileTheBrokersLoseTheirTrue(t *testing.T) {
 	})
 }
 
+// A broker that has stalled reaches the notification of its change some seconds late.
+func TestSettingOfABrokerThatAppliesItLate(t *testing.T) {
+	whileFollowing(t, allowsUnclean, nil, func(f *following) {
+		topic := f.newTopic(spare, 1)
+		f.writeConfig("brokers/2", `"`+config.UncleanKey+`":"false"`)
+		f.leaveOnlyOutdatedReplica(topic)
+		f.put("/config/brokers/2", `{"version":1,"config":{}}`)
+		time.Sleep(6 * time.Second)
+		if f.writeConfig("brokers/2", ""); !f.leads(1, topic, 3*time.Second) {
+			f.t.Error("broker 1 does not lead, although nothing forbids it")
+		}
+	})
+}
+
 // All files allow unclean elections. Broker 2 never learns that its own true is gone, and without it would allow them, too.
 func TestRemovalOfANeedlessTrueForbidsNothing(t *testing.T) {
 	whileFollowing(t, allowsUnclean, nil, func(f *following) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -57,8 +58,9 @@ func (r *Registry) Watch(ctx context.Context, s session.Session, listed func([]c
 }
 
 // appliedAfter has the pauses before brokers are asked again after a change of their dynamic settings. They apply it within a second, or
-// much later if /config/changes is long.
-var appliedAfter = []time.Duration{100 * time.Millisecond, 400 * time.Millisecond, time.Second, 4 * time.Second, 30 * time.Second}
+// much later if /config/changes is long. The short pauses cover a broker that stalls for less than its session.
+var appliedAfter = slices.Concat([]time.Duration{100 * time.Millisecond, 400 * time.Millisecond, time.Second},
+	slices.Repeat([]time.Duration{2 * time.Second}, 9), []time.Duration{16 * time.Second})
 
 // WatchDynamic asks the brokers for their settings again whenever ZooKeeper has other dynamic values of cluster-wide ones, until the
 // session or ctx ends.
