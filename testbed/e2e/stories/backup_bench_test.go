@@ -140,7 +140,8 @@ func (l largeTree) elections(b *testing.B, backups string) (took []float64, memo
 	defer cancel()
 	args := []string{l.binary, "run", "--config", "/dev/null"}
 	for _, setting := range []string{"zookeeper.connect=" + l.server.Addr(), "node.id=2000001", "listeners=PLAINTEXT://127.0.0.1:0",
-		"admin.listener=", "admin.socket=", "journal.dir=", "auto.leader.rebalance.enable=false", "backup.dir=" + backups} {
+		"controller.mode=active", "admin.listener=", "admin.socket=", "journal.dir=", "auto.leader.rebalance.enable=false",
+		"backup.dir=" + backups} {
 		args = append(args, "--set", setting)
 	}
 	baton, err := kafka.StartProcess(b, "baton", filepath.Join(b.TempDir(), "baton.log"), args...)
