@@ -1,8 +1,9 @@
 package coresim
 
 import (
-	"github.com/twmb/franz-go/pkg/kerr"
 	"reflect"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/controller/api"
 	"baton/epoch"
