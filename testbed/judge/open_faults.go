@@ -42,6 +42,9 @@ var openFaults = []OpenFault{
 	// Seed 3940 of TestSeeds in coresim shows it.
 	{"elections", "after all Batons have failed, a replica outside the ISR that cannot be measured costs the long wait, and not two minutes",
 		regexp.MustCompile(`at 237239 ms: .*t1-0 has no leader after the end of its wait`)},
+
+	// Seed 107078433 of TestSeeds in sim shows another fault of class C in some runs: Baton gives up the role for a broker that was silent
+	// for 29 s and has just answered, and claims it again at once. It has no pattern, so the seed fails outside the run of a release.
 }
 
 // OpenFaultOf returns the open fault that the message of a judge describes, nil if it describes none.
